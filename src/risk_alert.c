@@ -36,6 +36,7 @@
 #include "guc.h"
 #include "invalidate.h"
 #include "launcher.h"
+#include "models/shared.h"
 #include "process.h"
 #include "replication.h"
 #include "rules/depend.h"
@@ -538,6 +539,7 @@ shmem_request(void)
 	RequestAddinShmemSpace(ra_cache_shmem_size());
 	ra_counters_shmem_request();
 	ra_progress_shmem_request();
+	ra_model_shmem_request();
 	ra_refused_shmem_request();
 	RequestAddinShmemSpace(ra_recent_shmem_size());
 	ra_locktable_shmem_request();
@@ -556,6 +558,7 @@ shmem_startup(void)
 	ra_cache_shmem_startup();
 	ra_counters_shmem_startup();
 	ra_progress_shmem_startup();
+	ra_model_shmem_startup();
 	ra_refused_shmem_startup();
 	ra_recent_shmem_startup();
 	ra_locktable_shmem_startup();

@@ -711,6 +711,8 @@ BEGIN
     CASE TG_TABLE_NAME || ' ' || TG_OP
         WHEN 'stream DELETE' THEN
             DELETE FROM risk_alert.rule r USING gone g WHERE r.stream_id = g.stream_id;
+            DELETE FROM risk_alert.model m USING gone g WHERE m.stream_id = g.stream_id;
+            DELETE FROM risk_alert.model_file f USING gone g WHERE f.stream_id = g.stream_id;
             DELETE FROM risk_alert.feature f USING gone g WHERE f.stream_id = g.stream_id;
             DELETE FROM risk_alert.audit_sample a USING gone g WHERE a.stream_id = g.stream_id;
             DELETE FROM risk_alert.snooze z USING gone g WHERE z.stream_id = g.stream_id;
@@ -733,7 +735,7 @@ BEGIN
                  GROUP BY g.stream_id, g.stream, r.rule;
         WHEN 'stream TRUNCATE' THEN
             TRUNCATE risk_alert.rule, risk_alert.feature, risk_alert.audit_sample, risk_alert.snooze,
-                     risk_alert.alarm, risk_alert.alarm_state;
+                     risk_alert.alarm, risk_alert.alarm_state, risk_alert.model, risk_alert.model_file;
         WHEN 'list TRUNCATE' THEN
             TRUNCATE risk_alert.list_entry;
         WHEN 'alert TRUNCATE' THEN

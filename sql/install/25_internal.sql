@@ -494,6 +494,15 @@ AS $$
               FROM risk_alert.rule r WHERE r.stream_id = s.stream_id), '[]'))
         || COALESCE((SELECT pg_catalog.jsonb_build_object('audit_share', a.share)
                        FROM risk_alert.audit_sample a WHERE a.stream_id = s.stream_id), '{}')
+        || (SELECT pg_catalog.jsonb_strip_nulls(pg_catalog.jsonb_build_object('models', pg_catalog.jsonb_agg(
+                       pg_catalog.jsonb_build_object(
+                           'name', m.name,
+                           'version', m.version,
+                           'status', m.status,
+                           'inputs', m.inputs,
+                           'digest', m.digest,
+                           'owner', pg_catalog.pg_get_userbyid(m.owner)) ORDER BY m.name, m.status)))
+              FROM risk_alert.model m WHERE m.stream_id = s.stream_id AND m.status <> 'retired')
       FROM risk_alert.stream s
      WHERE s.stream_id = of_stream
 $$;

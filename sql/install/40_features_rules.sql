@@ -95,7 +95,7 @@ BEGIN
         RAISE duplicate_object USING
             MESSAGE = pg_catalog.format('feature "%s" of stream "%s" exists already', id, s.name),
             HINT = 'Change it with risk_alert.alter_feature(), or choose another name.';
-    ELSIF EXISTS (SELECT FROM risk_alert.model m WHERE m.stream_id = s.stream_id AND m.name = id) THEN
+    ELSIF EXISTS (SELECT FROM risk_alert.model m WHERE m.stream_id = s.stream_id AND m.name = id AND m.status <> 'retired') THEN
         RAISE duplicate_object USING
             MESSAGE = pg_catalog.format('feature "%s" would have the name of a model of stream "%s"', id, s.name),
             DETAIL = 'Conditions use both by their names.',
@@ -240,10 +240,9 @@ BEGIN
             DETAIL = pg_catalog.format('Rules: %s.', used_by),
             HINT = 'Alter or drop the rules first.';
     END IF;
-    SELECT pg_catalog.string_agg(m.name, ', ' ORDER BY m.name) INTO used_by
+    SELECT pg_catalog.string_agg(DISTINCT m.name::text, ', ' ORDER BY m.name::text) INTO used_by
       FROM risk_alert.model m
-     WHERE m.stream_id = s.stream_id
-       AND risk_alert_internal._uses_feature(m.stream_id, id, pg_catalog.array_to_string(m.inputs, ', '), '', m.owner);
+     WHERE m.stream_id = s.stream_id AND m.status <> 'retired' AND risk_alert_internal._model_uses(m, id);
     IF used_by IS NOT NULL THEN
         RAISE dependent_objects_still_exist USING
             MESSAGE = pg_catalog.format('cannot drop feature "%s" of stream "%s" because models use it', id, s.name),

@@ -52,12 +52,13 @@ DECLARE
     w record;
     r risk_alert.rule;
     new_condition text;             -- NULL: it stays
-    features_changed bool;
+    features_changed bool;          -- or models
     what text;                      -- is being looked at
     message text;
     detail text;
     hint text;
 BEGIN
+    wanted := risk_alert_internal._take_files(s.stream_id, wanted);
     DELETE FROM risk_alert.rule u
      WHERE u.stream_id = s.stream_id
        AND NOT EXISTS (SELECT FROM jsonb_array_elements(wanted -> 'rules') x
@@ -71,6 +72,12 @@ BEGIN
                            ON x - 'owner' = y - 'owner'
                         WHERE x ->> 'name' = f.name);
     features_changed := FOUND;
+    UPDATE risk_alert.model m SET status = 'retired'
+     WHERE m.stream_id = s.stream_id AND m.status <> 'retired'
+       AND (m.name, m.version, m.status, m.inputs, m.digest) NOT IN (
+               SELECT * FROM jsonb_to_recordset(wanted -> 'models')
+                             x (name name, version int, status text, inputs text[], digest text));
+    features_changed := features_changed OR FOUND;
     FOR w IN
         SELECT x.*
           FROM jsonb_to_recordset(wanted -> 'features')
@@ -86,6 +93,18 @@ BEGIN
             s, format('%I', w.name), risk_alert_internal._column_list(w.entity), w.aggregate,
             w.within, w.filter, w.include_current, risk_alert_internal._column_list(w.lookup),
             COALESCE(w.counts, 'stored'), w.since, path, caller);
+    END LOOP;
+
+    -- all are checked again if features may mean something else now
+    FOR w IN
+        SELECT x.*
+          FROM jsonb_to_recordset(wanted -> 'models')
+               x (name name, version int, status text, inputs text[], digest text)
+         WHERE features_changed OR NOT risk_alert_internal._model_has(s, x.name, x.status)
+    LOOP
+        what := format('model "%s"', w.name);
+        PERFORM risk_alert_internal._put_model(s, w.name, w.version, w.status, w.inputs, w.digest,
+                                               path, caller);
     END LOOP;
 
     FOR w IN

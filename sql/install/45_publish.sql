@@ -171,7 +171,7 @@ DECLARE
     s risk_alert.stream := risk_alert_internal._find_stream(stream_name);
 BEGIN
     version := s.version;
-    definition := risk_alert_internal._definition(s.stream_id);
+    definition := risk_alert_internal._with_files(s.stream_id, risk_alert_internal._definition(s.stream_id));
     lists := ARRAY(SELECT DISTINCT u.name FROM risk_alert.rule r CROSS JOIN risk_alert_internal._lists_used(r.condition) u (name)
                     WHERE r.stream_id = s.stream_id);
 END
@@ -188,7 +188,7 @@ DECLARE
     s risk_alert.stream := risk_alert_internal._find_stream(stream_name);
 BEGIN
     epoch := s.epoch;
-    SELECT r.definition INTO definition
+    SELECT risk_alert_internal._with_files(s.stream_id, r.definition) INTO definition
       FROM risk_alert.rule_set r WHERE r.stream_id = s.stream_id AND r.version = s.epoch_version;
     lists := ARRAY(SELECT DISTINCT u.name
                      FROM jsonb_array_elements(definition -> 'rules') r CROSS JOIN risk_alert_internal._lists_used(r ->> 'condition') u (name));
@@ -312,7 +312,7 @@ DECLARE
 BEGIN
     PERFORM risk_alert_internal._not_null('stream', stream);
     PERFORM risk_alert_internal._publish_check();
-    PERFORM risk_alert_internal._current_rule_set(stream);       -- there is one
+    PERFORM risk_alert_internal._publish_state(stream, '{}');    -- there is one
     nodes := risk_alert_internal._publish_lock_all('SELECT risk_alert_internal._publish_lock($1, $2::bool)', stream);
 
     rule_set := risk_alert_internal._current_rule_set(stream);
@@ -355,7 +355,7 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert.publish_cluster(text) IS
-    'makes this node''s rule set of a stream (thresholds, features, rules) that of all live nodes when the transaction commits, or of none; returns the epoch, a number that names it in alerts';
+    'makes this node''s rule set of a stream (thresholds, features, models, rules) that of all live nodes when the transaction commits, or of none; returns the epoch, a number that names it in alerts';
 REVOKE ALL ON FUNCTION risk_alert.publish_cluster(text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.pull_cluster(stream text, node text) RETURNS bigint

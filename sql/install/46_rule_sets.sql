@@ -31,6 +31,9 @@ AS $$
         'rules', COALESCE((
             SELECT jsonb_agg(r - 'owner' ORDER BY r ->> 'name' COLLATE "C")
               FROM jsonb_array_elements(definition -> 'rules') r), '[]'))
+        || (SELECT jsonb_strip_nulls(jsonb_build_object('models', jsonb_agg(
+                       m - 'owner' ORDER BY m ->> 'name' COLLATE "C", m ->> 'status')))
+              FROM jsonb_array_elements(definition -> 'models') m)
 $$;
 COMMENT ON FUNCTION risk_alert_internal._portable(jsonb) IS
     'internal: a stream''s thresholds, features and rules without owners, for other databases';
@@ -86,8 +89,8 @@ CREATE FUNCTION risk_alert.export_rules(stream text) RETURNS text
 AS $$
 DECLARE
     s risk_alert.stream := risk_alert_internal._find_stream(stream);
-    rules text := jsonb_pretty(
-        risk_alert_internal._portable(risk_alert_internal._definition(s.stream_id)));
+    rules text := jsonb_pretty(risk_alert_internal._with_files(
+        s.stream_id, risk_alert_internal._portable(risk_alert_internal._definition(s.stream_id))));
     tag text := '$rules$';
 BEGIN
     FOR n IN 2 .. 1000000 LOOP
@@ -191,7 +194,7 @@ DECLARE
 BEGIN
     PERFORM risk_alert_internal._check_attributes('rule set', rules,
         '{"review_at": "number", "deny_at": "number", "suppress": "string", "audit_share": "number",
-          "features": "ARRAY", "rules": "ARRAY"}');
+          "features": "ARRAY", "rules": "ARRAY", "models": "array", "files": "array"}');
     PERFORM risk_alert_internal._check_audit_share((rules ->> 'audit_share')::float8);
     FOR x IN SELECT e FROM jsonb_array_elements(rules -> 'features') e LOOP
         PERFORM risk_alert_internal._check_attributes('feature', x,
@@ -252,7 +255,20 @@ BEGIN
     END LOOP;
     PERFORM risk_alert_internal._check_names(
         'rule', ARRAY(SELECT e ->> 'name' FROM unnest(conditions) e), 10000);
-    RETURN here || jsonb_strip_nulls(rules)
+
+    rules := jsonb_strip_nulls(rules);
+    FOR x IN SELECT e FROM jsonb_array_elements(rules -> 'models') e LOOP
+        PERFORM risk_alert_internal._check_attributes('model', x,
+            '{"name": "STRING", "version": "NUMBER", "status": "STRING", "inputs": "ARRAY",
+              "digest": "STRING"}');
+        PERFORM risk_alert_internal._check_new_name('model', x ->> 'name');
+        PERFORM risk_alert_internal._identifier('model', quote_ident(x ->> 'name'));
+    END LOOP;
+    PERFORM risk_alert_internal._check_names(
+        'model', ARRAY(SELECT format('%s@%s', e ->> 'name', e ->> attribute)
+                         FROM jsonb_array_elements(rules -> 'models') e), 32)
+       FROM unnest('{version,status}'::text[]) attribute;
+    RETURN (here - 'models') || rules
            || jsonb_build_object('features', to_jsonb(features), 'rules', to_jsonb(conditions));
 EXCEPTION WHEN OTHERS THEN
     IF what IS NULL OR NOT risk_alert_internal._is_refusal(SQLSTATE) THEN

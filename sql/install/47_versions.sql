@@ -32,14 +32,17 @@ CREATE FUNCTION risk_alert_internal._attributes(definition jsonb)
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT 'setting', s.key, 'value', s.value
-      FROM jsonb_each_text(definition - '{stream,table,features,rules}'::text[]) s
+      FROM jsonb_each_text(definition - '{stream,table,features,models,rules}'::text[]) s
     UNION ALL
     SELECT o.kind, o.object ->> 'name', a.key,
-           CASE WHEN jsonb_typeof(a.value) <> 'array' THEN a.value #>> '{}'
+           CASE WHEN jsonb_typeof(a.value) <> 'array' OR a.key = 'inputs' THEN a.value #>> '{}'
                 ELSE risk_alert_internal._column_list(
                          ARRAY(SELECT jsonb_array_elements_text(a.value))::name[]) END
       FROM (SELECT 'feature', '{"counts": "stored"}' || f
               FROM jsonb_array_elements(definition -> 'features') f
+            UNION ALL
+            SELECT CASE m ->> 'status' WHEN 'active' THEN 'model' ELSE 'shadow model' END, m - 'status'
+              FROM jsonb_array_elements(definition -> 'models') m
             UNION ALL
             SELECT 'rule', '{"rollout": 100}' || r
               FROM jsonb_array_elements(definition -> 'rules') r) o (kind, object)

@@ -56,20 +56,27 @@ COMMENT ON COLUMN risk_alert.proposals.decided_by IS 'who approved or rejected i
 COMMENT ON COLUMN risk_alert.proposals.decided_at IS 'when';
 COMMENT ON COLUMN risk_alert.proposals.version IS 'the version of the rule set that has the change';
 
--- What of a configuration has an effect on decisions: thresholds, active rules, and features that they
--- may use.  A name that is part of another word counts, too: rather one approval too many.
+-- What of a configuration has an effect on decisions: thresholds, active rules, and features and models that
+-- they may use.  A name that is part of another word counts, too: rather one approval too many.
 CREATE FUNCTION risk_alert_internal._live_part(definition jsonb) RETURNS jsonb
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
     WITH active AS (
         SELECT r FROM jsonb_array_elements(definition -> 'rules') r WHERE r ->> 'status' = 'active'
+    ), models AS (
+        SELECT DISTINCT ON (m ->> 'name') m FROM jsonb_array_elements(definition -> 'models') m
+         WHERE EXISTS (SELECT FROM active WHERE strpos(r ->> 'condition', replace(m ->> 'name', '"', '""')) > 0)
+         ORDER BY m ->> 'name', m ->> 'status'
+    ), used (expression) AS (
+        SELECT r ->> 'condition' FROM active UNION ALL SELECT jsonb_array_elements_text(m -> 'inputs') FROM models
     )
-    SELECT (definition - '{features,rules,table,stream,audit_share}'::text[]) || jsonb_build_object(
+    SELECT (definition - '{features,models,rules,table,stream,audit_share}'::text[]) || jsonb_build_object(
                'rules', COALESCE((SELECT jsonb_agg(r ORDER BY r ->> 'name') FROM active), '[]'),
+               'models', (SELECT jsonb_agg(m ORDER BY m ->> 'name') FROM models),
                'features', COALESCE((SELECT jsonb_agg(f ORDER BY f ->> 'name') FROM jsonb_array_elements(definition -> 'features') f
-                                      WHERE EXISTS (SELECT FROM active
-                                                     WHERE strpos(r ->> 'condition', replace(f ->> 'name', '"', '""')) > 0)), '[]'))
+                                      WHERE EXISTS (SELECT FROM used
+                                                     WHERE strpos(expression, replace(f ->> 'name', '"', '""')) > 0)), '[]'))
 $$;
 COMMENT ON FUNCTION risk_alert_internal._live_part(jsonb) IS 'internal: what of a definition has an effect on decisions';
 REVOKE ALL ON FUNCTION risk_alert_internal._live_part(jsonb) FROM PUBLIC;
@@ -163,7 +170,10 @@ REVOKE ALL ON FUNCTION risk_alert_internal._end_renaming(int) FROM PUBLIC;
 CREATE FUNCTION risk_alert_internal._present_definition(stream text) RETURNS jsonb
     LANGUAGE sql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
-AS $$ SELECT risk_alert_internal._definition((risk_alert_internal._find_stream(stream)).stream_id) $$;
+AS $$
+    SELECT risk_alert_internal._with_files(s.stream_id, risk_alert_internal._definition(s.stream_id))
+      FROM risk_alert_internal._find_stream(stream) s
+$$;
 COMMENT ON FUNCTION risk_alert_internal._present_definition(text) IS 'internal: a stream''s configuration, with what the transaction has changed';
 REVOKE ALL ON FUNCTION risk_alert_internal._present_definition(text) FROM PUBLIC;
 
@@ -181,6 +191,7 @@ BEGIN
         RAISE invalid_parameter_value USING
             MESSAGE = format('the statements change nothing about stream "%s"', s.name);
     END IF;
+    wanted := risk_alert_internal._take_files(s.stream_id, wanted);
     INSERT INTO risk_alert.proposal (stream_id, stream, change, note, base, definition, proposed_by, proposed_login)
         VALUES (s.stream_id, s.name, change, note, base, wanted, caller::oid, session_user)
         RETURNING proposal_id INTO id;

@@ -224,6 +224,11 @@ BEGIN
         END IF;
     END LOOP;
 
+    FOR r IN SELECT * FROM risk_alert_internal._check_models(s, sees_values, lost) LOOP
+        lost := lost || r.lost;
+        RETURN NEXT r.finding;
+    END LOOP;
+
     FOR r IN
         SELECT u.*, st.errors, st.errors_in_row, st.last_error, st.last_error_at,
                st.last_error_plain
@@ -547,6 +552,8 @@ BEGIN
     SELECT pg_catalog.array_agg(r.rolname ORDER BY r.rolname) INTO barred
       FROM pg_catalog.pg_roles r
      WHERE r.oid IN (SELECT f.owner FROM risk_alert.feature f WHERE f.stream_id = s.stream_id
+                     UNION ALL
+                     SELECT m.owner FROM risk_alert.model m WHERE m.stream_id = s.stream_id AND m.status <> 'retired'
                      UNION ALL
                      SELECT u.owner FROM risk_alert.rule u
                       WHERE u.stream_id = s.stream_id AND u.status <> 'retired')

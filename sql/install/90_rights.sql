@@ -24,7 +24,7 @@ DECLARE
       screen() add_screen() drop_screen() _add_screen() _drop_screen()
       create_feature() alter_feature() drop_feature()
       _create_feature() _alter_feature() _drop_feature()
-      load_model() drop_model() _load_model() _drop_model()
+      load_model() alter_model() drop_model() _load_model() _alter_model() _drop_model()
       create_rule() alter_rule() drop_rule() _create_rule() _alter_rule() _drop_rule()
       set_deadline() set_breaker() _set_breaker() set_audit_sample() _set_audit_sample()
       create_list() drop_list() list_add() list_remove() replace_list()
@@ -37,8 +37,8 @@ DECLARE
 
     -- score; conditions call in_list() and the like with the rights of their owner
     ['risk_alert_admin risk_alert_analyst risk_alert_scorer', 'risk_score() risk_assess()'],
-    ['risk_alert_admin risk_alert_analyst', 'in_list() distance_km() speed_kmh() _model() backtest() backtest_events() rule_impact() explain_event()
-      check_feature() _feature_check()'],
+    ['risk_alert_admin risk_alert_analyst', 'in_list() distance_km() speed_kmh() backtest() backtest_events() rule_impact() explain_event()
+      check_feature() _feature_check() backtest_models() compare_models() _stability_index() model_performance'],
 
     -- read configuration and alerts, here and on other nodes
     ['risk_alert_admin risk_alert_analyst',
@@ -134,7 +134,7 @@ DECLARE
      'erasure erasure_erasure_id_seq stream audit_sample feature rule list list_entry list_past list_past_since list_epoch
       rule_set alert alert_event alert_change fence once
       refused_event refused_event_refused_id_seq snooze snooze_snooze_id_seq alert_deadline
-      proposal proposal_proposal_id_seq model model_model_id_seq
+      proposal proposal_proposal_id_seq model model_model_id_seq model_file
       stream_stream_id_seq feature_feature_id_seq rule_rule_id_seq list_list_id_seq
       alert_alert_id_seq alert_change_change_id_seq']];
 

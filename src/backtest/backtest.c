@@ -7,6 +7,8 @@
  */
 #include "postgres.h"
 
+#include <math.h>
+
 #include "access/table.h"
 #include "catalog/pg_type.h"
 #include "funcapi.h"
@@ -27,9 +29,11 @@
 #include "rules/config.h"
 #include "rules/expr.h"
 #include "rules/load.h"
+#include "rules/models.h"
 #include "rules/version.h"
 
 #define EVENT_COLUMNS 6
+#define MODEL_COLUMNS 8
 #define RULE_COLUMNS 9
 #define IMPACT_COLUMNS 10
 
@@ -65,6 +69,7 @@ typedef struct Backtest
 
 PG_FUNCTION_INFO_V1(ra_backtest);
 PG_FUNCTION_INFO_V1(ra_backtest_events);
+PG_FUNCTION_INFO_V1(ra_backtest_models);
 PG_FUNCTION_INFO_V1(ra_rule_impact);
 
 static void begin(FunctionCallInfo fcinfo, Backtest *test, int first, int version);
@@ -82,6 +87,7 @@ static void add_amount(const Backtest *test, Found *found);
 static Datum amount_caught(const Backtest *test, const Found *found, bool *isnull);
 static void put_found(const Backtest *test, const char *name, const Found *found);
 static void put_event(const RaRow *row, const RaScore *score, void *arg);
+static void put_models(const RaRow *row, const RaScore *score, void *arg);
 
 
 /*
@@ -114,6 +120,22 @@ ra_backtest_events(PG_FUNCTION_ARGS)
 
 	begin(fcinfo, &test, 1, 3);
 	ra_replay(&test.history, NULL, put_event, &test);
+	PG_RETURN_NULL();
+}
+
+/*
+ * backtest_models(stream text, from_time timestamptz, to_time timestamptz, label text,
+ * label_delay interval)
+ */
+Datum
+ra_backtest_models(PG_FUNCTION_ARGS)
+{
+	Backtest	test = {0};
+
+	begin(fcinfo, &test, 1, -1);
+	set_label(fcinfo, &test, 3);
+	if (test.history.rs->nmodels > 0)
+		ra_replay(&test.history, NULL, put_models, &test);
 	PG_RETURN_NULL();
 }
 
@@ -215,7 +237,7 @@ set_label(FunctionCallInfo fcinfo, Backtest *test, int argument)
 		return;
 	test->label = parse(test, PG_GETARG_TEXT_PP(argument), RA_EXPR_LABEL);
 	test->history.late = late_columns(fs, test->read);
-	if (!PG_ARGISNULL(argument + 2))
+	if (argument + 2 < PG_NARGS() && !PG_ARGISNULL(argument + 2))
 		test->amount = parse(test, PG_GETARG_TEXT_PP(argument + 2), RA_EXPR_AMOUNT);
 	if (!PG_ARGISNULL(argument + 1))
 	{
@@ -452,4 +474,41 @@ put_event(const RaRow *row, const RaScore *score, void *arg)
 												TYPALIGN_INT));
 	values[5] = JsonbPGetDatum(ra_score_features(rs, false));
 	tuplestore_putvalues(test->result->setResult, test->result->setDesc, values, nulls);
+}
+
+/* (event_key, event_time, decision, fraud, model, version, probability, inputs) */
+static void
+put_models(const RaRow *row, const RaScore *score, void *arg)
+{
+	Backtest   *test = arg;
+	const RaRuleSet *rs = test->history.rs;
+	Datum		values[MODEL_COLUMNS];
+	bool		nulls[MODEL_COLUMNS] = {false};
+	bool		known;
+
+	values[0] = CStringGetTextDatum(ra_key_text(&rs->fs, row));
+	values[1] = TimestampTzGetDatum(row->time);
+	values[2] = CStringGetTextDatum(ra_decision_names[score->decision]);
+	values[3] = BoolGetDatum(is_fraud(test, &known));
+	nulls[3] = !known;
+	for (const RaModel *model = rs->models; model < rs->models + rs->nmodels; model++)
+	{
+		int			n = (int) model->compiled->ninputs;
+		Datum	   *inputs = palloc(n * sizeof(Datum));
+		bool	   *missing = palloc(n * sizeof(bool));
+
+		for (int i = 0; i < n; i++)
+		{
+			inputs[i] = Float8GetDatum(ra_model_inputs(rs, model)[i]);
+			missing[i] = isnan(DatumGetFloat8(inputs[i]));
+		}
+		values[4] = CStringGetTextDatum(model->name);
+		values[5] = Int32GetDatum(model->version);
+		values[6] = Float8GetDatum(ra_model_says(rs, model));
+		values[7] = PointerGetDatum(construct_md_array(inputs, missing, 1, &n, (int[]) {1},
+													   FLOAT8OID, sizeof(float8), FLOAT8PASSBYVAL,
+													   TYPALIGN_DOUBLE));
+		nulls[6] = nulls[7] = ra_model_error(rs, model) != NULL;
+		tuplestore_putvalues(test->result->setResult, test->result->setDesc, values, nulls);
+	}
 }

@@ -173,6 +173,49 @@ ra_decimal_to_int64(const void *data, size_t len, int scale, uint8_t *state)
 	return value == 0 ? 0 : -(int64_t) (value - 1) - 1;
 }
 
+/*
+ * The digits as an integer, divided by 10^k, which is 5^k * 2^k.  The quotient gets some bits more
+ * than a double has, of which the last tells of a remainder.  So it is rounded once.
+ */
+bool
+ra_decimal_to_double(const void *data, size_t len, double *result)
+{
+	size_t		n = len / sizeof(uint16_t);	/* the header is the first */
+	unsigned	header = n > 0 ? load_digit(data, 0) : 0;
+	int			weight = (int) (header & SHORT_WEIGHT) - (int) (header & SHORT_WEIGHT_SIGN);
+	int			decimals = (int) n - 2 - weight;	/* digits behind the point */
+	ra_uint128	value = 0;
+	uint64_t	divisor = 1;
+	int			shift = 0;
+
+	if ((header & SPECIAL_MASK) != SHORT_FORM || weight > 2 || decimals > 6)
+		return false;
+	for (size_t i = 1; i < n; i++)
+		value = value * BASE + load_digit(data, i);
+	for (; decimals < 0; decimals++)
+		value *= BASE;
+	for (int i = 0; i < decimals; i++)
+		divisor *= BASE >> BASE_DIGITS;
+
+	if ((value | divisor) >> 53 == 0 || value == 0)
+		*result = (double) (int64_t) value / (double) (int64_t) divisor;
+	else
+	{
+		uint64_t	high = (uint64_t) (value >> 64);
+		int			zeros = high ? __builtin_clzll(high) : 64 + __builtin_clzll((uint64_t) value);
+		uint64_t	quotient;
+
+		shift = zeros - __builtin_clzll(divisor) - 2;
+		if (shift < 0)
+			return false;
+		value <<= shift;
+		quotient = (uint64_t) (value / divisor);
+		*result = (double) (int64_t) (quotient | ((ra_uint128) quotient * divisor != value));
+	}
+	*result = ldexp(header & SHORT_NEGATIVE ? -*result : *result, -shift - decimals * BASE_DIGITS);
+	return true;
+}
+
 void
 ra_decimal_read(const void *data, size_t len, RaValue *value)
 {

@@ -20,6 +20,9 @@
  */
 extern int64_t ra_decimal_to_int64(const void *data, size_t len, int scale, uint8_t *state);
 
+/* The nearest double, as strtod() finds it.  False: it has too many digits, or is not finite. */
+extern bool ra_decimal_to_double(const void *data, size_t len, double *result);
+
 /*
  * A numeric as a measure keeps it: with as many decimals as it is displayed with,
  * but hardly more than it needs if these are many or the number is large.

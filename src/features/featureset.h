@@ -166,7 +166,7 @@ typedef struct RaFeatureSet
 	 * (OUTER_VAR) from the outer slot of econtext; both are virtual slots.
 	 */
 	TupleTableSlot *row;		/* the root table's row type */
-	TupleTableSlot *values;		/* one column per feature */
+	TupleTableSlot *values;		/* one column per feature, then per model */
 	ExprContext *econtext;
 	struct EState *estate;
 } RaFeatureSet;

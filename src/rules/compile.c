@@ -14,6 +14,7 @@
 #include "utils/memutils.h"
 #include "utils/syscache.h"
 
+#include "rules/loader.h"
 #include "rules/models.h"
 
 static Node *slots_mutator(Node *node, RaLoader *loader);
@@ -34,12 +35,6 @@ slots_mutator(Node *node, RaLoader *loader)
 								param->paramcollid, 0);
 	}
 	return expression_tree_mutator(node, slots_mutator, (void *) loader);
-}
-
-Node *
-ra_features_place(RaLoader *loader, Node *expr)
-{
-	return slots_mutator(expr, loader);
 }
 
 /*
@@ -79,7 +74,6 @@ ra_compile(RaLoader *loader, Node *expr, RaNature *nature)
 	ExprState  *state;
 	MemoryContext old;
 
-	expr = ra_models_place(rs, &loader->names, expr);
 	planned = expression_planner_with_deps(copyObject((Expr *) expr), &relids, &inval_items);
 	domains_walker((Node *) planned, &inval_items);
 	ra_expr_nature((Node *) planned, nature);
@@ -90,4 +84,35 @@ ra_compile(RaLoader *loader, Node *expr, RaNature *nature)
 	rs->inval_items = list_concat(rs->inval_items, copyObject(inval_items));
 	MemoryContextSwitchTo(old);
 	return state;
+}
+
+int
+ra_first_lookup(const RaLoader *loader, Node *expr)
+{
+	int			first = ra_expr_first_feature(expr);
+	int			slot = first >= 0 ? loader->names.features[first].slot : -1;
+	const RaModel *model = ra_model_at(loader->rs, slot);
+
+	return slot < 0 ? -1 : model != NULL ? model->lookup : loader->rs->fs.features[slot].lookup;
+}
+
+void
+ra_add_lookups(const RaRuleSet *rs, const ExprState *expr, Bitmapset **lookups)
+{
+	Bitmapset  *used = NULL;
+	MemoryContext old;
+
+	pull_varattnos((Node *) expr->expr, OUTER_VAR, &used);
+	old = MemoryContextSwitchTo(rs->fs.cxt);
+	for (int i = -1; (i = bms_next_member(used, i)) >= 0;)
+	{
+		int			slot = i + FirstLowInvalidHeapAttributeNumber - 1;
+		const RaModel *model = ra_model_at(rs, slot);
+
+		if (model == NULL)
+			*lookups = bms_add_member(*lookups, rs->fs.features[slot].lookup);
+		else
+			*lookups = bms_add_members(*lookups, model->lookups);
+	}
+	MemoryContextSwitchTo(old);
 }

@@ -26,8 +26,7 @@ ExprState *
 ra_condition_compile(const RaRuleSet *rs, const RaNames *names, Node *expr)
 {
 	Meaning		meaning = {names, &rs->fs};
-	Node	   *placed = ra_models_place(rs, names, copyObject(expr));
-	Node	   *planned = (Node *) expression_planner((Expr *) placed);
+	Node	   *planned = (Node *) expression_planner((Expr *) copyObject(expr));
 
 	return ExecInitExpr((Expr *) read_features(planned, &meaning), NULL);
 }
@@ -47,9 +46,22 @@ ra_condition_value(const RaRuleSet *rs, ExprState *expr, bool *isnull)
 	Datum		value;
 
 	ra_evaluation_begin(&rs->fs, &nobody);
+	if (rs->model_failed)
+		ra_models_require(rs, ra_models_used(rs, expr));
 	value = ExecEvalExprSwitchContext(expr, rs->fs.econtext, isnull);
 	ra_evaluation_end();
 	return value;
+}
+
+int
+ra_value_index(const RaFeatureSet *fs, const char *name)
+{
+	TupleDesc	desc = fs->values->tts_tupleDescriptor;
+
+	for (int i = 0; i < desc->natts; i++)
+		if (strcmp(NameStr(TupleDescAttr(desc, i)->attname), name) == 0)
+			return i;
+	return -1;
 }
 
 static Node *
@@ -57,16 +69,15 @@ read_features(Node *node, const Meaning *meaning)
 {
 	const Param *param = (const Param *) node;
 	const char *name;
+	int			slot;
 
 	if (node == NULL || !IsA(node, Param))
 		return node ? expression_tree_mutator(node, read_features, (void *) meaning) : NULL;
 	name = meaning->names->features[param->paramid - 1].name;
-	for (int f = 0; f < meaning->fs->nfeatures; f++)
-	{
-		if (strcmp(meaning->fs->features[f].name, name) == 0)
-			return (Node *) makeVar(OUTER_VAR, (AttrNumber) (f + 1), param->paramtype,
-									param->paramtypmod, param->paramcollid, 0);
-	}
+	slot = ra_value_index(meaning->fs, name);
+	if (slot >= 0)
+		return (Node *) makeVar(OUTER_VAR, (AttrNumber) (slot + 1), param->paramtype,
+								param->paramtypmod, param->paramcollid, 0);
 	ereport(ERROR,
 			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 			 errmsg("feature \"%s\" cannot be used", name),

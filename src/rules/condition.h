@@ -27,4 +27,7 @@ extern bool ra_condition_holds(const RaRuleSet *rs, ExprState *condition, bool *
 /* Likewise the value of any expression, until the next one is evaluated */
 extern Datum ra_condition_value(const RaRuleSet *rs, ExprState *expr, bool *isnull);
 
+/* Where the value of a feature or model stands in fs->values; -1: it is broken */
+extern int	ra_value_index(const RaFeatureSet *fs, const char *name);
+
 #endif							/* RA_CONDITION_H */

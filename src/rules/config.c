@@ -68,8 +68,13 @@ enum
 
 enum
 {
-	MODEL_ID = 1, MODEL_STREAM_ID, MODEL_NAME, MODEL_VERSION, MODEL_FORMAT, MODEL_INPUTS,
-	MODEL_OWNER, MODEL_DATA, MODEL_COLUMNS = MODEL_DATA
+	MODEL_ID = 1, MODEL_STREAM_ID, MODEL_NAME, MODEL_VERSION, MODEL_STATUS, MODEL_INPUTS,
+	MODEL_OWNER, MODEL_DIGEST, MODEL_COLUMNS = MODEL_DIGEST
+};
+
+enum
+{
+	FILE_STREAM_ID = 1, FILE_DIGEST, FILE_CONTENT, FILE_COLUMNS = FILE_CONTENT
 };
 
 enum
@@ -91,7 +96,7 @@ static void *read_share(const Datum *values, const bool *nulls);
 static void *read_feature_row(const Datum *values, const bool *nulls);
 static void *read_rule_row(const Datum *values, const bool *nulls);
 static void *read_model_row(const Datum *values, const bool *nulls);
-static void *read_model_name(const Datum *values, const bool *nulls);
+static void *read_content(const Datum *values, const bool *nulls);
 static int	compare_models(const ListCell *a, const ListCell *b);
 static void *read_null_alarm(const Datum *values, const bool *nulls);
 static int	compare_features(const ListCell *a, const ListCell *b);
@@ -161,16 +166,31 @@ ra_read_rules(int32 stream_id, Snapshot snapshot)
 }
 
 List *
-ra_read_models(int32 stream_id, Snapshot snapshot, bool whole)
+ra_read_models(int32 stream_id, Snapshot snapshot)
 {
-	ScanKeyData key;
+	ScanKeyData keys[2];
 	List	   *rows;
 
-	ScanKeyInit(&key, MODEL_STREAM_ID, BTEqualStrategyNumber, F_INT4EQ, Int32GetDatum(stream_id));
-	rows = read_rows("model", snapshot, 1, &key, MODEL_COLUMNS,
-					 whole ? read_model_row : read_model_name);
+	ScanKeyInit(&keys[0], MODEL_STREAM_ID, BTEqualStrategyNumber, F_INT4EQ,
+				Int32GetDatum(stream_id));
+	ScanKeyInit(&keys[1], MODEL_STATUS, InvalidStrategy, F_TEXTNE, CStringGetTextDatum("retired"));
+	rows = read_rows("model", snapshot, 2, keys, MODEL_COLUMNS, read_model_row);
 	list_sort(rows, compare_models);
 	return rows;
+}
+
+char *
+ra_read_model_file(int32 stream_id, const char *digest, Snapshot snapshot)
+{
+	ScanKeyData keys[2];
+	List	   *rows;
+
+	ScanKeyInit(&keys[0], FILE_STREAM_ID, BTEqualStrategyNumber, F_INT4EQ,
+				Int32GetDatum(stream_id));
+	ScanKeyInit(&keys[1], FILE_DIGEST, BTEqualStrategyNumber, F_TEXTEQ,
+				CStringGetTextDatum(digest));
+	rows = read_rows("model_file", snapshot, 2, keys, FILE_COLUMNS, read_content);
+	return rows == NIL ? NULL : linitial(rows);
 }
 
 List *
@@ -325,7 +345,7 @@ read_rule_row(const Datum *values, const bool *nulls)
 }
 
 static void *
-read_model_name(const Datum *values, const bool *nulls)
+read_model_row(const Datum *values, const bool *nulls)
 {
 	RaModelRow *row = palloc0(sizeof(RaModelRow));
 	Datum	   *inputs;
@@ -333,6 +353,9 @@ read_model_name(const Datum *values, const bool *nulls)
 
 	row->model_id = DatumGetInt32(values[MODEL_ID - 1]);
 	row->name = name_value(values, MODEL_NAME);
+	row->version = DatumGetInt32(values[MODEL_VERSION - 1]);
+	row->active = strcmp(text_value(values, nulls, MODEL_STATUS), "active") == 0;
+	row->digest = text_value(values, nulls, MODEL_DIGEST);
 	row->owner = DatumGetObjectId(values[MODEL_OWNER - 1]);
 	deconstruct_array(DatumGetArrayTypeP(values[MODEL_INPUTS - 1]), TEXTOID, -1, false,
 					  TYPALIGN_INT, &inputs, NULL, &n);
@@ -342,21 +365,19 @@ read_model_name(const Datum *values, const bool *nulls)
 }
 
 static void *
-read_model_row(const Datum *values, const bool *nulls)
+read_content(const Datum *values, const bool *nulls)
 {
-	RaModelRow *row = read_model_name(values, nulls);
-	const bytea *data = DatumGetByteaPP(values[MODEL_DATA - 1]);
-
-	/* as aligned as it wants to be */
-	row->size = VARSIZE_ANY_EXHDR(data);
-	row->data = memcpy(palloc_extended(row->size, MCXT_ALLOC_HUGE), VARDATA_ANY(data), row->size);
-	return row;
+	return text_value(values, nulls, FILE_CONTENT);
 }
 
 static int
 compare_models(const ListCell *a, const ListCell *b)
 {
-	return strcmp(((RaModelRow *) lfirst(a))->name, ((RaModelRow *) lfirst(b))->name);
+	const RaModelRow *x = lfirst(a);
+	const RaModelRow *y = lfirst(b);
+	int			order = strcmp(x->name, y->name);
+
+	return order != 0 ? order : y->active - x->active;
 }
 
 /* NULL: it is another one */

@@ -62,10 +62,11 @@ typedef struct RaModelRow
 {
 	int32		model_id;
 	char	   *name;
+	int			version;
+	bool		active;			/* else shadow */
 	List	   *inputs;			/* expressions */
 	Oid			owner;
-	void	   *data;			/* RaModelData; or NULL, if it was not asked for */
-	Size		size;
+	char	   *digest;			/* of its file */
 } RaModelRow;
 
 /* An alarm of a column that is NULL too often */
@@ -97,8 +98,11 @@ extern List *ra_read_streams(void);
 extern List *ra_read_features(int32 stream_id, Snapshot snapshot);
 extern List *ra_read_rules(int32 stream_id, Snapshot snapshot);
 
-/* Its models by name; whole: with their data */
-extern List *ra_read_models(int32 stream_id, Snapshot snapshot, bool whole);
+/* Its models that are in use, by name; an active version comes before a shadow one */
+extern List *ra_read_models(int32 stream_id, Snapshot snapshot);
+
+/* The text of a model's file, or NULL */
+extern char *ra_read_model_file(int32 stream_id, const char *digest, Snapshot snapshot);
 
 /* Alarms of its columns */
 extern List *ra_read_null_alarms(int32 stream_id, Snapshot snapshot);

@@ -3,7 +3,7 @@
  *	  explain_event(): why did this event alert, and that one not?
  *
  * Each rule's condition is taken apart where AND, OR and NOT join it, and each part is evaluated by
- * itself, with the rights of the rule's owner.
+ * itself, with the rights of the rule's owner.  Then come the models, with a row for each input.
  */
 #include "postgres.h"
 
@@ -13,6 +13,8 @@
 #include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
 #include "utils/builtins.h"
+#include "utils/float.h"
+#include "utils/fmgroids.h"
 #include "utils/jsonb.h"
 #include "utils/lsyscache.h"
 
@@ -24,6 +26,7 @@
 #include "rules/condition.h"
 #include "rules/config.h"
 #include "rules/load.h"
+#include "rules/models.h"
 #include "rules/nearest.h"
 #include "rules/recheck.h"
 
@@ -77,6 +80,9 @@ static bool changes(const Part *part, Truth would_be);
 static bool decides(const Part *part);
 static void put_all(const Part *part);
 static void put(const Part *part);
+static void explain_model(const Explanation *explanation, const RaModel *model);
+static void put_numbers(const Explanation *explanation, const RaModel *model, const char *place,
+						const char *text, const char *const *names, const double *numbers);
 
 
 /* explain_event(stream text, event_key text) */
@@ -114,6 +120,8 @@ ra_explain_event(PG_FUNCTION_ARGS)
 			strcmp(explanation.rule->status, "shadow") == 0)
 			explain_rule(&explanation);
 	}
+	for (int m = 0; m < explanation.rs->nmodels; m++)
+		explain_model(&explanation, &explanation.rs->models[m]);
 	table_close(explanation.names.rel, NoLock);
 	PG_RETURN_NULL();
 }
@@ -209,8 +217,7 @@ add_values(Node *node, Part *part)
 	{
 		slot = fs->values;
 		name = part->explanation->names.features[((Param *) node)->paramid - 1].name;
-		for (int f = 0; f < fs->nfeatures && i < 0; f++)
-			i = strcmp(fs->features[f].name, name) == 0 ? f : -1;
+		i = ra_value_index(fs, name);
 	}
 	if (i < 0)
 		return expression_tree_walker(node, add_values, (void *) part);
@@ -306,6 +313,68 @@ put(const Part *part)
 		if (texts[i] != NULL)
 			values[places[i]] = CStringGetTextDatum(texts[i]);
 	}
+	tuplestore_putvalues(explanation->result->setResult, explanation->result->setDesc, values,
+						 nulls);
+}
+
+
+/*
+ * Models
+ */
+
+static void
+explain_model(const Explanation *explanation, const RaModel *model)
+{
+	static const char *const of_model[] = {"probability", "margin", "base"};
+	static const char *const of_input[] = {"value", "contribution", "share"};
+	const RaRuleSet *rs = explanation->rs;
+	uint32		n = ra_model_error(rs, model) == NULL ? model->compiled->ninputs : 0;
+	const RaContribution *all = n > 0 ? ra_model_contributions(rs, model) : NULL;
+	double		margin = model->margins[rs->model_place];
+	double		base = margin;
+	int			level = ra_settings_enter();
+
+	for (uint32 i = 0; i < n; i++)
+		base -= all[i].margin;
+	put_numbers(explanation, model, "model", psprintf("version %d", model->version), of_model,
+				(double[]) {ra_model_says(rs, model), margin, base});
+	for (uint32 i = 0; i < n; i++)
+	{
+		int			input = all[i].input;
+
+		put_numbers(explanation, model, psprintf("input %d", input + 1), model->inputs[input].text,
+					of_input,
+					(double[]) {ra_model_inputs(rs, model)[input], all[i].margin, all[i].share});
+	}
+	ra_settings_leave(level);
+}
+
+/* A row whose "values" are three numbers, or that has the model's error */
+static void
+put_numbers(const Explanation *explanation, const RaModel *model, const char *place,
+			const char *text, const char *const *names, const double *numbers)
+{
+	const char *error = ra_model_error(explanation->rs, model);
+	JsonbParseState *json = NULL;
+	Datum		values[COLUMNS] = {CStringGetTextDatum(model->expr.name),
+	CStringGetTextDatum(place), CStringGetTextDatum(text)};
+	bool		nulls[COLUMNS];
+
+	pushJsonbValue(&json, WJB_BEGIN_OBJECT, NULL);
+	for (int i = 0; i < 3; i++)
+	{
+		ra_json_string(&json, WJB_KEY, names[i]);
+		if (isnan(numbers[i]))
+			ra_json_null(&json);
+		else
+			ra_json_value(&json, Float8GetDatum(numbers[i]), FLOAT8OID, F_FLOAT8OUT, 0);
+	}
+	if (error == NULL)
+		values[4] = JsonbPGetDatum(JsonbValueToJsonb(pushJsonbValue(&json, WJB_END_OBJECT, NULL)));
+	else
+		values[5] = CStringGetTextDatum(error);
+	for (int c = 0; c < COLUMNS; c++)
+		nulls[c] = values[c] == (Datum) 0;
 	tuplestore_putvalues(explanation->result->setResult, explanation->result->setDesc, values,
 						 nulls);
 }

@@ -183,7 +183,7 @@ as_type(const RaExprContext *cxt, Node *expr, Oid wanted)
 	if (type == BOOLOID && wanted == FLOAT8OID)
 	{
 		expr = coerce_to_target_type(cxt->pstate, expr, type, INT4OID, -1, COERCION_EXPLICIT,
-									 COERCE_EXPLICIT_CAST, -1);
+									 COERCE_IMPLICIT_CAST, -1);
 		type = INT4OID;
 	}
 	expr = coerce_to_target_type(cxt->pstate, expr, type, wanted, -1, COERCION_ASSIGNMENT,

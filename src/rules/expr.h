@@ -36,7 +36,7 @@ typedef struct RaFeatureName
 {
 	char	   *name;
 	Oid			type;			/* of the feature's values */
-	int			slot;			/* index in RaRuleSet.features; -1: unusable */
+	int			slot;			/* index in RaFeatureSet.values; -1: unusable */
 	char	   *error;			/* why it is unusable, or NULL */
 	bool		model;			/* no feature, but a model's probability */
 } RaFeatureName;

@@ -32,6 +32,7 @@ typedef struct RaVersion
 	int			review_at;
 	int			deny_at;
 	List	   *features;		/* RaFeatureRows */
+	List	   *models;			/* RaModelRows */
 	List	   *rules;			/* RaRuleRows */
 } RaVersion;
 
@@ -44,5 +45,8 @@ extern RaRuleSet *ra_ruleset_load_version(int32 stream_id, MemoryContext parent,
  * AccessShareLock.  ERROR if the table is gone.
  */
 extern void ra_names_load(const RaStreamRow *stream, List *feature_rows, RaNames *names);
+
+/* NULL: the name is taken, by the active version of that model */
+extern RaFeatureName *ra_names_add_model(RaNames *names, const RaModelRow *row);
 
 #endif							/* RA_LOAD_H */

@@ -45,8 +45,15 @@ extern int	ra_find_measure(RaLoader *loader, int entity, const RaFeatureRow *row
  */
 extern ExprState *ra_compile(RaLoader *loader, Node *expr, RaNature *nature);
 
-/* Let an expression read its features from the rule set's slots */
-extern Node *ra_features_place(RaLoader *loader, Node *expr);
+/* The lookup of the first feature that a parsed expression uses, also in a model; -1: none */
+extern int	ra_first_lookup(const RaLoader *loader, Node *expr);
+
+/* Adds those of all that a compiled one uses, in the rule set's context */
+extern void ra_add_lookups(const RaRuleSet *rs, const ExprState *expr, Bitmapset **lookups);
+
+/* After the features; and after the rules, to find those that models grade or explain */
+extern void ra_load_models(RaLoader *loader, List *rows);
+extern void ra_link_models(RaRuleSet *rs);
 
 /* Something can't be used; what is told is copied */
 extern void ra_add_problem(RaRuleSet *rs, const char *kind, const char *name, const char *error,

@@ -271,7 +271,6 @@ ra_similar_names(const RaNames *names, const char *name, bool with_features)
 void
 ra_names_load(const RaStreamRow *stream, List *feature_rows, RaNames *names)
 {
-	List	   *models;
 	ListCell   *lc;
 
 	names->rel = try_relation_open(stream->relid, AccessShareLock);
@@ -281,8 +280,7 @@ ra_names_load(const RaStreamRow *stream, List *feature_rows, RaNames *names)
 				 errmsg("the table of stream \"%s\" no longer exists", stream->name),
 				 errhint("Forget the stream with risk_alert.unwatch().")));
 	names->event_time = stream->event_time;
-	models = ra_read_models(stream->stream_id, NULL, false);
-	names->nfeatures = list_length(feature_rows) + list_length(models);
+	names->nfeatures = list_length(feature_rows);
 	names->features = palloc0(Max(names->nfeatures, 1) * sizeof(RaFeatureName));
 	foreach(lc, feature_rows)
 	{
@@ -293,14 +291,16 @@ ra_names_load(const RaStreamRow *stream, List *feature_rows, RaNames *names)
 		name->type = row->result_type;
 		name->slot = foreach_current_index(lc);
 	}
-	foreach(lc, models)
-	{
-		RaFeatureName *name = &names->features[list_length(feature_rows) +
-											   foreach_current_index(lc)];
+	foreach(lc, ra_read_models(stream->stream_id, NULL))
+		(void) ra_names_add_model(names, lfirst(lc));
+}
 
-		name->name = ((RaModelRow *) lfirst(lc))->name;
-		name->type = FLOAT8OID;
-		name->slot = -1;
-		name->model = true;
-	}
+RaFeatureName *
+ra_names_add_model(RaNames *names, const RaModelRow *row)
+{
+	if (ra_feature_by_name(names, row->name) >= 0)
+		return NULL;
+	names->features = repalloc(names->features, (names->nfeatures + 1) * sizeof(RaFeatureName));
+	names->features[names->nfeatures] = (RaFeatureName) {row->name, FLOAT8OID, -1, NULL, true};
+	return &names->features[names->nfeatures++];
 }

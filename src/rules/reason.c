@@ -88,13 +88,6 @@ ra_reason_parse(const RaNames *names, const char *text, Oid owner)
 			if (ra_trust_needed(owner))
 				ra_trust_shown(cxt.pstate, TupleDescAttr(desc, piece->attno - 1)->atttypid, p - text);
 		}
-		else if (names->features[piece->feature].model)
-			ereport(ERROR,
-					(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-					 errmsg("a reason cannot name model \"%s\"",
-							names->features[piece->feature].name),
-					 errhint("What a model says stands among an alert's features."),
-					 reason_position(&cxt, p)));
 		else if (names->features[piece->feature].error != NULL)
 			ereport(ERROR,
 					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),

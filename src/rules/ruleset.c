@@ -10,7 +10,7 @@
  *	  entities (one per set of columns), measures (one per value, filter and
  *	  owner, shared by all functions and windows over it) and look-ups (one per
  *	  entity and list of the event's columns).
- * 3. Parse each rule's condition and reason against columns and features.
+ * 3. Parse the inputs of each model (models.c), then each rule's condition and reason.
  * 4. Compile: plan, turn features' Params into Vars of the outer slot, and
  *	  prepare for execution in an EState of the rule set's own.
  *
@@ -64,6 +64,7 @@ static bool load_stream(RaLoader *loader);
 static char *find_stream_columns(RaLoader *loader);
 static void load_features(RaLoader *loader, List *rows);
 static void load_feature(void *arg);
+static void make_values_slot(RaRuleSet *rs);
 static void load_rules(RaLoader *loader, List *rows);
 static void load_rule(void *arg);
 static void load_null_alarms(RaRuleSet *rs, List *rows);
@@ -152,9 +153,12 @@ load(int32 stream_id, MemoryContext parent, RaUses *uses, const RaVersion *versi
 	{
 		load_features(&loader, version != NULL ? version->features :
 					  ra_read_features(stream_id, loader.snapshot));
-		ra_models_load(&loader);
+		ra_load_models(&loader, version != NULL ? version->models :
+					   ra_read_models(stream_id, loader.snapshot));
+		make_values_slot(rs);
 		load_rules(&loader, version != NULL ? version->rules :
 				   ra_read_rules(stream_id, loader.snapshot));
+		ra_link_models(rs);
 		finish_entities(&loader);
 
 		rs->fs.ncaptured = bms_num_members(loader.captured);
@@ -338,8 +342,6 @@ load_features(RaLoader *loader, List *rows)
 {
 	RaRuleSet  *rs = loader->rs;
 	int			n = list_length(rows);
-	TupleDesc	desc;
-	MemoryContext old;
 	ListCell   *lc;
 
 	loader->names.nfeatures = 0;	/* features can't use features */
@@ -391,11 +393,19 @@ load_features(RaLoader *loader, List *rows)
 		name->slot = rs->fs.nfeatures;
 		rs->fs.features[rs->fs.nfeatures++] = draft->feature;
 	}
+}
 
-	old = MemoryContextSwitchTo(rs->fs.cxt);
-	desc = CreateTemplateTupleDesc(rs->fs.nfeatures);
+static void
+make_values_slot(RaRuleSet *rs)
+{
+	MemoryContext old = MemoryContextSwitchTo(rs->fs.cxt);
+	TupleDesc	desc = CreateTemplateTupleDesc(rs->fs.nfeatures + rs->nmodels);
+
 	for (int i = 0; i < rs->fs.nfeatures; i++)
 		TupleDescInitEntry(desc, i + 1, rs->fs.features[i].name, rs->fs.features[i].result_type, -1,
+						   0);
+	for (int m = 0; m < rs->nmodels; m++)
+		TupleDescInitEntry(desc, rs->fs.nfeatures + m + 1, rs->models[m].expr.name, FLOAT8OID, -1,
 						   0);
 	rs->fs.values = MakeSingleTupleTableSlot(desc, &TTSOpsVirtual);
 	rs->fs.econtext->ecxt_outertuple = rs->fs.values;
@@ -751,7 +761,6 @@ load_rule(void *arg)
 	Node	   *condition;
 	List	   *pieces;
 	Bitmapset  *columns;
-	int			feature;
 	MemoryContext old;
 	ListCell   *lc;
 
@@ -779,37 +788,22 @@ load_rule(void *arg)
 		}
 		else if (piece->feature >= 0)
 		{
-			int			slot = names->features[piece->feature].slot;
-
-			part->column = -(slot + 1);
-			output = rs->fs.features[slot].result_output;
+			part->column = -(names->features[piece->feature].slot + 1);
+			getTypeOutputInfo(names->features[piece->feature].type, &output, &varlena);
 		}
 		if (OidIsValid(output))
 			fmgr_info_cxt(output, &part->output, rs->fs.cxt);
 	}
 	draft->rule.shown = ra_shown_prepare(rs, names, condition, &draft->rule);
 
-	feature = ra_expr_first_feature(condition);
-	draft->rule.graded = ra_model_grading(rs, names, condition);
-	if (feature >= 0 && names->features[feature].model)
-		draft->rule.lookup = ra_model_by_name(rs, names->features[feature].name)->lookup;
-	else if (feature >= 0)
-		draft->rule.lookup = rs->fs.features[names->features[feature].slot].lookup;
+	draft->rule.lookup = ra_first_lookup(loader, condition);
 	/* what is suspended perhaps for not ending isn't evaluated here either */
 	if (!row->suspended || loader->uses != NULL)
 	{
-		Bitmapset  *used = NULL;
-		int			i = -1;
-
 		draft->rule.condition = ra_compile(loader, condition, &rs->nature);
-		pull_varattnos((Node *) draft->rule.condition->expr, OUTER_VAR, &used);
+		ra_add_lookups(rs, draft->rule.condition, &draft->rule.lookups);
 		old = MemoryContextSwitchTo(rs->fs.cxt);
-		while ((i = bms_next_member(used, i)) >= 0)
-		{
-			int			slot = i + FirstLowInvalidHeapAttributeNumber - 1;
-
-			draft->rule.lookups = bms_add_member(draft->rule.lookups, rs->fs.features[slot].lookup);
-		}
+		draft->rule.models = ra_models_used(rs, draft->rule.condition);
 		draft->rule.guard = ra_guard_find(draft->rule.condition->expr);
 		MemoryContextSwitchTo(old);
 	}

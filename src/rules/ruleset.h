@@ -55,7 +55,9 @@ typedef struct RaRule
 	int			nreason;
 	RaReasonPart *reason;
 	struct RaShown *shown;		/* how it shows computed fractions, or NULL; see shown.c */
-	struct RaModel *graded;		/* its points are for certainty: this one's probability counts */
+	Bitmapset  *models;			/* that the condition uses */
+	struct RaModel *graded;		/* that of its name: points are times its probability; or NULL */
+	struct RaModel *explained;	/* whose inputs the reason names, or NULL */
 	int			worth;			/* points for the event at hand */
 	int			lookup;			/* of the first feature used; -1: none */
 	Bitmapset  *lookups;		/* of all that the condition uses */
@@ -83,7 +85,7 @@ typedef struct RaRule
 /* What keeps a feature or a rule from being used */
 typedef struct RaProblem
 {
-	const char *kind;			/* "feature" or "rule" */
+	const char *kind;			/* "feature", "model" or "rule" */
 	char	   *name;
 	char	   *error;
 	int			errcode;		/* what those see of it who may not see values */
@@ -114,7 +116,9 @@ typedef struct RaRuleSet
 	uint64		decided_events; /* those that another process has scored, since then */
 
 	int			nmodels;
-	struct RaModel **models;
+	struct RaModel *models;
+	int			model_place;	/* of the event at hand, see models.h */
+	bool		model_failed;	/* for that event: one that rules may use */
 
 	int			nnull_alarms;
 	RaNullAlarm *null_alarms;

@@ -48,6 +48,9 @@
 /* Bytes of a value that a reason shows at most */
 #define REASON_VALUE_MAX 200
 
+/* Inputs of a model that a reason names at most */
+#define REASON_INPUTS 3
+
 /* Bytes of a text that the features' snapshot keeps at most: jsonb has room for 256 MB */
 #define FEATURE_TEXT_MAX (1024 * 1024)
 
@@ -64,6 +67,7 @@ static void note_fired(RaRuleSet *rs, RaScore *result, int i);
 static void note_failed(const RaRuleSet *rs, RaScore *result, const RaFailure *failure);
 static bool rule_evaluate(RaRuleSet *rs, RaRule *rule);
 static void rule_failed(RaRuleSet *rs, RaRule *rule, const RaFailure *failure);
+static void name_inputs(const RaRuleSet *rs, const RaRule *rule, StringInfo text);
 static char *short_entity(const char *entity, int len);
 
 /* The first rule of the set with at least this index, or -1 */
@@ -88,10 +92,21 @@ next_candidate(const uint64 *candidates, int nwords, int i)
 void
 ra_score_rules(RaRuleSet *rs, RaScore *result)
 {
+	if (rs->nmodels > 0)
+	{
+		ra_models_take(rs, 0);
+		ra_models_predict(rs, 1);
+		ra_models_store(rs, 0);
+	}
+	ra_score_predicted(rs, result);
+}
+
+void
+ra_score_predicted(RaRuleSet *rs, RaScore *result)
+{
 	MemoryContext cxt = CurrentMemoryContext;
 	volatile bool done = false;
 
-	ra_models_next(rs);
 	result->total = 0;
 	result->nfired = result->nshadow = 0;
 	result->lead = -1;
@@ -107,6 +122,9 @@ ra_score_rules(RaRuleSet *rs, RaScore *result)
 		{
 			if (result->candidates == NULL)
 				result->candidates = ra_guard_candidates(rs, &result->nwords);
+			/* guards take a model that has failed for NULL, but its rules have to fail */
+			if (rs->model_failed)
+				result->candidates = ra_guard_all(rs, &result->nwords);
 			evaluate_rules(rs, result);
 			done = true;
 		}
@@ -273,12 +291,14 @@ rule_evaluate(RaRuleSet *rs, RaRule *rule)
 	Datum		d;
 
 	ra_evaluation_begin(&rs->fs, &rule->expr);
+	if (unlikely(rs->model_failed))
+		ra_models_require(rs, rule->models);
 	d = ExecEvalExprSwitchContext(rule->condition, rs->fs.econtext, &isnull);
 	ra_evaluation_end();
 	rule->worth = rule->points;
-	if (rule->graded != NULL && rule->graded->known && !isnull)
+	if (rule->graded != NULL && !isnull)
 	{
-		rule->worth = (int) rint(rule->points * rule->graded->latest.probability);
+		rule->worth = (int) rint(rule->points * ra_model_says(rs, rule->graded));
 		return DatumGetBool(d) && rule->worth != 0;
 	}
 	return !isnull && DatumGetBool(d);
@@ -361,8 +381,8 @@ ra_score_reasons(RaRuleSet *rs, const RaScore *score, bool plain)
 				ra_clip(&text, value, REASON_VALUE_MAX);
 			}
 		}
-		if (rule->graded != NULL && rule->graded->known && !plain)
-			ra_model_explain(rule->graded, rule->worth, &text);
+		if (rule->explained != NULL && rule->worth > 0)
+			name_inputs(rs, rule, &text);
 		pushJsonbValue(&json, WJB_BEGIN_OBJECT, NULL);
 		ra_json_string(&json, WJB_KEY, "rule");
 		ra_json_string(&json, WJB_VALUE, rule->expr.name);
@@ -378,6 +398,25 @@ ra_score_reasons(RaRuleSet *rs, const RaScore *score, bool plain)
 		pushJsonbValue(&json, WJB_END_OBJECT, NULL);
 	}
 	return JsonbValueToJsonb(pushJsonbValue(&json, WJB_END_ARRAY, NULL));
+}
+
+/* ": amount +31, card_tx_1h +12": the rule's points, shared among what has raised the margin */
+static void
+name_inputs(const RaRuleSet *rs, const RaRule *rule, StringInfo text)
+{
+	const RaModel *model = rule->explained;
+	const RaContribution *most = ra_model_contributions(rs, model);
+
+	for (uint32 i = 0; i < Min(model->compiled->ninputs, REASON_INPUTS); i++)
+	{
+		int			points = (int) rint(rule->worth * most[i].share);
+
+		if (points == 0)
+			break;
+		appendStringInfoString(text, i == 0 ? ": " : ", ");
+		ra_clip(text, model->inputs[most[i].input].text, REASON_VALUE_MAX);
+		appendStringInfo(text, " +%d", points);
+	}
 }
 
 Jsonb *
@@ -400,13 +439,14 @@ ra_score_features(RaRuleSet *rs, bool plain)
 	}
 	for (f = 0; f < rs->nmodels && !plain; f++)
 	{
-		const RaModel *model = rs->models[f];
+		const RaModel *model = &rs->models[f];
 
-		if (!model->known)
-			continue;
-		ra_json_string(&json, WJB_KEY, model->name);
-		ra_json_value(&json, Float8GetDatum(model->latest.probability), FLOAT8OID, F_FLOAT8OUT,
-					  0);
+		ra_json_string(&json, WJB_KEY, model->expr.name);
+		if (ra_model_error(rs, model) != NULL)
+			ra_json_null(&json);
+		else
+			ra_json_value(&json, Float8GetDatum(ra_model_says(rs, model)), FLOAT8OID, F_FLOAT8OUT,
+						  0);
 	}
 	return JsonbValueToJsonb(pushJsonbValue(&json, WJB_END_OBJECT, NULL));
 }

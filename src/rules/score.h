@@ -42,10 +42,13 @@ extern const char *const ra_decision_names[];
 extern const char *const ra_severity_names[];
 
 /*
- * Evaluate the rules; row and features must be stored, and a trial (features/trial.h) under
- * way.  A rule that fails does not fire.
+ * Evaluate models and rules; row and features must be stored, and a trial (features/trial.h)
+ * under way.  A rule that fails does not fire.
  */
 extern void ra_score_rules(RaRuleSet *rs, RaScore *result);
+
+/* The same when ra_models_store() has been called for the event */
+extern void ra_score_predicted(RaRuleSet *rs, RaScore *result);
 
 /* Another process has scored an event, for which the rules of these numbers fired: count that */
 extern void ra_score_count(RaRuleSet *rs, int nfired, const int32 *fired);

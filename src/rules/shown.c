@@ -77,7 +77,8 @@ ra_shown_prepare(const RaRuleSet *rs, const RaNames *names, Node *condition, con
 		int			column = rule->reason[p].column;
 
 		if (column < 0)
-			add_operand(&search, column, rs->fs.features[-column - 1].result_type, 0);
+			add_operand(&search, column,
+						TupleDescAttr(rs->fs.values->tts_tupleDescriptor, -column - 1)->atttypid, 0);
 	}
 	foreach(lc, search.operands)
 		any |= ((Operand *) lfirst(lc))->computed;
@@ -119,7 +120,7 @@ find_operands(Node *node, Search *search)
 	}
 	else if (IsA(node, Var))
 		add_operand(search, ((Var *) node)->varattno, ((Var *) node)->vartype, 0);
-	else if (IsA(node, Param) && !search->names->features[((Param *) node)->paramid - 1].model)
+	else if (IsA(node, Param))
 		add_operand(search,
 					-(search->names->features[((Param *) node)->paramid - 1].slot + 1),
 					((Param *) node)->paramtype, 0);
@@ -145,6 +146,8 @@ add_operand(Search *search, int column, Oid type, Datum constant)
 	operand->type = type;
 	if (column == 0)
 		operand->constant = as_numeric(constant, type);
+	else if (-column > search->rs->fs.nfeatures)
+		operand->computed = true;	/* a model's probability */
 	else if (column < 0)
 	{
 		RaAggregateFunction function = search->rs->fs.features[-column - 1].function;

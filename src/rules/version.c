@@ -44,6 +44,19 @@ static const char features_query[] =
 " ORDER BY p.name <> f.name, p.name LIMIT 1) now ON true"
 " WHERE v.stream_id = $1 AND v.version = $2 ORDER BY f.name";
 
+/* A row for each input */
+static const char models_query[] =
+"SELECT i.n = 1, i.input, m.name, m.version, m.digest,"
+" (SELECT p.owner::pg_catalog.oid FROM risk_alert.model p WHERE p.stream_id = v.stream_id"
+" AND p.status <> 'retired' AND p.name = m.name AND p.inputs = m.inputs ORDER BY p.status LIMIT 1),"
+" EXISTS (SELECT FROM risk_alert.model_file f"
+" WHERE f.stream_id = v.stream_id AND f.digest = m.digest)"
+" FROM risk_alert.rule_set v"
+" CROSS JOIN LATERAL pg_catalog.jsonb_to_recordset(v.definition -> 'models') m"
+" (name pg_catalog.name, version int, status text, inputs text[], digest text)"
+" CROSS JOIN LATERAL pg_catalog.unnest(m.inputs) WITH ORDINALITY i (input, n)"
+" WHERE v.stream_id = $1 AND v.version = $2 ORDER BY m.name, m.status, i.n";
+
 /* Rules fire in the order of their numbers.  What a reason says does not matter here. */
 static const char rules_query[] =
 "SELECT COALESCE(same.rule_id,"
@@ -61,6 +74,7 @@ static const char rules_query[] =
 " WHERE v.stream_id = $1 AND v.version = $2 AND r.status IN ('active', 'shadow') ORDER BY 1";
 
 static void read_version(const RaRuleSet *present, RaVersion *version);
+static void read_models(const RaRuleSet *present, RaVersion *version, Oid user);
 static void query(const RaRuleSet *present, const RaVersion *version, const char *sql);
 static char *text_at(uint64 row, int column);
 static Datum value_at(uint64 row, int column);
@@ -168,6 +182,11 @@ read_version(const RaRuleSet *present, RaVersion *version)
 	}
 	MemoryContextSwitchTo(spi);
 
+	query(present, version, models_query);
+	spi = MemoryContextSwitchTo(caller);
+	read_models(present, version, user);
+	MemoryContextSwitchTo(spi);
+
 	query(present, version, rules_query);
 	spi = MemoryContextSwitchTo(caller);
 	for (uint64 i = 0; i < SPI_processed; i++)
@@ -196,6 +215,33 @@ read_version(const RaRuleSet *present, RaVersion *version)
 	MemoryContextSwitchTo(spi);
 	SPI_finish();
 	ra_unbecome(&identity);
+}
+
+static void
+read_models(const RaRuleSet *present, RaVersion *version, Oid user)
+{
+	RaModelRow *row = NULL;
+
+	for (uint64 i = 0; i < SPI_processed; i++)
+	{
+		if (row == NULL || DatumGetBool(value_at(i, 1)))
+		{
+			row = palloc0(sizeof(RaModelRow));
+			row->name = text_at(i, 3);
+			row->version = DatumGetInt32(value_at(i, 4));
+			row->digest = text_at(i, 5);
+			row->owner = owner_at(i, 6, user);
+			version->models = lappend(version->models, row);
+		}
+		if (!DatumGetBool(value_at(i, 7)))
+			ereport(ERROR,
+					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					 errmsg("version " INT64_FORMAT " of stream \"%s\" cannot be used",
+							version->number, present->fs.name),
+					 errdetail("Version %d of model \"%s\" was dropped.", row->version,
+							   row->name)));
+		row->inputs = lappend(row->inputs, text_at(i, 2));
+	}
 }
 
 static void

@@ -4,7 +4,8 @@
  *
  * First every event is identified: who its entities are, and what it counts for in their
  * windows.  Then the windows are brought up to date with all events of the batch, and each
- * inserted row is scored as of its own time.
+ * inserted row is scored as of its own time.  Models are faster with many events at once: where
+ * there are any, events wait with their features until a group is complete.
  *
  * Of the events that pass, a sample is reviewed like alerts (set_audit_sample()).  A hash of the
  * key chooses it, so another worker or node chooses the same.  One that screen() has let pass is
@@ -21,17 +22,32 @@
 #include "capture/capture.h"
 #include "features/trial.h"
 #include "rules/guard.h"
+#include "rules/models.h"
 #include "alerts/alert.h"
 #include "worker/batch.h"
 #include "worker/failure.h"
+
+/* A group whose features take so much memory is complete */
+#define GROUP_BYTES ((Size) 1 << 20)
+
+/* Events whose features are known; these are in event_cxt */
+typedef struct EventGroup
+{
+	int			n;
+	RaBatchEvent *events[RA_MODEL_BATCH];
+	Datum	   *values[RA_MODEL_BATCH];
+	bool	   *nulls[RA_MODEL_BATCH];
+} EventGroup;
 
 static MemoryContext event_cxt;
 
 static int	write_alerts(void);
 static void note_scored(RaStream *stream, const RaBatchEvent *event);
 static bool note_verdict(RaStream *stream, const RaBatchEvent *event);
-static void score_event(RaStream *stream, RaBatchEvent *event, Snapshot snapshot,
-						RaFeatureResult *results, RaScore *score);
+static bool add_event(RaStream *stream, EventGroup *group, RaBatchEvent *event, Snapshot snapshot,
+					  RaFeatureResult *results);
+static void score_group(RaStream *stream, EventGroup *group, RaScore *score);
+static void score_event(RaStream *stream, const RaBatchEvent *event, RaScore *score);
 static void draft_alert(RaStream *stream, const RaRow *row, const RaScore *score);
 static bool is_sampled(const RaRuleSet *rs, const RaRow *row);
 static void draft_sample(RaStream *stream, const RaRow *row, RaScore *score);
@@ -66,6 +82,7 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 	RaFeatureResult *results;
 	RaTrial		trial;
 	RaScore		score;
+	EventGroup	group;
 	int			alerts = 0;
 	int			e;
 
@@ -81,6 +98,7 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 
 	results = ra_feature_results(&rs->fs);
 	score.fired = palloc(Max(rs->nrules, 1) * sizeof(int));
+	group.n = 0;
 	ra_trial_begin(&trial);
 	for (e = 0; e < stream->feed.nevents; e++)
 	{
@@ -95,7 +113,9 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 			continue;
 		}
 		ra_apply_prefetch(&stream->feed, e);
-		score_event(stream, &stream->feed.events[e], snapshot, results, &score);
+		if (!add_event(stream, &group, &stream->feed.events[e], snapshot, results))
+			continue;
+		score_group(stream, &group, &score);
 		if (ra_alert_many())
 		{
 			ra_trial_end(&trial);
@@ -103,6 +123,8 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 			ra_trial_begin(&trial);
 		}
 	}
+	if (group.n > 0)
+		score_group(stream, &group, &score);
 	ra_trial_end(&trial);
 	ra_guard_settle(rs);
 	return alerts + write_alerts();
@@ -165,26 +187,72 @@ note_verdict(RaStream *stream, const RaBatchEvent *event)
 	return verdict->alert == RA_VERDICT_RAISED || verdict->alert == RA_VERDICT_FOLDED;
 }
 
-static void
-score_event(RaStream *stream, RaBatchEvent *event, Snapshot snapshot, RaFeatureResult *results,
-			RaScore *score)
+/* Is the group complete now? */
+static bool
+add_event(RaStream *stream, EventGroup *group, RaBatchEvent *event, Snapshot snapshot,
+		  RaFeatureResult *results)
 {
 	RaRuleSet  *rs = stream->rs;
+	Size		n = rs->fs.nfeatures;
+	int			place = group->n++;
 	MemoryContext old;
 
-	MemoryContextReset(event_cxt);
+	if (place == 0)
+		MemoryContextReset(event_cxt);
 	old = MemoryContextSwitchTo(event_cxt);
 	ResetExprContext(rs->fs.econtext);
 	ra_row_store(&rs->fs, &event->row);
 	ra_apply_features(&stream->feed, event, snapshot, results);
-	ra_score_rules(rs, score);
+	group->events[place] = event;
+	if (rs->nmodels > 0)
+	{
+		ra_models_take(rs, place);
+		group->values[place] = memcpy(palloc(n * sizeof(Datum)), rs->fs.values->tts_values,
+									  n * sizeof(Datum));
+		group->nulls[place] = memcpy(palloc(n), rs->fs.values->tts_isnull, n);
+	}
+	MemoryContextSwitchTo(old);
+	return rs->nmodels == 0 || group->n == RA_MODEL_BATCH ||
+		MemoryContextMemAllocated(event_cxt, true) > GROUP_BYTES;
+}
+
+static void
+score_group(RaStream *stream, EventGroup *group, RaScore *score)
+{
+	RaRuleSet  *rs = stream->rs;
+	Size		n = rs->fs.nfeatures;
+	MemoryContext old = MemoryContextSwitchTo(event_cxt);
+
+	ra_models_predict(rs, group->n);
+	for (int place = 0; place < group->n; place++)
+	{
+		if (rs->nmodels > 0)
+		{
+			CHECK_FOR_INTERRUPTS();
+			ResetExprContext(rs->fs.econtext);
+			ra_row_store(&rs->fs, &group->events[place]->row);
+			memcpy(rs->fs.values->tts_values, group->values[place], n * sizeof(Datum));
+			memcpy(rs->fs.values->tts_isnull, group->nulls[place], n);
+			ra_models_store(rs, place);
+		}
+		score_event(stream, group->events[place], score);
+	}
+	group->n = 0;
+	MemoryContextSwitchTo(old);
+}
+
+static void
+score_event(RaStream *stream, const RaBatchEvent *event, RaScore *score)
+{
+	RaRuleSet  *rs = stream->rs;
+
+	ra_score_predicted(rs, score);
 	note_scored(stream, event);
 	if (score->decision != RA_APPROVE && score->lead >= 0 && event->verdict == NULL)
 		draft_alert(stream, &event->row, score);
 	else if ((score->decision == RA_APPROVE || event->verdict != NULL) &&
 			 is_sampled(rs, &event->row))
 		draft_sample(stream, &event->row, score);
-	MemoryContextSwitchTo(old);
 }
 
 /* A trial must be under way.  The choice can be told in SQL: see doc/quality.md */

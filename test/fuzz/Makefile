@@ -4,7 +4,7 @@
 #	make -C test/fuzz check RUNS=10000000	more of them
 #
 # build/corpus/<target> keeps what was found; corpus/<target>, if it exists,
-# holds seeds.
+# holds seeds.  Those of model files are in ../models.
 
 srcdir := ../../src/core
 out := build
@@ -13,11 +13,11 @@ FUZZ_CC = $(if $(filter command% environment%,$(origin CC)),$(CC),clang)
 FUZZ_CFLAGS = -std=c11 -Wall -Wextra -Werror -fsanitize=fuzzer,address,undefined \
 	-fno-sanitize-recover=all -g -O1
 
-targets = fuzz_decimal fuzz_window fuzz_trees
+targets = fuzz_decimal fuzz_window fuzz_model
 
 fuzz_decimal_srcs = $(srcdir)/decimal.c
 fuzz_window_srcs = $(wildcard $(srcdir)/window*.c)
-fuzz_trees_srcs = $(srcdir)/trees.c
+fuzz_model_srcs = $(wildcard $(srcdir)/model*.c $(srcdir)/trees*.c) $(srcdir)/json.c
 
 # At most so many runs, and seconds, of each
 RUNS = 200000
@@ -30,6 +30,7 @@ check: $(targets:%=$(out)/%)
 		echo "# $$target"; \
 		mkdir -p $(out)/corpus/$$target; \
 		seeds=; if [ -d corpus/$$target ]; then seeds=corpus/$$target; fi; \
+		if [ $$target = fuzz_model ]; then seeds="-max_len=8192 -timeout=10 ../models"; fi; \
 		$(out)/$$target -runs=$(RUNS) -max_total_time=$(SECONDS) -max_len=2048 \
 			-artifact_prefix=$(out)/ -verbosity=0 -print_final_stats=1 \
 			$(out)/corpus/$$target $$seeds; \

@@ -13,8 +13,7 @@ use Test::More;
 
 # A role may call a helper if something that the table gives it calls that with the caller's rights.
 # These are the others:
-# check_feature() and backtests of earlier rules call them, or conditions with their owner's rights
-my @backtest = qw(_aggregate_parts _feature_check _model);
+my @backtest = qw(_aggregate_parts _feature_check);	# check_feature() and backtests of earlier rules call them
 my %helpers = (
 	# Recovery, the Paxos register, nodes that catch up (src/cluster/) and run_once() call them on
 	# other nodes, as a member of that role.

@@ -1,6 +1,6 @@
 /*
  * test_trees.c
- *	  Tests of src/core/trees.c: random trees give what a plain walk over their nodes gives, to the
+ *	  Tests of src/core/trees*.c: random trees give what a plain walk over their nodes gives, to the
  *	  last bit; contributions are those that their definition gives; damaged trees are refused.
  */
 #include <math.h>
@@ -14,10 +14,11 @@
 #include <cmocka.h>
 
 #include "../../src/core/trees.h"
+#include "pool.h"
 
 #define MAX_NODES 600
 #define MAX_TREES 40
-#define INPUTS 5
+#define INPUTS 10
 
 typedef struct Tree
 {
@@ -49,9 +50,9 @@ draw_node(Tree *tree, uint32_t depth, float cover)
 	uint32_t	at = tree->n++;
 	float		part = cover * (float) (draw(9) + 1) / 10;
 
-	tree->nodes[at] = (RaTreeNode) {-1, -1, draw(INPUTS), draw_value() / 1000, cover,
-		draw(2) == 0};
-	if (depth > 0 && draw(8) > 0 && tree->n < MAX_NODES - 2)
+	tree->nodes[at] = (RaTreeNode) {-1, -1, (int32_t) draw(INPUTS), draw_value() / 1000, cover,
+		draw(2) == 0, false};
+	if (depth > 0 && draw(8) > 0 && tree->n < MAX_NODES - 30)
 	{
 		int32_t		first = draw_node(tree, depth - 1, part);
 		int32_t		second = draw_node(tree, depth - 1, cover - part);
@@ -64,33 +65,46 @@ draw_node(Tree *tree, uint32_t depth, float cover)
 }
 
 static RaTrees *
-make(uint32_t n, float base)
+make(uint32_t n, uint32_t depth, RaArithmetic arithmetic)
 {
-	uint64_t	nnodes = 0;
+	RaTree		all[MAX_TREES];
+	const char *fault;
+	size_t		size;
 	RaTrees    *t;
-	uint32_t	work[2 * MAX_NODES];
 
 	for (uint32_t i = 0; i < n; i++)
-		nnodes += trees[i].n;
-	t = ra_trees_init(malloc(ra_trees_size(INPUTS, n, nnodes)), INPUTS, n, nnodes, base);
-	for (uint32_t i = 0; i < n; i++)
-		assert_int_equal(ra_trees_add(t, trees[i].nodes, trees[i].n, work), RA_TREES_OK);
+	{
+		trees[i].n = 0;
+		draw_node(&trees[i], depth - draw(3), 1000);
+		all[i] = (RaTree) {trees[i].n, trees[i].nodes};
+	}
+	pool_reset(SIZE_MAX);
+	t = ra_trees_build(&(RaForest) {INPUTS, n, all, arithmetic, 0.25, 0}, pool_allocate, &size,
+					   &fault);
+	assert_non_null(t);
 	return t;
 }
 
-static bool
-goes_left(const RaTreeNode *node, const float *inputs)
+static void
+draw_inputs(double *inputs)
 {
-	float		x = inputs[node->input];
+	for (int i = 0; i < INPUTS; i++)
+		inputs[i] = draw(4) == 0 ? (double) NAN : draw_value();
+}
+
+static bool
+goes_left(const RaTreeNode *node, const double *inputs)
+{
+	double		x = inputs[node->input];
 
 	return isnan(x) ? node->missing_left : x < node->value;
 }
 
-/* Adds in a float of its own, whatever the compiler would like to keep */
-static float
-walk(uint32_t n, const float *inputs, float base)
+static double
+walk(uint32_t n, const double *inputs, RaArithmetic arithmetic)
 {
-	volatile float margin = base;
+	volatile float in_floats = 0.25f;
+	double		in_doubles = 0.25;
 
 	for (uint32_t i = 0; i < n; i++)
 	{
@@ -98,49 +112,48 @@ walk(uint32_t n, const float *inputs, float base)
 
 		while (node->left >= 0)
 			node = &trees[i].nodes[goes_left(node, inputs) ? node->left : node->right];
-		margin = margin + node->value;
+		in_floats = in_floats + (float) node->value;
+		in_doubles += node->value;
 	}
-	return margin;
+	return arithmetic == RA_TREES_FLOATS ? in_floats : in_doubles;
 }
 
+/* One by one, and in batches with and without vector instructions */
 static void
 margins_are_exact(void **state)
 {
 	(void) state;
-	for (uint32_t seed = 1; seed <= 200; seed++)
+	for (uint32_t seed = 1; seed <= 400; seed++)
 	{
+		RaArithmetic arithmetic = seed % 2 ? RA_TREES_FLOATS : RA_TREES_DOUBLES;
 		uint32_t	n = seed % (MAX_TREES + 1);
-		float		rows[50][2 * INPUTS];
-		float		expected[50];
-		float		margins[50];
+		uint32_t	nrows = seed % 3 ? RA_TREES_BATCH : 1 + seed % RA_TREES_BATCH;
+		double		rows[RA_TREES_BATCH * INPUTS];
+		double		expected[RA_TREES_BATCH];
 		RaTrees    *t;
 
 		random_state = seed;
-		for (uint32_t i = 0; i < n; i++)
+		t = make(n, 2 + draw(8), arithmetic);
+		for (size_t k = 0; k < nrows; k++)
 		{
-			trees[i].n = 0;
-			draw_node(&trees[i], draw(9), 1000);
+			draw_inputs(rows + k * INPUTS);
+			expected[k] = walk(n, rows + k * INPUTS, arithmetic);
+			assert_true(ra_trees_margin(t, rows + k * INPUTS) == expected[k]);
 		}
-		t = make(n, 0.25f);
-		for (int k = 0; k < 50; k++)
+		for (int vectors = 0; vectors < 2; vectors++)
 		{
-			float		inputs[INPUTS];
+			double		margins[RA_TREES_BATCH] = {0};
 
-			for (int i = 0; i < INPUTS; i++)
-				inputs[i] = draw(4) == 0 ? (float) NAN : draw_value();
-			assert_true(ra_trees_row(t, inputs, rows[k]));
-			expected[k] = walk(n, inputs, 0.25f);
-			assert_true(ra_trees_margin(t, rows[k]) == expected[k]);
+			ra_trees_margins(t, rows, nrows, margins, pool_allocate(ra_trees_work_size(t)),
+							 vectors);
+			assert_memory_equal(margins, expected, nrows * sizeof(double));
 		}
-		ra_trees_margins(t, &rows[0][0], 50, margins);
-		assert_memory_equal(margins, expected, sizeof(expected));
-		free(t);
 	}
 }
 
 /* What a tree says if only some inputs are known: others go both ways, as the training data did */
 static double
-expected_value(const Tree *tree, const RaTreeNode *node, const float *inputs, unsigned known)
+expected_value(const Tree *tree, const RaTreeNode *node, const double *inputs, unsigned known)
 {
 	const RaTreeNode *left;
 	const RaTreeNode *right;
@@ -155,18 +168,20 @@ expected_value(const Tree *tree, const RaTreeNode *node, const float *inputs, un
 			right->cover * expected_value(tree, right, inputs, known)) / node->cover;
 }
 
-/* Shapley's formula, over all sets of other inputs */
+/* Shapley's formula, over all sets of other inputs; values: of each set */
 static double
-shapley(const Tree *tree, const float *inputs, int input)
+shapley(const double *values, int input)
 {
-	static const double weights[INPUTS] = {1 / 5.0, 1 / 20.0, 1 / 30.0, 1 / 20.0, 1 / 5.0};
 	double		sum = 0;
 
 	for (unsigned known = 0; known < 1U << INPUTS; known++)
+	{
+		int			n = __builtin_popcount(known);
+
 		if (!(known & 1U << input))
-			sum += weights[__builtin_popcount(known)] *
-				(expected_value(tree, tree->nodes, inputs, known | 1U << input) -
-				 expected_value(tree, tree->nodes, inputs, known));
+			sum += tgamma(n + 1) * tgamma(INPUTS - n) / tgamma(INPUTS + 1) *
+				(values[known | 1U << input] - values[known]);
+	}
 	return sum;
 }
 
@@ -174,89 +189,102 @@ static void
 contributions_are_shapley_values(void **state)
 {
 	(void) state;
-	for (uint32_t seed = 1; seed <= 100; seed++)
+	for (uint32_t seed = 1; seed <= 60; seed++)
 	{
-		float		inputs[INPUTS];
-		float		row[2 * INPUTS];
-		double		contributions[INPUTS + 1];
-		double		sum = 0;
-		RaTrees    *t;
-		void	   *work;
+		double		inputs[INPUTS];
+		double		contributions[INPUTS];
+		double		values[1U << INPUTS] = {0};
 
 		random_state = seed;
-		for (int i = 0; i < 3; i++)
-		{
-			trees[i].n = 0;
-			draw_node(&trees[i], 7, 1000);
-		}
-		t = make(3, -1);
-		work = malloc(ra_trees_explain_size(t));
-		for (int i = 0; i < INPUTS; i++)
-			inputs[i] = draw(4) == 0 ? (float) NAN : draw_value();
-		assert_true(ra_trees_row(t, inputs, row));
-		ra_trees_explain(t, row, contributions, work);
-		for (int i = 0; i < INPUTS; i++)
-		{
-			double		expected = 0;
-
+		draw_inputs(inputs);
+		ra_trees_explain(make(3, 2 + seed % 20, RA_TREES_FLOATS), inputs, contributions);
+		for (unsigned known = 0; known < 1U << INPUTS; known++)
 			for (int k = 0; k < 3; k++)
-				expected += shapley(&trees[k], inputs, i);
-			assert_true(fabs(contributions[i] - expected) < 1e-6);
-		}
-		for (int i = 0; i <= INPUTS; i++)
-			sum += contributions[i];
-		assert_true(fabs(sum - ra_trees_margin(t, row)) < 1e-4);
-		free(work);
-		free(t);
+				values[known] += expected_value(&trees[k], trees[k].nodes, inputs, known);
+		for (int i = 0; i < INPUTS; i++)
+			assert_true(fabs(contributions[i] - shapley(values, i)) < 1e-5);
 	}
 }
 
-static RaTreesFault
-add(const RaTreeNode *nodes, uint32_t n)
+/* What is wrong with a tree of two leaves and this root */
+static const char *
+fault_of(int32_t left, int32_t right, int32_t input, double value, float cover)
 {
-	uint32_t	work[20];
-	void	   *mem = malloc(ra_trees_size(2, 1, 10));
-	RaTreesFault fault = ra_trees_add(ra_trees_init(mem, 2, 1, 10, 0), nodes, n, work);
+	const RaTreeNode leaf = {-1, -1, 0, 1, 1, false, false};
+	RaTree		tree = {3, (RaTreeNode[]) {{left, right, input, value, cover, 0, 0}, leaf, leaf}};
+	const char *fault;
+	size_t		size;
 
-	free(mem);
-	return fault;
+	return ra_trees_build(&(RaForest) {2, 1, &tree, RA_TREES_FLOATS, 0, 0}, pool_allocate, &size,
+						  &fault) != NULL ? "nothing" : fault;
 }
 
 static void
 damaged_trees_are_refused(void **state)
 {
-	const RaTreeNode leaf = {-1, -1, 0, 1, 1, false};
-
 	(void) state;
-	assert_int_equal(add((RaTreeNode[]) {{1, 2, 1, 5, 2, false}, leaf, leaf}, 3), RA_TREES_OK);
-	assert_int_equal(add((RaTreeNode[]) {{1, 3, 1, 5, 2, false}, leaf, leaf}, 3), RA_TREES_CHILD);
-	assert_int_equal(add((RaTreeNode[]) {{1, -1, 1, 5, 2, false}, leaf, leaf}, 3), RA_TREES_CHILD);
-	assert_int_equal(add((RaTreeNode[]) {{1, -2, 1, 5, 2, false}, leaf, leaf}, 3), RA_TREES_CHILD);
-	assert_int_equal(add((RaTreeNode[]) {{1, 1, 1, 5, 2, false}, leaf, leaf}, 3), RA_TREES_SHARED);
-	assert_int_equal(add((RaTreeNode[]) {{1, 0, 1, 5, 2, false}, leaf, leaf}, 3), RA_TREES_SHARED);
-	assert_int_equal(add((RaTreeNode[]) {{1, 2, 2, 5, 2, false}, leaf, leaf}, 3), RA_TREES_INPUT);
-	assert_int_equal(add((RaTreeNode[]) {{1, 2, 1, (float) NAN, 2, false}, leaf, leaf}, 3),
-					 RA_TREES_VALUE);
-	assert_int_equal(add((RaTreeNode[]) {{1, 2, 1, 5, -2, false}, leaf, leaf}, 3), RA_TREES_VALUE);
-	assert_int_equal(add(&leaf, 0), RA_TREES_NO_ROOM);
-	assert_int_equal(ra_trees_size(0, 1, 1), 0);
-	assert_int_equal(ra_trees_size(RA_TREES_MAX_INPUTS + 1, 1, 1), 0);
-	assert_int_equal(ra_trees_size(1, UINT32_MAX, 1), 0);
-	assert_int_equal(ra_trees_size(1, 1, UINT64_MAX), 0);
+	assert_string_equal(fault_of(1, 2, 1, 5, 2), "nothing");
+	assert_non_null(strstr(fault_of(1, 3, 1, 5, 2), "child"));
+	assert_non_null(strstr(fault_of(1, -1, 1, 5, 2), "child"));
+	assert_non_null(strstr(fault_of(-1, 2, 1, 5, 2), "child"));
+	assert_non_null(strstr(fault_of(1, 1, 1, 5, 2), "two ways"));
+	assert_non_null(strstr(fault_of(1, 0, 1, 5, 2), "cycle"));
+	assert_non_null(strstr(fault_of(1, 2, 2, 5, 2), "input"));
+	assert_non_null(strstr(fault_of(1, 2, -1, 5, 2), "input"));
+	assert_non_null(strstr(fault_of(1, 2, 1, NAN, 2), "threshold"));
+	assert_non_null(strstr(fault_of(-1, -1, 1, INFINITY, 2), "leaf"));
+	assert_non_null(strstr(fault_of(1, 2, 1, 5, -2), "weight"));
 }
 
-/* Missing is no number, but infinity is one that XGBoost refuses */
+/* Trees that count how many of the thresholds 1, 2, 3 ... their input has reached */
+static RaTrees *
+make_counter(uint32_t thresholds, uint32_t depth)
+{
+	RaForest	forest = {1, thresholds / depth, NULL, RA_TREES_FLOATS, 0, 0};
+	const char *fault;
+	size_t		size;
+
+	forest.trees = pool_allocate(forest.ntrees * sizeof(RaTree));
+	for (uint32_t k = 0; k < forest.ntrees; k++)
+	{
+		RaTreeNode *node = pool_allocate((2 * depth + 1) * sizeof(RaTreeNode));
+
+		forest.trees[k] = (RaTree) {2 * depth + 1, node};
+		for (int32_t d = 0; d <= (int32_t) depth; d++)
+		{
+			if (d < (int32_t) depth)
+				*node++ = (RaTreeNode) {2 * d + 1, 2 * d + 2, 0, k * depth + d + 1, 1, 0, 0};
+			*node++ = (RaTreeNode) {-1, -1, 0, d, 1, 0, 0};
+		}
+	}
+	return ra_trees_build(&forest, pool_allocate, &size, &fault);
+}
+
+static void
+limits_are_reached(void **state)
+{
+	RaTrees    *t = make_counter(RA_TREES_MAX_THRESHOLDS, 7);
+	double		inputs[RA_TREES_BATCH] = {NAN, 32767, 32768, 32769, 65533, 65534};
+	double		margins[RA_TREES_BATCH];
+
+	(void) state;
+	ra_trees_margins(t, inputs, RA_TREES_BATCH, margins, pool_allocate(ra_trees_work_size(t)), 1);
+	inputs[0] = RA_TREES_MAX_THRESHOLDS;
+	assert_memory_equal(margins, inputs, sizeof(inputs));
+	assert_null(make_counter(RA_TREES_MAX_THRESHOLDS + 1, 5));
+	assert_true(ra_trees_margin(make_counter(255, RA_TREES_MAX_DEPTH), inputs) == 255);
+	assert_null(make_counter(256, RA_TREES_MAX_DEPTH + 1));
+}
+
 static void
 infinite_inputs_are_refused(void **state)
 {
-	RaTrees    *t = ra_trees_init(malloc(ra_trees_size(2, 0, 0)), 2, 0, 0, 0);
-	float		row[4];
-
 	(void) state;
-	assert_true(ra_trees_row(t, (float[]) {(float) NAN, 3e38f}, row));
-	assert_false(ra_trees_row(t, (float[]) {1, (float) INFINITY}, row));
-	assert_false(ra_trees_row(t, (float[]) {(float) -INFINITY, 1}, row));
-	free(t);
+	assert_true(ra_trees_takes(make(0, 2, RA_TREES_FLOATS), NAN));
+	assert_true(ra_trees_takes(make(0, 2, RA_TREES_FLOATS), 3e38));
+	assert_false(ra_trees_takes(make(0, 2, RA_TREES_FLOATS), 4e38));
+	assert_true(ra_trees_takes(make(0, 2, RA_TREES_DOUBLES), 4e38));
+	assert_false(ra_trees_takes(make(0, 2, RA_TREES_DOUBLES), -INFINITY));
 }
 
 int
@@ -266,6 +294,7 @@ main(void)
 		cmocka_unit_test(margins_are_exact),
 		cmocka_unit_test(contributions_are_shapley_values),
 		cmocka_unit_test(damaged_trees_are_refused),
+		cmocka_unit_test(limits_are_reached),
 		cmocka_unit_test(infinite_inputs_are_refused),
 	};
 

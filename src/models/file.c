@@ -1,0 +1,155 @@
+/*
+ * file.c
+ *	  Model files, as users pass them and as they are stored.
+ *
+ * What is stored is the file's text, so a dump opens in any later version and on any machine.
+ */
+#include "postgres.h"
+
+#include "access/detoast.h"
+#include "catalog/pg_type.h"
+#include "fmgr.h"
+#include "funcapi.h"
+#include "mb/pg_wchar.h"
+#include "utils/array.h"
+#include "utils/builtins.h"
+
+#include "compat.h"
+#include "models/file.h"
+
+#define UTF8_MARK "\xEF\xBB\xBF"
+
+PG_FUNCTION_INFO_V1(ra_model_text);
+PG_FUNCTION_INFO_V1(ra_read_model);
+
+static void *allocate(size_t size);
+static char *from_utf16(const unsigned char *bytes, int *len, bool big_endian);
+static const char *kind_of(const unsigned char *bytes, int len);
+
+void
+ra_model_compile(const char *content, RaModelFile *file)
+{
+	static const int codes[] = {
+		[RA_MODEL_DAMAGED] = ERRCODE_INVALID_PARAMETER_VALUE,
+		[RA_MODEL_UNSUPPORTED] = ERRCODE_FEATURE_NOT_SUPPORTED,
+		[RA_MODEL_TOO_LARGE] = ERRCODE_PROGRAM_LIMIT_EXCEEDED,
+		[RA_MODEL_NO_MEMORY] = ERRCODE_OUT_OF_MEMORY
+	};
+
+	if (!ra_model_read(pg_server_to_any(content, strlen(content), PG_UTF8), allocate, file))
+		ereport(ERROR,
+				(errcode(codes[file->fault]),
+				 errmsg(file->fault == RA_MODEL_UNSUPPORTED ? "this kind of model is not supported"
+						: file->fault == RA_MODEL_DAMAGED ? "the model's file cannot be read"
+						: "the model is too large"),
+				 errdetail("%s", file->detail),
+				 file->hint != NULL ? errhint("%s", file->hint) : 0));
+}
+
+static void *
+allocate(size_t size)
+{
+	return palloc_extended(size, MCXT_ALLOC_HUGE | MCXT_ALLOC_NO_OOM | MCXT_ALLOC_ZERO);
+}
+
+/*
+ * risk_alert_internal._read_model(content text, OUT format text, OUT inputs int, OUT names text[],
+ * OUT trees int, OUT best_rounds int)
+ */
+Datum
+ra_read_model(PG_FUNCTION_ARGS)
+{
+	static const char *const formats[] = {"xgboost", "lightgbm", "logistic"};
+	RaModelFile file;
+	Datum	   *names;
+	Datum		values[5];
+	bool		nulls[5] = {false};
+	TupleDesc	desc;
+	int			n = 0;
+
+	if (get_call_result_type(fcinfo, NULL, &desc) != TYPEFUNC_COMPOSITE)
+		elog(ERROR, "return type must be a row type");
+	ra_model_compile(text_to_cstring(PG_GETARG_TEXT_PP(0)), &file);
+	names = palloc(file.model->ninputs * sizeof(Datum));
+	for (; file.names != NULL && n < file.model->ninputs; n++)
+		names[n] = CStringGetTextDatum(pg_any_to_server(file.names[n], strlen(file.names[n]),
+														PG_UTF8));
+	values[0] = CStringGetTextDatum(formats[file.model->format]);
+	values[1] = Int32GetDatum(file.model->ninputs);
+	values[2] = PointerGetDatum(construct_array(names, n, TEXTOID, -1, false, TYPALIGN_INT));
+	values[3] = Int32GetDatum(file.model->ntrees);
+	values[4] = Int32GetDatum(file.best_rounds);
+	PG_RETURN_DATUM(HeapTupleGetDatum(heap_form_tuple(BlessTupleDesc(desc), values, nulls)));
+}
+
+/*
+ * risk_alert_internal._model_text(file bytea) returns text: from UTF-8 or UTF-16, with or without
+ * a byte-order mark
+ */
+Datum
+ra_model_text(PG_FUNCTION_ARGS)
+{
+	Size		size = toast_raw_datum_size(PG_GETARG_DATUM(0)) - VARHDRSZ;
+	int			len = (int) size;
+	const unsigned char *bytes;
+	char	   *utf8;
+
+	if (size > RA_MODEL_MAX_BYTES)
+		ereport(ERROR,
+				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+				 errmsg("the model is too large"),
+				 errdetail("It has %zu bytes. At most %zu are possible.", size, RA_MODEL_MAX_BYTES),
+				 errhint("Train a smaller model.")));
+	utf8 = text_to_cstring(PG_GETARG_BYTEA_PP(0));
+	bytes = (const unsigned char *) utf8;
+	if (len >= 2 && (bytes[0] == 0 || bytes[1] == 0 || bytes[0] >= 0xFE))
+		utf8 = from_utf16(bytes, &len, bytes[0] == 0 || bytes[0] == 0xFE);
+	if (!pg_verify_mbstr(PG_UTF8, utf8, len, true))
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("the model's file cannot be read"),
+				 errdetail("%s", kind_of(bytes, (int) size)),
+				 errhint("Pass what save_model('model.json') of XGBoost or save_model('model.txt') "
+						 "of LightGBM has written.")));
+	while (strncmp(utf8, UTF8_MARK, strlen(UTF8_MARK)) == 0)
+		utf8 += strlen(UTF8_MARK);
+	PG_RETURN_TEXT_P(cstring_to_text(pg_any_to_server(utf8, strlen(utf8), PG_UTF8)));
+}
+
+/* Half a pair of surrogates gives invalid UTF-8 */
+static char *
+from_utf16(const unsigned char *bytes, int *len, bool big_endian)
+{
+	unsigned char *utf8 = palloc((Size) *len / 2 * 3 + 1);
+	int			n = 0;
+	pg_wchar	previous = 0;
+
+	for (int i = 0; i + 1 < *len; i += 2)
+	{
+		pg_wchar	code = bytes[i + !big_endian] << 8 | bytes[i + big_endian];
+
+		if (is_utf16_surrogate_first(previous) && is_utf16_surrogate_second(code))
+		{
+			code = surrogate_pair_to_codepoint(previous, code);
+			n -= 3;
+		}
+		n += pg_utf_mblen(unicode_to_utf8(code, utf8 + n));
+		previous = code;
+	}
+	utf8[n] = '\0';
+	*len = n;
+	return (char *) utf8;
+}
+
+/* What people pass instead */
+static const char *
+kind_of(const unsigned char *bytes, int len)
+{
+	if (len >= 2 && memcmp(bytes, "{L", 2) == 0)
+		return "It is UBJSON, which XGBoost writes unless the file's name ends with \".json\".";
+	if (len >= 2 && (memcmp(bytes, "\x1F\x8B", 2) == 0 || memcmp(bytes, "PK", 2) == 0))
+		return "It is compressed.";
+	if (bytes[0] == 0x80)
+		return "It is a pickle, which only Python reads.";
+	return "It is no text in UTF-8 or UTF-16.";
+}

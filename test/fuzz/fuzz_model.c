@@ -1,0 +1,54 @@
+/*
+ * fuzz_model.c
+ *	  libFuzzer target for model files of all formats.
+ *
+ * Memory in proportion to a file's length must be enough.  What is accepted must give finite
+ * numbers, and the same for a row alone as in a batch.
+ */
+#include <math.h>
+#include <string.h>
+
+#include "../../src/core/model.h"
+#include "../unit/pool.h"
+
+int			LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void
+use(const RaCompiledModel *model)
+{
+	static const double some[] = {0, NAN, 1, -0.7, 3e38, 0.4, -2};
+	size_t		n = model->ninputs;
+	double	   *inputs = pool_allocate(RA_MODEL_BATCH * n * sizeof(double));
+	double	   *contributions = pool_allocate(n * sizeof(double));
+	double		margins[RA_MODEL_BATCH];
+
+	for (size_t i = 0; i < RA_MODEL_BATCH * n; i++)
+		inputs[i] = some[i % 7];
+	ra_model_margins(model, inputs, RA_MODEL_BATCH, margins,
+					 pool_allocate(ra_model_work_size(model)));
+	for (size_t i = 0; i < 7; i++)
+		if (!isfinite(margins[i]) || margins[i] != ra_model_margin(model, inputs + i * n) ||
+			isnan(ra_model_probability(model, margins[i])))
+			abort();
+	ra_model_explain(model, inputs, contributions);
+	for (size_t i = 0; i < n; i++)
+		if (!isfinite(contributions[i]))
+			abort();
+}
+
+int
+LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	RaModelFile file;
+
+	pool_reset(POOL_FOR(size));
+	if (ra_model_read(memcpy(pool_allocate(size + 1), data, size), pool_allocate, &file))
+	{
+		pool_left = SIZE_MAX;
+		use(file.model);
+	}
+	else if (file.fault == RA_MODEL_OK || file.fault == RA_MODEL_NO_MEMORY)
+		abort();
+	pool_reset(0);
+	return 0;
+}
