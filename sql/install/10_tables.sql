@@ -101,6 +101,7 @@ CREATE TABLE risk_alert.feature (
     counts      text NOT NULL DEFAULT 'stored' CHECK (counts IN ('stored', 'refused', 'all')),
     since       text,                -- canonical expression: the window begins behind the last event that it is true for;
                                      -- or 'day in Europe/Berlin': at midnight there; NULL: as within says
+    delay       interval,
     UNIQUE (stream_id, name)
 );
 COMMENT ON TABLE risk_alert.feature IS 'window aggregates of the streams'' entities; see view features';
@@ -118,6 +119,7 @@ COMMENT ON COLUMN risk_alert.feature.lookup IS 'columns of the scored event that
 COMMENT ON COLUMN risk_alert.feature.value IS 'the aggregated expression, every object in it qualified; NULL: count(*)';
 COMMENT ON COLUMN risk_alert.feature.owner IS 'whose rights value and filter are evaluated with';
 COMMENT ON COLUMN risk_alert.feature.counts IS 'stored, refused or all: which rows are its events';
+COMMENT ON COLUMN risk_alert.feature.delay IS 'the window ends so long before the event; NULL: with it';
 COMMENT ON COLUMN risk_alert.feature.since IS 'canonical expression: the window begins behind the last event that it is true for; or day in Europe/Berlin';
 
 CREATE TABLE risk_alert.rule (

@@ -424,6 +424,7 @@ AS $$
             pg_catalog.format(', lookup => %L', risk_alert_internal._column_list(f.lookup)) END,
         CASE WHEN f.counts <> 'stored' THEN pg_catalog.format(', counts => %L', f.counts) END,
         CASE WHEN f.since IS NOT NULL THEN pg_catalog.format(', since => %L', f.since) END,
+        CASE WHEN f.delay IS NOT NULL THEN pg_catalog.format(', delay => %L', f.delay) END,
         ')')
 $$;
 COMMENT ON FUNCTION risk_alert_internal._take_feature(text, risk_alert.feature) IS
@@ -475,6 +476,7 @@ AS $$
                    -- mostly as it was before there was a choice: nodes compare definitions
                    || CASE WHEN f.counts = 'stored' THEN '{}' ELSE pg_catalog.jsonb_build_object('counts', f.counts) END
                    || CASE WHEN f.since IS NULL THEN '{}' ELSE pg_catalog.jsonb_build_object('since', f.since) END
+                   || CASE WHEN f.delay IS NULL THEN '{}' ELSE pg_catalog.jsonb_build_object('delay', f.delay::text) END
                    ORDER BY f.name)
               FROM risk_alert.feature f WHERE f.stream_id = s.stream_id), '[]'),
         'rules', COALESCE((

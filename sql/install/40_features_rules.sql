@@ -48,11 +48,32 @@ COMMENT ON FUNCTION risk_alert_internal._check_since(risk_alert.stream, text, te
     'internal: refuses what a window can''t begin with, and says how the rest is stored';
 REVOKE ALL ON FUNCTION risk_alert_internal._check_since(risk_alert.stream, text, text, interval, text, text, regrole) FROM PUBLIC;
 
+CREATE FUNCTION risk_alert_internal._check_delay(delay interval, function text, since text) RETURNS void
+    LANGUAGE plpgsql IMMUTABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    IF delay NOT BETWEEN '0' AND '3660 days' OR date_trunc('month', delay) <> '0' OR abs(extract(day FROM delay)) > 3660 THEN
+        RAISE invalid_parameter_value USING
+            MESSAGE = 'delay must be between 0 and 3660 days, and have no months',
+            DETAIL = format('It is "%s".', delay),
+            HINT = 'Write days or hours, as in delay => ''7 days''.';
+    ELSIF delay IS NOT NULL AND (function = 'first_seen' OR since IS NOT NULL) THEN
+        RAISE feature_not_supported USING
+            MESSAGE = 'a feature with since or first_seen() cannot have a delay',
+            HINT = 'Say by within how long its window is.';
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_delay(interval, text, text) IS
+    'internal: refuses a delay that a feature cannot have';
+REVOKE ALL ON FUNCTION risk_alert_internal._check_delay(interval, text, text) FROM PUBLIC;
+
 -- Within a change of a stream
 CREATE FUNCTION risk_alert_internal._add_feature(s risk_alert.stream, feature_name text, entity_columns text, aggregate text,
                                         window_length interval, filter_text text, current_too bool,
-                                        lookup_columns text, counted text, since_text text, search_path text,
-                                        caller regrole) RETURNS void
+                                        lookup_columns text, counted text, since_text text, its_delay interval,
+                                        search_path text, caller regrole) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
@@ -69,6 +90,7 @@ BEGIN
             HINT = 'It says which rows a feature counts: those of the table, those that screening has refused, or both.';
     END IF;
 
+    its_delay := NULLIF(its_delay, '0');
     id := risk_alert_internal._identifier('feature', feature_name);
     SELECT * INTO there FROM risk_alert.feature f WHERE f.stream_id = s.stream_id AND f.name = id;
     IF FOUND AND NOT risk_alert_internal._role_exists(there.owner) THEN
@@ -79,10 +101,10 @@ BEGIN
         since_text := risk_alert_internal._check_since(s, entity_columns, aggregate, window_length, since_text, search_path,
                                                    caller);
         IF (there.entity, there.lookup, there.function, there.value,
-            there.filter, there.within, there.include_current, there.counts, there.since)
+            there.filter, there.within, there.include_current, there.counts, there.since, there.delay)
               IS DISTINCT FROM
            (checked.entity_columns, checked.lookup_columns, checked.function, checked.value_text,
-            checked.filter_text, window_length, current_too, counted, since_text) THEN
+            checked.filter_text, window_length, current_too, counted, since_text, its_delay) THEN
             RAISE duplicate_object USING
                 MESSAGE = pg_catalog.format('feature "%s" of stream "%s" exists already',
                                             id, s.name),
@@ -112,18 +134,19 @@ BEGIN
                                          filter_text, window_length, search_path, caller);
     since_text := risk_alert_internal._check_since(s, entity_columns, aggregate, window_length, since_text, search_path,
                                                    caller);
+    PERFORM risk_alert_internal._check_delay(its_delay, checked.function, since_text);
     INSERT INTO risk_alert.feature (stream_id, name, entity, lookup, function, value, filter,
-                                    within, include_current, result_type, owner, counts, since)
+                                    within, include_current, result_type, owner, counts, since, delay)
         VALUES (s.stream_id, id, checked.entity_columns, checked.lookup_columns, checked.function,
                 checked.value_text, checked.filter_text, window_length, current_too, checked.result_type, caller,
-                counted, since_text);
+                counted, since_text, its_delay);
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._add_feature(risk_alert.stream, text, text, text, interval, text, bool, text, text, text, text,
-                                                     regrole) IS
+COMMENT ON FUNCTION risk_alert_internal._add_feature(risk_alert.stream, text, text, text, interval, text, bool, text, text, text,
+                                                     interval, text, regrole) IS
     'internal: makes a feature';
-REVOKE ALL ON FUNCTION risk_alert_internal._add_feature(risk_alert.stream, text, text, text, interval, text, bool, text, text, text, text,
-                                                     regrole) FROM PUBLIC;
+REVOKE ALL ON FUNCTION risk_alert_internal._add_feature(risk_alert.stream, text, text, text, interval, text, bool, text, text, text,
+                                                     interval, text, regrole) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._warn_of_index(s risk_alert.stream, feature_name name) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -147,7 +170,7 @@ REVOKE ALL ON FUNCTION risk_alert_internal._warn_of_index(risk_alert.stream, nam
 
 CREATE FUNCTION risk_alert_internal._create_feature(stream_name text, feature_name text, entity_columns text, aggregate text,
                                            window_length interval, filter_text text, current_too bool,
-                                           lookup_columns text, counted text, since_text text,
+                                           lookup_columns text, counted text, since_text text, its_delay interval,
                                            search_path text, ticket bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -173,26 +196,27 @@ BEGIN
         PERFORM risk_alert_internal._too_many('features of stream "' || s.name || '"', 1000);
     END IF;
     PERFORM risk_alert_internal._add_feature(s, feature_name, entity_columns, aggregate, window_length, filter_text,
-                                    current_too, lookup_columns, counted, since_text, search_path, caller);
+                                    current_too, lookup_columns, counted, since_text, its_delay, search_path, caller);
     PERFORM risk_alert_internal._end_change(s.stream_id);
 
     PERFORM risk_alert_internal._warn_of_owner(s.stream_id);
     PERFORM risk_alert_internal._warn_of_index(s, risk_alert_internal._identifier('feature', feature_name));
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._create_feature(text, text, text, text, interval, text, bool, text, text, text, text, bigint) IS
+COMMENT ON FUNCTION risk_alert_internal._create_feature(text, text, text, text, interval, text, bool, text, text, text, interval, text, bigint) IS
     'internal: see create_feature()';
-REVOKE ALL ON FUNCTION risk_alert_internal._create_feature(text, text, text, text, interval, text, bool, text, text, text, text, bigint) FROM PUBLIC;
+REVOKE ALL ON FUNCTION risk_alert_internal._create_feature(text, text, text, text, interval, text, bool, text, text, text, interval, text, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.create_feature(stream text, name text, entity text, aggregate text, within interval DEFAULT NULL,
                                           filter text DEFAULT NULL, include_current bool DEFAULT true,
-                                          lookup text DEFAULT NULL, counts text DEFAULT 'stored', since text DEFAULT NULL) RETURNS void
+                                          lookup text DEFAULT NULL, counts text DEFAULT 'stored', since text DEFAULT NULL,
+                                          delay interval DEFAULT NULL) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN risk_alert_internal._create_feature(stream, name, entity, aggregate, within, filter, include_current, lookup,
-                                      counts, since, pg_catalog.current_setting('search_path'), risk_alert_internal._ticket());
-COMMENT ON FUNCTION risk_alert.create_feature(text, text, text, text, interval, text, bool, text, text, text) IS
+                                      counts, since, delay, pg_catalog.current_setting('search_path'), risk_alert_internal._ticket());
+COMMENT ON FUNCTION risk_alert.create_feature(text, text, text, text, interval, text, bool, text, text, text, interval) IS
     'makes a feature: an aggregate over the events of the same entity (columns) within a time window';
-REVOKE ALL ON FUNCTION risk_alert.create_feature(text, text, text, text, interval, text, bool, text, text, text) FROM PUBLIC;
+REVOKE ALL ON FUNCTION risk_alert.create_feature(text, text, text, text, interval, text, bool, text, text, text, interval) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._find_feature(s risk_alert.stream, feature_name text) RETURNS risk_alert.feature
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE

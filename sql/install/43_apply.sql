@@ -82,7 +82,7 @@ BEGIN
         SELECT x.*
           FROM jsonb_to_recordset(wanted -> 'features')
                x (name name, entity name[], lookup name[], aggregate text, within interval,
-                  filter text, include_current bool, counts text, since text)
+                  filter text, include_current bool, counts text, since text, delay interval)
          WHERE NOT EXISTS (SELECT FROM risk_alert.feature f
                             WHERE f.stream_id = s.stream_id AND f.name = x.name)
          ORDER BY x.name
@@ -92,7 +92,7 @@ BEGIN
         PERFORM risk_alert_internal._add_feature(
             s, format('%I', w.name), risk_alert_internal._column_list(w.entity), w.aggregate,
             w.within, w.filter, w.include_current, risk_alert_internal._column_list(w.lookup),
-            COALESCE(w.counts, 'stored'), w.since, path, caller);
+            COALESCE(w.counts, 'stored'), w.since, w.delay, path, caller);
     END LOOP;
 
     -- all are checked again if features may mean something else now

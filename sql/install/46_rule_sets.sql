@@ -23,11 +23,12 @@ AS $$
                        'filter', f.filter,
                        'include_current', CASE WHEN NOT f.include_current THEN false END,
                        'counts', NULLIF(f.counts, 'stored'),
-                       'since', f.since))
+                       'since', f.since,
+                       'delay', f.delay))
                    ORDER BY f.name COLLATE "C")
               FROM jsonb_to_recordset(definition -> 'features')
                    f (name text, entity name[], lookup name[], aggregate text, within text,
-                      filter text, include_current bool, counts text, since text)), '[]'),
+                      filter text, include_current bool, counts text, since text, delay text)), '[]'),
         'rules', COALESCE((
             SELECT jsonb_agg(r - 'owner' ORDER BY r ->> 'name' COLLATE "C")
               FROM jsonb_array_elements(definition -> 'rules') r), '[]'))
@@ -200,7 +201,7 @@ BEGIN
         PERFORM risk_alert_internal._check_attributes('feature', x,
             '{"name": "STRING", "entity": "STRING", "lookup": "string", "aggregate": "STRING",
               "within": "STRING", "filter": "string", "include_current": "boolean",
-              "counts": "string", "since": "string"}');
+              "counts": "string", "since": "string", "delay": "string"}');
         x := jsonb_strip_nulls(x);
         IF there -> 'features' @> jsonb_build_array(x)
            AND EXISTS (SELECT FROM jsonb_array_elements(there -> 'features') e WHERE e = x) THEN
@@ -211,7 +212,7 @@ BEGIN
         END IF;
         SELECT * INTO f FROM jsonb_to_record('{"include_current": true, "counts": "stored"}' || x)
             f (name text, entity text, lookup text, aggregate text, within interval, filter text,
-               include_current bool, counts text, since text);
+               include_current bool, counts text, since text, delay interval);
         what := format('feature "%s"', btrim(f.name, '"'));
         PERFORM risk_alert_internal._check_new_name('feature', f.name);
         PERFORM risk_alert_internal._check_length('entity', f.entity);
@@ -231,6 +232,7 @@ BEGIN
             'include_current', f.include_current)
             || CASE WHEN f.counts = 'stored' THEN '{}'
                     ELSE jsonb_build_object('counts', f.counts) END
+            || jsonb_strip_nulls(jsonb_build_object('delay', NULLIF(f.delay, '0')::text))
             || CASE WHEN f.since IS NULL THEN '{}'
                     ELSE jsonb_build_object('since', risk_alert_internal._check_since(
                              s, f.entity, f.aggregate, f.within, f.since, 'pg_catalog, pg_temp', caller)) END);

@@ -16,7 +16,7 @@ REVOKE ALL ON FUNCTION risk_alert_internal._interval_text(interval) FROM PUBLIC;
 CREATE FUNCTION risk_alert_internal._alter_feature(
         stream_name text, feature_name text, entity_columns text, aggregate text,
         window_length interval, filter_text text, current_too bool, lookup_columns text,
-        counted text, since_text text, search_path text, ticket bigint)
+        counted text, since_text text, its_delay interval, search_path text, ticket bigint)
     RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -69,6 +69,11 @@ BEGIN
                 window_length, NULLIF(COALESCE(since_text, f.since), ''), search_path, caller));
     END IF;
 
+    IF its_delay IS NOT NULL THEN
+        new_definition := new_definition || jsonb_build_object(
+            'delay', risk_alert_internal._interval_text(NULLIF(its_delay, '0')));
+    END IF;
+
     wanted := risk_alert_internal._definition(s.stream_id);
     wanted := wanted || jsonb_build_object('features', (
         SELECT jsonb_agg(CASE WHEN x ->> 'name' <> f.name THEN x
@@ -80,24 +85,25 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._alter_feature(text, text, text, text, interval, text, bool,
-                                                       text, text, text, text, bigint) IS
+                                                       text, text, text, interval, text, bigint) IS
     'internal: see alter_feature()';
 REVOKE ALL ON FUNCTION risk_alert_internal._alter_feature(text, text, text, text, interval, text,
-                                                          bool, text, text, text, text, bigint)
+                                                          bool, text, text, text, interval, text, bigint)
     FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.alter_feature(
         stream text, name text, entity text DEFAULT NULL, aggregate text DEFAULT NULL,
         within interval DEFAULT NULL, filter text DEFAULT NULL, include_current bool DEFAULT NULL,
-        lookup text DEFAULT NULL, counts text DEFAULT NULL, since text DEFAULT NULL)
+        lookup text DEFAULT NULL, counts text DEFAULT NULL, since text DEFAULT NULL,
+        delay interval DEFAULT NULL)
     RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN risk_alert_internal._alter_feature(
         stream, name, entity, aggregate, within, filter, include_current, lookup, counts,
-        since, pg_catalog.current_setting('search_path'), risk_alert_internal._ticket());
+        since, delay, pg_catalog.current_setting('search_path'), risk_alert_internal._ticket());
 COMMENT ON FUNCTION risk_alert.alter_feature(text, text, text, text, interval, text, bool, text,
-                                             text, text) IS
+                                             text, text, interval) IS
     'changes what is given of a feature, if all rules can do with that; filter => '''' takes the '
     'filter off, and likewise since';
 REVOKE ALL ON FUNCTION risk_alert.alter_feature(text, text, text, text, interval, text, bool, text,
-                                                text, text) FROM PUBLIC;
+                                                text, text, interval) FROM PUBLIC;

@@ -58,13 +58,17 @@ DECLARE
     months int;
     seconds numeric;
     since text;
+    until text := format('event.%I', s.event_time);
     own text := array_to_string(ARRAY(SELECT format('%I', k.name) FROM unnest(s.key) k (name)), ', ');
     event text := array_to_string(ARRAY(SELECT format('event.%I', k.name) FROM unnest(s.key) k (name)), ', ');
 BEGIN
     -- a day has 24 hours, and months are those of UTC
     months := 12 * extract(year FROM f.within)::int + extract(month FROM f.within)::int;
     seconds := extract(epoch FROM f.within - make_interval(months => months));
-    since := format('event.%I', s.event_time);
+    IF f.delay IS NOT NULL THEN
+        until := format('(%s - interval ''%s seconds'')', until, trim_scale(extract(epoch FROM f.delay)));
+    END IF;
+    since := until;
     IF months > 0 THEN
         since := format(CASE WHEN is_timestamptz THEN '(%s AT TIME ZONE ''UTC'' - interval %L) AT TIME ZONE ''UTC''' ELSE '%s - interval %L' END,
                         since, months || CASE months WHEN 1 THEN ' month' ELSE ' months' END);
@@ -83,7 +87,7 @@ BEGIN
                         split_part(f.since, ' ', 1), s.event_time, split_part(f.since, ' ', 3));
         f.since := NULL;
     END IF;
-    RETURN format('%I > %s AND %1$I <= event.%1$I', s.event_time, since)
+    RETURN format('%I > %s AND %1$I <= %3$s', s.event_time, since, until)
         || CASE WHEN f.since IS NOT NULL
                 THEN format(E'\n           AND %1$I > COALESCE((SELECT max(%1$I) FROM %2$s\n                                WHERE %3$s AND %1$I <= event.%1$I'
                             ' AND (%4$s) <> (%5$s) AND (%6$s)), ''-infinity'')',

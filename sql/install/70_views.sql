@@ -79,7 +79,8 @@ CREATE VIEW risk_alert.features AS
            pg_catalog.pg_get_userbyid(f.owner) AS owner,
            f.created_at,
            f.counts,
-           f.since
+           f.since,
+           f.delay
       FROM risk_alert.feature f JOIN risk_alert.stream s USING (stream_id);
 COMMENT ON VIEW risk_alert.features IS 'the features of all streams';
 COMMENT ON COLUMN risk_alert.features.stream IS 'the stream that it belongs to';
@@ -95,6 +96,7 @@ COMMENT ON COLUMN risk_alert.features.include_current IS 'does the event at hand
 COMMENT ON COLUMN risk_alert.features.counts IS
     'stored, refused or all: which rows are its events, those of the table or those that screening has refused';
 COMMENT ON COLUMN risk_alert.features.since IS 'the window begins behind the last event that this is true for, or with a day in a time zone; NULL: as within says';
+COMMENT ON COLUMN risk_alert.features.delay IS 'the window ends so long before the event; NULL: with it';
 COMMENT ON COLUMN risk_alert.features.owner IS 'whose rights aggregate and filter are evaluated with';
 
 CREATE VIEW risk_alert.rules AS

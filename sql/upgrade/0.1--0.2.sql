@@ -42,6 +42,7 @@ ALTER TABLE risk_alert.rule ADD COLUMN suspended_for_plain text;
 ALTER TABLE risk_alert.feature
     ADD COLUMN counts text NOT NULL DEFAULT 'stored' CHECK (counts IN ('stored', 'refused', 'all'));
 ALTER TABLE risk_alert.feature ADD COLUMN since text;
+ALTER TABLE risk_alert.feature ADD COLUMN delay interval;
 ALTER TABLE risk_alert.rule ADD COLUMN breaker float8;
 ALTER TABLE risk_alert.rule ADD COLUMN usual_since timestamptz;
 ALTER TABLE risk_alert.rule ADD COLUMN tripped_at timestamptz;

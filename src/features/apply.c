@@ -230,6 +230,11 @@ ra_apply_forget(RaFeed *feed)
 static const char *
 instance_label(const RaEntity *entity)
 {
+	if (entity->delay > 0)
+		return psprintf("%s (%s%.15g s before)", entity->label,
+						entity->counts == RA_COUNTS_STORED ? "" :
+						entity->counts == RA_COUNTS_ALL ? "all, " : "refused, ",
+						(double) entity->delay / USECS_PER_SEC);
 	if (entity->spec.earliest > 0)
 		return psprintf("%s (first)", entity->label);
 	switch (entity->counts)

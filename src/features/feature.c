@@ -260,10 +260,10 @@ ra_features_arrange(RaFeatureSet *fs)
 		/* a day may be longer, or missing, where clocks or the date line have moved */
 		if (feature->zone != NULL)
 			span += USECS_PER_DAY;
-		e->max_span = Max(e->max_span, span);
+		e->max_span = Max(e->max_span, span + e->delay);
 		feature->folds = feature->since < 0 && ra_aggregate_folds(feature->function);
 		if (!feature->folds)
-			e->single_span = Max(e->single_span, span);
+			e->single_span = Max(e->single_span, span + e->delay);
 		if (spec->kind == RA_MEASURE_HASH)
 		{
 			e->has_distinct = true;

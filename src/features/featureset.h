@@ -94,10 +94,11 @@ typedef struct RaEntity
 {
 	RaColumns	columns;
 	RaCounts	counts;
+	int64		delay;			/* its features' windows end so long before the event at hand */
 	uint64		layout_hash;	/* identity: relation, columns, measures */
 	RaWindowSpec spec;
 	RaMeasure  *measures;		/* spec.nmeasures of them */
-	int64		max_span;		/* longest window, microseconds (month = 31 d) */
+	int64		max_span;		/* longest window and delay, microseconds (month = 31 d) */
 	int64		single_span;	/* likewise of features that need each event; see RaFeature.folds */
 	bool		has_distinct;	/* a measure's distinct values are counted */
 	bool		has_index;		/* a btree index leads with columns, then time */

@@ -10,6 +10,8 @@
  * A large window has aggregates of its older events (core/window_past.h).  Where a range begins
  * among these, it may lack some: they are read from the table, and the window is looked at again.
  *
+ * A feature with a delay is looked up as if for an earlier event, which is not in the window.
+ *
  * An entity whose numbers don't fit a window is computed from the table, row by row.
  */
 #include "postgres.h"
@@ -79,6 +81,13 @@ static bool look_at_feature(const RaEntity *entity, const RaFeature *feature, Ra
 static void take_bytes(const RaEntity *entity, const RaFeature *feature, RaFeatureResult *result);
 static bool make_room(const RaFeatureSet *fs, int lookup, RaFeatureResult *results);
 
+/* How long before the event the ranges of a lookup end */
+static inline int64
+delay_of(const RaFeatureSet *fs, int lookup)
+{
+	return fs->entities[fs->lookups[lookup].entity].delay;
+}
+
 RaFeatureResult *
 ra_feature_results(const RaFeatureSet *fs)
 {
@@ -146,7 +155,7 @@ features_bounds(const RaFeatureSet *fs, int64 time, int64 *lower)
 	for (int f = 0; f < fs->nfeatures; f++)
 	{
 		const RaFeature *feature = &fs->features[f];
-		int64		t = time;
+		int64		t = time - delay_of(fs, feature->lookup);
 
 		if (feature->zone != NULL)
 		{
@@ -186,7 +195,7 @@ look_up(const RaFeatureSet *fs, const RaLookUp *look, int lookup, const int64 *l
 
 	if (!id->present)
 		return look_at(fs, look, lookup, NULL, false, NULL, lower, results, &lacking) == LOOK_DONE;
-	if (ra_look_is_own(fs, look, lookup))
+	if (ra_look_is_own(fs, look, lookup) && delay_of(fs, lookup) == 0)
 	{
 		self = look->measures[entity];
 		if (self == NULL)
@@ -430,15 +439,15 @@ look_at(const RaFeatureSet *fs, const RaLookUp *look, int lookup, RaWindow *wind
 
 	if (window)
 	{
+		int64		end = look->row->time - entity->delay;
 		LookResult	result;
 
 		ra_past_begin(window, &lacking->lack);
 
 		/* a late row stands among events of which there are aggregates */
-		if (window->past != 0 && look->row->time <= window->complete_from)
+		if (window->past != 0 && end <= window->complete_from)
 		{
-			place.window = ra_past_piece(window, &entity->spec, look->row->time, note,
-										 &lacking->lack);
+			place.window = ra_past_piece(window, &entity->spec, end, note, &lacking->lack);
 			lacking->single = note_edges = false;
 			if (place.window == NULL)
 				return LOOK_LACKING;
@@ -510,7 +519,7 @@ find_place(const RaFeatureSet *fs, const RaLookUp *look, int lookup, RaWindow *w
 {
 	const RaWindowSpec *spec = &fs->entities[fs->lookups[lookup].entity].spec;
 	const RaRow *row = look->row;
-	uint32		hi = ra_window_begin(window, spec, RA_WINDOW_NOW, row->time);
+	uint32		hi = ra_window_begin(window, spec, RA_WINDOW_NOW, row->time - delay_of(fs, lookup));
 	int64		pos = self ? ra_window_find_before(window, hi, row->time, row->key) : -1;
 
 	if (note)
@@ -523,7 +532,7 @@ find_place(const RaFeatureSet *fs, const RaLookUp *look, int lookup, RaWindow *w
 			return LOOK_AMONG_PEERS;
 		hi = (uint32) pos;
 	}
-	else if (look->later)
+	else if (look->later && delay_of(fs, lookup) == 0)
 		hi -= Min(look->later(look, lookup, window), hi);
 	place->hi = hi;
 	return LOOK_DONE;

@@ -358,7 +358,8 @@ ra_exact_features(RaFeatureSet *fs, int lookup_no, const RaRow *row, bool self, 
 			RaFeature  *feature = &fs->features[f];
 			Datum		value = (Datum) 0;
 
-			if (feature->lookup != lookup_no || other.time <= lower[f])
+			if (feature->lookup != lookup_no || other.time <= lower[f] ||
+				other.time > row->time - entity->delay)
 				continue;
 			if (!is_self && feature->since >= 0 &&
 				exact_value(fs, entity, feature->since, values, &value))

@@ -54,8 +54,8 @@ enum
 	FEATURE_LOOKUP, FEATURE_FUNCTION, FEATURE_VALUE, FEATURE_FILTER,
 	FEATURE_WITHIN, FEATURE_INCLUDE_CURRENT, FEATURE_RESULT_TYPE,
 	FEATURE_OWNER, FEATURE_CREATED_AT, FEATURE_COUNTS,
-	FEATURE_SINCE,
-	FEATURE_COLUMNS = FEATURE_SINCE
+	FEATURE_SINCE, FEATURE_DELAY,
+	FEATURE_COLUMNS = FEATURE_DELAY
 };
 
 enum
@@ -323,6 +323,8 @@ read_feature_row(const Datum *values, const bool *nulls)
 	row->counts = nulls[FEATURE_COUNTS - 1] ? "stored" :
 		text_value(values, nulls, FEATURE_COUNTS);
 	row->since = text_value(values, nulls, FEATURE_SINCE);
+	row->delay = nulls[FEATURE_DELAY - 1] ? (Interval) {0} :
+		*DatumGetIntervalP(values[FEATURE_DELAY - 1]);
 	return row;
 }
 

@@ -42,6 +42,7 @@ typedef struct RaFeatureRow
 	Oid			owner;
 	char	   *counts;			/* stored, refused or all */
 	char	   *since;			/* may be NULL */
+	Interval	delay;			/* without months */
 } RaFeatureRow;
 
 typedef struct RaRuleRow

@@ -69,7 +69,7 @@ static void load_rules(RaLoader *loader, List *rows);
 static void load_rule(void *arg);
 static void load_null_alarms(RaRuleSet *rs, List *rows);
 static int	find_entity(RaLoader *loader, int n, const AttrNumber *entity, RaCounts counts,
-						uint32 earliest, AttrNumber *lookup);
+						uint32 earliest, int64 delay, AttrNumber *lookup);
 static int	find_lookup(RaLoader *loader, int entity, int n, const AttrNumber *attnos);
 static void finish_entities(RaLoader *loader);
 
@@ -501,7 +501,8 @@ load_feature(void *arg)
 		feature->span_months = 0;
 	}
 	entity_index = find_entity(loader, n, entity, counts,
-							   feature->function == RA_AGG_FIRST_SEEN ? RA_EARLIEST : 0, lookup);
+							   feature->function == RA_AGG_FIRST_SEEN ? RA_EARLIEST : 0,
+							   row->delay.day * USECS_PER_DAY + row->delay.time, lookup);
 	feature->measure = ra_find_measure(loader, entity_index, row, feature->function, value, filter);
 	/* whose value it is, NULL or not */
 	if (feature->function == RA_AGG_LAG)
@@ -538,10 +539,11 @@ load_feature(void *arg)
 /*
  * The entity of these columns in whatever order; lookup is put into its order.  Those that have
  * refused rows in their windows are others, and so are those that have the first events only.
+ * So are those with another delay, since a window remembers where its latest ranges ended.
  */
 static int
 find_entity(RaLoader *loader, int n, const AttrNumber *entity, RaCounts counts, uint32 earliest,
-			AttrNumber *lookup)
+			int64 delay, AttrNumber *lookup)
 {
 	RaRuleSet  *rs = loader->rs;
 	AttrNumber *reordered = palloc(n * sizeof(AttrNumber));
@@ -554,7 +556,8 @@ find_entity(RaLoader *loader, int n, const AttrNumber *entity, RaCounts counts, 
 		int			matched = 0;
 
 		e = &rs->fs.entities[i];
-		if (e->columns.n != n || e->counts != counts || e->spec.earliest != earliest)
+		if (e->columns.n != n || e->counts != counts || e->spec.earliest != earliest ||
+			e->delay != delay)
 			continue;
 		for (int j = 0; j < n; j++)
 		{
@@ -580,6 +583,7 @@ find_entity(RaLoader *loader, int n, const AttrNumber *entity, RaCounts counts, 
 	old = MemoryContextSwitchTo(rs->fs.cxt);
 	e->columns = ra_columns_build(loader->names.rel, n, entity);
 	e->counts = counts;
+	e->delay = delay;
 	e->spec.earliest = earliest;
 	e->measures = palloc0(RA_MAX_MEASURES * sizeof(RaMeasure));
 	initStringInfo(&label);
@@ -665,7 +669,8 @@ finish_entities(RaLoader *loader)
 			appendStringInfo(&buf, " %d %u %u", rs->fs.key.attnos[j], rs->fs.key.types[j],
 							 rs->fs.key.collations[j]);
 		}
-		appendStringInfo(&buf, " counts %d earliest %u entity", e->counts, e->spec.earliest);
+		appendStringInfo(&buf, " counts %d earliest %u delay " INT64_FORMAT " entity", e->counts,
+						 e->spec.earliest, e->delay);
 		for (int j = 0; j < e->columns.n; j++)
 		{
 			ra_type_nature(e->columns.types[j], &rs->fs.nature);

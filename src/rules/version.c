@@ -30,12 +30,13 @@
 
 static const char features_query[] =
 "SELECT f.name, f.entity, f.lookup, a.function, a.value,"
-" f.filter, f.within, f.include_current, COALESCE(f.counts, 'stored'), now.owner, f.since"
+" f.filter, f.within, f.include_current, COALESCE(f.counts, 'stored'), now.owner, f.since,"
+" COALESCE(f.delay, '0')"
 " FROM risk_alert.rule_set v"
 " CROSS JOIN LATERAL pg_catalog.jsonb_to_recordset(v.definition -> 'features') f"
 " (name pg_catalog.name, entity pg_catalog.name[], lookup pg_catalog.name[],"
 " aggregate text, filter text,"
-" within interval, include_current bool, counts text, since text)"
+" within interval, include_current bool, counts text, since text, delay interval)"
 " CROSS JOIN LATERAL risk_alert_internal._aggregate_parts(f.aggregate) a"
 " LEFT JOIN LATERAL (SELECT p.owner::pg_catalog.oid AS owner FROM risk_alert.feature p"
 " WHERE p.stream_id = v.stream_id AND (p.entity, p.lookup) = (f.entity, f.lookup)"
@@ -178,6 +179,7 @@ read_version(const RaRuleSet *present, RaVersion *version)
 		row->counts = text_at(i, 9);
 		row->owner = owner_at(i, 10, user);
 		row->since = text_at(i, 11);
+		row->delay = *DatumGetIntervalP(value_at(i, 12));
 		version->features = lappend(version->features, row);
 	}
 	MemoryContextSwitchTo(spi);

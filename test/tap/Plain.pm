@@ -146,6 +146,14 @@ sub features
 
 	push @features, _feature('thirds', 'merchant', 'sum(n / 3)', '1 day') if $wide;
 
+	# windows that end before the event
+	push @features,
+	  _feature('then_avg', 'merchant', 'avg(n)', '2 hours', delay => '1 hour'),
+	  _feature('then_distinct', 'merchant', 'count(DISTINCT i)', '1 day', delay => '1 hour'),
+	  _feature('then_same', 'merchant', 'count_same(i)', '2 hours', delay => '1 hour'),
+	  _feature('then_lag', 'merchant', 'lag(n)', '1 day', delay => '1 hour'),
+	  _feature('then_max', 'card', 'max(w)', '1 month', delay => '1 day', lookup => 'peer', kind => 'extreme');
+
 	# what the card's peer did
 	push @features,
 	  _feature('peer_sum', 'card', 'sum(n)', '1 day', lookup => 'peer'),
@@ -185,6 +193,7 @@ SELECT risk_alert.create_rule('$table', 'everything', 'true', points => 100);});
 		my $current = $f->{current} ? 'true' : 'false';
 		my $since = $f->{begin} // $f->{since};
 		my $begin = defined $since ? ", since => '$since'" : '';
+		$begin .= ", delay => '$f->{delay}'" if defined $f->{delay};
 		push @sql, "SELECT risk_alert.create_feature('$table', '$f->{name}', entity => '$f->{entity}',"
 		  . " aggregate => '$f->{aggregate}', within => '$f->{within}', filter => $filter,"
 		  . " include_current => $current, lookup => '$f->{lookup}'$begin);";
@@ -197,12 +206,19 @@ SELECT risk_alert.create_rule('$table', 'everything', 'true', points => 100);});
 # Comparing
 #
 
-# Where the window begins for row p
+# Where the window ends for row p, and where it begins
+sub _end
+{
+	my ($f) = @_;
+
+	return defined $f->{delay} ? "p.ts - interval '$f->{delay}'" : 'p.ts';
+}
+
 sub _begin
 {
 	my ($f) = @_;
 
-	return "p.ts - interval '$f->{within}'" unless defined $f->{begin};
+	return _end($f) . " - interval '$f->{within}'" unless defined $f->{begin};
 	my ($unit, $zone) = $f->{begin} =~ /^(\w+) in (.*)/;
 	return "date_trunc('$unit', p.ts::timestamptz, '$zone') - interval '1 microsecond'";
 }
@@ -218,7 +234,7 @@ sub _answers
 	my @lookup = split /, /, $f->{lookup};
 	my ($function, $x) = $f->{aggregate} =~ /^(\w+)\((.*)\)$/;
 	my @where = ((map { "q.$entity[$_] = p.$lookup[$_]" } 0 .. $#entity),
-		'q.ts > ' . _begin($f), 'q.ts <= p.ts');
+		'q.ts > ' . _begin($f), 'q.ts <= ' . _end($f));
 
 	push @where, $visible if defined $visible;
 	my @since = @where;
