@@ -69,6 +69,13 @@ FROM contributions k JOIN risk_alert.alerts a ON a.event_key = k.case_id::text,
 WHERE a.score > 10}),
 	't|0', 'reasons name what contributes most');
 
+is( $node->safe_psql('postgres', q{
+SELECT count(*), count(*) FILTER (WHERE 1e-4 > CASE e.part WHEN 'model' THEN abs((e.values ->> 'base')::float8 - k.bias)
+	ELSE abs((e.values ->> 'contribution')::float8 - (to_jsonb(k) ->> e.condition)::float8) END)
+FROM contributions k, risk_alert.explain_event('payments', k.case_id::text) e
+WHERE e.rule = 'fraud_xgb' AND e.part ~ '^(model|input)'}),
+	'5000|5000', 'explain_event() has the 24 contributions and the bias that XGBoost has');
+
 my $dump = $node->basedir . '/models.sql';
 $node->command_ok([ 'pg_dump', '-f', $dump, $node->connstr('postgres') ], 'pg_dump');
 $node->safe_psql('postgres', 'CREATE DATABASE again');

@@ -5,6 +5,7 @@ use strict;
 use warnings FATAL => 'all';
 
 use GlobalCluster;
+use Models qw(stairs);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Redis;
@@ -91,12 +92,15 @@ $node_c->safe_psql('postgres', q{INSERT INTO payments VALUES (1, 7, 2000, now())
 $node_c->stop('immediate');
 wait_until($node_a, $members, 'node_a node_b');
 change(63);
+$node_a->safe_psql('postgres', "SELECT risk_alert.load_model('payments', 'm', '" . stairs(1000, 8, 1 / 1024) . "')");
 is(answer($session, $publish), ++$epoch, 'a node is away: it is published');
 is(answer($session, q{SELECT risk_alert.list_add('bad', '5', cluster => true)}), 't', 'a node is away: a list is changed');
 is(epochs($node_a, $node_b), "$epoch $epoch", 'a node is away: the others have it');
 $node_c->start;
 drain($node_c);
 is($node_c->safe_psql('postgres', $waited), "$epoch|63", 'a node was away: an event that waited there is scored with what it has missed');
+is(on_each(q{SELECT margin FROM risk_alert.predict('payments', 'm', '{128}')}), '125 125 125',
+	'a model of 10 MB has come to the node that was there, and to the one that was away');
 is(values_of('bad'), '2,4,5 2,4,5 2,4,5', 'a node was away: it has the list');
 all_live();
 
