@@ -322,6 +322,26 @@ ra_apply_features(RaFeed *feed, RaBatchEvent *event, Snapshot snapshot, RaFeatur
 	ra_features_compute(feed->fs, &look, results);
 }
 
+bool
+ra_apply_reads_past(RaFeed *feed, const RaBatchEvent *event)
+{
+	bool		any = false;
+
+	for (int l = 0; ra_cache_any_past && l < feed->fs->nlookups && !any; l++)
+	{
+		RaInstance	instance = feed->instances[feed->fs->lookups[l].entity];
+		const RaWindow *window;
+		bool		wide;
+
+		if (!event->lookups[l].present)
+			continue;
+		window = ra_cache_lock(instance, event->lookups[l].hash, RA_CACHE_READ, &wide);
+		any = window != NULL && !wide && window->past != 0;
+		ra_cache_unlock(instance, event->lookups[l].hash);
+	}
+	return any;
+}
+
 static Snapshot
 batch_snapshot(const RaLookUp *look)
 {

@@ -74,4 +74,7 @@ extern void ra_apply_instances(RaFeed *feed);
 /* Void all windows of the stream */
 extern void ra_apply_forget(RaFeed *feed);
 
+/* Does an event that is scored read a large window, which has aggregates of older events? */
+extern bool ra_apply_reads_past(RaFeed *feed, const RaBatchEvent *event);
+
 #endif							/* RA_APPLY_H */

@@ -44,6 +44,8 @@ static MemoryContext event_cxt;
 static int	write_alerts(void);
 static void note_scored(RaStream *stream, const RaBatchEvent *event);
 static bool note_verdict(RaStream *stream, const RaBatchEvent *event);
+static void follow_edges(RaStream *stream, RaBatchEvent *event, Snapshot snapshot,
+						 RaFeatureResult *results);
 static bool add_event(RaStream *stream, EventGroup *group, RaBatchEvent *event, Snapshot snapshot,
 					  RaFeatureResult *results);
 static void score_group(RaStream *stream, EventGroup *group, RaScore *score);
@@ -109,6 +111,7 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 			(stream->feed.events[e].verdict->alert != RA_VERDICT_NONE ||
 			 !is_sampled(rs, &stream->feed.events[e].row)))
 		{
+			follow_edges(stream, &stream->feed.events[e], snapshot, results);
 			alerts += note_verdict(stream, &stream->feed.events[e]);
 			continue;
 		}
@@ -185,6 +188,26 @@ note_verdict(RaStream *stream, const RaBatchEvent *event)
 	if (verdict->notification != NULL)
 		ra_alert_notify(verdict->notification);
 	return verdict->alert == RA_VERDICT_RAISED || verdict->alert == RA_VERDICT_FOLDED;
+}
+
+/*
+ * A large window keeps the events at the edges of the ranges that the worker has read last, and
+ * sessions can't put any there.  So the features of a screened row are looked up once more, or
+ * each next row would read these events from the table.
+ */
+static void
+follow_edges(RaStream *stream, RaBatchEvent *event, Snapshot snapshot, RaFeatureResult *results)
+{
+	MemoryContext old;
+
+	if (!ra_apply_reads_past(&stream->feed, event))
+		return;
+	old = MemoryContextSwitchTo(AllocSetContextCreate(CurrentMemoryContext, "risk_alert edges",
+													  ALLOCSET_DEFAULT_SIZES));
+	ResetExprContext(stream->rs->fs.econtext);
+	ra_row_store(&stream->rs->fs, &event->row);
+	ra_apply_features(&stream->feed, event, snapshot, results);
+	MemoryContextDelete(MemoryContextSwitchTo(old));
 }
 
 /* Is the group complete now? */

@@ -163,5 +163,26 @@ WHERE (SELECT count(*) FILTER (WHERE value::numeric = expected::numeric)
 	FROM risk_alert.check_feature(f.stream, feature::text, all_compared => true)) <> 1}),
 	'', 'check_feature() compares such a window, too');
 
+# Screened rows are not scored by the worker, but it keeps at hand what the next one needs
+$node->safe_psql('postgres', q{
+CREATE TABLE shop (id int PRIMARY KEY, ts timestamptz NOT NULL, merchant int, score int);
+INSERT INTO shop SELECT g, to_timestamp(g), 1 FROM generate_series(1, 60000) g;
+CREATE INDEX ON shop (merchant, ts);
+SELECT risk_alert.watch('shop', event_time => 'ts');
+SELECT risk_alert.create_feature('shop', 'n', 'merchant', 'count(*)', '50000 s');
+SELECT risk_alert.create_rule('shop', 'right', 'n = 50000', 7);
+SELECT risk_alert.add_screen('shop', 'score')});
+my $screened;
+foreach my $id (60_001 .. 60_005)
+{
+	$screened = $node->safe_psql('postgres', qq{
+BEGIN;
+INSERT INTO shop VALUES ($id, to_timestamp($id), 1) RETURNING score;
+SELECT seq_scan + idx_scan FROM pg_stat_xact_user_tables WHERE relname = 'shop';
+COMMIT});
+	drain($node);
+}
+is($screened, "7\n0", 'a row of a large merchant is screened without reading the table');
+
 $node->stop;
 done_testing();
