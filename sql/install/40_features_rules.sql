@@ -389,6 +389,12 @@ BEGIN
     PERFORM risk_alert_internal._check_table_exists(s);
     IF EXISTS (SELECT FROM risk_alert.rule r WHERE r.stream_id = s.stream_id OFFSET 9999) THEN
         PERFORM risk_alert_internal._too_many('rules of stream "' || s.name || '"', 10000);
+    ELSIF EXISTS (SELECT FROM risk_alert.model m
+                   WHERE m.stream_id = s.stream_id AND m.name = rule_name AND m.status <> 'retired') THEN
+        RAISE duplicate_object USING
+            MESSAGE = pg_catalog.format('rule "%s" would have the name of a model of stream "%s"', rule_name, s.name),
+            DETAIL = 'That name is for the rule which has the model''s points.',
+            HINT = 'Choose another name, or give risk_alert.load_model() points.';
     END IF;
     PERFORM risk_alert_internal._add_rule(s, rule_name, condition_text, rule_points, rule_severity, reason_text, rule_status,
                                     rule_rollout, search_path, caller);

@@ -67,13 +67,18 @@ BEGIN
     PERFORM risk_alert_internal._check_length('input', i) FROM unnest(its_inputs) i;
     its_inputs := ARRAY(SELECT risk_alert_internal._check_input(s.stream_id, i, search_path, its_owner)
                           FROM unnest(its_inputs) WITH ORDINALITY x (i, n) ORDER BY n);
+    PERFORM risk_alert_internal._find_list(risk_alert_internal._lists_used(i)) FROM unnest(its_inputs) i;
 
+    -- another database counts its versions from 1, too: ours of that number gets the next one
+    UPDATE risk_alert.model m
+       SET version = (SELECT max(t.version) + 1 FROM risk_alert.model t WHERE t.stream_id = s.stream_id AND t.name = id)
+     WHERE m.stream_id = s.stream_id AND m.name = id AND m.version = its_version AND m.digest <> its_digest;
     UPDATE risk_alert.model m SET status = 'retired'
      WHERE m.stream_id = s.stream_id AND m.name = id AND m.status = its_status;
     INSERT INTO risk_alert.model (stream_id, name, version, status, inputs, owner, digest)
         VALUES (s.stream_id, id, its_version, its_status, its_inputs, its_owner, its_digest)
         ON CONFLICT (stream_id, name, version) DO UPDATE
-           SET status = excluded.status, inputs = excluded.inputs, owner = excluded.owner, digest = excluded.digest;
+           SET status = excluded.status, inputs = excluded.inputs, owner = excluded.owner;
 
     -- all files travel in one value of type jsonb, which has room for 256 MB
     SELECT count(*) AS n, sum(octet_length(f.content)) AS bytes INTO in_use
@@ -117,21 +122,36 @@ BEGIN
                 MESSAGE = format('model "%s" keeps its %s points', id, COALESCE(r.points, 0)),
                 DETAIL = 'They are the same for all of its versions.';
         END IF;
+        RETURN;
     ELSIF r.rule_id IS NULL THEN
         IF its_points > 0 THEN
             PERFORM risk_alert_internal._add_rule(s, id, format('%I > 0', id), its_points, 'medium', NULL, its_status,
                                                   100, 'pg_catalog', caller);
         END IF;
     ELSIF risk_alert_internal._uses_feature(s.stream_id, id, r.condition, '', r.owner) THEN
-        -- a status that is given ends a suspension
         PERFORM risk_alert_internal._change_rule(
             s, id, NULL, its_points, NULL, NULL,
-            CASE WHEN r.status = 'shadow' AND NOT was_active THEN its_status ELSE r.status END, NULL, 'pg_catalog', caller);
-    ELSIF its_points > 0 THEN
+            CASE WHEN r.status = 'shadow' AND NOT was_active THEN its_status END, NULL, 'pg_catalog', caller);
+    ELSE
         RAISE duplicate_object USING
             MESSAGE = format('rule "%s" of stream "%s" exists already, and is not the model''s', id, s.name),
-            HINT = 'Choose another name, or load the model without points and use its name in conditions.';
+            HINT = 'Choose another name.';
     END IF;
+
+    FOR r IN SELECT * FROM risk_alert.rule u
+              WHERE u.stream_id = s.stream_id AND (u.suspended_at IS NOT NULL OR (u.status, its_status) = ('active', 'shadow'))
+              ORDER BY u.name
+    LOOP
+        CONTINUE WHEN NOT risk_alert_internal._uses_feature(s.stream_id, id, r.condition, '', r.owner);
+        IF (r.status, its_status) = ('active', 'shadow') THEN
+            RAISE object_in_use USING
+                MESSAGE = format('a shadow version of model "%s" would have an effect', id),
+                DETAIL = format('The model has no active version, and the active rule "%s" uses it.', r.name),
+                HINT = 'Make the present version active first, with risk_alert.alter_model().';
+        END IF;
+        -- The version before may have been its fault.  A status that is given ends a suspension.
+        PERFORM risk_alert_internal._change_rule(s, r.name, NULL, NULL, NULL, NULL, r.status, NULL, 'pg_catalog', caller);
+    END LOOP;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._put_model_rule(risk_alert.stream, name, int, text, bool, regrole) IS
@@ -311,7 +331,11 @@ BEGIN
     PERFORM risk_alert_internal._check_table_exists(s);
     m := risk_alert_internal._find_model(s, model_name, its_version);
     was_active := risk_alert_internal._model_has(s, m.name, 'active');
-    IF its_status = 'retired' OR (m.status, its_status) = ('active', 'shadow') THEN
+    IF (m.status, its_status) = ('shadow', 'retired') AND NOT was_active THEN
+        RAISE object_in_use USING
+            MESSAGE = format('that is the only version of model "%s" in use', m.name),
+            HINT = format('SELECT risk_alert.drop_model(%L, %L)', s.name, quote_ident(m.name));
+    ELSIF its_status = 'retired' OR (m.status, its_status) = ('active', 'shadow') THEN
         PERFORM risk_alert_internal._release_model(s, m.name, m.status);
         UPDATE risk_alert.model t SET status = 'retired' WHERE t.model_id = m.model_id;
     ELSE

@@ -163,6 +163,18 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._publish_state(text, text[]) IS 'internal: a stream''s epoch, 0 if it was never published, and which of the lists are not there';
 REVOKE ALL ON FUNCTION risk_alert_internal._publish_state(text, text[]) FROM PUBLIC;
 
+CREATE FUNCTION risk_alert_internal._lists_of(definition jsonb) RETURNS text[]
+    LANGUAGE sql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT ARRAY(SELECT DISTINCT risk_alert_internal._lists_used(e #>> '{}')
+                   FROM unnest('{$.rules[*].condition, $.models[*].inputs[*]}'::jsonpath[]) path,
+                        jsonb_path_query(definition, path) e)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._lists_of(jsonb) IS
+    'internal: the lists that a definition''s rules and models use';
+REVOKE ALL ON FUNCTION risk_alert_internal._lists_of(jsonb) FROM PUBLIC;
+
 CREATE FUNCTION risk_alert_internal._current_rule_set(stream_name text, OUT version bigint, OUT definition jsonb, OUT lists text[])
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -172,8 +184,7 @@ DECLARE
 BEGIN
     version := s.version;
     definition := risk_alert_internal._with_files(s.stream_id, risk_alert_internal._definition(s.stream_id));
-    lists := ARRAY(SELECT DISTINCT u.name FROM risk_alert.rule r CROSS JOIN risk_alert_internal._lists_used(r.condition) u (name)
-                    WHERE r.stream_id = s.stream_id);
+    lists := risk_alert_internal._lists_of(definition);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._current_rule_set(text) IS 'internal: a stream''s configuration here, and the lists that it uses';
@@ -190,8 +201,7 @@ BEGIN
     epoch := s.epoch;
     SELECT risk_alert_internal._with_files(s.stream_id, r.definition) INTO definition
       FROM risk_alert.rule_set r WHERE r.stream_id = s.stream_id AND r.version = s.epoch_version;
-    lists := ARRAY(SELECT DISTINCT u.name
-                     FROM jsonb_array_elements(definition -> 'rules') r CROSS JOIN risk_alert_internal._lists_used(r ->> 'condition') u (name));
+    lists := risk_alert_internal._lists_of(definition);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._published_rule_set(text) IS 'internal: the rule set of a stream that was published last, and the lists that it uses; NULL: none was';

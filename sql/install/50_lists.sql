@@ -134,6 +134,15 @@ BEGIN
             DETAIL = pg_catalog.format('Rules: %s.', used_by),
             HINT = 'Alter or drop the rules first.';
     END IF;
+    SELECT pg_catalog.string_agg(DISTINCT pg_catalog.format('%s of stream "%s"', m.model, m.stream), ', ') INTO used_by
+      FROM risk_alert.models m
+     WHERE m.status <> 'retired' AND list_name IN (SELECT risk_alert_internal._lists_used(pg_catalog.unnest(m.inputs)));
+    IF used_by IS NOT NULL THEN
+        RAISE dependent_objects_still_exist USING
+            MESSAGE = pg_catalog.format('cannot drop list "%s" because models use it', list_name),
+            DETAIL = pg_catalog.format('Models: %s.', used_by),
+            HINT = 'Drop the models first.';
+    END IF;
     SELECT l.list_id INTO target FROM risk_alert.list l WHERE l.name = list_name FOR UPDATE;
     IF NOT FOUND THEN
         PERFORM risk_alert_internal._find_list(list_name);

@@ -28,14 +28,15 @@ REVOKE ALL ON FUNCTION risk_alert_internal._alert_xid(bigint) FROM PUBLIC;
 -- columns?  within: those in the window of that length; NULL: all.  The result is NULL if the caller
 -- may not read them.
 CREATE FUNCTION risk_alert_internal._written_since(s risk_alert.streams, columns name[], given name[],
-                                                   event jsonb, raised xid, within interval)
+                                                   event jsonb, raised xid, within interval,
+                                                   delay interval)
     RETURNS bigint
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
     SET timezone = 'UTC'
 AS $$
 DECLARE
-    at CONSTANT timestamptz := event ->> s.event_time;
+    at CONSTANT timestamptz := (event ->> s.event_time)::timestamptz - COALESCE(delay, '0');
     relation regclass;
     condition text;
     found bigint;
@@ -61,10 +62,10 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._written_since(
-        risk_alert.streams, name[], name[], jsonb, xid, interval) IS
+        risk_alert.streams, name[], name[], jsonb, xid, interval, interval) IS
     'internal: how many rows of an entity were written after an alert';
 REVOKE ALL ON FUNCTION risk_alert_internal._written_since(
-        risk_alert.streams, name[], name[], jsonb, xid, interval) FROM PUBLIC;
+        risk_alert.streams, name[], name[], jsonb, xid, interval, interval) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.recheck(alert_id bigint)
     RETURNS TABLE (item text, alerted text, now text, same bool, why text)
@@ -107,21 +108,25 @@ BEGIN
     SELECT * INTO s FROM risk_alert.streams v WHERE v.stream = a.stream;
     SELECT h.definition INTO definition FROM risk_alert.rule_set_history h
      WHERE h.stream = a.stream AND h.version = a.rule_set_version;
-    row_written := risk_alert_internal._written_since(s, s.key, s.key, again.event, raised, NULL) > 0;
+    row_written := risk_alert_internal._written_since(s, s.key, s.key, again.event, raised, NULL, NULL) > 0;
 
     FOR f IN
         SELECT n.name, a.features -> n.name AS alerted, again.features -> n.name AS now,
-               d.entity, d.lookup, d.within
+               d.entity, d.lookup, d.within, d.delay
           FROM (SELECT pg_catalog.jsonb_object_keys(a.features || again.features)) n (name)
           LEFT JOIN pg_catalog.jsonb_to_recordset(definition -> 'features')
-                    d (name text, entity name[], lookup name[], within interval)
+                    d (name text, entity name[], lookup name[], within interval, delay interval)
             ON d.name = n.name
          WHERE a.features -> n.name IS DISTINCT FROM again.features -> n.name
          ORDER BY n.name
     LOOP
         features_differ := true;
+        IF f.entity IS NULL AND definition ? 'models' THEN
+            RETURN QUERY VALUES ('model ' || f.name, f.alerted #>> '{}', f.now #>> '{}', false, 'its inputs differ');
+            CONTINUE;
+        END IF;
         written := risk_alert_internal._written_since(s, f.entity, f.lookup, again.event, raised,
-                                                      f.within);
+                                                      f.within, f.delay);
         RETURN QUERY VALUES (
             'feature ' || f.name, f.alerted #>> '{}', f.now #>> '{}', false,
             CASE WHEN row_written THEN 'the event''s row was written again after the alert'

@@ -100,10 +100,13 @@ REVOKE ALL ON FUNCTION risk_alert.compare_models(text, timestamptz, timestamptz,
 
 CREATE VIEW risk_alert.model_performance AS
     SELECT s.stream, c.*
-      FROM risk_alert.stat_streams s
+      FROM (SELECT t.stream, t.last_event_time FROM risk_alert.stat_streams t
+             WHERE EXISTS (SELECT FROM risk_alert.model m JOIN risk_alert.stream u USING (stream_id)
+                             JOIN pg_catalog.pg_class r ON r.oid = u.relation
+                            WHERE u.name = t.stream AND m.status <> 'retired'
+                           OFFSET 0)) s    -- no join: it is asked before the backtest
      CROSS JOIN LATERAL risk_alert.compare_models(
-               s.stream, LEAST(s.last_event_time, pg_catalog.now()) - interval '30 days') c
-     WHERE (SELECT pg_catalog.count(*) FROM risk_alert.models m WHERE m.stream = s.stream AND m.status <> 'retired') > 0;
+               s.stream, LEAST(s.last_event_time, pg_catalog.now()) - interval '30 days') c;
 COMMENT ON VIEW risk_alert.model_performance IS
     'models in use on the events of the latest 30 days, labelled by the outcomes of alerts; runs a backtest';
 COMMENT ON COLUMN risk_alert.model_performance.stream IS 'whose events';

@@ -448,7 +448,7 @@ AS $$
       JOIN risk_alert.stream s USING (stream_id)
       CROSS JOIN LATERAL (SELECT * FROM risk_alert.feature g
                            WHERE g.stream_id = s.stream_id AND g.result_type = 'numeric'::regtype AND g.function NOT IN ('lag', 'first')
-                             AND g.counts = 'stored'
+                             AND g.counts = 'stored' AND g.delay IS NULL
                              -- (shared memory has the first 127 bytes of a long one)
                              AND CASE WHEN pg_catalog.octet_length(c.entity) < 127 THEN pg_catalog.array_to_string(g.entity, ', ') = c.entity
                                       ELSE pg_catalog.starts_with(pg_catalog.array_to_string(g.entity, ', '), c.entity) END

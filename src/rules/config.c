@@ -166,7 +166,7 @@ ra_read_rules(int32 stream_id, Snapshot snapshot)
 }
 
 List *
-ra_read_models(int32 stream_id, Snapshot snapshot)
+ra_read_models(int32 stream_id, Snapshot snapshot, bool retired_too)
 {
 	ScanKeyData keys[2];
 	List	   *rows;
@@ -174,7 +174,7 @@ ra_read_models(int32 stream_id, Snapshot snapshot)
 	ScanKeyInit(&keys[0], MODEL_STREAM_ID, BTEqualStrategyNumber, F_INT4EQ,
 				Int32GetDatum(stream_id));
 	ScanKeyInit(&keys[1], MODEL_STATUS, InvalidStrategy, F_TEXTNE, CStringGetTextDatum("retired"));
-	rows = read_rows("model", snapshot, 2, keys, MODEL_COLUMNS, read_model_row);
+	rows = read_rows("model", snapshot, retired_too ? 1 : 2, keys, MODEL_COLUMNS, read_model_row);
 	list_sort(rows, compare_models);
 	return rows;
 }

@@ -64,7 +64,7 @@ typedef struct RaModelRow
 	int32		model_id;
 	char	   *name;
 	int			version;
-	bool		active;			/* else shadow */
+	bool		active;
 	List	   *inputs;			/* expressions */
 	Oid			owner;
 	char	   *digest;			/* of its file */
@@ -99,8 +99,8 @@ extern List *ra_read_streams(void);
 extern List *ra_read_features(int32 stream_id, Snapshot snapshot);
 extern List *ra_read_rules(int32 stream_id, Snapshot snapshot);
 
-/* Its models that are in use, by name; an active version comes before a shadow one */
-extern List *ra_read_models(int32 stream_id, Snapshot snapshot);
+/* Its models by name, an active version first */
+extern List *ra_read_models(int32 stream_id, Snapshot snapshot, bool retired_too);
 
 /* The text of a model's file, or NULL */
 extern char *ra_read_model_file(int32 stream_id, const char *digest, Snapshot snapshot);

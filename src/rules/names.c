@@ -291,7 +291,7 @@ ra_names_load(const RaStreamRow *stream, List *feature_rows, RaNames *names)
 		name->type = row->result_type;
 		name->slot = foreach_current_index(lc);
 	}
-	foreach(lc, ra_read_models(stream->stream_id, NULL))
+	foreach(lc, ra_read_models(stream->stream_id, NULL, false))
 		(void) ra_names_add_model(names, lfirst(lc));
 }
 

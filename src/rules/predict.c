@@ -232,7 +232,7 @@ ra_predict(PG_FUNCTION_ARGS)
 	PG_RETURN_DATUM(HeapTupleGetDatum(heap_form_tuple(BlessTupleDesc(desc), values, nulls)));
 }
 
-/* By the name that alerts show, as it stands there or as SQL would read it */
+/* By its name, with or without a version, as it is written or as SQL would read it */
 static const RaModel *
 find_model(const char *stream, const char *name)
 {
@@ -245,9 +245,10 @@ find_model(const char *stream, const char *name)
 	{
 		const char *wanted = pass == 0 ? name : linitial(read);
 
-		for (int m = 0; m < rs->nmodels; m++)
-			if (strcmp(rs->models[m].expr.name, wanted) == 0)
-				return &rs->models[m];
+		for (const RaModel *model = rs->models; model < rs->models + rs->nmodels; model++)
+			if (strcmp(model->expr.name, wanted) == 0 ||
+				strcmp(psprintf("%s@%d", model->name, model->version), wanted) == 0)
+				return model;
 		for (const RaProblem *p = rs->problems; p < rs->problems + rs->nproblems; p++)
 			if (strcmp(p->kind, "model") == 0 && strcmp(p->name, wanted) == 0)
 				ereport(ERROR,

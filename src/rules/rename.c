@@ -468,7 +468,7 @@ prepare(RaStreamRow *row, const RaOldTypes *old)
 			stream->result_types = lappend(stream->result_types, text);
 		}
 	}
-	foreach(lc, ra_read_models(row->stream_id, NULL))
+	foreach(lc, ra_read_models(row->stream_id, NULL, true))
 	{
 		const RaModelRow *model = lfirst(lc);
 		ListCell   *input;

@@ -154,7 +154,7 @@ load(int32 stream_id, MemoryContext parent, RaUses *uses, const RaVersion *versi
 		load_features(&loader, version != NULL ? version->features :
 					  ra_read_features(stream_id, loader.snapshot));
 		ra_load_models(&loader, version != NULL ? version->models :
-					   ra_read_models(stream_id, loader.snapshot));
+					   ra_read_models(stream_id, loader.snapshot, false));
 		make_values_slot(rs);
 		load_rules(&loader, version != NULL ? version->rules :
 				   ra_read_rules(stream_id, loader.snapshot));

@@ -68,6 +68,7 @@ struct RaShown *
 ra_shown_prepare(const RaRuleSet *rs, const RaNames *names, Node *condition, const RaRule *rule)
 {
 	Search		search = {rs, names, NIL};
+	TupleDesc	values = rs->fs.values->tts_tupleDescriptor;
 	bool		any = false;
 	RaShown    *shown;
 	ListCell   *lc;
@@ -77,8 +78,7 @@ ra_shown_prepare(const RaRuleSet *rs, const RaNames *names, Node *condition, con
 		int			column = rule->reason[p].column;
 
 		if (column < 0)
-			add_operand(&search, column,
-						TupleDescAttr(rs->fs.values->tts_tupleDescriptor, -column - 1)->atttypid, 0);
+			add_operand(&search, column, TupleDescAttr(values, -column - 1)->atttypid, 0);
 	}
 	foreach(lc, search.operands)
 		any |= ((Operand *) lfirst(lc))->computed;

@@ -18,6 +18,11 @@ FROM risk_alert.risk_assess('mv', '{"x": 0, "y": 40}');
 -- claim: a version in shadow is scored, without effect
 SELECT risk_alert.load_model('mv', 'm', :'by_x', points => 100, status => 'shadow');
 TABLE mv_now;
+SELECT risk_alert.alter_model('mv', 'm', 1, 'retired');
+BEGIN;
+SELECT risk_alert.create_rule('mv', 'early', 'm > 0.9');
+SELECT risk_alert.load_model('mv', 'm', :'by_y', status => 'shadow');
+ROLLBACK;
 SELECT risk_alert.alter_model('mv', 'm', 1, 'active');
 SELECT risk_alert.load_model('mv', 'm', :'by_y', points => 70, status => 'shadow');
 TABLE mv_now;
@@ -95,10 +100,42 @@ SELECT * FROM risk_alert.check_setup() WHERE object LIKE 'mv.m%' ORDER BY object
 SELECT risk_alert.alter_model('mv', 'm', 3, 'active');
 TABLE mv_now;
 
+-- claim: an import keeps the version that had its number; and retired versions follow a column's new name
+SELECT risk_alert.drop_model('mv', 'm');
+SELECT risk_alert.load_model('mv', 'm', replace(:'by_y', '0', '5'));
+SELECT risk_alert.create_rule('mv', 'm', 'm > 0.9 OR x > 100');
+:exported
+ALTER TABLE mv RENAME y TO z;
+SELECT version, status, inputs FROM risk_alert.models ORDER BY 1;
+
+-- claim: lists of inputs are needed like those of rules
+SELECT risk_alert.load_model('mv', 'm', :'by_x', inputs => ARRAY[$$in_list('mv', card)$$]);
+SELECT risk_alert.create_list('mv');
+SELECT risk_alert.load_model('mv', 'm', :'by_x', inputs => ARRAY[$$in_list('mv', card)$$]);
+SELECT risk_alert.drop_list('mv');
+SELECT lists FROM risk_alert_internal._current_rule_set('mv');
+
+-- claim: rules that a failing version has had suspended run again with the next one
+SELECT risk_alert.load_model('mv', 'm', :'by_x', inputs => '{1 / x}');
+SELECT risk_alert.drop_list('mv');
+SELECT risk_alert.create_rule('mv', 'sure', 'm > 0.9');
+INSERT INTO mv (id, x) SELECT n, 0 FROM generate_series(1000, 1200) n;
+SELECT risk_alert.drain();
+SELECT count(suspended_at) FROM risk_alert.rules WHERE stream = 'mv';
+SELECT risk_alert.alter_model('mv', 'm', 1, 'active');
+SELECT count(suspended_at) FROM risk_alert.rules WHERE stream = 'mv';
+
+-- claim: recheck() tells a model from a feature
+INSERT INTO mv (id, x) VALUES (2000, 0);
+SELECT risk_alert.drain();
+UPDATE mv SET x = 40 WHERE id = 2000;
+SELECT r.* FROM risk_alert.alerts, risk_alert.recheck(alert_id) r WHERE stream = 'mv' AND event_key = '2000';
+
+DROP VIEW mv_now;
+DROP TABLE mv;
+SELECT count(*) FROM risk_alert.model_performance;
 SELECT risk_alert.unwatch('mv');
 SELECT count(*) FROM risk_alert.model_file;
 DELETE FROM risk_alert.alert WHERE stream = 'mv';
 DELETE FROM risk_alert.proposal WHERE stream = 'mv';
-DROP VIEW mv_now;
-DROP TABLE mv;
 DROP ROLE mv_bob, mv_cat;
