@@ -26,6 +26,7 @@
 #include "cluster/globalstate.h"
 #include "cluster/known_names.h"
 #include "cluster/locktable.h"
+#include "cluster/members.h"
 #include "cluster/nodestat.h"
 #include "cluster/part.h"
 #include "cluster/recovery.h"
@@ -92,6 +93,8 @@ int			ra_window_check_interval = 10000;
 int			ra_workers = 2;
 char	   *ra_zookeeper_hosts = "";
 int			ra_zookeeper_maxbuffer = 1024;
+
+static bool passive_unused = false; /* ra_show_passive() tells the value */
 
 static const struct config_enum_entry lock_providers[] = {
 	{"local", RA_LOCK_PROVIDER_LOCAL, false},
@@ -366,6 +369,16 @@ define_settings(void)
 							   "",
 							   PGC_POSTMASTER, 0,
 							   check_node_name, NULL, NULL);
+
+	/* a setting, since any role in any database can ask for it: see cluster/greeting.c */
+	DefineCustomBoolVariable("risk_alert.passive",
+							 "Shows whether this server is kept out of the cluster.",
+							 "Another server is the node of its name, or may be.",
+							 &passive_unused,
+							 false,
+							 PGC_INTERNAL,
+							 GUC_NO_SHOW_ALL | GUC_NOT_IN_SAMPLE | GUC_DISALLOW_IN_FILE,
+							 NULL, NULL, ra_show_passive);
 
 	DefineCustomStringVariable("risk_alert.paxos_acceptors",
 							   "Sets the nodes whose majority decides global transactions with commit_register paxos.",

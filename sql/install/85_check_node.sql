@@ -53,10 +53,11 @@ BEGIN
                        AND pg_catalog.pg_has_role(r.oid, 'USAGE')),
                    (SELECT s.ssl FROM pg_catalog.pg_stat_ssl s WHERE s.pid = pg_catalog.pg_backend_pid()),
                    pg_catalog.inet_server_addr(),
-                   pg_catalog.current_setting('port')
+                   pg_catalog.current_setting('port'),
+                   pg_catalog.current_setting('risk_alert.passive', true)
             $q$) AS t (version_num int, version text, extension text, node_name text, cluster_name text,
                        lock_provider text, prepared int, by_command bool, recovery bool, database text, usename text, super bool, roles text,
-                       ssl bool, address inet, port int);
+                       ssl bool, address inet, port int, passive bool);
 
         -- The node reads its clock somewhere between sending and receiving.
         -- The shortest round trip leaves the least doubt about where.
@@ -142,7 +143,9 @@ BEGIN
         ELSE
             RETURN NEXT ROW('cluster_name', 'ok', node, pg_catalog.format('cluster "%s"', f.cluster_name), NULL, NULL)::risk_alert_internal._finding;
         END IF;
-        IF f.node_name = node AND f.cluster_name = local_cluster AND message IS NOT NULL THEN
+        IF f.passive AND message IS NOT NULL THEN
+            RETURN NEXT ROW('passive', 'error', node, message, more, hint)::risk_alert_internal._finding;
+        ELSIF f.node_name = node AND f.cluster_name = local_cluster AND message IS NOT NULL THEN
             RETURN NEXT ROW('system_identifier', 'error', node, message, more, hint)::risk_alert_internal._finding;
         END IF;
         IF f.lock_provider IS DISTINCT FROM local_provider THEN

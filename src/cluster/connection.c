@@ -24,7 +24,8 @@
  * The first message on a connection begins with a greeting (greeting.c), which fails unless
  * the right node is there.  The statement follows in the same transaction, and so is not run
  * then.  If it fails itself, that undoes the settings, too, and the next message begins with the
- * greeting again.
+ * greeting again.  A standby is greeted each time that its connection is taken: it may have been
+ * promoted meanwhile, and be passive now.
  *
  * Settings.  Dates, intervals and numbers arrive in a form that does not depend on the
  * settings of either side.  Everything else, search_path included, is as the
@@ -129,6 +130,7 @@ static void notice(void *arg, const PGresult *res);
 static bool usable(RaConn *conn);
 static bool worth_keeping(RaConn *conn);
 static bool settings_right(RaConn *conn);
+static void make_greeting(RaConn *conn, ForeignServer *server);
 static void greet(RaConn *conn);
 static void close_connection(RaConn *conn);
 static bool result_ready(RaConn *conn);
@@ -153,6 +155,10 @@ ra_conn_get(const char *node, RaConnPurpose purpose)
 
 	if (again)
 		return conn;
+
+	/* a branch sends by itself what goes over a connection that it has used before */
+	if (purpose == RA_CONN_BRANCH && conn->connected && conn->greeting.sql)
+		greet(conn);
 	(void) ra_conn_connect_all(&conn, 1, -1);
 	ra_conn_connected(conn);
 	return conn;
@@ -215,6 +221,13 @@ take(const char *node, RaConnPurpose purpose, bool *again)
 	}
 	if (conn == NULL)
 		conn = make_connection(server, mapping, trusted, purpose);
+	else if (conn->greeting.sql == NULL)
+	{
+		const char *standby = PQparameterStatus(conn->pg, "in_hot_standby");
+
+		if (standby && strcmp(standby, "on") == 0)
+			make_greeting(conn, server);
+	}
 
 	conn->taken = true;
 	conn->nestlevel = GetCurrentTransactionNestLevel();
@@ -535,7 +548,7 @@ make_connection(ForeignServer *server, UserMapping *mapping, bool trusted, RaCon
 
 	PG_TRY();
 	{
-		ra_greeting_make(&conn->greeting, server, RA_GREETING_QUERY, purpose != RA_CONN_LOOK);
+		make_greeting(conn, server);
 		ra_connect_start(&conn->connecting, server, mapping, trusted);
 	}
 	PG_CATCH();
@@ -641,6 +654,12 @@ settings_right(RaConn *conn)
 	return datestyle && strcmp(datestyle, DATESTYLE) == 0 &&
 		intervalstyle && strcmp(intervalstyle, INTERVALSTYLE) == 0 &&
 		encoding && pg_char_to_encoding(encoding) == GetDatabaseEncoding();
+}
+
+static void
+make_greeting(RaConn *conn, ForeignServer *server)
+{
+	ra_greeting_make(&conn->greeting, server, RA_GREETING_QUERY, conn->purpose != RA_CONN_LOOK);
 }
 
 /* The greeting as a message of its own, for a statement that can't follow it in one transaction */

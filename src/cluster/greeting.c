@@ -17,6 +17,8 @@
  *	- The identifier is compared with what the live member of that name tells of itself, or with
  *	  option system_identifier.  So nothing is remembered that would have to be forgotten when a
  *	  node is moved to a new server.
+ *	- A copy of the node has all three right.  It knows itself that it is passive (broker.c), and
+ *	  says so.  A standby is not passive, and can be read.
  *
  * Plain SQL has one way to fail with a text of ours: a cast.  The node's log shows it, too.
  */
@@ -35,6 +37,7 @@
 #include "guc.h"
 
 #define MARK "risk_alert: this is node "
+#define MARK_PASSIVE "risk_alert: this server is passive, and not node "
 
 /* Of a server without a name; none has parentheses */
 #define NOBODY "(none)"
@@ -138,7 +141,12 @@ ra_greeting_make(RaGreeting *greeting, ForeignServer *server, const char *settin
 		if (greeting->system[0])
 			appendStringInfo(&sql, " AND i.system OPERATOR(pg_catalog.=) %s",
 							 quote_literal_cstr(greeting->system));
-		appendStringInfo(&sql, " THEN 0 ELSE pg_catalog.format('" MARK "%%s of cluster %%s"
+		appendStringInfoString(&sql, " THEN CASE WHEN"
+							   " pg_catalog.current_setting('risk_alert.passive', true)"
+							   " OPERATOR(pg_catalog.=) 'on' THEN"
+							   " pg_catalog.concat('" MARK_PASSIVE "', i.node)::pg_catalog.int4"
+							   " END");
+		appendStringInfo(&sql, " ELSE pg_catalog.format('" MARK "%%s of cluster %%s"
 						 " with system identifier %%s, not node %%s',"
 						 " COALESCE(NULLIF(i.node, ''), '" NOBODY "'),"
 						 " COALESCE(NULLIF(i.cluster, ''), '" NOBODY "'),"
@@ -173,6 +181,14 @@ ra_greeting_refused(const RaGreeting *greeting, const char *node, const PGresult
 	char		system[24];
 
 	StaticAssertDecl(NAMEDATALEN == 64, "names are read with a limit of 63");
+	if (message && strstr(message, MARK_PASSIVE))
+	{
+		why->message = psprintf("the server that answers as node \"%s\" is passive", node);
+		why->detail = pstrdup("It is a copy of the node, or was promoted and is no member yet.");
+		why->hint = pstrdup("After a failover, try again. Otherwise correct host and port of the "
+							"server.");
+		return true;
+	}
 	if (said == NULL ||
 		sscanf(said + strlen(MARK), "%63s of cluster %63s with system identifier %23[0-9]",
 			   name, cluster, system) != 3)

@@ -80,10 +80,22 @@ ra_member_says(const RaMember *member, const char *word, const char *value)
 	return said && len > 0 && strncmp(said, value, len) == 0 && (said[len] == ' ' || said[len] == '\0');
 }
 
+bool
+ra_passive(void)
+{
+	return ra_cluster != NULL && ra_cluster->passive && !RecoveryInProgress();
+}
+
+const char *
+ra_show_passive(void)
+{
+	return ra_passive() ? "on" : "off";
+}
+
 void
 ra_refuse_passive(void)
 {
-	if (ra_cluster == NULL || !ra_cluster->passive)
+	if (!ra_passive())
 		return;
 	ereport(ERROR,
 			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),

@@ -32,7 +32,13 @@ extern int	ra_members(RaMember **members, uint64 *version);
 /* What this node publishes about itself; for the broker */
 extern void ra_member_describe(char *data, Size size, bool leading);
 
-/* An ERROR, if another server may be the node that this one is named after */
+/* Does this server take writes, while another one may be the node that it is named after? */
+extern bool ra_passive(void);
+
+/* The same as the value of setting risk_alert.passive */
+extern const char *ra_show_passive(void);
+
+/* An ERROR if it is passive */
 extern void ra_refuse_passive(void);
 
 /* Does it publish word=value about itself? */

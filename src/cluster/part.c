@@ -50,6 +50,7 @@
 
 #include "cluster/ask.h"
 #include "cluster/globalstate.h"
+#include "cluster/members.h"
 #include "cluster/options.h"
 #include "cluster/part.h"
 #include "cluster/recovery.h"
@@ -103,6 +104,9 @@ note_branch(const char *branch, const char *query)
 	if (!ra_gid_parse(branch, strlen(branch), &gid) || gid.branch == 0 ||
 		strcmp(gid.cluster, ra_cluster_name) != 0)
 		return;
+
+	/* a coordinator of an older version has not asked who is here */
+	ra_refuse_passive();
 	gid.branch = 0;
 	if (ra_gid_format(&gid, name))
 		ra_part_note(name, participants_in(query, branch));

@@ -36,6 +36,22 @@ sub copy
 	return $copy;
 }
 
+my $refused = qr/ERROR:  55000: the server that answers as node "node_0" is passive/;
+my $read = q{SELECT * FROM risk_alert.on_node('node_0', 'SELECT 1') AS t (x int)};
+my $write = q{SELECT risk_alert.global_execute('node_0', 'CREATE TABLE misplaced ()')};
+
+# The session's server for node_0 leads there
+sub lead
+{
+	my ($session, $to) = @_;
+	my ($host, $port) = ($to->host, $to->port);
+
+	answer($session, qq{DROP SERVER IF EXISTS node_0 CASCADE;
+CREATE SERVER node_0 FOREIGN DATA WRAPPER risk_alert_node OPTIONS (host '$host', port '$port');
+CREATE USER MAPPING FOR CURRENT_USER SERVER node_0});
+	return;
+}
+
 foreach my $provider ('redis', 'zookeeper')
 {
 SKIP:
@@ -65,6 +81,15 @@ SKIP:
 			(undef, $out, $err) = $copy->psql('postgres', "\\set VERBOSITY verbose\nSELECT $call");
 			like($err, qr/ERROR:  55000: this server takes no part in the cluster\nDETAIL:.*HINT:  Give it a risk_alert\.node_name of its own/s, "  and so does $call");
 		}
+
+		lead($session, $copy);
+		like(answer($session, $write), $refused, '  an address that leads to it gets no branch');
+		like(answer($session, $read), $refused, '  and no statement');
+		is(answer($session, q{SELECT name FROM risk_alert.check_node('node_0') WHERE level = 'error'}),
+			'passive', '  check_node() says why');
+		answer($session, 'DROP SERVER node_0 CASCADE');
+		(undef, $out, $err) = $copy->psql('postgres', q{BEGIN; PREPARE TRANSACTION 'ra:risk_alert:node_z:l:5:1:1:1:1'});
+		like($err, qr/takes no part in the cluster/, '  nor does it prepare for who has not asked');
 
 		ok(wait_for_logged($copy, 'another server is node "node_0", and this one a copy of it', 1), '  the log, too');
 		$node->stop;
