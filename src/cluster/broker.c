@@ -27,6 +27,11 @@
  * So does that of a server whose data directory is not where it was (place.c).  If another member
  * has the name, and keeps it for longer than a dead one could, this server is a copy, and stays
  * passive until it has a name of its own.  Else it is the node, which has moved.
+ *
+ * If the primary of a promoted server keeps the name for that long, it either hangs and is about to
+ * be ended, or it is well, and the promotion was meant to make a copy.  Only time tells which.  The
+ * promoted server is a rival meanwhile: it becomes the node when the name has been free for longer
+ * than a restart takes, and a copy when the name has been taken for longer than a failover takes.
  */
 #include "postgres.h"
 
@@ -69,6 +74,11 @@
 
 #define MEMBER_INTERVAL_MS 1000
 
+/* In session timeouts; see the top of this file */
+#define SESSION_TIMEOUTS 2		/* a dead member is gone by then */
+#define RESTART_TIMEOUTS 6
+#define FAILOVER_TIMEOUTS 60
+
 /* as a client and a session need for a round trip of theirs; plus what the kernel adds */
 #define LINGER_US 30
 
@@ -85,7 +95,8 @@ static RaProvider *provider;
 static bool observing;			/* the session is not that of the node */
 static RaPlace place;
 static bool members_known;		/* while observing: */
-static uint64 name_taken;		/* since when (ra_boottime()) another member has our name; or 0 */
+static bool name_taken;			/* another member has our name */
+static uint64 name_since;		/* ra_boottime() since when we have seen it taken, or free */
 static int	session_ms;			/* how long a silent session lasts, as the service has decided */
 static Request *leader_request;
 static bool leading;
@@ -102,6 +113,9 @@ static void broker_exit(int code, Datum arg);
 static void begin(void);
 static void end_observing(void);
 static bool may_be_node(void);
+static bool name_available(void);
+static bool name_unchanged_for(int timeouts);
+static void set_place(RaPlace to);
 static void be_node(void);
 static void open_provider(void);
 static void broker_fail(const char *message, const char *hint);
@@ -309,18 +323,18 @@ begin(void)
 	place = ra_place_look();
 	observing = RecoveryInProgress() || place != RA_PLACE_OURS;
 	members_known = false;
-	name_taken = 0;
+	name_taken = false;
+	name_since = ra_boottime();
+	ra_cluster->passive = observing;
 	open_provider();
 	if (!observing)
 		be_node();
 }
 
-/* What a standby has noted of its place is right when it is promoted */
 static void
 be_node(void)
 {
 	ra_place_note(RA_PLACE_OURS);
-	ra_cluster->passive = false;
 	ask_for_leadership();
 }
 
@@ -328,36 +342,68 @@ be_node(void)
 static bool
 may_be_node(void)
 {
-	if (RecoveryInProgress())
-	{
-		struct stat st;
+	bool		recovering = RecoveryInProgress();
+	struct stat st;
 
-		if (place != RA_PLACE_OURS && stat(STANDBY_SIGNAL_FILE, &st) == 0)
-		{
-			ra_place_note(RA_PLACE_OURS);
-			place = RA_PLACE_OURS;
-		}
+	if (recovering && place != RA_PLACE_STANDBY && stat(STANDBY_SIGNAL_FILE, &st) == 0)
+		set_place(RA_PLACE_STANDBY);
+	if (recovering || ra_cluster->state != RA_BROKER_CONNECTED)
+		name_since = ra_boottime();
+
+	/* also in recovery, so that it is right from the first moment after a promotion */
+	ra_cluster->passive = !name_available();
+	if (recovering)
 		return false;
-	}
-	ra_cluster->passive = true;
-	if (place == RA_PLACE_COPY || !members_known)
-		return false;
-	if (name_taken == 0)
+	if (!ra_cluster->passive)
 	{
-		ra_place_note(RA_PLACE_OURS);
+		set_place(RA_PLACE_OURS);
 		return true;
 	}
-	if (place == RA_PLACE_MOVED && ra_cluster->state == RA_BROKER_CONNECTED &&
-		ra_boottime() - name_taken > (uint64) Max(ra_session_timeout, session_ms) * 2 * 1000000)
+	if (!name_taken || !name_unchanged_for(SESSION_TIMEOUTS))
+		return false;
+	if (place == RA_PLACE_STANDBY)
 	{
-		place = RA_PLACE_COPY;
-		ra_place_note(place);
+		set_place(RA_PLACE_RIVAL);
+		report(WARNING,
+			   psprintf("this server was promoted, but another one is still node \"%s\"",
+						ra_node_name),
+			   "It takes no part in the cluster.",
+			   "Stop the other server, or give this one a risk_alert.node_name of its own.");
+	}
+	else if (place == RA_PLACE_MOVED ||
+			 (place == RA_PLACE_RIVAL && name_unchanged_for(FAILOVER_TIMEOUTS)))
+	{
+		set_place(RA_PLACE_COPY);
 		report(WARNING,
 			   psprintf("another server is node \"%s\", and this one a copy of it", ra_node_name),
 			   "It takes no part in the cluster.",
 			   "Give it a risk_alert.node_name of its own, and restart it.");
 	}
 	return false;
+}
+
+/* May this server have the node's name, once it is out of recovery? */
+static bool
+name_available(void)
+{
+	if (place == RA_PLACE_COPY || !members_known || name_taken)
+		return false;
+	return place != RA_PLACE_RIVAL || name_unchanged_for(RESTART_TIMEOUTS);
+}
+
+static bool
+name_unchanged_for(int timeouts)
+{
+	uint64		timeout = (uint64) Max(ra_session_timeout, session_ms) * 1000000;
+
+	return ra_boottime() - name_since > timeouts * timeout;
+}
+
+static void
+set_place(RaPlace to)
+{
+	place = to;
+	ra_place_note(to);
 }
 
 /* The server was promoted, or has moved.  This session has no locks that could be lost. */
@@ -824,8 +870,7 @@ on_connected(void *arg, bool connected, const char *detail)
 	bool		session = pg_atomic_read_u64(&ra_cluster->epoch) & 1;
 
 	/* who had the name before this may have lost it meanwhile */
-	if (name_taken != 0)
-		name_taken = ra_boottime();
+	name_since = ra_boottime();
 	if (session)
 		set_state(connected ? RA_BROKER_CONNECTED : RA_BROKER_DISCONNECTED, detail);
 	else
@@ -1004,11 +1049,13 @@ on_members(void *arg, const RaProviderMember *members, int n)
 
 	for (i = 0; i < n; i++)
 		taken = taken || (!members[i].self && strcmp(members[i].node, ra_node_name) == 0);
+	if (!members_known || taken != name_taken)
+	{
+		name_since = ra_boottime();
+		SetLatch(MyLatch);		/* for may_be_node() */
+	}
 	members_known = true;
-	if (!taken)
-		name_taken = 0;
-	else if (name_taken == 0)
-		name_taken = ra_boottime();
+	name_taken = taken;
 
 	LWLockAcquire(ra_cluster->lock, LW_EXCLUSIVE);
 	ra_cluster->nmembers = Min(n, RA_MAX_MEMBERS);

@@ -21,6 +21,13 @@
 #define PLACE_FILE "risk_alert.place"
 #define PLACE_SIZE 384
 
+/* What the file has instead of a place */
+static const char *const words[] = {
+	[RA_PLACE_STANDBY] = "standby",
+	[RA_PLACE_RIVAL] = "rival",
+	[RA_PLACE_COPY] = "copy",
+};
+
 static bool read_file(char *node, char *noted, char *actual);
 
 bool
@@ -36,7 +43,7 @@ ra_place_of(int fd, char *text, Size size)
 	return true;
 }
 
-/* One line: the node's name, and its place or "copy".  False: there is none. */
+/* One line: the node's name, and its place or one of the words.  False: there is none. */
 static bool
 read_file(char *node, char *noted, char *actual)
 {
@@ -63,8 +70,11 @@ ra_place_look(void)
 
 	if (!read_file(node, noted, actual) || strcmp(node, ra_node_name) != 0)
 		return RA_PLACE_OURS;
-	if (strcmp(noted, "copy") == 0)
-		return RA_PLACE_COPY;
+	for (int i = 0; i < (int) lengthof(words); i++)
+	{
+		if (words[i] && strcmp(noted, words[i]) == 0)
+			return (RaPlace) i;
+	}
 	return strcmp(noted, actual) == 0 ? RA_PLACE_OURS : RA_PLACE_MOVED;
 }
 
@@ -86,8 +96,8 @@ ra_place_note(RaPlace place)
 	fd = open(PLACE_FILE, O_WRONLY | O_CREAT | O_EXCL | PG_BINARY, S_IRUSR | S_IWUSR);
 	if (fd < 0)
 		return;
-	if (place == RA_PLACE_COPY)
-		strlcpy(text, "copy", sizeof(text));
+	if (words[place])
+		strlcpy(text, words[place], sizeof(text));
 	else if (!ra_place_of(fd, text, sizeof(text)))
 		text[0] = '\0';
 	snprintf(line, sizeof(line), "%s %s\n", ra_node_name, text);

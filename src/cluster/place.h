@@ -11,12 +11,14 @@ typedef enum RaPlace
 {
 	RA_PLACE_OURS,				/* as far as is known */
 	RA_PLACE_MOVED,				/* when the server was the node last, it was elsewhere */
-	RA_PLACE_COPY				/* and that one is alive */
+	RA_PLACE_STANDBY,			/* it has been a standby, and not the node since */
+	RA_PLACE_RIVAL,				/* it was promoted, but its primary has stayed a member */
+	RA_PLACE_COPY				/* another server is the node, for good */
 } RaPlace;
 
 extern RaPlace ra_place_look(void);
 
-/* Notes, if it isn't noted yet, that the node of this name is here; or that this is a copy */
+/* Notes, if it isn't noted yet, that the node of this name is here; or what else this is */
 extern void ra_place_note(RaPlace place);
 
 /* Where an open file is, as text: no copy of it has the same */

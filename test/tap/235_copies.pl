@@ -52,6 +52,40 @@ CREATE USER MAPPING FOR CURRENT_USER SERVER node_0});
 	return;
 }
 
+# A standby is promoted while its primary lives on.  In the end it is the node, and both are stopped.
+sub promote_beside
+{
+	my ($node) = @_;
+	my $rival = PostgreSQL::Test::Cluster->new('rival');
+	my $session = session($node);
+	my $passive = q{SELECT current_setting('risk_alert.passive', true)};
+
+	$node->backup('base');
+	$rival->init_from_backup($node, 'base', has_streaming => 1);
+	$rival->start;
+	wait_until($rival, $member, 'node_0 t t f');
+	lead($session, $rival);
+	is(answer($session, "BEGIN READ ONLY; $read; SELECT risk_alert.global_execute('node_0', 'SELECT'); COMMIT"),
+		"1\n1", "a standby can be read, time $_") foreach 1, 2;
+	$rival->promote;
+	like(answer($session, $write), $refused, '  promoted beside its primary, it gets no branch by that connection');
+	like(answer($session, $read), $refused, '  and no statement');
+	$session->quit;
+
+	$rival->restart;
+	ok(wait_for_logged($rival, 'was promoted, but another one is still node "node_0"', 1), '  it warns');
+	is($rival->safe_psql('postgres', $passive), 'on', '  and is passive, although it was restarted');
+	$node->stop;
+	ok(wait_until($rival, 'SELECT count(*) FROM risk_alert.nodes WHERE live', 0), '  it sees the primary go');
+	$node->start;
+	ok(wait_until($node, $member, 'node_0 t t t'), '  which is the node again after its restart');
+	$node->stop;
+	ok(wait_until($rival, $member, 'node_0 t t t'), '  a primary that stays away is replaced');
+	is($rival->safe_psql('postgres', $passive), 'off', '  by a server that is not passive any more');
+	$rival->stop;
+	return;
+}
+
 foreach my $provider ('redis', 'zookeeper')
 {
 SKIP:
@@ -124,6 +158,7 @@ CREATE USER MAPPING FOR CURRENT_USER SERVER node_0});
 		$node->stop;
 		$moved->start;
 		ok(wait_until($moved, $member, 'node_0 t t t'), "$provider: a node that has moved is the node again");
+		promote_beside($moved) if $provider eq 'redis';
 		$moved->stop;
 		$cluster->stop;
 	}
