@@ -12,13 +12,22 @@
  * Then each node that can know of a contradiction has all of it in the table, where
  * check_setup() finds it.  Who can't be asked is asked again, but not for longer than registers
  * remember transactions.
+ *
+ * A branch stays finished when the operator's transaction is rolled back, and so must the note.  So
+ * a process that is started for it commits the note first.  If that can't be done, the operator's
+ * transaction writes it: resolve() is for emergencies, and must not need a free process.
  */
 #include "postgres.h"
 
+#include "access/xact.h"
 #include "catalog/pg_type.h"
 #include "executor/spi.h"
 #include "miscadmin.h"
+#include "postmaster/bgworker.h"
+#include "storage/dsm.h"
+#include "tcop/tcopprot.h"
 #include "utils/builtins.h"
+#include "utils/guc.h"
 #include "utils/snapmgr.h"
 
 #include "cluster/ask.h"
@@ -29,6 +38,7 @@
 #include "cluster/register.h"
 #include "core/gid.h"
 #include "guc.h"
+#include "process.h"
 
 /* a register that takes so long to say nothing is not asked again in the same round */
 #define MUTE_NS UINT64CONST(1000000000)
@@ -42,6 +52,19 @@
 	"   WHERE w.fdwname = '" RA_NODE_FDW "'" \
 	"     AND s.srvname <> current_setting('risk_alert.node_name'))"
 
+/* A decision on its way to the table */
+typedef struct Note
+{
+	Oid			database;
+	char		gid[RA_GID_SIZE];
+	bool		commit;
+	char		role[NAMEDATALEN];
+	char		register_says[8];	/* empty: not known */
+	bool		written;		/* set by the process, and read when that has ended */
+} Note;
+
+static bool write_apart(const Note *note);
+static void write_note(const Note *note);
 static int	tell_others(void);
 static int	ask_registers(void);
 
@@ -108,20 +131,102 @@ ra_by_hand_check(const char *gid, const RaWish *wish)
 void
 ra_by_hand_note(const char *gid, bool commit, const char *register_says)
 {
-	Oid			types[4] = {TEXTOID, TEXTOID, TEXTOID, TEXTOID};
-	Datum		values[4] = {CStringGetTextDatum(gid), CStringGetTextDatum(ra_node_name),
-	CStringGetTextDatum(commit ? "commit" : "abort"), (Datum) 0};
+	Note		note = {.database = MyDatabaseId,.commit = commit};
 
+	strlcpy(note.gid, gid, sizeof(note.gid));
+	strlcpy(note.role, GetUserNameFromId(GetSessionUserId(), false), sizeof(note.role));
 	if (register_says)
-		values[3] = CStringGetTextDatum(register_says);
+		strlcpy(note.register_says, register_says, sizeof(note.register_says));
+	if (write_apart(&note))
+		return;
+	write_note(&note);
+	ereport(WARNING,
+			(errcode(ERRCODE_WARNING),
+			 errmsg("the decision on \"%s\" is recorded only if this transaction commits", gid),
+			 errdetail("No background worker was free, or it could not write the record.")));
+}
+
+/* By another process; has that committed it? */
+static bool
+write_apart(const Note *note)
+{
+	dsm_segment *segment = dsm_create(sizeof(Note), DSM_CREATE_NULL_IF_MAXSEGMENTS);
+	BackgroundWorker worker;
+	BackgroundWorkerHandle *handle;
+	Note	   *shared;
+	bool		written;
+
+	if (segment == NULL)
+		return false;
+	shared = dsm_segment_address(segment);
+	*shared = *note;
+
+	memset(&worker, 0, sizeof(worker));
+	worker.bgw_flags = BGWORKER_SHMEM_ACCESS | BGWORKER_BACKEND_DATABASE_CONNECTION;
+	worker.bgw_start_time = BgWorkerStart_ConsistentState;
+	worker.bgw_restart_time = BGW_NEVER_RESTART;
+	snprintf(worker.bgw_library_name, BGW_MAXLEN, "risk_alert");
+	snprintf(worker.bgw_function_name, BGW_MAXLEN, "ra_by_hand_main");
+	snprintf(worker.bgw_name, BGW_MAXLEN, "risk_alert decision");
+	snprintf(worker.bgw_type, BGW_MAXLEN, "risk_alert decision");
+	worker.bgw_main_arg = UInt32GetDatum(dsm_segment_handle(segment));
+	worker.bgw_notify_pid = MyProcPid;
+	written = RegisterDynamicBackgroundWorker(&worker, &handle) &&
+		WaitForBackgroundWorkerShutdown(handle) == BGWH_STOPPED && shared->written;
+	dsm_detach(segment);
+	return written;
+}
+
+void
+ra_by_hand_main(Datum main_arg)
+{
+	dsm_segment *segment;
+	Note	   *note;
+
+	pqsignal(SIGTERM, die);
+	BackgroundWorkerUnblockSignals();
+	segment = dsm_attach(DatumGetUInt32(main_arg));
+	if (segment == NULL)
+		return;					/* the operator has given up */
+	note = dsm_segment_address(segment);
+
+	BackgroundWorkerInitializeConnectionByOid(note->database, InvalidOid, 0);
+	ra_process_settings("risk_alert decision");
+
+	/* the operator may hold a lock that we need, and nobody would see that deadlock */
+	SetConfigOption("lock_timeout", "1s", PGC_SUSET, PGC_S_OVERRIDE);
+
+	/* the end of the branch comes later in the log, and waits for standbys */
+	SetConfigOption("synchronous_commit", "local", PGC_SUSET, PGC_S_OVERRIDE);
+
+	SetCurrentStatementStartTimestamp();
+	StartTransactionCommand();
+	PushActiveSnapshot(GetTransactionSnapshot());
+	write_note(note);
+	PopActiveSnapshot();
+	CommitTransactionCommand();
+	note->written = true;
+}
+
+static void
+write_note(const Note *note)
+{
+	Oid			types[5] = {TEXTOID, TEXTOID, TEXTOID, TEXTOID, TEXTOID};
+	Datum		values[5];
+
+	values[0] = CStringGetTextDatum(note->gid);
+	values[1] = CStringGetTextDatum(ra_node_name);
+	values[2] = CStringGetTextDatum(note->commit ? "commit" : "abort");
+	values[3] = CStringGetTextDatum(note->role);
+	values[4] = CStringGetTextDatum(note->register_says);
 	SPI_connect();
 	if (SPI_execute_with_args("INSERT INTO risk_alert.global_by_hand AS h"
 							  " (gid, node, decision, decided_by, register)"
-							  " VALUES ($1, $2, $3, session_user, $4)"
+							  " VALUES ($1, $2, $3, $4, NULLIF($5, ''))"
 							  " ON CONFLICT (gid, node) DO UPDATE SET decision = excluded.decision,"
 							  "  decided_by = excluded.decided_by, decided_at = excluded.decided_at,"
 							  "  register = excluded.register, told = '{}'",
-							  4, types, values, register_says ? "    " : "   n", false, 0) != SPI_OK_INSERT)
+							  5, types, values, NULL, false, 0) != SPI_OK_INSERT)
 		elog(ERROR, "could not write risk_alert.global_by_hand");
 	SPI_finish();
 }

@@ -27,8 +27,12 @@ extern RaWish ra_wish(text *decision);
  */
 extern void ra_by_hand_check(const char *gid, const RaWish *wish);
 
-/* He does.  register_says: "commit" or "abort" if that is known, or NULL. */
+/*
+ * He does.  register_says: "commit" or "abort" if that is known, or NULL.  The note stays when the
+ * caller's transaction is rolled back, or else there is a WARNING.
+ */
 extern void ra_by_hand_note(const char *gid, bool commit, const char *register_says);
+extern PGDLLEXPORT void ra_by_hand_main(Datum main_arg);
 
 /*
  * For recovery: tells the other nodes, and asks the registers, where that was not done yet.  How many

@@ -93,5 +93,24 @@ is($node_c->safe_psql('postgres', "SELECT count(*) FROM ($finding) f
 	WHERE object = '$forced' AND detail LIKE 'Node node_c: abort, by % Its register: commit.'"), 1,
 	'which is found at once');
 
+# A branch stays finished whatever becomes of the operator's transaction, and so does the record
+my @orphans = map { "ra:risk_alert:node_z:l:5:1:$_:1" } 1 .. 3;
+my $recorded = 'SELECT decision, decided_by FROM risk_alert.decisions_by_hand WHERE gid =';
+$node_b->safe_psql('postgres', "BEGIN; PREPARE TRANSACTION '$_:1'") foreach @orphans;
+$node_b->safe_psql('postgres', "SET SESSION AUTHORIZATION operator;
+	BEGIN; SELECT risk_alert.resolve('$orphans[0]', 'commit'); ROLLBACK");
+is($node_b->safe_psql('postgres', "$recorded '$orphans[0]'"), 'commit|operator',
+	'ROLLBACK leaves the record');
+$node_b->psql('postgres',
+	"SELECT risk_alert.resolve(g, 'abort') FROM unnest(ARRAY['$orphans[1]', 'nonsense']) g");
+is($node_b->safe_psql('postgres', "$recorded '$orphans[1]'"), "abort|$who",
+	'so does a later row that fails');
+my (undef, undef, $warning) = $node_b->psql('postgres', "BEGIN; LOCK risk_alert.global_by_hand;
+	SELECT risk_alert.resolve('$orphans[2]', 'abort'); COMMIT");
+like($warning, qr/WARNING:  .* is recorded only if this transaction commits/,
+	'if nobody else can write it, the operator is told');
+is($node_b->safe_psql('postgres', "$recorded '$orphans[2]'"), "abort|$who", 'and writes it himself');
+is(prepared($node_b), 0, 'all three are finished');
+
 $_->stop foreach @nodes;
 done_testing();
