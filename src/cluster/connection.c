@@ -659,7 +659,9 @@ settings_right(RaConn *conn)
 static void
 make_greeting(RaConn *conn, ForeignServer *server)
 {
-	ra_greeting_make(&conn->greeting, server, RA_GREETING_QUERY, conn->purpose != RA_CONN_LOOK);
+	const char *settings = conn->purpose == RA_CONN_BRANCH ? RA_GREETING_BRANCH : RA_GREETING_QUERY;
+
+	ra_greeting_make(&conn->greeting, server, settings, conn->purpose != RA_CONN_LOOK);
 }
 
 /* The greeting as a message of its own, for a statement that can't follow it in one transaction */

@@ -27,6 +27,10 @@
 	"pg_catalog.set_config('extra_float_digits', '3', false), " \
 	"pg_catalog.set_config('bytea_output', 'hex', false)"
 
+/* Only a warning tells that a branch was not replicated */
+#define RA_GREETING_BRANCH \
+	RA_GREETING_QUERY ", pg_catalog.set_config('client_min_messages', 'warning', false)"
+
 typedef struct RaGreeting
 {
 	char	   *sql;			/* NULL: it is done */

@@ -14,6 +14,9 @@ my @nodes = accounts_cluster(init => { allows_streaming => 1 });
 my ($node_a, $node_b, $node_c) = @nodes;
 my $session = session($node_a);
 
+# The role there does not want to hear warnings
+$node_b->safe_psql('postgres', 'ALTER ROLE CURRENT_USER SET client_min_messages = error');
+
 # Whoever commits there waits for ever
 $node_b->append_conf('postgresql.conf', "synchronous_standby_names = 'nobody'\n");
 $node_b->restart;
