@@ -10,6 +10,7 @@ CREATE TABLE risk_alert.global_commit (
     gid          text NOT NULL,
     participants text NOT NULL,
     decided_at   timestamptz NOT NULL,
+    parts        text,
     CONSTRAINT global_commit_pkey PRIMARY KEY (epoch, number)
 ) WITH (autovacuum_vacuum_scale_factor = 0.1, autovacuum_vacuum_threshold = 1000);
 COMMENT ON TABLE risk_alert.global_commit IS 'global transactions that this node has committed; kept for risk_alert.decision_retention after all branches were finished';
@@ -18,6 +19,7 @@ COMMENT ON COLUMN risk_alert.global_commit.number IS 'of the transaction in that
 COMMENT ON COLUMN risk_alert.global_commit.gid IS 'name of the transaction';
 COMMENT ON COLUMN risk_alert.global_commit.participants IS 'nodes that have prepared a branch, separated by commas';
 COMMENT ON COLUMN risk_alert.global_commit.decided_at IS 'when its commit began';
+COMMENT ON COLUMN risk_alert.global_commit.parts IS 'the participants as they call themselves: node/OID of the database; NULL: decided by version 0.1';
 REVOKE ALL ON risk_alert.global_commit FROM PUBLIC;
 
 CREATE TABLE risk_alert.global_finished (

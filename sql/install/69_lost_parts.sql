@@ -10,7 +10,7 @@ CREATE TABLE risk_alert.global_part (
 ALTER TABLE risk_alert.global_part REPLICA IDENTITY FULL;
 COMMENT ON TABLE risk_alert.global_part IS 'global transactions whose part on this node has committed; kept for risk_alert.decision_retention';
 COMMENT ON COLUMN risk_alert.global_part.gid IS 'name of the transaction';
-COMMENT ON COLUMN risk_alert.global_part.participants IS 'nodes that have a part of it, separated by commas, as far as its coordinator knew when this one was prepared';
+COMMENT ON COLUMN risk_alert.global_part.participants IS 'who has a part of it, as node/OID of the database, separated by commas, as far as its coordinator knew when this one was prepared';
 COMMENT ON COLUMN risk_alert.global_part.prepared_at IS 'when the branch was prepared here, or the coordinator decided';
 CREATE INDEX global_part_prepared_at ON risk_alert.global_part (prepared_at);
 COMMENT ON INDEX risk_alert.global_part_prepared_at IS 'for those that are old enough to remove, and for the latest ones';
@@ -100,12 +100,19 @@ BEGIN
     IF previous IS NULL OR previous = this THEN
         RETURN;
     END IF;
+    -- Of several servers for one database, that with the node's name is asked: others may lead to standbys
     INSERT INTO risk_alert.global_comparison AS c (node, since)
-    SELECT s.srvname,
+    SELECT DISTINCT ON (t.node, t.dbname) s.srvname,
            GREATEST(last_commit - interval '1 minute' - current_setting('risk_alert.commit_timeout')::interval,
                     now() - retention + LEAST(retention / 10, '1 minute'))
       FROM pg_foreign_server s JOIN pg_foreign_data_wrapper w ON w.oid = s.srvfdw
+     CROSS JOIN LATERAL (
+            SELECT COALESCE(max(o.option_value) FILTER (WHERE o.option_name = 'node_name'), s.srvname::text),
+                   COALESCE(max(o.option_value) FILTER (WHERE o.option_name = 'dbname'), current_database()::text)
+              FROM pg_options_to_table(s.srvoptions) o) t (node, dbname)
      WHERE w.fdwname = 'risk_alert_node' AND s.srvname <> current_setting('risk_alert.node_name')
+       AND (t.node, t.dbname) <> (current_setting('risk_alert.node_name'), current_database()::text)
+     ORDER BY t.node, t.dbname, s.srvname <> t.node, s.srvname
         ON CONFLICT (node) DO UPDATE SET since = LEAST(c.since, EXCLUDED.since);
 END
 $$;
@@ -114,7 +121,7 @@ COMMENT ON FUNCTION risk_alert_internal._note_promotion(bigint, oid, bigint, tim
 REVOKE ALL ON FUNCTION risk_alert_internal._note_promotion(bigint, oid, bigint, timestamptz) FROM PUBLIC;
 
 -- What a coordinator has decided is no part of its own: xid is NULL
-CREATE FUNCTION risk_alert_internal._parts_with(node text, since timestamptz, OUT parts jsonb, OUT next timestamptz)
+CREATE FUNCTION risk_alert_internal._parts_with(part text, since timestamptz, OUT parts jsonb, OUT next timestamptz)
     LANGUAGE sql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
 AS $$
@@ -122,11 +129,11 @@ AS $$
            CASE WHEN count(*) = 10000 THEN max(f.at) END
       FROM (SELECT p.gid, p.xmin::text AS xid, p.prepared_at AS at
               FROM risk_alert.global_part p
-             WHERE p.prepared_at >= since AND node = ANY (string_to_array(p.participants, ','))
+             WHERE p.prepared_at >= since AND part = ANY (string_to_array(p.participants, ','))
              UNION ALL
             SELECT c.gid, NULL, c.decided_at
               FROM risk_alert.global_commit c
-             WHERE c.decided_at >= since AND node = ANY (string_to_array(c.participants, ','))
+             WHERE c.decided_at >= since AND part = ANY (string_to_array(c.parts, ','))
              ORDER BY 3 LIMIT 10000) f
 $$;
 COMMENT ON FUNCTION risk_alert_internal._parts_with(text, timestamptz) IS

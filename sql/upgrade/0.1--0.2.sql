@@ -54,6 +54,7 @@ ALTER TABLE risk_alert.rule_stat ADD COLUMN usual_fired float8;
 ALTER TABLE risk_alert.rule_stat ADD COLUMN judged_at timestamptz;
 ALTER TABLE risk_alert.rule_stat ADD COLUMN judged_evaluated bigint;
 ALTER TABLE risk_alert.rule_stat ADD COLUMN judged_fired bigint;
+ALTER TABLE risk_alert.global_commit ADD COLUMN parts text;
 ALTER TABLE risk_alert.global_epoch ADD COLUMN timeline bigint;
 ALTER TABLE risk_alert.alert ALTER COLUMN event_key DROP NOT NULL;
 

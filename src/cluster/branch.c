@@ -147,6 +147,7 @@ ra_branch_get(const char *node)
 				 errhint("Split the transaction.")));
 	check_participant(conn);
 	prepare_xid(conn);
+	branch->part = MemoryContextStrdup(TopTransactionContext, ra_conn_part(conn));
 	ra_conn_adopt(conn);
 	strlcpy(branch->node, ra_conn_node(conn), NAMEDATALEN);
 	branch->userid = GetUserId();
@@ -173,7 +174,8 @@ check_participant(RaConn *conn)
 		return;
 	/* without the library, what stands in a configuration file is no setting of the view */
 	ra_conn_send(conn, "SELECT (SELECT s.setting FROM pg_catalog.pg_settings s WHERE s.name OPERATOR(pg_catalog.=) 'risk_alert.cluster_name'), "
-				 "(SELECT extversion FROM pg_catalog.pg_extension WHERE extname = 'risk_alert')",
+				 "(SELECT extversion FROM pg_catalog.pg_extension WHERE extname = 'risk_alert'), "
+				 "(" RA_PART_NAME_QUERY ")",
 				 0, NULL, false);
 	ra_conn_wait_all(&conn, 1);
 	ra_conn_check(conn);
@@ -198,6 +200,7 @@ check_participant(RaConn *conn)
 				 errdetail("risk_alert.cluster_name is \"%s\" there, and \"%s\" here.",
 						   PQgetvalue(res, 0, 0), ra_cluster_name),
 				 errhint("Set it on the server where it is wrong, and restart that.")));
+	strlcpy(ra_conn_part(conn), PQgetvalue(res, 0, 2), RA_PART_NAME_SIZE);
 	*ra_conn_notes(conn) |= NOTE_CHECKED;
 }
 
@@ -312,15 +315,15 @@ ra_branch_prepare_command(const RaBranch *branch)
 	appendStringInfo(&text, "PREPARE TRANSACTION '%s'", branch->gid);
 	if (TransactionIdIsValid(GetTopTransactionIdIfAny()))
 	{
-		appendStringInfo(&text, "%s%s", separator, ra_node_name);
+		appendStringInfo(&text, "%s%s", separator, ra_part_name());
 		separator = ",";
 	}
 	ra_foreach_branch(other)
 	{
-		/* servers may have any name, nodes have none with these */
-		if ((other->gid[0] == '\0' && !other->wrote) || strpbrk(other->node, ",\r\n"))
+		/* no node has these in its name, and what it says must not end the comment */
+		if ((other->gid[0] == '\0' && !other->wrote) || strpbrk(other->part, ",\r\n"))
 			continue;
-		appendStringInfo(&text, "%s%s", separator, other->node);
+		appendStringInfo(&text, "%s%s", separator, other->part);
 		separator = ",";
 	}
 	return text.data;

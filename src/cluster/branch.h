@@ -25,6 +25,7 @@ typedef struct RaBranch
 {
 	dlist_node	list;			/* in ra_branches */
 	char		node[NAMEDATALEN];
+	char	   *part;			/* what the database there calls itself, see part.h */
 	Oid			userid;			/* on whose behalf */
 	int			number;			/* from 1, in the order of opening */
 	RaBranchState state;

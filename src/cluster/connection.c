@@ -60,6 +60,7 @@
 #include "cluster/hosts.h"
 #include "cluster/nodestat.h"
 #include "cluster/options.h"
+#include "cluster/part.h"
 #include "cluster/statement.h"
 #include "cluster/waiting.h"
 #include "compat.h"
@@ -103,6 +104,7 @@ struct RaConn
 	bool		lost;			/* the node has ended it */
 	bool		unreplicated;	/* see ra_conn_unreplicated() */
 	uint32		notes;			/* of its owner */
+	char		part[RA_PART_NAME_SIZE];	/* see ra_conn_part() */
 	RaPreparedSet *prepared;	/* statements, by its owner */
 
 	bool		taken;
@@ -457,6 +459,12 @@ uint32 *
 ra_conn_notes(RaConn *conn)
 {
 	return &conn->notes;
+}
+
+char *
+ra_conn_part(RaConn *conn)
+{
+	return conn->part;
 }
 
 bool

@@ -126,6 +126,9 @@ extern void ra_conn_drop(RaConn *conn);
 /* For the owner: flags of what it has made sure of while the connection lasts; 0 at first */
 extern uint32 *ra_conn_notes(RaConn *conn);
 
+/* The name that the database there has as a part of global transactions (part.h); empty at first */
+extern char *ra_conn_part(RaConn *conn);
+
 /* And the statements that it has had prepared there */
 extern RaPreparedSet **ra_conn_prepared(RaConn *conn);
 

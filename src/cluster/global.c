@@ -449,6 +449,7 @@ static void
 two_phases(const char *late)
 {
 	StringInfoData participants;
+	StringInfoData parts;
 	RaBranch   *branch;
 
 	begin_two_phases(late);
@@ -460,12 +461,15 @@ two_phases(const char *late)
 	prepare_branches(prepare_by);
 
 	initStringInfo(&participants);
+	initStringInfo(&parts);
 	ra_foreach_branch(branch)
 	{
-		if (branch->state == RA_BRANCH_PREPARED)
-			appendStringInfo(&participants, "%s%s", participants.len > 0 ? "," : "", branch->node);
+		if (branch->state != RA_BRANCH_PREPARED)
+			continue;
+		appendStringInfo(&parts, "%s%s", parts.len > 0 ? "," : "", branch->part);
+		appendStringInfo(&participants, "%s%s", participants.len > 0 ? "," : "", branch->node);
 	}
-	ra_local_participants(participants.data);
+	ra_local_participants(participants.data, parts.data);
 	stop_at("decide", 0);
 	ra_lock_check_xact();
 	decide(prepare_by);

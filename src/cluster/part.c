@@ -71,6 +71,7 @@ static void process_utility(PlannedStmt *pstmt, const char *query, bool read_onl
 static void note_branch(const char *branch, const char *query);
 static char *participants_in(const char *query, const char *branch);
 static bool compare_with(const char *node, const char *since, bool *silent);
+static bool ask_for_parts(const char *node, const char *since, char **answers);
 
 void
 ra_part_init(void)
@@ -110,6 +111,12 @@ note_branch(const char *branch, const char *query)
 	gid.branch = 0;
 	if (ra_gid_format(&gid, name))
 		ra_part_note(name, participants_in(query, branch));
+}
+
+char *
+ra_part_name(void)
+{
+	return psprintf("%s/%u", ra_node_name, MyDatabaseId);
 }
 
 /* As catalogs are written: the role needs no right to the table, and may be in READ ONLY mode */
@@ -212,18 +219,12 @@ compare_with(const char *node, const char *since, bool *silent)
 	Oid			types[3] = {TEXTOID, TEXTOID, TEXTOID};
 	Datum		values[3] = {CStringGetTextDatum(node), (Datum) 0, (Datum) 0};
 	char		nulls[4] = " nn";
-	char	   *answers[3] = {NULL};
-	char	   *reason;
+	char	   *answers[2] = {NULL};
 
 	/* where there is no server any more, nobody can be asked */
 	if (ra_node_server(node, true) != NULL)
 	{
-		if (!ra_ask_node(node, "SELECT p.parts, p.next, CASE WHEN NOT pg_catalog.pg_is_in_recovery()"
-						 "   THEN pg_catalog.current_setting('risk_alert.node_name', true) END"
-						 "  FROM risk_alert_internal._parts_with(pg_catalog.split_part($1, ' ', 1),"
-						 "         pg_catalog.split_part($1, ' ', 2)::pg_catalog.timestamptz) p",
-						 psprintf("%s %s", ra_node_name, since), COMPARE_TIMEOUT, answers, 3, &reason) ||
-			answers[2] == NULL || strcmp(answers[2], node) != 0)
+		if (!ask_for_parts(node, since, answers))
 		{
 			*silent = true;
 			return false;
@@ -244,6 +245,34 @@ compare_with(const char *node, const char *since, bool *silent)
 							  3, types, values, nulls, false, 0) != SPI_OK_SELECT)
 		elog(ERROR, "could not compare with node \"%s\"", node);
 	return answers[1] == NULL;
+}
+
+/*
+ * The two results of _parts_with() there; false: no answer that counts.  The greeting has checked
+ * who is there, but lets standbys and servers without a name pass.  A database of a node that lacks
+ * the extension has no parts.
+ */
+static bool
+ask_for_parts(const char *node, const char *since, char **answers)
+{
+	char	   *installed;
+	char	   *reason;
+
+	if (!ra_ask_node(node, "SELECT EXISTS (SELECT FROM pg_catalog.pg_extension e"
+					 "  WHERE e.extname OPERATOR(pg_catalog.=) $1)"
+					 " WHERE NOT pg_catalog.pg_is_in_recovery()"
+					 "   AND pg_catalog.current_setting('risk_alert.node_name', true)"
+					 "       OPERATOR(pg_catalog.<>) ''",
+					 RA_EXTENSION, COMPARE_TIMEOUT, &installed, 1, &reason))
+		return false;
+	if (installed && strcmp(installed, "f") == 0)
+		return true;
+	return ra_ask_node(node, "SELECT p.parts, p.next"
+					   "  FROM risk_alert_internal._parts_with(pg_catalog.split_part($1, ' ', 1),"
+					   "         pg_catalog.split_part($1, ' ', 2)::pg_catalog.timestamptz) p"
+					   " WHERE NOT pg_catalog.pg_is_in_recovery()",
+					   psprintf("%s %s", ra_part_name(), since), COMPARE_TIMEOUT, answers, 2,
+					   &reason);
 }
 
 bool

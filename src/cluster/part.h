@@ -19,6 +19,19 @@ extern void ra_part_init(void);
 #define RA_PART_COMMENT " -- "
 
 /*
+ * A part is named "node/OID of the database", as that database says itself.  The names of foreign
+ * servers won't do: only the coordinator knows where they lead.
+ */
+#define RA_PART_NAME_SIZE (NAMEDATALEN + 11)
+#define RA_PART_NAME_QUERY \
+	"SELECT pg_catalog.concat(pg_catalog.current_setting('risk_alert.node_name', true)," \
+	" '/', d.oid) FROM pg_catalog.pg_database d" \
+	" WHERE d.datname OPERATOR(pg_catalog.=) pg_catalog.current_database()"
+
+/* That of this database, palloc'd */
+extern char *ra_part_name(void);
+
+/*
  * This transaction is a part of the global one; the other nodes that have a part, and this one.
  * Within the transaction, wherever it can still fail.
  */

@@ -57,11 +57,12 @@
 #include "extension.h"
 #include "shmem.h"
 
-#define COMMIT_COLUMNS 5
+#define COMMIT_COLUMNS 6
 
 bool		ra_coordinator_silent = false;
 
 static const char *participants = "";
+static const char *parts = "";
 
 PG_FUNCTION_INFO_V1(ra_run_age);
 
@@ -84,9 +85,10 @@ const RaRegister ra_register_local = {
 };
 
 void
-ra_local_participants(const char *names)
+ra_local_participants(const char *names, const char *part_names)
 {
 	participants = names;
+	parts = part_names;
 }
 
 /*
@@ -104,7 +106,7 @@ local_propose(const char *name, RaDecision decision, int timeout, char **reason)
 		elog(ERROR, "\"%s\" is no name of a global transaction", name);
 	/* before our row gives it a transaction ID */
 	if (TransactionIdIsValid(GetTopTransactionIdIfAny()))
-		ra_part_note(name, psprintf("%s,%s", ra_node_name, participants));
+		ra_part_note(name, psprintf("%s,%s", ra_part_name(), parts));
 	insert_row(&gid, name);
 
 	/* phase two must not begin before this is on disk */
@@ -167,6 +169,7 @@ insert_row(const RaGid *gid, const char *name)
 	values[2] = CStringGetTextDatum(name);
 	values[3] = CStringGetTextDatum(participants);
 	values[4] = TimestampTzGetDatum(GetCurrentTimestamp());
+	values[5] = CStringGetTextDatum(parts);
 	tuple = heap_form_tuple(RelationGetDescr(rel), values, nulls);
 	CatalogTupleInsert(rel, tuple);
 	table_close(rel, NoLock);

@@ -29,8 +29,8 @@ extern RaOutcome ra_local_outcome(const RaGid *gid, char **reason);
 /* Is the transaction of this server, and its session alive? */
 extern bool ra_coordinator_alive(const RaGid *gid);
 
-/* Who takes part in the transaction that is about to commit, for propose() */
-extern void ra_local_participants(const char *names);
+/* Who takes part in the transaction that is about to commit, for propose(): servers, and parts */
+extern void ra_local_participants(const char *names, const char *part_names);
 
 /* ERROR if no transaction can be decided here yet */
 extern void ra_local_require_epoch(void);

@@ -9,11 +9,31 @@ use PostgreSQL::Test::Cluster;
 use RiskAlert;
 use Test::More;
 
-my @nodes = accounts_cluster(init => { allows_streaming => 1 });
+my @nodes = accounts_cluster(init => { allows_streaming => 1 },
+	conf => "risk_alert.paxos_acceptors = 'node_a, node_b, node_c'\n");
 my ($node_a, $node_b, $node_c) = @nodes;
 my $standby = PostgreSQL::Test::Cluster->new('node_b_standby');
 my $session = session($node_a);
 my $finding = q{SELECT level, name FROM risk_alert.check_setup() WHERE name IN ('lost_parts', 'promotion', 'asynchronous_standbys')};
+
+# Statements for a server that leads to that node
+sub server
+{
+	my ($name, $to, $options) = @_;
+	my ($host, $port) = ($to->host, $to->port);
+
+	return "CREATE SERVER $name FOREIGN DATA WRAPPER risk_alert_node OPTIONS (host '$host', port '$port', $options);
+CREATE USER MAPPING FOR CURRENT_USER SERVER $name;";
+}
+
+# Servers that are not named like their nodes, and a second database
+$node_b->safe_psql('postgres', 'CREATE DATABASE ledger;'
+	  . server('also_c', $node_c, "node_name 'node_c'") . server('plain', $node_c, "dbname 'template1'"));
+$node_b->safe_psql('ledger', 'CREATE EXTENSION risk_alert; CREATE TABLE entry (id int);'
+	  . server('office', $node_a, "node_name 'node_a', dbname 'postgres'"));
+$node_a->safe_psql('postgres',
+	server('also_b', $node_b, "node_name 'node_b'") . server('ledger', $node_b, "dbname 'ledger'"));
+wait_until($node_b, 'SELECT count(timeline) FROM risk_alert.global_epoch', 1, 'ledger');
 
 $_->safe_psql('postgres', 'SELECT risk_alert.paxos_admit(force => true)') foreach @nodes;
 $node_b->backup('base');
@@ -38,6 +58,10 @@ sub transfers
 	answer($session, 'BEGIN;' . take($id) . ';' . on('node_c', give($id)) . ';COMMIT');	# without b
 	$id++;
 	answer($session, on('node_b', take($id)));	# b alone
+	$id++;
+	answer($session, 'BEGIN;' . take($id) . ';' . on('also_b', give($id)) . ';COMMIT');
+	$id++;
+	answer($session, 'BEGIN;' . on('node_c', take($id)) . ';' . on('ledger', "INSERT INTO entry VALUES ($id)") . ';COMMIT');
 	$of_b->quit;
 	return;
 }
@@ -64,8 +88,8 @@ transfers(11);
 $node_b->stop('immediate');
 $standby->promote;
 
-ok(wait_until($standby, 'SELECT (SELECT count(*) FROM risk_alert.lost_parts), count(*) FROM risk_alert.global_comparison', '4|0'),
-	'it is promoted, and finds four transactions that have lost their parts here');
+ok(wait_until($standby, 'SELECT (SELECT count(*) FROM risk_alert.lost_parts), count(*) FROM risk_alert.global_comparison', '5|0'),
+	'it is promoted, and finds the transactions that have lost their parts here');
 my %node = map { $_->name => $_ } @nodes;
 my @found;
 foreach my $row (split(/\n/, $standby->safe_psql('postgres', 'SELECT nodes[1], xids[1], cardinality(nodes) FROM risk_alert.lost_parts')))
@@ -73,11 +97,13 @@ foreach my $row (split(/\n/, $standby->safe_psql('postgres', 'SELECT nodes[1], x
 	my ($name, $xid, $n) = split(/\|/, $row);
 	push @found, "$name $n: " . $node{$name}->safe_psql('postgres', "SELECT id FROM account WHERE xmin = '$xid'");
 }
-is(join(', ', sort @found), 'node_a 1: 11, node_c 1: 12, node_c 1: 13, node_c 1: 14', 'and where the other parts are');
+is(join(', ', sort @found), 'node_a 1: 11, node_a 1: 18, node_c 1: 12, node_c 1: 13, node_c 1: 14', 'and where the other parts are');
+ok(wait_until($standby, 'SELECT (SELECT count(*) FROM risk_alert.lost_parts), count(*) FROM risk_alert.global_comparison', '1|0', 'ledger'),
+	'its other database finds its own loss, and no other');
 is($standby->safe_psql('postgres', $finding), 'error|lost_parts', 'check_setup() says so');
 is($standby->safe_psql('postgres', q{SELECT bool_and(risk_alert.settle_lost_part(gid, 'paid by hand')) FROM risk_alert.lost_parts}), 't', 'people make up for them');
 is($standby->safe_psql('postgres', $finding), '', 'then all is well');
-is($standby->safe_psql('postgres', q{SELECT count(*) FROM risk_alert.lost_parts WHERE settled_at IS NOT NULL AND note = 'paid by hand'}), 4, 'and it is known who did what');
+is($standby->safe_psql('postgres', q{SELECT count(*) FROM risk_alert.lost_parts WHERE settled_at IS NOT NULL AND note = 'paid by hand'}), 5, 'and it is known who did what');
 
 $session->quit;
 $_->stop foreach $standby, $node_a, $node_c;
