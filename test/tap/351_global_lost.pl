@@ -6,14 +6,28 @@ use warnings FATAL => 'all';
 
 use GlobalCluster;
 use PostgreSQL::Test::Cluster;
+use PostgreSQL::Test::Utils;
 use RiskAlert;
 use Test::More;
+use ZooKeeper;
 
 my @nodes = accounts_cluster(init => { allows_streaming => 1 },
 	conf => "risk_alert.paxos_acceptors = 'node_a, node_b, node_c'\n");
 my ($node_a, $node_b, $node_c) = @nodes;
 my $standby = PostgreSQL::Test::Cluster->new('node_b_standby');
+
+# node_a can decide in all three registers
+my $zookeeper;
+if (!ZooKeeper::missing())
+{
+	$zookeeper = ZooKeeper->new(PostgreSQL::Test::Utils::tempdir('zookeeper') . '/zk')->start;
+	$node_a->append_conf('postgresql.conf',
+		"risk_alert.commit_register = zookeeper\nrisk_alert.zookeeper_hosts = '" . $zookeeper->hosts . "'\n");
+	$node_a->restart;
+}
+my $service = $zookeeper ? 'zookeeper' : 'paxos';
 my $session = session($node_a);
+answer($session, 'SET risk_alert.commit_register = local');
 my $finding = q{SELECT level, name FROM risk_alert.check_setup() WHERE name IN ('lost_parts', 'promotion', 'asynchronous_standbys')};
 
 # Statements for a server that leads to that node
@@ -62,6 +76,8 @@ sub transfers
 	answer($session, 'BEGIN;' . take($id) . ';' . on('also_b', give($id)) . ';COMMIT');
 	$id++;
 	answer($session, 'BEGIN;' . on('node_c', take($id)) . ';' . on('ledger', "INSERT INTO entry VALUES ($id)") . ';COMMIT');
+	$id++;
+	answer($session, "BEGIN;SET LOCAL risk_alert.commit_register = $service;" . on('node_b', take($id)) . ';' . on('node_c', give($id)) . ';COMMIT');
 	$of_b->quit;
 	return;
 }
@@ -85,10 +101,25 @@ $standby->append_conf('postgresql.conf', "primary_conninfo = ''\n");
 $standby->reload;
 ok(wait_until($standby, 'SELECT count(*) FROM pg_stat_wal_receiver', 0), 'the standby gets nothing any more');
 transfers(11);
+
+# node_b has decided one more, and told only node_a
+my $deciding = session($node_b);
+write_file($node_b->data_dir . '/risk_alert.stop', '');
+begin($deciding, join(';', q{SET risk_alert.debug_stop_at = 'commit 2'},
+	'BEGIN', on('node_a', take(30)), on('node_c', give(30)), 'COMMIT'));
+wait_for_logged($node_b, 'stopped at "commit 2"', 1);
 $node_b->stop('immediate');
 $standby->promote;
+is(prepared($node_c), 1, 'a branch waits for a decision that is lost');
+eval { $deciding->quit };
+my $gid = $node_c->safe_psql('postgres', 'SELECT gid FROM risk_alert.global_transactions');
+$node_c->safe_psql('postgres', "ALTER SERVER node_b OPTIONS (SET port '" . $standby->port . "')");
+ok(defined settled($node_c), 'it is finished');
+is($standby->safe_psql('postgres', "SELECT risk_alert.global_outcome('$gid')"), 'unknown', 'although its coordinator can not tell how');
+is(join(' ', map { $_->safe_psql('postgres', 'SELECT balance FROM account WHERE id = 30') } $node_a, $node_c),
+	'990 1010', 'as the other branch was');
 
-ok(wait_until($standby, 'SELECT (SELECT count(*) FROM risk_alert.lost_parts), count(*) FROM risk_alert.global_comparison', '5|0'),
+ok(wait_until($standby, 'SELECT (SELECT count(*) FROM risk_alert.lost_parts), count(*) FROM risk_alert.global_comparison', '6|0'),
 	'it is promoted, and finds the transactions that have lost their parts here');
 my %node = map { $_->name => $_ } @nodes;
 my @found;
@@ -97,14 +128,15 @@ foreach my $row (split(/\n/, $standby->safe_psql('postgres', 'SELECT nodes[1], x
 	my ($name, $xid, $n) = split(/\|/, $row);
 	push @found, "$name $n: " . $node{$name}->safe_psql('postgres', "SELECT id FROM account WHERE xmin = '$xid'");
 }
-is(join(', ', sort @found), 'node_a 1: 11, node_a 1: 18, node_c 1: 12, node_c 1: 13, node_c 1: 14', 'and where the other parts are');
+is(join(', ', sort @found), 'node_a 1: 11, node_a 1: 18, node_c 1: 12, node_c 1: 13, node_c 1: 14, node_c 1: 20', 'and where the other parts are');
 ok(wait_until($standby, 'SELECT (SELECT count(*) FROM risk_alert.lost_parts), count(*) FROM risk_alert.global_comparison', '1|0', 'ledger'),
 	'its other database finds its own loss, and no other');
 is($standby->safe_psql('postgres', $finding), 'error|lost_parts', 'check_setup() says so');
 is($standby->safe_psql('postgres', q{SELECT bool_and(risk_alert.settle_lost_part(gid, 'paid by hand')) FROM risk_alert.lost_parts}), 't', 'people make up for them');
 is($standby->safe_psql('postgres', $finding), '', 'then all is well');
-is($standby->safe_psql('postgres', q{SELECT count(*) FROM risk_alert.lost_parts WHERE settled_at IS NOT NULL AND note = 'paid by hand'}), 5, 'and it is known who did what');
+is($standby->safe_psql('postgres', q{SELECT count(*) FROM risk_alert.lost_parts WHERE settled_at IS NOT NULL AND note = 'paid by hand'}), 6, 'and it is known who did what');
 
 $session->quit;
 $_->stop foreach $standby, $node_a, $node_c;
+$zookeeper->stop if $zookeeper;
 done_testing();
