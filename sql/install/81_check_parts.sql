@@ -7,6 +7,7 @@ AS $$
 DECLARE
     node text := COALESCE(NULLIF(current_setting('risk_alert.node_name', true), ''), 'server');
     r record;
+    slots text;
 BEGIN
     -- a standby has its primary's tables, and nobody can settle anything here
     IF pg_is_in_recovery() THEN
@@ -27,18 +28,28 @@ BEGIN
             'SELECT n.node, c.* FROM risk_alert.global_comparison n, risk_alert.check_node(n.node) c -- a node that is gone for good: drop its server')::risk_alert_internal._finding;
     END IF;
 
-    IF NOT EXISTS (SELECT FROM risk_alert.global_part) AND NOT EXISTS (SELECT FROM risk_alert.global_commit) THEN
+    IF NOT EXISTS (SELECT FROM risk_alert.global_part) AND NOT EXISTS (SELECT FROM risk_alert.global_commit)
+       AND NOT EXISTS (SELECT FROM pg_foreign_server s JOIN pg_foreign_data_wrapper w ON w.oid = s.srvfdw
+                        WHERE w.fdwname = 'risk_alert_node' AND s.srvname <> node
+                          AND current_setting('risk_alert.node_name', true) <> '') THEN
         RETURN;
     END IF;
     SELECT string_agg(a.application_name, ', ' ORDER BY a.application_name) AS names,
            bool_or(a.sync_state IN ('sync', 'quorum')) AS synchronous,
            (SELECT s.reset_val FROM pg_settings s WHERE s.name = 'synchronous_commit') AS setting INTO r
       FROM pg_stat_replication a LEFT JOIN pg_replication_slots s ON s.active_pid = a.pid
-     WHERE a.state = 'streaming' AND s.slot_type IS DISTINCT FROM 'logical'
+     WHERE a.state IN ('streaming', 'catchup') AND s.slot_type IS DISTINCT FROM 'logical'
        AND a.application_name NOT IN ('pg_receivewal', 'pg_basebackup');
-    IF NOT r.synchronous THEN
+    -- only its slot tells of a standby that is not connected
+    SELECT string_agg(s.slot_name, ', ' ORDER BY s.slot_name) INTO slots
+      FROM pg_replication_slots s WHERE s.slot_type = 'physical' AND NOT s.active;
+    IF r.names IS NULL AND slots IS NULL AND current_setting('synchronous_standby_names') = '' THEN
+        RETURN;
+    END IF;
+    IF NOT COALESCE(r.synchronous, current_setting('synchronous_standby_names') <> '') THEN
         RETURN NEXT ROW('asynchronous_standbys', 'warning', node, 'a failover can break global transactions apart',
-            format('Standbys (%s) are attached, and none is synchronous. One that is promoted may lack what other nodes have committed.', r.names),
+            format('Standbys %s, and none is synchronous. One that is promoted may lack what other nodes have committed.',
+                   COALESCE('(' || r.names || ') are attached', 'have slots (' || slots || ') but are not connected')),
             'ALTER SYSTEM SET synchronous_standby_names = ''*'' -- then SELECT pg_reload_conf(); with Patroni set synchronous_mode instead')::risk_alert_internal._finding;
     ELSIF r.setting IN ('off', 'local') THEN
         RETURN NEXT ROW('asynchronous_standbys', 'warning', node, 'a failover can break global transactions apart',

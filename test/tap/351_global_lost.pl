@@ -52,7 +52,11 @@ wait_until($node_b, 'SELECT count(timeline) FROM risk_alert.global_epoch', 1, 'l
 $_->safe_psql('postgres', 'SELECT risk_alert.paxos_admit(force => true)') foreach @nodes;
 $node_b->backup('base');
 $standby->init_from_backup($node_b, 'base', has_streaming => 1);
+$node_b->safe_psql('postgres', q{SELECT pg_create_physical_replication_slot('away')});
+is($node_b->safe_psql('postgres', $finding), 'warning|asynchronous_standbys', 'a standby that is not connected is known by its slot');
+$node_b->safe_psql('postgres', q{SELECT pg_drop_replication_slot('away')});
 $standby->start;
+ok(wait_until($node_b, $finding, 'warning|asynchronous_standbys'), 'a node warns before its first global transaction');
 
 # of each kind one that the standby gets
 sub transfers
