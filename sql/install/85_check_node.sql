@@ -147,6 +147,13 @@ BEGIN
             RETURN NEXT ROW('passive', 'error', node, message, more, hint)::risk_alert_internal._finding;
         ELSIF f.node_name = node AND f.cluster_name = local_cluster AND message IS NOT NULL THEN
             RETURN NEXT ROW('system_identifier', 'error', node, message, more, hint)::risk_alert_internal._finding;
+        ELSIF local_provider = 'local' AND message IS NULL AND f.node_name NOT IN ('', local_node)
+              AND 'system_identifier' NOT IN (SELECT o.option_name FROM pg_catalog.pg_options_to_table(options) o) THEN
+            RETURN NEXT ROW('system_identifier', 'info', node, 'the system identifier is not checked',
+                'Without a coordination service, another server of this name, or of none, can be taken for the node.',
+                (SELECT pg_catalog.format('ALTER SERVER %I OPTIONS (ADD system_identifier %L)', node, t.id)
+                   FROM risk_alert_internal._look_at_node(node, 'SELECT system_identifier FROM pg_catalog.pg_control_system()')
+                        AS t (id text)))::risk_alert_internal._finding;
         END IF;
         IF f.lock_provider IS DISTINCT FROM local_provider THEN
             RETURN NEXT ROW('lock_provider', 'error', node, 'the node takes its locks elsewhere',

@@ -246,7 +246,9 @@ CREATE USER MAPPING FOR CURRENT_USER SERVER c_$i;});
 		return $from->safe_psql('postgres', qq{SELECT string_agg(level || ' ' || name, ', ') FROM risk_alert.check_node('$node') WHERE level <> 'ok'});
 	};
 	my ($host, $port) = ($node_c->host, $node_c->port);
+	my $id = $node_c->safe_psql('postgres', 'SELECT system_identifier FROM pg_control_system()');
 
+	$node_a->safe_psql('postgres', "ALTER SERVER node_c OPTIONS (ADD system_identifier '$id')");
 	is($findings->('node_c'), 'info remote_role', 'a superuser in the mapping is mentioned');
 	is($node_a->safe_psql('postgres', q{SET SESSION AUTHORIZATION operator; SELECT DISTINCT level FROM risk_alert.check_node('node_c')}), 'ok', 'nothing else is wrong with a node');
 
@@ -275,7 +277,7 @@ CREATE USER MAPPING FOR CURRENT_USER SERVER c_$i;});
 
 	$node_a->safe_psql('postgres', qq{CREATE SERVER alias FOREIGN DATA WRAPPER risk_alert_node OPTIONS (host '$host', port '$port', dbname 'template1');
 CREATE USER MAPPING FOR CURRENT_USER SERVER alias;});
-	is($findings->('alias'), 'error extension, info node_name, info remote_role', 'another database of a node, without the extension, is found');
+	is($findings->('alias'), 'error extension, info node_name, info system_identifier, info remote_role', 'another database of a node, without the extension, is found');
 	$node_a->safe_psql('postgres', q{ALTER SERVER alias OPTIONS (SET dbname 'postgres')});
 	is($findings->('alias'), 'error node_name, info remote_role', 'and a server of another name');
 	like($node_a->safe_psql('postgres', q{SELECT remediation FROM risk_alert.check_node('alias') WHERE name = 'node_name'}), qr/ALTER SERVER alias RENAME TO node_c/, 'and how to put the name right');

@@ -101,7 +101,11 @@ CREATE USER MAPPING FOR CURRENT_USER SERVER ledger});
 	my $session = session($node_a);
 	my ($b, $c) = map { $_->safe_psql('postgres', $identifier) } $node_b, $node_c;
 
+	my $unchecked = q{SELECT level, remediation FROM risk_alert.check_node('node_b') WHERE name = 'system_identifier'};
+	is(answer($session, $unchecked), "info|ALTER SERVER node_b OPTIONS (ADD system_identifier '$b')",
+		'check_node() says that nothing checks the system identifier');
 	answer($session, "ALTER SERVER node_b OPTIONS (ADD system_identifier '$b')");
+	is(answer($session, $unchecked), '', 'until the server names it');
 	is(answer($session, ask('node_b', 'SELECT 1')), 1, 'a node has the system identifier that its server names');
 	$node_c->append_conf('postgresql.conf', "risk_alert.node_name = 'node_b'\n");
 	$node_c->restart;
