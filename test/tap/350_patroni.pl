@@ -115,6 +115,7 @@ $patroni->wait_for('pg1', 'sync_standby');
 $patroni->kill9('pg2');
 $patroni->wait_for('pg1', 'leader');
 goes_on('after a failover');
+is($node_a->safe_psql('postgres', 'SHOW risk_alert.paxos_readmit'), 'on', 'a vote would come back by itself');
 
 write_file($stop, '');
 $_->{run}->finish foreach values %client;
