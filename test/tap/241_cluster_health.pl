@@ -105,6 +105,31 @@ my $watcher = session($node_a, 'watcher');
 	$node_a->safe_psql('postgres', q{ALTER SERVER node_c OPTIONS (SET host '} . $node_c->host . q{', SET port '} . $node_c->port . q{')});
 }
 
+# Acceptors, which matter where a node decides by Paxos
+{
+	my $acceptors = q{SELECT node, level, detail FROM risk_alert.cluster_health WHERE name = 'acceptors' ORDER BY node};
+
+	$node_b->safe_psql('postgres', q{ALTER SYSTEM SET risk_alert.paxos_acceptors = 'node_b'});
+	$_->safe_psql('postgres', 'ALTER SYSTEM SET risk_alert.commit_register = paxos; SELECT pg_reload_conf()') foreach @nodes;
+	ok(wait_until($node_a, $acceptors, "node_a|ok|node_a, node_b, node_c.\n"
+		  . "node_b|error|node_b there, and node_a, node_b, node_c here.\nnode_c|ok|node_a, node_b, node_c."),
+		'a node that knows other acceptors');
+	$_->safe_psql('postgres', 'ALTER SYSTEM RESET ALL; SELECT pg_reload_conf()') foreach @nodes;
+	wait_until($node_a, $acceptors, '');
+}
+
+# A queue that lags, as the worker can't write its alert
+{
+	my $blocker = session($node_b);
+
+	answer($blocker, 'BEGIN; LOCK risk_alert.alert IN SHARE MODE');
+	$node_b->safe_psql('postgres', q{INSERT INTO payments VALUES (1, 1, 2000, now()), (2, 2, 2000, now())});
+	ok(wait_until($node_a, q{SELECT description, substring(detail, '"payments" is the last, (.*) behind')::interval > '0'
+		FROM risk_alert.cluster_health WHERE node = 'node_b' AND name = 'queue'}, '2 events wait|t'), 'events that wait, and for how long');
+	$blocker->quit;
+	drain($node_b);
+}
+
 # Rights
 {
 	$node_c->safe_psql('postgres', 'REVOKE risk_alert_monitor FROM remote');
