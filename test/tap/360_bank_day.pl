@@ -1,7 +1,8 @@
 # A bank's day on three nodes.  Money moves between them, payments raise alerts, rules are
 # published, and lists change.  Meanwhile everything fails whose failure the product claims to
-# survive: processes, nodes, servers of ZooKeeper, the name server, an address, a clock, a primary
-# server.  In the evening the books must be right.
+# survive: processes, nodes, servers of ZooKeeper and their majority, the name server, an address,
+# a clock, a primary server.  A copy of a node answers in its place.  In the evening the books must
+# be right.
 #
 # RISK_ALERT_DAY_MINUTES makes one day follow the other for so long (empty: 30 minutes).
 # RISK_ALERT_SEED repeats the order of the faults and whom they hit, though not their timing.
@@ -74,6 +75,7 @@ wal_retrieve_retry_interval = 100ms
 @server{@names} = $names->with(
 	sub { kill_cluster('zookeeper', $conf, init => { allows_streaming => 1 }) });
 my $spare = PostgreSQL::Test::Cluster->new('node_b_2');
+my $copy = PostgreSQL::Test::Cluster->new('node_a_copy');
 my %port = map { $_ => $server{$_}->port } @names;
 $port{node_b} .= ',' . $spare->port;
 
@@ -209,6 +211,28 @@ sub kill_one
 	return ("$name: $what", sub { up($name) });
 }
 
+# The other server gets the data of the node
+sub copy_of
+{
+	my ($name, $other, %option) = @_;
+	my $server = up($name);
+	my $backup = $server->backup_dir . '/base';
+	my $deadline = time + $PostgreSQL::Test::Utils::timeout_default;
+
+	# it may just be crashing
+	while (PostgreSQL::Test::Utils::system_log('pg_basebackup', '-D', $backup,
+		'-h', $server->host, '-p', $server->port, '-c', 'fast', '--no-sync') != 0)
+	{
+		die 'no backup' if time > $deadline;
+		system_or_bail('rm', '-rf', $backup);
+		up($name);
+	}
+	system_or_bail('rm', '-rf', $other->data_dir);
+	$other->init_from_backup($server, 'base', %option);
+	system_or_bail('rm', '-rf', $backup);
+	return;
+}
+
 # Each returns what it has done, and how to undo that
 my %fault = (
 	backend => sub { return kill_one(qr/\[local\]|127\.0\.0\.1\(/) },
@@ -229,6 +253,29 @@ my %fault = (
 		$zookeeper->pause($i);
 		return ($i, sub { $zookeeper->resume($i) });
 	},
+
+	# It is over when this returns: a server that was killed before could not start meanwhile
+	'ZooKeeper without majority' => sub {
+		my @two = (shuffle(1 .. 3))[ 0, 1 ];
+		my $server = up(any(@names));
+		$zookeeper->pause(@two);
+		wait_until($server, 'SELECT COALESCE(lease_ms, 0) <= 0 FROM risk_alert.stat_coordination')
+		  or die 'a lease lasts without a majority';
+		$zookeeper->resume(@two);
+		return ("@two", sub { });
+	},
+
+	# It can't reach ZooKeeper.  Else it would rightly replace a node_a that another fault ends.
+	copy => sub {
+		my $on = any('node_b', 'node_c');
+		copy_of('node_a', $copy);
+		$names->set('nowhere.test' => 'unknown');
+		$copy->append_conf('postgresql.conf', "risk_alert.zookeeper_hosts = 'nowhere.test:2181'");
+		$names->with(sub { $copy->start });
+		lead($on, 'node_a', $copy->port);
+		return ("on $on, it has the address of node_a",
+			sub { lead($on, 'node_a', $port{node_a}); $copy->stop('immediate') });
+	},
 	'name server' => sub {
 		$names->set(map { $_ => 'silent' } @hosts);
 		return ('silent', sub { $names->set(map { $_ => '127.0.0.1' } @hosts) });
@@ -245,20 +292,8 @@ my %fault = (
 	},
 	standby => sub {
 		my $primary = up('node_b');
-		my $backup = $primary->backup_dir . '/base';
-		my $deadline = time + $PostgreSQL::Test::Utils::timeout_default;
 
-		# it may just be crashing
-		while (PostgreSQL::Test::Utils::system_log('pg_basebackup', '-D', $backup,
-			'-h', $primary->host, '-p', $primary->port, '-c', 'fast', '--no-sync') != 0)
-		{
-			die 'no backup' if time > $deadline;
-			system_or_bail('rm', '-rf', $backup);
-			up('node_b');
-		}
-		system_or_bail('rm', '-rf', $spare->data_dir);
-		$spare->init_from_backup($primary, 'base', has_streaming => 1);
-		system_or_bail('rm', '-rf', $backup);
+		copy_of('node_b', $spare, has_streaming => 1);
 		$names->with(sub { $spare->start });
 		wait_until($primary, q{ALTER SYSTEM SET synchronous_standby_names = '*'}, 'ALTER SYSTEM');
 		wait_until($primary, 'SELECT pg_reload_conf()');
