@@ -112,6 +112,25 @@ SKIP:
 	$session->quit;
 }
 
+# The same with the C library's resolver, and a real name server
+SKIP:
+{
+	my $dns = $names->serve('real.test', 'late.test') or skip 'dnsmasq is not installed', 5;
+
+	place('real.test', '');
+	is(fresh($where), '127.0.0.1', 'a real name server answers');
+	$dns->signal('STOP');
+	my $watch = stopwatch();
+	place('late.test', ", connect_timeout '1'");
+	like(fresh($where), qr/no answer from the name server/, 'it hangs: a new name has no address');
+	place('real.test', '');
+	is(fresh($where), '127.0.0.1', 'the other one keeps its address');
+	soon($watch, 8, 'neither waits for the resolver to give up');
+	$dns->signal('CONT');
+	place('late.test', '');
+	ok(wait_until($node_a, $where, '127.0.0.1'), 'it answers again');
+}
+
 # Acceptors
 {
 	$_->safe_psql('postgres', sprintf(q{ALTER SERVER node_a OPTIONS (SET host 'db.test', SET port '%d')}, $node_a->port)) foreach $node_a, $node_b;

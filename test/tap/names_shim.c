@@ -4,11 +4,15 @@
  *
  * The file that NAMES_FILE names has a line for each host name, with what is known of it: addresses,
  * separated by commas; "unknown"; or "silent", and then nobody answers until the line says something else.
+ * Or "port=N": the C library asks the name server at that port of 127.0.0.1, and no other one.
  * The file is read for each question.  Other names are the system's.
  */
 #define _GNU_SOURCE
+#include <arpa/inet.h>
 #include <dlfcn.h>
 #include <netdb.h>
+#include <nss.h>
+#include <resolv.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -33,6 +37,21 @@ look(const char *name, char *answer)
 	return found;
 }
 
+/* For this thread; false: that could not be arranged */
+static int
+use_server(int port)
+{
+	if (res_init() != 0 || __nss_configure_lookup("hosts", "files dns") != 0)
+		return 0;
+	_res.options = (_res.options | RES_NORELOAD) & ~(RES_DNSRCH | RES_DEFNAMES);
+	_res.retrans = RES_MAXRETRANS;
+	_res.nscount = 1;
+	_res.nsaddr_list[0].sin_family = AF_INET;
+	_res.nsaddr_list[0].sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+	_res.nsaddr_list[0].sin_port = htons(port);
+	return 1;
+}
+
 int
 getaddrinfo(const char *name, const char *service, const struct addrinfo *hints, struct addrinfo **result)
 {
@@ -52,6 +71,8 @@ getaddrinfo(const char *name, const char *service, const struct addrinfo *hints,
 	}
 	if (strcmp(answer, "unknown") == 0)
 		return EAI_NONAME;
+	if (strncmp(answer, "port=", 5) == 0)
+		return use_server(atoi(answer + 5)) ? system(name, service, hints, result) : EAI_FAIL;
 
 	*result = NULL;
 	numeric.ai_flags = AI_NUMERICHOST;
