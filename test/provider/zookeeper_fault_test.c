@@ -857,7 +857,8 @@ closed_port(void **state)
 static void
 unknown_host(void **state)
 {
-	Node	   *a = node_open("no-such-host.invalid:2181", "a", 2000);
+	/* with an empty label, so that the resolver asks no name server */
+	Node	   *a = node_open("no-such-host..invalid:2181", "a", 2000);
 	Lock	   *lock = lock_acquire(a, "k", X, false);
 
 	(void) state;

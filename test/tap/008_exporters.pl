@@ -177,7 +177,7 @@ serve({ PGHOST => $socket, PGPORT => $port, PGUSER => 'prometheus', CONFIG => $j
 
 # ask(expression): the result, as a hash of values by "name{label="value",...}", without the labels
 # that only one of the exporters adds; dies if Prometheus refuses the expression
-my $http = HTTP::Tiny->new;
+my $http = HTTP::Tiny->new(no_proxy => '127.0.0.1');
 
 sub ask
 {

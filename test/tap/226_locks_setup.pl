@@ -82,7 +82,8 @@ log_min_messages = debug2});
 	my ($out) = sql($node, q{SET client_min_messages = error; SELECT count(*) FROM risk_alert.advisory_locks});
 	is($out, '0', "$provider: views work");
 
-	ok(with_settings($node, 'connecting', 'no-such-host', "${provider}_hosts" => "no-such-host.invalid:$port"),
+	# with an empty label, so that the resolver asks no name server
+	ok(with_settings($node, 'connecting', 'no-such-host', "${provider}_hosts" => "no-such-host..invalid:$port"),
 		"$provider: a wrong address, and why it does not");
 	note status($node, 'last_error');
 	(undef, $err) = sql($node, q{SELECT risk_alert.advisory_lock('k', '100ms')});

@@ -165,7 +165,7 @@ sub members
 	foreach my $name (@{ $self->{names} })
 	{
 		next unless $self->_pid($name);
-		my $answer = HTTP::Tiny->new(timeout => 5)->get("$self->{url}{$name}/cluster");
+		my $answer = HTTP::Tiny->new(no_proxy => '127.0.0.1', timeout => 5)->get("$self->{url}{$name}/cluster");
 		return decode_json($answer->{content})->{members} if $answer->{success};
 	}
 	return [];
@@ -184,7 +184,7 @@ sub wait_for
 sub _post
 {
 	my ($self, $name, $what, $request) = @_;
-	my $answer = HTTP::Tiny->new(timeout => $PostgreSQL::Test::Utils::timeout_default)
+	my $answer = HTTP::Tiny->new(no_proxy => '127.0.0.1', timeout => $PostgreSQL::Test::Utils::timeout_default)
 	  ->post("$self->{url}{$name}/$what", { content => encode_json($request) });
 
 	die "$what of $name: $answer->{content}" unless $answer->{success};

@@ -20,9 +20,12 @@ use strict;
 use warnings FATAL => 'all';
 
 use Exporter 'import';
+use Ports;
 use PostgreSQL::Test::Utils;
 
 our @EXPORT = qw(readme_pages readme_blocks);
+
+my $nobody;
 
 sub readme_pages
 {
@@ -38,10 +41,14 @@ sub readme_blocks
 sub _blocks
 {
 	my ($file) = @_;
-	# what examples call their nodes is this machine here: no test talks to others
-	my $page = slurp_file($file) =~ s/\b10\.0\.0\.(?=\d)/127.0.0./gr;
+	my $page = slurp_file($file);
 	my @blocks;
 
+	# What examples call their nodes is this machine here, at a port where nobody listens: no test
+	# talks to other machines, or to a developer's own server.
+	$nobody //= (free_ports(1))[0];
+	$page =~ s/\b10\.0\.0\.\d.*?\K\b5432\b/$nobody/g;
+	$page =~ s/\b10\.0\.0\.(?=\d)/127.0.0./g;
 	while ($page =~ /^(?:<!-- (not run[^>]*?) *-->\n+)?```(\w*)\n(.*?)^```$/msg)
 	{
 		my ($not_run, $kind, $text) = ($1, $2, $3);
