@@ -18,12 +18,16 @@ REVOKE ALL ON risk_alert.global_part FROM PUBLIC;
 
 CREATE TABLE risk_alert.global_comparison (
     node  text NOT NULL,
-    since timestamptz NOT NULL,
+    since timestamptz,
+    again_since timestamptz,
+    again_after timestamptz NOT NULL,
     CONSTRAINT global_comparison_pkey PRIMARY KEY (node)
 );
 COMMENT ON TABLE risk_alert.global_comparison IS 'nodes that this one still has to ask what it has lost, since it was promoted or restored';
 COMMENT ON COLUMN risk_alert.global_comparison.node IS 'which';
-COMMENT ON COLUMN risk_alert.global_comparison.since IS 'transactions from then on are to be compared';
+COMMENT ON COLUMN risk_alert.global_comparison.since IS 'transactions from then on are to be compared; NULL: not yet again';
+COMMENT ON COLUMN risk_alert.global_comparison.again_since IS 'where the second comparison begins; NULL: this is the second';
+COMMENT ON COLUMN risk_alert.global_comparison.again_after IS 'it waits for the branches that the node has prepared until then';
 REVOKE ALL ON risk_alert.global_comparison FROM PUBLIC;
 
 CREATE TABLE risk_alert.global_lost (
@@ -88,6 +92,9 @@ AS $$
 DECLARE
     previous bigint;
     retention interval := current_setting('risk_alert.decision_retention')::interval;
+    preparing interval := current_setting('risk_alert.commit_timeout')::interval;
+    earliest timestamptz := GREATEST(last_commit - interval '1 minute' - preparing,
+                                     now() - retention + LEAST(retention / 10, '1 minute'));
 BEGIN
     -- once in each run: it can't come to another timeline
     UPDATE risk_alert.global_epoch e SET timeline = this
@@ -101,10 +108,8 @@ BEGIN
         RETURN;
     END IF;
     -- Of several servers for one database, that with the node's name is asked: others may lead to standbys
-    INSERT INTO risk_alert.global_comparison AS c (node, since)
-    SELECT DISTINCT ON (t.node, t.dbname) s.srvname,
-           GREATEST(last_commit - interval '1 minute' - current_setting('risk_alert.commit_timeout')::interval,
-                    now() - retention + LEAST(retention / 10, '1 minute'))
+    INSERT INTO risk_alert.global_comparison AS c (node, since, again_since, again_after)
+    SELECT DISTINCT ON (t.node, t.dbname) s.srvname, earliest, earliest, now() + preparing
       FROM pg_foreign_server s JOIN pg_foreign_data_wrapper w ON w.oid = s.srvfdw
      CROSS JOIN LATERAL (
             SELECT COALESCE(max(o.option_value) FILTER (WHERE o.option_name = 'node_name'), s.srvname::text),
@@ -113,7 +118,9 @@ BEGIN
      WHERE w.fdwname = 'risk_alert_node' AND s.srvname <> current_setting('risk_alert.node_name')
        AND (t.node, t.dbname) <> (current_setting('risk_alert.node_name'), current_database()::text)
      ORDER BY t.node, t.dbname, s.srvname <> t.node, s.srvname
-        ON CONFLICT (node) DO UPDATE SET since = LEAST(c.since, EXCLUDED.since);
+        ON CONFLICT (node) DO UPDATE
+           SET since = LEAST(c.since, earliest), again_since = LEAST(c.again_since, c.since, earliest),
+               again_after = EXCLUDED.again_after;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._note_promotion(bigint, oid, bigint, timestamptz) IS
@@ -178,11 +185,8 @@ BEGIN
            SET nodes = l.nodes || EXCLUDED.nodes, xids = l.xids || EXCLUDED.xids,
                prepared_at = LEAST(l.prepared_at, EXCLUDED.prepared_at)
          WHERE NOT l.nodes @> EXCLUDED.nodes;
-    IF next IS NULL THEN
-        DELETE FROM risk_alert.global_comparison c WHERE c.node = other;
-    ELSE
-        UPDATE risk_alert.global_comparison c SET since = next WHERE c.node = other;
-    END IF;
+    DELETE FROM risk_alert.global_comparison c WHERE c.node = other AND next IS NULL AND c.again_since IS NULL;
+    UPDATE risk_alert.global_comparison c SET since = next WHERE c.node = other;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._compare_parts(text, jsonb, timestamptz) IS

@@ -17,6 +17,9 @@
  *	   restored.  It has every other node tell the transactions that have committed there and in
  *	   which it has a part itself, and lists those that it doesn't know in table global_lost.
  *	   Coordinators with register "local" also tell what they have decided (global_commit).
+ *	3. it does so once more, for transactions that were under way at the failover.  These have
+ *	   prepared their other branches within commit_timeout, so it waits for that long, and then
+ *	   until the other node has finished what it had prepared by then.
  *
  * Nothing is listed that is still to be finished here.  A transaction that another node has
  * committed was prepared here before that node was asked.  So this node looks at what it has
@@ -70,7 +73,8 @@ static void process_utility(PlannedStmt *pstmt, const char *query, bool read_onl
 							QueryEnvironment *env, DestReceiver *dest, QueryCompletion *qc);
 static void note_branch(const char *branch, const char *query);
 static char *participants_in(const char *query, const char *branch);
-static bool compare_with(const char *node, const char *since, bool *silent);
+static void begin_again(const char *node, const char *seconds_ago, bool *silent);
+static void compare_with(const char *node, const char *since, bool *silent);
 static bool ask_for_parts(const char *node, const char *since, char **answers);
 
 void
@@ -190,30 +194,72 @@ int
 ra_part_compare(bool *silent)
 {
 	SPITupleTable *rows;
-	int			left = 0;
 	uint64		n;
 	uint64		i;
 
 	SPI_connect();
 	PushActiveSnapshot(GetTransactionSnapshot());
-	if (SPI_execute("SELECT c.node, pg_catalog.to_json(c.since) #>> '{}'"
-					"  FROM risk_alert.global_comparison c ORDER BY c.node", true, 0) != SPI_OK_SELECT)
+	if (SPI_execute("SELECT c.node, pg_catalog.to_json(c.since) #>> '{}',"
+					"       extract(epoch FROM pg_catalog.now() - c.again_after)"
+					"  FROM risk_alert.global_comparison c ORDER BY c.node",
+					true, 0) != SPI_OK_SELECT)
 		elog(ERROR, "could not read risk_alert.global_comparison");
 	rows = SPI_tuptable;
 	n = SPI_processed;
 	for (i = 0; i < n; i++)
 	{
-		if (!compare_with(SPI_getvalue(rows->vals[i], rows->tupdesc, 1),
-						  SPI_getvalue(rows->vals[i], rows->tupdesc, 2), silent))
-			left++;
+		char	   *node = SPI_getvalue(rows->vals[i], rows->tupdesc, 1);
+		char	   *since = SPI_getvalue(rows->vals[i], rows->tupdesc, 2);
+
+		if (since != NULL)
+			compare_with(node, since, silent);
+		else
+			begin_again(node, SPI_getvalue(rows->vals[i], rows->tupdesc, 3), silent);
 	}
 	PopActiveSnapshot();
 	SPI_finish();
-	return left;
+	return (int) n;
 }
 
-/* Is that node done with? */
-static bool
+/* Let the second comparison begin, unless the node still has a branch from so many seconds ago */
+static void
+begin_again(const char *node, const char *seconds_ago, bool *silent)
+{
+	Oid			type = TEXTOID;
+	Datum		value = CStringGetTextDatum(node);
+	char	   *branches = NULL;
+	char	   *reason;
+
+	if (seconds_ago[0] == '-')
+		return;
+	if (ra_node_server(node, true) != NULL &&
+		!ra_ask_node(node, "SELECT pg_catalog.string_agg(x.gid, ' ')"
+					 "  FROM pg_catalog.pg_prepared_xacts x"
+					 " WHERE x.database OPERATOR(pg_catalog.=) pg_catalog.current_database()"
+					 "   AND pg_catalog.age(pg_catalog.now(), x.prepared)"
+					 "       OPERATOR(pg_catalog.>=) $1::pg_catalog.interval",
+					 psprintf("%s seconds", seconds_ago), COMPARE_TIMEOUT, &branches, 1, &reason))
+	{
+		*silent = true;
+		return;
+	}
+	for (const char *name = branches; name != NULL && *name != '\0'; name += strspn(name, " "))
+	{
+		size_t		len = strcspn(name, " ");
+		RaGid		gid;
+
+		if (ra_gid_parse(name, len, &gid) && gid.branch != 0 &&
+			strcmp(gid.cluster, ra_cluster_name) == 0)
+			return;
+		name += len;
+	}
+	if (SPI_execute_with_args("UPDATE risk_alert.global_comparison c"
+							  " SET since = c.again_since, again_since = NULL WHERE c.node = $1",
+							  1, &type, &value, NULL, false, 0) != SPI_OK_UPDATE)
+		elog(ERROR, "could not compare with node \"%s\"", node);
+}
+
+static void
 compare_with(const char *node, const char *since, bool *silent)
 {
 	Oid			types[3] = {TEXTOID, TEXTOID, TEXTOID};
@@ -227,7 +273,7 @@ compare_with(const char *node, const char *since, bool *silent)
 		if (!ask_for_parts(node, since, answers))
 		{
 			*silent = true;
-			return false;
+			return;
 		}
 		if (answers[0])
 		{
@@ -244,7 +290,6 @@ compare_with(const char *node, const char *since, bool *silent)
 							  " $3::pg_catalog.timestamptz)",
 							  3, types, values, nulls, false, 0) != SPI_OK_SELECT)
 		elog(ERROR, "could not compare with node \"%s\"", node);
-	return answers[1] == NULL;
 }
 
 /*

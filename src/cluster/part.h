@@ -44,8 +44,8 @@ extern void ra_part_note(const char *gid, const char *participants);
 extern void ra_part_run_noted(void);
 
 /*
- * Asks them; how many are left.  *silent: one of them did not answer, which takes its time.  Within a
- * transaction.
+ * Takes the next step with each of them; 0 if there were none.  *silent: one of them did not answer,
+ * which takes its time.  Within a transaction.
  */
 extern int	ra_part_compare(bool *silent);
 

@@ -16,6 +16,9 @@ my @nodes = accounts_cluster(init => { allows_streaming => 1 },
 my ($node_a, $node_b, $node_c) = @nodes;
 my $standby = PostgreSQL::Test::Cluster->new('node_b_standby');
 
+$node_a->append_conf('postgresql.conf', "risk_alert.commit_timeout = 10min\n");
+$node_a->reload;
+
 # node_a can decide in all three registers
 my $zookeeper;
 if (!ZooKeeper::missing())
@@ -55,6 +58,7 @@ $standby->init_from_backup($node_b, 'base', has_streaming => 1);
 $node_b->safe_psql('postgres', q{SELECT pg_create_physical_replication_slot('away')});
 is($node_b->safe_psql('postgres', $finding), 'warning|asynchronous_standbys', 'a standby that is not connected is known by its slot');
 $node_b->safe_psql('postgres', q{SELECT pg_drop_replication_slot('away')});
+$standby->append_conf('postgresql.conf', "risk_alert.commit_timeout = 5s\n");
 $standby->start;
 ok(wait_until($node_b, $finding, 'warning|asynchronous_standbys'), 'a node warns before its first global transaction');
 
@@ -106,6 +110,12 @@ $standby->reload;
 ok(wait_until($standby, 'SELECT count(*) FROM pg_stat_wal_receiver', 0), 'the standby gets nothing any more');
 transfers(11);
 
+# One is still under way when node_b asks: its branch there is prepared, and will be lost
+write_file($node_a->data_dir . '/risk_alert.stop', '');
+begin($session, join(';', q{SET risk_alert.debug_stop_at = 'decide'},
+	'BEGIN', on('node_b', take(31)), on('node_a', give(31)), 'COMMIT'));
+wait_for_logged($node_a, 'stopped at "decide"', 1);
+
 # node_b has decided one more, and told only node_a
 my $deciding = session($node_b);
 write_file($node_b->data_dir . '/risk_alert.stop', '');
@@ -123,8 +133,12 @@ is($standby->safe_psql('postgres', "SELECT risk_alert.global_outcome('$gid')"), 
 is(join(' ', map { $_->safe_psql('postgres', 'SELECT balance FROM account WHERE id = 30') } $node_a, $node_c),
 	'990 1010', 'as the other branch was');
 
-ok(wait_until($standby, 'SELECT (SELECT count(*) FROM risk_alert.lost_parts), count(*) FROM risk_alert.global_comparison', '6|0'),
+ok(wait_until($standby, 'SELECT (SELECT count(*) FROM risk_alert.lost_parts), array_agg(node) FROM risk_alert.global_comparison', '6|{node_a}'),
 	'it is promoted, and finds the transactions that have lost their parts here');
+unlink $node_a->data_dir . '/risk_alert.stop';
+outcome($session);
+ok(wait_until($standby, 'SELECT (SELECT count(*) FROM risk_alert.lost_parts), count(*) FROM risk_alert.global_comparison', '7|0'),
+	'also the one that commits later');
 my %node = map { $_->name => $_ } @nodes;
 my @found;
 foreach my $row (split(/\n/, $standby->safe_psql('postgres', 'SELECT nodes[1], xids[1], cardinality(nodes) FROM risk_alert.lost_parts')))
@@ -132,13 +146,13 @@ foreach my $row (split(/\n/, $standby->safe_psql('postgres', 'SELECT nodes[1], x
 	my ($name, $xid, $n) = split(/\|/, $row);
 	push @found, "$name $n: " . $node{$name}->safe_psql('postgres', "SELECT id FROM account WHERE xmin = '$xid'");
 }
-is(join(', ', sort @found), 'node_a 1: 11, node_a 1: 18, node_c 1: 12, node_c 1: 13, node_c 1: 14, node_c 1: 20', 'and where the other parts are');
+is(join(', ', sort @found), 'node_a 1: 11, node_a 1: 18, node_a 1: 31, node_c 1: 12, node_c 1: 13, node_c 1: 14, node_c 1: 20', 'and where the other parts are');
 ok(wait_until($standby, 'SELECT (SELECT count(*) FROM risk_alert.lost_parts), count(*) FROM risk_alert.global_comparison', '1|0', 'ledger'),
 	'its other database finds its own loss, and no other');
 is($standby->safe_psql('postgres', $finding), 'error|lost_parts', 'check_setup() says so');
 is($standby->safe_psql('postgres', q{SELECT bool_and(risk_alert.settle_lost_part(gid, 'paid by hand')) FROM risk_alert.lost_parts}), 't', 'people make up for them');
 is($standby->safe_psql('postgres', $finding), '', 'then all is well');
-is($standby->safe_psql('postgres', q{SELECT count(*) FROM risk_alert.lost_parts WHERE settled_at IS NOT NULL AND note = 'paid by hand'}), 6, 'and it is known who did what');
+is($standby->safe_psql('postgres', q{SELECT count(*) FROM risk_alert.lost_parts WHERE settled_at IS NOT NULL AND note = 'paid by hand'}), 7, 'and it is known who did what');
 
 $session->quit;
 $_->stop foreach $standby, $node_a, $node_c;
