@@ -4,6 +4,7 @@ use strict;
 use warnings FATAL => 'all';
 
 use GlobalCluster;
+use Pooler;
 use Ports;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
@@ -11,8 +12,7 @@ use RiskAlert;
 use Session;
 use Test::More;
 
-my ($pgbouncer) = grep { -x } map { "$_/pgbouncer" } split(/:/, $ENV{PATH}), '/usr/sbin';
-plan skip_all => 'pgbouncer is not installed' if !$pgbouncer;
+plan skip_all => Pooler::missing() if Pooler::missing();
 
 my @nodes = accounts_cluster(conf => "risk_alert.paxos_acceptors = 'node_a, node_b, node_c'\n");
 my ($node_a, $node_b, $node_c) = @nodes;
@@ -24,30 +24,10 @@ sub pool
 {
 	my ($node, $mode) = @_;
 	my $name = $node->name;
-	my $dir = PostgreSQL::Test::Utils::tempdir("pgbouncer_$name");
 
 	$port{$name} //= (free_ports(1))[0];
-	if ($running{$name})
-	{
-		$running{$name}->signal('TERM');
-		$running{$name}->finish;
-	}
-	my $user = $node->safe_psql('postgres', 'SELECT current_user');
-	write_file("$dir/users", qq{"$user" ""\n"remote" "t0p-secret"\n});
-	write_file("$dir/hba", "host all remote 127.0.0.1/32 scram-sha-256\nhost all all 127.0.0.1/32 trust\n");
-	write_file("$dir/ini", qq{[databases]
-postgres = host=@{[ $node->host ]} port=@{[ $node->port ]}
-[pgbouncer]
-listen_addr = 127.0.0.1
-listen_port = $port{$name}
-unix_socket_dir =
-auth_type = hba
-auth_hba_file = $dir/hba
-auth_file = $dir/users
-pool_mode = $mode
-logfile = $dir/log
-});
-	$running{$name} = IPC::Run::start([ $pgbouncer, "$dir/ini" ], '<', \undef, '>', "$dir/out", '2>&1');
+	delete $running{$name};
+	$running{$name} = Pooler->start($node, $port{$name}, $mode);
 	foreach my $other (grep { $_ != $node } @nodes)
 	{
 		$other->safe_psql('postgres', "ALTER SERVER $name OPTIONS (SET host '127.0.0.1', SET port '$port{$name}')");
@@ -97,6 +77,6 @@ pool($node_b, 'transaction');
 is($node_a->safe_psql('postgres', q{SELECT level, description FROM risk_alert.check_node('node_b') WHERE name = 'pooler'}),
 	'error|a pooler gives the connection to others between transactions', 'check_node() finds pool_mode = transaction');
 
-$_->signal('TERM'), $_->finish foreach values %running;
+%running = ();
 $_->stop foreach @nodes;
 done_testing();

@@ -1,8 +1,9 @@
 # A bank's day on three nodes.  Money moves between them, payments raise alerts, rules are
 # published, and lists change.  Meanwhile everything fails whose failure the product claims to
 # survive: processes, nodes, servers of ZooKeeper and their majority, the name server, an address,
-# a clock, a primary server.  A copy of a node answers in its place.  In the evening the books must
-# be right.
+# a clock, a pooler, a primary server.  A copy of a node answers in its place, somebody takes more
+# locks than ZooKeeper bears, and an operator resolves a branch.  In the evening the books must be
+# right.  At last a standby takes over that lags, and what it has lost is booked back.
 #
 # RISK_ALERT_DAY_MINUTES makes one day follow the other for so long (empty: 30 minutes).
 # RISK_ALERT_SEED repeats the order of the faults and whom they hit, though not their timing.
@@ -15,6 +16,8 @@ use GlobalKill;
 use IPC::Run;
 use List::Util qw(shuffle uniq);
 use Names;
+use Pooler;
+use Ports;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use RiskAlert;
@@ -23,6 +26,7 @@ use Time::HiRes qw(sleep time);
 use ZooKeeper;
 
 plan skip_all => ZooKeeper::missing() if ZooKeeper::missing();
+plan skip_all => Pooler::missing() if Pooler::missing();
 my $names = Names->new;
 plan skip_all => 'no C compiler' if !$names || !clients_program();
 
@@ -65,6 +69,7 @@ my %server;
 my $conf = "listen_addresses = '127.0.0.1'
 risk_alert.lock_provider = zookeeper
 risk_alert.zookeeper_hosts = '$zookeeper_hosts'
+risk_alert.zookeeper_maxbuffer = 64kB
 risk_alert.session_timeout = 4s
 risk_alert.commit_timeout = 5s
 max_worker_processes = 16
@@ -211,6 +216,18 @@ sub kill_one
 	return ("$name: $what", sub { up($name) });
 }
 
+# On any node, whatever comes of it
+sub try_once
+{
+	my ($sql) = @_;
+	my $name = any(@names);
+	my $said = '';
+
+	local $ENV{PGOPTIONS} = '-c statement_timeout=10s';
+	IPC::Run::run([ 'psql', '-XAt', '-d', where($name), '-c', $sql ], '<', \undef, '>&', \$said);
+	return ("$name: " . $said =~ s/\n.*//sr, sub { });
+}
+
 # The other server gets the data of the node
 sub copy_of
 {
@@ -284,6 +301,21 @@ my %fault = (
 		my ($on, $name, $other) = shuffle(@names);
 		lead($on, $name, $server{$other}->port);
 		return ("on $on, that of $name is $other\'s", sub { lead($on, $name, $port{$name}) });
+	},
+	pooler => sub {
+		my $on = any('node_a', 'node_b');
+		my ($port) = free_ports(1);
+		my $pooler = Pooler->start($server{node_c}, $port, 'session');
+		lead($on, 'node_c', $port);
+		return ("between $on and node_c, until it is killed",
+			sub { undef $pooler; lead($on, 'node_c', $port{node_c}) });
+	},
+	'too many locks' => sub {
+		return try_once(q{SELECT count(risk_alert.advisory_xact_lock(repeat('k', 250) || i, timeout => '5s'))
+FROM generate_series(1, 4000) i});
+	},
+	'by hand' => sub {
+		return try_once(q{SELECT risk_alert.resolve(gid) FROM risk_alert.global_transactions LIMIT 1});
 	},
 	clock => sub {
 		my $offset = any(-1, 1) * (5 + int(rand(15)));
@@ -477,7 +509,48 @@ FROM risk_alert.cluster_health WHERE level = 'error'}, ''), "day $day: all are h
 	return;
 }
 
+# No day can follow: a server that has lost commits has not kept its word to clients
+sub lagging_failover
+{
+	my $primary = up('node_b');
+	my $round = $day + 1;
+	my $shared = "SELECT count(*) FROM transfer WHERE round = $round AND participants LIKE '%,%'";
+
+	copy_of('node_b', $spare, has_streaming => 1);
+	$names->with(sub { $spare->start });
+	my $pipe = start_clients(4, $round, "$dir/transfers", 0, map { ($_, where($_)) } @names);
+	wait_until($spare, "SELECT ($shared) > 10");
+	$spare->append_conf('postgresql.conf', "primary_conninfo = ''");
+	$spare->reload;
+	wait_until($spare, 'SELECT count(*) FROM pg_stat_wal_receiver', 0);
+	my $received = $primary->safe_psql('postgres', $shared);
+	wait_until($primary, "SELECT ($shared) > $received + 30");
+	kill_node($primary);
+	$spare->promote;
+	$server{node_b} = $spare;
+	stop_clients($pipe);
+	ok(defined settled(servers()), 'a standby that lags takes over: nothing stays prepared');
+	ok(wait_until($spare, q{SELECT (SELECT count(*) > 20 FROM risk_alert.lost_parts), count(*)
+FROM risk_alert.global_comparison}, 't|0'), 'it finds transfers that have lost their part');
+
+	my ($total, %parts) = (0);
+	foreach my $name (@names)
+	{
+		my $xids = $spare->safe_psql('postgres', "SELECT ARRAY(SELECT xid
+FROM risk_alert.lost_parts, unnest(nodes, xids) p (node, xid) WHERE node = '$name')");
+		$total += $server{$name}->safe_psql('postgres', "
+WITH back AS (DELETE FROM transfer WHERE xmin = ANY ('$xids') RETURNING amount)
+SELECT sum(balance) - (SELECT COALESCE(sum(amount), 0) FROM back) FROM account");
+		$parts{$_}++ foreach split /\n/, $server{$name}->safe_psql('postgres',
+			"SELECT client, number, participants FROM transfer WHERE round = $round");
+	}
+	is(join(' ', grep { $parts{$_} != 1 + tr/,// } sort keys %parts), '', 'all others are whole');
+	is($total, 3 * 200 * 1000, 'when those are booked back, no money is lost or made');
+	return;
+}
+
 check_day(play_day()) while $day == 0 || time < $until;
+lagging_failover();
 cmp_ok($count{committed}, '>', 20, 'transfers have committed');
 diag("days: $day; transfers: $count{committed} committed, $count{failed} failed, "
 	  . "$count{unknown} unknown; "
