@@ -28,8 +28,8 @@ typedef struct RaAsked
 
 /*
  * Asks the nodes side by side, with the current user's rights there.  Connecting takes connect_ms
- * at most for all of them together, and answering answer_ms more; then what still runs there is cancelled, within a second.  An ERROR
- * only when cancelled itself.
+ * at most for all of them together, and answering answer_ms more; then what still runs there is
+ * cancelled, within a second.  An ERROR only when cancelled itself.
  */
 extern void ra_ask_all(RaAsked **asked, int n, const char *sql, int connect_ms, int answer_ms);
 

@@ -6,8 +6,8 @@
  *	ra_connect_wait(all, n, timeout);
  *	pg = ra_connect_finish(&c, node);					-- for each
  *
- * Whatever happens, ra_connect_end() comes last.  The caller closes pg, and then gives its descriptor back
- * (ReleaseExternalFD()).
+ * Whatever happens, ra_connect_end() comes last.  The caller closes pg, and then gives its
+ * descriptor back (ReleaseExternalFD()).
  */
 #ifndef RA_CONNECT_H
 #define RA_CONNECT_H

@@ -41,7 +41,7 @@ ra_session_kind(List *options)
 	return RA_SESSION_ANY;
 }
 
-/* The node reports both parameters when a session begins, and after the statement in which they change */
+/* The node reports both parameters when a session begins, and after a statement changes them */
 bool
 ra_session_is(PGconn *pg, RaSessionKind kind)
 {

@@ -456,9 +456,9 @@ batch_size(const RaLane *lane)
 }
 
 /*
- * A batch of a side lane is done: how many events should the next one have?  If it took too long, fewer, unless
- * each event costs much more then: whatever its size, a batch may have to wait for the disk when it
- * commits, or to read a large window.
+ * A batch of a side lane is done: how many events should the next one have?  If it took too long,
+ * fewer, unless each event costs much more then: whatever its size, a batch may have to wait for
+ * the disk when it commits, or to read a large window.
  */
 static void
 adapt_portion(RaLane *lane)
