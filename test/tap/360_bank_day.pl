@@ -2,8 +2,9 @@
 # published, and lists change.  Meanwhile everything fails whose failure the product claims to
 # survive: processes, nodes, servers of ZooKeeper and their majority, the name server, an address,
 # a clock, a pooler, a primary server.  A copy of a node answers in its place, somebody takes more
-# locks than ZooKeeper bears, and an operator resolves a branch.  In the evening the books must be
-# right.  At last a standby takes over that lags, and what it has lost is booked back.
+# locks than ZooKeeper bears, its counters wear out, postgres_fdw fails at a commit, and an operator
+# resolves a branch.  In the evening the books must be right.  At last a standby takes over that
+# lags, and what it has lost is booked back.
 #
 # RISK_ALERT_DAY_MINUTES makes one day follow the other for so long (empty: 30 minutes).
 # RISK_ALERT_SEED repeats the order of the faults and whom they hit, though not their timing.
@@ -112,6 +113,12 @@ ALTER TABLE transfer ADD at timestamptz DEFAULT now();
 SELECT risk_alert.watch('transfer', event_time => 'at');
 SELECT risk_alert.create_rule('transfer', 'much', 'amount > 7', points => 60);
 CREATE TABLE number (n int PRIMARY KEY);
+CREATE TABLE single (n int UNIQUE INITIALLY DEFERRED);
+CREATE EXTENSION postgres_fdw;
+CREATE SERVER other FOREIGN DATA WRAPPER postgres_fdw
+	OPTIONS (host '127.0.0.1', port '$port{node_a}', dbname 'postgres');
+CREATE USER MAPPING FOR CURRENT_USER SERVER other;
+CREATE FOREIGN TABLE twins (n int) SERVER other OPTIONS (table_name 'single');
 ALTER SERVER node_a OPTIONS (SET host 'node-a.test');
 ALTER SERVER node_b OPTIONS (SET host 'node-b.test,node-b.test', SET port '$port{node_b}',
 	ADD target_session_attrs 'read-write');
@@ -225,7 +232,7 @@ sub try_once
 
 	local $ENV{PGOPTIONS} = '-c statement_timeout=10s';
 	IPC::Run::run([ 'psql', '-XAt', '-d', where($name), '-c', $sql ], '<', \undef, '>&', \$said);
-	return ("$name: " . $said =~ s/\n.*//sr, sub { });
+	return ("$name: " . ($said =~ /(error: .*)/i ? $1 : 'done'), sub { });
 }
 
 # The other server gets the data of the node
@@ -251,6 +258,7 @@ sub copy_of
 }
 
 # Each returns what it has done, and how to undo that
+my @undo;
 my %fault = (
 	backend => sub { return kill_one(qr/\[local\]|127\.0\.0\.1\(/) },
 	worker => sub { return kill_one(qr/risk_alert worker/) },
@@ -280,6 +288,21 @@ my %fault = (
 		  or die 'a lease lasts without a majority';
 		$zookeeper->resume(@two);
 		return ("@two", sub { });
+	},
+
+	# A new leader writes a snapshot.  It ends last, so that it has all that was committed.
+	'ZooKeeper worn' => sub {
+		$_->() foreach splice @undo;
+		wait_until(up('node_a'), q{SELECT risk_alert.advisory_xact_lock(random()::text) > 0});
+		$zookeeper->wait_until_serving;
+		$zookeeper->restart($zookeeper->leader);
+		$zookeeper->wait_until_serving;
+		my $leader = $zookeeper->leader;
+		$zookeeper->stop(grep { $_ != $leader } 1 .. 3);
+		$zookeeper->stop($leader);
+		$zookeeper->wear('/risk_alert/locks/[0-9a-f]{3}', $leader);
+		$zookeeper->start;
+		return ('all counters are at their end', sub { });
 	},
 
 	# It can't reach ZooKeeper.  Else it would rightly replace a node_a that another fault ends.
@@ -313,6 +336,12 @@ my %fault = (
 	'too many locks' => sub {
 		return try_once(q{SELECT count(risk_alert.advisory_xact_lock(repeat('k', 250) || i, timeout => '5s'))
 FROM generate_series(1, 4000) i});
+	},
+
+	# If these branches committed, money would be made
+	'another extension' => sub {
+		return try_once(join(';', 'INSERT INTO twins VALUES (1), (1)',
+			map { on($_, give(1)) } 'node_b', 'node_c'));
 	},
 	'by hand' => sub {
 		return try_once(q{SELECT risk_alert.resolve(gid) FROM risk_alert.global_transactions LIMIT 1});
@@ -374,7 +403,6 @@ my $day = 0;
 sub play_day
 {
 	my $transfers = "$dir/transfers";
-	my @undo;
 
 	$day++;
 	unlink "$dir/stop";
@@ -391,7 +419,7 @@ sub play_day
 		push @undo, $undo;
 		(shift @undo)->() if @undo > 1;
 	}
-	$_->() foreach @undo;
+	$_->() foreach splice @undo;
 	up($_) foreach @names;
 	write_file("$dir/stop", '');
 	stop_clients($pipe);

@@ -295,14 +295,15 @@ sub restore
 	return;
 }
 
-# Let server 1, which is stopped, take it that nearly as many nodes as it can count were created
-# below that path.  The path must be older than the server's last start, which has written a
-# snapshot: the nodes' names and data, then some numbers; and behind all of them, and again at the
-# end, a checksum of what is before.
+# Let the servers, which are stopped, take it that nearly as many nodes as they can count were
+# created below the paths of that pattern.  All get the data of the last leader.  The paths must be
+# older than its start, which has written a snapshot: the nodes' names and data, then some numbers;
+# and behind all of them, and again at the end, a checksum of what is before.
 sub wear
 {
-	my ($self, $path) = @_;
-	my $data = "$self->{dir}/1/data/version-2";
+	my ($self, $pattern, $leader) = @_;
+	$leader //= 1;
+	my $data = "$self->{dir}/$leader/data/version-2";
 	my ($file) = sort { hex($b =~ s/.*\.//r) <=> hex($a =~ s/.*\.//r) } glob "$data/snapshot.*";
 	my $snapshot = slurp($file);
 
@@ -311,15 +312,22 @@ sub wear
 	{
 		push @sums, $-[0] if unpack('N', $1) == adler32(substr($snapshot, 0, $-[0]));
 	}
-	my $at = index($snapshot, pack('N/a*', $path));
-	croak "no checksum, or no \"$path\", in $file" if !@sums || $at < 0;
-	$at += 4 + length $path;
-	$at += 4 + unpack('N', substr($snapshot, $at, 4));
+	my @nodes;
+	while ($snapshot =~ /\0\0\0(.)($pattern)(.{4})/gs)
+	{
+		push @nodes, $+[0] + unpack('N', $3) if ord($1) == length($2);
+	}
+	croak "no checksum, or no \"$pattern\", in $file" if !@sums || !@nodes;
 
 	# after access rights, two transactions, two times, and the version of the data
-	substr($snapshot, $at + 5 * 8 + 4, 4) = pack('N', 2**31 - 4);
+	substr($snapshot, $_ + 5 * 8 + 4, 4) = pack('N', 2**31 - 4) foreach @nodes;
 	substr($snapshot, $_ + 4, 4) = pack('N', adler32(substr($snapshot, 0, $_))) foreach @sums;
 	spew($file, $snapshot);
+	foreach my $other (map { "$self->{dir}/$_/data/version-2" } grep { $_ != $leader } $self->which)
+	{
+		remove_tree($other);
+		system('cp', '-r', $data, $other) == 0 or croak "could not copy $data";
+	}
 	return;
 }
 
