@@ -103,7 +103,7 @@ SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE backend_type = 'ris
 }
 ok($clients->finish, 'thirty sessions pay') or diag($err);
 drain($node);
-by_table();
+1 while by_table() ne '';		# a call returns 1,000 alerts at most
 by_id();
 
 cmp_ok($times, '>', 5, "  meanwhile the alerts were read, $times times with news");

@@ -35,8 +35,8 @@ for my $provider (qw(redis zookeeper))
 
 	# the server goes, as it seems, and comes back elsewhere
 	$names->set($name => '127.0.0.9');
-	$cut->();
-	wait_for { status($node, 'state') ne 'connected' } 'the new address is tried';
+	# the former addresses are used until the question that is under way has its answer
+	wait_for { $cut->(); status($node, 'state') ne 'connected' } 'the new address is tried';
 	$names->set($name => '127.0.0.1');
 	(undef, $error) = sql($node, q{SELECT risk_alert.advisory_lock('moved', '20s')});
 	is($error, '', "$provider: and where the name has moved to");

@@ -171,14 +171,11 @@ foreach my $death (sort keys %deaths)
 	is($node_a->safe_psql('postgres', qq{SELECT risk_alert.global_outcome('$gid')}), 'unknown', 'F24 and says so');
 	($rc, $out, $err) = $node_b->psql('postgres', qq{SELECT risk_alert.resolve('$gid', 'perhaps')});
 	like($err, qr/decision must be/, 'F24 an operator has to decide');
-	foreach my $node ($node_b, $node_c)
-	{
-		($rc, $out, $err) = $node->psql('postgres', qq{SELECT risk_alert.resolve('$gid', 'commit')});
-		is($out, 1, 'F24 an operator decides');
-		like($err, qr/WARNING:  the register of global transaction .* could not be asked/, 'F24 with a warning');
-	}
+	($rc, $out, $err) = $node_b->psql('postgres', qq{SELECT risk_alert.resolve('$gid', 'commit')});
+	is($out, 1, 'F24 an operator decides');
+	like($err, qr/WARNING:  the register of global transaction .* could not be asked/, 'F24 with a warning');
+	ok(defined settled(), 'F24 the other node sees that one has committed, and follows');
 	is(balances($id), '1000 990 1010', 'F24 as he says');
-	ok(defined settled(), 'F24 nothing stays prepared');
 	$session = session($node_a);
 	$id++;
 	answer($session, 'BEGIN;' . on('node_b', take($id)) . ';' . on('node_c', give($id)) . ';COMMIT');

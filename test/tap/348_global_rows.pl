@@ -11,7 +11,8 @@ use RiskAlert;
 use Session;
 use Test::More;
 
-my @nodes = accounts_cluster();
+# A transaction is held up for many rounds of recovery, however long these take
+my @nodes = accounts_cluster(conf => "risk_alert.commit_timeout = '1h'\n");
 my ($node_a, $node_b, $node_c) = @nodes;
 my $unfinished = 'SELECT count(*) FROM risk_alert_internal._global_unfinished';
 my $ranges = 'SELECT max(n) FROM (SELECT count(*) AS n FROM risk_alert.global_over o, unnest(o.numbers) GROUP BY o.epoch) x';
@@ -75,7 +76,7 @@ ok(wait_until($node_a, "$ranges", 1), 'the numbers of others are closed');
 	ok(sweeps(), 'and recovery looks');
 	$node_c->stop('immediate');
 	go();
-	like(outcome($session), qr/WARNING:  01000: .*its branch on node "node_c" is not finished yet/, 'a participant is gone when it commits');
+	like(outcome($session), qr/WARNING:  01000: .*is committed, but its branch on node "node_c" is not finished yet/, 'a participant is gone when it commits');
 	is($node_a->safe_psql('postgres', $unfinished), 1, 'it is not over');
 	cmp_ok($node_a->safe_psql('postgres', $ranges), '<=', 2, 'nor has it kept other numbers from being closed');
 	ok(sweeps(), 'whatever recovery looks at:');

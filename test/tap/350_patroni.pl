@@ -99,6 +99,9 @@ sub goes_on
 	my ($claim) = @_;
 	my $done = q{SELECT (SELECT count(*) FROM transfer WHERE account <= 50), (SELECT count(*) FROM transfer WHERE account > 50),
 		(SELECT count(*) FROM payments), (SELECT count(*) FROM risk_alert.alerts)};
+
+	# Patroni calls a member the leader before its server is promoted
+	wait_until($node_a, 'SELECT true');
 	my ($from_a, $from_b, $payments, $alerts) = split(/\|/, $node_a->safe_psql('postgres', $done));
 
 	return ok(wait_until($node_a, "SELECT d.a > $from_a + 10 AND d.b > $from_b + 10 AND d.p > $payments + 10 AND d.r > $alerts FROM ($done) d (a, b, p, r)"), $claim);
