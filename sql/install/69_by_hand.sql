@@ -25,13 +25,14 @@ CREATE FUNCTION risk_alert_internal._branch_fate(gid text) RETURNS text
     LANGUAGE sql VOLATILE STRICT PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
 AS $$
+    -- what has happened goes before what an operator wanted
+    SELECT 'commit' FROM risk_alert.global_part p WHERE p.gid = _branch_fate.gid
+     UNION ALL
     SELECT h.decision FROM risk_alert.global_by_hand h
      WHERE h.gid = _branch_fate.gid AND h.node = current_setting('risk_alert.node_name')
      UNION ALL
     SELECT 'commit' FROM risk_alert.global_commit c, risk_alert_internal._gid(_branch_fate.gid) g
      WHERE c.epoch = g.epoch AND c.number = g.number AND c.gid = _branch_fate.gid
-     UNION ALL
-    SELECT 'commit' FROM risk_alert.global_part p WHERE p.gid = _branch_fate.gid
      LIMIT 1
 $$;
 COMMENT ON FUNCTION risk_alert_internal._branch_fate(text) IS

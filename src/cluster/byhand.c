@@ -29,11 +29,13 @@
 #include "utils/builtins.h"
 #include "utils/guc.h"
 #include "utils/snapmgr.h"
+#include "utils/timestamp.h"
 
 #include "cluster/ask.h"
 #include "cluster/byhand.h"
 #include "cluster/locktable.h"
 #include "cluster/options.h"
+#include "cluster/part.h"
 #include "cluster/recovery.h"
 #include "cluster/register.h"
 #include "core/gid.h"
@@ -52,6 +54,16 @@
 	"   WHERE w.fdwname = '" RA_NODE_FDW "'" \
 	"     AND s.srvname <> current_setting('risk_alert.node_name'))"
 
+/*
+ * A branch that a node has prepared, what it has done else, and the name of its part.  It looks in
+ * this order, so that a branch that commits meanwhile is not missed.
+ */
+#define FATE_QUERY \
+	"SELECT (SELECT pg_catalog.min(x.gid) FROM pg_catalog.pg_prepared_xacts x" \
+	"         WHERE x.database OPERATOR(pg_catalog.=) pg_catalog.current_database()" \
+	"           AND pg_catalog.starts_with(x.gid, pg_catalog.concat($1::pg_catalog.text, ':')))," \
+	"       risk_alert_internal._branch_fate($1), (" RA_PART_NAME_QUERY ")"
+
 /* A decision on its way to the table */
 typedef struct Note
 {
@@ -63,6 +75,9 @@ typedef struct Note
 	bool		written;		/* set by the process, and read when that has ended */
 } Note;
 
+static List *remembered_parts(const char *gid);
+static bool has_name(List *names, const char *name);
+static void contradict(const char *gid, const RaWish *wish, const char *node);
 static bool write_apart(const Note *note);
 static void write_note(const Note *note);
 static int	tell_others(void);
@@ -98,6 +113,9 @@ void
 ra_by_hand_check(const char *gid, const RaWish *wish)
 {
 	const char *otherwise = wish->commit ? "abort" : "commit";
+	List	   *parts = wish->commit ? remembered_parts(gid) : NIL;
+	const char *without = NULL;	/* a node whose part is neither prepared nor committed */
+	bool		committed = false;
 	StringInfoData unasked;
 	ListCell   *lc;
 
@@ -105,27 +123,66 @@ ra_by_hand_check(const char *gid, const RaWish *wish)
 	foreach(lc, ra_node_names())
 	{
 		const char *node = lfirst(lc);
-		char	   *fate;
+		char	   *answers[3];
 		char	   *reason;
 
 		if (strcmp(node, ra_node_name) == 0)
 			continue;
-		if (!ra_ask_node(node, "SELECT risk_alert_internal._branch_fate($1)", gid,
-						 RA_RECOVERY_ASK_MS, &fate, 1, &reason))
+		if (!ra_ask_node(node, FATE_QUERY, gid, RA_RECOVERY_ASK_MS, answers, 3, &reason))
 			appendStringInfo(&unasked, "%sNode \"%s\": %s.", unasked.len > 0 ? " " : "", node, reason);
-		else if (fate && strcmp(fate, otherwise) == 0)
-			ereport(wish->force ? WARNING : ERROR,
-					(errcode(wish->force ? ERRCODE_WARNING : ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					 errmsg("node \"%s\" has %s its part of global transaction \"%s\"", node,
-							wish->commit ? "rolled back" : "committed", gid),
-					 wish->force ? 0 :
-					 errhint("Do the same here: SELECT risk_alert.resolve('%s', '%s')", gid, otherwise)));
+		else if (answers[1] && strcmp(answers[1], otherwise) == 0)
+			contradict(gid, wish, node);
+		else if (answers[1])
+			committed = true;
+		else if (answers[0] == NULL && answers[2] && has_name(parts, answers[2]))
+			without = node;
 	}
+
+	/* if one has committed, all had prepared: then a failover has lost that part */
+	if (without && !committed)
+		contradict(gid, wish, without);
 	if (unasked.len > 0)
 		ereport(WARNING,
 				(errcode(ERRCODE_WARNING),
 				 errmsg("not all nodes could be asked what they have done in global transaction \"%s\"", gid),
 				 errdetail_internal("%s", unasked.data)));
+}
+
+/* The parts of the transaction, unless those that have committed may have forgotten it by now */
+static List *
+remembered_parts(const char *gid)
+{
+	int64		kept = ra_decision_retention * USECS_PER_SEC;
+
+	if (GetCurrentTimestamp() - ra_part_prepared_at(gid) > kept / 10 * 9)
+		return NIL;
+	return ra_part_participants(gid);
+}
+
+static bool
+has_name(List *names, const char *name)
+{
+	ListCell   *lc;
+
+	foreach(lc, names)
+	{
+		if (strcmp(lfirst(lc), name) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* The node has done the opposite of what is wished */
+static void
+contradict(const char *gid, const RaWish *wish, const char *node)
+{
+	ereport(wish->force ? WARNING : ERROR,
+			(errcode(wish->force ? ERRCODE_WARNING : ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			 errmsg("node \"%s\" has %s its part of global transaction \"%s\"", node,
+					wish->commit ? "rolled back" : "committed", gid),
+			 wish->force ? 0 :
+			 errhint("Do the same here: SELECT risk_alert.resolve('%s', '%s')", gid,
+					 wish->commit ? "abort" : "commit")));
 }
 
 void

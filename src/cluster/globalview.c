@@ -17,6 +17,7 @@
 #include "arguments.h"
 #include "cluster/byhand.h"
 #include "cluster/globalstate.h"
+#include "cluster/part.h"
 #include "cluster/register.h"
 #include "cluster/register_local.h"
 #include "core/gid.h"
@@ -223,20 +224,9 @@ ra_recovery_status(PG_FUNCTION_ARGS)
 static bool
 may_be_forgotten(RaRegisterKind kind, const char *name)
 {
-	Oid			types[1] = {TEXTOID};
-	Datum		values[1] = {CStringGetTextDatum(psprintf("%s:", name))};
-	bool		isnull;
-	TimestampTz prepared;
+	TimestampTz prepared = ra_part_prepared_at(name);
 
-	SPI_connect();
-	if (SPI_execute_with_args("SELECT pg_catalog.min(x.prepared) FROM pg_catalog.pg_prepared_xacts x"
-							  " WHERE x.database OPERATOR(pg_catalog.=) pg_catalog.current_database()"
-							  "   AND pg_catalog.starts_with(x.gid, $1)",
-							  1, types, values, NULL, true, 0) != SPI_OK_SELECT)
-		elog(ERROR, "could not list prepared transactions");
-	prepared = DatumGetTimestampTz(SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1, &isnull));
-	SPI_finish();
-	return !isnull && ra_may_be_forgotten(kind, prepared);
+	return prepared != 0 && ra_may_be_forgotten(kind, prepared);
 }
 
 /*
@@ -311,6 +301,10 @@ ra_resolve_branches(PG_FUNCTION_ARGS)
 			break;
 	}
 
+	/* asking takes time, in which recovery may finish the branches: they are listed afterwards */
+	if (by_hand && ra_part_prepared_at(name) != 0)
+		ra_by_hand_check(name, &wish);
+
 	values[0] = CStringGetTextDatum(psprintf("%s:", name));
 	SPI_connect();
 	if (SPI_execute_with_args("SELECT x.gid FROM pg_catalog.pg_prepared_xacts x"
@@ -330,7 +324,6 @@ ra_resolve_branches(PG_FUNCTION_ARGS)
 	SPI_finish();
 	if (by_hand && n > 0)
 	{
-		ra_by_hand_check(name, &wish);
 		ra_by_hand_note(name, wish.commit, register_says);
 		decision = wish.commit ? RA_DECISION_COMMIT : RA_DECISION_ABORT;
 	}

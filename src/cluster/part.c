@@ -37,6 +37,7 @@
 
 #include "access/htup_details.h"
 #include "access/table.h"
+#include "access/tableam.h"
 #include "access/xact.h"
 #include "access/xlog.h"
 #include "access/xlogrecovery.h"
@@ -50,6 +51,7 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 #include "utils/timestamp.h"
+#include "utils/varlena.h"
 
 #include "cluster/ask.h"
 #include "cluster/globalstate.h"
@@ -66,6 +68,11 @@
 #define CLOCKS_APART 60			/* seconds, at most */
 #define EXPIRED_AT_ONCE 512
 
+/* Its parameter is a transaction's name, and how many seconds ago it may have been prepared */
+#define COMMITTED_QUERY \
+	"SELECT risk_alert_internal._part_committed(pg_catalog.split_part($1, ' ', 1)," \
+	" pg_catalog.split_part($1, ' ', 2)::pg_catalog.int8)"
+
 static ProcessUtility_hook_type prev_process_utility = NULL;
 
 static void process_utility(PlannedStmt *pstmt, const char *query, bool read_only_tree,
@@ -75,7 +82,9 @@ static void note_branch(const char *branch, const char *query);
 static char *participants_in(const char *query, const char *branch);
 static void begin_again(const char *node, const char *seconds_ago, bool *silent);
 static void compare_with(const char *node, const char *since, bool *silent);
+static bool ask_installed(const char *node, int timeout, bool *installed);
 static bool ask_for_parts(const char *node, const char *since, char **answers);
+static bool committed_here(const char *param);
 
 void
 ra_part_init(void)
@@ -293,14 +302,13 @@ compare_with(const char *node, const char *since, bool *silent)
 }
 
 /*
- * The two results of _parts_with() there; false: no answer that counts.  The greeting has checked
- * who is there, but lets standbys and servers without a name pass.  A database of a node that lacks
- * the extension has no parts.
+ * Does the node's database have the extension?  False: no answer that counts.  The greeting has
+ * checked who is there, but lets standbys and servers without a name pass.
  */
 static bool
-ask_for_parts(const char *node, const char *since, char **answers)
+ask_installed(const char *node, int timeout, bool *installed)
 {
-	char	   *installed;
+	char	   *answer;
 	char	   *reason;
 
 	if (!ra_ask_node(node, "SELECT EXISTS (SELECT FROM pg_catalog.pg_extension e"
@@ -308,9 +316,25 @@ ask_for_parts(const char *node, const char *since, char **answers)
 					 " WHERE NOT pg_catalog.pg_is_in_recovery()"
 					 "   AND pg_catalog.current_setting('risk_alert.node_name', true)"
 					 "       OPERATOR(pg_catalog.<>) ''",
-					 RA_EXTENSION, COMPARE_TIMEOUT, &installed, 1, &reason))
+					 RA_EXTENSION, timeout, &answer, 1, &reason))
 		return false;
-	if (installed && strcmp(installed, "f") == 0)
+	*installed = answer == NULL || strcmp(answer, "f") != 0;
+	return true;
+}
+
+/*
+ * The two results of _parts_with() there; false: no answer that counts.  A database of a node that
+ * lacks the extension has no parts.
+ */
+static bool
+ask_for_parts(const char *node, const char *since, char **answers)
+{
+	bool		installed;
+	char	   *reason;
+
+	if (!ask_installed(node, COMPARE_TIMEOUT, &installed))
+		return false;
+	if (!installed)
 		return true;
 	return ra_ask_node(node, "SELECT p.parts, p.next"
 					   "  FROM risk_alert_internal._parts_with(pg_catalog.split_part($1, ' ', 1),"
@@ -321,25 +345,101 @@ ask_for_parts(const char *node, const char *since, char **answers)
 }
 
 bool
-ra_part_committed_elsewhere(const char *gid, TimestampTz prepared)
+ra_part_committed(const char *gid, const char **silent)
 {
-	char	   *param = psprintf("%s " INT64_FORMAT, gid,
-								 (GetCurrentTimestamp() - prepared) / USECS_PER_SEC + CLOCKS_APART);
+	TimestampTz prepared = ra_part_prepared_at(gid);
+	int64		seconds = prepared != 0 ? (GetCurrentTimestamp() - prepared) / USECS_PER_SEC
+		: ra_decision_retention;
+	char	   *param = psprintf("%s " INT64_FORMAT, gid, seconds + CLOCKS_APART);
 	ListCell   *lc;
 
+	*silent = NULL;
+	if (committed_here(param))
+		return true;
 	foreach(lc, ra_node_names())
 	{
+		const char *node = lfirst(lc);
+		bool		installed = true;
 		char	   *answer = NULL;
 		char	   *reason;
 
-		if (strcmp(lfirst(lc), ra_node_name) != 0 &&
-			ra_ask_node(lfirst(lc), "SELECT risk_alert_internal._part_committed(pg_catalog.split_part($1, ' ', 1),"
-						" pg_catalog.split_part($1, ' ', 2)::pg_catalog.int8)",
-						param, RA_RECOVERY_ASK_MS, &answer, 1, &reason) &&
-			answer && strcmp(answer, "t") == 0)
+		if (strcmp(node, ra_node_name) == 0)
+			continue;
+		if (!ask_installed(node, RA_RECOVERY_ASK_MS, &installed) ||
+			(installed &&
+			 !ra_ask_node(node, COMMITTED_QUERY, param, RA_RECOVERY_ASK_MS, &answer, 1, &reason)))
+			*silent = node;
+		else if (answer && strcmp(answer, "t") == 0)
 			return true;
 	}
 	return false;
+}
+
+static bool
+committed_here(const char *param)
+{
+	Oid			type = TEXTOID;
+	Datum		value = CStringGetTextDatum(param);
+	bool		isnull;
+	bool		committed;
+
+	SPI_connect();
+	PushActiveSnapshot(GetTransactionSnapshot());
+	if (SPI_execute_with_args(COMMITTED_QUERY, 1, &type, &value, NULL, true, 1) != SPI_OK_SELECT)
+		elog(ERROR, "could not read risk_alert.global_part");
+	committed = DatumGetBool(SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1, &isnull));
+	PopActiveSnapshot();
+	SPI_finish();
+	return committed;
+}
+
+/* The branch's own note says so, which nobody sees yet who goes by what is committed */
+List *
+ra_part_participants(const char *gid)
+{
+	Relation	rel = table_open(ra_extension_relid("global_part"), AccessShareLock);
+	TupleTableSlot *slot = table_slot_create(rel, NULL);
+	SnapshotData dirty;
+	TableScanDesc scan;
+	List	   *names = NIL;
+	bool		isnull;
+
+	InitDirtySnapshot(dirty);
+	scan = table_beginscan_strat(rel, &dirty, 0, NULL, true, false);
+	while (names == NIL && table_scan_getnextslot(scan, ForwardScanDirection, slot))
+	{
+		char	   *name = TextDatumGetCString(slot_getattr(slot, 1, &isnull));
+
+		CHECK_FOR_INTERRUPTS();
+		if (strcmp(name, gid) == 0)
+			(void) SplitGUCList(TextDatumGetCString(slot_getattr(slot, 2, &isnull)), ',', &names);
+		pfree(name);
+	}
+	table_endscan(scan);
+	ExecDropSingleTupleTableSlot(slot);
+	table_close(rel, AccessShareLock);
+	return names;
+}
+
+TimestampTz
+ra_part_prepared_at(const char *gid)
+{
+	Oid			type = TEXTOID;
+	Datum		value = CStringGetTextDatum(psprintf("%s:", gid));
+	bool		isnull;
+	TimestampTz prepared;
+
+	SPI_connect();
+	PushActiveSnapshot(GetTransactionSnapshot());
+	if (SPI_execute_with_args("SELECT pg_catalog.min(x.prepared) FROM pg_catalog.pg_prepared_xacts x"
+							  " WHERE x.database OPERATOR(pg_catalog.=) pg_catalog.current_database()"
+							  "   AND pg_catalog.starts_with(x.gid, $1)",
+							  1, &type, &value, NULL, true, 0) != SPI_OK_SELECT)
+		elog(ERROR, "could not list prepared transactions");
+	prepared = DatumGetTimestampTz(SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1, &isnull));
+	PopActiveSnapshot();
+	SPI_finish();
+	return isnull ? 0 : prepared;
 }
 
 /* As long as other nodes are to be asked, the notes are needed */

@@ -8,6 +8,7 @@
 #include "postgres.h"
 
 #include "datatype/timestamp.h"
+#include "nodes/pg_list.h"
 
 /* For _PG_init() */
 extern void ra_part_init(void);
@@ -50,10 +51,19 @@ extern void ra_part_run_noted(void);
 extern int	ra_part_compare(bool *silent);
 
 /*
- * Has another node committed its part of the transaction, whose branch was prepared here then?  False:
- * none that answers has, as far as it remembers.
+ * Has any node committed its part of the transaction, as far as it remembers?  If not, *silent names
+ * a node that could not be asked, or is NULL.  Within a transaction.
  */
-extern bool ra_part_committed_elsewhere(const char *gid, TimestampTz prepared);
+extern bool ra_part_committed(const char *gid, const char **silent);
+
+/*
+ * Who has a part of a transaction that has a branch prepared here, as a list of their names.  NIL:
+ * the coordinator has not told.
+ */
+extern List *ra_part_participants(const char *gid);
+
+/* Since when a branch of the transaction is prepared in this database; 0: none is */
+extern TimestampTz ra_part_prepared_at(const char *gid);
 
 /* Removes some notes that are old enough.  Are there more?  Within a transaction. */
 extern bool ra_part_expire(void);

@@ -19,8 +19,11 @@
  *	  loses nothing that was flushed.
  *	- or rows of later transactions of its epoch have been removed: its participant was restored to
  *	  a time when it had not finished its branch yet.
- * (The moment is the one when the transaction began to prepare: one that a backup
- * cuts in two, between that and its commit record, may be taken for aborted.)
+ *
+ * That position is of the moment when the transaction began to prepare.  A standby may have got the
+ * log up to there, and not the commit record.  So a server that was promoted since says "aborted"
+ * with a doubt, and who hears that asks all nodes whether one has committed its part.  (A copy of
+ * the files that is cut there, and started on the same timeline, has no doubt.)
  */
 #include "postgres.h"
 
@@ -68,6 +71,7 @@ PG_FUNCTION_INFO_V1(ra_run_age);
 
 static RaDecision local_propose(const char *gid, RaDecision decision, int timeout, char **reason);
 static RaDecision local_read(const char *gid, int timeout, char **reason);
+static RaDecision own_decision(const RaGid *gid, char **reason);
 static void local_forget(const char *gid);
 static void insert_row(const RaGid *gid, const char *name);
 static bool row_there(const RaGid *gid);
@@ -118,12 +122,34 @@ static RaDecision
 local_read(const char *name, int timeout, char **reason)
 {
 	RaGid		gid;
+	RaDecision	decision;
+	const char *silent;
 
 	if (!ra_gid_parse(name, strlen(name), &gid))
 		elog(ERROR, "\"%s\" is no name of a global transaction", name);
 	if (strcmp(gid.coordinator, ra_node_name) != 0 || gid.database != MyDatabaseId)
-		return ask_coordinator(&gid, name, timeout, reason);
-	switch (ra_local_outcome(&gid, reason))
+		decision = ask_coordinator(&gid, name, timeout, reason);
+	else
+		decision = own_decision(&gid, reason);
+	if (decision != RA_DECISION_ABORT || *reason == NULL)
+		return decision;
+
+	/* the coordinator has a doubt */
+	*reason = NULL;
+	if (ra_part_committed(name, &silent))
+		return RA_DECISION_COMMIT;
+	if (silent == NULL)
+		return RA_DECISION_ABORT;
+	*reason = psprintf("Node \"%s\" was promoted since, and may have lost the decision. "
+					   "Node \"%s\" can't be asked whether it has committed its part.",
+					   gid.coordinator, silent);
+	return RA_DECISION_UNKNOWN;
+}
+
+static RaDecision
+own_decision(const RaGid *gid, char **reason)
+{
+	switch (ra_local_outcome(gid, reason))
 	{
 		case RA_OUTCOME_COMMITTED:
 			return RA_DECISION_COMMIT;
@@ -237,7 +263,7 @@ row_there(const RaGid *gid)
 	return found;
 }
 
-/* Has this server been set back to a time before the transaction? */
+/* Has this server been set back to a time before the transaction?  If perhaps: false, and *reason */
 static bool
 forgotten(const RaGid *gid, char **reason)
 {
@@ -248,11 +274,14 @@ forgotten(const RaGid *gid, char **reason)
 	bool		known = false;
 	bool		lost = false;
 	bool		removed = false;
+	bool		promoted = false;
 
 	SPI_connect();
 	plan = SPI_prepare("SELECT EXISTS (SELECT FROM risk_alert.global_epoch n"
 					   "                WHERE n.database OPERATOR(pg_catalog.=) $3 AND n.began_at_lsn OPERATOR(pg_catalog.>) e.began_at_lsn AND n.began_at_lsn OPERATOR(pg_catalog.<) $2)"
-					   "       OR e.began_at_lsn OPERATOR(pg_catalog.>) $2, $4 OPERATOR(pg_catalog.<=) e.removed_to"
+					   "       OR e.began_at_lsn OPERATOR(pg_catalog.>) $2, $4 OPERATOR(pg_catalog.<=) e.removed_to,"
+					   "       EXISTS (SELECT FROM risk_alert.global_epoch n"
+					   "                WHERE n.database OPERATOR(pg_catalog.=) $3 AND n.timeline OPERATOR(pg_catalog.>) e.timeline)"
 					   "  FROM risk_alert.global_epoch e WHERE e.epoch OPERATOR(pg_catalog.=) $1 AND e.database OPERATOR(pg_catalog.=) $3",
 					   4, types);
 	if (plan == NULL ||
@@ -265,10 +294,15 @@ forgotten(const RaGid *gid, char **reason)
 		known = true;
 		lost = DatumGetBool(SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1, &isnull));
 		removed = DatumGetBool(SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 2, &isnull));
+		promoted = DatumGetBool(SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 3, &isnull));
 	}
 	SPI_finish();
 	if (known && !lost && !removed)
+	{
+		if (promoted)
+			*reason = pstrdup("This server was promoted since, and may have lost the commit.");
 		return false;
+	}
 	*reason = pstrdup(known && !lost ? "The transaction is older than risk_alert.decision_retention: if it has committed, all its branches had been finished, and it was forgotten." :
 					  "This server has no memory of the time when the transaction committed or aborted: it was restored from a backup, or was a standby.");
 	return true;
@@ -288,7 +322,10 @@ ask_coordinator(const RaGid *gid, const char *name, int timeout, char **reason)
 	if (answers[0] && strcmp(answers[0], "committed") == 0)
 		return RA_DECISION_COMMIT;
 	if (answers[0] && strcmp(answers[0], "aborted") == 0)
+	{
+		*reason = answers[1];
 		return RA_DECISION_ABORT;
+	}
 	if (answers[0] && strcmp(answers[0], "in progress") == 0)
 		return RA_DECISION_NONE;
 	*reason = psprintf("node \"%s\" does not know: %s", gid->coordinator, answers[1] ? answers[1] : "it does not say why");

@@ -62,6 +62,15 @@ my $alike = lose_coordinator(2, 'decide');
 like(resolve($_, $alike, 'abort'), qr/^1/, 'the next one is aborted everywhere: ' . $_->name)
   foreach $node_b, $node_c;
 
+# One branch was prepared, and the other one has ended with its connection
+$node_a->start;
+lose_coordinator(5, 'prepare 2');
+my $half = $node_b->safe_psql('postgres', 'SELECT gid FROM risk_alert.global_transactions');
+like(resolve($node_b, $half, 'commit'),
+	qr/ERROR:  node "node_c" has rolled back its part of global .*\nHINT:  .*'abort'\)/,
+	'a transaction of which one part was never prepared can\'t be committed');
+like(resolve($node_b, $half, 'abort'), qr/^1/, 'it can be aborted');
+
 # The coordinator has committed on node_b before it was lost
 $node_a->start;
 my $begun = lose_coordinator(3, 'commit 2');
