@@ -295,7 +295,8 @@ BEGIN
             NULL)::risk_alert_internal._finding;
     ELSIF l.state = 'connected' AND EXISTS (SELECT FROM risk_alert_internal._members() m WHERE m.name = node AND NOT m.self) THEN
         RETURN NEXT ROW('coordination', 'error', node, 'another server is this node',
-            'So this one takes no part in the cluster.',
+            CASE WHEN pg_catalog.current_setting('risk_alert.passive')::bool THEN 'So this one takes no part in the cluster.'
+                 ELSE 'So this one is no member of the cluster.' END,
             'Give it a risk_alert.node_name of its own, and restart it.')::risk_alert_internal._finding;
     ELSIF l.state = 'connected' THEN
         RETURN NEXT ROW('coordination', 'ok', node, 'this node has a session at the coordination service',

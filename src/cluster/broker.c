@@ -32,6 +32,9 @@
  * be ended, or it is well, and the promotion was meant to make a copy.  Only time tells which.  The
  * promoted server is a rival meanwhile: it becomes the node when the name has been free for longer
  * than a restart takes, and a copy when the name has been taken for longer than a failover takes.
+ *
+ * A former primary that comes back takes itself for the node, until it sees that a copy of it has
+ * become the member.  Then it is the rival.
  */
 #include "postgres.h"
 
@@ -94,6 +97,8 @@ static const RaProviderOps *ops;
 static RaProvider *provider;
 static bool observing;			/* the session is not that of the node */
 static RaPlace place;
+static uint32 place_mark;		/* ra_place_mark() since we are the node */
+static bool replaced;			/* as the node: a copy of it is the member */
 static bool members_known;		/* while observing: */
 static bool name_taken;			/* another member has our name */
 static uint64 name_since;		/* ra_boottime() since when we have seen it taken, or free */
@@ -117,6 +122,7 @@ static bool name_available(void);
 static bool name_unchanged_for(int timeouts);
 static void set_place(RaPlace to);
 static void be_node(void);
+static void step_down(void);
 static void open_provider(void);
 static void broker_fail(const char *message, const char *hint);
 static void set_state(RaBrokerState state, const char *detail);
@@ -243,6 +249,8 @@ ra_broker_main(Datum main_arg)
 		}
 		if (ProcSignalBarrierPending)
 			ProcessProcSignalBarrier();
+		if (replaced)
+			step_down();
 		if (observing && may_be_node())
 		{
 			end_observing();
@@ -335,7 +343,19 @@ static void
 be_node(void)
 {
 	ra_place_note(RA_PLACE_OURS);
+	place_mark = ra_place_mark();
 	ask_for_leadership();
+}
+
+/* Locks and leadership end with this process; the next one finds the note, and only observes */
+static void
+step_down(void)
+{
+	set_place(RA_PLACE_RIVAL);
+	report(WARNING, psprintf("another server has become node \"%s\"", ra_node_name),
+		   "It is a copy or a former standby of this one, which takes no part in the cluster.",
+		   "Stop one of them, or give it a risk_alert.node_name of its own.");
+	proc_exit(1);
 }
 
 /* While observing: is it time to become the node? */
@@ -798,7 +818,7 @@ tell_member(void)
 	if (leading)
 		ra_decisions_sweep(ops, provider);
 
-	ra_member_describe(data, sizeof(data), leading);
+	ra_member_describe(data, sizeof(data), leading, place_mark);
 	ops->set_member(provider, data);
 }
 
@@ -1048,7 +1068,16 @@ on_members(void *arg, const RaProviderMember *members, int n)
 	int			i;
 
 	for (i = 0; i < n; i++)
-		taken = taken || (!members[i].self && strcmp(members[i].node, ra_node_name) == 0);
+	{
+		if (members[i].self || strcmp(members[i].node, ra_node_name) != 0)
+			continue;
+		taken = true;
+		if (!observing && ra_member_is_twin(members[i].data, place_mark))
+		{
+			replaced = ra_cluster->passive = true;
+			SetLatch(MyLatch);
+		}
+	}
 	if (!members_known || taken != name_taken)
 	{
 		name_since = ra_boottime();

@@ -48,7 +48,7 @@ published(const char *data, const char *word)
 }
 
 void
-ra_member_describe(char *data, Size size, bool leading)
+ra_member_describe(char *data, Size size, bool leading, uint32 place)
 {
 	char		run[64];
 	int			running = 0;
@@ -66,9 +66,20 @@ ra_member_describe(char *data, Size size, bool leading)
 			running++;
 	}
 	ra_catch_up_run(run, sizeof(run));
-	snprintf(data, size, "version=%s load=%.2f leader=%d run=%s id=" UINT64_FORMAT, RA_VERSION,
-			 (double) running / Max(1, (int) sysconf(_SC_NPROCESSORS_ONLN)), leading ? 1 : 0, run,
-			 GetSystemIdentifier());
+	snprintf(data, size, "version=%s load=%.2f leader=%d run=%s id=" UINT64_FORMAT " place=%u",
+			 RA_VERSION, (double) running / Max(1, (int) sysconf(_SC_NPROCESSORS_ONLN)),
+			 leading ? 1 : 0, run, GetSystemIdentifier(), place);
+}
+
+bool
+ra_member_is_twin(const char *data, uint32 place)
+{
+	const char *id = published(data, "id");
+	const char *its_place = published(data, "place");
+	uint64		there = its_place ? strtou64(its_place, NULL, 10) : 0;
+
+	return id && strtou64(id, NULL, 10) == GetSystemIdentifier() &&
+		place != 0 && there != 0 && there != place;
 }
 
 bool

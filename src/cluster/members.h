@@ -29,8 +29,11 @@ typedef struct RaMember
  */
 extern int	ra_members(RaMember **members, uint64 *version);
 
-/* What this node publishes about itself; for the broker */
-extern void ra_member_describe(char *data, Size size, bool leading);
+/* What this node publishes about itself; for the broker.  place: ra_place_mark() */
+extern void ra_member_describe(char *data, Size size, bool leading, uint32 place);
+
+/* Does a member that publishes this run on a copy of our data directory, or on its original? */
+extern bool ra_member_is_twin(const char *data, uint32 place);
 
 /* Does this server take writes, while another one may be the node that it is named after? */
 extern bool ra_passive(void);

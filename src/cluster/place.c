@@ -15,6 +15,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/hashfn.h"
+
 #include "cluster/place.h"
 #include "guc.h"
 
@@ -76,6 +78,18 @@ ra_place_look(void)
 			return (RaPlace) i;
 	}
 	return strcmp(noted, actual) == 0 ? RA_PLACE_OURS : RA_PLACE_MOVED;
+}
+
+uint32
+ra_place_mark(void)
+{
+	char		node[NAMEDATALEN];
+	char		noted[PLACE_SIZE];
+	char		actual[PLACE_SIZE];
+
+	if (!read_file(node, noted, actual))
+		return 0;
+	return hash_bytes((const unsigned char *) actual, (int) strlen(actual)) | 1;
 }
 
 void

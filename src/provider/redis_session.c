@@ -743,7 +743,7 @@ beat_reply(RaProvider *p, const RaRedisCommand *command, const redisReply *reply
  * Members
  */
 
-/* By node; of one node, this session first, then the latest */
+/* By node; of one node, the earliest session first, which is the member */
 static int
 compare_members(const void *left, const void *right)
 {
@@ -752,7 +752,7 @@ compare_members(const void *left, const void *right)
 	int			order = strcmp(a->node, b->node);
 
 	if (order == 0 && a->start != b->start)
-		order = a->start < b->start ? 1 : -1;
+		order = a->start < b->start ? -1 : 1;
 	return order != 0 ? order : strcmp(a->session, b->session);
 }
 
@@ -787,19 +787,15 @@ show_members(RaProvider *p, const redisReply *living)
 			member->data = NULL;
 		size += value->len + 4;
 
-		if (strcmp(member->node, p->node) == 0)
+		/* an earlier process of this node would have ended by now */
+		if (strcmp(member->node, p->node) == 0 && strcmp(member->session, p->session) != 0 &&
+			ra_redis_clock() - p->session_since > p->timeout * 3 / 2 &&
+			strcmp(p->same_node, member->session) != 0)
 		{
-			if (strcmp(member->session, p->session) == 0)
-				member->start = INT64_MAX;
-			else if (ra_redis_clock() - p->session_since > p->timeout * 3 / 2 &&
-					 strcmp(p->same_node, member->session) != 0)
-			{
-				/* an earlier process of this node would have ended by now */
-				snprintf(p->same_node, sizeof(p->same_node), "%s", member->session);
-				p->callbacks->log(p->arg, RA_PROVIDER_WARNING,
-								  "another running server uses this node's name",
-								  "Give each server a node name of its own.");
-			}
+			snprintf(p->same_node, sizeof(p->same_node), "%s", member->session);
+			p->callbacks->log(p->arg, RA_PROVIDER_WARNING,
+							  "another running server uses this node's name",
+							  "Give each server a node name of its own.");
 		}
 		n++;
 	}
@@ -811,11 +807,11 @@ show_members(RaProvider *p, const redisReply *living)
 		goto done;
 	for (int i = 0; i < n; i++)
 	{
-		if (all[i].data == NULL || (i > 0 && strcmp(all[i].node, all[i - 1].node) == 0))
+		if (all[i].data == NULL || (shown > 0 && strcmp(all[i].node, members[shown - 1].node) == 0))
 			continue;
 		members[shown].node = all[i].node;
 		members[shown].data = all[i].data;
-		members[shown].self = all[i].start == INT64_MAX;
+		members[shown].self = strcmp(all[i].session, p->session) == 0;
 		len += sprintf(text + len, "%s%c%s%c%d", all[i].node, 0, all[i].data, 0, members[shown].self);
 		shown++;
 	}

@@ -313,6 +313,8 @@ members_are_told_of_each_change(void **state)
 	assert_non_null(strstr(twin.log, "uses this node's name"));
 	pump_for(1000);
 	assert_int_equal(twin.warnings, 1);
+	assert_string_equal(twin.members, "a=1 b=3");	/* the first one is the member, for all */
+	assert_string_equal(a.members, "a=1* b=3");
 	node_close(&twin);
 
 	node_close(&b);

@@ -82,7 +82,16 @@ sub promote_beside
 	$node->stop;
 	ok(wait_until($rival, $member, 'node_0 t t t'), '  a primary that stays away is replaced');
 	is($rival->safe_psql('postgres', $passive), 'off', '  by a server that is not passive any more');
-	$rival->stop;
+
+	$node->start;
+	ok(wait_for_logged($node, 'another server has become node "node_0"', 1), '  the former primary comes back, and warns');
+	is($node->safe_psql('postgres', $passive), 'on', '  it is passive');
+	$session = session($rival);
+	lead($session, $node);
+	like(answer($session, $write), $refused, '  and gets no branch');
+	$session->quit;
+	ok(wait_until($node, $member, 'node_0 t t f'), '  it sees who is the node');
+	$_->stop foreach $node, $rival;
 	return;
 }
 
