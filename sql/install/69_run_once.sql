@@ -64,7 +64,7 @@ BEGIN
     IF nodes IS NOT NULL THEN
         IF nodes <> risk_alert_internal._paxos_identity() THEN
             RAISE EXCEPTION 'node "%" knows other nodes', current_setting('risk_alert.node_name')
-                USING ERRCODE = 'object_not_in_prerequisite_state',
+                USING ERRCODE = 'object_not_in_prerequisite_state', SCHEMA = 'risk_alert', TABLE = 'once',
                       DETAIL = format('It knows %s, and the job is to run once on %s.', risk_alert_internal._paxos_identity(), nodes),
                       HINT = 'Make a server for each node on all nodes, or set risk_alert.paxos_acceptors to the same value on all.';
         END IF;
@@ -95,6 +95,7 @@ DECLARE
     granted bool;
     claims int := 0;
     away text;
+    concerned text;
 BEGIN
     IF key IS NULL OR period IS NULL THEN
         RAISE EXCEPTION '% must not be null', CASE WHEN key IS NULL THEN 'key' ELSE 'period' END
@@ -102,6 +103,8 @@ BEGIN
     ELSIF octet_length(key) > 255 THEN
         RAISE EXCEPTION 'the key is too long' USING ERRCODE = 'invalid_parameter_value', DETAIL = 'It may have 255 bytes.';
     END IF;
+    -- The claims must commit together with what is written here, so this node's own commit decides
+    PERFORM set_config('risk_alert.commit_register', 'local', true);
     IF (SELECT count(*) FROM risk_alert.nodes n WHERE n.name <> own) > 0 THEN
         nodes := risk_alert_internal._paxos_acceptors();
         identity := risk_alert_internal._paxos_identity();
@@ -118,7 +121,12 @@ BEGIN
                     ARRAY[identity, key, since::text, called_at::text]) > 0;
             END IF;
             claims := claims + 1;
-        EXCEPTION WHEN connection_exception THEN
+        EXCEPTION WHEN connection_exception OR object_not_in_prerequisite_state THEN
+            -- a server that is passive, or another node's, is as good as none; but not one that disagrees
+            GET STACKED DIAGNOSTICS concerned = TABLE_NAME;
+            IF concerned = 'once' THEN
+                RAISE;
+            END IF;
             away := concat_ws('; ', away, SQLERRM);
         END;
         EXIT WHEN NOT granted OR claims > cardinality(nodes) / 2;

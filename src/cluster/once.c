@@ -9,26 +9,18 @@
 #include "executor/spi.h"
 #include "fmgr.h"
 #include "utils/builtins.h"
-#include "utils/guc.h"
 
 #include "arguments.h"
 
 PG_FUNCTION_INFO_V1(ra_run_job);
 
-/*
- * risk_alert_internal._run_job(sql): true.
- *
- * Other nodes note in this transaction that the job has run.  What the job writes here must commit
- * together with that, so this node's own commit decides it.
- */
+/* risk_alert_internal._run_job(sql): true */
 Datum
 ra_run_job(PG_FUNCTION_ARGS)
 {
 	int			result;
 
 	ra_refuse_null(fcinfo, 0, "sql");
-	(void) set_config_option("risk_alert.commit_register", "local", PGC_USERSET, PGC_S_SESSION,
-							 GUC_ACTION_LOCAL, true, 0, false);
 	SPI_connect();
 	result = SPI_execute(text_to_cstring(PG_GETARG_TEXT_PP(0)), false, 0);
 	if (result < 0)

@@ -118,7 +118,12 @@ foreach my $case ([ 'decide', 't', '1000 1001 1000' ], [ 'commit 1', 'f', '1001 
 	is(answer($session, job('nightly', 1)), 'f', 'a majority knows that the job has run');
 	is(answer($session, job('down', 7)), 't', 'a majority runs others');
 	$node_a->start;
-	is($node_a->safe_psql('postgres', job('down', 7)), 'f', '  which a node learns that was down');
+	is($node_a->safe_psql('postgres', 'SET risk_alert.commit_register = paxos;' . job('down', 7)), 'f',
+		'  which a node learns that was down, with any register');
+	my $lead = q{ALTER SERVER node_a OPTIONS (SET port '%d')};
+	answer($session, sprintf($lead, $node_b->port));
+	is(answer($session, job('astray', 7)), 't', 'a node whose address leads to another one counts as down');
+	answer($session, sprintf($lead, $node_a->port));
 	$node_a->stop;
 	$node_b->stop;
 	like(answer($session, job('alone', 7)), qr/ERROR:  55000: too few nodes can be asked.*could not connect to node "node_a"; could not connect to node "node_b"/s, 'a minority runs none');
