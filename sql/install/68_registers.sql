@@ -178,16 +178,18 @@ BEGIN
     FOREACH other IN ARRAY others LOOP
         after := '';
         LOOP
-            BEGIN
-                SELECT n.votes, n.next, n.problem INTO part
-                  FROM risk_alert.on_node(other, 'SELECT v.votes, v.next, v.problem FROM risk_alert_internal._paxos_votes($1) v',
-                                          ARRAY[after]) AS n (votes jsonb, next text, problem text);
-            EXCEPTION WHEN OTHERS THEN
+            -- within a time: recovery has branches to finish
+            SELECT v.votes, v.next, v.problem, a.error INTO part
+              FROM risk_alert_internal._ask_nodes(ARRAY[other],
+                       format('SELECT pg_catalog.to_jsonb(v) FROM risk_alert_internal._paxos_votes(%L) v', after),
+                       answer_ms => 10000) a
+              LEFT JOIN LATERAL jsonb_to_record(a.answer::jsonb) v (votes jsonb, next text, problem text) ON true;
+            IF part.error IS NOT NULL THEN
                 RAISE EXCEPTION 'acceptor "%" could not be asked what it knows', other
                     USING ERRCODE = 'object_not_in_prerequisite_state',
-                          DETAIL = SQLERRM,
+                          DETAIL = part.error,
                           HINT = 'With force => true it is not asked; do that only if no global transaction is in doubt on any node.';
-            END;
+            END IF;
             IF strict AND part.problem IS NOT NULL THEN
                 RAISE EXCEPTION 'acceptor "%" has no vote itself', other
                     USING ERRCODE = 'object_not_in_prerequisite_state', DETAIL = part.problem,
