@@ -338,6 +338,28 @@ COMMENT ON FUNCTION risk_alert_internal._find_rule(risk_alert.stream, text) IS '
 REVOKE ALL ON FUNCTION risk_alert_internal._find_rule(risk_alert.stream, text) FROM PUBLIC;
 
 -- Within a change of a stream
+-- The rule that has a model's name has its points times the probability, but only if it uses the model
+CREATE FUNCTION risk_alert_internal._check_model_rule(s risk_alert.stream, rule_name text, condition_text text,
+                                                      caller regrole) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    IF NOT EXISTS (SELECT FROM risk_alert.model m
+                    WHERE m.stream_id = s.stream_id AND m.name = rule_name AND m.status <> 'retired') THEN
+        RETURN;
+    ELSIF NOT risk_alert_internal._uses_feature(s.stream_id, rule_name::name, condition_text, '', caller) THEN
+        RAISE invalid_parameter_value USING
+            MESSAGE = format('the condition of rule "%s" must use the model of that name', rule_name),
+            DETAIL = 'The rule has the model''s points, which are multiplied by its probability.',
+            HINT = format('Write: %I > 0 AND (%s)', rule_name, condition_text);
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_model_rule(risk_alert.stream, text, text, regrole) IS
+    'internal: refuses a condition without the model for a model''s own rule';
+REVOKE ALL ON FUNCTION risk_alert_internal._check_model_rule(risk_alert.stream, text, text, regrole) FROM PUBLIC;
+
 CREATE FUNCTION risk_alert_internal._add_rule(s risk_alert.stream, rule_name text, condition_text text, rule_points int,
                                      rule_severity text, reason_text text, rule_status text, rule_rollout int,
                                      search_path text, caller regrole) RETURNS void
@@ -356,6 +378,7 @@ BEGIN
     END IF;
 
     condition_text := risk_alert_internal._check_condition(s.stream_id, condition_text, search_path, caller);
+    PERFORM risk_alert_internal._check_model_rule(s, rule_name, condition_text, caller);
     PERFORM risk_alert_internal._warn_of_lists(rule_name, condition_text);
     INSERT INTO risk_alert.rule (stream_id, name, condition, points, severity, reason, status, owner, rollout)
         VALUES (s.stream_id, rule_name, condition_text,
@@ -433,6 +456,7 @@ BEGIN
         PERFORM risk_alert_internal._check_access(s.relation, caller, false);
         r.condition := risk_alert_internal._check_condition(s.stream_id, condition_text, search_path, caller);
         r.owner := caller;
+        PERFORM risk_alert_internal._check_model_rule(s, r.name, r.condition, caller);
         PERFORM risk_alert_internal._warn_of_lists(rule_name, r.condition);
     END IF;
     IF reason_text IS NOT NULL THEN

@@ -53,6 +53,7 @@ DECLARE
     r risk_alert.rule;
     new_condition text;             -- NULL: it stays
     features_changed bool;          -- or models
+    new_models name[];              -- those that have got another version
     what text;                      -- is being looked at
     message text;
     detail text;
@@ -103,6 +104,9 @@ BEGIN
          WHERE features_changed OR NOT risk_alert_internal._model_has(s, x.name, x.status)
     LOOP
         what := format('model "%s"', w.name);
+        IF NOT risk_alert_internal._model_has(s, w.name, w.status) THEN
+            new_models := new_models || w.name;
+        END IF;
         PERFORM risk_alert_internal._put_model(s, w.name, w.version, w.status, w.inputs, w.digest,
                                                path, caller);
     END LOOP;
@@ -143,6 +147,15 @@ BEGIN
         END IF;
     END LOOP;
     what := NULL;
+
+    -- a model's version before may have been the fault of rules that are suspended
+    FOR r IN SELECT * FROM risk_alert.rule u WHERE u.stream_id = s.stream_id AND u.suspended_at IS NOT NULL
+    LOOP
+        IF EXISTS (SELECT FROM unnest(new_models) m
+                    WHERE risk_alert_internal._uses_feature(s.stream_id, m, r.condition, '', r.owner)) THEN
+            UPDATE risk_alert.rule u SET suspended_at = NULL, suspended_for = NULL WHERE u.rule_id = r.rule_id;
+        END IF;
+    END LOOP;
 
     PERFORM risk_alert_internal._change_breaker(u.rule_id, x.breaker)
        FROM jsonb_to_recordset(wanted -> 'rules') x (name text, breaker float8)

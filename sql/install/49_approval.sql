@@ -291,6 +291,10 @@ BEGIN
        SET approved = approve, decided_by = pg_get_userbyid(caller), decided_at = clock_timestamp(), version = new_version,
            definition = p.definition
      WHERE t.proposal_id = id;
+    IF NOT approve AND p.definition -> 'models' <> '[]' THEN
+        SELECT * INTO s FROM risk_alert.stream t WHERE t.stream_id = p.stream_id FOR NO KEY UPDATE;
+        PERFORM risk_alert_internal._drop_model_files(s);
+    END IF;
     RETURN new_version;
 END
 $$;

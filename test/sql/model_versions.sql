@@ -125,6 +125,38 @@ SELECT count(suspended_at) FROM risk_alert.rules WHERE stream = 'mv';
 SELECT risk_alert.alter_model('mv', 'm', 1, 'active');
 SELECT count(suspended_at) FROM risk_alert.rules WHERE stream = 'mv';
 
+-- claim: also when the next one comes with a whole rule set
+SELECT version AS good FROM risk_alert.streams WHERE stream = 'mv' \gset
+SELECT risk_alert.load_model('mv', 'm', :'by_x', inputs => '{1 / x}') AS failing \gset
+INSERT INTO mv (id, x) SELECT n, 0 FROM generate_series(1300, 1500) n;
+SELECT risk_alert.drain();
+SELECT count(suspended_at) FROM risk_alert.rules WHERE stream = 'mv';
+SELECT risk_alert.restore_rule_set('mv', :good) > 0;
+SELECT count(suspended_at) FROM risk_alert.rules WHERE stream = 'mv';
+
+-- claim: a model's own rule can't do without the model, whose points it would get in full
+SELECT risk_alert.alter_rule('mv', 'm', condition => 'x < 0');
+BEGIN;
+SELECT risk_alert.alter_rule('mv', 'm', condition => 'm > 0 AND (x < 0)');
+ROLLBACK;
+
+-- claim: the file of a proposal goes when that is rejected
+SELECT count(*) AS files FROM risk_alert.model_file \gset
+SELECT risk_alert.propose_changes('mv', $$
+	SELECT risk_alert.load_model('mv', 'm', '{"features": ["x"], "coef": {"x": 1}, "intercept": 77}') $$) AS id \gset
+SELECT count(*) - :files AS more FROM risk_alert.model_file;
+SELECT risk_alert.reject_changes(:id);
+SELECT count(*) - :files AS more FROM risk_alert.model_file;
+
+-- claim: names in the file are matched as they are written
+BEGIN;
+ALTER TABLE mv ADD "X" int, ADD "the sum" int;
+SELECT risk_alert.load_model('mv', 'written', points => 100, definition =>
+	'{"features": ["X", "the sum"], "coef": {"X": 1, "the sum": 1}, "intercept": -5}');
+SELECT inputs FROM risk_alert.models WHERE model = 'written';
+SELECT features -> 'written' AS one_half FROM risk_alert.risk_assess('mv', '{"x": -100, "X": 2, "the sum": 3}');
+ROLLBACK;
+
 -- claim: recheck() tells a model from a feature
 INSERT INTO mv (id, x) VALUES (2000, 0);
 SELECT risk_alert.drain();
