@@ -6,9 +6,13 @@
  * and until it is noted.  These are advisory locks of the server: it finds deadlocks, and a
  * prepared transaction keeps its locks through a crash.  What is kept for a statement is a lock
  * of the session, which we have to release whatever happens.
+ *
+ * The server has room for some thousand locks, which all sessions share.  A COPY with more entities
+ * than that would fail, and others' statements with it.  So beyond a part of the room none is taken.
  */
 #include "postgres.h"
 
+#include "access/twophase.h"
 #include "access/xact.h"
 #include "common/hashfn.h"
 #include "miscadmin.h"
@@ -16,6 +20,7 @@
 #include "utils/builtins.h"
 #include "utils/memutils.h"
 
+#include "compat.h"
 #include "screen/entities.h"
 
 /* How pg_locks tells these advisory locks from others, in objsubid */
@@ -27,10 +32,16 @@ typedef struct Held
 	int			level;			/* of the subtransaction that took it */
 } Held;
 
-/* A statement within a statement ends first */
-static Held *held = NULL;
-static int	nheld = 0;
-static int	held_alloc = 0;
+/* In the order in which they were taken.  A statement within a statement ends first. */
+typedef struct HeldLocks
+{
+	Held	   *locks;
+	int			n;
+	int			room;
+} HeldLocks;
+
+static HeldLocks of_statements;
+static HeldLocks of_transaction;	/* only counted: the server releases them */
 
 static bool is_chosen(const RaEntity *entity, const List *chosen);
 static bool is_entity(const RaEntity *entity, const List *names);
@@ -40,7 +51,8 @@ static char *join_names(const List *names);
 static void add_key(RaScreenEntities *entities, const RaFeatureSet *fs, const RaEntity *entity,
 					const RaColumns *columns, const RaRow *row);
 static int	compare_keys(const void *a, const void *b);
-static void lock_for_statement(const LOCKTAG *tag);
+static void make_room(HeldLocks *held);
+static int	taken_before(const HeldLocks *held, int level);
 static void transaction_ended(XactEvent event, void *arg);
 static void subtransaction_ended(SubXactEvent event, SubTransactionId my, SubTransactionId parent,
 								 void *arg);
@@ -213,77 +225,114 @@ compare_keys(const void *a, const void *b)
 	return x < y ? -1 : x > y;
 }
 
-void
+bool
 ra_screen_lock(const RaScreenEntities *entities, bool until_commit)
 {
+	HeldLocks  *held = until_commit ? &of_transaction : &of_statements;
+	bool		all = true;
+
 	for (int i = 0; i < entities->n; i++)
 	{
 		LOCKTAG		tag;
 
 		SET_LOCKTAG_ADVISORY(tag, MyDatabaseId, (uint32) (entities->keys[i] >> 32),
 							 (uint32) entities->keys[i], SCREEN_LOCK_CLASS);
-		if (until_commit)
-			(void) LockAcquire(&tag, ExclusiveLock, false, false);
+		if (ra_lock_held_by_me(&tag, ExclusiveLock))
+		{
+			/* perhaps for a statement only */
+			if (until_commit)
+				(void) LockAcquire(&tag, ExclusiveLock, false, false);
+		}
+		else if (of_statements.n + of_transaction.n >= ra_screen_most_locks())
+			all = false;
 		else
-			lock_for_statement(&tag);
+		{
+			make_room(held);
+			(void) LockAcquire(&tag, ExclusiveLock, !until_commit, false);
+			held->locks[held->n++] = (Held) {tag, GetCurrentTransactionNestLevel()};
+		}
 	}
+	return all;
 }
 
-static void
-lock_for_statement(const LOCKTAG *tag)
+int64
+ra_screen_most_locks(void)
 {
-	if (held == NULL)
+	return (int64) max_locks_per_xact * (MaxBackends + max_prepared_xacts) / 4 * 3;
+}
+
+/* For one more */
+static void
+make_room(HeldLocks *held)
+{
+	static bool registered = false;
+
+	if (!registered)
 	{
-		held_alloc = 16;
-		held = MemoryContextAlloc(TopMemoryContext, held_alloc * sizeof(Held));
 		RegisterXactCallback(transaction_ended, NULL);
 		RegisterSubXactCallback(subtransaction_ended, NULL);
+		registered = true;
 	}
-	if (nheld == held_alloc)
+	if (held->n == held->room)
 	{
-		held = repalloc_huge(held, 2 * (Size) held_alloc * sizeof(Held));
-		held_alloc *= 2;
+		int			room = Max(2 * held->room, 16);
+
+		held->locks = held->locks ? repalloc_huge(held->locks, room * sizeof(Held))
+			: MemoryContextAlloc(TopMemoryContext, room * sizeof(Held));
+		held->room = room;
 	}
-	(void) LockAcquire(tag, ExclusiveLock, true, false);
-	held[nheld].tag = *tag;
-	held[nheld++].level = GetCurrentTransactionNestLevel();
 }
 
 int
 ra_screen_locks(void)
 {
-	return nheld;
+	return of_statements.n;
 }
 
 void
 ra_screen_unlock(int n)
 {
-	while (nheld > n)
-		(void) LockRelease(&held[--nheld].tag, ExclusiveLock, true);
+	while (of_statements.n > n)
+		(void) LockRelease(&of_statements.locks[--of_statements.n].tag, ExclusiveLock, true);
 }
 
 static void
 transaction_ended(XactEvent event, void *arg)
 {
 	if (event == XACT_EVENT_ABORT || event == XACT_EVENT_COMMIT || event == XACT_EVENT_PREPARE)
+	{
 		ra_screen_unlock(0);
+		of_transaction.n = 0;
+	}
 }
 
 static void
 subtransaction_ended(SubXactEvent event, SubTransactionId my, SubTransactionId parent, void *arg)
 {
 	int			level = GetCurrentTransactionNestLevel();
-	int			n = nheld;
 
-	/* they are its parent's now */
 	if (event == SUBXACT_EVENT_COMMIT_SUB)
 	{
-		for (int i = 0; i < nheld; i++)
-			held[i].level = Min(held[i].level, level - 1);
+		/* they are its parent's now */
+		for (int i = taken_before(&of_statements, level); i < of_statements.n; i++)
+			of_statements.locks[i].level = level - 1;
+		for (int i = taken_before(&of_transaction, level); i < of_transaction.n; i++)
+			of_transaction.locks[i].level = level - 1;
 	}
-	if (event != SUBXACT_EVENT_ABORT_SUB)
-		return;
-	while (n > 0 && held[n - 1].level >= level)
+	else if (event == SUBXACT_EVENT_ABORT_SUB)
+	{
+		ra_screen_unlock(taken_before(&of_statements, level));
+		of_transaction.n = taken_before(&of_transaction, level);
+	}
+}
+
+/* How many are not of the subtransaction at that level */
+static int
+taken_before(const HeldLocks *held, int level)
+{
+	int			n = held->n;
+
+	while (n > 0 && held->locks[n - 1].level >= level)
 		n--;
-	ra_screen_unlock(n);
+	return n;
 }

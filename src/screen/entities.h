@@ -21,8 +21,12 @@ typedef struct RaScreenEntities
 extern void ra_screen_entities(const RaRuleSet *rs, const RaRow *row, const List *chosen,
 							   RaScreenEntities *entities);
 
-/* Wait until nobody else has them; keep them until the transaction ends, or the statement */
-extern void ra_screen_lock(const RaScreenEntities *entities, bool until_commit);
+/*
+ * Wait until nobody else has them; keep them until the transaction ends, or the statement.  False:
+ * some were left out, since this transaction has ra_screen_most_locks() already.
+ */
+extern bool ra_screen_lock(const RaScreenEntities *entities, bool until_commit);
+extern int64 ra_screen_most_locks(void);
 
 /* How many are kept for statements, and: one has ended, before which there were so many */
 extern int	ra_screen_locks(void);

@@ -73,6 +73,7 @@ typedef struct Screen
 	RaAlertDraft *draft;
 	char	   *failure;		/* why there is no score, or not of all rules; or NULL */
 	int			errcode;		/* its code */
+	bool		unguarded;		/* not all of its entities could be locked */
 	bool		scored;
 	RaDecision	decision;
 	char	   *reasons;
@@ -86,6 +87,7 @@ typedef struct Statement
 	int			locks;			/* what there was before */
 	int			proposals;
 	uint64		found;
+	bool		told_unguarded;
 } Statement;
 
 PG_FUNCTION_INFO_V1(ra_screen);
@@ -93,7 +95,8 @@ PG_FUNCTION_INFO_V1(ra_screen);
 static Statement *begin_statement(FunctionCallInfo fcinfo);
 static void statement_ended(void *arg);
 static bool is_partial(const TriggerData *call);
-static void decide(Screen *screen);
+static void decide(Screen *screen, Statement *statement);
+static void fail(Screen *screen);
 static void refuse(Screen *screen);
 static void assess(void *arg);
 static char *attempt(Screen *screen, void (*step) (void *arg));
@@ -134,7 +137,7 @@ ra_screen(PG_FUNCTION_ARGS)
 		ra_screen_count(screen.stream_id, RA_SCREEN_TIMED_OUT);
 	}
 
-	decide(&screen);
+	decide(&screen, statement);
 	ra_screen_time(screen.stream_id, start);
 	ra_screen_count(screen.stream_id, RA_SCREEN_APPROVED + screen.decision);
 	if (screen.decision == RA_DENY && screen.options.on_deny != RA_DENY_MARK)
@@ -150,7 +153,7 @@ ra_screen(PG_FUNCTION_ARGS)
 }
 
 static void
-decide(Screen *screen)
+decide(Screen *screen, Statement *statement)
 {
 	const RaScore *score = &screen->score;
 
@@ -162,18 +165,40 @@ decide(Screen *screen)
 								   score->error);
 		screen->errcode = score->errcode;
 	}
-	if (screen->failure == NULL)
-		return;
+	if (screen->failure != NULL)
+	{
+		fail(screen);
+		ereport(WARNING,
+				(errmsg(screen->scored ? "a rule failed for a row of table \"%s\"" :
+						"a row of table \"%s\" could not be scored",
+						RelationGetRelationName(screen->rel)),
+				 errdetail("%s", screen->failure),
+				 errhint("SELECT * FROM risk_alert.check_setup()")));
+	}
+	else if (screen->unguarded)
+	{
+		screen->failure = psprintf("a transaction can lock " INT64_FORMAT " entities",
+								   ra_screen_most_locks());
+		screen->errcode = ERRCODE_PROGRAM_LIMIT_EXCEEDED;
+		fail(screen);
+		if (!statement->told_unguarded)
+			ereport(WARNING,
+					(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+					 errmsg("further rows of table \"%s\" are scored without waiting for others",
+							RelationGetRelationName(screen->rel)),
+					 errdetail("Option on_failure applies to them, since %s.", screen->failure),
+					 errhint("Insert fewer rows at a time, or raise max_locks_per_transaction.")));
+		statement->told_unguarded = true;
+	}
+}
 
+/* Something was left out: on_failure applies */
+static void
+fail(Screen *screen)
+{
 	screen->decision = Max(screen->decision, (RaDecision) screen->options.on_failure);
 	ra_screen_count(screen->stream_id, RA_SCREEN_FAILED);
 	ra_screen_error(screen->stream_id, screen->failure, screen->errcode);
-	ereport(WARNING,
-			(errmsg(screen->scored ? "a rule failed for a row of table \"%s\"" :
-					"a row of table \"%s\" could not be scored",
-					RelationGetRelationName(screen->rel)),
-			 errdetail("%s", screen->failure),
-			 errhint("SELECT * FROM risk_alert.check_setup()")));
 }
 
 /* Note the row; then the statement fails, or does without it */
@@ -283,7 +308,8 @@ assess(void *arg)
 	screen->failure = attempt(screen, read_row);
 	if (screen->failure == NULL && screen->options.concurrency != RA_CONCURRENCY_COMMITTED)
 	{
-		ra_screen_lock(&screen->entities, screen->options.concurrency == RA_CONCURRENCY_SERIAL);
+		screen->unguarded = !ra_screen_lock(&screen->entities,
+											screen->options.concurrency == RA_CONCURRENCY_SERIAL);
 
 		/* while we waited, somebody may have changed the rules */
 		if (screen->rs->stale)
@@ -409,6 +435,8 @@ write_reasons(void *arg)
 	if (score->failed >= 0)
 		appendStringInfo(&lines, "\nRule \"%s\" failed.",
 						 screen->rs->rules[score->failed].expr.name);
+	if (screen->unguarded)
+		appendStringInfoString(&lines, "\nIts transaction has too many entities.");
 	screen->reasons = lines.data;
 }
 

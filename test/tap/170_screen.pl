@@ -10,7 +10,7 @@ use PostgreSQL::Test::Utils;
 use RiskAlert;
 use Test::More;
 
-my $node = new_node('screen', conf => 'max_connections = 250');
+my $node = new_node('screen', conf => "max_connections = 250\nmax_prepared_transactions = 100");
 my $limit = 5;
 
 for my $mode ('pending', 'serial')
@@ -36,7 +36,8 @@ sub payments
 }
 
 # So many sessions, which wait for a lock, and then insert at once.  Every fourth rolls back, and
-# every fourth has done so to a savepoint before.  How many payments are there?
+# every fourth has done so to a savepoint before.  Every fourth commits in two phases.  How many
+# payments are there?
 my $script = $node->basedir . '/payment.sql';
 append_to_file($script, q{SELECT pg_advisory_lock_shared(1), pg_advisory_unlock_shared(1);
 BEGIN;
@@ -48,6 +49,9 @@ ROLLBACK TO s;
 INSERT INTO :mode (card) VALUES (:card);
 \if :client_id % 4 = 3
 ROLLBACK;
+\elif :client_id % 4 = 2
+PREPARE TRANSACTION 'at once :client_id';
+COMMIT PREPARED 'at once :client_id';
 \else
 COMMIT;
 \endif
@@ -160,7 +164,7 @@ for my $mode ('pending', 'serial')
 	is(payments($mode, 105), $limit, "$mode: one that was committed after the crash counts at once");
 }
 
-# Random transactions of 8 sessions on few cards, while the server is killed
+# Random transactions of 8 sessions on few cards, while the server is killed, or one of them
 sub transactions
 {
 	my ($mode, $n) = @_;
@@ -203,9 +207,19 @@ for my $round (1 .. 3)
 	}
 	my $enough = $node->safe_psql('postgres', 'SELECT nextval(pg_get_serial_sequence(\'serial\', \'id\'))') + 300;
 	wait_until($node, "SELECT last_value > $enough FROM serial_id_seq");
-	$node->stop('immediate');
-	$_->finish for @clients;
-	$node->start;
+	if ($round == 2)
+	{
+		kill('KILL', $node->safe_psql('postgres', q{SELECT max(pid) FROM pg_stat_activity
+			WHERE backend_type = 'client backend' AND pid <> pg_backend_pid() AND query !~ 'last_value'})) or die 'there is no session to kill';
+		$_->finish for @clients;
+		wait_for_restart($node);
+	}
+	else
+	{
+		$node->stop('immediate');
+		$_->finish for @clients;
+		$node->start;
+	}
 	for my $mode ('pending', 'serial')
 	{
 		is($node->safe_psql('postgres', "SELECT count(*) FROM (SELECT FROM $mode WHERE card >= 200 GROUP BY card HAVING count(*) > $limit) c"),

@@ -65,5 +65,40 @@ CREATE TRIGGER z_look BEFORE INSERT ON payments FOR EACH ROW EXECUTE FUNCTION lo
 is($node->safe_psql('postgres', 'INSERT INTO payments VALUES (11, 1), (12, 99) RETURNING decision'),
 	"1\n1", 'locks of a statement last as long as it does');
 
+# The worker makes up for what was left out
+$node->safe_psql('postgres', q{DROP TRIGGER z_look ON payments;
+SELECT risk_alert.alter_rule('payments', 'hangs', 'hangs(card) OR card = 99', points => 100);
+SELECT risk_alert.drop_screen('payments');
+SELECT risk_alert.add_screen('payments', decision_column => 'decision', timeout => '1s')});
+is($node->safe_psql('postgres', 'INSERT INTO payments VALUES (13, 99) RETURNING decision IS NULL'), 't',
+	'a payment passes without a decision');
+drain($node);
+is($node->safe_psql('postgres', q{SELECT decision FROM risk_alert.alerts WHERE event_key = '13'
+	OR alert_id IN (SELECT alert_id FROM risk_alert.alert_event WHERE event_key = '13')}), 'deny',
+	'  and has its alert later');
+
+# More cards than the server has locks.  The last one pays too often.
+my $most = $node->safe_psql('postgres', q{SELECT current_setting('max_locks_per_transaction')::int
+	* (sum(setting::int) + 1) / 4 * 3 FROM pg_settings WHERE name IN ('max_connections',
+	'autovacuum_max_workers', 'max_worker_processes', 'max_wal_senders', 'max_prepared_transactions')});
+foreach my $mode ('pending', 'serial')
+{
+	$node->safe_psql('postgres', qq{SELECT risk_alert.drop_screen('payments');
+SELECT risk_alert.add_screen('payments', decision_column => 'decision', concurrency => '$mode',
+	on_failure => 'review')});
+	my ($rc, $out, $err) = $node->psql('postgres', q{BEGIN;
+INSERT INTO payments SELECT 1000 + n, 1000 + LEAST(n, 15000) FROM generate_series(1, 15005) n;
+SELECT decision, count(*) FROM payments WHERE id > 1000 GROUP BY 1 ORDER BY 1;
+ROLLBACK;
+INSERT INTO payments VALUES (1000, 1000) RETURNING decision;
+DELETE FROM payments WHERE id = 1000});
+	my ($locked) = $err =~ /can lock (\d+) entities/;
+	is(scalar(() = $err =~ /WARNING:  further rows .* are scored without waiting/g), 1,
+		"$mode: a statement with very many cards gets one warning");
+	cmp_ok($locked, '>=', $most, '  after thousands of locks');
+	is(join(' ', split(' ', $out)), "approve|$locked deny|1 review|" . (15004 - $locked) . ' approve',
+		'  rules and on_failure decide the other rows; the next transaction has locks again');
+}
+
 $node->stop;
 done_testing();
