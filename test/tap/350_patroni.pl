@@ -10,6 +10,7 @@ use Patroni;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use RiskAlert;
+use Session;
 use Test::More;
 use ZooKeeper;
 
@@ -115,7 +116,13 @@ $patroni->switchover('pg1');
 $patroni->wait_for('pg2', 'leader');
 goes_on('after a switchover');
 $patroni->wait_for('pg1', 'sync_standby');
+my ($holder, $waiter) = map { session($_) } $patroni->node('pg2'), $node_b;
+my $token = answer($holder, q{SELECT risk_alert.advisory_lock('ledger')});
+is(answer($waiter, q{SELECT risk_alert.try_advisory_lock('ledger')}), '', 'the primary holds a lock');
 $patroni->kill9('pg2');
+is(answer($waiter, "SELECT risk_alert.advisory_lock('ledger') > $token"), 't',
+	'it is lost, and another node gets the lock with a higher token');
+eval { $_->quit } foreach $waiter, $holder;
 $patroni->wait_for('pg1', 'leader');
 goes_on('after a failover');
 is($node_a->safe_psql('postgres', 'SHOW risk_alert.paxos_readmit'), 'on', 'a vote would come back by itself');

@@ -7,6 +7,8 @@
 # lags, and what it has lost is booked back.
 #
 # RISK_ALERT_DAY_MINUTES makes one day follow the other for so long (empty: 30 minutes).
+# RISK_ALERT_DAY_SERVICE=redis has the locks in Redis, which then fails in ZooKeeper's place, and the
+# decisions in Paxos, where promoted servers have to get their vote back.
 # RISK_ALERT_SEED repeats the order of the faults and whom they hit, though not their timing.
 
 use strict;
@@ -21,12 +23,16 @@ use Pooler;
 use Ports;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Redis;
 use RiskAlert;
 use Test::More;
 use Time::HiRes qw(sleep time);
 use ZooKeeper;
 
-plan skip_all => ZooKeeper::missing() if ZooKeeper::missing();
+my $provider = $ENV{RISK_ALERT_DAY_SERVICE} // 'zookeeper';
+my $register = $provider eq 'redis' ? 'paxos' : 'zookeeper';
+my $missing = $provider eq 'redis' ? Redis::missing() : ZooKeeper::missing();
+plan skip_all => $missing if $missing;
 plan skip_all => Pooler::missing() if Pooler::missing();
 my $names = Names->new;
 plan skip_all => 'no C compiler' if !$names || !clients_program();
@@ -57,19 +63,21 @@ sub set_clock
 set_clock(0);
 
 # Everybody is known by a name
-my @hosts = ('node-a.test', 'node-b.test', 'node-c.test', 'zk.test');
+my @hosts = ('node-a.test', 'node-b.test', 'node-c.test', 'service.test');
 $names->set(map { $_ => '127.0.0.1' } @hosts);
 
-my $zookeeper = ZooKeeper->new("$dir/zk", servers => 3);
-$zookeeper->start;
-my $zookeeper_hosts = $zookeeper->hosts =~ s/127\.0\.0\.1/zk.test/gr;
+my $service = $provider eq 'redis' ? Redis->new : ZooKeeper->new("$dir/zk", servers => 3);
+$service->start;
+my $service_hosts = $service->hosts =~ s/127\.0\.0\.1/service.test/gr;
 
 # Which server is which node now.  The spare one is node_b's standby, or is to become it.
 my @names = ('node_a', 'node_b', 'node_c');
 my %server;
 my $conf = "listen_addresses = '127.0.0.1'
-risk_alert.lock_provider = zookeeper
-risk_alert.zookeeper_hosts = '$zookeeper_hosts'
+risk_alert.lock_provider = $provider
+risk_alert.${provider}_hosts = '$service_hosts'
+risk_alert.paxos_acceptors = 'node_a, node_b, node_c'
+risk_alert.paxos_readmit = on
 risk_alert.zookeeper_maxbuffer = 64kB
 risk_alert.session_timeout = 4s
 risk_alert.commit_timeout = 5s
@@ -79,7 +87,7 @@ wal_keep_size = 512MB
 wal_retrieve_retry_interval = 100ms
 ";
 @server{@names} = $names->with(
-	sub { kill_cluster('zookeeper', $conf, init => { allows_streaming => 1 }) });
+	sub { kill_cluster($register, $conf, init => { allows_streaming => 1 }) });
 my $spare = PostgreSQL::Test::Cluster->new('node_b_2');
 my $copy = PostgreSQL::Test::Cluster->new('node_a_copy');
 my %port = map { $_ => $server{$_}->port } @names;
@@ -127,6 +135,8 @@ ALTER SERVER node_c OPTIONS (SET host 'node-c.test');});
 $server{node_c}->stop;
 my $members = q{SELECT string_agg(name, ' ' ORDER BY name) FROM risk_alert.nodes WHERE live};
 wait_until($_, $members, "@names") foreach servers();
+$_->safe_psql('postgres', 'SELECT risk_alert.paxos_admit(force => true)')
+  foreach $register eq 'paxos' ? servers() : ();
 foreach my $statement (
 	q{create_list('blocked', cluster => true)},
 	q{create_rule('payments', 'blocked', 'in_list(''blocked'', merchant_id)', points => 70)},
@@ -268,25 +278,35 @@ my %fault = (
 		kill_node($server{$name}) if GlobalKill::runs($server{$name});
 		return ($name, sub { up($name) });
 	},
+	'Redis killed' => sub {
+		$_->() foreach splice @undo;
+		$service->kill9;
+		return ('with all that it knew', sub { $service->start });
+	},
+	'Redis paused' => sub {
+		$_->() foreach splice @undo;
+		$service->pause;
+		return ('for a while', sub { $service->resume });
+	},
 	'ZooKeeper killed' => sub {
 		my $i = any(1 .. 3);
-		$zookeeper->kill9($i);
-		return ($i, sub { $zookeeper->start($i) });
+		$service->kill9($i);
+		return ($i, sub { $service->start($i) });
 	},
 	'ZooKeeper paused' => sub {
 		my $i = any(1 .. 3);
-		$zookeeper->pause($i);
-		return ($i, sub { $zookeeper->resume($i) });
+		$service->pause($i);
+		return ($i, sub { $service->resume($i) });
 	},
 
 	# It is over when this returns: a server that was killed before could not start meanwhile
 	'ZooKeeper without majority' => sub {
 		my @two = (shuffle(1 .. 3))[ 0, 1 ];
 		my $server = up(any(@names));
-		$zookeeper->pause(@two);
+		$service->pause(@two);
 		wait_until($server, 'SELECT COALESCE(lease_ms, 0) <= 0 FROM risk_alert.stat_coordination')
 		  or die 'a lease lasts without a majority';
-		$zookeeper->resume(@two);
+		$service->resume(@two);
 		return ("@two", sub { });
 	},
 
@@ -294,23 +314,23 @@ my %fault = (
 	'ZooKeeper worn' => sub {
 		$_->() foreach splice @undo;
 		wait_until(up('node_a'), q{SELECT risk_alert.advisory_xact_lock(random()::text) > 0});
-		$zookeeper->wait_until_serving;
-		$zookeeper->restart($zookeeper->leader);
-		$zookeeper->wait_until_serving;
-		my $leader = $zookeeper->leader;
-		$zookeeper->stop(grep { $_ != $leader } 1 .. 3);
-		$zookeeper->stop($leader);
-		$zookeeper->wear('/risk_alert/locks/[0-9a-f]{3}', $leader);
-		$zookeeper->start;
+		$service->wait_until_serving;
+		$service->restart($service->leader);
+		$service->wait_until_serving;
+		my $leader = $service->leader;
+		$service->stop(grep { $_ != $leader } 1 .. 3);
+		$service->stop($leader);
+		$service->wear('/risk_alert/locks/[0-9a-f]{3}', $leader);
+		$service->start;
 		return ('all counters are at their end', sub { });
 	},
 
-	# It can't reach ZooKeeper.  Else it would rightly replace a node_a that another fault ends.
+	# It can't reach the service.  Else it would rightly replace a node_a that another fault ends.
 	copy => sub {
 		my $on = any('node_b', 'node_c');
 		copy_of('node_a', $copy);
 		$names->set('nowhere.test' => 'unknown');
-		$copy->append_conf('postgresql.conf', "risk_alert.zookeeper_hosts = 'nowhere.test:2181'");
+		$copy->append_conf('postgresql.conf', "risk_alert.${provider}_hosts = 'nowhere.test:2181'");
 		$names->with(sub { $copy->start });
 		lead($on, 'node_a', $copy->port);
 		return ("on $on, it has the address of node_a",
@@ -334,7 +354,7 @@ my %fault = (
 			sub { undef $pooler; lead($on, 'node_c', $port{node_c}) });
 	},
 	'too many locks' => sub {
-		return try_once(q{SELECT count(risk_alert.advisory_xact_lock(repeat('k', 250) || i, timeout => '5s'))
+		return try_once(q{SELECT count(risk_alert.advisory_xact_lock(repeat('/', 250) || i, timeout => '5s'))
 FROM generate_series(1, 4000) i});
 	},
 
@@ -373,7 +393,8 @@ FROM generate_series(1, 4000) i});
 # In any order, but the standby comes before its promotion
 sub faults
 {
-	my @faults = shuffle(sort keys %fault);
+	my $other = $provider eq 'redis' ? 'ZooKeeper' : 'Redis';
+	my @faults = shuffle(grep { !/^$other/ } sort keys %fault);
 	my ($first, $second) = grep { $faults[$_] =~ /standby|promotion/ } 0 .. $#faults;
 	@faults[ $first, $second ] = ('standby', 'promotion');
 	return @faults;
@@ -495,7 +516,7 @@ sub check_day
 	my %said;
 
 	ok(defined settled(@servers), "day $day: nothing stays prepared");
-	check_round('zookeeper', $day, $transfers, \%count, \@servers, @names);
+	check_round($register, $day, $transfers, \%count, \@servers, @names);
 	ok(wait_until($server{node_b}, q{SELECT (SELECT count(*) FROM risk_alert.lost_parts), count(*)
 FROM risk_alert.global_comparison}, '0|0'), "day $day: the promotion has lost nothing");
 	ok(wait_until($_, $members, "@names"), "day $day: all are members") foreach @servers;
@@ -585,5 +606,5 @@ diag("days: $day; transfers: $count{committed} committed, $count{failed} failed,
 	  . join(' ', map { "$_:$count{states}{$_}" } sort keys %{ $count{states} }));
 
 $_->stop foreach values %server;
-$zookeeper->stop;
+$service->stop;
 done_testing();
