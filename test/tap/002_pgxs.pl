@@ -42,7 +42,8 @@ my $source = files($tree);
 unlike($source, qr/\.(?:o|bc|so)$/m, '  leaves nothing that was built');
 
 # Each is one call.  (PGXS's files are of the server that "make check" was started for)
-make('make', '-j2');
+# Optimizing takes most of the time, and suite build-gcc does that.
+make('make', '-j2', 'COPT=-O0', 'BITCODE_CFLAGS=-O0');
 make('make install', 'install', "DESTDIR='$root'");
 my $installed = files($root);
 my ($version) = slurp_file('risk_alert.control') =~ /default_version = '([^']+)'/;

@@ -73,13 +73,15 @@ sub wait_for(&$;$)
 {
 	my ($condition, $what, $seconds) = @_;
 	my $end = time + ($seconds // $PostgreSQL::Test::Utils::timeout_default);
+	my $pause = 0.02;
 
 	while (1)
 	{
 		my $done = $condition->();
 		return $done if $done;
 		last if time > $end;
-		sleep 0.02;
+		sleep $pause;
+		$pause *= 1.2 if $pause < 0.15;
 	}
 	diag("waited in vain: $what");
 	die "waited in vain: $what\n";

@@ -153,6 +153,7 @@ sub wait_until
 {
 	my ($node, $query, $expected, $db) = @_;
 	my $deadline = time + $PostgreSQL::Test::Utils::timeout_default;
+	my $pause = 0.02;
 	my ($out, $err);
 
 	$expected //= 't';
@@ -161,7 +162,10 @@ sub wait_until
 		($out, $err) = _ask($node, $query, $db);
 		return 1 if $out eq $expected && $err eq '';
 		last if time > $deadline;
-		Time::HiRes::sleep(0.02);
+
+		# each look starts two processes, which other tests would have to wait for
+		Time::HiRes::sleep($pause);
+		$pause *= 1.2 if $pause < 0.15;
 	}
 	diag("still not \"$expected\" but \"$out\" ($err): $query");
 	return 0;

@@ -33,8 +33,13 @@ core_window_srcs = $(wildcard $(srcdir)/window*.c) $(srcdir)/decimal.c
 headers = $(wildcard *.h $(srcdir)/*.h)
 programs = $(foreach cc,$(CHECK_CC),$(tests:%=$(out)/$(notdir $(cc))/%))
 
-check: $(programs)
-	@set -e; for program in $^; do echo "# $$program"; ./$$program; done
+# A target for each, so that "make -j" runs several
+runs = $(programs:%=%.run)
+
+check: $(runs)
+
+$(runs): %.run: %
+	@echo "# $<"; ./$<
 
 bench: $(benches:%=$(out)/%)
 	@set -e; for program in $^; do echo "# $$program"; ./$$program; done
@@ -53,4 +58,4 @@ $(benches:%=$(out)/%): $(out)/%: ../../bench/%.c $(core_window_srcs) $(headers)
 clean:
 	rm -rf $(out)
 
-.PHONY: check bench clean
+.PHONY: check bench clean $(runs)
