@@ -94,6 +94,7 @@ $node_c->append_conf('postgresql.conf', "risk_alert.recovery_interval = '1h'\n")
 $node_c->restart;
 my $forced = lose_coordinator(4, 'commit 2');
 $node_a->start;
+wait_until($node_a, "SELECT risk_alert.global_outcome('$forced')", 'committed');
 like(resolve($node_c, $forced, 'abort'), qr/ERROR:  .* has committed\nDETAIL:  Its register says/,
 	'a decision against the register is refused');
 like(resolve($node_c, $forced, 'force abort'), qr/^1.*WARNING:  .* has committed\nDETAIL:  Its/s,
