@@ -51,12 +51,17 @@ def train_xgboost() -> None:
         "dart": {"booster": "dart", "rate_drop": 0.5, "one_drop": 1, "base_score": 0.3},
         "linear-refused": {"booster": "gblinear"},
         "classes-refused": {"objective": "multi:softprob", "num_class": 2, "max_depth": 1},
+        "categories-refused": {"tree_method": "hist"},
     }
     for kind, options in kinds.items():
         name = f"xgboost-{xgboost.__version__}-{kind}"
         options = {"objective": "binary:logistic", "max_depth": depth, "nthread": 1, "verbosity": 0, **options}
         refused = kind.endswith("refused")
-        model = xgboost.train(options, xgboost.DMatrix(data, label, feature_names=NAMES), 1 if refused else rounds)
+        known = xgboost.DMatrix(data, label, feature_names=NAMES)
+        if kind.startswith("categories"):
+            known = xgboost.DMatrix(data, data[:, 1] % 2, feature_names=NAMES, feature_types=["q", "c", "q", "q"],
+                                    enable_categorical=True)
+        model = xgboost.train(options, known, 1 if refused else rounds)
         model.save_model(str(folder / "model.json"))
         (folder / "model.json").rename(folder / f"{name}.model")
         if refused:
