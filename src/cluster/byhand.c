@@ -29,7 +29,6 @@
 #include "utils/builtins.h"
 #include "utils/guc.h"
 #include "utils/snapmgr.h"
-#include "utils/timestamp.h"
 
 #include "cluster/ask.h"
 #include "cluster/byhand.h"
@@ -75,8 +74,6 @@ typedef struct Note
 	bool		written;		/* set by the process, and read when that has ended */
 } Note;
 
-static List *remembered_parts(const char *gid);
-static bool has_name(List *names, const char *name);
 static void contradict(const char *gid, const RaWish *wish, const char *node);
 static bool write_apart(const Note *note);
 static void write_note(const Note *note);
@@ -113,7 +110,8 @@ void
 ra_by_hand_check(const char *gid, const RaWish *wish)
 {
 	const char *otherwise = wish->commit ? "abort" : "commit";
-	List	   *parts = wish->commit ? remembered_parts(gid) : NIL;
+	List	   *parts = wish->commit && !ra_part_may_be_forgotten(gid) ?
+		ra_part_participants(gid) : NIL;
 	const char *without = NULL;	/* a node whose part is neither prepared nor committed */
 	bool		committed = false;
 	StringInfoData unasked;
@@ -134,7 +132,7 @@ ra_by_hand_check(const char *gid, const RaWish *wish)
 			contradict(gid, wish, node);
 		else if (answers[1])
 			committed = true;
-		else if (answers[0] == NULL && answers[2] && has_name(parts, answers[2]))
+		else if (answers[0] == NULL && answers[2] && ra_part_is_among(parts, answers[2]))
 			without = node;
 	}
 
@@ -146,30 +144,6 @@ ra_by_hand_check(const char *gid, const RaWish *wish)
 				(errcode(ERRCODE_WARNING),
 				 errmsg("not all nodes could be asked what they have done in global transaction \"%s\"", gid),
 				 errdetail_internal("%s", unasked.data)));
-}
-
-/* The parts of the transaction, unless those that have committed may have forgotten it by now */
-static List *
-remembered_parts(const char *gid)
-{
-	int64		kept = ra_decision_retention * USECS_PER_SEC;
-
-	if (GetCurrentTimestamp() - ra_part_prepared_at(gid) > kept / 10 * 9)
-		return NIL;
-	return ra_part_participants(gid);
-}
-
-static bool
-has_name(List *names, const char *name)
-{
-	ListCell   *lc;
-
-	foreach(lc, names)
-	{
-		if (strcmp(lfirst(lc), name) == 0)
-			return true;
-	}
-	return false;
 }
 
 /* The node has done the opposite of what is wished */

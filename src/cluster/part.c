@@ -48,6 +48,7 @@
 #include "nodes/parsenodes.h"
 #include "tcop/utility.h"
 #include "utils/builtins.h"
+#include "utils/memutils.h"
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 #include "utils/timestamp.h"
@@ -55,6 +56,7 @@
 
 #include "cluster/ask.h"
 #include "cluster/globalstate.h"
+#include "cluster/locktable.h"
 #include "cluster/members.h"
 #include "cluster/options.h"
 #include "cluster/part.h"
@@ -67,6 +69,8 @@
 #define COMPARE_TIMEOUT 10000	/* ms, for each node: it may have to read many notes */
 #define CLOCKS_APART 60			/* seconds, at most */
 #define EXPIRED_AT_ONCE 512
+#define HANGING_NS UINT64CONST(2000000000)
+#define LEFT_ALONE_NS UINT64CONST(10000000000)
 
 /* Its parameter is a transaction's name, and how many seconds ago it may have been prepared */
 #define COMMITTED_QUERY \
@@ -82,8 +86,8 @@ static void note_branch(const char *branch, const char *query);
 static char *participants_in(const char *query, const char *branch);
 static void begin_again(const char *node, const char *seconds_ago, bool *silent);
 static void compare_with(const char *node, const char *since, bool *silent);
-static bool ask_installed(const char *node, int timeout, bool *installed);
 static bool ask_for_parts(const char *node, const char *since, char **answers);
+static bool ask_committed(const char *node, const char *param, char **answers);
 static bool committed_here(const char *param);
 
 void
@@ -302,13 +306,14 @@ compare_with(const char *node, const char *since, bool *silent)
 }
 
 /*
- * Does the node's database have the extension?  False: no answer that counts.  The greeting has
- * checked who is there, but lets standbys and servers without a name pass.
+ * The two results of _parts_with() there; false: no answer that counts.  The greeting has checked
+ * who is there, but lets standbys and servers without a name pass.  A database of a node that lacks
+ * the extension has no parts.
  */
 static bool
-ask_installed(const char *node, int timeout, bool *installed)
+ask_for_parts(const char *node, const char *since, char **answers)
 {
-	char	   *answer;
+	char	   *installed;
 	char	   *reason;
 
 	if (!ra_ask_node(node, "SELECT EXISTS (SELECT FROM pg_catalog.pg_extension e"
@@ -316,25 +321,9 @@ ask_installed(const char *node, int timeout, bool *installed)
 					 " WHERE NOT pg_catalog.pg_is_in_recovery()"
 					 "   AND pg_catalog.current_setting('risk_alert.node_name', true)"
 					 "       OPERATOR(pg_catalog.<>) ''",
-					 RA_EXTENSION, timeout, &answer, 1, &reason))
+					 RA_EXTENSION, COMPARE_TIMEOUT, &installed, 1, &reason))
 		return false;
-	*installed = answer == NULL || strcmp(answer, "f") != 0;
-	return true;
-}
-
-/*
- * The two results of _parts_with() there; false: no answer that counts.  A database of a node that
- * lacks the extension has no parts.
- */
-static bool
-ask_for_parts(const char *node, const char *since, char **answers)
-{
-	bool		installed;
-	char	   *reason;
-
-	if (!ask_installed(node, COMPARE_TIMEOUT, &installed))
-		return false;
-	if (!installed)
+	if (installed && strcmp(installed, "f") == 0)
 		return true;
 	return ra_ask_node(node, "SELECT p.parts, p.next"
 					   "  FROM risk_alert_internal._parts_with(pg_catalog.split_part($1, ' ', 1),"
@@ -344,33 +333,84 @@ ask_for_parts(const char *node, const char *since, char **answers)
 					   &reason);
 }
 
+/*
+ * All servers are asked, since the list of participants may lack some.  To be sure that none has
+ * committed takes an answer of each participant, or of each server where there is no such list.
+ */
 bool
-ra_part_committed(const char *gid, const char **silent)
+ra_part_committed(const char *gid, char **why)
 {
 	TimestampTz prepared = ra_part_prepared_at(gid);
 	int64		seconds = prepared != 0 ? (GetCurrentTimestamp() - prepared) / USECS_PER_SEC
 		: ra_decision_retention;
 	char	   *param = psprintf("%s " INT64_FORMAT, gid, seconds + CLOCKS_APART);
+	List	   *answered = list_make1(ra_part_name());
+	List	   *participants;
+	const char *silent = NULL;
 	ListCell   *lc;
 
-	*silent = NULL;
+	*why = NULL;
 	if (committed_here(param))
 		return true;
 	foreach(lc, ra_node_names())
 	{
-		const char *node = lfirst(lc);
-		bool		installed = true;
-		char	   *answer = NULL;
-		char	   *reason;
+		char	   *answers[2];
 
-		if (strcmp(node, ra_node_name) == 0)
+		if (strcmp(lfirst(lc), ra_node_name) == 0)
 			continue;
-		if (!ask_installed(node, RA_RECOVERY_ASK_MS, &installed) ||
-			(installed &&
-			 !ra_ask_node(node, COMMITTED_QUERY, param, RA_RECOVERY_ASK_MS, &answer, 1, &reason)))
-			*silent = node;
-		else if (answer && strcmp(answer, "t") == 0)
+		if (!ask_committed(lfirst(lc), param, answers))
+			silent = lfirst(lc);
+		else if (answers[0] && strcmp(answers[0], "t") == 0)
 			return true;
+		else if (answers[1])
+			answered = lappend(answered, answers[1]);
+	}
+
+	participants = prepared != 0 ? ra_part_participants(gid) : NIL;
+	if (participants != NIL)
+		silent = NULL;
+	foreach(lc, participants)
+	{
+		if (!ra_part_is_among(answered, lfirst(lc)))
+			silent = pnstrdup(lfirst(lc), strcspn(lfirst(lc), "/"));
+	}
+	if (silent != NULL)
+		*why = psprintf("Node \"%s\" can't be asked whether it has committed its part.", silent);
+	else if (ra_part_may_be_forgotten(gid))
+		*why = pstrdup("Other nodes may have committed their parts, and forgotten it.");
+	return false;
+}
+
+/*
+ * Whether it has, and the name of its part; false: no answer.  Who has let us wait is left alone for
+ * a while, since there may be many branches to ask about.
+ */
+static bool
+ask_committed(const char *node, const char *param, char **answers)
+{
+	static List *hanging = NIL;
+	static uint64 hanging_until = 0;
+	uint64		began = ra_boottime();
+	char	   *reason;
+
+	if (began > hanging_until)
+	{
+		list_free_deep(hanging);
+		hanging = NIL;
+	}
+	if (ra_part_is_among(hanging, node))
+		return false;
+	if (ra_ask_node(node, COMMITTED_QUERY ", (" RA_PART_NAME_QUERY ")"
+					" WHERE NOT pg_catalog.pg_is_in_recovery()",
+					param, RA_RECOVERY_ASK_MS, answers, 2, &reason))
+		return true;
+	if (ra_boottime() - began >= HANGING_NS)
+	{
+		MemoryContext old = MemoryContextSwitchTo(TopMemoryContext);
+
+		hanging = lappend(hanging, pstrdup(node));
+		hanging_until = ra_boottime() + LEFT_ALONE_NS;
+		MemoryContextSwitchTo(old);
 	}
 	return false;
 }
@@ -419,6 +459,29 @@ ra_part_participants(const char *gid)
 	ExecDropSingleTupleTableSlot(slot);
 	table_close(rel, AccessShareLock);
 	return names;
+}
+
+bool
+ra_part_is_among(const List *names, const char *name)
+{
+	ListCell   *lc;
+
+	foreach(lc, names)
+	{
+		if (strcmp(lfirst(lc), name) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* With a tenth to spare, as for registers */
+bool
+ra_part_may_be_forgotten(const char *gid)
+{
+	TimestampTz prepared = ra_part_prepared_at(gid);
+
+	return prepared != 0 &&
+		GetCurrentTimestamp() - prepared > ra_decision_retention * USECS_PER_SEC / 10 * 9;
 }
 
 TimestampTz

@@ -51,16 +51,22 @@ extern void ra_part_run_noted(void);
 extern int	ra_part_compare(bool *silent);
 
 /*
- * Has any node committed its part of the transaction, as far as it remembers?  If not, *silent names
- * a node that could not be asked, or is NULL.  Within a transaction.
+ * Has any node committed its part of the transaction?  If that isn't known of one, *why says so;
+ * else it is NULL.  Within a transaction.
  */
-extern bool ra_part_committed(const char *gid, const char **silent);
+extern bool ra_part_committed(const char *gid, char **why);
 
 /*
  * Who has a part of a transaction that has a branch prepared here, as a list of their names.  NIL:
  * the coordinator has not told.
  */
 extern List *ra_part_participants(const char *gid);
+
+/* Is that one among these names? */
+extern bool ra_part_is_among(const List *names, const char *name);
+
+/* Is a branch prepared here for so long that nodes may have removed their notes of it? */
+extern bool ra_part_may_be_forgotten(const char *gid);
 
 /* Since when a branch of the transaction is prepared in this database; 0: none is */
 extern TimestampTz ra_part_prepared_at(const char *gid);

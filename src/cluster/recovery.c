@@ -722,10 +722,10 @@ find_decision(const Found *found, char **reason)
 	if ((decision == RA_DECISION_UNKNOWN && kind == RA_REGISTER_LOCAL && (own || !ra_coordinator_silent)) ||
 		(decision == RA_DECISION_NONE && ra_may_be_forgotten(kind, found->prepared)))
 	{
-		const char *unasked;
+		char	   *why;
 
 		/* the decision was lost or removed, but other nodes may have acted on it */
-		if (ra_part_committed(name, &unasked))
+		if (ra_part_committed(name, &why))
 			return RA_DECISION_COMMIT;
 	}
 	if (decision == RA_DECISION_NONE && ra_may_be_forgotten(kind, found->prepared))

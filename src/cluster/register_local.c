@@ -123,7 +123,7 @@ local_read(const char *name, int timeout, char **reason)
 {
 	RaGid		gid;
 	RaDecision	decision;
-	const char *silent;
+	char	   *why;
 
 	if (!ra_gid_parse(name, strlen(name), &gid))
 		elog(ERROR, "\"%s\" is no name of a global transaction", name);
@@ -136,13 +136,12 @@ local_read(const char *name, int timeout, char **reason)
 
 	/* the coordinator has a doubt */
 	*reason = NULL;
-	if (ra_part_committed(name, &silent))
+	if (ra_part_committed(name, &why))
 		return RA_DECISION_COMMIT;
-	if (silent == NULL)
+	if (why == NULL)
 		return RA_DECISION_ABORT;
-	*reason = psprintf("Node \"%s\" was promoted since, and may have lost the decision. "
-					   "Node \"%s\" can't be asked whether it has committed its part.",
-					   gid.coordinator, silent);
+	*reason = psprintf("Node \"%s\" was promoted since, and may have lost the decision. %s",
+					   gid.coordinator, why);
 	return RA_DECISION_UNKNOWN;
 }
 

@@ -46,9 +46,19 @@ $node_c->safe_psql('postgres', $lead);
 ok(wait_until($node_c, q{SELECT waiting, last_error LIKE '%promoted since%"node_b" can''t be asked%'
 	FROM risk_alert.stat_recovery}, '2|t'), 'the standby takes over: branches wait for a node that may know');
 
+# What nodes have committed they don't remember for ever
+$node_c->append_conf('postgresql.conf', "risk_alert.decision_retention = 1s\n");
+$node_c->safe_psql('postgres', q{CREATE SERVER gone FOREIGN DATA WRAPPER risk_alert_node OPTIONS (host '}
+	  . $node_a->host . q{', port '} . $node_a->port . q{')});
+$node_c->reload;
+wait_until($node_c, 'SHOW risk_alert.decision_retention', '1s');
 $node_b->start;
+ok(wait_until($node_c, q{SELECT waiting, last_error LIKE '%and forgotten it%' FROM risk_alert.stat_recovery}, '1|t'),
+	'it comes back: what it has committed commits, and an old branch is not rolled back');
+$node_c->append_conf('postgresql.conf', "risk_alert.decision_retention = 1h\n");
+$node_c->reload;
 $node_b->safe_psql('postgres', $lead);
-ok(defined settled($node_b, $node_c), 'it comes back, and they are finished');
+ok(defined settled($node_b, $node_c), 'a young one is, whatever other servers are silent');
 my @balances = map { $_->safe_psql('postgres',
 	q{SELECT string_agg(balance::text, ' ' ORDER BY id) FROM account WHERE id <= 2}) } $node_b, $node_c;
 is("@balances", '1000 990 1000 1010', 'one has aborted on both nodes, the other one committed');
