@@ -33,8 +33,8 @@
  * promoted server is a rival meanwhile: it becomes the node when the name has been free for longer
  * than a restart takes, and a copy when the name has been taken for longer than a failover takes.
  *
- * A former primary that comes back takes itself for the node, until it sees that a copy of it has
- * become the member.  Then it is the rival.
+ * A server that comes back takes itself for the node, until it sees that a copy of it has become
+ * the member.  Then it is the rival; or itself the copy, if the other one has been promoted.
  */
 #include "postgres.h"
 
@@ -98,7 +98,7 @@ static RaProvider *provider;
 static bool observing;			/* the session is not that of the node */
 static RaPlace place;
 static uint32 place_mark;		/* ra_place_mark() since we are the node */
-static bool replaced;			/* as the node: a copy of it is the member */
+static RaPlace step_down_to = RA_PLACE_OURS;	/* else a copy of us is the member */
 static bool members_known;		/* while observing: */
 static bool name_taken;			/* another member has our name */
 static uint64 name_since;		/* ra_boottime() since when we have seen it taken, or free */
@@ -249,7 +249,7 @@ ra_broker_main(Datum main_arg)
 		}
 		if (ProcSignalBarrierPending)
 			ProcessProcSignalBarrier();
-		if (replaced)
+		if (step_down_to != RA_PLACE_OURS)
 			step_down();
 		if (observing && may_be_node())
 		{
@@ -351,7 +351,7 @@ be_node(void)
 static void
 step_down(void)
 {
-	set_place(RA_PLACE_RIVAL);
+	set_place(step_down_to);
 	report(WARNING, psprintf("another server has become node \"%s\"", ra_node_name),
 		   "It is a copy or a former standby of this one, which takes no part in the cluster.",
 		   "Stop one of them, or give it a risk_alert.node_name of its own.");
@@ -1072,11 +1072,13 @@ on_members(void *arg, const RaProviderMember *members, int n)
 		if (members[i].self || strcmp(members[i].node, ra_node_name) != 0)
 			continue;
 		taken = true;
-		if (!observing && ra_member_is_twin(members[i].data, place_mark))
-		{
-			replaced = ra_cluster->passive = true;
-			SetLatch(MyLatch);
-		}
+		if (!observing && step_down_to == RA_PLACE_OURS)
+			step_down_to = ra_member_leaves_us(members[i].data, place_mark);
+	}
+	if (step_down_to != RA_PLACE_OURS)
+	{
+		ra_cluster->passive = true;
+		SetLatch(MyLatch);
 	}
 	if (!members_known || taken != name_taken)
 	{

@@ -47,6 +47,15 @@ published(const char *data, const char *word)
 	return NULL;
 }
 
+/* 0: it isn't there */
+static uint64
+published_number(const char *data, const char *word)
+{
+	const char *said = published(data, word);
+
+	return said ? strtou64(said, NULL, 10) : 0;
+}
+
 void
 ra_member_describe(char *data, Size size, bool leading, uint32 place)
 {
@@ -66,20 +75,23 @@ ra_member_describe(char *data, Size size, bool leading, uint32 place)
 			running++;
 	}
 	ra_catch_up_run(run, sizeof(run));
-	snprintf(data, size, "version=%s load=%.2f leader=%d run=%s id=" UINT64_FORMAT " place=%u",
-			 RA_VERSION, (double) running / Max(1, (int) sysconf(_SC_NPROCESSORS_ONLN)),
-			 leading ? 1 : 0, run, GetSystemIdentifier(), place);
+	snprintf(data, size, "version=%s load=%.2f leader=%d run=%s id=" UINT64_FORMAT
+			 " place=%u timeline=%u", RA_VERSION,
+			 (double) running / Max(1, (int) sysconf(_SC_NPROCESSORS_ONLN)),
+			 leading ? 1 : 0, run, GetSystemIdentifier(), place, GetWALInsertionTimeLine());
 }
 
-bool
-ra_member_is_twin(const char *data, uint32 place)
+RaPlace
+ra_member_leaves_us(const char *data, uint32 place)
 {
-	const char *id = published(data, "id");
-	const char *its_place = published(data, "place");
-	uint64		there = its_place ? strtou64(its_place, NULL, 10) : 0;
+	uint64		its_place = published_number(data, "place");
+	uint64		its_timeline = published_number(data, "timeline");
 
-	return id && strtou64(id, NULL, 10) == GetSystemIdentifier() &&
-		place != 0 && there != 0 && there != place;
+	if (published_number(data, "id") != GetSystemIdentifier() ||
+		place == 0 || its_place == 0 || its_place == place ||
+		its_timeline < GetWALInsertionTimeLine())
+		return RA_PLACE_OURS;
+	return its_timeline > GetWALInsertionTimeLine() ? RA_PLACE_COPY : RA_PLACE_RIVAL;
 }
 
 bool

@@ -9,6 +9,8 @@
 
 #include "datatype/timestamp.h"
 
+#include "cluster/place.h"
+
 #define RA_MEMBER_DATA_MAX 192
 
 typedef struct RaMember
@@ -32,8 +34,11 @@ extern int	ra_members(RaMember **members, uint64 *version);
 /* What this node publishes about itself; for the broker.  place: ra_place_mark() */
 extern void ra_member_describe(char *data, Size size, bool leading, uint32 place);
 
-/* Does a member that publishes this run on a copy of our data directory, or on its original? */
-extern bool ra_member_is_twin(const char *data, uint32 place);
+/*
+ * What becomes of this server if another one is the member of its name, and publishes this.  It
+ * gives way to its own copy or standby, but not to its former primary, nor to a stranger.
+ */
+extern RaPlace ra_member_leaves_us(const char *data, uint32 place);
 
 /* Does this server take writes, while another one may be the node that it is named after? */
 extern bool ra_passive(void);

@@ -143,15 +143,16 @@ const char *const ra_redis_scripts[RA_REDIS_SCRIPTS] = {
 	"end\n"
 	"generation = string.format('%.0f', generation)\n"
 	"if ARGV[1] ~= '' and (ARGV[1] ~= generation or redis.call('EXISTS', KEYS[2]) == 0) then\n"
-	"  return {-3, generation, raised, 0}\n"
+	"  return {-3, generation, raised, 0, now}\n"
 	"end\n"
 	"redis.call('SET', KEYS[2], ARGV[2], 'PX', ARGV[6])\n"
-	"redis.call('HSET', KEYS[3], ARGV[7], ARGV[8])\n"
+	"local start = ARGV[1] == '' and string.format('%.0f', now) or ''\n"
+	"redis.call('HSET', KEYS[3], ARGV[7], start .. ARGV[8])\n"
 	"if ARGV[9] ~= '' and redis.call('DEL', ARGV[3] .. 'session:' .. ARGV[9]) == 1 then\n"
 	"  redis.call('PUBLISH', ARGV[3] .. 'all', 'check')\n"
 	"end\n"
 	"if ARGV[1] == '' then redis.call('PUBLISH', ARGV[3] .. 'all', 'members ' .. ARGV[7]) end\n"
-	"return {1, generation, raised, math.max(quiet - now, 0)}\n",
+	"return {1, generation, raised, math.max(quiet - now, 0), now}\n",
 
 	/*
 	 * Renew the session; answers the living members, and the dead ones' session ids if

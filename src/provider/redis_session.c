@@ -531,7 +531,6 @@ static void
 attach(RaProvider *p)
 {
 	Args		args;
-	struct timespec wall;
 	char		seen[24];
 	char	   *member;
 	int			member_len;
@@ -547,22 +546,21 @@ attach(RaProvider *p)
 		}
 		for (size_t i = 0; i < sizeof(bits); i++)
 			snprintf(p->session + 2 * i, 3, "%02x", bits[i]);
-		clock_gettime(CLOCK_REALTIME, &wall);
-		p->session_start = (int64_t) wall.tv_sec * 1000 + wall.tv_nsec / MS;
 		snprintf(p->key_session, sizeof(p->key_session), "%ssession:%s", p->prefix, p->session);
 	}
 	p->resume = p->session_up;
 	snprintf(p->value, sizeof(p->value), "%llu/%s",
 			 (unsigned long long) ++p->attach_number, p->node);
 
-	/* start, node, data: separated by zero bytes */
+	/* start, node, data: separated by zero bytes.  Redis fills in the start, by its own clock. */
 	member = malloc(strlen(p->node) + (p->data ? strlen(p->data) : 0) + 32);
 	if (member == NULL)
 	{
 		disconnect(p, "out of memory", NULL, true, false);
 		return;
 	}
-	member_len = sprintf(member, "%lld%c%s", (long long) p->session_start, 0, p->node);
+	member_len = p->resume ? sprintf(member, "%lld", (long long) p->session_start) : 0;
+	member_len += sprintf(member + member_len, "%c%s", 0, p->node);
 	if (p->data != NULL)
 		member_len += sprintf(member + member_len, "%c%s", 0, p->data);
 
@@ -596,7 +594,7 @@ attach_reply(RaProvider *p, const RaRedisCommand *command, const redisReply *rep
 	if (p->phase != PHASE_SETUP || command->number != p->attach_number)
 		return;
 	p->attaching = false;
-	if (reply->type != REDIS_REPLY_ARRAY || reply->elements != 4 ||
+	if (reply->type != REDIS_REPLY_ARRAY || reply->elements != 5 ||
 		reply->element[0]->type != REDIS_REPLY_INTEGER ||
 		reply->element[1]->type != REDIS_REPLY_STRING)
 	{
@@ -643,6 +641,7 @@ attach_reply(RaProvider *p, const RaRedisCommand *command, const redisReply *rep
 
 		p->session_up = true;
 		p->session_since = command->sent_at;
+		p->session_start = reply->element[4]->integer;
 		p->generation = generation;
 		snprintf(p->generation_text, sizeof(p->generation_text), "%llu",
 				 (unsigned long long) generation);
