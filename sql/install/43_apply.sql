@@ -104,7 +104,8 @@ BEGIN
          WHERE features_changed OR NOT risk_alert_internal._model_has(s, x.name, x.status)
     LOOP
         what := format('model "%s"', w.name);
-        IF NOT risk_alert_internal._model_has(s, w.name, w.status) THEN
+        IF NOT risk_alert_internal._model_has(s, w.name, w.status)
+           AND NOT risk_alert_internal._model_has(s, w.name, 'active') THEN
             new_models := new_models || w.name;
         END IF;
         PERFORM risk_alert_internal._put_model(s, w.name, w.version, w.status, w.inputs, w.digest,

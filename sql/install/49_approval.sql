@@ -191,6 +191,10 @@ BEGIN
         RAISE invalid_parameter_value USING
             MESSAGE = format('the statements change nothing about stream "%s"', s.name);
     END IF;
+    IF wanted -> 'models' <> '[]' THEN
+        -- nobody deletes its files for want of seeing it
+        PERFORM FROM risk_alert.stream t WHERE t.stream_id = s.stream_id FOR SHARE;
+    END IF;
     wanted := risk_alert_internal._take_files(s.stream_id, wanted);
     INSERT INTO risk_alert.proposal (stream_id, stream, change, note, base, definition, proposed_by, proposed_login)
         VALUES (s.stream_id, s.name, change, note, base, wanted, caller::oid, session_user)

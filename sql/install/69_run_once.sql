@@ -124,7 +124,7 @@ BEGIN
         EXCEPTION WHEN connection_exception OR object_not_in_prerequisite_state THEN
             -- a server that is passive, or another node's, is as good as none; but not one that disagrees
             GET STACKED DIAGNOSTICS concerned = TABLE_NAME;
-            IF concerned = 'once' THEN
+            IF concerned = 'once' OR SQLSTATE !~ '^(08|55000)' THEN
                 RAISE;
             END IF;
             away := concat_ws('; ', away, SQLERRM);

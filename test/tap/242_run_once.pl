@@ -75,6 +75,8 @@ sub job
 	ok(wait_until($node_a, $waiting, 1), 'a job runs');
 	begin($second, job('race', 3));
 	ok(wait_until($node_a, $waiting, 2), 'another node waits to see what becomes of it');
+	like(($node_a->psql('postgres', q{SET lock_timeout = '10ms';} . job('race', 3)))[2], qr/ERROR: .* lock timeout/,
+		'who does not wait that long is told so');
 	answer($blocker, 'COMMIT');
 	is(outcome($first) . outcome($second), 'tf', '  and has nothing to do then');
 
