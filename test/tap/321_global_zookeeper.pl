@@ -32,6 +32,7 @@ register_scenario('zookeeper', sub { $zookeeper->stop }, sub { $zookeeper->start
 
 	wait_until($node_a, $state, 'connected');
 	$zookeeper->kill9(1, 2);
+	$zookeeper->wait_until_idle(3);		# until then, it takes clients of the others
 	ok(wait_until($node_a, "SELECT ($state) <> 'connected'"), 'two of three servers are gone');
 	refused_before_prepare('zookeeper', 50, 'this server has no connection to ZooKeeper: ');
 	$zookeeper->start(1, 2);

@@ -247,6 +247,20 @@ sub signal
 	return;
 }
 
+# Until that server has found out that it has no majority
+sub wait_until_idle
+{
+	my ($self, $i) = @_;
+	my $deadline = time + $timeout;
+
+	until ($self->srvr($i) =~ /not currently serving/)
+	{
+		croak "server $i goes on serving" if time > $deadline;
+		sleep 0.05;
+	}
+	return;
+}
+
 sub wait_until_gone
 {
 	my ($self, @which) = @_;
