@@ -54,14 +54,15 @@
 	"     AND s.srvname <> current_setting('risk_alert.node_name'))"
 
 /*
- * A branch that a node has prepared, what it has done else, and the name of its part.  It looks in
- * this order, so that a branch that commits meanwhile is not missed.
+ * A branch that a node has prepared, what it has done else, the name of its part, and how long it
+ * remembers.  It looks in this order, so that a branch that commits meanwhile is not missed.
  */
 #define FATE_QUERY \
 	"SELECT (SELECT pg_catalog.min(x.gid) FROM pg_catalog.pg_prepared_xacts x" \
 	"         WHERE x.database OPERATOR(pg_catalog.=) pg_catalog.current_database()" \
 	"           AND pg_catalog.starts_with(x.gid, pg_catalog.concat($1::pg_catalog.text, ':')))," \
-	"       risk_alert_internal._branch_fate($1), (" RA_PART_NAME_QUERY ")"
+	"       risk_alert_internal._branch_fate($1), (" RA_PART_NAME_QUERY ")," \
+	"       (" RA_PART_RETENTION_QUERY ")"
 
 /* A decision on its way to the table */
 typedef struct Note
@@ -110,8 +111,7 @@ void
 ra_by_hand_check(const char *gid, const RaWish *wish)
 {
 	const char *otherwise = wish->commit ? "abort" : "commit";
-	List	   *parts = wish->commit && !ra_part_may_be_forgotten(gid) ?
-		ra_part_participants(gid) : NIL;
+	List	   *parts = wish->commit ? ra_part_participants(gid) : NIL;
 	const char *without = NULL;	/* a node whose part is neither prepared nor committed */
 	bool		committed = false;
 	StringInfoData unasked;
@@ -121,18 +121,19 @@ ra_by_hand_check(const char *gid, const RaWish *wish)
 	foreach(lc, ra_node_names())
 	{
 		const char *node = lfirst(lc);
-		char	   *answers[3];
+		char	   *answers[4];
 		char	   *reason;
 
 		if (strcmp(node, ra_node_name) == 0)
 			continue;
-		if (!ra_ask_node(node, FATE_QUERY, gid, RA_RECOVERY_ASK_MS, answers, 3, &reason))
+		if (!ra_ask_node(node, FATE_QUERY, gid, RA_RECOVERY_ASK_MS, answers, 4, &reason))
 			appendStringInfo(&unasked, "%sNode \"%s\": %s.", unasked.len > 0 ? " " : "", node, reason);
 		else if (answers[1] && strcmp(answers[1], otherwise) == 0)
 			contradict(gid, wish, node);
 		else if (answers[1])
 			committed = true;
-		else if (answers[0] == NULL && answers[2] && ra_part_is_among(parts, answers[2]))
+		else if (answers[0] == NULL && answers[2] && ra_part_is_among(parts, answers[2]) &&
+				 !ra_part_may_be_forgotten(gid, answers[3]))
 			without = node;
 	}
 

@@ -347,6 +347,7 @@ ra_part_committed(const char *gid, char **why)
 	List	   *answered = list_make1(ra_part_name());
 	List	   *participants;
 	const char *silent = NULL;
+	bool		forgotten = false;
 	ListCell   *lc;
 
 	*why = NULL;
@@ -354,7 +355,7 @@ ra_part_committed(const char *gid, char **why)
 		return true;
 	foreach(lc, ra_node_names())
 	{
-		char	   *answers[2];
+		char	   *answers[3];
 
 		if (strcmp(lfirst(lc), ra_node_name) == 0)
 			continue;
@@ -363,7 +364,10 @@ ra_part_committed(const char *gid, char **why)
 		else if (answers[0] && strcmp(answers[0], "t") == 0)
 			return true;
 		else if (answers[1])
+		{
 			answered = lappend(answered, answers[1]);
+			forgotten |= ra_part_may_be_forgotten(gid, answers[2]);
+		}
 	}
 
 	participants = prepared != 0 ? ra_part_participants(gid) : NIL;
@@ -376,14 +380,14 @@ ra_part_committed(const char *gid, char **why)
 	}
 	if (silent != NULL)
 		*why = psprintf("Node \"%s\" can't be asked whether it has committed its part.", silent);
-	else if (ra_part_may_be_forgotten(gid))
+	else if (forgotten)
 		*why = pstrdup("Other nodes may have committed their parts, and forgotten it.");
 	return false;
 }
 
 /*
- * Whether it has, and the name of its part; false: no answer.  Who has let us wait is left alone for
- * a while, since there may be many branches to ask about.
+ * Whether it has, the name of its part, and how long it remembers; false: no answer.  Who has let us
+ * wait is left alone for a while, since there may be many branches to ask about.
  */
 static bool
 ask_committed(const char *node, const char *param, char **answers)
@@ -400,9 +404,9 @@ ask_committed(const char *node, const char *param, char **answers)
 	}
 	if (ra_part_is_among(hanging, node))
 		return false;
-	if (ra_ask_node(node, COMMITTED_QUERY ", (" RA_PART_NAME_QUERY ")"
+	if (ra_ask_node(node, COMMITTED_QUERY ", (" RA_PART_NAME_QUERY "), (" RA_PART_RETENTION_QUERY ")"
 					" WHERE NOT pg_catalog.pg_is_in_recovery()",
-					param, RA_RECOVERY_ASK_MS, answers, 2, &reason))
+					param, RA_RECOVERY_ASK_MS, answers, 3, &reason))
 		return true;
 	if (ra_boottime() - began >= HANGING_NS)
 	{
@@ -476,12 +480,12 @@ ra_part_is_among(const List *names, const char *name)
 
 /* With a tenth to spare, as for registers */
 bool
-ra_part_may_be_forgotten(const char *gid)
+ra_part_may_be_forgotten(const char *gid, const char *retention)
 {
+	int64		seconds = retention ? Min(strtoi64(retention, NULL, 10), ra_decision_retention) : 0;
 	TimestampTz prepared = ra_part_prepared_at(gid);
 
-	return prepared != 0 &&
-		GetCurrentTimestamp() - prepared > ra_decision_retention * USECS_PER_SEC / 10 * 9;
+	return prepared != 0 && GetCurrentTimestamp() - prepared > seconds * USECS_PER_SEC / 10 * 9;
 }
 
 TimestampTz

@@ -65,8 +65,14 @@ extern List *ra_part_participants(const char *gid);
 /* Is that one among these names? */
 extern bool ra_part_is_among(const List *names, const char *name);
 
-/* Is a branch prepared here for so long that nodes may have removed their notes of it? */
-extern bool ra_part_may_be_forgotten(const char *gid);
+/*
+ * Is a branch prepared here for so long that another node may have removed its note of it?
+ * retention: what that node answers to RA_PART_RETENTION_QUERY.
+ */
+#define RA_PART_RETENTION_QUERY \
+	"SELECT s.setting FROM pg_catalog.pg_settings s" \
+	" WHERE s.name OPERATOR(pg_catalog.=) 'risk_alert.decision_retention'"
+extern bool ra_part_may_be_forgotten(const char *gid, const char *retention);
 
 /* Since when a branch of the transaction is prepared in this database; 0: none is */
 extern TimestampTz ra_part_prepared_at(const char *gid);
