@@ -236,11 +236,11 @@ sub kill_one
 # On any node, whatever comes of it
 sub try_once
 {
-	my ($sql) = @_;
+	my ($sql, $seconds) = @_;
 	my $name = any(@names);
 	my $said = '';
 
-	local $ENV{PGOPTIONS} = '-c statement_timeout=10s';
+	local $ENV{PGOPTIONS} = sprintf('-c statement_timeout=%ds', $seconds // 10);
 	IPC::Run::run([ 'psql', '-XAt', '-d', where($name), '-c', $sql ], '<', \undef, '>&', \$said);
 	return ("$name: " . ($said =~ /(error: .*)/i ? $1 : 'done'), sub { });
 }
@@ -355,7 +355,7 @@ my %fault = (
 	},
 	'too many locks' => sub {
 		return try_once(q{SELECT count(risk_alert.advisory_xact_lock(repeat('/', 250) || i, timeout => '5s'))
-FROM generate_series(1, 4000) i});
+FROM generate_series(1, 4000) i}, 60);
 	},
 
 	# If these branches committed, money would be made
