@@ -386,8 +386,8 @@ ra_part_committed(const char *gid, char **why)
 }
 
 /*
- * Whether it has, the name of its part, and how long it remembers; false: no answer.  Who has let us
- * wait is left alone for a while, since there may be many branches to ask about.
+ * Whether it has, the name of its part, and how long it remembers; false: no answer.  Who has let
+ * us wait is left alone for a while, since there may be many branches to ask about.
  */
 static bool
 ask_committed(const char *node, const char *param, char **answers)
@@ -404,7 +404,8 @@ ask_committed(const char *node, const char *param, char **answers)
 	}
 	if (ra_part_is_among(hanging, node))
 		return false;
-	if (ra_ask_node(node, COMMITTED_QUERY ", (" RA_PART_NAME_QUERY "), (" RA_PART_RETENTION_QUERY ")"
+	if (ra_ask_node(node,
+					COMMITTED_QUERY ", (" RA_PART_NAME_QUERY "), (" RA_PART_RETENTION_QUERY ")"
 					" WHERE NOT pg_catalog.pg_is_in_recovery()",
 					param, RA_RECOVERY_ASK_MS, answers, 3, &reason))
 		return true;
@@ -431,7 +432,8 @@ committed_here(const char *param)
 	PushActiveSnapshot(GetTransactionSnapshot());
 	if (SPI_execute_with_args(COMMITTED_QUERY, 1, &type, &value, NULL, true, 1) != SPI_OK_SELECT)
 		elog(ERROR, "could not read risk_alert.global_part");
-	committed = DatumGetBool(SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1, &isnull));
+	committed = DatumGetBool(SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1,
+										   &isnull));
 	PopActiveSnapshot();
 	SPI_finish();
 	return committed;
@@ -498,12 +500,15 @@ ra_part_prepared_at(const char *gid)
 
 	SPI_connect();
 	PushActiveSnapshot(GetTransactionSnapshot());
-	if (SPI_execute_with_args("SELECT pg_catalog.min(x.prepared) FROM pg_catalog.pg_prepared_xacts x"
-							  " WHERE x.database OPERATOR(pg_catalog.=) pg_catalog.current_database()"
+	if (SPI_execute_with_args("SELECT pg_catalog.min(x.prepared)"
+							  "  FROM pg_catalog.pg_prepared_xacts x"
+							  " WHERE x.database OPERATOR(pg_catalog.=)"
+							  "       pg_catalog.current_database()"
 							  "   AND pg_catalog.starts_with(x.gid, $1)",
 							  1, &type, &value, NULL, true, 0) != SPI_OK_SELECT)
 		elog(ERROR, "could not list prepared transactions");
-	prepared = DatumGetTimestampTz(SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1, &isnull));
+	prepared = DatumGetTimestampTz(SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1,
+												 &isnull));
 	PopActiveSnapshot();
 	SPI_finish();
 	return isnull ? 0 : prepared;

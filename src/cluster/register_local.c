@@ -262,7 +262,10 @@ row_there(const RaGid *gid)
 	return found;
 }
 
-/* Has this server been set back to a time before the transaction?  If perhaps: false, and *reason */
+/*
+ * Has this server been set back to a time before the transaction?  If it only may have been, the
+ * result is false, and *reason says so.
+ */
 static bool
 forgotten(const RaGid *gid, char **reason)
 {
@@ -278,9 +281,11 @@ forgotten(const RaGid *gid, char **reason)
 	SPI_connect();
 	plan = SPI_prepare("SELECT EXISTS (SELECT FROM risk_alert.global_epoch n"
 					   "                WHERE n.database OPERATOR(pg_catalog.=) $3 AND n.began_at_lsn OPERATOR(pg_catalog.>) e.began_at_lsn AND n.began_at_lsn OPERATOR(pg_catalog.<) $2)"
-					   "       OR e.began_at_lsn OPERATOR(pg_catalog.>) $2, $4 OPERATOR(pg_catalog.<=) e.removed_to,"
+					   "       OR e.began_at_lsn OPERATOR(pg_catalog.>) $2,"
+					   "       $4 OPERATOR(pg_catalog.<=) e.removed_to,"
 					   "       EXISTS (SELECT FROM risk_alert.global_epoch n"
-					   "                WHERE n.database OPERATOR(pg_catalog.=) $3 AND n.timeline OPERATOR(pg_catalog.>) e.timeline)"
+					   "                WHERE n.database OPERATOR(pg_catalog.=) $3"
+					   "                  AND n.timeline OPERATOR(pg_catalog.>) e.timeline)"
 					   "  FROM risk_alert.global_epoch e WHERE e.epoch OPERATOR(pg_catalog.=) $1 AND e.database OPERATOR(pg_catalog.=) $3",
 					   4, types);
 	if (plan == NULL ||
@@ -293,7 +298,8 @@ forgotten(const RaGid *gid, char **reason)
 		known = true;
 		lost = DatumGetBool(SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1, &isnull));
 		removed = DatumGetBool(SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 2, &isnull));
-		promoted = DatumGetBool(SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 3, &isnull));
+		promoted = DatumGetBool(SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 3,
+											  &isnull));
 	}
 	SPI_finish();
 	if (known && !lost && !removed)

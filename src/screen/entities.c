@@ -8,7 +8,7 @@
  * of the session, which we have to release whatever happens.
  *
  * The server has room for some thousand locks, which all sessions share.  A COPY with more entities
- * than that would fail, and others' statements with it.  So beyond a part of the room none is taken.
+ * than that would fail, and others' statements with it.  So a transaction takes only a part of it.
  */
 #include "postgres.h"
 
