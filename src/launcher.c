@@ -99,6 +99,8 @@ static bool unfinished = false;
 
 static bool slots_reported = false;
 
+RaLauncherDuty ra_launcher_duty = NULL;
+
 static void launcher_detach(int code, Datum arg);
 static void reap(void);
 static int	in_flight(void);
@@ -166,6 +168,7 @@ ra_launcher_main(Datum main_arg)
 		TimestampTz now;
 		int			chosen[RA_MAX_DATABASES];
 		int			nchosen = 0;
+		long		duty_ms;
 		int			i;
 
 		/*
@@ -207,11 +210,12 @@ ra_launcher_main(Datum main_arg)
 			known_at = now;
 			nchosen = match(now, existing, nexisting, chosen);
 		}
+		duty_ms = ra_launcher_duty(!unfinished);
 		for (i = 0; i < nchosen; i++)
 			start_worker(chosen[i], now);
 
 		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH,
-						 time_to_sleep(now),
+						 Min(time_to_sleep(now), duty_ms),
 						 ra_wait_event(&wait_event, "RiskAlertLauncher"));
 		ResetLatch(MyLatch);
 	}

@@ -31,6 +31,7 @@
 #include "cluster/part.h"
 #include "cluster/recovery.h"
 #include "cluster/register.h"
+#include "cluster/witness.h"
 #include "cluster/xact.h"
 #include "features/cache.h"
 #include "features/recent.h"
@@ -160,6 +161,7 @@ _PG_init(void)
 	ra_part_init();
 	ra_refused_written_hook = ra_attempts_apply;
 	ra_worker_duties = &cluster_duties;
+	ra_launcher_duty = ra_witness_judge;
 
 	/* pg_upgrade runs both servers: nothing may be processed meanwhile */
 	if (!IsBinaryUpgrade)

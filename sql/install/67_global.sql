@@ -136,6 +136,13 @@ CREATE FUNCTION risk_alert_internal._coordinator_alive(gid text) RETURNS bool
 COMMENT ON FUNCTION risk_alert_internal._coordinator_alive(text) IS 'internal: does the session of this node that coordinates the transaction still do so?';
 REVOKE ALL ON FUNCTION risk_alert_internal._coordinator_alive(text) FROM PUBLIC;
 
+CREATE FUNCTION risk_alert_internal._node_answers(name text) RETURNS bool
+    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+    AS 'MODULE_PATHNAME', 'ra_node_answers_fn';
+COMMENT ON FUNCTION risk_alert_internal._node_answers(text) IS 'internal: a server that may be a copy asks whether another one answers as the node of its name';
+REVOKE ALL ON FUNCTION risk_alert_internal._node_answers(text) FROM PUBLIC;
+
 CREATE FUNCTION risk_alert.global_outcome(gid text) RETURNS text
     LANGUAGE sql VOLATILE STRICT PARALLEL UNSAFE
     RETURN (SELECT o.outcome FROM risk_alert_internal._global_outcome(gid) o);

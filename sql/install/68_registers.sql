@@ -20,7 +20,7 @@ COMMENT ON COLUMN risk_alert.paxos_acceptor.accepted IS 'highest ballot that was
 COMMENT ON COLUMN risk_alert.paxos_acceptor.accepted_by IS 'whose ballot that is';
 COMMENT ON COLUMN risk_alert.paxos_acceptor.value IS 'what was accepted';
 COMMENT ON COLUMN risk_alert.paxos_acceptor.decided IS 'the outcome, if this node was told';
-COMMENT ON COLUMN risk_alert.paxos_acceptor.created_at IS 'when this node first heard of the transaction';
+COMMENT ON COLUMN risk_alert.paxos_acceptor.created_at IS 'when this node first heard of the transaction, or the one that it has the vote from';
 COMMENT ON COLUMN risk_alert.paxos_acceptor.changed_at IS 'when it last voted on it, or was told something';
 COMMENT ON CONSTRAINT paxos_acceptor_pkey ON risk_alert.paxos_acceptor IS 'one row per global transaction';
 COMMENT ON INDEX risk_alert.paxos_acceptor_pkey IS 'one row per global transaction';
@@ -143,7 +143,7 @@ CREATE FUNCTION risk_alert_internal._paxos_votes(after text, OUT votes jsonb, OU
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT jsonb_agg(to_jsonb(v)), CASE WHEN count(*) = 10000 THEN max(v.gid) END, risk_alert_internal._paxos_problem()
-      FROM (SELECT a.gid, a.promised, a.promised_by, a.accepted, a.accepted_by, a.value, a.decided
+      FROM (SELECT a.gid, a.promised, a.promised_by, a.accepted, a.accepted_by, a.value, a.decided, a.created_at
               FROM risk_alert.paxos_acceptor a WHERE a.gid > after ORDER BY a.gid LIMIT 10000) v
 $$;
 COMMENT ON FUNCTION risk_alert_internal._paxos_votes(text) IS 'internal: votes of this node on transactions whose names come after that one; next: there are more';
@@ -195,12 +195,13 @@ BEGIN
                     USING ERRCODE = 'object_not_in_prerequisite_state', DETAIL = part.problem,
                           HINT = 'Run risk_alert.paxos_admit() on both nodes.';
             END IF;
-            INSERT INTO risk_alert.paxos_acceptor AS a (gid, promised, promised_by, accepted, accepted_by, value, decided)
+            INSERT INTO risk_alert.paxos_acceptor AS a (gid, promised, promised_by, accepted, accepted_by, value, decided, created_at)
             SELECT v.gid, v.promised, v.promised_by, v.accepted,
                    CASE WHEN v.accepted < 0 THEN v.accepted_by ELSE GREATEST(v.accepted_by, -9223372036854775807) - 1 END,
-                   v.value, v.decided
+                   v.value, v.decided, COALESCE(v.created_at, clock_timestamp())
               FROM jsonb_to_recordset(part.votes) v (gid text, promised bigint, promised_by bigint,
-                                                     accepted bigint, accepted_by bigint, value text, decided text)
+                                                     accepted bigint, accepted_by bigint, value text, decided text,
+                                                     created_at timestamptz)
                 ON CONFLICT (gid) DO UPDATE
                    SET (promised, promised_by) =
                        (SELECT b.c, b.p FROM (VALUES (a.promised, a.promised_by), (EXCLUDED.promised, EXCLUDED.promised_by)) b (c, p)

@@ -16,6 +16,20 @@ CREATE INDEX global_part_prepared_at ON risk_alert.global_part (prepared_at);
 COMMENT ON INDEX risk_alert.global_part_prepared_at IS 'for those that are old enough to remove, and for the latest ones';
 REVOKE ALL ON risk_alert.global_part FROM PUBLIC;
 
+CREATE TABLE risk_alert.global_part_later (
+    gid          text COLLATE "C" NOT NULL,
+    participants text NOT NULL,
+    prepared_at  timestamptz NOT NULL
+);
+ALTER TABLE risk_alert.global_part_later REPLICA IDENTITY FULL;
+COMMENT ON TABLE risk_alert.global_part_later IS 'global transactions that others have joined after their branch here was prepared, whether they have committed or not; kept for risk_alert.decision_retention';
+COMMENT ON COLUMN risk_alert.global_part_later.gid IS 'name of the transaction';
+COMMENT ON COLUMN risk_alert.global_part_later.participants IS 'all that have a part of it, as in global_part';
+COMMENT ON COLUMN risk_alert.global_part_later.prepared_at IS 'when all of them were prepared';
+CREATE INDEX global_part_later_prepared_at ON risk_alert.global_part_later (prepared_at);
+COMMENT ON INDEX risk_alert.global_part_later_prepared_at IS 'for those that are old enough to remove, and for the latest ones';
+REVOKE ALL ON risk_alert.global_part_later FROM PUBLIC;
+
 CREATE TABLE risk_alert.global_comparison (
     node  text NOT NULL,
     since timestamptz,
@@ -24,8 +38,8 @@ CREATE TABLE risk_alert.global_comparison (
     CONSTRAINT global_comparison_pkey PRIMARY KEY (node)
 );
 COMMENT ON TABLE risk_alert.global_comparison IS 'nodes that this one still has to ask what it has lost, since it was promoted or restored';
-COMMENT ON COLUMN risk_alert.global_comparison.node IS 'which';
-COMMENT ON COLUMN risk_alert.global_comparison.since IS 'transactions from then on are to be compared; NULL: not yet again';
+COMMENT ON COLUMN risk_alert.global_comparison.node IS 'which; empty: the registers, which are asked last';
+COMMENT ON COLUMN risk_alert.global_comparison.since IS 'transactions from then on are to be compared; NULL: not yet again, or the registers have answered';
 COMMENT ON COLUMN risk_alert.global_comparison.again_since IS 'where the second comparison begins; NULL: this is the second';
 COMMENT ON COLUMN risk_alert.global_comparison.again_after IS 'it waits for the branches that the node has prepared until then';
 REVOKE ALL ON risk_alert.global_comparison FROM PUBLIC;
@@ -83,6 +97,25 @@ COMMENT ON FUNCTION risk_alert.settle_lost_part(text, text) IS
     'notes that somebody has made up for the lost part of a global transaction, and how; false: there is none that is not settled';
 REVOKE ALL ON FUNCTION risk_alert.settle_lost_part(text, text) FROM PUBLIC;
 
+-- Of several servers for one database, that with the node's name is asked: others may lead to standbys
+CREATE FUNCTION risk_alert_internal._other_databases() RETURNS SETOF text
+    LANGUAGE sql STABLE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT DISTINCT ON (t.node, t.dbname) s.srvname::text
+      FROM pg_foreign_server s JOIN pg_foreign_data_wrapper w ON w.oid = s.srvfdw
+     CROSS JOIN LATERAL (
+            SELECT COALESCE(max(o.option_value) FILTER (WHERE o.option_name = 'node_name'), s.srvname::text),
+                   COALESCE(max(o.option_value) FILTER (WHERE o.option_name = 'dbname'), current_database()::text)
+              FROM pg_options_to_table(s.srvoptions) o) t (node, dbname)
+     WHERE w.fdwname = 'risk_alert_node'
+       AND (t.node, t.dbname) <> (current_setting('risk_alert.node_name'), current_database()::text)
+     ORDER BY t.node, t.dbname, s.srvname <> t.node, s.srvname
+$$;
+COMMENT ON FUNCTION risk_alert_internal._other_databases() IS
+    'internal: one server for each other database that this one may have global transactions with';
+REVOKE ALL ON FUNCTION risk_alert_internal._other_databases() FROM PUBLIC;
+
 -- A timeline begins when a standby is promoted, or a server is restored to a point in time.  last_commit is
 -- the latest one that it has received then; NULL: not known any more, because it was restarted since.
 CREATE FUNCTION risk_alert_internal._note_promotion(run bigint, dboid oid, this bigint, last_commit timestamptz) RETURNS void
@@ -107,17 +140,10 @@ BEGIN
     IF previous IS NULL OR previous = this THEN
         RETURN;
     END IF;
-    -- Of several servers for one database, that with the node's name is asked: others may lead to standbys
     INSERT INTO risk_alert.global_comparison AS c (node, since, again_since, again_after)
-    SELECT DISTINCT ON (t.node, t.dbname) s.srvname, earliest, earliest, now() + preparing
-      FROM pg_foreign_server s JOIN pg_foreign_data_wrapper w ON w.oid = s.srvfdw
-     CROSS JOIN LATERAL (
-            SELECT COALESCE(max(o.option_value) FILTER (WHERE o.option_name = 'node_name'), s.srvname::text),
-                   COALESCE(max(o.option_value) FILTER (WHERE o.option_name = 'dbname'), current_database()::text)
-              FROM pg_options_to_table(s.srvoptions) o) t (node, dbname)
-     WHERE w.fdwname = 'risk_alert_node' AND s.srvname <> current_setting('risk_alert.node_name')
-       AND (t.node, t.dbname) <> (current_setting('risk_alert.node_name'), current_database()::text)
-     ORDER BY t.node, t.dbname, s.srvname <> t.node, s.srvname
+    SELECT DISTINCT n.node, earliest, earliest, now() + preparing
+      FROM risk_alert_internal._other_databases() s, LATERAL (VALUES (s), ('')) n (node)
+     WHERE n.node <> current_setting('risk_alert.node_name')
         ON CONFLICT (node) DO UPDATE
            SET since = LEAST(c.since, earliest), again_since = LEAST(c.again_since, c.since, earliest),
                again_after = EXCLUDED.again_after;
@@ -136,7 +162,10 @@ AS $$
            CASE WHEN count(*) = 10000 THEN max(f.at) END
       FROM (SELECT p.gid, p.xmin::text AS xid, p.prepared_at AS at
               FROM risk_alert.global_part p
-             WHERE p.prepared_at >= since AND part = ANY (string_to_array(p.participants, ','))
+             WHERE p.prepared_at >= since
+               AND (part = ANY (string_to_array(p.participants, ','))
+                    OR p.gid IN (SELECT l.gid FROM risk_alert.global_part_later l
+                                  WHERE l.prepared_at >= since AND part = ANY (string_to_array(l.participants, ','))))
              UNION ALL
             SELECT c.gid, NULL, c.decided_at
               FROM risk_alert.global_commit c

@@ -301,6 +301,10 @@ BEGIN
     ELSIF l.state = 'connected' THEN
         RETURN NEXT ROW('coordination', 'ok', node, 'this node has a session at the coordination service',
             pg_catalog.format('It is %s.', l.provider), NULL)::risk_alert_internal._finding;
+    ELSIF l.provider = 'local' AND pg_catalog.current_setting('risk_alert.passive')::bool THEN
+        RETURN NEXT ROW('coordination', 'error', node, 'another server is this node',
+            'Or it is not known yet whether one is. So this one takes no part in the cluster.',
+            'Give it a risk_alert.node_name of its own, and restart it.')::risk_alert_internal._finding;
     ELSIF l.provider <> 'local' THEN
         RETURN NEXT ROW('coordination', 'warning', node, 'the coordination service cannot be asked',
             pg_catalog.concat_ws(' ', pg_catalog.format('State: %s.', l.state), l.last_error),

@@ -21,11 +21,12 @@ BEGIN
                    r.n, date_trunc('second', r.first), date_trunc('second', r.last)),
             'SELECT * FROM risk_alert.lost_parts WHERE settled_at IS NULL -- make up for each, then call risk_alert.settle_lost_part(gid, note)')::risk_alert_internal._finding;
     END IF;
-    SELECT string_agg(c.node, ', ' ORDER BY c.node) AS nodes INTO r FROM risk_alert.global_comparison c;
+    SELECT string_agg(COALESCE(NULLIF(c.node, ''), 'the registers'), ', ' ORDER BY c.node = '', c.node) AS nodes INTO r
+      FROM risk_alert.global_comparison c;
     IF r.nodes IS NOT NULL THEN
         RETURN NEXT ROW('promotion', 'warning', node, 'it is not known yet what this node has lost of global transactions',
             format('This server was promoted or restored, and has not compared with %s yet.', r.nodes),
-            'SELECT n.node, c.* FROM risk_alert.global_comparison n, risk_alert.check_node(n.node) c -- a node that is gone for good: drop its server')::risk_alert_internal._finding;
+            'SELECT * FROM risk_alert.cluster_health WHERE level = ''error'' -- a node that is gone for good: drop its server')::risk_alert_internal._finding;
     END IF;
 
     IF NOT EXISTS (SELECT FROM risk_alert.global_part) AND NOT EXISTS (SELECT FROM risk_alert.global_commit)

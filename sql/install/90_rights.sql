@@ -97,7 +97,8 @@ DECLARE
      'global_outcome() _global_outcome()'],
     ['risk_alert_admin',
      'resolve(text,text) _resolve_branches() _local_outcome() _coordinator_alive()
-      _branch_fate() _hear_by_hand() settle_lost_part() _parts_with() _part_committed()'],
+      _branch_fate() _hear_by_hand() settle_lost_part() _parts_with() _part_committed()
+      _votes_to_commit() _parts_missing() _node_answers()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_monitor',
      'global_transactions decisions_by_hand lost_parts stat_recovery
       _gid() _global_unfinished() _recovery_status()'],

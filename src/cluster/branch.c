@@ -300,33 +300,31 @@ ra_branch_start(RaBranch *branch, const char *sql, int nparams, const char *cons
 	branch->unsure = branch->unsure || (writes && asked < 0);
 }
 
-/*
- * Those that will be prepared, too, have a name already, or have written.  With prepare => true others
- * may come later: this branch isn't told of them.
- */
+/* Those that will be prepared have a name already, or have written */
 char *
-ra_branch_prepare_command(const RaBranch *branch)
+ra_branch_parts(void)
 {
 	StringInfoData text;
 	RaBranch   *other;
-	const char *separator = RA_PART_COMMENT;
 
 	initStringInfo(&text);
-	appendStringInfo(&text, "PREPARE TRANSACTION '%s'", branch->gid);
 	if (TransactionIdIsValid(GetTopTransactionIdIfAny()))
-	{
-		appendStringInfo(&text, "%s%s", separator, ra_part_name());
-		separator = ",";
-	}
+		appendStringInfoString(&text, ra_part_name());
 	ra_foreach_branch(other)
 	{
 		/* no node has these in its name, and what it says must not end the comment */
 		if ((other->gid[0] == '\0' && !other->wrote) || strpbrk(other->part, ",\r\n"))
 			continue;
-		appendStringInfo(&text, "%s%s", separator, other->part);
-		separator = ",";
+		appendStringInfo(&text, "%s%s", text.len > 0 ? "," : "", other->part);
 	}
 	return text.data;
+}
+
+char *
+ra_branch_prepare_command(RaBranch *branch)
+{
+	branch->told = MemoryContextStrdup(TopTransactionContext, ra_branch_parts());
+	return psprintf("PREPARE TRANSACTION '%s'" RA_PART_COMMENT "%s", branch->gid, branch->told);
 }
 
 void

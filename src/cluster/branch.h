@@ -70,6 +70,7 @@ typedef struct RaBranch
 	PGresult   *failure;		/* the first one */
 
 	char		gid[200];		/* when it prepares */
+	char	   *told;			/* ra_branch_parts() at that time */
 	char	   *command;		/* made before the point of no return */
 } RaBranch;
 
@@ -106,7 +107,10 @@ extern int64 ra_branch_finish(RaBranch *branch);
 extern bool ra_branch_send(RaBranch *branch, const char *command);
 
 /* PREPARE TRANSACTION under its name, palloc'd.  It tells the node who else has a part: see part.h. */
-extern char *ra_branch_prepare_command(const RaBranch *branch);
+extern char *ra_branch_prepare_command(RaBranch *branch);
+
+/* Who has a part by now, as nodes are told; palloc'd */
+extern char *ra_branch_parts(void);
 
 /* Asks whether it has a transaction ID, and which; the answer comes while it is waited for */
 extern void ra_branch_ask(RaBranch *branch);

@@ -24,21 +24,9 @@
  * the server has been promoted, the broker ends that session and begins one as the node, as soon
  * as no other member has the name.
  *
- * So does that of a server whose data directory is not where it was (place.c).  If another member
- * has the name, and keeps it for longer than a dead one could, this server is a copy, and stays
- * passive until it has a name of its own.  Else it is the node, which has moved.
- *
- * If the primary of a promoted server keeps the name for that long, it either hangs and is about to
- * be ended, or it is well, and the promotion was meant to make a copy.  Only time tells which.  The
- * promoted server is a rival meanwhile: it becomes the node when the name has been free for longer
- * than a restart takes, and a copy when the name has been taken for longer than a failover takes.
- *
- * A server that comes back takes itself for the node, until it sees that a copy of it has become
- * the member.  Then it is the rival; or itself the copy, if the other one has been promoted.
+ * So does that of any server that is in doubt whether it is the node: see identity.c.
  */
 #include "postgres.h"
-
-#include <sys/stat.h>
 
 #include "access/xlog.h"
 #include "fmgr.h"
@@ -57,8 +45,10 @@
 #include "cluster/broker.h"
 #include "cluster/credentials.h"
 #include "cluster/decision.h"
+#include "cluster/decision_list.h"
 #include "cluster/fence.h"
 #include "cluster/globalstate.h"
+#include "cluster/identity.h"
 #include "cluster/locktable.h"
 #include "cluster/members.h"
 #include "cluster/place.h"
@@ -77,11 +67,6 @@
 
 #define MEMBER_INTERVAL_MS 1000
 
-/* In session timeouts; see the top of this file */
-#define SESSION_TIMEOUTS 2		/* a dead member is gone by then */
-#define RESTART_TIMEOUTS 6
-#define FAILOVER_TIMEOUTS 60
-
 /* as a client and a session need for a round trip of theirs; plus what the kernel adds */
 #define LINGER_US 30
 
@@ -96,12 +81,8 @@ typedef struct Request
 static const RaProviderOps *ops;
 static RaProvider *provider;
 static bool observing;			/* the session is not that of the node */
-static RaPlace place;
 static uint32 place_mark;		/* ra_place_mark() since we are the node */
 static RaPlace step_down_to = RA_PLACE_OURS;	/* else a copy of us is the member */
-static bool members_known;		/* while observing: */
-static bool name_taken;			/* another member has our name */
-static uint64 name_since;		/* ra_boottime() since when we have seen it taken, or free */
 static int	session_ms;			/* how long a silent session lasts, as the service has decided */
 static Request *leader_request;
 static bool leading;
@@ -118,11 +99,6 @@ static void broker_exit(int code, Datum arg);
 static void begin(void);
 static void end_observing(void);
 static bool may_be_node(void);
-static bool name_available(void);
-static bool name_unchanged_for(int timeouts);
-static void set_place(RaPlace to);
-static void be_node(void);
-static void step_down(void);
 static void open_provider(void);
 static void broker_fail(const char *message, const char *hint);
 static void set_state(RaBrokerState state, const char *detail);
@@ -169,6 +145,7 @@ static const RaProviderCallbacks callbacks = {
 	.stands = ra_decisions_stands,
 	.wake = ra_decisions_wake,
 	.left = ra_decisions_left,
+	.recalled = ra_decision_list_add,
 	.log = on_log,
 };
 
@@ -250,7 +227,11 @@ ra_broker_main(Datum main_arg)
 		if (ProcSignalBarrierPending)
 			ProcessProcSignalBarrier();
 		if (step_down_to != RA_PLACE_OURS)
-			step_down();
+		{
+			/* locks and leadership end with this process; the next one only observes */
+			ra_identity_give_way(step_down_to);
+			proc_exit(1);
+		}
 		if (observing && may_be_node())
 		{
 			end_observing();
@@ -265,6 +246,7 @@ ra_broker_main(Datum main_arg)
 		serve_queue();
 		serve_list();
 		ra_decisions_serve(ops, provider);
+		ra_decision_list_serve(ops, provider);
 		tell_member();
 		ops->process(provider);
 
@@ -328,102 +310,21 @@ broker_exit(int code, Datum arg)
 static void
 begin(void)
 {
-	place = ra_place_look();
-	observing = RecoveryInProgress() || place != RA_PLACE_OURS;
-	members_known = false;
-	name_taken = false;
-	name_since = ra_boottime();
-	ra_cluster->passive = observing;
+	observing = !ra_identity_begin();
 	open_provider();
-	if (!observing)
-		be_node();
-}
-
-static void
-be_node(void)
-{
-	ra_place_note(RA_PLACE_OURS);
+	if (observing)
+		return;
 	place_mark = ra_place_mark();
 	ask_for_leadership();
-}
-
-/* Locks and leadership end with this process; the next one finds the note, and only observes */
-static void
-step_down(void)
-{
-	set_place(step_down_to);
-	report(WARNING, psprintf("another server has become node \"%s\"", ra_node_name),
-		   "It is a copy or a former standby of this one, which takes no part in the cluster.",
-		   "Stop one of them, or give it a risk_alert.node_name of its own.");
-	proc_exit(1);
 }
 
 /* While observing: is it time to become the node? */
 static bool
 may_be_node(void)
 {
-	bool		recovering = RecoveryInProgress();
-	struct stat st;
-
-	if (recovering && place != RA_PLACE_STANDBY && stat(STANDBY_SIGNAL_FILE, &st) == 0)
-		set_place(RA_PLACE_STANDBY);
-	if (recovering || ra_cluster->state != RA_BROKER_CONNECTED)
-		name_since = ra_boottime();
-
-	/* also in recovery, so that it is right from the first moment after a promotion */
-	ra_cluster->passive = !name_available();
-	if (recovering)
-		return false;
-	if (!ra_cluster->passive)
-	{
-		set_place(RA_PLACE_OURS);
-		return true;
-	}
-	if (!name_taken || !name_unchanged_for(SESSION_TIMEOUTS))
-		return false;
-	if (place == RA_PLACE_STANDBY)
-	{
-		set_place(RA_PLACE_RIVAL);
-		report(WARNING,
-			   psprintf("this server was promoted, but another one is still node \"%s\"",
-						ra_node_name),
-			   "It takes no part in the cluster.",
-			   "Stop the other server, or give this one a risk_alert.node_name of its own.");
-	}
-	else if (place == RA_PLACE_MOVED ||
-			 (place == RA_PLACE_RIVAL && name_unchanged_for(FAILOVER_TIMEOUTS)))
-	{
-		set_place(RA_PLACE_COPY);
-		report(WARNING,
-			   psprintf("another server is node \"%s\", and this one a copy of it", ra_node_name),
-			   "It takes no part in the cluster.",
-			   "Give it a risk_alert.node_name of its own, and restart it.");
-	}
-	return false;
-}
-
-/* May this server have the node's name, once it is out of recovery? */
-static bool
-name_available(void)
-{
-	if (place == RA_PLACE_COPY || !members_known || name_taken)
-		return false;
-	return place != RA_PLACE_RIVAL || name_unchanged_for(RESTART_TIMEOUTS);
-}
-
-static bool
-name_unchanged_for(int timeouts)
-{
-	uint64		timeout = (uint64) Max(ra_session_timeout, session_ms) * 1000000;
-
-	return ra_boottime() - name_since > timeouts * timeout;
-}
-
-static void
-set_place(RaPlace to)
-{
-	place = to;
-	ra_place_note(to);
+	if (ra_cluster->state != RA_BROKER_CONNECTED)
+		ra_identity_unheard();
+	return ra_identity_may_be_node(session_ms);
 }
 
 /* The server was promoted, or has moved.  This session has no locks that could be lost. */
@@ -481,6 +382,7 @@ open_provider(void)
 	if (ra_lock_provider != RA_LOCK_PROVIDER_LOCAL)
 		ra_entries_visit(begin_anew, NULL);
 	ra_decisions_begin();
+	ra_decision_list_begin();
 
 	name = ra_cluster->zookeeper ? "zookeeper" : "redis";
 	memset(&config, 0, sizeof(config));
@@ -889,8 +791,7 @@ on_connected(void *arg, bool connected, const char *detail)
 {
 	bool		session = pg_atomic_read_u64(&ra_cluster->epoch) & 1;
 
-	/* who had the name before this may have lost it meanwhile */
-	name_since = ra_boottime();
+	ra_identity_unheard();
 	if (session)
 		set_state(connected ? RA_BROKER_CONNECTED : RA_BROKER_DISCONNECTED, detail);
 	else
@@ -1080,13 +981,8 @@ on_members(void *arg, const RaProviderMember *members, int n)
 		ra_cluster->passive = true;
 		SetLatch(MyLatch);
 	}
-	if (!members_known || taken != name_taken)
-	{
-		name_since = ra_boottime();
+	if (ra_identity_heard(taken))
 		SetLatch(MyLatch);		/* for may_be_node() */
-	}
-	members_known = true;
-	name_taken = taken;
 
 	LWLockAcquire(ra_cluster->lock, LW_EXCLUSIVE);
 	ra_cluster->nmembers = Min(n, RA_MAX_MEMBERS);

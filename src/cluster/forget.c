@@ -45,7 +45,6 @@
 #define OURS "starts_with(a.gid, 'ra:' || current_setting('risk_alert.cluster_name') || ':')"
 
 static void forget_all(RaRegisterKind kind, List *gids);
-static bool knows_participants(const RaGid *gid, List *nodes, List **judged);
 
 char *
 ra_prepared_there(const char *node, const char *beginning)
@@ -182,12 +181,8 @@ forget_all(RaRegisterKind kind, List *gids)
 			decider->forget(lfirst(lc));
 }
 
-/*
- * A transaction has branches only on nodes that its coordinator's database has servers for.  Does this
- * database have them, too?  *judged: answers so far, so that each coordinator is asked once.
- */
-static bool
-knows_participants(const RaGid *gid, List *nodes, List **judged)
+bool
+ra_knows_participants(const RaGid *gid, List *nodes, List **judged)
 {
 	typedef struct Coordinator
 	{
@@ -283,7 +278,7 @@ ra_forget_left(void)
 		RaGid	   *gid = palloc(sizeof(RaGid));
 
 		if (ra_gid_parse(name, strlen(name), gid) && !ra_has_branch(prepared, name) &&
-			knows_participants(gid, nodes, &judged))
+			ra_knows_participants(gid, nodes, &judged))
 			votes[nvotes++] = CStringGetTextDatum(name);
 	}
 
@@ -303,7 +298,7 @@ ra_forget_left(void)
 		char	   *reason;
 
 		if (prepared && ra_gid_parse(name, strlen(name), gid) && !ra_has_branch(prepared, name) &&
-			knows_participants(gid, nodes, &judged))
+			ra_knows_participants(gid, nodes, &judged))
 		{
 			decision = ra_register_zookeeper.read(name, RA_RECOVERY_ASK_MS, &reason);
 			if (decision == RA_DECISION_UNKNOWN)

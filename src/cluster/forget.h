@@ -9,6 +9,8 @@
 
 #include "nodes/pg_list.h"
 
+#include "core/gid.h"
+
 /*
  * The gids with that beginning that are prepared on a node, in one text (palloc'd); NULL: it
  * doesn't answer, or it is another one that has none of the branches, or a standby: that
@@ -24,6 +26,13 @@ extern char *ra_prepared_anywhere(List *nodes);
 
 /* Is a branch of the transaction among these gids? */
 extern bool ra_has_branch(const char *prepared, const char *gid);
+
+/*
+ * A transaction has branches only on nodes that its coordinator's database has servers for.  Are all
+ * of them among these (char *)?  *judged: answers so far, so that each coordinator is asked once; it
+ * points into gid.
+ */
+extern bool ra_knows_participants(const RaGid *gid, List *nodes, List **judged);
 
 /* Recovery finishes a branch for commit, in this transaction.  If we crash before that commits, the entry stays. */
 extern void ra_recovered_note(const char *gid);

@@ -57,6 +57,7 @@
 #include "cluster/global.h"
 #include "cluster/globalstate.h"
 #include "cluster/lock.h"
+#include "cluster/part.h"
 #include "cluster/register.h"
 #include "cluster/register_local.h"
 #include "compat.h"
@@ -101,6 +102,7 @@ static void begin_two_phases(const char *late);
 static void name_branch(RaBranch *branch);
 static int	writers_with(RaBranch **branches, int n, const char *late);
 static void prepare_branches(int64 deadline);
+static void tell_late_parts(int64 deadline);
 static void check_time(int64 deadline);
 static void decide(int64 deadline);
 static RaDecision propose_until(int64 deadline, char **reason);
@@ -459,6 +461,7 @@ two_phases(const char *late)
 			name_branch(branch);
 	}
 	prepare_branches(prepare_by);
+	tell_late_parts(prepare_by);
 
 	initStringInfo(&participants);
 	initStringInfo(&parts);
@@ -618,6 +621,29 @@ prepare_branches(int64 deadline)
 					 errhint("Nothing has been committed. Run the transaction again.")));
 	}
 	check_readers();
+}
+
+/* Branches that were prepared early learn who has joined since: see part.c */
+static void
+tell_late_parts(int64 deadline)
+{
+	const char *parts = ra_branch_parts();
+	List	   *told = NIL;
+	RaBranch   *branch;
+	ListCell   *lc;
+
+	ra_foreach_branch(branch)
+	{
+		if (branch->state != RA_BRANCH_PREPARED || strcmp(branch->told, parts) == 0)
+			continue;
+		told = lappend(told, branch);
+		if (!ra_branch_send(branch, psprintf(RA_PART_LATER "%s %s", name, parts)))
+			ra_branch_check(branch);
+	}
+	if (told != NIL)
+		wait_for_answers(deadline);
+	foreach(lc, told)
+		ra_branch_check(lfirst(lc));
 }
 
 static void

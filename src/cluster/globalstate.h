@@ -39,6 +39,10 @@ typedef struct RaRecovery
 	char		last_error[256];
 	int			last_errcode;	/* its code; 0: it has no values, see readers.h */
 
+	/* see witness.c: ra_boottime(), 0 for never */
+	uint64		witnesses_asked_at; /* when the latest round of questions has begun */
+	uint64		name_taken_at;	/* when another server has last answered as this node */
+
 	/* what sessions have found out about the acceptors of the Paxos register: ra_boottime() */
 	pg_atomic_uint64 majority_at;	/* a majority has answered then; 0: not when asked last */
 	pg_atomic_uint64 no_majority_since; /* 0: there was one when asked last */

@@ -17,7 +17,7 @@
  *	- The identifier is compared with what the live member of that name tells of itself, or with
  *	  option system_identifier.  So nothing is remembered that would have to be forgotten when a
  *	  node is moved to a new server.
- *	- A copy of the node has all three right.  It knows itself that it is passive (broker.c), and
+ *	- A copy of the node has all three right.  It knows itself that it is passive (identity.c), and
  *	  says so.  A standby is not passive, and can be read.
  *
  * Plain SQL has one way to fail with a text of ours: a cast.  The node's log shows it, too.

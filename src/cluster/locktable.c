@@ -18,8 +18,8 @@
 #include "cluster/broker.h"
 #include "cluster/decision.h"
 #include "cluster/fence.h"
+#include "cluster/identity.h"
 #include "cluster/locktable.h"
-#include "cluster/place.h"
 #include "guc.h"
 #include "extension.h"
 
@@ -88,7 +88,8 @@ ra_locktable_shmem_startup(void)
 		pg_atomic_init_u64(&ra_cluster->requests, 0);
 		pg_atomic_init_u64(&ra_cluster->losses, 0);
 		ra_cluster->zookeeper = ra_broker_serves_zookeeper();
-		ra_cluster->passive = ra_broker_needed() && ra_place_look() != RA_PLACE_OURS;
+		ra_cluster->has_broker = ra_broker_needed();
+		ra_cluster->passive = ra_identity_in_doubt();
 		ConditionVariableInit(&ra_cluster->list_changed);
 		ra_cluster->list_segment = DSM_HANDLE_INVALID;
 

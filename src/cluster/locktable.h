@@ -150,7 +150,15 @@ typedef struct RaCluster
 	LWLockPadded *partitions;
 
 	bool		zookeeper;		/* the broker's service is that; immutable */
-	bool		passive;		/* another server is the node, or may be; see broker.c */
+
+	/* see decision_list.c; under the lock */
+	TimestampTz commits_since;	/* the earliest time that was asked for */
+	uint64		commits_asked;	/* how often */
+	uint64		commits_listed; /* so many of these requests are answered */
+
+	bool		passive;		/* another server is the node, or may be; see identity.c */
+	bool		has_broker;
+	bool		asks_witnesses; /* for want of one; see witness.c */
 	pid_t		broker_pid;
 	Latch	   *volatile broker_latch;	/* NULL: none runs; read without a lock */
 	slock_t		queue_lock;

@@ -158,7 +158,7 @@ ra_members(RaMember **members, uint64 *version)
 		list = palloc0(sizeof(RaMember));
 		strlcpy(list->name, ra_node_name, NAMEDATALEN);
 		list->live = list->self = true;
-		list->leader = !RecoveryInProgress();
+		list->leader = !RecoveryInProgress() && !ra_passive();
 		list->last_seen = now;
 		*members = list;
 		return 1;

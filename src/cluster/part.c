@@ -13,6 +13,8 @@
  *	   coordinator that has writes of its own.  The note becomes visible with the part, hence says
  *	   that it has committed.  It also names the nodes that have a part, as the coordinator tells
  *	   them in a comment behind PREPARE TRANSACTION.  (An older version ignores a comment.)
+ *	   Where more have joined since, which prepare => true allows, it tells again before it
+ *	   decides, behind a statement that does nothing.  That goes to table global_part_later.
  *	2. a server that finds itself on another timeline than its previous run was promoted, or
  *	   restored.  It has every other node tell the transactions that have committed there and in
  *	   which it has a part itself, and lists those that it doesn't know in table global_lost.
@@ -20,6 +22,7 @@
  *	3. it does so once more, for transactions that were under way at the failover.  These have
  *	   prepared their other branches within commit_timeout, so it waits for that long, and then
  *	   until the other node has finished what it had prepared by then.
+ *	4. at last it looks for transactions of which no node has a part (lost_decisions.c).
  *
  * Nothing is listed that is still to be finished here.  A transaction that another node has
  * committed was prepared here before that node was asked.  So this node looks at what it has
@@ -35,9 +38,9 @@
  */
 #include "postgres.h"
 
+#include "access/genam.h"
 #include "access/htup_details.h"
 #include "access/table.h"
-#include "access/tableam.h"
 #include "access/xact.h"
 #include "access/xlog.h"
 #include "access/xlogrecovery.h"
@@ -48,6 +51,7 @@
 #include "nodes/parsenodes.h"
 #include "tcop/utility.h"
 #include "utils/builtins.h"
+#include "utils/fmgroids.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
@@ -66,7 +70,7 @@
 #include "guc.h"
 
 #define PART_COLUMNS 3
-#define COMPARE_TIMEOUT 10000	/* ms, for each node: it may have to read many notes */
+#define NOTE_PREPARED_AT 3		/* the number of that column */
 #define CLOCKS_APART 60			/* seconds, at most */
 #define EXPIRED_AT_ONCE 512
 #define HANGING_NS UINT64CONST(2000000000)
@@ -83,6 +87,8 @@ static void process_utility(PlannedStmt *pstmt, const char *query, bool read_onl
 							ProcessUtilityContext context, ParamListInfo params,
 							QueryEnvironment *env, DestReceiver *dest, QueryCompletion *qc);
 static void note_branch(const char *branch, const char *query);
+static void note_later(const char *told);
+static void write_note(const char *table, const char *gid, const char *participants);
 static char *participants_in(const char *query, const char *branch);
 static void begin_again(const char *node, const char *seconds_ago, bool *silent);
 static void compare_with(const char *node, const char *since, bool *silent);
@@ -107,6 +113,9 @@ process_utility(PlannedStmt *pstmt, const char *query, bool read_only_tree,
 	if (IsA(stmt, TransactionStmt) && stmt->kind == TRANS_STMT_PREPARE &&
 		IsTransactionBlock() && !IsAbortedTransactionBlockState())
 		note_branch(stmt->gid, query);
+	else if (IsA(stmt, VariableShowStmt) && context == PROCESS_UTILITY_TOPLEVEL &&
+			 strncmp(query, RA_PART_LATER, strlen(RA_PART_LATER)) == 0)
+		note_later(query + strlen(RA_PART_LATER));
 	if (prev_process_utility)
 		prev_process_utility(pstmt, query, read_only_tree, context, params, env, dest, qc);
 	else
@@ -130,17 +139,36 @@ note_branch(const char *branch, const char *query)
 		ra_part_note(name, participants_in(query, branch));
 }
 
+static void
+note_later(const char *told)
+{
+	size_t		len = strcspn(told, " ");
+	RaGid		gid;
+
+	if (told[len] != ' ' || !ra_gid_parse(told, len, &gid) || gid.branch != 0 ||
+		strcmp(gid.cluster, ra_cluster_name) != 0)
+		return;
+	write_note("global_part_later", pnstrdup(told, len), told + len + 1);
+	ForceSyncCommit();
+}
+
 char *
 ra_part_name(void)
 {
 	return psprintf("%s/%u", ra_node_name, MyDatabaseId);
 }
 
-/* As catalogs are written: the role needs no right to the table, and may be in READ ONLY mode */
 void
 ra_part_note(const char *gid, const char *participants)
 {
-	Oid			relid = ra_extension_relid("global_part");
+	write_note("global_part", gid, participants);
+}
+
+/* As catalogs are written: the role needs no right to the table, and may be in READ ONLY mode */
+static void
+write_note(const char *table, const char *gid, const char *participants)
+{
+	Oid			relid = ra_extension_relid(table);
 	Relation	rel;
 	Datum		values[PART_COLUMNS];
 	bool		nulls[PART_COLUMNS] = {false};
@@ -224,6 +252,8 @@ ra_part_compare(bool *silent)
 		char	   *node = SPI_getvalue(rows->vals[i], rows->tupdesc, 1);
 		char	   *since = SPI_getvalue(rows->vals[i], rows->tupdesc, 2);
 
+		if (node[0] == '\0')
+			continue;			/* the registers */
 		if (since != NULL)
 			compare_with(node, since, silent);
 		else
@@ -251,7 +281,7 @@ begin_again(const char *node, const char *seconds_ago, bool *silent)
 					 " WHERE x.database OPERATOR(pg_catalog.=) pg_catalog.current_database()"
 					 "   AND pg_catalog.age(pg_catalog.now(), x.prepared)"
 					 "       OPERATOR(pg_catalog.>=) $1::pg_catalog.interval",
-					 psprintf("%s seconds", seconds_ago), COMPARE_TIMEOUT, &branches, 1, &reason))
+					 psprintf("%s seconds", seconds_ago), RA_PART_ASK_MS, &branches, 1, &reason))
 	{
 		*silent = true;
 		return;
@@ -305,15 +335,11 @@ compare_with(const char *node, const char *since, bool *silent)
 		elog(ERROR, "could not compare with node \"%s\"", node);
 }
 
-/*
- * The two results of _parts_with() there; false: no answer that counts.  The greeting has checked
- * who is there, but lets standbys and servers without a name pass.  A database of a node that lacks
- * the extension has no parts.
- */
-static bool
-ask_for_parts(const char *node, const char *since, char **answers)
+/* The greeting has checked who is there, but lets standbys and servers without a name pass */
+bool
+ra_part_ask_installed(const char *node, bool *installed)
 {
-	char	   *installed;
+	char	   *answer;
 	char	   *reason;
 
 	if (!ra_ask_node(node, "SELECT EXISTS (SELECT FROM pg_catalog.pg_extension e"
@@ -321,15 +347,28 @@ ask_for_parts(const char *node, const char *since, char **answers)
 					 " WHERE NOT pg_catalog.pg_is_in_recovery()"
 					 "   AND pg_catalog.current_setting('risk_alert.node_name', true)"
 					 "       OPERATOR(pg_catalog.<>) ''",
-					 RA_EXTENSION, COMPARE_TIMEOUT, &installed, 1, &reason))
+					 RA_EXTENSION, RA_PART_ASK_MS, &answer, 1, &reason))
 		return false;
-	if (installed && strcmp(installed, "f") == 0)
+	*installed = answer == NULL || strcmp(answer, "f") != 0;
+	return true;
+}
+
+/* The two results of _parts_with() there; false: no answer that counts */
+static bool
+ask_for_parts(const char *node, const char *since, char **answers)
+{
+	bool		installed;
+	char	   *reason;
+
+	if (!ra_part_ask_installed(node, &installed))
+		return false;
+	if (!installed)
 		return true;
 	return ra_ask_node(node, "SELECT p.parts, p.next"
 					   "  FROM risk_alert_internal._parts_with(pg_catalog.split_part($1, ' ', 1),"
 					   "         pg_catalog.split_part($1, ' ', 2)::pg_catalog.timestamptz) p"
 					   " WHERE NOT pg_catalog.pg_is_in_recovery()",
-					   psprintf("%s %s", ra_part_name(), since), COMPARE_TIMEOUT, answers, 2,
+					   psprintf("%s %s", ra_part_name(), since), RA_PART_ASK_MS, answers, 2,
 					   &reason);
 }
 
@@ -439,30 +478,40 @@ committed_here(const char *param)
 	return committed;
 }
 
-/* The branch's own note says so, which nobody sees yet who goes by what is committed */
+/*
+ * The branch's own note says so, which nobody sees yet who goes by what is committed.  It was written
+ * a moment before the branch was prepared: the search goes back from there.
+ */
 List *
 ra_part_participants(const char *gid)
 {
+	TimestampTz prepared = ra_part_prepared_at(gid);
 	Relation	rel = table_open(ra_extension_relid("global_part"), AccessShareLock);
-	TupleTableSlot *slot = table_slot_create(rel, NULL);
+	Relation	index = index_open(ra_extension_relid("global_part_prepared_at"), AccessShareLock);
 	SnapshotData dirty;
-	TableScanDesc scan;
+	ScanKeyData key;
+	SysScanDesc scan;
+	HeapTuple	note;
 	List	   *names = NIL;
 	bool		isnull;
 
 	InitDirtySnapshot(dirty);
-	scan = table_beginscan_strat(rel, &dirty, 0, NULL, true, false);
-	while (names == NIL && table_scan_getnextslot(scan, ForwardScanDirection, slot))
+	ScanKeyInit(&key, NOTE_PREPARED_AT, BTLessEqualStrategyNumber, F_TIMESTAMPTZ_LE,
+				TimestampTzGetDatum(prepared + USECS_PER_SEC));
+	scan = systable_beginscan_ordered(rel, index, &dirty, 1, &key);
+	while (names == NIL && (note = systable_getnext_ordered(scan, BackwardScanDirection)) != NULL)
 	{
-		char	   *name = TextDatumGetCString(slot_getattr(slot, 1, &isnull));
+		TupleDesc	desc = RelationGetDescr(rel);
+		char	   *name = TextDatumGetCString(heap_getattr(note, 1, desc, &isnull));
 
 		CHECK_FOR_INTERRUPTS();
 		if (strcmp(name, gid) == 0)
-			(void) SplitGUCList(TextDatumGetCString(slot_getattr(slot, 2, &isnull)), ',', &names);
+			(void) SplitGUCList(TextDatumGetCString(heap_getattr(note, 2, desc, &isnull)), ',',
+								&names);
 		pfree(name);
 	}
-	table_endscan(scan);
-	ExecDropSingleTupleTableSlot(slot);
+	systable_endscan_ordered(scan);
+	index_close(index, AccessShareLock);
 	table_close(rel, AccessShareLock);
 	return names;
 }
@@ -514,7 +563,16 @@ ra_part_prepared_at(const char *gid)
 	return isnull ? 0 : prepared;
 }
 
+#define EXPIRED(table) \
+	" FROM risk_alert." table " p" \
+	" WHERE p.prepared_at < now() - current_setting('risk_alert.decision_retention')::interval"
+
 /* As long as other nodes are to be asked, the notes are needed */
+#define DELETE_EXPIRED(table) \
+	"DELETE FROM risk_alert." table " WHERE ctid = ANY (ARRAY(SELECT p.ctid" EXPIRED(table) \
+	"   AND NOT EXISTS (SELECT FROM risk_alert.global_comparison)" \
+	" ORDER BY p.prepared_at LIMIT " CppAsString2(EXPIRED_AT_ONCE) "))"
+
 bool
 ra_part_expire(void)
 {
@@ -522,14 +580,12 @@ ra_part_expire(void)
 
 	SPI_connect();
 	PushActiveSnapshot(GetTransactionSnapshot());
-	if (SPI_execute("DELETE FROM risk_alert.global_part WHERE ctid = ANY (ARRAY("
-					"  SELECT p.ctid FROM risk_alert.global_part p"
-					"   WHERE p.prepared_at < now() - current_setting('risk_alert.decision_retention')::interval"
-					"     AND NOT EXISTS (SELECT FROM risk_alert.global_comparison)"
-					"   ORDER BY p.prepared_at LIMIT " CppAsString2(EXPIRED_AT_ONCE) "))",
-					false, 0) != SPI_OK_DELETE)
+	if (SPI_execute(DELETE_EXPIRED("global_part"), false, 0) != SPI_OK_DELETE)
 		elog(ERROR, "could not delete from risk_alert.global_part");
 	removed = SPI_processed;
+	if (SPI_execute(DELETE_EXPIRED("global_part_later"), false, 0) != SPI_OK_DELETE)
+		elog(ERROR, "could not delete from risk_alert.global_part_later");
+	removed = Max(removed, SPI_processed);
 	PopActiveSnapshot();
 	SPI_finish();
 	return removed == EXPIRED_AT_ONCE;
@@ -539,8 +595,8 @@ bool
 ra_part_anything_to_do(void)
 {
 	if (SPI_execute("(SELECT FROM risk_alert.global_comparison LIMIT 1) UNION ALL"
-					" (SELECT FROM risk_alert.global_part p"
-					"   WHERE p.prepared_at < now() - current_setting('risk_alert.decision_retention')::interval LIMIT 1)",
+					" (SELECT" EXPIRED("global_part") " LIMIT 1) UNION ALL"
+					" (SELECT" EXPIRED("global_part_later") " LIMIT 1)",
 					true, 1) != SPI_OK_SELECT)
 		elog(ERROR, "could not look for parts of global transactions");
 	return SPI_processed > 0;

@@ -19,6 +19,12 @@ extern void ra_part_init(void);
  */
 #define RA_PART_COMMENT " -- "
 
+/* The same when more have joined later.  The transaction's name follows, a blank, and the names. */
+#define RA_PART_LATER "SHOW client_encoding -- "
+
+/* How long a node may take to answer after a promotion: it may have to read many notes */
+#define RA_PART_ASK_MS 10000
+
 /*
  * A part is named "node/OID of the database", as that database says itself.  The names of foreign
  * servers won't do: only the coordinator knows where they lead.
@@ -49,6 +55,9 @@ extern void ra_part_run_noted(void);
  * which takes its time.  Within a transaction.
  */
 extern int	ra_part_compare(bool *silent);
+
+/* Has that database of a node the extension, so that it may have parts?  False: no answer. */
+extern bool ra_part_ask_installed(const char *node, bool *installed);
 
 /*
  * Has any node committed its part of the transaction?  If that isn't known of one, *why says so;

@@ -5,7 +5,7 @@
  * Nothing in PostgreSQL tells a copy from its original: both have the same settings and the same
  * system identifier.  So a file in the data directory says where it is itself.  Backups and
  * snapshots have it, too, but at another place.  That alone may as well be a node that has moved;
- * whether the original is alive, the coordination service knows (broker.c).
+ * whether the original is alive, others know (identity.c).
  *
  * The file is not flushed: if it is lost, nothing is known, as before the first start.
  */

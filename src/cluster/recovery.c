@@ -14,13 +14,16 @@
  *	    that they hold up nobody but themselves.
  *	 2. Finish each, in a transaction of its own, as its register says (settle()).
  *	 3. Catch up with what was published while this node was no member (catchup.c).
- *	 4. After a promotion, ask the other nodes what this one has lost (part.c).
+ *	 4. After a promotion, ask the other nodes what this one has lost (part.c), and then the
+ *	    registers (lost_decisions.c).
  *	 5. Note which transactions of ours are finished: those whose coordinator has told so, and
  *	    now and then others, when the participants have no such branch.  Delete their
- *	    decision rows after decision_retention.  Tell other registers, when no node has a
- *	    branch any more, of transactions that were finished here, and of such that nobody else
- *	    has told them of (ra_forget_left()).
+ *	    decision rows after decision_retention (decision_rows.c).  Tell other registers, when no
+ *	    node has a branch any more, of transactions that were finished here, and of such that
+ *	    nobody else has told them of (ra_forget_left()).
  *	 6. Tell the other nodes what operators have decided here, and compare (byhand.c).
+ *
+ * A passive server has no rounds.  It may have to find out whether it is the node (witness.c).
  *
  * When to ask.  A branch that was prepared a moment ago is most likely none of our business.
  * Asking does no harm: register "local" says "in progress" as long as the coordinator's
@@ -47,7 +50,6 @@
 #include "storage/proc.h"
 #include "storage/procarray.h"
 #include "tcop/tcopprot.h"
-#include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/guc.h"
 #include "utils/memutils.h"
@@ -57,14 +59,17 @@
 #include "cluster/ask.h"
 #include "cluster/byhand.h"
 #include "cluster/catchup.h"
+#include "cluster/decision_rows.h"
 #include "cluster/forget.h"
 #include "cluster/globalstate.h"
 #include "cluster/locktable.h"
+#include "cluster/lost_decisions.h"
 #include "cluster/options.h"
 #include "cluster/part.h"
 #include "cluster/recovery.h"
 #include "cluster/register.h"
 #include "cluster/register_local.h"
+#include "cluster/witness.h"
 #include "compat.h"
 #include "core/gid.h"
 #include "guc.h"
@@ -73,14 +78,13 @@
 #include "process.h"
 
 #define GRACE 5000				/* ms after commit_timeout */
-#define GAPS_AFTER 5000			/* ms, see close_gaps() */
 #define MUTE_MS 1000			/* a register that takes so long to say nothing is not asked again in the round */
 #define IDLE_ROUNDS 12			/* then the worker ends */
 #define CATCH_UP_INTERVAL 500	/* ms between attempts */
 #define PORTION_PAUSE 20		/* ms, see in_portions() */
+#define WITNESS_PAUSE 50		/* ms between looks whether this server is the node by now */
 #define PORTIONS_MAX_MS 1000
 #define SWEEP_ROUNDS 12			/* between looks at what participants have */
-#define SWEPT_AT_ONCE 10000		/* decision rows */
 
 typedef struct Found
 {
@@ -110,6 +114,7 @@ static bool something_to_do(void);
 static bool recovery_attach(void);
 static void recovery_detach(int code, Datum arg);
 static void check_leave(void);
+static void witness_work(void *arg);
 static void in_portions(void (*work) (void *arg));
 static int	run_round(void);
 static int	list_branches(Found **found);
@@ -118,10 +123,6 @@ static bool is_mute(const RaGid *gid);
 static bool settle(const Found *found);
 static RaDecision find_decision(const Found *found, char **reason);
 static bool over(const Found *found, int64 age, char **reason);
-static void mark_done(void);
-static bool delete_expired(void);
-static int	sweep(void);
-static void close_gaps(void);
 static void run_safely(void (*work) (void *arg), void *arg);
 static void warn_of(const Found *oldest);
 static void note_error(const char *message, int errcode);
@@ -146,7 +147,7 @@ ra_recovery_tick(void)
 	}
 
 	/* where this run began is noted all the same: it can't be told later */
-	if (ra_cluster->passive)
+	if (ra_cluster->passive && !ra_witness_wanted())
 		return;
 	if (now >= looked_at &&
 		now < TimestampTzPlusMilliseconds(looked_at, ra_catch_up_wanted() ? Min(ra_recovery_interval, CATCH_UP_INTERVAL) : ra_recovery_interval))
@@ -163,7 +164,7 @@ ra_recovery_tick(void)
 		pfree(handle);
 		handle = NULL;
 	}
-	if (!ra_catch_up_due() && !something_to_do())
+	if (!ra_witness_wanted() && !ra_catch_up_due() && !something_to_do())
 		return;
 
 	memset(&worker, 0, sizeof(worker));
@@ -243,7 +244,16 @@ ra_recovery_main(Datum main_arg)
 	ra_process_settings("risk_alert recovery");
 	round_cxt = AllocSetContextCreate(TopMemoryContext, "risk_alert recovery round", ALLOCSET_DEFAULT_SIZES);
 
-	while (idle < IDLE_ROUNDS)
+	while (ra_witness_wanted())
+	{
+		check_leave();
+		run_safely(witness_work, NULL);
+		MemoryContextReset(round_cxt);
+		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, WITNESS_PAUSE,
+						 ra_wait_event(&wait_event, "RiskAlertRecovery"));
+		ResetLatch(MyLatch);
+	}
+	while (idle < IDLE_ROUNDS && !ra_cluster->passive)
 	{
 		check_leave();
 		idle = run_round() > 0 ? 0 : idle + 1;
@@ -331,6 +341,12 @@ typedef struct Round
 } Round;
 
 static void
+witness_work(void *arg)
+{
+	ra_witness_ask();
+}
+
+static void
 list_work(void *arg)
 {
 	Round	   *round = arg;
@@ -356,19 +372,19 @@ catch_up_work(void *arg)
 static void
 done_work(void *arg)
 {
-	mark_done();
+	ra_decision_rows_done();
 }
 
 static void
 gaps_work(void *arg)
 {
-	close_gaps();
+	ra_decision_rows_close_gaps();
 }
 
 static void
 delete_work(void *arg)
 {
-	*(bool *) arg = delete_expired();
+	*(bool *) arg = ra_decision_rows_expire();
 }
 
 static void
@@ -376,7 +392,7 @@ sweep_work(void *arg)
 {
 	Round	   *round = arg;
 
-	round->left += sweep();
+	round->left += ra_decision_rows_sweep();
 }
 
 static void
@@ -421,6 +437,8 @@ compare_work(void *arg)
 		return;
 	}
 	round->left += ra_part_compare(&silent);
+	if (!silent && ra_lost_decisions_step(&silent))
+		unfinished = true;
 	if (silent)
 		pause = SWEEP_ROUNDS;
 }
@@ -756,251 +774,6 @@ over(const Found *found, int64 age, char **reason)
 		note_silent(found->gid.coordinator);
 	}
 	return age >= 2 * (int64) ra_recovery_interval;
-}
-
-/* ---------------------------------------------------------------- decision rows */
-
-/* Rows of decisions, by what names them */
-typedef struct Decisions
-{
-	Datum	   *epochs;
-	Datum	   *numbers;
-	int			n;
-} Decisions;
-
-static void
-decisions_init(Decisions *d, int max)
-{
-	d->epochs = palloc(Max(max, 1) * sizeof(Datum));
-	d->numbers = palloc(Max(max, 1) * sizeof(Datum));
-	d->n = 0;
-}
-
-static void
-decisions_add(Decisions *d, int64 epoch, int64 number)
-{
-	d->epochs[d->n] = Int64GetDatum(epoch);
-	d->numbers[d->n++] = Int64GetDatum(number);
-}
-
-/* Thousands are a range or two: so their rows need not be written again, nor be looked for */
-static void
-mark_finished(const Decisions *d)
-{
-	Oid			types[2] = {INT8ARRAYOID, INT8ARRAYOID};
-	Datum		values[2];
-
-	if (d->n == 0)
-		return;
-	values[0] = PointerGetDatum(construct_array(d->epochs, d->n, INT8OID, sizeof(int64), FLOAT8PASSBYVAL, TYPALIGN_DOUBLE));
-	values[1] = PointerGetDatum(construct_array(d->numbers, d->n, INT8OID, sizeof(int64), FLOAT8PASSBYVAL, TYPALIGN_DOUBLE));
-	SPI_connect();
-	PushActiveSnapshot(GetTransactionSnapshot());
-	if (SPI_execute_with_args("WITH told AS ("
-							  "  SELECT d.epoch, pg_catalog.range_agg(pg_catalog.int8range(d.number, d.number, '[]')) AS numbers"
-							  "    FROM ROWS FROM (pg_catalog.unnest($1), pg_catalog.unnest($2)) AS d (epoch, number) GROUP BY d.epoch),"
-							  " noted AS ("
-							  "  INSERT INTO risk_alert.global_finished (epoch, numbers, finished_at)"
-							  "  SELECT t.epoch, t.numbers, pg_catalog.clock_timestamp() FROM told t)"
-							  " INSERT INTO risk_alert.global_over AS o (epoch, numbers) SELECT t.epoch, t.numbers FROM told t"
-							  "     ON CONFLICT (epoch) DO UPDATE SET numbers = o.numbers OPERATOR(pg_catalog.+) excluded.numbers",
-							  2, types, values, NULL, false, 0) != SPI_OK_INSERT)
-		elog(ERROR, "could not write risk_alert.global_finished");
-	PopActiveSnapshot();
-	SPI_finish();
-}
-
-/* Those that coordinators of this server have told of */
-static void
-mark_done(void)
-{
-	RaGlobalState *state = ra_global_state;
-	Decisions	done;
-	int			kept = 0;
-	int			i;
-
-	decisions_init(&done, RA_DONE_MAX);
-	LWLockAcquire(state->lock, LW_EXCLUSIVE);
-	for (i = 0; i < state->ndone; i++)
-	{
-		if (state->done[i].dboid == MyDatabaseId)
-			decisions_add(&done, state->epoch, (int64) state->done[i].number);
-		else
-			state->done[kept++] = state->done[i];
-	}
-	state->ndone = kept;
-	LWLockRelease(state->lock);
-	mark_finished(&done);
-}
-
-#define OLD_FINISHED \
-	" FROM risk_alert.global_finished x WHERE x.finished_at OPERATOR(pg_catalog.<)" \
-	"   (pg_catalog.now() OPERATOR(pg_catalog.-) pg_catalog.current_setting('risk_alert.decision_retention')::pg_catalog.interval)"
-
-/*
- * What was found to be finished in one round; and it is noted up to which number, before anybody can
- * miss them.  Is there more?
- */
-static bool
-delete_expired(void)
-{
-	bool		more;
-
-	SPI_connect();
-	PushActiveSnapshot(GetTransactionSnapshot());
-	if (SPI_execute("WITH old AS ("
-					"  DELETE FROM risk_alert.global_finished f WHERE f.ctid OPERATOR(pg_catalog.=) ANY (ARRAY("
-					"    SELECT x.ctid" OLD_FINISHED " ORDER BY x.finished_at LIMIT 1))"
-					"  RETURNING f.epoch, f.numbers),"
-					" gone AS ("
-					"  DELETE FROM risk_alert.global_commit c WHERE c.ctid OPERATOR(pg_catalog.=) ANY (ARRAY("
-					"    SELECT n.ctid FROM old o CROSS JOIN LATERAL pg_catalog.unnest(o.numbers) AS g (numbers)"
-					"     CROSS JOIN LATERAL (SELECT n.ctid FROM risk_alert.global_commit n"
-					"       WHERE n.epoch OPERATOR(pg_catalog.=) o.epoch AND n.number OPERATOR(pg_catalog.>=) pg_catalog.lower(g.numbers)"
-					"         AND n.number OPERATOR(pg_catalog.<) pg_catalog.upper(g.numbers) OFFSET 0) n))"
-					"  RETURNING c.epoch, c.number)"
-					" UPDATE risk_alert.global_epoch e SET removed_to = g.number"
-					"   FROM (SELECT epoch, pg_catalog.max(number) AS number FROM gone GROUP BY epoch) g"
-					"  WHERE g.epoch OPERATOR(pg_catalog.=) e.epoch AND g.number OPERATOR(pg_catalog.>) e.removed_to",
-					false, 0) != SPI_OK_UPDATE ||
-		SPI_execute("SELECT" OLD_FINISHED " LIMIT 1", false, 0) != SPI_OK_SELECT)
-		elog(ERROR, "could not delete from risk_alert.global_commit");
-	more = SPI_processed > 0;
-	PopActiveSnapshot();
-	SPI_finish();
-	return more;
-}
-
-/*
- * Others, left by crashes or unreachable participants: rows whose participants have no
- * branch any more.  They had prepared all when the row was written, so none can come
- * later.  A row that is younger than a round most likely has a coordinator that will tell.  How
- * many rows are left.
- */
-static int
-sweep(void)
-{
-	typedef struct Participant
-	{
-		char	   *node;
-		char	   *prepared;
-	} Participant;
-	List	   *participants = NIL;
-	Oid			types[1] = {FLOAT8OID};
-	Datum		values[1] = {Float8GetDatum(ra_recovery_interval / 1000.0)};
-	Decisions	finished;
-	uint64		left = 0;
-	uint64		n;
-	uint64		i;
-	SPITupleTable *rows;
-
-	SPI_connect();
-	PushActiveSnapshot(GetTransactionSnapshot());
-	if (SPI_execute_with_args("SELECT c.gid, c.participants, c.epoch, c.number"
-							  " FROM risk_alert_internal._global_unfinished c"
-							  " WHERE NOT (pg_catalog.now() OPERATOR(pg_catalog.-) c.decided_at OPERATOR(pg_catalog.>=) interval '0'"
-							  "            AND pg_catalog.now() OPERATOR(pg_catalog.-) c.decided_at OPERATOR(pg_catalog.<) pg_catalog.make_interval(secs => $1))"
-							  " LIMIT " CppAsString2(SWEPT_AT_ONCE), 1, types, values, NULL, true, 0) != SPI_OK_SELECT)
-		elog(ERROR, "could not read risk_alert.global_commit");
-	rows = SPI_tuptable;
-	n = SPI_processed;
-	decisions_init(&finished, (int) n);
-	for (i = 0; i < n; i++)
-	{
-		char	   *gid = SPI_getvalue(rows->vals[i], rows->tupdesc, 1);
-		char	   *names = SPI_getvalue(rows->vals[i], rows->tupdesc, 2);
-		char	   *branch = psprintf("%s:", gid);
-		bool		needed = false;
-		bool		isnull;
-		char	   *node;
-		char	   *rest;
-
-		for (node = strtok_r(names, ",", &rest); node && !needed; node = strtok_r(NULL, ",", &rest))
-		{
-			Participant *known = NULL;
-			ListCell   *lc;
-
-			foreach(lc, participants)
-			{
-				if (strcmp(((Participant *) lfirst(lc))->node, node) == 0)
-					known = lfirst(lc);
-			}
-			if (known == NULL)
-			{
-				known = palloc(sizeof(Participant));
-				known->node = node;
-				known->prepared = ra_prepared_there(node, psprintf("ra:%s:%s:", ra_cluster_name, ra_node_name));
-				participants = lappend(participants, known);
-			}
-			needed = known->prepared == NULL || strstr(known->prepared, branch) != NULL;
-		}
-		if (needed)
-			left++;
-		else
-			decisions_add(&finished, DatumGetInt64(SPI_getbinval(rows->vals[i], rows->tupdesc, 3, &isnull)),
-						  DatumGetInt64(SPI_getbinval(rows->vals[i], rows->tupdesc, 4, &isnull)));
-	}
-	mark_finished(&finished);
-	PopActiveSnapshot();
-	SPI_finish();
-	return (int) left;
-}
-
-/*
- * Numbers that never had a row here: transactions of other databases, other registers, and aborted ones have them.
- * None can come of earlier runs.  Of this one, a transaction may have its number and not yet its row; but
- * then it has its lock, too, a moment after the number: GAPS_AFTER later, for sure.  (If not, all that
- * happens is that its row is not looked after.)  The locks are looked at before the rows: who lets go of one has
- * committed, or never will.
- */
-static void
-close_gaps(void)
-{
-	static uint64 given_then = 0;	/* the latest number, at least GAPS_AFTER ago */
-	static uint64 given = 0;	/* at that time: */
-	static uint64 given_at = 0;
-	uint64		now = ra_boottime();
-	Oid			types[3] = {INT8OID, INT8OID, INT8MULTIRANGEOID};
-	Datum		values[3];
-	bool		isnull;
-
-	if (now - given_at >= GAPS_AFTER * UINT64CONST(1000000))
-	{
-		given_then = given;
-		given = pg_atomic_read_u64(&ra_global_state->number);
-		given_at = now;
-	}
-	SPI_connect();
-	PushActiveSnapshot(GetTransactionSnapshot());
-	values[0] = Int64GetDatum((int64) MyDatabaseId);
-	if (SPI_execute_with_args("SELECT COALESCE(pg_catalog.range_agg(pg_catalog.int8range(l.number, l.number, '[]')), '{}')"
-							  "  FROM (SELECT (l.classid::int8 OPERATOR(pg_catalog.<<) 32) OPERATOR(pg_catalog.|) l.objid::int8 AS number"
-							  "          FROM pg_catalog.pg_locks l WHERE l.locktype OPERATOR(pg_catalog.=) 'advisory' AND l.database::int8 OPERATOR(pg_catalog.=) $1"
-							  "           AND l.objsubid OPERATOR(pg_catalog.=) " CppAsString2(RA_GLOBAL_LOCK_CLASS) " AND l.mode OPERATOR(pg_catalog.=) 'ExclusiveLock') l",
-							  1, types, values, NULL, false, 0) != SPI_OK_SELECT)
-		elog(ERROR, "could not read pg_locks");
-	values[0] = Int64GetDatum((int64) ra_global_state->epoch);
-	values[1] = Int64GetDatum((int64) given_then);
-	values[2] = SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1, &isnull);
-	if (SPI_execute_with_args("WITH left_over AS MATERIALIZED ("
-							  "  SELECT u.epoch, pg_catalog.range_agg(pg_catalog.int8range(u.number, u.number, '[]')) AS numbers"
-							  "    FROM risk_alert_internal._global_unfinished u GROUP BY u.epoch)"
-							  " UPDATE risk_alert.global_over o SET numbers = x.numbers"
-							  "   FROM (SELECT o.epoch, o.numbers OPERATOR(pg_catalog.+)"
-							  "           (CASE WHEN o.epoch OPERATOR(pg_catalog.=) $1 THEN pg_catalog.int8multirange(pg_catalog.int8range(NULL, $2, '(]')) OPERATOR(pg_catalog.-) $3"
-							  "                 ELSE '{(,)}' END OPERATOR(pg_catalog.-) COALESCE(l.numbers, '{}')) AS numbers"
-							  "           FROM risk_alert.global_over o LEFT JOIN left_over l ON l.epoch OPERATOR(pg_catalog.=) o.epoch) x"
-							  "  WHERE x.epoch OPERATOR(pg_catalog.=) o.epoch AND x.numbers OPERATOR(pg_catalog.<>) o.numbers",
-							  3, types, values, NULL, false, 0) != SPI_OK_UPDATE)
-		elog(ERROR, "could not write risk_alert.global_over");
-
-	/* earlier runs of which no row is left */
-	if (SPI_execute_with_args("DELETE FROM risk_alert.global_over o WHERE o.epoch OPERATOR(pg_catalog.<>) $1"
-							  "   AND NOT EXISTS (SELECT FROM risk_alert.global_commit c WHERE c.epoch OPERATOR(pg_catalog.=) o.epoch)",
-							  1, types, values, NULL, false, 0) != SPI_OK_DELETE)
-		elog(ERROR, "could not delete from risk_alert.global_over");
-	PopActiveSnapshot();
-	SPI_finish();
 }
 
 /* To the log, once for each that comes to be the oldest: not everybody looks at views */

@@ -43,7 +43,7 @@
 #include <stdint.h>
 
 /* of this interface; the broker refuses a library of another one */
-#define RA_PROVIDER_API 8
+#define RA_PROVIDER_API 9
 
 /* longest key of a lock and longest name of a node, in bytes */
 #define RA_KEY_MAX 512
@@ -175,6 +175,13 @@ typedef struct RaProviderCallbacks
 	void		(*left) (void *arg, const char *name, int namelen);
 
 	/*
+	 * Answer to recall(): each name, and since when it has its value; then once name NULL, with an
+	 * error unless that was all.  Valid during the call
+	 */
+	void		(*recalled) (void *arg, const char *name, int namelen, int64_t since_ms,
+							 const char *error);
+
+	/*
 	 * For the server's log.  Never holds a secret.  The same trouble is told once, not at
 	 * each attempt.
 	 */
@@ -266,6 +273,12 @@ typedef struct RaProviderOps
 
 	/* Best effort; goes on by itself for a while */
 	void		(*sweep) (RaProvider *provider, const RaProviderSweep *sweep);
+
+	/*
+	 * The names that have got this value since then, in milliseconds since 1970 by the service's
+	 * clock, unless they are very long.  One at a time: not again before the last recalled().
+	 */
+	void		(*recall) (RaProvider *provider, const char *value, int64_t since_ms);
 } RaProviderOps;
 
 /* The one symbol that a provider's library exports */

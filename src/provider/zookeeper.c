@@ -588,6 +588,7 @@ session_over(RaProvider *p, const char *detail, bool access)
 	ra_zk_members_over(p);
 	ra_zk_queue_over(p);
 	ra_zk_decide_over(p);
+	ra_zk_recall_over(p);
 	if (announced)
 		p->cb.session_lost(p->arg, detail);
 	close_handle(p);

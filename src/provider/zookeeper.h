@@ -11,6 +11,7 @@
  * zookeeper_list.c		list()
  * zookeeper_decide.c	registers
  * zookeeper_forget.c	and their end
+ * zookeeper_recall.c	recall()
  * zookeeper_names.c	names of entries, who holds a lock: pure functions
  *
  * What lies in ZooKeeper, below /<cluster>, or below /<folder>/<cluster> if the list of hosts ends
@@ -276,6 +277,7 @@ typedef struct ZkProposals ZkProposals;
 typedef struct ZkForgotten ZkForgotten;
 typedef struct ZkClear ZkClear;
 typedef struct ZkSweep ZkSweep;
+typedef struct ZkRecall ZkRecall;
 
 struct RaProvider
 {
@@ -386,6 +388,7 @@ struct RaProvider
 	int64_t		forgotten_at;	/* when some were written down last */
 	ZkClear    *clear;			/* under way, or NULL */
 	ZkSweep    *sweep;			/* likewise */
+	ZkRecall   *recall;			/* likewise */
 
 	/* For tests: what was sent, and watches that fired */
 	struct
@@ -534,6 +537,11 @@ extern void ra_zk_forget_tick(RaProvider *p, int64_t now);
 extern int64_t ra_zk_forget_until(const RaProvider *p);
 extern void ra_zk_forget_over(RaProvider *p);
 extern void ra_zk_forget_free(RaProvider *p);
+
+/* zookeeper_recall.c */
+extern void ra_zk_recall(RaProvider *p, const char *value, int64_t since_ms);
+extern void ra_zk_recall_over(RaProvider *p);
+extern void ra_zk_recall_free(RaProvider *p);
 
 /* The provider, for zookeeper_module.c and tests */
 extern const RaProviderOps *ra_zookeeper_ops(void);

@@ -55,6 +55,7 @@ ra_zk_provider_free(RaProvider *p)
 	ra_zk_members_free(p);
 	ra_zk_list_free(p);
 	ra_zk_decide_free(p);
+	ra_zk_recall_free(p);
 	while ((event = ra_zk_pop(p)) != NULL)
 		free(event);			/* lines: handles take theirs with them */
 	if (p->eventfd >= 0)
@@ -243,6 +244,7 @@ static const RaProviderOps zookeeper_ops = {
 	.forget = ra_zk_forget,
 	.forget_left = ra_zk_forget_left,
 	.sweep = ra_zk_sweep,
+	.recall = ra_zk_recall,
 };
 
 const RaProviderOps *

@@ -467,6 +467,22 @@ on_left(void *arg, const char *name, int namelen)
 }
 
 static void
+on_recalled(void *arg, const char *name, int namelen, int64_t since_ms, const char *error)
+{
+	Node	   *node = arg;
+	size_t		len = strlen(node->recalled);
+
+	if (name == NULL)
+	{
+		node->recalls++;
+		node->recall_error = error;
+		return;
+	}
+	assert_in_range(since_ms / 1000, time(NULL) - 3600, time(NULL) + 3600);
+	snprintf(node->recalled + len, sizeof(node->recalled) - len, "%.*s ", namelen, name);
+}
+
+static void
 on_listed(void *arg, void *owner, const RaProviderEntry *entry, const char *error)
 {
 	Node	   *node = arg;
@@ -514,7 +530,8 @@ node_open_config(const RaProviderConfig *config)
 {
 	static const RaProviderCallbacks callbacks = {
 		on_session, on_connected, on_session_lost, on_lease, on_granted, on_refused, on_released,
-		on_lost, on_contended, on_members, on_listed, on_decided, on_stands, on_wake, on_left, on_log
+		on_lost, on_contended, on_members, on_listed, on_decided, on_stands, on_wake, on_left,
+		on_recalled, on_log
 	};
 	Node	   *node = calloc(1, sizeof(*node));
 	char		error[256] = "";

@@ -103,6 +103,9 @@ typedef struct Node
 	char		log[16384];		/* warnings, a line each, hint in parentheses */
 	int			warnings;
 	char		left[1024];		/* names, each with a blank */
+	char		recalled[1024];	/* the same */
+	int			recalls;		/* that have ended */
+	const char *recall_error;
 	atomic_int	woken;			/* calls of wake() */
 } Node;
 

@@ -900,6 +900,46 @@ together_too_late(void **state)
 	assert_int_equal(a->p->proposing, 0);
 }
 
+/* What recall() tells, or its error */
+static const char *
+recalled(Node *node, const char *value, int seconds_ago)
+{
+	int			before = node->recalls;
+
+	node->recalled[0] = '\0';
+	node->ops->recall(node->p, value, (time(NULL) - seconds_ago) * INT64_C(1000));
+	UNTIL(node->recalls > before);
+	return node->recall_error != NULL ? node->recall_error : node->recalled;
+}
+
+static void
+recall(void **state)
+{
+	Proxy	   *proxy = proxy_start(harness_port());
+	Node	   *a = open_through(proxy, "a");
+	Decision	decisions[2];
+
+	(void) state;
+	assert_string_equal(recalled(a, "commit", 600), "not connected");
+	UNTIL(ra_zk_ready(a->p));
+	assert_string_equal(recalled(a, "commit", 600), "");
+	decide(a, &decisions[0], "one/tx", "commit");
+	decide(a, &decisions[1], "other", "abort");
+	UNTIL(decisions[0].answers && decisions[1].answers);
+	assert_string_equal(recalled(a, "commit", 600), "one/tx ");
+	assert_string_equal(recalled(a, "abort", -600), "");
+
+	/* a part of them is not taken for all */
+	a->ops->recall(a->p, "commit", 0);
+	proxy_cut(proxy);
+	UNTIL(a->recalls == 5);
+	assert_non_null(a->recall_error);
+
+	/* it is closed in the middle of one */
+	UNTIL(ra_zk_ready(a->p));
+	a->ops->recall(a->p, "commit", 0);
+}
+
 int
 main(void)
 {
@@ -924,6 +964,7 @@ main(void)
 		TEST(session_expires),
 		TEST(server_crashes),
 		TEST(sweep),
+		TEST(recall),
 	};
 
 	zookeeper_setup();

@@ -133,7 +133,7 @@ is($standby->safe_psql('postgres', "SELECT risk_alert.global_outcome('$gid')"), 
 is(join(' ', map { $_->safe_psql('postgres', 'SELECT balance FROM account WHERE id = 30') } $node_a, $node_c),
 	'990 1010', 'as the other branch was');
 
-ok(wait_until($standby, 'SELECT (SELECT count(*) FROM risk_alert.lost_parts), array_agg(node) FROM risk_alert.global_comparison', '6|{node_a}'),
+ok(wait_until($standby, 'SELECT (SELECT count(*) FROM risk_alert.lost_parts), array_agg(node) FROM risk_alert.global_comparison WHERE node > $$$$', '6|{node_a}'),
 	'it is promoted, and finds the transactions that have lost their parts here');
 unlink $node_a->data_dir . '/risk_alert.stop';
 outcome($session);

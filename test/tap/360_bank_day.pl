@@ -1,10 +1,10 @@
 # A bank's day on three nodes.  Money moves between them, payments raise alerts, rules are
 # published, and lists change.  Meanwhile everything fails whose failure the product claims to
 # survive: processes, nodes, servers of ZooKeeper and their majority, the name server, an address,
-# a clock, a pooler, a primary server.  A copy of a node answers in its place, somebody takes more
-# locks than ZooKeeper bears, its counters wear out, postgres_fdw fails at a commit, and an operator
-# resolves a branch.  In the evening the books must be right.  At last a standby takes over that
-# lags, and what it has lost is booked back.
+# a clock, a pooler, a primary server.  Servers are restarted and switched over, a copy of a node
+# answers in its place, somebody takes more locks than ZooKeeper bears, its counters wear out,
+# postgres_fdw fails at a commit, and an operator resolves a branch.  In the evening the books must
+# be right.  At last a standby takes over that lags, and what it has lost is booked back.
 #
 # RISK_ALERT_DAY_MINUTES makes one day follow the other for so long (empty: 30 minutes).
 # RISK_ALERT_DAY_SERVICE=redis has the locks in Redis, which then fails in ZooKeeper's place, and the
@@ -267,6 +267,31 @@ sub copy_of
 	return;
 }
 
+sub attach_standby
+{
+	my $primary = up('node_b');
+
+	copy_of('node_b', $spare, has_streaming => 1);
+	$names->with(sub { $spare->start });
+	wait_until($primary, q{ALTER SYSTEM SET synchronous_standby_names = '*'}, 'ALTER SYSTEM');
+	wait_until($primary, 'SELECT pg_reload_conf()');
+	return;
+}
+
+# As Patroni does it: the primary of node_b is ended in this way, and its standby is promoted
+sub change_primary
+{
+	my ($end) = @_;
+	my $primary = up('node_b');
+
+	wait_until($primary, 'SELECT sync_state FROM pg_stat_replication', 'sync')
+	  or die 'the standby is not synchronous';
+	$end->($primary);
+	$spare->promote;
+	($server{node_b}, $spare) = ($spare, $primary);
+	return;
+}
+
 # Each returns what it has done, and how to undo that
 my @undo;
 my %fault = (
@@ -371,32 +396,34 @@ FROM generate_series(1, 4000) i}, 60);
 		set_clock($offset);
 		return ("$offset s", sub { set_clock(0) });
 	},
+	restart => sub {
+		my $name = any(@names);
+		up($name)->stop('fast');
+		return ($name, sub { up($name) });
+	},
 	standby => sub {
-		my $primary = up('node_b');
-
-		copy_of('node_b', $spare, has_streaming => 1);
-		$names->with(sub { $spare->start });
-		wait_until($primary, q{ALTER SYSTEM SET synchronous_standby_names = '*'}, 'ALTER SYSTEM');
-		wait_until($primary, 'SELECT pg_reload_conf()');
+		attach_standby();
 		return ('beside node_b', sub { });
 	},
+	switchover => sub {
+		change_primary(sub { $_[0]->stop('fast') });
+		attach_standby();
+		return ('to the standby', sub { });
+	},
 	promotion => sub {
-		my $primary = up('node_b');
-		wait_until($primary, 'SELECT sync_state FROM pg_stat_replication', 'sync')
-		  or die 'the standby is not synchronous';
-		kill_node($primary);
-		$spare->promote;
-		($server{node_b}, $spare) = ($spare, $primary);
+		change_primary(\&kill_node);
 		return ('of the standby', sub { });
 	});
 
-# In any order, but the standby comes before its promotion
+# In any order, but for those that take the standby
 sub faults
 {
 	my $other = $provider eq 'redis' ? 'ZooKeeper' : 'Redis';
 	my @faults = shuffle(grep { !/^$other/ } sort keys %fault);
-	my ($first, $second) = grep { $faults[$_] =~ /standby|promotion/ } 0 .. $#faults;
-	@faults[ $first, $second ] = ('standby', 'promotion');
+	my @ordered = ('standby', 'switchover', 'promotion');
+	my $pattern = join('|', @ordered);
+
+	@faults[ grep { $faults[$_] =~ /$pattern/ } 0 .. $#faults ] = @ordered;
 	return @faults;
 }
 
