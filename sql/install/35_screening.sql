@@ -105,7 +105,7 @@ REVOKE ALL ON FUNCTION risk_alert_internal._screened_entities(risk_alert.stream,
 
 CREATE FUNCTION risk_alert_internal._add_screen(
         stream_name text, score_column text, decision_column text, on_deny text, concurrency text,
-        time_limit interval, on_failure text, entities text[], ticket bigint)
+        time_limit interval, on_failure text, entities text[], skipped_column text, ticket bigint)
     RETURNS text
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -139,7 +139,8 @@ BEGIN
         || CASE WHEN concurrency <> 'committed' THEN 'concurrency=' || concurrency END
         || risk_alert_internal._screened_entities(s, entities)
         || ('timeout=' || pg_catalog.ceil(EXTRACT(epoch FROM time_limit) * 1000) || 'ms')
-        || CASE WHEN on_failure <> 'open' THEN 'on_failure=' || on_failure END;
+        || CASE WHEN on_failure <> 'open' THEN 'on_failure=' || on_failure END
+        || ('skipped_column=' || (pg_catalog.parse_ident(skipped_column))[1]);
     arguments := pg_catalog.array_remove(arguments, NULL);
     PERFORM risk_alert_internal._check_screen(s.relation, arguments);
     EXECUTE pg_catalog.format(
@@ -153,25 +154,25 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION
-    risk_alert_internal._add_screen(text, text, text, text, text, interval, text, text[], bigint) IS
-    'internal: see add_screen()';
+    risk_alert_internal._add_screen(text, text, text, text, text, interval, text, text[], text, bigint)
+    IS 'internal: see add_screen()';
 REVOKE ALL ON FUNCTION
-    risk_alert_internal._add_screen(text, text, text, text, text, interval, text, text[], bigint)
+    risk_alert_internal._add_screen(text, text, text, text, text, interval, text, text[], text, bigint)
     FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.add_screen(
         stream text, score_column text DEFAULT NULL, decision_column text DEFAULT NULL,
         on_deny text DEFAULT 'mark', concurrency text DEFAULT 'committed',
         timeout interval DEFAULT NULL, on_failure text DEFAULT 'open',
-        entities text[] DEFAULT NULL)
+        entities text[] DEFAULT NULL, skipped_column text DEFAULT NULL)
     RETURNS text
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN risk_alert_internal._add_screen(stream, score_column, decision_column, on_deny,
                                            concurrency, timeout, on_failure, entities,
-                                           risk_alert_internal._ticket());
-COMMENT ON FUNCTION risk_alert.add_screen(text, text, text, text, text, interval, text, text[]) IS
+                                           skipped_column, risk_alert_internal._ticket());
+COMMENT ON FUNCTION risk_alert.add_screen(text, text, text, text, text, interval, text, text[], text) IS
     'has rows of a stream scored before they are stored, by a trigger whose definition it returns';
-REVOKE ALL ON FUNCTION risk_alert.add_screen(text, text, text, text, text, interval, text, text[])
+REVOKE ALL ON FUNCTION risk_alert.add_screen(text, text, text, text, text, interval, text, text[], text)
     FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._drop_screen(stream_name text, ticket bigint) RETURNS void

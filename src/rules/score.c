@@ -111,6 +111,7 @@ ra_score_predicted(RaRuleSet *rs, RaScore *result)
 	result->nfired = result->nshadow = 0;
 	result->lead = -1;
 	result->nfailed = 0;
+	result->missed = NULL;
 	result->failed = -1;
 	result->severity = RA_SEVERITY_LOW;
 	result->candidates = NULL;
@@ -276,7 +277,10 @@ note_failed(const RaRuleSet *rs, RaScore *result, const RaFailure *failure)
 	const RaRule *rule = &rs->rules[result->rule];
 
 	result->nfailed++;
-	if (result->failed >= 0 || !has_effect(rule) || rule->points == 0)
+	if (!has_effect(rule) || rule->points == 0)
+		return;
+	result->missed = bms_add_member(result->missed, result->rule);
+	if (result->failed >= 0)
 		return;
 	result->failed = result->rule;
 	result->errcode = failure->sqlerrcode;

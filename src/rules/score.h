@@ -26,7 +26,8 @@ typedef struct RaScore
 	int			nshadow;		/* ... and at its end, backwards, others that fired */
 	int			lead;			/* the one with the most points, or -1 */
 	int			nfailed;		/* rules that failed */
-	int			failed;			/* the first of them that has a say, or -1 ... */
+	Bitmapset  *missed;			/* those of them that have a say */
+	int			failed;			/* the first of these, or -1 ... */
 	int			errcode;		/* ... and its error */
 	const char *error;
 

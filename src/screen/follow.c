@@ -172,6 +172,9 @@ new_arguments(bytea *old, int n, Change *change)
 			text = new_column(argument, change);
 		else if (strncmp(argument, RA_SCREEN_ENTITY, strlen(RA_SCREEN_ENTITY)) == 0)
 			text = new_entity(argument, change);
+		else if (strncmp(argument, RA_SCREEN_SKIPPED_COLUMN, strlen(RA_SCREEN_SKIPPED_COLUMN)) == 0)
+			text = psprintf(RA_SCREEN_SKIPPED_COLUMN "%s",
+							new_column(argument + strlen(RA_SCREEN_SKIPPED_COLUMN), change));
 		appendBinaryStringInfo(&new, text, strlen(text) + 1);
 		argument += strlen(argument) + 1;
 	}

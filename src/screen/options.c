@@ -58,7 +58,7 @@ static bool read_value(const Option *option, const char *value, int *result);
 static char *add_column(Relation rel, const char *name, const char *type);
 static char *full_name(Relation rel);
 static void check_column(Relation rel, AttrNumber attno, const char *remedy,
-						 const char *const *values, bool may_be_null);
+						 const char *const *values, const char *null_for);
 static void hold_values(void *arg);
 
 
@@ -77,6 +77,13 @@ ra_screen_options(Relation rel, int n, char **given, RaScreenOptions *found)
 	found->decision_attno = find_column(rel, given[1], "text");
 	for (int i = 2; i < n; i++)
 		read_option(rel, given[i], found);
+	if (found->skipped_attno != InvalidAttrNumber &&
+		(found->skipped_attno == found->score_attno ||
+		 found->skipped_attno == found->decision_attno))
+		ereport(ERROR,
+				(errcode(ERRCODE_DUPLICATE_COLUMN),
+				 errmsg("skipped_column must be another column than those of score and decision"),
+				 errhint("%s", add_column(rel, "risk_skipped", "text"))));
 	if (found->entities != NIL && found->concurrency == RA_CONCURRENCY_COMMITTED)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
@@ -132,6 +139,12 @@ read_option(Relation rel, const char *argument, RaScreenOptions *found)
 		return;
 	}
 
+	if (strncmp(argument, RA_SCREEN_SKIPPED_COLUMN, strlen(RA_SCREEN_SKIPPED_COLUMN)) == 0)
+	{
+		found->skipped_attno = find_column(rel, equals + 1, "text");
+		return;
+	}
+
 	for (int o = 0; equals != NULL && o < lengthof(options); o++)
 	{
 		const Option *option = &options[o];
@@ -145,7 +158,8 @@ read_option(Relation rel, const char *argument, RaScreenOptions *found)
 			(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 			 errmsg("risk_alert.screen() has no option \"%s\"", argument),
 			 errhint("There are on_deny=mark|skip|error, concurrency=committed|pending|serial, "
-					 "entity=card_id, timeout=50ms and on_failure=open|review|closed.")));
+					 "entity=card_id, timeout=50ms, on_failure=open|review|closed and "
+					 "skipped_column=risk_skipped.")));
 }
 
 /* Columns are written as in create_feature() */
@@ -215,6 +229,8 @@ ra_check_screen(PG_FUNCTION_ARGS)
 	static const char *const scores[] = {"0", "100", NULL};
 	static const char *const decisions[] = {"approve", "review", "deny", NULL};
 	Relation	rel = try_table_open(PG_GETARG_OID(0), AccessShareLock);
+	char		long_text[RA_SCREEN_SKIPPED_MAX + 1] = "";
+	const char *const skipped[] = {memset(long_text, 'x', RA_SCREEN_SKIPPED_MAX), NULL};
 	RaScreenOptions found;
 	int			n;
 	char	  **given = ra_texts(PG_GETARG_ARRAYTYPE_P(1), "an argument", &n);
@@ -224,31 +240,34 @@ ra_check_screen(PG_FUNCTION_ARGS)
 				(errcode(ERRCODE_UNDEFINED_TABLE),
 				 errmsg("relation with OID %u does not exist", PG_GETARG_OID(0))));
 	ra_screen_options(rel, n, given, &found);
-	check_column(rel, found.score_attno, add_column(rel, "risk_score", "int"), scores, true);
+	check_column(rel, found.score_attno, add_column(rel, "risk_score", "int"), scores,
+				 "cannot be scored");
 	check_column(rel, found.decision_attno, add_column(rel, "risk_decision", "text"), decisions,
-				 found.on_failure == RA_APPROVE);
+				 found.on_failure == RA_APPROVE ? "cannot be scored" : NULL);
+	check_column(rel, found.skipped_attno, add_column(rel, "risk_skipped", "text"), skipped,
+				 "are scored in full");
 	table_close(rel, NoLock);
 	PG_RETURN_VOID();
 }
 
-/* Can the column have these values, and NULL for rows that could not be scored? */
+/* Can the column have these values, and NULL for the rows that null_for tells of, if any? */
 static void
 check_column(Relation rel, AttrNumber attno, const char *remedy, const char *const *values,
-			 bool may_be_null)
+			 const char *null_for)
 {
-	Trial		trial = {rel, attno, values, may_be_null};
+	Trial		trial = {rel, attno, values, null_for != NULL};
 	Form_pg_attribute att;
 	char	   *failure = "It is generated from others.";
 
 	if (attno == InvalidAttrNumber)
 		return;
 	att = TupleDescAttr(RelationGetDescr(rel), attno - 1);
-	if (att->attnotnull && may_be_null)
+	if (att->attnotnull && null_for != NULL)
 		ereport(ERROR,
 				(errcode(ERRCODE_NOT_NULL_VIOLATION),
 				 errmsg("column \"%s\" of table \"%s\" must be able to be NULL",
 						NameStr(att->attname), RelationGetRelationName(rel)),
-				 errdetail("Rows that cannot be scored have NULL there."),
+				 errdetail("Rows that %s have NULL there.", null_for),
 				 errhint("ALTER TABLE %s ALTER COLUMN %s DROP NOT NULL", full_name(rel),
 						 quote_identifier(NameStr(att->attname)))));
 

@@ -24,6 +24,7 @@ typedef struct RaScreenOptions
 {
 	AttrNumber	score_attno;	/* 0: none */
 	AttrNumber	decision_attno;
+	AttrNumber	skipped_attno;
 	int			on_deny;		/* RaOnDeny */
 	int			concurrency;	/* RaConcurrency */
 	List	   *entities;		/* whose payments wait: lists of column names; NIL: all */
@@ -33,6 +34,10 @@ typedef struct RaScreenOptions
 
 /* How the option begins that chooses an entity; its columns follow */
 #define RA_SCREEN_ENTITY "entity="
+
+/* Likewise, with the name of the column that tells what was skipped */
+#define RA_SCREEN_SKIPPED_COLUMN "skipped_column="
+#define RA_SCREEN_SKIPPED_MAX 200	/* bytes of its value */
 
 /* ERROR if one is wrong.  found has memory in the current context. */
 extern void ra_screen_options(Relation rel, int n, char **given, RaScreenOptions *found);

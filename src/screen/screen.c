@@ -105,6 +105,7 @@ static void propose(Screen *screen);
 static void draft_alert(void *arg);
 static void write_reasons(void *arg);
 static HeapTuple mark(const Screen *screen);
+static char *skipped(const Screen *screen);
 static void set_column(const Screen *screen, AttrNumber attno, char *text, int *n, int *attnos,
 					   Datum *values, bool *nulls);
 
@@ -449,9 +450,9 @@ static HeapTuple
 mark(const Screen *screen)
 {
 	int			n = 0;
-	int			attnos[2];
-	Datum		values[2];
-	bool		nulls[2];
+	int			attnos[3];
+	Datum		values[3];
+	bool		nulls[3];
 
 	if (screen->options.score_attno != InvalidAttrNumber)
 		set_column(screen, screen->options.score_attno,
@@ -461,9 +462,37 @@ mark(const Screen *screen)
 		set_column(screen, screen->options.decision_attno,
 				   screen->scored || screen->decision != RA_APPROVE ?
 				   pstrdup(ra_decision_names[screen->decision]) : NULL, &n, attnos, values, nulls);
+	if (screen->options.skipped_attno != InvalidAttrNumber)
+		set_column(screen, screen->options.skipped_attno, skipped(screen), &n, attnos, values,
+				   nulls);
 	return n == 0 ? screen->tuple : heap_modify_tuple_by_cols(screen->tuple,
 															  RelationGetDescr(screen->rel), n,
 															  attnos, values, nulls);
+}
+
+/* Names only: an error's message may have values that the row's readers must not see */
+static char *
+skipped(const Screen *screen)
+{
+	StringInfoData text;
+
+	if (screen->failure == NULL)
+		return NULL;
+	if (!screen->scored)
+		return pstrdup("(all)");
+	initStringInfo(&text);
+	if (screen->unguarded)
+		appendStringInfoString(&text, "(waiting)");
+	for (int r = -1; (r = bms_next_member(screen->score.missed, r)) >= 0;)
+	{
+		const char *name = screen->rs->rules[r].expr.name;
+		bool		fits = text.len + strlen(name) + strlen(", , ...") <= RA_SCREEN_SKIPPED_MAX;
+
+		appendStringInfo(&text, "%s%s", text.len > 0 ? ", " : "", fits ? name : "...");
+		if (!fits)
+			break;
+	}
+	return text.data;
 }
 
 static void

@@ -52,6 +52,31 @@ DELETE FROM risk_alert.refused_event WHERE stream = 'sf_pay';
 DELETE FROM risk_alert.alert WHERE stream = 'sf_pay';
 DROP TABLE sf_pay;
 
+-- claim: the row tells what was skipped, whatever its writer has put there
+CREATE TABLE sf_told (id int PRIMARY KEY, amount int, parts int, at timestamptz DEFAULT now(), score int,
+    skipped text, narrow varchar(20), needed text NOT NULL DEFAULT '');
+SELECT risk_alert.watch('sf_told', event_time => 'at');
+SELECT risk_alert.create_rule('sf_told', 'parts', 'amount / parts > 100', points => 20);
+SELECT risk_alert.create_rule('sf_told', 'root', 'sqrt(amount) > 100', points => 20);
+SELECT risk_alert.create_rule('sf_told', 'tried', 'amount / parts > 1', points => 20, status => 'shadow');
+SELECT risk_alert.add_screen('sf_told', 'score', skipped_column => 'narrow');
+SELECT risk_alert.add_screen('sf_told', 'score', skipped_column => 'needed');
+SELECT risk_alert.add_screen('sf_told', 'score', skipped_column => 'score');
+SELECT risk_alert.add_screen('sf_told', 'score', skipped_column => 'skipped');
+SET client_min_messages = error;
+INSERT INTO sf_told (id, amount, parts, at, skipped)
+VALUES (1, 10, 1, now(), 'mine'), (2, 10, 0, now(), NULL), (3, -1, 0, now(), NULL), (4, 10, 1, NULL, NULL)
+RETURNING id, score, skipped;
+
+-- claim: its column can be renamed, but not dropped; and it takes many names
+ALTER TABLE sf_told RENAME skipped TO "Left out";
+ALTER TABLE sf_told DROP "Left out";
+SELECT count(risk_alert.create_rule('sf_told', repeat('r', 50) || g, 'ln(amount) > 99', points => 1)) FROM generate_series(1, 5) g;
+INSERT INTO sf_told (id, amount, parts) VALUES (5, 0, 1) RETURNING length("Left out"), right("Left out", 8);
+RESET client_min_messages;
+SELECT risk_alert.unwatch('sf_told');
+DROP TABLE sf_told;
+
 -- claim: a filter that fails for each row, since its texts have no collation in common, or its arrays no comparison
 CREATE TABLE sf_compared (id int PRIMARY KEY, card int, a text COLLATE "C", b text COLLATE "POSIX", c json[], d json[], at timestamptz DEFAULT now(), score int);
 CREATE INDEX ON sf_compared (card, at);
