@@ -554,7 +554,7 @@ sequence_ends(void **state)
 	char		key[32];
 	const char *program = getenv("ZK_SERVER");
 	char		path[80];
-	char		command[200];
+	char		command[1024];
 
 	(void) state;
 	neighbour("k", key, sizeof(key));
@@ -568,6 +568,10 @@ sequence_ends(void **state)
 
 	for (int i = 0; i < 12; i++)
 		locks[i] = lock_queue(nodes[i % 3], "k", i % 4 == 3 ? S : X, i + 2);
+
+	/* if the server has taken long to come back, they have rightly warned of that */
+	for (int i = 0; i < 3; i++)
+		nodes[i]->warnings = 0;
 	for (int i = 0; i < 12; i++)
 	{
 		UNTIL(locks[i]->granted);
