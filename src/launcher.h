@@ -12,8 +12,8 @@ extern void ra_launcher_register(void);
 
 /*
  * What else it looks after, in each round; the cluster registers here (risk_alert.c).  all_started:
- * each database that may have the extension has its slot.  Returns in how many milliseconds it wants
- * the next round.
+ * each database that may have the extension has its slot.  Returns in how many milliseconds it
+ * wants the next round.
  */
 typedef long (*RaLauncherDuty) (bool all_started);
 

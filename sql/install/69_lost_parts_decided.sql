@@ -27,17 +27,20 @@ COMMENT ON FUNCTION risk_alert_internal._votes_to_commit(timestamptz) IS
     'internal: a node that was promoted asks for which global transactions this one has voted commit; next: there are more, from then on';
 REVOKE ALL ON FUNCTION risk_alert_internal._votes_to_commit(timestamptz) FROM PUBLIC;
 
-CREATE FUNCTION risk_alert_internal._recall(decisions jsonb) RETURNS void
+CREATE FUNCTION risk_alert_internal._recall(decisions jsonb) RETURNS bool
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    INSERT INTO risk_alert.global_recalled (gid, decided_at)
-    SELECT d.key, d.value::timestamptz FROM jsonb_each_text(decisions) d
-     WHERE d.value::timestamptz <= (SELECT c.again_after + interval '1 minute' FROM risk_alert.global_comparison c WHERE c.node = '')
-        ON CONFLICT DO NOTHING
+    WITH told AS (
+        SELECT d.key AS gid, d.value::timestamptz AS at, d.value::timestamptz > c.again_after + interval '1 minute' AS late
+          FROM jsonb_each_text(decisions) d, risk_alert.global_comparison c WHERE c.node = ''),
+    kept AS (
+        INSERT INTO risk_alert.global_recalled (gid, decided_at)
+        SELECT t.gid, t.at FROM told t WHERE NOT t.late ON CONFLICT DO NOTHING)
+    SELECT EXISTS (SELECT FROM told t WHERE t.late)
 $$;
 COMMENT ON FUNCTION risk_alert_internal._recall(jsonb) IS
-    'internal: keeps the commits that a register has told of, but for those that came well after the promotion';
+    'internal: keeps the commits that a register has told of, but for those that came well after the promotion; true: there were such';
 REVOKE ALL ON FUNCTION risk_alert_internal._recall(jsonb) FROM PUBLIC;
 
 -- Sets are subtracted, as that costs the same whatever the planner believes of their sizes
@@ -53,6 +56,11 @@ DECLARE
     latest timestamptz := 'infinity';
     prepared text[];
 BEGIN
+    -- version 0.1, whose runs have no timeline, kept no notes
+    IF EXISTS (SELECT FROM risk_alert.global_epoch e WHERE e.timeline IS NULL) THEN
+        SELECT GREATEST(remembered, COALESCE(min(e.began_at), now()) + margin) INTO remembered
+          FROM risk_alert.global_epoch e WHERE e.timeline IS NOT NULL;
+    END IF;
     IF nearby THEN
         SELECT min(d.value::timestamptz) - margin, max(d.value::timestamptz) + margin INTO earliest, latest
           FROM jsonb_each_text(decisions) d;

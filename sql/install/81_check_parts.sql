@@ -26,7 +26,7 @@ BEGIN
     IF r.nodes IS NOT NULL THEN
         RETURN NEXT ROW('promotion', 'warning', node, 'it is not known yet what this node has lost of global transactions',
             format('This server was promoted or restored, and has not compared with %s yet.', r.nodes),
-            'SELECT * FROM risk_alert.cluster_health WHERE level = ''error'' -- a node that is gone for good: drop its server')::risk_alert_internal._finding;
+            'SELECT * FROM risk_alert.cluster_health WHERE level = ''error'' -- see stat_recovery, too; a node that is gone for good: drop its server')::risk_alert_internal._finding;
     END IF;
 
     IF NOT EXISTS (SELECT FROM risk_alert.global_part) AND NOT EXISTS (SELECT FROM risk_alert.global_commit)

@@ -25,6 +25,7 @@ typedef struct Question
 	const char *node;
 	const char *sql;
 	const char *param;
+	int			connect_ms;
 	int			timeout;
 	char	  **answers;
 	int			n;
@@ -49,7 +50,14 @@ bool
 ra_ask_node(const char *node, const char *sql, const char *param, int timeout,
 			char **answers, int n, char **reason)
 {
-	Question	question = {node, sql, param, timeout, answers, n};
+	return ra_ask_node_within(node, sql, param, -1, timeout, answers, n, reason);
+}
+
+bool
+ra_ask_node_within(const char *node, const char *sql, const char *param, int connect_ms,
+				   int timeout, char **answers, int n, char **reason)
+{
+	Question	question = {node, sql, param, connect_ms, timeout, answers, n};
 	ForeignServer *server = ra_node_server(node, true);
 	Oid			users[MAX_USERS];
 	int			nusers;
@@ -109,7 +117,7 @@ ask(Question *question)
 	int			i;
 
 	conn = ra_conn_begin(node);
-	(void) ra_conn_connect_all(&conn, 1, -1);
+	(void) ra_conn_connect_all(&conn, 1, question->connect_ms);
 	question->silent = ra_conn_silent(conn);
 	ra_conn_connected(conn);
 	ra_conn_send(conn, question->sql, 1, &question->param, false);

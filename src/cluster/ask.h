@@ -17,4 +17,8 @@
 extern bool ra_ask_node(const char *node, const char *sql, const char *param, int timeout,
 						char **answers, int n, char **reason);
 
+/* The same, but connecting may take connect_ms at most, whatever the server's options say */
+extern bool ra_ask_node_within(const char *node, const char *sql, const char *param, int connect_ms,
+							   int timeout, char **answers, int n, char **reason);
+
 #endif							/* RA_ASK_H */

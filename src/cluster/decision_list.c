@@ -31,6 +31,7 @@ static uint64 ticket = 0;		/* of recovery: the number of its request, 0 for none
 static FILE *list = NULL;		/* NULL: none is being made */
 static uint64 listing = 0;		/* it answers the requests up to this one */
 static uint64 retry_at = 0;		/* ra_boottime() */
+static const char *failure = NULL;	/* of the latest one; a constant text */
 
 bool
 ra_decision_list_ready(TimestampTz since)
@@ -86,11 +87,18 @@ ra_decision_list_begin(void)
 void
 ra_decision_list_serve(const RaProviderOps *ops, RaProvider *provider)
 {
+	static const char *logged = NULL;
 	TimestampTz since;
 
 	/* who asks in this very moment sets our latch after that */
-	if (list != NULL || *(volatile uint64 *) &ra_cluster->commits_asked == ra_cluster->commits_listed)
+	if (list != NULL ||
+		*(volatile uint64 *) &ra_cluster->commits_asked == ra_cluster->commits_listed)
 		return;
+	if (failure != NULL && failure != logged)
+		ereport(LOG,
+				(errmsg("risk_alert: could not list the commits in ZooKeeper: %s", failure),
+				 errdetail("Attempts go on.")));
+	logged = failure;
 	if (ops->recall == NULL || ra_cluster->state != RA_BROKER_CONNECTED || ra_boottime() < retry_at)
 		return;
 	LWLockAcquire(ra_cluster->lock, LW_SHARED);
@@ -125,7 +133,10 @@ ra_decision_list_add(void *arg, const char *name, int namelen, int64_t since_ms,
 	written = !ferror(list);
 	written = fclose(list) == 0 && written;
 	list = NULL;
-	if (error != NULL || !written || rename(NEW_FILE, LIST_FILE) != 0)
+	failure = error;
+	if (error == NULL && (!written || rename(NEW_FILE, LIST_FILE) != 0))
+		failure = "file \"" LIST_FILE "\" could not be written";
+	if (failure != NULL)
 	{
 		(void) unlink(NEW_FILE);
 		retry_at = ra_boottime() + RETRY_NS;

@@ -3,7 +3,7 @@
  *	  How the rows of register "local" go: a part of recovery.
  *
  * A row of global_commit is needed while a branch of its transaction is prepared anywhere, and for
- * decision_retention after that.  Which transactions are finished is kept as ranges of their numbers.
+ * decision_retention after that.  Transactions that are finished are kept as ranges of numbers.
  */
 #include "postgres.h"
 

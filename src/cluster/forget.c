@@ -182,7 +182,7 @@ forget_all(RaRegisterKind kind, List *gids)
 }
 
 bool
-ra_knows_participants(const RaGid *gid, List *nodes, List **judged)
+ra_knows_participants(const RaGid *gid, List *nodes, List **judged, char **silence)
 {
 	typedef struct Coordinator
 	{
@@ -227,6 +227,8 @@ ra_knows_participants(const RaGid *gid, List *nodes, List **judged)
 			c->known = c->known && found;
 		}
 	}
+	else if (silence != NULL && ra_node_server(gid->coordinator, true) != NULL)
+		*silence = reason;
 	return c->known;
 }
 
@@ -278,7 +280,7 @@ ra_forget_left(void)
 		RaGid	   *gid = palloc(sizeof(RaGid));
 
 		if (ra_gid_parse(name, strlen(name), gid) && !ra_has_branch(prepared, name) &&
-			ra_knows_participants(gid, nodes, &judged))
+			ra_knows_participants(gid, nodes, &judged, NULL))
 			votes[nvotes++] = CStringGetTextDatum(name);
 	}
 
@@ -298,7 +300,7 @@ ra_forget_left(void)
 		char	   *reason;
 
 		if (prepared && ra_gid_parse(name, strlen(name), gid) && !ra_has_branch(prepared, name) &&
-			ra_knows_participants(gid, nodes, &judged))
+			ra_knows_participants(gid, nodes, &judged, NULL))
 		{
 			decision = ra_register_zookeeper.read(name, RA_RECOVERY_ASK_MS, &reason);
 			if (decision == RA_DECISION_UNKNOWN)

@@ -28,11 +28,11 @@ extern char *ra_prepared_anywhere(List *nodes);
 extern bool ra_has_branch(const char *prepared, const char *gid);
 
 /*
- * A transaction has branches only on nodes that its coordinator's database has servers for.  Are all
- * of them among these (char *)?  *judged: answers so far, so that each coordinator is asked once; it
- * points into gid.
+ * A transaction has branches only on nodes that its coordinator's database has servers for.  Are
+ * all of them among these (char *)?  *judged: answers so far, so that each coordinator is asked
+ * once; it points into gid.  *silence, if wanted: why the coordinator does not answer.
  */
-extern bool ra_knows_participants(const RaGid *gid, List *nodes, List **judged);
+extern bool ra_knows_participants(const RaGid *gid, List *nodes, List **judged, char **silence);
 
 /* Recovery finishes a branch for commit, in this transaction.  If we crash before that commits, the entry stays. */
 extern void ra_recovered_note(const char *gid);

@@ -2,7 +2,7 @@
  * lost_decisions.c
  *	  After a promotion: commits in the registers of which no node has a part any more.
  *
- * Other nodes tell a promoted one of what it has lost, as far as they have their own parts (part.c).
+ * Other nodes tell a promoted one what it has lost, as far as they have their own parts (part.c).
  * If all participants have failed over, as when a site is lost, only the register knows that a
  * client was told "committed".  So when the nodes have been asked,
  *
@@ -57,6 +57,9 @@ typedef struct Recalled
 	int			n;
 } Recalled;
 
+/* Why a node has not answered in this step, or NULL */
+static char *silence;
+
 /* Runs a statement with a text as its parameter, or none */
 static void
 run(const char *sql, const char *param)
@@ -82,14 +85,19 @@ texts(const char *sql, const char *param)
 	return result;
 }
 
+static bool
+heard(const char *server, bool answered)
+{
+	silence = answered ? NULL : psprintf("node \"%s\": %s", server, silence);
+	return answered;
+}
+
 /* As ra_ask_node(); server NULL is this database */
 static bool
 ask(const char *server, const char *sql, const char *param, char **answers, int n)
 {
-	char	   *reason;
-
 	if (server != NULL)
-		return ra_ask_node(server, sql, param, RA_PART_ASK_MS, answers, n, &reason);
+		return heard(server, ra_ask_node(server, sql, param, RA_PART_ASK_MS, answers, n, &silence));
 	run(sql, param);
 	for (int i = 0; i < n; i++)
 		answers[i] = SPI_getvalue(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, i + 1);
@@ -109,7 +117,7 @@ databases(void)
 	{
 		bool		installed;
 
-		if (!ra_part_ask_installed(lfirst(lc), &installed))
+		if (!heard(lfirst(lc), ra_part_ask_installed(lfirst(lc), &installed, &silence)))
 			return NIL;
 		if (installed)
 			result = lappend(result, lfirst(lc));
@@ -117,20 +125,24 @@ databases(void)
 	return result;
 }
 
-/* Frees them, too */
-static void
+/* Frees them, too.  Were some of them too late to be of interest? */
+static bool
 recall(char *decisions)
 {
+	char	   *too_late;
+
 	if (decisions == NULL)
-		return;
-	run("SELECT risk_alert_internal._recall($1::pg_catalog.jsonb)", decisions);
+		return false;
+	(void) ask(NULL, "SELECT risk_alert_internal._recall($1::pg_catalog.jsonb)", decisions,
+			   &too_late, 1);
 	pfree(decisions);
+	return strcmp(too_late, "t") == 0;
 }
 
 static void
 recall_gathered(Recalled *recalled)
 {
-	recall(psprintf("{%s}", recalled->members.data));
+	(void) recall(psprintf("{%s}", recalled->members.data));
 	resetStringInfo(&recalled->members);
 	recalled->n = 0;
 }
@@ -162,7 +174,8 @@ fetch_commits(List *servers, char *since)
 		{
 			if (!ask(lfirst(lc), VOTES_QUERY, answers[1], answers, 2))
 				return false;
-			recall(answers[0]);
+			if (recall(answers[0]))
+				break;
 		}
 	}
 	if (ra_cluster->zookeeper)
@@ -190,10 +203,11 @@ strike_out(List *servers, const char *sql, char **decisions)
 	return true;
 }
 
-static void
+/* False: a coordinator does not answer */
+static bool
 list_as_lost(const char *decisions)
 {
-	List	   *names = texts("SELECT pg_catalog.jsonb_object_keys($1::pg_catalog.jsonb)", decisions);
+	List	   *names = texts("SELECT jsonb_object_keys($1::jsonb)", decisions);
 	List	   *nodes = ra_node_names();
 	List	   *judged = NIL;
 	ListCell   *lc;
@@ -204,11 +218,14 @@ list_as_lost(const char *decisions)
 		RaGid	   *gid = palloc(sizeof(RaGid));
 
 		if (ra_gid_parse(name, strlen(name), gid) && strcmp(gid->cluster, ra_cluster_name) == 0 &&
-			ra_knows_participants(gid, nodes, &judged))
+			ra_knows_participants(gid, nodes, &judged, &silence))
 			run("INSERT INTO risk_alert.global_lost (gid, nodes, xids, prepared_at)"
 				" SELECT r.gid, '{}', '{}', r.decided_at FROM risk_alert.global_recalled r"
 				"  WHERE r.gid = $1 ON CONFLICT DO NOTHING", name);
+		if (silence != NULL)
+			return heard(gid->coordinator, false);
 	}
+	return true;
 }
 
 /* Step 2, for the oldest ones; false: a node does not answer */
@@ -221,8 +238,8 @@ look_for_parts(List *servers)
 	if (!strike_out(servers, MISSING_QUERY("true"), &decisions) ||
 		!strike_out(servers, MISSING_QUERY("false"), &decisions))
 		return false;
-	if (decisions != NULL)
-		list_as_lost(decisions);
+	if (decisions != NULL && !list_as_lost(decisions))
+		return false;
 	run("DELETE FROM risk_alert.global_recalled"
 		" WHERE gid = ANY (ARRAY(SELECT o.gid FROM " OLDEST "))", NULL);
 	run("DELETE FROM risk_alert.global_comparison c"
@@ -231,7 +248,7 @@ look_for_parts(List *servers)
 }
 
 static bool
-step(bool *silent)
+step(void)
 {
 	char	   *since;
 	List	   *servers;
@@ -247,18 +264,20 @@ step(bool *silent)
 	if (since && ra_cluster->zookeeper && !ra_decision_list_ready(DatumGetTimestampTz(time)))
 		return false;
 	servers = databases();
-	*silent = servers == NIL || !(since ? fetch_commits(servers, since) : look_for_parts(servers));
-	return !*silent;
+	return servers != NIL && (since ? fetch_commits(servers, since) : look_for_parts(servers));
 }
 
 bool
-ra_lost_decisions_step(bool *silent)
+ra_lost_decisions_step(char **why)
 {
+	MemoryContext cxt = CurrentMemoryContext;
 	bool		more;
 
 	SPI_connect();
 	PushActiveSnapshot(GetTransactionSnapshot());
-	more = step(silent);
+	silence = NULL;
+	more = step();
+	*why = silence != NULL ? MemoryContextStrdup(cxt, silence) : NULL;
 	PopActiveSnapshot();
 	SPI_finish();
 	return more;

@@ -9,8 +9,8 @@
 
 /*
  * Takes the next step, if all nodes have been compared with.  Can another one follow at once?
- * *silent: a node did not answer, which takes its time.  Within a transaction.
+ * *why: a node did not answer, which takes its time; else NULL.  Within a transaction.
  */
-extern bool ra_lost_decisions_step(bool *silent);
+extern bool ra_lost_decisions_step(char **why);
 
 #endif							/* RA_LOST_DECISIONS_H */

@@ -45,6 +45,7 @@
 #include "access/xlog.h"
 #include "access/xlogrecovery.h"
 #include "catalog/indexing.h"
+#include "catalog/pg_authid_d.h"
 #include "catalog/pg_type.h"
 #include "executor/spi.h"
 #include "miscadmin.h"
@@ -71,6 +72,7 @@
 
 #define PART_COLUMNS 3
 #define NOTE_PREPARED_AT 3		/* the number of that column */
+#define TOLD_MAX (65 * RA_PART_NAME_SIZE)	/* of all branches, and the coordinator */
 #define CLOCKS_APART 60			/* seconds, at most */
 #define EXPIRED_AT_ONCE 512
 #define HANGING_NS UINT64CONST(2000000000)
@@ -88,13 +90,14 @@ static void process_utility(PlannedStmt *pstmt, const char *query, bool read_onl
 							QueryEnvironment *env, DestReceiver *dest, QueryCompletion *qc);
 static void note_branch(const char *branch, const char *query);
 static void note_later(const char *told);
+static char *text_of(const char *sql, const char *param);
 static void write_note(const char *table, const char *gid, const char *participants);
 static char *participants_in(const char *query, const char *branch);
 static void begin_again(const char *node, const char *seconds_ago, bool *silent);
 static void compare_with(const char *node, const char *since, bool *silent);
 static bool ask_for_parts(const char *node, const char *since, char **answers);
 static bool ask_committed(const char *node, const char *param, char **answers);
-static bool committed_here(const char *param);
+static char *noted_participants(const char *gid);
 
 void
 ra_part_init(void)
@@ -139,17 +142,46 @@ note_branch(const char *branch, const char *query)
 		ra_part_note(name, participants_in(query, branch));
 }
 
+/* Only of who could finish the branch, too */
 static void
 note_later(const char *told)
 {
 	size_t		len = strcspn(told, " ");
+	char	   *name = pnstrdup(told, len);
 	RaGid		gid;
 
 	if (told[len] != ' ' || !ra_gid_parse(told, len, &gid) || gid.branch != 0 ||
-		strcmp(gid.cluster, ra_cluster_name) != 0)
+		strcmp(gid.cluster, ra_cluster_name) != 0 ||
+		text_of("SELECT x.gid FROM pg_catalog.pg_prepared_xacts x"
+				" WHERE x.database OPERATOR(pg_catalog.=) pg_catalog.current_database()"
+				"   AND pg_catalog.starts_with(x.gid, pg_catalog.concat($1, ':'))"
+				"   AND pg_catalog.pg_has_role(x.owner, 'MEMBER')", name) == NULL)
 		return;
-	write_note("global_part_later", pnstrdup(told, len), told + len + 1);
+	told += len + 1;
+	write_note("global_part_later", name, pnstrdup(told, Min(strcspn(told, "\r\n"), TOLD_MAX)));
 	ForceSyncCommit();
+}
+
+/* The first value that a query with one parameter finds, or NULL */
+static char *
+text_of(const char *sql, const char *param)
+{
+	MemoryContext cxt = CurrentMemoryContext;
+	Oid			type = TEXTOID;
+	Datum		value = CStringGetTextDatum(param);
+	char	   *text = NULL;
+
+	SPI_connect();
+	PushActiveSnapshot(GetTransactionSnapshot());
+	if (SPI_execute_with_args(sql, 1, &type, &value, NULL, true, 1) != SPI_OK_SELECT)
+		elog(ERROR, "could not look for the parts of a global transaction");
+	if (SPI_processed > 0)
+		text = SPI_getvalue(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1);
+	if (text != NULL)
+		text = MemoryContextStrdup(cxt, text);
+	PopActiveSnapshot();
+	SPI_finish();
+	return text;
 }
 
 char *
@@ -337,17 +369,16 @@ compare_with(const char *node, const char *since, bool *silent)
 
 /* The greeting has checked who is there, but lets standbys and servers without a name pass */
 bool
-ra_part_ask_installed(const char *node, bool *installed)
+ra_part_ask_installed(const char *node, bool *installed, char **reason)
 {
 	char	   *answer;
-	char	   *reason;
 
 	if (!ra_ask_node(node, "SELECT EXISTS (SELECT FROM pg_catalog.pg_extension e"
 					 "  WHERE e.extname OPERATOR(pg_catalog.=) $1)"
 					 " WHERE NOT pg_catalog.pg_is_in_recovery()"
 					 "   AND pg_catalog.current_setting('risk_alert.node_name', true)"
 					 "       OPERATOR(pg_catalog.<>) ''",
-					 RA_EXTENSION, RA_PART_ASK_MS, &answer, 1, &reason))
+					 RA_EXTENSION, RA_PART_ASK_MS, &answer, 1, reason))
 		return false;
 	*installed = answer == NULL || strcmp(answer, "f") != 0;
 	return true;
@@ -360,7 +391,7 @@ ask_for_parts(const char *node, const char *since, char **answers)
 	bool		installed;
 	char	   *reason;
 
-	if (!ra_part_ask_installed(node, &installed))
+	if (!ra_part_ask_installed(node, &installed, &reason))
 		return false;
 	if (!installed)
 		return true;
@@ -390,7 +421,7 @@ ra_part_committed(const char *gid, char **why)
 	ListCell   *lc;
 
 	*why = NULL;
-	if (committed_here(param))
+	if (strcmp(text_of(COMMITTED_QUERY, param), "t") == 0)
 		return true;
 	foreach(lc, ra_node_names())
 	{
@@ -459,31 +490,32 @@ ask_committed(const char *node, const char *param, char **answers)
 	return false;
 }
 
-static bool
-committed_here(const char *param)
+List *
+ra_part_participants(const char *gid)
 {
-	Oid			type = TEXTOID;
-	Datum		value = CStringGetTextDatum(param);
-	bool		isnull;
-	bool		committed;
+	char	   *told = noted_participants(gid);
+	List	   *names = NIL;
+	Oid			userid;
+	int			sec;
+	char	   *later;
 
-	SPI_connect();
-	PushActiveSnapshot(GetTransactionSnapshot());
-	if (SPI_execute_with_args(COMMITTED_QUERY, 1, &type, &value, NULL, true, 1) != SPI_OK_SELECT)
-		elog(ERROR, "could not read risk_alert.global_part");
-	committed = DatumGetBool(SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1,
-										   &isnull));
-	PopActiveSnapshot();
-	SPI_finish();
-	return committed;
+	/* the caller has no right to the table */
+	GetUserIdAndSecContext(&userid, &sec);
+	SetUserIdAndSecContext(BOOTSTRAP_SUPERUSERID, sec | SECURITY_LOCAL_USERID_CHANGE);
+	later = text_of("SELECT l.participants FROM risk_alert.global_part_later l"
+					" WHERE l.gid OPERATOR(pg_catalog.=) $1", gid);
+	SetUserIdAndSecContext(userid, sec);
+	if (told != NULL)
+		(void) SplitGUCList(later != NULL ? later : told, ',', &names);
+	return names;
 }
 
 /*
- * The branch's own note says so, which nobody sees yet who goes by what is committed.  It was written
- * a moment before the branch was prepared: the search goes back from there.
+ * What the branch's own note says, which nobody sees yet who goes by what is committed.  It was
+ * written a moment before the branch was prepared: the search goes back from there.
  */
-List *
-ra_part_participants(const char *gid)
+static char *
+noted_participants(const char *gid)
 {
 	TimestampTz prepared = ra_part_prepared_at(gid);
 	Relation	rel = table_open(ra_extension_relid("global_part"), AccessShareLock);
@@ -492,22 +524,21 @@ ra_part_participants(const char *gid)
 	ScanKeyData key;
 	SysScanDesc scan;
 	HeapTuple	note;
-	List	   *names = NIL;
+	char	   *names = NULL;
 	bool		isnull;
 
 	InitDirtySnapshot(dirty);
 	ScanKeyInit(&key, NOTE_PREPARED_AT, BTLessEqualStrategyNumber, F_TIMESTAMPTZ_LE,
 				TimestampTzGetDatum(prepared + USECS_PER_SEC));
 	scan = systable_beginscan_ordered(rel, index, &dirty, 1, &key);
-	while (names == NIL && (note = systable_getnext_ordered(scan, BackwardScanDirection)) != NULL)
+	while (names == NULL && (note = systable_getnext_ordered(scan, BackwardScanDirection)) != NULL)
 	{
 		TupleDesc	desc = RelationGetDescr(rel);
 		char	   *name = TextDatumGetCString(heap_getattr(note, 1, desc, &isnull));
 
 		CHECK_FOR_INTERRUPTS();
 		if (strcmp(name, gid) == 0)
-			(void) SplitGUCList(TextDatumGetCString(heap_getattr(note, 2, desc, &isnull)), ',',
-								&names);
+			names = TextDatumGetCString(heap_getattr(note, 2, desc, &isnull));
 		pfree(name);
 	}
 	systable_endscan_ordered(scan);

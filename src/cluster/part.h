@@ -57,7 +57,7 @@ extern void ra_part_run_noted(void);
 extern int	ra_part_compare(bool *silent);
 
 /* Has that database of a node the extension, so that it may have parts?  False: no answer. */
-extern bool ra_part_ask_installed(const char *node, bool *installed);
+extern bool ra_part_ask_installed(const char *node, bool *installed, char **reason);
 
 /*
  * Has any node committed its part of the transaction?  If that isn't known of one, *why says so;

@@ -110,6 +110,8 @@ static uint32 mute = 0;			/* registers that didn't, by kind */
 static char mute_for[RA_GID_SIZE] = ""; /* which has cost one branch its time */
 
 static void recovery_sigterm(SIGNAL_ARGS);
+static bool may_start(TimestampTz now);
+static void start_recovery(void);
 static bool something_to_do(void);
 static bool recovery_attach(void);
 static void recovery_detach(int code, Datum arg);
@@ -132,40 +134,56 @@ static void note_error(const char *message, int errcode);
 void
 ra_recovery_tick(void)
 {
-	BackgroundWorker worker;
 	TimestampTz now;
-	pid_t		pid;
 
 	if (ra_node_name[0] == '\0' || RecoveryInProgress())
 		return;
 	now = GetCurrentTimestamp();
+
+	/* before anything is written: a copy may wait for the synchronous standby of its original */
+	if (ra_witness_wanted() && may_start(now) && ra_witness_any())
+		start_recovery();
+
+	/* also by a passive server: where this run began can't be told later */
 	if (!epoch_noted && (now < tried_at || now >= TimestampTzPlusMilliseconds(tried_at, 1000)))
 	{
 		tried_at = now;
 		ra_local_note_epoch();
 		epoch_noted = true;
 	}
+	if (!ra_cluster->passive && may_start(now) && (ra_catch_up_due() || something_to_do()))
+		start_recovery();
+}
 
-	/* where this run began is noted all the same: it can't be told later */
-	if (ra_cluster->passive && !ra_witness_wanted())
-		return;
-	if (now >= looked_at &&
-		now < TimestampTzPlusMilliseconds(looked_at, ra_catch_up_wanted() ? Min(ra_recovery_interval, CATCH_UP_INTERVAL) : ra_recovery_interval))
-		return;
+/* Is it time to look for work, and does no recovery run? */
+static bool
+may_start(TimestampTz now)
+{
+	int			interval = ra_recovery_interval;
+	BgwHandleStatus status;
+	pid_t		pid;
+
+	if (ra_catch_up_wanted())
+		interval = Min(interval, CATCH_UP_INTERVAL);
+	if (now >= looked_at && now < TimestampTzPlusMilliseconds(looked_at, interval))
+		return false;
 	looked_at = now;
-	if (handle)
-	{
-		BgwHandleStatus status = GetBackgroundWorkerPid(handle, &pid);
+	if (handle == NULL)
+		return true;
+	status = GetBackgroundWorkerPid(handle, &pid);
+	if (status == BGWH_STARTED && ra_catch_up_wanted())
+		ra_recovery_wake(pid);
+	if (status != BGWH_STOPPED)
+		return false;
+	pfree(handle);
+	handle = NULL;
+	return true;
+}
 
-		if (status == BGWH_STARTED && ra_catch_up_wanted())
-			ra_recovery_wake(pid);
-		if (status != BGWH_STOPPED)
-			return;
-		pfree(handle);
-		handle = NULL;
-	}
-	if (!ra_witness_wanted() && !ra_catch_up_due() && !something_to_do())
-		return;
+static void
+start_recovery(void)
+{
+	BackgroundWorker worker;
 
 	memset(&worker, 0, sizeof(worker));
 	worker.bgw_flags = BGWORKER_SHMEM_ACCESS | BGWORKER_BACKEND_DATABASE_CONNECTION;
@@ -249,6 +267,7 @@ ra_recovery_main(Datum main_arg)
 		check_leave();
 		run_safely(witness_work, NULL);
 		MemoryContextReset(round_cxt);
+		idle = IDLE_ROUNDS - 1;	/* it stays if it finds other work */
 		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, WITNESS_PAUSE,
 						 ra_wait_event(&wait_event, "RiskAlertRecovery"));
 		ResetLatch(MyLatch);
@@ -429,6 +448,7 @@ compare_work(void *arg)
 	static int	pause = 0;		/* rounds without asking, after a node was silent */
 	Round	   *round = arg;
 	bool		silent = false;
+	char	   *why = NULL;
 
 	if (pause > 0)
 	{
@@ -437,9 +457,11 @@ compare_work(void *arg)
 		return;
 	}
 	round->left += ra_part_compare(&silent);
-	if (!silent && ra_lost_decisions_step(&silent))
+	if (!silent && ra_lost_decisions_step(&why))
 		unfinished = true;
-	if (silent)
+	if (why != NULL)
+		note_error(psprintf("the registers can't be compared with: %s", why), 0);
+	if (silent || why != NULL)
 		pause = SWEEP_ROUNDS;
 }
 

@@ -10,6 +10,9 @@
 /* For recovery: are they to be asked? */
 extern bool ra_witness_wanted(void);
 
+/* Does this database know any?  If not, it has done its part.  Outside of a transaction. */
+extern bool ra_witness_any(void);
+
 /* Asks them, unless it has just done so.  Within a transaction. */
 extern void ra_witness_ask(void);
 

@@ -176,7 +176,7 @@ typedef struct RaProviderCallbacks
 
 	/*
 	 * Answer to recall(): each name, and since when it has its value; then once name NULL, with an
-	 * error unless that was all.  Valid during the call
+	 * error, a constant text, unless that was all.  A name is valid during the call
 	 */
 	void		(*recalled) (void *arg, const char *name, int namelen, int64_t since_ms,
 							 const char *error);

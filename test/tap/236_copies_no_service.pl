@@ -66,25 +66,40 @@ is(error_of($node_a, $transfer), '', '  the node goes on');
 is(balances(1), '990 1010 1000', '  with the money');
 $copy->stop;
 
-# It has no address for itself, and others ask for it as a role that is no superuser
+# It has no address for itself, asks as a role that is no superuser, and can't commit anything
 $node_b->safe_psql('postgres', 'DROP SERVER node_b CASCADE;'
 	  . join(';', map { "DROP USER MAPPING FOR CURRENT_USER SERVER $_" } 'node_a', 'node_c'));
 $node_b->backup('bare');
-$copy = from_backup('bare', 'bare', $quick);
+$copy = from_backup('bare', 'bare', $quick . "synchronous_standby_names = 'away'\n");
 $copy->start;
 ok(wait_for_logged($copy, 'another server is node "node_b", and this one a copy of it', 1),
 	'a copy that has no address of the node hears of it from the others');
 $node_b->stop;
+$copy->append_conf('postgresql.conf', "synchronous_standby_names = ''\n");
 $copy->restart;
-wait_until($copy, 'SELECT count(DISTINCT epoch) > 2 FROM risk_alert.global_epoch');
+wait_until($copy, 'SELECT max(began_at) > pg_postmaster_start_time() FROM risk_alert.global_epoch');
 is($copy->safe_psql('postgres', $passive), 'on', '  it stays passive while the node is down');
 $copy->append_conf('postgresql.conf', "risk_alert.node_name = 'node_d'\n");
 $copy->restart;
 is($copy->safe_psql('postgres', $passive), 'off', '  until it has a name of its own');
 $copy->stop;
 
-# It does not wait for session_timeout
-my $moved = from_backup('moved', 'plain', '');
+# It does not wait for session_timeout, and minds no node of its name in another cluster
+my $stranger = new_node('stranger',
+	conf => "risk_alert.node_name = 'node_b'\nrisk_alert.cluster_name = 'other'\n");
+my $foreign = sprintf(q{
+CREATE SERVER %%s FOREIGN DATA WRAPPER risk_alert_node
+	OPTIONS (host '%s', port '%s', dbname 'postgres', cluster_name 'other', node_name 'node_b');
+CREATE USER MAPPING FOR CURRENT_USER SERVER %%s}, $stranger->host, $stranger->port);
+$stranger->safe_psql('postgres', sprintf($foreign, 'node_b', 'node_b'));
+$node_b->start;
+$node_b->safe_psql('apart', sprintf($foreign, 'abroad', 'abroad'));
+$node_b->safe_psql('postgres', sprintf(q{
+CREATE SERVER node_b FOREIGN DATA WRAPPER risk_alert_node OPTIONS (host '%s', port '%s');
+CREATE USER MAPPING FOR PUBLIC SERVER node_b}, $node_b->host, $node_b->port));
+$node_b->backup('last');
+$node_b->stop;
+my $moved = from_backup('moved', 'last', '');
 $moved->start;
 ok(wait_until($moved, $passive, 'off'), 'a node that has moved is the node again');
 lead($_, $moved) foreach $node_a, $node_c, $moved;
@@ -102,5 +117,5 @@ is($standby->safe_psql('postgres', $passive), 'on', '  and is passive');
 $moved->stop;
 ok(wait_until($standby, $passive, 'off'), '  until that stays away');
 
-$_->stop foreach $standby, $node_a, $node_c;
+$_->stop foreach $standby, $stranger, $node_a, $node_c;
 done_testing();

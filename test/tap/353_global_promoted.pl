@@ -19,13 +19,16 @@ $node_a->backup('base');
 $standby->init_from_backup($node_a, 'base', has_streaming => 1);
 $standby->start;
 
-# Two transactions.  One is never decided.  The other one waits for a lock before it is.
+# Two transactions.  One is never decided.  The other one waits for a lock before it is, and
+# node_b joins it when node_c is prepared already.
 my ($undecided, $decided, $blocker) = map { session($node_a) } 1 .. 3;
 commit_until($undecided, 'decide', on('node_b', take(1)), on('node_c', give(1)));
 answer($blocker, 'BEGIN; LOCK risk_alert.global_commit IN SHARE MODE');
 begin($decided, join(';', q{SET risk_alert.debug_stop_at = 'commit 2'},
-	'BEGIN', on('node_b', take(2)), on('node_c', give(2)), 'COMMIT'));
-wait_until($node_c, 'SELECT count(*) FROM pg_prepared_xacts', 2);
+	'BEGIN', take(2), on('node_b', 'SELECT'),
+	sprintf(q{SELECT risk_alert.global_execute_all('{node_c}', ARRAY['%s'], prepare => true)}, give(2)),
+	on('node_b', take(2)), 'COMMIT'));
+wait_until($node_c, 'SELECT count(*) FROM risk_alert.global_part_later', 1);
 
 $node_a->wait_for_catchup($standby, 'replay', $node_a->lsn('flush'));
 $standby->append_conf('postgresql.conf', "primary_conninfo = ''\n");

@@ -126,6 +126,17 @@ is($node_a->safe_psql('postgres', sprintf($missing, $whole[0], '2 hours', 'false
 	'what is older than the notes is not called missing');
 is($node_a->safe_psql('postgres', join(';', map { sprintf($missing, $gid, '30 min', $_) } 'true', 'false')),
 	"t\nf", 'a part of another time is found with the second look');
+$node_a->safe_psql('postgres', q{
+INSERT INTO risk_alert.global_epoch (epoch, database, began_at_lsn) VALUES (1, 1, '0/1')});
+is($node_a->safe_psql('postgres', sprintf($missing, $whole[0], '30 min', 'false')), 'f',
+	'nor is anything missing from the time of version 0.1');
+
+my $later = 'SELECT count(*) FROM risk_alert.global_part_later';
+is($node_a->safe_psql('postgres', $later), 2,
+	'node_a was told of those that joined later');
+$node_a->command_ok([ 'psql', '-Xc', "SHOW client_encoding -- $gid node_z/5", 'postgres' ],
+	'somebody tells it of more');
+is($node_a->safe_psql('postgres', $later), 2, '  which counts only while the branch is prepared');
 
 $_->stop foreach $node_a, values %standby;
 $zookeeper->stop;
