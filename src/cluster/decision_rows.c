@@ -4,6 +4,7 @@
  *
  * A row of global_commit is needed while a branch of its transaction is prepared anywhere, and for
  * decision_retention after that.  Transactions that are finished are kept as ranges of numbers.
+ * Recovery has only pg_catalog in its search_path.
  */
 #include "postgres.h"
 
@@ -46,6 +47,13 @@ decisions_add(Decisions *d, int64 epoch, int64 number)
 	d->numbers[d->n++] = Int64GetDatum(number);
 }
 
+static Datum
+int8_array(Datum *elements, int n)
+{
+	return PointerGetDatum(construct_array(elements, n, INT8OID, sizeof(int64), FLOAT8PASSBYVAL,
+										   TYPALIGN_DOUBLE));
+}
+
 /* Thousands are a range or two: so their rows need not be written again, nor be looked for */
 static void
 mark_finished(const Decisions *d)
@@ -55,18 +63,23 @@ mark_finished(const Decisions *d)
 
 	if (d->n == 0)
 		return;
-	values[0] = PointerGetDatum(construct_array(d->epochs, d->n, INT8OID, sizeof(int64), FLOAT8PASSBYVAL, TYPALIGN_DOUBLE));
-	values[1] = PointerGetDatum(construct_array(d->numbers, d->n, INT8OID, sizeof(int64), FLOAT8PASSBYVAL, TYPALIGN_DOUBLE));
+	values[0] = int8_array(d->epochs, d->n);
+	values[1] = int8_array(d->numbers, d->n);
 	SPI_connect();
 	PushActiveSnapshot(GetTransactionSnapshot());
 	if (SPI_execute_with_args("WITH told AS ("
-							  "  SELECT d.epoch, pg_catalog.range_agg(pg_catalog.int8range(d.number, d.number, '[]')) AS numbers"
-							  "    FROM ROWS FROM (pg_catalog.unnest($1), pg_catalog.unnest($2)) AS d (epoch, number) GROUP BY d.epoch),"
+							  "  SELECT d.epoch, range_agg(int8range(d.number, d.number, '[]'))"
+							  "    AS numbers"
+							  "    FROM ROWS FROM (unnest($1), unnest($2)) AS d (epoch, number)"
+							  "      GROUP BY d.epoch),"
 							  " noted AS ("
-							  "  INSERT INTO risk_alert.global_finished (epoch, numbers, finished_at)"
-							  "  SELECT t.epoch, t.numbers, pg_catalog.clock_timestamp() FROM told t)"
-							  " INSERT INTO risk_alert.global_over AS o (epoch, numbers) SELECT t.epoch, t.numbers FROM told t"
-							  "     ON CONFLICT (epoch) DO UPDATE SET numbers = o.numbers OPERATOR(pg_catalog.+) excluded.numbers",
+							  "  INSERT INTO risk_alert.global_finished"
+							  "    (epoch, numbers, finished_at)"
+							  "  SELECT t.epoch, t.numbers, clock_timestamp() FROM told t)"
+							  " INSERT INTO risk_alert.global_over AS o (epoch, numbers)"
+							  "   SELECT t.epoch, t.numbers FROM told t"
+							  "     ON CONFLICT (epoch) DO UPDATE"
+							  "       SET numbers = o.numbers + excluded.numbers",
 							  2, types, values, NULL, false, 0) != SPI_OK_INSERT)
 		elog(ERROR, "could not write risk_alert.global_finished");
 	PopActiveSnapshot();
@@ -97,12 +110,12 @@ ra_decision_rows_done(void)
 }
 
 #define OLD_FINISHED \
-	" FROM risk_alert.global_finished x WHERE x.finished_at OPERATOR(pg_catalog.<)" \
-	"   (pg_catalog.now() OPERATOR(pg_catalog.-) pg_catalog.current_setting('risk_alert.decision_retention')::pg_catalog.interval)"
+	" FROM risk_alert.global_finished x WHERE x.finished_at <" \
+	"   (now() - current_setting('risk_alert.decision_retention')::interval)"
 
 /*
- * What was found to be finished in one round; and it is noted up to which number, before anybody can
- * miss them.  Is there more?
+ * What was found to be finished in one round; and it is noted up to which number, before anybody
+ * can miss them.  Is there more?
  */
 bool
 ra_decision_rows_expire(void)
@@ -112,19 +125,20 @@ ra_decision_rows_expire(void)
 	SPI_connect();
 	PushActiveSnapshot(GetTransactionSnapshot());
 	if (SPI_execute("WITH old AS ("
-					"  DELETE FROM risk_alert.global_finished f WHERE f.ctid OPERATOR(pg_catalog.=) ANY (ARRAY("
+					"  DELETE FROM risk_alert.global_finished f WHERE f.ctid = ANY (ARRAY("
 					"    SELECT x.ctid" OLD_FINISHED " ORDER BY x.finished_at LIMIT 1))"
 					"  RETURNING f.epoch, f.numbers),"
 					" gone AS ("
-					"  DELETE FROM risk_alert.global_commit c WHERE c.ctid OPERATOR(pg_catalog.=) ANY (ARRAY("
-					"    SELECT n.ctid FROM old o CROSS JOIN LATERAL pg_catalog.unnest(o.numbers) AS g (numbers)"
+					"  DELETE FROM risk_alert.global_commit c WHERE c.ctid = ANY (ARRAY("
+					"    SELECT n.ctid FROM old o CROSS JOIN LATERAL unnest(o.numbers)"
+					"      AS g (numbers)"
 					"     CROSS JOIN LATERAL (SELECT n.ctid FROM risk_alert.global_commit n"
-					"       WHERE n.epoch OPERATOR(pg_catalog.=) o.epoch AND n.number OPERATOR(pg_catalog.>=) pg_catalog.lower(g.numbers)"
-					"         AND n.number OPERATOR(pg_catalog.<) pg_catalog.upper(g.numbers) OFFSET 0) n))"
+					"       WHERE n.epoch = o.epoch AND n.number >= lower(g.numbers)"
+					"         AND n.number < upper(g.numbers) OFFSET 0) n))"
 					"  RETURNING c.epoch, c.number)"
 					" UPDATE risk_alert.global_epoch e SET removed_to = g.number"
-					"   FROM (SELECT epoch, pg_catalog.max(number) AS number FROM gone GROUP BY epoch) g"
-					"  WHERE g.epoch OPERATOR(pg_catalog.=) e.epoch AND g.number OPERATOR(pg_catalog.>) e.removed_to",
+					"   FROM (SELECT epoch, max(number) AS number FROM gone GROUP BY epoch) g"
+					"  WHERE g.epoch = e.epoch AND g.number > e.removed_to",
 					false, 0) != SPI_OK_UPDATE ||
 		SPI_execute("SELECT" OLD_FINISHED " LIMIT 1", false, 0) != SPI_OK_SELECT)
 		elog(ERROR, "could not delete from risk_alert.global_commit");
@@ -149,6 +163,7 @@ ra_decision_rows_sweep(void)
 		char	   *prepared;
 	} Participant;
 	List	   *participants = NIL;
+	char	   *ours = psprintf("ra:%s:%s:", ra_cluster_name, ra_node_name);
 	Oid			types[1] = {FLOAT8OID};
 	Datum		values[1] = {Float8GetDatum(ra_recovery_interval / 1000.0)};
 	Decisions	finished;
@@ -161,9 +176,10 @@ ra_decision_rows_sweep(void)
 	PushActiveSnapshot(GetTransactionSnapshot());
 	if (SPI_execute_with_args("SELECT c.gid, c.participants, c.epoch, c.number"
 							  " FROM risk_alert_internal._global_unfinished c"
-							  " WHERE NOT (pg_catalog.now() OPERATOR(pg_catalog.-) c.decided_at OPERATOR(pg_catalog.>=) interval '0'"
-							  "            AND pg_catalog.now() OPERATOR(pg_catalog.-) c.decided_at OPERATOR(pg_catalog.<) pg_catalog.make_interval(secs => $1))"
-							  " LIMIT " CppAsString2(SWEPT_AT_ONCE), 1, types, values, NULL, true, 0) != SPI_OK_SELECT)
+							  " WHERE NOT (now() - c.decided_at >= interval '0'"
+							  "            AND now() - c.decided_at < make_interval(secs => $1))"
+							  " LIMIT " CppAsString2(SWEPT_AT_ONCE),
+							  1, types, values, NULL, true, 0) != SPI_OK_SELECT)
 		elog(ERROR, "could not read risk_alert.global_commit");
 	rows = SPI_tuptable;
 	n = SPI_processed;
@@ -192,7 +208,7 @@ ra_decision_rows_sweep(void)
 			{
 				known = palloc(sizeof(Participant));
 				known->node = node;
-				known->prepared = ra_prepared_there(node, psprintf("ra:%s:%s:", ra_cluster_name, ra_node_name));
+				known->prepared = ra_prepared_there(node, ours);
 				participants = lappend(participants, known);
 			}
 			needed = known->prepared == NULL || strstr(known->prepared, branch) != NULL;
@@ -200,8 +216,12 @@ ra_decision_rows_sweep(void)
 		if (needed)
 			left++;
 		else
-			decisions_add(&finished, DatumGetInt64(SPI_getbinval(rows->vals[i], rows->tupdesc, 3, &isnull)),
-						  DatumGetInt64(SPI_getbinval(rows->vals[i], rows->tupdesc, 4, &isnull)));
+		{
+			Datum		epoch = SPI_getbinval(rows->vals[i], rows->tupdesc, 3, &isnull);
+			Datum		number = SPI_getbinval(rows->vals[i], rows->tupdesc, 4, &isnull);
+
+			decisions_add(&finished, DatumGetInt64(epoch), DatumGetInt64(number));
+		}
 	}
 	mark_finished(&finished);
 	PopActiveSnapshot();
@@ -210,11 +230,11 @@ ra_decision_rows_sweep(void)
 }
 
 /*
- * Numbers that never had a row here: transactions of other databases, other registers, and aborted ones have them.
- * None can come of earlier runs.  Of this one, a transaction may have its number and not yet its row; but
- * then it has its lock, too, a moment after the number: GAPS_AFTER later, for sure.  (If not, all that
- * happens is that its row is not looked after.)  The locks are looked at before the rows: who lets go of one has
- * committed, or never will.
+ * Numbers that never had a row here: transactions of other databases, other registers, and aborted
+ * ones have them. None can come of earlier runs.  Of this one, a transaction may have its number
+ * and not yet its row; but then it has its lock, too, a moment after the number: GAPS_AFTER later,
+ * for sure.  (If not, all that happens is that its row is not looked after.)  The locks are looked
+ * at before the rows: who lets go of one has committed, or never will.
  */
 void
 ra_decision_rows_close_gaps(void)
@@ -236,30 +256,38 @@ ra_decision_rows_close_gaps(void)
 	SPI_connect();
 	PushActiveSnapshot(GetTransactionSnapshot());
 	values[0] = Int64GetDatum((int64) MyDatabaseId);
-	if (SPI_execute_with_args("SELECT COALESCE(pg_catalog.range_agg(pg_catalog.int8range(l.number, l.number, '[]')), '{}')"
-							  "  FROM (SELECT (l.classid::int8 OPERATOR(pg_catalog.<<) 32) OPERATOR(pg_catalog.|) l.objid::int8 AS number"
-							  "          FROM pg_catalog.pg_locks l WHERE l.locktype OPERATOR(pg_catalog.=) 'advisory' AND l.database::int8 OPERATOR(pg_catalog.=) $1"
-							  "           AND l.objsubid OPERATOR(pg_catalog.=) " CppAsString2(RA_GLOBAL_LOCK_CLASS) " AND l.mode OPERATOR(pg_catalog.=) 'ExclusiveLock') l",
+	if (SPI_execute_with_args("SELECT COALESCE(range_agg(int8range(l.number, l.number, '[]')),"
+							  "                '{}')"
+							  "  FROM (SELECT (l.classid::int8 << 32) | l.objid::int8 AS number"
+							  "          FROM pg_locks l WHERE l.locktype = 'advisory'"
+							  "            AND l.database::int8 = $1"
+							  "           AND l.objsubid = " CppAsString2(RA_GLOBAL_LOCK_CLASS) ""
+							  "             AND l.mode = 'ExclusiveLock') l",
 							  1, types, values, NULL, false, 0) != SPI_OK_SELECT)
 		elog(ERROR, "could not read pg_locks");
 	values[0] = Int64GetDatum((int64) ra_global_state->epoch);
 	values[1] = Int64GetDatum((int64) given_then);
 	values[2] = SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1, &isnull);
 	if (SPI_execute_with_args("WITH left_over AS MATERIALIZED ("
-							  "  SELECT u.epoch, pg_catalog.range_agg(pg_catalog.int8range(u.number, u.number, '[]')) AS numbers"
+							  "  SELECT u.epoch, range_agg(int8range(u.number, u.number, '[]'))"
+							  "    AS numbers"
 							  "    FROM risk_alert_internal._global_unfinished u GROUP BY u.epoch)"
 							  " UPDATE risk_alert.global_over o SET numbers = x.numbers"
-							  "   FROM (SELECT o.epoch, o.numbers OPERATOR(pg_catalog.+)"
-							  "           (CASE WHEN o.epoch OPERATOR(pg_catalog.=) $1 THEN pg_catalog.int8multirange(pg_catalog.int8range(NULL, $2, '(]')) OPERATOR(pg_catalog.-) $3"
-							  "                 ELSE '{(,)}' END OPERATOR(pg_catalog.-) COALESCE(l.numbers, '{}')) AS numbers"
-							  "           FROM risk_alert.global_over o LEFT JOIN left_over l ON l.epoch OPERATOR(pg_catalog.=) o.epoch) x"
-							  "  WHERE x.epoch OPERATOR(pg_catalog.=) o.epoch AND x.numbers OPERATOR(pg_catalog.<>) o.numbers",
+							  "   FROM (SELECT o.epoch, o.numbers +"
+							  "           (CASE WHEN o.epoch = $1"
+							  "             THEN int8multirange(int8range(NULL, $2, '(]')) - $3"
+							  "                 ELSE '{(,)}' END - COALESCE(l.numbers, '{}'))"
+							  "                   AS numbers"
+							  "           FROM risk_alert.global_over o LEFT JOIN left_over l"
+							  "             ON l.epoch = o.epoch) x"
+							  "  WHERE x.epoch = o.epoch AND x.numbers <> o.numbers",
 							  3, types, values, NULL, false, 0) != SPI_OK_UPDATE)
 		elog(ERROR, "could not write risk_alert.global_over");
 
 	/* earlier runs of which no row is left */
-	if (SPI_execute_with_args("DELETE FROM risk_alert.global_over o WHERE o.epoch OPERATOR(pg_catalog.<>) $1"
-							  "   AND NOT EXISTS (SELECT FROM risk_alert.global_commit c WHERE c.epoch OPERATOR(pg_catalog.=) o.epoch)",
+	if (SPI_execute_with_args("DELETE FROM risk_alert.global_over o WHERE o.epoch <> $1"
+							  "   AND NOT EXISTS (SELECT FROM risk_alert.global_commit c"
+							  "     WHERE c.epoch = o.epoch)",
 							  1, types, values, NULL, false, 0) != SPI_OK_DELETE)
 		elog(ERROR, "could not delete from risk_alert.global_over");
 	PopActiveSnapshot();

@@ -66,6 +66,13 @@ foreach my $register ('zookeeper', 'paxos')
 		"SELECT risk_alert_internal._register_propose('$register', '$never', 'abort', 60000)"),
 		'abort', "an abort stands in $register");
 }
+my $many = 25000;
+$node_a->safe_psql('postgres', "
+WITH votes AS (
+	INSERT INTO risk_alert.paxos_acceptor (gid, promised, accepted, value)
+	SELECT 'ra:risk_alert:node_a:p:5:1:' || to_hex(g) || ':1', 0, 0, 'commit' FROM generate_series(1, $many) g
+	RETURNING gid, created_at)
+INSERT INTO risk_alert.global_part SELECT gid, 'node_a/5', created_at FROM votes");
 my $foreign = $never =~ s/node_a/node_z/r;
 $node_a->safe_psql('postgres',
 	"SELECT risk_alert_internal._register_propose('zookeeper', '$foreign', 'commit', 60000)");
