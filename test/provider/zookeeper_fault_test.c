@@ -571,7 +571,7 @@ sequence_ends(void **state)
 
 	/* if the server has taken long to come back, they have rightly warned of that */
 	for (int i = 0; i < 3; i++)
-		nodes[i]->warnings = 0;
+		nodes[i]->log[0] = '\0';
 	for (int i = 0; i < 12; i++)
 	{
 		UNTIL(locks[i]->granted);
@@ -593,7 +593,8 @@ sequence_ends(void **state)
 	lock_end(lock_take(nodes[0], "k", X));
 	lock_take(nodes[0], "k", X);
 	assert_in_range(created_below(nodes[0], path), 1, 2);
-	assert_int_equal(nodes[0]->warnings + nodes[1]->warnings + nodes[2]->warnings, 0);
+	for (int i = 0; i < 3; i++)
+		assert_string_equal(nodes[i]->log, "");
 }
 
 /* Long before, a bucket that is empty at times begins anew */
