@@ -78,7 +78,10 @@ go();
 ok(wait_until($_, 'SELECT count(*) FROM pg_prepared_xacts', 0), 'paxos: ' . $_->name . ' finishes its branch') foreach $node_b, $node_c;
 $node_a->start;
 ok(wait_until($_, 'SELECT count(*) FROM risk_alert.global_recovered', 0), 'paxos: ' . $_->name . ' has told the register') foreach $node_b, $node_c;
-ok(wait_until($_, "SELECT count(*) FROM risk_alert.paxos_acceptor a WHERE gid = '$gid' AND EXISTS (SELECT FROM risk_alert.paxos_forgotten f WHERE a.gid = ANY (f.gids))", 1), 'paxos: ' . $_->name . ' is told that it may forget') foreach @nodes;
+
+# whether it has voted or not: two are a majority
+ok(wait_until($_, "SELECT count(*) > 0 FROM risk_alert.paxos_forgotten WHERE '$gid' = ANY (gids)"),
+	'paxos: ' . $_->name . ' is told that it may forget') foreach @nodes;
 is(balances(3), '1000 990 1010', 'paxos: it has committed');
 
 $_->stop foreach @nodes;
