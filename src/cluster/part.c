@@ -72,7 +72,7 @@
 
 #define PART_COLUMNS 3
 #define NOTE_PREPARED_AT 3		/* the number of that column */
-#define TOLD_MAX (65 * RA_PART_NAME_SIZE)	/* of all branches, and the coordinator */
+#define TOLD_MAX ((Size) 65 * RA_PART_NAME_SIZE)	/* of all branches, and the coordinator */
 #define CLOCKS_APART 60			/* seconds, at most */
 #define EXPIRED_AT_ONCE 512
 #define HANGING_NS UINT64CONST(2000000000)

@@ -114,6 +114,7 @@ foreach my $page (sort keys %text, 'CHANGELOG.md', glob('*/README.md'))
 	while (<$lines>)
 	{
 		chomp;
+		s/^\| `\w+\([\w, ]+\)`//;	# a function's arguments can't be wrapped in a table
 		push @long, "$page line $.: " . length() . ' columns' if length() > 120;
 	}
 	close($lines);

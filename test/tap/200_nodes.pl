@@ -310,6 +310,7 @@ CREATE USER MAPPING FOR CURRENT_USER SERVER alias;});
 	$node_c->restart;
 	is($findings->('node_c'), 'warning recovery, info remote_role', 'a standby is found');
 	$node_c->promote;
+	wait_until($node_c, 'SHOW risk_alert.passive', 'off');
 
 	$node_c->append_conf('postgresql.conf', "risk_alert.lock_provider = 'redis'\nrisk_alert.redis_hosts = '127.0.0.1:1'\n");
 	$node_c->restart;
