@@ -87,6 +87,7 @@ my $session = session($node_a);
 
 	$node_b->stop;
 	$standby->promote;
+	wait_until($standby, 'SHOW risk_alert.passive', 'off');
 	is(answer($session, $where), $standby->port, 'a switchover: the session finds the new primary');
 	$node_b->enable_streaming($standby);
 	$node_b->start;
@@ -105,6 +106,7 @@ my $session = session($node_a);
 	$standby->reload;
 	ok(wait_until($standby, 'SHOW default_transaction_read_only', 'on'), 'a primary is kept from writing');
 	$node_b->promote;
+	wait_until($node_b, 'SHOW risk_alert.passive', 'off');
 	$node_b->safe_psql('postgres', $admit);
 	like(answer($session, $commit), qr/ERROR:  25006: the server of node "node_b" is no longer the one to write to/, 'then a branch there fails');
 	is(answer($session, $commit), "1\n1", 'and the next one finds the new primary, also to decide');

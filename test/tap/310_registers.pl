@@ -320,6 +320,7 @@ like($err, qr/permission denied/, 'a register is not asked by anybody');
 	my $restored = PostgreSQL::Test::Cluster->new('node_b_restored');
 	$restored->init_from_backup($b, 'early');
 	$restored->start;
+	wait_until($restored, 'SHOW risk_alert.passive', 'off');
 	is($restored->safe_psql('postgres', 'SELECT risk_alert_internal._paxos_problem()'),
 		'It is a copy of the server that was admitted, restored from a backup or promoted.',
 		'paxos: a restored backup knows that it is one');

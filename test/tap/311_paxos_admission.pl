@@ -27,6 +27,7 @@ wait_until($standby, 'SELECT count(*) FROM pg_stat_wal_receiver', 0);
 is($node_b->safe_psql('postgres', $lost), 'commit', 'two acceptors decide something');
 $node_b->stop('immediate');
 $standby->promote;
+wait_until($standby, 'SHOW risk_alert.passive', 'off');
 is($standby->safe_psql('postgres', 'SELECT risk_alert_internal._paxos_problem() IS NULL'), 'f', 'a promoted standby has no vote');
 
 ($rc, $out, $err) = $node->psql('postgres', 'SELECT risk_alert.paxos_admit()');

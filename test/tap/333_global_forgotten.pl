@@ -24,6 +24,7 @@ sub restore
 	system_or_bail('rm', '-rf', $data);
 	system_or_bail('cp', '-a', "$data.backup", $data);
 	$node_b->start;
+	wait_until($node_b, 'SHOW risk_alert.passive', 'off');
 	return;
 }
 
