@@ -20,21 +20,16 @@ my $host = $ipv6 ? '[::ffff:127.0.0.1]' : '127.0.0.1';
 undef $ipv6;
 my $cluster = LockCluster->new('zookeeper', nodes => 2, servers => 3, timeout => 4000,
 	hosts => sub { $_[1]->hosts =~ s/127\.0\.0\.1/$host/gr });
-pass("ZooKeeper is reached at $host");
 my $service = $cluster->{service};
 my ($first, $second) = $cluster->nodes;
+is($first->safe_psql('postgres', q{SELECT risk_alert.advisory_xact_lock('first') > 0}), 't',
+	"ZooKeeper at $host grants a lock");
 
 # The counter of a bucket stops at 2147483647.  Here it is never empty, so it can't begin anew.
 my $holder = session($first);
 $service->wait_until_serving;
 ask($holder, q{SELECT risk_alert.advisory_xact_lock('worn')});
-$service->restart($service->leader);
-$service->wait_until_serving;
-my $leader = $service->leader;
-$service->stop(grep { $_ != $leader } 1 .. 3);
-$service->stop($leader);
-$service->wear('/risk_alert/locks/[0-9a-f]{3}', $leader);
-$service->start;
+$service->wear_running('/risk_alert/locks/[0-9a-f]{3}');
 $cluster->wait_connected;
 my ($token) = ask($holder, q{SELECT risk_alert.advisory_lock('worn')});
 is($second->safe_psql('postgres', q{
@@ -48,7 +43,7 @@ $second->stop;
 
 # A leader that has lost the others answers for a while, but can't write
 $service->wait_until_serving;
-$leader = $service->leader;
+my $leader = $service->leader;
 $first->append_conf('postgresql.conf',
 	"risk_alert.zookeeper_hosts = '127.0.0.1:" . $service->port($leader) . "'\n");
 $first->restart;

@@ -335,18 +335,10 @@ my %fault = (
 		return ("@two", sub { });
 	},
 
-	# A new leader writes a snapshot.  It ends last, so that it has all that was committed.
 	'ZooKeeper worn' => sub {
 		$_->() foreach splice @undo;
 		wait_until(up('node_a'), q{SELECT risk_alert.advisory_xact_lock(random()::text) > 0});
-		$service->wait_until_serving;
-		$service->restart($service->leader);
-		$service->wait_until_serving;
-		my $leader = $service->leader;
-		$service->stop(grep { $_ != $leader } 1 .. 3);
-		$service->stop($leader);
-		$service->wear('/risk_alert/locks/[0-9a-f]{3}', $leader);
-		$service->start;
+		$service->wear_running('/risk_alert/locks/[0-9a-f]{3}');
 		return ('all counters are at their end', sub { });
 	},
 

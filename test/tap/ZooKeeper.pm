@@ -345,6 +345,23 @@ sub wear
 	return;
 }
 
+# The same for an ensemble that runs, and does so again afterwards.  A new leader writes a snapshot.
+# It ends last, so that it has all that was committed.
+sub wear_running
+{
+	my ($self, $pattern) = @_;
+
+	$self->wait_until_serving;
+	$self->restart($self->leader);
+	$self->wait_until_serving;
+	my $leader = $self->leader;
+	$self->stop(grep { $_ != $leader } $self->which);
+	$self->stop($leader);
+	$self->wear($pattern, $leader);
+	$self->start;
+	return;
+}
+
 sub slurp
 {
 	my ($file) = @_;
