@@ -322,6 +322,32 @@ COMMENT ON COLUMN risk_alert.queue_lane.denied IS
     'what keeps the owner of the stream''s table from reading it; NULL: nothing that is known';
 COMMENT ON COLUMN risk_alert.queue_lane.share IS 'the number of the worker that processes them';
 
+-- The worker's own: it is not dumped, and a row that another server or build has written is not used.
+-- There is no foreign key, since the worker must not wait for who changes a stream.
+CREATE TABLE risk_alert.window_summary (
+    stream_id   int NOT NULL,
+    window_key  bytea NOT NULL,
+    version     bigint NOT NULL,
+    first_time  bigint NOT NULL,
+    last_time   bigint NOT NULL,
+    changed     bytea NOT NULL,
+    signature   bytea NOT NULL,
+    entity      bytea NOT NULL,
+    summary     bytea NOT NULL,
+    PRIMARY KEY (stream_id, window_key)
+);
+ALTER TABLE risk_alert.window_summary ALTER summary SET STORAGE EXTERNAL;
+COMMENT ON TABLE risk_alert.window_summary IS 'aggregates of the older events of large windows, for the next start';
+COMMENT ON COLUMN risk_alert.window_summary.stream_id IS 'the stream whose window it is';
+COMMENT ON COLUMN risk_alert.window_summary.window_key IS 'hashes of the windows'' definition and of the entity';
+COMMENT ON COLUMN risk_alert.window_summary.version IS 'of the stream''s rule set when the worker last looked';
+COMMENT ON COLUMN risk_alert.window_summary.first_time IS 'where the first slice of time ends, in microseconds';
+COMMENT ON COLUMN risk_alert.window_summary.last_time IS 'where the last slice ends; later events are not summed up';
+COMMENT ON COLUMN risk_alert.window_summary.changed IS 'a bit for each slice whose events have changed since';
+COMMENT ON COLUMN risk_alert.window_summary.signature IS 'tells whether this server and build have written the row';
+COMMENT ON COLUMN risk_alert.window_summary.entity IS 'the values of the entity''s columns';
+COMMENT ON COLUMN risk_alert.window_summary.summary IS 'the aggregates, as they are in memory';
+
 -- Errors quote values of the table and conditions.  Columns named ..._plain have the same without
 -- them, for readers who may not see these (_sees_values()); NULL: that is not known.
 CREATE TABLE risk_alert.stream_stat (

@@ -41,6 +41,7 @@
 #include "features/owner.h"
 #include "features/rebuild.h"
 #include "features/refused_rows.h"
+#include "features/table_rows.h"
 #include "features/trial.h"
 #include "guc.h"
 #include "rules/list.h"

@@ -34,6 +34,7 @@ static bool window_change(Window *w, const RaWindowSpec *spec, uint32_t p, const
 static void int_change(Window *w, const RaWindowSpec *spec, int m, uint32_t p, const RaValue *value);
 static void window_insert(Window *w, const RaWindowSpec *spec, uint32_t p, const RaEvent *event);
 static void window_delete(Window *w, const RaWindowSpec *spec, uint32_t p);
+static void window_shortened(Window *w, const RaWindowSpec *spec, uint32_t p);
 static void special_insert(Window *w, const RaWindowSpec *spec, int m, int nth, uint32_t p,
 						   uint8_t state);
 static void int_insert(Window *w, const RaWindowSpec *spec, int m, uint32_t p,
@@ -262,6 +263,31 @@ ra_window_remove(RaWindow *window, const RaWindowSpec *spec, int64_t time, uint6
 	if (spec->earliest > 0 && window->count + 1 >= spec->earliest)
 		window->complete_from = INT64_MAX;
 	return true;
+}
+
+void
+ra_window_cut(RaWindow *window, const RaWindowSpec *spec, uint32_t lo)
+{
+	Window	   *w = (Window *) window;
+	uint32_t	p = w->start + lo;
+
+	if (lo >= window->count)
+		return;
+	forget_hints(w, spec, p);
+	ra_window_near_clear(w, spec);
+	window_forget(w, spec, window->count - lo, p);
+	window->count = lo;
+	window_shortened(w, spec, p);
+}
+
+RaEvent
+ra_window_event(const RaWindow *window, const RaWindowSpec *spec, uint32_t i, RaValue *values)
+{
+	const Window *w = (const Window *) window;
+
+	for (int m = 0; m < spec->nmeasures; m++)
+		ra_window_fetch(w, spec, m, w->start + i, &values[m]);
+	return (RaEvent) {ra_window_time(window, i), hashes_get(window_keys(w), w->start + i), values};
 }
 
 uint32_t
@@ -736,6 +762,13 @@ window_delete(Window *w, const RaWindowSpec *spec, uint32_t p)
 	}
 
 	w->head.count--;
+	window_shortened(w, spec, p);
+}
+
+/* Events from slot p on have gone, or moved up: make anew what is kept for blocks */
+static void
+window_shortened(Window *w, const RaWindowSpec *spec, uint32_t p)
+{
 	if (w->head.count == 0)
 	{
 		window_restart(w, spec);

@@ -155,6 +155,7 @@ typedef struct RaDoubles
 	ra_int128	sum;			/* times 2^scale */
 	uint64_t	squares[4];		/* times 2^(2 * scale); the lowest word first */
 	int			scale;
+	bool		cut;			/* values were too different: the lowest bits are gone */
 } RaDoubles;
 
 /* The aggregate of a range; which fields are filled depends on the measure */
@@ -176,8 +177,7 @@ typedef struct RaAggregate
 	double		fsxx;			/* NaN and infinities as float8's own aggregates treat */
 	double		fmin;			/* them (for avg(), add 0.0 to fsum: it may be -0); */
 	double		fmax;			/* fmin, fmax: NaN greatest; all valid if n > 0 */
-	bool		exact;			/* "doubles" has the sums of the finite values */
-	RaDoubles	doubles;
+	RaDoubles	doubles;		/* the sums of the finite values, if any are wanted */
 } RaAggregate;
 
 /* What stands at a fraction of the way through sorted values */
@@ -238,6 +238,13 @@ extern uint32_t ra_window_event_bytes(const RaWindowSpec *spec, const RaEvent *e
 
 /* Remove the event with that time and key; false if it isn't there */
 extern bool ra_window_remove(RaWindow *w, const RaWindowSpec *spec, int64_t time, uint64_t key);
+
+/* Remove the events from index lo on */
+extern void ra_window_cut(RaWindow *w, const RaWindowSpec *spec, uint32_t lo);
+
+/* The event at index i, with a value for each measure in "values"; BYTES point into the window */
+extern RaEvent ra_window_event(const RaWindow *w, const RaWindowSpec *spec, uint32_t i,
+							   RaValue *values);
 
 /*
  * Forget events with time <= horizon; sets complete_from (never backwards).

@@ -15,6 +15,9 @@
 /* To count anew is cheaper than to find out whether so many events come again */
 #define DISTINCT_GONE 3
 
+/* So many doubles are added up one by one, exactly, if they are too different for one scale */
+#define FEW_DOUBLES 1024
+
 /* Sixteen bytes of a column */
 typedef uint16_t Lanes16 __attribute__((vector_size(16)));
 typedef uint32_t Lanes32 __attribute__((vector_size(16)));
@@ -59,7 +62,6 @@ aggregate_clear(RaAggregate *result)
 	result->min = result->max = 0;
 	result->scale = result->dscale = result->min_dscale = result->max_dscale = 0;
 	result->fsum = result->fsxx = result->fmin = result->fmax = 0.0;
-	result->exact = false;
 }
 
 bool
@@ -337,6 +339,7 @@ aggregate_float(const Window *w, const RaWindowSpec *spec, int m, uint32_t p, ui
 		result->fmax = all.max;
 	}
 
+	ra_window_doubles_clear(&result->doubles);
 	if (want & (RA_WANT_SUM | RA_WANT_SUMSQ))
 	{
 		const double *own = self ? &self->v.f : NULL;
@@ -347,10 +350,11 @@ aggregate_float(const Window *w, const RaWindowSpec *spec, int m, uint32_t p, ui
 			float_count_special(result, *own);
 			own = NULL;
 		}
-		result->exact = ra_window_doubles_total(w, spec, m, p, q, own,
-												(want & RA_WANT_SUMSQ) != 0, &result->doubles);
-		if (result->exact || result->nan + result->pinf + result->ninf > 0)
-			ra_window_doubles_finish(result);
+		ra_window_doubles_total(w, spec, m, p, q, own, (want & RA_WANT_SUMSQ) != 0,
+								&result->doubles);
+		if (!result->doubles.cut || q - p > FEW_DOUBLES ||
+			result->nan + result->pinf + result->ninf > 0)
+			ra_window_doubles_finish(result, (want & RA_WANT_SUMSQ) != 0);
 		else
 		{
 			result->fsum = ra_window_doubles_sum(w, spec, m, p, q, own);

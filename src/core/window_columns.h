@@ -219,8 +219,16 @@ typedef struct DoublesHead
 {
 	int32_t		scale;			/* sums are kept times 2^scale; INT32_MAX: all values are zero */
 	uint32_t	nspecial;		/* NaN and infinities */
-	bool		wide;			/* finite values are too different: no sums are kept */
+	bool		wide;			/* finite values are too different: each block has its own sums */
 } DoublesHead;
+
+/* What stands behind the sums that are kept for a block */
+typedef struct DoublesBlock
+{
+	uint32_t	special[3];		/* NaN, infinity and -infinity before the block; kept if any is */
+	int16_t		scale;			/* if wide: of the sums; INT16_MAX: all values are zero */
+	bool		cut;			/* likewise, as in RaDoubles */
+} DoublesBlock;
 
 /* Where things are */
 
@@ -442,7 +450,7 @@ float_blocks(const Window *w, const RaWindowSpec *spec, int m)
 static inline size_t
 doubles_size(const RaMeasureSpec *measure)
 {
-	return measure->sumsq ? 6 * sizeof(uint64_t) : 2 * sizeof(uint64_t);
+	return (measure->sumsq ? 6 : 2) * sizeof(uint64_t) + sizeof(DoublesBlock);
 }
 
 static inline DoublesHead *
@@ -452,12 +460,18 @@ doubles_head(const Window *w, const RaWindowSpec *spec, int m)
 							(spec->measures[m].minmax ? w->head.capacity / BLOCK : 0));
 }
 
-/* The sum of all slots before block k */
+/* The sum of all slots before block k; if wide, of block k - 1 */
 static inline uint64_t *
 doubles_sums(const Window *w, const RaWindowSpec *spec, int m, uint32_t k)
 {
 	return (uint64_t *) ((char *) doubles_head(w, spec, m) + align8(sizeof(DoublesHead)) +
 						 k * doubles_size(&spec->measures[m]));
+}
+
+static inline DoublesBlock *
+doubles_block(const Window *w, const RaWindowSpec *spec, int m, uint32_t k)
+{
+	return (DoublesBlock *) doubles_sums(w, spec, m, k + 1) - 1;
 }
 
 /* NDISTINCT of them, if the window is hinted */
@@ -921,17 +935,17 @@ extern void ra_window_doubles_forget(const Window *w, const RaWindowSpec *spec, 
 									 uint32_t p);
 extern void ra_window_doubles_special(const Window *w, const RaWindowSpec *spec, int m, uint32_t p,
 									  uint32_t q, RaAggregate *result);
-extern bool ra_window_doubles_total(const Window *w, const RaWindowSpec *spec, int m, uint32_t p,
+extern void ra_window_doubles_total(const Window *w, const RaWindowSpec *spec, int m, uint32_t p,
 									uint32_t q, const double *self, bool squares,
 									RaDoubles *total);
 extern double ra_window_doubles_sum(const Window *w, const RaWindowSpec *spec, int m, uint32_t p,
 									uint32_t q, const double *self);
 extern void ra_window_doubles_clear(RaDoubles *total);
-extern bool ra_window_doubles_join(RaDoubles *total, const RaDoubles *part);
-extern bool ra_window_doubles_change(RaDoubles *total, double x, bool added);
+extern void ra_window_doubles_join(RaDoubles *total, const RaDoubles *part);
+extern bool ra_window_doubles_change(RaDoubles *total, double x, bool added, bool squares);
 
-/* Turn the sums of a range's finite values, and what else it has, into fsum and fsxx */
-extern void ra_window_doubles_finish(RaAggregate *result);
+/* Turn the sums of a range's finite values, and what else it has, into fsum and perhaps fsxx */
+extern void ra_window_doubles_finish(RaAggregate *result, bool deviations);
 
 extern void ra_window_sums_insert(Sums sums, uint32_t p, uint32_t end, int64_t i);
 extern void ra_window_sums_change(Sums sums, uint32_t p, uint32_t end, int64_t i);

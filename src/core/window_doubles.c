@@ -9,8 +9,9 @@
  * slots, and the ends of a range are added up.
  *
  * Values may have 100 bits from the highest to the lowest in use, which is enough for 0.01 beside
- * 10^12.  What is more different is added up value by value, exactly too, but for squares of
- * deviations.
+ * 10^12.  If they are more different, each block has sums of its own, and these are joined.  What
+ * is more than 100 bits below the largest value of a range may be cut off then: far less than
+ * adding doubles loses.
  */
 #include <math.h>
 #include <string.h>
@@ -19,6 +20,11 @@
 #include "window_columns.h"
 
 #define MAX_BITS 100
+
+/* Totals that are joined have no more: their number times the squares fits 256 bits */
+#define SUM_BITS 125
+#define SQUARES_BITS 225
+
 #define UNKNOWN INT32_MAX
 
 /* x = *mantissa * 2^(the result), x finite */
@@ -60,6 +66,17 @@ fix(double x, int scale, ra_int128 *fixed)
 		i = (ra_int128) mantissa << shift;
 	*fixed = signbit(x) ? -i : i;
 	return true;
+}
+
+/* x / 2^scale, which has a fraction, without that */
+static inline ra_int128
+fix_cut(double x, int scale)
+{
+	uint64_t	mantissa;
+	int			shift = scale - split(x, &mantissa);
+	ra_int128	i = shift < 64 ? mantissa >> shift : 0;
+
+	return signbit(x) ? -i : i;
 }
 
 /* Integers of 256 bits, the lowest word first */
@@ -124,6 +141,34 @@ multiply256(uint64_t *a, uint64_t by)
 	}
 }
 
+static inline int
+bits256(const uint64_t *a)
+{
+	for (int k = 3; k >= 0; k--)
+		if (a[k] != 0)
+			return 64 * k + 64 - __builtin_clzll(a[k]);
+	return 0;
+}
+
+/* a * 2^shift, without a fraction; that fits */
+static void
+shift256(uint64_t *a, int shift)
+{
+	int			words = shift >= 0 ? shift / 64 : -((63 - shift) / 64);
+	int			bits = shift - 64 * words;
+	uint64_t	old[4];
+
+	memcpy(old, a, sizeof(old));
+	for (int k = 0; k < 4; k++)
+	{
+		int			from = k - words;
+
+		a[k] = from >= 0 && from < 4 ? old[from] << bits : 0;
+		if (bits > 0 && from > 0 && from <= 4)
+			a[k] |= old[from - 1] >> (64 - bits);
+	}
+}
+
 /* a * 2^scale, rounded once */
 static double
 round256(const uint64_t *a, int scale)
@@ -168,45 +213,74 @@ total_add(RaDoubles *total, ra_int128 fixed, bool squares)
 	}
 }
 
-/* Bring a total to a lower scale; false: that takes too many bits */
-static bool
-total_lower(RaDoubles *total, int scale)
+static inline ra_uint128
+sum_magnitude(const RaDoubles *total)
 {
-	int			shift = total->scale - scale;
-	ra_int128	sum = total->sum;
-
-	total->scale = scale;
-	if (shift == 0 || (sum == 0 && (total->squares[0] | total->squares[1] |
-									total->squares[2] | total->squares[3]) == 0))
-		return true;
-	if (shift > MAX_BITS || __builtin_mul_overflow(sum, (ra_int128) 1 << shift, &total->sum))
-		return false;
-	for (; shift > 0; shift -= 31)
-	{
-		int			step = shift < 31 ? shift : 31;
-
-		if (total->squares[3] >> (63 - 2 * step) != 0)
-			return false;
-		multiply256(total->squares, UINT64_C(1) << (2 * step));
-	}
-	return true;
+	return total->sum < 0 ? -(ra_uint128) total->sum : (ra_uint128) total->sum;
 }
 
-bool
+/* The lowest scale that a total can have */
+static int
+lowest_scale(const RaDoubles *total)
+{
+	uint64_t	sum[4] = {0};
+	int			by_sum;
+	int			by_squares = bits256(total->squares);
+
+	store128(sum, sum_magnitude(total));
+	by_sum = bits256(sum);
+	if (by_sum == 0 && by_squares == 0)
+		return -UNKNOWN;
+	by_sum -= SUM_BITS;
+	by_squares = (by_squares + 1) / 2 - SQUARES_BITS / 2;
+	if (bits256(total->squares) == 0 || by_sum > by_squares)
+		return total->scale + by_sum;
+	return total->scale + by_squares;
+}
+
+static void
+total_rescale(RaDoubles *total, int scale)
+{
+	int			shift = total->scale - scale;
+	ra_uint128	sum = sum_magnitude(total);
+
+	if (shift == 0)
+		return;
+	if (shift > 0)
+		sum = shift < 128 ? sum << shift : 0;
+	else
+	{
+		total->cut |= (shift > -128 ? sum << (128 + shift) : sum) != 0;
+		sum = shift > -128 ? sum >> -shift : 0;
+	}
+	total->sum = total->sum < 0 ? -(ra_int128) sum : (ra_int128) sum;
+	shift256(total->squares, 2 * shift);
+	total->scale = scale;
+}
+
+void
 ra_window_doubles_join(RaDoubles *total, const RaDoubles *part)
 {
 	RaDoubles	other = *part;
+	int			scale = part->scale < total->scale ? part->scale : total->scale;
+	int			lowest;
 
 	if (part->scale == UNKNOWN)
-		return true;
+		return;
 	if (total->scale == UNKNOWN)
-		total->scale = part->scale;
-	if (!total_lower(&other, other.scale < total->scale ? other.scale : total->scale) ||
-		!total_lower(total, other.scale) ||
-		__builtin_add_overflow(total->sum, other.sum, &total->sum))
-		return false;
+	{
+		*total = *part;
+		return;
+	}
+	lowest = lowest_scale(total);
+	scale = lowest > scale ? lowest : scale;
+	lowest = lowest_scale(part);
+	scale = lowest > scale ? lowest : scale;
+	total_rescale(total, scale);
+	total_rescale(&other, scale);
+	total->sum += other.sum;
+	total->cut |= other.cut;
 	add256(total->squares, other.squares);
-	return true;
 }
 
 void
@@ -217,15 +291,17 @@ ra_window_doubles_clear(RaDoubles *total)
 }
 
 bool
-ra_window_doubles_change(RaDoubles *total, double x, bool added)
+ra_window_doubles_change(RaDoubles *total, double x, bool added, bool squares)
 {
 	ra_int128	fixed;
 	uint64_t	square[4];
 
-	if (total->scale == UNKNOWN || !fix(x, total->scale, &fixed))
+	if (total->scale == UNKNOWN || total->cut || !fix(x, total->scale, &fixed))
 		return false;
-	square256(fixed, square);
 	total->sum += added ? fixed : -fixed;
+	if (!squares)
+		return true;
+	square256(fixed, square);
 	if (added)
 		add256(total->squares, square);
 	else
@@ -234,7 +310,7 @@ ra_window_doubles_change(RaDoubles *total, double x, bool added)
 }
 
 void
-ra_window_doubles_finish(RaAggregate *result)
+ra_window_doubles_finish(RaAggregate *result, bool deviations)
 {
 	const RaDoubles *total = &result->doubles;
 	uint64_t	squares[4];
@@ -250,13 +326,15 @@ ra_window_doubles_finish(RaAggregate *result)
 	else
 	{
 		result->fsum = total->sum != 0 ? ldexp((double) total->sum, total->scale) : 0.0;
+		result->fsxx = 0.0;
+		if (!deviations)
+			return;
 
 		/* (n * sum(x^2) - sum(x)^2) / n */
 		memcpy(squares, total->squares, sizeof(squares));
 		multiply256(squares, result->n);
 		square256(total->sum, square);
 		subtract256(squares, square);
-		result->fsxx = 0.0;
 		if (result->n > 1 && total->scale != UNKNOWN)
 			result->fsxx = round256(squares, 2 * total->scale) / (double) result->n;
 		if (!isfinite(result->fsum) || !isfinite(result->fsxx))
@@ -268,7 +346,10 @@ ra_window_doubles_finish(RaAggregate *result)
  * A window's totals
  */
 
-/* The scale that suits the finite values of [p, q) and one more; UNKNOWN: all are zero, or none does */
+/*
+ * The scale that suits the finite values of [p, q) and one more; UNKNOWN: all are zero.  If none
+ * does, one for the largest of them.
+ */
 static int
 find_scale(const Window *w, const RaWindowSpec *spec, int m, uint32_t p, uint32_t q,
 		   const double *more, bool *fits)
@@ -293,8 +374,10 @@ find_scale(const Window *w, const RaWindowSpec *spec, int m, uint32_t p, uint32_
 			lowest = exponent + __builtin_ctzll(mantissa);
 	}
 	*fits = lowest == UNKNOWN || highest - lowest <= MAX_BITS;
-	if (lowest == UNKNOWN || !*fits)
+	if (lowest == UNKNOWN)
 		return UNKNOWN;
+	if (!*fits)
+		return highest - MAX_BITS;
 	/* with room on both sides */
 	return lowest - (MAX_BITS - (highest - lowest)) / 2;
 }
@@ -306,18 +389,87 @@ has_sums(const Window *w, const RaMeasureSpec *measure)
 	return measure->sum && w->head.capacity >= DOUBLES_KEPT;
 }
 
-static void
-add_slots(const Window *w, const RaWindowSpec *spec, int m, uint32_t p, uint32_t q, int scale,
-		  bool squares, RaDoubles *total)
+/* Add a finite value that is not too large for the total's scale */
+static inline void
+add_double(RaDoubles *total, double x, bool squares)
 {
-	const double *values = float_values(w, spec, m);
-	States		states = group_states(w, spec, m);
 	ra_int128	fixed;
 
+	if (!fix(x, total->scale, &fixed))
+	{
+		fixed = fix_cut(x, total->scale);
+		total->cut = true;
+	}
+	total_add(total, fixed, squares);
+}
+
+/* What doesn't count stands in its slot as 0 */
+static void
+add_slots(const Window *w, const RaWindowSpec *spec, int m, uint32_t p, uint32_t q, bool squares,
+		  RaDoubles *total)
+{
+	const double *values = float_values(w, spec, m);
+
 	for (uint32_t r = p; r < q; r++)
-		if (states_get(&states, r) != RA_VALUE_NONE && isfinite(values[r]) &&
-			fix(values[r], scale, &fixed))
-			total_add(total, fixed, squares);
+		if (isfinite(values[r]))
+			add_double(total, values[r], squares);
+}
+
+/* The total of [p, q) and one more value, with a scale of its own */
+static void
+own_total(const Window *w, const RaWindowSpec *spec, int m, uint32_t p, uint32_t q,
+		  const double *more, bool squares, RaDoubles *total)
+{
+	bool		fits;
+
+	ra_window_doubles_clear(total);
+	total->scale = find_scale(w, spec, m, p, q, more, &fits);
+	if (total->scale == UNKNOWN)
+		return;
+	add_slots(w, spec, m, p, q, squares, total);
+	if (more != NULL)
+		add_double(total, *more, squares);
+}
+
+static void
+count_special(const double *values, uint32_t p, uint32_t q, uint32_t *special)
+{
+	for (uint32_t r = p; r < q; r++)
+		if (!isfinite(values[r]))
+			special[isnan(values[r]) ? 0 : values[r] > 0 ? 1 : 2]++;
+}
+
+/* Make anew what is kept of NaN and infinities, for the whole blocks from that of slot p on */
+static void
+special_rebuild(const Window *w, const RaWindowSpec *spec, int m, uint32_t p)
+{
+	for (uint32_t k = p / BLOCK; (k + 1) * BLOCK <= window_end(w); k++)
+	{
+		uint32_t   *special = doubles_block(w, spec, m, k + 1)->special;
+
+		if (k == w->start / BLOCK)
+			memset(doubles_block(w, spec, m, k)->special, 0, 3 * sizeof(uint32_t));
+		memcpy(special, doubles_block(w, spec, m, k)->special, 3 * sizeof(uint32_t));
+		count_special(float_values(w, spec, m), k * BLOCK < w->start ? w->start : k * BLOCK,
+					  (k + 1) * BLOCK, special);
+	}
+}
+
+/* Likewise the sums of a window whose values are too different for one scale */
+static void
+wide_rebuild(const Window *w, const RaWindowSpec *spec, int m, uint32_t p)
+{
+	for (uint32_t k = p / BLOCK; (k + 1) * BLOCK <= window_end(w); k++)
+	{
+		DoublesBlock *block = doubles_block(w, spec, m, k + 1);
+		RaDoubles	total;
+
+		own_total(w, spec, m, k * BLOCK < w->start ? w->start : k * BLOCK, (k + 1) * BLOCK, NULL,
+				  spec->measures[m].sumsq, &total);
+		doubles_store(w, spec, m, k + 1, &total);
+		block->scale = (int16_t) (total.scale == UNKNOWN ? INT16_MAX : total.scale);
+		block->cut = total.cut;
+	}
 }
 
 /* Make the sums from the block of slot p on anew; all of them if the scale may be another one */
@@ -325,8 +477,6 @@ void
 ra_window_doubles_rebuild(const Window *w, const RaWindowSpec *spec, int m, uint32_t p, bool all)
 {
 	const RaMeasureSpec *measure = &spec->measures[m];
-	const double *values = float_values(w, spec, m);
-	States		states = group_states(w, spec, m);
 	uint32_t	end = window_end(w);
 	DoublesHead *head;
 	RaDoubles	total;
@@ -337,24 +487,30 @@ ra_window_doubles_rebuild(const Window *w, const RaWindowSpec *spec, int m, uint
 	head = doubles_head(w, spec, m);
 	if (all)
 	{
-		head->nspecial = 0;
-		for (uint32_t r = w->start; r < end; r++)
-			head->nspecial += states_get(&states, r) != RA_VALUE_NONE && !isfinite(values[r]);
+		uint32_t	special[3] = {0};
+
+		count_special(float_values(w, spec, m), w->start, end, special);
+		head->nspecial = special[0] + special[1] + special[2];
 		head->scale = find_scale(w, spec, m, w->start, end, NULL, &fits);
 		head->wide = !fits;
 		p = w->start;
 		memset(doubles_sums(w, spec, m, p / BLOCK), 0, doubles_size(measure));
 	}
+	if (head->nspecial > 0)
+		special_rebuild(w, spec, m, p);
+	if (head->wide)
+		wide_rebuild(w, spec, m, p);
 	if (head->wide || head->scale == UNKNOWN)
 		return;
 	ra_window_doubles_clear(&total);
+	total.scale = head->scale;
 	doubles_load(w, spec, m, p / BLOCK, &total);
 	for (uint32_t k = p / BLOCK; k * BLOCK < end; k++)
 	{
 		uint32_t	from = k * BLOCK < w->start ? w->start : k * BLOCK;
 		uint32_t	to = (k + 1) * BLOCK < end ? (k + 1) * BLOCK : end;
 
-		add_slots(w, spec, m, from, to, head->scale, measure->sumsq, &total);
+		add_slots(w, spec, m, from, to, measure->sumsq, &total);
 		doubles_store(w, spec, m, k + 1, &total);
 	}
 }
@@ -373,19 +529,24 @@ ra_window_doubles_put(const Window *w, const RaWindowSpec *spec, int m, uint32_t
 		return;
 	head = doubles_head(w, spec, m);
 	if (value->state != RA_VALUE_NONE && !isfinite(value->v.f))
-		head->nspecial++;
+	{
+		if (head->nspecial++ == 0)
+			special_rebuild(w, spec, m, w->start);
+	}
 	else if (value->state != RA_VALUE_NONE && value->v.f != 0.0 && !head->wide &&
 			 (head->scale == UNKNOWN || !fix(value->v.f, head->scale, &fixed)))
 	{
 		ra_window_doubles_rebuild(w, spec, m, p, true);
 		return;
 	}
-	if (p + 1 < window_end(w) || !new_event)
+	if (p + 1 < window_end(w) || !new_event || head->wide)
 	{
 		ra_window_doubles_rebuild(w, spec, m, p, false);
 		return;
 	}
-	if (head->wide || head->scale == UNKNOWN)
+	if (head->nspecial > 0)
+		special_rebuild(w, spec, m, p);
+	if (head->scale == UNKNOWN)
 		return;
 	ra_window_doubles_clear(&total);
 	doubles_load(w, spec, m, p / BLOCK + (p % BLOCK != 0), &total);
@@ -413,57 +574,93 @@ void
 ra_window_doubles_special(const Window *w, const RaWindowSpec *spec, int m, uint32_t p, uint32_t q,
 						  RaAggregate *result)
 {
-	const double *values = float_values(w, spec, m);
-	States		states = group_states(w, spec, m);
+	uint32_t	first = (p + BLOCK - 1) / BLOCK;
+	uint32_t	last = q / BLOCK;
+	uint32_t	special[3] = {0};
 
-	if (has_sums(w, &spec->measures[m]) && doubles_head(w, spec, m)->nspecial == 0)
-		return;
-	for (uint32_t r = p; r < q; r++)
-		if (!isfinite(values[r]) && states_get(&states, r) != RA_VALUE_NONE)
-			float_count_special(result, values[r]);
+	if (has_sums(w, &spec->measures[m]))
+	{
+		if (doubles_head(w, spec, m)->nspecial == 0)
+			return;
+		if (last > first)
+		{
+			for (int k = 0; k < 3; k++)
+				special[k] = doubles_block(w, spec, m, last)->special[k] -
+					doubles_block(w, spec, m, first)->special[k];
+			count_special(float_values(w, spec, m), p, first * BLOCK, special);
+			p = last * BLOCK;
+		}
+	}
+	count_special(float_values(w, spec, m), p, q, special);
+	result->nan += special[0];
+	result->pinf += special[1];
+	result->ninf += special[2];
 }
 
-/* The total of the finite values of [p, q) and one more.  False: they are too different. */
-bool
+/* Join the sums of the blocks [first, last), each of which has its own */
+static void
+join_blocks(const Window *w, const RaWindowSpec *spec, int m, uint32_t first, uint32_t last,
+			RaDoubles *total)
+{
+	for (uint32_t k = first; k < last; k++)
+	{
+		const DoublesBlock *block = doubles_block(w, spec, m, k + 1);
+		RaDoubles	part = {.scale = block->scale, .cut = block->cut};
+
+		if (block->scale == INT16_MAX)
+			continue;
+		doubles_load(w, spec, m, k + 1, &part);
+		ra_window_doubles_join(total, &part);
+	}
+}
+
+/* The total of the finite values of [p, q) and one more */
+void
 ra_window_doubles_total(const Window *w, const RaWindowSpec *spec, int m, uint32_t p, uint32_t q,
 						const double *self, bool squares, RaDoubles *total)
 {
 	const RaMeasureSpec *measure = &spec->measures[m];
-	bool		kept = has_sums(w, measure) && (measure->sumsq || !squares);
-	const DoublesHead *head = kept ? doubles_head(w, spec, m) : NULL;
 	uint32_t	first = (p + BLOCK - 1) / BLOCK;
 	uint32_t	last = q / BLOCK;
-	ra_int128	fixed = 0;
-	bool		fits;
+	const DoublesHead *head;
+	ra_int128	fixed;
+	RaDoubles	part;
 
-	ra_window_doubles_clear(total);
-	if (head != NULL && !head->wide && head->scale != UNKNOWN && last > first &&
-		(self == NULL || fix(*self, head->scale, &fixed)))
+	if (!has_sums(w, measure) || (squares && !measure->sumsq) || last <= first)
 	{
-		RaDoubles	before;
-
+		own_total(w, spec, m, p, q, self, squares, total);
+		return;
+	}
+	head = doubles_head(w, spec, m);
+	ra_window_doubles_clear(total);
+	if (head->wide)
+	{
+		own_total(w, spec, m, p, first * BLOCK, NULL, squares, total);
+		join_blocks(w, spec, m, first, last, total);
+		own_total(w, spec, m, last * BLOCK, q, self, squares, &part);
+		ra_window_doubles_join(total, &part);
+		return;
+	}
+	if (head->scale != UNKNOWN)
+	{
 		total->scale = head->scale;
 		doubles_load(w, spec, m, last, total);
-		ra_window_doubles_clear(&before);
-		doubles_load(w, spec, m, first, &before);
-		total->sum -= before.sum;
-		subtract256(total->squares, before.squares);
-		add_slots(w, spec, m, p, first * BLOCK, head->scale, squares, total);
-		add_slots(w, spec, m, last * BLOCK, q, head->scale, squares, total);
+		ra_window_doubles_clear(&part);
+		doubles_load(w, spec, m, first, &part);
+		total->sum -= part.sum;
+		subtract256(total->squares, part.squares);
+		add_slots(w, spec, m, p, first * BLOCK, squares, total);
+		add_slots(w, spec, m, last * BLOCK, q, squares, total);
 	}
+	if (self == NULL)
+		return;
+	if (head->scale != UNKNOWN && fix(*self, head->scale, &fixed))
+		total_add(total, fixed, squares);
 	else
 	{
-		total->scale = find_scale(w, spec, m, p, q, self, &fits);
-		if (!fits)
-			return false;
-		if (total->scale == UNKNOWN)
-			return true;
-		add_slots(w, spec, m, p, q, total->scale, squares, total);
-		if (self != NULL)
-			(void) fix(*self, total->scale, &fixed);
+		own_total(w, spec, m, q, q, self, squares, &part);
+		ra_window_doubles_join(total, &part);
 	}
-	total_add(total, fixed, squares);
-	return true;
 }
 
 /*

@@ -22,14 +22,12 @@ static void seen_need(const RaSeen *seen, const RaWindow *events, const RaWindow
 					  uint32_t begin, uint32_t lo, uint32_t hi, RaSeenRoom *room,
 					  uint32_t *sixtieths);
 static void seen_spare(RaSeenRoom *room, uint32_t sixtieths);
-static void find_stale(Past *past);
 static void keep_counted(Past *past, const RaWindow *from, const RaGrowth *growth);
 static void append_new(Past *past, const RaWindow *from, const RaWindowSpec *spec,
 					   const RaGrowth *growth);
 static bool join(const RaWindowSpec *spec, Span *span, const Span *next);
 static void join_doubles(SpanDoubles *a, const SpanDoubles *b);
-static void set_doubles(SpanDoubles *value, const RaAggregate *all);
-static uint32_t place_piece(RaWindow *to, uint32_t offset, const RaWindow *piece);
+static void set_doubles(SpanDoubles *value, const RaAggregate *all, bool sums);
 
 
 int64_t
@@ -64,7 +62,9 @@ ra_past_grow(const RaWindow *w, const RaWindowSpec *spec, const RaFolding *foldi
 	uint64_t	size;
 
 	growth->horizon = horizon;
-	growth->next_xid = folding != NULL ? folding->next_xid : UINT64_MAX;
+	growth->as_of = folding != NULL ? folding->as_of : (RaAsOf) {0, UINT64_MAX};
+	if (folding != NULL && folding->told > 0 && past != NULL)
+		growth->as_of.next = past->read_before > folding->told ? past->read_before : folding->told;
 	growth->nfold = 0;
 	growth->fold = w->complete_from;
 	if (folding != NULL && folding->events > 0 && held >= folding->events)
@@ -158,6 +158,7 @@ past_make(RaWindow *to, const RaWindow *from, const RaWindowSpec *spec, const Ra
 	past->clock = old != NULL ? old->clock : 0;
 	past->span_size = (uint32_t) size;
 	past->from = from->complete_from;
+	past->read_before = old != NULL ? old->read_before : growth->as_of.next;
 	memset(numbers, 0xff, sizeof(numbers));		/* RA_SEEN_GONE */
 	if (old != NULL && old->nspans > 0)
 		append_old(past, from, spec, growth, numbers);
@@ -186,14 +187,6 @@ past_make(RaWindow *to, const RaWindow *from, const RaWindowSpec *spec, const Ra
 	find_stale(past);
 }
 
-static void
-find_stale(Past *past)
-{
-	past->any_stale = false;
-	for (uint32_t i = 0; i < past->nspans; i++)
-		past->any_stale |= span_at(past, past->span_size, i)->stale;
-}
-
 /* The spans that are still needed; small neighbours become one.  numbers: what becomes of each */
 static void
 append_old(Past *past, const RaWindow *from, const RaWindowSpec *spec, const RaGrowth *growth,
@@ -216,7 +209,6 @@ append_old(Past *past, const RaWindow *from, const RaWindowSpec *spec, const RaG
 		if (last != NULL && last->count + span->count <= growth->span_events &&
 			join(spec, last, span))
 		{
-			last->since = growth->next_xid;
 			numbers[i] = (uint16_t) (past->nspans - 1);
 			continue;
 		}
@@ -263,7 +255,7 @@ append_new(Past *past, const RaWindow *from, const RaWindowSpec *spec, const RaG
 
 		span->end = hi < growth->nfold ? ra_window_time(from, hi - 1) : growth->fold;
 		span->piece = span->used = 0;
-		span->since = growth->next_xid;
+		span->as_of = growth->as_of;
 		ra_span_set_values(spec, span, from, lo, hi);
 		if (!ra_span_add_seen(past, spec, past->nspans - 1, from, lo, hi))
 			span->stale = past->crowded = true;
@@ -330,6 +322,21 @@ seen_need(const RaSeen *seen, const RaWindow *events, const RaWindowSpec *spec, 
 	}
 }
 
+RaSeenRoom
+ra_span_seen_room(const RaWindow *w, const RaWindowSpec *spec, int m, const RaWindow *events)
+{
+	const Past *past = past_of(w);
+	const RaSeen *seen = past_seen(past, spec, m);
+	RaSeenRoom	room = {0, 0, past->capacity};
+	uint32_t	sixtieths = 0;
+
+	seen_need(seen, events, spec, m, 0, 0, events->count, &room, &sixtieths);
+	room.values += seen->values;
+	room.maps += seen->maps_used;
+	seen_spare(&room, sixtieths);
+	return room;
+}
+
 /* Late events bring some more */
 static void
 seen_spare(RaSeenRoom *room, uint32_t sixtieths)
@@ -356,7 +363,7 @@ ra_span_add_seen(Past *past, const RaWindowSpec *spec, uint32_t span, const RaWi
 		distances = hash_distances(w, spec, m);
 		hashes = hash_values(w, spec, m);
 		for (uint32_t i = lo; i < hi; i++)
-			if (distances_get(distances, w->start + i) > i - lo &&
+			if (distances_get(distances, w->start + i) != 0 &&
 				!ra_seen_add(seen, hashes_get(hashes, w->start + i), span))
 				return false;
 	}
@@ -374,7 +381,10 @@ keep_counted(Past *past, const RaWindow *from, const RaGrowth *growth)
 	{
 		Counted		counted = past_of(from)->counted[k];
 
-		counted.to = counted.to > first && counted.lower >= past->from ? counted.to - first : 0;
+		if (counted.in_piece || counted.to <= first || counted.lower < past->from)
+			counted.to = 0;
+		else
+			counted.to -= first;
 		past->counted[k] = counted;
 	}
 }
@@ -391,13 +401,6 @@ join(const RaWindowSpec *spec, Span *span, const Span *next)
 		const SpanValue *b = span_value(next, offset);
 		int64_t		sum;
 
-		if (spec->measures[m].kind == RA_MEASURE_FLOAT)
-		{
-			RaDoubles	total = span_doubles(span, offset)->doubles;
-
-			if (!ra_window_doubles_join(&total, &span_doubles(next, offset)->doubles))
-				return false;
-		}
 		if (spec->measures[m].kind == RA_MEASURE_INT && a->n > 0 && b->n > 0 &&
 			(a->scale != b->scale ||
 			 (spec->measures[m].sum && __builtin_add_overflow(a->sum, b->sum, &sum)) ||
@@ -463,6 +466,10 @@ join(const RaWindowSpec *spec, Span *span, const Span *next)
 	}
 	span->end = next->end;
 	span->count += next->count;
+	if (next->as_of.settled < span->as_of.settled)
+		span->as_of.settled = next->as_of.settled;
+	if (next->as_of.next > span->as_of.next)
+		span->as_of.next = next->as_of.next;
 	span->stale |= next->stale;
 	span->piece = 0;
 	return true;
@@ -476,17 +483,16 @@ join_doubles(SpanDoubles *a, const SpanDoubles *b)
 	a->min = a->n > 0 ? float_smaller(a->min, b->min) : b->min;
 	a->max = a->n > 0 ? float_larger(a->max, b->max) : b->max;
 	a->n += b->n;
-	a->exact &= b->exact;
 	for (int k = 0; k < 3; k++)
 		a->special[k] += b->special[k];
-	(void) ra_window_doubles_join(&a->doubles, &b->doubles);
+	ra_window_doubles_join(&a->doubles, &b->doubles);
 }
 
-static uint32_t
-place_piece(RaWindow *to, uint32_t offset, const RaWindow *piece)
+int
+ra_span_want(const RaMeasureSpec *measure)
 {
-	memcpy((char *) to + offset, piece, piece->size);
-	return offset + (uint32_t) align8(piece->size);
+	return (measure->kind == RA_MEASURE_INT || measure->sum ? RA_WANT_SUM : 0) |
+		(measure->sumsq ? RA_WANT_SUMSQ : 0) | (measure->minmax ? RA_WANT_MIN | RA_WANT_MAX : 0);
 }
 
 /* What a span has, from events [lo, hi) of a window */
@@ -503,19 +509,12 @@ ra_span_set_values(const RaWindowSpec *spec, Span *span, const RaWindow *events,
 		const RaMeasureSpec *measure = &spec->measures[m];
 		bool		integers = measure->kind == RA_MEASURE_INT;
 		SpanValue  *value = span_value(span, offset);
-		int			want = RA_WANT_COUNT;
 		RaAggregate all;
 
-		if (integers || measure->sum)
-			want |= RA_WANT_SUM;
-		if (measure->sumsq)
-			want |= RA_WANT_SUMSQ;
-		if (measure->minmax)
-			want |= RA_WANT_MIN | RA_WANT_MAX;
-		(void) ra_window_aggregate(events, spec, m, lo, hi, NULL, want, &all);
+		(void) ra_window_aggregate(events, spec, m, lo, hi, NULL, ra_span_want(measure), &all);
 		if (measure->kind == RA_MEASURE_FLOAT)
 		{
-			set_doubles(span_doubles(span, offset), &all);
+			set_doubles(span_doubles(span, offset), &all, measure->sum);
 			continue;
 		}
 		value->n = (uint32_t) all.n;
@@ -537,264 +536,16 @@ ra_span_set_values(const RaWindowSpec *spec, Span *span, const RaWindow *events,
 }
 
 static void
-set_doubles(SpanDoubles *value, const RaAggregate *all)
+set_doubles(SpanDoubles *value, const RaAggregate *all, bool sums)
 {
 	value->n = (uint32_t) all->n;
-	value->exact = all->n == 0 || all->exact;
 	value->special[0] = (uint32_t) all->nan;
 	value->special[1] = (uint32_t) all->pinf;
 	value->special[2] = (uint32_t) all->ninf;
 	value->min = all->fmin;
 	value->max = all->fmax;
-	if (all->n > 0 && all->exact)
+	if (all->n > 0 && sums)
 		value->doubles = all->doubles;
 	else
 		ra_window_doubles_clear(&value->doubles);
-}
-
-/*
- * Pieces
- */
-
-/* The span whose events these are; NULL: there is none */
-static Span *
-span_of_events(const RaWindow *w, const RaWindowSpec *spec, const RaWindow *events)
-{
-	const Past *past = past_of(w);
-	size_t		size = span_size(spec);
-	uint32_t	i;
-
-	if (past == NULL)
-		return NULL;
-	i = span_find(past, size, events->complete_from);
-	if (i == past->nspans || span_begin(past, size, i) != events->complete_from ||
-		(events->count > 0 &&
-		 ra_window_time(events, events->count - 1) > span_at(past, size, i)->end))
-		return NULL;
-	return span_at(past, size, i);
-}
-
-/*
- * Is there a piece that gives way to another one?  If there are many: the one that was not read for
- * longest, and not for the answer at hand.
- */
-static Span *
-span_to_close(const Past *past, size_t size, const Span *except, uint32_t begun)
-{
-	Span	   *oldest = NULL;
-	int			n = 0;
-
-	for (uint32_t i = 0; i < past->nspans; i++)
-	{
-		Span	   *span = span_at(past, size, i);
-
-		if (span->piece == 0 || span == except)
-			continue;
-		n++;
-		if ((int32_t) (span->used - begun) <= 0 &&
-			(oldest == NULL || past->clock - span->used > past->clock - oldest->used))
-			oldest = span;
-	}
-	return n >= MAX_PIECES ? oldest : NULL;
-}
-
-/* What the table of distinct values must have room for, with those of a stale span's events */
-static RaSeenRoom
-room_with(const RaWindow *w, const RaWindowSpec *spec, int m, const RaWindow *events)
-{
-	const Past *past = past_of(w);
-	const RaSeen *seen = past_seen(past, spec, m);
-	RaSeenRoom	room = {0, 0, past->capacity};
-	uint32_t	sixtieths = 0;
-
-	seen_need(seen, events, spec, m, 0, 0, events->count, &room, &sixtieths);
-	room.values += seen->values;
-	room.maps += seen->maps_used;
-	seen_spare(&room, sixtieths);
-	return room;
-}
-
-/*
- * Has a span the distinct values of its events?  These may have changed in the table already, and
- * their piece would not notice when the window is told.
- */
-static bool
-seen_agrees(const Past *past, const RaWindowSpec *spec, uint32_t span, const RaWindow *events)
-{
-	const Window *w = (const Window *) events;
-
-	for (int m = 0; m < spec->nmeasures; m++)
-	{
-		int64_t		reach = spec->measures[m].span;
-		uint32_t	near = events->count;
-		uint32_t	n = 0;
-		const RaSeen *seen;
-		Distances	distances;
-		Hashes		hashes;
-
-		if (!spec->measures[m].distinct)
-			continue;
-		seen = past_seen(past, spec, m);
-		distances = hash_distances(w, spec, m);
-		hashes = hash_values(w, spec, m);
-		/* events from there on may not know that their value has come before */
-		if (reach > 0 && near > 0 && ra_window_time(events, 0) < INT64_MAX - reach)
-			near = ra_window_bound(events, ra_window_time(events, 0) + reach);
-		for (uint32_t i = 0; i < events->count; i++)
-		{
-			uint64_t	hash = hashes_get(hashes, w->start + i);
-
-			if (distances_get(distances, w->start + i) <= i ||
-				(i >= near &&
-				 ra_window_find_hash(w, spec, m, w->start, w->start + i, hash) != NOWHERE))
-				continue;
-			if (!ra_seen_within(seen, hash, span, span + 1))
-				return false;
-			n++;
-		}
-		if (n != ra_seen_count(seen, span, span + 1))
-			return false;
-	}
-	return true;
-}
-
-size_t
-ra_past_make_room(RaWindow *w, const RaWindowSpec *spec, const RaWindow *events,
-				  const RaLack *lack, uint64_t next_xid)
-{
-	const Span *keep = span_of_events(w, spec, events);
-	Past	   *past = past_of(w);
-	size_t		stride = span_size(spec);
-	Span	   *closed;
-	uint64_t	size;
-
-	if (keep == NULL)
-		return 0;
-	if (!keep->stale && !seen_agrees(past, spec, span_number(past, keep), events))
-		ra_past_doubt(w, keep->end);
-	/* which of its events were in a range isn't known any more */
-	for (int k = 0; k < NCOUNTED; k++)
-		if (past->counted[k].lower > events->complete_from && past->counted[k].lower < keep->end)
-			past->counted[k].to = 0;
-	while ((closed = span_to_close(past, stride, keep, lack->begun)) != NULL)
-	{
-		closed->piece = 0;
-		closed->since = next_xid;
-	}
-	size = w->past + align8(events->size);
-	if (keep->stale)
-	{
-		size += sizeof(Past) + past->capacity * stride;
-		for (int m = 0; m < spec->nmeasures; m++)
-			if (spec->measures[m].distinct)
-			{
-				RaSeenRoom	room = room_with(w, spec, m, events);
-
-				size += ra_seen_size(&room, past_seen(past, spec, m));
-			}
-	}
-	else
-		size += past_size(past, spec);
-	for (uint32_t i = 0; i < past->nspans; i++)
-	{
-		const Span *span = span_at(past, stride, i);
-
-		if (span->piece != 0 && span != keep)
-			size += align8(span_piece(w, span)->size);
-	}
-	return size <= RA_WINDOW_MAX_SIZE ? (size_t) size : 0;
-}
-
-/* A copy of all but the pieces, with new distinct values for one span */
-static Past *
-past_copy(RaWindow *to, const RaWindow *w, const RaWindowSpec *spec, uint32_t span,
-		  const RaWindow *events)
-{
-	const Past *from = past_of(w);
-	uint16_t	numbers[RA_SEEN_SPANS];
-	Past	   *past;
-
-	memcpy(to, w, w->past + sizeof(Past) + (size_t) from->capacity * from->span_size);
-	past = past_of(to);
-	past->crowded = false;
-	for (uint32_t i = 0; i < past->capacity; i++)
-		numbers[i] = i == span ? RA_SEEN_GONE : (uint16_t) i;
-	for (int m = 0; m < spec->nmeasures; m++)
-		if (spec->measures[m].distinct)
-		{
-			RaSeenRoom	room = room_with(w, spec, m, events);
-
-			ra_seen_make(past_seen(past, spec, m), &room, past_seen(from, spec, m), numbers);
-		}
-	(void) ra_span_add_seen(past, spec, span, events, 0, events->count);
-	return past;
-}
-
-RaWindow *
-ra_past_keep(void *mem, const RaWindow *w, const RaWindowSpec *spec, const RaWindow *events)
-{
-	const Span *keep = span_of_events(w, spec, events);
-	const Past *from = past_of(w);
-	size_t		stride = span_size(spec);
-	RaWindow   *to = mem;
-	Past	   *past;
-	uint32_t	offset;
-
-	if (keep == NULL)
-		return NULL;
-	if (keep->stale)
-		past = past_copy(to, w, spec, span_number(from, keep), events);
-	else
-	{
-		memcpy(to, w, w->past + past_size(from, spec));
-		past = past_of(to);
-	}
-	offset = w->past + past_size(past, spec);
-	for (uint32_t i = 0; i < past->nspans; i++)
-	{
-		const Span *old = span_at(from, stride, i);
-		Span	   *span = span_at(past, stride, i);
-		const RaWindow *piece = old == keep ? events : span_piece(w, old);
-
-		if (piece == NULL)
-			continue;
-		span->piece = offset;
-		offset = place_piece(to, offset, piece);
-		if (old == keep)
-		{
-			span->used = ++past->clock;
-			if (span->stale)
-			{
-				forget_memos(past);
-				forget_counted(past);
-			}
-			ra_span_set_values(spec, span, events, 0, events->count);
-		}
-	}
-	to->size = offset;
-	find_stale(past);
-	return to;
-}
-
-void
-ra_past_refresh(RaWindow *w, const RaWindowSpec *spec, const RaWindow *events, uint64_t next_xid)
-{
-	Past	   *past = past_of(w);
-	Span	   *span = span_of_events(w, spec, events);
-
-	if (span == NULL || !span->stale)
-		return;
-	for (int m = 0; m < spec->nmeasures; m++)
-		if (spec->measures[m].distinct)
-			ra_seen_clear(past_seen(past, spec, m), span_number(past, span));
-	if (!ra_span_add_seen(past, spec, span_number(past, span), events, 0, events->count))
-	{
-		past->crowded = true;
-		return;
-	}
-	ra_span_set_values(spec, span, events, 0, events->count);
-	span->since = next_xid;
-	find_stale(past);
-	forget_memos(past);
-	forget_counted(past);
 }

@@ -16,8 +16,9 @@
  * changes the aggregates, if it can: who takes away the smallest value doesn't know the next one.
  * Else the span is stale, and is read again before it is used.
  *
- * Pieces know what they hold, aggregates don't.  So a span remembers since which transaction it has
- * been there: what earlier ones have done may be in it already.
+ * Pieces know what they hold, aggregates don't.  The table may be ahead of what the window has been
+ * told, so a span remembers which transactions it has seen (RaAsOf).  A change of which that does
+ * not tell whether it is in the span makes the span stale.
  *
  * As in window.h, nothing allocates, locks, or fails other than by its return value.
  */
@@ -27,12 +28,21 @@
 #include "window.h"
 #include "window_seen.h"
 
+/* Which transactions events are known to reflect */
+typedef struct RaAsOf
+{
+	uint64_t	settled;		/* they have all values that earlier ones gave them; or 0 */
+	uint64_t	next;			/* they have nothing that this one did, or a later one */
+} RaAsOf;
+
 /* When older events become aggregates */
 typedef struct RaFolding
 {
 	uint32_t	events;			/* in windows of so many; 0: never */
 	int64_t		before;			/* those up to this time may; the latest half stays in any case */
-	uint64_t	next_xid;		/* all changes that are in the window are of earlier transactions */
+	RaAsOf		as_of;			/* of the window */
+	uint64_t	told;			/* > 0: since the window was read, it has been told of earlier
+								 * transactions than this one only */
 } RaFolding;
 
 /* Events that are wanted for an answer: later than "from", up to "to" */
@@ -41,7 +51,9 @@ typedef struct RaLack
 	int64_t		from;
 	int64_t		to;
 	bool		keep;			/* ranges begin there: ra_past_keep(); else ra_past_refresh() */
+	uint32_t	events;			/* about so many; 0: not known */
 	uint32_t	begun;			/* see ra_past_begin() */
+	RaAsOf		as_of;			/* who reads them fills this in */
 } RaLack;
 
 /* All events later than this are held, or told by aggregates */
@@ -61,7 +73,7 @@ typedef struct RaGrowth
 	uint32_t	nfold;			/* ... so many */
 	uint32_t	span_events;	/* about so many to a span */
 	uint32_t	nspans;			/* spans that there is room for */
-	uint64_t	next_xid;		/* as in RaFolding */
+	RaAsOf		as_of;			/* of the new spans */
 	RaSeenRoom	seen[RA_MAX_MEASURES];	/* for those whose distinct values are counted */
 	size_t		size;
 } RaGrowth;
@@ -81,13 +93,13 @@ extern RaWindow *ra_past_move(void *mem, const RaWindow *w, const RaWindowSpec *
  * makes that.  0, or NULL: the window is another one by now.
  */
 extern size_t ra_past_make_room(RaWindow *w, const RaWindowSpec *spec, const RaWindow *events,
-								const RaLack *lack, uint64_t next_xid);
+								const RaLack *lack);
 extern RaWindow *ra_past_keep(void *mem, const RaWindow *w, const RaWindowSpec *spec,
-							  const RaWindow *events);
+							  const RaWindow *events, const RaLack *lack);
 
-/* The same for a stale span in which no range begins: in place.  Without room it stays stale. */
+/* The same for a span in which no range begins: in place.  Without room it is stale afterwards. */
 extern void ra_past_refresh(RaWindow *w, const RaWindowSpec *spec, const RaWindow *events,
-							uint64_t next_xid);
+							const RaLack *lack);
 
 /* What has happened to an event that is not later than complete_from */
 typedef struct RaPastChange
@@ -95,6 +107,7 @@ typedef struct RaPastChange
 	int64_t		time;
 	uint64_t	key;
 	uint64_t	xid;			/* who did it; 0: the values are not what stood there */
+	uint64_t	told;			/* as in RaFolding; this change included */
 	const RaValue *before;		/* one per measure; NULL: it was not there */
 	const RaValue *after;		/* NULL: it is gone */
 } RaPastChange;
@@ -106,7 +119,8 @@ typedef struct RaPastChange
 extern bool ra_past_change(RaWindow *w, const RaWindowSpec *spec, const RaPastChange *change);
 
 /* An event that is there goes behind all others of its time.  Aggregates don't tell their order. */
-extern void ra_past_arrive(RaWindow *w, const RaWindowSpec *spec, const RaEvent *event);
+extern void ra_past_arrive(RaWindow *w, const RaWindowSpec *spec, const RaEvent *event,
+						   uint64_t told);
 
 /* The span around that time may not be what the table has */
 extern void ra_past_doubt(RaWindow *w, int64_t time);
@@ -116,6 +130,43 @@ extern void ra_past_uncount(RaWindow *w, const RaWindowSpec *spec, uint32_t slot
 
 /* No feature needs the past any more */
 extern void ra_past_forget(RaWindow *w);
+
+/*
+ * A summary is a window that has a past and no single event: small enough to be stored.  The events
+ * later than its complete_from can be added to it.
+ */
+
+/* Bytes of a window's summary; 0: it has no past */
+extern size_t ra_past_summary_size(const RaWindow *w, const RaWindowSpec *spec);
+
+/* told: as in RaFolding.  These changes may come again for the summary. */
+extern RaWindow *ra_past_summarize(void *mem, const RaWindow *w, const RaWindowSpec *spec,
+								   uint64_t told);
+
+/* Differs between builds whose summaries differ */
+extern uint64_t ra_past_summary_format(void);
+
+/* The later events of a summary are about to be read; they are of transactions before this one */
+extern void ra_past_resume(RaWindow *w, uint64_t next_xid);
+
+/* What a span covers: times later than "from", up to "to" */
+typedef struct RaSpanExtent
+{
+	int64_t		from;
+	int64_t		to;
+	uint32_t	events;
+	bool		stale;
+} RaSpanExtent;
+
+extern uint32_t ra_past_spans(const RaWindow *w);
+extern RaSpanExtent ra_past_span(const RaWindow *w, uint32_t i);
+
+/* The first span that ends later than that time, or their number */
+extern uint32_t ra_past_span_after(const RaWindow *w, int64_t time);
+
+/* Has span number i what these events amount to? */
+extern bool ra_past_agrees(const RaWindow *w, const RaWindowSpec *spec, uint32_t i,
+						   const RaWindow *events);
 
 /*
  * Reading.  Ranges begin behind "lower" and end where the window "until" begins, which is w itself
@@ -135,7 +186,7 @@ extern RaWindow *ra_past_piece(RaWindow *w, const RaWindowSpec *spec, int64_t ti
 
 /*
  * Add the range to the aggregate of what follows it.  note: leave hints; the window is locked
- * exclusively.  *fits false: the numbers have no scale in common with which 128 bits are enough.
+ * exclusively.  *fits false: decimals have no scale in common with which 128 bits are enough.
  */
 extern bool ra_past_aggregate(RaWindow *w, const RaWindowSpec *spec, int m, int64_t lower,
 							  const RaWindow *until, int want, bool note, RaAggregate *result,

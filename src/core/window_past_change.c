@@ -52,6 +52,20 @@ ra_past_doubt(RaWindow *w, int64_t time)
 	forget_counted(past_of(w));
 }
 
+/* An event of a piece has become what that transaction made of it, which others may have undone */
+static void
+note_told(Past *past, const RaWindowSpec *spec, Span *span, const RaWindow *piece, uint64_t xid,
+		  uint64_t told)
+{
+	if (xid < span->as_of.next)
+		span->as_of.settled = 0;
+	if (told > span->as_of.next)
+		span->as_of.next = told;
+	ra_span_set_values(spec, span, piece, 0, piece->count);
+	forget_memos(past);
+	forget_counted_pieces(past);
+}
+
 bool
 ra_past_change(RaWindow *w, const RaWindowSpec *spec, const RaPastChange *change)
 {
@@ -60,10 +74,15 @@ ra_past_change(RaWindow *w, const RaWindowSpec *spec, const RaPastChange *change
 
 	if (span == NULL || span->stale)
 		return false;
+
+	/* It was read later than this happened.  An event that comes may have been left out then. */
+	if (change->xid != 0 && change->xid < span->as_of.settled && change->before != NULL)
+		return false;
 	piece = span_piece(w, span);
 	if (piece == NULL)
 	{
-		if (change->xid >= span->since && change_values(past_of(w), spec, span, change))
+		if (change->xid != 0 && change->xid >= span->as_of.next &&
+			change_values(past_of(w), spec, span, change))
 		{
 			forget_memos(past_of(w));
 			return true;
@@ -76,8 +95,7 @@ ra_past_change(RaWindow *w, const RaWindowSpec *spec, const RaPastChange *change
 		ra_past_doubt(w, change->time);
 		return false;
 	}
-	ra_span_set_values(spec, span, piece, 0, piece->count);
-	forget_memos(past_of(w));
+	note_told(past_of(w), spec, span, piece, change->xid, change->told);
 	return false;
 }
 
@@ -114,9 +132,14 @@ change_piece(Past *past, const RaWindowSpec *spec, const Span *span, RaWindow *p
 		if (!spec->measures[m].distinct || (after != NULL && same_hash(&before[m], after)))
 			continue;
 		forget_counted(past);
-		if (before[m].state != RA_VALUE_NONE &&
-			ra_window_find_hash(w, spec, m, w->start, window_end(w), before[m].v.h) == NOWHERE)
-			ra_seen_remove(past_seen(past, spec, m), before[m].v.h, span_number(past, span));
+		if (before[m].state != RA_VALUE_NONE)
+		{
+			uint32_t	other = ra_window_find_hash(w, spec, m, w->start, window_end(w),
+													before[m].v.h);
+
+			(void) ra_seen_remove(past_seen(past, spec, m), before[m].v.h, span_number(past, span),
+								  other == NOWHERE ? RA_SEEN_NO_OTHER : RA_SEEN_SOME_OTHER);
+		}
 		if (after != NULL && after->state != RA_VALUE_NONE &&
 			!ra_seen_add(past_seen(past, spec, m), after->v.h, span_number(past, span)))
 		{
@@ -128,7 +151,7 @@ change_piece(Past *past, const RaWindowSpec *spec, const Span *span, RaWindow *p
 }
 
 void
-ra_past_arrive(RaWindow *w, const RaWindowSpec *spec, const RaEvent *event)
+ra_past_arrive(RaWindow *w, const RaWindowSpec *spec, const RaEvent *event, uint64_t told)
 {
 	Span	   *span = span_around(w, event->time);
 	RaWindow   *piece = span != NULL ? span_piece(w, span) : NULL;
@@ -138,11 +161,7 @@ ra_past_arrive(RaWindow *w, const RaWindowSpec *spec, const RaEvent *event)
 	if (ra_window_add(piece, spec, event) != RA_WINDOW_REPLACED)
 		ra_past_doubt(w, event->time);
 	else
-	{
-		/* of equal values, the last one tells how they are displayed */
-		ra_span_set_values(spec, span, piece, 0, piece->count);
-		forget_memos(past_of(w));
-	}
+		note_told(past_of(w), spec, span, piece, 0, told);
 }
 
 /* Change a span's aggregates; false: they don't tell how, and are void */
@@ -192,18 +211,20 @@ change_values(Past *past, const RaWindowSpec *spec, Span *span, const RaPastChan
 	return true;
 }
 
-/* A value comes.  One that goes may still be there in other events: that isn't known */
+/* Values come and go.  One that goes may still be there in other events: that isn't known */
 static bool
 change_seen(Past *past, const RaWindowSpec *spec, int m, const Span *span, const RaValue *before,
 			const RaValue *after)
 {
 	if (before != NULL && after != NULL && same_hash(before, after))
 		return true;
-	if (before != NULL && before->state != RA_VALUE_NONE)
+	forget_counted(past);
+	if (before != NULL && before->state != RA_VALUE_NONE &&
+		!ra_seen_remove(past_seen(past, spec, m), before->v.h, span_number(past, span),
+						RA_SEEN_NOT_KNOWN))
 		return false;
 	if (after == NULL || after->state == RA_VALUE_NONE)
 		return true;
-	forget_counted(past);
 	if (ra_seen_add(past_seen(past, spec, m), after->v.h, span_number(past, span)))
 		return true;
 	past->crowded = true;
@@ -218,9 +239,9 @@ change_doubles(const RaMeasureSpec *measure, SpanDoubles *value, const RaValue *
 
 	if (change->state == RA_VALUE_NONE)
 		return true;
-	if (!isfinite(x) || value->n < 2 || !value->exact ||
+	if (!isfinite(x) || value->n < 2 ||
 		(measure->minmax && !(x > value->min && x < value->max)) ||
-		(measure->sum && !ra_window_doubles_change(&value->doubles, x, added)))
+		(measure->sum && !ra_window_doubles_change(&value->doubles, x, added, measure->sumsq)))
 		return false;
 	value->n += added ? 1 : UINT32_MAX;
 	return true;

@@ -42,7 +42,8 @@ static bool move_begin(const Past *past, const RaWindow *w, const Counting *c, i
 					   Counted *counted);
 static bool has_last(const Counting *c, const Window *piece, uint32_t span, uint32_t slot,
 					 uint32_t end);
-static const Counted *counted_before(const Past *past, int m, int nth);
+static bool is_sure(const Past *past, uint32_t unsure, RaLack *lack);
+static const Counted *counted_before(const Past *past, int m, int nth, bool in_piece);
 static void note_counted(Past *past, const Counted *counted);
 
 bool
@@ -51,20 +52,27 @@ ra_past_distinct(RaWindow *w, const RaWindowSpec *spec, int m, int nth, int64_t 
 				 uint64_t *n, RaLack *lack)
 {
 	Past	   *past = past_of(w);
-	Range		range = ra_span_range(w, spec, lower, until);
+	Range		range = ra_span_range(w, lower, until, note);
 	uint32_t	end = ((const Window *) until)->start + hi;
-	const Counted *before = until == w ? counted_before(past, m, nth) : NULL;
+	const Counted *before = counted_before(past, m, nth, until != w);
 	Counted		counted = {0};
 	Counting	c;
 
-	if (range.within && ra_span_open(w, spec, range.first, note, lack) == NULL)
+	if (range.within && ra_span_open(w, range.first, note, lack) == NULL)
 		return false;
 	(void) begin_counting(w, spec, m, lower, range, until, &c);
 	/* a remembered number doesn't follow what happens to a stale span */
 	if (!ra_span_fresh(past, c.first, c.last, lack))
 		return false;
-	if (before != NULL)
+	if (before != NULL && (until == w || before->until == until->complete_from))
 		counted = *before;
+
+	/* that was asked when the number was noted, of the spans that its range had */
+	if ((counted.to == 0 || !range.within ||
+		 counted.lower <= span_begin(past, past->span_size, range.first) ||
+		 counted.lower >= span_at(past, past->span_size, range.first)->end) &&
+		!is_sure(past, ra_seen_any_unsure(c.seen, c.first, c.last), lack))
+		return false;
 	if (counted.to == 0 || (counted.to > end ? counted.to - end : end - counted.to) > FAR ||
 		!move_begin(past, w, &c, lower, &counted))
 		counted.n = count_all(&c, end);
@@ -75,8 +83,10 @@ ra_past_distinct(RaWindow *w, const RaWindowSpec *spec, int m, int nth, int64_t 
 		while (counted.to > end)
 			counted.n -= is_first(&c, --counted.to);
 	}
-	if (note && until == w)
+	if (note)
 	{
+		counted.in_piece = until != w;
+		counted.until = until->complete_from;
 		counted.lower = lower;
 		counted.to = end;
 		counted.m = (uint16_t) m;
@@ -101,15 +111,24 @@ bool
 ra_past_same(RaWindow *w, const RaWindowSpec *spec, int m, int64_t lower, const RaWindow *until,
 			 uint32_t hi, uint64_t hash, bool note, bool *any, RaLack *lack)
 {
-	Range		range = ra_span_range(w, spec, lower, until);
+	Range		range = ra_span_range(w, lower, until, note);
 	Counting	c;
 
-	if ((range.within && ra_span_open(w, spec, range.first, note, lack) == NULL) ||
+	if ((range.within && ra_span_open(w, range.first, note, lack) == NULL) ||
 		!ra_span_fresh(past_of(w), range.first + range.within, range.last, lack))
 		return false;
 	(void) begin_counting(w, spec, m, lower, range, until, &c);
 	*any = has_come(&c, c.until->start + hi, hash);
-	return true;
+	return *any || is_sure(past_of(w), ra_seen_unsure(c.seen, hash, c.first, c.last), lack);
+}
+
+/* unsure: a span that has to be read, or RA_SEEN_GONE */
+static bool
+is_sure(const Past *past, uint32_t unsure, RaLack *lack)
+{
+	if (unsure != RA_SEEN_GONE)
+		ra_span_lacks(past, unsure, false, lack);
+	return unsure == RA_SEEN_GONE;
 }
 
 void
@@ -122,12 +141,12 @@ ra_past_uncount(RaWindow *w, const RaWindowSpec *spec, uint32_t slot)
 		Counted    *counted = &past->counted[k];
 		Counting	c;
 
-		if (counted->to <= slot)
+		if (counted->to <= slot || counted->in_piece)
 			continue;
 		/* what comes late mostly comes soon */
 		if (slot <= ((const Window *) w)->start || counted->to - slot > FAR ||
 			!begin_counting(w, spec, counted->m, counted->lower,
-							ra_span_range(w, spec, counted->lower, w), w, &c))
+							ra_span_range(w, counted->lower, w, false), w, &c))
 			counted->to = 0;
 		while (counted->to > slot)
 			counted->n -= is_first(&c, --counted->to);
@@ -235,7 +254,7 @@ move_begin(const Past *past, const RaWindow *w, const Counting *c, int64_t lower
 							  counted->to);
 	}
 	/* it may have begun, or begin, where no span is */
-	if (to > w->complete_from)
+	if (to > c->until->head.complete_from)
 		return false;
 	counted->n += counted->lower < lower ? -moved : moved;
 	return true;
@@ -256,10 +275,11 @@ has_last(const Counting *c, const Window *piece, uint32_t span, uint32_t slot, u
 }
 
 static const Counted *
-counted_before(const Past *past, int m, int nth)
+counted_before(const Past *past, int m, int nth, bool in_piece)
 {
 	for (int k = 0; k < NCOUNTED; k++)
-		if (past->counted[k].to > 0 && past->counted[k].m == m && past->counted[k].nth == nth)
+		if (past->counted[k].to > 0 && past->counted[k].m == m && past->counted[k].nth == nth &&
+			past->counted[k].in_piece == in_piece)
 			return &past->counted[k];
 	return NULL;
 }
@@ -267,7 +287,8 @@ counted_before(const Past *past, int m, int nth)
 static void
 note_counted(Past *past, const Counted *counted)
 {
-	Counted    *place = (Counted *) (uintptr_t) counted_before(past, counted->m, counted->nth);
+	Counted    *place = (Counted *) (uintptr_t) counted_before(past, counted->m, counted->nth,
+														   counted->in_piece);
 
 	if (place == NULL)
 		place = &past->counted[past->next_counted++ % NCOUNTED];

@@ -13,27 +13,35 @@
 #include "window_spans.h"
 
 static bool prepend(const RaMeasureSpec *measure, RaAggregate *total, const RaAggregate *part);
-static bool prepend_doubles(RaAggregate *total, const RaAggregate *part);
-static bool sum_spans(Past *past, const RaWindowSpec *spec, int m, uint32_t first, uint32_t last,
-					  bool note, RaAggregate *total);
+static void prepend_doubles(RaAggregate *total, const RaAggregate *part);
+static const RaAggregate *whole_spans(Past *past, const RaWindowSpec *spec, int m, uint32_t first,
+									  uint32_t last, bool note, RaAggregate *room, bool *fits,
+									  RaLack *lack);
+static bool is_outdone(const Span *span, const RaWindowSpec *spec, int m, int want,
+					   const RaAggregate *total);
 
 /*
  * Reading
  */
 
+void
+ra_span_lacks(const Past *past, uint32_t i, bool keep, RaLack *lack)
+{
+	lack->from = span_begin(past, past->span_size, i);
+	lack->to = span_at(past, past->span_size, i)->end;
+	lack->events = span_at(past, past->span_size, i)->count;
+	lack->keep = keep || past->crowded;
+	lack->as_of = (RaAsOf) {0, UINT64_MAX};
+}
+
 RaWindow *
-ra_span_open(RaWindow *w, const RaWindowSpec *spec, uint32_t i, bool note, RaLack *lack)
+ra_span_open(RaWindow *w, uint32_t i, bool note, RaLack *lack)
 {
 	Past	   *past = past_of(w);
-	size_t		size = span_size(spec);
-	Span	   *span = span_at(past, size, i);
+	Span	   *span = span_at(past, past->span_size, i);
 
 	if (span->piece == 0)
-	{
-		lack->from = span_begin(past, size, i);
-		lack->to = span->end;
-		lack->keep = true;
-	}
+		ra_span_lacks(past, i, true, lack);
 	else if (note)
 		span->used = ++past->clock;
 	return span_piece(w, span);
@@ -50,35 +58,51 @@ ra_past_begin(const RaWindow *w, RaLack *lack)
 RaWindow *
 ra_past_piece(RaWindow *w, const RaWindowSpec *spec, int64_t time, bool note, RaLack *lack)
 {
-	return ra_span_open(w, spec, span_find(past_of(w), span_size(spec), time - 1), note, lack);
+	return ra_span_open(w, span_find(past_of(w), span_size(spec), time - 1), note, lack);
+}
+
+/* As span_find(), for a time at which a range begins */
+static inline uint32_t
+find_begin(Past *past, int64_t lower, bool note)
+{
+	size_t		size = past->span_size;
+	uint32_t	i;
+
+	for (int k = 0; k < NBEGINS; k++)
+	{
+		i = past->begins[k];
+		if (i < past->nspans && lower < span_at(past, size, i)->end &&
+			(i == 0 || lower >= span_begin(past, size, i)))
+			return i;
+	}
+	i = span_find(past, size, lower);
+	if (note)
+		past->begins[past->next_begin++ % NBEGINS] = i;
+	return i;
 }
 
 Range
-ra_span_range(const RaWindow *w, const RaWindowSpec *spec, int64_t lower, const RaWindow *until)
+ra_span_range(const RaWindow *w, int64_t lower, const RaWindow *until, bool note)
 {
-	const Past *past = past_of(w);
-	size_t		size = span_size(spec);
+	Past	   *past = past_of(w);
 	Range		range = {0, 0, false};
 
 	if (past == NULL || past->nspans == 0)
 		return range;
-	range.first = span_find(past, size, lower);
-	range.last = until == w ? past->nspans : span_find(past, size, until->complete_from);
-	range.within = range.first < range.last && lower > span_begin(past, size, range.first);
+	range.first = find_begin(past, lower, note);
+	range.last = until == w ? past->nspans : span_find(past, past->span_size, until->complete_from);
+	range.within = range.first < range.last &&
+		lower > span_begin(past, past->span_size, range.first);
 	return range;
 }
 
 bool
 ra_span_fresh(const Past *past, uint32_t first, uint32_t last, RaLack *lack)
 {
-	size_t		size = past->span_size;
-
 	for (uint32_t i = first; past->any_stale && i < last; i++)
-		if (span_at(past, size, i)->stale)
+		if (span_at(past, past->span_size, i)->stale)
 		{
-			lack->from = span_begin(past, size, i);
-			lack->to = span_at(past, size, i)->end;
-			lack->keep = past->crowded;
+			ra_span_lacks(past, i, false, lack);
 			return false;
 		}
 	return true;
@@ -89,10 +113,11 @@ ra_past_aggregate(RaWindow *w, const RaWindowSpec *spec, int m, int64_t lower,
 				  const RaWindow *until, int want, bool note, RaAggregate *result, bool *fits,
 				  RaLack *lack)
 {
+	const RaMeasureSpec *measure = &spec->measures[m];
 	Past	   *past = past_of(w);
-	Range		range = ra_span_range(w, spec, lower, until);
+	Range		range = ra_span_range(w, lower, until, note);
 	uint32_t	whole = range.first + range.within;
-	const RaWindow *piece = NULL;
+	RaWindow   *piece = NULL;
 	RaAggregate part;
 
 	*fits = true;
@@ -100,48 +125,85 @@ ra_past_aggregate(RaWindow *w, const RaWindowSpec *spec, int m, int64_t lower,
 		return true;
 	if (range.within)
 	{
-		piece = ra_span_open(w, spec, range.first, note, lack);
+		piece = ra_span_open(w, range.first, note, lack);
 		if (piece == NULL)
 			return false;
 	}
 	if (whole < range.last)
 	{
-		bool		known = false;
+		const RaAggregate *spans = whole_spans(past, spec, m, whole, range.last, note, &part, fits,
+											   lack);
 
-		for (int k = 0; k < NMEMOS && !known; k++)
-		{
-			const Memo *memo = &past->memos[k];
-
-			known = memo->last == range.last && memo->first == whole && memo->m == (uint32_t) m;
-			if (known)
-				part = memo->total;
-		}
-		if (!known && !ra_span_fresh(past, whole, range.last, lack))
+		if (spans == NULL)
 			return false;
-		if (!known)
-			*fits = sum_spans(past, spec, m, whole, range.last, note, &part);
-		*fits = *fits && prepend(&spec->measures[m], result, &part);
+		*fits = *fits && prepend(measure, result, spans);
 	}
-	if (piece != NULL)
+	if (piece != NULL && *fits)
 	{
-		uint32_t	lo = ra_window_bound(piece, lower);
+		uint32_t	lo = ra_window_begin(piece, spec, 0, lower);
 
+		if (note)
+			ra_window_note_begin(piece, spec, 0, lo);
+		if (is_outdone(span_at(past, past->span_size, range.first), spec, m, want, result))
+		{
+			(void) ra_window_aggregate(piece, spec, m, lo, piece->count, NULL, RA_WANT_COUNT, &part);
+			result->n += part.n;
+			return true;
+		}
 		(void) ra_window_aggregate(piece, spec, m, lo, piece->count, NULL, want, &part);
-		*fits = *fits && prepend(&spec->measures[m], result, &part);
+		*fits = prepend(measure, result, &part);
 	}
-	if (spec->measures[m].kind == RA_MEASURE_FLOAT && (want & (RA_WANT_SUM | RA_WANT_SUMSQ)) &&
+	if (measure->kind == RA_MEASURE_FLOAT && (want & (RA_WANT_SUM | RA_WANT_SUMSQ)) &&
 		result->n > 0)
-	{
-		*fits = *fits && result->exact;
-		ra_window_doubles_finish(result);
-	}
+		ra_window_doubles_finish(result, (want & RA_WANT_SUMSQ) != 0);
 	return true;
 }
 
-/* What several spans amount to */
+/* Is nothing wanted but extrema, and has the span no value that goes beyond those of the total? */
 static bool
-sum_spans(Past *past, const RaWindowSpec *spec, int m, uint32_t first, uint32_t last, bool note,
-		  RaAggregate *total)
+is_outdone(const Span *span, const RaWindowSpec *spec, int m, int want, const RaAggregate *total)
+{
+	const SpanValue *value;
+
+	if (want != RA_WANT_MIN && want != RA_WANT_MAX)
+		return false;
+	if (spec->measures[m].kind == RA_MEASURE_FLOAT)
+	{
+		const SpanDoubles *doubles = span_doubles(span, value_offset(spec, m));
+
+		return total->n > 0 &&
+			(want == RA_WANT_MIN ? doubles->min >= total->fmin : doubles->max <= total->fmax);
+	}
+	value = span_value(span, value_offset(spec, m));
+	return total->n > total->nan + total->pinf + total->ninf && value->scale == total->scale &&
+		(value->special[0] | value->special[1] | value->special[2]) == 0 &&
+		(want == RA_WANT_MIN ? value->min >= total->min : value->max <= total->max);
+}
+
+/* What the spans [first, last) amount to: a memo's total, or "room".  NULL: one is stale. */
+static const RaAggregate *
+whole_spans(Past *past, const RaWindowSpec *spec, int m, uint32_t first, uint32_t last, bool note,
+			RaAggregate *room, bool *fits, RaLack *lack)
+{
+	/* the latest memos first */
+	for (uint32_t k = 1; k <= NMEMOS; k++)
+	{
+		const Memo *memo = &past->memos[(past->next_memo - k) % NMEMOS];
+
+		if (memo->last == last && memo->first == first && memo->m == (uint32_t) m)
+			return &memo->total;
+	}
+	if (!ra_span_fresh(past, first, last, lack))
+		return NULL;
+	*fits = ra_span_total(past, spec, m, first, last, room);
+	if (note && *fits)
+		past->memos[past->next_memo++ % NMEMOS] = (Memo) {(uint32_t) m, first, last, 0, *room};
+	return room;
+}
+
+bool
+ra_span_total(const Past *past, const RaWindowSpec *spec, int m, uint32_t first, uint32_t last,
+			  RaAggregate *total)
 {
 	size_t		size = span_size(spec);
 	size_t		offset = value_offset(spec, m);
@@ -157,15 +219,13 @@ sum_spans(Past *past, const RaWindowSpec *spec, int m, uint32_t first, uint32_t 
 			const SpanDoubles *doubles = span_doubles(span_at(past, size, i), offset);
 
 			part.n = doubles->n;
-			part.exact = doubles->exact;
 			part.doubles = doubles->doubles;
 			part.fmin = doubles->min;
 			part.fmax = doubles->max;
 			part.nan = doubles->special[0];
 			part.pinf = doubles->special[1];
 			part.ninf = doubles->special[2];
-			if (!prepend(&spec->measures[m], total, &part))
-				return false;
+			prepend_doubles(total, &part);
 			continue;
 		}
 		if (spec->measures[m].kind != RA_MEASURE_INT)
@@ -187,15 +247,6 @@ sum_spans(Past *past, const RaWindowSpec *spec, int m, uint32_t first, uint32_t 
 		part.max_dscale = value->max_dscale;
 		if (!prepend(&spec->measures[m], total, &part))
 			return false;
-	}
-	if (note)
-	{
-		Memo	   *memo = &past->memos[past->next_memo++ % NMEMOS];
-
-		memo->m = (uint32_t) m;
-		memo->first = first;
-		memo->last = last;
-		memo->total = *total;
 	}
 	return true;
 }
@@ -222,7 +273,10 @@ prepend(const RaMeasureSpec *measure, RaAggregate *total, const RaAggregate *par
 	RaAggregate scaled;
 
 	if (measure->kind == RA_MEASURE_FLOAT)
-		return prepend_doubles(total, part);
+	{
+		prepend_doubles(total, part);
+		return true;
+	}
 	total->n += part->n;
 	total->nan += part->nan;
 	total->pinf += part->pinf;
@@ -265,15 +319,15 @@ prepend(const RaMeasureSpec *measure, RaAggregate *total, const RaAggregate *par
 	return true;
 }
 
-static bool
+static void
 prepend_doubles(RaAggregate *total, const RaAggregate *part)
 {
 	if (part->n == 0)
-		return true;
+		return;
 	if (total->n == 0)
 	{
 		*total = *part;
-		return true;
+		return;
 	}
 	total->n += part->n;
 	total->nan += part->nan;
@@ -281,8 +335,7 @@ prepend_doubles(RaAggregate *total, const RaAggregate *part)
 	total->ninf += part->ninf;
 	total->fmin = float_smaller(part->fmin, total->fmin);
 	total->fmax = float_larger(part->fmax, total->fmax);
-	total->exact &= part->exact;
-	return !total->exact || ra_window_doubles_join(&total->doubles, &part->doubles);
+	ra_window_doubles_join(&total->doubles, &part->doubles);
 }
 
 /* Does any event of the span count for the measure?  If it is stale, perhaps. */
@@ -296,7 +349,7 @@ bool
 ra_past_first(RaWindow *w, const RaWindowSpec *spec, int m, int64_t lower, const RaWindow *until,
 			  bool note, bool *any, RaValue *value, RaLack *lack)
 {
-	Range		range = ra_span_range(w, spec, lower, until);
+	Range		range = ra_span_range(w, lower, until, note);
 	size_t		offset = value_offset(spec, m);
 
 	*any = false;
@@ -307,7 +360,7 @@ ra_past_first(RaWindow *w, const RaWindowSpec *spec, int m, int64_t lower, const
 
 		if (!may_count(span_at(past_of(w), span_size(spec), i), offset))
 			continue;
-		piece = ra_span_open(w, spec, i, note, lack);
+		piece = ra_span_open(w, i, note, lack);
 		if (piece == NULL)
 			return false;
 		if (i == range.first && range.within)
@@ -321,7 +374,7 @@ bool
 ra_past_last(RaWindow *w, const RaWindowSpec *spec, int m, int which, int64_t lower,
 			 const RaWindow *until, bool note, bool *found, RaValue *value, RaLack *lack)
 {
-	Range		range = ra_span_range(w, spec, lower, until);
+	Range		range = ra_span_range(w, lower, until, note);
 	size_t		offset = value_offset(spec, which);
 
 	*found = false;
@@ -333,7 +386,7 @@ ra_past_last(RaWindow *w, const RaWindowSpec *spec, int m, int which, int64_t lo
 
 		if (!may_count(span_at(past_of(w), span_size(spec), i), offset))
 			continue;
-		piece = ra_span_open(w, spec, i, note, lack);
+		piece = ra_span_open(w, i, note, lack);
 		if (piece == NULL)
 			return false;
 		if (i == range.first && range.within)

@@ -28,13 +28,14 @@ _Static_assert(MAX_SPANS < RA_SEEN_SPANS, "spans have numbers in window_seen.h")
 /* So many pieces are kept, unless an answer needs more: where ranges begin, and late events are */
 #define MAX_PIECES 8
 
+#define NBEGINS 4
 #define NMEMOS 16
 #define NCOUNTED 16
 
 typedef struct Span
 {
 	int64_t		end;			/* it has events up to this time, and later than the one before */
-	uint64_t	since;			/* what transactions before this one did may be in it */
+	RaAsOf		as_of;
 	uint32_t	count;			/* events */
 	uint32_t	piece;			/* where its events are: offset from the block's beginning, or 0 */
 	uint32_t	used;			/* when the piece was read, see Past.clock */
@@ -64,9 +65,7 @@ typedef struct SpanValue
 typedef struct SpanDoubles
 {
 	uint32_t	n;
-	bool		exact;			/* doubles is valid */
 	uint32_t	special[3];
-	uint32_t	reserved;
 	double		min;
 	double		max;
 	RaDoubles	doubles;
@@ -85,22 +84,26 @@ typedef struct Memo
 typedef struct Counted
 {
 	int64_t		lower;			/* in events later than this ... */
-	uint32_t	to;				/* ... and before this slot of the window; 0: none is known */
+	uint32_t	to;				/* ... and before this slot; 0: none is known */
 	uint32_t	n;
+	int64_t		until;			/* complete_from of the piece that has the slot */
 	uint16_t	m;
 	uint16_t	nth;			/* tells apart the ranges of a measure */
-	uint32_t	reserved;
+	bool		in_piece;		/* else the slot is the window's own */
 } Counted;
 
 typedef struct Past
 {
 	int64_t		from;			/* events up to this time are forgotten */
+	uint64_t	read_before;	/* what was read into the window is of earlier transactions */
 	uint32_t	nspans;
 	uint32_t	capacity;		/* room for spans; see past_seen() for what stands behind it */
 	uint32_t	clock;
 	uint32_t	next_memo;
 	uint32_t	span_size;
 	uint32_t	next_counted;
+	uint32_t	next_begin;
+	uint32_t	begins[NBEGINS];	/* hints: spans in which ranges have begun */
 	bool		crowded;		/* a value had no room: the next piece makes some */
 	bool		any_stale;		/* else no span is */
 	Memo		memos[NMEMOS];
@@ -123,16 +126,28 @@ extern void ra_span_set_values(const RaWindowSpec *spec, Span *span, const RaWin
 extern bool ra_span_add_seen(Past *past, const RaWindowSpec *spec, uint32_t span,
 							 const RaWindow *events, uint32_t lo, uint32_t hi);
 
+/* What measure m's table of distinct values must have room for, with a span's events */
+extern RaSeenRoom ra_span_seen_room(const RaWindow *w, const RaWindowSpec *spec, int m,
+									const RaWindow *events);
+
 /* The piece of span number i, or NULL, and *lack tells what to read */
-extern RaWindow *ra_span_open(RaWindow *w, const RaWindowSpec *spec, uint32_t i, bool note,
-							  RaLack *lack);
+extern RaWindow *ra_span_open(RaWindow *w, uint32_t i, bool note, RaLack *lack);
 
 /* Is none of the spans [first, last) stale?  Else *lack tells what to read */
 extern bool ra_span_fresh(const Past *past, uint32_t first, uint32_t last, RaLack *lack);
 
+/* Span number i has to be read */
+extern void ra_span_lacks(const Past *past, uint32_t i, bool keep, RaLack *lack);
+
+/* What spans [first, last) amount to; false: decimals have no scale in common */
+extern bool ra_span_total(const Past *past, const RaWindowSpec *spec, int m, uint32_t first,
+						  uint32_t last, RaAggregate *total);
+
+/* What a span has to have of its events */
+extern int	ra_span_want(const RaMeasureSpec *measure);
+
 /* The spans that have events later than lower, and earlier than the window "until" */
-extern Range ra_span_range(const RaWindow *w, const RaWindowSpec *spec, int64_t lower,
-						   const RaWindow *until);
+extern Range ra_span_range(const RaWindow *w, int64_t lower, const RaWindow *until, bool note);
 
 /* Where things are */
 
@@ -252,6 +267,30 @@ forget_counted(Past *past)
 {
 	for (int k = 0; k < NCOUNTED; k++)
 		past->counted[k].to = 0;
+}
+
+/* Those only that end in a piece */
+static inline void
+forget_counted_pieces(Past *past)
+{
+	for (int k = 0; k < NCOUNTED; k++)
+		if (past->counted[k].in_piece)
+			past->counted[k].to = 0;
+}
+
+static inline void
+find_stale(Past *past)
+{
+	past->any_stale = false;
+	for (uint32_t i = 0; i < past->nspans; i++)
+		past->any_stale |= span_at(past, past->span_size, i)->stale;
+}
+
+static inline uint32_t
+place_piece(RaWindow *to, uint32_t offset, const RaWindow *piece)
+{
+	memcpy((char *) to + offset, piece, piece->size);
+	return offset + (uint32_t) align8(piece->size);
 }
 
 #endif							/* RA_CORE_WINDOW_SPANS_H */

@@ -36,7 +36,8 @@
 #include "postgres.h"
 
 #include "access/htup_details.h"
-#include "access/transam.h"
+#include "access/xlog.h"
+#include "catalog/pg_control.h"
 #include "common/hashfn.h"
 #include "fmgr.h"
 #include "funcapi.h"
@@ -209,8 +210,11 @@ ra_cache_shmem_startup(void)
 			cache->sizes[i].mask = CHAINS_AT_FIRST - 1;
 		}
 		pg_atomic_init_u32(&cache->chains_used, CHAINS_AT_FIRST);
-		if (!pg_strong_random(cache->seed, sizeof(cache->seed)))
-			elog(ERROR, "could not generate random hash seeds");
+
+		/* a secret that initdb has made: stored summaries need the same hashes after a restart */
+		for (i = 0; i < (int) lengthof(cache->seed); i++)
+			cache->seed[i] = hash_bytes_extended((unsigned char *) GetMockAuthenticationNonce(),
+												 MOCK_AUTH_NONCE_LEN, i + 1);
 		cache->nchains = chain_count();
 		cache->dsa_size = area_size();
 		pg_atomic_init_u64(&cache->hand, 0);
@@ -382,7 +386,8 @@ ra_cache_lock(RaInstance instance, RaEntityHash hash, RaCacheUse use, bool *wide
 	if (instance.serial == 0)
 		return NULL;
 	ra_cache_attach();
-	chain = chain_acquire(instance, hash, use == RA_CACHE_READ ? LW_SHARED : LW_EXCLUSIVE);
+	chain = chain_acquire(instance, hash,
+						  use == RA_CACHE_READ || use == RA_CACHE_PEEK ? LW_SHARED : LW_EXCLUSIVE);
 
 	/* under the lock: an instance that has ended is not maintained any more */
 	if (pg_atomic_read_u32(&cache->instances[instance.slot].serial) != instance.serial)
@@ -390,8 +395,10 @@ ra_cache_lock(RaInstance instance, RaEntityHash hash, RaCacheUse use, bool *wide
 	entry = entry_find(chain, instance, hash, NULL, NULL);
 	if (entry == NULL)
 		return NULL;
-	entry->referenced = true;
 	*wide = entry->wide;
+	if (use == RA_CACHE_PEEK)
+		return ENTRY_WINDOW(entry);
+	entry->referenced = true;
 	if (use != RA_CACHE_WRITE)
 		pg_atomic_fetch_add_u64(&cache->instances[instance.slot].hits, 1);
 	else
@@ -521,15 +528,25 @@ ra_cache_prefetch_window(RaInstance instance, RaEntityHash hash, const RaWindowS
 bool
 ra_cache_put(RaInstance instance, RaEntityHash hash, const RaWindow *window, bool wide)
 {
+	if (instance.serial != 0)
+		pg_atomic_fetch_add_u64(&cache->instances[instance.slot].rebuilds, 1);
+	return ra_cache_replace(instance, hash, window, wide);
+}
+
+bool
+ra_cache_replace(RaInstance instance, RaEntityHash hash, const RaWindow *window, bool wide)
+{
 	dsa_pointer made;
 
 	if (instance.serial == 0)
 		return false;
 	ra_cache_attach();
-	pg_atomic_fetch_add_u64(&cache->instances[instance.slot].rebuilds, 1);
 	made = entry_make(instance, hash, window->size, wide);
 	if (!DsaPointerIsValid(made))
+	{
+		ra_cache_drop(instance, hash);
 		return false;
+	}
 	memcpy(ENTRY_WINDOW(dsa_get_address(area, made)), window, window->size);
 	entry_link(instance, made);
 	return true;
@@ -665,7 +682,6 @@ bool
 ra_cache_learn(RaInstance instance, RaEntityHash hash, const RaWindowSpec *spec,
 			   const RaWindow *events, const RaLack *lack)
 {
-	uint64		next_xid = U64FromFullTransactionId(ReadNextFullTransactionId());
 	uint32		chain = chain_acquire(instance, hash, LW_EXCLUSIVE);
 	CacheEntry *entry = entry_find(chain, instance, hash, NULL, NULL);
 	Size		size = 0;
@@ -673,9 +689,9 @@ ra_cache_learn(RaInstance instance, RaEntityHash hash, const RaWindowSpec *spec,
 	RaWindow   *window = NULL;
 
 	if (entry != NULL && !lack->keep)
-		ra_past_refresh(ENTRY_WINDOW(entry), spec, events, next_xid);
+		ra_past_refresh(ENTRY_WINDOW(entry), spec, events, lack);
 	else if (entry != NULL)
-		size = ra_past_make_room(ENTRY_WINDOW(entry), spec, events, lack, next_xid);
+		size = ra_past_make_room(ENTRY_WINDOW(entry), spec, events, lack);
 	LWLockRelease(chain_lock(chain));
 	if (size == 0)
 		return entry != NULL && !lack->keep;
@@ -687,7 +703,7 @@ ra_cache_learn(RaInstance instance, RaEntityHash hash, const RaWindowSpec *spec,
 	entry = entry_find(chain, instance, hash, NULL, NULL);
 	if (entry != NULL)
 		window = ra_past_keep(ENTRY_WINDOW(dsa_get_address(area, made)), ENTRY_WINDOW(entry), spec,
-							  events);
+							  events, lack);
 	LWLockRelease(chain_lock(chain));
 	if (window != NULL)
 		entry_link(instance, made);

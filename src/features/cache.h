@@ -34,7 +34,13 @@ typedef struct RaEntityHash
 	uint64		h[2];
 } RaEntityHash;
 
-/* Secret seeds (0 or 1) of the hashes of keys and entities */
+static inline bool
+ra_same_entity(RaEntityHash a, RaEntityHash b)
+{
+	return a.h[0] == b.h[0] && a.h[1] == b.h[1];
+}
+
+/* Secret seeds (0 or 1) of the hashes of keys and entities; a standby has its primary's */
 extern uint64 ra_cache_seed(int i);
 
 /*
@@ -61,6 +67,7 @@ extern bool ra_cache_instance_live(RaInstance instance);
 typedef enum RaCacheUse
 {
 	RA_CACHE_READ,				/* shared lock */
+	RA_CACHE_PEEK,				/* likewise, but it does not count as a use */
 	RA_CACHE_READ_NOTE,			/* exclusive: to leave hints in the window */
 	RA_CACHE_WRITE				/* exclusive */
 } RaCacheUse;
@@ -98,9 +105,13 @@ extern void ra_cache_prefetch_window(RaInstance instance, RaEntityHash hash,
 
 /*
  * Only the worker calls what follows, without holding a lock of the cache.
- * Put a copy of the window, replacing the one there; false: no room.
+ * Put a copy of the window, replacing the one there; false: no room, and that one is dropped.
  */
 extern bool ra_cache_put(RaInstance instance, RaEntityHash hash, const RaWindow *window, bool wide);
+
+/* The same for one that was not read from the table */
+extern bool ra_cache_replace(RaInstance instance, RaEntityHash hash, const RaWindow *window,
+							 bool wide);
 
 /*
  * Replace the entity's window by one with room for the event, perhaps folded; false: no room,

@@ -39,6 +39,7 @@
 #include "features/equality.h"
 #include "features/look.h"
 #include "features/owner.h"
+#include "features/table_rows.h"
 #include "features/trial.h"
 
 /* What make_window() has to know, and what it finds out */
@@ -68,7 +69,7 @@ static RaCheckResult check(RaFeatureSet *fs, RaRow *row, int lookup, int only, R
 static bool look(RaFeatureSet *fs, const RaRow *row, int lookup, RaEntityHash hash,
 				 RaWindow *window, Snapshot snapshot, Values *values);
 static RaWindow *make_window(const RaLookUp *look, int lookup, int64 needed);
-static RaWindow *read_events(const RaLookUp *look, int lookup, int64 from, int64 to);
+static RaWindow *read_events(const RaLookUp *look, int lookup, RaLack *lack);
 static Snapshot given_snapshot(const RaLookUp *look);
 static void provide_rows(RaFeatureSet *fs, const RaRow *row, int lookup, Snapshot snapshot,
 						 Rows *rows);
@@ -232,21 +233,14 @@ make_window(const RaLookUp *look, int lookup, int64 needed)
 
 /* Events that a large window has in aggregates only, at the beginning of a range */
 static RaWindow *
-read_events(const RaLookUp *look, int lookup, int64 from, int64 to)
+read_events(const RaLookUp *look, int lookup, RaLack *lack)
 {
 	const Making *making = look->arg;
 	RaFeatureSet *fs = making->fs;
 	const RaColumns *columns = &fs->lookups[lookup].columns;
-	RaRebuild	rebuild = {.lower = from};
+	RaRebuild	rebuild = {.values = ra_entity_values(fs, columns, look->row), .lower = lack->from};
 
-	rebuild.values = palloc(columns->n * sizeof(Datum));
-	for (int i = 0; i < columns->n; i++)
-	{
-		bool		isnull;
-
-		rebuild.values[i] = ra_row_value(fs, look->row, columns->attnos[i], &isnull);
-	}
-	ra_rebuild(fs, fs->lookups[lookup].entity, 1, &rebuild, to, making->snapshot, NULL);
+	ra_rebuild(fs, fs->lookups[lookup].entity, &rebuild, lack->to, making->snapshot, NULL);
 	ra_row_store(fs, look->row);
 	return rebuild.wide ? NULL : rebuild.window;
 }

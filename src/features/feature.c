@@ -59,6 +59,20 @@ ra_row_value(const RaFeatureSet *fs, const RaRow *row, AttrNumber attno, bool *i
 	return row->values[i];
 }
 
+Datum *
+ra_entity_values(const RaFeatureSet *fs, const RaColumns *columns, const RaRow *row)
+{
+	Datum	   *values = palloc(columns->n * sizeof(Datum));
+
+	for (int i = 0; i < columns->n; i++)
+	{
+		bool		isnull;
+
+		values[i] = ra_row_value(fs, row, columns->attnos[i], &isnull);
+	}
+	return values;
+}
+
 /* Hash one value with the type's own extended hash function: equal values hash equal */
 static uint64
 hash_value(const RaColumns *columns, int i, Datum value, uint64 seed)
@@ -242,6 +256,19 @@ ra_measure_evaluate(RaFeatureSet *fs, RaMeasure *measure, Datum *value, bool *is
 	return counts;
 }
 
+/* Do two features of one window's length come of the same aggregate, as sum and avg do? */
+static bool
+asks_the_same(const RaFeature *a, const RaFeature *b)
+{
+	const RaAggregateKind *kind = &ra_aggregates[a->function];
+	const RaAggregateKind *other = &ra_aggregates[b->function];
+
+	return kind->look == RA_LOOK_SUMMARY && other->look == RA_LOOK_SUMMARY &&
+		(kind->want & ~other->want) == 0 &&
+		a->lookup == b->lookup && a->measure == b->measure && a->since == b->since &&
+		a->include_current == b->include_current;
+}
+
 void
 ra_features_arrange(RaFeatureSet *fs)
 {
@@ -260,6 +287,7 @@ ra_features_arrange(RaFeatureSet *fs)
 		/* a day may be longer, or missing, where clocks or the date line have moved */
 		if (feature->zone != NULL)
 			span += USECS_PER_DAY;
+		e->read_own |= fs->lookups[feature->lookup].own;
 		e->max_span = Max(e->max_span, span + e->delay);
 		feature->folds = feature->since < 0 && ra_aggregate_folds(feature->function);
 		if (!feature->folds)
@@ -272,6 +300,7 @@ ra_features_arrange(RaFeatureSet *fs)
 		}
 
 		feature->begin = feature->noted = 0;
+		feature->answer = f;
 		for (g = 0; g < f; g++)
 		{
 			RaFeature  *other = &fs->features[g];
@@ -283,6 +312,8 @@ ra_features_arrange(RaFeatureSet *fs)
 			{
 				feature->begin = other->begin;
 				shared = true;
+				if (feature->answer == f && asks_the_same(feature, other))
+					feature->answer = other->answer;
 			}
 			else if (!shared)
 				feature->begin = Max(feature->begin, other->begin + 1);

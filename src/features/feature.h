@@ -50,6 +50,9 @@ extern void ra_row_store(RaFeatureSet *fs, const RaRow *row);
 /* A column's value by attribute number of the root table */
 extern Datum ra_row_value(const RaFeatureSet *fs, const RaRow *row, AttrNumber attno, bool *isnull);
 
+/* The row's values of those columns, in the current context */
+extern Datum *ra_entity_values(const RaFeatureSet *fs, const RaColumns *columns, const RaRow *row);
+
 /* Who the row's entity is, by the given columns */
 extern RaEntityId ra_entity_id(const RaFeatureSet *fs, const RaColumns *columns, const RaRow *row);
 

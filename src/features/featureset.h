@@ -101,6 +101,7 @@ typedef struct RaEntity
 	int64		max_span;		/* longest window and delay, microseconds (month = 31 d) */
 	int64		single_span;	/* likewise of features that need each event; see RaFeature.folds */
 	bool		has_distinct;	/* a measure's distinct values are counted */
+	bool		read_own;		/* events read the windows that they are in */
 	bool		has_index;		/* a btree index leads with columns, then time */
 	char	   *label;			/* 'card_id' or 'device, country' */
 } RaEntity;
@@ -129,6 +130,7 @@ typedef struct RaFeature
 								 * this measure; -1: as its length says */
 	int			begin;			/* number of the window's length, among the entity's ... */
 	int			noted;			/* ... of what is noted in windows, the measure's */
+	int			answer;			/* the feature whose look at the window serves it; mostly itself */
 	bool		include_current;
 	bool		folds;			/* aggregates over spans of time tell it (core/window_past.h) */
 	Oid			result_type;

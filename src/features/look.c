@@ -97,6 +97,7 @@ ra_feature_results(const RaFeatureSet *fs)
 	{
 		RaLook		look = ra_aggregates[fs->features[f].function].look;
 
+		results[f].found = false;
 		results[f].room = 0;
 		results[f].bytes = NULL;
 		if (look == RA_LOOK_LAST || look == RA_LOOK_FIRST || look == RA_LOOK_VALUES)
@@ -128,7 +129,8 @@ ra_features_compute(RaFeatureSet *fs, const RaLookUp *look, RaFeatureResult *res
 		if (!exact[feature->lookup])
 			fs->values->tts_values[f] = ra_aggregate_value(feature->function,
 														   &entity->measures[feature->measure],
-														   &results[f], &fs->values->tts_isnull[f]);
+														   &results[feature->answer],
+														   &fs->values->tts_isnull[f]);
 	}
 	ExecStoreVirtualTuple(fs->values);
 
@@ -222,7 +224,7 @@ look_up(const RaFeatureSet *fs, const RaLookUp *look, int lookup, const int64 *l
 		{
 			bool		each = lacking.single && look->read_each != NULL;
 			RaWindow   *events = (each ? look->read_each : look->read)
-				(look, lookup, lacking.lack.from, lacking.lack.to);
+				(look, lookup, &lacking.lack);
 
 			if (events == NULL)
 				return false;
@@ -234,8 +236,12 @@ look_up(const RaFeatureSet *fs, const RaLookUp *look, int lookup, const int64 *l
 			if (made == NULL && look->made != NULL &&
 				ra_cache_learn(look->instances[entity], id->hash, &fs->entities[entity].spec,
 							   events, &lacking.lack))
+			{
+				pfree(events);
 				continue;
+			}
 			made = learn(fs, look, lookup, made, events, &lacking.lack);
+			pfree(events);
 			if (made == NULL)
 				return false;
 		}
@@ -386,14 +392,14 @@ learn(const RaFeatureSet *fs, const RaLookUp *look, int lookup, RaWindow *made,
 		return NULL;
 	if (!lack->keep)
 	{
-		ra_past_refresh(made, spec, events, PG_UINT64_MAX);
+		ra_past_refresh(made, spec, events, lack);
 		return made;
 	}
-	size = ra_past_make_room(made, spec, events, lack, PG_UINT64_MAX);
+	size = ra_past_make_room(made, spec, events, lack);
 	if (size == 0)
 		return NULL;
 	next = ra_past_keep(MemoryContextAllocHuge(GetMemoryChunkContext(made), size), made, spec,
-						events);
+						events, lack);
 	if (look->made != NULL)
 		look->made(look, lookup, made, next);
 	pfree(made);
@@ -464,7 +470,7 @@ look_at(const RaFeatureSet *fs, const RaLookUp *look, int lookup, RaWindow *wind
 		const RaValue *own = self && feature->include_current ? &self[feature->measure] : NULL;
 		uint32		lo;
 
-		if (feature->lookup != lookup)
+		if (feature->lookup != lookup || feature->answer != f)
 			continue;
 		result->aggregate.n = 0;
 		result->distinct = 0;
@@ -621,6 +627,7 @@ look_at_single(const RaFeatureSet *fs, const RaLookUp *look, int lookup, int f, 
 		/* for all such features at once */
 		lacking->lack.from = lower[f];
 		lacking->lack.to = look->row->time;
+		lacking->lack.events = 0;
 		for (int g = 0; g < fs->nfeatures; g++)
 			if (fs->features[g].lookup == lookup && !fs->features[g].folds)
 				lacking->lack.from = Min(lacking->lack.from, lower[g]);

@@ -42,14 +42,14 @@ typedef struct RaLookUp
 	 */
 	RaWindow   *(*make) (const struct RaLookUp *look, int lookup, int64 needed);
 
-	/* Read events that a window in the cache has aggregates of, later than from, up to to */
-	RaWindow   *(*read) (const struct RaLookUp *look, int lookup, int64 from, int64 to);
+	/* Read events that a window in the cache has aggregates of; the worker fills in lack->as_of */
+	RaWindow   *(*read) (const struct RaLookUp *look, int lookup, RaLack *lack);
 
 	/*
 	 * Likewise for features that need each event, which the window won't have afterwards.  NULL:
 	 * read() does it
 	 */
-	RaWindow   *(*read_each) (const struct RaLookUp *look, int lookup, int64 from, int64 to);
+	RaWindow   *(*read_each) (const struct RaLookUp *look, int lookup, RaLack *lack);
 
 	/* The worker's: a window that it may have made gives way.  NULL: the cache isn't ours */
 	void		(*made) (const struct RaLookUp *look, int lookup, const RaWindow *window,

@@ -17,6 +17,7 @@
 #include "features/proposed.h"
 #include "features/rebuild.h"
 #include "features/recent.h"
+#include "features/table_rows.h"
 
 /* More rows than that are not remembered; the table is read for each one of them */
 #define MAX_PROPOSED	200000

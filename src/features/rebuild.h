@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "lib/stringinfo.h"
+#include "utils/snapshot.h"
 
 #include "core/window_past.h"
 #include "features/feature.h"
@@ -19,7 +19,9 @@ typedef struct RaRebuild
 	int64		lower;			/* in: events later than this are wanted; out, if wide:
 								 * the time of one that doesn't fit */
 	bool		fold;			/* in: old ones of many may become aggregates */
-	RaWindow   *window;			/* out: in the caller's context */
+	uint32		events;			/* in: about so many there are; 0: not known */
+	RaWindow   *window;			/* out: in the caller's context.  In: NULL, or one that is
+								 * complete up to "lower", and gets the later events */
 	bool		wide;			/* out: more than a window can hold */
 	bool		distant;		/* out: that is since it reaches over too many partitions */
 } RaRebuild;
@@ -35,24 +37,33 @@ typedef enum RaSkipVerdict
 typedef RaSkipVerdict (*RaSkipEvent) (int32 stream_id, uint64 key, TransactionId xmin);
 
 /*
- * Read the events of n entities with time <= upper under the given snapshot,
- * but for those that skip (may be NULL) tells to leave out.  All are read from
- * the smallest lower bound on.
+ * Read the events of an entity with time <= upper under the given snapshot, but for those that skip
+ * (may be NULL) tells to leave out.
  */
-extern void ra_rebuild(RaFeatureSet *fs, int entity, int n, RaRebuild *rebuilds, int64 upper,
+extern void ra_rebuild(RaFeatureSet *fs, int entity, RaRebuild *rebuild, int64 upper,
 					   Snapshot snapshot, RaSkipEvent skip);
 
 /*
+ * The same for the first ones of n entities, until their windows take more than "room" bytes.
+ * Returns how many: one at least.  All are read from the smallest lower bound on.
+ */
+extern int	ra_rebuild_some(RaFeatureSet *fs, int entity, int n, RaRebuild *rebuilds, int64 upper,
+							Snapshot snapshot, RaSkipEvent skip, Size room);
+
+/* Which transactions rows reflect that are read under the snapshot */
+extern RaAsOf ra_as_of(Snapshot snapshot);
+
+/* A window without events, in the current context */
+extern RaWindow *ra_window_empty(const RaWindowSpec *spec, int64 complete_from);
+
+/*
  * Add an event to a window in our own memory.  Returns the window, which is another one if it had
- * to grow; NULL: the numbers don't fit one.
+ * to grow; NULL: the numbers don't fit one, and it is as it was.
  */
 extern RaWindow *ra_window_append(RaWindow *window, const RaWindowSpec *spec, const RaEvent *event);
 
-/*
- * What of an entity's window may be folded when the latest event is of that time; next_xid: all it
- * has is of earlier transactions
- */
-extern RaFolding ra_folding(const RaEntity *entity, int64 time, uint64 next_xid);
+/* What of an entity's window may be folded when the latest event is of that time */
+extern RaFolding ra_folding(const RaEntity *entity, int64 time, RaAsOf as_of);
 
 /*
  * The features of one lookup for a row whose entity's numbers don't fit a
@@ -62,21 +73,5 @@ extern RaFolding ra_folding(const RaEntity *entity, int64 time, uint64 next_xid)
  */
 extern void ra_exact_features(RaFeatureSet *fs, int lookup, const RaRow *row, bool self,
 							  const int64 *lower, Snapshot snapshot, RaSkipEvent skip);
-
-/*
- * Pieces of queries: ", t.column" for each captured column; and the stream's table AS t, without
- * inheritance children, whose rows are not captured either
- */
-extern void ra_append_columns(StringInfo sql, RaFeatureSet *fs);
-extern void ra_append_table(StringInfo sql, RaFeatureSet *fs);
-
-/* A bound as a value of the time column; beyond its range: infinity */
-extern Datum ra_time_datum(const RaFeatureSet *fs, int64 time);
-
-/*
- * Read the row of the stream's table with row's key; its captured columns replace row's
- * values.  False: there is none.
- */
-extern bool ra_reread_row(RaFeatureSet *fs, RaRow *row, Snapshot snapshot);
 
 #endif							/* RA_REBUILD_H */

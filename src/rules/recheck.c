@@ -20,6 +20,7 @@
 #include "features/identity.h"
 #include "features/json.h"
 #include "features/rebuild.h"
+#include "features/table_rows.h"
 #include "rules/assess.h"
 #include "rules/recheck.h"
 #include "rules/session_windows.h"

@@ -57,6 +57,7 @@ static RaWindow *add_open(RaWindow *window, const RaWindowSpec *spec, const RaRe
 static Snapshot latest_snapshot(const RaLookUp *look);
 static RaWindow *make_window(const RaLookUp *look, int lookup, int64 needed);
 static RaWindow *read_window(const RaLookUp *look, int lookup, int64 lower, int64 upper);
+static RaWindow *read_lacking(const RaLookUp *look, int lookup, RaLack *lack);
 static const RaInstance *find_instances(RaRuleSet *rs);
 
 
@@ -85,7 +86,7 @@ ra_session_features(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaReading *reading
 		.all_peers = true,
 		.hints = new != NULL,
 		.make = make_window,
-		.read = read_window,
+		.read = read_lacking,
 		.arg = &making
 	};
 	int64		stored_time = row->time;
@@ -300,19 +301,18 @@ read_window(const RaLookUp *look, int lookup, int64 lower, int64 upper)
 	const RaColumns *columns = &fs->lookups[lookup].columns;
 	Snapshot	snapshot = latest_snapshot(look);	/* begins the trial: settings end before it */
 	int			level = ra_settings_enter();
-	RaRebuild	rebuild = {.lower = lower};
+	RaRebuild	rebuild = {.values = ra_entity_values(fs, columns, look->row), .lower = lower};
 
-	rebuild.values = palloc(columns->n * sizeof(Datum));
-	for (int i = 0; i < columns->n; i++)
-	{
-		bool		isnull;
-
-		rebuild.values[i] = ra_row_value(fs, look->row, columns->attnos[i], &isnull);
-	}
-	ra_rebuild(fs, entity, 1, &rebuild, upper, snapshot, NULL);
+	ra_rebuild(fs, entity, &rebuild, upper, snapshot, NULL);
 	ra_settings_leave(level);
 	ra_row_store(fs, look->row);
 	return rebuild.wide ? NULL : rebuild.window;
+}
+
+static RaWindow *
+read_lacking(const RaLookUp *look, int lookup, RaLack *lack)
+{
+	return read_window(look, lookup, lack->from, lack->to);
 }
 
 /*

@@ -99,6 +99,7 @@ static void function_changed(int cacheid, uint32 hash);
 static RaLane *choose_lane(void);
 static bool is_due(const RaLane *lane);
 static bool run_lane(RaDatabase *db, RaLane *lane);
+static void resume_windows(bool any_event, Snapshot snapshot);
 static bool waits(int32 stream_id);
 static void note_refused(RaDatabase *db);
 static void note_progress(void);
@@ -141,6 +142,7 @@ ra_batch_init(void)
 	streams = hash_create("risk_alert streams", 16, &ctl, HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
 	ra_events_init(worker_cxt);
 	ra_scoring_init(worker_cxt);
+	ra_resume_init(worker_cxt);
 	ra_statistics_init(worker_cxt);
 	dirty = false;
 	at_stream = 0;
@@ -384,6 +386,8 @@ run_lane(RaDatabase *db, RaLane *lane)
 	events = lane->tick.end - lane->tick.next;
 	alerts = events > 0 ? process_batch(lane, snapshot) : 0;
 	ra_queue_release(reader);
+	if (lane == ra_main_lane)
+		resume_windows(events > 0, snapshot);
 
 	reached = ra_tick_reached(lane, worker_cxt);
 	tick_done = lane->tick.end == lane->tick.nitems &&
@@ -466,6 +470,27 @@ run_lane(RaDatabase *db, RaLane *lane)
 	return is_more(db);
 }
 
+/* The main lane's batch is processed: perhaps it is time for a stream's stored summaries */
+static void
+resume_windows(bool any_event, Snapshot snapshot)
+{
+	int32		stream_id = ra_resume_next();
+	RaStream   *stream;
+	RaDenial	denial;
+
+	if (stream_id == 0 || waits(stream_id))
+		return;
+	if (!any_event)
+		ra_batch_forget_events();
+	stream = ra_stream(stream_id);
+	if (stream == NULL ||
+		(stream->rs != NULL && !stream->rs->broken && is_denied(stream, NULL, &denial)))
+		return;
+	at_stream = stream_id;
+	ra_resume(stream, snapshot);
+	at_stream = 0;
+}
+
 /* Are there events of the stream that the main lane has left out, or leaves to another worker? */
 static bool
 waits(int32 stream_id)
@@ -532,7 +557,7 @@ is_more(RaDatabase *db)
 bool
 ra_batch_waiting(void)
 {
-	return dirty || ra_side_lanes != NIL;
+	return dirty || ra_side_lanes != NIL || ra_resume_waiting();
 }
 
 /* Write statistics and progress; empty what the queue no longer needs */
@@ -857,6 +882,14 @@ ra_stream(int32 stream_id)
 			ra_apply_instances(&stream->feed);
 	}
 	return stream;
+}
+
+RaFeed *
+ra_stream_feed(int32 stream_id)
+{
+	RaStream   *stream = hash_search(streams, &stream_id, HASH_FIND, NULL);
+
+	return stream != NULL ? &stream->feed : NULL;
 }
 
 /*

@@ -79,6 +79,9 @@ extern bool ra_batch_waiting(void);
  */
 extern RaStream *ra_stream(int32 stream_id);
 
+/* The windows of a stream that ra_stream() has returned before; needs no transaction */
+extern RaFeed *ra_stream_feed(int32 stream_id);
+
 /* From queued events to rows: events.c */
 
 /* Prepare this process; what is kept goes into the given context */
@@ -107,6 +110,19 @@ extern void ra_events_settle(RaStream *stream);
  * server has been started since: prepared.c
  */
 extern void ra_note_prepared(RaQueueReader *reader);
+
+/* Large windows from their stored summaries: resume.c */
+
+/* Prepare this process; what is kept goes into the given context */
+extern void ra_resume_init(MemoryContext cxt);
+
+/* The stream has such work (features/summary.h); has any? */
+extern void ra_resume_note(int32 stream_id);
+extern bool ra_resume_waiting(void);
+
+/* After a batch of the main lane: whose turn is it?  0: nobody's.  If none of its events waits: */
+extern int32 ra_resume_next(void);
+extern void ra_resume(RaStream *stream, Snapshot snapshot);
 
 /* From a stream's settled events to scores and alerts: scoring.c */
 

@@ -15,6 +15,8 @@
 
 #include "capture/capture.h"
 #include "features/owner.h"
+#include "features/summary.h"
+#include "features/table_rows.h"
 #include "worker/batch.h"
 
 /* A layout of captured rows, and where its columns go in a rule set */
@@ -135,6 +137,7 @@ ra_events_take(RaStream *stream, const RaQueueEvent *queued, Snapshot snapshot)
 			stream->broken = MemoryContextStrdup(kept_cxt, rs->broken);
 		}
 		ra_note_skip(stream, stream->broken, NULL);
+		ra_summaries_forget(&stream->feed);
 		return;
 	}
 	if (queued->op == RA_OP_FORGET)

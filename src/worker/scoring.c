@@ -20,6 +20,8 @@
 #include "utils/memutils.h"
 
 #include "capture/capture.h"
+#include "features/batch_look.h"
+#include "features/summary.h"
 #include "features/trial.h"
 #include "rules/guard.h"
 #include "rules/models.h"
@@ -44,9 +46,8 @@ static MemoryContext event_cxt;
 static int	write_alerts(void);
 static void note_scored(RaStream *stream, const RaBatchEvent *event);
 static bool note_verdict(RaStream *stream, const RaBatchEvent *event);
-static void follow_edges(RaStream *stream, RaBatchEvent *event, Snapshot snapshot,
-						 RaFeatureResult *results);
-static bool add_event(RaStream *stream, EventGroup *group, RaBatchEvent *event, Snapshot snapshot,
+static void follow_edges(RaStream *stream, RaBatchEvent *event, RaFeatureResult *results);
+static bool add_event(RaStream *stream, EventGroup *group, RaBatchEvent *event,
 					  RaFeatureResult *results);
 static void score_group(RaStream *stream, EventGroup *group, RaScore *score);
 static void score_event(RaStream *stream, const RaBatchEvent *event, RaScore *score);
@@ -102,6 +103,7 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 	score.fired = palloc(Max(rs->nrules, 1) * sizeof(int));
 	group.n = 0;
 	ra_trial_begin(&trial);
+	ra_batch_look_ahead(&stream->feed, results, event_cxt);
 	for (e = 0; e < stream->feed.nevents; e++)
 	{
 		if (!stream->feed.events[e].score)
@@ -111,12 +113,13 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 			(stream->feed.events[e].verdict->alert != RA_VERDICT_NONE ||
 			 !is_sampled(rs, &stream->feed.events[e].row)))
 		{
-			follow_edges(stream, &stream->feed.events[e], snapshot, results);
+			follow_edges(stream, &stream->feed.events[e], results);
 			alerts += note_verdict(stream, &stream->feed.events[e]);
 			continue;
 		}
-		ra_apply_prefetch(&stream->feed, e);
-		if (!add_event(stream, &group, &stream->feed.events[e], snapshot, results))
+		if (stream->feed.events[e].features == NULL)
+			ra_apply_prefetch(&stream->feed, e);
+		if (!add_event(stream, &group, &stream->feed.events[e], results))
 			continue;
 		score_group(stream, &group, &score);
 		if (ra_alert_many())
@@ -130,6 +133,9 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 		score_group(stream, &group, &score);
 	ra_trial_end(&trial);
 	ra_guard_settle(rs);
+	ra_summaries_store(&stream->feed);
+	if (ra_summaries_untended(&stream->feed))
+		ra_resume_note(stream->stream_id);
 	return alerts + write_alerts();
 }
 
@@ -196,24 +202,23 @@ note_verdict(RaStream *stream, const RaBatchEvent *event)
  * each next row would read these events from the table.
  */
 static void
-follow_edges(RaStream *stream, RaBatchEvent *event, Snapshot snapshot, RaFeatureResult *results)
+follow_edges(RaStream *stream, RaBatchEvent *event, RaFeatureResult *results)
 {
 	MemoryContext old;
 
-	if (!ra_apply_reads_past(&stream->feed, event))
+	if (!ra_batch_reads_past(&stream->feed, event))
 		return;
 	old = MemoryContextSwitchTo(AllocSetContextCreate(CurrentMemoryContext, "risk_alert edges",
 													  ALLOCSET_DEFAULT_SIZES));
 	ResetExprContext(stream->rs->fs.econtext);
 	ra_row_store(&stream->rs->fs, &event->row);
-	ra_apply_features(&stream->feed, event, snapshot, results);
+	ra_batch_features(&stream->feed, event, results);
 	MemoryContextDelete(MemoryContextSwitchTo(old));
 }
 
 /* Is the group complete now? */
 static bool
-add_event(RaStream *stream, EventGroup *group, RaBatchEvent *event, Snapshot snapshot,
-		  RaFeatureResult *results)
+add_event(RaStream *stream, EventGroup *group, RaBatchEvent *event, RaFeatureResult *results)
 {
 	RaRuleSet  *rs = stream->rs;
 	Size		n = rs->fs.nfeatures;
@@ -225,7 +230,7 @@ add_event(RaStream *stream, EventGroup *group, RaBatchEvent *event, Snapshot sna
 	old = MemoryContextSwitchTo(event_cxt);
 	ResetExprContext(rs->fs.econtext);
 	ra_row_store(&rs->fs, &event->row);
-	ra_apply_features(&stream->feed, event, snapshot, results);
+	ra_batch_features(&stream->feed, event, results);
 	group->events[place] = event;
 	if (rs->nmodels > 0)
 	{

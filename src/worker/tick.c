@@ -562,6 +562,10 @@ skip(int32 stream_id, uint64 key, TransactionId xmin)
 	const RaXidSet *processed = tick->state == RA_TICK_OPEN ? tick->target : ordinary->low;
 	Pending    *p;
 
+	/* Most rows are old.  A subtransaction's id is later than its parent's. */
+	if (!TransactionIdIsNormal(xmin) || (int32) (xmin - (uint32) ordinary->low->xmin) < 0)
+		return RA_KEEP;
+
 	/* of a large transaction, in whose middle we are */
 	if (large != NULL && large->tick.state == RA_TICK_OPEN)
 	{
@@ -570,7 +574,7 @@ skip(int32 stream_id, uint64 key, TransactionId xmin)
 		p = find_pending(&large->tick, stream_id, key);
 		if (p != NULL)
 			return p->place > through ? RA_SKIP : RA_KEEP;
-		if (TransactionIdIsNormal(xmin) && ra_widen_xid(xmin) == large->xid)
+		if (ra_widen_xid(xmin) == large->xid)
 			return RA_KEEP;
 	}
 
@@ -584,9 +588,9 @@ skip(int32 stream_id, uint64 key, TransactionId xmin)
 	}
 
 	/* of a transaction that neither of them has */
-	if (TransactionIdIsNormal(xmin) && TransactionIdFollowsOrEquals(xmin, TransactionXmin))
+	if (TransactionIdFollowsOrEquals(xmin, TransactionXmin))
 		xmin = SubTransGetTopmostTransaction(xmin);
-	if (!TransactionIdIsNormal(xmin) || ra_xidset_ended(processed, ra_widen_xid(xmin)))
+	if (ra_xidset_ended(processed, ra_widen_xid(xmin)))
 		return RA_KEEP;
 	for (int i = 0; i < nfinished; i++)
 	{

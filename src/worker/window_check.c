@@ -28,6 +28,7 @@
 
 #include "features/check.h"
 #include "features/latest.h"
+#include "features/summary.h"
 #include "guc.h"
 #include "rules/config.h"
 #include "worker/batch.h"
@@ -44,6 +45,8 @@ static struct
 {
 	uint64		drain;			/* judge it when this drain() is answered; 0: there is nothing */
 	RaCheck		check;
+	int32		stream_id;
+	uint64		layout_hash;
 	char	   *stream;
 	char	   *feature;
 	char	   *event_key;
@@ -118,6 +121,8 @@ judge(void)
 		return;
 	ra_cache_note_check(suspect.check.instance, true);
 	ra_cache_drop(suspect.check.instance, suspect.check.hash);
+	ra_summary_is_wrong(ra_stream_feed(suspect.stream_id), suspect.layout_hash, suspect.check.hash);
+	ra_resume_note(suspect.stream_id);
 	ereport(WARNING,
 			(errmsg("feature \"%s\" of stream \"%s\" was wrong in memory for event %s",
 					suspect.feature, suspect.stream, suspect.event_key),
@@ -196,6 +201,9 @@ check_row(RaRuleSet *rs, RaRow *row)
 	suspect.check = check;
 	suspect.check.value = check.value ? pstrdup(check.value) : NULL;
 	suspect.check.expected = check.expected ? pstrdup(check.expected) : NULL;
+	suspect.stream_id = rs->fs.stream_id;
+	suspect.layout_hash =
+		rs->fs.entities[rs->fs.lookups[rs->fs.features[feature].lookup].entity].layout_hash;
 	suspect.stream = pstrdup(rs->fs.name);
 	suspect.feature = pstrdup(rs->fs.features[check.feature].name);
 	suspect.event_key = ra_key_text(&rs->fs, row);

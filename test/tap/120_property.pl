@@ -116,6 +116,17 @@ $o = { table => 'folded_2', type => 'timestamptz', seed => $seed + 11, features 
 create_stream($node, $o->{table}, $o->{type}, $o->{features}, 0);
 play($o, 0, 30);
 compare_stored($node, $o->{table}, $o->{features}, 'changes, folded');
+
+# The same with windows that come of stored summaries
+foreach my $round (1, 2)
+{
+	cmp_ok($node->safe_psql('postgres', 'SELECT count(*) FROM risk_alert.window_summary'), '>', 0, 'summaries are stored');
+	$node->stop('immediate');
+	$node->start;
+	play($o, $round, 10);
+	compare_stored($node, $o->{table}, $o->{features}, "changes, folded, after crash $round");
+}
+unlike(slurp_file($node->logfile), qr/stored summary/, 'none differs from the table');
 $node->safe_psql('postgres', 'ALTER SYSTEM RESET risk_alert.debug_fold_events');
 
 # F19: with the least memory, and many more entities than fit, windows are

@@ -48,9 +48,10 @@ typedef struct Table
 	long		rows_read;
 	uint32_t	places;			/* so many different ones */
 	bool		ahead;			/* the window is told later what has happened, see read_ahead() */
+	bool		untold;			/* the table has a change that the window is yet to be told */
 } Table;
 
-static void learn(Table *t, const RaLack *lack);
+static void learn(Table *t, const RaLack *wanted);
 
 static uint64_t random_state;
 
@@ -179,8 +180,9 @@ static void
 change(Table *t, const Row *before, const Row *after)
 {
 	RaPastChange change = {after ? after->time : before->time, after ? after->key : before->key,
-		++t->xid, before ? before->values : NULL, after ? after->values : NULL};
+		t->xid + 1, t->xid + 2, before ? before->values : NULL, after ? after->values : NULL};
 
+	t->xid++;
 	if (change.time > t->window->complete_from)
 		return;
 	if (draw(20) == 0)
@@ -202,8 +204,12 @@ read_ahead(Table *t, int64_t time)
 		time > t->window->complete_from)
 		return;
 	ra_past_begin(t->window, &lack);
-	if (ra_past_piece(t->window, &t->spec, time, true, &lack) == NULL)
-		learn(t, &lack);
+	if (ra_past_piece(t->window, &t->spec, time, true, &lack) != NULL)
+		return;
+	lack.keep = draw(2) == 0;
+	t->untold = true;
+	learn(t, &lack);
+	t->untold = false;
 }
 
 static void
@@ -218,7 +224,7 @@ insert(Table *t, int64_t time)
 	t->n++;
 	read_ahead(t, time);
 	change(t, NULL, &row);
-	t->folding.next_xid = t->xid + 1;
+	t->folding.as_of.next = t->folding.told = t->xid + 1;
 	t->window = append(t, t->window, &row, &t->folding);
 }
 
@@ -241,7 +247,7 @@ update(Table *t, int i)
 	change(t, &before, &after);
 	if (after.time > t->window->complete_from)
 	{
-		t->folding.next_xid = t->xid + 1;
+		t->folding.as_of.next = t->folding.told = t->xid + 1;
 		t->window = append(t, t->window, &after, &t->folding);
 	}
 }
@@ -261,12 +267,15 @@ delete(Table *t, int i)
 
 /* What the window lacked */
 static void
-learn(Table *t, const RaLack *lack)
+learn(Table *t, const RaLack *wanted)
 {
+	RaLack		read = *wanted;
+	const RaLack *lack = &read;
 	RaWindow   *events = ra_window_init(malloc(ra_window_size(&t->spec, NULL, 4, 0)), &t->spec,
 										NULL, 4, 0, lack->from);
 
 	assert_true(lack->from < lack->to);
+	read.as_of.settled = read.as_of.next = t->xid + 1 + t->untold;
 	t->reads++;
 	for (int i = rows_until(t, lack->from); i < t->n && t->rows[i].time <= lack->to; i++)
 	{
@@ -275,7 +284,7 @@ learn(Table *t, const RaLack *lack)
 	}
 	if (lack->keep)
 	{
-		size_t		size = ra_past_make_room(t->window, &t->spec, events, lack, t->xid + 1);
+		size_t		size = ra_past_make_room(t->window, &t->spec, events, lack);
 		RaWindow   *next;
 		RaLack		other;
 
@@ -288,13 +297,13 @@ learn(Table *t, const RaLack *lack)
 			if (time > ra_past_from(t->window) && time <= t->window->complete_from)
 				(void) ra_past_piece(t->window, &t->spec, time, true, &other);
 		}
-		next = ra_past_keep(malloc(size), t->window, &t->spec, events);
+		next = ra_past_keep(malloc(size), t->window, &t->spec, events, lack);
 		assert_int_equal(next->size, size);
 		free(t->window);
 		t->window = next;
 	}
 	else
-		ra_past_refresh(t->window, &t->spec, events, t->xid + 1);
+		ra_past_refresh(t->window, &t->spec, events, lack);
 	free(events);
 }
 

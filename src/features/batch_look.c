@@ -1,0 +1,338 @@
+/*
+ * batch_look.c
+ *	  The features of a batch's events.
+ *
+ * All events of the batch are in the windows by now, so it makes no difference to their features in
+ * which order they are computed.  It does to the cost.  Windows remember where the last ranges
+ * were, and large ones keep the events around these places.  So if there are late events, features
+ * are computed in the order of time.  If windows fit neither the cache nor the batch's memory,
+ * the events of each are taken together.
+ */
+#include "postgres.h"
+
+#include "executor/executor.h"
+#include "miscadmin.h"
+#include "utils/datum.h"
+#include "utils/memutils.h"
+
+#include "features/batch_look.h"
+#include "features/missing.h"
+
+/* Features that are computed ahead take no more memory than that */
+#define AHEAD_BYTES ((Size) 32 << 20)
+
+/* What the functions of an RaLookUp have to know */
+typedef struct Looking
+{
+	RaFeed	   *feed;
+	RaBatchEvent *event;
+} Looking;
+
+/* An event, and where it stands in the order in which features are computed */
+typedef struct Turn
+{
+	RaBatchEvent *event;
+	int			group;
+	int			place;
+} Turn;
+
+/*
+ * Events that a late one has needed one by one, while the window has aggregates of them.  Others of
+ * the batch may be as late.
+ */
+typedef struct RaReread
+{
+	RaWindowKey key;
+	int64		from;
+	int64		to;
+	RaWindow   *window;
+} RaReread;
+
+/* For skip_later_peer(), which has no argument for it */
+static Looking looking;
+
+static int	compare_turns(const void *a, const void *b);
+static Datum *copy_features(const RaFeatureSet *fs);
+static Snapshot batch_snapshot(const RaLookUp *look);
+static RaWindow *make_window(const RaLookUp *look, int lookup, int64 needed);
+static RaWindow *read_events(const RaLookUp *look, int lookup, RaLack *lack);
+static int	first_later(RaBatchEvent *const *by_time, int n, int64 time);
+static RaWindow *read_each(const RaLookUp *look, int lookup, RaLack *lack);
+static void note_made(const RaLookUp *look, int lookup, const RaWindow *window, RaWindow *next);
+static uint32 later_peers(const RaLookUp *look, int lookup, const RaWindow *window);
+static RaSkipVerdict skip_later_peer(int32 stream_id, uint64 key, TransactionId xmin);
+
+void
+ra_batch_features(RaFeed *feed, RaBatchEvent *event, RaFeatureResult *results)
+{
+	RaFeatureSet *fs = feed->fs;
+	RaLookUp	look = {
+		.row = &event->row,
+		.ids = event->ids,
+		.lookups = event->lookups,
+		.measures = event->measures,
+		.instances = feed->instances,
+		.snapshot = batch_snapshot,
+		.hints = true,
+		.skip = skip_later_peer,
+		.later = later_peers,
+		.make = make_window,
+		.read = read_events,
+		.read_each = read_each,
+		.made = note_made
+	};
+
+	if (event->features == NULL)
+	{
+		looking = (Looking) {feed, event};
+		ra_features_compute(fs, &look, results);
+		return;
+	}
+	ExecClearTuple(fs->values);
+	memcpy(fs->values->tts_values, event->features, fs->nfeatures * sizeof(Datum));
+	memcpy(fs->values->tts_isnull, event->features + fs->nfeatures, fs->nfeatures * sizeof(bool));
+	ExecStoreVirtualTuple(fs->values);
+}
+
+bool
+ra_batch_reads_past(RaFeed *feed, const RaBatchEvent *event)
+{
+	bool		any = false;
+
+	for (int l = 0; ra_cache_any_past && l < feed->fs->nlookups && !any; l++)
+	{
+		RaInstance	instance = feed->instances[feed->fs->lookups[l].entity];
+		const RaWindow *window;
+		bool		wide;
+
+		if (!event->lookups[l].present)
+			continue;
+		window = ra_cache_lock(instance, event->lookups[l].hash, RA_CACHE_READ, &wide);
+		any = window != NULL && !wide && window->past != 0;
+		ra_cache_unlock(instance, event->lookups[l].hash);
+	}
+	return any;
+}
+
+void
+ra_batch_look_ahead(RaFeed *feed, RaFeatureResult *results, MemoryContext cxt)
+{
+	RaFeatureSet *fs = feed->fs;
+	bool		crowded = ra_missing_crowded(feed);
+	MemoryContext caller = CurrentMemoryContext;
+	MemoryContext kept;
+	RaBatchEvent **by_time;
+	Turn	   *turns;
+	int			n = 0;
+
+	if (feed->nlate < 2 && !crowded)
+		return;
+	kept = AllocSetContextCreate(feed->cxt, "risk_alert features", ALLOCSET_DEFAULT_SIZES);
+	turns = MemoryContextAllocHuge(feed->cxt, feed->nevents * sizeof(Turn));
+	by_time = ra_feed_by_time(feed);
+	for (int e = 0; e < feed->nevents; e++)
+	{
+		if (by_time[e]->score && by_time[e]->verdict == NULL)
+			turns[n++] = (Turn) {by_time[e], crowded ? ra_missing_group(feed, by_time[e]) : 0, e};
+	}
+	if (crowded)
+		qsort(turns, n, sizeof(Turn), compare_turns);
+	for (int i = 0; i < n && MemoryContextMemAllocated(kept, false) < AHEAD_BYTES; i++)
+	{
+		RaBatchEvent *event = turns[i].event;
+
+		CHECK_FOR_INTERRUPTS();
+		MemoryContextReset(cxt);
+		MemoryContextSwitchTo(cxt);
+		ResetExprContext(fs->econtext);
+		ra_row_store(fs, &event->row);
+		ra_batch_features(feed, event, results);
+		MemoryContextSwitchTo(kept);
+		event->features = copy_features(fs);
+	}
+	MemoryContextSwitchTo(caller);
+}
+
+static int
+compare_turns(const void *a, const void *b)
+{
+	const Turn *x = a;
+	const Turn *y = b;
+
+	/* the windows that were read last are still there */
+	return x->group != y->group ? y->group - x->group : x->place - y->place;
+}
+
+static Datum *
+copy_features(const RaFeatureSet *fs)
+{
+	Datum	   *values = palloc(fs->nfeatures * (sizeof(Datum) + sizeof(bool)));
+
+	memcpy(values + fs->nfeatures, fs->values->tts_isnull, fs->nfeatures * sizeof(bool));
+	for (int f = 0; f < fs->nfeatures; f++)
+	{
+		const RaFeature *feature = &fs->features[f];
+
+		values[f] = fs->values->tts_isnull[f] ? (Datum) 0
+			: datumCopy(fs->values->tts_values[f], feature->result_typbyval,
+						feature->result_typlen);
+	}
+	return values;
+}
+
+static Snapshot
+batch_snapshot(const RaLookUp *look)
+{
+	return looking.feed->snapshot;
+}
+
+static RaWindow *
+make_window(const RaLookUp *look, int lookup, int64 needed)
+{
+	return ra_missing_window(looking.feed, looking.event, lookup);
+}
+
+/* Events of the entity that the event at hand looks up; NULL: their numbers don't fit a window */
+static RaWindow *
+read_events(const RaLookUp *look, int lookup, RaLack *lack)
+{
+	RaFeed	   *feed = looking.feed;
+	RaFeatureSet *fs = feed->fs;
+	int			entity = fs->lookups[lookup].entity;
+	RaBatchEvent **by_time = ra_feed_by_time(feed);
+	RaRebuild	rebuild = {.values = ra_entity_values(fs, &fs->lookups[lookup].columns, look->row),
+		.lower = lack->from, .events = lack->events};
+
+	ra_rebuild(fs, entity, &rebuild, lack->to, feed->snapshot, feed->skip);
+	ra_row_store(fs, look->row);
+	if (rebuild.wide)
+		return NULL;
+	lack->as_of = ra_as_of(feed->snapshot);
+
+	/* new rows go behind the others of their time, wherever the table has them */
+	for (int e = first_later(by_time, feed->nevents, lack->from);
+		 e < feed->nevents && by_time[e]->row.time <= lack->to && rebuild.window != NULL; e++)
+	{
+		const RaBatchEvent *event = by_time[e];
+		RaEvent		again = {event->row.time, event->row.key};
+
+		if (!ra_has_arrived(event) || event - feed->events < feed->forgotten ||
+			!event->ids[entity].present || event->measures[entity] == NULL ||
+			!ra_same_entity(event->ids[entity].hash, look->lookups[lookup].hash) ||
+			ra_window_find(rebuild.window, again.time, again.key) < 0)
+			continue;
+		again.values = event->measures[entity];
+		rebuild.window = ra_window_append(rebuild.window, &fs->entities[entity].spec, &again);
+
+		/* a later batch may have given the row other values */
+		lack->as_of.settled = 0;
+	}
+	return rebuild.window;
+}
+
+static int
+first_later(RaBatchEvent *const *by_time, int n, int64 time)
+{
+	int			lo = 0;
+
+	while (lo < n)
+	{
+		int			middle = lo + (n - lo) / 2;
+
+		if (by_time[middle]->row.time <= time)
+			lo = middle + 1;
+		else
+			n = middle;
+	}
+	return lo;
+}
+
+/* The same for all late events of the batch: who comes to another time has more read around it */
+static RaWindow *
+read_each(const RaLookUp *look, int lookup, RaLack *lack)
+{
+	RaFeed	   *feed = looking.feed;
+	RaWindowKey key = {look->lookups[lookup].hash, feed->fs->lookups[lookup].entity};
+	RaLack		wanted = *lack;
+	RaReread   *reread;
+	MemoryContext old;
+
+	if (feed->reread == NULL)
+		feed->reread = MemoryContextAllocZero(feed->cxt, sizeof(RaReread));
+	reread = feed->reread;
+	if (reread->window != NULL && memcmp(&reread->key, &key, sizeof(key)) == 0)
+	{
+		if (reread->from <= lack->from && reread->to >= lack->to)
+			return reread->window;
+		if (lack->from > PG_INT64_MIN / 2 && lack->to < PG_INT64_MAX / 2)
+		{
+			wanted.from -= (lack->to - lack->from) / 2;
+			wanted.to += (lack->to - lack->from) / 2;
+		}
+
+		/* in the order of time, nobody comes back */
+		if (feed->nlate < 2)
+		{
+			wanted.from = Min(wanted.from, reread->from);
+			wanted.to = Max(wanted.to, reread->to);
+		}
+	}
+	if (reread->window != NULL)
+		pfree(reread->window);
+	reread->window = NULL;
+	old = MemoryContextSwitchTo(feed->cxt);
+	*reread = (RaReread) {key, wanted.from, wanted.to, read_events(look, lookup, &wanted)};
+	MemoryContextSwitchTo(old);
+	return reread->window;
+}
+
+static void
+note_made(const RaLookUp *look, int lookup, const RaWindow *window, RaWindow *next)
+{
+	ra_missing_replace(looking.feed, looking.feed->fs->lookups[lookup].entity,
+					   look->lookups[lookup].hash, window, next);
+}
+
+/*
+ * How many of the batch's events behind the one at hand have its time and belong
+ * to the entity that it looks up.  (Asked only if the window does not hold the event
+ * itself: it is of another entity, or deleted by now.)
+ */
+static uint32
+later_peers(const RaLookUp *look, int lookup, const RaWindow *window)
+{
+	int			entity = looking.feed->fs->lookups[lookup].entity;
+	RaEntityId	id = look->lookups[lookup];
+	uint32		hi;
+	uint32		n = 0;
+	RaBatchEvent *end = looking.feed->events + looking.feed->nevents;
+	RaBatchEvent *event;
+
+	hi = ra_window_bound(window, looking.event->row.time);
+	if (hi == 0 || ra_window_time(window, hi - 1) != looking.event->row.time)
+		return 0;
+	for (event = looking.event + 1; event < end; event++)
+	{
+		if (event->usable && event->arrived && !event->gone && event->row.timed &&
+			event->row.time == looking.event->row.time && event->ids[entity].present &&
+			ra_same_entity(event->ids[entity].hash, id.hash) &&
+			ra_window_find(window, event->row.time, event->row.key) >= 0)
+			n++;
+	}
+	return n;
+}
+
+/* Did the event of that key, of the same time as the one at hand, arrive later? */
+static RaSkipVerdict
+skip_later_peer(int32 stream_id, uint64 key, TransactionId xmin)
+{
+	RaBatchEvent *end = looking.feed->events + looking.feed->nevents;
+	RaBatchEvent *event;
+
+	for (event = looking.event + 1; event < end; event++)
+	{
+		if (event->arrived && event->row.key == key)
+			return RA_SKIP;
+	}
+	return looking.feed->skip ? looking.feed->skip(stream_id, key, xmin) : RA_KEEP;
+}

@@ -1,0 +1,688 @@
+/*
+ * summary.c
+ *	  Summaries of large windows, stored so that a restart need not read all their events.
+ *
+ * A summary is a window's past (core/window_past.h): aggregates of its events up to some time.  To
+ * get the window back, only the later events are read from the table.
+ *
+ * Events before that time may come, change and go after the summary was stored.  So its time is
+ * divided into slices, and each such event marks its slice, whether the window is in memory or not.
+ * A mark is written in the batch's transaction, and so no later than the position in the queue.
+ * Marked slices are read from the table again.  When that, and the later events, would be much, the
+ * summary is stored anew.
+ *
+ * Rows that no trigger has seen leave no mark.  So a window that comes of a summary is compared
+ * with the table, span by span: some at once, all others when the worker has time.  That needs a
+ * snapshot of which no event is still in the queue.
+ *
+ * What is kept in memory here follows the table.  After a rollback it is read again.
+ */
+#include "postgres.h"
+
+#include "common/pg_prng.h"
+#include "utils/datum.h"
+#include "utils/memutils.h"
+#include "utils/timestamp.h"
+
+#include "features/summary.h"
+#include "features/summary_table.h"
+#include "guc.h"
+
+/* A summary is stored when it saves reading so many rows, and ROW_BYTES of it for each of them */
+#define WORTH_ROWS		65536
+#define ROW_BYTES		16
+
+/* If these are rows that have changed, not more often than that */
+#define REWRITE_MS		60000
+
+typedef struct Summary
+{
+	RaSummaryRow row;			/* first: its key is the hash table's */
+	bool		stored;			/* else the row has its key only */
+	bool		marked;			/* the row in the table lacks some marks */
+	bool		wrong;			/* it has to go */
+	bool		listed;			/* among those that the batch's end looks at */
+	TimestampTz stored_at;		/* by this worker; or 0 */
+	bool		wanted;			/* its window is to be put into the cache */
+	Datum	   *values;			/* not NULL: of the entity, whose window is to be compared ... */
+	int64		compared;		/* ... from this time on */
+	MemoryContext cxt;			/* of the values */
+} Summary;
+
+typedef struct RaSummaries
+{
+	MemoryContext cxt;
+	HTAB	   *all;			/* NULL: none so far */
+	uint64		rollbacks;		/* ra_summary_rollbacks when the table was read */
+	int64		version;		/* of the rule set that they were last known to fit; -1: none */
+	uint64		layouts;		/* a hash of its layouts */
+	int64		until;			/* no summary has a later event */
+	List	   *listed;
+	List	   *untended;		/* those that are wanted, or to be compared */
+} RaSummaries;
+
+static RaSummaries *summaries_of(RaFeed *feed);
+static void read_rows(RaFeed *feed, bool first_time);
+static Summary *find(RaSummaries *summaries, uint64 layout_hash, RaEntityHash hash, bool create);
+static void enlist(RaSummaries *summaries, List **list, Summary *summary);
+static void look_at_later(RaSummaries *summaries, Summary *summary);
+static void discard(const RaFeed *feed, Summary *summary);
+static int	entity_of(const RaFeed *feed, const Summary *summary);
+static void mark(RaFeed *feed, int entity, RaEntityId id, int64 time);
+static void store(RaFeed *feed, Summary *summary);
+static bool is_due(const Summary *summary, const RaWindow *window, Size size);
+static Datum *values_in_batch(const RaFeed *feed, int entity, RaEntityHash hash);
+static void discard_old(const RaFeed *feed);
+static RaWindow *resume(RaFeed *feed, int entity, Summary *summary, int64 lower);
+static void begin_comparing(RaFeed *feed, int entity, Summary *summary, const Datum *values);
+static void end_comparing(Summary *summary);
+static bool compare_some(RaFeed *feed, int entity, Summary *summary, const RaWindow *window);
+static RaWindow *read_span(RaFeed *feed, int entity, const Summary *summary, RaSpanExtent span);
+static void compare_next(RaFeed *feed, int entity, Summary *summary);
+static void report_wrong(RaFeed *feed, int entity, Summary *summary);
+
+/*
+ * Slices
+ */
+
+static inline uint64
+slice_length(const RaSummaryRow *row)
+{
+	return ((uint64) row->until - (uint64) row->first) / (RA_SLICES - 1) + 1;
+}
+
+/* Of a time up to row->until */
+static inline int
+slice_of(const RaSummaryRow *row, int64 time)
+{
+	if (time <= row->first)
+		return 0;
+	return (int) (((uint64) time - (uint64) row->first - 1) / slice_length(row)) + 1;
+}
+
+static inline bool
+is_marked(const RaSummaryRow *row, int slice)
+{
+	return (row->changed[slice / 8] >> (slice % 8) & 1) != 0;
+}
+
+/* Does the row lack anything of the span, as far as it knows? */
+static bool
+lacks(const RaSummaryRow *row, RaSpanExtent span)
+{
+	if (span.to > row->until)
+		return true;
+	for (int slice = slice_of(row, span.from + 1); slice <= slice_of(row, span.to); slice++)
+	{
+		if (is_marked(row, slice))
+			return true;
+	}
+	return false;
+}
+
+/*
+ * Which summaries there are
+ */
+
+void
+ra_summaries_begin(RaFeed *feed)
+{
+	RaSummaries *summaries = summaries_of(feed);
+	uint64		layouts = 0;
+	HASH_SEQ_STATUS seq;
+	Summary    *summary;
+
+	for (int i = 0; i < feed->nentities; i++)
+		layouts += feed->layout_hashes[i];
+	if (summaries->all != NULL &&
+		(summaries->version != feed->fs->version || summaries->layouts != layouts))
+	{
+		hash_seq_init(&seq, summaries->all);
+		while ((summary = hash_seq_search(&seq)) != NULL)
+		{
+			/* of versions that no worker has seen, it is not known which changes made events */
+			if (entity_of(feed, summary) < 0 ||
+				(summary->row.version != feed->fs->version && summaries->version < 0))
+				discard(feed, summary);
+			else if (summary->stored && summary->row.version != feed->fs->version)
+			{
+				summary->row.version = feed->fs->version;
+				ra_summary_update(feed->stream_id, &summary->row);
+			}
+		}
+	}
+	summaries->version = feed->fs->version;
+	summaries->layouts = layouts;
+}
+
+void
+ra_summaries_forget(RaFeed *feed)
+{
+	RaSummaries *summaries = summaries_of(feed);
+	HASH_SEQ_STATUS seq;
+	Summary    *summary;
+
+	if (summaries->until == PG_INT64_MIN)
+		return;
+	hash_seq_init(&seq, summaries->all);
+	while ((summary = hash_seq_search(&seq)) != NULL)
+		discard(feed, summary);
+	summaries->until = PG_INT64_MIN;
+}
+
+void
+ra_summary_is_wrong(RaFeed *feed, uint64 layout_hash, RaEntityHash hash)
+{
+	Summary    *summary = feed != NULL && feed->summaries != NULL
+		? find(feed->summaries, layout_hash, hash, false) : NULL;
+
+	if (summary == NULL)
+		return;
+	summary->wrong = true;
+	look_at_later(feed->summaries, summary);
+	end_comparing(summary);
+}
+
+static RaSummaries *
+summaries_of(RaFeed *feed)
+{
+	if (feed->summaries == NULL)
+	{
+		feed->summaries = MemoryContextAllocZero(TopMemoryContext, sizeof(RaSummaries));
+		feed->summaries->rollbacks = PG_UINT64_MAX;
+	}
+	if (feed->summaries->rollbacks != ra_summary_rollbacks)
+		read_rows(feed, feed->summaries->rollbacks == PG_UINT64_MAX);
+	return feed->summaries;
+}
+
+static void
+read_rows(RaFeed *feed, bool first_time)
+{
+	RaSummaries *summaries = feed->summaries;
+	List	   *rows = ra_summary_rows(feed->stream_id);
+	HASH_SEQ_STATUS seq;
+	Summary    *summary;
+	ListCell   *lc;
+
+	if (summaries->all != NULL)
+	{
+		hash_seq_init(&seq, summaries->all);
+		while ((summary = hash_seq_search(&seq)) != NULL)
+			summary->stored = summary->marked = false;
+	}
+	summaries->version = -1;
+	summaries->until = PG_INT64_MIN;
+	foreach(lc, rows)
+	{
+		const RaSummaryRow *row = lfirst(lc);
+
+		summary = find(summaries, row->key.layout_hash, row->key.hash, true);
+		summary->row = *row;
+		summary->stored = true;
+		summaries->until = Max(summaries->until, row->until);
+		if (summary->wrong)
+			look_at_later(summaries, summary);
+		if (first_time && !summary->wanted)
+		{
+			summary->wanted = true;
+			enlist(summaries, &summaries->untended, summary);
+		}
+	}
+	summaries->rollbacks = ra_summary_rollbacks;
+}
+
+static Summary *
+find(RaSummaries *summaries, uint64 layout_hash, RaEntityHash hash, bool create)
+{
+	RaSummaryKey key = {layout_hash, hash};
+	Summary    *summary;
+	bool		found;
+
+	if (summaries->all == NULL && !create)
+		return NULL;
+	if (summaries->all == NULL)
+	{
+		HASHCTL		ctl = {.keysize = sizeof(RaSummaryKey), .entrysize = sizeof(Summary)};
+
+		ctl.hcxt = summaries->cxt = AllocSetContextCreate(TopMemoryContext, "risk_alert summaries",
+														  ALLOCSET_SMALL_SIZES);
+		summaries->all = hash_create("risk_alert summaries", 16, &ctl,
+									 HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
+	}
+	summary = hash_search(summaries->all, &key, create ? HASH_ENTER : HASH_FIND, &found);
+	if (create && !found)
+		*summary = (Summary) {.row.key = key};
+	return summary;
+}
+
+static void
+enlist(RaSummaries *summaries, List **list, Summary *summary)
+{
+	MemoryContext old = MemoryContextSwitchTo(summaries->cxt);
+
+	*list = lappend(*list, summary);
+	MemoryContextSwitchTo(old);
+}
+
+/* At the end of the batch */
+static void
+look_at_later(RaSummaries *summaries, Summary *summary)
+{
+	if (!summary->listed)
+		enlist(summaries, &summaries->listed, summary);
+	summary->listed = true;
+}
+
+static void
+discard(const RaFeed *feed, Summary *summary)
+{
+	if (summary->stored)
+		ra_summary_delete(feed->stream_id, &summary->row.key);
+	summary->stored = summary->marked = summary->wanted = false;
+	end_comparing(summary);
+}
+
+/* Whose windows it sums up; -1: of a definition that is gone */
+static int
+entity_of(const RaFeed *feed, const Summary *summary)
+{
+	for (int i = 0; i < feed->nentities; i++)
+	{
+		if (feed->layout_hashes[i] == summary->row.key.layout_hash)
+			return i;
+	}
+	return -1;
+}
+
+/*
+ * Keeping them true
+ */
+
+void
+ra_summary_note(RaFeed *feed, int entity, const RaBatchEvent *event)
+{
+	int64		until = feed->summaries->until;
+
+	if (event->row.timed && event->row.time <= until)
+		mark(feed, entity, event->ids[entity], event->row.time);
+	if (event->op == RA_OP_UPDATE && event->old.timed && event->old.time <= until)
+		mark(feed, entity, event->old_ids[entity], event->old.time);
+}
+
+static void
+mark(RaFeed *feed, int entity, RaEntityId id, int64 time)
+{
+	Summary    *summary = id.present
+		? find(feed->summaries, feed->layout_hashes[entity], id.hash, false) : NULL;
+	int			slice;
+
+	if (summary == NULL || !summary->stored || time > summary->row.until)
+		return;
+	slice = slice_of(&summary->row, time);
+	if (is_marked(&summary->row, slice))
+		return;
+	look_at_later(feed->summaries, summary);
+	summary->row.changed[slice / 8] |= 1 << (slice % 8);
+	summary->marked = true;
+}
+
+void
+ra_summary_consider(RaFeed *feed, int entity, RaEntityHash hash)
+{
+	/* refused rows don't pass the queue */
+	if (feed->fs->entities[entity].counts == RA_COUNTS_STORED)
+		look_at_later(feed->summaries,
+					  find(feed->summaries, feed->layout_hashes[entity], hash, true));
+}
+
+void
+ra_summaries_store(RaFeed *feed)
+{
+	RaSummaries *summaries = feed->summaries;
+
+	while (summaries->listed != NIL)
+	{
+		Summary    *summary = llast(summaries->listed);
+
+		if (summary->wrong)
+			discard(feed, summary);
+		store(feed, summary);
+		if (summary->marked)
+			ra_summary_update(feed->stream_id, &summary->row);
+		summary->marked = summary->listed = false;
+		summaries->listed = list_delete_last(summaries->listed);
+	}
+}
+
+/* Store the window's summary, if that is due */
+static void
+store(RaFeed *feed, Summary *summary)
+{
+	int			n = entity_of(feed, summary);
+	RaSummaryRow row = {summary->row.key, feed->fs->version};
+	RaWindow   *window;
+	RaWindow   *made = NULL;
+	Datum	   *values;
+	Size		size = 0;
+	void	   *room;
+	bool		wide;
+
+	if (n < 0)
+		return;
+	window = ra_cache_lock(feed->instances[n], row.key.hash, RA_CACHE_PEEK, &wide);
+	if (window != NULL && !wide)
+		size = ra_past_summary_size(window, &feed->fs->entities[n].spec);
+	if (size > 0 && !is_due(summary, window, size))
+		size = 0;
+	ra_cache_unlock(feed->instances[n], row.key.hash);
+	values = size > 0 && size < MaxAllocSize / 2 ? values_in_batch(feed, n, row.key.hash) : NULL;
+	if (values == NULL)
+		return;
+
+	/* nobody else changes the past, but anybody may evict the window */
+	room = palloc(size);
+	window = ra_cache_lock(feed->instances[n], row.key.hash, RA_CACHE_PEEK, &wide);
+	if (window != NULL)
+		made = ra_past_summarize(room, window, &feed->fs->entities[n].spec, feed->told);
+	ra_cache_unlock(feed->instances[n], row.key.hash);
+	if (made != NULL)
+	{
+		row.first = ra_past_span(made, 0).to;
+		row.until = made->complete_from;
+		ra_summary_write(feed->fs, &feed->fs->entities[n], &row, values, made);
+		summary->row = row;
+		summary->stored = true;
+		summary->marked = summary->wrong = false;
+		summary->stored_at = GetCurrentTimestamp();
+		feed->summaries->until = Max(feed->summaries->until, row.until);
+		discard_old(feed);
+	}
+	pfree(room);
+}
+
+/* Does not throw */
+static bool
+is_due(const Summary *summary, const RaWindow *window, Size size)
+{
+	bool		changed_too = ra_debug_fold_events > 0 ||
+		TimestampDifferenceExceeds(summary->stored_at, GetCurrentTimestamp(), REWRITE_MS);
+	uint64		saved = 0;
+
+	for (uint32 i = 0; i < ra_past_spans(window); i++)
+	{
+		RaSpanExtent span = ra_past_span(window, i);
+
+		if (!span.stale && (!summary->stored || span.to > summary->row.until ||
+							(changed_too && lacks(&summary->row, span))))
+			saved += span.events;
+	}
+	if (ra_debug_fold_events > 0)
+		return saved >= (uint64) ra_debug_fold_events;
+	return saved >= WORTH_ROWS && saved * ROW_BYTES >= size;
+}
+
+/* Of an entity that the batch has to do with; NULL: it has not */
+static Datum *
+values_in_batch(const RaFeed *feed, int entity, RaEntityHash hash)
+{
+	const RaFeatureSet *fs = feed->fs;
+
+	for (int e = feed->nevents - 1; e >= 0; e--)
+	{
+		const RaBatchEvent *event = &feed->events[e];
+
+		if (event->usable && event->ids[entity].present &&
+			ra_same_entity(event->ids[entity].hash, hash))
+			return ra_entity_values(fs, &fs->entities[entity].columns, &event->row);
+	}
+	return NULL;
+}
+
+/* Summaries go that have no event that a feature still needs */
+static void
+discard_old(const RaFeed *feed)
+{
+	int64		now = Min(feed->oldest_scored, GetCurrentTimestamp());
+	HASH_SEQ_STATUS seq;
+	Summary    *summary;
+
+	if (feed->oldest_scored == PG_INT64_MAX)
+		return;
+	hash_seq_init(&seq, feed->summaries->all);
+	while ((summary = hash_seq_search(&seq)) != NULL)
+	{
+		int			n = entity_of(feed, summary);
+
+		if (n >= 0 && summary->stored &&
+			summary->row.until < ra_kept_from(&feed->fs->entities[n], now))
+			discard(feed, summary);
+	}
+}
+
+/*
+ * Windows from summaries
+ */
+
+RaWindow *
+ra_summary_resume(RaFeed *feed, int entity, RaEntityHash hash, int64 lower)
+{
+	Summary    *summary = find(feed->summaries, feed->layout_hashes[entity], hash, false);
+
+	/* that has what a window keeps for late events; without it, the summary serves as well */
+	if (lower > PG_INT64_MIN)
+		lower += feed->fs->entities[entity].max_span / 16;
+	return summary != NULL ? resume(feed, entity, summary, lower) : NULL;
+}
+
+static RaWindow *
+resume(RaFeed *feed, int entity, Summary *summary, int64 lower)
+{
+	const RaSummaryRow *row = &summary->row;
+	RaRebuild	rebuild = {.lower = row->until, .fold = true};
+
+	summary->wanted = false;
+	if (!summary->stored || summary->wrong || row->until <= lower)
+		return NULL;
+	rebuild.window = ra_summary_read(feed->fs, &feed->fs->entities[entity], row, &rebuild.values);
+	if (rebuild.window == NULL)
+	{
+		ra_summary_is_wrong(feed, row->key.layout_hash, row->key.hash);
+		return NULL;
+	}
+	if (lower > PG_INT64_MIN && ra_past_from(rebuild.window) > lower)
+	{
+		pfree(rebuild.window);
+		return NULL;
+	}
+	for (uint32 i = 0; i < ra_past_spans(rebuild.window); i++)
+	{
+		RaSpanExtent span = ra_past_span(rebuild.window, i);
+
+		if (lacks(row, span))
+			ra_past_doubt(rebuild.window, span.to);
+	}
+	begin_comparing(feed, entity, summary, rebuild.values);
+	if (feed->skip == NULL && !compare_some(feed, entity, summary, rebuild.window))
+	{
+		report_wrong(feed, entity, summary);
+		pfree(rebuild.window);
+		return NULL;
+	}
+	ra_past_resume(rebuild.window, ra_as_of(feed->snapshot).next);
+	ra_rebuild(feed->fs, entity, &rebuild, PG_INT64_MAX, feed->snapshot, feed->skip);
+	return rebuild.wide ? NULL : rebuild.window;
+}
+
+bool
+ra_summaries_untended(const RaFeed *feed)
+{
+	return feed->summaries != NULL && feed->summaries->untended != NIL;
+}
+
+bool
+ra_summaries_tend(RaFeed *feed, TimestampTz until)
+{
+	RaSummaries *summaries = feed->summaries;
+
+	/* those that are wanted stand before those that are to be compared */
+	while (summaries->untended != NIL && GetCurrentTimestamp() < until)
+	{
+		Summary    *summary = linitial(summaries->untended);
+		int			n = entity_of(feed, summary);
+		RaWindow   *window;
+		bool		wide;
+
+		if (n >= 0 && !summary->wanted && summary->values != NULL)
+		{
+			if (feed->skip != NULL)
+				break;
+			compare_next(feed, n, summary);
+			continue;
+		}
+		summaries->untended = list_delete_first(summaries->untended);
+		if (n < 0 || !summary->wanted)
+			continue;
+		summary->wanted = false;
+		window = ra_cache_lock(feed->instances[n], summary->row.key.hash, RA_CACHE_PEEK, &wide);
+		ra_cache_unlock(feed->instances[n], summary->row.key.hash);
+		if (window != NULL)
+			continue;
+		window = resume(feed, n, summary, PG_INT64_MIN);
+		if (window == NULL)
+			continue;
+		(void) ra_cache_put(feed->instances[n], summary->row.key.hash, window, false);
+		pfree(window);
+	}
+	ra_summaries_store(feed);
+	return summaries->untended != NIL;
+}
+
+/*
+ * Comparing them with the table
+ */
+
+static void
+begin_comparing(RaFeed *feed, int entity, Summary *summary, const Datum *values)
+{
+	const RaColumns *columns = &feed->fs->entities[entity].columns;
+	MemoryContext old;
+	Datum	   *copy;
+
+	if (summary->values != NULL)
+		return;
+	summary->cxt = AllocSetContextCreate(feed->summaries->cxt, "risk_alert entity",
+										 ALLOCSET_SMALL_SIZES);
+	old = MemoryContextSwitchTo(summary->cxt);
+	copy = palloc(columns->n * sizeof(Datum));
+	for (int i = 0; i < columns->n; i++)
+	{
+		Form_pg_attribute att = TupleDescAttr(feed->fs->row->tts_tupleDescriptor,
+											  columns->attnos[i] - 1);
+
+		copy[i] = datumCopy(values[i], att->attbyval, att->attlen);
+	}
+	MemoryContextSwitchTo(old);
+	enlist(feed->summaries, &feed->summaries->untended, summary);
+	summary->values = copy;
+	summary->compared = PG_INT64_MIN;
+}
+
+static void
+end_comparing(Summary *summary)
+{
+	if (summary->values != NULL)
+		MemoryContextDelete(summary->cxt);
+	summary->values = NULL;
+}
+
+/* Do the last span, and one more, agree with the table? */
+static bool
+compare_some(RaFeed *feed, int entity, Summary *summary, const RaWindow *window)
+{
+	uint32		last = ra_past_spans(window) - 1;
+	uint32		some[] = {last, (uint32) pg_prng_uint64_range(&pg_global_prng_state, 0, last)};
+
+	for (int k = 0; k < lengthof(some); k++)
+	{
+		RaSpanExtent span = ra_past_span(window, some[k]);
+		RaWindow   *events = span.stale ? NULL : read_span(feed, entity, summary, span);
+		bool		agrees = span.stale ||
+			(events != NULL &&
+			 ra_past_agrees(window, &feed->fs->entities[entity].spec, some[k], events));
+
+		if (events != NULL)
+			pfree(events);
+		if (!agrees)
+			return false;
+	}
+	return true;
+}
+
+/* NULL: its numbers don't fit a window */
+static RaWindow *
+read_span(RaFeed *feed, int entity, const Summary *summary, RaSpanExtent span)
+{
+	RaRebuild	rebuild = {.values = summary->values, .lower = span.from, .events = span.events};
+
+	ra_rebuild(feed->fs, entity, &rebuild, span.to, feed->snapshot, NULL);
+	return rebuild.wide ? NULL : rebuild.window;
+}
+
+/* One more span of the window in the cache */
+static void
+compare_next(RaFeed *feed, int entity, Summary *summary)
+{
+	RaInstance	instance = feed->instances[entity];
+	RaEntityHash hash = summary->row.key.hash;
+	RaSpanExtent span = {.to = PG_INT64_MAX};
+	RaWindow   *events;
+	RaWindow   *window;
+	uint32		i = 0;
+	bool		agrees;
+	bool		wide;
+
+	window = ra_cache_lock(instance, hash, RA_CACHE_PEEK, &wide);
+	if (window != NULL)
+		i = ra_past_span_after(window, summary->compared);
+	if (window != NULL && i < ra_past_spans(window))
+		span = ra_past_span(window, i);
+	ra_cache_unlock(instance, hash);
+	if (span.to == PG_INT64_MAX || span.from >= summary->row.until)
+	{
+		if (window != NULL)
+			ra_cache_note_check(instance, false);
+		end_comparing(summary);
+		return;
+	}
+
+	/* first, so that a span that can't be read is not tried for ever */
+	summary->compared = span.to;
+	if (span.stale)
+		return;
+	events = read_span(feed, entity, summary, span);
+	window = ra_cache_lock(instance, hash, RA_CACHE_PEEK, &wide);
+	agrees = window == NULL ||
+		(events != NULL && ra_past_agrees(window, &feed->fs->entities[entity].spec, i, events));
+	ra_cache_unlock(instance, hash);
+	if (events != NULL)
+		pfree(events);
+	if (agrees)
+		return;
+	ra_cache_drop(instance, hash);
+	report_wrong(feed, entity, summary);
+}
+
+static void
+report_wrong(RaFeed *feed, int entity, Summary *summary)
+{
+	ra_summary_is_wrong(feed, summary->row.key.layout_hash, summary->row.key.hash);
+	if (feed->instances[entity].serial != 0)
+		ra_cache_note_check(feed->instances[entity], true);
+	ereport(WARNING,
+			(errmsg("a stored summary of stream \"%s\" differs from the table", feed->fs->name),
+			 errdetail("It is of a window of %s, which is read anew.",
+					   feed->fs->entities[entity].label),
+			 errhint("Perhaps rows were changed while triggers were switched off. "
+					 "risk_alert.alter_stream() has all windows of a stream read anew.")));
+}

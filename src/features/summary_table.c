@@ -1,0 +1,279 @@
+/*
+ * summary_table.c
+ *	  The rows of table window_summary.
+ *
+ * A summary is a block of memory as this build lays it out, with hashes of this server's seeds, and
+ * it goes into shared memory as it is.  So it is signed, and one whose signature differs is not
+ * read.  Only a stream's worker writes its rows, so it never waits for anybody.
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "catalog/pg_type.h"
+#include "common/hmac.h"
+#include "common/sha2.h"
+#include "executor/spi.h"
+#include "utils/datum.h"
+#include "utils/memutils.h"
+
+#include "features/summary_table.h"
+
+/* Every statement has the stream as $1 and the key as $2 */
+#define MAX_ARGUMENTS 9
+#define OF_KEY " WHERE stream_id = $1 AND window_key = $2"
+
+typedef struct Arguments
+{
+	int			n;
+	Oid			types[MAX_ARGUMENTS];
+	Datum		values[MAX_ARGUMENTS];
+} Arguments;
+
+uint64		ra_summary_rollbacks = 0;
+
+static bool written = false;	/* by this transaction */
+
+static void add_bigint(Arguments *arguments, int64 value);
+static void add_bytes(Arguments *arguments, const void *data, Size len);
+static Arguments key_arguments(int32 stream_id, const RaSummaryKey *key);
+static void run(const char *sql, Arguments *arguments, bool read_only);
+static void transaction_ended(XactEvent event, void *arg);
+static Datum column(uint64 row, int number);
+static bool read_bytes(uint64 row, int number, void *to, Size len);
+static void sign(const RaSummaryRow *row, const char *values, Size len, const void *window,
+				 Size size, uint8 *signature);
+
+List *
+ra_summary_streams(void)
+{
+	MemoryContext caller = CurrentMemoryContext;
+	Arguments	none = {0};
+	List	   *streams = NIL;
+
+	SPI_connect();
+	run("SELECT DISTINCT stream_id FROM risk_alert.window_summary", &none, true);
+	MemoryContextSwitchTo(caller);
+	for (uint64 i = 0; i < SPI_processed; i++)
+		streams = lappend_int(streams, DatumGetInt32(column(i, 1)));
+	SPI_finish();
+	return streams;
+}
+
+List *
+ra_summary_rows(int32 stream_id)
+{
+	MemoryContext caller = CurrentMemoryContext;
+	Arguments	arguments = {1, {INT4OID}, {Int32GetDatum(stream_id)}};
+	List	   *rows = NIL;
+
+	SPI_connect();
+	run("SELECT window_key, version, first_time, last_time, changed"
+		" FROM risk_alert.window_summary WHERE stream_id = $1", &arguments, true);
+	MemoryContextSwitchTo(caller);
+	for (uint64 i = 0; i < SPI_processed; i++)
+	{
+		RaSummaryRow *row = palloc(sizeof(RaSummaryRow));
+
+		row->version = DatumGetInt64(column(i, 2));
+		row->first = DatumGetInt64(column(i, 3));
+		row->until = DatumGetInt64(column(i, 4));
+		if (read_bytes(i, 1, &row->key, sizeof(row->key)) && row->first <= row->until &&
+			read_bytes(i, 5, row->changed, sizeof(row->changed)))
+			rows = lappend(rows, row);
+	}
+	SPI_finish();
+	return rows;
+}
+
+RaWindow *
+ra_summary_read(const RaFeatureSet *fs, const RaEntity *entity, const RaSummaryRow *row,
+				Datum **values)
+{
+	MemoryContext caller = CurrentMemoryContext;
+	uint8		stored[PG_SHA256_DIGEST_LENGTH];
+	uint8		expected[PG_SHA256_DIGEST_LENGTH];
+	Arguments	arguments;
+	RaWindow   *window = NULL;
+
+	SPI_connect();
+	arguments = key_arguments(fs->stream_id, &row->key);
+	run("SELECT entity, summary, signature FROM risk_alert.window_summary" OF_KEY, &arguments,
+		true);
+	if (SPI_processed == 1 && read_bytes(0, 3, stored, sizeof(stored)))
+	{
+		bytea	   *columns = DatumGetByteaP(column(0, 1));
+		bytea	   *summary = DatumGetByteaP(column(0, 2));
+		Size		size = VARSIZE(summary) - VARHDRSZ;
+		char	   *next = VARDATA(columns);
+		bool		isnull;
+
+		sign(row, next, VARSIZE(columns) - VARHDRSZ, VARDATA(summary), size, expected);
+		MemoryContextSwitchTo(caller);
+		if (memcmp(stored, expected, sizeof(stored)) == 0)
+		{
+			window = memcpy(palloc(size), VARDATA(summary), size);
+			*values = palloc(entity->columns.n * sizeof(Datum));
+			for (int i = 0; i < entity->columns.n; i++)
+				(*values)[i] = datumRestore(&next, &isnull);
+		}
+	}
+	SPI_finish();
+	return window;
+}
+
+void
+ra_summary_write(const RaFeatureSet *fs, const RaEntity *entity, const RaSummaryRow *row,
+				 const Datum *values, const RaWindow *window)
+{
+	uint8		signature[PG_SHA256_DIGEST_LENGTH];
+	StringInfoData columns;
+	Arguments	arguments;
+
+	SPI_connect();
+	initStringInfo(&columns);
+	for (int i = 0; i < entity->columns.n; i++)
+	{
+		Form_pg_attribute att = TupleDescAttr(fs->row->tts_tupleDescriptor,
+											  entity->columns.attnos[i] - 1);
+		Datum		value = att->attlen == -1 ? PointerGetDatum(PG_DETOAST_DATUM(values[i]))
+			: values[i];
+		char	   *end;
+
+		enlargeStringInfo(&columns,
+						  (int) datumEstimateSpace(value, false, att->attbyval, att->attlen));
+		end = columns.data + columns.len;
+		datumSerialize(value, false, att->attbyval, att->attlen, &end);
+		columns.len = (int) (end - columns.data);
+	}
+	sign(row, columns.data, columns.len, window, window->size, signature);
+
+	arguments = key_arguments(fs->stream_id, &row->key);
+	run("DELETE FROM risk_alert.window_summary" OF_KEY, &arguments, false);
+	add_bigint(&arguments, row->version);
+	add_bigint(&arguments, row->first);
+	add_bigint(&arguments, row->until);
+	add_bytes(&arguments, columns.data, columns.len);
+	add_bytes(&arguments, window, window->size);
+	add_bytes(&arguments, signature, sizeof(signature));
+	add_bytes(&arguments, row->changed, sizeof(row->changed));
+	run("INSERT INTO risk_alert.window_summary (stream_id, window_key, version, first_time,"
+		" last_time, entity, summary, signature, changed)"
+		" VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9)",
+		&arguments, false);
+	SPI_finish();
+}
+
+void
+ra_summary_update(int32 stream_id, const RaSummaryRow *row)
+{
+	Arguments	arguments;
+
+	SPI_connect();
+	arguments = key_arguments(stream_id, &row->key);
+	add_bigint(&arguments, row->version);
+	add_bytes(&arguments, row->changed, sizeof(row->changed));
+	run("UPDATE risk_alert.window_summary SET version = $3, changed = $4" OF_KEY, &arguments,
+		false);
+	SPI_finish();
+}
+
+void
+ra_summary_delete(int32 stream_id, const RaSummaryKey *key)
+{
+	Arguments	arguments;
+
+	SPI_connect();
+	arguments = key_arguments(stream_id, key);
+	run("DELETE FROM risk_alert.window_summary" OF_KEY, &arguments, false);
+	SPI_finish();
+}
+
+static void
+add_bigint(Arguments *arguments, int64 value)
+{
+	arguments->types[arguments->n] = INT8OID;
+	arguments->values[arguments->n++] = Int64GetDatum(value);
+}
+
+static void
+add_bytes(Arguments *arguments, const void *data, Size len)
+{
+	bytea	   *bytes = palloc(VARHDRSZ + len);
+
+	SET_VARSIZE(bytes, VARHDRSZ + len);
+	memcpy(VARDATA(bytes), data, len);
+	arguments->types[arguments->n] = BYTEAOID;
+	arguments->values[arguments->n++] = PointerGetDatum(bytes);
+}
+
+static Arguments
+key_arguments(int32 stream_id, const RaSummaryKey *key)
+{
+	Arguments	arguments = {1, {INT4OID}, {Int32GetDatum(stream_id)}};
+
+	add_bytes(&arguments, key, sizeof(*key));
+	return arguments;
+}
+
+static void
+run(const char *sql, Arguments *arguments, bool read_only)
+{
+	static bool registered = false;
+
+	if (!registered)
+		RegisterXactCallback(transaction_ended, NULL);
+	registered = true;
+	written |= !read_only;
+
+	/* a query that only reads would have the batch's snapshot, without what was written since */
+	if (SPI_execute_with_args(sql, arguments->n, arguments->types, arguments->values, NULL, false,
+							  0) < 0)
+		elog(ERROR, "could not use table risk_alert.window_summary");
+}
+
+static void
+transaction_ended(XactEvent event, void *arg)
+{
+	ra_summary_rollbacks += written && event == XACT_EVENT_ABORT;
+	if (event == XACT_EVENT_ABORT || event == XACT_EVENT_COMMIT)
+		written = false;
+}
+
+/* No column is NULL */
+static Datum
+column(uint64 row, int number)
+{
+	bool		isnull;
+
+	return SPI_getbinval(SPI_tuptable->vals[row], SPI_tuptable->tupdesc, number, &isnull);
+}
+
+/* False: the value has another length */
+static bool
+read_bytes(uint64 row, int number, void *to, Size len)
+{
+	bytea	   *bytes = DatumGetByteaPP(column(row, number));
+
+	if (VARSIZE_ANY_EXHDR(bytes) != len)
+		return false;
+	memcpy(to, VARDATA_ANY(bytes), len);
+	return true;
+}
+
+static void
+sign(const RaSummaryRow *row, const char *values, Size len, const void *window, Size size,
+	 uint8 *signature)
+{
+	uint64		secret[] = {ra_cache_seed(0), ra_cache_seed(1)};
+	uint64		head[] = {ra_past_summary_format(), PG_MAJORVERSION_NUM, row->key.layout_hash,
+		row->key.hash.h[0], row->key.hash.h[1], row->first, row->until, len};
+	pg_hmac_ctx *hmac = pg_hmac_create(PG_SHA256);
+
+	if (hmac == NULL || pg_hmac_init(hmac, (const uint8 *) secret, sizeof(secret)) < 0 ||
+		pg_hmac_update(hmac, (const uint8 *) head, sizeof(head)) < 0 ||
+		pg_hmac_update(hmac, (const uint8 *) values, len) < 0 ||
+		pg_hmac_update(hmac, window, size) < 0 ||
+		pg_hmac_final(hmac, signature, PG_SHA256_DIGEST_LENGTH) < 0)
+		elog(ERROR, "could not sign the summary of a window: %s", pg_hmac_error(hmac));
+	pg_hmac_free(hmac);
+}

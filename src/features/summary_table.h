@@ -1,0 +1,58 @@
+/*
+ * summary_table.h
+ *	  The rows of table window_summary.
+ */
+#ifndef RA_SUMMARY_TABLE_H
+#define RA_SUMMARY_TABLE_H
+
+#include "postgres.h"
+
+#include "nodes/pg_list.h"
+
+#include "features/cache.h"
+#include "features/featureset.h"
+
+/* The time that a summary covers is divided into so many slices */
+#define RA_SLICES 2048
+
+/* Whose summary it is; the key of hash tables */
+typedef struct RaSummaryKey
+{
+	uint64		layout_hash;
+	RaEntityHash hash;
+} RaSummaryKey;
+
+/* A row, but for the window itself */
+typedef struct RaSummaryRow
+{
+	RaSummaryKey key;
+	int64		version;		/* of the stream's rule set */
+	int64		first;			/* the first slice has all times up to this one */
+	int64		until;			/* the last one ends here, as the summary does */
+	uint8		changed[RA_SLICES / 8];	/* slices whose events have changed since */
+} RaSummaryRow;
+
+/* The streams that have any */
+extern List *ra_summary_streams(void);
+
+/* A stream's rows, in the current context */
+extern List *ra_summary_rows(int32 stream_id);
+
+/*
+ * The window of a row, and the values of its entity's columns, in the current context.  NULL: it
+ * was not written by this server and this build.
+ */
+extern RaWindow *ra_summary_read(const RaFeatureSet *fs, const RaEntity *entity,
+								 const RaSummaryRow *row, Datum **values);
+
+extern void ra_summary_write(const RaFeatureSet *fs, const RaEntity *entity,
+							 const RaSummaryRow *row, const Datum *values, const RaWindow *window);
+
+/* Write a row's version and its changed slices */
+extern void ra_summary_update(int32 stream_id, const RaSummaryRow *row);
+extern void ra_summary_delete(int32 stream_id, const RaSummaryKey *key);
+
+/* Counts the transactions that have written any of these rows and were rolled back */
+extern uint64 ra_summary_rollbacks;
+
+#endif							/* RA_SUMMARY_TABLE_H */

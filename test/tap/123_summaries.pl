@@ -1,0 +1,159 @@
+# A large window gets over a restart by its stored summary: it is back before any event, and features are what
+# SQL finds in the table, whatever has happened to old rows before or meanwhile.
+
+use strict;
+use warnings FATAL => 'all';
+
+use PostgreSQL::Test::Utils;
+use RiskAlert;
+use Test::More;
+
+my $rows = 40_000;
+my $node = new_node('summaries', conf => "risk_alert.debug_fold_events = 1024\nrisk_alert.window_check_interval = 0");
+my $id = 1_000_000;
+my $stopped;    # the worker's process id, while it is stopped
+
+$node->safe_psql('postgres', qq{
+CREATE TABLE pay (id int PRIMARY KEY, ts timestamptz NOT NULL, shop text, card int, amount numeric(12,2), fee float8);
+INSERT INTO pay SELECT g, to_timestamp(g), 'large shop', g * 7 % 300 + (g % 97 = 0)::int * g, g * 7919 % 10000 / 100.0, g % 64 / 8.0
+	FROM generate_series(1, $rows) g;
+CREATE INDEX pay_shop ON pay (shop, ts);
+SELECT risk_alert.watch('pay', event_time => 'ts', suppress => '0');
+SELECT risk_alert.create_feature('pay', name, 'shop', aggregate, '30000 s') FROM (VALUES ('n', 'count(*)'),
+	('total', 'sum(amount)'), ('most', 'max(amount)'), ('fees', 'sum(fee)'), ('cards', 'count(DISTINCT card)')) f (name, aggregate);
+SELECT risk_alert.create_rule('pay', 'all', 'id > 1000000', 100)});
+
+sub summaries
+{
+	return $node->safe_psql('postgres', 'SELECT count(*) FROM risk_alert.window_summary');
+}
+
+sub add_payment
+{
+	$id++;
+	$node->safe_psql('postgres', "INSERT INTO pay VALUES ($id, to_timestamp($rows + $id - 1000000), 'large shop', 1, 1, 1)");
+	return;
+}
+
+sub compare_last
+{
+	my ($name) = @_;
+
+	drain($node);
+	is( $node->safe_psql('postgres', "SELECT features FROM risk_alert.alert WHERE event_key = '$id'"),
+		$node->safe_psql('postgres', qq{
+SET enable_indexscan = off; SET enable_bitmapscan = off; SET enable_indexonlyscan = off;
+SELECT to_jsonb(f) FROM (SELECT count(*) AS n, sum(o.amount) AS total, max(o.amount) AS most, sum(o.fee) AS fees,
+		count(DISTINCT o.card) AS cards
+	FROM pay p JOIN pay o USING (shop) WHERE p.id = $id AND o.ts <= p.ts AND o.ts > p.ts - interval '30000 s') f}),
+		$name);
+	return;
+}
+
+sub pay_and_compare
+{
+	my ($name) = @_;
+
+	add_payment();
+	compare_last($name);
+	return;
+}
+
+sub crash
+{
+	my $pid = $stopped // wait_for_worker($node);
+
+	undef $stopped;
+	kill('KILL', $pid);
+	wait_for_restart($node);
+	wait_for_worker($node, 'postgres', $pid);
+	return;
+}
+
+# Until the window is in memory and all of it has been compared with the table
+sub compared
+{
+	return wait_until($node, 'SELECT entities, checked, differing FROM risk_alert.stat_features', '1|1|0');
+}
+
+pay_and_compare('the window is read from the table');
+is(summaries(), 1, 'and its summary is stored');
+
+crash();
+ok(compared(), 'after a crash the window is back before any event, and agrees with the table');
+pay_and_compare('it has the right values');
+
+$stopped = stop_worker($node);
+add_payment();
+crash();
+compare_last('an event that waited during the crash');
+
+$node->safe_psql('postgres', q{
+UPDATE pay SET amount = amount + 500, card = -id, fee = 3 WHERE id IN (15000, 25000);
+UPDATE pay SET ts = ts + interval '9000 s' WHERE id = 9000;
+UPDATE pay SET shop = 'another one' WHERE id = 20000;
+DELETE FROM pay WHERE id BETWEEN 30000 AND 30100;
+INSERT INTO pay VALUES (0, to_timestamp(12345.5), 'large shop', -1, 777, 1)});
+drain($node);
+$node->safe_psql('postgres', "SELECT risk_alert.alter_rule('pay', 'all', points => 99)");
+pay_and_compare('old rows change, and a rule does');
+crash();
+ok(wait_until($node, 'SELECT checked, differing FROM risk_alert.stat_features', '1|0'), 'the summary is still used');
+pay_and_compare('it knows what had changed before the crash');
+
+$stopped = stop_worker($node);
+$node->safe_psql('postgres', q{
+UPDATE pay SET amount = amount - 500, card = 5 WHERE id % 1000 = 0 AND id < 1000000;
+DELETE FROM pay WHERE id % 1777 = 0 AND id < 1000000});
+add_payment();
+crash();
+compare_last('and what was still in the queue');
+ok(wait_until($node, 'SELECT checked, differing FROM risk_alert.stat_features', '1|0'), 'no difference is found');
+
+# No trigger sees this
+$node->safe_psql('postgres', 'SET session_replication_role = replica; UPDATE pay SET amount = 9999 WHERE id = 22222');
+crash();
+ok(wait_for_logged($node, 'a stored summary of stream "pay" differs', 1), 'one row that differs is found');
+ok(wait_until($node, 'SELECT count(*) FROM risk_alert.window_summary', 0), 'that summary goes');
+pay_and_compare('and the window is read anew');
+
+$node->safe_psql('postgres', q{UPDATE risk_alert.window_summary SET summary = overlay(summary PLACING '\xffffffff' FROM 5)});
+crash();
+ok(wait_until($node, 'SELECT count(*) FROM risk_alert.window_summary', 0), 'a summary that was tampered with goes');
+pay_and_compare('without harm');
+
+# The worker does not see the definition in between, under which this UPDATE is no event
+$stopped = stop_worker($node);
+$node->safe_psql('postgres', q{
+SELECT risk_alert.alter_feature('pay', 'fees', aggregate => 'sum(amount)');
+UPDATE pay SET fee = fee + 1 WHERE id = 23456;
+SELECT risk_alert.alter_feature('pay', 'fees', aggregate => 'sum(fee)')});
+add_payment();
+crash();
+compare_last('a summary is not used after changes of definitions that no worker has seen');
+
+# A standby has the same hashes
+$node->backup('copy');
+my $standby = PostgreSQL::Test::Cluster->new('standby');
+$standby->init_from_backup($node, 'copy', has_streaming => 1);
+$standby->start;
+$node->wait_for_catchup($standby);
+$node->stop;
+$standby->promote;
+$node = $standby;
+ok(wait_until($node, 'SELECT checked, differing FROM risk_alert.stat_features', '1|0'), 'a promoted standby uses the summary');
+pay_and_compare('with the right values');
+
+foreach my $statement ("SELECT risk_alert.forget('pay', 'shop', 'large shop')", "SELECT risk_alert.alter_stream('pay')",
+	"SELECT risk_alert.drop_feature('pay', 'fees'); UPDATE pay SET amount = 2 WHERE id = 2",
+	"SELECT risk_alert.unwatch('pay')")
+{
+	add_payment();
+	drain($node);
+	is(summaries(), 1, 'there is a summary');
+	$node->safe_psql('postgres', $statement);
+	ok(wait_until($node, 'SELECT count(*) FROM risk_alert.window_summary', 0), "it goes after $statement");
+}
+
+$node->stop;
+done_testing();
