@@ -4,6 +4,10 @@
  */
 #include "postgres.h"
 
+#ifdef __GLIBC__
+#include <malloc.h>
+#endif
+
 #include "mb/pg_wchar.h"
 #include "utils/guc.h"
 
@@ -79,4 +83,14 @@ ra_process_settings(const char *application_name)
 
 	/* there is no client: text stays as it is */
 	SetConfigOption("client_encoding", GetDatabaseEncodingName(), PGC_SUSET, PGC_S_OVERRIDE);
+}
+
+void
+ra_keep_freed_memory(int bytes)
+{
+#ifdef __GLIBC__
+	/* what is larger than the first limit is mapped by itself, and goes back at once */
+	(void) mallopt(M_MMAP_THRESHOLD, bytes);
+	(void) mallopt(M_TRIM_THRESHOLD, bytes);
+#endif
 }

@@ -12,6 +12,9 @@
 /* The settings that they all run with; after connecting to the database */
 extern void ra_process_settings(const char *application_name);
 
+/* Keep up to so many bytes of freed memory, if the C library can be told to */
+extern void ra_keep_freed_memory(int bytes);
+
 /*
  * What else the workers of a database look after between their batches.  The cluster and screening
  * register here (risk_alert.c), so that the worker need not know them.  Each function may be NULL.

@@ -327,7 +327,7 @@ COMMENT ON COLUMN risk_alert.queue_lane.share IS 'the number of the worker that 
 CREATE TABLE risk_alert.window_summary (
     stream_id   int NOT NULL,
     window_key  bytea NOT NULL,
-    version     bigint NOT NULL,
+    features    bigint NOT NULL,
     first_time  bigint NOT NULL,
     last_time   bigint NOT NULL,
     changed     bytea NOT NULL,
@@ -340,7 +340,7 @@ ALTER TABLE risk_alert.window_summary ALTER summary SET STORAGE EXTERNAL;
 COMMENT ON TABLE risk_alert.window_summary IS 'aggregates of the older events of large windows, for the next start';
 COMMENT ON COLUMN risk_alert.window_summary.stream_id IS 'the stream whose window it is';
 COMMENT ON COLUMN risk_alert.window_summary.window_key IS 'hashes of the windows'' definition and of the entity';
-COMMENT ON COLUMN risk_alert.window_summary.version IS 'of the stream''s rule set when the worker last looked';
+COMMENT ON COLUMN risk_alert.window_summary.features IS 'a number that changes whenever one of the entity''s features does';
 COMMENT ON COLUMN risk_alert.window_summary.first_time IS 'where the first slice of time ends, in microseconds';
 COMMENT ON COLUMN risk_alert.window_summary.last_time IS 'where the last slice ends; later events are not summed up';
 COMMENT ON COLUMN risk_alert.window_summary.changed IS 'a bit for each slice whose events have changed since';

@@ -97,6 +97,10 @@ extern size_t ra_past_make_room(RaWindow *w, const RaWindowSpec *spec, const RaW
 extern RaWindow *ra_past_keep(void *mem, const RaWindow *w, const RaWindowSpec *spec,
 							  const RaWindow *events, const RaLack *lack);
 
+/* Before these, try to put it in the place of another piece.  False: that does not do. */
+extern bool ra_past_exchange(RaWindow *w, const RaWindowSpec *spec, const RaWindow *events,
+							 const RaLack *lack);
+
 /* The same for a span in which no range begins: in place.  Without room it is stale afterwards. */
 extern void ra_past_refresh(RaWindow *w, const RaWindowSpec *spec, const RaWindow *events,
 							const RaLack *lack);

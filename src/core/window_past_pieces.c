@@ -85,7 +85,7 @@ ra_past_make_room(RaWindow *w, const RaWindowSpec *spec, const RaWindow *events,
 	return size <= RA_WINDOW_MAX_SIZE ? (size_t) size : 0;
 }
 
-/* A copy of all but the pieces, with new distinct values for one span */
+/* A copy of all but the pieces, with new distinct values for one span; NULL: they had no room */
 static Past *
 past_copy(RaWindow *to, const RaWindow *w, const RaWindowSpec *spec, uint32_t span,
 		  const RaWindow *events)
@@ -106,8 +106,7 @@ past_copy(RaWindow *to, const RaWindow *w, const RaWindowSpec *spec, uint32_t sp
 
 			ra_seen_make(past_seen(past, spec, m), &room, past_seen(from, spec, m), numbers);
 		}
-	(void) ra_span_add_seen(past, spec, span, events, 0, events->count);
-	return past;
+	return ra_span_add_seen(past, spec, span, events, 0, events->count) ? past : NULL;
 }
 
 static void
@@ -135,6 +134,8 @@ ra_past_keep(void *mem, const RaWindow *w, const RaWindowSpec *spec, const RaWin
 	if (keep == NULL)
 		return NULL;
 	past = past_copy(to, w, spec, span_number(from, keep), events);
+	if (past == NULL)
+		return NULL;
 	offset = w->past + past_size(past, spec);
 	for (uint32_t i = 0; i < past->nspans; i++)
 	{
@@ -153,22 +154,59 @@ ra_past_keep(void *mem, const RaWindow *w, const RaWindowSpec *spec, const RaWin
 	return to;
 }
 
-void
-ra_past_refresh(RaWindow *w, const RaWindowSpec *spec, const RaWindow *events, const RaLack *lack)
+/* Without room for its distinct values the span is stale afterwards: false */
+static bool
+renew_in_place(RaWindow *w, const RaWindowSpec *spec, Span *span, const RaWindow *events,
+			   const RaLack *lack)
 {
 	Past	   *past = past_of(w);
-	Span	   *span = span_of_events(w, spec, events);
 
-	if (span == NULL || span->piece != 0)
-		return;
 	for (int m = 0; m < spec->nmeasures; m++)
 		if (spec->measures[m].distinct)
 			ra_seen_clear(past_seen(past, spec, m), span_number(past, span));
-	if (ra_span_add_seen(past, spec, span_number(past, span), events, 0, events->count))
-		renew(past, spec, span, events, lack);
-	else
+	if (!ra_span_add_seen(past, spec, span_number(past, span), events, 0, events->count))
 	{
 		ra_past_doubt(w, span->end);
 		past->crowded = true;
+		return false;
 	}
+	renew(past, spec, span, events, lack);
+	return true;
+}
+
+bool
+ra_past_exchange(RaWindow *w, const RaWindowSpec *spec, const RaWindow *events, const RaLack *lack)
+{
+	Span	   *span = span_of_events(w, spec, events);
+	Past	   *past = past_of(w);
+	uint32_t	end = w->size;
+	Span	   *closed;
+
+	if (span == NULL || span->piece != 0 || past->crowded)
+		return false;
+	closed = span_to_close(past, past->span_size, span, lack->begun);
+	if (closed == NULL)
+		return false;
+	for (uint32_t i = 0; i < past->nspans; i++)
+	{
+		uint32_t	offset = span_at(past, past->span_size, i)->piece;
+
+		end = offset > closed->piece && offset < end ? offset : end;
+	}
+	if (end - closed->piece < events->size || !renew_in_place(w, spec, span, events, lack))
+		return false;
+	span->piece = closed->piece;
+	span->used = ++past->clock;
+	closed->piece = 0;
+	(void) place_piece(w, span->piece, events);
+	return true;
+}
+
+void
+ra_past_refresh(RaWindow *w, const RaWindowSpec *spec, const RaWindow *events, const RaLack *lack)
+{
+	Span	   *span = span_of_events(w, spec, events);
+
+	if (span != NULL && span->piece == 0)
+		(void) renew_in_place(w, spec, span, events, lack);
 }

@@ -52,6 +52,7 @@ typedef struct Layout
 	uint32_t	words;
 	uint32_t	maps;
 	size_t		size;
+	bool		kept;			/* values stay in their buckets, also those that are gone */
 } Layout;
 
 static inline Value *
@@ -187,10 +188,11 @@ layout_for(const RaSeenRoom *room, const RaSeen *from)
 {
 	uint32_t	words = (room->spans / 256 + 1) * 4;
 	uint64_t	least = (uint64_t) room->values + room->values / 4 + 8;
-	Layout		layout = {(uint32_t) (least + room->values / 4 + 8), words, room->maps, 0};
+	Layout		layout = {(uint32_t) (least + room->values / 4 + 8), words, room->maps, 0, false};
 
-	if (from != NULL && from->buckets / 4 <= least &&
-		room->values + (from->used - from->values) < from->buckets - from->buckets / 4)
+	layout.kept = from != NULL && from->buckets / 4 <= least &&
+		room->values + (from->used - from->values) < from->buckets - from->buckets / 4;
+	if (layout.kept)
 		layout.buckets = from->buckets;
 	layout.size = sizeof(RaSeen) + (size_t) layout.buckets * sizeof(Value) +
 		(size_t) layout.maps * words * sizeof(uint64_t);
@@ -365,7 +367,6 @@ void
 ra_seen_make(RaSeen *seen, const RaSeenRoom *room, const RaSeen *from, const uint16_t *to)
 {
 	Layout		layout = layout_for(room, from);
-	bool		same_buckets = from != NULL && from->buckets == layout.buckets;
 	Renumbering renumbering;
 
 	memset(seen, 0, sizeof(RaSeen));
@@ -373,7 +374,7 @@ ra_seen_make(RaSeen *seen, const RaSeenRoom *room, const RaSeen *from, const uin
 	seen->buckets = layout.buckets;
 	seen->words = layout.words;
 	seen->maps = layout.maps;
-	if (!same_buckets)
+	if (!layout.kept)
 		memset(buckets_of(seen), 0, layout.buckets * sizeof(Value));
 	if (from == NULL)
 		return;
@@ -384,9 +385,9 @@ ra_seen_make(RaSeen *seen, const RaSeenRoom *room, const RaSeen *from, const uin
 		const Value *old = &buckets_of(from)[i];
 		Value	   *value;
 
-		if (!same_buckets && !is_anywhere(old->where))
+		if (!layout.kept && !is_anywhere(old->where))
 			continue;
-		value = same_buckets ? &buckets_of(seen)[i] : bucket_of(seen, old->hash);
+		value = layout.kept ? &buckets_of(seen)[i] : bucket_of(seen, old->hash);
 		*value = *old;
 		if (is_anywhere(old->where))
 			renumber(seen, value, from, &renumbering);

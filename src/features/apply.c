@@ -16,6 +16,7 @@
 #include "postgres.h"
 
 #include "access/transam.h"
+#include "port/pg_bitutils.h"
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
@@ -41,6 +42,7 @@ typedef enum Purpose
 	REORDERED					/* it is there already */
 } Purpose;
 
+static bool was_followed(const RaFeed *feed, int entity);
 static const char *instance_label(const RaEntity *entity);
 static void begin_batch(RaFeed *feed, Snapshot snapshot, RaSkipEvent skip);
 static bool is_update(const RaBatchEvent *event);
@@ -63,6 +65,8 @@ ra_apply_instances(RaFeed *feed)
 	int			n = fs ? fs->nentities : 0;
 	RaInstance *instances = MemoryContextAllocZero(TopMemoryContext, Max(n, 1) * sizeof(RaInstance));
 	uint64	   *hashes = MemoryContextAllocZero(TopMemoryContext, Max(n, 1) * sizeof(uint64));
+	uint64	   *stamps = MemoryContextAlloc(TopMemoryContext,
+											(fs ? fs->nfeatures + 1 : 1) * sizeof(uint64));
 	uint64		latest = U64FromFullTransactionId(ReadNextFullTransactionId()) - 1;
 	int			i,
 				k;
@@ -76,7 +80,8 @@ ra_apply_instances(RaFeed *feed)
 		hashes[i] = fs->entities[i].layout_hash;
 		for (k = 0; k < feed->nentities; k++)
 		{
-			if (feed->layout_hashes[k] == hashes[i] && feed->instances[k].serial != 0)
+			if (feed->layout_hashes[k] == hashes[i] && feed->instances[k].serial != 0 &&
+				was_followed(feed, i))
 			{
 				instances[i] = feed->instances[k];
 				feed->instances[k].serial = 0;
@@ -95,10 +100,43 @@ ra_apply_instances(RaFeed *feed)
 	{
 		pfree(feed->instances);
 		pfree(feed->layout_hashes);
+		pfree(feed->stamps);
 	}
 	feed->instances = instances;
 	feed->layout_hashes = hashes;
 	feed->nentities = n;
+	feed->stamps = stamps;
+	feed->version = fs ? fs->version : 0;
+	for (feed->nstamps = 0; fs && feed->nstamps < fs->nfeatures; feed->nstamps++)
+		stamps[feed->nstamps] = fs->features[feed->nstamps].stamp;
+}
+
+/*
+ * Have the windows of an entity had all changes since the last rule set?  Under versions that we
+ * have not seen, an UPDATE may have been no event, unless a feature has kept its column in use.
+ */
+static bool
+was_followed(const RaFeed *feed, int entity)
+{
+	const RaFeatureSet *fs = feed->fs;
+	uint64		kept = 0;
+
+	if (fs->version <= feed->version + 1)
+		return true;
+	for (const RaFeature *feature = fs->features; feature < fs->features + fs->nfeatures; feature++)
+	{
+		for (int k = 0; k < feed->nstamps && fs->lookups[feature->lookup].entity == entity; k++)
+		{
+			if (feed->stamps[k] != feature->stamp)
+				continue;
+			kept |= UINT64CONST(1) << feature->measure;
+			if (feature->function == RA_AGG_LAG)
+				kept |= UINT64CONST(1) << feature->which;
+			if (feature->since >= 0)
+				kept |= UINT64CONST(1) << feature->since;
+		}
+	}
+	return pg_popcount64(kept) == fs->entities[entity].spec.nmeasures;
 }
 
 void
@@ -185,6 +223,10 @@ begin_batch(RaFeed *feed, Snapshot snapshot, RaSkipEvent skip)
 		feed->any_update |= is_update(event);
 		feed->told = Max(feed->told, event->xid + 1);
 	}
+
+	/* rows that were read back have what later transactions have made of them */
+	if (feed->settled)
+		feed->told = Max(feed->told, ra_as_of(snapshot).next);
 	ra_summaries_begin(feed);
 }
 
@@ -308,7 +350,7 @@ apply_event(RaFeed *feed, RaBatchEvent *event)
 	for (int n = 0; n < feed->nentities; n++)
 	{
 		ra_summary_note(feed, n, event);
-		if (ra_cache_any_past)
+		if (event->op == RA_OP_UPDATE || event->row.time <= ra_cache_past_until)
 			ra_older_apply(feed, n, event);
 		if (event->op == RA_OP_UPDATE && event->old.timed && !ra_is_replaced(event, n))
 			apply_remove(feed, n, event->old_ids[n], &event->old);
@@ -330,7 +372,7 @@ apply_arrival(RaFeed *feed, RaBatchEvent *event)
 		return;
 	for (int n = 0; n < feed->nentities; n++)
 	{
-		if (ra_cache_any_past && event->measures[n] != NULL)
+		if (event->row.time <= ra_cache_past_until && event->measures[n] != NULL)
 			ra_older_arrive(feed, n, event);
 		apply_add(feed, n, event, REORDERED);
 	}

@@ -99,7 +99,9 @@ ra_batch_reads_past(RaFeed *feed, const RaBatchEvent *event)
 {
 	bool		any = false;
 
-	for (int l = 0; ra_cache_any_past && l < feed->fs->nlookups && !any; l++)
+	if (ra_cache_past_until == PG_INT64_MIN)
+		return false;
+	for (int l = 0; l < feed->fs->nlookups && !any; l++)
 	{
 		RaInstance	instance = feed->instances[feed->fs->lookups[l].entity];
 		const RaWindow *window;

@@ -120,7 +120,7 @@ typedef struct CacheShared
 	/* the chain array and the DSA area follow */
 } CacheShared;
 
-bool		ra_cache_any_past = false;
+int64		ra_cache_past_until = PG_INT64_MIN;
 
 static CacheShared *cache = NULL;
 static dsa_pointer *chains = NULL;
@@ -589,7 +589,8 @@ entry_link(RaInstance instance, dsa_pointer made)
 	Partition  *size;
 	uint32		chain;
 
-	ra_cache_any_past |= ENTRY_WINDOW(entry)->past != 0;
+	if (ENTRY_WINDOW(entry)->past != 0)
+		ra_cache_past_until = Max(ra_cache_past_until, ENTRY_WINDOW(entry)->complete_from);
 	chain = chain_acquire(instance, hash, LW_EXCLUSIVE);
 	size = &cache->sizes[chain % CACHE_PARTITIONS];
 	present = entry_find(chain, instance, hash, &self, &prev);
@@ -684,17 +685,21 @@ ra_cache_learn(RaInstance instance, RaEntityHash hash, const RaWindowSpec *spec,
 {
 	uint32		chain = chain_acquire(instance, hash, LW_EXCLUSIVE);
 	CacheEntry *entry = entry_find(chain, instance, hash, NULL, NULL);
+	bool		done = entry != NULL;
 	Size		size = 0;
 	dsa_pointer made;
 	RaWindow   *window = NULL;
 
 	if (entry != NULL && !lack->keep)
 		ra_past_refresh(ENTRY_WINDOW(entry), spec, events, lack);
-	else if (entry != NULL)
+	else if (entry != NULL && !ra_past_exchange(ENTRY_WINDOW(entry), spec, events, lack))
+	{
 		size = ra_past_make_room(ENTRY_WINDOW(entry), spec, events, lack);
+		done = false;
+	}
 	LWLockRelease(chain_lock(chain));
 	if (size == 0)
-		return entry != NULL && !lack->keep;
+		return done;
 
 	made = entry_make(instance, hash, size, false);
 	if (!DsaPointerIsValid(made))

@@ -121,8 +121,8 @@ extern bool ra_cache_grow(RaInstance instance, RaEntityHash hash, const RaWindow
 						  const RaEvent *event, int64 horizon, int64 forget,
 						  const RaFolding *folding);
 
-/* Has this process put a window there that has aggregates of older events? */
-extern bool ra_cache_any_past;
+/* No window that this process has put there has aggregates of later events; else PG_INT64_MIN */
+extern int64 ra_cache_past_until;
 
 /* Put events there that the window's past lacked; false: no room, and nothing changed */
 extern bool ra_cache_learn(RaInstance instance, RaEntityHash hash, const RaWindowSpec *spec,

@@ -117,6 +117,7 @@ typedef struct RaLookup
 typedef struct RaFeature
 {
 	int32		feature_id;
+	uint64		stamp;			/* changes whenever the feature does, even if it is changed back */
 	char	   *name;
 	int			lookup;			/* index in RaFeatureSet.lookups */
 	int			measure;		/* index in the entity's measures */

@@ -29,18 +29,38 @@ compare_times(const void *a, const void *b)
 	return x < y ? -1 : x > y;
 }
 
+/* Most events are in order already: only the late ones are sorted, and merged with them */
 RaBatchEvent **
 ra_feed_by_time(RaFeed *feed)
 {
-	if (feed->by_time == NULL)
+	Size		size = Max(feed->nevents, 1) * sizeof(RaBatchEvent *);
+	RaBatchEvent **all;
+	RaBatchEvent **late;
+	int			n = 0;
+	int			nlate = 0;
+
+	if (feed->by_time != NULL)
+		return feed->by_time;
+	all = MemoryContextAllocHuge(feed->cxt, size);
+	late = MemoryContextAllocHuge(feed->cxt, size);
+	for (RaBatchEvent *event = feed->events; event < feed->events + feed->nevents; event++)
 	{
-		feed->by_time = MemoryContextAllocHuge(feed->cxt,
-											   Max(feed->nevents, 1) * sizeof(RaBatchEvent *));
-		for (int e = 0; e < feed->nevents; e++)
-			feed->by_time[e] = &feed->events[e];
-		qsort((void *) feed->by_time, feed->nevents, sizeof(RaBatchEvent *), compare_times);
+		if (n > 0 && event->row.time < all[n - 1]->row.time)
+			late[nlate++] = event;
+		else
+			all[n++] = event;
 	}
-	return feed->by_time;
+	qsort((void *) late, nlate, sizeof(RaBatchEvent *), compare_times);
+	for (int to = feed->nevents - 1; nlate > 0; to--)
+	{
+		if (n > 0 && compare_times((void *) &all[n - 1], (void *) &late[nlate - 1]) > 0)
+			all[to] = all[--n];
+		else
+			all[to] = late[--nlate];
+	}
+	pfree((void *) late);
+	feed->by_time = all;
+	return all;
 }
 
 HTAB *

@@ -48,6 +48,9 @@ typedef struct RaFeed
 	int			nentities;
 	uint64	   *layout_hashes;	/* of the instances */
 	RaInstance *instances;		/* by entity */
+	int64		version;		/* of the rule set that they were made or kept for, */
+	uint64	   *stamps;			/* and those of its features */
+	int			nstamps;
 	struct RaSummaries *summaries;	/* summary.c; NULL: not looked up yet */
 	int			unruly;			/* > 0: one of the latest batches had many late events */
 

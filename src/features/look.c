@@ -400,6 +400,8 @@ learn(const RaFeatureSet *fs, const RaLookUp *look, int lookup, RaWindow *made,
 		return NULL;
 	next = ra_past_keep(MemoryContextAllocHuge(GetMemoryChunkContext(made), size), made, spec,
 						events, lack);
+	if (next == NULL)
+		return NULL;
 	if (look->made != NULL)
 		look->made(look, lookup, made, next);
 	pfree(made);

@@ -87,7 +87,7 @@ is_past(RaFeed *feed, int n, RaEntityId id, int64 time)
 	bool		wide;
 	bool		past;
 
-	if (!id.present)
+	if (!id.present || time > ra_cache_past_until)
 		return false;
 	window = ra_cache_lock(feed->instances[n], id.hash, RA_CACHE_WRITE, &wide);
 	past = window != NULL && !wide && window->past != 0 && time <= window->complete_from &&

@@ -9,6 +9,7 @@
 
 #include "executor/executor.h"
 #include "miscadmin.h"
+#include "port/pg_bitutils.h"
 #include "utils/memutils.h"
 
 #include "capture/xidset.h"
@@ -107,9 +108,10 @@ ra_rebuild_some(RaFeatureSet *fs, int entity_no, int n, RaRebuild *rebuilds, int
 static void
 begin_window(const RaEntity *entity, RaRebuild *rebuild, int64 horizon)
 {
-	/* with room for some late events */
 	uint32		capacity = Min(rebuild->events + rebuild->events / 16, 2 * FOLD_EVENTS) + 4;
 
+	/* with room for some late events, and of few sizes: one piece may take another one's place */
+	capacity = TYPEALIGN(Max(pg_prevpower2_32(capacity) / 8, 1), capacity);
 	if (rebuild->distant)
 		rebuild->lower = horizon;
 	if (rebuild->window == NULL)

@@ -19,6 +19,7 @@
  */
 #include "postgres.h"
 
+#include "common/hashfn.h"
 #include "common/pg_prng.h"
 #include "utils/datum.h"
 #include "utils/memutils.h"
@@ -35,6 +36,9 @@
 /* If these are rows that have changed, not more often than that */
 #define REWRITE_MS		60000
 
+/* So often it is tried to read for a summary, if that fails */
+#define MAX_TRIES		10
+
 typedef struct Summary
 {
 	RaSummaryRow row;			/* first: its key is the hash table's */
@@ -47,6 +51,7 @@ typedef struct Summary
 	Datum	   *values;			/* not NULL: of the entity, whose window is to be compared ... */
 	int64		compared;		/* ... from this time on */
 	MemoryContext cxt;			/* of the values */
+	int			tries;			/* of either that have not ended */
 } Summary;
 
 typedef struct RaSummaries
@@ -54,11 +59,12 @@ typedef struct RaSummaries
 	MemoryContext cxt;
 	HTAB	   *all;			/* NULL: none so far */
 	uint64		rollbacks;		/* ra_summary_rollbacks when the table was read */
-	int64		version;		/* of the rule set that they were last known to fit; -1: none */
+	int64		version;		/* of the rule set that they are known to fit; -1: none */
 	uint64		layouts;		/* a hash of its layouts */
 	int64		until;			/* no summary has a later event */
-	List	   *listed;
-	List	   *untended;		/* those that are wanted, or to be compared */
+	List	   *listed;			/* for the batch's end */
+	List	   *wanted;			/* those that may be */
+	List	   *comparing;		/* those that may have values */
 } RaSummaries;
 
 static RaSummaries *summaries_of(RaFeed *feed);
@@ -68,12 +74,15 @@ static void enlist(RaSummaries *summaries, List **list, Summary *summary);
 static void look_at_later(RaSummaries *summaries, Summary *summary);
 static void discard(const RaFeed *feed, Summary *summary);
 static int	entity_of(const RaFeed *feed, const Summary *summary);
+static int64 features_of(const RaFeatureSet *fs, int entity);
 static void mark(RaFeed *feed, int entity, RaEntityId id, int64 time);
 static void store(RaFeed *feed, Summary *summary);
 static bool is_due(const Summary *summary, const RaWindow *window, Size size);
 static Datum *values_in_batch(const RaFeed *feed, int entity, RaEntityHash hash);
 static void discard_old(const RaFeed *feed);
 static RaWindow *resume(RaFeed *feed, int entity, Summary *summary, int64 lower);
+static void bring_back(RaFeed *feed, Summary *summary);
+static bool may_try(RaFeed *feed, Summary *summary);
 static void begin_comparing(RaFeed *feed, int entity, Summary *summary, const Datum *values);
 static void end_comparing(Summary *summary);
 static bool compare_some(RaFeed *feed, int entity, Summary *summary, const RaWindow *window);
@@ -134,21 +143,16 @@ ra_summaries_begin(RaFeed *feed)
 
 	for (int i = 0; i < feed->nentities; i++)
 		layouts += feed->layout_hashes[i];
-	if (summaries->all != NULL &&
+	if (summaries->until != PG_INT64_MIN &&
 		(summaries->version != feed->fs->version || summaries->layouts != layouts))
 	{
 		hash_seq_init(&seq, summaries->all);
 		while ((summary = hash_seq_search(&seq)) != NULL)
 		{
-			/* of versions that no worker has seen, it is not known which changes made events */
-			if (entity_of(feed, summary) < 0 ||
-				(summary->row.version != feed->fs->version && summaries->version < 0))
+			int			n = entity_of(feed, summary);
+
+			if (n < 0 || summary->row.features != features_of(feed->fs, n))
 				discard(feed, summary);
-			else if (summary->stored && summary->row.version != feed->fs->version)
-			{
-				summary->row.version = feed->fs->version;
-				ra_summary_update(feed->stream_id, &summary->row);
-			}
 		}
 	}
 	summaries->version = feed->fs->version;
@@ -226,7 +230,7 @@ read_rows(RaFeed *feed, bool first_time)
 		if (first_time && !summary->wanted)
 		{
 			summary->wanted = true;
-			enlist(summaries, &summaries->untended, summary);
+			enlist(summaries, &summaries->wanted, summary);
 		}
 	}
 	summaries->rollbacks = ra_summary_rollbacks;
@@ -295,6 +299,20 @@ entity_of(const RaFeed *feed, const Summary *summary)
 	return -1;
 }
 
+/* While a feature was another one, an UPDATE of its column may have been no event */
+static int64
+features_of(const RaFeatureSet *fs, int entity)
+{
+	uint64		sum = 0;
+
+	for (const RaFeature *feature = fs->features; feature < fs->features + fs->nfeatures; feature++)
+	{
+		if (fs->lookups[feature->lookup].entity == entity)
+			sum += hash_bytes_extended((const unsigned char *) &feature->stamp, sizeof(uint64), 0);
+	}
+	return (int64) sum;
+}
+
 /*
  * Keeping them true
  */
@@ -360,7 +378,7 @@ static void
 store(RaFeed *feed, Summary *summary)
 {
 	int			n = entity_of(feed, summary);
-	RaSummaryRow row = {summary->row.key, feed->fs->version};
+	RaSummaryRow row = {summary->row.key};
 	RaWindow   *window;
 	RaWindow   *made = NULL;
 	Datum	   *values;
@@ -388,6 +406,7 @@ store(RaFeed *feed, Summary *summary)
 	ra_cache_unlock(feed->instances[n], row.key.hash);
 	if (made != NULL)
 	{
+		row.features = features_of(feed->fs, n);
 		row.first = ra_past_span(made, 0).to;
 		row.until = made->complete_from;
 		ra_summary_write(feed->fs, &feed->fs->entities[n], &row, values, made);
@@ -481,7 +500,6 @@ resume(RaFeed *feed, int entity, Summary *summary, int64 lower)
 	const RaSummaryRow *row = &summary->row;
 	RaRebuild	rebuild = {.lower = row->until, .fold = true};
 
-	summary->wanted = false;
 	if (!summary->stored || summary->wrong || row->until <= lower)
 		return NULL;
 	rebuild.window = ra_summary_read(feed->fs, &feed->fs->entities[entity], row, &rebuild.values);
@@ -517,7 +535,8 @@ resume(RaFeed *feed, int entity, Summary *summary, int64 lower)
 bool
 ra_summaries_untended(const RaFeed *feed)
 {
-	return feed->summaries != NULL && feed->summaries->untended != NIL;
+	return feed->summaries != NULL &&
+		(feed->summaries->wanted != NIL || feed->summaries->comparing != NIL);
 }
 
 bool
@@ -525,37 +544,61 @@ ra_summaries_tend(RaFeed *feed, TimestampTz until)
 {
 	RaSummaries *summaries = feed->summaries;
 
-	/* those that are wanted stand before those that are to be compared */
-	while (summaries->untended != NIL && GetCurrentTimestamp() < until)
+	while (summaries->wanted != NIL && GetCurrentTimestamp() < until)
 	{
-		Summary    *summary = linitial(summaries->untended);
+		bring_back(feed, linitial(summaries->wanted));
+		summaries->wanted = list_delete_first(summaries->wanted);
+	}
+	while (summaries->comparing != NIL && feed->skip == NULL && GetCurrentTimestamp() < until)
+	{
+		Summary    *summary = linitial(summaries->comparing);
 		int			n = entity_of(feed, summary);
-		RaWindow   *window;
-		bool		wide;
 
-		if (n >= 0 && !summary->wanted && summary->values != NULL)
-		{
-			if (feed->skip != NULL)
-				break;
+		if (n >= 0 && summary->values != NULL && may_try(feed, summary))
 			compare_next(feed, n, summary);
-			continue;
+		else
+		{
+			end_comparing(summary);
+			summaries->comparing = list_delete_first(summaries->comparing);
 		}
-		summaries->untended = list_delete_first(summaries->untended);
-		if (n < 0 || !summary->wanted)
-			continue;
-		summary->wanted = false;
-		window = ra_cache_lock(feed->instances[n], summary->row.key.hash, RA_CACHE_PEEK, &wide);
-		ra_cache_unlock(feed->instances[n], summary->row.key.hash);
-		if (window != NULL)
-			continue;
-		window = resume(feed, n, summary, PG_INT64_MIN);
-		if (window == NULL)
-			continue;
+		summary->tries = 0;
+	}
+	ra_summaries_store(feed);
+	return ra_summaries_untended(feed);
+}
+
+/* Put the window into the cache, if that is still wanted */
+static void
+bring_back(RaFeed *feed, Summary *summary)
+{
+	int			n = entity_of(feed, summary);
+	RaWindow   *window;
+	bool		wide;
+
+	if (n < 0 || !summary->wanted || !may_try(feed, summary))
+		return;
+	window = ra_cache_lock(feed->instances[n], summary->row.key.hash, RA_CACHE_PEEK, &wide);
+	ra_cache_unlock(feed->instances[n], summary->row.key.hash);
+	window = window == NULL ? resume(feed, n, summary, PG_INT64_MIN) : NULL;
+	if (window != NULL)
+	{
 		(void) ra_cache_put(feed->instances[n], summary->row.key.hash, window, false);
 		pfree(window);
 	}
-	ra_summaries_store(feed);
-	return summaries->untended != NIL;
+	summary->wanted = false;
+	summary->tries = 0;
+}
+
+/* An error ends the batch.  After some of them, the summary is given up, and its window. */
+static bool
+may_try(RaFeed *feed, Summary *summary)
+{
+	if (summary->tries++ < MAX_TRIES)
+		return true;
+	ra_cache_drop(feed->instances[entity_of(feed, summary)], summary->row.key.hash);
+	ra_summary_is_wrong(feed, summary->row.key.layout_hash, summary->row.key.hash);
+	summary->tries = 0;
+	return false;
 }
 
 /*
@@ -583,7 +626,7 @@ begin_comparing(RaFeed *feed, int entity, Summary *summary, const Datum *values)
 		copy[i] = datumCopy(values[i], att->attbyval, att->attlen);
 	}
 	MemoryContextSwitchTo(old);
-	enlist(feed->summaries, &feed->summaries->untended, summary);
+	enlist(feed->summaries, &feed->summaries->comparing, summary);
 	summary->values = copy;
 	summary->compared = PG_INT64_MIN;
 }
@@ -655,12 +698,10 @@ compare_next(RaFeed *feed, int entity, Summary *summary)
 		end_comparing(summary);
 		return;
 	}
-
-	/* first, so that a span that can't be read is not tried for ever */
+	events = span.stale ? NULL : read_span(feed, entity, summary, span);
 	summary->compared = span.to;
 	if (span.stale)
 		return;
-	events = read_span(feed, entity, summary, span);
 	window = ra_cache_lock(instance, hash, RA_CACHE_PEEK, &wide);
 	agrees = window == NULL ||
 		(events != NULL && ra_past_agrees(window, &feed->fs->entities[entity].spec, i, events));

@@ -67,14 +67,14 @@ ra_summary_rows(int32 stream_id)
 	List	   *rows = NIL;
 
 	SPI_connect();
-	run("SELECT window_key, version, first_time, last_time, changed"
+	run("SELECT window_key, features, first_time, last_time, changed"
 		" FROM risk_alert.window_summary WHERE stream_id = $1", &arguments, true);
 	MemoryContextSwitchTo(caller);
 	for (uint64 i = 0; i < SPI_processed; i++)
 	{
 		RaSummaryRow *row = palloc(sizeof(RaSummaryRow));
 
-		row->version = DatumGetInt64(column(i, 2));
+		row->features = DatumGetInt64(column(i, 2));
 		row->first = DatumGetInt64(column(i, 3));
 		row->until = DatumGetInt64(column(i, 4));
 		if (read_bytes(i, 1, &row->key, sizeof(row->key)) && row->first <= row->until &&
@@ -149,14 +149,14 @@ ra_summary_write(const RaFeatureSet *fs, const RaEntity *entity, const RaSummary
 
 	arguments = key_arguments(fs->stream_id, &row->key);
 	run("DELETE FROM risk_alert.window_summary" OF_KEY, &arguments, false);
-	add_bigint(&arguments, row->version);
+	add_bigint(&arguments, row->features);
 	add_bigint(&arguments, row->first);
 	add_bigint(&arguments, row->until);
 	add_bytes(&arguments, columns.data, columns.len);
 	add_bytes(&arguments, window, window->size);
 	add_bytes(&arguments, signature, sizeof(signature));
 	add_bytes(&arguments, row->changed, sizeof(row->changed));
-	run("INSERT INTO risk_alert.window_summary (stream_id, window_key, version, first_time,"
+	run("INSERT INTO risk_alert.window_summary (stream_id, window_key, features, first_time,"
 		" last_time, entity, summary, signature, changed)"
 		" VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9)",
 		&arguments, false);
@@ -170,10 +170,8 @@ ra_summary_update(int32 stream_id, const RaSummaryRow *row)
 
 	SPI_connect();
 	arguments = key_arguments(stream_id, &row->key);
-	add_bigint(&arguments, row->version);
 	add_bytes(&arguments, row->changed, sizeof(row->changed));
-	run("UPDATE risk_alert.window_summary SET version = $3, changed = $4" OF_KEY, &arguments,
-		false);
+	run("UPDATE risk_alert.window_summary SET changed = $3" OF_KEY, &arguments, false);
 	SPI_finish();
 }
 

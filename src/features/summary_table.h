@@ -26,7 +26,7 @@ typedef struct RaSummaryKey
 typedef struct RaSummaryRow
 {
 	RaSummaryKey key;
-	int64		version;		/* of the stream's rule set */
+	int64		features;		/* of the stamps of the entity's features */
 	int64		first;			/* the first slice has all times up to this one */
 	int64		until;			/* the last one ends here, as the summary does */
 	uint8		changed[RA_SLICES / 8];	/* slices whose events have changed since */
@@ -48,7 +48,7 @@ extern RaWindow *ra_summary_read(const RaFeatureSet *fs, const RaEntity *entity,
 extern void ra_summary_write(const RaFeatureSet *fs, const RaEntity *entity,
 							 const RaSummaryRow *row, const Datum *values, const RaWindow *window);
 
-/* Write a row's version and its changed slices */
+/* Write a row's changed slices */
 extern void ra_summary_update(int32 stream_id, const RaSummaryRow *row);
 extern void ra_summary_delete(int32 stream_id, const RaSummaryKey *key);
 

@@ -88,6 +88,9 @@ enum
 	ALARM_COLUMNS = ALARM_COLUMN_NAME
 };
 
+/* Before a row's columns, "values" has the transaction that has written it */
+#define ROW_XMIN (-1)
+
 typedef void *(*RowReader) (const Datum *values, const bool *nulls);
 
 static List *read_rows(const char *table, Snapshot snapshot, int nkeys, ScanKey keys, int ncolumns, RowReader reader);
@@ -229,7 +232,7 @@ read_rows(const char *table, Snapshot snapshot, int nkeys, ScanKey keys, int nco
 
 	/* before ALTER EXTENSION UPDATE, the latest columns may be missing: they are NULL */
 	ncolumns = Max(ncolumns, RelationGetDescr(rel)->natts);
-	values = palloc0(ncolumns * sizeof(Datum));
+	values = (Datum *) palloc0((ncolumns + 1) * sizeof(Datum)) - ROW_XMIN;
 	nulls = palloc(ncolumns * sizeof(bool));
 	memset(nulls, true, ncolumns * sizeof(bool));
 
@@ -237,11 +240,12 @@ read_rows(const char *table, Snapshot snapshot, int nkeys, ScanKey keys, int nco
 	while ((tuple = systable_getnext(scan)) != NULL)
 	{
 		heap_deform_tuple(tuple, RelationGetDescr(rel), values, nulls);
+		values[ROW_XMIN] = TransactionIdGetDatum(HeapTupleHeaderGetRawXmin(tuple->t_data));
 		rows = lappend(rows, reader(values, nulls));
 	}
 	systable_endscan(scan);
 	table_close(rel, AccessShareLock);
-	pfree(values);
+	pfree(values + ROW_XMIN);
 	pfree(nulls);
 	return rows;
 }
@@ -310,6 +314,7 @@ read_feature_row(const Datum *values, const bool *nulls)
 	RaFeatureRow *row = palloc(sizeof(RaFeatureRow));
 
 	row->feature_id = DatumGetInt32(values[FEATURE_ID - 1]);
+	row->xmin = DatumGetTransactionId(values[ROW_XMIN]);
 	row->name = name_value(values, FEATURE_NAME);
 	row->entity = names_value(values, FEATURE_ENTITY);
 	row->lookup = names_value(values, FEATURE_LOOKUP);

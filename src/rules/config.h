@@ -30,6 +30,7 @@ typedef struct RaStreamRow
 typedef struct RaFeatureRow
 {
 	int32		feature_id;
+	TransactionId xmin;			/* that has written the row */
 	char	   *name;
 	List	   *entity;
 	List	   *lookup;

@@ -488,6 +488,7 @@ load_feature(void *arg)
 					   &value_class, &feature->result_type);
 
 	feature->feature_id = row->feature_id;
+	feature->stamp = (uint64) row->feature_id << 32 | row->xmin;
 	feature->name = MemoryContextStrdup(loader->rs->fs.cxt, row->name);
 	feature->include_current = row->include_current;
 	getTypeOutputInfo(feature->result_type, &feature->result_output, &varlena);

@@ -44,6 +44,7 @@
 #include "features/recent.h"
 #include "guc.h"
 #include "invalidate.h"
+#include "process.h"
 #include "readers.h"
 #include "rules/config.h"
 #include "screen/refused.h"
@@ -57,6 +58,9 @@
 /* How long progress without alerts, and counters of rules, may stay unwritten */
 #define FLUSH_INTERVAL_MS	100
 #define RULE_FLUSH_INTERVAL_MS 1000
+
+/* A full batch takes some megabytes: for the kernel to clear them anew costs a tenth of its time */
+#define KEPT_BYTES			(32 << 20)
 
 /* Pauses before a stream that was held up is tried again */
 #define MIN_RETRY_MS		20
@@ -127,6 +131,7 @@ ra_batch_init(void)
 	HASHCTL		ctl;
 
 	ready = false;
+	ra_keep_freed_memory(KEPT_BYTES);
 	ra_side_lanes = NIL;
 	if (worker_cxt)
 		MemoryContextDelete(worker_cxt);
@@ -487,7 +492,7 @@ resume_windows(bool any_event, Snapshot snapshot)
 		(stream->rs != NULL && !stream->rs->broken && is_denied(stream, NULL, &denial)))
 		return;
 	at_stream = stream_id;
-	ra_resume(stream, snapshot);
+	ra_resume(stream, snapshot, any_event);
 	at_stream = 0;
 }
 

@@ -122,7 +122,7 @@ extern bool ra_resume_waiting(void);
 
 /* After a batch of the main lane: whose turn is it?  0: nobody's.  If none of its events waits: */
 extern int32 ra_resume_next(void);
-extern void ra_resume(RaStream *stream, Snapshot snapshot);
+extern void ra_resume(RaStream *stream, Snapshot snapshot, bool any_event);
 
 /* From a stream's settled events to scores and alerts: scoring.c */
 

@@ -85,7 +85,7 @@ ra_resume_next(void)
 }
 
 void
-ra_resume(RaStream *stream, Snapshot snapshot)
+ra_resume(RaStream *stream, Snapshot snapshot, bool any_event)
 {
 	TimestampTz began = GetCurrentTimestamp();
 	RaFeed	   *feed = &stream->feed;
@@ -93,7 +93,11 @@ ra_resume(RaStream *stream, Snapshot snapshot)
 
 	if (stream->rs != NULL && !stream->rs->broken)
 	{
-		ra_scoring_begin();
+		/* what has failed in the batch is yet to be written */
+		if (any_event)
+			ra_budget_begin();
+		else
+			ra_scoring_begin();
 		ra_failure_stream(stream);
 		if (feed->nevents == 0)
 			ra_apply(feed, snapshot, ra_tick_skip(ra_main_lane, stream->stream_id));

@@ -9,7 +9,8 @@ use RiskAlert;
 use Test::More;
 
 my $rows = 40_000;
-my $node = new_node('summaries', conf => "risk_alert.debug_fold_events = 1024\nrisk_alert.window_check_interval = 0");
+my $node = new_node('summaries', init => { allows_streaming => 1 },
+	conf => "risk_alert.debug_fold_events = 1024\nrisk_alert.window_check_interval = 0");
 my $id = 1_000_000;
 my $stopped;    # the worker's process id, while it is stopped
 
@@ -132,6 +133,13 @@ add_payment();
 crash();
 compare_last('a summary is not used after changes of definitions that no worker has seen');
 
+# Likewise if the worker goes on meanwhile
+$node->safe_psql('postgres', q{
+SELECT risk_alert.alter_feature('pay', 'fees', aggregate => 'sum(amount)');
+UPDATE pay SET fee = fee + 1 WHERE id = 23457;
+SELECT risk_alert.alter_feature('pay', 'fees', aggregate => 'sum(fee)')});
+pay_and_compare('nor is the window in memory');
+
 # A standby has the same hashes
 $node->backup('copy');
 my $standby = PostgreSQL::Test::Cluster->new('standby');
@@ -144,7 +152,7 @@ $node = $standby;
 ok(wait_until($node, 'SELECT checked, differing FROM risk_alert.stat_features', '1|0'), 'a promoted standby uses the summary');
 pay_and_compare('with the right values');
 
-foreach my $statement ("SELECT risk_alert.forget('pay', 'shop', 'large shop')", "SELECT risk_alert.alter_stream('pay')",
+foreach my $statement ("SELECT risk_alert.forget('pay', 'shop', 'another one')", "SELECT risk_alert.alter_stream('pay')",
 	"SELECT risk_alert.drop_feature('pay', 'fees'); UPDATE pay SET amount = 2 WHERE id = 2",
 	"SELECT risk_alert.unwatch('pay')")
 {

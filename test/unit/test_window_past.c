@@ -282,7 +282,9 @@ learn(Table *t, const RaLack *wanted)
 		events = append(t, events, &t->rows[i], NULL);
 		t->rows_read++;
 	}
-	if (lack->keep)
+	if (!lack->keep)
+		ra_past_refresh(t->window, &t->spec, events, lack);
+	else if (!ra_past_exchange(t->window, &t->spec, events, lack))
 	{
 		size_t		size = ra_past_make_room(t->window, &t->spec, events, lack);
 		RaWindow   *next;
@@ -302,8 +304,6 @@ learn(Table *t, const RaLack *wanted)
 		free(t->window);
 		t->window = next;
 	}
-	else
-		ra_past_refresh(t->window, &t->spec, events, lack);
 	free(events);
 }
 
@@ -672,6 +672,105 @@ too_many_spans_miss_no_value(void **state)
 	free_table(t);
 }
 
+/* Give the event of that index a place that no other one has */
+static void
+move_to(Table *t, int i, uint64_t place)
+{
+	Row			before = t->rows[i];
+
+	t->rows[i].values[PLACE] = (RaValue) {.state = RA_VALUE_FINITE, .known = true,
+		.v.h = place * UINT64_C(0xD6E8FEB86659FD93)};
+	change(t, &before, &t->rows[i]);
+}
+
+/* Values that are gone keep their buckets for a while: new ones find room all the same */
+static void
+rare_values_are_replaced(void **state)
+{
+	Table	   *t = new_table(256);
+
+	(void) state;
+	random_state = 19;
+	t->places = 1000000000;
+	for (int i = 0; i < 1500; i++)
+		insert(t, i);
+	for (uint64_t place = 1; place < 6000; place++)
+	{
+		int			i = (int) draw(1000);
+
+		if (t->rows[i].values[PLACE].state == RA_VALUE_NONE)
+			continue;
+		move_to(t, i, place);
+		check_all_places(t);
+	}
+	free_table(t);
+}
+
+/* A common value that leaves one event is still in the range: nothing has to be read for that */
+static void
+common_values_change_without_reading(void **state)
+{
+	Table	   *t = new_table(4096);
+	long		before;
+
+	(void) state;
+	random_state = 23;
+	for (int i = 0; i < 19000; i++)
+		insert(t, i);
+	check_all_places(t);
+	before = t->reads;
+	for (int k = 0; k < 1000; k++)
+	{
+		move_to(t, (int) draw(12000), draw(t->places));
+		check_all_places(t);
+	}
+	/* change() leaves one in seven in doubt */
+	assert_true(t->reads - before < 200);
+	free_table(t);
+}
+
+/* A summary and the later events make the window again; a span that differs is found */
+static void
+summaries_make_the_window_again(void **state)
+{
+	Table	   *t = new_table(256);
+	RaWindow   *summary;
+	int			differing = 0;
+
+	(void) state;
+	random_state = 29;
+	for (int i = 0; i < 5000; i++)
+		insert(t, i);
+	check_range(t, 100, 4999);
+	summary = ra_past_summarize(malloc(ra_past_summary_size(t->window, &t->spec)), t->window,
+								&t->spec, t->xid + 1);
+	assert_int_equal(summary->count, 0);
+	free(t->window);
+	t->window = summary;
+	ra_past_resume(summary, t->xid + 1);
+	for (int i = rows_until(t, summary->complete_from); i < t->n; i++)
+		t->window = append(t, t->window, &t->rows[i], &t->folding);
+	for (int64_t lower = 0; lower < 4900; lower += 333)
+		check_range(t, lower, 4999);
+
+	t->rows[1234].values[AMOUNT] = (RaValue) {.state = RA_VALUE_FINITE, .v.i = 100000};
+	t->rows[2345].values[FEE] = (RaValue) {.state = RA_VALUE_FINITE, .v.f = 1000};
+	t->rows[3456].values[PLACE] = (RaValue) {.state = RA_VALUE_FINITE, .v.h = 1};
+	for (uint32_t k = 0; k < ra_past_spans(t->window); k++)
+	{
+		RaSpanExtent span = ra_past_span(t->window, k);
+		RaWindow   *events = ra_window_init(malloc(ra_window_size(&t->spec, NULL, 4, 0)), &t->spec,
+											NULL, 4, 0, span.from);
+
+		for (int i = rows_until(t, span.from); i < rows_until(t, span.to); i++)
+			events = append(t, events, &t->rows[i], NULL);
+		differing += !ra_past_agrees(t->window, &t->spec, k, events);
+		free(events);
+	}
+	assert_int_equal(differing, 3);
+	free_table(t);
+}
+
 /* A month of a large shop: its memory doesn't grow with its events, nor does what is read */
 static void
 large_windows_stay_small(void **state)
@@ -753,6 +852,9 @@ main(void)
 		cmocka_unit_test(random_changes_agree_with_the_table),
 		cmocka_unit_test(distinct_values_follow_the_range),
 		cmocka_unit_test(too_many_spans_miss_no_value),
+		cmocka_unit_test(rare_values_are_replaced),
+		cmocka_unit_test(common_values_change_without_reading),
+		cmocka_unit_test(summaries_make_the_window_again),
 		cmocka_unit_test(large_windows_stay_small),
 		cmocka_unit_test(changes_cost_what_they_touch),
 		cmocka_unit_test(many_ranges_begin_at_once),
