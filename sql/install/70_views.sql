@@ -718,5 +718,5 @@ COMMENT ON COLUMN risk_alert.stat_features.hits IS 'how often an entity was foun
 COMMENT ON COLUMN risk_alert.stat_features.rebuilds IS 'how often one was read from the table';
 COMMENT ON COLUMN risk_alert.stat_features.evictions IS 'how often one had to make room';
 COMMENT ON COLUMN risk_alert.stat_features.uncached IS 'entities whose numbers have too many digits for a window: computed from the table for each event';
-COMMENT ON COLUMN risk_alert.stat_features.checked IS 'how often the worker has compared a window with the table; see risk_alert.window_check_interval';
+COMMENT ON COLUMN risk_alert.stat_features.checked IS 'how often the worker has compared a window with the table: see risk_alert.window_check_interval; and each that came of a stored summary';
 COMMENT ON COLUMN risk_alert.stat_features.differing IS 'how often they differed: the window was read anew, and the server log has a warning';

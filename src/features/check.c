@@ -15,7 +15,7 @@
  *		So the caller waits until it has processed all that the snapshot sees.  If the window still
  *		has the same number then, nothing of that concerned it: the copy had all of it.
  *
- * The rows are read with the rights of the table's owner, as for windows (rebuild.c).  The query
+ * The rows are read with the rights of the table's owner, as for windows (table_rows.c).  The query
  * runs with those of the feature's owner, who sees no table in it but these rows.
  */
 #include "postgres.h"

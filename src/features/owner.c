@@ -2,7 +2,7 @@
  * owner.c
  *	  May the owner of a watched table read it?
  *
- * Windows are read with the rights of the table's owner (rebuild.c).  He can lose them: USAGE of
+ * Windows are read with the rights of the table's owner (table_rows.c).  He can lose them: USAGE of
  * the schema, SELECT on his own table, EXECUTE of a function in one of its indexes.  No event has
  * caused that, so the stream's events wait until he has them again (worker/batch.c).  Whoever asks
  * in the meantime is told what is missing, and which statement gives it to him, in the same words
@@ -303,7 +303,7 @@ check_indexes(Oid relid, Oid owner, RaDenial *denial)
 }
 
 /*
- * A step of ra_attempt(): plan and begin a query like those of rebuild.c, which is all that
+ * A step of ra_attempt(): plan and begin a query like those of table_rows.c, which is all that
  * takes rights.  The time keeps partitions out of it, but for the present one.
  */
 static void

@@ -95,6 +95,19 @@ INSERT INTO pay SELECT 3000000 + g, '2026-01-30 01:00'::timestamptz + g * interv
 compare_alerts('BETWEEN 3000001 AND 3000020', 'after changes of old payments');
 compare_session('IN (3000020, 2000007, 60000, 99000)', 'in a session, also for old payments');
 
+# So many late rows among the latest ones are merged with them at once, and the window is not read anew
+my $rebuilds = $node->safe_psql('postgres', 'SELECT rebuilds FROM risk_alert.stat_features');
+$node->safe_psql('postgres', q{
+BEGIN;
+INSERT INTO pay SELECT 500000 + g, '2026-01-30'::timestamptz - (g * 7919 % 5000) * interval '1 min' - interval '0.5 s', 1, g % 1000, g, 2.5
+	FROM generate_series(1, 4000) g;
+UPDATE pay SET amount = amount - 1 WHERE id BETWEEN 90000 AND 91000;
+DELETE FROM pay WHERE id BETWEEN 95000 AND 95100 OR id BETWEEN 500100 AND 500200;
+INSERT INTO pay SELECT 3500000 + g, '2026-01-30 01:30'::timestamptz - g * interval '9 h 1 s', 1, 3, g, 1.5 FROM generate_series(0, 9) g;
+COMMIT});
+compare_alerts('BETWEEN 3500000 AND 3500009', 'thousands of late rows at the end of a large window');
+is($node->safe_psql('postgres', 'SELECT rebuilds FROM risk_alert.stat_features'), $rebuilds, 'without reading it');
+
 $node->stop('immediate');
 $node->start;
 wait_for_worker($node);

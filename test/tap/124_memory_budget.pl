@@ -1,0 +1,103 @@
+# Far more windows than memory: a restart with a backlog stays within the budget and shows how far it
+# is.  Windows that are too large for the cache are not read again for each event.
+#
+# RISK_ALERT_ENTITIES=1000000 makes it as large as a bank's, with the default budget; it then tells
+# what the worker took.
+
+use strict;
+use warnings FATAL => 'all';
+
+use PostgreSQL::Test::Utils;
+use RiskAlert;
+use Test::More;
+
+my $large = $ENV{RISK_ALERT_ENTITIES};
+my $cards = $large // 30_000;
+my $budget = $large ? 128 : 4;    # MB
+my $node = new_node('budget', conf => "risk_alert.feature_memory = ${budget}MB\n" . ($large ? "shared_buffers = 1GB\nmax_wal_size = 4GB\n" : ''));
+
+# Memory of the process's own, in MB
+sub own_memory
+{
+	my ($pid) = @_;
+
+	return slurp_file("/proc/$pid/status") =~ /^RssAnon:\s*(\d+)/m ? $1 / 1024 : 0;
+}
+
+$node->safe_psql('postgres', qq{
+CREATE TABLE pay (id int PRIMARY KEY, ts timestamptz NOT NULL, card int, amount int);
+INSERT INTO pay SELECT g, to_timestamp(g / 100.0), g % $cards, 1 FROM generate_series(1, 3 * $cards) g;
+CREATE INDEX ON pay (card, ts);
+SELECT risk_alert.watch('pay', event_time => 'ts');
+SELECT risk_alert.create_feature('pay', 'total', 'card', 'sum(amount)', '30 days');
+SELECT risk_alert.create_rule('pay', 'wrong', 'total <> 4', 100)});
+my $pid = stop_worker($node);
+$node->safe_psql('postgres', qq{
+DO \$\$ BEGIN
+	FOR i IN 0 .. $cards / 500 - 1 LOOP
+		INSERT INTO pay SELECT g, to_timestamp(g / 100.0), g % $cards, 1
+		FROM generate_series(3 * $cards + 500 * i + 1, 3 * $cards + 500 * i + 500) g;
+		COMMIT;
+	END LOOP;
+END \$\$});
+kill('KILL', $pid);
+wait_for_restart($node);
+$pid = wait_for_worker($node, 'postgres', $pid);
+
+my ($most_own, $most_shared, %seen) = (0, 0);
+my $began = time;
+while (!$seen{$cards} && time < $began + $PostgreSQL::Test::Utils::timeout_default)
+{
+	my ($processed, $shared) = split /\|/, $node->safe_psql('postgres',
+		'SELECT processed, (SELECT coalesce(sum(memory), 0) / 1048576.0 FROM risk_alert.stat_features) FROM risk_alert.stat_streams');
+	my $own = own_memory($pid);
+
+	$seen{$processed} = 1;
+	$most_own = $own if $own > $most_own;
+	$most_shared = $shared if $shared > $most_shared;
+}
+is($node->safe_psql('postgres', 'SELECT scored, queued, alerts FROM risk_alert.stat_streams'), "$cards|0|0",
+	'each card is read, and has the right sum');
+cmp_ok($node->safe_psql('postgres', 'SELECT evictions FROM risk_alert.stat_features'), '>', 0, 'though they do not all fit');
+cmp_ok($most_shared, '<=', $budget, 'windows stay within the budget');
+cmp_ok($most_own, '<', 40 + $budget, 'and so does the worker');
+if ($large)
+{
+	cmp_ok(scalar(keys %seen), '>', 10, 'stat_streams shows how far it is');
+	diag(sprintf '%d s; %d MB of windows, %d MB of its own', time - $began, $most_shared, $most_own);
+}
+
+# Each of these windows needs all its events, and has more than an eighth of the budget
+my $shops = 10;
+my $each = 8000 * $budget;
+$node->safe_psql('postgres', qq{
+CREATE TABLE sale (id int PRIMARY KEY, ts timestamptz NOT NULL, shop int, amount int);
+INSERT INTO sale SELECT g, to_timestamp(g / 100.0), g % $shops, g % 1009 FROM generate_series(1, $shops * $each) g;
+CREATE INDEX sale_shop ON sale (shop, ts);
+SELECT risk_alert.watch('sale', event_time => 'ts', suppress => '0');
+SELECT risk_alert.create_feature('sale', 'middle', 'shop', 'median(amount)', '30 days');
+SELECT risk_alert.create_feature('sale', 'n', 'shop', 'count(*)', '30 days');
+SELECT risk_alert.create_rule('sale', 'right', 'n = (id - 1) / $shops + 1 AND middle BETWEEN 490 AND 520', 100);
+INSERT INTO sale SELECT g, to_timestamp(g / 100.0), g % $shops, g % 1009
+FROM generate_series($shops * $each + 1, $shops * $each + 200) g});
+$began = time;
+$most_own = 0;
+while ($node->safe_psql('postgres', "SELECT processed FROM risk_alert.stat_streams WHERE stream = 'sale'") < 200
+	&& time < $began + $PostgreSQL::Test::Utils::timeout_default)
+{
+	my $own = own_memory($pid);
+
+	$most_own = $own if $own > $most_own;
+}
+is($node->safe_psql('postgres', "SELECT count(*) FROM risk_alert.alerts WHERE stream = 'sale'"), 200,
+	'windows that fit neither the cache nor the batch have the right values');
+cmp_ok($most_own, '<', 40 + 2 * $budget, 'the worker does not keep them all');
+diag(sprintf '%d s; %d MB of its own', time - $began, $most_own) if $large;
+
+# A process tells what it has read when it ends
+$node->restart;
+cmp_ok($node->safe_psql('postgres', "SELECT idx_tup_read FROM pg_stat_user_indexes WHERE indexrelname = 'sale_shop'") / ($shops * $each),
+	'<', 3, 'each is read twice at most');
+
+$node->stop;
+done_testing();
