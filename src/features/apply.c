@@ -48,9 +48,11 @@ static void begin_batch(RaFeed *feed, Snapshot snapshot, RaSkipEvent skip);
 static bool is_update(const RaBatchEvent *event);
 static bool may_fit_again(const RaEntity *entity, const RaWindow *window, int64 time);
 static void note_foreign(RaFeed *feed, RaBatchEvent *event);
-static void prefetch_entities(RaFeed *feed, int e, bool ranges);
+static void apply_in_order(RaFeed *feed, int n);
+static bool apply_by_window(RaFeed *feed, int n);
+static void prefetch_entity(RaFeed *feed, int e, int n, bool ranges);
 static void prefetch_values(RaFeed *feed, const RaBatchEvent *event, int n);
-static void apply_event(RaFeed *feed, RaBatchEvent *event);
+static void apply_event(RaFeed *feed, int n, const RaBatchEvent *event);
 static void apply_arrival(RaFeed *feed, RaBatchEvent *event);
 static void apply_remove(RaFeed *feed, int n, RaEntityId id, const RaRow *row);
 static void apply_add(RaFeed *feed, int n, const RaBatchEvent *event, Purpose purpose);
@@ -183,12 +185,13 @@ void
 ra_apply(RaFeed *feed, Snapshot snapshot, RaSkipEvent skip)
 {
 	begin_batch(feed, snapshot, skip);
-	for (int e = 0; e < feed->nevents; e++)
+	for (int n = 0; n < feed->nentities; n++)
 	{
-		prefetch_entities(feed, e, false);
-		apply_event(feed, &feed->events[e]);
-		note_foreign(feed, &feed->events[e]);
+		if (!ra_feed_clusters(feed, n) || !apply_by_window(feed, n))
+			apply_in_order(feed, n);
 	}
+	for (int e = 0; e < feed->nevents; e++)
+		note_foreign(feed, &feed->events[e]);
 	ra_late_merge(feed);
 	for (int e = 0; e < feed->nevents && feed->any_update; e++)
 		apply_arrival(feed, &feed->events[e]);
@@ -198,7 +201,8 @@ ra_apply(RaFeed *feed, Snapshot snapshot, RaSkipEvent skip)
 void
 ra_apply_prefetch(RaFeed *feed, int e)
 {
-	prefetch_entities(feed, e, true);
+	for (int n = 0; n < feed->nentities; n++)
+		prefetch_entity(feed, e, n, true);
 }
 
 static void
@@ -284,46 +288,81 @@ note_foreign(RaFeed *feed, RaBatchEvent *event)
 	}
 }
 
+static void
+apply_in_order(RaFeed *feed, int n)
+{
+	for (int e = feed->forgotten; e < feed->nevents; e++)
+	{
+		prefetch_entity(feed, e, n, false);
+		if (feed->events[e].usable)
+			apply_event(feed, n, &feed->events[e]);
+	}
+}
+
+/* False: an event concerns two windows, and nothing was done */
+static bool
+apply_by_window(RaFeed *feed, int n)
+{
+	RaBatchEvent **events = MemoryContextAllocHuge(feed->cxt,
+												   feed->nevents * sizeof(RaBatchEvent *));
+	int			count = 0;
+
+	for (int e = feed->forgotten; e < feed->nevents; e++)
+	{
+		RaBatchEvent *event = &feed->events[e];
+
+		if (!event->usable)
+			continue;
+		if (event->op == RA_OP_UPDATE && event->old_ids[n].present &&
+			!(event->ids[n].present && ra_same_entity(event->old_ids[n].hash, event->ids[n].hash)))
+			return false;
+		events[count++] = event;
+	}
+	ra_feed_cluster(events, count, false, n);
+	for (int i = 0; i < count; i++)
+	{
+		ra_feed_prefetch(feed, events, i, count, n, -1);
+		apply_event(feed, n, events[i]);
+	}
+	pfree((void *) events);
+	return true;
+}
+
 /*
  * Fetch ahead what the events behind event number e will need to be applied, or
  * (ranges) to be scored.
  */
 static void
-prefetch_entities(RaFeed *feed, int e, bool ranges)
+prefetch_entity(RaFeed *feed, int e, int n, bool ranges)
 {
-	int			n;
-
 	if (e + PREFETCH_EVENT < feed->nevents)
 		__builtin_prefetch(&feed->events[e + PREFETCH_EVENT].ids);
 	if (e + PREFETCH_IDS < feed->nevents)
 		__builtin_prefetch(feed->events[e + PREFETCH_IDS].ids);
-	for (n = 0; n < feed->nentities; n++)
+	if (e + PREFETCH_CHAIN < feed->nevents)
 	{
-		if (e + PREFETCH_CHAIN < feed->nevents)
-		{
-			RaEntityId *id = &feed->events[e + PREFETCH_CHAIN].ids[n];
+		RaEntityId *id = &feed->events[e + PREFETCH_CHAIN].ids[n];
 
-			if (id->present)
-				ra_cache_prefetch_chain(feed->instances[n], id->hash);
-		}
-		if (e + PREFETCH_ENTRY < feed->nevents)
-		{
-			RaEntityId *id = &feed->events[e + PREFETCH_ENTRY].ids[n];
-
-			if (id->present)
-				ra_cache_prefetch_entry(feed->instances[n], id->hash);
-		}
-		if (e + PREFETCH_WINDOW < feed->nevents)
-		{
-			RaEntityId *id = &feed->events[e + PREFETCH_WINDOW].ids[n];
-
-			if (id->present)
-				ra_cache_prefetch_window(feed->instances[n], id->hash,
-										 &feed->fs->entities[n].spec, ranges);
-		}
-		if (!ranges && e + PREFETCH_VALUES < feed->nevents && feed->fs->entities[n].has_distinct)
-			prefetch_values(feed, &feed->events[e + PREFETCH_VALUES], n);
+		if (id->present)
+			ra_cache_prefetch_chain(feed->instances[n], id->hash);
 	}
+	if (e + PREFETCH_ENTRY < feed->nevents)
+	{
+		RaEntityId *id = &feed->events[e + PREFETCH_ENTRY].ids[n];
+
+		if (id->present)
+			ra_cache_prefetch_entry(feed->instances[n], id->hash);
+	}
+	if (e + PREFETCH_WINDOW < feed->nevents)
+	{
+		RaEntityId *id = &feed->events[e + PREFETCH_WINDOW].ids[n];
+
+		if (id->present)
+			ra_cache_prefetch_window(feed->instances[n], id->hash,
+									 &feed->fs->entities[n].spec, ranges);
+	}
+	if (!ranges && e + PREFETCH_VALUES < feed->nevents && feed->fs->entities[n].has_distinct)
+		prefetch_values(feed, &feed->events[e + PREFETCH_VALUES], n);
 }
 
 /* Fetch ahead what an event's values will be compared with where they are looked for */
@@ -342,26 +381,22 @@ prefetch_values(RaFeed *feed, const RaBatchEvent *event, int n)
 	ra_cache_unlock(feed->instances[n], event->ids[n].hash);
 }
 
+/* Bring the event's windows of entity definition n up to date */
 static void
-apply_event(RaFeed *feed, RaBatchEvent *event)
+apply_event(RaFeed *feed, int n, const RaBatchEvent *event)
 {
-	if (!event->usable || event - feed->events < feed->forgotten)
+	ra_summary_note(feed, n, event);
+	if (event->op == RA_OP_UPDATE || event->row.time <= ra_cache_past_until)
+		ra_older_apply(feed, n, event);
+	if (event->op == RA_OP_UPDATE && event->old.timed && !ra_is_replaced(event, n))
+		apply_remove(feed, n, event->old_ids[n], &event->old);
+	if (!event->row.timed)
 		return;
-	for (int n = 0; n < feed->nentities; n++)
-	{
-		ra_summary_note(feed, n, event);
-		if (event->op == RA_OP_UPDATE || event->row.time <= ra_cache_past_until)
-			ra_older_apply(feed, n, event);
-		if (event->op == RA_OP_UPDATE && event->old.timed && !ra_is_replaced(event, n))
-			apply_remove(feed, n, event->old_ids[n], &event->old);
-		if (!event->row.timed)
-			continue;
-		if (event->op == RA_OP_DELETE)
-			apply_remove(feed, n, event->ids[n], &event->row);
-		else
-			apply_add(feed, n, event,
-					  event->score && feed->fs->entities[n].read_own ? SCORED : CHANGED);
-	}
+	if (event->op == RA_OP_DELETE)
+		apply_remove(feed, n, event->ids[n], &event->row);
+	else
+		apply_add(feed, n, event,
+				  event->score && feed->fs->entities[n].read_own ? SCORED : CHANGED);
 }
 
 /* A new row, as it is by now, goes behind all others of its time so far */

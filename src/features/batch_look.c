@@ -3,23 +3,23 @@
  *	  The features of a batch's events.
  *
  * All events of the batch are in the windows by now, so it makes no difference to their features in
- * which order they are computed.  It does to the cost.  Windows remember where the last ranges
- * were, and large ones keep the events around these places.  So if there are late events, features
- * are computed in the order of time.  If windows fit neither the cache nor the batch's memory,
- * the events of each are taken together.
+ * which order they are computed.  It does to the cost.  A window remembers where its last ranges
+ * were, a large one keeps the events around these places, and one that the cache has no room for is
+ * read when it is needed.  So if windows are large, or events late, features are computed ahead:
+ * window by window, and for each in the order of time.
  */
 #include "postgres.h"
 
 #include "executor/executor.h"
 #include "miscadmin.h"
-#include "utils/datum.h"
 #include "utils/memutils.h"
 
 #include "features/batch_look.h"
 #include "features/missing.h"
 
-/* Features that are computed ahead take no more memory than that */
-#define AHEAD_BYTES ((Size) 32 << 20)
+/* Features that are computed ahead take no more memory than that, and their values as much */
+#define AHEAD_BYTES ((Size) 16 << 20)
+#define AHEAD_BLOCK ((Size) 64 << 10)
 
 /* What the functions of an RaLookUp have to know */
 typedef struct Looking
@@ -27,14 +27,6 @@ typedef struct Looking
 	RaFeed	   *feed;
 	RaBatchEvent *event;
 } Looking;
-
-/* An event, and where it stands in the order in which features are computed */
-typedef struct Turn
-{
-	RaBatchEvent *event;
-	int			group;
-	int			place;
-} Turn;
 
 /*
  * Events that a late one has needed one by one, while the window has aggregates of them.  Others of
@@ -51,8 +43,10 @@ typedef struct RaReread
 /* For skip_later_peer(), which has no argument for it */
 static Looking looking;
 
-static int	compare_turns(const void *a, const void *b);
-static Datum *copy_features(const RaFeatureSet *fs);
+static RaLookUp begin_looking(RaFeed *feed, RaBatchEvent *event);
+static bool is_ahead_cheaper(const RaFeed *feed);
+static void look_ahead(RaFeed *feed, RaBatchEvent *event, int lookup, RaFeatureResult *results,
+					   MemoryContext kept);
 static Snapshot batch_snapshot(const RaLookUp *look);
 static RaWindow *make_window(const RaLookUp *look, int lookup, int64 needed);
 static RaWindow *read_events(const RaLookUp *look, int lookup, RaLack *lack);
@@ -66,25 +60,11 @@ void
 ra_batch_features(RaFeed *feed, RaBatchEvent *event, RaFeatureResult *results)
 {
 	RaFeatureSet *fs = feed->fs;
-	RaLookUp	look = {
-		.row = &event->row,
-		.ids = event->ids,
-		.lookups = event->lookups,
-		.measures = event->measures,
-		.instances = feed->instances,
-		.snapshot = batch_snapshot,
-		.hints = true,
-		.skip = skip_later_peer,
-		.later = later_peers,
-		.make = make_window,
-		.read = read_events,
-		.read_each = read_each,
-		.made = note_made
-	};
 
 	if (event->features == NULL)
 	{
-		looking = (Looking) {feed, event};
+		RaLookUp	look = begin_looking(feed, event);
+
 		ra_features_compute(fs, &look, results);
 		return;
 	}
@@ -120,66 +100,100 @@ void
 ra_batch_look_ahead(RaFeed *feed, RaFeatureResult *results, MemoryContext cxt)
 {
 	RaFeatureSet *fs = feed->fs;
-	bool		crowded = ra_missing_crowded(feed);
+	Size		each = MAXALIGN(fs->nfeatures * (sizeof(Datum) + sizeof(bool)));
 	MemoryContext caller = CurrentMemoryContext;
 	MemoryContext kept;
 	RaBatchEvent **by_time;
-	Turn	   *turns;
+	RaBatchEvent **events;
+	char	   *features;
 	int			n = 0;
 
-	if (feed->nlate < 2 && !crowded)
+	if (!is_ahead_cheaper(feed))
 		return;
-	kept = AllocSetContextCreate(feed->cxt, "risk_alert features", ALLOCSET_DEFAULT_SIZES);
-	turns = MemoryContextAllocHuge(feed->cxt, feed->nevents * sizeof(Turn));
-	by_time = ra_feed_by_time(feed);
-	for (int e = 0; e < feed->nevents; e++)
+	kept = AllocSetContextCreate(feed->cxt, "risk_alert features", ALLOCSET_DEFAULT_MINSIZE,
+								 AHEAD_BLOCK, AHEAD_BLOCK);
+	by_time = MemoryContextAllocHuge(feed->cxt, 2 * sizeof(RaBatchEvent *) * feed->nevents);
+	events = by_time + feed->nevents;
+	for (int e = 0; e < feed->nevents && (n + 1) * each <= AHEAD_BYTES; e++)
 	{
-		if (by_time[e]->score && by_time[e]->verdict == NULL)
-			turns[n++] = (Turn) {by_time[e], crowded ? ra_missing_group(feed, by_time[e]) : 0, e};
-	}
-	if (crowded)
-		qsort(turns, n, sizeof(Turn), compare_turns);
-	for (int i = 0; i < n && MemoryContextMemAllocated(kept, false) < AHEAD_BYTES; i++)
-	{
-		RaBatchEvent *event = turns[i].event;
+		RaBatchEvent *event = ra_feed_by_time(feed)[e];
 
-		CHECK_FOR_INTERRUPTS();
-		MemoryContextReset(cxt);
+		if (event->score && event->verdict == NULL)
+			by_time[n++] = event;
+	}
+	features = MemoryContextAlloc(feed->cxt, n * each);
+	for (int i = 0; i < n; i++)
+		by_time[i]->features = (Datum *) (features + i * each);
+
+	for (int l = 0; l < fs->nlookups; l++)
+	{
+		memcpy((void *) events, (void *) by_time, n * sizeof(RaBatchEvent *));
+		ra_feed_cluster(events, n, true, l);
 		MemoryContextSwitchTo(cxt);
-		ResetExprContext(fs->econtext);
-		ra_row_store(fs, &event->row);
-		ra_batch_features(feed, event, results);
-		MemoryContextSwitchTo(kept);
-		event->features = copy_features(fs);
+		for (int i = 0; i < n; i++)
+		{
+			CHECK_FOR_INTERRUPTS();
+			MemoryContextReset(cxt);
+			ra_feed_prefetch(feed, events, i, n, fs->lookups[l].entity, l);
+			if (MemoryContextMemAllocated(kept, false) > AHEAD_BYTES)
+				events[i]->features = NULL;
+			if (events[i]->features != NULL)
+				look_ahead(feed, events[i], l, results, kept);
+		}
+		MemoryContextSwitchTo(caller);
 	}
-	MemoryContextSwitchTo(caller);
 }
 
-static int
-compare_turns(const void *a, const void *b)
+static bool
+is_ahead_cheaper(const RaFeed *feed)
 {
-	const Turn *x = a;
-	const Turn *y = b;
-
-	/* the windows that were read last are still there */
-	return x->group != y->group ? y->group - x->group : x->place - y->place;
-}
-
-static Datum *
-copy_features(const RaFeatureSet *fs)
-{
-	Datum	   *values = palloc(fs->nfeatures * (sizeof(Datum) + sizeof(bool)));
-
-	memcpy(values + fs->nfeatures, fs->values->tts_isnull, fs->nfeatures * sizeof(bool));
-	for (int f = 0; f < fs->nfeatures; f++)
+	for (int n = 0; n < feed->nentities; n++)
 	{
-		const RaFeature *feature = &fs->features[f];
-
-		values[f] = fs->values->tts_isnull[f] ? (Datum) 0
-			: datumCopy(fs->values->tts_values[f], feature->result_typbyval,
-						feature->result_typlen);
+		if (ra_feed_clusters(feed, n))
+			return true;
 	}
-	return values;
+	return feed->nlate > 1 || ra_missing_crowded(feed);
+}
+
+static RaLookUp
+begin_looking(RaFeed *feed, RaBatchEvent *event)
+{
+	RaLookUp	look = {
+		.row = &event->row,
+		.ids = event->ids,
+		.lookups = event->lookups,
+		.measures = event->measures,
+		.instances = feed->instances,
+		.snapshot = batch_snapshot,
+		.hints = true,
+		.skip = skip_later_peer,
+		.later = later_peers,
+		.make = make_window,
+		.read = read_events,
+		.read_each = read_each,
+		.made = note_made
+	};
+
+	looking = (Looking) {feed, event};
+	return look;
+}
+
+static void
+look_ahead(RaFeed *feed, RaBatchEvent *event, int lookup, RaFeatureResult *results,
+		   MemoryContext kept)
+{
+	RaFeatureSet *fs = feed->fs;
+	RaLookUp	look = begin_looking(feed, event);
+	bool	   *nulls = (bool *) (event->features + fs->nfeatures);
+
+	ra_lookup_compute(fs, &look, lookup, results, kept);
+	for (int i = 0; i < fs->lookups[lookup].nfeatures; i++)
+	{
+		int			f = fs->lookups[lookup].features[i];
+
+		event->features[f] = fs->values->tts_values[f];
+		nulls[f] = fs->values->tts_isnull[f];
+	}
 }
 
 static Snapshot

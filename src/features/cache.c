@@ -738,6 +738,19 @@ ra_cache_drop(RaInstance instance, RaEntityHash hash)
 }
 
 Size
+ra_cache_mean_size(RaInstance instance)
+{
+	InstanceSlot *slot;
+	uint64		entities;
+
+	if (instance.serial == 0)
+		return 0;
+	slot = &cache->instances[instance.slot];
+	entities = pg_atomic_read_u64(&slot->entities);
+	return entities > 0 ? pg_atomic_read_u64(&slot->bytes) / entities : 0;
+}
+
+Size
 ra_cache_max_window(void)
 {
 	return cache ? cache->dsa_size / 8 : 0;

@@ -129,6 +129,9 @@ extern bool ra_cache_learn(RaInstance instance, RaEntityHash hash, const RaWindo
 						   const RaWindow *events, const RaLack *lack);
 extern void ra_cache_drop(RaInstance instance, RaEntityHash hash);
 
+/* Bytes that an instance's windows take on average */
+extern Size ra_cache_mean_size(RaInstance instance);
+
 /* Windows larger than this are not cached (bytes) */
 extern Size ra_cache_max_window(void);
 

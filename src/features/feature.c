@@ -256,6 +256,24 @@ ra_measure_evaluate(RaFeatureSet *fs, RaMeasure *measure, Datum *value, bool *is
 	return counts;
 }
 
+/* Tell each lookup which features have it */
+static void
+list_features(RaFeatureSet *fs)
+{
+	int		   *next = MemoryContextAlloc(fs->cxt, Max(fs->nfeatures, 1) * sizeof(int));
+
+	for (int l = 0; l < fs->nlookups; l++)
+	{
+		fs->lookups[l].features = next;
+		for (int f = 0; f < fs->nfeatures; f++)
+		{
+			if (fs->features[f].lookup == l)
+				*next++ = f;
+		}
+		fs->lookups[l].nfeatures = (int) (next - fs->lookups[l].features);
+	}
+}
+
 /* Do two features of one window's length come of the same aggregate, as sum and avg do? */
 static bool
 asks_the_same(const RaFeature *a, const RaFeature *b)
@@ -275,6 +293,7 @@ ra_features_arrange(RaFeatureSet *fs)
 	int			f,
 				g;
 
+	list_features(fs);
 	for (f = 0; f < fs->nfeatures; f++)
 	{
 		RaFeature  *feature = &fs->features[f];

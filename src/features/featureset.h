@@ -112,6 +112,8 @@ typedef struct RaLookup
 	int			entity;			/* index in RaFeatureSet.entities */
 	RaColumns	columns;		/* the event's columns, same types */
 	bool		own;			/* a stored event is in the window that it picks */
+	int			nfeatures;
+	int		   *features;		/* indexes of those that have this lookup, ascending */
 } RaLookup;
 
 typedef struct RaFeature

@@ -9,6 +9,17 @@
 
 #include "features/feed.h"
 
+/* Events are taken window by window if these take so many bytes, and there are so many of them */
+#define CLUSTER_BYTES	4096
+#define CLUSTER_EVENTS	1000
+
+/* How many events ahead memory is fetched then */
+#define PREFETCH_EVENT	12
+#define PREFETCH_IDS	8
+#define PREFETCH_CHAIN	6
+#define PREFETCH_ENTRY	4
+#define PREFETCH_WINDOW	2
+
 bool
 ra_is_replaced(const RaBatchEvent *event, int entity)
 {
@@ -61,6 +72,92 @@ ra_feed_by_time(RaFeed *feed)
 	pfree((void *) late);
 	feed->by_time = all;
 	return all;
+}
+
+bool
+ra_feed_clusters(const RaFeed *feed, int entity)
+{
+	return feed->nevents >= CLUSTER_EVENTS &&
+		ra_cache_mean_size(feed->instances[entity]) >= CLUSTER_BYTES;
+}
+
+typedef struct Keyed
+{
+	RaBatchEvent *event;
+	uint8		high;
+} Keyed;
+
+/* A radix sort by two bytes of the hash */
+void
+ra_feed_cluster(RaBatchEvent **events, int n, bool lookups, int k)
+{
+	Keyed	   *halfway = palloc_extended(Max(n, 1) * sizeof(Keyed), MCXT_ALLOC_HUGE);
+	uint16	   *keys = palloc_extended(Max(n, 1) * sizeof(uint16), MCXT_ALLOC_HUGE);
+	int			low[257] = {0};
+	int			high[257] = {0};
+
+	for (int i = 0; i < n; i++)
+	{
+		const RaEntityId *id = lookups ? &events[i]->lookups[k] : &events[i]->ids[k];
+
+		keys[i] = id->present ? (uint16) id->hash.h[1] : 0;
+		low[keys[i] % 256 + 1]++;
+		high[keys[i] / 256 + 1]++;
+	}
+	for (int b = 1; b < 256; b++)
+	{
+		low[b] += low[b - 1];
+		high[b] += high[b - 1];
+	}
+	for (int i = 0; i < n; i++)
+		halfway[low[keys[i] % 256]++] = (Keyed) {events[i], keys[i] / 256};
+	for (int i = 0; i < n; i++)
+		events[high[halfway[i].high]++] = halfway[i].event;
+	pfree(halfway);
+	pfree(keys);
+}
+
+/* The id of event i, if that is the first one of its window; lookup: -1 for its own entity */
+static inline const RaEntityId *
+first_id(RaBatchEvent *const *events, int i, int n, int entity, int lookup)
+{
+	const RaEntityId *id;
+	const RaEntityId *before;
+
+	if (i >= n)
+		return NULL;
+	id = lookup >= 0 ? &events[i]->lookups[lookup] : &events[i]->ids[entity];
+	before = lookup >= 0 ? &events[i - 1]->lookups[lookup] : &events[i - 1]->ids[entity];
+	return id->present && id->hash.h[0] != before->hash.h[0] ? id : NULL;
+}
+
+void
+ra_feed_prefetch(const RaFeed *feed, RaBatchEvent *const *events, int i, int n, int entity,
+				 int lookup)
+{
+	RaInstance	instance = feed->instances[entity];
+	const RaEntityId *id;
+
+	for (Size at = 0; i + PREFETCH_EVENT < n && at < sizeof(RaBatchEvent) + 63; at += 64)
+		__builtin_prefetch((const char *) events[i + PREFETCH_EVENT] + at);
+	if (i + PREFETCH_IDS < n)
+	{
+		const RaBatchEvent *event = events[i + PREFETCH_IDS];
+
+		__builtin_prefetch(&event->ids[entity]);
+		__builtin_prefetch(&event->lookups[Max(lookup, 0)]);
+		__builtin_prefetch(&event->measures[entity]);
+		__builtin_prefetch(event->features);
+	}
+	if ((id = first_id(events, i + PREFETCH_CHAIN, n, entity, lookup)) != NULL)
+		ra_cache_prefetch_chain(instance, id->hash);
+	if ((id = first_id(events, i + PREFETCH_ENTRY, n, entity, lookup)) != NULL)
+		ra_cache_prefetch_entry(instance, id->hash);
+	if ((id = first_id(events, i + PREFETCH_WINDOW, n, entity, lookup)) != NULL)
+		ra_cache_prefetch_window(instance, id->hash, &feed->fs->entities[entity].spec, lookup >= 0);
+	if (i + PREFETCH_WINDOW < n && events[i + PREFETCH_WINDOW]->op != RA_OP_DELETE &&
+		events[i + PREFETCH_WINDOW]->row.timed)
+		__builtin_prefetch(events[i + PREFETCH_WINDOW]->measures[entity]);
 }
 
 HTAB *

@@ -97,6 +97,22 @@ extern bool ra_is_replaced(const RaBatchEvent *event, int entity);
 /* All events in the order of their times, then of the batch */
 extern RaBatchEvent **ra_feed_by_time(RaFeed *feed);
 
+/*
+ * Large windows are mostly not in the processor's caches.  Has the batch so many events for each of
+ * an entity definition's that it is faster to take those of a window one after the other?
+ */
+extern bool ra_feed_clusters(const RaFeed *feed, int entity);
+
+/*
+ * Reorder events so that those stand together whose ids[k], or lookups[k], are the same; each
+ * window's keep their order.  Seldom, those of two windows stand among each other.
+ */
+extern void ra_feed_cluster(RaBatchEvent **events, int n, bool lookups, int k);
+
+/* Event number i of n is at hand: fetch ahead what those behind it need of that entity's windows */
+extern void ra_feed_prefetch(const RaFeed *feed, RaBatchEvent *const *events, int i, int n,
+							 int entity, int lookup);
+
 /* A table of entries that begin with an RaWindowKey, for as long as the batch lasts */
 extern HTAB *ra_feed_table(const RaFeed *feed, Size entrysize);
 

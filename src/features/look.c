@@ -18,12 +18,16 @@
 
 #include "datatype/timestamp.h"
 #include "executor/executor.h"
+#include "utils/datum.h"
 #include "utils/fmgrprotos.h"
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
 #include "features/calendar.h"
 #include "features/look.h"
+
+/* So many bounds of features have room on the stack */
+#define FEW_FEATURES 128
 
 /* What came of looking at a window */
 typedef enum LookResult
@@ -51,7 +55,7 @@ typedef struct Place
 	bool		held;
 } Place;
 
-static void features_bounds(const RaFeatureSet *fs, int64 time, int64 *lower);
+static void features_bounds(const RaFeatureSet *fs, int lookup, int64 time, int64 *lower);
 static bool look_up(const RaFeatureSet *fs, const RaLookUp *look, int lookup, const int64 *lower,
 					RaFeatureResult *results);
 static LookResult look_in_cache(const RaFeatureSet *fs, const RaLookUp *look, int lookup,
@@ -112,32 +116,42 @@ ra_feature_results(const RaFeatureSet *fs)
 void
 ra_features_compute(RaFeatureSet *fs, const RaLookUp *look, RaFeatureResult *results)
 {
-	int64	   *lower = palloc(Max(fs->nfeatures, 1) * sizeof(int64));
-	bool	   *exact = palloc(Max(fs->nlookups, 1) * sizeof(bool));
-
-	features_bounds(fs, look->row->time, lower);
-	for (int l = 0; l < fs->nlookups; l++)
-		exact[l] = !look_up(fs, look, l, lower, results);
-
 	ExecClearTuple(fs->values);
-	for (int f = 0; f < fs->nfeatures; f++)
-	{
-		const RaFeature *feature = &fs->features[f];
-		const RaEntity *entity = &fs->entities[fs->lookups[feature->lookup].entity];
-
-		fs->values->tts_isnull[f] = true;
-		if (!exact[feature->lookup])
-			fs->values->tts_values[f] = ra_aggregate_value(feature->function,
-														   &entity->measures[feature->measure],
-														   &results[feature->answer],
-														   &fs->values->tts_isnull[f]);
-	}
-	ExecStoreVirtualTuple(fs->values);
-
 	for (int l = 0; l < fs->nlookups; l++)
-		if (exact[l])
-			ra_exact_features(fs, l, look->row, ra_look_is_own(fs, look, l), lower,
-							  look->snapshot(look), look->skip);
+		ra_lookup_compute(fs, look, l, results, CurrentMemoryContext);
+	ExecStoreVirtualTuple(fs->values);
+}
+
+void
+ra_lookup_compute(RaFeatureSet *fs, const RaLookUp *look, int l, RaFeatureResult *results,
+				  MemoryContext cxt)
+{
+	const RaLookup *lookup = &fs->lookups[l];
+	const RaMeasure *measures = fs->entities[lookup->entity].measures;
+	Datum	   *values = fs->values->tts_values;
+	bool	   *nulls = fs->values->tts_isnull;
+	int64		few[FEW_FEATURES];
+	int64	   *lower = fs->nfeatures <= FEW_FEATURES ? few : palloc(fs->nfeatures * sizeof(int64));
+	bool		exact;
+
+	features_bounds(fs, l, look->row->time, lower);
+	exact = !look_up(fs, look, l, lower, results);
+	if (exact)
+		ra_exact_features(fs, l, look->row, ra_look_is_own(fs, look, l), lower,
+						  look->snapshot(look), look->skip);
+	cxt = MemoryContextSwitchTo(cxt);
+	for (int i = 0; i < lookup->nfeatures; i++)
+	{
+		int			f = lookup->features[i];
+		const RaFeature *feature = &fs->features[f];
+
+		if (!exact)
+			values[f] = ra_aggregate_value(feature->function, &measures[feature->measure],
+										   &results[feature->answer], &nulls[f]);
+		else if (!nulls[f])
+			values[f] = datumCopy(values[f], feature->result_typbyval, feature->result_typlen);
+	}
+	MemoryContextSwitchTo(cxt);
 }
 
 bool
@@ -150,14 +164,17 @@ ra_look_is_own(const RaFeatureSet *fs, const RaLookUp *look, int lookup)
 		own->hash.h[0] == id->hash.h[0] && own->hash.h[1] == id->hash.h[1];
 }
 
-/* Lower bound (exclusive) of each feature's window for an event at time */
+/* Lower bound (exclusive) of the windows of a lookup's features for an event at time */
 static void
-features_bounds(const RaFeatureSet *fs, int64 time, int64 *lower)
+features_bounds(const RaFeatureSet *fs, int lookup, int64 time, int64 *lower)
 {
-	for (int f = 0; f < fs->nfeatures; f++)
+	int64		end = time - delay_of(fs, lookup);
+
+	for (int i = 0; i < fs->lookups[lookup].nfeatures; i++)
 	{
+		int			f = fs->lookups[lookup].features[i];
 		const RaFeature *feature = &fs->features[f];
-		int64		t = time - delay_of(fs, feature->lookup);
+		int64		t = end;
 
 		if (feature->zone != NULL)
 		{
@@ -203,9 +220,8 @@ look_up(const RaFeatureSet *fs, const RaLookUp *look, int lookup, const int64 *l
 		if (self == NULL)
 			return false;
 	}
-	for (int f = 0; f < fs->nfeatures; f++)
-		if (fs->features[f].lookup == lookup)
-			needed = Min(needed, lower[f]);
+	for (int i = 0; i < fs->lookups[lookup].nfeatures; i++)
+		needed = Min(needed, lower[fs->lookups[lookup].features[i]]);
 
 	for (;;)
 	{
@@ -414,11 +430,11 @@ make_room(const RaFeatureSet *fs, int lookup, RaFeatureResult *results)
 {
 	bool		any = false;
 
-	for (int f = 0; f < fs->nfeatures; f++)
+	for (int i = 0; i < fs->lookups[lookup].nfeatures; i++)
 	{
-		RaFeatureResult *result = &results[f];
+		RaFeatureResult *result = &results[fs->lookups[lookup].features[i]];
 
-		if (fs->features[f].lookup == lookup && result->found && result->needed > result->room)
+		if (result->found && result->needed > result->room)
 		{
 			result->room = result->needed;
 			result->bytes = MemoryContextAlloc(GetMemoryChunkContext(results), result->room);
@@ -465,14 +481,15 @@ look_at(const RaFeatureSet *fs, const RaLookUp *look, int lookup, RaWindow *wind
 			return result;
 	}
 
-	for (int f = 0; f < fs->nfeatures; f++)
+	for (int i = 0; i < fs->lookups[lookup].nfeatures; i++)
 	{
+		int			f = fs->lookups[lookup].features[i];
 		const RaFeature *feature = &fs->features[f];
 		RaFeatureResult *result = &results[f];
 		const RaValue *own = self && feature->include_current ? &self[feature->measure] : NULL;
 		uint32		lo;
 
-		if (feature->lookup != lookup || feature->answer != f)
+		if (feature->answer != f)
 			continue;
 		result->aggregate.n = 0;
 		result->distinct = 0;

@@ -30,8 +30,7 @@ typedef struct Window
 	int			noted;			/* its place among those to be read, + 1; or 0 */
 	RaWindow   *window;			/* NULL: it is not in the batch's memory */
 	bool		wide;
-	Size		size;			/* when it was there last */
-	int			number;			/* > 0: it has been there */
+	Size		size;			/* as counted in own_size */
 } Window;
 
 /* Windows to be read, of one entity definition */
@@ -49,7 +48,6 @@ typedef struct RaMissing
 	HTAB	   *windows;
 	List	   *own;			/* those in the batch's memory */
 	Size		own_size;
-	int			numbers;
 	bool		crowded;		/* some had to go */
 	Noted		noted[FLEXIBLE_ARRAY_MEMBER];	/* by entity */
 } RaMissing;
@@ -146,23 +144,6 @@ bool
 ra_missing_crowded(const RaFeed *feed)
 {
 	return feed->missing != NULL && feed->missing->crowded;
-}
-
-int
-ra_missing_group(RaFeed *feed, const RaBatchEvent *event)
-{
-	const Window *largest = NULL;
-
-	for (int l = 0; l < feed->fs->nlookups; l++)
-	{
-		const Window *window = event->lookups[l].present
-			? find(feed, feed->fs->lookups[l].entity, event->lookups[l].hash, false) : NULL;
-
-		if (window != NULL && window->number > 0 &&
-			(largest == NULL || window->size > largest->size))
-			largest = window;
-	}
-	return largest != NULL ? largest->number : 0;
 }
 
 static Window *
@@ -272,8 +253,6 @@ take(RaFeed *feed, Window *window, RaRebuild *rebuild, bool cache)
 	window->window = rebuild->window;
 	window->size = window->window->size;
 	missing->own_size += window->size;
-	if (window->number == 0)
-		window->number = ++missing->numbers;
 }
 
 /* Tell each window of an entity definition which events of the batch concern it */

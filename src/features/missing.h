@@ -29,7 +29,4 @@ extern void ra_missing_replace(RaFeed *feed, int entity, RaEntityHash hash, cons
 /* Were windows read for which there is no room, neither in the cache nor beside it? */
 extern bool ra_missing_crowded(const RaFeed *feed);
 
-/* If so: a number that is the same for events whose largest such window is */
-extern int	ra_missing_group(RaFeed *feed, const RaBatchEvent *event);
-
 #endif							/* RA_MISSING_H */
