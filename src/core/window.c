@@ -1,7 +1,6 @@
 /*
  * window.c
- *	  One entity's events in time order, and exact aggregates over any part
- *	  of them.
+ *	  Adding events to a window, changing them, and removing them.
  *
  * See window.h for what a window is, window_columns.h for what its memory
  * looks like.
@@ -19,13 +18,13 @@
 #include <string.h>
 
 #include "window.h"
+#include "window_bits.h"
+#include "window_blocks.h"
 #include "window_columns.h"
 #include "window_past.h"
 
 static void window_restart(Window *w, const RaWindowSpec *spec);
 static void forget_hints(Window *w, const RaWindowSpec *spec, uint32_t p);
-static void window_move(Window *to, const Window *from, const RaWindowSpec *spec, uint32_t start);
-static void int_head_count(Window *w, const RaWindowSpec *spec, int m);
 static RaWindowResult window_values_fit(const Window *w, const RaWindowSpec *spec,
 										const RaEvent *event, int64_t replaced);
 static bool window_holds(const Window *w, const RaWindowSpec *spec, uint32_t p,
@@ -44,27 +43,6 @@ static void hash_insert(Window *w, const RaWindowSpec *spec, int m, uint32_t p,
 						const RaValue *value);
 static void hash_delete(Window *w, const RaWindowSpec *spec, int m, uint32_t p);
 static void window_forget(Window *w, const RaWindowSpec *spec, uint32_t n, uint32_t p);
-static uint32_t bytes_append(Window *w, const void *data, uint32_t len);
-static void blocks_insert(Window *w, const RaWindowSpec *spec, int m, uint32_t p,
-						  const RaValue *value);
-static void blocks_rebuild(Window *w, const RaWindowSpec *spec, int m, uint32_t p);
-static void block_rebuild(Window *w, const RaWindowSpec *spec, int m, uint32_t k);
-static void bits_change(Bits bits, uint32_t p, uint32_t end, bool bit);
-static void bits_insert(Bits bits, uint32_t p, uint32_t end, bool bit);
-static void bits_delete(Bits bits, uint32_t p, uint32_t end);
-static void bits_move(Bits to, Bits from, uint32_t start, uint32_t end);
-static uint64_t window_layout(const RaWindowSpec *spec, const RaWindowForm *form,
-							  uint32_t capacity, uint64_t bytes_capacity, Window *w);
-static uint64_t group_size(const RaMeasureSpec *measure, uint32_t flags, uint64_t capacity);
-
-size_t
-ra_window_size(const RaWindowSpec *spec, const RaWindowForm *form, uint32_t capacity,
-			   uint64_t bytes_capacity)
-{
-	uint64_t	size = window_layout(spec, form, capacity, bytes_capacity, NULL);
-
-	return size <= RA_WINDOW_MAX_SIZE ? (size_t) size : 0;
-}
 
 RaWindow *
 ra_window_init(void *mem, const RaWindowSpec *spec, const RaWindowForm *form, uint32_t capacity,
@@ -73,7 +51,7 @@ ra_window_init(void *mem, const RaWindowSpec *spec, const RaWindowForm *form, ui
 	Window	   *w = mem;
 
 	memset(w, 0, sizeof(Window));
-	w->head.size = (uint32_t) window_layout(spec, form, capacity, bytes_capacity, w);
+	w->head.size = (uint32_t) ra_window_layout(spec, form, capacity, bytes_capacity, w);
 	w->head.capacity = capacity;
 	w->head.bytes_capacity = bytes_capacity;
 	w->head.complete_from = complete_from;
@@ -84,101 +62,6 @@ ra_window_init(void *mem, const RaWindowSpec *spec, const RaWindowForm *form, ui
 		if (spec->measures[m].kind == RA_MEASURE_INT)
 			int_head(w, spec, m)->scale = form->scale[m];
 	return &w->head;
-}
-
-void
-ra_window_copy(RaWindow *dst, const RaWindow *src, const RaWindowSpec *spec)
-{
-	dst->complete_from = src->complete_from;
-	ra_window_copy_from(dst, src, spec, 0);
-}
-
-void
-ra_window_copy_from(RaWindow *dst, const RaWindow *src, const RaWindowSpec *spec, uint32_t lo)
-{
-	Window	   *to = (Window *) dst;
-	const Window *from = (const Window *) src;
-
-	if (lo < src->count)
-		window_move(to, from, spec, from->start + lo);
-	for (int m = 0; lo > 0 && lo < src->count && m < spec->nmeasures; m++)
-		if (spec->measures[m].kind == RA_MEASURE_INT)
-			int_head_count(to, spec, m);
-}
-
-/* Bytes of a measure's group */
-static uint64_t
-group_size(const RaMeasureSpec *measure, uint32_t flags, uint64_t capacity)
-{
-	uint64_t	nblocks = measure->minmax ? capacity / BLOCK : 0;
-	uint64_t	size = group_nbits(measure) * bits_size((uint32_t) capacity);
-
-	switch ((RaMeasureKind) measure->kind)
-	{
-		case RA_MEASURE_COUNT:
-			break;
-		case RA_MEASURE_INT:
-			size += sizeof(IntHead) + sums_size(capacity + 1, (flags & GROUP_LONG_SUMS) != 0) +
-				nblocks * sizeof(IntBlock);
-			if (flags & GROUP_DSCALES)
-				size += capacity;
-			if (measure->minmax && hinted((uint32_t) capacity))
-				size += NEXTREMA * sizeof(Extremum);
-			if (measure->sumsq)
-				size += 16 * (capacity + 1);
-			break;
-		case RA_MEASURE_FLOAT:
-			size += 8 * capacity + nblocks * sizeof(FloatBlock);
-			if (measure->sum && capacity >= DOUBLES_KEPT)
-				size += align8(sizeof(DoublesHead)) + (capacity / BLOCK + 2) * doubles_size(measure);
-			break;
-		case RA_MEASURE_HASH:
-			size += (8 + (distances_narrow((uint32_t) capacity) ? 2 : 4)) * capacity;
-			if (hinted((uint32_t) capacity))
-				size += NDISTINCT * sizeof(Distinct);
-			break;
-		case RA_MEASURE_WORD:
-			size += 8 * capacity;
-			break;
-		case RA_MEASURE_BYTES:
-			size += 4 * capacity;
-			break;
-	}
-	size = align8(size);
-	if (remembers_near(measure, (uint32_t) capacity))
-		size += measure->ranked * NEAR_SIZE(near_room((uint32_t) capacity));
-	return size;
-}
-
-/* Size of a window; and if w is not NULL, note there where its columns are */
-static uint64_t
-window_layout(const RaWindowSpec *spec, const RaWindowForm *form, uint32_t capacity,
-			  uint64_t bytes_capacity, Window *w)
-{
-	uint64_t	size = offsetof(Window, groups) + spec->nmeasures * sizeof(uint32_t);
-
-	if (hinted(capacity))
-		size += NEDGES * sizeof(uint32_t);
-	size = align8(size);
-	if (w)
-		w->times = (uint32_t) size;
-	size += (uint64_t) capacity * sizeof(int64_t);
-	if (w)
-		w->keys = (uint32_t) size;
-	size = align8(size + (uint64_t) capacity * (sizeof(uint32_t) + sizeof(uint16_t)));
-	for (int m = 0; m < spec->nmeasures; m++)
-	{
-		uint32_t	flags = 0;
-
-		if (form && (form->long_sums >> m) & 1)
-			flags |= GROUP_LONG_SUMS;
-		if (form && (form->dscales >> m) & 1)
-			flags |= GROUP_DSCALES;
-		if (w)
-			w->groups[m] = (uint32_t) size | flags;
-		size += group_size(&spec->measures[m], flags, capacity);
-	}
-	return size + align8(bytes_capacity);
 }
 
 /*
@@ -234,7 +117,7 @@ ra_window_add(RaWindow *window, const RaWindowSpec *spec, const RaEvent *event)
 	{
 		if (w->head.past != 0)
 			ra_past_uncount(&w->head, spec, 0);
-		window_move(w, w, spec, w->start);
+		ra_window_move(w, w, spec, w->start);
 	}
 	window_insert(w, spec, w->start + i, event);
 	return replaced >= 0 ? RA_WINDOW_REPLACED : RA_WINDOW_OK;
@@ -376,113 +259,6 @@ forget_hints(Window *w, const RaWindowSpec *spec, uint32_t p)
 }
 
 /*
- * Move a window's events from slot "start" on, one at least, to the first slots of
- * "to", which is either the same window or another one without events.
- */
-static void
-window_move(Window *to, const Window *from, const RaWindowSpec *spec, uint32_t start)
-{
-	uint32_t	end = window_end(from);
-	size_t		n = end - start;
-	Hashes		keys = window_keys(from);
-	Hashes		to_keys = window_keys(to);
-
-	memmove(window_times(to), window_times(from) + start, n * sizeof(int64_t));
-	memmove(to_keys.middle, keys.middle + start, n * sizeof(uint32_t));
-	memmove(to_keys.low, keys.low + start, n * sizeof(uint16_t));
-	to->start = 0;
-	to->head.count = (uint32_t) n;
-	ra_window_shift_hints(to, from, spec, start);
-	ra_window_near_move(to, from, spec, start);
-
-	for (int m = 0; m < spec->nmeasures; m++)
-	{
-		const RaMeasureSpec *measure = &spec->measures[m];
-		void	   *columns = group_columns(from, spec, m);
-		void	   *to_columns = group_columns(to, spec, m);
-
-		for (int k = 0; k < group_nbits_kept(from, spec, m); k++)
-			bits_move(group_bits(to, m, k), group_bits(from, m, k), start, end);
-
-		switch ((RaMeasureKind) measure->kind)
-		{
-			case RA_MEASURE_COUNT:
-				break;
-			case RA_MEASURE_INT:
-				ra_window_int_move(to, from, spec, m, start, end);
-				break;
-			case RA_MEASURE_FLOAT:
-			case RA_MEASURE_WORD:
-				memmove(to_columns, (uint64_t *) columns + start, n * sizeof(uint64_t));
-				break;
-			case RA_MEASURE_HASH:
-				{
-					Hashes		hashes = hash_values(from, spec, m);
-					Hashes		to_hashes = hash_values(to, spec, m);
-					Distances	distances = hash_distances(from, spec, m);
-					Distances	to_distances = hash_distances(to, spec, m);
-
-					memmove(to_hashes.middle, hashes.middle + start, n * sizeof(uint32_t));
-					memmove(to_hashes.low, hashes.low + start, n * sizeof(uint16_t));
-					memmove(to_hashes.high, hashes.high + start, n * sizeof(uint16_t));
-					if (distances.narrow && to_distances.narrow)
-						memmove(to_distances.narrow, distances.narrow + start, n * sizeof(uint16_t));
-					else if (distances.wide && to_distances.wide)
-						memmove(to_distances.wide, distances.wide + start, n * sizeof(uint32_t));
-					else
-						for (uint32_t i = 0; i < n; i++)
-							distances_set(to_distances, i, distances_get(distances, start + i));
-				}
-				break;
-			case RA_MEASURE_BYTES:
-				if (to == from)
-					memmove(to_columns, (uint32_t *) columns + start, n * sizeof(uint32_t));
-				else
-				{
-					States		states = group_states(from, spec, m);
-
-					for (uint32_t i = 0; i < n; i++)
-					{
-						const uint8_t *value = byte_area(from);
-						uint32_t	len;
-
-						if (states_get(&states, start + i) == RA_VALUE_NONE)
-							continue;
-						value += ((uint32_t *) columns)[start + i];
-						len = read_length(&value);
-						((uint32_t *) to_columns)[i] = bytes_append(to, value, len);
-					}
-				}
-				break;
-		}
-		if (measure->minmax && (measure->kind == RA_MEASURE_INT || measure->kind == RA_MEASURE_FLOAT))
-			blocks_rebuild(to, spec, m, 0);
-		if (measure->kind == RA_MEASURE_FLOAT)
-			ra_window_doubles_rebuild(to, spec, m, 0, true);
-	}
-}
-
-/* What a measure of integers holds in all, if not all has been copied */
-static void
-int_head_count(Window *w, const RaWindowSpec *spec, int m)
-{
-	IntHead    *head = int_head(w, spec, m);
-	Sums		sums = int_sums(w, spec, m);
-
-	head->magnitude = 0;
-	for (uint32_t p = w->start; p < window_end(w); p++)
-		head->magnitude += magnitude(int_value(sums, p));
-	if (head->nspecial > 0)
-	{
-		States		states = group_states(w, spec, m);
-
-		head->nspecial = 0;
-		for (int k = 0; k < 3; k++)
-			head->nspecial += bits_count(states.special[k], w->start, window_end(w));
-	}
-}
-
-/*
  * Do integers stay exact if that event comes, for the one at index "replaced"
  * if that is not negative?  A measure without sums takes any value: single
  * values are exact even where their prefix sums wrap.  FULL: they would in
@@ -613,7 +389,7 @@ window_change(Window *w, const RaWindowSpec *spec, uint32_t p, const RaEvent *ev
 		if (measure->kind == RA_MEASURE_FLOAT)
 			ra_window_doubles_forget(w, spec, m, 1, p);
 		if (!measure->always)
-			bits_change(group_bits(w, m, 0), p, end, counts);
+			ra_bits_change(group_bits(w, m, 0), p, end, counts);
 		if (measure->kind == RA_MEASURE_INT)
 			int_change(w, spec, m, p, value);
 		else if (measure->kind == RA_MEASURE_FLOAT || measure->kind == RA_MEASURE_WORD)
@@ -625,8 +401,8 @@ window_change(Window *w, const RaWindowSpec *spec, uint32_t p, const RaEvent *ev
 		}
 		if (measure->kind == RA_MEASURE_FLOAT)
 			ra_window_doubles_put(w, spec, m, p, value, false);
-		if (measure->minmax && (measure->kind == RA_MEASURE_INT || measure->kind == RA_MEASURE_FLOAT))
-			block_rebuild(w, spec, m, p / BLOCK);
+		if (has_blocks(measure))
+			ra_block_rebuild(w, spec, m, p / BLOCK);
 	}
 	ra_window_near_insert(w, spec, p);
 	return true;
@@ -712,7 +488,7 @@ window_insert(Window *w, const RaWindowSpec *spec, uint32_t p, const RaEvent *ev
 				places[p] = counts ? bytes_append(w, value->v.p, value->len) : 0;
 				break;
 		}
-		if (measure->minmax && (measure->kind == RA_MEASURE_INT || measure->kind == RA_MEASURE_FLOAT))
+		if (has_blocks(measure))
 			blocks_insert(w, spec, m, p, value);
 		if (measure->kind == RA_MEASURE_FLOAT)
 			ra_window_doubles_put(w, spec, m, p, value, true);
@@ -758,7 +534,7 @@ window_delete(Window *w, const RaWindowSpec *spec, uint32_t p)
 				break;
 		}
 		for (int k = 0; k < group_nbits_kept(w, spec, m); k++)
-			bits_delete(group_bits(w, m, k), p, end);
+			ra_bits_delete(group_bits(w, m, k), p, end);
 	}
 
 	w->head.count--;
@@ -775,9 +551,8 @@ window_shortened(Window *w, const RaWindowSpec *spec, uint32_t p)
 		return;
 	}
 	for (int m = 0; m < spec->nmeasures; m++)
-		if (spec->measures[m].minmax &&
-			(spec->measures[m].kind == RA_MEASURE_INT || spec->measures[m].kind == RA_MEASURE_FLOAT))
-			blocks_rebuild(w, spec, m, p);
+		if (has_blocks(&spec->measures[m]))
+			ra_blocks_rebuild(w, spec, m, p);
 	for (int m = 0; m < spec->nmeasures; m++)
 		if (spec->measures[m].kind == RA_MEASURE_FLOAT)
 			ra_window_doubles_rebuild(w, spec, m, p, false);
@@ -1023,172 +798,4 @@ hash_delete(Window *w, const RaWindowSpec *spec, int m, uint32_t p)
 		column_close(distances.narrow, sizeof(uint16_t), p, end);
 	else
 		column_close(distances.wide, sizeof(uint32_t), p, end);
-}
-
-/* Extrema of blocks */
-
-/*
- * Make the blocks from the one of slot p on anew.  The one that start lies in
- * may hold what was trimmed as well: it will not be used as a whole again.
- */
-static void
-blocks_rebuild(Window *w, const RaWindowSpec *spec, int m, uint32_t p)
-{
-	for (uint32_t k = p / BLOCK; k * BLOCK < window_end(w); k++)
-		block_rebuild(w, spec, m, k);
-}
-
-static void
-block_rebuild(Window *w, const RaWindowSpec *spec, int m, uint32_t k)
-{
-	States		states = group_states(w, spec, m);
-	uint32_t	end = window_end(w);
-	uint64_t	members;
-
-	if (k >= w->head.capacity / BLOCK)
-		return;
-	members = word_range(k, k * BLOCK, end) & states_finite(&states, k);
-	if (spec->measures[m].kind == RA_MEASURE_INT)
-	{
-		IntBlock   *block = int_blocks(w, spec, m) + k;
-
-		int_block_clear(block);
-		int_block_add_slots(block, int_sums(w, spec, m), k, members);
-	}
-	else
-	{
-		FloatBlock *block = float_blocks(w, spec, m) + k;
-
-		float_block_clear(block);
-		float_block_add_slots(block, float_values(w, spec, m), k, members);
-	}
-}
-
-/* A value has been put into slot p */
-static void
-blocks_insert(Window *w, const RaWindowSpec *spec, int m, uint32_t p, const RaValue *value)
-{
-	uint32_t	k = p / BLOCK;
-	bool		fresh = p % BLOCK == 0;
-
-	if (p + 1 < window_end(w))
-		blocks_rebuild(w, spec, m, p);
-	else if (k >= w->head.capacity / BLOCK)
-		return;
-	else if (spec->measures[m].kind == RA_MEASURE_INT)
-	{
-		IntBlock   *block = int_blocks(w, spec, m) + k;
-
-		if (fresh)
-			int_block_clear(block);
-		/* as it is held: its scale may be another one now */
-		if (value->state == RA_VALUE_FINITE)
-			int_block_add(block, int_value(int_sums(w, spec, m), p));
-	}
-	else
-	{
-		FloatBlock *block = float_blocks(w, spec, m) + k;
-
-		if (fresh)
-			float_block_clear(block);
-		if (value->state != RA_VALUE_NONE)
-			float_block_add(block, value->v.f);
-	}
-}
-
-/* Bitmaps */
-
-/* Make a gap at p and set it to bit */
-static void
-bits_insert(Bits bits, uint32_t p, uint32_t end, bool bit)
-{
-	uint64_t	before = ~(ALL << (p % BLOCK));
-	uint32_t	k = p / BLOCK;
-	uint32_t	last = (end + 1) / BLOCK;
-	uint64_t	word;
-	uint64_t	carry;
-
-	if ((end + 1) % BLOCK == 0)
-		bits.words[last] = 0;
-	word = bits.words[k];
-	carry = word >> (BLOCK - 1);
-	bits.words[k] = (word & before) | (uint64_t) bit << (p % BLOCK) | (word & ~before) << 1;
-	for (k++; k <= last; k++)
-	{
-		word = bits.words[k];
-		bits.words[k] = word << 1 | carry;
-		carry = word >> (BLOCK - 1);
-		bits.ranks[k] = bits.ranks[k - 1] + popcount(bits.words[k - 1]);
-	}
-}
-
-static void
-bits_change(Bits bits, uint32_t p, uint32_t end, bool bit)
-{
-	uint64_t	mask = UINT64_C(1) << (p % BLOCK);
-	uint32_t	k = p / BLOCK;
-
-	if (((bits.words[k] & mask) != 0) == bit)
-		return;
-	bits.words[k] ^= mask;
-	for (k++; k <= end / BLOCK; k++)
-		bits.ranks[k] += bit ? 1 : UINT32_MAX;
-}
-
-static void
-bits_delete(Bits bits, uint32_t p, uint32_t end)
-{
-	uint64_t	before = ~(ALL << (p % BLOCK));
-	uint32_t	k = p / BLOCK;
-	uint32_t	last = end / BLOCK;
-	uint64_t	word = bits.words[k];
-
-	bits.words[k] = (word & before) | ((word >> 1) & ~before);
-	for (k++; k <= last; k++)
-	{
-		word = bits.words[k];
-		bits.words[k - 1] |= word << (BLOCK - 1);
-		bits.words[k] = word >> 1;
-		bits.ranks[k] = bits.ranks[k - 1] + popcount(bits.words[k - 1]);
-	}
-}
-
-/* Move from's [start, end) to the beginning of to, which may be the same */
-static void
-bits_move(Bits to, Bits from, uint32_t start, uint32_t end)
-{
-	uint32_t	last = (end - start) / BLOCK;
-	int			shift = start % BLOCK;
-	uint32_t	rank = 0;
-
-	for (uint32_t k = 0; k <= last; k++)
-	{
-		uint32_t	source = start / BLOCK + k;
-		uint64_t	word = from.words[source] >> shift;
-
-		if (shift && source + 1 <= end / BLOCK)
-			word |= from.words[source + 1] << (BLOCK - shift);
-		to.words[k] = word;
-		to.ranks[k] = rank;
-		rank += popcount(word);
-	}
-}
-
-/* Append a value to the byte area; returns its place */
-static uint32_t
-bytes_append(Window *w, const void *data, uint32_t len)
-{
-	uint32_t	place = w->head.bytes_used;
-	uint8_t    *area = byte_area(w);
-	uint32_t	used = place;
-	uint32_t	rest = len;
-
-	for (; rest >= 0x80; rest >>= 7)
-		area[used++] = (uint8_t) (rest | 0x80);
-	area[used++] = (uint8_t) rest;
-	if (len > 0)
-		memmove(area + used, data, len);
-	w->head.bytes_used = used + len;
-	w->head.bytes_live += used + len - place;
-	return place;
 }

@@ -778,6 +778,25 @@ read_length(const uint8_t **bytes)
 	return len | (uint32_t) *(*bytes)++ << shift;
 }
 
+/* Append a value to the byte area; returns its place */
+static inline uint32_t
+bytes_append(Window *w, const void *data, uint32_t len)
+{
+	uint32_t	place = w->head.bytes_used;
+	uint8_t    *area = byte_area(w);
+	uint32_t	used = place;
+	uint32_t	rest = len;
+
+	for (; rest >= 0x80; rest >>= 7)
+		area[used++] = (uint8_t) (rest | 0x80);
+	area[used++] = (uint8_t) rest;
+	if (len > 0)
+		memmove(area + used, data, len);
+	w->head.bytes_used = used + len;
+	w->head.bytes_live += used + len - place;
+	return place;
+}
+
 /* Hashes */
 
 /* Keys are hashes already, so folding keeps them as good as 48 bits can be */
@@ -947,6 +966,10 @@ extern bool ra_window_doubles_change(RaDoubles *total, double x, bool added, boo
 /* Turn the sums of a range's finite values, and what else it has, into fsum and perhaps fsxx */
 extern void ra_window_doubles_finish(RaAggregate *result, bool deviations);
 
+extern uint64_t ra_window_layout(const RaWindowSpec *spec, const RaWindowForm *form,
+								 uint32_t capacity, uint64_t bytes_capacity, Window *w);
+extern void ra_window_move(Window *to, const Window *from, const RaWindowSpec *spec,
+						   uint32_t start);
 extern void ra_window_sums_insert(Sums sums, uint32_t p, uint32_t end, int64_t i);
 extern void ra_window_sums_change(Sums sums, uint32_t p, uint32_t end, int64_t i);
 extern void ra_window_sums_delete(Sums sums, uint32_t p, uint32_t end);
