@@ -356,7 +356,7 @@ extern uint32_t ra_window_since(const RaWindow *w, const RaWindowSpec *spec, int
  * The value of measure m in the last event among [lo, hi) that counts for
  * measure "which"; or the first value that counts: true and *value, whose BYTES
  * point into w; false if there is no such event, or its value doesn't count.
- * O(distance).
+ * O(log n).
  */
 extern bool ra_window_last(const RaWindow *w, const RaWindowSpec *spec, int m, int which,
 						   uint32_t lo, uint32_t hi, RaValue *value);

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "window.h"
+#include "window_bits.h"
 #include "window_columns.h"
 
 /* To count anew is cheaper than to find out whether so many events come again */
@@ -551,25 +552,12 @@ ra_window_last(const RaWindow *window, const RaWindowSpec *spec, int m, int whic
 			   uint32_t hi, RaValue *value)
 {
 	const Window *w = (const Window *) window;
-	uint32_t	p = w->start + lo;
-	uint32_t	q = w->start + hi;
-	States		states = group_states(w, spec, which);
+	uint32_t	p = ra_bits_last(group_states(w, spec, which).counts, w->start + lo, w->start + hi);
 
-	while (p < q)
-	{
-		uint32_t	k = (q - 1) / BLOCK;
-		uint64_t	members = word_range(k, p, q);
-
-		if (states.counts.words)
-			members &= states.counts.words[k];
-		if (members)
-		{
-			ra_window_fetch(w, spec, m, k * BLOCK + BLOCK - 1 - (uint32_t) __builtin_clzll(members), value);
-			return value->state != RA_VALUE_NONE;
-		}
-		q = k * BLOCK;
-	}
-	return false;
+	if (p == NOWHERE)
+		return false;
+	ra_window_fetch(w, spec, m, p, value);
+	return value->state != RA_VALUE_NONE;
 }
 
 bool
@@ -577,25 +565,12 @@ ra_window_first(const RaWindow *window, const RaWindowSpec *spec, int m, uint32_
 				RaValue *value)
 {
 	const Window *w = (const Window *) window;
-	uint32_t	p = w->start + lo;
-	uint32_t	q = w->start + hi;
-	States		states = group_states(w, spec, m);
+	uint32_t	p = ra_bits_first(group_states(w, spec, m).counts, w->start + lo, w->start + hi);
 
-	while (p < q)
-	{
-		uint32_t	k = p / BLOCK;
-		uint64_t	members = word_range(k, p, q);
-
-		if (states.counts.words)
-			members &= states.counts.words[k];
-		if (members)
-		{
-			ra_window_fetch(w, spec, m, k * BLOCK + (uint32_t) __builtin_ctzll(members), value);
-			return true;
-		}
-		p = (k + 1) * BLOCK;
-	}
-	return false;
+	if (p == NOWHERE)
+		return false;
+	ra_window_fetch(w, spec, m, p, value);
+	return true;
 }
 
 /* What slot p holds for a measure */

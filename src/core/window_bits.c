@@ -4,6 +4,8 @@
  */
 #include "window_bits.h"
 
+static uint32_t word_of_member(Bits bits, uint32_t p, uint32_t q, uint32_t nth);
+
 void
 ra_bits_change(Bits bits, uint32_t p, uint32_t end, bool bit)
 {
@@ -54,4 +56,62 @@ ra_bits_move(Bits to, Bits from, uint32_t start, uint32_t end)
 		to.ranks[k] = rank;
 		rank += popcount(word);
 	}
+}
+
+uint32_t
+ra_bits_first(Bits bits, uint32_t p, uint32_t q)
+{
+	uint32_t	k = p / BLOCK;
+
+	if (p >= q)
+		return NOWHERE;
+	if (!bits.words)
+		return p;
+	if ((bits.words[k] & word_range(k, p, q)) == 0)
+	{
+		if (bits_count(bits, p, q) == 0)
+			return NOWHERE;
+		k = word_of_member(bits, p, q, 0);
+	}
+	return k * BLOCK + (uint32_t) __builtin_ctzll(bits.words[k] & word_range(k, p, q));
+}
+
+uint32_t
+ra_bits_last(Bits bits, uint32_t p, uint32_t q)
+{
+	uint32_t	k = (q - 1) / BLOCK;
+
+	if (p >= q)
+		return NOWHERE;
+	if (!bits.words)
+		return q - 1;
+	if ((bits.words[k] & word_range(k, p, q)) == 0)
+	{
+		uint32_t	n = bits_count(bits, p, q);
+
+		if (n == 0)
+			return NOWHERE;
+		k = word_of_member(bits, p, q, n - 1);
+	}
+	return k * BLOCK + BLOCK - 1 - (uint32_t) __builtin_clzll(bits.words[k] & word_range(k, p, q));
+}
+
+/* The word that has the nth member of [p, q), counted from 0; there must be such a member */
+static uint32_t
+word_of_member(Bits bits, uint32_t p, uint32_t q, uint32_t nth)
+{
+	uint32_t	before = bits_rank(bits, p);
+	uint32_t	lo = p / BLOCK;
+	uint32_t	hi = (q - 1) / BLOCK;
+
+	while (lo < hi)
+	{
+		uint32_t	middle = hi - (hi - lo) / 2;
+
+		if (bits.ranks[middle] - before <= nth)
+			lo = middle;
+		else
+			hi = middle - 1;
+	}
+	return lo;
 }

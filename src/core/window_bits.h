@@ -13,6 +13,10 @@ extern void ra_bits_change(Bits bits, uint32_t p, uint32_t end, bool bit);
 extern void ra_bits_delete(Bits bits, uint32_t p, uint32_t end);
 extern void ra_bits_move(Bits to, Bits from, uint32_t start, uint32_t end);
 
+/* The first or last member in [p, q), or NOWHERE; O(log n).  Without words, all are members. */
+extern uint32_t ra_bits_first(Bits bits, uint32_t p, uint32_t q);
+extern uint32_t ra_bits_last(Bits bits, uint32_t p, uint32_t q);
+
 /* Make a gap at p and set it to bit */
 static inline void
 bits_insert(Bits bits, uint32_t p, uint32_t end, bool bit)
