@@ -22,6 +22,7 @@
 #include "window_blocks.h"
 #include "window_columns.h"
 #include "window_past.h"
+#include "window_tally.h"
 
 static void window_restart(Window *w, const RaWindowSpec *spec);
 static void forget_hints(Window *w, const RaWindowSpec *spec, uint32_t p);
@@ -158,6 +159,7 @@ ra_window_cut(RaWindow *window, const RaWindowSpec *spec, uint32_t lo)
 		return;
 	forget_hints(w, spec, p);
 	ra_window_near_clear(w, spec);
+	ra_tallies_keep(w, spec, w->start, p);
 	window_forget(w, spec, window->count - lo, p);
 	window->count = lo;
 	window_shortened(w, spec, p);
@@ -193,6 +195,7 @@ ra_window_trim(RaWindow *window, const RaWindowSpec *spec, int64_t horizon)
 	if (n < window->count)
 	{
 		ra_window_near_trim(w, spec, w->start + n);
+		ra_tallies_keep(w, spec, w->start + n, window_end(w));
 		window_forget(w, spec, n, w->start);
 	}
 	w->start += n;
@@ -228,6 +231,7 @@ window_restart(Window *w, const RaWindowSpec *spec)
 	}
 	forget_hints(w, spec, 0);
 	ra_window_near_clear(w, spec);
+	ra_tallies_clear(w, spec);
 	for (int m = 0; m < spec->nmeasures; m++)
 		if (spec->measures[m].kind == RA_MEASURE_FLOAT)
 			ra_window_doubles_rebuild(w, spec, m, 0, true);
@@ -379,6 +383,7 @@ window_change(Window *w, const RaWindowSpec *spec, uint32_t p, const RaEvent *ev
 			return false;
 	}
 	ra_window_near_delete(w, spec, p);
+	ra_tallies_delete(w, spec, p);
 	for (int m = 0; m < spec->nmeasures; m++)
 	{
 		const RaMeasureSpec *measure = &spec->measures[m];
@@ -405,6 +410,7 @@ window_change(Window *w, const RaWindowSpec *spec, uint32_t p, const RaEvent *ev
 			ra_block_rebuild(w, spec, m, p / BLOCK);
 	}
 	ra_window_near_insert(w, spec, p);
+	ra_tallies_insert(w, spec, p);
 	return true;
 }
 
@@ -494,7 +500,10 @@ window_insert(Window *w, const RaWindowSpec *spec, uint32_t p, const RaEvent *ev
 			ra_window_doubles_put(w, spec, m, p, value, true);
 	}
 	if (p < end)
+	{
 		ra_window_near_insert(w, spec, p);
+		ra_tallies_insert(w, spec, p);
+	}
 }
 
 /* Delete the event in slot p */
@@ -506,6 +515,7 @@ window_delete(Window *w, const RaWindowSpec *spec, uint32_t p)
 
 	forget_hints(w, spec, p);
 	ra_window_near_delete(w, spec, p);
+	ra_tallies_delete(w, spec, p);
 	window_forget(w, spec, 1, p);
 	column_close(window_times(w), sizeof(int64_t), p, end);
 	column_close(keys.middle, sizeof(uint32_t), p, end);

@@ -67,6 +67,7 @@ typedef struct RaMeasureSpec
 	bool		minmax;			/* INT, FLOAT: min or max wanted */
 	bool		decimal;		/* INT: values have scales, and can be NaN or infinite */
 	uint8_t		ranked;			/* INT, FLOAT: so many features want a percentile */
+	uint8_t		tallied;		/* so many want the mode; HASH: count_same() */
 	bool		distinct;		/* HASH: count(DISTINCT) or is_new() wanted of a window's past */
 	int64_t		span;			/* HASH: > 0: ranges end less than this after they
 								 * begin, see ra_window_distinct() ... */
@@ -337,6 +338,15 @@ extern void ra_window_note_percentile(RaWindow *w, const RaWindowSpec *spec, int
 extern uint64_t ra_window_same(const RaWindow *w, const RaWindowSpec *spec, int m, uint32_t lo,
 							   uint32_t hi, uint64_t hash, bool hash_next, uint64_t most);
 
+/*
+ * The same without a limit.  A frequent hash takes O(1) if it was noted with a similar range,
+ * as one range of each "nth" of a measure is.  The second function notes them as well.
+ */
+extern uint64_t ra_window_count_same(const RaWindow *w, const RaWindowSpec *spec, int m, int nth,
+									 uint32_t lo, uint32_t hi, uint64_t hash, bool hash_next);
+extern uint64_t ra_window_note_same(RaWindow *w, const RaWindowSpec *spec, int m, int nth,
+									uint32_t lo, uint32_t hi, uint64_t hash, bool hash_next);
+
 /* Values that were copied; BYTES stand behind them, 8-byte aligned */
 typedef struct RaValues
 {
@@ -347,6 +357,20 @@ typedef struct RaValues
 /* Copy the values of [lo, hi) if there is room; returns how many bytes that takes at most */
 extern size_t ra_window_values(const RaWindow *w, const RaWindowSpec *spec, int m, uint32_t lo,
 							   uint32_t hi, RaValues *to, size_t room);
+
+/*
+ * Like ra_window_values(), but leaves out what does not matter for the mode of [lo, hi) and self.
+ * That mode is the one of the values copied and, if *with_self, of self behind them.  Of equal
+ * values, the last one tells how it is displayed.
+ *
+ * O(log n) if a similar range was noted, as one range of each "nth" of a measure is; else O(n).
+ * WORD and BYTES have no order here, so all that are most frequent are copied.
+ */
+extern size_t ra_window_mode(const RaWindow *w, const RaWindowSpec *spec, int m, int nth,
+							 uint32_t lo, uint32_t hi, const RaValue *self, bool *with_self,
+							 RaValues *to, size_t room);
+extern void ra_window_note_mode(RaWindow *w, const RaWindowSpec *spec, int m, int nth, uint32_t lo,
+								uint32_t hi);
 
 /* Index behind the last event of [lo, hi) that counts for measure m; lo if there is none */
 extern uint32_t ra_window_since(const RaWindow *w, const RaWindowSpec *spec, int m, uint32_t lo,

@@ -23,8 +23,8 @@
  *	BYTES	where in the byte area, at the block's end, the value stands: its
  *			length in base 128, then the bytes.
  *
- * A group of numbers that percentiles are wanted of ends with what is remembered
- * near these, see Near.
+ * Then come the group's tallies, if it has any: see window_tally.h.  A group of numbers that
+ * percentiles are wanted of ends with what is remembered near these, see Near.
  *
  * A prefix sum at slot p is that of the slots before p, so these columns have
  * one entry more than there are slots; an event's own value is the difference
@@ -553,11 +553,17 @@ near_room(uint32_t capacity)
 	return room < NEAR_LEAST ? NEAR_LEAST : room > NEAR_MOST ? NEAR_MOST : room;
 }
 
+static inline char *
+group_end(const Window *w, const RaWindowSpec *spec, int m)
+{
+	return m + 1 < spec->nmeasures ? group_begin(w, m + 1) : (void *) byte_area(w);
+}
+
 /* One for each percentile of the measure, at the end of its group */
 static inline Near *
 near_values(const Window *w, const RaWindowSpec *spec, int m, int nth)
 {
-	char	   *end = m + 1 < spec->nmeasures ? group_begin(w, m + 1) : (void *) byte_area(w);
+	char	   *end = group_end(w, spec, m);
 
 	return (Near *) (void *) (end - (size_t) (nth % spec->measures[m].ranked + 1) *
 							  NEAR_SIZE(near_room(w->head.capacity)));
@@ -735,6 +741,32 @@ store128(uint64_t *pair, ra_uint128 value)
 {
 	pair[0] = (uint64_t) value;
 	pair[1] = (uint64_t) (value >> 64);
+}
+
+/* A double as an integer of the same order, with NaN as the greatest; and back */
+static inline int64_t
+double_key(double f)
+{
+	int64_t		key;
+
+	if (isnan(f))
+		return INT64_MAX;
+	if (f == 0.0)				/* 0 and -0 are equal */
+		return 0;
+	memcpy(&key, &f, sizeof(key));
+	return key < 0 ? key ^ INT64_MAX : key;
+}
+
+static inline double
+key_double(int64_t key)
+{
+	double		f;
+
+	if (key == INT64_MAX)
+		return (double) NAN;
+	key = key < 0 ? key ^ INT64_MAX : key;
+	memcpy(&f, &key, sizeof(f));
+	return f;
 }
 
 /* The smaller of two as min(float8) finds it: NaN greatest, the later of equals */

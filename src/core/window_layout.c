@@ -6,6 +6,7 @@
  */
 #include "window.h"
 #include "window_columns.h"
+#include "window_tally.h"
 
 static uint64_t group_size(const RaMeasureSpec *measure, uint32_t flags, uint64_t capacity);
 
@@ -88,7 +89,7 @@ group_size(const RaMeasureSpec *measure, uint32_t flags, uint64_t capacity)
 			size += 4 * capacity;
 			break;
 	}
-	size = align8(size);
+	size = align8(size) + ra_tallies_size(measure, flags, (uint32_t) capacity);
 	if (remembers_near(measure, (uint32_t) capacity))
 		size += measure->ranked * NEAR_SIZE(near_room((uint32_t) capacity));
 	return size;

@@ -8,6 +8,7 @@
 #include "window_bits.h"
 #include "window_blocks.h"
 #include "window_columns.h"
+#include "window_tally.h"
 
 static void int_head_count(Window *w, const RaWindowSpec *spec, int m);
 
@@ -117,6 +118,7 @@ ra_window_move(Window *to, const Window *from, const RaWindowSpec *spec, uint32_
 		if (measure->kind == RA_MEASURE_FLOAT)
 			ra_window_doubles_rebuild(to, spec, m, 0, true);
 	}
+	ra_tallies_move(to, from, spec, start);
 }
 
 /* What a measure of integers holds in all, if not all has been copied */

@@ -69,31 +69,6 @@ static uint8_t display_of(const Window *w, const RaWindowSpec *spec, int m, cons
  * Values as integers
  */
 
-static int64_t
-double_key(double f)
-{
-	int64_t		key;
-
-	if (isnan(f))
-		return INT64_MAX;
-	if (f == 0.0)				/* 0 and -0 are equal */
-		return 0;
-	memcpy(&key, &f, sizeof(key));
-	return key < 0 ? key ^ INT64_MAX : key;
-}
-
-static double
-key_double(int64_t key)
-{
-	double		f;
-
-	if (key == INT64_MAX)
-		return (double) NAN;
-	key = key < 0 ? key ^ INT64_MAX : key;
-	memcpy(&f, &key, sizeof(f));
-	return f;
-}
-
 static Column
 column_of(const Window *w, const RaWindowSpec *spec, int m)
 {

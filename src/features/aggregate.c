@@ -966,6 +966,12 @@ special_numeric(const char *text)
 }
 
 bool
+ra_aggregate_tallies(RaAggregateFunction function)
+{
+	return function == RA_AGG_MODE || function == RA_AGG_COUNT_SAME;
+}
+
+bool
 ra_aggregate_folds(RaAggregateFunction function)
 {
 	switch (ra_aggregates[function].look)

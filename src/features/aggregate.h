@@ -30,7 +30,7 @@ typedef enum RaLook
 	RA_LOOK_DISTINCT,			/* ra_window_distinct() */
 	RA_LOOK_SAME,				/* ra_window_same() */
 	RA_LOOK_PERCENTILE,			/* ra_window_percentile() */
-	RA_LOOK_VALUES,				/* ra_window_values() */
+	RA_LOOK_VALUES,				/* ra_window_mode() */
 	RA_LOOK_LAST,				/* ra_window_last() */
 	RA_LOOK_FIRST				/* ra_window_first() */
 } RaLook;
@@ -53,7 +53,7 @@ typedef struct RaFeatureResult
 	uint64		distinct;		/* DISTINCT, SAME: number of values or events */
 	RaPercentile percentile;	/* PERCENTILE */
 	bool		found;			/* LAST, FIRST; SAME: the event at hand has a value */
-	RaValue		value;			/* VALUES: that of the event at hand, if it counts */
+	RaValue		value;			/* VALUES: that of the event at hand, if it matters */
 	Size		room;			/* of bytes */
 	char	   *bytes;			/* BYTES: a copy of the value; VALUES: RaValues */
 	Size		needed;			/* > room: look again with that much */
@@ -122,6 +122,9 @@ extern void ra_exact_add(RaAggregateFunction function, const RaMeasure *measure,
 						 RaExactState *state, Datum value);
 extern Datum ra_exact_value(RaAggregateFunction function, const RaMeasure *measure,
 							RaExactState *state, bool *isnull);
+
+/* Do windows keep a tally of values for each feature with it (RaMeasureSpec.tallied)? */
+extern bool ra_aggregate_tallies(RaAggregateFunction function);
 
 /* Can aggregates over spans of time tell it, without the events? */
 extern bool ra_aggregate_folds(RaAggregateFunction function);

@@ -323,6 +323,8 @@ ra_features_arrange(RaFeatureSet *fs)
 
 				if (ra_aggregates[feature->function].look == RA_LOOK_PERCENTILE)
 					feature->noted += kind->look == RA_LOOK_PERCENTILE;
+				else if (ra_aggregate_tallies(feature->function))
+					feature->noted += ra_aggregate_tallies(other->function);
 				else
 					feature->noted += kind->look == RA_LOOK_DISTINCT ||
 						(kind->want & (RA_WANT_MIN | RA_WANT_MAX)) != 0;

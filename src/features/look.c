@@ -684,8 +684,15 @@ look_at_feature(const RaEntity *entity, const RaFeature *feature, RaWindow *wind
 			if (feature->function == RA_AGG_IS_NEW)
 				result->distinct = ra_window_same(window, spec, m, lo, hi, same->v.h, own_next, 1);
 			else
-				result->distinct = (own != NULL && own->state != RA_VALUE_NONE) +
-					ra_window_same(window, spec, m, lo, hi, same->v.h, own_next, PG_UINT64_MAX);
+			{
+				if (note)
+					result->distinct = ra_window_note_same(window, spec, m, feature->noted, lo, hi,
+														   same->v.h, own_next);
+				else
+					result->distinct = ra_window_count_same(window, spec, m, feature->noted, lo, hi,
+															same->v.h, own_next);
+				result->distinct += own != NULL && own->state != RA_VALUE_NONE;
+			}
 			return true;
 		case RA_LOOK_PERCENTILE:
 			if (note)
@@ -697,10 +704,14 @@ look_at_feature(const RaEntity *entity, const RaFeature *feature, RaWindow *wind
 		case RA_LOOK_VALUES:
 			{
 				RaValues   *values = (RaValues *) result->bytes;
+				bool		with_own;
 
-				result->needed = ra_window_values(window, spec, m, lo, hi, values, result->room);
+				if (note)
+					ra_window_note_mode(window, spec, m, feature->noted, lo, hi);
+				result->needed = ra_window_mode(window, spec, m, feature->noted, lo, hi, own,
+												&with_own, values, result->room);
 				result->value.state = RA_VALUE_NONE;
-				if (own != NULL)
+				if (with_own)
 					result->value = *own;
 				/* if there is no room, it is looked at again */
 				result->found = result->needed > result->room || values->n > 0 ||

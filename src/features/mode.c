@@ -5,6 +5,8 @@
  * SQL's mode() sorts all values.  Here they are counted by hashing, which is faster, and only those
  * that are equally frequent are compared.  Values of types that are neither numbers nor times are
  * equal if their bytes are.
+ *
+ * Mostly a window has done the counting (core/window_mode.c), and hands out the winners only.
  */
 #include "postgres.h"
 
@@ -37,7 +39,7 @@ static int	datum_cmp(const void *a, const void *b, void *arg);
 RaValue
 ra_mode(const RaMeasure *measure, const RaValues *values, const RaValue *own)
 {
-	uint64		size = 256;		/* mostly there are few different ones */
+	uint64		size = 16;		/* mostly there are few different ones */
 	uint64		different = 0;
 	Counted    *table = palloc0(size * sizeof(Counted));
 	Counted		best = {NULL, 0};

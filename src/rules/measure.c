@@ -212,6 +212,8 @@ ra_find_measure(RaLoader *loader, int entity, const RaFeatureRow *row,
 
 	spec = &e->spec.measures[index];
 	e->measures[index].compared |= ra_aggregates[function].look == RA_LOOK_SAME;
+	if (ra_aggregate_tallies(function) && spec->tallied < PG_UINT8_MAX)
+		spec->tallied++;
 
 	/* a numeric may be too large for double precision; who sorts calls functions of the type */
 	rs->nature.may_fail |= (function == RA_AGG_PERCENTILE_CONT && new.value_class == RA_CLASS_NUMERIC) ||

@@ -683,11 +683,11 @@ finish_entities(RaLoader *loader)
 			RaMeasureSpec *s = &e->spec.measures[foreach_current_index(lc)];
 
 			ra_type_nature(m->type, &rs->fs.nature);
-			appendStringInfo(&buf, "; %s class %d %u %u %d %d%d%d%d%d%d %d " INT64_FORMAT,
+			appendStringInfo(&buf, "; %s class %d %u %u %d %d%d%d%d%d%d %d %d " INT64_FORMAT,
 							 (char *) lfirst(lc),
 							 (int) m->value_class, m->type, m->collation, s->kind,
 							 s->always, s->sum, s->sumsq, s->minmax, s->decimal, s->distinct,
-							 s->ranked, s->span);
+							 s->ranked, s->tallied, s->span);
 		}
 		e->layout_hash = hash_bytes_extended((unsigned char *) buf.data, buf.len, 0);
 	}
