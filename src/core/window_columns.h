@@ -23,8 +23,8 @@
  *	BYTES	where in the byte area, at the block's end, the value stands: its
  *			length in base 128, then the bytes.
  *
- * A group of numbers that percentiles are wanted of ends with what is remembered
- * near these, see Near.
+ * Then come the group's tallies, if it has any: see window_tally.h.  A group of numbers that
+ * percentiles are wanted of ends with what is remembered near these, see Near.
  *
  * A prefix sum at slot p is that of the slots before p, so these columns have
  * one entry more than there are slots; an event's own value is the difference
@@ -553,11 +553,17 @@ near_room(uint32_t capacity)
 	return room < NEAR_LEAST ? NEAR_LEAST : room > NEAR_MOST ? NEAR_MOST : room;
 }
 
+static inline char *
+group_end(const Window *w, const RaWindowSpec *spec, int m)
+{
+	return m + 1 < spec->nmeasures ? group_begin(w, m + 1) : (void *) byte_area(w);
+}
+
 /* One for each percentile of the measure, at the end of its group */
 static inline Near *
 near_values(const Window *w, const RaWindowSpec *spec, int m, int nth)
 {
-	char	   *end = m + 1 < spec->nmeasures ? group_begin(w, m + 1) : (void *) byte_area(w);
+	char	   *end = group_end(w, spec, m);
 
 	return (Near *) (void *) (end - (size_t) (nth % spec->measures[m].ranked + 1) *
 							  NEAR_SIZE(near_room(w->head.capacity)));
@@ -737,6 +743,32 @@ store128(uint64_t *pair, ra_uint128 value)
 	pair[1] = (uint64_t) (value >> 64);
 }
 
+/* A double as an integer of the same order, with NaN as the greatest; and back */
+static inline int64_t
+double_key(double f)
+{
+	int64_t		key;
+
+	if (isnan(f))
+		return INT64_MAX;
+	if (f == 0.0)				/* 0 and -0 are equal */
+		return 0;
+	memcpy(&key, &f, sizeof(key));
+	return key < 0 ? key ^ INT64_MAX : key;
+}
+
+static inline double
+key_double(int64_t key)
+{
+	double		f;
+
+	if (key == INT64_MAX)
+		return (double) NAN;
+	key = key < 0 ? key ^ INT64_MAX : key;
+	memcpy(&f, &key, sizeof(f));
+	return f;
+}
+
 /* The smaller of two as min(float8) finds it: NaN greatest, the later of equals */
 static inline double
 float_smaller(double earlier, double later)
@@ -776,6 +808,25 @@ read_length(const uint8_t **bytes)
 		shift += 7;
 	}
 	return len | (uint32_t) *(*bytes)++ << shift;
+}
+
+/* Append a value to the byte area; returns its place */
+static inline uint32_t
+bytes_append(Window *w, const void *data, uint32_t len)
+{
+	uint32_t	place = w->head.bytes_used;
+	uint8_t    *area = byte_area(w);
+	uint32_t	used = place;
+	uint32_t	rest = len;
+
+	for (; rest >= 0x80; rest >>= 7)
+		area[used++] = (uint8_t) (rest | 0x80);
+	area[used++] = (uint8_t) rest;
+	if (len > 0)
+		memmove(area + used, data, len);
+	w->head.bytes_used = used + len;
+	w->head.bytes_live += used + len - place;
+	return place;
 }
 
 /* Hashes */
@@ -947,6 +998,10 @@ extern bool ra_window_doubles_change(RaDoubles *total, double x, bool added, boo
 /* Turn the sums of a range's finite values, and what else it has, into fsum and perhaps fsxx */
 extern void ra_window_doubles_finish(RaAggregate *result, bool deviations);
 
+extern uint64_t ra_window_layout(const RaWindowSpec *spec, const RaWindowForm *form,
+								 uint32_t capacity, uint64_t bytes_capacity, Window *w);
+extern void ra_window_move(Window *to, const Window *from, const RaWindowSpec *spec,
+						   uint32_t start);
 extern void ra_window_sums_insert(Sums sums, uint32_t p, uint32_t end, int64_t i);
 extern void ra_window_sums_change(Sums sums, uint32_t p, uint32_t end, int64_t i);
 extern void ra_window_sums_delete(Sums sums, uint32_t p, uint32_t end);
