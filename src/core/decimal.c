@@ -469,6 +469,13 @@ square_root(ra_uint128 x)
 	return r;
 }
 
+/* value / 10^n, for n from 1 to 3.  To divide by a constant costs a tenth. */
+static inline uint64_t
+without_decimals(uint64_t value, int n)
+{
+	return n == 2 ? value / 100 : n == 1 ? value / 10 : value / 1000;
+}
+
 /* value / 10^scale to base 10000 */
 static void
 split_digits(ra_uint128 value, int scale, Digits *digits)
@@ -483,7 +490,7 @@ split_digits(ra_uint128 value, int scale, Digits *digits)
 	if (cut > 0)
 	{
 		uint64_t	unit = power10[cut];
-		ra_uint128	above = value >> 64 ? value / unit : (uint64_t) value / unit;
+		ra_uint128	above = value >> 64 ? value / unit : without_decimals((uint64_t) value, cut);
 
 		digits->digit[n++] = (uint16_t) ((uint64_t) (value - above * unit) *
 										 power10[BASE_DIGITS - cut]);

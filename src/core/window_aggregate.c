@@ -309,6 +309,55 @@ float_add(FloatState *state, double f, bool deviations)
 	}
 }
 
+/* The extrema of [p, q), which is within one block; none if these can't be among those wanted */
+static inline FloatBlock
+float_edge(const Window *w, const RaWindowSpec *spec, int m, uint32_t p, uint32_t q, int want,
+		   const FloatBlock *others)
+{
+	const FloatBlock *block = float_blocks(w, spec, m) + p / BLOCK;
+	States		states;
+	FloatBlock	edge;
+
+	float_block_clear(&edge);
+	if (p >= q ||
+		(p / BLOCK < w->head.capacity / BLOCK &&
+		 (!(want & RA_WANT_MIN) || block->min > others->min) &&
+		 (!(want & RA_WANT_MAX) || block->max < others->max)))
+		return edge;
+	states = group_states(w, spec, m);
+	float_block_add_slots(&edge, float_values(w, spec, m), p / BLOCK,
+						  word_range(p / BLOCK, p, q) & states_finite(&states, p / BLOCK));
+	return edge;
+}
+
+static inline void
+float_block_join(FloatBlock *earlier, FloatBlock later)
+{
+	earlier->min = float_smaller(earlier->min, later.min);
+	earlier->max = float_larger(earlier->max, later.max);
+}
+
+/* Whole blocks first: then it is mostly known that the ends of the range don't matter */
+static FloatBlock
+extrema_float(const Window *w, const RaWindowSpec *spec, int m, uint32_t p, uint32_t q, int want)
+{
+	const FloatBlock *blocks = float_blocks(w, spec, m);
+	uint32_t	first = (p + BLOCK - 1) / BLOCK;
+	uint32_t	last = q / BLOCK;
+	FloatBlock	whole;
+	FloatBlock	all;
+
+	float_block_clear(&whole);
+	if (last < first)
+		return float_edge(w, spec, m, p, q, want, &whole);
+	for (uint32_t k = first; k < last; k++)
+		float_block_join(&whole, blocks[k]);
+	all = float_edge(w, spec, m, p, first * BLOCK, want, &whole);
+	float_block_join(&all, whole);
+	float_block_join(&all, float_edge(w, spec, m, last * BLOCK, q, want, &whole));
+	return all;
+}
+
 static void
 aggregate_float(const Window *w, const RaWindowSpec *spec, int m, uint32_t p, uint32_t q,
 				const RaValue *self, int want, RaAggregate *result)
@@ -318,22 +367,8 @@ aggregate_float(const Window *w, const RaWindowSpec *spec, int m, uint32_t p, ui
 
 	if (want & (RA_WANT_MIN | RA_WANT_MAX))
 	{
-		const FloatBlock *blocks = float_blocks(w, spec, m);
-		FloatBlock	all;
+		FloatBlock	all = extrema_float(w, spec, m, p, q, want);
 
-		float_block_clear(&all);
-		for (uint32_t k = p / BLOCK; k * BLOCK < q && p < q; k++)
-		{
-			uint64_t	members = word_range(k, p, q);
-
-			if (members == ALL)
-			{
-				all.min = float_smaller(all.min, blocks[k].min);
-				all.max = float_larger(all.max, blocks[k].max);
-			}
-			else
-				float_block_add_slots(&all, values, k, members & states_finite(&states, k));
-		}
 		if (self)
 			float_block_add(&all, self->v.f);
 		result->fmin = all.min;

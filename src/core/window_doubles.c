@@ -614,6 +614,36 @@ join_blocks(const Window *w, const RaWindowSpec *spec, int m, uint32_t first, ui
 	}
 }
 
+static inline void
+take_away(RaDoubles *total, const RaDoubles *part)
+{
+	total->sum -= part->sum;
+	subtract256(total->squares, part->squares);
+}
+
+/* The sums that would be kept for slot p, from the nearer end of its block */
+static void
+sums_before(const Window *w, const RaWindowSpec *spec, int m, uint32_t p, bool squares,
+			RaDoubles *total)
+{
+	uint32_t	k = p / BLOCK;
+	uint32_t	end = (k + 1) * BLOCK < window_end(w) ? (k + 1) * BLOCK : window_end(w);
+	RaDoubles	behind;
+
+	ra_window_doubles_clear(total);
+	total->scale = doubles_head(w, spec, m)->scale;
+	if (k * BLOCK >= w->start && p - k * BLOCK <= end - p)
+	{
+		doubles_load(w, spec, m, k, total);
+		add_slots(w, spec, m, k * BLOCK, p, squares, total);
+		return;
+	}
+	behind = *total;
+	doubles_load(w, spec, m, k + 1, total);
+	add_slots(w, spec, m, p, end, squares, &behind);
+	take_away(total, &behind);
+}
+
 /* The total of the finite values of [p, q) and one more */
 void
 ra_window_doubles_total(const Window *w, const RaWindowSpec *spec, int m, uint32_t p, uint32_t q,
@@ -626,7 +656,8 @@ ra_window_doubles_total(const Window *w, const RaWindowSpec *spec, int m, uint32
 	ra_int128	fixed;
 	RaDoubles	part;
 
-	if (!has_sums(w, measure) || (squares && !measure->sumsq) || last <= first)
+	if (!has_sums(w, measure) || (squares && !measure->sumsq) || q - p < BLOCK / 4 ||
+		(last <= first && doubles_head(w, spec, m)->wide))
 	{
 		own_total(w, spec, m, p, q, self, squares, total);
 		return;
@@ -643,14 +674,11 @@ ra_window_doubles_total(const Window *w, const RaWindowSpec *spec, int m, uint32
 	}
 	if (head->scale != UNKNOWN)
 	{
-		total->scale = head->scale;
-		doubles_load(w, spec, m, last, total);
-		ra_window_doubles_clear(&part);
-		doubles_load(w, spec, m, first, &part);
-		total->sum -= part.sum;
-		subtract256(total->squares, part.squares);
-		add_slots(w, spec, m, p, first * BLOCK, squares, total);
-		add_slots(w, spec, m, last * BLOCK, q, squares, total);
+		sums_before(w, spec, m, q, squares, total);
+		sums_before(w, spec, m, p, squares, &part);
+		take_away(total, &part);
+		if (!squares)
+			memset(total->squares, 0, sizeof(total->squares));
 	}
 	if (self == NULL)
 		return;

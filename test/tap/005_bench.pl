@@ -38,7 +38,7 @@ foreach my $who (sort keys %latency)
 }
 is(scalar(keys %latency), 2, '  latency of both');
 my @windows = $out =~ /^  (?:10 minutes|365 days).* (\d+)$/mg;
-is(scalar(grep { $_ > 0 } @windows), 4, '  rates with four kinds of windows');
+is(scalar(grep { $_ > 0 } @windows), 6, '  rates with six kinds of windows');
 my @global = $out =~ /^  (?:risk_alert|by hand): .* (\d+) +[\d.]+ +[\d.]+ +\d+ +[\d.]+$/mg;
 is(scalar(grep { $_ > 0 } @global), 2 * 19, '  rates of global transactions, with 1 client and with 8');
 
