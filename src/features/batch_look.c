@@ -12,6 +12,7 @@
 
 #include "executor/executor.h"
 #include "miscadmin.h"
+#include "utils/datum.h"
 #include "utils/memutils.h"
 
 #include "features/batch_look.h"
@@ -135,7 +136,7 @@ ra_batch_look_ahead(RaFeed *feed, RaFeatureResult *results, MemoryContext cxt)
 			CHECK_FOR_INTERRUPTS();
 			MemoryContextReset(cxt);
 			ra_feed_prefetch(feed, events, i, n, fs->lookups[l].entity, l);
-			if (MemoryContextMemAllocated(kept, false) > AHEAD_BYTES)
+			if (MemoryContextMemAllocated(kept, false) > AHEAD_BYTES / fs->nlookups * (l + 1))
 				events[i]->features = NULL;
 			if (events[i]->features != NULL)
 				look_ahead(feed, events[i], l, results, kept);
@@ -186,14 +187,18 @@ look_ahead(RaFeed *feed, RaBatchEvent *event, int lookup, RaFeatureResult *resul
 	RaLookUp	look = begin_looking(feed, event);
 	bool	   *nulls = (bool *) (event->features + fs->nfeatures);
 
-	ra_lookup_compute(fs, &look, lookup, results, kept);
+	ra_lookup_compute(fs, &look, lookup, results);
+	kept = MemoryContextSwitchTo(kept);
 	for (int i = 0; i < fs->lookups[lookup].nfeatures; i++)
 	{
 		int			f = fs->lookups[lookup].features[i];
+		Datum		value = fs->values->tts_values[f];
 
-		event->features[f] = fs->values->tts_values[f];
 		nulls[f] = fs->values->tts_isnull[f];
+		event->features[f] = nulls[f] || fs->features[f].result_typbyval ? value
+			: datumCopy(value, false, fs->features[f].result_typlen);
 	}
+	MemoryContextSwitchTo(kept);
 }
 
 static Snapshot

@@ -28,32 +28,24 @@
  * no room can be made, the window is simply not cached: it will be rebuilt from the table
  * when needed again.
  *
- * Instances.  A window is only right as long as a worker applies every event
- * to it.  Hence windows belong to an instance that the worker announces in
- * shared memory, and end with it: a new serial number makes all old windows
- * unreachable, and they are freed.
+ * Windows belong to instances (instances.c), and end with them.
  */
 #include "postgres.h"
 
-#include "access/htup_details.h"
 #include "access/xlog.h"
 #include "catalog/pg_control.h"
 #include "common/hashfn.h"
-#include "fmgr.h"
-#include "funcapi.h"
 #include "miscadmin.h"
 #include "port/atomics.h"
 #include "storage/lwlock.h"
 #include "storage/shmem.h"
-#include "utils/builtins.h"
 #include "utils/dsa.h"
 #include "utils/memutils.h"
 
-#include "features/cache.h"
+#include "features/cache_shared.h"
 #include "guc.h"
 #include "shmem.h"
 
-#define CACHE_PARTITIONS	128
 #define KB_PER_INSTANCE		128 /* of feature memory: sizes the table of instances */
 #define MIN_INSTANCES		32
 #define MAX_INSTANCES		65536
@@ -75,60 +67,13 @@ typedef struct CacheEntry
 
 #define ENTRY_WINDOW(entry) ((RaWindow *) ((char *) (entry) + MAXALIGN(sizeof(CacheEntry))))
 
-typedef struct InstanceSlot
-{
-	Oid			dboid;			/* under instance_lock */
-	int32		stream_id;
-	uint64		layout_hash;
-	char		label[NAMEDATALEN * 2];
-	pg_atomic_uint32 serial;	/* 0: free */
-	pg_atomic_uint64 followed;	/* see ra_cache_followed() */
-	uint64		noted_elsewhere;	/* see ra_cache_begin_instance() */
-
-	pg_atomic_uint64 entities;
-	pg_atomic_uint64 bytes;
-	pg_atomic_uint64 hits;
-	pg_atomic_uint64 rebuilds;
-	pg_atomic_uint64 evictions;
-	pg_atomic_uint64 wide;
-	pg_atomic_uint64 checked;	/* see ra_cache_note_check() */
-	pg_atomic_uint64 differing;
-} InstanceSlot;
-
-typedef struct Partition
-{
-	uint32		mask;			/* a position's bits that are its chain's number */
-	uint32		entries;
-	uint32		changes;		/* numbers changes of its windows */
-} Partition;
-
-typedef struct CacheShared
-{
-	int			tranche;
-	int			dsa_tranche;
-	LWLock		instance_lock;
-	LWLockPadded partitions[CACHE_PARTITIONS];
-	Partition	sizes[CACHE_PARTITIONS];	/* each under its partition's lock */
-	pg_atomic_uint32 chains_used;	/* no partition uses a chain from here on */
-	uint64		seed[2];		/* of entity hashes: not guessable from outside */
-	uint32		nchains;		/* power of two */
-	Size		dsa_size;
-	pg_atomic_uint64 hand;		/* CLOCK's position */
-	pg_atomic_uint32 next_serial;
-	int			ninstances;
-	InstanceSlot instances[FLEXIBLE_ARRAY_MEMBER];
-	/* the chain array and the DSA area follow */
-} CacheShared;
-
+CacheShared *ra_cache_shared = NULL;
 int64		ra_cache_past_until = PG_INT64_MIN;
 
 static CacheShared *cache = NULL;
 static dsa_pointer *chains = NULL;
 static void *dsa_place = NULL;
 static dsa_area *area = NULL;
-
-PG_FUNCTION_INFO_V1(ra_cache_status);
-PG_FUNCTION_INFO_V1(ra_cache_places);
 
 static uint32 position_of(uint32 serial, uint64 h);
 static uint32 chain_of(uint32 position);
@@ -142,7 +87,6 @@ static dsa_pointer entry_alloc(Size size);
 static dsa_pointer entry_make(RaInstance instance, RaEntityHash hash, Size window_size, bool wide);
 static void entry_link(RaInstance instance, dsa_pointer made);
 static Size evict_some(Size want);
-static void reclaim(void);
 
 static uint32
 chain_count(void)
@@ -190,6 +134,7 @@ ra_cache_shmem_startup(void)
 	Size		chains_size = MAXALIGN((Size) chain_count() * sizeof(dsa_pointer));
 
 	cache = ShmemInitStruct("risk_alert feature cache", ra_cache_shmem_size(), &found);
+	ra_cache_shared = cache;
 	chains = (dsa_pointer *) ((char *) cache + shared_size());
 	dsa_place = (char *) chains + chains_size;
 	area = NULL;
@@ -251,129 +196,6 @@ uint64
 ra_cache_seed(int i)
 {
 	return cache ? cache->seed[i] : 0;
-}
-
-RaInstance
-ra_cache_begin_instance(uint64 layout_hash, int32 stream_id, const char *label,
-						uint64 noted_elsewhere)
-{
-	RaInstance	instance = {-1, 0};
-	int			i;
-	int			free_slot = -1;
-
-	if (cache == NULL)
-		return instance;
-
-	LWLockAcquire(&cache->instance_lock, LW_EXCLUSIVE);
-	for (i = 0; i < cache->ninstances; i++)
-	{
-		InstanceSlot *slot = &cache->instances[i];
-		bool		used = pg_atomic_read_u32(&slot->serial) != 0;
-
-		if (used && slot->dboid == MyDatabaseId && slot->layout_hash == layout_hash)
-			pg_atomic_write_u32(&slot->serial, 0);
-		/* a slot is reused only when none of its windows is left */
-		if (free_slot < 0 && pg_atomic_read_u32(&slot->serial) == 0 &&
-			pg_atomic_read_u64(&slot->entities) == 0)
-			free_slot = i;
-	}
-	if (free_slot >= 0)
-	{
-		InstanceSlot *slot = &cache->instances[free_slot];
-
-		slot->dboid = MyDatabaseId;
-		slot->stream_id = stream_id;
-		slot->layout_hash = layout_hash;
-		strlcpy(slot->label, label, sizeof(slot->label));
-		pg_atomic_write_u64(&slot->followed, 0);
-		slot->noted_elsewhere = noted_elsewhere;
-		pg_atomic_write_u64(&slot->hits, 0);
-		pg_atomic_write_u64(&slot->rebuilds, 0);
-		pg_atomic_write_u64(&slot->evictions, 0);
-		pg_atomic_write_u64(&slot->checked, 0);
-		pg_atomic_write_u64(&slot->differing, 0);
-		instance.slot = free_slot;
-		do
-			instance.serial = pg_atomic_fetch_add_u32(&cache->next_serial, 1);
-		while (instance.serial == 0);
-		pg_atomic_write_u32(&slot->serial, instance.serial);
-	}
-	LWLockRelease(&cache->instance_lock);
-	return instance;
-}
-
-uint64
-ra_cache_noted_elsewhere(RaInstance instance)
-{
-	return ra_cache_instance_live(instance) ? cache->instances[instance.slot].noted_elsewhere : 0;
-}
-
-void
-ra_cache_end_instance(RaInstance instance)
-{
-	if (cache == NULL || instance.serial == 0)
-		return;
-	LWLockAcquire(&cache->instance_lock, LW_EXCLUSIVE);
-	if (pg_atomic_read_u32(&cache->instances[instance.slot].serial) == instance.serial)
-		pg_atomic_write_u32(&cache->instances[instance.slot].serial, 0);
-	LWLockRelease(&cache->instance_lock);
-	reclaim();
-}
-
-void
-ra_cache_end_all(void)
-{
-	int			i;
-
-	if (cache == NULL)
-		return;
-	LWLockAcquire(&cache->instance_lock, LW_EXCLUSIVE);
-	for (i = 0; i < cache->ninstances; i++)
-	{
-		if (cache->instances[i].dboid == MyDatabaseId &&
-			ra_share_is_mine(cache->instances[i].stream_id))
-			pg_atomic_write_u32(&cache->instances[i].serial, 0);
-	}
-	LWLockRelease(&cache->instance_lock);
-	reclaim();
-}
-
-int32
-ra_cache_stream(RaInstance instance)
-{
-	return cache->instances[instance.slot].stream_id;
-}
-
-RaInstance
-ra_cache_find_instance(uint64 layout_hash)
-{
-	RaInstance	instance = {-1, 0};
-	int			i;
-
-	if (cache == NULL)
-		return instance;
-	LWLockAcquire(&cache->instance_lock, LW_SHARED);
-	for (i = 0; i < cache->ninstances; i++)
-	{
-		InstanceSlot *slot = &cache->instances[i];
-		uint32		serial = pg_atomic_read_u32(&slot->serial);
-
-		if (serial != 0 && slot->dboid == MyDatabaseId && slot->layout_hash == layout_hash)
-		{
-			instance.slot = i;
-			instance.serial = serial;
-			break;
-		}
-	}
-	LWLockRelease(&cache->instance_lock);
-	return instance;
-}
-
-bool
-ra_cache_instance_live(RaInstance instance)
-{
-	return instance.serial != 0 &&
-		pg_atomic_read_u32(&cache->instances[instance.slot].serial) == instance.serial;
 }
 
 RaWindow *
@@ -461,24 +283,17 @@ ra_cache_unchanged(RaInstance instance, RaEntityHash hash, uint32 change)
 }
 
 void
-ra_cache_note_check(RaInstance instance, bool differs)
-{
-	pg_atomic_fetch_add_u64(&cache->instances[instance.slot].checked, 1);
-	if (differs)
-		pg_atomic_fetch_add_u64(&cache->instances[instance.slot].differing, 1);
-}
-
-void
 ra_cache_prefetch_chain(RaInstance instance, RaEntityHash hash)
 {
 	if (instance.serial != 0)
 		__builtin_prefetch(&chains[chain_of(position_of(instance.serial, hash.h[0]))]);
 }
 
+/* p may have been read from an entry that another worker has freed; the area is one segment */
 static inline void
 prefetch_entry(dsa_pointer p)
 {
-	if (DsaPointerIsValid(p))
+	if (DsaPointerIsValid(p) && p < cache->dsa_size)
 	{
 		char	   *entry = dsa_get_address(area, p);
 
@@ -738,19 +553,6 @@ ra_cache_drop(RaInstance instance, RaEntityHash hash)
 }
 
 Size
-ra_cache_mean_size(RaInstance instance)
-{
-	InstanceSlot *slot;
-	uint64		entities;
-
-	if (instance.serial == 0)
-		return 0;
-	slot = &cache->instances[instance.slot];
-	entities = pg_atomic_read_u64(&slot->entities);
-	return entities > 0 ? pg_atomic_read_u64(&slot->bytes) / entities : 0;
-}
-
-Size
 ra_cache_max_window(void)
 {
 	return cache ? cache->dsa_size / 8 : 0;
@@ -775,90 +577,6 @@ void *
 ra_cache_address(dsa_pointer p)
 {
 	return dsa_get_address(area, p);
-}
-
-pg_atomic_uint64 *
-ra_cache_followed(RaInstance instance)
-{
-	return ra_cache_instance_live(instance) ? &cache->instances[instance.slot].followed : NULL;
-}
-
-void
-ra_cache_unfollow(int32 stream_id)
-{
-	for (int i = 0; cache != NULL && i < cache->ninstances; i++)
-	{
-		InstanceSlot *slot = &cache->instances[i];
-
-		/* without the lock: of an instance that is about to begin, nobody knows more than this */
-		if (slot->stream_id == stream_id && slot->dboid == MyDatabaseId)
-			pg_atomic_write_u64(&slot->followed, 0);
-	}
-}
-
-/*
- * _cache_status(): what each instance of this database holds.
- */
-Datum
-ra_cache_status(PG_FUNCTION_ARGS)
-{
-	ReturnSetInfo *rsinfo = (ReturnSetInfo *) fcinfo->resultinfo;
-	int			i;
-
-	InitMaterializedSRF(fcinfo, 0);
-	for (i = 0; cache != NULL && i < cache->ninstances; i++)
-	{
-		InstanceSlot *slot = &cache->instances[i];
-		Datum		values[10];
-		bool		nulls[10] = {false};
-		char		label[sizeof(slot->label)];
-		bool		mine;
-
-		LWLockAcquire(&cache->instance_lock, LW_SHARED);
-		mine = pg_atomic_read_u32(&slot->serial) != 0 && slot->dboid == MyDatabaseId;
-		memcpy(label, slot->label, sizeof(label));
-		values[0] = Int32GetDatum(slot->stream_id);
-		LWLockRelease(&cache->instance_lock);
-		if (!mine)
-			continue;
-		values[1] = CStringGetTextDatum(label);
-		values[2] = Int64GetDatum((int64) pg_atomic_read_u64(&slot->entities));
-		values[3] = Int64GetDatum((int64) pg_atomic_read_u64(&slot->bytes));
-		values[4] = Int64GetDatum((int64) pg_atomic_read_u64(&slot->hits));
-		values[5] = Int64GetDatum((int64) pg_atomic_read_u64(&slot->rebuilds));
-		values[6] = Int64GetDatum((int64) pg_atomic_read_u64(&slot->evictions));
-		values[7] = Int64GetDatum((int64) pg_atomic_read_u64(&slot->wide));
-		values[8] = Int64GetDatum((int64) pg_atomic_read_u64(&slot->checked));
-		values[9] = Int64GetDatum((int64) pg_atomic_read_u64(&slot->differing));
-		tuplestore_putvalues(rsinfo->setResult, rsinfo->setDesc, values, nulls);
-	}
-	return (Datum) 0;
-}
-
-/*
- * _cache_places(): how many instances there are, of all databases, and how many there can be.  One
- * that has ended counts until its windows are freed.
- */
-Datum
-ra_cache_places(PG_FUNCTION_ARGS)
-{
-	TupleDesc	desc;
-	Datum		values[2];
-	bool		nulls[2] = {false};
-	int			used = 0;
-	int			i;
-
-	if (get_call_result_type(fcinfo, NULL, &desc) != TYPEFUNC_COMPOSITE)
-		elog(ERROR, "risk_alert_internal._cache_places must return a row");
-	for (i = 0; cache != NULL && i < cache->ninstances; i++)
-	{
-		if (pg_atomic_read_u32(&cache->instances[i].serial) != 0 ||
-			pg_atomic_read_u64(&cache->instances[i].entities) != 0)
-			used++;
-	}
-	values[0] = Int32GetDatum(used);
-	values[1] = Int32GetDatum(cache != NULL ? cache->ninstances : 0);
-	PG_RETURN_DATUM(HeapTupleGetDatum(heap_form_tuple(BlessTupleDesc(desc), values, nulls)));
 }
 
 /* Where an entity belongs.  Its lowest bits tell the partition. */
@@ -976,8 +694,8 @@ entry_unlink(uint32 chain, CacheEntry *entry, dsa_pointer self, dsa_pointer prev
  * Free the windows of instances that have ended, so that their slots can be
  * used again.  Looks at every chain; ending an instance is rare.
  */
-static void
-reclaim(void)
+void
+ra_cache_reclaim(void)
 {
 	uint32		chain;
 

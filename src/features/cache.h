@@ -129,8 +129,8 @@ extern bool ra_cache_learn(RaInstance instance, RaEntityHash hash, const RaWindo
 						   const RaWindow *events, const RaLack *lack);
 extern void ra_cache_drop(RaInstance instance, RaEntityHash hash);
 
-/* Bytes that an instance's windows take on average */
-extern Size ra_cache_mean_size(RaInstance instance);
+/* How many windows an instance has, and how many bytes these take */
+extern void ra_cache_usage(RaInstance instance, uint64 *windows, uint64 *bytes);
 
 /* Windows larger than this are not cached (bytes) */
 extern Size ra_cache_max_window(void);

@@ -9,9 +9,10 @@
 
 #include "features/feed.h"
 
-/* Events are taken window by window if these take so many bytes, and there are so many of them */
-#define CLUSTER_BYTES	4096
+/* So many events are taken window by window, if there are so many windows of that mean size */
 #define CLUSTER_EVENTS	1000
+#define CLUSTER_WINDOWS	16
+#define CLUSTER_BYTES	4096
 
 /* How many events ahead memory is fetched then */
 #define PREFETCH_EVENT	12
@@ -77,8 +78,13 @@ ra_feed_by_time(RaFeed *feed)
 bool
 ra_feed_clusters(const RaFeed *feed, int entity)
 {
-	return feed->nevents >= CLUSTER_EVENTS &&
-		ra_cache_mean_size(feed->instances[entity]) >= CLUSTER_BYTES;
+	uint64		windows;
+	uint64		bytes;
+
+	if (feed->nevents < CLUSTER_EVENTS)
+		return false;
+	ra_cache_usage(feed->instances[entity], &windows, &bytes);
+	return windows >= CLUSTER_WINDOWS && bytes / windows >= CLUSTER_BYTES;
 }
 
 typedef struct Keyed

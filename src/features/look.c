@@ -18,7 +18,6 @@
 
 #include "datatype/timestamp.h"
 #include "executor/executor.h"
-#include "utils/datum.h"
 #include "utils/fmgrprotos.h"
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
@@ -118,13 +117,12 @@ ra_features_compute(RaFeatureSet *fs, const RaLookUp *look, RaFeatureResult *res
 {
 	ExecClearTuple(fs->values);
 	for (int l = 0; l < fs->nlookups; l++)
-		ra_lookup_compute(fs, look, l, results, CurrentMemoryContext);
+		ra_lookup_compute(fs, look, l, results);
 	ExecStoreVirtualTuple(fs->values);
 }
 
 void
-ra_lookup_compute(RaFeatureSet *fs, const RaLookUp *look, int l, RaFeatureResult *results,
-				  MemoryContext cxt)
+ra_lookup_compute(RaFeatureSet *fs, const RaLookUp *look, int l, RaFeatureResult *results)
 {
 	const RaLookup *lookup = &fs->lookups[l];
 	const RaMeasure *measures = fs->entities[lookup->entity].measures;
@@ -132,26 +130,22 @@ ra_lookup_compute(RaFeatureSet *fs, const RaLookUp *look, int l, RaFeatureResult
 	bool	   *nulls = fs->values->tts_isnull;
 	int64		few[FEW_FEATURES];
 	int64	   *lower = fs->nfeatures <= FEW_FEATURES ? few : palloc(fs->nfeatures * sizeof(int64));
-	bool		exact;
 
 	features_bounds(fs, l, look->row->time, lower);
-	exact = !look_up(fs, look, l, lower, results);
-	if (exact)
+	if (!look_up(fs, look, l, lower, results))
+	{
 		ra_exact_features(fs, l, look->row, ra_look_is_own(fs, look, l), lower,
 						  look->snapshot(look), look->skip);
-	cxt = MemoryContextSwitchTo(cxt);
+		return;
+	}
 	for (int i = 0; i < lookup->nfeatures; i++)
 	{
 		int			f = lookup->features[i];
 		const RaFeature *feature = &fs->features[f];
 
-		if (!exact)
-			values[f] = ra_aggregate_value(feature->function, &measures[feature->measure],
-										   &results[feature->answer], &nulls[f]);
-		else if (!nulls[f])
-			values[f] = datumCopy(values[f], feature->result_typbyval, feature->result_typlen);
+		values[f] = ra_aggregate_value(feature->function, &measures[feature->measure],
+									   &results[feature->answer], &nulls[f]);
 	}
-	MemoryContextSwitchTo(cxt);
 }
 
 bool

@@ -63,12 +63,9 @@ extern RaFeatureResult *ra_feature_results(const RaFeatureSet *fs);
 /* Compute all features of the event into fs->values, which conditions read */
 extern void ra_features_compute(RaFeatureSet *fs, const RaLookUp *look, RaFeatureResult *results);
 
-/*
- * The same for the features of one lookup; it does not make the slot valid.  Their values are made
- * in the given context.
- */
+/* The same for the features of one lookup; it does not make the slot valid */
 extern void ra_lookup_compute(RaFeatureSet *fs, const RaLookUp *look, int lookup,
-							  RaFeatureResult *results, MemoryContext cxt);
+							  RaFeatureResult *results);
 
 /* Does the event belong to the window that it reads by that lookup? */
 extern bool ra_look_is_own(const RaFeatureSet *fs, const RaLookUp *look, int lookup);

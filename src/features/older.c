@@ -119,11 +119,13 @@ change_past(RaFeed *feed, int n, RaEntityId id, const RaBatchEvent *event, const
 		RaValue    *values = palloc(entity->spec.nmeasures * sizeof(RaValue));
 		RaTrial		trial;
 
-		ra_trial_begin(&trial);
+		if (feed->fs->nature.may_fail)
+			ra_trial_begin(&trial);
 		ra_row_store(feed->fs, before);
 		ResetExprContext(feed->fs->econtext);
 		known = ra_measure_row(feed->fs, entity, values);
-		ra_trial_end(&trial);
+		if (feed->fs->nature.may_fail)
+			ra_trial_end(&trial);
 		change.before = values;
 	}
 	if (known)

@@ -45,8 +45,6 @@ static RaRuleSet *known_rs = NULL;
 static uint64 known_generation = 0;
 static RaInstance *known_instances = NULL;
 
-static void prefetch_windows(const RaFeatureSet *fs, const RaInstance *instances,
-							 const RaEntityId *lookups);
 static int64 counting_time(const RaFeatureSet *fs, int64 time, pg_tz *zone);
 static int64 event_time(const RaFeatureSet *fs, TimestampTz time, pg_tz *zone);
 static const RaInstance *sufficient_instances(RaFeatureSet *fs, const RaInstance *instances,
@@ -99,7 +97,6 @@ ra_session_features(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaReading *reading
 	for (int l = 0; l < fs->nlookups; l++)
 		lookups[l] = fs->lookups[l].own ? ids[fs->lookups[l].entity]
 			: ra_entity_id(fs, &fs->lookups[l].columns, row);
-	prefetch_windows(fs, look.instances, lookups);
 
 	if (new != NULL)
 	{
@@ -126,19 +123,6 @@ ra_session_features(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaReading *reading
 	}
 	ra_features_compute(fs, &look, ra_feature_results(fs));
 	row->time = stored_time;
-}
-
-/* A session meets other entities each time: it waits for the memory of all of them at once */
-static void
-prefetch_windows(const RaFeatureSet *fs, const RaInstance *instances, const RaEntityId *lookups)
-{
-	for (int l = 0; l < fs->nlookups; l++)
-		if (lookups[l].present)
-			ra_cache_prefetch_entry(instances[fs->lookups[l].entity], lookups[l].hash);
-	for (int l = 0; l < fs->nlookups; l++)
-		if (lookups[l].present)
-			ra_cache_prefetch_window(instances[fs->lookups[l].entity], lookups[l].hash,
-									 &fs->entities[fs->lookups[l].entity].spec, true);
 }
 
 /*

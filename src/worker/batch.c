@@ -27,7 +27,6 @@
 #include "miscadmin.h"
 #include "storage/condition_variable.h"
 #include "storage/ipc.h"
-#include "storage/lmgr.h"
 #include "storage/lock.h"
 #include "storage/proc.h"
 #include "utils/guc.h"
@@ -39,14 +38,12 @@
 
 #include "announce.h"
 #include "capture/capture.h"
-#include "capture/stream.h"
 #include "features/owner.h"
 #include "features/recent.h"
 #include "guc.h"
 #include "invalidate.h"
 #include "process.h"
 #include "readers.h"
-#include "rules/config.h"
 #include "screen/refused.h"
 #include "worker/batch.h"
 #include "worker/lane.h"
@@ -84,12 +81,11 @@ static bool ready = false;		/* all that ra_batch_init() makes is there */
 static MemoryContext batch_cxt;
 
 static RaQueueReader *reader;
-static HTAB *streams;
 
 uint64		ra_batch_events = 0;
+uint64		ra_batch_number = 0;
+int32		ra_at_stream = 0;
 
-static uint64 batch_number = 0;
-static int32 at_stream = 0;		/* whose events are being processed: an error may be theirs */
 static bool sides_turn;			/* side lanes and the main lane take turns */
 static uint64 drained;			/* drain() calls that the main lane has answered */
 
@@ -114,13 +110,10 @@ static RaStream *ready_stream(const RaLane *lane, int32 stream_id);
 static void put_aside(int32 stream_id, const char *reason);
 static bool is_denied(RaStream *stream, const RaLane *held, RaDenial *denial);
 static void deny(RaLane *lane, const RaStream *stream, const RaDenial *denial);
-static void release_unwatched(void);
 static void flush(RaLane *lane, const RaXidSet *reached, bool gone, bool durable, bool rules);
 static void answer_drain(RaDatabase *db);
 static int	process_batch(RaLane *lane, Snapshot snapshot);
 static bool servers_fault(int sqlerrcode);
-static void remember_counters(void);
-static void undo_counters(void);
 static bool handle_failure(MemoryContext cxt, RaLane *lane);
 static void hold_up(RaLane *lane, int32 stream_id, const ErrorData *error);
 
@@ -128,8 +121,6 @@ static void hold_up(RaLane *lane, int32 stream_id, const ErrorData *error);
 void
 ra_batch_init(void)
 {
-	HASHCTL		ctl;
-
 	ready = false;
 	ra_keep_freed_memory(KEPT_BYTES);
 	ra_side_lanes = NIL;
@@ -140,17 +131,13 @@ ra_batch_init(void)
 	batch_cxt = AllocSetContextCreate(worker_cxt, "risk_alert batch", ALLOCSET_DEFAULT_SIZES);
 	reader = ra_queue_reader(worker_cxt);
 
-	memset(&ctl, 0, sizeof(ctl));
-	ctl.hcxt = worker_cxt;
-	ctl.keysize = sizeof(int32);
-	ctl.entrysize = sizeof(RaStream);
-	streams = hash_create("risk_alert streams", 16, &ctl, HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
+	ra_streams_init(worker_cxt);
 	ra_events_init(worker_cxt);
 	ra_scoring_init(worker_cxt);
 	ra_resume_init(worker_cxt);
 	ra_statistics_init(worker_cxt);
 	dirty = false;
-	at_stream = 0;
+	ra_at_stream = 0;
 	last_flush = last_rule_flush = GetCurrentTimestamp();
 
 	if (!exit_registered)
@@ -266,7 +253,7 @@ ra_batch_begin(void)
 	if (!ready)
 		return NULL;
 	StartTransactionCommand();
-	batch_number++;
+	ra_batch_number++;
 
 	/*
 	 * Reads invalidations as well: configuration that has changed by now is
@@ -284,26 +271,6 @@ ra_batch_begin(void)
 	MemoryContextReset(batch_cxt);
 	MemoryContextSwitchTo(batch_cxt);
 	return snapshot;
-}
-
-/* New ones begin when the stream is looked up next */
-void
-ra_batch_end_windows(int32 stream_id)
-{
-	RaStream   *stream = streams ? hash_search(streams, &stream_id, HASH_FIND, NULL) : NULL;
-
-	if (stream == NULL)
-		return;
-	for (int i = 0; i < stream->feed.nentities; i++)
-	{
-		if (stream->feed.fs != NULL && stream->feed.fs->entities[i].counts == RA_COUNTS_STORED)
-			continue;
-		ra_cache_end_instance(stream->feed.instances[i]);
-		stream->feed.instances[i].serial = 0;
-	}
-	stream->feed.events = NULL;
-	stream->feed.nevents = stream->feed.nalloc = 0;
-	stream->generation = ra_config_generation - 1;
 }
 
 /*
@@ -328,7 +295,7 @@ run_lane(RaDatabase *db, RaLane *lane)
 	snapshot = ra_batch_begin();
 	if (snapshot == NULL)
 		return false;
-	release_unwatched();
+	ra_streams_release();
 	if (ra_my_share == 0)
 		ra_shares_look(drain);
 	note_refused(db);
@@ -426,7 +393,7 @@ run_lane(RaDatabase *db, RaLane *lane)
 	MemoryContextSwitchTo(worker_cxt);
 
 	/* now it has happened */
-	ra_statistics_written(streams, write, rules);
+	ra_statistics_written(ra_streams, write, rules);
 	if (write)
 	{
 		ra_lanes_stored();
@@ -491,9 +458,9 @@ resume_windows(bool any_event, Snapshot snapshot)
 	if (stream == NULL ||
 		(stream->rs != NULL && !stream->rs->broken && is_denied(stream, NULL, &denial)))
 		return;
-	at_stream = stream_id;
+	ra_at_stream = stream_id;
 	ra_resume(stream, snapshot, any_event);
-	at_stream = 0;
+	ra_at_stream = 0;
 }
 
 /* Are there events of the stream that the main lane has left out, or leaves to another worker? */
@@ -569,7 +536,7 @@ ra_batch_waiting(void)
 static void
 flush(RaLane *lane, const RaXidSet *reached, bool gone, bool durable, bool rules)
 {
-	ra_statistics_write(streams, rules);
+	ra_statistics_write(ra_streams, rules);
 	ra_lanes_store(lane, reached, gone);
 	if (lane == ra_main_lane && ra_side_lanes == NIL && ra_my_share == 0 &&
 		lane->tick.end == lane->tick.nitems)
@@ -637,7 +604,7 @@ ready_stream(const RaLane *lane, int32 stream_id)
 	RaLane	   *large;
 	RaDenial	denial;
 
-	if (stream != NULL && stream->ready_in == batch_number)
+	if (stream != NULL && stream->ready_in == ra_batch_number)
 		return stream;
 	held = ra_lane_of(stream_id);
 	if (stream == NULL)
@@ -662,7 +629,7 @@ ready_stream(const RaLane *lane, int32 stream_id)
 		held->denied = false;
 		ra_lanes_moved();
 	}
-	stream->ready_in = batch_number;
+	stream->ready_in = ra_batch_number;
 	return stream;
 }
 
@@ -688,15 +655,15 @@ put_aside(int32 stream_id, const char *reason)
 static bool
 is_denied(RaStream *stream, const RaLane *held, RaDenial *denial)
 {
-	int32		outer = at_stream;
+	int32		outer = ra_at_stream;
 	bool		result;
 
-	at_stream = stream->stream_id;
+	ra_at_stream = stream->stream_id;
 	if (held != NULL && held->denied)
 		result = ra_owner_denied(&stream->rs->fs, denial);
 	else
 		result = stream->rs->fs.nentities > 0 && ra_owner_lacks(&stream->rs->fs, denial);
-	at_stream = outer;
+	ra_at_stream = outer;
 	return result;
 }
 
@@ -716,23 +683,6 @@ deny(RaLane *lane, const RaStream *stream, const RaDenial *denial)
 				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				 errmsg("events of stream \"%s\" wait: %s", stream->rs->fs.name, lane->reason),
 				 denial->remedy != NULL ? errhint("%s", denial->remedy) : 0));
-	}
-}
-
-void
-ra_batch_forget_events(void)
-{
-	HASH_SEQ_STATUS seq;
-	RaStream   *stream;
-
-	hash_seq_init(&seq, streams);
-	while ((stream = hash_seq_search(&seq)) != NULL)
-	{
-		stream->feed.events = NULL;
-		stream->feed.nevents = stream->feed.nalloc = 0;
-		stream->feed.settled = stream->feed.forget = false;
-		stream->feed.forgotten = 0;
-		memset(&stream->batch, 0, sizeof(stream->batch));
 	}
 }
 
@@ -769,7 +719,7 @@ process_batch(RaLane *lane, Snapshot snapshot)
 			continue;
 		}
 
-		at_stream = queued.stream_id;
+		ra_at_stream = queued.stream_id;
 		ra_events_take(stream, &queued, snapshot);
 		if (lane->effects != NULL && stream->feed.nevents > 0)
 		{
@@ -791,110 +741,22 @@ process_batch(RaLane *lane, Snapshot snapshot)
 					break;
 			}
 		}
-		at_stream = 0;
+		ra_at_stream = 0;
 	}
 
-	remember_counters();
+	ra_streams_remember();
 	ra_scoring_begin();
-	hash_seq_init(&seq, streams);
+	hash_seq_init(&seq, ra_streams);
 	while ((stream = hash_seq_search(&seq)) != NULL)
 	{
 		if (stream->feed.nevents == 0)
 			continue;
-		at_stream = stream->stream_id;
+		ra_at_stream = stream->stream_id;
 		alerts += ra_score_stream(stream, snapshot, ra_tick_skip(lane, stream->stream_id));
-		at_stream = 0;
+		ra_at_stream = 0;
 	}
 	ra_scoring_end();
 	return alerts;
-}
-
-/*
- * No event comes any more of a stream that is not watched: see now that it has no rule set, which
- * ends its windows.
- */
-static void
-release_unwatched(void)
-{
-	static uint64 generation = 0;
-	uint64		now = ra_config_generation;
-	bool		all = true;
-	List	   *watched = NIL;
-	HASH_SEQ_STATUS seq;
-	RaStream   *stream;
-	ListCell   *lc;
-
-	if (generation == now)
-		return;
-	foreach(lc, ra_read_streams())
-		watched = lappend_int(watched, ((RaStreamRow *) lfirst(lc))->stream_id);
-	hash_seq_init(&seq, streams);
-	while ((stream = hash_seq_search(&seq)) != NULL)
-	{
-		if (stream->feed.nentities > 0 && !list_member_int(watched, stream->stream_id))
-			all = ra_stream(stream->stream_id) != NULL && all;
-	}
-	if (all)
-		generation = now;
-}
-
-RaStream *
-ra_stream(int32 stream_id)
-{
-	RaStream   *stream;
-	bool		found;
-
-	stream = hash_search(streams, &stream_id, HASH_ENTER, &found);
-	if (!found)
-	{
-		memset(stream, 0, sizeof(RaStream));
-		stream->stream_id = stream_id;
-	}
-
-	/* one rule set for the whole batch, and one lock */
-	if (stream->feed.nevents > 0)
-		return stream;
-	if (stream->locked_in != batch_number)
-	{
-		Oid			relid = stream->rs ? stream->rs->fs.relid : ra_stream_relation(stream_id);
-
-		if (OidIsValid(relid) && !ConditionalLockRelationOid(relid, AccessShareLock))
-			return NULL;
-		stream->locked_in = batch_number;
-	}
-
-	/* only we have rule sets loaded in this process, so ours is not gone (assess.c) */
-	if (!found || stream->rs == NULL || stream->generation != ra_config_generation ||
-		stream->rs->stale)
-	{
-		RaRuleSet  *before = stream->rs;
-		int32		outer = at_stream;
-
-		if (before)
-			ra_statistics_absorb(before);
-		stream->rs = NULL;
-		stream->feed.fs = NULL;
-		if (ra_share_is_mine(stream_id))
-			at_stream = stream_id;
-		stream->rs = ra_ruleset_get(stream_id);
-		at_stream = outer;
-		stream->feed.stream_id = stream_id;
-		stream->feed.fs = stream->rs ? &stream->rs->fs : NULL;
-		stream->generation = ra_config_generation;
-
-		/* of another worker's stream we may want to know the columns (prepared.c) */
-		if (ra_share_is_mine(stream_id))
-			ra_apply_instances(&stream->feed);
-	}
-	return stream;
-}
-
-RaFeed *
-ra_stream_feed(int32 stream_id)
-{
-	RaStream   *stream = hash_search(streams, &stream_id, HASH_FIND, NULL);
-
-	return stream != NULL ? &stream->feed : NULL;
 }
 
 /*
@@ -917,55 +779,6 @@ servers_fault(int sqlerrcode)
 	}
 }
 
-/* What rules have counted, should the batch fail */
-static void
-remember_counters(void)
-{
-	HASH_SEQ_STATUS seq;
-	RaStream   *stream;
-
-	hash_seq_init(&seq, streams);
-	while ((stream = hash_seq_search(&seq)) != NULL)
-	{
-		for (int i = 0; stream->rs && stream->feed.nevents > 0 && i < stream->rs->nrules; i++)
-		{
-			RaRule	   *r = &stream->rs->rules[i];
-
-			r->evaluated_before = r->evaluated;
-			r->fired_before = r->fired;
-			r->errors_before = r->errors;
-			r->errors_in_row_before = r->errors_in_row;
-			r->suspended_before = r->suspended;
-		}
-	}
-}
-
-/* Rules have counted what was rolled back */
-static void
-undo_counters(void)
-{
-	HASH_SEQ_STATUS seq;
-	RaStream   *stream;
-
-	hash_seq_init(&seq, streams);
-	while ((stream = hash_seq_search(&seq)) != NULL)
-	{
-		for (int i = 0; stream->rs && stream->feed.nevents > 0 && i < stream->rs->nrules; i++)
-		{
-			RaRule	   *r = &stream->rs->rules[i];
-
-			r->evaluated = Min(r->evaluated, r->evaluated_before);
-			r->fired = Min(r->fired, r->fired_before);
-			r->errors = Min(r->errors, r->errors_before);
-			r->errors_in_row = r->errors_in_row_before;
-			r->suspended = r->suspended_before;
-		}
-		memset(&stream->batch, 0, sizeof(stream->batch));
-		stream->feed.events = NULL;
-		stream->feed.nevents = stream->feed.nalloc = 0;
-	}
-}
-
 /*
  * An error ended the transaction.  (Those of users' expressions don't come here: see
  * features/trial.h.)  True: the stream has a lane of its own now, and the others go on at once.
@@ -974,16 +787,16 @@ undo_counters(void)
 static bool
 handle_failure(MemoryContext cxt, RaLane *lane)
 {
-	int32		stream_id = at_stream;
+	int32		stream_id = ra_at_stream;
 	ErrorData  *error;
 
 	ra_budget_end();
-	at_stream = 0;
+	ra_at_stream = 0;
 	LockTimeout = 0;
 	ra_queue_reader_reset(reader);
 	lane->tick.old = true;		/* the next try has another snapshot */
-	if (streams)
-		undo_counters();
+	if (ra_streams)
+		ra_streams_undo();
 
 	/* more locks than there is room for, or too large a value, may be the stream's own trouble */
 	if (stream_id == 0 || (servers_fault(geterrcode()) && geterrcode() != ERRCODE_OUT_OF_MEMORY))

@@ -64,14 +64,34 @@ ra_note_skip(RaStream *stream, const char *reason, const char *plain)
  */
 extern Snapshot ra_batch_begin(void);
 
+/* Is there something to do later, which no latch will announce? */
+extern bool ra_batch_waiting(void);
+
+/* Counts the worker's transactions */
+extern uint64 ra_batch_number;
+
+/* Whose events are being processed: an error may be theirs.  0: nobody's */
+extern int32 ra_at_stream;
+
+/* The streams that this worker knows: streams.c */
+
+extern HTAB *ra_streams;		/* of RaStream */
+
+/* Prepare this process; what is kept goes into the given context */
+extern void ra_streams_init(MemoryContext cxt);
+
+/* End the windows of streams that are no longer watched */
+extern void ra_streams_release(void);
+
+/* Note what rules have counted before a batch; go back to that if it fails */
+extern void ra_streams_remember(void);
+extern void ra_streams_undo(void);
+
 /* Forget the events that streams have of an earlier batch: ra_stream() looks anew then */
 extern void ra_batch_forget_events(void);
 
 /* Void the stream's windows that have refused rows, whatever may have happened */
 extern void ra_batch_end_windows(int32 stream_id);
-
-/* Is there something to do later, which no latch will announce? */
-extern bool ra_batch_waiting(void);
 
 /*
  * The stream's entry, with its rule set as of now.  NULL: its table is locked, and nobody should

@@ -1,0 +1,67 @@
+/*
+ * cache_shared.h
+ *	  The head of the feature cache in shared memory: for cache.c and instances.c only.
+ */
+#ifndef RA_CACHE_SHARED_H
+#define RA_CACHE_SHARED_H
+
+#include "postgres.h"
+
+#include "storage/lwlock.h"
+
+#include "features/cache.h"
+
+#define CACHE_PARTITIONS	128
+
+typedef struct InstanceSlot
+{
+	Oid			dboid;			/* under instance_lock */
+	int32		stream_id;
+	uint64		layout_hash;
+	char		label[NAMEDATALEN * 2];
+	pg_atomic_uint32 serial;	/* 0: free */
+	pg_atomic_uint64 followed;	/* see ra_cache_followed() */
+	uint64		noted_elsewhere;	/* see ra_cache_begin_instance() */
+
+	pg_atomic_uint64 entities;
+	pg_atomic_uint64 bytes;
+	pg_atomic_uint64 hits;
+	pg_atomic_uint64 rebuilds;
+	pg_atomic_uint64 evictions;
+	pg_atomic_uint64 wide;
+	pg_atomic_uint64 checked;	/* see ra_cache_note_check() */
+	pg_atomic_uint64 differing;
+} InstanceSlot;
+
+typedef struct Partition
+{
+	uint32		mask;			/* a position's bits that are its chain's number */
+	uint32		entries;
+	uint32		changes;		/* numbers changes of its windows */
+} Partition;
+
+typedef struct CacheShared
+{
+	int			tranche;
+	int			dsa_tranche;
+	LWLock		instance_lock;
+	LWLockPadded partitions[CACHE_PARTITIONS];
+	Partition	sizes[CACHE_PARTITIONS];	/* each under its partition's lock */
+	pg_atomic_uint32 chains_used;	/* no partition uses a chain from here on */
+	uint64		seed[2];		/* of entity hashes: not guessable from outside */
+	uint32		nchains;		/* power of two */
+	Size		dsa_size;
+	pg_atomic_uint64 hand;		/* CLOCK's position */
+	pg_atomic_uint32 next_serial;
+	int			ninstances;
+	InstanceSlot instances[FLEXIBLE_ARRAY_MEMBER];
+	/* the chain array and the DSA area follow */
+} CacheShared;
+
+/* NULL: the library was not preloaded */
+extern CacheShared *ra_cache_shared;
+
+/* Free the windows of instances that have ended */
+extern void ra_cache_reclaim(void);
+
+#endif							/* RA_CACHE_SHARED_H */

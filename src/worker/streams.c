@@ -1,0 +1,198 @@
+/*
+ * streams.c
+ *	  The streams that this worker knows: their rule sets, their windows, and what a batch has
+ *	  counted of their rules.
+ */
+#include "postgres.h"
+
+#include "storage/lmgr.h"
+
+#include "capture/stream.h"
+#include "rules/config.h"
+#include "worker/batch.h"
+#include "worker/share.h"
+#include "worker/statistics.h"
+
+HTAB	   *ra_streams = NULL;
+
+void
+ra_streams_init(MemoryContext cxt)
+{
+	HASHCTL		ctl = {.keysize = sizeof(int32), .entrysize = sizeof(RaStream), .hcxt = cxt};
+
+	ra_streams = hash_create("risk_alert streams", 16, &ctl, HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
+}
+
+RaStream *
+ra_stream(int32 stream_id)
+{
+	RaStream   *stream;
+	bool		found;
+
+	stream = hash_search(ra_streams, &stream_id, HASH_ENTER, &found);
+	if (!found)
+	{
+		memset(stream, 0, sizeof(RaStream));
+		stream->stream_id = stream_id;
+	}
+
+	/* one rule set for the whole batch, and one lock */
+	if (stream->feed.nevents > 0)
+		return stream;
+	if (stream->locked_in != ra_batch_number)
+	{
+		Oid			relid = stream->rs ? stream->rs->fs.relid : ra_stream_relation(stream_id);
+
+		if (OidIsValid(relid) && !ConditionalLockRelationOid(relid, AccessShareLock))
+			return NULL;
+		stream->locked_in = ra_batch_number;
+	}
+
+	/* only we have rule sets loaded in this process, so ours is not gone (assess.c) */
+	if (!found || stream->rs == NULL || stream->generation != ra_config_generation ||
+		stream->rs->stale)
+	{
+		RaRuleSet  *before = stream->rs;
+		int32		outer = ra_at_stream;
+
+		if (before)
+			ra_statistics_absorb(before);
+		stream->rs = NULL;
+		stream->feed.fs = NULL;
+		if (ra_share_is_mine(stream_id))
+			ra_at_stream = stream_id;
+		stream->rs = ra_ruleset_get(stream_id);
+		ra_at_stream = outer;
+		stream->feed.stream_id = stream_id;
+		stream->feed.fs = stream->rs ? &stream->rs->fs : NULL;
+		stream->generation = ra_config_generation;
+
+		/* of another worker's stream we may want to know the columns (prepared.c) */
+		if (ra_share_is_mine(stream_id))
+			ra_apply_instances(&stream->feed);
+	}
+	return stream;
+}
+
+RaFeed *
+ra_stream_feed(int32 stream_id)
+{
+	RaStream   *stream = hash_search(ra_streams, &stream_id, HASH_FIND, NULL);
+
+	return stream != NULL ? &stream->feed : NULL;
+}
+
+/* New ones begin when the stream is looked up next */
+void
+ra_batch_end_windows(int32 stream_id)
+{
+	RaStream   *stream = ra_streams ? hash_search(ra_streams, &stream_id, HASH_FIND, NULL) : NULL;
+
+	if (stream == NULL)
+		return;
+	for (int i = 0; i < stream->feed.nentities; i++)
+	{
+		if (stream->feed.fs != NULL && stream->feed.fs->entities[i].counts == RA_COUNTS_STORED)
+			continue;
+		ra_cache_end_instance(stream->feed.instances[i]);
+		stream->feed.instances[i].serial = 0;
+	}
+	stream->feed.events = NULL;
+	stream->feed.nevents = stream->feed.nalloc = 0;
+	stream->generation = ra_config_generation - 1;
+}
+
+void
+ra_batch_forget_events(void)
+{
+	HASH_SEQ_STATUS seq;
+	RaStream   *stream;
+
+	hash_seq_init(&seq, ra_streams);
+	while ((stream = hash_seq_search(&seq)) != NULL)
+	{
+		stream->feed.events = NULL;
+		stream->feed.nevents = stream->feed.nalloc = 0;
+		stream->feed.settled = stream->feed.forget = false;
+		stream->feed.forgotten = 0;
+		memset(&stream->batch, 0, sizeof(stream->batch));
+	}
+}
+
+/*
+ * No event comes any more of a stream that is not watched: see now that it has no rule set, which
+ * ends its windows.
+ */
+void
+ra_streams_release(void)
+{
+	static uint64 generation = 0;
+	uint64		now = ra_config_generation;
+	bool		all = true;
+	List	   *watched = NIL;
+	HASH_SEQ_STATUS seq;
+	RaStream   *stream;
+	ListCell   *lc;
+
+	if (generation == now)
+		return;
+	foreach(lc, ra_read_streams())
+		watched = lappend_int(watched, ((RaStreamRow *) lfirst(lc))->stream_id);
+	hash_seq_init(&seq, ra_streams);
+	while ((stream = hash_seq_search(&seq)) != NULL)
+	{
+		if (stream->feed.nentities > 0 && !list_member_int(watched, stream->stream_id))
+			all = ra_stream(stream->stream_id) != NULL && all;
+	}
+	if (all)
+		generation = now;
+}
+
+/* What rules have counted, should the batch fail */
+void
+ra_streams_remember(void)
+{
+	HASH_SEQ_STATUS seq;
+	RaStream   *stream;
+
+	hash_seq_init(&seq, ra_streams);
+	while ((stream = hash_seq_search(&seq)) != NULL)
+	{
+		for (int i = 0; stream->rs && stream->feed.nevents > 0 && i < stream->rs->nrules; i++)
+		{
+			RaRule	   *r = &stream->rs->rules[i];
+
+			r->evaluated_before = r->evaluated;
+			r->fired_before = r->fired;
+			r->errors_before = r->errors;
+			r->errors_in_row_before = r->errors_in_row;
+			r->suspended_before = r->suspended;
+		}
+	}
+}
+
+/* Rules have counted what was rolled back */
+void
+ra_streams_undo(void)
+{
+	HASH_SEQ_STATUS seq;
+	RaStream   *stream;
+
+	hash_seq_init(&seq, ra_streams);
+	while ((stream = hash_seq_search(&seq)) != NULL)
+	{
+		for (int i = 0; stream->rs && stream->feed.nevents > 0 && i < stream->rs->nrules; i++)
+		{
+			RaRule	   *r = &stream->rs->rules[i];
+
+			r->evaluated = Min(r->evaluated, r->evaluated_before);
+			r->fired = Min(r->fired, r->fired_before);
+			r->errors = Min(r->errors, r->errors_before);
+			r->errors_in_row = r->errors_in_row_before;
+			r->suspended = r->suspended_before;
+		}
+		memset(&stream->batch, 0, sizeof(stream->batch));
+		stream->feed.events = NULL;
+		stream->feed.nevents = stream->feed.nalloc = 0;
+	}
+}
