@@ -595,6 +595,14 @@ open_table(RaQueueReader *reader, int t)
 	}
 }
 
+/* May a page have events for the range, even if nothing was written to it since the last look? */
+static inline bool
+is_due(const PageState *state, const RaQueueRange *range)
+{
+	return state->left < range->cut || state->waits == PAGE_OPEN ||
+		(state->waits != PAGE_DONE && ra_xidset_ended(range->now, state->waits));
+}
+
 /*
  * Look at the pages of one table that can hold something new; for one stream, which others have
  * gone ahead of, at all pages.
@@ -661,8 +669,7 @@ table_collect(Collection *c, int t)
 		if (state->waits != PAGE_OPEN && state->waits != PAGE_DONE &&
 			ra_xidset_ended(range->low, state->waits))
 			state->waits = PAGE_DONE;
-		if (is_noted(table, block) || state->left < range->cut || state->waits == PAGE_OPEN ||
-			(state->waits != PAGE_DONE && ra_xidset_ended(range->now, state->waits)))
+		if (is_noted(table, block) || is_due(state, range))
 			page_collect(c, t, block);
 	}
 
@@ -720,8 +727,11 @@ page_collect(Collection *c, int t, BlockNumber block)
 	{
 		PageState  *state = &table->pages[block];
 
-		/* it only shares its note with another one; without WAL (and so 0) there is no telling */
-		if (state->waits == PAGE_DONE && state->left == NONE_LEFT &&
+		/*
+		 * It only shares its note with another one, as thousands do while a large transaction
+		 * writes.  Without WAL (and so 0) there is no telling.
+		 */
+		if (!is_due(state, range) &&
 			state->lsn == PageGetLSN(page) && state->lsn != InvalidXLogRecPtr)
 		{
 			UnlockReleaseBuffer(buffer);

@@ -249,15 +249,30 @@ forget_hints(Window *w, const RaWindowSpec *spec, uint32_t p)
 	{
 		if (spec->measures[m].kind == RA_MEASURE_INT && spec->measures[m].minmax)
 		{
+			/* a session that adds an event for a moment must not cost the next one a search */
 			for (int k = 0; k < NEXTREMA; k++)
-				if (int_extrema(w, spec, m)[k].to > p)
-					int_extrema(w, spec, m)[k].to = 0;
+			{
+				Extremum   *known = int_extrema(w, spec, m) + k;
+
+				if (p == 0 || known->to > p)
+					known->to = p > 0 && known->at < p ? p : 0;
+			}
 		}
 		else if (spec->measures[m].kind == RA_MEASURE_HASH)
 		{
 			for (int k = 0; k < NDISTINCT; k++)
-				if (hash_distinct(w, spec, m)[k].to > p)
-					hash_distinct(w, spec, m)[k].to = 0;
+			{
+				Distinct   *known = hash_distinct(w, spec, m) + k;
+
+				if (p == 0 || (known->to > p && (known->from >= p || known->to - p > HINTED)))
+					known->to = 0;
+				while (known->to > p)
+				{
+					known->to--;
+					known->n -= distances_get(hash_distances(w, spec, m), known->to) >
+						known->to - known->from;
+				}
+			}
 		}
 	}
 }

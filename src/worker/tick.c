@@ -41,10 +41,11 @@
  * begins
  */
 #define TURN_US			INT64CONST(10000)
-#define FIRST_PORTION	100
+#define FIRST_PORTION	12
 
-/* Of memory for windows, for each event of a batch */
+/* Of memory for windows, for each event of a batch; so many events may be one in any case */
 #define EVENT_KB		8
+#define FEW_EVENTS		100
 
 /*
  * For transactions with more events it is not kept when which row comes.  A window that is
@@ -447,7 +448,7 @@ end_portion(RaLane *lane)
 static uint64
 batch_size(const RaLane *lane)
 {
-	uint64		most = Min(ra_batch_size, Max(ra_feature_memory / EVENT_KB, FIRST_PORTION));
+	uint64		most = Min(ra_batch_size, Max(ra_feature_memory / EVENT_KB, FEW_EVENTS));
 
 	/* what a batch has by then counts for its events, which must not depend on how fast we are */
 	if (lane == ra_main_lane)
