@@ -76,7 +76,7 @@ static void discard(const RaFeed *feed, Summary *summary);
 static int	entity_of(const RaFeed *feed, const Summary *summary);
 static int64 features_of(const RaFeatureSet *fs, int entity);
 static void mark(RaFeed *feed, int entity, RaEntityId id, int64 time);
-static void store(RaFeed *feed, Summary *summary);
+static bool store(RaFeed *feed, Summary *summary);
 static bool is_due(const Summary *summary, const RaWindow *window, Size size);
 static Datum *values_in_batch(const RaFeed *feed, int entity, RaEntityHash hash);
 static void discard_old(const RaFeed *feed);
@@ -358,6 +358,7 @@ void
 ra_summaries_store(RaFeed *feed)
 {
 	RaSummaries *summaries = feed->summaries;
+	bool		any = false;
 
 	while (summaries->listed != NIL)
 	{
@@ -365,16 +366,18 @@ ra_summaries_store(RaFeed *feed)
 
 		if (summary->wrong)
 			discard(feed, summary);
-		store(feed, summary);
+		any |= store(feed, summary);
 		if (summary->marked)
 			ra_summary_update(feed->stream_id, &summary->row);
 		summary->marked = summary->listed = false;
 		summaries->listed = list_delete_last(summaries->listed);
 	}
+	if (any)
+		discard_old(feed);
 }
 
-/* Store the window's summary, if that is due */
-static void
+/* Store the window's summary, if that is due: true */
+static bool
 store(RaFeed *feed, Summary *summary)
 {
 	int			n = entity_of(feed, summary);
@@ -387,7 +390,7 @@ store(RaFeed *feed, Summary *summary)
 	bool		wide;
 
 	if (n < 0)
-		return;
+		return false;
 	window = ra_cache_lock(feed->instances[n], row.key.hash, RA_CACHE_PEEK, &wide);
 	if (window != NULL && !wide)
 		size = ra_past_summary_size(window, &feed->fs->entities[n].spec);
@@ -396,7 +399,7 @@ store(RaFeed *feed, Summary *summary)
 	ra_cache_unlock(feed->instances[n], row.key.hash);
 	values = size > 0 && size < MaxAllocSize / 2 ? values_in_batch(feed, n, row.key.hash) : NULL;
 	if (values == NULL)
-		return;
+		return false;
 
 	/* nobody else changes the past, but anybody may evict the window */
 	room = palloc(size);
@@ -415,9 +418,9 @@ store(RaFeed *feed, Summary *summary)
 		summary->marked = summary->wrong = false;
 		summary->stored_at = GetCurrentTimestamp();
 		feed->summaries->until = Max(feed->summaries->until, row.until);
-		discard_old(feed);
 	}
 	pfree(room);
+	return made != NULL;
 }
 
 /* Does not throw */
