@@ -146,7 +146,8 @@ ra_past_aggregate(RaWindow *w, const RaWindowSpec *spec, int m, int64_t lower,
 			ra_window_note_begin(piece, spec, 0, lo);
 		if (is_outdone(span_at(past, past->span_size, range.first), spec, m, want, result))
 		{
-			(void) ra_window_aggregate(piece, spec, m, lo, piece->count, NULL, RA_WANT_COUNT, &part);
+			(void) ra_window_aggregate(piece, spec, m, lo, piece->count, NULL, RA_WANT_COUNT,
+									   &part);
 			result->n += part.n;
 			return true;
 		}

@@ -283,7 +283,8 @@ ra_reread_row(RaFeatureSet *fs, RaRow *row, Snapshot snapshot)
 	begin_reading(fs, plans, &reader);
 	if (plans->by_key == NULL)
 		plans->by_key = plan_by_key(fs);
-	if (SPI_execute_snapshot(plans->by_key, args, nulls, snapshot, InvalidSnapshot, true, false, 1) != SPI_OK_SELECT)
+	if (SPI_execute_snapshot(plans->by_key, args, nulls, snapshot, InvalidSnapshot, true, false,
+							 1) != SPI_OK_SELECT)
 		elog(ERROR, "could not read a row of stream \"%s\"", fs->name);
 	end_reading(&reader);
 	if (level >= 0)
