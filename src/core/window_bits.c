@@ -4,7 +4,7 @@
  */
 #include "window_bits.h"
 
-static uint32_t word_of_member(Bits bits, uint32_t p, uint32_t q, uint32_t nth);
+static uint32_t word_of_member(uint32_t nth, Bits bits, uint32_t p, uint32_t q);
 
 void
 ra_bits_change(Bits bits, uint32_t p, uint32_t end, bool bit)
@@ -71,7 +71,7 @@ ra_bits_first(Bits bits, uint32_t p, uint32_t q)
 	{
 		if (bits_count(bits, p, q) == 0)
 			return NOWHERE;
-		k = word_of_member(bits, p, q, 0);
+		k = word_of_member(0, bits, p, q);
 	}
 	return k * BLOCK + (uint32_t) __builtin_ctzll(bits.words[k] & word_range(k, p, q));
 }
@@ -91,14 +91,14 @@ ra_bits_last(Bits bits, uint32_t p, uint32_t q)
 
 		if (n == 0)
 			return NOWHERE;
-		k = word_of_member(bits, p, q, n - 1);
+		k = word_of_member(n - 1, bits, p, q);
 	}
 	return k * BLOCK + BLOCK - 1 - (uint32_t) __builtin_clzll(bits.words[k] & word_range(k, p, q));
 }
 
 /* The word that has the nth member of [p, q), counted from 0; there must be such a member */
 static uint32_t
-word_of_member(Bits bits, uint32_t p, uint32_t q, uint32_t nth)
+word_of_member(uint32_t nth, Bits bits, uint32_t p, uint32_t q)
 {
 	uint32_t	before = bits_rank(bits, p);
 	uint32_t	lo = p / BLOCK;

@@ -136,7 +136,8 @@ counter_locate(Counter *counter)
 	table->counts = numbers + (counter->wide ? 2 : 1) * (size_t) size;
 	rest = table->counts + size;
 	table->tree = counter->partial ? NULL : rest;
-	table->displays = counter->displays ? (uint8_t *) (rest + 2 * table_leaves(table)) : NULL;
+	table->displays = counter->displays ? (uint8_t *) (rest + (size_t) 2 * table_leaves(table))
+		: NULL;
 }
 
 /* Find a tally and its table; false if it knows nothing */
@@ -290,7 +291,7 @@ tree_winner(const Table *table, uint32_t node)
 	uint32_t	best;
 
 	if (node < table_leaves(table))
-		return better_place(table, table->tree[2 * node], table->tree[2 * node + 1]);
+		return better_place(table, table->tree[(size_t) 2 * node], table->tree[2 * node + 1]);
 	best = first = (node - table_leaves(table)) * TALLY_LEAF;
 	for (uint32_t place = first + 1; place < first + TALLY_LEAF; place++)
 		best = better_place(table, best, place);
@@ -364,7 +365,7 @@ counter_make(Counter *counter, uint32_t p, uint32_t q)
 	do
 	{
 		uint64_t	expected = tally->different < q - p ? tally->different : q - p;
-		uint64_t	size = whole_leaves(4 * expected + 2 * TALLY_LEAF);
+		uint64_t	size = whole_leaves(4 * expected + (uint64_t) 2 * TALLY_LEAF);
 
 		*tally = (Tally) {p, p, size < counter->room ? (uint32_t) size : counter->room, 0};
 		counter_locate(counter);

@@ -25,6 +25,8 @@
 /* If a turn fails, or can't be taken */
 #define RETRY_MS		1000
 
+#define LONGEST_PAUSE_MS 60000
+
 static MemoryContext resume_cxt;
 static List *untended;			/* ids of streams; the first one is next */
 static bool listed;				/* those are among them that had summaries at our start */
@@ -75,7 +77,7 @@ ra_resume_next(void)
 
 	/* a time that is too far away comes of a clock that was set back */
 	now = GetCurrentTimestamp();
-	if (now < next_turn && next_turn < TimestampTzPlusMilliseconds(now, 60 * RETRY_MS))
+	if (now < next_turn && next_turn < TimestampTzPlusMilliseconds(now, LONGEST_PAUSE_MS))
 		return 0;
 	next_turn = TimestampTzPlusMilliseconds(now, RETRY_MS);
 	stream_id = linitial_int(untended);
