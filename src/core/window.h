@@ -279,9 +279,11 @@ extern void ra_window_note_distinct(RaWindow *w, const RaWindowSpec *spec, int m
 
 /*
  * Ask the processor for the memory that an event's arrival, or its ranges, will
- * touch.  The window may change, or become another's, meanwhile.
+ * touch.  ranges: a bit for each nth of ra_window_begin(); 0: its arrival.  The window may change,
+ * or become another's, meanwhile.
  */
-extern void ra_window_prefetch(const RaWindow *w, const RaWindowSpec *spec, bool ranges);
+#define RA_ALL_RANGES UINT32_MAX
+extern void ra_window_prefetch(const RaWindow *w, const RaWindowSpec *spec, uint32_t ranges);
 
 /* Likewise what the values of an event that is to arrive will touch; the window must not change */
 extern void ra_window_prefetch_values(const RaWindow *w, const RaWindowSpec *spec,

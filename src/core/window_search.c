@@ -415,7 +415,7 @@ fetch_sum(Sums sums, uint32_t p)
 }
 
 void
-ra_window_prefetch(const RaWindow *window, const RaWindowSpec *spec, bool ranges)
+ra_window_prefetch(const RaWindow *window, const RaWindowSpec *spec, uint32_t ranges)
 {
 	const Window *w = (const Window *) window;
 	uint32_t	here = window_end(w);
@@ -435,8 +435,10 @@ ra_window_prefetch(const RaWindow *window, const RaWindowSpec *spec, bool ranges
 
 		if (noted[NEDGES - 1] > 0)
 			here = noted[NEDGES - 1];
+		for (uint32_t further = ranges; (further >>= NEDGES - 1) != 0;)
+			ranges |= further;
 		for (int k = 0; k < NEDGES - 1; k++)
-			if (noted[k] > 0)
+			if (noted[k] > 0 && (ranges >> k & 1))
 				edges[nedges++] = noted[k];
 	}
 	fetch(window_times(w) + w->start);
@@ -476,6 +478,8 @@ ra_window_prefetch(const RaWindow *window, const RaWindowSpec *spec, bool ranges
 				}
 				sums = int_sums(w, spec, m);
 				fetch_sum(sums, here);
+				if (ranges)
+					fetch_sum(sums, w->start);
 				for (int k = 0; k < nedges; k++)
 					fetch_sum(sums, edges[k]);
 				break;

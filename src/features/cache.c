@@ -152,7 +152,7 @@ ra_cache_shmem_startup(void)
 		for (i = 0; i < CACHE_PARTITIONS; i++)
 		{
 			LWLockInitialize(&cache->partitions[i].lock, cache->tranche);
-			cache->sizes[i].mask = CHAINS_AT_FIRST - 1;
+			cache->masks[i] = CHAINS_AT_FIRST - 1;
 		}
 		pg_atomic_init_u32(&cache->chains_used, CHAINS_AT_FIRST);
 
@@ -224,7 +224,7 @@ ra_cache_lock(RaInstance instance, RaEntityHash hash, RaCacheUse use, bool *wide
 	if (use != RA_CACHE_WRITE)
 		pg_atomic_fetch_add_u64(&cache->instances[instance.slot].hits, 1);
 	else
-		entry->change = ++cache->sizes[chain % CACHE_PARTITIONS].changes;
+		entry->change = ++cache->partitions[chain % CACHE_PARTITIONS].changes;
 	return ENTRY_WINDOW(entry);
 }
 
@@ -285,8 +285,13 @@ ra_cache_unchanged(RaInstance instance, RaEntityHash hash, uint32 change)
 void
 ra_cache_prefetch_chain(RaInstance instance, RaEntityHash hash)
 {
-	if (instance.serial != 0)
-		__builtin_prefetch(&chains[chain_of(position_of(instance.serial, hash.h[0]))]);
+	uint32		position;
+
+	if (instance.serial == 0)
+		return;
+	position = position_of(instance.serial, hash.h[0]);
+	__builtin_prefetch(&chains[chain_of(position)]);
+	__builtin_prefetch(chain_lock(position), 1);
 }
 
 /* p may have been read from an entry that another worker has freed; the area is one segment */
@@ -336,7 +341,7 @@ ra_cache_prefetch_window(RaInstance instance, RaEntityHash hash, const RaWindowS
 		if (entry->h[0] != hash.h[0] || entry->serial != instance.serial)
 			prefetch_entry(entry->next);
 		else if (!entry->wide)
-			ra_window_prefetch(ENTRY_WINDOW(entry), spec, ranges);
+			ra_window_prefetch(ENTRY_WINDOW(entry), spec, ranges ? RA_ALL_RANGES : 0);
 	}
 }
 
@@ -401,26 +406,27 @@ entry_link(RaInstance instance, dsa_pointer made)
 	dsa_pointer self,
 				prev;
 	CacheEntry *present;
-	Partition  *size;
+	Partition  *partition;
+	uint32		mask;
 	uint32		chain;
 
 	if (ENTRY_WINDOW(entry)->past != 0)
 		ra_cache_past_until = Max(ra_cache_past_until, ENTRY_WINDOW(entry)->complete_from);
 	chain = chain_acquire(instance, hash, LW_EXCLUSIVE);
-	size = &cache->sizes[chain % CACHE_PARTITIONS];
+	partition = &cache->partitions[chain % CACHE_PARTITIONS];
+	mask = cache->masks[chain % CACHE_PARTITIONS];
 	present = entry_find(chain, instance, hash, &self, &prev);
 	if (present)
 		entry_unlink(chain, present, self, prev);
-	else if (size->entries >= (size->mask + 1) / CACHE_PARTITIONS / 2 &&
-			 size->mask < cache->nchains - 1)
+	else if (partition->entries >= (mask + 1) / CACHE_PARTITIONS / 2 && mask < cache->nchains - 1)
 	{
 		partition_double(chain % CACHE_PARTITIONS);
 		chain = chain_of(position_of(instance.serial, hash.h[0]));
 	}
 	entry->next = chains[chain];
 	chains[chain] = made;
-	entry->change = ++size->changes;
-	size->entries++;
+	entry->change = ++partition->changes;
+	partition->entries++;
 	pg_atomic_fetch_add_u64(&slot->entities, 1);
 	pg_atomic_fetch_add_u64(&slot->wide, entry->wide);
 	pg_atomic_fetch_add_u64(&slot->bytes, entry->size);
@@ -590,7 +596,7 @@ position_of(uint32 serial, uint64 h)
 static uint32
 chain_of(uint32 position)
 {
-	return position & cache->sizes[position % CACHE_PARTITIONS].mask;
+	return position & cache->masks[position % CACHE_PARTITIONS];
 }
 
 static LWLock *
@@ -617,7 +623,7 @@ chain_acquire(RaInstance instance, RaEntityHash hash, LWLockMode mode)
 static void
 partition_double(uint32 partition)
 {
-	uint32		mask = cache->sizes[partition].mask;
+	uint32		mask = cache->masks[partition];
 	uint32		used = pg_atomic_read_u32(&cache->chains_used);
 	uint32		chain;
 
@@ -625,7 +631,7 @@ partition_double(uint32 partition)
 	while (used < 2 * (mask + 1) &&
 		   !pg_atomic_compare_exchange_u32(&cache->chains_used, &used, 2 * (mask + 1)))
 		;
-	cache->sizes[partition].mask = 2 * mask + 1;
+	cache->masks[partition] = 2 * mask + 1;
 	for (chain = partition; chain <= mask; chain += CACHE_PARTITIONS)
 	{
 		dsa_pointer *stay = &chains[chain];
@@ -684,7 +690,7 @@ entry_unlink(uint32 chain, CacheEntry *entry, dsa_pointer self, dsa_pointer prev
 		((CacheEntry *) dsa_get_address(area, prev))->next = entry->next;
 	else
 		chains[chain] = entry->next;
-	cache->sizes[chain % CACHE_PARTITIONS].entries--;
+	cache->partitions[chain % CACHE_PARTITIONS].entries--;
 	pg_atomic_fetch_sub_u64(&slot->entities, 1);
 	pg_atomic_fetch_sub_u64(&slot->wide, entry->wide);
 	pg_atomic_fetch_sub_u64(&slot->bytes, entry->size);

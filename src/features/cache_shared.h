@@ -18,10 +18,12 @@ typedef struct InstanceSlot
 	Oid			dboid;			/* under instance_lock */
 	int32		stream_id;
 	uint64		layout_hash;
-	char		label[NAMEDATALEN * 2];
 	pg_atomic_uint32 serial;	/* 0: free */
 	pg_atomic_uint64 followed;	/* see ra_cache_followed() */
 	uint64		noted_elsewhere;	/* see ra_cache_begin_instance() */
+
+	/* All read the above and write what follows: this keeps them out of one cache line */
+	char		label[NAMEDATALEN * 2];
 
 	pg_atomic_uint64 entities;
 	pg_atomic_uint64 bytes;
@@ -31,22 +33,25 @@ typedef struct InstanceSlot
 	pg_atomic_uint64 wide;
 	pg_atomic_uint64 checked;	/* see ra_cache_note_check() */
 	pg_atomic_uint64 differing;
+	char		apart[64];		/* from the next slot, likewise */
 } InstanceSlot;
 
+/* Who takes the lock has the rest in the same cache line */
 typedef struct Partition
 {
-	uint32		mask;			/* a position's bits that are its chain's number */
+	LWLock		lock;
 	uint32		entries;
 	uint32		changes;		/* numbers changes of its windows */
-} Partition;
+} pg_attribute_aligned(64) Partition;
 
 typedef struct CacheShared
 {
 	int			tranche;
 	int			dsa_tranche;
 	LWLock		instance_lock;
-	LWLockPadded partitions[CACHE_PARTITIONS];
-	Partition	sizes[CACHE_PARTITIONS];	/* each under its partition's lock */
+	Partition	partitions[CACHE_PARTITIONS];
+	uint32		masks[CACHE_PARTITIONS];	/* a position's bits that are its chain's number; under
+											 * the partition's lock, but seldom written */
 	pg_atomic_uint32 chains_used;	/* no partition uses a chain from here on */
 	uint64		seed[2];		/* of entity hashes: not guessable from outside */
 	uint32		nchains;		/* power of two */
