@@ -22,6 +22,11 @@
  * are null, as AND then goes on to see whether something else is false: for a null
  * value, all rules of the group that have more conjuncts are evaluated in full.
  *
+ * Ratios.  "More than three times the usual amount" is among the commonest rules, and to multiply
+ * numerics is slow.  For want of another guard, x > c * y compares x / y with c, in doubles.  That
+ * is not exact, so the constant gives way a little: what is close is evaluated, as is what doubles
+ * can't tell, or a y that is not positive.
+ *
  * Groups.  Rules whose guards are over the same column or feature, and constants of the
  * same type, form a group with three arrays of constants.  Those of lower bounds
  * ascend and those of upper bounds descend, so the rules let through stand
@@ -36,6 +41,8 @@
  */
 #include "postgres.h"
 
+#include <math.h>
+
 #include "access/detoast.h"
 #include "access/nbtree.h"
 #include "access/stratnum.h"
@@ -48,15 +55,20 @@
 #include "nodes/nodeFuncs.h"
 #include "utils/array.h"
 #include "utils/datum.h"
+#include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/typcache.h"
 
+#include "core/decimal.h"
 #include "rules/guard.h"
 #include "rules/score.h"
 
 /* Rules that make a group: fewer are evaluated faster than looked up */
 #define GROUP_MIN 4
+
+/* By so much of itself the constant of a ratio gives way: far more than three roundings make */
+#define RATIO_MARGIN 1e-12
 
 #define WORD(i) ((i) / 64)
 #define BIT(i) (UINT64CONST(1) << ((i) % 64))
@@ -65,12 +77,14 @@ typedef struct RaGuard
 {
 	int			varno;			/* OUTER_VAR: a feature */
 	AttrNumber	attno;
+	int			by_varno;		/* what the value is divided by; 0: it is no ratio */
+	AttrNumber	by_attno;
 	Oid			left;			/* types that are compared: value and ... */
 	Oid			right;			/* ... constants */
 	StrategyNumber strategy;
 	int			nconstants;		/* several: IN */
 	Datum	   *constants;
-	bool		alone;			/* it is the whole condition */
+	bool		alone;			/* it is the whole condition, and no ratio */
 } RaGuard;
 
 typedef struct RaGuardEntry
@@ -116,9 +130,12 @@ static bool read_conjunct(Node *node, RaGuard **guard);
 static bool read_comparison(Oid opno, Oid collation, Node *left, Node *right, bool any,
 							RaGuard **guard);
 static bool read_constants(RaGuard *guard, const Const *con, bool any);
+static RaGuard *read_ratio(Node *node);
+static bool as_double(Datum numeric, double *result);
 static void arrange(RaRuleSet *rs);
 static RaGuardGroup *find_group(RaGuards *guards, const RaGuard *key);
 static void fill_group(RaRuleSet *rs, RaGuardGroup *group);
+static bool guarded_value(const RaRuleSet *rs, const RaGuard *key, Datum *value);
 static void look_up(const RaGuardGroup *group, Datum value, uint64 *candidates);
 
 
@@ -132,12 +149,15 @@ ra_guard_find(Expr *condition)
 	List	   *conjuncts = is_andclause(condition) ? ((BoolExpr *) condition)->args :
 		list_make1(condition);
 	RaGuard    *best = NULL;
+	RaGuard    *ratio = NULL;
 	ListCell   *lc;
 
 	foreach(lc, conjuncts)
 	{
 		RaGuard    *guard = NULL;
 
+		if (ratio == NULL)
+			ratio = read_ratio(lfirst(lc));
 		if (!read_conjunct(lfirst(lc), &guard) && may_fail(lfirst(lc)))
 			break;
 		/* equality lets fewest rules through */
@@ -148,7 +168,7 @@ ra_guard_find(Expr *condition)
 	}
 	if (best != NULL)
 		best->alone = list_length(conjuncts) == 1;
-	return best;
+	return best != NULL ? best : ratio;
 }
 
 static bool
@@ -317,6 +337,65 @@ read_constants(RaGuard *guard, const Const *con, bool any)
 	return true;
 }
 
+/* x < c * y or x > c * y of numerics, in any order and perhaps "or equal"; else NULL */
+static RaGuard *
+read_ratio(Node *node)
+{
+	const OpExpr *op = (const OpExpr *) node;
+	const OpExpr *product;
+	Node	   *x;
+	Node	   *y;
+	Node	   *c;
+	RaGuard    *guard;
+	bool		above;
+	double		factor;
+
+	if (!IsA(node, OpExpr) || (op->opfuncid != F_NUMERIC_GT && op->opfuncid != F_NUMERIC_GE &&
+							   op->opfuncid != F_NUMERIC_LT && op->opfuncid != F_NUMERIC_LE))
+		return NULL;
+	above = op->opfuncid == F_NUMERIC_GT || op->opfuncid == F_NUMERIC_GE;
+	x = strip_relabel(linitial(op->args));
+	product = lsecond(op->args);
+	if (!is_value(x))
+	{
+		x = strip_relabel(lsecond(op->args));
+		product = linitial(op->args);
+		above = !above;
+	}
+	if (!is_value(x) || !IsA(product, OpExpr) || product->opfuncid != F_NUMERIC_MUL)
+		return NULL;
+	c = list_nth(product->args, IsA(linitial(product->args), Const) ? 0 : 1);
+	y = strip_relabel(list_nth(product->args, IsA(linitial(product->args), Const) ? 1 : 0));
+	if (!is_value(y) || !IsA(c, Const) || ((Const *) c)->constisnull ||
+		!as_double(((Const *) c)->constvalue, &factor))
+		return NULL;
+
+	guard = palloc(sizeof(RaGuard));
+	*guard = (RaGuard) {
+		.varno = ((Var *) x)->varno,
+		.attno = ((Var *) x)->varattno,
+		.by_varno = ((Var *) y)->varno,
+		.by_attno = ((Var *) y)->varattno,
+		.left = FLOAT8OID,
+		.right = FLOAT8OID,
+		.strategy = above ? BTGreaterEqualStrategyNumber : BTLessEqualStrategyNumber,
+		.nconstants = 1,
+		.constants = palloc(sizeof(Datum))
+	};
+	guard->constants[0] = Float8GetDatum(factor + fabs(factor) * RATIO_MARGIN * (above ? -1 : 1));
+	return guard;
+}
+
+/* False: it is not finite, or has too many digits */
+static bool
+as_double(Datum numeric, double *result)
+{
+	const struct varlena *v = (const struct varlena *) DatumGetPointer(numeric);
+
+	return !VARATT_IS_EXTERNAL(v) && !VARATT_IS_COMPRESSED(v) &&
+		ra_decimal_to_double(VARDATA_ANY(v), VARSIZE_ANY_EXHDR(v), result);
+}
+
 
 /*
  * Groups
@@ -368,7 +447,7 @@ arrange(RaRuleSet *rs)
 		RaGuardGroup *group = lfirst(lc);
 		ListCell   *lc2;
 
-		if (list_length(group->rules) >= GROUP_MIN)
+		if (list_length(group->rules) >= GROUP_MIN || group->key->by_varno != 0)
 		{
 			group->unknown = palloc0(guards->nwords * sizeof(uint64));
 			fill_group(rs, group);
@@ -403,6 +482,7 @@ find_group(RaGuards *guards, const RaGuard *key)
 	{
 		group = lfirst(lc);
 		if (group->key->varno == key->varno && group->key->attno == key->attno &&
+			group->key->by_varno == key->by_varno && group->key->by_attno == key->by_attno &&
 			group->key->left == key->left && group->key->right == key->right)
 			return group;
 	}
@@ -510,10 +590,9 @@ ra_guard_candidates(RaRuleSet *rs, int *nwords)
 	foreach(lc, guards->groups)
 	{
 		const RaGuardGroup *group = lfirst(lc);
-		TupleTableSlot *slot = group->key->varno == OUTER_VAR ? rs->fs.values : rs->fs.row;
-		int			a = group->key->attno - 1;
+		Datum		value;
 
-		if (slot->tts_isnull[a])
+		if (!guarded_value(rs, group->key, &value))
 		{
 			for (int w = 0; w < guards->nwords; w++)
 				guards->candidates[w] |= group->unknown[w];
@@ -522,16 +601,48 @@ ra_guard_candidates(RaRuleSet *rs, int *nwords)
 
 		/* a stored value may turn out to be unreadable; the rule would, too */
 		ra_evaluation_begin(&rs->fs, &rs->rules[linitial_int(group->rules)].expr);
-		look_up(group, slot->tts_values[a], guards->candidates);
+		look_up(group, value, guards->candidates);
 		ra_evaluation_end();
 	}
 	MemoryContextSwitchTo(old);
 	return guards->candidates;
 }
 
+static inline bool
+slot_value(const RaRuleSet *rs, int varno, AttrNumber attno, Datum *value)
+{
+	const TupleTableSlot *slot = varno == OUTER_VAR ? rs->fs.values : rs->fs.row;
+
+	*value = slot->tts_values[attno - 1];
+	return !slot->tts_isnull[attno - 1];
+}
+
+/* What constants are compared with; false: it is null, or a ratio that can't be told */
+static bool
+guarded_value(const RaRuleSet *rs, const RaGuard *key, Datum *value)
+{
+	Datum		by;
+	double		x;
+	double		y;
+
+	if (!slot_value(rs, key->varno, key->attno, value))
+		return false;
+	if (key->by_varno == 0)
+		return true;
+	if (!slot_value(rs, key->by_varno, key->by_attno, &by) || !as_double(*value, &x) ||
+		!as_double(by, &y) || y <= 0)
+		return false;
+	*value = Float8GetDatum(x / y);
+	return true;
+}
+
 static int
 compare_value(const RaGuardGroup *group, Datum value, Datum constant)
 {
+	/* counts are what guards compare most */
+	if (group->compare.fn_oid == F_BTINT84CMP)
+		return (DatumGetInt64(value) > DatumGetInt32(constant)) -
+			(DatumGetInt64(value) < DatumGetInt32(constant));
 	return DatumGetInt32(FunctionCall2Coll((FmgrInfo *) &group->compare, group->collation,
 										   value, constant));
 }
@@ -543,6 +654,26 @@ ra_guard_all(RaRuleSet *rs, int *nwords)
 		arrange(rs);
 	*nwords = rs->guards->nwords;
 	return rs->guards->all;
+}
+
+Bitmapset *
+ra_guard_features(RaRuleSet *rs)
+{
+	Bitmapset  *features = NULL;
+	ListCell   *lc;
+
+	if (rs->guards == NULL)
+		arrange(rs);
+	foreach(lc, rs->guards->groups)
+	{
+		const RaGuard *key = ((const RaGuardGroup *) lfirst(lc))->key;
+
+		if (key->varno == OUTER_VAR)
+			features = bms_add_member(features, key->attno - 1);
+		if (key->by_varno == OUTER_VAR)
+			features = bms_add_member(features, key->by_attno - 1);
+	}
+	return features;
 }
 
 /* How many entries, from the front, the value is beyond the bounds of */

@@ -26,6 +26,9 @@ extern const uint64 *ra_guard_candidates(RaRuleSet *rs, int *nwords);
 /* The same if that has failed: all rules that can be evaluated */
 extern const uint64 *ra_guard_all(RaRuleSet *rs, int *nwords);
 
+/* The features that ra_guard_candidates() reads, by index */
+extern Bitmapset *ra_guard_features(RaRuleSet *rs);
+
 /* Has its guard ruled the rule out for an event since this was asked last? */
 extern bool ra_guard_passed(RaRuleSet *rs, RaRule *rule);
 

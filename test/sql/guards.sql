@@ -9,7 +9,7 @@ SET timezone = 'UTC';
 CREATE DOMAIN small AS int;
 CREATE TABLE pay (id int PRIMARY KEY, card int NOT NULL, at timestamptz NOT NULL, flag bool,
                   i2 int2, i4 int4, i8 int8, f4 float4, f8 float8, num numeric, d date, ts timestamp, tz timestamptz,
-                  t text, vc varchar(9), c char(4), dom small, u uuid, tm time, amount numeric(9,2));
+                  t text, vc varchar(9), c char(4), dom small, u uuid, tm time, amount numeric(9,2), near numeric);
 CREATE INDEX ON pay (card, at);
 CREATE COLLATION loose (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
 CREATE ROLE guarded_a IN ROLE risk_alert_admin;
@@ -21,6 +21,7 @@ SELECT risk_alert.watch('pay', event_time => 'at', suppress => '0', name => 'gua
 SELECT risk_alert.create_feature('guarded', 'n', entity => 'card', aggregate => 'count(*)', within => '1 day');
 SELECT risk_alert.create_feature('guarded', 'highest', entity => 'card', aggregate => 'max(f8)', within => '1 day',
                                  filter => 'i4 > 0');
+SELECT risk_alert.create_feature('guarded', 'mean', entity => 'card', aggregate => 'avg(amount)', within => '1 day');
 
 -- Values at, between and beyond the thresholds, and those with an order of their own
 CREATE FUNCTION value(type text, n int) RETURNS text LANGUAGE sql IMMUTABLE AS $$
@@ -67,11 +68,20 @@ INSERT INTO rule (name, condition) SELECT format('s%s', lpad(n::text, 3, '0')), 
     $$n = 2 AND highest > 0$$, $$highest <> 5 AND n >= 3$$, $$n IN (1, 4)$$, $$highest IS NULL AND n > 1$$, $$highest = f8 AND n > 2$$,
     $$i4 > 5.5$$, $$f4 = 4.999$$, $$num = 4.99999999999 AND amount > 0$$, $$date '2026-01-05' = ts$$, $$tz = timestamp '2026-01-05'$$
     ]) WITH ORDINALITY AS x (condition, n);
+-- ratios: at the threshold and closer to it than doubles tell, by zero, negative, and what is no number
+INSERT INTO rule (name, condition)
+SELECT format('q%s', lpad(row_number() OVER (ORDER BY form, op, factor)::text, 3, '0')), format(form, op, factor)
+  FROM unnest(ARRAY['amount %s %s * near', 'near * %2$s %1$s amount', 'num %s %s * amount', 'near %s %s * num']) form,
+       unnest(ARRAY['<', '<=', '>=', '>']) op, unnest(ARRAY['7.8125', '0', '-0.7']) factor;
+INSERT INTO rule (name, condition) VALUES
+    ('q101', 'amount > 7.812500000000000000000000000001 * near'), ('q102', $$amount < 'Infinity' * near$$),
+    ('q103', 'flag AND amount >= 10 * near AND i4 > 0'), ('q104', 'amount > 1.02 * mean'), ('q105', 'mean > 0.5 * amount');
 UPDATE rule SET plain = condition;
 -- 1 / (id - id) fails: where the guard is false it must not be reached, where it is true or null it must
 INSERT INTO rule (name, condition, plain) SELECT format('x%s', n), condition, split_part(condition, ' AND 1 ', 1) FROM unnest(ARRAY[
     'i4 > 5 AND 1 / (id - id) > 0', 'i4 = 4 AND 1 / (id - id) > 0', 'highest < 0 AND 1 / (id - id) > 0', 'i4 IN (4, 5) AND 1 / (id - id) > 0',
-    'flag AND i4 < 0 AND 1 / (id - id) > 0', 't = ''ab'' AND 1 / (id - id) > 0', 'f8 >= ''NaN'' AND 1 / (id - id) > 0'
+    'flag AND i4 < 0 AND 1 / (id - id) > 0', 't = ''ab'' AND 1 / (id - id) > 0', 'f8 >= ''NaN'' AND 1 / (id - id) > 0',
+    'amount > 10 * near AND 1 / (id - id) > 0'
     ]) WITH ORDINALITY AS x (condition, n);
 UPDATE rule SET owner = (ARRAY['guarded_a', 'guarded_b'])[1 + abs(hashtext(name)) % 2],
                 status = (ARRAY['active', 'active', 'shadow'])[1 + abs(hashtext(name || 's')) % 3];
@@ -92,7 +102,8 @@ BEGIN
     SELECT id, id % 3, timestamptz '2026-01-05 12:00Z' + id * interval '1 second', (ARRAY[true, false, NULL])[1 + id / 2 % 3],
            value('i', id)::int2, value('i', id / 2)::int4, value('i', id / 3)::int8, value('f', id)::float4, value('f', id / 2)::float8,
            value('num', id)::numeric, value('d', id)::date, value('ts', id)::timestamp, value('ts', id / 2)::timestamp AT TIME ZONE 'UTC',
-           value('t', id), left(value('t', id / 2), 9), value('c', id), value('i', id + 1)::int, value('u', id)::uuid, value('tm', id)::time, id
+           value('t', id), left(value('t', id / 2), 9), value('c', id), value('i', id + 1)::int, value('u', id)::uuid, value('tm', id)::time, id,
+           id * (ARRAY[0.128, 0.128 + 1e-20, 0.128 - 1e-20, 0.128 + 1e-40, 0.2, 0.05, 0, -0.1, NULL, 1e20, -1 / 0.7])[1 + id % 11]
       FROM generate_series(i, i + step - 1) id ORDER BY id;
     COMMIT;
     IF NOT risk_alert.drain('60 s') THEN
@@ -105,8 +116,8 @@ END $$;
 CREATE FUNCTION plainly() RETURNS TABLE (id int, name text, holds bool) LANGUAGE plpgsql AS $$
 BEGIN
     RETURN QUERY EXECUTE (
-        SELECT format('SELECT event.id, r.* FROM (SELECT *, count(*) OVER w AS n, max(f8) FILTER (WHERE i4 > 0) OVER w AS highest'
-                      ' FROM guarded.pay WINDOW w AS (PARTITION BY card ORDER BY at)) event, LATERAL (VALUES %s) r',
+        SELECT format('SELECT event.id, r.* FROM (SELECT *, count(*) OVER w AS n, max(f8) FILTER (WHERE i4 > 0) OVER w AS highest,'
+                      ' avg(amount) OVER w AS mean FROM guarded.pay WINDOW w AS (PARTITION BY card ORDER BY at)) event, LATERAL (VALUES %s) r',
                       string_agg(format('(%L, (%s)::bool)', r.name, r.plain), ', ')) FROM rule r);
 END $$;
 CREATE FUNCTION differences() RETURNS TABLE (what text, rule text, condition text, events int, example int, got text, want text) LANGUAGE sql AS $$
