@@ -54,9 +54,16 @@ typedef struct Place
 	bool		held;
 } Place;
 
-static void features_bounds(const RaFeatureSet *fs, int lookup, int64 time, int64 *lower);
+static bool features_bounds(const RaFeatureSet *fs, const RaLookUp *look, int lookup, int64 *lower,
+							int64 *needed);
+static bool own_measures(const RaFeatureSet *fs, const RaLookUp *look, int lookup,
+						 const RaValue **self);
+static void store_values(RaFeatureSet *fs, const RaLookUp *look, int lookup,
+						 const RaFeatureResult *results);
+static bool lookup_at_hand(RaFeatureSet *fs, const RaLookUp *look, int lookup, int64 *lower,
+						   RaFeatureResult *results);
 static bool look_up(const RaFeatureSet *fs, const RaLookUp *look, int lookup, const int64 *lower,
-					RaFeatureResult *results);
+					int64 needed, RaFeatureResult *results);
 static LookResult look_in_cache(const RaFeatureSet *fs, const RaLookUp *look, int lookup,
 								int64 needed, const RaValue *self, const int64 *lower,
 								RaFeatureResult *results, Lacking *lacking);
@@ -82,13 +89,20 @@ static bool look_at_feature(const RaEntity *entity, const RaFeature *feature, Ra
 							bool note, uint32 lo, uint32 hi, const RaValue *same,
 							const RaValue *own, bool own_next, RaFeatureResult *result);
 static void take_bytes(const RaEntity *entity, const RaFeature *feature, RaFeatureResult *result);
-static bool make_room(const RaFeatureSet *fs, int lookup, RaFeatureResult *results);
+static bool make_room(const RaFeatureSet *fs, const RaLookUp *look, int lookup,
+					  RaFeatureResult *results);
 
 /* How long before the event the ranges of a lookup end */
 static inline int64
 delay_of(const RaFeatureSet *fs, int lookup)
 {
 	return fs->entities[fs->lookups[lookup].entity].delay;
+}
+
+static inline bool
+is_wanted(const RaLookUp *look, int feature)
+{
+	return look->only == NULL || look->only[feature];
 }
 
 RaFeatureResult *
@@ -124,27 +138,75 @@ ra_features_compute(RaFeatureSet *fs, const RaLookUp *look, RaFeatureResult *res
 void
 ra_lookup_compute(RaFeatureSet *fs, const RaLookUp *look, int l, RaFeatureResult *results)
 {
+	int64		few[FEW_FEATURES];
+	int64	   *lower = fs->nfeatures <= FEW_FEATURES ? few : palloc(fs->nfeatures * sizeof(int64));
+	int64		needed;
+
+	(void) features_bounds(fs, look, l, lower, &needed);
+	if (look_up(fs, look, l, lower, needed, results))
+		store_values(fs, look, l, results);
+	else
+		ra_exact_features(fs, l, look->row, ra_look_is_own(fs, look, l), lower,
+						  look->snapshot(look), look->skip);
+}
+
+bool
+ra_features_at_hand(RaFeatureSet *fs, const RaLookUp *look, const bool *wanted,
+					RaFeatureResult *results)
+{
+	int64		few[FEW_FEATURES];
+	int64	   *lower = fs->nfeatures <= FEW_FEATURES ? few : palloc(fs->nfeatures * sizeof(int64));
+	RaLookUp	some = *look;
+
+	some.only = wanted;
+	ExecClearTuple(fs->values);
+	memset(fs->values->tts_isnull, true, fs->nfeatures * sizeof(bool));
+	for (int l = 0; l < fs->nlookups; l++)
+	{
+		if (!lookup_at_hand(fs, &some, l, lower, results))
+			return false;
+	}
+	ExecStoreVirtualTuple(fs->values);
+	return true;
+}
+
+static bool
+lookup_at_hand(RaFeatureSet *fs, const RaLookUp *look, int lookup, int64 *lower,
+			   RaFeatureResult *results)
+{
+	Lacking		lacking = {.events = NULL};
+	const RaValue *self;
+	int64		needed;
+
+	if (!features_bounds(fs, look, lookup, lower, &needed))
+		return true;
+	if (!look->lookups[lookup].present)
+		(void) look_at(fs, look, lookup, NULL, false, NULL, lower, results, &lacking);
+	else if (!own_measures(fs, look, lookup, &self) ||
+			 look_in_cache(fs, look, lookup, needed, self, lower, results, &lacking) != LOOK_DONE ||
+			 make_room(fs, look, lookup, results))
+		return false;
+	store_values(fs, look, lookup, results);
+	return true;
+}
+
+/* Turn what a window has said into the values of features */
+static void
+store_values(RaFeatureSet *fs, const RaLookUp *look, int l, const RaFeatureResult *results)
+{
 	const RaLookup *lookup = &fs->lookups[l];
 	const RaMeasure *measures = fs->entities[lookup->entity].measures;
 	Datum	   *values = fs->values->tts_values;
 	bool	   *nulls = fs->values->tts_isnull;
-	int64		few[FEW_FEATURES];
-	int64	   *lower = fs->nfeatures <= FEW_FEATURES ? few : palloc(fs->nfeatures * sizeof(int64));
 
-	features_bounds(fs, l, look->row->time, lower);
-	if (!look_up(fs, look, l, lower, results))
-	{
-		ra_exact_features(fs, l, look->row, ra_look_is_own(fs, look, l), lower,
-						  look->snapshot(look), look->skip);
-		return;
-	}
 	for (int i = 0; i < lookup->nfeatures; i++)
 	{
 		int			f = lookup->features[i];
 		const RaFeature *feature = &fs->features[f];
 
-		values[f] = ra_aggregate_value(feature->function, &measures[feature->measure],
-									   &results[feature->answer], &nulls[f]);
+		if (is_wanted(look, f))
+			values[f] = ra_aggregate_value(feature->function, &measures[feature->measure],
+										   &results[feature->answer], &nulls[f]);
 	}
 }
 
@@ -158,64 +220,75 @@ ra_look_is_own(const RaFeatureSet *fs, const RaLookUp *look, int lookup)
 		own->hash.h[0] == id->hash.h[0] && own->hash.h[1] == id->hash.h[1];
 }
 
-/* Lower bound (exclusive) of the windows of a lookup's features for an event at time */
-static void
-features_bounds(const RaFeatureSet *fs, int lookup, int64 time, int64 *lower)
+/* Lower bound (exclusive) of a feature's window for an event at time, which ends at "end" */
+static inline int64
+feature_bound(const RaFeature *feature, int64 time, int64 end)
 {
+	if (feature->zone != NULL)
+		return ra_calendar_begin(feature, time);
+	if (feature->span_months != 0)
+	{
+		Interval	months = {0, 0, feature->span_months};
+
+		/* so close to the beginning of time there is nothing before */
+		if (end < MIN_TIMESTAMP + (int64) feature->span_months * 31 * USECS_PER_DAY)
+			return PG_INT64_MIN;
+		end = DatumGetTimestamp(DirectFunctionCall2(timestamp_mi_interval, TimestampGetDatum(end),
+													IntervalPGetDatum(&months)));
+	}
+	return end < PG_INT64_MIN + feature->span ? PG_INT64_MIN : end - feature->span;
+}
+
+/* Those of a lookup's features, and the least of them; false: none is wanted */
+static bool
+features_bounds(const RaFeatureSet *fs, const RaLookUp *look, int lookup, int64 *lower,
+				int64 *needed)
+{
+	int64		time = look->row->time;
 	int64		end = time - delay_of(fs, lookup);
+	int64		least = time;
+	bool		any = false;
 
 	for (int i = 0; i < fs->lookups[lookup].nfeatures; i++)
 	{
 		int			f = fs->lookups[lookup].features[i];
-		const RaFeature *feature = &fs->features[f];
-		int64		t = end;
 
-		if (feature->zone != NULL)
-		{
-			lower[f] = ra_calendar_begin(feature, time);
+		if (!is_wanted(look, f))
 			continue;
-		}
-		if (feature->span_months != 0)
-		{
-			Interval	months = {0, 0, feature->span_months};
-
-			/* so close to the beginning of time there is nothing before */
-			if (t < MIN_TIMESTAMP + (int64) feature->span_months * 31 * USECS_PER_DAY)
-				t = PG_INT64_MIN;
-			else
-				t = DatumGetTimestamp(DirectFunctionCall2(timestamp_mi_interval,
-														  TimestampGetDatum(t),
-														  IntervalPGetDatum(&months)));
-		}
-		if (t < PG_INT64_MIN + feature->span)
-			lower[f] = PG_INT64_MIN;
-		else
-			lower[f] = t - feature->span;
+		lower[f] = feature_bound(&fs->features[f], time, end);
+		least = Min(least, lower[f]);
+		any = true;
 	}
+	*needed = least;
+	return any;
+}
+
+/* What the row adds to the window of a lookup, or NULL; false: its numbers don't fit one */
+static bool
+own_measures(const RaFeatureSet *fs, const RaLookUp *look, int lookup, const RaValue **self)
+{
+	*self = NULL;
+	if (!ra_look_is_own(fs, look, lookup) || delay_of(fs, lookup) != 0)
+		return true;
+	*self = look->measures[fs->lookups[lookup].entity];
+	return *self != NULL;
 }
 
 /* Find the window of a lookup, and look at it; false: the numbers don't fit one */
 static bool
-look_up(const RaFeatureSet *fs, const RaLookUp *look, int lookup, const int64 *lower,
+look_up(const RaFeatureSet *fs, const RaLookUp *look, int lookup, const int64 *lower, int64 needed,
 		RaFeatureResult *results)
 {
 	int			entity = fs->lookups[lookup].entity;
 	const RaEntityId *id = &look->lookups[lookup];
-	const RaValue *self = NULL;
+	const RaValue *self;
 	RaWindow   *made = NULL;
-	int64		needed = look->row->time;
 	Lacking		lacking = {.events = NULL};
 
 	if (!id->present)
 		return look_at(fs, look, lookup, NULL, false, NULL, lower, results, &lacking) == LOOK_DONE;
-	if (ra_look_is_own(fs, look, lookup) && delay_of(fs, lookup) == 0)
-	{
-		self = look->measures[entity];
-		if (self == NULL)
-			return false;
-	}
-	for (int i = 0; i < fs->lookups[lookup].nfeatures; i++)
-		needed = Min(needed, lower[fs->lookups[lookup].features[i]]);
+	if (!own_measures(fs, look, lookup, &self))
+		return false;
 
 	for (;;)
 	{
@@ -228,7 +301,7 @@ look_up(const RaFeatureSet *fs, const RaLookUp *look, int lookup, const int64 *l
 
 		if (result == LOOK_TOO_LARGE)
 			return false;
-		if (result == LOOK_DONE && !make_room(fs, lookup, results))
+		if (result == LOOK_DONE && !make_room(fs, look, lookup, results))
 			return true;
 		if (result == LOOK_LACKING)
 		{
@@ -420,18 +493,19 @@ learn(const RaFeatureSet *fs, const RaLookUp *look, int lookup, RaWindow *made,
 
 /* Make room for values that need more than there was; true: then look again */
 static bool
-make_room(const RaFeatureSet *fs, int lookup, RaFeatureResult *results)
+make_room(const RaFeatureSet *fs, const RaLookUp *look, int lookup, RaFeatureResult *results)
 {
 	bool		any = false;
 
 	for (int i = 0; i < fs->lookups[lookup].nfeatures; i++)
 	{
-		RaFeatureResult *result = &results[fs->lookups[lookup].features[i]];
+		int			f = fs->lookups[lookup].features[i];
+		RaFeatureResult *result = &results[f];
 
-		if (result->found && result->needed > result->room)
+		if (is_wanted(look, f) && result->found && result->needed > result->room)
 		{
+			result->bytes = repalloc(result->bytes, result->needed);
 			result->room = result->needed;
-			result->bytes = MemoryContextAlloc(GetMemoryChunkContext(results), result->room);
 			any = true;
 		}
 	}
@@ -483,7 +557,7 @@ look_at(const RaFeatureSet *fs, const RaLookUp *look, int lookup, RaWindow *wind
 		const RaValue *own = self && feature->include_current ? &self[feature->measure] : NULL;
 		uint32		lo;
 
-		if (feature->answer != f)
+		if (!is_wanted(look, f) || feature->answer != f)
 			continue;
 		result->aggregate.n = 0;
 		result->distinct = 0;
@@ -642,7 +716,7 @@ look_at_single(const RaFeatureSet *fs, const RaLookUp *look, int lookup, int f, 
 		lacking->lack.to = look->row->time;
 		lacking->lack.events = 0;
 		for (int g = 0; g < fs->nfeatures; g++)
-			if (fs->features[g].lookup == lookup && !fs->features[g].folds)
+			if (fs->features[g].lookup == lookup && !fs->features[g].folds && is_wanted(look, g))
 				lacking->lack.from = Min(lacking->lack.from, lower[g]);
 		return LOOK_LACKING;
 	}

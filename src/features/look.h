@@ -34,6 +34,7 @@ typedef struct RaLookUp
 	 */
 	bool		all_peers;
 	bool		hints;			/* leave some in the cache's windows, for rows to come */
+	const bool *only;			/* look.c's own: by feature, which are wanted; NULL: all */
 	uint32		(*later) (const struct RaLookUp *look, int lookup, const RaWindow *window);
 
 	/*
@@ -63,7 +64,14 @@ extern RaFeatureResult *ra_feature_results(const RaFeatureSet *fs);
 /* Compute all features of the event into fs->values, which conditions read */
 extern void ra_features_compute(RaFeatureSet *fs, const RaLookUp *look, RaFeatureResult *results);
 
-/* The same for the features of one lookup; it does not make the slot valid */
+/*
+ * The same for some of them (by feature, and with those that answer for them); the others are NULL.
+ * False: the cache does not tell all of these, and no value is valid.
+ */
+extern bool ra_features_at_hand(RaFeatureSet *fs, const RaLookUp *look, const bool *wanted,
+								RaFeatureResult *results);
+
+/* Compute the features of one lookup; it does not make the slot valid */
 extern void ra_lookup_compute(RaFeatureSet *fs, const RaLookUp *look, int lookup,
 							  RaFeatureResult *results);
 

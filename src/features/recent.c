@@ -353,6 +353,19 @@ chain_lock(uint32 chain)
  * Reading them
  */
 
+void
+ra_recent_prefetch(const RaEntity *entity, RaEntityHash hash)
+{
+	uint32		chain = chain_of(entity->layout_hash, hash);
+
+	if (recent_shared == NULL)
+		return;
+	__builtin_prefetch(&recent_shared->chains[chain], 1);
+	__builtin_prefetch(&recent_shared->additions[chain], 1);
+	__builtin_prefetch(chain_lock(chain), 1);
+	__builtin_prefetch(&own_additions[chain], 1);
+}
+
 uint64
 ra_recent_others(const RaEntity *entity, RaEntityHash hash)
 {
@@ -380,9 +393,12 @@ ra_recent_collect(const RaEntity *entity, RaEntityHash hash, bool open_too, RaRe
 	Change	   *change;
 
 	memset(recent, 0, sizeof(RaRecent));
-	recent->others = ra_recent_others(entity, hash);
 	if (recent_shared == NULL)
 		return;
+
+	/* it matters only to who has changes of his own */
+	if (TransactionIdIsValid(GetTopTransactionIdIfAny()))
+		recent->others = ra_recent_others(entity, hash);
 	for (;;)
 	{
 		used = copy_changes(entity, hash, copy, room);

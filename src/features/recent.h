@@ -41,6 +41,9 @@ typedef struct RaRecent
 extern void ra_recent_collect(const RaEntity *entity, RaEntityHash hash, bool open_too,
 							  RaRecent *recent);
 
+/* The entity's changes will be collected soon, and one be added */
+extern void ra_recent_prefetch(const RaEntity *entity, RaEntityHash hash);
+
 /* Are all changes noted of those who have not ended yet? */
 extern bool ra_recent_all_noted(void);
 

@@ -53,7 +53,6 @@ static bool callbacks_registered = false;
 static void assess_row(HeapTupleHeader header, Assessment *result);
 static void assess_json(text *stream, Jsonb *event, Assessment *result);
 static void check_time(const RaRuleSet *rs, const RaRow *row);
-static void assess(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaReading *reading, RaScore *score);
 static void forget_culprits(XactEvent event, void *arg);
 static Datum assessment_record(FunctionCallInfo fcinfo, Assessment *a);
 
@@ -248,7 +247,7 @@ ra_assess(RaRuleSet *rs, RaRow *row, RaScore *score)
 	{
 		ra_row_identify(&rs->fs, row);
 		check_time(rs, row);
-		assess(rs, row, NULL, &reading, score);
+		ra_session_score(rs, row, NULL, &reading, score);
 	}
 	PG_CATCH();
 	{
@@ -283,7 +282,7 @@ ra_assess_new(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaScore *score, int *err
 		check_time(rs, row);
 		if (new->replaced != NULL)
 			ra_row_identify(&rs->fs, new->replaced);
-		assess(rs, row, new, reading, score);
+		ra_session_score(rs, row, new, reading, score);
 		new->read = reading->snapshot != NULL;
 		if (reading->trying)
 			ra_trial_end(&reading->trial);
@@ -322,14 +321,6 @@ check_time(const RaRuleSet *rs, const RaRow *row)
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("the event time of stream \"%s\" must be neither null nor infinite",
 						rs->fs.name)));
-}
-
-static void
-assess(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaReading *reading, RaScore *score)
-{
-	score->fired = palloc(Max(rs->nrules, 1) * sizeof(int));
-	ra_session_features(rs, row, new, reading);
-	ra_score_rules(rs, score);
 }
 
 /* (score int, decision text, reasons jsonb, features jsonb, rule_set_version bigint, epoch bigint) */

@@ -112,6 +112,7 @@ typedef struct RaRuleSet
 	RaRule	   *rules;
 	RaNature	nature;			/* of their conditions */
 	struct RaGuards *guards;	/* made by guard.c when first needed */
+	struct RaLazy *lazy;		/* likewise by lazy.c */
 	uint64		guard_events;	/* looked up since counters were settled */
 	uint64		decided_events; /* those that another process has scored, since then */
 

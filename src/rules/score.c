@@ -104,8 +104,15 @@ ra_score_rules(RaRuleSet *rs, RaScore *result)
 void
 ra_score_predicted(RaRuleSet *rs, RaScore *result)
 {
+	(void) ra_score_among(rs, NULL, result);
+}
+
+bool
+ra_score_among(RaRuleSet *rs, const uint64 *rules, RaScore *result)
+{
 	MemoryContext cxt = CurrentMemoryContext;
 	volatile bool done = false;
+	volatile bool among = true;
 
 	result->total = 0;
 	result->nfired = result->nshadow = 0;
@@ -126,7 +133,10 @@ ra_score_predicted(RaRuleSet *rs, RaScore *result)
 			/* guards take a model that has failed for NULL, but its rules have to fail */
 			if (rs->model_failed)
 				result->candidates = ra_guard_all(rs, &result->nwords);
-			evaluate_rules(rs, result);
+			for (int w = 0; rules != NULL && w < result->nwords; w++)
+				among = among && (result->candidates[w] & ~rules[w]) == 0;
+			if (among)
+				evaluate_rules(rs, result);
 			done = true;
 		}
 		PG_CATCH();
@@ -158,6 +168,7 @@ ra_score_predicted(RaRuleSet *rs, RaScore *result)
 		result->score >= rs->review_at ? RA_REVIEW : RA_APPROVE;
 	if (result->nfired > 0)
 		result->lead = result->fired[0];
+	return among;
 }
 
 /* Go on with result->rule, which tells after an error whose it was */

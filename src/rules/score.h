@@ -51,6 +51,12 @@ extern void ra_score_rules(RaRuleSet *rs, RaScore *result);
 /* The same when ra_models_store() has been called for the event */
 extern void ra_score_predicted(RaRuleSet *rs, RaScore *result);
 
+/*
+ * The same if guards let no others through than these rules, a set as in guard.h.  Else false: none
+ * was evaluated, and result->candidates tells which would be.
+ */
+extern bool ra_score_among(RaRuleSet *rs, const uint64 *rules, RaScore *result);
+
 /* Another process has scored an event, for which the rules of these numbers fired: count that */
 extern void ra_score_count(RaRuleSet *rs, int nfired, const int32 *fired);
 

@@ -27,6 +27,7 @@
 #include "features/look.h"
 #include "features/proposed.h"
 #include "features/recent.h"
+#include "rules/lazy.h"
 #include "rules/session_windows.h"
 
 /* What make_window() has to know */
@@ -45,6 +46,7 @@ static RaRuleSet *known_rs = NULL;
 static uint64 known_generation = 0;
 static RaInstance *known_instances = NULL;
 
+static void prefetch(const RaFeatureSet *fs, const RaLookUp *look);
 static int64 counting_time(const RaFeatureSet *fs, int64 time, pg_tz *zone);
 static int64 event_time(const RaFeatureSet *fs, TimestampTz time, pg_tz *zone);
 static const RaInstance *sufficient_instances(RaFeatureSet *fs, const RaInstance *instances,
@@ -72,7 +74,7 @@ ra_reading_try(RaReading *reading)
 }
 
 void
-ra_session_features(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaReading *reading)
+ra_session_score(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaReading *reading, RaScore *score)
 {
 	RaFeatureSet *fs = &rs->fs;
 	Making		making = {fs, reading};
@@ -100,6 +102,7 @@ ra_session_features(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaReading *reading
 
 	if (new != NULL)
 	{
+		prefetch(fs, &look);
 		making.replaced = new->replaced;
 		new->ids = ids;
 		if (new->open_too)
@@ -121,8 +124,30 @@ ra_session_features(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaReading *reading
 
 		row->time = counting_time(fs, row->time, new->zone);
 	}
-	ra_features_compute(fs, &look, ra_feature_results(fs));
+	score->fired = palloc(Max(rs->nrules, 1) * sizeof(int));
+	if (new != NULL && !new->all_features)
+		ra_score_lazily(rs, &look, score);
+	else
+	{
+		ra_features_compute(fs, &look, ra_feature_results(fs));
+		ra_score_rules(rs, score);
+	}
 	row->time = stored_time;
+}
+
+/* The worker has written these last, on another processor: they come while we do other things */
+static void
+prefetch(const RaFeatureSet *fs, const RaLookUp *look)
+{
+	for (int l = 0; l < fs->nlookups; l++)
+	{
+		int			entity = fs->lookups[l].entity;
+
+		if (!look->lookups[l].present)
+			continue;
+		ra_cache_prefetch_chain(look->instances[entity], look->lookups[l].hash);
+		ra_recent_prefetch(&fs->entities[entity], look->lookups[l].hash);
+	}
 }
 
 /*

@@ -11,7 +11,7 @@
 
 #include "features/feature.h"
 #include "features/trial.h"
-#include "rules/ruleset.h"
+#include "rules/score.h"
 #include "utils/snapshot.h"
 
 /* How a row that is about to be stored is scored */
@@ -20,6 +20,7 @@ typedef struct RaNewRow
 	RaRow	   *replaced;		/* the stored row whose place it takes, or NULL */
 	bool		noted;			/* recent.c is told of all changes of the table */
 	bool		open_too;		/* rows that others have not committed yet count */
+	bool		all_features;	/* they are needed even if it is approved */
 	uint64		stored;			/* if so many of the statement are not found, the table tells */
 	const uint64 *found;		/* for ra_proposed_add() */
 	pg_tz *zone;			/* the session's, before settings were exchanged */
@@ -47,11 +48,12 @@ typedef struct RaReading
 extern void ra_reading_try(RaReading *reading);
 
 /*
- * Compute the features of a row that is identified.  new is NULL if it is stored, or never will be:
- * then windows are as far as the worker has got.  A trial must be under way if any expression of
- * features may fail.
+ * Compute the features of a row that is identified, and its score.  new is NULL if it is stored, or
+ * never will be: then windows are as far as the worker has got.  A trial must be under way if any
+ * expression may fail.
  */
-extern void ra_session_features(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaReading *reading);
+extern void ra_session_score(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaReading *reading,
+							 RaScore *score);
 
 /* For a rule set that does not last: call it before and after */
 extern void ra_session_windows_forget(void);

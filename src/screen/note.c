@@ -163,11 +163,7 @@ measure_rows(Change *change)
 
 	for (int s = 0; s < 2 && change->slots[s] != NULL; s++)
 	{
-		bool		should_free;
-
-		ra_screen_row(change->rel, rs, ExecFetchSlotHeapTuple(change->slots[s], false,
-															  &should_free),
-					  true, &change->rows[s]);
+		ra_screen_row(change->rel, rs, change->slots[s], true, &change->rows[s]);
 		ra_row_identify(&rs->fs, &change->rows[s]);
 		ra_measure_entities(&rs->fs, &change->rows[s], &change->ids[s], &change->measures[s]);
 	}

@@ -4,7 +4,6 @@
  */
 #include "postgres.h"
 
-#include "access/htup_details.h"
 #include "executor/executor.h"
 #include "rewrite/rewriteHandler.h"
 #include "utils/datum.h"
@@ -14,7 +13,7 @@
 #include "compat.h"
 #include "screen/row.h"
 
-static Datum generated_value(Relation rel, HeapTuple tuple, AttrNumber attno, bool *isnull);
+static Datum generated_value(Relation rel, TupleTableSlot *slot, AttrNumber attno, bool *isnull);
 
 
 bool
@@ -26,12 +25,13 @@ ra_screen_computes(Relation rel)
 }
 
 void
-ra_screen_row(Relation rel, const RaRuleSet *rs, HeapTuple tuple, bool stored, RaRow *row)
+ra_screen_row(Relation rel, const RaRuleSet *rs, TupleTableSlot *slot, bool stored, RaRow *row)
 {
 	TupleDesc	desc = RelationGetDescr(rel);
 
-	row->values = palloc0(Max(rs->fs.ncaptured, 1) * sizeof(Datum));
-	row->nulls = palloc(Max(rs->fs.ncaptured, 1) * sizeof(bool));
+	row->values = palloc(rs->fs.ncaptured * (sizeof(Datum) + sizeof(bool)));
+	row->nulls = (bool *) (row->values + rs->fs.ncaptured);
+	slot_getallattrs(slot);
 	for (int i = 0; i < rs->fs.ncaptured; i++)
 	{
 		AttrNumber	attno = rs->fs.captured[i];
@@ -42,29 +42,26 @@ ra_screen_row(Relation rel, const RaRuleSet *rs, HeapTuple tuple, bool stored, R
 			attno = get_attnum(RelationGetRelid(rel), get_attname(rs->fs.relid, attno, false));
 		generated = TupleDescAttr(desc, attno - 1)->attgenerated;
 		if (generated != '\0' && !(stored && generated == ATTRIBUTE_GENERATED_STORED))
-			row->values[i] = generated_value(rel, tuple, attno, &row->nulls[i]);
+			row->values[i] = generated_value(rel, slot, attno, &row->nulls[i]);
 		else
-			row->values[i] = heap_getattr(tuple, attno, desc, &row->nulls[i]);
+			row->values[i] = slot_getattr(slot, attno, &row->nulls[i]);
 	}
 }
 
 /* Generated columns are computed after BEFORE triggers, and virtual ones when they are read */
 static Datum
-generated_value(Relation rel, HeapTuple tuple, AttrNumber attno, bool *isnull)
+generated_value(Relation rel, TupleTableSlot *slot, AttrNumber attno, bool *isnull)
 {
 	EState	   *estate = CreateExecutorState();
 	ExprContext *econtext = GetPerTupleExprContext(estate);
-	TupleTableSlot *slot = MakeSingleTupleTableSlot(RelationGetDescr(rel), &TTSOpsHeapTuple);
 	Form_pg_attribute att = TupleDescAttr(RelationGetDescr(rel), attno - 1);
 	Datum		value;
 
-	ExecStoreHeapTuple(tuple, slot, false);
 	econtext->ecxt_scantuple = slot;
 	value = ExecEvalExpr(ExecPrepareExpr((Expr *) build_column_default(rel, attno), estate),
 						 econtext, isnull);
 	if (!*isnull)
 		value = datumCopy(value, att->attbyval, att->attlen);
-	ExecDropSingleTupleTableSlot(slot);
 	FreeExecutorState(estate);
 	return value;
 }

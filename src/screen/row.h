@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "access/htup.h"
+#include "executor/tuptable.h"
 #include "utils/relcache.h"
 
 #include "alerts/alert.h"
@@ -16,9 +16,9 @@
 
 /*
  * The columns of a row of rel, which may be a partition, that events of the stream carry.  In the
- * current context, or in the tuple.  stored: generated columns have their values.
+ * current context, or in the slot.  stored: generated columns have their values.
  */
-extern void ra_screen_row(Relation rel, const RaRuleSet *rs, HeapTuple tuple, bool stored,
+extern void ra_screen_row(Relation rel, const RaRuleSet *rs, TupleTableSlot *slot, bool stored,
 						  RaRow *row);
 
 /* Has the table generated columns?  Then ra_screen_row() can fail. */

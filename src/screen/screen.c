@@ -61,7 +61,8 @@ typedef struct Screen
 
 	/* the row */
 	HeapTuple	tuple;
-	HeapTuple	replaced;		/* by an UPDATE; or NULL */
+	TupleTableSlot *slot;		/* the same */
+	TupleTableSlot *replaced;	/* by an UPDATE; or NULL */
 
 	/* what came of it */
 	RaRuleSet  *rs;
@@ -123,9 +124,11 @@ ra_screen(PG_FUNCTION_ARGS)
 		statement = begin_statement(fcinfo);
 	screen = statement->screen;
 	screen.tuple = call->tg_trigtuple;
+	screen.slot = call->tg_trigslot;
 	if (TRIGGER_FIRED_BY_UPDATE(call->tg_event))
 	{
-		screen.replaced = call->tg_trigtuple;
+		screen.replaced = call->tg_trigslot;
+		screen.slot = call->tg_newslot;
 		screen.tuple = call->tg_newtuple;
 	}
 
@@ -323,6 +326,7 @@ assess(void *arg)
 		!ra_stream_invalidated();
 	new->stored = screen->partial ? ra_statement_stored(screen->cxt) : 0;
 	new->found = screen->found;
+	new->all_features = screen->unguarded;
 	new->open_too = screen->options.concurrency == RA_CONCURRENCY_PENDING;
 	screen->failure = ra_assess_new(screen->rs, &screen->row, new, &screen->score,
 									&screen->errcode);
@@ -356,7 +360,7 @@ read_row(void *arg)
 	if (rs == NULL)
 		rs = screen->rs = ra_assess_ruleset(screen->stream_id,
 											RelationGetRelationName(screen->rel));
-	ra_screen_row(screen->rel, rs, screen->tuple, false, &screen->row);
+	ra_screen_row(screen->rel, rs, screen->slot, false, &screen->row);
 	if (screen->replaced != NULL)
 	{
 		ra_screen_row(screen->rel, rs, screen->replaced, true, &screen->old_row);
