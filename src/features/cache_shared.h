@@ -49,6 +49,7 @@ typedef struct CacheShared
 	int			tranche;
 	int			dsa_tranche;
 	LWLock		instance_lock;
+	pg_atomic_uint64 hand;		/* CLOCK's position; apart from what each look-up reads */
 	Partition	partitions[CACHE_PARTITIONS];
 	uint32		masks[CACHE_PARTITIONS];	/* a position's bits that are its chain's number; under
 											 * the partition's lock, but seldom written */
@@ -56,7 +57,6 @@ typedef struct CacheShared
 	uint64		seed[2];		/* of entity hashes: not guessable from outside */
 	uint32		nchains;		/* power of two */
 	Size		dsa_size;
-	pg_atomic_uint64 hand;		/* CLOCK's position */
 	pg_atomic_uint32 next_serial;
 	int			ninstances;
 	InstanceSlot instances[FLEXIBLE_ARRAY_MEMBER];

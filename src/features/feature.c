@@ -434,6 +434,9 @@ measure_value(RaMeasure *measure, Datum value, RaValue *out)
 			out->known = true;
 			break;
 		case RA_CLASS_WORD:
+			/* as it comes from a tuple: see hash.c */
+			if (measure->typlen == sizeof(int32))
+				value = Int32GetDatum(DatumGetInt32(value));
 			out->v.h = (uint64) value;
 			break;
 		case RA_CLASS_BYTES:

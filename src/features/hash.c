@@ -28,6 +28,7 @@
 #define NUMERIC_IS_SPECIAL_HEADER(header) (NUMERIC_SIGN_BITS(header) == 0xC000)
 
 static Datum hash_word(PG_FUNCTION_ARGS);
+static Datum hash_half_word(PG_FUNCTION_ARGS);
 static Datum hash_numeric_value(PG_FUNCTION_ARGS);
 
 void
@@ -39,7 +40,10 @@ ra_hash_lookup(Oid type, FmgrInfo *finfo, MemoryContext cxt)
 		finfo->fn_addr = hash_numeric_value;
 	else if (type != FLOAT4OID && type != FLOAT8OID && get_typbyval(type) &&
 			 (type < FirstNormalObjectId || get_typtype(type) == TYPTYPE_ENUM))
-		finfo->fn_addr = hash_word; /* equal is bitwise equal for all of these */
+	{
+		/* equal is bitwise equal for all of these */
+		finfo->fn_addr = get_typlen(type) == sizeof(int32) ? hash_half_word : hash_word;
+	}
 }
 
 /* The finalizer of splitmix64 (Steele, Lea and Flood, 2014): a bijection */
@@ -58,6 +62,15 @@ hash_word(PG_FUNCTION_ARGS)
 	uint64		seed = (uint64) PG_GETARG_INT64(1);
 
 	PG_RETURN_UINT64(mix(mix((uint64) PG_GETARG_DATUM(0) ^ seed) + seed));
+}
+
+/* A large oid or enum has the sign's bits above it if it comes from a tuple, else zeros */
+static Datum
+hash_half_word(PG_FUNCTION_ARGS)
+{
+	uint64		seed = (uint64) PG_GETARG_INT64(1);
+
+	PG_RETURN_UINT64(mix(mix((uint64) Int32GetDatum(PG_GETARG_INT32(0)) ^ seed) + seed));
 }
 
 /* Over sign, weight and digits, without zeros at either end */

@@ -24,27 +24,51 @@ ra_screen_computes(Relation rel)
 	return constr != NULL && (constr->has_generated_stored || ra_has_virtual_columns(constr));
 }
 
+/* Of captured column number i; a partition may have its columns in another order */
+static inline AttrNumber
+attno_in(Relation rel, const RaFeatureSet *fs, int i)
+{
+	if (RelationGetRelid(rel) == fs->relid)
+		return fs->captured[i];
+	return get_attnum(RelationGetRelid(rel), get_attname(fs->relid, fs->captured[i], false));
+}
+
+static inline bool
+is_computed(Relation rel, AttrNumber attno, bool stored)
+{
+	char		generated = TupleDescAttr(RelationGetDescr(rel), attno - 1)->attgenerated;
+
+	return generated != '\0' && !(stored && generated == ATTRIBUTE_GENERATED_STORED);
+}
+
 void
 ra_screen_row(Relation rel, const RaRuleSet *rs, TupleTableSlot *slot, bool stored, RaRow *row)
 {
-	TupleDesc	desc = RelationGetDescr(rel);
+	int			n = rs->fs.ncaptured;
+	bool		any_left = false;
 
-	row->values = palloc(rs->fs.ncaptured * (sizeof(Datum) + sizeof(bool)));
-	row->nulls = (bool *) (row->values + rs->fs.ncaptured);
-	slot_getallattrs(slot);
-	for (int i = 0; i < rs->fs.ncaptured; i++)
+	row->values = palloc(n * (sizeof(Datum) + sizeof(bool)));
+	row->nulls = memset(row->values + n, true, n);
+	for (int i = 0; i < n; i++)
 	{
-		AttrNumber	attno = rs->fs.captured[i];
-		char		generated;
+		AttrNumber	attno = attno_in(rel, &rs->fs, i);
 
-		/* a partition may have its columns in another order */
-		if (RelationGetRelid(rel) != rs->fs.relid)
-			attno = get_attnum(RelationGetRelid(rel), get_attname(rs->fs.relid, attno, false));
-		generated = TupleDescAttr(desc, attno - 1)->attgenerated;
-		if (generated != '\0' && !(stored && generated == ATTRIBUTE_GENERATED_STORED))
-			row->values[i] = generated_value(rel, slot, attno, &row->nulls[i]);
+		if (is_computed(rel, attno, stored))
+			any_left = true;
 		else
 			row->values[i] = slot_getattr(slot, attno, &row->nulls[i]);
+	}
+
+	/* these may fail, and then a refusal shows the others */
+	for (int i = 0; i < n && any_left; i++)
+	{
+		AttrNumber	attno = attno_in(rel, &rs->fs, i);
+		bool		isnull;
+
+		if (!is_computed(rel, attno, stored))
+			continue;
+		row->values[i] = generated_value(rel, slot, attno, &isnull);
+		row->nulls[i] = isnull;
 	}
 }
 

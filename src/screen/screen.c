@@ -212,7 +212,7 @@ refuse(Screen *screen)
 	ra_refused_note(&(RaRefusal) {
 		.stream_id = screen->stream_id,
 		.table = RelationGetRelationName(screen->rel),
-		.rs = screen->rs,
+		.rs = screen->row.values != NULL ? screen->rs : NULL,
 		.row = &screen->row,
 		.score = screen->scored ? &screen->score : NULL,
 		.read = screen->new.read,
@@ -338,6 +338,7 @@ attempt(Screen *screen, void (*step) (void *arg))
 {
 	char	   *failure;
 
+	screen->row.values = NULL;	/* it was that of another rule set */
 	screen->rs = ra_assess_ruleset_ready(screen->stream_id);
 	if (screen->rs != NULL && !screen->rs->fs.nature.may_fail && !ra_screen_computes(screen->rel))
 	{

@@ -79,6 +79,30 @@ SELECT features -> 'most' = (SELECT to_jsonb(max(amount)) FROM pay WHERE card = 
        features -> 'shop_least' = (SELECT to_jsonb(min(amount)) FROM pay WHERE shop = 'a') AS shop_least
   FROM risk_alert.refused_events WHERE stream = 'lazy';
 
-SELECT risk_alert.unwatch('lazy');
+-- claim: a row whose generated column fails is refused with its other columns
+CREATE TABLE units (id int PRIMARY KEY, qty int, unit numeric GENERATED ALWAYS AS (10 / qty) STORED, note text, at timestamptz);
+SELECT risk_alert.watch('units', event_time => 'at', name => 'lazy_units');
+SELECT risk_alert.create_rule('lazy_units', 'dear', $$unit > 5 AND note <> ''$$, points => 100);
+SELECT risk_alert.add_screen('lazy_units', on_deny => 'skip', on_failure => 'closed');
+INSERT INTO units (id, qty, note, at) VALUES (1, 0, 'none', '2026-01-05 12:00Z');
+SELECT risk_alert.drain();
+SELECT event_key, event -> 'note' AS note, event -> 'unit' AS unit FROM risk_alert.refused_events WHERE stream = 'lazy_units';
+
+-- claim: a large oid is the same entity whether it comes from the statement or from the table
+CREATE TABLE owned (id int, owner oid, at timestamptz, score int, PRIMARY KEY (id, at)) PARTITION BY RANGE (at);
+CREATE TABLE owned_all PARTITION OF owned DEFAULT;
+CREATE INDEX ON owned (owner, at);
+SELECT risk_alert.watch('owned', event_time => 'at', name => 'lazy_owned');
+SELECT risk_alert.create_feature('lazy_owned', 'owners', 'id', 'count(DISTINCT owner)', '1 day');
+SELECT risk_alert.create_rule('lazy_owned', 'two', 'owners > 1', points => 10);
+SELECT risk_alert.add_screen('lazy_owned', 'score');
+INSERT INTO owned VALUES (1, '3000000000', '2026-01-05 12:00Z') RETURNING score;
+INSERT INTO owned VALUES (1, '3000000000', '2026-01-05 12:01Z') RETURNING score;
+INSERT INTO owned VALUES (1, '3000000001', '2026-01-05 12:02Z') RETURNING score;
+
+SELECT risk_alert.drain();
+SELECT count(risk_alert.unwatch(name)) FROM unnest(ARRAY['lazy', 'lazy_units', 'lazy_owned']) name;
+DELETE FROM risk_alert.refused_event;
+DELETE FROM risk_alert.alert WHERE stream = 'lazy';
 DROP SCHEMA lazy CASCADE;
 RESET ALL;
