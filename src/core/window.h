@@ -277,13 +277,23 @@ extern void ra_window_note_extremum(RaWindow *w, const RaWindowSpec *spec, int m
 extern void ra_window_note_distinct(RaWindow *w, const RaWindowSpec *spec, int m, int nth,
 									uint32_t lo, uint32_t hi);
 
+/* What features read of a window */
+typedef struct RaWindowReads
+{
+	uint8_t		begins[RA_MAX_MEASURES];	/* by measure: of ranges, a bit for each */
+	uint64_t	extrema;		/* a bit for each measure */
+} RaWindowReads;
+
+/* One more: the range of ra_window_begin()'s nth, and what is wanted of it */
+extern void ra_window_reads(RaWindowReads *reads, int m, int nth, int want);
+
 /*
- * Ask the processor for the memory that an event's arrival, or its ranges, will
- * touch.  ranges: a bit for each nth of ra_window_begin(); 0: its arrival.  The window may change,
- * or become another's, meanwhile.
+ * Ask the processor for the memory that an event's arrival will touch, or its ranges, if it is held
+ * or not.  The window may change, or become another's, meanwhile.
  */
-#define RA_ALL_RANGES UINT32_MAX
-extern void ra_window_prefetch(const RaWindow *w, const RaWindowSpec *spec, uint32_t ranges);
+extern void ra_window_prefetch_end(const RaWindow *w, const RaWindowSpec *spec);
+extern void ra_window_prefetch_ranges(const RaWindow *w, const RaWindowSpec *spec,
+									  const RaWindowReads *reads, bool held);
 
 /* Likewise what the values of an event that is to arrive will touch; the window must not change */
 extern void ra_window_prefetch_values(const RaWindow *w, const RaWindowSpec *spec,

@@ -10,17 +10,6 @@
 #include "window.h"
 #include "window_columns.h"
 
-#define CACHE_LINE 64
-
-/* Windows up to this size (bytes) are fetched whole */
-#define FETCH_WHOLE 1536
-
-/* So many cache lines of a column are fetched where it will be scanned: the processor goes on by itself */
-#define NLINES 4
-
-/* What is fetched for a value lies among so many of the latest events, if it does */
-#define FETCH_BACK 1024
-
 /* Sixteen bytes of a column */
 typedef uint16_t Lanes16 __attribute__((vector_size(16)));
 
@@ -196,6 +185,12 @@ lows_find_last(Hashes hashes, uint32_t p, uint32_t q, uint16_t low)
 		if (hashes.low[q] == low)
 			return q;
 	return NOWHERE;
+}
+
+uint32_t
+ra_window_find_low(Hashes hashes, uint32_t p, uint32_t q, uint16_t low)
+{
+	return lows_find_last(hashes, p, q, low);
 }
 
 /* The last slot in [p, q) with that hash, or NOWHERE */
@@ -381,169 +376,6 @@ ra_window_shift_hints(Window *to, const Window *from, const RaWindowSpec *spec, 
 			else
 				known.to = 0;
 			hash_distinct(to, spec, m)[k] = known;
-		}
-	}
-}
-
-static inline void
-fetch(const void *p)
-{
-	__builtin_prefetch(p);
-}
-
-/* n lines from p on, forwards (step 1) or backwards (-1) */
-static inline void
-fetch_lines(const void *p, int n, int step)
-{
-	for (int k = 0; k < n; k++)
-		fetch((const char *) p + (ptrdiff_t) k * step * CACHE_LINE);
-}
-
-static inline void
-fetch_sum(Sums sums, uint32_t p)
-{
-	if (sums.full)
-		fetch(sums.full + p);
-	else
-	{
-		const SumPart *part = sums.parts + p / PART;
-
-		fetch(&part->more[p % PART]);
-		if (((uintptr_t) &part->more[p % PART] ^ (uintptr_t) part) >= CACHE_LINE)
-			fetch(part);
-	}
-}
-
-void
-ra_window_prefetch(const RaWindow *window, const RaWindowSpec *spec, uint32_t ranges)
-{
-	const Window *w = (const Window *) window;
-	uint32_t	here = window_end(w);
-	Hashes		keys;
-	uint32_t	edges[NEDGES];
-	int			nedges = 0;
-
-	if (window->size <= FETCH_WHOLE)
-	{
-		for (uint32_t offset = 0; offset < window->size; offset += CACHE_LINE)
-			fetch(at(w, offset));
-		return;
-	}
-	if (ranges && hinted(window->capacity))
-	{
-		const uint32_t *noted = window_edges(w, spec);
-
-		if (noted[NEDGES - 1] > 0)
-			here = noted[NEDGES - 1];
-		for (uint32_t further = ranges; (further >>= NEDGES - 1) != 0;)
-			ranges |= further;
-		for (int k = 0; k < NEDGES - 1; k++)
-			if (noted[k] > 0 && (ranges >> k & 1))
-				edges[nedges++] = noted[k];
-	}
-	fetch(window_times(w) + w->start);
-	fetch(window_times(w) + here);
-	for (int k = 0; k < nedges; k++)
-		fetch(window_times(w) + edges[k]);
-	keys = window_keys(w);
-	fetch(keys.low + here);
-	fetch(keys.middle + here);
-	for (int m = 0; m < spec->nmeasures; m++)
-	{
-		const RaMeasureSpec *measure = &spec->measures[m];
-		Sums		sums;
-
-		if (!measure->always)
-		{
-			Bits		counts = group_bits(w, m, 0);
-
-			fetch(counts.words + here / BLOCK);
-			fetch(counts.ranks + here / BLOCK);
-			for (int k = 0; k < nedges; k++)
-			{
-				fetch(counts.words + edges[k] / BLOCK);
-				fetch(counts.ranks + edges[k] / BLOCK);
-			}
-		}
-		switch ((RaMeasureKind) measure->kind)
-		{
-			case RA_MEASURE_COUNT:
-				break;
-			case RA_MEASURE_INT:
-				fetch(int_head(w, spec, m));
-				if (measure->minmax)
-				{
-					fetch((char *) int_head(w, spec, m) + CACHE_LINE);
-					fetch(int_blocks(w, spec, m) + here / BLOCK);
-				}
-				sums = int_sums(w, spec, m);
-				fetch_sum(sums, here);
-				if (ranges)
-					fetch_sum(sums, w->start);
-				for (int k = 0; k < nedges; k++)
-					fetch_sum(sums, edges[k]);
-				break;
-			case RA_MEASURE_HASH:
-				{
-					Hashes		hashes = hash_values(w, spec, m);
-					Distances	distances = hash_distances(w, spec, m);
-
-					/* where the look back for a value ends, and what leaves the range */
-					if (measure->span > 0 && hinted(window->capacity))
-					{
-						uint32_t	begin = window_edges(w, spec)[edge_number(measure->begin)];
-
-						fetch(hash_distinct(w, spec, m));
-						fetch(window_times(w) + begin);
-						if (ranges && distances.narrow)
-							fetch_lines(distances.narrow + begin, NLINES, 1);
-						else if (ranges)
-							fetch_lines(distances.wide + begin, NLINES, 1);
-						else
-							fetch_lines(hashes.low + here, NLINES, -1);
-					}
-					fetch(hashes.low + here);
-					fetch(hashes.middle + here);
-					fetch(hashes.high + here);
-					if (distances.narrow)
-						fetch(distances.narrow + here);
-					else
-						fetch(distances.wide + here);
-				}
-				break;
-			case RA_MEASURE_FLOAT:
-			case RA_MEASURE_WORD:
-				fetch((uint64_t *) group_columns(w, spec, m) + here);
-				break;
-			case RA_MEASURE_BYTES:
-				fetch((uint32_t *) group_columns(w, spec, m) + here);
-				break;
-		}
-	}
-}
-
-void
-ra_window_prefetch_values(const RaWindow *window, const RaWindowSpec *spec, const RaValue *values)
-{
-	const Window *w = (const Window *) window;
-	uint32_t	end = window_end(w);
-	uint32_t	n = window->count < FETCH_BACK ? window->count : FETCH_BACK;
-
-	if (window->size <= FETCH_WHOLE)
-		return;
-	for (int m = 0; m < spec->nmeasures; m++)
-	{
-		Hashes		hashes;
-		uint32_t	r;
-
-		if (spec->measures[m].kind != RA_MEASURE_HASH || values[m].state == RA_VALUE_NONE)
-			continue;
-		hashes = hash_values(w, spec, m);
-		r = lows_find_last(hashes, end - n, end, (uint16_t) values[m].v.h);
-		if (r != NOWHERE)
-		{
-			fetch(hashes.middle + r);
-			fetch(hashes.high + r);
 		}
 	}
 }

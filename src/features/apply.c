@@ -359,7 +359,8 @@ prefetch_entity(RaFeed *feed, int e, int n, bool ranges)
 
 		if (id->present)
 			ra_cache_prefetch_window(feed->instances[n], id->hash,
-									 &feed->fs->entities[n].spec, ranges);
+									 &feed->fs->entities[n].spec,
+									 ranges ? &feed->fs->entities[n].reads : NULL);
 	}
 	if (!ranges && e + PREFETCH_VALUES < feed->nevents && feed->fs->entities[n].has_distinct)
 		prefetch_values(feed, &feed->events[e + PREFETCH_VALUES], n);

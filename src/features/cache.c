@@ -321,7 +321,7 @@ ra_cache_prefetch_entry(RaInstance instance, RaEntityHash hash)
 
 void
 ra_cache_prefetch_window(RaInstance instance, RaEntityHash hash, const RaWindowSpec *spec,
-						 bool ranges)
+						 const RaWindowReads *reads)
 {
 	dsa_pointer p;
 
@@ -340,8 +340,10 @@ ra_cache_prefetch_window(RaInstance instance, RaEntityHash hash, const RaWindowS
 
 		if (entry->h[0] != hash.h[0] || entry->serial != instance.serial)
 			prefetch_entry(entry->next);
+		else if (!entry->wide && reads != NULL)
+			ra_window_prefetch_ranges(ENTRY_WINDOW(entry), spec, reads, true);
 		else if (!entry->wide)
-			ra_window_prefetch(ENTRY_WINDOW(entry), spec, ranges ? RA_ALL_RANGES : 0);
+			ra_window_prefetch_end(ENTRY_WINDOW(entry), spec);
 	}
 }
 

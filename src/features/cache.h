@@ -95,13 +95,13 @@ extern void ra_cache_note_check(RaInstance instance, bool differs);
 
 /*
  * Hints that the entity will be looked up soon: first the chain's head, a few
- * events later the entry it leads to, then what will be touched of its window.
- * All of this is seldom in the processor's cache.
+ * events later the entry it leads to, then what will be touched of its window: by these reads,
+ * or (NULL) by an event that arrives.  All of this is seldom in the processor's cache.
  */
 extern void ra_cache_prefetch_chain(RaInstance instance, RaEntityHash hash);
 extern void ra_cache_prefetch_entry(RaInstance instance, RaEntityHash hash);
 extern void ra_cache_prefetch_window(RaInstance instance, RaEntityHash hash,
-									 const RaWindowSpec *spec, bool ranges);
+									 const RaWindowSpec *spec, const RaWindowReads *reads);
 
 /*
  * Only the worker calls what follows, without holding a lock of the cache.

@@ -351,6 +351,8 @@ ra_features_arrange(RaFeatureSet *fs)
 		}
 		if (spec->kind == RA_MEASURE_HASH && span == spec->span)
 			spec->begin = feature->begin;
+		ra_window_reads(&e->reads, feature->measure, feature->begin,
+						ra_aggregates[feature->function].want);
 	}
 }
 

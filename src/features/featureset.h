@@ -97,6 +97,7 @@ typedef struct RaEntity
 	int64		delay;			/* its features' windows end so long before the event at hand */
 	uint64		layout_hash;	/* identity: relation, columns, measures */
 	RaWindowSpec spec;
+	RaWindowReads reads;		/* of all its features */
 	RaMeasure  *measures;		/* spec.nmeasures of them */
 	int64		max_span;		/* longest window and delay, microseconds (month = 31 d) */
 	int64		single_span;	/* likewise of features that need each event; see RaFeature.folds */

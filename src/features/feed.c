@@ -160,7 +160,8 @@ ra_feed_prefetch(const RaFeed *feed, RaBatchEvent *const *events, int i, int n, 
 	if ((id = first_id(events, i + PREFETCH_ENTRY, n, entity, lookup)) != NULL)
 		ra_cache_prefetch_entry(instance, id->hash);
 	if ((id = first_id(events, i + PREFETCH_WINDOW, n, entity, lookup)) != NULL)
-		ra_cache_prefetch_window(instance, id->hash, &feed->fs->entities[entity].spec, lookup >= 0);
+		ra_cache_prefetch_window(instance, id->hash, &feed->fs->entities[entity].spec,
+								 lookup >= 0 ? &feed->fs->entities[entity].reads : NULL);
 	if (i + PREFETCH_WINDOW < n && events[i + PREFETCH_WINDOW]->op != RA_OP_DELETE &&
 		events[i + PREFETCH_WINDOW]->row.timed)
 		__builtin_prefetch(events[i + PREFETCH_WINDOW]->measures[entity]);

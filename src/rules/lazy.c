@@ -28,14 +28,14 @@ typedef struct RaLazy
 {
 	bool	   *usual;			/* by feature */
 	int			nusual;
-	uint32	   *ranges;			/* theirs by lookup, for ra_window_prefetch() */
+	RaWindowReads *reads;		/* theirs, by lookup */
 	uint64	   *served;			/* rules that read no others, a set as in guard.h */
 	int			debt;			/* of recent misses */
 	RaFeatureResult *results;
 } RaLazy;
 
 static RaLazy *begin(RaRuleSet *rs);
-static void prefetch(const RaFeatureSet *fs, const RaLookUp *look, const uint32 *ranges);
+static void prefetch(const RaFeatureSet *fs, const RaLookUp *look, const RaWindowReads *reads);
 static void learn(RaRuleSet *rs, const RaScore *score);
 static void make_usual(const RaFeatureSet *fs, RaLazy *lazy, const Bitmapset *features);
 static void find_served(const RaRuleSet *rs, RaLazy *lazy);
@@ -47,7 +47,7 @@ ra_score_lazily(RaRuleSet *rs, const RaLookUp *look, RaScore *score)
 {
 	RaLazy	   *lazy = rs->lazy != NULL ? rs->lazy : begin(rs);
 
-	prefetch(&rs->fs, look, lazy->ranges);
+	prefetch(&rs->fs, look, lazy->reads);
 	if (lazy->nusual < rs->fs.nfeatures &&
 		ra_features_at_hand(&rs->fs, look, lazy->usual, lazy->results))
 	{
@@ -73,7 +73,7 @@ begin(RaRuleSet *rs)
 	RaLazy	   *lazy = palloc0(sizeof(RaLazy));
 
 	lazy->usual = palloc0(Max(rs->fs.nfeatures, 1) * sizeof(bool));
-	lazy->ranges = palloc0(Max(rs->fs.nlookups, 1) * sizeof(uint32));
+	lazy->reads = palloc0(Max(rs->fs.nlookups, 1) * sizeof(RaWindowReads));
 	lazy->served = palloc0((rs->nrules / 64 + 1) * sizeof(uint64));
 	lazy->results = ra_feature_results(&rs->fs);
 	MemoryContextSwitchTo(caller);
@@ -92,7 +92,7 @@ begin(RaRuleSet *rs)
 
 /* It is faster to wait for the memory of all windows at once than piece by piece */
 static void
-prefetch(const RaFeatureSet *fs, const RaLookUp *look, const uint32 *ranges)
+prefetch(const RaFeatureSet *fs, const RaLookUp *look, const RaWindowReads *reads)
 {
 	for (int l = 0; l < fs->nlookups; l++)
 	{
@@ -105,11 +105,12 @@ prefetch(const RaFeatureSet *fs, const RaLookUp *look, const uint32 *ranges)
 		const RaWindow *window;
 		bool		wide;
 
-		if (!look->lookups[l].present || ranges[l] == 0)
+		if (!look->lookups[l].present)
 			continue;
 		window = ra_cache_lock(instance, look->lookups[l].hash, RA_CACHE_PEEK, &wide);
 		if (window != NULL && !wide)
-			ra_window_prefetch(window, &fs->entities[fs->lookups[l].entity].spec, ranges[l]);
+			ra_window_prefetch_ranges(window, &fs->entities[fs->lookups[l].entity].spec, &reads[l],
+									  false);
 		ra_cache_unlock(instance, look->lookups[l].hash);
 	}
 }
@@ -132,13 +133,15 @@ make_usual(const RaFeatureSet *fs, RaLazy *lazy, const Bitmapset *features)
 {
 	for (int f = -1; (f = bms_next_member(features, f)) >= 0;)
 	{
-		int			answer = fs->features[f].answer;
+		const RaFeature *feature = &fs->features[f];
+		int			answer = feature->answer;
 
 		lazy->nusual += !lazy->usual[f];
 		lazy->usual[f] = true;
 		lazy->nusual += !lazy->usual[answer];
 		lazy->usual[answer] = true;
-		lazy->ranges[fs->features[f].lookup] |= 1U << fs->features[f].begin % 32;
+		ra_window_reads(&lazy->reads[feature->lookup], feature->measure, feature->begin,
+						ra_aggregates[feature->function].want);
 	}
 }
 

@@ -51,6 +51,7 @@ uint64		ra_config_generation = 1;
 
 static MemoryContext cache_cxt = NULL;
 static HTAB *cache = NULL;
+static RaCacheEntry *latest = NULL; /* that was looked up */
 static List *retired = NIL;		/* RaRuleSets, freed at the end of transaction */
 static RaLoading *loading = NULL;
 static bool superuser_rules_allowed = false;	/* what the rule sets were loaded with */
@@ -69,9 +70,9 @@ static void xact_callback(XactEvent event, void *arg);
 RaRuleSet *
 ra_ruleset_known(int32 stream_id)
 {
-	RaCacheEntry *entry = cache ? hash_search(cache, &stream_id, HASH_FIND, NULL) : NULL;
-
-	return entry != NULL ? entry->rs : NULL;
+	if (cache != NULL && (latest == NULL || latest->stream_id != stream_id))
+		latest = hash_search(cache, &stream_id, HASH_FIND, NULL);
+	return latest != NULL ? latest->rs : NULL;
 }
 
 RaRuleSet *
@@ -138,7 +139,10 @@ ra_ruleset_get(int32 stream_id)
 	}
 	entry->rs = rs;
 	if (rs == NULL)
+	{
 		hash_search(cache, &stream_id, HASH_REMOVE, NULL);
+		latest = NULL;
+	}
 	else if (invalidated)
 		rs->stale = true;
 	return rs;
