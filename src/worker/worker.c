@@ -86,13 +86,15 @@
 #define LAZY_AFTER_MS	60000	/* what "nothing happens" means */
 
 /*
- * Under many small commits a batch for each would cost more than it is worth: after so many batches
- * within so many milliseconds, the worker takes what a millisecond gathers, until that is less than
- * so many events.
+ * Under many small commits a batch for each would cost more than it is worth, as would the caches
+ * that others have used meanwhile.  If so many small batches have had so many events a millisecond,
+ * the worker takes what a millisecond gathers, then two, and so on up to RA_SOON_MS, or until
+ * batches are large enough.  The time is halved whenever fewer events have come.
  */
 #define CROWDED_BATCHES 8
-#define CROWDED_MS		2
 #define CROWDED_EVENTS	4
+#define CROWDED_SMALL	16
+#define CROWDED_ENOUGH	128
 
 /* between looks whether events may be taken; who has caught up wakes us */
 #define HOLD_POLL_MS	200
@@ -150,8 +152,8 @@ static void leave_duties(void);
 static void check_signals(void);
 static bool may_process(void);
 static bool wait_for_work(long ms);
-static bool is_crowded(TimestampTz now, uint64 events);
-static void nap(void);
+static int	gathering_time(TimestampTz now, uint64 events);
+static void nap(int ms);
 
 void
 ra_worker_main(Datum main_arg)
@@ -195,6 +197,7 @@ ra_worker_main(Datum main_arg)
 	{
 		bool		more = false;
 		bool		lazy;
+		int			gather;
 		TimestampTz now;
 		uint64		events;
 
@@ -245,9 +248,10 @@ ra_worker_main(Datum main_arg)
 		if ((more || extension_stale) && error_pause == 0)
 			continue;
 
-		if (error_pause == 0 && is_crowded(now, events))
+		gather = error_pause == 0 ? gathering_time(now, events) : 0;
+		if (gather > 0)
 		{
-			nap();
+			nap(gather);
 			continue;
 		}
 
@@ -728,37 +732,45 @@ check_signals(void)
 }
 
 /*
- * Do many commits come, each with few events?  Called after each batch, with the time at which it
- * began and its events.
+ * For how many milliseconds events are to gather; 0 unless many commits come, each with few.
+ * Called after each batch, with the time at which it began and its events.
  */
-static bool
-is_crowded(TimestampTz now, uint64 events)
+static int
+gathering_time(TimestampTz now, uint64 events)
 {
-	static bool crowded = false;
+	static int	ms = 0;
 	static int	batches = 0;
+	static uint64 sum = 0;		/* of their events */
 	static TimestampTz since = 0;
 
-	if (crowded)
-		crowded = events >= CROWDED_EVENTS;
-	else if (events > 0 && ++batches >= CROWDED_BATCHES)
+	if (ms > 0 && events < (uint64) ms * CROWDED_EVENTS)
+		ms /= 2;
+	else if (ms > 0)
+		ms = events < CROWDED_ENOUGH ? Min(ms + 1, RA_SOON_MS) : Max(ms - 1, 1);
+	else if (events > 0)
 	{
-		crowded = now - since < CROWDED_MS * INT64CONST(1000) && now >= since;
+		sum += events;
+		if (++batches < CROWDED_BATCHES)
+			return 0;
+		ms = sum <= (uint64) CROWDED_BATCHES * CROWDED_SMALL && now >= since &&
+			(uint64) (now - since) < sum * 1000 / CROWDED_EVENTS;
 		batches = 0;
+		sum = 0;
 		since = now;
 	}
-	return crowded;
+	return ms;
 }
 
 /*
- * A millisecond in which commits don't wake us.  What they bring is seen right
+ * A while in which commits don't wake us.  What they bring is seen right
  * after it, by a snapshot that is taken when our latch can be found again.
  */
 static void
-nap(void)
+nap(int ms)
 {
 	my_share->latch = NULL;
 	ResetLatch(MyLatch);
-	wait_for_work(1);
+	wait_for_work(ms);
 	my_share->latch = MyLatch;
 	pg_memory_barrier();
 }
