@@ -710,6 +710,15 @@ open_entities(RaFeatureSet *fs, int entity_no, int n, const RaRebuild *rebuilds,
 
 	ra_owner_check(fs);
 	level = plan_settings(entity->has_index);
+
+	/* the index has the rows in order, and those of a bitmap scan would have to be sorted */
+	if (entity->has_index && enable_bitmapscan)
+	{
+		if (level < 0)
+			level = NewGUCNestLevel();
+		(void) set_config_option("enable_bitmapscan", "off", PGC_USERSET, PGC_S_SESSION,
+								 GUC_ACTION_SAVE, true, 0, false);
+	}
 	begin_reading(fs, plans, &reader);
 	if (plans->many[entity_no] == NULL)
 		plans->many[entity_no] = plan_many(fs, entity_no);
