@@ -87,13 +87,12 @@
 
 /*
  * Under many small commits a batch for each would cost more than it is worth, as would the caches
- * that others have used meanwhile.  If so many small batches have had so many events a millisecond,
- * the worker takes what a millisecond gathers, then two, and so on up to RA_SOON_MS, or until
- * batches are large enough.  The time is halved whenever fewer events have come.
+ * that others have used meanwhile.  If so many batches have had so many commits a millisecond, the
+ * worker takes what a millisecond gathers, then two, and so on up to RA_SOON_MS, or until batches
+ * have enough events.  The time is halved whenever fewer commits have come.
  */
 #define CROWDED_BATCHES 8
-#define CROWDED_EVENTS	4
-#define CROWDED_SMALL	16
+#define CROWDED_COMMITS	4
 #define CROWDED_ENOUGH	128
 
 /* between looks whether events may be taken; who has caught up wakes us */
@@ -152,7 +151,7 @@ static void leave_duties(void);
 static void check_signals(void);
 static bool may_process(void);
 static bool wait_for_work(long ms);
-static int	gathering_time(TimestampTz now, uint64 events);
+static int	gathering_time(TimestampTz now, uint64 events, uint64 commits);
 static void nap(int ms);
 
 void
@@ -200,6 +199,7 @@ ra_worker_main(Datum main_arg)
 		int			gather;
 		TimestampTz now;
 		uint64		events;
+		uint64		commits = ra_batch_commits;
 
 		check_signals();
 
@@ -248,7 +248,7 @@ ra_worker_main(Datum main_arg)
 		if ((more || extension_stale) && error_pause == 0)
 			continue;
 
-		gather = error_pause == 0 ? gathering_time(now, events) : 0;
+		gather = error_pause == 0 ? gathering_time(now, events, ra_batch_commits - commits) : 0;
 		if (gather > 0)
 		{
 			nap(gather);
@@ -733,27 +733,26 @@ check_signals(void)
 
 /*
  * For how many milliseconds events are to gather; 0 unless many commits come, each with few.
- * Called after each batch, with the time at which it began and its events.
+ * Called after each batch, with the time at which it began, and what it had.
  */
 static int
-gathering_time(TimestampTz now, uint64 events)
+gathering_time(TimestampTz now, uint64 events, uint64 commits)
 {
 	static int	ms = 0;
 	static int	batches = 0;
-	static uint64 sum = 0;		/* of their events */
+	static uint64 sum = 0;		/* of their commits */
 	static TimestampTz since = 0;
 
-	if (ms > 0 && events < (uint64) ms * CROWDED_EVENTS)
+	if (ms > 0 && commits < (uint64) ms * CROWDED_COMMITS)
 		ms /= 2;
 	else if (ms > 0)
 		ms = events < CROWDED_ENOUGH ? Min(ms + 1, RA_SOON_MS) : Max(ms - 1, 1);
 	else if (events > 0)
 	{
-		sum += events;
+		sum += commits;
 		if (++batches < CROWDED_BATCHES)
 			return 0;
-		ms = sum <= (uint64) CROWDED_BATCHES * CROWDED_SMALL && now >= since &&
-			(uint64) (now - since) < sum * 1000 / CROWDED_EVENTS;
+		ms = now >= since && (uint64) (now - since) < sum * 1000 / CROWDED_COMMITS;
 		batches = 0;
 		sum = 0;
 		since = now;
@@ -770,6 +769,7 @@ nap(int ms)
 {
 	my_share->latch = NULL;
 	ResetLatch(MyLatch);
+	ra_window_check();
 	wait_for_work(ms);
 	my_share->latch = MyLatch;
 	pg_memory_barrier();

@@ -8,6 +8,7 @@ use Plain;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use RiskAlert;
+use Session;
 use Test::More;
 
 my $node = new_node('window_check', conf => "risk_alert.window_check_interval = 10ms\n");
@@ -85,6 +86,22 @@ is($node->safe_psql('postgres', q{
 SELECT event_key, value, expected FROM risk_alert.check_feature('payments', 'card_sum', all_compared => true) ORDER BY 1}),
 	"31|111.50|111.50\n32|110.00|110.00\n33|100.00|100.00", 'the next events have right features');
 is($node->safe_psql('postgres', q{SELECT differing FROM risk_alert.stat_features}), 2, 'and nothing else was wrong');
+
+# Commits come so fast that the worker always has something to do
+{
+	my $client = session($node);
+	my $checked = 'SELECT checked FROM risk_alert.stat_features';
+
+	$node->safe_psql('postgres', 'CREATE TABLE ended ()');
+	begin($client, q{DO $$ DECLARE g int := 100; BEGIN WHILE NOT EXISTS (SELECT FROM ended) LOOP
+	g := g + 1; INSERT INTO payments VALUES (g, 10 + g % 5000, 10, now()); COMMIT; END LOOP; END $$});
+	wait_until($node, 'SELECT count(*) > 2000 FROM payments');
+	my $before = $node->safe_psql('postgres', $checked);
+	ok(wait_until($node, "SELECT ($checked) > $before + 3"), 'windows are checked under a steady load, too');
+	$node->safe_psql('postgres', 'INSERT INTO ended DEFAULT VALUES');
+	is(outcome($client), '', '  which ends');
+	$client->quit;
+}
 
 # A transaction that has written something sees what windows can't have
 my (undef, undef, $error) = $node->psql('postgres', q{
