@@ -281,6 +281,7 @@ extern void ra_window_note_distinct(RaWindow *w, const RaWindowSpec *spec, int m
 typedef struct RaWindowReads
 {
 	uint8_t		begins[RA_MAX_MEASURES];	/* by measure: of ranges, a bit for each */
+	uint8_t		all;			/* those of all measures */
 	uint64_t	extrema;		/* a bit for each measure */
 } RaWindowReads;
 

@@ -158,6 +158,7 @@ void
 ra_window_reads(RaWindowReads *reads, int m, int nth, int want)
 {
 	reads->begins[m] |= (uint8_t) (1 << edge_number(nth));
+	reads->all |= reads->begins[m];
 	if (want & (RA_WANT_MIN | RA_WANT_MAX))
 		reads->extrema |= UINT64_C(1) << m;
 }
@@ -177,7 +178,6 @@ ra_window_prefetch_ranges(const RaWindow *window, const RaWindowSpec *spec,
 {
 	const Window *w = (const Window *) window;
 	uint32_t	here = window_end(w);
-	unsigned	all = 0;
 
 	if (fetch_whole(w))
 		return;
@@ -188,9 +188,7 @@ ra_window_prefetch_ranges(const RaWindow *window, const RaWindowSpec *spec,
 		fetch_key(w, here);
 	else if (here > 0)
 		fetch(window_times(w) + here - 1);
-	for (int m = 0; m < spec->nmeasures; m++)
-		all |= reads->begins[m];
-	for (; all != 0; all &= all - 1)
+	for (unsigned all = reads->all; all != 0; all &= all - 1)
 		fetch(window_times(w) + begin_of(w, spec, all));
 
 	for (int m = 0; m < spec->nmeasures; m++)

@@ -96,7 +96,7 @@ prefetch(const RaFeatureSet *fs, const RaLookUp *look, const RaWindowReads *read
 {
 	for (int l = 0; l < fs->nlookups; l++)
 	{
-		if (look->lookups[l].present)
+		if (look->lookups[l].present && reads[l].all != 0)
 			ra_cache_prefetch_entry(look->instances[fs->lookups[l].entity], look->lookups[l].hash);
 	}
 	for (int l = 0; l < fs->nlookups; l++)
@@ -105,7 +105,7 @@ prefetch(const RaFeatureSet *fs, const RaLookUp *look, const RaWindowReads *read
 		const RaWindow *window;
 		bool		wide;
 
-		if (!look->lookups[l].present)
+		if (!look->lookups[l].present || reads[l].all == 0)
 			continue;
 		window = ra_cache_lock(instance, look->lookups[l].hash, RA_CACHE_PEEK, &wide);
 		if (window != NULL && !wide)

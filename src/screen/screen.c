@@ -3,8 +3,7 @@
  *	  risk_alert.screen(): a BEFORE trigger that scores a row before it is stored.
  *
  * It writes score and decision into the row's own columns, and leaves the row out, or refuses the
- * statement, if the decision is deny.  The worker sees the stored row as any other, and raises the
- * alert.
+ * statement, if the decision is deny.  Its alert is written when it is stored (note.c).
  *
  * Velocity goes by what is committed when the row is scored, and by what the transaction itself has
  * done, whatever its isolation level and however far the worker is (features/recent.h).  Two

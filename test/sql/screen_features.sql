@@ -88,7 +88,7 @@ INSERT INTO units (id, qty, note, at) VALUES (1, 0, 'none', '2026-01-05 12:00Z')
 SELECT risk_alert.drain();
 SELECT event_key, event -> 'note' AS note, event -> 'unit' AS unit FROM risk_alert.refused_events WHERE stream = 'lazy_units';
 
--- claim: a large oid is the same entity whether it comes from the statement or from the table
+-- claim: a large oid is the same value whether it comes from the statement or from the table
 CREATE TABLE owned (id int, owner oid, at timestamptz, score int, PRIMARY KEY (id, at)) PARTITION BY RANGE (at);
 CREATE TABLE owned_all PARTITION OF owned DEFAULT;
 CREATE INDEX ON owned (owner, at);

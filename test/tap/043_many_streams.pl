@@ -1,4 +1,4 @@
-# Many streams share a worker.  One has its table locked, and another one a very large transaction:
+# Many streams share a worker.  One has its table under VACUUM FULL, and another one a very large transaction:
 # the alerts of the others come as fast as ever.
 #
 # RISK_ALERT_STREAMS=500 and RISK_ALERT_LARGE=5000000 (rows of the transaction) make it as large as a
@@ -60,12 +60,19 @@ $node->safe_psql('postgres', q{
 CREATE FUNCTION slow(x int) RETURNS int LANGUAGE plpgsql IMMUTABLE AS $$ BEGIN PERFORM pg_sleep(0.0002); RETURN x; END $$;
 SELECT risk_alert.create_rule('s1', 'slow', 'slow(amount) < 0', 10)}) if !$large;
 
-my $holder = session($node);
+# VACUUM FULL waits for this lock while it makes the indexes anew
+$node->safe_psql('postgres', q{
+CREATE FUNCTION gate(x int) RETURNS int LANGUAGE plpgsql IMMUTABLE AS $$ BEGIN PERFORM pg_advisory_xact_lock_shared(1); RETURN x; END $$;
+CREATE INDEX ON s2 (gate(card))});
+
+my ($holder, $vacuum) = (session($node), session($node));
 {
 	my $worker = stop_worker($node);
 
 	$node->safe_psql('postgres', 'INSERT INTO s2 (card, amount) SELECT i, 2000 FROM generate_series(1, 100) i');
-	answer($holder, 'BEGIN; LOCK TABLE s2');
+	answer($holder, 'BEGIN; SELECT pg_advisory_xact_lock(1)');
+	begin($vacuum, 'VACUUM FULL s2');
+	wait_until($node, q{SELECT count(*) = 1 FROM pg_locks WHERE locktype = 'advisory' AND NOT granted});
 	kill('CONT', $worker);
 }
 
@@ -85,7 +92,8 @@ $node->safe_psql('postgres', 'INSERT INTO ended VALUES (true)');
 is(outcome($_), '', 'small ones come meanwhile') foreach @clients;
 is($node->safe_psql('postgres', q{SELECT count(*) FROM risk_alert.alerts WHERE stream = 's2'}), 0, 'and events of a locked table wait');
 answer($holder, 'COMMIT');
-$holder->quit;
+is(outcome($vacuum), '', 'VACUUM FULL ends');
+$_->quit foreach $holder, $vacuum;
 drain($node);
 is($node->safe_psql('postgres', q{SELECT count(*) FROM risk_alert.alerts WHERE stream = 's2'}), 100, 'until it is free');
 

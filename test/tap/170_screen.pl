@@ -78,6 +78,8 @@ my $card = 0;
 for my $mode ('pending', 'serial')
 {
 	is(at_once($mode, 2, ++$card), 2, "$mode: 2 payments at once, $limit fit");
+	$node->safe_psql('postgres', "INSERT INTO $mode (card) SELECT @{[ ++$card ]} FROM generate_series(2, $limit)");
+	cmp_ok(at_once($mode, 2, $card), $mode eq 'serial' ? '==' : '<=', $limit, "$mode: 2 payments at once, 1 fits");
 	for my $sessions (8, 64, 200)
 	{
 		my $passed = at_once($mode, $sessions, ++$card);

@@ -60,7 +60,7 @@ CREATE TABLE $stream ($set->{columns}, PRIMARY KEY (tx_id));
 CREATE INDEX ON $stream ($set->{entity}, ts);
 CREATE INDEX ON $stream ($set->{other}, ts);
 SELECT risk_alert.watch('$stream', event_time => 'ts', suppress => '0 seconds', review_at => 1);
-SELECT risk_alert.create_rule('$stream', 'everything', 'tx_id >= $from', points => 1);});
+SELECT risk_alert.create_rule('$stream', 'everything', 'tx_id >= $set->{first}', points => 1);});
 		create_features($node, $stream, $set->{entity}, $set->{distinct}, %{ $set->{windows} });
 		$node->safe_psql('postgres', qq{
 SELECT risk_alert.create_feature('$stream', 'others', '$set->{other}', 'count(*)', '1 day');
