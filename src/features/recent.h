@@ -28,7 +28,7 @@ typedef struct RaRecent
 								 * better read there, and kept */
 	bool		open;			/* somebody else may commit further changes */
 	int			own;			/* changes by our own transaction */
-	uint64		others;			/* ra_recent_others() before all this */
+	uint64		others;			/* ra_recent_others() before all this, if we have an xid */
 	int			n;
 	RaEvent    *events;			/* the latest first */
 	RaRecentState *states;
