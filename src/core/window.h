@@ -46,6 +46,7 @@ __extension__ typedef __int128 ra_int128 __attribute__((aligned(8)));
 __extension__ typedef unsigned __int128 ra_uint128 __attribute__((aligned(8)));
 
 #define RA_MAX_MEASURES 64		/* measures of one entity */
+#define RA_FRACTIONS	4		/* see RaWindowSpec */
 
 typedef enum RaMeasureKind
 {
@@ -80,6 +81,13 @@ typedef struct RaWindowSpec
 	int			nmeasures;
 	uint32_t	earliest;		/* > 0: only so many events are kept, the first ones */
 	RaMeasureSpec measures[RA_MAX_MEASURES];
+
+	/*
+	 * Hints for large windows (window_past.h), by measure: the fractions of its first percentiles,
+	 * and how much less time than the window keeps is read by those and by what is tallied
+	 */
+	float		fractions[RA_MAX_MEASURES][RA_FRACTIONS];
+	int64_t		unread[RA_MAX_MEASURES];
 } RaWindowSpec;
 
 /* How an event counts for a measure */
@@ -342,6 +350,10 @@ extern void ra_window_percentile(const RaWindow *w, const RaWindowSpec *spec, in
 								 bool continuous, RaPercentile *result);
 extern void ra_window_note_percentile(RaWindow *w, const RaWindowSpec *spec, int m, int nth,
 									  uint32_t lo, uint32_t hi, double fraction);
+
+/* Which of n > 0 values these two take, counted from 0 */
+extern void ra_window_ranks(uint64_t n, double fraction, bool continuous, uint64_t *first,
+							uint64_t *second, double *between);
 
 /*
  * How many events of [lo, hi) have that hash, or "most" if these are more.  O(that many);

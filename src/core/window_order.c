@@ -54,8 +54,6 @@ typedef struct Single
 } Single;
 
 static Range range_of(const Window *w, const RaWindowSpec *spec, int m, uint32_t p, uint32_t q);
-static void places(uint64_t n, double fraction, bool continuous, uint64_t *first, uint64_t *second,
-				   double *between);
 static bool near_slide(Near *near, const Column *column, uint32_t p, uint32_t q);
 static void near_make(Near *near, const Range *range, uint64_t rank);
 static int64_t near_get(Range *range, uint64_t rank);
@@ -401,10 +399,9 @@ range_of(const Window *w, const RaWindowSpec *spec, int m, uint32_t p, uint32_t 
 	return range;
 }
 
-/* Which of n > 0 values SQL's percentile_cont() and percentile_disc() take, counted from 0 */
-static void
-places(uint64_t n, double fraction, bool continuous, uint64_t *first, uint64_t *second,
-	   double *between)
+void
+ra_window_ranks(uint64_t n, double fraction, bool continuous, uint64_t *first, uint64_t *second,
+				double *between)
 {
 	double		place = continuous ? fraction * (double) (n - 1) : ceil(fraction * (double) n);
 
@@ -439,7 +436,7 @@ ra_window_note_percentile(RaWindow *window, const RaWindowSpec *spec, int m, int
 		return;
 
 	/* one more on each side: the event at hand may be smaller, or larger */
-	places(range.nfinite, fraction, true, &first, &second, &between);
+	ra_window_ranks(range.nfinite, fraction, true, &first, &second, &between);
 	first -= first > 0;
 	second = second + 2 < range.nfinite ? second + 2 : range.nfinite - 1;
 	near = near_values(w, spec, m, nth);
@@ -485,7 +482,7 @@ ra_window_percentile(const RaWindow *window, const RaWindowSpec *spec, int m, in
 				near_clear(range.own);
 		}
 	}
-	places(result->n, fraction, continuous, &first, &second, &result->between);
+	ra_window_ranks(result->n, fraction, continuous, &first, &second, &result->between);
 	value_at(w, spec, m, &range, self, first, !continuous, &result->value);
 	if (second != first)
 		value_at(w, spec, m, &range, self, second, false, &result->next);

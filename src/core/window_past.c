@@ -9,7 +9,7 @@
 #include "window.h"
 #include "window_columns.h"
 #include "window_past.h"
-#include "window_spans.h"
+#include "window_past_values.h"
 
 static void past_make(RaWindow *to, const RaWindow *from, const RaWindowSpec *spec,
 					  const RaGrowth *growth);
@@ -36,6 +36,12 @@ ra_past_from(const RaWindow *w)
 	const Past *past = past_of(w);
 
 	return past != NULL && past->nspans > 0 ? past->from : w->complete_from;
+}
+
+bool
+ra_past_has_values(const RaWindow *w)
+{
+	return w->past != 0 && past_of(w)->values_size > 0;
 }
 
 void
@@ -67,13 +73,15 @@ ra_past_grow(const RaWindow *w, const RaWindowSpec *spec, const RaFolding *foldi
 		growth->as_of.next = past->read_before > folding->told ? past->read_before : folding->told;
 	growth->nfold = 0;
 	growth->fold = w->complete_from;
+	growth->with_values = ra_past_has_values(w) || (folding != NULL && w->size > folding->most);
 	if (folding != NULL && folding->events > 0 && held >= folding->events)
 	{
 		int64_t		last = ra_window_time(w, held - 1);
 		int64_t		time = ra_window_time(w, held - folding->events / 2 - 1);
 
 		/* events of one time stay together; the latest, and the one that comes, belong here */
-		time = time > folding->before ? folding->before : time;
+		if (time > folding->before && !growth->with_values)
+			time = folding->before;
 		last = last < event->time ? last : event->time;
 		time = time >= last ? last - 1 : time;
 		growth->nfold = ra_window_bound(w, time);
@@ -125,6 +133,7 @@ ra_past_grow(const RaWindow *w, const RaWindowSpec *spec, const RaFolding *foldi
 				seen_room(w, spec, m, growth, &growth->seen[m]);
 				size += ra_seen_size(&growth->seen[m], past ? past_seen(past, spec, m) : NULL);
 			}
+		size += ra_values_grow(w, spec, folding, growth);
 	}
 	growth->size = size <= RA_WINDOW_MAX_SIZE ? (size_t) size : 0;
 	return growth->size;
@@ -149,11 +158,13 @@ past_make(RaWindow *to, const RaWindow *from, const RaWindowSpec *spec, const Ra
 	size_t		size = span_size(spec);
 	uint16_t	numbers[RA_SEEN_SPANS];
 	Past	   *past;
+	uint32_t	nold;
 	uint32_t	offset;
 
 	to->past = to->size;
 	past = past_of(to);
 	memset(past, 0, sizeof(Past));
+	past->epoch = 1;
 	past->capacity = growth->nspans;
 	past->clock = old != NULL ? old->clock : 0;
 	past->span_size = (uint32_t) size;
@@ -166,7 +177,9 @@ past_make(RaWindow *to, const RaWindow *from, const RaWindowSpec *spec, const Ra
 		if (spec->measures[m].distinct)
 			ra_seen_make(past_seen(past, spec, m), &growth->seen[m],
 						 old != NULL ? past_seen(old, spec, m) : NULL, numbers);
+	nold = past->nspans;
 	append_new(past, from, spec, growth);
+	ra_values_move(past, from, spec, growth, nold, numbers);
 	if (old != NULL)
 		keep_counted(past, from, growth);
 
@@ -381,7 +394,7 @@ keep_counted(Past *past, const RaWindow *from, const RaGrowth *growth)
 	{
 		Counted		counted = past_of(from)->counted[k];
 
-		if (counted.in_piece || counted.to <= first || counted.lower < past->from)
+		if (counted.in_piece || counted.to <= first || counted.begin.time < past->from)
 			counted.to = 0;
 		else
 			counted.to -= first;

@@ -16,6 +16,9 @@
  * changes the aggregates, if it can: who takes away the smallest value doesn't know the next one.
  * Else the span is stale, and is read again before it is used.
  *
+ * Percentiles, mode and count_same() need more than sums: see window_past_values.h.  They cost less
+ * with single events, so those that they read are folded only if the window gets too large.
+ *
  * Pieces know what they hold, aggregates don't.  The table may be ahead of what the window has been
  * told, so a span remembers which transactions it has seen (RaAsOf).  A change of which that does
  * not tell whether it is in the span makes the span stale.
@@ -43,6 +46,8 @@ typedef struct RaFolding
 	RaAsOf		as_of;			/* of the window */
 	uint64_t	told;			/* > 0: since the window was read, it has been told of earlier
 								 * transactions than this one only */
+	size_t		most;			/* in a window of more bytes later ones than "before" may, too */
+	int64_t		kept_from;		/* no earlier event is needed: see RaWindowSpec.unread */
 } RaFolding;
 
 /* Events that are wanted for an answer: later than "from", up to "to" */
@@ -58,6 +63,21 @@ typedef struct RaLack
 
 /* All events later than this are held, or told by aggregates */
 extern int64_t ra_past_from(const RaWindow *w);
+
+/* What there must be room for: see window_counts.h and window_past_values.h */
+typedef struct RaCountsRoom
+{
+	uint64_t	values;
+	uint64_t	bytes;
+} RaCountsRoom;
+
+typedef struct RaValuesRoom
+{
+	int64_t		from;			/* for spans that end later, ... */
+	uint32_t	spans;			/* ... so many at most */
+	uint32_t	marks;			/* of each span and percentile */
+	RaCountsRoom counts;
+} RaValuesRoom;
 
 /*
  * A window grows, or is folded: its next block.  ra_past_grow() says how large it must be (0: too
@@ -75,6 +95,8 @@ typedef struct RaGrowth
 	uint32_t	nspans;			/* spans that there is room for */
 	RaAsOf		as_of;			/* of the new spans */
 	RaSeenRoom	seen[RA_MAX_MEASURES];	/* for those whose distinct values are counted */
+	bool		with_values;	/* then ... */
+	RaValuesRoom values[RA_MAX_MEASURES];	/* ... for those that are ranked or tallied */
 	size_t		size;
 } RaGrowth;
 
@@ -173,9 +195,16 @@ extern bool ra_past_agrees(const RaWindow *w, const RaWindowSpec *spec, uint32_t
 						   const RaWindow *events);
 
 /*
- * Reading.  Ranges begin behind "lower" and end where the window "until" begins, which is w itself
- * or a piece of it.  False: *lack tells what to read first.
+ * Reading.  Ranges end where the window "until" begins, which is w itself or a piece of it.  False:
+ * *lack tells what to read first.
  */
+
+/* Where a range begins: behind that time, and behind so many events of the next microsecond */
+typedef struct RaBegin
+{
+	int64_t		time;
+	uint32_t	skip;
+} RaBegin;
 
 /*
  * To be called before the first range of an answer is read, also when it begins anew because
@@ -192,21 +221,21 @@ extern RaWindow *ra_past_piece(RaWindow *w, const RaWindowSpec *spec, int64_t ti
  * Add the range to the aggregate of what follows it.  note: leave hints; the window is locked
  * exclusively.  *fits false: decimals have no scale in common with which 128 bits are enough.
  */
-extern bool ra_past_aggregate(RaWindow *w, const RaWindowSpec *spec, int m, int64_t lower,
+extern bool ra_past_aggregate(RaWindow *w, const RaWindowSpec *spec, int m, RaBegin begin,
 							  const RaWindow *until, int want, bool note, RaAggregate *result,
 							  bool *fits, RaLack *lack);
 
 /*
- * count(DISTINCT measure m) over what is later than lower and before index hi of "until", and self,
+ * count(DISTINCT measure m) over what is behind "begin" and before index hi of "until", and self,
  * as in ra_window_distinct().  nth tells apart the ranges of a measure: what follows the last
  * answer costs little, any other one O(values).
  */
-extern bool ra_past_distinct(RaWindow *w, const RaWindowSpec *spec, int m, int nth, int64_t lower,
+extern bool ra_past_distinct(RaWindow *w, const RaWindowSpec *spec, int m, int nth, RaBegin begin,
 							 const RaWindow *until, uint32_t hi, const RaValue *self,
 							 bool self_next, bool note, uint64_t *n, RaLack *lack);
 
 /* Has such an event that counts for measure m that hash? */
-extern bool ra_past_same(RaWindow *w, const RaWindowSpec *spec, int m, int64_t lower,
+extern bool ra_past_same(RaWindow *w, const RaWindowSpec *spec, int m, RaBegin begin,
 						 const RaWindow *until, uint32_t hi, uint64_t hash, bool note, bool *any,
 						 RaLack *lack);
 
@@ -214,11 +243,41 @@ extern bool ra_past_same(RaWindow *w, const RaWindowSpec *spec, int m, int64_t l
  * The value of measure m in the first, or last, event that counts for measure "which".  *any:
  * is there one?  *found: and does its value count?
  */
-extern bool ra_past_first(RaWindow *w, const RaWindowSpec *spec, int m, int64_t lower,
+extern bool ra_past_first(RaWindow *w, const RaWindowSpec *spec, int m, RaBegin begin,
 						  const RaWindow *until, bool note, bool *any, RaValue *value,
 						  RaLack *lack);
-extern bool ra_past_last(RaWindow *w, const RaWindowSpec *spec, int m, int which, int64_t lower,
+extern bool ra_past_last(RaWindow *w, const RaWindowSpec *spec, int m, int which, RaBegin begin,
 						 const RaWindow *until, bool note, bool *found, RaValue *value,
 						 RaLack *lack);
+
+/* Move a begin behind the last event that counts for measure m, if the range has one */
+extern bool ra_past_since(RaWindow *w, const RaWindowSpec *spec, int m, RaBegin *begin,
+						  const RaWindow *until, bool note, RaLack *lack);
+
+typedef enum RaPastAnswer
+{
+	RA_PAST_KNOWN,
+	RA_PAST_LACKING,			/* *lack tells what to read first */
+	RA_PAST_UNKNOWN				/* only all events of the range can tell */
+} RaPastAnswer;
+
+/* Do spans keep what the next three need?  These always leave hints. */
+extern bool ra_past_has_values(const RaWindow *w);
+
+/*
+ * As ra_window_percentile(), ra_window_count_same() and ra_window_mode(), up to index hi of
+ * "until".  *needed: the bytes that the last one returns.
+ */
+extern RaPastAnswer ra_past_percentile(RaWindow *w, const RaWindowSpec *spec, int m, int nth,
+									   RaBegin begin, RaWindow *until, uint32_t hi,
+									   const RaValue *self, double fraction, bool continuous,
+									   RaPercentile *result, RaLack *lack);
+extern RaPastAnswer ra_past_count_same(RaWindow *w, const RaWindowSpec *spec, int m, int nth,
+									   RaBegin begin, RaWindow *until, uint32_t hi, uint64_t hash,
+									   bool hash_next, uint64_t *n, RaLack *lack);
+extern RaPastAnswer ra_past_mode(RaWindow *w, const RaWindowSpec *spec, int m, int nth,
+								 RaBegin begin, RaWindow *until, uint32_t hi, const RaValue *self,
+								 bool *with_self, RaValues *to, size_t room, size_t *needed,
+								 RaLack *lack);
 
 #endif							/* RA_CORE_WINDOW_PAST_H */

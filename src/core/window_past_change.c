@@ -9,7 +9,7 @@
 #include "window.h"
 #include "window_columns.h"
 #include "window_past.h"
-#include "window_spans.h"
+#include "window_past_values.h"
 
 static bool change_values(Past *past, const RaWindowSpec *spec, Span *span,
 						  const RaPastChange *change);
@@ -111,9 +111,12 @@ change_piece(Past *past, const RaWindowSpec *spec, const Span *span, RaWindow *p
 	for (int m = 0; m < spec->nmeasures; m++)
 	{
 		before[m].state = RA_VALUE_NONE;
-		if (held >= 0 && spec->measures[m].distinct)
+		if (held >= 0 && (spec->measures[m].distinct || has_values(&spec->measures[m])))
 			ra_window_fetch((const Window *) piece, spec, m,
 							((const Window *) piece)->start + (uint32_t) held, &before[m]);
+		if (!ra_values_change(past, spec, m, span_number(past, span), &before[m],
+							  change->after != NULL ? &change->after[m] : NULL))
+			return false;
 	}
 	if (change->after == NULL)
 		(void) ra_window_remove(piece, spec, change->time, change->key);
@@ -176,6 +179,8 @@ change_values(Past *past, const RaWindowSpec *spec, Span *span, const RaPastChan
 		const RaValue *before = change->before != NULL ? &change->before[m] : NULL;
 		const RaValue *after = change->after != NULL ? &change->after[m] : NULL;
 
+		if (!ra_values_change(past, spec, m, span_number(past, span), before, after))
+			return false;
 		if (spec->measures[m].kind == RA_MEASURE_FLOAT)
 		{
 			SpanDoubles *doubles = span_doubles(span, offset);

@@ -15,7 +15,7 @@
 #include "window.h"
 #include "window_columns.h"
 #include "window_past.h"
-#include "window_spans.h"
+#include "window_past_values.h"
 
 /* A remembered number is used if no more events than that have to be looked at */
 #define FAR 2048
@@ -32,13 +32,13 @@ typedef struct Counting
 	const Window *until;		/* and the events of this one before where the range ends */
 } Counting;
 
-static bool begin_counting(const RaWindow *w, const RaWindowSpec *spec, int m, int64_t lower,
+static bool begin_counting(const RaWindow *w, const RaWindowSpec *spec, int m, RaBegin begin,
 						   Range range, const RaWindow *until, Counting *c);
 static uint32_t count_all(const Counting *c, uint32_t end);
 static bool has_come(const Counting *c, uint32_t end, uint64_t hash);
 static bool came_before(const Counting *c, uint64_t hash);
 static bool is_first(const Counting *c, uint32_t slot);
-static bool move_begin(const Past *past, const RaWindow *w, const Counting *c, int64_t lower,
+static bool move_begin(const Past *past, const RaWindow *w, const Counting *c, RaBegin begin,
 					   Counted *counted);
 static bool has_last(const Counting *c, const Window *piece, uint32_t span, uint32_t slot,
 					 uint32_t end);
@@ -47,12 +47,12 @@ static const Counted *counted_before(const Past *past, int m, int nth, bool in_p
 static void note_counted(Past *past, const Counted *counted);
 
 bool
-ra_past_distinct(RaWindow *w, const RaWindowSpec *spec, int m, int nth, int64_t lower,
+ra_past_distinct(RaWindow *w, const RaWindowSpec *spec, int m, int nth, RaBegin begin,
 				 const RaWindow *until, uint32_t hi, const RaValue *self, bool self_next, bool note,
 				 uint64_t *n, RaLack *lack)
 {
 	Past	   *past = past_of(w);
-	Range		range = ra_span_range(w, lower, until, note);
+	Range		range = ra_span_range(w, begin, until, note);
 	uint32_t	end = ((const Window *) until)->start + hi;
 	const Counted *before = counted_before(past, m, nth, until != w);
 	Counted		counted = {0};
@@ -60,7 +60,7 @@ ra_past_distinct(RaWindow *w, const RaWindowSpec *spec, int m, int nth, int64_t 
 
 	if (range.within && ra_span_open(w, range.first, note, lack) == NULL)
 		return false;
-	(void) begin_counting(w, spec, m, lower, range, until, &c);
+	(void) begin_counting(w, spec, m, begin, range, until, &c);
 	/* a remembered number doesn't follow what happens to a stale span */
 	if (!ra_span_fresh(past, c.first, c.last, lack))
 		return false;
@@ -69,12 +69,12 @@ ra_past_distinct(RaWindow *w, const RaWindowSpec *spec, int m, int nth, int64_t 
 
 	/* that was asked when the number was noted, of the spans that its range had */
 	if ((counted.to == 0 || !range.within ||
-		 counted.lower <= span_begin(past, past->span_size, range.first) ||
-		 counted.lower >= span_at(past, past->span_size, range.first)->end) &&
+		 counted.begin.time <= span_begin(past, past->span_size, range.first) ||
+		 counted.begin.time >= span_at(past, past->span_size, range.first)->end) &&
 		!is_sure(past, ra_seen_any_unsure(c.seen, c.first, c.last), lack))
 		return false;
 	if (counted.to == 0 || (counted.to > end ? counted.to - end : end - counted.to) > FAR ||
-		!move_begin(past, w, &c, lower, &counted))
+		!move_begin(past, w, &c, begin, &counted))
 		counted.n = count_all(&c, end);
 	else
 	{
@@ -87,7 +87,7 @@ ra_past_distinct(RaWindow *w, const RaWindowSpec *spec, int m, int nth, int64_t 
 	{
 		counted.in_piece = until != w;
 		counted.until = until->complete_from;
-		counted.lower = lower;
+		counted.begin = begin;
 		counted.to = end;
 		counted.m = (uint16_t) m;
 		counted.nth = (uint16_t) nth;
@@ -108,16 +108,16 @@ ra_past_distinct(RaWindow *w, const RaWindowSpec *spec, int m, int nth, int64_t 
 }
 
 bool
-ra_past_same(RaWindow *w, const RaWindowSpec *spec, int m, int64_t lower, const RaWindow *until,
+ra_past_same(RaWindow *w, const RaWindowSpec *spec, int m, RaBegin begin, const RaWindow *until,
 			 uint32_t hi, uint64_t hash, bool note, bool *any, RaLack *lack)
 {
-	Range		range = ra_span_range(w, lower, until, note);
+	Range		range = ra_span_range(w, begin, until, note);
 	Counting	c;
 
 	if ((range.within && ra_span_open(w, range.first, note, lack) == NULL) ||
 		!ra_span_fresh(past_of(w), range.first + range.within, range.last, lack))
 		return false;
-	(void) begin_counting(w, spec, m, lower, range, until, &c);
+	(void) begin_counting(w, spec, m, begin, range, until, &c);
 	*any = has_come(&c, c.until->start + hi, hash);
 	return *any || is_sure(past_of(w), ra_seen_unsure(c.seen, hash, c.first, c.last), lack);
 }
@@ -136,6 +136,11 @@ ra_past_uncount(RaWindow *w, const RaWindowSpec *spec, uint32_t slot)
 {
 	Past	   *past = past_of(w);
 
+	for (int m = 0; m < spec->nmeasures && past->values_size > 0; m++)
+	{
+		ra_ranks_uncount(w, spec, m, slot);
+		ra_leaders_uncount(w, spec, m, slot);
+	}
 	for (int k = 0; k < NCOUNTED; k++)
 	{
 		Counted    *counted = &past->counted[k];
@@ -145,8 +150,8 @@ ra_past_uncount(RaWindow *w, const RaWindowSpec *spec, uint32_t slot)
 			continue;
 		/* what comes late mostly comes soon */
 		if (slot <= ((const Window *) w)->start || counted->to - slot > FAR ||
-			!begin_counting(w, spec, counted->m, counted->lower,
-							ra_span_range(w, counted->lower, w, false), w, &c))
+			!begin_counting(w, spec, counted->m, counted->begin,
+							ra_span_range(w, counted->begin, w, false), w, &c))
 			counted->to = 0;
 		while (counted->to > slot)
 			counted->n -= is_first(&c, --counted->to);
@@ -155,7 +160,7 @@ ra_past_uncount(RaWindow *w, const RaWindowSpec *spec, uint32_t slot)
 
 /* False: the events where the range begins aren't at hand */
 static bool
-begin_counting(const RaWindow *w, const RaWindowSpec *spec, int m, int64_t lower, Range range,
+begin_counting(const RaWindow *w, const RaWindowSpec *spec, int m, RaBegin begin, Range range,
 			   const RaWindow *until, Counting *c)
 {
 	const Past *past = past_of(w);
@@ -169,7 +174,7 @@ begin_counting(const RaWindow *w, const RaWindowSpec *spec, int m, int64_t lower
 	if (piece == NULL)
 		return false;
 	c->piece = (const Window *) piece;
-	c->begin = c->piece->start + ra_window_bound(piece, lower);
+	c->begin = c->piece->start + begin_index(piece, begin);
 	return true;
 }
 
@@ -222,20 +227,23 @@ is_first(const Counting *c, uint32_t slot)
 }
 
 /*
- * What was counted from counted->lower on, now from "lower" on: the events between the two leave,
+ * What was counted from counted->begin on, now from "begin" on: the events between the two leave,
  * or come back.  Each value counts where it is for the last time.  False: they are not at hand, or
  * many.
  */
 static bool
-move_begin(const Past *past, const RaWindow *w, const Counting *c, int64_t lower, Counted *counted)
+move_begin(const Past *past, const RaWindow *w, const Counting *c, RaBegin begin, Counted *counted)
 {
 	size_t		size = past->span_size;
-	int64_t		from = counted->lower < lower ? counted->lower : lower;
-	int64_t		to = counted->lower < lower ? lower : counted->lower;
+	bool		back = begin.time < counted->begin.time;
+	int64_t		from = back ? begin.time : counted->begin.time;
+	int64_t		to = back ? counted->begin.time : begin.time;
 	uint32_t	span = span_find(past, size, from);
 	uint32_t	moved = 0;
 	uint32_t	events = 0;
 
+	if (begin.skip > 0 || counted->begin.skip > 0)
+		return from == to && begin.skip == counted->begin.skip;
 	for (; from < to && span < c->last && span_begin(past, size, span) < to; span++)
 	{
 		const RaWindow *piece = span_piece(w, span_at(past, size, span));
@@ -256,7 +264,7 @@ move_begin(const Past *past, const RaWindow *w, const Counting *c, int64_t lower
 	/* it may have begun, or begin, where no span is */
 	if (to > c->until->head.complete_from)
 		return false;
-	counted->n += counted->lower < lower ? -moved : moved;
+	counted->n += back ? moved : -moved;
 	return true;
 }
 

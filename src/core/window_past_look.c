@@ -82,17 +82,17 @@ find_begin(Past *past, int64_t lower, bool note)
 }
 
 Range
-ra_span_range(const RaWindow *w, int64_t lower, const RaWindow *until, bool note)
+ra_span_range(const RaWindow *w, RaBegin begin, const RaWindow *until, bool note)
 {
 	Past	   *past = past_of(w);
 	Range		range = {0, 0, false};
 
 	if (past == NULL || past->nspans == 0)
 		return range;
-	range.first = find_begin(past, lower, note);
+	range.first = find_begin(past, begin.time, note);
 	range.last = until == w ? past->nspans : span_find(past, past->span_size, until->complete_from);
 	range.within = range.first < range.last &&
-		lower > span_begin(past, past->span_size, range.first);
+		(begin.skip > 0 || begin.time > span_begin(past, past->span_size, range.first));
 	return range;
 }
 
@@ -109,13 +109,13 @@ ra_span_fresh(const Past *past, uint32_t first, uint32_t last, RaLack *lack)
 }
 
 bool
-ra_past_aggregate(RaWindow *w, const RaWindowSpec *spec, int m, int64_t lower,
+ra_past_aggregate(RaWindow *w, const RaWindowSpec *spec, int m, RaBegin begin,
 				  const RaWindow *until, int want, bool note, RaAggregate *result, bool *fits,
 				  RaLack *lack)
 {
 	const RaMeasureSpec *measure = &spec->measures[m];
 	Past	   *past = past_of(w);
-	Range		range = ra_span_range(w, lower, until, note);
+	Range		range = ra_span_range(w, begin, until, note);
 	uint32_t	whole = range.first + range.within;
 	RaWindow   *piece = NULL;
 	RaAggregate part;
@@ -140,10 +140,11 @@ ra_past_aggregate(RaWindow *w, const RaWindowSpec *spec, int m, int64_t lower,
 	}
 	if (piece != NULL && *fits)
 	{
-		uint32_t	lo = ra_window_begin(piece, spec, 0, lower);
+		uint32_t	lo = ra_window_begin(piece, spec, 0, begin.time);
 
 		if (note)
 			ra_window_note_begin(piece, spec, 0, lo);
+		lo += begin.skip;
 		if (is_outdone(span_at(past, past->span_size, range.first), spec, m, want, result))
 		{
 			(void) ra_window_aggregate(piece, spec, m, lo, piece->count, NULL, RA_WANT_COUNT,
@@ -347,10 +348,10 @@ may_count(const Span *span, size_t offset)
 }
 
 bool
-ra_past_first(RaWindow *w, const RaWindowSpec *spec, int m, int64_t lower, const RaWindow *until,
+ra_past_first(RaWindow *w, const RaWindowSpec *spec, int m, RaBegin begin, const RaWindow *until,
 			  bool note, bool *any, RaValue *value, RaLack *lack)
 {
-	Range		range = ra_span_range(w, lower, until, note);
+	Range		range = ra_span_range(w, begin, until, note);
 	size_t		offset = value_offset(spec, m);
 
 	*any = false;
@@ -365,17 +366,17 @@ ra_past_first(RaWindow *w, const RaWindowSpec *spec, int m, int64_t lower, const
 		if (piece == NULL)
 			return false;
 		if (i == range.first && range.within)
-			lo = ra_window_bound(piece, lower);
+			lo = begin_index(piece, begin);
 		*any = ra_window_first(piece, spec, m, lo, piece->count, value);
 	}
 	return true;
 }
 
 bool
-ra_past_last(RaWindow *w, const RaWindowSpec *spec, int m, int which, int64_t lower,
+ra_past_last(RaWindow *w, const RaWindowSpec *spec, int m, int which, RaBegin begin,
 			 const RaWindow *until, bool note, bool *found, RaValue *value, RaLack *lack)
 {
-	Range		range = ra_span_range(w, lower, until, note);
+	Range		range = ra_span_range(w, begin, until, note);
 	size_t		offset = value_offset(spec, which);
 
 	*found = false;
@@ -391,7 +392,7 @@ ra_past_last(RaWindow *w, const RaWindowSpec *spec, int m, int which, int64_t lo
 		if (piece == NULL)
 			return false;
 		if (i == range.first && range.within)
-			lo = ra_window_bound(piece, lower);
+			lo = begin_index(piece, begin);
 		(void) ra_window_aggregate(piece, spec, which, lo, piece->count, NULL, RA_WANT_COUNT,
 								   &counting);
 		if (counting.n > 0)
@@ -399,6 +400,36 @@ ra_past_last(RaWindow *w, const RaWindowSpec *spec, int m, int which, int64_t lo
 			*found = ra_window_last(piece, spec, m, which, lo, piece->count, value);
 			return true;
 		}
+	}
+	return true;
+}
+
+bool
+ra_past_since(RaWindow *w, const RaWindowSpec *spec, int m, RaBegin *begin, const RaWindow *until,
+			  bool note, RaLack *lack)
+{
+	const Past *past = past_of(w);
+	Range		range = ra_span_range(w, *begin, until, note);
+	size_t		offset = value_offset(spec, m);
+
+	for (uint32_t i = range.last; i-- > range.first;)
+	{
+		const RaWindow *piece;
+		uint32_t	lo;
+		uint32_t	behind;
+
+		if (!may_count(span_at(past, past->span_size, i), offset))
+			continue;
+		piece = ra_span_open(w, i, note, lack);
+		if (piece == NULL)
+			return false;
+		lo = i == range.first ? begin_index(piece, *begin) : 0;
+		behind = ra_window_since(piece, spec, m, lo, piece->count);
+		if (behind == lo)
+			continue;
+		begin->time = ra_window_time(piece, behind - 1) - 1;
+		begin->skip = behind - ra_window_bound(piece, begin->time);
+		break;
 	}
 	return true;
 }

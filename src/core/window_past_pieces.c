@@ -10,7 +10,7 @@
 #include "window.h"
 #include "window_columns.h"
 #include "window_past.h"
-#include "window_spans.h"
+#include "window_past_values.h"
 
 /* The span whose events these are; NULL: there is none */
 static Span *
@@ -67,7 +67,8 @@ ra_past_make_room(RaWindow *w, const RaWindowSpec *spec, const RaWindow *events,
 		return 0;
 	while ((closed = span_to_close(past, stride, keep, lack->begun)) != NULL)
 		closed->piece = 0;
-	size = w->past + sizeof(Past) + past->capacity * stride + align8(events->size);
+	size = w->past + sizeof(Past) + past->capacity * stride + align8(events->size) +
+		ra_values_make_room(w, spec, events);
 	for (int m = 0; m < spec->nmeasures; m++)
 		if (spec->measures[m].distinct)
 		{
@@ -85,7 +86,7 @@ ra_past_make_room(RaWindow *w, const RaWindowSpec *spec, const RaWindow *events,
 	return size <= RA_WINDOW_MAX_SIZE ? (size_t) size : 0;
 }
 
-/* A copy of all but the pieces, with new distinct values for one span; NULL: they had no room */
+/* A copy of all but the pieces, with new values for one span; NULL: they had no room */
 static Past *
 past_copy(RaWindow *to, const RaWindow *w, const RaWindowSpec *spec, uint32_t span,
 		  const RaWindow *events)
@@ -106,7 +107,9 @@ past_copy(RaWindow *to, const RaWindow *w, const RaWindowSpec *spec, uint32_t sp
 
 			ra_seen_make(past_seen(past, spec, m), &room, past_seen(from, spec, m), numbers);
 		}
-	return ra_span_add_seen(past, spec, span, events, 0, events->count) ? past : NULL;
+	ra_values_copy(past, from, spec);
+	return ra_span_add_seen(past, spec, span, events, 0, events->count) &&
+		ra_values_renew(past, spec, span, events, false) ? past : NULL;
 }
 
 static void
@@ -154,7 +157,7 @@ ra_past_keep(void *mem, const RaWindow *w, const RaWindowSpec *spec, const RaWin
 	return to;
 }
 
-/* Without room for its distinct values the span is stale afterwards: false */
+/* Without room for its values the span is stale afterwards: false */
 static bool
 renew_in_place(RaWindow *w, const RaWindowSpec *spec, Span *span, const RaWindow *events,
 			   const RaLack *lack)
@@ -164,7 +167,8 @@ renew_in_place(RaWindow *w, const RaWindowSpec *spec, Span *span, const RaWindow
 	for (int m = 0; m < spec->nmeasures; m++)
 		if (spec->measures[m].distinct)
 			ra_seen_clear(past_seen(past, spec, m), span_number(past, span));
-	if (!ra_span_add_seen(past, spec, span_number(past, span), events, 0, events->count))
+	if (!ra_span_add_seen(past, spec, span_number(past, span), events, 0, events->count) ||
+		!ra_values_renew(past, spec, span_number(past, span), events, !lack->keep))
 	{
 		ra_past_doubt(w, span->end);
 		past->crowded = true;

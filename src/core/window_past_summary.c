@@ -10,21 +10,22 @@
 #include "window.h"
 #include "window_columns.h"
 #include "window_past.h"
-#include "window_spans.h"
+#include "window_past_values.h"
 
 /* Count this up when the meaning of anything in a window changes */
 #define FORMAT 1
 
 static bool same_integers(const RaMeasureSpec *measure, const RaAggregate *a, const RaAggregate *b);
 static bool same_doubles(const RaMeasureSpec *measure, RaAggregate *a, const RaAggregate *b);
-static bool has_values(const RaSeen *seen, uint32_t span, const RaWindow *events,
-					   const RaWindowSpec *spec, int m);
+static bool has_seen(const RaSeen *seen, uint32_t span, const RaWindow *events,
+					 const RaWindowSpec *spec, int m);
 
 uint64_t
 ra_past_summary_format(void)
 {
 	const size_t parts[] = {FORMAT, sizeof(Window), sizeof(Past), sizeof(Span), sizeof(SpanValue),
-		sizeof(SpanDoubles), sizeof(RaSeen), sizeof(IntHead)};
+		sizeof(SpanDoubles), sizeof(RaSeen), sizeof(IntHead), sizeof(Values), sizeof(Ranks),
+		sizeof(Leaders), sizeof(Counts), sizeof(CountedValue)};
 	uint64_t	format = 0;
 
 	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
@@ -67,6 +68,8 @@ ra_past_summarize(void *mem, const RaWindow *w, const RaWindowSpec *spec, uint64
 	for (int m = 0; m < spec->nmeasures; m++)
 		if (spec->measures[m].distinct)
 			ra_seen_wipe(past_seen(past, spec, m));
+	ra_values_wipe(past, spec);
+	past->epoch++;
 	memset(past->memos, 0, sizeof(past->memos));
 	memset(past->counted, 0, sizeof(past->counted));
 	return summary;
@@ -119,7 +122,9 @@ ra_past_agrees(const RaWindow *w, const RaWindowSpec *spec, uint32_t i, const Ra
 		if (held.n != read.n || held.nan != read.nan || held.pinf != read.pinf ||
 			held.ninf != read.ninf)
 			return false;
-		if (measure->distinct && !has_values(past_seen(past, spec, m), i, events, spec, m))
+		if (measure->distinct && !has_seen(past_seen(past, spec, m), i, events, spec, m))
+			return false;
+		if (!ra_values_agree(past, spec, m, i, events))
 			return false;
 		if (held.n == held.nan + held.pinf + held.ninf)
 			continue;
@@ -171,8 +176,8 @@ same_doubles(const RaMeasureSpec *measure, RaAggregate *a, const RaAggregate *b)
 
 /* Is each value of the events noted for the span, unless that may be unsure of it? */
 static bool
-has_values(const RaSeen *seen, uint32_t span, const RaWindow *events, const RaWindowSpec *spec,
-		   int m)
+has_seen(const RaSeen *seen, uint32_t span, const RaWindow *events, const RaWindowSpec *spec,
+		 int m)
 {
 	const Window *w = (const Window *) events;
 	Distances	distances = hash_distances(w, spec, m);

@@ -4,7 +4,7 @@
  *
  * The past stands behind the window's own columns, in the same block of memory: a header, the spans
  * in order of time, for each measure whose distinct values are counted in which spans these are,
- * and the pieces.
+ * what percentiles and tallies need (window_past_values.h), and the pieces.
  *
  * Each span begins where the one before it ends, and the last one ends at the window's
  * complete_from.  Events of one time are never divided between two.  A span is as long as some
@@ -83,7 +83,7 @@ typedef struct Memo
 /* A remembered number of distinct values */
 typedef struct Counted
 {
-	int64_t		lower;			/* in events later than this ... */
+	RaBegin		begin;			/* in events behind this ... */
 	uint32_t	to;				/* ... and before this slot; 0: none is known */
 	uint32_t	n;
 	int64_t		until;			/* complete_from of the piece that has the slot */
@@ -96,6 +96,8 @@ typedef struct Past
 {
 	int64_t		from;			/* events up to this time are forgotten */
 	uint64_t	read_before;	/* what was read into the window is of earlier transactions */
+	uint64_t	epoch;			/* grows when a span changes; never 0 */
+	uint32_t	values_size;	/* bytes of window_past_values.h; 0: it has none */
 	uint32_t	nspans;
 	uint32_t	capacity;		/* room for spans; see past_seen() for what stands behind it */
 	uint32_t	clock;
@@ -146,8 +148,8 @@ extern bool ra_span_total(const Past *past, const RaWindowSpec *spec, int m, uin
 /* What a span has to have of its events */
 extern int	ra_span_want(const RaMeasureSpec *measure);
 
-/* The spans that have events later than lower, and earlier than the window "until" */
-extern Range ra_span_range(const RaWindow *w, int64_t lower, const RaWindow *until, bool note);
+/* The spans that have events behind "begin", and earlier than the window "until" */
+extern Range ra_span_range(const RaWindow *w, RaBegin begin, const RaWindow *until, bool note);
 
 /* Where things are */
 
@@ -199,7 +201,7 @@ span_doubles(const Span *span, size_t offset)
 	return (SpanDoubles *) ((char *) (uintptr_t) span + offset);
 }
 
-/* Of a measure whose distinct values are counted; of number nmeasures: where the pieces begin */
+/* Of a measure whose distinct values are counted; of number nmeasures: what follows them */
 static inline RaSeen *
 past_seen(const Past *past, const RaWindowSpec *spec, int m)
 {
@@ -214,7 +216,8 @@ past_seen(const Past *past, const RaWindowSpec *spec, int m)
 static inline uint32_t
 past_size(const Past *past, const RaWindowSpec *spec)
 {
-	return (uint32_t) ((char *) past_seen(past, spec, spec->nmeasures) - (const char *) past);
+	return (uint32_t) ((char *) past_seen(past, spec, spec->nmeasures) - (const char *) past) +
+		past->values_size;
 }
 
 static inline int64_t
@@ -242,6 +245,13 @@ span_find(const Past *past, size_t size, int64_t time)
 	return lo;
 }
 
+/* The first event of a range in the piece in which it begins */
+static inline uint32_t
+begin_index(const RaWindow *piece, RaBegin begin)
+{
+	return ra_window_bound(piece, begin.time) + begin.skip;
+}
+
 static inline uint32_t
 span_number(const Past *past, const Span *span)
 {
@@ -261,20 +271,22 @@ forget_memos(Past *past)
 		past->memos[k].last = 0;
 }
 
-/* Distinct values are counted anew */
+/* Values are counted anew */
 static inline void
 forget_counted(Past *past)
 {
+	past->epoch++;
 	for (int k = 0; k < NCOUNTED; k++)
 		past->counted[k].to = 0;
 }
 
-/* Those only that end in a piece */
+/* Of distinct ones those only that depend on where the events of a piece stand */
 static inline void
 forget_counted_pieces(Past *past)
 {
+	past->epoch++;
 	for (int k = 0; k < NCOUNTED; k++)
-		if (past->counted[k].in_piece)
+		if (past->counted[k].in_piece || past->counted[k].begin.skip > 0)
 			past->counted[k].to = 0;
 }
 

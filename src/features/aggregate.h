@@ -126,7 +126,7 @@ extern Datum ra_exact_value(RaAggregateFunction function, const RaMeasure *measu
 /* Do windows keep a tally of values for each feature with it (RaMeasureSpec.tallied)? */
 extern bool ra_aggregate_tallies(RaAggregateFunction function);
 
-/* Can aggregates over spans of time tell it, without the events? */
+/* Do aggregates over spans of time tell it as cheaply as the events (core/window_past.h)? */
 extern bool ra_aggregate_folds(RaAggregateFunction function);
 
 #endif							/* RA_AGGREGATE_H */

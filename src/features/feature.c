@@ -308,9 +308,13 @@ ra_features_arrange(RaFeatureSet *fs)
 			span += USECS_PER_DAY;
 		e->read_own |= fs->lookups[feature->lookup].own;
 		e->max_span = Max(e->max_span, span + e->delay);
-		feature->folds = feature->since < 0 && ra_aggregate_folds(feature->function);
+		feature->folds = ra_aggregate_folds(feature->function);
 		if (!feature->folds)
+		{
 			e->single_span = Max(e->single_span, span + e->delay);
+			e->measures[feature->measure].single_span =
+				Max(e->measures[feature->measure].single_span, span + e->delay);
+		}
 		if (spec->kind == RA_MEASURE_HASH)
 		{
 			e->has_distinct = true;
@@ -353,6 +357,19 @@ ra_features_arrange(RaFeatureSet *fs)
 			spec->begin = feature->begin;
 		ra_window_reads(&e->reads, feature->measure, feature->begin,
 						ra_aggregates[feature->function].want);
+		if (ra_aggregates[feature->function].look == RA_LOOK_PERCENTILE &&
+			feature->noted < RA_FRACTIONS)
+			e->spec.fractions[feature->measure][feature->noted] = (float) feature->fraction;
+	}
+	for (RaEntity *e = fs->entities; e < fs->entities + fs->nentities; e++)
+	{
+		for (int m = 0; m < e->spec.nmeasures; m++)
+		{
+			int64		less = e->max_span - e->measures[m].single_span;
+
+			/* as in ra_kept_from() */
+			e->spec.unread[m] = less + less / 16;
+		}
 	}
 }
 

@@ -198,11 +198,12 @@ ra_feed_horizon(const RaFeed *feed, const RaEntity *entity, int64 newest, RaFold
 
 	/* an event dated in the future must not expire what is current */
 	newest = Min(newest, GetCurrentTimestamp());
-	*folding = ra_folding(entity, newest, as_of);
+	*folding = ra_folding(entity, newest, ra_kept_from(entity, Min(newest, feed->oldest_scored)),
+						  as_of);
 	folding->told = feed->told;
 
 	/* what is folded while late events still come there has to be read again */
 	if (feed->unruly > 0)
 		folding->events *= 2;
-	return ra_kept_from(entity, Min(newest, feed->oldest_scored));
+	return folding->kept_from;
 }

@@ -35,6 +35,7 @@ typedef enum LookResult
 	LOOK_AMONG_PEERS,			/* the row stands between others of its time that all count */
 	LOOK_NO_ROOM,				/* the window has none for what it lacks */
 	LOOK_LACKING,				/* it has aggregates only of events that are needed: see Lacking */
+	LOOK_SINGLE,				/* those that it has do not tell a feature: only all events do */
 	LOOK_TOO_LARGE				/* the row's numbers and the window's don't go together */
 } LookResult;
 
@@ -82,6 +83,10 @@ static LookResult find_place(const RaFeatureSet *fs, const RaLookUp *look, int l
 static LookResult look_back(const RaEntity *entity, const RaFeature *feature, RaWindow *window,
 							const Place *place, bool note, int64 lower, const RaValue *same,
 							const RaValue *own, RaFeatureResult *result, RaLack *lack);
+static LookResult look_at_values(const RaEntity *entity, const RaFeature *feature, RaWindow *window,
+								 const Place *place, RaBegin begin, const RaValue *same,
+								 const RaValue *own, RaFeatureResult *result, RaLack *lack);
+static void take_mode(RaFeatureResult *result, const RaValue *own);
 static LookResult look_at_single(const RaFeatureSet *fs, const RaLookUp *look, int lookup, int f,
 								 const RaValue *self, const int64 *lower, RaFeatureResult *result,
 								 Lacking *lacking);
@@ -363,6 +368,13 @@ look_in_cache(const RaFeatureSet *fs, const RaLookUp *look, int lookup, int64 ne
 	else if (note)
 		use = RA_CACHE_READ_NOTE;
 	window = ra_cache_lock(look->instances[entity], look->lookups[lookup].hash, use, &wide);
+	if (use == RA_CACHE_READ && window != NULL && ra_past_has_values(window))
+	{
+		/* nobody reads these without leaving hints */
+		ra_cache_unlock(look->instances[entity], look->lookups[lookup].hash);
+		window = ra_cache_lock(look->instances[entity], look->lookups[lookup].hash,
+							   RA_CACHE_READ_NOTE, &wide);
+	}
 	if (window != NULL && wide)
 		result = LOOK_TOO_LARGE;
 	else if (window != NULL && ra_past_from(window) <= needed)
@@ -566,16 +578,16 @@ look_at(const RaFeatureSet *fs, const RaLookUp *look, int lookup, RaWindow *wind
 		result->needed = 0;
 		if (window == NULL)
 			continue;
-		if (window->past != 0 && lower[f] < place.window->complete_from)
+		if (window->past != 0 && lower[f] < place.window->complete_from &&
+			(feature->since < 0 ||
+			 ra_window_since(place.window, &entity->spec, feature->since, 0, place.hi) == 0))
 		{
-			LookResult	back;
+			LookResult	back = look_back(entity, feature, window, &place, note, lower[f],
+										 measures ? &measures[feature->measure] : NULL, own,
+										 result, &lacking->lack);
 
-			lacking->single = !feature->folds;
-			if (feature->folds)
-				back = look_back(entity, feature, window, &place, note, lower[f],
-								 measures ? &measures[feature->measure] : NULL, own, result,
-								 &lacking->lack);
-			else
+			lacking->single = back == LOOK_SINGLE;
+			if (back == LOOK_SINGLE)
 				back = look_at_single(fs, look, lookup, f, self, lower, result, lacking);
 			if (back != LOOK_DONE)
 				return back;
@@ -644,11 +656,17 @@ look_back(const RaEntity *entity, const RaFeature *feature, RaWindow *window, co
 	const RaAggregateKind *kind = &ra_aggregates[feature->function];
 	int			m = feature->measure;
 	RaAggregate counting;
+	RaBegin		begin = {lower, 0};
 	bool		any;
 
+	if (feature->since >= 0 &&
+		!ra_past_since(window, spec, feature->since, &begin, place->window, note, lack))
+		return LOOK_LACKING;
+	if (!feature->folds)
+		return look_at_values(entity, feature, window, place, begin, same, own, result, lack);
 	if (kind->look == RA_LOOK_FIRST)
 	{
-		if (!ra_past_first(window, spec, m, lower, place->window, note, &any, &result->value, lack))
+		if (!ra_past_first(window, spec, m, begin, place->window, note, &any, &result->value, lack))
 			return LOOK_LACKING;
 		if (any)
 		{
@@ -662,14 +680,14 @@ look_back(const RaEntity *entity, const RaFeature *feature, RaWindow *window, co
 		if (same == NULL)
 			return LOOK_TOO_LARGE;
 		result->found = same->known;
-		if (same->known && !ra_past_same(window, spec, m, lower, place->window, place->hi,
+		if (same->known && !ra_past_same(window, spec, m, begin, place->window, place->hi,
 										 same->v.h, note, &any, lack))
 			return LOOK_LACKING;
 		result->distinct = same->known && any;
 		return LOOK_DONE;
 	}
 	if (kind->look == RA_LOOK_DISTINCT)
-		return ra_past_distinct(window, spec, m, feature->noted, lower, place->window, place->hi,
+		return ra_past_distinct(window, spec, m, feature->noted, begin, place->window, place->hi,
 								own, place->held, note, &result->distinct, lack) ? LOOK_DONE
 			: LOOK_LACKING;
 	if (!look_at_feature(entity, feature, place->window, note && place->window == window, 0,
@@ -677,7 +695,7 @@ look_back(const RaEntity *entity, const RaFeature *feature, RaWindow *window, co
 		return LOOK_TOO_LARGE;
 	if (kind->look == RA_LOOK_SUMMARY)
 	{
-		if (!ra_past_aggregate(window, spec, m, lower, place->window, kind->want, note,
+		if (!ra_past_aggregate(window, spec, m, begin, place->window, kind->want, note,
 							   &result->aggregate, &any, lack))
 			return LOOK_LACKING;
 		return any ? LOOK_DONE : LOOK_TOO_LARGE;
@@ -689,12 +707,50 @@ look_back(const RaEntity *entity, const RaFeature *feature, RaWindow *window, co
 								   RA_WANT_COUNT, &counting);
 		if (counting.n > 0)
 			return LOOK_DONE;
-		if (!ra_past_last(window, spec, m, feature->which, lower, place->window, note,
+		if (!ra_past_last(window, spec, m, feature->which, begin, place->window, note,
 						  &result->found, &result->value, lack))
 			return LOOK_LACKING;
 		take_bytes(entity, feature, result);
 	}
 	return LOOK_DONE;
+}
+
+/* The same for a percentile, a mode, or count_same() */
+static LookResult
+look_at_values(const RaEntity *entity, const RaFeature *feature, RaWindow *window,
+			   const Place *place, RaBegin begin, const RaValue *same, const RaValue *own,
+			   RaFeatureResult *result, RaLack *lack)
+{
+	const RaWindowSpec *spec = &entity->spec;
+	RaPastAnswer answer = RA_PAST_KNOWN;
+	bool		with_own;
+
+	if (ra_aggregates[feature->function].look == RA_LOOK_PERCENTILE)
+		answer = ra_past_percentile(window, spec, feature->measure, feature->noted, begin,
+									place->window, place->hi, own, feature->fraction,
+									feature->function == RA_AGG_PERCENTILE_CONT,
+									&result->percentile, lack);
+	else if (feature->function == RA_AGG_MODE)
+	{
+		answer = ra_past_mode(window, spec, feature->measure, feature->noted, begin, place->window,
+							  place->hi, own, &with_own, (RaValues *) result->bytes, result->room,
+							  &result->needed, lack);
+		if (answer == RA_PAST_KNOWN)
+			take_mode(result, with_own ? own : NULL);
+	}
+	else if (same == NULL)
+		return LOOK_TOO_LARGE;
+	else if (same->known)
+	{
+		answer = ra_past_count_same(window, spec, feature->measure, feature->noted, begin,
+									place->window, place->hi, same->v.h, place->held,
+									&result->distinct, lack);
+		result->found = true;
+		result->distinct += own != NULL && own->state != RA_VALUE_NONE;
+	}
+	if (answer == RA_PAST_UNKNOWN)
+		return LOOK_SINGLE;
+	return answer == RA_PAST_KNOWN ? LOOK_DONE : LOOK_LACKING;
 }
 
 /* One feature that needs each event of its range, which the window doesn't have */
@@ -790,19 +846,13 @@ look_at_feature(const RaEntity *entity, const RaFeature *feature, RaWindow *wind
 			return true;
 		case RA_LOOK_VALUES:
 			{
-				RaValues   *values = (RaValues *) result->bytes;
 				bool		with_own;
 
 				if (note)
 					ra_window_note_mode(window, spec, m, feature->noted, lo, hi);
 				result->needed = ra_window_mode(window, spec, m, feature->noted, lo, hi, own,
-												&with_own, values, result->room);
-				result->value.state = RA_VALUE_NONE;
-				if (with_own)
-					result->value = *own;
-				/* if there is no room, it is looked at again */
-				result->found = result->needed > result->room || values->n > 0 ||
-					result->value.state != RA_VALUE_NONE;
+												&with_own, (RaValues *) result->bytes, result->room);
+				take_mode(result, with_own ? own : NULL);
 				return true;
 			}
 		case RA_LOOK_LAST:
@@ -819,6 +869,19 @@ look_at_feature(const RaEntity *entity, const RaFeature *feature, RaWindow *wind
 	}
 	take_bytes(entity, feature, result);
 	return true;
+}
+
+/* A window has handed out values.  own: the row's, if that matters; else NULL */
+static void
+take_mode(RaFeatureResult *result, const RaValue *own)
+{
+	result->value.state = RA_VALUE_NONE;
+	if (own != NULL)
+		result->value = *own;
+
+	/* if there is no room, it is looked at again */
+	result->found = result->needed > result->room || ((RaValues *) result->bytes)->n > 0 ||
+		result->value.state != RA_VALUE_NONE;
 }
 
 /* A value that points into a window must outlive its lock, if there is room */

@@ -62,8 +62,8 @@ extern RaWindow *ra_window_empty(const RaWindowSpec *spec, int64 complete_from);
  */
 extern RaWindow *ra_window_append(RaWindow *window, const RaWindowSpec *spec, const RaEvent *event);
 
-/* What of an entity's window may be folded when the latest event is of that time */
-extern RaFolding ra_folding(const RaEntity *entity, int64 time, RaAsOf as_of);
+/* What of an entity's window may be folded when the latest event is of that time; see RaFolding */
+extern RaFolding ra_folding(const RaEntity *entity, int64 time, int64 kept_from, RaAsOf as_of);
 
 /*
  * The features of one lookup for a row whose entity's numbers don't fit a
