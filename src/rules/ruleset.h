@@ -113,6 +113,7 @@ typedef struct RaRuleSet
 	RaNature	nature;			/* of their conditions */
 	struct RaGuards *guards;	/* made by guard.c when first needed */
 	struct RaLazy *lazy;		/* likewise by lazy.c */
+	int			deny_points;	/* likewise by deny.c */
 	uint64		guard_events;	/* looked up since counters were settled */
 	uint64		decided_events; /* those that another process has scored, since then */
 

@@ -21,6 +21,7 @@
 #include "utils/memutils.h"
 
 #include "compat.h"
+#include "rules/deny.h"
 #include "screen/entities.h"
 
 /* How pg_locks tells these advisory locks from others, in objsubid */
@@ -59,14 +60,14 @@ static void subtransaction_ended(SubXactEvent event, SubTransactionId my, SubTra
 
 
 /*
- * Those whose features rules with points use, and those to whose windows the row adds: so who reads
- * a window and who adds to it wait for each other.  But nobody waits for an entity that is not
- * among the chosen ones, nor for the number of refused rows, which no stored one changes.
+ * Those whose features rules use, and those to whose windows the row adds: so who reads a window
+ * and who adds to it wait for each other.  These are the rules that can deny; for entities that are
+ * chosen, all with points.  Nobody waits for the number of refused rows, which no stored one changes.
  */
 void
-ra_screen_entities(const RaRuleSet *rs, const RaRow *row, const List *chosen,
-				   RaScreenEntities *entities)
+ra_screen_entities(RaRuleSet *rs, const RaRow *row, const List *chosen, RaScreenEntities *entities)
 {
+	int			least = chosen != NIL ? 1 : ra_deny_points(rs);
 	Bitmapset  *lookups = NULL;
 	int			l = -1;
 
@@ -74,7 +75,7 @@ ra_screen_entities(const RaRuleSet *rs, const RaRow *row, const List *chosen,
 	{
 		const RaRule *rule = &rs->rules[r];
 
-		if (rule->status == RA_RULE_ACTIVE && rule->points != 0)
+		if (rule->status == RA_RULE_ACTIVE && abs(rule->points) >= least)
 			lookups = bms_add_members(lookups, rule->lookups);
 	}
 	entities->n = 0;

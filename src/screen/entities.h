@@ -17,8 +17,8 @@ typedef struct RaScreenEntities
 	uint64	   *keys;			/* ascending */
 } RaScreenEntities;
 
-/* chosen: only these, each a list of column names; NIL: all */
-extern void ra_screen_entities(const RaRuleSet *rs, const RaRow *row, const List *chosen,
+/* chosen: only these, each a list of column names; NIL: those of rules that can deny */
+extern void ra_screen_entities(RaRuleSet *rs, const RaRow *row, const List *chosen,
 							   RaScreenEntities *entities);
 
 /*

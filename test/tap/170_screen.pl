@@ -125,7 +125,45 @@ for my $mode ('pending', 'serial')
 	$open->quit;
 }
 
-# ... unless it is said which entities count
+# By default these are the entities of rules that can make the difference between deny and not
+$node->safe_psql('postgres', q{
+CREATE TABLE shop (id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, card int, merchant int, at timestamptz NOT NULL DEFAULT now());
+SELECT risk_alert.watch('shop', event_time => 'at', review_at => 10, deny_at => 80);
+SELECT risk_alert.create_feature('shop', 'card_n', entity => 'card', aggregate => 'count(*)', within => '1 day');
+SELECT risk_alert.create_feature('shop', 'merchant_n', entity => 'merchant', aggregate => 'count(*)', within => '1 day');
+SELECT risk_alert.create_rule('shop', 'merchant', 'merchant_n > 1000', points => 1);
+SELECT risk_alert.create_rule('shop', 'card' || g, 'card_n > 1000', points => 1) FROM generate_series(1, 3) g;
+SELECT risk_alert.add_screen('shop', concurrency => 'serial')});
+
+sub merchant_waits
+{
+	my ($merchant, @card) = @_;
+	my $open = $node->background_psql('postgres');
+
+	$node->safe_psql('postgres', "SELECT risk_alert.alter_rule('shop', 'merchant', points => $merchant);"
+		  . join('', map { "SELECT risk_alert.alter_rule('shop', 'card$_', points => $card[$_ - 1]);" } 1 .. 3));
+	$open->query('BEGIN; INSERT INTO shop (card, merchant) VALUES (1, 1)');
+	my $error = ($node->psql('postgres', q{SET lock_timeout = '10ms'; INSERT INTO shop (card, merchant) VALUES (2, 1)}))[2];
+	$open->query('ROLLBACK');
+	$open->quit;
+	return $error =~ /lock timeout/ ? 1 : 0;
+}
+
+# The points of the merchant's rule, then those of the card's
+for my $case ([ 0, 10, 100, 0, 0 ], [ 0, 10, 100, 40, 40 ], [ 1, 10, 100, 40, 35 ], [ 1, 80, 100, 0, 0 ], [ 0, 79, 100, 90, 0 ],
+	[ 1, 79, 100, 1, 0 ], [ 0, -20, 100, 0, 0 ], [ 1, -21, 100, 0, 0 ], [ 0, 10, 100, -100, 0 ], [ 1, 10, 100, -30, 0 ])
+{
+	my ($waits, @points) = @$case;
+
+	is(merchant_waits(@points), $waits, "points @points: payments at one merchant " . ($waits ? 'wait' : 'do not wait'));
+}
+is(merchant_waits(10, 20, 20, 0), 1, 'if no payment can be denied, all rules with points count');
+$node->safe_psql('postgres', q{
+SELECT risk_alert.drop_screen('shop');
+SELECT risk_alert.add_screen('shop', concurrency => 'serial', entities => ARRAY['merchant'])});
+is(merchant_waits(10, 100, 0, 0), 1, 'and so they do for an entity that is named');
+
+# It can be said which entities count
 {
 	my $trigger = q{CREATE OR REPLACE TRIGGER screen BEFORE INSERT ON serial FOR EACH ROW
 		EXECUTE FUNCTION risk_alert.screen('', '', 'on_deny=error', 'concurrency=serial'};
@@ -165,6 +203,59 @@ for my $mode ('pending', 'serial')
 	$node->psql('postgres', "INSERT INTO $mode (card) VALUES (105)") for 1 .. $limit;
 	is(payments($mode, 105), $limit, "$mode: one that was committed after the crash counts at once");
 }
+
+# So many sessions pay with one card at once, and one of them is killed, or the server.  Some are
+# in the middle for sure: having paid, they wait for a second lock, before PREPARE or COMMIT.
+my $halted = $node->basedir . '/halted.sql';
+append_to_file($halted, slurp_file($script) =~
+	  s/^(?=\\if :client_id % 4 = 3)/\\if :client_id % 2 = :halted\nSELECT pg_advisory_lock_shared(2), pg_advisory_unlock_shared(2);\n\\endif\n/mr);
+
+sub killed_at_once
+{
+	my ($mode, $sessions, $victim, $halt) = @_;
+	my $gate = $node->background_psql('postgres');
+	my $waiting = q{FROM pg_locks WHERE locktype = 'advisory' AND NOT granted AND objsubid = 1 AND objid};
+	my $name = "$mode, $sessions sessions, $victim killed";
+	my ($out, $err);
+
+	$card++;
+	$node->safe_psql('postgres', "BEGIN; INSERT INTO $mode (card) VALUES ($card); PREPARE TRANSACTION 'before'") if $mode eq 'pending';
+	$gate->query('SELECT pg_advisory_lock(1), pg_advisory_lock(2)');
+	my $clients = IPC::Run::start(
+		[ 'pgbench', '-n', '-c', $sessions, '-t', 1, '-D', "card=$card", '-D', "mode=$mode", '-D', "halted=$halt", '-f', $halted, $node->connstr('postgres') ],
+		'>', \$out, '2>', \$err);
+	wait_until($node, "SELECT count(*) = $sessions $waiting = 1");
+	$gate->query('SELECT pg_advisory_unlock(1)');
+
+	# (unless the limit was reached by others first)
+	wait_until($node, "SELECT EXISTS (SELECT $waiting = 2) OR NOT EXISTS (SELECT FROM pg_stat_activity WHERE application_name = 'pgbench')");
+	my $pid = $node->safe_psql('postgres', "SELECT min(pid) $waiting = 2");
+	my $logged = -s $node->logfile;
+	kill('KILL', $victim eq 'server' ? $node->{_pid} : $pid || $gate->query('SELECT pg_backend_pid()')) or die "there is no $victim to kill";
+	$clients->finish;
+	$gate->{run}->kill_kill;
+	start_again($node) if $victim eq 'server';
+	$node->wait_for_log(qr/ready to accept connections/, $logged);
+
+	# while those that are prepared are in doubt, and when they are committed
+	$node->psql('postgres', "SET lock_timeout = '10ms'; INSERT INTO $mode (card) VALUES ($card);" x ($limit + 1), on_error_stop => 0);
+	$node->safe_psql('postgres', $_)
+	  for split /\n/, $node->safe_psql('postgres', q{SELECT format('COMMIT PREPARED %L', gid) FROM pg_prepared_xacts});
+	cmp_ok(payments($mode, $card), '<=', $limit, "$name: not more than $limit pass");
+	$node->psql('postgres', "INSERT INTO $mode (card) VALUES ($card);" x ($limit + 1), on_error_stop => 0);
+	is(payments($mode, $card), $limit, "$name: those that died count no more");
+	return $pid ne '';
+}
+
+my $in_the_middle = 0;
+for my $mode ('pending', 'serial')
+{
+	for my $sessions (2, 8, 64, 200)
+	{
+		$in_the_middle += killed_at_once($mode, $sessions, 'session', 0) + killed_at_once($mode, $sessions, 'server', 1);
+	}
+}
+cmp_ok($in_the_middle, '>=', 8, 'most were killed between paying and committing');
 
 # Random transactions of 8 sessions on few cards, while the server is killed, or one of them
 sub transactions
