@@ -20,7 +20,7 @@
 #include "shmem.h"
 
 /* Windows in the batch's memory take this part of risk_alert.feature_memory, and two more */
-#define OWN_SHARE 2
+#define OWN_SHARE 4
 
 /* A window that the batch has to do with */
 typedef struct Window

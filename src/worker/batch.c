@@ -123,7 +123,7 @@ void
 ra_batch_init(void)
 {
 	ready = false;
-	ra_keep_freed_memory(KEPT_BYTES);
+	ra_keep_freed_memory((int) Min(KEPT_BYTES, (int64) ra_feature_memory * 1024 / 4));
 	ra_side_lanes = NIL;
 	if (worker_cxt)
 		MemoryContextDelete(worker_cxt);

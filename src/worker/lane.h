@@ -36,7 +36,7 @@ typedef struct RaTick
 	uint64		next;			/* the first one that is not processed */
 	uint64		end;			/* the batch at hand ends before it */
 	uint64		sorted;			/* up to here, items are by arrival: they belong to one batch */
-	struct pending_hash *pending;	/* which rows come when; NULL: not needed so far */
+	struct RaPending *pending;	/* which rows come when; NULL: not needed so far */
 	bool		noted;			/* pending has all of them */
 	uint64		drain;			/* drain() calls that it answers */
 } RaTick;

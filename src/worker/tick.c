@@ -30,11 +30,16 @@
 #include "guc.h"
 #include "shmem.h"
 #include "worker/batch.h"
+#include "worker/pending.h"
 #include "worker/tick.h"
 
 /* In batches: a transaction with more events has lanes of its own; a tick has about so many */
 #define LARGE_BATCHES	10
 #define TICK_BATCHES	100
+
+/* But for each kB of memory for windows a tick has no more events than that: they take a fifth */
+#define TICK_EVENTS_KB	4
+#define LEAST_TICK		100000
 
 /*
  * How long a side lane should keep others waiting at a time, in us, and with how many events it
@@ -52,25 +57,6 @@
  * rebuilt meanwhile has the later ones from the beginning.
  */
 #define PENDING_MAX		4000000
-
-/* An inserted row whose event is to come; there may be millions */
-typedef struct Pending
-{
-	uint64		key;			/* of stream and row; hash key */
-	int64		place:56;		/* of its last INSERT: index in items, or arrival */
-	uint64		status:8;
-} Pending;
-
-#define SH_PREFIX pending
-#define SH_ELEMENT_TYPE Pending
-#define SH_KEY_TYPE uint64
-#define SH_KEY key
-#define SH_HASH_KEY(tb, key) ((uint32) ((key) ^ ((key) >> 32)))
-#define SH_EQUAL(tb, a, b) ((a) == (b))
-#define SH_SCOPE static inline
-#define SH_DECLARE
-#define SH_DEFINE
-#include "lib/simplehash.h"
 
 /*
  * What skip() has to know: the lane whose batch is being processed; where the events of the stream
@@ -92,7 +78,6 @@ static void adapt_portion(RaLane *lane);
 static void choose_portion(RaLane *lane, RaQueueReader *reader, Snapshot snapshot);
 static void note_pending(RaTick *tick, RaQueueReader *reader, const RaQueueItem *item, int64 place);
 static RaSkipVerdict skip(int32 stream_id, uint64 key, TransactionId xmin);
-static Pending *find_pending(const RaTick *tick, int32 stream_id, uint64 key);
 
 
 void
@@ -111,7 +96,8 @@ ra_tick_begin(RaLane *lane, RaQueueReader *reader, Snapshot snapshot, uint64 dra
 	range.low = lane->low;
 	range.stream_id = lane->stream_id;
 	range.before = first != NULL ? first->xid : 0;
-	range.most = (uint64) ra_batch_size * TICK_BATCHES;
+	range.most = Min((uint64) ra_batch_size * TICK_BATCHES,
+					 Max((uint64) ra_feature_memory * TICK_EVENTS_KB, LEAST_TICK));
 	if (lane->stream_id != 0)
 	{
 		tick->now = ra_xidset_copy(ra_main_lane->low, tick->cxt);
@@ -189,7 +175,7 @@ ra_tick_choose(RaLane *lane, RaQueueReader *reader, Snapshot snapshot)
 
 	if (!tick->noted && tick->end < tick->nitems)
 	{
-		tick->pending = pending_create(tick->cxt, Min(tick->nitems - tick->next, 1000000), NULL);
+		tick->pending = ra_pending_create(tick->cxt, tick->nitems - tick->next, false);
 		for (uint64 i = tick->next; i < tick->nitems; i++)
 			note_pending(tick, reader, &tick->items[i], i);
 		tick->noted = true;
@@ -364,7 +350,7 @@ note_all(RaLane *lane, RaQueueReader *reader, Snapshot snapshot, TimestampTz unt
 	if (all->nevents > PENDING_MAX)
 		return true;
 	if (tick->pending == NULL)
-		tick->pending = pending_create(tick->cxt, all->nevents, NULL);
+		tick->pending = ra_pending_create(tick->cxt, all->nevents, true);
 
 	/* pages that an earlier worker has processed cost a look each */
 	while (lane->noted_pages < all->npages)
@@ -500,6 +486,7 @@ row_hash(int32 stream_id, uint64 key)
 	return hash_combine64(key, (uint64) stream_id);
 }
 
+/* place: index in items, or arrival */
 static void
 note_pending(RaTick *tick, RaQueueReader *reader, const RaQueueItem *item, int64 place)
 {
@@ -509,7 +496,6 @@ note_pending(RaTick *tick, RaQueueReader *reader, const RaQueueItem *item, int64
 	RaQueueEvent queued;
 	uint64		before;
 	uint64		after;
-	bool		found;
 
 	if (event_cxt == NULL)
 		event_cxt = AllocSetContextCreate(TopMemoryContext, "risk_alert queued event",
@@ -522,7 +508,7 @@ note_pending(RaTick *tick, RaQueueReader *reader, const RaQueueItem *item, int64
 	old = MemoryContextSwitchTo(event_cxt);
 	ra_queue_fetch(reader, item, &queued);
 	if (queued.op == RA_OP_INSERT && ra_events_keys(&queued, &before, &after))
-		pending_insert(tick->pending, row_hash(queued.stream_id, after), &found)->place = place;
+		ra_pending_note(tick->pending, row_hash(queued.stream_id, after), place);
 	MemoryContextSwitchTo(old);
 }
 
@@ -561,7 +547,7 @@ skip(int32 stream_id, uint64 key, TransactionId xmin)
 {
 	const RaTick *tick = &ordinary->tick;
 	const RaXidSet *processed = tick->state == RA_TICK_OPEN ? tick->target : ordinary->low;
-	Pending    *p;
+	int64		place;
 
 	/* Most rows are old.  A subtransaction's id is later than its parent's. */
 	if (!TransactionIdIsNormal(xmin) || (int32) (xmin - (uint32) ordinary->low->xmin) < 0)
@@ -572,20 +558,20 @@ skip(int32 stream_id, uint64 key, TransactionId xmin)
 	{
 		int64		through = large == current ? ra_tick_through(large) : large->done_through;
 
-		p = find_pending(&large->tick, stream_id, key);
-		if (p != NULL)
-			return p->place > through ? RA_SKIP : RA_KEEP;
+		place = ra_pending_place(large->tick.pending, row_hash(stream_id, key));
+		if (place >= 0)
+			return place > through ? RA_SKIP : RA_KEEP;
 		if (ra_widen_xid(xmin) == large->xid)
 			return RA_KEEP;
 	}
 
 	/* of the tick that is known */
-	p = find_pending(tick, stream_id, key);
-	if (p != NULL)
+	place = ra_pending_place(tick->pending, row_hash(stream_id, key));
+	if (place >= 0)
 	{
 		uint64		processed_through = ordinary == current ? tick->end : tick->next;
 
-		return p->place >= (int64) processed_through ? RA_SKIP : RA_KEEP;
+		return place >= (int64) processed_through ? RA_SKIP : RA_KEEP;
 	}
 
 	/* of a transaction that neither of them has */
@@ -599,10 +585,4 @@ skip(int32 stream_id, uint64 key, TransactionId xmin)
 			return RA_KEEP;
 	}
 	return RA_SKIP_IF_INSERTED;
-}
-
-static Pending *
-find_pending(const RaTick *tick, int32 stream_id, uint64 key)
-{
-	return tick->pending ? pending_lookup(tick->pending, row_hash(stream_id, key)) : NULL;
 }

@@ -14,6 +14,7 @@ use Test::More;
 my $large = $ENV{RISK_ALERT_ENTITIES};
 my $cards = $large // 30_000;
 my $budget = $large ? 128 : 4;    # MB
+my $base = 24;                    # MB that a worker has, however small that is
 my $node = new_node('budget', conf => "risk_alert.feature_memory = ${budget}MB\n" . ($large ? "shared_buffers = 1GB\nmax_wal_size = 4GB\n" : ''));
 
 # Memory of the process's own, in MB
@@ -60,14 +61,32 @@ is($node->safe_psql('postgres', 'SELECT scored, queued, alerts FROM risk_alert.s
 	'each card is read, and has the right sum');
 cmp_ok($node->safe_psql('postgres', 'SELECT evictions FROM risk_alert.stat_features'), '>', 0, 'though they do not all fit');
 cmp_ok($most_shared, '<=', $budget, 'windows stay within the budget');
-cmp_ok($most_own, '<', 40 + $budget, 'and so does the worker');
+cmp_ok($most_own, '<', $base + $budget, 'and so does the worker');
 if ($large)
 {
 	cmp_ok(scalar(keys %seen), '>', 10, 'stat_streams shows how far it is');
 	diag(sprintf '%d s; %d MB of windows, %d MB of its own', time - $began, $most_shared, $most_own);
 }
 
-# Each of these windows needs all its events, and has more than an eighth of the budget
+# The most memory of its own that the worker has until so many events of a stream are processed
+sub own_until
+{
+	my ($stream, $events) = @_;
+	my $most = 0;
+
+	$began = time;
+	while ($node->safe_psql('postgres', "SELECT processed FROM risk_alert.stat_streams WHERE stream = '$stream'") < $events
+		&& time < $began + $PostgreSQL::Test::Utils::timeout_default)
+	{
+		my $own = own_memory($pid);
+
+		$most = $own if $own > $most;
+	}
+	diag(sprintf '%s: %d s; %d MB of its own', $stream, time - $began, $most) if $large;
+	return $most;
+}
+
+# Each of these windows has more than an eighth of the budget
 my $shops = 10;
 my $each = 8000 * $budget;
 $node->safe_psql('postgres', qq{
@@ -80,19 +99,37 @@ SELECT risk_alert.create_feature('sale', 'n', 'shop', 'count(*)', '30 days');
 SELECT risk_alert.create_rule('sale', 'right', 'n = (id - 1) / $shops + 1 AND middle BETWEEN 490 AND 520', 100);
 INSERT INTO sale SELECT g, to_timestamp(g / 100.0), g % $shops, g % 1009
 FROM generate_series($shops * $each + 1, $shops * $each + 200) g});
-$began = time;
-$most_own = 0;
-while ($node->safe_psql('postgres', "SELECT processed FROM risk_alert.stat_streams WHERE stream = 'sale'") < 200
-	&& time < $began + $PostgreSQL::Test::Utils::timeout_default)
-{
-	my $own = own_memory($pid);
-
-	$most_own = $own if $own > $most_own;
-}
+$most_own = own_until('sale', 200);
 is($node->safe_psql('postgres', "SELECT count(*) FROM risk_alert.alerts WHERE stream = 'sale'"), 200,
 	'windows that fit neither the cache nor the batch have the right values');
-cmp_ok($most_own, '<', 40 + 2 * $budget, 'the worker does not keep them all');
-diag(sprintf '%d s; %d MB of its own', time - $began, $most_own) if $large;
+cmp_ok($most_own, '<', $base + $budget, 'the worker does not keep them all');
+
+# One transaction.  Each account's window is read when its first row comes, while the table has all.
+my $rows = $large ? 3_900_000 : 900_000;
+$node->safe_psql('postgres', qq{
+CREATE TABLE load (id int PRIMARY KEY, ts timestamptz NOT NULL, account int);
+CREATE INDEX ON load (account, ts);
+SELECT risk_alert.watch('load', event_time => 'ts');
+SELECT risk_alert.create_feature('load', 'n', 'account', 'count(*)', '1 day');
+SELECT risk_alert.create_rule('load', 'wrong', 'n <> id % 3000 + 1', 100)});
+$node->safe_psql('postgres', "INSERT INTO load SELECT g, '2026-01-01', g / 3000 FROM generate_series(0, $rows - 1) g");
+cmp_ok(own_until('load', $rows), '<', $base + $budget, 'a very large transaction stays within the budget');
+is($node->safe_psql('postgres', q{SELECT scored, alerts FROM risk_alert.stat_streams WHERE stream = 'load'}), "$rows|0",
+	'and each of its rows counts those before it');
+
+# Four merchants, each with more events than the budget has room for
+my $sales = $large ? 3_000_000 : 150_000;
+$node->safe_psql('postgres', qq{
+CREATE TABLE big (id int PRIMARY KEY, ts timestamptz NOT NULL, shop int, amount int);
+INSERT INTO big SELECT g, to_timestamp(g / 100.0), g % 4, g % 1009 FROM generate_series(1, 4 * $sales) g;
+CREATE INDEX ON big (shop, ts);
+SELECT risk_alert.watch('big', event_time => 'ts', suppress => '0');
+SELECT risk_alert.create_feature('big', 'middle', 'shop', 'median(amount)', '30 days');
+SELECT risk_alert.create_feature('big', 'spread', 'shop', 'stddev(amount)', '30 days');
+SELECT risk_alert.create_rule('big', 'right', 'middle BETWEEN 500 AND 508 AND spread BETWEEN 290 AND 293', 100)});
+$node->safe_psql('postgres', "INSERT INTO big SELECT g, to_timestamp(g / 100.0), g % 4, 1 FROM generate_series(4 * $sales + 1, 4 * $sales + 4) g");
+cmp_ok(own_until('big', 4), '<', $base + $budget, 'so do four large merchants that are read');
+is($node->safe_psql('postgres', "SELECT count(*) FROM risk_alert.alerts WHERE stream = 'big'"), 4, 'with the right values');
 
 # A process tells what it has read when it ends
 $node->restart;

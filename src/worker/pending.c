@@ -1,0 +1,167 @@
+/*
+ * pending.c
+ *	  When the events of inserted rows come, of which there may be millions.
+ *
+ * A hash table with linear probing.  For a large transaction it has a part of
+ * risk_alert.feature_memory at most.  When it is full it goes to the end of a temporary file as it
+ * is, and begins anew.  So a row is looked for in memory, and then with one small read for each
+ * table of the file, the latest first.
+ */
+#include "postgres.h"
+
+#include "pgstat.h"
+#include "storage/fd.h"
+#include "utils/memutils.h"
+
+#include "guc.h"
+#include "worker/pending.h"
+
+/* All tables of a worker take this part of the memory for windows, but each may have LEAST_BYTES */
+#define SHARE		4
+#define LEAST_BYTES ((Size) 2 << 20)
+
+/* So many slots are read, and written, at once */
+#define READ_SLOTS	32
+#define WRITE_SLOTS 65536
+
+typedef struct Slot
+{
+	uint64		key;
+	int64		after;			/* the place + 1; 0: the slot is empty */
+} Slot;
+
+struct RaPending
+{
+	MemoryContextCallback callback;
+	uint64		size;			/* slots */
+	uint64		used;
+	File		file;			/* 0: there is none */
+	int			written;		/* tables in it */
+	Slot		slots[FLEXIBLE_ARRAY_MEMBER];
+};
+
+static Size taken = 0;			/* by all tables */
+
+static void end_pending(void *arg);
+static void write_table(RaPending *pending);
+static int64 place_in_file(const RaPending *pending, int table, uint64 key);
+
+static inline uint64
+first_slot(const RaPending *pending, uint64 key)
+{
+	return (uint64) (uint32) (key ^ (key >> 32)) * pending->size >> 32;
+}
+
+/* The key's slot, or the empty one that it would get */
+static inline uint64
+find_slot(const RaPending *pending, uint64 key)
+{
+	uint64		i = first_slot(pending, key);
+
+	while (pending->slots[i].after != 0 && pending->slots[i].key != key)
+		i = i + 1 < pending->size ? i + 1 : 0;
+	return i;
+}
+
+RaPending *
+ra_pending_create(MemoryContext cxt, uint64 rows, bool large)
+{
+	Size		share = (Size) ra_feature_memory * 1024 / SHARE;
+	Size		room = Max(share - Min(taken, share), LEAST_BYTES);
+	uint64		size = Min(rows + rows / 2 + 8, large ? room / sizeof(Slot) : PG_UINT64_MAX);
+	RaPending  *pending;
+
+	pending = MemoryContextAllocExtended(cxt, offsetof(RaPending, slots) + size * sizeof(Slot),
+										 MCXT_ALLOC_HUGE | MCXT_ALLOC_ZERO);
+	pending->size = size;
+	pending->callback.func = end_pending;
+	pending->callback.arg = pending;
+	MemoryContextRegisterResetCallback(cxt, &pending->callback);
+	taken += size * sizeof(Slot);
+	return pending;
+}
+
+static void
+end_pending(void *arg)
+{
+	RaPending  *pending = arg;
+
+	taken -= pending->size * sizeof(Slot);
+	if (pending->file != 0)
+		FileClose(pending->file);
+}
+
+void
+ra_pending_note(RaPending *pending, uint64 key, int64 place)
+{
+	Slot	   *slot;
+
+	if (pending->used >= pending->size - pending->size / 4)
+		write_table(pending);
+	slot = &pending->slots[find_slot(pending, key)];
+	pending->used += slot->after == 0;
+	*slot = (Slot) {key, place + 1};
+}
+
+static void
+write_table(RaPending *pending)
+{
+	/* it outlives the transaction */
+	if (pending->file == 0)
+		pending->file = OpenTemporaryFile(true);
+	for (uint64 i = 0; i < pending->size; i += WRITE_SLOTS)
+	{
+		int			bytes = (int) (Min(pending->size - i, WRITE_SLOTS) * sizeof(Slot));
+		off_t		offset = (off_t) ((pending->written * pending->size + i) * sizeof(Slot));
+
+		errno = 0;
+		if (FileWrite(pending->file, (char *) &pending->slots[i], bytes, offset,
+					  WAIT_EVENT_BUFFILE_WRITE) == bytes)
+			continue;
+		if (errno == 0)
+			errno = ENOSPC;
+		ereport(ERROR,
+				(errcode_for_file_access(),
+				 errmsg("could not write a temporary file of queued events: %m")));
+	}
+	pending->written++;
+	pending->used = 0;
+	memset(pending->slots, 0, pending->size * sizeof(Slot));
+}
+
+int64
+ra_pending_place(const RaPending *pending, uint64 key)
+{
+	int64		place;
+
+	if (pending == NULL)
+		return -1;
+	place = pending->slots[find_slot(pending, key)].after - 1;
+	for (int table = pending->written - 1; table >= 0 && place < 0; table--)
+		place = place_in_file(pending, table, key);
+	return place;
+}
+
+static int64
+place_in_file(const RaPending *pending, int table, uint64 key)
+{
+	for (uint64 i = first_slot(pending, key);;)
+	{
+		Slot		slots[READ_SLOTS];
+		uint64		n = Min(pending->size - i, READ_SLOTS);
+		int			bytes = (int) (n * sizeof(Slot));
+
+		if (FileRead(pending->file, (char *) slots, bytes,
+					 (off_t) ((table * pending->size + i) * sizeof(Slot)),
+					 WAIT_EVENT_BUFFILE_READ) != bytes)
+			ereport(ERROR,
+					(errcode_for_file_access(),
+					 errmsg("could not read a temporary file of queued events: %m")));
+		for (uint64 k = 0; k < n; k++)
+		{
+			if (slots[k].after == 0 || slots[k].key == key)
+				return slots[k].after - 1;
+		}
+		i = (i + n) % pending->size;
+	}
+}
