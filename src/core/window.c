@@ -397,6 +397,8 @@ window_change(Window *w, const RaWindowSpec *spec, uint32_t p, const RaEvent *ev
 			: held.state != value->state || (held.state != RA_VALUE_NONE && held.v.h != value->v.h))
 			return false;
 	}
+	if (ra_past_has_values(&w->head))
+		ra_past_uncount(&w->head, spec, p);
 	ra_window_near_delete(w, spec, p);
 	ra_tallies_delete(w, spec, p);
 	for (int m = 0; m < spec->nmeasures; m++)

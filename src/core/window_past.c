@@ -48,6 +48,7 @@ void
 ra_past_forget(RaWindow *w)
 {
 	past_of(w)->nspans = 0;
+	past_of(w)->epoch++;
 	forget_memos(past_of(w));
 	forget_counted(past_of(w));
 }
@@ -73,15 +74,13 @@ ra_past_grow(const RaWindow *w, const RaWindowSpec *spec, const RaFolding *foldi
 		growth->as_of.next = past->read_before > folding->told ? past->read_before : folding->told;
 	growth->nfold = 0;
 	growth->fold = w->complete_from;
-	growth->with_values = ra_past_has_values(w) || (folding != NULL && w->size > folding->most);
 	if (folding != NULL && folding->events > 0 && held >= folding->events)
 	{
 		int64_t		last = ra_window_time(w, held - 1);
 		int64_t		time = ra_window_time(w, held - folding->events / 2 - 1);
 
 		/* events of one time stay together; the latest, and the one that comes, belong here */
-		if (time > folding->before && !growth->with_values)
-			time = folding->before;
+		time = time > folding->before ? folding->before : time;
 		last = last < event->time ? last : event->time;
 		time = time >= last ? last - 1 : time;
 		growth->nfold = ra_window_bound(w, time);
@@ -91,6 +90,8 @@ ra_past_grow(const RaWindow *w, const RaWindowSpec *spec, const RaFolding *foldi
 			growth->fold = time;
 		held -= growth->nfold;
 	}
+	/* what spans keep of values takes long to move */
+	more = ra_past_has_values(w) ? 2 : more;
 	growth->capacity = held + (held / more > 4 ? held / more : 4);
 	if (bytes > 0 || w->bytes_used > 0)
 		bytes_capacity = (uint64_t) w->bytes_used +

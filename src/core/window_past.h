@@ -16,8 +16,7 @@
  * changes the aggregates, if it can: who takes away the smallest value doesn't know the next one.
  * Else the span is stale, and is read again before it is used.
  *
- * Percentiles, mode and count_same() need more than sums: see window_past_values.h.  They cost less
- * with single events, so those that they read are folded only if the window gets too large.
+ * Percentiles, mode and count_same() need more than sums: see window_past_values.h.
  *
  * Pieces know what they hold, aggregates don't.  The table may be ahead of what the window has been
  * told, so a span remembers which transactions it has seen (RaAsOf).  A change of which that does
@@ -46,9 +45,23 @@ typedef struct RaFolding
 	RaAsOf		as_of;			/* of the window */
 	uint64_t	told;			/* > 0: since the window was read, it has been told of earlier
 								 * transactions than this one only */
-	size_t		most;			/* in a window of more bytes later ones than "before" may, too */
 	int64_t		kept_from;		/* no earlier event is needed: see RaWindowSpec.unread */
 } RaFolding;
+
+/*
+ * How far the search for a percentile has got, while spans are read for it: window_past_order.c.
+ * If it is wrong that costs time, no more.
+ */
+typedef struct RaSearch
+{
+	bool		active;
+	int			m;
+	int			nth;
+	uint32_t	guesses;
+	int64_t		aim;			/* spans that are read get their marks around this key */
+	int64_t		low;			/* the answer is within these */
+	int64_t		high;
+} RaSearch;
 
 /* Events that are wanted for an answer: later than "from", up to "to" */
 typedef struct RaLack
@@ -59,6 +72,7 @@ typedef struct RaLack
 	uint32_t	events;			/* about so many; 0: not known */
 	uint32_t	begun;			/* see ra_past_begin() */
 	RaAsOf		as_of;			/* who reads them fills this in */
+	RaSearch	search;			/* zeros when an answer begins; then kept until it is complete */
 } RaLack;
 
 /* All events later than this are held, or told by aggregates */
@@ -95,8 +109,7 @@ typedef struct RaGrowth
 	uint32_t	nspans;			/* spans that there is room for */
 	RaAsOf		as_of;			/* of the new spans */
 	RaSeenRoom	seen[RA_MAX_MEASURES];	/* for those whose distinct values are counted */
-	bool		with_values;	/* then ... */
-	RaValuesRoom values[RA_MAX_MEASURES];	/* ... for those that are ranked or tallied */
+	RaValuesRoom values[RA_MAX_MEASURES];	/* for those that are ranked or tallied */
 	size_t		size;
 } RaGrowth;
 

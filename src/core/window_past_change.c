@@ -48,6 +48,7 @@ ra_past_doubt(RaWindow *w, int64_t time)
 		return;
 	span->piece = 0;
 	span->stale = past_of(w)->any_stale = true;
+	past_of(w)->epoch++;
 	forget_memos(past_of(w));
 	forget_counted(past_of(w));
 }
@@ -62,6 +63,7 @@ note_told(Past *past, const RaWindowSpec *spec, Span *span, const RaWindow *piec
 	if (told > span->as_of.next)
 		span->as_of.next = told;
 	ra_span_set_values(spec, span, piece, 0, piece->count);
+	past->epoch++;
 	forget_memos(past);
 	forget_counted_pieces(past);
 }

@@ -46,10 +46,13 @@ typedef struct Estimate
 
 static bool follow(void *arg, const Key *key, bool comes);
 static bool is_answered(const Marks *marks, Question *q);
-static RaPastAnswer search(const Stretch *s, Ranks *ranks, Question *q, RaLack *lack);
-static bool find_zone(const Stretch *s, const Ranks *ranks, Zone *zone, uint32_t *span);
+static RaPastAnswer search(const Stretch *s, int nth, Question *q, RaLack *lack);
+static RaPastAnswer lacks(const Stretch *s, Ranks *ranks, uint32_t span, const RaSearch *at,
+						  RaLack *lack);
+static bool find_zone(const Stretch *s, const Ranks *ranks, int64_t aim, Zone *zone, uint32_t *span);
 static bool gather(const Stretch *s, const Ranks *ranks, Gathering *g);
-static void aim_anew(const Stretch *s, Ranks *ranks, const Gathering *g, uint64_t rank);
+static void aim_anew(const Stretch *s, const Ranks *ranks, const Gathering *g, uint64_t rank,
+					 RaSearch *at);
 static void begin_estimate(Estimate *e, const Stretch *s, const Ranks *ranks);
 static double estimate(const Estimate *e, int64_t key);
 static int64_t estimated_key(const Estimate *e, Zone zone, double values);
@@ -89,12 +92,11 @@ ra_past_percentile(RaWindow *w, const RaWindowSpec *spec, int m, int nth, RaBegi
 	ranks = values_ranks(s.values, nth);
 	marks = range_marks(ranks);
 	if (!ra_stretch_follow(&s, &ranks->followed, follow, marks) || !is_answered(marks, &q))
-	{
-		answer = search(&s, ranks, &q, lack);
-		if (answer != RA_PAST_KNOWN)
-			return answer;
-	}
-	ranks->searching = false;
+		answer = search(&s, nth, &q, lack);
+	if (answer != RA_PAST_LACKING && is_searched(&lack->search, m, nth))
+		lack->search.active = false;
+	if (answer != RA_PAST_KNOWN)
+		return answer;
 	if (marks->values > 0)
 		ranks->found = ra_marks_at(marks, q.lowest)->key;
 	result->n = marks->values + q.with_self;
@@ -161,16 +163,17 @@ value_at(const RaMeasureSpec *measure, const Marks *marks, const RaValue *self, 
  * Searching
  */
 
-/* How far it has got is kept while spans are read.  That may cost time if it is wrong, no more. */
 static RaPastAnswer
-search(const Stretch *s, Ranks *ranks, Question *q, RaLack *lack)
+search(const Stretch *s, int nth, Question *q, RaLack *lack)
 {
+	Ranks	   *ranks = values_ranks(s->values, nth);
 	Marks	   *marks = range_marks(ranks);
-	bool		begins = !ranks->searching || ranks->asked != s->begin.time;
+	bool		begins = !is_searched(&lack->search, s->m, nth);
+	RaSearch	at = {true, s->m, nth, 0, ranks->found, INT64_MIN, INT64_MAX};
 
-	if (begins)
-		*ranks = (Ranks) {.found = ranks->found, .aim = ranks->found, .bounds = ALL_KEYS,
-			.asked = s->begin.time, .searching = true};
+	/* that of another percentile stays, unless this one has something read */
+	if (!begins)
+		at = lack->search;
 	ranks->followed.epoch = 0;
 	for (;; begins = false)
 	{
@@ -179,26 +182,21 @@ search(const Stretch *s, Ranks *ranks, Question *q, RaLack *lack)
 		const Mark *lowest;
 		Gathering	g;
 
-		if (!find_zone(s, ranks, &zone, &span))
+		if (!find_zone(s, ranks, at.aim, &zone, &span))
 		{
 			Estimate	e;
 
 			if (!begins)
-			{
-				ra_span_lacks(s->past, span, false, lack);
-				return RA_PAST_LACKING;
-			}
+				return lacks(s, ranks, span, &at, lack);
+
 			/* before anything is read for it */
 			begin_estimate(&e, s, ranks);
-			ranks->aim = estimated_key(&e, ALL_KEYS, q->fraction * estimate(&e, INT64_MAX));
+			at.aim = estimated_key(&e, ALL_KEYS, q->fraction * estimate(&e, INT64_MAX));
 			continue;
 		}
-		g = ra_gather_begin(marks, RANGE_MARKS, RANGE_MARKS / 2, ranks->aim, zone);
+		g = ra_gather_begin(marks, RANGE_MARKS, RANGE_MARKS / 2, at.aim, zone);
 		if (!gather(s, ranks, &g))
-		{
-			ranks->searching = false;
 			return RA_PAST_UNKNOWN;
-		}
 		if (is_answered(marks, q))
 		{
 			ra_stretch_note(s, &ranks->followed);
@@ -206,16 +204,24 @@ search(const Stretch *s, Ranks *ranks, Question *q, RaLack *lack)
 		}
 		lowest = ra_marks_at(marks, q->lowest);
 		if (lowest == NULL)
-			aim_anew(s, ranks, &g, q->lowest);
-		else if (lowest->key != ranks->aim)
-			ranks->aim = lowest->key;
-		else
-		{
-			/* the values behind it are needed, too */
-			ra_span_lacks(s->past, span, false, lack);
-			return RA_PAST_LACKING;
-		}
+			aim_anew(s, ranks, &g, q->lowest, &at);
+		else if (lowest->key != at.aim)
+			at.aim = lowest->key;
+		else					/* the values behind it are needed, too */
+			return lacks(s, ranks, span, &at, lack);
 	}
+}
+
+/* If values grow with time, one span has all that are near: it is better kept as a piece */
+static RaPastAnswer
+lacks(const Stretch *s, Ranks *ranks, uint32_t span, const RaSearch *at, RaLack *lack)
+{
+	int64_t		end = span_at(s->past, s->past->span_size, span)->end;
+
+	ra_span_lacks(s->past, span, ranks->read == end, lack);
+	lack->search = *at;
+	ranks->read = end;
+	return RA_PAST_LACKING;
 }
 
 /*
@@ -223,13 +229,12 @@ search(const Stretch *s, Ranks *ranks, Question *q, RaLack *lack)
  * that has none there.
  */
 static bool
-find_zone(const Stretch *s, const Ranks *ranks, Zone *zone, uint32_t *span)
+find_zone(const Stretch *s, const Ranks *ranks, int64_t aim, Zone *zone, uint32_t *span)
 {
 	/* those that have been read are found quickly */
 	for (uint32_t i = s->first; i < s->last; i++)
 		if (piece_of(s, i) == NULL &&
-			!ra_marks_zone(span_marks(s->values, ranks, i), ranks->aim,
-						   &(Zone) {ranks->aim, ranks->aim}))
+			!ra_marks_zone(span_marks(s->values, ranks, i), aim, &(Zone) {aim, aim}))
 		{
 			*span = i;
 			return false;
@@ -239,7 +244,7 @@ find_zone(const Stretch *s, const Ranks *ranks, Zone *zone, uint32_t *span)
 		int64_t		high = zone->high;
 
 		if (piece_of(s, i) == NULL)
-			(void) ra_marks_zone(span_marks(s->values, ranks, i), ranks->aim, zone);
+			(void) ra_marks_zone(span_marks(s->values, ranks, i), aim, zone);
 		*span = zone->high < high ? i : *span;
 	}
 	return true;
@@ -270,8 +275,14 @@ gather(const Stretch *s, const Ranks *ranks, Gathering *g)
 		if (piece == NULL ||
 			(ra_marks_zone(marks, g->aim, &zone) && zone.low == g->zone.low &&
 			 zone.high == g->zone.high))
+		{
 			ra_gather_marks(g, marks);
-		else if (!gather_events(g, ra_keys_begin(piece, s->spec, s->m, 0, piece->count)))
+			continue;
+		}
+
+		/* it is needed for this answer, and so stays */
+		(void) ra_span_open(s->w, i, true, NULL);
+		if (!gather_events(g, ra_keys_begin(piece, s->spec, s->m, 0, piece->count)))
 			return false;
 	}
 	if (!gather_events(g, ra_stretch_edge(s, 1)))
@@ -282,29 +293,30 @@ gather(const Stretch *s, const Ranks *ranks, Gathering *g)
 
 /* The value with that rank is not among those that were gathered */
 static void
-aim_anew(const Stretch *s, Ranks *ranks, const Gathering *g, uint64_t rank)
+aim_anew(const Stretch *s, const Ranks *ranks, const Gathering *g, uint64_t rank, RaSearch *at)
 {
 	bool		smaller = rank < g->below;
 	uint64_t	distance = smaller ? g->below - rank : rank + 1 - g->below - g->held;
 	Zone		side = smaller ? (Zone) {INT64_MIN, g->zone.low - 1}
 		: (Zone) {g->zone.high + 1, INT64_MAX};
-	Zone	   *bounds = &ranks->bounds;
+	Zone		bounds = {side.low > at->low ? side.low : at->low,
+		side.high < at->high ? side.high : at->high};
 	Estimate	e;
 
-	bounds->low = side.low > bounds->low ? side.low : bounds->low;
-	bounds->high = side.high < bounds->high ? side.high : bounds->high;
-	if (bounds->low > bounds->high)
-		*bounds = side;
+	if (bounds.low > bounds.high)
+		bounds = side;
+	at->low = bounds.low;
+	at->high = bounds.high;
 	if (distance <= RANGE_MARKS / 8)
-		ranks->aim = smaller ? bounds->high : bounds->low;
-	else if (++ranks->guesses > GOOD_GUESSES && ranks->guesses % 2 == 1)
-		ranks->aim = middle_of(*bounds);
+		at->aim = smaller ? bounds.high : bounds.low;
+	else if (++at->guesses > GOOD_GUESSES && at->guesses % 2 == 1)
+		at->aim = middle_of(bounds);
 	else
 	{
 		begin_estimate(&e, s, ranks);
-		ranks->aim = estimated_key(&e, *bounds,
-								   smaller ? estimate(&e, side.high) - (double) (distance - 1)
-								   : estimate(&e, g->zone.high) + (double) distance);
+		at->aim = estimated_key(&e, bounds,
+								smaller ? estimate(&e, side.high) - (double) (distance - 1)
+								: estimate(&e, g->zone.high) + (double) distance);
 	}
 }
 

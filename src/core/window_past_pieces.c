@@ -89,7 +89,7 @@ ra_past_make_room(RaWindow *w, const RaWindowSpec *spec, const RaWindow *events,
 /* A copy of all but the pieces, with new values for one span; NULL: they had no room */
 static Past *
 past_copy(RaWindow *to, const RaWindow *w, const RaWindowSpec *spec, uint32_t span,
-		  const RaWindow *events)
+		  const RaWindow *events, const RaLack *lack)
 {
 	const Past *from = past_of(w);
 	uint16_t	numbers[RA_SEEN_SPANS];
@@ -109,7 +109,7 @@ past_copy(RaWindow *to, const RaWindow *w, const RaWindowSpec *spec, uint32_t sp
 		}
 	ra_values_copy(past, from, spec);
 	return ra_span_add_seen(past, spec, span, events, 0, events->count) &&
-		ra_values_renew(past, spec, span, events, false) ? past : NULL;
+		ra_values_renew(past, spec, span, events, lack) ? past : NULL;
 }
 
 static void
@@ -136,7 +136,7 @@ ra_past_keep(void *mem, const RaWindow *w, const RaWindowSpec *spec, const RaWin
 
 	if (keep == NULL)
 		return NULL;
-	past = past_copy(to, w, spec, span_number(from, keep), events);
+	past = past_copy(to, w, spec, span_number(from, keep), events, lack);
 	if (past == NULL)
 		return NULL;
 	offset = w->past + past_size(past, spec);
@@ -168,7 +168,7 @@ renew_in_place(RaWindow *w, const RaWindowSpec *spec, Span *span, const RaWindow
 		if (spec->measures[m].distinct)
 			ra_seen_clear(past_seen(past, spec, m), span_number(past, span));
 	if (!ra_span_add_seen(past, spec, span_number(past, span), events, 0, events->count) ||
-		!ra_values_renew(past, spec, span_number(past, span), events, !lack->keep))
+		!ra_values_renew(past, spec, span_number(past, span), events, lack))
 	{
 		ra_past_doubt(w, span->end);
 		past->crowded = true;

@@ -27,8 +27,7 @@ static void aim_first(Values *values, const RaWindow *w, const RaWindowSpec *spe
 					  uint32_t lo, uint32_t hi);
 static bool checksum(KeyScan scan, uint64_t *sum);
 static bool count_values(Counts *counts, KeyScan scan, uint32_t span, bool latest);
-static void make_marks(Values *values, const RaMeasureSpec *measure, uint32_t i, KeyScan scan,
-					   bool searched);
+static void make_marks(Values *values, uint32_t i, KeyScan scan, const RaSearch *search);
 static bool change_value(Values *values, const RaMeasureSpec *measure, uint32_t i, const Key *key,
 						 bool comes);
 
@@ -58,7 +57,7 @@ ra_values_grow(const RaWindow *w, const RaWindowSpec *spec, const RaFolding *fol
 {
 	size_t		size = 0;
 
-	for (int m = 0; m < spec->nmeasures && growth->with_values; m++)
+	for (int m = 0; m < spec->nmeasures; m++)
 		if (has_values(&spec->measures[m]))
 		{
 			growth->values[m] = grown_room(w, spec, m, folding, growth);
@@ -142,7 +141,7 @@ void
 ra_values_move(Past *past, const RaWindow *from, const RaWindowSpec *spec, const RaGrowth *growth,
 			   uint32_t nold, const uint16_t *numbers)
 {
-	for (int m = 0; m < spec->nmeasures && growth->with_values; m++)
+	for (int m = 0; m < spec->nmeasures; m++)
 	{
 		const RaMeasureSpec *measure = &spec->measures[m];
 		const Values *old = past_values(past_of(from), spec, m);
@@ -168,7 +167,7 @@ ra_values_move(Past *past, const RaWindow *from, const RaWindowSpec *spec, const
 				values->first = i + 1;
 				continue;
 			}
-			make_marks(values, measure, i, scan, false);
+			make_marks(values, i, scan, NULL);
 			if (!count_values(values_counts(values, measure), scan, i, true))
 			{
 				*span_checksum(values, i) += 1;
@@ -275,16 +274,16 @@ count_values(Counts *counts, KeyScan scan, uint32_t span, bool latest)
 	return true;
 }
 
-/* searched: the span may have been read for a percentile that is searched */
+/* search: the span may have been read for that; or NULL */
 static void
-make_marks(Values *values, const RaMeasureSpec *measure, uint32_t i, KeyScan scan, bool searched)
+make_marks(Values *values, uint32_t i, KeyScan scan, const RaSearch *search)
 {
-	for (int k = 0; k < measure->ranked; k++)
+	for (int k = 0; k < scan.spec->measures[scan.m].ranked; k++)
 	{
 		const Ranks *ranks = values_ranks(values, k);
 
 		ra_marks_make(span_marks(values, ranks, i), values->room.marks, scan,
-					  searched && ranks->searching ? ranks->aim : ranks->found);
+					  search != NULL && is_searched(search, scan.m, k) ? search->aim : ranks->found);
 	}
 }
 
@@ -341,8 +340,21 @@ ra_values_copy(Past *past, const Past *from, const RaWindowSpec *spec)
 		}
 }
 
+/* Span number i may have the same values as before, and yet at other times */
+static void
+doubt_edges(const Past *past, uint32_t i, Followed *followed)
+{
+	int64_t		begin = span_begin(past, past->span_size, i);
+
+	if ((followed->in_piece && followed->until == begin) ||
+		(followed->begin.time >= begin &&
+		 followed->begin.time < span_at(past, past->span_size, i)->end))
+		followed->epoch = 0;
+}
+
 bool
-ra_values_renew(Past *past, const RaWindowSpec *spec, uint32_t i, const RaWindow *events, bool aim)
+ra_values_renew(Past *past, const RaWindowSpec *spec, uint32_t i, const RaWindow *events,
+				const RaLack *lack)
 {
 	for (int m = 0; m < spec->nmeasures; m++)
 	{
@@ -357,12 +369,18 @@ ra_values_renew(Past *past, const RaWindowSpec *spec, uint32_t i, const RaWindow
 		if (!checksum(scan, &sum))
 		{
 			values->first = i + 1;
+			past->epoch++;
 			continue;
 		}
-		if (aim || sum != *span_checksum(values, i))
-			make_marks(values, &spec->measures[m], i, scan, true);
+		for (int k = 0; k < spec->measures[m].ranked; k++)
+			doubt_edges(past, i, &values_ranks(values, k)->followed);
+		for (uint32_t k = 0; k < modes_of(&spec->measures[m]); k++)
+			doubt_edges(past, i, &values_leaders(values, &spec->measures[m], k)->followed);
+		if (!lack->keep || sum != *span_checksum(values, i))
+			make_marks(values, i, scan, &lack->search);
 		if (sum == *span_checksum(values, i))
 			continue;
+		past->epoch++;
 		counts = values_counts(values, &spec->measures[m]);
 		if (counts != NULL)
 			ra_counts_clear(counts, i);

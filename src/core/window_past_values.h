@@ -34,11 +34,7 @@ typedef struct Ranks
 {
 	Followed	followed;
 	int64_t		found;			/* the last answer: the aim of new spans */
-	int64_t		aim;			/* while searching: of spans that are read */
-	Zone		bounds;			/* the answer is within these */
-	int64_t		asked;			/* where the range begins that is searched */
-	uint32_t	guesses;
-	bool		searching;
+	int64_t		read;			/* the end of the span that was read last */
 } Ranks;
 
 /* Of a mode: the values that are most frequent in its range, see CountedValue.in_range */
@@ -77,9 +73,9 @@ extern void ra_values_move(Past *past, const RaWindow *from, const RaWindowSpec 
 extern size_t ra_values_make_room(RaWindow *w, const RaWindowSpec *spec, const RaWindow *events);
 extern void ra_values_copy(Past *past, const Past *from, const RaWindowSpec *spec);
 
-/* These are the events of span number i.  aim: its marks are to be made anew.  False: no room. */
+/* These are the events of span number i, as they were lacking.  False: there is no room. */
 extern bool ra_values_renew(Past *past, const RaWindowSpec *spec, uint32_t i,
-							const RaWindow *events, bool aim);
+							const RaWindow *events, const RaLack *lack);
 
 /* A value of an event of span number i changes; NULL: none.  False: the span has to be read. */
 extern bool ra_values_change(Past *past, const RaWindowSpec *spec, int m, uint32_t i,
@@ -129,6 +125,12 @@ extern void ra_unfollow(RaWindow *w, const RaWindowSpec *spec, int m, uint32_t s
 						Followed *followed, Follower follower, void *arg);
 extern void ra_ranks_uncount(RaWindow *w, const RaWindowSpec *spec, int m, uint32_t slot);
 extern void ra_leaders_uncount(RaWindow *w, const RaWindowSpec *spec, int m, uint32_t slot);
+
+static inline bool
+is_searched(const RaSearch *search, int m, int nth)
+{
+	return search->active && search->m == m && search->nth == nth;
+}
 
 /* Where things are */
 

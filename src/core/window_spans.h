@@ -271,20 +271,18 @@ forget_memos(Past *past)
 		past->memos[k].last = 0;
 }
 
-/* Values are counted anew */
+/* Distinct values are counted anew */
 static inline void
 forget_counted(Past *past)
 {
-	past->epoch++;
 	for (int k = 0; k < NCOUNTED; k++)
 		past->counted[k].to = 0;
 }
 
-/* Of distinct ones those only that depend on where the events of a piece stand */
+/* Those only that depend on where the events of a piece stand */
 static inline void
 forget_counted_pieces(Past *past)
 {
-	past->epoch++;
 	for (int k = 0; k < NCOUNTED; k++)
 		if (past->counted[k].in_piece || past->counted[k].begin.skip > 0)
 			past->counted[k].to = 0;

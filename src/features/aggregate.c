@@ -972,18 +972,7 @@ ra_aggregate_tallies(RaAggregateFunction function)
 }
 
 bool
-ra_aggregate_folds(RaAggregateFunction function)
+ra_aggregate_needs_values(RaAggregateFunction function)
 {
-	switch (ra_aggregates[function].look)
-	{
-		case RA_LOOK_SUMMARY:
-		case RA_LOOK_LAST:
-		case RA_LOOK_FIRST:
-		case RA_LOOK_DISTINCT:
-			return true;
-		case RA_LOOK_SAME:
-			return function == RA_AGG_IS_NEW;
-		default:
-			return false;
-	}
+	return ra_aggregate_tallies(function) || ra_aggregates[function].look == RA_LOOK_PERCENTILE;
 }

@@ -126,7 +126,7 @@ extern Datum ra_exact_value(RaAggregateFunction function, const RaMeasure *measu
 /* Do windows keep a tally of values for each feature with it (RaMeasureSpec.tallied)? */
 extern bool ra_aggregate_tallies(RaAggregateFunction function);
 
-/* Do aggregates over spans of time tell it as cheaply as the events (core/window_past.h)? */
-extern bool ra_aggregate_folds(RaAggregateFunction function);
+/* Must the spans of a large window keep values for it (core/window_past_values.h)? */
+extern bool ra_aggregate_needs_values(RaAggregateFunction function);
 
 #endif							/* RA_AGGREGATE_H */

@@ -308,18 +308,15 @@ ra_features_arrange(RaFeatureSet *fs)
 			span += USECS_PER_DAY;
 		e->read_own |= fs->lookups[feature->lookup].own;
 		e->max_span = Max(e->max_span, span + e->delay);
-		feature->folds = ra_aggregate_folds(feature->function);
-		if (!feature->folds)
-		{
-			e->single_span = Max(e->single_span, span + e->delay);
-			e->measures[feature->measure].single_span =
-				Max(e->measures[feature->measure].single_span, span + e->delay);
-		}
+		feature->needs_values = ra_aggregate_needs_values(feature->function);
+		if (feature->needs_values)
+			e->measures[feature->measure].values_span =
+				Max(e->measures[feature->measure].values_span, span + e->delay);
 		if (spec->kind == RA_MEASURE_HASH)
 		{
 			e->has_distinct = true;
 			spec->span = Max(spec->span, span);
-			spec->distinct |= feature->folds;
+			spec->distinct |= !feature->needs_values;
 		}
 
 		feature->begin = feature->noted = 0;
@@ -365,7 +362,7 @@ ra_features_arrange(RaFeatureSet *fs)
 	{
 		for (int m = 0; m < e->spec.nmeasures; m++)
 		{
-			int64		less = e->max_span - e->measures[m].single_span;
+			int64		less = e->max_span - e->measures[m].values_span;
 
 			/* as in ra_kept_from() */
 			e->spec.unread[m] = less + less / 16;

@@ -70,7 +70,7 @@ typedef struct RaMeasure
 	ExprState  *filter;			/* NULL: every event counts */
 	FmgrInfo	hash;			/* HASH: extended hash function */
 	bool		compared;		/* HASH: events that don't count have a value, too */
-	int64		single_span;	/* as in RaEntity */
+	int64		values_span;	/* longest window and delay of features that need its values */
 	Oid			collation;
 	Oid			owner;			/* whose rights value and filter run with */
 } RaMeasure;
@@ -101,7 +101,6 @@ typedef struct RaEntity
 	RaWindowReads reads;		/* of all its features */
 	RaMeasure  *measures;		/* spec.nmeasures of them */
 	int64		max_span;		/* longest window and delay, microseconds (month = 31 d) */
-	int64		single_span;	/* likewise of features that are not RaFeature.folds */
 	bool		has_distinct;	/* a measure's distinct values are counted */
 	bool		read_own;		/* events read the windows that they are in */
 	bool		has_index;		/* a btree index leads with columns, then time */
@@ -137,7 +136,7 @@ typedef struct RaFeature
 	int			noted;			/* ... of what is noted in windows, the measure's */
 	int			answer;			/* the feature whose look at the window serves it; mostly itself */
 	bool		include_current;
-	bool		folds;			/* see ra_aggregate_folds() */
+	bool		needs_values;	/* see ra_aggregate_needs_values() */
 	Oid			result_type;
 	Oid			result_output;	/* its output function */
 	int16		result_typlen;

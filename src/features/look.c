@@ -662,7 +662,7 @@ look_back(const RaEntity *entity, const RaFeature *feature, RaWindow *window, co
 	if (feature->since >= 0 &&
 		!ra_past_since(window, spec, feature->since, &begin, place->window, note, lack))
 		return LOOK_LACKING;
-	if (!feature->folds)
+	if (feature->needs_values)
 		return look_at_values(entity, feature, window, place, begin, same, own, result, lack);
 	if (kind->look == RA_LOOK_FIRST)
 	{
@@ -772,7 +772,8 @@ look_at_single(const RaFeatureSet *fs, const RaLookUp *look, int lookup, int f, 
 		lacking->lack.to = look->row->time;
 		lacking->lack.events = 0;
 		for (int g = 0; g < fs->nfeatures; g++)
-			if (fs->features[g].lookup == lookup && !fs->features[g].folds && is_wanted(look, g))
+			if (fs->features[g].lookup == lookup && fs->features[g].needs_values &&
+				is_wanted(look, g))
 				lacking->lack.from = Min(lacking->lack.from, lower[g]);
 		return LOOK_LACKING;
 	}

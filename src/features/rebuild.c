@@ -14,7 +14,6 @@
 
 #include "capture/xidset.h"
 #include "features/aggregate.h"
-#include "features/cache.h"
 #include "features/partitions.h"
 #include "features/rebuild.h"
 #include "features/table_rows.h"
@@ -133,7 +132,8 @@ add_row(RaFeatureSet *fs, RaEntity *entity, RaRebuild *rebuild, const RaRow *row
 	ra_row_store(fs, row);
 	ResetExprContext(fs->econtext);
 	if (rebuild->fold)
-		folding = ra_folding(entity, row->time, rebuild->lower, as_of);
+		folding = ra_folding(entity, row->time, rebuild->resumed ? PG_INT64_MIN : rebuild->lower,
+							 as_of);
 	if (ra_measure_row(fs, entity, values))
 	{
 		MemoryContextSwitchTo(cxt);
@@ -197,25 +197,15 @@ append(RaWindow *window, const RaWindowSpec *spec, const RaEvent *event, const R
 RaFolding
 ra_folding(const RaEntity *entity, int64 time, int64 kept_from, RaAsOf as_of)
 {
-	int64		reach = entity->single_span + entity->single_span / 16;
-	RaFolding	folding = {.before = PG_INT64_MIN, .as_of = as_of, .kept_from = kept_from};
+	RaFolding	folding = {.before = time, .as_of = as_of, .kept_from = kept_from};
 
 	if (ra_debug_fold_events > 0)
 	{
 		folding.events = ra_debug_fold_events;
-		return folding;
+		folding.before = PG_INT64_MAX;
 	}
-
-	/* single spans must be easy to read */
-	if (entity->has_index)
+	else if (entity->has_index)	/* single spans must be easy to read */
 		folding.events = FOLD_EVENTS;
-
-	/* while a window is read it grows by half, and must fit the cache then */
-	folding.most = ra_cache_max_window() / 8 * 5;
-
-	/* till then there is something to win only if most of it may go */
-	if (entity->single_span < entity->max_span / 2 && time >= PG_INT64_MIN + reach)
-		folding.before = time - reach;
 	return folding;
 }
 

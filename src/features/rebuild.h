@@ -19,6 +19,7 @@ typedef struct RaRebuild
 	int64		lower;			/* in: events later than this are wanted; out, if wide:
 								 * the time of one that doesn't fit */
 	bool		fold;			/* in: old ones of many may become aggregates */
+	bool		resumed;		/* in: "window" is a summary, of which all is wanted */
 	uint32		events;			/* in: about so many there are; 0: not known */
 	RaWindow   *window;			/* out: in the caller's context.  In: NULL, or one that is
 								 * complete up to "lower", and gets the later events */

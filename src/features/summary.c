@@ -501,7 +501,7 @@ static RaWindow *
 resume(RaFeed *feed, int entity, Summary *summary, int64 lower)
 {
 	const RaSummaryRow *row = &summary->row;
-	RaRebuild	rebuild = {.lower = row->until, .fold = true};
+	RaRebuild	rebuild = {.lower = row->until, .fold = true, .resumed = true};
 
 	if (!summary->stored || summary->wrong || row->until <= lower)
 		return NULL;

@@ -49,7 +49,7 @@ find_points(const RaRuleSet *rs)
 		if (rule->status == RA_RULE_ACTIVE)
 			*(rule->points > 0 ? &sums.give : &sums.take) += abs(rule->points);
 	}
-	if (sums.give < rs->deny_at || rs->deny_at > MOST_POINTS || sums.take > MOST_TAKEN)
+	if (sums.give < rs->deny_at || rs->deny_at <= 0 || sums.take > MOST_TAKEN)
 		return 1;
 	sums.least = -sums.take;
 	sums.n = rs->deny_at + 2 * sums.take;

@@ -689,8 +689,8 @@ finish_entities(RaLoader *loader)
 							 (int) m->value_class, m->type, m->collation, s->kind,
 							 s->always, s->sum, s->sumsq, s->minmax, s->decimal, s->distinct,
 							 s->ranked, s->tallied, s->span);
-			if (m->single_span > 0)
-				appendStringInfo(&buf, " " INT64_FORMAT, m->single_span);
+			if (m->values_span > 0)
+				appendStringInfo(&buf, " " INT64_FORMAT, m->values_span);
 		}
 		e->layout_hash = hash_bytes_extended((unsigned char *) buf.data, buf.len, 0);
 	}

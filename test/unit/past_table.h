@@ -207,7 +207,7 @@ change(Table *t, const Row *before, const Row *after)
 static void
 read_ahead(Table *t, int64_t time)
 {
-	RaLack		lack;
+	RaLack		lack = {0};
 
 	if (!t->ahead || draw(4) > 0 || time <= ra_past_from(t->window) ||
 		time > t->window->complete_from)

@@ -158,7 +158,7 @@ check_range(Table *t, int64_t lower, int64_t upto)
 {
 	int			lo = rows_until(t, lower);
 	int			hi = rows_until(t, upto);
-	RaLack		lack;
+	RaLack		lack = {0};
 	int			m = AMOUNT;
 
 	for (int tries = 0; m < NMEASURES; tries++)
@@ -300,7 +300,7 @@ distinct_values_follow_the_range(void **state)
 		for (int i = 0; i < 7000; i++)
 		{
 			int64_t		upto = draw(6) == 0 ? i - (int64_t) draw(12) : i;
-			RaLack		lack;
+			RaLack		lack = {0};
 
 			insert(t, draw(20) == 0 ? i - (int64_t) draw(20) : i);
 			if (i < 3000)
@@ -329,7 +329,7 @@ distinct_values_follow_the_range(void **state)
 static void
 check_all_places(Table *t)
 {
-	RaLack		lack;
+	RaLack		lack = {0};
 	uint64_t	n;
 
 	ra_past_begin(t->window, &lack);
@@ -521,7 +521,7 @@ many_ranges_begin_at_once(void **state)
 		insert(t, i);
 	for (int tries = 0; known < 30; tries++)
 	{
-		RaLack		lack;
+		RaLack		lack = {0};
 
 		assert_true(tries < 100);
 		ra_past_begin(t->window, &lack);

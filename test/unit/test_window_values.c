@@ -45,6 +45,8 @@ shape_row(const Table *t, Row *row)
 			.v.p = towns + draw(t->places) % 50};
 	if (draw(4) > 0)
 		row->values[WORD].state = RA_VALUE_NONE;
+	if (shape == 4)				/* no NaN */
+		*amount = (RaValue) {.state = RA_VALUE_FINITE, .v.i = draw(100)};
 	if (amount->state != RA_VALUE_FINITE || fee->state != RA_VALUE_FINITE)
 		return;
 	if (shape == 1)				/* few values */
@@ -299,6 +301,7 @@ static void
 ask_all(Table *t, int64_t lower, int64_t upto, bool since, uint32_t check)
 {
 	Asked		asked = {rows_until(t, lower), rows_until(t, upto), false, lower, upto, since};
+	RaLack		lack = {0};
 
 	asked.own = asked.hi > asked.lo && t->rows[asked.hi - 1].time == upto && draw(4) > 0;
 	asked.hi -= asked.own;
@@ -307,7 +310,6 @@ ask_all(Table *t, int64_t lower, int64_t upto, bool since, uint32_t check)
 			asked.lo = i + 1;
 	for (int question = 0, tries = 0; question < QUESTIONS - (check == 0);)
 	{
-		RaLack		lack;
 		RaPastAnswer answer = ask(t, question, &asked, check > 0 && draw(check) == 0, &lack);
 
 		assert_true(tries++ < 100000);
@@ -403,6 +405,31 @@ answers_follow_the_range(void **state)
 	}
 }
 
+/* An event that stays where it is gets other numbers, while a range that has it is remembered */
+static void
+numbers_change_in_place(void **state)
+{
+	Table	   *t;
+
+	(void) state;
+	begin_case(5);
+	shape = 4;
+	t = table_with_values(256);
+	for (int i = 0; i < 700; i++)
+		insert(t, i);
+	for (int k = 0; k < 200; k++)
+	{
+		Row		   *row = &t->rows[600 + draw(99)];
+
+		row->values[TOWN].state = RA_VALUE_NONE;
+		row->values[FEE] = (RaValue) {.state = RA_VALUE_FINITE, .v.f = -100};
+		row->values[WORD] = (RaValue) {.state = RA_VALUE_FINITE, .v.h = 7};
+		t->window = append(t, t->window, row, &t->folding);
+		ask_all(t, 400, 699, false, 1);
+	}
+	free_table(t);
+}
+
 /* Spans of many values have few marks: they are read when the percentile has moved, else not */
 static void
 few_events_are_read(void **state)
@@ -458,7 +485,7 @@ long_numbers_are_left_to_the_events(void **state)
 	free_table(t);
 }
 
-/* Spans have values as far back as these are read, and only once the window is too large */
+/* Spans have values as far back as these are read */
 static void
 values_are_kept_where_needed(void **state)
 {
@@ -467,13 +494,6 @@ values_are_kept_where_needed(void **state)
 	(void) state;
 	begin_case(8);
 	t = table_with_values(256);
-	t->folding.most = 400000;
-	t->folding.before = 100;
-	for (int i = 0; t->window->size <= t->folding.most; i++)
-	{
-		assert_false(ra_past_has_values(t->window));
-		insert(t, i);
-	}
 	for (int m = 0; m < NMEASURES; m++)
 		t->spec.unread[m] = 5000;
 	t->folding.kept_from = 0;
@@ -535,6 +555,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(random_changes_agree_with_the_table),
 		cmocka_unit_test(answers_follow_the_range),
+		cmocka_unit_test(numbers_change_in_place),
 		cmocka_unit_test(few_events_are_read),
 		cmocka_unit_test(long_numbers_are_left_to_the_events),
 		cmocka_unit_test(values_are_kept_where_needed),
