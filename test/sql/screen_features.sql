@@ -79,6 +79,29 @@ SELECT features -> 'most' = (SELECT to_jsonb(max(amount)) FROM pay WHERE card = 
        features -> 'shop_least' = (SELECT to_jsonb(min(amount)) FROM pay WHERE shop = 'a') AS shop_least
   FROM risk_alert.refused_events WHERE stream = 'lazy';
 
+-- claim: with 500 rules, each of which has a guard, scores are still those of plain SQL
+SELECT count(risk_alert.drop_rule('lazy', name)) FROM rule;
+TRUNCATE rule;
+INSERT INTO rule
+SELECT 'r' || g, format((ARRAY['amount > %s * mean AND shops > %s', 'total > 4 * %s * most AND shop_n > 4 * %s',
+                               'n = %2$s AND shop_least > %1$s AND amount > 90', 'mean > 2 * %s * amount AND length(noted) > 30 * %s'])[1 + g % 4],
+                        1 + g * 7 % 500 / 100.0, g % 5), 1
+  FROM generate_series(1, 500) g;
+BEGIN;
+SELECT count(risk_alert.create_rule('lazy', name, condition, points => points)) FROM rule;
+COMMIT;
+SELECT risk_alert.drop_screen('lazy');
+SELECT risk_alert.add_screen('lazy', 'score', 'decision');
+\set ECHO none
+\o /dev/null
+SELECT format('CALL more(%s, %1$s)', i), CASE WHEN i % 7 = 0 THEN 'SELECT risk_alert.drain()' END FROM generate_series(404, 600) i \gexec
+\o
+SELECT format('CREATE VIEW wanted AS SELECT id, score, least(100, %s) AS want FROM plain WHERE id > 403',
+              string_agg(format('((%s) IS TRUE)::int', condition), ' + ')) AS command FROM rule \gset
+:command;
+\set ECHO all
+SELECT count(*), count(DISTINCT want) > 20 AS various, count(*) FILTER (WHERE score IS DISTINCT FROM want) AS wrong FROM wanted;
+
 -- claim: a row whose generated column fails is refused with its other columns
 CREATE TABLE units (id int PRIMARY KEY, qty int, unit numeric GENERATED ALWAYS AS (10 / qty) STORED, note text, at timestamptz);
 SELECT risk_alert.watch('units', event_time => 'at', name => 'lazy_units');
