@@ -20,8 +20,8 @@
 #include "window.h"
 #include "window_bits.h"
 #include "window_blocks.h"
-#include "window_columns.h"
 #include "window_past.h"
+#include "window_slots.h"
 #include "window_tally.h"
 
 static void window_restart(Window *w, const RaWindowSpec *spec);

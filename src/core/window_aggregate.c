@@ -11,7 +11,7 @@
 
 #include "window.h"
 #include "window_bits.h"
-#include "window_columns.h"
+#include "window_slots.h"
 
 /* To count anew is cheaper than to find out whether so many events come again */
 #define DISTINCT_GONE 3

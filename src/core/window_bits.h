@@ -7,7 +7,7 @@
 #ifndef RA_CORE_WINDOW_BITS_H
 #define RA_CORE_WINDOW_BITS_H
 
-#include "window_columns.h"
+#include "window_slots.h"
 
 extern void ra_bits_change(Bits bits, uint32_t p, uint32_t end, bool bit);
 extern void ra_bits_delete(Bits bits, uint32_t p, uint32_t end);

@@ -5,7 +5,7 @@
 #ifndef RA_CORE_WINDOW_BLOCKS_H
 #define RA_CORE_WINDOW_BLOCKS_H
 
-#include "window_columns.h"
+#include "window_slots.h"
 
 extern void ra_blocks_rebuild(Window *w, const RaWindowSpec *spec, int m, uint32_t p);
 extern void ra_block_rebuild(Window *w, const RaWindowSpec *spec, int m, uint32_t k);

@@ -17,7 +17,7 @@
 #include <string.h>
 
 #include "window.h"
-#include "window_columns.h"
+#include "window_slots.h"
 
 #define MAX_BITS 100
 

@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "window.h"
-#include "window_columns.h"
+#include "window_slots.h"
 
 #define MAX_POWER 18			/* of 10 in 63 bits */
 

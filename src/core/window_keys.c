@@ -115,7 +115,8 @@ ra_keys_begin(const RaWindow *window, const RaWindowSpec *spec, int m, uint32_t 
 {
 	const Window *w = (const Window *) window;
 
-	return (KeyScan) {w, spec, m, w->start + lo, w->start + hi, 1, false, ra_tally_keys(w, spec, m)};
+	return (KeyScan) {w, spec, m, w->start + lo, w->start + hi, 1, false,
+		ra_tally_keys(w, spec, m)};
 }
 
 bool

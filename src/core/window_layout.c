@@ -5,7 +5,7 @@
  * window_columns.h describes the columns, and finds each one within its group.
  */
 #include "window.h"
-#include "window_columns.h"
+#include "window_slots.h"
 #include "window_tally.h"
 
 static uint64_t group_size(const RaMeasureSpec *measure, uint32_t flags, uint64_t capacity);

@@ -188,7 +188,8 @@ ra_marks_join(Marks *marks, const Marks *later, int64_t aim)
 
 	for (uint32_t i = 0, j = 0; i < marks->n || j < later->n;)
 	{
-		int64_t		key = j == later->n || (i < marks->n && marks->marks[i].key < later->marks[j].key)
+		int64_t		key = j == later->n ||
+			(i < marks->n && marks->marks[i].key < later->marks[j].key)
 			? marks->marks[i].key : later->marks[j].key;
 		const Mark *a = has_key(marks, i, key) ? &marks->marks[i] : NULL;
 		const Mark *b = has_key(later, j, key) ? &later->marks[j] : NULL;

@@ -19,7 +19,7 @@
 #include <string.h>
 
 #include "window.h"
-#include "window_columns.h"
+#include "window_slots.h"
 #include "window_tally.h"
 
 /* What is added to differences of counts, so that none is 0, which marks an empty place */

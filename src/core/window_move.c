@@ -7,7 +7,7 @@
 #include "window.h"
 #include "window_bits.h"
 #include "window_blocks.h"
-#include "window_columns.h"
+#include "window_slots.h"
 #include "window_tally.h"
 
 static void int_head_count(Window *w, const RaWindowSpec *spec, int m);

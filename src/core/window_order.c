@@ -22,7 +22,7 @@
 #include <string.h>
 
 #include "window.h"
-#include "window_columns.h"
+#include "window_slots.h"
 
 #define PARTS 1024
 

@@ -7,9 +7,9 @@
 #include <string.h>
 
 #include "window.h"
-#include "window_columns.h"
 #include "window_past.h"
 #include "window_past_values.h"
+#include "window_slots.h"
 
 static void past_make(RaWindow *to, const RaWindow *from, const RaWindowSpec *spec,
 					  const RaGrowth *growth);

@@ -7,9 +7,9 @@
 #include <string.h>
 
 #include "window.h"
-#include "window_columns.h"
 #include "window_past.h"
 #include "window_past_values.h"
+#include "window_slots.h"
 
 static bool change_values(Past *past, const RaWindowSpec *spec, Span *span,
 						  const RaPastChange *change);

@@ -13,9 +13,9 @@
 #include <string.h>
 
 #include "window.h"
-#include "window_columns.h"
 #include "window_past.h"
 #include "window_past_values.h"
+#include "window_slots.h"
 
 /* A remembered number is used if no more events than that have to be looked at */
 #define FAR 2048

@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "window.h"
-#include "window_columns.h"
 #include "window_past.h"
+#include "window_slots.h"
 #include "window_spans.h"
 
 static bool prepend(const RaMeasureSpec *measure, RaAggregate *total, const RaAggregate *part);

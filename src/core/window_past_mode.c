@@ -54,7 +54,9 @@ standing_of(const Mode *mode, uint32_t offset)
 {
 	const CountedValue *value = counted_at(mode->counts, offset);
 
-	return value != NULL ? (Standing) {value->in_range[mode->nth], value->number} : (Standing) {0, 0};
+	if (value == NULL)
+		return (Standing) {0, 0};
+	return (Standing) {value->in_range[mode->nth], value->number};
 }
 
 static inline Standing
@@ -277,7 +279,8 @@ best_leader(const Mode *mode, uint32_t *offset)
 
 /* Add a value that is there n times to the result if there is room; count what it needs anyway */
 static void
-hand_out(Handed *handed, const RaMeasureSpec *measure, const Mode *mode, uint32_t offset, uint32_t n)
+hand_out(Handed *handed, const RaMeasureSpec *measure, const Mode *mode, uint32_t offset,
+		 uint32_t n)
 {
 	Key			key;
 

@@ -5,8 +5,8 @@
  * The range has marks (window_marks.h) around its percentile, which follow the events.  When the
  * percentile leaves them, it is searched:
  *
- * 1. Take a key as the aim, at first the last answer.  A span that does not know exactly how many of
- *	  its values are smaller has to be read, and gets its marks there.
+ * 1. Take a key as the aim, at first the last answer.  A span that does not know exactly how many
+ *	  of its values are smaller has to be read, and gets its marks there.
  * 2. Gather the marks of all spans around the aim, and the single events at the range's edges.
  * 3. If the percentile is not among these, it is known on which side it is, and how far.  The next
  *	  aim is the key beside them, or an estimate.
@@ -49,7 +49,8 @@ static bool is_answered(const Marks *marks, Question *q);
 static RaPastAnswer search(const Stretch *s, int nth, Question *q, RaLack *lack);
 static RaPastAnswer lacks(const Stretch *s, Ranks *ranks, uint32_t span, const RaSearch *at,
 						  RaLack *lack);
-static bool find_zone(const Stretch *s, const Ranks *ranks, int64_t aim, Zone *zone, uint32_t *span);
+static bool find_zone(const Stretch *s, const Ranks *ranks, int64_t aim, Zone *zone,
+					  uint32_t *span);
 static bool gather(const Stretch *s, const Ranks *ranks, Gathering *g);
 static void aim_anew(const Stretch *s, const Ranks *ranks, const Gathering *g, uint64_t rank,
 					 RaSearch *at);

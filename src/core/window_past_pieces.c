@@ -8,9 +8,9 @@
 #include <string.h>
 
 #include "window.h"
-#include "window_columns.h"
 #include "window_past.h"
 #include "window_past_values.h"
+#include "window_slots.h"
 
 /* The span whose events these are; NULL: there is none */
 static Span *

@@ -129,12 +129,13 @@ room_for_edge(RaCountsRoom *room, const Counts *from, const RaWindow *w, const R
 			  int m, uint32_t lo, uint32_t capacity, uint32_t bytes_capacity)
 {
 	uint32_t	modes = modes_of(&spec->measures[m]);
+	bool		bytes = spec->measures[m].kind == RA_MEASURE_BYTES;
 
 	if (modes == 0)
 		return;
 	ra_counts_need(room, from, modes, ra_keys_begin(w, spec, m, lo, w->count), 0);
 	ra_counts_spare(room, modes, capacity - (w->count - lo),
-					spec->measures[m].kind == RA_MEASURE_BYTES ? bytes_capacity - w->bytes_used : 0);
+					bytes ? bytes_capacity - w->bytes_used : 0);
 }
 
 void
@@ -281,9 +282,10 @@ make_marks(Values *values, uint32_t i, KeyScan scan, const RaSearch *search)
 	for (int k = 0; k < scan.spec->measures[scan.m].ranked; k++)
 	{
 		const Ranks *ranks = values_ranks(values, k);
+		bool		searched = search != NULL && is_searched(search, scan.m, k);
 
 		ra_marks_make(span_marks(values, ranks, i), values->room.marks, scan,
-					  search != NULL && is_searched(search, scan.m, k) ? search->aim : ranks->found);
+					  searched ? search->aim : ranks->found);
 	}
 }
 
@@ -440,9 +442,12 @@ change_value(Values *values, const RaMeasureSpec *measure, uint32_t i, const Key
 	Counts	   *counts = values_counts(values, measure);
 
 	for (int k = 0; k < measure->ranked; k++)
-		if (!(comes ? ra_marks_add : ra_marks_remove) (span_marks(values, values_ranks(values, k), i),
-													   key))
+	{
+		Marks	   *marks = span_marks(values, values_ranks(values, k), i);
+
+		if (!(comes ? ra_marks_add(marks, key) : ra_marks_remove(marks, key)))
 			return false;
+	}
 	if (counts != NULL &&
 		!(comes ? ra_counts_add(counts, key, i, false) : ra_counts_remove(counts, key, i)))
 		return false;

@@ -211,7 +211,9 @@ values_leaders(const Values *values, const RaMeasureSpec *measure, uint32_t nth)
 static inline Counts *
 values_counts(const Values *values, const RaMeasureSpec *measure)
 {
-	return measure->tallied > 0 ? (void *) values_leaders(values, measure, modes_of(measure)) : NULL;
+	if (measure->tallied == 0)
+		return NULL;
+	return (Counts *) (void *) values_leaders(values, measure, modes_of(measure));
 }
 
 #endif							/* RA_CORE_WINDOW_PAST_VALUES_H */

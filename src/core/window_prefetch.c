@@ -6,7 +6,7 @@
  * needed.
  */
 #include "window.h"
-#include "window_columns.h"
+#include "window_slots.h"
 
 #define CACHE_LINE 64
 

@@ -7,7 +7,7 @@
  * remembered (window_tally.c).
  */
 #include "window.h"
-#include "window_columns.h"
+#include "window_slots.h"
 #include "window_tally.h"
 
 static bool tallied_count(const Window *w, const RaWindowSpec *spec, int m, int nth, uint32_t p,

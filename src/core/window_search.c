@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "window.h"
-#include "window_columns.h"
+#include "window_slots.h"
 
 /* Sixteen bytes of a column */
 typedef uint16_t Lanes16 __attribute__((vector_size(16)));

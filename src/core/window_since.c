@@ -4,7 +4,7 @@
  */
 #include "window.h"
 #include "window_bits.h"
-#include "window_columns.h"
+#include "window_slots.h"
 
 uint32_t
 ra_window_since(const RaWindow *window, const RaWindowSpec *spec, int m, uint32_t lo, uint32_t hi)

@@ -13,9 +13,9 @@
 #ifndef RA_CORE_WINDOW_SPANS_H
 #define RA_CORE_WINDOW_SPANS_H
 
-#include "window_columns.h"
 #include "window_past.h"
 #include "window_seen.h"
+#include "window_slots.h"
 
 /* Spans have at least so many events, as a part of those of the largest window that isn't folded */
 #define SPAN_PART 128

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "window.h"
-#include "window_columns.h"
+#include "window_slots.h"
 
 static void parts_move(SumPart *to, const SumPart *from, uint32_t start, uint32_t n);
 

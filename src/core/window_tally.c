@@ -24,7 +24,7 @@
 #include <string.h>
 
 #include "window.h"
-#include "window_columns.h"
+#include "window_slots.h"
 #include "window_tally.h"
 
 /* A tally with all that is needed to change it */

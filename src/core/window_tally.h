@@ -7,7 +7,7 @@
 #ifndef RA_CORE_WINDOW_TALLY_H
 #define RA_CORE_WINDOW_TALLY_H
 
-#include "window_columns.h"
+#include "window_slots.h"
 
 #define TALLY_FROM	256			/* windows of so many slots have tallies */
 #define TALLY_RARE	16			/* hashes that are there less often are not tallied */

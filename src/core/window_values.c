@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "window.h"
-#include "window_columns.h"
+#include "window_slots.h"
 
 size_t
 ra_window_values(const RaWindow *window, const RaWindowSpec *spec, int m, uint32_t lo, uint32_t hi,

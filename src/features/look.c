@@ -852,7 +852,8 @@ look_at_feature(const RaEntity *entity, const RaFeature *feature, RaWindow *wind
 				if (note)
 					ra_window_note_mode(window, spec, m, feature->noted, lo, hi);
 				result->needed = ra_window_mode(window, spec, m, feature->noted, lo, hi, own,
-												&with_own, (RaValues *) result->bytes, result->room);
+												&with_own, (RaValues *) result->bytes,
+												result->room);
 				take_mode(result, with_own ? own : NULL);
 				return true;
 			}

@@ -62,7 +62,8 @@ static void subtransaction_ended(SubXactEvent event, SubTransactionId my, SubTra
 /*
  * Those whose features rules use, and those to whose windows the row adds: so who reads a window
  * and who adds to it wait for each other.  These are the rules that can deny; for entities that are
- * chosen, all with points.  Nobody waits for the number of refused rows, which no stored one changes.
+ * chosen, all with points.  Nobody waits for the number of refused rows, which no stored one
+ * changes.
  */
 void
 ra_screen_entities(RaRuleSet *rs, const RaRow *row, const List *chosen, RaScreenEntities *entities)

@@ -2,9 +2,9 @@
  * fuzz_window.c
  *	  libFuzzer target for src/core/window.c: the input is the columns of a
  *	  window, then a sequence of operations on it and on a naive model
- *	  (../unit/window_model.h), which are compared now and then.
+ *	  (../unit/window_driver.h), which are compared now and then.
  */
-#include "../unit/window_model.h"
+#include "../unit/window_driver.h"
 
 #define MAX_STEPS 200
 

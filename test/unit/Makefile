@@ -16,7 +16,7 @@ CHECK_CFLAGS += -DNEAR_FROM=32 -DNEAR_LEAST=12 -DNEAR_SHARE=16 -DNEAR_MOST=16
 BENCH_CFLAGS = -std=c11 -Wall -Wextra -Werror -O2 -g
 
 tests = test_decimal test_gid test_paxos test_paxos_schedules test_rendezvous test_window test_window_past \
-	test_window_values test_window_large test_trees test_model
+	test_window_random test_window_values test_window_large test_trees test_model
 benches = core_window
 
 test_decimal_srcs = $(srcdir)/decimal.c
@@ -27,6 +27,7 @@ test_rendezvous_srcs = $(srcdir)/rendezvous.c
 test_window_srcs = $(wildcard $(srcdir)/window*.c)
 test_window_past_srcs = $(test_window_srcs)
 test_window_values_srcs = $(test_window_srcs)
+test_window_random_srcs = $(test_window_srcs)
 test_window_large_srcs = $(test_window_srcs)
 test_trees_srcs = $(wildcard $(srcdir)/trees*.c)
 test_model_srcs = $(wildcard $(srcdir)/model*.c) $(srcdir)/json.c $(test_trees_srcs)
