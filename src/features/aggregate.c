@@ -635,6 +635,19 @@ ra_measure_hash(const RaMeasure *measure, Datum value)
 											UInt64GetDatum(ra_cache_seed(0))));
 }
 
+/* Put a copy into a place of the state, instead of what that has */
+static void
+keep(const RaExactState *state, Datum *place, Datum value, bool typbyval, int typlen)
+{
+	MemoryContext old = MemoryContextSwitchTo(state->cxt);
+
+	value = datumCopy(value, typbyval, typlen);
+	MemoryContextSwitchTo(old);
+	if (!typbyval && *place != (Datum) 0)
+		pfree(DatumGetPointer(*place));
+	*place = value;
+}
+
 void
 ra_exact_add(RaAggregateFunction function, const RaMeasure *measure, RaExactState *state,
 			 Datum value)
@@ -659,7 +672,8 @@ ra_exact_add(RaAggregateFunction function, const RaMeasure *measure, RaExactStat
 			{
 				Size		room = Max(state->n * 2, 16) * sizeof(uint64);
 
-				state->hashes = state->hashes ? repalloc_huge(state->hashes, room) : palloc(room);
+				state->hashes = state->hashes ? repalloc_huge(state->hashes, room)
+					: MemoryContextAlloc(state->cxt, room);
 			}
 			state->hashes[state->n++] = ra_measure_hash(measure, value);
 			break;
@@ -672,9 +686,11 @@ ra_exact_add(RaAggregateFunction function, const RaMeasure *measure, RaExactStat
 			{
 				Size		room = Max(state->n * 2, 16) * sizeof(Datum);
 
-				state->values = state->values ? repalloc_huge(state->values, room) : palloc(room);
+				state->values = state->values ? repalloc_huge(state->values, room)
+					: MemoryContextAlloc(state->cxt, room);
 			}
-			state->values[state->n++] = datumCopy(value, measure->typbyval, measure->typlen);
+			state->values[state->n] = (Datum) 0;
+			keep(state, &state->values[state->n++], value, measure->typbyval, measure->typlen);
 			break;
 		case RA_LOOK_LAST:
 			better = true;
@@ -686,7 +702,7 @@ ra_exact_add(RaAggregateFunction function, const RaMeasure *measure, RaExactStat
 			break;
 	}
 	if (better)
-		state->value = datumCopy(value, measure->typbyval, measure->typlen);
+		keep(state, &state->value, value, measure->typbyval, measure->typlen);
 }
 
 Datum
@@ -731,14 +747,15 @@ exact_sum(RaAggregateFunction function, const RaMeasure *measure, RaExactState *
 		value = DirectFunctionCall1(int4_numeric, value);
 	else if (measure->value_class == RA_CLASS_INT8)
 		value = DirectFunctionCall1(int8_numeric, value);
-	state->sum = state->n == 1 ? datumCopy(value, false, -1)
-		: DirectFunctionCall2(numeric_add, state->sum, value);
+	keep(state, &state->sum,
+		 state->n == 1 ? value : DirectFunctionCall2(numeric_add, state->sum, value), false, -1);
 	if (squares)
 	{
 		Datum		square = DirectFunctionCall2(numeric_mul, value, value);
 
-		state->sumsq = state->n == 1 ? square
-			: DirectFunctionCall2(numeric_add, state->sumsq, square);
+		if (state->n > 1)
+			square = DirectFunctionCall2(numeric_add, state->sumsq, square);
+		keep(state, &state->sumsq, square, false, -1);
 	}
 }
 

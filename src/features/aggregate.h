@@ -70,6 +70,7 @@ typedef struct RaExactState
 	RaValue		same;			/* SAME: that of the event at hand; set by the caller */
 	double		fraction;		/* PERCENTILE: set by the caller */
 	Datum	   *values;
+	MemoryContext cxt;			/* of all this; set by the caller, who may reset the current one */
 } RaExactState;
 
 typedef struct RaAggregateKind

@@ -328,7 +328,12 @@ look_up(const RaFeatureSet *fs, const RaLookUp *look, int lookup, const int64 *l
 				pfree(events);
 				continue;
 			}
-			made = learn(fs, look, lookup, made, events, &lacking.lack);
+			if (made == NULL)
+				made = copy_window(fs, look, lookup);
+
+			/* to make room for them may have evicted the window itself */
+			made = made != NULL ? learn(fs, look, lookup, made, events, &lacking.lack)
+				: look->make(look, lookup, needed);
 			pfree(events);
 			if (made == NULL)
 				return false;
@@ -471,7 +476,7 @@ copy_window(const RaFeatureSet *fs, const RaLookUp *look, int lookup)
 
 /*
  * Put events that a window's past lacked there: into the one that was made for this event, or a
- * copy of the cache's.  NULL: it is gone, or too large.
+ * copy of the cache's.  NULL: it is too large.
  */
 static RaWindow *
 learn(const RaFeatureSet *fs, const RaLookUp *look, int lookup, RaWindow *made,
@@ -481,10 +486,6 @@ learn(const RaFeatureSet *fs, const RaLookUp *look, int lookup, RaWindow *made,
 	RaWindow   *next;
 	Size		size;
 
-	if (made == NULL)
-		made = copy_window(fs, look, lookup);
-	if (made == NULL)
-		return NULL;
 	if (!lack->keep)
 	{
 		ra_past_refresh(made, spec, events, lack);

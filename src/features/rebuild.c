@@ -239,6 +239,7 @@ ra_exact_features(RaFeatureSet *fs, int lookup_no, const RaRow *row, bool self, 
 	MemoryContext caller = CurrentMemoryContext;
 	RaValue		values[RA_MAX_MEASURES];
 	RaRebuild	rebuild = {.values = ra_entity_values(fs, &lookup->columns, row)};
+	MemoryContext row_cxt;
 	RaTableRows *rows;
 	bool		is_self = false;
 	int			f;
@@ -247,6 +248,7 @@ ra_exact_features(RaFeatureSet *fs, int lookup_no, const RaRow *row, bool self, 
 	rebuild.lower = PG_INT64_MAX;
 	for (f = 0; f < fs->nfeatures; f++)
 	{
+		states[f].cxt = caller;
 		states[f].fraction = fs->features[f].fraction;
 		if (fs->features[f].lookup == lookup_no)
 			rebuild.lower = Min(rebuild.lower, lower[f]);
@@ -260,10 +262,14 @@ ra_exact_features(RaFeatureSet *fs, int lookup_no, const RaRow *row, bool self, 
 		if (fs->features[f].lookup == lookup_no)
 			states[f].same = values[fs->features[f].measure];
 	}
+	row_cxt = AllocSetContextCreate(CurrentMemoryContext, "risk_alert row", ALLOCSET_DEFAULT_SIZES);
 	while (!is_self)
 	{
-		const RaRow *other = ra_table_rows_next(rows, &k);
+		const RaRow *other;
 
+		MemoryContextReset(row_cxt);
+		MemoryContextSwitchTo(row_cxt);
+		other = ra_table_rows_next(rows, &k);
 		if (other == NULL)
 		{
 			/* the row at hand comes last, with the values at hand */
@@ -278,7 +284,7 @@ ra_exact_features(RaFeatureSet *fs, int lookup_no, const RaRow *row, bool self, 
 		ra_row_store(fs, other);
 		ResetExprContext(fs->econtext);
 		(void) ra_measure_row(fs, entity, values);
-		MemoryContextSwitchTo(caller);
+		MemoryContextSwitchTo(row_cxt);
 		for (f = 0; f < fs->nfeatures; f++)
 		{
 			RaFeature  *feature = &fs->features[f];

@@ -131,6 +131,15 @@ $node->safe_psql('postgres', "INSERT INTO big SELECT g, to_timestamp(g / 100.0),
 cmp_ok(own_until('big', 4), '<', $base + $budget, 'so do four large merchants that are read');
 is($node->safe_psql('postgres', "SELECT count(*) FROM risk_alert.alerts WHERE stream = 'big'"), 4, 'with the right values');
 
+# Numbers that no window can hold are added up from the table
+$node->safe_psql('postgres', qq{
+SELECT risk_alert.drop_rule('big', 'right'), risk_alert.drop_feature('big', 'middle');
+SELECT risk_alert.create_feature('big', 'wide', 'shop', 'stddev(amount + 1e30)', '30 days');
+SELECT risk_alert.create_rule('big', 'wide', 'wide BETWEEN 290 AND 293', 100);
+INSERT INTO big VALUES (0, to_timestamp(4 * $sales / 100.0 + 1), 1, 1)});
+cmp_ok(own_until('big', 5), '<', $base + $budget, 'and one whose numbers are too long for a window');
+is($node->safe_psql('postgres', "SELECT count(*) FROM risk_alert.alerts WHERE stream = 'big'"), 5, 'with the right value');
+
 # A process tells what it has read when it ends
 $node->restart;
 cmp_ok($node->safe_psql('postgres', "SELECT idx_tup_read FROM pg_stat_user_indexes WHERE indexrelname = 'sale_shop'") / ($shops * $each),

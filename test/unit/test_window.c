@@ -717,6 +717,12 @@ windows_are_compact(void **state)
 	assert_true(ra_window_size(&spec, NULL, 0, 1 << 29) > 0);
 }
 
+static bool
+same_double(double a, double b)
+{
+	return (isnan(a) && isnan(b)) || memcmp(&a, &b, sizeof(a)) == 0;
+}
+
 /* Bits of sum(), var_pop(), min() and max() over float8 in PostgreSQL 15 */
 static void
 doubles_are_summed_without_rounding(void **state)
@@ -765,7 +771,7 @@ doubles_are_summed_without_rounding(void **state)
 			ra_window_aggregate(w, &spec, 0, 0, (uint32_t) held, held < n ? &self : NULL,
 								RA_WANT_SUM | RA_WANT_SUMSQ | RA_WANT_MIN | RA_WANT_MAX, &result);
 			memcpy(expected, vectors[i].bits, sizeof(expected));
-			assert_true(result.fsum == expected[0]);
+			assert_true(same_double(result.fsum, expected[0]));
 			assert_true(same_double(result.fsxx, expected[1]) ||
 						fabs(result.fsxx - expected[1]) <= expected[1] * DBL_EPSILON);
 			assert_true(same_double(result.fmin, expected[2]));
