@@ -459,8 +459,8 @@ extern int64_t ra_window_find_key(const Window *w, uint32_t hi, uint64_t key);
 extern uint32_t ra_window_find_low(Hashes hashes, uint32_t p, uint32_t q, uint16_t low);
 extern uint32_t ra_window_find_hash(const Window *w, const RaWindowSpec *spec, int m, uint32_t p,
 									uint32_t q, uint64_t hash);
-extern const Extremum *ra_window_extremum(const Window *w, const RaWindowSpec *spec, int m, bool max,
-										  uint32_t p, uint32_t q);
+extern const Extremum *ra_window_extremum(const Window *w, const RaWindowSpec *spec, int m,
+										  bool max, uint32_t p, uint32_t q);
 extern void ra_window_near_clear(Window *w, const RaWindowSpec *spec);
 extern void ra_window_near_insert(Window *w, const RaWindowSpec *spec, uint32_t p);
 extern void ra_window_near_delete(Window *w, const RaWindowSpec *spec, uint32_t p);
