@@ -87,12 +87,14 @@ SELECT event_key, value, expected FROM risk_alert.check_feature('payments', 'car
 	"31|111.50|111.50\n32|110.00|110.00\n33|100.00|100.00", 'the next events have right features');
 is($node->safe_psql('postgres', q{SELECT differing FROM risk_alert.stat_features}), 2, 'and nothing else was wrong');
 
-# Commits come so fast that the worker always has something to do
+# Commits come so fast that the worker never sleeps for long.  They raise no alerts: with one for
+# each of them it would fall behind, and a worker that is behind checks nothing.
 {
 	my $client = session($node);
 	my $checked = 'SELECT checked FROM risk_alert.stat_features';
 
-	$node->safe_psql('postgres', 'CREATE TABLE ended ()');
+	$node->safe_psql('postgres', q{CREATE TABLE ended ();
+SELECT risk_alert.alter_rule('payments', 'velocity', condition => 'card_n < 0')});
 	begin($client, q{DO $$ DECLARE g int := 100; BEGIN WHILE NOT EXISTS (SELECT FROM ended) LOOP
 	g := g + 1; INSERT INTO payments VALUES (g, 10 + g % 5000, 10, now()); COMMIT; END LOOP; END $$});
 	wait_until($node, 'SELECT count(*) > 2000 FROM payments');

@@ -20,11 +20,17 @@ for my $provider (qw(redis zookeeper))
 	# nobody listens at the first address
 	$names->set($name => '127.0.0.9,127.0.0.1');
 	my $cluster = $names->with(sub {
-		LockCluster->new($provider, timeout => 10000, hosts => sub { $_[1]->hosts =~ s/127\.0\.0\.1/$name/r });
+		LockCluster->new($provider, timeout => 10000, tick => 500,
+			hosts => sub { $_[1]->hosts =~ s/127\.0\.0\.1/$name/r });
 	});
 	my $node = $cluster->node(0);
 	my $service = $cluster->{service};
-	my $cut = $provider eq 'redis' ? sub { $service->command(qw(CLIENT KILL TYPE normal)) } : sub { $service->restart };
+	my $cut = $provider eq 'redis' ? sub { $service->command(qw(CLIENT KILL TYPE normal)) } : sub {
+		# names are looked up again after a second without contact, and a restart may be quicker
+		$service->stop;
+		wait_for { status($node, q{state <> 'connected' AND since < now() - interval '1.5 s'}) eq 't' } 'contact is lost';
+		$service->start;
+	};
 	my $holder = session($node);
 	my ($token) = ask($holder, q{SELECT risk_alert.advisory_lock('k')});
 

@@ -20,7 +20,7 @@ use ZooKeeper;
 
 my @all;
 
-# name of the provider; nodes, servers and maxbuffer (of ZooKeeper), timeout (ms), conf;
+# name of the provider; nodes; servers, tick and maxbuffer (of ZooKeeper); timeout (ms), conf;
 # hosts: makes the list of hosts of node i with this service
 sub new
 {
@@ -37,7 +37,7 @@ sub new
 	}
 	elsif ($provider eq 'zookeeper')
 	{
-		$self->{service} = ZooKeeper->new("$dir/zk", servers => $option{servers} // 1, maxbuffer => $option{maxbuffer});
+		$self->{service} = ZooKeeper->new("$dir/zk", %option{qw(servers tick maxbuffer)});
 		$self->{service}->start;
 	}
 	for my $i (0 .. ($option{nodes} // 1) - 1)
