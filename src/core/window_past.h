@@ -88,6 +88,7 @@ typedef struct RaCountsRoom
 typedef struct RaValuesRoom
 {
 	int64_t		from;			/* for spans that end later, ... */
+	int64_t		asked;			/* ... which late events have had a say in, ... */
 	uint32_t	spans;			/* ... so many at most */
 	uint32_t	marks;			/* of each span and percentile */
 	RaCountsRoom counts;

@@ -6,6 +6,8 @@
  */
 #include "window_past_values.h"
 
+static bool has_all_values(const Stretch *s, uint32_t first, RaLack *lack);
+static void want_room(const Stretch *s, uint32_t first);
 static bool follow_begin(const Stretch *s, RaBegin old, Follower follower, void *arg);
 static bool follow_end(const RaWindow *w, const RaWindowSpec *spec, int m, uint32_t old,
 					   uint32_t end, Follower follower, void *arg);
@@ -23,11 +25,16 @@ ra_stretch_open(Stretch *s, RaWindow *w, const RaWindowSpec *spec, int m, RaBegi
 {
 	Range		range = ra_span_range(w, begin, until, true);
 
-	*s = (Stretch) {.w = w, .spec = spec, .m = m, .past = past_of(w),
-		.values = past_values(past_of(w), spec, m), .begin = begin,
-		.first = range.first + range.within, .last = range.last, .until = until, .hi = hi};
-	if (s->values == NULL || range.first < s->values->first || range.first >= range.last)
+	if (!ra_past_has_values(w) || !has_values(&spec->measures[m]) || range.first >= range.last)
 		return RA_PAST_UNKNOWN;
+	*s = (Stretch) {.w = w, .spec = spec, .m = m, .past = past_of(w),
+		.values = values_place(past_of(w), spec, m), .begin = begin,
+		.first = range.first + range.within, .last = range.last, .until = until, .hi = hi};
+	if (s->values->first > s->values->base && range.first < s->values->first)
+		return RA_PAST_UNKNOWN;
+	s->values->asked = begin.time < s->values->asked ? begin.time : s->values->asked;
+	if (range.first < s->values->whole && !has_all_values(s, range.first, lack))
+		return RA_PAST_LACKING;
 	if (range.within)
 	{
 		s->piece = ra_span_open(w, range.first, true, lack);
@@ -36,6 +43,52 @@ ra_stretch_open(Stretch *s, RaWindow *w, const RaWindowSpec *spec, int m, RaBegi
 		s->lo = begin_index(s->piece, begin);
 	}
 	return ra_span_fresh(s->past, s->first, s->last, lack) ? RA_PAST_KNOWN : RA_PAST_LACKING;
+}
+
+/* Of a late event's range, whose spans begin with that one.  Else *lack tells what to read. */
+static bool
+has_all_values(const Stretch *s, uint32_t first, RaLack *lack)
+{
+	Values	   *values = s->values;
+	uint32_t	i = first;
+
+	if (first < values->base)
+	{
+		want_room(s, first);
+		ra_span_lacks(s->past, first, true, lack);
+		return false;
+	}
+	while (i < s->last && !span_note(values, i)->missing)
+		i++;
+	if (i == s->last)
+	{
+		values->whole = s->last >= values->whole ? first : values->whole;
+		return true;
+	}
+	ra_span_lacks(s->past, i,
+				  span_at(s->past, s->past->span_size, i)->piece != 0 || i < s->first, lack);
+	return false;
+}
+
+/*
+ * The next piece brings room for values from that span on, and for an eighth more, since the next
+ * event may be later still.  Measures that go as far back will need them, too.
+ */
+static void
+want_room(const Stretch *s, uint32_t first)
+{
+	uint32_t	spare = (s->past->nspans - first) / 8;
+
+	first = first > spare ? first - spare : 0;
+	for (int m = 0; m < s->spec->nmeasures; m++)
+	{
+		Values	   *values = values_place(s->past, s->spec, m);
+
+		if (has_values(&s->spec->measures[m]) && values->base <= s->values->base &&
+			first < values->wanted)
+			values->wanted = first;
+	}
+	s->past->crowded = true;
 }
 
 KeyScan

@@ -25,7 +25,7 @@ ra_past_summary_format(void)
 {
 	const size_t parts[] = {FORMAT, sizeof(Window), sizeof(Past), sizeof(Span), sizeof(SpanValue),
 		sizeof(SpanDoubles), sizeof(RaSeen), sizeof(IntHead), sizeof(Values), sizeof(Ranks),
-		sizeof(Leaders), sizeof(Counts), sizeof(CountedValue)};
+		sizeof(SpanNote), sizeof(Leaders), sizeof(Counts), sizeof(CountedValue)};
 	uint64_t	format = 0;
 
 	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)

@@ -15,6 +15,8 @@
 
 static RaValuesRoom grown_room(const RaWindow *w, const RaWindowSpec *spec, int m,
 							   const RaFolding *folding, const RaGrowth *growth);
+static int64_t still_asked(const RaWindow *w, const Values *old, const RaGrowth *growth,
+						   int64_t usual);
 static uint32_t marks_room(const RaWindowSpec *spec, const RaFolding *folding);
 static void room_for_edge(RaCountsRoom *room, const Counts *from, const RaWindow *w,
 						  const RaWindowSpec *spec, int m, uint32_t lo, uint32_t capacity,
@@ -36,7 +38,7 @@ values_size(const RaMeasureSpec *measure, const RaValuesRoom *room)
 {
 	if (room->spans == 0)
 		return sizeof(Values);
-	return sizeof(Values) + room->spans * sizeof(uint64_t) + measure->ranked * ranks_size(room) +
+	return sizeof(Values) + room->spans * sizeof(SpanNote) + measure->ranked * ranks_size(room) +
 		modes_of(measure) * sizeof(Leaders) +
 		(measure->tallied > 0 ? ra_counts_size(&room->counts) : 0);
 }
@@ -80,6 +82,9 @@ grown_room(const RaWindow *w, const RaWindowSpec *spec, int m, const RaFolding *
 	if (folding != NULL &&
 		__builtin_add_overflow(folding->kept_from, spec->unread[m], &room.from))
 		room.from = INT64_MAX;
+	room.asked = still_asked(w, old, growth, room.from);
+	room.from = room.from < room.asked ? room.from : room.asked;
+	room.marks = old != NULL ? old->room.marks : marks_room(spec, folding);
 	room.from = room.from > growth->horizon ? room.from : growth->horizon;
 	for (uint32_t i = old != NULL ? old->first : 0; old != NULL && i < past->nspans; i++)
 		room.spans += span_at(past, past->span_size, i)->end > room.from;
@@ -95,7 +100,6 @@ grown_room(const RaWindow *w, const RaWindowSpec *spec, int m, const RaFolding *
 	else if (room.spans == 0)
 		return room;
 	room.spans = room.spans < growth->nspans ? room.spans : growth->nspans;
-	room.marks = old != NULL ? old->room.marks : marks_room(spec, folding);
 	if (measure->tallied == 0)
 		return room;
 	room.counts = ra_counts_room(counts, modes_of(measure));
@@ -104,6 +108,24 @@ grown_room(const RaWindow *w, const RaWindowSpec *spec, int m, const RaFolding *
 	room_for_edge(&room.counts, counts, w, spec, m, growth->nfold, growth->capacity,
 				  growth->bytes_capacity);
 	return room;
+}
+
+/*
+ * From when on values are kept for late events, or INT64_MAX.  That moves on a quarter faster than
+ * time does, and is at most twice as long ago as what is usual.
+ */
+static int64_t
+still_asked(const RaWindow *w, const Values *old, const RaGrowth *growth, int64_t usual)
+{
+	int64_t		end = growth->nfold > 0 ? growth->fold : w->complete_from;
+	ra_int128	earliest = 2 * (ra_int128) usual - end;
+	ra_int128	asked;
+
+	if (old == NULL)
+		return INT64_MAX;
+	asked = old->asked + ((ra_int128) end - w->complete_from) * 5 / 4;
+	asked = asked > earliest ? asked : earliest;
+	return asked < usual ? (int64_t) asked : INT64_MAX;
 }
 
 static uint32_t
@@ -163,7 +185,7 @@ ra_values_move(Past *past, const RaWindow *from, const RaWindowSpec *spec, const
 
 			if (old == NULL && i == values->base)
 				aim_first(values, from, spec, m, lo, growth->nfold);
-			if (!checksum(scan, span_checksum(values, i)))
+			if (!checksum(scan, &span_note(values, i)->checksum))
 			{
 				values->first = i + 1;
 				continue;
@@ -171,7 +193,7 @@ ra_values_move(Past *past, const RaWindow *from, const RaWindowSpec *spec, const
 			make_marks(values, i, scan, NULL);
 			if (!count_values(values_counts(values, measure), scan, i, true))
 			{
-				*span_checksum(values, i) += 1;
+				span_note(values, i)->checksum += 1;
 				span_at(past, past->span_size, i)->stale = past->crowded = true;
 			}
 		}
@@ -201,7 +223,9 @@ make_values(Values *values, const RaMeasureSpec *measure, const RaValuesRoom *ro
 {
 	uint16_t	kept[RA_SEEN_SPANS + 1];
 
-	*values = (Values) {(uint32_t) values_size(measure, room), first, first, 0, *room, *room};
+	*values = (Values) {.size = (uint32_t) values_size(measure, room), .base = first,
+		.first = first, .whole = first, .wanted = first, .asked = room->asked, .room = *room,
+		.next = *room};
 	if (room->spans == 0)
 		return;
 	memset(values + 1, 0, (uintptr_t) values_leaders(values, measure, modes_of(measure)) -
@@ -212,12 +236,18 @@ make_values(Values *values, const RaMeasureSpec *measure, const RaValuesRoom *ro
 		*values_ranks(values, k) = *values_ranks(old, k);
 		values_ranks(values, k)->followed.epoch = 0;
 	}
-	for (uint32_t i = old != NULL ? old->first : 0; i < nold; i++)
+	for (uint32_t i = old != NULL ? old->first : 0; old != NULL && i < nold; i++)
 	{
 		if (numbers[i] == RA_SEEN_GONE || numbers[i] < first)
 			continue;
+		if (span_note(old, i)->missing)
+		{
+			span_note(values, numbers[i])->missing = true;
+			values->whole = numbers[i] + 1U;
+			continue;
+		}
 		kept[i] = numbers[i];
-		*span_checksum(values, kept[i]) += *span_checksum(old, i);
+		span_note(values, kept[i])->checksum += span_note(old, i)->checksum;
 		for (int k = 0; k < measure->ranked; k++)
 		{
 			const Ranks *ranks = values_ranks(values, k);
@@ -307,9 +337,10 @@ ra_values_make_room(RaWindow *w, const RaWindowSpec *spec, const RaWindow *event
 		if (!has_values(measure))
 			continue;
 		values = values_place(past_of(w), spec, m);
-		if (values->room.spans > 0 && measure->tallied > 0)
+		values->next.spans = values->room.spans + (values->base - values->wanted);
+		if (values->next.spans > 0 && measure->tallied > 0)
 		{
-			const Counts *counts = values_counts(values, measure);
+			const Counts *counts = values->room.spans > 0 ? values_counts(values, measure) : NULL;
 
 			values->next.counts = ra_counts_room(counts, modes_of(measure));
 			ra_counts_need(&values->next.counts, counts, modes_of(measure),
@@ -336,8 +367,14 @@ ra_values_copy(Past *past, const Past *from, const RaWindowSpec *spec)
 			const Values *old = values_place(from, spec, m);
 			Values	   *values = values_place(past, spec, m);
 
-			make_values(values, &spec->measures[m], &old->next, old->first, old, from->nspans,
-						numbers);
+			make_values(values, &spec->measures[m], &old->next,
+						old->base - (old->next.spans - old->room.spans), past_values(from, spec, m),
+						from->nspans, numbers);
+			for (uint32_t i = values->base; i < old->base; i++)
+				span_note(values, i)->missing = true;
+			values->whole = old->whole;
+			values->first = old->first > old->base ? old->first : values->base;
+			values->asked = old->asked;
 			past->values_size += values->size;
 		}
 }
@@ -378,16 +415,18 @@ ra_values_renew(Past *past, const RaWindowSpec *spec, uint32_t i, const RaWindow
 			doubt_edges(past, i, &values_ranks(values, k)->followed);
 		for (uint32_t k = 0; k < modes_of(&spec->measures[m]); k++)
 			doubt_edges(past, i, &values_leaders(values, &spec->measures[m], k)->followed);
-		if (!lack->keep || sum != *span_checksum(values, i))
+		if (span_note(values, i)->missing)
+			*span_note(values, i) = (SpanNote) {.checksum = sum + 1};
+		if (!lack->keep || sum != span_note(values, i)->checksum)
 			make_marks(values, i, scan, &lack->search);
-		if (sum == *span_checksum(values, i))
+		if (sum == span_note(values, i)->checksum)
 			continue;
 		past->epoch++;
 		counts = values_counts(values, &spec->measures[m]);
 		if (counts != NULL)
 			ra_counts_clear(counts, i);
-		*span_checksum(values, i) = sum + !count_values(counts, scan, i, false);
-		if (sum != *span_checksum(values, i))
+		span_note(values, i)->checksum = sum + !count_values(counts, scan, i, false);
+		if (sum != span_note(values, i)->checksum)
 			return false;
 	}
 	return true;
@@ -400,9 +439,9 @@ ra_values_agree(const Past *past, const RaWindowSpec *spec, int m, uint32_t i,
 	const Values *values = past_values(past, spec, m);
 	uint64_t	sum;
 
-	return values == NULL || i < values->first ||
+	return !span_has_values(values, i) ||
 		(checksum(ra_keys_begin(events, spec, m, 0, events->count), &sum) &&
-		 sum == *span_checksum(values, i));
+		 sum == span_note(values, i)->checksum);
 }
 
 /*
@@ -420,7 +459,7 @@ ra_values_change(Past *past, const RaWindowSpec *spec, int m, uint32_t i, const 
 	Key			old;
 	Key			new;
 
-	if (values == NULL || i < values->first || !(goes || comes))
+	if (!span_has_values(values, i) || !(goes || comes))
 		return true;
 	if ((goes && !ra_key_of(measure, before, &old)) || (comes && !ra_key_of(measure, after, &new)))
 		return false;
@@ -432,7 +471,7 @@ ra_values_change(Past *past, const RaWindowSpec *spec, int m, uint32_t i, const 
 		return true;
 
 	/* done in part: no events have that checksum */
-	*span_checksum(values, i) += 1;
+	span_note(values, i)->checksum += 1;
 	return false;
 }
 
@@ -451,7 +490,7 @@ change_value(Values *values, const RaMeasureSpec *measure, uint32_t i, const Key
 	if (counts != NULL &&
 		!(comes ? ra_counts_add(counts, key, i, false) : ra_counts_remove(counts, key, i)))
 		return false;
-	*span_checksum(values, i) += comes ? key_checksum(key) : -key_checksum(key);
+	span_note(values, i)->checksum += comes ? key_checksum(key) : -key_checksum(key);
 	return true;
 }
 

@@ -6,6 +6,9 @@
  * counted for the other two (window_counts.h).  Either can be made anew from the span's events
  * alone, as its other aggregates can.
  *
+ * Only those spans have that which the features read as a rule: the window may go much further back.
+ * A late event has the others that it needs read, one after another, and they are kept for a while.
+ *
  * Each feature also remembers what its last range amounted to, and follows the events that come and
  * leave.  After any other change it begins anew, with what the spans have.
  */
@@ -47,16 +50,25 @@ typedef struct Leaders
 	uint32_t	values[NLEADERS];	/* offsets */
 } Leaders;
 
+typedef struct SpanNote
+{
+	uint64_t	checksum;		/* of its values */
+	bool		missing;		/* they were not kept: its marks and counts mean nothing */
+} SpanNote;
+
 /*
- * Of a measure.  Behind it stand a checksum of each span's values, Ranks for each percentile,
+ * Of a measure.  Behind it stand a SpanNote for each span, Ranks for each percentile,
  * Leaders for each mode, and Counts; or nothing, if there is room for no span.
  */
 typedef struct Values
 {
 	uint32_t	size;
 	uint32_t	base;			/* number of the first span that there is room for */
-	uint32_t	first;			/* earlier ones than this have nothing here */
+	uint32_t	first;			/* if that is not base: the one before has a value without key */
+	uint32_t	whole;			/* from this one on none is missing */
+	uint32_t	wanted;			/* the next piece is to bring room from this one on */
 	uint32_t	reserved;
+	int64_t		asked;			/* lately ranges have begun as early as that */
 	RaValuesRoom room;
 	RaValuesRoom next;			/* see ra_values_make_room() */
 } Values;
@@ -170,10 +182,17 @@ past_values(const Past *past, const RaWindowSpec *spec, int m)
 	return values->room.spans > 0 ? values : NULL;
 }
 
-static inline uint64_t *
-span_checksum(const Values *values, uint32_t i)
+static inline SpanNote *
+span_note(const Values *values, uint32_t i)
 {
-	return (uint64_t *) (uintptr_t) (values + 1) + (i - values->base);
+	return (SpanNote *) (uintptr_t) (values + 1) + (i - values->base);
+}
+
+/* Is what there is of span number i kept true? */
+static inline bool
+span_has_values(const Values *values, uint32_t i)
+{
+	return values != NULL && i >= values->first && !span_note(values, i)->missing;
 }
 
 static inline size_t
@@ -185,7 +204,7 @@ ranks_size(const RaValuesRoom *room)
 static inline Ranks *
 values_ranks(const Values *values, int nth)
 {
-	return (Ranks *) ((uintptr_t) span_checksum(values, values->base + values->room.spans) +
+	return (Ranks *) ((uintptr_t) span_note(values, values->base + values->room.spans) +
 					  (size_t) nth * ranks_size(&values->room));
 }
 

@@ -83,7 +83,7 @@ cmp_ok($node->safe_psql('postgres', 'SELECT max(memory) FROM risk_alert.stat_fea
 pay(3, $events * 0.99 + 0.25);
 compare('late ones');
 pay(3, $events * 0.92 + 0.25);
-compare('some that are too late for what spans keep');
+compare('some that need the values of older spans');
 
 $node->safe_psql('postgres', qq{
 UPDATE pay SET amount = amount * 3, town = 'town 3', till = 5, rate = rate / 2 WHERE id % 101 = 0 AND id < $events;
@@ -117,6 +117,18 @@ $node->safe_psql('postgres', q{SELECT risk_alert.add_screen('pay')});
 pay(100, $now + 200);
 compare('screened');
 cmp_ok((rows_read() - $before) / $events, '<', 10, 'for 200 batches the window is read a few times at most');
+
+# Spans have the values of the shorter windows from some time on only: the others are read once
+my $late = $now - $events * 0.15;
+$node->safe_psql('postgres', q{SELECT risk_alert.drop_screen('pay')});
+my @read = map {
+	my $n = $_;
+	$before = rows_read();
+	pay($n, $late += 100);
+	compare("$n batches that are late by half of a window");
+	rows_read() - $before;
+} 3, 60;
+cmp_ok(($read[1] - $read[0]) / $events, '<', 2, 'they do not read their range each');
 
 $node->stop;
 done_testing();

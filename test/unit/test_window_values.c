@@ -348,6 +348,8 @@ random_changes_agree_with_the_table(void **state)
 		t = table_with_values(seed % 7 < 2 ? 512 : 32 << seed % 3);
 		t->places = seed % 6 == 0 ? 3000 : 40;
 		t->ahead = seed % 7 < 3;
+		for (int m = 0; m < NMEASURES && seed % 5 < 3; m++)
+			t->spec.unread[m] = 1000 + 450 * ((m + seed) % 6);
 		for (int step = 0; step < 3500; step++)
 		{
 			now += draw(ties) == 0 ? draw(3 * ties) : 0;
@@ -362,6 +364,7 @@ random_changes_agree_with_the_table(void **state)
 				int64_t		lower = upto - 1 - draw(4) * 700 - draw(50);
 
 				t->from = now - 3300 > t->from ? now - 3300 : t->from;
+				t->folding.kept_from = t->from;
 				if (lower >= ra_past_from(t->window) && lower >= t->from)
 					ask_all(t, lower, upto, draw(3) == 0, 1);
 			}
@@ -485,24 +488,57 @@ long_numbers_are_left_to_the_events(void **state)
 	free_table(t);
 }
 
-/* Spans have values as far back as these are read */
+/* Rows that are read for the range of an event that is so late */
+static long
+read_for_late(Table *t, int64_t late)
+{
+	int64_t		upto = t->n - 1 - late;
+
+	t->rows_read = 0;
+	ask_all(t, upto - 4000, upto, false, 1);
+	assert_int_equal(unknown, 0);
+	return t->rows_read;
+}
+
+static void
+insert_more(Table *t, int n)
+{
+	for (int i = 0; i < n; i++)
+	{
+		t->folding.kept_from = t->n - 30000;
+		insert(t, t->n);
+	}
+}
+
+/* Spans have values as far back as these are read: late events cost what their lateness adds */
 static void
 values_are_kept_where_needed(void **state)
 {
 	Table	   *t;
+	size_t		usual;
 
 	(void) state;
-	begin_case(8);
+	begin_case(5);
 	t = table_with_values(256);
 	for (int m = 0; m < NMEASURES; m++)
-		t->spec.unread[m] = 5000;
-	t->folding.kept_from = 0;
-	while (t->n < 9000)
-		insert(t, t->n);
-	ask_all(t, 5000, 8999, false, 1);
-	assert_int_equal(unknown, 0);
-	ask_all(t, 4000, 8999, false, 1);
-	assert_int_equal(unknown, QUESTIONS - 1);
+		t->spec.unread[m] = 25800;
+	insert_more(t, 25000);
+	usual = t->window->size;
+	assert_in_range(read_for_late(t, 0), 0, 200);
+	assert_in_range(read_for_late(t, 2000), 1500, 2500);
+
+	/* others that are as late find them */
+	insert_more(t, 1000);
+	assert_in_range(read_for_late(t, 2000), 0, 600);
+
+	/* what lies between two ranges is not read */
+	assert_in_range(read_for_late(t, 20000), 4000, 4600);
+	assert_in_range(read_for_late(t, 19990), 0, 200);
+
+	/* when nobody is late any more, they go */
+	insert_more(t, 20000);
+	assert_true(t->window->size < usual * 5 / 4);
+	assert_in_range(read_for_late(t, 2000), 1500, 2500);
 	free_table(t);
 }
 
