@@ -30,7 +30,7 @@ ra_stretch_open(Stretch *s, RaWindow *w, const RaWindowSpec *spec, int m, RaBegi
 	*s = (Stretch) {.w = w, .spec = spec, .m = m, .past = past_of(w),
 		.values = values_place(past_of(w), spec, m), .begin = begin,
 		.first = range.first + range.within, .last = range.last, .until = until, .hi = hi};
-	if (s->values->first > s->values->base && range.first < s->values->first)
+	if (s->values->keyless && range.first < s->values->first)
 		return RA_PAST_UNKNOWN;
 	s->values->asked = begin.time < s->values->asked ? begin.time : s->values->asked;
 	if (range.first < s->values->whole && !has_all_values(s, range.first, lack))
@@ -85,7 +85,7 @@ want_room(const Stretch *s, uint32_t first)
 		Values	   *values = values_place(s->past, s->spec, m);
 
 		if (has_values(&s->spec->measures[m]) && values->base <= s->values->base &&
-			first < values->wanted)
+			!values->keyless && first < values->wanted)
 			values->wanted = first;
 	}
 	s->past->crowded = true;

@@ -117,13 +117,12 @@ grown_room(const RaWindow *w, const RaWindowSpec *spec, int m, const RaFolding *
 static int64_t
 still_asked(const RaWindow *w, const Values *old, const RaGrowth *growth, int64_t usual)
 {
-	int64_t		end = growth->nfold > 0 ? growth->fold : w->complete_from;
-	ra_int128	earliest = 2 * (ra_int128) usual - end;
+	ra_int128	earliest = 2 * (ra_int128) usual - growth->fold;
 	ra_int128	asked;
 
 	if (old == NULL)
 		return INT64_MAX;
-	asked = old->asked + ((ra_int128) end - w->complete_from) * 5 / 4;
+	asked = old->asked + ((ra_int128) growth->fold - w->complete_from) * 5 / 4;
 	asked = asked > earliest ? asked : earliest;
 	return asked < usual ? (int64_t) asked : INT64_MAX;
 }
@@ -176,6 +175,8 @@ ra_values_move(Past *past, const RaWindow *from, const RaWindowSpec *spec, const
 		make_values(values, measure, &growth->values[m],
 					first_kept(past, past_of(from), old, &growth->values[m], nold, numbers), old,
 					old != NULL ? past_of(from)->nspans : 0, numbers);
+		values->keyless = old != NULL && old->keyless &&
+			numbers[old->first - 1] + 1U == values->first;
 		past->values_size += values->size;
 		for (uint32_t i = nold > values->base ? nold : values->base; i < past->nspans; i++)
 		{
@@ -188,6 +189,7 @@ ra_values_move(Past *past, const RaWindow *from, const RaWindowSpec *spec, const
 			if (!checksum(scan, &span_note(values, i)->checksum))
 			{
 				values->first = i + 1;
+				values->keyless = true;
 				continue;
 			}
 			make_marks(values, i, scan, NULL);
@@ -222,6 +224,7 @@ make_values(Values *values, const RaMeasureSpec *measure, const RaValuesRoom *ro
 			const Values *old, uint32_t nold, const uint16_t *numbers)
 {
 	uint16_t	kept[RA_SEEN_SPANS + 1];
+	uint32_t	from_span = old != NULL ? old->first : nold;
 
 	*values = (Values) {.size = (uint32_t) values_size(measure, room), .base = first,
 		.first = first, .whole = first, .wanted = first, .asked = room->asked, .room = *room,
@@ -236,16 +239,17 @@ make_values(Values *values, const RaMeasureSpec *measure, const RaValuesRoom *ro
 		*values_ranks(values, k) = *values_ranks(old, k);
 		values_ranks(values, k)->followed.epoch = 0;
 	}
-	for (uint32_t i = old != NULL ? old->first : 0; old != NULL && i < nold; i++)
-	{
-		if (numbers[i] == RA_SEEN_GONE || numbers[i] < first)
-			continue;
-		if (span_note(old, i)->missing)
+	for (uint32_t i = from_span; i < nold; i++)
+		if (numbers[i] != RA_SEEN_GONE && numbers[i] >= first && span_note(old, i)->missing)
 		{
 			span_note(values, numbers[i])->missing = true;
 			values->whole = numbers[i] + 1U;
-			continue;
 		}
+	for (uint32_t i = from_span; i < nold; i++)
+	{
+		if (numbers[i] == RA_SEEN_GONE || numbers[i] < first ||
+			span_note(values, numbers[i])->missing)
+			continue;
 		kept[i] = numbers[i];
 		span_note(values, kept[i])->checksum += span_note(old, i)->checksum;
 		for (int k = 0; k < measure->ranked; k++)
@@ -338,6 +342,7 @@ ra_values_make_room(RaWindow *w, const RaWindowSpec *spec, const RaWindow *event
 			continue;
 		values = values_place(past_of(w), spec, m);
 		values->next.spans = values->room.spans + (values->base - values->wanted);
+		values->wanted = values->base;	/* if that is too much, other pieces do without */
 		if (values->next.spans > 0 && measure->tallied > 0)
 		{
 			const Counts *counts = values->room.spans > 0 ? values_counts(values, measure) : NULL;
@@ -373,7 +378,8 @@ ra_values_copy(Past *past, const Past *from, const RaWindowSpec *spec)
 			for (uint32_t i = values->base; i < old->base; i++)
 				span_note(values, i)->missing = true;
 			values->whole = old->whole;
-			values->first = old->first > old->base ? old->first : values->base;
+			values->first = old->keyless ? old->first : values->base;
+			values->keyless = old->keyless;
 			values->asked = old->asked;
 			past->values_size += values->size;
 		}
@@ -401,6 +407,7 @@ ra_values_renew(Past *past, const RaWindowSpec *spec, uint32_t i, const RaWindow
 		Counts	   *counts;
 		KeyScan		scan;
 		uint64_t	sum;
+		bool		missing;
 
 		if (values == NULL || i < values->first)
 			continue;
@@ -408,6 +415,7 @@ ra_values_renew(Past *past, const RaWindowSpec *spec, uint32_t i, const RaWindow
 		if (!checksum(scan, &sum))
 		{
 			values->first = i + 1;
+			values->keyless = true;
 			past->epoch++;
 			continue;
 		}
@@ -415,17 +423,18 @@ ra_values_renew(Past *past, const RaWindowSpec *spec, uint32_t i, const RaWindow
 			doubt_edges(past, i, &values_ranks(values, k)->followed);
 		for (uint32_t k = 0; k < modes_of(&spec->measures[m]); k++)
 			doubt_edges(past, i, &values_leaders(values, &spec->measures[m], k)->followed);
-		if (span_note(values, i)->missing)
-			*span_note(values, i) = (SpanNote) {.checksum = sum + 1};
-		if (!lack->keep || sum != span_note(values, i)->checksum)
+		missing = span_note(values, i)->missing;
+		if (missing || !lack->keep || sum != span_note(values, i)->checksum)
 			make_marks(values, i, scan, &lack->search);
-		if (sum == span_note(values, i)->checksum)
+		if (!missing && sum == span_note(values, i)->checksum)
 			continue;
-		past->epoch++;
+
+		/* no range that is remembered has a span that was missing */
+		past->epoch += !missing;
 		counts = values_counts(values, &spec->measures[m]);
-		if (counts != NULL)
+		if (counts != NULL && !missing)
 			ra_counts_clear(counts, i);
-		span_note(values, i)->checksum = sum + !count_values(counts, scan, i, false);
+		*span_note(values, i) = (SpanNote) {sum + !count_values(counts, scan, i, false), false};
 		if (sum != span_note(values, i)->checksum)
 			return false;
 	}

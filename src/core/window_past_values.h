@@ -53,7 +53,7 @@ typedef struct Leaders
 typedef struct SpanNote
 {
 	uint64_t	checksum;		/* of its values */
-	bool		missing;		/* they were not kept: its marks and counts mean nothing */
+	bool		missing;		/* they were not kept: it has no marks and no counts */
 } SpanNote;
 
 /*
@@ -64,10 +64,10 @@ typedef struct Values
 {
 	uint32_t	size;
 	uint32_t	base;			/* number of the first span that there is room for */
-	uint32_t	first;			/* if that is not base: the one before has a value without key */
+	uint32_t	first;			/* earlier ones than this have nothing here */
 	uint32_t	whole;			/* from this one on none is missing */
 	uint32_t	wanted;			/* the next piece is to bring room from this one on */
-	uint32_t	reserved;
+	bool		keyless;		/* the one before the first has a value without a key */
 	int64_t		asked;			/* lately ranges have begun as early as that */
 	RaValuesRoom room;
 	RaValuesRoom next;			/* see ra_values_make_room() */

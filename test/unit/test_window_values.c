@@ -482,7 +482,9 @@ long_numbers_are_left_to_the_events(void **state)
 	assert_int_equal(unknown, 3);
 	for (int i = 2000; i < 2500; i++)
 		insert(t, i);
+	t->rows_read = 0;
 	ask_all(t, 100, 2499, false, 1);
+	assert_true(t->rows_read < 100);
 	ask_all(t, 600, 2499, false, 1);
 	assert_int_equal(unknown, 6);
 	free_table(t);
