@@ -30,6 +30,10 @@
 /* So many batches of a stream are taken for unruly after a merge */
 #define UNRULY_BATCHES	16
 
+/* A batch of so many events among these will probably need one, too: it collects that much sooner */
+#define UNRULY_EVENTS	4096
+#define UNRULY_SOONER	8
+
 typedef struct Change
 {
 	RaEvent		event;			/* without values: it goes */
@@ -57,6 +61,7 @@ static void merge(RaFeed *feed, LateWindow *late);
 static bool merge_changes(RaWindow **window, const RaWindow *old, const RaWindowSpec *spec,
 						  const LateWindow *late);
 static RaWindow *tidy(const RaFeed *feed, const RaEntity *entity, RaWindow *window);
+static void sort_changes(Change *changes, int n);
 static int	compare_changes(const void *a, const void *b);
 
 bool
@@ -109,6 +114,7 @@ ra_late_note(RaFeed *feed, int entity, RaEntityHash hash, RaMoved moved)
 	RaWindowKey key = {hash, entity};
 	LateWindow *late;
 	bool		found;
+	int			sooner = feed->unruly > 0 && feed->nevents >= UNRULY_EVENTS ? UNRULY_SOONER : 1;
 
 	if (moved.behind == 0)
 		return;
@@ -122,7 +128,8 @@ ra_late_note(RaFeed *feed, int entity, RaEntityHash hash, RaMoved moved)
 		*late = (LateWindow) {key};
 	late->cost += moved.in_place ? moved.behind / IN_PLACE_GAIN : moved.behind;
 	late->farthest = Max(late->farthest, moved.behind);
-	if (late->cost < (uint64) late->farthest * MERGE_COST + (uint64) moved.held * COPY_COST)
+	if (late->cost * sooner <
+		(uint64) late->farthest * MERGE_COST + (uint64) moved.held * COPY_COST)
 		return;
 	late->room = 256;
 	late->changes = palloc(late->room * sizeof(Change));
@@ -161,7 +168,7 @@ merge(RaFeed *feed, LateWindow *late)
 	old = late->n > 0 ? ra_cache_copy(feed->instances[n], late->key.hash, &change) : NULL;
 	if (old == NULL)
 		return;
-	qsort(late->changes, late->n, sizeof(Change), compare_changes);
+	sort_changes(late->changes, late->n);
 	window = memcpy(palloc_extended(old->size, MCXT_ALLOC_HUGE), old, old->size);
 	if (merge_changes(&window, old, &entity->spec, late))
 	{
@@ -231,6 +238,32 @@ tidy(const RaFeed *feed, const RaEntity *entity, RaWindow *window)
 						&growth);
 	pfree(window);
 	return next;
+}
+
+/* Most are in time: only the others are sorted, and then merged with them from the end */
+static void
+sort_changes(Change *changes, int n)
+{
+	Change	   *late = palloc_extended(n * sizeof(Change), MCXT_ALLOC_HUGE);
+	int			nlate = 0;
+	int			in_time = 0;
+
+	for (int i = 0; i < n; i++)
+	{
+		if (in_time > 0 && changes[i].event.time < changes[in_time - 1].event.time)
+			late[nlate++] = changes[i];
+		else
+			changes[in_time++] = changes[i];
+	}
+	qsort(late, nlate, sizeof(Change), compare_changes);
+	while (nlate > 0)
+	{
+		if (in_time > 0 && compare_changes(&changes[in_time - 1], &late[nlate - 1]) > 0)
+			changes[--n] = changes[--in_time];
+		else
+			changes[--n] = late[--nlate];
+	}
+	pfree(late);
 }
 
 static int
