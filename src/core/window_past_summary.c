@@ -13,7 +13,7 @@
 #include "window_slots.h"
 
 /* Count this up when the meaning of anything in a window changes */
-#define FORMAT 1
+#define FORMAT 2
 
 static bool same_integers(const RaMeasureSpec *measure, const RaAggregate *a, const RaAggregate *b);
 static bool same_doubles(const RaMeasureSpec *measure, RaAggregate *a, const RaAggregate *b);
