@@ -6,8 +6,8 @@
  * counted for the other two (window_counts.h).  Either can be made anew from the span's events
  * alone, as its other aggregates can.
  *
- * Only those spans have that which the features read as a rule: the window may go much further back.
- * A late event has the others that it needs read, one after another, and they are kept for a while.
+ * The window may go much further back than these features read, so its older spans keep no values.
+ * A late event that needs them has these spans read, one after another, and they stay for a while.
  *
  * Each feature also remembers what its last range amounted to, and follows the events that come and
  * leave.  After any other change it begins anew, with what the spans have.

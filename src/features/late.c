@@ -30,7 +30,7 @@
 /* So many batches of a stream are taken for unruly after a merge */
 #define UNRULY_BATCHES	16
 
-/* A batch of so many events among these will probably need one, too: it collects that much sooner */
+/* Among these, a batch of so many events will probably need one, too: it collects sooner */
 #define UNRULY_EVENTS	4096
 #define UNRULY_SOONER	8
 
