@@ -11,7 +11,7 @@
  * The service's client library is loaded here and nowhere else, through a
  * provider (src/provider/provider.h); its callbacks run in this process's main
  * thread, but for ra_decisions_stands() and _wake().  They must not throw through the library's
- * frames, so they only copy and note; what they log goes through report().
+ * frames, so they only copy and note; what they log goes through broker_report.h.
  *
  * When this process ends, so does its session: locks are lost and their
  * holders find out by the epoch.  When it had no chance to say goodbye (the
@@ -43,6 +43,8 @@
 #include "utils/timestamp.h"
 
 #include "cluster/broker.h"
+#include "cluster/broker_list.h"
+#include "cluster/broker_report.h"
 #include "cluster/credentials.h"
 #include "cluster/decision.h"
 #include "cluster/decision_list.h"
@@ -88,13 +90,6 @@ static Request *leader_request;
 static bool leading;
 static uint64 member_told_at;	/* ra_boottime(); 0: tell them now */
 
-/* answer to a list that is on its way */
-static uint64 list_target;
-static int	list_size;
-static bool list_cut;			/* some did not fit */
-static RaListing *list_found;
-static dsm_segment *list_segment;
-
 static void broker_exit(int code, Datum arg);
 static void begin(void);
 static void end_observing(void);
@@ -103,8 +98,6 @@ static void open_provider(void);
 static void broker_fail(const char *message, const char *hint);
 static void set_state(RaBrokerState state, const char *detail);
 static void new_epoch(bool session);
-static void report(int level, const char *message, const char *detail, const char *hint);
-static void report_caught(void);
 static void linger(void);
 static void serve_queue(void);
 static bool of_use(const RaLockEntry *entry);
@@ -113,8 +106,6 @@ static void give_up(RaLockEntry *entry);
 static bool nobody_wants(RaLockEntry *entry);
 static void ask_for_leadership(void);
 static void tell_member(void);
-static void serve_list(void);
-static bool publish_list(void);
 
 static void on_session(void *arg, const char *description, uint64_t generation, int timeout_ms);
 static void on_connected(void *arg, bool connected, const char *detail);
@@ -126,7 +117,6 @@ static void on_released(void *arg, void *owner);
 static void on_lost(void *arg, void *owner);
 static void on_contended(void *arg, void *owner, bool contended);
 static void on_members(void *arg, const RaProviderMember *members, int n);
-static void on_listed(void *arg, void *owner, const RaProviderEntry *entry, const char *error);
 static void on_log(void *arg, RaProviderLevel level, const char *message, const char *hint);
 
 static const RaProviderCallbacks callbacks = {
@@ -140,7 +130,7 @@ static const RaProviderCallbacks callbacks = {
 	.lost = on_lost,
 	.contended = on_contended,
 	.members = on_members,
-	.listed = on_listed,
+	.listed = ra_broker_list_add,
 	.decided = ra_decisions_answer,
 	.stands = ra_decisions_stands,
 	.wake = ra_decisions_wake,
@@ -244,7 +234,7 @@ ra_broker_main(Datum main_arg)
 
 		linger();
 		serve_queue();
-		serve_list();
+		ra_broker_list_serve(ops, provider);
 		ra_decisions_serve(ops, provider);
 		ra_decision_list_serve(ops, provider);
 		tell_member();
@@ -337,9 +327,7 @@ end_observing(void)
 	ra_session_file_remove();
 
 	/* there will be no answer to a list that was asked for: the next session asks again */
-	free(list_found);
-	list_found = NULL;
-	list_target = 0;
+	ra_broker_list_forget();
 	set_state(RA_BROKER_CONNECTING, "this server has just become the node");
 }
 
@@ -479,51 +467,6 @@ new_epoch(bool session)
 	pg_memory_barrier();
 	pg_atomic_write_u64(&ra_cluster->epoch, ((epoch + 1) | 1) + (session ? 0 : 1));
 	pg_memory_barrier();
-}
-
-/*
- * Log from within a callback.  Even a mere message could throw: for want of
- * memory, from another library's hook, or because it looks for interrupts at its
- * end.  The caller may hold a lock of the table, whose count of interrupts held off
- * an error would have forgotten.
- */
-static void
-report(int level, const char *message, const char *detail, const char *hint)
-{
-	MemoryContext context = CurrentMemoryContext;
-	uint32		holdoff = InterruptHoldoffCount;
-
-	PG_TRY();
-	{
-		HOLD_INTERRUPTS();
-		ereport(level,
-				(errmsg_internal("risk_alert: %s", message),
-				 detail ? errdetail_internal("%s", detail) : 0,
-				 hint ? errhint("%s", hint) : 0));
-	}
-	PG_CATCH();
-	{
-		/* it could not be told: nor can this */
-		MemoryContextSwitchTo(context);
-		FlushErrorState();
-	}
-	PG_END_TRY();
-	InterruptHoldoffCount = holdoff;
-}
-
-/* The same for an error that was caught */
-static void
-report_caught(void)
-{
-	PG_TRY();
-	{
-		EmitErrorReport();
-	}
-	PG_CATCH();
-	{
-	}
-	PG_END_TRY();
-	FlushErrorState();
 }
 
 /*
@@ -724,29 +667,6 @@ tell_member(void)
 	ops->set_member(provider, data);
 }
 
-static void
-serve_list(void)
-{
-	uint64		requested;
-
-	if (list_target != 0)
-		return;
-	LWLockAcquire(ra_cluster->lock, LW_SHARED);
-	requested = ra_cluster->list_requested;
-	if (requested == ra_cluster->list_done)
-		requested = 0;
-	LWLockRelease(ra_cluster->lock);
-	if (requested == 0)
-		return;
-	list_target = requested;
-	list_size = 64;
-	list_cut = false;
-	list_found = malloc(offsetof(RaListing, entries) + list_size * sizeof(RaListedEntry));
-	if (list_found)
-		list_found->n = 0;
-	ops->list(provider, NULL);
-}
-
 /* ---- callbacks: see provider.h */
 
 static void
@@ -759,7 +679,9 @@ on_session(void *arg, const char *description, uint64_t generation, int timeout_
 	if (!ra_session_file_write(description))
 	{
 		snprintf(message, sizeof(message), "could not write the session's file: %m");
-		report(LOG, message, NULL, "After a crash of this server its locks become free when the session expires.");
+		ra_broker_report(LOG, message, NULL,
+						 "After a crash of this server its locks become free when the session "
+						 "expires.");
 	}
 	if (ra_lock_provider != RA_LOCK_PROVIDER_LOCAL)
 		pg_atomic_write_u64(&ra_cluster->generation, generation);
@@ -771,7 +693,7 @@ on_session(void *arg, const char *description, uint64_t generation, int timeout_
 	{
 		/* the next one that is seen will be noted; time keeps it growing too */
 		MemoryContextSwitchTo(context);
-		report_caught();
+		ra_broker_report_caught();
 	}
 	PG_END_TRY();
 
@@ -783,7 +705,7 @@ on_session(void *arg, const char *description, uint64_t generation, int timeout_
 
 	set_state(RA_BROKER_CONNECTED, NULL);
 	snprintf(message, sizeof(message), "session at %s begun, timeout %d ms", ops->name, timeout_ms);
-	report(LOG, message, NULL, NULL);
+	ra_broker_report(LOG, message, NULL, NULL);
 }
 
 static void
@@ -809,7 +731,7 @@ on_session_lost(void *arg, const char *detail)
 	new_epoch(false);
 	set_state(RA_BROKER_CONNECTING, detail);
 	snprintf(message, sizeof(message), "session at %s lost: %s", ops->name, detail ? detail : "expired");
-	report(LOG, message,
+	ra_broker_report(LOG, message,
 		   "Cluster-wide advisory locks held until now are lost; transactions that hold one will fail.", NULL);
 }
 
@@ -1000,98 +922,10 @@ on_members(void *arg, const RaProviderMember *members, int n)
 }
 
 static void
-on_listed(void *arg, void *owner, const RaProviderEntry *entry, const char *error)
-{
-	if (entry)
-	{
-		RaListedEntry *to;
-
-		/* the leader's lock is none of the users' */
-		if (entry->keylen > (int) sizeof(to->name.data) || entry->keylen < 1 ||
-			(entry->key[0] != 't' && entry->key[0] != 'i'))
-			return;
-		if (list_found && list_found->n == list_size)
-		{
-			RaListing  *larger = NULL;
-
-			if (list_size < 1000000)
-				larger = realloc(list_found, offsetof(RaListing, entries) +
-								 (Size) list_size * 2 * sizeof(RaListedEntry));
-			if (larger == NULL)
-			{
-				list_cut = true;
-				return;
-			}
-			list_found = larger;
-			list_size *= 2;
-		}
-		if (list_found == NULL)
-			return;
-		to = &list_found->entries[list_found->n++];
-		to->name.len = entry->keylen;
-		memcpy(to->name.data, entry->key, entry->keylen);
-		strlcpy(to->node, entry->node, sizeof(to->node));
-		to->exclusive = entry->mode == RA_PROVIDER_EXCLUSIVE;
-		to->granted = entry->granted;
-		to->position = entry->position;
-		to->token = entry->token;
-		return;
-	}
-
-	if (list_found == NULL)
-		error = "out of memory";
-	else if (!publish_list())
-		error = "no shared memory for the list";
-	else if (error == NULL && list_cut)
-		error = "the list is too long";
-	free(list_found);
-	list_found = NULL;
-
-	LWLockAcquire(ra_cluster->lock, LW_EXCLUSIVE);
-	strlcpy(ra_cluster->list_error, error ? error : "", sizeof(ra_cluster->list_error));
-	ra_cluster->list_done = list_target;
-	LWLockRelease(ra_cluster->lock);
-	list_target = 0;
-	ConditionVariableBroadcast(&ra_cluster->list_changed);
-	SetLatch(MyLatch);			/* somebody may have asked meanwhile */
-}
-
-/* Make list_found the list that readers find */
-static bool
-publish_list(void)
-{
-	Size		size = offsetof(RaListing, entries) + list_found->n * sizeof(RaListedEntry);
-	dsm_segment *volatile segment = NULL;
-	MemoryContext context = CurrentMemoryContext;
-
-	PG_TRY();
-	{
-		segment = dsm_create(size, DSM_CREATE_NULL_IF_MAXSEGMENTS);
-	}
-	PG_CATCH();
-	{
-		MemoryContextSwitchTo(context);
-		report_caught();
-	}
-	PG_END_TRY();
-	if (segment == NULL)
-		return false;
-	memcpy(dsm_segment_address(segment), list_found, size);
-	LWLockAcquire(ra_cluster->lock, LW_EXCLUSIVE);
-	ra_cluster->list_segment = dsm_segment_handle(segment);
-	LWLockRelease(ra_cluster->lock);
-	/* who reads the old one keeps it until they have done */
-	if (list_segment)
-		dsm_detach(list_segment);
-	list_segment = segment;
-	return true;
-}
-
-static void
 on_log(void *arg, RaProviderLevel level, const char *message, const char *hint)
 {
-	report(level == RA_PROVIDER_WARNING ? WARNING : level == RA_PROVIDER_INFO ? LOG : DEBUG1,
-		   message, NULL, hint);
+	ra_broker_report(level == RA_PROVIDER_WARNING ? WARNING :
+					 level == RA_PROVIDER_INFO ? LOG : DEBUG1, message, NULL, hint);
 	if (level == RA_PROVIDER_WARNING)
 	{
 		LWLockAcquire(ra_cluster->lock, LW_EXCLUSIVE);

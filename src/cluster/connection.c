@@ -14,12 +14,7 @@
  * that statement_timeout, pg_cancel_backend() and shutdown work at any time.
  * How connections are made, and what passwords have to do with it, is in connect.c.
  *
- * Errors.  If a (sub)transaction aborts that has taken a connection, its
- * statement is cancelled (clean_up()).  That must neither throw nor take long:
- * it uses poll(2) with a deadline.  A connection that is known not to be as
- * good as new by then is closed, and one that proves not to be when it is taken
- * again.  The node may go on with the statement for a while if the cancellation
- * does not reach it.
+ * Errors.  What becomes of a connection whose transaction aborts is in connection_abort.c.
  *
  * The first message on a connection begins with a greeting (greeting.c), which fails unless
  * the right node is there.  The statement follows in the same transaction, and so is not run
@@ -53,9 +48,8 @@
 #include "utils/memutils.h"
 #include "utils/syscache.h"
 
-#include "cluster/cancel.h"
 #include "cluster/connect.h"
-#include "cluster/connection.h"
+#include "cluster/connection_state.h"
 #include "cluster/greeting.h"
 #include "cluster/hosts.h"
 #include "cluster/nodestat.h"
@@ -70,53 +64,11 @@
 /* open at the same time, unless more are in use */
 #define MAX_CONNECTIONS 16
 
-#define CANCEL_TIMEOUT 5		/* seconds, for all connections of a transaction */
-
 /* how values arrive; the node reports the first two whenever they change */
 #define DATESTYLE "ISO, MDY"
 #define INTERVALSTYLE "postgres"
 
-struct RaConn
-{
-	dlist_node	list;			/* in connections */
-
-	/* whom it is for */
-	char		node[NAMEDATALEN];
-	Oid			mapping;
-	bool		trusted;		/* may do without a password */
-	RaConnPurpose purpose;
-	RaSessionKind kind;			/* what the server's options ask for */
-	uint32		server_hash;	/* of the system caches' entries */
-	uint32		mapping_hash;
-
-	PGconn	   *pg;				/* NULL until it is connected */
-	uint64		serial;			/* of its socket */
-	RaConnecting connecting;
-	bool		connected;		/* and found fit for use */
-	RaGreeting	greeting;		/* to be said before anything else */
-	bool		greeting_runs;	/* the message under way begins with it: */
-	bool		row_by_row;		/* so the statement's rows shall come */
-	int			position;		/* 0: the greeting's results come next, 1: the statement's */
-	bool		failed;			/* one of both */
-	PGresult   *result;			/* the latest one */
-	uint64		last_taken;		/* in order */
-	bool		invalidated;	/* server or mapping has changed */
-	bool		lost;			/* the node has ended it */
-	bool		unreplicated;	/* see ra_conn_unreplicated() */
-	uint32		notes;			/* of its owner */
-	char		part[RA_PART_NAME_SIZE];	/* see ra_conn_part() */
-	RaPreparedSet *prepared;	/* statements, by its owner */
-
-	bool		taken;
-	bool		adopted;		/* its owner gives it back */
-	int			nestlevel;		/* the (sub)transaction that has taken it */
-	bool		busy;			/* a statement was sent, whose end we have not seen */
-
-	RaCancel	cancel;			/* while the statement is cancelled */
-	bool		cancelling;
-};
-
-static dlist_head connections = DLIST_STATIC_INIT(connections);
+dlist_head	ra_connections = DLIST_STATIC_INIT(ra_connections);
 static uint64 taken_counter = 0;
 static uint32 wait_event = 0;
 
@@ -134,18 +86,9 @@ static bool worth_keeping(RaConn *conn);
 static bool settings_right(RaConn *conn);
 static void make_greeting(RaConn *conn, ForeignServer *server);
 static void greet(RaConn *conn);
-static void close_connection(RaConn *conn);
-static bool result_ready(RaConn *conn);
-static bool take_result(RaConn *conn, PGresult **res);
 static void wait_for_any(RaConn **conns, int n, long timeout);
 static void statement_ended(RaConn *conn);
 static void keep_result(RaConn *conn, PGresult *res);
-static void clean_up(int nestlevel);
-static void give_back(RaConn *conn, bool good);
-static void start_cancelling(RaConn *conn);
-static bool cancelled(RaConn *conn, instr_time start, int seconds);
-static bool end_cancelling(RaConn *conn, instr_time start, int seconds);
-static bool drain_results(RaConn *conn, instr_time start, int seconds);
 static void invalidate(int cacheid, uint32 hash);
 static void close_all(int code, Datum arg);
 
@@ -218,7 +161,7 @@ take(const char *node, RaConnPurpose purpose, bool *again)
 	/* one that was closed since its last use is replaced here, before anything is sent */
 	if (conn && !usable(conn))
 	{
-		close_connection(conn);
+		ra_conn_close(conn);
 		conn = NULL;
 	}
 	if (conn == NULL)
@@ -286,7 +229,7 @@ ra_conn_release(RaConn *conn)
 	if (status == PQTRANS_IDLE && worth_keeping(conn) && number_open(NULL) <= MAX_CONNECTIONS)
 		return;
 
-	close_connection(conn);
+	ra_conn_close(conn);
 	if (status == PQTRANS_INTRANS || status == PQTRANS_INERROR)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_TRANSACTION_STATE),
@@ -340,9 +283,9 @@ ra_conn_next(RaConn *conn)
 	{
 		PGresult   *res;
 
-		while (!result_ready(conn))
+		while (!ra_conn_result_ready(conn))
 			wait_for_any(&conn, 1, -1);
-		if (take_result(conn, &res))
+		if (ra_conn_take_result(conn, &res))
 		{
 			statement_ended(conn);
 			ra_conn_check(conn);
@@ -380,11 +323,11 @@ ra_conn_wait_all_for(RaConn **conns, int n, int timeout)
 		{
 			RaConn	   *conn = conns[i];
 
-			while (conn->busy && result_ready(conn))
+			while (conn->busy && ra_conn_result_ready(conn))
 			{
 				PGresult   *res;
 
-				if (take_result(conn, &res))
+				if (ra_conn_take_result(conn, &res))
 					statement_ended(conn);
 				else if (res)
 					keep_result(conn, res);
@@ -446,7 +389,7 @@ ra_conn_adopt(RaConn *conn)
 void
 ra_conn_drop(RaConn *conn)
 {
-	close_connection(conn);
+	ra_conn_close(conn);
 }
 
 bool *
@@ -528,7 +471,7 @@ find_connection(Oid mapping, bool trusted, RaConnPurpose purpose)
 {
 	dlist_iter	iter;
 
-	dlist_foreach(iter, &connections)
+	dlist_foreach(iter, &ra_connections)
 	{
 		RaConn	   *conn = dlist_container(RaConn, list, iter.cur);
 
@@ -552,7 +495,7 @@ make_connection(ForeignServer *server, UserMapping *mapping, bool trusted, RaCon
 	conn->kind = ra_session_kind(server->options);
 	conn->server_hash = GetSysCacheHashValue1(FOREIGNSERVEROID, ObjectIdGetDatum(server->serverid));
 	conn->mapping_hash = GetSysCacheHashValue1(USERMAPPINGOID, ObjectIdGetDatum(mapping->umid));
-	dlist_push_tail(&connections, &conn->list);
+	dlist_push_tail(&ra_connections, &conn->list);
 
 	PG_TRY();
 	{
@@ -561,7 +504,7 @@ make_connection(ForeignServer *server, UserMapping *mapping, bool trusted, RaCon
 	}
 	PG_CATCH();
 	{
-		close_connection(conn);
+		ra_conn_close(conn);
 		PG_RE_THROW();
 	}
 	PG_END_TRY();
@@ -574,7 +517,7 @@ make_room(void)
 	RaConn	   *oldest;
 
 	if (number_open(&oldest) >= MAX_CONNECTIONS && oldest)
-		close_connection(oldest);
+		ra_conn_close(oldest);
 }
 
 /* *oldest: the one longest unused, or NULL */
@@ -586,7 +529,7 @@ number_open(RaConn **oldest)
 
 	if (oldest)
 		*oldest = NULL;
-	dlist_foreach(iter, &connections)
+	dlist_foreach(iter, &ra_connections)
 	{
 		RaConn	   *conn = dlist_container(RaConn, list, iter.cur);
 
@@ -682,8 +625,8 @@ greet(RaConn *conn)
 }
 
 /* Never throws */
-static void
-close_connection(RaConn *conn)
+void
+ra_conn_close(RaConn *conn)
 {
 	dlist_delete(&conn->list);
 	if (conn->busy)
@@ -700,21 +643,16 @@ close_connection(RaConn *conn)
 	pfree(conn);
 }
 
-/* Can PQgetResult() be called without blocking? */
-static bool
-result_ready(RaConn *conn)
+bool
+ra_conn_result_ready(RaConn *conn)
 {
 	if (PQstatus(conn->pg) != CONNECTION_OK || conn->lost || PQflush(conn->pg) < 0)
 		return true;
 	return !PQisBusy(conn->pg);
 }
 
-/*
- * When one is ready: the next result of the statement, or NULL if it is not one; true: there is no
- * more to come
- */
-static bool
-take_result(RaConn *conn, PGresult **res)
+bool
+ra_conn_take_result(RaConn *conn, PGresult **res)
 {
 	*res = PQgetResult(conn->pg);
 	if (!conn->greeting_runs)
@@ -776,7 +714,7 @@ wait_for_any(RaConn **conns, int n, long timeout)
 		RaConn	   *conn = conns[i];
 		int			unsent;
 
-		if (!conn->busy || result_ready(conn))
+		if (!conn->busy || ra_conn_result_ready(conn))
 			continue;
 		unsent = PQflush(conn->pg);
 		if (unsent < 0 || PQsocket(conn->pg) == PGINVALID_SOCKET)
@@ -835,63 +773,8 @@ keep_result(RaConn *conn, PGresult *res)
 				 errcontext("statement on node \"%s\"", conn->node)));
 }
 
-/*
- * The (sub)transaction of that level, or an inner one, has ended: gives back
- * the connections that it had taken.  First all are cancelled, then all are
- * waited for, so that one deadline is enough.  Never throws.
- */
-static void
-clean_up(int nestlevel)
-{
-	instr_time	start;
-	dlist_mutable_iter iter;
-
-	INSTR_TIME_SET_CURRENT(start);
-	dlist_foreach_modify(iter, &connections)
-	{
-		RaConn	   *conn = dlist_container(RaConn, list, iter.cur);
-
-		if (conn->taken && !conn->adopted && conn->nestlevel >= nestlevel && conn->busy)
-			start_cancelling(conn);
-	}
-	dlist_foreach_modify(iter, &connections)
-	{
-		RaConn	   *conn = dlist_container(RaConn, list, iter.cur);
-
-		if (conn->taken && !conn->adopted && conn->nestlevel >= nestlevel)
-			give_back(conn, !conn->busy || end_cancelling(conn, start, CANCEL_TIMEOUT));
-	}
-}
-
 void
-ra_conn_cancel_all(RaConn **conns, bool *good, int n, int seconds)
-{
-	instr_time	start;
-	int			i;
-
-	INSTR_TIME_SET_CURRENT(start);
-	for (i = 0; i < n; i++)
-		start_cancelling(conns[i]);
-	for (i = 0; i < n; i++)
-		good[i] = cancelled(conns[i], start, seconds);
-}
-
-void
-ra_conn_abandon_all(RaConn **conns, int n, int seconds)
-{
-	instr_time	start;
-	int			i;
-
-	INSTR_TIME_SET_CURRENT(start);
-	for (i = 0; i < n; i++)
-		start_cancelling(conns[i]);
-	for (i = 0; i < n; i++)
-		give_back(conns[i], end_cancelling(conns[i], start, seconds));
-}
-
-/* good: nothing runs there any more */
-static void
-give_back(RaConn *conn, bool good)
+ra_conn_give_back(RaConn *conn, bool good)
 {
 	if (conn->busy)
 		statement_ended(conn);
@@ -899,127 +782,7 @@ give_back(RaConn *conn, bool good)
 	conn->result = NULL;
 	conn->taken = false;
 	if (!good || PQtransactionStatus(conn->pg) != PQTRANS_IDLE || !worth_keeping(conn))
-		close_connection(conn);
-}
-
-static void
-start_cancelling(RaConn *conn)
-{
-	if (PQtransactionStatus(conn->pg) != PQTRANS_ACTIVE)
-		return;
-	ra_cancel_start(&conn->cancel, conn->pg, CANCEL_TIMEOUT);
-	conn->cancelling = true;
-}
-
-/* No request to cancel is under way any more; false: nobody knows */
-static bool
-cancelled(RaConn *conn, instr_time start, int seconds)
-{
-	bool		good = true;
-
-	if (conn->cancelling)
-		good = ra_cancel_end(&conn->cancel, ra_ms_left(start, seconds));
-	conn->cancelling = false;
-	return good;
-}
-
-static bool
-end_cancelling(RaConn *conn, instr_time start, int seconds)
-{
-	return cancelled(conn, start, seconds) && drain_results(conn, start, seconds);
-}
-
-/* What is left of a cancelled statement's results; false: that does not come to an end */
-static bool
-drain_results(RaConn *conn, instr_time start, int seconds)
-{
-	for (;;)
-	{
-		PGresult   *res;
-		ExecStatusType status;
-		bool		ended;
-
-		/* (of a message that could not be sent whole, libpq would wait for the results) */
-		if (ra_conn_lost(conn))
-			return false;
-		while (!result_ready(conn))
-		{
-			struct pollfd socket = {.fd = PQsocket(conn->pg),.events = POLLIN};
-			int			left = ra_ms_left(start, seconds);
-
-			if (left == 0)
-				return false;
-			if (PQflush(conn->pg) > 0)
-				socket.events |= POLLOUT;
-			if (poll(&socket, 1, left) > 0 && (socket.revents & ~POLLOUT) &&
-				!PQconsumeInput(conn->pg))
-				return false;
-		}
-		ended = take_result(conn, &res);
-		if (ra_conn_lost(conn))
-		{
-			PQclear(res);
-			return false;
-		}
-		if (ended)
-			return true;
-		if (res == NULL)
-			continue;
-		status = PQresultStatus(res);
-		PQclear(res);
-		if (status == PGRES_COPY_IN || status == PGRES_COPY_OUT || status == PGRES_COPY_BOTH)
-			return false;
-	}
-}
-
-void
-ra_conn_xact(XactEvent event)
-{
-	dlist_mutable_iter iter;
-
-	if (dlist_is_empty(&connections))
-		return;
-	switch (event)
-	{
-		case XACT_EVENT_COMMIT:
-		case XACT_EVENT_PARALLEL_COMMIT:
-		case XACT_EVENT_ABORT:
-		case XACT_EVENT_PARALLEL_ABORT:
-		case XACT_EVENT_PREPARE:
-			clean_up(0);
-			dlist_foreach_modify(iter, &connections)
-			{
-				RaConn	   *conn = dlist_container(RaConn, list, iter.cur);
-
-				if (conn->invalidated && !conn->taken)
-					close_connection(conn);
-			}
-			break;
-		default:
-			break;
-	}
-}
-
-void
-ra_conn_subxact(SubXactEvent event)
-{
-	int			level = GetCurrentTransactionNestLevel();
-	dlist_iter	iter;
-
-	if (dlist_is_empty(&connections))
-		return;
-	if (event == SUBXACT_EVENT_ABORT_SUB)
-		clean_up(level);
-	else if (event == SUBXACT_EVENT_COMMIT_SUB)
-	{
-		dlist_foreach(iter, &connections)
-		{
-			RaConn	   *conn = dlist_container(RaConn, list, iter.cur);
-
-			if (conn->taken && conn->nestlevel == level)
-				conn->nestlevel--;
-		}
-	}
+		ra_conn_close(conn);
 }
 
 static void
@@ -1027,7 +790,7 @@ invalidate(int cacheid, uint32 hash)
 {
 	dlist_iter	iter;
 
-	dlist_foreach(iter, &connections)
+	dlist_foreach(iter, &ra_connections)
 	{
 		RaConn	   *conn = dlist_container(RaConn, list, iter.cur);
 
@@ -1042,11 +805,11 @@ close_all(int code, Datum arg)
 {
 	dlist_mutable_iter iter;
 
-	dlist_foreach_modify(iter, &connections)
+	dlist_foreach_modify(iter, &ra_connections)
 	{
 		RaConn	   *conn = dlist_container(RaConn, list, iter.cur);
 
 		conn->busy = false;
-		close_connection(conn);
+		ra_conn_close(conn);
 	}
 }
