@@ -3,7 +3,8 @@
  *	  How often each value is in each span of a window's past.
  *
  * See window_counts.h.  A place has the number of a span, and how many of its events have the
- * value.  That may be 0, and a span may have several places.
+ * value.  That may be 0, and a span may have several places.  Those that stand with the value are
+ * in the order of their spans.
  */
 #include <string.h>
 
@@ -211,21 +212,44 @@ ra_counts_make(Counts *counts, const RaCountsRoom *room, uint32_t ranges, const 
 			copy_value(counts, from, counted_at(from, counts_buckets(from)[i]), to);
 }
 
-/* Put a place behind n others, with its span's new number; returns how many there are now */
+/* The first of n places whose span is not an earlier one than that */
+static inline uint32_t
+place_bound(const uint32_t *places, uint32_t n, uint32_t span)
+{
+	uint32_t	lo = 0;
+
+	while (lo < n)
+	{
+		uint32_t	middle = lo + (n - lo) / 2;
+
+		if ((places[middle] & SPAN_MASK) < span)
+			lo = middle + 1;
+		else
+			n = middle;
+	}
+	return lo;
+}
+
+/* Put a place among n others, with its span's new number; returns how many there are now */
 static inline uint32_t
 copy_place(uint32_t *places, uint32_t n, uint32_t place, const uint16_t *to)
 {
 	uint32_t	span = to[place & SPAN_MASK];
+	uint32_t	i = n;
 
 	if (place < ONE_EVENT || span == RA_SEEN_GONE)
 		return n;
-	if (n > 0 && (places[n - 1] & SPAN_MASK) == span &&
-		(places[n - 1] >> SPAN_BITS) + (place >> SPAN_BITS) <= MOST_EVENTS)
+	if (n > 0 && (places[n - 1] & SPAN_MASK) > span)
+		i = place_bound(places, n, span + 1);
+	if (i > 0 && (places[i - 1] & SPAN_MASK) == span &&
+		(places[i - 1] >> SPAN_BITS) + (place >> SPAN_BITS) <= MOST_EVENTS)
 	{
-		places[n - 1] += place & ~SPAN_MASK;
+		places[i - 1] += place & ~SPAN_MASK;
 		return n;
 	}
-	places[n] = (place & ~SPAN_MASK) | span;
+	if (i < n)
+		memmove(&places[i + 1], &places[i], (n - i) * sizeof(uint32_t));
+	places[i] = (place & ~SPAN_MASK) | span;
 	return n + 1;
 }
 
@@ -236,18 +260,11 @@ copy_value(Counts *counts, const Counts *from, const CountedValue *old, const ui
 	uint32_t   *places = places_of(counts, counted_at(counts, counts->used));
 	Key			key = ra_counts_key(from, old);
 	uint32_t	n = 0;
-	uint32_t	added = 0;
 
 	for (uint32_t i = 0; i < old->nplaces; i++)
 		n = copy_place(places, n, places_of(from, old)[i], to);
-
-	/* those that were added, in the order in which they came: neighbours may become one */
 	for (const Added *a = added_at(from, old->added); a != NULL; a = added_at(from, a->before))
-		added++;
-	for (uint32_t i = n + added, at = old->added; at != 0; at = added_at(from, at)->before)
-		places[--i] = added_at(from, at)->place;
-	for (uint32_t i = n, end = n + added; i < end; i++)
-		n = copy_place(places, n, places[i], to);
+		n = copy_place(places, n, a->place, to);
 	if (n > 0)
 		(void) finish_value(counts, bucket_of(counts, &key), &key, n);
 }
@@ -275,7 +292,8 @@ find_place(const Counts *counts, const CountedValue *value, uint32_t span, bool 
 		if (latest)
 			return NULL;
 	}
-	for (uint32_t i = latest ? value->nplaces - 1U : 0; i < value->nplaces; i++)
+	for (uint32_t i = latest ? value->nplaces - 1U : place_bound(places, value->nplaces, span);
+		 i < value->nplaces && (places[i] & SPAN_MASK) == span; i++)
 		if (may_change(places[i], span, more))
 			return &places[i];
 	return NULL;
@@ -293,7 +311,7 @@ ra_counts_add(Counts *counts, const Key *key, uint32_t span, bool latest)
 	place = find_place(counts, value, span, true, latest);
 	if (place != NULL)
 		*place += ONE_EVENT;
-	else if (places_of(counts, value)[0] < ONE_EVENT)
+	else if (value->nplaces == 1 && places_of(counts, value)[0] < ONE_EVENT)
 		places_of(counts, value)[0] = ONE_EVENT | span;
 	else if (counts->size - counts->used < sizeof(Added))
 		return false;
