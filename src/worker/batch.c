@@ -115,6 +115,7 @@ static void flush(RaLane *lane, const RaXidSet *reached, bool gone, bool durable
 static void answer_drain(RaDatabase *db);
 static int	process_batch(RaLane *lane, Snapshot snapshot);
 static bool servers_fault(int sqlerrcode);
+static bool lacks_file_space(int sqlerrcode);
 static bool handle_failure(MemoryContext cxt, RaLane *lane);
 static void hold_up(RaLane *lane, int32 stream_id, const ErrorData *error);
 
@@ -781,6 +782,13 @@ servers_fault(int sqlerrcode)
 	}
 }
 
+/* The former comes of temp_file_limit */
+static bool
+lacks_file_space(int sqlerrcode)
+{
+	return sqlerrcode == ERRCODE_CONFIGURATION_LIMIT_EXCEEDED || sqlerrcode == ERRCODE_DISK_FULL;
+}
+
 /*
  * An error ended the transaction.  (Those of users' expressions don't come here: see
  * features/trial.h.)  True: the stream has a lane of its own now, and the others go on at once.
@@ -800,8 +808,14 @@ handle_failure(MemoryContext cxt, RaLane *lane)
 	if (ra_streams)
 		ra_streams_undo();
 
-	/* more locks than there is room for, or too large a value, may be the stream's own trouble */
-	if (stream_id == 0 || (servers_fault(geterrcode()) && geterrcode() != ERRCODE_OUT_OF_MEMORY))
+	/*
+	 * More locks than there is room for, or too large a value, may be the stream's own trouble.  A
+	 * large transaction's temporary files are its own in any case.
+	 */
+	if (lane->xid != 0 && lacks_file_space(geterrcode()))
+		stream_id = lane->stream_id;
+	else if (stream_id == 0 ||
+			 (servers_fault(geterrcode()) && geterrcode() != ERRCODE_OUT_OF_MEMORY))
 	{
 		if (lane->xid != 0)
 			ra_tick_forget(lane);

@@ -117,6 +117,22 @@ cmp_ok(own_until('load', $rows), '<', $base + $budget, 'a very large transaction
 is($node->safe_psql('postgres', q{SELECT scored, alerts FROM risk_alert.stat_streams WHERE stream = 'load'}), "$rows|0",
 	'and each of its rows counts those before it');
 
+# If there may be no temporary file for that, the transaction alone waits
+$node->safe_psql('postgres', 'ALTER SYSTEM SET temp_file_limit = 1024');
+$node->reload;
+my $refused = $large ? 2_100_000 : 300_000;
+$node->safe_psql('postgres', qq{SET temp_file_limit = -1;
+INSERT INTO load SELECT g, '2026-01-01', g / 3000 FROM generate_series($rows, $rows + $refused - 1) g});
+ok(wait_for_logged($node, 'WARNING: +events of stream \d+ wait: temporary file size exceeds', 1), 'temp_file_limit is told of');
+$node->safe_psql('postgres', "INSERT INTO load VALUES (-1, '2026-01-01', -1)");
+ok(wait_until($node, q{SELECT scored, alerts FROM risk_alert.stat_streams WHERE stream = 'load'}, ($rows + 1) . '|1'),
+	'a later event of the stream is scored meanwhile');
+unlike(slurp_file($node->logfile), qr/ERROR: +temporary file/, 'the worker has not failed');
+$node->safe_psql('postgres', 'ALTER SYSTEM RESET temp_file_limit');
+$node->reload;
+ok(wait_until($node, q{SELECT scored, alerts FROM risk_alert.stat_streams WHERE stream = 'load'}, ($rows + $refused + 1) . '|1'),
+	'without the limit it goes on, with the right values');
+
 # Four merchants, each with more events than the budget has room for
 my $sales = $large ? 3_000_000 : 150_000;
 $node->safe_psql('postgres', qq{
