@@ -343,10 +343,26 @@ COMMENT ON COLUMN risk_alert.window_summary.window_key IS 'hashes of the windows
 COMMENT ON COLUMN risk_alert.window_summary.features IS 'a number that changes whenever one of the entity''s features does';
 COMMENT ON COLUMN risk_alert.window_summary.first_time IS 'where the first slice of time ends, in microseconds';
 COMMENT ON COLUMN risk_alert.window_summary.last_time IS 'where the last slice ends; later events are not summed up';
-COMMENT ON COLUMN risk_alert.window_summary.changed IS 'a bit for each slice whose events have changed since';
+COMMENT ON COLUMN risk_alert.window_summary.changed IS 'a bit for each slice with changes since that the journal lacks';
 COMMENT ON COLUMN risk_alert.window_summary.signature IS 'tells whether this server and build have written the row';
 COMMENT ON COLUMN risk_alert.window_summary.entity IS 'the values of the entity''s columns';
 COMMENT ON COLUMN risk_alert.window_summary.summary IS 'the aggregates, as they are in memory';
+
+CREATE TABLE risk_alert.window_journal (
+    stream_id   int NOT NULL,
+    window_key  bytea NOT NULL,
+    part        bigint NOT NULL,
+    signature   bytea NOT NULL,
+    changes     bytea NOT NULL,
+    PRIMARY KEY (stream_id, window_key, part)
+);
+ALTER TABLE risk_alert.window_journal ALTER changes SET STORAGE EXTERNAL;
+COMMENT ON TABLE risk_alert.window_journal IS 'how the events of a summary have changed since it was stored';
+COMMENT ON COLUMN risk_alert.window_journal.stream_id IS 'as in window_summary';
+COMMENT ON COLUMN risk_alert.window_journal.window_key IS 'as in window_summary';
+COMMENT ON COLUMN risk_alert.window_journal.part IS 'counts the batches that have changed any, from 1';
+COMMENT ON COLUMN risk_alert.window_journal.signature IS 'tells whether the row was written for this very summary';
+COMMENT ON COLUMN risk_alert.window_journal.changes IS 'times of events, with their values before and after';
 
 -- Errors quote values of the table and conditions.  Columns named ..._plain have the same without
 -- them, for readers who may not see these (_sees_values()); NULL: that is not known.

@@ -165,6 +165,12 @@ extern void ra_past_arrive(RaWindow *w, const RaWindowSpec *spec, const RaEvent 
 /* The span around that time may not be what the table has */
 extern void ra_past_doubt(RaWindow *w, int64_t time);
 
+/* Has the span around that time to be read before it is used? */
+extern bool ra_past_is_stale(const RaWindow *w, int64_t time);
+
+/* Has a value had no room?  The next block has more. */
+extern bool ra_past_is_crowded(const RaWindow *w);
+
 /* The window's slots from this one on are about to change: take them out of remembered numbers */
 extern void ra_past_uncount(RaWindow *w, const RaWindowSpec *spec, uint32_t slot);
 
@@ -179,9 +185,8 @@ extern void ra_past_forget(RaWindow *w);
 /* Bytes of a window's summary; 0: it has no past */
 extern size_t ra_past_summary_size(const RaWindow *w, const RaWindowSpec *spec);
 
-/* told: as in RaFolding.  These changes may come again for the summary. */
-extern RaWindow *ra_past_summarize(void *mem, const RaWindow *w, const RaWindowSpec *spec,
-								   uint64_t told);
+/* No change that the window's aggregates have taken may come again for the summary */
+extern RaWindow *ra_past_summarize(void *mem, const RaWindow *w, const RaWindowSpec *spec);
 
 /* Differs between builds whose summaries differ */
 extern uint64_t ra_past_summary_format(void);

@@ -53,6 +53,20 @@ ra_past_doubt(RaWindow *w, int64_t time)
 	forget_counted(past_of(w));
 }
 
+bool
+ra_past_is_stale(const RaWindow *w, int64_t time)
+{
+	const Span *span = span_around(w, time);
+
+	return span != NULL && span->stale;
+}
+
+bool
+ra_past_is_crowded(const RaWindow *w)
+{
+	return w->past != 0 && past_of(w)->crowded;
+}
+
 /* An event of a piece has become what that transaction made of it, which others may have undone */
 static void
 note_told(Past *past, const RaWindowSpec *spec, Span *span, const RaWindow *piece, uint64_t xid,

@@ -13,7 +13,7 @@
 #include "window_slots.h"
 
 /* Count this up when the meaning of anything in a window changes */
-#define FORMAT 2
+#define FORMAT 3
 
 static bool same_integers(const RaMeasureSpec *measure, const RaAggregate *a, const RaAggregate *b);
 static bool same_doubles(const RaMeasureSpec *measure, RaAggregate *a, const RaAggregate *b);
@@ -25,7 +25,7 @@ ra_past_summary_format(void)
 {
 	const size_t parts[] = {FORMAT, sizeof(Window), sizeof(Past), sizeof(Span), sizeof(SpanValue),
 		sizeof(SpanDoubles), sizeof(RaSeen), sizeof(IntHead), sizeof(Values), sizeof(Ranks),
-		sizeof(SpanNote), sizeof(Leaders), sizeof(Counts), sizeof(CountedValue)};
+		sizeof(SpanNote), sizeof(Leaders), sizeof(Counts), sizeof(CountedValue), sizeof(RaValue)};
 	uint64_t	format = 0;
 
 	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
@@ -42,7 +42,7 @@ ra_past_summary_size(const RaWindow *w, const RaWindowSpec *spec)
 }
 
 RaWindow *
-ra_past_summarize(void *mem, const RaWindow *w, const RaWindowSpec *spec, uint64_t told)
+ra_past_summarize(void *mem, const RaWindow *w, const RaWindowSpec *spec)
 {
 	uint32_t	size = past_size(past_of(w), spec);
 	RaWindow   *summary;
@@ -54,13 +54,7 @@ ra_past_summarize(void *mem, const RaWindow *w, const RaWindowSpec *spec, uint64
 	summary->size += size;
 	past = memcpy(past_of(summary), past_of(w), size);
 	for (uint32_t i = 0; i < past->nspans; i++)
-	{
-		Span	   *span = span_at(past, past->span_size, i);
-
-		span->piece = 0;
-		if (span->as_of.next < told)
-			span->as_of.next = told;
-	}
+		span_at(past, past->span_size, i)->piece = 0;
 
 	/* room that is not used has whatever was there before, which need not be stored */
 	memset(span_at(past, past->span_size, past->nspans), 0,

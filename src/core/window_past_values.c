@@ -475,9 +475,12 @@ ra_values_change(Past *past, const RaWindowSpec *spec, int m, uint32_t i, const 
 	if (goes && comes && is_same_key(&old, &new) && old.display == new.display)
 		return true;
 	past->epoch++;
-	if ((!goes || change_value(values, measure, i, &old, false)) &&
-		(!comes || change_value(values, measure, i, &new, true)))
-		return true;
+	if (!goes || change_value(values, measure, i, &old, false))
+	{
+		if (!comes || change_value(values, measure, i, &new, true))
+			return true;
+		past->crowded |= measure->tallied > 0;
+	}
 
 	/* done in part: no events have that checksum */
 	span_note(values, i)->checksum += 1;

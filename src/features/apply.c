@@ -386,9 +386,10 @@ prefetch_values(RaFeed *feed, const RaBatchEvent *event, int n)
 static void
 apply_event(RaFeed *feed, int n, const RaBatchEvent *event)
 {
-	ra_summary_note(feed, n, event);
 	if (event->op == RA_OP_UPDATE || event->row.time <= ra_cache_past_until)
 		ra_older_apply(feed, n, event);
+	else if (event->row.timed)
+		ra_summary_note(feed, n, event->ids[n], event->row.time);
 	if (event->op == RA_OP_UPDATE && event->old.timed && !ra_is_replaced(event, n))
 		apply_remove(feed, n, event->old_ids[n], &event->old);
 	if (!event->row.timed)
@@ -506,7 +507,7 @@ apply_add(RaFeed *feed, int n, const RaBatchEvent *added, Purpose purpose)
 						   ra_needed_from(entity, horizon), &folding))
 			return;
 		if (folded)
-			ra_summary_consider(feed, n, hash);
+			ra_summary_consider(feed, n, hash, 0);
 	}
 }
 

@@ -17,6 +17,7 @@
 
 #include "features/batch_look.h"
 #include "features/missing.h"
+#include "features/summary.h"
 
 /* Features that are computed ahead take no more memory than that, and their values as much */
 #define AHEAD_BYTES ((Size) 16 << 20)
@@ -50,6 +51,7 @@ static void look_ahead(RaFeed *feed, RaBatchEvent *event, int lookup, RaFeatureR
 					   MemoryContext kept);
 static Snapshot batch_snapshot(const RaLookUp *look);
 static RaWindow *make_window(const RaLookUp *look, int lookup, int64 needed);
+static RaWindow *read_span(const RaLookUp *look, int lookup, RaLack *lack);
 static RaWindow *read_events(const RaLookUp *look, int lookup, RaLack *lack);
 static int	first_later(RaBatchEvent *const *by_time, int n, int64 time);
 static RaWindow *read_each(const RaLookUp *look, int lookup, RaLack *lack);
@@ -170,7 +172,7 @@ begin_looking(RaFeed *feed, RaBatchEvent *event)
 		.skip = skip_later_peer,
 		.later = later_peers,
 		.make = make_window,
-		.read = read_events,
+		.read = read_span,
 		.read_each = read_each,
 		.made = note_made
 	};
@@ -211,6 +213,16 @@ static RaWindow *
 make_window(const RaLookUp *look, int lookup, int64 needed)
 {
 	return ra_missing_window(looking.feed, looking.event, lookup);
+}
+
+/* Unless it is a piece that is lacking, the span was stale, and so it is in a stored summary */
+static RaWindow *
+read_span(const RaLookUp *look, int lookup, RaLack *lack)
+{
+	if (!lack->keep)
+		ra_summary_consider(looking.feed, looking.feed->fs->lookups[lookup].entity,
+							look->lookups[lookup].hash, lack->events);
+	return read_events(look, lookup, lack);
 }
 
 /* Events of the entity that the event at hand looks up; NULL: their numbers don't fit a window */

@@ -59,7 +59,8 @@ typedef struct RaFeed
 	int			nevents;
 	int			nalloc;
 	bool		settled;		/* events don't tell what stood there before each of them, but
-								 * what a large transaction did in the end, or what the table has */
+								 * what a large transaction did in the end, or what the table has;
+								 * or they may come again though the batch commits */
 	bool		forget;			/* the windows are void */
 	int			forgotten;		/* events before this one are covered by rebuilding */
 

@@ -175,7 +175,7 @@ merge(RaFeed *feed, LateWindow *late)
 		window = tidy(feed, entity, window);
 		(void) ra_cache_replace(feed->instances[n], late->key.hash, window, false);
 		if (window->past != 0)
-			ra_summary_consider(feed, n, late->key.hash);
+			ra_summary_consider(feed, n, late->key.hash, 0);
 	}
 	else
 		ra_cache_drop(feed->instances[n], late->key.hash);

@@ -200,7 +200,8 @@ resume(RaFeed *feed, const Window *window, RaRebuild *rebuild)
 {
 	rebuild->window = ra_summary_resume(feed, (int) window->key.entity, window->key.hash,
 										rebuild->lower);
-	return rebuild->window != NULL;
+	rebuild->resumed = rebuild->window != NULL;
+	return rebuild->resumed;
 }
 
 /* The worker's state says meanwhile that it reads; after an error ra_batch_run() ends that */
@@ -237,7 +238,8 @@ take(RaFeed *feed, Window *window, RaRebuild *rebuild, bool cache)
 		ra_cache_put(feed->instances[entity], window->key.hash, rebuild->window, rebuild->wide))
 	{
 		if (rebuild->window->past != 0)
-			ra_summary_consider(feed, entity, window->key.hash);
+			ra_summary_consider(feed, entity, window->key.hash,
+								rebuild->resumed ? 0 : PG_UINT32_MAX);
 		pfree(rebuild->window);
 		return;
 	}

@@ -12,6 +12,7 @@
 #include "utils/memutils.h"
 
 #include "features/older.h"
+#include "features/summary.h"
 #include "features/trial.h"
 
 /* Aggregates of older events that this transaction has changed */
@@ -48,9 +49,15 @@ ra_older_apply(RaFeed *feed, int n, const RaBatchEvent *event)
 		old_id = event->old_ids[n];
 	}
 	if (before != NULL && !is_past(feed, n, old_id, before->time))
+	{
+		ra_summary_note(feed, n, old_id, before->time);
 		before = NULL;
+	}
 	if (after != NULL && !is_past(feed, n, id, after->time))
+	{
+		ra_summary_note(feed, n, id, after->time);
 		after = NULL;
+	}
 	feed->nlate += after != NULL && event->score;
 	if (before != NULL && after != NULL && ra_is_replaced(event, n))
 		change_past(feed, n, id, event, before, after);
@@ -108,6 +115,7 @@ change_past(RaFeed *feed, int n, RaEntityId id, const RaBatchEvent *event, const
 	RaWindow   *window;
 	bool		wide;
 	bool		done = false;
+	bool		followed = false;
 
 	if (after != NULL)
 	{
@@ -135,10 +143,17 @@ change_past(RaFeed *feed, int n, RaEntityId id, const RaBatchEvent *event, const
 	note_changed(feed->instances[n], id.hash, change.time);
 	window = ra_cache_lock(feed->instances[n], id.hash, RA_CACHE_WRITE, &wide);
 	if (window != NULL && !wide)
+	{
 		done = ra_past_change(window, &entity->spec, &change);
+		followed = !ra_past_is_stale(window, change.time);
+	}
 	ra_cache_unlock(feed->instances[n], id.hash);
 	if (!done)
 		nchanged--;
+	if (known && followed)
+		ra_summary_change(feed, n, id, &change);
+	else
+		ra_summary_note(feed, n, id, change.time);
 }
 
 /* If the batch fails, it comes again, and this change with it */

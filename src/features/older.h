@@ -9,7 +9,7 @@
 
 #include "features/feed.h"
 
-/* Bring the aggregates of an entity's older events up to date with the event */
+/* Bring the aggregates of an entity's older events, and its summary, up to date with the event */
 extern void ra_older_apply(RaFeed *feed, int entity, const RaBatchEvent *event);
 
 /* A new row goes behind all others of its time, where these are at hand */

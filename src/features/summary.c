@@ -5,11 +5,20 @@
  * A summary is a window's past (core/window_past.h): aggregates of its events up to some time.  To
  * get the window back, only the later events are read from the table.
  *
- * Events before that time may come, change and go after the summary was stored.  So its time is
- * divided into slices, and each such event marks its slice, whether the window is in memory or not.
- * A mark is written in the batch's transaction, and so no later than the position in the queue.
- * Marked slices are read from the table again.  When that, and the later events, would be much, the
- * summary is stored anew.
+ * Events before that time may come, change and go after the summary was stored.  What the window in
+ * memory can follow without reading goes to the summary's journal (journal.h), and is applied again
+ * when the window comes back.  A journal that has grown as large as its summary makes way for a new
+ * summary.
+ *
+ * Of other changes no more than the time is known.  So the summary's time is divided into slices,
+ * and each such change marks its slice.  Marked slices are read from the table again.
+ *
+ * What the window in memory has had to read again, one that comes back would have to read, too.
+ * When that and the later events are much, the summary is stored anew.  So storing never takes long
+ * compared with the work that has led to it.
+ *
+ * All this is written in the batch's transaction, together with the position in the queue:
+ * aggregates must not get a change twice.
  *
  * Rows that no trigger has seen leave no mark.  So a window that comes of a summary is compared
  * with the table, span by span: some at once, all others when the worker has time.  That needs a
@@ -25,6 +34,7 @@
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
+#include "features/journal.h"
 #include "features/summary.h"
 #include "features/summary_table.h"
 #include "guc.h"
@@ -32,9 +42,6 @@
 /* A summary is stored when it saves reading so many rows, and ROW_BYTES of it for each of them */
 #define WORTH_ROWS		65536
 #define ROW_BYTES		16
-
-/* If these are rows that have changed, not more often than that */
-#define REWRITE_MS		60000
 
 /* So often it is tried to read for a summary, if that fails */
 #define MAX_TRIES		10
@@ -46,7 +53,8 @@ typedef struct Summary
 	bool		marked;			/* the row in the table lacks some marks */
 	bool		wrong;			/* it has to go */
 	bool		listed;			/* among those that the batch's end looks at */
-	TimestampTz stored_at;		/* by this worker; or 0 */
+	StringInfo	changes;		/* of the batch, for its journal; or NULL */
+	uint64		reread;			/* rows that its window has had to read again since */
 	bool		wanted;			/* its window is to be put into the cache */
 	Datum	   *values;			/* not NULL: of the entity, whose window is to be compared ... */
 	int64		compared;		/* ... from this time on */
@@ -75,12 +83,15 @@ static void look_at_later(RaSummaries *summaries, Summary *summary);
 static void discard(const RaFeed *feed, Summary *summary);
 static int	entity_of(const RaFeed *feed, const Summary *summary);
 static int64 features_of(const RaFeatureSet *fs, int entity);
-static void mark(RaFeed *feed, int entity, RaEntityId id, int64 time);
+static Summary *concerned(RaFeed *feed, int entity, RaEntityId id, int64 time);
+static void mark(Summary *summary, int64 time);
 static bool store(RaFeed *feed, Summary *summary);
 static bool is_due(const Summary *summary, const RaWindow *window, Size size);
 static Datum *values_in_batch(const RaFeed *feed, int entity, RaEntityHash hash);
 static void discard_old(const RaFeed *feed);
 static RaWindow *resume(RaFeed *feed, int entity, Summary *summary, int64 lower);
+static RaWindow *read_summary(RaFeed *feed, int entity_no, Summary *summary, int64 lower,
+							  Datum **values);
 static void bring_back(RaFeed *feed, Summary *summary);
 static bool may_try(RaFeed *feed, Summary *summary);
 static void begin_comparing(RaFeed *feed, int entity, Summary *summary, const Datum *values);
@@ -140,7 +151,11 @@ ra_summaries_begin(RaFeed *feed)
 	uint64		layouts = 0;
 	HASH_SEQ_STATUS seq;
 	Summary    *summary;
+	ListCell   *lc;
 
+	/* what is left here is of a batch that has failed, and comes again */
+	foreach(lc, summaries->listed)
+		((Summary *) lfirst(lc))->changes = NULL;
 	for (int i = 0; i < feed->nentities; i++)
 		layouts += feed->layout_hashes[i];
 	if (summaries->until != PG_INT64_MIN &&
@@ -284,6 +299,7 @@ discard(const RaFeed *feed, Summary *summary)
 	if (summary->stored)
 		ra_summary_delete(feed->stream_id, &summary->row.key);
 	summary->stored = summary->marked = summary->wanted = false;
+	summary->changes = NULL;
 	end_comparing(summary);
 }
 
@@ -318,40 +334,70 @@ features_of(const RaFeatureSet *fs, int entity)
  */
 
 void
-ra_summary_note(RaFeed *feed, int entity, const RaBatchEvent *event)
+ra_summary_note(RaFeed *feed, int entity, RaEntityId id, int64 time)
 {
-	int64		until = feed->summaries->until;
+	Summary    *summary = concerned(feed, entity, id, time);
 
-	if (event->row.timed && event->row.time <= until)
-		mark(feed, entity, event->ids[entity], event->row.time);
-	if (event->op == RA_OP_UPDATE && event->old.timed && event->old.time <= until)
-		mark(feed, entity, event->old_ids[entity], event->old.time);
+	if (summary != NULL)
+		mark(summary, time);
+}
+
+void
+ra_summary_change(RaFeed *feed, int entity, RaEntityId id, const RaPastChange *change)
+{
+	Summary    *summary = concerned(feed, entity, id, change->time);
+	MemoryContext old;
+
+	if (summary == NULL)
+		return;
+
+	/* a journal grows beyond its summary only if that can't be stored anew */
+	if (summary->row.journal_size > 2 * summary->row.size)
+	{
+		mark(summary, change->time);
+		return;
+	}
+	old = MemoryContextSwitchTo(feed->cxt);
+	if (summary->changes == NULL)
+		summary->changes = makeStringInfo();
+	MemoryContextSwitchTo(old);
+	ra_journal_add(summary->changes, &feed->fs->entities[entity].spec, change);
+}
+
+/* The summary that has yet to learn of a change at that time; or NULL */
+static Summary *
+concerned(RaFeed *feed, int entity, RaEntityId id, int64 time)
+{
+	Summary    *summary = id.present && time <= feed->summaries->until
+		? find(feed->summaries, feed->layout_hashes[entity], id.hash, false) : NULL;
+
+	if (summary == NULL || !summary->stored || time > summary->row.until ||
+		is_marked(&summary->row, slice_of(&summary->row, time)))
+		return NULL;
+	look_at_later(feed->summaries, summary);
+	return summary;
 }
 
 static void
-mark(RaFeed *feed, int entity, RaEntityId id, int64 time)
+mark(Summary *summary, int64 time)
 {
-	Summary    *summary = id.present
-		? find(feed->summaries, feed->layout_hashes[entity], id.hash, false) : NULL;
-	int			slice;
+	int			slice = slice_of(&summary->row, time);
 
-	if (summary == NULL || !summary->stored || time > summary->row.until)
-		return;
-	slice = slice_of(&summary->row, time);
-	if (is_marked(&summary->row, slice))
-		return;
-	look_at_later(feed->summaries, summary);
 	summary->row.changed[slice / 8] |= 1 << (slice % 8);
 	summary->marked = true;
 }
 
 void
-ra_summary_consider(RaFeed *feed, int entity, RaEntityHash hash)
+ra_summary_consider(RaFeed *feed, int entity, RaEntityHash hash, uint32 rows)
 {
+	Summary    *summary;
+
 	/* refused rows don't pass the queue */
-	if (feed->fs->entities[entity].counts == RA_COUNTS_STORED)
-		look_at_later(feed->summaries,
-					  find(feed->summaries, feed->layout_hashes[entity], hash, true));
+	if (feed->fs->entities[entity].counts != RA_COUNTS_STORED)
+		return;
+	summary = find(feed->summaries, feed->layout_hashes[entity], hash, true);
+	summary->reread += rows;
+	look_at_later(feed->summaries, summary);
 }
 
 void
@@ -366,7 +412,14 @@ ra_summaries_store(RaFeed *feed)
 
 		if (summary->wrong)
 			discard(feed, summary);
+
+		/* bring_back() must not read what a rollback may take away */
+		if (summary->changes != NULL)
+			summary->wanted = false;
 		any |= store(feed, summary);
+		if (summary->changes != NULL && summary->changes->len > 0)
+			ra_summary_append(feed->stream_id, &summary->row, summary->changes);
+		summary->changes = NULL;
 		if (summary->marked)
 			ra_summary_update(feed->stream_id, &summary->row);
 		summary->marked = summary->listed = false;
@@ -405,7 +458,7 @@ store(RaFeed *feed, Summary *summary)
 	room = palloc(size);
 	window = ra_cache_lock(feed->instances[n], row.key.hash, RA_CACHE_PEEK, &wide);
 	if (window != NULL)
-		made = ra_past_summarize(room, window, &feed->fs->entities[n].spec, feed->told);
+		made = ra_past_summarize(room, window, &feed->fs->entities[n].spec);
 	ra_cache_unlock(feed->instances[n], row.key.hash);
 	if (made != NULL)
 	{
@@ -415,8 +468,9 @@ store(RaFeed *feed, Summary *summary)
 		ra_summary_write(feed->fs, &feed->fs->entities[n], &row, values, made);
 		summary->row = row;
 		summary->stored = true;
-		summary->marked = summary->wrong = false;
-		summary->stored_at = GetCurrentTimestamp();
+		summary->marked = summary->wrong = summary->wanted = false;
+		summary->changes = NULL;
+		summary->reread = 0;
 		feed->summaries->until = Max(feed->summaries->until, row.until);
 	}
 	pfree(room);
@@ -427,17 +481,17 @@ store(RaFeed *feed, Summary *summary)
 static bool
 is_due(const Summary *summary, const RaWindow *window, Size size)
 {
-	bool		changed_too = ra_debug_fold_events > 0 ||
-		TimestampDifferenceExceeds(summary->stored_at, GetCurrentTimestamp(), REWRITE_MS);
-	uint64		saved = 0;
+	const RaSummaryRow *row = &summary->row;
+	uint64		saved = summary->stored ? summary->reread : 0;
 
-	for (uint32 i = 0; i < ra_past_spans(window); i++)
+	if (summary->changes != NULL && row->journal_size + summary->changes->len >= row->size)
+		return true;
+	for (uint32 i = summary->stored ? ra_past_span_after(window, row->until) : 0;
+		 i < ra_past_spans(window); i++)
 	{
 		RaSpanExtent span = ra_past_span(window, i);
 
-		if (!span.stale && (!summary->stored || span.to > summary->row.until ||
-							(changed_too && lacks(&summary->row, span))))
-			saved += span.events;
+		saved += span.stale ? 0 : span.events;
 	}
 	if (ra_debug_fold_events > 0)
 		return saved >= (uint64) ra_debug_fold_events;
@@ -505,24 +559,9 @@ resume(RaFeed *feed, int entity, Summary *summary, int64 lower)
 
 	if (!summary->stored || summary->wrong || row->until <= lower)
 		return NULL;
-	rebuild.window = ra_summary_read(feed->fs, &feed->fs->entities[entity], row, &rebuild.values);
+	rebuild.window = read_summary(feed, entity, summary, lower, &rebuild.values);
 	if (rebuild.window == NULL)
-	{
-		ra_summary_is_wrong(feed, row->key.layout_hash, row->key.hash);
 		return NULL;
-	}
-	if (lower > PG_INT64_MIN && ra_past_from(rebuild.window) > lower)
-	{
-		pfree(rebuild.window);
-		return NULL;
-	}
-	for (uint32 i = 0; i < ra_past_spans(rebuild.window); i++)
-	{
-		RaSpanExtent span = ra_past_span(rebuild.window, i);
-
-		if (lacks(row, span))
-			ra_past_doubt(rebuild.window, span.to);
-	}
 	begin_comparing(feed, entity, summary, rebuild.values);
 	if (feed->skip == NULL && !compare_some(feed, entity, summary, rebuild.window))
 	{
@@ -533,6 +572,44 @@ resume(RaFeed *feed, int entity, Summary *summary, int64 lower)
 	ra_past_resume(rebuild.window, ra_as_of(feed->snapshot).next);
 	ra_rebuild(feed->fs, entity, &rebuild, PG_INT64_MAX, feed->snapshot, feed->skip);
 	return rebuild.wide ? NULL : rebuild.window;
+}
+
+/* With all that has changed since: applied, or stale.  NULL: it is of no use from "lower" on. */
+static RaWindow *
+read_summary(RaFeed *feed, int entity_no, Summary *summary, int64 lower, Datum **values)
+{
+	const RaEntity *entity = &feed->fs->entities[entity_no];
+	const RaSummaryRow *row = &summary->row;
+	StringInfoData journal;
+	RaWindow   *window;
+	int64		time;
+
+	/* the window was evicted during this batch, whose changes come again if it fails */
+	while (summary->changes != NULL && ra_journal_next_time(summary->changes, &time))
+		mark(summary, time);
+	summary->changes = NULL;
+
+	window = ra_summary_read(feed->fs, entity, row, values, &journal);
+	if (window == NULL)
+		ra_summary_is_wrong(feed, row->key.layout_hash, row->key.hash);
+	else if (lower > PG_INT64_MIN && ra_past_from(window) > lower)
+	{
+		pfree(window);
+		window = NULL;
+	}
+	else
+	{
+		for (uint32 i = 0; i < ra_past_spans(window); i++)
+		{
+			RaSpanExtent span = ra_past_span(window, i);
+
+			if (lacks(row, span))
+				ra_past_doubt(window, span.to);
+		}
+		window = ra_journal_replay(&journal, &entity->spec, window);
+	}
+	pfree(journal.data);
+	return window;
 }
 
 bool

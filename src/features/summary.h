@@ -14,11 +14,14 @@
 /* A batch begins: summaries go that the stream's definitions don't fit any more */
 extern void ra_summaries_begin(RaFeed *feed);
 
-/* An event is applied: summaries that have its time will have to read that part again */
-extern void ra_summary_note(RaFeed *feed, int entity, const RaBatchEvent *event);
+/* An event of that time comes, changes or goes: a summary will have to read that part again */
+extern void ra_summary_note(RaFeed *feed, int entity, RaEntityId id, int64 time);
 
-/* A window in the cache has a past that may be worth storing */
-extern void ra_summary_consider(RaFeed *feed, int entity, RaEntityHash hash);
+/* Likewise, if a window in the cache has followed it: a summary may do without reading */
+extern void ra_summary_change(RaFeed *feed, int entity, RaEntityId id, const RaPastChange *change);
+
+/* A window in the cache has a past that may be worth storing; so many rows were read anew */
+extern void ra_summary_consider(RaFeed *feed, int entity, RaEntityHash hash, uint32 rows);
 
 /* A batch ends: write what was noted, and summaries that are due */
 extern void ra_summaries_store(RaFeed *feed);

@@ -11,7 +11,8 @@
  *
  * The latter is written with every alert, so an alert and the progress that
  * made it commit together.  A batch without alerts may leave it for later (a
- * tenth of a second): after a crash its events come again, and change nothing.
+ * tenth of a second): after a crash its events come again, and change nothing.  They would change a
+ * stored summary that has them, so it is written with these, too.
  *
  * One stream's trouble must not hold up the others.  If its table is locked, if the table's owner
  * may not read it, or if an error comes up while its events are processed, the stream gets a lane
@@ -40,6 +41,7 @@
 #include "capture/capture.h"
 #include "features/owner.h"
 #include "features/recent.h"
+#include "features/summary_table.h"
 #include "guc.h"
 #include "invalidate.h"
 #include "process.h"
@@ -384,7 +386,7 @@ run_lane(RaDatabase *db, RaLane *lane)
 		rules = TimestampDifferenceExceeds(dirty_since, now, 2 * RULE_FLUSH_INTERVAL_MS);
 	else
 		rules = TimestampDifferenceExceeds(last_rule_flush, now, RULE_FLUSH_INTERVAL_MS);
-	write = alerts > 0 || gone ||
+	write = alerts > 0 || gone || ra_summary_written() ||
 		(tick_done && ra_side_lanes == NIL && ra_my_share == 0 && ra_queue_rotation_due(reader)) ||
 		(dirty && (rules || TimestampDifferenceExceeds(last_flush, now, FLUSH_INTERVAL_MS)));
 	rules = rules && write;
@@ -710,7 +712,10 @@ process_batch(RaLane *lane, Snapshot snapshot)
 		stream = ready_stream(lane, queued.stream_id);
 		if (stream == NULL)
 			continue;
-		stream->feed.settled |= lane->effects != NULL;
+
+		/* one by one, events don't move the position: aggregates would take them again */
+		stream->feed.settled |= lane->effects != NULL ||
+			(lane->xid == 0 && tick->end < tick->sorted);
 		if (lane->skip != 0 && queued.arrived == lane->skip)
 		{
 			stream->batch.processed++;

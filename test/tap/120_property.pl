@@ -8,6 +8,7 @@ use warnings FATAL => 'all';
 use Plain;
 use PostgreSQL::Test::Utils;
 use RiskAlert;
+use Session;
 use Test::More;
 
 # Another seed makes other streams: RISK_ALERT_SEED=17
@@ -141,6 +142,41 @@ play($o, 1, 15);
 compare_stored($node, $o->{table}, $o->{features}, 'little memory, changes');
 cmp_ok($node->safe_psql('postgres', "SELECT sum(evictions) FROM risk_alert.stat_features"),
 	'>', 0, 'windows were evicted');
+
+# Folded windows, which another worker evicts at any moment: while they take in a span's events, or
+# between a change and its journal.  They come back from their summaries.
+$node->append_conf('postgresql.conf', "risk_alert.debug_fold_events = 8\nrisk_alert.workers = 2");
+$node->safe_psql('postgres', 'SELECT risk_alert.unwatch(stream) FROM risk_alert.stat_streams');
+$node->restart;
+$o = { table => 'evicted', type => 'timestamptz', seed => $seed + 12, features => [ features(0) ] };
+create_stream($node, $o->{table}, $o->{type}, $o->{features}, 0);
+$node->safe_psql('postgres', q{
+CREATE TABLE crowd (id bigserial PRIMARY KEY, ts timestamptz NOT NULL DEFAULT now(), card bigserial);
+CREATE INDEX ON crowd (card, ts);
+CREATE TABLE enough ();
+SELECT risk_alert.watch('crowd', event_time => 'ts');
+SELECT risk_alert.create_feature('crowd', 'n', 'card', 'count(*)', '1 day')});
+ok(wait_until($node, q{SELECT count(*) FROM pg_stat_activity WHERE backend_type LIKE 'risk_alert worker%'}, 2), 'two streams have a worker each');
+my $crowd = session($node);
+begin($crowd, q{
+DO $$ BEGIN
+	WHILE NOT EXISTS (SELECT FROM enough) LOOP
+		IF (SELECT queued FROM risk_alert.stat_streams WHERE stream = 'crowd') < 5000 THEN
+			INSERT INTO crowd SELECT FROM generate_series(1, 2000);
+		END IF;
+		COMMIT;
+	END LOOP;
+END $$});
+foreach my $round (0 .. 2)
+{
+	play($o, $round, 20);
+	compare_stored($node, $o->{table}, $o->{features}, "changes, folded and evicted, round $round");
+}
+$node->safe_psql('postgres', 'INSERT INTO enough DEFAULT VALUES');
+is(outcome($crowd), '', 'the other stream has run all the while');
+cmp_ok($node->safe_psql('postgres', q{SELECT sum(evictions) FROM risk_alert.stat_features WHERE stream = 'evicted'}),
+	'>', 0, 'and has evicted them');
+unlike(slurp_file($node->logfile), qr/stored summary/, 'no summary differs from the table');
 
 $node->stop;
 done_testing();

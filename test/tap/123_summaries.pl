@@ -6,6 +6,7 @@ use warnings FATAL => 'all';
 
 use PostgreSQL::Test::Utils;
 use RiskAlert;
+use Session;
 use Test::More;
 
 my $rows = 40_000;
@@ -111,6 +112,100 @@ crash();
 compare_last('and what was still in the queue');
 ok(wait_until($node, 'SELECT checked, differing FROM risk_alert.stat_features', '1|0'), 'no difference is found');
 
+# Changes that the window follows go to the journal, once, however often the worker begins anew
+sub journal_parts
+{
+	return $node->safe_psql('postgres', 'SELECT count(*) FROM risk_alert.window_journal');
+}
+
+sub add_late
+{
+	my ($first, $last) = @_;
+
+	$node->safe_psql('postgres', join '',
+		map { "INSERT INTO pay VALUES (-$_, to_timestamp(16000 + $_ * 97 % 9000), 'large shop', 1, 50, 1);" } $first .. $last);
+	return;
+}
+
+sub store_anew
+{
+	$node->safe_psql('postgres', "SELECT risk_alert.alter_stream('pay')");
+	pay_and_compare('the window is read anew');
+	return;
+}
+
+store_anew();
+foreach my $round (1, 2)
+{
+	my $parts = journal_parts();
+
+	add_late(10 * $round, 10 * $round + 5);
+	wait_until($node, "SELECT count(*) > $parts FROM risk_alert.window_journal", 't');
+	crash();
+	pay_and_compare("late rows right before crash $round");
+	cmp_ok(journal_parts(), '>', $parts, 'are in the journal');
+	ok(compared(), 'and no difference is found');
+}
+
+foreach my $damage (q{UPDATE risk_alert.window_journal SET changes = overlay(changes PLACING '\xff' FROM 18)},
+	'DELETE FROM risk_alert.window_journal WHERE part = 1')
+{
+	foreach my $row ($id, $id + 500_000, $id + 600_000)
+	{
+		add_late($row, $row);
+		drain($node);
+	}
+	$node->safe_psql('postgres', $damage);
+	crash();
+	ok(wait_until($node, 'SELECT count(*) FROM risk_alert.window_summary', 0), "the summary goes after $damage");
+	is(journal_parts(), 0, 'with its journal');
+	pay_and_compare('without harm');
+}
+
+# The server crashes in the middle of a backlog of changes, while an alert waits.  Batches without
+# alerts need not write the worker's position.  Those of single events can't: it takes them one by
+# one after some failures.
+$node->safe_psql('postgres', q{
+SELECT risk_alert.create_rule('pay', 'odd', 'card < -1000000', 100);
+CREATE SEQUENCE failures MINVALUE -1000000 MAXVALUE 10 INCREMENT -1;
+CREATE FUNCTION trouble() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+	IF NEW.event_key LIKE '-%298' AND nextval('public.failures') >= 0 THEN
+		RAISE 'not now';
+	ELSIF NEW.event_key LIKE '-%299' AND NOT pg_try_advisory_xact_lock_shared(1) THEN
+		PERFORM pg_sleep(3600);
+	END IF;
+	RETURN NEW;
+END $$;
+CREATE TRIGGER trouble BEFORE INSERT ON risk_alert.alert FOR EACH ROW EXECUTE FUNCTION trouble()});
+foreach my $failures (0, 5)
+{
+	my $holder = session($node);
+
+	$node->safe_psql('postgres', 'ALTER SYSTEM SET risk_alert.batch_size = ' . ($failures ? 'DEFAULT' : 20));
+	$node->reload;
+	store_anew();
+	answer($holder, "SELECT pg_advisory_lock(1), setval('failures', $failures - 1, false)");
+	$stopped = stop_worker($node);
+	$node->safe_psql('postgres', join '', map { qq{BEGIN;
+UPDATE pay SET amount = amount + 0.01 WHERE id = 12000 + $_ * 7919 % 25000;
+INSERT INTO pay VALUES (-9000000 - 1000 * $failures - $_, to_timestamp($rows + $id - 1000000), 'large shop',
+	CASE WHEN $_ >= 298 THEN -2000000 ELSE 1 END, 1, 1);
+COMMIT;} } 1 .. 299);
+	kill('CONT', $stopped);
+	ok(wait_until($node, q{SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'}, 1),
+		"after $failures failures, the worker has come to the last change");
+	$node->safe_psql('postgres', 'ALTER SYSTEM SET risk_alert.batch_size = 1');    # so the window is back before most
+	$node->reload;
+	crash();
+	drain($node);
+	pay_and_compare('each change counts once');
+}
+$node->safe_psql('postgres', q{DROP TRIGGER trouble ON risk_alert.alert; SELECT risk_alert.drop_rule('pay', 'odd')});
+$node->safe_psql('postgres', 'ALTER SYSTEM RESET risk_alert.batch_size');
+$node->reload;
+is(scalar(() = slurp_file($node->logfile) =~ /stored summary/g), 0, 'no summary has differed so far');
+
 # No trigger sees this
 $node->safe_psql('postgres', 'SET session_replication_role = replica; UPDATE pay SET amount = 9999 WHERE id = 22222');
 crash();
@@ -158,9 +253,12 @@ foreach my $statement ("SELECT risk_alert.forget('pay', 'shop', 'another one')",
 {
 	add_payment();
 	drain($node);
+	add_late($id + 5_000_000, $id + 5_000_000);
+	drain($node);
 	is(summaries(), 1, 'there is a summary');
 	$node->safe_psql('postgres', $statement);
 	ok(wait_until($node, 'SELECT count(*) FROM risk_alert.window_summary', 0), "it goes after $statement");
+	is(journal_parts(), 0, 'with its journal');
 }
 
 $node->stop;

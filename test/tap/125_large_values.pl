@@ -118,9 +118,44 @@ pay(100, $now + 200);
 compare('screened');
 cmp_ok((rows_read() - $before) / $events, '<', 10, 'for 200 batches the window is read a few times at most');
 
+# The first event behind a restart, which the worker finds waiting: what the table has read for it
+sub rows_read_after_restart
+{
+	my $pid = stop_worker($node);
+	my $rows;
+
+	$id += 1000;
+	$node->safe_psql('postgres', qq{
+CREATE OR REPLACE FUNCTION note_rows() RETURNS trigger LANGUAGE plpgsql AS \$\$ BEGIN
+	RAISE LOG 'rows for %: %', NEW.event_key, pg_stat_get_xact_tuples_returned('public.pay_merchant'::regclass);
+	RETURN NEW; END \$\$;
+CREATE OR REPLACE TRIGGER note_rows BEFORE INSERT ON risk_alert.alert FOR EACH ROW EXECUTE FUNCTION note_rows();
+INSERT INTO pay SELECT * FROM payment($id, $now + 400)});
+	kill('KILL', $pid);
+	wait_for_restart($node);
+	drain($node);
+	($rows) = slurp_file($node->logfile) =~ /rows for $id: (\d+)/;
+	note("$rows rows were read after the restart");
+	return $rows;
+}
+
+# Changes all over the window do not make its summary useless: neither those of a small transaction,
+# nor those of a large one, once an event has had them read
+$node->safe_psql('postgres', q{SELECT risk_alert.drop_screen('pay')});
+pay(1, $now + 350);
+foreach my $rows (2000, 20_000)
+{
+	$node->safe_psql('postgres', qq{
+UPDATE pay SET till = (till + 1) % 100 WHERE id % ($events / $rows) = 3 AND id BETWEEN 1 AND $events;
+SELECT risk_alert.drain('10 min')});
+	pay(1, $now + 360) if $rows > 10_000;
+	cmp_ok(rows_read_after_restart() / $events, '<', 0.5, "a restart after $rows UPDATEs reads little");
+	compare('and has the right values');
+	$now += 100;
+}
+
 # Spans have the values of the shorter windows from some time on only: the others are read once
 my $late = $now - $events * 0.15;
-$node->safe_psql('postgres', q{SELECT risk_alert.drop_screen('pay')});
 my @read = map {
 	my $n = $_;
 	$before = rows_read();

@@ -440,7 +440,7 @@ summaries_make_the_window_again(void **state)
 		insert(t, i);
 	check_range(t, 100, 4999);
 	summary = ra_past_summarize(malloc(ra_past_summary_size(t->window, &t->spec)), t->window,
-								&t->spec, t->xid + 1);
+								&t->spec);
 	assert_int_equal(summary->count, 0);
 	free(t->window);
 	t->window = summary;

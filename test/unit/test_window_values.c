@@ -559,7 +559,7 @@ summaries_have_the_values(void **state)
 		insert(t, i);
 	ask_all(t, 100, 4999, false, 1);
 	summary = ra_past_summarize(malloc(ra_past_summary_size(t->window, &t->spec)), t->window,
-								&t->spec, t->xid + 1);
+								&t->spec);
 	free(t->window);
 	t->window = summary;
 	ra_past_resume(summary, t->xid + 1);
