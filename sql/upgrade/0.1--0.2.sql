@@ -37,6 +37,8 @@ ALTER TABLE risk_alert.stream_stat ADD COLUMN repeated bigint NOT NULL DEFAULT 0
 ALTER TABLE risk_alert.stream_stat ADD COLUMN last_skip_plain text;
 ALTER TABLE risk_alert.stream_stat ADD COLUMN problem_plain text;
 ALTER TABLE risk_alert.stream_stat ADD COLUMN snoozed bigint NOT NULL DEFAULT 0;
+ALTER TABLE risk_alert.stream_stat ADD COLUMN last_arrival timestamptz;
+ALTER TABLE risk_alert.stream_stat ADD COLUMN last_change timestamptz;
 ALTER TABLE risk_alert.rule_stat ADD COLUMN last_error_plain text;
 ALTER TABLE risk_alert.rule ADD COLUMN suspended_for_plain text;
 ALTER TABLE risk_alert.feature

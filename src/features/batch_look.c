@@ -215,7 +215,7 @@ make_window(const RaLookUp *look, int lookup, int64 needed)
 	return ra_missing_window(looking.feed, looking.event, lookup);
 }
 
-/* Unless it is a piece that is lacking, the span was stale, and so it is in a stored summary */
+/* What a span lacks, but for its events as a piece, it lacks in a stored summary as well */
 static RaWindow *
 read_span(const RaLookUp *look, int lookup, RaLack *lack)
 {

@@ -21,6 +21,20 @@
 #define PREFETCH_ENTRY	4
 #define PREFETCH_WINDOW	2
 
+RaBatchEvent *
+ra_feed_add(RaFeed *feed)
+{
+	if (feed->nevents == feed->nalloc)
+	{
+		feed->nalloc = feed->nalloc ? feed->nalloc * 2 : 64;
+		if (feed->events)
+			feed->events = repalloc_huge(feed->events, feed->nalloc * sizeof(RaBatchEvent));
+		else
+			feed->events = palloc(feed->nalloc * sizeof(RaBatchEvent));
+	}
+	return memset(&feed->events[feed->nevents++], 0, sizeof(RaBatchEvent));
+}
+
 bool
 ra_is_replaced(const RaBatchEvent *event, int entity)
 {

@@ -27,6 +27,7 @@ typedef struct RaBatchEvent
 	bool		again;			/* it changes a row that the batch has inserted */
 	bool		refused;		/* screen() has refused the row */
 	uint64		xid;
+	int64		came;			/* when it arrived in the queue */
 	RaRow		row;			/* the new row; of a DELETE: the old one */
 	RaRow		old;			/* of an UPDATE */
 	RaRow	   *scored_row;		/* an UPDATE's row that row gives way to */
@@ -91,6 +92,9 @@ ra_has_arrived(const RaBatchEvent *event)
 {
 	return event->usable && event->arrived && !event->gone && event->row.timed;
 }
+
+/* One more event, all zeros; the others may move */
+extern RaBatchEvent *ra_feed_add(RaFeed *feed);
 
 /* Does an UPDATE's new row take the old one's place in the window of that entity? */
 extern bool ra_is_replaced(const RaBatchEvent *event, int entity);

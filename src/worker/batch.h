@@ -15,6 +15,7 @@
 #include "rules/ruleset.h"
 #include "rules/score.h"
 #include "shmem.h"
+#include "worker/overtaken.h"
 
 /* Prepare this process; called in a transaction, again when the extension is new */
 extern void ra_batch_init(void);
@@ -38,6 +39,7 @@ typedef struct RaStream
 	RaRuleSet  *rs;				/* NULL: no such stream */
 	uint64		generation;		/* of the configuration when rs was fetched */
 	RaFeed		feed;			/* its windows, and the events of the batch at hand */
+	RaOrder		order;
 	uint64		locked_in;		/* the batch for which we have locked its table ... */
 	uint64		ready_in;		/* ... and for which nothing else holds its events up */
 

@@ -143,6 +143,7 @@ ra_events_take(RaStream *stream, const RaQueueEvent *queued, Snapshot snapshot)
 	if (queued->op == RA_OP_FORGET)
 	{
 		ra_queue_empty_soon();	/* forget() counts on it */
+		ra_overtaken_all(&stream->order, queued->arrived);
 		forget_windows(stream);
 		if (stream->feed.nevents == 0)
 			ra_apply_forget(&stream->feed);
@@ -154,23 +155,15 @@ ra_events_take(RaStream *stream, const RaQueueEvent *queued, Snapshot snapshot)
 	{
 		stream->batch.skipped++;
 		ra_note_skip(stream, "the event's columns are not known any more", NULL);
+		ra_overtaken_all(&stream->order, queued->arrived);
 		forget_windows(stream);
 		if (stream->feed.nevents == 0)
 			ra_apply_forget(&stream->feed);
 		return;
 	}
 
-	if (stream->feed.nevents == stream->feed.nalloc)
-	{
-		stream->feed.nalloc = stream->feed.nalloc ? stream->feed.nalloc * 2 : 64;
-		if (stream->feed.events)
-			stream->feed.events = repalloc_huge(stream->feed.events,
-												stream->feed.nalloc * sizeof(RaBatchEvent));
-		else
-			stream->feed.events = palloc(stream->feed.nalloc * sizeof(RaBatchEvent));
-	}
-	event = &stream->feed.events[stream->feed.nevents++];
-	memset(event, 0, sizeof(RaBatchEvent));
+	event = ra_feed_add(&stream->feed);
+	event->came = queued->arrived;
 	event->op = queued->op;
 	event->xid = queued->xid;
 	event->usable = true;

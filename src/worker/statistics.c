@@ -230,10 +230,11 @@ flush_streams(HTAB *streams)
 	hash_seq_init(&seq, streams);
 	while ((stream = hash_seq_search(&seq)) != NULL)
 	{
-		Oid			types[15] = {INT4OID, INT8OID, INT8OID, INT8OID, INT8OID, INT8OID, TEXTOID,
-		TIMESTAMPTZOID, TIMESTAMPTZOID, TEXTOID, INT8OID, TEXTOID, TEXTOID, INT8OID, TIDOID};
-		Datum		values[15];
-		char		nulls[16] = "               ";
+		Oid			types[17] = {INT4OID, INT8OID, INT8OID, INT8OID, INT8OID, INT8OID, TEXTOID,
+		TIMESTAMPTZOID, TIMESTAMPTZOID, TEXTOID, INT8OID, TEXTOID, TEXTOID, INT8OID,
+		TIMESTAMPTZOID, TIMESTAMPTZOID, TIDOID};
+		Datum		values[17];
+		char		nulls[18] = "                 ";
 		char	   *problem = stream->rs != NULL ? ra_ruleset_problem(stream->rs, false) : NULL;
 		ItemPointer place = &stream->stat_place;
 
@@ -267,7 +268,9 @@ flush_streams(HTAB *streams)
 			nulls[9] = nulls[12] = 'n';
 		values[10] = Int64GetDatum(stream->total.repeated + stream->batch.repeated);
 		values[13] = Int64GetDatum(stream->total.snoozed + stream->batch.snoozed);
-		values[14] = PointerGetDatum(place);
+		values[14] = TimestampTzGetDatum(stream->order.ours.any);
+		values[15] = TimestampTzGetDatum(stream->order.ours.change);
+		values[16] = PointerGetDatum(place);
 
 		if (ItemPointerIsValid(place) &&
 			ra_update_at(place,
@@ -279,9 +282,11 @@ flush_streams(HTAB *streams)
 									  " last_processed_at = $9, problem = $10,"
 									  " repeated = repeated + $11,"
 									  " last_skip_plain = coalesce($12, last_skip_plain),"
-									  " problem_plain = $13, snoozed = snoozed + $14"
-									  " WHERE ctid = $15 AND stream_id = $1 RETURNING ctid",
-									  15, types), values, nulls))
+									  " problem_plain = $13, snoozed = snoozed + $14,"
+									  " last_arrival = greatest($15, last_arrival),"
+									  " last_change = greatest($16, last_change)"
+									  " WHERE ctid = $17 AND stream_id = $1 RETURNING ctid",
+									  17, types), values, nulls))
 			continue;
 
 		/* its first row, or VACUUM FULL has moved it */
@@ -289,9 +294,10 @@ flush_streams(HTAB *streams)
 										  "INSERT INTO risk_alert.stream_stat AS s (stream_id,"
 										  " processed, scored, alerts, folded, skipped, last_skip,"
 										  " last_event_time, last_processed_at, problem, repeated,"
-										  " last_skip_plain, problem_plain, snoozed)"
+										  " last_skip_plain, problem_plain, snoozed,"
+										  " last_arrival, last_change)"
 										  " SELECT $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11,"
-										  " $12, $13, $14"
+										  " $12, $13, $14, $15, $16"
 										  " WHERE EXISTS (SELECT FROM risk_alert.stream WHERE stream_id = $1)"
 										  " ON CONFLICT (stream_id) DO UPDATE SET"
 										  " processed = s.processed + EXCLUDED.processed,"
@@ -307,8 +313,10 @@ flush_streams(HTAB *streams)
 										  " last_skip_plain = coalesce(EXCLUDED.last_skip_plain,"
 										  " s.last_skip_plain),"
 										  " problem_plain = EXCLUDED.problem_plain,"
-										  " snoozed = s.snoozed + EXCLUDED.snoozed"
-										  " RETURNING ctid", 14, types),
+										  " snoozed = s.snoozed + EXCLUDED.snoozed,"
+										  " last_arrival = greatest($15, s.last_arrival),"
+										  " last_change = greatest($16, s.last_change)"
+										  " RETURNING ctid", 16, types),
 							 values, nulls, false, 0) != SPI_OK_INSERT_RETURNING)
 			elog(ERROR, "could not write statistics of stream %d", stream->stream_id);
 		if (SPI_processed == 1)

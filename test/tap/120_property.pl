@@ -28,6 +28,7 @@ sub play
 				transactions => $transactions) } 1 .. $sessions);
 	is($node->safe_psql('postgres', 'SELECT count(*) FROM pg_prepared_xacts'), 0,
 		"$o->{table}: no transaction left open");
+	kill('CONT', $o->{stopped}) if $o->{stopped};
 	drain($node);
 	return;
 }
@@ -106,6 +107,13 @@ $node->safe_psql('postgres', 'ALTER SYSTEM SET risk_alert.batch_size = 3');
 $node->reload;
 check_inserts(table => 'batches_0', type => 'date', seed => $seed + 7, ordered => 1, how => ', in small batches');
 check_inserts(table => 'batches_1', type => 'timestamptz', seed => $seed + 8, ordered => 1, how => ', in small batches');
+
+# Changes that have waited are taken in the order of their transactions' ids, which is not that of their rows' versions
+$o = { table => 'batches_2', type => 'timestamptz', seed => $seed + 13, features => [ features(0) ] };
+create_stream($node, $o->{table}, $o->{type}, $o->{features}, 0);
+play($o, 0, 5);
+play({ %$o, stopped => stop_worker($node) }, 1, 30);
+compare_stored($node, $o->{table}, $o->{features}, 'a backlog of changes, in small batches');
 $node->safe_psql('postgres', 'ALTER SYSTEM RESET risk_alert.batch_size');
 
 # Windows that keep no more than a few events one by one, and aggregates of all others
@@ -158,12 +166,14 @@ SELECT risk_alert.watch('crowd', event_time => 'ts');
 SELECT risk_alert.create_feature('crowd', 'n', 'card', 'count(*)', '1 day')});
 ok(wait_until($node, q{SELECT count(*) FROM pg_stat_activity WHERE backend_type LIKE 'risk_alert worker%'}, 2), 'two streams have a worker each');
 my $crowd = session($node);
+$crowd->set_query_timer_restart;
 begin($crowd, q{
 DO $$ BEGIN
 	WHILE NOT EXISTS (SELECT FROM enough) LOOP
 		IF (SELECT queued FROM risk_alert.stat_streams WHERE stream = 'crowd') < 5000 THEN
 			INSERT INTO crowd SELECT FROM generate_series(1, 2000);
 		END IF;
+		PERFORM pg_sleep(0.02);
 		COMMIT;
 	END LOOP;
 END $$});

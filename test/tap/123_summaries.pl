@@ -135,12 +135,15 @@ sub store_anew
 }
 
 store_anew();
+add_late(1, 1);    # the window has to go further back, once
+drain($node);
 foreach my $round (1, 2)
 {
 	my $parts = journal_parts();
 
 	add_late(10 * $round, 10 * $round + 5);
 	wait_until($node, "SELECT count(*) > $parts FROM risk_alert.window_journal", 't');
+	$node->safe_psql('postgres', 'CHECKPOINT');    # nobody has waited for the disk
 	crash();
 	pay_and_compare("late rows right before crash $round");
 	cmp_ok(journal_parts(), '>', $parts, 'are in the journal');

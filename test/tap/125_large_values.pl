@@ -133,6 +133,7 @@ CREATE OR REPLACE TRIGGER note_rows BEFORE INSERT ON risk_alert.alert FOR EACH R
 INSERT INTO pay SELECT * FROM payment($id, $now + 400)});
 	kill('KILL', $pid);
 	wait_for_restart($node);
+	wait_for_worker($node, 'postgres', $pid);
 	drain($node);
 	($rows) = slurp_file($node->logfile) =~ /rows for $id: (\d+)/;
 	note("$rows rows were read after the restart");

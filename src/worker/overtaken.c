@@ -1,0 +1,178 @@
+/*
+ * overtaken.c
+ *	  Events whose rows have been changed by events that were processed before them.
+ *
+ * Transactions are processed in the order of their ids, and large ones beside the others (tick.c).
+ * So the DELETE of a row may be processed before its INSERT, which would then bring the row back.
+ * The events of one row arrive in their true order, though.  If one that arrived later may have
+ * been processed, the row is read from the table.  Where that differs, the batch gets one more
+ * event, which makes it so, as if the later one were of this batch, too.
+ *
+ * When the latest events of rows have arrived is kept by a part of their hashes.  Rows that share
+ * it are read without need, which costs time and no more.  Of an earlier worker's events no rows
+ * are known, only when the latest ones arrived.
+ */
+#include "postgres.h"
+
+#include "access/transam.h"
+#include "catalog/pg_type.h"
+#include "common/hashfn.h"
+#include "executor/spi.h"
+#include "miscadmin.h"
+#include "utils/datum.h"
+#include "utils/memutils.h"
+#include "utils/timestamp.h"
+
+#include "features/table_rows.h"
+#include "worker/overtaken.h"
+
+#define BUCKETS 65536
+
+static RaLastCame *by_row = NULL;	/* BUCKETS of them, for all streams */
+
+static void read_earlier(RaOrder *order, int32 stream_id);
+static void mend_event(const RaOrder *order, RaFeed *feed, int e, Snapshot snapshot);
+static void mend_row(RaFeed *feed, RaRow row, bool there, Snapshot snapshot);
+static bool is_same_row(const RaFeatureSet *fs, const RaRow *a, const RaRow *b);
+
+static inline RaLastCame *
+of_row(const RaFeed *feed, const RaRow *row)
+{
+	return &by_row[(row->key + murmurhash32(feed->stream_id)) % BUCKETS];
+}
+
+static inline void
+note(RaLastCame *last, int64 came, bool change)
+{
+	last->any = Max(last->any, came);
+	if (change)
+		last->change = Max(last->change, came);
+}
+
+/* A row that is there can't be inserted; one that is gone can */
+static inline bool
+has_later(const RaLastCame *last, int64 came, bool there)
+{
+	return (there ? last->change : last->any) > came;
+}
+
+/* there: the event leaves the row in the table; else it takes it away */
+static inline bool
+may_be_overtaken(const RaOrder *order, const RaFeed *feed, const RaBatchEvent *event,
+				 const RaRow *row, bool there)
+{
+	return (has_later(&order->ours, event->came, there) &&
+			(order->forgotten > event->came || has_later(of_row(feed, row), event->came, there))) ||
+		(event->xid < order->earlier_before && has_later(&order->earlier, event->came, there));
+}
+
+void
+ra_overtaken_all(RaOrder *order, int64 came)
+{
+	order->forgotten = Max(order->forgotten, came);
+	note(&order->ours, came, true);
+}
+
+void
+ra_overtaken_mend(RaOrder *order, RaFeed *feed, Snapshot snapshot)
+{
+	int			n = feed->nevents;
+
+	if (by_row == NULL)
+		by_row = MemoryContextAllocZero(TopMemoryContext, BUCKETS * sizeof(RaLastCame));
+	if (order->earlier_before == 0)
+		read_earlier(order, feed->stream_id);
+	for (int e = feed->forgotten; e < n && feed->nentities > 0; e++)
+		mend_event(order, feed, e, snapshot);
+
+	for (const RaBatchEvent *event = feed->events; event < feed->events + n; event++)
+	{
+		bool		change = event->op != RA_OP_INSERT;
+
+		note(&order->ours, event->came, change);
+		note(of_row(feed, &event->row), event->came, change);
+		if (event->op == RA_OP_UPDATE)
+			note(of_row(feed, &event->old), event->came, change);
+	}
+}
+
+static void
+read_earlier(RaOrder *order, int32 stream_id)
+{
+	bool		isnull;
+
+	SPI_connect();
+	if (SPI_execute_with_args("SELECT last_arrival, last_change FROM risk_alert.stream_stat"
+							  " WHERE stream_id = $1", 1, (Oid[]) {INT4OID},
+							  (Datum[]) {Int32GetDatum(stream_id)}, NULL, true, 0) != SPI_OK_SELECT)
+		elog(ERROR, "could not read statistics of stream %d", stream_id);
+	for (int column = 1; column <= 2 && SPI_processed == 1; column++)
+	{
+		Datum		came = SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, column,
+										 &isnull);
+
+		if (!isnull)
+			note(&order->earlier, DatumGetTimestampTz(came), column == 2);
+	}
+	SPI_finish();
+
+	/* if the clock was set back, later events seem to have arrived before these */
+	order->earlier_before = U64FromFullTransactionId(ReadNextFullTransactionId());
+}
+
+static void
+mend_event(const RaOrder *order, RaFeed *feed, int e, Snapshot snapshot)
+{
+	const RaBatchEvent *event = &feed->events[e];
+	bool		there = event->op != RA_OP_DELETE;
+
+	if (!event->usable)
+		return;
+	if (event->op == RA_OP_UPDATE && event->old.key != event->row.key &&
+		may_be_overtaken(order, feed, event, &event->old, false))
+		mend_row(feed, event->old, false, snapshot);
+
+	/* the events may be in another place by now */
+	event = &feed->events[e];
+	if (may_be_overtaken(order, feed, event, &event->row, there))
+		mend_row(feed, event->row, there, snapshot);
+}
+
+static void
+mend_row(RaFeed *feed, RaRow row, bool there, Snapshot snapshot)
+{
+	int			columns = feed->fs->ncaptured;
+	RaRow		stored = row;
+	RaBatchEvent *event;
+	bool		found;
+
+	CHECK_FOR_INTERRUPTS();
+	stored.values = memcpy(palloc(columns * sizeof(Datum)), row.values, columns * sizeof(Datum));
+	stored.nulls = memcpy(palloc(columns * sizeof(bool)), row.nulls, columns * sizeof(bool));
+	found = ra_reread_row(feed->fs, &stored, snapshot);
+	if (found == there && (!found || is_same_row(feed->fs, &row, &stored)))
+		return;
+
+	/* it is of no transaction, and doesn't tell what windows have of the row */
+	feed->settled = true;
+	event = ra_feed_add(feed);
+	event->usable = true;
+	event->op = found ? RA_OP_UPDATE : RA_OP_DELETE;
+	event->old = row;
+	event->row = found ? stored : row;
+}
+
+static bool
+is_same_row(const RaFeatureSet *fs, const RaRow *a, const RaRow *b)
+{
+	for (int i = 0; i < fs->ncaptured; i++)
+	{
+		Form_pg_attribute att = TupleDescAttr(fs->row->tts_tupleDescriptor, fs->captured[i] - 1);
+
+		if (a->nulls[i] != b->nulls[i] ||
+			(!a->nulls[i] &&
+			 !datum_image_eq(a->values[i], b->values[i], att->attbyval, att->attlen)))
+			return false;
+	}
+	return true;
+}
