@@ -23,8 +23,8 @@ typedef struct RaBatchEvent
 	bool		usable;			/* row can be read */
 	bool		arrived;		/* an INSERT of a row that is new: here is its place
 								 * among those of its time */
-	bool		gone;			/* its row was deleted later in the batch */
-	bool		again;			/* it changes a row that the batch has inserted */
+	bool		gone;			/* its row was deleted later in the batch, or is mended */
+	bool		again;			/* it changes a row that the batch has inserted, or mends one */
 	bool		refused;		/* screen() has refused the row */
 	uint64		xid;
 	int64		came;			/* when it arrived in the queue */

@@ -722,6 +722,7 @@ process_batch(RaLane *lane, Snapshot snapshot)
 			stream->batch.skipped++;
 			ra_note_skip(stream, lane->reason, lane->plain);
 			/* the windows lack it */
+			ra_overtaken_all(&stream->order, queued.arrived);
 			if (stream->rs)
 				ra_apply_forget(&stream->feed);
 			continue;

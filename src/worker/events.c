@@ -138,6 +138,7 @@ ra_events_take(RaStream *stream, const RaQueueEvent *queued, Snapshot snapshot)
 		}
 		ra_note_skip(stream, stream->broken, NULL);
 		ra_summaries_forget(&stream->feed);
+		ra_overtaken_all(&stream->order, queued->arrived);
 		return;
 	}
 	if (queued->op == RA_OP_FORGET)

@@ -6,11 +6,11 @@
  * So the DELETE of a row may be processed before its INSERT, which would then bring the row back.
  * The events of one row arrive in their true order, though.  If one that arrived later may have
  * been processed, the row is read from the table.  Where that differs, the batch gets one more
- * event, which makes it so, as if the later one were of this batch, too.
+ * event, which makes it so in the windows.  What is scored stays as it was inserted.
  *
  * When the latest events of rows have arrived is kept by a part of their hashes.  Rows that share
- * it are read without need, which costs time and no more.  Of an earlier worker's events no rows
- * are known, only when the latest ones arrived.
+ * it are read without need, and may get their next values a little early.  Of an earlier worker's
+ * events no rows are known, only when the latest ones arrived.
  */
 #include "postgres.h"
 
@@ -32,7 +32,7 @@ static RaLastCame *by_row = NULL;	/* BUCKETS of them, for all streams */
 
 static void read_earlier(RaOrder *order, int32 stream_id);
 static void mend_event(const RaOrder *order, RaFeed *feed, int e, Snapshot snapshot);
-static void mend_row(RaFeed *feed, RaRow row, bool there, Snapshot snapshot);
+static bool mend_row(RaFeed *feed, RaRow row, bool there, Snapshot snapshot);
 static bool is_same_row(const RaFeatureSet *fs, const RaRow *a, const RaRow *b);
 
 static inline RaLastCame *
@@ -123,22 +123,23 @@ read_earlier(RaOrder *order, int32 stream_id)
 static void
 mend_event(const RaOrder *order, RaFeed *feed, int e, Snapshot snapshot)
 {
-	const RaBatchEvent *event = &feed->events[e];
-	bool		there = event->op != RA_OP_DELETE;
+	const RaBatchEvent event = feed->events[e];	/* the batch's may move */
 
-	if (!event->usable)
+	/* a row that its own transaction has deleted may have hidden a later one with its key */
+	bool		there = event.op != RA_OP_DELETE && event.usable;
+
+	if (!event.usable && event.op != RA_OP_INSERT)
 		return;
-	if (event->op == RA_OP_UPDATE && event->old.key != event->row.key &&
-		may_be_overtaken(order, feed, event, &event->old, false))
-		mend_row(feed, event->old, false, snapshot);
-
-	/* the events may be in another place by now */
-	event = &feed->events[e];
-	if (may_be_overtaken(order, feed, event, &event->row, there))
-		mend_row(feed, event->row, there, snapshot);
+	if (event.op == RA_OP_UPDATE && event.old.key != event.row.key &&
+		may_be_overtaken(order, feed, &event, &event.old, false))
+		(void) mend_row(feed, event.old, false, snapshot);
+	if (may_be_overtaken(order, feed, &event, &event.row, there) &&
+		mend_row(feed, event.row, there, snapshot))
+		feed->events[e].gone = true;
 }
 
-static void
+/* False: the table agrees */
+static bool
 mend_row(RaFeed *feed, RaRow row, bool there, Snapshot snapshot)
 {
 	int			columns = feed->fs->ncaptured;
@@ -151,15 +152,16 @@ mend_row(RaFeed *feed, RaRow row, bool there, Snapshot snapshot)
 	stored.nulls = memcpy(palloc(columns * sizeof(bool)), row.nulls, columns * sizeof(bool));
 	found = ra_reread_row(feed->fs, &stored, snapshot);
 	if (found == there && (!found || is_same_row(feed->fs, &row, &stored)))
-		return;
+		return false;
 
-	/* it is of no transaction, and doesn't tell what windows have of the row */
-	feed->settled = true;
+	/* it may be of any transaction so far, and doesn't tell what windows have of the row */
 	event = ra_feed_add(feed);
-	event->usable = true;
+	event->xid = ra_as_of(snapshot).next - 1;
+	event->usable = event->again = true;
 	event->op = found ? RA_OP_UPDATE : RA_OP_DELETE;
 	event->old = row;
 	event->row = found ? stored : row;
+	return true;
 }
 
 static bool

@@ -27,10 +27,10 @@ typedef struct RaOrder
 	int64		forgotten;		/* when the latest event came that may have changed any row */
 } RaOrder;
 
-/* Such an event is processed, as of TRUNCATE */
+/* Such an event is processed, as of TRUNCATE, or one is passed over */
 extern void ra_overtaken_all(RaOrder *order, int64 came);
 
-/* Add events to the batch's that make overtaken rows what the table has */
+/* When the batch's events are settled: add some that make overtaken rows what the table has */
 extern void ra_overtaken_mend(RaOrder *order, RaFeed *feed, Snapshot snapshot);
 
 #endif							/* RA_OVERTAKEN_H */

@@ -95,8 +95,8 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 		ra_apply_forget(&stream->feed);
 	ra_guard_begin(rs);
 
-	ra_overtaken_mend(&stream->order, &stream->feed, snapshot);
 	ra_events_settle(stream);
+	ra_overtaken_mend(&stream->order, &stream->feed, snapshot);
 	ra_scoring_identify(stream);
 	ra_apply(&stream->feed, snapshot, skip);
 

@@ -17,7 +17,7 @@ CREATE INDEX ON pay (card, ts);
 SELECT risk_alert.watch('pay', event_time => 'ts', suppress => '0');
 SELECT risk_alert.create_feature('pay', name, 'card', aggregate, '30 days')
 FROM (VALUES ('n', 'count(*)'), ('total', 'sum(amount)'), ('most', 'max(amount)')) f (name, aggregate);
-SELECT risk_alert.create_rule('pay', 'told', 'stop OR amount > 100', 100);
+SELECT risk_alert.create_rule('pay', 'told', 'stop OR id IN (4990, 4991, 4995) AND amount = 1', 100);
 CREATE FUNCTION hold() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
 	IF NEW.event_key = '-1' AND NOT pg_try_advisory_xact_lock_shared(1) THEN
@@ -80,6 +80,8 @@ my @cases = (
 	[ 'a large UPDATE', 5000, 'UPDATE pay SET amount = 2;', changes(4990) ],
 	[ 'a large DELETE', 5000, 'DELETE FROM pay WHERE id > 1000;', rows(4990, 4995) ],
 	[ 'a large change of keys', 5000, 'UPDATE pay SET id = id + 10000 WHERE id > 1000;', rows(4990, 4995) . changes(14990) ],
+	[ 'a large INSERT of rows that never were', 9, 'BEGIN;' . rows(10, 5000) . 'DELETE FROM pay WHERE id > 4000; COMMIT;',
+		rows(4990, 4995) . "SELECT risk_alert.alter_stream('pay');" ],
 	[ 'a large INSERT before TRUNCATE', 9, rows(10, 5000), 'TRUNCATE pay;' . rows(1, 5) ]);
 
 foreach my $fold (0, 64)
@@ -96,7 +98,8 @@ foreach my $fold (0, 64)
 		$node->safe_psql('postgres', $earlier . $later);
 		kill('CONT', $pid);
 		compare("$name is overtaken$how");
-		is($node->safe_psql('postgres', 'SELECT event_key FROM risk_alert.alert'), 4991, 'a row is scored as it was updated')
+		is($node->safe_psql('postgres', q{SELECT string_agg(event_key, ' ' ORDER BY event_key) FROM risk_alert.alert}),
+			'4990 4991 4995', 'its rows are scored as they were inserted')
 		  if $name eq 'a large INSERT';
 	}
 
