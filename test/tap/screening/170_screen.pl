@@ -232,7 +232,8 @@ sub killed_at_once
 	wait_until($node, "SELECT EXISTS (SELECT $waiting = 2) OR NOT EXISTS (SELECT FROM pg_stat_activity WHERE application_name = 'pgbench')");
 	my $pid = $node->safe_psql('postgres', "SELECT min(pid) $waiting = 2");
 	my $logged = -s $node->logfile;
-	kill('KILL', $victim eq 'server' ? $node->{_pid} : $pid || $gate->query('SELECT pg_backend_pid()')) or die "there is no $victim to kill";
+	my $target = $victim eq 'server' ? $node->{_pid} : $pid || $gate->query_safe('SELECT pg_backend_pid()');
+	kill('KILL', $target) or die "there is no $victim to kill";
 	$clients->finish;
 	$gate->{run}->kill_kill;
 	start_again($node) if $victim eq 'server';
