@@ -16,8 +16,8 @@
  * that also moves the queue position: an event that is seen again finds its row there.  It is
  * the same event if key and event time are the same: keys may begin anew.
  *
- * A screened row can be scored more than once: when it is updated, or stored differently.  A higher
- * score then escalates the event's alert, or raises a new one if that alert is resolved.
+ * A screened row is scored more than once: by the screen, by the worker, and when it is updated.  A
+ * higher score then escalates the event's alert, or raises a new one if that alert is resolved.
  *
  * The worker must not wait for an analyst who keeps an alert locked: such an alert is passed
  * over (SKIP LOCKED), and the event raises one of its own.
@@ -208,6 +208,18 @@ void
 ra_alert_may_revise(Draft *draft)
 {
 	draft->revises = !draft->sample;
+}
+
+void
+ra_alert_identify(Draft *draft, const RaFeatureSet *fs, const RaRow *row)
+{
+	char	   *key = ra_key_text(fs, row);
+	MemoryContext old = MemoryContextSwitchTo(GetMemoryChunkContext(draft));
+
+	draft->key = CStringGetTextDatum(key);
+	draft->id = event_id(draft->key);
+	draft->time = row->time;
+	MemoryContextSwitchTo(old);
 }
 
 int

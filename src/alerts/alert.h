@@ -42,6 +42,9 @@ extern RaAlertDraft *ra_alert_unpack(const char *data, Size len, RaStreamCounter
 /* Let the draft take the place of an earlier one for the same event, if its score is higher */
 extern void ra_alert_may_revise(RaAlertDraft *draft);
 
+/* Let the draft stand for the event with this row's key and time.  Call in a trial. */
+extern void ra_alert_identify(RaAlertDraft *draft, const RaFeatureSet *fs, const RaRow *row);
+
 /* Begin without drafts, whatever became of earlier ones; and where others live until written */
 extern void ra_alert_begin(void);
 extern MemoryContext ra_alert_context(void);

@@ -9,8 +9,8 @@
  *
  * If the screen's decision calls for an alert, the alert is written here, in the same transaction,
  * and the row's event in the queue carries a verdict that says so.  Where writing it could fail
- * the transaction or slow it down, the verdict carries the alert, and the worker writes it.  If the
- * stored row is not the one that was scored, the worker scores it as well.
+ * the transaction or slow it down, the verdict carries the alert, and the worker writes it.  The
+ * worker scores every new row again, and an updated one if it is not the row that was scored.
  */
 #include "postgres.h"
 
@@ -67,7 +67,7 @@ static char *record_change(int32 stream_id, Relation rel, char op, TupleTableSlo
 						   TupleTableSlot *new_row, Size *verdict_len);
 static bool record_rows(Change *change, char op, void **decided);
 static char *judge_unchanged(int32 stream_id, Relation rel, TupleTableSlot *row, Size *verdict_len);
-static char *judge_update(Change *change, bool moved, Size *len);
+static char *judge_update(Change *change, Size *len);
 static bool are_many_deleted(void);
 static bool measure(Change *change);
 static void try_to_measure(void *arg);
@@ -101,7 +101,7 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 
 	/* an UPDATE that moves a row to another partition is captured as DELETE and INSERT */
 	change = (Change) {stream_id, rel, {op == RA_OP_UPDATE ? new_row : row}};
-	return judge_update(&change, op == RA_OP_INSERT, verdict_len);
+	return judge_update(&change, verdict_len);
 }
 
 /*
@@ -281,20 +281,17 @@ judge_unchanged(int32 stream_id, Relation rel, TupleTableSlot *row, Size *verdic
 {
 	Change		change = {stream_id, rel, {row}};
 
-	return judge_update(&change, false, verdict_len);
+	return judge_update(&change, verdict_len);
 }
 
 /* Return the packed verdict for the new version of a row; NULL if the worker has nothing to do */
 static char *
-judge_update(Change *change, bool moved, Size *len)
+judge_update(Change *change, Size *len)
 {
 	RaVerdict	verdict;
 
 	if (!ra_updates_waiting() || !measure(change) ||
 		!ra_updates_take(&change->rs->fs, &change->rows[0], &verdict))
 		return NULL;
-
-	/* a moved row with another key is a new event, whose rules the worker has to count */
-	verdict.rescore |= moved;
 	return ra_verdict_pack(&verdict, len);
 }

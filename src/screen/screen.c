@@ -121,7 +121,7 @@ PG_FUNCTION_INFO_V1(ra_screen);
 static Datum screen_row(FunctionCallInfo fcinfo);
 static Statement *begin_statement(FunctionCallInfo fcinfo);
 static void statement_ended(void *arg);
-static bool has_later_triggers(const TriggerData *call);
+static bool has_later_triggers(const TriggerData *call, int16 event);
 static bool is_capture_deferred(Relation rel);
 static TupleTableSlot *find_original(Screen *screen, const TriggerData *call, const List *sources);
 static RaRetryKind score_insert(Screen *screen, Statement *statement, RaRetry *retry);
@@ -133,6 +133,7 @@ static void score_once(Screen *screen);
 static bool is_refused(const Screen *screen);
 static void start_over(Screen *screen, const Statement *statement);
 static HeapTuple pass_unscored(Statement *statement, HeapTuple tuple);
+static HeapTuple pass_retry(Screen *screen, Statement *statement, const TriggerData *call);
 static void report_failure(Screen *screen, Statement *statement);
 static void count_failure(Screen *screen);
 static void refuse(Screen *screen);
@@ -192,7 +193,7 @@ screen_row(FunctionCallInfo fcinfo)
 		screen.slot = call->tg_newslot;
 		screen.tuple = call->tg_newtuple;
 		if (!score_update(&screen, statement, call))
-			return PointerGetDatum(pass_unscored(statement, screen.tuple));
+			return PointerGetDatum(pass_retry(&screen, statement, call));
 	}
 	else if (ra_statement_moves_row(statement->target))
 		return PointerGetDatum(pass_unscored(statement, screen.tuple));
@@ -248,6 +249,21 @@ pass_unscored(Statement *statement, HeapTuple tuple)
 {
 	statement->screen.partial = true;
 	return tuple;
+}
+
+/* Hand on the retry of an upsert.  The worker scores it if a later trigger makes it a change. */
+static HeapTuple
+pass_retry(Screen *screen, Statement *statement, const TriggerData *call)
+{
+	if (screen->identified && has_later_triggers(call, TRIGGER_TYPE_UPDATE))
+	{
+		RaDecided	unchanged = {
+			.fingerprint = ra_screen_fingerprint(&screen->rs->fs, &screen->row)
+		};
+
+		ra_updates_remember(&screen->rs->fs, &screen->row, &unchanged);
+	}
+	return pass_unscored(statement, screen->tuple);
 }
 
 /* If the transaction puts back a row that it has deleted from one of these tables, return that */
@@ -574,7 +590,7 @@ begin_statement(FunctionCallInfo fcinfo)
 	if (TRIGGER_FIRED_BY_INSERT(call->tg_event) && ra_statement_is_upsert(statement->target))
 		ra_statement_screen_upserts(statement->target, call->tg_trigger);
 	statement->screen.cascade = ra_statement_is_cascade(statement->target);
-	statement->later_triggers = has_later_triggers(call);
+	statement->later_triggers = has_later_triggers(call, TRIGGER_TYPE_INSERT);
 	statement->screen.partial = statement->later_triggers || call->tg_trigger->tgqual != NULL;
 	statement->screen.rows = ra_statement_rows(call, fcinfo->flinfo->fn_mcxt);
 	statement->nested = ra_running_has_begun();
@@ -617,7 +633,7 @@ is_capture_deferred(Relation rel)
 
 /* Do other triggers come after this one, which may change the row? */
 static bool
-has_later_triggers(const TriggerData *call)
+has_later_triggers(const TriggerData *call, int16 event)
 {
 	const TriggerDesc *desc = call->tg_relation->trigdesc;
 	int			i = 0;
@@ -627,7 +643,7 @@ has_later_triggers(const TriggerData *call)
 	for (i++; i < desc->numtriggers; i++)
 	{
 		if (TRIGGER_TYPE_MATCHES(desc->triggers[i].tgtype, TRIGGER_TYPE_ROW, TRIGGER_TYPE_BEFORE,
-								 TRIGGER_TYPE_INSERT))
+								 event))
 			return true;
 	}
 	return false;
@@ -776,12 +792,7 @@ make_decided(Screen *screen)
 	decided->fingerprint = ra_screen_fingerprint(&screen->rs->fs, &screen->row);
 	decided->nfired = n;
 	for (int i = 0; i < n; i++)
-	{
-		int			r = i < score->nfired ? score->fired[i] :
-			score->fired[screen->rs->nrules - 1 - (i - score->nfired)];
-
-		decided->fired[i] = screen->rs->rules[r].expr.id;
-	}
+		decided->fired[i] = ra_score_fired(screen->rs, score, i)->expr.id;
 	return decided;
 }
 

@@ -870,7 +870,8 @@ process_batch(RaLane *lane, Snapshot snapshot)
 					event->usable = event->score = event->arrived = false;
 					break;
 				case RA_NET_REPLACED:
-					event->score = event->arrived = false;
+					event->score = ra_needs_rescoring(event);
+					event->arrived = false;
 					break;
 				case RA_NET_IMAGE:
 					ra_queue_fetch(reader, &image, &queued);

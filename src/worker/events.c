@@ -177,8 +177,9 @@ ra_events_take(RaStream *stream, const RaQueueEvent *queued, Snapshot snapshot)
 	image = unpack_row(stream, map, &data, end, &event->row);
 	if (data < end)
 		event->verdict = ra_verdict_unpack(data, end - data);
-	if (event->verdict != NULL && event->verdict->rescore)
-		event->score = true;
+	event->score |= ra_needs_rescoring(event);
+	if (event->verdict != NULL && queued->op == RA_OP_INSERT)
+		event->old = event->row;
 	if (image == RA_IMAGE_COMPLETE)
 		return;
 	stream->feed.settled = true;
@@ -268,7 +269,8 @@ ra_events_settle(RaStream *stream)
 				at->event = e;
 				if (at->deleted_by == event->xid)
 				{
-					event->score = event->arrived = false;
+					event->score = ra_needs_rescoring(event);
+					event->arrived = false;
 					at->event = at->deleted;
 					if (at->event >= 0)
 					{
@@ -333,7 +335,7 @@ ra_events_settle(RaStream *stream)
 	}
 }
 
-/* The row has changed since it was screened, so it is scored again.  Its alert stands. */
+/* The row has changed since it was screened.  Its alert stands, but the verdict says no more. */
 static void
 outdate_verdict(RaBatchEvent *event)
 {

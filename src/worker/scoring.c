@@ -8,9 +8,10 @@
  * models, events and their features are collected into groups.
  *
  * A sample of the events that pass is reviewed like alerts (set_audit_sample()).  A hash of the key
- * selects the sample, so every worker and node selects the same events.  A sampled event that
- * screen() let pass is scored here only to get its features; it counts as passed whatever its score
- * is here.
+ * selects the sample, so every worker and node selects the same events.
+ *
+ * Rows that screen() has scored are scored again.  The screen could not see concurrent payments or
+ * what the row's transaction did afterwards, so it may have missed an alert.
  */
 #include "postgres.h"
 
@@ -48,16 +49,22 @@ static int	settings_level;		/* between ra_scoring_begin() and ra_scoring_end() *
 
 static int	write_alerts(void);
 static void note_scored(RaStream *stream, const RaBatchEvent *event);
-static void note_decided(RaStream *stream, const RaBatchEvent *event);
 static int	take_screened_alerts(RaStream *stream);
-static void follow_edges(RaStream *stream, RaBatchEvent *event, RaFeatureResult *results);
 static bool add_event(RaStream *stream, EventGroup *group, RaBatchEvent *event,
 					  RaFeatureResult *results);
 static void score_group(RaStream *stream, EventGroup *group, RaScore *score);
 static void score_event(RaStream *stream, const RaBatchEvent *event, RaScore *score);
+static bool compare_with_screen(RaRuleSet *rs, const RaVerdict *verdict, const RaScore *score);
 static void draft_alert(RaStream *stream, const RaBatchEvent *event, const RaScore *score);
 static bool is_sampled(const RaRuleSet *rs, const RaRow *row);
 static void draft_sample(RaStream *stream, const RaBatchEvent *event, RaScore *score);
+
+/* Has the screen found that the row deserves an alert? */
+static inline bool
+has_screened_alert(const RaBatchEvent *event)
+{
+	return event->verdict != NULL && event->verdict->alert != RA_VERDICT_NONE;
+}
 
 
 void
@@ -118,14 +125,6 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 		if (!stream->feed.events[e].score)
 			continue;
 		CHECK_FOR_INTERRUPTS();
-		if (ra_is_decided(&stream->feed.events[e]) &&
-			(stream->feed.events[e].verdict->alert != RA_VERDICT_NONE ||
-			 !is_sampled(rs, &stream->feed.events[e].row)))
-		{
-			follow_edges(stream, &stream->feed.events[e], results);
-			note_decided(stream, &stream->feed.events[e]);
-			continue;
-		}
 		if (stream->feed.events[e].features == NULL)
 			ra_apply_prefetch(&stream->feed, e);
 		if (!add_event(stream, &group, &stream->feed.events[e], results))
@@ -172,24 +171,6 @@ note_scored(RaStream *stream, const RaBatchEvent *event)
 		rs->null_alarms[i].nulls += event->row.nulls[rs->null_alarms[i].captured];
 }
 
-/* Count a row that screen() has scored */
-static void
-note_decided(RaStream *stream, const RaBatchEvent *event)
-{
-	RaRuleSet  *rs = stream->rs;
-	const RaVerdict *verdict = event->verdict;
-
-	note_scored(stream, event);
-	rs->decided_events++;
-	for (int f = 0; f < verdict->nfired; f++)
-	{
-		/* the rule set may be another one by now */
-		for (int i = 0; i < rs->nrules; i++)
-			if (rs->rules[i].expr.id == verdict->fired[f])
-				rs->rules[i].fired++;
-	}
-}
-
 /*
  * Announce the alerts that screen() has written, and draft those that it has left to us, whatever
  * has become of their rows since.  Returns the number of events whose alerts are written.
@@ -234,26 +215,6 @@ take_screened_alerts(RaStream *stream)
 			ra_alert_notify(verdict->notification);
 	}
 	return written;
-}
-
-/*
- * Look up the features of a screened row once more.  A large window keeps the events at the edges
- * of the ranges that the worker read last, and sessions cannot add any.  Without this, each
- * following row would read these events from the table.
- */
-static void
-follow_edges(RaStream *stream, RaBatchEvent *event, RaFeatureResult *results)
-{
-	MemoryContext old;
-
-	if (!ra_batch_reads_past(&stream->feed, event))
-		return;
-	old = MemoryContextSwitchTo(AllocSetContextCreate(CurrentMemoryContext, "risk_alert edges",
-													  ALLOCSET_DEFAULT_SIZES));
-	ResetExprContext(stream->rs->fs.econtext);
-	ra_row_store(&stream->rs->fs, &event->row);
-	ra_batch_features(&stream->feed, event, results);
-	MemoryContextDelete(MemoryContextSwitchTo(old));
 }
 
 /* Add an event to the group.  Returns true if the group is now complete. */
@@ -313,14 +274,47 @@ static void
 score_event(RaStream *stream, const RaBatchEvent *event, RaScore *score)
 {
 	RaRuleSet  *rs = stream->rs;
+	bool		may_be_higher = true;
 
 	ra_score_predicted(rs, score);
 	note_scored(stream, event);
-	if (score->decision != RA_APPROVE && score->lead >= 0 && !ra_is_decided(event))
+	if (event->verdict != NULL && !event->verdict->rescore)
+		may_be_higher = compare_with_screen(rs, event->verdict, score);
+	if (has_screened_alert(event) && !may_be_higher)
+		return;
+	if (score->decision != RA_APPROVE && score->lead >= 0)
 		draft_alert(stream, event, score);
-	else if ((score->decision == RA_APPROVE || ra_is_decided(event)) && event->op == RA_OP_INSERT &&
-			 is_sampled(rs, &event->row))
+	else if (score->decision == RA_APPROVE && event->op == RA_OP_INSERT &&
+			 !has_screened_alert(event) && is_sampled(rs, &event->row))
 		draft_sample(stream, event, score);
+}
+
+/*
+ * Count the rules that have fired only in the screen, and return whether our score may be higher
+ * than the screen's.  The verdict names rules by ID, since the rule set may have changed.
+ */
+static bool
+compare_with_screen(RaRuleSet *rs, const RaVerdict *verdict, const RaScore *score)
+{
+	int			common = 0;
+	bool		discounted = false;
+
+	for (int f = 0; f < verdict->nfired; f++)
+	{
+		bool		here_too = false;
+
+		for (int i = 0; i < score->nfired + score->nshadow && !here_too; i++)
+			here_too = ra_score_fired(rs, score, i)->expr.id == verdict->fired[f];
+		common += here_too;
+		for (int i = 0; i < rs->nrules && !here_too; i++)
+		{
+			if (rs->rules[i].expr.id != verdict->fired[f])
+				continue;
+			rs->rules[i].fired++;
+			discounted |= rs->rules[i].points < 0;
+		}
+	}
+	return discounted || common < score->nfired + score->nshadow;
 }
 
 /* Is the event in the audit sample?  Call in a trial. doc/quality.md has the same test in SQL. */
@@ -380,6 +374,10 @@ draft_alert(RaStream *stream, const RaBatchEvent *event, const RaScore *score)
 
 			if (event->verdict != NULL || event->op == RA_OP_UPDATE)
 				ra_alert_may_revise(draft);
+
+			/* an update may have changed the key or time by which the screen's alert knows it */
+			if (has_screened_alert(event) && event->op == RA_OP_INSERT)
+				ra_alert_identify(draft, &stream->rs->fs, &event->old);
 			ra_alert_add(draft);
 			tries = 2;
 		}

@@ -62,6 +62,34 @@ UPDATE sl_pay SET fee = 200 WHERE id IN (31, 32);
 UPDATE sl_pay SET amount = 700 WHERE id = 33;
 SELECT * FROM sl_alerts(31);
 
+-- claim: the worker raises the alert of an approved row whose window the transaction changes afterwards
+BEGIN;
+INSERT INTO sl_pay (id, card, amount, at) VALUES (41, 41, 1, '2026-01-10 09:00'), (42, 41, 300, '2026-01-10 10:00')
+RETURNING decision;
+UPDATE sl_pay SET amount = 300 WHERE id = 41 RETURNING decision;
+COMMIT;
+SELECT * FROM sl_alerts(41);
+
+-- claim: a row whose transaction corrects its key or time is one event, also if its score rises
+ALTER TABLE sl_pay DISABLE TRIGGER screen;
+CREATE TRIGGER screen_new BEFORE INSERT ON sl_pay FOR EACH ROW EXECUTE FUNCTION risk_alert.screen('', 'decision');
+BEGIN;
+INSERT INTO sl_pay (id, card, amount) SELECT i, i + 20, 600 FROM generate_series(51, 53) i;
+UPDATE sl_pay SET at = at + interval '1 second' WHERE id = 51;
+UPDATE sl_pay SET id = 59 WHERE id = 52;
+UPDATE sl_pay SET at = at + interval '1 second', fee = 200 WHERE id = 53;
+COMMIT;
+SELECT * FROM sl_alerts(51);
+
+-- claim: an upsert that only a later trigger turns into a change raises its alert
+INSERT INTO sl_pay (id, card) VALUES (61, 61), (62, 62);
+SELECT * FROM sl_alerts(61);
+INSERT INTO sl_pay (id, card, note) VALUES (61, 61, 'express'), (62, 62, 'again')
+ON CONFLICT (id, shop) DO UPDATE SET note = EXCLUDED.note RETURNING fee, decision;
+SELECT * FROM sl_alerts(61);
+DROP TRIGGER screen_new ON sl_pay;
+ALTER TABLE sl_pay ENABLE TRIGGER screen;
+
 -- claim: rows that join one alert update it a bounded number of times in their transaction, and are all counted
 DROP TRIGGER then_fee ON sl_pay;
 BEGIN;

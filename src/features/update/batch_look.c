@@ -88,28 +88,6 @@ ra_batch_features(RaFeed *feed, RaBatchEvent *event, RaFeatureResult *results)
 	ExecStoreVirtualTuple(fs->values);
 }
 
-bool
-ra_batch_reads_past(RaFeed *feed, const RaBatchEvent *event)
-{
-	bool		any = false;
-
-	if (ra_cache_past_until == PG_INT64_MIN)
-		return false;
-	for (int l = 0; l < feed->fs->nlookups && !any; l++)
-	{
-		RaInstance	instance = feed->instances[feed->fs->lookups[l].entity];
-		const RaWindow *window;
-		bool		wide;
-
-		if (!event->lookups[l].present)
-			continue;
-		window = ra_cache_lock(instance, event->lookups[l].hash, RA_CACHE_READ, &wide);
-		any = window != NULL && !wide && window->past != 0;
-		ra_cache_unlock(instance, event->lookups[l].hash);
-	}
-	return any;
-}
-
 void
 ra_batch_look_ahead(RaFeed *feed, RaFeatureResult *results, MemoryContext cxt)
 {
@@ -132,7 +110,7 @@ ra_batch_look_ahead(RaFeed *feed, RaFeatureResult *results, MemoryContext cxt)
 	{
 		RaBatchEvent *event = ra_feed_by_time(feed)[e];
 
-		if (event->score && !ra_is_decided(event))
+		if (event->score)
 			by_time[n++] = event;
 	}
 	features = MemoryContextAlloc(feed->cxt, n * each);

@@ -13,9 +13,6 @@
 /* Compute an event's features into fs->values, from the windows as ra_apply() left them */
 extern void ra_batch_features(RaFeed *feed, RaBatchEvent *event, RaFeatureResult *results);
 
-/* Does scoring this event read a large window with bucketed history (a "past")? */
-extern bool ra_batch_reads_past(RaFeed *feed, const RaBatchEvent *event);
-
 /*
  * Compute the features of events in advance, if another order is much cheaper than the batch's.
  * The given context is reset for each event.  ra_batch_features() then uses the saved values.

@@ -18,7 +18,7 @@
 typedef struct RaBatchEvent
 {
 	char		op;
-	bool		score;			/* to be scored, unless ra_is_decided() */
+	bool		score;			/* to be scored */
 	RaVerdict  *verdict;		/* the result of screen(), or NULL */
 	bool		usable;			/* "row" is valid */
 	bool		arrived;		/* INSERT of a new row; sets its place among rows of equal time */
@@ -29,7 +29,7 @@ typedef struct RaBatchEvent
 	uint64		xid;
 	int64		came;			/* when it arrived in the queue */
 	RaRow		row;			/* the new row; for a DELETE, the old one */
-	RaRow		old;			/* the old row of an UPDATE */
+	RaRow		old;			/* the old row of an UPDATE; of a screened INSERT, as inserted */
 	RaRow	   *scored_row;		/* row of a later UPDATE, which replaces "row" */
 	RaEntityId *ids;			/* the entities of "row", by entity definition */
 	RaEntityId *old_ids;		/* the same for "old" */
@@ -38,11 +38,11 @@ typedef struct RaBatchEvent
 	Datum	   *features;		/* if computed in advance: values, then null flags */
 } RaBatchEvent;
 
-/* Has screen() scored the row as it is stored, so that the worker need not? */
+/* Is this a screened row that the screen could not score, or that has changed since? */
 static inline bool
-ra_is_decided(const RaBatchEvent *event)
+ra_needs_rescoring(const RaBatchEvent *event)
 {
-	return event->verdict != NULL && !event->verdict->rescore;
+	return event->verdict != NULL && event->verdict->rescore;
 }
 
 /* The windows that this process maintains for a stream, and the events to apply to them */

@@ -771,9 +771,7 @@ ra_guard_settle(RaRuleSet *rs)
 			rule->errors_in_row = 0;
 		if (rule->guarded)
 			rule->evaluated += rs->guard_events - rule->let_through;
-		if (rule->condition != NULL && !rule->suspended)
-			rule->evaluated += rs->decided_events;
 		rule->let_through = rule->ruled_out = 0;
 	}
-	rs->guard_events = rs->decided_events = 0;
+	rs->guard_events = 0;
 }

@@ -57,6 +57,13 @@ extern void ra_score_predicted(RaRuleSet *rs, RaScore *result);
  */
 extern bool ra_score_among(RaRuleSet *rs, const uint64 *rules, RaScore *result);
 
+/* The i-th rule that has fired; the first score->nfired count, the next score->nshadow do not */
+static inline RaRule *
+ra_score_fired(const RaRuleSet *rs, const RaScore *score, int i)
+{
+	return &rs->rules[score->fired[i < score->nfired ? i : rs->nrules - 1 - (i - score->nfired)]];
+}
+
 /* Another process has scored an event, for which the rules of these numbers fired: count that */
 extern void ra_score_count(RaRuleSet *rs, int nfired, const int32 *fired);
 
