@@ -9,14 +9,23 @@
 
 #include "features/feature.h"
 
-/* Two sets of an entity's measures, with a bit for each */
+/* Sets of an entity's measures, with a bit for each */
 typedef struct RaEffect
 {
 	uint64		changed;		/* the row adds a value, or has another one than before */
+	uint64		raised;			/* it makes their sum larger */
 	uint64		lowered;		/* it makes their sum smaller, as a refund does */
 } RaEffect;
 
 #define RA_MEASURE_BIT(m) (UINT64CONST(1) << (m))
+
+/* Is the feature a sum or a count?  Screening enforces limits on these in any order of arrival. */
+static inline bool
+ra_is_limit(const RaFeature *feature)
+{
+	return feature->function == RA_AGG_SUM || feature->function == RA_AGG_COUNT ||
+		feature->function == RA_AGG_COUNT_DISTINCT || feature->function == RA_AGG_COUNT_SAME;
+}
 
 /* "before" is the row's former version if that had the same entity and time, otherwise NULL */
 extern RaEffect ra_effect(const RaEntity *entity, const RaValue *values, const RaValue *before);

@@ -106,6 +106,36 @@ CALL compare('o_count', :'whole', :'day', 'count(*) > 4', NULL, NULL);
 CALL make('o_shops', 'pending', 'count(DISTINCT shop)', 'f > 3', '1 day');
 CALL compare('o_shops', :'whole', :'day', 'count(DISTINCT w.shop) > 3', NULL, NULL);
 
+-- claim: a rule that compares two sums holds at every row, and refuses nothing that fits
+CREATE PROCEDURE make_two(name text, concurrency text, within interval) LANGUAGE plpgsql AS $$
+BEGIN
+    CALL make(name, concurrency, 'count(*)', 'false', '1 hour');
+    PERFORM risk_alert.create_feature(name, 'paid_out', 'card', 'sum(amount)', '1 day', filter => 'shop > 2');
+    PERFORM risk_alert.create_feature(name, 'paid_in', 'card', 'sum(amount)', within, filter => 'shop <= 2');
+    PERFORM risk_alert.alter_rule(name, 'limit', condition => 'paid_out > coalesce(paid_in, 0) + 200');
+END $$;
+\set paid_in 'coalesce(sum(w.amount) FILTER (WHERE w.shop <= 2), 0) + 200'
+CALL make_two('o_two', 'serial', '1 day');
+CALL compare('o_two', :'whole', :'day', 'sum(w.amount) FILTER (WHERE w.shop > 2) > ' || :'paid_in', NULL, NULL);
+
+-- claim: also if their windows differ in length, and with reversals and many digits
+CALL make_two('o_lengths', 'pending', '2 days');
+CALL compare('o_lengths', '(random() * 500 - 150)::int', $$w.at > e.at - interval '2 days'$$,
+             'sum(w.amount) FILTER (WHERE w.shop > 2 AND ' || :'day' || ') > ' || :'paid_in', NULL, NULL);
+CALL make_two('o_wide', 'serial', '2 days');
+CALL compare('o_wide', '(random() * 500 - 150)::int / 1.08 / 1.0825', $$w.at > e.at - interval '2 days'$$,
+             'sum(w.amount) FILTER (WHERE w.shop > 2 AND ' || :'day' || ') > ' || :'paid_in', NULL, NULL);
+
+-- claim: and if one of the sums belongs to the entity in another role, here what a card received as a shop
+CALL make('o_roles', 'serial', 'sum(amount)', 'false', '1 day');
+CREATE INDEX ON o_roles (shop, at);
+SELECT risk_alert.create_feature('o_roles', 'received', 'shop', 'sum(amount)', '1 hour', lookup => 'card');
+SELECT risk_alert.alter_rule('o_roles', 'limit', condition => 'card > 0 AND f > coalesce(received, 0)');
+INSERT INTO o_roles (card, shop, amount, at) VALUES (0, 7, 100, '2026-03-01 10:00Z'), (0, 7, 900, '2026-03-01 14:00Z'),
+    (7, 1, 850, '2026-03-01 14:30Z');
+INSERT INTO o_roles (card, shop, amount, at) VALUES (7, 1, 60, '2026-03-01 10:30Z'), (7, 1, 50, '2026-03-01 10:30Z')
+RETURNING amount;
+
 -- claim: with concurrency committed, a row dated back is scored as of its own time
 CALL make('o_committed', 'committed', 'sum(amount)', 'f > 1000', '1 day');
 INSERT INTO o_committed (card, amount, at) VALUES (1, 600, '2026-03-01 12:00Z'), (1, 600, '2026-03-01 11:00Z');

@@ -7,10 +7,13 @@
  * refund adds zero to a sum, and a row that is being updated counts with the larger of its amounts.
  * For a row that lowers the sum, the opposite holds.  An uncommitted row does not restart a window
  * that has a "since" condition.
+ *
+ * The scored row does not tell the direction of a sum that it leaves alone.  In the rule paid_out >
+ * paid_in, a payout does not change paid_in, and an uncommitted deposit would make room for it.  So
+ * the row is scored twice if necessary: with such sums at their largest, and at their smallest.
  */
 #include "postgres.h"
 
-#include "features/effect.h"
 #include "features/load/rebuild.h"
 #include "features/overlay/open_rows.h"
 
@@ -18,15 +21,30 @@ static void classify_measures(const RaFeatureSet *fs, const RaEntity *entity, Ra
 static int	compare_events(const void *a, const void *b);
 static void copy_bytes(const RaEntity *entity, RaValue *values);
 
+RaOpenPolicy
+ra_open_policy(const RaEffect *effect, bool least)
+{
+	return least ? (RaOpenPolicy) {.lowering = ~effect->raised, .omitted = ~effect->changed} :
+		(RaOpenPolicy) {.lowering = effect->lowered};
+}
+
+bool
+ra_open_policies_differ(RaOpenPolicy a, RaOpenPolicy b, RaOpenPolicy applicable)
+{
+	return ((a.lowering ^ b.lowering) & applicable.lowering) != 0 ||
+		((a.omitted ^ b.omitted) & applicable.omitted) != 0;
+}
+
 void
-ra_open_rows_prepare(const RaFeatureSet *fs, const RaEntity *entity, uint64 lowered,
+ra_open_rows_prepare(const RaFeatureSet *fs, const RaEntity *entity, RaOpenPolicy policy,
 					 RaRecent *recent)
 {
 	RaEvent    *events = ra_recent_open(recent);
 	int			n = 0;
 
 	classify_measures(fs, entity, recent);
-	recent->lowered = lowered & recent->summed;
+	recent->policy.lowering = policy.lowering & recent->applicable.lowering;
+	recent->policy.omitted = policy.omitted & recent->applicable.omitted;
 	qsort(events, recent->nopen, sizeof(RaEvent), compare_events);
 	for (int i = 0; i < recent->nopen; i++)
 	{
@@ -50,11 +68,12 @@ ra_open_rows_prepare(const RaFeatureSet *fs, const RaEntity *entity, uint64 lowe
 						   unconstify(RaValue *, events[i].values));
 }
 
-/* Find the measures that are summed, and those that serve only as a "since" condition */
+/* Find the measures that are summed or counted, and those that serve only as a "since" condition */
 static void
 classify_measures(const RaFeatureSet *fs, const RaEntity *entity, RaRecent *recent)
 {
 	uint64		aggregated = 0;
+	uint64		lagged = 0;
 
 	for (const RaFeature *f = fs->features; f < fs->features + fs->nfeatures; f++)
 	{
@@ -62,11 +81,18 @@ classify_measures(const RaFeatureSet *fs, const RaEntity *entity, RaRecent *rece
 			continue;
 		aggregated |= RA_MEASURE_BIT(f->measure);
 		if (f->function == RA_AGG_SUM)
-			recent->summed |= RA_MEASURE_BIT(f->measure);
+			recent->applicable.lowering |= RA_MEASURE_BIT(f->measure);
+		if (ra_is_limit(f) && !entity->spec.measures[f->measure].always)
+			recent->applicable.omitted |= RA_MEASURE_BIT(f->measure);
+		if (f->function == RA_AGG_LAG)
+			lagged |= RA_MEASURE_BIT(f->measure);
 		if (f->since >= 0 && !entity->spec.measures[f->since].always)
 			recent->restarting |= RA_MEASURE_BIT(f->since);
 	}
 	recent->restarting &= ~aggregated;
+
+	/* lag would still take the row for the previous one, and find it without a value */
+	recent->applicable.omitted &= ~lagged;
 }
 
 /* Order by time and key; the versions of a row, which were collected latest first, by age */
@@ -92,19 +118,20 @@ ra_open_row_values(const RaEntity *entity, const RaRecent *recent, const RaEvent
 		RaValue		value = event->values[m];
 		RaValue		old = stored != NULL ? stored[m] : (RaValue) {.state = RA_VALUE_NONE};
 		bool		counts = ra_value_counts(&value) || ra_value_counts(&old);
+		bool		omitted = (recent->policy.omitted & RA_MEASURE_BIT(m)) != 0;
 
-		if ((recent->summed & RA_MEASURE_BIT(m)) != 0)
+		if ((recent->applicable.lowering & RA_MEASURE_BIT(m)) != 0)
 		{
 			int			order = ra_summand_compare(&entity->measures[m], &value, &old);
 
-			if ((recent->lowered & RA_MEASURE_BIT(m)) != 0 ? order > 0 : order < 0)
+			if ((recent->policy.lowering & RA_MEASURE_BIT(m)) != 0 ? order > 0 : order < 0)
 				value = old;
 
 			/* the row still counts as a row */
-			if (counts && !ra_value_counts(&value))
+			if (counts && !ra_value_counts(&value) && !omitted)
 				value = (RaValue) {.state = RA_VALUE_FINITE};
 		}
-		else if ((recent->restarting & RA_MEASURE_BIT(m)) != 0)
+		else if (omitted || (recent->restarting & RA_MEASURE_BIT(m)) != 0)
 			value = ra_value_counts(&value) ? old : value;
 		else if (counts && !ra_value_counts(&value))
 			value = old;

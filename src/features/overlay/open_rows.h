@@ -7,14 +7,24 @@
 
 #include "postgres.h"
 
+#include "features/effect.h"
 #include "features/overlay/unapplied.h"
 
 /*
- * Prepare the uncommitted events of "recent" for scoring a row that lowers these sums (effect.h).
- * Afterwards they are sorted by time and key, with one event per row.
+ * The policy for scoring a row that has this effect on the window.  "least" says that the sums and
+ * counts which the row leaves as they are take their smallest possible value, not their largest.
  */
-extern void ra_open_rows_prepare(const RaFeatureSet *fs, const RaEntity *entity, uint64 lowered,
-								 RaRecent *recent);
+extern RaOpenPolicy ra_open_policy(const RaEffect *effect, bool least);
+
+/* Do two policies differ in any of the applicable measures? */
+extern bool ra_open_policies_differ(RaOpenPolicy a, RaOpenPolicy b, RaOpenPolicy applicable);
+
+/*
+ * Prepare the uncommitted events of "recent" for a policy.  Afterwards they are sorted by time and
+ * key, with one event per row.
+ */
+extern void ra_open_rows_prepare(const RaFeatureSet *fs, const RaEntity *entity,
+								 RaOpenPolicy policy, RaRecent *recent);
 
 /*
  * Compute the values with which a prepared event counts.  "stored" has the values of the row's

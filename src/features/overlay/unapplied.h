@@ -18,6 +18,16 @@
 extern Size ra_recent_shmem_size(void);
 extern void ra_recent_shmem_startup(void);
 
+/*
+ * How uncommitted rows of other transactions count, as two sets of measures (open_rows.c).  For a
+ * measure in neither set, a row counts as far as it raises the sum or count.
+ */
+typedef struct RaOpenPolicy
+{
+	uint64		lowering;		/* a row counts only as far as it lowers the sum */
+	uint64		omitted;		/* a row that is not committed yet does not raise the count */
+} RaOpenPolicy;
+
 /* The changes that a cached window lacks */
 typedef struct RaRecent
 {
@@ -34,10 +44,10 @@ typedef struct RaRecent
 	TransactionId *writers;		/* other open (sub)transactions that have changes */
 	List	   *statements;		/* running statements whose reservations are among the events */
 
-	/* sets of measures, filled in by open_rows.c */
-	uint64		summed;			/* those of sums */
-	uint64		lowered;		/* those of the sums that the scored row lowers */
-	uint64		restarting;		/* "since" conditions */
+	/* filled in by open_rows.c, if there are open events */
+	RaOpenPolicy applicable;	/* the measures for which a policy makes a difference */
+	RaOpenPolicy policy;		/* among these, the one in force */
+	uint64		restarting;		/* the measures that are only "since" conditions */
 } RaRecent;
 
 static inline RaEvent *

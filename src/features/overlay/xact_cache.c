@@ -10,6 +10,9 @@
  * Rows that other sessions commit meanwhile are not appended.  Their changes are recorded and
  * counted before they commit (unapplied.c), and if that count has grown, the window is read again.
  * So it is when a transaction ends that had uncommitted changes when the window was read.
+ *
+ * Uncommitted rows of others count differently for a payment and for a refund (open_rows.c), so an
+ * entity can have several windows, one for each policy.
  */
 #include "postgres.h"
 
@@ -19,6 +22,7 @@
 #include "utils/memutils.h"
 
 #include "features/load/rebuild.h"
+#include "features/overlay/open_rows.h"
 #include "features/overlay/xact_cache.h"
 #include "guc.h"
 
@@ -30,15 +34,21 @@ typedef struct KeptKey
 
 typedef struct Kept
 {
-	KeptKey		key;
+	struct Kept *next;			/* another window of the entity */
 	uint64		others;			/* ra_recent_others() when it was read */
 	RaWindow   *window;
-	int			nwriters;		/* these are as in RaRecent */
-	TransactionId *writers;
-	bool		open_too;
-	uint64		summed;
-	uint64		lowered;
+	bool		open_too;		/* these are as in RaRecent */
+	RaOpenPolicy applicable;
+	RaOpenPolicy policy;
+	int			nwriters;
+	TransactionId writers[FLEXIBLE_ARRAY_MEMBER];
 } Kept;
+
+typedef struct KeptEntry
+{
+	KeptKey		key;
+	Kept	   *first;
+} KeptEntry;
 
 static MemoryContext kept_cxt = NULL;
 static HTAB *kept = NULL;		/* in kept_cxt; NULL: there are none */
@@ -46,35 +56,56 @@ static Size kept_bytes;
 static bool full;				/* drop all windows at the next opportunity */
 static int	added_level;		/* nest level of the innermost transaction whose rows they have */
 
-static Kept *search_kept(const RaEntity *entity, RaEntityHash hash, HASHACTION action);
-static void remove_kept(const Kept *entry);
+static KeptEntry *search_kept(const RaEntity *entity, RaEntityHash hash, HASHACTION action);
+static bool is_current(const Kept *one, const RaEntity *entity, RaEntityHash hash);
+static bool serves(const Kept *one, bool open_too, RaOpenPolicy policy);
+static void remove_kept(Kept **link);
 static void initialise(void);
 
 RaWindow *
-ra_kept_window(const RaEntity *entity, RaEntityHash hash, bool open_too, uint64 lowered)
+ra_kept_window(const RaEntity *entity, RaEntityHash hash, bool open_too, RaOpenPolicy policy,
+			   RaOpenPolicy *applicable)
 {
-	const Kept *entry = search_kept(entity, hash, HASH_FIND);
+	const KeptEntry *entry = search_kept(entity, hash, HASH_FIND);
 
-	if (entry == NULL || entry->others != ra_recent_others(entity, hash))
-		return NULL;
-	if (entry->open_too != open_too || (lowered & entry->summed) != entry->lowered)
-		return NULL;
-	for (int i = 0; i < entry->nwriters; i++)
+	for (const Kept *one = entry != NULL ? entry->first : NULL; one != NULL; one = one->next)
 	{
-		if (!TransactionIdIsInProgress(entry->writers[i]))
-			return NULL;
+		if (serves(one, open_too, policy) && is_current(one, entity, hash))
+		{
+			*applicable = one->applicable;
+			return one->window;
+		}
 	}
-	return entry->window;
+	return NULL;
+}
+
+static bool
+serves(const Kept *one, bool open_too, RaOpenPolicy policy)
+{
+	return one->open_too == open_too &&
+		!ra_open_policies_differ(one->policy, policy, one->applicable);
+}
+
+static bool
+is_current(const Kept *one, const RaEntity *entity, RaEntityHash hash)
+{
+	if (one->others != ra_recent_others(entity, hash))
+		return false;
+	for (int i = 0; i < one->nwriters; i++)
+	{
+		if (!TransactionIdIsInProgress(one->writers[i]))
+			return false;
+	}
+	return true;
 }
 
 void
 ra_kept_keep(const RaEntity *entity, RaEntityHash hash, const RaRecent *recent,
 			 const RaWindow *window, int level)
 {
-	Kept	   *entry;
-	RaWindow   *copy;
 	Size		writers_size = recent->nwriters * sizeof(TransactionId);
-	TransactionId *writers;
+	KeptEntry  *entry;
+	Kept	   *one;
 
 	/* other windows may be in use, so they cannot be dropped here */
 	full = kept_bytes + window->size > (Size) ra_feature_memory * 1024;
@@ -82,56 +113,68 @@ ra_kept_keep(const RaEntity *entity, RaEntityHash hash, const RaRecent *recent,
 		return;
 	if (kept == NULL)
 		initialise();
-	copy = MemoryContextAllocHuge(kept_cxt, window->size);
-	memcpy(copy, window, window->size);
-	writers = MemoryContextAlloc(kept_cxt, writers_size);
+	one = MemoryContextAlloc(kept_cxt, offsetof(Kept, writers) + writers_size);
+	one->window = memcpy(MemoryContextAllocHuge(kept_cxt, window->size), window, window->size);
+	one->others = recent->others;
+	one->open_too = recent->open_too;
+	one->applicable = recent->applicable;
+	one->policy = recent->policy;
+	one->nwriters = recent->nwriters;
 	if (writers_size > 0)
-		memcpy(writers, recent->writers, writers_size);
-	ra_kept_drop(entity, hash);
+		memcpy(one->writers, recent->writers, writers_size);
+
 	entry = search_kept(entity, hash, HASH_ENTER);
-	entry->others = recent->others;
-	entry->window = copy;
-	entry->nwriters = recent->nwriters;
-	entry->writers = writers;
-	entry->open_too = recent->open_too;
-	entry->summed = recent->summed;
-	entry->lowered = recent->lowered;
-	kept_bytes += copy->size;
+	for (Kept **link = &entry->first; *link != NULL;)
+	{
+		if (serves(*link, one->open_too, one->policy) || (*link)->others != one->others)
+			remove_kept(link);
+		else
+			link = &(*link)->next;
+	}
+	one->next = entry->first;
+	entry->first = one;
+	kept_bytes += window->size;
 	added_level = Max(added_level, level);
 }
 
 void
 ra_kept_add(const RaEntity *entity, RaEntityHash hash, const RaEvent *event, int level)
 {
-	Kept	   *entry;
-	MemoryContext caller;
+	KeptEntry  *entry;
 
 	if (full)
 		ra_kept_drop_all();
 	entry = search_kept(entity, hash, HASH_FIND);
-	if (entry == NULL || ra_window_find(entry->window, event->time, event->key) >= 0)
-		return;
-	added_level = Max(added_level, level);
-	kept_bytes -= entry->window->size;
-	caller = MemoryContextSwitchTo(kept_cxt);
-	entry->window = ra_window_append(entry->window, &entity->spec, event);
-	MemoryContextSwitchTo(caller);
-	if (entry->window != NULL)
-		kept_bytes += entry->window->size;
-	else
-		remove_kept(entry);
+	for (Kept *one = entry != NULL ? entry->first : NULL; one != NULL; one = one->next)
+	{
+		MemoryContext caller;
+
+		if (ra_window_find(one->window, event->time, event->key) >= 0)
+			continue;
+		added_level = Max(added_level, level);
+		kept_bytes -= one->window->size;
+		caller = MemoryContextSwitchTo(kept_cxt);
+		one->window = ra_window_append(one->window, &entity->spec, event);
+		MemoryContextSwitchTo(caller);
+		if (one->window == NULL)
+		{
+			ra_kept_drop(entity, hash);
+			return;
+		}
+		kept_bytes += one->window->size;
+	}
 }
 
 void
 ra_kept_drop(const RaEntity *entity, RaEntityHash hash)
 {
-	Kept	   *entry = search_kept(entity, hash, HASH_FIND);
+	KeptEntry  *entry = search_kept(entity, hash, HASH_FIND);
 
 	if (entry == NULL)
 		return;
-	kept_bytes -= entry->window->size;
-	pfree(entry->window);
-	remove_kept(entry);
+	while (entry->first != NULL)
+		remove_kept(&entry->first);
+	(void) search_kept(entity, hash, HASH_REMOVE);
 }
 
 void
@@ -146,27 +189,37 @@ ra_kept_drop_all(void)
 	added_level = 0;
 }
 
-static Kept *
+static KeptEntry *
 search_kept(const RaEntity *entity, RaEntityHash hash, HASHACTION action)
 {
 	KeptKey		key = {entity->layout_hash, hash};
+	bool		found;
+	KeptEntry  *entry = kept != NULL ? hash_search(kept, &key, action, &found) : NULL;
 
-	return kept != NULL ? hash_search(kept, &key, action, NULL) : NULL;
+	if (entry != NULL && !found)
+		entry->first = NULL;
+	return entry;
 }
 
+/* Unlink and free the window that *link points to */
 static void
-remove_kept(const Kept *entry)
+remove_kept(Kept **link)
 {
-	KeptKey		key = entry->key;
+	Kept	   *one = *link;
 
-	pfree(entry->writers);
-	(void) hash_search(kept, &key, HASH_REMOVE, NULL);
+	*link = one->next;
+	if (one->window != NULL)
+	{
+		kept_bytes -= one->window->size;
+		pfree(one->window);
+	}
+	pfree(one);
 }
 
 static void
 initialise(void)
 {
-	HASHCTL		ctl = {.keysize = sizeof(KeptKey), .entrysize = sizeof(Kept)};
+	HASHCTL		ctl = {.keysize = sizeof(KeptKey), .entrysize = sizeof(KeptEntry)};
 
 	if (kept_cxt == NULL)
 	{

@@ -96,6 +96,24 @@ ra_first_lookup(const RaLoader *loader, Node *expr)
 	return slot < 0 ? -1 : model != NULL ? model->lookup : loader->rs->fs.features[slot].lookup;
 }
 
+Bitmapset *
+ra_features_used(const RaRuleSet *rs, const ExprState *expr)
+{
+	Bitmapset  *used = NULL;
+	Bitmapset  *features = NULL;
+
+	pull_varattnos((Node *) expr->expr, OUTER_VAR, &used);
+	for (int i = -1; (i = bms_next_member(used, i)) >= 0;)
+	{
+		int			slot = i + FirstLowInvalidHeapAttributeNumber - 1;
+
+		if (ra_model_at(rs, slot) == NULL)
+			features = bms_add_member(features, slot);
+	}
+	bms_free(used);
+	return features;
+}
+
 void
 ra_add_lookups(const RaRuleSet *rs, const ExprState *expr, Bitmapset **lookups)
 {

@@ -52,6 +52,9 @@ extern ExprState *ra_compile(RaLoader *loader, Node *expr, RaNature *nature);
  */
 extern int	ra_first_lookup(const RaLoader *loader, Node *expr);
 
+/* The features that a compiled expression names, in the current memory context */
+extern Bitmapset *ra_features_used(const RaRuleSet *rs, const ExprState *expr);
+
 /* Add all lookups that a compiled expression uses to *lookups, in the rule set's memory context */
 extern void ra_add_lookups(const RaRuleSet *rs, const ExprState *expr, Bitmapset **lookups);
 

@@ -826,6 +826,7 @@ load_rule(void *arg)
 		draft->rule.condition = ra_compile(loader, condition, &rs->nature);
 		ra_add_lookups(rs, draft->rule.condition, &draft->rule.lookups);
 		old = MemoryContextSwitchTo(rs->fs.cxt);
+		draft->rule.features = ra_features_used(rs, draft->rule.condition);
 		draft->rule.models = ra_models_used(rs, draft->rule.condition);
 		draft->rule.guard = ra_guard_find(draft->rule.condition->expr);
 		MemoryContextSwitchTo(old);

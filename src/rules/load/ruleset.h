@@ -61,6 +61,7 @@ typedef struct RaRule
 	struct RaModel *explained;	/* whose inputs the reason names, or NULL */
 	int			worth;			/* points for the event at hand */
 	int			lookup;			/* of the first feature used; -1: none */
+	Bitmapset  *features;		/* that the condition names; those of its models are not */
 	Bitmapset  *lookups;		/* of all that the condition uses */
 
 	bool		guarded;		/* evaluated only if its guard lets it through */
@@ -116,7 +117,6 @@ typedef struct RaRuleSet
 	struct RaLazy *lazy;		/* likewise by lazy.c */
 	int			deny_points;	/* likewise by deny.c */
 	uint64		guard_events;	/* looked up since counters were settled */
-	uint64		decided_events; /* those that another process has scored, since then */
 
 	int			nmodels;
 	struct RaModel *models;

@@ -30,9 +30,10 @@
 #include "features/overlay/xact_cache.h"
 #include "rules/score/cache_trust.h"
 
+static RaEffect effect_on(const RaFeatureSet *fs, const RaNewRow *new, int lookup, RaEntityId id);
 static RaWindow *usable_kept(const RaFeatureSet *fs, const RaRow *row, const RaNewRow *new,
-							 int lookup, RaEntityHash hash);
-static void collect(const RaFeatureSet *fs, RaNewRow *new, int lookup, RaEntityHash hash,
+							 int lookup, RaEntityId id, RaRecent *recent);
+static void collect(const RaFeatureSet *fs, RaNewRow *new, int lookup, RaEntityId id,
 					RaRecent *recent);
 static bool own_changes_recorded(RaFeatureSet *fs, const RaNewRow *new, const RaEntityId *lookups);
 
@@ -56,7 +57,7 @@ ra_cache_trust(RaFeatureSet *fs, const RaRow *row, RaNewRow *new,
 		for (int l = 0; l < fs->nlookups; l++)
 		{
 			if (lookups[l].present)
-				trust.kept[l] = usable_kept(fs, row, new, l, lookups[l].hash);
+				trust.kept[l] = usable_kept(fs, row, new, l, lookups[l], &recent[l]);
 		}
 	}
 
@@ -83,19 +84,41 @@ ra_cache_trust(RaFeatureSet *fs, const RaRow *row, RaNewRow *new,
 		if (trust.kept != NULL && trust.kept[l] != NULL)
 			recent[l].unknown = true;	/* bypass the shared cache */
 		else if (trusted[entity].serial != 0 || new->open_too || trust.all_noted)
-			collect(fs, new, l, lookups[l].hash, &recent[l]);
+			collect(fs, new, l, lookups[l], &recent[l]);
+
+		if (new->open_too)
+		{
+			RaEffect	effect = effect_on(fs, new, l, lookups[l]);
+
+			trust.least_differs |= ra_open_policies_differ(ra_open_policy(&effect, false),
+														   ra_open_policy(&effect, true),
+														   recent[l].applicable);
+		}
 	}
 	return trust;
+}
+
+/* What the row does to a window that it reads; nothing if it does not belong to that window */
+static RaEffect
+effect_on(const RaFeatureSet *fs, const RaNewRow *new, int lookup, RaEntityId id)
+{
+	int			i = fs->lookups[lookup].entity;
+	bool		own = new->ids[i].present &&
+		memcmp(&new->ids[i].hash, &id.hash, sizeof(RaEntityHash)) == 0;
+
+	return own ? new->effects[i] : (RaEffect) {0};
 }
 
 /* Return the transaction's own window for a lookup, if there is one that can score the row */
 static RaWindow *
 usable_kept(const RaFeatureSet *fs, const RaRow *row, const RaNewRow *new, int lookup,
-			RaEntityHash hash)
+			RaEntityId id, RaRecent *recent)
 {
 	int			i = fs->lookups[lookup].entity;
 	const RaEntity *entity = &fs->entities[i];
-	RaWindow   *kept = ra_kept_window(entity, hash, new->open_too, new->effects[i].lowered);
+	RaEffect	effect = effect_on(fs, new, lookup, id);
+	RaWindow   *kept = ra_kept_window(entity, id.hash, new->open_too,
+									  ra_open_policy(&effect, new->least), &recent->applicable);
 
 	if (kept == NULL || kept->complete_from > ra_time_before(row->time, entity->max_span) ||
 		ra_window_find(kept, row->time, row->key) >= 0 || !ra_values_fit(entity, new->measures[i]))
@@ -105,13 +128,14 @@ usable_kept(const RaFeatureSet *fs, const RaRow *row, const RaNewRow *new, int l
 
 /* Collect the changes that the cached window of a lookup lacks */
 static void
-collect(const RaFeatureSet *fs, RaNewRow *new, int lookup, RaEntityHash hash, RaRecent *recent)
+collect(const RaFeatureSet *fs, RaNewRow *new, int lookup, RaEntityId id, RaRecent *recent)
 {
 	int			i = fs->lookups[lookup].entity;
+	RaEffect	effect = effect_on(fs, new, lookup, id);
 
-	ra_recent_collect(&fs->entities[i], hash, new->open_too, recent);
+	ra_recent_collect(&fs->entities[i], id.hash, new->open_too, recent);
 	if (recent->nopen > 0)
-		ra_open_rows_prepare(fs, &fs->entities[i], new->effects[i].lowered, recent);
+		ra_open_rows_prepare(fs, &fs->entities[i], ra_open_policy(&effect, new->least), recent);
 	new->statements = list_concat(new->statements, recent->statements);
 }
 

@@ -15,9 +15,6 @@
  */
 #include "postgres.h"
 
-#include "access/sysattr.h"
-#include "optimizer/optimizer.h"
-
 #include "rules/score/guard.h"
 #include "rules/score/lazy.h"
 
@@ -41,7 +38,6 @@ static void prefetch(const RaFeatureSet *fs, const RaWindowAccess *look,
 static void learn_usual(RaRuleSet *rs, const RaScore *score);
 static void make_usual(const RaFeatureSet *fs, RaLazy *lazy, const Bitmapset *features);
 static void find_served(const RaRuleSet *rs, RaLazy *lazy);
-static Bitmapset *features_of(const RaRule *rule);
 static void compute_rest(RaFeatureSet *fs, const RaWindowAccess *look, const bool *known);
 
 void
@@ -124,7 +120,7 @@ learn_usual(RaRuleSet *rs, const RaScore *score)
 	for (int i = 0; i < rs->nrules; i++)
 	{
 		if (score->candidates[i / 64] >> (i % 64) & 1)
-			make_usual(&rs->fs, rs->lazy, features_of(&rs->rules[i]));
+			make_usual(&rs->fs, rs->lazy, rs->rules[i].features);
 	}
 	find_served(rs, rs->lazy);
 	rs->lazy->debt = 0;
@@ -152,7 +148,7 @@ find_served(const RaRuleSet *rs, RaLazy *lazy)
 {
 	for (int i = 0; i < rs->nrules; i++)
 	{
-		Bitmapset  *features = features_of(&rs->rules[i]);
+		const Bitmapset *features = rs->rules[i].features;
 		int			f = bms_next_member(features, -1);
 
 		while (f >= 0 && lazy->usual[f])
@@ -160,19 +156,6 @@ find_served(const RaRuleSet *rs, RaLazy *lazy)
 		if (f < 0)
 			lazy->served[i / 64] |= UINT64CONST(1) << (i % 64);
 	}
-}
-
-static Bitmapset *
-features_of(const RaRule *rule)
-{
-	Bitmapset  *used = NULL;
-	Bitmapset  *features = NULL;
-
-	if (rule->condition != NULL)
-		pull_varattnos((Node *) rule->condition->expr, OUTER_VAR, &used);
-	for (int i = -1; (i = bms_next_member(used, i)) >= 0;)
-		features = bms_add_member(features, i + FirstLowInvalidHeapAttributeNumber - 1);
-	return features;
 }
 
 /* Compute the features that are not yet known, keeping the values of the known ones */

@@ -30,6 +30,7 @@
 #include "features/overlay/unapplied.h"
 #include "features/overlay/xact_cache.h"
 #include "rules/score/cache_trust.h"
+#include "rules/score/highest.h"
 #include "rules/score/later_windows.h"
 #include "rules/score/lazy.h"
 #include "rules/score/session_windows.h"
@@ -49,6 +50,7 @@ static uint64 known_generation = 0;
 static RaInstance *known_instances = NULL;
 
 static void score_new(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaScore *score);
+static void score_once(RaRuleSet *rs, RaWindowAccess look, RaNewRow *new, RaScore *score);
 static void measure_new(RaFeatureSet *fs, RaWindowAccess *look, RaNewRow *new);
 static void prefetch(const RaFeatureSet *fs, const RaWindowAccess *look);
 static int64 recent_until(const RaFeatureSet *fs, int64 time, pg_tz *zone);
@@ -108,43 +110,69 @@ ra_session_score(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaReading *reading, R
 	}
 }
 
-/* Score a row that is about to be stored */
+/*
+ * Score a row that is about to be stored.  If uncommitted rows can count in two ways
+ * (features/overlay/open_rows.c), it gets the higher of the two scores.
+ */
 static void
 score_new(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaScore *score)
 {
-	RaFeatureSet *fs = &rs->fs;
 	Making	   *making = look->arg;
-	int			n = Max(fs->nlookups, 1);
-	int64		recent = recent_until(fs, look->row->time, new->zone);
+	RaReading  *reading = making->reading;
+	RaHighest	highest = {0};
 
-	prefetch(fs, look);
+	prefetch(&rs->fs, look);
 	if (new->open_too)
 		ra_recent_require_prepared();
-	making->trust = ra_cache_trust(fs, look->row, new, look->instances, look->lookups);
+	new->least = false;
+	score_once(rs, *look, new, score);
+	if (!making->trust.least_differs || score->decision == RA_DENY)
+		return;
+
+	/* changes are collected again, and a snapshot must not be older than that */
+	if (reading->snapshot != NULL)
+		UnregisterSnapshotFromOwner(reading->snapshot, reading->owner);
+	reading->snapshot = NULL;
+	ra_highest_note(&highest, rs, score);
+	new->least = true;
+	score_once(rs, *look, new, score);
+	ra_highest_restore(&highest, rs, score);
+}
+
+/* Choose the sources of the windows, and score the row as of its own time and of later ones */
+static void
+score_once(RaRuleSet *rs, RaWindowAccess look, RaNewRow *new, RaScore *score)
+{
+	RaFeatureSet *fs = &rs->fs;
+	Making	   *making = look.arg;
+	int			n = Max(fs->nlookups, 1);
+	int64		recent = recent_until(fs, look.row->time, new->zone);
+
+	making->trust = ra_cache_trust(fs, look.row, new, look.instances, look.lookups);
 	new->open_missing = new->open_too && !ra_recent_has_open();
 	making->wide = palloc0(n * sizeof(bool));
-	look->instances = making->trust.instances;
-	look->recent = making->trust.recent;
-	look->replaced = new->replaced;
-	look->until = new->later_too ? PG_INT64_MAX - 1 : recent;
-	if (look->until > look->row->time)
+	look.instances = making->trust.instances;
+	look.recent = making->trust.recent;
+	look.replaced = new->replaced;
+	look.until = new->later_too ? PG_INT64_MAX - 1 : recent;
+	if (look.until > look.row->time)
 	{
-		look->private_windows = palloc0(n * sizeof(RaWindow *));
-		look->resets = palloc0(n * sizeof(uint64));
-		look->next = palloc(n * sizeof(int64));
+		look.private_windows = palloc0(n * sizeof(RaWindow *));
+		look.resets = palloc0(n * sizeof(uint64));
+		look.next = palloc(n * sizeof(int64));
 		for (int l = 0; l < fs->nlookups; l++)
-			look->next[l] = PG_INT64_MAX;
+			look.next[l] = PG_INT64_MAX;
 	}
 
 	if (!new->all_features && !new->open_missing)
-		ra_score_lazily(rs, look, score);
+		ra_score_lazily(rs, &look, score);
 	else
 	{
-		ra_features_compute(fs, look, ra_feature_results(fs));
+		ra_features_compute(fs, &look, ra_feature_results(fs));
 		ra_score_rules(rs, score);
 	}
-	if (look->next != NULL)
-		ra_score_later_windows(rs, look, new->effects, recent, score);
+	if (look.next != NULL)
+		ra_score_later_windows(rs, &look, new->effects, recent, score);
 }
 
 /* Compute what the row adds to each entity's windows, compared with the row that it replaces */

@@ -27,6 +27,7 @@ typedef struct RaNewRow
 	 */
 	bool		noted;
 	bool		open_too;		/* also count other transactions' uncommitted rows */
+	bool		least;			/* ... in the second of two ways; see ra_open_policy() */
 	bool		later_too;		/* it must fit the windows of all later rows */
 	bool		all_features;	/* compute all features even if the row is approved */
 	uint64		stored;			/* rows that the statement has stored, if it may store some
