@@ -1,0 +1,231 @@
+/*
+ * decide.c
+ *	  Scores the row that the trigger screen() has fired for.
+ *
+ * An error in scoring must not fail the payment by itself.  So everything that can fail, except
+ * locking, runs in a subtransaction, and after an error the option on_failure decides.  If only a
+ * rule has failed, the other rules still apply, so a value that breaks one rule does not bypass
+ * them.
+ */
+#include "postgres.h"
+
+#include "access/htup_details.h"
+#include "miscadmin.h"
+#include "utils/datum.h"
+#include "utils/rel.h"
+
+#include "extension.h"
+#include "features/eval/identity.h"
+#include "features/overlay/running.h"
+#include "features/overlay/statement_rows.h"
+#include "rules/api/assess.h"
+#include "rules/ddl/depend.h"
+#include "screen/counters.h"
+#include "screen/deadline.h"
+#include "screen/decide.h"
+#include "screen/row.h"
+#include "screen/statements.h"
+
+static void score_once(RaScreen *screen);
+static void assess(void *arg);
+static char *attempt(RaScreen *screen, void (*step) (void *arg));
+static void read_row(void *arg);
+static TupleTableSlot *without_denial(const RaScreen *screen);
+static MemoryContext decided_context(const RaScreen *screen);
+static void draft_alert(void *arg);
+
+bool
+ra_screen_read(RaScreen *screen)
+{
+	return attempt(screen, read_row) == NULL;
+}
+
+void
+ra_screen_decide(RaScreen *screen)
+{
+	int			locks = ra_screen_locks();
+
+	score_once(screen);
+	if (!ra_screen_refuses(screen) || screen->new.statements == NIL || *screen->patience <= 0)
+		return;
+	ra_screen_unlock(locks);
+	ra_running_wait(screen->new.statements, screen->patience);
+	screen->new.statements = NIL;
+	score_once(screen);
+}
+
+/* Score the row within the time limit */
+static void
+score_once(RaScreen *screen)
+{
+	if (screen->options.timeout == 0)
+		assess(screen);
+	else if (!ra_within_time(screen->options.timeout, assess, screen))
+	{
+		screen->failure = psprintf("it took longer than %d ms", screen->options.timeout);
+		screen->errcode = ERRCODE_QUERY_CANCELED;
+		ra_screen_count(screen->stream_id, RA_SCREEN_TIMED_OUT);
+	}
+	screen->scored = screen->failure == NULL;
+	screen->decision = screen->scored ? screen->score.decision : RA_APPROVE;
+
+	/* on_failure applies if scoring, a rule or locking has failed */
+	if (!screen->scored || screen->score.failed >= 0 || screen->unguarded)
+		screen->decision = Max(screen->decision, (RaDecision) screen->options.on_failure);
+}
+
+bool
+ra_screen_refuses(const RaScreen *screen)
+{
+	return screen->decision == RA_DENY && screen->options.on_deny != RA_DENY_MARK;
+}
+
+/* Read the row, lock its entities and score it; an error is left in screen->failure */
+static void
+assess(void *arg)
+{
+	RaScreen   *screen = arg;
+	RaNewRow   *new = &screen->new;
+
+	screen->failure = attempt(screen, read_row);
+	if (screen->failure == NULL && screen->options.concurrency != RA_CONCURRENCY_COMMITTED)
+	{
+		screen->unguarded = !ra_screen_lock(&screen->entities,
+											screen->options.concurrency == RA_CONCURRENCY_SERIAL);
+
+		/* while we waited, somebody may have changed the rules */
+		if (screen->rs->stale)
+			screen->failure = attempt(screen, read_row);
+	}
+	if (screen->failure != NULL)
+		return;
+	new->noted = screen->noted && screen->replaced == NULL &&
+		!ra_statements_change(screen->stream_id, screen->partial, screen->cxt) &&
+		!ra_stream_invalidated();
+	new->stored = screen->partial ? ra_statement_stored(screen->rows) : 0;
+	new->found = &screen->rows->found;
+	new->all_features = screen->unguarded;
+	new->open_too = screen->options.concurrency == RA_CONCURRENCY_PENDING;
+
+	/* a deleted row that comes back must also fit beside the rows that have taken its place */
+	new->later_too = screen->options.concurrency != RA_CONCURRENCY_COMMITTED ||
+		screen->takes_deleted;
+	screen->failure = ra_assess_new(screen->rs, &screen->row, new, &screen->score,
+									&screen->errcode);
+	screen->unguarded |= new->open_missing;
+}
+
+/*
+ * Run a step and return its error message, or NULL.  A subtransaction costs a microsecond, so it is
+ * used only if the step can fail.
+ */
+static char *
+attempt(RaScreen *screen, void (*step) (void *arg))
+{
+	char	   *failure;
+
+	screen->row.values = NULL;	/* they may belong to another rule set */
+	screen->identified = false;
+	screen->rs = ra_assess_ruleset_ready(screen->stream_id);
+	if (screen->rs != NULL && !screen->rs->fs.nature.may_fail && !ra_screen_computes(screen->rel))
+	{
+		step(screen);
+		return NULL;
+	}
+	failure = ra_attempt(GetUserId(), step, screen);
+	if (failure != NULL)
+		screen->errcode = ra_attempt_errcode();
+	return failure;
+}
+
+/* Load the rules, extract the columns that they need, and compute the row's lock keys */
+static void
+read_row(void *arg)
+{
+	RaScreen   *screen = arg;
+	RaRuleSet  *rs = screen->rs;
+
+	if (rs == NULL)
+		rs = screen->rs = ra_assess_ruleset(screen->stream_id,
+											RelationGetRelationName(screen->rel));
+	ra_screen_row(screen->rel, rs, without_denial(screen), false, &screen->row);
+	if (screen->replaced != NULL)
+	{
+		ra_screen_row(screen->rel, rs, screen->replaced, true, &screen->old_row);
+		screen->new.replaced = &screen->old_row;
+		ra_row_identify(&rs->fs, &screen->row);
+		screen->identified = true;
+	}
+	if (screen->options.concurrency != RA_CONCURRENCY_COMMITTED)
+		ra_screen_entities(rs, &screen->row, screen->options.entities, &screen->entities);
+}
+
+/*
+ * Return the row to be scored.  If it brings the decision deny along, that is replaced by approve.
+ * Otherwise a feature that leaves out denied rows would leave out this one, and let it pass.
+ */
+static TupleTableSlot *
+without_denial(const RaScreen *screen)
+{
+	AttrNumber	attno = screen->options.decision_attno;
+	Form_pg_attribute att;
+	HeapTuple	tuple;
+	Datum		value;
+	bool		isnull;
+
+	if (attno == InvalidAttrNumber)
+		return screen->slot;
+	att = TupleDescAttr(RelationGetDescr(screen->rel), attno - 1);
+	value = slot_getattr(screen->slot, attno, &isnull);
+	if (isnull ||
+		!datum_image_eq(value, ra_screen_value(screen->rel, attno, pstrdup("deny")), att->attbyval,
+						att->attlen))
+		return screen->slot;
+	value = ra_screen_value(screen->rel, attno, pstrdup("approve"));
+	tuple = heap_modify_tuple_by_cols(ExecCopySlotHeapTuple(screen->slot),
+									  RelationGetDescr(screen->rel), 1, (int[]) {attno}, &value,
+									  &isnull);
+	return ra_screen_slot(screen->rel, tuple);
+}
+
+RaDecided *
+ra_screen_decided(RaScreen *screen)
+{
+	const RaScore *score = &screen->score;
+	int			n = score->nfired + score->nshadow;
+	RaDecided  *decided;
+
+	if (score->nfailed > 0 ||
+		(score->decision != RA_APPROVE && score->lead >= 0 &&
+		 ra_attempt(GetUserId(), draft_alert, screen) != NULL))
+		return NULL;
+
+	decided = MemoryContextAlloc(decided_context(screen),
+								 offsetof(RaDecided, fired) + n * sizeof(int32));
+	decided->draft = screen->draft;
+	decided->fingerprint = ra_screen_fingerprint(&screen->rs->fs, &screen->row);
+	decided->nfired = n;
+	for (int i = 0; i < n; i++)
+		decided->fired[i] = ra_score_fired(screen->rs, score, i)->expr.id;
+	return decided;
+}
+
+/* A new row's decision lasts as long as the statement; updates.c copies that of an update */
+static MemoryContext
+decided_context(const RaScreen *screen)
+{
+	return screen->replaced == NULL ? screen->cxt : CurrentMemoryContext;
+}
+
+/* Draft the alert.  If an output function fails here, the worker raises the alert instead. */
+static void
+draft_alert(void *arg)
+{
+	static RaStreamCounters counters;	/* the worker counts */
+	RaScreen   *screen = arg;
+	int			level = ra_settings_enter_scoring();
+
+	screen->draft = ra_alert_draft(decided_context(screen), screen->rs, &counters, &screen->row,
+								   &screen->score, false);
+	ra_settings_leave(level);
+}

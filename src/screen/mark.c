@@ -1,0 +1,126 @@
+/*
+ * mark.c
+ *	  Writes the score and the decision into the columns of a screened row.
+ */
+#include "postgres.h"
+
+#include "access/htup_details.h"
+#include "executor/spi.h"
+#include "utils/rel.h"
+
+#include "screen/mark.h"
+
+static char *skipped(const RaScreen *screen);
+static void set_column(const RaScreen *screen, AttrNumber attno, char *text, int *n, int *attnos,
+					   Datum *values, bool *nulls);
+
+HeapTuple
+ra_mark(const RaScreen *screen)
+{
+	int			n = 0;
+	int			attnos[3];
+	Datum		values[3];
+	bool		nulls[3];
+
+	if (screen->options.score_attno != InvalidAttrNumber)
+		set_column(screen, screen->options.score_attno,
+				   screen->scored ? psprintf("%d", screen->score.score) : NULL, &n, attnos, values,
+				   nulls);
+	if (screen->options.decision_attno != InvalidAttrNumber)
+		set_column(screen, screen->options.decision_attno,
+				   screen->scored || screen->decision != RA_APPROVE ?
+				   pstrdup(ra_decision_names[screen->decision]) : NULL, &n, attnos, values, nulls);
+	if (screen->options.skipped_attno != InvalidAttrNumber)
+		set_column(screen, screen->options.skipped_attno, skipped(screen), &n, attnos, values,
+				   nulls);
+	return n == 0 ? screen->tuple : heap_modify_tuple_by_cols(screen->tuple,
+															  RelationGetDescr(screen->rel), n,
+															  attnos, values, nulls);
+}
+
+HeapTuple
+ra_mark_generated(const RaScreen *screen, HeapTuple tuple)
+{
+	if (tuple == screen->tuple || screen->rel->trigdesc->trig_update_before_row ||
+		!ra_screen_computes(screen->rel))
+		return tuple;
+	return ExecCopySlotHeapTuple(ra_screen_complete(screen->rel, tuple));
+}
+
+HeapTuple
+ra_mark_as_approved(const RaScreen *screen)
+{
+	RaScreen	approved = {.options = screen->options, .rel = screen->rel, .tuple = screen->tuple,
+							.scored = true, .decision = RA_APPROVE};
+
+	return ra_mark(&approved);
+}
+
+HeapTuple
+ra_mark_as_stored(const RaScreen *screen, TupleTableSlot *stored)
+{
+	TupleDesc	desc = RelationGetDescr(screen->rel);
+	Bitmapset  *columns = ra_marked_columns(screen);
+	int			n = 0;
+	int			attnos[3];
+	Datum		values[3];
+	bool		nulls[3];
+
+	for (int attno = -1; (attno = bms_next_member(columns, attno)) >= 0; n++)
+	{
+		const char *name = NameStr(TupleDescAttr(desc, attno - 1)->attname);
+
+		attnos[n] = attno;
+		values[n] = slot_getattr(stored, SPI_fnumber(stored->tts_tupleDescriptor, name), &nulls[n]);
+	}
+	return n == 0 ? screen->tuple :
+		heap_modify_tuple_by_cols(screen->tuple, desc, n, attnos, values, nulls);
+}
+
+Bitmapset *
+ra_marked_columns(const RaScreen *screen)
+{
+	Bitmapset  *columns = bms_make_singleton(screen->options.score_attno);
+
+	columns = bms_add_member(columns, screen->options.decision_attno);
+	columns = bms_add_member(columns, screen->options.skipped_attno);
+	return bms_del_member(columns, InvalidAttrNumber);
+}
+
+/*
+ * The value for the column of skipped rules.  It has only their names, since an error message may
+ * contain values that the row's readers must not see.
+ */
+static char *
+skipped(const RaScreen *screen)
+{
+	StringInfoData text;
+
+	if (screen->failure == NULL)
+		return NULL;
+	if (!screen->scored)
+		return pstrdup("(all)");
+	initStringInfo(&text);
+	if (screen->unguarded)
+		appendStringInfoString(&text, "(waiting)");
+	for (int r = -1; (r = bms_next_member(screen->score.missed, r)) >= 0;)
+	{
+		const char *name = screen->rs->rules[r].expr.name;
+		bool		fits = text.len + strlen(name) + strlen(", , ...") <= RA_SCREEN_SKIPPED_MAX;
+
+		appendStringInfo(&text, "%s%s", text.len > 0 ? ", " : "", fits ? name : "...");
+		if (!fits)
+			break;
+	}
+	return text.data;
+}
+
+static void
+set_column(const RaScreen *screen, AttrNumber attno, char *text, int *n, int *attnos, Datum *values,
+		   bool *nulls)
+{
+	attnos[*n] = attno;
+	nulls[*n] = text == NULL;
+	values[*n] = ra_screen_value(screen->rel, attno, text);
+	(*n)++;
+}

@@ -1,0 +1,36 @@
+/*
+ * mark.h
+ *	  Writes the score and the decision into the columns of a screened row.
+ */
+#ifndef RA_SCREEN_MARK_H
+#define RA_SCREEN_MARK_H
+
+#include "postgres.h"
+
+#include "screen/state.h"
+
+/* Return the row with its score, decision and skipped rules filled in */
+extern HeapTuple ra_mark(const RaScreen *screen);
+
+/*
+ * Compute the generated columns of an updated row, which may depend on the decision.  The server
+ * does that itself if the catalog has a trigger for the update.
+ */
+extern HeapTuple ra_mark_generated(const RaScreen *screen, HeapTuple tuple);
+
+/*
+ * Mark the row for the search in unique indexes, whose predicates may read the decision.  It is a
+ * duplicate if it would be one when approved.
+ */
+extern HeapTuple ra_mark_as_approved(const RaScreen *screen);
+
+/*
+ * Give the row the score and decision of a stored one, which may be of another partition.  A
+ * restored row keeps them that way, and so does a retry whose DO UPDATE writes them back.
+ */
+extern HeapTuple ra_mark_as_stored(const RaScreen *screen, TupleTableSlot *stored);
+
+/* The columns that the screen fills in */
+extern Bitmapset *ra_marked_columns(const RaScreen *screen);
+
+#endif							/* RA_SCREEN_MARK_H */

@@ -1,0 +1,157 @@
+/*
+ * outcome.c
+ *	  Tells the client of a screened row that could not be scored or is refused.
+ */
+#include "postgres.h"
+
+#include "miscadmin.h"
+#include "utils/builtins.h"
+#include "utils/fmgrprotos.h"
+#include "utils/jsonb.h"
+#include "utils/rel.h"
+
+#include "capture/untriggered.h"
+#include "extension.h"
+#include "features/eval/identity.h"
+#include "screen/counters.h"
+#include "screen/deleted.h"
+#include "screen/mark.h"
+#include "screen/outcome.h"
+#include "screen/refused.h"
+
+static void count_failure(RaScreen *screen);
+static bool may_lose_row(const RaScreen *screen);
+static void write_reasons(void *arg);
+
+void
+ra_screen_report_failure(RaScreen *screen, bool *told_unguarded)
+{
+	const RaScore *score = &screen->score;
+
+	if (screen->scored && score->failed >= 0)
+	{
+		screen->failure = psprintf("rule \"%s\": %s", screen->rs->rules[score->failed].expr.name,
+								   score->error);
+		screen->errcode = score->errcode;
+	}
+	if (screen->failure != NULL)
+	{
+		count_failure(screen);
+		ereport(WARNING,
+				(errmsg(screen->scored ? "a rule failed for a row of table \"%s\"" :
+						"a row of table \"%s\" could not be scored",
+						RelationGetRelationName(screen->rel)),
+				 errdetail("%s", screen->failure),
+				 errhint("SELECT * FROM risk_alert.check_setup()")));
+	}
+	else if (screen->unguarded)
+	{
+		bool		memory = screen->new.open_missing;
+
+		screen->failure = memory ?
+			"an open transaction has rows that could not be recorded" :
+			psprintf("a transaction can lock " INT64_FORMAT " entities", ra_screen_most_locks());
+		screen->errcode = ERRCODE_PROGRAM_LIMIT_EXCEEDED;
+		count_failure(screen);
+		if (!*told_unguarded)
+			ereport(WARNING,
+					(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+					 errmsg("further rows of table \"%s\" are scored without waiting for others",
+							RelationGetRelationName(screen->rel)),
+					 errdetail("Option on_failure applies to them, since %s.", screen->failure),
+					 errhint("%s", memory ?
+							 "This ends with that transaction. If it is a large one, raise "
+							 "risk_alert.feature_memory." :
+							 "Insert fewer rows at a time, or raise max_locks_per_transaction.")));
+		*told_unguarded = true;
+	}
+}
+
+static void
+count_failure(RaScreen *screen)
+{
+	ra_screen_count(screen->stream_id, RA_SCREEN_FAILED);
+	ra_screen_error(screen->stream_id, screen->failure, screen->errcode);
+}
+
+void
+ra_screen_refuse(RaScreen *screen)
+{
+	bool		skip = screen->options.on_deny == RA_DENY_SKIP && !may_lose_row(screen);
+
+	ra_refused_note(&(RaRefusal) {
+		.stream_id = screen->stream_id,
+		.table = RelationGetRelationName(screen->rel),
+		.rs = screen->row.values != NULL ? screen->rs : NULL,
+		.row = &screen->row,
+		.score = screen->scored ? &screen->score : NULL,
+		.read = screen->new.read,
+		.error = screen->failure
+	});
+	ra_screen_count(screen->stream_id, skip ? RA_SCREEN_SKIPPED : RA_SCREEN_REFUSED);
+	if (skip)
+		return;
+	if (!screen->scored)
+		screen->reasons = "It could not be scored.";
+	else if (ra_attempt(GetUserId(), write_reasons, screen) != NULL)
+		screen->reasons = psprintf("Score %d.", screen->score.score);
+	ereport(ERROR,
+			(errcode(RA_ERRCODE_REFUSED),
+			 errmsg("a row of table \"%s\" is refused", RelationGetRelationName(screen->rel)),
+			 errdetail("%s", screen->reasons),
+			 screen->options.on_deny != RA_DENY_SKIP ? 0 :
+			 screen->cascade ? errhint("Skipping its update would break a foreign key.") :
+			 errhint("Skipping it could lose a row that this transaction has removed. To move "
+					 "rows, use UPDATE, or DELETE them and insert them unchanged, before any new "
+					 "rows. Purge or truncate in a separate transaction.")));
+}
+
+/* Could the row stand for one that the transaction has removed, so that skipping it loses data? */
+static bool
+may_lose_row(const RaScreen *screen)
+{
+	/* a skipped update leaves the row as it was, which in a cascade breaks the foreign key */
+	if (screen->replaced != NULL)
+		return screen->cascade;
+
+	/* rows that were truncated or dropped can't be recognized, so this may be one of them */
+	if (screen->takes_deleted || screen->emptied || ra_untriggered_reduced(screen->stream_id))
+		return true;
+	if (screen->sources == NIL)
+		return false;
+	return !screen->scored ||
+		ra_deleted_may_include(screen->rel, screen->sources, &screen->rs->fs, &screen->row,
+							   ra_marked_columns(screen));
+}
+
+/* Build the error detail: the score, then a line "rule (points): reason" per fired rule */
+static void
+write_reasons(void *arg)
+{
+	RaScreen   *screen = arg;
+	const RaScore *score = &screen->score;
+	int			level = ra_settings_enter_scoring();
+	Datum		reasons = JsonbPGetDatum(ra_score_reasons(screen->rs, score, false));
+	StringInfoData lines;
+
+	ra_settings_leave(level);
+	initStringInfo(&lines);
+	appendStringInfo(&lines, "Score %d.", score->score);
+	for (int i = 0; i < score->nfired; i++)
+	{
+		const RaRule *rule = &screen->rs->rules[score->fired[i]];
+		Datum		reason = DirectFunctionCall2(jsonb_array_element, reasons, Int32GetDatum(i));
+
+		appendStringInfo(&lines, "\n%s (%d): %s", rule->expr.name, rule->worth,
+						 TextDatumGetCString(DirectFunctionCall2(jsonb_object_field_text, reason,
+																 CStringGetTextDatum("text"))));
+	}
+	if (score->failed >= 0)
+		appendStringInfo(&lines, "\nRule \"%s\" failed.",
+						 screen->rs->rules[score->failed].expr.name);
+	if (screen->unguarded)
+		appendStringInfoString(&lines, screen->new.open_missing ?
+							   "\nRows of an open transaction are not known." :
+							   "\nIts transaction has too many entities.");
+	screen->reasons = lines.data;
+}

@@ -1,0 +1,57 @@
+/*
+ * state.h
+ *	  What the trigger screen() knows about the row that it has fired for.
+ */
+#ifndef RA_SCREEN_STATE_H
+#define RA_SCREEN_STATE_H
+
+#include "postgres.h"
+
+#include "rules/score/session_windows.h"
+#include "screen/entities.h"
+#include "screen/options.h"
+#include "screen/row.h"
+#include "screen/statements.h"
+
+typedef struct RaScreen
+{
+	RaScreenOptions options;
+
+	/* the table */
+	int32		stream_id;
+	Relation	rel;
+	bool		noted;			/* all its changes are recorded in unapplied.c */
+
+	/* the statement */
+	MemoryContext cxt;
+	int		   *patience;		/* ms that its refusals may still wait for reservations */
+	bool		partial;		/* it may store rows that we don't see, or that change later */
+	RaStatementRows *rows;
+	bool		cascade;		/* a foreign key's action runs it */
+	bool		emptied;		/* the transaction may have emptied a detached partition */
+
+	/* the row */
+	HeapTuple	tuple;
+	TupleTableSlot *slot;		/* the same row */
+	TupleTableSlot *replaced;	/* the old row of an UPDATE, or NULL */
+	const List *sources;		/* INSERT: tables that a stored row may come back from */
+	bool		takes_deleted;	/* it may have the key of one of those rows */
+
+	/* the result */
+	RaRuleSet  *rs;
+	RaRow		row;
+	RaRow		old_row;
+	bool		identified;		/* UPDATE: row.key is set */
+	RaNewRow	new;
+	RaScreenEntities entities;
+	RaScore		score;
+	RaAlertDraft *draft;
+	char	   *failure;		/* why scoring or a rule failed, or NULL */
+	int			errcode;		/* SQLSTATE of the failure */
+	bool		unguarded;		/* concurrent rows may have been missed */
+	bool		scored;
+	RaDecision	decision;
+	char	   *reasons;
+} RaScreen;
+
+#endif							/* RA_SCREEN_STATE_H */
