@@ -44,7 +44,7 @@
 #include "screen/after_row.h"
 #include "screen/counters.h"
 #include "screen/refused.h"
-#include "screen/statements.h"
+#include "screen/stored/statements.h"
 #include "shmem.h"
 #include "worker/attempts.h"
 

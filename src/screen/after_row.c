@@ -30,10 +30,10 @@
 #include "rules/api/assess.h"
 #include "rules/ddl/depend.h"
 #include "screen/after_row.h"
-#include "screen/deleted.h"
-#include "screen/retry.h"
 #include "screen/row.h"
-#include "screen/updates.h"
+#include "screen/stored/deleted.h"
+#include "screen/stored/retry.h"
+#include "screen/stored/updates.h"
 
 /* A transaction's deletions are recorded individually up to this number of rows */
 #define MAX_DELETED 10000

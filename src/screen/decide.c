@@ -24,7 +24,7 @@
 #include "screen/deadline.h"
 #include "screen/decide.h"
 #include "screen/row.h"
-#include "screen/statements.h"
+#include "screen/stored/statements.h"
 
 static void score_once(RaScreen *screen);
 static void assess(void *arg);

@@ -31,9 +31,9 @@
 
 #include "compat.h"
 #include "extension.h"
-#include "screen/detached.h"
 #include "screen/follow.h"
 #include "screen/options.h"
+#include "screen/stored/detached.h"
 
 /* What happens to a column */
 typedef struct Change

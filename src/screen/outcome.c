@@ -14,10 +14,10 @@
 #include "extension.h"
 #include "features/eval/identity.h"
 #include "screen/counters.h"
-#include "screen/deleted.h"
 #include "screen/mark.h"
 #include "screen/outcome.h"
 #include "screen/refused.h"
+#include "screen/stored/deleted.h"
 
 static void count_failure(RaScreen *screen);
 static bool may_lose_row(const RaScreen *screen);

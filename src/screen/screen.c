@@ -32,14 +32,14 @@
 #include "features/overlay/statement_rows.h"
 #include "screen/counters.h"
 #include "screen/decide.h"
-#include "screen/detached.h"
 #include "screen/mark.h"
 #include "screen/outcome.h"
-#include "screen/reinsert.h"
 #include "screen/reserve.h"
-#include "screen/retry.h"
-#include "screen/statements.h"
-#include "screen/updates.h"
+#include "screen/stored/detached.h"
+#include "screen/stored/reinsert.h"
+#include "screen/stored/retry.h"
+#include "screen/stored/statements.h"
+#include "screen/stored/updates.h"
 
 /* State of the trigger for one statement and table */
 typedef struct Statement

@@ -11,7 +11,7 @@
 #include "screen/entities.h"
 #include "screen/options.h"
 #include "screen/row.h"
-#include "screen/statements.h"
+#include "screen/stored/statements.h"
 
 typedef struct RaScreen
 {

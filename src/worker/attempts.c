@@ -23,7 +23,7 @@
 #include "capture/capture.h"
 #include "worker/attempts.h"
 #include "worker/batch.h"
-#include "worker/failure.h"
+#include "worker/stats/failure.h"
 #include "worker/tick.h"
 
 static bool is_first(const RaRefusedEvent *refused, int i);

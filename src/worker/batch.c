@@ -50,7 +50,7 @@
 #include "worker/batch.h"
 #include "worker/lane.h"
 #include "worker/share.h"
-#include "worker/statistics.h"
+#include "worker/stats/statistics.h"
 #include "worker/tick.h"
 #include "worker/worker.h"
 

@@ -31,7 +31,7 @@
 #include "kept_plan.h"
 #include "shmem.h"
 #include "worker/lane.h"
-#include "worker/statistics.h"
+#include "worker/stats/statistics.h"
 #include "worker/tick.h"
 
 RaLane	   *ra_main_lane;

@@ -11,8 +11,8 @@
 #include "nodes/pg_list.h"
 
 #include "capture/reader.h"
-#include "worker/neteffect.h"
-#include "worker/time_order.h"
+#include "worker/large/neteffect.h"
+#include "worker/large/time_order.h"
 
 typedef enum RaTickState
 {

@@ -15,8 +15,8 @@
 #include "features/checkpoint/summary.h"
 #include "features/checkpoint/summary_table.h"
 #include "worker/batch.h"
-#include "worker/failure.h"
 #include "worker/share.h"
+#include "worker/stats/failure.h"
 #include "worker/tick.h"
 
 /* A turn lasts about so long, and the pause after it so many times as long as it has lasted */

@@ -30,7 +30,7 @@
 #include "rules/load/models.h"
 #include "alerts/alert.h"
 #include "worker/batch.h"
-#include "worker/failure.h"
+#include "worker/stats/failure.h"
 
 /* A group whose features take so much memory is complete */
 #define GROUP_BYTES ((Size) 1 << 20)

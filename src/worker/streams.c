@@ -11,7 +11,7 @@
 #include "rules/load/config.h"
 #include "worker/batch.h"
 #include "worker/share.h"
-#include "worker/statistics.h"
+#include "worker/stats/statistics.h"
 
 HTAB	   *ra_streams = NULL;
 

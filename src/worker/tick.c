@@ -31,8 +31,8 @@
 #include "guc.h"
 #include "shmem.h"
 #include "worker/batch.h"
-#include "worker/pending.h"
-#include "worker/survey.h"
+#include "worker/large/pending.h"
+#include "worker/large/survey.h"
 #include "worker/tick.h"
 
 /* In units of batches: the size above which a transaction is large, and the size of a tick */

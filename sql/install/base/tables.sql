@@ -581,7 +581,7 @@ COMMENT ON FUNCTION risk_alert_internal._event_id(text) IS
     'internal: the key itself up to 63 bytes, else the 64 digits of its SHA-256';
 REVOKE ALL ON FUNCTION risk_alert_internal._event_id(text) FROM PUBLIC;
 
--- For which events rules and features have failed; see src/worker/failure.c
+-- For which events rules and features have failed; see src/worker/stats/failure.c
 CREATE TABLE risk_alert.failed_evaluation (
     is_feature  bool NOT NULL,
     id          int NOT NULL,        -- rule_id or feature_id

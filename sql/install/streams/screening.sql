@@ -18,7 +18,7 @@ COMMENT ON FUNCTION risk_alert_internal._screens(regclass) IS
     'internal: the triggers of a table that screen its rows';
 REVOKE ALL ON FUNCTION risk_alert_internal._screens(regclass) FROM PUBLIC;
 
--- Not dumped, since OIDs change.  src/screen/detached.c relies on the order of the columns.
+-- Not dumped, since OIDs change.  src/screen/stored/detached.c relies on the order of the columns.
 CREATE TABLE risk_alert.detached_partition (
     relation    oid PRIMARY KEY,
     stream_id   int NOT NULL

@@ -14,7 +14,7 @@
 #include "utils/memutils.h"
 
 #include "guc.h"
-#include "worker/pending.h"
+#include "worker/large/pending.h"
 
 /* All tables of a worker take this part of the memory for windows, but each may have LEAST_BYTES */
 #define SHARE		4

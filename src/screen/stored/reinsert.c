@@ -26,9 +26,9 @@
 #include "utils/rel.h"
 
 #include "capture/capture.h"
-#include "screen/reinsert.h"
 #include "screen/row.h"
-#include "screen/unique.h"
+#include "screen/stored/reinsert.h"
+#include "screen/stored/unique.h"
 
 /* The search for a row's original */
 typedef struct Search

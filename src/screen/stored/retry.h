@@ -9,8 +9,8 @@
 
 #include "commands/trigger.h"
 
-#include "screen/statements.h"
-#include "screen/unique.h"
+#include "screen/stored/statements.h"
+#include "screen/stored/unique.h"
 
 /* What an INSERT would do with a row */
 typedef enum RaRetryKind

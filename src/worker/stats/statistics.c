@@ -21,10 +21,10 @@
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
-#include "worker/failure.h"
+#include "worker/stats/failure.h"
 #include "alerts/rows.h"
 #include "worker/share.h"
-#include "worker/statistics.h"
+#include "worker/stats/statistics.h"
 #include "kept_plan.h"
 #include "readers.h"
 #include "shmem.h"

@@ -14,7 +14,7 @@
 #include "utils/timestamp.h"
 
 #include "features/eval/trial.h"
-#include "worker/failure.h"
+#include "worker/stats/failure.h"
 #include "alerts/rows.h"
 #include "readers.h"
 

@@ -26,7 +26,7 @@
 
 #include "capture/capture.h"
 #include "compat.h"
-#include "screen/statements.h"
+#include "screen/stored/statements.h"
 
 typedef struct Running
 {

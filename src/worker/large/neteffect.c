@@ -28,7 +28,7 @@
 
 #include "capture/capture.h"
 #include "worker/batch.h"
-#include "worker/neteffect.h"
+#include "worker/large/neteffect.h"
 
 /* A file has about so many events, unless there are too many files */
 #define FILE_EVENTS		50000

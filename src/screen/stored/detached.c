@@ -28,7 +28,7 @@
 #include "features/eval/identity.h"
 #include "features/load/owner.h"
 #include "invalidate.h"
-#include "screen/detached.h"
+#include "screen/stored/detached.h"
 
 /* A row of detached_partition */
 typedef struct Detached

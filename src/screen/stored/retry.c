@@ -26,8 +26,8 @@
 
 #include "features/eval/identity.h"
 #include "screen/refused.h"
-#include "screen/retry.h"
 #include "screen/row.h"
+#include "screen/stored/retry.h"
 
 /* The arguments and the result of search_indexes() */
 typedef struct Search

@@ -23,8 +23,8 @@
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
-#include "screen/deleted.h"
-#include "screen/statements.h"
+#include "screen/stored/deleted.h"
+#include "screen/stored/statements.h"
 
 typedef struct Deleted
 {

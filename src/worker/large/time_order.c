@@ -12,7 +12,7 @@
 #include "pgstat.h"
 #include "storage/fd.h"
 
-#include "worker/time_order.h"
+#include "worker/large/time_order.h"
 
 /* Events in a run, and events that are read from a run at a time */
 #define RUN_EVENTS	32768

@@ -24,7 +24,7 @@
 
 #include "compat.h"
 #include "screen/row.h"
-#include "screen/unique.h"
+#include "screen/stored/unique.h"
 
 /* A row's values in the columns of an index */
 typedef struct IndexKey

@@ -16,7 +16,7 @@
 #include "utils/timestamp.h"
 
 #include "rules/load/ruleset.h"
-#include "worker/statistics.h"
+#include "worker/stats/statistics.h"
 #include "worker/worker.h"
 
 /* After an error */

@@ -28,8 +28,8 @@
 
 #include "capture/capture.h"
 #include "worker/batch.h"
-#include "worker/pending.h"
-#include "worker/survey.h"
+#include "worker/large/pending.h"
+#include "worker/large/survey.h"
 
 /*
  * The places of rows are not tracked for a transaction with more events than this.  A window that

@@ -15,7 +15,7 @@
 #include "utils/hsearch.h"
 #include "utils/memutils.h"
 
-#include "screen/updates.h"
+#include "screen/stored/updates.h"
 
 typedef struct UpdateKey
 {
