@@ -12,6 +12,9 @@
  * constants the new type (retype.c).  That is so far possible only where the capture trigger does
  * not depend on the column.
  *
+ * Parsing needs a lock on the stream's table, so only the streams whose texts mention the renamed
+ * object are parsed (mention.c).
+ *
  * The caller holds the locks by which nothing else can happen to the names in
  * between.  Of functions, types and schemas nobody can; and nobody who renames
  * one should have to lock all streams.  So streams are read without a lock.  When
@@ -44,6 +47,7 @@
 #include "features/calendar.h"
 #include "features/eval/identity.h"
 #include "rules/ddl/depend.h"
+#include "rules/ddl/mention.h"
 #include "rules/ddl/rename.h"
 #include "rules/ddl/retype.h"
 #include "rules/load/load.h"
@@ -103,7 +107,7 @@ static List *begin_retype(AlterTableStmt *stmt);
 static void retype(int32 stream_id, const RaOldTypes *old, Oid user);
 static List *begin_column(RenameStmt *stmt);
 static List *lock_streams(RangeVar *relation);
-static List *rename_begin(Oid relid);
+static List *rename_begin(List *rows);
 static void rename_end(List *streams);
 static void rename_lock(int32 stream_id);
 static RaRenameStream *prepare(RaStreamRow *row, const RaOldTypes *old);
@@ -139,12 +143,12 @@ ra_rename_command(RaCommand *command)
 				renames = begin_column((RenameStmt *) stmt);
 			else if (names_in_expressions(((RenameStmt *) stmt)->renameType) &&
 					 ra_extension_concerned())
-				renames = list_make1(rename_begin(InvalidOid));
+				renames = rename_begin(ra_streams_mentioning(stmt));
 			break;
 		case T_AlterObjectSchemaStmt:
 			if (names_in_expressions(((AlterObjectSchemaStmt *) stmt)->objectType) &&
 				ra_extension_concerned())
-				renames = list_make1(rename_begin(InvalidOid));
+				renames = rename_begin(ra_streams_mentioning(stmt));
 			break;
 		case T_AlterTableStmt:
 			if (changes_types((AlterTableStmt *) stmt) && ra_extension_concerned())
@@ -152,7 +156,7 @@ ra_rename_command(RaCommand *command)
 			break;
 		case T_AlterEnumStmt:
 			if (((AlterEnumStmt *) stmt)->oldVal != NULL && ra_extension_concerned())
-				renames = list_make1(rename_begin(InvalidOid));
+				renames = rename_begin(ra_streams_mentioning(stmt));
 			break;
 		default:
 			break;
@@ -160,8 +164,7 @@ ra_rename_command(RaCommand *command)
 
 	ra_command_run(command);
 
-	foreach(lc, renames)
-		rename_end(lfirst(lc));
+	rename_end(renames);
 	if (retyped != NIL)
 		CommandCounterIncrement();
 	foreach(lc, retyped)
@@ -287,12 +290,17 @@ names_in_expressions(ObjectType type)
 static List *
 begin_column(RenameStmt *stmt)
 {
-	List	   *renames = NIL;
+	List	   *rows = NIL;
 	ListCell   *lc;
 
 	foreach(lc, lock_streams(stmt->relation))
-		renames = lappend(renames, rename_begin(lfirst_oid(lc)));
-	return renames;
+	{
+		RaStreamRow *row = ra_read_stream(ra_stream_by_relid(lfirst_oid(lc)), NULL);
+
+		if (row != NULL)
+			rows = lappend(rows, row);
+	}
+	return rename_begin(rows);
 }
 
 /* The tables of streams, each once, that a command about columns of this one changes */
@@ -334,30 +342,15 @@ lock_streams(RangeVar *relation)
 	return tables;
 }
 
-/*
- * Before a command that renames something: parse the texts that may name it.  relid: the table
- * one of whose columns is renamed (its children's are then, too); InvalidOid: anything else
- * (function, type, operator, schema, ...), the texts of all streams are looked at.
- */
+/* Before a command that renames something: parse the texts of the streams, given as RaStreamRows */
 static List *
-rename_begin(Oid relid)
+rename_begin(List *rows)
 {
-	List	   *rows = NIL;
 	List	   *streams = NIL;
 	int			nestlevel;
 	ListCell   *lc;
 
 	nestlevel = ra_settings_enter();
-	if (OidIsValid(relid))
-	{
-		int32		stream_id = ra_stream_by_relid(relid);
-
-		if (stream_id != 0)
-			rows = list_make1(ra_read_stream(stream_id, NULL));
-	}
-	else
-		rows = ra_read_streams();
-
 	foreach(lc, rows)
 	{
 		RaRenameStream *stream = prepare(lfirst(lc), NULL);
