@@ -38,8 +38,11 @@
 #include "guc.h"
 #include "shmem.h"
 
-/* How long the worker waits for a lock that a user may keep, in ms */
-#define LOCK_WAIT_MS 50
+/*
+ * How long the worker waits for a lock that a user may keep, in ms.  This is the shortest possible
+ * timeout, because each session can have its own deadlock_timeout.
+ */
+#define LOCK_WAIT_MS 1
 
 /* Minimum budget for loading a rule, in us */
 #define LOADING_US INT64CONST(2000000)
@@ -123,11 +126,7 @@ ra_budget_wait_briefly(void)
 	int			before = LockTimeout;
 
 	if (budget_registered)
-		LockTimeout = Min(LOCK_WAIT_MS, Max(DeadlockTimeout / 4, 1));
-
-	/* never lengthen a timeout that is already shorter */
-	if (budget_registered && before > 0)
-		LockTimeout = Min(LockTimeout, before);
+		LockTimeout = LOCK_WAIT_MS;
 	return before;
 }
 

@@ -13,6 +13,7 @@
 #include "nodes/parsenodes.h"
 #include "partitioning/partbounds.h"
 #include "partitioning/partdesc.h"
+#include "storage/lmgr.h"
 #include "storage/lock.h"
 #include "utils/partcache.h"
 #include "utils/rel.h"
@@ -23,6 +24,7 @@
 /* Of a table with more partitions, only those that a window needs are touched */
 #define FEW_PARTITIONS	16
 
+static bool has_many_partitions(Relation rel);
 
 /*
  * A generic plan avoids repeated planning, but locks all partitions.  A custom plan knows the time
@@ -32,18 +34,44 @@ int
 ra_partitions_plan_options(const RaFeatureSet *fs)
 {
 	Relation	rel = table_open(fs->relid, AccessShareLock);
-	bool		many = false;
+	bool		many = rel->rd_rel->relkind == RELKIND_PARTITIONED_TABLE && has_many_partitions(rel);
 
-	if (rel->rd_rel->relkind == RELKIND_PARTITIONED_TABLE)
+	table_close(rel, AccessShareLock);
+	return many ? CURSOR_OPT_CUSTOM_PLAN : CURSOR_OPT_GENERIC_PLAN;
+}
+
+void
+ra_partitions_lock_nowait(const RaFeatureSet *fs)
+{
+	Relation	rel = table_open(fs->relid, AccessShareLock);
+
+	if (rel->rd_rel->relkind == RELKIND_PARTITIONED_TABLE && !has_many_partitions(rel))
 	{
 		PartitionDesc partitions = RelationGetPartitionDesc(rel, true);
 
-		many = partitions->nparts > FEW_PARTITIONS;
-		for (int i = 0; i < partitions->nparts && !many; i++)
-			many = !partitions->is_leaf[i];
+		/* the descriptor stays valid while the table is open, even if a lock invalidates it */
+		for (int i = 0; i < partitions->nparts; i++)
+		{
+			if (!ConditionalLockRelationOid(partitions->oids[i], AccessShareLock))
+				ereport(ERROR,
+						(errcode(ERRCODE_LOCK_NOT_AVAILABLE),
+						 errmsg("could not obtain lock on a partition of table \"%s\"",
+								RelationGetRelationName(rel))));
+		}
 	}
 	table_close(rel, AccessShareLock);
-	return many ? CURSOR_OPT_CUSTOM_PLAN : CURSOR_OPT_GENERIC_PLAN;
+}
+
+/* Does the partitioned table have more than a few partitions, or more than one level of them? */
+static bool
+has_many_partitions(Relation rel)
+{
+	PartitionDesc partitions = RelationGetPartitionDesc(rel, true);
+	bool		many = partitions->nparts > FEW_PARTITIONS;
+
+	for (int i = 0; i < partitions->nparts && !many; i++)
+		many = !partitions->is_leaf[i];
+	return many;
 }
 
 /*

@@ -501,13 +501,18 @@ plans_forget(void *arg)
 }
 
 /*
- * Begin reading the table as its owner.  The worker waits only briefly for a lock on the table, a
- * partition or an index: the stream can catch up later (worker/batch.c), and a session that waits
- * for the worker must not end up in a deadlock.
+ * Begin reading the table as its owner.
+ *
+ * A session that waits for the worker must not find a deadlock, so the worker avoids waiting for
+ * locks; the stream can catch up later (worker/batch.c).  It takes those that are known in advance
+ * without waiting.  The server takes the others, on indexes and on partitions that the planner
+ * selects, with the shortest possible lock_timeout.
  */
 static void
 begin_reading(const RaFeatureSet *fs, const RebuildPlans *plans, Reader *reader)
 {
+	if (ra_budget_in_worker())
+		ra_partitions_lock_nowait(fs);
 	reader->context.callback = explain_denial;
 	reader->context.arg = (void *) fs;
 	reader->context.previous = error_context_stack;

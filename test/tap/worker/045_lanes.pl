@@ -125,6 +125,16 @@ INSERT INTO parts VALUES (1, 1, '2026-01-31 12:00Z');});
 	answer($holder, 'COMMIT');
 	drain($node);
 	is(alerts('parts'), 1, 'and is scored after that');
+
+	# The worker locks parts_old before parts_new, and a session does so in the opposite order
+	my $worker = stop_worker($node);
+	$node->safe_psql('postgres', q{INSERT INTO parts VALUES (3, 2, '2026-02-01 12:00Z')});
+	answer($holder, q{BEGIN; SET LOCAL deadlock_timeout = '1 ms'; LOCK TABLE parts_new});
+	kill('CONT', $worker);
+	ok(wait_until($node, "SELECT state FROM risk_alert.stat_streams WHERE stream = 'parts'", 'table locked'),
+		'the worker has tried to read the partitions');
+	unlike(answer($holder, 'LOCK TABLE parts_old; COMMIT'), qr/ERROR/, 'even the shortest deadlock_timeout finds no deadlock with it');
+	drain($node);
 	$holder->quit;
 	$node->safe_psql('postgres', q{SELECT risk_alert.unwatch('parts'); DROP TABLE parts});
 }
