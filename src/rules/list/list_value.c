@@ -589,7 +589,8 @@ is_address(const Number *number)
 		return false;
 	for (int i = 0; i < 4; i++)
 	{
-		if (atoi(number->run[i]) > 255)
+		/* the value is not terminated, so the last run may be followed by any bytes */
+		if (number->len[i] > 3 || (number->len[i] == 3 && memcmp(number->run[i], "255", 3) > 0))
 			return false;
 	}
 	return true;
