@@ -133,13 +133,72 @@ SELECT note FROM risk_alert.alert_change JOIN risk_alert.alert USING (alert_id)
  WHERE stream = 'fg' AND note IS NOT NULL;
 CALL finish();
 
--- claim: a feature shows the column through a cast or COALESCE, but not through arithmetic
+-- Forget a value, and return the lines of a note on somebody else's alert
+CREATE FUNCTION noted(value text, VARIADIC lines text[]) RETURNS SETOF text LANGUAGE sql AS $$
+    SELECT risk_alert.drain();
+    SELECT risk_alert.add_note(alert_id, array_to_string(lines, E'\n'))
+      FROM risk_alert.alerts WHERE stream = 'fg' AND event_key = '1';
+    SELECT erase(value);
+    SELECT string_to_table(note, E'\n')
+      FROM (SELECT note FROM risk_alert.alert_change JOIN risk_alert.alert USING (alert_id)
+             WHERE stream = 'fg' AND note IS NOT NULL ORDER BY change_id DESC LIMIT 1) latest;
+$$;
+
+-- claim: a name is found after an elided word, but not in another surname, even if case is ignored
+CALL fill('citext', 'leo');
+SELECT noted('Elio', $$la carte d'Elio, parce qu'elio, dell'Elio$$, $$D'Elio, O'Elio, Ed'Elio, d'elio@a.test$$);
+CALL finish();
+
+-- claim: a UUID, IP address or MAC address is found in any notation.  The second lines stay.
+CALL fill('uuid', 'ffeeddcc-0000-4000-8000-000000000002');
+SELECT noted('ffeeddcc-0000-4000-8000-00000000000a',
+    'FFEEDDCC-0000-4000-8000-00000000000A {ffeeddcc00004000800000000000000a} user_ffee-ddcc-0000-4000-8000-0000-0000-000a.pdf',
+    'ffeeddcc-0000-4000-8000-00000000000b ffeeddcc00004000800000000000000a00');
+CALL finish();
+CALL fill('inet', '198.51.100.7');
+SELECT noted(v, '192.0.2.1:443 ::FFFF:192.0.2.1 ::ffff:c000:201 0:0:0:0:0:ffff:c000:0201 192.000.002.001.',
+                '192.0.2.10 1.192.0.2.1 192.0.2.1.5 ::ffff:c000:2010 ::c000:201')
+  FROM unnest('{192.0.2.1,::ffff:192.0.2.1}'::text[]) v;
+SELECT noted('2001:db8::a:0:0:1',
+    '2001:0DB8:0000:0000:000A:0000:0000:0001 [2001:db8:0:0:a::1]:443 source:2001:db8::a:0:0.0.0.1: seen',
+    '2001:db8::a:0:0:10 2001:db8::a:0:0:1:5 5:2001:db8::a:0:0:1 2001:db8::a:0:1');
+SELECT noted('2001:db8::/32', '2001:0DB8:0::/32', '2001:db8::/48 2001:db8::1');
+CALL finish();
+CALL fill('macaddr', '08:00:2b:01:02:04');
+SELECT noted('08:00:2b:01:02:03', '08-00-2B-01-02-03 0800.2b01.0203', '08:00:2b:01:02:03:04:05');
+CALL finish();
+
+-- claim: a feature shows the value in lower case, or as part of a longer text
+CALL fill('text', 'leo@a.test');
+SELECT risk_alert.drain();
+SELECT count(risk_alert.create_feature('fg', name, 'shop', definition, '1 day'))
+  FROM (VALUES ('folded', 'lag(lower(who))'), ('greeting', $$lag('to ' || who)$$)) f (name, definition);
+SELECT FROM risk_alert.alter_rule('fg', 'paid', reason => '{who} after {folded}');
+INSERT INTO fg (id, who) VALUES (2, 'Mia@a.test'), (3, 'zoe@a.test');
+SELECT erase('Mia@a.test');
+SELECT features, reason FROM kept WHERE event_key = '3';
+CALL finish();
+
+-- claim: an equal number stays where it is computed from another value, or is another column's
+CALL fill('int', '44');
+SELECT risk_alert.drain();
+SELECT count(risk_alert.create_feature('fg', name, 'shop', definition, '1 day'))
+  FROM (VALUES ('successor', 'lag(who + 1)'), ('total', 'lag(who + amount - 54)'),
+               ('paid', 'lag(CASE WHEN who > 0 THEN amount END)')) f (name, definition);
+INSERT INTO fg (id, who, amount) VALUES (2, 54, 55), (3, 66, 1);
+SELECT erase('55');
+SELECT features FROM kept WHERE event_key = '3';
+CALL finish();
+
+-- claim: a feature shows the column through any expression that leaves its value unchanged
 CALL fill('int', '44');
 SELECT risk_alert.drain();
 SELECT count(risk_alert.create_feature('fg', name, 'shop', definition, '1 day'))
   FROM (VALUES ('as_text', 'lag(who::varchar(9))'), ('or_zero', 'lag(coalesce(who::bigint, 0))'),
                ('or_none', $$lag(coalesce(nullif(who, -1)::text, 'none'))$$),
-               ('product', 'lag(who * 1)')) f (name, definition);
+               ('product', 'lag(who * 1)'), ('real', 'lag(who / 1.0 + 0)'), ('size', 'max(abs(who)) FILTER (WHERE who < 60)'),
+               ('either', 'lag(coalesce(who, amount))'),
+               ('chosen', 'lag(CASE WHEN amount > 0 THEN who END)')) f (name, definition);
 INSERT INTO fg (id, who) VALUES (2, 55), (3, 66);
 SELECT erase('55');
 TABLE kept;

@@ -41,20 +41,122 @@ COMMENT ON FUNCTION risk_alert_internal._regexp_quote(text) IS
     'internal: a regular expression that matches the string';
 REVOKE ALL ON FUNCTION risk_alert_internal._regexp_quote(text) FROM PUBLIC;
 
+-- Unlike the flag (?i), this leaves the rest of a regular expression case-sensitive
+CREATE FUNCTION risk_alert_internal._regexp_any_case(string text) RETURNS text
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT COALESCE(string_agg(CASE WHEN lower(c) = upper(c)
+                                    THEN risk_alert_internal._regexp_quote(c)
+                                    WHEN length(lower(c) || upper(c)) = 2
+                                    THEN '[' || c || lower(c) || upper(c) || ']'
+                                    ELSE format('(?:%s|%s|%s)', c, lower(c), upper(c)) END,
+                               '' ORDER BY n), '')
+      FROM string_to_table(string, NULL) WITH ORDINALITY s (c, n)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._regexp_any_case(text) IS
+    'internal: a regular expression that matches the string in upper and lower case';
+REVOKE ALL ON FUNCTION risk_alert_internal._regexp_any_case(text) FROM PUBLIC;
+
 -- Restricts a pattern to words of their own: ann is not found in joanna, ann_2 or ann@example.com.
 -- A word may follow an escaped line break, as in the text of a JSON value.  An apostrophe joins the
--- parts of o'brien and of ann.o'brien@example.com, but ann is found in ann's.
+-- parts of O'Brien, D'Angelo and d'arcy@example.com.  But Ann is found in Ann's, and after an elided
+-- French or Italian word, as in d'Ann.
 CREATE FUNCTION risk_alert_internal._as_word(pattern text) RETURNS text
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT format(E'(?:(?<!%2$s)(?<!%2$s[%4$s%3$s])|(?<=\\\\[nrt])|(?<=\\\\[nrt][%4$s]))'
+    SELECT format(E'(?:(?<!%2$s)(?<!%2$s[%4$s%3$s])|(?<=\\\\[nrt])|(?<=\\\\[nrt][%4$s])'
+                  '|(?<=(?:\\m|\\\\[nrt])(?:%5$s)[%4$s])(?![[:alnum:]_.+-]*@))'
                   '%1$s(?!%2$s)(?![%3$s]%2$s)(?![%4$s][[:alnum:]_.+-]+@)', pattern,
-                  E'[[:alnum:]_\\u00C0-\\u1FFF]', '.@+-', E'''\\u2019')
+                  E'[[:alnum:]_\\u00C0-\\u1FFF]', '.@+-', E'''\\u2019',
+                  'd|[Ll]|[[:alpha:]]*[Qq]u|(?:[Dd][ae]|[Nn]e|[Ss]u|[Aa])ll')
 $$;
 COMMENT ON FUNCTION risk_alert_internal._as_word(text) IS
     'internal: a regular expression that finds another one as a word of its own';
 REVOKE ALL ON FUNCTION risk_alert_internal._as_word(text) FROM PUBLIC;
+
+-- Matches an IPv6 address, given as its 32 hexadecimal digits: with or without leading zeros, with
+-- "::" for any run of zero groups, and with the pattern "dotted" in place of the last two groups.
+CREATE FUNCTION risk_alert_internal._ipv6_pattern(digits text, dotted text) RETURNS text
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    WITH hex (groups) AS (
+        SELECT array_agg('0*' || risk_alert_internal._regexp_any_case(
+                                     regexp_replace(substr(digits, 4 * n + 1, 4), '^0{1,3}', ''))
+                         ORDER BY n)
+          FROM generate_series(0, 7) n
+    ), form (groups, last) AS (
+        SELECT h.groups, 8 FROM hex h UNION ALL SELECT h.groups[:6] || dotted, 6 FROM hex h
+    )
+    SELECT string_agg(p.pattern, '|')
+      FROM (SELECT array_to_string(f.groups, ':') FROM form f
+            UNION ALL
+            SELECT array_to_string(f.groups[:i - 1], ':') || '::'
+                   || array_to_string(f.groups[j + 1:], ':')
+              FROM form f, generate_series(1, f.last) i, generate_series(i, f.last) j
+             WHERE substr(digits, 4 * i - 3, 4 * (j - i + 1)) ~ '^0+$') p (pattern)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._ipv6_pattern(text, text) IS
+    'internal: a regular expression that matches every notation of an IPv6 address';
+REVOKE ALL ON FUNCTION risk_alert_internal._ipv6_pattern(text, text) FROM PUBLIC;
+
+-- People copy UUIDs, MAC addresses and IP addresses into notes in many notations.  "anywhere"
+-- matches any notation of the value; "word" does too, but not in a longer identifier.  Both are NULL
+-- for other values.
+CREATE FUNCTION risk_alert_internal._identifier_pattern(value text, OUT anywhere text, OUT word text)
+    LANGUAGE plpgsql STABLE STRICT PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    -- a letter before it may be that of an escaped line break
+    word_start CONSTANT text := E'(?:(?<![[:alnum:]])|(?<=\\\\[nrt]))';
+    in_groups CONSTANT text := word_start || E'(?<!(?:\\m[[:xdigit:]]{1,4}|:):)(?:%s)'
+                               '(?![[:alnum:]]|:[[:xdigit:]:]|[.][0-9])';
+    mapped CONSTANT text := '00000000000000000000ffff';
+    hex CONSTANT text := translate(value, '{}:-', '');
+    address inet;
+    digits text;
+    mask text := '';
+    dotted text;
+BEGIN
+    IF value ~* '^[{]?[0-9a-f]{8}(-?[0-9a-f]{4}){4}[0-9a-f]{8}[}]?$' THEN
+        SELECT string_agg(risk_alert_internal._regexp_any_case(substr(hex, n, 4)), '-?' ORDER BY n)
+          INTO anywhere FROM generate_series(1, length(hex), 4) n;
+        word := word_start || anywhere || '(?![[:alnum:]])';
+        RETURN;
+    ELSIF value ~* '^[0-9a-f]{2}([:-][0-9a-f]{2}){5}(([:-][0-9a-f]{2}){2})?$' THEN
+        SELECT string_agg(risk_alert_internal._regexp_any_case(substr(hex, n, 2)), '[-:.]?'
+                          ORDER BY n)
+          INTO anywhere FROM generate_series(1, length(hex), 2) n;
+        word := format(in_groups, anywhere);
+        RETURN;
+    ELSIF value !~ '^([0-9]+([.][0-9]+){3}|[[:xdigit:]]*:[[:xdigit:]:.]+)(/[0-9]+)?$'
+          OR risk_alert_internal._invalid_texts(ARRAY[value], 'inet'::regtype) <> '{}' THEN
+        RETURN;
+    END IF;
+
+    -- The binary form has four bytes before the address.  IPv4 is treated as ::ffff:a.b.c.d.
+    address := value::inet;
+    digits := encode(substr(inet_send(address), 5), 'hex');
+    IF masklen(address) < 4 * length(digits) THEN
+        mask := '/' || masklen(address);
+    END IF;
+    digits := lpad(digits, 32, mapped);
+    SELECT string_agg('0{0,2}' || get_byte(decode(digits, 'hex'), n), '[.]' ORDER BY n)
+      INTO dotted FROM generate_series(12, 15) n;
+    anywhere := format('(?:%s)%s', risk_alert_internal._ipv6_pattern(digits, dotted), mask);
+    word := format(in_groups, anywhere);
+    IF starts_with(digits, mapped) THEN
+        anywhere := anywhere || '|' || dotted;
+        word := format('(?:%s|%s(?<![0-9][.])%s(?![.]?[0-9]))', word, word_start, dotted || mask);
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._identifier_pattern(text) IS
+    'internal: regular expressions that find a UUID, MAC address or IP address in any notation';
+REVOKE ALL ON FUNCTION risk_alert_internal._identifier_pattern(text) FROM PUBLIC;
 
 -- Describes where the reasons of a stream can show a value, for every text that each rule has had:
 --
@@ -67,8 +169,8 @@ REVOKE ALL ON FUNCTION risk_alert_internal._as_word(text) FROM PUBLIC;
 -- A text such as '{name} {shop}' can be split in several ways.  Numbers narrow these down, as they
 -- contain no space.  For the remaining ones, the place of a holder has a further pattern, "longer",
 -- which matches if the character U+0002 can be a part of a longer value in that place.
-CREATE FUNCTION risk_alert_internal._reason_patterns(ids int[], holders text[], flags text,
-                                                     spelled text, word text) RETURNS jsonb
+CREATE FUNCTION risk_alert_internal._reason_patterns(ids int[], holders text[], spelled text,
+                                                     word text) RETURNS jsonb
     LANGUAGE sql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
@@ -116,11 +218,11 @@ AS $$
         SELECT p.rule, '^' || p.before || p.pattern || p.after || '$' AS whole,
                jsonb_agg(jsonb_build_object(
                    'name', p.name, 'exact', p.exact,
-                   'pattern', flags || '^(' || p.before
+                   'pattern', '^(' || p.before
                               || CASE WHEN p.exact THEN ')' || spelled || '('
                                       ELSE p.pattern || ')' || word || '(' || p.pattern END
                               || p.after || ')$',
-                   'spelled', flags || spelled,
+                   'spelled', spelled,
                    'longer', CASE WHEN p.exact AND p.pattern = '.*'
                                   THEN '^' || p.before || E'(?:.+\x02.*|\x02.+)' || p.after || '$'
                              END))
@@ -135,10 +237,9 @@ AS $$
                                       DESC) AS forms
               FROM form f GROUP BY f.rule) r
 $$;
-COMMENT ON FUNCTION risk_alert_internal._reason_patterns(int[], text[], text, text, text) IS
+COMMENT ON FUNCTION risk_alert_internal._reason_patterns(int[], text[], text, text) IS
     'internal: regular expressions that find a value in the reasons of a stream';
-REVOKE ALL ON FUNCTION risk_alert_internal._reason_patterns(int[], text[], text, text, text)
-    FROM PUBLIC;
+REVOKE ALL ON FUNCTION risk_alert_internal._reason_patterns(int[], text[], text, text) FROM PUBLIC;
 
 -- Removing a value from what concerns others
 
@@ -276,6 +377,48 @@ COMMENT ON FUNCTION risk_alert_internal._key_part(text, name[], name) IS
     'internal: the value of a column in the key of an event';
 REVOKE ALL ON FUNCTION risk_alert_internal._key_part(text, name[], name) FROM PUBLIC;
 
+-- Can a feature with this argument show the column's value?  It can if the argument uses the column
+-- outside the conditions of CASE, as COALESCE(card, old_card) does.  Plain arithmetic is computed:
+-- card * 1 shows the value, but card + 1 can equal it only for another card.
+CREATE FUNCTION risk_alert_internal._can_show(argument text, column_name name, value text)
+    RETURNS bool
+    LANGUAGE plpgsql STABLE STRICT PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    -- literals, casts and names of functions are tokens that equal no column
+    tokens CONSTANT text[] := ARRAY(
+        SELECT t.token[1]
+          FROM regexp_matches(regexp_replace(argument, E'\\mWHEN .*? THEN ', '', 'g'),
+                              E'(?:''[^'']*'')+|::[a-z][a-z0-9_. ]*[a-z0-9](?:[(][0-9,]+[)])?'
+                              '|(?:(?:"[^"]*")+|[[:alnum:]_$.]+)[(]?|\\S', 'g') t (token));
+    arithmetic CONSTANT text := '^(?:[-+*/%()]|''?-?[0-9.]+''?|::(?:smallint|integer|bigint|real'
+                                '|double precision|numeric)(?:[(][0-9,]+[)])?)$';
+    others text[];
+    unchanged bool;
+BEGIN
+    IF NOT quote_ident(column_name) = ANY (tokens) THEN
+        RETURN false;
+    END IF;
+    others := ARRAY(SELECT t FROM unnest(tokens) t
+                     WHERE t <> quote_ident(column_name) AND t !~ arithmetic);
+    IF others <> '{}' THEN
+        -- not if it is arithmetic with other columns
+        RETURN EXISTS (SELECT FROM unnest(others) t WHERE t !~ '^[a-z_"](?:.*[^(])?$');
+    END IF;
+
+    -- the argument has only numbers, built-in operators and casts, so it is safe to run
+    EXECUTE format('SELECT (%s) = %2$I FROM (SELECT $1::numeric) t (%2$I)', argument, column_name)
+       INTO unchanged USING value;
+    RETURN unchanged;
+EXCEPTION WHEN data_exception OR syntax_error_or_access_rule_violation THEN
+    RETURN true;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._can_show(text, name, text) IS
+    'internal: whether the argument of a feature can show a value of a column';
+REVOKE ALL ON FUNCTION risk_alert_internal._can_show(text, name, text) FROM PUBLIC;
+
 -- Lists in which the stream's rules and models look up one of these columns or features.
 -- any_case: the lookup goes through lower() or upper().
 CREATE FUNCTION risk_alert_internal._lists_of_column(wanted int, names text[],
@@ -333,6 +476,9 @@ DECLARE
     gone CONSTANT text := '(forgotten)';
     ellipsis CONSTANT text := repeat('.', 3);
     usual CONSTANT text := spellings[1];
+    -- too ambiguous to search free text for it
+    is_short CONSTANT bool := length(usual) <= 2
+                              OR usual ~ '^[-+]?[0-9]{1,8}([.][0-9]+)?(e[-+][0-9]+)?$';
     col pg_attribute;
     in_key bool := entity_column = ANY (s.key);
     ids int[];               -- of the stream, also from before it was unwatched and watched again
@@ -340,16 +486,20 @@ DECLARE
     columns text[];          -- its names in entities
     holders text[];          -- columns and features that have its values
     shows_column text;       -- matches the arguments of those features
+    recased text[];          -- features that show it through lower() or upper()
+    cases CONSTANT text[] := ARRAY[lower(usual), upper(usual)];
     list_names text[];
     any_case_lists text[];
     entities text[];         -- entities that have the value
-    flags text;              -- begins each regular expression
+    any_case bool;           -- the column ignores case
     spelled text;            -- matches any spelling
     in_json text;            -- the same in the text of a JSON value
     word text;               -- matches any spelling as a word; NULL if that would be ambiguous
+    anywhere text;           -- matches wherever "word" does, and is much faster
     unique_word text;        -- the same, but NULL if the value could be an ordinary word
     in_error text;
     patterns jsonb;
+    recased_patterns jsonb;
     touched bigint[];        -- alerts with one of its events
     about bigint[];          -- alerts whose entity it is
     anonymous bigint[];      -- those, and alerts that show one of its events
@@ -401,10 +551,15 @@ BEGIN
                     || risk_alert_internal._regexp_quote(quote_ident(entity_column))
                     || '(?:[)]|::[a-z0-9_. ]+(?:[(][0-9,]+[)])?'
                     || '|, [(]*(?:(?:''[^'']*'')+|[0-9.]+))*$';
-    holders := former || entity_column::text
-               || ARRAY(SELECT f.name::text FROM risk_alert.feature f
-                         WHERE f.stream_id = s.stream_id AND f.value ~ shows_column
-                           AND f.function ~ '^(lag|first$|min|max|mode|percentile_disc)');
+    -- Other expressions may yield a longer text, so they are searched for the word if possible.
+    SELECT former || entity_column::text
+           || array_agg(f.name::text) FILTER (WHERE f.value ~ shows_column OR is_short
+                                                 OR t.typcategory = 'N'),
+           array_agg(f.name::text) FILTER (WHERE f.value ~ E'\\m(lower|upper)[(]')
+      INTO holders, recased
+      FROM risk_alert.feature f JOIN pg_type t ON t.oid = f.result_type
+     WHERE f.stream_id = s.stream_id AND f.function ~ '^(lag|first$|min|max|mode|percentile_disc)'
+       AND (f.value ~ shows_column OR risk_alert_internal._can_show(f.value, entity_column, usual));
     SELECT array_agg(l.list) || lists, array_agg(l.list) FILTER (WHERE l.any_case)
       INTO list_names, any_case_lists
       FROM risk_alert_internal._lists_of_column(s.stream_id, holders) l
@@ -435,7 +590,10 @@ BEGIN
                  WHERE l.name = ANY (list_names)
                 UNION ALL
                 SELECT p.value FROM risk_alert.list_past p
-                 WHERE p.list = ANY (list_names)) c (value)
+                 WHERE p.list = ANY (list_names)
+                UNION ALL
+                -- the other form of an IPv4 address
+                VALUES ('::ffff:' || usual), (substring(usual, '^::ffff:(.*)'))) c (value)
          WHERE c.value IS NOT NULL), usual, col.atttypid, col.attcollation)));
     entities := ARRAY(
         SELECT p.entity FROM risk_alert_internal._entity_parts(entities) p
@@ -468,12 +626,13 @@ BEGIN
 
     -- Patterns for texts.  They ignore case if the column does.  A reason shows the first 200 bytes
     -- of a longer value.
-    flags := CASE cardinality(risk_alert_internal._equal_texts(
-                      ARRAY[lower(usual), upper(usual)], usual, col.atttypid, col.attcollation))
-             WHEN 2 THEN '(?i)' ELSE '' END;
-    SELECT '(?:' || string_agg(risk_alert_internal._regexp_quote(v.value), '|') || ')',
-           flags || string_agg(risk_alert_internal._regexp_quote(
-                                   left(substr(to_json(v.value)::text, 2), -1)), '|')
+    any_case := cardinality(risk_alert_internal._equal_texts(cases, usual, col.atttypid,
+                                                             col.attcollation)) = 2;
+    SELECT '(?:' || string_agg(CASE WHEN any_case THEN risk_alert_internal._regexp_any_case(v.value)
+                                    ELSE risk_alert_internal._regexp_quote(v.value) END, '|') || ')',
+           CASE WHEN any_case OR recased IS NOT NULL THEN '(?i)' ELSE '' END
+           || string_agg(risk_alert_internal._regexp_quote(
+                             left(substr(to_json(v.value)::text, 2), -1)), '|')
       INTO spelled, in_json
       FROM (SELECT unnest(spellings)
             UNION
@@ -481,14 +640,19 @@ BEGIN
               FROM unnest(spellings) l (value), generate_series(1, 200) n
              WHERE octet_length(l.value) > 200 AND octet_length(left(l.value, n)) <= 200
              GROUP BY l.value) v (value);
-    IF length(usual) > 2 AND usual !~ '^[-+]?[0-9]{1,8}([.][0-9]+)?(e[-+][0-9]+)?$' THEN
+    SELECT i.word, COALESCE(i.anywhere, spelled), concat_ws('|', in_json, i.anywhere)
+      INTO word, anywhere, in_json FROM risk_alert_internal._identifier_pattern(usual) i;
+    IF word IS NULL AND NOT is_short THEN
         word := risk_alert_internal._as_word(spelled);
     END IF;
-    patterns := risk_alert_internal._reason_patterns(ids, holders, flags, spelled, word);
+    patterns := risk_alert_internal._reason_patterns(ids, holders, spelled, word);
+    IF recased IS NOT NULL THEN
+        recased_patterns := risk_alert_internal._reason_patterns(
+            ids, recased, format('(?:%s|%s)', risk_alert_internal._regexp_quote(cases[1]),
+                                 risk_alert_internal._regexp_quote(cases[2])), NULL);
+    END IF;
     unique_word := CASE WHEN usual !~ '^[[:alpha:]]+$' THEN word END;
-    in_error := flags || concat_ws('|', '"' || spelled || '"', unique_word);
-    unique_word := flags || unique_word;
-    word := flags || word;
+    in_error := concat_ws('|', '"' || spelled || '"', unique_word);
 
     -- Alerts.  What they count for stays: stream, times, score, decision, severity, rules, outcome.
     UPDATE risk_alert.alert a
@@ -522,10 +686,12 @@ BEGIN
     -- are written.
     WITH new_alert AS MATERIALIZED (
         SELECT a.alert_id,
-               risk_alert_internal._object_without(a.features, holders, spellings, word)
-                   AS features,
-               risk_alert_internal._reasons_without(a.reasons, a.features, patterns, word)
-                   AS reasons
+               risk_alert_internal._object_without(
+                   risk_alert_internal._object_without(a.features, holders, spellings, word),
+                   recased, cases, NULL) AS features,
+               risk_alert_internal._reasons_without(
+                   risk_alert_internal._reasons_without(a.reasons, a.features, patterns, word),
+                   a.features, recased_patterns, NULL) AS reasons
           FROM risk_alert.alert a
          WHERE a.stream_id = ANY (ids) AND NOT a.alert_id = ANY (anonymous)
            AND a.event_key IS NOT NULL AND concat(a.features, a.reasons) ~ in_json
@@ -540,17 +706,19 @@ BEGIN
                    SELECT min(p.value) FROM risk_alert_internal._entity_parts(ARRAY[a.entity]) p
                     WHERE p.name = ANY (columns) AND p.value <> ALL (spellings))) AS note
           FROM risk_alert.alert_change c LEFT JOIN risk_alert.alert a USING (alert_id)
-         WHERE c.note ~ word
+         WHERE c.note ~ anywhere AND c.note ~ word
     ), notes AS (
         UPDATE risk_alert.alert_change c SET note = n.note
           FROM new_note n WHERE c.change_id = n.change_id AND c.note <> n.note
         RETURNING 1
     ), new_refusal AS MATERIALIZED (
         SELECT r.refused_id,
-               risk_alert_internal._object_without(r.features, holders, spellings, word)
-                   AS features,
-               risk_alert_internal._reasons_without(r.reasons, r.features, patterns, word)
-                   AS reasons,
+               risk_alert_internal._object_without(
+                   risk_alert_internal._object_without(r.features, holders, spellings, word),
+                   recased, cases, NULL) AS features,
+               risk_alert_internal._reasons_without(
+                   risk_alert_internal._reasons_without(r.reasons, r.features, patterns, word),
+                   r.features, recased_patterns, NULL) AS reasons,
                risk_alert_internal._object_without(r.event, holders, spellings, word) AS event,
                regexp_replace(r.error, in_error, gone, 'g') AS error
           FROM risk_alert.refused_event r
@@ -591,8 +759,9 @@ BEGIN
                     THEN risk_alert_internal._key_part(e.event_key, s.key, entity_column)
                          = ANY (spellings)
                     WHEN e.event_key = ANY (keys) OR e.alert_id = ANY (about)
-                    THEN word IS NOT NULL AND e.event_key ~ (flags || spelled)
-                    ELSE e.event_key ~ unique_word AND usual !~ '^[0-9]+$' END
+                    THEN word IS NOT NULL AND e.event_key ~ spelled
+                    ELSE e.event_key ~ anywhere AND e.event_key ~ unique_word
+                         AND usual !~ '^[0-9]+$' END
          GROUP BY e.event_key
     ), events AS (
         UPDATE risk_alert.alert_event e SET event_key = r.new_key
@@ -634,10 +803,10 @@ BEGIN
     total := total + counted;
     UPDATE risk_alert.list_entry e
        SET note = risk_alert_internal._text_without(e.note, word, NULLIF(e.value, usual))
-     WHERE e.note ~ word;
+     WHERE e.note ~ anywhere AND e.note ~ word;
     UPDATE risk_alert.list_past p
        SET note = risk_alert_internal._text_without(p.note, word, NULLIF(p.value, usual))
-     WHERE p.note ~ word;
+     WHERE p.note ~ anywhere AND p.note ~ word;
     -- a change without a value makes processes read the whole list again
     UPDATE risk_alert.list_change c SET value = NULL
      WHERE c.value = ANY (spellings) OR lower(c.value) = lower(usual);
@@ -658,7 +827,7 @@ BEGIN
     UPDATE risk_alert.rule r SET suspended_for = r.suspended_for_plain
      WHERE r.stream_id = s.stream_id AND (r.suspended_for ~ in_error OR r.suspended_for ~ word);
     UPDATE risk_alert.stream_stat t SET last_skip = t.last_skip_plain
-     WHERE t.stream_id = s.stream_id AND t.last_skip ~ (flags || spelled);
+     WHERE t.stream_id = s.stream_id AND t.last_skip ~ spelled;
     RETURN QUERY SELECT 'errors', counted;
 
     -- Windows have its events, those of other entities too.  This also has the queue emptied.
