@@ -11,6 +11,9 @@ SET search_path = lt;
 CREATE DOMAIN mailbox AS citext CHECK (VALUE LIKE '%@%');
 CREATE COLLATION loose (provider = icu, locale = 'und-u-ks-level1', deterministic = false);
 CREATE TYPE plan AS ENUM ('free', 'paid');
+CREATE DOMAIN plans AS plan[];
+CREATE DOMAIN grade AS "char";
+CREATE DOMAIN serial_number AS int;
 
 -- Fill a list, and count the samples that it matches and those for which IN says otherwise
 CREATE FUNCTION compare(type text, entries text[], samples text[]) RETURNS text LANGUAGE plpgsql AS $$
@@ -37,6 +40,11 @@ SELECT type, compare(type, entries::text[], samples::text[]) FROM (VALUES
     ('char(6)', '{Mia,"Leo "}', '{Mia,Leo,leo}'),
     ('citext', '{Mia@a.test}', '{mia@A.test,mia@b.test}'),
     ('mailbox', '{Mia@a.test}', '{mia@A.test,mia@b.test}'),
+    ('"char"', '{a,B}', '{a,b,B}'),
+    ('grade', '{a,B}', '{a,b,B}'),
+    ('name', '{Mia}', '{Mia,mia}'),
+    ('oid', '{007}', '{7,8}'),
+    ('serial_number', '{007}', '{7,8}'),
     ('smallint', '{007,-0,+5}', '{7,0,5,-5}'),
     ('bigint', '{" 12",-009223372036854775808}', '{12,-9223372036854775808,-12}'),
     ('numeric', '{2.5,1e3,NaN}', '{2.500,-2.5,1000,NaN,25}'),
@@ -52,6 +60,9 @@ SELECT type, compare(type, entries::text[], samples::text[]) FROM (VALUES
     ('jsonb', '{"[1.0, -2]"}', '{"[1,-2]","[1,2]"}'),
     ('numeric[]', '{"{1.0,-2}"}', '{"{1,-2.0}","{1,2}"}'),
     ('int4range', '{"[1,3]"}', '{"[1,4)","[1,3)"}'),
+    ('"char"[]', '{"{a, b}"}', '{"{a,b}","{b,a}"}'),
+    ('plan[]', '{"{ paid }"}', '{"{paid}","{free}"}'),
+    ('plans', '{"{ paid }"}', '{"{paid}","{free}"}'),
     ('plan', '{paid}', '{paid,free}')) t (type, entries, samples);
 
 -- claim: a network matches the addresses that <<= finds in it, for every prefix length

@@ -75,6 +75,13 @@ COMMENT ON FUNCTION risk_alert.in_list(text, anyelement) IS
     'or a network that contains it';
 REVOKE ALL ON FUNCTION risk_alert.in_list(text, anyelement) FROM PUBLIC;
 
+-- "char" has an implicit cast to text but is no string type, so it would match both of the above
+CREATE FUNCTION risk_alert.in_list(list text, value "char") RETURNS bool
+    LANGUAGE c STABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_in_list_any';
+COMMENT ON FUNCTION risk_alert.in_list(text, "char") IS
+    'returns true if the one-byte value is on the list and has not expired';
+REVOKE ALL ON FUNCTION risk_alert.in_list(text, "char") FROM PUBLIC;
+
 -- For conditions about places
 CREATE FUNCTION risk_alert.distance_km(lat1 double precision, lon1 double precision, lat2 double precision, lon2 double precision)
     RETURNS double precision
