@@ -24,7 +24,6 @@ PG_FUNCTION_INFO_V1(ra_model_text);
 PG_FUNCTION_INFO_V1(ra_read_model);
 
 static void *allocate(size_t size);
-static char *from_utf16(const unsigned char *bytes, int *len, bool big_endian);
 static const char *describe_binary_file(const unsigned char *bytes, int len);
 
 void
@@ -104,7 +103,7 @@ ra_model_text(PG_FUNCTION_ARGS)
 	utf8 = text_to_cstring(PG_GETARG_BYTEA_PP(0));
 	bytes = (const unsigned char *) utf8;
 	if (len >= 2 && (bytes[0] == 0 || bytes[1] == 0 || bytes[0] >= 0xFE))
-		utf8 = from_utf16(bytes, &len, bytes[0] == 0 || bytes[0] == 0xFE);
+		utf8 = ra_utf16_to_utf8(bytes, &len, bytes[0] == 0 || bytes[0] == 0xFE);
 	if (!pg_verify_mbstr(PG_UTF8, utf8, len, true))
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
@@ -117,9 +116,8 @@ ra_model_text(PG_FUNCTION_ARGS)
 	PG_RETURN_TEXT_P(cstring_to_text(pg_any_to_server(utf8, strlen(utf8), PG_UTF8)));
 }
 
-/* Convert UTF-16 to UTF-8 and update *len.  An unpaired surrogate yields invalid UTF-8. */
-static char *
-from_utf16(const unsigned char *bytes, int *len, bool big_endian)
+char *
+ra_utf16_to_utf8(const unsigned char *bytes, int *len, bool big_endian)
 {
 	unsigned char *utf8 = palloc((Size) *len / 2 * 3 + 1);
 	int			n = 0;

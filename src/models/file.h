@@ -12,4 +12,7 @@
 /* Compile a model file's text in the current memory context; raise an ERROR if it is unusable */
 extern void ra_model_compile(const char *content, RaModelFile *file);
 
+/* Convert UTF-16 to UTF-8 and update *len.  An unpaired surrogate yields invalid UTF-8. */
+extern char *ra_utf16_to_utf8(const unsigned char *bytes, int *len, bool big_endian);
+
 #endif							/* RA_MODEL_FILE_H */

@@ -48,6 +48,21 @@ SELECT pg_temp.load('lf_days', file) FROM unnest(ARRAY[E'2001-02-03\n03.02.2001'
 SELECT pg_temp.load('lf_days', file) FROM unnest(ARRAY[
     E'3-Feb-2001\n03-Feb-61', 'Feb 3 61 10:00:00.125 +0100', '610203', '19610203', 'Feb 3 10:00 1961']) file;
 
+-- claim: file_lines() reads UTF-8 and UTF-16, with or without a byte-order mark
+SELECT kind, risk_alert.file_lines(decode(file, 'hex')) FROM (VALUES
+    ('UTF-8', '3133 0a 3231'), ('UTF-8, mark, CRLF', 'efbbbf 3133 0d0a 3231 0d0a'), ('CR', '3133 0d 3231 0d'),
+    ('UTF-16LE', '3100 3300 0d00 0a00 3200 3100'), ('UTF-16BE', '0031 0033 000a 0032 0031 000a'),
+    ('UTF-16LE, mark', 'fffe 3100 3300 0a00 3200 3100'), ('UTF-16BE, mark', 'feff 0031 0033 000a 0032 0031'),
+    ('UTF-16LE, one line', '3100 3300'), ('empty', '')) f (kind, file);
+SELECT risk_alert.file_lines('\x004e 0a00 3dd8 00de 0a00') = ARRAY[U&'\4E00', U&'\+01F600'];
+SELECT * FROM risk_alert.replace_list('lf_cards', risk_alert.file_lines('\x3100 3300 0a00 3200 3100 0a00'));
+-- claim: it names the row of Latin-1, a zero byte, half a character, a lone surrogate and UTF-32
+SELECT risk_alert.file_lines('\x41 0a 4dfc 0a');
+SELECT risk_alert.file_lines('\x3133 0a 3231 0a 3500 0a');
+SELECT risk_alert.file_lines('\x3100 0a00 32');
+SELECT risk_alert.file_lines('\x3100 0a00 3dd8 0a00');
+SELECT risk_alert.file_lines('\x31000000 0a000000');
+
 -- claim: COPY in text format does not store the quotes of a CSV file
 COPY risk_alert.list_entries (list, value) FROM STDIN (DELIMITER ';');
 lf_sellers;"Kiosk, North"

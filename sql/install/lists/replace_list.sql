@@ -63,6 +63,12 @@ CREATE FUNCTION risk_alert_internal._clean_values(list text, entries text[]) RET
 COMMENT ON FUNCTION risk_alert_internal._clean_values(text, text[]) IS 'internal: values for a list, from a file, as in_list() will look for them';
 REVOKE ALL ON FUNCTION risk_alert_internal._clean_values(text, text[]) FROM PUBLIC;
 
+CREATE FUNCTION risk_alert.file_lines(file bytea) RETURNS text[]
+    LANGUAGE c STABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_file_lines';
+COMMENT ON FUNCTION risk_alert.file_lines(bytea) IS
+    'returns the lines of a text file in UTF-8 or UTF-16, for use with replace_list()';
+REVOKE ALL ON FUNCTION risk_alert.file_lines(bytea) FROM PUBLIC;
+
 -- A failed export leaves an empty file
 CREATE FUNCTION risk_alert_internal._not_emptied(list_name text, entries text[]) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
