@@ -23,6 +23,9 @@
  * and what the own transaction has done, whatever its isolation level; and by
  * scans that ask for nobody's rights, so that a rule's owner needs none on the tables.
  *
+ * Reading a long list can take longer than a screen's timeout.  So an interrupted read keeps what it
+ * has, and the next look-up continues it.  Changes are applied to such a partial list as to others.
+ *
  * A list that is too long to be kept by every process is looked up in the
  * table's index for each value; and so is one that was too long, until all lists are read anew.
  */
@@ -56,6 +59,7 @@
 #include "features/eval/budget.h"
 #include "invalidate.h"
 #include "rules/list/list.h"
+#include "rules/list/list_scan.h"
 #include "rules/list/list_spellings.h"
 #include "rules/load/config.h"
 
@@ -124,6 +128,8 @@ typedef struct RaList
 	int32		list_id;
 	char	   *name;
 	entries_hash *entries;		/* NULL: too long, see the table */
+	MemoryContext entries_cxt;	/* holds entries and their long values */
+	RaListProgress progress;	/* of reading them */
 	Size		bytes;			/* of its values */
 	bool		ours;			/* read while our transaction had changed lists */
 	List	   *spellings;		/* an RaSpellings for each type that needs one */
@@ -187,7 +193,8 @@ static void apply_change(const Change *change, Snapshot snapshot);
 static void check_names(Snapshot snapshot);
 static void list_forget(RaList *list);
 static bool list_put(RaList *list, HeapTuple tuple, TupleDesc desc);
-static RaList *list_load(const char *name);
+static RaList *list_create(const char *name, int len);
+static void list_load(RaList *list);
 static bool list_contains(const RaList *list, const char *value, int len);
 static bool list_contains_on_disk(const RaList *list, const char *value, int len);
 static void list_invalidate(Oid relid);
@@ -416,7 +423,7 @@ list_get(const char *name, int len)
 	}
 
 	list = lists_generation == generation ? list_find(name, len) : NULL;
-	if (list != NULL)
+	if (list != NULL && list->progress.done)
 		return list;
 
 	/* it is not the time of the rule that is the first to need it */
@@ -427,18 +434,14 @@ list_get(const char *name, int len)
 			catch_up();
 		list = list_find(name, len);
 		if (list == NULL)
-		{
-			/*
-			 * Should an invalidation arrive while we load, the number has changed at the
-			 * next call, and what has changed is looked up again.
-			 */
-			char	   *copy = pnstrdup(name, len);
+			list = list_create(name, len);
 
-			list = list_load(copy);
-			pfree(copy);
-			list->next = lists;
-			lists = list;
-		}
+		/*
+		 * Should an invalidation arrive while we load, the number has changed at the
+		 * next call, and what has changed is looked up again.
+		 */
+		if (!list->progress.done)
+			list_load(list);
 	}
 	PG_FINALLY();
 	{
@@ -716,22 +719,13 @@ ra_list_id(const char *name, int len)
 	return list_id;
 }
 
-/*
- * Read a list into a context of its own, which joins lists_cxt only when it is
- * complete.
- */
+/* Add an empty list of that name to our lists */
 static RaList *
-list_load(const char *name)
+list_create(const char *name, int len)
 {
 	MemoryContext cxt;
-	MemoryContext old;
 	RaList	   *list;
-	Relation	rel;
-	SysScanDesc scan;
-	ScanKeyData key;
-	HeapTuple	tuple;
-	bool		fits = true;
-	List	   *uncommitted = NIL;
+	int32		list_id;
 
 	/* the columns are as this library knows them */
 	ra_check_version();
@@ -744,52 +738,60 @@ list_load(const char *name)
 		ereport(ERROR,
 				(errcode(ERRCODE_UNDEFINED_TABLE),
 				 errmsg("tables of extension \"%s\" are missing", RA_EXTENSION)));
-
-	cxt = AllocSetContextCreate(CurrentMemoryContext, "risk_alert list", ALLOCSET_DEFAULT_SIZES);
-	list = MemoryContextAllocZero(cxt, sizeof(RaList));
-	list->name = MemoryContextStrdup(cxt, name);
-	list->cxt = cxt;
-	if (TransactionIdIsValid(GetTopTransactionIdIfAny()))
-	{
-		read_changes(NULL, &uncommitted);
-		list->ours = uncommitted != NIL;
-	}
-
-	list->list_id = ra_list_id(name, strlen(name));
-	if (list->list_id == 0)
+	list_id = ra_list_id(name, len);
+	if (list_id == 0)
 		ereport(ERROR,
 				(errcode(ERRCODE_UNDEFINED_OBJECT),
-				 errmsg("list \"%s\" does not exist", name),
+				 errmsg("list \"%.*s\" does not exist", len, name),
 				 errhint("Create it with risk_alert.create_list().")));
 
+	cxt = AllocSetContextCreate(CurrentMemoryContext, "risk_alert list", ALLOCSET_SMALL_SIZES);
+	list = MemoryContextAllocZero(cxt, sizeof(RaList));
+	list->cxt = cxt;
+	list->list_id = list_id;
+	list->name = memcpy(MemoryContextAllocZero(cxt, len + 1), name, len);
+	list->entries_cxt = AllocSetContextCreate(cxt, "risk_alert list values", ALLOCSET_DEFAULT_SIZES);
+	list->entries = entries_create(list->entries_cxt, 64, NULL);
+	MemoryContextSetParent(cxt, lists_cxt);
+	list->next = lists;
+	lists = list;
+	return list;
+}
+
+/* Read the list's entries, or the rest of them if an earlier call was interrupted */
+static void
+list_load(RaList *list)
+{
+	Relation	rel;
+	SysScanDesc scan;
+	HeapTuple	tuple;
+	bool		fits = true;
+
+	if (TransactionIdIsValid(GetTopTransactionIdIfAny()))
+	{
+		List	   *uncommitted = NIL;
+
+		read_changes(NULL, &uncommitted);
+		list->ours |= uncommitted != NIL;
+	}
+
 	rel = table_open(entry_relid, AccessShareLock);
-	ScanKeyInit(&key, Anum_entry_list, BTEqualStrategyNumber, F_INT4EQ,
-				Int32GetDatum(list->list_id));
-	scan = systable_beginscan(rel, entry_index, OidIsValid(entry_index), NULL, 1, &key);
-	list->entries = entries_create(cxt, 64, NULL);
-	while (fits && HeapTupleIsValid(tuple = systable_getnext(scan)))
+	scan = ra_list_scan_begin(rel, list->list_id, &list->progress);
+	for (int n = 1; fits && HeapTupleIsValid(tuple = systable_getnext(scan)); n++)
+	{
 		fits = list_put(list, tuple, RelationGetDescr(rel));
+		if (fits && n % RA_LIST_BATCH == 0)
+			ra_list_scan_save(scan, tuple, &list->progress, list->cxt);
+	}
 	systable_endscan(scan);
 	table_close(rel, AccessShareLock);
 
 	if (!fits)
 	{
-		/* too long: keep the head only */
-		RaList	   *head;
-
-		old = MemoryContextSwitchTo(AllocSetContextCreate(lists_cxt, "risk_alert list",
-														  ALLOCSET_SMALL_SIZES));
-		head = palloc0(sizeof(RaList));
-		head->cxt = CurrentMemoryContext;
-		head->list_id = list->list_id;
-		head->ours = list->ours;
-		head->name = pstrdup(name);
-		MemoryContextSwitchTo(old);
-		MemoryContextDelete(cxt);
-		return head;
+		list->entries = NULL;
+		MemoryContextDelete(list->entries_cxt);
 	}
-	MemoryContextSetParent(cxt, lists_cxt);
-	return list;
+	list->progress.done = true;
 }
 
 /* Put a row of list_entry into the list; false: the list is too long for that */
@@ -810,7 +812,7 @@ list_put(RaList *list, HeapTuple tuple, TupleDesc desc)
 		if (list->entries->members >= LIST_MAX_ENTRIES || list->bytes > LIST_MAX_BYTES)
 			return false;
 		if (len > KEY_INLINE)
-			data = memcpy(MemoryContextAlloc(list->cxt, len), data, len);
+			data = memcpy(MemoryContextAlloc(list->entries_cxt, len), data, len);
 		entry = entries_insert(list->entries, make_key(data, len), &found);
 	}
 	if ((Pointer) t != DatumGetPointer(d))

@@ -32,6 +32,7 @@
 #include "extension.h"
 #include "features/eval/budget.h"
 #include "rules/list/list.h"
+#include "rules/list/list_scan.h"
 #include "rules/list/list_spellings.h"
 
 /* columns of both risk_alert.list_entry and risk_alert.list_past */
@@ -69,6 +70,7 @@ struct RaSpellings
 	buckets_hash *buckets;
 	Bitmapset  *prefixes[2];	/* prefix lengths of the IPv4 and of the IPv6 entries */
 	List	   *pending;		/* entries that are not indexed yet, as C strings */
+	RaListProgress progress;	/* of reading list_entry */
 	char	   *name;			/* of the list, if the index includes its history */
 };
 
@@ -79,8 +81,10 @@ static TimestampTz history_statement;
 static CommandId history_command;
 
 static bool is_for(const RaSpellings *index, const RaListType *type);
-static RaSpellings *build_index(const RaListType *type, int32 list_id, const text *name);
-static void read_entries(RaSpellings *index, const char *table, Oid table_index, ScanKey key);
+static RaSpellings *create_index(const RaListType *type);
+static void read_entries(RaSpellings *index, int32 list_id);
+static void read_history(RaSpellings *index, const text *name);
+static bool add_row(RaSpellings *index, Relation rel, HeapTuple tuple);
 static void add_pending(RaSpellings *index);
 static void add_entry(RaSpellings *index, const char *entry, Datum value);
 static void keep_index(List **indexes, MemoryContext cxt, RaSpellings *index);
@@ -91,20 +95,23 @@ static uint32 hash_prefix(inet *address, int bits);
 RaSpellings *
 ra_spellings_get(List **indexes, MemoryContext cxt, int32 list_id, const RaListType *type)
 {
-	RaSpellings *index;
+	RaSpellings *index = NULL;
 	ListCell   *lc;
 
 	foreach(lc, *indexes)
 	{
-		index = lfirst(lc);
-		if (is_for(index, type))
-		{
-			add_pending(index);
-			return index;
-		}
+		if (is_for(lfirst(lc), type))
+			index = lfirst(lc);
 	}
-	index = build_index(type, list_id, NULL);
-	keep_index(indexes, cxt, index);
+	if (index == NULL)
+	{
+		/* keep it from the start, so that an interrupted read can be continued */
+		index = create_index(type);
+		keep_index(indexes, cxt, index);
+	}
+	if (!index->progress.done)
+		read_entries(index, list_id);
+	add_pending(index);
 	return index;
 }
 
@@ -154,7 +161,11 @@ ra_spellings_with_history(const text *name, const RaListType *type)
 	ra_budget_pause();
 	PG_TRY();
 	{
-		index = build_index(type, ra_list_id(VARDATA_ANY(name), len), name);
+		/* in this order, an entry that is removed in between is found twice and not missed */
+		index = create_index(type);
+		read_entries(index, ra_list_id(VARDATA_ANY(name), len));
+		read_history(index, name);
+		add_pending(index);
 	}
 	PG_FINALLY();
 	{
@@ -171,53 +182,71 @@ is_for(const RaSpellings *index, const RaListType *type)
 	return index->type.oid == type->oid && index->type.collation == type->collation;
 }
 
-/* Index a list's entries, and also its history if the list's name is given */
 static RaSpellings *
-build_index(const RaListType *type, int32 list_id, const text *name)
+create_index(const RaListType *type)
 {
 	MemoryContext cxt = AllocSetContextCreate(CurrentMemoryContext, "risk_alert list spellings",
 											  ALLOCSET_DEFAULT_SIZES);
-	MemoryContext old = MemoryContextSwitchTo(cxt);
-	RaSpellings *index = palloc0(sizeof(RaSpellings));
-	ScanKeyData key;
+	RaSpellings *index = MemoryContextAllocZero(cxt, sizeof(RaSpellings));
 
 	index->cxt = cxt;
 	ra_list_type_init(&index->type, type->oid, type->collation, cxt);
 	index->buckets = buckets_create(cxt, 16, NULL);
-
-	/* in this order, an entry that is removed in between is found twice and not missed */
-	ScanKeyInit(&key, Anum_list, BTEqualStrategyNumber, F_INT4EQ, Int32GetDatum(list_id));
-	read_entries(index, "list_entry", ra_extension_relid("list_entry_pkey"), &key);
-	if (name != NULL)
-	{
-		index->name = text_to_cstring(name);
-		ScanKeyInit(&key, Anum_list, BTEqualStrategyNumber, F_TEXTEQ, PointerGetDatum(name));
-		read_entries(index, "list_past", InvalidOid, &key);
-	}
-	add_pending(index);
-	MemoryContextSwitchTo(old);
 	return index;
 }
 
-/* Add the entries that the scan key selects.  The index's memory context must be current. */
+/* Add the list's entries, or the rest of them if an earlier call was interrupted */
 static void
-read_entries(RaSpellings *index, const char *table, Oid table_index, ScanKey key)
+read_entries(RaSpellings *index, int32 list_id)
 {
-	Relation	rel = table_open(ra_extension_relid(table), AccessShareLock);
-	SysScanDesc scan = systable_beginscan(rel, table_index, OidIsValid(table_index), NULL, 1, key);
+	Relation	rel = table_open(ra_extension_relid("list_entry"), AccessShareLock);
+	SysScanDesc scan;
 	HeapTuple	tuple;
 
+	add_pending(index);
+	scan = ra_list_scan_begin(rel, list_id, &index->progress);
 	while (HeapTupleIsValid(tuple = systable_getnext(scan)))
 	{
-		bool		isnull;
-		Datum		entry = heap_getattr(tuple, Anum_value, RelationGetDescr(rel), &isnull);
-
-		index->pending = lappend(index->pending, TextDatumGetCString(entry));
-		if (list_length(index->pending) == RA_LIST_BATCH)
-			add_pending(index);
+		if (add_row(index, rel, tuple))
+			ra_list_scan_save(scan, tuple, &index->progress, index->cxt);
 	}
 	systable_endscan(scan);
 	table_close(rel, AccessShareLock);
+	index->progress.done = true;
+}
+
+/* Add the earlier entries of the list with this name */
+static void
+read_history(RaSpellings *index, const text *name)
+{
+	Relation	rel = table_open(ra_extension_relid("list_past"), AccessShareLock);
+	ScanKeyData key;
+	SysScanDesc scan;
+	HeapTuple	tuple;
+
+	index->name = MemoryContextStrdup(index->cxt, text_to_cstring(name));
+	ScanKeyInit(&key, Anum_list, BTEqualStrategyNumber, F_TEXTEQ, PointerGetDatum(name));
+	scan = systable_beginscan(rel, InvalidOid, false, NULL, 1, &key);
+	while (HeapTupleIsValid(tuple = systable_getnext(scan)))
+		(void) add_row(index, rel, tuple);
+	systable_endscan(scan);
+	table_close(rel, AccessShareLock);
+}
+
+/* Add a row's value to the pending entries.  Returns true if that has completed a batch. */
+static bool
+add_row(RaSpellings *index, Relation rel, HeapTuple tuple)
+{
+	bool		isnull;
+	Datum		entry = heap_getattr(tuple, Anum_value, RelationGetDescr(rel), &isnull);
+	MemoryContext old = MemoryContextSwitchTo(index->cxt);
+
+	index->pending = lappend(index->pending, TextDatumGetCString(entry));
+	MemoryContextSwitchTo(old);
+	if (list_length(index->pending) < RA_LIST_BATCH)
+		return false;
+	add_pending(index);
+	return true;
 }
 
 /* Parse and index the pending entries.  After an error this may be repeated. */
@@ -308,7 +337,7 @@ add_entry(RaSpellings *index, const char *entry, Datum value)
 	bucket->first = spelling;
 }
 
-/* Hand a complete index over to its owner.  An incomplete one goes with the caller's memory. */
+/* Hand an index over to its owner.  Until then, it is in the caller's memory. */
 static void
 keep_index(List **indexes, MemoryContext cxt, RaSpellings *index)
 {

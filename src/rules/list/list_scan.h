@@ -1,0 +1,27 @@
+/*
+ * list_scan.h
+ *	  A scan of a list's entries that can be continued after an error.
+ */
+#ifndef RA_LIST_SCAN_H
+#define RA_LIST_SCAN_H
+
+#include "postgres.h"
+
+#include "access/genam.h"
+#include "access/htup.h"
+
+/* How far a list has been read; all zeros at the start */
+typedef struct RaListProgress
+{
+	text	   *last;			/* entries up to this one have been read; or NULL */
+	bool		done;			/* set by the caller */
+} RaListProgress;
+
+/* Begin a scan of the entries that remain to be read.  rel is risk_alert.list_entry. */
+extern SysScanDesc ra_list_scan_begin(Relation rel, int32 list_id, const RaListProgress *progress);
+
+/* Record that the entries up to this tuple have been read.  Its value is copied into cxt. */
+extern void ra_list_scan_save(SysScanDesc scan, HeapTuple tuple, RaListProgress *progress,
+							  MemoryContext cxt);
+
+#endif							/* RA_LIST_SCAN_H */
