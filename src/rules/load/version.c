@@ -10,7 +10,8 @@
  * Running it as the caller would hand the caller's privileges to the author's functions.  If no
  * role has the author's name any more, the owner of a current rule or feature with the same text
  * takes its place.  Failing that the caller does, but the expression may then run only code that
- * superusers own (rules/parse/trust.c).
+ * superusers own (rules/parse/trust.c).  Code that has taken over a name since the version was made
+ * is refused (rules/parse/reused.c).
  */
 #include "postgres.h"
 
@@ -22,6 +23,7 @@
 #include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
+#include "utils/memutils.h"
 #include "utils/rls.h"
 #include "utils/timestamp.h"
 
@@ -29,6 +31,7 @@
 #include "features/load/owner.h"
 #include "rules/load/load.h"
 #include "rules/load/version.h"
+#include "rules/parse/reused.h"
 #include "rules/parse/trust.h"
 
 /* The role that a version names as an object's owner, or NULL if there is no such role */
@@ -90,7 +93,7 @@ typedef struct Caller
 	bool		stands_in;		/* for an author that no longer exists */
 } Caller;
 
-static bool read_version(const RaRuleSet *present, RaVersion *version);
+static bool read_version(const RaRuleSet *present, RaVersion *version, uint64 *xid);
 static void read_models(const RaRuleSet *present, RaVersion *version, Caller *user);
 static void run_query(const RaRuleSet *present, const RaVersion *version, const char *sql);
 static char *text_at(uint64 row, int column);
@@ -103,19 +106,30 @@ RaRuleSet *
 ra_version_load(const RaRuleSet *present, int64 number, List **features)
 {
 	RaVersion	version = {.number = number};
-	bool		stands_in = read_version(present, &version);
+	uint64		xid;
+	bool		stands_in = read_version(present, &version, &xid);
+	volatile bool reused = false;
 	RaRuleSet  *volatile rs = NULL;
 	char	   *problem;
 	ListCell   *lc;
 
-	ra_trust_stand_in = stands_in ? GetUserId() : InvalidOid;
+	ra_reused_begin();
 	PG_TRY();
 	{
+		MemoryContext scratch = AllocSetContextCreate(CurrentMemoryContext,
+													  "risk_alert present rules",
+													  ALLOCSET_SMALL_SIZES);
+
+		(void) ra_ruleset_load(present->fs.stream_id, scratch);
+		MemoryContextDelete(scratch);
+		ra_reused_enforce(xid);
+		ra_trust_stand_in = stands_in ? GetUserId() : InvalidOid;
 		rs = ra_ruleset_load_version(present->fs.stream_id, CurrentMemoryContext, &version);
 	}
 	PG_FINALLY();
 	{
 		ra_trust_stand_in = InvalidOid;
+		reused = ra_reused_end();
 	}
 	PG_END_TRY();
 	problem = rs != NULL ? ra_ruleset_problem(rs, false) : "the stream does not exist any more";
@@ -125,6 +139,9 @@ ra_version_load(const RaRuleSet *present, int64 number, List **features)
 				 errmsg("version " INT64_FORMAT " of stream \"%s\" cannot be used", number,
 						present->fs.name),
 				 errdetail("%s", problem),
+				 reused ?
+				 errhint("If it is what the author meant, give it to the author or to a superuser "
+						 "with ALTER ... OWNER TO.") :
 				 !stands_in ? 0 :
 				 errhint("An author of this version no longer exists. Its expressions then run "
 						 "with your privileges and the restrictions of a superuser's rules. Create "
@@ -160,10 +177,11 @@ ra_check_row_security(Oid relid)
 
 /*
  * Read a version's definition, as superuser because only the extension's owner may read its tables.
- * Returns true if the caller stands in for one of the authors.
+ * Sets *xid to the transaction that made it, or to 0 if it comes from a dump.  Returns true if the
+ * caller stands in for one of the authors.
  */
 static bool
-read_version(const RaRuleSet *present, RaVersion *version)
+read_version(const RaRuleSet *present, RaVersion *version, uint64 *xid)
 {
 	MemoryContext caller = CurrentMemoryContext;
 	MemoryContext spi;
@@ -175,7 +193,8 @@ read_version(const RaRuleSet *present, RaVersion *version)
 	SPI_connect();
 	run_query(present, version,
 			  "SELECT (definition ->> 'review_at')::int, (definition ->> 'deny_at')::int,"
-			  " definition IS NULL FROM risk_alert.rule_set WHERE stream_id = $1 AND version = $2");
+			  " definition IS NULL, CASE WHEN xid::xid = xmin THEN xid ELSE '0' END"
+			  " FROM risk_alert.rule_set WHERE stream_id = $1 AND version = $2");
 	if (SPI_processed == 0)
 		ereport(ERROR,
 				(errcode(ERRCODE_UNDEFINED_OBJECT),
@@ -190,6 +209,7 @@ read_version(const RaRuleSet *present, RaVersion *version)
 				 errhint("It is when the transaction that makes it commits.")));
 	version->review_at = DatumGetInt32(value_at(0, 1));
 	version->deny_at = DatumGetInt32(value_at(0, 2));
+	*xid = DatumGetUInt64(value_at(0, 4));
 
 	run_query(present, version, features_query);
 	spi = MemoryContextSwitchTo(caller);

@@ -22,6 +22,9 @@
  * - Casts to a domain are compiled when the rule is loaded, with the constraints that exist then.
  *   If the constraints change, the rule is reloaded and checked again.
  * - All other conversions look up the code to run at each execution, and are rejected.
+ *
+ * While an earlier version of a rule set is loaded, the same walk visits the expressions of
+ * ordinary roles.  It then only passes their functions, operators and domains to reused.c.
  */
 #include "postgres.h"
 
@@ -33,6 +36,7 @@
 #include "access/transam.h"
 #include "catalog/pg_constraint.h"
 #include "catalog/pg_language.h"
+#include "catalog/pg_operator.h"
 #include "catalog/pg_proc.h"
 #include "catalog/pg_type.h"
 #include "miscadmin.h"
@@ -47,6 +51,7 @@
 #include "utils/typcache.h"
 
 #include "guc.h"
+#include "rules/parse/reused.h"
 #include "rules/parse/trust.h"
 
 /* What the server does with values of a type */
@@ -73,7 +78,10 @@ typedef struct RaTrust
 
 Oid			ra_trust_stand_in = InvalidOid;
 
+static bool is_restricted(Oid owner);
+static bool checks_names_only(void);
 static int	errhint_trust(void);
+static void check_operator_name(Oid opno);
 static bool expression_walker(Node *node, RaTrust *trust);
 static void check_call(RaTrust *trust, Oid funcid, List *args, Oid result);
 #if PG_VERSION_NUM >= 160000
@@ -93,7 +101,21 @@ static void check_type_owner(RaTrust *trust, Oid owner);
 bool
 ra_trust_needed(Oid owner)
 {
+	return is_restricted(owner) || ra_reused_active();
+}
+
+/* May expressions of this owner run only code that superusers own? */
+static bool
+is_restricted(Oid owner)
+{
 	return owner == ra_trust_stand_in || (!ra_allow_superuser_rules && superuser_arg(owner));
+}
+
+/* Is the walk made for reused.c alone?  A rule set's expressions are parsed as their owners. */
+static bool
+checks_names_only(void)
+{
+	return ra_reused_active() && !is_restricted(GetUserId());
 }
 
 void
@@ -155,10 +177,12 @@ expression_walker(Node *node, RaTrust *trust)
 		case T_OpExpr:
 		case T_DistinctExpr:
 		case T_NullIfExpr:
+			check_operator_name(((OpExpr *) node)->opno);
 			check_call(trust, get_opcode(((OpExpr *) node)->opno), ((OpExpr *) node)->args,
 					   exprType(node));
 			break;
 		case T_ScalarArrayOpExpr:
+			check_operator_name(((ScalarArrayOpExpr *) node)->opno);
 			check_values(trust, ((ScalarArrayOpExpr *) node)->args, RA_TYPE_KEEP);
 			break;
 		case T_MinMaxExpr:
@@ -193,6 +217,21 @@ expression_walker(Node *node, RaTrust *trust)
 			break;
 	}
 	return expression_tree_walker(node, expression_walker, (void *) trust);
+}
+
+/* The owner of an operator chooses its function, even if that belongs to a superuser */
+static void
+check_operator_name(Oid opno)
+{
+	HeapTuple	tuple;
+
+	if (!ra_reused_active())
+		return;
+	tuple = SearchSysCacheCopy1(OPEROID, ObjectIdGetDatum(opno));
+	if (!HeapTupleIsValid(tuple))
+		elog(ERROR, "cache lookup failed for operator %u", opno);
+	ra_reused_check(OperatorRelationId, opno, ((Form_pg_operator) GETSTRUCT(tuple))->oprowner,
+					tuple);
 }
 
 /* Is this a polymorphic or record pseudo-type, whose handling a function looks up at run time? */
@@ -253,7 +292,7 @@ check_call(RaTrust *trust, Oid funcid, List *args, Oid result)
 	ReleaseSysCache(tuple);
 	if (!in_c)
 		return;
-	if (runs_arguments(funcid))
+	if (runs_arguments(funcid) && !checks_names_only())
 		ereport(ERROR,
 				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				 errmsg("a superuser's rule or feature cannot call function %s", format_procedure(funcid)),
@@ -301,6 +340,8 @@ check_named_type(RaTrust *trust, Node *name)
 	Oid			type;
 	int32		typmod;
 
+	if (!IsA(name, Const) && checks_names_only())
+		return;
 	if (!IsA(name, Const))
 		ereport(ERROR,
 				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
@@ -327,6 +368,7 @@ check_comparisons(RaTrust *trust, const RowCompareExpr *rows)
 		Oid			left;
 		Oid			right;
 
+		check_operator_name(lfirst_oid(op));
 		op_input_types(lfirst_oid(op), &left, &right);
 		check_function(get_opfamily_proc(lfirst_oid(family), left, right, BTORDER_PROC), trust);
 	}
@@ -351,8 +393,12 @@ check_function(Oid funcid, void *context)
 		elog(ERROR, "cache lookup failed for function %u", funcid);
 	owner = ((Form_pg_proc) GETSTRUCT(tuple))->proowner;
 	is_volatile = ((Form_pg_proc) GETSTRUCT(tuple))->provolatile == PROVOLATILE_VOLATILE;
+	if (checks_names_only())
+		ra_reused_check(ProcedureRelationId, funcid, owner, tuple);
 	ReleaseSysCache(tuple);
 
+	if (checks_names_only())
+		return false;
 	if (!superuser_arg(owner))
 		ereport(ERROR,
 				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
@@ -437,6 +483,8 @@ check_type(RaTrust *trust, Oid type, RaTypeUse use)
 	trust->type = type;
 	if (form->typtype == TYPTYPE_DOMAIN)
 	{
+		if ((use == RA_TYPE_CAST || use == RA_TYPE_READ) && checks_names_only())
+			ra_reused_check(TypeRelationId, type, form->typowner, tuple);
 		if (use == RA_TYPE_CAST || use == RA_TYPE_READ)
 			check_constraints(trust, type, form->typowner);
 		if (use == RA_TYPE_READ)
@@ -550,7 +598,7 @@ check_constraints(RaTrust *trust, Oid domain, Oid owner)
 static void
 check_type_owner(RaTrust *trust, Oid owner)
 {
-	if (superuser_arg(owner))
+	if (superuser_arg(owner) || checks_names_only())
 		return;
 	if (trust->constant)
 	{

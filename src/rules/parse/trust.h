@@ -12,7 +12,10 @@
 /* A role that is restricted like a superuser while it loads expressions of another role, if any */
 extern Oid	ra_trust_stand_in;
 
-/* Are expressions of this owner restricted to code owned by superusers? */
+/*
+ * Must expressions of this owner go through the functions below?  That is so if they are restricted
+ * to code owned by superusers, and for all owners while an earlier version is loaded.
+ */
 extern bool ra_trust_needed(Oid owner);
 
 /*
