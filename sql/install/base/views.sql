@@ -4,6 +4,20 @@
 -- Those who monitor the server read statistics, which must not tell them values of a watched table,
 -- nor conditions and thresholds.  Where a column could, _sees_values() decides what it shows.
 
+-- The tables that receive rows from a subscription, directly or as part of a partitioned table
+CREATE VIEW risk_alert_internal._subscribed AS
+    WITH RECURSIVE below (relid, state) AS (
+        SELECT b.srrelid, b.srsubstate FROM pg_catalog.pg_subscription_rel b
+        UNION ALL
+        SELECT c.oid, t.state
+          FROM below t JOIN pg_catalog.pg_inherits i ON i.inhparent = t.relid
+          JOIN pg_catalog.pg_class c ON c.oid = i.inhrelid AND c.relispartition)
+    SELECT COALESCE(a.relid, t.relid::regclass) AS relation,
+           pg_catalog.bool_or(t.state IN ('i', 'd')) AS copying
+      FROM below t LEFT JOIN LATERAL pg_catalog.pg_partition_ancestors(t.relid) a ON true
+     GROUP BY 1;
+COMMENT ON VIEW risk_alert_internal._subscribed IS 'internal: tables that subscriptions write to';
+
 -- What is wrong with the capture of each table, or NULL.  A trigger on all of INSERT, UPDATE and DELETE
 -- has 4, 8 and 16 in its type.
 CREATE VIEW risk_alert_internal._captures AS
@@ -16,7 +30,10 @@ CREATE VIEW risk_alert_internal._captures AS
       FROM pg_catalog.pg_class c
       LEFT JOIN (SELECT g.tgrelid,
                         pg_catalog.bit_or(g.tgtype::int) FILTER (
-                            WHERE g.tgenabled IN ('O', 'A') AND g.tgqual IS NULL
+                            WHERE (g.tgenabled IN ('O', 'A')
+                                   OR g.tgenabled = 'R' AND g.tgrelid IN (
+                                       SELECT b.relation FROM risk_alert_internal._subscribed b))
+                              AND g.tgqual IS NULL
                               AND pg_catalog.cardinality(g.tgattr::int2[]) = 0) AS firing,
                         pg_catalog.bit_or(g.tgtype::int) FILTER (
                             WHERE g.tgqual IS NULL AND pg_catalog.cardinality(g.tgattr::int2[]) = 0) AS any_trigger

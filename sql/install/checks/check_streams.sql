@@ -18,6 +18,10 @@ DECLARE
     r record;
     idle name[] := '{}';    -- triggers on the table itself that capture nothing
     missing name[];
+    -- NULL: no subscription writes to the table
+    copying bool := (SELECT b.copying FROM risk_alert_internal._subscribed b
+                      WHERE b.relation = s.relation);
+    enable text := CASE WHEN NOT copying THEN 'ENABLE ALWAYS' ELSE 'ENABLE' END;
     elsewhere record := risk_alert_internal._held_elsewhere(s.relation);
 BEGIN
     IF elsewhere.reason IS NOT NULL THEN
@@ -47,12 +51,15 @@ BEGIN
          ORDER BY g.tgname
     LOOP
         IF r.tgenabled IN ('D', 'R') THEN
-            RETURN NEXT ROW('trigger', 'error', s.name,
+            RETURN NEXT ROW('trigger',
+                CASE WHEN r.tgenabled = 'R' AND copying IS NOT NULL THEN 'warning' ELSE 'error' END,
+                s.name,
                 CASE r.tgenabled WHEN 'D' THEN 'a trigger that captures rows is disabled'
                                  ELSE 'a trigger that captures rows fires for replicated rows only' END,
                 pg_catalog.format('Trigger "%s" on table %s.', r.tgname, fullname),
-                pg_catalog.format('ALTER TABLE %s ENABLE %sTRIGGER %I', fullname,
-                                  CASE r.tgenabled WHEN 'R' THEN 'ALWAYS ' END, r.tgname))::risk_alert_internal._finding;
+                pg_catalog.format('ALTER TABLE %s %s TRIGGER %I', fullname,
+                                  CASE r.tgenabled WHEN 'R' THEN 'ENABLE ALWAYS' ELSE enable END,
+                                  r.tgname))::risk_alert_internal._finding;
         ELSIF r.conditional OR r.by_column THEN
             RETURN NEXT ROW('trigger', 'warning', s.name, 'a trigger captures only some of the changes',
                 pg_catalog.format('Trigger "%s" on table %s has a %s. What it leaves out is missing from features.',
@@ -91,21 +98,24 @@ BEGIN
                 RETURN NEXT ROW('partition', 'error', s.name, 'rows of a partition are not captured',
                     pg_catalog.format('Partition %s: %s.', risk_alert_internal._qualified(r.partition), r.problem),
                     CASE WHEN r.disabled IS NOT NULL
-                         THEN pg_catalog.format('ALTER TABLE %s ENABLE TRIGGER %I', risk_alert_internal._qualified(r.partition), r.disabled)
+                         THEN pg_catalog.format('ALTER TABLE %s %s TRIGGER %I',
+                                  risk_alert_internal._qualified(r.partition), enable, r.disabled)
                          ELSE repair END)::risk_alert_internal._finding;
             END IF;
         END LOOP;
     END IF;
 
     SELECT pg_catalog.min(g.tgname) FILTER (WHERE g.tgenabled IN ('D', 'R')) AS disabled,
-           pg_catalog.bool_or(g.tgenabled IN ('O', 'A')) AS fires INTO r
+           pg_catalog.bool_or(g.tgenabled IN ('O', 'A')
+                              OR g.tgenabled = 'R' AND copying IS NOT NULL) AS fires INTO r
       FROM pg_catalog.pg_trigger g
      WHERE g.tgrelid = s.relation AND g.tgfoid = 'risk_alert.capture()'::regprocedure AND g.tgtype & 32 <> 0;
     IF r.fires IS NOT TRUE THEN
         RETURN NEXT ROW('truncate_trigger', 'warning', s.name, 'TRUNCATE goes unnoticed',
             pg_catalog.format('Features would still count the rows that it removes from table %s.', fullname),
             CASE WHEN r.disabled IS NULL THEN repair
-                 ELSE pg_catalog.format('ALTER TABLE %s ENABLE TRIGGER %I', fullname, r.disabled) END)::risk_alert_internal._finding;
+                 ELSE pg_catalog.format('ALTER TABLE %s %s TRIGGER %I', fullname, enable,
+                                        r.disabled) END)::risk_alert_internal._finding;
     END IF;
 
     IF problem IS NULL AND NOT EXISTS (
@@ -119,23 +129,21 @@ BEGIN
     END IF;
 
     -- rows that a subscription brings, at first by copying the table
-    SELECT (SELECT pg_catalog.bool_or(b.srsubstate IN ('i', 'd')) FROM pg_catalog.pg_subscription_rel b
-             WHERE b.srrelid IN (SELECT p.relid FROM risk_alert_internal._partitions(s.relation) p)) AS copying,
-           pg_catalog.string_agg(pg_catalog.format('ALTER TABLE %s ENABLE TRIGGER %I', fullname, g.tgname), '; ' ORDER BY g.tgname)
-               FILTER (WHERE g.tgenabled = 'A') AS not_always,
+    SELECT pg_catalog.string_agg(pg_catalog.format('ALTER TABLE %s ENABLE TRIGGER %I', fullname, g.tgname), '; ' ORDER BY g.tgname)
+               FILTER (WHERE g.tgenabled IN ('A', 'R')) AS not_always,
            pg_catalog.string_agg(pg_catalog.format('ALTER TABLE %s ENABLE ALWAYS TRIGGER %I', fullname, g.tgname), '; ' ORDER BY g.tgname)
                FILTER (WHERE g.tgenabled = 'O') AS always
       INTO r
       FROM pg_catalog.pg_trigger g
      WHERE g.tgrelid = s.relation AND g.tgfoid = 'risk_alert.capture()'::regprocedure AND g.tgtype & 1 = 1;
-    IF r.copying AND r.not_always IS NOT NULL THEN
+    IF copying AND r.not_always IS NOT NULL THEN
         RETURN NEXT ROW('subscription', 'warning', s.name, 'rows that a subscription copies are scored as new events',
-            'The trigger is enabled ALWAYS, and the initial copy is not finished.', r.not_always)::risk_alert_internal._finding;
-    ELSIF r.copying THEN
+            'The trigger is enabled ALWAYS or REPLICA, and the initial copy is not finished.', r.not_always)::risk_alert_internal._finding;
+    ELSIF copying THEN
         RETURN NEXT ROW('subscription', 'info', s.name, 'a subscription has yet to copy the table',
             'The copied rows will be history, and not scored. With a trigger that is enabled ALWAYS they would be new events.',
             'Call check_setup() again when the table is copied.')::risk_alert_internal._finding;
-    ELSIF NOT r.copying AND r.not_always IS NULL THEN
+    ELSIF NOT copying AND r.not_always IS NULL AND r.always IS NOT NULL THEN
         RETURN NEXT ROW('subscription', 'warning', s.name, 'rows that arrive by logical replication are not captured',
             'A trigger fires for them only if it is enabled ALWAYS.', r.always)::risk_alert_internal._finding;
     END IF;
@@ -390,12 +398,18 @@ BEGIN
     ELSIF st.scored = 0 AND st.skipped > 0 THEN
         f.description := 'no event could be scored';
         f.detail := pg_catalog.format('%s events were skipped, the last one because: %s', st.skipped, st.last_skip);
+    ELSIF st.scored = 0 AND (SELECT v.xid::xid <> v.xmin FROM risk_alert.rule_set v
+                              WHERE v.stream_id = s.stream_id ORDER BY v.version LIMIT 1) THEN
+        -- the first version names a transaction of another server; statistics are not dumped
+        f.level := 'info';
+        f.description := 'no row has been inserted since the restore';
+        f.detail := 'The stream comes from a dump. Features count the restored rows, but these are '
+                    'not scored again.';
     ELSIF st.scored = 0 THEN
         f.level := 'info';
         f.description := 'no row has been inserted since the table is watched';
         f.detail := pg_catalog.format('Watched since %s. Rows that were there before are history: features count them, '
-                                      'but they are not scored. Nor are updates and deletes, of which there were %s. '
-                                      'If the database was restored from a dump, this covers only the time since then.',
+                                      'but they are not scored. Nor are updates and deletes, of which there were %s.',
                                       pg_catalog.date_trunc('second', s.created_at), st.processed);
         f.remediation := pg_catalog.format('SELECT (risk_alert.risk_assess(t)).* FROM %s t LIMIT 10', risk_alert_internal._qualified(s.relation));
     ELSIF r.active = 0 THEN
