@@ -15,6 +15,7 @@
 
 #include "capture/capture.h"
 #include "capture/change_log.h"
+#include "capture/commit_order.h"
 #include "capture/untriggered.h"
 #include "cluster/recovery/part.h"
 #include "cluster/twophase/xact.h"
@@ -120,6 +121,7 @@ xact_callback(XactEvent event, void *arg)
 	ra_replication_xact(event);
 	ra_untriggered_xact(event);
 	ra_change_log_xact(event);
+	ra_commit_order_xact(event);
 
 	/* Tell the launcher and the workers what has been committed */
 	ra_utility_xact(event);

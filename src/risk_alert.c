@@ -20,6 +20,7 @@
 #include "utils/guc.h"
 
 #include "backtest/progress.h"
+#include "capture/commit_order.h"
 #include "capture/untriggered.h"
 #include "cluster/broker/broker.h"
 #include "cluster/decision/register.h"
@@ -556,6 +557,7 @@ shmem_request(void)
 	RequestAddinShmemSpace(ra_cache_shmem_size());
 	ra_counters_shmem_request();
 	ra_progress_shmem_request();
+	ra_commit_order_shmem_request();
 	ra_model_shmem_request();
 	ra_refused_shmem_request();
 	RequestAddinShmemSpace(ra_recent_shmem_size());
@@ -575,6 +577,7 @@ shmem_startup(void)
 	ra_cache_shmem_startup();
 	ra_counters_shmem_startup();
 	ra_progress_shmem_startup();
+	ra_commit_order_shmem_startup();
 	ra_model_shmem_startup();
 	ra_refused_shmem_startup();
 	ra_recent_shmem_startup();

@@ -4,12 +4,11 @@
  *
  * The worker processes transactions in commit order, so a row's inserting transaction tells which
  * other rows the worker had seen by then.  Commit timestamps give that order if the server keeps
- * them.  Otherwise transaction IDs are used, whose order differs in two cases:
- *	- A transaction that began writing early and committed late, as a prepared one may, seems to
- *	  have arrived early.
- *	- A row written after a savepoint has a subtransaction's ID. pg_subtrans soon forgets the
- *	  parent, so we never look it up: the answer would change over time.  Such rows seem to have
- *	  arrived a little later than the other rows of their transaction.
+ * them.  Otherwise transaction IDs are used, corrected by the records of capture/commit_order.c.
+ *
+ * Those records also tell when the order of commits does not settle what a row has seen.  The
+ * worker may have taken two overlapping transactions in one batch, screen() scores a row before its
+ * commit, and a prepared transaction's commit is not recorded.  RaInserter has the range in doubt.
  *
  * A row's xmin is not the transaction in which it arrived if
  *	- an UPDATE wrote this row version.  The tuple header shows that.
@@ -49,13 +48,14 @@
 #include "utils/syscache.h"
 
 #include "backtest/arrival.h"
+#include "backtest/hidden.h"
 #include "capture/change_log.h"
 #include "capture/row_origin.h"
 #include "capture/xidset.h"
 #include "extension.h"
 
 /*
- * Added to commit timestamps, so that they sort after the IDs of transactions too old to have one
+ * Added to commit timestamps, so that they sort after the positions of transactions without one
  */
 #define COMMITTED	(UINT64CONST(1) << 62)
 
@@ -70,6 +70,8 @@ typedef struct TableNumber
 
 static RaArrivalKind classify_transaction(RaArrivals *arrivals, int table, TransactionId xmin,
 										  uint64 *number);
+static uint64 describe_inserter(RaArrivals *arrivals, uint64 xid, bool timed, RaInserter *inserter);
+static const RaCommitRecord *find_record(RaArrivals *arrivals, uint64 xid);
 static int	find_table(RaArrivals *arrivals, Oid relid);
 static void read_triggers(RaArrivals *arrivals, RaArrivalTable *table);
 static TransactionId creator_of_trigger(Oid trigger);
@@ -99,13 +101,15 @@ ra_arrivals(int32 stream_id, Oid root, uint64 watched)
 										ObjectIdGetDatum(schema));
 	arrivals->moves = ra_change_log_moves(stream_id, &arrivals->nmoves);
 	arrivals->watched = watched;
+	arrivals->scorer = ra_scorer_of(root);
+	arrivals->record_from = PG_UINT64_MAX;
 	(void) find_table(arrivals, root);
 	return arrivals;
 }
 
 RaArrivalKind
 ra_arrival_of(RaArrivals *arrivals, Oid relid, ItemPointer place, TransactionId xmin,
-			  RaArrival *arrival)
+			  RaArrival *arrival, RaInserter *inserter)
 {
 	/*
 	 * Reuse the last result, as rows of one transaction are often adjacent.  The arrival stays
@@ -127,6 +131,7 @@ ra_arrival_of(RaArrivals *arrivals, Oid relid, ItemPointer place, TransactionId 
 	}
 	*arrival = arrivals->latest;
 	arrival->place = *place;
+	*inserter = (RaInserter) {0};
 	if (!ra_arrival_is_certain(arrivals->kind))
 		return arrivals->kind;
 	switch (ra_row_origin(relid, *place))
@@ -136,11 +141,15 @@ ra_arrival_of(RaArrivals *arrivals, Oid relid, ItemPointer place, TransactionId 
 		case RA_ROW_FROZEN:
 			return RA_ARRIVAL_FROZEN;
 		default:
+			*inserter = arrivals->inserter;
 			return arrivals->kind;
 	}
 }
 
-/* Tell what the rows that xmin wrote to a table have in common, and set their *number if any */
+/*
+ * Tell what the rows that xmin wrote to a table have in common.  Sets their *number if they have
+ * one, and arrivals->inserter if it is certain.
+ */
 static RaArrivalKind
 classify_transaction(RaArrivals *arrivals, int table, TransactionId xmin, uint64 *number)
 {
@@ -157,8 +166,66 @@ classify_transaction(RaArrivals *arrivals, int table, TransactionId xmin, uint64
 		return RA_ARRIVAL_MOVED;
 	if (list_member_oid(in->rewrites, xmin))
 		return RA_ARRIVAL_REWRITTEN;
+	if (*number < COMMITTED)
+	{
+		*number = describe_inserter(arrivals, xid, false, &arrivals->inserter);
+		return RA_ARRIVAL_ORDERED;
+	}
+	(void) describe_inserter(arrivals, xid, true, &arrivals->inserter);
 	return commit_time(arrivals, xid, &time, &replicated) && !replicated ? RA_ARRIVAL_TIMED :
 		RA_ARRIVAL_ORDERED;
+}
+
+/*
+ * Fill in *inserter for the rows with this xmin, and return their most likely position.
+ * "timed" means that arrival numbers are commit timestamps instead of positions.
+ */
+static uint64
+describe_inserter(RaArrivals *arrivals, uint64 xid, bool timed, RaInserter *inserter)
+{
+	const RaCommitRecord *record = find_record(arrivals, xid);
+	bool		screened = arrivals->scorer != RA_SCORER_WORKER;
+	uint64		from;
+	uint64		until;
+
+	*inserter = (RaInserter) {.id = ra_commit_position(xid)};
+	if (record == NULL)
+		return inserter->id;
+	inserter->id = record->position;
+	inserter->step = record->in_order ? xid : 0;
+	inserter->prepared = record->prepared && (screened || !timed);
+
+	/* the transactions that committed while it was open, less those that the worker had taken */
+	from = screened ? record->began : Max(record->began, record->taken + 1);
+	until = inserter->prepared ? PG_UINT64_MAX : record->preceding;
+	if (!timed)
+	{
+		inserter->scored_from = screened ? from : record->position;
+		inserter->scored_until = inserter->prepared && !screened ? until : record->position;
+	}
+
+	if (from > until)
+		return screened && record->in_order ? Max(ra_commit_position(xid), from) : record->position;
+	if (arrivals->scorer == RA_SCORER_SERIAL_SCREEN)
+		return record->position;
+	inserter->unsure_from = from;
+	inserter->unsure_until = until;
+	return from;
+}
+
+/* Return a transaction's record, or NULL.  One lookup serves all IDs up to the next record. */
+static const RaCommitRecord *
+find_record(RaArrivals *arrivals, uint64 xid)
+{
+	RaCommitRecord *record = &arrivals->record;
+
+	if (xid < arrivals->record_from || xid > record->last_xid)
+	{
+		if (!ra_commit_order_next(xid, record))
+			record->first_xid = record->last_xid = PG_UINT64_MAX;
+		arrivals->record_from = xid;
+	}
+	return xid >= record->first_xid ? record : NULL;
 }
 
 /* An attempt counts from when the worker has written it to refused_event */
@@ -171,6 +238,14 @@ ra_arrival_of_refusal(RaArrivals *arrivals, ItemPointer place, TransactionId xmi
 		!ra_row_inserted_by_xmin(ra_extension_relid("refused_event"), *place))
 		return 0;
 	return ra_arrival_number(arrivals, xid);
+}
+
+bool
+ra_arrival_inserted_before(const RaArrival *a, const RaArrival *b, bool clustered)
+{
+	return a->time == b->time && a->number == b->number && a->table == b->table &&
+		(clustered || (BlockIdEquals(&a->place.ip_blkid, &b->place.ip_blkid) &&
+					   a->place.ip_posid < b->place.ip_posid));
 }
 
 TimestampTz
@@ -437,15 +512,17 @@ number_of_tuple(RaArrivals *arrivals, HeapTuple tuple)
 uint64
 ra_arrival_number(RaArrivals *arrivals, uint64 xid)
 {
+	const RaCommitRecord *record;
 	TimestampTz time;
 	bool		replicated;
 
 	if (arrivals->next - xid <= PG_INT32_MAX &&
 		TransactionIdIsCurrentTransactionId((TransactionId) xid))
 		return PG_UINT64_MAX;
-	if (!commit_time(arrivals, xid, &time, &replicated))
-		return xid;
-	return replicated ? replicated_number(arrivals, xid, time) : COMMITTED + (uint64) time;
+	if (commit_time(arrivals, xid, &time, &replicated))
+		return replicated ? replicated_number(arrivals, xid, time) : COMMITTED + (uint64) time;
+	record = find_record(arrivals, xid);
+	return record != NULL ? record->position : ra_commit_position(xid);
 }
 
 /* Look up a transaction's commit timestamp.  Returns false if the server does not have it. */

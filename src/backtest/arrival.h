@@ -13,6 +13,8 @@
 #include "storage/itemptr.h"
 #include "utils/hsearch.h"
 
+#include "capture/commit_order.h"
+
 /* What a row's transaction tells about the row's arrival */
 typedef enum RaArrivalKind
 {
@@ -47,6 +49,30 @@ typedef struct RaArrival
 	ItemPointerData place;		/* the row's TID in that table */
 } RaArrival;
 
+/* Who scores the stream's rows, which decides what a row has seen of concurrent transactions */
+typedef enum RaScorer
+{
+	RA_SCORER_WORKER,			/* after the commit */
+	RA_SCORER_SCREEN,			/* at the insert */
+	RA_SCORER_SERIAL_SCREEN		/* at the insert, while others with the row's entities wait */
+} RaScorer;
+
+/* More about the transaction of a row whose arrival is certain.  It is all zero for other rows. */
+typedef struct RaInserter
+{
+	uint64		id;				/* position of its commit; see capture/commit_order.c */
+	uint64		step;			/* orders its rows, as far as their xmins tell; else 0 */
+
+	/* unless 0, it is not known how it relates to transactions with positions in this range */
+	uint64		unsure_from;
+	uint64		unsure_until;
+	bool		prepared;
+
+	/* unless 0, the range of arrival numbers in which the rules were evaluated */
+	uint64		scored_from;
+	uint64		scored_until;
+} RaInserter;
+
 /* A table that holds rows of the stream: the watched table or one of its partitions */
 typedef struct RaArrivalTable
 {
@@ -70,12 +96,18 @@ typedef struct RaArrivals
 	uint64		triggered;		/* ... and the root table's present trigger */
 	uint64	   *moves;			/* sorted IDs of transactions that have moved rows */
 	Size		nmoves;
+	RaScorer	scorer;
+
+	/* the first record of table commit_order from transaction record_from on */
+	uint64		record_from;
+	RaCommitRecord record;
 
 	/* the last lookup of a transaction in a table */
 	Oid			relid;
 	TransactionId xmin;
 	RaArrival	latest;
 	RaArrivalKind kind;
+	RaInserter	inserter;
 
 	/* the last replicated transaction that was numbered */
 	uint64		replicated;
@@ -90,7 +122,7 @@ extern RaArrivals *ra_arrivals(int32 stream_id, Oid root, uint64 watched);
 
 /* Find the arrival of the row version at "place", all but its event time */
 extern RaArrivalKind ra_arrival_of(RaArrivals *arrivals, Oid relid, ItemPointer place,
-								   TransactionId xmin, RaArrival *arrival);
+								   TransactionId xmin, RaArrival *arrival, RaInserter *inserter);
 
 /* Return the number of a row's arrival in refused_event, or 0 if it is not known */
 extern uint64 ra_arrival_of_refusal(RaArrivals *arrivals, ItemPointer place, TransactionId xmin);
@@ -104,6 +136,13 @@ extern Bitmapset *ra_arrival_altered_columns(RaArrivals *arrivals, uint64 number
 
 /* Return the functions that were altered after that arrival, and after the rules last changed */
 extern List *ra_arrival_altered_functions(RaArrivals *arrivals, uint64 number);
+
+/*
+ * Did one transaction insert both rows with the same event time, and a before b?  A page is filled
+ * in order, but pages are not, so only rows on the same page tell.  After CLUSTER nothing tells,
+ * and the answer is yes for all such rows.
+ */
+extern bool ra_arrival_inserted_before(const RaArrival *a, const RaArrival *b, bool clustered);
 
 /* Return the time of an arrival of kind RA_ARRIVAL_TIMED */
 extern TimestampTz ra_arrival_time(const RaArrival *arrival);

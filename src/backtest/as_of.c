@@ -68,6 +68,24 @@ typedef struct Order
 	int			lost_kind;		/* ... and its kind of arrival, or -1 if there is no such row */
 } Order;
 
+/* A range of positions that includes the unsure ranges of some RaInserters */
+typedef struct Unsure
+{
+	uint64		id;				/* of the inserter; 0 if there are several */
+	uint64		from;
+	uint64		until;
+} Unsure;
+
+/* What ra_then_check_overlap() remembers of a window's stored rows */
+typedef struct Overlap
+{
+	uint64		highest;		/* highest position of an inserter without an unsure range ... */
+	int64		highest_time;	/* ... and the event time of its last row */
+
+	Unsure		unsure;			/* the other inserters ... */
+	int64		unsure_time;	/* ... and the event time of their last row */
+} Overlap;
+
 typedef struct PastWindow
 {
 	WindowKey	key;
@@ -76,6 +94,7 @@ typedef struct PastWindow
 	Stack		late;
 	uint64		first;			/* arrival number of the first event, if certain; else 0 */
 	Order		order;
+	Overlap		overlap;
 	bool		copies;			/* some event on the stacks may have a copy */
 } PastWindow;
 
@@ -93,7 +112,6 @@ struct RaThen
 };
 
 static PastWindow *find_window(const RaThen *past, int entity, RaEntityHash hash);
-static bool was_inserted_before(const RaArrival *a, const RaArrival *b, bool clustered);
 static void put_event(PastWindow *in, const RaEntity *entity, const RaEvent *event);
 static void set_aside(RaThen *past, PastWindow *in);
 static void bring_back(RaThen *past, PastWindow *in);
@@ -194,7 +212,7 @@ ra_then_check_order(RaThen *past, int entity, RaEntityHash hash, RaArrivalKind k
 		blame = kind;
 	else if (order->lost_kind >= 0 && serial < order->highest_lost)
 		blame = order->lost_kind;
-	else if (past->certain && was_inserted_before(now, &order->last, clustered))
+	else if (past->certain && ra_arrival_inserted_before(now, &order->last, clustered))
 		blame = RA_ARRIVAL_ORDERED;
 
 	if (lost && (order->lost_kind < 0 || serial > order->highest_lost))
@@ -210,17 +228,42 @@ ra_then_check_order(RaThen *past, int entity, RaEntityHash hash, RaArrivalKind k
 	return blame;
 }
 
-/*
- * Did one transaction insert both rows with the same event time, and a before b?  A page is filled
- * in order, but pages are not, so only rows on the same page tell.  After CLUSTER nothing tells,
- * and the answer is yes for all such rows.
- */
-static bool
-was_inserted_before(const RaArrival *a, const RaArrival *b, bool clustered)
+bool
+ra_then_check_overlap(RaThen *past, int entity, RaEntityHash hash, const RaInserter *inserter,
+					  bool *prepared)
 {
-	return a->time == b->time && a->number == b->number && a->table == b->table &&
-		(clustered || (BlockIdEquals(&a->place.ip_blkid, &b->place.ip_blkid) &&
-					   a->place.ip_posid < b->place.ip_posid));
+	Overlap    *seen = &find_window(past, entity, hash)->overlap;
+	int64		expired = past->now.time - past->fs->entities[entity].max_span;
+	bool		unsure = inserter->unsure_from != 0;
+	uint64		from = unsure ? inserter->unsure_from : inserter->id;
+	uint64		until = Max(inserter->unsure_until, inserter->id);
+	bool		overlaps;
+
+	if (inserter->id == 0)
+		return false;
+	if (seen->unsure_time <= expired)
+		seen->unsure = (Unsure) {0};
+	overlaps = inserter->id != seen->unsure.id && from <= seen->unsure.until &&
+		until >= seen->unsure.from;
+	*prepared = overlaps && seen->unsure.until == PG_UINT64_MAX;
+
+	if (unsure)
+	{
+		overlaps |= seen->highest >= from && seen->highest_time > expired;
+		*prepared |= inserter->prepared;
+		if (seen->unsure.until == 0)
+			seen->unsure = (Unsure) {inserter->id, from, until};
+		else if (seen->unsure.id != inserter->id)
+			seen->unsure = (Unsure) {0, Min(from, seen->unsure.from),
+			Max(until, seen->unsure.until)};
+		seen->unsure_time = past->now.time;
+	}
+	else if (inserter->id >= seen->highest || seen->highest_time <= expired)
+	{
+		seen->highest = inserter->id;
+		seen->highest_time = past->now.time;
+	}
+	return overlaps;
 }
 
 void

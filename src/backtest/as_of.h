@@ -53,6 +53,14 @@ extern void ra_then_remove(RaThen *past, int entity, RaEntityHash hash, int64 ti
 extern int	ra_then_check_order(RaThen *past, int entity, RaEntityHash hash, RaArrivalKind kind,
 								bool lost, bool clustered, int64 serial);
 
+/*
+ * After ra_then_add() of a stored row: does the window have a row of another transaction, such that
+ * it is not known whether one of the two saw the other?  If so, *prepared tells whether a prepared
+ * transaction is the cause.
+ */
+extern bool ra_then_check_overlap(RaThen *past, int entity, RaEntityHash hash,
+								  const RaInserter *inserter, bool *prepared);
+
 /* Return the entity's window, or NULL if it has none */
 extern RaWindow *ra_then_find(const RaThen *past, int entity, RaEntityHash hash);
 

@@ -102,6 +102,15 @@ note_attached(RaDoubts *doubts, const RaArrival *arrival, int64 span)
 		arrival->time + span;
 }
 
+void
+ra_doubts_overlap(RaDoubts *doubts, const RaRow *row, bool prepared)
+{
+	char	  **key = prepared ? &doubts->prepared : &doubts->overlapping;
+
+	if (*key == NULL)
+		*key = MemoryContextStrdup(doubts->cxt, ra_key_text(&doubts->history->rs->fs, row));
+}
+
 bool
 ra_doubts_lost_arrival(const RaDoubts *doubts, const RaArrival *arrival, RaArrivalKind kind)
 {
@@ -203,8 +212,8 @@ report_lists(const RaDoubts *doubts)
 		ereport(WARNING,
 				(errmsg("it is not known whether some events arrived before or after a change of "
 						"list \"%s\"", (char *) lfirst(lc)),
-				 errdetail("An entry has expired, or the rows were written again after the change. "
-						   "Their event times were used."),
+				 errdetail("An entry has expired, the change came while their transaction was open, "
+						   "or the rows were written again after it. Their event times were used."),
 				 errhint_commit_timestamps()));
 }
 
@@ -292,6 +301,17 @@ report_order(const RaDoubts *doubts)
 					 errdetail("They count as having arrived in the order of event time and key, "
 							   "but nothing confirms that order.")));
 	}
+	if (doubts->overlapping != NULL)
+		ereport(WARNING,
+				(errmsg("the order of arrival is not known for rows of overlapping transactions"),
+				 errdetail("Such rows share a window, and may or may not have counted each other. "
+						   "The first event concerned is \"%s\".", doubts->overlapping)));
+	if (doubts->prepared != NULL)
+		ereport(WARNING,
+				(errmsg("the order of arrival is not known for rows of prepared transactions"),
+				 errdetail("They count as having arrived before COMMIT PREPARED. The first event "
+						   "concerned is \"%s\".", doubts->prepared),
+				 doubts->arrivals->scorer == RA_SCORER_WORKER ? errhint_commit_timestamps() : 0));
 	if (doubts->first_seen)
 		ereport(WARNING,
 				(errmsg("first_seen counts events that arrived late"),

@@ -32,6 +32,10 @@ typedef struct RaDoubts
 	/* kinds of arrival of rows whose order in a window is in doubt */
 	bool		unordered[RA_ARRIVAL_KINDS];
 
+	/* key of the first event whose window has rows of overlapping transactions, or NULL */
+	char	   *overlapping;
+	char	   *prepared;		/* the same, where one of them was prepared */
+
 	/* days that have rows which were written again, counted from first_day */
 	DateADT		first_day;
 	Bitmapset  *written_days;
@@ -51,6 +55,9 @@ extern void ra_doubts_begin(RaDoubts *doubts, const RaHistory *history, RaArriva
 /* Take note of a row that was read.  "span" is the length of the longest window. */
 extern void ra_doubts_row(RaDoubts *doubts, const RaArrival *arrival, RaArrivalKind kind,
 						  int64 span);
+
+/* Take note of a row for which ra_then_check_overlap() has returned true */
+extern void ra_doubts_overlap(RaDoubts *doubts, const RaRow *row, bool prepared);
 
 /* Did the row arrive while the stream existed, but nobody knows when? */
 extern bool ra_doubts_lost_arrival(const RaDoubts *doubts, const RaArrival *arrival,

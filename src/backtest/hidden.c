@@ -33,8 +33,9 @@
 
 static bool evaluate_default(Relation rel, AttrNumber attno, Datum *value, bool *isnull);
 static bool neutral_value(Oid type, Datum *value);
-static Bitmapset *screen_outputs(Oid root);
-static Bitmapset *add_outputs(Bitmapset *columns, Oid root, Relation triggers, HeapTuple tuple);
+static List *screen_arguments(Oid root);
+static List *trigger_arguments(Relation triggers, HeapTuple tuple);
+static Bitmapset *add_outputs(Bitmapset *columns, Oid root, const List *arguments);
 
 
 RaHidden
@@ -114,12 +115,31 @@ neutral_value(Oid type, Datum *value)
 RaHidden
 ra_hidden_by_screen(const RaFeatureSet *fs, const Bitmapset *used)
 {
-	return ra_hidden_columns(fs, bms_intersect(screen_outputs(fs->relid), used));
+	Bitmapset  *outputs = NULL;
+	ListCell   *lc;
+
+	foreach(lc, screen_arguments(fs->relid))
+		outputs = add_outputs(outputs, fs->relid, lfirst(lc));
+	return ra_hidden_columns(fs, bms_intersect(outputs, used));
 }
 
-/* Return the root table's columns that screen() fills in, on the table or on a partition */
-static Bitmapset *
-screen_outputs(Oid root)
+RaScorer
+ra_scorer_of(Oid root)
+{
+	List	   *screens = screen_arguments(root);
+	ListCell   *lc;
+
+	foreach(lc, screens)
+	{
+		if (!list_member(lfirst(lc), makeString("concurrency=serial")))
+			return RA_SCORER_SCREEN;
+	}
+	return screens != NIL ? RA_SCORER_SERIAL_SCREEN : RA_SCORER_WORKER;
+}
+
+/* Return a list of Strings for each trigger with screen() on the table or on a partition */
+static List *
+screen_arguments(Oid root)
 {
 	Oid			screen = GetSysCacheOid3(PROCNAMEARGSNSP, Anum_pg_proc_oid,
 										 CStringGetDatum("screen"),
@@ -127,7 +147,7 @@ screen_outputs(Oid root)
 										 ObjectIdGetDatum(get_namespace_oid(RA_EXTENSION, false)));
 	List	   *tables = find_all_inheritors(root, NoLock, NULL);
 	Relation	triggers = table_open(TriggerRelationId, AccessShareLock);
-	Bitmapset  *columns = NULL;
+	List	   *screens = NIL;
 	ListCell   *lc;
 
 	foreach(lc, tables)
@@ -142,26 +162,37 @@ screen_outputs(Oid root)
 		while (HeapTupleIsValid(tuple = systable_getnext(scan)))
 		{
 			if (((Form_pg_trigger) GETSTRUCT(tuple))->tgfoid == screen)
-				columns = add_outputs(columns, root, triggers, tuple);
+				screens = lappend(screens, trigger_arguments(triggers, tuple));
 		}
 		systable_endscan(scan);
 	}
 	table_close(triggers, AccessShareLock);
-	return columns;
+	return screens;
 }
 
-/* Add the columns that a trigger's arguments name: score, decision, and skipped rules */
-static Bitmapset *
-add_outputs(Bitmapset *columns, Oid root, Relation triggers, HeapTuple tuple)
+static List *
+trigger_arguments(Relation triggers, HeapTuple tuple)
 {
 	bool		isnull;
 	Datum		args = heap_getattr(tuple, Anum_pg_trigger_tgargs, RelationGetDescr(triggers),
 									&isnull);
 	const char *arg = VARDATA_ANY(DatumGetByteaPP(args));
-	size_t		prefix = strlen(RA_SCREEN_SKIPPED_COLUMN);
+	List	   *arguments = NIL;
 
 	for (int i = 0; i < ((Form_pg_trigger) GETSTRUCT(tuple))->tgnargs; i++, arg += strlen(arg) + 1)
+		arguments = lappend(arguments, makeString(pstrdup(arg)));
+	return arguments;
+}
+
+/* Add the root table's columns that a trigger's arguments name: score, decision, skipped rules */
+static Bitmapset *
+add_outputs(Bitmapset *columns, Oid root, const List *arguments)
+{
+	size_t		prefix = strlen(RA_SCREEN_SKIPPED_COLUMN);
+
+	for (int i = 0; i < list_length(arguments); i++)
 	{
+		const char *arg = strVal(list_nth(arguments, i));
 		AttrNumber	attno = InvalidAttrNumber;
 
 		if (i < 2)

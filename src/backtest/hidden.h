@@ -7,6 +7,7 @@
 
 #include "postgres.h"
 
+#include "backtest/arrival.h"
 #include "features/feature.h"
 
 /* The earlier values of such columns.  The arrays are indexed by attribute number. */
@@ -32,5 +33,8 @@ extern RaRow *ra_hide(const RaHidden *hidden, const RaFeatureSet *fs, const RaRo
 
 /* Copy a row, with its values, into the current memory context */
 extern RaRow ra_copy_row(const RaFeatureSet *fs, const RaRow *row);
+
+/* Tell from the triggers of a watched table who scores its rows */
+extern RaScorer ra_scorer_of(Oid root);
 
 #endif							/* RA_HIDDEN_H */

@@ -332,7 +332,8 @@ set_moment(Replay *replay)
 	RaMoment	moment = {replay->time, replay->time, replay->time, replay->time, true, false};
 
 	if (replay->timeline != NULL)
-		moment = ra_timeline_moment(replay->timeline, &stored->arrival, stored->kind);
+		moment = ra_timeline_moment(replay->timeline, &stored->arrival, stored->kind,
+									&stored->inserter);
 	ra_clock_set(moment.clock);
 	ra_lists_at(moment.lists);
 	ra_lists_between(moment.earliest, moment.latest);
@@ -575,6 +576,7 @@ add_row(Replay *replay, const RaRow *row, const RaEntityId *ids, RaValue **measu
 	for (int i = 0; i < replay->fs->nentities; i++)
 	{
 		int			blame;
+		bool		prepared;
 
 		if (!ids[i].present)
 			continue;
@@ -584,6 +586,9 @@ add_row(Replay *replay, const RaRow *row, const RaEntityId *ids, RaValue **measu
 									serial_of(replay, row));
 		if (blame >= 0 && row->time >= replay->history->from)
 			replay->doubts.unordered[blame] = true;
+		if (ra_then_check_overlap(replay->past, i, ids[i].hash, &stored->inserter, &prepared) &&
+			row->time >= replay->history->from)
+			ra_doubts_overlap(&replay->doubts, row, prepared);
 	}
 	note_seen(replay, row, ra_arrival_is_certain(stored->kind) ? stored->arrival.number : 0);
 }

@@ -3,7 +3,8 @@
  *	  Scores one stored event again, for recheck().
  *
  * Windows and lists are those of now, since recheck() is to show what has changed.  But the clock
- * is that of the alert, and the row is scored as screen() saw it: see replay.c.
+ * is that of the alert, later rows of the same event time do not count (ties.c), and the row is
+ * scored as screen() saw it (replay.c).
  */
 #include "postgres.h"
 
@@ -18,6 +19,8 @@
 
 #include "backtest/hidden.h"
 #include "backtest/inputs.h"
+#include "backtest/ties.h"
+#include "backtest/timeline.h"
 #include "capture/stream.h"
 #include "features/eval/identity.h"
 #include "features/json.h"
@@ -28,7 +31,7 @@
 #include "rules/score/session_windows.h"
 
 #define VALUE_MAX 10000			/* longest text shown, in bytes */
-#define RESULT_COLUMNS 5
+#define RESULT_COLUMNS 6
 
 PG_FUNCTION_INFO_V1(ra_score_again);
 
@@ -39,9 +42,11 @@ static Datum function_names(const List *calls);
 
 /*
  * risk_alert_internal._score_again(stream text, event_key text, version bigint, clock timestamptz,
- * OUT score int, OUT rules text[], OUT features jsonb, OUT event jsonb, OUT functions text)
+ * OUT score int, OUT rules text[], OUT features jsonb, OUT event jsonb, OUT functions text,
+ * OUT restored xid)
  *
- * Score the event as of its own time.  Returns NULL if the event no longer exists.
+ * Score the event as of its own time.  Returns NULL if the event no longer exists.  If the stream
+ * comes from a dump, "restored" is the transaction that created its trigger, after all the rows.
  */
 Datum
 ra_score_again(PG_FUNCTION_ARGS)
@@ -59,6 +64,7 @@ ra_score_again(PG_FUNCTION_ARGS)
 	Datum		values[RESULT_COLUMNS];
 	bool		nulls[RESULT_COLUMNS] = {false};
 	Datum	   *names;
+	uint64		restored = PG_UINT64_MAX;
 	int			level;
 
 	if (get_call_result_type(fcinfo, NULL, &desc) != TYPEFUNC_COMPOSITE)
@@ -94,6 +100,10 @@ ra_score_again(PG_FUNCTION_ARGS)
 	values[3] = JsonbPGetDatum(ra_row_json(&rs->fs, &row, VALUE_MAX));
 	values[4] = function_names(inputs.calls);
 	nulls[4] = inputs.calls == NIL;
+	if (ra_stream_start(stream_id).restored)
+		restored = ra_arrivals(stream_id, rs->fs.relid, PG_UINT64_MAX)->triggered;
+	values[5] = TransactionIdGetDatum((TransactionId) restored);
+	nulls[5] = restored == PG_UINT64_MAX;
 	ra_settings_leave(level);
 	return HeapTupleGetDatum(heap_form_tuple(BlessTupleDesc(desc), values, nulls));
 }
@@ -118,7 +128,7 @@ assess_afresh(RaRuleSet *rs, RaRow *row, RaScore *score)
 	PG_TRY();
 	{
 		ra_session_windows_forget();
-		ra_assess(rs, row, score);
+		ra_assess_stored(rs, row, score);
 	}
 	PG_CATCH();
 	{

@@ -20,6 +20,7 @@
 #include "utils/typcache.h"
 
 #include "backtest/stored_rows.h"
+#include "features/load/equality.h"
 #include "features/load/owner.h"
 #include "features/load/table_rows.h"
 
@@ -51,9 +52,23 @@ struct RaStoredRows
 	List	   *tables;			/* the SPITupleTables that hold them */
 };
 
+/* A WHERE clause and its parameters */
+typedef struct Condition
+{
+	StringInfoData sql;
+	int			n;
+	Oid		   *types;
+	Datum	   *values;
+} Condition;
+
+static Condition time_condition(const RaFeatureSet *fs, int64 first, int64 end, int more);
+static void append_match(Condition *where, const RaFeatureSet *fs, const RaColumns *columns,
+						 const RaRow *row, const RaColumns *given);
+static RaStoredRows *open_rows(RaFeatureSet *fs, RaArrivals *arrivals, const Bitmapset *extra,
+							   const Condition *where);
 static void append_select(StringInfo sql, RaFeatureSet *fs, const Bitmapset *extra);
 static void append_key_order(StringInfo sql, const RaFeatureSet *fs);
-static SPIPlanPtr prepare(const RaStoredRows *rows, const char *sql, Oid *types);
+static SPIPlanPtr prepare(const RaStoredRows *rows, const char *sql, int n, Oid *types);
 static void discard_returned(RaStoredRows *rows);
 static void fetch_portion(RaStoredRows *rows);
 static void add_row(RaStoredRows *rows, HeapTuple tuple);
@@ -65,10 +80,81 @@ RaStoredRows *
 ra_stored_rows_open(RaFeatureSet *fs, RaArrivals *arrivals, const Bitmapset *extra, int64 first,
 					int64 end)
 {
-	RaStoredRows *rows = palloc0(sizeof(RaStoredRows));
-	Datum		args[2] = {ra_time_datum(fs, Max(first, PG_INT64_MIN + 1) - 1),
-	ra_time_datum(fs, Max(end, PG_INT64_MIN + 1) - 1)};
+	Condition	where = time_condition(fs, first, end, 0);
+	RaStoredRows *rows = open_rows(fs, arrivals, extra, &where);
+	StringInfoData sql;
+
+	initStringInfo(&sql);
+	append_select(&sql, fs, NULL);
+	appendStringInfoString(&sql, " WHERE t.ctid = $1 AND t.tableoid = $2");
+	rows->again = prepare(rows, sql.data, 2, (Oid[]) {TIDOID, OIDOID});
+	return rows;
+}
+
+RaStoredRows *
+ra_stored_rows_ties(RaFeatureSet *fs, RaArrivals *arrivals, const RaRow *row)
+{
+	int			nvalues = fs->key.n;
+	Condition	where;
+
+	for (int l = 0; l < fs->nlookups; l++)
+		nvalues += fs->lookups[l].columns.n;
+	where = time_condition(fs, row->time, row->time + 1, nvalues);
+	appendStringInfoString(&where.sql, " AND (");
+	append_match(&where, fs, &fs->key, row, &fs->key);
+	for (const RaLookup *lookup = fs->lookups; lookup < fs->lookups + fs->nlookups; lookup++)
+	{
+		appendStringInfoString(&where.sql, " OR ");
+		append_match(&where, fs, &fs->entities[lookup->entity].columns, row, &lookup->columns);
+	}
+	appendStringInfoChar(&where.sql, ')');
+	return open_rows(fs, arrivals, NULL, &where);
+}
+
+/* Begin a condition with first <= event time < end, and with room for "more" parameters */
+static Condition
+time_condition(const RaFeatureSet *fs, int64 first, int64 end, int more)
+{
 	const char *time = quote_identifier(get_attname(fs->relid, fs->time_attno, false));
+	Condition	where = {.n = 2};
+
+	where.types = palloc((2 + more) * sizeof(Oid));
+	where.values = palloc((2 + more) * sizeof(Datum));
+	where.types[0] = where.types[1] = fs->time_type;
+	where.values[0] = ra_time_datum(fs, Max(first, PG_INT64_MIN + 1) - 1);
+	where.values[1] = ra_time_datum(fs, Max(end, PG_INT64_MIN + 1) - 1);
+	initStringInfo(&where.sql);
+	appendStringInfo(&where.sql, "t.%s > $1 AND t.%s <= $2", time, time);
+	return where;
+}
+
+/* Append that "columns" equal the "given" columns of the row */
+static void
+append_match(Condition *where, const RaFeatureSet *fs, const RaColumns *columns, const RaRow *row,
+			 const RaColumns *given)
+{
+	for (int i = 0; i < columns->n; i++)
+	{
+		bool		isnull;
+		Datum		value = ra_row_value(fs, row, given->attnos[i], &isnull);
+
+		appendStringInfoString(&where->sql, i > 0 ? " AND " : "");
+		if (isnull)
+		{
+			appendStringInfoString(&where->sql, "false");
+			continue;
+		}
+		where->types[where->n] = columns->types[i];
+		where->values[where->n++] = value;
+		appendStringInfo(&where->sql, "t.%s %s $%d", quote_identifier(columns->names[i]),
+						 ra_equality_operator(columns->types[i]), where->n);
+	}
+}
+
+static RaStoredRows *
+open_rows(RaFeatureSet *fs, RaArrivals *arrivals, const Bitmapset *extra, const Condition *where)
+{
+	RaStoredRows *rows = palloc0(sizeof(RaStoredRows));
 	StringInfoData sql;
 	RaIdentity	caller;
 	SPIPlanPtr	plan;
@@ -80,17 +166,13 @@ ra_stored_rows_open(RaFeatureSet *fs, RaArrivals *arrivals, const Bitmapset *ext
 	rows->rows = palloc(rows->room * sizeof(RaStoredRow));
 
 	initStringInfo(&sql);
-	append_select(&sql, fs, NULL);
-	appendStringInfoString(&sql, " WHERE t.ctid = $1 AND t.tableoid = $2");
-	rows->again = prepare(rows, sql.data, (Oid[]) {TIDOID, OIDOID});
-
-	resetStringInfo(&sql);
 	append_select(&sql, fs, extra);
-	appendStringInfo(&sql, " WHERE t.%s > $1 AND t.%s <= $2 ORDER BY t.%s", time, time, time);
+	appendStringInfo(&sql, " WHERE %s ORDER BY t.%s", where->sql.data,
+					 quote_identifier(get_attname(fs->relid, fs->time_attno, false)));
 	append_key_order(&sql, fs);
-	plan = prepare(rows, sql.data, (Oid[]) {fs->time_type, fs->time_type});
+	plan = prepare(rows, sql.data, where->n, where->types);
 	ra_owner_become(rows->owner, &caller);
-	rows->portal = SPI_cursor_open(NULL, plan, args, NULL, true);
+	rows->portal = SPI_cursor_open(NULL, plan, where->values, NULL, true);
 	ra_unbecome(&caller);
 	rows->desc = CreateTupleDescCopy(rows->portal->tupDesc);
 	return rows;
@@ -134,15 +216,15 @@ append_key_order(StringInfo sql, const RaFeatureSet *fs)
 	appendStringInfoString(sql, ", t.ctid");
 }
 
-/* Prepare a query with two parameters */
+/* Prepare a query with n parameters */
 static SPIPlanPtr
-prepare(const RaStoredRows *rows, const char *sql, Oid *types)
+prepare(const RaStoredRows *rows, const char *sql, int n, Oid *types)
 {
 	RaIdentity	caller;
 	SPIPlanPtr	plan;
 
 	ra_owner_become(rows->owner, &caller);
-	plan = SPI_prepare(sql, 2, types);
+	plan = SPI_prepare(sql, n, types);
 	if (plan == NULL)
 		elog(ERROR, "could not prepare a query of stream \"%s\": %s", rows->fs->name,
 			 SPI_result_code_string(SPI_result));
@@ -238,7 +320,7 @@ add_row(RaStoredRows *rows, HeapTuple tuple)
 
 		row->kind = ra_arrival_of(rows->arrivals, DatumGetObjectId(relid),
 								  (ItemPointer) DatumGetPointer(place),
-								  DatumGetTransactionId(xmin), &row->arrival);
+								  DatumGetTransactionId(xmin), &row->arrival, &row->inserter);
 	}
 	row->arrival.time = time;
 	rows->n++;
@@ -249,6 +331,7 @@ static void
 order_ties(RaStoredRow *rows, Size n)
 {
 	uint64		latest = 0;
+	uint64		last_step = 0;	/* highest step among the rows with that number */
 
 	for (Size i = 0; i < n; i++)
 	{
@@ -256,9 +339,13 @@ order_ties(RaStoredRow *rows, Size n)
 
 		rows[i].key_order = i;
 		rows[i].rank = Min(number, latest);
+		rows[i].step = rows[i].rank == latest ? last_step : 0;
 		if (ra_arrival_is_certain(rows[i].kind))
 		{
 			rows[i].rank = number;
+			rows[i].step = rows[i].inserter.step;
+			if (number >= latest)
+				last_step = Max(rows[i].step, number == latest ? last_step : 0);
 			latest = Max(latest, number);
 		}
 	}
@@ -274,6 +361,8 @@ compare_ranks(const void *a, const void *b)
 
 	if (x->rank != y->rank)
 		return x->rank < y->rank ? -1 : 1;
+	if (x->step != y->step)
+		return x->step < y->step ? -1 : 1;
 	return (x->key_order > y->key_order) - (x->key_order < y->key_order);
 }
 

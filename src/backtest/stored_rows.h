@@ -19,9 +19,11 @@ typedef struct RaStoredRow
 	HeapTuple	tuple;
 	RaArrival	arrival;
 	RaArrivalKind kind;
+	RaInserter	inserter;
 
 	/* position among the rows with its event time */
 	uint64		rank;
+	uint64		step;
 	Size		key_order;
 } RaStoredRow;
 
@@ -31,6 +33,9 @@ typedef struct RaStoredRow
  */
 extern RaStoredRows *ra_stored_rows_open(RaFeatureSet *fs, RaArrivals *arrivals,
 										 const Bitmapset *extra, int64 first, int64 end);
+
+/* Likewise for a stored row, and the rows with its event time in the windows that it reads */
+extern RaStoredRows *ra_stored_rows_ties(RaFeatureSet *fs, RaArrivals *arrivals, const RaRow *row);
 extern void ra_stored_rows_close(RaStoredRows *rows);
 
 /* Return the planner's estimate of the number of rows */

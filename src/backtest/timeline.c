@@ -50,6 +50,7 @@ struct RaTimeline
 	TimestampTz now;
 };
 
+static Size next_landmark(const RaTimeline *timeline, uint64 number);
 static void read_list_changes(RaTimeline *timeline, RaArrivals *arrivals);
 static RaStreamStart read_versions(int32 stream_id, RaTimeline *timeline, RaArrivals *arrivals);
 static void add_landmark(RaTimeline *timeline, RaArrivals *arrivals, uint64 xid, TimestampTz time);
@@ -86,26 +87,18 @@ ra_timeline(RaArrivals *arrivals, int32 stream_id)
 }
 
 RaMoment
-ra_timeline_moment(const RaTimeline *timeline, const RaArrival *arrival, RaArrivalKind kind)
+ra_timeline_moment(const RaTimeline *timeline, const RaArrival *arrival, RaArrivalKind kind,
+				   const RaInserter *inserter)
 {
 	TimestampTz time = kind == RA_ARRIVAL_TIMED ? ra_arrival_time(arrival) : arrival->time;
 	RaMoment	moment = {time, time, time, time, kind == RA_ARRIVAL_TIMED, false};
-	Size		low = 0;
-	Size		high = timeline->n;
+	TimestampTz not_after;
+	Size		low;
 
 	if (arrival->number == 0)
 		return moment;
-
-	/* find the first later landmark; a row sees the changes of its own transaction */
-	while (low < high)
-	{
-		Size		middle = low + (high - low) / 2;
-
-		if (timeline->marks[middle].number <= arrival->number)
-			low = middle + 1;
-		else
-			high = middle;
-	}
+	low = next_landmark(timeline,
+						inserter->scored_from != 0 ? inserter->scored_from : arrival->number);
 	moment.latest = low < timeline->n ? timeline->marks[low].not_after - 1 : timeline->now;
 
 	/* a row that was written again may be of any age, and even history */
@@ -116,6 +109,7 @@ ra_timeline_moment(const RaTimeline *timeline, const RaArrival *arrival, RaArriv
 		return moment;
 	}
 	moment.earliest = low > 0 ? timeline->marks[low - 1].not_before : timeline->watched_at;
+	not_after = moment.latest;
 	moment.latest = Max(moment.latest, moment.earliest);
 	moment.lists = Max(Min(time, moment.latest), moment.earliest);
 	if (moment.exact)
@@ -124,7 +118,45 @@ ra_timeline_moment(const RaTimeline *timeline, const RaArrival *arrival, RaArriv
 		moment.clock = moment.lists;
 	moment.misleading = arrival->time < moment.clock - TOLERANCE ||
 		arrival->time > moment.clock + TOLERANCE;
+
+	/* a landmark's transaction began before an earlier one's, so no time is on the right side */
+	if (not_after < moment.earliest)
+	{
+		moment.earliest = not_after;
+		moment.misleading = true;
+	}
+
+	/* the row may have been scored on either side of the landmarks in this range */
+	if (inserter->scored_until > inserter->scored_from)
+	{
+		Size		high = next_landmark(timeline, inserter->scored_until);
+
+		if (high > low)
+		{
+			moment.latest = Max(moment.latest, timeline->marks[high - 1].not_before);
+			moment.misleading = true;
+		}
+	}
 	return moment;
+}
+
+/* Return the index of the first later landmark; a row sees the changes of its own transaction */
+static Size
+next_landmark(const RaTimeline *timeline, uint64 number)
+{
+	Size		low = 0;
+	Size		high = timeline->n;
+
+	while (low < high)
+	{
+		Size		middle = low + (high - low) / 2;
+
+		if (timeline->marks[middle].number <= number)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low;
 }
 
 static void

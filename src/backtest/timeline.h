@@ -34,6 +34,6 @@ extern RaStreamStart ra_stream_start(int32 stream_id);
 
 extern RaTimeline *ra_timeline(RaArrivals *arrivals, int32 stream_id);
 extern RaMoment ra_timeline_moment(const RaTimeline *timeline, const RaArrival *arrival,
-								   RaArrivalKind kind);
+								   RaArrivalKind kind, const RaInserter *inserter);
 
 #endif							/* RA_TIMELINE_H */

@@ -45,6 +45,7 @@
 #include "utils/timestamp.h"
 
 #include "capture/change_log.h"
+#include "capture/commit_order.h"
 #include "capture/stream.h"
 #include "capture/xidset.h"
 #include "compat.h"
@@ -61,7 +62,7 @@
 #define Anum_change_attnum		5
 #define Natts_change			5
 #define Anum_move_xid			2
-#define Natts_move				2
+#define Natts_move				3
 
 /* A transaction that deletes more rows than this counts all rows that it then inserts as moved */
 #define MAX_DELETED_KEYS 100000
@@ -95,6 +96,7 @@ typedef struct StreamLog
 	uint32	   *checksums;		/* by column number in the root table */
 	int			nchecksums;
 	List	   *moves;			/* xmins of reinserted rows, as OIDs */
+	DateADT		last_moved;		/* the latest day of those rows */
 	List	   *partitions;		/* RaRowChanges for removed partitions */
 } StreamLog;
 
@@ -133,8 +135,14 @@ ra_change_log_row(int32 stream_id, bool screened, const TriggerData *call)
 	StreamLog  *log = find_log(stream_id);
 	bool		never_scored;
 
-	if (TRIGGER_FIRED_BY_INSERT(call->tg_event) && (log == NULL || log->deleted_keys == NULL))
-		return;
+	if (TRIGGER_FIRED_BY_INSERT(call->tg_event))
+	{
+		/* COPY FREEZE keeps the raw xmin; a row of a foreign partition has none */
+		if (TransactionIdIsCurrentTransactionId(HeapTupleHeaderGetRawXmin(header)))
+			ra_commit_order_note(HeapTupleHeaderGetRawXmin(header));
+		if (log == NULL || log->deleted_keys == NULL)
+			return;
+	}
 	if (log == NULL && (log = open_log(stream_id)) == NULL)
 		return;
 	map_columns(log, call->tg_relation);
@@ -189,6 +197,7 @@ open_log(int32 stream_id)
 
 		log = palloc0(sizeof(StreamLog));
 		log->stream_id = stream_id;
+		log->last_moved = DATEVAL_NOBEGIN;
 		log->root = DatumGetObjectId(heap_getattr(tuple, Anum_stream_relation, desc, &isnull));
 		log->time_attno = get_attnum(log->root, NameStr(*DatumGetName(time)));
 		deconstruct_array(DatumGetArrayTypeP(key), NAMEOID, NAMEDATALEN, false, TYPALIGN_CHAR,
@@ -389,6 +398,7 @@ note_insert(StreamLog *log, TupleTableSlot *row, TransactionId xmin)
 	{
 		day->removed--;
 		day->received = true;
+		log->last_moved = Max(log->last_moved, day->day);
 	}
 	log->removed--;
 	add_to_checksums(log, row, -1);
@@ -639,7 +649,8 @@ write_log(const StreamLog *log)
 	if (log->moves == NIL || !still_exists(log) || (rel = open_records("row_move")) == NULL)
 		return;
 	foreach(lc, log->moves)
-		insert_record(rel, (Datum[]) {stream_id, UInt64GetDatum(ra_widen_xid(lfirst_oid(lc)))});
+		insert_record(rel, (Datum[]) {stream_id, UInt64GetDatum(ra_widen_xid(lfirst_oid(lc))),
+				DateADTGetDatum(log->last_moved)});
 	table_close(rel, NoLock);
 }
 

@@ -28,6 +28,7 @@
 #include "utils/snapmgr.h"
 
 #include "capture/capture.h"
+#include "capture/commit_order.h"
 #include "guc.h"
 #include "shmem.h"
 #include "worker/batch.h"
@@ -116,6 +117,8 @@ ra_tick_begin(RaLane *lane, RaQueueReader *reader, Snapshot snapshot, uint64 dra
 	tick->cut = range.cut;
 	if (tick->cut != PG_UINT64_MAX)
 		tick->drain = 0;		/* others wait behind these */
+	else if (lane->kind == RA_LANE_MAIN)
+		ra_commit_order_taken();
 	for (int i = 0; i < range.nlarge; i++)
 		(void) ra_lane_large(0, range.large_xids[i]);
 	tick->target = ra_xidset_advance(lane->low, tick->now, tick->cut, tick->cxt);

@@ -6,7 +6,7 @@
 CREATE FUNCTION risk_alert_internal._score_again(stream text, event_key text, version bigint,
                                                  clock timestamptz, OUT score int, OUT rules text[],
                                                  OUT features jsonb, OUT event jsonb,
-                                                 OUT functions text)
+                                                 OUT functions text, OUT restored xid)
     RETURNS record
     LANGUAGE c STABLE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_score_again';
 COMMENT ON FUNCTION risk_alert_internal._score_again(text, text, bigint, timestamptz) IS
@@ -25,6 +25,27 @@ COMMENT ON FUNCTION risk_alert_internal._alert_xid(bigint) IS
     'internal: the transaction that has raised the alert';
 REVOKE ALL ON FUNCTION risk_alert_internal._alert_xid(bigint) FROM PUBLIC;
 
+-- An alert's first event, or with "shown" the event whose rules and features the alert shows: the
+-- first one that was added with its score and rules.  Rows that were written after the event was
+-- added have a younger transaction than "added".
+CREATE FUNCTION risk_alert_internal._event_of_alert(wanted bigint, shown bool, OUT event_key text,
+                                                    OUT event_time timestamptz, OUT score int,
+                                                    OUT rules text[], OUT added xid)
+    LANGUAGE sql STABLE PARALLEL SAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT e.event_key, e.event_time, e.score, e.rules, e.xmin
+      FROM risk_alert.alert a JOIN risk_alert.alert_event e USING (alert_id)
+     WHERE a.alert_id = wanted
+     ORDER BY shown AND e.rules = a.rules DESC, shown AND e.score = a.score DESC,
+              e.event_key = a.event_key AND e.event_time = a.event_time DESC,
+              risk_alert_internal._widen_xid(e.xmin), e.ctid
+     LIMIT 1
+$$;
+COMMENT ON FUNCTION risk_alert_internal._event_of_alert(bigint, bool) IS
+    'internal: the first event of an alert, or the one whose features it shows';
+REVOKE ALL ON FUNCTION risk_alert_internal._event_of_alert(bigint, bool) FROM PUBLIC;
+
 -- For comparing the xmin of stored rows: age() turns negative after 2^31 transactions
 CREATE FUNCTION risk_alert_internal._widen_xid(xid) RETURNS bigint
     LANGUAGE c STABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_widen_xid_fn';
@@ -33,8 +54,8 @@ COMMENT ON FUNCTION risk_alert_internal._widen_xid(xid) IS
 REVOKE ALL ON FUNCTION risk_alert_internal._widen_xid(xid) FROM PUBLIC;
 
 -- How many rows were written after the alert whose columns have the event's values in its given
--- columns?  within: those in the window of that length; NULL: all.  The result is NULL if the caller
--- may not read them.
+-- columns?  within: those in the window of that length, less those of the event's own time;
+-- NULL: all.  The result is NULL if the caller may not read them.
 CREATE FUNCTION risk_alert_internal._written_since(s risk_alert.streams, columns name[], given name[],
                                                    event jsonb, raised xid, within interval,
                                                    delay interval)
@@ -62,9 +83,10 @@ BEGIN
       FROM unnest(columns, given) g (name_there, name)
       JOIN pg_catalog.pg_attribute a ON a.attrelid = relation AND a.attname = g.name_there;
     EXECUTE pg_catalog.format(
-        'SELECT pg_catalog.count(*) FROM %s t WHERE %s AND t.%I > $2 AND t.%I <= $3'
+        'SELECT pg_catalog.count(*) FROM %s t WHERE %s AND t.%I > $2 AND t.%I %s $3'
         '   AND risk_alert_internal._widen_xid(t.xmin) > risk_alert_internal._widen_xid($4)',
-        relation, condition, s.event_time, s.event_time)
+        relation, condition, s.event_time, s.event_time,
+        CASE WHEN within IS NULL OR delay > '0' THEN '<=' ELSE '<' END)
         INTO found USING event, COALESCE(at - within, '-infinity'), at, raised;
     RETURN found;
 END
@@ -83,10 +105,15 @@ AS $$
 #variable_conflict use_column
 DECLARE
     a risk_alert.alerts;
-    first risk_alert.alert_events;
+    first record;
+    shown record;           -- the event whose features the alert has
+    escalated bool;         -- that is another event
+    first_version bigint;
     s risk_alert.streams;
     again record;
-    raised xid := risk_alert_internal._alert_xid(recheck.alert_id);
+    shown_again record;
+    restored bool;          -- the event was added to the alert before the dump
+    of_event text;
     definition jsonb;
     f record;
     written bigint;
@@ -105,10 +132,19 @@ BEGIN
             MESSAGE = pg_catalog.format('alert %s has no event', a.alert_id),
             DETAIL = 'It is about its lead rule.';
     END IF;
-    SELECT * INTO first FROM risk_alert.alert_events e
-     WHERE e.alert_id = a.alert_id AND e.event_key = a.event_key AND e.event_time = a.event_time;
+
+    -- an event that escalates an alert replaces its version and its features
+    SELECT * INTO first FROM risk_alert_internal._event_of_alert(a.alert_id, false);
+    SELECT * INTO shown FROM risk_alert_internal._event_of_alert(a.alert_id, true);
+    escalated := (shown.event_key, shown.event_time) <> (first.event_key, first.event_time);
+    of_event := CASE WHEN escalated THEN ' of event ' || shown.event_key ELSE '' END;
+    SELECT h.version INTO first_version FROM risk_alert.rule_set_history h
+     WHERE escalated AND h.stream = a.stream AND h.version <= a.rule_set_version
+       AND h.made_at <= a.raised_at
+     ORDER BY h.made_at DESC LIMIT 1;
+    first_version := COALESCE(first_version, a.rule_set_version);
     SELECT * INTO again
-      FROM risk_alert_internal._score_again(a.stream, a.event_key, a.rule_set_version, a.raised_at);
+      FROM risk_alert_internal._score_again(a.stream, a.event_key, first_version, a.raised_at);
     IF again.score IS NULL THEN
         RETURN QUERY VALUES ('event', a.event_key, NULL, false, 'its row is gone');
         RETURN;
@@ -117,44 +153,75 @@ BEGIN
     SELECT * INTO s FROM risk_alert.streams v WHERE v.stream = a.stream;
     SELECT h.definition INTO definition FROM risk_alert.rule_set_history h
      WHERE h.stream = a.stream AND h.version = a.rule_set_version;
-    row_written := risk_alert_internal._written_since(s, s.key, s.key, again.event, raised, NULL, NULL) > 0;
+    shown_again := again;
+    IF escalated THEN
+        SELECT * INTO shown_again
+          FROM risk_alert_internal._score_again(a.stream, shown.event_key, a.rule_set_version,
+                                                a.raised_at);
+        IF shown_again.score IS NULL THEN
+            RETURN QUERY VALUES ('event', shown.event_key, NULL, false, 'its row is gone');
+        END IF;
+    END IF;
+
+    -- among what a restore has written, transaction IDs tell nothing
+    restored := risk_alert_internal._widen_xid(shown.added)
+                <= risk_alert_internal._widen_xid(again.restored);
+    IF restored THEN
+        shown.added := again.restored;
+    END IF;
+    IF risk_alert_internal._widen_xid(first.added)
+       <= risk_alert_internal._widen_xid(again.restored) THEN
+        first.added := again.restored;
+    END IF;
+    row_written := shown_again.score IS NOT NULL AND
+        risk_alert_internal._written_since(s, s.key, s.key, shown_again.event, shown.added,
+                                           NULL, NULL) > 0;
 
     FOR f IN
-        SELECT n.name, a.features -> n.name AS alerted, again.features -> n.name AS now,
+        SELECT n.name, a.features -> n.name AS alerted, shown_again.features -> n.name AS now,
                d.entity, d.lookup, d.within, d.delay, d.counts
-          FROM (SELECT pg_catalog.jsonb_object_keys(a.features || again.features)) n (name)
+          FROM (SELECT pg_catalog.jsonb_object_keys(a.features || shown_again.features)) n (name)
           LEFT JOIN pg_catalog.jsonb_to_recordset(definition -> 'features')
                     d (name text, entity name[], lookup name[], within interval, delay interval,
                        counts text)
             ON d.name = n.name
-         WHERE a.features -> n.name IS DISTINCT FROM again.features -> n.name
+         WHERE a.features -> n.name IS DISTINCT FROM shown_again.features -> n.name
          ORDER BY n.name
     LOOP
         features_differ := true;
         IF f.entity IS NULL AND definition ? 'models' THEN
-            RETURN QUERY VALUES ('model ' || f.name, f.alerted #>> '{}', f.now #>> '{}', false, 'its inputs differ');
+            RETURN QUERY VALUES ('model ' || f.name || of_event, f.alerted #>> '{}',
+                                 f.now #>> '{}', false, 'its inputs differ');
             CONTINUE;
         END IF;
-        written := risk_alert_internal._written_since(s, f.entity, f.lookup, again.event, raised,
-                                                      f.within, f.delay);
+        written := risk_alert_internal._written_since(s, f.entity, f.lookup, shown_again.event,
+                                                      shown.added, f.within, f.delay);
         refused := false;
         IF f.counts IS NOT NULL
            AND pg_catalog.has_table_privilege('risk_alert.refused_events', 'SELECT') THEN
             refused := EXISTS (SELECT FROM risk_alert.refused_events r
                                 WHERE r.stream = a.stream AND r.refused_at >= a.raised_at
-                                  AND r.event_time <= a.event_time);
+                                  AND r.event_time < shown.event_time);
         END IF;
         RETURN QUERY VALUES (
-            'feature ' || f.name, f.alerted #>> '{}', f.now #>> '{}', false,
+            'feature ' || f.name || of_event, f.alerted #>> '{}', f.now #>> '{}', false,
             CASE WHEN row_written THEN 'the event''s row was written again after the alert'
                  WHEN written > 0 AND f.counts IS DISTINCT FROM 'refused'
                  THEN 'rows in its window were written after the alert: ' || written
                  WHEN refused THEN 'attempts were refused after the alert'
+                 WHEN written IS NOT NULL AND restored
+                 THEN 'not known: the alert was restored from a dump'
                  WHEN written IS NOT NULL
                  THEN 'rows that counted are gone, or others have the same event time'
                  END);
     END LOOP;
 
+    IF escalated THEN
+        row_written := risk_alert_internal._written_since(s, s.key, s.key, again.event, first.added,
+                                                          NULL, NULL) > 0;
+        SELECT h.definition INTO definition FROM risk_alert.rule_set_history h
+         WHERE h.stream = a.stream AND h.version = first_version;
+    END IF;
     SELECT pg_catalog.string_agg(DISTINCT l.name, ', ') INTO lists
       FROM pg_catalog.jsonb_to_recordset(definition -> 'rules') r (name text, condition text)
      CROSS JOIN LATERAL risk_alert_internal._lists_used(r.condition) l (name)
@@ -164,6 +231,10 @@ BEGIN
                    WHEN lists IS NOT NULL THEN 'lists have other values: ' || lists
                    WHEN again.functions IS NOT NULL
                    THEN 'functions may read tables that have changed: ' || again.functions
+                   WHEN first.added = again.restored
+                   THEN 'not known: the alert was restored from a dump'
+                   WHEN escalated
+                   THEN 'its features may differ; the alert has those of a later event'
                    ELSE 'the rules depend on something else that has changed' END;
     RETURN QUERY
         SELECT v.item, v.alerted, v.now, v.alerted IS NOT DISTINCT FROM v.now,

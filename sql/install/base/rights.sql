@@ -61,7 +61,8 @@ DECLARE
     -- look at alerts in other ways
     ['risk_alert_admin risk_alert_analyst',
      'alerts_export _cell() entity_events() entity_alerts() _equals()
-      recheck() _score_again() _alert_xid() _widen_xid() _written_since() _lists_used()'],
+      recheck() _score_again() _alert_xid() _event_of_alert() _widen_xid() _written_since()
+      _lists_used()'],
 
     -- alarms
     ['risk_alert_admin', 'set_rule_alarm() set_null_alarm() set_list_alarm()'],

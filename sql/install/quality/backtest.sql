@@ -91,12 +91,51 @@ COMMENT ON INDEX risk_alert.row_change_day IS 'finds out whether a change is alr
 
 CREATE TABLE risk_alert.row_move (
     stream_id   int NOT NULL,
-    xid         xid8 NOT NULL
+    xid         xid8 NOT NULL,
+    last_day    date NOT NULL
 );
 ALTER TABLE risk_alert.row_move REPLICA IDENTITY FULL;
 COMMENT ON TABLE risk_alert.row_move IS 'transactions that have deleted rows and inserted them again, as a move between partitions does';
 COMMENT ON COLUMN risk_alert.row_move.stream_id IS 'the stream';
 COMMENT ON COLUMN risk_alert.row_move.xid IS 'the transaction or subtransaction';
+COMMENT ON COLUMN risk_alert.row_move.last_day IS 'last day (UTC) of the moved rows'' event times';
+
+-- See src/capture/commit_order.c
+CREATE TABLE risk_alert.commit_order (
+    first_xid   xid8 NOT NULL,
+    last_xid    xid8 NOT NULL,
+    began       bigint NOT NULL,
+    ended       bigint NOT NULL,
+    preceding   bigint NOT NULL,
+    taken       bigint NOT NULL,
+    in_order    bool NOT NULL,
+    prepared    bool NOT NULL,
+    started_at  timestamptz NOT NULL
+);
+CREATE INDEX commit_order_xid ON risk_alert.commit_order (last_xid);
+ALTER TABLE risk_alert.commit_order REPLICA IDENTITY FULL;
+COMMENT ON TABLE risk_alert.commit_order IS
+    'transactions whose IDs do not tell backtests when their rows arrived';
+COMMENT ON COLUMN risk_alert.commit_order.first_xid IS
+    'first of a run of IDs of a transaction and its subtransactions';
+COMMENT ON COLUMN risk_alert.commit_order.last_xid IS 'last ID of that run';
+COMMENT ON COLUMN risk_alert.commit_order.began IS
+    'position of the first insert in the order of commits';
+COMMENT ON COLUMN risk_alert.commit_order.ended IS 'position of the commit or PREPARE';
+COMMENT ON COLUMN risk_alert.commit_order.preceding IS 'position of the commit before it';
+COMMENT ON COLUMN risk_alert.commit_order.taken IS
+    'last position that a worker had taken from the queue by then';
+COMMENT ON COLUMN risk_alert.commit_order.in_order IS
+    'rows were inserted in the order of their IDs';
+COMMENT ON COLUMN risk_alert.commit_order.prepared IS 'the transaction was prepared';
+COMMENT ON COLUMN risk_alert.commit_order.started_at IS 'when the transaction started';
+COMMENT ON INDEX risk_alert.commit_order_xid IS 'finds the record of a row''s xmin';
+
+CREATE FUNCTION risk_alert_internal._note_commit() RETURNS void
+    LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_note_commit';
+COMMENT ON FUNCTION risk_alert_internal._note_commit() IS
+    'internal: gives this transaction a position in the order of commits';
+REVOKE ALL ON FUNCTION risk_alert_internal._note_commit() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._delete_row_changes() RETURNS trigger
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -134,6 +173,7 @@ CREATE FUNCTION risk_alert_internal._note_list_transaction() RETURNS trigger
 AS $$
 BEGIN
     INSERT INTO risk_alert.list_transaction VALUES (pg_current_xact_id(), now()) ON CONFLICT DO NOTHING;
+    PERFORM risk_alert_internal._note_commit();
     RETURN NULL;
 END
 $$;

@@ -74,10 +74,22 @@ $node->safe_psql('postgres', 'CREATE DATABASE restored');
 $node->command_ok([ 'psql', '-X', '-q', '-v', 'ON_ERROR_STOP=1', '-f', $dump, $node->connstr('restored') ], '  and restored');
 is($node->safe_psql('restored', sprintf $counted, 'simple'), "simple, first|1\nsimple, second|2", '  then nobody knows what came late');
 
+my $why = q{SELECT r.why FROM risk_alert.alerts a, risk_alert.recheck(a.alert_id) r
+WHERE a.event_key = 'simple, second' AND r.item = 'feature n'};
+my $activity = q{SELECT description FROM risk_alert.check_setup() WHERE name = 'activity'};
+is($node->safe_psql('restored', $why), 'not known: the alert was restored from a dump', '  as recheck() says');
+wait_for_worker($node, 'restored');
+drain($node, 'restored');
+is($node->safe_psql('restored', $activity), 'no row has been inserted since the restore', '  and check_setup() knows of the dump');
+$node->safe_psql('restored', q{INSERT INTO pay VALUES ('restored', 3, '2026-01-01 09:00')});
+drain($node, 'restored');
+is($node->safe_psql('restored', $why), 'rows in its window were written after the alert: 1', '  but later rows are recognized');
+
 $node->append_conf('postgresql.conf', 'track_commit_timestamp = off');
 $node->restart;
-is($node->safe_psql('postgres', $differs), "prepared, between|1|2\nsavepoint, second|2|1",
-	'without commit timestamps, transactions are in the order in which they began');
+(undef, my $different, $warnings) = $node->psql('postgres', $differs);
+is($different, 'prepared, between|1|2', 'without commit timestamps, only COMMIT PREPARED is not known');
+like($warnings, qr/not known for rows of prepared transactions.*"prepared, between"/s, '  which a warning says');
 
 $node->safe_psql('postgres', 'VACUUM FREEZE pay');
 is($node->safe_psql('postgres', sprintf $counted, 'simple'), "simple, first|1\nsimple, second|1", 'frozen rows have come when they came');

@@ -21,6 +21,7 @@
 #include "utils/jsonb.h"
 #include "utils/lsyscache.h"
 
+#include "backtest/ties.h"
 #include "capture/stream.h"
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
@@ -120,7 +121,7 @@ ra_explain_event(PG_FUNCTION_ARGS)
 				(errcode(ERRCODE_NO_DATA_FOUND),
 				 errmsg("stream \"%s\" has no event \"%s\"", name, key)));
 	explanation.withheld = !ra_entities_are_visible(&explanation.rs->fs, &row);
-	ra_assess(explanation.rs, &row, &score);
+	ra_assess_stored(explanation.rs, &row, &score);
 
 	ra_names_load(ra_read_stream(stream_id, NULL), ra_read_features(stream_id, NULL),
 				  &explanation.names);

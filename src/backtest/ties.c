@@ -1,0 +1,252 @@
+/*
+ * ties.c
+ *	  Scores one stored event without the rows of its event time that arrived after it.
+ *
+ * risk_assess() counts all rows with the event's time, because it cannot tell when its argument
+ * arrived.  For a stored row a backtest can.  So the rows of that time in the event's windows are
+ * read in a backtest's order.  If none follows the event, the worker's cached windows will do.
+ * Otherwise the windows are read from the table without those that follow.
+ */
+#include "postgres.h"
+
+#include "executor/spi.h"
+#include "utils/snapmgr.h"
+
+#include "backtest/stored_rows.h"
+#include "backtest/ties.h"
+#include "backtest/timeline.h"
+#include "features/eval/identity.h"
+#include "features/eval/trial.h"
+#include "features/load/exact.h"
+#include "features/load/refused_rows.h"
+#include "features/look.h"
+#include "guc.h"
+#include "rules/api/assess.h"
+
+typedef struct Ties
+{
+	RaFeatureSet *fs;
+	const RaRow *row;
+	HTAB	   *later;			/* RaRow.key of the stored rows that arrived after it ... */
+	HTAB	   *later_refused;	/* ... and of the refused ones */
+} Ties;
+
+/* The event that the callbacks without an argument work for */
+static const Ties *current = NULL;
+
+static void find_later_rows(Ties *ties);
+static RaStoredRow find_later_stored(Ties *ties, RaArrivals *arrivals);
+static bool is_out_of_order(const RaStoredRow *rows, Size n, Size own);
+static void find_later_refused(Ties *ties, RaArrivals *arrivals, uint64 number);
+static void score_without_later(RaRuleSet *rs, Ties *ties, RaScore *score);
+static RaWindow *make_window(const RaWindowAccess *look, int lookup, int64 needed);
+static Snapshot present_snapshot(const RaWindowAccess *look);
+static RaSkipVerdict skip_later(int32 stream_id, uint64 key, TransactionId xmin);
+static const RaRow *unless_refused_later(const RaRow *other);
+
+
+void
+ra_assess_stored(RaRuleSet *rs, RaRow *row, RaScore *score)
+{
+	HASHCTL		ctl = {.keysize = sizeof(uint64), .entrysize = sizeof(uint64)};
+	Ties		ties = {&rs->fs, row};
+	int			level = ra_settings_enter_scoring();
+
+	ctl.hcxt = CurrentMemoryContext;
+	ties.later = hash_create("risk_alert later rows", 16, &ctl,
+							 HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
+	ties.later_refused = hash_create("risk_alert later attempts", 16, &ctl,
+									 HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
+	ra_row_identify(&rs->fs, row);
+	if (row->timed && rs->fs.nlookups > 0)
+		find_later_rows(&ties);
+	if (hash_get_num_entries(ties.later) + hash_get_num_entries(ties.later_refused) > 0)
+		score_without_later(rs, &ties, score);
+	else
+		ra_assess(rs, row, score);
+	ra_settings_leave(level);
+	hash_destroy(ties.later);
+	hash_destroy(ties.later_refused);
+}
+
+static void
+find_later_rows(Ties *ties)
+{
+	const RaFeatureSet *fs = ties->fs;
+	RaArrivals *arrivals = NULL;
+	bool		counts_refused = false;
+	RaStoredRow own;
+
+	SPI_connect();
+	if (!ra_backtest_by_time)
+	{
+		RaStreamStart start = ra_stream_start(fs->stream_id);
+
+		arrivals = ra_arrivals(fs->stream_id, fs->relid,
+							   start.restored ? PG_UINT64_MAX : start.xid);
+	}
+	own = find_later_stored(ties, arrivals);
+	for (int i = 0; i < fs->nentities; i++)
+		counts_refused |= fs->entities[i].counts != RA_COUNTS_STORED;
+	if (counts_refused && own.arrival.number != 0)
+		find_later_refused(ties, arrivals, own.arrival.number);
+	SPI_finish();
+}
+
+/* Collect the stored rows that follow the event, and return the event's own arrival */
+static RaStoredRow
+find_later_stored(Ties *ties, RaArrivals *arrivals)
+{
+	RaStoredRows *reader = ra_stored_rows_ties(ties->fs, arrivals, ties->row);
+	RaStoredRow own = {0};
+	bool		after = false;
+	Size		n;
+
+	do
+	{
+		const RaStoredRow *rows = ra_stored_rows_next(reader, &n);
+
+		for (Size i = 0; i < n; i++)
+		{
+			uint64		key = ra_stored_row(reader, &rows[i]).key;
+
+			if (key == ties->row->key)
+			{
+				own = rows[i];
+				after = true;
+				if (is_out_of_order(rows, n, i))
+					ereport(WARNING,
+							(errmsg("the order of arrival is not known for rows that were stored "
+									"by one transaction with equal event times"),
+							 errdetail("They count as having arrived in key order.")));
+			}
+			else if (after)
+				(void) hash_search(ties->later, &key, HASH_ENTER, NULL);
+		}
+	} while (n > 0);
+	ra_stored_rows_close(reader);
+	return own;
+}
+
+/* Does the page of rows[own] show that its transaction inserted its rows in another order? */
+static bool
+is_out_of_order(const RaStoredRow *rows, Size n, Size own)
+{
+	for (Size i = 0; i < n && ra_arrival_is_certain(rows[own].kind); i++)
+	{
+		if (ra_arrival_is_certain(rows[i].kind) &&
+			ra_arrival_inserted_before(&rows[Max(i, own)].arrival, &rows[Min(i, own)].arrival,
+									   false))
+			return true;
+	}
+	return false;
+}
+
+/* Collect the attempts of the event's time that were recorded after the arrival "number" */
+static void
+find_later_refused(Ties *ties, RaArrivals *arrivals, uint64 number)
+{
+	int64		time = ties->row->time;
+	RaRefusedReader *reader = ra_refused_rows_all(ties->fs, time - 1, time);
+	const RaRow *attempt;
+	int			entity;
+
+	while ((attempt = ra_refused_rows_next(reader, &entity)) != NULL)
+	{
+		ItemPointerData place;
+		TransactionId xmin = ra_refused_rows_xmin(reader, &place);
+
+		if (ra_arrival_of_refusal(arrivals, &place, xmin) > number)
+			(void) hash_search(ties->later_refused, &attempt->key, HASH_ENTER, NULL);
+	}
+	ra_refused_rows_close(reader);
+}
+
+static void
+score_without_later(RaRuleSet *rs, Ties *ties, RaScore *score)
+{
+	RaFeatureSet *fs = ties->fs;
+	RaEntityId *lookups = palloc(fs->nlookups * sizeof(RaEntityId));
+	RaWindowAccess look = {
+		.row = ties->row,
+		.lookups = lookups,
+		.instances = palloc0(fs->nentities * sizeof(RaInstance)),	/* none is cached */
+		.snapshot = present_snapshot,
+		.skip = skip_later,
+		.all_peers = true,
+		.make = make_window
+	};
+	RaTrial		trial;
+
+	score->fired = palloc(Max(rs->nrules, 1) * sizeof(int));
+	ra_trial_begin(&trial);
+	PG_TRY();
+	{
+		RaEntityId *ids;
+
+		current = ties;
+		ra_exact_row_hook = unless_refused_later;
+		ra_measure_entities(fs, ties->row, &ids, &look.measures);
+		look.ids = ids;
+		for (int l = 0; l < fs->nlookups; l++)
+			lookups[l] = fs->lookups[l].own ? ids[fs->lookups[l].entity] :
+				ra_entity_id(fs, &fs->lookups[l].columns, ties->row);
+		ra_features_compute(fs, &look, ra_feature_results(fs));
+		ra_score_rules(rs, score);
+	}
+	PG_CATCH();
+	{
+		ra_exact_row_hook = NULL;
+		ra_trial_abandon(&trial);
+	}
+	PG_END_TRY();
+	ra_exact_row_hook = NULL;
+	ra_trial_end(&trial);
+}
+
+/* Read a window without the event and the later rows.  Returns NULL if its numbers do not fit. */
+static RaWindow *
+make_window(const RaWindowAccess *look, int lookup, int64 needed)
+{
+	RaFeatureSet *fs = current->fs;
+	const RaRow *row = look->row;
+	int			entity = fs->lookups[lookup].entity;
+	const RaWindowSpec *spec = &fs->entities[entity].spec;
+	RaRebuild	rebuild = {.values = ra_entity_values(fs, &fs->lookups[lookup].columns, row),
+	.lower = needed};
+	HASH_SEQ_STATUS seq;
+	const uint64 *key;
+
+	ra_rebuild(fs, entity, &rebuild, row->time, GetActiveSnapshot(), skip_later);
+	ra_row_store(fs, row);
+	if (rebuild.wide)
+		return NULL;
+	if (ra_look_is_own(fs, look, lookup))
+		(void) ra_window_remove(rebuild.window, spec, row->time, row->key);
+
+	/* an RaSkipEvent is not asked about refused rows */
+	hash_seq_init(&seq, current->later_refused);
+	while ((key = hash_seq_search(&seq)) != NULL)
+		(void) ra_window_remove(rebuild.window, spec, row->time, *key);
+	return rebuild.window;
+}
+
+static Snapshot
+present_snapshot(const RaWindowAccess *look)
+{
+	return GetActiveSnapshot();
+}
+
+/* RaSkipEvent callback */
+static RaSkipVerdict
+skip_later(int32 stream_id, uint64 key, TransactionId xmin)
+{
+	return hash_search(current->later, &key, HASH_FIND, NULL) != NULL ? RA_SKIP : RA_KEEP;
+}
+
+/* ra_exact_row_hook */
+static const RaRow *
+unless_refused_later(const RaRow *other)
+{
+	return hash_search(current->later_refused, &other->key, HASH_FIND, NULL) != NULL ? NULL : other;
+}

@@ -1,0 +1,15 @@
+/*
+ * ties.h
+ *	  Scores one stored event without the rows of its event time that arrived after it.
+ */
+#ifndef RA_TIES_H
+#define RA_TIES_H
+
+#include "postgres.h"
+
+#include "rules/score/score.h"
+
+/* Like ra_assess(), for a row that was read from the table.  The table must be locked. */
+extern void ra_assess_stored(RaRuleSet *rs, RaRow *row, RaScore *score);
+
+#endif							/* RA_TIES_H */

@@ -1,0 +1,47 @@
+/*
+ * commit_order.h
+ *	  Records the transactions whose IDs do not tell when their rows arrived, for backtests.
+ */
+#ifndef RA_COMMIT_ORDER_H
+#define RA_COMMIT_ORDER_H
+
+#include "postgres.h"
+
+#include "access/xact.h"
+
+/* A row of table commit_order.  All but the first two fields describe the whole transaction. */
+typedef struct RaCommitRecord
+{
+	uint64		first_xid;		/* a run of its IDs and those of its subtransactions */
+	uint64		last_xid;
+	uint64		began;			/* position of its first insert */
+	uint64		position;		/* position of its commit or PREPARE */
+	uint64		preceding;		/* position of the commit before it */
+	uint64		taken;			/* last position that a worker had taken from the queue by then */
+	bool		in_order;		/* no row has a lower xmin than one inserted before it */
+	bool		prepared;
+} RaCommitRecord;
+
+/* Return the position of a transaction that has no record.  The gaps are for those that have. */
+static inline uint64
+ra_commit_position(uint64 xid)
+{
+	return xid << 8;
+}
+
+extern void ra_commit_order_shmem_request(void);
+extern void ra_commit_order_shmem_startup(void);
+
+/* Note that the current transaction has inserted a row with this xmin into a watched table */
+extern void ra_commit_order_note(TransactionId xmin);
+
+/* Called by a worker that has taken all committed transactions from the queue */
+extern void ra_commit_order_taken(void);
+
+/* Give the transaction its position before it commits or is prepared, and record it if necessary */
+extern void ra_commit_order_xact(XactEvent event);
+
+/* Find the first record with last_xid >= xid.  Returns false if there is none. */
+extern bool ra_commit_order_next(uint64 xid, RaCommitRecord *record);
+
+#endif							/* RA_COMMIT_ORDER_H */
