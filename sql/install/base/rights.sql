@@ -27,7 +27,7 @@ DECLARE
       load_model() alter_model() drop_model() _load_model() _alter_model() _drop_model()
       create_rule() alter_rule() drop_rule() _create_rule() _alter_rule() _drop_rule()
       set_deadline() set_breaker() _set_breaker() set_audit_sample() _set_audit_sample()
-      create_list() drop_list() list_add() list_remove() replace_list()
+      create_list() drop_list() list_add() list_remove() replace_list() file_lines()
       _create_list() _drop_list() _list_add() _list_remove() _replace_list()
       _publish_replacement() _clean_values() _not_emptied() _equal_entries()
       import_rules() _import_rules() restore_rule_set() _restore_rule_set()
