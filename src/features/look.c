@@ -326,6 +326,10 @@ look_up(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, const in
 	{
 		made = look->private_windows[lookup];
 		look->private_windows[lookup] = NULL;
+
+		/* a window of months can start earlier than that of an earlier time */
+		if (made != NULL && ra_past_from(made) > needed)
+			made = NULL;
 	}
 
 	for (;;)

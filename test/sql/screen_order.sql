@@ -94,6 +94,14 @@ CALL compare('o_before', :'whole', :'day', 'sum(w.amount) > 1000', NULL, NULL);
 CALL make('o_day', 'serial', 'sum(amount)', 'f > 1000', since => 'day in Asia/Tokyo');
 CALL compare('o_day', :'whole', $$w.at >= date_trunc('day', e.at, 'Asia/Tokyo')$$, 'sum(w.amount) > 1000', NULL, NULL);
 
+-- claim: in windows of months, whose start moves back at the end of a long month
+CALL make('o_month', 'serial', 'sum(amount)', 'f > 1000', '1 month');
+INSERT INTO o_month (card, amount, at) VALUES (1, 600, '2026-02-28 12:00Z'), (1, 300, '2026-03-29 09:00Z'),
+    (2, 1, '2026-03-28 16:00Z'), (2, 300, '2026-03-29 09:00Z');
+INSERT INTO o_month (card, amount, at) VALUES (1, 101, '2026-03-28 16:00Z') RETURNING amount;
+INSERT INTO o_month (card, amount, at) VALUES (2, 700, '2026-02-28 12:00Z') RETURNING amount;
+INSERT INTO o_month (card, amount, at) VALUES (1, 100, '2026-03-28 16:00Z'), (2, 699, '2026-02-28 12:00Z') RETURNING amount;
+
 -- claim: in windows that a condition restarts, here a visit to shop 0
 CALL make('o_since', 'pending', 'sum(amount)', 'f > 1000', '1 day', since => 'shop = 0');
 INSERT INTO o_since (card, shop, amount, at) VALUES (1, 0, 0, '2026-03-01 10:02Z'), (1, 1, 600, '2026-03-01 10:04Z');
@@ -105,6 +113,23 @@ CALL make('o_count', 'serial', 'count(*)', 'f > 4', '1 day');
 CALL compare('o_count', :'whole', :'day', 'count(*) > 4', NULL, NULL);
 CALL make('o_shops', 'pending', 'count(DISTINCT shop)', 'f > 3', '1 day');
 CALL compare('o_shops', :'whole', :'day', 'count(DISTINCT w.shop) > 3', NULL, NULL);
+
+-- claim: two rules deny together only if they fire at the same time
+CALL make('o_points', 'serial', 'sum(amount)', 'f > 700', '1 day');
+SELECT risk_alert.alter_rule('o_points', 'limit', points => 40);
+SELECT risk_alert.create_feature('o_points', 'n', 'card', 'count(*)', '9 hours');
+SELECT risk_alert.create_rule('o_points', 'many', 'n > 2', 40);
+CALL compare('o_points', :'whole', :'day',
+             $$sum(w.amount) > 700 AND count(*) FILTER (WHERE w.at > e.at - interval '9 hours') > 2$$, NULL, NULL);
+
+-- claim: also if they read different entities: the card's sum is too high at 12:00, the shop's count a day later
+SELECT risk_alert.drop_rule('o_points', 'many');
+CREATE INDEX ON o_points (shop, at);
+SELECT risk_alert.create_feature('o_points', 'visits', 'shop', 'count(*)', '1 day');
+SELECT risk_alert.create_rule('o_points', 'busy', 'visits > 2', 40);
+INSERT INTO o_points VALUES (101, 9, 8, 690, '2026-04-01 01:00Z'), (102, 9, 9, 1, '2026-04-02 02:00Z'),
+    (103, 9, 9, 1, '2026-04-02 03:00Z');
+INSERT INTO o_points VALUES (104, 9, 9, 20, '2026-04-01 12:00Z') RETURNING id;
 
 -- claim: a rule that compares two sums holds at every row, and refuses nothing that fits
 CREATE PROCEDURE make_two(name text, concurrency text, within interval) LANGUAGE plpgsql AS $$
@@ -196,6 +221,14 @@ INSERT INTO o_committed VALUES (1002, 9, 0, 900, '2026-03-01 12:00Z');
 INSERT INTO o_committed VALUES (1001, 9, 0, 600, '2026-03-01 11:00Z');
 ROLLBACK;
 
+-- claim: nor does it come back twice when its key is free again
+BEGIN;
+DELETE FROM o_committed WHERE id = 1001;
+INSERT INTO o_committed VALUES (1001, 9, 0, 600, '2026-03-01 11:00Z');
+UPDATE o_committed SET id = 1002 WHERE id = 1001;
+INSERT INTO o_committed VALUES (1001, 9, 0, 600, '2026-03-01 11:00Z');
+ROLLBACK;
+
 -- claim: COPY with a later trigger does not read the card's rows again for each row
 CALL make('o_copy', 'serial', 'sum(amount)', 'f > 1000', '1 day');
 CREATE FUNCTION keep() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';
@@ -205,6 +238,18 @@ COPY o_copy (card, amount) FROM PROGRAM 'yes 1,1 | head -n 1100' (FORMAT csv);
 SELECT pg_stat_get_xact_tuples_returned('o_copy_card_at_idx'::regclass) < 11000 AS linear;
 COMMIT;
 SELECT sum(amount) FROM o_copy;
+
+-- claim: nor does a file that is sent again, with or without that trigger
+CALL make('o_again', 'committed', 'sum(amount)', 'f > 1000', '1 day');
+INSERT INTO o_again (card, amount, at) SELECT 1, 1, timestamptz '2026-03-01Z' + n * interval '1 s' FROM generate_series(1, 900) n;
+SELECT risk_alert.drain();
+BEGIN;
+SELECT pg_stat_get_xact_tuples_returned('o_again_card_at_idx'::regclass) AS before \gset
+INSERT INTO o_again SELECT * FROM o_again ON CONFLICT DO NOTHING;
+CREATE TRIGGER updated_at BEFORE INSERT ON o_again FOR EACH ROW EXECUTE FUNCTION keep();
+INSERT INTO o_again SELECT * FROM o_again ON CONFLICT DO NOTHING;
+SELECT pg_stat_get_xact_tuples_returned('o_again_card_at_idx'::regclass) - :before < 9000 AS linear;
+COMMIT;
 
 SELECT count(risk_alert.unwatch(stream)) FROM risk_alert.streams WHERE stream LIKE 'o\_%';
 DROP SCHEMA arrival CASCADE;

@@ -6,23 +6,27 @@
  * only its own window, but also those of the later rows that were accepted without it.  For a limit
  * to hold, it must fit into all of them.  So each sum and count that the row changes is computed as
  * of every later event whose window contains the row, and the row is scored again with the worst of
- * these values: the largest or, for a sum that the row lowers, the smallest.  The highest score
- * counts.
+ * these values so far: the largest or, for a sum that the row lowers, the smallest.  The highest
+ * score counts.  The worst values of two features may belong to different times, so a higher score
+ * must be confirmed with the values of one time.
  *
  * A rule that reads several sums or counts, such as paid_out > paid_in, has no such worst case.  It
- * needs values of the same moment, so the row is scored at each of the later times.
+ * always gets values of the same time.  So do rules over one entity that deny only together.
  *
  * Other aggregates, such as lag or avg, keep the value of the row's own time, unless the row was
  * stamped during its transaction.  It has then been overtaken by concurrent rows, and also gets the
  * values as of the latest of them.
  *
- * The cost is one lookup in the window per later event time, and none for a row that is in order.
+ * The cost is one lookup and one evaluation of the rules per later event time, and none for a row
+ * that is in order.
  */
 #include "postgres.h"
 
+#include "datatype/timestamp.h"
 #include "miscadmin.h"
 #include "utils/typcache.h"
 
+#include "rules/score/deny.h"
 #include "rules/score/highest.h"
 #include "rules/score/later_windows.h"
 
@@ -49,6 +53,7 @@ typedef struct Walk
 	bool	   *only;			/* likewise, with the features that answer for them */
 	RaFeatureResult *results;
 	RaFeatureValues chosen;
+	RaFeatureValues actual;		/* the values as of the current step; see score_step() */
 } Walk;
 
 static bool is_followable(const RaFeatureSet *fs, int lookup);
@@ -56,15 +61,20 @@ static bool has_later(const RaFeatureSet *fs, const RaWindowAccess *look, int lo
 static RaEffect effect_on(const Walk *walk, int lookup);
 static bool is_changed(const Walk *walk, const RaFeature *feature);
 static Choice choice_for(const Walk *walk, const RaFeature *feature);
-static void combine_features(Walk *walk, const RaRule *rule);
+static void combine_rules(Walk *walk, RaRuleSet *rs);
+static void combine_features(Walk *walk, const Bitmapset *features);
 static bool can_combine(const Walk *walk, const RaFeature *feature);
 static bool advance(Walk *walk);
 static bool must_score_now(const Walk *walk);
 static bool contains_row(const Walk *walk, const RaFeature *feature);
+static bool may_contain_row(const Walk *walk, const RaFeature *feature);
+static bool is_restarted(const Walk *walk, const RaFeature *feature);
 static bool is_cut_off(const Walk *walk, const RaFeature *feature);
-static void follow_lookup(Walk *walk, int lookup, bool each);
+static bool follow_lookup(Walk *walk, int lookup, bool each);
+static void score_step(Walk *walk, RaRuleSet *rs, RaHighest *highest, RaScore *score);
+static void take_values(Walk *walk, int lookup, bool actual);
 static void compute(Walk *walk, int lookup, bool with_row);
-static void choose(Walk *walk, int f);
+static void take(Walk *walk, int f, bool actual);
 
 void
 ra_score_later_windows(RaRuleSet *rs, const RaWindowAccess *look, const RaEffect *effects,
@@ -98,25 +108,21 @@ ra_score_later_windows(RaRuleSet *rs, const RaWindowAccess *look, const RaEffect
 	}
 	for (int f = 0; f < fs->nfeatures; f++)
 		walk.choices[f] = choice_for(&walk, &fs->features[f]);
-	for (int r = 0; r < rs->nrules; r++)
-		combine_features(&walk, &rs->rules[r]);
+	combine_rules(&walk, rs);
 
 	while (advance(&walk))
 	{
 		bool		each = must_score_now(&walk);
+		bool		followed = false;
 
 		CHECK_FOR_INTERRUPTS();
 		for (int l = 0; l < fs->nlookups; l++)
-			follow_lookup(&walk, l, each);
-		if (!each)
-			continue;
-		ra_values_load(fs, &walk.chosen);
-		ra_score_rules(rs, score);
-		ra_highest_note(&highest, rs, score);
+			followed |= follow_lookup(&walk, l, each);
+		if (followed)
+			score_step(&walk, rs, &highest, score);
 	}
-	ra_values_load(fs, &walk.chosen);
+	ra_values_load(fs, &highest.values);
 	ra_score_rules(rs, score);
-	ra_highest_restore(&highest, rs, score);
 }
 
 static bool
@@ -159,23 +165,48 @@ choice_for(const Walk *walk, const RaFeature *feature)
 	return feature->function == RA_AGG_SUM && lowered ? SMALLEST : LARGEST;
 }
 
-/* If a rule reads several sums or counts, and the row changes one of them, choose EACH for all */
+/* Find the features that must be scored with values of the same time */
 static void
-combine_features(Walk *walk, const RaRule *rule)
+combine_rules(Walk *walk, RaRuleSet *rs)
+{
+	Bitmapset **jointly = palloc0(walk->fs->nlookups * sizeof(Bitmapset *));
+	int			least = ra_deny_points(rs);
+
+	for (int r = 0; r < rs->nrules; r++)
+	{
+		const RaRule *rule = &rs->rules[r];
+
+		if (rule->status != RA_RULE_ACTIVE)
+			continue;
+		combine_features(walk, rule->features);
+		if (abs(rule->points) < least || rule->points >= rs->deny_at)
+			continue;
+		for (int f = -1; (f = bms_next_member(rule->features, f)) >= 0;)
+		{
+			int			l = walk->fs->features[f].lookup;
+
+			jointly[l] = bms_add_member(jointly[l], f);
+		}
+	}
+	for (int l = 0; l < walk->fs->nlookups; l++)
+		combine_features(walk, jointly[l]);
+}
+
+/* If there are several sums or counts, and the row changes one of them, choose EACH for all */
+static void
+combine_features(Walk *walk, const Bitmapset *features)
 {
 	int			n = 0;
 	bool		changed = false;
 
-	if (rule->status != RA_RULE_ACTIVE)
-		return;
-	for (int f = -1; (f = bms_next_member(rule->features, f)) >= 0;)
+	for (int f = -1; (f = bms_next_member(features, f)) >= 0;)
 	{
 		if (!can_combine(walk, &walk->fs->features[f]))
 			continue;
 		n++;
 		changed |= is_changed(walk, &walk->fs->features[f]);
 	}
-	for (int f = -1; n > 1 && changed && (f = bms_next_member(rule->features, f)) >= 0;)
+	for (int f = -1; n > 1 && changed && (f = bms_next_member(features, f)) >= 0;)
 	{
 		if (can_combine(walk, &walk->fs->features[f]))
 			walk->choices[f] = EACH;
@@ -187,7 +218,7 @@ static bool
 can_combine(const Walk *walk, const RaFeature *feature)
 {
 	return ra_is_limit(feature) && is_followable(walk->fs, feature->lookup) &&
-		!is_cut_off(walk, feature);
+		!is_restarted(walk, feature);
 }
 
 /* Go to the next event time of any lookup; false if there is none */
@@ -234,25 +265,45 @@ contains_row(const Walk *walk, const RaFeature *feature)
 	return ra_feature_lower(feature, walk->time) < walk->look->row->time;
 }
 
-/* Has the row itself, or a later event so far, restarted a window with a "since" condition? */
+/*
+ * Does it, or can it at a later step?  The start of a window of months can move back by less than a
+ * day: a month before 29 March 09:00 is earlier than a month before 28 March 16:00.
+ */
+static bool
+may_contain_row(const Walk *walk, const RaFeature *feature)
+{
+	return ra_feature_lower(feature, walk->time) <
+		walk->look->row->time + (feature->span_months != 0 ? USECS_PER_DAY : 0);
+}
+
+/* Does the row itself restart a window with a "since" condition? */
+static bool
+is_restarted(const Walk *walk, const RaFeature *feature)
+{
+	return feature->since >= 0 &&
+		(effect_on(walk, feature->lookup).changed & RA_MEASURE_BIT(feature->since)) != 0;
+}
+
+/* Has the row itself, or a later event so far, restarted it? */
 static bool
 is_cut_off(const Walk *walk, const RaFeature *feature)
 {
-	uint64		resets = walk->look->resets[feature->lookup] |
-		effect_on(walk, feature->lookup).changed;
-
-	return feature->since >= 0 && (resets & RA_MEASURE_BIT(feature->since)) != 0;
+	return is_restarted(walk, feature) ||
+		(feature->since >= 0 &&
+		 (walk->look->resets[feature->lookup] & RA_MEASURE_BIT(feature->since)) != 0);
 }
 
-/* Update a lookup's features in walk->chosen; those with the choice EACH only if "each" is set */
-static void
+/*
+ * Update a lookup's features in walk->chosen; those with the choice EACH only if "each" is set.
+ * Returns false if there were none to update.
+ */
+static bool
 follow_lookup(Walk *walk, int l, bool each)
 {
 	const RaLookup *lookup = &walk->fs->lookups[l];
 	bool		at_event = !walk->finished[l] && walk->look->next[l] == walk->time &&
 		is_followable(walk->fs, l);
 	bool		any = false;
-	bool		any_without_row = false;
 
 	for (int i = 0; i < lookup->nfeatures; i++)
 	{
@@ -261,17 +312,63 @@ follow_lookup(Walk *walk, int l, bool each)
 		if (walk->choices[f] == EACH)
 			walk->follows[f] = each;
 		else
-			walk->follows[f] = at_event && contains_row(walk, &walk->fs->features[f]) &&
-				(walk->choices[f] != LATEST || walk->time <= walk->recent_until);
+			walk->follows[f] = at_event && may_contain_row(walk, &walk->fs->features[f]) &&
+				(walk->choices[f] != LATEST ||
+				 (walk->time <= walk->recent_until && contains_row(walk, &walk->fs->features[f])));
 		any |= walk->follows[f];
 	}
-	if (!any)
-	{
+	if (any)
+		take_values(walk, l, false);
+	else
 		walk->finished[l] |= at_event;
-		return;
+	return any;
+}
+
+/*
+ * Score the row with the chosen values.  If that raises its score, score it also with the sums and
+ * counts as they are at this step, and let the lower of the two scores count.
+ */
+static void
+score_step(Walk *walk, RaRuleSet *rs, RaHighest *highest, RaScore *score)
+{
+	RaFeatureSet *fs = walk->fs;
+	int			worst;
+
+	ra_values_load(fs, &walk->chosen);
+	ra_score_rules(rs, score);
+	worst = score->score;
+	if (worst > highest->score)
+	{
+		ra_values_save(fs, &walk->actual);
+		for (int f = 0; f < fs->nfeatures; f++)
+			walk->follows[f] = walk->choices[f] != LATEST && can_combine(walk, &fs->features[f]);
+		for (int l = 0; l < fs->nlookups; l++)
+			take_values(walk, l, true);
+		ra_values_load(fs, &walk->actual);
+		ra_score_rules(rs, score);
+		if (score->score > worst)
+		{
+			ra_values_load(fs, &walk->chosen);
+			ra_score_rules(rs, score);
+		}
 	}
+	ra_highest_note(highest, rs, score);
+}
+
+/* Compute the lookup's features that follow, and take them into walk->actual or walk->chosen */
+static void
+take_values(Walk *walk, int l, bool actual)
+{
+	const RaLookup *lookup = &walk->fs->lookups[l];
+	bool		any = false;
+
+	for (int i = 0; i < lookup->nfeatures; i++)
+		any |= walk->follows[lookup->features[i]];
+	if (!any)
+		return;
 
 	compute(walk, l, true);
+	any = false;
 	for (int i = 0; i < lookup->nfeatures; i++)
 	{
 		int			f = lookup->features[i];
@@ -282,23 +379,23 @@ follow_lookup(Walk *walk, int l, bool each)
 		if (walk->choices[f] == LATEST ||
 			(contains_row(walk, feature) && !is_cut_off(walk, feature)))
 		{
-			choose(walk, f);
+			take(walk, f, actual);
 			walk->follows[f] = false;
 		}
-		else if (walk->choices[f] == EACH)
-			any_without_row = true;
+		else if (actual || walk->choices[f] == EACH)
+			any = true;
 		else
 			walk->follows[f] = false;
 	}
-	if (!any_without_row)
+	if (!any)
 		return;
 
-	/* the row has left these windows, but their rule also reads one that it is still in */
+	/* the row has left these windows, but they are scored together with one that it is still in */
 	compute(walk, l, false);
 	for (int i = 0; i < lookup->nfeatures; i++)
 	{
 		if (walk->follows[lookup->features[i]])
-			choose(walk, lookup->features[i]);
+			take(walk, lookup->features[i], actual);
 	}
 }
 
@@ -339,13 +436,14 @@ compute(Walk *walk, int l, bool with_row)
 	ra_lookup_compute(fs, &step, l, walk->results);
 }
 
-/* Take the feature's current value into walk->chosen if it is the better choice */
+/* Take the feature's current value into walk->actual, or into walk->chosen if it is the choice */
 static void
-choose(Walk *walk, int f)
+take(Walk *walk, int f, bool actual)
 {
 	const RaFeatureSet *fs = walk->fs;
 	Choice		choice = walk->choices[f];
-	bool		extreme = choice == LARGEST || choice == SMALLEST;
+	bool		extreme = !actual && (choice == LARGEST || choice == SMALLEST);
+	RaFeatureValues *values = actual ? &walk->actual : &walk->chosen;
 	Datum		value = fs->values->tts_values[f];
 	bool		isnull = fs->values->tts_isnull[f];
 
@@ -361,6 +459,6 @@ choose(Walk *walk, int f)
 		if (choice == LARGEST ? order <= 0 : order >= 0)
 			return;
 	}
-	walk->chosen.datums[f] = value;
-	walk->chosen.nulls[f] = isnull;
+	values->datums[f] = value;
+	values->nulls[f] = isnull;
 }
