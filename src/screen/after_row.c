@@ -32,7 +32,9 @@
 #include "screen/after_row.h"
 #include "screen/row.h"
 #include "screen/stored/deleted.h"
+#include "screen/stored/reinsert.h"
 #include "screen/stored/retry.h"
+#include "screen/stored/statements.h"
 #include "screen/stored/updates.h"
 
 /* A transaction's deletions are recorded individually up to this number of rows */
@@ -131,6 +133,11 @@ record_rows(Change *change, char op, void **decided)
 		ra_recent_removed(&change->rs->fs, change->ids[0]);
 	if (op == RA_OP_DELETE)
 		ra_deleted_remember(change->rel, &change->rs->fs, &change->rows[0]);
+
+	/* a deleted row that has come back must not come back again once its key is free */
+	if (op == RA_OP_UPDATE && change->rows[0].key != change->rows[1].key &&
+		ra_statements_deleted_from(change->stream_id) != NIL)
+		ra_reinsert_admitted(&change->rs->fs, change->ids[0]);
 	if (op == RA_OP_INSERT)
 		proposed = ra_proposed_stored(&change->rs->fs, &change->rows[0], decided, &noted);
 	if (op != RA_OP_DELETE && change->rows[stored].timed && !noted)

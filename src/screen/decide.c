@@ -28,6 +28,7 @@
 
 static void score_once(RaScreen *screen);
 static void assess(void *arg);
+static void read_and_lock(void *arg);
 static char *attempt(RaScreen *screen, void (*step) (void *arg));
 static void read_row(void *arg);
 static TupleTableSlot *without_denial(const RaScreen *screen);
@@ -74,6 +75,20 @@ score_once(RaScreen *screen)
 		screen->decision = Max(screen->decision, (RaDecision) screen->options.on_failure);
 }
 
+void
+ra_screen_lock_stored(const RaScreen *screen, TupleTableSlot *stored)
+{
+	RaScreen	other = *screen;
+
+	if (screen->options.concurrency != RA_CONCURRENCY_SERIAL)
+		return;
+	other.slot = stored;
+	if (screen->options.timeout == 0)
+		read_and_lock(&other);
+	else
+		(void) ra_within_time(screen->options.timeout, read_and_lock, &other);
+}
+
 bool
 ra_screen_refuses(const RaScreen *screen)
 {
@@ -87,16 +102,7 @@ assess(void *arg)
 	RaScreen   *screen = arg;
 	RaNewRow   *new = &screen->new;
 
-	screen->failure = attempt(screen, read_row);
-	if (screen->failure == NULL && screen->options.concurrency != RA_CONCURRENCY_COMMITTED)
-	{
-		screen->unguarded = !ra_screen_lock(&screen->entities,
-											screen->options.concurrency == RA_CONCURRENCY_SERIAL);
-
-		/* while we waited, somebody may have changed the rules */
-		if (screen->rs->stale)
-			screen->failure = attempt(screen, read_row);
-	}
+	read_and_lock(screen);
 	if (screen->failure != NULL)
 		return;
 	new->noted = screen->noted && screen->replaced == NULL &&
@@ -113,6 +119,22 @@ assess(void *arg)
 	screen->failure = ra_assess_new(screen->rs, &screen->row, new, &screen->score,
 									&screen->errcode);
 	screen->unguarded |= new->open_missing;
+}
+
+static void
+read_and_lock(void *arg)
+{
+	RaScreen   *screen = arg;
+
+	screen->failure = attempt(screen, read_row);
+	if (screen->failure != NULL || screen->options.concurrency == RA_CONCURRENCY_COMMITTED)
+		return;
+	screen->unguarded = !ra_screen_lock(&screen->entities,
+										screen->options.concurrency == RA_CONCURRENCY_SERIAL);
+
+	/* while we waited, somebody may have changed the rules */
+	if (screen->rs->stale)
+		screen->failure = attempt(screen, read_row);
 }
 
 /*

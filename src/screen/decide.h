@@ -18,6 +18,9 @@ extern bool ra_screen_read(RaScreen *screen);
  */
 extern void ra_screen_decide(RaScreen *screen);
 
+/* With concurrency=serial, lock the entities of a stored row, within the screen's time limit */
+extern void ra_screen_lock_stored(const RaScreen *screen, TupleTableSlot *stored);
+
 /* Is the row denied, and is it then not stored? */
 extern bool ra_screen_refuses(const RaScreen *screen);
 

@@ -6,12 +6,14 @@
 
 #include "access/htup_details.h"
 #include "access/sysattr.h"
+#include "catalog/pg_type.h"
 #include "common/hashfn.h"
 #include "executor/executor.h"
 #include "executor/spi.h"
 #include "optimizer/optimizer.h"
 #include "rewrite/rewriteHandler.h"
 #include "utils/datum.h"
+#include "utils/fmgrprotos.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
@@ -21,6 +23,7 @@
 static Datum generated_value(Relation rel, TupleTableSlot *slot, AttrNumber attno, bool *isnull);
 static Bitmapset *add_columns_of(Bitmapset *columns, Relation rel, Node *expression, Index varno);
 static Bitmapset *add_column(Bitmapset *columns, Relation rel, AttrNumber attno);
+static bool same_value(Form_pg_attribute att, Datum a, Datum b);
 
 
 bool
@@ -189,11 +192,27 @@ ra_screen_same(Relation rel, const Bitmapset *columns, TupleTableSlot *row, Tupl
 
 		if (k < 0 || row->tts_isnull[i] != other->tts_isnull[k])
 			return false;
-		if (!row->tts_isnull[i] &&
-			!datum_image_eq(row->tts_values[i], other->tts_values[k], att->attbyval, att->attlen))
+		if (!row->tts_isnull[i] && !same_value(att, row->tts_values[i], other->tts_values[k]))
 			return false;
 	}
 	return true;
+}
+
+/* Values must be identical, except that clients write one number in several ways: 900 and 900.0 */
+static bool
+same_value(Form_pg_attribute att, Datum a, Datum b)
+{
+	if (datum_image_eq(a, b, att->attbyval, att->attlen))
+		return true;
+	switch (getBaseType(att->atttypid))
+	{
+		case NUMERICOID:
+			return DatumGetBool(DirectFunctionCall2(numeric_eq, a, b));
+		case JSONBOID:
+			return DatumGetBool(DirectFunctionCall2(jsonb_eq, a, b));
+		default:
+			return false;
+	}
 }
 
 uint64

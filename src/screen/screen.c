@@ -64,6 +64,7 @@ static HeapTuple pass_retry(RaScreen *screen, Statement *statement, const Trigge
 static TupleTableSlot *find_original(RaScreen *screen, const TriggerData *call,
 									 const List *sources);
 static RaRetryKind score_insert(RaScreen *screen, Statement *statement, RaRetry *retry);
+static RaRetryKind find_duplicate(RaScreen *screen, const Statement *statement, RaRetry *retry);
 static bool score_update(RaScreen *screen, const Statement *statement, const TriggerData *call);
 static bool fires_no_more(const RaScreen *screen, const RaScreen *other);
 static void start_over(RaScreen *screen, const Statement *statement);
@@ -130,6 +131,8 @@ screen_row(FunctionCallInfo fcinfo)
 	{
 		if (kind == RA_RETRY_VIOLATION)
 			ra_unique_violation(screen.rel, &retry.conflict, retry.row);
+		if (!statement->later_triggers)
+			ra_retry_check_constraints(&retry);
 		return PointerGetDatum(NULL);
 	}
 
@@ -148,7 +151,7 @@ screen_row(FunctionCallInfo fcinfo)
 		ra_reserve(&screen.rs->fs, &screen.row, &screen.new, screen.noted);
 	if (screen.scored && sources != NIL)
 		ra_reinsert_admitted(&screen.rs->fs, screen.new.ids);
-	if (screen.scored && screen.noted && screen.replaced == NULL)
+	if (screen.scored && screen.noted && screen.replaced == NULL && !screen.likely_duplicate)
 		propose(&screen);
 	else
 		statement->screen.partial = true;
@@ -211,14 +214,18 @@ score_insert(RaScreen *screen, Statement *statement, RaRetry *retry)
 	bool		always = ra_statement_is_upsert(statement->target) && !statement->later_triggers;
 	RaRetryKind kind;
 
+	retry->target = statement->target;
+	kind = ra_retry_is_expected(retry) ? find_duplicate(screen, statement, retry) : RA_RETRY_NONE;
+	if (kind != RA_RETRY_NONE)
+		return kind;
+
 	for (;;)
 	{
 		ra_screen_decide(screen);
 		if (screen->decision == RA_APPROVE && !always)
 			return RA_RETRY_NONE;
-		retry->target = statement->target;
 		retry->tuple = ra_mark_as_approved(screen);
-		kind = ra_retry_examine(retry);
+		kind = ra_retry_examine(retry, true);
 		if (kind != RA_RETRY_UNDECIDED)
 			break;
 
@@ -234,6 +241,38 @@ score_insert(RaScreen *screen, Statement *statement, RaRetry *retry)
 	if (kind == RA_RETRY_UPDATE)
 		return guard_update(statement) ? kind : RA_RETRY_NONE;
 	return screen->decision == RA_APPROVE ? RA_RETRY_NONE : kind;
+}
+
+/*
+ * Find out, before the row is scored, whether ON CONFLICT applies to it.  Scoring a duplicate would
+ * take time, and would lock entities that the statement does not change.  If later triggers
+ * can change the key, the row must be scored in any case.
+ */
+static RaRetryKind
+find_duplicate(RaScreen *screen, const Statement *statement, RaRetry *retry)
+{
+	RaRetryKind kind;
+
+	retry->tuple = ra_mark_as_approved(screen);
+	for (;;)
+	{
+		kind = ra_retry_examine(retry, false);
+		if (statement->later_triggers)
+		{
+			screen->likely_duplicate = kind == RA_RETRY_IGNORED || kind == RA_RETRY_UPDATE;
+			return RA_RETRY_NONE;
+		}
+
+		/* the entities come first: a transaction that holds them may want this row next */
+		if (kind == RA_RETRY_UPDATE)
+		{
+			ra_screen_lock_stored(screen, retry->conflict.stored);
+			kind = ra_retry_examine(retry, true);
+		}
+		if (kind != RA_RETRY_UNDECIDED)
+			return kind == RA_RETRY_VIOLATION ? RA_RETRY_NONE : kind;
+		ra_retry_wait(retry);
+	}
 }
 
 /*

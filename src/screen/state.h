@@ -36,6 +36,7 @@ typedef struct RaScreen
 	TupleTableSlot *replaced;	/* the old row of an UPDATE, or NULL */
 	const List *sources;		/* INSERT: tables that a stored row may come back from */
 	bool		takes_deleted;	/* it may have the key of one of those rows */
+	bool		likely_duplicate;	/* ON CONFLICT applies, unless a later trigger changes it */
 
 	/* the result */
 	RaRuleSet  *rs;

@@ -5,7 +5,7 @@ SET timezone = 'UTC';
 SET client_min_messages = warning;
 \set VERBOSITY terse
 CREATE TABLE rt_pay (id serial PRIMARY KEY, request text UNIQUE, card int DEFAULT 1, amount int DEFAULT 600,
-    at timestamptz DEFAULT '2026-01-10', tries int DEFAULT 1, decision text, mail text, voucher text, code text,
+    at timestamptz DEFAULT '2026-01-10', tries int DEFAULT 1 CHECK (tries > 0), decision text, mail text, voucher text, code text,
     short_code text GENERATED ALWAYS AS (left(code, 2)) STORED UNIQUE);
 CREATE UNIQUE INDEX rt_mail ON rt_pay (lower(mail));
 CREATE UNIQUE INDEX rt_voucher ON rt_pay (voucher) WHERE amount > 500 AND decision <> 'deny';
@@ -71,6 +71,9 @@ SELECT risk_alert.add_screen('rt_pay', NULL, 'decision', 'error', 'serial') \gse
 SELECT risk_alert.drain();
 SELECT count(*) FROM risk_alert.refused_events WHERE stream = 'rt_pay';
 SELECT skipped, refused FROM risk_alert.stat_screen WHERE stream = 'rt_pay';
+
+-- claim: a duplicate that DO NOTHING leaves out must still meet the table's constraints
+SELECT rt_try($$(request, tries) VALUES ('r1', 0) ON CONFLICT DO NOTHING$$);
 
 -- claim: the error of a duplicate names the key, for COPY too
 \set VERBOSITY default

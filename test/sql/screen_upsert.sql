@@ -4,7 +4,7 @@
 SET timezone = 'UTC';
 SET client_min_messages = warning;
 \set VERBOSITY terse
-CREATE TABLE su_pay (request text PRIMARY KEY, card int DEFAULT 1, amount int, at timestamptz DEFAULT '2026-01-10',
+CREATE TABLE su_pay (request text PRIMARY KEY, card int DEFAULT 1, amount numeric, at timestamptz DEFAULT '2026-01-10',
     seen timestamptz, decision text, held bool GENERATED ALWAYS AS (decision = 'deny') STORED);
 CREATE INDEX ON su_pay (card, at);
 INSERT INTO su_pay (request, card, amount) VALUES ('old', 9, 5000);
@@ -21,6 +21,8 @@ INSERT INTO su_pay (request, amount, at) VALUES ('a', 600, '2026-01-10'), ('b', 
 :retry at = excluded.at + interval '1 second' RETURNING amount, decision;
 INSERT INTO su_pay (request, card, amount, at) VALUES ('old', 9, 5000, '2026-01-11')
 ON CONFLICT (request) DO UPDATE SET amount = excluded.amount, at = excluded.at RETURNING amount, decision;
+INSERT INTO su_pay (request, card, amount) VALUES ('old', 9, 5000.00)
+ON CONFLICT (request) DO UPDATE SET amount = excluded.amount RETURNING amount, decision;
 SELECT risk_alert.drain();
 SELECT count(*) FROM risk_alert.refused_events WHERE stream = 'su_pay';
 
@@ -31,6 +33,12 @@ SELECT count(*) FROM risk_alert.refused_events WHERE stream = 'su_pay';
 :harmless amount = (SELECT 1001 + 0 * random());
 :harmless at = '2026-01-20 01:00';
 :harmless card = 9, at = '2026-01-11 01:00';
+
+-- claim: an upsert locks the entity of the stored row, not that of the proposed one
+BEGIN;
+INSERT INTO su_pay (request, card, amount) VALUES ('a', 77, 1) ON CONFLICT (request) DO UPDATE SET amount = 800;
+SELECT count(*) FROM pg_locks WHERE pid = pg_backend_pid() AND objsubid = 21059;
+ROLLBACK;
 
 -- claim: a plain UPDATE is still not screened
 BEGIN;

@@ -14,7 +14,8 @@
  *
  * The deleted rows are not remembered but looked up in the tables, where they stay until the
  * transaction ends.  So their number has no limit, savepoints need no care, and DELETE and INSERT
- * can be parts of one statement.  The stream's key is unique, so a row cannot come back twice.
+ * can be parts of one statement.  The stream's key is unique, so a row cannot come back twice;
+ * an UPDATE that frees the key counts as an admission under condition 3.
  */
 #include "postgres.h"
 

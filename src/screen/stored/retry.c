@@ -4,7 +4,7 @@
  *
  * A BEFORE trigger fires before the indexes are checked, so the retry of a stored payment is scored
  * as a second payment.  If the result is anything but approval, the screen asks here what the
- * INSERT would do with the row.  Approved rows come here only in upserts.
+ * INSERT would do with the row.  With ON CONFLICT, it asks before scoring too.
  *
  * The answer could be out of date when the server checks the index: the stored row may be deleted
  * meanwhile, or a later trigger may change the key.  So a denied duplicate is never handed on in
@@ -54,8 +54,15 @@ static void check_visible(const RaRetry *retry);
 static void remove_guard(void *arg);
 
 
+bool
+ra_retry_is_expected(const RaRetry *retry)
+{
+	return retry->target.node != NULL &&
+		((ModifyTable *) retry->target.node->ps.plan)->onConflictAction != ONCONFLICT_NONE;
+}
+
 RaRetryKind
-ra_retry_examine(RaRetry *retry)
+ra_retry_examine(RaRetry *retry, bool lock)
 {
 	for (;;)
 	{
@@ -76,7 +83,7 @@ ra_retry_examine(RaRetry *retry)
 			check_visible(retry);
 			return RA_RETRY_IGNORED;
 		}
-		result = lock_stored(retry, LockWaitSkip);
+		result = lock ? lock_stored(retry, LockWaitSkip) : TM_Ok;
 		if (result == TM_WouldBlock)
 			return RA_RETRY_UNDECIDED;
 
@@ -183,6 +190,13 @@ check_visible(const RaRetry *retry)
 					 errmsg("could not serialize access due to concurrent update")));
 	}
 	ExecDropSingleTupleTableSlot(slot);
+}
+
+void
+ra_retry_check_constraints(const RaRetry *retry)
+{
+	if (RelationGetDescr(retry->call->tg_relation)->constr != NULL)
+		ExecConstraints(retry->target.table, retry->row, retry->target.node->ps.state);
 }
 
 void

@@ -34,11 +34,17 @@ typedef struct RaRetry
 	RaConflict	conflict;
 } RaRetry;
 
+/* Does the INSERT have an ON CONFLICT clause? */
+extern bool ra_retry_is_expected(const RaRetry *retry);
+
 /*
- * Find out what the INSERT would do.  A row that DO UPDATE would update is locked.  A row that a
- * row-level security policy forbids is never a duplicate.
+ * Find out what the INSERT would do.  With "lock", a row that DO UPDATE would update is locked.  A
+ * row that a row-level security policy forbids is never a duplicate.
  */
-extern RaRetryKind ra_retry_examine(RaRetry *retry);
+extern RaRetryKind ra_retry_examine(RaRetry *retry, bool lock);
+
+/* The server checks NOT NULL and CHECK constraints even for a row that DO NOTHING leaves out */
+extern void ra_retry_check_constraints(const RaRetry *retry);
 
 /* Wait for the transaction on which an undecided row depends */
 extern void ra_retry_wait(RaRetry *retry);
