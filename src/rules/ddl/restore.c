@@ -6,7 +6,8 @@
  * and types may differ in the new database.  So the stream must be refreshed after the restore.  A
  * restore creates the tables, then loads the users' data and ours, and creates triggers last.  When
  * it creates the capture trigger, everything that the refresh needs exists, and no row can have
- * been captured yet.
+ * been captured yet.  Only the privileges of the rules' authors come later still, so the stream is
+ * refreshed again when these are granted.
  *
  * pg_upgrade creates the triggers while our tables are empty, and transfers the data files
  * afterwards.  Columns and types are unchanged, but the dependencies that prevent dropping them are
@@ -30,6 +31,10 @@
 #include "rules/ddl/restore.h"
 
 static void trigger_created(RangeVar *relation);
+static bool is_restored_grant(const Node *statement);
+static void granted(const GrantStmt *grant);
+static List *select_streams(const char *query);
+static bool is_up_to_date(void);
 static void try_refresh(int32 stream_id, const char *table);
 static void refresh(void *stream_id);
 
@@ -37,16 +42,22 @@ void
 ra_restore_command(RaCommand *command)
 {
 	RangeVar   *relation = NULL;
+	GrantStmt  *grant = NULL;
 
 	/* ignore triggers created by watch(), which refreshes the stream itself */
 	if (IsA(command->pstmt->utilityStmt, CreateTrigStmt) &&
 		command->context == PROCESS_UTILITY_TOPLEVEL && ra_extension_concerned())
 		relation = copyObject(((CreateTrigStmt *) command->pstmt->utilityStmt)->relation);
+	if (is_restored_grant(command->pstmt->utilityStmt) &&
+		command->context == PROCESS_UTILITY_TOPLEVEL && ra_extension_concerned())
+		grant = copyObject((GrantStmt *) command->pstmt->utilityStmt);
 
 	ra_command_run(command);
 
 	if (relation)
 		trigger_created(relation);
+	if (grant != NULL && is_up_to_date())
+		granted(grant);
 }
 
 static void
@@ -55,43 +66,94 @@ trigger_created(RangeVar *relation)
 	/* the command's lock prevents a concurrent rename or drop */
 	Oid			relid = RangeVarGetRelid(relation, NoLock, true);
 	int32		stream_id = OidIsValid(relid) ? ra_stream_by_relid(relid) : 0;
+
+	if (stream_id != 0 && ra_stream_layout(stream_id) == 0 && is_up_to_date())
+		try_refresh(stream_id, relation->relname);
+}
+
+/* A restore runs as a superuser, and turns check_function_bodies off in all its sessions */
+static bool
+is_restored_grant(const Node *statement)
+{
+	const GrantStmt *grant = (const GrantStmt *) statement;
+
+	return IsA(statement, GrantStmt) && grant->is_grant && grant->targtype == ACL_TARGET_OBJECT &&
+		(grant->objtype == OBJECT_TABLE || grant->objtype == OBJECT_SCHEMA) &&
+		!check_function_bodies && !IsBinaryUpgrade && superuser();
+}
+
+/* Refresh the stream of the table concerned; for a schema, all streams */
+static void
+granted(const GrantStmt *grant)
+{
+	List	   *streams = NIL;
+	ListCell   *lc;
+
+	if (grant->objtype == OBJECT_SCHEMA)
+		streams = select_streams("SELECT stream_id FROM risk_alert.stream");
+	else
+		streams = list_make1_int(ra_stream_by_relid(RangeVarGetRelid(linitial(grant->objects),
+																	 NoLock, true)));
+	foreach(lc, streams)
+	{
+		char	   *table;
+
+		if (lfirst_int(lc) == 0 || ra_stream_layout(lfirst_int(lc)) == 0)
+			continue;
+		table = get_rel_name(ra_stream_relation(lfirst_int(lc)));
+		if (table != NULL)
+			try_refresh(lfirst_int(lc), table);
+	}
+}
+
+/* Return the stream IDs that the query selects */
+static List *
+select_streams(const char *query)
+{
+	MemoryContext cxt = CurrentMemoryContext;
+	List	   *streams = NIL;
+
+	SPI_connect();
+	if (SPI_execute(query, false, 0) != SPI_OK_SELECT)
+		elog(ERROR, "could not read the streams");
+	for (uint64 i = 0; i < SPI_processed; i++)
+	{
+		bool		isnull;
+		Datum		id = SPI_getbinval(SPI_tuptable->vals[i], SPI_tuptable->tupdesc, 1, &isnull);
+		MemoryContext spi_cxt = MemoryContextSwitchTo(cxt);
+
+		streams = lappend_int(streams, DatumGetInt32(id));
+		MemoryContextSwitchTo(spi_cxt);
+	}
+	SPI_finish();
+	return streams;
+}
+
+/* Is the extension installed in the version of this library? */
+static bool
+is_up_to_date(void)
+{
 	char	   *version;
 
-	if (stream_id == 0 || ra_stream_layout(stream_id) != 0)
-		return;
-	if (!OidIsValid(ra_extension_oid(&version)) || strcmp(version, RA_VERSION) != 0)
-		return;
-	try_refresh(stream_id, relation->relname);
+	return OidIsValid(ra_extension_oid(&version)) && strcmp(version, RA_VERSION) == 0;
 }
 
 void
 ra_restore_dependencies(void)
 {
-	MemoryContext cxt = CurrentMemoryContext;
-	List	   *streams = NIL;
+	List	   *streams;
 	ListCell   *lc;
 
-	SPI_connect();
-	if (SPI_execute("SELECT s.stream_id FROM risk_alert.stream s"
-					" WHERE EXISTS (SELECT FROM pg_catalog.pg_trigger g WHERE g.tgrelid = s.relation"
-					" AND g.tgfoid = 'risk_alert.capture()'::pg_catalog.regprocedure)"
-					" AND NOT EXISTS (SELECT FROM pg_catalog.pg_trigger g"
-					" JOIN pg_catalog.pg_depend d ON d.classid = 'pg_catalog.pg_trigger'::pg_catalog.regclass"
-					" AND d.objid = g.oid WHERE g.tgrelid = s.relation"
-					" AND g.tgfoid = 'risk_alert.capture()'::pg_catalog.regprocedure"
-					" AND d.refclassid = 'pg_catalog.pg_class'::pg_catalog.regclass"
-					" AND d.refobjid = s.relation AND d.refobjsubid > 0)", false, 0) != SPI_OK_SELECT)
-		elog(ERROR, "could not read which streams are not protected");
-	for (uint64 i = 0; i < SPI_processed; i++)
-	{
-		bool		isnull;
-		Datum		stream_id = SPI_getbinval(SPI_tuptable->vals[i], SPI_tuptable->tupdesc, 1, &isnull);
-		MemoryContext spi_cxt = MemoryContextSwitchTo(cxt);
-
-		streams = lappend_int(streams, DatumGetInt32(stream_id));
-		MemoryContextSwitchTo(spi_cxt);
-	}
-	SPI_finish();
+	streams = select_streams(
+		"SELECT s.stream_id FROM risk_alert.stream s"
+		" WHERE EXISTS (SELECT FROM pg_catalog.pg_trigger g WHERE g.tgrelid = s.relation"
+		" AND g.tgfoid = 'risk_alert.capture()'::pg_catalog.regprocedure)"
+		" AND NOT EXISTS (SELECT FROM pg_catalog.pg_trigger g"
+		" JOIN pg_catalog.pg_depend d ON d.classid = 'pg_catalog.pg_trigger'::pg_catalog.regclass"
+		" AND d.objid = g.oid WHERE g.tgrelid = s.relation"
+		" AND g.tgfoid = 'risk_alert.capture()'::pg_catalog.regprocedure"
+		" AND d.refclassid = 'pg_catalog.pg_class'::pg_catalog.regclass"
+		" AND d.refobjid = s.relation AND d.refobjsubid > 0)");
 
 	/* Do not delay events for long if a table is locked */
 	if (streams != NIL)
