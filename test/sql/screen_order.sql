@@ -151,6 +151,13 @@ CALL make_two('o_wide', 'serial', '2 days');
 CALL compare('o_wide', '(random() * 500 - 150)::int / 1.08 / 1.0825', $$w.at > e.at - interval '2 days'$$,
              'sum(w.amount) FILTER (WHERE w.shop > 2 AND ' || :'day' || ') > ' || :'paid_in', NULL, NULL);
 
+-- claim: or if they are windows of months
+CALL make_two('o_months', 'serial', '1 month');
+SELECT risk_alert.alter_feature('o_months', 'paid_out', within => '1 month');
+INSERT INTO o_months (card, shop, amount, at) VALUES (1, 3, 1, '2026-03-28 16:00Z'), (1, 3, 100, '2026-03-29 09:00Z');
+INSERT INTO o_months (card, shop, amount, at) VALUES (1, 3, 100, '2026-02-28 12:00Z'), (1, 3, 99, '2026-02-28 12:00Z')
+RETURNING amount;
+
 -- claim: and if one of the sums belongs to the entity in another role, here what a card received as a shop
 CALL make('o_roles', 'serial', 'sum(amount)', 'false', '1 day');
 CREATE INDEX ON o_roles (shop, at);

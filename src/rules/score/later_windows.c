@@ -11,7 +11,8 @@
  * must be confirmed with the values of one time.
  *
  * A rule that reads several sums or counts, such as paid_out > paid_in, has no such worst case.  It
- * always gets values of the same time.  So do rules over one entity that deny only together.
+ * always gets values of the same time.  The same holds for rules over one entity whose points reach
+ * deny_at only together.
  *
  * Other aggregates, such as lag or avg, keep the value of the row's own time, unless the row was
  * stamped during its transaction.  It has then been overtaken by concurrent rows, and also gets the
@@ -49,7 +50,7 @@ typedef struct Walk
 	bool	   *finished;		/* by lookup: its further events are of no interest */
 	int64	   *covered;		/* by lookup: its private window is complete up to this time */
 	Choice	   *choices;		/* by feature */
-	bool	   *follows;		/* by feature: it is computed in this step */
+	bool	   *follows;		/* by feature: its value is still wanted in this step */
 	bool	   *only;			/* likewise, with the features that answer for them */
 	RaFeatureResult *results;
 	RaFeatureValues chosen;
@@ -252,7 +253,7 @@ must_score_now(const Walk *walk)
 			continue;
 		at_event |= walk->look->next[feature->lookup] == walk->time &&
 			ra_look_is_own(walk->fs, walk->look, feature->lookup);
-		changed |= is_changed(walk, feature) && contains_row(walk, feature) &&
+		changed |= is_changed(walk, feature) && may_contain_row(walk, feature) &&
 			!is_cut_off(walk, feature);
 	}
 	return at_event && changed;
