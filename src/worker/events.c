@@ -271,6 +271,7 @@ ra_events_settle(RaStream *stream)
 				{
 					event->score = ra_needs_rescoring(event);
 					event->arrived = false;
+					at->rescored = event->score ? e : -1;
 					at->event = at->deleted;
 					if (at->event >= 0)
 					{
@@ -335,7 +336,7 @@ ra_events_settle(RaStream *stream)
 	}
 }
 
-/* The row has changed since it was screened.  Its alert stands, but the verdict says no more. */
+/* The row has changed since it was screened.  Its alert stands, but not its fired rules. */
 static void
 outdate_verdict(RaBatchEvent *event)
 {

@@ -298,7 +298,11 @@ compare_with_screen(RaRuleSet *rs, const RaVerdict *verdict, const RaScore *scor
 {
 	int			common = 0;
 	bool		discounted = false;
+	bool		graded = false;
 
+	/* the points of a model's rule depend on the features */
+	for (int i = 0; i < score->nfired; i++)
+		graded |= ra_score_fired(rs, score, i)->graded != NULL;
 	for (int f = 0; f < verdict->nfired; f++)
 	{
 		bool		here_too = false;
@@ -314,7 +318,7 @@ compare_with_screen(RaRuleSet *rs, const RaVerdict *verdict, const RaScore *scor
 			discounted |= rs->rules[i].points < 0;
 		}
 	}
-	return discounted || common < score->nfired + score->nshadow;
+	return graded || discounted || common < score->nfired + score->nshadow;
 }
 
 /* Is the event in the audit sample?  Call in a trial. doc/quality.md has the same test in SQL. */

@@ -90,6 +90,26 @@ SELECT * FROM sl_alerts(61);
 DROP TRIGGER screen_new ON sl_pay;
 ALTER TABLE sl_pay ENABLE TRIGGER screen;
 
+-- claim: a row that is put back with a high fee and deleted again raises no alert
+INSERT INTO sl_pay (id, card) VALUES (81, 81);
+SELECT * FROM sl_alerts(81);
+BEGIN;
+DELETE FROM sl_pay WHERE id = 81;
+INSERT INTO sl_pay (id, card, amount, note) VALUES (81, 81, 1, 'express') RETURNING fee, decision;
+DELETE FROM sl_pay WHERE id = 81;
+COMMIT;
+SELECT * FROM sl_alerts(81);
+
+-- claim: the worker escalates an alert if a model's rule is worth more than in the screen
+SELECT risk_alert.load_model('sl_pay', 'sl_model', format => 'logistic', points => 100,
+    definition => '{"features": ["spent"], "coef": {"spent": 0.01}, "intercept": -1}') \gset x_
+BEGIN;
+INSERT INTO sl_pay (id, card, amount, at) VALUES (91, 91, 120, '2026-01-10 10:00') RETURNING decision;
+INSERT INTO sl_pay (id, card, amount, at) VALUES (90, 91, 80, '2026-01-10 09:00') RETURNING decision;
+COMMIT;
+SELECT *, round(100 / (1 + exp(1 - 0.01 * 200))) AS expected FROM sl_alerts(91);
+SELECT risk_alert.drop_model('sl_pay', 'sl_model') \gset x_
+
 -- claim: rows that join one alert update it a bounded number of times in their transaction, and are all counted
 DROP TRIGGER then_fee ON sl_pay;
 BEGIN;
