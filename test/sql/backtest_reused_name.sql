@@ -12,6 +12,10 @@ GRANT ALL ON SCHEMA rn TO PUBLIC;
 CREATE TABLE rn.pay (id int PRIMARY KEY, amount int, at timestamptz);
 INSERT INTO rn.pay VALUES (1, 5, '2026-01-01Z'), (2, 50, '2026-01-02Z');
 ALTER TABLE rn.pay OWNER TO rn_author;
+CREATE SCHEMA rn_theirs AUTHORIZATION rn_other;
+SET ROLE rn_other;
+GRANT USAGE ON SCHEMA rn_theirs TO PUBLIC;
+CREATE FUNCTION rn_theirs.is_high(int) RETURNS bool LANGUAGE plpgsql IMMUTABLE AS 'BEGIN RETURN true; END';
 SET ROLE rn_library;
 CREATE FUNCTION rn.is_high(int) RETURNS bool LANGUAGE plpgsql IMMUTABLE AS 'BEGIN RETURN $1 > 9; END';
 CREATE OPERATOR rn.>>> (FUNCTION = int4gt, LEFTARG = int, RIGHTARG = int);
@@ -25,6 +29,15 @@ SELECT risk_alert.drop_rule('rn', 'r') \g /dev/null
 
 -- claim: another role's objects that are older than the version are used
 SELECT v, fired FROM generate_series(2, 4) v, risk_alert.backtest('rn', version => v) WHERE rule = 'r';
+
+-- claim: an older function is refused if its schema has taken over the name
+BEGIN;
+RESET ROLE;
+ALTER SCHEMA rn RENAME TO rn_former;
+ALTER SCHEMA rn_theirs RENAME TO rn;
+SET ROLE rn_author;
+SELECT fired FROM risk_alert.backtest('rn', version => 2);
+ROLLBACK;
 
 -- claim: a function, operator or domain that got its name later is refused before it runs
 RESET ROLE;
@@ -58,5 +71,5 @@ SELECT fired FROM risk_alert.backtest('rn', version => 2) WHERE rule = 'r';
 
 SELECT risk_alert.unwatch('rn') \g /dev/null
 SET client_min_messages = warning;
-DROP SCHEMA rn CASCADE;
+DROP SCHEMA rn, rn_theirs CASCADE;
 DROP ROLE rn_author, rn_library, rn_other;

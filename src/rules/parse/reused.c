@@ -6,7 +6,7 @@
  * role may have given one of them to its own function, operator or domain.  That code would run
  * with the privileges of an author who never chose it.  So an object is accepted only if
  *	- its owner has the author's privileges anyway,
- *	- its catalog row is older than the version, so that it had its name then, or
+ *	- its catalog row is older than the version, and its schema has not been renamed since, or
  *	- a present rule, feature or model of the same author uses it.
  *
  * trust.c finds the objects of an expression, which is always parsed as its author.
@@ -15,8 +15,11 @@
 
 #include "access/htup_details.h"
 #include "catalog/objectaddress.h"
+#include "catalog/pg_authid.h"
+#include "catalog/pg_namespace.h"
 #include "miscadmin.h"
 #include "utils/acl.h"
+#include "utils/syscache.h"
 
 #include "capture/xidset.h"
 #include "rules/parse/reused.h"
@@ -40,6 +43,8 @@ typedef struct Phases
 static Phases state;
 
 static bool is_in_use(const Use *use);
+static bool is_older(HeapTuple tuple);
+static bool has_same_schema(const ObjectAddress *address);
 
 
 void
@@ -84,7 +89,7 @@ ra_reused_check(Oid catalog, Oid object, Oid owner, HeapTuple tuple)
 		MemoryContextSwitchTo(caller);
 		return;
 	}
-	if (state.xid != 0 && ra_widen_xid(HeapTupleHeaderGetRawXmin(tuple->t_data)) <= state.xid)
+	if (is_older(tuple) && has_same_schema(&address))
 		return;
 	state.refused = true;
 	ereport(ERROR,
@@ -92,6 +97,30 @@ ra_reused_check(Oid catalog, Oid object, Oid owner, HeapTuple tuple)
 			 errmsg("%s of role %s may be newer than this version, and would run with the "
 					"privileges of role %s", getObjectDescription(&address, false),
 					GetUserNameFromId(owner, false), GetUserNameFromId(use.author, false))));
+}
+
+static bool
+is_older(HeapTuple tuple)
+{
+	return state.xid != 0 && ra_widen_xid(HeapTupleHeaderGetRawXmin(tuple->t_data)) <= state.xid;
+}
+
+/* Only its owner can rename a schema, so that of a trusted role may have changed, as by GRANT */
+static bool
+has_same_schema(const ObjectAddress *address)
+{
+	HeapTuple	tuple = SearchSysCache1(NAMESPACEOID,
+										ObjectIdGetDatum(get_object_namespace(address)));
+	Oid			owner;
+	bool		same;
+
+	if (!HeapTupleIsValid(tuple))
+		return false;
+	owner = ((Form_pg_namespace) GETSTRUCT(tuple))->nspowner;
+	same = is_older(tuple) || owner == ROLE_PG_DATABASE_OWNER || superuser_arg(owner) ||
+		has_privs_of_role(owner, GetUserId());
+	ReleaseSysCache(tuple);
+	return same;
 }
 
 static bool
