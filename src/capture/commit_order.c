@@ -13,8 +13,8 @@
  * that is high enough, and else is the previous position plus one.
  *
  * The last position is an atomic variable in shared memory.  It starts at zero after a restart,
- * when all new IDs are higher than the old ones.  Databases may share a variable, which only causes
- * some needless records.
+ * when all new IDs are higher than the old ones.  Databases may share a variable, which causes some
+ * needless records.  All workers share "taken", so it may be too high for a stream that lags.
  */
 #include "postgres.h"
 
@@ -55,6 +55,9 @@ static Positions *slots = NULL;
 /* What this transaction has noted; the list is in TopTransactionContext */
 static List *xmins = NIL;		/* as OIDs, without adjacent duplicates */
 static uint64 committed_before; /* the last position at the time of the first note */
+
+/* In a worker: the last position before its current snapshot */
+static uint64 before_snapshot;
 
 PG_FUNCTION_INFO_V1(ra_note_commit);
 
@@ -111,11 +114,15 @@ ra_note_commit(PG_FUNCTION_ARGS)
 }
 
 void
+ra_commit_order_before_snapshot(void)
+{
+	before_snapshot = pg_atomic_read_u64(&my_positions()->committed);
+}
+
+void
 ra_commit_order_taken(void)
 {
-	Positions  *positions = my_positions();
-
-	pg_atomic_write_u64(&positions->taken, pg_atomic_read_u64(&positions->committed));
+	pg_atomic_write_u64(&my_positions()->taken, before_snapshot);
 }
 
 void

@@ -35,7 +35,8 @@ extern void ra_commit_order_shmem_startup(void);
 /* Note that the current transaction has inserted a row with this xmin into a watched table */
 extern void ra_commit_order_note(TransactionId xmin);
 
-/* Called by a worker that has taken all committed transactions from the queue */
+/* A worker calls these before its snapshot, and when it has taken all that the snapshot sees */
+extern void ra_commit_order_before_snapshot(void);
 extern void ra_commit_order_taken(void);
 
 /* Give the transaction its position before it commits or is prepared, and record it if necessary */

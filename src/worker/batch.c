@@ -39,6 +39,7 @@
 
 #include "announce.h"
 #include "capture/capture.h"
+#include "capture/commit_order.h"
 #include "features/checkpoint/summary_table.h"
 #include "features/load/owner.h"
 #include "features/overlay/unapplied.h"
@@ -295,6 +296,7 @@ ra_batch_begin(void)
 		CommitTransactionCommand();
 		return NULL;
 	}
+	ra_commit_order_before_snapshot();
 	PushActiveSnapshot(GetTransactionSnapshot());
 	/* the copy that stays what it is: statements that write take further ones */
 	snapshot = GetActiveSnapshot();
