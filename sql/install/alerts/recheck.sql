@@ -82,6 +82,9 @@ BEGIN
                pg_catalog.format('($1 ->> %L)', g.name))), ' AND ') INTO condition
       FROM unnest(columns, given) g (name_there, name)
       JOIN pg_catalog.pg_attribute a ON a.attrelid = relation AND a.attname = g.name_there;
+    IF condition IS NULL THEN
+        RETURN NULL;    -- the columns were dropped
+    END IF;
     EXECUTE pg_catalog.format(
         'SELECT pg_catalog.count(*) FROM %s t WHERE %s AND t.%I > $2 AND t.%I %s $3'
         '   AND risk_alert_internal._widen_xid(t.xmin) > risk_alert_internal._widen_xid($4)',
