@@ -27,17 +27,12 @@ ra_effect(const RaEntity *entity, const RaValue *values, const RaValue *before)
 	for (int m = 0; m < entity->spec.nmeasures; m++)
 	{
 		const RaValue *old = before != NULL ? &before[m] : NULL;
-		int			order;
 
 		if (old != NULL ? is_same(entity, m, &values[m], old) : !ra_value_counts(&values[m]))
 			continue;
 		effect.changed |= RA_MEASURE_BIT(m);
-		if (!entity->spec.measures[m].sum)
-			continue;
-		order = ra_summand_compare(&entity->measures[m], &values[m], old);
-		if (order > 0)
-			effect.raised |= RA_MEASURE_BIT(m);
-		else if (order < 0)
+		if (entity->spec.measures[m].sum &&
+			ra_summand_compare(&entity->measures[m], &values[m], old) < 0)
 			effect.lowered |= RA_MEASURE_BIT(m);
 	}
 	return effect;

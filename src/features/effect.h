@@ -13,7 +13,6 @@
 typedef struct RaEffect
 {
 	uint64		changed;		/* the row adds a value, or has another one than before */
-	uint64		raised;			/* it makes their sum larger */
 	uint64		lowered;		/* it makes their sum smaller, as a refund does */
 } RaEffect;
 

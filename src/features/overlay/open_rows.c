@@ -2,31 +2,21 @@
  * open_rows.c
  *	  How uncommitted rows of other transactions count with concurrency=pending.
  *
- * A limit must hold whether the other transactions commit or roll back.  So each of their changes
- * counts only as far as it uses up the limit, and never makes room.  For a payment, an uncommitted
- * refund adds zero to a sum, and a row that is being updated counts with the larger of its amounts.
- * For a row that lowers the sum, the opposite holds.  An uncommitted row does not restart a window
- * that has a "since" condition.
- *
- * The scored row does not tell the direction of a sum that it leaves alone.  In the rule paid_out >
- * paid_in, a payout does not change paid_in, and an uncommitted deposit would make room for it.  So
- * the row is scored twice if necessary: with such sums at their largest, and at their smallest.
+ * A limit must hold whether the other transactions commit or roll back.  So a row is scored with
+ * the extremes that a sum or count can reach (rules/score/outcomes.c), and a policy says which.  For
+ * the largest value, an uncommitted refund adds zero, and a row that is being updated counts with
+ * the larger of its amounts.  For the smallest value, the opposite holds.  An uncommitted row does
+ * not restart a window that has a "since" condition.
  */
 #include "postgres.h"
 
+#include "features/effect.h"
 #include "features/load/rebuild.h"
 #include "features/overlay/open_rows.h"
 
 static void classify_measures(const RaFeatureSet *fs, const RaEntity *entity, RaRecent *recent);
 static int	compare_events(const void *a, const void *b);
 static void copy_bytes(const RaEntity *entity, RaValue *values);
-
-RaOpenPolicy
-ra_open_policy(const RaEffect *effect, bool least)
-{
-	return least ? (RaOpenPolicy) {.lowering = ~effect->raised, .omitted = ~effect->changed} :
-		(RaOpenPolicy) {.lowering = effect->lowered};
-}
 
 bool
 ra_open_policies_differ(RaOpenPolicy a, RaOpenPolicy b, RaOpenPolicy applicable)
@@ -42,6 +32,7 @@ ra_open_rows_prepare(const RaFeatureSet *fs, const RaEntity *entity, RaOpenPolic
 	RaEvent    *events = ra_recent_open(recent);
 	int			n = 0;
 
+	recent->has_open = true;
 	classify_measures(fs, entity, recent);
 	recent->policy.lowering = policy.lowering & recent->applicable.lowering;
 	recent->policy.omitted = policy.omitted & recent->applicable.omitted;

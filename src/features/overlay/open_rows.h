@@ -7,14 +7,7 @@
 
 #include "postgres.h"
 
-#include "features/effect.h"
 #include "features/overlay/unapplied.h"
-
-/*
- * The policy for scoring a row that has this effect on the window.  "least" says that the sums and
- * counts which the row leaves as they are take their smallest possible value, not their largest.
- */
-extern RaOpenPolicy ra_open_policy(const RaEffect *effect, bool least);
 
 /* Do two policies differ in any of the applicable measures? */
 extern bool ra_open_policies_differ(RaOpenPolicy a, RaOpenPolicy b, RaOpenPolicy applicable);

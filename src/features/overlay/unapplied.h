@@ -45,6 +45,7 @@ typedef struct RaRecent
 	List	   *statements;		/* running statements whose reservations are among the events */
 
 	/* filled in by open_rows.c, if there are open events */
+	bool		has_open;
 	RaOpenPolicy applicable;	/* the measures for which a policy makes a difference */
 	RaOpenPolicy policy;		/* among these, the one in force */
 	uint64		restarting;		/* the measures that are only "since" conditions */

@@ -11,8 +11,8 @@
  * counted before they commit (unapplied.c), and if that count has grown, the window is read again.
  * So it is when a transaction ends that had uncommitted changes when the window was read.
  *
- * Uncommitted rows of others count differently for a payment and for a refund (open_rows.c), so an
- * entity can have several windows, one for each policy.
+ * Uncommitted rows of others can count in several ways (open_rows.c), so an entity can have several
+ * windows, one for each policy.
  */
 #include "postgres.h"
 
@@ -38,6 +38,7 @@ typedef struct Kept
 	uint64		others;			/* ra_recent_others() when it was read */
 	RaWindow   *window;
 	bool		open_too;		/* these are as in RaRecent */
+	bool		has_open;
 	RaOpenPolicy applicable;
 	RaOpenPolicy policy;
 	int			nwriters;
@@ -64,7 +65,7 @@ static void initialise(void);
 
 RaWindow *
 ra_kept_window(const RaEntity *entity, RaEntityHash hash, bool open_too, RaOpenPolicy policy,
-			   RaOpenPolicy *applicable)
+			   RaRecent *recent)
 {
 	const KeptEntry *entry = search_kept(entity, hash, HASH_FIND);
 
@@ -72,7 +73,8 @@ ra_kept_window(const RaEntity *entity, RaEntityHash hash, bool open_too, RaOpenP
 	{
 		if (serves(one, open_too, policy) && is_current(one, entity, hash))
 		{
-			*applicable = one->applicable;
+			recent->has_open = one->has_open;
+			recent->applicable = one->applicable;
 			return one->window;
 		}
 	}
@@ -117,6 +119,7 @@ ra_kept_keep(const RaEntity *entity, RaEntityHash hash, const RaRecent *recent,
 	one->window = memcpy(MemoryContextAllocHuge(kept_cxt, window->size), window, window->size);
 	one->others = recent->others;
 	one->open_too = recent->open_too;
+	one->has_open = recent->has_open;
 	one->applicable = recent->applicable;
 	one->policy = recent->policy;
 	one->nwriters = recent->nwriters;

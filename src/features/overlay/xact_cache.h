@@ -26,12 +26,12 @@ ra_time_before(int64 time, int64 span)
 
 /*
  * Return the entity's window, which includes our transaction's rows, all committed ones and, if
- * open_too, uncommitted ones as they count under this policy.  *applicable is then set as in
- * RaRecent.  NULL if no such window is kept, or if another session has changed the entity since.
+ * open_too, uncommitted ones as they count under this policy.  has_open and applicable are then set
+ * in *recent.  NULL if no such window is kept, or if another session has changed the entity since.
  * The pointer is valid until the next change is recorded.
  */
 extern RaWindow *ra_kept_window(const RaEntity *entity, RaEntityHash hash, bool open_too,
-								RaOpenPolicy policy, RaOpenPolicy *applicable);
+								RaOpenPolicy policy, RaRecent *recent);
 
 /*
  * Keep a copy of a window that was read from the table after "recent" was collected, and has its

@@ -30,7 +30,7 @@
 #include "features/overlay/xact_cache.h"
 #include "rules/score/cache_trust.h"
 
-static RaEffect effect_on(const RaFeatureSet *fs, const RaNewRow *new, int lookup, RaEntityId id);
+static RaOpenPolicy policy_for(const RaNewRow *new, int entity);
 static RaWindow *usable_kept(const RaFeatureSet *fs, const RaRow *row, const RaNewRow *new,
 							 int lookup, RaEntityId id, RaRecent *recent);
 static void collect(const RaFeatureSet *fs, RaNewRow *new, int lookup, RaEntityId id,
@@ -86,27 +86,21 @@ ra_cache_trust(RaFeatureSet *fs, const RaRow *row, RaNewRow *new,
 		else if (trusted[entity].serial != 0 || new->open_too || trust.all_noted)
 			collect(fs, new, l, lookups[l], &recent[l]);
 
-		if (new->open_too)
-		{
-			RaEffect	effect = effect_on(fs, new, l, lookups[l]);
-
-			trust.least_differs |= ra_open_policies_differ(ra_open_policy(&effect, false),
-														   ra_open_policy(&effect, true),
-														   recent[l].applicable);
-		}
+		if (!recent[l].has_open)
+			continue;
+		if (trust.uncertain == NULL)
+			trust.uncertain = palloc0(fs->nentities * sizeof(uint64));
+		trust.uncertain[entity] |= recent[l].applicable.lowering | recent[l].applicable.omitted;
 	}
 	return trust;
 }
 
-/* What the row does to a window that it reads; nothing if it does not belong to that window */
-static RaEffect
-effect_on(const RaFeatureSet *fs, const RaNewRow *new, int lookup, RaEntityId id)
+static RaOpenPolicy
+policy_for(const RaNewRow *new, int entity)
 {
-	int			i = fs->lookups[lookup].entity;
-	bool		own = new->ids[i].present &&
-		memcmp(&new->ids[i].hash, &id.hash, sizeof(RaEntityHash)) == 0;
+	uint64		least = new->least != NULL ? new->least[entity] : 0;
 
-	return own ? new->effects[i] : (RaEffect) {0};
+	return (RaOpenPolicy) {.lowering = least, .omitted = least};
 }
 
 /* Return the transaction's own window for a lookup, if there is one that can score the row */
@@ -116,9 +110,7 @@ usable_kept(const RaFeatureSet *fs, const RaRow *row, const RaNewRow *new, int l
 {
 	int			i = fs->lookups[lookup].entity;
 	const RaEntity *entity = &fs->entities[i];
-	RaEffect	effect = effect_on(fs, new, lookup, id);
-	RaWindow   *kept = ra_kept_window(entity, id.hash, new->open_too,
-									  ra_open_policy(&effect, new->least), &recent->applicable);
+	RaWindow   *kept = ra_kept_window(entity, id.hash, new->open_too, policy_for(new, i), recent);
 
 	if (kept == NULL || kept->complete_from > ra_time_before(row->time, entity->max_span) ||
 		ra_window_find(kept, row->time, row->key) >= 0 || !ra_values_fit(entity, new->measures[i]))
@@ -131,11 +123,10 @@ static void
 collect(const RaFeatureSet *fs, RaNewRow *new, int lookup, RaEntityId id, RaRecent *recent)
 {
 	int			i = fs->lookups[lookup].entity;
-	RaEffect	effect = effect_on(fs, new, lookup, id);
 
 	ra_recent_collect(&fs->entities[i], id.hash, new->open_too, recent);
 	if (recent->nopen > 0)
-		ra_open_rows_prepare(fs, &fs->entities[i], ra_open_policy(&effect, new->least), recent);
+		ra_open_rows_prepare(fs, &fs->entities[i], policy_for(new, i), recent);
 	new->statements = list_concat(new->statements, recent->statements);
 }
 

@@ -18,7 +18,8 @@ typedef struct RaCacheTrust
 								 * itself is NULL if none may be used */
 	const RaRecent *recent;		/* by lookup: changes that the cached window lacks */
 	bool		all_noted;		/* changes are also known for entities without an instance */
-	bool		least_differs;	/* uncommitted rows count differently with RaNewRow.least */
+	uint64	   *uncertain;		/* by entity: the measures that RaNewRow.least affects; NULL if
+								 * no window has uncommitted rows */
 } RaCacheTrust;
 
 /*

@@ -39,8 +39,6 @@ ra_highest_note(RaHighest *highest, const RaRuleSet *rs, const RaScore *score)
 void
 ra_highest_restore(const RaHighest *highest, RaRuleSet *rs, RaScore *score)
 {
-	if (score->score >= highest->score)
-		return;
 	ra_values_load(&rs->fs, &highest->values);
 	ra_score_rules(rs, score);
 }

@@ -30,7 +30,7 @@ typedef struct RaHighest
 /* Remember the score that was just computed, unless an earlier one is higher */
 extern void ra_highest_note(RaHighest *highest, const RaRuleSet *rs, const RaScore *score);
 
-/* If an earlier score is higher than *score, return to that one and to its features */
+/* Return to the remembered score and its features */
 extern void ra_highest_restore(const RaHighest *highest, RaRuleSet *rs, RaScore *score);
 
 #endif							/* RA_HIGHEST_H */

@@ -122,8 +122,7 @@ ra_score_later_windows(RaRuleSet *rs, const RaWindowAccess *look, const RaEffect
 		if (followed)
 			score_step(&walk, rs, &highest, score);
 	}
-	ra_values_load(fs, &highest.values);
-	ra_score_rules(rs, score);
+	ra_highest_restore(&highest, rs, score);
 }
 
 static bool

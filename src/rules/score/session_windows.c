@@ -33,6 +33,7 @@
 #include "rules/score/highest.h"
 #include "rules/score/later_windows.h"
 #include "rules/score/lazy.h"
+#include "rules/score/outcomes.h"
 #include "rules/score/session_windows.h"
 
 /* Private data of the RaWindowAccess callbacks */
@@ -111,8 +112,8 @@ ra_session_score(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaReading *reading, R
 }
 
 /*
- * Score a row that is about to be stored.  If uncommitted rows can count in two ways
- * (features/overlay/open_rows.c), it gets the higher of the two scores.
+ * Score a row that is about to be stored.  If its windows have uncommitted rows, it gets the highest
+ * score of several outcomes (outcomes.c), and of the one where they are all rolled back.
  */
 static void
 score_new(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaScore *score)
@@ -120,22 +121,33 @@ score_new(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaScore *score)
 	Making	   *making = look->arg;
 	RaReading  *reading = making->reading;
 	RaHighest	highest = {0};
+	RaOutcomes	outcomes;
 
 	prefetch(&rs->fs, look);
 	if (new->open_too)
 		ra_recent_require_prepared();
-	new->least = false;
+	new->least = NULL;
+	new->open_missing = false;
 	score_once(rs, *look, new, score);
-	if (!making->trust.least_differs || score->decision == RA_DENY)
+	if (making->trust.uncertain == NULL || score->decision == RA_DENY)
 		return;
 
-	/* changes are collected again, and a snapshot must not be older than that */
-	if (reading->snapshot != NULL)
-		UnregisterSnapshotFromOwner(reading->snapshot, reading->owner);
-	reading->snapshot = NULL;
 	ra_highest_note(&highest, rs, score);
-	new->least = true;
-	score_once(rs, *look, new, score);
+	outcomes = ra_outcomes(rs, making->trust.uncertain);
+	for (int i = 1; i <= 1 << outcomes.ngroups && score->decision != RA_DENY; i++)
+	{
+		/* changes are collected again, and a snapshot must not be older than that */
+		if (reading->snapshot != NULL)
+			UnregisterSnapshotFromOwner(reading->snapshot, reading->owner);
+		reading->snapshot = NULL;
+
+		new->least = ra_outcome_least(&rs->fs, &outcomes, i);
+		new->open_too = i < 1 << outcomes.ngroups;
+		score_once(rs, *look, new, score);
+		if (score->score > highest.score)
+			ra_highest_note(&highest, rs, score);
+	}
+	new->open_too = true;
 	ra_highest_restore(&highest, rs, score);
 }
 
@@ -149,7 +161,7 @@ score_once(RaRuleSet *rs, RaWindowAccess look, RaNewRow *new, RaScore *score)
 	int64		recent = recent_until(fs, look.row->time, new->zone);
 
 	making->trust = ra_cache_trust(fs, look.row, new, look.instances, look.lookups);
-	new->open_missing = new->open_too && !ra_recent_has_open();
+	new->open_missing |= new->open_too && !ra_recent_has_open();
 	making->wide = palloc0(n * sizeof(bool));
 	look.instances = making->trust.instances;
 	look.recent = making->trust.recent;

@@ -27,7 +27,8 @@ typedef struct RaNewRow
 	 */
 	bool		noted;
 	bool		open_too;		/* also count other transactions' uncommitted rows */
-	bool		least;			/* ... in the second of two ways; see ra_open_policy() */
+	const uint64 *least;		/* by entity: the measures to which they add as little as they
+								 * can, not as much; or NULL */
 	bool		later_too;		/* it must fit the windows of all later rows */
 	bool		all_features;	/* compute all features even if the row is approved */
 	uint64		stored;			/* rows that the statement has stored, if it may store some

@@ -28,12 +28,14 @@ session a
 setup			{ BEGIN; }
 step adeposit	{ INSERT INTO book (kind, amount) VALUES ('in', 600), ('permit', 0); }
 step apay		{ INSERT INTO book (kind, amount) VALUES ('out', 400) RETURNING amount; }
+step abig		{ INSERT INTO book (kind, amount) VALUES ('in', 5000), ('out', 900); }
 step acommit	{ COMMIT; }
 step aabort		{ ROLLBACK; }
 
 session b
 step bbegin		{ BEGIN; }
 step bpay		{ INSERT INTO book (kind, amount) VALUES ('out', 400) RETURNING amount; }
+step brefund	{ INSERT INTO book (kind, amount) VALUES ('out', -10) RETURNING amount; }
 step bcommit	{ COMMIT; }
 
 session c
@@ -54,6 +56,20 @@ step cmany
 session owner
 step committed	{ DO $$ BEGIN PERFORM risk_alert.add_screen('overlap', on_deny => 'skip'); END $$; }
 step pending	{ DO $$ BEGIN PERFORM risk_alert.add_screen('overlap', on_deny => 'skip', concurrency => 'pending'); END $$; }
+step share
+{
+	DO $$ BEGIN
+		PERFORM risk_alert.create_feature('overlap', 'total', 'account', 'sum(amount)', '1 day');
+		PERFORM risk_alert.alter_rule('overlap', 'overdraft', 'paid_out > 0.3 * total');
+	END $$;
+}
+step count
+{
+	DO $$ BEGIN
+		PERFORM risk_alert.create_feature('overlap', 'n', 'account', 'count(*)', '1 day');
+		PERFORM risk_alert.alter_rule('overlap', 'overdraft', 'amount = 400 AND n < 3 OR paid_out > 800 AND n > 3');
+	END $$;
+}
 step show
 {
 	DO $$ BEGIN PERFORM risk_alert.drain(); END $$;
@@ -68,5 +84,11 @@ permutation pending adeposit bbegin bpay cpay aabort bcommit show
 permutation pending adeposit bbegin bpay acommit cpay bcommit show
 
 permutation pending adeposit cmany aabort
+
+# Nor does a deposit count if the row changes both sums of a rule
+permutation share pending adeposit bpay aabort show
+
+# Open rows do not make an account look older than it is, and a refund counts open payouts
+permutation count pending abig bpay brefund aabort show
 
 permutation committed apay bpay acommit show
