@@ -236,6 +236,15 @@ UPDATE o_committed SET id = 1002 WHERE id = 1001;
 INSERT INTO o_committed VALUES (1001, 9, 0, 600, '2026-03-01 11:00Z');
 ROLLBACK;
 
+-- claim: a copy with a new key and time is not skipped if it only spells its amount differently
+ALTER TABLE o_committed DISABLE TRIGGER screen;
+INSERT INTO o_committed VALUES (1003, 8, 0, 2000, '2026-03-01 11:00Z');
+ALTER TABLE o_committed ENABLE TRIGGER screen;
+BEGIN;
+DELETE FROM o_committed WHERE id = 1003;
+INSERT INTO o_committed VALUES (1004, 8, 0, 2000.00, '2026-03-02 11:00Z');
+ROLLBACK;
+
 -- claim: COPY with a later trigger does not read the card's rows again for each row
 CALL make('o_copy', 'serial', 'sum(amount)', 'f > 1000', '1 day');
 CREATE FUNCTION keep() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';

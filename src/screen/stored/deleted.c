@@ -22,6 +22,7 @@
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
+#include "utils/typcache.h"
 
 #include "screen/stored/deleted.h"
 #include "screen/stored/statements.h"
@@ -92,7 +93,7 @@ ra_deleted_may_include(Relation rel, const List *sources, const RaFeatureSet *fs
 	return compared != ra_statements_count_deleted(sources);
 }
 
-/* Hash each captured column, into an array in the current context */
+/* Hash each captured column, into an array in the current context.  2000 and 2000.00 are equal. */
 static uint32 *
 hash_columns(const RaFeatureSet *fs, const RaRow *row)
 {
@@ -100,13 +101,16 @@ hash_columns(const RaFeatureSet *fs, const RaRow *row)
 
 	for (int i = 0; i < fs->ncaptured; i++)
 	{
-		int16		len;
-		bool		byval;
+		Form_pg_attribute att = TupleDescAttr(fs->row->tts_tupleDescriptor, fs->captured[i] - 1);
+		TypeCacheEntry *type = lookup_type_cache(att->atttypid, TYPECACHE_HASH_PROC_FINFO);
 
 		if (row->nulls[i])
 			continue;
-		get_typlenbyval(get_atttype(fs->relid, fs->captured[i]), &len, &byval);
-		hashes[i] = datum_image_hash(row->values[i], byval, len);
+		if (OidIsValid(type->hash_proc))
+			hashes[i] = DatumGetUInt32(FunctionCall1Coll(&type->hash_proc_finfo, att->attcollation,
+														 row->values[i]));
+		else
+			hashes[i] = datum_image_hash(row->values[i], att->attbyval, att->attlen);
 	}
 	return hashes;
 }
