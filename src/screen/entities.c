@@ -43,7 +43,7 @@ typedef struct HeldLocks
 } HeldLocks;
 
 static HeldLocks of_rows;
-static HeldLocks of_transaction;	/* only counted: the server releases them */
+static HeldLocks of_transaction;	/* the server releases them at the end */
 
 static bool is_chosen(const RaEntity *entity, const List *chosen);
 static bool is_entity(const RaEntity *entity, const List *names);
@@ -288,6 +288,19 @@ ra_screen_unlock(int n)
 {
 	while (of_rows.n > n)
 		(void) LockRelease(&of_rows.locks[--of_rows.n].tag, ExclusiveLock, true);
+}
+
+int
+ra_screen_long_locks(void)
+{
+	return of_transaction.n;
+}
+
+void
+ra_screen_unlock_long(int n)
+{
+	while (of_transaction.n > n)
+		(void) LockRelease(&of_transaction.locks[--of_transaction.n].tag, ExclusiveLock, false);
 }
 
 void

@@ -41,6 +41,10 @@ extern int64 ra_screen_most_locks(void);
 extern int	ra_screen_locks(void);
 extern void ra_screen_unlock(int n);
 
+/* The same for the locks that are held until commit; only for a row that is not scored yet */
+extern int	ra_screen_long_locks(void);
+extern void ra_screen_unlock_long(int n);
+
 /* Release or hand on the entity locks of a transaction or subtransaction that ends */
 extern void ra_screen_entities_xact(XactEvent event);
 extern void ra_screen_entities_subxact(SubXactEvent event);

@@ -251,6 +251,7 @@ score_insert(RaScreen *screen, Statement *statement, RaRetry *retry)
 static RaRetryKind
 find_duplicate(RaScreen *screen, const Statement *statement, RaRetry *retry)
 {
+	int			locks = ra_screen_long_locks();
 	RaRetryKind kind;
 
 	retry->tuple = ra_mark_as_approved(screen);
@@ -271,6 +272,9 @@ find_duplicate(RaScreen *screen, const Statement *statement, RaRetry *retry)
 		}
 		if (kind != RA_RETRY_UNDECIDED)
 			return kind == RA_RETRY_VIOLATION ? RA_RETRY_NONE : kind;
+
+		/* the transaction that holds the row may need the entities to finish */
+		ra_screen_unlock_long(locks);
 		ra_retry_wait(retry);
 	}
 }

@@ -57,6 +57,7 @@ permutation pending abegin apay bnothing asmall acommit show
 
 # Nor does an upsert that waits for a locked row
 permutation pending apay abegin alock bupdate asmall acommit show
+permutation serial apay abegin alock bupdate asmall acommit show
 
 # The stored row goes away and another one takes its room: the retry is a new payment over the limit
 permutation committed apay abegin areplace bupdate acommit show
