@@ -112,8 +112,8 @@ ra_session_score(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaReading *reading, R
 }
 
 /*
- * Score a row that is about to be stored.  If its windows have uncommitted rows, it gets the highest
- * score of several outcomes (outcomes.c), and of the one where they are all rolled back.
+ * Score a row that is about to be stored.  If its windows have uncommitted rows, it gets the
+ * highest score of several outcomes (outcomes.c), and of the one where they are all rolled back.
  */
 static void
 score_new(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaScore *score)
