@@ -32,6 +32,22 @@ SET ROLE regress_ep_north;
 SELECT * FROM risk_alert_internal._score_again('ep_pay', '3', :version, now());
 RESET ROLE;
 
+-- claim: a refused attempt counts as hidden, since no policy can be applied to what is kept of it
+SELECT FROM risk_alert.create_feature('ep_pay', 'tried', 'card', 'max(amount)', '1 day', counts => 'refused');
+SELECT FROM risk_alert.create_rule('ep_pay', 'large', 'amount > 900 OR tried > 9000', 100);
+SELECT FROM risk_alert.add_screen('ep_pay', on_deny => 'skip');
+INSERT INTO ep_pay VALUES (6, 'south', 3, 987, '2026-01-01 05:00Z');
+SELECT risk_alert.drain();
+INSERT INTO ep_pay VALUES (7, 'north', 3, 55, '2026-01-01 06:00Z');
+SELECT "values" FROM risk_alert.explain_event('ep_pay', '7') WHERE rule = 'large' AND part = '2';
+SET ROLE regress_ep_north;
+SELECT k, "values", error FROM unnest('{2,7}'::text[]) k, risk_alert.explain_event('ep_pay', k)
+ WHERE rule = 'large' AND part = '2';
+RESET ROLE;
+SELECT FROM risk_alert.drop_screen('ep_pay');
+SELECT FROM risk_alert.drop_rule('ep_pay', 'large');
+DELETE FROM risk_alert.refused_event WHERE stream = 'ep_pay';
+
 -- claim: a policy that is forced on the table's owner counts too
 ALTER TABLE ep_pay OWNER TO regress_ep_north, FORCE ROW LEVEL SECURITY;
 SET ROLE regress_ep_north;

@@ -5,6 +5,9 @@
  * Events and windows are read with the privileges of the table's owner, so no policy applies to
  * them.  To learn whether a policy hides any of these rows, they are counted twice under one
  * snapshot: as the current user, and as the owner.
+ *
+ * A policy cannot be applied to a refused row, of which only some columns are kept.  So such rows
+ * count as hidden from every role that policies restrict.
  */
 #include "postgres.h"
 
@@ -12,11 +15,14 @@
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/rls.h"
+#include "utils/snapmgr.h"
 
 #include "features/load/equality.h"
 #include "features/load/owner.h"
+#include "features/load/refused_rows.h"
 #include "rules/api/visible.h"
 
+static bool misses_refused(const RaFeatureSet *fs, const RaLookup *lookup, const RaRow *row);
 static bool sees_all(const RaFeatureSet *fs, const RaColumns *columns, const RaRow *row,
 					 const RaColumns *given);
 static int64 count_rows(const char *query, const RaColumns *columns, Datum *values,
@@ -33,10 +39,42 @@ ra_entities_are_visible(const RaFeatureSet *fs, const RaRow *row)
 {
 	for (const RaLookup *lookup = fs->lookups; lookup < fs->lookups + fs->nlookups; lookup++)
 	{
-		if (!sees_all(fs, &fs->entities[lookup->entity].columns, row, &lookup->columns))
+		if (!sees_all(fs, &fs->entities[lookup->entity].columns, row, &lookup->columns) ||
+			misses_refused(fs, lookup, row))
 			return false;
 	}
 	return true;
+}
+
+/* Does the lookup count refused rows of this row's entity that the current user may not see? */
+static bool
+misses_refused(const RaFeatureSet *fs, const RaLookup *lookup, const RaRow *row)
+{
+	const RaEntity *entity = &fs->entities[lookup->entity];
+	RaRebuild	wanted = {0};
+	RaRefusedReader *reader;
+	bool		found;
+	int			ignored;
+
+	if (entity->counts == RA_COUNTS_STORED ||
+		check_enable_rls(fs->relid, InvalidOid, true) != RLS_ENABLED)
+		return false;
+
+	wanted.values = palloc(lookup->columns.n * sizeof(Datum));
+	for (int i = 0; i < lookup->columns.n; i++)
+	{
+		bool		isnull;
+
+		wanted.values[i] = ra_row_value(fs, row, lookup->columns.attnos[i], &isnull);
+		if (isnull)
+			return false;
+	}
+	SPI_connect();
+	reader = ra_refused_rows_find(fs, entity, 1, &wanted, PG_INT64_MIN, PG_INT64_MAX,
+								  GetActiveSnapshot());
+	found = ra_refused_rows_next(reader, &ignored) != NULL;
+	SPI_finish();
+	return found;
 }
 
 /* Does the current user see all rows whose "columns" equal the "given" columns of this row? */
