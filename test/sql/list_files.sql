@@ -33,6 +33,9 @@ SELECT pg_temp.load('lf_sellers', E'Doe, Jo\nRoe, Al\n"Al" Foods\n7" Records\nx;
 SELECT pg_temp.load('lf_sellers', file) FROM unnest(ARRAY[
     E'Kiosk;closed\nDeli;', E'Kiosk,closed\nDeli,\n', E'Kiosk\tclosed', E'Kiosk\n"Deli";"closed"',
     E'sep=;\nKiosk']) file;
+-- claim: even on one line, if that has a tab or an empty last column; any other draws a warning
+SELECT pg_temp.load('lf_sellers', E'Kiosk\nBakery\n' || line)
+  FROM unnest(ARRAY['Deli;', 'Deli,', 'Deli;closed;', E'Deli\tclosed', 'Deli,closed', '"Deli;"']) line;
 -- claim: so are a cell of two lines, a formula, a comment and colour codes
 SELECT pg_temp.load('lf_sellers', file) FROM unnest(ARRAY[E'Kiosk\n"Deli\nSouth"', '="007"',
     E'# as of Monday\nKiosk', E'Kiosk\x1B[0m']) file;

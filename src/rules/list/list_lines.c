@@ -21,7 +21,15 @@
 	"Pass one column only, or load the file with COPY into risk_alert.list_entries.  " \
 	"If the whole line is the value, put it in double quotes."
 
-/* The lines that seem to have several columns */
+/* Does a line have several columns? */
+typedef enum Evidence
+{
+	COLUMNS_NO,
+	COLUMNS_MAYBE,				/* a comma or semicolon inside, which a value may have too */
+	COLUMNS_YES					/* a tab, or an empty last column */
+} Evidence;
+
+/* The lines that may have several columns */
 typedef struct Columns
 {
 	int			lines;
@@ -31,9 +39,10 @@ typedef struct Columns
 
 PG_FUNCTION_INFO_V1(ra_clean_values);
 
+static void count_line(Columns *columns, text *line, int row);
 static bool begins_with(const text *line, const char *prefix);
 static text *unquote(RaListForm *form, text *line, int row);
-static bool has_delimiter(const text *line);
+static Evidence find_delimiter(const text *line);
 
 /* risk_alert_internal._clean_values(list, entries): the values to store, without blank lines */
 Datum
@@ -42,6 +51,7 @@ ra_clean_values(PG_FUNCTION_ARGS)
 	char	   *list = text_to_cstring(PG_GETARG_TEXT_PP(0));
 	RaListForm *form = ra_list_form(list);
 	Columns		columns = {0};
+	Columns		certain = {0};
 	Datum	   *values;
 	bool	   *nulls;
 	int			n;
@@ -53,6 +63,7 @@ ra_clean_values(PG_FUNCTION_ARGS)
 	{
 		text	   *line;
 		text	   *value;
+		Evidence	evidence;
 
 		CHECK_FOR_INTERRUPTS();
 		if (nulls[i])
@@ -65,12 +76,11 @@ ra_clean_values(PG_FUNCTION_ARGS)
 			ra_list_refuse(form, text_to_cstring(line), i + 1, "It seems to be a comment.",
 						   "Leave it out.  If it is a value, put it in double quotes.");
 		value = ra_list_takes_quotes(form) ? line : unquote(form, line, i + 1);
-		if (value == line && ra_list_is_textual(form) && has_delimiter(line) &&
-			columns.lines++ == 0)
-		{
-			columns.first_row = i + 1;
-			columns.first_line = line;
-		}
+		evidence = value == line && ra_list_is_textual(form) ? find_delimiter(line) : COLUMNS_NO;
+		if (evidence != COLUMNS_NO)
+			count_line(&columns, line, i + 1);
+		if (evidence == COLUMNS_YES)
+			count_line(&certain, line, i + 1);
 		value = ra_list_value(form, value, i + 1);
 		if (value != NULL)
 			values[kept++] = PointerGetDatum(value);
@@ -81,8 +91,30 @@ ra_clean_values(PG_FUNCTION_ARGS)
 		ra_list_refuse(form, text_to_cstring(columns.first_line), columns.first_row,
 					   "Most lines have a comma, semicolon or tab, so the file seems to have "
 					   "several columns.", COLUMNS_HINT);
+	if (certain.lines > 0)
+		ra_list_refuse(form, text_to_cstring(certain.first_line), certain.first_row,
+					   "It has several columns.", COLUMNS_HINT);
 	ra_list_value_end(form);
+	if (columns.lines > 0)
+		ereport(WARNING,
+				(errcode(ERRCODE_WARNING),
+				 errmsg("value \"%s\" in row %d for list \"%s\" may have several columns",
+						text_to_cstring(columns.first_line), columns.first_row, list),
+				 errdetail_plural("%d line with a comma or semicolon is loaded as it stands.",
+								  "%d lines with a comma or semicolon are loaded as they stand.",
+								  columns.lines, columns.lines),
+				 errhint(COLUMNS_HINT)));
 	PG_RETURN_ARRAYTYPE_P(construct_array(values, kept, TEXTOID, -1, false, TYPALIGN_INT));
+}
+
+static void
+count_line(Columns *columns, text *line, int row)
+{
+	if (columns->lines++ == 0)
+	{
+		columns->first_row = row;
+		columns->first_line = line;
+	}
 }
 
 static bool
@@ -121,15 +153,16 @@ unquote(RaListForm *form, text *line, int row)
 }
 
 /*
- * Does the line seem to have several columns?  Delimiters in brackets do not count, and neither
+ * Look for signs of several columns in a line.  Delimiters in brackets do not count, and neither
  * does a comma before a space, as in "Smith, John".
  */
-static bool
-has_delimiter(const text *line)
+static Evidence
+find_delimiter(const text *line)
 {
 	const char *s = VARDATA_ANY(line);
 	const char *end = s + VARSIZE_ANY_EXHDR(line);
 	int			depth = 0;
+	Evidence	evidence = COLUMNS_NO;
 
 	for (; s < end; s++)
 	{
@@ -137,9 +170,12 @@ has_delimiter(const text *line)
 			depth++;
 		else if (*s == ')' || *s == ']' || *s == '}')
 			depth--;
-		else if (depth <= 0 &&
-				 (*s == ';' || *s == '\t' || (*s == ',' && (s + 1 == end || s[1] != ' '))))
-			return true;
+		else if (depth > 0)
+			continue;
+		else if (*s == '\t' || ((*s == ';' || *s == ',') && s + 1 == end))
+			return COLUMNS_YES;
+		else if (*s == ';' || (*s == ',' && s[1] != ' '))
+			evidence = COLUMNS_MAYBE;
 	}
-	return false;
+	return evidence;
 }

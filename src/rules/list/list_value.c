@@ -638,6 +638,10 @@ check_text(RaListForm *form, const char *s, int len, uint64 row)
 		 (number.grouped != NULL || number.decimal != NULL)))
 		ra_list_refuse(form, pnstrdup(s, len), row,
 					   "It looks like a number that a spreadsheet has rewritten.",
+					   form->column == NULL ?
+					   "If rules will compare the list with integers, create them before you load "
+					   "it.  Otherwise give its column the format of a text, and save the file "
+					   "again.  If it is meant as it stands, list_add() takes it." :
 					   "Give its column the format of a text, and save the file again.  If it is "
 					   "meant as it stands, list_add() takes it.");
 }
