@@ -22,6 +22,7 @@ AS $$
 DECLARE
     s risk_alert.streams;
     relation regclass;
+    column_name name;
     entity_type regtype;
     key_text text;
     readable text;
@@ -33,9 +34,12 @@ BEGIN
             HINT = 'The view risk_alert.streams lists the streams.';
     END IF;
     relation := s.table_name;
-    SELECT a.atttypid INTO entity_type FROM pg_catalog.pg_attribute a
-     WHERE a.attrelid = relation AND a.attname = entity_column AND a.attnum > 0
-       AND NOT a.attisdropped;
+    -- the name as it is stored, or else as SQL reads it
+    SELECT a.attname, a.atttypid INTO column_name, entity_type FROM pg_catalog.pg_attribute a
+     WHERE a.attrelid = relation AND a.attnum > 0 AND NOT a.attisdropped
+       AND a.attname IN (entity_column, lower(entity_column COLLATE "C"),
+                         replace(substring(entity_column, '^"(.*)"$'), '""', '"'))
+     ORDER BY a.attname <> entity_column LIMIT 1;
     IF NOT FOUND THEN
         RAISE undefined_column USING
             MESSAGE = pg_catalog.format('table %s has no column "%s"', relation, entity_column);
@@ -64,7 +68,7 @@ BEGIN
         '    ON e.stream = $3 AND e.event_key = t.event_key AND e.event_time = t.event_time'
         '  LEFT JOIN risk_alert.alerts a ON a.alert_id = e.alert_id'
         ' ORDER BY t.event_time, t.event_key',
-        key_text, s.event_time, readable, relation, entity_column,
+        key_text, s.event_time, readable, relation, column_name,
         risk_alert_internal._equals(entity_type), s.event_time)
         USING value, COALESCE(since, '-infinity'), s.stream;
 END
