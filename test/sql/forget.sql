@@ -204,6 +204,11 @@ SELECT erase('55');
 TABLE kept;
 CALL finish();
 
+-- claim: forget() does not run an argument that only looks like arithmetic without its "conditions"
+CREATE FUNCTION public.fg_tell() RETURNS text LANGUAGE plpgsql IMMUTABLE AS $$BEGIN RAISE 'it runs'; END$$;
+SELECT risk_alert_internal._can_show($$('WHEN ' || public.fg_tell() || ' THEN 1')::integer + who$$, 'who', '55');
+DROP FUNCTION public.fg_tell;
+
 -- claim: placeholders that only a space separates are told apart
 CREATE TABLE fg (id int PRIMARY KEY, who text, card int, amount int, shop text, till int DEFAULT 1,
                  at timestamptz DEFAULT clock_timestamp());

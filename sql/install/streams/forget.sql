@@ -441,6 +441,11 @@ BEGIN
         RETURN EXISTS (SELECT FROM unnest(others) t WHERE t !~ '^[a-z_"](?:.*[^(])?$');
     END IF;
 
+    -- what was left out above as a condition has not been checked
+    IF argument ~ 'WHEN' THEN
+        RETURN true;
+    END IF;
+
     -- the argument has only numbers, built-in operators and casts, so it is safe to run
     EXECUTE format('SELECT (%s) = %2$I FROM (SELECT $1::numeric) t (%2$I)', argument, column_name)
        INTO unchanged USING value;
