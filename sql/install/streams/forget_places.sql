@@ -1,0 +1,202 @@
+-- For forget(): the entities, keys, features and lists that can hold a column's value.
+
+CREATE FUNCTION risk_alert_internal._equal_texts(texts text[], value text, type oid,
+                                                 collation_id oid) RETURNS text[]
+    LANGUAGE c STABLE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_equal_texts';
+COMMENT ON FUNCTION risk_alert_internal._equal_texts(text[], text, oid, oid) IS
+    'internal: the texts that are spellings of a value of a type';
+REVOKE ALL ON FUNCTION risk_alert_internal._equal_texts(text[], text, oid, oid) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._equal_phrases(string text, value text, collation_id oid)
+    RETURNS text[]
+    LANGUAGE c STABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_equal_phrases';
+COMMENT ON FUNCTION risk_alert_internal._equal_phrases(text, text, oid) IS
+    'internal: the parts of a text that equal a value under a collation';
+REVOKE ALL ON FUNCTION risk_alert_internal._equal_phrases(text, text, oid) FROM PUBLIC;
+
+-- The texts that equal a value after the casts, COLLATE clauses, lower() or upper() in an
+-- expression.  "cases" has the value, then its lower and upper case.  The expression is not run.
+CREATE FUNCTION risk_alert_internal._equal_through(texts text[], cases text[], expression text)
+    RETURNS SETOF text
+    LANGUAGE sql STABLE STRICT PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    WITH code (string) AS (
+        SELECT regexp_replace(regexp_replace(expression, '''[^'']*''', '', 'g'),
+                              E'\\mWHEN .*? THEN ', '', 'g')
+    ), comparison (type, collation_id) AS MATERIALIZED (
+        SELECT DISTINCT t.oid, COALESCE(to_regcollation(m.part[2]), t.typcollation)
+          FROM code c,
+               regexp_matches(c.string,
+                   '[)]::((?:"[^"]*"|[a-z0-9_$.])+'
+                   '(?: precision| varying| with(?:out)? time zone)?(?:[[]])?)'
+                   '| COLLATE ((?:"[^"]*"|[a-z0-9_$.])+)', 'g') m (part)
+          JOIN pg_type t ON t.oid = to_regtype(COALESCE(m.part[1], 'text'))
+    )
+    SELECT unnest(risk_alert_internal._equal_texts(texts, cases[1], c.type, c.collation_id))
+      FROM comparison c
+    UNION
+    SELECT t FROM unnest(texts) t
+     WHERE (SELECT c.string ~ E'\\m(lower|upper)[(]' FROM code c)
+       AND lower(t) IN (SELECT lower(c) FROM unnest(cases) c)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._equal_through(text[], text[], text) IS
+    'internal: the texts that equal a value as an expression converts it';
+REVOKE ALL ON FUNCTION risk_alert_internal._equal_through(text[], text[], text) FROM PUBLIC;
+
+-- Splits entities such as 'device=phone, country=DE'
+CREATE FUNCTION risk_alert_internal._entity_parts(entities text[], OUT entity text, OUT name text,
+                                                  OUT value text) RETURNS SETOF record
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT e.entity, split_part(p.part, '=', 1), substr(p.part, strpos(p.part, '=') + 1)
+      FROM unnest(entities) e (entity), regexp_split_to_table(e.entity, ', (?=[^,=]+=)') p (part)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._entity_parts(text[]) IS
+    'internal: the columns and values of entities';
+REVOKE ALL ON FUNCTION risk_alert_internal._entity_parts(text[]) FROM PUBLIC;
+
+-- The value of one column in an event's key, or NULL if the column is not part of the key
+CREATE FUNCTION risk_alert_internal._key_part(event_key text, key name[], column_name name)
+    RETURNS text
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT event_key WHERE key = ARRAY[column_name]
+    UNION ALL
+    SELECT COALESCE(m.part[2], regexp_replace(m.part[1], E'(["\\\\])\\1', E'\\1', 'g'))
+      FROM regexp_matches(event_key, '[(,](?:"((?:[^"]|"")*)"|([^",)]*))', 'g')
+           WITH ORDINALITY m (part, n)
+     WHERE cardinality(key) > 1 AND m.n = array_position(key, column_name)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._key_part(text, name[], name) IS
+    'internal: the value of a column in the key of an event';
+REVOKE ALL ON FUNCTION risk_alert_internal._key_part(text, name[], name) FROM PUBLIC;
+
+-- Can a feature with this argument show the column's value?  It can if the argument uses the column
+-- outside the conditions of CASE, as COALESCE(card, old_card) does.  Plain arithmetic is computed:
+-- card * 1 shows the value, but card + 1 can equal it only for another card.
+CREATE FUNCTION risk_alert_internal._can_show(argument text, column_name name, value text)
+    RETURNS bool
+    LANGUAGE plpgsql STABLE STRICT PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    -- literals, casts and names of functions are tokens that equal no column
+    tokens CONSTANT text[] := ARRAY(
+        SELECT t.token[1]
+          FROM regexp_matches(regexp_replace(argument, E'\\mWHEN .*? THEN ', '', 'g'),
+                              E'(?:''[^'']*'')+|::[a-z][a-z0-9_. ]*[a-z0-9](?:[(][0-9,]+[)])?'
+                              '|(?:(?:"[^"]*")+|[[:alnum:]_$.]+)[(]?|\\S', 'g') t (token));
+    arithmetic CONSTANT text := '^(?:[-+*/%()]|''?-?[0-9.]+''?|::(?:smallint|integer|bigint|real'
+                                '|double precision|numeric)(?:[(][0-9,]+[)])?)$';
+    others text[];
+    unchanged bool;
+BEGIN
+    IF NOT quote_ident(column_name) = ANY (tokens) THEN
+        RETURN false;
+    END IF;
+    others := ARRAY(SELECT t FROM unnest(tokens) t
+                     WHERE t <> quote_ident(column_name) AND t !~ arithmetic);
+    IF others <> '{}' THEN
+        -- not if it is arithmetic with other columns
+        RETURN EXISTS (SELECT FROM unnest(others) t WHERE t !~ '^[a-z_"](?:.*[^(])?$');
+    END IF;
+
+    -- what was left out above as a condition has not been checked
+    IF argument ~ 'WHEN' THEN
+        RETURN true;
+    END IF;
+
+    -- the argument has only numbers, built-in operators and casts, so it is safe to run
+    EXECUTE format('SELECT (%s) = %2$I FROM (SELECT $1::numeric) t (%2$I)', argument, column_name)
+       INTO unchanged USING value;
+    RETURN unchanged;
+EXCEPTION WHEN data_exception OR syntax_error_or_access_rule_violation THEN
+    RETURN true;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._can_show(text, name, text) IS
+    'internal: whether the argument of a feature can show a value of a column';
+REVOKE ALL ON FUNCTION risk_alert_internal._can_show(text, name, text) FROM PUBLIC;
+
+-- Every definition that these streams have had, including the present one
+CREATE FUNCTION risk_alert_internal._definitions(ids int[]) RETURNS SETOF jsonb
+    LANGUAGE sql STABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT v.definition FROM risk_alert.rule_set v WHERE v.stream_id = ANY (ids)
+    UNION ALL
+    SELECT risk_alert_internal._definition(unnest(ids))
+$$;
+COMMENT ON FUNCTION risk_alert_internal._definitions(int[]) IS
+    'internal: all versions of the configuration of some streams';
+REVOKE ALL ON FUNCTION risk_alert_internal._definitions(int[]) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._features_with(features jsonb, aggregates text[]) RETURNS text[]
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT array_agg(f.name) FROM jsonb_to_recordset(features) f (name text, aggregate text)
+     WHERE f.aggregate = ANY (aggregates)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._features_with(jsonb, text[]) IS
+    'internal: names of the features of a definition that have one of these aggregates';
+REVOKE ALL ON FUNCTION risk_alert_internal._features_with(jsonb, text[]) FROM PUBLIC;
+
+-- Earlier names of a column.  "features" has all versions of a stream's features.  A name counts if
+-- the table no longer has it, and two versions of a feature differ only by that name.
+CREATE FUNCTION risk_alert_internal._former_names(features jsonb, relation regclass,
+                                                  column_name name) RETURNS text[]
+    LANGUAGE sql STABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    WITH version (name, tokens) AS (
+        SELECT DISTINCT f.name, ARRAY(
+                   SELECT t.token[1]
+                     FROM regexp_matches(f.aggregate,
+                                         E'(?:''[^'']*'')+|(?:"[^"]*")+|[[:alnum:]_$]+|\\S',
+                                         'g') t (token))
+          FROM jsonb_to_recordset(features) f (name text, aggregate text)
+    )
+    SELECT ARRAY(
+        SELECT (parse_ident(t.token))[1]
+          FROM version v JOIN version later USING (name), unnest(v.tokens) t (token)
+         WHERE t.token ~ '^["a-z_]'
+           AND array_replace(v.tokens, t.token, quote_ident(column_name)) = later.tokens
+        EXCEPT
+        SELECT a.attname::text FROM pg_attribute a WHERE a.attrelid = relation)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._former_names(jsonb, regclass, name) IS
+    'internal: names that a column had in earlier versions of features';
+REVOKE ALL ON FUNCTION risk_alert_internal._former_names(jsonb, regclass, name) FROM PUBLIC;
+
+-- The calls of in_list() in an expression that look up one of these columns or features
+CREATE FUNCTION risk_alert_internal._lists_of_column(expression text, names text[], OUT list text,
+                                                     OUT name text, OUT looked_up text)
+    RETURNS SETOF record
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    argument text := '';
+BEGIN
+    -- a pattern for an expression with balanced parentheses, up to this depth
+    FOR depth IN 1 .. 12 LOOP
+        argument := format('(?:[^()''"]|''[^'']*''|"[^"]*"|[(]%s[)])*', argument);
+    END LOOP;
+    RETURN QUERY
+        SELECT replace(m.call[1], '''''', ''''), n.name, m.call[2]
+          FROM regexp_matches(expression,
+                   'in_list[(]''((?:[^'']|'''')*)''(?:::text)?, (' || argument || ')[)]',
+                   'g') m (call),
+               -- literals, casts and names of functions are tokens that equal no column
+               regexp_matches(m.call[2],
+                   '''[^'']*''|(?:::)?(?:(?:"[^"]*")+|[a-z0-9_$]+)[(]?', 'g') t (token)
+          JOIN unnest(names) n (name) ON quote_ident(n.name) = t.token[1];
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._lists_of_column(text, text[]) IS
+    'internal: lists in which an expression looks a column up';
+REVOKE ALL ON FUNCTION risk_alert_internal._lists_of_column(text, text[]) FROM PUBLIC;

@@ -1,0 +1,299 @@
+-- For forget(): patterns that find a value in free text, and texts and reasons without it.
+
+CREATE FUNCTION risk_alert_internal._regexp_quote(string text) RETURNS text
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    RETURN pg_catalog.regexp_replace(string, E'[][\\\\^$.|?*+(){}]', E'\\\\\\&', 'g');
+COMMENT ON FUNCTION risk_alert_internal._regexp_quote(text) IS
+    'internal: a regular expression that matches the string';
+REVOKE ALL ON FUNCTION risk_alert_internal._regexp_quote(text) FROM PUBLIC;
+
+-- Unlike the flag (?i), this leaves the rest of a regular expression case-sensitive
+CREATE FUNCTION risk_alert_internal._regexp_any_case(string text) RETURNS text
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT COALESCE(string_agg(CASE WHEN lower(c) = upper(c)
+                                    THEN risk_alert_internal._regexp_quote(c)
+                                    WHEN length(lower(c) || upper(c)) = 2
+                                    THEN '[' || c || lower(c) || upper(c) || ']'
+                                    ELSE format('(?:%s|%s|%s)', c, lower(c), upper(c)) END,
+                               '' ORDER BY n), '')
+      FROM string_to_table(string, NULL) WITH ORDINALITY s (c, n)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._regexp_any_case(text) IS
+    'internal: a regular expression that matches the string in upper and lower case';
+REVOKE ALL ON FUNCTION risk_alert_internal._regexp_any_case(text) FROM PUBLIC;
+
+-- Restricts a pattern to words of their own: ann is not found in joanna, ann_2 or ann@example.com.
+-- A word may follow an escaped line break, as in the text of a JSON value.  An apostrophe joins the
+-- parts of O'Brien, D'Angelo and d'arcy@example.com.  But Ann is found in Ann's, and after an elided
+-- French or Italian word, as in d'Ann.
+CREATE FUNCTION risk_alert_internal._as_word(pattern text) RETURNS text
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT format(E'(?:(?<!%2$s)(?<!%2$s[%4$s%3$s])|(?<=\\\\[nrt])|(?<=\\\\[nrt][%4$s])'
+                  '|(?<=(?:\\m|\\\\[nrt])(?:%5$s)[%4$s])(?![[:alnum:]_.+-]*@))'
+                  '%1$s(?!%2$s)(?![%3$s]%2$s)(?![%4$s][[:alnum:]_.+-]+@)', pattern,
+                  E'[[:alnum:]_\\u00C0-\\u1FFF]', '.@+-', E'''\\u2019',
+                  'd|[Ll]|[[:alpha:]]*[Qq]u|(?:[Dd][ae]|[Nn]e|[Ss]u|[Aa])ll')
+$$;
+COMMENT ON FUNCTION risk_alert_internal._as_word(text) IS
+    'internal: a regular expression that finds another one as a word of its own';
+REVOKE ALL ON FUNCTION risk_alert_internal._as_word(text) FROM PUBLIC;
+
+-- Matches an IPv6 address, given as its 32 hexadecimal digits: with or without leading zeros, with
+-- "::" for any run of zero groups, and with the pattern "dotted" in place of the last two groups.
+CREATE FUNCTION risk_alert_internal._ipv6_pattern(digits text, dotted text) RETURNS text
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    WITH hex (groups) AS (
+        SELECT array_agg('0*' || risk_alert_internal._regexp_any_case(
+                                     regexp_replace(substr(digits, 4 * n + 1, 4), '^0{1,3}', ''))
+                         ORDER BY n)
+          FROM generate_series(0, 7) n
+    ), form (groups, last) AS (
+        SELECT h.groups, 8 FROM hex h UNION ALL SELECT h.groups[:6] || dotted, 6 FROM hex h
+    )
+    SELECT string_agg(p.pattern, '|')
+      FROM (SELECT array_to_string(f.groups, ':') FROM form f
+            UNION ALL
+            SELECT array_to_string(f.groups[:i - 1], ':') || '::'
+                   || array_to_string(f.groups[j + 1:], ':')
+              FROM form f, generate_series(1, f.last) i, generate_series(i, f.last) j
+             WHERE substr(digits, 4 * i - 3, 4 * (j - i + 1)) ~ '^0+$') p (pattern)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._ipv6_pattern(text, text) IS
+    'internal: a regular expression that matches every notation of an IPv6 address';
+REVOKE ALL ON FUNCTION risk_alert_internal._ipv6_pattern(text, text) FROM PUBLIC;
+
+-- People copy UUIDs, MAC addresses and IP addresses into notes in many notations.  "anywhere"
+-- matches any notation of the value; "word" does too, but not in a longer identifier.  Both are NULL
+-- for other values.
+CREATE FUNCTION risk_alert_internal._identifier_pattern(value text, OUT anywhere text, OUT word text)
+    LANGUAGE plpgsql STABLE STRICT PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    -- a letter before it may be that of an escaped line break
+    word_start CONSTANT text := E'(?:(?<![[:alnum:]])|(?<=\\\\[nrt]))';
+    in_groups CONSTANT text := word_start || E'(?<!(?:\\m[[:xdigit:]]{1,4}|:):)(?:%s)'
+                               '(?![[:alnum:]]|:[[:xdigit:]:]|[.][0-9])';
+    mapped CONSTANT text := '00000000000000000000ffff';
+    hex CONSTANT text := translate(value, '{}:-', '');
+    address inet;
+    digits text;
+    mask text := '';
+    dotted text;
+BEGIN
+    IF value ~* '^[{]?[0-9a-f]{8}(-?[0-9a-f]{4}){4}[0-9a-f]{8}[}]?$' THEN
+        SELECT string_agg(risk_alert_internal._regexp_any_case(substr(hex, n, 4)), '-?' ORDER BY n)
+          INTO anywhere FROM generate_series(1, length(hex), 4) n;
+        word := word_start || anywhere || '(?![[:alnum:]])';
+        RETURN;
+    ELSIF value ~* '^[0-9a-f]{2}([:-][0-9a-f]{2}){5}(([:-][0-9a-f]{2}){2})?$' THEN
+        SELECT string_agg(risk_alert_internal._regexp_any_case(substr(hex, n, 2)), '[-:.]?'
+                          ORDER BY n)
+          INTO anywhere FROM generate_series(1, length(hex), 2) n;
+        word := format(in_groups, anywhere);
+        RETURN;
+    ELSIF value !~ '^([0-9]+([.][0-9]+){3}|[[:xdigit:]]*:[[:xdigit:]:.]+)(/[0-9]+)?$'
+          OR risk_alert_internal._invalid_texts(ARRAY[value], 'inet'::regtype) <> '{}' THEN
+        RETURN;
+    END IF;
+
+    -- The binary form has four bytes before the address.  IPv4 is treated as ::ffff:a.b.c.d.
+    address := value::inet;
+    digits := encode(substr(inet_send(address), 5), 'hex');
+    IF masklen(address) < 4 * length(digits) THEN
+        mask := '/' || masklen(address);
+    END IF;
+    digits := lpad(digits, 32, mapped);
+    SELECT string_agg('0{0,2}' || get_byte(decode(digits, 'hex'), n), '[.]' ORDER BY n)
+      INTO dotted FROM generate_series(12, 15) n;
+    anywhere := format('(?:%s)%s', risk_alert_internal._ipv6_pattern(digits, dotted), mask);
+    word := format(in_groups, anywhere);
+    IF starts_with(digits, mapped) THEN
+        anywhere := anywhere || '|' || dotted;
+        word := format('(?:%s|%s(?<![0-9][.])%s(?![.]?[0-9]))', word, word_start, dotted || mask);
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._identifier_pattern(text) IS
+    'internal: regular expressions that find a UUID, MAC address or IP address in any notation';
+REVOKE ALL ON FUNCTION risk_alert_internal._identifier_pattern(text) FROM PUBLIC;
+
+-- Matches a card, account or phone number whose digits may be written in groups.  NULL for other
+-- values, and for those whose own separators may be significant.
+CREATE FUNCTION risk_alert_internal._grouped_pattern(value text) RETURNS text
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT string_agg(risk_alert_internal._regexp_any_case(s.c), E'[- \\u00A0\\u202F]?'
+                      ORDER BY s.n)
+      FROM translate(value, ' -', '') v (compact),
+           string_to_table(v.compact, NULL) WITH ORDINALITY s (c, n)
+     WHERE v.compact ~ '^([+]|[A-Za-z]{2})?[0-9]{9,34}$'
+       AND (value = v.compact OR value ~ '^([[:alnum:]]{4}[- ]){2,}[0-9]{1,4}$')
+$$;
+COMMENT ON FUNCTION risk_alert_internal._grouped_pattern(text) IS
+    'internal: a regular expression that matches a long number in groups of digits';
+REVOKE ALL ON FUNCTION risk_alert_internal._grouped_pattern(text) FROM PUBLIC;
+
+-- Describes where the reasons of one version of a rule set can show a value:
+--
+--     {"rule": {"whole": pattern, "places": [{"name": "before", "pattern": ..., "exact": true}]}}
+--
+-- "whole" matches all reasons of the rule.  The pattern of a place matches if that placeholder
+-- shows the value, and captures what is before and after it.  Placeholders named in "holders" must
+-- equal "spelled".  Other "numbers" are left alone, and the remaining ones must contain "word".
+--
+-- A text such as '{name} {shop}' can be split in several ways.  Numbers narrow these down, as they
+-- contain no space.  For the remaining ones, the place of a holder has a further pattern, "longer",
+-- which matches if the character U+0002 can be a part of a longer value in that place.
+CREATE FUNCTION risk_alert_internal._reason_patterns(definition jsonb, numbers text[],
+                                                     holders text[], spelled text, word text)
+    RETURNS jsonb
+    LANGUAGE sql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    WITH piece AS (
+        SELECT t.name AS rule, m.n, p.name,
+               CASE WHEN p.name = ANY (numbers) THEN '[^ ]*'
+                    WHEN p.name IS NOT NULL THEN '.*'
+                    ELSE risk_alert_internal._regexp_quote(COALESCE(m.part[3], left(m.part[2], 1)))
+               END AS pattern
+          FROM jsonb_to_recordset(definition -> 'rules') t (name text, reason text),
+               regexp_matches(t.reason,
+                              '[{]((?:"[^"]*"|[^{}"])+)[}]|([{][{]|[}][}]?)|([^{}]+)', 'g')
+               WITH ORDINALITY m (part, n),
+               replace(regexp_replace(m.part[1], '^(event[.])?"?|"$', '', 'g'), '""', '"') p (name)
+    ), place AS (
+        -- a model appends its inputs to the reason
+        SELECT p.rule, p.name, p.name = ANY (holders) AS exact,
+               COALESCE(string_agg(p.pattern, '') OVER before, '') AS before,
+               p.pattern, COALESCE(string_agg(p.pattern, '') OVER after, '') || '(?:: .*)?' AS after
+          FROM piece p
+        WINDOW pieces AS (PARTITION BY p.rule ORDER BY p.n),
+               before AS (pieces ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING),
+               after AS (pieces ROWS BETWEEN 1 FOLLOWING AND UNBOUNDED FOLLOWING)
+    ), form AS (
+        SELECT p.rule, '^' || p.before || p.pattern || p.after || '$' AS whole,
+               jsonb_agg(jsonb_build_object(
+                   'name', p.name, 'exact', p.exact,
+                   'pattern', '^(' || p.before
+                              || CASE WHEN p.exact THEN ')' || spelled || '('
+                                      ELSE p.pattern || ')' || word || '(' || p.pattern END
+                              || p.after || ')$',
+                   'spelled', spelled,
+                   'longer', CASE WHEN p.exact AND p.pattern = '.*'
+                                  THEN '^' || p.before || E'(?:.+\x02.*|\x02.+)' || p.after || '$'
+                             END))
+                   FILTER (WHERE p.exact OR (p.pattern = '.*' AND word IS NOT NULL)) AS places
+          FROM place p GROUP BY 1, 2
+    )
+    SELECT COALESCE(jsonb_object_agg(f.rule, jsonb_build_object(
+                        'whole', f.whole, 'places', COALESCE(f.places, '[]'))), '{}')
+      FROM form f
+$$;
+COMMENT ON FUNCTION risk_alert_internal._reason_patterns(jsonb, text[], text[], text, text) IS
+    'internal: regular expressions that find a value in the reasons of a rule set';
+REVOKE ALL ON FUNCTION risk_alert_internal._reason_patterns(jsonb, text[], text[], text, text)
+    FROM PUBLIC;
+
+-- Removing a value from what concerns others
+
+-- Occurrences within "keep", another entity's value such as 'Ann Lee', are left alone
+CREATE FUNCTION risk_alert_internal._text_without(string text, word text, keep text) RETURNS text
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT CASE WHEN word IS NULL THEN string
+                WHEN keep ~ word
+                THEN (SELECT string_agg(regexp_replace(p.part, word, '(forgotten)', 'g'), keep
+                                        ORDER BY p.n)
+                        FROM string_to_table(string, keep) WITH ORDINALITY p (part, n))
+                ELSE regexp_replace(string, word, '(forgotten)', 'g') END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._text_without(text, text, text) IS
+    'internal: a text without a forgotten word';
+REVOKE ALL ON FUNCTION risk_alert_internal._text_without(text, text, text) FROM PUBLIC;
+
+-- Members named in "holders" must equal a spelling.  Other strings are searched for the word.
+CREATE FUNCTION risk_alert_internal._object_without(object jsonb, holders text[], spellings text[],
+                                                    word text) RETURNS jsonb
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT object || COALESCE(jsonb_object_agg(m.key, m.new) FILTER (WHERE m.new <> m.old), '{}')
+      FROM (SELECT e.key, e.value AS old,
+                   CASE WHEN e.key = ANY (holders)
+                        THEN CASE WHEN e.value = ANY (spellings) THEN '(forgotten)' END
+                        WHEN jsonb_typeof(object -> e.key) = 'string'
+                        THEN regexp_replace(e.value, word, '(forgotten)', 'g') END AS new
+              FROM jsonb_each_text(object) e) m
+$$;
+COMMENT ON FUNCTION risk_alert_internal._object_without(jsonb, text[], text[], text) IS
+    'internal: features or a row without a forgotten value';
+REVOKE ALL ON FUNCTION risk_alert_internal._object_without(jsonb, text[], text[], text) FROM PUBLIC;
+
+-- "patterns" comes from _reason_patterns().  A reason that the text of its rule does not explain is
+-- searched for the word.
+--
+-- A match is left alone if it can be a part of another person's value, as Ann Lee is of Ann Lee
+-- Smith.  Where a feature shows that value, "features" tells.  Where the column does, we assume so
+-- for names, but not for addresses and codes: the alerts of the person's own rows do not get here.
+CREATE FUNCTION risk_alert_internal._reasons_without(reasons jsonb, features jsonb, patterns jsonb,
+                                                     word text) RETURNS jsonb
+    LANGUAGE plpgsql IMMUTABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    mark CONSTANT text := E'\x01\x1A\x01';      -- stands for (forgotten), which the word may match
+    string text;
+    places jsonb;
+    place record;
+    parts text[];
+    matched text;
+BEGIN
+    FOR i IN 0 .. COALESCE(jsonb_array_length(reasons), 0) - 1 LOOP
+        string := reasons -> i ->> 'text';
+        CONTINUE WHEN string IS NULL;
+        SELECT f.form -> 'places' INTO places
+          FROM jsonb_extract_path(patterns, reasons -> i ->> 'rule') f (form)
+         WHERE string ~ (f.form ->> 'whole');
+        IF NOT FOUND THEN
+            string := risk_alert_internal._text_without(string, word, NULL);
+        END IF;
+        FOR place IN
+            SELECT p.*, regexp_replace(features ->> p.name, p.spelled, '') = '' AS confirmed
+              FROM jsonb_to_recordset(places) p (name text, pattern text, exact bool, spelled text)
+        LOOP
+            LOOP
+                parts := regexp_match(string, place.pattern);
+                -- NULL is shown as null, which is also a possible name
+                EXIT WHEN parts IS NULL
+                       OR (string = parts[1] || 'null' || parts[2]
+                           AND jsonb_typeof(features -> place.name) IS DISTINCT FROM 'string');
+                matched := left(substr(string, length(parts[1]) + 1),
+                                length(string) - length(parts[1]) - length(parts[2]));
+                EXIT WHEN place.confirmed IS NOT TRUE AND EXISTS (
+                    SELECT FROM jsonb_to_recordset(places) p (name text, longer text)
+                     WHERE (parts[1] || E'\x02' || parts[2]) ~ p.longer
+                       AND COALESCE(strpos(features ->> p.name, matched) > 0
+                                    AND features ->> p.name <> matched,
+                                    NOT features ? p.name AND matched ~ '^[^@0-9]*$| '));
+                string := parts[1] || mark || parts[2];
+                EXIT WHEN place.exact;
+            END LOOP;
+        END LOOP;
+        reasons := jsonb_set(reasons, ARRAY[i::text, 'text'],
+                             to_jsonb(replace(string, mark, '(forgotten)')));
+    END LOOP;
+    RETURN reasons;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._reasons_without(jsonb, jsonb, jsonb, text) IS
+    'internal: reasons without a forgotten value';
+REVOKE ALL ON FUNCTION risk_alert_internal._reasons_without(jsonb, jsonb, jsonb, text) FROM PUBLIC;
