@@ -5,6 +5,9 @@
 \pset linestyle unicode
 SET timezone = 'UTC';
 
+-- The payments were sent concurrently, so a backtest may warn that their exact order is not known
+SET client_min_messages = error;
+
 CREATE VIEW demo.test AS
 SELECT fired AS alerts, true_positives AS frauds, round(100 * b."precision") || ' %' AS share_right,
        round(100 * recall) || ' %' AS share_found

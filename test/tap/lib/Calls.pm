@@ -23,6 +23,7 @@ my $long = q{repeat('x', 10000000)};
 my %values = (
 	'text' => [ q{'x'}, q{''}, $long ],
 	'text[]' => [ q{'{node_a}'}, q{'{}'}, q{array_fill('x'::text, ARRAY[100000])} ],
+	'"char"' => [ q{'x'}, q{''}, q{'\377'} ],
 	'name' => [ q{'created_at'}, q{''}, q{repeat('x', 63)} ],
 	'name[]' => [ q{'{card_id}'}, q{'{}'}, q{array_fill('x'::name, ARRAY[100000])} ],
 	'cstring' => [ q{textout('postgres')}, q{textout('')}, qq{textout($long)} ],
