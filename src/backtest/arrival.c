@@ -431,17 +431,18 @@ is_subscribed(Oid relid)
  */
 
 /*
- * The type of a used column can only be changed while the capture trigger is dropped.  ALTER TABLE
- * may also write the catalog rows of other columns, so the result can include too many.
+ * The type of a captured column can only be changed while the capture trigger is dropped.  ALTER
+ * TABLE may also write the catalog rows of other columns, so the result can include too many.
  */
 Bitmapset *
-ra_arrival_altered_columns(RaArrivals *arrivals, uint64 number, const Bitmapset *columns)
+ra_arrival_altered_columns(RaArrivals *arrivals, uint64 number, const Bitmapset *columns,
+						   const Bitmapset *uncaptured)
 {
 	Bitmapset  *altered = NULL;
 
 	if (arrivals->triggered != PG_UINT64_MAX &&
 		ra_arrival_number(arrivals, arrivals->triggered) < number)
-		return NULL;
+		columns = bms_intersect(columns, uncaptured);
 	for (int attno = -1; (attno = bms_next_member(columns, attno)) >= 0;)
 	{
 		HeapTuple	tuple = SearchSysCacheCopyAttNum(arrivals->tables[0].relid, (int16) attno);

@@ -130,9 +130,12 @@ extern uint64 ra_arrival_of_refusal(RaArrivals *arrivals, ItemPointer place, Tra
 /* Return the arrival number of a committed transaction, or of the current one */
 extern uint64 ra_arrival_number(RaArrivals *arrivals, uint64 xid);
 
-/* Return those of the root table's columns that the given transaction may have converted */
+/*
+ * Return those of the root table's columns that the given transaction may have converted.
+ * "uncaptured" has the columns that no rule or feature uses.
+ */
 extern Bitmapset *ra_arrival_altered_columns(RaArrivals *arrivals, uint64 number,
-											 const Bitmapset *columns);
+											 const Bitmapset *columns, const Bitmapset *uncaptured);
 
 /* Return the functions that were altered after that arrival, and after the rules last changed */
 extern List *ra_arrival_altered_functions(RaArrivals *arrivals, uint64 number);

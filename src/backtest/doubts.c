@@ -7,14 +7,27 @@
  */
 #include "postgres.h"
 
+#include "catalog/pg_authid.h"
+#include "catalog/pg_type.h"
+#include "executor/spi.h"
 #include "utils/builtins.h"
 #include "utils/fmgrprotos.h"
 #include "utils/lsyscache.h"
 #include "utils/regproc.h"
+#include "utils/timestamp.h"
 
 #include "backtest/doubts.h"
 #include "capture/change_log.h"
+#include "capture/row_origin.h"
+#include "features/eval/identity.h"
 #include "rules/list/list_at.h"
+
+/* Like ereport(WARNING, ...), and note that there was a warning */
+#define warn_of(doubts, ...) \
+	do { \
+		(doubts)->warned = true; \
+		ereport(WARNING, __VA_ARGS__); \
+	} while (0)
 
 /* Why the order of arrival is not known, by RaArrivalKind */
 static const char *const order_causes[RA_ARRIVAL_KINDS] = {
@@ -26,14 +39,16 @@ static const char *const order_causes[RA_ARRIVAL_KINDS] = {
 	[RA_ARRIVAL_FROZEN] = "were frozen before transaction IDs wrapped around"
 };
 
+static DateADT first_day_watched_before(const RaFeatureSet *fs);
+static bool updated_in_earlier_stream(const RaDoubts *doubts, const RaArrival *arrival);
 static void note_attached(RaDoubts *doubts, const RaArrival *arrival, int64 span);
-static void report_expressions(const RaDoubts *doubts);
-static void report_definitions(const RaDoubts *doubts);
-static void report_lists(const RaDoubts *doubts);
-static void report_updates(const RaDoubts *doubts, const List *changes);
-static void report_removals(const RaDoubts *doubts, const List *changes, char kind);
-static void report_order(const RaDoubts *doubts);
-static void report_tables(const RaDoubts *doubts);
+static void report_expressions(RaDoubts *doubts);
+static void report_definitions(RaDoubts *doubts);
+static void report_lists(RaDoubts *doubts);
+static void report_updates(RaDoubts *doubts, const List *changes);
+static void report_removals(RaDoubts *doubts, const List *changes, char kind);
+static void report_order(RaDoubts *doubts);
+static void report_tables(RaDoubts *doubts);
 static int	errhint_commit_timestamps(void);
 static char *day_text(DateADT day);
 static char *table_text(Oid relid);
@@ -48,8 +63,28 @@ ra_doubts_begin(RaDoubts *doubts, const RaHistory *history, RaArrivals *arrivals
 	*doubts = (RaDoubts) {
 		.history = history, .arrivals = arrivals, .start = start, .first = first,
 		.misleading = fs->time_type == DATEOID, .earliest = PG_UINT64_MAX,
-		.cxt = CurrentMemoryContext
+		.watched_before = first_day_watched_before(fs), .cxt = CurrentMemoryContext
 	};
+}
+
+/* Return the day on which an earlier stream of this name was created, or DATEVAL_NOEND */
+static DateADT
+first_day_watched_before(const RaFeatureSet *fs)
+{
+	Datum		args[2] = {Int32GetDatum(fs->stream_id), CStringGetTextDatum(fs->name)};
+	RaIdentity	caller;
+	Datum		time;
+	bool		isnull;
+
+	ra_become(BOOTSTRAP_SUPERUSERID, &caller);
+	(void) ra_settings_enter();		/* safe search_path, until ra_unbecome() */
+	if (SPI_execute_with_args("SELECT min(made_at) FROM risk_alert.rule_set"
+							  " WHERE stream_id < $1 AND stream = $2",
+							  2, (Oid[]) {INT4OID, TEXTOID}, args, NULL, true, 0) != SPI_OK_SELECT)
+		elog(ERROR, "could not read the history of stream \"%s\"", fs->name);
+	ra_unbecome(&caller);
+	time = SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1, &isnull);
+	return isnull ? DATEVAL_NOEND : ra_day_of(DatumGetTimestampTz(time));
 }
 
 void
@@ -57,13 +92,15 @@ ra_doubts_row(RaDoubts *doubts, const RaArrival *arrival, RaArrivalKind kind, in
 {
 	MemoryContext caller = MemoryContextSwitchTo(doubts->cxt);
 	DateADT		day = ra_day_of(arrival->time);
+	bool		updated = kind == RA_ARRIVAL_UPDATED ||
+		(kind == RA_ARRIVAL_HISTORY && updated_in_earlier_stream(doubts, arrival));
 
-	if (kind >= RA_ARRIVAL_UPDATED || doubts->arrivals == NULL)
+	if (updated || kind >= RA_ARRIVAL_UPDATED || doubts->arrivals == NULL)
 	{
 		if (doubts->written_days == NULL)
 			doubts->first_day = day;
 		doubts->written_days = bms_add_member(doubts->written_days, day - doubts->first_day);
-		if (kind == RA_ARRIVAL_UPDATED)
+		if (updated)
 			doubts->updated_days = bms_add_member(doubts->updated_days, day - doubts->first_day);
 	}
 	if (kind == RA_ARRIVAL_REWRITTEN && arrival->number != doubts->rewrite)
@@ -71,7 +108,8 @@ ra_doubts_row(RaDoubts *doubts, const RaArrival *arrival, RaArrivalKind kind, in
 		doubts->rewrite = arrival->number;
 		doubts->altered = bms_join(doubts->altered,
 								   ra_arrival_altered_columns(doubts->arrivals, arrival->number,
-															  doubts->history->inputs.columns));
+															  doubts->history->inputs.columns,
+															  doubts->history->columns));
 	}
 	if (arrival->number != 0 && arrival->time >= doubts->history->from)
 		doubts->earliest = Min(doubts->earliest, arrival->number);
@@ -81,6 +119,19 @@ ra_doubts_row(RaDoubts *doubts, const RaArrival *arrival, RaArrivalKind kind, in
 			 arrival->time < doubts->attached_until && arrival->time >= doubts->history->from)
 		doubts->attached_late = list_append_unique_oid(doubts->attached_late, doubts->attached);
 	MemoryContextSwitchTo(caller);
+}
+
+/* Was a row of history updated, although it may have been scored before unwatch()? */
+static bool
+updated_in_earlier_stream(const RaDoubts *doubts, const RaArrival *arrival)
+{
+	Oid			relid;
+
+	if (doubts->arrivals == NULL || ra_day_of(arrival->time) < doubts->watched_before)
+		return false;
+	relid = doubts->arrivals->tables[arrival->table].relid;
+	return get_rel_relkind(relid) == RELKIND_RELATION &&
+		ra_row_origin(relid, arrival->place) == RA_ROW_UPDATED;
 }
 
 /* Remember a row that came with its partition, for as long as it is in windows */
@@ -119,8 +170,8 @@ ra_doubts_lost_arrival(const RaDoubts *doubts, const RaArrival *arrival, RaArriv
 	return kind >= RA_ARRIVAL_UPDATED;
 }
 
-void
-ra_doubts_report(const RaDoubts *doubts)
+bool
+ra_doubts_report(RaDoubts *doubts)
 {
 	List	   *changes = ra_change_log_changes(doubts->history->rs->fs.stream_id);
 
@@ -130,20 +181,21 @@ ra_doubts_report(const RaDoubts *doubts)
 		report_removals(doubts, changes, RA_CHANGE_PARTITION);
 	}
 	report_updates(doubts, changes);
-	if (doubts->scored == 0)
-		return;
-	report_expressions(doubts);
-	if (doubts->arrivals == NULL)
-		return;
-	report_definitions(doubts);
-	report_lists(doubts);
-	report_order(doubts);
-	report_tables(doubts);
+	if (doubts->scored > 0)
+		report_expressions(doubts);
+	if (doubts->scored > 0 && doubts->arrivals != NULL)
+	{
+		report_definitions(doubts);
+		report_lists(doubts);
+		report_order(doubts);
+		report_tables(doubts);
+	}
+	return doubts->warned;
 }
 
 /* Warn of the clock, of settings, and of functions that may read tables */
 static void
-report_expressions(const RaDoubts *doubts)
+report_expressions(RaDoubts *doubts)
 {
 	const RaInputs *inputs = &doubts->history->inputs;
 	ListCell   *lc;
@@ -151,7 +203,7 @@ report_expressions(const RaDoubts *doubts)
 	foreach(lc, inputs->clock_readers)
 	{
 		if (doubts->untimed > 0)
-			ereport(WARNING,
+			warn_of(doubts,
 					(errmsg("%s reads the clock, but it is not known when some events arrived",
 							(char *) lfirst(lc)),
 					 errdetail("For " INT64_FORMAT " of " INT64_FORMAT " events, now() returned an "
@@ -159,8 +211,13 @@ report_expressions(const RaDoubts *doubts)
 							   doubts->untimed, doubts->scored),
 					 errhint_commit_timestamps()));
 	}
+	foreach(lc, inputs->clock_casts)
+		warn_of(doubts,
+				(errmsg("%s reads the clock by a cast from text", (char *) lfirst(lc)),
+				 errdetail("It saw the present time, not the time of each event."),
+				 errhint("Use now() or CURRENT_DATE.")));
 	foreach(lc, inputs->setting_readers)
-		ereport(WARNING,
+		warn_of(doubts,
 				(errmsg("%s reads a setting with current_setting()", (char *) lfirst(lc)),
 				 errdetail("It saw the present value, not the one at the time of each event."),
 				 errhint("Keep changing values in a list or in the rule, which have a history.")));
@@ -168,7 +225,7 @@ report_expressions(const RaDoubts *doubts)
 	{
 		const RaStableCall *call = lfirst(lc);
 
-		ereport(WARNING,
+		warn_of(doubts,
 				(errmsg("%s calls function %s, which may read tables or the clock", call->caller,
 						format_procedure(call->function)),
 				 errdetail("The function saw them as they are now, not as they were for each "
@@ -180,7 +237,7 @@ report_expressions(const RaDoubts *doubts)
 
 /* Warn of used columns and functions that were altered after events had arrived */
 static void
-report_definitions(const RaDoubts *doubts)
+report_definitions(RaDoubts *doubts)
 {
 	List	   *functions = ra_arrival_altered_functions(doubts->arrivals, doubts->earliest);
 	StringInfoData names;
@@ -191,11 +248,11 @@ report_definitions(const RaDoubts *doubts)
 		appendStringInfo(&names, "%s\"%s\"", names.len > 0 ? " or " : "",
 						 get_attname(doubts->history->rs->fs.relid, (AttrNumber) attno, false));
 	if (names.len > 0)
-		ereport(WARNING,
+		warn_of(doubts,
 				(errmsg("ALTER TABLE may have changed the values of column %s", names.data),
 				 errdetail("Rules and features saw the present values, not the earlier ones.")));
 	foreach(lc, functions)
-		ereport(WARNING,
+		warn_of(doubts,
 				(errmsg("function %s was replaced or altered after events were scored",
 						format_procedure(lfirst_oid(lc))),
 				 errdetail("Rules and features used its present definition.")));
@@ -203,13 +260,13 @@ report_definitions(const RaDoubts *doubts)
 
 /* Warn of lists whose answers depend on estimates, unless the event times have proved reliable */
 static void
-report_lists(const RaDoubts *doubts)
+report_lists(RaDoubts *doubts)
 {
 	List	   *names = doubts->misleading ? ra_lists_in_doubt() : NIL;
 	ListCell   *lc;
 
 	foreach(lc, names)
-		ereport(WARNING,
+		warn_of(doubts,
 				(errmsg("it is not known whether some events arrived before or after a change of "
 						"list \"%s\"", (char *) lfirst(lc)),
 				 errdetail("An entry has expired, the change came while their transaction was open, "
@@ -222,7 +279,7 @@ report_lists(const RaDoubts *doubts)
  * updated may have left the days that were read, so for that column the record alone decides.
  */
 static void
-report_updates(const RaDoubts *doubts, const List *changes)
+report_updates(RaDoubts *doubts, const List *changes)
 {
 	const RaHistory *history = doubts->history;
 	Bitmapset  *used = bms_difference(history->inputs.columns, history->label_columns);
@@ -248,21 +305,22 @@ report_updates(const RaDoubts *doubts, const List *changes)
 			changed = bms_add_member(changed, change->attnum);
 	}
 	for (int attno = -1; (attno = bms_next_member(changed, attno)) >= 0;)
-		ereport(WARNING,
+		warn_of(doubts,
 				(errmsg("column \"%s\" was updated after rows were stored",
 						get_attname(history->rs->fs.relid, (AttrNumber) attno, false)),
 				 errdetail("Rules and features saw its present values, not the earlier ones.")));
 	if (doubts->scored > 0 && !bms_is_empty(unrecorded))
-		ereport(WARNING,
+		warn_of(doubts,
 				(errmsg("rows of %s were updated, and it is not known in which columns",
 						day_text(doubts->first_day + bms_next_member(unrecorded, -1))),
-				 errdetail("The capture trigger did not fire, or the extension had a version "
-						   "before 0.3. Rules and features saw the present values.")));
+				 errdetail("The capture trigger did not fire, the table was watched again since, or "
+						   "the extension had a version before 0.3. Rules and features saw the "
+						   "present values.")));
 }
 
 /* Warn of rows that were deleted, or removed with their partition, from the days that were read */
 static void
-report_removals(const RaDoubts *doubts, const List *changes, char kind)
+report_removals(RaDoubts *doubts, const List *changes, char kind)
 {
 	DateADT		from = ra_day_of(doubts->first);
 	DateADT		to = ra_day_of(doubts->history->to - 1);
@@ -277,7 +335,7 @@ report_removals(const RaDoubts *doubts, const List *changes, char kind)
 			last = Max(last, Min(change->last_day, to));
 	}
 	if (last != DATEVAL_NOBEGIN)
-		ereport(WARNING,
+		warn_of(doubts,
 				(kind == RA_CHANGE_DELETE ?
 				 errmsg("rows with event times up to %s were deleted", day_text(last)) :
 				 errmsg("a partition with event times up to %s was dropped, detached or truncated",
@@ -290,30 +348,30 @@ report_removals(const RaDoubts *doubts, const List *changes, char kind)
 
 /* Warn of rows that may not have arrived in the order that was assumed */
 static void
-report_order(const RaDoubts *doubts)
+report_order(RaDoubts *doubts)
 {
 	for (int kind = 0; kind < RA_ARRIVAL_KINDS; kind++)
 	{
 		if (doubts->unordered[kind])
-			ereport(WARNING,
+			warn_of(doubts,
 					(errmsg("the order of arrival is not known for rows that %s",
 							order_causes[kind]),
 					 errdetail("They count as having arrived in the order of event time and key, "
 							   "but nothing confirms that order.")));
 	}
 	if (doubts->overlapping != NULL)
-		ereport(WARNING,
+		warn_of(doubts,
 				(errmsg("the order of arrival is not known for rows of overlapping transactions"),
 				 errdetail("Such rows share a window, and may or may not have counted each other. "
 						   "The first event concerned is \"%s\".", doubts->overlapping)));
 	if (doubts->prepared != NULL)
-		ereport(WARNING,
+		warn_of(doubts,
 				(errmsg("the order of arrival is not known for rows of prepared transactions"),
 				 errdetail("They count as having arrived before COMMIT PREPARED. The first event "
 						   "concerned is \"%s\".", doubts->prepared),
 				 doubts->arrivals->scorer == RA_SCORER_WORKER ? errhint_commit_timestamps() : 0));
 	if (doubts->first_seen)
-		ereport(WARNING,
+		warn_of(doubts,
 				(errmsg("first_seen counts events that arrived late"),
 				 errdetail("An entity's earliest event arrived after others, which did not see it "
 						   "when they were scored.")));
@@ -321,7 +379,7 @@ report_order(const RaDoubts *doubts)
 
 /* Warn of rows that entered windows without being captured */
 static void
-report_tables(const RaDoubts *doubts)
+report_tables(RaDoubts *doubts)
 {
 	const RaArrivals *arrivals = doubts->arrivals;
 	ListCell   *lc;
@@ -329,7 +387,7 @@ report_tables(const RaDoubts *doubts)
 	if (doubts->history->rs->fs.nentities == 0)
 		return;
 	foreach(lc, doubts->attached_late)
-		ereport(WARNING,
+		warn_of(doubts,
 				(errmsg("partition %s was attached after events that count its rows",
 						table_text(lfirst_oid(lc))),
 				 errdetail("Its rows count as having arrived on time, although those events may "
@@ -338,7 +396,7 @@ report_tables(const RaDoubts *doubts)
 	{
 		if (!arrivals->tables[t].uncaptured)
 			continue;
-		ereport(WARNING,
+		warn_of(doubts,
 				(errmsg("table %s receives rows by logical replication that are not captured",
 						table_text(arrivals->tables[t].relid)),
 				 errdetail("They count in the backtest, but were missing from the windows that "

@@ -19,6 +19,8 @@ typedef struct RaDoubts
 	RaArrivals *arrivals;		/* NULL if the user has chosen to go by event time */
 	RaStreamStart start;
 	int64		first;			/* event time from which rows are read */
+	DateADT		watched_before; /* first day of an earlier stream of this name, or infinity */
+	bool		warned;			/* a warning has been raised */
 
 	int64		scored;			/* events */
 	int64		untimed;		/* of those, the ones whose time of arrival is an estimate */
@@ -49,6 +51,7 @@ typedef struct RaDoubts
 	MemoryContext cxt;
 } RaDoubts;
 
+/* Initialize *doubts.  The caller must be connected to SPI. */
 extern void ra_doubts_begin(RaDoubts *doubts, const RaHistory *history, RaArrivals *arrivals,
 							RaStreamStart start, int64 first);
 
@@ -63,7 +66,7 @@ extern void ra_doubts_overlap(RaDoubts *doubts, const RaRow *row, bool prepared)
 extern bool ra_doubts_lost_arrival(const RaDoubts *doubts, const RaArrival *arrival,
 								   RaArrivalKind kind);
 
-/* Raise a warning for each reason why the result may differ from the live one */
-extern void ra_doubts_report(const RaDoubts *doubts);
+/* Warn of each reason why the result may differ from the live one.  Returns false if none. */
+extern bool ra_doubts_report(RaDoubts *doubts);
 
 #endif							/* RA_DOUBTS_H */

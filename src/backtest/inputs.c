@@ -19,7 +19,9 @@
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
 #include "parser/parse_coerce.h"
+#include "utils/datetime.h"
 #include "utils/fmgroids.h"
+#include "utils/formatting.h"
 #include "utils/syscache.h"
 
 #include "backtest/inputs.h"
@@ -45,6 +47,7 @@ static bool examine(RaInputs *inputs, const ExprState *expr, const char *descrip
 static bool find_calls(Node *node, Search *search);
 static bool note_function(Oid function, void *context);
 static bool is_clock(const Node *node);
+static bool is_clock_cast(const Node *node);
 static ExprState *replace_clock(RaRuleSet *rs, const ExprState *expr, Oid owner);
 static Node *clock_mutator(Node *node, void *context);
 
@@ -166,6 +169,9 @@ find_calls(Node *node, Search *search)
 	if (node == NULL)
 		return false;
 	search->reads_clock |= is_clock(node);
+	if (is_clock_cast(node))
+		search->inputs->clock_casts = list_append_unique_ptr(search->inputs->clock_casts,
+															 (void *) search->caller);
 	(void) check_functions_in_node(node, note_function, search);
 	return expression_tree_walker(node, find_calls, (void *) search);
 }
@@ -216,6 +222,26 @@ is_clock(const Node *node)
 
 	/* the others, such as CURRENT_USER, return names */
 	return IsA(node, SQLValueFunction) && exprType(node) != NAMEOID;
+}
+
+/* Is this a cast like 'now'::text::timestamptz, whose input function reads the clock? */
+static bool
+is_clock_cast(const Node *node)
+{
+	const Const *arg;
+	const char *value;
+
+	if (!IsA(node, CoerceViaIO) || TypeCategory(exprType(node)) != TYPCATEGORY_DATETIME)
+		return false;
+
+	/* the planner has already applied the output function to a constant */
+	arg = (const Const *) ((const CoerceViaIO *) node)->arg;
+	if (!IsA(arg, Const) || arg->constisnull || arg->consttype != CSTRINGOID)
+		return false;
+	value = DatumGetCString(arg->constvalue);
+	value = asc_tolower(value, strlen(value));
+	return strstr(value, NOW) || strstr(value, TODAY) || strstr(value, TOMORROW) ||
+		strstr(value, YESTERDAY);
 }
 
 /* Compile an expression again with the parameter.  That checks the owner's right to call it. */

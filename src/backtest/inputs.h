@@ -20,6 +20,7 @@ typedef struct RaInputs
 {
 	Bitmapset  *columns;		/* read by features, models and conditions */
 	List	   *clock_readers;	/* descriptions, as in RaStableCall.caller */
+	List	   *clock_casts;	/* the same for casts like 'now'::text::timestamptz */
 	List	   *setting_readers;	/* likewise, for current_setting() */
 	List	   *calls;			/* RaStableCalls of users' functions, which may read tables */
 	bool		by_time;		/* some expression is not immutable */

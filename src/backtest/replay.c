@@ -35,6 +35,7 @@
 #include "backtest/as_of.h"
 #include "backtest/doubts.h"
 #include "backtest/progress.h"
+#include "backtest/recorded.h"
 #include "backtest/replay.h"
 #include "backtest/stored_rows.h"
 #include "features/eval/identity.h"
@@ -83,6 +84,7 @@ typedef struct Replay
 	RaHidden	outputs;		/* used columns that screen() fills in */
 	AttrNumber	serial;			/* a key column that may grow with arrival, or 0 */
 	RaDoubts	doubts;
+	RaRecorded *recorded;		/* live results; NULL if they are not compared */
 
 	/* the current row */
 	const RaStoredRow *stored;
@@ -141,6 +143,7 @@ ra_replay(const RaHistory *history, RaReplayed then, RaReplayed now, void *arg)
 	Replay		replay = {.then = then, .now = now, .arg = arg};
 	int			level = ra_settings_enter_scoring();
 	MemoryContext row_cxt;
+	bool		warned;
 
 	ra_owner_check(&history->rs->fs);
 	ra_lists_forget_past();
@@ -173,7 +176,9 @@ ra_replay(const RaHistory *history, RaReplayed then, RaReplayed now, void *arg)
 	ra_stored_rows_close(replay.rows);
 	if (replay.reader != NULL)
 		ra_refused_rows_close(replay.reader);
-	ra_doubts_report(&replay.doubts);
+	warned = ra_doubts_report(&replay.doubts);
+	if (replay.recorded != NULL)
+		ra_recorded_close(replay.recorded, warned);
 	SPI_finish();
 	ra_lists_forget_past();
 	ra_settings_leave(level);
@@ -205,6 +210,10 @@ begin_replay(Replay *replay, const RaHistory *history)
 	replay->list_cxt = CurrentMemoryContext;
 	replay->score.fired = palloc(Max(history->rs->nrules, 1) * sizeof(int));
 	ra_doubts_begin(&replay->doubts, history, replay->arrivals, start, first);
+
+	/* if rules read what the screen fills in, an alert has the higher of two scores */
+	replay->recorded = ra_recorded_open(history, replay->arrivals, start.restored,
+										bms_is_empty(replay->outputs.columns));
 	begin_seen(replay);
 	for (int i = 0; i < fs->nentities && replay->reader == NULL; i++)
 	{
@@ -271,6 +280,8 @@ score_portion(Replay *replay, const RaStoredRow *rows, Size n, MemoryContext row
 	MemoryContext caller = CurrentMemoryContext;
 	RaTrial		trial;
 
+	if (replay->recorded != NULL)
+		ra_recorded_advance(replay->recorded, rows[n - 1].arrival.time);
 	replay->corrections_cxt = NULL;
 	ra_trial_begin(&trial);
 	PG_TRY();
@@ -504,6 +515,8 @@ score_row(Replay *replay, const RaRow *row, const RaRow *now, RaEntityId **ids,
 		if (worker_alerts && replay->score.decision == RA_APPROVE)
 			evaluate_row(replay, row, ids, measures);
 	}
+	if (replay->recorded != NULL)
+		ra_recorded_compare(replay->recorded, replay->stored, row, &replay->score);
 	if (replay->then != NULL)
 		replay->then(row, &replay->score, replay->arg);
 	ra_row_store(replay->fs, now);
