@@ -16,6 +16,7 @@
 #include "catalog/pg_proc.h"
 #include "catalog/pg_trigger.h"
 #include "catalog/pg_type.h"
+#include "commands/trigger.h"
 #include "executor/executor.h"
 #include "optimizer/optimizer.h"
 #include "rewrite/rewriteHandler.h"
@@ -33,7 +34,7 @@
 
 static bool evaluate_default(Relation rel, AttrNumber attno, Datum *value, bool *isnull);
 static bool neutral_value(Oid type, Datum *value);
-static List *screen_arguments(Oid root);
+static List *screen_arguments(Oid root, bool of_new_rows);
 static List *trigger_arguments(Relation triggers, HeapTuple tuple);
 static Bitmapset *add_outputs(Bitmapset *columns, Oid root, const List *arguments);
 
@@ -118,7 +119,7 @@ ra_hidden_by_screen(const RaFeatureSet *fs, const Bitmapset *used)
 	Bitmapset  *outputs = NULL;
 	ListCell   *lc;
 
-	foreach(lc, screen_arguments(fs->relid))
+	foreach(lc, screen_arguments(fs->relid, false))
 		outputs = add_outputs(outputs, fs->relid, lfirst(lc));
 	return ra_hidden_columns(fs, bms_intersect(outputs, used));
 }
@@ -126,7 +127,7 @@ ra_hidden_by_screen(const RaFeatureSet *fs, const Bitmapset *used)
 RaScorer
 ra_scorer_of(Oid root)
 {
-	List	   *screens = screen_arguments(root);
+	List	   *screens = screen_arguments(root, true);
 	ListCell   *lc;
 
 	foreach(lc, screens)
@@ -137,9 +138,12 @@ ra_scorer_of(Oid root)
 	return screens != NIL ? RA_SCORER_SERIAL_SCREEN : RA_SCORER_WORKER;
 }
 
-/* Return a list of Strings for each trigger with screen() on the table or on a partition */
+/*
+ * Return a list of Strings for each trigger with screen() on the table or on a partition.  With
+ * "of_new_rows", only for enabled triggers on INSERT.
+ */
 static List *
-screen_arguments(Oid root)
+screen_arguments(Oid root, bool of_new_rows)
 {
 	Oid			screen = GetSysCacheOid3(PROCNAMEARGSNSP, Anum_pg_proc_oid,
 										 CStringGetDatum("screen"),
@@ -161,7 +165,12 @@ screen_arguments(Oid root)
 		scan = systable_beginscan(triggers, TriggerRelidNameIndexId, true, NULL, 1, &key);
 		while (HeapTupleIsValid(tuple = systable_getnext(scan)))
 		{
-			if (((Form_pg_trigger) GETSTRUCT(tuple))->tgfoid == screen)
+			Form_pg_trigger form = (Form_pg_trigger) GETSTRUCT(tuple);
+
+			if (of_new_rows &&
+				(!TRIGGER_FOR_INSERT(form->tgtype) || form->tgenabled == TRIGGER_DISABLED))
+				continue;
+			if (form->tgfoid == screen)
 				screens = lappend(screens, trigger_arguments(triggers, tuple));
 		}
 		systable_endscan(scan);

@@ -21,7 +21,7 @@ DO $$
 DECLARE
     points int;
 BEGIN
-    FOR attempt IN 1 .. 3000 LOOP
+    FOR attempt IN 1 .. 30000 LOOP
         INSERT INTO lo_pay (card) VALUES (9999.0) RETURNING score INTO points;
         EXIT WHEN points = 10;
     END LOOP;

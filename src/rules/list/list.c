@@ -23,8 +23,8 @@
  * and what the own transaction has done, whatever its isolation level; and by
  * scans that ask for nobody's rights, so that a rule's owner needs none on the tables.
  *
- * Reading a long list can take longer than a screen's timeout.  So an interrupted read keeps what it
- * has, and the next look-up continues it.  Changes are applied to such a partial list as to others.
+ * Reading a long list can take longer than a screen's timeout.  So an interrupted read keeps what
+ * it has, and the next look-up continues it.  Changes are applied to a partial list as to others.
  *
  * A list that is too long to be kept by every process is looked up in the
  * table's index for each value; and so is one that was too long, until all lists are read anew.

@@ -13,6 +13,7 @@
 #include "miscadmin.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
+#include "utils/syscache.h"
 #include "utils/varlena.h"
 
 #include "compat.h"
@@ -44,7 +45,12 @@ ra_equal_phrases(PG_FUNCTION_ARGS)
 	Word	   *wanted;
 	int			nwords = split_words(string, &words);
 	int			n = split_words(value, &wanted);
+	Oid			collation = PG_GETARG_OID(2);
 
+	if (!SearchSysCacheExists1(COLLOID, ObjectIdGetDatum(collation)))
+		ereport(ERROR,
+				(errcode(ERRCODE_UNDEFINED_OBJECT),
+				 errmsg("collation with OID %u does not exist", collation)));
 	for (int i = 0; n > 0 && i + n <= nwords; i++)
 	{
 		int			before = wanted[0].start;
@@ -57,7 +63,7 @@ ra_equal_phrases(PG_FUNCTION_ARGS)
 			strncmp(string + end, value + len - after, after) != 0)
 			continue;
 		end += after;
-		if (varstr_cmp(string + start, end - start, value, len, PG_GETARG_OID(2)) == 0)
+		if (varstr_cmp(string + start, end - start, value, len, collation) == 0)
 			accumArrayResult(found,
 							 PointerGetDatum(cstring_to_text_with_len(string + start, end - start)),
 							 false, TEXTOID, CurrentMemoryContext);
