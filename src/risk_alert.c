@@ -178,25 +178,28 @@ static void
 define_settings(void)
 {
 	DefineCustomBoolVariable("risk_alert.allow_superuser_rules",
-							 "Lets rules and features of superusers call functions of other roles.",
-							 "They run with a superuser's rights then, so whoever owns such a function "
-							 "can act as superuser; leave it off unless all owners are trusted.",
+							 "Allows rules and features owned by superusers to call functions of "
+							 "other roles.",
+							 "These functions run with superuser privileges, so their owners can "
+							 "act as superusers. Leave this off unless all owners are trusted.",
 							 &ra_allow_superuser_rules,
 							 false,
 							 PGC_SIGHUP, 0,
 							 NULL, look_at_rules, NULL);
 
 	DefineCustomBoolVariable("risk_alert.backtest_by_time",
-							 "Lets backtests count late rows as if they had come in time.",
-							 "Otherwise an event is scored without those that came after it.",
+							 "Makes backtests treat late rows as if they had arrived at their "
+							 "event times.",
+							 "When off, an event is scored without the rows that arrived after it.",
 							 &ra_backtest_by_time,
 							 false,
 							 PGC_USERSET, 0,
 							 NULL, NULL, NULL);
 
 	DefineCustomBoolVariable("risk_alert.backtest_present_lists",
-							 "Lets backtests look values up in lists as they are now.",
-							 "Otherwise a value counts as listed from when it was put on the list.",
+							 "Makes backtests use the current contents of lists.",
+							 "When off, a value counts as listed only from the time when it was "
+							 "added.",
 							 &ra_backtest_present_lists,
 							 false,
 							 PGC_USERSET, 0,
@@ -213,8 +216,10 @@ define_settings(void)
 							NULL, NULL, NULL);
 
 	DefineCustomIntVariable("risk_alert.catch_up_timeout",
-							"Sets how long events wait for this node to catch up with what was published while it was away.",
-							"Then they are scored with what is in use here; 0: they wait as long as it takes.",
+							"Sets how long scoring waits for this node to fetch publications that "
+							"it has missed.",
+							"After this time, events are scored with the node's current rules and "
+							"lists. 0 waits indefinitely.",
 							&ra_catch_up_timeout,
 							300, 0, INT_MAX / 1000,
 							PGC_SIGHUP, GUC_UNIT_S,
@@ -222,34 +227,39 @@ define_settings(void)
 
 	DefineCustomStringVariable("risk_alert.cluster_name",
 							   "Sets the name of the cluster that this node belongs to.",
-							   "Nodes of one cluster have the same; whatever they share is kept under it.",
+							   "It must be the same on all nodes. The cluster's shared state is "
+							   "stored under this name.",
 							   &ra_cluster_name,
 							   "risk_alert",
 							   PGC_POSTMASTER, 0,
 							   check_cluster_name, NULL, NULL);
 
 	DefineCustomEnumVariable("risk_alert.commit_register",
-							 "Sets where it is decided whether a global transaction commits.",
-							 "local: in the node that coordinates it, and the others wait while that is down; "
-							 "zookeeper and paxos: where any node that survives can learn it.",
+							 "Sets where the commit decision of a global transaction is stored.",
+							 "With local, the coordinator stores it, and other nodes wait while "
+							 "the coordinator is down. With zookeeper or paxos, surviving nodes "
+							 "can read it without the coordinator.",
 							 &ra_commit_register,
 							 RA_REGISTER_LOCAL, commit_registers,
 							 PGC_USERSET, 0,
 							 NULL, NULL, NULL);
 
 	DefineCustomIntVariable("risk_alert.commit_timeout",
-							"Sets how long the nodes of a global transaction may take to prepare it.",
-							"One that takes longer is rolled back; other nodes leave a prepared transaction "
-							"to its coordinator for that long.",
+							"Sets how long the nodes of a global transaction may take to prepare "
+							"it.",
+							"A transaction that takes longer is rolled back. Other nodes leave a "
+							"prepared transaction to its coordinator for this long.",
 							&ra_commit_timeout,
 							30000, 100, 3600000,
 							PGC_SIGHUP, GUC_UNIT_MS,
 							NULL, NULL, NULL);
 
 	DefineCustomStringVariable("risk_alert.coordination_password_file",
-							   "Sets the file that holds user:password for the coordination service.",
-							   "One line; others must not be able to read it.  Read whenever the broker "
-							   "starts; empty if the service asks for no password.",
+							   "Sets the file that holds user:password for the coordination "
+							   "service.",
+							   "The file has one line and must not be readable by other users. It "
+							   "is read when the broker starts. Leave this empty if the service "
+							   "requires no password.",
 							   &ra_coordination_password_file,
 							   "",
 							   PGC_SIGHUP, GUC_SUPERUSER_ONLY,
@@ -257,40 +267,46 @@ define_settings(void)
 
 	DefineCustomBoolVariable("risk_alert.coordination_tls",
 							 "Encrypts the connection to the coordination service.",
-							 "Needs a client library that can; without one the broker does not connect at all. "
-							 "Read whenever the broker starts, as are the names of the files.",
+							 "The broker does not connect if the client library lacks TLS support. "
+							 "This setting and the TLS file names are read when the broker starts.",
 							 &ra_coordination_tls,
 							 false,
 							 PGC_SIGHUP, 0,
 							 NULL, NULL, NULL);
 
 	DefineCustomStringVariable("risk_alert.coordination_tls_ca_file",
-							   "Sets the file of the certificates that may have signed the coordination service's own.",
-							   "No others are trusted, not even those that the system trusts.",
+							   "Sets the file of CA certificates used to verify the coordination "
+							   "service.",
+							   "Only these certificates are trusted; the system's trust store is "
+							   "not used.",
 							   &ra_coordination_tls_ca_file,
 							   "",
 							   PGC_SIGHUP, GUC_SUPERUSER_ONLY,
 							   NULL, NULL, NULL);
 
 	DefineCustomStringVariable("risk_alert.coordination_tls_cert_file",
-							   "Sets the file of this node's certificate for the coordination service.",
-							   "ZooKeeper's library needs one; empty if Redis asks for none.",
+							   "Sets this node's client certificate file for the coordination "
+							   "service.",
+							   "The ZooKeeper client library requires one. Leave this empty if "
+							   "Redis requires no client certificate.",
 							   &ra_coordination_tls_cert_file,
 							   "",
 							   PGC_SIGHUP, GUC_SUPERUSER_ONLY,
 							   NULL, NULL, NULL);
 
 	DefineCustomStringVariable("risk_alert.coordination_tls_key_file",
-							   "Sets the file of the key that belongs to coordination_tls_cert_file.",
-							   "Others must not be able to read it.",
+							   "Sets the private key file for coordination_tls_cert_file.",
+							   "The file must not be readable by other users.",
 							   &ra_coordination_tls_key_file,
 							   "",
 							   PGC_SIGHUP, GUC_SUPERUSER_ONLY,
 							   NULL, NULL, NULL);
 
 	DefineCustomStringVariable("risk_alert.coordination_tls_key_password_file",
-							   "Sets the file that holds the password of coordination_tls_key_file.",
-							   "One line; others must not be able to read it.  Empty if the key is not encrypted.",
+							   "Sets the file that holds the password of "
+							   "coordination_tls_key_file.",
+							   "The file has one line and must not be readable by other users. "
+							   "Leave this empty if the key is not encrypted.",
 							   &ra_coordination_tls_key_password_file,
 							   "",
 							   PGC_SIGHUP, GUC_SUPERUSER_ONLY,
@@ -313,18 +329,22 @@ define_settings(void)
 							   NULL, NULL, NULL);
 
 	DefineCustomIntVariable("risk_alert.decision_retention",
-							"Sets how long the decision to commit a global transaction is kept after all its branches are finished.",
-							"By registers local and zookeeper, for nodes that are restored from a backup; a branch that "
-							"is prepared for longer, and that nobody knows of, is left to an operator.  The same on all nodes.",
+							"Sets how long the decision to commit a global transaction is kept "
+							"after all its branches are finished.",
+							"The local and zookeeper registers keep it for nodes that are restored "
+							"from a backup. An operator must resolve a branch that has been "
+							"prepared for longer and has no known decision. Use the same value on "
+							"all nodes.",
 							&ra_decision_retention,
 							3600, 1, 30 * 86400,
 							PGC_SIGHUP, GUC_UNIT_S,
 							NULL, NULL, NULL);
 
 	DefineCustomIntVariable("risk_alert.feature_memory",
-							"Sets the amount of shared memory that keeps features of recently active entities.",
-							"What does not fit is rebuilt from the watched table when it is needed: "
-							"too little costs speed, never correctness.",
+							"Sets the amount of shared memory for the windows of recently active "
+							"entities.",
+							"Windows that do not fit are rebuilt from the watched table on demand. "
+							"A low value slows scoring down but does not change results.",
 							&ra_feature_memory,
 							128 * 1024, 1024, MAX_KILOBYTES,
 							PGC_POSTMASTER, GUC_UNIT_KB,
@@ -342,25 +362,27 @@ define_settings(void)
 							 NULL, NULL, NULL);
 
 	DefineCustomIntVariable("risk_alert.lock_cohort_limit",
-							"Sets how often in a row a node may pass a lock on among its own sessions while others wait.",
-							"Passing it on costs no round trip to the coordination service; 0 gives it "
-							"back each time.",
+							"Sets how many consecutive times a node may pass a lock between its "
+							"own sessions while other nodes wait.",
+							"Passing a lock locally saves a round trip to the coordination "
+							"service. 0 releases the lock to the service every time.",
 							&ra_lock_cohort_limit,
 							32, 0, 10000,
 							PGC_SIGHUP, 0,
 							NULL, NULL, NULL);
 
 	DefineCustomEnumVariable("risk_alert.lock_provider",
-							 "Sets what the advisory locks of the cluster rest on.",
-							 "local: one node, no service; zookeeper and redis: a coordination service, "
-							 "the same for all nodes.",
+							 "Selects the provider of cluster-wide advisory locks.",
+							 "Use local for a single node without a coordination service. With "
+							 "zookeeper or redis, all nodes must use the same service.",
 							 &ra_lock_provider,
 							 RA_LOCK_PROVIDER_LOCAL, lock_providers,
 							 PGC_POSTMASTER, 0,
 							 NULL, NULL, NULL);
 
 	DefineCustomIntVariable("risk_alert.max_locks",
-							"Sets how many different advisory locks of the cluster can be in use on this server.",
+							"Sets the maximum number of distinct cluster-wide advisory locks in "
+							"use on this server.",
 							"Each takes about 600 bytes of shared memory.",
 							&ra_max_locks,
 							8192, 16, 10000000,
@@ -369,8 +391,9 @@ define_settings(void)
 
 	DefineCustomStringVariable("risk_alert.node_name",
 							   "Sets this node's name in the cluster.",
-							   "No two nodes may have the same, and the others know it as a foreign server "
-							   "of that name; empty if the server is not part of a cluster.",
+							   "The name must be unique, and must match the foreign server that "
+							   "represents this node on the other nodes. Leave this empty if the "
+							   "server is not part of a cluster.",
 							   &ra_node_name,
 							   "",
 							   PGC_POSTMASTER, 0,
@@ -378,8 +401,9 @@ define_settings(void)
 
 	/* a setting, since any role in any database can ask for it: see cluster/net/greeting.c */
 	DefineCustomBoolVariable("risk_alert.passive",
-							 "Shows whether this server is kept out of the cluster.",
-							 "Another server is the node of its name, or may be.",
+							 "Shows whether this server is excluded from the cluster.",
+							 "It is on if another server is, or may be, active under the same node "
+							 "name.",
 							 &passive_unused,
 							 false,
 							 PGC_INTERNAL,
@@ -389,66 +413,73 @@ define_settings(void)
 	DefineCustomStringVariable("risk_alert.paxos_acceptors",
 							   "Sets the nodes whose majority decides run_once() and, with "
 							   "commit_register paxos, global transactions.",
-							   "Names separated by commas, the same on all nodes; 3 or 5 of them are enough. Empty: all nodes. "
-							   "After a change, risk_alert.paxos_admit() must be run on each.",
+							   "This is a comma-separated list that must be the same on all nodes; "
+							   "3 or 5 acceptors are enough. An empty list means all nodes. After "
+							   "a change, run risk_alert.paxos_admit() on each.",
 							   &ra_paxos_acceptors,
 							   "",
 							   PGC_SIGHUP, 0,
 							   NULL, NULL, NULL);
 
 	DefineCustomBoolVariable("risk_alert.paxos_readmit",
-							 "Gives a promoted standby the vote of its primary in the Paxos register by itself.",
-							 "Switch it on only if whoever promotes makes sure that the old primary is gone, "
-							 "as Patroni does; otherwise run risk_alert.paxos_admit().",
+							 "Lets a promoted standby take over its primary's Paxos vote "
+							 "automatically.",
+							 "Turn this on only if failover guarantees that the old primary has "
+							 "stopped, as Patroni does. Otherwise run risk_alert.paxos_admit().",
 							 &ra_paxos_readmit,
 							 false,
 							 PGC_SIGHUP, 0,
 							 NULL, NULL, NULL);
 
 	DefineCustomIntVariable("risk_alert.prepared_warning",
-							"Sets how long a branch may be prepared before check_setup() and the log warn of it.",
-							"It holds its locks, and keeps VACUUM from removing rows, until it is finished.",
+							"Sets how long a branch may be prepared before check_setup() and the "
+							"log warn of it.",
+							"Until it is finished, a prepared branch holds its locks and keeps "
+							"VACUUM from removing rows.",
 							&ra_prepared_warning,
 							300, 1, INT_MAX,
 							PGC_SIGHUP, GUC_UNIT_S,
 							NULL, NULL, NULL);
 
 	DefineCustomIntVariable("risk_alert.queue_rotate_size",
-							"Sets the size of the current queue table from which events go to the next one.",
-							"A table is emptied as a whole some time after: larger ones take more disk "
-							"space, smaller ones are switched and emptied more often.",
+							"Sets the size at which the queue switches to its next table.",
+							"The previous table is truncated later. Larger values use more disk "
+							"space; smaller values cause more frequent truncation.",
 							&ra_queue_rotate_size,
 							64 * 1024, 64, MAX_KILOBYTES,
 							PGC_SIGHUP, GUC_UNIT_KB,
 							NULL, NULL, NULL);
 
 	DefineCustomIntVariable("risk_alert.recovery_interval",
-							"Sets how often a node looks for branches of global transactions that nobody finishes.",
-							"Shorter frees their locks earlier.",
+							"Sets how often a node looks for abandoned branches of global "
+							"transactions.",
+							"A shorter interval releases their locks sooner.",
 							&ra_recovery_interval,
 							5000, 100, 3600000,
 							PGC_SIGHUP, GUC_UNIT_MS,
 							NULL, NULL, NULL);
 
 	DefineCustomStringVariable("risk_alert.redis_hosts",
-							   "Sets where Redis is: host:port, or several separated by commas.",
-							   "Read whenever the broker starts.",
+							   "Sets the Redis servers, as a comma-separated list of host:port.",
+							   "It is read when the broker starts.",
 							   &ra_redis_hosts,
 							   "",
 							   PGC_SIGHUP, 0,
 							   NULL, NULL, NULL);
 
 	DefineCustomIntVariable("risk_alert.register_retention",
-							"Sets how long the outcome of a finished global transaction is kept by registers zookeeper and paxos.",
-							"Longer than any transaction may take to be decided: a commit that arrives "
-							"after its abort was removed would count.",
+							"Sets how long the zookeeper and paxos registers keep the outcome of a "
+							"finished global transaction.",
+							"It must exceed the time that any transaction takes to be decided. "
+							"Otherwise a delayed commit could be accepted after the record of its "
+							"abort has been removed.",
 							&ra_register_retention,
 							86400, 7200, 30 * 86400,
 							PGC_SIGHUP, GUC_UNIT_S,
 							NULL, NULL, NULL);
 
 	DefineCustomIntVariable("risk_alert.reference_memory",
-							"Sets the most memory that a worker uses for its copy of a referenced table.",
+							"Sets the maximum memory for a worker's copy of a referenced table.",
 							"A session uses a sixteenth of it. A table that does not fit is read "
 							"through its indexes, which is slower.",
 							&ra_reference_memory,
@@ -457,7 +488,7 @@ define_settings(void)
 							NULL, NULL, NULL);
 
 	DefineCustomBoolVariable("risk_alert.require_approval",
-							 "Changes of active rules need the approval of another role.",
+							 "Requires a second role to approve changes of active rules.",
 							 NULL,
 							 &require_approval,
 							 false,
@@ -465,9 +496,10 @@ define_settings(void)
 							 NULL, NULL, NULL);
 
 	DefineCustomIntVariable("risk_alert.rule_error_limit",
-							"Sets how many errors in a row suspend a rule.",
-							"A suspended rule does not fire until it is altered; 0 never suspends, so a "
-							"rule that always fails slows down every event.",
+							"Sets the number of consecutive errors after which a rule is "
+							"suspended.",
+							"A suspended rule does not fire until it is altered. 0 disables "
+							"suspension, so a rule that always fails slows down every event.",
 							&ra_rule_error_limit,
 							100, 0, INT_MAX,
 							PGC_SIGHUP, 0,
@@ -475,17 +507,18 @@ define_settings(void)
 
 	DefineCustomIntVariable("risk_alert.rule_timeout",
 							"Sets the CPU time that a rule may take for one event.",
-							"A rule that takes longer counts as failed for that event, and holds up all "
-							"events behind it for that long; 0 sets no limit.",
+							"A rule that exceeds it fails for that event. Later events wait while "
+							"the rule runs. 0 disables the limit.",
 							&ra_rule_timeout,
 							100, 0, INT_MAX,
 							PGC_SIGHUP, GUC_UNIT_MS,
 							NULL, NULL, NULL);
 
 	DefineCustomIntVariable("risk_alert.session_timeout",
-							"Sets how long the coordination service waits for a silent node before its locks go to others.",
-							"ZooKeeper may choose another value, between 2 and 20 of its ticks.  Read whenever "
-							"the broker starts.",
+							"Sets how long the coordination service waits for an unresponsive node "
+							"before releasing its locks.",
+							"ZooKeeper may adjust the value to between 2 and 20 of its ticks. It "
+							"is read when the broker starts.",
 							&ra_session_timeout,
 							10000, 100, 3600000,
 							PGC_SIGHUP, GUC_UNIT_MS,
@@ -493,35 +526,38 @@ define_settings(void)
 
 	DefineCustomIntVariable("risk_alert.window_check_interval",
 							"Sets how often the worker compares a window in memory with the table.",
-							"When it has nothing else to do; 0: never.",
+							"Checks run only while the worker is idle. 0 disables them.",
 							&ra_window_check_interval,
 							10000, 0, 86400000,
 							PGC_SIGHUP, GUC_UNIT_MS,
 							NULL, NULL, NULL);
 
 	DefineCustomIntVariable("risk_alert.workers",
-							"Sets how many processes share the streams of a database.",
-							"What keeps one of them busy delays only the streams that it has.  Each takes one of "
-							"max_worker_processes; if there is no room, fewer do the work.",
+							"Sets the number of workers that share the streams of a database.",
+							"A busy worker delays only its own streams. Each counts against "
+							"max_worker_processes; if too few slots are free, fewer workers serve "
+							"all streams.",
 							&ra_workers,
 							2, 1, RA_MAX_WORKERS,
 							PGC_SIGHUP, 0,
 							NULL, NULL, NULL);
 
 	DefineCustomStringVariable("risk_alert.zookeeper_hosts",
-							   "Sets where ZooKeeper is: host:port of its servers, separated by commas.",
-							   "A /path behind the last one is where all entries lie.  "
-							   "Read whenever the broker starts.",
+							   "Sets the ZooKeeper servers, as a comma-separated list of "
+							   "host:port.",
+							   "An optional /path after the last server is the root of all "
+							   "entries. The setting is read when the broker starts.",
 							   &ra_zookeeper_hosts,
 							   "",
 							   PGC_SIGHUP, 0,
 							   NULL, NULL, NULL);
 
 	DefineCustomIntVariable("risk_alert.zookeeper_maxbuffer",
-							"Sets the jute.maxbuffer of ZooKeeper's servers.",
-							"It limits how many locks this server can have.  If it is more than the "
-							"least of theirs, the end of this server's session can bring ZooKeeper "
-							"down for good.  Read whenever the broker starts.",
+							"Declares the jute.maxbuffer value of the ZooKeeper servers.",
+							"It limits how many locks this server can hold. If it exceeds the "
+							"smallest value among the ZooKeeper servers, the end of this server's "
+							"session can make ZooKeeper permanently unavailable. It is read when "
+							"the broker starts.",
 							&ra_zookeeper_maxbuffer,
 							1024, 64, 1024 * 1024,
 							PGC_SIGHUP, GUC_UNIT_KB,

@@ -259,7 +259,8 @@ COMMENT ON COLUMN risk_alert.rule_set.made_at IS 'when the transaction changed t
 COMMENT ON COLUMN risk_alert.rule_set.made_by IS 'name of the role that did';
 COMMENT ON COLUMN risk_alert.rule_set.xid IS 'the transaction that published it';
 COMMENT ON COLUMN risk_alert.rule_set.epoch IS 'which publication over the cluster made it; NULL: none';
-COMMENT ON COLUMN risk_alert.rule_set.definition IS 'thresholds, features and rules; NULL inside the publishing transaction';
+COMMENT ON COLUMN risk_alert.rule_set.definition IS
+    'thresholds, references, features, models and rules; NULL inside the publishing transaction';
 
 -- The queue: see src/capture/queue.c.  No index, no vacuum: emptied by TRUNCATE.
 CREATE TABLE risk_alert.queue_0 (
@@ -496,7 +497,7 @@ CREATE TABLE risk_alert.alert (
     stream      text NOT NULL,
     event_key   text,                -- NULL: it is about a rule, column or list
     entity      text,                -- 'card_id=7', or NULL: the lead rule uses no feature
-    lead_rule   text NOT NULL,       -- fired rule with the most points; of samples: audit_sample
+    lead_rule   text NOT NULL,       -- deciding rule, else the one with most points; for samples: audit_sample
     event_time  timestamptz NOT NULL,
     raised_at   timestamptz NOT NULL DEFAULT clock_timestamp(),
     score       int NOT NULL,
@@ -576,7 +577,8 @@ COMMENT ON COLUMN risk_alert.alert.assignee IS 'who works on it';
 COMMENT ON COLUMN risk_alert.alert.outcome IS 'true_positive, false_positive or inconclusive, once resolved';
 COMMENT ON COLUMN risk_alert.alert.events IS 'how many events it has, the first one included';
 COMMENT ON COLUMN risk_alert.alert.last_event_time IS 'when the latest of them happened';
-COMMENT ON COLUMN risk_alert.alert.lead_rule IS 'the fired rule with the most points; alerts fold by it';
+COMMENT ON COLUMN risk_alert.alert.lead_rule IS
+    'the rule that decided, or else the fired rule with the most points; alerts are deduplicated by it';
 COMMENT ON COLUMN risk_alert.alert.epoch IS 'the publication that the rule set is of; NULL: none';
 COMMENT ON COLUMN risk_alert.alert.magnitude IS 'how many events it has, about: 0 for 1, 1 from 2 on, 2 from 5 on, 3 from 10 on and so forth';
 COMMENT ON COLUMN risk_alert.alert.first_rules IS 'rules that fired for the first event, if it is another one; view rule_performance counts these';

@@ -232,7 +232,8 @@ COMMENT ON COLUMN risk_alert.rule_set_history.features IS 'number of features in
 COMMENT ON COLUMN risk_alert.rule_set_history.rules IS 'number of rules in this version';
 COMMENT ON COLUMN risk_alert.rule_set_history.epoch IS
     'publication to the cluster that created this version; NULL for a change on this node alone';
-COMMENT ON COLUMN risk_alert.rule_set_history.definition IS 'thresholds, features and rules of this version';
+COMMENT ON COLUMN risk_alert.rule_set_history.definition IS
+    'thresholds, references, features, models and rules of this version';
 
 CREATE VIEW risk_alert.cluster_rule_sets AS
     SELECT c.stream, c.node, c.epoch, c.version, c.modified, c.error
@@ -297,7 +298,7 @@ COMMENT ON COLUMN risk_alert.alerts.outcome IS
 COMMENT ON COLUMN risk_alert.alerts.events IS
     'number of events in the alert: the first one and those deduplicated into it';
 COMMENT ON COLUMN risk_alert.alerts.lead_rule IS
-    'the rule with the most points among those that fired; alerts are deduplicated by it';
+    'the rule that decided, or else the fired rule with the most points; alerts are deduplicated by it';
 COMMENT ON COLUMN risk_alert.alerts.rule_set_version IS
     'version of the rule set that scored the event with the highest score, see rule_set_history';
 COMMENT ON COLUMN risk_alert.alerts.epoch IS
@@ -306,7 +307,8 @@ COMMENT ON COLUMN risk_alert.alerts.resolved_by IS 'role that resolved the alert
 COMMENT ON COLUMN risk_alert.alerts.resolved_at IS 'when the alert was resolved';
 COMMENT ON COLUMN risk_alert.alerts.due_at IS
     'deadline for the alert''s severity, see set_deadline(); NULL if there is none';
-COMMENT ON COLUMN risk_alert.alerts.reason IS 'all reason texts in one string, most points first';
+COMMENT ON COLUMN risk_alert.alerts.reason IS
+    'all reason texts in one string: lead rule first, then by descending points';
 
 -- For spreadsheets.  They take a text for a formula that begins like one.
 CREATE FUNCTION risk_alert_internal._cell(value text) RETURNS text
@@ -419,7 +421,8 @@ COMMENT ON COLUMN risk_alert.alert_events.stream IS 'name of the stream';
 COMMENT ON COLUMN risk_alert.alert_events.event_key IS 'key of the row';
 COMMENT ON COLUMN risk_alert.alert_events.event_time IS 'event time of the row';
 COMMENT ON COLUMN risk_alert.alert_events.score IS 'score of the event, 0 to 100';
-COMMENT ON COLUMN risk_alert.alert_events.rules IS 'rules that fired for the event, most points first';
+COMMENT ON COLUMN risk_alert.alert_events.rules IS
+    'rules that fired for the event: lead rule first, then by descending points';
 COMMENT ON COLUMN risk_alert.alert_events.wait IS 'wait of the rules that fired; NULL for rules without one';
 
 CREATE VIEW risk_alert.alert_history AS
@@ -480,7 +483,8 @@ COMMENT ON COLUMN risk_alert.refused_events.event_time IS 'event time of the row
 COMMENT ON COLUMN risk_alert.refused_events.refused_at IS 'when the row was refused';
 COMMENT ON COLUMN risk_alert.refused_events.score IS 'score of the row; NULL if it could not be scored';
 COMMENT ON COLUMN risk_alert.refused_events.decision IS 'always deny';
-COMMENT ON COLUMN risk_alert.refused_events.rules IS 'rules that fired, most points first';
+COMMENT ON COLUMN risk_alert.refused_events.rules IS
+    'rules that fired: lead rule first, then by descending points';
 COMMENT ON COLUMN risk_alert.refused_events.reasons IS 'name, points and text of each rule that fired';
 COMMENT ON COLUMN risk_alert.refused_events.features IS 'feature values of the row';
 COMMENT ON COLUMN risk_alert.refused_events.event IS
@@ -733,7 +737,7 @@ CREATE VIEW risk_alert.stat_screen AS
             SELECT risk_alert_internal._sees_values(s.relation, current_user)) reader (sees);
 COMMENT ON VIEW risk_alert.stat_screen IS 'screening counts and latency since the server started, per stream';
 COMMENT ON COLUMN risk_alert.stat_screen.stream IS 'name of the stream';
-COMMENT ON COLUMN risk_alert.stat_screen.screened IS 'number of rows screened: approved + review + denied';
+COMMENT ON COLUMN risk_alert.stat_screen.screened IS 'number of rows screened: approved + challenged + review + denied';
 COMMENT ON COLUMN risk_alert.stat_screen.approved IS 'number of rows that passed';
 COMMENT ON COLUMN risk_alert.stat_screen.review IS 'number of rows marked for review';
 COMMENT ON COLUMN risk_alert.stat_screen.denied IS 'number of rows denied';

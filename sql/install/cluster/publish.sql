@@ -365,8 +365,8 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert.publish_cluster(text) IS
-    'installs this node''s rule set of a stream (thresholds, features, models and rules) on all live nodes, '
-    'atomically at commit; returns the epoch, which identifies the publication in alerts';
+    'installs this node''s rule set of a stream (thresholds, references, features, models and rules) on all live '
+    'nodes, atomically at commit; returns the epoch, which identifies the publication in alerts';
 REVOKE ALL ON FUNCTION risk_alert.publish_cluster(text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.pull_cluster(stream text, node text) RETURNS bigint

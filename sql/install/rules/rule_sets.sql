@@ -110,7 +110,8 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert.export_rules(text) IS
-    'returns an SQL statement that reproduces the stream''s thresholds, features and rules in another database';
+    'returns an SQL statement that reproduces the stream''s thresholds, references, features, models and rules in '
+    'another database';
 REVOKE ALL ON FUNCTION risk_alert.export_rules(text) FROM PUBLIC;
 
 -- Refuses what a person may have written wrong.  attributes: their types, by name; those in
@@ -312,6 +313,6 @@ CREATE FUNCTION risk_alert.import_rules(stream text, rules jsonb) RETURNS bigint
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN risk_alert_internal._import_rules(stream, rules, risk_alert_internal._ticket());
 COMMENT ON FUNCTION risk_alert.import_rules(text, jsonb) IS
-    'replaces a stream''s thresholds, features and rules with the given ones, as written by export_rules(), and '
-    'returns the version of the rule set; objects that do not differ are kept';
+    'replaces a stream''s thresholds, references, features, models and rules with the given ones, as written by '
+    'export_rules(), and returns the version of the rule set; objects that do not differ are kept';
 REVOKE ALL ON FUNCTION risk_alert.import_rules(text, jsonb) FROM PUBLIC;

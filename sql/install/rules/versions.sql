@@ -123,6 +123,6 @@ CREATE FUNCTION risk_alert.restore_rule_set(stream text, version bigint) RETURNS
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN risk_alert_internal._restore_rule_set(stream, version, risk_alert_internal._ticket());
 COMMENT ON FUNCTION risk_alert.restore_rule_set(text, bigint) IS
-    'restores the thresholds, features and rules of an earlier version as a new version, and returns its number; '
-    'objects that do not differ are kept';
+    'restores the thresholds, references, features, models and rules of an earlier version as a new version, and '
+    'returns its number; objects that do not differ are kept';
 REVOKE ALL ON FUNCTION risk_alert.restore_rule_set(text, bigint) FROM PUBLIC;
