@@ -53,7 +53,7 @@ typedef struct RaArrival
 	ItemPointerData place;		/* the row's TID in that table */
 } RaArrival;
 
-/* Who scores the stream's rows, which decides what a row has seen of concurrent transactions */
+/* How a stream's rows are scored; this determines which concurrent transactions a row saw */
 typedef enum RaScorer
 {
 	RA_SCORER_WORKER,			/* after the commit */
@@ -66,7 +66,7 @@ typedef struct RaInserter
 {
 	uint64		id;				/* position of its commit; see capture/commit_order.c */
 	uint64		opened;			/* with a screen, position of the row's xmin; else 0 */
-	uint64		step;			/* orders its rows, as far as their xmins tell; else 0 */
+	uint64		step;			/* order within the transaction, by xmin; 0 if unknown */
 
 	/* unless 0, it is not known how it relates to transactions with positions in this range */
 	uint64		unsure_from;
@@ -153,16 +153,16 @@ extern Bitmapset *ra_arrival_altered_columns(RaArrivals *arrivals, uint64 number
 extern List *ra_arrival_altered_functions(RaArrivals *arrivals, uint64 number);
 
 /*
- * Did one transaction insert both rows with the same event time, and a before b?  A page is filled
- * in order, but pages are not, so only rows on the same page tell.  After CLUSTER nothing tells,
- * and the answer is yes for all such rows.
+ * Did one transaction insert both rows with the same event time, and a before b?  TIDs follow the
+ * insertion order only within a page, so return false for rows on different pages.  CLUSTER
+ * destroys that order; if "clustered" is set, the TIDs are ignored.
  */
 extern bool ra_arrival_inserted_before(const RaArrival *a, const RaArrival *b, bool clustered);
 
 /* Is a on an earlier page than b, with the same transaction and event time?  It is only a hint. */
 extern bool ra_arrival_on_earlier_page(const RaArrival *a, const RaArrival *b);
 
-/* Does the column take its values from a sequence?  They tell more than pages do. */
+/* Is the column filled from a sequence?  That shows insertion order more reliably than TIDs. */
 extern bool ra_column_has_sequence(Oid relid, AttrNumber attno);
 
 /* Return the time of an arrival of kind RA_ARRIVAL_TIMED */

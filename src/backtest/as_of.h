@@ -14,7 +14,7 @@
 
 typedef struct RaThen RaThen;
 
-/* What tells the current row's place in the order of arrival */
+/* Information that determines the current row's position in the order of arrival */
 typedef struct RaOrderedRow
 {
 	RaArrivalKind kind;

@@ -44,7 +44,7 @@ extern RaRow *ra_hide(const RaHidden *hidden, const RaFeatureSet *fs, const RaRo
 /* Copy a row, with its values, into the current memory context */
 extern RaRow ra_copy_row(const RaFeatureSet *fs, const RaRow *row);
 
-/* Tell from the triggers of a watched table who scores its rows */
+/* Determine from a watched table's triggers whether the worker or a screen scores its rows */
 extern RaScorer ra_scorer_of(Oid root);
 
 /* Does one of its screens check every late row against the windows of later rows? */

@@ -4,8 +4,8 @@
  *
  * The server's transaction timestamp cannot be set.  So an expression that reads the clock is
  * compiled again, with a parameter in place of each such call.  This is done after planning, and so
- * includes inlined SQL functions such as age(timestamptz).  What other functions read cannot be
- * seen; their volatility has to tell.
+ * includes inlined SQL functions such as age(timestamptz).  Other functions cannot be inspected,
+ * so they are judged by their declared volatility.
  */
 #include "postgres.h"
 

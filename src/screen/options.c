@@ -2,9 +2,9 @@
  * options.c
  *	  The arguments of a trigger with risk_alert.screen().
  *
- * A trigger that was written by hand tells mistakes with its first row.  add_screen() has them
- * checked before there is a trigger, and whether the columns can hold all that is written into
- * them.
+ * For a trigger made with CREATE TRIGGER, invalid arguments are reported when it first fires.
+ * add_screen() validates them before it creates the trigger, and also checks that the columns can
+ * hold every value that the screen may write.
  */
 #include "postgres.h"
 

@@ -1,4 +1,4 @@
--- What analysts ask costs by what they get, not by how many alerts there are.
+-- The cost of analysts' queries depends on the size of the result, not on the total number of alerts.
 SET client_min_messages = warning;
 
 -- Alerts of a stream that is gone, as the worker writes them

@@ -1,6 +1,6 @@
 --
--- What an event with a value that rules fail on costs: that event's share of these rules, and
--- moments.  Who wants to know finds each such event in failed_evaluations.
+-- A value that makes rules fail affects only those rules for that event, and delays the worker only briefly.
+-- Each such event is listed in failed_evaluations.
 --
 SET client_min_messages = warning;
 SET timezone = 'UTC';

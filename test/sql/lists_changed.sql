@@ -1,4 +1,4 @@
--- A changed list is not read anew, nor are the others.
+-- Changing a list does not reload that list or any other.
 SET client_min_messages = warning;
 SELECT risk_alert.create_list('lc_' || i) FROM generate_series(1, 2) i;
 SELECT count(risk_alert.list_add('lc_1', i::text)) FROM generate_series(1, 3) i;

@@ -1,5 +1,5 @@
 --
--- What newer servers have besides: names for what our processes wait for, and a limit for transactions (both from 17 on)
+-- Features of PostgreSQL 17 and later: named wait events and transaction_timeout.
 --
 SET timezone = 'UTC';
 CREATE TABLE ns_pay (id int PRIMARY KEY, amount int, at timestamptz);

@@ -1,4 +1,4 @@
--- What waits in the queue is counted in one reading of it, whatever the number of streams.
+-- Queued events are counted in one scan of the queue, regardless of the number of streams.
 SET client_min_messages = warning;
 CREATE TABLE qc_a (id int PRIMARY KEY, at timestamptz);
 CREATE TABLE qc_b (id int PRIMARY KEY, at timestamptz);

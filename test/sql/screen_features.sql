@@ -1,5 +1,5 @@
 --
--- screen() computes no features that no rule reads for the row at hand (lazy.c).  Nobody can tell.
+-- screen() skips features that no rule reads for the current row (lazy.c).  This does not change any result.
 --
 SET client_min_messages = warning;
 CREATE SCHEMA lazy;

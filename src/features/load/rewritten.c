@@ -4,7 +4,8 @@
  *
  * TRUNCATE and rewrites ignore snapshots: to an earlier one, the reloaded table looks empty.  A
  * query avoids that by locking its tables before it takes its snapshot, but references and sources
- * are locked later.  Such a command updates the table's row in pg_class, so that row's xmin tells.
+ * are locked later.  TRUNCATE and rewrites update the table's row in pg_class, so we detect them by
+ * comparing that row's xmin with the snapshot.
  */
 #include "postgres.h"
 

@@ -25,7 +25,7 @@ typedef struct RaBatchEvent
 	bool		gone;			/* its row is deleted later in the batch, or is corrected by
 								 * worker/overtaken.c */
 	bool		again;			/* changes a row that this batch inserted, or corrects one */
-	bool		rescores;		/* an UPDATE of a column that the stream scores anew for */
+	bool		rescores;		/* an UPDATE of one of the stream's "rescore" columns */
 	bool		refused;		/* screen() has refused the row */
 	uint64		xid;
 	int64		came;			/* when it arrived in the queue */
