@@ -43,7 +43,8 @@ unlike($source, qr/\.(?:o|bc|so)$/m, '  leaves nothing that was built');
 
 # Each is one call.  (PGXS's files are of the server that "make check" was started for)
 # Optimizing takes most of the time, and suite build-gcc does that.
-make('make', '-j2', 'COPT=-O0', 'BITCODE_CFLAGS=-O0');
+my @compiled = grep { / -c .*\.c$/ } split /\n/, make('make', '-j2', 'COPT=-O0', 'BITCODE_CFLAGS=-O0');
+is_same_data(scalar(grep { / -ffp-contract=off / } @compiled), scalar(@compiled), '  without fused multiply-add');
 make('make install', 'install', "DESTDIR='$root'");
 my $installed = files($root);
 my ($version) = slurp_file('risk_alert.control') =~ /default_version = '([^']+)'/;
