@@ -26,6 +26,7 @@
 #include "features/aggregate.h"
 #include "features/cache/cache.h"
 #include "features/feature.h"
+#include "features/load/rebuild.h"
 #include "features/mode.h"
 
 static Datum count_value(const RaMeasure *measure, const RaFeatureResult *result);
@@ -164,12 +165,19 @@ const RaAggregateKind ra_aggregates[] = {
 StaticAssertDecl(lengthof(ra_aggregates) == RA_AGG_FIRST + 1,
 				 "each aggregate has its line in the table");
 
+/* Layout of RaExactState.doubles */
+static const RaWindowSpec doubles_spec = {
+	.nmeasures = 1,
+	.measures = {{.kind = RA_MEASURE_FLOAT, .always = true}}
+};
+
 static RaValueClass number_class(Oid type);
+static void keep_double(RaExactState *state, const RaValue *value);
 static void exact_sum(RaAggregateFunction function, const RaMeasure *measure, RaExactState *state,
 					  Datum value);
 static int	exact_compare(const RaMeasure *measure, Datum a, Datum b);
 static Datum deviation_value(const RaMeasure *measure, const RaAggregate *a, bool root);
-static Datum deviation_exact(const RaMeasure *measure, const RaExactState *state, bool root);
+static Datum deviation_exact(const RaExactState *state, bool root);
 static Datum numeric_deviation(Datum n, Datum sum, Datum sumsq, bool root);
 static Datum number_datum(const RaMeasure *measure, ra_int128 value, int scale, int dscale);
 static double as_double(const RaMeasure *measure, const RaValue *value);
@@ -698,7 +706,9 @@ ra_exact_add(RaAggregateFunction function, const RaMeasure *measure, RaExactStat
 	{
 		case RA_READ_SUMMARY:
 			state->n++;
-			if (kind->want & RA_WANT_SUM)
+			if ((kind->want & RA_WANT_SUM) && measure->value_class == RA_CLASS_FLOAT8)
+				keep_double(state, measured);
+			else if (kind->want & RA_WANT_SUM)
 				exact_sum(function, measure, state, value);
 			/* among equal values take the last; their display scales may differ */
 			if (kind->want & RA_WANT_MIN)
@@ -752,7 +762,40 @@ ra_exact_value(RaAggregateFunction function, const RaMeasure *measure, RaExactSt
 	const RaAggregateKind *kind = &ra_aggregates[function];
 
 	*isnull = (kind->look == RA_READ_SAME ? state->same.known : state->n) < kind->least;
-	return *isnull ? (Datum) 0 : kind->exact(measure, state);
+	if (*isnull)
+		return (Datum) 0;
+	if (state->doubles != NULL)
+	{
+		RaFeatureResult result = {0};
+
+		(void) ra_window_aggregate(state->doubles, &doubles_spec, 0, 0, state->doubles->count, NULL,
+								   kind->want, &result.aggregate);
+		return kind->value(measure, &result);
+	}
+	return kind->exact(measure, state);
+}
+
+/* Collect doubles in a window of their own, so that their sum is rounded as in any other window */
+static void
+keep_double(RaExactState *state, const RaValue *value)
+{
+	MemoryContext old = MemoryContextSwitchTo(state->cxt);
+
+	if (state->n == 1)
+	{
+		if (state->doubles != NULL)
+			pfree(state->doubles);
+		state->doubles = ra_window_empty(&doubles_spec, 0);
+	}
+	state->doubles = ra_window_append(state->doubles, &doubles_spec,
+									  &(RaEvent) {.time = state->n, .values = value});
+	MemoryContextSwitchTo(old);
+	if (state->doubles == NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+				 errmsg("a window has too many floating-point values to sum them from the table"),
+				 errdetail("They need more than 1 GB of memory."),
+				 errhint("Cast the feature's argument to numeric.")));
 }
 
 static void
@@ -760,25 +803,6 @@ exact_sum(RaAggregateFunction function, const RaMeasure *measure, RaExactState *
 {
 	bool		squares = (ra_aggregates[function].want & RA_WANT_SUMSQ) != 0;
 
-	if (measure->value_class == RA_CLASS_FLOAT8)
-	{
-		double		x = DatumGetFloat8(value);
-		double		n = (double) state->n;
-		double		sum = state->n == 1 ? -0.0 : DatumGetFloat8(state->sum);
-		double		sxx = state->n == 1 ? 0.0 : DatumGetFloat8(state->sumsq);
-		double		d;
-
-		sum += x;
-		d = x * n - sum;
-		if (state->n > 1)
-			sxx += d * d / (n * (n - 1));
-		/* as in float8_accum(), an infinity or NaN makes this NaN permanently */
-		if (isinf(x) || isnan(x) || isinf(sum) || isinf(sxx))
-			sxx = get_float8_nan();
-		state->sum = Float8GetDatum(sum);
-		state->sumsq = Float8GetDatum(sxx);
-		return;
-	}
 	if (measure->value_class == RA_CLASS_BOOL)
 		value = NumericGetDatum(int64_to_numeric(DatumGetBool(value)));
 	else if (measure->value_class == RA_CLASS_INT2)
@@ -925,8 +949,6 @@ all_exact(const RaMeasure *measure, RaExactState *state)
 static Datum
 avg_exact(const RaMeasure *measure, RaExactState *state)
 {
-	if (measure->value_class == RA_CLASS_FLOAT8)
-		return Float8GetDatum((0.0 + DatumGetFloat8(state->sum)) / (double) state->n);
 	return DirectFunctionCall2(numeric_div, state->sum,
 							   NumericGetDatum(int64_to_numeric(state->n)));
 }
@@ -934,24 +956,18 @@ avg_exact(const RaMeasure *measure, RaExactState *state)
 static Datum
 stddev_exact(const RaMeasure *measure, RaExactState *state)
 {
-	return deviation_exact(measure, state, true);
+	return deviation_exact(state, true);
 }
 
 static Datum
 variance_exact(const RaMeasure *measure, RaExactState *state)
 {
-	return deviation_exact(measure, state, false);
+	return deviation_exact(state, false);
 }
 
 static Datum
-deviation_exact(const RaMeasure *measure, const RaExactState *state, bool root)
+deviation_exact(const RaExactState *state, bool root)
 {
-	if (measure->value_class == RA_CLASS_FLOAT8)
-	{
-		double		variance = DatumGetFloat8(state->sumsq) / (double) (state->n - 1);
-
-		return Float8GetDatum(root ? sqrt(variance) : variance);
-	}
 	return numeric_deviation(NumericGetDatum(int64_to_numeric(state->n)), state->sum,
 							 state->sumsq, root);
 }

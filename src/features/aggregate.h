@@ -77,8 +77,9 @@ typedef struct RaFeatureResult
 typedef struct RaExactState
 {
 	int64		n;				/* number of values counted; LAST, FIRST: 1 if found */
-	Datum		sum;			/* numeric, or double precision */
-	Datum		sumsq;			/* sum of squares; for floats, of squared deviations */
+	Datum		sum;			/* numeric */
+	Datum		sumsq;			/* numeric: sum of squares */
+	RaWindow   *doubles;		/* the values to be summed, if they are doubles */
 	Datum		value;			/* the minimum, maximum, last or first value */
 	uint64	   *hashes;			/* DISTINCT */
 	RaValue		same;			/* SAME: the current event's value; set by the caller */

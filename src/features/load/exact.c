@@ -12,6 +12,7 @@
 #include "miscadmin.h"
 #include "utils/memutils.h"
 
+#include "features/key_order.h"
 #include "features/last.h"
 #include "features/load/exact.h"
 #include "features/load/table_rows.h"
@@ -26,6 +27,7 @@ typedef struct Exact
 	const int64 *lower;			/* by feature */
 	RaExactState *states;		/* by feature */
 	const RaRecent *recent;		/* has the uncommitted rows; or NULL */
+	RaEvent    *open;			/* these rows, in the order of a window */
 	int			next_open;		/* those before it have been added */
 	bool	   *merged;			/* by uncommitted row: added with its committed version */
 	List	   *alternatives[RA_MAX_MEASURES];	/* further values of the row being added */
@@ -41,7 +43,8 @@ const RaRow *(*ra_exact_row_hook) (const RaRow *other) = NULL;
 static void add_table_rows(Exact *exact, RaTableRows *rows);
 static bool is_left_out(const Exact *exact, const RaTableRows *rows, const RaRow *other);
 static void merge_open(Exact *exact, const RaRow *other, RaValue *values);
-static void add_open_before(Exact *exact, int64 time);
+static int	compare_events(const void *a, const void *b, void *arg);
+static void add_open_before(Exact *exact, const RaEvent *next);
 static void take_open(Exact *exact, const RaEvent *event, const RaValue *stored, RaValue *values);
 static void add_event(Exact *exact, int64 time, const RaValue *values, bool is_self);
 static void add_to_features(Exact *exact, int64 time, const RaValue *values, bool is_self);
@@ -70,7 +73,11 @@ ra_exact_features(RaFeatureSet *fs, const RaWindowAccess *look, int lookup_no, c
 	}
 	if (look->recent != NULL && look->recent[lookup_no].nopen > 0)
 	{
+		Size		size = look->recent[lookup_no].nopen * sizeof(RaEvent);
+
 		exact.recent = &look->recent[lookup_no];
+		exact.open = memcpy(palloc(size), ra_recent_open(exact.recent), size);
+		qsort_arg(exact.open, exact.recent->nopen, sizeof(RaEvent), compare_events, &exact);
 		exact.merged = palloc0(exact.recent->nopen * sizeof(bool));
 	}
 	for (int i = 0; i < lookup->nfeatures; i++)
@@ -93,7 +100,7 @@ ra_exact_features(RaFeatureSet *fs, const RaWindowAccess *look, int lookup_no, c
 		exact.states[f].same = own[fs->features[f].measure];
 	}
 	add_table_rows(&exact, rows);
-	add_open_before(&exact, PG_INT64_MAX);
+	add_open_before(&exact, NULL);
 	if (ra_look_is_own(fs, look, lookup_no))
 		add_event(&exact, row->time, own, true);
 	ra_table_rows_close(rows);
@@ -146,7 +153,7 @@ add_table_rows(Exact *exact, RaTableRows *rows)
 		ResetExprContext(exact->fs->econtext);
 		(void) ra_measure_row(exact->fs, exact->entity, values);
 		MemoryContextSwitchTo(row_cxt);
-		add_open_before(exact, other->time);
+		add_open_before(exact, &(RaEvent) {other->time, other->key, values});
 		merge_open(exact, other, values);
 		add_event(exact, other->time, values, false);
 	}
@@ -177,7 +184,7 @@ merge_open(Exact *exact, const RaRow *other, RaValue *values)
 {
 	for (int i = exact->next_open; exact->recent != NULL && i < exact->recent->nopen; i++)
 	{
-		const RaEvent *event = &ra_recent_open(exact->recent)[i];
+		const RaEvent *event = &exact->open[i];
 
 		if (event->time != other->time)
 			break;
@@ -188,16 +195,32 @@ merge_open(Exact *exact, const RaRow *other, RaValue *values)
 	}
 }
 
-/* Add the uncommitted rows before this time that have no committed version */
+/* Order events as a window does: by time, and then by key if a feature depends on that */
+static int
+compare_events(const void *a, const void *b, void *arg)
+{
+	const RaEvent *x = a;
+	const RaEvent *y = b;
+	const Exact *exact = arg;
+	int			order = exact->entity->spec.nmeasures - 1;
+
+	if (x->time != y->time)
+		return x->time < y->time ? -1 : 1;
+	if (!exact->entity->spec.ordered)
+		return 0;
+	return ra_key_order_compare(exact->fs, &x->values[order], &y->values[order]);
+}
+
+/* Add the uncommitted rows without a committed version that precede "next"; all if it is NULL */
 static void
-add_open_before(Exact *exact, int64 time)
+add_open_before(Exact *exact, const RaEvent *next)
 {
 	for (; exact->recent != NULL && exact->next_open < exact->recent->nopen; exact->next_open++)
 	{
-		const RaEvent *event = &ra_recent_open(exact->recent)[exact->next_open];
+		const RaEvent *event = &exact->open[exact->next_open];
 		RaValue		values[RA_MAX_MEASURES];
 
-		if (event->time >= time)
+		if (next != NULL && compare_events(event, next, exact) >= 0)
 			break;
 		if (exact->merged[exact->next_open] ||
 			(event->time == exact->look->row->time && event->key == exact->look->row->key))
