@@ -196,6 +196,7 @@ DECLARE
     current_entries bigint;
     past_entries bigint;
     entities text[];         -- entities that have the value
+    respelled text[];        -- computed entities that have it in another spelling
     ambiguous text[];        -- entities that can be read with the value, but also without it
     any_case bool;           -- the column ignores case
     spelled text;            -- matches any spelling
@@ -320,9 +321,7 @@ BEGIN
         SELECT p.entity
           FROM jsonb_to_recordset(all_features) f (entity text[], lookup text[]),
                unnest(f.entity, f.lookup) p (entity, lookup)
-         WHERE p.lookup = ANY (names)
-            -- the label of a computed entity, such as lower(email)
-            OR p.lookup IN (SELECT format('%s(%I)', c, n) FROM unnest(names) n, unnest('{lower,upper,btrim}'::text[]) c));
+         WHERE p.lookup = ANY (names));
     -- A feature also shows the column through casts, and COALESCE or NULLIF with constants.
     shows_column := '^(?:(?:COALESCE|NULLIF)?[(])*(?:'
                     || (SELECT string_agg(risk_alert_internal._regexp_quote(quote_ident(n)), '|')
@@ -415,6 +414,21 @@ BEGIN
         SELECT r.entity FROM risk_alert.refused_event r WHERE r.stream_id = ANY (ids)
         UNION
         SELECT z.entity FROM risk_alert.snooze z WHERE z.stream_id = ANY (ids));
+    -- A computed entity such as lower(email) has the value too, perhaps in another spelling
+    WITH part AS MATERIALIZED (
+        SELECT * FROM risk_alert_internal._entity_parts(entities)
+    ), holder AS MATERIALIZED (
+        SELECT c.name, t.own
+          FROM risk_alert_internal._computed_lookups(all_features) c,
+               risk_alert_internal._texts_through(
+                   ARRAY(SELECT p.value FROM part p WHERE p.name = c.name), c.expression, NULL,
+                   names, spellings, cases, col.atttypid) t
+         WHERE t.holds_value
+    )
+    SELECT columns || ARRAY(SELECT h.name FROM holder h),
+           ARRAY(SELECT p.entity FROM part p JOIN holder h USING (name)
+                  WHERE p.value = ANY (h.own) AND p.value <> ALL (spellings))
+      INTO columns, respelled;
     stored := ARRAY(
         SELECT DISTINCT c.value
           FROM (SELECT p.value FROM risk_alert_internal._entity_parts(entities) p
@@ -532,7 +546,7 @@ BEGIN
       INTO entities, ambiguous
       FROM verdict v LEFT JOIN confirmed c USING (entity) WHERE v.some_way;
     -- A very long entity is abbreviated: see short_entity() in src/rules/score/score.c
-    entities := entities || ARRAY(
+    entities := entities || respelled || ARRAY(
         SELECT left(e.entity, 100) || ellipsis
                || encode(sha256(convert_to(e.entity, getdatabaseencoding())), 'hex')
           FROM unnest(columns) c (name), unnest(spellings) v (value),
@@ -573,7 +587,11 @@ BEGIN
     SELECT string_agg(format(CASE WHEN v ~ '[0-9],[0-9]' THEN '(?<![0-9],)%s(?!,[0-9])' ELSE '%s' END,
                              risk_alert_internal._regexp_quote(v)), '|')
       INTO others FROM unnest(written) v;
-    SELECT i.word, COALESCE(i.anywhere, '(?:' || concat_ws('|', spelled, grouped, others) || ')'),
+    -- in free text, any white space may separate the words of the value
+    SELECT i.word,
+           COALESCE(i.anywhere, format('(?:%s)', concat_ws(
+               '|', regexp_replace(spelled, ' +', E'[\\\\s\\\\u00A0\\\\u202F\\\\u3000]+', 'g'),
+               grouped, others))),
            concat_ws('|', in_json, i.anywhere, grouped)
       INTO word, anywhere, in_json FROM risk_alert_internal._identifier_pattern(usual, others) i;
     IF word IS NULL AND NOT is_short THEN

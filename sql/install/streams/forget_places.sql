@@ -300,6 +300,30 @@ COMMENT ON FUNCTION risk_alert_internal._expression_tokens(text) IS
     'internal: the tokens of a stored expression';
 REVOKE ALL ON FUNCTION risk_alert_internal._expression_tokens(text) FROM PUBLIC;
 
+-- The expressions by which these features look up a window, each with its name in an entity
+CREATE FUNCTION risk_alert_internal._computed_lookups(features jsonb, OUT name text,
+                                                      OUT expression text) RETURNS SETOF record
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT DISTINCT f.entity[e.part], e.expression
+      FROM jsonb_to_recordset(features) f (entity text[], lookup_sql text), LATERAL (
+               WITH token AS (
+                   -- a comma outside parentheses and brackets separates two expressions
+                   SELECT t.*, t.token = ','
+                               AND sum((t.token ~ '[[(]$')::int - (t.token IN (')', ']'))::int)
+                                   OVER (ORDER BY t.n) = 0 AS separates
+                     FROM unnest(risk_alert_internal._expression_tokens(f.lookup_sql))
+                          WITH ORDINALITY t (token, n)
+               )
+               SELECT t.part, string_agg(t.token, ' ' ORDER BY t.n) AS expression
+                 FROM (SELECT *, 1 + sum(separates::int) OVER (ORDER BY n) AS part FROM token) t
+                WHERE NOT t.separates GROUP BY 1) e
+$$;
+COMMENT ON FUNCTION risk_alert_internal._computed_lookups(jsonb) IS
+    'internal: the parts of computed entities';
+REVOKE ALL ON FUNCTION risk_alert_internal._computed_lookups(jsonb) FROM PUBLIC;
+
 -- Removes the keywords and conditions of CASE, which select a result but are not part of it
 CREATE FUNCTION risk_alert_internal._result_tokens(tokens text[]) RETURNS text[]
     LANGUAGE plpgsql IMMUTABLE STRICT PARALLEL SAFE

@@ -42,7 +42,8 @@ REVOKE ALL ON FUNCTION risk_alert_internal._escaped(text) FROM PUBLIC;
 -- A word may follow an escaped line break, as in the text of a JSON value.  An apostrophe joins the
 -- parts of O'Brien, D'Angelo and d'arcy@example.com.  But Ann is found in Ann's, and after an elided
 -- French or Italian word, as in d'Ann, and in the SQL literal E'Ann'.  Underscores around a word, as
--- in _Ann_, are not part of it.
+-- in _Ann_, are not part of it.  Nor are Chinese, Japanese and Korean characters, which adjoin a
+-- value without a space; [:alnum:] would include them in some locales.
 CREATE FUNCTION risk_alert_internal._as_word(pattern text) RETURNS text
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -50,7 +51,7 @@ AS $$
     SELECT format(E'(?:(?<!%2$s_*)(?<!%2$s_*[%4$s%3$s]_*)|(?<=\\\\[nrt][%4$s]?_*)'
                   '|(?<=(?:\\m|\\\\[nrt])(?:%5$s)[%4$s])(?![[:alnum:]_.+-]*@))'
                   '%1$s(?!_*[%3$s]?_*%2$s)(?![%4$s][[:alnum:]_.+-]+@)', pattern,
-                  E'[[:alnum:]\\u00C0-\\u1FFF]', '.@+-', E'''\\u2019',
+                  E'[0-9A-Za-z\\u00C0-\\u1FFF]', E'\\u2010\\u2011.@+-', E'''\\u2019',
                   'd|[ELl]|[[:alpha:]]*[Qq]u|(?:[Dd][ae]|[Nn]e|[Ss]u|[Aa])ll')
 $$;
 COMMENT ON FUNCTION risk_alert_internal._as_word(text) IS
@@ -58,13 +59,13 @@ COMMENT ON FUNCTION risk_alert_internal._as_word(text) IS
 REVOKE ALL ON FUNCTION risk_alert_internal._as_word(text) FROM PUBLIC;
 
 -- The same for a number, a date or a code.  Punctuation may join it to a word, as in card-4711, but
--- not to further digits, as in 4711-2 or 4711.5.
+-- not to further digits, as in 4711-2 or 4711.5.  Thai and Lao letters may adjoin it too.
 CREATE FUNCTION risk_alert_internal._as_number(pattern text) RETURNS text
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT format(E'(?:(?<!%2$s)|(?<=\\\\[nrt]))(?<![0-9]%3$s)%1$s(?!%2$s)(?!%3$s[0-9])', pattern,
-                  E'[[:alnum:]\\u00C0-\\u1FFF]', '[-.+_]')
+                  E'[0-9A-Za-z\\u00C0-\\u0DFF\\u0F00-\\u1FFF]', E'[-.+_\\u2010\\u2011]')
 $$;
 COMMENT ON FUNCTION risk_alert_internal._as_number(text) IS
     'internal: a regular expression that finds another one as a number of its own';
@@ -106,9 +107,9 @@ CREATE FUNCTION risk_alert_internal._identifier_pattern(value text, others text,
 AS $$
 DECLARE
     -- a letter before it may be that of an escaped line break
-    word_start CONSTANT text := E'(?:(?<![[:alnum:]])|(?<=\\\\[nrt]))';
+    word_start CONSTANT text := E'(?:(?<![0-9A-Za-z])|(?<=\\\\[nrt]))';
     in_groups CONSTANT text := word_start || E'(?<!(?:\\m[[:xdigit:]]{1,4}|:):)(?:%s)'
-                               '(?![[:alnum:]]|:[[:xdigit:]:]|[.][0-9])';
+                               '(?![0-9A-Za-z]|:[[:xdigit:]:]|[.][0-9])';
     mapped CONSTANT text := '00000000000000000000ffff';
     hex CONSTANT text := translate(value, '{}:-', '');
     address inet;
@@ -119,7 +120,7 @@ BEGIN
     IF value ~* '^[{]?[0-9a-f]{8}(-?[0-9a-f]{4}){4}[0-9a-f]{8}[}]?$' THEN
         SELECT string_agg(risk_alert_internal._regexp_any_case(substr(hex, n, 4)), '-?' ORDER BY n)
           INTO anywhere FROM generate_series(1, length(hex), 4) n;
-        word := word_start || anywhere || '(?![[:alnum:]])';
+        word := word_start || anywhere || '(?![0-9A-Za-z])';
         RETURN;
     ELSIF value ~* '^[0-9a-f]{2}([:-][0-9a-f]{2}){5}(([:-][0-9a-f]{2}){2})?$' THEN
         SELECT string_agg(risk_alert_internal._regexp_any_case(substr(hex, n, 2)), '[-:.]?'
