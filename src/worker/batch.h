@@ -123,8 +123,8 @@ extern void ra_events_take(RaStream *stream, const RaQueueEvent *queued, Snapsho
  */
 extern bool ra_events_keys(const RaQueueEvent *queued, uint64 *before, uint64 *after);
 
-/* The row of an INSERT, under the present rule set; false: it is not known */
-extern bool ra_events_inserted(const RaQueueEvent *queued, RaRow *row);
+/* Unpack the new row of an INSERT or UPDATE for the present rule set; false if that is impossible */
+extern bool ra_events_new_row(const RaQueueEvent *queued, RaRow *row);
 
 /* The latest event taken is an INSERT of a row that another event has left as it is now */
 extern void ra_events_replace(RaStream *stream, const RaQueueEvent *queued, Snapshot snapshot);

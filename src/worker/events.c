@@ -85,7 +85,7 @@ ra_events_keys(const RaQueueEvent *queued, uint64 *before, uint64 *after)
 }
 
 bool
-ra_events_inserted(const RaQueueEvent *queued, RaRow *row)
+ra_events_new_row(const RaQueueEvent *queued, RaRow *row)
 {
 	RaStream   *stream = ra_stream(queued->stream_id);
 	LayoutMap  *map;
@@ -94,8 +94,11 @@ ra_events_inserted(const RaQueueEvent *queued, RaRow *row)
 	if (stream == NULL || stream->rs == NULL || stream->rs->broken)
 		return false;
 	map = layout_get(queued->layout_id, stream->rs);
-	return map->layout != NULL &&
-		unpack_row(stream, map, &data, queued->data + queued->len, row) == RA_IMAGE_COMPLETE;
+	if (map->layout == NULL)
+		return false;
+	if (queued->op == RA_OP_UPDATE)
+		(void) unpack_row(stream, map, &data, queued->data + queued->len, row);
+	return unpack_row(stream, map, &data, queued->data + queued->len, row) == RA_IMAGE_COMPLETE;
 }
 
 void

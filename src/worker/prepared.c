@@ -1,8 +1,8 @@
 /*
  * prepared.c
- *	  Restores the record of rows inserted by prepared transactions after a server restart.
+ *	  Restores the record of rows written by prepared transactions after a server restart.
  *
- * Sessions record in shared memory what they insert into screened tables, so that other sessions
+ * Sessions record in shared memory what they write to screened tables, so that other sessions
  * can count these rows before they are committed or processed by the worker
  * (features/overlay/unapplied.c).  A prepared transaction survives a restart, but shared memory
  * does not.  The records are therefore rebuilt from the transaction's events in the queue.
@@ -78,7 +78,10 @@ note_transaction(RaQueueReader *reader, uint64 xid)
 	}
 }
 
-/* Record one event.  Returns false if its effect on windows cannot be determined. */
+/*
+ * Record the row that an event has written.  Returns false unless that is its whole effect on
+ * windows, as it is not for an update, which also removes the old row.
+ */
 static bool
 note_event(const RaQueueEvent *event)
 {
@@ -90,6 +93,7 @@ note_event(const RaQueueEvent *event)
 	RaTrial		trial;
 	RaRow		row;
 	bool		screened;
+	bool		inserted = event->op == RA_OP_INSERT;
 
 	if (fs != NULL && ra_capture_stream(fs->relid, &screened) == 0)
 		return true;
@@ -97,10 +101,10 @@ note_event(const RaQueueEvent *event)
 	/* a partition can have a screen of its own */
 	if (fs != NULL && !screened && get_rel_relkind(fs->relid) != RELKIND_PARTITIONED_TABLE)
 		return true;
-	if (event->op != RA_OP_INSERT || !ra_events_inserted(event, &row))
+	if ((!inserted && event->op != RA_OP_UPDATE) || !ra_events_new_row(event, &row))
 		return false;
 	if (!row.timed)
-		return true;
+		return inserted;
 
 	/* if a value fails, it will do so again when the event's turn comes, and be reported then */
 	hook = ra_failure_hook;
@@ -109,7 +113,7 @@ note_event(const RaQueueEvent *event)
 	ra_measure_entities_wide(fs, &row, &ids, &measures);
 	ra_trial_end(&trial);
 	ra_failure_hook = hook;
-	ra_recent_written(fs, &row, ids, measures, false,
+	ra_recent_written(fs, &row, ids, measures, !inserted,
 					  &(RaWriter) {(TransactionId) event->xid, event->xid, 0});
-	return true;
+	return inserted;
 }

@@ -63,5 +63,14 @@ foreach my $done (0 .. @steps)
 }
 is($_->safe_psql('postgres', 'SELECT count(*) - (SELECT count(*) FROM parts) FROM risk_alert.alert_events'), 0, $_->name . ': no alert without a row') foreach @nodes;
 
+# A prepared update has moved a payment to account 20
+$nodes[0]->safe_psql('postgres', q{BEGIN; UPDATE parts SET account = 20 WHERE account = 1; PREPARE TRANSACTION 'payment 20'});
+$nodes[0]->stop('immediate');
+$nodes[0]->start;
+my $counted = 'BEGIN; INSERT INTO parts (account) VALUES (1), (20) RETURNING score - 51; ROLLBACK';
+is(one_line($nodes[0]->safe_psql('postgres', $counted)), '1 1', 'after a crash, both versions of a prepared update count');
+finish($nodes[0], 'COMMIT', 20);
+is(one_line($nodes[0]->safe_psql('postgres', $counted)), '0 1', '  and only the new one once it has committed');
+
 $_->stop foreach @nodes;
 done_testing();
