@@ -114,7 +114,8 @@ assess(void *arg)
 	if (screen->failure != NULL)
 		return;
 	new->noted = screen->noted && screen->replaced == NULL &&
-		!ra_statements_change(screen->stream_id, screen->partial, screen->cxt) &&
+		!ra_statements_change(screen->stream_id, screen->partial, screen->cxt,
+							  screen->rows->unchanged) &&
 		!ra_stream_invalidated() && !ra_references_unreported(&screen->rs->fs);
 	new->stored = screen->partial ? ra_statement_stored(screen->rows) : 0;
 	new->found = &screen->rows->found;

@@ -68,6 +68,7 @@ PG_FUNCTION_INFO_V1(ra_screen);
 static Datum screen_row(FunctionCallInfo fcinfo);
 static HeapTuple pass_unscored(Statement *statement, HeapTuple tuple);
 static HeapTuple pass_retry(RaScreen *screen, Statement *statement, const TriggerData *call);
+static bool blanks_result(const RaScreen *screen);
 static TupleTableSlot *find_original(RaScreen *screen, const TriggerData *call,
 									 const List *sources);
 static RaRetryKind score_insert(RaScreen *screen, Statement *statement, RaRetry *retry);
@@ -203,6 +204,8 @@ pass_unscored(Statement *statement, HeapTuple tuple)
 static HeapTuple
 pass_retry(RaScreen *screen, Statement *statement, const TriggerData *call)
 {
+	bool		blanked = blanks_result(screen);
+
 	/* other transactions must count the row at its new time */
 	if (screen->scored && screen->options.concurrency == RA_CONCURRENCY_PENDING)
 		ra_reserve(&screen->rs->fs, &screen->row, &screen->new, screen->noted);
@@ -214,7 +217,26 @@ pass_retry(RaScreen *screen, Statement *statement, const TriggerData *call)
 
 		ra_updates_remember(&screen->rs->fs, &screen->row, &unchanged);
 	}
-	return pass_unscored(statement, screen->tuple);
+	else if (screen->identified && !statement->later_triggers && !blanked &&
+			 ra_screen_same(screen->rel, ra_screen_inputs(call, &screen->rs->fs), screen->slot,
+							screen->replaced))
+		screen->rows->unchanged++;	/* further rows can still use the cached windows */
+
+	if (!blanked)
+		return pass_unscored(statement, screen->tuple);
+	return pass_unscored(statement,
+						 ra_mark_generated(screen, ra_mark_as_stored(screen, screen->replaced)));
+}
+
+/*
+ * Does the update overwrite the stored score or decision with NULL, 0 or another harmless value?
+ * Applications that write all fields back do that in a retry.
+ */
+static bool
+blanks_result(const RaScreen *screen)
+{
+	return !ra_screen_same(screen->rel, ra_marked_columns(screen), screen->slot, screen->replaced) &&
+		ra_mark_reset(screen) == screen->slot;
 }
 
 /* If the transaction puts back a row that it has deleted from one of these tables, return that */
@@ -329,6 +351,8 @@ score_update(RaScreen *screen, const Statement *statement, const TriggerData *ca
 			!ra_statement_is_upsert(statement->target);
 	}
 	columns = bms_join(ra_screen_active_inputs(call, screen->rs), ra_marked_columns(screen));
+	if (blanks_result(screen))
+		columns = bms_del_members(columns, ra_marked_columns(screen));
 	if (ra_screen_same(screen->rel, columns, screen->slot, screen->replaced))
 		return false;
 	columns = bms_del_members(columns, identifying_columns(screen));

@@ -65,8 +65,9 @@ static void statement_ended(void *arg);
 static void note_cascade(const Running *cascade);
 static void forget_counted(void *arg);
 static int64 count_inserted(Relation rel);
-static bool changes(const Running *statement, const Plan *plan, int32 stream_id, bool inserted);
-static bool any_changed(const List *relations);
+static bool changes(const Running *statement, const Plan *plan, int32 stream_id, bool inserted,
+					uint64 unchanged);
+static bool any_changed(const List *relations, uint64 *unchanged);
 static bool can_delete(const ModifyTableState *node);
 static void note_delete_targets(const ModifyTableState *node);
 static void forget_delete_targets(void *arg);
@@ -152,14 +153,15 @@ note_cascade(const Running *cascade)
 }
 
 bool
-ra_statements_change(int32 stream_id, bool inserted, MemoryContext cxt)
+ra_statements_change(int32 stream_id, bool inserted, MemoryContext cxt, uint64 unchanged)
 {
 	dlist_iter	i;
 
 	dlist_foreach(i, &running)
 	{
 		const Running *statement = dlist_container(Running, node, i.cur);
-		bool		around = inserted && statement->estate->es_query_cxt != cxt;
+		bool		own = statement->estate->es_query_cxt == cxt;
+		bool		around = inserted && !own;
 		bool		screened;
 		ListCell   *lc;
 
@@ -168,11 +170,11 @@ ra_statements_change(int32 stream_id, bool inserted, MemoryContext cxt)
 			if (ra_capture_stream(lfirst_oid(lc), &screened) == stream_id)
 				return true;
 		}
-		if (changes(statement, statement->plan->planTree, stream_id, around))
+		if (changes(statement, statement->plan->planTree, stream_id, around, own ? unchanged : 0))
 			return true;
 		foreach(lc, statement->plan->subplans)
 		{
-			if (changes(statement, lfirst(lc), stream_id, around))
+			if (changes(statement, lfirst(lc), stream_id, around, 0))
 				return true;
 		}
 	}
@@ -181,7 +183,8 @@ ra_statements_change(int32 stream_id, bool inserted, MemoryContext cxt)
 
 /* May this plan node have changed rows of the stream?  Plain inserts count only if "inserted". */
 static bool
-changes(const Running *statement, const Plan *plan, int32 stream_id, bool inserted)
+changes(const Running *statement, const Plan *plan, int32 stream_id, bool inserted,
+		uint64 unchanged)
 {
 	const ModifyTable *modify = (const ModifyTable *) plan;
 	Index		table;
@@ -192,8 +195,8 @@ changes(const Running *statement, const Plan *plan, int32 stream_id, bool insert
 	if (modify->operation == CMD_INSERT && modify->onConflictAction != ONCONFLICT_UPDATE &&
 		!inserted)
 		return false;
-	if (!any_changed(statement->estate->es_opened_result_relations) &&
-		!any_changed(statement->estate->es_tuple_routing_result_relations) &&
+	if (!any_changed(statement->estate->es_opened_result_relations, &unchanged) &&
+		!any_changed(statement->estate->es_tuple_routing_result_relations, &unchanged) &&
 		(!inserted || (modify->canSetTag && statement->estate->es_processed == 0)))
 		return false;
 	table = modify->rootRelation > 0 ? modify->rootRelation : linitial_int(modify->resultRelations);
@@ -201,9 +204,12 @@ changes(const Running *statement, const Plan *plan, int32 stream_id, bool insert
 							 &screened) == stream_id;
 }
 
-/* May our transaction have updated or deleted rows of these relations, going by its statistics? */
+/*
+ * May our transaction have updated or deleted rows of these relations, going by its statistics?  Up
+ * to *unchanged updates are ignored, and subtracted from that number.
+ */
 static bool
-any_changed(const List *relations)
+any_changed(const List *relations, uint64 *unchanged)
 {
 	ListCell   *lc;
 
@@ -218,8 +224,9 @@ any_changed(const List *relations)
 			counts = rel->pgstat_info->trans;
 		for (; counts != NULL; counts = counts->upper)
 		{
-			if (counts->tuples_updated > 0 || counts->tuples_deleted > 0)
+			if ((uint64) counts->tuples_updated > *unchanged || counts->tuples_deleted > 0)
 				return true;
+			*unchanged -= counts->tuples_updated;
 		}
 	}
 	return false;
@@ -298,7 +305,7 @@ ra_statement_stored(const RaStatementRows *rows)
 		/* in other statements es_processed does not count just the inserted rows */
 		if (statement->estate->es_query_cxt == entry->cxt)
 			return statement->plan->commandType == CMD_INSERT && !statement->plan->hasModifyingCTE ?
-				statement->estate->es_processed : PG_UINT64_MAX;
+				statement->estate->es_processed - rows->unchanged : PG_UINT64_MAX;
 	}
 
 	/* COPY does not go through the executor */

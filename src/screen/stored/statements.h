@@ -23,20 +23,23 @@ extern void ra_statements_init(void);
 /*
  * May a running statement have updated or deleted rows of the stream?  AFTER triggers report such
  * changes only when the statement ends.  If "inserted" is set, rows inserted by statements other
- * than the caller's count too; cxt is the query context of the caller's statement.
+ * than the caller's count too; cxt is the query context of the caller's statement, and
+ * "unchanged" the number of its updates that do not count.
  */
-extern bool ra_statements_change(int32 stream_id, bool inserted, MemoryContext cxt);
+extern bool ra_statements_change(int32 stream_id, bool inserted, MemoryContext cxt,
+								 uint64 unchanged);
 
 /* The rows that a statement inserts through one screening trigger, into all partitions */
 typedef struct RaStatementRows
 {
 	uint64		found;			/* how many were found again in the table; see ra_proposed_add() */
+	uint64		unchanged;		/* updates of an upsert that changed no captured column */
 } RaStatementRows;
 
 /* Call this when the trigger first fires for a table; cxt is the statement's memory context */
 extern RaStatementRows *ra_statement_rows(const TriggerData *call, MemoryContext cxt);
 
-/* The number of rows that the statement has stored so far, or PG_UINT64_MAX if that is unknown */
+/* The number of new or changed rows that the statement has stored; PG_UINT64_MAX if unknown */
 extern uint64 ra_statement_stored(const RaStatementRows *rows);
 
 /* Find the plan node and result relation for which this trigger function is called */
