@@ -68,6 +68,7 @@ ra_score_again(PG_FUNCTION_ARGS)
 	Datum	   *names;
 	uint64		restored = PG_UINT64_MAX;
 	int			level;
+	ListCell   *lc;
 
 	if (get_call_result_type(fcinfo, NULL, &desc) != TYPEFUNC_COMPOSITE)
 		elog(ERROR, "return type must be a row type");
@@ -88,6 +89,8 @@ ra_score_again(PG_FUNCTION_ARGS)
 		PG_RETURN_NULL();
 	outputs = ra_hidden_by_screen(&rs->fs, inputs.columns);
 	screened = ra_hide(&outputs, &rs->fs, &row);
+	foreach(lc, ra_joined_tables(&rs->fs))
+		ra_check_row_security(lfirst_oid(lc));
 	if (!ra_row_is_visible(&rs->fs, &row) || !ra_entities_are_visible(&rs->fs, &row) ||
 		(screened != NULL && !ra_entities_are_visible(&rs->fs, screened)))
 		ra_check_hidden_rows(rs->fs.relid);

@@ -201,6 +201,22 @@ unpack_row(const RaFeatureSet *fs, const Bitmapset *columns, Datum packed, RaRow
 	}
 }
 
+/* Identify the window that a row looks up, also if it is one of a source */
+static RaEntityId
+looked_up_id(const RaFeatureSet *fs, int lookup, const RaRow *row)
+{
+	const RaColumns *columns = &fs->lookups[lookup].columns;
+	const RaEntity *entity = &fs->entities[fs->lookups[lookup].entity];
+	Datum	   *values;
+
+	if (entity->source == NULL)
+		return ra_entity_id(fs, columns, row);
+	values = ra_lookup_values(fs, columns, row);
+	if (values == NULL)
+		return (RaEntityId) {.present = false};
+	return ra_entity_id_of(&entity->source->lookups[entity->source_lookup].columns, values);
+}
+
 /*
  * Compute the nested features for a row of the window into the inner slot.  A value depends only on
  * the window that the row looks up, so "known" keeps it for the further rows.
@@ -215,7 +231,7 @@ compute_nested(RaFeatureSet *fs, const RaWindowAccess *look, RaLast *last, const
 	foreach(lc, last->nested)
 	{
 		int			f = lfirst_int(lc);
-		RaEntityId	id = ra_entity_id(fs, &fs->lookups[fs->features[f].lookup].columns, row);
+		RaEntityId	id = looked_up_id(fs, fs->features[f].lookup, row);
 		NestedKey	key = {id.present ? id.hash : (RaEntityHash) {{0}}, f};
 		bool		found;
 		Nested	   *nested = hash_search(known, &key, HASH_ENTER, &found);

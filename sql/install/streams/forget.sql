@@ -171,6 +171,8 @@ DECLARE
     names text[];            -- the column's name, and those it had before it was renamed
     name_freed_at timestamptz;    -- until then, another column had its name
     columns text[];          -- its names in entities
+    mirrors text[];          -- its names through references to the stream's own table
+    shown_as text[];         -- all names by which an expression gets its values
     shows_column text;       -- matches an argument that is the column, or a cast of it
     showing text[];          -- aggregates of features that can show its values
     whole text[];            -- those that show nothing else
@@ -322,24 +324,35 @@ BEGIN
           FROM jsonb_to_recordset(all_features) f (entity text[], lookup text[]),
                unnest(f.entity, f.lookup) p (entity, lookup)
          WHERE p.lookup = ANY (names));
-    -- A feature also shows the column through casts, and COALESCE or NULLIF with constants.
-    shows_column := '^(?:(?:COALESCE|NULLIF)?[(])*(?:'
-                    || (SELECT string_agg(risk_alert_internal._regexp_quote(quote_ident(n)), '|')
-                          FROM unnest(names) n)
-                    || ')(?:[)]|::[a-z0-9_. ]+(?:[(][0-9,]+[)])?'
-                    || '|, [(]*(?:(?:''[^'']*'')+|[0-9.]+))*$';
-    -- Other expressions may yield a longer text, so they are searched for the word if possible.
-    SELECT array_agg(f.aggregate),
-           array_agg(f.aggregate) FILTER (WHERE p.value ~ shows_column OR is_short)
-      INTO showing, whole
-      FROM (SELECT DISTINCT e ->> 'aggregate'
-              FROM jsonb_array_elements(all_features) e) f (aggregate),
-           risk_alert_internal._aggregate_parts(f.aggregate) p
-     WHERE p.function ~ '^(lag|first$|min|max|mode|percentile_|array_agg)'
-       AND (p.value ~ shows_column
-            OR EXISTS (SELECT FROM unnest(names) n
-                        WHERE risk_alert_internal._can_show(p.value, n, usual)));
-    holders := names || risk_alert_internal._features_with(all_features, showing);
+    mirrors := ARRAY(
+        SELECT DISTINCT format('%I.%I', r.name, n)
+          FROM risk_alert_internal._definitions(ids) d,
+               jsonb_to_recordset(d -> 'references') r (name text, "table" text), unnest(names) n
+         WHERE to_regclass(r."table") = s.relation);
+    -- The second pass adds the features over those that the first has found
+    FOR pass IN 1 .. 2 LOOP
+        shown_as := mirrors || ARRAY(
+            SELECT quote_ident(n)
+              FROM unnest(names || risk_alert_internal._features_with(all_features, whole)) n);
+        -- A feature also shows the column through casts, and COALESCE or NULLIF with constants.
+        shows_column := '^(?:(?:COALESCE|NULLIF)?[(])*(?:'
+                        || (SELECT string_agg(risk_alert_internal._regexp_quote(n), '|')
+                              FROM unnest(shown_as) n)
+                        || ')(?:[)]|::[a-z0-9_. ]+(?:[(][0-9,]+[)])?'
+                        || '|, [(]*(?:(?:''[^'']*'')+|[0-9.]+))*$';
+        -- Other expressions may yield a longer text, so they are searched for the word if possible.
+        SELECT array_agg(f.aggregate),
+               array_agg(f.aggregate) FILTER (WHERE p.value ~ shows_column OR is_short)
+          INTO showing, whole
+          FROM (SELECT DISTINCT e ->> 'aggregate'
+                  FROM jsonb_array_elements(all_features) e) f (aggregate),
+               risk_alert_internal._aggregate_parts(f.aggregate) p
+         WHERE p.function ~ '^(lag|first$|min|max|mode|percentile_|array_agg)'
+           AND (p.value ~ shows_column
+                OR EXISTS (SELECT FROM unnest(names) n
+                            WHERE risk_alert_internal._can_show(p.value, n, usual)));
+    END LOOP;
+    holders := names || mirrors || risk_alert_internal._features_with(all_features, showing);
 
     -- Lists.  One that only earlier versions looked the column up in does not count if a rule now
     -- uses it for something else, or if the name was another column's then.
@@ -689,7 +702,7 @@ BEGIN
                     SELECT r.features FROM risk_alert.refused_event r
                      WHERE r.refused_id = ANY (mention.refusals)) m, jsonb_each(m.features) e
              WHERE jsonb_typeof(e.value) = 'number');
-        holders := names || ARRAY(
+        holders := names || mirrors || ARRAY(
             SELECT f.name
               FROM jsonb_to_recordset(mention.definition -> 'features')
                    f (name text, aggregate text)

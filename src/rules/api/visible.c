@@ -28,7 +28,6 @@
 #include "features/reference/reference.h"
 #include "rules/api/visible.h"
 
-static bool has_hidden_reference(const RaFeatureSet *fs);
 static bool may_count(const RaFeatureSet *fs, const RaColumns *columns);
 static bool misses_refused(const RaFeatureSet *fs, const RaLookup *lookup, const RaRow *row);
 static bool sees_all(const RaFeatureSet *fs, const RaColumns *columns, const RaRow *row,
@@ -45,20 +44,22 @@ ra_row_is_visible(const RaFeatureSet *fs, const RaRow *row)
 bool
 ra_entities_are_visible(const RaFeatureSet *fs, const RaRow *row)
 {
-	if (has_hidden_reference(fs))
-		return false;
+	ListCell   *lc;
+
+	foreach(lc, ra_joined_tables(fs))
+	{
+		if (check_enable_rls(lfirst_oid(lc), InvalidOid, true) == RLS_ENABLED)
+			return false;
+	}
 	for (const RaLookup *lookup = fs->lookups; lookup < fs->lookups + fs->nlookups; lookup++)
 	{
 		const RaColumns *columns = &fs->entities[lookup->entity].columns;
-		const RaFeatureSet *source = fs->entities[lookup->entity].source;
 
-		if (source != NULL && has_hidden_reference(source))
-			return false;
-		if (source != NULL || columns->computed || lookup->columns.computed ||
-			ra_lookup_has_nested(fs, lookup))
+		if (fs->entities[lookup->entity].source != NULL)
+			continue;
+		if (columns->computed || lookup->columns.computed || ra_lookup_has_nested(fs, lookup))
 		{
-			if (check_enable_rls((source != NULL ? source : fs)->relid, InvalidOid,
-								 true) == RLS_ENABLED)
+			if (check_enable_rls(fs->relid, InvalidOid, true) == RLS_ENABLED)
 				return false;
 		}
 		else if (!may_count(fs, columns) || !sees_all(fs, columns, row, &lookup->columns) ||
@@ -68,19 +69,26 @@ ra_entities_are_visible(const RaFeatureSet *fs, const RaRow *row)
 	return true;
 }
 
-/* Does row-level security apply to the caller for the table of a reference that is in use? */
-static bool
-has_hidden_reference(const RaFeatureSet *fs)
+List *
+ra_joined_tables(const RaFeatureSet *fs)
 {
+	List	   *tables = NIL;
+	ListCell   *lc;
+
 	for (int i = 0; i < fs->nreferences; i++)
 	{
 		const RaReference *reference = &fs->references[i];
 
-		if (reference->error == NULL && !bms_is_empty(reference->columns) &&
-			check_enable_rls(reference->relid, InvalidOid, true) == RLS_ENABLED)
-			return true;
+		if (reference->error == NULL && !bms_is_empty(reference->columns))
+			tables = lappend_oid(tables, reference->relid);
 	}
-	return false;
+	foreach(lc, fs->sources)
+	{
+		const RaFeatureSet *source = lfirst(lc);
+
+		tables = list_concat(lappend_oid(tables, source->relid), ra_joined_tables(source));
+	}
+	return tables;
 }
 
 /* Does the current user have the privileges that sees_all() needs for these columns? */

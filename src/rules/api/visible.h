@@ -15,4 +15,7 @@ extern bool ra_row_is_visible(const RaFeatureSet *fs, const RaRow *row);
 /* May the current user see every row of the entities from which this row's features come? */
 extern bool ra_entities_are_visible(const RaFeatureSet *fs, const RaRow *row);
 
+/* Return the OIDs of the tables that the stream reads through references and sources */
+extern List *ra_joined_tables(const RaFeatureSet *fs);
+
 #endif							/* RA_VISIBLE_H */

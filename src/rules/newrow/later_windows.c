@@ -21,7 +21,7 @@
  * A rule that reads several sums or counts, such as paid_out > paid_in, has no such worst case.  It
  * always gets values of the same time.  The same holds for rules over one entity whose points reach
  * deny_at only together.  A window that is over the limit anyway does not count if the row does
- * not make it worse (blame.c).
+ * not make it worse (blame.c).  The rule's features over other streams move to that time too.
  *
  * With concurrency=committed, only rows that have overtaken this one are followed, and only the
  * window of the latest one is scored.
@@ -45,6 +45,7 @@
 #include "utils/typcache.h"
 
 #include "features/last.h"
+#include "features/source.h"
 #include "rules/newrow/blame.h"
 #include "rules/newrow/deny.h"
 #include "rules/newrow/highest.h"
@@ -83,6 +84,7 @@ typedef struct Walk
 	bool	   *only;			/* by feature: it is being computed, or answers for that one */
 	RaValue   **measures;		/* like look->measures, for new->marked */
 	RaFeatureResult *results;
+	RaSourceWindows *sources;	/* kept from step to step; NULL if there is no source */
 	RaFeatureValues own;		/* the values as of the row's own time */
 	RaFeatureValues chosen;
 	RaFeatureValues actual;		/* the values as of the current step; see score_step() */
@@ -94,6 +96,7 @@ static bool counts_only_marked(const Walk *walk, const RaFeature *feature);
 static bool is_combined_with(Expr *condition, int f, const Bitmapset *columns);
 static Bitmapset *attributes_of(Expr *expr, bool features);
 static bool is_followable(const RaFeatureSet *fs, int lookup);
+static bool has_source(const RaFeatureSet *fs, int lookup);
 static bool has_later(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup);
 static RaEffect effect_on(const Walk *walk, int lookup);
 static bool is_changed(const Walk *walk, const RaFeature *feature);
@@ -143,6 +146,8 @@ ra_score_later_windows(RaRuleSet *rs, const RaWindowAccess *look, RaNewRow *new,
 	if (!excused)
 		ra_highest_note(&highest, rs, score);
 	combine_rules(&walk, rs);
+	if (fs->sources != NIL)
+		walk.sources = ra_source_windows();
 
 	while (advance(&walk))
 	{
@@ -305,6 +310,12 @@ is_followable(const RaFeatureSet *fs, int lookup)
 	return entity->delay == 0 && entity->spec.earliest == 0;
 }
 
+static bool
+has_source(const RaFeatureSet *fs, int lookup)
+{
+	return fs->entities[fs->lookups[lookup].entity].source != NULL;
+}
+
 /* Does the window that was read last have an event later than the time that it was read for? */
 static bool
 has_later(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup)
@@ -400,6 +411,8 @@ combine_features(Walk *walk, const Bitmapset *features)
 static bool
 can_combine(const Walk *walk, const RaFeature *feature)
 {
+	if (has_source(walk->fs, feature->lookup))
+		return true;
 	return ra_is_limit(feature) && is_followable(walk->fs, feature->lookup) &&
 		!(restarts(walk, feature, NEW_VERSION) &&
 		  ((walk->swapped[feature - walk->fs->features] && feature->written != RA_AGG_SUM) ||
@@ -519,6 +532,8 @@ follow_lookup(Walk *walk, int l, bool each)
 
 		if (walk->choices[f] == EACH)
 			walk->follows[f] = each;
+		else if (has_source(walk->fs, l))
+			walk->follows[f] = walk->time <= walk->recent_until;
 		else
 			walk->follows[f] = at_event && may_contain_row(walk, &walk->fs->features[f]) &&
 				(walk->choices[f] != LATEST ||
@@ -708,6 +723,7 @@ compute(Walk *walk, int f, Version version)
 	moved.key = ~moved.key;
 	moved.time = walk->time;
 	step.row = &moved;
+	step.sources = walk->sources;
 	step.viewpoint = viewpoint_for(walk, f);
 	if (late && restarts(walk, feature, version))
 	{

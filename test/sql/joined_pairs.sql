@@ -1,0 +1,75 @@
+--
+-- Sources and references together with nested features, late rows, policies and erasure
+--
+\set SHOW_CONTEXT never
+\pset format unaligned
+\pset tuples_only on
+SET client_min_messages = error;
+CREATE SCHEMA jp;
+SET search_path = jp;
+CREATE TABLE pay (id serial PRIMARY KEY, payer int, payee int, amount int, decision text, at timestamptz);
+CREATE TABLE deposit (id serial PRIMARY KEY, payer int, amount int, at timestamptz);
+CREATE TABLE account (id int PRIMARY KEY, most int);
+CREATE FUNCTION hour(h int) RETURNS timestamptz RETURN timestamptz '2026-01-02' + h * interval '1 hour';
+DO $$ BEGIN
+    PERFORM risk_alert.watch('pay', 'at', name => 'jp', suppress => '0'), risk_alert.watch('deposit', 'at', name => 'jp_in');
+    PERFORM risk_alert.create_feature('jp', 'deposited', 'payer', 'sum(amount)', '1 day', source => 'jp_in');
+    PERFORM risk_alert.create_feature('jp', 'spent', 'payer', 'sum(amount)', '1 day');
+    PERFORM risk_alert.create_feature('jp', 'of_payers', 'payee', 'array_agg(deposited)', '1 day', last => 3);
+    PERFORM risk_alert.create_rule('jp', 'overdrawn', 'spent > deposited', decision => 'deny');
+    PERFORM risk_alert.add_screen('jp', decision_column => 'decision', concurrency => 'serial');
+END $$;
+INSERT INTO deposit (payer, amount, at) VALUES (1, 100, hour(9)), (1, 100, hour(11)), (2, 100, hour(-13)), (2, 150, hour(9));
+
+-- claim: a nested feature with a source is computed for each row: none, 150 and 200
+INSERT INTO pay (payer, payee, amount, at) VALUES (1, 9, 100, hour(12)), (2, 9, 100, hour(12)), (3, 9, 1, hour(13));
+SELECT features ->> 'of_payers' FROM pay, risk_alert.risk_assess(pay) WHERE payer = 3;
+SELECT features ->> 'of_payers' FROM risk_alert.backtest_events('jp') WHERE event_key = '3';
+
+-- claim: a late row is compared with the deposits as of 12:00: 200 of 200 for payer 1, 200 of 150 for payer 2
+INSERT INTO pay (payer, amount, at) VALUES (1, 100, hour(10)), (2, 100, hour(10)) RETURNING payer, decision;
+
+-- claim: check_setup() names a limit that reads the event time
+SELECT risk_alert.create_rule('jp', 'weekend', 'spent > 500 AND extract(isodow FROM at) > 5', 100);
+SELECT detail FROM risk_alert.check_setup() WHERE description LIKE 'a backdated row%';
+
+-- claim: recheck() reads no source or reference that a policy restricts
+SELECT risk_alert.create_reference('jp', 'account', 'account', 'account.id = event.payer');
+SELECT risk_alert.create_rule('jp', 'large', 'amount > COALESCE(account.most, 200)');
+INSERT INTO pay (payer, amount, at) VALUES (4, 300, hour(14));
+SELECT alert_id FROM risk_alert.alerts WHERE stream = 'jp' AND lead_rule = 'large' \gset
+CREATE ROLE regress_jp IN ROLE risk_alert_analyst;
+GRANT USAGE ON SCHEMA jp TO regress_jp;
+GRANT SELECT ON pay, deposit, account TO regress_jp;
+SET ROLE regress_jp;
+SELECT bool_and(same) FROM risk_alert.recheck(:alert_id);
+RESET ROLE;
+ALTER TABLE deposit ENABLE ROW LEVEL SECURITY;
+SET ROLE regress_jp;
+SELECT bool_and(same) FROM risk_alert.recheck(:alert_id);
+RESET ROLE;
+ALTER TABLE deposit DISABLE ROW LEVEL SECURITY;
+ALTER TABLE account ENABLE ROW LEVEL SECURITY;
+SET ROLE regress_jp;
+SELECT bool_and(same) FROM risk_alert.recheck(:alert_id);
+RESET ROLE;
+
+-- claim: forget() finds a short number in a nested feature and in a reference to the same table, but not in an amount
+DO $$ BEGIN
+    PERFORM risk_alert.drop_rule('jp', 'large');
+    PERFORM risk_alert.drop_rule('jp', 'weekend');
+    PERFORM risk_alert.create_reference('jp', 'prev', 'pay', 'prev.payee = event.payee AND prev.at < event.at');
+    PERFORM risk_alert.create_feature('jp', 'before', 'payee', 'lag(payer)', '1 day');
+    PERFORM risk_alert.create_feature('jp', 'nested', 'payee', 'max(before)', '1 day', last => 3);
+    PERFORM risk_alert.create_rule('jp', 'shows', 'prev.payer = nested', reason => '{prev.payer}, {nested}, {prev.amount}');
+END $$;
+INSERT INTO pay (payer, payee, amount, at) VALUES (4711, 8, 4711, hour(15));
+INSERT INTO pay (payer, payee, amount, at) VALUES (5, 8, 1, hour(16));
+SELECT kind FROM risk_alert.forget('jp', 'payer', '4711') WHERE removed > 0;
+SELECT features, reasons -> 0 ->> 'text' FROM risk_alert.alerts WHERE stream = 'jp' AND lead_rule = 'shows';
+
+SELECT risk_alert.unwatch('jp'), risk_alert.unwatch('jp_in');
+DELETE FROM risk_alert.alert WHERE stream = 'jp';
+DELETE FROM risk_alert.erasure WHERE stream = 'jp';
+DROP SCHEMA jp CASCADE;
+DROP ROLE regress_jp;
