@@ -335,8 +335,8 @@ errhint_causes(const RaFeatureSet *fs, const Bitmapset *outputs)
 		appendStringInfoString(&columns, "Rows of referenced tables may have been added or changed "
 							   "after the events. ");
 	return errhint("%sScreens or functions may have changed since, rows may have arrived late, "
-				   "during a change of the rules or without being captured, or refused rows and "
-				   "list history may have been deleted.", columns.data);
+				   "shortly before a change of the rules or lists, or without being captured, or "
+				   "refused rows and list history may have been deleted.", columns.data);
 }
 
 /* Return how many events may lack a record although they would have alerted live */

@@ -29,14 +29,31 @@ SELECT features ->> 'of_payers' FROM risk_alert.backtest_events('jp') WHERE even
 -- claim: a late row is compared with the deposits as of 12:00: 200 of 200 for payer 1, 200 of 150 for payer 2
 INSERT INTO pay (payer, amount, at) VALUES (1, 100, hour(10)), (2, 100, hour(10)) RETURNING payer, decision;
 
--- claim: check_setup() names a limit that reads the event time
+-- claim: a source's other aggregates stay those of the late row's time, where the last deposit was 1000
+SELECT risk_alert.drain();
+SELECT risk_alert.create_feature('jp', 'latest', 'payer', 'lag(amount)', '1 day', source => 'jp_in');
+SELECT risk_alert.create_rule('jp', 'above', 'amount > latest AND spent > 0', decision => 'deny');
+SELECT risk_alert.create_rule('jp', 'any', 'spent > 10');
+INSERT INTO deposit (payer, amount, at) VALUES (6, 1000, hour(9)), (6, 5, hour(11));
+INSERT INTO pay (payer, amount, at) VALUES (6, 5, hour(12)), (6, 100, hour(10)) RETURNING decision;
+
+-- claim: its alert shows its own sum of 100, since the later one of 105 does not raise its score
+SELECT risk_alert.drain();
+SELECT features -> 'spent' FROM risk_alert.alerts WHERE stream = 'jp' AND lead_rule = 'any' AND event_time = hour(10);
+SELECT risk_alert.drop_rule('jp', 'above'), risk_alert.drop_rule('jp', 'any'), risk_alert.drop_feature('jp', 'latest');
+
+-- claim: check_setup() names the limits that change with the event time
+SELECT risk_alert.create_reference('jp', 'last', 'deposit', 'last.payer = event.payer', valid_from => 'at');
+SELECT risk_alert.create_rule('jp', 'changing', 'spent > last.amount', 100);
 SELECT risk_alert.create_rule('jp', 'weekend', 'spent > 500 AND extract(isodow FROM at) > 5', 100);
 SELECT detail FROM risk_alert.check_setup() WHERE description LIKE 'a backdated row%';
+SELECT risk_alert.drop_rule('jp', 'changing'), risk_alert.drop_reference('jp', 'last');
 
 -- claim: recheck() reads no source or reference that a policy restricts
 SELECT risk_alert.create_reference('jp', 'account', 'account', 'account.id = event.payer');
 SELECT risk_alert.create_rule('jp', 'large', 'amount > COALESCE(account.most, 200)');
 INSERT INTO pay (payer, amount, at) VALUES (4, 300, hour(14));
+SELECT risk_alert.drain();
 SELECT alert_id FROM risk_alert.alerts WHERE stream = 'jp' AND lead_rule = 'large' \gset
 CREATE ROLE regress_jp IN ROLE risk_alert_analyst;
 GRANT USAGE ON SCHEMA jp TO regress_jp;

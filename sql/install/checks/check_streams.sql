@@ -784,13 +784,16 @@ BEGIN
 
     RETURN QUERY
         SELECT 'screen', 'warning', s.name, 'a backdated row can exceed a limit that depends on the time',
-               format('Rules: %s. They read column %I of a late row, also when that row is checked against later rows.',
-                      string_agg(u.name, ', ' ORDER BY u.name), s.event_time),
-               'Move the condition on the time into the filter of the feature.'
+               format('Rules: %s. When a late row is checked against later rows, the event time and references '
+                      'with valid_from are still its own.', string_agg(u.name, ', ' ORDER BY u.name)),
+               'Move a condition on the time into the filter of the feature, or do not backdate rows.'
           FROM risk_alert.rule u, risk_alert_internal._expression_tokens(u.condition) tokens
          WHERE u.stream_id = s.stream_id AND u.status = 'active' AND u.wait IS NULL
            AND (u.points >= s.deny_at OR u.decision = 'deny')
-           AND tokens && ARRAY[quote_ident(s.event_time), 'event.' || quote_ident(s.event_time)]
+           AND (tokens && ARRAY[quote_ident(s.event_time), 'event.' || quote_ident(s.event_time)]
+                OR EXISTS (SELECT FROM risk_alert.reference t, unnest(tokens) token
+                            WHERE t.stream_id = s.stream_id AND t.valid_from IS NOT NULL
+                              AND starts_with(token, quote_ident(t.name) || '.')))
            AND tokens && ARRAY(SELECT quote_ident(f.name) FROM risk_alert.feature f
                                 WHERE f.stream_id = s.stream_id AND f.source_id IS NULL
                                   AND f.function IN ('sum', 'count', 'count_distinct', 'count_same'))

@@ -21,7 +21,7 @@
  * A rule that reads several sums or counts, such as paid_out > paid_in, has no such worst case.  It
  * always gets values of the same time.  The same holds for rules over one entity whose points reach
  * deny_at only together.  A window that is over the limit anyway does not count if the row does
- * not make it worse (blame.c).  The rule's features over other streams move to that time too.
+ * not make it worse (blame.c).  Its sums and counts over other streams move to that time too.
  *
  * With concurrency=committed, only rows that have overtaken this one are followed, and only the
  * window of the latest one is scored.
@@ -96,7 +96,7 @@ static bool counts_only_marked(const Walk *walk, const RaFeature *feature);
 static bool is_combined_with(Expr *condition, int f, const Bitmapset *columns);
 static Bitmapset *attributes_of(Expr *expr, bool features);
 static bool is_followable(const RaFeatureSet *fs, int lookup);
-static bool has_source(const RaFeatureSet *fs, int lookup);
+static const RaFeatureSet *source_of(const RaFeatureSet *fs, int lookup);
 static bool has_later(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup);
 static RaEffect effect_on(const Walk *walk, int lookup);
 static bool is_changed(const Walk *walk, const RaFeature *feature);
@@ -310,10 +310,11 @@ is_followable(const RaFeatureSet *fs, int lookup)
 	return entity->delay == 0 && entity->spec.earliest == 0;
 }
 
-static bool
-has_source(const RaFeatureSet *fs, int lookup)
+/* The other stream whose rows the lookup reads, or NULL */
+static const RaFeatureSet *
+source_of(const RaFeatureSet *fs, int lookup)
 {
-	return fs->entities[fs->lookups[lookup].entity].source != NULL;
+	return fs->entities[fs->lookups[lookup].entity].source;
 }
 
 /* Does the window that was read last have an event later than the time that it was read for? */
@@ -411,8 +412,10 @@ combine_features(Walk *walk, const Bitmapset *features)
 static bool
 can_combine(const Walk *walk, const RaFeature *feature)
 {
-	if (has_source(walk->fs, feature->lookup))
-		return true;
+	const RaFeatureSet *source = source_of(walk->fs, feature->lookup);
+
+	if (source != NULL)
+		return ra_is_limit(&source->features[feature->source_feature]);
 	return ra_is_limit(feature) && is_followable(walk->fs, feature->lookup) &&
 		!(restarts(walk, feature, NEW_VERSION) &&
 		  ((walk->swapped[feature - walk->fs->features] && feature->written != RA_AGG_SUM) ||
@@ -532,7 +535,7 @@ follow_lookup(Walk *walk, int l, bool each)
 
 		if (walk->choices[f] == EACH)
 			walk->follows[f] = each;
-		else if (has_source(walk->fs, l))
+		else if (source_of(walk->fs, l) != NULL)
 			walk->follows[f] = walk->time <= walk->recent_until;
 		else
 			walk->follows[f] = at_event && may_contain_row(walk, &walk->fs->features[f]) &&
@@ -581,7 +584,11 @@ score_step(Walk *walk, RaRuleSet *rs, RaHighest *highest, RaScore *score)
 			ra_score_rules(rs, score);
 		}
 	}
-	ra_highest_note(highest, rs, score);
+
+	/* with an equal score, a backdated row keeps showing the values of its own time */
+	if (ra_score_rank(score) > highest->rank || walk->time <= walk->recent_until ||
+		highest->values.datums == NULL)
+		ra_highest_note(highest, rs, score);
 }
 
 /* Compute the lookup's features that follow, and take them into walk->actual or walk->chosen */

@@ -385,6 +385,7 @@ ra_expr_parse_aggregate(const RaNames *names, const char *text, Oid owner,
 				(errcode(ERRCODE_UNDEFINED_FUNCTION),
 				 errmsg("%s takes exactly one expression as its argument", name),
 				 *function == RA_AGG_COUNT ? errhint("Or write count(*) to count events.") : 0,
+				 *function == RA_AGG_LAG ? errhint("Or write lag(x, n) with a constant n.") : 0,
 				 parser_errposition(cxt.pstate, call->location)));
 
 	*filter = NULL;
