@@ -10,11 +10,11 @@ DO $$ BEGIN
     PERFORM risk_alert.create_feature('fc', 'f' || n, e, 'count(*)', '1 day'),
             risk_alert.create_rule('fc', 'r' || n, format('f%s > 0 AND id %% 10 = %1$s', n))
        FROM unnest(ARRAY['lower(mail)', 'card, upper(replace(replace(iban, '' '', ''''), '','', ''''))',
-                         'split_part(mail, ''@'', 2)']) WITH ORDINALITY x (e, n);
+                         'split_part(mail, ''@'', 2)', 'lower(left(mail, 3))']) WITH ORDINALITY x (e, n);
 END $$;
 INSERT INTO fc (id, mail, iban, card, at)
 SELECT base + n, mail, iban, 1, '2026-01-01'
-  FROM (VALUES (10, 'Ann@x.com', 'de12 3456'), (20, 'Bob@x.com', 'de12 3457')) v (base, mail, iban), generate_series(1, 3) n;
+  FROM (VALUES (10, 'Ann@x.com', 'de12 3456'), (20, 'Bob@x.com', 'de12 3457')) v (base, mail, iban), generate_series(1, 4) n;
 SELECT risk_alert.drain();
 SELECT count(risk_alert.add_note(alert_id, n))
   FROM risk_alert.alerts,
@@ -23,13 +23,16 @@ SELECT count(risk_alert.add_note(alert_id, n))
  WHERE stream = 'fc' AND event_key = '21';
 SELECT count(risk_alert.resolve(alert_id, 'false_positive', snooze => '30 days')) FROM risk_alert.alerts WHERE stream = 'fc';
 
--- claim: entities that respell the value are found without their rows; the domain and Bob's stay
+-- claim: entities that respell the value are found without their rows; its parts and Bob's stay
 DELETE FROM fc;
 SELECT count(*) FILTER (WHERE kind LIKE 'kept%')
   FROM (VALUES ('mail', 'Ann@x.com'), ('iban', 'de12 3456'), ('card', '4111111111111111'), ('ip', '192.0.2.1'),
                ('name', 'Bob Lee'), ('name', 'Eve')) v (c, value), risk_alert.forget('fc', c, value);
 SELECT event_key, substring(entity, '[^=]*$') FROM risk_alert.alerts WHERE stream = 'fc' ORDER BY 1;
 SELECT substring(entity, '[^=]*$') COLLATE "C" FROM risk_alert.snoozes WHERE stream = 'fc' ORDER BY 1;
+
+-- claim: a value that equals a part of other people's values does not remove their entity
+SELECT sum(removed) FROM risk_alert.forget('fc', 'mail', 'bob');
 
 -- claim: only BobLee and Eve-Marie are other words
 SELECT c.note FROM risk_alert.alert_change c JOIN risk_alert.alert a USING (alert_id)

@@ -328,8 +328,8 @@ BEGIN
         SELECT DISTINCT format('%I.%I', r.name, n)
           FROM risk_alert_internal._definitions(ids) d,
                jsonb_to_recordset(d -> 'references') r (name text, "table" text), unnest(names) n
-         WHERE to_regclass(r."table") = s.relation);
-    -- The second pass adds the features over those that the first has found
+         WHERE to_regclass(r."table") = s.relation OR r."table" = d ->> 'table');
+    -- The second pass finds nested features, such as max(f) where f shows the column
     FOR pass IN 1 .. 2 LOOP
         shown_as := mirrors || ARRAY(
             SELECT quote_ident(n)

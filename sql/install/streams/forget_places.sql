@@ -300,7 +300,8 @@ COMMENT ON FUNCTION risk_alert_internal._expression_tokens(text) IS
     'internal: the tokens of a stored expression';
 REVOKE ALL ON FUNCTION risk_alert_internal._expression_tokens(text) FROM PUBLIC;
 
--- The expressions by which these features look up a window, each with its name in an entity
+-- The expressions by which these features look up a window, each with its name in an entity.  Only
+-- those are returned that respell a value: left(name, 3) is 'Ann' for other people than Ann too.
 CREATE FUNCTION risk_alert_internal._computed_lookups(features jsonb, OUT name text,
                                                       OUT expression text) RETURNS SETOF record
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
@@ -318,7 +319,10 @@ AS $$
                )
                SELECT t.part, string_agg(t.token, ' ' ORDER BY t.n) AS expression
                  FROM (SELECT *, 1 + sum(separates::int) OVER (ORDER BY n) AS part FROM token) t
-                WHERE NOT t.separates GROUP BY 1) e
+                WHERE NOT t.separates GROUP BY 1
+               HAVING bool_and(t.token !~ '^::|^[-+*/%&#|<>]|.[(]$' OR t.token ~
+                   '^(?:(?:lower|upper|[blr]trim|TRIM|(?:regexp_)?replace|translate|host|NULLIF)[(]'
+                   '|::(?:text|character varying|numeric|inet|uuid|(?:.*[.])?citext))$')) e
 $$;
 COMMENT ON FUNCTION risk_alert_internal._computed_lookups(jsonb) IS
     'internal: the parts of computed entities';

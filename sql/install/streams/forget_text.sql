@@ -51,7 +51,8 @@ AS $$
     SELECT format(E'(?:(?<!%2$s_*)(?<!%2$s_*[%4$s%3$s]_*)|(?<=\\\\[nrt][%4$s]?_*)'
                   '|(?<=(?:\\m|\\\\[nrt])(?:%5$s)[%4$s])(?![[:alnum:]_.+-]*@))'
                   '%1$s(?!_*[%3$s]?_*%2$s)(?![%4$s][[:alnum:]_.+-]+@)', pattern,
-                  E'[0-9A-Za-z\\u00C0-\\u1FFF]', E'\\u2010\\u2011.@+-', E'''\\u2019',
+                  E'[0-9A-Za-z\\u00C0-\\u1FFF\\uFF10-\\uFF19\\uFF21-\\uFF3A\\uFF41-\\uFF5A]',
+                  E'\\u2010\\u2011.@+-', E'''\\u2019',
                   'd|[ELl]|[[:alpha:]]*[Qq]u|(?:[Dd][ae]|[Nn]e|[Ss]u|[Aa])ll')
 $$;
 COMMENT ON FUNCTION risk_alert_internal._as_word(text) IS
