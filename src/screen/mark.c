@@ -94,7 +94,7 @@ ra_mark_reset(const RaScreen *screen)
 	if (decision != NULL && is_adverse(decision))
 		set_column(screen, options->decision_attno, pstrdup(ra_decision_names[RA_APPROVE]), &n,
 				   attnos, values, nulls);
-	if (score != NULL && strcmp(score, "0") != 0)
+	if (score != NULL && score[strspn(score, "0.")] != '\0')
 		set_column(screen, options->score_attno, pstrdup("0"), &n, attnos, values, nulls);
 	if (column_text(screen, options->skipped_attno) != NULL)
 		set_column(screen, options->skipped_attno, NULL, &n, attnos, values, nulls);

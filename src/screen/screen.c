@@ -204,7 +204,11 @@ pass_unscored(Statement *statement, HeapTuple tuple)
 static HeapTuple
 pass_retry(RaScreen *screen, Statement *statement, const TriggerData *call)
 {
-	bool		blanked = blanks_result(screen);
+	if (blanks_result(screen))
+	{
+		screen->tuple = ra_mark_generated(screen, ra_mark_as_stored(screen, screen->replaced));
+		screen->slot = ra_screen_slot(screen->rel, screen->tuple);
+	}
 
 	/* other transactions must count the row at its new time */
 	if (screen->scored && screen->options.concurrency == RA_CONCURRENCY_PENDING)
@@ -217,20 +221,16 @@ pass_retry(RaScreen *screen, Statement *statement, const TriggerData *call)
 
 		ra_updates_remember(&screen->rs->fs, &screen->row, &unchanged);
 	}
-	else if (screen->identified && !statement->later_triggers && !blanked &&
+	else if (screen->identified && !statement->later_triggers &&
 			 ra_screen_same(screen->rel, ra_screen_inputs(call, &screen->rs->fs), screen->slot,
 							screen->replaced))
 		screen->rows->unchanged++;	/* further rows can still use the cached windows */
-
-	if (!blanked)
-		return pass_unscored(statement, screen->tuple);
-	return pass_unscored(statement,
-						 ra_mark_generated(screen, ra_mark_as_stored(screen, screen->replaced)));
+	return pass_unscored(statement, screen->tuple);
 }
 
 /*
- * Does the update overwrite the stored score or decision with NULL, 0 or another harmless value?
- * Applications that write all fields back do that in a retry.
+ * Does the update overwrite the stored score or decision with NULL, 0, approve, or a text that is
+ * no decision?  Applications that write all fields back do that in a retry.
  */
 static bool
 blanks_result(const RaScreen *screen)

@@ -96,7 +96,7 @@ ra_events_new_row(const RaQueueEvent *queued, RaRow *row)
 	map = layout_get(queued->layout_id, stream->rs);
 	if (map->layout == NULL)
 		return false;
-	if (queued->op == RA_OP_UPDATE)
+	if (queued->op == RA_OP_UPDATE)	/* skip the old row */
 		(void) unpack_row(stream, map, &data, queued->data + queued->len, row);
 	return unpack_row(stream, map, &data, queued->data + queued->len, row) == RA_IMAGE_COMPLETE;
 }

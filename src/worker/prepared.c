@@ -79,8 +79,8 @@ note_transaction(RaQueueReader *reader, uint64 xid)
 }
 
 /*
- * Record the row that an event has written.  Returns false unless that is its whole effect on
- * windows, as it is not for an update, which also removes the old row.
+ * Record the row that an event has written.  Returns true if that is its whole effect on windows.
+ * An update also removes the old row.
  */
 static bool
 note_event(const RaQueueEvent *event)

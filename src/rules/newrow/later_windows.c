@@ -19,9 +19,9 @@
  * the row's place among the last rows does not matter for a sum or count.
  *
  * A rule that reads several sums or counts, such as paid_out > paid_in, has no such worst case.  It
- * always gets values of the same time.  The same holds for rules over one entity whose points reach
- * deny_at only together.  A window that is over the limit anyway does not count if the row does
- * not make it worse (blame.c).  Its sums and counts over other streams move to that time too.
+ * always gets values of the same time, also those over a source.  The same holds for rules over one
+ * entity whose points reach deny_at only together.  A window that is over the limit anyway does not
+ * count if the row does not make it worse (blame.c).
  *
  * With concurrency=committed, only rows that have overtaken this one are followed, and only the
  * window of the latest one is scored.
@@ -536,7 +536,7 @@ follow_lookup(Walk *walk, int l, bool each)
 		if (walk->choices[f] == EACH)
 			walk->follows[f] = each;
 		else if (source_of(walk->fs, l) != NULL)
-			walk->follows[f] = walk->time <= walk->recent_until;
+			walk->follows[f] = walk->time <= walk->recent_until;	/* at each overtaking row */
 		else
 			walk->follows[f] = at_event && may_contain_row(walk, &walk->fs->features[f]) &&
 				(walk->choices[f] != LATEST ||
