@@ -85,8 +85,21 @@ INSERT INTO pay (payer, payee, amount, at) VALUES (5, 8, 1, hour(16));
 SELECT kind FROM risk_alert.forget('jp', 'payer', '4711') WHERE removed > 0;
 SELECT features, reasons -> 0 ->> 'text' FROM risk_alert.alerts WHERE stream = 'jp' AND lead_rule = 'shows';
 
+-- claim: a source's value is erased in the stream that reads it, but not that stream's column of the same name
+DO $$ BEGIN
+    PERFORM risk_alert.create_reference('jp', 'd', 'deposit', 'd.payer = event.payer');
+    PERFORM risk_alert.create_feature('jp', 'ids', 'payer', 'array_agg(id)', '1 day', source => 'jp_in', last => 2);
+    PERFORM risk_alert.create_feature('jp', 'theirs', 'payer', 'max(id)', '1 day', source => 'jp_in');
+    PERFORM risk_alert.create_feature('jp', 'ours', 'payer', 'max(id)', '1 day');
+    PERFORM risk_alert.create_rule('jp', 'reads', 'd.id = 815', reason => '{d.id}, {ids}, {theirs}; {ours}, {id}');
+END $$;
+INSERT INTO deposit VALUES (815, 7, 100, hour(17));
+INSERT INTO pay (id, payer, amount, at) VALUES (815, 7, 1, hour(18));
+SELECT kind FROM risk_alert.forget('jp_in', 'id', '815') WHERE removed > 0;
+SELECT jsonb_strip_nulls(features), reasons -> 0 ->> 'text' FROM risk_alert.alerts WHERE stream = 'jp' AND lead_rule = 'reads';
+
 SELECT risk_alert.unwatch('jp'), risk_alert.unwatch('jp_in');
 DELETE FROM risk_alert.alert WHERE stream = 'jp';
-DELETE FROM risk_alert.erasure WHERE stream = 'jp';
+DELETE FROM risk_alert.erasure WHERE stream IN ('jp', 'jp_in');
 DROP SCHEMA jp CASCADE;
 DROP ROLE regress_jp;

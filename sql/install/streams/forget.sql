@@ -171,7 +171,9 @@ DECLARE
     names text[];            -- the column's name, and those it had before it was renamed
     name_freed_at timestamptz;    -- until then, another column had its name
     columns text[];          -- its names in entities
-    mirrors text[];          -- its names through references to the stream's own table
+    readers int[];           -- other streams that read the table, as a source or a reference
+    candidates jsonb;        -- all_features, and those of the readers that may show the column
+    mirrors text[];          -- its names through references to the table
     shown_as text[];         -- all names by which an expression gets its values
     shows_column text;       -- matches an argument that is the column, or a cast of it
     showing text[];          -- aggregates of features that can show its values
@@ -324,16 +326,27 @@ BEGIN
           FROM jsonb_to_recordset(all_features) f (entity text[], lookup text[]),
                unnest(f.entity, f.lookup) p (entity, lookup)
          WHERE p.lookup = ANY (names));
+    readers := ARRAY(
+        SELECT DISTINCT v.stream_id FROM risk_alert.rule_set v
+         WHERE v.stream_id <> ALL (ids)
+           AND (v.definition -> 'features' @> jsonb_build_array(jsonb_build_object('source', s.name))
+                OR EXISTS (SELECT FROM jsonb_array_elements(v.definition -> 'references') r
+                            WHERE to_regclass(r ->> 'table') = s.relation)));
+    candidates := all_features || (
+        SELECT COALESCE(jsonb_agg(DISTINCT f), '[]')
+          FROM risk_alert_internal._definitions(readers) d,
+               jsonb_array_elements(risk_alert_internal._reader_features(d, s.name, names)) f);
     mirrors := ARRAY(
         SELECT DISTINCT format('%I.%I', r.name, n)
-          FROM risk_alert_internal._definitions(ids) d,
+          FROM risk_alert_internal._definitions(ids || readers) d,
                jsonb_to_recordset(d -> 'references') r (name text, "table" text), unnest(names) n
-         WHERE to_regclass(r."table") = s.relation OR r."table" = d ->> 'table');
+         WHERE to_regclass(r."table") = s.relation
+            OR (r."table" = d ->> 'table' AND d ->> 'stream' = s.name));
     -- The second pass finds nested features, such as max(f) where f shows the column
     FOR pass IN 1 .. 2 LOOP
         shown_as := mirrors || ARRAY(
             SELECT quote_ident(n)
-              FROM unnest(names || risk_alert_internal._features_with(all_features, whole)) n);
+              FROM unnest(names || risk_alert_internal._features_with(candidates, whole)) n);
         -- A feature also shows the column through casts, and COALESCE or NULLIF with constants.
         shows_column := '^(?:(?:COALESCE|NULLIF)?[(])*(?:'
                         || (SELECT string_agg(risk_alert_internal._regexp_quote(n), '|')
@@ -345,7 +358,7 @@ BEGIN
                array_agg(f.aggregate) FILTER (WHERE p.value ~ shows_column OR is_short)
           INTO showing, whole
           FROM (SELECT DISTINCT e ->> 'aggregate'
-                  FROM jsonb_array_elements(all_features) e) f (aggregate),
+                  FROM jsonb_array_elements(candidates) e) f (aggregate),
                risk_alert_internal._aggregate_parts(f.aggregate) p
          WHERE p.function ~ '^(lag|first$|min|max|mode|percentile_|array_agg)'
            AND (p.value ~ shows_column
@@ -665,17 +678,21 @@ BEGIN
     -- Others that mention it: the event before theirs was one of it, say.  Only rows that change
     -- are written.
     FOR mention IN
-        SELECT m.alerts, m.refusals, COALESCE(v.definition, present) AS definition
+        SELECT m.alerts, m.refusals, CASE WHEN stream_id = ANY (ids) THEN names END AS names,
+               CASE WHEN stream_id = ANY (ids) THEN COALESCE(v.definition, present)
+                    ELSE jsonb_set(v.definition, '{features}',
+                                   risk_alert_internal._reader_features(v.definition, s.name, names))
+               END AS definition
           FROM (SELECT stream_id, version, array_remove(array_agg(alert_id), NULL) AS alerts,
                        array_remove(array_agg(refused_id), NULL) AS refusals
                   FROM (SELECT a.stream_id, a.rule_set_version, a.alert_id, NULL
                           FROM risk_alert.alert a
-                         WHERE a.stream_id = ANY (ids) AND NOT a.alert_id = ANY (anonymous)
+                         WHERE a.stream_id = ANY (ids || readers) AND NOT a.alert_id = ANY (anonymous)
                            AND a.event_key IS NOT NULL AND concat(a.features, a.reasons) ~ in_json
                         UNION ALL
                         SELECT r.stream_id, r.rule_set_version, NULL, r.refused_id
                           FROM risk_alert.refused_event r
-                         WHERE r.stream_id = ANY (ids)
+                         WHERE r.stream_id = ANY (ids || readers)
                            AND concat(r.features, r.reasons, r.event, to_json(r.error)) ~ in_json
                        ) u (stream_id, version, alert_id, refused_id)
                  GROUP BY 1, 2) m
@@ -702,7 +719,7 @@ BEGIN
                     SELECT r.features FROM risk_alert.refused_event r
                      WHERE r.refused_id = ANY (mention.refusals)) m, jsonb_each(m.features) e
              WHERE jsonb_typeof(e.value) = 'number');
-        holders := names || mirrors || ARRAY(
+        holders := mention.names || mirrors || ARRAY(
             SELECT f.name
               FROM jsonb_to_recordset(mention.definition -> 'features')
                    f (name text, aggregate text)

@@ -300,6 +300,22 @@ COMMENT ON FUNCTION risk_alert_internal._expression_tokens(text) IS
     'internal: the tokens of a stored expression';
 REVOKE ALL ON FUNCTION risk_alert_internal._expression_tokens(text) FROM PUBLIC;
 
+-- The features of another stream's definition that may show a column of the stream "source", whose
+-- names are given.  In a feature without that source, such a name means another table's column.
+CREATE FUNCTION risk_alert_internal._reader_features(definition jsonb, source text, names text[])
+    RETURNS jsonb
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT COALESCE(jsonb_agg(f), '[]') FROM jsonb_array_elements(definition -> 'features') f
+     WHERE f ->> 'source' = source
+        OR NOT risk_alert_internal._expression_tokens(f ->> 'aggregate')
+               && ARRAY(SELECT quote_ident(unnest(names)))
+$$;
+COMMENT ON FUNCTION risk_alert_internal._reader_features(jsonb, text, text[]) IS
+    'internal: the features through which a stream may show a column of another stream';
+REVOKE ALL ON FUNCTION risk_alert_internal._reader_features(jsonb, text, text[]) FROM PUBLIC;
+
 -- The expressions by which these features look up a window, each with its name in an entity.  Only
 -- those are returned that respell a value: left(name, 3) is 'Ann' for other people than Ann too.
 CREATE FUNCTION risk_alert_internal._computed_lookups(features jsonb, OUT name text,
