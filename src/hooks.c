@@ -32,6 +32,7 @@
 #include "rules/api/assess.h"
 #include "rules/ddl/depend.h"
 #include "rules/ddl/dropped.h"
+#include "rules/ddl/hint.h"
 #include "rules/ddl/referenced.h"
 #include "rules/ddl/rename.h"
 #include "rules/ddl/restore.h"
@@ -59,6 +60,7 @@ static const RaCommandHandler command_handlers[] = {
 	ra_untriggered_command,		/* report rows that come or go without firing triggers */
 	ra_rewrites_command,		/* record rewrites of watched tables for backtests */
 	ra_depend_command,			/* record deferred dependencies before DROP and ALTER TABLE */
+	ra_hint_command,			/* say what to do if these dependencies block the command */
 	ra_referenced_command,		/* refuse to drop or retype what references use */
 	ra_dropped_command,			/* detach the streams of dropped tables */
 	ra_restoring_command,		/* neither screen nor score the rows of a dump */

@@ -1,0 +1,64 @@
+/*
+ * hint.c
+ *	  Adds the remedy to PostgreSQL's errors about objects that a stream uses.
+ *
+ * These objects are protected as dependencies of the capture trigger (depend.c).  PostgreSQL's own
+ * hint suggests CASCADE, which would drop that trigger and so stop all scoring.  Its error has no
+ * field for the dependent objects, so the trigger is recognized by its name in the detail.
+ */
+#include "postgres.h"
+
+#include "nodes/parsenodes.h"
+
+#include "rules/ddl/hint.h"
+
+#define CAPTURE_TRIGGER "risk_alert_capture"
+
+static void replace_hint(ErrorData *error);
+
+void
+ra_hint_command(RaCommand *command)
+{
+	const Node *stmt = command->pstmt->utilityStmt;
+	MemoryContext caller = CurrentMemoryContext;
+
+	/* for DROP EXTENSION, CASCADE is the right advice */
+	if (!IsA(stmt, AlterTableStmt) &&
+		(!IsA(stmt, DropStmt) || ((const DropStmt *) stmt)->removeType == OBJECT_EXTENSION))
+	{
+		ra_command_run(command);
+		return;
+	}
+
+	PG_TRY();
+	{
+		ra_command_run(command);
+	}
+	PG_CATCH();
+	{
+		ErrorData  *error;
+
+		if (geterrcode() != ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST &&
+			geterrcode() != ERRCODE_FEATURE_NOT_SUPPORTED)
+			PG_RE_THROW();
+		MemoryContextSwitchTo(caller);
+		error = CopyErrorData();
+		FlushErrorState();
+		replace_hint(error);
+		ReThrowError(error);
+	}
+	PG_END_TRY();
+}
+
+static void
+replace_hint(ErrorData *error)
+{
+	if (error->detail == NULL || strstr(error->detail, CAPTURE_TRIGGER) == NULL)
+		return;
+	if (error->sqlerrcode == ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST)
+		error->hint = pstrdup("First remove it from the stream's rules, features, models, references "
+							  "and rescore list. CASCADE would stop the capture of events.");
+	else if (error->hint == NULL)
+		error->hint = pstrdup("In one transaction, drop trigger " CAPTURE_TRIGGER ", change the "
+							  "column, and call risk_alert.alter_stream().");
+}
