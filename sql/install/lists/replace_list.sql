@@ -1,7 +1,32 @@
 -- Loading lists from files: the text form of values, and replacing a whole list at once.
 
--- The calls of in_list() in rules, with the column that each one looks up, or NULLs for any other
--- expression.  Conditions are stored in a canonical form, so a regular expression finds the calls.
+-- The calls of in_list() in an expression.  Expressions are stored in a canonical form, so a
+-- regular expression finds them.
+CREATE FUNCTION risk_alert_internal._list_arguments(expression text, OUT list text,
+                                                    OUT argument text) RETURNS SETOF record
+    LANGUAGE plpgsql IMMUTABLE PARALLEL SAFE ROWS 1
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    balanced text := '';
+BEGIN
+    -- a pattern for an expression with balanced parentheses, up to this depth
+    FOR depth IN 1 .. 12 LOOP
+        balanced := format('(?:[^()''"]|''[^'']*''|"[^"]*"|[(]%s[)])*', balanced);
+    END LOOP;
+    RETURN QUERY
+        SELECT replace(m.call[1], '''''', ''''), m.call[2]
+          FROM regexp_matches(expression,
+                   'risk_alert[.]in_list[(]''((?:[^'']|'''')*)''(?:::text)?, (?:(' || balanced
+                   || ')[)])?', 'g') m (call);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._list_arguments(text) IS
+    'internal: the lists that an expression uses, and what it looks up in them';
+REVOKE ALL ON FUNCTION risk_alert_internal._list_arguments(text) FROM PUBLIC;
+
+-- The calls of in_list() in rules, with the name and type of what each one looks up: a column of the
+-- stream or of a reference, perhaps with COLLATE, or a cast.  These are NULL for other expressions.
 CREATE FUNCTION risk_alert_internal._list_calls(
         OUT list text, OUT relation oid, OUT column_name name, OUT type oid, OUT typmod int,
         OUT collation_id oid)
@@ -10,19 +35,32 @@ CREATE FUNCTION risk_alert_internal._list_calls(
     SET search_path = pg_catalog, pg_temp
     SET jit = off
 AS $$
+DECLARE
+    identifier CONSTANT text := '(?:"[^"]*"|[a-z0-9_$.])+';
 BEGIN
     RETURN QUERY
-        SELECT replace(m.part[1], '''''', ''''), s.relation::oid, a.attname, a.atttypid,
-               a.atttypmod, a.attcollation
+        SELECT l.list, s.relation::oid,
+               COALESCE(a.attname, CASE WHEN t.oid IS NOT NULL THEN l.argument::name END),
+               COALESCE(a.atttypid, t.oid), COALESCE(a.atttypmod, -1),
+               COALESCE(to_regcollation(e.collated[2])::oid, a.attcollation, t.typcollation)
           FROM risk_alert.rule r JOIN risk_alert.stream s USING (stream_id)
-         CROSS JOIN LATERAL regexp_matches(r.condition,
-                '(?:^|[^a-z0-9_$])risk_alert[.]in_list[(]''((?:[^'']|'''')*)''::text, '
-                '(?:([^()]+)[)]|[(]([^()]+)[)]::text[)])?', 'g') m (part)
+         CROSS JOIN risk_alert_internal._list_arguments(r.condition) l
+         CROSS JOIN regexp_match(l.argument, '^[(](.*) COLLATE (' || identifier || ')[)]$') e (collated)
           LEFT JOIN LATERAL (
-                SELECT * FROM pg_attribute c
-                 WHERE c.attrelid = s.relation AND COALESCE(m.part[2], m.part[3])
-                       IN (quote_ident(c.attname), 'event.' || quote_ident(c.attname))
+                SELECT c.*
+                  FROM (VALUES (s.relation, ''), (s.relation, 'event.')
+                        UNION ALL
+                        SELECT f.relation, quote_ident(f.name) || '.' FROM risk_alert.reference f
+                         WHERE f.stream_id = s.stream_id) o (relation, prefix)
+                  JOIN pg_attribute c ON c.attrelid = o.relation
+                 WHERE regexp_replace(COALESCE(e.collated[1], l.argument), '^[(](.*)[)]::text$', E'\\1')
+                       = o.prefix || quote_ident(c.attname)
                  LIMIT 1) a ON true
+          -- a cast to text or varchar keeps the collation of its operand, which is not known here
+          LEFT JOIN pg_type t
+                 ON t.oid = to_regtype(substring(l.argument, '[)]::(' || identifier
+                        || '(?: precision| with(?:out)? time zone)?)(?:[(][0-9,]+[)])?$'))
+                AND t.oid <> 'text'::regtype
          WHERE strpos(r.condition, 'risk_alert.in_list(') > 0;
 END
 $$;

@@ -259,20 +259,12 @@ CREATE FUNCTION risk_alert_internal._lists_of_column(expression text, names text
     LANGUAGE plpgsql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-DECLARE
-    argument text := '';
 BEGIN
-    -- a pattern for an expression with balanced parentheses, up to this depth
-    FOR depth IN 1 .. 12 LOOP
-        argument := format('(?:[^()''"]|''[^'']*''|"[^"]*"|[(]%s[)])*', argument);
-    END LOOP;
     RETURN QUERY
-        SELECT replace(m.call[1], '''''', ''''), n.name, m.call[2]
-          FROM regexp_matches(expression,
-                   'in_list[(]''((?:[^'']|'''')*)''(?:::text)?, (' || argument || ')[)]',
-                   'g') m (call),
+        SELECT l.list, n.name, l.argument
+          FROM risk_alert_internal._list_arguments(expression) l,
                -- literals, casts and names of functions are tokens that equal no column
-               regexp_matches(m.call[2],
+               regexp_matches(l.argument,
                    '''[^'']*''|(?:::)?(?:(?:"[^"]*")+|[a-z0-9_$]+)[(]?', 'g') t (token)
           JOIN unnest(names) n (name) ON quote_ident(n.name) = t.token[1];
 END
