@@ -320,6 +320,7 @@ ra_invalidate_stream(PG_FUNCTION_ARGS)
 void
 ra_stream_refresh(int32 stream_id)
 {
+	bool		restoring = ra_is_restore_session();	/* before search_path is replaced */
 	int			nestlevel = ra_settings_enter();
 	RaRuleSet  *rs;
 	RaUses		uses;
@@ -336,12 +337,16 @@ ra_stream_refresh(int32 stream_id)
 				 errmsg("%s", uses.excess),
 				 errhint("Use fewer features of that entity.")));
 
-	/* a restore grants the privileges on referenced tables later, and then refreshes again */
-	for (int i = 0; i < rs->nproblems && !(ra_is_restore_session() && rs->fs.nreferences > 0); i++)
+	/* a restore grants the privileges on tables later, and then refreshes again */
+	for (int i = 0; i < rs->nproblems; i++)
+	{
+		if (restoring && rs->problems[i].errcode == ERRCODE_INSUFFICIENT_PRIVILEGE)
+			break;
 		ereport(WARNING,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("%s \"%s\" of stream \"%s\" cannot be used: %s", rs->problems[i].kind,
 						rs->problems[i].name, rs->fs.name, rs->problems[i].error)));
+	}
 
 	/* a broken stream is left as it is: that it is broken can be seen */
 	if (rs->broken == NULL)

@@ -69,7 +69,8 @@ foreach my $case ([ 'grants', undef, '--no-comments', 'GRANT SELECT,TRIGGER ON T
 
 # Nothing but the restore tells the extension about these tables
 $node->safe_psql('postgres', 'CREATE DATABASE followed');
-$node->command_ok([ 'pg_restore', '-d', $node->connstr('followed'), $dump ], 'another restore');
+$node->command_checks_all([ 'pg_restore', '-d', $node->connstr('followed'), $dump ], 0, [], [qr/\A\z/],
+	'another restore, without warnings about privileges that it grants later');
 sub total_after
 {
 	my ($id) = @_;
