@@ -151,22 +151,33 @@ ra_marked_columns(const RaScreen *screen)
 }
 
 /*
- * The value for the column of skipped rules.  It has only their names, since an error message may
- * contain values that the row's readers must not see.
+ * The value for the column of skipped rules: those that failed, are suspended or could not be loaded.
+ * It has only their names, since an error message may contain values that the row's readers must not
+ * see.
  */
 static char *
 skipped(const RaScreen *screen)
 {
 	StringInfoData text;
+	Bitmapset  *rules;
 
-	if (screen->failure == NULL)
-		return NULL;
 	if (!screen->scored)
-		return pstrdup("(all)");
+		return screen->failure != NULL ? pstrdup("(all)") : NULL;
+	rules = screen->failure != NULL ? bms_copy(screen->score.missed) : NULL;
+	for (int r = 0; screen->rs != NULL && r < screen->rs->nrules; r++)
+	{
+		const RaRule *rule = &screen->rs->rules[r];
+
+		if ((rule->condition == NULL || rule->suspended) && rule->status == RA_RULE_ACTIVE &&
+			rule->wait == 0 && (rule->points != 0 || rule->decides))
+			rules = bms_add_member(rules, r);
+	}
+	if (screen->failure == NULL && rules == NULL)
+		return NULL;
 	initStringInfo(&text);
 	if (screen->unguarded)
 		appendStringInfoString(&text, "(waiting)");
-	for (int r = -1; (r = bms_next_member(screen->score.missed, r)) >= 0;)
+	for (int r = -1; (r = bms_next_member(rules, r)) >= 0;)
 	{
 		const char *name = screen->rs->rules[r].expr.name;
 		bool		fits = text.len + strlen(name) + strlen(", , ...") <= RA_SCREEN_SKIPPED_MAX;

@@ -98,6 +98,18 @@ INSERT INTO pay (id, payer, amount, at) VALUES (815, 7, 1, hour(18));
 SELECT kind FROM risk_alert.forget('jp_in', 'id', '815') WHERE removed > 0;
 SELECT jsonb_strip_nulls(features), reasons -> 0 ->> 'text' FROM risk_alert.alerts WHERE stream = 'jp' AND lead_rule = 'reads';
 
+-- claim: the column of skipped rules names a rule whose owner may not read its reference any more
+ALTER TABLE pay ADD skipped text;
+ALTER TABLE account DISABLE ROW LEVEL SECURITY;
+GRANT risk_alert_admin TO regress_jp;
+DO $$ BEGIN PERFORM risk_alert.drop_screen('jp'), risk_alert.add_screen('jp', skipped_column => 'skipped'); END $$;
+SET ROLE regress_jp;
+SELECT risk_alert.create_rule('jp', 'blocked', 'account.most = 0', decision => 'deny');
+RESET ROLE;
+INSERT INTO pay (at) VALUES (hour(19)) RETURNING skipped IS NULL;
+REVOKE SELECT ON account FROM regress_jp;
+INSERT INTO pay (at) VALUES (hour(19)) RETURNING skipped;
+
 SELECT risk_alert.unwatch('jp'), risk_alert.unwatch('jp_in');
 DELETE FROM risk_alert.alert WHERE stream = 'jp';
 DELETE FROM risk_alert.erasure WHERE stream IN ('jp', 'jp_in');
