@@ -19,7 +19,8 @@ SELECT risk_alert.drain();
 SELECT count(risk_alert.add_note(alert_id, n))
   FROM risk_alert.alerts,
        unnest(ARRAY['卡号4111111111111111被盗', 'บัตร4111111111111111ถูก', 'メールAnn@x.comを停止', '从192.0.2.1登录',
-                    E'see Bob\nLee', U&'see Bob\00a0Lee', 'see BobLee', U&'see Eve\2011Marie', 'see Eve']) n
+                    E'see Bob\nLee', U&'see Bob\00a0Lee', 'Mr.Bob Lee.pdf', 'see BobLee',
+                    U&'see Eve\2011Marie', 'see Eve']) n
  WHERE stream = 'fc' AND event_key = '21';
 SELECT count(risk_alert.resolve(alert_id, 'false_positive', snooze => '30 days')) FROM risk_alert.alerts WHERE stream = 'fc';
 

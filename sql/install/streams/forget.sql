@@ -613,17 +613,18 @@ BEGIN
     SELECT string_agg(format(CASE WHEN v ~ '[0-9],[0-9]' THEN '(?<![0-9],)%s(?!,[0-9])' ELSE '%s' END,
                              risk_alert_internal._regexp_quote(v)), '|')
       INTO others FROM unnest(written) v;
-    -- in free text, any white space may separate the words of the value
+    -- in free text, any white space may separate the words of the value, and char(n) has no padding
     SELECT i.word,
            COALESCE(i.anywhere, format('(?:%s)', concat_ws(
-               '|', regexp_replace(spelled, ' +', E'[\\\\s\\\\u00A0\\\\u202F\\\\u3000]+', 'g'),
+               '|', regexp_replace(regexp_replace(spelled, ' +(?=[|)])', '', 'g'),
+                                   ' +', E'[\\\\s\\\\u00A0\\\\u202F\\\\u3000]+', 'g'),
                grouped, others))),
            concat_ws('|', in_json, i.anywhere, grouped)
       INTO word, anywhere, in_json FROM risk_alert_internal._identifier_pattern(usual, others) i;
     IF word IS NULL AND NOT is_short THEN
         word := CASE WHEN category NOT IN ('S', 'E') OR grouped IS NOT NULL
                      THEN risk_alert_internal._as_number(anywhere)
-                     ELSE risk_alert_internal._as_word(anywhere) END;
+                     ELSE risk_alert_internal._as_word(anywhere, usual ~ ' [^ ]') END;
     END IF;
     unique_word := CASE WHEN usual !~ '^[[:alpha:]]+$' THEN word END;
     in_error := concat_ws('|', '"' || spelled || '"', unique_word);

@@ -44,7 +44,9 @@ REVOKE ALL ON FUNCTION risk_alert_internal._escaped(text) FROM PUBLIC;
 -- French or Italian word, as in d'Ann, and in the SQL literal E'Ann'.  Underscores around a word, as
 -- in _Ann_, are not part of it.  Nor are Chinese, Japanese and Korean characters, which adjoin a
 -- value without a space; [:alnum:] would include them in some locales.
-CREATE FUNCTION risk_alert_internal._as_word(pattern text) RETURNS text
+--
+-- A value of several words is not part of a mail address or a domain, so only hyphens join it.
+CREATE FUNCTION risk_alert_internal._as_word(pattern text, several_words bool) RETURNS text
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
@@ -52,12 +54,13 @@ AS $$
                   '|(?<=(?:\\m|\\\\[nrt])(?:%5$s)[%4$s])(?![[:alnum:]_.+-]*@))'
                   '%1$s(?!_*[%3$s]?_*%2$s)(?![%4$s][[:alnum:]_.+-]+@)', pattern,
                   E'[0-9A-Za-z\\u00C0-\\u1FFF\\uFF10-\\uFF19\\uFF21-\\uFF3A\\uFF41-\\uFF5A]',
-                  E'\\u2010\\u2011.@+-', E'''\\u2019',
+                  E'\\u2010\\u2011' || CASE WHEN several_words THEN '-' ELSE '.@+-' END,
+                  E'''\\u2019',
                   'd|[ELl]|[[:alpha:]]*[Qq]u|(?:[Dd][ae]|[Nn]e|[Ss]u|[Aa])ll')
 $$;
-COMMENT ON FUNCTION risk_alert_internal._as_word(text) IS
+COMMENT ON FUNCTION risk_alert_internal._as_word(text, bool) IS
     'internal: a regular expression that finds another one as a word of its own';
-REVOKE ALL ON FUNCTION risk_alert_internal._as_word(text) FROM PUBLIC;
+REVOKE ALL ON FUNCTION risk_alert_internal._as_word(text, bool) FROM PUBLIC;
 
 -- The same for a number, a date or a code.  Punctuation may join it to a word, as in card-4711, but
 -- not to further digits, as in 4711-2 or 4711.5.  Thai and Lao letters may adjoin it too.
