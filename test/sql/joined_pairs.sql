@@ -110,6 +110,13 @@ INSERT INTO pay (at) VALUES (hour(19)) RETURNING skipped IS NULL;
 REVOKE SELECT ON account FROM regress_jp;
 INSERT INTO pay (at) VALUES (hour(19)) RETURNING skipped;
 
+-- claim: a backtest warns of that rule
+SELECT count(risk_alert.drop_rule('jp', rule)) FROM risk_alert.rules WHERE stream = 'jp' AND rule <> 'blocked';
+SET risk_alert.backtest_by_time = on;
+SET client_min_messages = warning;
+SELECT fired FROM risk_alert.backtest('jp', hour(19)) WHERE rule = 'blocked';
+SET client_min_messages = error;
+
 SELECT risk_alert.unwatch('jp'), risk_alert.unwatch('jp_in');
 DELETE FROM risk_alert.alert WHERE stream = 'jp';
 DELETE FROM risk_alert.erasure WHERE stream IN ('jp', 'jp_in');

@@ -657,6 +657,8 @@ resolve_name(ParseState *pstate, ColumnRef *cref)
 					 nfields == 2 && ra_column_by_name(rel, first) != 0 ?
 					 errhint("To take a field of column %s, write (%s).%s.",
 							 first, quote_identifier(first), quote_identifier(name)) :
+					 nfields == 3 && strcmp(first, RA_ROW_ALIAS) == 0 ?
+					 errhint("Only a column of table \"%s\" can follow \"event.\".", relname) :
 					 errhint("Use columns of table \"%s\". For those of another table, create a "
 							 "reference with risk_alert.create_reference().", relname),
 					 parser_errposition(pstate, cref->location)));
