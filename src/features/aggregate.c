@@ -909,9 +909,11 @@ static Datum
 discrete_exact(const RaMeasure *measure, RaExactState *state)
 {
 	int64		row = (int64) ceil(state->fraction * (double) state->n);
+	Size		size = state->n * sizeof(Datum);
+	Datum	   *sorted = memcpy(palloc_extended(size, MCXT_ALLOC_HUGE), state->values, size);
 
-	qsort_arg(state->values, state->n, sizeof(Datum), value_cmp, (void *) measure);
-	return state->values[Max(row, 1) - 1];
+	qsort_arg(sorted, state->n, sizeof(Datum), value_cmp, (void *) measure);
+	return ra_last_equal(measure, state->values, state->n, sorted[Max(row, 1) - 1]);
 }
 
 static Datum

@@ -76,6 +76,7 @@ typedef struct RaMeasure
 	Bitmapset  *packs;			/* ... with these columns */
 	FmgrInfo	hash;			/* HASH: extended hash function */
 	bool		compared;		/* HASH: the value is needed for filtered-out events too */
+	bool		several_spellings;	/* for mode: equal values can have different bytes */
 	int64		values_span;	/* longest window plus delay of features with needs_values */
 	Oid			collation;
 	Oid			owner;			/* role that value and filter run as */

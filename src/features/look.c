@@ -947,6 +947,8 @@ look_at_values(const RaEntity *entity, const RaFeature *feature, RaWindow *windo
 									&result->percentile, lack);
 	else if (feature->function == RA_AGG_MODE)
 	{
+		if (entity->measures[feature->measure].several_spellings)
+			return LOOK_SINGLE;
 		answer = ra_past_mode(window, spec, feature->measure, feature->noted, begin, place->window,
 							  place->hi, own, &with_own, (RaValues *) result->bytes, result->room,
 							  &result->needed, lack);
@@ -1064,6 +1066,13 @@ look_at_feature(const RaEntity *entity, const RaFeature *feature, RaWindow *wind
 								 feature->function == RA_AGG_PERCENTILE_CONT, &result->percentile);
 			return true;
 		case RA_READ_VALUES:
+			if (entity->measures[m].several_spellings)
+			{
+				result->needed = ra_window_values(window, spec, m, lo, hi,
+												  (RaValues *) result->bytes, result->room);
+				take_mode(result, own);
+			}
+			else
 			{
 				bool		with_own;
 
@@ -1073,8 +1082,8 @@ look_at_feature(const RaEntity *entity, const RaFeature *feature, RaWindow *wind
 												&with_own, (RaValues *) result->bytes,
 												result->room);
 				take_mode(result, with_own ? own : NULL);
-				return true;
 			}
+			return true;
 		case RA_READ_ROWS:
 			(void) ra_last_read(entity, feature, window, lo, hi, own, result);
 			return true;

@@ -3,17 +3,20 @@
  *	  The mode aggregate: the most frequent value.
  *
  * SQL's mode() sorts all values.  This code counts them in a hash table, which is faster, and
- * compares values only to break ties.  Values other than numbers and times are considered equal if
- * their bytes are equal.
+ * compares values only to break ties.  Values other than numbers and times are counted by their
+ * bytes.  If equal values can differ in these, their counts are added up afterwards.  Of equal
+ * values, the latest is returned.
  *
  * Usually the window has already done the counting (core/window/window_mode.c) and passes only the
- * most frequent values.
+ * most frequent values.  It passes all if they can have several spellings.
  */
 #include "postgres.h"
 
 #include <math.h>
 
+#include "access/nbtree.h"
 #include "common/hashfn.h"
+#include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/typcache.h"
 
@@ -25,11 +28,14 @@ typedef struct Counted
 {
 	const RaValue *value;
 	uint64		n;				/* 0 if the slot is empty */
+	uint32		latest;			/* position of its last occurrence */
 } Counted;
 
 static Counted *find_slot(const RaMeasure *measure, Counted *table, uint64 size,
 						  const RaValue *value);
 static Counted *grow_table(const RaMeasure *measure, Counted *table, uint64 size);
+static uint64 merge_spellings(const RaMeasure *measure, Counted *table, uint64 size);
+static int	counted_cmp(const void *a, const void *b, void *arg);
 static RaValue rescale(const RaValue *own, int scale);
 static uint64 hash_of(const RaMeasure *measure, const RaValue *value);
 static bool is_equal(const RaMeasure *measure, const RaValue *a, const RaValue *b);
@@ -62,12 +68,15 @@ ra_mode(const RaMeasure *measure, const RaValues *values, const RaValue *own)
 		Counted    *place = find_slot(measure, table, size, value);
 
 		place->value = value;
+		place->latest = i;
 		if (place->n++ == 0 && ++different == size / 2)
 		{
 			table = grow_table(measure, table, size);
 			size *= 2;
 		}
 	}
+	if (measure->several_spellings)
+		size = merge_spellings(measure, table, size);
 	for (uint64 place = 0; place < size; place++)
 	{
 		if (table[place].n > best.n ||
@@ -82,16 +91,18 @@ ra_mode(const RaMeasure *measure, const RaValues *values, const RaValue *own)
 }
 
 Datum
-ra_mode_exact(const RaMeasure *measure, Datum *values, int64 n)
+ra_mode_exact(const RaMeasure *measure, const Datum *values, int64 n)
 {
+	Datum	   *sorted = palloc_extended(n * sizeof(Datum), MCXT_ALLOC_HUGE);
 	int64		best = 0;
 	int64		most = 0;
 	int64		first = 0;
 
-	qsort_arg(values, n, sizeof(Datum), datum_cmp, (void *) measure);
+	memcpy(sorted, values, n * sizeof(Datum));
+	qsort_arg(sorted, n, sizeof(Datum), datum_cmp, (void *) measure);
 	for (int64 i = 0; i < n; i++)
 	{
-		if (compare(measure, values[first], values[i]) != 0)
+		if (compare(measure, sorted[first], sorted[i]) != 0)
 			first = i;
 		if (i - first + 1 > most)
 		{
@@ -99,7 +110,68 @@ ra_mode_exact(const RaMeasure *measure, Datum *values, int64 n)
 			best = i;
 		}
 	}
-	return values[best];
+	return ra_last_equal(measure, values, n, sorted[best]);
+}
+
+Datum
+ra_last_equal(const RaMeasure *measure, const Datum *values, int64 n, Datum value)
+{
+	while (n > 1 && compare(measure, values[n - 1], value) != 0)
+		n--;
+	return values[n - 1];
+}
+
+/* B-tree operator classes answer this question for deduplication */
+bool
+ra_has_several_spellings(const RaMeasure *measure)
+{
+	TypeCacheEntry *type;
+	Oid			equal_image;
+
+	if (measure->value_class != RA_CLASS_BYTES)
+		return false;
+	type = lookup_type_cache(measure->type, TYPECACHE_BTREE_OPFAMILY);
+	equal_image = get_opfamily_proc(type->btree_opf, type->btree_opintype, type->btree_opintype,
+									BTEQUALIMAGE_PROC);
+	return !OidIsValid(equal_image) ||
+		!DatumGetBool(OidFunctionCall1Coll(equal_image, measure->collation,
+										   ObjectIdGetDatum(type->btree_opintype)));
+}
+
+/* Turn the hash table into an array with one entry for all equal values, and return its length */
+static uint64
+merge_spellings(const RaMeasure *measure, Counted *table, uint64 size)
+{
+	uint64		n = 0;
+	uint64		last = 0;
+
+	for (uint64 i = 0; i < size; i++)
+	{
+		if (table[i].n > 0)
+			table[n++] = table[i];
+	}
+	qsort_arg(table, n, sizeof(Counted), counted_cmp, (void *) measure);
+	for (uint64 i = 1; i < n; i++)
+	{
+		uint64		total = table[last].n + table[i].n;
+
+		if (counted_cmp(&table[last], &table[i], (void *) measure) != 0)
+		{
+			table[++last] = table[i];
+			continue;
+		}
+		if (table[i].latest > table[last].latest)
+			table[last] = table[i];
+		table[last].n = total;
+	}
+	return last + 1;
+}
+
+static int
+counted_cmp(const void *a, const void *b, void *arg)
+{
+	return compare(arg, PointerGetDatum(((const Counted *) a)->value->v.p),
+				   PointerGetDatum(((const Counted *) b)->value->v.p));
 }
 
 /* Return the slot that holds the value, or the empty slot where it belongs */

@@ -105,7 +105,9 @@ BEGIN
         risk_alert_internal._qualified(source.relation), alias,
         risk_alert_internal._with_references(
             source, alias,
-            format('%s AS value, %s AS counts, %s AS restarts, %s AS same', COALESCE(f.value, '1'),
+            -- the filter may guard the value, as qty > 0 does amount / qty
+            format('%s AS value, %s AS counts, %s AS restarts, %s AS same',
+                   COALESCE('CASE WHEN ' || f.filter || ' THEN ' || f.value || ' END', f.value, '1'),
                    COALESCE(f.filter, 'true'),
                    CASE WHEN risk_alert_internal._calendar_length(f.since) IS NULL THEN COALESCE(f.since, 'false')
                         ELSE 'false' END, same),

@@ -18,6 +18,7 @@
 
 #include "compat.h"
 #include "features/hash.h"
+#include "features/mode.h"
 #include "rules/load/loader.h"
 
 static bool add_function_version(Oid funcid, void *context);
@@ -220,6 +221,8 @@ ra_find_measure(RaLoader *loader, int entity, const RaFeatureRow *row,
 
 	spec = &e->spec.measures[index];
 	e->measures[index].compared |= ra_aggregates[function].look == RA_READ_SAME;
+	if (function == RA_AGG_MODE)
+		e->measures[index].several_spellings = ra_has_several_spellings(&new);
 	if (ra_aggregate_tallies(function) && spec->tallied < PG_UINT8_MAX)
 		spec->tallied++;
 
