@@ -9,8 +9,8 @@ DO $$ BEGIN
     PERFORM risk_alert.watch('fc', 'at');
     PERFORM risk_alert.create_feature('fc', 'f' || n, e, 'count(*)', '1 day'),
             risk_alert.create_rule('fc', 'r' || n, format('f%s > 0 AND id %% 10 = %1$s', n))
-       FROM unnest(ARRAY['lower(mail)', 'card, upper(replace(replace(iban, '' '', ''''), '','', ''''))',
-                         'split_part(mail, ''@'', 2)', 'lower(left(mail, 3))']) WITH ORDINALITY x (e, n);
+       FROM unnest(ARRAY['lower(COALESCE(mail, ''''))', 'card, upper(replace(replace(iban, '' '', ''''), '','', ''''))',
+                         'split_part(mail, ''@'', 2)', 'lower(regexp_replace(mail, ''@.*'', ''''))']) WITH ORDINALITY x (e, n);
 END $$;
 INSERT INTO fc (id, mail, iban, card, at)
 SELECT base + n, mail, iban, 1, '2026-01-01'

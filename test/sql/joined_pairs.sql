@@ -98,6 +98,20 @@ INSERT INTO pay (id, payer, amount, at) VALUES (815, 7, 1, hour(18));
 SELECT kind FROM risk_alert.forget('jp_in', 'id', '815') WHERE removed > 0;
 SELECT jsonb_strip_nulls(features), reasons -> 0 ->> 'text' FROM risk_alert.alerts WHERE stream = 'jp' AND lead_rule = 'reads';
 
+-- claim: nor a long value of its own, nor that of another table's reference that has taken the name
+DO $$ BEGIN
+    PERFORM risk_alert.drop_rule('jp', 'reads'), risk_alert.drop_reference('jp', 'd');
+    PERFORM risk_alert.create_reference('jp', 'd', 'account', 'd.id = event.payer');
+    PERFORM risk_alert.create_rule('jp', 'reads', 'd.id > 0', reason => '{d.id}, {payee}');
+END $$;
+INSERT INTO account VALUES (123456789);
+INSERT INTO pay (payer, payee, at) VALUES (123456789, 123456789, hour(18));
+SELECT risk_alert.drain();
+BEGIN ISOLATION LEVEL REPEATABLE READ;
+SELECT sum(removed) FROM risk_alert.forget('jp_in', 'id', '123456789');
+COMMIT;
+SELECT reason FROM risk_alert.open_alerts WHERE stream = 'jp' AND features ->> 'd.id' = '123456789';
+
 -- claim: the column of skipped rules names a rule whose owner may not read its reference any more
 ALTER TABLE pay ADD skipped text;
 ALTER TABLE account DISABLE ROW LEVEL SECURITY;

@@ -330,18 +330,13 @@ BEGIN
         SELECT DISTINCT v.stream_id FROM risk_alert.rule_set v
          WHERE v.stream_id <> ALL (ids)
            AND (v.definition -> 'features' @> jsonb_build_array(jsonb_build_object('source', s.name))
-                OR EXISTS (SELECT FROM jsonb_array_elements(v.definition -> 'references') r
-                            WHERE to_regclass(r ->> 'table') = s.relation)));
+                OR risk_alert_internal._mirrors(v.definition, s, names) <> '{}'));
     candidates := all_features || (
         SELECT COALESCE(jsonb_agg(DISTINCT f), '[]')
           FROM risk_alert_internal._definitions(readers) d,
-               jsonb_array_elements(risk_alert_internal._reader_features(d, s.name, names)) f);
-    mirrors := ARRAY(
-        SELECT DISTINCT format('%I.%I', r.name, n)
-          FROM risk_alert_internal._definitions(ids || readers) d,
-               jsonb_to_recordset(d -> 'references') r (name text, "table" text), unnest(names) n
-         WHERE to_regclass(r."table") = s.relation
-            OR (r."table" = d ->> 'table' AND d ->> 'stream' = s.name));
+               jsonb_array_elements(risk_alert_internal._reader_features(d, s, names)) f);
+    mirrors := ARRAY(SELECT DISTINCT unnest(risk_alert_internal._mirrors(d, s, names))
+                       FROM risk_alert_internal._definitions(ids || readers) d);
     -- The second pass finds nested features, such as max(f) where f shows the column
     FOR pass IN 1 .. 2 LOOP
         shown_as := mirrors || ARRAY(
@@ -365,7 +360,7 @@ BEGIN
                 OR EXISTS (SELECT FROM unnest(names) n
                             WHERE risk_alert_internal._can_show(p.value, n, usual)));
     END LOOP;
-    holders := names || mirrors || risk_alert_internal._features_with(all_features, showing);
+    holders := names || mirrors || risk_alert_internal._features_with(candidates, showing);
 
     -- Lists.  One that only earlier versions looked the column up in does not count if a rule now
     -- uses it for something else, or if the name was another column's then.
@@ -461,7 +456,7 @@ BEGIN
                  WHERE p.name = ANY (columns)
                 UNION ALL
                 SELECT a.features ->> unnest(holders) FROM risk_alert.alert a
-                 WHERE a.stream_id = ANY (ids) AND a.features ?| holders
+                 WHERE a.stream_id = ANY (ids || readers) AND a.features ?| holders
                 UNION ALL
                 SELECT (COALESCE(r.features, '{}') || COALESCE(r.event, '{}')) ->> unnest(holders)
                   FROM risk_alert.refused_event r WHERE r.stream_id = ANY (ids)
@@ -613,7 +608,7 @@ BEGIN
     SELECT string_agg(format(CASE WHEN v ~ '[0-9],[0-9]' THEN '(?<![0-9],)%s(?!,[0-9])' ELSE '%s' END,
                              risk_alert_internal._regexp_quote(v)), '|')
       INTO others FROM unnest(written) v;
-    -- in free text, any white space may separate the words of the value, and char(n) has no padding
+    -- in free text, any white space may separate the words of the value, and char(n) loses its padding
     SELECT i.word,
            COALESCE(i.anywhere, format('(?:%s)', concat_ws(
                '|', regexp_replace(regexp_replace(spelled, ' +(?=[|)])', '', 'g'),
@@ -636,6 +631,16 @@ BEGIN
         ids, keys, times, anonymous, entities, columns, holders, list_names,
         usual || shown || converted || entry_values, col.atttypid, col.attcollation, word,
         in_error);
+    IF readers <> '{}' THEN
+        PERFORM risk_alert_internal._check_snapshot(
+            'what other streams have stored about the value',
+            'SELECT count(*)::numeric'
+            '  FROM (SELECT stream_id, features FROM risk_alert.alert UNION ALL'
+            '        SELECT stream_id, features FROM risk_alert.refused_event) t'
+            ' WHERE stream_id = ANY ($1) AND EXISTS ('
+            '    SELECT FROM unnest($2) h WHERE features ->> h = ANY ($3) OR features ->> h ~ $4)',
+            readers, holders, shown, element);
+    END IF;
 
     -- Alerts.  What they count for stays: stream, times, score, decision, severity, rules, outcome.
     UPDATE risk_alert.alert a
@@ -680,9 +685,11 @@ BEGIN
     -- are written.
     FOR mention IN
         SELECT m.alerts, m.refusals, CASE WHEN stream_id = ANY (ids) THEN names END AS names,
+               -- in another stream, the same word may be a value of its own
+               CASE WHEN stream_id = ANY (ids) THEN word END AS word,
                CASE WHEN stream_id = ANY (ids) THEN COALESCE(v.definition, present)
                     ELSE jsonb_set(v.definition, '{features}',
-                                   risk_alert_internal._reader_features(v.definition, s.name, names))
+                                   risk_alert_internal._reader_features(v.definition, s, names))
                END AS definition
           FROM (SELECT stream_id, version, array_remove(array_agg(alert_id), NULL) AS alerts,
                        array_remove(array_agg(refused_id), NULL) AS refusals
@@ -720,7 +727,7 @@ BEGIN
                     SELECT r.features FROM risk_alert.refused_event r
                      WHERE r.refused_id = ANY (mention.refusals)) m, jsonb_each(m.features) e
              WHERE jsonb_typeof(e.value) = 'number');
-        holders := mention.names || mirrors || ARRAY(
+        holders := mention.names || risk_alert_internal._mirrors(mention.definition, s, names) || ARRAY(
             SELECT f.name
               FROM jsonb_to_recordset(mention.definition -> 'features')
                    f (name text, aggregate text)
@@ -732,7 +739,7 @@ BEGIN
             mention.definition -> 'features',
             ARRAY(SELECT a FROM unnest(showing) a WHERE starts_with(a, 'array_agg')));
         patterns := risk_alert_internal._reason_patterns(mention.definition, numbers, holders,
-                                                         spelled, word);
+                                                         spelled, mention.word);
         converted_patterns := risk_alert_internal._reason_patterns(
             mention.definition, numbers, converters,
             (SELECT '(?:' || string_agg(risk_alert_internal._regexp_quote(v), '|') || ')'
@@ -743,13 +750,13 @@ BEGIN
                    risk_alert_internal._object_without(
                        risk_alert_internal._object_without(
                            risk_alert_internal._arrays_without(a.features, arrays, element),
-                           holders, shown, word),
+                           holders, shown, mention.word),
                        converters, converted, NULL) AS features,
                    risk_alert_internal._reasons_without(
                        risk_alert_internal._reasons_without(
                            risk_alert_internal._shown_arrays_without(a.reasons, a.features,
                                                                      arrays, element),
-                           a.features, patterns, word),
+                           a.features, patterns, mention.word),
                        a.features, converted_patterns, NULL) AS reasons
               FROM risk_alert.alert a WHERE a.alert_id = ANY (mention.alerts)
                FOR NO KEY UPDATE
@@ -764,15 +771,15 @@ BEGIN
                    risk_alert_internal._object_without(
                        risk_alert_internal._object_without(
                            risk_alert_internal._arrays_without(r.features, arrays, element),
-                           holders, shown, word),
+                           holders, shown, mention.word),
                        converters, converted, NULL) AS features,
                    risk_alert_internal._reasons_without(
                        risk_alert_internal._reasons_without(
                            risk_alert_internal._shown_arrays_without(r.reasons, r.features,
                                                                      arrays, element),
-                           r.features, patterns, word),
+                           r.features, patterns, mention.word),
                        r.features, converted_patterns, NULL) AS reasons,
-                   risk_alert_internal._object_without(r.event, holders, shown, word) AS event,
+                   risk_alert_internal._object_without(r.event, holders, shown, mention.word) AS event,
                    regexp_replace(r.error, in_error, gone, 'g') AS error
               FROM risk_alert.refused_event r WHERE r.refused_id = ANY (mention.refusals)
         ), refusals AS (

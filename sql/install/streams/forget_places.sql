@@ -292,24 +292,47 @@ COMMENT ON FUNCTION risk_alert_internal._expression_tokens(text) IS
     'internal: the tokens of a stored expression';
 REVOKE ALL ON FUNCTION risk_alert_internal._expression_tokens(text) FROM PUBLIC;
 
--- The features of another stream's definition that may show a column of the stream "source", whose
--- names are given.  In a feature without that source, such a name means another table's column.
-CREATE FUNCTION risk_alert_internal._reader_features(definition jsonb, source text, names text[])
-    RETURNS jsonb
-    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+-- The names by which a definition reads a column of the stream s through references, such as
+-- prev.payer.  An earlier definition may have a name that the table has lost since.
+CREATE FUNCTION risk_alert_internal._mirrors(definition jsonb, s risk_alert.stream, names text[])
+    RETURNS text[]
+    LANGUAGE sql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT COALESCE(jsonb_agg(f), '[]') FROM jsonb_array_elements(definition -> 'features') f
-     WHERE f ->> 'source' = source
-        OR NOT risk_alert_internal._expression_tokens(f ->> 'aggregate')
-               && ARRAY(SELECT quote_ident(unnest(names)))
+    SELECT ARRAY(
+        SELECT format('%I.%I', r.name, n)
+          FROM jsonb_to_recordset(definition -> 'references') r (name text, "table" text), unnest(names) n
+         WHERE to_regclass(r."table") = s.relation
+            OR r."table" IN (SELECT v.definition ->> 'table' FROM risk_alert.rule_set v
+                              WHERE v.stream_id = s.stream_id AND to_regclass(r."table") IS NULL))
 $$;
-COMMENT ON FUNCTION risk_alert_internal._reader_features(jsonb, text, text[]) IS
-    'internal: the features through which a stream may show a column of another stream';
-REVOKE ALL ON FUNCTION risk_alert_internal._reader_features(jsonb, text, text[]) FROM PUBLIC;
+COMMENT ON FUNCTION risk_alert_internal._mirrors(jsonb, risk_alert.stream, text[]) IS
+    'internal: the names of a stream''s column in the references of a definition';
+REVOKE ALL ON FUNCTION risk_alert_internal._mirrors(jsonb, risk_alert.stream, text[]) FROM PUBLIC;
 
--- The expressions by which these features look up a window, each with its name in an entity.  Only
--- those are returned that respell a value: left(name, 3) is 'Ann' for other people than Ann too.
+-- The features of another stream's definition that may show a column of the stream s: those with
+-- that source or with a reference to its table, and the features over these.
+CREATE FUNCTION risk_alert_internal._reader_features(definition jsonb, s risk_alert.stream,
+                                                     names text[]) RETURNS jsonb
+    LANGUAGE sql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    WITH feature AS (
+        SELECT f, tokens, f ->> 'source' = s.name
+                          OR tokens && risk_alert_internal._mirrors(definition, s, names) AS direct
+          FROM jsonb_array_elements(definition -> 'features') f,
+               risk_alert_internal._expression_tokens(f ->> 'aggregate') tokens
+    )
+    SELECT COALESCE(jsonb_agg(f), '[]') FROM feature
+     WHERE direct OR tokens && ARRAY(SELECT quote_ident(f ->> 'name') FROM feature WHERE direct)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._reader_features(jsonb, risk_alert.stream, text[]) IS
+    'internal: the features through which a stream may show a column of another stream';
+REVOKE ALL ON FUNCTION risk_alert_internal._reader_features(jsonb, risk_alert.stream, text[])
+    FROM PUBLIC;
+
+-- The expressions by which these features look up a window, each with its name in an entity.  Skips
+-- expressions that keep only a part of a value: left(name, 3) is 'Ann' for Anna too.
 CREATE FUNCTION risk_alert_internal._computed_lookups(features jsonb, OUT name text,
                                                       OUT expression text) RETURNS SETOF record
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
@@ -329,8 +352,11 @@ AS $$
                  FROM (SELECT *, 1 + sum(separates::int) OVER (ORDER BY n) AS part FROM token) t
                 WHERE NOT t.separates GROUP BY 1
                HAVING bool_and(t.token !~ '^::|^[-+*/%&#|<>]|.[(]$' OR t.token ~
-                   '^(?:(?:lower|upper|[blr]trim|TRIM|(?:regexp_)?replace|translate|host|NULLIF)[(]'
-                   '|::(?:text|character varying|numeric|inet|uuid|(?:.*[.])?citext))$')) e
+                   '^(?:(?:lower|upper|[blr]trim|TRIM|(?:regexp_)?replace|translate|host|NULLIF|COALESCE)[(]'
+                   '|::(?:text|character varying|bpchar|numeric|bigint|integer|smallint|inet|uuid'
+                   '|(?:.*[.])?citext))$')
+                  -- a regular expression with a wildcard cuts off a part
+                  AND NOT bool_or(t.token ~ '^''.*[.][*+]')) e
 $$;
 COMMENT ON FUNCTION risk_alert_internal._computed_lookups(jsonb) IS
     'internal: the parts of computed entities';

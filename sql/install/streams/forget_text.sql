@@ -45,7 +45,7 @@ REVOKE ALL ON FUNCTION risk_alert_internal._escaped(text) FROM PUBLIC;
 -- in _Ann_, are not part of it.  Nor are Chinese, Japanese and Korean characters, which adjoin a
 -- value without a space; [:alnum:] would include them in some locales.
 --
--- A value of several words is not part of a mail address or a domain, so only hyphens join it.
+-- A value of several words is not part of a mail address or a domain, so it is found next to . @ and +.
 CREATE FUNCTION risk_alert_internal._as_word(pattern text, several_words bool) RETURNS text
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
