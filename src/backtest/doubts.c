@@ -43,7 +43,7 @@ static const char *const order_causes[RA_ARRIVAL_KINDS] = {
 static DateADT first_day_watched_before(const RaFeatureSet *fs);
 static bool updated_in_earlier_stream(const RaDoubts *doubts, const RaArrival *arrival);
 static void note_attached(RaDoubts *doubts, const RaArrival *arrival, int64 span);
-static void report_unevaluated(RaDoubts *doubts);
+static void report_unevaluated(const RaDoubts *doubts);
 static void report_expressions(RaDoubts *doubts);
 static void report_definitions(RaDoubts *doubts, const List *changes);
 static void report_lists(RaDoubts *doubts);
@@ -211,14 +211,14 @@ ra_doubts_report(RaDoubts *doubts)
 
 /* Warn of rules that would otherwise seem never to fire */
 static void
-report_unevaluated(RaDoubts *doubts)
+report_unevaluated(const RaDoubts *doubts)
 {
 	const RaRuleSet *rs = doubts->history->rs;
 
 	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
 	{
 		if (rule->condition == NULL || rule->suspended)
-			warn_of(doubts,
+			ereport(WARNING,
 					(errmsg("rule \"%s\" was not evaluated", rule->expr.name),
 					 rule->error != NULL ? errdetail("It cannot be loaded: %s.", rule->error) :
 					 errdetail("It is suspended."),

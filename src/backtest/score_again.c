@@ -90,7 +90,7 @@ ra_score_again(PG_FUNCTION_ARGS)
 	outputs = ra_hidden_by_screen(&rs->fs, inputs.columns);
 	screened = ra_hide(&outputs, &rs->fs, &row);
 
-	/* ra_check_hidden_rows() raises its error only if the stream's own table has policies */
+	/* ra_check_hidden_rows() knows only the stream's own table, so check the others here */
 	foreach(lc, ra_joined_tables(&rs->fs))
 		ra_check_row_security(lfirst_oid(lc));
 	if (!ra_row_is_visible(&rs->fs, &row) || !ra_entities_are_visible(&rs->fs, &row) ||

@@ -23,6 +23,10 @@ SELECT list, risk_alert.list_remove(list, '2001:db8::1') FROM risk_alert.lists W
 SELECT risk_alert.alter_rule('le', 'le_text', 'in_list(''le_text'', ip COLLATE "POSIX")');
 SELECT type::regtype, collation_id::regcollation FROM risk_alert_internal._list_calls() WHERE list = 'le_text';
 
+-- claim: a call inside the argument of another is found
+SELECT risk_alert.alter_rule('le', 'le_json', 'in_list(''le_cast'', CASE WHEN in_list(''le_json'', id) THEN ip END)');
+SELECT type::regtype FROM risk_alert_internal._list_calls('le_json');
+
 SELECT risk_alert.unwatch('le');
 SELECT count(risk_alert.drop_list(list)) FROM risk_alert.lists WHERE list ~ '^le_';
 DELETE FROM risk_alert.list_past WHERE list ~ '^le_';

@@ -52,10 +52,13 @@ BEGIN
         RETURN NEXT ROW('list', 'warning', l.name,
             CASE WHEN l.is_string THEN 'a list has networks, but rules compare it with text'
                  ELSE 'a list has entries that can never match' END,
-            format('Column "%s" has type %s. Entries concerned: %s', l.column_name,
+            format('%s "%s" has type %s. Entries concerned: %s',
+                   CASE WHEN starts_with(l.column_name, '(') THEN 'Expression' ELSE 'Column' END, l.column_name,
                    format_type(l.type, NULL), cardinality(unmatched))
                 || CASE WHEN sees_values THEN format(' (%s).', shown) ELSE '.' END,
-            CASE WHEN l.is_string
+            CASE WHEN l.is_string AND starts_with(l.column_name, '(')
+                 THEN 'Cast the value to inet in the rules.'
+                 WHEN l.is_string
                  THEN format('Write in_list(%L, %I::inet) in the rules.', l.name, l.column_name)
                  WHEN sees_values
                  THEN format('DELETE FROM risk_alert.list_entries WHERE list = %L AND value IN (%s)'

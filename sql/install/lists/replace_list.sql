@@ -14,11 +14,17 @@ BEGIN
     FOR depth IN 1 .. 12 LOOP
         balanced := format('(?:[^()''"]|''[^'']*''|"[^"]*"|[(]%s[)])*', balanced);
     END LOOP;
-    RETURN QUERY
+    FOR list, argument IN
         SELECT replace(m.call[1], '''''', ''''), m.call[2]
           FROM regexp_matches(expression,
                    'risk_alert[.]in_list[(]''((?:[^'']|'''')*)''(?:::text)?, (?:(' || balanced
-                   || ')[)])?', 'g') m (call);
+                   || ')[)])?', 'g') m (call)
+    LOOP
+        RETURN NEXT;
+        IF strpos(argument, 'in_list(') > 0 THEN
+            RETURN QUERY SELECT * FROM risk_alert_internal._list_arguments(argument);
+        END IF;
+    END LOOP;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._list_arguments(text) IS
@@ -28,6 +34,7 @@ REVOKE ALL ON FUNCTION risk_alert_internal._list_arguments(text) FROM PUBLIC;
 -- The calls of in_list() in rules, with the name and type of what each one looks up: a column of the
 -- stream or of a reference, perhaps with COLLATE, or a cast.  These are NULL for other expressions.
 CREATE FUNCTION risk_alert_internal._list_calls(
+        only_list text DEFAULT NULL,
         OUT list text, OUT relation oid, OUT column_name name, OUT type oid, OUT typmod int,
         OUT collation_id oid)
     RETURNS SETOF record
@@ -61,12 +68,13 @@ BEGIN
                  ON t.oid = to_regtype(substring(l.argument, '[)]::(' || identifier
                         || '(?: precision| with(?:out)? time zone)?)(?:[(][0-9,]+[)])?$'))
                 AND t.oid <> 'text'::regtype
-         WHERE strpos(r.condition, 'risk_alert.in_list(') > 0;
+         WHERE strpos(r.condition, 'risk_alert.in_list(''' || concat(replace(only_list, '''', ''''''))) > 0
+           AND (only_list IS NULL OR l.list = only_list);
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._list_calls() IS
+COMMENT ON FUNCTION risk_alert_internal._list_calls(text) IS
     'internal: the columns that rules look up in lists';
-REVOKE ALL ON FUNCTION risk_alert_internal._list_calls() FROM PUBLIC;
+REVOKE ALL ON FUNCTION risk_alert_internal._list_calls(text) FROM PUBLIC;
 
 -- What rules compare the list with: type, type modifier, name and collation of a column, if all
 -- rules look up columns of one type; else nothing.  The collation is 0 if the columns differ in it.
@@ -81,7 +89,7 @@ BEGIN
            min(u.type) AS type, min(u.typmod) AS typmod, min(u.column_name) AS name,
            CASE count(DISTINCT u.collation_id) WHEN 1 THEN min(u.collation_id) END AS collation_id
       INTO c
-      FROM risk_alert_internal._list_calls() u WHERE u.list = list_name;
+      FROM risk_alert_internal._list_calls(list_name) u;
     RETURN CASE WHEN c.calls = c.columns AND c.types = 1
                 THEN ARRAY[c.type::text, c.typmod::text, c.name, COALESCE(c.collation_id, 0)::text]
                 ELSE '{}' END;

@@ -341,7 +341,7 @@ ra_stream_refresh(int32 stream_id)
 	for (int i = 0; i < rs->nproblems; i++)
 	{
 		if (restoring && rs->problems[i].errcode == ERRCODE_INSUFFICIENT_PRIVILEGE)
-			break;
+			break;				/* later problems may follow from this one */
 		ereport(WARNING,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("%s \"%s\" of stream \"%s\" cannot be used: %s", rs->problems[i].kind,

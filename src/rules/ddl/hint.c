@@ -50,14 +50,15 @@ ra_hint_command(RaCommand *command)
 	PG_END_TRY();
 }
 
+/* Set the hint for a refused drop or change of type, if a capture trigger is the cause */
 static void
 replace_hint(ErrorData *error)
 {
 	if (error->detail == NULL || strstr(error->detail, CAPTURE_TRIGGER) == NULL)
 		return;
 	if (error->sqlerrcode == ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST)
-		error->hint = pstrdup("First remove it from the stream's rules, features, models, references "
-							  "and rescore list. CASCADE would stop the capture of events.");
+		error->hint = pstrdup("First change the rules, features, models, references or rescore list "
+							  "that use it, or unwatch the table. CASCADE would stop all scoring.");
 	else if (error->hint == NULL)
 		error->hint = pstrdup("In one transaction, drop trigger " CAPTURE_TRIGGER ", change the "
 							  "column, and call risk_alert.alter_stream().");

@@ -183,7 +183,7 @@ ra_statements_change(int32 stream_id, bool inserted, MemoryContext cxt, uint64 u
 
 /*
  * May this plan node have changed rows of the stream?  Plain inserts count only if "inserted".
- * "unchanged" of its updates are known to have changed nothing.
+ * "unchanged" is the number of its updates that are known to have changed nothing.
  */
 static bool
 changes(const Running *statement, const Plan *plan, int32 stream_id, bool inserted,
