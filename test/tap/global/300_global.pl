@@ -196,6 +196,9 @@ foreach my $death (sort keys %deaths)
 	eval { $session->quit };
 	go();
 	$node_a->start;
+
+	# a coordinator answers only once it has recorded its new run
+	wait_until($node_a, "SELECT risk_alert.global_outcome('$gid')", 'committed');
 	($rc, $out, $err) = $node_b->psql('postgres', qq{SELECT risk_alert.resolve('$gid', 'abort')});
 	like($err, qr/has committed.*Its register says so/s, 'resolve() does not contradict the register');
 	is($node_b->safe_psql('postgres', qq{SELECT risk_alert.resolve('$gid', 'commit')}), 1, 'resolve() with the right decision');
