@@ -329,7 +329,8 @@ BEGIN
     readers := ARRAY(
         SELECT DISTINCT v.stream_id FROM risk_alert.rule_set v
          WHERE v.stream_id <> ALL (ids)
-           AND (v.definition -> 'features' @> jsonb_build_array(jsonb_build_object('source', s.name))
+           AND ((v.definition @? '$.features[*].source'
+                 AND risk_alert_internal._reader_features(v.definition, s, names) <> '[]')
                 OR risk_alert_internal._mirrors(v.definition, s, names) <> '{}'));
     candidates := all_features || (
         SELECT COALESCE(jsonb_agg(DISTINCT f), '[]')
@@ -357,6 +358,9 @@ BEGIN
                risk_alert_internal._aggregate_parts(f.aggregate) p
          WHERE p.function ~ '^(lag|first$|min|max|mode|percentile_|array_agg)'
            AND (p.value ~ shows_column
+                OR (NOT is_short
+                    AND (risk_alert_internal._expression_tokens(p.value) && mirrors
+                         OR f.aggregate = ANY (risk_alert_internal._aggregates_over(candidates, showing))))
                 OR EXISTS (SELECT FROM unnest(names) n
                             WHERE risk_alert_internal._can_show(p.value, n, usual)));
     END LOOP;
@@ -531,9 +535,12 @@ BEGIN
                            risk_alert_internal._texts_through(stored, p.value, NULL, names,
                                                               spellings, cases, col.atttypid) e
                     UNION
-                    -- the conversion may leave the value as it is
-                    SELECT usual WHERE a.aggregate ~ '(lower|upper)[(]'
+                    -- these may be stored only inside arrays
+                    SELECT unnest(cases) WHERE a.aggregate ~ '(lower|upper)[(]'
                    ) t (value);
+    converting := converting || ARRAY(
+        SELECT unnest(risk_alert_internal._aggregates_over(candidates, converting))
+        INTERSECT SELECT unnest(showing));
 
     entities := ARRAY(
         SELECT p.entity FROM risk_alert_internal._entity_parts(entities) p
@@ -595,7 +602,8 @@ BEGIN
     elements := ARRAY(
         SELECT DISTINCT left(substr(ARRAY[v]::text, 2), -1)
           FROM unnest(showing) a,
-               unnest(spellings || CASE WHEN a ~ '(lower|upper)[(]' THEN cases END) v
+               unnest(spellings || CASE WHEN a ~ '(lower|upper)[(]' THEN cases END
+                      || CASE WHEN a = ANY (converting) THEN converted END) v
          WHERE starts_with(a, 'array_agg'));
     SELECT CASE WHEN any_case THEN '(?i)' ELSE '' END || '(?<=[{,])(?:'
            || string_agg(risk_alert_internal._regexp_quote(v), '|') || ')(?=[,}])'

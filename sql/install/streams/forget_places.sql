@@ -224,6 +224,19 @@ COMMENT ON FUNCTION risk_alert_internal._features_with(jsonb, text[]) IS
     'internal: names of the features of a definition that have one of these aggregates';
 REVOKE ALL ON FUNCTION risk_alert_internal._features_with(jsonb, text[]) FROM PUBLIC;
 
+CREATE FUNCTION risk_alert_internal._aggregates_over(features jsonb, aggregates text[]) RETURNS text[]
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT array_agg(f.aggregate) FROM jsonb_to_recordset(features) f (aggregate text, last int)
+     WHERE f.last IS NOT NULL
+       AND risk_alert_internal._expression_tokens(f.aggregate) && ARRAY(
+               SELECT quote_ident(unnest(risk_alert_internal._features_with(features, aggregates))))
+$$;
+COMMENT ON FUNCTION risk_alert_internal._aggregates_over(jsonb, text[]) IS
+    'internal: aggregates of the features that read a feature with one of these aggregates';
+REVOKE ALL ON FUNCTION risk_alert_internal._aggregates_over(jsonb, text[]) FROM PUBLIC;
+
 -- Infers the earlier names of a column that table renamed_column lacks, since version 0.2 did not
 -- record them.  "features" has all versions of a stream's features.  A name counts if the table no
 -- longer has it, and two versions of a feature differ only by that name.
@@ -311,7 +324,7 @@ COMMENT ON FUNCTION risk_alert_internal._mirrors(jsonb, risk_alert.stream, text[
 REVOKE ALL ON FUNCTION risk_alert_internal._mirrors(jsonb, risk_alert.stream, text[]) FROM PUBLIC;
 
 -- The features of another stream's definition that may show a column of the stream s: those with
--- that source or with a reference to its table, and the features over these.
+-- that source or with a reference to its table, also their source's, and the features over these.
 CREATE FUNCTION risk_alert_internal._reader_features(definition jsonb, s risk_alert.stream,
                                                      names text[]) RETURNS jsonb
     LANGUAGE sql STABLE PARALLEL SAFE
@@ -319,7 +332,10 @@ CREATE FUNCTION risk_alert_internal._reader_features(definition jsonb, s risk_al
 AS $$
     WITH feature AS (
         SELECT f, tokens, f ->> 'source' = s.name
-                          OR tokens && risk_alert_internal._mirrors(definition, s, names) AS direct
+                          OR tokens && risk_alert_internal._mirrors(definition, s, names)
+                          OR tokens && ARRAY(
+                                 SELECT unnest(risk_alert_internal._mirrors(v.definition, s, names))
+                                   FROM risk_alert.rule_set v WHERE v.stream = f ->> 'source') AS direct
           FROM jsonb_array_elements(definition -> 'features') f,
                risk_alert_internal._expression_tokens(f ->> 'aggregate') tokens
     )
