@@ -167,7 +167,9 @@ ra_version_load(const RaRuleSet *present, int64 number, const char *label, List 
 				 reused ?
 				 errhint("If it is what the author meant, give it to the author or to a superuser "
 						 "with ALTER ... OWNER TO.") :
-				 !stands_in ? 0 :
+				 !stands_in ?
+				 errhint("Earlier versions do not follow renames. Use a later one, or restore "
+						 "what this one needs.") :
 				 errhint("An author of this version no longer exists. Its expressions then run "
 						 "with your privileges and the restrictions of a superuser's rules. Create "
 						 "a role with the name that rule_set_history shows as owner.")));
