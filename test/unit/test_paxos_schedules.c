@@ -458,7 +458,8 @@ no_schedule_breaks_it(void **state)
 static void
 found(Mistake mistake, const char *name)
 {
-	for (long i = 0; i < 100000; i++)
+	/* the rarest mistake can take over 100,000 schedules, depending on the seed */
+	for (long i = 0; i < 5000000; i++)
 	{
 		const char *violation = schedule((uint64_t) i, mistake);
 
