@@ -122,12 +122,9 @@ record_rows(Change *change, char op, void **decided)
 	bool		noted = false;
 	RaWriter	writer = ra_writer_self();
 
-	/* our transaction has changed the features, so other sessions would not find the change */
+	/* if our transaction has changed the features, other sessions will not find the change */
 	if (ra_stream_invalidated())
-	{
 		ra_recent_lose(U64FromFullTransactionId(GetTopFullTransactionId()), false);
-		return false;
-	}
 	if (op == RA_OP_FORGET || (op == RA_OP_DELETE && are_many_deleted()) || !measure(change))
 	{
 		ra_recent_lose(U64FromFullTransactionId(GetTopFullTransactionId()), op == RA_OP_INSERT);

@@ -1,0 +1,34 @@
+# A transaction that has changed a rule is screened like any other.  Its late row raises an alert,
+# which the worker would not, and other sessions count its uncommitted row.
+
+setup
+{
+	CREATE TABLE rc_pay (id serial PRIMARY KEY, card int DEFAULT 1, amount int DEFAULT 600, decision text, at timestamptz);
+	CREATE INDEX ON rc_pay (card, at);
+	SELECT risk_alert.watch('rc_pay', 'at');
+	SELECT risk_alert.create_feature('rc_pay', 'spent', 'card', 'sum(amount)', '1 day');
+	SELECT risk_alert.create_rule('rc_pay', 'limit', 'spent > 1000', 100);
+	DO $$ BEGIN PERFORM risk_alert.add_screen('rc_pay', decision_column => 'decision', concurrency => 'pending'); END $$;
+}
+
+teardown
+{
+	DO $$ BEGIN PERFORM risk_alert.drain(), risk_alert.unwatch('rc_pay'); END $$;
+	DELETE FROM risk_alert.alert WHERE stream = 'rc_pay';
+	DROP TABLE rc_pay;
+}
+
+session migration
+step rule		{ BEGIN; DO $$ BEGIN PERFORM risk_alert.alter_rule('rc_pay', 'limit', points => 90); END $$; }
+step feature	{ BEGIN; DO $$ BEGIN PERFORM risk_alert.create_feature('rc_pay', 'ids', 'card', 'max(id)', '1 day'); END $$; }
+step early		{ INSERT INTO rc_pay (at) VALUES ('2026-01-01 10:00') RETURNING decision; }
+step commit		{ COMMIT; }
+
+session payer
+step later		{ INSERT INTO rc_pay (at) VALUES ('2026-01-01 10:01') RETURNING decision; }
+step drain		{ DO $$ BEGIN PERFORM risk_alert.drain(); END $$; }
+step alerts		{ SELECT event_key, score, events FROM risk_alert.alerts WHERE stream = 'rc_pay'; }
+
+permutation later drain rule early commit drain alerts
+permutation later drain feature early commit drain alerts
+permutation rule early later commit
