@@ -50,10 +50,10 @@ ra_screen_report_failure(RaScreen *screen, bool *told_unguarded)
 	}
 	else if (screen->unguarded)
 	{
-		bool		memory = screen->new.open_missing;
+		bool		missing = screen->new.open_missing;
 
-		screen->failure = memory ?
-			"an open transaction has rows that could not be recorded" :
+		screen->failure = missing ?
+			"an open transaction has rows that cannot be counted" :
 			psprintf("a transaction can lock " INT64_FORMAT " entities", ra_screen_most_locks());
 		screen->errcode = ERRCODE_PROGRAM_LIMIT_EXCEEDED;
 		count_failure(screen);
@@ -63,9 +63,9 @@ ra_screen_report_failure(RaScreen *screen, bool *told_unguarded)
 					 errmsg("further rows of table \"%s\" are scored without waiting for others",
 							table_name(screen)),
 					 errdetail("Option on_failure applies to them, since %s.", screen->failure),
-					 errhint("%s", memory ?
-							 "This ends with that transaction. If it is a large one, raise "
-							 "risk_alert.feature_memory." :
+					 errhint("%s", missing ?
+							 "This ends with that transaction. Either features have changed since "
+							 "it began, or its rows need more risk_alert.feature_memory." :
 							 "Insert fewer rows at a time, or raise max_locks_per_transaction.")));
 		*told_unguarded = true;
 	}

@@ -87,7 +87,8 @@ typedef struct Change
 	bool		wide;			/* a value does not fit a window */
 	bool		reserved;		/* the row is not stored yet */
 	RaStatementId statement;	/* with whose end the reservation expires, or 0 */
-	uint64		layout;			/* of the entity's windows */
+	uint64		identity;		/* the kind of entity */
+	uint64		layout;			/* of the entity's windows, and so of the values */
 	RaEntityHash entity;
 	int64		time;
 	uint64		key;
@@ -136,7 +137,7 @@ static void lose(uint64 xid, bool inserted);
 static void raise_to(pg_atomic_uint64 *latest, uint64 xid);
 static void note_unseen(uint64 xid);
 static bool is_open(uint64 xid);
-static uint32 chain_of(uint64 layout, RaEntityHash hash);
+static uint32 chain_of(uint64 identity, RaEntityHash hash);
 static LWLock *chain_lock(uint32 chain);
 static bool change_is_of(const Change *change, const RaEntity *entity, RaEntityHash hash);
 static Size copy_changes(const RaEntity *entity, RaEntityHash hash, char *copy, Size room);
@@ -346,6 +347,7 @@ change_make(const RaFeatureSet *fs, const RaEntity *entity, RaEntityHash hash, c
 	change->replaces = change->reserved = false;
 	change->wide = values != NULL && !ra_values_fit(entity, values);
 	change->statement = 0;
+	change->identity = entity->identity_hash;
 	change->layout = entity->layout_hash;
 	change->entity = hash;
 	change->time = row ? row->time : 0;
@@ -404,7 +406,7 @@ has_room(const Change *change, uint64 top)
 static void
 change_add(Change *change, const RaWriter *writer)
 {
-	uint32		chain = chain_of(change->layout, change->entity);
+	uint32		chain = chain_of(change->identity, change->entity);
 	dsa_pointer p = InvalidDsaPointer;
 	Change	   *shared;
 
@@ -429,9 +431,9 @@ change_add(Change *change, const RaWriter *writer)
 }
 
 static uint32
-chain_of(uint64 layout, RaEntityHash hash)
+chain_of(uint64 identity, RaEntityHash hash)
 {
-	return (uint32) (hash.h[0] ^ layout) % CHAINS;
+	return (uint32) (hash.h[0] ^ identity) % CHAINS;
 }
 
 static LWLock *
@@ -448,7 +450,7 @@ chain_lock(uint32 chain)
 void
 ra_recent_prefetch(const RaEntity *entity, RaEntityHash hash)
 {
-	uint32		chain = chain_of(entity->layout_hash, hash);
+	uint32		chain = chain_of(entity->identity_hash, hash);
 
 	if (recent_shared == NULL)
 		return;
@@ -461,7 +463,7 @@ ra_recent_prefetch(const RaEntity *entity, RaEntityHash hash)
 uint64
 ra_recent_others(const RaEntity *entity, RaEntityHash hash)
 {
-	uint32		chain = chain_of(entity->layout_hash, hash);
+	uint32		chain = chain_of(entity->identity_hash, hash);
 	RaDatabase *db = ra_my_database();
 	uint64		others;
 
@@ -521,6 +523,13 @@ ra_recent_collect(const RaEntity *entity, RaEntityHash hash, bool open_too,
 
 		change = (Change *) (copy + at);
 		state = change_state(change, next);
+
+		/* its values belong to other features; ra_recent_suffices() covers it once it commits */
+		if (change->layout != entity->layout_hash)
+		{
+			recent->unreadable |= open_too && state == CHANGE_OPEN && is_addition(change);
+			continue;
+		}
 		replayable = change->nvalues >= 0 && !change->replaces && !change->wide;
 		if (state == CHANGE_ABORTED && naborted < MANY_ABORTED)
 			aborted[naborted++] = change;
@@ -552,7 +561,7 @@ ra_recent_collect(const RaEntity *entity, RaEntityHash hash, bool open_too,
 
 	/* the worker would remove them only after their top-level transaction has ended */
 	if (naborted == MANY_ABORTED)
-		forget_in_chain(chain_of(entity->layout_hash, hash), is_aborted, aborted);
+		forget_in_chain(chain_of(entity->identity_hash, hash), is_aborted, aborted);
 
 	/* an open DELETE matters only if the row is inserted again */
 	if (recent->nopen > 0 && !open_replayable)
@@ -619,7 +628,7 @@ stays_quiet(const RaEntity *entity, RaEntityHash hash, uint64 others)
 {
 	static uint32 seen[CHAINS];
 	static uint8 rows[CHAINS];
-	uint32		chain = chain_of(entity->layout_hash, hash);
+	uint32		chain = chain_of(entity->identity_hash, hash);
 
 	rows[chain] = seen[chain] == (uint32) others ? Min(rows[chain] + 1, MANY_QUIET) : 0;
 	seen[chain] = (uint32) others;
@@ -630,7 +639,7 @@ stays_quiet(const RaEntity *entity, RaEntityHash hash, uint64 others)
 static Size
 copy_changes(const RaEntity *entity, RaEntityHash hash, char *copy, Size room)
 {
-	uint32		chain = chain_of(entity->layout_hash, hash);
+	uint32		chain = chain_of(entity->identity_hash, hash);
 	Size		used = 0;
 
 	/*
@@ -665,7 +674,7 @@ static bool
 change_is_of(const Change *change, const RaEntity *entity, RaEntityHash hash)
 {
 	return change->entity.h[0] == hash.h[0] && change->entity.h[1] == hash.h[1] &&
-		change->layout == entity->layout_hash && change->dboid == MyDatabaseId;
+		change->identity == entity->identity_hash && change->dboid == MyDatabaseId;
 }
 
 /*

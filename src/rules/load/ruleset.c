@@ -733,6 +733,7 @@ finish_entities(RaLoader *loader)
 							 e->columns.collations[j]);
 			append_hash_version(&buf, e->columns.types[j]);
 		}
+		e->identity_hash = hash_bytes_extended((unsigned char *) buf.data, buf.len, 0);
 		foreach(lc, loader->measure_keys[i])
 		{
 			RaMeasure  *m = &e->measures[foreach_current_index(lc)];

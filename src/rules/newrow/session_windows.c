@@ -388,7 +388,7 @@ make_window(const RaWindowAccess *look, int lookup, int64 needed)
 	const RaRow *row = look->row;
 	const RaRow *replaced = look->replaced;
 	bool		keep = recent != NULL && recent->own > 0 && recent->statements == NIL &&
-		replaced == NULL &&
+		!recent->unreadable && replaced == NULL &&
 		(look->instances[fs->lookups[lookup].entity].serial != 0 || making->trust.all_noted);
 	RaWindow   *window;
 

@@ -8,7 +8,7 @@ setup
 	SELECT risk_alert.watch('rc_pay', 'at');
 	SELECT risk_alert.create_feature('rc_pay', 'spent', 'card', 'sum(amount)', '1 day');
 	SELECT risk_alert.create_rule('rc_pay', 'limit', 'spent > 1000', 100);
-	DO $$ BEGIN PERFORM risk_alert.add_screen('rc_pay', decision_column => 'decision', concurrency => 'pending'); END $$;
+	DO $$ BEGIN PERFORM risk_alert.add_screen('rc_pay', decision_column => 'decision', concurrency => 'pending', on_failure => 'closed'); END $$;
 }
 
 teardown
@@ -19,6 +19,7 @@ teardown
 }
 
 session migration
+step begin		{ BEGIN; }
 step rule		{ BEGIN; DO $$ BEGIN PERFORM risk_alert.alter_rule('rc_pay', 'limit', points => 90); END $$; }
 step feature	{ BEGIN; DO $$ BEGIN PERFORM risk_alert.create_feature('rc_pay', 'ids', 'card', 'max(id)', '1 day'); END $$; }
 step early		{ INSERT INTO rc_pay (at) VALUES ('2026-01-01 10:00') RETURNING decision; }
@@ -26,9 +27,15 @@ step commit		{ COMMIT; }
 
 session payer
 step later		{ INSERT INTO rc_pay (at) VALUES ('2026-01-01 10:01') RETURNING decision; }
+step other		{ INSERT INTO rc_pay (card, at) VALUES (2, '2026-01-01 10:01') RETURNING decision; }
+step alter		{ DO $$ BEGIN PERFORM risk_alert.alter_feature('rc_pay', 'spent', aggregate => 'sum(abs(amount))'); END $$; }
 step drain		{ DO $$ BEGIN PERFORM risk_alert.drain(); END $$; }
 step alerts		{ SELECT event_key, score, events FROM risk_alert.alerts WHERE stream = 'rc_pay'; }
 
 permutation later drain rule early commit drain alerts
 permutation later drain feature early commit drain alerts
 permutation rule early later commit
+
+# A row that was recorded for other features cannot be counted, so on_failure applies to its card.
+permutation feature early later other commit
+permutation begin early alter later other commit
