@@ -110,7 +110,7 @@ typedef struct RaEntity
 	RaCounts	counts;
 	int64		delay;			/* its features' windows end this long before the event */
 	uint64		layout_hash;	/* identifies the relation, columns and measures */
-	uint64		identity_hash;	/* the same without the measures, so it outlasts features */
+	uint64		identity_hash;	/* like layout_hash, but independent of the measures */
 	RaWindowSpec spec;
 	RaWindowReads reads;		/* parts of a window that its features read */
 	RaMeasure  *measures;		/* spec.nmeasures of them */

@@ -121,7 +121,7 @@ ra_last_equal(const RaMeasure *measure, const Datum *values, int64 n, Datum valu
 	return values[n - 1];
 }
 
-/* B-tree operator classes answer this question for deduplication */
+/* Can equal values have different bytes?  B-tree's equalimage function knows. */
 bool
 ra_has_several_spellings(const RaMeasure *measure)
 {

@@ -122,7 +122,7 @@ record_rows(Change *change, char op, void **decided)
 	bool		noted = false;
 	RaWriter	writer = ra_writer_self();
 
-	/* if our transaction has changed the features, other sessions will not find the change */
+	/* our transaction may have changed the features, so other sessions must read the table */
 	if (ra_stream_invalidated())
 		ra_recent_lose(U64FromFullTransactionId(GetTopFullTransactionId()), false);
 	if (op == RA_OP_FORGET || (op == RA_OP_DELETE && are_many_deleted()) || !measure(change))

@@ -120,6 +120,7 @@ assess(void *arg)
 	new->stored = screen->partial ? ra_statement_stored(screen->rows) : 0;
 	new->found = &screen->rows->found;
 	new->all_features = screen->unguarded;
+	new->open_missing = false;
 	new->open_too = screen->options.concurrency == RA_CONCURRENCY_PENDING && !screen->baseline;
 	new->as_new = screen->baseline;
 

@@ -60,12 +60,13 @@ ra_screen_report_failure(RaScreen *screen, bool *told_unguarded)
 		if (!*told_unguarded)
 			ereport(WARNING,
 					(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
-					 errmsg("further rows of table \"%s\" are scored without waiting for others",
+					 errmsg(missing ? "rows of table \"%s\" are scored without some uncommitted rows" :
+							"further rows of table \"%s\" are scored without waiting for others",
 							table_name(screen)),
 					 errdetail("Option on_failure applies to them, since %s.", screen->failure),
 					 errhint("%s", missing ?
-							 "This ends with that transaction. Either features have changed since "
-							 "it began, or its rows need more risk_alert.feature_memory." :
+							 "This lasts until that transaction ends. It uses different features, "
+							 "or risk_alert.feature_memory is too small for its rows." :
 							 "Insert fewer rows at a time, or raise max_locks_per_transaction.")));
 		*told_unguarded = true;
 	}

@@ -524,10 +524,15 @@ ra_recent_collect(const RaEntity *entity, RaEntityHash hash, bool open_too,
 		change = (Change *) (copy + at);
 		state = change_state(change, next);
 
-		/* its values belong to other features; ra_recent_suffices() covers it once it commits */
+		/*
+		 * The values of a change that was recorded for other features cannot be read.  Once it has
+		 * committed, the row comes from the table: see ra_recent_suffices() and ra_kept_window().
+		 */
 		if (change->layout != entity->layout_hash)
 		{
 			recent->unreadable |= open_too && state == CHANGE_OPEN && is_addition(change);
+			if (state == CHANGE_OPEN && !change->reserved)
+				note_open(recent, change);
 			continue;
 		}
 		replayable = change->nvalues >= 0 && !change->replaces && !change->wide;

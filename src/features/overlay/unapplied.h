@@ -43,7 +43,7 @@ typedef struct RaRecent
 	bool		open_too;		/* as passed to ra_recent_collect() */
 	int			nopen;			/* how many are those of other open transactions */
 	bool		open_updates;	/* some of these replace a stored row */
-	bool		unreadable;		/* others are missing: they were recorded for other features */
+	bool		unreadable;		/* an open row is left out: it was recorded for other features */
 	int			nwriters;
 	TransactionId *writers;		/* other open (sub)transactions that have changes */
 	List	   *statements;		/* running statements whose reservations are among the events */

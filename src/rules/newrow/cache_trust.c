@@ -147,7 +147,6 @@ collect(const RaFeatureSet *fs, RaNewRow *new, int lookup, RaEntityId id, RaRece
 	ra_recent_collect(&fs->entities[i], id.hash, new->open_too, new->rolled_back, recent);
 	if (recent->nopen > 0 || (new->rolled_back != NIL && recent->nwriters > 0))
 		ra_open_rows_prepare(fs, &fs->entities[i], policy_for(new, i), recent);
-	new->open_missing |= recent->unreadable;
 	new->statements = list_concat(new->statements, recent->statements);
 }
 

@@ -58,6 +58,7 @@ static void score_combinations(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *ne
 static void score_outcome(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaHighest *highest,
 						  RaScore *score);
 static void score_once(RaRuleSet *rs, RaWindowAccess look, RaNewRow *new, RaScore *score);
+static bool lacks_open_rows(const RaRuleSet *rs, const RaRecent *recent);
 static void measure_new(RaFeatureSet *fs, RaWindowAccess *look, RaNewRow *new);
 static void prefetch(const RaFeatureSet *fs, const RaWindowAccess *look);
 static int64 recent_until(const RaFeatureSet *fs, int64 time, pg_tz *zone);
@@ -141,7 +142,6 @@ score_new(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaScore *score)
 	new->least = NULL;
 	new->as_committed = new->excused = false;
 	new->rolled_back = NIL;
-	new->open_missing = false;
 	score_once(rs, *look, new, score);
 	if (making->trust.uncertain == NULL || (making->charged && score->decision == RA_DENY))
 		return;
@@ -208,6 +208,23 @@ score_outcome(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaHighest *hig
 		ra_highest_note(highest, rs, score);
 }
 
+/* May the decision depend on uncommitted rows that cannot be counted?  "recent" is by lookup. */
+static bool
+lacks_open_rows(const RaRuleSet *rs, const RaRecent *recent)
+{
+	for (int l = 0; l < rs->fs.nlookups; l++)
+	{
+		if (!recent[l].unreadable)
+			continue;
+		for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
+		{
+			if (ra_rule_weight(rule) > 0 && bms_is_member(l, rule->lookups))
+				return true;
+		}
+	}
+	return !ra_recent_has_open();
+}
+
 /* Choose the sources of the windows, and score the row as of its own time and of later ones */
 static void
 score_once(RaRuleSet *rs, RaWindowAccess look, RaNewRow *new, RaScore *score)
@@ -218,7 +235,7 @@ score_once(RaRuleSet *rs, RaWindowAccess look, RaNewRow *new, RaScore *score)
 	int64		recent = recent_until(fs, look.row->time, new->zone);
 
 	making->trust = ra_cache_trust(fs, look.row, new, look.instances, look.lookups);
-	new->open_missing |= new->open_too && !ra_recent_has_open();
+	new->open_missing |= new->open_too && lacks_open_rows(rs, making->trust.recent);
 	new->may_excuse = new->as_committed || list_length(making->trust.writers) <= RA_MAX_WRITERS;
 	making->wide = palloc0(n * sizeof(bool));
 	look.instances = making->trust.instances;

@@ -29,6 +29,11 @@ session payer
 step later		{ INSERT INTO rc_pay (at) VALUES ('2026-01-01 10:01') RETURNING decision; }
 step other		{ INSERT INTO rc_pay (card, at) VALUES (2, '2026-01-01 10:01') RETURNING decision; }
 step alter		{ DO $$ BEGIN PERFORM risk_alert.alter_feature('rc_pay', 'spent', aggregate => 'sum(abs(amount))'); END $$; }
+step unused		{ DO $$ BEGIN PERFORM risk_alert.create_feature('rc_pay', 'unused', 'amount', 'max(id)', '1 day'); END $$; }
+step alter_unused { DO $$ BEGIN PERFORM risk_alert.alter_feature('rc_pay', 'unused', aggregate => 'sum(card)'); END $$; }
+step committed	{ DO $$ BEGIN PERFORM risk_alert.drop_screen('rc_pay'), risk_alert.add_screen('rc_pay', decision_column => 'decision', concurrency => 'committed'); END $$; }
+step small		{ BEGIN; INSERT INTO rc_pay (amount, at) SELECT 1, '2026-01-01 10:01' FROM generate_series(1, 12); }
+step end		{ COMMIT; }
 step drain		{ DO $$ BEGIN PERFORM risk_alert.drain(); END $$; }
 step alerts		{ SELECT event_key, score, events FROM risk_alert.alerts WHERE stream = 'rc_pay'; }
 
@@ -39,3 +44,9 @@ permutation rule early later commit
 # A row that was recorded for other features cannot be counted, so on_failure applies to its card.
 permutation feature early later other commit
 permutation begin early alter later other commit
+
+# That does not matter for an entity that no rule reads.
+permutation unused begin early alter_unused other commit
+
+# Once it has committed, it counts also in a transaction that keeps its own copy of the window.
+permutation committed begin early alter small commit later end
