@@ -22,6 +22,7 @@ setup
 }
 teardown
 {
+	DO $$ BEGIN PERFORM risk_alert.drain(); END $$;
 	SELECT risk_alert.unwatch('iso');
 	DROP TABLE pay;
 	DROP PROCEDURE deny;

@@ -18,6 +18,7 @@ setup
 setup { SELECT risk_alert.drain(); }
 teardown
 {
+	DO $$ BEGIN PERFORM risk_alert.drain(); END $$;
 	SELECT risk_alert.unwatch('overlap');
 	DROP TABLE book;
 	DELETE FROM risk_alert.refused_event WHERE stream = 'overlap';

@@ -17,6 +17,7 @@ setup
 }
 teardown
 {
+	DO $$ BEGIN PERFORM risk_alert.drain(); END $$;
 	SELECT risk_alert.unwatch('iso');
 	DROP TABLE pay;
 	DELETE FROM risk_alert.refused_event WHERE stream = 'iso';
