@@ -151,9 +151,9 @@ ra_marked_columns(const RaScreen *screen)
 }
 
 /*
- * The value for the column of skipped rules: those that failed, are suspended or could not be loaded.
- * It has only their names, since an error message may contain values that the row's readers must not
- * see.
+ * The value for the column of skipped rules: those that failed, are suspended or could not be
+ * loaded.  It has only their names, since an error message may contain values that the row's
+ * readers must not see.
  */
 static char *
 skipped(const RaScreen *screen)

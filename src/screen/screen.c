@@ -235,7 +235,8 @@ pass_retry(RaScreen *screen, Statement *statement, const TriggerData *call)
 static bool
 blanks_result(const RaScreen *screen)
 {
-	return !ra_screen_same(screen->rel, ra_marked_columns(screen), screen->slot, screen->replaced) &&
+	return !ra_screen_same(screen->rel, ra_marked_columns(screen), screen->slot,
+						   screen->replaced) &&
 		ra_mark_reset(screen) == screen->slot;
 }
 

@@ -57,8 +57,9 @@ replace_hint(ErrorData *error)
 	if (error->detail == NULL || strstr(error->detail, CAPTURE_TRIGGER) == NULL)
 		return;
 	if (error->sqlerrcode == ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST)
-		error->hint = pstrdup("First change the rules, features, models, references or rescore list "
-							  "that use it, or unwatch the table. CASCADE would stop all scoring.");
+		error->hint = pstrdup("First change the rules, features, models, references or rescore "
+							  "list that use it, or unwatch the table. "
+							  "CASCADE would stop all scoring.");
 	else if (error->hint == NULL)
 		error->hint = pstrdup("In one transaction, drop trigger " CAPTURE_TRIGGER ", change the "
 							  "column, and call risk_alert.alter_stream().");
