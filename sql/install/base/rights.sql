@@ -118,6 +118,9 @@ DECLARE
       _note_list_epoch() _list_apply() _publish_list() _publications() _published()
       _adopt_rule_set() _set_list_as() _adopt_list() _not_null()'],
 
+    -- ranges of alert ids
+    ['risk_alert_admin', '_number_nodes() _alert_ranges() _store_alert_ranges() _use_alert_range() _this_node()'],
+
     -- the Paxos register: nodes ask each other as a member of risk_alert_admin.  What gives an
     -- acceptor its vote is left to the owner of the extension.
     ['risk_alert_admin',
@@ -137,7 +140,7 @@ DECLARE
     ['pg_database_owner',
      'renamed_column erasure erasure_erasure_id_seq
       stream audit_sample feature rule list list_entry list_past list_past_since list_epoch
-      rule_set alert alert_event alert_change fence once
+      rule_set alert alert_event alert_change fence once alert_range
       refused_event refused_event_refused_id_seq snooze snooze_snooze_id_seq alert_deadline
       reference reference_reference_id_seq rescore timer
       proposal proposal_proposal_id_seq model model_model_id_seq model_file
