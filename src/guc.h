@@ -45,5 +45,6 @@ extern char *ra_zookeeper_hosts;
 extern int	ra_zookeeper_maxbuffer; /* kB */
 extern char *ra_cluster_name;	/* postmaster */
 extern char *ra_node_name;		/* postmaster; empty: not part of a cluster */
+extern int	ra_node_timeout;	/* ms */
 
 #endif							/* RA_GUC_H */

@@ -37,6 +37,7 @@
 #include "rules/ddl/rename.h"
 #include "rules/ddl/restore.h"
 #include "rules/load/ruleset.h"
+#include "scale/scale.h"
 #include "screen/entities.h"
 #include "screen/follow.h"
 #include "screen/reserve.h"
@@ -63,6 +64,7 @@ static const RaCommandHandler command_handlers[] = {
 	ra_hint_command,			/* say what to do if these dependencies block the command */
 	ra_referenced_command,		/* refuse to drop or retype what references use */
 	ra_dropped_command,			/* detach the streams of dropped tables */
+	ra_citus_command,			/* follow a table that Citus replaces */
 	ra_restoring_command,		/* neither screen nor score the rows of a dump */
 	ra_restore_command,			/* refresh a stream when a restore creates its trigger */
 	ra_rename_command,			/* rewrite rules and features after a rename or type change */

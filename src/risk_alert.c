@@ -43,6 +43,8 @@
 #include "process.h"
 #include "replication.h"
 #include "rules/load/ruleset.h"
+#include "scale/exchange.h"
+#include "scale/scale.h"
 #include "screen/after_row.h"
 #include "screen/counters.h"
 #include "screen/refused.h"
@@ -77,6 +79,7 @@ int			ra_lock_cohort_limit = 32;
 int			ra_lock_provider = RA_LOCK_PROVIDER_LOCAL;
 int			ra_max_locks = 8192;
 char	   *ra_node_name = "";
+int			ra_node_timeout = 5000;
 char	   *ra_paxos_acceptors = "";
 bool		ra_paxos_readmit = false;
 int			ra_prepared_warning = 300;
@@ -114,11 +117,16 @@ static const RaWorkerDuties screen_duties = {
 	.everyone = true
 };
 
+static const RaWorkerDuties citus_duties = {
+	.tick = ra_citus_tick,
+	.next = &screen_duties
+};
+
 static const RaWorkerDuties cluster_duties = {
 	.hold = ra_catch_up_hold,
 	.tick = ra_recovery_tick,
 	.leave = ra_recovery_leave,
-	.next = &screen_duties
+	.next = &citus_duties
 };
 
 static shmem_request_hook_type prev_shmem_request = NULL;
@@ -137,9 +145,13 @@ void
 _PG_init(void)
 {
 	ra_hooks_init(process_shared_preload_libraries_in_progress);
+	ra_gather_hook = ra_gather;
+	ra_ask_owners_hook = ra_ask_owners;
+	ra_send_changes_hook = ra_exchange_release;
 	if (!process_shared_preload_libraries_in_progress)
 		return;
 
+	ra_node_name = ra_default_node_name();
 	define_settings();
 
 	prev_shmem_request = shmem_request_hook;
@@ -395,9 +407,18 @@ define_settings(void)
 							   "represents this node on the other nodes. Leave this empty if the "
 							   "server is not part of a cluster.",
 							   &ra_node_name,
-							   "",
+							   ra_node_name,
 							   PGC_POSTMASTER, 0,
 							   check_node_name, NULL, NULL);
+
+	DefineCustomIntVariable("risk_alert.node_timeout",
+							"Sets how long scoring waits for the rows of another node.",
+							"After this time, features are computed without that node's rows, "
+							"and are marked as incomplete.",
+							&ra_node_timeout,
+							5000, 100, 3600000,
+							PGC_SIGHUP, GUC_UNIT_MS,
+							NULL, NULL, NULL);
 
 	/* a setting, since any role in any database can ask for it: see cluster/net/greeting.c */
 	DefineCustomBoolVariable("risk_alert.passive",
@@ -609,6 +630,7 @@ shmem_request(void)
 	ra_refused_shmem_request();
 	RequestAddinShmemSpace(ra_recent_shmem_size());
 	RequestAddinShmemSpace(ra_reference_shmem_size());
+	RequestAddinShmemSpace(ra_exchange_shmem_size());
 	ra_locktable_shmem_request();
 	ra_nodestat_shmem_request();
 	ra_global_shmem_request();
@@ -630,6 +652,7 @@ shmem_startup(void)
 	ra_refused_shmem_startup();
 	ra_recent_shmem_startup();
 	ra_reference_shmem_startup();
+	ra_exchange_shmem_startup();
 	ra_locktable_shmem_startup();
 	ra_nodestat_shmem_startup();
 	ra_global_shmem_startup();

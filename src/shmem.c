@@ -120,6 +120,7 @@ ra_shmem_startup(void)
 			pg_atomic_init_u32(&db->held, 0);
 			for (int k = 0; k < RA_MAX_WORKERS; k++)
 				share_init(&db->shares[k], k == 0);
+			share_init(&db->exchange, false);
 			ConditionVariableInit(&db->drain_cv);
 			ConditionVariableInit(&db->worker_cv);
 		}
@@ -222,7 +223,7 @@ ra_slot_free(RaDatabase *db)
 bool
 ra_slot_in_use(const RaDatabase *db)
 {
-	bool		in_use = db->worker_pid != 0;
+	bool		in_use = db->worker_pid != 0 || db->exchange.pid != 0;
 
 	for (int k = 0; k < RA_MAX_WORKERS; k++)
 		in_use = in_use || db->shares[k].pid != 0;
@@ -237,11 +238,17 @@ ra_slot_kill(const RaDatabase *db, int signal)
 		if (db->shares[k].pid != 0)
 			kill(db->shares[k].pid, signal);
 	}
+	if (db->exchange.pid != 0)
+		kill(db->exchange.pid, signal);
 }
 
 void
 ra_slot_wake(const RaDatabase *db)
 {
+	Latch	   *exchange = db->exchange.latch;
+
+	if (exchange)
+		SetLatch(exchange);
 	for (int k = 0; k < RA_MAX_WORKERS; k++)
 	{
 		Latch	   *latch = db->shares[k].latch;

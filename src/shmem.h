@@ -131,6 +131,8 @@ typedef struct RaDatabase
 	pg_atomic_uint32 held;		/* 1: no worker may process events now */
 	volatile uint8 share_of[RA_STREAM_GROUPS];
 	RaShare		shares[RA_MAX_WORKERS];
+
+	RaShare		exchange;		/* pid, latch and notes of scale/exchange.c, a further reader */
 } RaDatabase;
 
 typedef struct RaShared

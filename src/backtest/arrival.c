@@ -56,6 +56,8 @@
 #include "capture/row_origin.h"
 #include "capture/xidset.h"
 #include "extension.h"
+#include "features/spread/placement.h"
+#include "guc.h"
 
 /*
  * Added to commit timestamps, so that they sort after the positions of transactions without one
@@ -90,6 +92,19 @@ static bool commit_time(const RaArrivals *arrivals, uint64 xid, TimestampTz *tim
 						bool *replicated);
 static uint64 replicated_number(RaArrivals *arrivals, uint64 xid, TimestampTz time);
 
+
+bool
+ra_uses_arrivals(const RaFeatureSet *fs)
+{
+	ListCell   *lc;
+
+	foreach(lc, fs->sources)
+	{
+		if (ra_is_spread(lfirst(lc)))
+			return false;
+	}
+	return !ra_backtest_by_time && !ra_is_spread(fs);
+}
 
 RaArrivals *
 ra_arrivals(int32 stream_id, Oid root, uint64 watched)

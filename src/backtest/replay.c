@@ -50,6 +50,7 @@
 #include "features/load/rebuild.h"
 #include "features/load/refused_rows.h"
 #include "features/look.h"
+#include "features/spread/placement.h"
 #include "guc.h"
 #include "rules/list/list.h"
 #include "rules/list/list_at.h"
@@ -221,12 +222,13 @@ begin_replay(Replay *replay, const RaHistory *history)
 		history->from - replay->span;
 	replay->history = history;
 	replay->fs = fs;
-	if (!ra_backtest_by_time)
+	ra_placement_begin(fs, RA_FOR_HISTORY);
+	if (ra_uses_arrivals(fs))
 		replay->arrivals = ra_arrivals(fs->stream_id, fs->relid,
 									   start.restored ? PG_UINT64_MAX : start.xid);
-	if (!ra_backtest_by_time && history->inputs.by_time)
+	if (replay->arrivals != NULL && history->inputs.by_time)
 		replay->timeline = ra_timeline(replay->arrivals, fs->stream_id);
-	if (!ra_backtest_by_time && history->waited != NULL && shortest_wait(history->rs) > 0)
+	if (replay->arrivals != NULL && history->waited != NULL && shortest_wait(history->rs) > 0)
 		replay->wait_timeline = ra_timeline(replay->arrivals, fs->stream_id);
 	replay->past = ra_then(fs, read_again, replay);
 	replay->sources = ra_sources_begin(fs);

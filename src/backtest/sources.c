@@ -43,7 +43,7 @@ ra_sources_begin(const RaFeatureSet *fs)
 
 		source->fs = lfirst(lc);
 		ra_check_row_security(source->fs->relid);
-		if (!ra_backtest_by_time)
+		if (ra_uses_arrivals(fs))
 		{
 			RaStreamStart start = ra_stream_start(source->fs->stream_id);
 
@@ -52,7 +52,7 @@ ra_sources_begin(const RaFeatureSet *fs)
 		}
 		sources = lappend(sources, source);
 	}
-	windows->arrival_of = ra_backtest_by_time ? NULL : arrival_of;
+	windows->arrival_of = ra_uses_arrivals(fs) ? arrival_of : NULL;
 	windows->arg = sources;
 	return windows;
 }

@@ -7,6 +7,8 @@
  * query sorts by time and key.  Each group of equal time is then sorted by arrival in memory, and a
  * row of unknown arrival stays behind the rows with lower keys.
  *
+ * The rows of other nodes are copied here first, and have no known arrival.
+ *
  * The table is read with the privileges of its owner, as the worker reads it.
  */
 #include "postgres.h"
@@ -24,6 +26,7 @@
 #include "features/load/equality.h"
 #include "features/load/owner.h"
 #include "features/load/table_rows.h"
+#include "features/spread/placement.h"
 
 /* Number of rows fetched at a time */
 #define PORTION 1000
@@ -43,6 +46,7 @@ struct RaStoredRows
 	Portal		portal;
 	TupleDesc	desc;			/* of its rows */
 	bool		at_end;
+	Tuplestorestate *gathered;	/* the rows of other nodes, or NULL */
 	SPIPlanPtr	again;			/* fetches a row by its TID */
 
 	/* rows that have been fetched; more with the time of those from "nready" on may follow */
@@ -67,6 +71,8 @@ static void append_match(Condition *where, const RaFeatureSet *fs, const RaColum
 						 const RaRow *row, const RaColumns *given);
 static RaStoredRows *open_rows(RaFeatureSet *fs, RaArrivals *arrivals, const Bitmapset *extra,
 							   const Condition *where);
+static void append_gathered(StringInfo sql, RaStoredRows *rows, const Bitmapset *extra,
+							const Condition *where);
 static void append_select(StringInfo sql, RaFeatureSet *fs, const Bitmapset *extra);
 static void append_key_order(StringInfo sql, const RaFeatureSet *fs);
 static SPIPlanPtr prepare(const RaStoredRows *rows, const char *sql, int n, Oid *types);
@@ -87,6 +93,7 @@ ra_stored_rows_open(RaFeatureSet *fs, RaArrivals *arrivals, const Bitmapset *ext
 
 	initStringInfo(&sql);
 	append_select(&sql, fs, NULL);
+	ra_append_table(&sql, fs);
 	appendStringInfoString(&sql, " WHERE t.ctid = $1 AND t.tableoid = $2");
 	rows->again = prepare(rows, sql.data, 2, (Oid[]) {TIDOID, OIDOID});
 	return rows;
@@ -174,6 +181,10 @@ open_rows(RaFeatureSet *fs, RaArrivals *arrivals, const Bitmapset *extra, const 
 
 	initStringInfo(&sql);
 	append_select(&sql, fs, extra);
+	if (ra_is_spread(fs))
+		append_gathered(&sql, rows, extra, where);
+	else
+		ra_append_table(&sql, fs);
 	appendStringInfo(&sql, " WHERE %s ORDER BY t.%s", where->sql.data,
 					 quote_identifier(get_attname(fs->relid, fs->time_attno, false)));
 	append_key_order(&sql, fs);
@@ -185,10 +196,47 @@ open_rows(RaFeatureSet *fs, RaArrivals *arrivals, const Bitmapset *extra, const 
 	return rows;
 }
 
+/* Fetch the matching rows of other nodes, and append a FROM item for those of all nodes */
+static void
+append_gathered(StringInfo sql, RaStoredRows *rows, const Bitmapset *extra, const Condition *where)
+{
+	RaFeatureSet *fs = rows->fs;
+	RaTableQuery query = {.nargs = where->n, .types = where->types, .args = where->values,
+	.shard = RA_ANY_SHARD, .complete = true};
+	EphemeralNamedRelation others = palloc0(sizeof(EphemeralNamedRelationData));
+	Bitmapset  *columns = bms_copy(extra);
+	CachedPlanSource *source;
+	char	   *local;
+
+	for (int c = 0; c < fs->ncaptured; c++)
+		columns = bms_add_member(columns, fs->captured[c]);
+	initStringInfo(&query.sql);
+	appendStringInfoString(&query.sql, "SELECT t.ctid, t.xmin, t.tableoid");
+	for (int attno = -1; (attno = bms_next_member(columns, attno)) >= 0;)
+		appendStringInfo(&query.sql, ", t.%s",
+						 quote_identifier(get_attname(fs->relid, (AttrNumber) attno, false)));
+	appendStringInfoString(&query.sql, " FROM ");
+	query.table_at = query.sql.len;
+	appendStringInfo(&query.sql, " WHERE %s", where->sql.data);
+	local = ra_query_sql(fs, &query, RA_OWN_GROUP);
+	source = linitial(SPI_plan_get_plan_sources(prepare(rows, local, where->n, where->types)));
+
+	others->md.name = "risk_alert_gathered";
+	others->md.enrtype = ENR_NAMED_TUPLESTORE;
+	others->md.tupdesc = CreateTupleDescCopy(source->resultDesc);
+	others->reldata = rows->gathered = ra_gather_all(fs, &query, others->md.tupdesc);
+	others->md.enrtuples = (double) tuplestore_tuple_count(rows->gathered);
+	if (SPI_register_relation(others) != SPI_OK_REL_REGISTER)
+		elog(ERROR, "could not register the rows of other nodes");
+	appendStringInfo(sql, "(%s UNION ALL TABLE %s) AS t", local, others->md.name);
+}
+
 void
 ra_stored_rows_close(RaStoredRows *rows)
 {
 	SPI_cursor_close(rows->portal);
+	if (rows->gathered != NULL)
+		tuplestore_end(rows->gathered);
 }
 
 double
@@ -207,7 +255,6 @@ append_select(StringInfo sql, RaFeatureSet *fs, const Bitmapset *extra)
 		appendStringInfo(sql, ", t.%s",
 						 quote_identifier(get_attname(fs->relid, (AttrNumber) attno, false)));
 	appendStringInfoString(sql, " FROM ");
-	ra_append_table(sql, fs);
 }
 
 /* Append the key to ORDER BY.  The TID decides between keys that are NULL or cannot be sorted. */
@@ -384,6 +431,14 @@ ra_stored_row(const RaStoredRows *rows, const RaStoredRow *stored)
 	for (int c = 0; c < fs->ncaptured; c++)
 		row.values[c] = SPI_getbinval(stored->tuple, rows->desc, ROW_CAPTURED + c, &row.nulls[c]);
 	ra_row_identify(fs, &row);
+	if (rows->gathered != NULL)
+	{
+		bool		isnull;
+		Datum		xmin = SPI_getbinval(stored->tuple, rows->desc, ROW_XMIN, &isnull);
+		Datum		salt = SPI_getbinval(stored->tuple, rows->desc, ROW_TABLE, &isnull);
+
+		row.key = ra_salted_key(row.key, DatumGetTransactionId(xmin), DatumGetObjectId(salt));
+	}
 	return row;
 }
 

@@ -109,7 +109,7 @@ find_later_rows(Ties *ties)
 	RaStoredRow own;
 
 	SPI_connect();
-	if (!ra_backtest_by_time)
+	if (ra_uses_arrivals(fs))
 	{
 		RaStreamStart start = ra_stream_start(fs->stream_id);
 

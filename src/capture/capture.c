@@ -30,13 +30,14 @@
 #include "access/table.h"
 #include "access/xact.h"
 #include "catalog/namespace.h"
-#include "catalog/partition.h"
 #include "catalog/pg_proc.h"
 #include "catalog/pg_trigger.h"
 #include "catalog/pg_type.h"
 #include "commands/trigger.h"
 #include "fmgr.h"
+#include "miscadmin.h"
 #include "port/pg_bitutils.h"
+#include "storage/latch.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/datum.h"
@@ -48,6 +49,7 @@
 #include "utils/rel.h"
 #include "utils/resowner.h"
 #include "utils/syscache.h"
+#include "utils/wait_event.h"
 
 #include "capture/capture.h"
 #include "capture/change_log.h"
@@ -55,9 +57,17 @@
 #include "capture/restoring.h"
 #include "capture/stream.h"
 #include "capture/verdict.h"
+#include "citus.h"
 #include "extension.h"
+#include "guc.h"
 #include "invalidate.h"
 #include "shmem.h"
+
+/* Citus appends the ID of a shard to the names of its triggers */
+#define SHARD_TRIGGER "risk_alert_capture_"
+
+/* How often a shard looks whether its stream has arrived */
+#define AWAIT_MS 20
 
 /* flags of a row image */
 #define IMAGE_HAS_NULLS		0x01
@@ -79,7 +89,7 @@ typedef struct CaptureTarget
 	Oid			relid;			/* hash key: the table the trigger fires on */
 	bool		valid;
 	bool		changed;		/* invalidated while it was loaded */
-	Oid			root;			/* topmost partitioned table, or relid */
+	Oid			root;			/* see ra_root_table() */
 	int32		stream_id;		/* 0: not watched */
 	bool		screened;
 	RaLayout   *layout;
@@ -164,10 +174,12 @@ ra_capture(PG_FUNCTION_ARGS)
 				 errmsg("trigger \"%s\" with function risk_alert.capture() must be FOR EACH ROW",
 						trigdata->tg_trigger->tgname),
 				 errhint("Create it AFTER INSERT OR UPDATE OR DELETE, and FOR EACH ROW.")));
-	if (!is_responsible(trigdata, fcinfo->flinfo->fn_oid))
+	if (!is_responsible(trigdata, fcinfo->flinfo->fn_oid) || ra_citus_applies_move())
 		return PointerGetDatum(NULL);
 
 	target = capture_target(RelationGetRelid(trigdata->tg_relation));
+	if (target->stream_id == 0)
+		ra_capture_await_stream(trigdata->tg_relation);
 	if (target->stream_id == 0)
 		return PointerGetDatum(NULL);
 
@@ -246,6 +258,44 @@ ra_capture_stream(Oid relid, bool *screened)
 
 	*screened = target->screened;
 	return target->stream_id;
+}
+
+/* Has the table the trigger that watch() gives to shards?  It is there before Citus lists a shard. */
+static bool
+is_watched_shard(Relation rel)
+{
+	for (int i = 0; i < rel->trigdesc->numtriggers; i++)
+	{
+		const char *name = rel->trigdesc->triggers[i].tgname;
+
+		if (strncmp(name, SHARD_TRIGGER, strlen(SHARD_TRIGGER)) == 0)
+			return ra_citus_installed() && isdigit((unsigned char) name[strlen(SHARD_TRIGGER)]);
+	}
+	return false;
+}
+
+void
+ra_capture_await_stream(Relation rel)
+{
+	CaptureTarget *target = capture_target(RelationGetRelid(rel));
+
+	for (int waited = 0; target->stream_id == 0 && is_watched_shard(rel); waited += AWAIT_MS)
+	{
+		if (waited > ra_node_timeout)
+			ereport(ERROR,
+					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					 errmsg("this node does not have the stream of table \"%s\" yet",
+							get_rel_name(target->root)),
+					 errdetail("The row would not be scored. Nodes fetch a stream after watch() or "
+							   "create_distributed_table() has been committed."),
+					 errhint("SELECT * FROM risk_alert.cluster_health")));
+		ra_wake_first_worker();
+		(void) WaitLatch(MyLatch, WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, AWAIT_MS, PG_WAIT_EXTENSION);
+		CHECK_FOR_INTERRUPTS();
+		AcceptInvalidationMessages();
+		target->valid = false;
+		target_load(target);
+	}
 }
 
 /* _forget_windows(relation regclass) */
@@ -377,8 +427,6 @@ capture_target(Oid relid)
 static void
 target_load(CaptureTarget *target)
 {
-	List	   *ancestors = NIL;
-
 	if (target->cxt)
 		MemoryContextReset(target->cxt);
 	else
@@ -396,11 +444,7 @@ target_load(CaptureTarget *target)
 	 */
 	target->changed = false;
 
-	if (get_rel_relispartition(target->relid))
-		ancestors = get_partition_ancestors(target->relid);
-	if (ancestors != NIL)
-		target->root = llast_oid(ancestors);
-
+	target->root = ra_root_table(target->relid);
 	target->stream_id = ra_stream_by_relid(target->root);
 	if (target->stream_id != 0)
 	{

@@ -74,4 +74,10 @@ extern RaImage ra_image_unpack(const RaLayout *layout, const char **data, const 
 /* Cancel the wake-up of workers when the transaction aborts or is prepared */
 extern void ra_capture_xact(XactEvent event);
 
+/*
+ * If a trigger's table is a shard whose stream this node has yet to fetch (scale/citus_sync.c), wait
+ * for that.  Raises an error after risk_alert.node_timeout.
+ */
+extern void ra_capture_await_stream(Relation rel);
+
 #endif							/* RA_CAPTURE_H */

@@ -31,6 +31,7 @@ static Oid	queue_relids[RA_QUEUE_TABLES];
 static bool queue_relids_valid = false;
 static uint64 queue_invalidations = 0;
 
+static void note_for(RaShare *share, int table, BlockNumber block);
 static void note_block(int32 stream_id, int table, BlockNumber block);
 static void queue_invalidate(Oid relid);
 
@@ -112,14 +113,21 @@ static void
 note_block(int32 stream_id, int table, BlockNumber block)
 {
 	RaDatabase *db = ra_my_database();
-	RaShare    *share;
-	pg_atomic_uint64 *notes;
-	uint64		note = UINT64CONST(1) << (block % 64);
 
 	if (db == NULL)
 		return;
-	share = &db->shares[ra_share_of(db, stream_id)];
-	notes = &share->queue_notes[table][block % RA_QUEUE_NOTES / 64];
+	note_for(&db->shares[ra_share_of(db, stream_id)], table, block);
+
+	/* the exchange process, too, reads everything when it starts */
+	if (*(volatile pid_t *) &db->exchange.pid != 0)
+		note_for(&db->exchange, table, block);
+}
+
+static void
+note_for(RaShare *share, int table, BlockNumber block)
+{
+	pg_atomic_uint64 *notes = &share->queue_notes[table][block % RA_QUEUE_NOTES / 64];
+	uint64		note = UINT64CONST(1) << (block % 64);
 
 	/*
 	 * The row is on its page before the note is read: a reader that takes a note which covers the

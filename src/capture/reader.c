@@ -126,7 +126,7 @@ typedef struct Collection
 static void forget_pages(RaQueueReader *reader);
 static void open_table(RaQueueReader *reader, int t);
 static void table_collect(Collection *c, int t);
-static void take_notes(QueueTable *table, int t);
+static void take_notes(RaShare *share, QueueTable *table, int t);
 static inline bool is_noted(const QueueTable *table, BlockNumber block);
 static void page_collect(Collection *c, int t, BlockNumber block);
 static void trim_items(Collection *c);
@@ -139,15 +139,19 @@ static int	compare_pages(const void *a, const void *b);
 
 
 static RaShare *
-my_share(void)
+my_share(const RaQueueRange *range)
 {
-	return &ra_my_database()->shares[ra_my_share];
+	RaDatabase *db = ra_my_database();
+
+	return range->exchanged != 0 ? &db->exchange : &db->shares[ra_my_share];
 }
 
 /* Does the range have events of that stream? */
 static inline bool
 is_wanted(const RaQueueRange *range, int32 stream_id)
 {
+	if (range->exchanged != 0)
+		return (range->exchanged & RA_STREAM_BIT(stream_id)) != 0;
 	return range->stream_id != 0 ? stream_id == range->stream_id : ra_share_is_mine(stream_id);
 }
 
@@ -219,7 +223,7 @@ ra_queue_collect(RaQueueReader *reader, Snapshot snapshot, RaQueueRange *range, 
 	 * before notes are taken: what ra_queue_unsettled() does not find in one it finds in the other
 	 */
 	if (range->stream_id == 0)
-		pg_atomic_write_u32(&my_share()->queue_unsettled, 1);
+		pg_atomic_write_u32(&my_share(range)->queue_unsettled, 1);
 	reader->look_at_all = range->stream_id == 0 && is_time_for_others(reader);
 	for (t = 0; t < RA_QUEUE_TABLES; t++)
 		table_collect(&c, t);
@@ -236,7 +240,7 @@ ra_queue_collect(RaQueueReader *reader, Snapshot snapshot, RaQueueRange *range, 
 		settled = settled && table->first == table->nblocks;
 	}
 	if (range->stream_id == 0 && settled && range->cut == PG_UINT64_MAX && range->nlarge == 0)
-		pg_atomic_write_u32(&my_share()->queue_unsettled, 0);
+		pg_atomic_write_u32(&my_share(range)->queue_unsettled, 0);
 	*nitems = c.n;
 	return c.items;
 }
@@ -628,7 +632,7 @@ table_collect(Collection *c, int t)
 		return;
 	}
 
-	take_notes(table, t);
+	take_notes(my_share(range), table, t);
 	if (table->known && table->first == table->nblocks && !table->noted && !c->reader->look_at_all)
 		return;
 
@@ -684,10 +688,8 @@ table_collect(Collection *c, int t)
 
 /* Take and clear the table's notes.  Call after taking the snapshot, before reading the size. */
 static void
-take_notes(QueueTable *table, int t)
+take_notes(RaShare *share, QueueTable *table, int t)
 {
-	RaShare    *share = my_share();
-
 	if (pg_atomic_exchange_u32(&share->queue_noted[t], 0) == 0)
 		return;
 	table->noted = true;

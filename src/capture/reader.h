@@ -50,6 +50,7 @@ typedef struct RaQueueRange
 	const RaXidSet *partial;	/* or NULL; events of these transactions that arrived ... */
 	int64		partial_through;	/* ... up to this time are processed, too */
 	int32		stream_id;		/* 0: events of all streams of this worker */
+	uint64		exchanged;		/* in the exchange process, the RA_STREAM_BITs that it wants */
 	uint64		before;			/* if not 0, collect only transactions before this one */
 	uint64		most;			/* approximate limit on the number of events */
 	uint64		large;			/* transactions with more events are left out */

@@ -32,6 +32,7 @@
 #include "capture/capture.h"
 #include "capture/change_log.h"
 #include "capture/untriggered.h"
+#include "citus.h"
 #include "compat.h"
 #include "extension.h"
 #include "invalidate.h"
@@ -65,7 +66,6 @@ static void object_access(ObjectAccessType access, Oid class_id, Oid object_id, 
 static bool removes_partition(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id);
 static bool forgets_rows(AlterTableStmt *stmt);
 static bool detaches(const AlterTableStmt *stmt);
-static Oid	root_of(Oid relid);
 static void report_affected(const Affected *what);
 static void report_root(Oid root);
 static void note_reduced(Oid root);
@@ -113,9 +113,9 @@ ra_untriggered_command(RaCommand *command)
 		Oid			relid = RangeVarGetRelid(altered, NoLock, true);
 
 		if (OidIsValid(relid))
-			report_root(root_of(relid));
+			report_root(ra_root_table(relid));
 		if (OidIsValid(relid) && detached)
-			note_reduced(root_of(relid));
+			note_reduced(ra_root_table(relid));
 	}
 }
 
@@ -172,7 +172,7 @@ object_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, 
 			affected->truncated = list_append_unique_oid(affected->truncated, object_id);
 		else if (get_rel_relispartition(object_id) && get_rel_relkind(object_id) != RELKIND_INDEX &&
 				 get_rel_relkind(object_id) != RELKIND_PARTITIONED_INDEX)
-			affected->roots = list_append_unique_oid(affected->roots, root_of(object_id));
+			affected->roots = list_append_unique_oid(affected->roots, ra_root_table(object_id));
 		MemoryContextSwitchTo(old);
 	}
 }
@@ -237,18 +237,6 @@ detaches(const AlterTableStmt *stmt)
 		linitial_node(AlterTableCmd, stmt->cmds)->subtype == AT_DetachPartition;
 }
 
-/* The topmost partitioned table above, or the table itself */
-static Oid
-root_of(Oid relid)
-{
-	List	   *ancestors;
-
-	if (!get_rel_relispartition(relid))
-		return relid;
-	ancestors = get_partition_ancestors(relid);
-	return ancestors == NIL ? relid : llast_oid(ancestors);
-}
-
 /* Tell the streams whose partitions were truncated or dropped */
 static void
 report_affected(const Affected *what)
@@ -258,7 +246,7 @@ report_affected(const Affected *what)
 
 	foreach(lc, what->truncated)
 	{
-		Oid			root = root_of(lfirst_oid(lc));
+		Oid			root = ra_root_table(lfirst_oid(lc));
 
 		/* a truncated root has fired its own trigger */
 		if (!list_member_oid(what->truncated, root))
@@ -357,7 +345,7 @@ report_replicated(void)
 
 		SET_LOCKTAG_RELATION(tag, MyDatabaseId, lfirst_oid(lc));
 		if (ra_lock_held_by_me(&tag, AccessExclusiveLock))
-			roots = list_append_unique_oid(roots, root_of(lfirst_oid(lc)));
+			roots = list_append_unique_oid(roots, ra_root_table(lfirst_oid(lc)));
 	}
 	if (roots != NIL && ra_extension_concerned())
 	{

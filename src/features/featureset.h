@@ -118,6 +118,7 @@ typedef struct RaEntity
 	bool		has_distinct;	/* some measure is used to count distinct values */
 	bool		read_own;		/* some feature reads the event's own window */
 	bool		has_index;		/* a btree index starts with the columns, then the time */
+	bool		shared;			/* events read windows that have rows of other nodes */
 	uint32		references;		/* bitmap of the references that its windows depend on */
 	char	   *label;			/* 'card_id' or 'device, country' */
 
@@ -175,6 +176,7 @@ typedef struct RaFeatureSet
 	char	   *name;			/* name of the stream */
 	int64		version;		/* version of its rule set */
 	Oid			relid;			/* root table */
+	struct RaPlacement *placement;	/* NULL if that table has all rows */
 	AttrNumber	time_attno;
 	Oid			time_type;		/* timestamptz, timestamp or date */
 	RaColumns	key;

@@ -29,6 +29,7 @@
 #include "features/load/exact.h"
 #include "features/look.h"
 #include "features/source.h"
+#include "features/spread/placement.h"
 
 /* Lower bounds for up to this many features are kept on the stack */
 #define FEW_FEATURES 128
@@ -65,6 +66,7 @@ typedef struct Place
 	uint32		before;			/* only events before this index can restart the window */
 } Place;
 
+static bool take_known(RaFeatureSet *fs, const RaWindowAccess *look, int lookup);
 static bool features_bounds(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
 							int64 *lower, int64 *needed);
 static bool own_measures(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
@@ -160,6 +162,8 @@ ra_lookup_compute(RaFeatureSet *fs, const RaWindowAccess *look, int l, RaFeature
 	int64	   *lower = fs->nfeatures <= FEW_FEATURES ? few : palloc(fs->nfeatures * sizeof(int64));
 	int64		needed;
 
+	if (take_known(fs, look, l))
+		return;
 	(void) features_bounds(fs, look, l, lower, &needed);
 	if (fs->entities[fs->lookups[l].entity].source != NULL)
 		ra_source_compute(fs, look, l, look->row);
@@ -167,6 +171,22 @@ ra_lookup_compute(RaFeatureSet *fs, const RaWindowAccess *look, int l, RaFeature
 		store_values(fs, look, l, results);
 	else
 		ra_exact_features(fs, look, l, lower);
+}
+
+/* Store the features of a lookup if they were computed beforehand */
+static inline bool
+take_known(RaFeatureSet *fs, const RaWindowAccess *look, int lookup)
+{
+	if (look->known == NULL || !look->known->lookups[lookup])
+		return false;
+	for (int i = 0; i < fs->lookups[lookup].nfeatures; i++)
+	{
+		int			f = fs->lookups[lookup].features[i];
+
+		fs->values->tts_values[f] = look->known->values[f].value;
+		fs->values->tts_isnull[f] = look->known->values[f].isnull;
+	}
+	return true;
 }
 
 /*
@@ -186,6 +206,7 @@ ra_feature_for_row(RaFeatureSet *fs, const RaWindowAccess *look, int f, const Ra
 	int64	   *lower = palloc(n * sizeof(int64));
 	bool	   *only = palloc0(n);
 	RaWindowAccess other = *look;
+	bool		own_row = ra_is_spread(fs) && fs->placement->purpose == RA_FOR_OWN_ROW;
 	int64		needed;
 	Datum		result;
 
@@ -193,9 +214,14 @@ ra_feature_for_row(RaFeatureSet *fs, const RaWindowAccess *look, int f, const Ra
 	other.only = only;
 	other.lookups = lookups;
 	other.recent = NULL;
+	other.known = NULL;
 	other.next = NULL;
 	other.restart = NULL;
 	other.viewpoint = RA_VIEW_ROW;
+
+	/* the other row may belong on another node */
+	if (own_row)
+		fs->placement->purpose = RA_FOR_ANY_ROW;
 	if (fs->entities[fs->lookups[l].entity].source != NULL)
 		ra_source_compute(fs, look, l, row);
 	else
@@ -213,6 +239,8 @@ ra_feature_for_row(RaFeatureSet *fs, const RaWindowAccess *look, int f, const Ra
 				 !compute_cached(fs, &other, l, lower, ra_feature_results(fs)))
 			ra_exact_features(fs, &other, l, lower);
 	}
+	if (own_row)
+		fs->placement->purpose = RA_FOR_OWN_ROW;
 	result = fs->values->tts_values[f];
 	*isnull = fs->values->tts_isnull[f];
 	memcpy(fs->values->tts_values, values, n * sizeof(Datum));
@@ -272,7 +300,7 @@ compute_cached(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 *
 	const RaValue *self;
 	int64		needed;
 
-	if (!features_bounds(fs, look, lookup, lower, &needed))
+	if (take_known(fs, look, lookup) || !features_bounds(fs, look, lookup, lower, &needed))
 		return true;
 	if (fs->entities[fs->lookups[lookup].entity].source != NULL)
 	{

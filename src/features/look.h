@@ -27,6 +27,13 @@ typedef enum RaViewpoint
 	RA_VIEW_SWAPPED				/* likewise, but include_current applies to the row */
 } RaViewpoint;
 
+/* Features of an event that were computed beforehand, perhaps by another node */
+typedef struct RaKnownFeatures
+{
+	bool	   *lookups;		/* by lookup: are its features known? */
+	NullableDatum *values;		/* by feature */
+} RaKnownFeatures;
+
 /*
  * An event, and the way to obtain its windows.  This struct holds all that differs between the
  * worker, risk_assess() and screen().
@@ -39,6 +46,7 @@ typedef struct RaWindowAccess
 	RaValue   **measures;		/* by entity; NULL if a number is too large for windows */
 	const RaInstance *instances;	/* by entity */
 	const RaRecent *recent;		/* by lookup: changes not yet in the cache; or NULL */
+	const RaKnownFeatures *known;	/* or NULL */
 	Snapshot	(*snapshot) (const struct RaWindowAccess *look);	/* for reading the table */
 	RaSkipEvent skip;			/* selects events of the row's time to omit; or NULL */
 

@@ -77,8 +77,9 @@ score_once(RaScreen *screen)
 	screen->scored = screen->failure == NULL;
 	screen->decision = screen->scored ? screen->score.decision : RA_APPROVE;
 
-	/* on_failure applies if scoring, a rule or locking has failed */
-	if (!screen->scored || screen->score.failed >= 0 || screen->unguarded)
+	/* on_failure applies if scoring, a rule, locking or a node has failed */
+	if (!screen->scored || screen->score.failed >= 0 || screen->unguarded ||
+		screen->new.missing_nodes != NULL)
 		screen->decision = Max(screen->decision, on_failure[screen->options.on_failure]);
 }
 

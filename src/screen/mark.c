@@ -177,6 +177,8 @@ skipped(const RaScreen *screen)
 	initStringInfo(&text);
 	if (screen->unguarded)
 		appendStringInfoString(&text, "(waiting)");
+	else if (screen->new.missing_nodes != NULL)
+		appendStringInfoString(&text, "(nodes)");
 	for (int r = -1; (r = bms_next_member(rules, r)) >= 0;)
 	{
 		const char *name = screen->rs->rules[r].expr.name;

@@ -4,7 +4,6 @@
  */
 #include "postgres.h"
 
-#include "catalog/partition.h"
 #include "miscadmin.h"
 #include "utils/builtins.h"
 #include "utils/fmgrprotos.h"
@@ -14,6 +13,7 @@
 
 #include "capture/capture.h"
 #include "capture/untriggered.h"
+#include "citus.h"
 #include "extension.h"
 #include "features/eval/identity.h"
 #include "screen/counters.h"
@@ -70,25 +70,27 @@ ra_screen_report_failure(RaScreen *screen, bool *told_unguarded)
 							 "Insert fewer rows at a time, or raise max_locks_per_transaction.")));
 		*told_unguarded = true;
 	}
+	else if (screen->new.missing_nodes != NULL)
+	{
+		screen->failure = psprintf("no answer came from %s", screen->new.missing_nodes);
+		screen->errcode = ERRCODE_CONNECTION_FAILURE;
+		count_failure(screen);
+		if (!*told_unguarded)
+			ereport(WARNING,
+					(errcode(screen->errcode),
+					 errmsg("rows of table \"%s\" are scored without the rows of some nodes",
+							table_name(screen)),
+					 errdetail("Option on_failure applies to them, since %s.", screen->failure),
+					 errhint("SELECT * FROM risk_alert.cluster_health")));
+		*told_unguarded = true;
+	}
 }
 
-/* The table to name in messages: the watched one, rather than the row's partition */
+/* The table to name in messages: the watched one, rather than the row's partition or shard */
 static const char *
 table_name(const RaScreen *screen)
 {
-	Oid			relid = RelationGetRelid(screen->rel);
-	List	   *ancestors = screen->rel->rd_rel->relispartition ?
-		get_partition_ancestors(relid) : NIL;
-	ListCell   *lc;
-
-	foreach(lc, ancestors)
-	{
-		bool		screened;
-
-		if (ra_capture_stream(lfirst_oid(lc), &screened) == screen->stream_id)
-			relid = lfirst_oid(lc);
-	}
-	return get_rel_name(relid);
+	return get_rel_name(ra_root_table(RelationGetRelid(screen->rel)));
 }
 
 static void
@@ -181,5 +183,7 @@ write_reasons(void *arg)
 		appendStringInfoString(&lines, screen->new.open_missing ?
 							   "\nRows of an open transaction are not known." :
 							   "\nIts transaction has too many entities.");
+	if (screen->new.missing_nodes != NULL)
+		appendStringInfo(&lines, "\nNo answer came from %s.", screen->new.missing_nodes);
 	screen->reasons = lines.data;
 }

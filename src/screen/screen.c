@@ -31,6 +31,7 @@
 
 #include "capture/capture.h"
 #include "capture/restoring.h"
+#include "citus.h"
 #include "extension.h"
 #include "features/overlay/running.h"
 #include "features/overlay/statement_rows.h"
@@ -117,6 +118,8 @@ screen_row(FunctionCallInfo fcinfo)
 	instr_time	start;
 
 	INSTR_TIME_SET_CURRENT(start);
+	if (ra_citus_applies_move() && CALLED_AS_TRIGGER(fcinfo))
+		return PointerGetDatum(call->tg_newtuple != NULL ? call->tg_newtuple : call->tg_trigtuple);
 	if (statement == NULL)
 		statement = begin_statement(fcinfo);
 	if (statement->restoring)
@@ -571,6 +574,7 @@ begin_statement(FunctionCallInfo fcinfo)
 				 errmsg("risk_alert.screen() must be called by a trigger BEFORE INSERT OR UPDATE "
 						"... FOR EACH ROW")));
 
+	ra_capture_await_stream(call->tg_relation);
 	statement = MemoryContextAllocZero(fcinfo->flinfo->fn_mcxt, sizeof(Statement));
 	statement->screen.rel = call->tg_relation;
 	statement->screen.cxt = fcinfo->flinfo->fn_mcxt;

@@ -43,6 +43,7 @@
 #include "features/checkpoint/summary_table.h"
 #include "features/load/owner.h"
 #include "features/overlay/unapplied.h"
+#include "features/spread/shared.h"
 #include "guc.h"
 #include "invalidate.h"
 #include "process.h"
@@ -803,6 +804,10 @@ ready_stream(const RaLane *lane, int32 stream_id)
 		held->denied = false;
 		ra_lanes_moved();
 	}
+	if (stream->rs != NULL)
+		ra_placement_begin(&stream->rs->fs, RA_FOR_OWN_ROW);
+	if (stream->rs != NULL && ra_has_shared(&stream->rs->fs))
+		ra_send_changes_hook(stream_id);
 	stream->ready_in = ra_batch_number;
 	return stream;
 }

@@ -118,6 +118,7 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 	if (rs->nstages > 0)
 		ra_timers_set(stream);
 	alerts += take_screened_alerts(stream);
+	ra_batch_compute_shared(&stream->feed);
 	ra_batch_read_sources(&stream->feed);
 
 	results = ra_feature_results(&rs->fs);

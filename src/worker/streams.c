@@ -9,6 +9,7 @@
 #include "storage/lmgr.h"
 
 #include "capture/stream.h"
+#include "features/spread/placement.h"
 #include "rules/load/config.h"
 #include "rules/load/locks.h"
 #include "worker/batch.h"
@@ -72,6 +73,8 @@ ra_stream(int32 stream_id)
 		stream->feed.stream_id = stream_id;
 		stream->feed.fs = stream->rs ? &stream->rs->fs : NULL;
 		stream->generation = ra_config_generation;
+		if (stream->rs != NULL)
+			ra_placement_begin(&stream->rs->fs, RA_FOR_OWN_ROW);
 
 		/* of another worker's stream we may want to know the columns (prepared.c) */
 		if (ra_share_is_mine(stream_id))

@@ -531,6 +531,11 @@ AS $$
                             WHERE r.stream_id = s.stream_id     -- without columns that CASCADE has dropped
                               AND EXISTS (SELECT FROM pg_catalog.pg_attribute a
                                            WHERE a.attrelid = s.relation AND a.attname = c.name))))
+        || COALESCE((SELECT pg_catalog.jsonb_build_object('scope', c.scope, 'distributed_by',
+                                                          COALESCE(pg_catalog.quote_ident(c.distributed_by), ''))
+                       FROM risk_alert.cluster_stream c
+                      WHERE c.stream_id = s.stream_id AND c.scope IS NOT NULL
+                        AND risk_alert_internal._citus_kind(s.relation) IS NULL), '{}')
         || COALESCE((SELECT pg_catalog.jsonb_build_object('audit_share', a.share)
                        FROM risk_alert.audit_sample a WHERE a.stream_id = s.stream_id), '{}')
         || (SELECT pg_catalog.jsonb_strip_nulls(pg_catalog.jsonb_build_object('models', pg_catalog.jsonb_agg(
@@ -561,6 +566,13 @@ BEGIN
         PERFORM risk_alert_internal._check_approval(NEW.stream_id, NEW.version);
     END IF;
     PERFORM risk_alert_internal._refresh_put_off(NEW.stream_id);
+    IF TG_OP = 'INSERT' AND EXISTS (SELECT FROM risk_alert.stream s
+                                     WHERE s.stream_id = NEW.stream_id AND s.version = NEW.version
+                                       AND s.epoch_version IS DISTINCT FROM s.version
+                                       AND risk_alert_internal._is_spread(s)) THEN
+        RAISE NOTICE 'other nodes do not have this change of stream "%" yet', NEW.stream
+            USING HINT = pg_catalog.format('SELECT risk_alert.publish_cluster(%L)', NEW.stream);
+    END IF;
     RETURN NULL;
 END
 $$;
@@ -656,6 +668,7 @@ CREATE FUNCTION risk_alert_internal._end_change(of_stream int) RETURNS void
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
+    PERFORM risk_alert_internal._check_spread(of_stream);
     PERFORM risk_alert_internal._renew_definition(of_stream);
     PERFORM risk_alert_internal._refresh_stream(of_stream);
 END

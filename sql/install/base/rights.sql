@@ -14,7 +14,7 @@ DECLARE
     ['PUBLIC', 'risk_alert capture() follow_reference()'],
     -- Views and check_setup() call them.  In 0.1 they did not, and roles that were given what these
     -- took then go on using them.  This alone lets nobody call them: they may not use their schema.
-    ['PUBLIC', '_queued() _sees_values() _ticket() _check_setup()'],
+    ['PUBLIC', '_queued() _sees_values() _ticket() _check_setup() _citus_kind() _distribution_column()'],
     -- PL/pgSQL finds helpers by their names; the other roles call none that does.
     ['risk_alert_admin risk_alert_analyst', 'risk_alert_internal'],
 
@@ -116,7 +116,12 @@ DECLARE
       _publish_lock_all() _publish_lock() _publish_state() _current_rule_set() _published_rule_set()
       _publish_apply() _publish_apply_as() _list_contents() _list_lock() _list_state()
       _note_list_epoch() _list_apply() _publish_list() _publications() _published()
-      _adopt_rule_set() _set_list_as() _adopt_list() _not_null()'],
+      _adopt_rule_set() _set_list_as() _adopt_list() _not_null()
+      set_owners() _stream_setup() _store_owners() _prepare_stream() _state_for() _check_screen()
+      _sync_citus_nodes() _ensure_citus_stream() _check_citus_publication()'],
+
+    -- nodes ask each other for rows and features, which also takes SELECT on the table
+    ['risk_alert_admin', '_read_rows() _send_changes() _take_changes() _answer_requests()'],
 
     -- ranges of alert ids
     ['risk_alert_admin', '_number_nodes() _alert_ranges() _store_alert_ranges() _use_alert_range() _this_node()'],
@@ -142,7 +147,7 @@ DECLARE
       stream audit_sample feature rule list list_entry list_past list_past_since list_epoch
       rule_set alert alert_event alert_change fence once alert_range
       refused_event refused_event_refused_id_seq snooze snooze_snooze_id_seq alert_deadline
-      reference reference_reference_id_seq rescore timer
+      reference reference_reference_id_seq rescore timer cluster_stream
       proposal proposal_proposal_id_seq model model_model_id_seq model_file
       stream_stream_id_seq feature_feature_id_seq rule_rule_id_seq list_list_id_seq
       alert_alert_id_seq alert_change_change_id_seq']];

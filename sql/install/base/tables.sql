@@ -786,6 +786,7 @@ BEGIN
             DELETE FROM risk_alert.reference r USING gone g WHERE r.stream_id = g.stream_id;
             DELETE FROM risk_alert.reference_use u USING gone g WHERE u.stream_id = g.stream_id;
             DELETE FROM risk_alert.rescore r USING gone g WHERE r.stream_id = g.stream_id;
+            DELETE FROM risk_alert.cluster_stream c USING gone g WHERE c.stream_id = g.stream_id;
             DELETE FROM risk_alert.timer t USING gone g WHERE t.stream_id = g.stream_id;
             DELETE FROM risk_alert.audit_sample a USING gone g WHERE a.stream_id = g.stream_id;
             DELETE FROM risk_alert.snooze z USING gone g WHERE z.stream_id = g.stream_id;
@@ -809,7 +810,8 @@ BEGIN
         WHEN 'stream TRUNCATE' THEN
             TRUNCATE risk_alert.rule, risk_alert.feature, risk_alert.audit_sample, risk_alert.snooze,
                      risk_alert.alarm, risk_alert.alarm_state, risk_alert.model, risk_alert.model_file,
-                     risk_alert.reference, risk_alert.reference_use, risk_alert.rescore, risk_alert.timer;
+                     risk_alert.reference, risk_alert.reference_use, risk_alert.rescore, risk_alert.timer,
+                     risk_alert.cluster_stream;
         WHEN 'list TRUNCATE' THEN
             TRUNCATE risk_alert.list_entry;
         WHEN 'alert TRUNCATE' THEN

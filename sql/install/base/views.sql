@@ -61,8 +61,13 @@ CREATE VIEW risk_alert.streams AS
            pg_catalog.pg_get_userbyid(s.owner) AS owner,
            s.created_at,
            (SELECT a.share FROM risk_alert.audit_sample a WHERE a.stream_id = s.stream_id) AS audit_share,
-           (SELECT r.columns FROM risk_alert.rescore r WHERE r.stream_id = s.stream_id) AS rescore
+           (SELECT r.columns FROM risk_alert.rescore r WHERE r.stream_id = s.stream_id) AS rescore,
+           CASE risk_alert_internal._citus_kind(s.relation) WHEN 'distributed' THEN 'cluster'
+                ELSE COALESCE(c.scope, 'node') END AS scope,
+           risk_alert_internal._distribution_column(s.relation) AS distributed_by,
+           c.owners::text[]
       FROM risk_alert.stream s
+      LEFT JOIN risk_alert.cluster_stream c ON c.stream_id = s.stream_id
      CROSS JOIN LATERAL (
             SELECT risk_alert_internal._sees_values(s.relation, current_user)) reader (sees);
 COMMENT ON VIEW risk_alert.streams IS 'the watched tables, one row per stream';
@@ -87,6 +92,9 @@ COMMENT ON COLUMN risk_alert.streams.audit_share IS
 COMMENT ON COLUMN risk_alert.streams.modified IS
     'true if the rule set was changed on this node after its latest publication';
 COMMENT ON COLUMN risk_alert.streams.rescore IS 'columns whose UPDATE has a row scored again';
+COMMENT ON COLUMN risk_alert.streams.scope IS 'node, or cluster if features count the rows of all nodes';
+COMMENT ON COLUMN risk_alert.streams.distributed_by IS 'column that decides which node has a row';
+COMMENT ON COLUMN risk_alert.streams.owners IS 'nodes that keep the windows of shared entities; NULL for all';
 
 CREATE VIEW risk_alert.features AS
     SELECT s.name AS stream,

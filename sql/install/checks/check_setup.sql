@@ -90,6 +90,11 @@ BEGIN
                  UNION ALL
                 SELECT 3, c.* FROM risk_alert_internal._check_streams(reader) WITH ORDINALITY c
                  UNION ALL
+                SELECT 3, x.* FROM (SELECT s FROM risk_alert.stream s WHERE risk_alert_internal._is_spread(s) OFFSET 0) t,
+                                   risk_alert_internal._check_scale(t.s) WITH ORDINALITY x
+                 UNION ALL
+                SELECT 3, y.* FROM risk_alert_internal._check_citus() WITH ORDINALITY y
+                 UNION ALL
                 SELECT 4, l.* FROM risk_alert_internal._check_lists(reader) WITH ORDINALITY l
                  UNION ALL
                 SELECT 5, d.* FROM risk_alert_internal._check_elsewhere() WITH ORDINALITY d) f

@@ -25,7 +25,7 @@ DECLARE
     elsewhere record := risk_alert_internal._held_elsewhere(s.relation);
 BEGIN
     IF elsewhere.reason IS NOT NULL THEN
-        RETURN NEXT ROW('trigger', 'error', s.name, 'no trigger of the table will ever fire', elsewhere.reason, elsewhere.hint)::risk_alert_internal._finding;
+        RETURN NEXT ROW('trigger', 'error', s.name, 'the rows of the table cannot be captured', elsewhere.reason, elsewhere.hint)::risk_alert_internal._finding;
         RETURN;
     END IF;
     FOR r IN SELECT w.* FROM risk_alert_internal._wrong_triggers(s.relation) w LOOP

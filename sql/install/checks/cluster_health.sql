@@ -34,7 +34,13 @@ SELECT pg_catalog.jsonb_build_object(
     'in_doubt', (SELECT pg_catalog.jsonb_agg(pg_catalog.jsonb_build_object(
                             'gid', g.gid, 'age', pg_catalog.date_part('epoch', g.age)))
                    FROM risk_alert.global_transactions g WHERE g.state OPERATOR(pg_catalog.=) 'in doubt'),
-    'rule_sets', (SELECT pg_catalog.jsonb_agg(pg_catalog.jsonb_build_object('stream', s.stream, 'epoch', s.epoch))
+    'rule_sets', (SELECT pg_catalog.jsonb_agg(pg_catalog.jsonb_build_object('stream', s.stream, 'epoch', s.epoch,
+                             'scope', pg_catalog.to_jsonb(s) OPERATOR(pg_catalog.->) 'scope', 'screens', (
+                      SELECT pg_catalog.array_agg(pg_catalog.concat(g.tgtype, pg_catalog.md5(g.tgargs)) ORDER BY g.tgname)
+                        FROM pg_catalog.pg_trigger g
+                       WHERE g.tgfoid OPERATOR(pg_catalog.=) pg_catalog.to_regprocedure('risk_alert.screen()')
+                         AND (pg_catalog.pg_identify_object('pg_catalog.pg_class'::pg_catalog.regclass, g.tgrelid, 0)).identity
+                             OPERATOR(pg_catalog.=) s.table_name)))
                     FROM risk_alert.streams s),
     'queues', (SELECT pg_catalog.jsonb_agg(pg_catalog.jsonb_build_object(
                           'stream', s.stream, 'queued', s.queued, 'lag', pg_catalog.date_part('epoch', s.lag)))
@@ -54,7 +60,8 @@ SELECT pg_catalog.jsonb_build_object(
     ), members_known AS (
         SELECT o.provider <> 'local' AND COALESCE((SELECT n.live FROM node n WHERE n.self), false) AS known FROM own o
     ), epoch AS (
-        SELECT a.node, r ->> 'stream' AS stream, COALESCE((r ->> 'epoch')::bigint, 0) AS epoch
+        SELECT a.node, r ->> 'stream' AS stream, COALESCE((r ->> 'epoch')::bigint, 0) AS epoch,
+               r ->> 'scope' AS scope, r ->> 'screens' AS screens
           FROM answer a CROSS JOIN LATERAL jsonb_array_elements(NULLIF(a.said -> 'rule_sets', 'null')) r
     ), latest AS (
         SELECT DISTINCT ON (e.stream) e.stream, e.epoch, e.node FROM epoch e ORDER BY e.stream, e.epoch DESC, e.node
@@ -150,6 +157,28 @@ SELECT pg_catalog.jsonb_build_object(
                       e.epoch, l.node, l.epoch),
                CASE WHEN e.epoch < l.epoch THEN format('SELECT risk_alert.pull_cluster(%L, %L) -- on that server', e.stream, l.node) END
           FROM epoch e JOIN latest l ON l.stream = e.stream WHERE l.epoch > 0
+         UNION ALL
+        -- streams that should be on all nodes
+        SELECT DISTINCT ON (a.node, e.stream) a.node, 3, 2, 'stream'::text,
+               CASE e.scope WHEN 'cluster' THEN 'error' ELSE 'warning' END, e.stream, 'the node lacks a stream'::text,
+               format('Its rows are not scored there. Node %s has the stream.', l.node),
+               format('SELECT risk_alert.publish_cluster(%L) -- on node %s', e.stream, l.node)
+          FROM answer a CROSS JOIN epoch e JOIN latest l ON l.stream = e.stream
+         WHERE (e.epoch > 0 OR e.scope = 'cluster')
+           AND NOT EXISTS (SELECT FROM epoch o WHERE o.node = a.node AND o.stream = e.stream)
+         UNION ALL
+        SELECT e.node, 3, 3, 'screen'::text, 'warning'::text, e.stream,
+               CASE WHEN e.screens IS NULL THEN 'the node does not screen the stream'
+                    ELSE 'the node screens the stream with other options' END,
+               format('Compare it with node %s.', o.node),
+               CASE WHEN e.screens IS NULL OR e.scope = 'cluster'
+                    THEN format('SELECT risk_alert.publish_cluster(%L) -- on node %s; it needs TRIGGER on the table',
+                                e.stream, o.node)
+                    ELSE format('SELECT risk_alert.drop_screen(%L) -- then publish on node %s', e.stream, o.node) END
+          FROM epoch e
+          JOIN (SELECT DISTINCT ON (s.stream) s.* FROM epoch s WHERE s.screens IS NOT NULL
+                 ORDER BY s.stream, s.node <> (SELECT o.name FROM own o), s.node) o ON o.stream = e.stream
+         WHERE e.screens IS DISTINCT FROM o.screens AND (o.epoch > 0 OR o.scope = 'cluster')
          UNION ALL
         -- what the node finds itself
         SELECT a.node, 4, c.ordinality, c.finding ->> 'name', c.finding ->> 'level', c.finding ->> 'object',

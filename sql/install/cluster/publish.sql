@@ -28,6 +28,7 @@ BEGIN
             DETAIL = 'risk_alert.node_name is empty.',
             HINT = 'Set risk_alert.node_name, and restart the server.';
     END IF;
+    PERFORM risk_alert_internal._sync_citus_nodes();
     SELECT array_agg(n.name ORDER BY n.name COLLATE "C"),
            array_agg(n.name ORDER BY n.name COLLATE "C") FILTER (WHERE n.live)
       INTO known, live
@@ -251,13 +252,13 @@ REVOKE ALL ON FUNCTION risk_alert_internal._set_list(text, jsonb, regrole) FROM 
 -- Makes this node's configuration of the stream that of the definition.  What it can't have
 -- here (a column is missing, the role may not read it) is an error.  expected: the version that the
 -- definition was read from, if it is this node's own.
-CREATE FUNCTION risk_alert_internal._publish_apply_as(stream_name text, new_epoch bigint, wanted jsonb, expected bigint, ticket bigint)
+CREATE FUNCTION risk_alert_internal._install_publication(stream_name text, new_epoch bigint, wanted jsonb,
+                                                         expected bigint, caller regrole)
     RETURNS void
-    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
-    caller regrole := risk_alert_internal._caller(ticket);
     s risk_alert.stream;
     w record;
 BEGIN
@@ -294,6 +295,18 @@ BEGIN
      WHERE u.stream_id = s.stream_id AND u.version = s.version;
 END
 $$;
+COMMENT ON FUNCTION risk_alert_internal._install_publication(text, bigint, jsonb, bigint, regrole) IS
+    'internal: see _publish_apply()';
+REVOKE ALL ON FUNCTION risk_alert_internal._install_publication(text, bigint, jsonb, bigint, regrole) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._publish_apply_as(stream_name text, new_epoch bigint, wanted jsonb, expected bigint, ticket bigint)
+    RETURNS void
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT risk_alert_internal._install_publication(stream_name, new_epoch, wanted, expected,
+                                                    risk_alert_internal._caller(ticket))
+$$;
 COMMENT ON FUNCTION risk_alert_internal._publish_apply_as(text, bigint, jsonb, bigint, bigint) IS 'internal: see _publish_apply()';
 REVOKE ALL ON FUNCTION risk_alert_internal._publish_apply_as(text, bigint, jsonb, bigint, bigint) FROM PUBLIC;
 
@@ -310,6 +323,7 @@ CREATE FUNCTION risk_alert.publish_cluster(stream text) RETURNS bigint
 AS $$
 DECLARE
     own text := current_setting('risk_alert.node_name', true);
+    setup jsonb;
     rule_set record;
     nodes text[];
     node text;
@@ -319,29 +333,36 @@ DECLARE
     own_epoch bigint;
     new_epoch bigint := 0;
     newest text;
+    all_numbered bool := true;
 BEGIN
     PERFORM risk_alert_internal._not_null('stream', stream);
     PERFORM risk_alert_internal._publish_check();
-    PERFORM risk_alert_internal._publish_state(stream, '{}');    -- there is one
-    nodes := risk_alert_internal._publish_lock_all('SELECT risk_alert_internal._publish_lock($1, $2::bool)', stream);
+    setup := risk_alert_internal._stream_setup(stream);
+    IF (setup -> 'citus')::bool THEN
+        PERFORM risk_alert_internal._check_citus_publication(stream);
+    END IF;
+    nodes := risk_alert_internal._publish_lock_all('SELECT risk_alert_internal._prepare_stream($1::jsonb, $2::bool)',
+                                                   setup::text);
 
     rule_set := risk_alert_internal._current_rule_set(stream);
     SELECT COALESCE(array_agg(m.list ORDER BY m.list), '{}') INTO absent
       FROM unnest((risk_alert_internal._publish_state(stream, rule_set.lists)).missing) m (list);
     FOREACH node IN ARRAY nodes LOOP
         IF node = own THEN
-            state := risk_alert_internal._publish_state(stream, rule_set.lists);
+            state := risk_alert_internal._state_for(setup, rule_set.lists);
             own_epoch := state.epoch;
         ELSE
             SELECT * INTO state
-              FROM risk_alert.on_node(node, 'SELECT * FROM risk_alert_internal._publish_state($1, $2::text[])',
-                                      ARRAY[stream, rule_set.lists::text]) n (epoch bigint, missing text[]);
+              FROM risk_alert.on_node(node, 'SELECT * FROM risk_alert_internal._state_for($1::jsonb, $2::text[])',
+                                      ARRAY[setup::text, rule_set.lists::text])
+                   n (epoch bigint, missing text[], numbered bool);
         END IF;
         IF state.epoch > new_epoch THEN
             new_epoch := state.epoch;
             newest := node;
         END IF;
         missing := missing || state.missing;
+        all_numbered := all_numbered AND state.numbered;
     END LOOP;
     IF own_epoch < new_epoch THEN
         RAISE object_not_in_prerequisite_state USING
@@ -350,6 +371,13 @@ BEGIN
             HINT = format('SELECT risk_alert.pull_cluster(%L, %L) -- then make your changes again', stream, newest);
     END IF;
     new_epoch := new_epoch + 1;
+
+    -- nodes that were defined by hand get their ranges of alert ids here; with other registers, we must not write
+    IF NOT all_numbered AND current_setting('risk_alert.commit_register') = 'local' THEN
+        PERFORM risk_alert_internal._number_nodes();
+    ELSIF NOT all_numbered THEN
+        PERFORM FROM risk_alert.on_node(own, 'SELECT risk_alert_internal._number_nodes()') n (nothing text);
+    END IF;
 
     -- a list that is not here either is as missing there as it is here
     rule_set.definition := rule_set.definition || jsonb_build_object('lists',
@@ -366,7 +394,8 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert.publish_cluster(text) IS
     'installs this node''s rule set of a stream (thresholds, references, features, models and rules) on all live '
-    'nodes, atomically at commit; returns the epoch, which identifies the publication in alerts';
+    'nodes, atomically at commit, and creates the stream and its screens where they are missing; returns the epoch, '
+    'which identifies the publication in alerts';
 REVOKE ALL ON FUNCTION risk_alert.publish_cluster(text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.pull_cluster(stream text, node text) RETURNS bigint
@@ -460,6 +489,7 @@ AS $$
 DECLARE
     modified bool := COALESCE((SELECT l.modified FROM risk_alert.lists l WHERE l.list = _list_apply.list), false);
 BEGIN
+    PERFORM set_config('risk_alert_list.changed', list, true);
     CASE action
         WHEN 'create' THEN
             PERFORM risk_alert.create_list(list);
@@ -563,6 +593,19 @@ BEGIN
     IF EXISTS (SELECT FROM risk_alert.list_epoch p JOIN risk_alert.list l USING (name)
                 WHERE l.name = list_name AND p.epoch > 0 AND NOT l.modified) THEN
         UPDATE risk_alert.list l SET modified = true WHERE l.name = list_name AND NOT l.modified;
+    END IF;
+
+    -- once per transaction; _list_apply() sets the same mark
+    IF current_setting('risk_alert_list.changed', true) IS DISTINCT FROM list_name THEN
+        IF EXISTS (SELECT FROM risk_alert.stream s
+                    WHERE CASE WHEN s.epoch IS NOT NULL AND risk_alert_internal._is_spread(s)
+                               THEN list_name = ANY (risk_alert_internal._lists_of(
+                                                         risk_alert_internal._definition(s.stream_id))) END) THEN
+            RAISE WARNING 'list "%" is changed on this node only', list_name USING
+                DETAIL = 'Other nodes score their rows with their own copies of it.',
+                HINT = 'Pass cluster => true to list_add(), list_remove() or replace_list().';
+        END IF;
+        PERFORM set_config('risk_alert_list.changed', list_name, true);
     END IF;
 END
 $$;

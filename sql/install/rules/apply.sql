@@ -177,6 +177,7 @@ BEGIN
            deny_at = (wanted ->> 'deny_at')::int,
            suppress = (wanted ->> 'suppress')::interval
      WHERE u.stream_id = s.stream_id;
+    PERFORM risk_alert_internal._change_scope(s, wanted ->> 'scope', wanted ->> 'distributed_by');
     PERFORM risk_alert_internal._change_rescore(s, COALESCE(wanted ->> 'rescore', ''));
     PERFORM risk_alert_internal._change_audit_sample(s.stream_id,
                                                      (wanted ->> 'audit_share')::float8);

@@ -92,13 +92,14 @@ REVOKE ALL ON FUNCTION risk_alert_internal._check_reference_unused(risk_alert.st
 CREATE FUNCTION risk_alert_internal._follow(relation regclass) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
+    SET citus.enable_unsafe_triggers = on
 AS $$
 DECLARE
     fullname text := risk_alert_internal._qualified(relation);
     wanted bool := EXISTS (SELECT FROM risk_alert.reference r WHERE r.relation = _follow.relation);
     t pg_trigger;
 BEGIN
-    IF fullname IS NULL THEN
+    IF fullname IS NULL OR risk_alert_internal._is_citus_copy(relation) THEN
         RETURN;
     END IF;
     SELECT * INTO t FROM pg_trigger g
@@ -154,6 +155,14 @@ BEGIN
             MESSAGE = format('%s cannot be referenced', table_name),
             DETAIL = 'It is a view, a partition, or a foreign, temporary or system table.',
             HINT = 'Refer to an ordinary or partitioned table that has its rows.';
+    ELSIF 'distributed' IN (risk_alert_internal._citus_kind(s.relation), risk_alert_internal._citus_kind(table_name))
+          AND risk_alert_internal._citus_kind(table_name) IS DISTINCT FROM 'reference' THEN
+        RAISE wrong_object_type USING
+            MESSAGE = format('%s cannot be referenced', table_name),
+            DETAIL = 'Each node that scores events must have all of its rows.',
+            HINT = CASE risk_alert_internal._citus_kind(table_name)
+                   WHEN 'distributed' THEN 'Watch it and use it as the source of a feature, or use a reference table.'
+                   ELSE format('SELECT pg_catalog.create_reference_table(%L)', table_name) END;
     END IF;
     checked := risk_alert_internal._check_reference(s.stream_id, id, table_name, match, order_by, valid_from,
                                                     search_path, caller);
@@ -166,7 +175,9 @@ BEGIN
     PERFORM risk_alert_internal._check_access(table_name, caller, true);
 
     -- as CREATE TRIGGER does; also keeps another stream from dropping the trigger meanwhile
-    EXECUTE format('LOCK TABLE %s IN SHARE ROW EXCLUSIVE MODE', risk_alert_internal._qualified(table_name));
+    IF NOT risk_alert_internal._is_citus_copy(table_name) THEN
+        EXECUTE format('LOCK TABLE %s IN SHARE ROW EXCLUSIVE MODE', risk_alert_internal._qualified(table_name));
+    END IF;
     INSERT INTO risk_alert.reference (stream_id, name, relation, match, order_by, valid_from, owner)
         VALUES (s.stream_id, id, table_name, checked.match_text, checked.order_text, checked.time_column, caller);
     PERFORM risk_alert_internal._follow(table_name);

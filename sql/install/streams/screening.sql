@@ -90,6 +90,7 @@ REVOKE ALL ON FUNCTION risk_alert_internal._is_entity(int, name[]) FROM PUBLIC;
 CREATE FUNCTION risk_alert_internal._drop_screens(relation regclass) RETURNS bool
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
+    SET citus.enable_unsafe_triggers = on
 AS $$
 DECLARE
     t record;
@@ -166,6 +167,7 @@ CREATE FUNCTION risk_alert_internal._add_screen(
     RETURNS text
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
+    SET citus.enable_unsafe_triggers = on
 AS $$
 DECLARE
     caller regrole := risk_alert_internal._caller(ticket);
@@ -207,6 +209,8 @@ BEGIN
            FROM pg_catalog.unnest(arguments) WITH ORDINALITY a (argument, n)));
     EXECUTE pg_catalog.format('COMMENT ON TRIGGER risk_alert_screen ON %s IS %L', fullname,
                               'made by risk_alert: scores rows before they are stored');
+    PERFORM risk_alert_internal._check_spread(s.stream_id);
+    PERFORM risk_alert_internal._remind_of_screens(s);
     RETURN (SELECT c.definition FROM risk_alert_internal._screens(s.relation) c);
 END
 $$;
@@ -251,6 +255,7 @@ BEGIN
             MESSAGE = pg_catalog.format('stream "%s" is not screened', s.name),
             HINT = pg_catalog.format('SELECT risk_alert.add_screen(%L)', s.name);
     END IF;
+    PERFORM risk_alert_internal._remind_of_screens(s);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._drop_screen(text, bigint) IS 'internal: see drop_screen()';

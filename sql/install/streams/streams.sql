@@ -75,14 +75,7 @@ AS $$
 DECLARE
     found_there bool := false;
 BEGIN
-    IF risk_alert_internal._table_of_extension('pg_catalog.pg_dist_partition', 'citus') THEN
-        EXECUTE 'SELECT EXISTS (SELECT FROM pg_catalog.pg_dist_partition d WHERE d.logicalrelid = $1)' INTO found_there USING relation;
-        IF found_there THEN
-            reason := 'Citus keeps its rows in other tables, whose triggers know nothing of this one.';
-            hint := pg_catalog.format('SELECT pg_catalog.undistribute_table(%L)', risk_alert_internal._qualified(relation));
-            RETURN;
-        END IF;
-    END IF;
+    SELECT * INTO reason, hint FROM risk_alert_internal._citus_problem(relation);
     IF risk_alert_internal._table_of_extension('_timescaledb_catalog.hypertable', 'timescaledb') THEN
         EXECUTE 'SELECT EXISTS (SELECT FROM _timescaledb_catalog.hypertable h JOIN pg_catalog.pg_class c ON c.relname = h.table_name
                                   JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace AND n.nspname = h.schema_name
@@ -464,6 +457,7 @@ REVOKE ALL ON FUNCTION risk_alert_internal._idle_triggers(regclass) FROM PUBLIC;
 CREATE FUNCTION risk_alert_internal._attach(relation regclass) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
+    SET citus.enable_unsafe_triggers = on
 AS $$
 DECLARE
     needed int := 28 & ~risk_alert_internal._captured_events(relation, false);
@@ -510,6 +504,7 @@ REVOKE ALL ON FUNCTION risk_alert_internal._attach(regclass) FROM PUBLIC;
 CREATE FUNCTION risk_alert_internal._detach(relation regclass) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
+    SET citus.enable_unsafe_triggers = on
 AS $$
 DECLARE
     t record;
@@ -547,7 +542,8 @@ COMMENT ON FUNCTION risk_alert_internal._detach(regclass) IS 'internal: drops th
 REVOKE ALL ON FUNCTION risk_alert_internal._detach(regclass) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._watch(table_name regclass, time_column text, key_columns text, review int, deny int,
-                                  fold_within interval, stream_name text, ticket bigint) RETURNS text
+                                  fold_within interval, stream_name text, scope text, distributed_by text,
+                                  ticket bigint) RETURNS text
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
 AS $$
@@ -566,7 +562,9 @@ BEGIN
     PERFORM risk_alert_internal._check_length('key', key_columns);
     PERFORM risk_alert_internal._check_length('name', stream_name);
     other_arguments := pg_catalog.concat(', review_at => ' || NULLIF(review, 50), ', deny_at => ' || NULLIF(deny, 80),
-                                         ', suppress => ' || pg_catalog.quote_literal(NULLIF(fold_within, '1 hour')));
+                                         ', suppress => ' || pg_catalog.quote_literal(NULLIF(fold_within, '1 hour')),
+                                         ', scope => ' || pg_catalog.quote_literal(scope),
+                                         ', distributed_by => ' || pg_catalog.quote_literal(distributed_by));
     named := pg_catalog.concat(other_arguments, ', name => ' || pg_catalog.quote_literal(stream_name));
     PERFORM risk_alert_internal._check_relation(table_name, time_column, key_columns, named);
     PERFORM risk_alert_internal._check_access(table_name, caller, true);
@@ -624,7 +622,9 @@ BEGIN
     DELETE FROM risk_alert.capture_layout l
      WHERE NOT EXISTS (SELECT FROM risk_alert.stream s WHERE s.stream_id = l.stream_id);
 
+    PERFORM risk_alert_internal._change_scope(risk_alert_internal._find_stream(stream_name), scope, distributed_by);
     PERFORM risk_alert_internal._attach(table_name);
+    PERFORM risk_alert_internal._sync_citus_nodes() WHERE risk_alert_internal._citus_kind(table_name) = 'distributed';
     PERFORM risk_alert_internal._end_change(new_id);
     PERFORM risk_alert_internal._warn_of_owner(new_id);
     FOR g IN SELECT i.* FROM risk_alert_internal._idle_triggers(table_name) i LOOP
@@ -643,19 +643,23 @@ BEGIN
     RETURN stream_name;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._watch(regclass, text, text, int, int, interval, text, bigint) IS 'internal: see watch()';
-REVOKE ALL ON FUNCTION risk_alert_internal._watch(regclass, text, text, int, int, interval, text, bigint) FROM PUBLIC;
+COMMENT ON FUNCTION risk_alert_internal._watch(regclass, text, text, int, int, interval, text, text, text, bigint) IS 'internal: see watch()';
+REVOKE ALL ON FUNCTION risk_alert_internal._watch(regclass, text, text, int, int, interval, text, text, text, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.watch(table_name regclass, event_time text, key text DEFAULT NULL,
                                  review_at int DEFAULT 50, deny_at int DEFAULT 80,
-                                 suppress interval DEFAULT '1 hour', name text DEFAULT NULL) RETURNS text
+                                 suppress interval DEFAULT '1 hour', name text DEFAULT NULL,
+                                 scope text DEFAULT NULL, distributed_by text DEFAULT NULL) RETURNS text
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN risk_alert_internal._watch(table_name, event_time, key, review_at, deny_at, suppress, name, risk_alert_internal._ticket());
-COMMENT ON FUNCTION risk_alert.watch(regclass, text, text, int, int, interval, text) IS
+    RETURN risk_alert_internal._watch(table_name, event_time, key, review_at, deny_at, suppress, name, scope,
+                                      distributed_by, risk_alert_internal._ticket());
+COMMENT ON FUNCTION risk_alert.watch(regclass, text, text, int, int, interval, text, text, text) IS
     'makes a table a stream, so that each new row is scored, and returns the stream''s name. `event_time` names the '
     'time column. `key` defaults to the primary key, and `name` to the table''s name. `review_at` and `deny_at` are '
-    'the score thresholds, and `suppress` is the deduplication period of alerts. See doc/features.md';
-REVOKE ALL ON FUNCTION risk_alert.watch(regclass, text, text, int, int, interval, text) FROM PUBLIC;
+    'the score thresholds, and `suppress` is the deduplication period of alerts. With `scope` cluster, features '
+    'count the rows of all nodes; `distributed_by` then names a column by which the application chooses the node. '
+    'See doc/features.md and doc/scale.md';
+REVOKE ALL ON FUNCTION risk_alert.watch(regclass, text, text, int, int, interval, text, text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._unwatch(stream_name text, ticket bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -675,6 +679,10 @@ BEGIN
             DETAIL = format('Feature "%s" of stream "%s" reads it.', reader.feature, reader.stream),
             HINT = format('SELECT risk_alert.drop_feature(%L, %L)', reader.stream, quote_ident(reader.feature));
     END IF;
+    IF risk_alert_internal._is_spread(s) AND risk_alert_internal._citus_kind(s.relation) IS NULL THEN
+        RAISE NOTICE 'stream "%" is dropped on this node only', s.name
+            USING HINT = format('SELECT risk_alert.unwatch(%L) -- on each other node', s.name);
+    END IF;
     DELETE FROM risk_alert.reference WHERE stream_id = s.stream_id;
     DELETE FROM risk_alert.rescore WHERE stream_id = s.stream_id;
     DELETE FROM risk_alert.rule WHERE stream_id = s.stream_id;
@@ -684,7 +692,9 @@ BEGIN
     PERFORM risk_alert_internal._invalidate_stream(s.stream_id);
     DELETE FROM risk_alert.stream WHERE stream_id = s.stream_id;
     PERFORM risk_alert_internal._follow(r) FROM unnest(referenced) r;
-    IF risk_alert_internal._qualified(s.relation) IS NOT NULL THEN
+    IF risk_alert_internal._is_citus_copy(s.relation) THEN
+        NULL;                       -- the triggers are the coordinator's
+    ELSIF risk_alert_internal._qualified(s.relation) IS NOT NULL THEN
         PERFORM risk_alert_internal._drop_screens(s.relation);
         PERFORM risk_alert_internal._detach(s.relation);
     ELSE
@@ -729,7 +739,7 @@ REVOKE ALL ON FUNCTION risk_alert_internal._change_rescore(risk_alert.stream, te
 -- Without settings to change it makes no version, but puts right what a
 -- restored dump or a new partition lacks.
 CREATE FUNCTION risk_alert_internal._alter_stream(stream_name text, review int, deny int, fold_within interval,
-                                                  rescored text, ticket bigint)
+                                                  rescored text, scope text, distributed_by text, ticket bigint)
     RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -738,7 +748,7 @@ DECLARE
     caller regrole := risk_alert_internal._caller(ticket);
     s risk_alert.stream;
 BEGIN
-    IF review IS NULL AND deny IS NULL AND fold_within IS NULL AND rescored IS NULL THEN
+    IF num_nonnulls(review, deny, fold_within, rescored, scope, distributed_by) = 0 THEN
         s := risk_alert_internal._find_stream(stream_name);
         PERFORM risk_alert_internal._check_table_exists(s);
         PERFORM risk_alert_internal._retype_stream(s.stream_id, caller);
@@ -764,18 +774,22 @@ BEGIN
     IF rescored IS NOT NULL THEN
         PERFORM risk_alert_internal._change_rescore(s, rescored);
     END IF;
+    PERFORM risk_alert_internal._change_scope(s, scope, distributed_by);
     PERFORM risk_alert_internal._attach(s.relation);
     PERFORM risk_alert_internal._end_change(s.stream_id);
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._alter_stream(text, int, int, interval, text, bigint) IS 'internal: see alter_stream()';
-REVOKE ALL ON FUNCTION risk_alert_internal._alter_stream(text, int, int, interval, text, bigint) FROM PUBLIC;
+COMMENT ON FUNCTION risk_alert_internal._alter_stream(text, int, int, interval, text, text, text, bigint) IS 'internal: see alter_stream()';
+REVOKE ALL ON FUNCTION risk_alert_internal._alter_stream(text, int, int, interval, text, text, text, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.alter_stream(stream text, review_at int DEFAULT NULL, deny_at int DEFAULT NULL,
-                                        suppress interval DEFAULT NULL, rescore text DEFAULT NULL) RETURNS void
+                                        suppress interval DEFAULT NULL, rescore text DEFAULT NULL,
+                                        scope text DEFAULT NULL, distributed_by text DEFAULT NULL) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN risk_alert_internal._alter_stream(stream, review_at, deny_at, suppress, rescore, risk_alert_internal._ticket());
-COMMENT ON FUNCTION risk_alert.alter_stream(text, int, int, interval, text) IS
+    RETURN risk_alert_internal._alter_stream(stream, review_at, deny_at, suppress, rescore, scope, distributed_by,
+                                             risk_alert_internal._ticket());
+COMMENT ON FUNCTION risk_alert.alter_stream(text, int, int, interval, text, text, text) IS
     'changes the given settings of a stream; it also attaches any missing triggers. `rescore` names the columns '
-    'whose UPDATE has a row scored again; an empty list switches that off';
-REVOKE ALL ON FUNCTION risk_alert.alter_stream(text, int, int, interval, text) FROM PUBLIC;
+    'whose UPDATE has a row scored again; an empty list switches that off. `scope` and `distributed_by` are as in '
+    'watch(), and an empty `distributed_by` clears it';
+REVOKE ALL ON FUNCTION risk_alert.alter_stream(text, int, int, interval, text, text, text) FROM PUBLIC;

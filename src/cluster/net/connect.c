@@ -20,6 +20,7 @@
 #include "storage/latch.h"
 #include "utils/builtins.h"
 
+#include "citus.h"
 #include "cluster/net/connect.h"
 #include "cluster/net/connection.h"
 #include "cluster/net/options.h"
@@ -34,7 +35,11 @@ static void check_mapping(UserMapping *mapping, const char *node);
 void
 ra_connect_start(RaConnecting *c, ForeignServer *server, UserMapping *mapping, bool trusted)
 {
-	int			max = list_length(server->options) + list_length(mapping->options) + 5;
+	const char *group = ra_option(server->options, RA_CITUS_GROUP_OPTION);
+	List	   *citus = group == NULL || !trusted ? NIL :
+		ra_citus_credentials(atoi(group), GetUserNameFromId(GetUserId(), false));
+	int			max = list_length(citus) + list_length(server->options) +
+		list_length(mapping->options) + 5;
 	const char **keywords = palloc(max * sizeof(char *));
 	const char **values = palloc(max * sizeof(char *));
 	const char *timeout = ra_option(server->options, "connect_timeout");
@@ -51,6 +56,7 @@ ra_connect_start(RaConnecting *c, ForeignServer *server, UserMapping *mapping, b
 	values[n++] = get_database_name(MyDatabaseId);
 	keywords[n] = "application_name";
 	values[n++] = ra_node_name[0] ? psprintf("risk_alert %s", ra_node_name) : "risk_alert";
+	n = ra_libpq_options(citus, keywords, values, n);
 	n = ra_libpq_options(server->options, keywords, values, n);
 	n = ra_libpq_options(mapping->options, keywords, values, n);
 	keywords[n] = "client_encoding";

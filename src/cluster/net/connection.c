@@ -69,6 +69,7 @@
 #define INTERVALSTYLE "postgres"
 
 dlist_head	ra_connections = DLIST_STATIC_INIT(ra_connections);
+static int	most_open = MAX_CONNECTIONS;
 static uint64 taken_counter = 0;
 static uint32 wait_event = 0;
 
@@ -198,6 +199,12 @@ ra_conn_connect_all(RaConn **conns, int n, int timeout)
 	return done;
 }
 
+void
+ra_conn_keep_open(int n)
+{
+	most_open = Max(most_open, n);
+}
+
 bool
 ra_conn_silent(RaConn *conn)
 {
@@ -226,7 +233,7 @@ ra_conn_release(RaConn *conn)
 	PQclear(conn->result);
 	conn->result = NULL;
 	conn->taken = conn->adopted = false;
-	if (status == PQTRANS_IDLE && worth_keeping(conn) && number_open(NULL) <= MAX_CONNECTIONS)
+	if (status == PQTRANS_IDLE && worth_keeping(conn) && number_open(NULL) <= most_open)
 		return;
 
 	ra_conn_close(conn);
@@ -516,7 +523,7 @@ make_room(void)
 {
 	RaConn	   *oldest;
 
-	if (number_open(&oldest) >= MAX_CONNECTIONS && oldest)
+	if (number_open(&oldest) >= most_open && oldest)
 		ra_conn_close(oldest);
 }
 

@@ -55,6 +55,9 @@ extern RaConn *ra_conn_begin(const char *node);
 extern bool ra_conn_connect_all(RaConn **conns, int n, int timeout);
 extern void ra_conn_connected(RaConn *conn);
 
+/* From now on, keep at least n connections in the pool */
+extern void ra_conn_keep_open(int n);
+
 /* Does it not connect because there is no answer at all? */
 extern bool ra_conn_silent(RaConn *conn);
 

@@ -34,6 +34,7 @@
 #include "utils/guc.h"
 #include "utils/rel.h"
 
+#include "citus.h"
 #include "cluster/net/hosts.h"
 #include "cluster/net/options.h"
 
@@ -91,6 +92,7 @@ static const NodeOption node_options[] = {
 	{"node_name", ForeignServerRelationId, false, OPTION_TEXT},
 	{"cluster_name", ForeignServerRelationId, false, OPTION_TEXT},
 	{"system_identifier", ForeignServerRelationId, false, OPTION_IDENTIFIER},
+	{RA_CITUS_GROUP_OPTION, ForeignServerRelationId, false, OPTION_OF_SUPERUSERS},
 
 	{"user", UserMappingRelationId, true, OPTION_TEXT},
 	{"password", UserMappingRelationId, true, OPTION_TEXT},

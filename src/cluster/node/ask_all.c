@@ -92,6 +92,7 @@ ra_ask_all(RaAsked **asked, int n, const char *sql, int connect_ms, int answer_m
 			continue;
 		miss(asked[i], "it did not answer in time",
 			 psprintf("It has been given %g s.", answer_ms / 1000.0), NULL);
+		asked[i]->silent = true;
 		conns[nconns++] = asked[i]->conn;
 		asked[i]->conn = NULL;
 	}
@@ -129,9 +130,10 @@ send_step(void *arg)
 {
 	Step	   *step = arg;
 
+	step->asked->silent = ra_conn_silent(step->asked->conn);
 	ra_conn_connected(step->asked->conn);
 	step->asked->asked_at = GetCurrentTimestamp();
-	ra_conn_send(step->asked->conn, step->sql, 0, NULL, false);
+	ra_conn_send(step->asked->conn, step->sql, step->asked->nparams, step->asked->params, false);
 }
 
 /* Until all have answered, or the time is up; notes when each has */

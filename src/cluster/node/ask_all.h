@@ -19,9 +19,12 @@
 typedef struct RaAsked
 {
 	const char *node;
+	int			nparams;
+	const char **params;		/* of the query, as texts */
 
 	RaConn	   *conn;			/* NULL if there is no answer; see "why" */
 	RaConnFailure why;
+	bool		silent;			/* that is because the time has run out */
 	TimestampTz asked_at;		/* local clock; the node answered between the two */
 	TimestampTz answered_at;
 } RaAsked;

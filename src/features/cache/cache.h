@@ -52,6 +52,14 @@ extern RaInstance ra_cache_begin_instance(uint64 layout_hash, int32 stream_id, c
 extern uint64 ra_cache_noted_elsewhere(RaInstance instance);
 extern void ra_cache_end_instance(RaInstance instance);
 
+/*
+ * The owner of shared entities keeps their windows in instances with a stamp, which is never 0; see
+ * scale/owner.c.  ra_cache_end_owned() ends those of a stream.
+ */
+extern void ra_cache_set_stamp(RaInstance instance, uint64 stamp);
+extern uint64 ra_cache_stamp(RaInstance instance);
+extern void ra_cache_end_owned(int32 stream_id);
+
 /* End all instances of this database's streams that are this worker's */
 extern void ra_cache_end_all(void);
 
@@ -110,7 +118,7 @@ extern void ra_cache_prefetch_window(RaInstance instance, RaEntityHash hash,
 									 const RaWindowSpec *spec, const RaWindowReads *reads);
 
 /*
- * Only the worker calls what follows, without holding a lock of the cache.
+ * Only an instance's one writer calls what follows, without holding a lock of the cache.
  * Put a copy of the window, replacing the one there; false: no room, and that one is dropped.
  */
 extern bool ra_cache_put(RaInstance instance, RaEntityHash hash, const RaWindow *window, bool wide);

@@ -22,6 +22,7 @@ typedef struct InstanceSlot
 	pg_atomic_uint32 serial;	/* 0: free */
 	pg_atomic_uint64 followed;	/* see ra_cache_followed() */
 	uint64		noted_elsewhere;	/* see ra_cache_begin_instance() */
+	uint64		stamp;			/* see ra_cache_stamp() */
 
 	/* Keeps the read-mostly fields above and the counters below in different cache lines */
 	char		label[NAMEDATALEN * 2];

@@ -63,6 +63,7 @@ ra_cache_begin_instance(uint64 layout_hash, int32 stream_id, const char *label,
 		strlcpy(slot->label, label, sizeof(slot->label));
 		pg_atomic_write_u64(&slot->followed, 0);
 		slot->noted_elsewhere = noted_elsewhere;
+		slot->stamp = 0;
 		pg_atomic_write_u64(&slot->hits, 0);
 		pg_atomic_write_u64(&slot->rebuilds, 0);
 		pg_atomic_write_u64(&slot->evictions, 0);
@@ -103,6 +104,40 @@ ra_cache_end_instance(RaInstance instance)
 		pg_atomic_write_u32(&shared->instances[instance.slot].serial, 0);
 	LWLockRelease(&shared->instance_lock);
 	ra_cache_reclaim();
+}
+
+void
+ra_cache_set_stamp(RaInstance instance, uint64 stamp)
+{
+	LWLockAcquire(&ra_cache_shared->instance_lock, LW_EXCLUSIVE);
+	if (ra_cache_instance_live(instance))
+		ra_cache_shared->instances[instance.slot].stamp = stamp;
+	LWLockRelease(&ra_cache_shared->instance_lock);
+}
+
+uint64
+ra_cache_stamp(RaInstance instance)
+{
+	return ra_cache_instance_live(instance) ? ra_cache_shared->instances[instance.slot].stamp : 0;
+}
+
+void
+ra_cache_end_owned(int32 stream_id)
+{
+	CacheShared *shared = ra_cache_shared;
+	bool		any = false;
+
+	if (shared == NULL)
+		return;
+	LWLockAcquire(&shared->instance_lock, LW_EXCLUSIVE);
+	for (InstanceSlot *slot = shared->instances; slot < shared->instances + shared->ninstances; slot++)
+	{
+		if (slot->dboid == MyDatabaseId && slot->stream_id == stream_id && slot->stamp != 0)
+			any |= pg_atomic_exchange_u32(&slot->serial, 0) != 0;
+	}
+	LWLockRelease(&shared->instance_lock);
+	if (any)
+		ra_cache_reclaim();
 }
 
 void

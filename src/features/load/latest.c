@@ -27,6 +27,7 @@
 #include "utils/rel.h"
 
 #include "features/load/latest.h"
+#include "features/spread/placement.h"
 
 struct RaLatestRows
 {
@@ -54,17 +55,20 @@ RaLatestRows *
 ra_latest_begin(const RaFeatureSet *fs, Snapshot snapshot)
 {
 	RaLatestRows *latest = palloc0(sizeof(RaLatestRows));
+	ListCell   *lc;
 
 	latest->cxt = CurrentMemoryContext;
 	latest->fs = fs;
 	latest->snapshot = snapshot;
-	if (get_rel_relkind(fs->relid) == RELKIND_PARTITIONED_TABLE)
+	foreach(lc, ra_local_tables(fs))
 	{
-		latest->tables = find_all_inheritors(fs->relid, NoLock, NULL);
-		list_sort(latest->tables, list_oid_cmp);
+		if (get_rel_relkind(fs->relid) == RELKIND_PARTITIONED_TABLE)
+			latest->tables = list_concat(latest->tables,
+										 find_all_inheritors(lfirst_oid(lc), NoLock, NULL));
+		else
+			latest->tables = lappend_oid(latest->tables, lfirst_oid(lc));
 	}
-	else
-		latest->tables = list_make1_oid(fs->relid);
+	list_sort(latest->tables, list_oid_cmp);
 	return latest;
 }
 

@@ -36,6 +36,7 @@
 #include "utils/timestamp.h"
 #include "utils/typcache.h"
 
+#include "citus.h"
 #include "compat.h"
 #include "features/load/owner.h"
 
@@ -320,6 +321,9 @@ read_nothing(void *arg)
 							   table_name(fs->relid),
 							   quote_identifier(get_attname(fs->relid, fs->time_attno, false)));
 
+	/* through Citus, the query could not select xmin */
+	if (ra_citus_table(fs->relid) != NULL)
+		return;
 	if (type == DATEOID)
 		time = DateADTGetDatum((DateADT) (now / USECS_PER_DAY));
 	ra_owner_become(GetUserId(), &save);

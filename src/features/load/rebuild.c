@@ -16,6 +16,7 @@
 #include "features/load/partitions.h"
 #include "features/load/rebuild.h"
 #include "features/load/table_rows.h"
+#include "features/spread/placement.h"
 #include "guc.h"
 
 /*
@@ -56,6 +57,14 @@ ra_rebuild_some(RaFeatureSet *fs, int entity_no, int n, RaRebuild *rebuilds, int
 	if (upper == PG_INT64_MAX && entity->counts != RA_COUNTS_REFUSED)
 		horizon = ra_partitions_horizon(fs);
 	n = Min(n, ENTITIES);
+
+	/* a query of one shard is the fastest */
+	for (int k = 1; k < n && ra_shard_count(fs) > 1 && !entity->shared; k++)
+	{
+		if (ra_shard_of(fs, &entity->columns, rebuilds[k].values) !=
+			ra_shard_of(fs, &entity->columns, rebuilds[0].values))
+			n = k;
+	}
 	for (int k = 0; k < n; k++)
 		rebuilds[k].wide = rebuilds[k].distant = rebuilds[k].lower < horizon;
 

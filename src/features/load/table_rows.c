@@ -6,6 +6,8 @@
  * one query reads many entities.  Only plain columns are selected.  Refused rows come from another
  * table (refused_rows.c) and are merged in.
  *
+ * If other nodes may have rows of the entities, the same query runs there too (ra_gather_hook).
+ *
  * Each event of a large window is read again when it leaves a time range, so the cost per row must
  * be low: the executor passes the values to our own DestReceiver, and no tuple is formed.
  *
@@ -46,6 +48,7 @@
 #include "features/load/table_rows.h"
 #include "features/load/unlocked.h"
 #include "features/reference/reference.h"
+#include "features/spread/placement.h"
 
 /* So many rows are read at a time */
 #define PORTION 1000
@@ -58,7 +61,10 @@
 #define ROW_TABLE "\"risk_alert: tableoid\""
 #define ROW_CTID "\"risk_alert: ctid\""
 
-/* Columns of a query of plan_many(), from 0 on */
+/* For kept_plan(): the query of one row, rather than of an entity */
+#define BY_KEY (-1)
+
+/* Columns of the queries, from 0 on */
 #define MANY_ORDINALITY 0
 #define MANY_XMIN 1
 #define MANY_TABLE 2
@@ -69,9 +75,8 @@
 typedef struct RebuildPlans
 {
 	MemoryContext cxt;			/* of the rule set they belong to */
-	int			nmany;
-	SPIPlanPtr *many;			/* by entity: all rows of several entities */
-	SPIPlanPtr	by_key;
+	int			n;
+	SPIPlanPtr *kept;			/* see kept_plan() */
 	Oid			owner;			/* whom to run as */
 	MemoryContextCallback callback;
 } RebuildPlans;
@@ -98,7 +103,7 @@ struct RaTableRows
 	/* rows of the table come in portions */
 	const RaEntity *entity;
 	RaEntityFilter *filter;		/* for a computed entity; else NULL */
-	bool		several;		/* more than one computed entity is read */
+	bool		several;		/* rows come in no order, so all are read at once and sorted */
 	Portal		portal;			/* NULL: the last portion is there */
 	MemoryContext portion_cxt;	/* of the rows' values */
 	MemoryContext spare_cxt;	/* the next portion's */
@@ -131,11 +136,18 @@ static bool is_queued(const RaFeatureSet *fs, const RaRow *row, HeapTuple tuple,
 static void begin_reading(const RaFeatureSet *fs, const RebuildPlans *plans, Reader *reader);
 static void end_reading(const Reader *reader);
 static void explain_denial(void *arg);
-static SPIPlanPtr plan_many(RaFeatureSet *fs, int entity);
+static SPIPlanPtr *kept_plan(RaFeatureSet *fs, int entity, int shard);
+static SPIPlanPtr prepare_query(RaFeatureSet *fs, const RaTableQuery *query, bool keep);
+static RaTableQuery entities_query(RaFeatureSet *fs, int entity, int shard, Datum *args);
 static bool reread(RaFeatureSet *fs, RaRow *row, bool by_time, Snapshot snapshot);
-static SPIPlanPtr plan_by_key(RaFeatureSet *fs, const char *nulls);
-static Portal open_entities(RaFeatureSet *fs, int entity, int n, const RaRebuild *rebuilds,
-							int64 lower, int64 upper, Snapshot snapshot);
+static HeapTuple reread_elsewhere(RaFeatureSet *fs, const RaTableQuery *query, TupleDesc desc);
+static RaTableQuery key_query(RaFeatureSet *fs, int shard, Datum *args, const char *nulls);
+static int	common_shard(const RaFeatureSet *fs, const RaEntity *entity, int n,
+						 const RaRebuild *rebuilds);
+static void gather(RaTableRows *rows, const RaTableQuery *query, Portal local);
+static void identify_rows(RaTableRows *rows, Size first);
+static Portal open_entities(RaTableRows *rows, int n, const RaRebuild *rebuilds, int64 lower,
+							int64 upper);
 static Portal open_computed(RaTableRows *rows, int n, const RaRebuild *rebuilds, int64 lower,
 							int64 upper);
 static void read_portion(RaTableRows *rows);
@@ -149,7 +161,6 @@ static void copy_values(RaTableRows *rows, RaRow *row, const Datum *values, cons
 static void order_ties(RaTableRows *rows);
 static int	compare_keys(const void *a, const void *b, void *fs);
 static bool precedes(const RaFeatureSet *fs, const RaRow *a, const RaRow *b);
-static int	plan_settings(bool has_index);
 
 RaTableRows *
 ra_table_rows_open(RaFeatureSet *fs, int entity_no, int n, const RaRebuild *rebuilds, int64 upper,
@@ -182,12 +193,12 @@ ra_table_rows_open(RaFeatureSet *fs, int entity_no, int n, const RaRebuild *rebu
 		rows->room = 64;
 		rows->stored = palloc(rows->room * sizeof(StoredRow));
 		rows->portal = entity->columns.computed ? open_computed(rows, n, rebuilds, lower, upper) :
-			open_entities(fs, entity_no, n, rebuilds, lower, upper, snapshot);
+			open_entities(rows, n, rebuilds, lower, upper);
 		read_portion(rows);
 	}
 	if (lower != PG_INT64_MAX && entity->counts != RA_COUNTS_STORED)
 	{
-		int			level = plan_settings(true);
+		int			level = ra_plan_settings(true);
 		int			lock_timeout = ra_budget_wait_briefly();
 
 		rows->reader = ra_refused_rows_find(fs, entity, n, rebuilds, lower, upper, snapshot);
@@ -261,6 +272,8 @@ ra_table_rows_skipped(const RaTableRows *rows, RaSkipEvent skip)
 	if (skip == NULL || rows->refused_taken)
 		return false;
 	stored = &rows->stored[rows->next - 1];
+	if (!TransactionIdIsValid(stored->xmin))
+		return false;			/* another node has it */
 	verdict = skip(rows->fs->stream_id, stored->row.key, stored->xmin);
 	if (verdict != RA_SKIP_IF_INSERTED)
 		return verdict == RA_SKIP;
@@ -283,7 +296,7 @@ ra_reread_event(RaFeatureSet *fs, RaRow *row, Snapshot snapshot)
 	return reread(fs, row, any_null, snapshot);
 }
 
-/* Read a row by its key.  With by_time, its NULLs and its time must match; see plan_by_key(). */
+/* Read a row by its key.  With by_time, its NULLs and its time must match; see key_query(). */
 static bool
 reread(RaFeatureSet *fs, RaRow *row, bool by_time, Snapshot snapshot)
 {
@@ -293,7 +306,12 @@ reread(RaFeatureSet *fs, RaRow *row, bool by_time, Snapshot snapshot)
 	char	   *nulls = palloc(fs->key.n + 1);
 	Portal		portal;
 	Reader		reader;
-	bool		found = false;
+	HeapTuple	tuple = NULL;
+	TupleDesc	desc;
+	SPIPlanPtr *kept;
+	SPIPlanPtr	plan;
+	RaTableQuery query;
+	int			shard = RA_ANY_SHARD;
 	int			level;
 	int			i;
 
@@ -306,16 +324,24 @@ reread(RaFeatureSet *fs, RaRow *row, bool by_time, Snapshot snapshot)
 	}
 	args[fs->key.n] = by_time ? ra_time_datum(fs, row->time) : (Datum) 0;
 	nulls[fs->key.n] = ' ';
+	if (memchr(nulls, 'n', fs->key.n) == NULL)
+		shard = ra_shard_of(fs, &fs->key, args);
+	kept = kept_plan(fs, BY_KEY, shard);
 
 	/* a table that is small now may grow before it is planned anew */
-	level = plan_settings(true);
+	level = ra_plan_settings(true);
 	SPI_connect();
 	begin_reading(fs, plans, &reader);
-	if (plans->by_key == NULL)
-		plans->by_key = plan_by_key(fs, NULL);
+	plan = *kept;
+	if (by_time || plan == NULL)
+	{
+		query = key_query(fs, shard, args, by_time ? nulls : NULL);
+		plan = prepare_query(fs, &query, !by_time);
+	}
+	if (!by_time)
+		*kept = plan;
 	PushActiveSnapshot(snapshot);
-	portal = SPI_cursor_open(NULL, by_time ? plan_by_key(fs, nulls) : plans->by_key, args, nulls,
-							 true);
+	portal = SPI_cursor_open(NULL, plan, args, nulls, true);
 	PopActiveSnapshot();
 	ra_scan_unlocked(portal->queryDesc);
 	SPI_cursor_fetch(portal, true, 1);
@@ -323,22 +349,39 @@ reread(RaFeatureSet *fs, RaRow *row, bool by_time, Snapshot snapshot)
 	end_reading(&reader);
 	if (level >= 0)
 		AtEOXact_GUC(false, level);
+	MemoryContextSwitchTo(caller);
+	desc = CreateTupleDescCopy(SPI_tuptable->tupdesc);
 	if (SPI_processed > 0)
-	{
-		HeapTuple	tuple;
-		TupleDesc	desc;
-
-		MemoryContextSwitchTo(caller);
 		tuple = heap_copytuple(SPI_tuptable->vals[0]);
-		desc = CreateTupleDescCopy(SPI_tuptable->tupdesc);
-		for (i = 0; i < fs->ncaptured; i++)
-			row->values[i] = SPI_getbinval(tuple, desc, i + 1, &row->nulls[i]);
-		ra_row_identify(fs, row);
-		found = true;
-	}
 	SPI_finish();
 	MemoryContextSwitchTo(caller);
-	return found;
+
+	/* a key identifies a row in all shards, but on plain nodes only within its node */
+	if (shard != RA_ANY_SHARD && ra_is_elsewhere(fs, NULL, shard))
+	{
+		query = key_query(fs, shard, args, NULL);
+		tuple = reread_elsewhere(fs, &query, desc);
+	}
+	if (tuple == NULL)
+		return false;
+	for (i = 0; i < fs->ncaptured; i++)
+		row->values[i] = SPI_getbinval(tuple, desc, MANY_CAPTURED + i + 1, &row->nulls[i]);
+	ra_row_identify(fs, row);
+	return true;
+}
+
+/* Return the first row that a query finds on other nodes, or NULL */
+static HeapTuple
+reread_elsewhere(RaFeatureSet *fs, const RaTableQuery *query, TupleDesc desc)
+{
+	Tuplestorestate *store = ra_gather_all(fs, query, desc);
+	TupleTableSlot *slot = MakeSingleTupleTableSlot(desc, &TTSOpsMinimalTuple);
+	HeapTuple	tuple = tuplestore_gettupleslot(store, true, false, slot) ?
+		ExecCopySlotHeapTuple(slot) : NULL;
+
+	ExecDropSingleTupleTableSlot(slot);
+	tuplestore_end(store);
+	return tuple;
 }
 
 List *
@@ -451,22 +494,57 @@ read_portion(RaTableRows *rows)
 			rows->portal = NULL;
 		}
 		end_reading(&reader);
-		if (rows->filter != NULL)
-			keep_wanted(rows, before);
-		done = MemoryContextSwitchTo(rows->portion_cxt);
-		for (Size i = before; i < rows->nstored; i++)
-		{
-			ra_row_identify(rows->fs, &rows->stored[i].row);
-			if (i > 0 && !rows->several && !is_tie(&rows->stored[i - 1], &rows->stored[i]))
-				rows->nready = i;
-		}
-		MemoryContextSwitchTo(done);
+		identify_rows(rows, before);
 		if (rows->portal == NULL)
 			rows->nready = rows->nstored;
 	}
 	if (rows->several)
 		qsort(rows->stored, rows->nstored, sizeof(StoredRow), compare_entities);
 	order_ties(rows);
+}
+
+/* Find the time and key of the rows just received, and how many rows are ready */
+static void
+identify_rows(RaTableRows *rows, Size first)
+{
+	MemoryContext caller;
+
+	if (rows->filter != NULL)
+		keep_wanted(rows, first);
+	caller = MemoryContextSwitchTo(rows->portion_cxt);
+	for (Size i = first; i < rows->nstored; i++)
+	{
+		StoredRow  *stored = &rows->stored[i];
+
+		ra_row_identify(rows->fs, &stored->row);
+		stored->row.key = ra_salted_key(stored->row.key, stored->xmin, stored->table);
+		if (i > 0 && !rows->several && !is_tie(stored - 1, stored))
+			rows->nready = i;
+	}
+	MemoryContextSwitchTo(caller);
+}
+
+/* Receive the rows that other nodes have for a query, before those of the local portal */
+static void
+gather(RaTableRows *rows, const RaTableQuery *query, Portal local)
+{
+	rows->several = true;
+	ra_gather_hook(rows->fs, query, local->tupDesc, &rows->receiver);
+	identify_rows(rows, 0);
+}
+
+/* Return the shard that has all rows of these entities, or RA_ANY_SHARD */
+static int
+common_shard(const RaFeatureSet *fs, const RaEntity *entity, int n, const RaRebuild *rebuilds)
+{
+	int			shard = ra_shard_of(fs, &entity->columns, rebuilds[0].values);
+
+	for (int k = 1; k < n && shard != RA_ANY_SHARD; k++)
+	{
+		if (ra_shard_of(fs, &entity->columns, rebuilds[k].values) != shard)
+			shard = RA_ANY_SHARD;
+	}
+	return shard;
 }
 
 /* Of the rows just received, keep those of the wanted entities, and move them to the portion */
@@ -628,8 +706,8 @@ plans_get(RaFeatureSet *fs)
 	plans = palloc0(sizeof(RebuildPlans));
 	plans->cxt = fs->cxt;
 	plans->owner = owner;
-	plans->nmany = fs->nentities;
-	plans->many = palloc0(Max(fs->nentities, 1) * sizeof(SPIPlanPtr));
+	plans->n = (fs->nentities + 1) * (ra_shard_count(fs) + 1);
+	plans->kept = palloc0(plans->n * sizeof(SPIPlanPtr));
 	plan_cache = lcons(plans, plan_cache);
 	MemoryContextSwitchTo(old);
 
@@ -639,20 +717,40 @@ plans_get(RaFeatureSet *fs)
 	return plans;
 }
 
+/* Where the plan is kept that reads an entity, or a row BY_KEY, from a shard or RA_ANY_SHARD */
+static SPIPlanPtr *
+kept_plan(RaFeatureSet *fs, int entity, int shard)
+{
+	return &plans_get(fs)->kept[(entity + 1) * (ra_shard_count(fs) + 1) + shard + 1];
+}
+
+/* Prepare a query for this node's rows */
+static SPIPlanPtr
+prepare_query(RaFeatureSet *fs, const RaTableQuery *query, bool keep)
+{
+	SPIPlanPtr	plan = SPI_prepare_cursor(ra_query_sql(fs, query, RA_OWN_GROUP), query->nargs,
+										  query->types, ra_partitions_plan_options(fs));
+
+	if (plan == NULL)
+		elog(ERROR, "could not prepare a query of stream \"%s\": %s", fs->name,
+			 SPI_result_code_string(SPI_result));
+	if (keep)
+		SPI_keepplan(plan);
+	return plan;
+}
+
 static void
 plans_forget(void *arg)
 {
 	RebuildPlans *plans = arg;
 
 	plan_cache = list_delete_ptr(plan_cache, plans);
-	for (int i = 0; i < plans->nmany; i++)
+	for (int i = 0; i < plans->n; i++)
 	{
-		if (plans->many[i] != NULL)
-			SPI_freeplan(plans->many[i]);
+		if (plans->kept[i] != NULL)
+			SPI_freeplan(plans->kept[i]);
 	}
-	if (plans->by_key != NULL)
-		SPI_freeplan(plans->by_key);
-	pfree(plans->many);
+	pfree(plans->kept);
 	pfree(plans);
 }
 
@@ -701,14 +799,14 @@ explain_denial(void *arg)
  * SELECT ordinal, columns FROM unnest(...) of entities, table, in order of
  * ordinal and time.
  */
-static SPIPlanPtr
-plan_many(RaFeatureSet *fs, int entity_no)
+static RaTableQuery
+entities_query(RaFeatureSet *fs, int entity_no, int shard, Datum *args)
 {
 	RaEntity   *entity = &fs->entities[entity_no];
 	StringInfoData sql;
 	Oid		   *types = palloc((entity->columns.n + 2) * sizeof(Oid));
 	const char *time;
-	SPIPlanPtr	plan;
+	int			table_at;
 	int			i;
 
 	time = quote_identifier(get_attname(fs->relid, fs->time_attno, false));
@@ -751,7 +849,7 @@ plan_many(RaFeatureSet *fs, int entity_no)
 		ra_append_columns(&sql, fs);
 		appendStringInfoString(&sql, " FROM ");
 	}
-	ra_append_table(&sql, fs);
+	table_at = sql.len;
 	appendStringInfoString(&sql, " WHERE ");
 	for (i = 0; i < entity->columns.n; i++)
 		appendStringInfo(&sql, "t.%s %s e.c%d AND ", quote_identifier(entity->columns.names[i]),
@@ -765,34 +863,27 @@ plan_many(RaFeatureSet *fs, int entity_no)
 						 entity->spec.earliest > 0 ? " LIMIT " EARLIEST_ROWS : " OFFSET 0");
 	else
 		appendStringInfo(&sql, " ORDER BY e.ordinality, t.%s", time);
-	plan = SPI_prepare_cursor(sql.data, entity->columns.n + 2, types,
-							  ra_partitions_plan_options(fs));
-	if (plan == NULL)
-		elog(ERROR, "could not prepare a query of stream \"%s\": %s", fs->name,
-			 SPI_result_code_string(SPI_result));
-	SPI_keepplan(plan);
-	return plan;
+	return (RaTableQuery) {sql, table_at, entity->columns.n + 2, types, args, shard,
+		.by_index = entity->has_index};
 }
 
 /*
- * Prepare the query for the row with a key.  If "nulls" marks columns of the key that are NULL, the
- * key is not unique, and the event time is a further parameter.  That plan is not kept.
+ * The query for the row with a key.  If "nulls" marks columns of the key that are NULL, the key is
+ * not unique, and the event time is a further parameter.
  */
-static SPIPlanPtr
-plan_by_key(RaFeatureSet *fs, const char *nulls)
+static RaTableQuery
+key_query(RaFeatureSet *fs, int shard, Datum *args, const char *nulls)
 {
 	Oid		   *types = palloc((fs->key.n + 1) * sizeof(Oid));
 	StringInfoData sql;
-	SPIPlanPtr	plan;
+	int			table_at;
 	int			i;
 
 	initStringInfo(&sql);
-	appendStringInfoString(&sql, "SELECT ");
+	appendStringInfoString(&sql, "SELECT 1, t.xmin, t.tableoid, t.ctid");
 	ra_append_columns(&sql, fs);
-	/* ra_append_columns() begins with a comma, for its other caller */
-	sql.data[strlen("SELECT ")] = ' ';
 	appendStringInfoString(&sql, " FROM ");
-	ra_append_table(&sql, fs);
+	table_at = sql.len;
 	appendStringInfoString(&sql, " WHERE ");
 	for (i = 0; i < fs->key.n; i++)
 	{
@@ -808,14 +899,8 @@ plan_by_key(RaFeatureSet *fs, const char *nulls)
 		appendStringInfo(&sql, " AND t.%s OPERATOR(pg_catalog.=) $%d",
 						 quote_identifier(get_attname(fs->relid, fs->time_attno, false)),
 						 fs->key.n + 1);
-	plan = SPI_prepare_cursor(sql.data, fs->key.n + (nulls != NULL), types,
-							  ra_partitions_plan_options(fs));
-	if (plan == NULL)
-		elog(ERROR, "could not prepare a query of stream \"%s\": %s", fs->name,
-			 SPI_result_code_string(SPI_result));
-	if (nulls == NULL)
-		SPI_keepplan(plan);
-	return plan;
+	return (RaTableQuery) {sql, table_at, fs->key.n + (nulls != NULL), types, args, shard,
+		.by_index = true, .complete = true};
 }
 
 void
@@ -831,16 +916,7 @@ ra_append_columns(StringInfo sql, RaFeatureSet *fs)
 void
 ra_append_table(StringInfo sql, RaFeatureSet *fs)
 {
-	char	   *schema = get_namespace_name(get_rel_namespace(fs->relid));
-	char	   *table = get_rel_name(fs->relid);
-
-	if (schema == NULL || table == NULL)
-		ereport(ERROR,
-				(errcode(ERRCODE_UNDEFINED_TABLE),
-				 errmsg("table of stream \"%s\" does not exist", fs->name)));
-	appendStringInfo(sql, "%s%s AS t",
-					 get_rel_relkind(fs->relid) == RELKIND_RELATION ? "ONLY " : "",
-					 quote_qualified_identifier(schema, table));
+	appendStringInfoString(sql, ra_table_sql(fs, RA_OWN_GROUP, RA_ANY_SHARD));
 }
 
 Datum
@@ -869,10 +945,14 @@ ra_time_datum(const RaFeatureSet *fs, int64 time)
 
 /* The rows of the stream's table */
 static Portal
-open_entities(RaFeatureSet *fs, int entity_no, int n, const RaRebuild *rebuilds, int64 lower,
-			  int64 upper, Snapshot snapshot)
+open_entities(RaTableRows *rows, int n, const RaRebuild *rebuilds, int64 lower, int64 upper)
 {
-	RaEntity   *entity = &fs->entities[entity_no];
+	RaFeatureSet *fs = rows->fs;
+	const RaEntity *entity = rows->entity;
+	int			entity_no = (int) (entity - fs->entities);
+	int			shard = common_shard(fs, entity, n, rebuilds);
+	SPIPlanPtr *plan = kept_plan(fs, entity_no, shard);
+	RaTableQuery query;
 	RebuildPlans *plans = plans_get(fs);
 	int			ncolumns = entity->columns.n;
 	Datum	   *args = palloc((ncolumns + 2) * sizeof(Datum));
@@ -899,7 +979,7 @@ open_entities(RaFeatureSet *fs, int entity_no, int n, const RaRebuild *rebuilds,
 	args[ncolumns + 1] = ra_time_datum(fs, upper);
 
 	ra_owner_check(fs);
-	level = plan_settings(entity->has_index);
+	level = ra_plan_settings(entity->has_index);
 
 	/*
 	 * The index has the rows in order, and those of a bitmap scan would have to be sorted.  In a
@@ -913,15 +993,23 @@ open_entities(RaFeatureSet *fs, int entity_no, int n, const RaRebuild *rebuilds,
 								 GUC_ACTION_SAVE, true, 0, false);
 	}
 	begin_reading(fs, plans, &reader);
-	if (plans->many[entity_no] == NULL)
-		plans->many[entity_no] = plan_many(fs, entity_no);
-	PushActiveSnapshot(snapshot);
-	portal = SPI_cursor_open(NULL, plans->many[entity_no], args, NULL, true);
+	if (*plan == NULL)
+	{
+		query = entities_query(fs, entity_no, shard, args);
+		*plan = prepare_query(fs, &query, true);
+	}
+	PushActiveSnapshot(rows->snapshot);
+	portal = SPI_cursor_open(NULL, *plan, args, NULL, true);
 	PopActiveSnapshot();
 	ra_scan_unlocked(portal->queryDesc);
 	end_reading(&reader);
 	if (level >= 0)
 		AtEOXact_GUC(false, level);
+	if (ra_is_elsewhere(fs, entity, shard))
+	{
+		query = entities_query(fs, entity_no, shard, args);
+		gather(rows, &query, portal);
+	}
 	return portal;
 }
 
@@ -935,8 +1023,9 @@ open_computed(RaTableRows *rows, int n, const RaRebuild *rebuilds, int64 lower, 
 	RaFeatureSet *fs = rows->fs;
 	const char *time = quote_identifier(get_attname(fs->relid, fs->time_attno, false));
 	RaEntityFilter *filter = ra_entity_filter(fs, rows->entity, n, rebuilds, rows->snapshot, 2);
+	RaTableQuery query = {.nargs = filter->nargs, .types = filter->types, .args = filter->args,
+	.shard = common_shard(fs, rows->entity, n, rebuilds)};
 	int			level = NewGUCNestLevel();
-	StringInfoData sql;
 	Portal		portal;
 	Reader		reader;
 
@@ -945,12 +1034,12 @@ open_computed(RaTableRows *rows, int n, const RaRebuild *rebuilds, int64 lower, 
 	filter->types[0] = filter->types[1] = fs->time_type;
 	filter->args[0] = ra_time_datum(fs, lower);
 	filter->args[1] = ra_time_datum(fs, upper);
-	initStringInfo(&sql);
-	appendStringInfoString(&sql, "SELECT 1::pg_catalog.int8, t.xmin, t.tableoid, t.ctid");
-	ra_append_columns(&sql, fs);
-	appendStringInfoString(&sql, " FROM ");
-	ra_append_table(&sql, fs);
-	appendStringInfo(&sql, " WHERE t.%s > $1 AND t.%s <= $2%s ORDER BY t.%s", time, time,
+	initStringInfo(&query.sql);
+	appendStringInfoString(&query.sql, "SELECT 1::pg_catalog.int8, t.xmin, t.tableoid, t.ctid");
+	ra_append_columns(&query.sql, fs);
+	appendStringInfoString(&query.sql, " FROM ");
+	query.table_at = query.sql.len;
+	appendStringInfo(&query.sql, " WHERE t.%s > $1 AND t.%s <= $2%s ORDER BY t.%s", time, time,
 					 filter->sql.data, time);
 
 	ra_owner_check(fs);
@@ -958,21 +1047,19 @@ open_computed(RaTableRows *rows, int n, const RaRebuild *rebuilds, int64 lower, 
 							 GUC_ACTION_SAVE, true, 0, false);
 	begin_reading(fs, plans_get(fs), &reader);
 	PushActiveSnapshot(rows->snapshot);
-	portal = SPI_cursor_open_with_args(NULL, sql.data, filter->nargs, filter->types, filter->args,
-									   NULL, true, CURSOR_OPT_NO_SCROLL);
+	portal = SPI_cursor_open_with_args(NULL, ra_query_sql(fs, &query, RA_OWN_GROUP), query.nargs,
+									   query.types, query.args, NULL, true, CURSOR_OPT_NO_SCROLL);
 	PopActiveSnapshot();
 	ra_scan_unlocked(portal->queryDesc);
 	end_reading(&reader);
 	AtEOXact_GUC(false, level);
+	if (ra_is_elsewhere(fs, rows->entity, query.shard))
+		gather(rows, &query, portal);
 	return portal;
 }
 
-/*
- * Planner settings for the queries of plan_many(): an index scan per entity, or a
- * join by hashing.  Returns the GUC nest level to leave, or -1.
- */
-static int
-plan_settings(bool has_index)
+int
+ra_plan_settings(bool has_index)
 {
 	const char *value = has_index ? "off" : "on";
 	int			level;

@@ -41,11 +41,16 @@ extern RaRowVersion ra_table_rows_version(const RaTableRows *rows);
 extern bool ra_table_rows_skipped(const RaTableRows *rows, RaSkipEvent skip);
 
 /*
- * Append parts of a query: ", t.column" for each captured column, or the stream's table AS t.
- * Inheritance children are excluded, because their rows are not captured either.
+ * Append parts of a query: ", t.column" for each captured column, or this node's rows AS t
  */
 extern void ra_append_columns(StringInfo sql, RaFeatureSet *fs);
 extern void ra_append_table(StringInfo sql, RaFeatureSet *fs);
+
+/*
+ * Have the planner use an index scan per entity or, without an index, a join by hashing.  Returns
+ * the GUC nest level to leave, or -1.
+ */
+extern int	ra_plan_settings(bool has_index);
 
 /* Convert a time to a value of the event time column; infinity if it is out of range */
 extern Datum ra_time_datum(const RaFeatureSet *fs, int64 time);

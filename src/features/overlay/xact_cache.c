@@ -39,6 +39,7 @@ typedef struct Kept
 {
 	struct Kept *next;			/* another window of the entity */
 	uint64		others;			/* ra_recent_others() when it was read */
+	TimestampTz statement;		/* start of the statement that read it */
 	RaWindow   *window;
 	bool		open_too;		/* these are as in RaRecent */
 	bool		has_open;
@@ -114,7 +115,9 @@ serves(const Kept *one, bool open_too, RaOpenPolicy policy)
 static bool
 is_current(const Kept *one, const RaEntity *entity, RaEntityHash hash)
 {
-	if (one->others != ra_recent_others(entity, hash))
+	/* changes on other nodes go unnoticed, so a shared entity is read once per statement */
+	if (entity->shared ? one->statement != GetCurrentStatementStartTimestamp() :
+		one->others != ra_recent_others(entity, hash))
 		return false;
 	for (int i = 0; i < one->nwriters; i++)
 	{
@@ -142,6 +145,7 @@ ra_kept_keep(const RaEntity *entity, RaEntityHash hash, const RaRecent *recent,
 	one = MemoryContextAlloc(kept_cxt, offsetof(Kept, writers) + writers_size);
 	one->window = memcpy(MemoryContextAllocHuge(kept_cxt, window->size), window, window->size);
 	one->others = recent->others;
+	one->statement = GetCurrentStatementStartTimestamp();
 	one->open_too = recent->open_too;
 	one->has_open = recent->has_open;
 	one->applicable = recent->applicable;

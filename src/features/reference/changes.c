@@ -19,7 +19,6 @@
 #include "access/sysattr.h"
 #include "access/table.h"
 #include "access/xact.h"
-#include "catalog/partition.h"
 #include "commands/trigger.h"
 #include "common/hashfn.h"
 #include "miscadmin.h"
@@ -33,6 +32,7 @@
 
 #include "capture/capture.h"
 #include "capture/stream.h"
+#include "citus.h"
 #include "compat.h"
 #include "features/reference/changes.h"
 #include "features/reference/reference.h"
@@ -215,9 +215,7 @@ ra_follow_reference(PG_FUNCTION_ARGS)
 static Statement *
 begin_statement(Relation rel)
 {
-	List	   *ancestors = rel->rd_rel->relispartition ?
-		get_partition_ancestors(RelationGetRelid(rel)) : NIL;
-	Oid			root = ancestors != NIL ? llast_oid(ancestors) : RelationGetRelid(rel);
+	Oid			root = ra_root_table(RelationGetRelid(rel));
 	List	   *uses = ra_reference_uses(root);
 	Statement  *statement = palloc0(offsetof(Statement, uses) + list_length(uses) * sizeof(Use));
 	ListCell   *lc;

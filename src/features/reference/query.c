@@ -23,6 +23,7 @@
 #include "utils/ruleutils.h"
 #include "utils/snapmgr.h"
 
+#include "citus.h"
 #include "features/eval/identity.h"
 #include "features/load/equality.h"
 #include "features/load/rewritten.h"
@@ -227,7 +228,7 @@ append_select(StringInfo sql, const RaReference *reference)
 static char *
 table_sql(const RaReference *reference)
 {
-	char	   *table = get_rel_name(reference->relid);
+	char	   *table = get_rel_name(ra_table_storage(reference->relid));
 
 	if (table == NULL)
 		ereport(ERROR,

@@ -22,6 +22,7 @@
 #include "utils/timestamp.h"
 
 #include "features/checkpoint/summary.h"
+#include "features/spread/placement.h"
 #include "features/update/apply.h"
 #include "features/update/disorder.h"
 #include "features/update/late.h"
@@ -46,7 +47,6 @@ typedef enum Purpose
 
 static bool was_followed(const RaFeed *feed, int entity);
 static void renew_instance(RaFeed *feed, int entity);
-static const char *instance_label(const RaEntity *entity);
 static void begin_batch(RaFeed *feed, Snapshot snapshot, RaSkipEvent skip);
 static bool is_update(const RaBatchEvent *event);
 static bool may_fit_again(const RaEntity *entity, const RaWindow *window, int64 time);
@@ -78,6 +78,8 @@ ra_apply_instances(RaFeed *feed)
 
 	if (fs == NULL)
 		ra_summaries_forget(feed);
+	if (fs == NULL || (ra_is_spread(fs) && !ra_has_shared(fs)))
+		ra_cache_end_owned(feed->stream_id);
 
 	/* keep what is defined as before, end what is not, begin what is new */
 	for (i = 0; i < n; i++)
@@ -99,7 +101,7 @@ ra_apply_instances(RaFeed *feed)
 	{
 		if (instances[i].serial == 0)
 			instances[i] = ra_cache_begin_instance(hashes[i], feed->stream_id,
-												   instance_label(&fs->entities[i]), latest);
+												   ra_instance_label(&fs->entities[i]), latest);
 	}
 	if (feed->instances)
 	{
@@ -150,6 +152,7 @@ was_followed(const RaFeed *feed, int entity)
 void
 ra_apply_forget(RaFeed *feed)
 {
+	ra_cache_end_owned(feed->stream_id);
 	ra_summaries_forget(feed);
 	for (int i = 0; i < feed->nentities; i++)
 		renew_instance(feed, i);
@@ -174,13 +177,12 @@ renew_instance(RaFeed *feed, int entity)
 
 	ra_cache_end_instance(feed->instances[entity]);
 	feed->instances[entity] = ra_cache_begin_instance(feed->layout_hashes[entity], feed->stream_id,
-													  instance_label(&feed->fs->entities[entity]),
+													  ra_instance_label(&feed->fs->entities[entity]),
 													  noted_elsewhere);
 }
 
-/* As view stat_features shows it */
-static const char *
-instance_label(const RaEntity *entity)
+const char *
+ra_instance_label(const RaEntity *entity)
 {
 	if (entity->delay > 0)
 		return psprintf("%s (%s%.15g s before)", entity->label,
@@ -208,6 +210,8 @@ ra_apply(RaFeed *feed, Snapshot snapshot, RaSkipEvent skip)
 	ra_disorder_note(feed);
 	for (int n = 0; n < feed->nentities; n++)
 	{
+		if (feed->fs->entities[n].shared)
+			continue;			/* the owners keep its windows */
 		if (!ra_feed_clusters(feed, n) || !apply_by_window(feed, n))
 			apply_in_order(feed, n);
 	}
@@ -293,7 +297,7 @@ note_foreign(RaFeed *feed, RaBatchEvent *event)
 		bool		present;
 		bool		wide;
 
-		if ((lookup->own && !event->refused) || !id.present)
+		if ((lookup->own && !event->refused) || !id.present || fs->entities[lookup->entity].shared)
 			continue;
 		window = ra_cache_lock(feed->instances[lookup->entity], id.hash, RA_CACHE_READ, &wide);
 		if (window == NULL)

@@ -12,6 +12,9 @@
 /* Set up the cache instances that this worker maintains for the stream's current rule set */
 extern void ra_apply_instances(RaFeed *feed);
 
+/* The name under which view stat_features shows the windows of an entity */
+extern const char *ra_instance_label(const RaEntity *entity);
+
 /* Invalidate all windows of the stream */
 extern void ra_apply_forget(RaFeed *feed);
 

@@ -18,6 +18,7 @@
 
 #include "features/checkpoint/summary.h"
 #include "features/source.h"
+#include "features/spread/shared.h"
 #include "features/update/batch_look.h"
 #include "features/update/missing.h"
 #include "features/update/peers.h"
@@ -108,6 +109,29 @@ ra_batch_read_sources(RaFeed *feed)
 }
 
 void
+ra_batch_compute_shared(RaFeed *feed)
+{
+	RaFeatureSet *fs = feed->fs;
+	List	   *requests = NIL;
+
+	for (int e = 0; e < feed->nevents && ra_has_shared(fs); e++)
+	{
+		RaBatchEvent *event = &feed->events[e];
+
+		event->shared = event->score ? ra_known_features(fs) : NULL;
+		for (int l = 0; l < fs->nlookups && event->score; l++)
+		{
+			if (fs->entities[fs->lookups[l].entity].shared && event->lookups[l].present)
+				requests = lappend(requests,
+								   ra_make_request(event->arrived ? RA_SCORE_NEW : RA_SCORE_OTHER,
+												   &event->row, l, event->shared));
+		}
+	}
+	if (requests != NIL)
+		ra_shared_compute(fs, requests);
+}
+
+void
 ra_batch_look_ahead(RaFeed *feed, RaFeatureResult *results, MemoryContext cxt)
 {
 	RaFeatureSet *fs = feed->fs;
@@ -167,6 +191,7 @@ correct_for_peers(RaFeed *feed, RaBatchEvent *event, int lookup, RaFeatureResult
 	RaWindow   *view;
 
 	if (event->rescores || !fs->entities[fs->lookups[lookup].entity].spec.ordered ||
+		fs->entities[fs->lookups[lookup].entity].shared ||
 		(view = ra_peers_view(feed, event, lookup)) == NULL)
 		return;
 	look = begin_looking(feed, event);
@@ -222,6 +247,7 @@ begin_looking(RaFeed *feed, RaBatchEvent *event)
 		.lookups = event->lookups,
 		.measures = event->measures,
 		.instances = feed->instances,
+		.known = event->shared,
 		.snapshot = batch_snapshot,
 		.hints = true,
 		.skip = skip_later_peer,

@@ -22,4 +22,7 @@ extern void ra_batch_features(RaFeed *feed, RaBatchEvent *event, RaFeatureResult
  */
 extern void ra_batch_look_ahead(RaFeed *feed, RaFeatureResult *results, MemoryContext cxt);
 
+/* Compute the features over shared entities for all events of the batch.  Call outside a trial. */
+extern void ra_batch_compute_shared(RaFeed *feed);
+
 #endif							/* RA_BATCH_LOOK_H */

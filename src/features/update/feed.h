@@ -37,6 +37,7 @@ typedef struct RaBatchEvent
 	RaEntityId *lookups;		/* the entities that "row" looks up, by lookup */
 	RaValue   **measures;		/* values of "row", by entity; NULL if too large */
 	Datum	   *features;		/* if computed in advance: values, then null flags */
+	struct RaKnownFeatures *shared; /* its features over shared entities, or NULL */
 } RaBatchEvent;
 
 /* Is this a screened row that the screen could not score, or that has changed since? */

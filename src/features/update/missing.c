@@ -16,6 +16,7 @@
 #include "utils/memutils.h"
 
 #include "features/checkpoint/summary.h"
+#include "features/spread/placement.h"
 #include "features/update/missing.h"
 #include "guc.h"
 #include "shmem.h"
@@ -55,6 +56,8 @@ typedef struct RaMissing
 
 static Window *find_window(RaFeed *feed, int entity, RaEntityHash hash, bool create);
 static void read_noted(RaFeed *feed, int entity);
+static void sort_by_shard(const RaFeatureSet *fs, int entity, Noted *noted, int n);
+static bool is_elsewhere(const RaFeatureSet *fs, int entity, const RaRebuild *rebuild);
 static bool resume_window(RaFeed *feed, const Window *window, RaRebuild *rebuild);
 static int	read_some(RaFeed *feed, int entity, int n, RaRebuild *rebuilds);
 static void adopt_window(RaFeed *feed, Window *window, RaRebuild *rebuild, bool cache);
@@ -187,6 +190,8 @@ read_noted(RaFeed *feed, int entity)
 			lfirst(list_nth_cell(noted->windows, n++)) = window;
 		}
 	}
+	if (n > 1 && ra_shard_count(feed->fs) > 1)
+		sort_by_shard(feed->fs, entity, noted, n);
 	for (int i = 0; i < n;)
 	{
 		int			end = i + read_some(feed, entity, n - i, noted->rebuilds + i);
@@ -194,6 +199,41 @@ read_noted(RaFeed *feed, int entity)
 		for (; i < end; i++)
 			adopt_window(feed, list_nth(noted->windows, i), &noted->rebuilds[i], true);
 	}
+}
+
+/* Bring the first n noted windows into the order of their shards, which are read one at a time */
+static void
+sort_by_shard(const RaFeatureSet *fs, int entity, Noted *noted, int n)
+{
+	List	  **by_shard = (List **) palloc0(ra_shard_count(fs) * sizeof(List *));
+	RaRebuild  *rebuilds = noted->rebuilds;
+	List	   *windows = noted->windows;
+	ListCell   *lc;
+
+	for (int i = 0; i < n; i++)
+	{
+		int			shard = ra_shard_of(fs, &fs->entities[entity].columns, rebuilds[i].values);
+
+		by_shard[shard] = lappend_int(by_shard[shard], i);
+	}
+	noted->rebuilds = palloc_extended(noted->room * sizeof(RaRebuild), MCXT_ALLOC_HUGE);
+	noted->windows = NIL;
+	for (int shard = 0; shard < ra_shard_count(fs); shard++)
+	{
+		foreach(lc, by_shard[shard])
+		{
+			noted->rebuilds[list_length(noted->windows)] = rebuilds[lfirst_int(lc)];
+			noted->windows = lappend(noted->windows, list_nth(windows, lfirst_int(lc)));
+		}
+	}
+}
+
+/* Has the window's shard moved away?  Then this node does not see its changes any more. */
+static bool
+is_elsewhere(const RaFeatureSet *fs, int entity, const RaRebuild *rebuild)
+{
+	return ra_is_elsewhere(fs, &fs->entities[entity],
+						   ra_shard_of(fs, &fs->entities[entity].columns, rebuild->values));
 }
 
 static bool
@@ -237,7 +277,7 @@ adopt_window(RaFeed *feed, Window *window, RaRebuild *rebuild, bool cache)
 			replay_event(feed, window, lfirst(lc), rebuild);
 	}
 	window->wide = rebuild->wide;
-	if (cache && !rebuild->distant &&
+	if (cache && !rebuild->distant && !is_elsewhere(feed->fs, entity, rebuild) &&
 		ra_cache_put(feed->instances[entity], window->key.hash, rebuild->window, rebuild->wide))
 	{
 		if (rebuild->window->past != 0)

@@ -30,6 +30,7 @@
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
 #include "features/overlay/statement_rows.h"
+#include "features/spread/placement.h"
 #include "rules/api/assess.h"
 #include "rules/api/event.h"
 #include "rules/load/ruleset.h"
@@ -219,6 +220,7 @@ ra_assess_ruleset(int32 stream_id, const char *name)
 				 errmsg("stream \"%s\" can't be scored", rs->fs.name),
 				 errdetail("%s", rs->broken),
 				 errhint("See risk_alert.check_setup().")));
+	ra_placement_begin(&rs->fs, RA_FOR_HISTORY);
 	return rs;
 }
 
@@ -251,6 +253,13 @@ ra_assess(RaRuleSet *rs, RaRow *row, RaScore *score)
 	PG_END_TRY();
 	ra_trial_end(&reading.trial);
 	ra_settings_leave(level);
+	if (ra_missing_nodes(&rs->fs) != NULL)
+		ereport(WARNING,
+				(errcode(ERRCODE_CONNECTION_FAILURE),
+				 errmsg("an event of stream \"%s\" is scored without the rows of some nodes",
+						rs->fs.name),
+				 errdetail("No answer came from: %s.", ra_missing_nodes(&rs->fs)),
+				 errhint("SELECT * FROM risk_alert.cluster_health")));
 }
 
 char *
@@ -261,6 +270,7 @@ ra_assess_new(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaScore *score, int *err
 	int			level;
 
 	new->zone = session_timezone;
+	new->missing_nodes = NULL;
 	level = ra_ruleset_settings(rs);
 	reading->owner = CurrentResourceOwner;
 	reading->cxt = CurrentMemoryContext;
@@ -279,6 +289,7 @@ ra_assess_new(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaScore *score, int *err
 			ra_row_identify(&rs->fs, new->replaced);
 		ra_session_score(rs, row, new, reading, score);
 		new->read = reading->snapshot != NULL;
+		new->missing_nodes = ra_missing_nodes(&rs->fs);
 		if (reading->trying)
 			ra_trial_end(&reading->trial);
 	}

@@ -59,6 +59,7 @@
 #include "capture/queue.h"
 #include "capture/restoring.h"
 #include "extension.h"
+#include "features/cache/cache.h"
 #include "features/eval/identity.h"
 #include "features/reference/uses.h"
 #include "rules/ddl/depend.h"
@@ -314,6 +315,7 @@ Datum
 ra_invalidate_stream(PG_FUNCTION_ARGS)
 {
 	ra_stream_invalidate(PG_GETARG_INT32(0));
+	ra_cache_end_owned(PG_GETARG_INT32(0));
 	PG_RETURN_VOID();
 }
 

@@ -537,6 +537,7 @@ prepare(RaStreamRow *row, const RaOldTypes *old)
 	List	   *rules = ra_read_rules(row->stream_id, NULL);
 	Relation	rel = try_relation_open(row->relid, AccessShareLock);
 	RaRenameText *text;
+	const RaScopeRow *scope = ra_read_scope(row->stream_id, NULL);
 	ListCell   *lc;
 
 	if (rel == NULL)
@@ -550,6 +551,9 @@ prepare(RaStreamRow *row, const RaOldTypes *old)
 	add_columns(stream, "stream", "event_time", row->stream_id, false, list_make1(row->event_time));
 	add_columns(stream, "rescore", "columns", row->stream_id, true,
 				ra_read_rescored_columns(row->stream_id, NULL));
+	if (scope != NULL && scope->distributed_by != NULL)
+		add_columns(stream, "cluster_stream", "distributed_by", row->stream_id, false,
+					list_make1(scope->distributed_by));
 	add_references(stream);
 	foreach(lc, features)
 	{
@@ -904,8 +908,9 @@ update(const char *table, const char *column, int32 id, Oid type, Datum value)
 {
 	Oid			types[2] = {INT4OID, type};
 	Datum		values[2] = {Int32GetDatum(id), value};
+	bool		by_stream = strcmp(table, "rescore") == 0 || strcmp(table, "cluster_stream") == 0;
 	char	   *query = psprintf("UPDATE risk_alert.%s SET %s = $2 WHERE %s_id = $1",
-								 table, column, strcmp(table, "rescore") == 0 ? "stream" : table);
+								 table, column, by_stream ? "stream" : table);
 
 	if (SPI_execute_with_args(query, 2, types, values, NULL, false, 0) != SPI_OK_UPDATE)
 		elog(ERROR, "could not update risk_alert.%s", table);

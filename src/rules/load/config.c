@@ -79,6 +79,11 @@ enum
 
 enum
 {
+	SCOPE_STREAM_ID = 1, SCOPE_NAME, SCOPE_DISTRIBUTED_BY, SCOPE_OWNERS, SCOPE_COLUMNS = SCOPE_OWNERS
+};
+
+enum
+{
 	MODEL_ID = 1, MODEL_STREAM_ID, MODEL_NAME, MODEL_VERSION, MODEL_STATUS, MODEL_INPUTS,
 	MODEL_OWNER, MODEL_DIGEST, MODEL_COLUMNS = MODEL_DIGEST
 };
@@ -108,6 +113,7 @@ static List *read_rows(const char *table, Snapshot snapshot, int nkeys, ScanKey 
 static void *read_stream_row(const Datum *values, const bool *nulls);
 static void *read_share(const Datum *values, const bool *nulls);
 static void *read_rescored(const Datum *values, const bool *nulls);
+static void *read_scope_row(const Datum *values, const bool *nulls);
 static void *read_reference_row(const Datum *values, const bool *nulls);
 static int	compare_references(const ListCell *a, const ListCell *b);
 static void *read_feature_row(const Datum *values, const bool *nulls);
@@ -159,6 +165,17 @@ ra_read_rescored_columns(int32 stream_id, Snapshot snapshot)
 	ScanKeyInit(&key, RESCORE_STREAM_ID, BTEqualStrategyNumber, F_INT4EQ, Int32GetDatum(stream_id));
 	rows = read_rows("rescore", snapshot, 1, &key, RESCORE_COLUMNS, read_rescored);
 	return rows == NIL ? NIL : linitial(rows);
+}
+
+RaScopeRow *
+ra_read_scope(int32 stream_id, Snapshot snapshot)
+{
+	ScanKeyData key;
+	List	   *rows;
+
+	ScanKeyInit(&key, SCOPE_STREAM_ID, BTEqualStrategyNumber, F_INT4EQ, Int32GetDatum(stream_id));
+	rows = read_rows("cluster_stream", snapshot, 1, &key, SCOPE_COLUMNS, read_scope_row);
+	return rows == NIL ? NULL : linitial(rows);
 }
 
 List *
@@ -350,6 +367,19 @@ static void *
 read_rescored(const Datum *values, const bool *nulls)
 {
 	return names_value(values, RESCORE_NAMES);
+}
+
+static void *
+read_scope_row(const Datum *values, const bool *nulls)
+{
+	RaScopeRow *row = palloc(sizeof(RaScopeRow));
+
+	row->cluster = !nulls[SCOPE_NAME - 1] &&
+		strcmp(text_value(values, nulls, SCOPE_NAME), "cluster") == 0;
+	row->distributed_by = nulls[SCOPE_DISTRIBUTED_BY - 1] ? NULL :
+		name_value(values, SCOPE_DISTRIBUTED_BY);
+	row->owners = nulls[SCOPE_OWNERS - 1] ? NIL : names_value(values, SCOPE_OWNERS);
+	return row;
 }
 
 static void *

@@ -27,6 +27,14 @@ typedef struct RaStreamRow
 	int64		epoch;			/* the publication that this version is; 0: none */
 } RaStreamRow;
 
+/* A row of table cluster_stream */
+typedef struct RaScopeRow
+{
+	bool		cluster;		/* its scope is cluster */
+	char	   *distributed_by; /* name of a column, or NULL */
+	List	   *owners;			/* names of nodes; NIL for all */
+} RaScopeRow;
+
 typedef struct RaReferenceDefinition
 {
 	int32		reference_id;
@@ -113,6 +121,9 @@ extern double ra_read_audit_share(int32 stream_id, Snapshot snapshot);
 
 /* The names of the columns whose change makes the worker score a row anew */
 extern List *ra_read_rescored_columns(int32 stream_id, Snapshot snapshot);
+
+/* NULL if the stream has no scope and no owners */
+extern RaScopeRow *ra_read_scope(int32 stream_id, Snapshot snapshot);
 
 /* All streams */
 extern List *ra_read_streams(void);

@@ -66,6 +66,16 @@ extern void ra_add_lookups(const RaRuleSet *rs, const ExprState *expr, Bitmapset
 extern void ra_load_models(RaLoader *loader, List *rows);
 extern void ra_link_models(RaRuleSet *rs);
 
+/* Set the feature set's placement, before the features are loaded */
+extern void ra_load_placement(RaLoader *loader);
+
+/* Can an event that looks up an entity by these n columns find rows of other nodes? */
+extern bool ra_entity_is_shared(const RaFeatureSet *fs, int n, const AttrNumber *entity,
+								const AttrNumber *lookup);
+
+/* Complete the placement after the features are loaded; "references" has their definitions */
+extern void ra_describe_shared(RaLoader *loader, int nfeatures, List *references);
+
 /* Set rs->active_features and rs->active_columns, after the rules are loaded */
 extern void ra_find_active(RaLoader *loader);
 

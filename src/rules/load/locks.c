@@ -12,10 +12,21 @@
 #include "features/reference/reference.h"
 #include "rules/load/config.h"
 #include "rules/load/locks.h"
+#include "rules/load/ruleset.h"
 
 static bool lock_configured(int32 stream_id, bool with_sources);
 static bool lock_table(Oid relid);
 
+
+bool
+ra_lock_stream_nowait(int32 stream_id)
+{
+	const RaRuleSet *rs = ra_ruleset_current(stream_id);
+	Oid			relid = rs != NULL ? rs->fs.relid : ra_stream_relation(stream_id);
+
+	return OidIsValid(relid) && ConditionalLockRelationOid(relid, AccessShareLock) &&
+		(ra_ruleset_current(stream_id) != NULL || ra_referenced_lock(stream_id, NULL));
+}
 
 bool
 ra_referenced_lock(int32 stream_id, const RaFeatureSet *fs)

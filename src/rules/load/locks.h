@@ -19,4 +19,7 @@ extern bool ra_referenced_lock(int32 stream_id, const RaFeatureSet *fs);
 /* Lock the tables and partitions that entities and measures read, without waiting */
 extern bool ra_referenced_lock_measured(const RaFeatureSet *fs);
 
+/* Lock a stream's table, and what loading its rule set needs.  Returns false instead of waiting. */
+extern bool ra_lock_stream_nowait(int32 stream_id);
+
 #endif							/* RA_LOAD_LOCKS_H */

@@ -22,6 +22,7 @@
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
 
+#include "citus.h"
 #include "features/eval/identity.h"
 #include "features/reference/uses.h"
 #include "rules/load/loader.h"
@@ -274,8 +275,9 @@ find_identity(Draft *draft, Node *exprs)
 {
 	RaFeatureSet *fs = &draft->loader->rs->fs;
 	RaReference *reference = &fs->references[draft->index];
-	List	   *relids = get_rel_relkind(reference->relid) == RELKIND_RELATION ?
-		list_make1_oid(reference->relid) : find_all_inheritors(reference->relid, NoLock, NULL);
+	Oid			storage = ra_table_storage(reference->relid);
+	List	   *relids = get_rel_relkind(storage) == RELKIND_RELATION ?
+		list_make1_oid(storage) : find_all_inheritors(storage, NoLock, NULL);
 	StringInfoData identity;
 	MemoryContext old;
 	ListCell   *lc;
@@ -292,6 +294,9 @@ find_identity(Draft *draft, Node *exprs)
 			((RaReferenceUse *) lfirst(lc))->key_attno == reference->shape.key_attno;
 	foreach(lc, relids)
 		reference->followed &= append_storage(&identity, lfirst_oid(lc));
+
+	/* a node that has no copy of a reference table yet reads it through Citus */
+	reference->followed &= ra_citus_table(storage) == NULL;
 
 	old = MemoryContextSwitchTo(fs->cxt);
 	reference->identity = pstrdup(identity.data);
@@ -324,10 +329,14 @@ append_storage(StringInfo identity, Oid relid)
 	triggers = table_open(TriggerRelationId, AccessShareLock);
 	ScanKeyInit(&keys[0], Anum_pg_trigger_tgrelid, BTEqualStrategyNumber, F_OIDEQ,
 				ObjectIdGetDatum(relid));
-	ScanKeyInit(&keys[1], Anum_pg_trigger_tgname, BTEqualStrategyNumber, F_NAMEEQ,
+
+	/* on a shard, its ID follows the name */
+	ScanKeyInit(&keys[1], Anum_pg_trigger_tgname, BTGreaterEqualStrategyNumber, F_NAMEGE,
 				CStringGetDatum(TRIGGER_NAME));
 	scan = systable_beginscan(triggers, TriggerRelidNameIndexId, true, NULL, 2, keys);
-	if (HeapTupleIsValid(tuple = systable_getnext(scan)))
+	if (HeapTupleIsValid(tuple = systable_getnext(scan)) &&
+		strncmp(NameStr(((Form_pg_trigger) GETSTRUCT(tuple))->tgname), TRIGGER_NAME,
+				strlen(TRIGGER_NAME)) == 0)
 	{
 		fires = ((Form_pg_trigger) GETSTRUCT(tuple))->tgenabled == TRIGGER_FIRES_ALWAYS;
 		appendStringInfo(identity, "/%u", HeapTupleHeaderGetRawXmin(tuple->t_data));

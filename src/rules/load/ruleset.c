@@ -43,6 +43,7 @@
 #include "features/eval/identity.h"
 #include "features/hash.h"
 #include "features/last.h"
+#include "features/spread/placement.h"
 #include "rules/parse/entity.h"
 #include "rules/score/guard.h"
 #include "rules/load/loader.h"
@@ -157,10 +158,15 @@ ra_ruleset_load_as(int32 stream_id, MemoryContext parent, RaUses *uses, const Ra
 
 	if (load_stream(&loader))
 	{
-		ra_load_references(&loader, version != NULL ? version->references :
-						   ra_read_references(stream_id, loader.snapshot));
-		load_features(&loader, version != NULL ? version->features :
-					  ra_read_features(stream_id, loader.snapshot));
+		List	   *references = version != NULL ? version->references :
+			ra_read_references(stream_id, loader.snapshot);
+		List	   *features = version != NULL ? version->features :
+			ra_read_features(stream_id, loader.snapshot);
+
+		ra_load_placement(&loader);
+		ra_load_references(&loader, references);
+		load_features(&loader, features);
+		ra_describe_shared(&loader, list_length(features), references);
 		ra_load_models(&loader, version != NULL ? version->models :
 					   ra_read_models(stream_id, loader.snapshot, false));
 		make_values_slot(rs);
@@ -585,6 +591,7 @@ find_entity(RaLoader *loader, int n, const AttrNumber *entity, RaCounts counts, 
 {
 	RaRuleSet  *rs = loader->rs;
 	AttrNumber *reordered = palloc(n * sizeof(AttrNumber));
+	bool		shared = ra_entity_is_shared(&rs->fs, n, entity, lookup);
 	RaEntity   *e;
 	StringInfoData label;
 	MemoryContext old;
@@ -595,7 +602,7 @@ find_entity(RaLoader *loader, int n, const AttrNumber *entity, RaCounts counts, 
 
 		e = &rs->fs.entities[i];
 		if (e->columns.n != n || e->counts != counts || e->spec.earliest != earliest ||
-			e->delay != delay || e->source != NULL)
+			e->delay != delay || e->source != NULL || e->shared != shared)
 			continue;
 		for (int j = 0; j < n; j++)
 		{
@@ -622,6 +629,7 @@ find_entity(RaLoader *loader, int n, const AttrNumber *entity, RaCounts counts, 
 	old = MemoryContextSwitchTo(rs->fs.cxt);
 	e->counts = counts;
 	e->delay = delay;
+	e->shared = shared;
 	e->spec.earliest = earliest;
 	e->measures = palloc0(RA_MAX_MEASURES * sizeof(RaMeasure));
 	initStringInfo(&label);
@@ -716,6 +724,8 @@ finish_entities(RaLoader *loader)
 		}
 		appendStringInfo(&buf, " counts %d earliest %u delay " INT64_FORMAT " entity", e->counts,
 						 e->spec.earliest, e->delay);
+		if (e->shared)
+			appendStringInfoString(&buf, " shared");
 		if (e->source != NULL)
 			appendStringInfo(&buf, " of stream %d lookup %d", e->source->stream_id, e->source_lookup);
 		for (int j = 0; j < e->columns.n; j++)
@@ -759,6 +769,8 @@ finish_entities(RaLoader *loader)
 		}
 		if (e->spec.ordered)
 			appendStringInfoString(&buf, "; ordered by key");
+		foreach(lc, ra_shard_count(&rs->fs) > 0 ? ra_local_tables(&rs->fs) : NIL)
+			appendStringInfo(&buf, "; shard %u", lfirst_oid(lc));
 		e->layout_hash = hash_bytes_extended((unsigned char *) buf.data, buf.len, 0);
 	}
 }

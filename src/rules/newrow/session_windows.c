@@ -29,6 +29,7 @@
 #include "features/overlay/open_rows.h"
 #include "features/overlay/unapplied.h"
 #include "features/overlay/xact_cache.h"
+#include "features/spread/shared.h"
 #include "rules/newrow/cache_trust.h"
 #include "rules/newrow/highest.h"
 #include "rules/newrow/later_windows.h"
@@ -58,6 +59,8 @@ static void score_combinations(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *ne
 static void score_outcome(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaHighest *highest,
 						  RaScore *score);
 static void score_once(RaRuleSet *rs, RaWindowAccess look, RaNewRow *new, RaScore *score);
+static const RaKnownFeatures *ask_owners(const RaWindowAccess *look, const RaNewRow *new);
+static bool may_have_own_rows(const Making *making, const RaNewRow *new, int lookup);
 static bool lacks_open_rows(const RaRuleSet *rs, const RaRecent *recent);
 static void measure_new(RaFeatureSet *fs, RaWindowAccess *look, RaNewRow *new);
 static void prefetch(const RaFeatureSet *fs, const RaWindowAccess *look);
@@ -99,6 +102,7 @@ ra_session_score(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaReading *reading, R
 		.arg = &making
 	};
 
+	ra_placement_begin(fs, new != NULL ? RA_FOR_OWN_ROW : RA_FOR_ANY_ROW);
 	if (new != NULL)
 		measure_new(fs, &look, new);
 	else
@@ -113,9 +117,47 @@ ra_session_score(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaReading *reading, R
 		score_new(rs, &look, new, score);
 	else
 	{
+		look.known = ask_owners(&look, NULL);
 		ra_features_compute(fs, &look, ra_feature_results(fs));
 		ra_score_rules(rs, score);
 	}
+}
+
+/* Get the features of shared entities from their owners.  The rest are read from all nodes later. */
+static const RaKnownFeatures *
+ask_owners(const RaWindowAccess *look, const RaNewRow *new)
+{
+	const Making *making = look->arg;
+	RaFeatureSet *fs = making->fs;
+	RaKnownFeatures *known;
+	List	   *requests = NIL;
+
+	if (!ra_has_shared(fs))
+		return NULL;
+	known = ra_known_features(fs);
+	for (int l = 0; l < fs->nlookups; l++)
+	{
+		if (fs->entities[fs->lookups[l].entity].shared && look->lookups[l].present &&
+			!may_have_own_rows(making, new, l))
+			requests = lappend(requests, ra_make_request(RA_SCORE_OTHER, look->row, l, known));
+	}
+	if (requests != NIL)
+		ra_ask_owners_hook(fs, requests, new != NULL);
+	ra_row_store(fs, look->row);
+	return known;
+}
+
+/* May this transaction have changed a window?  Its owner would not know that yet. */
+static bool
+may_have_own_rows(const Making *making, const RaNewRow *new, int lookup)
+{
+	const RaCacheTrust *trust = &making->trust;
+
+	if (new == NULL || !TransactionIdIsValid(GetTopTransactionIdIfAny()))
+		return false;
+	if (trust->instances[making->fs->lookups[lookup].entity].serial == 0 && !trust->all_noted)
+		return true;			/* its changes were not recorded */
+	return trust->recent[lookup].unknown || trust->recent[lookup].own > 0;
 }
 
 /*
@@ -241,6 +283,7 @@ score_once(RaRuleSet *rs, RaWindowAccess look, RaNewRow *new, RaScore *score)
 	look.instances = making->trust.instances;
 	look.recent = making->trust.recent;
 	look.replaced = new->replaced;
+	look.known = ask_owners(&look, new);
 	look.until = new->later_too ? PG_INT64_MAX - 1 : recent;
 	if (look.until > look.row->time)
 	{
@@ -429,7 +472,7 @@ make_window(const RaWindowAccess *look, int lookup, int64 needed)
 	}
 	if (ra_look_is_own(fs, look, lookup) && ra_window_find(window, row->time, row->key) >= 0)
 		ra_window_remove(window, &entity->spec, row->time, row->key);
-	else if (keep)
+	else if (keep && ra_missing_nodes(fs) == NULL)
 		ra_kept_keep(entity, look->lookups[lookup].hash, recent, window, making->reading->level);
 	if (replaced != NULL && replaced->timed)
 		ra_window_remove(window, &entity->spec, replaced->time, replaced->key);

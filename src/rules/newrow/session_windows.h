@@ -61,6 +61,7 @@ typedef struct RaNewRow
 	bool		read;			/* out: some window was not in memory */
 	bool		adds_nothing;	/* out: see moved.h */
 	bool		open_missing;	/* out: not all uncommitted rows could be counted */
+	char	   *missing_nodes;	/* out: see ra_missing_nodes() */
 	List	   *statements;		/* out: running statements whose reservations were counted */
 } RaNewRow;
 

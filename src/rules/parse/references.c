@@ -14,6 +14,7 @@
 #include "utils/lsyscache.h"
 #include "utils/rls.h"
 
+#include "citus.h"
 #include "compat.h"
 #include "rules/load/config.h"
 #include "rules/parse/checks.h"
@@ -44,6 +45,7 @@ static void
 describe(RaReference *reference, const RaReferenceDefinition *row)
 {
 	Relation	rel = OidIsValid(row->relid) ? try_relation_open(row->relid, AccessShareLock) : NULL;
+	const RaCitusTable *citus = ra_citus_table(row->relid);
 
 	reference->id = row->reference_id;
 	reference->name = pstrdup(row->name);
@@ -59,6 +61,8 @@ describe(RaReference *reference, const RaReferenceDefinition *row)
 		reference->error = psprintf("\"%s\" is not a table", RelationGetRelationName(rel));
 	else if (rel->rd_rel->relispartition)
 		reference->error = psprintf("\"%s\" is a partition", RelationGetRelationName(rel));
+	else if (citus != NULL && citus->kind == RA_CITUS_DISTRIBUTED)
+		reference->error = psprintf("\"%s\" is distributed", RelationGetRelationName(rel));
 	reference->desc = CreateTupleDescCopyConstr(RelationGetDescr(rel));
 	relation_close(rel, NoLock);
 }

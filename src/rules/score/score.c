@@ -37,6 +37,7 @@
 #include "features/eval/trial.h"
 #include "features/json.h"
 #include "features/reference/reference.h"
+#include "features/spread/placement.h"
 #include "guc.h"
 #include "rules/load/models.h"
 #include "rules/score/decision.h"
@@ -379,6 +380,7 @@ Jsonb *
 ra_score_reasons(RaRuleSet *rs, const RaScore *score, bool plain)
 {
 	JsonbParseState *json = NULL;
+	const char *missing = ra_missing_nodes(&rs->fs);
 	int			i;
 
 	pushJsonbValue(&json, WJB_BEGIN_ARRAY, NULL);
@@ -416,6 +418,8 @@ ra_score_reasons(RaRuleSet *rs, const RaScore *score, bool plain)
 		}
 		if (rule->explained != NULL && rule->worth > 0)
 			name_inputs(rs, rule, &text);
+		if (missing != NULL && rule->lookups != NULL)
+			appendStringInfo(&text, " (without the rows of %s)", missing);
 		pushJsonbValue(&json, WJB_BEGIN_OBJECT, NULL);
 		ra_json_string(&json, WJB_KEY, "rule");
 		ra_json_string(&json, WJB_VALUE, rule->expr.name);
@@ -473,6 +477,7 @@ Jsonb *
 ra_score_features(RaRuleSet *rs, bool plain)
 {
 	JsonbParseState *json = NULL;
+	char	   *missing = ra_missing_nodes(&rs->fs);
 	int			f;
 
 	pushJsonbValue(&json, WJB_BEGIN_OBJECT, NULL);
@@ -500,6 +505,11 @@ ra_score_features(RaRuleSet *rs, bool plain)
 	}
 	for (f = 0; f < rs->fs.nreferences && !plain; f++)
 		add_reference(&rs->fs, f, &json);
+	if (missing != NULL)
+	{
+		ra_json_string(&json, WJB_KEY, "_missing_nodes");
+		ra_json_string(&json, WJB_VALUE, missing);
+	}
 	return JsonbValueToJsonb(pushJsonbValue(&json, WJB_END_OBJECT, NULL));
 }
 

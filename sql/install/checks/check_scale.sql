@@ -1,0 +1,38 @@
+-- check_setup(), streams over several nodes
+
+CREATE FUNCTION risk_alert_internal._check_scale(s risk_alert.stream) RETURNS SETOF risk_alert_internal._finding
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    problem record := risk_alert_internal._spread_problem(s);
+BEGIN
+    IF problem.message IS NOT NULL THEN
+        RETURN NEXT ROW('scope', 'error', s.name, problem.message, problem.detail,
+                        problem.hint)::risk_alert_internal._finding;
+    END IF;
+    IF s.epoch_version IS DISTINCT FROM s.version THEN
+        RETURN NEXT ROW('unpublished', 'warning', s.name, 'the stream has changes that were not published',
+            'Each node scores its rows with its own rules.',
+            format('SELECT risk_alert.publish_cluster(%L)', s.name))::risk_alert_internal._finding;
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_scale(risk_alert.stream) IS
+    'internal: see check_setup()';
+REVOKE ALL ON FUNCTION risk_alert_internal._check_scale(risk_alert.stream) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._check_citus() RETURNS SETOF risk_alert_internal._finding
+    LANGUAGE sql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT 'citus_stream', 'error', t.relation::text, 'this node has no stream for a distributed table',
+           'The table has a capture trigger, and its shards accept no rows until the stream is fetched.',
+           'SELECT risk_alert_internal._sync_citus_nodes(), risk_alert_internal._fetch_citus_streams()'
+           ' -- as a superuser; an error tells the cause'
+      FROM risk_alert_internal._citus_triggers() t
+     WHERE t.relation NOT IN (SELECT s.relation FROM risk_alert.stream s)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_citus() IS
+    'internal: see check_setup()';
+REVOKE ALL ON FUNCTION risk_alert_internal._check_citus() FROM PUBLIC;

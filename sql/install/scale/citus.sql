@@ -1,0 +1,345 @@
+-- Streams on tables of Citus.  src/scale/citus_sync.c calls most of these functions.
+--
+-- watch() runs on the coordinator, and Citus creates the triggers on all nodes, present and future.  A node that finds
+-- such a trigger fetches the stream from the coordinator; until then, its shards accept no rows.  The nodes of Citus
+-- get ordinary foreign servers, so that publishing and all other cluster functions work as on plain nodes.
+--
+-- PL/pgSQL resolves names when it runs a statement, so Citus' catalogs need not exist when this is installed.
+
+CREATE FUNCTION risk_alert_internal._is_citus_copy(relation regclass) RETURNS bool
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    IF risk_alert_internal._citus_kind(relation) IS NULL THEN
+        RETURN false;
+    END IF;
+    RETURN (SELECT g.groupid <> 0 FROM pg_dist_local_group g);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._is_citus_copy(regclass) IS
+    'internal: is this a worker node of Citus, where the table''s triggers come from the coordinator?';
+REVOKE ALL ON FUNCTION risk_alert_internal._is_citus_copy(regclass) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._citus_problem(relation regclass, OUT reason text, OUT hint text) RETURNS record
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    fullname text := risk_alert_internal._qualified(relation);
+    kind text := risk_alert_internal._citus_kind(relation);
+BEGIN
+    IF kind IS NULL OR kind = 'local' THEN
+        RETURN;
+    ELSIF kind = 'reference'
+          OR EXISTS (SELECT FROM pg_dist_partition p WHERE p.logicalrelid = relation AND p.repmodel <> 's') THEN
+        reason := 'Citus must store each row on one node, chosen by a hash. This table has copies, or another method.';
+        hint := format('SELECT pg_catalog.undistribute_table(%L)', fullname);
+    ELSIF NOT EXISTS (SELECT FROM pg_dist_node n WHERE n.groupid = 0) THEN
+        reason := 'Other nodes fetch the stream from the coordinator, but Citus does not know its address.';
+        hint := format('SELECT pg_catalog.citus_set_coordinator_host(%L, %s) -- with a host that all nodes can reach',
+                       COALESCE(host(inet_server_addr()), 'localhost'), current_setting('port'));
+    ELSIF EXISTS (SELECT FROM pg_dist_node n WHERE n.isactive AND n.noderole = 'primary' AND NOT n.hasmetadata) THEN
+        reason := 'Some nodes do not have the metadata of Citus.';
+        hint := 'SELECT pg_catalog.start_metadata_sync_to_all_nodes()';
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._citus_problem(regclass) IS
+    'internal: why a table of Citus cannot be watched, or NULL';
+REVOKE ALL ON FUNCTION risk_alert_internal._citus_problem(regclass) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._citus_triggers(OUT relation regclass, OUT trigger oid) RETURNS SETOF record
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    IF to_regclass('pg_catalog.pg_dist_partition') IS NOT NULL THEN
+        RETURN QUERY
+            SELECT p.logicalrelid, min(g.oid) FROM pg_dist_partition p JOIN pg_trigger g ON g.tgrelid = p.logicalrelid
+             WHERE g.tgfoid = 'risk_alert.capture()'::regprocedure AND g.tgparentid = 0
+               AND p.colocationid <> 0 AND p.repmodel = 's'
+             GROUP BY p.logicalrelid;
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._citus_triggers() IS
+    'internal: the distributed tables with a capture trigger';
+REVOKE ALL ON FUNCTION risk_alert_internal._citus_triggers() FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._citus_node_changes(OUT groupid int, OUT host text, OUT port int, OUT server name)
+    RETURNS SETOF record
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    RETURN QUERY
+        SELECT n.groupid, n.nodename, n.nodeport, s.srvname
+          FROM (SELECT * FROM pg_dist_node d WHERE d.isactive AND d.noderole = 'primary') n
+          FULL JOIN (SELECT v.srvname, o.options
+                       FROM pg_foreign_server v, risk_alert_internal._options(v.srvoptions) o (options)
+                      WHERE v.srvfdw = (SELECT w.oid FROM pg_foreign_data_wrapper w WHERE w.fdwname = 'risk_alert_node')
+                        AND o.options ? 'citus_group') s ON s.options ->> 'citus_group' = n.groupid::text
+         WHERE (s.options ->> 'host', s.options ->> 'port') IS DISTINCT FROM (n.nodename, n.nodeport::text)
+         ORDER BY n.groupid NULLS FIRST;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._citus_node_changes() IS
+    'internal: nodes of Citus whose foreign server is missing or has another address, and servers without a node';
+REVOKE ALL ON FUNCTION risk_alert_internal._citus_node_changes() FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._sync_citus_nodes() RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+    SET citus.enable_ddl_propagation = off
+    SET citus.node_connection_timeout = 3000
+    SET client_min_messages = warning
+AS $$
+DECLARE
+    n record;
+    asked record;
+BEGIN
+    IF NOT EXISTS (SELECT FROM risk_alert_internal._citus_triggers()) THEN
+        RETURN;
+    END IF;
+    PERFORM risk_alert_internal._use_alert_range(g.groupid) FROM pg_dist_local_group g;
+    IF NOT EXISTS (SELECT FROM risk_alert_internal._citus_node_changes()) THEN
+        RETURN;
+    END IF;
+    LOCK TABLE risk_alert.cluster_stream IN SHARE UPDATE EXCLUSIVE MODE;        -- one call at a time
+    FOR n IN SELECT * FROM risk_alert_internal._citus_node_changes() LOOP
+        IF n.server IS NOT NULL THEN
+            EXECUTE format('DROP SERVER %I CASCADE', n.server);
+        END IF;
+        CONTINUE WHEN n.groupid IS NULL;
+        SELECT r.success, r.result INTO asked
+          FROM master_run_on_worker(ARRAY[n.host], ARRAY[n.port], '{"SHOW risk_alert.node_name"}', false) r;
+        IF NOT asked.success OR asked.result = '' THEN
+            RAISE connection_exception USING MESSAGE = format('cannot get the name of node %s:%s', n.host, n.port),
+                DETAIL = COALESCE(NULLIF(asked.result, ''), 'risk_alert.node_name is empty there.'),
+                HINT = 'Every node needs shared_preload_libraries = ''citus, risk_alert''.';
+        ELSIF EXISTS (SELECT FROM pg_foreign_server s WHERE s.srvname = asked.result) THEN
+            RAISE duplicate_object USING MESSAGE = format('the name of node %s:%s is taken', n.host, n.port),
+                DETAIL = format('There is a foreign server "%s" already.', asked.result),
+                HINT = 'Give each node its own risk_alert.node_name, and drop servers that were made by hand.';
+        END IF;
+
+        -- as with Citus itself, each role connects under its own name, with the credentials that Citus has for it
+        EXECUTE format('CREATE SERVER %I FOREIGN DATA WRAPPER risk_alert_node '
+                       'OPTIONS (host %L, port %L, citus_group %L)', asked.result, n.host, n.port, n.groupid);
+        EXECUTE format('CREATE USER MAPPING FOR PUBLIC SERVER %I OPTIONS (password_required ''false'')', asked.result);
+        EXECUTE format('GRANT USAGE ON FOREIGN SERVER %I TO risk_alert_admin, risk_alert_analyst, risk_alert_monitor',
+                       asked.result);
+    END LOOP;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._sync_citus_nodes() IS
+    'internal: keeps a foreign server for each node of Citus, if a distributed table is watched';
+REVOKE ALL ON FUNCTION risk_alert_internal._sync_citus_nodes() FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._move_stream(of_stream int, new_table regclass) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    PERFORM risk_alert_internal._invalidate_stream(of_stream);
+    UPDATE risk_alert.stream s SET relation = new_table WHERE s.stream_id = of_stream;
+    PERFORM risk_alert_internal._refresh_stream(s.stream_id) FROM risk_alert.stream s
+      WHERE s.stream_id = of_stream
+         OR s.stream_id IN (SELECT f.stream_id FROM risk_alert.feature f WHERE f.source_id = of_stream);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._move_stream(int, regclass) IS
+    'internal: gives a stream the table that has replaced its own';
+REVOKE ALL ON FUNCTION risk_alert_internal._move_stream(int, regclass) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._was_replaced(old_table regclass, old_name text, new_table regclass) RETURNS bool
+    LANGUAGE sql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+    SET citus.override_table_visibility = off
+AS $$
+    SELECT CASE WHEN o.oid IS NULL THEN old_name = risk_alert_internal._qualified(new_table)
+                ELSE o.relnamespace = n.relnamespace
+                     AND left(regexp_replace(o.relname, '_[0-9]+$', ''), 40) = left(n.relname, 40)
+                     AND EXISTS (SELECT FROM pg_trigger g
+                                  WHERE g.tgrelid = o.oid
+                                    AND g.tgname ~ ('^risk_alert_[a-z]+' || substring(o.relname, '_[0-9]+$') || '$'))
+           END
+      FROM pg_class n LEFT JOIN pg_class o ON o.oid = old_table
+     WHERE n.oid = new_table AND n.oid <> old_table
+$$;
+COMMENT ON FUNCTION risk_alert_internal._was_replaced(regclass, text, regclass) IS
+    'internal: has a table taken the name of one that was dropped, or that Citus has turned into a shard?';
+REVOKE ALL ON FUNCTION risk_alert_internal._was_replaced(regclass, text, regclass) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._adopt_table(new_table regclass) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    s record;
+BEGIN
+    FOR s IN SELECT t.stream_id, t.relation, COALESCE(r.definition, '{}') AS definition
+               FROM risk_alert.stream t LEFT JOIN risk_alert.rule_set r USING (stream_id, version)
+    LOOP
+        IF risk_alert_internal._was_replaced(s.relation, s.definition ->> 'table', new_table)
+           AND NOT EXISTS (SELECT FROM risk_alert.stream t WHERE t.relation = new_table) THEN
+            -- a shard's trigger must not go on protecting what the rules used at this time
+            DELETE FROM pg_depend d USING pg_trigger g
+             WHERE d.classid = 'pg_trigger'::regclass AND d.objid = g.oid AND d.deptype = 'n' AND d.refobjid <> g.tgfoid
+               AND g.tgrelid = s.relation AND starts_with(g.tgname, 'risk_alert_capture_');
+            PERFORM risk_alert_internal._move_stream(s.stream_id, new_table);
+        END IF;
+        UPDATE risk_alert.reference r SET relation = new_table
+          FROM jsonb_array_elements(s.definition -> 'references') d
+         WHERE r.stream_id = s.stream_id AND r.name = d ->> 'name'
+           AND risk_alert_internal._was_replaced(r.relation, d ->> 'table', new_table);
+        IF FOUND THEN
+            PERFORM risk_alert_internal._refresh_stream(s.stream_id);
+        END IF;
+    END LOOP;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._adopt_table(regclass) IS
+    'internal: moves streams and references to a table with which Citus has replaced theirs';
+REVOKE ALL ON FUNCTION risk_alert_internal._adopt_table(regclass) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._ensure_citus_stream(setup jsonb, ticket bigint) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    caller regrole := risk_alert_internal._caller(ticket);
+    wanted regclass := setup ->> 'table';
+    created timestamptz := setup ->> 'created_at';
+    s risk_alert.stream;
+BEGIN
+    IF NOT risk_alert_internal._is_citus_copy(wanted) THEN
+        RETURN;
+    END IF;
+    LOCK TABLE risk_alert.cluster_stream IN SHARE UPDATE EXCLUSIVE MODE;        -- one call at a time
+    PERFORM risk_alert.unwatch(t.name) FROM risk_alert.stream t
+      WHERE (t.name = setup ->> 'stream' OR t.relation = wanted) AND t.created_at <> created;
+    SELECT * INTO s FROM risk_alert.stream t WHERE t.name = setup ->> 'stream';
+    IF NOT FOUND THEN
+        PERFORM risk_alert_internal._check_access(wanted, caller, true);
+        INSERT INTO risk_alert.stream (name, relation, key, event_time, review_at, deny_at, suppress, owner, created_at)
+            VALUES (risk_alert_internal._label('stream', setup ->> 'stream'), wanted,
+                    risk_alert_internal._columns(wanted, setup ->> 'key'),
+                    (risk_alert_internal._columns(wanted, setup ->> 'event_time'))[1],
+                    50, 80, '1 hour', caller, created);
+        s := risk_alert_internal._begin_change(setup ->> 'stream', caller);
+        PERFORM risk_alert_internal._end_change(s.stream_id);
+    ELSIF risk_alert_internal._qualified(s.relation) IS NULL THEN
+        PERFORM risk_alert_internal._check_access(wanted, caller, true);
+        PERFORM risk_alert_internal._move_stream(s.stream_id, wanted);
+    END IF;
+    INSERT INTO risk_alert.cluster_stream (stream_id, capture_trigger)
+        SELECT s.stream_id, t.trigger FROM risk_alert_internal._citus_triggers() t WHERE t.relation = wanted
+        ON CONFLICT (stream_id) DO UPDATE SET capture_trigger = excluded.capture_trigger;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._ensure_citus_stream(jsonb, bigint) IS
+    'internal: creates the coordinator''s stream on a worker node, without rules; created_at tells it from earlier '
+    'streams';
+REVOKE ALL ON FUNCTION risk_alert_internal._ensure_citus_stream(jsonb, bigint) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._citus_streams() RETURNS jsonb
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    -- wait for publications that have begun without the node that asks
+    LOCK TABLE risk_alert.list_epoch IN SHARE MODE;
+    RETURN to_jsonb(ARRAY(
+        SELECT risk_alert_internal._stream_setup(s.name) || jsonb_build_object(
+                   'epoch', p.epoch, 'role', pg_get_userbyid(s.epoch_role),
+                   'definition', p.definition || jsonb_build_object('lists', (
+                       SELECT COALESCE(jsonb_object_agg(l, risk_alert_internal._list_contents(l)), '{}')
+                         FROM unnest(p.lists) l)))
+          FROM risk_alert.stream s, risk_alert_internal._published_rule_set(s.name) p
+         WHERE risk_alert_internal._citus_kind(s.relation) = 'distributed' ORDER BY s.stream_id));
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._citus_streams() IS
+    'internal: the streams of distributed tables, with what was published of them';
+REVOKE ALL ON FUNCTION risk_alert_internal._citus_streams() FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._fetch_citus_streams() RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET lock_timeout = '2s'
+AS $$
+DECLARE
+    asked record;
+    streams jsonb;
+    gone int[];
+    one jsonb;
+BEGIN
+    IF (SELECT g.groupid = 0 FROM pg_dist_local_group g)
+       OR NOT EXISTS (SELECT FROM risk_alert_internal._citus_triggers() t
+                        FULL JOIN risk_alert.cluster_stream c ON c.capture_trigger = t.trigger
+                       WHERE c.capture_trigger IS DISTINCT FROM t.trigger) THEN
+        RETURN;
+    END IF;
+    gone := ARRAY(SELECT c.stream_id FROM risk_alert.cluster_stream c WHERE c.capture_trigger IS NOT NULL);
+    SELECT a.answer, a.error INTO asked
+      FROM risk_alert_internal._ask_nodes(
+               ARRAY(SELECT s.srvname::text FROM pg_foreign_server s WHERE 'citus_group=0' = ANY (s.srvoptions)),
+               'SELECT risk_alert_internal._citus_streams()', 3000, 30000) a;
+    IF asked.answer IS NULL THEN
+        RAISE connection_exception USING MESSAGE = 'cannot fetch streams from the coordinator',
+            DETAIL = COALESCE(asked.error, 'It is not in pg_dist_node.'),
+            HINT = 'SELECT * FROM risk_alert.check_setup() -- on the coordinator';
+    END IF;
+
+    -- a node that was removed from Citus has lost its tables
+    SELECT COALESCE(jsonb_agg(e), '[]') INTO streams FROM jsonb_array_elements(asked.answer::jsonb) e
+     WHERE risk_alert_internal._is_citus_copy(to_regclass(e ->> 'table'));
+    LOCK TABLE risk_alert.cluster_stream IN SHARE UPDATE EXCLUSIVE MODE;
+    gone := ARRAY(SELECT s.stream_id FROM risk_alert.stream s
+                   WHERE s.stream_id = ANY (gone)
+                     AND NOT asked.answer::jsonb @> jsonb_build_array(jsonb_build_object('stream', s.name)));
+    DELETE FROM risk_alert.feature f WHERE f.source_id = ANY (gone);
+    PERFORM risk_alert.unwatch(s.name) FROM risk_alert.stream s WHERE s.stream_id = ANY (gone);
+
+    -- all streams come first, since features may have others as their source
+    FOR one IN SELECT jsonb_array_elements(streams) LOOP
+        PERFORM risk_alert_internal._ensure_citus_stream(one, risk_alert_internal._ticket());
+    END LOOP;
+    FOR one IN SELECT jsonb_array_elements(streams) LOOP
+        CONTINUE WHEN COALESCE((one ->> 'epoch')::bigint, 0) <= (risk_alert_internal._state_for(one, '{}')).epoch;
+        PERFORM risk_alert_internal._store_owners(one ->> 'stream', (one ->> 'owners')::name[]);
+        PERFORM risk_alert_internal._install_publication(one ->> 'stream', (one ->> 'epoch')::bigint,
+                                                         one -> 'definition', NULL,
+                                                         quote_ident(one ->> 'role')::regrole);
+    END LOOP;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._fetch_citus_streams() IS
+    'internal: on a worker node of Citus, fetches or drops streams whose triggers have come or gone';
+REVOKE ALL ON FUNCTION risk_alert_internal._fetch_citus_streams() FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._check_citus_publication(stream_name text) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    s risk_alert.stream := risk_alert_internal._find_stream(stream_name);
+    locked regclass;
+BEGIN
+    -- Citus holds the same locks on the other nodes, in connections of its own
+    SELECT l.relation INTO locked FROM pg_locks l
+     WHERE l.pid = pg_backend_pid() AND l.mode IN ('ShareRowExclusiveLock', 'AccessExclusiveLock')
+       AND (l.relation = s.relation
+            OR l.relation IN (SELECT r.relation FROM risk_alert.reference r WHERE r.stream_id = s.stream_id));
+    IF FOUND THEN
+        RAISE active_sql_transaction USING
+            MESSAGE = format('cannot publish in the transaction that has changed table %s or its triggers', locked),
+            DETAIL = 'The other nodes of Citus do not see that change yet.', HINT = 'Commit first, then publish.';
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_citus_publication(text) IS
+    'internal: refuses a publication that would wait for its own transaction';
+REVOKE ALL ON FUNCTION risk_alert_internal._check_citus_publication(text) FROM PUBLIC;

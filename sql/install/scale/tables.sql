@@ -1,0 +1,54 @@
+-- Streams whose rows are on several nodes: their table, and the functions that nodes call on each other (src/scale).
+
+-- src/rules/load/config.c depends on the order of the first four columns.
+CREATE TABLE risk_alert.cluster_stream (
+    stream_id       int PRIMARY KEY,
+    scope           text,
+    distributed_by  name,
+    owners          name[],
+    capture_trigger oid
+);
+COMMENT ON TABLE risk_alert.cluster_stream IS 'settings of streams over several nodes; see view streams';
+COMMENT ON COLUMN risk_alert.cluster_stream.stream_id IS 'the stream';
+COMMENT ON COLUMN risk_alert.cluster_stream.scope IS 'node or cluster; NULL if it was never set, as with Citus';
+COMMENT ON COLUMN risk_alert.cluster_stream.distributed_by IS 'column by which the application routes rows to nodes';
+COMMENT ON COLUMN risk_alert.cluster_stream.owners IS 'nodes that keep the windows of shared entities; NULL for all';
+COMMENT ON COLUMN risk_alert.cluster_stream.capture_trigger IS
+    'on a worker node of Citus, the trigger for which the stream was fetched';
+SELECT pg_catalog.pg_extension_config_dump('risk_alert.cluster_stream', '');
+
+CREATE FUNCTION risk_alert_internal._citus_kind(relation regclass) RETURNS text
+    LANGUAGE c STABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_citus_kind';
+COMMENT ON FUNCTION risk_alert_internal._citus_kind(regclass) IS
+    'internal: local, reference or distributed; NULL if Citus does not manage the table';
+REVOKE ALL ON FUNCTION risk_alert_internal._citus_kind(regclass) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._read_rows(
+        query text, relation regclass, types text[], args text[], by_index bool, lock_timeout int)
+    RETURNS SETOF record
+    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_read_rows';
+COMMENT ON FUNCTION risk_alert_internal._read_rows(text, regclass, text[], text[], bool, int) IS
+    'internal: runs another node''s query of a watched table';
+REVOKE ALL ON FUNCTION risk_alert_internal._read_rows(text, regclass, text[], text[], bool, int) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._send_changes(stream text, signature bigint, await_prepared bool) RETURNS bigint
+    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_send_changes';
+COMMENT ON FUNCTION risk_alert_internal._send_changes(text, bigint, bool) IS
+    'internal: sends this node''s changes to the owners of shared entities, and returns a token';
+REVOKE ALL ON FUNCTION risk_alert_internal._send_changes(text, bigint, bool) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._take_changes(
+        stream text, signature bigint, origin text, requests text, deadline bigint)
+    RETURNS text
+    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_take_changes';
+COMMENT ON FUNCTION risk_alert_internal._take_changes(text, bigint, text, text, bigint) IS
+    'internal: applies another node''s changes to the windows that this node owns';
+REVOKE ALL ON FUNCTION risk_alert_internal._take_changes(text, bigint, text, text, bigint) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._answer_requests(
+        stream text, signature bigint, origin text, requests text, stamp bigint, load bool)
+    RETURNS text
+    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_answer_requests';
+COMMENT ON FUNCTION risk_alert_internal._answer_requests(text, bigint, text, text, bigint, bool) IS
+    'internal: computes features from the windows that this node owns';
+REVOKE ALL ON FUNCTION risk_alert_internal._answer_requests(text, bigint, text, text, bigint, bool) FROM PUBLIC;

@@ -1,0 +1,401 @@
+/*
+ * shared.c
+ *	  Computes the features of shared entities, whose rows are on several nodes.
+ *
+ * The tables of all nodes together are the truth, and a window can always be gathered from them.
+ * One node, the entity's owner, caches that window (scale/owner.c).  Both ways use the code here.
+ *
+ * Nodes have no common order of arrival.  So a row counts all committed rows of its own time, except
+ * for new ones that follow it in the same list of requests.
+ */
+#include "postgres.h"
+
+#include "executor/executor.h"
+#include "miscadmin.h"
+#include "utils/datum.h"
+#include "utils/memutils.h"
+#include "utils/snapmgr.h"
+
+#include "features/eval/trial.h"
+#include "features/last.h"
+#include "features/spread/shared.h"
+#include "features/update/feed.h"
+
+/* Gathered windows are used and freed as soon as they take this much memory */
+#define GATHERED_BYTES ((Size) 64 << 20)
+
+/* Where the window of a group comes from */
+typedef struct Source
+{
+	RaFeatureSet *fs;
+	const RaInstance *instances;	/* of the cache; or all invalid, and then ... */
+	RaWindow   *window;			/* ... this is the window; NULL if the numbers do not fit one */
+	Snapshot	snapshot;		/* NULL if tables must not be read */
+} Source;
+
+void		(*ra_ask_owners_hook) (RaFeatureSet *fs, List *requests, bool load) = NULL;
+void		(*ra_send_changes_hook) (int32 stream_id) = NULL;
+
+static int	compare_requests(const ListCell *a, const ListCell *b);
+static void answer_gathered(RaFeatureSet *fs, const RaRequestGroup *group, const RaRebuild *result,
+							void *snapshot);
+static bool has_ties(const RaRequestGroup *group, const RaWindow *window);
+static void answer_each(Source *source, const RaRequestGroup *group);
+static void answer_ties(RaFeatureSet *fs, const RaRequestGroup *group, const RaWindow *whole,
+						Snapshot snapshot);
+static void put_back(Source *source, const RaWindowSpec *spec, const RaWindow *whole, uint32 index);
+static void answer(Source *source, const RaRequest *request);
+static void measure_row(RaFeatureSet *fs, const RaLookup *lookup, RaWindowAccess *look);
+static RaWindow *source_window(const RaWindowAccess *look, int lookup, int64 needed);
+static Snapshot source_snapshot(const RaWindowAccess *look);
+
+static inline RaWindow *
+copy_window(const RaWindow *window)
+{
+	return memcpy(palloc_extended(window->size, MCXT_ALLOC_HUGE), window, window->size);
+}
+
+RaKnownFeatures *
+ra_known_features(const RaFeatureSet *fs)
+{
+	RaKnownFeatures *known = palloc(sizeof(RaKnownFeatures));
+
+	known->lookups = palloc0(fs->nlookups * sizeof(bool));
+	known->values = palloc(fs->nfeatures * sizeof(NullableDatum));
+	return known;
+}
+
+RaRequest *
+ra_make_request(RaRequestKind kind, const RaRow *row, int lookup, RaKnownFeatures *known)
+{
+	RaRequest  *request = palloc(sizeof(RaRequest));
+
+	*request = (RaRequest) {kind, row, lookup, known};
+	return request;
+}
+
+const RaColumns *
+ra_request_columns(const RaFeatureSet *fs, const RaRequest *request)
+{
+	const RaLookup *lookup = &fs->lookups[request->lookup];
+
+	return request->known != NULL ? &lookup->columns : &fs->entities[lookup->entity].columns;
+}
+
+List *
+ra_requests_by_window(const RaFeatureSet *fs, List *requests)
+{
+	HASHCTL		ctl = {.keysize = offsetof(RaRequestGroup, values),
+	.entrysize = sizeof(RaRequestGroup), .hcxt = CurrentMemoryContext};
+	HTAB	   *by_window = hash_create("risk_alert requests", list_length(requests) + 1, &ctl,
+										HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
+	List	   *groups = NIL;
+	ListCell   *lc;
+
+	foreach(lc, requests)
+	{
+		RaRequest  *request = lfirst(lc);
+		const RaColumns *columns = ra_request_columns(fs, request);
+		RaRequestGroup key = {.lookup = request->lookup};
+		RaRequestGroup *group;
+		bool		found;
+
+		if (!request->row->timed || (request->known != NULL && request->known->lookups[key.lookup]))
+			continue;
+		key.values = ra_lookup_values(fs, columns, request->row);
+		if (key.values == NULL)
+			continue;
+		key.hash = ra_entity_id_of(columns, key.values).hash;
+		group = hash_search(by_window, &key, HASH_ENTER, &found);
+		if (!found)
+		{
+			*group = key;
+			groups = lappend(groups, group);
+		}
+		request->position = foreach_current_index(lc);
+		group->requests = lappend(group->requests, request);
+	}
+	foreach(lc, groups)
+	{
+		RaRequestGroup *group = lfirst(lc);
+
+		list_sort(group->requests, compare_requests);
+		group->first = ((RaRequest *) linitial(group->requests))->row->time;
+		group->last = ((RaRequest *) llast(group->requests))->row->time;
+	}
+	return groups;
+}
+
+static int
+compare_requests(const ListCell *a, const ListCell *b)
+{
+	const RaRequest *x = lfirst(a);
+	const RaRequest *y = lfirst(b);
+
+	if (x->row->time != y->row->time)
+		return x->row->time < y->row->time ? -1 : 1;
+	return x->position - y->position;
+}
+
+void
+ra_shared_gather(RaFeatureSet *fs, List *groups, bool to_keep, Snapshot snapshot,
+				 RaGatheredCallback callback, void *arg)
+{
+	RaRebuild  *rebuilds = palloc(list_length(groups) * sizeof(RaRebuild));
+
+	for (int l = 0; l < fs->nlookups; l++)
+	{
+		const RaEntity *entity = &fs->entities[fs->lookups[l].entity];
+		int64		upper = to_keep ? PG_INT64_MAX - 1 : PG_INT64_MIN;
+		List	   *chosen = NIL;
+		ListCell   *lc;
+
+		foreach(lc, groups)
+		{
+			RaRequestGroup *group = lfirst(lc);
+
+			if (group->lookup != l)
+				continue;
+			rebuilds[list_length(chosen)] = (RaRebuild) {.values = group->values,
+			.lower = (to_keep ? ra_kept_from : ra_needed_from) (entity, group->first)};
+			upper = Max(upper, group->last);
+			chosen = lappend(chosen, group);
+		}
+		for (int i = 0; i < list_length(chosen);)
+		{
+			int			end = i + ra_rebuild_some(fs, fs->lookups[l].entity, list_length(chosen) - i,
+												  rebuilds + i, upper, snapshot, NULL,
+												  GATHERED_BYTES);
+
+			for (; i < end; i++)
+			{
+				callback(fs, list_nth(chosen, i), &rebuilds[i], arg);
+				pfree(rebuilds[i].window);
+			}
+		}
+	}
+}
+
+void
+ra_shared_compute(RaFeatureSet *fs, List *requests)
+{
+	Snapshot	snapshot;
+	RaTrial		trial;
+
+	ra_trial_begin(&trial);
+	ra_ask_owners_hook(fs, requests, true);
+	ra_trial_end(&trial);
+
+	/* asking has waited for transactions that were committing on several nodes */
+	snapshot = RegisterSnapshot(GetLatestSnapshot());
+	ra_trial_begin(&trial);
+	ra_shared_gather(fs, ra_requests_by_window(fs, requests), false, snapshot, answer_gathered,
+					 snapshot);
+	ra_trial_end(&trial);
+	UnregisterSnapshot(snapshot);
+}
+
+static void
+answer_gathered(RaFeatureSet *fs, const RaRequestGroup *group, const RaRebuild *result,
+				void *snapshot)
+{
+	Source		source = {fs, palloc0(fs->nentities * sizeof(RaInstance)),
+	result->wide ? NULL : result->window, snapshot};
+
+	if (source.window != NULL && has_ties(group, source.window))
+		answer_ties(fs, group, source.window, snapshot);
+	else
+		answer_each(&source, group);
+}
+
+void
+ra_shared_from_cache(RaFeatureSet *fs, const RaRequestGroup *group, const RaInstance *instances)
+{
+	int			entity = fs->lookups[group->lookup].entity;
+	int64		needed = ra_needed_from(&fs->entities[entity], group->first);
+	bool		wide;
+	RaWindow   *window = ra_cache_lock(instances[entity], group->hash, RA_CACHE_PEEK, &wide);
+	bool		usable = window != NULL && !wide && window->complete_from <= needed;
+	bool		tied = usable && has_ties(group, window);
+	uint32		change;
+
+	ra_cache_unlock(instances[entity], group->hash);
+	if (usable && !tied)
+		answer_each(&(Source) {fs, instances}, group);
+	else if (usable && (window = ra_cache_copy(instances[entity], group->hash, &change)) != NULL)
+	{
+		answer_ties(fs, group, window, NULL);
+		pfree(window);
+	}
+}
+
+/* Is a new row not the last of its time in the window?  Does not throw. */
+static bool
+has_ties(const RaRequestGroup *group, const RaWindow *window)
+{
+	ListCell   *lc;
+
+	foreach(lc, group->requests)
+	{
+		const RaRequest *request = lfirst(lc);
+		uint32		after = ra_window_bound(window, request->row->time);
+		int64		index = ra_window_find_before(window, after, request->row->time,
+												  request->row->key);
+
+		if (request->kind == RA_SCORE_NEW && index >= 0 && index + 1 < after)
+			return true;
+	}
+	return false;
+}
+
+static void
+answer_each(Source *source, const RaRequestGroup *group)
+{
+	ListCell   *lc;
+
+	foreach(lc, group->requests)
+		answer(source, lfirst(lc));
+}
+
+/*
+ * Answer from a copy of the window that is cut off before the first new row.  The other events are
+ * put back as time advances, and each new row after it has been answered.
+ */
+static void
+answer_ties(RaFeatureSet *fs, const RaRequestGroup *group, const RaWindow *whole, Snapshot snapshot)
+{
+	const RaWindowSpec *spec = &fs->entities[fs->lookups[group->lookup].entity].spec;
+	Source		source = {fs, palloc0(fs->nentities * sizeof(RaInstance)), copy_window(whole),
+	snapshot};
+	int64	   *indexes = palloc(list_length(group->requests) * sizeof(int64));
+	Bitmapset  *is_new = NULL;
+	uint32		next;
+	ListCell   *lc;
+
+	foreach(lc, group->requests)
+	{
+		const RaRequest *request = lfirst(lc);
+		int64		index = request->kind != RA_SCORE_NEW ? -1 :
+			ra_window_find(whole, request->row->time, request->row->key);
+
+		indexes[foreach_current_index(lc)] = index;
+		if (index >= 0)
+			is_new = bms_add_member(is_new, (int) index);
+	}
+	next = bms_next_member(is_new, -1);
+	ra_window_cut(source.window, spec, next);
+	foreach(lc, group->requests)
+	{
+		const RaRequest *request = lfirst(lc);
+
+		for (uint32 end = ra_window_bound(whole, request->row->time); next < end; next++)
+		{
+			if (!bms_is_member((int) next, is_new))
+				put_back(&source, spec, whole, next);
+		}
+		answer(&source, request);
+		if (indexes[foreach_current_index(lc)] >= 0)
+			put_back(&source, spec, whole, (uint32) indexes[foreach_current_index(lc)]);
+	}
+	if (source.window != NULL)
+		pfree(source.window);
+	bms_free(is_new);
+}
+
+/* Add an event of the whole window to the source's copy */
+static void
+put_back(Source *source, const RaWindowSpec *spec, const RaWindow *whole, uint32 index)
+{
+	RaValue		values[RA_MAX_MEASURES];
+	RaEvent		event = ra_window_event(whole, spec, index, values);
+
+	if (source->window != NULL)
+		source->window = ra_window_append(source->window, spec, &event);
+}
+
+/* Compute the features of one request */
+static void
+answer(Source *source, const RaRequest *request)
+{
+	RaFeatureSet *fs = source->fs;
+	const RaLookup *lookup = &fs->lookups[request->lookup];
+	MemoryContext caller = CurrentMemoryContext;
+	MemoryContext scratch = AllocSetContextCreate(caller, "risk_alert row", ALLOCSET_DEFAULT_SIZES);
+	RaWindowAccess look = {.row = request->row, .instances = source->instances, .all_peers = true,
+	.hints = true, .make = source_window, .snapshot = source_snapshot, .arg = source};
+	RaEntityId *lookups;
+
+	CHECK_FOR_INTERRUPTS();
+	MemoryContextSwitchTo(scratch);
+	measure_row(fs, lookup, &look);
+	look.lookups = lookups = palloc0(fs->nlookups * sizeof(RaEntityId));
+	lookups[request->lookup] = lookup->own ? look.ids[lookup->entity] :
+		ra_entity_id(fs, &lookup->columns, request->row);
+	ra_lookup_compute(fs, &look, request->lookup, ra_feature_results(fs));
+	MemoryContextSwitchTo(caller);
+	for (int i = 0; i < lookup->nfeatures; i++)
+	{
+		int			f = lookup->features[i];
+		NullableDatum *value = &request->known->values[f];
+
+		value->isnull = fs->values->tts_isnull[f];
+		value->value = value->isnull ? (Datum) 0 :
+			datumCopy(fs->values->tts_values[f], fs->features[f].result_typbyval,
+					  fs->features[f].result_typlen);
+	}
+	request->known->lookups[request->lookup] = true;
+	MemoryContextDelete(scratch);
+}
+
+/* Store the row, and fill in look->ids and look->measures for the entities that a lookup reads */
+static void
+measure_row(RaFeatureSet *fs, const RaLookup *lookup, RaWindowAccess *look)
+{
+	RaEntityId *ids = palloc0(fs->nentities * sizeof(RaEntityId));
+	bool		all = ra_lookup_has_nested(fs, lookup);
+
+	look->ids = ids;
+	look->measures = (RaValue **) palloc0(fs->nentities * sizeof(RaValue *));
+	ResetExprContext(fs->econtext);
+	ra_row_store(fs, look->row);
+	for (int e = 0; e < fs->nentities; e++)
+	{
+		RaValue    *values;
+
+		if (!all && e != lookup->entity)
+			continue;
+		ids[e] = ra_own_id(fs, &fs->entities[e], look->row, false);
+		values = palloc(fs->entities[e].spec.nmeasures * sizeof(RaValue));
+		look->measures[e] = ra_measure_row(fs, &fs->entities[e], values) ? values : NULL;
+	}
+}
+
+/* Return the source's window; if the row lies among others of its time, a copy without the row */
+static RaWindow *
+source_window(const RaWindowAccess *look, int lookup, int64 needed)
+{
+	const Source *source = look->arg;
+	const RaFeatureSet *fs = source->fs;
+	RaWindow   *window = source->window;
+	int64		index = window != NULL ? ra_window_find(window, look->row->time, look->row->key) : -1;
+
+	if (index < 0 || index + 1 == ra_window_bound(window, look->row->time))
+		return window;
+	window = copy_window(window);
+	(void) ra_window_remove(window, &fs->entities[fs->lookups[lookup].entity].spec, look->row->time,
+							look->row->key);
+	return window;
+}
+
+/* An owner that would have to read tables gives up, and the asking node reads them itself */
+static Snapshot
+source_snapshot(const RaWindowAccess *look)
+{
+	const Source *source = look->arg;
+
+	if (source->snapshot == NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("a window of stream \"%s\" is not in memory", source->fs->name)));
+	return source->snapshot;
+}

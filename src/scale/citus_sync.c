@@ -1,0 +1,146 @@
+/*
+ * citus_sync.c
+ *	  Keeps a node's streams and foreign servers in step with Citus.
+ *
+ * Citus brings the extension, the tables and their triggers to every node, but not our
+ * configuration.  So the worker watches Citus' catalog, and fetches what is missing.  The work is
+ * done in sql/install/scale/citus.sql.
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "access/xlog.h"
+#include "catalog/namespace.h"
+#include "common/hashfn.h"
+#include "executor/spi.h"
+#include "miscadmin.h"
+#include "utils/builtins.h"
+#include "utils/guc.h"
+#include "utils/snapmgr.h"
+#include "utils/timestamp.h"
+
+#include "extension.h"
+#include "invalidate.h"
+#include "scale/calls.h"
+#include "scale/scale.h"
+
+/* The catalog is checked at most this often, and after failures less and less often */
+#define MIN_PAUSE_MS 50
+#define MAX_PAUSE_MS 3200
+
+/* Has any table changed since the last successful check? */
+static bool changed = true;
+
+PG_FUNCTION_INFO_V1(ra_citus_kind);
+
+static void table_changed(Oid relid);
+static void run_step(const char *sql);
+static void run_as_owner(const char *sql);
+
+static inline bool
+is_citus_loaded(void)
+{
+	return GetConfigOption("citus.version", true, false) != NULL;
+}
+
+/* Nodes need names, and a new node of Citus should work as it is.  Its standbys get the same name. */
+char *
+ra_default_node_name(void)
+{
+	static char name[NAMEDATALEN] = "";
+
+	if (is_citus_loaded())
+		snprintf(name, sizeof(name), "citus_%08x",
+				 hash_combine(murmurhash32(GetSystemIdentifier() >> 32), GetSystemIdentifier()));
+	return name;
+}
+
+void
+ra_citus_tick(void)
+{
+	static TimestampTz checked_at = 0;
+	static int	pause = MIN_PAUSE_MS;
+	TimestampTz now;
+
+	if (!changed && pause == MIN_PAUSE_MS)
+		return;
+	if (checked_at == 0 && is_citus_loaded())
+		ra_on_relcache(table_changed);
+	now = GetCurrentTimestamp();
+	if (now >= checked_at && !TimestampDifferenceExceeds(checked_at, now, pause))
+		return;
+	checked_at = now;
+	changed = false;
+	pause = Min(2 * pause, MAX_PAUSE_MS);	/* stays so after an error */
+	run_step("SELECT risk_alert_internal._sync_citus_nodes()");
+	run_step("SELECT risk_alert_internal._fetch_citus_streams()");
+	pause = MIN_PAUSE_MS;
+}
+
+/* Run a statement in its own transaction, if this database has Citus */
+static void
+run_step(const char *sql)
+{
+	SetCurrentStatementStartTimestamp();
+	StartTransactionCommand();
+	PushActiveSnapshot(GetTransactionSnapshot());
+	if (ra_citus_installed() && ra_extension_concerned())
+		run_as_owner(sql);
+	PopActiveSnapshot();
+	CommitTransactionCommand();
+}
+
+static void
+table_changed(Oid relid)
+{
+	changed = true;
+}
+
+/*
+ * Citus converts a table by making a new one with the same name and triggers.  So when one of our
+ * triggers is created, streams and references that had the old table get the new one.
+ */
+void
+ra_citus_command(RaCommand *command)
+{
+	const CreateTrigStmt *statement = (CreateTrigStmt *) command->pstmt->utilityStmt;
+	RangeVar   *table = NULL;
+
+	if (IsA(statement, CreateTrigStmt) && list_length(statement->funcname) == 2 &&
+		strcmp(strVal(linitial(statement->funcname)), RA_EXTENSION) == 0 && ra_citus_installed() &&
+		OidIsValid(ra_extension_relid("cluster_stream")))
+		table = copyObject(statement->relation);
+	ra_command_run(command);
+	if (table != NULL)
+		run_as_owner(psprintf("SELECT risk_alert_internal._adopt_table('%u')",
+							  RangeVarGetRelid(table, NoLock, false)));
+}
+
+/* Run a statement as the extension's owner */
+static void
+run_as_owner(const char *sql)
+{
+	Oid			caller;
+	int			context;
+
+	/* not with ra_become(): a restricted operation cannot queue our deferred triggers */
+	GetUserIdAndSecContext(&caller, &context);
+	SetUserIdAndSecContext(ra_extension_owner(), context | SECURITY_LOCAL_USERID_CHANGE);
+	SPI_connect();
+	if (SPI_execute(sql, false, 0) != SPI_OK_SELECT)
+		elog(ERROR, "could not execute %s", sql);
+	SPI_finish();
+	SetUserIdAndSecContext(caller, context);
+}
+
+/* _citus_kind(relation): local, reference or distributed; NULL if Citus does not manage the table */
+Datum
+ra_citus_kind(PG_FUNCTION_ARGS)
+{
+	static const char *const kinds[] = {"local", "reference", "distributed"};
+	const RaCitusTable *table = ra_citus_table(PG_GETARG_OID(0));
+
+	if (table == NULL)
+		PG_RETURN_NULL();
+	PG_RETURN_TEXT_P(cstring_to_text(kinds[table->kind]));
+}

@@ -1,0 +1,227 @@
+/*
+ * gather.c
+ *	  Reads rows of a stream's table from other nodes.
+ *
+ * The asking node writes the query, with the shards that its own catalog assigns to each node.  So
+ * every shard is read exactly once even while it moves, and features need not be published before
+ * they can be tried.  read_rows.c is the other side.
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "executor/tuptable.h"
+#include "miscadmin.h"
+#include "utils/builtins.h"
+#include "utils/lsyscache.h"
+#include "utils/memutils.h"
+#include "utils/timestamp.h"
+
+#include "cluster/node/try.h"
+#include "features/load/owner.h"
+#include "guc.h"
+#include "scale/calls.h"
+#include "scale/message.h"
+#include "scale/scale.h"
+#include "shmem.h"
+
+/* How long another node may wait for a lock on behalf of the worker, which has other streams */
+#define WORKER_LOCK_MS 10
+
+/* Columns of an RaTableQuery, from 0 on */
+#define COLUMN_XMIN 1
+#define COLUMN_TABLE 2
+
+typedef struct Gathering
+{
+	RaFeatureSet *fs;
+	const RaTableQuery *query;
+	DestReceiver *dest;
+	TupleTableSlot *slot;
+	RaCodec    *codecs;			/* by column */
+	MemoryContext row_cxt;
+	char	   *sql;			/* calls _read_rows() */
+	List	   *calls;
+} Gathering;
+
+static void make_calls(Gathering *gathering, int lock_timeout);
+static void read_in_turn(Gathering *gathering);
+static void read_at_once(Gathering *gathering);
+static void take_rows(Gathering *gathering, const char *node, const PGresult *rows);
+static void hold_or_report(const Gathering *gathering, RaAsked *call);
+
+void
+ra_gather(RaFeatureSet *fs, const RaTableQuery *query, TupleDesc desc, DestReceiver *dest)
+{
+	MemoryContext cxt = AllocSetContextCreate(CurrentMemoryContext, "risk_alert gathering",
+											  ALLOCSET_DEFAULT_SIZES);
+	MemoryContext caller = MemoryContextSwitchTo(cxt);
+	Gathering	gathering = {fs, query, dest, MakeSingleTupleTableSlot(desc, &TTSOpsVirtual),
+	palloc(desc->natts * sizeof(RaCodec))};
+	int			level = ra_settings_enter();
+	StringInfo	sql = makeStringInfo();
+
+	ra_require_preload();
+	gathering.row_cxt = AllocSetContextCreate(cxt, "risk_alert row", ALLOCSET_DEFAULT_SIZES);
+	appendStringInfoString(sql, "SELECT * FROM risk_alert_internal._read_rows($1, $2, $3, $4, $5, $6)");
+	for (int c = 0; c < desc->natts; c++)
+	{
+		ra_codec_init(&gathering.codecs[c], TupleDescAttr(desc, c)->atttypid);
+		appendStringInfo(sql, "%sc%d pg_catalog.text", c == 0 ? " AS (" : ", ", c);
+	}
+	appendStringInfoChar(sql, ')');
+	gathering.sql = sql->data;
+
+	/* a parallel query cannot catch errors */
+	if (!ra_budget_in_worker() &&
+		(query->complete || fs->placement->purpose == RA_FOR_HISTORY || IsInParallelMode()))
+		read_in_turn(&gathering);
+	else
+		read_at_once(&gathering);
+
+	ra_settings_leave(level);
+	ExecDropSingleTupleTableSlot(gathering.slot);
+	MemoryContextSwitchTo(caller);
+	MemoryContextDelete(cxt);
+}
+
+/* Make a call for each other node that may have rows of the query */
+static void
+make_calls(Gathering *gathering, int lock_timeout)
+{
+	RaFeatureSet *fs = gathering->fs;
+	const RaTableQuery *query = gathering->query;
+	StringInfo	types = makeStringInfo();
+	StringInfo	args = makeStringInfo();
+	List	   *params;
+	ListCell   *lc;
+
+	for (int i = 0; i < query->nargs; i++)
+	{
+		RaCodec		codec;
+
+		ra_codec_init(&codec, query->types[i]);
+		ra_message_add(types, format_type_be_qualified(query->types[i]));
+		ra_message_add(args, ra_codec_write(&codec, query->args[i], false));
+	}
+	params = list_make5(quote_qualified_identifier(get_namespace_name(get_rel_namespace(fs->relid)),
+												   get_rel_name(fs->relid)),
+						ra_message_finish(types), ra_message_finish(args),
+						query->by_index ? "true" : "false", psprintf("%d", lock_timeout));
+	foreach(lc, ra_routing(fs)->peers)
+	{
+		const RaPeer *peer = lfirst(lc);
+
+		if (!peer->self && (query->shard == RA_ANY_SHARD ||
+							fs->placement->citus->shards[query->shard].group == peer->group))
+			gathering->calls = lappend(gathering->calls,
+									   ra_call(peer->name, lcons(ra_query_sql(fs, query, peer->group),
+																 list_copy(params))));
+	}
+}
+
+/* Read any number of rows, node by node and without a time limit.  Failures are errors. */
+static void
+read_in_turn(Gathering *gathering)
+{
+	ListCell   *lc;
+
+	make_calls(gathering, 0);
+	foreach(lc, gathering->calls)
+	{
+		const RaAsked *call = lfirst(lc);
+		const PGresult *rows;
+		RaIdentity	caller;
+		RaConn	   *conn;
+
+		ra_become_caller(&caller);
+		conn = ra_conn_get(call->node, RA_CONN_QUERY);
+		ra_unbecome(&caller);
+		ra_conn_send(conn, gathering->sql, call->nparams, call->params, true);
+		while ((rows = ra_conn_next(conn)) != NULL)
+			take_rows(gathering, call->node, rows);
+		ra_conn_release(conn);
+	}
+}
+
+/* Read from all nodes in parallel, and go on without those that fail */
+static void
+read_at_once(Gathering *gathering)
+{
+	ListCell   *lc;
+
+	make_calls(gathering, ra_budget_in_worker() ? WORKER_LOCK_MS : ra_node_timeout / 2);
+	ra_calls_run(gathering->calls, gathering->sql, ra_node_timeout);
+	foreach(lc, gathering->calls)
+	{
+		RaAsked    *call = lfirst(lc);
+		const PGresult *rows = ra_call_rows(call);
+
+		if (rows != NULL)
+		{
+			take_rows(gathering, call->node, rows);
+			continue;
+		}
+		ra_note_missing_node(gathering->fs, call->node);
+		if (ra_budget_in_worker())
+			hold_or_report(gathering, call);
+	}
+	ra_calls_end(gathering->calls);
+	gathering->fs->placement->asked = true;
+}
+
+static void
+take_rows(Gathering *gathering, const char *node, const PGresult *rows)
+{
+	TupleTableSlot *slot = gathering->slot;
+	Oid			salt = ra_node_salt(gathering->fs, node);
+	MemoryContext caller = MemoryContextSwitchTo(gathering->row_cxt);
+	RaIdentity	identity;
+
+	ra_become(ra_owner_of(gathering->fs->relid), &identity);
+	for (int r = 0; r < PQntuples(rows); r++)
+	{
+		CHECK_FOR_INTERRUPTS();
+		MemoryContextReset(gathering->row_cxt);
+		ExecClearTuple(slot);
+		for (int c = 0; c < slot->tts_tupleDescriptor->natts; c++)
+			slot->tts_values[c] = ra_codec_read(&gathering->codecs[c], PQgetisnull(rows, r, c) ?
+												NULL : PQgetvalue(rows, r, c), &slot->tts_isnull[c]);
+		slot->tts_values[COLUMN_XMIN] = TransactionIdGetDatum(InvalidTransactionId);
+		slot->tts_values[COLUMN_TABLE] = ObjectIdGetDatum(salt);
+		(void) gathering->dest->receiveSlot(ExecStoreVirtualTuple(slot), gathering->dest);
+	}
+	ra_unbecome(&identity);
+	MemoryContextSwitchTo(caller);
+}
+
+/*
+ * The worker cannot read a node's rows.  The stream waits while that node's table is locked, and
+ * otherwise for risk_alert.node_timeout, in case the node is only restarting.  The error gives the
+ * stream a lane of its own, as a local lock does.
+ */
+static void
+hold_or_report(const Gathering *gathering, RaAsked *call)
+{
+	RaPlacement *placement = gathering->fs->placement;
+	TimestampTz now = GetCurrentTimestamp();
+	const char *reason = ra_error_reason(call->why.message, call->why.detail);
+	const char *state = call->conn == NULL ? NULL :
+		PQresultErrorField(ra_conn_result(call->conn), PG_DIAG_SQLSTATE);
+
+	if (placement->waiting_since == 0 || placement->waiting_since > now)
+		placement->waiting_since = now;
+	if (gathering->query->complete ||
+		(state != NULL && strcmp(state, unpack_sql_state(ERRCODE_LOCK_NOT_AVAILABLE)) == 0) ||
+		!TimestampDifferenceExceeds(placement->waiting_since, now, ra_node_timeout))
+		ereport(ERROR,
+				(errcode(ERRCODE_LOCK_NOT_AVAILABLE),
+				 errmsg("cannot read the rows of node \"%s\": %s", call->node, reason)));
+	if (!placement->reported)
+		ereport(WARNING,
+				(errcode(ERRCODE_CONNECTION_FAILURE),
+				 errmsg("events of stream \"%s\" are scored without the rows of node \"%s\"",
+						gathering->fs->name, call->node),
+				 errdetail_internal("%s", reason),
+				 errhint("SELECT * FROM risk_alert.cluster_health")));
+	placement->reported = true;
+}

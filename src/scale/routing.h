@@ -1,0 +1,58 @@
+/*
+ * routing.h
+ *	  The nodes of a spread stream, and which of them owns a shared window.
+ */
+#ifndef RA_ROUTING_H
+#define RA_ROUTING_H
+
+#include "postgres.h"
+
+#include "core/rendezvous.h"
+#include "features/spread/shared.h"
+
+/* Entities hash to this many slots, each of which has an owner */
+#define RA_OWNER_SLOTS 1024
+
+/* A node that stores rows of the stream */
+typedef struct RaPeer
+{
+	char	   *name;
+	int32		group;			/* in Citus */
+	bool		self;
+	Oid			salt;			/* see ra_salted_key() */
+} RaPeer;
+
+/* All lists are in an order that is the same on every node */
+typedef struct RaRouting
+{
+	uint64		generation;		/* of the foreign servers that it was made from */
+	List	   *peers;			/* RaPeers */
+	uint64		signature;		/* equal on nodes that agree on all of this and on the features */
+
+	List	   *columns;		/* indexes of the captured columns that owners get */
+	List	   *lookups;		/* the lookups that owners answer ... */
+	List	   *changed;		/* ... and one of these for each entity */
+	List	  **features;		/* by lookup: its features */
+
+	int			nowners;
+	RaRendezvousNode *owners;
+	int16		slots[RA_OWNER_SLOTS];	/* index in owners, or -1 until needed */
+	uint64	   *portable;		/* by entity: the columns whose hash is equal on all nodes */
+} RaRouting;
+
+/* Return the routing of a spread stream.  It lives as long as the feature set. */
+extern RaRouting *ra_routing(RaFeatureSet *fs);
+
+/* Divide requests among the owners: a list for each.  Those that no owner can take are left out. */
+extern List **ra_requests_by_owner(const RaFeatureSet *fs, RaRouting *routing, List *requests);
+
+/* The salt for the keys of a node's rows; 0 for this node, and on Citus */
+extern Oid	ra_node_salt(const RaFeatureSet *fs, const char *node);
+
+/*
+ * Return a number that changes with the signature, and whenever this node's rows may have changed
+ * for shared windows without an event
+ */
+extern uint64 ra_shared_state(const RaFeatureSet *fs, const RaRouting *routing);
+
+#endif							/* RA_ROUTING_H */
