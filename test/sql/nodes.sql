@@ -67,6 +67,9 @@ SELECT name, host IS NOT NULL AS host, port IS NOT NULL AS port, live, leader, s
   FROM risk_alert.nodes ORDER BY name;
 SELECT host, port, dbname, weight FROM risk_alert.nodes WHERE name = 'node_x';
 SELECT risk_alert.is_leader();
+-- claim: a single server leads itself, even if it has several foreign servers for itself
+ALTER SERVER node_x OPTIONS (ADD node_name 'node_a');
+SELECT risk_alert.is_leader(), leader FROM risk_alert.nodes WHERE self;
 
 -- claim: rows come back, of the types that the column list names
 SELECT * FROM risk_alert.on_node('node_a', 'SELECT 1, ''two'', NULL') AS t (a int, b text, c date);
@@ -203,7 +206,9 @@ SELECT t.* FROM generate_series(1, 3) g, risk_alert.on_node('node_a', 'SELECT $1
 SELECT requests - :before AS more FROM risk_alert.stat_nodes WHERE name = 'node_a';
 SELECT * FROM risk_alert.on_node('node_a', $$SELECT in_flight FROM risk_alert.stat_nodes WHERE name = 'node_a'$$) AS t (under_way int);
 
--- claim: the only node is always chosen
+-- claim: without a coordination service, a node is chosen only if it is the only one
+SELECT risk_alert.pick_node('random');
+ALTER SERVER node_c OPTIONS (ADD node_name 'node_a');
 SELECT s AS strategy, risk_alert.pick_node(s, 'account:42') FROM unnest('{random,round_robin,least_loaded,hash}'::text[]) s;
 SELECT DISTINCT risk_alert.pick_node('hash', g::text) FROM generate_series(1, 100) g;
 SELECT risk_alert.pick_node('hash');

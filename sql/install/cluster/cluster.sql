@@ -26,13 +26,13 @@ CREATE FUNCTION risk_alert.pick_node(strategy text, key text DEFAULT NULL) RETUR
     LANGUAGE c VOLATILE CALLED ON NULL INPUT PARALLEL RESTRICTED AS 'MODULE_PATHNAME', 'ra_pick_node';
 COMMENT ON FUNCTION risk_alert.pick_node(text, text) IS
     'returns a live node, chosen by `strategy`: random, round_robin, least_loaded, or hash (the same node for the '
-    'same key)';
+    'same key); several nodes need a coordination service';
 REVOKE ALL ON FUNCTION risk_alert.pick_node(text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.is_leader() RETURNS bool
     LANGUAGE c VOLATILE PARALLEL RESTRICTED AS 'MODULE_PATHNAME', 'ra_is_leader';
 COMMENT ON FUNCTION risk_alert.is_leader() IS
-    'returns true if this node is the leader of the cluster';
+    'returns true if this node is the leader of the cluster; several nodes need a coordination service';
 REVOKE ALL ON FUNCTION risk_alert.is_leader() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._members(

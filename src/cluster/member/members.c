@@ -19,6 +19,7 @@
 
 #include "cluster/lock/locktable.h"
 #include "cluster/member/members.h"
+#include "cluster/net/options.h"
 #include "cluster/node/catchup.h"
 #include "compat.h"
 #include "extension.h"
@@ -126,6 +127,41 @@ ra_refuse_passive(void)
 			 errdetail("Another server is node \"%s\", or it is not known yet whether one is.",
 					   ra_node_name),
 			 errhint("Give it a risk_alert.node_name of its own, and restart it.")));
+}
+
+const char *
+ra_uncoordinated_peer(void)
+{
+	ListCell   *lc;
+
+	if (ra_lock_provider != RA_LOCK_PROVIDER_LOCAL || ra_node_name == NULL || !ra_node_name[0])
+		return NULL;
+	foreach(lc, ra_node_names())
+	{
+		ForeignServer *server = ra_node_server(lfirst(lc), true);
+		const char *name = server ? ra_option(server->options, "node_name") : NULL;
+
+		if (name == NULL)
+			name = lfirst(lc);
+		if (strcmp(name, ra_node_name) != 0)
+			return name;
+	}
+	return NULL;
+}
+
+void
+ra_require_coordination(const char *function)
+{
+	const char *peer = ra_uncoordinated_peer();
+
+	if (peer != NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("%s() needs a coordination service in a cluster", function),
+				 errdetail("With risk_alert.lock_provider = local, this node cannot know whether "
+						   "node \"%s\" is live.", peer),
+				 errhint("Set risk_alert.lock_provider to zookeeper or redis on all nodes. "
+						 "Without a service, run_once() can run a job on one node.")));
 }
 
 bool

@@ -31,6 +31,15 @@ typedef struct RaMember
  */
 extern int	ra_members(RaMember **members, uint64 *version);
 
+/*
+ * The name of another node if this one has no coordination service, and so cannot know which nodes
+ * are live or lead; otherwise NULL.  Needs a transaction.
+ */
+extern const char *ra_uncoordinated_peer(void);
+
+/* Raise an ERROR, which names the function, if there is such a node */
+extern void ra_require_coordination(const char *function);
+
 /* What this node publishes about itself; for the broker.  place: ra_place_mark() */
 extern void ra_member_describe(char *data, Size size, bool leading, uint32 place);
 

@@ -84,6 +84,7 @@ ra_pick_node(PG_FUNCTION_ARGS)
 				 errmsg("unknown strategy \"%s\"", strategy),
 				 errhint("Strategies are: random, round_robin, least_loaded, hash.")));
 
+	ra_require_coordination("pick_node");
 	if (chosen < 0)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),

@@ -243,7 +243,7 @@ ra_members_fn(PG_FUNCTION_ARGS)
 
 		values[0] = CStringGetTextDatum(member->name);
 		values[1] = BoolGetDatum(member->live);
-		values[2] = BoolGetDatum(member->leader);
+		values[2] = BoolGetDatum(member->leader && ra_uncoordinated_peer() == NULL);
 		values[3] = BoolGetDatum(member->self);
 		values[4] = Float8GetDatum(member->load);
 		values[5] = TimestampTzGetDatum(member->last_seen);
@@ -265,8 +265,11 @@ ra_is_leader(PG_FUNCTION_ARGS)
 
 	for (i = 0; i < n; i++)
 	{
-		if (members[i].self)
-			PG_RETURN_BOOL(members[i].live && members[i].leader);
+		if (members[i].self && members[i].live && members[i].leader)
+		{
+			ra_require_coordination("is_leader");
+			PG_RETURN_BOOL(true);
+		}
 	}
 	PG_RETURN_BOOL(false);
 }
