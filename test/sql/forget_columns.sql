@@ -34,7 +34,8 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
         new_severity; alert_deadline: severity; failed_evaluation: sqlstate;
         feature: function counts; fence: key_type; model: status digest; model_file: digest format;
         rule: severity status decision; alert_event: decision'),
-    ('exempt: nodes and their transactions', 'global_by_hand: gid node decision decided_by register told;
+    ('exempt: nodes and their transactions', 'alert_range: node;
+        global_by_hand: gid node decision decided_by register told;
         global_commit: gid participants parts; global_comparison: node;
         global_lost: gid nodes settled_by; global_part: gid participants;
         global_part_later: gid participants; global_recalled: gid; global_recovered: gid;

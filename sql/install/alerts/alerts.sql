@@ -71,7 +71,9 @@ REVOKE ALL ON FUNCTION risk_alert_internal._acknowledge(bigint, bigint) FROM PUB
 
 CREATE FUNCTION risk_alert.acknowledge(alert_id bigint) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN risk_alert_internal._acknowledge(alert_id, risk_alert_internal._ticket());
+    RETURN CASE WHEN risk_alert_internal._is_elsewhere(alert_id)
+                THEN risk_alert_internal._forward('acknowledge', alert_id, ROW())
+                ELSE risk_alert_internal._acknowledge(alert_id, risk_alert_internal._ticket()) END;
 COMMENT ON FUNCTION risk_alert.acknowledge(bigint) IS
     'marks an open alert as seen';
 REVOKE ALL ON FUNCTION risk_alert.acknowledge(bigint) FROM PUBLIC;
@@ -136,7 +138,9 @@ REVOKE ALL ON FUNCTION risk_alert_internal._assign(bigint, text, bigint) FROM PU
 
 CREATE FUNCTION risk_alert.assign(alert_id bigint, assignee text) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN risk_alert_internal._assign(alert_id, assignee, risk_alert_internal._ticket());
+    RETURN CASE WHEN risk_alert_internal._is_elsewhere(alert_id)
+                THEN risk_alert_internal._forward('assign', alert_id, ROW(assignee))
+                ELSE risk_alert_internal._assign(alert_id, assignee, risk_alert_internal._ticket()) END;
 COMMENT ON FUNCTION risk_alert.assign(bigint, text) IS
     'assigns an alert to a member of risk_alert_analyst for investigation';
 REVOKE ALL ON FUNCTION risk_alert.assign(bigint, text) FROM PUBLIC;
@@ -165,7 +169,9 @@ REVOKE ALL ON FUNCTION risk_alert_internal._unassign(bigint, bigint) FROM PUBLIC
 
 CREATE FUNCTION risk_alert.unassign(alert_id bigint) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN risk_alert_internal._unassign(alert_id, risk_alert_internal._ticket());
+    RETURN CASE WHEN risk_alert_internal._is_elsewhere(alert_id)
+                THEN risk_alert_internal._forward('unassign', alert_id, ROW())
+                ELSE risk_alert_internal._unassign(alert_id, risk_alert_internal._ticket()) END;
 COMMENT ON FUNCTION risk_alert.unassign(bigint) IS
     'removes an alert''s assignee; the alert is open again, so others can work on it';
 REVOKE ALL ON FUNCTION risk_alert.unassign(bigint) FROM PUBLIC;
@@ -194,7 +200,9 @@ REVOKE ALL ON FUNCTION risk_alert_internal._add_note(bigint, text, bigint) FROM 
 
 CREATE FUNCTION risk_alert.add_note(alert_id bigint, note text) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN risk_alert_internal._add_note(alert_id, note, risk_alert_internal._ticket());
+    RETURN CASE WHEN risk_alert_internal._is_elsewhere(alert_id)
+                THEN risk_alert_internal._forward('add_note', alert_id, ROW(note))
+                ELSE risk_alert_internal._add_note(alert_id, note, risk_alert_internal._ticket()) END;
 COMMENT ON FUNCTION risk_alert.add_note(bigint, text) IS 'adds a note to an alert''s history';
 REVOKE ALL ON FUNCTION risk_alert.add_note(bigint, text) FROM PUBLIC;
 
@@ -358,7 +366,9 @@ REVOKE ALL ON FUNCTION risk_alert_internal._resolve(bigint, text, text, interval
 CREATE FUNCTION risk_alert.resolve(alert_id bigint, outcome text, note text DEFAULT NULL, snooze interval DEFAULT NULL)
     RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN risk_alert_internal._resolve(alert_id, outcome, note, snooze, risk_alert_internal._ticket());
+    RETURN CASE WHEN risk_alert_internal._is_elsewhere(alert_id)
+                THEN risk_alert_internal._forward('resolve', alert_id, ROW(outcome, note, snooze))
+                ELSE risk_alert_internal._resolve(alert_id, outcome, note, snooze, risk_alert_internal._ticket()) END;
 COMMENT ON FUNCTION risk_alert.resolve(bigint, text, text, interval) IS
     'closes an alert with the outcome true_positive, false_positive or inconclusive; with `snooze`, the alert''s '
     'rules raise no alerts for its entity for that long';
@@ -399,8 +409,9 @@ REVOKE ALL ON FUNCTION risk_alert_internal._resolve_alerts(bigint[], text, text,
 CREATE FUNCTION risk_alert.resolve_alerts(alert_ids bigint[], outcome text, note text DEFAULT NULL)
     RETURNS bigint
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN risk_alert_internal._resolve_alerts(alert_ids, outcome, note,
-                                               risk_alert_internal._ticket());
+    RETURN CASE WHEN EXISTS (SELECT FROM unnest(alert_ids) i WHERE risk_alert_internal._is_elsewhere(i))
+                THEN risk_alert_internal._resolve_on_nodes(alert_ids, outcome, note)
+                ELSE risk_alert_internal._resolve_alerts(alert_ids, outcome, note, risk_alert_internal._ticket()) END;
 COMMENT ON FUNCTION risk_alert.resolve_alerts(bigint[], text, text) IS
     'closes those of the given alerts that are not resolved yet, and returns their number';
 REVOKE ALL ON FUNCTION risk_alert.resolve_alerts(bigint[], text, text) FROM PUBLIC;
@@ -430,7 +441,9 @@ REVOKE ALL ON FUNCTION risk_alert_internal._reopen(bigint, text, bigint) FROM PU
 
 CREATE FUNCTION risk_alert.reopen(alert_id bigint, note text DEFAULT NULL) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN risk_alert_internal._reopen(alert_id, note, risk_alert_internal._ticket());
+    RETURN CASE WHEN risk_alert_internal._is_elsewhere(alert_id)
+                THEN risk_alert_internal._forward('reopen', alert_id, ROW(note))
+                ELSE risk_alert_internal._reopen(alert_id, note, risk_alert_internal._ticket()) END;
 COMMENT ON FUNCTION risk_alert.reopen(bigint, text) IS
     'reopens a resolved alert, and clears its outcome and assignee';
 REVOKE ALL ON FUNCTION risk_alert.reopen(bigint, text) FROM PUBLIC;

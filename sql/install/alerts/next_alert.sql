@@ -7,7 +7,7 @@
 --
 -- Overdue alerts come first, those of the worst severity before others, and of these the one that was due
 -- first.  The order of the others is that of view open_alerts and of the index alert_worst.  An alert whose assignee was
--- dropped belongs to nobody.
+-- dropped belongs to nobody.  Another node gets no alert whose id has no range, since the id means another alert there.
 CREATE FUNCTION risk_alert_internal._next_alert(stream_name text, ticket bigint)
     RETURNS SETOF risk_alert.alerts
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER ROWS 1
@@ -16,6 +16,7 @@ AS $$
 DECLARE
     caller regrole := risk_alert_internal._caller(ticket);
     analyst regrole := risk_alert_internal._find_analyst(pg_catalog.pg_get_userbyid(caller));
+    forwarded bool := risk_alert_internal._is_forwarded();
     worst risk_alert.alert;
     deadline risk_alert.alert_deadline;
 BEGIN
@@ -30,6 +31,7 @@ BEGIN
            AND (a.assignee IS NULL
                 OR NOT EXISTS (SELECT FROM pg_catalog.pg_roles r WHERE r.oid = a.assignee))
            AND (stream_name IS NULL OR a.stream = stream_name)
+           AND (NOT forwarded OR risk_alert_internal._range_of(a.alert_id) >= 0)
          ORDER BY a.raised_at
          LIMIT 1
            FOR NO KEY UPDATE SKIP LOCKED;
@@ -45,6 +47,7 @@ BEGIN
        AND (a.assignee IS NULL
             OR NOT EXISTS (SELECT FROM pg_catalog.pg_roles r WHERE r.oid = a.assignee))
        AND (stream_name IS NULL OR a.stream = stream_name)
+       AND (NOT forwarded OR risk_alert_internal._range_of(a.alert_id) >= 0)
      ORDER BY pg_catalog.array_position('{critical,high,medium}'::text[], a.severity),
               a.score DESC, a.magnitude DESC, a.raised_at, a.alert_id
      LIMIT 1
@@ -61,10 +64,83 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._next_alert(text, bigint) IS 'internal: see next_alert()';
 REVOKE ALL ON FUNCTION risk_alert_internal._next_alert(text, bigint) FROM PUBLIC;
 
-CREATE FUNCTION risk_alert.next_alert(stream text DEFAULT NULL) RETURNS SETOF risk_alert.alerts
+-- The order of _next_alert() as a value that nodes can compare.  Nothing is locked.
+CREATE FUNCTION risk_alert_internal._next_alert_rank(stream_name text, for_other_node bool) RETURNS numeric[]
+    LANGUAGE sql STABLE PARALLEL UNSAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    WITH waiting AS NOT MATERIALIZED (
+        SELECT a.*, array_position('{critical,high,medium}'::text[], a.severity) AS level
+          FROM risk_alert.alert a
+         WHERE a.status <> 'resolved' AND (stream_name IS NULL OR a.stream = stream_name)
+           AND (a.assignee IS NULL OR NOT EXISTS (SELECT FROM pg_roles r WHERE r.oid = a.assignee))
+           AND (NOT for_other_node OR risk_alert_internal._range_of(a.alert_id) >= 0)
+    )
+    SELECT COALESCE(
+        (SELECT min(ARRAY[0, o.level, extract(epoch FROM o.raised_at)])
+           FROM risk_alert.alert_deadline d,
+                LATERAL (SELECT * FROM waiting w WHERE w.severity = d.severity AND w.raised_at < now() - d.within
+                          ORDER BY w.raised_at LIMIT 1) o),
+        (SELECT ARRAY[1, w.level, -w.score, -w.magnitude, extract(epoch FROM w.raised_at)]
+           FROM waiting w ORDER BY w.level, w.score DESC, w.magnitude DESC, w.raised_at LIMIT 1))
+$$;
+COMMENT ON FUNCTION risk_alert_internal._next_alert_rank(text, bool) IS
+    'internal: the sort key of the alert that this node would hand out next; NULL if there is none';
+REVOKE ALL ON FUNCTION risk_alert_internal._next_alert_rank(text, bool) FROM PUBLIC;
+
+-- Tries the nodes in the order of their best alerts.  Servers from CREATE SERVER are asked only on request: programs
+-- written for 0.2 have such servers, and expect a local alert.
+CREATE FUNCTION risk_alert_internal._next_alert_of_nodes(stream_name text, cluster bool)
+    RETURNS SETOF risk_alert.alerts
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE ROWS 1
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    own text := risk_alert_internal._this_node();
+    others text[] := ARRAY(
+        SELECT n.name FROM risk_alert.nodes n LEFT JOIN pg_foreign_server s ON s.srvname = n.name
+         WHERE n.name <> own
+           AND COALESCE(cluster, s.srvversion = 'add_node', s.oid IS NULL AND n.host IS NOT NULL));
+    a record;
+BEGIN
+    IF others <> '{}' THEN
+        FOR a IN SELECT n.node, n.error, n.hint, n.answer::numeric[] AS rank
+                   FROM risk_alert_internal._ask_nodes(others,
+                            format('SELECT risk_alert_internal._next_alert_rank(%L, true)', stream_name)) n
+                  UNION ALL
+                 SELECT own, NULL, NULL, risk_alert_internal._next_alert_rank(stream_name, false)
+                  ORDER BY rank NULLS FIRST, node
+        LOOP
+            IF a.error IS NOT NULL THEN
+                RAISE WARNING 'alerts of node "%" are missing: %', a.node, a.error
+                    USING HINT = COALESCE(a.hint, format('SELECT * FROM risk_alert.check_node(%L)', a.node));
+            END IF;
+            CONTINUE WHEN a.rank IS NULL;
+            IF a.node = own THEN
+                RETURN QUERY SELECT * FROM risk_alert_internal._next_alert(stream_name, risk_alert_internal._ticket());
+            ELSE
+                RETURN QUERY SELECT v.*
+                    FROM risk_alert_internal._call_as_analyst(a.node, 'next_alert', ARRAY[stream_name, 'false']) r,
+                         jsonb_populate_record(NULL::risk_alert.alerts, r) v;
+            END IF;
+            IF FOUND THEN
+                RETURN;
+            END IF;
+        END LOOP;
+    END IF;
+    RETURN QUERY SELECT * FROM risk_alert_internal._next_alert(stream_name, risk_alert_internal._ticket());
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._next_alert_of_nodes(text, bool) IS
+    'internal: next_alert() over this node and others';
+REVOKE ALL ON FUNCTION risk_alert_internal._next_alert_of_nodes(text, bool) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert.next_alert(stream text DEFAULT NULL, cluster bool DEFAULT NULL)
+    RETURNS SETOF risk_alert.alerts
     LANGUAGE sql VOLATILE PARALLEL UNSAFE ROWS 1
-    RETURN risk_alert_internal._next_alert(stream, risk_alert_internal._ticket());
-COMMENT ON FUNCTION risk_alert.next_alert(text) IS
+    RETURN risk_alert_internal._next_alert_of_nodes(stream, cluster);
+COMMENT ON FUNCTION risk_alert.next_alert(text, bool) IS
     'assigns an unassigned alert to the caller and returns it: an overdue one first, otherwise the worst; returns no '
-    'row if there is none';
-REVOKE ALL ON FUNCTION risk_alert.next_alert(text) FROM PUBLIC;
+    'row if there is none. It considers all nodes if `cluster` is true, only this one if false, and by default all '
+    'but those defined with CREATE SERVER';
+REVOKE ALL ON FUNCTION risk_alert.next_alert(text, bool) FROM PUBLIC;

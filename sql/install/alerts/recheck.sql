@@ -152,7 +152,13 @@ DECLARE
     reason text;
 BEGIN
     SELECT * INTO a FROM risk_alert.alerts v WHERE v.alert_id = _recheck.alert_id;
-    IF NOT FOUND THEN
+    IF NOT FOUND AND risk_alert_internal._is_elsewhere(_recheck.alert_id) THEN
+        RETURN QUERY SELECT t.*
+            FROM risk_alert_internal._call_as_analyst(risk_alert_internal._node_of_alert(_recheck.alert_id),
+                                                      'recheck', ARRAY[_recheck.alert_id::text]) j,
+                 pg_catalog.jsonb_to_record(j) t (item text, alerted text, now text, same bool, why text);
+        RETURN;
+    ELSIF NOT FOUND THEN
         RAISE undefined_object USING
             MESSAGE = pg_catalog.format('alert %s does not exist', _recheck.alert_id);
     ELSIF a.event_key IS NULL THEN

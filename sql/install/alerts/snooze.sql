@@ -103,7 +103,9 @@ REVOKE ALL ON FUNCTION risk_alert_internal._snooze(bigint, timestamptz, text, bi
 
 CREATE FUNCTION risk_alert.snooze(alert_id bigint, until timestamptz, reason text) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN risk_alert_internal._snooze(alert_id, until, reason, risk_alert_internal._ticket());
+    RETURN CASE WHEN risk_alert_internal._is_elsewhere(alert_id)
+                THEN risk_alert_internal._forward('snooze', alert_id, ROW(until, reason))
+                ELSE risk_alert_internal._snooze(alert_id, until, reason, risk_alert_internal._ticket()) END;
 COMMENT ON FUNCTION risk_alert.snooze(bigint, timestamptz, text) IS
     'stops the alert''s rules from raising alerts for its entity until the given time; scores and decisions are not '
     'affected';

@@ -123,8 +123,12 @@ DECLARE
     -- nodes ask each other for rows and features, which also takes SELECT on the table
     ['risk_alert_admin', '_read_rows() _send_changes() _take_changes() _answer_requests()'],
 
-    -- ranges of alert ids
-    ['risk_alert_admin', '_number_nodes() _alert_ranges() _store_alert_ranges() _use_alert_range() _this_node()'],
+    -- ranges of alert ids, and alerts of other nodes
+    ['risk_alert_admin', '_number_nodes() _store_alert_ranges()'],
+    ['risk_alert_admin risk_alert_analyst',
+     '_alert_ranges() _this_node() _range_of() _node_of_alert() _call_as_analyst() _answer_analyst()
+      _is_elsewhere()'],
+    ['risk_alert_analyst', '_forward() _resolve_on_nodes() _next_alert_of_nodes() _next_alert_rank()'],
 
     -- the Paxos register: nodes ask each other as a member of risk_alert_admin.  What gives an
     -- acceptor its vote is left to the owner of the extension.

@@ -388,7 +388,7 @@ COMMENT ON VIEW risk_alert.cluster_alerts IS
     'the open alerts of all reachable nodes, worst first; queries them through the caller''s user mappings, and '
     'raises a warning for each node that does not answer';
 COMMENT ON COLUMN risk_alert.cluster_alerts.node IS
-    'node that holds the alert, and on which it must be handled; NULL for this server if it has no node name';
+    'node that holds the alert; NULL for this server if it has no node name';
 COMMENT ON COLUMN risk_alert.cluster_alerts.missing_nodes IS
     'nodes whose alerts are missing from the result, the same in every row; empty if all answered';
 

@@ -93,6 +93,12 @@ is(on_all(q{SELECT count(*) FROM pg_foreign_server WHERE 'connect_timeout=77' = 
 is(on_all($range), '0 1 2', 'each node has a range of alert ids');
 
 # Removing
+my $branch = 'ra:risk_alert:node_x:l:5:1:1:1:1';
+run($node_b, "BEGIN; INSERT INTO t VALUES (2); PREPARE TRANSACTION '$branch'");
+like(errors($node_a, q{SELECT risk_alert.remove_node('node_c')}), qr/55006: .* in doubt on node "node_b"/,
+	'the nodes do not change while a transaction is in doubt');
+is(errors($node_a, add($node_c)), '', '  but an address can');
+run($node_b, "ROLLBACK PREPARED '$branch'");
 is(errors($node_c, q{SELECT risk_alert.remove_node('node_c')}), '', 'a node removes itself');
 is(on_all($servers), 'ab ab -', '  everywhere');
 is(commit_by_paxos($node_a, $node_b), '', 'the smaller set votes');

@@ -20,7 +20,7 @@ my %helpers = (
 	risk_alert_admin => [ qw(_adopt_rule_set _branch_fate _claim_run _coordinator_alive _hear_by_hand
 		  _local_outcome _part_committed _parts_with _paxos_accept _paxos_decided _paxos_forget
 		  _paxos_learn _paxos_promise _paxos_votes _publications _published
-		  _node_answers _parts_missing _votes_to_commit), @backtest ],
+		  _node_answers _number_nodes _parts_missing _votes_to_commit), @backtest ],
 	risk_alert_analyst => [ @backtest ],
 	# Views and check_setup() call them, which users may have granted to others; see base/rights.sql.
 	public => [ qw(_check_setup _queued _sees_values _ticket) ]);

@@ -1,0 +1,135 @@
+-- Working on the alerts of other nodes.
+--
+-- A function that is given the id of another node's alert calls itself on that node, through the caller's user mapping
+-- and under the caller's name.  So the caller can do nothing that on_node() would not allow, and the call commits there
+-- at once.  A transaction-local setting marks the forwarded call, which is never forwarded again.
+
+CREATE FUNCTION risk_alert_internal._is_forwarded() RETURNS bool
+    LANGUAGE sql STABLE PARALLEL SAFE
+    RETURN current_setting('risk_alert_asked.by', true) IS NOT DISTINCT FROM 'analyst';
+COMMENT ON FUNCTION risk_alert_internal._is_forwarded() IS 'internal: has another node forwarded this call?';
+REVOKE ALL ON FUNCTION risk_alert_internal._is_forwarded() FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._is_elsewhere(alert_id bigint) RETURNS bool
+    LANGUAGE plpgsql STABLE PARALLEL UNSAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    IF alert_id IS NULL OR risk_alert_internal._range_of(alert_id) < 0 OR risk_alert_internal._is_forwarded() THEN
+        RETURN false;
+    END IF;
+    RETURN NOT EXISTS (SELECT FROM risk_alert.alert a WHERE a.alert_id = _is_elsewhere.alert_id);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._is_elsewhere(bigint) IS 'internal: can only another node have this alert?';
+REVOKE ALL ON FUNCTION risk_alert_internal._is_elsewhere(bigint) FROM PUBLIC;
+
+-- If the range's owner is not known, or has been renamed, all nodes are asked.
+CREATE FUNCTION risk_alert_internal._node_of_alert(alert_id bigint) RETURNS text
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    state jsonb := risk_alert_internal._alert_ranges();
+    others text[] := ARRAY(SELECT n.name FROM risk_alert.nodes n WHERE n.name <> state ->> 'node');
+    owner text;
+    failures text;
+BEGIN
+    SELECT min(r.node) INTO owner FROM jsonb_to_recordset(state -> 'ranges') r (number int, node text)
+     WHERE r.number = risk_alert_internal._range_of(alert_id) HAVING count(*) = 1;
+    IF owner = ANY (others) THEN
+        RETURN owner;
+    END IF;
+    SELECT min(a.node) FILTER (WHERE a.answer IS NOT NULL), string_agg(a.node || ': ' || a.error, '; ')
+      INTO owner, failures
+      FROM risk_alert_internal._ask_nodes(CASE WHEN owner = state ->> 'node' THEN '{}' ELSE others END,
+                                          'SELECT 1 FROM risk_alert.alerts WHERE alert_id = ' || alert_id) a;
+    IF owner IS NULL AND failures IS NOT NULL THEN
+        RAISE connection_exception USING MESSAGE = format('alert %s is on none of the nodes that answer', alert_id),
+            DETAIL = failures, HINT = 'SELECT * FROM risk_alert.cluster_health';
+    ELSIF owner IS NULL THEN
+        RAISE undefined_object USING MESSAGE = format('alert %s does not exist', alert_id);
+    END IF;
+    RETURN owner;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._node_of_alert(bigint) IS 'internal: the other node that has an alert';
+REVOKE ALL ON FUNCTION risk_alert_internal._node_of_alert(bigint) FROM PUBLIC;
+
+-- Runs on the alert's node.  PostgreSQL decides whether the role of the user mapping may become the analyst.
+CREATE FUNCTION risk_alert_internal._answer_analyst(analyst text, action text, arguments text[]) RETURNS SETOF jsonb
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    IF NOT EXISTS (SELECT FROM pg_roles r WHERE r.rolname = analyst AND pg_has_role(session_user, r.oid, 'MEMBER')) THEN
+        RAISE insufficient_privilege USING
+            MESSAGE = format('cannot work on the alerts of this node as role "%s"', analyst),
+            DETAIL = format('The user mapping logs in as "%s", which is not a member of such a role.', session_user),
+            HINT = 'Create the role on that node, and name it in the user mapping.';
+    END IF;
+    PERFORM set_config('role', analyst, true), set_config('risk_alert_asked.by', 'analyst', true);
+    RETURN QUERY EXECUTE format('SELECT to_jsonb(r) FROM risk_alert.%I(%s) r', action,
+                                (SELECT string_agg(quote_nullable(a), ', ') FROM unnest(arguments) a));
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._answer_analyst(text, text, text[]) IS
+    'internal: calls a function for an analyst on another node, and returns its rows';
+REVOKE ALL ON FUNCTION risk_alert_internal._answer_analyst(text, text, text[]) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._call_as_analyst(node text, action text, arguments text[]) RETURNS SETOF jsonb
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    IF action <> 'recheck' AND current_setting('transaction_read_only')::bool THEN
+        RAISE read_only_sql_transaction USING
+            MESSAGE = format('cannot execute %s() in a read-only transaction', action),
+            DETAIL = format('It would change an alert on node "%s".', node);
+    END IF;
+    RETURN QUERY SELECT * FROM risk_alert.on_node(node, 'SELECT risk_alert_internal._answer_analyst($1, $2, $3)',
+                                                  ARRAY[current_user::text, action, arguments::text]) t (r jsonb);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._call_as_analyst(text, text, text[]) IS
+    'internal: calls a function on another node under the caller''s name, and returns its rows';
+REVOKE ALL ON FUNCTION risk_alert_internal._call_as_analyst(text, text, text[]) FROM PUBLIC;
+
+-- The arguments come as a row, so that they become text here, whatever the caller's formats are.
+CREATE FUNCTION risk_alert_internal._forward(action text, alert_id bigint, arguments record) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET intervalstyle = 'iso_8601'
+AS $$
+BEGIN
+    PERFORM risk_alert_internal._call_as_analyst(risk_alert_internal._node_of_alert(alert_id), action,
+                alert_id::text || ARRAY(SELECT a.value FROM json_each_text(to_json(arguments)) a));
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._forward(text, bigint, record) IS
+    'internal: calls a function on the node that has the alert';
+REVOKE ALL ON FUNCTION risk_alert_internal._forward(text, bigint, record) FROM PUBLIC;
+
+-- Local alerts come first, so that invalid arguments are refused before another node commits anything.
+CREATE FUNCTION risk_alert_internal._resolve_on_nodes(alert_ids bigint[], result text, remark text) RETURNS bigint
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    closed bigint := risk_alert.resolve_alerts(
+        ARRAY(SELECT i FROM unnest(alert_ids) i WHERE NOT risk_alert_internal._is_elsewhere(i)), result, remark);
+    part record;
+BEGIN
+    FOR part IN SELECT risk_alert_internal._node_of_alert(min(i)) AS node, array_agg(i) AS ids
+                  FROM unnest(alert_ids) i WHERE risk_alert_internal._is_elsewhere(i)
+                 GROUP BY risk_alert_internal._range_of(i) ORDER BY 1
+    LOOP
+        closed := closed + (SELECT r::bigint FROM risk_alert_internal._call_as_analyst(
+                                part.node, 'resolve_alerts', ARRAY[part.ids::text, result, remark]) r);
+    END LOOP;
+    RETURN closed;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._resolve_on_nodes(bigint[], text, text) IS
+    'internal: resolve_alerts() for alerts of several nodes';
+REVOKE ALL ON FUNCTION risk_alert_internal._resolve_on_nodes(bigint[], text, text) FROM PUBLIC;
