@@ -25,14 +25,15 @@ foreach my $block (grep { ($_->{not_run} // '') =~ /it needs a cluster/ } readme
 	push @{ $examples{ $block->{file} =~ s/^doc\/|\.md$//gr } }, $block;
 }
 is(join(', ', map { "$_: " . scalar @{ $examples{$_} } } sort keys %examples),
-	'cluster: 4, publishing: 4, transactions: 3', 'there are examples for several nodes');
+	'cluster: 6, publishing: 4, transactions: 3', 'there are examples for several nodes');
 
 # ---- the first steps ----
 
 my @steps = grep { $_->{section} eq 'First steps' } readme_blocks('doc/cluster.md');
 my ($settings) = map { $_->{kind} eq 'conf' ? $_->{text} : () } @steps;
 my ($access) = map { $_->{text} =~ /^host +app +(.*?) +[\d.\/]+( .*)/ ? "local all $1 $2\n" : () } @steps;
-my ($servers) = grep { $_->{text} =~ /^CREATE SERVER node_b/m } @steps;
+my ($extension) = grep { $_->{text} =~ /^CREATE EXTENSION/m } @steps;
+my $servers = shift @{ $examples{cluster} };
 
 my $zookeeper = ZooKeeper->new(PostgreSQL::Test::Utils::tempdir('zookeeper') . '/zk');
 $zookeeper->start;
@@ -53,7 +54,7 @@ foreach my $node (@nodes)
 
 	write_file($hba, $access . slurp_file($hba));
 	$node->start;
-	$servers->{text} =~ s/(SERVER $name .*)host '.*?', port '.*?'/$1host '$host', port '$port'/
+	$servers->{text} =~ s/('$name', ')host=\S+/$1host=$host port=$port/
 	  or die "doc/cluster.md has no server $name";
 }
 
@@ -74,18 +75,19 @@ sub run_block
 	return $out;
 }
 
-# Creates the page's database on all nodes, and runs step 4 there
+# Creates the page's database on all nodes, and runs steps 4 and 5 there
 sub create_databases
 {
 	my ($page) = @_;
-	my %step = (%$servers, text => $servers->{text} =~ s/dbname 'app'/dbname '$page'/gr);
+	my %step = (%$servers, text => $servers->{text} =~ s/dbname=app/dbname=$page/gr);
 
 	foreach my $node (@nodes)
 	{
 		$node->safe_psql('postgres', "CREATE DATABASE $page");
-		run_block($node, $page, \%step);
+		run_block($node, $page, $extension);
 	}
-	$servers->{text} =~ s/^CREATE ROLE .*\n//m;    # roles belong to the whole server
+	run_block($node_a, $page, \%step);
+	$extension->{text} =~ s/^CREATE ROLE .*\n//m;    # roles belong to the whole server
 	wait_until($_, q{SELECT string_agg(name, ' ' ORDER BY name) FROM risk_alert.nodes WHERE live},
 		'node_a node_b node_c', $page)
 	  foreach @nodes;
@@ -107,10 +109,10 @@ sub run_next
 
 create_databases('cluster');
 is(run_next('cluster'), '', 'cluster_health: nothing is wrong with the cluster');
-run_next('cluster');
+run_next('cluster') foreach 1, 2;
 is(run_next('cluster'), 60, 'on_node: the score of a large payment');
 is( join(' ', sort map { join '|', (split /\|/)[ 0, 1, 3, 5 ] } split /\n/, run_next('cluster')),
-	'node_a|1|60|{} node_b|1|60|{} node_c|1|60|{}',
+	'node_a|1000000000001|60|{} node_b|2000000000001|60|{} node_c|3000000000001|60|{}',
 	'cluster_alerts: the alert of each node');
 
 # ---- doc/transactions.md ----
