@@ -146,6 +146,16 @@ ROLLBACK;
 SELECT token FROM risk_alert.fence WHERE key = '42';
 DELETE FROM risk_alert.fence;
 
+-- claim: the view does not compare each lock with each other one, whatever the query's condition
+DO $$
+DECLARE
+    plan text;
+BEGIN
+    EXPLAIN (FORMAT JSON) SELECT * FROM risk_alert.advisory_locks WHERE key LIKE 'account:%' AND pid > 0 INTO plan;
+    ASSERT plan NOT LIKE '%Nested Loop%';
+END
+$$;
+
 -- Rights
 CREATE ROLE regress_locker;
 SET ROLE regress_locker;

@@ -254,22 +254,27 @@ CREATE FUNCTION risk_alert_internal._lock_status(
 COMMENT ON FUNCTION risk_alert_internal._lock_status() IS 'internal: see view stat_coordination';
 REVOKE ALL ON FUNCTION risk_alert_internal._lock_status() FROM PUBLIC;
 
--- Sessions of this server from its lock manager; of another one it is known only what the service knows
+-- Sessions of this server from its lock manager; of another one it is known only what the service knows.
+-- The planner expects one matching row of pg_locks, and would choose a nested loop, which takes quadratic time.
+-- A full join cannot run that way, and OFFSET 0 keeps it from being turned into an inner join.
 CREATE VIEW risk_alert.advisory_locks AS
-    SELECT e.key, e.key_type,
+    SELECT l.key, l.key_type,
            NULLIF(pg_catalog.current_setting('risk_alert.node_name'), '') AS node,
            l.pid,
            CASE l.mode WHEN 'ExclusiveLock' THEN 'exclusive' ELSE 'shared' END AS mode,
-           l.granted AND e.state = 'held' AS granted,
-           l.granted AND e.lost AS lost,
-           CASE WHEN l.granted THEN e.token END AS token,
+           l.granted AND l.state = 'held' AS granted,
+           l.granted AND l.lost AS lost,
+           CASE WHEN l.granted THEN l.token END AS token,
            l.waitstart AS waiting_since,
            NULL::int AS queue_position
-      FROM risk_alert_internal._lock_entries() e
-      JOIN pg_catalog.pg_locks l
-        ON l.locktype = 'advisory' AND l.database = 0 AND l.objsubid = 21057
-       AND l.classid = ((e.lock_number >> 32) & 4294967295)::oid
-       AND l.objid = (e.lock_number & 4294967295)::oid
+      FROM (SELECT e.key, e.key_type, e.state, e.lost, e.token, p.pid, p.mode, p.granted, p.waitstart
+              FROM risk_alert_internal._lock_entries() e
+              FULL JOIN pg_catalog.pg_locks p
+                ON p.locktype = 'advisory' AND p.database = 0 AND p.objsubid = 21057
+               AND p.classid = ((e.lock_number >> 32) & 4294967295)::oid
+               AND p.objid = (e.lock_number & 4294967295)::oid
+            OFFSET 0) l
+     WHERE l.key IS NOT NULL AND l.mode IS NOT NULL
     UNION ALL
     SELECT r.key, r.key_type, r.node, NULL, CASE WHEN r.exclusive THEN 'exclusive' ELSE 'shared' END,
            r.granted, false, NULL, NULL, r.queue_position
