@@ -165,6 +165,18 @@ BEGIN
         -- the lock on the row makes it wait for a writer that has raised it.
         SELECT f.token INTO seen FROM risk_alert.fence f
          WHERE f.key = lock_key AND f.key_type = lock_type FOR SHARE;
+        IF NOT FOUND THEN
+            -- The key's first writer may not have committed its row yet.  Only an INSERT waits for such a row.
+            -- Undo it at once, or readers would wait for each other.
+            BEGIN
+                INSERT INTO risk_alert.fence (key_type, key, token) VALUES (lock_type, lock_key, given)
+                    ON CONFLICT DO NOTHING;
+                RAISE no_data_found;
+            EXCEPTION WHEN no_data_found THEN
+                SELECT f.token INTO seen FROM risk_alert.fence f
+                 WHERE f.key = lock_key AND f.key_type = lock_type FOR SHARE;
+            END;
+        END IF;
         IF seen <= given THEN
             seen := NULL;
         END IF;

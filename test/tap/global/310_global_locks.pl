@@ -7,6 +7,7 @@ use warnings FATAL => 'all';
 use LockCluster;
 use PostgreSQL::Test::Utils;
 use RiskAlert;
+use Session qw(session answer begin);
 use Test::More;
 use Time::HiRes;
 
@@ -88,6 +89,35 @@ SELECT risk_alert.global_execute('node_1', 'UPDATE account SET balance = balance
 	is(balances(), '99 101', 'nothing is done');
 	eval { $session->quit };
 }
+
+# The previous holder has left a prepared branch.  A new holder that fences first reads its update;
+# at REPEATABLE READ it has to retry.  The first case finds no committed row in table fence.
+$b->safe_psql('postgres', 'CREATE TABLE counter AS SELECT 0 AS n');
+foreach my $case (
+	[ 'READ COMMITTED', 'true', qr/^1$/m ],
+	[ 'READ COMMITTED', 'true', qr/^2$/m ],
+	[ 'READ COMMITTED', 'false', qr/^3$/m ],
+	[ 'REPEATABLE READ', 'false', qr/ERROR:  40001/ ])
+{
+	my ($isolation, $shared, $expected) = @$case;
+	my $old = $a->safe_psql('postgres', q{SELECT risk_alert.advisory_xact_lock('counter')});
+	my $lock = 'advisory_xact_lock' . ($shared eq 'true' ? '_shared' : '');
+	my $session = session($b);
+	my $pid = answer($session, 'SELECT pg_backend_pid()');
+
+	$b->safe_psql('postgres', "BEGIN; SELECT risk_alert.check_fence('counter', $old);
+		UPDATE counter SET n = n + 1; PREPARE TRANSACTION 'branch'");
+	begin($session, "BEGIN ISOLATION LEVEL $isolation;
+		SELECT risk_alert.check_fence('counter', risk_alert.$lock('counter'), $shared);
+		SELECT n FROM counter; COMMIT");
+	wait_until($b, "SELECT wait_event = 'transactionid' OR query = 'COMMIT;'
+		FROM pg_stat_activity WHERE pid = $pid");
+	$b->safe_psql('postgres', q{COMMIT PREPARED 'branch'});
+	like(Session::outcome($session), $expected,
+		"check_fence waits for a prepared branch: $isolation, shared => $shared");
+	$session->quit;
+}
+
 {
 	my $session = commit_until('decide');
 
