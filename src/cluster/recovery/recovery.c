@@ -69,6 +69,7 @@
 #include "cluster/recovery/recovery.h"
 #include "cluster/decision/register.h"
 #include "cluster/decision/register_local.h"
+#include "cluster/member/members.h"
 #include "cluster/member/witness.h"
 #include "compat.h"
 #include "core/gid.h"
@@ -79,6 +80,7 @@
 
 #define GRACE 5000				/* ms after commit_timeout */
 #define MUTE_MS 1000			/* a register that takes so long to say nothing is not asked again in the round */
+#define DEPARTED_ASK_MS 1000	/* timeout for a coordinator that is no longer a member */
 #define IDLE_ROUNDS 12			/* then the worker ends */
 #define CATCH_UP_INTERVAL 500	/* ms between attempts */
 #define PORTION_PAUSE 20		/* ms, see in_portions() */
@@ -125,6 +127,7 @@ static bool is_mute(const RaGid *gid);
 static bool settle(const Found *found);
 static RaRuling find_decision(const Found *found, char **reason);
 static bool over(const Found *found, int64 age, char **reason);
+static bool has_departed(const char *node);
 static void run_safely(void (*work) (void *arg), void *arg);
 static void warn_of(const Found *oldest);
 static void note_error(const char *message, int errcode);
@@ -778,7 +781,12 @@ find_decision(const Found *found, char **reason)
 	return decision;
 }
 
-/* Is it time to propose abort for a transaction of another node? */
+/*
+ * Is it time to propose abort for a transaction of another node?
+ *
+ * A silent coordinator gets two recovery intervals, unless the coordination service has given it up
+ * already.  Even then it is asked, briefly: it may have lost nothing but its session there.
+ */
 static bool
 over(const Found *found, int64 age, char **reason)
 {
@@ -790,12 +798,38 @@ over(const Found *found, int64 age, char **reason)
 		return false;			/* nobody can say */
 	if (!is_silent(found->gid.coordinator))
 	{
-		if (ra_ask_node(found->gid.coordinator, "SELECT risk_alert_internal._coordinator_alive($1)",
-						found->text, RA_RECOVERY_ASK_MS, &alive, 1, reason))
+		int			timeout = has_departed(found->gid.coordinator) ? DEPARTED_ASK_MS
+			: RA_RECOVERY_ASK_MS;
+
+		if (ra_ask_node_within(found->gid.coordinator,
+							   "SELECT risk_alert_internal._coordinator_alive($1)",
+							   found->text, timeout, timeout, &alive, 1, reason))
 			return alive && strcmp(alive, "f") == 0;
 		note_silent(found->gid.coordinator);
 	}
-	return age >= 2 * (int64) ra_recovery_interval;
+
+	/* look at the members and the clock again, since asking may have taken seconds */
+	return has_departed(found->gid.coordinator) ||
+		TimestampDifferenceExceeds(found->prepared, GetCurrentTimestamp(),
+								   2 * ra_recovery_interval);
+}
+
+/* Is the node missing from the service's list of members?  False if there is no current list. */
+static bool
+has_departed(const char *node)
+{
+	RaMember   *members;
+	int			n;
+
+	if (ra_lock_provider == RA_LOCK_PROVIDER_LOCAL)
+		return false;
+	n = ra_members(&members, NULL);
+	for (int i = 0; i < n; i++)
+	{
+		if (!members[i].live || strcmp(members[i].name, node) == 0)
+			return false;
+	}
+	return n > 0;
 }
 
 /* To the log, once for each that comes to be the oldest: not everybody looks at views */

@@ -77,6 +77,41 @@ register_scenario('zookeeper', sub { $zookeeper->stop }, sub { $zookeeper->start
 	$session->quit;
 }
 
+# A frozen coordinator is given up as soon as its session has expired.  With these settings a branch
+# is not aborted for its age, and recovery makes a round only when a reload wakes it.
+{
+	my ($node_a, $node_b, $node_c) = @nodes;
+	my $session = session($node_a);
+	my $recovery = 'SELECT waiting FROM risk_alert.stat_recovery';
+
+	foreach my $node ($node_b, $node_c)
+	{
+		$node->safe_psql('postgres', q{ALTER SYSTEM SET risk_alert.commit_timeout = '1h'});
+		$node->reload;
+	}
+	commit_until($session, 'decide', on('node_b', take(102)), on('node_c', give(102)));
+	foreach my $node ($node_b, $node_c)
+	{
+		wait_until($node, $recovery, 1);
+		$node->safe_psql('postgres', q{ALTER SYSTEM SET risk_alert.recovery_interval = '1h'});
+		$node->reload;
+	}
+	my @pids = ($node_a->{_pid}, split(/\n/, $node_a->safe_psql('postgres',
+		'SELECT pid FROM pg_stat_activity UNION SELECT pid FROM risk_alert.stat_coordination')));
+
+	kill('STOP', @pids);
+	ok(eval { wait_until($_, 'SELECT pg_reload_conf(), count(*) FROM pg_prepared_xacts', 't|0') },
+		'the coordinator is frozen: ' . $_->name . ' rolls back') foreach $node_b, $node_c;
+	kill('CONT', @pids);
+	wait_until($node_a,
+		q{SELECT state = 'connected' AND lease_ms > 0 FROM risk_alert.stat_coordination});
+	go();
+	like(outcome($session), qr/ERROR:  /, 'it wakes up, and cannot commit');
+	is(balances(102), '1000 1000 1000', 'all nodes agree');
+	$session->quit;
+	$_->safe_psql('postgres', 'ALTER SYSTEM RESET ALL; SELECT pg_reload_conf()') foreach @nodes;
+}
+
 # Recovery finishes a branch: the entry goes when no node has one any more, after its time.  A participant
 # that is restored to an earlier moment then does not guess.
 {
