@@ -21,6 +21,16 @@ BEGIN
                    r.n, date_trunc('second', r.first), date_trunc('second', r.last)),
             'SELECT * FROM risk_alert.lost_parts WHERE settled_at IS NULL -- make up for each, then call risk_alert.settle_lost_part(gid, note)')::risk_alert_internal._finding;
     END IF;
+    SELECT min(g.since) AS since, max(g.until) AS until INTO r FROM risk_alert.global_gap g;
+    IF r.since IS NOT NULL THEN
+        RETURN NEXT ROW('lost_parts_incomplete', 'warning', node,
+            'this node may have lost parts of global transactions that lost_parts does not list',
+            format('This server was promoted or restored. Transactions from %s to %s were older than '
+                   'risk_alert.decision_retention when it compared with the other nodes.',
+                   date_trunc('second', r.since), date_trunc('second', r.until) + interval '1 second'),
+            'DELETE FROM risk_alert.global_gap -- after you have reconciled that period with the other nodes'
+            )::risk_alert_internal._finding;
+    END IF;
     SELECT string_agg(COALESCE(NULLIF(c.node, ''), 'the registers'), ', ' ORDER BY c.node = '', c.node) AS nodes INTO r
       FROM risk_alert.global_comparison c;
     IF r.nodes IS NOT NULL THEN

@@ -44,6 +44,17 @@ COMMENT ON COLUMN risk_alert.global_comparison.again_since IS 'where the second 
 COMMENT ON COLUMN risk_alert.global_comparison.again_after IS 'it waits for the branches that the node has prepared until then';
 REVOKE ALL ON risk_alert.global_comparison FROM PUBLIC;
 
+CREATE TABLE risk_alert.global_gap (
+    since timestamptz NOT NULL,
+    until timestamptz NOT NULL
+);
+ALTER TABLE risk_alert.global_gap REPLICA IDENTITY FULL;
+COMMENT ON TABLE risk_alert.global_gap IS
+    'periods that could not be searched for lost parts, because their records had expired; deleted by an operator';
+COMMENT ON COLUMN risk_alert.global_gap.since IS 'start of the period';
+COMMENT ON COLUMN risk_alert.global_gap.until IS 'end of the period';
+REVOKE ALL ON risk_alert.global_gap FROM PUBLIC;
+
 CREATE TABLE risk_alert.global_lost (
     gid         text COLLATE "C" NOT NULL,
     nodes       text[] NOT NULL,
@@ -130,8 +141,8 @@ DECLARE
     previous bigint;
     retention interval := current_setting('risk_alert.decision_retention')::interval;
     preparing interval := current_setting('risk_alert.commit_timeout')::interval;
-    earliest timestamptz := GREATEST(last_commit - interval '1 minute' - preparing,
-                                     now() - retention + LEAST(retention / 10, '1 minute'));
+    needed timestamptz;         -- parts can be lost from then on
+    earliest timestamptz;       -- and can be searched for from then on
 BEGIN
     -- once in each run: it can't come to another timeline
     UPDATE risk_alert.global_epoch e SET timeline = this
@@ -139,11 +150,13 @@ BEGIN
     IF NOT FOUND THEN
         RETURN;
     END IF;
-    SELECT e.timeline INTO previous FROM risk_alert.global_epoch e
+    SELECT e.timeline, COALESCE(last_commit, e.began_at) - interval '1 minute' - preparing INTO previous, needed
+      FROM risk_alert.global_epoch e
      WHERE e.database = dboid AND e.epoch <> run ORDER BY e.began_at_lsn DESC LIMIT 1;
     IF previous IS NULL OR previous = this THEN
         RETURN;
     END IF;
+    earliest := GREATEST(needed, now() - retention + LEAST(retention / 10, '1 minute'));
     INSERT INTO risk_alert.global_comparison AS c (node, since, again_since, again_after)
     SELECT DISTINCT n.node, earliest, earliest, now() + preparing
       FROM risk_alert_internal._other_databases() s, LATERAL (VALUES (s), ('')) n (node)
@@ -151,6 +164,9 @@ BEGIN
         ON CONFLICT (node) DO UPDATE
            SET since = LEAST(c.since, earliest), again_since = LEAST(c.again_since, c.since, earliest),
                again_after = EXCLUDED.again_after;
+    IF FOUND AND needed < earliest THEN
+        INSERT INTO risk_alert.global_gap (since, until) VALUES (needed, earliest);
+    END IF;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._note_promotion(bigint, oid, bigint, timestamptz) IS

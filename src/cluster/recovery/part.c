@@ -34,7 +34,9 @@
  *
  * How far back to compare: a lost part was prepared here after the last commit that the standby
  * received, and elsewhere at most commit_timeout before that.  Clocks may differ by a minute.  The
- * comparison never covers a period for which this node may have deleted its notes.
+ * comparison never covers a period for which this node may have deleted its notes.  Such a period
+ * is recorded in table global_gap for check_setup(), as is one that another node has forgotten by
+ * the time it answers.
  */
 #include "postgres.h"
 
@@ -89,6 +91,7 @@ static void write_note(const char *table, const char *gid, const char *participa
 static char *participants_in(const char *query, const char *branch);
 static void begin_second_pass(const char *node, const char *seconds_ago, bool *silent);
 static void compare_with(const char *node, const char *since, bool *silent);
+static void note_gap(const char *node, const char *retention);
 static bool ask_for_parts(const char *node, const char *since, char **answers);
 static bool ask_committed(const char *node, const char *param, char **answers);
 static char *noted_participants(const char *gid);
@@ -324,7 +327,7 @@ compare_with(const char *node, const char *since, bool *silent)
 	Oid			types[3] = {TEXTOID, TEXTOID, TEXTOID};
 	Datum		values[3] = {CStringGetTextDatum(node), (Datum) 0, (Datum) 0};
 	char		nulls[4] = " nn";
-	char	   *answers[2] = {NULL};
+	char	   *answers[3] = {NULL};
 
 	/* a node whose foreign server was dropped cannot be asked */
 	if (ra_node_server(node, true) != NULL)
@@ -344,11 +347,29 @@ compare_with(const char *node, const char *since, bool *silent)
 			values[2] = CStringGetTextDatum(answers[1]);
 			nulls[2] = ' ';
 		}
+		if (answers[2])
+			note_gap(node, answers[2]);
 	}
 	if (SPI_execute_with_args("SELECT risk_alert_internal._compare_parts($1, $2::pg_catalog.jsonb,"
 							  " $3::pg_catalog.timestamptz)",
 							  3, types, values, nulls, false, 0) != SPI_OK_SELECT)
 		elog(ERROR, "could not compare with node \"%s\"", node);
+}
+
+/* Record how much of the period just asked for is older than the node's retention (in seconds) */
+static void
+note_gap(const char *node, const char *retention)
+{
+	Oid			types[2] = {TEXTOID, TIMESTAMPTZOID};
+	TimestampTz remembered = GetCurrentTimestamp() - atoi(retention) * USECS_PER_SEC;
+	Datum		values[2] = {CStringGetTextDatum(node), TimestampTzGetDatum(remembered)};
+
+	if (SPI_execute_with_args("INSERT INTO risk_alert.global_gap (since, until)"
+							  " SELECT c.since, LEAST($2, c.again_after)"
+							  "   FROM risk_alert.global_comparison c"
+							  "  WHERE c.node = $1 AND c.since < LEAST($2, c.again_after)",
+							  2, types, values, NULL, false, 0) != SPI_OK_INSERT)
+		elog(ERROR, "could not write risk_alert.global_gap");
 }
 
 /* The greeting has verified the node's identity, but it accepts standbys and unnamed servers */
@@ -368,7 +389,7 @@ ra_part_ask_installed(const char *node, bool *installed, char **reason)
 	return true;
 }
 
-/* Fetch the two results of _parts_with() from a node; return false if there is no valid answer */
+/* Fetch a node's two results of _parts_with() and its retention; false if there is no answer */
 static bool
 ask_for_parts(const char *node, const char *since, char **answers)
 {
@@ -379,11 +400,11 @@ ask_for_parts(const char *node, const char *since, char **answers)
 		return false;
 	if (!installed)
 		return true;
-	return ra_ask_node(node, "SELECT p.parts, p.next"
+	return ra_ask_node(node, "SELECT p.parts, p.next, (" RA_PART_RETENTION_QUERY ")"
 					   "  FROM risk_alert_internal._parts_with(pg_catalog.split_part($1, ' ', 1),"
 					   "         pg_catalog.split_part($1, ' ', 2)::pg_catalog.timestamptz) p"
 					   " WHERE NOT pg_catalog.pg_is_in_recovery()",
-					   psprintf("%s %s", ra_part_name(), since), RA_PART_ASK_MS, answers, 2,
+					   psprintf("%s %s", ra_part_name(), since), RA_PART_ASK_MS, answers, 3,
 					   &reason);
 }
 
