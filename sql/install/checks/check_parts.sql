@@ -31,9 +31,25 @@ BEGIN
             'DELETE FROM risk_alert.global_gap -- after you have reconciled that period with the other nodes'
             )::risk_alert_internal._finding;
     END IF;
-    SELECT string_agg(COALESCE(NULLIF(c.node, ''), 'the registers'), ', ' ORDER BY c.node = '', c.node) AS nodes INTO r
+    SELECT string_agg(COALESCE(NULLIF(c.node, ''), 'the registers'), ', ' ORDER BY c.node = '', c.node) AS nodes,
+           array_agg(c.node ORDER BY c.node) FILTER (WHERE c.node <> '') AS servers,
+           bool_and(c.since IS NULL) FILTER (WHERE c.node <> '') AS answered,
+           max(c.again_after) AS again_after INTO r
       FROM risk_alert.global_comparison c;
-    IF r.nodes IS NOT NULL THEN
+    IF r.answered THEN
+        RETURN NEXT ROW('promotion', 'warning', node,
+            'it is not known yet what this node has lost of global transactions',
+            format('This server was promoted or restored. It compares with %s again after %s, '
+                   'when the branches prepared there until then are finished.',
+                   array_to_string(r.servers, ', '), date_trunc('second', r.again_after)),
+            format('SELECT * FROM unnest(%L::text[]) node, risk_alert.on_node(node, '
+                   '''SELECT gid, prepared FROM pg_prepared_xacts '
+                   'WHERE database = current_database() AND starts_with(gid, $1)'', ARRAY[%L]) '
+                   'b (branch text, prepared timestamptz) ORDER BY prepared '
+                   '-- stat_recovery there says why a branch stays; a node that is gone for good: drop its server',
+                   r.servers, 'ra:' || current_setting('risk_alert.cluster_name', true) || ':')
+            )::risk_alert_internal._finding;
+    ELSIF r.nodes IS NOT NULL THEN
         RETURN NEXT ROW('promotion', 'warning', node, 'it is not known yet what this node has lost of global transactions',
             format('This server was promoted or restored, and has not compared with %s yet.', r.nodes),
             'SELECT * FROM risk_alert.cluster_health WHERE level = ''error'' -- see stat_recovery, too; a node that is gone for good: drop its server')::risk_alert_internal._finding;
