@@ -134,6 +134,7 @@ xact_callback(XactEvent event, void *arg)
 	ra_untriggered_xact(event);
 	ra_change_log_xact(event);
 	ra_commit_order_xact(event);
+	ra_part_xact(event);
 
 	/* Tell the launcher and the workers what has been committed */
 	ra_utility_xact(event);

@@ -37,7 +37,7 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
     ('exempt: nodes and their transactions', 'alert_range: node;
         global_by_hand: gid node decision decided_by register told;
         global_commit: gid participants parts; global_comparison: node;
-        global_lost: gid nodes settled_by; global_part: gid participants;
+        global_lost: gid nodes settled_by; global_part: gid participants; global_part_subxids: gid;
         global_part_later: gid participants; global_recalled: gid; global_recovered: gid;
         paxos_acceptor: gid value decided; paxos_admission: incarnation acceptors;
         paxos_forgotten: gids')) v (treatment, tables),

@@ -30,6 +30,22 @@ CREATE INDEX global_part_later_prepared_at ON risk_alert.global_part_later (prep
 COMMENT ON INDEX risk_alert.global_part_later_prepared_at IS 'for those that are old enough to remove, and for the latest ones';
 REVOKE ALL ON risk_alert.global_part_later FROM PUBLIC;
 
+-- Not a column of global_part: few parts have subtransactions, and an upgrade need not lock that table
+CREATE TABLE risk_alert.global_part_subxids (
+    gid         text COLLATE "C" NOT NULL,
+    subxids     xid[] NOT NULL,
+    prepared_at timestamptz NOT NULL
+);
+ALTER TABLE risk_alert.global_part_subxids REPLICA IDENTITY FULL;
+COMMENT ON TABLE risk_alert.global_part_subxids IS
+    'subtransactions of the parts in global_part; kept for risk_alert.decision_retention';
+COMMENT ON COLUMN risk_alert.global_part_subxids.gid IS 'name of the transaction';
+COMMENT ON COLUMN risk_alert.global_part_subxids.subxids IS 'IDs of the subtransactions that were not rolled back';
+COMMENT ON COLUMN risk_alert.global_part_subxids.prepared_at IS 'the same as in global_part';
+CREATE INDEX global_part_subxids_prepared_at ON risk_alert.global_part_subxids (prepared_at);
+COMMENT ON INDEX risk_alert.global_part_subxids_prepared_at IS 'finds the row of a part, and expired rows';
+REVOKE ALL ON risk_alert.global_part_subxids FROM PUBLIC;
+
 CREATE TABLE risk_alert.global_comparison (
     node  text NOT NULL,
     since timestamptz,
@@ -86,9 +102,11 @@ COMMENT ON VIEW risk_alert.lost_parts IS
     'standby; unsettled ones first';
 COMMENT ON COLUMN risk_alert.lost_parts.gid IS 'identifier of the global transaction';
 COMMENT ON COLUMN risk_alert.lost_parts.nodes IS
-    'nodes that have committed their parts; empty if the decision was to commit but all nodes lost theirs';
+    'nodes that have committed their parts, one for each element of `xids`; empty if the decision was to commit but '
+    'all nodes lost theirs';
 COMMENT ON COLUMN risk_alert.lost_parts.xids IS
-    'transaction IDs of these parts, in the same order; rows that they wrote last have them as xmin';
+    'transaction IDs of these parts and of their subtransactions, in the same order; rows that they wrote last have '
+    'them as xmin';
 COMMENT ON COLUMN risk_alert.lost_parts.prepared_at IS 'when the first part was prepared or decided';
 COMMENT ON COLUMN risk_alert.lost_parts.found_at IS 'when this node detected the loss';
 COMMENT ON COLUMN risk_alert.lost_parts.settled_at IS 'when the loss was marked as compensated, see settle_lost_part()';
@@ -178,7 +196,9 @@ CREATE FUNCTION risk_alert_internal._parts_with(part text, since timestamptz, OU
     LANGUAGE sql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT jsonb_agg(jsonb_build_object('gid', f.gid, 'xid', f.xid, 'at', f.at)),
+    SELECT jsonb_agg(jsonb_build_object('gid', f.gid, 'xid', f.xid, 'at', f.at, 'subxids',
+                         (SELECT s.subxids FROM risk_alert.global_part_subxids s
+                           WHERE s.prepared_at = f.at AND s.gid = f.gid AND s.xmin = f.xid::xid))),
            CASE WHEN count(*) = 10000 THEN max(f.at) END
       FROM (SELECT p.gid, p.xmin::text AS xid, p.prepared_at AS at
               FROM risk_alert.global_part p
@@ -223,9 +243,9 @@ BEGIN
      WHERE x.database = current_database() AND g.transaction IS NOT NULL;
     INSERT INTO risk_alert.global_lost AS l (gid, nodes, xids, prepared_at)
     SELECT DISTINCT ON (p.gid) p.gid,
-           CASE WHEN p.xid IS NULL THEN '{}' ELSE ARRAY[other] END,
-           CASE WHEN p.xid IS NULL THEN '{}' ELSE ARRAY[p.xid::xid] END, p.at
-      FROM jsonb_to_recordset(parts) p (gid text, xid text, at timestamptz)
+           CASE WHEN p.xid IS NULL THEN '{}' ELSE array_fill(other, ARRAY[cardinality(p.xid::xid || p.subxids)]) END,
+           CASE WHEN p.xid IS NULL THEN '{}' ELSE p.xid::xid || p.subxids END, p.at
+      FROM jsonb_to_recordset(parts) p (gid text, xid text, at timestamptz, subxids xid[])
      WHERE p.gid <> ALL (COALESCE(prepared, '{}'))
        AND NOT EXISTS (SELECT FROM risk_alert.global_part h WHERE h.gid = p.gid)
        AND NOT EXISTS (SELECT FROM risk_alert.global_commit c WHERE c.gid = p.gid)

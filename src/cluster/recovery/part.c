@@ -15,6 +15,7 @@
  *	   sends in a comment after PREPARE TRANSACTION. (Older versions ignore the comment.) If more
  *	   nodes join later, which prepare => true allows, the coordinator sends the list again before
  *	   it decides, after a no-op statement.  That list goes to table global_part_later.
+ *	   The note's xmin is the part's transaction ID; subtransactions go to global_part_subxids.
  *	2. A server whose timeline differs from that of its previous run was promoted or restored.  It
  *	   asks every other node for the transactions that committed there and that it took part in, and
  *	   lists those that it does not know in table global_lost.  Coordinators that use register
@@ -52,6 +53,7 @@
 #include "executor/spi.h"
 #include "miscadmin.h"
 #include "nodes/parsenodes.h"
+#include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
 #include "utils/memutils.h"
@@ -84,10 +86,14 @@
 	"SELECT risk_alert_internal._part_committed(pg_catalog.split_part($1, ' ', 1)," \
 	" pg_catalog.split_part($1, ' ', 2)::pg_catalog.int8)"
 
+/* The note of the branch that is being prepared, in TopTransactionContext; no gid: there is none */
+static char *pending_gid = NULL;
+static char *pending_participants = NULL;
+
 static void note_branch(const char *branch, const char *query);
 static void note_later(const char *told);
 static char *query_text(const char *sql, const char *param);
-static void write_note(const char *table, const char *gid, const char *participants);
+static void write_note(const char *table, const char *gid, Datum content, TimestampTz at);
 static char *participants_in(const char *query, const char *branch);
 static void begin_second_pass(const char *node, const char *seconds_ago, bool *silent);
 static void compare_with(const char *node, const char *since, bool *silent);
@@ -110,12 +116,28 @@ ra_part_command(RaCommand *command)
 	ra_command_run(command);
 }
 
+/*
+ * A branch's note is written only now, when deferred triggers have run and all savepoints are
+ * released.  So it belongs to the top-level transaction, and no subtransaction is missed.
+ */
+void
+ra_part_xact(XactEvent event)
+{
+	const char *gid = pending_gid;
+
+	pending_gid = NULL;
+	if (gid != NULL && event == XACT_EVENT_PRE_PREPARE)
+		ra_part_note(gid, pending_participants);
+}
+
+/* If PREPARE TRANSACTION names a branch of this cluster, keep its note for ra_part_xact() */
 static void
 note_branch(const char *branch, const char *query)
 {
 	RaGid		gid;
 	char		name[RA_GID_SIZE];
 
+	pending_gid = NULL;
 	if (!ra_gid_parse(branch, strlen(branch), &gid) || gid.branch == 0 ||
 		strcmp(gid.cluster, ra_cluster_name) != 0)
 		return;
@@ -123,8 +145,11 @@ note_branch(const char *branch, const char *query)
 	/* an older coordinator does not check the node's identity, so check here */
 	ra_refuse_passive();
 	gid.branch = 0;
-	if (ra_gid_format(&gid, name))
-		ra_part_note(name, participants_in(query, branch));
+	if (!ra_gid_format(&gid, name))
+		return;
+	pending_participants = MemoryContextStrdup(TopTransactionContext,
+											   participants_in(query, branch));
+	pending_gid = MemoryContextStrdup(TopTransactionContext, name);
 }
 
 /* Record a later list of participants, but only from a role that could also finish the branch */
@@ -143,7 +168,8 @@ note_later(const char *told)
 				   "   AND pg_catalog.pg_has_role(x.owner, 'MEMBER')", name) == NULL)
 		return;
 	told += len + 1;
-	write_note("global_part_later", name, pnstrdup(told, Min(strcspn(told, "\r\n"), TOLD_MAX)));
+	told = pnstrdup(told, Min(strcspn(told, "\r\n"), TOLD_MAX));
+	write_note("global_part_later", name, CStringGetTextDatum(told), GetCurrentTimestamp());
 	ForceSyncCommit();
 }
 
@@ -178,14 +204,28 @@ ra_part_name(void)
 void
 ra_part_note(const char *gid, const char *participants)
 {
-	write_note("global_part", gid, participants);
+	TimestampTz now = GetCurrentTimestamp();
+	TransactionId *children;
+	int			n = xactGetCommittedChildren(&children);
+
+	write_note("global_part", gid, CStringGetTextDatum(participants), now);
+	if (n > 0)
+	{
+		Datum	   *xids = palloc(n * sizeof(Datum));
+		ArrayType  *array;
+
+		for (int i = 0; i < n; i++)
+			xids[i] = TransactionIdGetDatum(children[i]);
+		array = construct_array(xids, n, XIDOID, sizeof(TransactionId), true, TYPALIGN_INT);
+		write_note("global_part_subxids", gid, PointerGetDatum(array), now);
+	}
 }
 
 /*
  * Insert a note like a catalog row: the role needs no privilege, and READ ONLY mode is no obstacle
  */
 static void
-write_note(const char *table, const char *gid, const char *participants)
+write_note(const char *table, const char *gid, Datum content, TimestampTz at)
 {
 	Oid			relid = ra_extension_relid(table);
 	Relation	rel;
@@ -195,12 +235,12 @@ write_note(const char *table, const char *gid, const char *participants)
 	if (!OidIsValid(relid))
 		return;					/* no extension, or an older one */
 
-	/* a long list of nodes may be stored out of line, which takes a snapshot */
+	/* a long list may be stored out of line, which takes a snapshot */
 	PushActiveSnapshot(GetTransactionSnapshot());
 	rel = table_open(relid, RowExclusiveLock);
 	values[0] = CStringGetTextDatum(gid);
-	values[1] = CStringGetTextDatum(participants);
-	values[2] = TimestampTzGetDatum(GetCurrentTimestamp());
+	values[1] = content;
+	values[2] = TimestampTzGetDatum(at);
 	CatalogTupleInsert(rel, heap_form_tuple(RelationGetDescr(rel), values, nulls));
 
 	/* release the lock, so that a branch that stays prepared does not block DROP EXTENSION */
@@ -624,6 +664,9 @@ ra_part_expire(void)
 	removed = SPI_processed;
 	if (SPI_execute(DELETE_EXPIRED("global_part_later"), false, 0) != SPI_OK_DELETE)
 		elog(ERROR, "could not delete from risk_alert.global_part_later");
+	removed = Max(removed, SPI_processed);
+	if (SPI_execute(DELETE_EXPIRED("global_part_subxids"), false, 0) != SPI_OK_DELETE)
+		elog(ERROR, "could not delete from risk_alert.global_part_subxids");
 	removed = Max(removed, SPI_processed);
 	PopActiveSnapshot();
 	SPI_finish();

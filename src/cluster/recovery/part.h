@@ -7,6 +7,7 @@
 
 #include "postgres.h"
 
+#include "access/xact.h"
 #include "datatype/timestamp.h"
 #include "nodes/pg_list.h"
 
@@ -14,6 +15,7 @@
 
 /* Record a branch of a global transaction before it is prepared */
 extern void ra_part_command(RaCommand *command);
+extern void ra_part_xact(XactEvent event);
 
 /*
  * Starts the comment after PREPARE TRANSACTION in which the coordinator tells a participant the
@@ -42,7 +44,7 @@ extern char *ra_part_name(void);
 
 /*
  * Record that the current transaction is a part of global transaction gid.  "participants" lists
- * all parts, including this one.  Call within the transaction, at a point where it can still fail.
+ * all parts, including this one.  Call just before commit or prepare, outside of subtransactions.
  */
 extern void ra_part_note(const char *gid, const char *participants);
 

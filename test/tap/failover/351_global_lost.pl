@@ -31,7 +31,8 @@ if (!ZooKeeper::missing())
 my $service = $zookeeper ? 'zookeeper' : 'paxos';
 my $session = session($node_a);
 answer($session, 'SET risk_alert.commit_register = local');
-my $finding = q{SELECT level, name FROM risk_alert.check_setup() WHERE name IN ('lost_parts', 'promotion', 'asynchronous_standbys')};
+my $finding = q{SELECT level, name FROM risk_alert.check_setup()
+	WHERE name IN ('lost_parts', 'lost_parts_incomplete', 'promotion', 'asynchronous_standbys')};
 
 # Statements for a server that leads to that node
 sub server
@@ -110,6 +111,14 @@ $standby->reload;
 ok(wait_until($standby, 'SELECT count(*) FROM pg_stat_wal_receiver', 0), 'the standby gets nothing any more');
 transfers(11);
 
+# Savepoints that are released, rolled back and left open, in a branch and on the coordinator
+sub both { return take($_[0]), on('node_c', give($_[0])); }
+$node_a->safe_psql('postgres', join(';', 'SET risk_alert.commit_register = local',
+	'BEGIN', on('node_b', take(40)), both(40), 'SAVEPOINT s', both(41), 'RELEASE s',
+	'SAVEPOINT s', both(42), 'ROLLBACK TO s', both(43), 'SAVEPOINT t', both(44), 'COMMIT'));
+my $nested = $node_c->safe_psql('postgres',
+	'SELECT gid FROM risk_alert.global_part ORDER BY prepared_at DESC LIMIT 1');
+
 # One is still under way when node_b asks: its branch there is prepared, and will be lost
 write_file($node_a->data_dir . '/risk_alert.stop', '');
 begin($session, join(';', q{SET risk_alert.debug_stop_at = 'decide'},
@@ -133,26 +142,46 @@ is($standby->safe_psql('postgres', "SELECT risk_alert.global_outcome('$gid')"), 
 is(join(' ', map { $_->safe_psql('postgres', 'SELECT balance FROM account WHERE id = 30') } $node_a, $node_c),
 	'990 1010', 'as the other branch was');
 
-ok(wait_until($standby, 'SELECT (SELECT count(*) FROM risk_alert.lost_parts), array_agg(node) FROM risk_alert.global_comparison WHERE node > $$$$', '6|{node_a}'),
+ok(wait_until($standby, 'SELECT (SELECT count(*) FROM risk_alert.lost_parts), array_agg(node) FROM risk_alert.global_comparison WHERE node > $$$$', '7|{node_a}'),
 	'it is promoted, and finds the transactions that have lost their parts here');
+my $branch = $node_a->safe_psql('postgres', 'SELECT gid FROM pg_prepared_xacts');
+my $remedy = $standby->safe_psql('postgres',
+	q{SELECT remediation FROM risk_alert.check_setup() WHERE name = 'promotion'});
+like($standby->safe_psql('postgres', $remedy), qr/^node_a\|\Q$branch\E\|[^\n]+$/,
+	'the remedy of finding promotion shows the branch that it waits for');
 unlink $node_a->data_dir . '/risk_alert.stop';
 outcome($session);
-ok(wait_until($standby, 'SELECT (SELECT count(*) FROM risk_alert.lost_parts), count(*) FROM risk_alert.global_comparison', '7|0'),
+ok(wait_until($standby, 'SELECT (SELECT count(*) FROM risk_alert.lost_parts), count(*) FROM risk_alert.global_comparison', '8|0'),
 	'also the one that commits later');
 my %node = map { $_->name => $_ } @nodes;
 my @found;
-foreach my $row (split(/\n/, $standby->safe_psql('postgres', 'SELECT nodes[1], xids[1], cardinality(nodes) FROM risk_alert.lost_parts')))
+foreach my $row (split(/\n/, $standby->safe_psql('postgres',
+	"SELECT nodes[1], xids[1], cardinality(nodes) FROM risk_alert.lost_parts WHERE gid <> '$nested'")))
 {
 	my ($name, $xid, $n) = split(/\|/, $row);
 	push @found, "$name $n: " . $node{$name}->safe_psql('postgres', "SELECT id FROM account WHERE xmin = '$xid'");
 }
 is(join(', ', sort @found), 'node_a 1: 11, node_a 1: 18, node_a 1: 31, node_c 1: 12, node_c 1: 13, node_c 1: 14, node_c 1: 20', 'and where the other parts are');
+foreach my $name ('node_a', 'node_c')
+{
+	my $xids = $standby->safe_psql('postgres', "SELECT array_agg(xid) FROM risk_alert.lost_parts,
+		unnest(nodes, xids) p (node, xid) WHERE gid = '$nested' AND node = '$name'");
+
+	is($node{$name}->safe_psql('postgres',
+		"SELECT array_agg(id ORDER BY id) FROM account WHERE xmin = ANY ('$xids')"),
+		'{40,41,43,44}', "xids finds the rows that $name wrote in savepoints");
+}
 ok(wait_until($standby, 'SELECT (SELECT count(*) FROM risk_alert.lost_parts), count(*) FROM risk_alert.global_comparison', '1|0', 'ledger'),
 	'its other database finds its own loss, and no other');
 is($standby->safe_psql('postgres', $finding), 'error|lost_parts', 'check_setup() says so');
 is($standby->safe_psql('postgres', q{SELECT bool_and(risk_alert.settle_lost_part(gid, 'paid by hand')) FROM risk_alert.lost_parts}), 't', 'people make up for them');
 is($standby->safe_psql('postgres', $finding), '', 'then all is well');
-is($standby->safe_psql('postgres', q{SELECT count(*) FROM risk_alert.lost_parts WHERE settled_at IS NOT NULL AND note = 'paid by hand'}), 7, 'and it is known who did what');
+is($standby->safe_psql('postgres', q{SELECT count(*) FROM risk_alert.lost_parts WHERE settled_at IS NOT NULL AND note = 'paid by hand'}), 8, 'and it is known who did what');
+
+$node_c->append_conf('postgresql.conf', "risk_alert.decision_retention = 1s\n");
+$node_c->reload;
+ok(wait_until($node_c, 'SELECT count(*) FROM risk_alert.global_part_subxids', 0),
+	'the IDs of subtransactions expire with their parts');
 
 $session->quit;
 $_->stop foreach $standby, $node_a, $node_c;
