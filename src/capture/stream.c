@@ -19,7 +19,6 @@
 #include "utils/rel.h"
 
 #include "capture/stream.h"
-#include "citus.h"
 #include "extension.h"
 
 /* columns of the table, see sql/install/base/tables.sql */
@@ -39,8 +38,6 @@ ra_stream_by_relid(Oid relid)
 
 	if (get_rel_relispartition(relid))
 		candidates = list_concat(candidates, get_partition_ancestors(relid));
-	if (ra_citus_installed())
-		candidates = list_append_unique_oid(candidates, ra_root_table(relid));
 
 	foreach(lc, candidates)
 	{

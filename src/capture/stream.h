@@ -12,7 +12,7 @@
  * current user's privileges.  They return 0 if there is no such stream.
  */
 
-/* The ID of the stream that watches this table or, for a partition or shard, its parent */
+/* The ID of the stream that watches this table or, for a partition, an ancestor */
 extern int32 ra_stream_by_relid(Oid relid);
 
 /* Stream id by name */

@@ -265,6 +265,41 @@ COMMENT ON FUNCTION risk_alert_internal._citus_streams() IS
     'internal: the streams of distributed tables, with what was published of them';
 REVOKE ALL ON FUNCTION risk_alert_internal._citus_streams() FROM PUBLIC;
 
+CREATE FUNCTION risk_alert_internal._install_fetched(fetched jsonb) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    stream text := fetched ->> 'stream';
+    epoch bigint := fetched ->> 'epoch';
+    publisher regrole := quote_ident(fetched ->> 'role');
+    in_use jsonb;
+BEGIN
+    PERFORM risk_alert_internal._store_owners(stream, (fetched ->> 'owners')::name[]);
+    BEGIN
+        PERFORM risk_alert_internal._install_publication(stream, epoch, fetched -> 'definition', NULL, publisher);
+    EXCEPTION WHEN syntax_error_or_access_rule_violation THEN
+        -- Something may have been renamed since.  Other nodes have followed that; the coordinator comes last, because
+        -- it may also have changes that were not published.
+        SELECT a.answer INTO in_use
+          FROM risk_alert_internal._ask_nodes(
+                   ARRAY(SELECT n.name FROM risk_alert.nodes n WHERE NOT n.self),
+                   format('SELECT (risk_alert_internal._current_rule_set(name)).definition FROM risk_alert.stream '
+                          'WHERE name = %L AND epoch = %s', stream, epoch)) a
+          JOIN pg_foreign_server s ON s.srvname = a.node
+         WHERE a.answer IS NOT NULL ORDER BY 'citus_group=0' = ANY (s.srvoptions);
+        IF NOT FOUND THEN
+            RAISE;
+        END IF;
+        PERFORM risk_alert_internal._install_publication(stream, epoch, fetched -> 'definition' || in_use, NULL,
+                                                         publisher);
+    END;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._install_fetched(jsonb) IS
+    'internal: installs the publication in an element of _citus_streams()';
+REVOKE ALL ON FUNCTION risk_alert_internal._install_fetched(jsonb) FROM PUBLIC;
+
 CREATE FUNCTION risk_alert_internal._fetch_citus_streams() RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -309,10 +344,7 @@ BEGIN
     END LOOP;
     FOR one IN SELECT jsonb_array_elements(streams) LOOP
         CONTINUE WHEN COALESCE((one ->> 'epoch')::bigint, 0) <= (risk_alert_internal._state_for(one, '{}')).epoch;
-        PERFORM risk_alert_internal._store_owners(one ->> 'stream', (one ->> 'owners')::name[]);
-        PERFORM risk_alert_internal._install_publication(one ->> 'stream', (one ->> 'epoch')::bigint,
-                                                         one -> 'definition', NULL,
-                                                         quote_ident(one ->> 'role')::regrole);
+        PERFORM risk_alert_internal._install_fetched(one);
     END LOOP;
 END
 $$;

@@ -69,7 +69,7 @@ DECLARE
     distribution text := quote_ident(risk_alert_internal._distribution_column(s.relation));
     feature name;
 BEGIN
-    SELECT f.name INTO feature FROM risk_alert_internal._shared_features(s) f WHERE f.counts <> 'stored';
+    SELECT f.name INTO feature FROM risk_alert.feature f WHERE f.stream_id = s.stream_id AND f.counts <> 'stored';
     IF FOUND THEN
         message := format('feature "%s" cannot count the refused rows of several nodes', feature);
         detail := 'Each node keeps the rows that it has refused to itself.';

@@ -26,6 +26,7 @@
 #include "utils/typcache.h"
 
 #include "capture/stream.h"
+#include "citus.h"
 #include "extension.h"
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
@@ -107,6 +108,9 @@ assess_row(HeapTupleHeader header, Assessment *result)
 	RaRow		row;
 	int			i;
 
+	/* Citus passes the rows of shards */
+	if (stream_id == 0 && OidIsValid(relid))
+		stream_id = ra_stream_by_relid(ra_root_table(relid));
 	if (stream_id == 0)
 		ereport(ERROR,
 				(errcode(ERRCODE_UNDEFINED_OBJECT),

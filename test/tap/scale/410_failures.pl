@@ -1,0 +1,165 @@
+# Nodes of a cluster-wide stream crash, hang and lose their processes.  Each row is scored once, and its features
+# are either exact or marked.
+
+use strict;
+use warnings FATAL => 'all';
+
+use PostgreSQL::Test::Cluster;
+use PostgreSQL::Test::Utils;
+use RiskAlert;
+use Session;
+use Spread;
+use Test::More;
+
+my ($node_a, $node_b, $node_c) = my @nodes =
+  new_cluster([qw(node_a node_b node_c)], conf => "risk_alert.node_timeout = '100s'");
+my @all = (\@nodes, \@nodes);
+my $next = 1;
+
+# Inserts 12 payments on each of these nodes, and returns the condition that selects them
+sub pay
+{
+	my @where = @_;
+	my $first = $next;
+
+	foreach my $node (@where)
+	{
+		run($node, insert_payments($next, $next + 11));
+		$next += 12;
+	}
+	return "n >= $first AND n < $next";
+}
+
+sub set_timeout
+{
+	my ($node, $timeout) = @_;
+
+	run($node, "ALTER SYSTEM SET risk_alert.node_timeout = '$timeout'; SELECT pg_reload_conf()");
+	wait_until($node, 'SHOW risk_alert.node_timeout', $timeout);
+	return;
+}
+
+# Waits until a process that meets the condition exists, and returns its pid
+sub process
+{
+	my ($node, $condition) = @_;
+
+	return wait_for { run($node, "SELECT min(pid) FROM pg_stat_activity WHERE pid <> pg_backend_pid() AND $condition") }
+	$condition;
+}
+my $exchange = q{backend_type = 'risk_alert exchange'};
+sub running { my ($function) = @_; return "state = 'active' AND query ~ '$function'"; }
+
+# Kills a process, which makes its server go through crash recovery
+sub crash
+{
+	my ($node, $pid) = @_;
+	my $offset = -s $node->logfile;
+
+	kill 'KILL', $pid;
+	$node->wait_for_log(qr/all server processes terminated/, $offset);
+	wait_for_restart($node);
+	return;
+}
+
+run($_, payments_table('id')) foreach @nodes;
+run($node_a, q{SELECT risk_alert.watch('payments', 'created_at', suppress => '0', scope => 'cluster')});
+define_features($node_a);
+run($node_a, q{SELECT risk_alert.set_owners('payments', '{node_b}');
+	CREATE TABLE logins (id int PRIMARY KEY, at timestamptz DEFAULT now()); SELECT risk_alert.watch('logins', 'at');
+	SELECT risk_alert.create_rule('logins', 'each', 'true', points => 60)});
+features_match('before any failure', @all, pay(@nodes, @nodes));
+
+# node_a is the origin, and node_b the owner.  A stopped process holds the exchange at a step; then a node crashes.
+my %steps = (
+	'before sending' => [ $node_a, $exchange, $node_a, q{backend_type = 'risk_alert worker' AND state = 'active'} ],
+	'while sending' => [ $node_b, q{query ~ '_take_changes'}, $node_a, "$exchange AND xact_start IS NOT NULL" ],
+	'at the barrier' => [ $node_b, $exchange, $node_b, running('_send_changes') ],
+	'while the owner loads' => [ $node_c, q{query ~ '_read_rows'}, $node_b, running('_answer_requests') ]);
+foreach my $step (sort keys %steps)
+{
+	foreach my $victim ($node_a, $node_b)
+	{
+		my ($held_node, $held, $waiting_node, $waiting) = @{ $steps{$step} };
+		my $first = $next;
+
+		# the first round after a crash sends nothing
+		foreach (1 .. 2) { pay($node_a); drain($node_a); }
+		run($node_a, q{SELECT risk_alert.alter_stream('payments')}) if $step =~ /loads/;
+		drain($node_a);
+		process($held_node, $held);
+		my @stopped = split /\n/,
+		  run($held_node, "SELECT pid FROM pg_stat_activity WHERE pid <> pg_backend_pid() AND $held");
+		my $killed = process($victim, $exchange);
+
+		kill 'STOP', @stopped;
+		pay($node_a);
+		process($waiting_node, $waiting);
+		kill 'KILL', @stopped if $held_node == $victim && $held ne $exchange && ($killed = pop @stopped);
+		crash($victim, $killed);
+		kill 'CONT', @stopped if $held_node != $victim;
+		pay($node_c, $node_b);
+		features_match(($victim == $node_a ? 'the origin' : 'the owner') . " crashes $step", @all, "n >= $first");
+	}
+}
+
+my $worker = stop_worker($node_c);
+my $waiting = pay($node_c);
+features_match('rows count although their own worker is stopped', \@nodes, [$node_a], pay($node_a));
+kill 'CONT', $worker;
+features_match('and are scored later', @all, $waiting);
+
+run($node_c, "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE $exchange");
+features_match('the exchange process is ended', @all, pay($node_c, $node_a));
+
+my $locker = session($node_c);
+answer($locker, 'BEGIN; LOCK payments');
+$waiting = pay($node_a);
+run($node_a, 'INSERT INTO logins VALUES (1)');
+ok(wait_until($node_a, q{SELECT count(*) FROM risk_alert.alerts WHERE stream = 'logins'}, 1),
+	'a table that is locked on another node delays no other stream');
+answer($locker, 'COMMIT');
+$locker->quit;
+features_match('and its own stream waits for it', @all, $waiting);
+
+# A node stays away for longer than the timeout
+run($node_a, q{ALTER TABLE payments ADD skipped text});
+set_timeout($node_a, '3s');
+$node_b->stop('immediate');
+my $marked = pay($node_a);
+drain($node_a);
+like(run($node_a, q{SELECT (risk_alert.risk_assess(p)).features ->> '_missing_nodes' FROM payments p LIMIT 1}),
+	qr/node_b/, 'risk_assess marks its features');
+like(errors($node_a, q{SELECT risk_alert.backtest('payments')}), qr/08001.*node_b/, 'a backtest fails');
+my $screened = sub {
+	my ($on_failure) = @_;
+	return qq{BEGIN; SELECT FROM risk_alert.add_screen('payments', on_deny => 'error', on_failure => '$on_failure',
+		skipped_column => 'skipped'); } . insert_payments($next, $next) =~ s/;$/ RETURNING skipped;/r;
+};
+is(run($node_a, $screened->('open')), '(nodes)', 'on_failure open stores the row, and marks it');
+like(errors($node_a, $screened->('closed')), qr/is refused.*No answer came from node_b/s, 'closed refuses it');
+like(run($node_a, qq{BEGIN; SELECT FROM risk_alert.create_rule('payments', 'busy', 'merchant_count > 0', points => 70);
+	SELECT (risk_alert.risk_assess(p)).reasons -> 0 ->> 'text' FROM payments p LIMIT 1}),
+	qr/\(without the rows of node_b/, 'reasons say what is missing');
+$node_b->start;
+like(differences(@all, $marked), qr/\A(without node_b.*\n?)+\z/, 'the alerts of that time name the missing node');
+
+# The owner hangs, keeps its windows, and misses changes
+drain($_) foreach @nodes;
+pay(@nodes);
+drain($_) foreach @nodes;
+my @frozen = ($node_b->{_pid}, split /\n/, run($node_b, 'SELECT pid FROM pg_stat_activity WHERE pid <> pg_backend_pid()'));
+kill 'STOP', @frozen;
+$marked = pay($node_a);
+run($node_a, 'INSERT INTO logins VALUES (2)');
+drain($node_a);
+is(run($node_a, q{SELECT count(*) FROM risk_alert.alerts WHERE stream = 'logins'}), 2, 'other streams go on');
+run($node_a, "DELETE FROM payments WHERE $marked AND n % 2 = 0");
+drain($node_a);
+set_timeout($node_a, '100s');
+kill 'CONT', @frozen;
+like(differences(@all, $marked), qr/\A(without node_b.*\n?)+\z/, 'alerts name a node that hangs');
+features_match('features are exact when it is back', @all, pay(reverse @nodes));
+is(total(\@nodes, q{SELECT sum(errors) FROM risk_alert.stat_rules}), 0, 'no rule has failed');
+
+done_testing();
