@@ -9,9 +9,9 @@
 
 #include "utils/date.h"
 
-#include "backtest/arrival.h"
+#include "backtest/order/arrival.h"
 #include "backtest/replay.h"
-#include "backtest/timeline.h"
+#include "backtest/order/timeline.h"
 
 /* Why a screen may have seen other events than the backtest; see screened.c */
 typedef enum RaScreenDoubt

@@ -22,7 +22,7 @@
 #include "utils/lsyscache.h"
 
 #include "backtest/hidden.h"
-#include "backtest/ties.h"
+#include "backtest/order/ties.h"
 #include "capture/stream.h"
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "backtest/arrival.h"
+#include "backtest/order/arrival.h"
 #include "features/feature.h"
 #include "rules/score/score.h"
 

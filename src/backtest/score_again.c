@@ -19,8 +19,8 @@
 
 #include "backtest/hidden.h"
 #include "backtest/inputs.h"
-#include "backtest/ties.h"
-#include "backtest/timeline.h"
+#include "backtest/order/ties.h"
+#include "backtest/order/timeline.h"
 #include "capture/stream.h"
 #include "features/eval/identity.h"
 #include "features/json.h"

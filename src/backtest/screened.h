@@ -8,7 +8,7 @@
 #include "postgres.h"
 
 #include "backtest/doubts.h"
-#include "backtest/stored_rows.h"
+#include "backtest/order/stored_rows.h"
 
 typedef struct RaScreened RaScreened;
 

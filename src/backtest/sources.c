@@ -12,7 +12,7 @@
 #include "executor/spi.h"
 
 #include "backtest/sources.h"
-#include "backtest/timeline.h"
+#include "backtest/order/timeline.h"
 #include "features/eval/identity.h"
 #include "features/load/table_rows.h"
 #include "features/overlay/xact_cache.h"

@@ -9,7 +9,7 @@
 
 #include "postgres.h"
 
-#include "backtest/arrival.h"
+#include "backtest/order/arrival.h"
 #include "features/feature.h"
 
 typedef struct RaThen RaThen;

@@ -23,7 +23,7 @@
 #include "utils/rel.h"
 #include "utils/timestamp.h"
 
-#include "backtest/timeline.h"
+#include "backtest/order/timeline.h"
 #include "capture/change_log.h"
 #include "extension.h"
 

@@ -50,7 +50,7 @@
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
-#include "backtest/arrival.h"
+#include "backtest/order/arrival.h"
 #include "backtest/hidden.h"
 #include "capture/change_log.h"
 #include "capture/row_origin.h"

@@ -9,7 +9,7 @@
 
 #include "access/htup.h"
 
-#include "backtest/arrival.h"
+#include "backtest/order/arrival.h"
 #include "features/feature.h"
 
 typedef struct RaStoredRows RaStoredRows;

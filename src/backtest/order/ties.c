@@ -18,9 +18,9 @@
 #include "utils/snapmgr.h"
 
 #include "backtest/hidden.h"
-#include "backtest/stored_rows.h"
-#include "backtest/ties.h"
-#include "backtest/timeline.h"
+#include "backtest/order/stored_rows.h"
+#include "backtest/order/ties.h"
+#include "backtest/order/timeline.h"
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
 #include "features/load/exact.h"

@@ -21,7 +21,7 @@
 #include "utils/lsyscache.h"
 #include "utils/typcache.h"
 
-#include "backtest/stored_rows.h"
+#include "backtest/order/stored_rows.h"
 #include "features/last.h"
 #include "features/load/equality.h"
 #include "features/load/owner.h"

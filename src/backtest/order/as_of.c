@@ -21,7 +21,7 @@
 #include "utils/hsearch.h"
 #include "utils/memutils.h"
 
-#include "backtest/as_of.h"
+#include "backtest/order/as_of.h"
 #include "features/load/rebuild.h"
 
 /*
