@@ -49,7 +49,7 @@ ra_extension_owner(void)
 }
 
 void
-ra_become_caller(RaIdentity *save)
+ra_become_extension_owner(RaIdentity *save)
 {
 	ra_become(ra_extension_owner(), save);
 }
@@ -63,7 +63,7 @@ ra_calls_run(List *calls, const char *sql, int timeout)
 	ListCell   *lc;
 
 	ra_conn_keep_open(list_length(calls) + 1);
-	ra_become_caller(&caller);
+	ra_become_extension_owner(&caller);
 	foreach(lc, calls)
 	{
 		RaAsked    *call = lfirst(lc);

@@ -34,7 +34,7 @@ ra_int8_text(uint64 value)
 }
 
 /* Become the extension's owner, whose user mappings these calls use */
-extern void ra_become_caller(RaIdentity *save);
+extern void ra_become_extension_owner(RaIdentity *save);
 extern Oid	ra_extension_owner(void);
 
 #endif							/* RA_CALLS_H */

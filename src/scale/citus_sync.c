@@ -34,8 +34,8 @@ static bool changed = true;
 PG_FUNCTION_INFO_V1(ra_citus_kind);
 
 static void table_changed(Oid relid);
-static void run_step(const char *sql);
-static void run_as_owner(const char *sql);
+static bool run_step(const char *sql);
+static bool run_as_owner(const char *sql);
 
 static inline bool
 is_citus_loaded(void)
@@ -61,6 +61,7 @@ ra_citus_tick(void)
 	static TimestampTz checked_at = 0;
 	static int	pause = MIN_PAUSE_MS;
 	TimestampTz now;
+	bool		complete;
 
 	if (!changed && pause == MIN_PAUSE_MS)
 		return;
@@ -71,23 +72,26 @@ ra_citus_tick(void)
 		return;
 	checked_at = now;
 	changed = false;
-	pause = Min(2 * pause, MAX_PAUSE_MS);	/* stays so after an error */
-	run_step("SELECT risk_alert_internal._sync_citus_nodes()");
-	run_step("SELECT risk_alert_internal._fetch_citus_streams()");
-	pause = MIN_PAUSE_MS;
+	pause = Min(2 * pause, MAX_PAUSE_MS);	/* stays so after a failure */
+	complete = run_step("SELECT WHERE risk_alert_internal._sync_citus_nodes(true)");
+	if (run_step("SELECT WHERE risk_alert_internal._fetch_citus_streams()") && complete)
+		pause = MIN_PAUSE_MS;
 }
 
-/* Run a statement in its own transaction, if this database has Citus */
-static void
+/* Call run_as_owner() in its own transaction; without Citus in this database, just return true */
+static bool
 run_step(const char *sql)
 {
+	bool		result = true;
+
 	SetCurrentStatementStartTimestamp();
 	StartTransactionCommand();
 	PushActiveSnapshot(GetTransactionSnapshot());
 	if (ra_citus_installed() && ra_extension_concerned())
-		run_as_owner(sql);
+		result = run_as_owner(sql);
 	PopActiveSnapshot();
 	CommitTransactionCommand();
+	return result;
 }
 
 static void
@@ -116,12 +120,13 @@ ra_citus_command(RaCommand *command)
 							  RangeVarGetRelid(table, NoLock, false)));
 }
 
-/* Run a statement as the extension's owner */
-static void
+/* Run a query as the extension's owner, and return whether it has a row */
+static bool
 run_as_owner(const char *sql)
 {
 	Oid			caller;
 	int			context;
+	bool		found;
 
 	/* not with ra_become(): a restricted operation cannot queue our deferred triggers */
 	GetUserIdAndSecContext(&caller, &context);
@@ -129,8 +134,10 @@ run_as_owner(const char *sql)
 	SPI_connect();
 	if (SPI_execute(sql, false, 0) != SPI_OK_SELECT)
 		elog(ERROR, "could not execute %s", sql);
+	found = SPI_processed > 0;
 	SPI_finish();
 	SetUserIdAndSecContext(caller, context);
+	return found;
 }
 
 /* _citus_kind(relation): local, reference or distributed; NULL if Citus does not manage the table */

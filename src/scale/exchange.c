@@ -68,7 +68,7 @@ typedef struct Exchange
 	pg_atomic_uint64 done;
 	ConditionVariable progress; /* "done" has grown */
 	pg_atomic_uint64 wanted;	/* the streams that were ever asked for */
-	pg_atomic_uint64 released;	/* those whose unsent events the queue may have discarded */
+	pg_atomic_uint64 discarded; /* those whose unsent events the queue may have discarded */
 	pg_atomic_uint64 gaps[RA_STREAM_GROUPS];	/* random numbers; see ra_exchange_gaps() */
 	pg_atomic_uint32 loads[LOAD_SLOTS]; /* handles of segments with a Load, or 0 */
 } Exchange;
@@ -132,7 +132,7 @@ ra_exchange_shmem_startup(void)
 		pg_atomic_init_u64(&exchange->done, 0);
 		ConditionVariableInit(&exchange->progress);
 		pg_atomic_init_u64(&exchange->wanted, 0);
-		pg_atomic_init_u64(&exchange->released, 0);
+		pg_atomic_init_u64(&exchange->discarded, 0);
 		for (int g = 0; g < RA_STREAM_GROUPS; g++)
 			pg_atomic_init_u64(&exchange->gaps[g], 0);
 		for (int i = 0; i < LOAD_SLOTS; i++)
@@ -156,10 +156,10 @@ ra_exchange_release(int32 stream_id)
 {
 	Exchange   *exchange = exchange_of(ra_my_database());
 
-	/* while the process has not noticed the last failure, there is no point in waiting again */
-	if ((pg_atomic_read_u64(&exchange->released) & RA_STREAM_BIT(stream_id)) == 0 &&
+	/* if the bit is still set, the next round records a gap, which covers these events too */
+	if ((pg_atomic_read_u64(&exchange->discarded) & RA_STREAM_BIT(stream_id)) == 0 &&
 		!ra_exchange_send(stream_id))
-		pg_atomic_fetch_or_u64(&exchange->released, RA_STREAM_BIT(stream_id));
+		pg_atomic_fetch_or_u64(&exchange->discarded, RA_STREAM_BIT(stream_id));
 }
 
 bool
@@ -369,7 +369,7 @@ read_queue(Exchange *exchange)
 		items = ra_queue_collect(reader, GetActiveSnapshot(), &range, &nitems);
 
 	/* after collecting: the worker sets a bit before it can discard events */
-	skipped = pg_atomic_exchange_u64(&exchange->released, 0);
+	skipped = pg_atomic_exchange_u64(&exchange->discarded, 0);
 	if (position == NULL || range.cut != PG_UINT64_MAX || range.nlarge > 0)
 		skipped = PG_UINT64_MAX;
 	note_gaps(exchange, skipped);

@@ -133,7 +133,7 @@ read_in_turn(Gathering *gathering)
 		RaIdentity	caller;
 		RaConn	   *conn;
 
-		ra_become_caller(&caller);
+		ra_become_extension_owner(&caller);
 		conn = ra_conn_get(call->node, RA_CONN_QUERY);
 		ra_unbecome(&caller);
 		ra_conn_send(conn, gathering->sql, call->nparams, call->params, true);

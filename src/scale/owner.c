@@ -17,6 +17,7 @@
 #include "miscadmin.h"
 #include "storage/lock.h"
 #include "utils/snapmgr.h"
+#include "utils/timestamp.h"
 
 #include "features/update/apply.h"
 #include "scale/owner.h"
@@ -88,9 +89,10 @@ unlock_windows(const RaFeatureSet *fs)
 }
 
 void
-ra_owned_change(RaFeatureSet *fs, List *groups)
+ra_owned_change(RaFeatureSet *fs, List *groups, TimestampTz deadline)
 {
 	RaInstance *instances = lock_windows(fs);
+	bool		late = GetCurrentTimestamp() >= deadline;
 	ListCell   *lc;
 
 	foreach(lc, groups)
@@ -98,9 +100,12 @@ ra_owned_change(RaFeatureSet *fs, List *groups)
 		const RaRequestGroup *group = lfirst(lc);
 		RaInstance	instance = instances[fs->lookups[group->lookup].entity];
 
-		if (instance.serial == 0)
+		/*
+		 * A late message could undo changes that were sent after it.  Without an instance, any
+		 * windows are of another layout, and would miss these changes.
+		 */
+		if (late || instance.serial == 0)
 		{
-			/* any windows are of an older or newer layout, and would miss these changes */
 			ra_cache_end_owned(fs->stream_id);
 			break;
 		}
@@ -219,7 +224,10 @@ renew_instances(const RaFeatureSet *fs, RaInstance *instances, uint64 stamp)
 	}
 }
 
-/* Should the group's window be read?  Not while it is known to be too large for the cache. */
+/*
+ * Should the group's window be read?  A "wide" entry only records, in complete_from, a time at which
+ * the window did not fit.  It is tried again when that time has left the window.
+ */
 static bool
 is_missing(const RaFeatureSet *fs, const RaRequestGroup *group, const RaInstance *instances)
 {
@@ -238,7 +246,7 @@ void
 ra_owned_load(RaFeatureSet *fs, List *groups)
 {
 	RaInstance *instances = lock_windows(fs);
-	List	   *missing = NIL;
+	List	   *volatile missing = NIL;
 	ListCell   *lc;
 
 	/* taken under the lock, so it sees every change that was ignored before */
@@ -250,9 +258,16 @@ ra_owned_load(RaFeatureSet *fs, List *groups)
 			missing = lappend(missing, lfirst(lc));
 	}
 	ra_placement_begin(fs, RA_FOR_ANY_ROW);
-	ra_shared_gather(fs, missing, true, snapshot, cache_window, instances);
-	UnregisterSnapshotFromOwner(snapshot, TopTransactionResourceOwner);
-	unlock_windows(fs);
+	PG_TRY();
+	{
+		ra_shared_gather(fs, missing, true, snapshot, cache_window, instances);
+	}
+	PG_FINALLY();
+	{
+		UnregisterSnapshotFromOwner(snapshot, TopTransactionResourceOwner);
+		unlock_windows(fs);
+	}
+	PG_END_TRY();
 }
 
 /* Cache a window that has the rows of all nodes, or a note that it is too large */

@@ -11,8 +11,8 @@
 
 #include "features/spread/shared.h"
 
-/* Apply changes to the windows that are cached */
-extern void ra_owned_change(RaFeatureSet *fs, List *groups);
+/* Apply changes to the windows that are cached.  Their sender waits until the deadline. */
+extern void ra_owned_change(RaFeatureSet *fs, List *groups, TimestampTz deadline);
 
 /*
  * Answer questions from the cache, after discarding it if it has another stamp.  Returns false if

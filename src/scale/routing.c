@@ -261,12 +261,13 @@ list_lookups(const RaFeatureSet *fs, RaRouting *routing)
 		ListCell   *f;
 
 		if (first)
-			routing->changed = lappend_int(routing->changed, lfirst_int(lc));
+			routing->entity_lookups = lappend_int(routing->entity_lookups, lfirst_int(lc));
 		entities = bms_add_member(entities, entity);
 		routing->portable[entity] = portable_columns(&fs->entities[entity].columns);
 
-		/* features that belong to other roles on another node may be grouped differently */
-		routing->signature += 2 * pg_popcount64(routing->portable[entity]) + first + 1;
+		/* nodes must also agree on how features are grouped, and on what selects an owner */
+		routing->signature = hash_combine64(hash_combine64(routing->signature, first),
+											pg_popcount64(routing->portable[entity]));
 		foreach(f, routing->features[lfirst_int(lc)])
 			routing->signature = hash_name(routing->signature, fs->features[lfirst_int(f)].name);
 	}
@@ -331,7 +332,7 @@ ra_requests_by_owner(const RaFeatureSet *fs, RaRouting *routing, List *requests)
 uint64
 ra_shared_state(const RaFeatureSet *fs, const RaRouting *routing)
 {
-	uint64		state = routing->signature;
+	uint64		state = hash_combine64(routing->signature, fs->placement->stamp);
 
 	for (const RaFeature *feature = fs->features; feature < fs->features + fs->nfeatures; feature++)
 	{

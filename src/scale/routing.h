@@ -31,7 +31,7 @@ typedef struct RaRouting
 
 	List	   *columns;		/* indexes of the captured columns that owners get */
 	List	   *lookups;		/* the lookups that owners answer ... */
-	List	   *changed;		/* ... and one of these for each entity */
+	List	   *entity_lookups; /* ... and one of these for each entity */
 	List	  **features;		/* by lookup: its features */
 
 	int			nowners;

@@ -236,7 +236,7 @@ add_requests(List *requests, const RaRouting *routing, RaRequestKind kind, List 
 
 	foreach(row, rows)
 	{
-		foreach(lookup, routing->changed)
+		foreach(lookup, routing->entity_lookups)
 			requests = lappend(requests, ra_make_request(kind, lfirst(row), lfirst_int(lookup), NULL));
 	}
 	return requests;

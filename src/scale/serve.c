@@ -3,8 +3,8 @@
  *	  The SQL functions by which nodes ask each other about shared entities.
  *
  * Each takes the stream's name and the caller's signature (routing.c), and returns NULL if this node
- * disagrees or cannot serve the stream right now.  They connect to no other node: that is left to
- * the exchange process, or each caller would cause as many connections as there are pairs of nodes.
+ * disagrees or cannot serve the stream right now.  They leave connecting to other nodes to the
+ * exchange process: a caller has a backend on each of n nodes, and each of these would need n more.
  */
 #include "postgres.h"
 
@@ -112,11 +112,10 @@ ra_take_changes(PG_FUNCTION_ARGS)
 static char *
 take_changes(RaFeatureSet *fs, RaRouting *routing, List *requests, FunctionCallInfo fcinfo)
 {
-	ra_owned_change(fs, ra_requests_by_window(fs, requests));
-
-	/* the sender has given up on this message, so it may have undone later changes */
-	if (GetCurrentTimestamp() >= PG_GETARG_INT64(4))
-		ra_cache_end_owned(fs->stream_id);
+	/* false changes would defeat a screen, so this takes the privilege that can drop one */
+	if (pg_class_aclcheck(fs->relid, GetUserId(), ACL_TRIGGER) != ACLCHECK_OK)
+		aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_TABLE, get_rel_name(fs->relid));
+	ra_owned_change(fs, ra_requests_by_window(fs, requests), PG_GETARG_INT64(4));
 	return "";
 }
 

@@ -103,22 +103,18 @@ CREATE TABLE far_1 PARTITION OF far FOR VALUES FROM ('2026-01-01') TO ('2027-01-
 CREATE FOREIGN TABLE far_2 PARTITION OF far DEFAULT SERVER hi_server;
 SELECT followed('SELECT risk_alert.watch(''far'', ''at'')');
 
--- claim: nor are tables watched whose rows another extension keeps elsewhere; its catalog, and its function, are a copy here
-SET allow_system_table_mods = on;
-CREATE TABLE pg_catalog.pg_dist_partition (logicalrelid regclass);
-CREATE FUNCTION pg_catalog.undistribute_table(regclass) RETURNS void LANGUAGE sql AS 'DELETE FROM pg_catalog.pg_dist_partition WHERE logicalrelid = $1';
+-- claim: nor are tables watched whose rows another extension keeps elsewhere; its catalog is a copy here
+CREATE SCHEMA _timescaledb_catalog CREATE TABLE hypertable (schema_name name, table_name name);
 INSERT INTO pg_catalog.pg_extension (oid, extname, extowner, extnamespace, extrelocatable, extversion)
-	SELECT pg_nextoid('pg_extension', 'oid', 'pg_extension_oid_index'), 'citus', 10, 'pg_catalog'::regnamespace, false, '1';
-ALTER EXTENSION citus ADD TABLE pg_catalog.pg_dist_partition;
+	SELECT pg_nextoid('pg_extension', 'oid', 'pg_extension_oid_index'), 'timescaledb', 10, 'pg_catalog'::regnamespace, false, '1';
+ALTER EXTENSION timescaledb ADD TABLE _timescaledb_catalog.hypertable;
 CREATE TABLE spread (id int PRIMARY KEY, at timestamptz);
-INSERT INTO pg_catalog.pg_dist_partition VALUES ('hi.spread');
-SELECT followed('SELECT risk_alert.watch(''spread'', ''at'')');
 SELECT risk_alert.watch('spread', 'at');
-INSERT INTO pg_catalog.pg_dist_partition VALUES ('hi.spread');
+INSERT INTO _timescaledb_catalog.hypertable VALUES ('hi', 'spread');
+SELECT risk_alert.watch('spread', 'at');
 SELECT level, name, description, remediation FROM risk_alert.check_setup() WHERE object = 'spread' AND name = 'trigger';
-DROP FUNCTION pg_catalog.undistribute_table;
-DROP EXTENSION citus;
-RESET allow_system_table_mods;
+DROP EXTENSION timescaledb;
+DROP SCHEMA _timescaledb_catalog;
 SELECT risk_alert.unwatch('spread');
 
 -- claim: what is only named like such a catalog is not read, since anybody could have made it

@@ -28,8 +28,8 @@ CREATE FUNCTION risk_alert_internal._check_citus() RETURNS SETOF risk_alert_inte
 AS $$
     SELECT 'citus_stream', 'error', t.relation::text, 'this node has no stream for a distributed table',
            'The table has a capture trigger, and its shards accept no rows until the stream is fetched.',
-           'SELECT risk_alert_internal._sync_citus_nodes(), risk_alert_internal._fetch_citus_streams()'
-           ' -- as a superuser; an error tells the cause'
+           'SELECT risk_alert_internal._sync_citus_nodes(true), risk_alert_internal._fetch_citus_streams()'
+           ' -- as a superuser; a warning tells the cause'
       FROM risk_alert_internal._citus_triggers() t
      WHERE t.relation NOT IN (SELECT s.relation FROM risk_alert.stream s)
 $$;

@@ -104,6 +104,7 @@ DECLARE
     own bool := node = current_setting('risk_alert.node_name');
     there record;
     detail text;
+    absent text;
 BEGIN
     BEGIN
         SELECT * INTO there
@@ -128,6 +129,16 @@ BEGIN
         RAISE undefined_object USING MESSAGE = format('node "%s" does not have the extension', node),
             DETAIL = format('It is missing in database "%s".', there.db),
             HINT = 'CREATE EXTENSION risk_alert -- on that node';
+    END IF;
+    SELECT s.table_name INTO absent FROM risk_alert.streams s
+     WHERE CASE WHEN s.scope = 'cluster' AND NOT own
+                THEN (SELECT t.name IS NULL
+                        FROM risk_alert.on_node(node, 'SELECT pg_catalog.to_regclass($1)', ARRAY[s.table_name])
+                             t (name text)) END;
+    IF FOUND THEN
+        RAISE undefined_table USING MESSAGE = format('node "%s" does not have table %s', node, absent),
+            DETAIL = 'Its stream has the scope cluster, so features would read it there at once.',
+            HINT = 'Create the table and its indexes on that node first.';
     END IF;
 END
 $$;

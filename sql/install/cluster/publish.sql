@@ -28,7 +28,7 @@ BEGIN
             DETAIL = 'risk_alert.node_name is empty.',
             HINT = 'Set risk_alert.node_name, and restart the server.';
     END IF;
-    PERFORM risk_alert_internal._sync_citus_nodes();
+    PERFORM risk_alert_internal._sync_citus_nodes(false);
     SELECT array_agg(n.name ORDER BY n.name COLLATE "C"),
            array_agg(n.name ORDER BY n.name COLLATE "C") FILTER (WHERE n.live)
       INTO known, live
@@ -603,7 +603,7 @@ BEGIN
                                                          risk_alert_internal._definition(s.stream_id))) END) THEN
             RAISE WARNING 'list "%" is changed on this node only', list_name USING
                 DETAIL = 'Other nodes score their rows with their own copies of it.',
-                HINT = 'Pass cluster => true to list_add(), list_remove() or replace_list().';
+                HINT = 'Pass cluster => true to list_add(), list_remove() and replace_list().';
         END IF;
         PERFORM set_config('risk_alert_list.changed', list_name, true);
     END IF;

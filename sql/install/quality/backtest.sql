@@ -159,7 +159,7 @@ CREATE TRIGGER truncate_row_changes AFTER TRUNCATE ON risk_alert.stream
 COMMENT ON TRIGGER delete_row_changes ON risk_alert.stream IS 'deletes the records of changed rows with their stream';
 COMMENT ON TRIGGER truncate_row_changes ON risk_alert.stream IS 'the same for TRUNCATE';
 
--- See src/backtest/timeline.c
+-- See src/backtest/order/timeline.c
 CREATE TABLE risk_alert.list_transaction (
     xid         xid8 PRIMARY KEY,
     started_at  timestamptz NOT NULL

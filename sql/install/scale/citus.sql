@@ -88,54 +88,77 @@ COMMENT ON FUNCTION risk_alert_internal._citus_node_changes() IS
     'internal: nodes of Citus whose foreign server is missing or has another address, and servers without a node';
 REVOKE ALL ON FUNCTION risk_alert_internal._citus_node_changes() FROM PUBLIC;
 
-CREATE FUNCTION risk_alert_internal._sync_citus_nodes() RETURNS void
+CREATE FUNCTION risk_alert_internal._add_citus_server(groupid int, host text, port int) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET citus.node_connection_timeout = 3000
+AS $$
+DECLARE
+    asked record;
+BEGIN
+    SELECT r.success, r.result INTO asked
+      FROM master_run_on_worker(ARRAY[host], ARRAY[port], '{"SHOW risk_alert.node_name"}', false) r;
+    IF NOT asked.success OR asked.result = '' THEN
+        RAISE connection_exception USING MESSAGE = format('cannot get the name of node %s:%s', host, port),
+            DETAIL = COALESCE(NULLIF(asked.result, ''), 'risk_alert.node_name is empty there.'),
+            HINT = 'Every node needs shared_preload_libraries = ''citus, risk_alert''.';
+    ELSIF EXISTS (SELECT FROM pg_foreign_server s WHERE s.srvname = asked.result) THEN
+        RAISE duplicate_object USING MESSAGE = format('the name of node %s:%s is taken', host, port),
+            DETAIL = format('There is a foreign server "%s" already.', asked.result),
+            HINT = 'Give each node its own risk_alert.node_name, and drop servers that were made by hand.';
+    END IF;
+
+    -- as with Citus itself, each role connects under its own name, with the credentials that Citus has for it
+    EXECUTE format('CREATE SERVER %I FOREIGN DATA WRAPPER risk_alert_node '
+                   'OPTIONS (host %L, port %L, citus_group %L)', asked.result, host, port, groupid);
+    EXECUTE format('CREATE USER MAPPING FOR PUBLIC SERVER %I OPTIONS (password_required ''false'')', asked.result);
+    EXECUTE format('GRANT USAGE ON FOREIGN SERVER %I TO risk_alert_admin, risk_alert_analyst, risk_alert_monitor',
+                   asked.result);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._add_citus_server(int, text, int) IS
+    'internal: asks a node of Citus for its name, and creates its foreign server';
+REVOKE ALL ON FUNCTION risk_alert_internal._add_citus_server(int, text, int) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._sync_citus_nodes(tolerant bool) RETURNS bool
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
     SET citus.enable_ddl_propagation = off
-    SET citus.node_connection_timeout = 3000
     SET client_min_messages = warning
 AS $$
 DECLARE
     n record;
-    asked record;
+    complete bool := true;
 BEGIN
     IF NOT EXISTS (SELECT FROM risk_alert_internal._citus_triggers()) THEN
-        RETURN;
+        RETURN true;
     END IF;
     PERFORM risk_alert_internal._use_alert_range(g.groupid) FROM pg_dist_local_group g;
     IF NOT EXISTS (SELECT FROM risk_alert_internal._citus_node_changes()) THEN
-        RETURN;
+        RETURN true;
     END IF;
     LOCK TABLE risk_alert.cluster_stream IN SHARE UPDATE EXCLUSIVE MODE;        -- one call at a time
     FOR n IN SELECT * FROM risk_alert_internal._citus_node_changes() LOOP
-        IF n.server IS NOT NULL THEN
-            EXECUTE format('DROP SERVER %I CASCADE', n.server);
-        END IF;
-        CONTINUE WHEN n.groupid IS NULL;
-        SELECT r.success, r.result INTO asked
-          FROM master_run_on_worker(ARRAY[n.host], ARRAY[n.port], '{"SHOW risk_alert.node_name"}', false) r;
-        IF NOT asked.success OR asked.result = '' THEN
-            RAISE connection_exception USING MESSAGE = format('cannot get the name of node %s:%s', n.host, n.port),
-                DETAIL = COALESCE(NULLIF(asked.result, ''), 'risk_alert.node_name is empty there.'),
-                HINT = 'Every node needs shared_preload_libraries = ''citus, risk_alert''.';
-        ELSIF EXISTS (SELECT FROM pg_foreign_server s WHERE s.srvname = asked.result) THEN
-            RAISE duplicate_object USING MESSAGE = format('the name of node %s:%s is taken', n.host, n.port),
-                DETAIL = format('There is a foreign server "%s" already.', asked.result),
-                HINT = 'Give each node its own risk_alert.node_name, and drop servers that were made by hand.';
-        END IF;
-
-        -- as with Citus itself, each role connects under its own name, with the credentials that Citus has for it
-        EXECUTE format('CREATE SERVER %I FOREIGN DATA WRAPPER risk_alert_node '
-                       'OPTIONS (host %L, port %L, citus_group %L)', asked.result, n.host, n.port, n.groupid);
-        EXECUTE format('CREATE USER MAPPING FOR PUBLIC SERVER %I OPTIONS (password_required ''false'')', asked.result);
-        EXECUTE format('GRANT USAGE ON FOREIGN SERVER %I TO risk_alert_admin, risk_alert_analyst, risk_alert_monitor',
-                       asked.result);
+        BEGIN
+            IF n.server IS NOT NULL THEN
+                EXECUTE format('DROP SERVER %I CASCADE', n.server);
+            END IF;
+            PERFORM risk_alert_internal._add_citus_server(n.groupid, n.host, n.port) WHERE n.groupid IS NOT NULL;
+        EXCEPTION WHEN connection_exception OR duplicate_object THEN
+            IF NOT tolerant THEN
+                RAISE;
+            END IF;
+            RAISE WARNING USING MESSAGE = SQLERRM;
+            complete := false;
+        END;
     END LOOP;
+    RETURN complete;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._sync_citus_nodes() IS
-    'internal: keeps a foreign server for each node of Citus, if a distributed table is watched';
-REVOKE ALL ON FUNCTION risk_alert_internal._sync_citus_nodes() FROM PUBLIC;
+COMMENT ON FUNCTION risk_alert_internal._sync_citus_nodes(bool) IS
+    'internal: keeps a foreign server for each node of Citus, if a distributed table is watched; if tolerant, returns '
+    'false instead of failing for a node';
+REVOKE ALL ON FUNCTION risk_alert_internal._sync_citus_nodes(bool) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._move_stream(of_stream int, new_table regclass) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -153,12 +176,19 @@ COMMENT ON FUNCTION risk_alert_internal._move_stream(int, regclass) IS
     'internal: gives a stream the table that has replaced its own';
 REVOKE ALL ON FUNCTION risk_alert_internal._move_stream(int, regclass) FROM PUBLIC;
 
-CREATE FUNCTION risk_alert_internal._was_replaced(old_table regclass, old_name text, new_table regclass) RETURNS bool
+-- A dropped table counts only if this transaction has dropped it, which has rewritten the row that refers to it
+-- ("written"), or if the new one comes from the coordinator or a superuser.  Otherwise anybody could take over an old
+-- stream.  Citus may shorten the name of a shard, but keeps at least its first 40 bytes.
+CREATE FUNCTION risk_alert_internal._was_replaced(old_table regclass, old_name text, written xid, new_table regclass)
+    RETURNS bool
     LANGUAGE sql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
     SET citus.override_table_visibility = off
 AS $$
-    SELECT CASE WHEN o.oid IS NULL THEN old_name = risk_alert_internal._qualified(new_table)
+    SELECT CASE WHEN o.oid IS NULL
+                THEN old_name = risk_alert_internal._qualified(new_table)
+                     AND (age(written) <= 0 OR risk_alert_internal._is_citus_copy(new_table)
+                          OR (SELECT r.rolsuper FROM pg_roles r WHERE r.rolname = session_user))
                 ELSE o.relnamespace = n.relnamespace
                      AND left(regexp_replace(o.relname, '_[0-9]+$', ''), 40) = left(n.relname, 40)
                      AND EXISTS (SELECT FROM pg_trigger g
@@ -168,9 +198,9 @@ AS $$
       FROM pg_class n LEFT JOIN pg_class o ON o.oid = old_table
      WHERE n.oid = new_table AND n.oid <> old_table
 $$;
-COMMENT ON FUNCTION risk_alert_internal._was_replaced(regclass, text, regclass) IS
+COMMENT ON FUNCTION risk_alert_internal._was_replaced(regclass, text, xid, regclass) IS
     'internal: has a table taken the name of one that was dropped, or that Citus has turned into a shard?';
-REVOKE ALL ON FUNCTION risk_alert_internal._was_replaced(regclass, text, regclass) FROM PUBLIC;
+REVOKE ALL ON FUNCTION risk_alert_internal._was_replaced(regclass, text, xid, regclass) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._adopt_table(new_table regclass) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -179,12 +209,12 @@ AS $$
 DECLARE
     s record;
 BEGIN
-    FOR s IN SELECT t.stream_id, t.relation, COALESCE(r.definition, '{}') AS definition
+    FOR s IN SELECT t.stream_id, t.relation, t.xmin AS written, COALESCE(r.definition, '{}') AS definition
                FROM risk_alert.stream t LEFT JOIN risk_alert.rule_set r USING (stream_id, version)
     LOOP
-        IF risk_alert_internal._was_replaced(s.relation, s.definition ->> 'table', new_table)
+        IF risk_alert_internal._was_replaced(s.relation, s.definition ->> 'table', s.written, new_table)
            AND NOT EXISTS (SELECT FROM risk_alert.stream t WHERE t.relation = new_table) THEN
-            -- a shard's trigger must not go on protecting what the rules used at this time
+            -- the old trigger depends on the columns and functions of the rules, and nothing would update that
             DELETE FROM pg_depend d USING pg_trigger g
              WHERE d.classid = 'pg_trigger'::regclass AND d.objid = g.oid AND d.deptype = 'n' AND d.refobjid <> g.tgfoid
                AND g.tgrelid = s.relation AND starts_with(g.tgname, 'risk_alert_capture_');
@@ -193,7 +223,7 @@ BEGIN
         UPDATE risk_alert.reference r SET relation = new_table
           FROM jsonb_array_elements(s.definition -> 'references') d
          WHERE r.stream_id = s.stream_id AND r.name = d ->> 'name'
-           AND risk_alert_internal._was_replaced(r.relation, d ->> 'table', new_table);
+           AND risk_alert_internal._was_replaced(r.relation, d ->> 'table', r.xmin, new_table);
         IF FOUND THEN
             PERFORM risk_alert_internal._refresh_stream(s.stream_id);
         END IF;
@@ -234,9 +264,10 @@ BEGIN
         PERFORM risk_alert_internal._check_access(wanted, caller, true);
         PERFORM risk_alert_internal._move_stream(s.stream_id, wanted);
     END IF;
-    INSERT INTO risk_alert.cluster_stream (stream_id, capture_trigger)
+    INSERT INTO risk_alert.cluster_stream AS c (stream_id, capture_trigger)
         SELECT s.stream_id, t.trigger FROM risk_alert_internal._citus_triggers() t WHERE t.relation = wanted
-        ON CONFLICT (stream_id) DO UPDATE SET capture_trigger = excluded.capture_trigger;
+        ON CONFLICT (stream_id) DO UPDATE SET capture_trigger = excluded.capture_trigger
+        WHERE c.capture_trigger IS DISTINCT FROM excluded.capture_trigger;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._ensure_citus_stream(jsonb, bigint) IS
@@ -300,7 +331,31 @@ COMMENT ON FUNCTION risk_alert_internal._install_fetched(jsonb) IS
     'internal: installs the publication in an element of _citus_streams()';
 REVOKE ALL ON FUNCTION risk_alert_internal._install_fetched(jsonb) FROM PUBLIC;
 
-CREATE FUNCTION risk_alert_internal._fetch_citus_streams() RETURNS void
+CREATE FUNCTION risk_alert_internal._try_to_install(streams jsonb) RETURNS bool
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    detail text;
+BEGIN
+    -- all streams come first, since features may have others as their source
+    PERFORM risk_alert_internal._ensure_citus_stream(e, risk_alert_internal._ticket())
+       FROM jsonb_array_elements(streams) e;
+    PERFORM risk_alert_internal._install_fetched(e) FROM jsonb_array_elements(streams) e
+      WHERE (e ->> 'epoch')::bigint > (risk_alert_internal._state_for(e, '{}')).epoch;
+    RETURN true;
+EXCEPTION WHEN OTHERS THEN
+    GET STACKED DIAGNOSTICS detail = PG_EXCEPTION_DETAIL;
+    RAISE WARNING 'cannot install a stream of the coordinator: %', SQLERRM USING ERRCODE = SQLSTATE, DETAIL = detail,
+        HINT = 'Correct that, and publish the stream again.';
+    RETURN false;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._try_to_install(jsonb) IS
+    'internal: installs all of these elements of _citus_streams(), or none';
+REVOKE ALL ON FUNCTION risk_alert_internal._try_to_install(jsonb) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._fetch_citus_streams() RETURNS bool
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
     SET lock_timeout = '2s'
@@ -309,13 +364,12 @@ DECLARE
     asked record;
     streams jsonb;
     gone int[];
-    one jsonb;
 BEGIN
     IF (SELECT g.groupid = 0 FROM pg_dist_local_group g)
        OR NOT EXISTS (SELECT FROM risk_alert_internal._citus_triggers() t
                         FULL JOIN risk_alert.cluster_stream c ON c.capture_trigger = t.trigger
                        WHERE c.capture_trigger IS DISTINCT FROM t.trigger) THEN
-        RETURN;
+        RETURN true;
     END IF;
     gone := ARRAY(SELECT c.stream_id FROM risk_alert.cluster_stream c WHERE c.capture_trigger IS NOT NULL);
     SELECT a.answer, a.error INTO asked
@@ -338,18 +392,18 @@ BEGIN
     DELETE FROM risk_alert.feature f WHERE f.source_id = ANY (gone);
     PERFORM risk_alert.unwatch(s.name) FROM risk_alert.stream s WHERE s.stream_id = ANY (gone);
 
-    -- all streams come first, since features may have others as their source
-    FOR one IN SELECT jsonb_array_elements(streams) LOOP
-        PERFORM risk_alert_internal._ensure_citus_stream(one, risk_alert_internal._ticket());
-    END LOOP;
-    FOR one IN SELECT jsonb_array_elements(streams) LOOP
-        CONTINUE WHEN COALESCE((one ->> 'epoch')::bigint, 0) <= (risk_alert_internal._state_for(one, '{}')).epoch;
-        PERFORM risk_alert_internal._install_fetched(one);
-    END LOOP;
+    -- A stream must not appear without its rules.  If they fail together, one stream must not hold up the others;
+    -- one whose source comes later succeeds in the next call.
+    IF risk_alert_internal._try_to_install(streams) THEN
+        RETURN true;
+    END IF;
+    RETURN (SELECT bool_and(risk_alert_internal._try_to_install(jsonb_build_array(e)))
+              FROM jsonb_array_elements(streams) e);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._fetch_citus_streams() IS
-    'internal: on a worker node of Citus, fetches or drops streams whose triggers have come or gone';
+    'internal: on a worker node of Citus, fetches or drops streams whose triggers have come or gone; false if '
+    'something is left to do';
 REVOKE ALL ON FUNCTION risk_alert_internal._fetch_citus_streams() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._check_citus_publication(stream_name text) RETURNS void

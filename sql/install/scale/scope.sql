@@ -153,9 +153,10 @@ BEGIN
     IF routed_by IS NOT NULL OR new_scope = 'node' THEN
         column_name := columns[1];
     END IF;
-    INSERT INTO risk_alert.cluster_stream (stream_id, scope, distributed_by)
+    INSERT INTO risk_alert.cluster_stream AS c (stream_id, scope, distributed_by)
         VALUES (s.stream_id, new_scope, column_name)
-        ON CONFLICT (stream_id) DO UPDATE SET scope = excluded.scope, distributed_by = excluded.distributed_by;
+        ON CONFLICT (stream_id) DO UPDATE SET scope = excluded.scope, distributed_by = excluded.distributed_by
+        WHERE (c.scope, c.distributed_by) IS DISTINCT FROM (excluded.scope, excluded.distributed_by);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._change_scope(risk_alert.stream, text, text) IS

@@ -5,6 +5,7 @@ CREATE FUNCTION risk_alert_internal._stream_setup(stream_name text) RETURNS json
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT jsonb_build_object(
+               'node', current_setting('risk_alert.node_name', true),
                'stream', s.name, 'table', risk_alert_internal._qualified(s.relation),
                'key', risk_alert_internal._column_list(s.key), 'event_time', quote_ident(s.event_time),
                'created_at', s.created_at, 'spread', risk_alert_internal._is_spread(s),
@@ -48,22 +49,25 @@ DECLARE
     screen jsonb;
 BEGIN
     IF (setup -> 'citus')::bool THEN
-        PERFORM risk_alert_internal._sync_citus_nodes();
+        PERFORM risk_alert_internal._sync_citus_nodes(false);
         PERFORM risk_alert_internal._ensure_citus_stream(setup, risk_alert_internal._ticket());
     ELSIF NOT EXISTS (SELECT FROM risk_alert.streams s WHERE s.stream = stream_name) THEN
         PERFORM risk_alert.watch((setup ->> 'table')::regclass, setup ->> 'event_time', setup ->> 'key',
                                  name => stream_name);
     END IF;
     PERFORM risk_alert_internal._publish_lock(stream_name, wait);
-    PERFORM risk_alert_internal._store_owners(stream_name, (setup ->> 'owners')::name[]);
     here := risk_alert_internal._stream_setup(stream_name);
-    IF (setup -> 'spread')::bool
-       AND here - '{created_at,spread,screens}'::text[] <> setup - '{created_at,spread,screens}'::text[] THEN
+    IF here -> 'node' = setup -> 'node' AND here - 'created_at' <> setup - 'created_at' THEN
+        RAISE serialization_failure USING
+            MESSAGE = format('stream "%s" was changed while it was being published', stream_name), HINT = 'Try again.';
+    ELSIF (setup -> 'spread')::bool
+          AND EXISTS (SELECT FROM unnest('{table,key,event_time}'::text[]) k WHERE here -> k <> setup -> k) THEN
         RAISE object_not_in_prerequisite_state USING
             MESSAGE = format('stream "%s" has another table, key or event time on this node', stream_name),
             DETAIL = format('Here they are %s, (%s) and %s.', here ->> 'table', here ->> 'key', here ->> 'event_time'),
             HINT = format('SELECT risk_alert.unwatch(%L) -- on that node', stream_name);
     END IF;
+    PERFORM risk_alert_internal._store_owners(stream_name, (setup ->> 'owners')::name[]);
 
     -- Citus copies triggers itself.  Nodes with streams of their own may screen them differently, or have a publisher
     -- that cannot create triggers; cluster_health reports that.
@@ -118,8 +122,10 @@ BEGIN
             HINT = format('SELECT risk_alert.alter_stream(%L, scope => ''cluster'')', stream);
     END IF;
     PERFORM risk_alert_internal._publish_check();
-    FOREACH node IN ARRAY risk_alert_internal._publish_lock_all(
-                              'SELECT risk_alert_internal._publish_lock($1, $2::bool)', stream) LOOP
+    PERFORM risk_alert_internal._publish_lock_all('SELECT risk_alert_internal._publish_lock($1, $2::bool)', stream);
+
+    -- all nodes must take part, since one that is away would not catch up with this
+    FOR node IN SELECT n.name FROM risk_alert.nodes n LOOP
         PERFORM risk_alert_internal._publish_run(node, 'SELECT risk_alert_internal._store_owners($1, $2::name[])',
                                                  stream, NULLIF(nodes, '{}')::text);
     END LOOP;

@@ -624,7 +624,8 @@ BEGIN
 
     PERFORM risk_alert_internal._change_scope(risk_alert_internal._find_stream(stream_name), scope, distributed_by);
     PERFORM risk_alert_internal._attach(table_name);
-    PERFORM risk_alert_internal._sync_citus_nodes() WHERE risk_alert_internal._citus_kind(table_name) = 'distributed';
+    PERFORM risk_alert_internal._sync_citus_nodes(false)
+      WHERE risk_alert_internal._citus_kind(table_name) = 'distributed';
     PERFORM risk_alert_internal._end_change(new_id);
     PERFORM risk_alert_internal._warn_of_owner(new_id);
     FOR g IN SELECT i.* FROM risk_alert_internal._idle_triggers(table_name) i LOOP

@@ -36,6 +36,7 @@ typedef struct RaPlacement
 	AttrNumber	attno;			/* rows with equal values in it are on one node; or 0 */
 	FmgrInfo	hash;			/* on Citus, that column's hash function */
 	List	   *owners;			/* names of the nodes that keep shared windows; NIL for all */
+	uint32		stamp;			/* changes with the scope, even if that is changed back */
 
 	/* of the features over shared entities (RaEntity.shared) */
 	Bitmapset  *shared_columns; /* the columns that they read, with key and time; NULL if none */

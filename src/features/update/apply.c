@@ -78,7 +78,7 @@ ra_apply_instances(RaFeed *feed)
 
 	if (fs == NULL)
 		ra_summaries_forget(feed);
-	if (fs == NULL || (ra_is_spread(fs) && !ra_has_shared(fs)))
+	if (fs == NULL || !ra_has_shared(fs))
 		ra_cache_end_owned(feed->stream_id);
 
 	/* keep what is defined as before, end what is not, begin what is new */

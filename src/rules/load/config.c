@@ -374,6 +374,7 @@ read_scope_row(const Datum *values, const bool *nulls)
 {
 	RaScopeRow *row = palloc(sizeof(RaScopeRow));
 
+	row->xmin = DatumGetTransactionId(values[ROW_XMIN]);
 	row->cluster = !nulls[SCOPE_NAME - 1] &&
 		strcmp(text_value(values, nulls, SCOPE_NAME), "cluster") == 0;
 	row->distributed_by = nulls[SCOPE_DISTRIBUTED_BY - 1] ? NULL :

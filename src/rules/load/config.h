@@ -30,6 +30,7 @@ typedef struct RaStreamRow
 /* A row of table cluster_stream */
 typedef struct RaScopeRow
 {
+	TransactionId xmin;			/* that has written the row */
 	bool		cluster;		/* its scope is cluster */
 	char	   *distributed_by; /* name of a column, or NULL */
 	List	   *owners;			/* names of nodes; NIL for all */

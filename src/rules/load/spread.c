@@ -35,6 +35,7 @@ ra_load_placement(RaLoader *loader)
 
 		placement->citus = citus;
 		placement->spread = citus == NULL || citus->kind == RA_CITUS_DISTRIBUTED;
+		placement->stamp = scope != NULL ? scope->xmin : 0;
 		placement->owners = scope != NULL ? scope->owners : NIL;
 		if (citus == NULL && scope->distributed_by != NULL)
 			placement->attno = get_attnum(fs->relid, scope->distributed_by);

@@ -147,7 +147,10 @@ ask_owners(const RaWindowAccess *look, const RaNewRow *new)
 	return known;
 }
 
-/* May this transaction have changed a window?  Its owner would not know that yet. */
+/*
+ * May this transaction have changed a window?  Its owner would not know that yet.  That includes the
+ * row that an UPDATE is about to replace.
+ */
 static bool
 may_have_own_rows(const Making *making, const RaNewRow *new, int lookup)
 {
@@ -155,7 +158,8 @@ may_have_own_rows(const Making *making, const RaNewRow *new, int lookup)
 
 	if (new == NULL || !TransactionIdIsValid(GetTopTransactionIdIfAny()))
 		return false;
-	if (trust->instances[making->fs->lookups[lookup].entity].serial == 0 && !trust->all_noted)
+	if (new->replaced != NULL ||
+		(trust->instances[making->fs->lookups[lookup].entity].serial == 0 && !trust->all_noted))
 		return true;			/* its changes were not recorded */
 	return trust->recent[lookup].unknown || trust->recent[lookup].own > 0;
 }

@@ -83,6 +83,11 @@ pay_and_compare('a feature that only one node has');
 run($node_a, q{SELECT risk_alert.drop_feature('payments', 'draft'); SELECT risk_alert.set_owners('payments', '{}')});
 pay_and_compare('the earlier features and owners');
 
+run($node_c, q{SELECT risk_alert.alter_stream('payments', scope => 'node'); UPDATE payments SET amount = 7});
+run($node_c, q{SELECT risk_alert.drain('10 minutes'); TRUNCATE risk_alert.queue_0, risk_alert.queue_1, risk_alert.queue_2;
+	SELECT risk_alert.alter_stream('payments', scope => 'cluster')});
+pay_and_compare('changes that were made while one node had another scope');
+
 run($node_a, join "\n", 'BEGIN;',
 	(map { "SELECT risk_alert.global_execute('@{[ $nodes[$_]->name ]}', \$q\$"
 		. insert_payments($next + $_, $next + 60, 3) . '$q$);' } 0 .. 2), 'COMMIT');

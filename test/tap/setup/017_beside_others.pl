@@ -1,6 +1,5 @@
 # The extension works with other libraries preloaded before and after it, which leave few
-# invalidation callback slots and use the same hooks.  Also covers Citus, which stores rows
-# elsewhere.
+# invalidation callback slots and use the same hooks.
 
 use strict;
 use warnings FATAL => 'all';
@@ -57,40 +56,5 @@ SELECT risk_alert.risk_score(p) FROM payments p ORDER BY 1;}), "logins\nt|t|t\n7
 	$node->stop;
 	unlike(slurp_file($node->logfile), qr/callback_list/, "$order: callbacks suffice");
 }
-
-# Tables of Citus, by a copy of its catalog: their rows are in shards, where our trigger would not know
-# the table, if Citus lets one be made at all
-$node->start;
-$node->safe_psql('postgres', q{
-CREATE EXTENSION risk_alert;
-SET allow_system_table_mods = on;
-CREATE TABLE pg_catalog.pg_dist_partition (logicalrelid regclass NOT NULL, partmethod "char" NOT NULL, partkey text,
-	colocationid int NOT NULL DEFAULT 0, repmodel "char" NOT NULL DEFAULT 'c', autoconverted bool NOT NULL DEFAULT false);
-CREATE FUNCTION pg_catalog.undistribute_table(table_name regclass, cascade_via_foreign_keys bool DEFAULT false) RETURNS void LANGUAGE sql
-	AS 'DELETE FROM pg_catalog.pg_dist_partition WHERE logicalrelid = table_name';
-INSERT INTO pg_catalog.pg_extension (oid, extname, extowner, extnamespace, extrelocatable, extversion)
-	SELECT pg_nextoid('pg_extension', 'oid', 'pg_extension_oid_index'), 'citus', 10, 'pg_catalog'::regnamespace, false, '1';
-ALTER EXTENSION citus ADD TABLE pg_catalog.pg_dist_partition;});
-foreach my $kind ([ 'distributed', 'h', 's' ], [ 'reference', 'n', 't' ], [ 'local', 'n', 's' ])
-{
-	my ($table, $method, $model) = @$kind;
-	my $watch = "SELECT risk_alert.watch('$table', 'at')";
-
-	$node->safe_psql('postgres', qq{CREATE TABLE $table (id int PRIMARY KEY, at timestamptz);
-SET allow_system_table_mods = on; INSERT INTO pg_catalog.pg_dist_partition VALUES ('$table', '$method', NULL, 0, '$model')});
-	foreach my $unsafe ('off', 'on')
-	{
-		my ($rc, $out, $err) = $node->psql('postgres', "SET citus.enable_unsafe_triggers = $unsafe; $watch");
-		like($err, qr/cannot watch public.$table\nDETAIL:  Citus keeps/, "Citus: a $table table is refused, unsafe triggers are $unsafe");
-		next if $unsafe eq 'off';
-		my ($hint) = $err =~ /^HINT:  (.*)$/m;
-		$node->safe_psql('postgres', "SET allow_system_table_mods = on; $hint");
-		is($node->safe_psql('postgres', $watch), $table, "  and watched after $hint");
-	}
-}
-$node->safe_psql('postgres', q{INSERT INTO local VALUES (1, now())});
-drain($node);
-is($node->safe_psql('postgres', q{SELECT scored FROM risk_alert.stat_streams WHERE stream = 'local'}), 1, 'and its events are scored');
-$node->stop;
 
 done_testing();
