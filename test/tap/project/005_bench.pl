@@ -14,7 +14,7 @@ my ($out, $err) = ('', '');
 {
 	local %ENV = (%ENV, PG_CONFIG => own_pg_config($home), TMPDIR => $home);
 	delete @ENV{qw(MAKEFLAGS MAKELEVEL MFLAGS PGPORT PGHOST)};
-	IPC::Run::run([ qw(bench/run --short --no-build consume windows latency global) ], '<', \undef, '>', \$out, '2>', \$err);
+	IPC::Run::run([ qw(bench/run --short --no-build consume windows latency global scale) ], '<', \undef, '>', \$out, '2>', \$err);
 	is($?, 0, 'bench/run --short') or diag("$out\n$err");
 }
 note($out);
@@ -41,6 +41,8 @@ my @windows = $out =~ /^  (?:10 minutes|365 days).* (\d+)$/mg;
 is(scalar(grep { $_ > 0 } @windows), 6, '  rates with six kinds of windows');
 my @global = $out =~ /^  (?:risk_alert|by hand): .* (\d+) +[\d.]+ +[\d.]+ +\d+ +[\d.]+$/mg;
 is(scalar(grep { $_ > 0 } @global), 2 * 19, '  rates of global transactions, with 1 client and with 8');
+my @messages = $out =~ /^  (?:batches|single) +shared +[36] nodes .* ([\d.]+) +[\d.]+$/mg;
+is(scalar(grep { $_ > 0 } @messages), 4, '  messages between nodes for a shared entity');
 
 is(join(' ', grep { !/^pg_config$/ } map { s{.*/}{}r } glob("$home/*")), '', 'it leaves nothing behind');
 
