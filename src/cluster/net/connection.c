@@ -76,7 +76,7 @@ static uint32 wait_event = 0;
 static void initialize(void);
 static RaConn *take(const char *node, RaConnPurpose purpose, bool *again);
 static UserMapping *find_mapping(ForeignServer *server, Oid userid);
-static RaConn *find_connection(Oid mapping, bool trusted, RaConnPurpose purpose);
+static RaConn *find_connection(const UserMapping *mapping, bool trusted, RaConnPurpose purpose);
 static RaConn *make_connection(ForeignServer *server, UserMapping *mapping, bool trusted,
 							   RaConnPurpose purpose);
 static void make_room(void);
@@ -147,7 +147,7 @@ take(const char *node, RaConnPurpose purpose, bool *again)
 	trusted = superuser_arg(userid) ||
 		!ra_option_bool(mapping->options, "password_required", true);
 
-	conn = find_connection(mapping->umid, trusted, purpose);
+	conn = find_connection(mapping, trusted, purpose);
 	*again = conn && conn->taken;
 	if (*again)
 	{
@@ -473,8 +473,17 @@ find_mapping(ForeignServer *server, Oid userid)
 	return GetUserMapping(userid, server->serverid);
 }
 
+/* A mapping that names no user connects each role under its own name, even if it is for PUBLIC */
+static Oid
+connecting_role(const UserMapping *mapping)
+{
+	const char *user = ra_option(mapping->options, "user");
+
+	return user == NULL || user[0] == '\0' ? mapping->userid : InvalidOid;
+}
+
 static RaConn *
-find_connection(Oid mapping, bool trusted, RaConnPurpose purpose)
+find_connection(const UserMapping *mapping, bool trusted, RaConnPurpose purpose)
 {
 	dlist_iter	iter;
 
@@ -482,7 +491,8 @@ find_connection(Oid mapping, bool trusted, RaConnPurpose purpose)
 	{
 		RaConn	   *conn = dlist_container(RaConn, list, iter.cur);
 
-		if (conn->mapping == mapping && conn->trusted == trusted && conn->purpose == purpose)
+		if (conn->mapping == mapping->umid && conn->trusted == trusted &&
+			conn->purpose == purpose && conn->role == connecting_role(mapping))
 			return conn;
 	}
 	return NULL;
@@ -497,6 +507,7 @@ make_connection(ForeignServer *server, UserMapping *mapping, bool trusted, RaCon
 	conn = MemoryContextAllocZero(TopMemoryContext, sizeof(RaConn));
 	strlcpy(conn->node, server->servername, NAMEDATALEN);
 	conn->mapping = mapping->umid;
+	conn->role = connecting_role(mapping);
 	conn->trusted = trusted;
 	conn->purpose = purpose;
 	conn->kind = ra_session_kind(server->options);

@@ -23,6 +23,7 @@ struct RaConn
 	/* what the connection is for */
 	char		node[NAMEDATALEN];
 	Oid			mapping;
+	Oid			role;			/* InvalidOid if the mapping names the remote user */
 	bool		trusted;		/* may connect without a password */
 	RaConnPurpose purpose;
 	RaSessionKind kind;			/* what the server's options ask for */

@@ -143,6 +143,15 @@ run($node_b, 'INSERT INTO taps (card) VALUES (5), (5)');
 is(run($node_a, q{SELECT features FROM risk_alert.risk_assess('taps', jsonb_build_object('card', 5, 'at', now()))}),
 	'{"taps": 3}', 'any node can assess a card');
 run($node_b, 'ALTER TABLE taps RENAME card TO card_id');
+
+# Scoring connects as the extension's owner, and no other role may get that connection
+run($_, 'CREATE ROLE ann LOGIN IN ROLE risk_alert_admin; CREATE ROLE bob LOGIN IN ROLE ann') foreach $node_a, $node_b;
+run($node_a, q{CREATE USER MAPPING FOR PUBLIC SERVER node_b OPTIONS (password_required 'false');
+	GRANT USAGE ON FOREIGN SERVER node_b TO ann});
+my $who = q{SELECT * FROM risk_alert.on_node('node_b', 'SELECT current_user::text') t (name text);};
+is(one_line(run($node_a, "SET ROLE ann; $who SET ROLE bob; $who")), 'ann bob',
+	'roles that share a mapping without a user do not share a connection');
+
 $node_c->stop;
 is(one_line(run($node_b, 'INSERT INTO taps (card_id) VALUES (5), (5) RETURNING decision')), 'approve deny',
 	'its own node needs no other');
