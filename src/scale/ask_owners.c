@@ -79,7 +79,14 @@ pass_barrier(const RaFeatureSet *fs, const RaRouting *routing)
 	ListCell   *lc;
 
 	foreach(lc, routing->peers)
-		calls = lappend(calls, ra_call(((RaPeer *) lfirst(lc))->name, params));
+	{
+		const RaPeer *peer = lfirst(lc);
+
+		/* the barrier cannot be passed, and the other nodes may be waiting for that one too */
+		if (ra_node_is_silent(peer->name))
+			return 0;
+		calls = lappend(calls, ra_call(peer->name, params));
+	}
 	ra_calls_run(calls, "SELECT risk_alert_internal._send_changes($1, $2, $3)", ra_node_timeout);
 	foreach(lc, calls)
 	{

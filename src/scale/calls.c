@@ -26,7 +26,8 @@ typedef struct Silence
 	TimestampTz probed_at;
 } Silence;
 
-static bool is_silent(const char *node);
+static void ask(RaAsked **asked, int n, const char *sql, int timeout);
+static void note_silence(const char *node);
 static Silence *silence_of(const char *node);
 
 RaAsked *
@@ -59,37 +60,68 @@ ra_calls_run(List *calls, const char *sql, int timeout)
 {
 	RaAsked   **asked = (RaAsked **) palloc(list_length(calls) * sizeof(RaAsked *));
 	int			n = 0;
-	RaIdentity	caller;
 	ListCell   *lc;
 
 	ra_conn_keep_open(list_length(calls) + 1);
-	ra_become_extension_owner(&caller);
 	foreach(lc, calls)
 	{
 		RaAsked    *call = lfirst(lc);
 
-		if (is_silent(call->node))
+		if (ra_node_is_silent(call->node))
 			call->why.message = pstrdup("it did not answer in time");
 		else
 			asked[n++] = call;
 	}
-	ra_ask_all(asked, n, sql, timeout, timeout);
-	ra_unbecome(&caller);
-
-	for (int i = 0; i < n; i++)
-	{
-		Silence    *silence = asked[i]->silent ? silence_of(asked[i]->node) : NULL;
-
-		if (silence == NULL)
-			continue;
-		silence->pause = MIN_PAUSE_MS;
-		silence->probed_at = 0;	/* it may only have been slow, so the first probe is due at once */
-	}
+	ask(asked, n, sql, timeout);
 }
 
-/* Is the node known to hang?  Probes it if that is due. */
-static bool
-is_silent(const char *node)
+/*
+ * Run calls as the extension's owner, and note which nodes hang.  If the caller is interrupted, for
+ * example by a screen's timeout, their connections are closed at once: the rollback would wait
+ * several seconds for their statements to be cancelled.
+ */
+static void
+ask(RaAsked **asked, int n, const char *sql, int timeout)
+{
+	RaIdentity	caller;
+
+	ra_become_extension_owner(&caller);
+	PG_TRY();
+	{
+		ra_ask_all(asked, n, sql, timeout, timeout);
+	}
+	PG_FINALLY();
+	{
+		for (int i = 0; i < n; i++)
+		{
+			RaAsked    *call = asked[i];
+
+			if (call->conn != NULL && (ra_conn_silent(call->conn) || ra_conn_busy(call->conn)))
+			{
+				call->silent = true;
+				ra_conn_abandon_all(&call->conn, 1, 0);
+				call->conn = NULL;
+			}
+			if (call->silent)
+				note_silence(call->node);
+		}
+	}
+	PG_END_TRY();
+	ra_unbecome(&caller);
+}
+
+static void
+note_silence(const char *node)
+{
+	Silence    *silence = silence_of(node);
+
+	/* it may only have been slow, so the first probe is due at once */
+	silence->probed_at = silence->pause == 0 ? 0 : GetCurrentTimestamp();
+	silence->pause = silence->pause == 0 ? MIN_PAUSE_MS : Min(2 * silence->pause, MAX_PAUSE_MS);
+}
+
+bool
+ra_node_is_silent(const char *node)
 {
 	Silence    *silence = silence_of(node);
 	TimestampTz now;
@@ -98,13 +130,14 @@ is_silent(const char *node)
 	if (silence->pause == 0)
 		return false;
 	now = GetCurrentTimestamp();
-	if (now >= silence->probed_at && !TimestampDifferenceExceeds(silence->probed_at, now, silence->pause))
+	if (now >= silence->probed_at &&
+		!TimestampDifferenceExceeds(silence->probed_at, now, silence->pause))
 		return true;
 	probe = ra_call(node, NIL);
-	ra_ask_all(&probe, 1, "SELECT", silence->pause / 10, silence->pause / 10);
+	ask(&probe, 1, "SELECT", silence->pause / 10);
 	ra_calls_end(list_make1(probe));
-	silence->pause = probe->silent ? Min(2 * silence->pause, MAX_PAUSE_MS) : 0;
-	silence->probed_at = GetCurrentTimestamp();
+	if (!probe->silent)
+		silence->pause = 0;
 	return probe->silent;
 }
 

@@ -37,4 +37,7 @@ ra_int8_text(uint64 value)
 extern void ra_become_extension_owner(RaIdentity *save);
 extern Oid	ra_extension_owner(void);
 
+/* Is the node known to hang?  Probes it if that is due. */
+extern bool ra_node_is_silent(const char *node);
+
 #endif							/* RA_CALLS_H */

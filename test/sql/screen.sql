@@ -44,7 +44,7 @@ UPDATE sc_pay SET id = 26, at = '2026-01-01 10:20Z' WHERE id = 24 RETURNING risk
 
 -- claim: the worker, and scoring on demand, say the same (of a row that changes, the worker may see any state)
 SELECT risk_alert.drain();
-SELECT event_key, score FROM risk_alert.alert_events e WHERE stream = 'sc_pay' AND event_key::int < 20 ORDER BY 1;
+SELECT event_key, score FROM risk_alert.alert_events e WHERE stream = 'sc_pay' AND event_key ~ '^1?[0-9]$' ORDER BY 1;
 SELECT id, risk_score, s.score FROM sc_pay t, risk_alert.risk_assess(t) s WHERE risk_score <> s.score AND card NOT IN (7, 9, 21);
 
 -- claim: a denied row is left out, or refused with its reasons

@@ -68,6 +68,20 @@ like(features(4), qr/"by_card": 120, "by_shop": 150/, 'all nodes follow a rename
 like(errors($coordinator, q{SELECT risk_alert.list_add('shops', '7')}), qr/WARNING.*on this node only/,
 	'a list that is changed on one node says so');
 is(errors($coordinator, q{SELECT risk_alert.list_add('shops', '8', cluster => true)}), '', 'unless all nodes get it');
+is(run($coordinator, q{SET ROLE app; SELECT FROM risk_alert.backtest('payments');
+	SELECT * FROM risk_alert.on_node('one', 'SELECT current_user::text') t (name text)}), 'app',
+	'a role does not get the connection that scoring has made');
+
+# With one connection to each node, a screen sees all that its transaction has written there
+run($coordinator, q{CREATE TABLE orders (id int PRIMARY KEY, currency text, score int, at timestamptz DEFAULT now());
+	SELECT create_distributed_table('orders', 'id'); SELECT risk_alert.watch('orders', 'at');
+	SELECT risk_alert.create_reference('orders', 'fx', 'rates', 'fx.currency = event.currency');
+	SELECT risk_alert.create_rule('orders', 'dear', 'fx.rate = 9', points => 10);
+	SELECT risk_alert.add_screen('orders', 'score'); SELECT risk_alert.publish_cluster('orders')});
+is(run($coordinator, q{BEGIN; SET LOCAL citus.multi_shard_modify_mode = sequential; INSERT INTO rates VALUES ('XAU', 9);
+	COPY orders (id, currency) FROM stdin;} . join('', map { "\n$_\tXAU" } 1 .. 40) . "\n\\.\n"
+	. 'SELECT sum(score) FROM orders'), 400, 'in sequential mode, screens see a reference row of their transaction');
+run($coordinator, q{SELECT risk_alert.unwatch('orders')});
 
 my $three = citus_add($coordinator, citus_node('three'));
 ok(wait_until($three, q{SELECT owner FROM risk_alert.features WHERE feature = 'by_card' AND aggregate ~ 'total'}, 'app'),

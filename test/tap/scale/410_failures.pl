@@ -148,6 +148,8 @@ like(differences(@all, $marked), qr/\A(without node_b.*\n?)+\z/, 'the alerts of 
 drain($_) foreach @nodes;
 pay(@nodes);
 drain($_) foreach @nodes;
+my $payer = session($node_a);
+answer($payer, q{SELECT risk_alert.risk_score(p) FROM payments p LIMIT 1});
 my @frozen = ($node_b->{_pid}, split /\n/, run($node_b, 'SELECT pid FROM pg_stat_activity WHERE pid <> pg_backend_pid()'));
 kill 'STOP', @frozen;
 $marked = pay($node_a);
@@ -157,6 +159,12 @@ is(run($node_a, q{SELECT count(*) FROM risk_alert.alerts WHERE stream = 'logins'
 run($node_a, "DELETE FROM payments WHERE $marked AND n % 2 = 0");
 drain($node_a);
 set_timeout($node_a, '100s');
+my $payment = insert_payments($next, $next) =~ s/;$/ RETURNING skipped;/r;
+like(answer($payer, qq{BEGIN; SET LOCAL client_min_messages = error;
+	SELECT FROM risk_alert.add_screen('payments', on_deny => 'error', skipped_column => 'skipped', timeout => '2s');
+	SAVEPOINT s; } . "$payment ROLLBACK TO s;" x 3 . 'ROLLBACK'), qr/\(all\).*\(nodes\)/s,
+	'after a screen has timed out, its session skips the node');
+$payer->quit;
 kill 'CONT', @frozen;
 like(differences(@all, $marked), qr/\A(without node_b.*\n?)+\z/, 'alerts name a node that hangs');
 features_match('features are exact when it is back', @all, pay(reverse @nodes));
