@@ -100,7 +100,8 @@ DECLARE
     others text[] := ARRAY(
         SELECT n.name FROM risk_alert.nodes n LEFT JOIN pg_foreign_server s ON s.srvname = n.name
          WHERE n.name <> own
-           AND COALESCE(cluster, s.srvversion = 'add_node', s.oid IS NULL AND n.host IS NOT NULL));
+           AND COALESCE(cluster, s.srvversion = 'add_node' OR (s.oid IS NULL AND n.host IS NOT NULL)
+                                 OR risk_alert_internal._option(s.srvoptions, 'citus_group') IS NOT NULL));
     a record;
 BEGIN
     IF others <> '{}' THEN
