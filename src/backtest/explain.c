@@ -27,6 +27,7 @@
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
 #include "features/json.h"
+#include "features/spread/placement.h"
 #include "rules/api/assess.h"
 #include "rules/api/nearest.h"
 #include "rules/api/recheck.h"
@@ -124,7 +125,10 @@ ra_explain_event(PG_FUNCTION_ARGS)
 		!ra_row_is_visible(&explanation.rs->fs, &row))
 		ereport(ERROR,
 				(errcode(ERRCODE_NO_DATA_FOUND),
-				 errmsg("stream \"%s\" has no event \"%s\"", name, key)));
+				 errmsg("stream \"%s\" has no event \"%s\"", name, key),
+				 ra_is_spread(&explanation.rs->fs) && explanation.rs->fs.placement->citus == NULL ?
+				 errhint("Only this node was searched. Call explain_event() on the node that has "
+						 "the row; risk_alert.cluster_alerts shows the node of an alert.") : 0));
 	screened = row_as_screened(&explanation.rs->fs, &row);
 	explanation.withheld = !ra_entities_are_visible(&explanation.rs->fs, &row) ||
 		(screened != NULL && !ra_entities_are_visible(&explanation.rs->fs, screened));

@@ -147,8 +147,10 @@ DECLARE
     row_written bool;
     refused bool;
     screened bool;
+    shared bool;            -- the feature's window has rows of several nodes
     features_differ bool := false;
     lists text;
+    outage text;            -- the cause, if nodes were missing
     reason text;
 BEGIN
     SELECT * INTO a FROM risk_alert.alerts v WHERE v.alert_id = _recheck.alert_id;
@@ -221,6 +223,7 @@ BEGIN
          WHERE p.proname = 'screen' AND p.pronamespace = 'risk_alert'::regnamespace
            AND COALESCE(pg_catalog.pg_partition_root(g.tgrelid), g.tgrelid)::text = s.table_name);
 
+    outage := 'the alert was raised without the rows of ' || (a.features ->> '_missing_nodes');
     FOR f IN
         SELECT n.name, a.features -> n.name AS alerted, shown_again.features -> n.name AS now,
                d.entity, d.lookup, d.within, d.delay, d.counts, d.source,
@@ -231,14 +234,21 @@ BEGIN
                        counts text, source text, entity_sql text, lookup_sql text)
             ON d.name = n.name
          WHERE a.features -> n.name IS DISTINCT FROM shown_again.features -> n.name
+           AND (n.name <> '_missing_nodes' OR d.name IS NOT NULL)
          ORDER BY n.name
     LOOP
         features_differ := true;
+        shared := s.scope = 'cluster' AND NOT EXISTS (SELECT FROM unnest(f.entity, f.lookup) u (entity, lookup)
+                                                       WHERE u.entity = s.distributed_by AND u.lookup = u.entity);
         IF f.entity IS NULL AND EXISTS (SELECT FROM pg_catalog.jsonb_array_elements(definition -> 'references') r
                                          WHERE pg_catalog.starts_with(f.name, (r ->> 'name') || '.')) THEN
             RETURN QUERY VALUES ('reference ' || f.name || of_event, f.alerted #>> '{}', f.now #>> '{}', false,
                                  CASE WHEN row_written THEN 'the event''s row was written again after the alert'
                                       ELSE 'the referenced table has changed' END);
+            CONTINUE;
+        -- a local entity has all its rows on this node, so an outage does not change it
+        ELSIF outage IS NOT NULL AND f.entity IS NOT NULL AND (f.source IS NOT NULL OR f.computed OR shared) THEN
+            RETURN QUERY VALUES ('feature ' || f.name || of_event, f.alerted #>> '{}', f.now #>> '{}', false, outage);
             CONTINUE;
         ELSIF f.source IS NOT NULL OR f.computed OR (f.entity IS NOT NULL AND shown.wait > 0) THEN
             RETURN QUERY VALUES ('feature ' || f.name || of_event, f.alerted #>> '{}', f.now #>> '{}', false,
@@ -273,6 +283,8 @@ BEGIN
                       risk_alert_internal._written_since(s, f.entity, f.lookup, shown_again.event,
                           shown.added, f.within, -f.within, caller_path)
                  THEN 'the row came late, so the screen may have scored it as of a later event'
+                 WHEN written IS NOT NULL AND shared
+                 THEN 'rows were written on other nodes, are gone, or have the same event time'
                  WHEN written IS NOT NULL
                  THEN 'rows that counted are gone, or others have the same event time'
                  END);

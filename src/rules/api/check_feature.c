@@ -17,6 +17,7 @@
 #include "features/cache/check.h"
 #include "features/eval/identity.h"
 #include "features/load/latest.h"
+#include "features/spread/placement.h"
 #include "rules/api/assess.h"
 #include "shmem.h"
 
@@ -139,6 +140,13 @@ ra_check_feature_fn(PG_FUNCTION_ARGS)
 
 	if (compared == 0 && error != NULL)
 		ereport(WARNING, (errmsg("no entity could be compared: %s", error)));
+	else if (ra_is_spread(&rs->fs))
+		ereport(compared == 0 ? WARNING : NOTICE,
+				(errmsg_plural("%d entity compared on this node, %d differing",
+							   "%d entities compared on this node, %d differing",
+							   compared, compared, differing),
+				 errdetail("A node has windows only for the rows that it stores and has scored."),
+				 errhint("Call check_feature() on each node that has rows of the stream.")));
 	else
 		ereport(NOTICE,
 				(errmsg_plural("%d entity compared, %d differing", "%d entities compared, %d differing",
@@ -170,6 +178,13 @@ find_feature(const RaRuleSet *rs, const char *name)
 							   "as entity or on a reference."),
 					 errhint("SELECT risk_alert.feature_sql(%s, %s) -- and compare with risk_assess()",
 							 quote_literal_cstr(rs->fs.name), quote_literal_cstr(name))));
+		if (entity->shared)
+			ereport(ERROR,
+					(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+					 errmsg("feature \"%s\" cannot be checked this way", name),
+					 errdetail("Its entity is shared: the windows have rows of several nodes."),
+					 errhint("Call recheck() for a recent alert. It computes the features again "
+							 "from the tables of all nodes.")));
 		return f;
 	}
 	ereport(ERROR,
