@@ -46,7 +46,7 @@ DECLARE
      'models predict() features rules lists list_history rule_set_history _aggregate() _aggregate_parts() feature_sql()
       stream_references export_rules() rule_set_diff() proposals proposal_diff()
       alerts open_alerts alert_events alert_history rule_performance refused_events
-      rule_quality() rule_overlap() missed_estimate()
+      rule_quality() _rule_quality() rule_overlap() missed_estimate()
       alerts_since() alerts_cursor() snoozes deadlines
       report() _html() _html_number() _html_share() _html_span() _html_bars() _html_table() _html_row()
       _report_figures() _report_delay() _report_times() _report_scores() _report_rules() _report_entities() _report_changes()
@@ -64,7 +64,8 @@ DECLARE
      'alerts_export _cell() entity_events() entity_alerts() _equals()
       recheck() _score_again() _alert_xid() _event_of_alert() _widen_xid() _written_since()
       _lists_used() _recheck() _entity_events() _fixed_input() _fixed_output()
-      _column_base_type() _equals_text() _compares_time()'],
+      _column_base_type() _equals_text() _compares_time()
+      _spans_nodes() _warn_one_node() _rows_of_other_nodes() _entity_events_of_nodes()'],
 
     -- alarms
     ['risk_alert_admin', 'set_rule_alarm() set_null_alarm() set_list_alarm()'],

@@ -43,6 +43,10 @@ CREATE FUNCTION risk_alert.compare_models(stream text, from_time timestamptz DEF
     SET jit = off
     SET search_path = pg_catalog, pg_temp
 AS $$
+    SELECT risk_alert_internal._warn_one_node('compare_models', stream, NULL,
+               'Pass a label. Without one, all events are scored, but only this node''s alerts provide outcomes.')
+     WHERE label IS NULL;
+
     WITH outcomes AS (
         SELECT e.event_key, e.event_time, bool_or(a.outcome = 'true_positive') AS fraud
           FROM risk_alert.alert_events e JOIN risk_alert.alerts a USING (alert_id)

@@ -80,6 +80,8 @@ BEGIN
      WHERE a.stream = missed_estimate.stream AND a.decision = 'approve'
        AND a.raised_at >= COALESCE(from_time, '-infinity')
        AND a.raised_at < COALESCE(to_time, 'infinity');
+    PERFORM risk_alert_internal._warn_one_node('missed_estimate', stream,
+        ARRAY[to_jsonb(from_time) #>> '{}', to_jsonb(to_time) #>> '{}']);
     IF sampled = 0 THEN
         PERFORM risk_alert_internal._find_stream(stream);
     END IF;

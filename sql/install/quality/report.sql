@@ -288,7 +288,7 @@ BEGIN
                          risk_alert_internal._html_number(q.true_positives), risk_alert_internal._html_number(q.false_positives),
                          risk_alert_internal._html_number(q.open), risk_alert_internal._html_share(q.precision)]
                    || CASE WHEN label IS NOT NULL THEN ARRAY[risk_alert_internal._html_share((found ->> q.rule)::numeric)] END)
-          FROM risk_alert.rule_quality(stream, from_time, to_time) q
+          FROM risk_alert_internal._rule_quality(stream, from_time, to_time) q
          ORDER BY q.alerts DESC, q.fired DESC, q.rule));
 END
 $$;
@@ -395,7 +395,7 @@ DECLARE
     period text;
 BEGIN
     IF NOT EXISTS (SELECT FROM risk_alert.alerts a WHERE a.stream = report.stream) THEN
-        PERFORM risk_alert.rule_quality(stream, 'infinity');    -- fails if there is no such stream
+        PERFORM risk_alert_internal._rule_quality(stream, 'infinity', NULL);    -- fails if there is no such stream
     END IF;
     IF from_time IS NULL OR to_time IS NULL OR NOT isfinite(from_time) OR NOT isfinite(to_time) OR from_time >= to_time THEN
         RAISE invalid_parameter_value USING
@@ -405,6 +405,11 @@ BEGIN
     END IF;
     period := format('%s to %s', to_char(from_time, 'FMDD Month YYYY HH24:MI'), to_char(to_time, 'FMDD Month YYYY HH24:MI'));
     period := format('%s (%s)', regexp_replace(period, ' +', ' ', 'g'), risk_alert_internal._html(current_setting('TimeZone')));
+    PERFORM risk_alert_internal._warn_one_node('report', stream,
+        ARRAY[to_jsonb(from_time) #>> '{}', to_jsonb(to_time) #>> '{}', label]);
+    IF risk_alert_internal._spans_nodes(stream) THEN
+        period := format('%s, node %s only', period, risk_alert_internal._html(risk_alert_internal._this_node()));
+    END IF;
     RETURN format(E'<!DOCTYPE html>\n<html lang="en">\n<head>\n<meta charset="utf-8">\n'
                   '<meta name="viewport" content="width=device-width">\n<title>Alerts of %s</title>\n',
                   risk_alert_internal._html(stream))

@@ -3,7 +3,7 @@
 -- The worker counts per hour how often rules fire (rule_hour).  Everything else comes from the
 -- alerts.  Alerts without an event are about a rule itself, and say nothing about what it detects.
 
-CREATE FUNCTION risk_alert.rule_quality(stream text, from_time timestamptz DEFAULT NULL, to_time timestamptz DEFAULT NULL)
+CREATE FUNCTION risk_alert_internal._rule_quality(stream text, from_time timestamptz, to_time timestamptz)
     RETURNS TABLE (rule text, status text, fired bigint, alerts bigint, true_positives bigint, false_positives bigint,
                    inconclusive bigint, open bigint, "precision" numeric)
     LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER
@@ -14,7 +14,7 @@ BEGIN
         WITH counted AS (
             SELECT h.rule AS name, pg_catalog.sum(h.fired)::bigint AS fired
               FROM risk_alert.rule_hour h
-             WHERE h.stream = rule_quality.stream
+             WHERE h.stream = _rule_quality.stream
                AND h.hour > COALESCE(from_time, '-infinity') - interval '1 hour'
                AND h.hour < COALESCE(to_time, 'infinity')
              GROUP BY h.rule
@@ -26,14 +26,14 @@ BEGIN
                    pg_catalog.count(*) FILTER (WHERE a.outcome IS NULL) AS open
               FROM risk_alert.alert a
              CROSS JOIN LATERAL pg_catalog.unnest(COALESCE(a.first_rules, a.rules)) r (name)
-             WHERE a.stream = rule_quality.stream AND a.event_key IS NOT NULL
+             WHERE a.stream = _rule_quality.stream AND a.event_key IS NOT NULL
                AND a.raised_at >= COALESCE(from_time, '-infinity')
                AND a.raised_at < COALESCE(to_time, 'infinity')
              GROUP BY r.name
         ), present AS (
             SELECT u.name, u.status
               FROM risk_alert.rule u JOIN risk_alert.stream s USING (stream_id)
-             WHERE s.name = rule_quality.stream
+             WHERE s.name = _rule_quality.stream
         )
         SELECT name, COALESCE(p.status, 'dropped'), COALESCE(c.fired, 0), COALESCE(r.alerts, 0),
                COALESCE(r.true_positives, 0), COALESCE(r.false_positives, 0),
@@ -48,6 +48,23 @@ BEGIN
     END IF;
 END
 $$;
+COMMENT ON FUNCTION risk_alert_internal._rule_quality(text, timestamptz, timestamptz) IS
+    'internal: rule_quality() without the warning about other nodes';
+REVOKE ALL ON FUNCTION risk_alert_internal._rule_quality(text, timestamptz, timestamptz) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert.rule_quality(stream text, from_time timestamptz DEFAULT NULL,
+                                        to_time timestamptz DEFAULT NULL)
+    RETURNS TABLE (rule text, status text, fired bigint, alerts bigint, true_positives bigint, false_positives bigint,
+                   inconclusive bigint, open bigint, "precision" numeric)
+    LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    PERFORM risk_alert_internal._warn_one_node('rule_quality', stream,
+        ARRAY[to_jsonb(from_time) #>> '{}', to_jsonb(to_time) #>> '{}']);
+    RETURN QUERY SELECT * FROM risk_alert_internal._rule_quality(stream, from_time, to_time);
+END
+$$;
 COMMENT ON FUNCTION risk_alert.rule_quality(text, timestamptz, timestamptz) IS
     'returns for each rule how often it fired in a period, how many alerts resulted, and their outcomes';
 REVOKE ALL ON FUNCTION risk_alert.rule_quality(text, timestamptz, timestamptz) FROM PUBLIC;
@@ -58,6 +75,8 @@ CREATE FUNCTION risk_alert.rule_overlap(stream text, from_time timestamptz DEFAU
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
+    PERFORM risk_alert_internal._warn_one_node('rule_overlap', stream,
+        ARRAY[to_jsonb(from_time) #>> '{}', to_jsonb(to_time) #>> '{}']);
     RETURN QUERY
         WITH raised AS MATERIALIZED (
             SELECT COALESCE(a.first_rules, a.rules) AS rules

@@ -169,7 +169,11 @@ BEGIN
             MESSAGE = format('feature "%s" counts rows that are not in the table', feature),
             DETAIL = 'It counts those that screening has refused.',
             HINT = 'They are in view risk_alert.refused_events.';
-    ELSIF risk_alert_internal._is_joined(f) THEN
+    ELSIF risk_alert_internal._citus_kind(s.relation) IS NULL THEN
+        PERFORM risk_alert_internal._warn_one_node('feature_sql', stream, NULL,
+            'In the query, replace the table with the union of the tables of all nodes.');
+    END IF;
+    IF risk_alert_internal._is_joined(f) THEN
         RETURN format(E'SELECT %s,\n%s AS %I\n  FROM %s AS event', event, risk_alert_internal._joined_feature(s, f, 'event'),
                       f.name, risk_alert_internal._qualified(s.relation));
     END IF;

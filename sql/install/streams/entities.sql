@@ -165,6 +165,33 @@ COMMENT ON FUNCTION risk_alert_internal._entity_events(text, text, text, timesta
 REVOKE ALL ON FUNCTION risk_alert_internal._entity_events(text, text, text, timestamptz, text)
     FROM PUBLIC;
 
+-- On Citus every node returns all events, but only its own alerts.  The copies without an alert are removed.
+CREATE FUNCTION risk_alert_internal._entity_events_of_nodes(stream_name text, entity_column text, value text,
+                                                            since timestamptz, caller_path text)
+    RETURNS TABLE (event_key text, event_time timestamptz, score int, decision text,
+                   alert_id bigint, rules text[], outcome text, event jsonb)
+    LANGUAGE sql STABLE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    WITH found AS (
+        SELECT * FROM risk_alert_internal._entity_events(stream_name, entity_column, value, since, caller_path)
+         UNION ALL
+        SELECT t.* FROM risk_alert_internal._rows_of_other_nodes('entity_events', stream_name,
+                            ARRAY[entity_column, value, to_jsonb(since) #>> '{}']) j,
+                        jsonb_to_record(j) t (event_key text, event_time timestamptz, score int, decision text,
+                                              alert_id bigint, rules text[], outcome text, event jsonb)
+    )
+    SELECT event_key, event_time, score, decision, alert_id, rules, outcome, event
+      FROM (SELECT *, row_number() OVER (PARTITION BY event_time, event_key ORDER BY alert_id) AS n FROM found) f
+     WHERE n = 1 OR alert_id IS NOT NULL
+        OR (SELECT risk_alert_internal._citus_kind(s.table_name::regclass) IS NULL
+              FROM risk_alert.streams s WHERE s.stream = stream_name)
+     ORDER BY event_time, event_key, alert_id
+$$;
+COMMENT ON FUNCTION risk_alert_internal._entity_events_of_nodes(text, text, text, timestamptz, text) IS
+    'internal: entity_events() for a stream over several nodes';
+REVOKE ALL ON FUNCTION risk_alert_internal._entity_events_of_nodes(text, text, text, timestamptz, text) FROM PUBLIC;
+
 CREATE FUNCTION risk_alert.entity_events(stream text, entity_column text, value text,
                                          since timestamptz DEFAULT '-infinity')
     RETURNS TABLE (event_key text, event_time timestamptz, score int, decision text,
@@ -172,7 +199,12 @@ CREATE FUNCTION risk_alert.entity_events(stream text, entity_column text, value 
     LANGUAGE sql STABLE PARALLEL UNSAFE
 BEGIN ATOMIC
     SELECT * FROM risk_alert_internal._entity_events(stream, entity_column, value, since,
-                                                     pg_catalog.current_setting('search_path'));
+                                                     pg_catalog.current_setting('search_path'))
+     WHERE NOT risk_alert_internal._spans_nodes(stream)
+     UNION ALL
+    SELECT * FROM risk_alert_internal._entity_events_of_nodes(stream, entity_column, value, since,
+                                                              pg_catalog.current_setting('search_path'))
+     WHERE risk_alert_internal._spans_nodes(stream);
 END;
 COMMENT ON FUNCTION risk_alert.entity_events(text, text, text, timestamptz) IS
     'returns the events that have the given value in a column, in order of time, with their alerts';
@@ -183,10 +215,16 @@ CREATE FUNCTION risk_alert.entity_alerts(stream text, entity_column text, value 
     RETURNS SETOF risk_alert.alerts
     LANGUAGE sql STABLE PARALLEL UNSAFE
 BEGIN ATOMIC
-    SELECT a FROM risk_alert.alerts a
-     WHERE a.alert_id IN (SELECT e.alert_id
-                            FROM risk_alert.entity_events(entity_alerts.stream, entity_column, value) e)
-     ORDER BY a.alert_id;
+    SELECT u.alert
+      FROM (SELECT a FROM risk_alert.alerts a
+             WHERE a.alert_id IN (SELECT e.alert_id
+                                    FROM risk_alert_internal._entity_events(entity_alerts.stream, entity_column, value,
+                                             NULL, pg_catalog.current_setting('search_path')) e)
+             UNION ALL
+            SELECT pg_catalog.jsonb_populate_record(NULL::risk_alert.alerts, j)
+              FROM risk_alert_internal._rows_of_other_nodes('entity_alerts', stream, ARRAY[entity_column, value]) j
+           ) u (alert)
+     ORDER BY (u.alert).alert_id;
 END;
 COMMENT ON FUNCTION risk_alert.entity_alerts(text, text, text) IS
     'returns the alerts of all events that have the given value in a column, whichever entity the alerts are about';

@@ -1202,6 +1202,12 @@ BEGIN
         SELECT f.kind, f.removed
           FROM risk_alert_internal._forget_rows(forget.stream, column_name, comparison, usual,
                                                 forget.value, forget.lists) f;
+
+    -- Warnings reach the server log, so the hint must not have the value
+    PERFORM risk_alert_internal._warn_one_node('forget', forget.stream, NULL, format(
+        'SELECT n.name, t.* FROM risk_alert.nodes n, risk_alert.on_node(n.name, %L, ARRAY[:''value'']) '
+        'AS t (kind text, removed bigint) -- fill in the value',
+        format('SELECT * FROM risk_alert.forget(%L, %L, $1, %L)', forget.stream, column_name, forget.lists)));
 END
 $$;
 COMMENT ON FUNCTION risk_alert.forget(text, text, text, text[]) IS
