@@ -205,7 +205,7 @@ DECLARE
     base jsonb := risk_alert_internal._definition(s.stream_id);
     id bigint;
 BEGIN
-    IF risk_alert_internal._portable(wanted) = risk_alert_internal._portable(base) THEN
+    IF NOT risk_alert_internal._differs_from(wanted, base) THEN
         RAISE invalid_parameter_value USING
             MESSAGE = format('the statements change nothing about stream "%s"', s.name);
     END IF;
@@ -301,7 +301,7 @@ BEGIN
                 DETAIL = format('%s has proposed it.', p.proposed_login);
         END IF;
         s := risk_alert_internal._begin_approved(p.stream, p.proposed_by::oid::regrole);
-        IF risk_alert_internal._portable(risk_alert_internal._definition(s.stream_id)) <> risk_alert_internal._portable(p.base) THEN
+        IF risk_alert_internal._differs_from(risk_alert_internal._definition(s.stream_id), p.base) THEN
             RAISE object_not_in_prerequisite_state USING
                 MESSAGE = format('the rules of stream "%s" have changed since proposal %s', p.stream, id),
                 HINT = 'Reject it, and have its statements proposed again.';

@@ -48,6 +48,19 @@ COMMENT ON FUNCTION risk_alert_internal._portable(jsonb) IS
     'internal: a stream''s thresholds, features and rules without owners, for other databases';
 REVOKE ALL ON FUNCTION risk_alert_internal._portable(jsonb) FROM PUBLIC;
 
+-- The scope is not portable, and a definition without one leaves it as it is.
+CREATE FUNCTION risk_alert_internal._differs_from(definition jsonb, base jsonb) RETURNS bool
+    LANGUAGE sql STABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT risk_alert_internal._portable(definition) <> risk_alert_internal._portable(base)
+           OR (definition ->> 'scope' <> COALESCE(base ->> 'scope', 'node')
+               OR definition ->> 'distributed_by' <> COALESCE(base ->> 'distributed_by', '')) IS TRUE
+$$;
+COMMENT ON FUNCTION risk_alert_internal._differs_from(jsonb, jsonb) IS
+    'internal: would applying a definition change more of the base than its owners?';
+REVOKE ALL ON FUNCTION risk_alert_internal._differs_from(jsonb, jsonb) FROM PUBLIC;
+
 -- Makes a stream's configuration that of a definition, as one new version, if it isn't that
 -- already; returns the version
 CREATE FUNCTION risk_alert_internal._put_definition(stream_name text, wanted jsonb, caller regrole)
@@ -58,8 +71,7 @@ AS $$
 DECLARE
     s risk_alert.stream := risk_alert_internal._find_stream(stream_name);
 BEGIN
-    IF risk_alert_internal._portable(wanted)
-         <> risk_alert_internal._portable(risk_alert_internal._definition(s.stream_id)) THEN
+    IF risk_alert_internal._differs_from(wanted, risk_alert_internal._definition(s.stream_id)) THEN
         s := risk_alert_internal._begin_change(stream_name, caller);
         PERFORM risk_alert_internal._check_table_exists(s);
         PERFORM risk_alert_internal._apply_definition(s, wanted, caller);
