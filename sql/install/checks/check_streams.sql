@@ -441,6 +441,11 @@ BEGIN
     ELSIF st.scored = 0 AND st.skipped > 0 THEN
         f.description := 'no event could be scored';
         f.detail := pg_catalog.format('%s events were skipped, the last one because: %s', st.skipped, st.last_skip);
+    ELSIF st.scored = 0 AND risk_alert_internal._is_spread(s) THEN
+        f.level := 'info';
+        f.description := 'this node has scored no row';
+        f.detail := 'Each row is scored on the node that stores it.';
+        f.remediation := 'SELECT * FROM risk_alert.cluster_health WHERE name = ''activity''';
     ELSIF st.scored = 0 AND (SELECT v.xid::xid <> v.xmin FROM risk_alert.rule_set v
                               WHERE v.stream_id = s.stream_id ORDER BY v.version LIMIT 1) THEN
         -- the first version names a transaction of another server; statistics are not dumped
@@ -533,6 +538,7 @@ REVOKE ALL ON FUNCTION risk_alert_internal._late_events() FROM PUBLIC;
 -- Do event times arrive out of order?  See src/features/update/disorder.c.  Screens with
 -- concurrency pending or serial keep their limits in any order.  Concurrent sessions often commit a
 -- few milliseconds out of order, so for the worker a delay of less than a second is no warning.
+-- Citus writes one statement's rows shard by shard, so there the order within a shared entity tells nothing.
 CREATE FUNCTION risk_alert_internal._check_event_order(s risk_alert.stream)
     RETURNS SETOF risk_alert_internal._finding
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
@@ -548,14 +554,20 @@ AS $$
                   l.entity, sum(l.events),
                   justify_hours(max(l.microseconds) * interval '1 microsecond'),
                   CASE WHEN bool_or(l.screened) THEN ' or a refusal' END),
-           'If a limit must hold in any order, screen the table with concurrency pending or '
-           'serial. Or use the time of arrival as the event time, with DEFAULT clock_timestamp().'
+           CASE WHEN e.shared THEN 'Use'
+                ELSE 'If a limit must hold in any order, screen the table with concurrency pending or serial. Or use'
+           END || ' the time of arrival as the event time, with DEFAULT clock_timestamp().'
       FROM risk_alert_internal._late_events() l
+     CROSS JOIN LATERAL (
+            SELECT count(*) > 0 AND array_position(string_to_array(l.entity, ', '),
+                                        risk_alert_internal._distribution_column(s.relation)::text) IS NULL
+              FROM risk_alert_internal._shared_features(s)) e (shared)
      WHERE l.stream_id = s.stream_id
+       AND NOT (e.shared AND risk_alert_internal._citus_kind(s.relation) IS NOT NULL)
        AND (NOT l.screened
             OR EXISTS (SELECT FROM risk_alert_internal._screens(s.relation) t
                         WHERE t.definition !~ 'concurrency=(pending|serial)'))
-     GROUP BY l.entity
+     GROUP BY l.entity, e.shared
      ORDER BY l.entity
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_event_order(risk_alert.stream) IS
@@ -599,6 +611,7 @@ REVOKE ALL ON FUNCTION risk_alert_internal._check_numbers(name) FROM PUBLIC;
 CREATE FUNCTION risk_alert_internal._check_lock(s risk_alert.stream, st risk_alert.stat_streams) RETURNS risk_alert_internal._finding
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
+    SET citus.enable_ddl_propagation = off      -- or Citus would lock the table on all nodes
 AS $$
 DECLARE
     fullname text := risk_alert_internal._qualified(s.relation);
@@ -831,7 +844,9 @@ BEGIN
         s := r.stream;
         IF risk_alert_internal._qualified(s.relation) IS NULL THEN
             RETURN NEXT ROW('table', 'error', s.name, 'the table no longer exists',
-                pg_catalog.format('Its OID was %s.', s.relation::oid),
+                (SELECT pg_catalog.format('It was %s.', v.definition ->> 'table') FROM risk_alert.rule_set v
+                  WHERE v.stream_id = s.stream_id AND v.definition ->> 'table' LIKE '%.%'
+                  ORDER BY v.version DESC LIMIT 1),
                 pg_catalog.format('SELECT risk_alert.unwatch(%L)', s.name))::risk_alert_internal._finding;
             CONTINUE;
         END IF;

@@ -59,6 +59,9 @@ SELECT pg_catalog.jsonb_build_object(
         SELECT a.* FROM answer a WHERE a.self
     ), members_known AS (
         SELECT o.provider <> 'local' AND COALESCE((SELECT n.live FROM node n WHERE n.self), false) AS known FROM own o
+    ), citus AS (
+        -- Citus takes a table off the other nodes when it is undistributed or dropped, though its stream was published
+        SELECT EXISTS (SELECT FROM pg_foreign_server s WHERE 'citus_group=0' = ANY (s.srvoptions)) AS used
     ), epoch AS (
         SELECT a.node, r ->> 'stream' AS stream, COALESCE((r ->> 'epoch')::bigint, 0) AS epoch,
                r ->> 'scope' AS scope, r ->> 'screens' AS screens
@@ -164,7 +167,7 @@ SELECT pg_catalog.jsonb_build_object(
                format('Its rows are not scored there. Node %s has the stream.', l.node),
                format('SELECT risk_alert.publish_cluster(%L) -- on node %s', e.stream, l.node)
           FROM answer a CROSS JOIN epoch e JOIN latest l ON l.stream = e.stream
-         WHERE (e.epoch > 0 OR e.scope = 'cluster')
+         WHERE (e.scope = 'cluster' OR e.epoch > 0 AND NOT (SELECT c.used FROM citus c))
            AND NOT EXISTS (SELECT FROM epoch o WHERE o.node = a.node AND o.stream = e.stream)
          UNION ALL
         SELECT e.node, 3, 3, 'screen'::text, 'warning'::text, e.stream,
@@ -178,7 +181,8 @@ SELECT pg_catalog.jsonb_build_object(
           FROM epoch e
           JOIN (SELECT DISTINCT ON (s.stream) s.* FROM epoch s WHERE s.screens IS NOT NULL
                  ORDER BY s.stream, s.node <> (SELECT o.name FROM own o), s.node) o ON o.stream = e.stream
-         WHERE e.screens IS DISTINCT FROM o.screens AND (o.epoch > 0 OR o.scope = 'cluster')
+         WHERE e.screens IS DISTINCT FROM o.screens
+           AND (o.scope = 'cluster' OR o.epoch > 0 AND NOT (SELECT c.used FROM citus c))
          UNION ALL
         -- what the node finds itself
         SELECT a.node, 4, c.ordinality, c.finding ->> 'name', c.finding ->> 'level', c.finding ->> 'object',

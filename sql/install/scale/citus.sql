@@ -208,6 +208,7 @@ CREATE FUNCTION risk_alert_internal._adopt_table(new_table regclass) RETURNS voi
 AS $$
 DECLARE
     s record;
+    problem record;
 BEGIN
     FOR s IN SELECT t.stream_id, t.relation, t.xmin AS written, COALESCE(r.definition, '{}') AS definition
                FROM risk_alert.stream t LEFT JOIN risk_alert.rule_set r USING (stream_id, version)
@@ -228,6 +229,18 @@ BEGIN
             PERFORM risk_alert_internal._refresh_stream(s.stream_id);
         END IF;
     END LOOP;
+
+    -- A table that this transaction has distributed may have another distribution column than its screen relies on
+    SELECT p.* INTO problem
+      FROM (SELECT t FROM risk_alert.stream t JOIN pg_dist_partition d ON d.logicalrelid = t.relation
+             WHERE t.relation = new_table AND age(d.xmin) <= 0 AND risk_alert_internal._is_spread(t)
+               AND NOT risk_alert_internal._is_citus_copy(new_table) OFFSET 0) n,
+           risk_alert_internal._spread_problem(n.t) p;
+    IF problem.message IS NOT NULL THEN
+        RAISE feature_not_supported USING MESSAGE = problem.message, DETAIL = problem.detail,
+            HINT = 'If the table is screened, call risk_alert.drop_screen() before you change its distribution. '
+                   || problem.hint;
+    END IF;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._adopt_table(regclass) IS

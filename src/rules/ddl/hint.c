@@ -9,6 +9,7 @@
 #include "postgres.h"
 
 #include "nodes/parsenodes.h"
+#include "utils/guc.h"
 
 #include "rules/ddl/hint.h"
 
@@ -61,6 +62,12 @@ replace_hint(ErrorData *error)
 							  "list that use it, or unwatch the table. "
 							  "CASCADE would stop all scoring.");
 	else if (error->hint == NULL)
-		error->hint = pstrdup("In one transaction, drop trigger " CAPTURE_TRIGGER ", change the "
-							  "column, and call risk_alert.alter_stream().");
+	{
+		/* catalogs cannot be read after an error, so only ask whether Citus is loaded */
+		bool		citus = GetConfigOption("citus.version", true, false) != NULL;
+
+		error->hint = psprintf("In one transaction, %sdrop trigger " CAPTURE_TRIGGER ", change the "
+							   "column, and call risk_alert.alter_stream().",
+							   citus ? "SET LOCAL citus.enable_unsafe_triggers = on, " : "");
+	}
 }
