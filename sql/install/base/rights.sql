@@ -119,6 +119,7 @@ DECLARE
       _note_list_epoch() _list_apply() _publish_list() _publications() _published()
       _adopt_rule_set() _set_list_as() _adopt_list() _not_null()
       set_owners() _stream_setup() _store_owners() _prepare_stream() _state_for() _check_screen()
+      _own_node_problem() _check_same_types()
       _sync_citus_nodes() _ensure_citus_stream() _check_citus_publication()'],
 
     -- nodes ask each other for rows and features, which also takes SELECT on the table

@@ -11,6 +11,10 @@ BEGIN
         RETURN NEXT ROW('scope', 'error', s.name, problem.message, problem.detail,
                         problem.hint)::risk_alert_internal._finding;
     END IF;
+    IF risk_alert_internal._citus_kind(s.relation) IS NULL THEN
+        RETURN QUERY SELECT 'scope', 'error', s.name, p.message, p.detail, p.hint
+                       FROM risk_alert_internal._own_node_problem() p WHERE p.message IS NOT NULL;
+    END IF;
     IF s.epoch_version IS DISTINCT FROM s.version THEN
         RETURN NEXT ROW('unpublished', 'warning', s.name, 'the stream has changes that were not published',
             'Each node scores its rows with its own rules.',

@@ -324,6 +324,7 @@ AS $$
 DECLARE
     own text := current_setting('risk_alert.node_name', true);
     setup jsonb;
+    problem record;
     rule_set record;
     nodes text[];
     node text;
@@ -340,6 +341,12 @@ BEGIN
     setup := risk_alert_internal._stream_setup(stream);
     IF (setup -> 'citus')::bool THEN
         PERFORM risk_alert_internal._check_citus_publication(stream);
+    ELSIF (setup -> 'spread')::bool THEN
+        problem := risk_alert_internal._own_node_problem();
+        IF problem.message IS NOT NULL THEN
+            RAISE object_not_in_prerequisite_state USING
+                MESSAGE = problem.message, DETAIL = problem.detail, HINT = problem.hint;
+        END IF;
     END IF;
     nodes := risk_alert_internal._publish_lock_all('SELECT risk_alert_internal._prepare_stream($1::jsonb, $2::bool)',
                                                    setup::text);

@@ -11,6 +11,9 @@ AS $$
                'created_at', s.created_at, 'spread', risk_alert_internal._is_spread(s),
                'citus', risk_alert_internal._citus_kind(s.relation) IS NOT DISTINCT FROM 'distributed',
                'owners', (SELECT c.owners::text FROM risk_alert.cluster_stream c WHERE c.stream_id = s.stream_id),
+               'types', (SELECT jsonb_object_agg(a.attname, format_type(a.atttypid, a.atttypmod)) FROM pg_attribute a
+                          WHERE a.attrelid = s.relation AND a.attnum > 0 AND NOT a.attisdropped
+                            AND risk_alert_internal._is_spread(s)),
                'screens', ARRAY(
                    SELECT jsonb_build_object('definition', c.definition, 'arguments',
                                              risk_alert_internal._trigger_arguments(c.on_table, c.trigger)::text)
@@ -20,6 +23,71 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._stream_setup(text) IS
     'internal: what another node needs to create the same stream';
 REVOKE ALL ON FUNCTION risk_alert_internal._stream_setup(text) FROM PUBLIC;
+
+-- In a copy of a node's database, add_node() and remove_node() would change the original's cluster.
+CREATE FUNCTION risk_alert_internal._own_node_problem(OUT message text, OUT detail text, OUT hint text) RETURNS record
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    own text := current_setting('risk_alert.node_name', true);
+    named text;
+BEGIN
+    SELECT n.dbname INTO named FROM risk_alert.nodes n JOIN pg_foreign_server s ON s.srvname = n.name
+     WHERE n.name = own;
+    IF COALESCE(own, '') = '' THEN
+        message := 'this server is not part of a cluster';
+        detail := 'risk_alert.node_name is empty.';
+        hint := 'Set risk_alert.node_name, and restart the server.';
+    ELSIF NOT FOUND THEN
+        message := 'this node has not been added to the cluster';
+        detail := format('There is no foreign server for "%s", so features on other nodes may lack its rows.', own);
+        hint := format('SELECT risk_alert.%s(%L, %L) -- as a superuser, with a host that all nodes can reach',
+                       'add_node', own,
+                       format('host=%s port=%s', COALESCE(host(inet_server_addr()), 'localhost'),
+                              current_setting('port')));
+    ELSIF named <> current_database() THEN
+        message := 'the foreign server of this node names another database';
+        detail := format('Node "%s" is database "%s". Features here read the rows of its cluster.', own, named);
+        SELECT format('SELECT risk_alert.alter_stream(stream, scope => ''node'') FROM risk_alert.streams '
+                      'WHERE scope = ''cluster''; DROP SERVER %s CASCADE '
+                      '-- if this is a copy; if the database was renamed, call add_node() again instead',
+                      string_agg(quote_ident(n.name), ', ' ORDER BY n.name)) INTO hint
+          FROM risk_alert.nodes n JOIN pg_foreign_server s ON s.srvname = n.name;
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._own_node_problem() IS
+    'internal: why this database is not one of the plain nodes that it knows; NULL if it is';
+REVOKE ALL ON FUNCTION risk_alert_internal._own_node_problem() FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._check_same_types(here jsonb, setup jsonb) RETURNS void
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    c record;
+BEGIN
+    SELECT a.attname AS name, t.type, t.wanted INTO c
+      FROM pg_attribute a,
+           LATERAL (SELECT format_type(a.atttypid, a.atttypmod), setup -> 'types' ->> a.attname) t (type, wanted)
+     WHERE a.attrelid = to_regclass(here ->> 'table') AND t.type <> t.wanted ORDER BY a.attnum;
+    IF FOUND THEN
+        RAISE datatype_mismatch USING
+            MESSAGE = format('column "%s" of table %s has different types on the nodes', c.name, here ->> 'table'),
+            DETAIL = format('It is %s on node "%s", and %s on node "%s".',
+                            c.wanted, setup ->> 'node', c.type, here ->> 'node'),
+            HINT = format('BEGIN; DROP TRIGGER IF EXISTS risk_alert_capture ON %1$s; '
+                          'ALTER TABLE %1$s ALTER %2$I TYPE %3$s USING %2$I::%3$s; '
+                          'SELECT risk_alert.alter_stream(stream) FROM risk_alert.streams WHERE stream = %4$L; '
+                          'COMMIT -- on node %5$s, if its values fit that type',
+                          here ->> 'table', c.name, c.wanted, here ->> 'stream', here ->> 'node');
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_same_types(jsonb, jsonb) IS
+    'internal: refuses a column that has another type here than in the publisher''s _stream_setup()';
+REVOKE ALL ON FUNCTION risk_alert_internal._check_same_types(jsonb, jsonb) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._store_owners(stream_name text, nodes name[]) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -66,6 +134,8 @@ BEGIN
             MESSAGE = format('stream "%s" has another table, key or event time on this node', stream_name),
             DETAIL = format('Here they are %s, (%s) and %s.', here ->> 'table', here ->> 'key', here ->> 'event_time'),
             HINT = format('SELECT risk_alert.unwatch(%L) -- on that node', stream_name);
+    ELSIF (setup -> 'spread')::bool THEN
+        PERFORM risk_alert_internal._check_same_types(here, setup);
     END IF;
     PERFORM risk_alert_internal._store_owners(stream_name, (setup ->> 'owners')::name[]);
 
