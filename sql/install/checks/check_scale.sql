@@ -15,6 +15,15 @@ BEGIN
         RETURN QUERY SELECT 'scope', 'error', s.name, p.message, p.detail, p.hint
                        FROM risk_alert_internal._own_node_problem() p WHERE p.message IS NOT NULL;
     END IF;
+    RETURN QUERY
+    SELECT 'equal_times', 'warning', s.name, format('feature "%s" can miss a new value', f.name),
+           format('The event time is of type %s. Two rows of a shared entity that have the same time and commit '
+                  'almost at once count each other, so is_new is false for both.',
+                  format_type(a.atttypid, a.atttypmod)),
+           'Use an event time with microseconds, or a feature of a local entity.'
+      FROM risk_alert_internal._shared_features(s) f, pg_attribute a
+     WHERE f.function = 'is_new' AND a.attrelid = s.relation AND a.attname = s.event_time
+       AND (a.atttypid = 'date'::regtype OR a.atttypmod BETWEEN 0 AND 2);
     IF s.epoch_version IS DISTINCT FROM s.version THEN
         RETURN NEXT ROW('unpublished', 'warning', s.name, 'the stream has changes that were not published',
             'Each node scores its rows with its own rules.',

@@ -54,6 +54,15 @@ like(($node_b->psql('restored', $publish))[2], qr/ERROR: .*names another databas
 $node_b->safe_psql('restored', $node_b->safe_psql('restored', "SELECT remediation $problems"));
 is($node_b->safe_psql('restored', "SELECT description $problems"), '', 'the remediation detaches the copy');
 
+foreach my $case ([ 'date', 1 ], [ 'timestamp(0)', 1 ], [ 'timestamptz', 0 ])
+{
+	is(run($node_a, qq{BEGIN; CREATE TABLE visits (id int PRIMARY KEY, who int, device text, at $case->[0]);
+		SELECT FROM risk_alert.watch('visits', 'at', scope => 'cluster');
+		SELECT FROM risk_alert.create_feature('visits', 'new_device', 'who', 'is_new(device)', '30 days');
+		SELECT count(*) FROM risk_alert.check_setup() WHERE name = 'equal_times'}), $case->[1],
+		"warnings about is_new with an event time of type $case->[0]");
+}
+
 run($node_a, q{CREATE ROLE anna LOGIN IN ROLE risk_alert_admin; GRANT ALL ON payments TO anna;
 	ALTER SYSTEM SET risk_alert.require_approval = on; SELECT pg_reload_conf()});
 wait_until($node_a, 'SHOW risk_alert.require_approval', 'on');
