@@ -18,12 +18,23 @@
 #include "utils/builtins.h"
 
 #include "cluster/lock/locktable.h"
+#include "cluster/node/try.h"
 #include "guc.h"
 #include "scale/calls.h"
 #include "scale/message.h"
 #include "scale/scale.h"
 #include "shmem.h"
 
+/* An owner's reply */
+typedef struct Reply
+{
+	const RaFeatureSet *fs;
+	const RaRouting *routing;
+	List	   *requests;
+	const char *answers;
+} Reply;
+
+static void read_reply(void *arg);
 static int64 pass_barrier(const RaFeatureSet *fs, const RaRouting *routing);
 
 void
@@ -62,9 +73,18 @@ ra_ask_owners(RaFeatureSet *fs, List *requests, bool load)
 		const char *answers = by_owner[o] != NIL ? ra_call_value(list_nth(calls, next++)) : NULL;
 
 		if (answers != NULL)
-			ra_read_answers(fs, routing, by_owner[o], answers);
+			(void) ra_try(read_reply, &(Reply) {fs, routing, by_owner[o], answers});
 	}
 	ra_calls_end(calls);
+}
+
+/* Fails if a value is not valid on this node yet, such as a new label of an enum */
+static void
+read_reply(void *arg)
+{
+	const Reply *reply = arg;
+
+	ra_read_answers(reply->fs, reply->routing, reply->requests, reply->answers);
 }
 
 /* Return the stamp, or 0 if a node has not sent its changes */

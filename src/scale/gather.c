@@ -41,12 +41,15 @@ typedef struct Gathering
 	MemoryContext row_cxt;
 	char	   *sql;			/* calls _read_rows() */
 	List	   *calls;
+	const PGresult *rows;		/* that are being taken ... */
+	NullableDatum *values;		/* ... and their values, row by row, in row_cxt */
 } Gathering;
 
 static void make_calls(Gathering *gathering, int lock_timeout);
 static void read_in_turn(Gathering *gathering);
 static void read_at_once(Gathering *gathering);
-static void take_rows(Gathering *gathering, const char *node, const PGresult *rows);
+static void decode_rows(void *arg);
+static void pass_rows(Gathering *gathering, const char *node);
 static void hold_or_report(const Gathering *gathering, RaAsked *call);
 
 void
@@ -129,7 +132,6 @@ read_in_turn(Gathering *gathering)
 	foreach(lc, gathering->calls)
 	{
 		const RaAsked *call = lfirst(lc);
-		const PGresult *rows;
 		RaIdentity	caller;
 		RaConn	   *conn;
 
@@ -137,8 +139,11 @@ read_in_turn(Gathering *gathering)
 		conn = ra_conn_get(call->node, RA_CONN_QUERY);
 		ra_unbecome(&caller);
 		ra_conn_send(conn, gathering->sql, call->nparams, call->params, true);
-		while ((rows = ra_conn_next(conn)) != NULL)
-			take_rows(gathering, call->node, rows);
+		while ((gathering->rows = ra_conn_next(conn)) != NULL)
+		{
+			decode_rows(gathering);
+			pass_rows(gathering, call->node);
+		}
 		ra_conn_release(conn);
 	}
 }
@@ -154,12 +159,19 @@ read_at_once(Gathering *gathering)
 	foreach(lc, gathering->calls)
 	{
 		RaAsked    *call = lfirst(lc);
-		const PGresult *rows = ra_call_rows(call);
 
-		if (rows != NULL)
+		gathering->rows = ra_call_rows(call);
+		if (gathering->rows != NULL)
 		{
-			take_rows(gathering, call->node, rows);
-			continue;
+			/* during a migration, a node may have values that are not valid here yet */
+			const ErrorData *error = ra_try(decode_rows, gathering);
+
+			if (error == NULL)
+			{
+				pass_rows(gathering, call->node);
+				continue;
+			}
+			call->why.message = error->message;
 		}
 		ra_note_missing_node(gathering->fs, call->node);
 		if (ra_budget_in_worker())
@@ -169,28 +181,54 @@ read_at_once(Gathering *gathering)
 	gathering->fs->placement->asked = true;
 }
 
+/* Convert the texts in gathering->rows to gathering->values */
 static void
-take_rows(Gathering *gathering, const char *node, const PGresult *rows)
+decode_rows(void *arg)
 {
-	TupleTableSlot *slot = gathering->slot;
-	Oid			salt = ra_node_salt(gathering->fs, node);
+	Gathering  *gathering = arg;
+	const PGresult *rows = gathering->rows;
+	int			natts = gathering->slot->tts_tupleDescriptor->natts;
 	MemoryContext caller = MemoryContextSwitchTo(gathering->row_cxt);
+	NullableDatum *value;
 	RaIdentity	identity;
 
+	MemoryContextReset(gathering->row_cxt);
+	value = palloc_extended(sizeof(NullableDatum) * natts * PQntuples(rows), MCXT_ALLOC_HUGE);
+	gathering->values = value;
 	ra_become(ra_owner_of(gathering->fs->relid), &identity);
 	for (int r = 0; r < PQntuples(rows); r++)
 	{
 		CHECK_FOR_INTERRUPTS();
-		MemoryContextReset(gathering->row_cxt);
+		for (int c = 0; c < natts; c++, value++)
+			value->value = ra_codec_read(&gathering->codecs[c], PQgetisnull(rows, r, c) ?
+										 NULL : PQgetvalue(rows, r, c), &value->isnull);
+	}
+	ra_unbecome(&identity);
+	MemoryContextSwitchTo(caller);
+}
+
+/* Pass the decoded rows of a node to the receiver */
+static void
+pass_rows(Gathering *gathering, const char *node)
+{
+	TupleTableSlot *slot = gathering->slot;
+	Oid			salt = ra_node_salt(gathering->fs, node);
+	const NullableDatum *value = gathering->values;
+	MemoryContext caller = MemoryContextSwitchTo(gathering->row_cxt);
+
+	for (int r = 0; r < PQntuples(gathering->rows); r++)
+	{
+		CHECK_FOR_INTERRUPTS();
 		ExecClearTuple(slot);
-		for (int c = 0; c < slot->tts_tupleDescriptor->natts; c++)
-			slot->tts_values[c] = ra_codec_read(&gathering->codecs[c], PQgetisnull(rows, r, c) ?
-												NULL : PQgetvalue(rows, r, c), &slot->tts_isnull[c]);
+		for (int c = 0; c < slot->tts_tupleDescriptor->natts; c++, value++)
+		{
+			slot->tts_values[c] = value->value;
+			slot->tts_isnull[c] = value->isnull;
+		}
 		slot->tts_values[COLUMN_XMIN] = TransactionIdGetDatum(InvalidTransactionId);
 		slot->tts_values[COLUMN_TABLE] = ObjectIdGetDatum(salt);
 		(void) gathering->dest->receiveSlot(ExecStoreVirtualTuple(slot), gathering->dest);
 	}
-	ra_unbecome(&identity);
 	MemoryContextSwitchTo(caller);
 }
 

@@ -167,6 +167,13 @@ BEGIN
         RAISE object_not_in_prerequisite_state USING
             MESSAGE = pg_catalog.format('alert %s has no event', a.alert_id),
             DETAIL = 'It is about its lead rule.';
+    ELSIF risk_alert_internal._is_forwarded()
+          AND pg_catalog.row_security_active((SELECT t.table_name FROM risk_alert.streams t WHERE t.stream = a.stream))
+    THEN
+        RAISE insufficient_privilege USING
+            MESSAGE = 'cannot recheck an alert of another node under row-level security',
+            DETAIL = 'A policy may depend on settings that only your session has.',
+            HINT = 'Use a role that row-level security does not restrict.';
     END IF;
 
     -- an event that escalates an alert replaces its version and its features

@@ -65,7 +65,7 @@ DECLARE
       recheck() _score_again() _alert_xid() _event_of_alert() _widen_xid() _written_since()
       _lists_used() _recheck() _entity_events() _fixed_input() _fixed_output()
       _column_base_type() _equals_text() _compares_time()
-      _spans_nodes() _warn_one_node() _rows_of_other_nodes() _entity_events_of_nodes()'],
+      _spans_nodes() _is_forwarded() _warn_one_node() _rows_of_other_nodes() _entity_events_of_nodes()'],
 
     -- alarms
     ['risk_alert_admin', 'set_rule_alarm() set_null_alarm() set_list_alarm()'],
@@ -119,7 +119,7 @@ DECLARE
       _note_list_epoch() _list_apply() _publish_list() _publications() _published()
       _adopt_rule_set() _set_list_as() _adopt_list() _not_null()
       set_owners() _stream_setup() _store_owners() _prepare_stream() _state_for() _check_screen()
-      _own_node_problem() _check_same_types()
+      _own_node_problem() _check_same_types() _collated_type()
       _sync_citus_nodes() _ensure_citus_stream() _check_citus_publication()'],
 
     -- nodes ask each other for rows and features, which also takes SELECT on the table

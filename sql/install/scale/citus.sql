@@ -213,7 +213,13 @@ BEGIN
     FOR s IN SELECT t.stream_id, t.relation, t.xmin AS written, COALESCE(r.definition, '{}') AS definition
                FROM risk_alert.stream t LEFT JOIN risk_alert.rule_set r USING (stream_id, version)
     LOOP
+        -- A node that is added again has a new group and may have old rules.  Its stream gets the table only when it
+        -- is fetched, so that rows wait for that.
         IF risk_alert_internal._was_replaced(s.relation, s.definition ->> 'table', s.written, new_table)
+           AND (SELECT g.groupid = 0
+                       OR (age(s.written) <= 0 AND EXISTS (SELECT FROM pg_foreign_server v
+                                                            WHERE 'citus_group=' || g.groupid = ANY (v.srvoptions)))
+                  FROM pg_dist_local_group g)
            AND NOT EXISTS (SELECT FROM risk_alert.stream t WHERE t.relation = new_table) THEN
             -- the old trigger depends on the columns and functions of the rules, and nothing would update that
             DELETE FROM pg_depend d USING pg_trigger g

@@ -1,5 +1,17 @@
 -- What a publication brings besides the rule set: the stream itself, its screens, and the owners of shared entities.
 
+CREATE FUNCTION risk_alert_internal._collated_type(type oid, typmod int, collation_id oid) RETURNS text
+    LANGUAGE sql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT format_type(type, typmod)
+           || CASE WHEN collation_id <> t.typcollation THEN ' COLLATE ' || collation_id::regcollation ELSE '' END
+      FROM pg_type t WHERE t.oid = type
+$$;
+COMMENT ON FUNCTION risk_alert_internal._collated_type(oid, int, oid) IS
+    'internal: the type of a column as in CREATE TABLE, with its collation unless that is the default';
+REVOKE ALL ON FUNCTION risk_alert_internal._collated_type(oid, int, oid) FROM PUBLIC;
+
 CREATE FUNCTION risk_alert_internal._stream_setup(stream_name text) RETURNS jsonb
     LANGUAGE sql STABLE PARALLEL SAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -11,7 +23,10 @@ AS $$
                'created_at', s.created_at, 'spread', risk_alert_internal._is_spread(s),
                'citus', risk_alert_internal._citus_kind(s.relation) IS NOT DISTINCT FROM 'distributed',
                'owners', (SELECT c.owners::text FROM risk_alert.cluster_stream c WHERE c.stream_id = s.stream_id),
-               'types', (SELECT jsonb_object_agg(a.attname, format_type(a.atttypid, a.atttypmod)) FROM pg_attribute a
+               'types', (SELECT jsonb_object_agg(
+                                    a.attname,
+                                    risk_alert_internal._collated_type(a.atttypid, a.atttypmod, a.attcollation))
+                           FROM pg_attribute a
                           WHERE a.attrelid = s.relation AND a.attnum > 0 AND NOT a.attisdropped
                             AND risk_alert_internal._is_spread(s)),
                'screens', ARRAY(
@@ -70,7 +85,8 @@ DECLARE
 BEGIN
     SELECT a.attname AS name, t.type, t.wanted INTO c
       FROM pg_attribute a,
-           LATERAL (SELECT format_type(a.atttypid, a.atttypmod), setup -> 'types' ->> a.attname) t (type, wanted)
+           LATERAL (SELECT risk_alert_internal._collated_type(a.atttypid, a.atttypmod, a.attcollation),
+                           setup -> 'types' ->> a.attname) t (type, wanted)
      WHERE a.attrelid = to_regclass(here ->> 'table') AND t.type <> t.wanted ORDER BY a.attnum;
     IF FOUND THEN
         RAISE datatype_mismatch USING

@@ -10,6 +10,9 @@
  * count as hidden from every role that policies restrict.  So do the rows of an entity whose
  * columns the role may not read, since it cannot count them, and those of computed entities, of
  * nested features and of other streams.
+ *
+ * The same holds for all entities of a cluster-wide stream or a table of Citus.  The counts would
+ * miss the rows of other plain nodes, and Citus applies FORCE ROW LEVEL SECURITY to the owner's.
  */
 #include "postgres.h"
 
@@ -57,7 +60,8 @@ ra_entities_are_visible(const RaFeatureSet *fs, const RaRow *row)
 
 		if (fs->entities[lookup->entity].source != NULL)
 			continue;
-		if (columns->computed || lookup->columns.computed || ra_lookup_has_nested(fs, lookup))
+		if (columns->computed || lookup->columns.computed || ra_lookup_has_nested(fs, lookup) ||
+			fs->placement != NULL)
 		{
 			if (check_enable_rls(fs->relid, InvalidOid, true) == RLS_ENABLED)
 				return false;
@@ -173,7 +177,7 @@ sees_all(const RaFeatureSet *fs, const RaColumns *columns, const RaRow *row, con
 	stored = count_rows(query.data, columns, values, nulls);
 	ra_unbecome(&identity);
 	SPI_finish();
-	return visible == stored;
+	return visible == stored && (visible > 0 || fs->placement == NULL);
 }
 
 static int64

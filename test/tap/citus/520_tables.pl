@@ -89,6 +89,25 @@ ok(wait_until($three, q{SELECT owner FROM risk_alert.features WHERE feature = 'b
 run($coordinator, 'SELECT citus_remove_node(' . address($three) . ')');
 ok(wait_until($one, 'SELECT count(*) FROM risk_alert.nodes', 3), 'a removed node is forgotten');
 
+run($coordinator, q{SELECT risk_alert.alter_rule('payments', 'each', points => 70);
+	SELECT risk_alert.publish_cluster('payments')});
+my $stopped = stop_worker($three);
+citus_add($coordinator, $three);
+my $in_use = "SELECT r.points FROM risk_alert.rule r JOIN risk_alert.stream s USING (stream_id)
+	WHERE s.relation = '$long'::regclass";
+is(run($three, $in_use), '', 'a node that is added again does not use its old rules');
+kill 'CONT', $stopped;
+ok(wait_until($three, $in_use, 70), 'but fetches the new ones');
+run($coordinator, 'SELECT citus_remove_node(' . address($three) . ')');
+wait_until($_, 'SELECT count(*) FROM risk_alert.nodes', 3) foreach @nodes;
+
+run($coordinator, qq{CREATE ROLE ana LOGIN IN ROLE risk_alert_analyst; GRANT SELECT ON $long, rates TO ana;
+	ALTER TABLE $long ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY; CREATE POLICY p ON $long USING (id <> 3)});
+my $explain = q{SET ROLE ana; SELECT e FROM risk_alert.explain_event('payments', '(a,%d)') e};
+like(errors($coordinator, sprintf $explain, 3), qr/has no event/, 'explain_event obeys a policy that binds the owner');
+like(errors($coordinator, q{SET ROLE ana; SELECT risk_alert.recheck(min(alert_id)) FROM risk_alert.cluster_alerts}),
+	qr/42501.*another node under row-level security/, 'recheck does not leave the session whose settings a policy may read');
+
 # A node that cannot fetch a stream accepts no rows
 run($_, q{ALTER SYSTEM SET risk_alert.node_timeout = 100; SELECT pg_reload_conf()}) foreach $one, $two;
 my @workers = map { stop_worker($_) } $one, $two;

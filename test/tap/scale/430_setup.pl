@@ -45,6 +45,28 @@ foreach my $when ('before', 'after')
 	run($node_b, $hint =~ s/numeric/int/gr) if $when eq 'before';
 }
 
+run($_, q{CREATE TYPE kind AS ENUM ('old');
+	CREATE TABLE taps (id int PRIMARY KEY, shop text, kind kind, at timestamptz DEFAULT now())}) foreach $node_a, $node_b;
+run($node_a, q{ALTER TABLE taps ALTER shop TYPE text COLLATE "C";
+	SELECT risk_alert.watch('taps', 'at', scope => 'cluster');
+	SELECT risk_alert.create_feature('taps', 'previous', 'shop', 'lag(kind)', '1 hour');
+	SELECT risk_alert.create_rule('taps', 'second', 'id = 2', points => 60)});
+my $error = errors($node_a, q{SELECT risk_alert.publish_cluster('taps')});
+like($error, qr/42804.*text COLLATE "C" on node "node_a"/s, 'different collations are refused');
+run($node_b, $error =~ /HINT: +(.*)/);
+run($node_a, q{SELECT risk_alert.publish_cluster('taps'); SELECT risk_alert.set_owners('taps', '{node_b}')});
+
+my $migration = q{ALTER TYPE kind ADD VALUE 'new'};
+run($node_b, "$migration; INSERT INTO taps VALUES (1, 'a', 'new')");
+drain($node_b);
+run($node_a, q{INSERT INTO taps VALUES (2, 'a', 'old')});
+is(run($node_a, q{SELECT (risk_alert.risk_assess(t)).features ->> '_missing_nodes' FROM taps t}), 'node_b',
+	'a node whose values are not valid here yet counts as missing');
+run($node_a, $migration);
+drain($node_a);
+is(run($node_a, q{SELECT event_key FROM risk_alert.alerts WHERE stream = 'taps'}), 2, 'and no alert is lost');
+run($_, q{SELECT risk_alert.unwatch('taps')}) foreach $node_a, $node_b;
+
 my ($dump) = run_command([ 'pg_dump', $node_b->connstr('postgres') ]);
 run($node_b, 'CREATE DATABASE restored');
 $node_b->safe_psql('restored', $dump);
