@@ -888,6 +888,11 @@ BEGIN
          WHERE g.tgfoid = 'risk_alert.capture()'::regprocedure AND g.tgparentid = 0
            AND NOT EXISTS (SELECT FROM risk_alert.stream t
                             WHERE t.relation = c.oid OR t.relation = pg_catalog.pg_partition_root(c.oid))
+           -- _check_citus() reports a worker node that has not fetched the stream yet
+           AND NOT risk_alert_internal._is_citus_copy(c.oid)
+           -- A shard that a split has left behind is unknown to Citus, but it and its triggers end in the shard's id.
+           AND (pg_catalog.to_regclass('pg_catalog.pg_dist_shard') IS NOT NULL
+                AND substring(g.tgname, '_[0-9]+$') = substring(c.relname, '_[0-9]+$')) IS NOT TRUE
          ORDER BY c.oid, g.tgname
     LOOP
         RETURN NEXT ROW('trigger', 'warning', risk_alert_internal._qualified(r.relation), 'a trigger captures nothing',

@@ -494,8 +494,14 @@ CREATE FUNCTION risk_alert_internal._list_apply(list text, epoch bigint, action 
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
-    modified bool := COALESCE((SELECT l.modified FROM risk_alert.lists l WHERE l.list = _list_apply.list), false);
+    modified bool := (SELECT l.modified IS TRUE FROM risk_alert.lists l WHERE l.list = _list_apply.list);
 BEGIN
+    IF action IN ('add', 'remove', 'replace') AND modified IS NULL THEN
+        RAISE undefined_object USING
+            MESSAGE = format('list "%s" does not exist', list),
+            HINT = format('SELECT risk_alert.create_list(%L, cluster => true)'
+                          ' -- if it exists on one node, drop it there first, or publish a rule that uses it', list);
+    END IF;
     PERFORM set_config('risk_alert_list.changed', list, true);
     CASE action
         WHEN 'create' THEN

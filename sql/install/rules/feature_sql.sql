@@ -172,6 +172,13 @@ BEGIN
     ELSIF risk_alert_internal._citus_kind(s.relation) IS NULL THEN
         PERFORM risk_alert_internal._warn_one_node('feature_sql', stream, NULL,
             'In the query, replace the table with the union of the tables of all nodes.');
+    ELSIF risk_alert_internal._distribution_column(s.relation) IS NOT NULL
+          AND (risk_alert_internal._is_joined(f)
+               OR f.name IN (SELECT g.name FROM risk_alert_internal._shared_features(s) g)) THEN
+        RAISE feature_not_supported USING
+            MESSAGE = format('Citus cannot run the query for feature "%s"', feature),
+            DETAIL = 'It runs only plain subqueries that match rows by the distribution column.',
+            HINT = 'Use risk_alert.explain_event(), or define the feature on a local copy of the table.';
     END IF;
     IF risk_alert_internal._is_joined(f) THEN
         RETURN format(E'SELECT %s,\n%s AS %I\n  FROM %s AS event', event, risk_alert_internal._joined_feature(s, f, 'event'),

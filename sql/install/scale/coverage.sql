@@ -47,11 +47,21 @@ CREATE FUNCTION risk_alert_internal._rows_of_other_nodes(action text, stream_nam
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
+    relation regclass;
+    on_citus bool;
     node text;
 BEGIN
     IF NOT risk_alert_internal._spans_nodes(stream_name) THEN
         RETURN;
-    ELSIF row_security_active((SELECT s.table_name FROM risk_alert.streams s WHERE s.stream = stream_name)) THEN
+    END IF;
+    relation := (SELECT s.table_name FROM risk_alert.streams s WHERE s.stream = stream_name);
+    on_citus := risk_alert_internal._citus_kind(relation) IS NOT NULL;
+    IF row_security_active(relation) AND on_citus AND action = 'entity_events' THEN
+        RAISE WARNING 'entity_events() has the alerts of node "%" only', current_setting('risk_alert.node_name', true)
+            USING DETAIL = 'It returns the events of all nodes, but without the alerts that other nodes have raised.',
+                  HINT = 'Call it on each node, or as a role that row-level security does not restrict.';
+        RETURN;
+    ELSIF row_security_active(relation) THEN
         PERFORM risk_alert_internal._warn_one_node(action, stream_name, NULL,
             'Call it on each node, or as a role that row-level security does not restrict.');
         RETURN;
@@ -60,6 +70,10 @@ BEGIN
         BEGIN
             RETURN QUERY SELECT * FROM risk_alert_internal._call_as_analyst(node, action, stream_name || arguments);
         EXCEPTION WHEN connection_exception OR insufficient_privilege OR undefined_object THEN
+            -- On Citus each node reads the whole table, so one that is down makes the others fail too.
+            IF on_citus AND starts_with(SQLSTATE, '08') THEN
+                RAISE;
+            END IF;
             RAISE WARNING '%() lacks the rows of node "%": %', action, node, SQLERRM
                 USING HINT = format('SELECT * FROM risk_alert.check_node(%L)', node);
         END;

@@ -157,7 +157,18 @@ BEGIN
         risk_alert_internal._equals_text(relation, column_name, '$1'),
         risk_alert_internal._compares_time(relation, s.event_time, '>=', '$2'));
     PERFORM pg_catalog.set_config('search_path', caller_path, true);
-    RETURN QUERY EXECUTE query USING value, COALESCE(since, '-infinity'), s.stream;
+    IF risk_alert_internal._citus_kind(relation) IS NULL THEN
+        RETURN QUERY EXECUTE query USING value, COALESCE(since, '-infinity'), s.stream;
+        RETURN;
+    END IF;
+    BEGIN
+        RETURN QUERY EXECUTE query USING value, COALESCE(since, '-infinity'), s.stream;
+    EXCEPTION WHEN connection_exception THEN
+        RAISE connection_failure USING
+            MESSAGE = pg_catalog.format('cannot read the events of stream "%s" while a node does not answer', s.stream),
+            DETAIL = SQLERRM,
+            HINT = 'The view risk_alert.cluster_alerts has the open alerts of the remaining nodes.';
+    END;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._entity_events(text, text, text, timestamptz, text) IS

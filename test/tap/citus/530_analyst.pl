@@ -44,4 +44,24 @@ my ($hint) = errors($coordinator, q{SELECT risk_alert.forget('p', 'card', '1')})
 like(run($coordinator, "\n\\set value 1\n$hint"),
 	qr/alerts made anonymous\|1/, 'the hint of forget() erases on the other nodes');
 
+run($coordinator, q{
+SELECT risk_alert.create_feature('p', 'of_shop', 'shop', 'count(*)', within => '1 hour');
+SELECT risk_alert.create_feature('p', 'latest', 'card', 'sum(id)', within => '1 hour', last => 2)});
+like(as_analyst(q{SELECT risk_alert.feature_sql('p', 'of_card') \gexec}),
+	qr/^8\|8\|1$/m, 'the query of feature_sql() runs for a local entity');
+like(errors($coordinator, "SELECT risk_alert.feature_sql('p', '$_')"),
+	qr/0A000: Citus cannot run the query/, "and is refused for $_") foreach qw(of_shop latest);
+
+my $events = q{SELECT count(*), count(alert_id) FROM risk_alert.entity_events('p', 'shop', '1')};
+run($coordinator, 'ALTER TABLE p ENABLE ROW LEVEL SECURITY; CREATE POLICY few ON p USING (card < 8)');
+is(as_analyst("SET client_min_messages = error; $events"), '7|0', 'row-level security leaves out the remote alerts');
+like(errors($coordinator, "SET ROLE ann; $events"), qr/WARNING.*alerts of node "coordinator" only/, 'with a warning');
+
+$nodes[2]->stop;
+like(errors($coordinator, "SELECT * FROM risk_alert.$_('p', 'shop', '1')"),
+	qr/ERROR.*(while a node does not answer|connect to node "two")/, "$_() fails while a node is down")
+  foreach qw(entity_events entity_alerts);
+ok(run($coordinator, 'SET client_min_messages = error; SELECT count(*) FROM risk_alert.cluster_alerts'),
+	'cluster_alerts does not');
+
 done_testing();

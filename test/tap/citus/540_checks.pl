@@ -40,6 +40,11 @@ is(run($coordinator, q{SELECT node, level FROM risk_alert.cluster_health WHERE n
 	"one|error\ncoordinator|ok", 'and so does cluster_health');
 $one->start;
 
+run($coordinator, q{SELECT risk_alert.create_list('b')});
+my $add = q{SELECT risk_alert.list_add('b', '1', cluster => true)};
+my ($create) = errors($coordinator, $add) =~ /HINT:  (.*) --/;
+like(run($coordinator, "SELECT risk_alert.drop_list('b'); $create; $add"), qr/t$/, 'the hint for a local list works');
+
 my $alter = 'ALTER TABLE payments ALTER merchant TYPE varchar(20)';
 my ($setting) = errors($coordinator, $alter) =~ /HINT: .*(SET LOCAL [^,]*)/;
 unlike(errors($coordinator, "BEGIN; $setting; DROP TRIGGER risk_alert_capture ON payments; $alter;
@@ -51,6 +56,14 @@ like(errors($coordinator, "$unsafe SELECT alter_distributed_table('payments', di
 	qr/0A000: .*strict limit on feature "by_card".*drop_screen/s, 'a strict limit keeps the distribution column');
 unlike(errors($coordinator, "$unsafe SELECT alter_distributed_table('payments', shard_count => 3)"), qr/ERROR/,
 	'but not the number of shards');
+
+my $drops = q{SELECT c FROM risk_alert.check_setup() c WHERE c::text ~ 'DROP TRIGGER'};
+is(run($one, "BEGIN; SET LOCAL session_replication_role = replica; DELETE FROM risk_alert.stream; $drops; ROLLBACK"),
+	'', 'a node that lacks the stream is not told to drop its triggers');
+run($coordinator, 'ALTER SYSTEM SET citus.defer_shard_delete_interval = -1; SELECT pg_reload_conf()');
+run($coordinator, q{SELECT isolate_tenant_to_new_shard('payments', 1, shard_transfer_mode => 'block_writes')});
+is(run($one, q{SELECT count(*) FROM pg_class WHERE relname ~ '^payments_\d+$'}), 1, 'a split leaves a shard behind');
+is(run($one, $drops), '', 'whose triggers are not reported');
 
 run($coordinator, "$unsafe SELECT undistribute_table('payments')");
 ok(wait_until($one, 'SELECT count(*) FROM risk_alert.streams', 0), 'an undistributed stream leaves the other nodes');
