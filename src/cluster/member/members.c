@@ -132,6 +132,7 @@ ra_refuse_passive(void)
 const char *
 ra_uncoordinated_peer(void)
 {
+	const char *first = NULL;
 	ListCell   *lc;
 
 	if (ra_lock_provider != RA_LOCK_PROVIDER_LOCAL || ra_node_name == NULL || !ra_node_name[0])
@@ -143,10 +144,10 @@ ra_uncoordinated_peer(void)
 
 		if (name == NULL)
 			name = lfirst(lc);
-		if (strcmp(name, ra_node_name) != 0)
-			return name;
+		if (strcmp(name, ra_node_name) != 0 && (first == NULL || strcmp(name, first) < 0))
+			first = name;
 	}
-	return NULL;
+	return first;
 }
 
 void

@@ -32,8 +32,8 @@ typedef struct RaMember
 extern int	ra_members(RaMember **members, uint64 *version);
 
 /*
- * The name of another node if this one has no coordination service, and so cannot know which nodes
- * are live or lead; otherwise NULL.  Needs a transaction.
+ * The lowest name of the other nodes if this one has no coordination service, and so cannot know
+ * which nodes are live or lead; otherwise NULL.  Needs a transaction.
  */
 extern const char *ra_uncoordinated_peer(void);
 

@@ -20,6 +20,7 @@
 #include "cluster/node/nodestat.h"
 #include "compat.h"
 #include "extension.h"
+#include "guc.h"
 #include "shmem.h"
 
 #define MEMBER_COLUMNS 6
@@ -222,6 +223,15 @@ conversion_context(void *arg)
 		errcontext("column \"%s\" of a row of node \"%s\"", request->column, request->node);
 }
 
+/* Without a coordination service, only the node with the lowest name shows itself as the leader */
+static bool
+may_lead(void)
+{
+	const char *peer = ra_uncoordinated_peer();
+
+	return peer == NULL || strcmp(ra_node_name, peer) < 0;
+}
+
 /*
  * risk_alert_internal._members(): one row per member of the cluster
  */
@@ -243,7 +253,7 @@ ra_members_fn(PG_FUNCTION_ARGS)
 
 		values[0] = CStringGetTextDatum(member->name);
 		values[1] = BoolGetDatum(member->live);
-		values[2] = BoolGetDatum(member->leader && ra_uncoordinated_peer() == NULL);
+		values[2] = BoolGetDatum(member->leader && may_lead());
 		values[3] = BoolGetDatum(member->self);
 		values[4] = Float8GetDatum(member->load);
 		values[5] = TimestampTzGetDatum(member->last_seen);

@@ -348,7 +348,8 @@ sub PostgreSQL::Test::Cluster::psql_pick
 }
 
 # Each node knows itself, as long as nobody tells it of others
-is($node_a->safe_psql('postgres', q{SELECT name, live, leader, self FROM risk_alert.nodes WHERE name <> 'alias' ORDER BY name}), "node_a|t|f|t\nnode_b|f|f|f\nnode_c|f|f|f", 'view nodes');
+$node_a->safe_psql('postgres', 'DROP SERVER alias CASCADE');
+is($node_a->safe_psql('postgres', q{SELECT name, live, leader, self FROM risk_alert.nodes WHERE name <> 'alias' ORDER BY name}), "node_a|t|t|t\nnode_b|f|f|f\nnode_c|f|f|f", 'view nodes');
 like(($node_a->psql('postgres', "SELECT risk_alert.$_"))[2], qr/needs a coordination service.*HINT/s, "$_ is refused")
   foreach q{pick_node('random')}, 'is_leader()';
 

@@ -144,6 +144,8 @@ is(run($node_a, q{SELECT features FROM risk_alert.risk_assess('taps', jsonb_buil
 	'{"taps": 3}', 'any node can assess a card');
 run($node_b, 'ALTER TABLE taps RENAME card TO card_id');
 
+is(total(\@nodes, 'SELECT count(*) FROM risk_alert.nodes WHERE leader'), 1, 'without a service, one node shows a leader');
+
 # Scoring connects as the extension's owner, and no other role may get that connection
 run($_, 'CREATE ROLE ann LOGIN IN ROLE risk_alert_admin; CREATE ROLE bob LOGIN IN ROLE ann') foreach $node_a, $node_b;
 run($node_a, q{CREATE USER MAPPING FOR PUBLIC SERVER node_b OPTIONS (password_required 'false');

@@ -15,15 +15,16 @@ use Test::More;
 # These are the others:
 my @backtest = qw(_aggregate_parts _feature_check);	# check_feature() and backtests of earlier rules call them
 my %helpers = (
-	# Recovery, the Paxos register, nodes that catch up (src/cluster/) and run_once() call them on
+	# Recovery, the Paxos register, nodes that catch up (src/cluster/), src/scale/ and run_once() call them on
 	# other nodes, as a member of that role.
 	risk_alert_admin => [ qw(_adopt_rule_set _branch_fate _claim_run _coordinator_alive _hear_by_hand
 		  _local_outcome _part_committed _parts_with _paxos_accept _paxos_decided _paxos_forget
 		  _paxos_learn _paxos_promise _paxos_votes _publications _published
-		  _node_answers _number_nodes _parts_missing _votes_to_commit), @backtest ],
+		  _node_answers _number_nodes _parts_missing _votes_to_commit
+		  _answer_requests _read_rows _send_changes _take_changes), @backtest ],
 	risk_alert_analyst => [ @backtest ],
 	# Views and check_setup() call them, which users may have granted to others; see base/rights.sql.
-	public => [ qw(_check_setup _queued _sees_values _ticket) ]);
+	public => [ qw(_check_setup _citus_kind _distribution_column _queued _sees_values _ticket) ]);
 
 my @groups = qw(risk_alert_admin risk_alert_analyst risk_alert_monitor risk_alert_locker
   risk_alert_scorer risk_alert_transactor);
