@@ -33,7 +33,7 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
         alert_change: action old_status new_status outcome old_decision new_decision old_severity
         new_severity; alert_deadline: severity; failed_evaluation: sqlstate;
         feature: function counts; fence: key_type; model: status digest; model_file: digest format;
-        rule: severity status decision; alert_event: decision'),
+        rule: severity status decision; alert_event: decision; cluster_stream: scope'),
     ('exempt: nodes and their transactions', 'alert_range: node;
         global_by_hand: gid node decision decided_by register told;
         global_commit: gid participants parts; global_comparison: node;
