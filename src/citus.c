@@ -311,7 +311,8 @@ scan_by(const char *catalog, const char *index, const char *column, RegProcedure
 
 	ScanKeyInit(&key, get_attnum(RelationGetRelid(rel), column), BTEqualStrategyNumber, equal,
 				value);
-	return (CatalogScan) {rel, systable_beginscan(rel, indexid, OidIsValid(indexid), NULL, 1, &key)};
+	return (CatalogScan) {rel, systable_beginscan(rel, indexid, OidIsValid(indexid), NULL, 1,
+												  &key)};
 }
 
 /* Advance to the next row.  After the last one, end the scan and return false. */

@@ -260,7 +260,9 @@ ra_capture_stream(Oid relid, bool *screened)
 	return target->stream_id;
 }
 
-/* Has the table the trigger that watch() gives to shards?  It is there before Citus lists a shard. */
+/*
+ * Has the table the trigger that watch() gives to shards?  It is there before Citus lists a shard.
+ */
 static bool
 is_watched_shard(Relation rel)
 {

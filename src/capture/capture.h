@@ -75,8 +75,8 @@ extern RaImage ra_image_unpack(const RaLayout *layout, const char **data, const 
 extern void ra_capture_xact(XactEvent event);
 
 /*
- * If a trigger's table is a shard whose stream this node has yet to fetch (scale/citus_sync.c), wait
- * for that.  Raises an error after risk_alert.node_timeout.
+ * If a trigger's table is a shard whose stream this node has yet to fetch (scale/citus_sync.c),
+ * wait for that.  Raises an error after risk_alert.node_timeout.
  */
 extern void ra_capture_await_stream(Relation rel);
 

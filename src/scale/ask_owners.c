@@ -4,8 +4,8 @@
  *
  * 1. The barrier.  Every node sends its committed changes to the owners, and returns a token.  The
  *	  token changes whenever the owners may have missed a change of that node.
- * 2. The questions go to the owners, with a stamp made of all tokens.  An owner that sees a new stamp
- *	  discards its windows first.
+ * 2. The questions go to the owners, with a stamp made of all tokens.  An owner that sees a new
+ *	  stamp discards its windows first.
  *
  * So an answer counts all that was committed on any node before the barrier.  Whatever fails here,
  * the requests just stay unanswered, and the caller reads the windows from the tables.

@@ -43,7 +43,9 @@ is_citus_loaded(void)
 	return GetConfigOption("citus.version", true, false) != NULL;
 }
 
-/* Nodes need names, and a new node of Citus should work as it is.  Its standbys get the same name. */
+/*
+ * Nodes need names, and a new node of Citus should work as it is.  Its standbys get the same name.
+ */
 char *
 ra_default_node_name(void)
 {
@@ -140,7 +142,9 @@ run_as_owner(const char *sql)
 	return found;
 }
 
-/* _citus_kind(relation): local, reference or distributed; NULL if Citus does not manage the table */
+/*
+ * _citus_kind(relation): local, reference or distributed; NULL if Citus does not manage the table
+ */
 Datum
 ra_citus_kind(PG_FUNCTION_ARGS)
 {

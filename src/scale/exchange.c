@@ -3,8 +3,8 @@
  *	  The process that sends a database's changes to their owners, and loads the windows it owns.
  *
  * It is a second reader of the queue, so it does not depend on how far the worker has come.  It
- * works in rounds, and only on request: a session increments "requested", and waits until "done" has
- * caught up.  One round serves all requests that were made before it began.
+ * works in rounds, and only on request: a session increments "requested", and waits until "done"
+ * has caught up.  One round serves all requests that were made before it began.
  *
  * Nothing is retried or stored.  If changes cannot be delivered, the stream's gap mark changes,
  * and owners discard their windows before they answer again (ask_owners.c).  A new process starts
@@ -61,7 +61,9 @@
 /* How often a waiting session checks that the process is still there */
 #define CHECK_MS 100
 
-/* In shared memory, for each element of RaShared.databases.  Sets of streams have RA_STREAM_BITs. */
+/*
+ * In shared memory, for each element of RaShared.databases.  Sets of streams have RA_STREAM_BITs.
+ */
 typedef struct Exchange
 {
 	pg_atomic_uint64 requested;
@@ -126,7 +128,8 @@ ra_exchange_shmem_startup(void)
 	bool		found;
 
 	exchanges = ShmemInitStruct("risk_alert exchanges", ra_exchange_shmem_size(), &found);
-	for (Exchange *exchange = exchanges; !found && exchange < exchanges + RA_MAX_DATABASES; exchange++)
+	for (Exchange *exchange = exchanges; !found && exchange < exchanges + RA_MAX_DATABASES;
+		 exchange++)
 	{
 		pg_atomic_init_u64(&exchange->requested, 0);
 		pg_atomic_init_u64(&exchange->done, 0);
@@ -432,7 +435,8 @@ try_task(Task *task)
 	if (error != NULL)
 		ereport(LOG,
 				(errcode(error->sqlerrcode),
-				 errmsg("could not exchange rows of stream %d with other nodes: %s", task->stream_id,
+				 errmsg("could not exchange rows of stream %d with other nodes: %s",
+						task->stream_id,
 						error->message)));
 }
 
@@ -440,7 +444,8 @@ static void
 run_task(void *arg)
 {
 	Task	   *task = arg;
-	RaRuleSet  *rs = ra_lock_stream_nowait(task->stream_id) ? ra_ruleset_get(task->stream_id) : NULL;
+	RaRuleSet  *rs = ra_lock_stream_nowait(task->stream_id) ?
+		ra_ruleset_get(task->stream_id) : NULL;
 	RaFeatureSet *fs = rs != NULL && rs->broken == NULL ? &rs->fs : NULL;
 	RaRouting  *routing;
 	RaTrial		trial;
@@ -459,7 +464,8 @@ run_task(void *arg)
 			task->sent = ra_send_events(fs, routing, task->events);
 		else if (task->load->signature == routing->signature)
 			ra_owned_load(fs, ra_requests_by_window(fs, ra_read_requests(fs, routing, ra_node_name,
-																		 task->load->message, true)));
+																		 task->load->message,
+																		true)));
 	}
 	PG_CATCH();
 	{

@@ -65,7 +65,8 @@ ra_gather(RaFeatureSet *fs, const RaTableQuery *query, TupleDesc desc, DestRecei
 
 	ra_require_preload();
 	gathering.row_cxt = AllocSetContextCreate(cxt, "risk_alert row", ALLOCSET_DEFAULT_SIZES);
-	appendStringInfoString(sql, "SELECT * FROM risk_alert_internal._read_rows($1, $2, $3, $4, $5, $6)");
+	appendStringInfoString(sql,
+						   "SELECT * FROM risk_alert_internal._read_rows($1, $2, $3, $4, $5, $6)");
 	for (int c = 0; c < desc->natts; c++)
 	{
 		ra_codec_init(&gathering.codecs[c], TupleDescAttr(desc, c)->atttypid);
@@ -117,7 +118,8 @@ make_calls(Gathering *gathering, int lock_timeout)
 		if (!peer->self && (query->shard == RA_ANY_SHARD ||
 							fs->placement->citus->shards[query->shard].group == peer->group))
 			gathering->calls = lappend(gathering->calls,
-									   ra_call(peer->name, lcons(ra_query_sql(fs, query, peer->group),
+									   ra_call(peer->name, lcons(ra_query_sql(fs, query,
+																			  peer->group),
 																 list_copy(params))));
 	}
 }

@@ -4,10 +4,11 @@
  *
  * A message is a literal of type text[], so that it does not depend on OIDs or server versions.  A
  * request is a tag (the kind's letter and the lookup's position in RaRouting.lookups), followed by
- * the row's columns.  An answer is an empty text followed by the features, or NULL if there is none.
+ * the row's columns.  An answer is an empty text followed by the features, or NULL if there is
+ * none.
  *
- * Reading a composite or an array can run the constraints of a domain inside it.  So values are read
- * as the table's owner, like the table itself.
+ * Reading a composite or an array can run the constraints of a domain inside it.  So values are
+ * read as the table's owner, like the table itself.
  */
 #include "postgres.h"
 

@@ -175,7 +175,8 @@ change_event(const RaEntity *entity, const RaRequestGroup *group, RaInstance ins
 		ra_cache_unlock(instance, group->hash);
 		if (result != RA_WINDOW_FULL)
 			return result != RA_WINDOW_RANGE;
-		if (!ra_cache_grow(instance, group->hash, &entity->spec, event, horizon, PG_INT64_MIN, NULL))
+		if (!ra_cache_grow(instance, group->hash, &entity->spec, event, horizon, PG_INT64_MIN,
+						   NULL))
 			break;
 	}
 	return false;
@@ -219,14 +220,15 @@ renew_instances(const RaFeatureSet *fs, RaInstance *instances, uint64 stamp)
 		if (!entity->shared)
 			continue;
 		instances[e] = ra_cache_begin_instance(owned_layout(entity), fs->stream_id,
-											   psprintf("%s (owned)", ra_instance_label(entity)), 0);
+											   psprintf("%s (owned)", ra_instance_label(entity)),
+											0);
 		ra_cache_set_stamp(instances[e], stamp);
 	}
 }
 
 /*
- * Should the group's window be read?  A "wide" entry only records, in complete_from, a time at which
- * the window did not fit.  It is tried again when that time has left the window.
+ * Should the group's window be read?  A "wide" entry only records, in complete_from, a time at
+ * which the window did not fit.  It is tried again when that time has left the window.
  */
 static bool
 is_missing(const RaFeatureSet *fs, const RaRequestGroup *group, const RaInstance *instances)
@@ -250,7 +252,8 @@ ra_owned_load(RaFeatureSet *fs, List *groups)
 	ListCell   *lc;
 
 	/* taken under the lock, so it sees every change that was ignored before */
-	Snapshot	snapshot = RegisterSnapshotOnOwner(GetLatestSnapshot(), TopTransactionResourceOwner);
+	Snapshot	snapshot = RegisterSnapshotOnOwner(GetLatestSnapshot(),
+												   TopTransactionResourceOwner);
 
 	foreach(lc, groups)
 	{
@@ -272,13 +275,15 @@ ra_owned_load(RaFeatureSet *fs, List *groups)
 
 /* Cache a window that has the rows of all nodes, or a note that it is too large */
 static void
-cache_window(RaFeatureSet *fs, const RaRequestGroup *group, const RaRebuild *result, void *instances)
+cache_window(RaFeatureSet *fs, const RaRequestGroup *group, const RaRebuild *result,
+			 void *instances)
 {
 	int			e = fs->lookups[group->lookup].entity;
 	bool		too_large = result->window->size > ra_cache_max_window();
 
 	if (fs->placement->missing == NIL)
-		(void) ra_cache_put(((RaInstance *) instances)[e], group->hash, !too_large ? result->window :
+		(void) ra_cache_put(((RaInstance *) instances)[e], group->hash, !too_large ?
+			result->window :
 							ra_window_empty(&fs->entities[e].spec, group->last),
 							result->wide || too_large);
 }

@@ -2,8 +2,8 @@
  * read_rows.c
  *	  Runs another node's query of a watched table; see gather.c.
  *
- * The caller gains no privilege.  The function exists to apply the fixed settings, to keep the plans
- * of queries over many shards, and to keep a superuser from running the table owner's code.
+ * The caller gains no privilege.  The function exists to apply the fixed settings, to keep the
+ * plans of queries over many shards, and to keep a superuser from running the table owner's code.
  */
 #include "postgres.h"
 

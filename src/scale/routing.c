@@ -77,7 +77,8 @@ ra_routing(RaFeatureSet *fs)
 	routing = palloc0(sizeof(RaRouting));
 	routing->generation = generation;
 	routing->signature = fs->placement->definition;
-	routing->peers = ra_shard_count(fs) > 0 ? citus_peers(fs, &routing->signature) : plain_peers(fs);
+	routing->peers = ra_shard_count(fs) > 0 ?
+		citus_peers(fs, &routing->signature) : plain_peers(fs);
 	list_sort(routing->peers, compare_names);
 	choose_owners(fs, routing);
 	list_columns(fs, routing);
@@ -140,7 +141,9 @@ citus_peers(const RaFeatureSet *fs, uint64 *signature)
 	return peers;
 }
 
-/* Return the name of a group's foreign server or, if there is none, a name that cannot be reached */
+/*
+ * Return the name of a group's foreign server or, if there is none, a name that cannot be reached
+ */
 static char *
 name_of_group(int32 group)
 {
@@ -321,7 +324,8 @@ ra_requests_by_owner(const RaFeatureSet *fs, RaRouting *routing, List *requests)
 		{
 			char	   *key = psprintf("%d", (int) slot);
 
-			routing->slots[slot] = (int16) ra_rendezvous_pick(routing->owners, routing->nowners, key,
+			routing->slots[slot] = (int16) ra_rendezvous_pick(routing->owners, routing->nowners,
+															  key,
 															  strlen(key));
 		}
 		by_owner[routing->slots[slot]] = lappend(by_owner[routing->slots[slot]], request);

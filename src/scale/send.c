@@ -2,9 +2,10 @@
  * send.c
  *	  Turns a stream's queued events into changes of shared windows, and sends these to the owners.
  *
- * The order of one row's events is not always known, so the result does not depend on it.  First all
- * inserted rows are added.  Then every version that an UPDATE or DELETE has replaced is removed.
- * Finally the rows that these have touched are read from the table, and added as they are now.
+ * The order of one row's events is not always known, so the result does not depend on it.  First
+ * all inserted rows are added.  Then every version that an UPDATE or DELETE has replaced is
+ * removed.  Finally the rows that these have touched are read from the table, and added as they are
+ * now.
  */
 #include "postgres.h"
 
@@ -165,7 +166,9 @@ use_layout(Changes *changes, int32 layout_id)
 	return true;
 }
 
-/* Unpack the next image.  Returns NULL if a value that owners get may have been too large for it. */
+/*
+ * Unpack the next image.  Returns NULL if a value that owners get may have been too large for it.
+ */
 static RaRow *
 unpack_row(const Changes *changes, const char **data, const char *end)
 {
@@ -237,7 +240,8 @@ add_requests(List *requests, const RaRouting *routing, RaRequestKind kind, List 
 	foreach(row, rows)
 	{
 		foreach(lookup, routing->entity_lookups)
-			requests = lappend(requests, ra_make_request(kind, lfirst(row), lfirst_int(lookup), NULL));
+			requests = lappend(requests, ra_make_request(kind, lfirst(row), lfirst_int(lookup),
+														 NULL));
 	}
 	return requests;
 }

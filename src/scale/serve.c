@@ -2,8 +2,8 @@
  * serve.c
  *	  The SQL functions by which nodes ask each other about shared entities.
  *
- * Each takes the stream's name and the caller's signature (routing.c), and returns NULL if this node
- * disagrees or cannot serve the stream right now.  They leave connecting to other nodes to the
+ * Each takes the stream's name and the caller's signature (routing.c), and returns NULL if this
+ * node disagrees or cannot serve the stream right now.  They leave connecting to other nodes to the
  * exchange process: a caller has a backend on each of n nodes, and each of these would need n more.
  */
 #include "postgres.h"
@@ -70,8 +70,8 @@ ra_send_changes(PG_FUNCTION_ARGS)
 }
 
 /*
- * Wait briefly for transactions of Citus or ours that have just been prepared.  The worker that asks
- * may be scoring rows of one that has committed on its node, but not yet on this one.
+ * Wait briefly for transactions of Citus or ours that have just been prepared.  The worker that
+ * asks may be scoring rows of one that has committed on its node, but not yet on this one.
  */
 static void
 await_prepared(void)

@@ -168,7 +168,10 @@ extern bool ra_column_has_sequence(Oid relid, AttrNumber attno);
 /* Return the time of an arrival of kind RA_ARRIVAL_TIMED */
 extern TimestampTz ra_arrival_time(const RaArrival *arrival);
 
-/* Does the order of arrival count?  It does not if it is switched off, or rows are on several nodes. */
+/*
+ * Does the order of arrival count?  It does not if it is switched off, or rows are on several
+ * nodes.
+ */
 struct RaFeatureSet;
 extern bool ra_uses_arrivals(const struct RaFeatureSet *fs);
 

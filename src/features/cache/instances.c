@@ -130,7 +130,8 @@ ra_cache_end_owned(int32 stream_id)
 	if (shared == NULL)
 		return;
 	LWLockAcquire(&shared->instance_lock, LW_EXCLUSIVE);
-	for (InstanceSlot *slot = shared->instances; slot < shared->instances + shared->ninstances; slot++)
+	for (InstanceSlot *slot = shared->instances; slot < shared->instances + shared->ninstances;
+		 slot++)
 	{
 		if (slot->dboid == MyDatabaseId && slot->stream_id == stream_id && slot->stamp != 0)
 			any |= pg_atomic_exchange_u32(&slot->serial, 0) != 0;

@@ -70,8 +70,8 @@ typedef struct RaTableQuery
 } RaTableQuery;
 
 /*
- * Run a query on the other nodes that may have such rows, and pass the rows to "dest" with the types
- * in "desc".  Their xmin is invalid, and their tableoid holds the salt for ra_salted_key().
+ * Run a query on the other nodes that may have such rows, and pass the rows to "dest" with the
+ * types in "desc".  Their xmin is invalid, and their tableoid holds the salt for ra_salted_key().
  */
 extern void (*ra_gather_hook) (RaFeatureSet *fs, const RaTableQuery *query, TupleDesc desc,
 							   DestReceiver *dest);
@@ -101,7 +101,8 @@ ra_has_shared(const RaFeatureSet *fs)
 static inline int
 ra_shard_count(const RaFeatureSet *fs)
 {
-	return fs->placement != NULL && fs->placement->citus != NULL ? fs->placement->citus->nshards : 0;
+	return fs->placement != NULL && fs->placement->citus != NULL ?
+		fs->placement->citus->nshards : 0;
 }
 
 /* Return the shard of the rows that have these values, none of them NULL; or RA_ANY_SHARD */

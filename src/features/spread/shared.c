@@ -5,8 +5,8 @@
  * The tables of all nodes together are the truth, and a window can always be gathered from them.
  * One node, the entity's owner, caches that window (scale/owner.c).  Both ways use the code here.
  *
- * Nodes have no common order of arrival.  So a row counts all committed rows of its own time, except
- * for new ones that follow it in the same list of requests.
+ * Nodes have no common order of arrival.  So a row counts all committed rows of its own time,
+ * except for new ones that follow it in the same list of requests.
  */
 #include "postgres.h"
 
@@ -163,7 +163,8 @@ ra_shared_gather(RaFeatureSet *fs, List *groups, bool to_keep, Snapshot snapshot
 		}
 		for (int i = 0; i < list_length(chosen);)
 		{
-			int			end = i + ra_rebuild_some(fs, fs->lookups[l].entity, list_length(chosen) - i,
+			int			end = i + ra_rebuild_some(fs, fs->lookups[l].entity,
+												  list_length(chosen) - i,
 												  rebuilds + i, upper, snapshot, NULL,
 												  GATHERED_BYTES);
 
@@ -377,7 +378,8 @@ source_window(const RaWindowAccess *look, int lookup, int64 needed)
 	const Source *source = look->arg;
 	const RaFeatureSet *fs = source->fs;
 	RaWindow   *window = source->window;
-	int64		index = window != NULL ? ra_window_find(window, look->row->time, look->row->key) : -1;
+	int64		index = window != NULL ?
+		ra_window_find(window, look->row->time, look->row->key) : -1;
 
 	if (index < 0 || index + 1 == ra_window_bound(window, look->row->time))
 		return window;

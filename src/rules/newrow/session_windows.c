@@ -123,7 +123,9 @@ ra_session_score(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaReading *reading, R
 	}
 }
 
-/* Get the features of shared entities from their owners.  The rest are read from all nodes later. */
+/*
+ * Get the features of shared entities from their owners.  The rest are read from all nodes later.
+ */
 static const RaKnownFeatures *
 ask_owners(const RaWindowAccess *look, const RaNewRow *new)
 {
@@ -148,8 +150,8 @@ ask_owners(const RaWindowAccess *look, const RaNewRow *new)
 }
 
 /*
- * May this transaction have changed a window?  Its owner would not know that yet.  That includes the
- * row that an UPDATE is about to replace.
+ * May this transaction have changed a window?  Its owner would not know that yet.  That includes
+ * the row that an UPDATE is about to replace.
  */
 static bool
 may_have_own_rows(const Making *making, const RaNewRow *new, int lookup)
