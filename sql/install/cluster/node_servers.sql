@@ -26,7 +26,7 @@ COMMENT ON FUNCTION risk_alert_internal._options(text[]) IS
     'internal: the options of a server or user mapping as an object';
 REVOKE ALL ON FUNCTION risk_alert_internal._options(text[]) FROM PUBLIC;
 
--- An error is raised anew, because its context would quote the statement with the password.
+-- An error is raised again, because its context would quote the statement with the password.
 CREATE FUNCTION risk_alert_internal._set_options(object text, present text[], wanted jsonb) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

@@ -386,6 +386,10 @@ BEGIN
         PERFORM FROM risk_alert.on_node(own, 'SELECT risk_alert_internal._number_nodes()') n (nothing text);
     END IF;
 
+    -- a node that was removed and added again has missed changes of lists
+    PERFORM risk_alert_internal._publish_list('catch up', l) FROM unnest(rule_set.lists) l
+      WHERE (setup -> 'spread')::bool AND l <> ALL (absent) ORDER BY l;
+
     -- a list that is not here either is as missing there as it is here
     rule_set.definition := rule_set.definition || jsonb_build_object('lists',
         COALESCE((SELECT jsonb_object_agg(m.list, risk_alert_internal._list_contents(m.list))
@@ -559,7 +563,9 @@ BEGIN
             source := node;
         END IF;
     END LOOP;
-    IF latest > ANY (epochs) AND NOT gone THEN
+    IF action = 'catch up' AND gone THEN
+        RETURN NULL;
+    ELSIF latest > ANY (epochs) AND NOT gone THEN
         IF source = own THEN
             contents := risk_alert_internal._list_contents(list);
         ELSE
@@ -577,6 +583,7 @@ BEGIN
             PERFORM risk_alert_internal._publish_run(nodes[i], 'SELECT risk_alert_internal._adopt_list($1, $2::bigint, $3::bool, $4::jsonb)',
                                             list, latest::text, gone::text, contents::text);
         END IF;
+        CONTINUE WHEN action = 'catch up';
         PERFORM risk_alert_internal._publish_run(nodes[i], 'SELECT risk_alert_internal._list_apply($1, $2::bigint, $3, $4, $5::timestamptz, $6)',
                                         list, (latest + 1)::text, action, value, expires::text, note);
     END LOOP;

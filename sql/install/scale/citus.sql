@@ -304,6 +304,8 @@ BEGIN
     RETURN to_jsonb(ARRAY(
         SELECT risk_alert_internal._stream_setup(s.name) || jsonb_build_object(
                    'epoch', p.epoch, 'role', pg_get_userbyid(s.epoch_role),
+                   'list_epochs', (SELECT COALESCE(jsonb_object_agg(l.name, l.epoch), '{}') FROM risk_alert.list_epoch l
+                                    WHERE l.name = ANY (p.lists) AND NOT l.dropped),
                    'definition', p.definition || jsonb_build_object('lists', (
                        SELECT COALESCE(jsonb_object_agg(l, risk_alert_internal._list_contents(l)), '{}')
                          FROM unnest(p.lists) l)))
@@ -362,6 +364,11 @@ BEGIN
        FROM jsonb_array_elements(streams) e;
     PERFORM risk_alert_internal._install_fetched(e) FROM jsonb_array_elements(streams) e
       WHERE (e ->> 'epoch')::bigint > (risk_alert_internal._state_for(e, '{}')).epoch;
+
+    -- a node that was removed and added again has missed changes of lists
+    PERFORM risk_alert_internal._adopt_list(l.key, l.value::bigint, false, e -> 'definition' -> 'lists' -> l.key)
+       FROM jsonb_array_elements(streams) e, jsonb_each_text(e -> 'list_epochs') l
+      WHERE l.value::bigint > (risk_alert_internal._list_state(l.key)).epoch;
     RETURN true;
 EXCEPTION WHEN OTHERS THEN
     GET STACKED DIAGNOSTICS detail = PG_EXCEPTION_DETAIL;

@@ -90,6 +90,7 @@ run($coordinator, 'SELECT citus_remove_node(' . address($three) . ')');
 ok(wait_until($one, 'SELECT count(*) FROM risk_alert.nodes', 3), 'a removed node is forgotten');
 
 run($coordinator, q{SELECT risk_alert.alter_rule('payments', 'each', points => 70);
+	SELECT risk_alert.replace_list('shops', '{9}', cluster => true);
 	SELECT risk_alert.publish_cluster('payments')});
 my $stopped = stop_worker($three);
 citus_add($coordinator, $three);
@@ -98,6 +99,7 @@ my $in_use = "SELECT r.points FROM risk_alert.rule r JOIN risk_alert.stream s US
 is(run($three, $in_use), '', 'a node that is added again does not use its old rules');
 kill 'CONT', $stopped;
 ok(wait_until($three, $in_use, 70), 'but fetches the new ones');
+is(run($three, 'SELECT value FROM risk_alert.list_entries'), 9, 'with their lists');
 run($coordinator, 'SELECT citus_remove_node(' . address($three) . ')');
 wait_until($_, 'SELECT count(*) FROM risk_alert.nodes', 3) foreach @nodes;
 
