@@ -8,9 +8,11 @@
  */
 #include "postgres.h"
 
+#include "access/table.h"
 #include "access/xact.h"
 #include "executor/tuptable.h"
 #include "miscadmin.h"
+#include "storage/lmgr.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
@@ -47,6 +49,7 @@ typedef struct Gathering
 
 static void make_calls(Gathering *gathering, int lock_timeout);
 static void read_in_turn(Gathering *gathering);
+static void check_own_lock(const RaFeatureSet *fs);
 static void read_at_once(Gathering *gathering);
 static void decode_rows(void *arg);
 static void pass_rows(Gathering *gathering, const char *node);
@@ -131,6 +134,8 @@ read_in_turn(Gathering *gathering)
 	ListCell   *lc;
 
 	make_calls(gathering, 0);
+	if (gathering->calls != NIL && gathering->fs->placement->citus != NULL)
+		check_own_lock(gathering->fs);
 	foreach(lc, gathering->calls)
 	{
 		const RaAsked *call = lfirst(lc);
@@ -148,6 +153,22 @@ read_in_turn(Gathering *gathering)
 		}
 		ra_conn_release(conn);
 	}
+}
+
+/* Citus takes our exclusive lock on the shards too, and our reads would wait for it forever */
+static void
+check_own_lock(const RaFeatureSet *fs)
+{
+	Relation	rel = table_open(fs->relid, AccessShareLock);
+
+	if (CheckRelationLockedByMe(rel, AccessExclusiveLock, false))
+		ereport(ERROR,
+				(errcode(ERRCODE_ACTIVE_SQL_TRANSACTION),
+				 errmsg("cannot read stream \"%s\" in the transaction that has locked its table",
+						fs->name),
+				 errdetail("Other nodes are read over connections that would wait for that lock."),
+				 errhint("Commit first.")));
+	table_close(rel, AccessShareLock);
 }
 
 /* Read from all nodes in parallel, and go on without those that fail */

@@ -71,6 +71,8 @@ is(errors($coordinator, q{SELECT risk_alert.list_add('shops', '8', cluster => tr
 is(run($coordinator, q{SET ROLE app; SELECT FROM risk_alert.backtest('payments');
 	SELECT * FROM risk_alert.on_node('one', 'SELECT current_user::text') t (name text)}), 'app',
 	'a role does not get the connection that scoring has made');
+like(errors($coordinator, "BEGIN; ALTER TABLE $long ADD x int; SELECT risk_alert.backtest('payments')"),
+	qr/25001.*Commit first/s, 'a backtest does not wait for its own transaction');
 
 # With one connection to each node, a screen sees all that its transaction has written there
 run($coordinator, q{CREATE TABLE orders (id int PRIMARY KEY, currency text, score int, at timestamptz DEFAULT now());
