@@ -47,6 +47,7 @@ static void report_unevaluated(const RaDoubts *doubts);
 static void report_expressions(RaDoubts *doubts);
 static void report_definitions(RaDoubts *doubts, const List *changes);
 static void report_lists(RaDoubts *doubts);
+static void report_lists_without_arrivals(RaDoubts *doubts);
 static void report_updates(RaDoubts *doubts, const List *changes);
 static void report_removals(RaDoubts *doubts, const List *changes, char kind);
 static void report_order(RaDoubts *doubts);
@@ -206,6 +207,8 @@ ra_doubts_report(RaDoubts *doubts)
 		report_screened(doubts);
 		report_tables(doubts);
 	}
+	else if (doubts->scored > 0)
+		report_lists_without_arrivals(doubts);
 	return doubts->warned;
 }
 
@@ -346,6 +349,21 @@ report_lists(RaDoubts *doubts)
 				 doubts->arrivals->scorer == RA_SCORER_WORKER ? errhint_commit_timestamps() :
 				 errhint("Change lists in transactions of their own, and keep those with screened "
 						 "rows short. For entries that expire, set track_commit_timestamp = on.")));
+}
+
+/* The same for rows of several nodes, whose times of arrival are never known */
+static void
+report_lists_without_arrivals(RaDoubts *doubts)
+{
+	ListCell   *lc;
+
+	foreach(lc, ra_lists_in_doubt(false))
+		warn_of(doubts,
+				(errmsg("it is not known whether some events arrived before or after a change of "
+						"list \"%s\"", (char *) lfirst(lc)),
+				 errdetail("The rows are on several nodes, so their event times were used."),
+				 errhint("If rows arrive at their event times, "
+						 "SET risk_alert.backtest_by_time = on.")));
 }
 
 /*

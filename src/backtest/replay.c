@@ -379,6 +379,13 @@ set_moment(Replay *replay)
 	if (replay->timeline != NULL)
 		moment = ra_timeline_moment(replay->timeline, &stored->arrival, stored->kind,
 									&stored->inserter);
+	else if (replay->arrivals == NULL && !ra_backtest_by_time)
+	{
+		/* rows of several nodes: this one may have arrived at any time since watch() */
+		moment.earliest = Min(replay->time, replay->doubts.start.watched_at);
+		moment.latest = Max(replay->time, GetCurrentStatementStartTimestamp());
+		moment.unknown = true;
+	}
 	ra_clock_set(moment.clock);
 	ra_lists_at(moment.lists);
 	ra_lists_between(moment.earliest, moment.latest, moment.unknown);

@@ -31,6 +31,7 @@ void
 ra_screen_report_failure(RaScreen *screen, bool *told_unguarded)
 {
 	const RaScore *score = &screen->score;
+	bool		told = *told_unguarded;
 
 	if (screen->scored && score->failed >= 0)
 	{
@@ -75,13 +76,18 @@ ra_screen_report_failure(RaScreen *screen, bool *told_unguarded)
 		screen->failure = psprintf("no answer came from %s", screen->new.missing_nodes);
 		screen->errcode = ERRCODE_CONNECTION_FAILURE;
 		count_failure(screen);
-		if (!*told_unguarded)
-			ereport(WARNING,
-					(errcode(screen->errcode),
-					 errmsg("rows of table \"%s\" are scored without the rows of some nodes",
-							table_name(screen)),
-					 errdetail("Option on_failure applies to them, since %s.", screen->failure),
-					 errhint("SELECT * FROM risk_alert.cluster_health")));
+	}
+
+	/* also beside a failed rule, since the missing rows may be the cause */
+	if (screen->scored && screen->new.missing_nodes != NULL && !told)
+	{
+		ereport(WARNING,
+				(errcode(ERRCODE_CONNECTION_FAILURE),
+				 errmsg("rows of table \"%s\" are scored without the rows of some nodes",
+						table_name(screen)),
+				 errdetail("Option on_failure applies to them, since no answer came from %s.",
+						   screen->new.missing_nodes),
+				 errhint("SELECT * FROM risk_alert.cluster_health")));
 		*told_unguarded = true;
 	}
 }

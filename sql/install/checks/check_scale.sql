@@ -24,6 +24,13 @@ BEGIN
       FROM risk_alert_internal._shared_features(s) f, pg_attribute a
      WHERE f.function = 'is_new' AND a.attrelid = s.relation AND a.attname = s.event_time
        AND (a.atttypid = 'date'::regtype OR a.atttypmod BETWEEN 0 AND 2);
+    RETURN QUERY
+    SELECT 'unpublished_list', 'warning', l.list, 'the list has changes that were not published',
+           format('Other nodes score the rows of stream "%s" with their own copies of it.', s.name),
+           format('SELECT risk_alert.publish_list(%L) -- on the node whose copy is right', l.list)
+      FROM risk_alert.stat_lists l
+     WHERE l.shared AND l.modified IS NOT FALSE
+       AND l.list IN (SELECT unnest(risk_alert_internal._lists_of(risk_alert_internal._definition(s.stream_id))));
     IF s.epoch_version IS DISTINCT FROM s.version THEN
         RETURN NEXT ROW('unpublished', 'warning', s.name, 'the stream has changes that were not published',
             'Each node scores its rows with its own rules.',

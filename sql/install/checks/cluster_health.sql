@@ -2,7 +2,8 @@
 --
 -- Each node gets one query and answers in JSON.  The query uses only objects that exist in 0.1;
 -- whatever an older node omits produces no rows here.  Intervals are sent as seconds, since their
--- text form depends on settings.
+-- text form depends on settings.  Nodes that answer get a second query, about lists, which fails
+-- on older versions.
 --
 -- A queried node must not query others in turn, or the recursion would never end.  So the query
 -- names the asking node in a transaction-local setting, which check_setup() respects
@@ -68,6 +69,11 @@ SELECT pg_catalog.jsonb_build_object(
           FROM answer a CROSS JOIN LATERAL jsonb_array_elements(NULLIF(a.said -> 'rule_sets', 'null')) r
     ), latest AS (
         SELECT DISTINCT ON (e.stream) e.stream, e.epoch, e.node FROM epoch e ORDER BY e.stream, e.epoch DESC, e.node
+    ), list AS MATERIALIZED (
+        SELECT a.node, l.list, COALESCE(l.epoch, 0) AS epoch, l.modified, l.shared
+          FROM risk_alert_internal._ask_nodes((SELECT array_agg(w.node) FROM answer w),
+                                              'SELECT pg_catalog.jsonb_agg(l) FROM risk_alert.stat_lists l') a,
+               jsonb_to_recordset(a.answer::jsonb) l (list text, epoch bigint, modified bool, shared bool)
     ), finding (node, part, number, name, level, object, description, detail, remediation) AS (
         -- who does not answer
         SELECT a.node, 1, 1, 'connection', CASE WHEN a.denied IS NULL THEN 'error' ELSE 'warning' END, a.node,
@@ -183,6 +189,18 @@ SELECT pg_catalog.jsonb_build_object(
                  ORDER BY s.stream, s.node <> (SELECT o.name FROM own o), s.node) o ON o.stream = e.stream
          WHERE e.screens IS DISTINCT FROM o.screens
            AND (o.scope = 'cluster' OR o.epoch > 0 AND NOT (SELECT c.used FROM citus c))
+         UNION ALL
+        -- lists that were published; check_setup() reports local changes of the shared ones
+        SELECT l.node, 3, 4, 'list'::text, 'warning'::text, l.list,
+               CASE WHEN l.epoch < n.epoch THEN 'the node lacks the latest changes of a list'
+                    ELSE 'a list was changed on this node alone' END,
+               CASE WHEN l.epoch < n.epoch THEN format('It has epoch %s, and node %s has %s.', l.epoch, n.node, n.epoch)
+                    ELSE 'Other nodes have it as it was published.' END,
+               CASE WHEN l.epoch < n.epoch THEN format('SELECT risk_alert.publish_list(%L) -- on node %s', l.list, n.node)
+                    ELSE format('SELECT risk_alert.publish_list(%L) -- on the node whose copy is right', l.list) END
+          FROM list l
+          JOIN (SELECT DISTINCT ON (o.list) o.* FROM list o ORDER BY o.list, o.epoch DESC, o.modified, o.node) n USING (list)
+         WHERE l.epoch < n.epoch OR (l.modified AND NOT l.shared)
          UNION ALL
         -- what the node finds itself
         SELECT a.node, 4, c.ordinality, c.finding ->> 'name', c.finding ->> 'level', c.finding ->> 'object',

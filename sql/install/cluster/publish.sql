@@ -208,47 +208,6 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._published_rule_set(text) IS 'internal: the rule set of a stream that was published last, and the lists that it uses; NULL: none was';
 REVOKE ALL ON FUNCTION risk_alert_internal._published_rule_set(text) FROM PUBLIC;
 
-CREATE FUNCTION risk_alert_internal._list_contents(list_name text) RETURNS jsonb
-    LANGUAGE sql VOLATILE STRICT PARALLEL UNSAFE SECURITY DEFINER
-    SET search_path = pg_catalog, pg_temp
-    SET timezone = 'UTC'
-AS $$
-    SELECT COALESCE(jsonb_agg(jsonb_build_object('value', e.value, 'expires', e.expires, 'note', e.note,
-                                                 'added_by', e.added_by, 'added_at', e.added_at)), '[]')
-      FROM risk_alert.list l JOIN risk_alert.list_entry e USING (list_id)
-     WHERE l.name = list_name
-$$;
-COMMENT ON FUNCTION risk_alert_internal._list_contents(text) IS 'internal: the values of a list';
-REVOKE ALL ON FUNCTION risk_alert_internal._list_contents(text) FROM PUBLIC;
-
--- Makes the list if need be, and its values those; leaves alone what is the same
-CREATE FUNCTION risk_alert_internal._set_list(list_name text, contents jsonb, caller regrole) RETURNS void
-    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
-    SET search_path = pg_catalog, pg_temp
-AS $$
-DECLARE
-    id int;
-BEGIN
-    INSERT INTO risk_alert.list (name, owner) VALUES (risk_alert_internal._label('list', list_name), caller)
-        ON CONFLICT (name) DO NOTHING;
-    id := risk_alert_internal._find_list(list_name);
-    PERFORM risk_alert_internal._take_off(id, ARRAY(
-        SELECT e.value FROM risk_alert.list_entry e
-         WHERE e.list_id = id
-           AND NOT EXISTS (SELECT FROM jsonb_to_recordset(contents) c (value text) WHERE c.value = e.value)), pg_get_userbyid(caller));
-    INSERT INTO risk_alert.list_entry AS e (list_id, value, expires, note, added_by, added_at)
-        SELECT id, c.value, c.expires, c.note, c.added_by, c.added_at
-          FROM jsonb_to_recordset(contents) c (value text, expires timestamptz, note text, added_by name, added_at timestamptz)
-        ON CONFLICT (list_id, value) DO UPDATE
-            SET expires = EXCLUDED.expires, note = EXCLUDED.note,
-                added_by = EXCLUDED.added_by, added_at = EXCLUDED.added_at
-          WHERE (e.expires, e.note, e.added_by, e.added_at)
-                IS DISTINCT FROM (EXCLUDED.expires, EXCLUDED.note, EXCLUDED.added_by, EXCLUDED.added_at);
-END
-$$;
-COMMENT ON FUNCTION risk_alert_internal._set_list(text, jsonb, regrole) IS 'internal: gives a list these values';
-REVOKE ALL ON FUNCTION risk_alert_internal._set_list(text, jsonb, regrole) FROM PUBLIC;
-
 -- Makes this node's configuration of the stream that of the definition.  What it can't have
 -- here (a column is missing, the role may not read it) is an error.  expected: the version that the
 -- definition was read from, if it is this node's own.
@@ -339,7 +298,10 @@ BEGIN
     PERFORM risk_alert_internal._not_null('stream', stream);
     PERFORM risk_alert_internal._publish_check();
     setup := risk_alert_internal._stream_setup(stream);
-    IF (setup -> 'citus')::bool THEN
+    IF setup ->> 'table' IS NULL THEN
+        RAISE undefined_table USING MESSAGE = format('the table of stream "%s" no longer exists', stream),
+            HINT = format('SELECT risk_alert.unwatch(%L)', stream);
+    ELSIF (setup -> 'citus')::bool THEN
         PERFORM risk_alert_internal._check_citus_publication(stream);
     ELSIF (setup -> 'spread')::bool THEN
         problem := risk_alert_internal._own_node_problem();
@@ -386,8 +348,8 @@ BEGIN
         PERFORM FROM risk_alert.on_node(own, 'SELECT risk_alert_internal._number_nodes()') n (nothing text);
     END IF;
 
-    -- a node that was removed and added again has missed changes of lists
-    PERFORM risk_alert_internal._publish_list('catch up', l) FROM unnest(rule_set.lists) l
+    -- the nodes of one stream need the same lists
+    PERFORM risk_alert_internal._share_list(l, false) FROM unnest(rule_set.lists) l
       WHERE (setup -> 'spread')::bool AND l <> ALL (absent) ORDER BY l;
 
     -- a list that is not here either is as missing there as it is here
@@ -504,7 +466,7 @@ BEGIN
         RAISE undefined_object USING
             MESSAGE = format('list "%s" does not exist', list),
             HINT = format('SELECT risk_alert.create_list(%L, cluster => true)'
-                          ' -- if it exists on one node, drop it there first, or publish a rule that uses it', list);
+                          ' -- if it exists on one node, call publish_list() there instead', list);
     END IF;
     PERFORM set_config('risk_alert_list.changed', list, true);
     CASE action
@@ -617,13 +579,11 @@ BEGIN
 
     -- once per transaction; _list_apply() sets the same mark
     IF current_setting('risk_alert_list.changed', true) IS DISTINCT FROM list_name THEN
-        IF EXISTS (SELECT FROM risk_alert.stream s
-                    WHERE CASE WHEN s.epoch IS NOT NULL AND risk_alert_internal._is_spread(s)
-                               THEN list_name = ANY (risk_alert_internal._lists_of(
-                                                         risk_alert_internal._definition(s.stream_id))) END) THEN
+        IF list_name IN (SELECT risk_alert_internal._shared_lists()) THEN
             RAISE WARNING 'list "%" is changed on this node only', list_name USING
                 DETAIL = 'Other nodes score their rows with their own copies of it.',
-                HINT = 'Pass cluster => true to list_add(), list_remove() and replace_list().';
+                HINT = format('SELECT risk_alert.publish_list(%L) -- or pass cluster => true to list_add(), '
+                              'list_remove() and replace_list()', list_name);
         END IF;
         PERFORM set_config('risk_alert_list.changed', list_name, true);
     END IF;
@@ -745,7 +705,8 @@ BEGIN
     IF (risk_alert_internal._list_state(list)).epoch >= epoch THEN
         RETURN;
     ELSIF NOT dropped THEN
-        PERFORM risk_alert_internal._set_list_as(list, content, risk_alert_internal._ticket());
+        -- no content is sent to the node that it comes from
+        PERFORM risk_alert_internal._set_list_as(list, content, risk_alert_internal._ticket()) WHERE content IS NOT NULL;
     ELSIF EXISTS (SELECT FROM risk_alert.lists l WHERE l.list = _adopt_list.list) THEN
         PERFORM risk_alert.drop_list(list);
     END IF;

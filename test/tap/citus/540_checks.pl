@@ -42,8 +42,8 @@ $one->start;
 
 run($coordinator, q{SELECT risk_alert.create_list('b')});
 my $add = q{SELECT risk_alert.list_add('b', '1', cluster => true)};
-my ($create) = errors($coordinator, $add) =~ /HINT:  (.*) --/;
-like(run($coordinator, "SELECT risk_alert.drop_list('b'); $create; $add"), qr/t$/, 'the hint for a local list works');
+like(errors($coordinator, $add), qr/HINT: .*publish_list/, 'a local list has to be published');
+like(run($coordinator, "SELECT risk_alert.publish_list('b'); $add"), qr/t$/, 'and can then be changed on all nodes');
 
 my $alter = 'ALTER TABLE payments ALTER merchant TYPE varchar(20)';
 my ($setting) = errors($coordinator, $alter) =~ /HINT: .*(SET LOCAL [^,]*)/;

@@ -67,13 +67,6 @@ drain($node_a);
 is(run($node_a, q{SELECT event_key FROM risk_alert.alerts WHERE stream = 'taps'}), 2, 'and no alert is lost');
 run($_, q{SELECT risk_alert.unwatch('taps')}) foreach $node_a, $node_b;
 
-run($node_a, qq{SELECT risk_alert.create_list('blocked', cluster => true);
-	SELECT risk_alert.list_add('blocked', '1', cluster => true);
-	SELECT risk_alert.create_rule('payments', 'blocked', 'in_list(''blocked'', card_id)'); $publish;
-	SELECT risk_alert.remove_node('node_b'); SELECT risk_alert.replace_list('blocked', '{2}', cluster => true)});
-run($node_a, add_node($node_b) . "; $publish");
-is(run($node_b, 'SELECT value FROM risk_alert.list_entries'), 2, 'a node that is added again gets the current lists');
-
 my ($dump) = run_command([ 'pg_dump', $node_b->connstr('postgres') ]);
 run($node_b, 'CREATE DATABASE restored');
 $node_b->safe_psql('restored', $dump);
