@@ -23,7 +23,8 @@ BEGIN
             LOOP
                 EXECUTE pg_catalog.format('ALTER VIEW %s RESET (check_option)', view);
             END LOOP;
-            LOCK TABLE risk_alert.queue_lane, risk_alert.feature, risk_alert.rule, risk_alert.alert_event;
+            LOCK TABLE risk_alert.queue_lane, risk_alert.feature, risk_alert.rule, risk_alert.alert,
+                       risk_alert.alert_event, risk_alert.alert_change, risk_alert.proposal;
             EXIT;
         EXCEPTION WHEN lock_not_available THEN
             PERFORM pg_catalog.pg_sleep(0.2);
@@ -42,6 +43,8 @@ ALTER TABLE risk_alert.rule
 ALTER TABLE risk_alert.alert_event
     ADD COLUMN wait bigint NOT NULL DEFAULT 0, ADD COLUMN decision text,
     DROP CONSTRAINT alert_event_pkey, ADD PRIMARY KEY (stream_id, event_id, event_time, wait);
+
+ALTER TABLE risk_alert.proposal ADD COLUMN reason text, ADD COLUMN screens jsonb;
 
 -- See src/rules/ddl/dropped.c
 UPDATE risk_alert.stream s SET relation = (4294967295 - s.stream_id)::oid

@@ -79,6 +79,15 @@ DECLARE
       _next_alert() _acknowledge() _assign() _unassign() _add_note() _resolve()
       _resolve_alerts() _reopen()'],
 
+    -- deliver alerts
+    ['risk_alert_delivery',
+     'declare_destinations() queue_deliveries() lease_deliveries() finish_deliveries()'],
+    ['risk_alert_admin', 'retry_deliveries()'],
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_delivery', 'deliveries'],
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_monitor risk_alert_delivery',
+     'stat_deliveries'],
+    ['pg_database_owner', 'destination delivery delivery_delivery_id_seq'],
+
     -- statistics
     ['risk_alert_admin risk_alert_analyst risk_alert_monitor',
      'streams stat_streams stat_workers stat_alerts stat_rules stat_features stat_screen stat_progress
@@ -154,7 +163,7 @@ DECLARE
       stream audit_sample feature rule list list_entry list_past list_past_since list_epoch
       rule_set alert alert_event alert_change fence once alert_range
       refused_event refused_event_refused_id_seq snooze snooze_snooze_id_seq alert_deadline
-      reference reference_reference_id_seq rescore timer cluster_stream
+      stream_option reference reference_reference_id_seq rescore timer cluster_stream
       proposal proposal_proposal_id_seq model model_model_id_seq model_file
       stream_stream_id_seq feature_feature_id_seq rule_rule_id_seq list_list_id_seq
       alert_alert_id_seq alert_change_change_id_seq']];

@@ -20,7 +20,9 @@ CREATE TABLE risk_alert.proposal (
     approved    bool,                -- NULL: it is not decided yet
     decided_by  name,
     decided_at  timestamptz,
-    version     bigint
+    version     bigint,
+    reason      text,
+    screens     jsonb
 );
 COMMENT ON TABLE risk_alert.proposal IS 'changes of active rules that need another role''s approval; see view proposals';
 COMMENT ON COLUMN risk_alert.proposal.proposal_id IS 'numbers proposals';
@@ -37,6 +39,8 @@ COMMENT ON COLUMN risk_alert.proposal.approved IS 'was it approved? NULL: it is 
 COMMENT ON COLUMN risk_alert.proposal.decided_by IS 'who approved or rejected it';
 COMMENT ON COLUMN risk_alert.proposal.decided_at IS 'when';
 COMMENT ON COLUMN risk_alert.proposal.version IS 'version of the rule set that has the change';
+COMMENT ON COLUMN risk_alert.proposal.reason IS 'why it was rejected';
+COMMENT ON COLUMN risk_alert.proposal.screens IS 'the screens before and after the change; NULL if they stay';
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.proposal', '');
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.proposal_proposal_id_seq', '');
 

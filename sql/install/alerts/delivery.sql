@@ -1,0 +1,1 @@
+-- The outbox from which risk-alert-console delivers alerts.
