@@ -3,13 +3,14 @@
 #   make, make install, make installcheck    as for any extension
 #   make check                               builds, and runs the core tests
 #   make check-long                          chaos tests, packages, assertions: see test/README.md
+#   make console                             builds console/risk-alert-console: see console/README.md
 #   make demo, make bench                    see demo/ and bench/
 #   make reference                           generates doc/reference.md from the catalog
 #   make dist                                makes the source archive of this version
 #
 # The checks, demo and bench install what they need on Debian (test/install-deps)
 # and work before PostgreSQL's build files are there; so they do without PGXS.
-# dist and reference do not need it either.
+# console, dist and reference do not need it either.
 
 THIS = 0.3
 RELEASED = 0.2
@@ -17,7 +18,7 @@ RELEASED = 0.2
 # The source tree.  In a VPATH build it is not the current directory.
 top := $(or $(VPATH),$(patsubst %/,%,$(dir $(firstword $(MAKEFILE_LIST)))))
 
-STANDALONE = check check-long demo bench dist reference
+STANDALONE = check check-long console demo bench dist reference
 
 ifneq (,$(filter $(STANDALONE),$(MAKECMDGOALS)))
 
@@ -28,6 +29,9 @@ check:
 
 check-long:
 	'$(top)/test/long'
+
+console:
+	$(MAKE) -C '$(top)/console'
 
 demo:
 	'$(top)/demo/run'
@@ -122,6 +126,7 @@ BUILT = .o .bc .gcda .gcno .tmp $(DLSUFFIX)
 EXTRA_CLEAN = test_output \
 	$(addprefix test/,results output_iso log isolation/output_iso isolation/results tmp_check) \
 	$(addprefix test/,unit/build fuzz/build provider/build) \
+	$(addprefix console/,build risk-alert-console web/dist web/node_modules) \
 	$(wildcard test/regression.* test/isolation/regression.* sql/risk_alert--*.sql) \
 	$(wildcard $(foreach suffix,$(BUILT),$(addsuffix /*$(suffix),$(FOLDERS)))) \
 	$(wildcard risk_alert_*$(DLSUFFIX) risk_alert-*.tar.gz*)
