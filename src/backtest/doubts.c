@@ -351,7 +351,7 @@ report_lists(RaDoubts *doubts)
 						 "rows short. For entries that expire, set track_commit_timestamp = on.")));
 }
 
-/* The same for rows of several nodes, whose times of arrival are never known */
+/* Warn of changed lists if the rows are on several nodes, where times of arrival are not known */
 static void
 report_lists_without_arrivals(RaDoubts *doubts)
 {

@@ -28,10 +28,10 @@ static bool may_lose_row(const RaScreen *screen);
 static void write_reasons(void *arg);
 
 void
-ra_screen_report_failure(RaScreen *screen, bool *told_unguarded)
+ra_screen_report_failure(RaScreen *screen, bool *told_once)
 {
 	const RaScore *score = &screen->score;
-	bool		told = *told_unguarded;
+	bool		told = *told_once;
 
 	if (screen->scored && score->failed >= 0)
 	{
@@ -58,7 +58,7 @@ ra_screen_report_failure(RaScreen *screen, bool *told_unguarded)
 			psprintf("a transaction can lock " INT64_FORMAT " entities", ra_screen_most_locks());
 		screen->errcode = ERRCODE_PROGRAM_LIMIT_EXCEEDED;
 		count_failure(screen);
-		if (!*told_unguarded)
+		if (!*told_once)
 			ereport(WARNING,
 					(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
 					 errmsg(missing ? "rows of table \"%s\" are scored without some uncommitted rows" :
@@ -69,7 +69,7 @@ ra_screen_report_failure(RaScreen *screen, bool *told_unguarded)
 							 "This lasts until that transaction ends. It uses different features, "
 							 "or risk_alert.feature_memory is too small for its rows." :
 							 "Insert fewer rows at a time, or raise max_locks_per_transaction.")));
-		*told_unguarded = true;
+		*told_once = true;
 	}
 	else if (screen->new.missing_nodes != NULL)
 	{
@@ -88,7 +88,7 @@ ra_screen_report_failure(RaScreen *screen, bool *told_unguarded)
 				 errdetail("Option on_failure applies to them, since no answer came from %s.",
 						   screen->new.missing_nodes),
 				 errhint("SELECT * FROM risk_alert.cluster_health")));
-		*told_unguarded = true;
+		*told_once = true;
 	}
 }
 

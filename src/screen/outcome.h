@@ -10,10 +10,10 @@
 #include "screen/state.h"
 
 /*
- * Count a failure of scoring, of a rule or of locking, and warn of it.  *told_unguarded limits the
- * warnings about locking to one per statement.
+ * Count a failure of scoring, of a rule or of locking, and warn of it.  *told_once limits the
+ * warnings about locking and missing nodes to one per statement.
  */
-extern void ra_screen_report_failure(RaScreen *screen, bool *told_unguarded);
+extern void ra_screen_report_failure(RaScreen *screen, bool *told_once);
 
 /* Record the refusal; then raise an error, or return if the row is to be skipped */
 extern void ra_screen_refuse(RaScreen *screen);

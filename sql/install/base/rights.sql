@@ -91,7 +91,8 @@ DECLARE
     -- statistics
     ['risk_alert_admin risk_alert_analyst risk_alert_monitor',
      'streams stat_streams stat_workers stat_alerts stat_rules stat_features stat_screen stat_progress
-      stat_lists _shared_lists() failed_evaluations check_setup() drain() _qualified() _worker_status() _cache_status()
+      stat_lists _shared_lists() _list_checksum()
+      failed_evaluations check_setup() drain() _qualified() _worker_status() _cache_status()
       _screen_status() _backtest_status()'],
 
     -- make nodes; user mappings are made by whom they are for, or by who owns the server
@@ -127,7 +128,8 @@ DECLARE
       _publish_apply() _publish_apply_as() _list_contents() _list_lock() _list_state()
       _note_list_epoch() _list_apply() _publish_list() _publications() _published()
       _adopt_rule_set() _set_list_as() _adopt_list() _not_null()
-      publish_list() _share_list() _freeze_list() _unpublished_state()
+      publish_list() _share_list() _freeze_list() _is_unpublished() _list_status() _status_on()
+      _losing_nodes() _warn_of_losses()
       set_owners() _stream_setup() _store_owners() _prepare_stream() _state_for() _check_screen()
       _own_node_problem() _check_same_types() _collated_type()
       _sync_citus_nodes() _ensure_citus_stream() _check_citus_publication()'],

@@ -69,11 +69,16 @@ SELECT pg_catalog.jsonb_build_object(
           FROM answer a CROSS JOIN LATERAL jsonb_array_elements(NULLIF(a.said -> 'rule_sets', 'null')) r
     ), latest AS (
         SELECT DISTINCT ON (e.stream) e.stream, e.epoch, e.node FROM epoch e ORDER BY e.stream, e.epoch DESC, e.node
-    ), list AS MATERIALIZED (
-        SELECT a.node, l.list, COALESCE(l.epoch, 0) AS epoch, l.modified, l.shared
-          FROM risk_alert_internal._ask_nodes((SELECT array_agg(w.node) FROM answer w),
-                                              'SELECT pg_catalog.jsonb_agg(l) FROM risk_alert.stat_lists l') a,
-               jsonb_to_recordset(a.answer::jsonb) l (list text, epoch bigint, modified bool, shared bool)
+    ), list_answer AS MATERIALIZED (
+        SELECT a.node, a.answer::jsonb AS lists
+          FROM risk_alert_internal._ask_nodes(
+                   (SELECT array_agg(w.node) FROM answer w),
+                   'SELECT COALESCE(pg_catalog.jsonb_agg(l), ''[]'') FROM risk_alert.stat_lists l') a
+         WHERE a.answer IS NOT NULL
+    ), list AS (
+        SELECT a.node, l.list, COALESCE(l.epoch, 0) AS epoch, l.modified, l.shared, l.checksum
+          FROM list_answer a,
+               jsonb_to_recordset(a.lists) l (list text, epoch bigint, modified bool, shared bool, checksum numeric)
     ), finding (node, part, number, name, level, object, description, detail, remediation) AS (
         -- who does not answer
         SELECT a.node, 1, 1, 'connection', CASE WHEN a.denied IS NULL THEN 'error' ELSE 'warning' END, a.node,
@@ -191,16 +196,22 @@ SELECT pg_catalog.jsonb_build_object(
            AND (o.scope = 'cluster' OR o.epoch > 0 AND NOT (SELECT c.used FROM citus c))
          UNION ALL
         -- lists that were published; check_setup() reports local changes of the shared ones
-        SELECT l.node, 3, 4, 'list'::text, 'warning'::text, l.list,
-               CASE WHEN l.epoch < n.epoch THEN 'the node lacks the latest changes of a list'
-                    ELSE 'a list was changed on this node alone' END,
-               CASE WHEN l.epoch < n.epoch THEN format('It has epoch %s, and node %s has %s.', l.epoch, n.node, n.epoch)
-                    ELSE 'Other nodes have it as it was published.' END,
-               CASE WHEN l.epoch < n.epoch THEN format('SELECT risk_alert.publish_list(%L) -- on node %s', l.list, n.node)
-                    ELSE format('SELECT risk_alert.publish_list(%L) -- on the node whose copy is right', l.list) END
-          FROM list l
-          JOIN (SELECT DISTINCT ON (o.list) o.* FROM list o ORDER BY o.list, o.epoch DESC, o.modified, o.node) n USING (list)
-         WHERE l.epoch < n.epoch OR (l.modified AND NOT l.shared)
+        SELECT a.node, 3, 4, 'list'::text, 'warning'::text, n.list,
+               CASE WHEN l.list IS NULL THEN 'the node lacks a published list'
+                    WHEN l.epoch < n.epoch THEN 'the node lacks the latest changes of a list'
+                    WHEN l.modified THEN 'a list was changed on this node alone'
+                    ELSE 'a list has other entries on this node' END,
+               CASE WHEN l.modified AND l.epoch = n.epoch THEN 'It has changes that were not published.'
+                    WHEN l.epoch = n.epoch THEN format('Compare it with node %s.', n.node)
+                    ELSE format('Node %s has epoch %s of it.', n.node, n.epoch) END,
+               format('SELECT risk_alert.publish_list(%L) -- on %s', n.list,
+                      CASE WHEN l.list IS NULL THEN format('node %s; or drop it there', n.node)
+                           ELSE 'the node whose copy is right' END)
+          FROM list_answer a
+         CROSS JOIN (SELECT DISTINCT ON (o.list) o.* FROM list o WHERE o.epoch > 0
+                      ORDER BY o.list, o.epoch DESC, o.modified, o.node) n
+          LEFT JOIN list l ON l.node = a.node AND l.list = n.list
+         WHERE l.list IS NULL OR l.epoch < n.epoch OR CASE WHEN l.modified THEN NOT l.shared ELSE l.checksum <> n.checksum END
          UNION ALL
         -- what the node finds itself
         SELECT a.node, 4, c.ordinality, c.finding ->> 'name', c.finding ->> 'level', c.finding ->> 'object',

@@ -460,13 +460,20 @@ CREATE FUNCTION risk_alert_internal._list_apply(list text, epoch bigint, action 
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
-    modified bool := (SELECT l.modified IS TRUE FROM risk_alert.lists l WHERE l.list = _list_apply.list);
+    modified bool := (SELECT l.modified IS TRUE FROM risk_alert.stat_lists l WHERE l.list = _list_apply.list);
+    spellings text[] := NULLIF(current_setting('risk_alert_list.spellings', true), '');
+    checksum numeric := NULLIF(current_setting('risk_alert_list.checksum', true), '');
 BEGIN
     IF action IN ('add', 'remove', 'replace') AND modified IS NULL THEN
         RAISE undefined_object USING
             MESSAGE = format('list "%s" does not exist', list),
             HINT = format('SELECT risk_alert.create_list(%L, cluster => true)'
                           ' -- if it exists on one node, call publish_list() there instead', list);
+    END IF;
+
+    -- the first change on all nodes may find lists that differ
+    IF checksum IS NOT NULL THEN
+        modified := modified OR checksum <> risk_alert_internal._list_checksum(list);
     END IF;
     PERFORM set_config('risk_alert_list.changed', list, true);
     CASE action
@@ -477,7 +484,8 @@ BEGIN
         WHEN 'add' THEN
             PERFORM risk_alert.list_add(list, value, expires, note);
         WHEN 'remove' THEN
-            PERFORM risk_alert.list_remove(list, value);
+            -- which spellings are equal depends on the rules, and those of the publisher decide
+            PERFORM risk_alert_internal._list_remove(list, value, spellings, risk_alert_internal._ticket());
         WHEN 'replace' THEN
             PERFORM risk_alert_internal._replace_list(list, value::text[], expires, note, false, risk_alert_internal._ticket());
     END CASE;
@@ -504,6 +512,7 @@ DECLARE
     contents jsonb;
     spellings text[];
     was_there bool;
+    apply text;
 BEGIN
     PERFORM risk_alert_internal._not_null('list', list);
     IF action IN ('add', 'remove', 'replace') THEN
@@ -528,6 +537,8 @@ BEGIN
     IF action = 'catch up' AND gone THEN
         RETURN NULL;
     ELSIF latest > ANY (epochs) AND NOT gone THEN
+        PERFORM risk_alert_internal._warn_of_losses(
+            list, source, ARRAY(SELECT u.name FROM unnest(nodes, epochs) u (name, epoch) WHERE u.epoch < latest));
         IF source = own THEN
             contents := risk_alert_internal._list_contents(list);
         ELSE
@@ -540,14 +551,25 @@ BEGIN
                              ELSE ARRAY[value] END;
     was_there := EXISTS (SELECT FROM risk_alert.list_entries e
                           WHERE e.list = _publish_list.list AND e.value = ANY (spellings));
+
+    -- What makes the change the same everywhere goes into settings, which nodes of version 0.2 ignore.  The time is
+    -- taken under the lock, so that it grows from change to change, and holds for the rest of the transaction.
+    apply := format(
+        'SELECT risk_alert_internal._list_apply($1, $2::bigint, $3, $4, $5::timestamptz, $6)'
+        '  FROM pg_catalog.set_config(''risk_alert_list.time'', %L, true) t,'
+        '       pg_catalog.set_config(''risk_alert_list.spellings'', %L, true) s,'
+        '       pg_catalog.set_config(''risk_alert_list.checksum'', %L, true) c',
+        COALESCE(NULLIF(current_setting('risk_alert_list.time', true), ''), to_jsonb(clock_timestamp()) #>> '{}'),
+        CASE WHEN action = 'remove' THEN spellings::text ELSE '' END,
+        CASE WHEN latest = 0 THEN risk_alert_internal._list_checksum(list)::text ELSE '' END);
     FOR i IN 1 .. cardinality(nodes) LOOP
         IF epochs[i] < latest THEN
             PERFORM risk_alert_internal._publish_run(nodes[i], 'SELECT risk_alert_internal._adopt_list($1, $2::bigint, $3::bool, $4::jsonb)',
                                             list, latest::text, gone::text, contents::text);
         END IF;
         CONTINUE WHEN action = 'catch up';
-        PERFORM risk_alert_internal._publish_run(nodes[i], 'SELECT risk_alert_internal._list_apply($1, $2::bigint, $3, $4, $5::timestamptz, $6)',
-                                        list, (latest + 1)::text, action, value, expires::text, note);
+        PERFORM risk_alert_internal._publish_run(nodes[i], apply, list, (latest + 1)::text, action, value,
+                                                 to_jsonb(expires) #>> '{}', note);
     END LOOP;
     RETURN was_there = (action = 'remove');
 END
@@ -705,7 +727,7 @@ BEGIN
     IF (risk_alert_internal._list_state(list)).epoch >= epoch THEN
         RETURN;
     ELSIF NOT dropped THEN
-        -- no content is sent to the node that it comes from
+        -- content is NULL on the source node
         PERFORM risk_alert_internal._set_list_as(list, content, risk_alert_internal._ticket()) WHERE content IS NOT NULL;
     ELSIF EXISTS (SELECT FROM risk_alert.lists l WHERE l.list = _adopt_list.list) THEN
         PERFORM risk_alert.drop_list(list);

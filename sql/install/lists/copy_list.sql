@@ -1,7 +1,7 @@
 -- Copying a whole list, with its history, to other nodes.  Single changes are published by cluster/publish.sql.
 --
 -- A copy is a JSON array of the list's entries.  Its first element also carries the history, under keys that nodes of
--- version 0.2 ignore.  An empty list has an expired placeholder for that.
+-- version 0.2 ignore.  An empty list gets one expired dummy entry to carry the history.
 
 CREATE FUNCTION risk_alert_internal._list_contents(list_name text) RETURNS jsonb
     LANGUAGE sql VOLATILE STRICT PARALLEL UNSAFE SECURITY DEFINER
@@ -20,14 +20,14 @@ AS $$
               FROM (SELECT * FROM risk_alert.list_past p WHERE p.list = list_name
                      ORDER BY p.ended_at DESC LIMIT 100000) p) h (past),
            COALESCE(c.entries, '[{"placeholder": true, "value": "", "expires": "-infinity", "added_by": "",
-                                  "added_at": "-infinity"}]') e (entries)
+                                  "added_at": "epoch"}]') e (entries)
 $$;
 COMMENT ON FUNCTION risk_alert_internal._list_contents(text) IS
     'internal: a copy of a list: its entries, and the latest 100,000 of their earlier versions';
 REVOKE ALL ON FUNCTION risk_alert_internal._list_contents(text) FROM PUBLIC;
 
--- The history is merged, so that the audit trail keeps changes that were made on this node alone.  Each node records a
--- cluster-wide change with its own time, so equal versions are recognised by the middle of their period.
+-- The history is merged, so that the audit trail keeps changes that were made on this node alone.  All nodes record a
+-- cluster-wide change with the same time, so a version is identified by its value and the time when it was added.
 CREATE FUNCTION risk_alert_internal._set_list(list_name text, contents jsonb, caller regrole) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -44,18 +44,18 @@ BEGIN
         ON CONFLICT (name) DO NOTHING;
     id := risk_alert_internal._find_list(list_name);
 
-    -- End the entries that the copy has removed, changed, or added again, at the time when that happened there
+    -- End the local entries that the source has removed, changed or added again, at the source's times
     WITH outdated AS (
-        SELECT DISTINCT ON (e.value) e.value, COALESCE(p.ended_at, now()) AS ended_at,
+        SELECT e.value, COALESCE(p.ended_at, now()) AS ended_at,
                CASE WHEN p.value IS NOT NULL THEN p.removed_by
                     WHEN c.value IS NULL THEN pg_get_userbyid(caller)::text END AS removed_by
           FROM risk_alert.list_entry e
-          LEFT JOIN jsonb_to_recordset(entries) c (value text, expires timestamptz, note text) ON c.value = e.value
-          LEFT JOIN jsonb_populate_recordset(NULL::risk_alert.list_past, past) p
-                 ON p.value = e.value AND p.added_at + (p.ended_at - p.added_at) / 2 > e.added_at
-         WHERE e.list_id = id
-           AND (c.value IS NULL OR p.value IS NOT NULL OR (c.expires, c.note) IS DISTINCT FROM (e.expires, e.note))
-         ORDER BY e.value, p.ended_at
+          LEFT JOIN jsonb_to_recordset(entries) c (value text, expires timestamptz, note text, added_at timestamptz)
+                 ON c.value = e.value
+          LEFT JOIN (SELECT DISTINCT ON (v.value, v.added_at) v.*
+                       FROM jsonb_populate_recordset(NULL::risk_alert.list_past, past) v
+                      ORDER BY v.value, v.added_at, v.ended_at DESC) p ON (p.value, p.added_at) = (e.value, e.added_at)
+         WHERE e.list_id = id AND (c.added_at, c.expires, c.note) IS DISTINCT FROM (e.added_at, e.expires, e.note)
     ), gone AS (
         DELETE FROM risk_alert.list_entry e USING outdated o WHERE e.list_id = id AND e.value = o.value
             RETURNING e.*, o.ended_at, o.removed_by
@@ -67,15 +67,15 @@ BEGIN
         SELECT list_name, p.value, p.expires, p.note, p.added_by, p.added_at, p.ended_at, p.removed_by
           FROM jsonb_populate_recordset(NULL::risk_alert.list_past, past) p
          WHERE NOT EXISTS (SELECT FROM risk_alert.list_past o
-                            WHERE o.list = list_name AND o.value = p.value
-                              AND p.added_at + (p.ended_at - p.added_at) / 2 BETWEEN o.added_at AND o.ended_at);
+                            WHERE o.list = list_name
+                              AND (o.value, o.added_at, o.ended_at) = (p.value, p.added_at, p.ended_at));
     INSERT INTO risk_alert.list_entry (list_id, value, expires, note, added_by, added_at)
         SELECT id, c.value, c.expires, c.note, c.added_by, c.added_at
           FROM jsonb_to_recordset(entries) c (value text, expires timestamptz, note text, added_by name,
                                               added_at timestamptz)
         ON CONFLICT (list_id, value) DO NOTHING;
 
-    -- Otherwise entries that are older than this node's extension would count as listed since always
+    -- Adopt the source's start of history, since entries from before the start count as listed since always
     INSERT INTO risk_alert.list_past_since
         SELECT (contents #>> '{0,since}')::timestamptz
          WHERE (contents #>> '{0,since}')::timestamptz < (SELECT min(n.since) FROM risk_alert.list_past_since n)
@@ -101,72 +101,174 @@ COMMENT ON FUNCTION risk_alert_internal._shared_lists() IS
     'internal: the lists that published streams over several nodes use';
 REVOKE ALL ON FUNCTION risk_alert_internal._shared_lists() FROM PUBLIC;
 
--- Local changes wait for this lock, so none is lost between reading the list and clearing its flag "modified".
+-- Local changes wait for this lock, so none is lost between reading the list and clearing its flag "modified".  The
+-- wait for them is bounded, because they may in turn wait for this publication on another node.
 CREATE FUNCTION risk_alert_internal._freeze_list(list_name text, wait bool) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
 AS $$
+DECLARE
+    before text := current_setting('lock_timeout');
+    id int;
 BEGIN
     PERFORM risk_alert_internal._list_lock(list_name, wait);
-    PERFORM FROM risk_alert.list l WHERE l.name = list_name FOR UPDATE;
+    BEGIN
+        PERFORM set_config('lock_timeout', '2s', true);
+        SELECT l.list_id INTO id FROM risk_alert.list l WHERE l.name = list_name FOR UPDATE;
+        PERFORM set_config('lock_timeout', before, true);
+    EXCEPTION WHEN lock_not_available THEN
+        RAISE lock_not_available USING MESSAGE = format('cannot publish list "%s" while it is being changed', list_name),
+            DETAIL = format('A transaction on node "%s" has changed it.', current_setting('risk_alert.node_name')),
+            HINT = 'Try again when that transaction has ended.';
+    END;
+    PERFORM risk_alert_internal._check_entries(id, NULL);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._freeze_list(text, bool) IS
     'internal: locks a list against all changes until the transaction ends';
 REVOKE ALL ON FUNCTION risk_alert_internal._freeze_list(text, bool) FROM PUBLIC;
 
--- "checksum" is NULL unless the list has entries or removals that were not published.
-CREATE FUNCTION risk_alert_internal._unpublished_state(list_name text, OUT epoch bigint, OUT checksum numeric)
+-- A list has unpublished changes if it was modified since its last publication, or never published.
+CREATE FUNCTION risk_alert_internal._is_unpublished(list_name text) RETURNS bool
     LANGUAGE sql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT s.epoch,
-           (SELECT COALESCE((SELECT sum(hashtextextended(format('%s %L', e.value, date_part('epoch', e.expires)), 0))
-                               FROM risk_alert.list_entry e WHERE e.list_id = l.list_id),
-                            CASE WHEN l.modified THEN 0 END)
-              FROM risk_alert.list l WHERE l.name = list_name AND (l.modified OR s.epoch = 0))
-      FROM risk_alert_internal._list_state(list_name) s
+    SELECT EXISTS (SELECT FROM risk_alert.list l LEFT JOIN risk_alert.list_epoch p USING (name)
+                    WHERE l.name = list_name AND (l.modified OR COALESCE(p.epoch, 0) = 0))
 $$;
-COMMENT ON FUNCTION risk_alert_internal._unpublished_state(text) IS
-    'internal: a list''s epoch, and a checksum of its entries if it was changed on this node alone';
-REVOKE ALL ON FUNCTION risk_alert_internal._unpublished_state(text) FROM PUBLIC;
+COMMENT ON FUNCTION risk_alert_internal._is_unpublished(text) IS
+    'internal: does a list have changes that were made on this node alone?';
+REVOKE ALL ON FUNCTION risk_alert_internal._is_unpublished(text) FROM PUBLIC;
 
--- Without "force", this node's list replaces the others only if it is up to date and no other node would lose changes
--- of its own.  Returns the list's epoch.
+CREATE FUNCTION risk_alert_internal._list_checksum(list_name text) RETURNS numeric
+    LANGUAGE sql STABLE PARALLEL SAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT COALESCE(sum(hashtextextended(format('%L %L %L', e.value, extract(epoch FROM e.expires), e.note), 0)), 0)
+      FROM risk_alert.list l JOIN risk_alert.list_entry e USING (list_id) WHERE l.name = list_name
+$$;
+COMMENT ON FUNCTION risk_alert_internal._list_checksum(text) IS 'internal: a checksum of a list''s entries';
+REVOKE ALL ON FUNCTION risk_alert_internal._list_checksum(text) FROM PUBLIC;
+
+-- Epochs do not show whether one copy descends from another: a node that was removed from the cluster goes on counting.
+-- A copy descends from another if it has a change at the time of the other's latest change.
+CREATE FUNCTION risk_alert_internal._list_status(list_name text, other_change timestamptz) RETURNS jsonb
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT jsonb_build_object(
+               'epoch', (risk_alert_internal._list_state(list_name)).epoch,
+               'unpublished', risk_alert_internal._is_unpublished(list_name),
+               'checksum', risk_alert_internal._list_checksum(list_name),
+               'last_change', max(h.changed_at),
+               'descends', other_change IS NULL OR bool_or(h.changed_at = other_change) IS TRUE)
+      FROM risk_alert.list_history h WHERE h.list = list_name
+$$;
+COMMENT ON FUNCTION risk_alert_internal._list_status(text, timestamptz) IS
+    'internal: what is needed to compare this node''s copy of a list with another';
+REVOKE ALL ON FUNCTION risk_alert_internal._list_status(text, timestamptz) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._status_on(node text, list text, other_change text) RETURNS jsonb
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    IF node = current_setting('risk_alert.node_name') THEN
+        RETURN risk_alert_internal._list_status(list, other_change::timestamptz);
+    END IF;
+    RETURN (SELECT a.answer FROM risk_alert_internal._ask_nodes(
+                ARRAY[node], format('SELECT risk_alert_internal._list_status(%L, %L)', list, other_change), 3000, 600000) a);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._status_on(text, text, text) IS
+    'internal: _list_status() on a node; NULL if the node cannot tell, as with version 0.2';
+REVOKE ALL ON FUNCTION risk_alert_internal._status_on(text, text, text) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._losing_nodes(list text, source text, nodes text[]) RETURNS text
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    winner jsonb := risk_alert_internal._status_on(source, list, NULL);
+    other jsonb;
+    node text;
+    losing text;
+BEGIN
+    FOREACH node IN ARRAY array_remove(nodes, source) LOOP
+        other := risk_alert_internal._status_on(node, list, NULL);
+        CONTINUE WHEN (other -> 'checksum' <> winner -> 'checksum') IS NOT TRUE
+                   OR (other -> 'epoch' = '0' AND other -> 'checksum' = '0');
+        IF (other -> 'unpublished')::bool
+           OR (other -> 'epoch' = winner -> 'epoch' AND NOT (winner -> 'unpublished')::bool)
+           OR NOT (risk_alert_internal._status_on(source, list, other ->> 'last_change') -> 'descends')::bool THEN
+            losing := concat_ws(', ', losing, node);
+        END IF;
+    END LOOP;
+    RETURN losing;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._losing_nodes(text, text, text[]) IS
+    'internal: the nodes that would lose changes of their own if they got the source''s copy of a list; NULL if none';
+REVOKE ALL ON FUNCTION risk_alert_internal._losing_nodes(text, text, text[]) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._warn_of_losses(list text, source text, nodes text[]) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    losing text := risk_alert_internal._losing_nodes(list, source, nodes);
+BEGIN
+    IF losing IS NOT NULL THEN
+        RAISE WARNING 'changes of list "%" on % are discarded', list, losing
+            USING DETAIL = format('The list is replaced with that of node %s.', source),
+                  HINT = format('SELECT * FROM risk_alert.list_history WHERE list = %L -- on those nodes', list);
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._warn_of_losses(text, text, text[]) IS
+    'internal: warns if the source''s copy of a list discards changes on these nodes';
+REVOKE ALL ON FUNCTION risk_alert_internal._warn_of_losses(text, text, text[]) FROM PUBLIC;
+
 CREATE FUNCTION risk_alert_internal._share_list(list text, force bool) RETURNS bigint
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
     own text := current_setting('risk_alert.node_name', true);
-    nodes text[] := risk_alert_internal._publish_lock_all('SELECT risk_alert_internal._freeze_list($1, $2::bool)', list);
-    here record := risk_alert_internal._unpublished_state(list);
-    there record;
-    latest bigint;
-    conflicts text;
+    sends bool := force OR risk_alert_internal._is_unpublished(list);
+    nodes text[] := risk_alert_internal._publish_lock_all(
+        CASE WHEN sends THEN 'SELECT risk_alert_internal._freeze_list($1, $2::bool)'
+             ELSE 'SELECT risk_alert_internal._list_lock($1, $2::bool)' END, list);
+    latest bigint := (risk_alert_internal._list_state(list)).epoch;
+    newest text := own;
+    epoch bigint;
+    losing text;
     contents text;
     node text;
 BEGIN
-    SELECT max(s.epoch) AS epoch,
-           string_agg(n.name, ', ' ORDER BY n.name) FILTER (
-               WHERE s.epoch >= here.epoch AND s.checksum IS NOT NULL
-                 AND s.checksum IS DISTINCT FROM here.checksum) AS conflicts
-      INTO there
-      FROM (SELECT u FROM unnest(nodes) u WHERE u <> own OFFSET 0) n (name),
-           risk_alert.on_node(n.name, 'SELECT * FROM risk_alert_internal._unpublished_state($1)', ARRAY[list])
-               s (epoch bigint, checksum numeric);
-    latest := GREATEST(here.epoch, there.epoch);
-    conflicts := CASE WHEN NOT force THEN there.conflicts END;
-    IF conflicts IS NOT NULL THEN
-        RAISE WARNING 'list "%" differs between the nodes', list USING
-            DETAIL = format('It has changes that were made only on %s.', conflicts),
-            HINT = format('SELECT risk_alert.publish_list(%L) -- on the node whose copy is right', list);
-    END IF;
-    IF NOT force AND (conflicts IS NOT NULL OR here.epoch < latest OR (latest > 0 AND here.checksum IS NULL)) THEN
-        PERFORM risk_alert_internal._publish_list('catch up', list);
-        RETURN latest;
-    END IF;
+    FOREACH node IN ARRAY array_remove(nodes, own) LOOP
+        SELECT s.epoch INTO epoch
+          FROM risk_alert.on_node(node, 'SELECT (risk_alert_internal._list_state($1)).epoch', ARRAY[list]) s (epoch bigint);
+        IF epoch > latest THEN
+            latest := epoch;
+            newest := node;
+        END IF;
+    END LOOP;
 
+    IF force THEN
+        PERFORM risk_alert_internal._warn_of_losses(list, own, nodes);
+    ELSE
+        losing := risk_alert_internal._losing_nodes(list, newest, nodes);
+        IF losing IS NOT NULL THEN
+            RAISE WARNING 'list "%" differs between the nodes, and is not published', list USING
+                DETAIL = format('The copy of %s would discard changes on %s.', newest, losing),
+                HINT = format('SELECT risk_alert.publish_list(%L) -- on the node whose copy is right', list);
+            RETURN latest;
+        ELSIF NOT sends OR newest <> own THEN
+            PERFORM risk_alert_internal._publish_list('catch up', list);
+            RETURN latest;
+        END IF;
+    END IF;
     contents := risk_alert_internal._list_contents(list);
     FOREACH node IN ARRAY nodes LOOP
         PERFORM risk_alert_internal._publish_run(
@@ -176,7 +278,9 @@ BEGIN
     RETURN latest + 1;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._share_list(text, bool) IS 'internal: gives all live nodes the same list';
+COMMENT ON FUNCTION risk_alert_internal._share_list(text, bool) IS
+    'internal: gives all live nodes the same list, and returns its epoch; without force, only warns if a node would '
+    'lose changes of its own';
 REVOKE ALL ON FUNCTION risk_alert_internal._share_list(text, bool) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.publish_list(list text) RETURNS bigint
@@ -199,10 +303,14 @@ REVOKE ALL ON FUNCTION risk_alert.publish_list(text) FROM PUBLIC;
 
 CREATE VIEW risk_alert.stat_lists AS
     SELECT l.name AS list, NULLIF(p.epoch, 0) AS epoch, CASE WHEN p.epoch > 0 THEN l.modified END AS modified,
-           l.name IN (SELECT risk_alert_internal._shared_lists()) AS shared
+           l.name IN (SELECT risk_alert_internal._shared_lists()) AS shared,
+           CASE WHEN p.epoch > 0 AND risk_alert_internal._sees_values(0, current_user)
+                THEN risk_alert_internal._list_checksum(l.name) END AS checksum
       FROM risk_alert.list l LEFT JOIN risk_alert.list_epoch p USING (name);
 COMMENT ON VIEW risk_alert.stat_lists IS 'whether the lists of this node are those that were published';
 COMMENT ON COLUMN risk_alert.stat_lists.list IS 'name of the list';
 COMMENT ON COLUMN risk_alert.stat_lists.epoch IS 'number of cluster-wide changes of the list; NULL if there was none';
 COMMENT ON COLUMN risk_alert.stat_lists.modified IS 'true if a cluster-wide list was also changed on this node alone';
 COMMENT ON COLUMN risk_alert.stat_lists.shared IS 'true if a published stream over several nodes uses the list';
+COMMENT ON COLUMN risk_alert.stat_lists.checksum IS
+    'checksum of the entries of a cluster-wide list; NULL for roles that may not read them';

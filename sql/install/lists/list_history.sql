@@ -43,13 +43,30 @@ COMMENT ON COLUMN risk_alert.list_past_since.since IS 'the earliest of these: en
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.list_past', '');
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.list_past_since', '');
 
+-- A cluster-wide change brings the publisher's time in a setting, which counts only for administrators.
+CREATE FUNCTION risk_alert_internal._list_time() RETURNS timestamptz
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    IF current_setting('risk_alert_list.time', true) <> '' AND pg_has_role(session_user, 'risk_alert_admin', 'MEMBER') THEN
+        RETURN current_setting('risk_alert_list.time');
+    END IF;
+    RETURN now();
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._list_time() IS 'internal: the time of this transaction''s changes of lists';
+REVOKE ALL ON FUNCTION risk_alert_internal._list_time() FROM PUBLIC;
+
 CREATE FUNCTION risk_alert_internal._keep_list_past() RETURNS trigger
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
+DECLARE
+    changed_at timestamptz := risk_alert_internal._list_time();
 BEGIN
-    INSERT INTO risk_alert.list_past (list, value, expires, note, added_by, added_at)
-        SELECT l.name, b.value, b.expires, b.note, b.added_by, b.added_at
+    INSERT INTO risk_alert.list_past (list, value, expires, note, added_by, added_at, ended_at)
+        SELECT l.name, b.value, b.expires, b.note, b.added_by, b.added_at, changed_at
           FROM before b JOIN risk_alert.list l USING (list_id);
     RETURN NULL;
 END
@@ -67,6 +84,7 @@ CREATE FUNCTION risk_alert_internal._take_off(target int, old_values text[], cal
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
+    changed_at timestamptz := risk_alert_internal._list_time();
     removed bigint := 0;
     one text COLLATE "default";     -- that of the index; the arguments have that of type name
 BEGIN
@@ -78,8 +96,8 @@ BEGIN
                 DELETE FROM risk_alert.list_entry e WHERE e.list_id = target AND e.value = one
                     RETURNING e.*)
             INSERT INTO risk_alert.list_past (list, value, expires, note, added_by, added_at,
-                                              removed_by)
-                SELECT l.name, g.value, g.expires, g.note, g.added_by, g.added_at, caller
+                                              ended_at, removed_by)
+                SELECT l.name, g.value, g.expires, g.note, g.added_by, g.added_at, changed_at, caller
                   FROM gone g JOIN risk_alert.list l USING (list_id);
             removed := removed + FOUND::int;
         END LOOP;
@@ -91,8 +109,8 @@ BEGIN
          USING pg_catalog.unnest(old_values) o (value)      -- = ANY would compare each with each
          WHERE e.list_id = target AND e.value = o.value
             RETURNING e.*)
-    INSERT INTO risk_alert.list_past (list, value, expires, note, added_by, added_at, removed_by)
-        SELECT l.name, g.value, g.expires, g.note, g.added_by, g.added_at, caller
+    INSERT INTO risk_alert.list_past (list, value, expires, note, added_by, added_at, ended_at, removed_by)
+        SELECT l.name, g.value, g.expires, g.note, g.added_by, g.added_at, changed_at, caller
           FROM gone g JOIN risk_alert.list l USING (list_id);
     GET DIAGNOSTICS removed = ROW_COUNT;
     RETURN removed;

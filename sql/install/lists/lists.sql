@@ -214,8 +214,8 @@ BEGIN
     target := risk_alert_internal._find_list(list_name);
 
     -- xmax = 0: the row is new
-    INSERT INTO risk_alert.list_entry AS e (list_id, value, expires, note, added_by)
-        VALUES (target, new_value, expiry, remark, pg_catalog.pg_get_userbyid(caller))
+    INSERT INTO risk_alert.list_entry AS e (list_id, value, expires, note, added_by, added_at)
+        VALUES (target, new_value, expiry, remark, pg_catalog.pg_get_userbyid(caller), risk_alert_internal._list_time())
         ON CONFLICT (list_id, value) DO UPDATE
             SET expires = EXCLUDED.expires, note = EXCLUDED.note,
                 added_by = EXCLUDED.added_by, added_at = EXCLUDED.added_at
@@ -263,19 +263,19 @@ COMMENT ON FUNCTION risk_alert_internal._equal_entries(text, text) IS
     'internal: the spellings under which a list may have a value';
 REVOKE ALL ON FUNCTION risk_alert_internal._equal_entries(text, text) FROM PUBLIC;
 
-CREATE FUNCTION risk_alert_internal._list_remove(list_name text, old_value text, ticket bigint) RETURNS bool
+CREATE FUNCTION risk_alert_internal._list_remove(list_name text, old_value text, spellings text[], ticket bigint)
+    RETURNS bool
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
     caller regrole := risk_alert_internal._caller(ticket);
     target int;
-    spellings text[];
     removed bool;
 BEGIN
     PERFORM risk_alert_internal._not_null('list,value', list_name, old_value);
     target := risk_alert_internal._find_list(list_name);
-    spellings := risk_alert_internal._equal_entries(list_name, old_value);
+    spellings := COALESCE(spellings, risk_alert_internal._equal_entries(list_name, old_value));
     PERFORM risk_alert_internal._check_entries(target, spellings);
     removed := risk_alert_internal._take_off(target, spellings,
                                              pg_catalog.pg_get_userbyid(caller)) > 0;
@@ -285,13 +285,13 @@ BEGIN
     RETURN removed;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._list_remove(text, text, bigint) IS 'internal: see list_remove()';
-REVOKE ALL ON FUNCTION risk_alert_internal._list_remove(text, text, bigint) FROM PUBLIC;
+COMMENT ON FUNCTION risk_alert_internal._list_remove(text, text, text[], bigint) IS 'internal: see list_remove()';
+REVOKE ALL ON FUNCTION risk_alert_internal._list_remove(text, text, text[], bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.list_remove(list text, value text, cluster bool DEFAULT false) RETURNS bool
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN CASE WHEN cluster THEN risk_alert_internal._publish_list('remove', list, value, NULL, NULL)
-                ELSE risk_alert_internal._list_remove(list, value, risk_alert_internal._ticket()) END;
+                ELSE risk_alert_internal._list_remove(list, value, NULL, risk_alert_internal._ticket()) END;
 COMMENT ON FUNCTION risk_alert.list_remove(text, text, bool) IS
     'removes a value from a list, in all its spellings; returns false if it was not there. '
     'With `cluster => true`, the change is made atomically on all live nodes';

@@ -147,6 +147,7 @@ CREATE FUNCTION risk_alert_internal._replace_list(list_name text, entries text[]
 AS $$
 DECLARE
     caller name := pg_get_userbyid(risk_alert_internal._caller(ticket));
+    changed_at timestamptz := risk_alert_internal._list_time();
     target int;
 BEGIN
     PERFORM risk_alert_internal._not_null('list,entries', list_name, entries::text);
@@ -164,19 +165,19 @@ BEGIN
         SELECT e.value FROM risk_alert.list_entry e
          WHERE e.list_id = target AND NOT EXISTS (SELECT FROM unnest(entries) u (value) WHERE u.value = e.value)), caller);
     UPDATE risk_alert.list_entry e
-       SET expires = expiry, note = remark, added_by = caller, added_at = now()
+       SET expires = expiry, note = remark, added_by = caller, added_at = changed_at
      WHERE e.list_id = target AND (e.expires, e.note) IS DISTINCT FROM (expiry, remark);
 
     -- as in _put_entries(): that nobody adds one of them at the same time is likely
     BEGIN
-        INSERT INTO risk_alert.list_entry (list_id, value, expires, note, added_by)
-            SELECT DISTINCT target, u.value, expiry, remark, caller
+        INSERT INTO risk_alert.list_entry (list_id, value, expires, note, added_by, added_at)
+            SELECT DISTINCT target, u.value, expiry, remark, caller, changed_at
               FROM unnest(entries) u (value)
              WHERE NOT EXISTS (SELECT FROM risk_alert.list_entry e WHERE e.list_id = target AND e.value = u.value);
         GET DIAGNOSTICS added = ROW_COUNT;
     EXCEPTION WHEN unique_violation THEN
-        INSERT INTO risk_alert.list_entry AS e (list_id, value, expires, note, added_by)
-            SELECT DISTINCT target, u.value, expiry, remark, caller
+        INSERT INTO risk_alert.list_entry AS e (list_id, value, expires, note, added_by, added_at)
+            SELECT DISTINCT target, u.value, expiry, remark, caller, changed_at
               FROM unnest(entries) u (value)
              WHERE NOT EXISTS (SELECT FROM risk_alert.list_entry e WHERE e.list_id = target AND e.value = u.value)
             ON CONFLICT (list_id, value) DO UPDATE

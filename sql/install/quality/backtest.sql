@@ -173,7 +173,8 @@ CREATE FUNCTION risk_alert_internal._note_list_transaction() RETURNS trigger
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
-    INSERT INTO risk_alert.list_transaction VALUES (pg_current_xact_id(), now()) ON CONFLICT DO NOTHING;
+    INSERT INTO risk_alert.list_transaction VALUES (pg_current_xact_id(), risk_alert_internal._list_time())
+        ON CONFLICT DO NOTHING;
     PERFORM risk_alert_internal._note_commit();
     RETURN NULL;
 END

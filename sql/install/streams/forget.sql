@@ -804,6 +804,12 @@ BEGIN
     END LOOP;
 
     -- Lists
+    PERFORM risk_alert_internal._list_changed(l.name) FROM risk_alert.list l JOIN risk_alert.list_epoch p USING (name)
+      WHERE l.name = ANY (list_names)
+        AND EXISTS (SELECT FROM risk_alert.list_entry e
+                     WHERE e.list_id = l.list_id
+                       AND (e.value = ANY (spellings)
+                            OR (l.name, e.value) IN (SELECT * FROM unnest(entry_lists, entry_values))));
     DELETE FROM risk_alert.list_entry e USING risk_alert.list l
      WHERE l.list_id = e.list_id AND l.name = ANY (list_names)
        AND (e.value = ANY (spellings)

@@ -264,12 +264,15 @@ read_versions(PastList *list, const char *table, Oid index, ScanKey key, bool en
 		TimestampTz until = time_of(tuple, desc, Anum_any_expires);
 		bool		isnull;
 
-		if (ended)
-			until = Min(until, time_of(tuple, desc, Anum_past_ended_at));
-
-		/* if they are equal, the transaction that added and removed the value may have seen it */
 		if (from > until)
 			continue;
+
+		/*
+		 * The transaction that removed the value may be the one that added it, or have begun
+		 * earlier.  Such a version matches at no time, but is kept as a reason for doubt.
+		 */
+		if (ended)
+			until = Min(until, time_of(tuple, desc, Anum_past_ended_at));
 		if (list->n == list->room)
 		{
 			list->room = list->room == 0 ? 64 : 2 * list->room;

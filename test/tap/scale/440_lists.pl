@@ -6,6 +6,7 @@ use warnings FATAL => 'all';
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use RiskAlert;
+use Session;
 use Spread;
 use Test::More;
 
@@ -63,7 +64,7 @@ unlike(errors($node_b, "SET risk_alert.backtest_by_time = on; $backtest"), qr/WA
 like(errors($node_b, q{SELECT risk_alert.list_add('blocked', '3')}), qr/on this node only/, 'a local change warns');
 is(run($node_b, 'SELECT modified FROM risk_alert.lists'), 't', 'and marks a list that a publication has copied');
 is(run($node_a, "SELECT node, object $findings"), 'node_b|blocked', 'cluster_health reports it');
-like(errors($node_a, $publish), qr/WARNING: .*list "blocked" differs.*only on node_b/s, 'so does a publication');
+like(errors($node_a, $publish), qr/WARNING: .*list "blocked" differs.*changes on node_b/s, 'so does a publication');
 is(run($node_b, $entries), '1 3', 'which discards nothing');
 run($node_b, run($node_a, "SELECT remediation $findings"));
 is(run($node_a, "$entries; SELECT description $findings"), '1 3', 'the remediation publishes the change');
@@ -86,8 +87,74 @@ run($node_a, q{SELECT risk_alert.publish_list('blocked')});
 is(run($node_b, $entries), '', 'publish_list() discards the changes of other nodes');
 like(run($node_b, $history), qr/9 added, 9 removed/, 'but they stay in the audit trail');
 
+my $changes = 'SELECT md5(array_agg(h ORDER BY h)::text) FROM risk_alert.list_history h';
+my $publish_list = q{SELECT risk_alert.publish_list('blocked')};
+run($node_a, q{SELECT risk_alert.list_add('blocked', '5', cluster => true)});
+run($node_b, q{SELECT risk_alert.list_remove('blocked', '5')});
+like(errors($node_a, $publish_list), qr/WARNING: .*on node_b are discarded/, 'a discarded change is told');
+run($node_b, $publish_list);
+my $merged = run($node_a, $changes);
+run($_, $publish_list) foreach $node_a, $node_b;
+is(run($node_b, $changes), $merged, 'repeated copies leave all nodes with the same history, which does not grow');
+
+run($node_a, q{SELECT risk_alert.remove_node('node_b'); SELECT risk_alert.list_add('blocked', '6', cluster => true);
+	SELECT risk_alert.create_list('later', cluster => true);} . add_node($node_b));
+like(run($node_a, "SELECT object, description $findings"), qr/later\|the node lacks a published list/,
+	'a list that a node lacks is reported');
+run($node_a, q{SELECT risk_alert.publish_list('later')});
+run($node_b, q{SELECT risk_alert.list_add('blocked', '7')});
+like(errors($_, $publish), qr/WARNING: .*differs.*changes on node_b/s, 'changes of a node that is behind stop a copy from '
+	  . $_->name) foreach $node_a, $node_b;
+is(run($node_b, $entries), '5 7', 'and are kept');
+
+my $session = session($node_a);
+run($node_a, q{SELECT risk_alert.list_add('blocked', '7')});
+answer($session, 'BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1');
+run($node_a, q{SELECT risk_alert.list_add('blocked', '8')});
+like(answer($session, $publish_list), qr/could not serialize/, 'an outdated snapshot of a list is not published');
+answer($session, q{ROLLBACK; BEGIN; SELECT risk_alert.list_add('blocked', '9', cluster => false)});
+like(errors($node_b, $publish_list), qr/55P03: cannot publish list/, 'an open change cannot cause a deadlock');
+answer($session, 'ROLLBACK');
+run($node_a, $publish_list);
+
+run($node_b, q{SELECT risk_alert.forget('payments', 'card_id', '8', '{blocked}')});
+is(run($node_a, "SELECT node, object $findings"), 'node_b|blocked', 'forget() counts as a change on one node');
+run($node_b, $publish_list);
+
 run($node_a, q{SELECT risk_alert.create_list('other', cluster => true); SELECT risk_alert.list_add('other', 'x')});
 is(run($node_b, "SELECT node, object $findings"), 'node_a|other', 'lists that no shared stream uses are compared too');
+
+run($node_a, q{SELECT risk_alert.publish_list('other'); SET datestyle = German; SET timezone = 'Asia/Kolkata';
+	SELECT risk_alert.list_add('other', 'x', '2027-02-01 10:00Z', cluster => true)});
+is(run($_, q{SELECT expires = '2027-02-01 10:00Z' FROM risk_alert.list_entries WHERE value = 'x'}), 't',
+	'the expiry on ' . $_->name . ' does not depend on DateStyle') foreach $node_a, $node_b;
+
+run($node_a, q{SELECT risk_alert.list_add('later', '0047', cluster => true);
+	SELECT risk_alert.create_rule('payments', 'later', 'in_list(''later'', card_id)');
+	SELECT risk_alert.list_remove('later', '47', cluster => true)});
+is(run($node_b, q{SELECT count(*) FROM risk_alert.list_entries WHERE list = 'later'}), 0,
+	'a value is removed in the same spellings on a node that lacks the rule');
+
+run($_, q{SELECT risk_alert.create_list('twice')}) foreach $node_a, $node_b;
+run($node_a, q{SELECT risk_alert.list_add('twice', '13'); SELECT risk_alert.list_add('twice', '14', cluster => true)});
+is(run($node_a, "SELECT node, object $findings"), 'node_b|twice', 'a first change on all nodes hides no difference');
+run($node_a, q{SELECT risk_alert.publish_list('twice')});
+
+foreach my $changes_there (1, 2)
+{
+	run($node_a, q{SELECT risk_alert.remove_node('node_b'); SELECT risk_alert.list_add('blocked', '60', cluster => true)});
+	run($node_b, q{SELECT risk_alert.list_add('blocked', '61', cluster => true)}) foreach 1 .. $changes_there;
+	run($node_a, add_node($node_b));
+	like(run($node_a, "SELECT object $findings"), qr/^blocked$/, "$changes_there changes outside the cluster are reported");
+	like(errors($node_a, $publish), qr/WARNING: .*list "blocked" differs/, 'and a publication chooses neither copy');
+	run($node_a, qq{$publish_list; SELECT risk_alert.list_remove('blocked', '60', cluster => true)});
+}
+
+answer($session, 'BEGIN; SELECT 1');
+run($node_a, q{SELECT risk_alert.list_add('blocked', '3', cluster => true);} . pay(30));
+answer($session, q{SELECT risk_alert.list_remove('blocked', '3', cluster => true); COMMIT});
+like(run($_, $backtest), qr/ 30$/, 'a removal by an older transaction counts from its own time on ' . $_->name)
+  foreach $node_a, $node_b;
 
 run($node_a, 'DROP TABLE payments');
 like(errors($node_a, $publish), qr/42P01: the table of stream "payments" no longer exists/,
