@@ -71,6 +71,53 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._check_lists(name) IS 'internal: see check_setup()';
 REVOKE ALL ON FUNCTION risk_alert_internal._check_lists(name) FROM PUBLIC;
 
+-- Destinations that fail, and those that no sender serves while alerts wait.  A standby reports nothing: it cannot
+-- read the feed, it may lag behind the sender's heartbeat, and the remedies write.
+CREATE FUNCTION risk_alert_internal._check_deliveries()
+    RETURNS SETOF risk_alert_internal._finding
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    horizon CONSTANT int := 1000;   -- with this many unread events, some are assumed to be for the destination
+    s record;
+    retry text;
+BEGIN
+    IF pg_is_in_recovery() THEN
+        RETURN;
+    END IF;
+    FOR s IN
+        SELECT v.*, d AS stored
+          FROM risk_alert.stat_deliveries v JOIN risk_alert.destination d ON d.name = v.destination
+         ORDER BY v.destination
+    LOOP
+        retry := format('SELECT risk_alert.retry_deliveries(%L)', s.destination);
+        IF s.sender_seen_at < clock_timestamp() - interval '2 minutes'
+           AND (s.pending > 0 OR s.failed > 0
+                OR (SELECT bool_or(f.is_routed) OR count(*) = horizon
+                      FROM risk_alert_internal._destination_feed(s.stored, horizon) f)) THEN
+            RETURN NEXT ROW('delivery', 'error', s.destination, 'alerts wait, but no sender serves their destination',
+                format('A sender last served it at %s.', date_trunc('second', s.sender_seen_at)),
+                format('Start "risk-alert-console deliver". If the destination was removed from its file, run: '
+                       'SELECT risk_alert.drop_destination(%L)', s.destination))::risk_alert_internal._finding;
+        ELSIF s.state = 'disabled' THEN
+            RETURN NEXT ROW('delivery', 'error', s.destination, 'a destination is disabled',
+                format('Its receiver answered 410 Gone. Deliveries that wait: %s.', s.pending),
+                retry || ' -- after correcting its url and restarting the sender')::risk_alert_internal._finding;
+        ELSIF s.state = 'failing' OR s.failed > 0 THEN
+            RETURN NEXT ROW('delivery', 'warning', s.destination,
+                CASE s.state WHEN 'failing' THEN 'deliveries to a destination fail'
+                             ELSE 'deliveries to a destination were given up' END,
+                format('Last error, at %s: %s. Deliveries that wait: %s; given up: %s.',
+                       date_trunc('second', s.last_error_at), s.last_error, s.pending, s.failed),
+                retry || ' -- once the receiver works')::risk_alert_internal._finding;
+        END IF;
+    END LOOP;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_deliveries() IS 'internal: see check_setup()';
+REVOKE ALL ON FUNCTION risk_alert_internal._check_deliveries() FROM PUBLIC;
+
 CREATE FUNCTION risk_alert_internal._check_setup(ticket bigint)
     RETURNS SETOF risk_alert_internal._finding
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -96,6 +143,8 @@ BEGIN
                 SELECT 3, y.* FROM risk_alert_internal._check_citus() WITH ORDINALITY y
                  UNION ALL
                 SELECT 4, l.* FROM risk_alert_internal._check_lists(reader) WITH ORDINALITY l
+                 UNION ALL
+                SELECT 4, o.* FROM risk_alert_internal._check_deliveries() WITH ORDINALITY o
                  UNION ALL
                 SELECT 5, d.* FROM risk_alert_internal._check_elsewhere() WITH ORDINALITY d) f
          ORDER BY pg_catalog.array_position('{error,warning,info,ok}'::text[], f.level),
