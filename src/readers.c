@@ -38,7 +38,7 @@ ra_sees_values(Oid relid, Oid reader)
 	if (!OidIsValid(reader))
 		return false;
 	if (superuser_arg(reader) || has_role(reader, "risk_alert_admin") ||
-		has_role(reader, "risk_alert_analyst"))
+		has_role(reader, "risk_alert_analyst") || has_role(reader, "risk_alert_reader"))
 		return true;
 
 	/* a role restricted by row-level security could see values of rows hidden from it */

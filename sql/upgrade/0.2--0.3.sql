@@ -11,8 +11,7 @@ BEGIN
     LOOP
         BEGIN
             PERFORM pg_catalog.set_config('lock_timeout', '20ms', true);
-            LOCK TABLE risk_alert.stream, risk_alert.list_change, risk_alert.snooze
-                IN SHARE ROW EXCLUSIVE MODE;
+            LOCK TABLE risk_alert.stream, risk_alert.list_change IN SHARE ROW EXCLUSIVE MODE;
 
             -- this changes nothing; LOCK TABLE would also lock the tables below the view
             FOR view IN SELECT c.oid FROM pg_catalog.pg_class c
@@ -24,7 +23,7 @@ BEGIN
                 EXECUTE pg_catalog.format('ALTER VIEW %s RESET (check_option)', view);
             END LOOP;
             LOCK TABLE risk_alert.queue_lane, risk_alert.feature, risk_alert.rule, risk_alert.alert,
-                       risk_alert.alert_event, risk_alert.alert_change, risk_alert.proposal;
+                       risk_alert.alert_event, risk_alert.alert_change, risk_alert.proposal, risk_alert.snooze;
             EXIT;
         EXCEPTION WHEN lock_not_available THEN
             PERFORM pg_catalog.pg_sleep(0.2);
@@ -39,9 +38,13 @@ ALTER TABLE risk_alert.queue_lane ADD COLUMN done_by_time bigint NOT NULL DEFAUL
 ALTER TABLE risk_alert.feature
     ADD COLUMN source_id int, ADD COLUMN last int, ADD COLUMN entity_sql text, ADD COLUMN lookup_sql text;
 ALTER TABLE risk_alert.rule
-    ADD COLUMN decision text, ADD COLUMN priority int NOT NULL DEFAULT 0, ADD COLUMN wait interval;
+    ADD COLUMN decision text, ADD COLUMN priority int NOT NULL DEFAULT 0, ADD COLUMN wait interval,
+    ADD COLUMN entity name[], ADD COLUMN former_condition text, ADD COLUMN former_points int,
+    ADD COLUMN former_owner risk_alert_internal._role;
+ALTER TABLE risk_alert.alert ADD COLUMN amount numeric, ADD COLUMN entity_hash bigint;
+ALTER TABLE risk_alert.snooze ADD COLUMN entity_hash bigint;
 ALTER TABLE risk_alert.alert_event
-    ADD COLUMN wait bigint NOT NULL DEFAULT 0, ADD COLUMN decision text,
+    ADD COLUMN wait bigint NOT NULL DEFAULT 0, ADD COLUMN decision text, ADD COLUMN amount numeric,
     DROP CONSTRAINT alert_event_pkey, ADD PRIMARY KEY (stream_id, event_id, event_time, wait);
 
 ALTER TABLE risk_alert.proposal ADD COLUMN reason text, ADD COLUMN screens jsonb;

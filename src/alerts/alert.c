@@ -58,10 +58,12 @@
 
 #include "compat.h"
 #include "extension.h"
+#include "alerts/amount.h"
 #include "alerts/draft.h"
 #include "alerts/insert.h"
 #include "alerts/rows.h"
 #include "alerts/snooze.h"
+#include "alerts/spelling.h"
 
 /* keys up to this many bytes are their own event_id; digests are longer */
 #define EVENT_ID_MAX_PLAIN 63
@@ -150,8 +152,11 @@ ra_alert_draft(MemoryContext cxt, RaRuleSet *rs, RaStreamCounters *counters, con
 			   const RaScore *score, bool plain)
 {
 	RaRule	   *lead = score->lead >= 0 ? &rs->rules[score->lead] : NULL;
-	char	   *entity = lead != NULL && lead->lookup >= 0 ?
-		ra_entity_text(rs, lead->lookup, row) : NULL;
+	const RaColumns *columns;
+	char	   *entity = ra_score_entity(rs, score, row, &columns);
+	int64		entity_hash = entity != NULL ? ra_entity_hash(&rs->fs, columns, row) : 0;
+	bool		snoozed = ra_snoozed(rs, score, row, entity != NULL ? columns : NULL, plain);
+	Datum		amount = ra_amount(rs, row);
 	char	   *key = ra_key_text(&rs->fs, row);
 	Datum		reasons = JsonbPGetDatum(ra_score_reasons(rs, score, plain));
 	Datum		features = JsonbPGetDatum(ra_score_features(rs, plain));
@@ -179,8 +184,12 @@ ra_alert_draft(MemoryContext cxt, RaRuleSet *rs, RaStreamCounters *counters, con
 	draft->key = CStringGetTextDatum(key);
 	draft->id = event_id(draft->key);
 	draft->entity = entity ? CStringGetTextDatum(entity) : (Datum) 0;
+	draft->entity_hash = entity_hash;
+	draft->amount = amount != (Datum) 0 ? datumCopy(amount, false, -1) : amount;
 	draft->sample = lead == NULL;
-	draft->snoozed = entity != NULL && ra_snoozed(rs, score, entity);
+	if (draft->sample)
+		draft->fold_after = draft->fold_before = row->time; /* each is judged on its own */
+	draft->snoozed = snoozed;
 	draft->lead_rule = CStringGetTextDatum(lead != NULL ? lead->expr.name : "audit_sample");
 	draft->rules = datumCopy(PointerGetDatum(rules), false, -1);
 	draft->reasons = datumCopy(reasons, false, -1);
@@ -246,12 +255,14 @@ ra_alert_identify(Draft *draft, const RaRuleSet *rs, const RaRow *row)
 int
 ra_alert_write(bool notify)
 {
+	ra_alerts_respell(drafts, ndrafts);
 	return ndrafts > 0 ? write_drafts(!nothing_to_find(), notify) : 0;
 }
 
 bool
 ra_alert_write_if_new(void)
 {
+	ra_alerts_respell(drafts, ndrafts);
 	return nothing_to_find() && write_drafts(false, false) > 0;
 }
 
@@ -544,7 +555,7 @@ take_back_revised(void)
 	if (rows.n == 0)
 		return;
 
-	ra_rows_begin(&left, &left_columns, ndrafts, 1, (Oid[]) {INT8OID});
+	ra_rows_begin(&left, &left_columns, ndrafts, 2, (Oid[]) {INT8OID, NUMERICOID});
 	ra_rows_by_index(&rows, &plan, "WITH gone AS (DELETE FROM risk_alert.alert_event e"
 					 " USING unnest($1) AS d (n int, stream_id int, event_id text,"
 					 " event_time timestamptz, score int, denied bool, rules text[], stays bool)"
@@ -556,8 +567,8 @@ take_back_revised(void)
 					 " OR (d.denied AND e.decision = 'review')"
 					 " OR EXISTS (SELECT FROM risk_alert.alert a WHERE a.alert_id = e.alert_id"
 					 " AND a.status <> 'resolved' FOR NO KEY UPDATE SKIP LOCKED))"
-					 " RETURNING d.n, e.alert_id, d.rules, e.rules AS former)"
-					 " SELECT g.n, a.*, g.alert_id"
+					 " RETURNING d.n, e.alert_id, d.rules, e.rules AS former, e.amount)"
+					 " SELECT g.n, a.*, g.alert_id, g.amount"
 					 " FROM gone g LEFT JOIN LATERAL (SELECT a.alert_id,"
 					 " a.event_time, a.score, a.decision, a.severity, a.status,"
 					 " (a.rules <@ g.rules OR a.rules = g.former) AND NOT g.rules <@ a.rules"
@@ -571,17 +582,21 @@ take_back_revised(void)
 		TupleDesc	desc = SPI_tuptable->tupdesc;
 		bool		isnull;
 		Draft	   *draft = drafts[DatumGetInt32(SPI_getbinval(tuple, desc, 1, &isnull))];
+		Datum		amount = SPI_getbinval(tuple, desc, 10, &isnull);
 
+		if (isnull)
+			amount = (Datum) 0;
 		(void) SPI_getbinval(tuple, desc, 2, &isnull);
 		draft->known = false;
 		draft->counted = !isnull;
 		if (draft->counted)
 		{
 			read_open_alert(draft, tuple, desc);
+			draft->counted_amount = amount;
 			draft->extends = DatumGetBool(SPI_getbinval(tuple, desc, 8, &isnull));
 		}
 		else
-			ra_rows_add(&left, (Datum[]) {SPI_getbinval(tuple, desc, 9, &isnull)});
+			ra_rows_add(&left, (Datum[]) {SPI_getbinval(tuple, desc, 9, &isnull), amount});
 	}
 	if (left.n > 0)
 		ra_alerts_uncount(&left);
@@ -699,6 +714,8 @@ add_event(Target *target, const Draft *draft)
 	RaAlertLevel *level = &target->level;
 
 	target->events += !draft->counted;
+	target->amount = ra_amount_add(ra_amount_add(target->amount, draft->amount),
+								   ra_amount_negate(draft->counted_amount));
 	target->last_event_time = Max(target->last_event_time, draft->time);
 	if (draft->level.score <= level->score && draft->level.decision <= level->decision &&
 		draft->level.severity <= level->severity)
@@ -740,7 +757,8 @@ insert_alerts(void)
 		{"score", INT4OID}, {"decision", TEXTOID}, {"severity", TEXTOID}, {"rules", TEXTARRAYOID},
 		{"reasons", JSONBOID}, {"features", JSONBOID}, {"rule_set_version", INT8OID},
 		{"epoch", INT8OID, .zero_is_null = true}, {"events", INT8OID}, {"magnitude", INT4OID},
-		{"last_event_time", TIMESTAMPTZOID}, {"first_rules", TEXTARRAYOID}
+		{"last_event_time", TIMESTAMPTZOID}, {"first_rules", TEXTARRAYOID}, {"amount", NUMERICOID},
+		{"entity_hash", INT8OID, .zero_is_null = true}
 	};
 	static RaInsert insert = {"alert", columns, lengthof(columns)};
 	bool		begun = false;
@@ -773,7 +791,9 @@ insert_alerts(void)
 					Int64GetDatum(target->events),
 					Int32GetDatum(ra_alert_magnitude(target->events)),
 					TimestampTzGetDatum(target->last_event_time),
-					target->worst != draft ? draft->rules : (Datum) 0});
+					target->worst != draft ? draft->rules : (Datum) 0,
+					target->amount,
+					Int64GetDatum(draft->entity_hash)});
 	}
 	if (begun)
 		ra_insert_end(&insert);
@@ -798,7 +818,7 @@ insert_events(void)
 	static const RaInsertColumn columns[] = {
 		{"stream_id", INT4OID}, {"event_key", TEXTOID}, {"alert_id", INT8OID},
 		{"event_time", TIMESTAMPTZOID}, {"score", INT4OID}, {"rules", TEXTARRAYOID},
-		{"replica_id", UUIDOID}, {"wait", INT8OID}, {"decision", TEXTOID}
+		{"replica_id", UUIDOID}, {"wait", INT8OID}, {"decision", TEXTOID}, {"amount", NUMERICOID}
 	};
 	static RaInsert insert = {"alert_event", columns, lengthof(columns)};
 	bool		begun = false;
@@ -820,7 +840,8 @@ insert_events(void)
 					draft->rules,
 					replica_id(draft),
 					Int64GetDatum(draft->wait),
-					CStringGetTextDatum(ra_decision_names[draft->level.decision])});
+					CStringGetTextDatum(ra_decision_names[draft->level.decision]),
+					draft->amount});
 	}
 	if (begun)
 		ra_insert_end(&insert);

@@ -23,8 +23,9 @@
 #define AS_TEXT(...) #__VA_ARGS__
 #define LIST_AS_TEXT(...) AS_TEXT(__VA_ARGS__)
 
-/* SET clauses that add the events of a row d (events, last_event_time) to alert a */
+/* SET clauses that add the events of a row d (events, last_event_time, amount) to alert a */
 #define COUNT_EVENTS "events = a.events + d.events," \
+	" amount = coalesce(a.amount + d.amount, a.amount, d.amount)," \
 	" magnitude = width_bucket(a.events + d.events, '{" LIST_AS_TEXT(MAGNITUDES) "}'::bigint[])," \
 	" last_event_time = greatest(a.last_event_time, d.last_event_time)"
 
@@ -41,11 +42,11 @@ ra_alerts_change(RaAlertDraft *const *drafts, int ndrafts)
 	RaRows		counted;
 	RaRows		escalated;
 
-	ra_rows_begin(&counted, &counted_columns, ndrafts, 3,
-				  (Oid[]) {INT8OID, INT8OID, TIMESTAMPTZOID});
-	ra_rows_begin(&escalated, &escalated_columns, ndrafts, 11,
+	ra_rows_begin(&counted, &counted_columns, ndrafts, 4,
+				  (Oid[]) {INT8OID, INT8OID, TIMESTAMPTZOID, NUMERICOID});
+	ra_rows_begin(&escalated, &escalated_columns, ndrafts, 12,
 				  (Oid[]) {INT8OID, INT8OID, TIMESTAMPTZOID, INT4OID, TEXTOID, TEXTOID,
-				  TEXTARRAYOID, JSONBOID, JSONBOID, INT8OID, INT8OID});
+				  TEXTARRAYOID, JSONBOID, JSONBOID, INT8OID, INT8OID, NUMERICOID});
 	for (int i = 0; i < ndrafts; i++)
 	{
 		RaAlertTarget *target = drafts[i]->target;
@@ -58,7 +59,8 @@ ra_alerts_change(RaAlertDraft *const *drafts, int ndrafts)
 		if (target->escalates == NULL && worst == NULL)
 			ra_rows_add(&counted, (Datum[]) {Int64GetDatum(target->alert_id),
 						Int64GetDatum(target->events),
-						TimestampTzGetDatum(target->last_event_time)});
+						TimestampTzGetDatum(target->last_event_time),
+						target->amount});
 		else
 			ra_rows_add(&escalated, (Datum[]) {Int64GetDatum(target->alert_id),
 						Int64GetDatum(target->events),
@@ -70,7 +72,8 @@ ra_alerts_change(RaAlertDraft *const *drafts, int ndrafts)
 						worst ? worst->reasons : (Datum) 0,
 						worst ? worst->features : (Datum) 0,
 						Int64GetDatum(worst ? worst->version : 0),
-						Int64GetDatum(worst ? worst->epoch : 0)});
+						Int64GetDatum(worst ? worst->epoch : 0),
+						target->amount});
 	}
 	if (counted.n > 0)
 		count_events(&counted);
@@ -87,9 +90,10 @@ ra_alerts_uncount(const RaRows *rows)
 {
 	static SPIPlanPtr plan = NULL;
 
-	ra_rows_by_index(rows, &plan, "UPDATE risk_alert.alert a SET events = a.events - d.events"
-					 " FROM (SELECT u.alert_id, count(*) AS events"
-					 " FROM unnest($1) AS u (alert_id bigint) GROUP BY u.alert_id) d,"
+	ra_rows_by_index(rows, &plan, "UPDATE risk_alert.alert a SET events = a.events - d.events,"
+					 " amount = a.amount - coalesce(d.amount, 0)"
+					 " FROM (SELECT u.alert_id, count(*) AS events, sum(u.amount) AS amount"
+					 " FROM unnest($1) AS u (alert_id bigint, amount numeric) GROUP BY u.alert_id) d,"
 					 " LATERAL (SELECT FROM risk_alert.alert l WHERE l.alert_id = d.alert_id"
 					 " FOR NO KEY UPDATE SKIP LOCKED) l"
 					 " WHERE a.alert_id = d.alert_id",
@@ -103,7 +107,7 @@ count_events(const RaRows *rows)
 
 	ra_rows_by_index(rows, &plan, "UPDATE risk_alert.alert a SET " COUNT_EVENTS
 					 " FROM unnest($1) AS d (alert_id bigint, events bigint,"
-					 " last_event_time timestamptz) WHERE a.alert_id = d.alert_id",
+					 " last_event_time timestamptz, amount numeric) WHERE a.alert_id = d.alert_id",
 					 SPI_OK_UPDATE);
 }
 
@@ -124,8 +128,8 @@ escalate(const RaRows *rows)
 					 " epoch = CASE WHEN d.rules IS NULL THEN a.epoch ELSE nullif(d.epoch, 0) END"
 					 " FROM unnest($1) AS d (alert_id bigint, events bigint,"
 					 " last_event_time timestamptz, score int, decision text, severity text,"
-					 " rules text[], reasons jsonb, features jsonb, version bigint, epoch bigint)"
-					 " WHERE a.alert_id = d.alert_id",
+					 " rules text[], reasons jsonb, features jsonb, version bigint, epoch bigint,"
+					 " amount numeric) WHERE a.alert_id = d.alert_id",
 					 SPI_OK_UPDATE);
 }
 

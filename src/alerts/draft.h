@@ -27,6 +27,7 @@ typedef struct RaAlertTarget
 	bool		raised;			/* new in this batch */
 	bool		changed;		/* existing alert: its update is done */
 	int64		events;			/* number of its events in this batch */
+	Datum		amount;			/* what they add to its amount, see amount.h */
 	TimestampTz last_event_time;	/* latest time among those events */
 	Datum		status;			/* existing alert: its status (text) ... */
 	RaAlertLevel before;		/* ... and its level before this batch */
@@ -55,6 +56,8 @@ struct RaAlertDraft
 	Datum		key;			/* these Datums are text unless noted */
 	Datum		id;
 	Datum		entity;			/* 0: there is none */
+	int64		entity_hash;	/* see spelling.c; 0: the text identifies the entity */
+	Datum		amount;			/* see amount.h */
 	Datum		lead_rule;
 	Datum		rules;			/* text[] */
 	Datum		reasons;		/* jsonb, like features */
@@ -63,7 +66,8 @@ struct RaAlertDraft
 	/* results of look_up() in alert.c */
 	bool		known;			/* the event already has an alert */
 	bool		counted;		/* alert open_id has the event already, with a milder result */
-	bool		extends;		/* if so: it fires a further rule, and either all that the alert
+	Datum		counted_amount; /* if so: the amount that the event had then */
+	bool		extends;		/* and: it fires a further rule, and either all that the alert
 								 * shows or the alert shows its former rules */
 	int64		open_id;		/* latest alert that can absorb the event, or 0 */
 	TimestampTz open_time;
@@ -80,7 +84,7 @@ struct RaAlertDraft
 /* Add the drafts' events to existing alerts, and record escalations */
 extern void ra_alerts_change(RaAlertDraft *const *drafts, int ndrafts);
 
-/* Take events that have moved to other alerts off the count.  "rows" has an alert_id for each. */
+/* Take events that have moved to other alerts off the count.  "rows" has (alert_id, amount) for each. */
 extern void ra_alerts_uncount(const RaRows *rows);
 
 /* Return the value of column "magnitude" for an alert with this many events */

@@ -4,6 +4,8 @@
  *
  * A packed draft is a header followed by its values, without padding.  It waits in the queue as a
  * part of a verdict, so a change of this layout needs a new format number in capture/verdict.c.
+ * The amount and the entity's hash are the exception.  They come last and may be missing, as they are
+ * in drafts that version 0.2 has queued.
  */
 #include "postgres.h"
 
@@ -57,6 +59,8 @@ ra_alert_pack(const RaAlertDraft *draft, Size *len)
 	pack_value(&out, draft->rules);
 	pack_value(&out, draft->reasons);
 	pack_value(&out, draft->features);
+	pack_value(&out, draft->amount);
+	appendBinaryStringInfo(&out, (const char *) &draft->entity_hash, sizeof(draft->entity_hash));
 	*len = out.len;
 	return out.data;
 }
@@ -88,6 +92,11 @@ ra_alert_unpack(const char *data, Size len, RaStreamCounters *counters)
 	draft->rules = unpack_value(&in);
 	draft->reasons = unpack_value(&in);
 	draft->features = unpack_value(&in);
+	if (in.cursor < in.len)
+	{
+		draft->amount = unpack_value(&in);
+		unpack_bytes(&in, &draft->entity_hash, sizeof(draft->entity_hash));
+	}
 	MemoryContextSwitchTo(caller);
 	return draft;
 }

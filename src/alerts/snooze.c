@@ -7,6 +7,11 @@
  * the same however many there are.  A snooze suppresses only the alert: the event's score and
  * decision do not change.
  *
+ * A snooze covers all of its rules for its entity, whichever rule leads the next event.  So each
+ * entity that the stream's alerts can be about is looked up.  But two of them can read the same, as
+ * account=7 does for a payer and for a payee.  So besides the entity that the event's alert would
+ * show and the stream's, only those of the snooze's own rules count.
+ *
  * The table is read with SnapshotSelf.  That shows what is committed now, even in a user's
  * transaction with an older snapshot, and takes no predicate locks.
  */
@@ -28,12 +33,25 @@
 #include "extension.h"
 #include "invalidate.h"
 #include "alerts/snooze.h"
+#include "alerts/spelling.h"
 
 /* columns of risk_alert.snooze */
 #define Anum_stream_id	2
 #define Anum_entity		4
 #define Anum_rules		5
 #define Anum_until		6
+#define Anum_entity_hash 11
+
+/* A search for the snoozes of one of an event's entities */
+typedef struct Search
+{
+	const RaRuleSet *rs;
+	const RaColumns *columns;
+	bool		certain;		/* its snoozes count whichever rules they have */
+	Datum		entity;			/* text */
+	int64		hash;			/* see spelling.c */
+	List	   *rules;			/* RaRules that speak against the event, and are not covered yet */
+} Search;
 
 static bool known = false;		/* "any" matches the table */
 static bool any;				/* the table has rows */
@@ -42,15 +60,20 @@ static Oid	pkey_relid = InvalidOid;
 
 static void relation_changed(Oid relid);
 static void check_for_snoozes(void);
-static List *remove_snoozed(List *rules, int32 stream_id, const char *entity);
-static List *remove_named(List *rules, ArrayType *names);
+static void scan_snoozes(Search *search, const char *index_name, Datum hash);
+static bool is_about(const Search *search, TupleTableSlot *slot);
+static void remove_covered(Search *search, ArrayType *names);
+static bool has_entity_of(const Search *search, const List *names);
+static bool is_named(const RaRule *rule, const List *names);
 
 bool
-ra_snoozed(const RaRuleSet *rs, const RaScore *score, const char *entity)
+ra_snoozed(const RaRuleSet *rs, const RaScore *score, const RaRow *row, const RaColumns *shown,
+		   bool only_shown)
 {
-	List	   *rules = NIL;
+	Search		search = {.rs = rs};
+	ListCell   *lc;
 
-	if (!known)
+	if (!known && rs->entities != NIL)
 		check_for_snoozes();
 	if (!any)
 		return false;
@@ -59,9 +82,34 @@ ra_snoozed(const RaRuleSet *rs, const RaScore *score, const char *entity)
 		const RaRule *rule = &rs->rules[score->fired[i]];
 
 		if (ra_rule_accuses(rule))
-			rules = lappend(rules, unconstify(RaRule *, rule));
+			search.rules = lappend(search.rules, unconstify(RaRule *, rule));
 	}
-	return rules != NIL && remove_snoozed(rules, rs->fs.stream_id, entity) == NIL;
+	if (search.rules == NIL)
+		return false;
+
+	foreach(lc, rs->entities)
+	{
+		char	   *text;
+
+		/* a snooze about all rows must not silence other rules for everybody */
+		search.columns = lfirst(lc);
+		if (search.columns != shown && (only_shown || search.columns->n == 0))
+			continue;
+		text = ra_columns_text(rs, search.columns, row);
+		if (text == NULL)
+			continue;
+		search.certain = search.columns == shown || search.columns == rs->entity;
+		search.entity = CStringGetTextDatum(text);
+		search.hash = ra_entity_hash(&rs->fs, search.columns, row);
+		scan_snoozes(&search, "snooze_entity",
+					 DirectFunctionCall2Coll(hashtextextended, DEFAULT_COLLATION_OID, search.entity,
+											 Int64GetDatum(0)));
+		if (search.hash != 0 && search.rules != NIL)
+			scan_snoozes(&search, "snooze_spelling", Int64GetDatum(search.hash));
+		if (search.rules == NIL)
+			return true;
+	}
+	return false;
 }
 
 static void
@@ -95,15 +143,14 @@ check_for_snoozes(void)
 	known = !changed;
 }
 
-/* Remove the rules that are snoozed for the entity from a list of RaRule */
-static List *
-remove_snoozed(List *rules, int32 stream_id, const char *entity)
+/* Apply the snoozes in effect that an index on (a hash, until) has under this hash */
+static void
+scan_snoozes(Search *search, const char *index_name, Datum hash)
 {
 	Relation	table = table_open(ra_extension_relid("snooze"), AccessShareLock);
-	Oid			index_relid = ra_extension_relid("snooze_entity");
+	Oid			index_relid = ra_extension_relid(index_name);
 	Relation	index = OidIsValid(index_relid) ? index_open(index_relid, AccessShareLock) : NULL;
 	TupleTableSlot *slot = table_slot_create(table, NULL);
-	Datum		wanted = CStringGetTextDatum(entity);
 	TimestampTz now = GetCurrentTimestamp();
 	IndexScanDesc by_index = NULL;
 	TableScanDesc by_table = NULL;
@@ -113,9 +160,7 @@ remove_snoozed(List *rules, int32 stream_id, const char *entity)
 	{
 		ScanKeyData keys[2];
 
-		ScanKeyInit(&keys[0], 1, BTEqualStrategyNumber, F_INT8EQ,
-					DirectFunctionCall2Coll(hashtextextended, DEFAULT_COLLATION_OID, wanted,
-											Int64GetDatum(0)));
+		ScanKeyInit(&keys[0], 1, BTEqualStrategyNumber, F_INT8EQ, hash);
 		ScanKeyInit(&keys[1], 2, BTGreaterStrategyNumber, F_TIMESTAMPTZ_GT,
 					TimestampTzGetDatum(now));
 		by_index = ra_index_beginscan(table, index, SnapshotSelf, lengthof(keys), 0);
@@ -124,18 +169,13 @@ remove_snoozed(List *rules, int32 stream_id, const char *entity)
 	else
 		by_table = table_beginscan(table, SnapshotSelf, 0, NULL);
 
-	while (rules != NIL &&
+	while (search->rules != NIL &&
 		   (index != NULL ? index_getnext_slot(by_index, ForwardScanDirection, slot) :
 			table_scan_getnextslot(by_table, ForwardScanDirection, slot)))
 	{
-		Datum	   *values = slot->tts_values;
-
 		slot_getallattrs(slot);
-		if (DatumGetInt32(values[Anum_stream_id - 1]) == stream_id &&
-			DatumGetTimestampTz(values[Anum_until - 1]) > now &&
-			DatumGetBool(DirectFunctionCall2Coll(texteq, C_COLLATION_OID, values[Anum_entity - 1],
-												 wanted)))
-			rules = remove_named(rules, DatumGetArrayTypeP(values[Anum_rules - 1]));
+		if (DatumGetTimestampTz(slot->tts_values[Anum_until - 1]) > now && is_about(search, slot))
+			remove_covered(search, DatumGetArrayTypeP(slot->tts_values[Anum_rules - 1]));
 	}
 
 	ExecDropSingleTupleTableSlot(slot);
@@ -147,27 +187,67 @@ remove_snoozed(List *rules, int32 stream_id, const char *entity)
 	else
 		table_endscan(by_table);
 	table_close(table, AccessShareLock);
-	return rules;
 }
 
-/* Remove the rules with these names from a list of RaRule */
-static List *
-remove_named(List *rules, ArrayType *names)
+/* Is the snooze in the slot about the entity, in any spelling?  The table of 0.2 has no hashes. */
+static bool
+is_about(const Search *search, TupleTableSlot *slot)
 {
+	const Datum *values = slot->tts_values;
+
+	if (DatumGetInt32(values[Anum_stream_id - 1]) != search->rs->fs.stream_id)
+		return false;
+	if (slot->tts_nvalid >= Anum_entity_hash && !slot->tts_isnull[Anum_entity_hash - 1] &&
+		DatumGetInt64(values[Anum_entity_hash - 1]) == search->hash)
+		return true;
+	return DatumGetBool(DirectFunctionCall2Coll(texteq, C_COLLATION_OID, values[Anum_entity - 1],
+												search->entity));
+}
+
+/* Remove the rules that a snooze with these rule names covers */
+static void
+remove_covered(Search *search, ArrayType *array)
+{
+	List	   *names = NIL;
 	Datum	   *elements;
 	int			n;
+	ListCell   *lc;
 
-	deconstruct_array(names, TEXTOID, -1, false, TYPALIGN_INT, &elements, NULL, &n);
+	deconstruct_array(array, TEXTOID, -1, false, TYPALIGN_INT, &elements, NULL, &n);
 	for (int i = 0; i < n; i++)
+		names = lappend(names, TextDatumGetCString(elements[i]));
+	if (!search->certain && !has_entity_of(search, names))
+		return;
+	foreach(lc, search->rules)
 	{
-		char	   *name = TextDatumGetCString(elements[i]);
-		ListCell   *lc;
-
-		foreach(lc, rules)
-		{
-			if (strcmp(((const RaRule *) lfirst(lc))->expr.name, name) == 0)
-				rules = foreach_delete_current(rules, lc);
-		}
+		if (is_named(lfirst(lc), names))
+			search->rules = foreach_delete_current(search->rules, lc);
 	}
-	return rules;
+}
+
+/* Are the columns that are searched for the entity of one of the rules with these names? */
+static bool
+has_entity_of(const Search *search, const List *names)
+{
+	const RaRuleSet *rs = search->rs;
+
+	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
+	{
+		if (rule->entity == search->columns && is_named(rule, names))
+			return true;
+	}
+	return false;
+}
+
+static bool
+is_named(const RaRule *rule, const List *names)
+{
+	ListCell   *lc;
+
+	foreach(lc, names)
+	{
+		if (strcmp(rule->expr.name, lfirst(lc)) == 0)
+			return true;
+	}
+	return false;
 }

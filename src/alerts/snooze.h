@@ -9,7 +9,12 @@
 
 #include "rules/score/score.h"
 
-/* Return true if the entity has snoozes that cover every rule that gave the event points */
-extern bool ra_snoozed(const RaRuleSet *rs, const RaScore *score, const char *entity);
+/*
+ * Return true if snoozes cover every rule that speaks against the row.  "shown" has the columns of
+ * the entity that its alert would be about, or is NULL.  With "only_shown", no other entity of the row
+ * is looked at, because the output function of one has failed.
+ */
+extern bool ra_snoozed(const RaRuleSet *rs, const RaScore *score, const RaRow *row,
+					   const RaColumns *shown, bool only_shown);
 
 #endif							/* RA_SNOOZE_H */

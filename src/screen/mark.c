@@ -184,6 +184,8 @@ skipped(const RaScreen *screen)
 		const char *name = screen->rs->rules[r].expr.name;
 		bool		fits = text.len + strlen(name) + strlen(", , ...") <= RA_SCREEN_SKIPPED_MAX;
 
+		if (screen->rs->rules[r].former && bms_is_member(r - 1, rules))
+			continue;			/* the rule is named already */
 		appendStringInfo(&text, "%s%s", text.len > 0 ? ", " : "", fits ? name : "...");
 		if (!fits)
 			break;

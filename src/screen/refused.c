@@ -263,7 +263,8 @@ put_score(Note *note, const RaRefusal *refusal, bool plain)
 	RaRuleSet  *rs = refusal->rs;
 	const RaScore *score = refusal->score;
 	Datum	   *names = palloc(Max(score->nfired, 1) * sizeof(Datum));
-	int			lookup = score->lead >= 0 ? rs->rules[score->lead].lookup : -1;
+	const RaColumns *columns;
+	char	   *entity = plain ? NULL : ra_score_entity(rs, score, refusal->row, &columns);
 
 	for (int i = 0; i < score->nfired; i++)
 		names[i] = CStringGetTextDatum(rs->rules[score->fired[i]].expr.name);
@@ -271,8 +272,8 @@ put_score(Note *note, const RaRefusal *refusal, bool plain)
 	put(note, RULES, PointerGetDatum(construct_array(names, score->nfired, TEXTOID, -1, false,
 													 TYPALIGN_INT)));
 	put_fired(note, rs, score);
-	if (lookup >= 0 && !plain)
-		put_text(note, ENTITY, ra_entity_text(rs, lookup, refusal->row));
+	if (entity != NULL)
+		put_text(note, ENTITY, entity);
 	put(note, REASONS, JsonbPGetDatum(ra_score_reasons(rs, score, plain)));
 	put(note, FEATURES, JsonbPGetDatum(ra_score_features(rs, plain)));
 }

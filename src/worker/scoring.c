@@ -320,7 +320,7 @@ compare_with_screen(RaRuleSet *rs, const RaVerdict *verdict, const RaScore *scor
 		{
 			if (rs->rules[i].expr.id != verdict->fired[f])
 				continue;
-			rs->rules[i].fired++;
+			rs->rules[i].fired += !rs->rules[i].former;
 			discounted |= rs->rules[i].points < 0 || rs->rules[i].decides;
 		}
 	}

@@ -12,11 +12,14 @@ CREATE TABLE risk_alert.snooze (
     reason      text NOT NULL,
     alert_id    bigint NOT NULL,
     snoozed_by  name NOT NULL,
-    snoozed_at  timestamptz NOT NULL DEFAULT clock_timestamp()
+    snoozed_at  timestamptz NOT NULL DEFAULT clock_timestamp(),
+    entity_hash bigint               -- as in table alert
 );
 COMMENT ON TABLE risk_alert.snooze IS 'rules that are silent for an entity; see view snoozes';
 CREATE INDEX snooze_entity ON risk_alert.snooze (pg_catalog.hashtextextended(entity, 0), until);
 COMMENT ON INDEX risk_alert.snooze_entity IS 'finds the snoozes of an entity';
+CREATE INDEX snooze_spelling ON risk_alert.snooze (entity_hash, until) WHERE entity_hash IS NOT NULL;
+COMMENT ON INDEX risk_alert.snooze_spelling IS 'finds the snoozes of an entity that has several spellings';
 CREATE INDEX snooze_until ON risk_alert.snooze (until);
 COMMENT ON INDEX risk_alert.snooze_until IS 'finds snoozes that have ended';
 CREATE TRIGGER config_changed AFTER INSERT OR UPDATE OR DELETE OR TRUNCATE ON risk_alert.snooze
@@ -40,6 +43,25 @@ COMMENT ON COLUMN risk_alert.snoozes.snoozed_by IS 'role that snoozed them';
 COMMENT ON COLUMN risk_alert.snoozes.snoozed_at IS 'when they were snoozed';
 COMMENT ON COLUMN risk_alert.snoozes.alert_id IS 'alert that led to the snooze';
 
+-- The entity of the stream's first feature is suggested, if it has one of its own columns
+CREATE FUNCTION risk_alert_internal._name_entity_hint(a risk_alert.alert) RETURNS text
+    LANGUAGE sql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT COALESCE(
+        (SELECT format('SELECT risk_alert.alter_stream(%L, entity => %L) -- as an administrator; later alerts then have this entity',
+                       a.stream, risk_alert_internal._column_list(f.lookup))
+           FROM risk_alert.feature f
+          WHERE f.stream_id = a.stream_id AND f.lookup <> '{}' AND f.lookup_sql IS NULL
+            AND NOT EXISTS (SELECT FROM risk_alert.stream_option o WHERE o.stream_id = a.stream_id AND o.entity IS NOT NULL)
+          ORDER BY f.feature_id LIMIT 1),
+        'An administrator can name the columns that later alerts are about, with the argument "entity" of '
+        'alter_stream() or alter_rule().')
+$$;
+COMMENT ON FUNCTION risk_alert_internal._name_entity_hint(risk_alert.alert) IS
+    'internal: how to give an entity to alerts like this one';
+REVOKE ALL ON FUNCTION risk_alert_internal._name_entity_hint(risk_alert.alert) FROM PUBLIC;
+
 -- Snoozes a locked alert.  The table's statistics are stale while it grows within one transaction,
 -- so sequential scans are turned off.
 CREATE FUNCTION risk_alert_internal._silence(a risk_alert.alert, until timestamptz, reason text, caller regrole)
@@ -53,8 +75,9 @@ BEGIN
     IF a.entity IS NULL THEN
         RAISE object_not_in_prerequisite_state USING
             MESSAGE = pg_catalog.format('alert %s is about no entity', a.alert_id),
-            DETAIL = pg_catalog.format('Its lead rule "%s" uses no feature.', a.lead_rule),
-            HINT = 'An administrator can make the rule shadow.';
+            DETAIL = pg_catalog.format('Neither its lead rule "%s" nor its stream had an entity with a value, '
+                                       'or the entity was erased.', a.lead_rule),
+            HINT = risk_alert_internal._name_entity_hint(a);
     ELSIF until <= pg_catalog.clock_timestamp() OR NOT pg_catalog.isfinite(until) THEN
         RAISE invalid_parameter_value USING
             MESSAGE = 'a snooze must end in the future',
@@ -73,9 +96,9 @@ BEGIN
        < pg_catalog.now() THEN
         DELETE FROM risk_alert.snooze z WHERE z.until <= pg_catalog.now();
     END IF;
-    INSERT INTO risk_alert.snooze (stream_id, stream, entity, rules, until, reason, alert_id, snoozed_by)
+    INSERT INTO risk_alert.snooze (stream_id, stream, entity, rules, until, reason, alert_id, snoozed_by, entity_hash)
         VALUES (a.stream_id, a.stream, a.entity, a.rules, until, reason, a.alert_id,
-                pg_catalog.pg_get_userbyid(caller));
+                pg_catalog.pg_get_userbyid(caller), a.entity_hash);
     INSERT INTO risk_alert.alert_change (alert_id, changed_by, action, note, old_status, new_status)
         SELECT a.alert_id, pg_catalog.pg_get_userbyid(caller), 'snoozed', reason, n.status, n.status
           FROM risk_alert.alert n WHERE n.alert_id = a.alert_id;

@@ -181,6 +181,18 @@ COMMENT ON FUNCTION risk_alert_internal._check_condition(int, text, text, oid) I
     'internal: checks a rule''s condition and says how it is stored';
 REVOKE ALL ON FUNCTION risk_alert_internal._check_condition(int, text, text, oid) FROM PUBLIC;
 
+CREATE FUNCTION risk_alert_internal._check_entity(stream_id int, entity text, caller oid) RETURNS name[]
+    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_check_entity';
+COMMENT ON FUNCTION risk_alert_internal._check_entity(int, text, oid) IS
+    'internal: checks the entity of a stream or rule, and returns its columns; NULL for an empty list';
+REVOKE ALL ON FUNCTION risk_alert_internal._check_entity(int, text, oid) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._check_label(stream_id int, label text, search_path text, caller oid) RETURNS text
+    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_check_label';
+COMMENT ON FUNCTION risk_alert_internal._check_label(int, text, text, oid) IS
+    'internal: checks a stream''s label and returns it as it is stored';
+REVOKE ALL ON FUNCTION risk_alert_internal._check_label(int, text, text, oid) FROM PUBLIC;
+
 CREATE FUNCTION risk_alert_internal._check_reason(stream_id int, reason text, owner oid) RETURNS text
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_check_reason';
 COMMENT ON FUNCTION risk_alert_internal._check_reason(int, text, oid) IS
@@ -205,11 +217,12 @@ COMMENT ON FUNCTION risk_alert_internal._retype_stream(int, regrole) IS
     'internal: renews what is stored about the types of columns that have another one now';
 REVOKE ALL ON FUNCTION risk_alert_internal._retype_stream(int, regrole) FROM PUBLIC;
 
-CREATE FUNCTION risk_alert_internal._refresh_rule(stream_id int, condition text, reason text, status text, owner oid) RETURNS void
+CREATE FUNCTION risk_alert_internal._refresh_rule(stream_id int, condition text, reason text, status text, owner oid,
+                                                  entity text) RETURNS void
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_refresh_rule';
-COMMENT ON FUNCTION risk_alert_internal._refresh_rule(int, text, text, text, oid) IS
+COMMENT ON FUNCTION risk_alert_internal._refresh_rule(int, text, text, text, oid, text) IS
     'internal: after a change of one rule; the stream is refreshed later in the transaction';
-REVOKE ALL ON FUNCTION risk_alert_internal._refresh_rule(int, text, text, text, oid) FROM PUBLIC;
+REVOKE ALL ON FUNCTION risk_alert_internal._refresh_rule(int, text, text, text, oid, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._refresh_put_off(stream_id int) RETURNS void
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_refresh_put_off';

@@ -170,7 +170,7 @@ BEGIN
                 WHEN what = 'name' THEN 'Choose a shorter one.'
                 WHEN what = 'reason' THEN 'Say in a line why the rule fires; the alert shows the features, too.'
                 WHEN what = 'note' THEN 'Keep the text elsewhere, and note where.'
-                WHEN what IN ('condition', 'aggregate', 'filter')
+                WHEN what IN ('condition', 'aggregate', 'filter', 'label')
                     THEN 'Put values on a list, for in_list(), and long expressions into a function.'
                 ELSE 'Name the columns, separated by commas.'
             END;
@@ -520,7 +520,10 @@ AS $$
                        || CASE WHEN r.rollout = 100 THEN '{}'
                                ELSE pg_catalog.jsonb_build_object('rollout', r.rollout) END
                        || pg_catalog.jsonb_strip_nulls(pg_catalog.jsonb_build_object(
-                              'decision', r.decision, 'priority', NULLIF(r.priority, 0), 'wait', r.wait::text))
+                              'decision', r.decision, 'priority', NULLIF(r.priority, 0), 'wait', r.wait::text,
+                              'entity', risk_alert_internal._column_list(r.entity),
+                              'former_condition', r.former_condition, 'former_points', r.former_points,
+                              'former_owner', pg_catalog.pg_get_userbyid(r.former_owner)))
                    ORDER BY r.name)
               FROM risk_alert.rule r WHERE r.stream_id = s.stream_id), '[]'))
         || pg_catalog.jsonb_strip_nulls(pg_catalog.jsonb_build_object(
@@ -536,6 +539,10 @@ AS $$
                        FROM risk_alert.cluster_stream c
                       WHERE c.stream_id = s.stream_id AND c.scope IS NOT NULL
                         AND risk_alert_internal._citus_kind(s.relation) IS NULL), '{}')
+        || COALESCE((SELECT pg_catalog.jsonb_strip_nulls(pg_catalog.jsonb_build_object(
+                                'entity', risk_alert_internal._column_list(o.entity), 'amount', pg_catalog.quote_ident(o.amount),
+                                'label', o.label, 'label_delay', o.label_delay::text))
+                       FROM risk_alert.stream_option o WHERE o.stream_id = s.stream_id), '{}')
         || COALESCE((SELECT pg_catalog.jsonb_build_object('audit_share', a.share)
                        FROM risk_alert.audit_sample a WHERE a.stream_id = s.stream_id), '{}')
         || (SELECT pg_catalog.jsonb_strip_nulls(pg_catalog.jsonb_build_object('models', pg_catalog.jsonb_agg(
@@ -685,7 +692,11 @@ DECLARE
     r risk_alert.rule;              -- NULL: it was dropped
 BEGIN
     SELECT * INTO r FROM risk_alert.rule u WHERE u.stream_id = of_stream AND u.name = rule_name;
-    PERFORM risk_alert_internal._refresh_rule(of_stream, r.condition, r.reason, r.status, r.owner);
+    PERFORM risk_alert_internal._refresh_rule(of_stream, r.condition, r.reason, r.status, r.owner,
+                                              risk_alert_internal._column_list(r.entity));
+    IF r.former_condition IS NOT NULL THEN
+        PERFORM risk_alert_internal._refresh_rule(of_stream, r.former_condition, '', r.status, r.former_owner, NULL);
+    END IF;
     PERFORM risk_alert_internal._renew_definition(of_stream);
 END
 $$;

@@ -65,8 +65,13 @@ CREATE VIEW risk_alert.streams AS
            CASE risk_alert_internal._citus_kind(s.relation) WHEN 'distributed' THEN 'cluster'
                 ELSE COALESCE(c.scope, 'node') END AS scope,
            risk_alert_internal._distribution_column(s.relation) AS distributed_by,
-           c.owners::text[]
+           c.owners::text[],
+           o.entity,
+           o.amount,
+           CASE WHEN reader.sees THEN o.label END AS label,
+           o.label_delay
       FROM risk_alert.stream s
+      LEFT JOIN risk_alert.stream_option o ON o.stream_id = s.stream_id
       LEFT JOIN risk_alert.cluster_stream c ON c.stream_id = s.stream_id
      CROSS JOIN LATERAL (
             SELECT risk_alert_internal._sees_values(s.relation, current_user)) reader (sees);
@@ -95,6 +100,11 @@ COMMENT ON COLUMN risk_alert.streams.rescore IS 'columns whose UPDATE has a row 
 COMMENT ON COLUMN risk_alert.streams.scope IS 'node, or cluster if features count the rows of all nodes';
 COMMENT ON COLUMN risk_alert.streams.distributed_by IS 'column that decides which node has a row';
 COMMENT ON COLUMN risk_alert.streams.owners IS 'nodes that keep the windows of shared entities; NULL for all';
+COMMENT ON COLUMN risk_alert.streams.entity IS 'columns that an alert is about if its lead rule has no entity';
+COMMENT ON COLUMN risk_alert.streams.amount IS 'column with the money that an event is about';
+COMMENT ON COLUMN risk_alert.streams.label IS
+    'condition that is true for a fraud, which backtests and reports use by default; NULL for monitoring roles';
+COMMENT ON COLUMN risk_alert.streams.label_delay IS 'how long after an event its label is known';
 
 CREATE VIEW risk_alert.features AS
     SELECT s.name AS stream,
@@ -159,7 +169,10 @@ CREATE VIEW risk_alert.rules AS
            r.rollout,
            r.decision,
            r.priority,
-           r.wait
+           r.wait,
+           r.entity,
+           r.former_condition,
+           r.former_points
       FROM risk_alert.rule r JOIN risk_alert.stream s USING (stream_id);
 COMMENT ON VIEW risk_alert.rules IS 'the rules of all streams';
 COMMENT ON COLUMN risk_alert.rules.stream IS 'name of the stream';
@@ -178,12 +191,18 @@ COMMENT ON COLUMN risk_alert.rules.breaker IS
 COMMENT ON COLUMN risk_alert.rules.tripped_at IS
     'when the circuit breaker made the rule shadow; NULL if it has not tripped';
 COMMENT ON COLUMN risk_alert.rules.rollout IS
-    'percentage of entities for which the rule counts; for the others it acts as a shadow rule';
+    'percentage of entities for which the rule counts; the others keep former_condition if there is one, and '
+    'otherwise it is a shadow rule for them';
 COMMENT ON COLUMN risk_alert.rules.owner IS
     'role whose privileges are used to evaluate the condition: the last one to write it';
 COMMENT ON COLUMN risk_alert.rules.decision IS 'what the rule decides when it fires; NULL if it only has points';
 COMMENT ON COLUMN risk_alert.rules.priority IS 'priority of its decision; the highest wins';
 COMMENT ON COLUMN risk_alert.rules.wait IS 'how long after the event it is evaluated; NULL if at once';
+COMMENT ON COLUMN risk_alert.rules.entity IS
+    'columns that its alerts are about; NULL if they are those of its first feature, or else the stream''s';
+COMMENT ON COLUMN risk_alert.rules.former_condition IS
+    'while a change is rolled out, the condition that the entities outside the rollout keep; otherwise NULL';
+COMMENT ON COLUMN risk_alert.rules.former_points IS 'points of the former condition';
 
 CREATE VIEW risk_alert.lists AS
     SELECT l.name AS list,
@@ -278,7 +297,8 @@ CREATE VIEW risk_alert.alerts AS
                  WHERE c.alert_id = a.alert_id AND c.action = 'resolved') END AS resolved_at,
            (SELECT pg_catalog.string_agg(r.value ->> 'text', '; ' ORDER BY r.n)
               FROM pg_catalog.jsonb_array_elements(a.reasons) WITH ORDINALITY r (value, n)) AS reason,
-           a.raised_at + (SELECT d.within FROM risk_alert.alert_deadline d WHERE d.severity = a.severity) AS due_at
+           a.raised_at + (SELECT d.within FROM risk_alert.alert_deadline d WHERE d.severity = a.severity) AS due_at,
+           a.amount
       FROM risk_alert.alert a;
 COMMENT ON VIEW risk_alert.alerts IS 'all alerts, including resolved ones';
 COMMENT ON COLUMN risk_alert.alerts.alert_id IS 'identifier of the alert, as passed to functions';
@@ -294,11 +314,12 @@ COMMENT ON COLUMN risk_alert.alerts.last_event_time IS 'event time of the alert'
 COMMENT ON COLUMN risk_alert.alerts.event_key IS
     'key of the row that raised the alert; NULL if the alert is about a rule, a column or a list';
 COMMENT ON COLUMN risk_alert.alerts.entity IS
-    'the entity that the alert is about: that of the lead rule''s first feature';
+    'the entity that the alert is about: the lead rule''s own, else that of its first feature, else the stream''s';
 COMMENT ON COLUMN risk_alert.alerts.score IS 'highest score among the alert''s events';
 COMMENT ON COLUMN risk_alert.alerts.rules IS 'rules that fired for the event with the highest score';
 COMMENT ON COLUMN risk_alert.alerts.reasons IS
-    'name, points and text of each rule that fired for the event with the highest score, and its rollout if below 100';
+    'name, points and text of each rule that fired for the event with the highest score, and its rollout if below 100; '
+    '`former` is true if the rule''s former condition fired';
 COMMENT ON COLUMN risk_alert.alerts.features IS 'feature values of the event with the highest score';
 COMMENT ON COLUMN risk_alert.alerts.status IS 'open, acknowledged, investigating or resolved';
 COMMENT ON COLUMN risk_alert.alerts.outcome IS
@@ -317,6 +338,8 @@ COMMENT ON COLUMN risk_alert.alerts.due_at IS
     'deadline for the alert''s severity, see set_deadline(); NULL if there is none';
 COMMENT ON COLUMN risk_alert.alerts.reason IS
     'all reason texts in one string: lead rule first, then by descending points';
+COMMENT ON COLUMN risk_alert.alerts.amount IS
+    'sum of the amounts of the alert''s events; NULL if the stream has no amount, see watch()';
 
 -- For spreadsheets.  They take a text for a formula that begins like one.
 CREATE FUNCTION risk_alert_internal._cell(value text) RETURNS text
@@ -342,7 +365,8 @@ CREATE VIEW risk_alert.alerts_export AS
            risk_alert_internal._cell(a.assignee::text) AS assignee,
            a.outcome,
            risk_alert_internal._cell(a.resolved_by::text) AS resolved_by,
-           pg_catalog.date_trunc('second', a.resolved_at)::timestamp AS resolved_at
+           pg_catalog.date_trunc('second', a.resolved_at)::timestamp AS resolved_at,
+           a.amount
       FROM risk_alert.alerts a;
 COMMENT ON VIEW risk_alert.alerts_export IS
     'all alerts in plain columns, for spreadsheets; rules are separated by commas, and times are in the session''s '
@@ -356,7 +380,8 @@ CREATE VIEW risk_alert.open_alerts AS
            a.rule_set_version, a.epoch,
            (SELECT pg_catalog.string_agg(r.value ->> 'text', '; ' ORDER BY r.n)
               FROM pg_catalog.jsonb_array_elements(a.reasons) WITH ORDINALITY r (value, n)) AS reason,
-           a.raised_at + (SELECT d.within FROM risk_alert.alert_deadline d WHERE d.severity = a.severity) AS due_at
+           a.raised_at + (SELECT d.within FROM risk_alert.alert_deadline d WHERE d.severity = a.severity) AS due_at,
+           a.amount
       FROM risk_alert.alert a
      WHERE a.status <> 'resolved'
      ORDER BY pg_catalog.array_position('{critical,high,medium}'::text[], a.severity),  -- low: NULL, the last
@@ -380,7 +405,7 @@ CREATE VIEW risk_alert.cluster_alerts AS
            (c.alert).status, (c.alert).assignee, (c.alert).age, (c.alert).event_key,
            (c.alert).event_time, (c.alert).raised_at, (c.alert).last_event_time, (c.alert).rules,
            (c.alert).lead_rule, (c.alert).features, (c.alert).rule_set_version, (c.alert).epoch,
-           c.missing_nodes, (c.alert).reason, (c.alert).due_at
+           c.missing_nodes, (c.alert).reason, (c.alert).due_at, (c.alert).amount
       FROM risk_alert_internal._cluster_alerts() c
      ORDER BY CASE (c.alert).severity WHEN 'critical' THEN 1 WHEN 'high' THEN 2 WHEN 'medium' THEN 3 ELSE 4 END,
               (c.alert).score DESC, (c.alert).events DESC, (c.alert).raised_at, c.node, (c.alert).alert_id;
@@ -418,9 +443,16 @@ BEGIN
 END
 $$;
 
+-- Version 0.2 stored no decision with an event.  There, it followed from the score.
 CREATE VIEW risk_alert.alert_events AS
     SELECT e.alert_id, a.stream, e.event_key, e.event_time, e.score, e.rules,
-           NULLIF(e.wait, 0) * interval '1 microsecond' AS wait
+           NULLIF(e.wait, 0) * interval '1 microsecond' AS wait,
+           e.amount,
+           CASE WHEN e.decision IS NOT NULL THEN e.decision
+                WHEN a.decision <> 'deny' OR e.score >= a.score THEN a.decision
+                WHEN e.score >= (SELECT (v.definition ->> 'deny_at')::int FROM risk_alert.rule_set v
+                                  WHERE v.stream_id = a.stream_id AND v.version = a.rule_set_version) THEN 'deny'
+                ELSE 'review' END AS decision
       FROM risk_alert.alert_event e JOIN risk_alert.alert a USING (alert_id);
 COMMENT ON VIEW risk_alert.alert_events IS
     'the events of each alert: the one that raised it and those deduplicated into it';
@@ -432,6 +464,8 @@ COMMENT ON COLUMN risk_alert.alert_events.score IS 'score of the event, 0 to 100
 COMMENT ON COLUMN risk_alert.alert_events.rules IS
     'rules that fired for the event: lead rule first, then by descending points';
 COMMENT ON COLUMN risk_alert.alert_events.wait IS 'wait of the rules that fired; NULL for rules without one';
+COMMENT ON COLUMN risk_alert.alert_events.amount IS 'amount of the event when it was scored; NULL if the stream has none';
+COMMENT ON COLUMN risk_alert.alert_events.decision IS 'decision about the event, which may be milder than the alert''s';
 
 CREATE VIEW risk_alert.alert_history AS
     SELECT h.alert_id, a.stream, h.changed_at, h.changed_by, h.action, h.old_status, h.new_status,
@@ -486,7 +520,7 @@ COMMENT ON VIEW risk_alert.refused_events IS
 COMMENT ON COLUMN risk_alert.refused_events.refused_id IS 'identifier of the attempt';
 COMMENT ON COLUMN risk_alert.refused_events.stream IS 'name of the stream';
 COMMENT ON COLUMN risk_alert.refused_events.event_key IS 'key that the row would have had';
-COMMENT ON COLUMN risk_alert.refused_events.entity IS 'the entity concerned: that of the lead rule''s first feature';
+COMMENT ON COLUMN risk_alert.refused_events.entity IS 'the entity concerned, chosen as for an alert';
 COMMENT ON COLUMN risk_alert.refused_events.event_time IS 'event time of the row';
 COMMENT ON COLUMN risk_alert.refused_events.refused_at IS 'when the row was refused';
 COMMENT ON COLUMN risk_alert.refused_events.score IS 'score of the row; NULL if it could not be scored';

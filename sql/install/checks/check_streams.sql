@@ -202,6 +202,62 @@ REVOKE ALL ON FUNCTION risk_alert_internal._check_capture(risk_alert.stream) FRO
 
 -- A stream's features and rules: can each be evaluated, by its owner?  _check_streams() keeps from
 -- those who don't see values what findings say about thresholds, and all remediations but indexes.
+-- Returns why a call of one of our checking functions fails, or NULL
+CREATE FUNCTION risk_alert_internal._fails(call text, sees_values bool) RETURNS text
+    LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    EXECUTE 'SELECT risk_alert_internal.' || call;
+    RETURN NULL;
+EXCEPTION WHEN OTHERS THEN
+    RETURN CASE WHEN sees_values THEN SQLERRM ELSE 'SQLSTATE ' || SQLSTATE END;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._fails(text, bool) IS 'internal: the error of a check, or NULL';
+REVOKE ALL ON FUNCTION risk_alert_internal._fails(text, bool) FROM PUBLIC;
+
+-- The entity, amount and label of a stream, and the entities and former conditions of its rules.  Only a former
+-- condition has an owner; the others are checked with the privileges of the extension's owner.
+CREATE FUNCTION risk_alert_internal._check_options(s risk_alert.stream, sees_values bool)
+    RETURNS SETOF risk_alert_internal._finding
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    me oid := quote_ident(current_user)::regrole;
+BEGIN
+    RETURN QUERY
+        SELECT 'option', 'warning', s.name, format('the stream''s %s cannot be used', c.option), problem,
+               format('SELECT risk_alert.alter_stream(%L, %s => '''') -- or give it another one', s.name, c.option)
+          FROM risk_alert.stream_option o,
+               LATERAL (VALUES ('entity', format('_check_entity(%s, %L, %s)', s.stream_id,
+                                                 risk_alert_internal._column_list(o.entity), me)),
+                               ('amount', format('_check_amount(%L, %L, %L)', s.relation::oid, quote_ident(o.amount), me)),
+                               ('label', format('_check_label(%s, %L, ''pg_catalog'', %s)', s.stream_id, o.label, me))
+                       ) c (option, call),
+               risk_alert_internal._fails(c.call, sees_values) problem
+         WHERE o.stream_id = s.stream_id AND problem IS NOT NULL;
+    RETURN QUERY
+        SELECT 'rule', 'error', format('%s.%s', s.name, r.name), format('a rule''s %s cannot be used', c.part), problem,
+               format('SELECT risk_alert.alter_rule(%L, %L, %s', s.name, r.name, c.remedy)
+          FROM risk_alert.rule r,
+               LATERAL (VALUES ('entity', 'entity => '''') -- or give it another one',
+                                format('_check_entity(%s, %L, %s)', s.stream_id, risk_alert_internal._column_list(r.entity), me)),
+                               ('former condition', 'rollout => 100) -- this gives all entities the new condition',
+                                format('_check_condition(%s, %L, ''pg_catalog'', %L)', s.stream_id, r.former_condition,
+                                       r.former_owner::oid))
+                       ) c (part, remedy, call),
+               risk_alert_internal._fails(c.call, sees_values) problem
+         WHERE r.stream_id = s.stream_id AND r.status <> 'retired' AND num_nonnulls(r.entity, r.former_condition) > 0
+           AND problem IS NOT NULL
+         ORDER BY r.name, c.part;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_options(risk_alert.stream, bool) IS
+    'internal: findings about entities, amounts, labels and former conditions';
+REVOKE ALL ON FUNCTION risk_alert_internal._check_options(risk_alert.stream, bool) FROM PUBLIC;
+
 CREATE FUNCTION risk_alert_internal._check_rules(s risk_alert.stream, sees_values bool)
     RETURNS SETOF risk_alert_internal._finding
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -216,6 +272,7 @@ DECLARE
     reachable bigint;
 BEGIN
     RETURN QUERY SELECT * FROM risk_alert_internal._check_references(s, sees_values);
+    RETURN QUERY SELECT * FROM risk_alert_internal._check_options(s, sees_values);
     FOR r IN
         SELECT f.*, t.relation, t.event_time
           FROM risk_alert.feature f LEFT JOIN risk_alert.stream t ON t.stream_id = COALESCE(f.source_id, f.stream_id)
@@ -296,7 +353,7 @@ BEGIN
 
     FOR r IN
         SELECT u.*, st.errors, st.errors_in_row, st.last_error, st.last_error_at,
-               st.last_error_plain
+               st.last_error_plain, pg_catalog.concat_ws(' ', u.condition, u.former_condition) AS conditions
           FROM risk_alert.rule u LEFT JOIN risk_alert.rule_stat st USING (rule_id)
          WHERE u.stream_id = s.stream_id AND u.status <> 'retired'
          ORDER BY u.name
@@ -316,7 +373,8 @@ BEGIN
                 PERFORM risk_alert_internal._check_reason(s.stream_id, r.reason, r.owner);
                 SELECT pg_catalog.format('Feature "%s" cannot be computed.', f) INTO problem
                   FROM pg_catalog.unnest(lost) f
-                 WHERE risk_alert_internal._uses_feature(s.stream_id, f, r.condition, r.reason, r.owner) LIMIT 1;
+                 WHERE risk_alert_internal._uses_feature(s.stream_id, f, r.condition, r.reason, r.owner)
+                    OR risk_alert_internal._uses_feature(s.stream_id, f, r.former_condition, '', r.former_owner) LIMIT 1;
             EXCEPTION
                 WHEN insufficient_privilege THEN
                     GET STACKED DIAGNOSTICS remedy = PG_EXCEPTION_HINT;
@@ -332,14 +390,14 @@ BEGIN
                 COALESCE(NULLIF(remedy, ''), 'Put right what it uses, or correct its condition '
                                              'with risk_alert.alter_rule().')
                 )::risk_alert_internal._finding;
-        ELSIF pg_catalog.strpos(r.condition, 'in_list') > 0 AND risk_alert_internal._missing_lists(r.condition) IS NOT NULL THEN
+        ELSIF pg_catalog.strpos(r.conditions, 'in_list') > 0 AND risk_alert_internal._missing_lists(r.conditions) IS NOT NULL THEN
             broken := broken || r.name;
             RETURN NEXT ROW('rule', 'error', pg_catalog.format('%s.%s', s.name, r.name), 'a rule looks up a list that does not exist',
                 CASE WHEN sees_values THEN
                     'Lists: ' || pg_catalog.array_to_string(
-                        risk_alert_internal._missing_lists(r.condition), ', ') || '.' END,
+                        risk_alert_internal._missing_lists(r.conditions), ', ') || '.' END,
                 (SELECT pg_catalog.string_agg(pg_catalog.format('SELECT risk_alert.create_list(%L)', l), '; ' ORDER BY l)
-                   FROM pg_catalog.unnest(risk_alert_internal._missing_lists(r.condition)) l))::risk_alert_internal._finding;
+                   FROM pg_catalog.unnest(risk_alert_internal._missing_lists(r.conditions)) l))::risk_alert_internal._finding;
         ELSIF r.suspended_at IS NOT NULL THEN
             RETURN NEXT ROW('rule', 'error', pg_catalog.format('%s.%s', s.name, r.name), 'a rule is suspended after repeated errors',
                 r.suspended_for,
@@ -359,7 +417,7 @@ BEGIN
     END LOOP;
 
     SELECT COALESCE(pg_catalog.sum(CASE u.decision WHEN 'deny' THEN 100 WHEN 'review' THEN GREATEST(u.points, s.review_at)
-                                   ELSE GREATEST(u.points, 0) END), 0) INTO reachable
+                                   ELSE GREATEST(u.points, u.former_points, 0) END), 0) INTO reachable
       FROM risk_alert.rule u
      WHERE u.stream_id = s.stream_id AND u.status = 'active' AND u.suspended_at IS NULL AND u.name <> ALL (broken);
     SELECT pg_catalog.count(*) FILTER (WHERE u.status = 'active') AS active,
@@ -800,9 +858,9 @@ BEGIN
                format('Rules: %s. When a late row is checked against later rows, the event time and references '
                       'with valid_from are still its own.', string_agg(u.name, ', ' ORDER BY u.name)),
                'Move a condition on the time into the filter of the feature, or do not backdate rows.'
-          FROM risk_alert.rule u, risk_alert_internal._expression_tokens(u.condition) tokens
+          FROM risk_alert.rule u, risk_alert_internal._expression_tokens(concat_ws(' ', u.condition, u.former_condition)) tokens
          WHERE u.stream_id = s.stream_id AND u.status = 'active' AND u.wait IS NULL
-           AND (u.points >= s.deny_at OR u.decision = 'deny')
+           AND (GREATEST(u.points, u.former_points) >= s.deny_at OR u.decision = 'deny')
            AND (tokens && ARRAY[quote_ident(s.event_time), 'event.' || quote_ident(s.event_time)]
                 OR EXISTS (SELECT FROM risk_alert.reference t, unnest(tokens) token
                             WHERE t.stream_id = s.stream_id AND t.valid_from IS NOT NULL

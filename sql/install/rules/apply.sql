@@ -33,6 +33,66 @@ COMMENT ON FUNCTION risk_alert_internal._refuse(text, text, text, text, text, te
     'internal: raises an error again, and names the rule or feature that it is about';
 REVOKE ALL ON FUNCTION risk_alert_internal._refuse(text, text, text, text, text, text) FROM PUBLIC;
 
+-- Gives a rule the former condition that a definition has for it, or none.  "before" is the rule as it was, or
+-- NULL.  A condition that the rule had keeps its owner; any other becomes the caller's.
+CREATE FUNCTION risk_alert_internal._put_former(s risk_alert.stream, rule_name text, before risk_alert.rule,
+                                                its_condition text, its_points int, caller regrole) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    r risk_alert.rule := risk_alert_internal._find_rule(s, rule_name);
+BEGIN
+    IF its_condition IS NULL AND its_points IS NOT NULL OR its_condition IS NOT NULL AND r.rollout = 100 THEN
+        RAISE invalid_parameter_value USING
+            MESSAGE = 'former_condition needs a rollout below 100, and former_points needs former_condition',
+            DETAIL = 'They apply to the entities outside the rollout.',
+            HINT = 'Leave them out, or give all three.';
+    END IF;
+    PERFORM risk_alert_internal._check_rule_settings(rule_name, its_points, NULL, NULL, NULL);
+    IF its_condition IS NOT NULL AND (its_condition IN (before.former_condition, before.condition)) IS NOT TRUE THEN
+        PERFORM risk_alert_internal._check_access(s.relation, caller, false);
+        its_condition := risk_alert_internal._check_condition(s.stream_id, its_condition, 'pg_catalog, pg_temp', caller);
+        PERFORM risk_alert_internal._check_model_rule(s, rule_name, its_condition, caller);
+        PERFORM risk_alert_internal._warn_of_lists(rule_name, its_condition);
+    END IF;
+    UPDATE risk_alert.rule u
+       SET former_condition = its_condition,
+           former_points = CASE WHEN its_condition IS NOT NULL THEN COALESCE(its_points, u.points) END,
+           former_owner = CASE WHEN its_condition = before.former_condition THEN before.former_owner::oid
+                               WHEN its_condition = before.condition THEN before.owner::oid
+                               WHEN its_condition IS NOT NULL THEN caller::oid END
+     WHERE u.rule_id = r.rule_id;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._put_former(risk_alert.stream, text, risk_alert.rule, text, int, regrole) IS
+    'internal: sets or removes the former condition of a rule';
+REVOKE ALL ON FUNCTION risk_alert_internal._put_former(risk_alert.stream, text, risk_alert.rule, text, int, regrole)
+    FROM PUBLIC;
+
+-- Options that stay as they are need no privileges.  A label is checked again if references have changed.
+CREATE FUNCTION risk_alert_internal._apply_options(s risk_alert.stream, here jsonb, wanted jsonb, caller regrole)
+    RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    PERFORM risk_alert_internal._change_options(
+               s,
+               NULLIF(COALESCE(wanted ->> 'entity', ''), COALESCE(here ->> 'entity', '')),
+               NULLIF(COALESCE(wanted ->> 'amount', ''), COALESCE(here ->> 'amount', '')),
+               CASE WHEN wanted -> 'label' IS DISTINCT FROM here -> 'label'
+                         OR risk_alert_internal._portable(wanted) -> 'references'
+                            IS DISTINCT FROM risk_alert_internal._portable(here) -> 'references'
+                    THEN COALESCE(wanted ->> 'label', '') END,
+               COALESCE(wanted ->> 'label_delay', '0')::interval, 'pg_catalog, pg_temp', caller)
+     WHERE (here || wanted) ?| '{entity,amount,label,label_delay}';
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._apply_options(risk_alert.stream, jsonb, jsonb, regrole) IS
+    'internal: makes a stream''s entity, amount and label those of a definition';
+REVOKE ALL ON FUNCTION risk_alert_internal._apply_options(risk_alert.stream, jsonb, jsonb, regrole) FROM PUBLIC;
+
 -- Within a change of a stream, under the settings that definitions are written with.
 -- What can't be had here (a column is missing, the caller may not read it) is an error.
 CREATE FUNCTION risk_alert_internal._apply_definition(s risk_alert.stream, wanted jsonb,
@@ -118,7 +178,8 @@ BEGIN
         SELECT x.*
           FROM jsonb_to_recordset(wanted -> 'rules')
                x (name text, condition text, points int, severity text, reason text, status text,
-                  rollout int, decision text, priority int, wait interval)
+                  rollout int, decision text, priority int, wait interval, entity text, former_condition text,
+                  former_points int)
          ORDER BY x.name
     LOOP
         what := format('rule "%s"', w.name);
@@ -132,7 +193,9 @@ BEGIN
             PERFORM risk_alert_internal._change_effect(s, w.name, COALESCE(w.decision, ''), COALESCE(w.priority, 0),
                                                        COALESCE(w.wait, '0'));
         END IF;
-        CONTINUE WHEN r.rule_id IS NULL;
+        IF w.entity IS DISTINCT FROM risk_alert_internal._column_list(r.entity) THEN
+            PERFORM risk_alert_internal._change_entity(s, w.name, COALESCE(w.entity, ''), caller);
+        END IF;
         new_condition := NULL;
         IF w.condition <> r.condition THEN          -- or just written in another way
             new_condition := NULLIF(
@@ -140,26 +203,33 @@ BEGIN
                 r.condition);
         END IF;
         IF new_condition IS NOT NULL
-           OR (r.points, r.severity, r.reason, r.status, r.rollout)
-                IS DISTINCT FROM (w.points, w.severity, w.reason, w.status, w.rollout) THEN
+           OR r.rule_id IS NOT NULL AND (r.points, r.severity, r.reason, r.status, r.rollout)
+                                        IS DISTINCT FROM (w.points, w.severity, w.reason, w.status, w.rollout) THEN
             PERFORM risk_alert_internal._change_rule(
                 s, w.name, new_condition, w.points, w.severity, NULLIF(w.reason, r.reason),
                 NULLIF(w.status, r.status), w.rollout, path, caller);
         END IF;
-        IF features_changed AND new_condition IS NULL THEN
+        IF num_nonnulls(w.former_condition, w.former_points, r.former_condition) > 0 THEN
+            PERFORM risk_alert_internal._put_former(s, w.name, r, w.former_condition, w.former_points, caller);
+            PERFORM risk_alert_internal._check_condition(s.stream_id, u.former_condition, path, u.former_owner)
+               FROM risk_alert.rule u WHERE u.rule_id = r.rule_id AND features_changed;
+        END IF;
+        IF features_changed AND new_condition IS NULL AND r.rule_id IS NOT NULL THEN
             -- it may mean something else now
             PERFORM risk_alert_internal._check_rule_owner(s, r);
             PERFORM risk_alert_internal._check_condition(s.stream_id, r.condition, path, r.owner);
             PERFORM risk_alert_internal._check_reason(s.stream_id, w.reason, r.owner);
         END IF;
     END LOOP;
+    what := 'the entity, amount or label';
+    PERFORM risk_alert_internal._apply_options(s, here, wanted, caller);
     what := NULL;
 
     -- a model's version before may have been the fault of rules that are suspended
     FOR r IN SELECT * FROM risk_alert.rule u WHERE u.stream_id = s.stream_id AND u.suspended_at IS NOT NULL
     LOOP
         IF EXISTS (SELECT FROM unnest(new_models) m
-                    WHERE risk_alert_internal._uses_feature(s.stream_id, m, r.condition, '', r.owner)) THEN
+                    WHERE risk_alert_internal._rule_uses_feature(r, m, false)) THEN
             UPDATE risk_alert.rule u SET suspended_at = NULL, suspended_for = NULL WHERE u.rule_id = r.rule_id;
         END IF;
     END LOOP;

@@ -340,6 +340,19 @@ COMMENT ON FUNCTION risk_alert_internal._check_nested(text, jsonb) IS
     'internal: refuses a feature of a definition that uses one with "last"';
 REVOKE ALL ON FUNCTION risk_alert_internal._check_nested(text, jsonb) FROM PUBLIC;
 
+CREATE FUNCTION risk_alert_internal._rule_uses_feature(r risk_alert.rule, feature name, in_reason bool DEFAULT true)
+    RETURNS bool
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT risk_alert_internal._uses_feature(r.stream_id, feature, r.condition, CASE WHEN in_reason THEN r.reason ELSE '' END,
+                                             r.owner)
+           OR risk_alert_internal._uses_feature(r.stream_id, feature, r.former_condition, '', r.former_owner) IS TRUE
+$$;
+COMMENT ON FUNCTION risk_alert_internal._rule_uses_feature(risk_alert.rule, name, bool) IS
+    'internal: does a rule use a feature or model in its condition, its former condition or its reason?';
+REVOKE ALL ON FUNCTION risk_alert_internal._rule_uses_feature(risk_alert.rule, name, bool) FROM PUBLIC;
+
 -- Which rules use a feature is the parser's to say, while the feature is there:
 -- once it is gone, a column that has been given its name would stand in for it.
 CREATE FUNCTION risk_alert_internal._drop_feature(stream_name text, feature_name text, ticket bigint) RETURNS void
@@ -359,7 +372,7 @@ BEGIN
     SELECT pg_catalog.string_agg(r.name, ', ' ORDER BY r.name) INTO used_by
       FROM risk_alert.rule r
      WHERE r.stream_id = s.stream_id
-       AND risk_alert_internal._uses_feature(r.stream_id, id, r.condition, r.reason, r.owner);
+       AND risk_alert_internal._rule_uses_feature(r, id);
     IF used_by IS NOT NULL THEN
         RAISE dependent_objects_still_exist USING
             MESSAGE = pg_catalog.format('cannot drop feature "%s" of stream "%s" because rules use it', id, s.name),
@@ -544,9 +557,30 @@ COMMENT ON FUNCTION risk_alert_internal._change_effect(risk_alert.stream, text, 
     'internal: changes the decision, priority and wait of a rule';
 REVOKE ALL ON FUNCTION risk_alert_internal._change_effect(risk_alert.stream, text, text, int, interval) FROM PUBLIC;
 
+-- Within a change of a stream.  NULL keeps the rule's entity, and an empty list removes it.
+CREATE FUNCTION risk_alert_internal._change_entity(s risk_alert.stream, rule_name text, list text, caller regrole)
+    RETURNS void
+    LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    columns name[];
+BEGIN
+    PERFORM risk_alert_internal._check_length('entity', list);
+    columns := risk_alert_internal._check_entity(s.stream_id, list, caller);
+    IF columns IS NOT NULL THEN
+        PERFORM risk_alert_internal._check_access(s.relation, caller, false);
+    END IF;
+    UPDATE risk_alert.rule r SET entity = columns WHERE r.stream_id = s.stream_id AND r.name = rule_name;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._change_entity(risk_alert.stream, text, text, regrole) IS
+    'internal: changes the columns that a rule''s alerts are about';
+REVOKE ALL ON FUNCTION risk_alert_internal._change_entity(risk_alert.stream, text, text, regrole) FROM PUBLIC;
+
 CREATE FUNCTION risk_alert_internal._create_rule(stream_name text, rule_name text, condition_text text, rule_points int,
                                         rule_severity text, reason_text text, rule_status text, rule_rollout int,
-                                        rule_decision text, rule_priority int, rule_wait interval,
+                                        rule_decision text, rule_priority int, rule_wait interval, rule_entity text,
                                         search_path text, ticket bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -576,29 +610,33 @@ BEGIN
     PERFORM risk_alert_internal._add_rule(s, rule_name, condition_text, rule_points, rule_severity, reason_text, rule_status,
                                     rule_rollout, search_path, caller);
     PERFORM risk_alert_internal._change_effect(s, rule_name, rule_decision, rule_priority, rule_wait);
+    PERFORM risk_alert_internal._change_entity(s, rule_name, rule_entity, caller);
     PERFORM risk_alert_internal._end_change(s.stream_id, rule_name);
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._create_rule(text, text, text, int, text, text, text, int, text, int, interval, text, bigint) IS 'internal: see create_rule()';
-REVOKE ALL ON FUNCTION risk_alert_internal._create_rule(text, text, text, int, text, text, text, int, text, int, interval, text, bigint) FROM PUBLIC;
+COMMENT ON FUNCTION risk_alert_internal._create_rule(text, text, text, int, text, text, text, int, text, int, interval, text, text, bigint) IS 'internal: see create_rule()';
+REVOKE ALL ON FUNCTION risk_alert_internal._create_rule(text, text, text, int, text, text, text, int, text, int, interval, text, text, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.create_rule(stream text, name text, condition text, points int DEFAULT NULL,
                                        severity text DEFAULT 'medium', reason text DEFAULT NULL,
                                        status text DEFAULT 'active', rollout int DEFAULT 100,
-                                       decision text DEFAULT NULL, priority int DEFAULT 0, wait interval DEFAULT NULL)
+                                       decision text DEFAULT NULL, priority int DEFAULT 0, wait interval DEFAULT NULL,
+                                       entity text DEFAULT NULL)
     RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN risk_alert_internal._create_rule(stream, name, condition, points, severity, reason, status, rollout,
-                                   decision, priority, wait, pg_catalog.current_setting('search_path'), risk_alert_internal._ticket());
-COMMENT ON FUNCTION risk_alert.create_rule(text, text, text, int, text, text, text, int, text, int, interval) IS
+                                   decision, priority, wait, entity, pg_catalog.current_setting('search_path'),
+                                   risk_alert_internal._ticket());
+COMMENT ON FUNCTION risk_alert.create_rule(text, text, text, int, text, text, text, int, text, int, interval, text) IS
     'creates a rule, which adds its points to the score of every event for which the condition is true. The condition '
     'is a boolean expression over columns, features, models and lists. `severity` is low, medium, high or critical. '
     '`reason` is the text for alerts, in which {name} stands for a column or feature; it defaults to the rule''s '
     'name. `status` is draft, shadow, active or retired. `rollout` is the percentage of entities for which the rule '
     'counts. `decision` (approve, challenge, review or deny) lets the rule decide regardless of the score; the highest '
     '`priority` wins. `points` defaults to 50, or to 0 with a decision. With `wait`, the rule is evaluated that long '
-    'after the event. See doc/rules.md';
-REVOKE ALL ON FUNCTION risk_alert.create_rule(text, text, text, int, text, text, text, int, text, int, interval) FROM PUBLIC;
+    'after the event. `entity` names the columns that its alerts are about, by default those of its first feature or '
+    'else the stream''s. See doc/rules.md';
+REVOKE ALL ON FUNCTION risk_alert.create_rule(text, text, text, int, text, text, text, int, text, int, interval, text) FROM PUBLIC;
 
 -- Who writes a condition owns the rule from then on: nobody gains another's
 -- rights by altering a rule.  A suspended rule gets a new chance when its condition or
@@ -635,6 +673,9 @@ BEGIN
            severity = COALESCE(rule_severity, u.severity),
            status = COALESCE(rule_status, u.status),
            rollout = COALESCE(rule_rollout, u.rollout),
+           former_condition = CASE WHEN rule_rollout IS DISTINCT FROM 100 THEN u.former_condition END,
+           former_points = CASE WHEN rule_rollout IS DISTINCT FROM 100 THEN u.former_points END,
+           former_owner = CASE WHEN rule_rollout IS DISTINCT FROM 100 THEN u.former_owner END,
            suspended_at = CASE WHEN COALESCE(condition_text, rule_status) IS NULL THEN u.suspended_at END,
            suspended_for = CASE WHEN COALESCE(condition_text, rule_status) IS NULL THEN u.suspended_for END,
            usual_since = CASE WHEN r.condition <> u.condition
@@ -648,9 +689,47 @@ COMMENT ON FUNCTION risk_alert_internal._change_rule(risk_alert.stream, text, te
     'internal: changes what is given of a rule';
 REVOKE ALL ON FUNCTION risk_alert_internal._change_rule(risk_alert.stream, text, text, int, text, text, text, int, text, regrole) FROM PUBLIC;
 
+-- After alter_rule() has changed the rule that was "before".  If the change is to be rolled out, the
+-- other entities keep what was in force for all of them.  A further change replaces only what is on
+-- trial, and a change back to the former rule ends the rollout unless a percentage was given.
+CREATE FUNCTION risk_alert_internal._keep_former(before risk_alert.rule, rollout_given bool) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    r risk_alert.rule;
+BEGIN
+    SELECT * INTO STRICT r FROM risk_alert.rule u WHERE u.rule_id = before.rule_id;
+    IF r.rollout = 100 OR (r.condition, r.points) = (before.condition, before.points) THEN
+        RETURN;
+    ELSIF (r.condition, r.points) = (r.former_condition, r.former_points) AND NOT rollout_given THEN
+        UPDATE risk_alert.rule u SET rollout = 100, former_condition = NULL, former_points = NULL, former_owner = NULL
+         WHERE u.rule_id = r.rule_id;
+        RETURN;
+    ELSIF before.rollout = 100 AND before.status = 'active' AND r.status = 'active' AND before.suspended_at IS NULL
+          AND risk_alert_internal._role_exists(before.owner) THEN
+        UPDATE risk_alert.rule u
+           SET former_condition = before.condition, former_points = before.points, former_owner = before.owner
+         WHERE u.rule_id = r.rule_id;
+    ELSIF r.former_condition IS NULL THEN
+        RETURN;
+    END IF;
+
+    IF (r.decision, r.priority, r.wait) IS DISTINCT FROM (before.decision, before.priority, before.wait) THEN
+        RAISE feature_not_supported USING
+            MESSAGE = format('cannot roll out a change of the decision, priority or wait of rule "%s"', r.name),
+            DETAIL = 'Entities outside the rollout keep the former condition and points, but these would change for them too.',
+            HINT = 'Change them for all entities in a separate call, or roll out a second rule that has them.';
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._keep_former(risk_alert.rule, bool) IS
+    'internal: keeps a changed rule''s condition and points for the entities outside its rollout';
+REVOKE ALL ON FUNCTION risk_alert_internal._keep_former(risk_alert.rule, bool) FROM PUBLIC;
+
 CREATE FUNCTION risk_alert_internal._alter_rule(stream_name text, rule_name text, condition_text text, rule_points int,
                                        rule_severity text, reason_text text, rule_status text, rule_rollout int,
-                                       rule_decision text, rule_priority int, rule_wait interval,
+                                       rule_decision text, rule_priority int, rule_wait interval, rule_entity text,
                                        search_path text, ticket bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -658,34 +737,41 @@ AS $$
 DECLARE
     caller regrole := risk_alert_internal._caller(ticket);
     s risk_alert.stream;
+    before risk_alert.rule;
 BEGIN
     PERFORM risk_alert_internal._not_null('stream,name', stream_name, rule_name);
     PERFORM risk_alert_internal._check_length('condition', condition_text);
     PERFORM risk_alert_internal._check_length('reason', reason_text);
     s := risk_alert_internal._begin_change(stream_name, caller);
     PERFORM risk_alert_internal._check_table_exists(s);
+    before := risk_alert_internal._find_rule(s, rule_name);
     PERFORM risk_alert_internal._change_rule(s, rule_name, condition_text, rule_points, rule_severity, reason_text, rule_status,
                                     rule_rollout, search_path, caller);
     PERFORM risk_alert_internal._change_effect(s, rule_name, rule_decision, rule_priority, rule_wait);
+    PERFORM risk_alert_internal._change_entity(s, rule_name, rule_entity, caller);
+    PERFORM risk_alert_internal._keep_former(before, rule_rollout IS NOT NULL);
     PERFORM risk_alert_internal._end_change(s.stream_id, rule_name);
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._alter_rule(text, text, text, int, text, text, text, int, text, int, interval, text, bigint) IS 'internal: see alter_rule()';
-REVOKE ALL ON FUNCTION risk_alert_internal._alter_rule(text, text, text, int, text, text, text, int, text, int, interval, text, bigint) FROM PUBLIC;
+COMMENT ON FUNCTION risk_alert_internal._alter_rule(text, text, text, int, text, text, text, int, text, int, interval, text, text, bigint) IS 'internal: see alter_rule()';
+REVOKE ALL ON FUNCTION risk_alert_internal._alter_rule(text, text, text, int, text, text, text, int, text, int, interval, text, text, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.alter_rule(stream text, name text, condition text DEFAULT NULL, points int DEFAULT NULL,
                                       severity text DEFAULT NULL, reason text DEFAULT NULL,
                                       status text DEFAULT NULL, rollout int DEFAULT NULL,
-                                      decision text DEFAULT NULL, priority int DEFAULT NULL, wait interval DEFAULT NULL)
+                                      decision text DEFAULT NULL, priority int DEFAULT NULL, wait interval DEFAULT NULL,
+                                      entity text DEFAULT NULL)
     RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN risk_alert_internal._alter_rule(stream, name, condition, points, severity, reason, status, rollout,
-                                  decision, priority, wait, pg_catalog.current_setting('search_path'), risk_alert_internal._ticket());
-COMMENT ON FUNCTION risk_alert.alter_rule(text, text, text, int, text, text, text, int, text, int, interval) IS
+                                  decision, priority, wait, entity, pg_catalog.current_setting('search_path'),
+                                   risk_alert_internal._ticket());
+COMMENT ON FUNCTION risk_alert.alter_rule(text, text, text, int, text, text, text, int, text, int, interval, text) IS
     'changes a rule. The arguments are those of create_rule(); omitted ones keep their values. A caller who sets the '
     'condition becomes the rule''s owner. `status => ''active''` also resumes a suspended rule. '
-    '`decision => ''''` and `wait => ''0''` remove these options';
-REVOKE ALL ON FUNCTION risk_alert.alter_rule(text, text, text, int, text, text, text, int, text, int, interval) FROM PUBLIC;
+    '`decision => ''''`, `entity => ''''` and `wait => ''0''` remove these options. If an active rule gets another '
+    'condition or other points together with a `rollout` below 100, the remaining entities keep the former ones';
+REVOKE ALL ON FUNCTION risk_alert.alter_rule(text, text, text, int, text, text, text, int, text, int, interval, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._drop_rule(stream_name text, rule_name text, ticket bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER

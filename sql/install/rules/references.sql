@@ -64,8 +64,11 @@ BEGIN
             UNION ALL
             SELECT format('rule "%s"', t.name), t.stream_id FROM risk_alert.rule t
              WHERE t.stream_id = s.stream_id
-               AND (risk_alert_internal._mentions_reference(r.name, t.condition)
+               AND (risk_alert_internal._mentions_reference(r.name, t.condition, t.former_condition)
                     OR strpos(replace(t.reason, '{{', ''), '{' || quote_ident(r.name) || '.') > 0)
+            UNION ALL
+            SELECT 'the stream''s label', o.stream_id FROM risk_alert.stream_option o
+             WHERE o.stream_id = s.stream_id AND risk_alert_internal._mentions_reference(r.name, o.label)
             UNION ALL
             SELECT format('model "%s"', m.name), m.stream_id FROM risk_alert.model m
              WHERE m.stream_id = s.stream_id AND m.status <> 'retired'

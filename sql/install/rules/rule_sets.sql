@@ -35,7 +35,7 @@ AS $$
             SELECT jsonb_agg(risk_alert_internal._portable_feature(f) ORDER BY f ->> 'name' COLLATE "C")
               FROM jsonb_array_elements(definition -> 'features') f), '[]'),
         'rules', COALESCE((
-            SELECT jsonb_agg(r - 'owner' ORDER BY r ->> 'name' COLLATE "C")
+            SELECT jsonb_agg(r - '{owner,former_owner}'::text[] ORDER BY r ->> 'name' COLLATE "C")
               FROM jsonb_array_elements(definition -> 'rules') r), '[]'))
         || (SELECT jsonb_strip_nulls(jsonb_build_object('models', jsonb_agg(
                        m - 'owner' ORDER BY m ->> 'name' COLLATE "C", m ->> 'status')))
@@ -43,6 +43,8 @@ AS $$
         || (SELECT jsonb_strip_nulls(jsonb_build_object('rescore', definition -> 'rescore',
                                                         'references', jsonb_agg(r - 'owner' ORDER BY n)))
               FROM jsonb_array_elements(definition -> 'references') WITH ORDINALITY x (r, n))
+        || jsonb_strip_nulls(jsonb_build_object('entity', definition -> 'entity', 'amount', definition -> 'amount',
+                                                'label', definition -> 'label', 'label_delay', definition -> 'label_delay'))
 $$;
 COMMENT ON FUNCTION risk_alert_internal._portable(jsonb) IS
     'internal: a stream''s thresholds, features and rules without owners, for other databases';
@@ -214,7 +216,7 @@ BEGIN
     PERFORM risk_alert_internal._check_attributes('rule set', rules,
         '{"review_at": "number", "deny_at": "number", "suppress": "string", "audit_share": "number",
           "features": "ARRAY", "rules": "ARRAY", "models": "array", "files": "array", "references": "array",
-          "rescore": "string"}');
+          "rescore": "string", "entity": "string", "amount": "string", "label": "string", "label_delay": "string"}');
     FOR x IN SELECT e FROM jsonb_array_elements(NULLIF(rules -> 'references', 'null')) e LOOP
         PERFORM risk_alert_internal._check_attributes('reference', x,
             '{"name": "STRING", "table": "STRING", "match": "STRING", "order_by": "string", "valid_from": "string"}');
@@ -260,10 +262,12 @@ BEGIN
         PERFORM risk_alert_internal._check_attributes('rule', x,
             '{"name": "STRING", "condition": "STRING", "points": "number", "severity": "string",
               "reason": "string", "status": "string", "breaker": "number", "rollout": "number",
-              "decision": "string", "priority": "number", "wait": "string"}');
+              "decision": "string", "priority": "number", "wait": "string", "entity": "string",
+              "former_condition": "string", "former_points": "number"}');
         what := format('rule "%s"', x ->> 'name');
         PERFORM risk_alert_internal._check_new_name('rule', x ->> 'name');
         PERFORM risk_alert_internal._check_length('condition', x ->> 'condition');
+        PERFORM risk_alert_internal._check_length('condition', x ->> 'former_condition');
         PERFORM risk_alert_internal._check_length('reason', x ->> 'reason');
         PERFORM risk_alert_internal._check_breaker((x ->> 'breaker')::float8);
         conditions := array_append(conditions, jsonb_build_object(
@@ -286,7 +290,7 @@ BEGIN
         'model', ARRAY(SELECT format('%s@%s', e ->> 'name', e ->> attribute)
                          FROM jsonb_array_elements(rules -> 'models') e), 32)
        FROM unnest('{version,status}'::text[]) attribute;
-    RETURN (here - '{models,references,rescore}'::text[]) || rules
+    RETURN (here - '{models,references,rescore,entity,amount,label,label_delay}'::text[]) || rules
            || jsonb_build_object('features', to_jsonb(features), 'rules', to_jsonb(conditions));
 EXCEPTION WHEN OTHERS THEN
     IF what IS NULL OR NOT risk_alert_internal._is_refusal(SQLSTATE) THEN

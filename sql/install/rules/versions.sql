@@ -103,7 +103,8 @@ BEGIN
                  ON p.name = x.r ->> 'name' AND p.stream_id = (risk_alert_internal._find_stream(stream_name)).stream_id)));
     SELECT r ->> 'name' AS rule, l.name AS list INTO missing
       FROM jsonb_array_elements(wanted -> 'rules') r
-     CROSS JOIN unnest(risk_alert_internal._missing_lists(r ->> 'condition')) l (name)
+     CROSS JOIN unnest(risk_alert_internal._missing_lists(
+                           concat_ws(' ', r ->> 'condition', r ->> 'former_condition'))) l (name)
      ORDER BY l.name, r ->> 'name' LIMIT 1;
     IF FOUND THEN
         RAISE undefined_object USING

@@ -96,7 +96,7 @@ COMMENT ON FUNCTION risk_alert_internal._compares_time(regclass, name, text, tex
 REVOKE ALL ON FUNCTION risk_alert_internal._compares_time(regclass, name, text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._entity_events(stream text, entity_column text, value text,
-                                                   since timestamptz, caller_path text)
+                                                   since timestamptz, caller_path text, max_rows int)
     RETURNS TABLE (event_key text, event_time timestamptz, score int, decision text,
                    alert_id bigint, rules text[], outcome text, event jsonb)
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE
@@ -109,8 +109,15 @@ DECLARE
     column_name name;
     key_text text;
     readable text;
+    source text;
     query text;
 BEGIN
+    IF max_rows < 0 THEN
+        RAISE invalid_parameter_value USING
+            MESSAGE = 'max_rows must not be negative',
+            DETAIL = pg_catalog.format('It is %s.', max_rows),
+            HINT = 'Leave it out to get all events.';
+    END IF;
     SELECT * INTO s FROM risk_alert.streams v WHERE v.stream = _entity_events.stream;
     IF NOT FOUND THEN
         RAISE undefined_object USING
@@ -139,23 +146,32 @@ BEGIN
       INTO readable
       FROM pg_catalog.pg_attribute a
      WHERE a.attrelid = relation AND a.attnum > 0 AND NOT a.attisdropped
-       AND pg_catalog.has_column_privilege(relation, a.attnum, 'SELECT');
+       AND (pg_catalog.has_column_privilege(relation, a.attnum, 'SELECT') OR a.attname = ANY (s.key || s.event_time));
+
+    -- An index on the column and the time ends the scan after max_rows events.  Events of one time are
+    -- ordered by the text of their keys, which no index has, so all that tie with the last one are read.
+    source := pg_catalog.format('SELECT %s FROM %s t WHERE %s AND %s', readable, relation,
+                                risk_alert_internal._equals_text(relation, column_name, '$1'),
+                                risk_alert_internal._compares_time(relation, s.event_time, '>=', '$2'));
+    IF max_rows IS NOT NULL THEN
+        source := pg_catalog.format('%s ORDER BY t.%I DESC FETCH FIRST %s ROWS WITH TIES', source, s.event_time, max_rows);
+    END IF;
 
     query := pg_catalog.format(
-        'SELECT f.event_key, f.event_time, e.score, a.decision, e.alert_id, e.rules, a.outcome,'
+        'SELECT f.event_key, f.event_time, e.score, e.decision, e.alert_id, e.rules, a.outcome,'
         '       f.event'
-        '  FROM %s t'
-        ' CROSS JOIN risk_alert_internal._fixed_output(%s, t.%I,'
-        '                                              (SELECT r.*::record FROM (SELECT %s) r)) f'
+        '  FROM (SELECT o.* FROM (%s) t'
+        '         CROSS JOIN risk_alert_internal._fixed_output(%s, t.%I,'
+        '                                                      (SELECT r.*::record FROM (SELECT %s) r)) o'
+        '        %s) f'
         '  LEFT JOIN risk_alert.alert_events e'
         '    ON e.stream OPERATOR(pg_catalog.=) $3'
         '   AND e.event_key OPERATOR(pg_catalog.=) f.event_key'
         '   AND e.event_time OPERATOR(pg_catalog.=) f.event_time'
         '  LEFT JOIN risk_alert.alerts a ON a.alert_id OPERATOR(pg_catalog.=) e.alert_id'
-        ' WHERE %s AND %s ORDER BY f.event_time, f.event_key',
-        relation, key_text, s.event_time, readable,
-        risk_alert_internal._equals_text(relation, column_name, '$1'),
-        risk_alert_internal._compares_time(relation, s.event_time, '>=', '$2'));
+        ' ORDER BY f.event_time, f.event_key',
+        source, key_text, s.event_time, readable,
+        'ORDER BY o.event_time DESC, o.event_key DESC LIMIT ' || max_rows);
     PERFORM pg_catalog.set_config('search_path', caller_path, true);
     IF risk_alert_internal._citus_kind(relation) IS NULL THEN
         RETURN QUERY EXECUTE query USING value, COALESCE(since, '-infinity'), s.stream;
@@ -171,55 +187,60 @@ BEGIN
     END;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._entity_events(text, text, text, timestamptz, text) IS
+COMMENT ON FUNCTION risk_alert_internal._entity_events(text, text, text, timestamptz, text, int) IS
     'internal: entity_events(), which reads the table under the given search_path';
-REVOKE ALL ON FUNCTION risk_alert_internal._entity_events(text, text, text, timestamptz, text)
+REVOKE ALL ON FUNCTION risk_alert_internal._entity_events(text, text, text, timestamptz, text, int)
     FROM PUBLIC;
 
 -- On Citus every node returns all events, but only its own alerts.  The copies without an alert are removed.
 CREATE FUNCTION risk_alert_internal._entity_events_of_nodes(stream_name text, entity_column text, value text,
-                                                            since timestamptz, caller_path text)
+                                                            since timestamptz, caller_path text, max_rows int)
     RETURNS TABLE (event_key text, event_time timestamptz, score int, decision text,
                    alert_id bigint, rules text[], outcome text, event jsonb)
     LANGUAGE sql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
     WITH found AS (
-        SELECT * FROM risk_alert_internal._entity_events(stream_name, entity_column, value, since, caller_path)
+        SELECT * FROM risk_alert_internal._entity_events(stream_name, entity_column, value, since, caller_path, max_rows)
          UNION ALL
         SELECT t.* FROM risk_alert_internal._rows_of_other_nodes('entity_events', stream_name,
-                            ARRAY[entity_column, value, to_jsonb(since) #>> '{}']) j,
+                            ARRAY[entity_column, value, to_jsonb(since) #>> '{}']
+                            || array_remove(ARRAY[max_rows::text], NULL)) j,
                         jsonb_to_record(j) t (event_key text, event_time timestamptz, score int, decision text,
                                               alert_id bigint, rules text[], outcome text, event jsonb)
     )
     SELECT event_key, event_time, score, decision, alert_id, rules, outcome, event
-      FROM (SELECT *, row_number() OVER (PARTITION BY event_time, event_key ORDER BY alert_id) AS n FROM found) f
-     WHERE n = 1 OR alert_id IS NOT NULL
-        OR (SELECT risk_alert_internal._citus_kind(s.table_name::regclass) IS NULL
-              FROM risk_alert.streams s WHERE s.stream = stream_name)
+      FROM (SELECT *, row_number() OVER (PARTITION BY event_time, event_key ORDER BY alert_id) AS n,
+                   dense_rank() OVER (ORDER BY event_time DESC, event_key DESC) AS age
+              FROM found) f
+     WHERE (age > max_rows) IS NOT TRUE
+       AND (n = 1 OR alert_id IS NOT NULL
+            OR (SELECT risk_alert_internal._citus_kind(s.table_name::regclass) IS NULL
+                  FROM risk_alert.streams s WHERE s.stream = stream_name))
      ORDER BY event_time, event_key, alert_id
 $$;
-COMMENT ON FUNCTION risk_alert_internal._entity_events_of_nodes(text, text, text, timestamptz, text) IS
+COMMENT ON FUNCTION risk_alert_internal._entity_events_of_nodes(text, text, text, timestamptz, text, int) IS
     'internal: entity_events() for a stream over several nodes';
-REVOKE ALL ON FUNCTION risk_alert_internal._entity_events_of_nodes(text, text, text, timestamptz, text) FROM PUBLIC;
+REVOKE ALL ON FUNCTION risk_alert_internal._entity_events_of_nodes(text, text, text, timestamptz, text, int) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.entity_events(stream text, entity_column text, value text,
-                                         since timestamptz DEFAULT '-infinity')
+                                         since timestamptz DEFAULT '-infinity', max_rows int DEFAULT NULL)
     RETURNS TABLE (event_key text, event_time timestamptz, score int, decision text,
                    alert_id bigint, rules text[], outcome text, event jsonb)
     LANGUAGE sql STABLE PARALLEL UNSAFE
 BEGIN ATOMIC
     SELECT * FROM risk_alert_internal._entity_events(stream, entity_column, value, since,
-                                                     pg_catalog.current_setting('search_path'))
+                                                     pg_catalog.current_setting('search_path'), max_rows)
      WHERE NOT risk_alert_internal._spans_nodes(stream)
      UNION ALL
     SELECT * FROM risk_alert_internal._entity_events_of_nodes(stream, entity_column, value, since,
-                                                              pg_catalog.current_setting('search_path'))
+                                                              pg_catalog.current_setting('search_path'), max_rows)
      WHERE risk_alert_internal._spans_nodes(stream);
 END;
-COMMENT ON FUNCTION risk_alert.entity_events(text, text, text, timestamptz) IS
-    'returns the events that have the given value in a column, in order of time, with their alerts';
-REVOKE ALL ON FUNCTION risk_alert.entity_events(text, text, text, timestamptz) FROM PUBLIC;
+COMMENT ON FUNCTION risk_alert.entity_events(text, text, text, timestamptz, int) IS
+    'returns the events that have the given value in a column, in order of time, with their alerts; with '
+    '`max_rows`, only that many of the latest';
+REVOKE ALL ON FUNCTION risk_alert.entity_events(text, text, text, timestamptz, int) FROM PUBLIC;
 
 -- An alert names one entity only: that of its lead rule
 CREATE FUNCTION risk_alert.entity_alerts(stream text, entity_column text, value text)
@@ -230,7 +251,7 @@ BEGIN ATOMIC
       FROM (SELECT a FROM risk_alert.alerts a
              WHERE a.alert_id IN (SELECT e.alert_id
                                     FROM risk_alert_internal._entity_events(entity_alerts.stream, entity_column, value,
-                                             NULL, pg_catalog.current_setting('search_path')) e)
+                                             NULL, pg_catalog.current_setting('search_path'), NULL) e)
              UNION ALL
             SELECT pg_catalog.jsonb_populate_record(NULL::risk_alert.alerts, j)
               FROM risk_alert_internal._rows_of_other_nodes('entity_alerts', stream, ARRAY[entity_column, value]) j

@@ -88,7 +88,7 @@ AS $$
                concat_ws(' ', p.value, p.note)
           FROM risk_alert.list_past p
         UNION ALL
-        SELECT p.note, false, NULL, NULL, p.note FROM risk_alert.proposal p
+        SELECT t.text, false, NULL, NULL, t.text FROM risk_alert.proposal p, unnest(ARRAY[p.note, p.reason]) t (text)
         UNION ALL
         SELECT g.note, false, NULL, NULL, g.note FROM risk_alert.global_lost g
         UNION ALL
@@ -167,7 +167,7 @@ DECLARE
     doubtful_times timestamptz[];
     ids int[];               -- of the stream, also from before it was unwatched and watched again
     present CONSTANT jsonb := risk_alert_internal._definition(s.stream_id);
-    all_features jsonb;      -- every version of every feature
+    all_features jsonb;      -- every version of every feature, and of the entities that are named
     names text[];            -- the column's name, and those it had before it was renamed
     name_freed_at timestamptz;    -- until then, another column had its name
     columns text[];          -- its names in entities
@@ -239,7 +239,7 @@ BEGIN
         SELECT t.stream_id FROM risk_alert.stream t);
     all_features := (SELECT COALESCE(jsonb_agg(DISTINCT f), '[]')
                        FROM risk_alert_internal._definitions(ids) d,
-                            jsonb_array_elements(d -> 'features') f);
+                            jsonb_array_elements((d -> 'features') || risk_alert_internal._named_entities(d)) f);
     IF col.attcollation <> 0 THEN
         EXECUTE format('SELECT $1 || lower($1[1] COLLATE %1$s) || upper($1[1] COLLATE %1$s)',
                        col.attcollation::regcollation)
@@ -385,6 +385,8 @@ BEGIN
                            risk_alert_internal._aggregate_parts(f.aggregate) p) AS features
               FROM risk_alert_internal._definitions(ids) d,
                    LATERAL (SELECT jsonb_path_query(d, '$.rules[*].condition') #>> '{}'
+                            UNION
+                            SELECT jsonb_path_query(d, '$.rules[*].former_condition') #>> '{}'
                             UNION
                             SELECT jsonb_path_query(d, '$.models[*].inputs[*]') #>> '{}'
                            ) e (expression)
@@ -650,7 +652,8 @@ BEGIN
             readers, holders, shown, element);
     END IF;
 
-    -- Alerts.  What they count for stays: stream, times, score, decision, severity, rules, outcome.
+    -- Alerts.  What they count for stays: stream, times, score, decision, severity, rules, outcome,
+    -- amount.
     UPDATE risk_alert.alert a
        SET entity = CASE WHEN a.alert_id = ANY (about) THEN NULL
                          -- a computed entity, such as the holder of the account, may name the person
@@ -658,6 +661,7 @@ BEGIN
                               AND EXISTS (SELECT FROM jsonb_array_elements(all_features) f
                                            WHERE f ?| '{entity_sql,lookup_sql}') THEN NULL
                          ELSE a.entity END,
+           entity_hash = NULL,
            features = '{}',
            reasons = COALESCE((SELECT jsonb_agg(r.reason || jsonb_build_object('text', gone)
                                                 ORDER BY r.n)
@@ -877,8 +881,9 @@ BEGIN
         RETURNING 1
     ), proposals AS (
         UPDATE risk_alert.proposal p
-           SET note = risk_alert_internal._text_without(p.note, word, NULL)
-         WHERE p.note ~ word
+           SET note = risk_alert_internal._text_without(p.note, word, NULL),
+               reason = risk_alert_internal._text_without(p.reason, word, NULL)
+         WHERE p.note ~ word OR p.reason ~ word
         RETURNING 1
     ), lost AS (
         UPDATE risk_alert.global_lost g
@@ -1035,9 +1040,10 @@ BEGIN
     RETURN QUERY
         SELECT 'kept: the same value in rule sets or proposed changes', 0::bigint
          WHERE EXISTS (SELECT FROM risk_alert_internal._definitions(ids) d,
-                                   jsonb_path_query(d, '$.*[*] ? (@.type() == "object").keyvalue()'
+                                   jsonb_path_query(d || jsonb_build_object('options', d - '{rules,features}'::text[]),
+                                       '$.*[*] ? (@.type() == "object").keyvalue()'
                                        ' ? (@.key like_regex "^(condition|reason|aggregate|filter'
-                                       '|since|inputs)$").value[*]') t (string)
+                                       '|since|inputs|former_condition|label)$").value[*]') t (string)
                         -- without casts, but ::ffff is part of an IPv6 address
                         WHERE regexp_replace(t.string #>> '{}', '::[a-f]*[g-z][a-z]*', '', 'g')
                               ~ word)

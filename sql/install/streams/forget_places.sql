@@ -48,6 +48,7 @@ AS $$
     UNION SELECT e.note FROM risk_alert.list_entry e
     UNION SELECT p.note FROM risk_alert.list_past p
     UNION SELECT p.note FROM risk_alert.proposal p
+    UNION SELECT p.reason FROM risk_alert.proposal p
     UNION SELECT g.note FROM risk_alert.global_lost g
     UNION
     SELECT jsonb_path_query(j.texts, 'strict $.** ? (@.type() == "string")') #>> '{}'
@@ -103,6 +104,21 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._entity_parts(text[]) IS
     'internal: the columns and values of entities';
 REVOKE ALL ON FUNCTION risk_alert_internal._entity_parts(text[]) FROM PUBLIC;
+
+-- The entities that a definition's stream and rules name, in the form of features without a name
+CREATE FUNCTION risk_alert_internal._named_entities(definition jsonb) RETURNS jsonb
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT COALESCE(jsonb_agg(jsonb_build_object('entity', c.columns, 'lookup', c.columns)), '[]')
+      FROM (SELECT DISTINCT ARRAY(SELECT (parse_ident(m.name[1]))[1]
+                                    FROM regexp_matches(e.list #>> '{}', '(?:"[^"]*")+|[^", ]+', 'g') m (name))
+              FROM unnest('{$.entity, $.rules[*].entity}'::jsonpath[]) path,
+                   jsonb_path_query(definition, path) e (list)) c (columns)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._named_entities(jsonb) IS
+    'internal: the column lists that a definition''s stream and rules name as their entities';
+REVOKE ALL ON FUNCTION risk_alert_internal._named_entities(jsonb) FROM PUBLIC;
 
 -- The ways to read an entity by the column lists of these features.  Values are not quoted, so
 -- 'a=1, b=2' may also be a value of the single column a, unless that is a number or the like.

@@ -541,8 +541,98 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._detach(regclass) IS 'internal: drops the triggers that were attached to a watched table';
 REVOKE ALL ON FUNCTION risk_alert_internal._detach(regclass) FROM PUBLIC;
 
+-- Analysts will see the amounts, so the caller must be allowed to read them
+CREATE FUNCTION risk_alert_internal._check_amount(relation regclass, amount text, caller regrole) RETURNS name
+    LANGUAGE plpgsql STABLE STRICT PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    columns name[] := risk_alert_internal._columns(relation, amount);
+    fullname text := risk_alert_internal._qualified(relation);
+    type regtype := risk_alert_internal._column_base_type(relation, columns[1]);
+BEGIN
+    IF cardinality(columns) <> 1 THEN
+        RAISE invalid_parameter_value USING
+            MESSAGE = 'amount must be one column',
+            DETAIL = format('It is "%s".', amount),
+            HINT = 'Store a sum or a converted amount in a generated column, and name that column.';
+    ELSIF type <> ALL ('{smallint,integer,bigint,numeric,real,double precision}'::regtype[]) THEN
+        RAISE datatype_mismatch USING
+            MESSAGE = format('column "%s" of table %s cannot be the amount', columns[1], fullname),
+            DETAIL = format('Its type is %s; it must be numeric, an integer or a floating-point number.', type),
+            HINT = 'Name another column, such as a generated one of type numeric.';
+    ELSIF NOT has_column_privilege(caller, relation, columns[1]::text, 'SELECT') THEN
+        RAISE insufficient_privilege USING
+            MESSAGE = format('permission denied for column "%s" of table %s', columns[1], fullname),
+            DETAIL = 'Alerts show the amounts of their events.',
+            HINT = format('GRANT SELECT (%I) ON %s TO %I', columns[1], fullname, pg_get_userbyid(caller));
+    END IF;
+    RETURN columns[1];
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_amount(regclass, text, regrole) IS 'internal: the column that holds the amount';
+REVOKE ALL ON FUNCTION risk_alert_internal._check_amount(regclass, text, regrole) FROM PUBLIC;
+
+-- Within a change of a stream.  NULL keeps an option; an empty text and a delay of 0 remove it.
+CREATE FUNCTION risk_alert_internal._change_options(s risk_alert.stream, entity text, amount text, label text,
+                                                    label_delay interval, search_path text, caller regrole) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    o risk_alert.stream_option;
+BEGIN
+    IF num_nonnulls(entity, amount, label, label_delay) = 0 THEN
+        RETURN;
+    END IF;
+    PERFORM risk_alert_internal._check_length('entity', entity);
+    PERFORM risk_alert_internal._check_length('amount', amount);
+    PERFORM risk_alert_internal._check_length('label', label);
+    IF btrim(concat(entity, amount, label)) <> '' THEN
+        PERFORM risk_alert_internal._check_access(s.relation, caller, false);
+    END IF;
+
+    DELETE FROM risk_alert.stream_option t WHERE t.stream_id = s.stream_id RETURNING t.* INTO o;
+    o.stream_id := s.stream_id;
+    IF entity IS NOT NULL THEN
+        o.entity := risk_alert_internal._check_entity(s.stream_id, entity, caller);
+    END IF;
+    IF btrim(amount) = '' THEN
+        o.amount := NULL;
+    ELSIF amount IS NOT NULL THEN
+        o.amount := risk_alert_internal._check_amount(s.relation, amount, caller);
+    END IF;
+    IF btrim(label) = '' THEN
+        o.label := NULL;
+        o.label_delay := NULL;
+    ELSIF label IS NOT NULL THEN
+        o.label := risk_alert_internal._check_label(s.stream_id, label, search_path, caller);
+    END IF;
+    o.label_delay := NULLIF(COALESCE(label_delay, o.label_delay), '0');
+
+    IF o.label_delay NOT BETWEEN '0' AND '10 years' THEN
+        RAISE invalid_parameter_value USING
+            MESSAGE = 'label_delay must be between 0 and 10 years',
+            DETAIL = format('It is "%s".', o.label_delay),
+            HINT = 'Say how long after an event its label is known, as in label_delay => ''7 days''.';
+    ELSIF o.label_delay IS NOT NULL AND o.label IS NULL THEN
+        RAISE invalid_parameter_value USING
+            MESSAGE = format('stream "%s" would have a label_delay but no label', s.name),
+            DETAIL = 'label_delay says how long after an event its label is known.',
+            HINT = 'Give the condition that is true for a fraud as label, or leave out label_delay.';
+    ELSIF num_nonnulls(o.entity, o.amount, o.label) > 0 THEN
+        INSERT INTO risk_alert.stream_option VALUES (o.*);
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._change_options(risk_alert.stream, text, text, text, interval, text, regrole) IS
+    'internal: changes the entity, amount, label and label delay of a stream';
+REVOKE ALL ON FUNCTION risk_alert_internal._change_options(risk_alert.stream, text, text, text, interval, text, regrole)
+    FROM PUBLIC;
+
 CREATE FUNCTION risk_alert_internal._watch(table_name regclass, time_column text, key_columns text, review int, deny int,
                                   fold_within interval, stream_name text, scope text, distributed_by text,
+                                  entity text, amount text, label text, label_delay interval, search_path text,
                                   ticket bigint) RETURNS text
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -564,7 +654,11 @@ BEGIN
     other_arguments := pg_catalog.concat(', review_at => ' || NULLIF(review, 50), ', deny_at => ' || NULLIF(deny, 80),
                                          ', suppress => ' || pg_catalog.quote_literal(NULLIF(fold_within, '1 hour')),
                                          ', scope => ' || pg_catalog.quote_literal(scope),
-                                         ', distributed_by => ' || pg_catalog.quote_literal(distributed_by));
+                                         ', distributed_by => ' || pg_catalog.quote_literal(distributed_by),
+                                         ', entity => ' || pg_catalog.quote_literal(entity),
+                                         ', amount => ' || pg_catalog.quote_literal(amount),
+                                         ', label => ' || pg_catalog.quote_literal(label),
+                                         ', label_delay => ' || pg_catalog.quote_literal(label_delay));
     named := pg_catalog.concat(other_arguments, ', name => ' || pg_catalog.quote_literal(stream_name));
     PERFORM risk_alert_internal._check_relation(table_name, time_column, key_columns, named);
     PERFORM risk_alert_internal._check_access(table_name, caller, true);
@@ -623,6 +717,8 @@ BEGIN
      WHERE NOT EXISTS (SELECT FROM risk_alert.stream s WHERE s.stream_id = l.stream_id);
 
     PERFORM risk_alert_internal._change_scope(risk_alert_internal._find_stream(stream_name), scope, distributed_by);
+    PERFORM risk_alert_internal._change_options(risk_alert_internal._find_stream(stream_name), entity, amount, label,
+                                                label_delay, search_path, caller);
     PERFORM risk_alert_internal._attach(table_name);
     PERFORM risk_alert_internal._sync_citus_nodes(false)
       WHERE risk_alert_internal._citus_kind(table_name) = 'distributed';
@@ -644,23 +740,30 @@ BEGIN
     RETURN stream_name;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._watch(regclass, text, text, int, int, interval, text, text, text, bigint) IS 'internal: see watch()';
-REVOKE ALL ON FUNCTION risk_alert_internal._watch(regclass, text, text, int, int, interval, text, text, text, bigint) FROM PUBLIC;
+COMMENT ON FUNCTION risk_alert_internal._watch(regclass, text, text, int, int, interval, text, text, text,
+    text, text, text, interval, text, bigint) IS 'internal: see watch()';
+REVOKE ALL ON FUNCTION risk_alert_internal._watch(regclass, text, text, int, int, interval, text, text, text,
+    text, text, text, interval, text, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.watch(table_name regclass, event_time text, key text DEFAULT NULL,
                                  review_at int DEFAULT 50, deny_at int DEFAULT 80,
                                  suppress interval DEFAULT '1 hour', name text DEFAULT NULL,
-                                 scope text DEFAULT NULL, distributed_by text DEFAULT NULL) RETURNS text
+                                 scope text DEFAULT NULL, distributed_by text DEFAULT NULL,
+                                 entity text DEFAULT NULL, amount text DEFAULT NULL, label text DEFAULT NULL,
+                                 label_delay interval DEFAULT NULL) RETURNS text
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN risk_alert_internal._watch(table_name, event_time, key, review_at, deny_at, suppress, name, scope,
-                                      distributed_by, risk_alert_internal._ticket());
-COMMENT ON FUNCTION risk_alert.watch(regclass, text, text, int, int, interval, text, text, text) IS
+                                      distributed_by, entity, amount, label, label_delay,
+                                      pg_catalog.current_setting('search_path'), risk_alert_internal._ticket());
+COMMENT ON FUNCTION risk_alert.watch(regclass, text, text, int, int, interval, text, text, text, text, text, text, interval) IS
     'makes a table a stream, so that each new row is scored, and returns the stream''s name. `event_time` names the '
     'time column. `key` defaults to the primary key, and `name` to the table''s name. `review_at` and `deny_at` are '
     'the score thresholds, and `suppress` is the deduplication period of alerts. With `scope` cluster, features '
     'count the rows of all nodes; `distributed_by` then names a column by which the application chooses the node. '
-    'See doc/features.md and doc/scale.md';
-REVOKE ALL ON FUNCTION risk_alert.watch(regclass, text, text, int, int, interval, text, text, text) FROM PUBLIC;
+    '`entity` names the columns that an alert is about if its lead rule has no entity, and `amount` the column with '
+    'an event''s money. `label` is a condition that is true for a fraud, and `label_delay` says how long after the '
+    'event that is known; backtests and reports use them by default. See doc/features.md and doc/scale.md';
+REVOKE ALL ON FUNCTION risk_alert.watch(regclass, text, text, int, int, interval, text, text, text, text, text, text, interval) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._unwatch(stream_name text, ticket bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -686,6 +789,7 @@ BEGIN
     END IF;
     DELETE FROM risk_alert.reference WHERE stream_id = s.stream_id;
     DELETE FROM risk_alert.rescore WHERE stream_id = s.stream_id;
+    DELETE FROM risk_alert.stream_option WHERE stream_id = s.stream_id;
     DELETE FROM risk_alert.rule WHERE stream_id = s.stream_id;
     DELETE FROM risk_alert.model WHERE stream_id = s.stream_id;
     DELETE FROM risk_alert.feature WHERE stream_id = s.stream_id;
@@ -740,7 +844,9 @@ REVOKE ALL ON FUNCTION risk_alert_internal._change_rescore(risk_alert.stream, te
 -- Without settings to change it makes no version, but puts right what a
 -- restored dump or a new partition lacks.
 CREATE FUNCTION risk_alert_internal._alter_stream(stream_name text, review int, deny int, fold_within interval,
-                                                  rescored text, scope text, distributed_by text, ticket bigint)
+                                                  rescored text, scope text, distributed_by text, entity text,
+                                                  amount text, label text, label_delay interval, search_path text,
+                                                  ticket bigint)
     RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -749,7 +855,7 @@ DECLARE
     caller regrole := risk_alert_internal._caller(ticket);
     s risk_alert.stream;
 BEGIN
-    IF num_nonnulls(review, deny, fold_within, rescored, scope, distributed_by) = 0 THEN
+    IF num_nonnulls(review, deny, fold_within, rescored, scope, distributed_by, entity, amount, label, label_delay) = 0 THEN
         s := risk_alert_internal._find_stream(stream_name);
         PERFORM risk_alert_internal._check_table_exists(s);
         PERFORM risk_alert_internal._retype_stream(s.stream_id, caller);
@@ -776,21 +882,27 @@ BEGIN
         PERFORM risk_alert_internal._change_rescore(s, rescored);
     END IF;
     PERFORM risk_alert_internal._change_scope(s, scope, distributed_by);
+    PERFORM risk_alert_internal._change_options(s, entity, amount, label, label_delay, search_path, caller);
     PERFORM risk_alert_internal._attach(s.relation);
     PERFORM risk_alert_internal._end_change(s.stream_id);
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._alter_stream(text, int, int, interval, text, text, text, bigint) IS 'internal: see alter_stream()';
-REVOKE ALL ON FUNCTION risk_alert_internal._alter_stream(text, int, int, interval, text, text, text, bigint) FROM PUBLIC;
+COMMENT ON FUNCTION risk_alert_internal._alter_stream(text, int, int, interval, text, text, text,
+    text, text, text, interval, text, bigint) IS 'internal: see alter_stream()';
+REVOKE ALL ON FUNCTION risk_alert_internal._alter_stream(text, int, int, interval, text, text, text,
+    text, text, text, interval, text, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.alter_stream(stream text, review_at int DEFAULT NULL, deny_at int DEFAULT NULL,
                                         suppress interval DEFAULT NULL, rescore text DEFAULT NULL,
-                                        scope text DEFAULT NULL, distributed_by text DEFAULT NULL) RETURNS void
+                                        scope text DEFAULT NULL, distributed_by text DEFAULT NULL,
+                                        entity text DEFAULT NULL, amount text DEFAULT NULL, label text DEFAULT NULL,
+                                        label_delay interval DEFAULT NULL) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN risk_alert_internal._alter_stream(stream, review_at, deny_at, suppress, rescore, scope, distributed_by,
-                                             risk_alert_internal._ticket());
-COMMENT ON FUNCTION risk_alert.alter_stream(text, int, int, interval, text, text, text) IS
+                                             entity, amount, label, label_delay,
+                                             pg_catalog.current_setting('search_path'), risk_alert_internal._ticket());
+COMMENT ON FUNCTION risk_alert.alter_stream(text, int, int, interval, text, text, text, text, text, text, interval) IS
     'changes the given settings of a stream; it also attaches any missing triggers. `rescore` names the columns '
-    'whose UPDATE has a row scored again; an empty list switches that off. `scope` and `distributed_by` are as in '
-    'watch(), and an empty `distributed_by` clears it';
-REVOKE ALL ON FUNCTION risk_alert.alter_stream(text, int, int, interval, text, text, text) FROM PUBLIC;
+    'whose UPDATE has a row scored again; an empty list switches that off. The other arguments are as in '
+    'watch(). An empty `distributed_by`, `entity`, `amount` or `label` clears it, as does a `label_delay` of 0';
+REVOKE ALL ON FUNCTION risk_alert.alter_stream(text, int, int, interval, text, text, text, text, text, text, interval) FROM PUBLIC;

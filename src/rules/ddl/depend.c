@@ -79,6 +79,7 @@ typedef struct RaAddedRule
 	RaStreamRow *stream;
 	const char *condition;
 	const char *reason;
+	const char *entity;			/* a list of columns, or NULL */
 	Oid			owner;
 	RaUses		uses;
 	bool		new_references; /* it reads a column of a reference that was not in use */
@@ -119,7 +120,7 @@ ra_refresh_stream(PG_FUNCTION_ARGS)
 
 /*
  * risk_alert_internal._refresh_rule(stream_id int, condition text, reason text, status text,
- * owner oid): after a change of one rule; NULL: it was dropped
+ * owner oid, entity text): after a change of one rule; NULL: it was dropped
  */
 Datum
 ra_refresh_rule(PG_FUNCTION_ARGS)
@@ -141,6 +142,8 @@ ra_refresh_rule(PG_FUNCTION_ARGS)
 		rule.condition = text_to_cstring(PG_GETARG_TEXT_PP(1));
 		rule.reason = text_to_cstring(PG_GETARG_TEXT_PP(2));
 		rule.owner = PG_GETARG_OID(4);
+		if (PG_NARGS() > 5 && !PG_ARGISNULL(5))
+			rule.entity = text_to_cstring(PG_GETARG_TEXT_PP(5));
 		if (rule.stream == NULL ||
 			!add_rule(&rule, strcmp(status, "shadow") == 0 || strcmp(status, "active") == 0))
 		{
@@ -280,6 +283,13 @@ parse_rule(void *arg)
 	condition = ra_expr_parse(&names, rule->condition, RA_EXPR_CONDITION, rule->owner);
 	rule->uses.exprs = list_make1(condition);
 	rule->uses.columns = ra_expr_columns(condition, NULL);
+	foreach(lc, ra_split_columns(rule->entity))
+	{
+		AttrNumber	attno = ra_column_by_name(names.rel, lfirst(lc));
+
+		if (attno != 0)
+			rule->uses.columns = bms_add_member(rule->uses.columns, attno);
+	}
 	params = ra_reference_params(condition, NIL);
 	foreach(lc, ra_reason_parse(&names, rule->reason, rule->owner))
 	{

@@ -255,8 +255,12 @@ stream_expressions(int32 stream_id)
 	foreach(lc, ra_read_models(stream_id, NULL, true))
 		texts = list_concat(texts, ((RaModelRow *) lfirst(lc))->inputs);
 	foreach(lc, ra_read_rules(stream_id, NULL))
-		texts = lappend(texts, ((RaRuleRow *) lfirst(lc))->condition);
-	return texts;
+	{
+		const RaRuleRow *rule = lfirst(lc);
+
+		texts = list_concat(texts, list_make2(rule->condition, rule->former_condition));
+	}
+	return lappend(texts, ra_read_options(stream_id, NULL).label);
 }
 
 static bool

@@ -113,6 +113,7 @@ static List *begin_column(RenameStmt *stmt);
 static void check_new_name(const RaRenameStream *stream, const RenameStmt *stmt, const List *relids);
 static List *add_referring(List *rows, RangeVar *relation);
 static List *lock_streams(RangeVar *relation);
+static void add_options(RaRenameStream *stream);
 static void add_references(RaRenameStream *stream);
 static RaRenameText *add_feature(RaRenameStream *stream, const RaFeatureRow *f);
 static List *rename_begin(List *rows);
@@ -555,6 +556,7 @@ prepare(RaStreamRow *row, const RaOldTypes *old)
 		add_columns(stream, "cluster_stream", "distributed_by", row->stream_id, false,
 					list_make1(scope->distributed_by));
 	add_references(stream);
+	add_options(stream);
 	foreach(lc, features)
 	{
 		RaFeatureRow *f = lfirst(lc);
@@ -585,6 +587,10 @@ prepare(RaStreamRow *row, const RaOldTypes *old)
 				 RA_EXPR_CONDITION, NULL);
 		add_text(stream, "rule", "reason", r->rule_id, r->owner, r->reason, true, RA_EXPR_CONDITION,
 				 NULL);
+		add_text(stream, "rule", "former_condition", r->rule_id, r->former_owner,
+				 r->former_condition, false, RA_EXPR_CONDITION, NULL);
+		if (r->entity != NIL)
+			add_columns(stream, "rule", "entity", r->rule_id, true, r->entity);
 	}
 
 	foreach(lc, ra_read_null_alarms(row->stream_id, NULL))
@@ -637,6 +643,21 @@ add_feature(RaRenameStream *stream, const RaFeatureRow *f)
 		relation_close(stream->names.rel, NoLock);
 	stream->names = own;
 	return value;
+}
+
+/* Add the stream's entity, amount and label.  A label has no owner, and uses only trusted code. */
+static void
+add_options(RaRenameStream *stream)
+{
+	int32		id = stream->row->stream_id;
+	RaOptionsRow options = ra_read_options(id, NULL);
+
+	if (options.entity != NIL)
+		add_columns(stream, "stream_option", "entity", id, true, options.entity);
+	if (options.amount != NULL)
+		add_columns(stream, "stream_option", "amount", id, false, list_make1(options.amount));
+	add_text(stream, "stream_option", "label", id, BOOTSTRAP_SUPERUSERID, options.label, false,
+			 RA_EXPR_LABEL, NULL);
 }
 
 /* Each reference's texts are parsed without the references that follow it */
@@ -908,7 +929,8 @@ update(const char *table, const char *column, int32 id, Oid type, Datum value)
 {
 	Oid			types[2] = {INT4OID, type};
 	Datum		values[2] = {Int32GetDatum(id), value};
-	bool		by_stream = strcmp(table, "rescore") == 0 || strcmp(table, "cluster_stream") == 0;
+	bool		by_stream = strcmp(table, "rescore") == 0 || strcmp(table, "cluster_stream") == 0 ||
+		strcmp(table, "stream_option") == 0;
 	char	   *query = psprintf("UPDATE risk_alert.%s SET %s = $2 WHERE %s_id = $1",
 								 table, column, by_stream ? "stream" : table);
 

@@ -33,6 +33,7 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
+#include "utils/varlena.h"
 
 #include "capture/queue.h"
 #include "extension.h"
@@ -68,8 +69,14 @@ enum
 {
 	RULE_ID = 1, RULE_STREAM_ID, RULE_NAME, RULE_CONDITION, RULE_POINTS,
 	RULE_SEVERITY, RULE_REASON, RULE_STATUS, RULE_OWNER, RULE_SUSPENDED_AT,
-	RULE_ROLLOUT = 17, RULE_DECISION, RULE_PRIORITY, RULE_WAIT,
-	RULE_COLUMNS = RULE_WAIT
+	RULE_ROLLOUT = 17, RULE_DECISION, RULE_PRIORITY, RULE_WAIT, RULE_ENTITY,
+	RULE_FORMER_CONDITION, RULE_FORMER_POINTS, RULE_FORMER_OWNER,
+	RULE_COLUMNS = RULE_FORMER_OWNER
+};
+
+enum
+{
+	OPTION_STREAM_ID = 1, OPTION_ENTITY, OPTION_AMOUNT, OPTION_LABEL, OPTION_COLUMNS = OPTION_LABEL
 };
 
 enum
@@ -114,6 +121,7 @@ static List *read_rows(const char *table, Snapshot snapshot, int nkeys, ScanKey 
 static void *read_stream_row(const Datum *values, const bool *nulls);
 static void *read_share(const Datum *values, const bool *nulls);
 static void *read_rescored(const Datum *values, const bool *nulls);
+static void *read_options_row(const Datum *values, const bool *nulls);
 static void *read_scope_row(const Datum *values, const bool *nulls);
 static void *read_reference_row(const Datum *values, const bool *nulls);
 static int	compare_references(const ListCell *a, const ListCell *b);
@@ -166,6 +174,39 @@ ra_read_rescored_columns(int32 stream_id, Snapshot snapshot)
 	ScanKeyInit(&key, RESCORE_STREAM_ID, BTEqualStrategyNumber, F_INT4EQ, Int32GetDatum(stream_id));
 	rows = read_rows("rescore", snapshot, 1, &key, RESCORE_COLUMNS, read_rescored);
 	return rows == NIL ? NIL : linitial(rows);
+}
+
+RaOptionsRow
+ra_read_options(int32 stream_id, Snapshot snapshot)
+{
+	ScanKeyData key;
+	List	   *rows;
+
+	ScanKeyInit(&key, OPTION_STREAM_ID, BTEqualStrategyNumber, F_INT4EQ, Int32GetDatum(stream_id));
+	rows = read_rows("stream_option", snapshot, 1, &key, OPTION_COLUMNS, read_options_row);
+	return rows == NIL ? (RaOptionsRow) {0} : *(RaOptionsRow *) linitial(rows);
+}
+
+List *
+ra_split_columns(const char *list)
+{
+	List	   *names = NIL;
+
+	if (list != NULL && !SplitIdentifierString(pstrdup(list), ',', &names))
+		elog(ERROR, "invalid list of columns: %s", list);
+	return names;
+}
+
+RaRuleRow *
+ra_former_rule(const RaRuleRow *row)
+{
+	RaRuleRow  *former = palloc(sizeof(RaRuleRow));
+
+	*former = *row;
+	former->condition = row->former_condition;
+	former->points = row->former_points;
+	former->owner = row->former_owner;
+	return former;
 }
 
 RaScopeRow *
@@ -371,6 +412,17 @@ read_rescored(const Datum *values, const bool *nulls)
 }
 
 static void *
+read_options_row(const Datum *values, const bool *nulls)
+{
+	RaOptionsRow *row = palloc(sizeof(RaOptionsRow));
+
+	row->entity = nulls[OPTION_ENTITY - 1] ? NIL : names_value(values, OPTION_ENTITY);
+	row->amount = nulls[OPTION_AMOUNT - 1] ? NULL : name_value(values, OPTION_AMOUNT);
+	row->label = text_value(values, nulls, OPTION_LABEL);
+	return row;
+}
+
+static void *
 read_scope_row(const Datum *values, const bool *nulls)
 {
 	RaScopeRow *row = palloc(sizeof(RaScopeRow));
@@ -441,7 +493,7 @@ read_feature_row(const Datum *values, const bool *nulls)
 static void *
 read_rule_row(const Datum *values, const bool *nulls)
 {
-	RaRuleRow  *row = palloc(sizeof(RaRuleRow));
+	RaRuleRow  *row = palloc0(sizeof(RaRuleRow));
 
 	row->rule_id = DatumGetInt32(values[RULE_ID - 1]);
 	row->name = text_value(values, nulls, RULE_NAME);
@@ -456,6 +508,13 @@ read_rule_row(const Datum *values, const bool *nulls)
 	row->decision = text_value(values, nulls, RULE_DECISION);
 	row->priority = nulls[RULE_PRIORITY - 1] ? 0 : DatumGetInt32(values[RULE_PRIORITY - 1]);
 	row->wait = nulls[RULE_WAIT - 1] ? (Interval) {0} : *DatumGetIntervalP(values[RULE_WAIT - 1]);
+	row->entity = nulls[RULE_ENTITY - 1] ? NIL : names_value(values, RULE_ENTITY);
+	row->former_condition = text_value(values, nulls, RULE_FORMER_CONDITION);
+	if (row->former_condition != NULL)
+	{
+		row->former_points = DatumGetInt32(values[RULE_FORMER_POINTS - 1]);
+		row->former_owner = DatumGetObjectId(values[RULE_FORMER_OWNER - 1]);
+	}
 	return row;
 }
 

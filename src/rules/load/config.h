@@ -36,6 +36,14 @@ typedef struct RaScopeRow
 	List	   *owners;			/* names of nodes; NIL for all */
 } RaScopeRow;
 
+/* A row of table stream_option.  Each field may be NIL or NULL. */
+typedef struct RaOptionsRow
+{
+	List	   *entity;
+	char	   *amount;			/* name of a column */
+	char	   *label;
+} RaOptionsRow;
+
 typedef struct RaReferenceDefinition
 {
 	int32		reference_id;
@@ -85,6 +93,10 @@ typedef struct RaRuleRow
 	char	   *decision;		/* may be NULL */
 	int			priority;
 	Interval	wait;			/* without months */
+	List	   *entity;			/* the columns that it names itself, or NIL */
+	char	   *former_condition;	/* for entities outside the rollout, or NULL */
+	int			former_points;		/* these two are set if that is */
+	Oid			former_owner;
 } RaRuleRow;
 
 typedef struct RaModelRow
@@ -122,6 +134,15 @@ extern double ra_read_audit_share(int32 stream_id, Snapshot snapshot);
 
 /* The names of the columns whose change makes the worker score a row anew */
 extern List *ra_read_rescored_columns(int32 stream_id, Snapshot snapshot);
+
+/* The stream's options; all are unset if it has no row */
+extern RaOptionsRow ra_read_options(int32 stream_id, Snapshot snapshot);
+
+/* The names in a list of columns as a definition has it; NIL for NULL */
+extern List *ra_split_columns(const char *list);
+
+/* Return a copy of a rule that has a former condition, with that condition, its points and owner */
+extern RaRuleRow *ra_former_rule(const RaRuleRow *row);
 
 /* NULL if the stream has no scope and no owners */
 extern RaScopeRow *ra_read_scope(int32 stream_id, Snapshot snapshot);

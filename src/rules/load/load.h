@@ -35,6 +35,7 @@ typedef struct RaVersion
 	List	   *features;		/* RaFeatureRows */
 	List	   *models;			/* RaModelRows */
 	List	   *rules;			/* RaRuleRows */
+	List	   *entity;			/* names of the stream's entity columns, or NIL */
 } RaVersion;
 
 /* ra_ruleset_load() of that version */

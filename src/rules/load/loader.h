@@ -25,6 +25,7 @@ typedef struct RaLoader
 {
 	RaRuleSet  *rs;
 	RaStreamRow *stream;
+	RaOptionsRow options;
 	RaNames		names;
 	Snapshot	snapshot;		/* for reading the configuration */
 	RaUses	   *uses;			/* or NULL */
@@ -65,6 +66,18 @@ extern void ra_add_lookups(const RaRuleSet *rs, const ExprState *expr, Bitmapset
  */
 extern void ra_load_models(RaLoader *loader, List *rows);
 extern void ra_link_models(RaRuleSet *rs);
+
+/* Load the stream's options, after the references.  "version" is NULL for the present one. */
+extern void ra_load_options(RaLoader *loader, const RaVersion *version);
+
+/*
+ * Return the member of rs->entities for a list of column names, or raise an error if they cannot be
+ * an entity.  For a rule that does not run, the columns are only noted as used, and NULL is returned.
+ */
+extern const RaColumns *ra_load_named_entity(RaLoader *loader, List *names, bool runs);
+
+/* Return the member of rs->entities for a lookup of features; NULL for the lookup -1 */
+extern const RaColumns *ra_load_lookup_entity(RaLoader *loader, int lookup);
 
 /* Set the feature set's placement, before the features are loaded */
 extern void ra_load_placement(RaLoader *loader);

@@ -62,6 +62,7 @@ static void initialise(void);
 static RaRuleSet *load(int32 stream_id, bool *invalidated);
 static bool casts_to_domain(const RaRuleSet *rs);
 static void carry_over(RaRuleSet *new, const RaRuleSet *old);
+static void add_former_counters(RaRuleSet *rs, RaRule *rule, const RaRule *former);
 static void relcache_callback(Oid relid);
 static void object_callback(int cacheid, uint32 hashvalue);
 static void everything_callback(int cacheid, uint32 hashvalue);
@@ -231,6 +232,8 @@ carry_over(RaRuleSet *new, const RaRuleSet *old)
 		RaRule	   *n = &new->rules[i];
 		const RaRule *o;
 
+		if (n->former)
+			continue;
 		while (j < old->nrules && old->rules[j].expr.id < n->expr.id)
 			j++;
 		if (j == old->nrules || old->rules[j].expr.id != n->expr.id)
@@ -253,6 +256,26 @@ carry_over(RaRuleSet *new, const RaRuleSet *old)
 		if (o->last_error != NULL)
 			n->last_error = MemoryContextStrdup(new->fs.cxt, o->last_error);
 		n->last_errcode = o->last_errcode;
+		if (o->changing)
+			add_former_counters(new, n, o + 1);
+	}
+}
+
+/* Add what the former condition has counted to the rule's first entry, which always remains */
+static void
+add_former_counters(RaRuleSet *rs, RaRule *rule, const RaRule *former)
+{
+	rule->evaluated += former->evaluated;
+	rule->fired += former->fired;
+	rule->errors += former->errors;
+	rule->evaluated_before += former->evaluated_before;
+	rule->fired_before += former->fired_before;
+	rule->errors_before += former->errors_before;
+	rule->time_ns += former->time_ns;
+	if (former->errors > 0 && former->last_error != NULL)
+	{
+		rule->last_error = MemoryContextStrdup(rs->fs.cxt, former->last_error);
+		rule->last_errcode = former->last_errcode;
 	}
 }
 

@@ -57,7 +57,8 @@
 typedef struct RaRuleDraft
 {
 	struct RaLoader *loader;
-	RaRuleRow  *row;
+	const RaRuleRow *row;
+	Oid			reason_owner;	/* also for a former condition: the rule's present owner */
 	RaRule		rule;
 	bool		runs;			/* its status is shadow or active */
 	char	   *error;
@@ -71,7 +72,9 @@ static int	loading_pass(const RaFeatureRow *row);
 static void note_uses(RaFeatureDraft *draft, List *exprs);
 static void make_values_slot(RaRuleSet *rs);
 static void load_rules(RaLoader *loader, List *rows);
+static void add_rule(RaLoader *loader, const RaRuleRow *rule, bool former);
 static void load_rule(void *arg);
+static void load_rule_entity(RaRuleDraft *draft, Node *condition);
 static void add_wait(MemoryContext cxt, int64 **waits, int *n, int64 wait);
 static void load_rescored(RaLoader *loader, List *names);
 static void load_null_alarms(RaRuleSet *rs, List *rows);
@@ -170,6 +173,7 @@ ra_ruleset_load_as(int32 stream_id, MemoryContext parent, RaUses *uses, const Ra
 		ra_load_models(&loader, version != NULL ? version->models :
 					   ra_read_models(stream_id, loader.snapshot, false));
 		make_values_slot(rs);
+		ra_load_options(&loader, version);
 		load_rules(&loader, version != NULL ? version->rules :
 				   ra_read_rules(stream_id, loader.snapshot));
 		ra_link_models(rs);
@@ -783,67 +787,78 @@ finish_entities(RaLoader *loader)
 static void
 load_rules(RaLoader *loader, List *rows)
 {
+	RaRuleSet  *rs = loader->rs;
+	int			room = 1;
+	ListCell   *lc;
+
+	foreach(lc, rows)
+		room += ((RaRuleRow *) lfirst(lc))->former_condition != NULL ? 2 : 1;
+	rs->rules = MemoryContextAllocZero(rs->fs.cxt, room * sizeof(RaRule));
+	foreach(lc, rows)
+	{
+		add_rule(loader, lfirst(lc), false);
+		if (((RaRuleRow *) lfirst(lc))->former_condition != NULL)
+			add_rule(loader, lfirst(lc), true);
+	}
+	ra_rollout_prepare(rs);
+}
+
+/* Load a rule, or with "former" its second entry, and append it to rs->rules if it runs */
+static void
+add_rule(RaLoader *loader, const RaRuleRow *rule, bool former)
+{
 	static const char *const statuses[] = {"draft", "shadow", "active", "retired"};
 	static const char *const severities[] = {"low", "medium", "high", "critical"};
 	RaRuleSet  *rs = loader->rs;
-	ListCell   *lc;
+	const RaRuleRow *row = former ? ra_former_rule(rule) : rule;
+	RaRuleDraft draft = {.loader = loader, .row = row, .reason_owner = rule->owner};
 
-	rs->rules = MemoryContextAllocZero(rs->fs.cxt, Max(list_length(rows), 1) * sizeof(RaRule));
-	foreach(lc, rows)
+	for (int i = 0; i < lengthof(statuses); i++)
 	{
-		RaRuleDraft draft;
-		RaRuleRow  *row = lfirst(lc);
-
-		memset(&draft, 0, sizeof(draft));
-		draft.loader = loader;
-		draft.row = row;
-		draft.rule.lookup = -1;
-		for (int i = 0; i < lengthof(statuses); i++)
-		{
-			if (strcmp(row->status, statuses[i]) == 0)
-				draft.rule.status = (RaRuleStatus) i;
-		}
-		for (int i = 0; i < lengthof(severities); i++)
-		{
-			if (strcmp(row->severity, severities[i]) == 0)
-				draft.rule.severity = (RaSeverity) i;
-		}
-		for (int i = 0; i <= RA_DENY && row->decision != NULL; i++)
-		{
-			if (strcmp(row->decision, ra_decision_names[i]) == 0)
-				draft.rule.decision = (RaDecision) i;
-		}
-		draft.rule.decides = row->decision != NULL;
-		draft.rule.priority = row->priority;
-		draft.rule.wait = row->wait.day * USECS_PER_DAY + row->wait.time;
-		draft.runs = draft.rule.status == RA_RULE_SHADOW || draft.rule.status == RA_RULE_ACTIVE;
-		if (draft.rule.wait > 0 && draft.rule.status != RA_RULE_RETIRED)
-			add_wait(rs->fs.cxt, &rs->stages, &rs->nstages, draft.rule.wait);
-		if (!draft.runs && loader->uses == NULL)
-			continue;
-
-		draft.rule.expr.id = row->rule_id;
-		draft.rule.expr.name = MemoryContextStrdup(rs->fs.cxt, row->name);
-		draft.rule.owner = row->owner;
-		draft.rule.points = row->points;
-		draft.rule.suspended = row->suspended;
-		draft.rule.rollout = row->rollout;
-
-		draft.error = ra_attempt(row->owner, load_rule, &draft);
-		if (draft.error != NULL)
-		{
-			ra_add_problem(rs, "rule", row->name, draft.error, ra_attempt_errcode());
-			draft.rule.condition = NULL;
-			draft.rule.error = MemoryContextStrdup(rs->fs.cxt, draft.error);
-			draft.rule.nreason = 0;
-			draft.rule.lookup = -1;
-		}
-		if (draft.runs)
-			rs->rules[rs->nrules++] = draft.rule;
-		if (draft.runs && draft.rule.wait > 0)
-			add_wait(rs->fs.cxt, &rs->waits, &rs->nwaits, draft.rule.wait);
-		rs->nature.by_settings |= ra_rollout_by_settings(rs, &draft.rule);
+		if (strcmp(row->status, statuses[i]) == 0)
+			draft.rule.status = (RaRuleStatus) i;
 	}
+	for (int i = 0; i < lengthof(severities); i++)
+	{
+		if (strcmp(row->severity, severities[i]) == 0)
+			draft.rule.severity = (RaSeverity) i;
+	}
+	for (int i = 0; i <= RA_DENY && row->decision != NULL; i++)
+	{
+		if (strcmp(row->decision, ra_decision_names[i]) == 0)
+			draft.rule.decision = (RaDecision) i;
+	}
+	draft.rule.decides = row->decision != NULL;
+	draft.rule.priority = row->priority;
+	draft.rule.wait = row->wait.day * USECS_PER_DAY + row->wait.time;
+	draft.runs = draft.rule.status == RA_RULE_SHADOW || draft.rule.status == RA_RULE_ACTIVE;
+	if (draft.rule.wait > 0 && draft.rule.status != RA_RULE_RETIRED)
+		add_wait(rs->fs.cxt, &rs->stages, &rs->nstages, draft.rule.wait);
+	if (!draft.runs && loader->uses == NULL)
+		return;
+
+	draft.rule.expr.id = row->rule_id;
+	draft.rule.expr.name = MemoryContextStrdup(rs->fs.cxt, row->name);
+	draft.rule.owner = row->owner;
+	draft.rule.points = row->points;
+	draft.rule.suspended = row->suspended;
+	draft.rule.rollout = row->rollout;
+	draft.rule.changing = row->former_condition != NULL;
+	draft.rule.former = former;
+
+	draft.error = ra_attempt(row->owner, load_rule, &draft);
+	if (draft.error != NULL)
+	{
+		ra_add_problem(rs, former ? "former condition of rule" : "rule", row->name, draft.error,
+					   ra_attempt_errcode());
+		draft.rule.condition = NULL;
+		draft.rule.error = MemoryContextStrdup(rs->fs.cxt, draft.error);
+		draft.rule.nreason = 0;
+	}
+	if (draft.runs)
+		rs->rules[rs->nrules++] = draft.rule;
+	if (draft.runs && draft.rule.wait > 0)
+		add_wait(rs->fs.cxt, &rs->waits, &rs->nwaits, draft.rule.wait);
 }
 
 /* Insert a wait into a sorted array of n distinct ones */
@@ -869,7 +884,7 @@ static void
 load_rule(void *arg)
 {
 	RaRuleDraft *draft = arg;
-	RaRuleRow  *row = draft->row;
+	const RaRuleRow *row = draft->row;
 	RaLoader   *loader = draft->loader;
 	RaRuleSet  *rs = loader->rs;
 	RaNames    *names = &loader->names;
@@ -881,7 +896,7 @@ load_rule(void *arg)
 
 	ra_loading_begin(&rs->fs, false, row->rule_id, row->name);
 	condition = ra_expr_parse(names, row->condition, RA_EXPR_CONDITION, row->owner);
-	pieces = ra_reason_parse(names, row->reason, row->owner);
+	pieces = ra_reason_parse(names, row->reason, draft->reason_owner);
 	columns = ra_expr_columns(condition, NULL);
 
 	draft->rule.reason = MemoryContextAllocZero(rs->fs.cxt,
@@ -917,7 +932,8 @@ load_rule(void *arg)
 	}
 	draft->rule.shown = ra_shown_prepare(rs, names, condition, &draft->rule);
 
-	draft->rule.lookup = ra_first_lookup(loader, condition);
+	load_rule_entity(draft, condition);
+
 	/* what is suspended perhaps for not ending isn't evaluated here either */
 	if (!row->suspended || loader->uses != NULL)
 	{
@@ -929,7 +945,7 @@ load_rule(void *arg)
 		draft->rule.columns = bms_copy(read);
 		draft->rule.features = ra_features_used(rs, draft->rule.condition);
 		draft->rule.models = ra_models_used(rs, draft->rule.condition);
-		if (draft->rule.wait == 0)
+		if (draft->rule.wait == 0 && !draft->rule.changing)
 			draft->rule.guard = ra_guard_find(draft->rule.condition->expr);
 		MemoryContextSwitchTo(old);
 	}
@@ -940,6 +956,26 @@ load_rule(void *arg)
 	{
 		loader->uses->columns = bms_add_members(loader->uses->columns, columns);
 		loader->uses->exprs = lappend(loader->uses->exprs, condition);
+	}
+}
+
+/* Find the entity of the rule's alerts: the one that it names, or else that of its first feature */
+static void
+load_rule_entity(RaRuleDraft *draft, Node *condition)
+{
+	RaLoader   *loader = draft->loader;
+	RaRule	   *rule = &draft->rule;
+
+	if (draft->row->entity != NIL)
+		rule->entity = ra_load_named_entity(loader, draft->row->entity, draft->runs);
+	else if (draft->runs)
+		rule->entity = ra_load_lookup_entity(loader, ra_first_lookup(loader, condition));
+	if (rule->entity != NULL && rule->entity->n > 0)
+		rule->rollout_entity = rule->entity;
+	else if (rule->rollout < 100 && loader->options.entity != NIL && loader->rs->entity == NULL)
+	{
+		/* the rollout would choose other entities without the stream's: raise the error about it */
+		(void) ra_load_named_entity(loader, loader->options.entity, false);
 	}
 }
 

@@ -47,6 +47,11 @@ typedef struct RaReasonPart
 	FmgrInfo	output;			/* output function of that value */
 } RaReasonPart;
 
+/*
+ * While a change of a rule is rolled out, the rule is loaded twice, with one ID and name: first as
+ * it is now, and directly after that with its former condition, points and owner.  Exactly one of
+ * the two is evaluated for an event.
+ */
 typedef struct RaRule
 {
 	RaExpression expr;			/* first: whose it is, for who catches an error */
@@ -63,6 +68,9 @@ typedef struct RaRule
 	RaRuleStatus status;
 	int			rollout;		/* counts for so many of 100 entities, see rollout.h ... */
 	bool		included;		/* ... and for that of the event at hand */
+	const RaColumns *rollout_entity;	/* chooses them; NULL: the stream's does */
+	bool		changing;		/* it is one of the two entries of a changed rule ... */
+	bool		former;			/* ... namely the second */
 	bool		suspended;
 	int			nreason;
 	RaReasonPart *reason;
@@ -71,7 +79,7 @@ typedef struct RaRule
 	struct RaModel *graded;		/* that of its name: points are times its probability; or NULL */
 	struct RaModel *explained;	/* whose inputs the reason names, or NULL */
 	int			worth;			/* points for the event at hand */
-	int			lookup;			/* of the first feature used; -1: none */
+	const RaColumns *entity;	/* its own, or that of the first feature used; or NULL */
 	Bitmapset  *features;		/* that the condition names; those of its models are not */
 	Bitmapset  *lookups;		/* of all that the condition uses */
 	Bitmapset  *columns;		/* that the condition reads, also through references */
@@ -121,6 +129,10 @@ typedef struct RaRuleSet
 	int			deny_at;
 	Interval	suppress;
 	double		audit_share;	/* of passed events, to be reviewed; 0: none */
+	const RaColumns *entity;	/* of alerts whose lead rule has none; or NULL */
+	List	   *entities;		/* the distinct RaColumns that alerts can be about */
+	AttrNumber	amount;			/* column with an event's amount, or 0 ... */
+	Oid			amount_type;	/* ... and its base type */
 
 	int			nrules;			/* shadow and active ones, by id */
 	RaRule	   *rules;

@@ -77,6 +77,7 @@ typedef struct RaTrust
 } RaTrust;
 
 Oid			ra_trust_stand_in = InvalidOid;
+bool		ra_trust_label = false;
 
 static bool is_restricted(Oid owner);
 static bool checks_names_only(void);
@@ -150,6 +151,9 @@ ra_trust_constant(ParseState *pstate, Oid type, int location)
 static int
 errhint_trust(void)
 {
+	if (ra_trust_label)
+		return errhint("A stream's label runs with the privileges of whoever starts a backtest or "
+					   "report, so the same limits apply to it. Use only code that superusers own.");
 	return errhint("Let a role without superuser rights create it, or set "
 				   "risk_alert.allow_superuser_rules.");
 }

@@ -12,6 +12,9 @@
 /* A role that is restricted like a superuser while it loads expressions of another role, if any */
 extern Oid	ra_trust_stand_in;
 
+/* True while the stand-in is restricted because a stream's label is checked; this changes the hints */
+extern bool ra_trust_label;
+
 /*
  * Must expressions of this owner go through the functions below?  That is so if they are restricted
  * to code owned by superusers, and for all owners while an earlier version is loaded.

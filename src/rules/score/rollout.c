@@ -2,9 +2,9 @@
  * rollout.c
  *	  Gradual rollout: rules that apply to only a percentage of the entities.
  *
- * The entity is that of the rule's first feature, as in its alerts.  If there is none, the row's
- * key is used.  Each entity maps to a number from 0 to 99, and the rule applies if that number is
- * below its percentage.
+ * The entity is that of the rule's alerts.  If there is none, the row's key is used, and if an
+ * application asks about a row that has no key yet, its other values are.  Each entity maps to a
+ * number from 0 to 99, and the rule applies if that number is below its percentage.
  *
  * The number comes from a SHA-256 digest of the values' text, because PostgreSQL's hash functions
  * differ between platforms.  The digest includes neither column names nor the rule, so rules that
@@ -17,11 +17,13 @@
 #include "mb/pg_wchar.h"
 #include "port/pg_bswap.h"
 #include "utils/builtins.h"
+#include "utils/datum.h"
 #include "utils/fmgrprotos.h"
 #include "utils/numeric.h"
 #include "utils/typcache.h"
 
 #include "features/computed.h"
+#include "features/eval/identity.h"
 #include "rules/score/rollout.h"
 
 static char *
@@ -73,6 +75,28 @@ values_text(const RaRuleSet *rs, const RaColumns *columns)
 	return buf.data;
 }
 
+/*
+ * Describe all values that the row carries.  Their types may have no hash function, and their text
+ * may depend on settings, so their bytes are hashed.
+ */
+static char *
+row_text(const RaFeatureSet *fs)
+{
+	StringInfoData buf;
+
+	initStringInfo(&buf);
+	for (int i = 0; i < fs->ncaptured; i++)
+	{
+		Form_pg_attribute att = TupleDescAttr(fs->row->tts_tupleDescriptor, fs->captured[i] - 1);
+		bool		isnull;
+		Datum		value = slot_getattr(fs->row, fs->captured[i], &isnull);
+
+		if (!isnull)
+			appendStringInfo(&buf, "%u,", datum_image_hash(value, att->attbyval, att->attlen));
+	}
+	return buf.data;
+}
+
 bool
 ra_rollout_includes(const RaRuleSet *rs, const RaRule *rule)
 {
@@ -82,16 +106,37 @@ ra_rollout_includes(const RaRuleSet *rs, const RaRule *rule)
 
 	if (rule->rollout >= 100)
 		return true;
-	if (rule->lookup >= 0 && rs->fs.lookups[rule->lookup].columns.n > 0)
-		text = values_text(rs, &rs->fs.lookups[rule->lookup].columns);
+	if (rule->rollout_entity != NULL)
+		text = values_text(rs, rule->rollout_entity);
+	if (text == NULL && rs->entity != NULL)
+		text = values_text(rs, rs->entity);
 	if (text == NULL)
 		text = values_text(rs, &rs->fs.key);
 	if (text == NULL)
-		text = "";
+		text = row_text(&rs->fs);
 	text = pg_server_to_any(text, strlen(text), PG_UTF8);
 	digest = DirectFunctionCall1(sha256_bytea, CStringGetTextDatum(text));
 	memcpy(&number, VARDATA_ANY(DatumGetByteaPP(digest)), sizeof(number));
-	return ((uint64) pg_ntoh32(number) * 100) >> 32 < (uint64) rule->rollout;
+	return (((uint64) pg_ntoh32(number) * 100) >> 32 < (uint64) rule->rollout) != rule->former;
+}
+
+const RaRuleRow *
+ra_rule_in_force(const RaRuleSet *rs, const RaRuleRow *row)
+{
+	if (row->former_condition == NULL)
+		return row;
+	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
+	{
+		if (rule->former && strcmp(rule->expr.name, row->name) == 0)
+		{
+			int			level = ra_settings_enter();
+			bool		applies = ra_rollout_includes(rs, rule);
+
+			ra_settings_leave(level);
+			return applies ? ra_former_rule(row) : row;
+		}
+	}
+	return row;
 }
 
 /* Can the text of a column depend on settings, as a timestamp's does on the time zone? */
@@ -119,10 +164,40 @@ has_settings(const RaColumns *columns)
 	return false;
 }
 
-bool
-ra_rollout_by_settings(const RaRuleSet *rs, const RaRule *rule)
+/* Note that the rule's result depends on the columns of an entity, which may be NULL */
+static void
+depend_on_entity(RaRuleSet *rs, RaRule *rule, const RaColumns *entity)
 {
-	return rule->rollout < 100 &&
-		(has_settings(&rs->fs.key) ||
-		 (rule->lookup >= 0 && has_settings(&rs->fs.lookups[rule->lookup].columns)));
+	MemoryContext old;
+
+	if (entity == NULL)
+		return;
+	rs->nature.by_settings |= has_settings(entity);
+	old = MemoryContextSwitchTo(rs->fs.cxt);
+	rule->columns = ra_columns_read(&rs->fs, entity, rule->columns);
+	MemoryContextSwitchTo(old);
+}
+
+void
+ra_rollout_prepare(RaRuleSet *rs)
+{
+	for (RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
+	{
+		if (rule->rollout >= 100)
+			continue;
+
+		/*
+		 * The two entries of a changed rule must divide the events in the same way.  The former
+		 * one's entity is preferred, because it stays when the new condition is corrected.
+		 */
+		if (rule->changing && !rule->former)
+		{
+			if (rule[1].rollout_entity != NULL)
+				rule->rollout_entity = rule[1].rollout_entity;
+			rule[1].rollout_entity = rule->rollout_entity;
+		}
+		rs->nature.by_settings |= has_settings(&rs->fs.key);
+		depend_on_entity(rs, rule, rule->rollout_entity);
+		depend_on_entity(rs, rule, rs->entity);
+	}
 }

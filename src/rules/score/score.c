@@ -11,7 +11,9 @@
  * concerned.  A rule that ran out of time is tried once more first, since what it had to wait
  * for, or to read in, may be there by now.  So is one that counts for a share of the entities: to
  * find out whether it counts for this one costs more than most rules, so that is done only for a
- * rule that fires, and before one that has failed is tried again.
+ * rule that fires, and before one that has failed is tried again.  A rule whose change is being
+ * rolled out is the exception: the entity is looked at first, so that a faulty new condition cannot
+ * fail for the entities that keep the former one.
  *
  * Which rules are evaluated at all is guard.c's business; for the others it is
  * known that they don't fire.
@@ -214,12 +216,17 @@ evaluate_rules(RaRuleSet *rs, RaScore *result)
 			as = rule->owner;
 		}
 
+		rule->included = true;
+		if (unlikely(rule->changing) && !ra_rollout_includes(rs, rule))
+		{
+			result->again = false;
+			continue;
+		}
 		if (!result->again)
 		{
 			rule->evaluated++;
 			rule->let_through++;
 		}
-		rule->included = true;
 		if (result->again)
 			rule->included = ra_rollout_includes(rs, rule);
 		if (rule->samples++ % TIME_SAMPLE == 0)
@@ -240,7 +247,7 @@ evaluate_rules(RaRuleSet *rs, RaScore *result)
 			rule->errors_in_row = rule->expr.hung = 0;
 		if (fired)
 		{
-			rule->included = ra_rollout_includes(rs, rule);
+			rule->included = rule->changing || ra_rollout_includes(rs, rule);
 			note_fired(rs, result, result->rule);
 		}
 	}
@@ -291,6 +298,8 @@ ra_score_count(RaRuleSet *rs, int nfired, const int32 *fired)
 	{
 		RaRule	   *rule = &rs->rules[i];
 
+		if (rule->former)
+			continue;
 		if (rule->condition != NULL && !rule->suspended && rule->wait == 0)
 			rule->evaluated++;
 		for (int f = 0; f < nfired; f++)
@@ -432,7 +441,12 @@ ra_score_reasons(RaRuleSet *rs, const RaScore *score, bool plain)
 			ra_json_string(&json, WJB_KEY, "decision");
 			ra_json_string(&json, WJB_VALUE, ra_decision_names[rule->decision]);
 		}
-		if (rule->rollout < 100)
+		if (rule->former)
+		{
+			ra_json_string(&json, WJB_KEY, "former");
+			ra_json_value(&json, BoolGetDatum(true), BOOLOID, F_BOOLOUT, 0);
+		}
+		else if (rule->rollout < 100)
 		{
 			ra_json_string(&json, WJB_KEY, "rollout");
 			ra_json_value(&json, Int32GetDatum(rule->rollout), INT4OID, InvalidOid, 0);
@@ -540,24 +554,48 @@ char *
 ra_entity_text(RaRuleSet *rs, int lookup_no, const RaRow *row)
 {
 	RaLookup   *lookup = &rs->fs.lookups[lookup_no];
-	RaEntity   *entity = &rs->fs.entities[lookup->entity];
-	StringInfoData buf;
-	int			i;
+	RaColumns	entity = lookup->columns;
 
-	if (lookup->columns.n == 0)
+	entity.names = rs->fs.entities[lookup->entity].columns.names;
+	return ra_columns_text(rs, &entity, row);
+}
+
+char *
+ra_columns_text(const RaRuleSet *rs, const RaColumns *entity, const RaRow *row)
+{
+	StringInfoData buf;
+
+	if (entity->n == 0)
 		return pstrdup(RA_ALL_ROWS);
 	initStringInfo(&buf);
-	for (i = 0; i < lookup->columns.n; i++)
+	for (int i = 0; i < entity->n; i++)
 	{
 		bool		isnull;
-		Datum		v = ra_row_value(&rs->fs, row, lookup->columns.attnos[i], &isnull);
+		Datum		v = ra_row_value(&rs->fs, row, entity->attnos[i], &isnull);
 
 		if (isnull)
 			return NULL;
-		appendStringInfo(&buf, "%s%s=%s", i > 0 ? ", " : "", entity->columns.names[i],
-						 OutputFunctionCall(&lookup->columns.output[i], v));
+		appendStringInfo(&buf, "%s%s=%s", i > 0 ? ", " : "", entity->names[i],
+						 OutputFunctionCall(&entity->output[i], v));
 	}
 	return buf.len <= ENTITY_MAX ? buf.data : short_entity(buf.data, buf.len);
+}
+
+char *
+ra_score_entity(const RaRuleSet *rs, const RaScore *score, const RaRow *row,
+				const RaColumns **columns)
+{
+	char	   *text = NULL;
+
+	*columns = score->lead >= 0 ? rs->rules[score->lead].entity : NULL;
+	if (*columns != NULL)
+		text = ra_columns_text(rs, *columns, row);
+	if (text == NULL && rs->entity != NULL)
+	{
+		*columns = rs->entity;
+		text = ra_columns_text(rs, *columns, row);
+	}
+	return text;
 }
 
 /* doc/semantics.md says how to compute it in SQL, to find an entity's alerts */

@@ -118,6 +118,16 @@ extern Jsonb *ra_score_features(RaRuleSet *rs, bool plain);
 /* 'card_id=7' for a lookup of the row, shortened if it is very long; NULL if a column is NULL */
 extern char *ra_entity_text(RaRuleSet *rs, int lookup, const RaRow *row);
 
+/* The same for a member of rs->entities */
+extern char *ra_columns_text(const RaRuleSet *rs, const RaColumns *entity, const RaRow *row);
+
+/*
+ * Return the entity that a scored row's alert is about, and set *columns to its columns.  It is that
+ * of the lead rule or, if that has none or a value is null, the stream's.  NULL if there is none.
+ */
+extern char *ra_score_entity(const RaRuleSet *rs, const RaScore *score, const RaRow *row,
+							 const RaColumns **columns);
+
 /* The key as text: a single column's output, else as a row value */
 extern char *ra_key_text(const RaFeatureSet *fs, const RaRow *row);
 

@@ -170,6 +170,9 @@ ra_statistics_absorb(RaRuleSet *rs)
 		counters->fired += rule->fired;
 		counters->errors += rule->errors;
 		counters->errors_in_row = rule->errors_in_row;
+		if (rule->changing)
+			counters->errors_in_row = Max(rule->errors_in_row,
+										  rule[rule->former ? -1 : 1].errors_in_row);
 		counters->time_ns += rule->time_ns;
 		counters->suspend = counters->suspend || (rule->suspended && rule->errors > 0);
 		if (rule->last_error && rule->errors > 0)

@@ -1,0 +1,143 @@
+/*
+ * options.c
+ *	  Loads a stream's options (table stream_option), and the entities that alerts are about.
+ *
+ * An option whose column is gone or has an unsuitable type is ignored, since scoring does not need
+ * it.  check_setup() reports it.
+ */
+#include "postgres.h"
+
+#include "catalog/pg_authid.h"
+#include "utils/lsyscache.h"
+
+#include "features/eval/identity.h"
+#include "rules/load/loader.h"
+
+static void load_entity(void *arg);
+static void load_amount(RaLoader *loader, const char *name);
+static void load_label(void *arg);
+static const RaColumns *keep_entity(RaRuleSet *rs, const RaColumns *columns, char **names);
+
+
+void
+ra_load_options(RaLoader *loader, const RaVersion *version)
+{
+	if (version != NULL)
+		loader->options.entity = version->entity;
+	else
+		loader->options = ra_read_options(loader->stream->stream_id, loader->snapshot);
+
+	if (loader->options.entity != NIL)
+		(void) ra_attempt(BOOTSTRAP_SUPERUSERID, load_entity, loader);
+	if (loader->options.amount != NULL)
+		load_amount(loader, loader->options.amount);
+	if (loader->options.label != NULL && loader->uses != NULL)
+		(void) ra_attempt(BOOTSTRAP_SUPERUSERID, load_label, loader);
+}
+
+const RaColumns *
+ra_load_named_entity(RaLoader *loader, List *names, bool runs)
+{
+	Relation	rel = loader->names.rel;
+	AttrNumber *attnos = palloc(list_length(names) * sizeof(AttrNumber));
+	Bitmapset  *used = NULL;
+	RaColumns	columns;
+	ListCell   *lc;
+
+	foreach(lc, names)
+	{
+		const char *name = lfirst(lc);
+		AttrNumber	attno = ra_column_by_name(rel, name);
+
+		if (attno == 0)
+			ereport(ERROR,
+					(errcode(ERRCODE_UNDEFINED_COLUMN),
+					 errmsg("entity column \"%s\" of table \"%s\" does not exist", name,
+							RelationGetRelationName(rel))));
+		ra_check_entity_type(name, TupleDescAttr(RelationGetDescr(rel), attno - 1)->atttypid);
+		attnos[foreach_current_index(lc)] = attno;
+		used = bms_add_member(used, attno);
+	}
+	if (loader->uses != NULL)
+		loader->uses->columns = bms_add_members(loader->uses->columns, used);
+	if (!runs)
+		return NULL;
+	loader->captured = bms_add_members(loader->captured, used);
+	columns = ra_load_columns(loader, list_length(names), attnos);
+	return keep_entity(loader->rs, &columns, columns.names);
+}
+
+const RaColumns *
+ra_load_lookup_entity(RaLoader *loader, int lookup)
+{
+	const RaFeatureSet *fs = &loader->rs->fs;
+
+	if (lookup < 0)
+		return NULL;
+	return keep_entity(loader->rs, &fs->lookups[lookup].columns,
+					   fs->entities[fs->lookups[lookup].entity].columns.names);
+}
+
+/* A step of ra_attempt() */
+static void
+load_entity(void *arg)
+{
+	RaLoader   *loader = arg;
+
+	loader->rs->entity = ra_load_named_entity(loader, loader->options.entity, true);
+}
+
+static void
+load_amount(RaLoader *loader, const char *name)
+{
+	Relation	rel = loader->names.rel;
+	AttrNumber	attno = ra_column_by_name(rel, name);
+
+	if (attno == 0)
+		return;
+	loader->rs->amount = attno;
+	loader->rs->amount_type = getBaseType(TupleDescAttr(RelationGetDescr(rel), attno - 1)->atttypid);
+	loader->captured = bms_add_member(loader->captured, attno);
+	if (loader->uses != NULL)
+		loader->uses->columns = bms_add_member(loader->uses->columns, attno);
+}
+
+/* Another step.  The stream depends on what its label uses, but events do not carry that. */
+static void
+load_label(void *arg)
+{
+	RaLoader   *loader = arg;
+	Node	   *label = ra_expr_parse(&loader->names, loader->options.label, RA_EXPR_LABEL,
+									  BOOTSTRAP_SUPERUSERID);
+
+	loader->uses->columns = ra_expr_columns(label, loader->uses->columns);
+	loader->uses->exprs = lappend(loader->uses->exprs, label);
+}
+
+/* Return the member of rs->entities with these columns and names, adding it if it is new */
+static const RaColumns *
+keep_entity(RaRuleSet *rs, const RaColumns *columns, char **names)
+{
+	MemoryContext old;
+	RaColumns  *kept;
+	ListCell   *lc;
+
+	foreach(lc, rs->entities)
+	{
+		bool		same;
+
+		kept = lfirst(lc);
+		same = kept->n == columns->n;
+		for (int i = 0; same && i < columns->n; i++)
+			same = kept->attnos[i] == columns->attnos[i] && strcmp(kept->names[i], names[i]) == 0;
+		if (same)
+			return kept;
+	}
+	old = MemoryContextSwitchTo(rs->fs.cxt);
+	kept = palloc(sizeof(RaColumns));
+	*kept = *columns;
+	kept->names = names;
+	rs->entities = lappend(rs->entities, kept);
+	MemoryContextSwitchTo(old);
+	return kept;
+}
