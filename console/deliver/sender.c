@@ -1,0 +1,308 @@
+/*
+ * sender.c
+ *	  The threads that deliver alerts.
+ *
+ * Each pair of a database and a destination has a thread with its own connection and its own libcurl multi handle.
+ * The threads share nothing but the configuration and the request to stop, so a receiver or a database that hangs
+ * delays no other.  One multi handle for all would not do: libcurl blocks while it waits for a mail server to confirm
+ * a message, and while it abandons a name lookup.
+ *
+ * A thread repeats:
+ *	 1. record the results of transfers that have ended; if the database is away, keep them until it is back
+ *	 2. move new events into the outbox
+ *	 3. lease as many messages as it has free slots, and start their transfers
+ *	 4. wait for the transfers, or for the next poll
+ *
+ * It polls instead of using LISTEN, which does not work through a transaction pooler.  Retries and groups become due
+ * without any notification, too.
+ */
+#include <pthread.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "outbox.h"
+#include "sender.h"
+#include "text.h"
+
+/* Times in milliseconds */
+#define POLL_INTERVAL		500
+#define MAX_RECONNECT_WAIT	4000
+#define FAILURE_LOG_INTERVAL 60000
+#define TRANSFER_GRACE		2000	/* how long transfers may go on after a request to stop */
+#define THREAD_GRACE		5000	/* and how long the threads may */
+
+/* Room for one transfer; free if transfer.curl is NULL */
+typedef struct Slot
+{
+	DlTransfer	transfer;
+	char		lease[DL_LEASE_SIZE];
+} Slot;
+
+typedef struct Sender
+{
+	struct Sender *next;
+	pthread_t	thread;
+	DlOutbox	outbox;
+	CURLM	   *multi;
+
+	/* A message counts against the destination's concurrency from its lease until its result is recorded. */
+	Slot		slots[DL_MAX_CONCURRENCY];
+	int			sending;
+	DlReport	reports[DL_MAX_CONCURRENCY];
+	int			report_count;
+
+	int64_t		next_poll;		/* when to ask the database again, or to connect again */
+	int			reconnect_wait;
+	int64_t		next_failure_log;
+	bool		failure_logged; /* whether the log's last word on the receiver is a failure */
+} Sender;
+
+static atomic_bool stop_requested;
+static atomic_int running_threads;
+
+static Sender *start_sender(const DlSection *database, const DlSection *destination);
+static void *run_sender(void *argument);
+static void serve_outbox(Sender *sender);
+static bool exchange(Sender *sender);
+static void start_transfer(void *argument, const char *lease, const DlMessage *message);
+static void run_transfers(Sender *sender, int64_t until);
+static void end_transfer(Sender *sender, Slot *slot, DlResult result);
+static void log_result(Sender *sender, const DlResult *result);
+static void wind_down(Sender *sender);
+static int64_t clock_ms(void);
+
+/* Delivers until SIGTERM or SIGINT. */
+void
+dl_run_senders(const DlConfig *config)
+{
+	Sender	   *senders = NULL;
+	sigset_t	signals;
+	int			received;
+	int64_t		deadline;
+
+	/* The threads inherit the mask, so only sigwait() gets these signals. */
+	sigemptyset(&signals);
+	sigaddset(&signals, SIGTERM);
+	sigaddset(&signals, SIGINT);
+	sigaddset(&signals, SIGHUP);
+	pthread_sigmask(SIG_BLOCK, &signals, NULL);
+
+	for (const DlSection *database = config->databases; database != NULL; database = database->next)
+		for (const DlSection *destination = config->destinations; destination != NULL; destination = destination->next)
+			if (dl_serves(destination, database))
+			{
+				Sender	   *sender = start_sender(database, destination);
+
+				sender->next = senders;
+				senders = sender;
+			}
+
+	while (sigwait(&signals, &received) == 0 && received == SIGHUP)
+		dl_log("SIGHUP is ignored; restart the sender to read its file again");
+	dl_log("stopping");
+	stop_requested = true;
+
+	/* A thread may be blocked on a server.  It need not be waited for, since its leases expire. */
+	for (deadline = clock_ms() + THREAD_GRACE; running_threads > 0; usleep(10000))
+		if (clock_ms() > deadline)
+			_exit(0);
+	while (senders != NULL)
+	{
+		Sender	   *sender = senders;
+
+		pthread_join(sender->thread, NULL);
+		senders = sender->next;
+		free(sender);
+	}
+}
+
+static Sender *
+start_sender(const DlSection *database, const DlSection *destination)
+{
+	Sender	   *sender = dl_allocated(calloc(1, sizeof(Sender)));
+
+	dl_outbox_init(&sender->outbox, database, destination);
+	sender->multi = dl_allocated(curl_multi_init());
+
+	/* By default the cache of connections shrinks whenever few transfers run. */
+	curl_multi_setopt(sender->multi, CURLMOPT_MAXCONNECTS, (long) destination->concurrency);
+	running_threads++;
+	if (pthread_create(&sender->thread, NULL, run_sender, sender) != 0)
+	{
+		dl_log("%s: could not start a thread", sender->outbox.label);
+		_exit(1);
+	}
+	return sender;
+}
+
+static void *
+run_sender(void *argument)
+{
+	Sender	   *sender = argument;
+
+	while (!stop_requested)
+	{
+		serve_outbox(sender);
+		run_transfers(sender, sender->next_poll);
+	}
+	wind_down(sender);
+	curl_multi_cleanup(sender->multi);
+	dl_outbox_free(&sender->outbox);
+	running_threads--;
+	return NULL;
+}
+
+/* Does steps 1 to 3 if it is time, connecting first if need be.  The wait after an error doubles. */
+static void
+serve_outbox(Sender *sender)
+{
+	DlOutbox   *outbox = &sender->outbox;
+
+	if (outbox->connection == NULL)
+	{
+		if (clock_ms() < sender->next_poll)
+			return;
+		if (dl_outbox_open(outbox, false) && outbox->logged_error == NULL)
+			dl_log("%s: connected", outbox->label);
+	}
+	if (outbox->connection != NULL && exchange(sender))
+		sender->reconnect_wait = 0;
+	else
+	{
+		if (sender->reconnect_wait < MAX_RECONNECT_WAIT)
+			sender->reconnect_wait = sender->reconnect_wait > 0 ? 2 * sender->reconnect_wait : POLL_INTERVAL;
+		sender->next_poll = clock_ms() + sender->reconnect_wait;
+	}
+}
+
+/* Steps 1 to 3.  Returns false if the connection has failed. */
+static bool
+exchange(Sender *sender)
+{
+	DlOutbox   *outbox = &sender->outbox;
+	bool		poll_is_due = clock_ms() >= sender->next_poll;
+	bool		has_reports = sender->report_count > 0;
+	int			room = outbox->destination->concurrency - sender->sending;
+	bool		more;
+
+	if (has_reports && !dl_outbox_finish(outbox, sender->reports, sender->report_count))
+		return false;
+	sender->report_count = 0;
+
+	if (poll_is_due)
+	{
+		if (!dl_outbox_queue(outbox, &more))
+			return false;
+		sender->next_poll = clock_ms() + (more ? 0 : POLL_INTERVAL);
+	}
+	return room == 0 || !(poll_is_due || has_reports) || dl_outbox_lease(outbox, room, start_transfer, sender);
+}
+
+/* Starts to send a leased message.  exchange() has leased no more than there are free slots. */
+static void
+start_transfer(void *argument, const char *lease, const DlMessage *message)
+{
+	Sender	   *sender = argument;
+	Slot	   *slot = sender->slots;
+	DlTransfer *transfer;
+
+	while (slot->transfer.curl != NULL)
+		slot++;
+	transfer = &slot->transfer;
+	snprintf(slot->lease, sizeof(slot->lease), "%s", lease);
+	dl_transfer_begin(transfer, sender->outbox.destination, message);
+	sender->sending++;
+
+	if (transfer->setup == CURLE_OK && curl_multi_add_handle(sender->multi, transfer->curl) != CURLM_OK)
+		transfer->setup = CURLE_FAILED_INIT;
+	if (transfer->setup != CURLE_OK)
+		end_transfer(sender, slot, dl_transfer_result(transfer, transfer->setup));
+}
+
+/* Step 4: waits until a transfer can go on, at most until the given time and for one poll interval. */
+static void
+run_transfers(Sender *sender, int64_t until)
+{
+	int64_t		wait = until - clock_ms();
+	const CURLMsg *ended;
+	int			count;
+
+	if (wait > 0)
+		curl_multi_poll(sender->multi, NULL, 0, wait < POLL_INTERVAL ? (int) wait : POLL_INTERVAL, NULL);
+	curl_multi_perform(sender->multi, &count);
+
+	while ((ended = curl_multi_info_read(sender->multi, &count)) != NULL)
+	{
+		Slot	   *slot = sender->slots;
+
+		if (ended->msg != CURLMSG_DONE)
+			continue;
+		while (slot->transfer.curl != ended->easy_handle)
+			slot++;
+		end_transfer(sender, slot, dl_transfer_result(&slot->transfer, ended->data.result));
+	}
+}
+
+/* Frees the slot, and keeps the result for step 1. */
+static void
+end_transfer(Sender *sender, Slot *slot, DlResult result)
+{
+	DlReport   *report = &sender->reports[sender->report_count++];
+
+	memcpy(report->lease, slot->lease, sizeof(report->lease));
+	report->result = result;
+	log_result(sender, &result);
+	curl_multi_remove_handle(sender->multi, slot->transfer.curl);
+	dl_transfer_end(&slot->transfer);
+	sender->sending--;
+}
+
+/* Logs one failure a minute at most, and the first success after it.  The outbox has the error of each delivery. */
+static void
+log_result(Sender *sender, const DlResult *result)
+{
+	const char *label = sender->outbox.label;
+
+	if (result->outcome == DL_DELIVERED)
+	{
+		if (sender->failure_logged)
+			dl_log("%s: the receiver accepts messages again", label);
+		sender->failure_logged = false;
+	}
+	else if (result->outcome == DL_GONE)
+		dl_log("%s: %s; disabled until risk_alert.retry_deliveries() is called", label, result->error);
+	else if (result->outcome != DL_INTERRUPTED && clock_ms() >= sender->next_failure_log)
+	{
+		dl_log("%s: could not deliver: %s", label, result->error);
+		sender->failure_logged = true;
+		sender->next_failure_log = clock_ms() + FAILURE_LOG_INTERVAL;
+	}
+}
+
+/* Gives transfers a moment to end, and returns the leases of the others, so that the next sender need not wait. */
+static void
+wind_down(Sender *sender)
+{
+	int64_t		deadline = clock_ms() + TRANSFER_GRACE;
+
+	while (sender->sending > 0 && clock_ms() < deadline)
+		run_transfers(sender, deadline);
+	for (int i = 0; i < DL_MAX_CONCURRENCY; i++)
+		if (sender->slots[i].transfer.curl != NULL)
+			end_transfer(sender, &sender->slots[i], (DlResult) {.outcome = DL_INTERRUPTED});
+	if (sender->report_count > 0 && sender->outbox.connection != NULL)
+		dl_outbox_finish(&sender->outbox, sender->reports, sender->report_count);
+}
+
+static int64_t
+clock_ms(void)
+{
+	struct timespec now;
+
+	clock_gettime(CLOCK_MONOTONIC, &now);
+	return (int64_t) now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
