@@ -25,8 +25,8 @@ objects := $(sources:%.c=$(BUILD)/%.o) $(BUILD)/embedded.o
 
 override CPPFLAGS += -I. -isystem $(shell $(PG_CONFIG) --includedir) -D_GNU_SOURCE \
 	-DRA_CONSOLE_VERSION='"$(version)"' $(if $(shell grep -sl '^deliver_main' deliver/*.c),-DHAVE_DELIVER)
-override CFLAGS += -std=gnu17 -pthread -Wall -Wextra -Wno-unused-parameter -Wmissing-prototypes \
-	-Wformat-security $(WERROR)
+override CFLAGS += -std=gnu17 -pthread -Wall -Wextra -Wno-unused-parameter -Wno-missing-field-initializers \
+	-Wmissing-prototypes -Wformat-security $(WERROR)
 override LDLIBS += -L$(shell $(PG_CONFIG) --libdir) -lpq -lmicrohttpd -lcurl -lcrypto
 
 $(PROGRAM): $(objects)

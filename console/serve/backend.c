@@ -1,0 +1,166 @@
+/*
+ * backend.c
+ *	  Where the database is, and how to connect to it safely.
+ *
+ * The connection parameters are fixed at start-up.  A login adds only a role's name and password, which
+ * libpq gets as separate values, so that they cannot redirect the connection.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "serve/backend.h"
+#include "serve/serve.h"
+#include "serve/text.h"
+
+/* More than libpq has keywords */
+#define MAX_PARAMETERS 128
+
+/* Parameters for libpq; both arrays end with NULL */
+typedef struct Parameters
+{
+	const char *keywords[MAX_PARAMETERS];
+	const char *values[MAX_PARAMETERS];
+} Parameters;
+
+static Parameters configured;
+
+/* The options own the strings of "configured" */
+static PQconninfoOption *given;
+
+static void parse_database_option(void);
+static void require_verified_tls(void);
+static bool names_remote_host(const char *hosts);
+static const char *get_parameter(const char *keyword, const char *variable);
+static void set_parameter(Parameters *parameters, const char *keyword, const char *value);
+static void set_default(const char *keyword, const char *variable, const char *value);
+
+/* Check --database and complete it, or exit */
+void
+backend_configure(void)
+{
+	parse_database_option();
+
+	if (get_parameter("user", NULL) != NULL || get_parameter("password", NULL) != NULL)
+		serve_refuse_start("Remove them: each person logs in with their own role.",
+						   "--database must not name a user or a password");
+	/* A service file could name a remote host without our knowing */
+	if (get_parameter("service", "PGSERVICE") != NULL)
+		serve_refuse_start("Give host, port and dbname in --database, and unset PGSERVICE.",
+						   "connection services are not supported");
+	if (get_parameter("dbname", "PGDATABASE") == NULL)
+		serve_refuse_start("Name the database that has the extension, such as --database 'dbname=payments'.",
+						   "no database is given");
+
+	/* On the Unix socket, libpq's own default, servers usually ask for no password */
+	if (get_parameter("hostaddr", "PGHOSTADDR") == NULL)
+		set_default("host", "PGHOST", "localhost");
+	if (names_remote_host(get_parameter("host", "PGHOST")) || names_remote_host(get_parameter("hostaddr", "PGHOSTADDR")))
+		require_verified_tls();
+
+	set_default("application_name", "PGAPPNAME", "risk-alert-console");
+	set_default("connect_timeout", "PGCONNECT_TIMEOUT", "10");
+	set_default("keepalives_idle", NULL, "60");
+	set_default("tcp_user_timeout", NULL, "60000");
+	set_parameter(&configured, "client_encoding", "UTF8");
+}
+
+/* The console has no account, so this is all that it can check before somebody logs in */
+void
+backend_warn_if_unreachable(void)
+{
+	if (PQpingParams(configured.keywords, configured.values, 0) == PQPING_OK)
+		return;
+	serve_log("warning: the database server does not accept connections, so nobody can log in yet");
+	serve_log("hint: Check that it runs, and the host and port in --database.");
+}
+
+/* Never returns NULL, but the connection may have failed */
+PGconn *
+backend_connect(const Credentials *credentials)
+{
+	Parameters	parameters = configured;
+
+	set_parameter(&parameters, "user", credentials->user);
+	set_parameter(&parameters, "password", credentials->password);
+	return text_allocated(PQconnectdbParams(parameters.keywords, parameters.values, 0));
+}
+
+/* As in psql, the option is a connection string, a URI, or just the name of a database */
+static void
+parse_database_option(void)
+{
+	const char *option = serve_options.database;
+	char	   *error = NULL;
+
+	if (strchr(option, '=') == NULL && strstr(option, "://") == NULL)
+	{
+		set_parameter(&configured, "dbname", option);
+		return;
+	}
+	given = PQconninfoParse(option, &error);
+	if (given == NULL)
+		serve_refuse_start("Give a connection string such as 'host=localhost dbname=payments'.",
+						   "invalid value for --database: %s", (char *) text_allocated(error));
+	for (const PQconninfoOption *parameter = given; parameter->keyword != NULL; parameter++)
+		if (parameter->val != NULL)
+			set_parameter(&configured, parameter->keyword, parameter->val);
+}
+
+/* Anything less than verify-full would give the passwords to whoever can pose as the server */
+static void
+require_verified_tls(void)
+{
+	const char *mode = get_parameter("sslmode", "PGSSLMODE");
+
+	if (mode != NULL && strcmp(mode, "verify-full") != 0)
+		serve_refuse_start("Use sslmode=verify-full, and name the certificate authority's file with sslrootcert.",
+						   "sslmode \"%s\" is not safe for a database on another host", mode);
+	set_parameter(&configured, "sslmode", "verify-full");
+	/* libpq prefers GSSAPI encryption, and then ignores sslmode */
+	set_parameter(&configured, "gssencmode", "disable");
+}
+
+/* Does this comma-separated list have an entry that is neither a Unix socket nor a loopback address? */
+static bool
+names_remote_host(const char *hosts)
+{
+	char	   *copy = text_allocated(strdup(hosts != NULL ? hosts : ""));
+	char	   *rest = copy;
+	bool		remote = false;
+
+	for (const char *host; (host = strsep(&rest, ",")) != NULL;)
+		if (host[0] != '\0' && host[0] != '/' && host[0] != '@' && !request_host_is_loopback(host))
+			remote = true;
+	free(copy);
+	return remote;
+}
+
+/* The value that libpq will use: the configured one, else that of the environment variable, else NULL */
+static const char *
+get_parameter(const char *keyword, const char *variable)
+{
+	const char *inherited = variable != NULL ? getenv(variable) : NULL;
+
+	for (int i = 0; configured.keywords[i] != NULL; i++)
+		if (strcmp(configured.keywords[i], keyword) == 0 && configured.values[i][0] != '\0')
+			return configured.values[i];
+	return inherited != NULL && inherited[0] != '\0' ? inherited : NULL;
+}
+
+static void
+set_parameter(Parameters *parameters, const char *keyword, const char *value)
+{
+	int			i = 0;
+
+	while (parameters->keywords[i] != NULL && strcmp(parameters->keywords[i], keyword) != 0)
+		i++;
+	parameters->keywords[i] = keyword;
+	parameters->values[i] = value;
+}
+
+static void
+set_default(const char *keyword, const char *variable, const char *value)
+{
+	if (get_parameter(keyword, variable) == NULL)
+		set_parameter(&configured, keyword, value);
+}
