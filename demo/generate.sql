@@ -9,7 +9,12 @@
 -- same seed gives the same payments whatever the plan, the version or the machine.
 --
 -- psql variables: seed, days, live_from (first day that is streamed live),
--- customers, terminals.
+-- customers, terminals, and optionally origin (when the first day begins).
+
+\if :{?origin}
+\else
+\set origin '2025-03-01 00:00:00+00'
+\endif
 
 SET max_parallel_workers_per_gather = 0;
 SET work_mem = '128MB';
@@ -31,7 +36,7 @@ RETURN sqrt(-2 * ln(demo.draw(what, a, b))) * cos(2 * pi() * demo.draw(what || '
 -- The moment a day of the simulation begins
 CREATE FUNCTION demo.day(day float8) RETURNS timestamptz
 IMMUTABLE PARALLEL SAFE
-RETURN timestamptz '2025-03-01 00:00:00+00' + day * interval '1 day';
+RETURN timestamptz :'origin' + day * interval '1 day';
 
 -- Terminals and customers in a square of 100 by 100
 CREATE TABLE demo.terminal AS

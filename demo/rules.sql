@@ -1,7 +1,8 @@
 -- rules.sql: what a bank would type, once, to have its payments watched.
 
 SELECT risk_alert.watch('payments', event_time => 'paid_at', key => 'payment_id',
-                        review_at => 50, deny_at => 80, suppress => '1 day');
+                        review_at => 50, deny_at => 80, suppress => '1 day',
+                        entity => 'card_id', amount => 'amount', label => 'chargeback', label_delay => '2 days');
 
 -- What the rules want to know about the card and the terminal of a payment.  A
 -- chargeback that comes in later is an UPDATE: it corrects the windows.

@@ -41,8 +41,11 @@ SELECT 9007199254740993::bigint AS big, 10.50 AS exact, 7 AS int, 0.5::float8 AS
        '{3}'::int[] AS ints, ARRAY['a,b', '"']::name[] AS names, '2025-03-01 12:00:00.5+00'::timestamptz AS time,
        '2025-03-01'::date AS day, '1 day 90 minutes'::interval AS span, '<b>' AS r;
 
--- route: read series(n, width)
-SELECT n, repeat('x', $2) AS filler FROM generate_series(1, $1::int) n ORDER BY n DESC;
+-- route: read series(n)
+SELECT n FROM generate_series(1, $1::int) n ORDER BY n DESC;
+
+-- route: read endless()
+SELECT generate_series(1, 1e15), repeat('x', 100000);
 
 -- route: read complain(fail)
 SELECT complain($1);
@@ -118,7 +121,7 @@ note('errors and limits');
 	  foreach '{', '[1]', '7', '{"a": "\u0000"}', qq({"a": "\xff"}), qq({"a": 1}\0), '{"a": ' . '[' x 1_000_000;
 	is(outcome($ann->call('echo', ' ' x (8 << 20) . '{}')), '413 54000', 'a body of more than 8 MB');
 	is(outcome($ann->call('echo', ' ' x ((8 << 20) - 2) . '{}')), 200, '  but not one of 8 MB');
-	is(outcome($ann->call('series', { n => 100_000, width => 100_000 })), '400 54000', 'a result of 10 GB');
+	is(outcome($ann->call('endless')), '400 54000', 'an endless result');
 	is(outcome($ann->call('types')), 200, 'the session works after all that');
 }
 
