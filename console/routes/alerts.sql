@@ -1,0 +1,52 @@
+-- The queue, an alert, and what analysts do with it.
+
+-- route: read queue(queue, stream, severity, rule, search, after, max_rows)
+SELECT * FROM risk_alert.alert_queue(queue => $1, stream => $2, severity => $3, rule => $4, search => $5,
+                                     after => $6, max_rows => $7);
+
+-- route: read queue_counts(queue, stream, severity, rule, search)
+SELECT * FROM risk_alert.alert_counts(queue => $1, stream => $2, severity => $3, rule => $4, search => $5);
+
+-- route: read alert(alert_id)
+SELECT risk_alert.alert_details($1) AS alert;
+
+-- route: read alert_row(alert_id)
+SELECT * FROM risk_alert.alert_row($1);
+
+-- route: read explain_alert(alert_id)
+SELECT * FROM risk_alert.explain_alert($1);
+
+-- route: read related_alerts(stream, search)
+SELECT * FROM risk_alert.alert_queue('open', stream => $1, search => $2, max_rows => 10)
+UNION ALL
+SELECT * FROM risk_alert.alert_queue('resolved', stream => $1, search => $2, max_rows => 10);
+
+-- route: write next_alert(stream)
+SELECT alert_id FROM risk_alert.next_alert($1);
+
+-- route: write resolve(alert_id, outcome, note, snooze, take_over)
+SELECT risk_alert.resolve(alert_id => $1, outcome => $2, note => $3, snooze => $4, take_over => $5);
+
+-- route: write resolve_alerts(alert_ids, outcome, note, take_over)
+SELECT risk_alert.resolve_alerts(ARRAY(SELECT jsonb_array_elements_text($1)::bigint), $2, $3, $4) AS resolved;
+
+-- route: write reopen(alert_id, note)
+SELECT risk_alert.reopen($1, $2);
+
+-- route: write assign(alert_id, assignee)
+SELECT risk_alert.assign($1, $2);
+
+-- route: write unassign(alert_id)
+SELECT risk_alert.unassign($1);
+
+-- route: write add_note(alert_id, note)
+SELECT risk_alert.add_note($1, $2);
+
+-- route: write snooze(alert_id, duration, reason)
+SELECT risk_alert.snooze($1, now() + $2::interval, $3);
+
+-- Each node numbers its snoozes, and unsnooze() is local.  With the alert's id, which is unique in a
+-- cluster, the id of another node's snooze matches no row.
+-- route: write unsnooze(snooze_id, alert_id)
+SELECT risk_alert.unsnooze(snooze_id) FROM risk_alert.snoozes
+WHERE snooze_id = $1 AND alert_id IS NOT DISTINCT FROM $2;

@@ -1,0 +1,24 @@
+-- Proposals, and the decisions on them.
+
+-- route: read proposals()
+SELECT proposal_id, stream, note, proposed_by, proposed_at, status FROM risk_alert.proposals
+WHERE change <> ''
+ORDER BY status <> 'open', proposal_id DESC LIMIT 200;
+
+-- route: read open_proposals()
+SELECT count(*) AS proposals FROM risk_alert.proposals WHERE status = 'open';
+
+-- route: read proposal(proposal_id)
+SELECT * FROM risk_alert.proposals WHERE proposal_id = $1;
+
+-- route: read proposal_diff(proposal_id)
+SELECT * FROM risk_alert.proposal_diff($1);
+
+-- route: slow backtest_proposal(proposal_id, from_time, to_time)
+SELECT * FROM risk_alert.backtest_proposal($1, from_time => $2, to_time => $3);
+
+-- route: write approve(proposal_id)
+SELECT risk_alert.approve_changes($1) AS version;
+
+-- route: write reject(proposal_id, reason)
+SELECT risk_alert.reject_changes($1, $2);

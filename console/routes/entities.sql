@@ -1,0 +1,24 @@
+-- All about one card, terminal or customer.
+
+-- route: read entity_events(stream, entity_column, value, max_rows)
+SELECT * FROM risk_alert.entity_events($1, $2, $3, max_rows => $4);
+
+-- route: read entity_alerts(stream, entity_column, value)
+SELECT alert_id, severity, entity, amount, reason, status, assignee, outcome, raised_at
+FROM risk_alert.entity_alerts($1, $2, $3)
+ORDER BY raised_at DESC, alert_id DESC LIMIT 50;
+
+-- route: read entity_features(stream, entity_column, value)
+SELECT f.feature, f.aggregate, f.within, f.include_current AND f.source IS NULL AS include_current,
+       a.features ->> f.feature AS value
+FROM risk_alert.risk_assess($1::text, jsonb_build_object($2::text, $3::text)) a, risk_alert.features f
+WHERE f.stream = $1::text AND f.lookup = ARRAY[$2::text::name] AND f.lookup_sql IS NULL AND f.entity_sql IS NULL
+ORDER BY f.feature;
+
+-- route: read entity_lists(value)
+SELECT list, value, expires, note, added_by, added_at FROM risk_alert.list_entries
+WHERE list = ANY (ARRAY(SELECT list FROM risk_alert.stat_lists)) AND value = $1
+ORDER BY list;
+
+-- route: read entity_snoozes(stream, entity)
+SELECT * FROM risk_alert.snoozes WHERE stream = $1 AND entity = $2 ORDER BY until;

@@ -1,0 +1,37 @@
+-- Lists.  A list that was published is changed on all nodes.
+
+-- route: read lists()
+SELECT list, entries, expired, last_added_at, epoch, risk_alert.may_change_list(list) AS may_change
+FROM risk_alert.lists ORDER BY list;
+
+-- route: read list_entries(list, search, start, max_rows)
+SELECT list, value, expires, note, added_by, added_at FROM risk_alert.list_entries
+WHERE list = $1 AND value >= COALESCE($3::text, '') AND strpos(lower(value), lower(COALESCE($2::text, ''))) > 0
+ORDER BY value LIMIT $4;
+
+-- route: read list_history(list, search)
+SELECT * FROM risk_alert.list_history
+WHERE list = $1 AND strpos(lower(value), lower(COALESCE($2::text, ''))) > 0
+ORDER BY changed_at DESC, value LIMIT 100;
+
+-- route: read list_grants(list)
+SELECT * FROM risk_alert.list_grants WHERE list = $1 ORDER BY role;
+
+-- route: write create_list(list, cluster)
+SELECT risk_alert.create_list($1, cluster => $2);
+
+-- route: write list_add(list, value, duration, note, cluster)
+SELECT risk_alert.list_add($1, $2, expires => now() + $3::interval, note => $4, cluster => $5) AS added;
+
+-- route: write list_remove(list, value, cluster)
+SELECT risk_alert.list_remove($1, $2, cluster => $3) AS removed;
+
+-- route: write replace_list(list, file, duration, note, cluster)
+SELECT * FROM risk_alert.replace_list($1, risk_alert.file_lines(decode($2, 'base64')),
+                                      expires => now() + $3::interval, note => $4, cluster => $5);
+
+-- route: write grant_list(list, role)
+SELECT risk_alert.grant_list($1, $2);
+
+-- route: write revoke_list(list, role)
+SELECT risk_alert.revoke_list($1, $2);

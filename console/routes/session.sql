@@ -1,0 +1,33 @@
+-- What every page needs to know: the user's rights, and the streams.
+
+-- route: read rights()
+SELECT pg_has_role('risk_alert_analyst', 'USAGE') AS analyst,
+       pg_has_role('risk_alert_admin', 'USAGE') AS admin,
+       pg_has_role('risk_alert_reader', 'USAGE') AS reader,
+       current_setting('risk_alert.require_approval', true) IS NOT DISTINCT FROM 'on' AS approval;
+
+-- route: read cluster()
+SELECT EXISTS (SELECT FROM risk_alert.nodes WHERE host IS NOT NULL AND NOT self) AS cluster;
+
+-- route: read streams()
+SELECT s.stream, s.table_name, s.key, s.event_time, s.review_at, s.deny_at, s.version, s.epoch, s.modified, s.rules,
+       s.entity, s.amount, s.label, s.label_delay,
+       ARRAY(SELECT unnest(s.entity)
+             UNION SELECT unnest(r.entity) FROM risk_alert.rules r WHERE r.stream = s.stream
+             UNION SELECT unnest(f.lookup) FROM risk_alert.features f
+                    WHERE f.stream = s.stream AND f.entity_sql IS NULL AND f.lookup_sql IS NULL
+             ORDER BY 1) AS entity_columns,
+       EXISTS (SELECT FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+                WHERE format('%I.%I', n.nspname, c.relname) = s.table_name
+                  AND has_any_column_privilege(c.oid, 'SELECT')) AS readable,
+       least((SELECT t.last_event_time FROM risk_alert.stat_streams t
+               WHERE t.stream = s.stream AND isfinite(t.last_event_time)),
+             now() - COALESCE(s.label_delay, '0'))::date AS labelled_until,
+       current_date AS today
+FROM risk_alert.streams s
+ORDER BY s.rules DESC, s.stream;
+
+-- route: read analysts()
+SELECT rolname AS analyst FROM pg_roles
+WHERE rolcanlogin AND NOT rolsuper AND pg_has_role(oid, 'risk_alert_analyst', 'MEMBER')
+ORDER BY rolname;

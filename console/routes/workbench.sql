@@ -1,0 +1,64 @@
+-- The workbench: check, backtest, save and propose a rule.
+--
+-- A changed rule arrives as `fields`, a JSON object with the arguments of create_rule() or alter_rule().
+-- backtest_rule and propose_rule build the same statement from it.  They take the arguments' names from a
+-- fixed list and quote the values, so the statement is always one call of one of these two functions.
+
+-- The names that a condition can use
+-- route: read vocabulary(stream)
+SELECT CASE WHEN t.reference IS NULL THEN 'column' ELSE 'reference' END AS kind,
+       concat(quote_ident(t.reference) || '.', quote_ident(a.attname)) AS name,
+       format_type(a.atttypid, NULL) AS type, NULL AS about
+FROM (SELECT NULL::name AS reference, table_name FROM risk_alert.streams WHERE stream = $1::text
+      UNION ALL
+      SELECT reference, table_name FROM risk_alert.stream_references WHERE stream = $1::text) t
+JOIN (pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace) ON format('%I.%I', n.nspname, c.relname) = t.table_name
+JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
+UNION ALL
+SELECT 'feature', quote_ident(feature), result_type::text,
+       concat(aggregate, ' by ', array_to_string(entity, ', '), ' within ' || within::text, ' where ' || filter)
+FROM risk_alert.features WHERE stream = $1::text
+UNION ALL
+SELECT 'model', quote_ident(model), 'double precision', 'probability of fraud'
+FROM risk_alert.models WHERE stream = $1::text AND status = 'active'
+UNION ALL
+SELECT 'list', list, 'list', NULL FROM risk_alert.stat_lists;
+
+-- An empty period has no events, so this only reports mistakes.
+-- route: read check_condition(stream, condition)
+SELECT events FROM risk_alert.rule_impact($1, $2, 'infinity', 'infinity');
+
+-- route: slow backtest_rule(stream, rule, is_new, fields, from_time, to_time)
+SELECT * FROM risk_alert.backtest_changes($1::text,
+         format('SELECT risk_alert.%s(%L, %L%s)', CASE WHEN $3::bool THEN 'create_rule' ELSE 'alter_rule' END,
+                $1::text, $2::text,
+                (SELECT string_agg(format(', %s => %L', field, $4::jsonb ->> field), '')
+                 FROM unnest('{condition,points,severity,reason,status,rollout}'::text[]) field
+                 WHERE $4::jsonb ->> field IS NOT NULL)),
+         from_time => $5, to_time => $6);
+
+-- route: slow rule_variants(stream, conditions, from_time, to_time)
+SELECT * FROM risk_alert.rule_variants($1, ARRAY(SELECT jsonb_array_elements_text($2)), $3, $4);
+
+-- Does a condition hold for the events of one moment?
+-- route: slow test_moment(stream, condition, event_time)
+SELECT events, fired
+FROM risk_alert.rule_impact($1, $2, $3::timestamptz, $3::timestamptz + interval '1 microsecond');
+
+-- route: write propose_rule(stream, rule, is_new, fields, note)
+SELECT risk_alert.propose_changes($1::text,
+         format('SELECT risk_alert.%s(%L, %L%s)', CASE WHEN $3::bool THEN 'create_rule' ELSE 'alter_rule' END,
+                $1::text, $2::text,
+                (SELECT string_agg(format(', %s => %L', field, $4::jsonb ->> field), '')
+                 FROM unnest('{condition,points,severity,reason,status,rollout}'::text[]) field
+                 WHERE $4::jsonb ->> field IS NOT NULL)),
+         note => $5) AS proposal_id;
+
+-- route: write create_rule(stream, rule, condition, points, severity, reason, status, rollout,
+--                          decision, priority, wait, entity)
+SELECT risk_alert.create_rule($1, $2, condition => $3, points => $4, severity => $5, reason => $6, status => $7,
+                              rollout => $8, decision => $9, priority => $10, wait => $11, entity => $12);
+
+-- route: write alter_rule(stream, rule, condition, points, severity, reason, status, rollout)
+SELECT risk_alert.alter_rule($1, $2, condition => $3, points => $4, severity => $5, reason => $6, status => $7,
+                             rollout => $8);

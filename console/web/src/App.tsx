@@ -1,0 +1,114 @@
+// From the session to the page: login, the user's rights, and the choice of the page by its URL.
+
+import { Component, type ReactNode, useMemo } from 'react';
+import { logOut, type Session, session } from './api/client';
+import { cache, useRoute } from './api/queries';
+import { ViewerContext } from './api/viewer';
+import { Link, usePath } from './lib/router';
+import { useStore } from './lib/store';
+import { AlertPage } from './pages/alert/Alert';
+import { ApprovalsPage } from './pages/Approvals';
+import { EntityPage } from './pages/Entity';
+import { ListsPage } from './pages/lists/Lists';
+import { Gate, Login } from './pages/Login';
+import { OverviewPage } from './pages/Overview';
+import { QueuePage } from './pages/queue/Queue';
+import { RulesPage } from './pages/rules/Rules';
+import { SystemPage } from './pages/System';
+import { WorkbenchPage } from './pages/workbench/Workbench';
+import { TopBar } from './TopBar';
+import { Button } from './ui/controls';
+import { closeDialog, DialogHost } from './ui/Dialog';
+import { Empty, Failure, Loading } from './ui/messages';
+import { Page } from './ui/Page';
+import { actionLog, currentToast, lastUndo, toastError } from './ui/toast';
+import { Toaster } from './ui/Toaster';
+
+// Nothing of one session is left for the next.
+session.subscribe(() => {
+  cache.clear();
+  closeDialog();
+  actionLog.set([]);
+  currentToast.set(null);
+  lastUndo.set(null);
+});
+
+function pageFor(path: string): ReactNode {
+  const [, section, id] = /^\/(alerts|approvals)\/(\d+)$/.exec(path) ?? [];
+
+  if (section === 'alerts' && id) return <AlertPage id={id} />;
+  if (section === 'approvals' || path === '/approvals') return <ApprovalsPage id={id} />;
+  switch (path) {
+    case '/': return <QueuePage />;
+    case '/entity': return <EntityPage />;
+    case '/rules': return <RulesPage />;
+    case '/workbench': return <WorkbenchPage />;
+    case '/lists': return <ListsPage />;
+    case '/overview': return <OverviewPage />;
+    case '/system': return <SystemPage />;
+    default: return (
+      <Page title="Not found">
+        <Empty icon="search" title="There is no such page"><Link to="/">Go to the queue</Link></Empty>
+      </Page>
+    );
+  }
+}
+
+/** Keeps the navigation usable if a page fails, as when its code cannot be loaded after an upgrade. */
+class Boundary extends Component<{ children: ReactNode }, { error?: unknown }> {
+  override state: { error?: unknown } = {};
+
+  static getDerivedStateFromError(error: unknown) {
+    return { error };
+  }
+
+  override render() {
+    if (!this.state.error) return this.props.children;
+    return <Page title="This page failed"><Failure error={this.state.error} retry={() => location.reload()} /></Page>;
+  }
+}
+
+function Console({ user, database }: Session) {
+  const path = usePath();
+  const rights = useRoute('rights');
+  const roles = rights.data?.rows[0];
+  const allowed = roles && (roles.analyst || roles.admin || roles.reader);
+  const streams = useRoute('streams', allowed ? {} : null, { poll: 60_000 });
+  const nodes = useRoute('cluster', allowed ? {} : null);
+  const viewer = useMemo(() => roles && streams.data && nodes.data && {
+    ...roles, user, database, streams: streams.data.rows, cluster: nodes.data.rows[0]?.cluster ?? false,
+  }, [roles, streams.data, nodes.data, user, database]);
+
+  if (!viewer) {
+    const failed = [rights, streams, nodes].find((query) => query.error);
+
+    if (!failed && allowed !== false) return <Loading />;
+    return (
+      <Gate title={failed ? 'The console cannot start' : 'No access yet'}>
+        {failed ? <Failure error={failed.error} retry={failed.refetch} /> : (
+          <p>
+            Ask an administrator to grant <code>risk_alert_analyst</code>, <code>risk_alert_admin</code> or{' '}
+            <code>risk_alert_reader</code> to <strong>{user}</strong>.
+          </p>
+        )}
+        <Button onPress={() => logOut().catch(toastError)}>Log out</Button>
+        <Toaster />
+      </Gate>
+    );
+  }
+  return (
+    <ViewerContext value={viewer}>
+      <TopBar />
+      <main id="main" tabIndex={-1}><Boundary key={path.split('/')[1]}>{pageFor(path)}</Boundary></main>
+      <Toaster />
+      <DialogHost />
+    </ViewerContext>
+  );
+}
+
+export function App() {
+  const current = useStore(session);
+
+  if (current === 'unknown') return <Loading />;
+  return typeof current === 'object' ? <Console key={current.csrf} {...current} /> : <Login ended={current === 'ended'} />;
+}

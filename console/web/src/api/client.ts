@@ -1,0 +1,113 @@
+// Requests to the console's server.
+
+import { Store } from '../lib/store';
+import type { Num, Route, Rows } from './rows';
+
+export interface Session { user: string; database: string; csrf: string }
+export interface Notice { severity?: string; message: string; detail?: string | null; hint?: string | null }
+export interface Result<Row = unknown> { rows: Row[]; notices: Notice[]; sql: string }
+export type Params = Record<string, unknown>;
+
+interface Report extends Notice {
+  sqlstate?: string | null;
+  internal_position?: Num | null;
+  internal_query?: string | null;
+}
+
+export class ApiError extends Error {
+  constructor(readonly status: number, readonly report: Report, readonly sql?: string) {
+    super(report.message);
+  }
+}
+
+/** The session, or why there is none. */
+export const session = new Store<Session | 'unknown' | 'none' | 'ended'>('unknown');
+
+// Requests that no input has caused must not keep an abandoned session alive.
+const ACTIVE_MS = 10_000;
+let lastInput = Date.now();
+
+for (const type of ['keydown', 'pointerdown', 'wheel']) {
+  addEventListener(type, () => { lastInput = Date.now(); }, { capture: true, passive: true });
+}
+
+/** Parses JSON but keeps every number as its text, since a row's jsonb can hold numbers of any length. */
+function parseExactly(json: string): unknown {
+  const token = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+
+  return JSON.parse(json.replace(token, (text) => text.startsWith('"') ? text : `"${text}"`));
+}
+
+async function request<T>(name: string, params?: Params): Promise<T> {
+  const current = session.get();
+  const headers = new Headers();
+  let response: Response;
+  let body: { error?: Report; sql?: string };
+
+  if (params) headers.set('Content-Type', 'application/json');
+  if (typeof current === 'object') headers.set('X-CSRF-Token', current.csrf);
+  if (Date.now() - lastInput > ACTIVE_MS) headers.set('X-Background', '1');
+
+  try {
+    response = await fetch(`/api/${name}`, { method: params ? 'POST' : 'GET', headers, body: JSON.stringify(params) });
+    body = parseExactly(await response.text() || '{}') as typeof body;
+  } catch {
+    throw new ApiError(0, { message: 'The console does not answer.', hint: 'Check your connection, and try again.' });
+  }
+  if (response.status === 401 && typeof current === 'object' && session.get() === current) session.set('ended');
+  if (!response.ok) {
+    throw new ApiError(response.status, body.error ?? { message: `HTTP status ${response.status}` }, body.sql);
+  }
+  return body as T;
+}
+
+export function call<R extends Route>(route: R, params: Params = {}): Promise<Result<Rows[R]>> {
+  return request(route, params);
+}
+
+let slowCalls: Promise<unknown> = Promise.resolve();
+
+/**
+ * Calls a slow route.  The server runs one of these for each session and cancels it when another arrives, so the
+ * calls wait for each other here.  The signal skips a call that waits, and cancels one that runs.
+ */
+export function callSlow<R extends Route>(route: R, params: Params, signal: AbortSignal): Promise<Result<Rows[R]>> {
+  const result = slowCalls.then(async () => {
+    signal.throwIfAborted();
+
+    const running = call(route, params);
+    const ended = running.then(() => 'ended', () => 'ended');
+    let state = await Promise.race([ended, new Promise((wake) => signal.addEventListener('abort', wake))]);
+
+    // A request to cancel can overtake the call, so it is repeated.
+    while (state !== 'ended') {
+      await request('cancel', {}).catch(() => undefined);
+      state = await Promise.race([ended, new Promise((wake) => setTimeout(wake, 500))]);
+    }
+    return running;
+  });
+
+  slowCalls = result.catch(() => undefined);
+  return result;
+}
+
+/** Asks the server who is logged in.  That can change in another tab. */
+export async function refreshSession(): Promise<void> {
+  try {
+    const found = await request<Session>('session');
+    const known = session.get();
+
+    if (typeof known !== 'object' || known.csrf !== found.csrf) session.set(found);
+  } catch {
+    if (session.get() === 'unknown') session.set('none');
+  }
+}
+
+export async function logIn(user: string, password: string): Promise<void> {
+  session.set(await request<Session>('login', { user, password }));
+}
+
+export async function logOut(): Promise<void> {
+  await request('logout', {});
+  session.set('none');
+}

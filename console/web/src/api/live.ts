@@ -1,0 +1,79 @@
+// Keeps alerts up to date with the server's event stream.
+
+import { useEffect, useState } from 'react';
+import { refreshSession } from './client';
+import { cache, QUEUE_ROUTES, refresh } from './queries';
+
+const PAUSE_MS = { change: 150, resync: 150, alert: 1_500 };
+const RECONNECT_MS = 3_000;
+
+/** Returns a function that asks for a refresh.  One runs at a time, followed by a pause, however many events come. */
+function throttledRefresh(pause: number): () => void {
+  let wanted = false;
+  let running = false;
+
+  async function run() {
+    running = true;
+    while (wanted) {
+      wanted = false;
+
+      // A query's first request may have been sent before the event, and a refresh would only join it.
+      wanted ||= QUEUE_ROUTES.some((route) => cache.isFetching({ queryKey: [route], predicate: (q) => !q.state.data }));
+      await refresh(QUEUE_ROUTES);
+      await new Promise((wake) => setTimeout(wake, pause));
+    }
+    running = false;
+  }
+
+  return () => {
+    wanted = true;
+    if (!running) void run();
+  };
+}
+
+/**
+ * Listens while the tab is visible, and returns whether it is connected.  Hidden tabs disconnect, because a browser
+ * opens only six connections to a server.
+ */
+export function useLiveUpdates(): boolean {
+  const [connected, setConnected] = useState(false);
+
+  useEffect(() => {
+    const listeners = Object.entries(PAUSE_MS).map(([event, pause]) => [event, throttledRefresh(pause)] as const);
+    const catchUp = throttledRefresh(PAUSE_MS.resync);
+    let source: EventSource | undefined;
+    let timer: number | undefined;
+
+    function disconnect() {
+      clearTimeout(timer);
+      source?.close();
+    }
+
+    function connect() {
+      disconnect();
+      if (document.hidden) return;
+      void refreshSession();
+      source = new EventSource('/api/events');
+      for (const [event, listener] of listeners) source.addEventListener(event, listener);
+      source.onopen = () => {
+        setConnected(true);
+        catchUp();
+      };
+      source.onerror = () => {
+        setConnected(false);
+        disconnect();
+        void refreshSession();
+        timer = window.setTimeout(connect, RECONNECT_MS);
+      };
+    }
+
+    connect();
+    document.addEventListener('visibilitychange', connect);
+    return () => {
+      document.removeEventListener('visibilitychange', connect);
+      disconnect();
+    };
+  }, []);
+
+  return connected;
+}

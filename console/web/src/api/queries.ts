@@ -1,0 +1,91 @@
+// Cached results of routes, for components.
+
+import { keepPreviousData, QueryClient, useQuery, type UseQueryResult } from '@tanstack/react-query';
+import { useState } from 'react';
+import { type ApiError, call, callSlow, type Params, type Result } from './client';
+import type { Route, Rows } from './rows';
+
+declare module '@tanstack/react-query' {
+  interface Register { defaultError: ApiError }
+}
+
+export type Query<Row = unknown> = UseQueryResult<Result<Row>>;
+
+export const cache = new QueryClient({
+  // A database on the same machine is reachable even if the browser believes that it is offline.
+  defaultOptions: { queries: { retry: false, staleTime: 5_000, networkMode: 'always' } },
+});
+
+interface Options {
+  /** Milliseconds between automatic refreshes */
+  poll?: number;
+  /** Show the previous result while the one for new parameters loads */
+  keep?: boolean;
+}
+
+/** Reads a route; with null for the parameters, it does nothing yet. */
+export function useRoute<R extends Route>(route: R, params: Params | null = {}, options: Options = {}): Query<Rows[R]> {
+  return useQuery({
+    queryKey: [route, params],
+    queryFn: () => call(route, params ?? {}),
+    enabled: params !== null,
+    refetchInterval: options.poll,
+    placeholderData: options.keep ? keepPreviousData : undefined,
+  });
+}
+
+export function prefetch(route: Route, params: Params): void {
+  void cache.prefetchQuery({ queryKey: [route, params], queryFn: () => call(route, params) });
+}
+
+/** Reads the given routes again.  Slow routes are cached apart, and are not affected. */
+export async function refresh(routes: Route[]): Promise<void> {
+  await Promise.all(routes.map((route) => cache.invalidateQueries({ queryKey: [route] })));
+}
+
+export const QUEUE_ROUTES: Route[] = ['queue', 'queue_counts', 'alert', 'related_alerts'];
+export const ALERT_ROUTES: Route[] = [...QUEUE_ROUTES, 'entity_alerts', 'entity_events', 'entity_snoozes'];
+export const RULE_ROUTES: Route[] =
+  ['streams', 'rules', 'features', 'vocabulary', 'versions', 'proposals', 'proposal', 'open_proposals'];
+export const LIST_ROUTES: Route[] =
+  ['lists', 'list_entries', 'list_history', 'list_grants', 'entity_lists', 'vocabulary'];
+
+export interface SlowQuery<Row = unknown> {
+  query: Query<Row>;
+  cancelled: boolean;
+  cancel: () => void;
+  run: () => void;
+}
+
+/**
+ * Runs a slow route once for each set of parameters and each `version` of what it depends on.  The statement is
+ * cancelled in the server when the parameters change or the component goes away.
+ */
+export function useSlowRoute<R extends Route>(route: R, params: Params | null, version = ''): SlowQuery<Rows[R]> {
+  const queryKey = ['slow', route, params, version];
+  const id = JSON.stringify(queryKey);
+  const [cancelledId, setCancelledId] = useState('');
+  const cancelled = cancelledId === id;
+  const query = useQuery({
+    queryKey,
+    queryFn: ({ signal }) => callSlow(route, params ?? {}, signal),
+    enabled: params !== null && !cancelled,
+    staleTime: 60_000,
+    refetchOnWindowFocus: false,
+    refetchOnReconnect: false,
+    placeholderData: params === null ? undefined : keepPreviousData,
+  });
+
+  return {
+    query,
+    cancelled,
+    cancel: () => {
+      setCancelledId(id);
+      void cache.cancelQueries({ queryKey });
+    },
+    run: () => {
+      setCancelledId('');
+      void query.refetch();
+    },
+  };
+}

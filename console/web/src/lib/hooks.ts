@@ -1,0 +1,56 @@
+import { useEffect, useLayoutEffect, useRef, useState } from 'react';
+import { preference, Store, useStore } from './store';
+
+/** Returns a reference to the value of the latest rendering, for callbacks that outlive it. */
+export function useLatest<T>(value: T): { readonly current: T } {
+  const latest = useRef(value);
+
+  useLayoutEffect(() => { latest.current = value; });
+  return latest;
+}
+
+/** Returns the value once it has not changed for some time.  Values are compared by identity. */
+export function useSettled<T>(value: T, milliseconds: number): T {
+  const [settled, setSettled] = useState(value);
+
+  useEffect(() => {
+    const timer = setTimeout(() => setSettled(value), milliseconds);
+
+    return () => clearTimeout(timer);
+  }, [value, milliseconds]);
+  return settled;
+}
+
+/** Single keys get in the way of speech input, so they can be switched off. */
+export const hotkeys = preference('hotkeys', 'on');
+
+const TYPING = 'input:not([type=checkbox], [type=range]), textarea, select, [contenteditable=true]';
+
+/** Calls `action` when the key is pressed outside text fields and dialogs.  Holding it repeats only if allowed. */
+export function useHotkey(key: string | undefined, action: () => void, repeats = false): void {
+  const latest = useLatest(action);
+
+  useLayoutEffect(() => {
+    function onKeyDown(event: KeyboardEvent) {
+      if (event.key.toLowerCase() !== key || event.ctrlKey || event.metaKey || event.altKey) return;
+      if (hotkeys.get() !== 'on' || (event.repeat && !repeats) || document.querySelector('dialog[open]')) return;
+      if (event.target instanceof Element && event.target.closest(TYPING)) return;
+      event.preventDefault();
+      latest.current();
+    }
+
+    if (!key) return;
+    addEventListener('keydown', onKeyDown);
+    return () => removeEventListener('keydown', onKeyDown);
+  }, [key, latest, repeats]);
+}
+
+const clock = new Store(0);
+
+setInterval(() => clock.set(clock.get() + 1), 15_000);
+
+/** Returns the time in milliseconds, and renders the component again as it passes. */
+export function useNow(): number {
+  useStore(clock);
+  return Date.now();
+}

@@ -1,0 +1,46 @@
+import { type ReactNode, useState } from 'react';
+import { logIn } from '../api/client';
+import { useTitle } from '../lib/router';
+import { Button, Field } from '../ui/controls';
+import logo from '../ui/logo.svg';
+import { Callout, Failure } from '../ui/messages';
+
+/** The frame of what is shown before the console opens */
+export function Gate({ title, children }: { title: string; children: ReactNode }) {
+  useTitle(title);
+  return (
+    <main className="gate">
+      <span className="brand"><img src={logo} alt="" />risk_alert</span>
+      <div className="panel stack"><h1>{title}</h1>{children}</div>
+    </main>
+  );
+}
+
+export function Login({ ended }: { ended: boolean }) {
+  const [error, setError] = useState<unknown>(null);
+  const [busy, setBusy] = useState(false);
+
+  async function submit(data: FormData) {
+    setBusy(true);
+    await logIn(data.get('user') as string, data.get('password') as string).catch(setError);
+    setBusy(false);
+  }
+
+  return (
+    <Gate title="Log in">
+      <p className="muted">Use the name and password of your database role.</p>
+      {ended && error === null && <Callout tone="info">Your session has ended. Log in to continue.</Callout>}
+      <form className="stack" method="post" onSubmit={(event) => {
+        event.preventDefault();
+        if (!busy) void submit(new FormData(event.currentTarget));
+      }}>
+        <Field label="User">
+          <input name="user" required autoFocus autoComplete="username" autoCapitalize="none" spellCheck={false} />
+        </Field>
+        <Field label="Password"><input name="password" type="password" required autoComplete="current-password" /></Field>
+        {error !== null && <Failure error={error} />}
+        <Button type="submit" look="primary" aria-busy={busy}>Log in</Button>
+      </form>
+    </Gate>
+  );
+}

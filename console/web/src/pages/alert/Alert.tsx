@@ -1,0 +1,197 @@
+// One alert, beside the queue or as a page of its own.
+
+import { useState } from 'react';
+import { type Query, useRoute } from '../../api/queries';
+import type { Alert, Cell, Stream } from '../../api/rows';
+import { cannotRead, useStream, useViewer } from '../../api/viewer';
+import { count, entityText, jsonText, money, plural, shorten } from '../../lib/format';
+import { alertUrl, entityUrl, Link, useTitle } from '../../lib/router';
+import { Icon } from '../../ui/Icon';
+import { Denied, Empty } from '../../ui/messages';
+import { Panel, Rows } from '../../ui/Panel';
+import { Table } from '../../ui/Table';
+import { AlertState, Due, Severity, Time } from '../../ui/values';
+import { Actions } from './Actions';
+import { History } from './History';
+import type { Resolution } from './resolve';
+import { type Subject, subjectsOf } from './subjects';
+import { AlertTable, Snoozes, Timeline } from './Timeline';
+import { Why } from './Why';
+
+const CHART_EVENTS = 200;
+
+type Callbacks = Pick<Resolution, 'onResolved' | 'onUndone'>;
+
+function Heading({ alert, subjects }: { alert: Alert; subjects: Subject[] }) {
+  const { cluster, user } = useViewer();
+  const own = subjects.find(({ column, value }) => alert.entity === `${column}=${value}`);
+  const title = alert.entity ? entityText(alert.entity) : alert.lead_rule ?? alert.stream;
+
+  return (
+    <div className="heading">
+      <div className="grow">
+        <div className="row wrap">
+          <h2>{own ? <Link to={entityUrl(alert.stream, own.column, own.value)}>{title}</Link> : title}</h2>
+          <Severity is={alert.severity} />
+          <AlertState alert={alert} />
+        </div>
+        <p className="facts">
+          <Link to={alertUrl(alert.alert_id)}>Alert {alert.alert_id}</Link>
+          <span>{alert.stream}</span>
+          {cluster && alert.node && <span>node {alert.node}</span>}
+          <span>raised <Time at={alert.raised_at} /></span>
+          {alert.outcome ? <span>resolved by {alert.resolved_by}</span> : (
+            <>
+              <span>{!alert.assignee ? 'unassigned' : `assigned to ${alert.assignee === user ? 'you' : alert.assignee}`}</span>
+              {alert.due_at && <Due at={alert.due_at} />}
+            </>
+          )}
+        </p>
+      </div>
+      {alert.amount && (
+        <p className="amount"><strong>{money(alert.amount)}</strong><span>{plural(alert.events, 'event')}</span></p>
+      )}
+    </div>
+  );
+}
+
+function EventRow({ alert, stream, row }: { alert: Alert; stream?: Stream; row: Query<Cell> }) {
+  const denied = cannotRead(stream);
+  const features = Object.entries(alert.features ?? {}).sort(([a], [b]) => a.localeCompare(b));
+  const show = ({ column_name, type, value }: Cell) => {
+    if (value === null) return <span className="muted">NULL</span>;
+    if (type === 'timestamp with time zone') return <Time at={value} />;
+    return stream?.entity_columns.includes(column_name)
+      ? <Link to={entityUrl(alert.stream, column_name, value)}>{value}</Link> : value;
+  };
+
+  return (
+    <Panel title={alert.events === '1' ? 'Event' : 'First event'} sql={[row]}
+      note={!denied && <><i className="dot" /> read by rules</>}>
+      {denied ? <Denied reason={denied} /> : (
+        <Rows of={row} empty="The row was deleted, or a policy hides it from you.">{(cells) => (
+          <dl className="values">
+            {cells.map((cell) => (
+              <div key={cell.column_name} className={cell.used ? 'used' : undefined}>
+                <dt>{cell.column_name}{cell.used && <i className="dot" role="img" aria-label="read by rules" />}</dt>
+                <dd>{show(cell)}</dd>
+              </div>
+            ))}
+          </dl>
+        )}</Rows>
+      )}
+      {features.length > 0 && (
+        <details open={Boolean(denied)}>
+          <summary>Features ({features.length})</summary>
+          <dl className="values single">
+            {features.map(([name, value]) => (
+              <div key={name}><dt>{name}</dt><dd title={jsonText(value)}>{shorten(jsonText(value))}</dd></div>
+            ))}
+          </dl>
+        </details>
+      )}
+    </Panel>
+  );
+}
+
+function Activity({ alert, stream, subjects }: { alert: Alert; stream: Stream; subjects: Subject[] }) {
+  const [column, setColumn] = useState('');
+  const subject = subjects.find((other) => other.column === column) ?? subjects[0];
+  const events = useRoute('entity_events', subject
+    ? { stream: stream.stream, entity_column: subject.column, value: subject.value, max_rows: CHART_EVENTS } : null);
+
+  return (
+    <Panel title="Activity" sql={[events]} note={events.data && `latest ${count(events.data.rows.length)}`} tools={
+      <div className="segments" role="group" aria-label="Entity">
+        {subjects.map((other) => (
+          <button key={other.column} type="button" aria-pressed={other === subject} title={other.value}
+            onClick={() => setColumn(other.column)}>{other.column}</button>
+        ))}
+      </div>
+    }>
+      <Rows of={events} empty="The table has no such events that you may see.">
+        {(rows) => <Timeline stream={stream} events={rows} current={alert.alert_id} height={170} />}
+      </Rows>
+    </Panel>
+  );
+}
+
+function Related({ alert, entity }: { alert: Alert; entity: string }) {
+  const related = useRoute('related_alerts', { stream: alert.stream, search: entity });
+
+  return (
+    <Panel title="Other alerts of this entity" sql={[related]}>
+      <Rows of={related}>{(rows) => {
+        const others = rows.filter((row) => row.alert_id !== alert.alert_id);
+
+        return others.length > 0 ? <AlertTable alerts={others} /> : <Empty>This is its only alert.</Empty>;
+      }}</Rows>
+    </Panel>
+  );
+}
+
+function Details({ alert, source, onResolved, onUndone }: { alert: Alert; source: Query } & Callbacks) {
+  const stream = useStream(alert.stream);
+  const row = useRoute('alert_row', alert.event_key && stream?.readable ? { alert_id: alert.alert_id } : null);
+  const subjects = subjectsOf(alert, stream, row.data?.rows);
+  const events = alert.event_list ?? [];
+  const [note, setNote] = useState('');
+
+  return (
+    <article className="record" aria-label={`Alert ${alert.alert_id}`}>
+      <header>
+        <Heading alert={alert} subjects={subjects} />
+        <Actions alert={alert} subjects={subjects} note={note} onUndone={onUndone} onResolved={() => {
+          setNote('');
+          onResolved?.();
+        }} />
+      </header>
+      <div className="body">
+        <Snoozes snoozes={alert.snoozes ?? []} />
+        <div className="columns">
+          <div className="stack">
+            <Why alert={alert} />
+            <History alert={alert} source={source} note={note} setNote={setNote} />
+          </div>
+          <div className="stack">
+            {stream?.readable && subjects.length > 0 && <Activity alert={alert} stream={stream} subjects={subjects} />}
+            {alert.event_key && <EventRow alert={alert} stream={stream} row={row} />}
+            {events.length > 1 && (
+              <Panel title="Events in this alert" sql={[source]}
+                note={events.length < Number(alert.events) && `latest ${events.length} of ${count(alert.events)}`}>
+                <Table label="Events" rows={events} columns={[
+                  { title: 'Event', kind: 'wide', cell: (event) => event.event_key },
+                  { title: 'Time', cell: (event) => <Time at={event.event_time} /> },
+                  { title: 'Score', kind: 'number', cell: (event) => event.score },
+                  { title: 'Amount', kind: 'number', cell: (event) => money(event.amount) },
+                ]} />
+              </Panel>
+            )}
+            {alert.entity && <Related alert={alert} entity={alert.entity} />}
+          </div>
+        </div>
+      </div>
+    </article>
+  );
+}
+
+export function AlertView({ id, ...callbacks }: { id: string } & Callbacks) {
+  const query = useRoute('alert', { alert_id: id }, { poll: useViewer().cluster ? 5_000 : undefined });
+
+  return (
+    <Rows of={query}>{([row]) => row?.alert ? <Details alert={row.alert} source={query} {...callbacks} /> : (
+      <Empty icon="search" title={`There is no alert ${id}`}>It may have been deleted.</Empty>
+    )}</Rows>
+  );
+}
+
+export function AlertPage({ id }: { id: string }) {
+  useTitle(`Alert ${id}`);
+  return (
+    <div className="detail alone">
+      <h1 className="unseen">Alert {id}</h1>
+      <Link className="back" to="/"><Icon name="back" />Queue</Link>
+      <AlertView key={id} id={id} />
+    </div>
+  );
+}

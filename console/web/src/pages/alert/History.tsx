@@ -1,0 +1,64 @@
+import { useRef } from 'react';
+import { ALERT_ROUTES, type Query } from '../../api/queries';
+import type { Alert, Change } from '../../api/rows';
+import { useViewer } from '../../api/viewer';
+import { OUTCOMES } from '../../lib/format';
+import { useHotkey } from '../../lib/hooks';
+import { Button } from '../../ui/controls';
+import { Panel } from '../../ui/Panel';
+import { perform, toastError } from '../../ui/toast';
+import { Time } from '../../ui/values';
+
+function describe({ action, assignee, outcome, old_score, new_score, changed_by }: Change): string {
+  if (action === 'raised') return `Raised with score ${new_score}`;
+  if (action === 'escalated') return `Escalated from ${old_score} to ${new_score}`;
+  if (action === 'assigned') return assignee === changed_by ? 'took it' : `assigned it to ${assignee}`;
+  if (action === 'resolved' && outcome) return `resolved it as ${OUTCOMES[outcome].toLowerCase()}`;
+  return action === 'noted' ? 'noted' : `${action} it`;
+}
+
+export function History({ alert, source, note, setNote }: {
+  alert: Alert; source: Query; note: string; setNote: (note: string) => void;
+}) {
+  const { analyst } = useViewer();
+  const input = useRef<HTMLInputElement>(null);
+
+  async function addNote() {
+    input.current?.blur();
+    setNote('');
+    try {
+      await perform('add_note', { alert_id: alert.alert_id, note }, ALERT_ROUTES, () => 'The note is added.');
+    } catch (error) {
+      setNote(note);
+      toastError(error);
+    }
+  }
+
+  useHotkey('c', () => input.current?.focus());
+  return (
+    <Panel title="History" sql={[source]}>
+      <ol className="history">
+        {alert.history?.map((change, index) => (
+          <li key={index}>
+            <p className="line">
+              <span className="grow">{change.changed_by && <strong>{change.changed_by} </strong>}{describe(change)}</span>
+              <span className="muted"><Time at={change.changed_at} /></span>
+            </p>
+            {change.note && <blockquote>{change.note}</blockquote>}
+          </li>
+        ))}
+      </ol>
+      {analyst && (
+        <form className="row inset" onSubmit={(event) => {
+          event.preventDefault();
+          if (note.trim()) void addNote();
+        }}>
+          <input ref={input} className="grow" aria-label="Note" placeholder="Write a note" value={note}
+            onChange={(event) => setNote(event.target.value)}
+            onKeyDown={(event) => { if (event.key === 'Escape') event.currentTarget.blur(); }} />
+          <Button type="submit">Add</Button>
+        </form>
+      )}
+    </Panel>
+  );
+}

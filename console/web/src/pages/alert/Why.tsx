@@ -1,0 +1,129 @@
+// Why an alert was raised: its points, and each condition part by part.
+
+import { useRoute } from '../../api/queries';
+import type { Alert, Part } from '../../api/rows';
+import { cannotRead, useStream } from '../../api/viewer';
+import { jsonText, shorten } from '../../lib/format';
+import { Link } from '../../lib/router';
+import { Icon } from '../../ui/Icon';
+import { Panel, Rows } from '../../ui/Panel';
+import { Condition } from '../../ui/Sql';
+import { Badge } from '../../ui/values';
+import { tuneUrl } from './Actions';
+
+function ScoreBar({ alert }: { alert: Alert }) {
+  const limits = [['review', alert.review_at], ['deny', alert.deny_at]] as const;
+  const score = Number(alert.score);
+  const gains = (alert.reasons ?? []).filter((reason) => Number(reason.points) > 0);
+
+  return (
+    <div className="score" data-decision={alert.decision}>
+      <p><strong>{alert.score}</strong><span>{alert.decision}</span></p>
+      <div className="track">
+        <div className="points" style={{ width: `${score}%` }}>
+          {gains.map(({ rule, points }) => <i key={rule} title={`${rule}: ${points}`} style={{ flex: Number(points) }} />)}
+        </div>
+        {limits.map(([name, at]) => at !== null && Number(at) <= 100 && (
+          <span key={name} className={`limit ${name}`} style={{ left: `${Number(at)}%` }}><span>{name} {at}</span></span>
+        ))}
+      </div>
+    </div>
+  );
+}
+
+function Reading({ part }: { part: Part }) {
+  const values = Object.entries(part.values ?? {});
+  const isPlain = values.length === 1 && jsonText(values[0]?.[1]) === part.actual;
+
+  if (part.error) return <p className="late">{part.error}</p>;
+  return (
+    <>
+      {part.actual !== null && (
+        <p>
+          <strong title={part.actual}>{shorten(part.actual)}</strong>
+          {part.nearest !== null && (
+            <span className="muted" title={part.nearest}>
+              ; {!part.holds ? 'would hold at' : part.decides ? 'would have passed at' : 'would not hold at'}{' '}
+              {part.nearest.split(' ').map(shorten).join(' ')}
+            </span>
+          )}
+        </p>
+      )}
+      {!isPlain && (
+        <p className="muted small">
+          {values.map(([name, value]) => `${name} ${shorten(jsonText(value))}`).join(' · ')}
+        </p>
+      )}
+    </>
+  );
+}
+
+/** Shows the parts of one rule's condition.  A condition without AND or OR is its own only part. */
+export function Parts({ stream, parts }: { stream: string; parts: Part[] }) {
+  const leaves = parts.filter(({ part }) => parts.length === 1 ||
+    (part !== null && !parts.some((other) => other.part?.startsWith(`${part}.`))));
+  const whole = parts.find((part) => part.part === null);
+
+  // The list reads as "all of these", so any other structure is shown too.
+  const isNested = parts.length > 1 && /\b(OR|NOT)\b/.test(whole?.condition ?? '');
+
+  return (
+    <>
+      {isNested && whole && <p className="whole"><Condition stream={stream} text={whole.condition} /></p>}
+      <ul className="parts">
+        {leaves.map((part) => (
+          <li key={part.part}>
+            <span className={part.holds ? 'mark holds' : 'mark'} role="img"
+              aria-label={part.holds ? 'holds' : part.holds === null ? 'unknown' : 'does not hold'}>
+              <Icon name={part.holds ? 'check' : part.holds === null ? 'help' : 'close'} />
+            </span>
+            <div><Condition stream={stream} text={part.condition} /><Reading part={part} /></div>
+          </li>
+        ))}
+      </ul>
+    </>
+  );
+}
+
+export function Why({ alert }: { alert: Alert }) {
+  const stream = useStream(alert.stream);
+  const explanation = useRoute('explain_alert', alert.event_key && stream ? { alert_id: alert.alert_id } : null);
+  const parts = explanation.data?.rows ?? [];
+  const reasons = alert.reasons ?? [];
+  const partsOf = (rule: string) => parts.filter((part) => part.rule === rule);
+  const others = [...new Set(parts.map((part) => part.rule))].filter((rule) => !reasons.some((r) => r.rule === rule));
+  const tunable = (rule: string) => !cannotRead(stream) && partsOf(rule).length > 0;
+
+  return (
+    <Panel title="Why it was raised" sql={[explanation]}
+      note={alert.rule_set_version && `rules of version ${alert.rule_set_version}`}>
+      {alert.event_key && <ScoreBar alert={alert} />}
+      {alert.events !== '1' && parts.length > 0 &&
+        <p className="muted small inset">Points are those of the highest score. The parts show the first event.</p>}
+      {reasons.map(({ rule, points, text, rollout }) => (
+        <div key={rule} className="fired">
+          <h3>
+            {tunable(rule) ? <Link to={tuneUrl(alert, rule)} title="Tune this rule">{rule}</Link> : rule}
+            {rollout && <Badge>{rollout}% rollout</Badge>}
+            {points && <span className="end">{Number(points) > 0 && '+'}{points}</span>}
+          </h3>
+          {text !== rule && <p className="muted">{text}</p>}
+          <Parts stream={alert.stream} parts={partsOf(rule)} />
+        </div>
+      ))}
+      {explanation.isEnabled && (
+        <Rows of={explanation}>{() => others.length > 0 && (
+          <details>
+            <summary>Other rules ({others.length})</summary>
+            {others.map((rule) => (
+              <div key={rule} className="fired">
+                <h3>{tunable(rule) ? <Link to={tuneUrl(alert, rule)} title="Tune this rule">{rule}</Link> : rule}</h3>
+                <Parts stream={alert.stream} parts={partsOf(rule)} />
+              </div>
+            ))}
+          </details>
+        )}</Rows>
+      )}
+    </Panel>
+  );
+}

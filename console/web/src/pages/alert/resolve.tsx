@@ -1,0 +1,108 @@
+// Resolving alerts, and undoing that.
+
+import { ApiError, call, type Notice } from '../../api/client';
+import { ALERT_ROUTES, refresh } from '../../api/queries';
+import type { AlertSummary, Outcome } from '../../api/rows';
+import { OUTCOMES, plural } from '../../lib/format';
+import { Field } from '../../ui/controls';
+import { FormDialog, openDialog } from '../../ui/Dialog';
+import { Callout, NoticeText } from '../../ui/messages';
+import { toast, write } from '../../ui/toast';
+
+/** object_in_use: the alert is a colleague's */
+const ASSIGNED_ELSEWHERE = '55006';
+
+export interface Resolution {
+  alert: AlertSummary;
+  user: string;
+  outcome: Outcome;
+  note: string | null;
+  snooze?: string | null;
+  onResolved?: () => void;
+  onUndone?: () => void;
+}
+
+/** Puts alerts back as they were: open, with their assignee, and without the snooze that came with the resolution. */
+async function undo(alerts: AlertSummary[], user: string, snoozed: boolean) {
+  const statements: string[] = [];
+  const notices: Notice[] = [];
+  const record = (result: { sql: string; notices: Notice[] }) => {
+    statements.push(result.sql.replace(/;?\s*$/, ';'));
+    notices.push(...result.notices);
+  };
+  let reopened = 0;
+
+  try {
+    for (const { alert_id, assignee } of alerts) {
+      const now = (await call('alert', { alert_id })).rows[0]?.alert;
+
+      // A colleague may have resolved it first, or reopened it since.
+      if (now?.resolved_by !== user) continue;
+      record(await write('reopen', { alert_id, note: 'undone' }));
+      reopened++;
+      if (assignee) record(await write('assign', { alert_id, assignee }));
+      if (!snoozed) continue;
+
+      const snooze = now.snoozes?.filter((other) => other.alert_id === alert_id)
+        .sort((a, b) => Date.parse(b.snoozed_at) - Date.parse(a.snoozed_at))[0];
+      const ended = snooze && await write('unsnooze', { snooze_id: snooze.snooze_id, alert_id });
+
+      if (ended?.rows.length) record(ended);
+      else if (ended) notices.push({ severity: 'WARNING', message: `The snooze remains. End it on node ${now.node}.` });
+    }
+  } finally {
+    await refresh(ALERT_ROUTES);
+  }
+  toast({
+    message: reopened > 0 ? `Reopened ${plural(reopened, 'alert')}.` : 'Nothing was undone: a colleague has acted since.',
+    notices, sql: statements.join('\n') || undefined,
+  });
+}
+
+/** Runs an action without taking over alerts.  If they are a colleague's, it asks whether to do so. */
+async function askBeforeTakingOver(action: (takeOver: boolean) => Promise<void>) {
+  try {
+    await action(false);
+  } catch (error) {
+    void refresh(ALERT_ROUTES);
+    if (!(error instanceof ApiError) || error.report.sqlstate !== ASSIGNED_ELSEWHERE) throw error;
+    openDialog(
+      <FormDialog key="take over" title="Take over?" submit="Take over and resolve" onSubmit={() => action(true)}>
+        <Callout tone="warning"><NoticeText notice={{ ...error.report, hint: null }} /></Callout>
+      </FormDialog>);
+  }
+}
+
+export function resolveOne({ alert, user, outcome, note, snooze, onResolved, onUndone }: Resolution): Promise<void> {
+  return askBeforeTakingOver(async (take_over) => {
+    const { notices, sql } = await write('resolve', { alert_id: alert.alert_id, outcome, note, snooze, take_over });
+
+    toast({
+      message: `Alert ${alert.alert_id} is resolved as ${OUTCOMES[outcome].toLowerCase()}${snooze ? ' and snoozed' : ''}.`,
+      notices, sql, undo: () => undo([alert], user, Boolean(snooze)).then(onUndone),
+    });
+    onResolved?.();
+    await refresh(ALERT_ROUTES);
+  });
+}
+
+export function confirmResolveMany(alerts: AlertSummary[], outcome: Outcome, user: string, onResolved: () => void) {
+  const name = OUTCOMES[outcome].toLowerCase();
+  const resolve = (note: string | null) => askBeforeTakingOver(async (take_over) => {
+    const { rows, notices, sql } =
+      await write('resolve_alerts', { alert_ids: alerts.map((alert) => alert.alert_id), outcome, note, take_over });
+
+    toast({
+      message: `Resolved ${plural(rows[0]?.resolved, 'alert')} as ${name}.`,
+      notices, sql, undo: () => undo(alerts, user, false),
+    });
+    onResolved();
+    await refresh(ALERT_ROUTES);
+  });
+
+  openDialog(
+    <FormDialog title={`Resolve ${plural(alerts.length, 'alert')} as ${name}`} submit="Resolve"
+      onSubmit={(field) => resolve(field('note'))}>
+      <Field label="Note" hint="Optional. It is added to the history of each alert."><input name="note" /></Field>
+    </FormDialog>);
+}

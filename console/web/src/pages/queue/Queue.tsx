@@ -1,0 +1,208 @@
+// The queue on the left, and the chosen alert on the right.
+
+import { useEffect, useRef, useState } from 'react';
+import { prefetch, QUEUE_ROUTES, refresh, useRoute } from '../../api/queries';
+import type { Outcome, Rows } from '../../api/rows';
+import { cannotWork, useViewer } from '../../api/viewer';
+import { capitalise, count, OUTCOMES, plural, SEVERITIES } from '../../lib/format';
+import { useHotkey, useLatest } from '../../lib/hooks';
+import { changedUrl, Link, setParams, useParams, useTitle } from '../../lib/router';
+import { Button, type Option, Search, Select, Tabs } from '../../ui/controls';
+import { Icon } from '../../ui/Icon';
+import { Empty, Failure, Loading, Notices } from '../../ui/messages';
+import { ShowSql } from '../../ui/Sql';
+import { toast, toastError, write } from '../../ui/toast';
+import { AlertView } from '../alert/Alert';
+import { confirmResolveMany } from '../alert/resolve';
+import { Checkbox, groupByEntity, QueueRows, type Selection } from './QueueRows';
+import { type Filters, useQueue } from './useQueue';
+
+const QUEUES = new Map([
+  ['open', 'No open alerts'], ['mine', 'Nothing is assigned to you'], ['unassigned', 'Every alert is taken'],
+  ['overdue', 'Nothing is overdue'], ['resolved', 'Nothing is resolved yet'],
+]);
+
+// Notifications cover only this node, and no notification says that a deadline has passed.
+const POLL_MS = { cluster: 5_000, single: 30_000 };
+
+type Counts = Rows['queue_counts'][] | undefined;
+
+function QueueTabs({ queue, counts }: { queue: string; counts: Counts }) {
+  const { analyst } = useViewer();
+
+  return (
+    <Tabs label="Queues" tabs={[...QUEUES.keys()].filter((name) => analyst || name !== 'mine').map((name) => {
+      const alerts = counts?.find((row) => row.facet === 'queue' && row.value === name)?.alerts ?? '0';
+
+      return {
+        label: capitalise(name), to: changedUrl({ queue: name === 'open' ? null : name }), current: name === queue,
+        count: alerts === '0' ? undefined : count(alerts), urgent: name === 'overdue',
+      };
+    })} />
+  );
+}
+
+function Facet({ facet, all, values, filters, counts }: {
+  facet: keyof Filters; all: string; values: string[]; filters: Filters; counts: Counts;
+}) {
+  const found = new Map(counts?.flatMap((row) => row.facet === facet && row.value ? [[row.value, row.alerts]] : []));
+  const chosen = filters[facet] ?? '';
+  const options = [...new Set([...values, ...found.keys(), chosen])].filter(Boolean).map((value): Option =>
+    [value, filters.queue === 'resolved' ? value : `${value} (${count(found.get(value) ?? 0)})`]);
+
+  return (
+    <Select aria-label={capitalise(facet)} className={chosen ? 'set' : undefined} value={chosen}
+      options={[['', all], ...options]} onChange={(value) => setParams({ [facet]: value })} />
+  );
+}
+
+export function QueuePage() {
+  const viewer = useViewer();
+  const { alert: current, group, ...params } = useParams();
+  const queueName = QUEUES.has(params.queue ?? '') ? params.queue ?? '' : 'open';
+  const filters: Filters = {
+    queue: queueName, stream: params.stream, severity: params.severity, rule: params.rule,
+    search: params.search?.trim() || undefined,
+  };
+  const filtered = Boolean(filters.stream ?? filters.severity ?? filters.rule ?? filters.search);
+  const poll = viewer.cluster ? POLL_MS.cluster : POLL_MS.single;
+  const queue = useQueue(filters, poll);
+  const counts = useRoute('queue_counts', { ...filters, queue: queueName === 'resolved' ? 'open' : queueName },
+    { poll, keep: true });
+  const rules = useRoute('rules', queueName === 'resolved' ? { stream: filters.stream ?? viewer.streams[0]?.stream } : null);
+  const groups = group ? groupByEntity(queue.rows) : queue.rows.map((row) => [row]);
+  const rows = groups.flat();
+
+  const [checked, setChecked] = useState(new Set<string>());
+  const selected = rows.filter((row) => checked.has(row.alert_id) && !row.outcome);
+  const selection: Selection | undefined = !viewer.analyst || queueName === 'resolved' ? undefined : {
+    has: (id) => checked.has(id),
+    set: (ids, on) => setChecked(new Set(on ? [...checked, ...ids] : [...checked].filter((id) => !ids.includes(id)))),
+  };
+
+  // If the alert has left the list, J and K go on from where it was.
+  const at = rows.findIndex((row) => row.alert_id === current);
+  const place = useRef(0);
+  const following = rows[at + 1]?.alert_id;
+
+  useEffect(() => { if (at >= 0) place.current = at; }, [at]);
+  useEffect(() => {
+    if (following && current) prefetch('alert', { alert_id: following });
+  }, [following, current]);
+
+  const neighbour = (step: 1 | -1) => rows[at >= 0 ? at + step : !current ? 0
+    : Math.min(rows.length - 1, Math.max(0, place.current + Math.min(step, 0)))]?.alert_id;
+  const open = (id: string | undefined) => setParams({ alert: id }, true);
+  const latest = useLatest({ current, neighbour });
+
+  function move(step: 1 | -1) {
+    if (step > 0 && at >= rows.length - 5 && queue.hasMore) queue.showMore();
+    open(neighbour(step) ?? current);
+  }
+
+  async function takeNext() {
+    try {
+      const { rows: [taken], notices, sql } = await write('next_alert', { stream: filters.stream });
+
+      toast({ message: taken ? `Alert ${taken.alert_id} is yours.` : 'No unassigned alert is left.', notices, sql });
+      if (taken) {
+        queue.admit([taken.alert_id]);
+        setParams({ alert: taken.alert_id });
+      }
+      void refresh(QUEUE_ROUTES);
+    } catch (error) {
+      toastError(error);
+    }
+  }
+
+  /** Moves on from a resolved alert, unless the analyst has gone elsewhere meanwhile. */
+  function advance(from: string) {
+    const now = latest.current;
+
+    if (now.current === from && location.pathname === '/') open(now.neighbour(1) ?? now.neighbour(-1));
+  }
+
+  useTitle('Queue');
+  useHotkey('j', () => move(1), true);
+  useHotkey('k', () => move(-1), true);
+  useHotkey('x', () => { if (current) selection?.set([current], !checked.has(current)); });
+  useHotkey('.', queue.release);
+
+  const facet = { filters, counts: counts.data?.rows };
+
+  return (
+    <div className={current ? 'split chosen' : 'split'}>
+      <section className="master" aria-label="Queue">
+        <header>
+          <div className="row">
+            <h1>Queue</h1>
+            <Search label="Alert, event or entity" value={params.search ?? ''}
+              onChange={(search) => setParams({ search }, true)} />
+            <Button look="primary" hotkey="n" denied={cannotWork(viewer)} onPress={takeNext}>Take next</Button>
+          </div>
+          <QueueTabs queue={queueName} counts={facet.counts} />
+        </header>
+        <div className="toolbar">
+          <Checkbox label="Select all listed alerts" rows={rows} selection={selection} />
+          {selected.length > 0 ? (
+            <>
+              <strong className="grow">{selected.length} selected</strong>
+              {Object.entries(OUTCOMES).map(([outcome, name]) => (
+                <Button key={outcome} onPress={() => confirmResolveMany(selected, outcome as Outcome, viewer.user,
+                  () => setChecked(new Set()))}>{name}</Button>
+              ))}
+            </>
+          ) : (
+            <>
+              {(viewer.streams.length > 1 || filters.stream) &&
+                <Facet facet="stream" all="Stream" values={viewer.streams.map((s) => s.stream)} {...facet} />}
+              <Facet facet="severity" all="Severity" values={SEVERITIES} {...facet} />
+              <Facet facet="rule" all="Rule" values={rules.data?.rows.map((rule) => rule.rule) ?? []} {...facet} />
+              <Button look="quiet" icon="group" aria-label="Group by entity" aria-pressed={Boolean(group)}
+                onPress={() => setParams({ group: group ? null : 'entity' })} />
+              <ShowSql of={[queue.sql, counts]} />
+            </>
+          )}
+        </div>
+        <div className="scroll">
+          {queue.held > 0 && (
+            <div className="arrivals">
+              <Button look="primary" icon="up" onPress={queue.release}>{count(queue.held)} new</Button>
+            </div>
+          )}
+          {queue.query.error && <Failure error={queue.query.error} retry={queue.query.refetch} />}
+          {counts.error && !queue.query.error && <Failure error={counts.error} retry={counts.refetch} />}
+          <Notices notices={queue.notices} />
+          {queue.query.isPending && <Loading />}
+          {rows.length > 0 && <QueueRows groups={groups} current={current} selection={selection} />}
+          {queue.query.isSuccess && rows.length === 0 && (filtered ? (
+            <Empty icon="search" title="No alert matches">
+              A search finds whole values, such as an alert id or a card number, in this tab.{' '}
+              <Link to={changedUrl({ stream: null, severity: null, rule: null, search: null })}>Clear the filters</Link>
+            </Empty>
+          ) : <Empty icon="check" title={QUEUES.get(queueName)}>Alerts appear here as they come.</Empty>)}
+          {queue.hasMore && (
+            <footer className="more-rows">
+              <span className="muted">{plural(rows.length, 'alert')} listed</span>
+              <Button onPress={queue.showMore}>Show more</Button>
+            </footer>
+          )}
+        </div>
+      </section>
+      <div className="detail">
+        {current && <Link className="back" to={changedUrl({ alert: null })}><Icon name="back" />Queue</Link>}
+        {current ? (
+          <AlertView key={current} id={current} onResolved={() => advance(current)} onUndone={() => {
+            queue.admit([current]);
+            if (location.pathname === '/') open(current);
+          }} />
+        ) : (
+          <Empty icon="search" title="Choose an alert">
+            {viewer.analyst && <><kbd>N</kbd> takes the most urgent one. </>}
+            <kbd>J</kbd> and <kbd>K</kbd> move through the queue, and <kbd>?</kbd> lists all keys.
+          </Empty>
+        )}
+      </div>
+    </div>
+  );
+}

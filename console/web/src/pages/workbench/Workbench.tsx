@@ -1,0 +1,163 @@
+// Edit a rule on the left, and see on the right what that would have done to past events.
+
+import { lazy, Suspense, useMemo } from 'react';
+import { useRoute, useSlowRoute } from '../../api/queries';
+import type { Rule, Stream, Word } from '../../api/rows';
+import { cannotRead } from '../../api/viewer';
+import { readable, thresholds } from '../../lib/condition';
+import { intervalText, SEVERITIES } from '../../lib/format';
+import { navigate, url, useParams } from '../../lib/router';
+import { Button, Field, Select } from '../../ui/controls';
+import { Icon } from '../../ui/Icon';
+import { Denied, Empty, Failure } from '../../ui/messages';
+import { Page, StreamSelect, WithStream } from '../../ui/Page';
+import { Panel, Rows, Running, SlowRows } from '../../ui/Panel';
+import { integerNames } from '../../ui/Sql';
+import { Examples, Figures, PeriodFields, usePeriod } from './Backtest';
+import { changesOf, type Draft, NEW_RULE, problemOf, useCheck, useDraft } from './draft';
+import { Origin } from './Origin';
+import { Save } from './Save';
+import { Tuner } from './Tuner';
+
+const Editor = lazy(() => import('./Editor'));
+
+const STATUSES = ['active', 'shadow', 'draft', 'retired'];
+
+function RuleFields({ draft, set }: { draft: Draft; set: (field: keyof Draft, value: string) => void }) {
+  const input = (field: keyof Draft, type = 'text') =>
+    <input type={type} value={draft[field]} onChange={(event) => set(field, event.target.value)} />;
+  const select = (field: keyof Draft, options: string[]) =>
+    <Select value={draft[field]} options={options} onChange={(value) => set(field, value)} />;
+
+  return (
+    <>
+      <div className="fields">
+        <Field label="Points">{input('points', 'number')}</Field>
+        <Field label="Severity">{select('severity', SEVERITIES)}</Field>
+        <Field label="Status">{select('status', STATUSES)}</Field>
+        <Field label="Rollout in %">{input('rollout', 'number')}</Field>
+      </div>
+      <Field label="Reason shown in alerts">{input('reason')}</Field>
+    </>
+  );
+}
+
+/** Returns the condition with its numbers left out.  Conditions of one shape are all valid, or all invalid. */
+function shapeOf(condition: string): string {
+  return thresholds(condition)
+    .reduceRight((text, { before, value }) => `${before}#${text.slice(before.length + value.length)}`, condition);
+}
+
+function Bench({ stream, rules, rule, words }: { stream: Stream; rules: Rule[]; rule?: Rule; words: Word[] }) {
+  const { alert, from, to } = useParams();
+  const period = usePeriod(stream);
+  const saved = useMemo((): Draft => !rule ? NEW_RULE : {
+    name: rule.rule, condition: readable(rule.condition, integerNames(words)), points: rule.points,
+    severity: rule.severity, reason: rule.reason ?? '', status: rule.status, rollout: rule.rollout,
+  }, [rule, words]);
+  const { draft, settled, set, reset } = useDraft(saved);
+  const { check, good } = useCheck(stream.stream, settled.condition);
+  const typing = draft.condition !== settled.condition;
+  const mistake = useMemo(() => !check.error || typing ? undefined : {
+    message: check.error.message,
+    position: check.error.report.internal_query === settled.condition ? Number(check.error.report.internal_position) : null,
+  }, [check.error, typing, settled.condition]);
+
+  const fieldsOf = (of: Draft) =>
+    rule ? changesOf(of, saved) : { ...of, name: undefined, reason: of.reason || undefined };
+  const problem = !draft.condition.trim() ? 'Write a condition first.'
+    : mistake ? 'Correct the condition first.' : problemOf(draft);
+
+  // Names, reasons and severities have no effect on the figures, so editing them starts no backtest.
+  const { condition, points, status, rollout } = fieldsOf(settled);
+  const ready = check.isSuccess && !problemOf(settled);
+  const backtest = useSlowRoute('backtest_rule', !ready ? null : {
+    stream: stream.stream, rule: rule?.rule ?? `new_rule_${stream.version}`, is_new: !rule,
+    fields: { condition, points: points ?? settled.points, status, rollout }, ...period.params,
+  }, stream.version);
+  const outdated = draft !== settled && JSON.stringify(draft) !== JSON.stringify(settled);
+  const sliding = shapeOf(draft.condition) === shapeOf(good);
+
+  return (
+    <Page title="Workbench" about="Try a change on past events before it meets a customer." tools={
+      <>
+        <StreamSelect value={stream.stream} />
+        <Select aria-label="Rule" value={rule?.rule ?? ''} options={[['', 'New rule'], ...rules.map((other) => other.rule)]}
+          onChange={(other) => navigate(url('/workbench', { stream: stream.stream, rule: other, from, to }))} />
+        <Save stream={stream} rule={rule} draft={draft} fields={fieldsOf(draft)} problem={problem} />
+      </>
+    }>
+      <div className="columns">
+        <div className="stack">
+          <Panel title={rule?.rule ?? 'New rule'} sql={[check]}
+            note={[rule?.decision && `decides ${rule.decision}`, rule?.wait && `waits ${intervalText(rule.wait)}`,
+              `review at ${stream.review_at}, deny at ${stream.deny_at}`].filter(Boolean).join(' · ')}
+            tools={Object.keys(changesOf(draft, saved)).length > 0 && <Button look="quiet" onPress={reset}>Reset</Button>}>
+            <div className="stack inset">
+              {!rule && (
+                <Field label="Name">
+                  <input value={draft.name} onChange={(event) => set('name', event.target.value)} />
+                </Field>
+              )}
+              <div className="field">
+                <span className="line">
+                  <span className="grow">Condition</span>
+                  {check.isSuccess && sliding && <span className="valid"><Icon name="check" />Valid</span>}
+                </span>
+                <Suspense fallback={<div className="editor" />}>
+                  <Editor value={draft.condition} onChange={(text) => set('condition', text)} words={words} mistake={mistake} />
+                </Suspense>
+              </div>
+              {check.error && <Failure error={check.error} />}
+              <RuleFields draft={draft} set={set} />
+            </div>
+          </Panel>
+          <Tuner stream={stream} period={period} condition={sliding ? draft.condition : good} original={saved.condition}
+            outdated={!sliding} onChange={(text) => set('condition', text)} />
+        </div>
+        <div className="stack">
+          <Panel title="Backtest" sql={[backtest.query]} tools={<><Running of={[backtest]} /><PeriodFields period={period} /></>}>
+            {!ready && problem ? <Empty>{problem}</Empty> : (
+              <SlowRows of={backtest} outdated={outdated}>
+                {(rows) => <Figures rows={rows} stream={stream} period={period} />}
+              </SlowRows>
+            )}
+          </Panel>
+          {alert && rule && (
+            <Origin id={alert} stream={stream} rule={rule.rule} waits={rule.wait !== null}
+              condition={check.isSuccess ? condition ?? null : null} />
+          )}
+          <Examples backtest={backtest} outdated={outdated} />
+        </div>
+      </div>
+    </Page>
+  );
+}
+
+function Loader({ stream }: { stream: Stream }) {
+  const name = useParams().rule;
+  const rules = useRoute('rules', { stream: stream.stream });
+  const words = useRoute('vocabulary', { stream: stream.stream });
+  const denied = cannotRead(stream);
+  const rule = rules.data?.rows.find((other) => other.rule === name);
+
+  if (!denied && rules.data && words.data && (rule ?? !name)) {
+    return (
+      <Bench key={JSON.stringify([stream.stream, name])} stream={stream} rules={rules.data.rows} rule={rule}
+        words={words.data.rows} />
+    );
+  }
+  return (
+    <Page title="Workbench" tools={<StreamSelect value={stream.stream} />}>
+      {denied ? <div className="panel"><Denied reason={denied} /></div> : (
+        <Rows of={words}>{() => (
+          <Rows of={rules}>{() => <Empty icon="search" title={`There is no rule “${name}”`}>It may have been dropped.</Empty>}</Rows>
+        )}</Rows>
+      )}
+    </Page>
+  );
+}
+
+export function WorkbenchPage() {
+  return <WithStream title="Workbench">{(stream) => <Loader stream={stream} />}</WithStream>;
+}

@@ -1,0 +1,37 @@
+import type { ReactNode } from 'react';
+
+export interface Column<Row> {
+  title: string;
+  cell: (row: Row) => ReactNode;
+  /** number: aligned right; wide: takes the spare room and wraps; action: the title is not shown */
+  kind?: 'number' | 'wide' | 'action';
+}
+
+interface Props<Row> {
+  label: string;
+  rows: Row[];
+  /** A column that is false is left out. */
+  columns: (Column<Row> | false)[];
+  marked?: (row: Row) => boolean;
+}
+
+export function Table<Row>({ label, rows, columns, marked }: Props<Row>) {
+  const shown = columns.filter((column) => column !== false);
+
+  return (
+    <div className="table" tabIndex={0} role="group" aria-label={label}>
+      <table>
+        <thead>
+          <tr>{shown.map((c, at) => <th key={at} scope="col" className={c.kind}><span>{c.title}</span></th>)}</tr>
+        </thead>
+        <tbody>
+          {rows.map((row, index) => (
+            <tr key={index} className={marked?.(row) ? 'marked' : undefined}>
+              {shown.map((c, at) => <td key={at} className={c.kind}>{c.cell(row)}</td>)}
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </div>
+  );
+}
