@@ -297,7 +297,8 @@ check_references(Reader *reader)
 	{
 		for (int i = 0; i < d->databases.count; i++)
 			if (dl_find_section(config->databases, d->databases.items[i]) == NULL)
-				dl_ini_mistake(&reader->ini, d->line, "item %d of databases in [%s %s] names no section [database NAME]",
+				dl_ini_mistake(&reader->ini, d->line,
+							   "item %d of databases in [%s %s] names no section [database NAME]",
 							   i + 1, dl_kind_name(d->kind), d->name);
 		if (d->former_name != NULL && dl_find_section(config->destinations, d->former_name) != NULL)
 			dl_ini_mistake(&reader->ini, d->line, "former_name of [%s %s] is still the name of a destination",

@@ -127,6 +127,7 @@ send_test(const DlConfig *config, const char *name)
 		.footer = "This destination works. No alert was raised."
 	};
 	DlTransfer	transfer;
+	CURLcode	code;
 	DlResult	result;
 
 	if (destination == NULL)
@@ -142,7 +143,8 @@ send_test(const DlConfig *config, const char *name)
 			 gmtime_r(&now, &tm));
 
 	dl_transfer_begin(&transfer, destination, &message);
-	result = dl_transfer_result(&transfer, transfer.setup == CURLE_OK ? curl_easy_perform(transfer.curl) : transfer.setup);
+	code = transfer.setup == CURLE_OK ? curl_easy_perform(transfer.curl) : transfer.setup;
+	result = dl_transfer_result(&transfer, code);
 	dl_transfer_end(&transfer);
 
 	if (result.outcome != DL_DELIVERED)

@@ -199,8 +199,9 @@ declaration(const DlSection *destination)
 	put_list(out, "severities", &destination->severities);
 	put_list(out, "events", &destination->events);
 	put_list(out, "urgent", &destination->urgent);
-	fprintf(out, ",\"group_wait\":\"%d s\",\"group_interval\":\"%d s\",\"retry_wait\":\"%d s\",\"retry_for\":\"%d s\"}]",
-			destination->group_wait, destination->group_interval, destination->retry_wait, destination->retry_for);
+	fprintf(out, ",\"group_wait\":\"%d s\",\"group_interval\":\"%d s\"",
+			destination->group_wait, destination->group_interval);
+	fprintf(out, ",\"retry_wait\":\"%d s\",\"retry_for\":\"%d s\"}]", destination->retry_wait, destination->retry_for);
 	return dl_text_end(&json);
 }
 
@@ -252,7 +253,8 @@ read_message(const PGresult *rows, int first, DlMessage *message)
 static FILE *
 begin_call(DlText *sql, const DlOutbox *outbox, const char *function)
 {
-	fprintf(dl_text_begin(sql), "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SELECT * FROM risk_alert.%s(", function);
+	dl_text_begin(sql);
+	fprintf(sql->out, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SELECT * FROM risk_alert.%s(", function);
 	put_literal(sql->out, outbox, outbox->destination->name);
 	return sql->out;
 }

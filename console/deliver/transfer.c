@@ -126,12 +126,16 @@ prepare_request(DlTransfer *transfer, const char *id, time_t now)
 	SET_OPTION(transfer, CURLOPT_POSTFIELDS, transfer->body);
 }
 
-/* smtp:// to another machine requires STARTTLS.  Merely trying it would let anybody on the way turn it off. */
+/*
+ * smtp:// requires STARTTLS, except on the loopback address if no ca_file is set.  Merely trying it would let anybody
+ * on the way turn it off.
+ */
 static void
 prepare_mail(DlTransfer *transfer)
 {
 	const DlSection *destination = transfer->destination;
-	bool		may_be_plain = destination->allow_unencrypted || (destination->is_loopback && destination->ca_file == NULL);
+	bool		may_be_plain = destination->allow_unencrypted ||
+		(destination->is_loopback && destination->ca_file == NULL);
 
 	for (int i = 0; i < destination->to.count; i++)
 		add_to_list(transfer, dl_format("<%s>", destination->to.items[i]));

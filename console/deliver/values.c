@@ -138,7 +138,8 @@ dl_parse_urgent(char *value, void *field)
 		list->items = dl_allocated(calloc(1, sizeof(char *)));
 		return NULL;
 	}
-	return parse_words(value, severity_words, list) ? NULL : "must be none, or a list of low, medium, high and critical";
+	return parse_words(value, severity_words, list) ? NULL :
+		"must be none, or a list of low, medium, high and critical";
 }
 
 const char *

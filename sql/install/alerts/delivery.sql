@@ -58,7 +58,7 @@ COMMENT ON COLUMN risk_alert.destination.feed_cursor IS 'cursor of alerts_since(
 COMMENT ON COLUMN risk_alert.destination.sender_seen_at IS 'when a sender last served it';
 COMMENT ON COLUMN risk_alert.destination.disabled IS 'whether the receiver has answered 410 Gone';
 COMMENT ON COLUMN risk_alert.destination.paused_until IS 'nothing is sent before this time';
-COMMENT ON COLUMN risk_alert.destination.last_message_at IS 'when the last group was sent; NULL: the next need not wait';
+COMMENT ON COLUMN risk_alert.destination.last_message_at IS 'when the last group was sent; NULL: do not wait';
 COMMENT ON COLUMN risk_alert.destination.failures IS 'messages that have failed since the last success';
 COMMENT ON COLUMN risk_alert.destination.delivered IS 'deliveries that have succeeded, including pruned ones';
 COMMENT ON COLUMN risk_alert.destination.last_success_at IS 'when a message last succeeded';
@@ -90,7 +90,8 @@ CREATE TABLE risk_alert.delivery (
 CREATE INDEX delivery_due ON risk_alert.delivery (destination_id, urgent, next_attempt_at) WHERE status = 'pending';
 CREATE INDEX delivery_lease ON risk_alert.delivery (lease) WHERE lease IS NOT NULL;
 CREATE INDEX delivery_finished ON risk_alert.delivery (destination_id, status, finished_at) WHERE status <> 'pending';
-COMMENT ON TABLE risk_alert.delivery IS 'the outbox: one row for each event of an alert and destination; see view deliveries';
+COMMENT ON TABLE risk_alert.delivery IS
+    'the outbox: one row for each event of an alert and destination; see view deliveries';
 COMMENT ON COLUMN risk_alert.delivery.delivery_id IS 'number of the delivery';
 COMMENT ON COLUMN risk_alert.delivery.destination_id IS 'where it goes';
 COMMENT ON COLUMN risk_alert.delivery.alert_id IS 'the alert, which may have been deleted';
@@ -410,7 +411,8 @@ CREATE FUNCTION risk_alert_internal._group_message(wanted uuid, with_values bool
     SET search_path = pg_catalog, pg_temp
 AS $$
     WITH item AS MATERIALIZED (
-        SELECT o.*, a.stream, a.lead_rule, row_number() OVER (ORDER BY o.urgent DESC, o.rank, o.score DESC, o.alert_id) AS n
+        SELECT o.*, a.stream, a.lead_rule,
+               row_number() OVER (ORDER BY o.urgent DESC, o.rank, o.score DESC, o.alert_id) AS n
           FROM (SELECT DISTINCT ON (t.alert_id) t.alert_id, t.event, t.severity, t.decision, t.score, t.urgent,
                        array_position('{critical,high,medium,low}'::text[], t.severity) AS rank
                   FROM risk_alert.delivery t WHERE t.lease = wanted
@@ -454,7 +456,8 @@ CREATE FUNCTION risk_alert_internal._group_is_due(d risk_alert.destination) RETU
 AS $$
 BEGIN
     RETURN EXISTS (
-        SELECT FROM (VALUES (true, LEAST(d.group_interval, interval '1 second')), (false, d.group_interval)) g (urgent, gap)
+        SELECT FROM (VALUES (true, LEAST(d.group_interval, interval '1 second')),
+                            (false, d.group_interval)) g (urgent, gap)
          CROSS JOIN LATERAL (
                SELECT FROM risk_alert.delivery o
                 WHERE o.destination_id = d.destination_id AND o.status = 'pending' AND o.urgent = g.urgent
@@ -558,7 +561,8 @@ DECLARE
 BEGIN
     FOR r IN
         SELECT j.lease, j.outcome, "left"(j.error, 200) AS error, 0.5 + random() / 2 AS jitter,
-               CASE WHEN j.retry_after > 0 THEN moment + make_interval(secs => LEAST(j.retry_after, 86400)) END AS not_before
+               CASE WHEN j.retry_after > 0
+                    THEN moment + make_interval(secs => LEAST(j.retry_after, 86400)) END AS not_before
           FROM jsonb_to_recordset(results) j (lease uuid, outcome text, error text, retry_after bigint)
     LOOP
         IF r.outcome = 'delivered' THEN

@@ -63,7 +63,8 @@ SELECT risk_alert.add_note(2, 'not delivered'); SELECT risk_alert.resolve(2, 'fa
 is(events_of('all', 5), 'escalated:4 raised:2 raised:3 raised:4 resolved:2',
 	'a destination gets each event since its first start, and no older alert');
 is(events_of('by_stream', 2), 'escalated:4 raised:4', 'a route by stream');
-is(events_of('by_severity', 2), 'escalated:4 raised:3', 'a route by severity takes the severity at the time of the event');
+is(events_of('by_severity', 2), 'escalated:4 raised:3',
+	'a route by severity takes the severity at the time of the event');
 is(events_of('by_rule', 2), 'escalated:4 raised:2', 'a route by rule');
 is(events_of('by_event', 1), 'resolved:2', 'a route by event');
 events_of('values', 5);
@@ -80,15 +81,38 @@ is_deeply($resolved->{json}, {
 			score => 60, decision => 'review', lead_rule => 'is_low', rules => ['is_low'], outcome => 'false_positive',
 			url => 'https://risk.example.com/alerts/2' } },
 	'the payload');
-is(join(' ', map { $_->{verified} } @plain), '10 10 10 10 10', 'standardwebhooks verifies with the secret, and only with it');
+is(join(' ', map { $_->{verified} } @plain), '10 10 10 10 10',
+	'standardwebhooks verifies with the secret, and only with it');
 is(join(' ', map { $_->{verified} } @full), '11 11 11 11 11', 'during a rotation it verifies with both secrets');
 is($full[0]{headers}{authorization}, 'Bearer a #1', 'the header Authorization');
-is(scalar keys %{ { map { $_->{headers}{'webhook-id'} => 1 } @plain, @full } }, 10, 'each message has its own webhook-id');
+is(scalar keys %{ { map { $_->{headers}{'webhook-id'} => 1 } @plain, @full } }, 10,
+	'each message has its own webhook-id');
 unlike(join('', map { $_->{body} } @plain), qr/Cu5tomer|account=/, 'payloads have no values of customers');
-like(join('', map { $_->{body} } @full), qr/"reason": "paid to Cu5tomer"/, 'unless the destination asks for the reason');
+like(join('', map { $_->{body} } @full), qr/"reason": "paid to Cu5tomer"/,
+	'unless the destination asks for the reason');
 like(join('', map { $_->{body} } @full), qr/"entity": "account=4711"/, 'and the entity');
-unlike(sql('TABLE risk_alert.destination; TABLE risk_alert.delivery'), qr/Cu5tomer|account=|127\.0|t0ken|whsec|Bearer|example/,
+unlike(sql('TABLE risk_alert.destination; TABLE risk_alert.delivery'),
+	qr/Cu5tomer|account=|127\.0|t0ken|whsec|Bearer|example/,
 	'the database has no value of a customer, no address and no secret');
+$sender->stop;
+
+# What is erased before the message is sent, and audit samples
+$receiver->behave('erased', [500]);
+$sender = Sender->start(database_section($node)
+	  . webhook_section($receiver, 'erased', 'customer_values = yes', 'retry_wait = 1 h'));
+sql(q{SELECT risk_alert.set_audit_sample('payments', 1)});
+pay($node, 1, 'harmless');
+sql(q{SELECT risk_alert.resolve(5, 'false_positive'); SELECT risk_alert.set_audit_sample('payments', 0);
+INSERT INTO logins (account) VALUES (80815); SELECT risk_alert.drain(); SELECT risk_alert.resolve(6, 'inconclusive')});
+wait_until($node, q{SELECT count(last_error) FROM risk_alert.deliveries WHERE destination = 'erased'}, '2');
+sql(q{DELETE FROM logins WHERE account = 80815; SELECT risk_alert.drain()});
+sql(q{SELECT risk_alert.forget('logins', 'account', '80815')});
+$receiver->behave('erased', [200]);
+sql(q{SELECT risk_alert.retry_deliveries('erased')});
+is(events_of('erased', 2), 'raised:6 raised:6 resolved:6 resolved:6',
+	'an audit sample is not delivered, nor is its resolution');
+is(join(' ', map { ($_->{json}{data}{entity} // '') =~ /80815/ ? 'value' : 'erased' } $receiver->messages('erased')),
+	'value value erased erased', 'a retry does not have what forget() has erased');
 $sender->stop;
 
 # A storm.  The interval is longer than this test, so only the first message and critical alerts can go out.
@@ -103,7 +127,8 @@ my $id = last_alert();
 my ($chat) = $receiver->wait_for_messages('chat', 1);
 my ($mail) = $receiver->wait_for_messages('duty', 1);
 is($chat->{json}{text}, '2 alerts in payments: 2 medium', 'alerts share a Slack message');
-is((slack_texts($chat, 'mrkdwn'))[1], "<https://risk.example.com/alerts/$id|Alert $id> raised: medium, score 60, review",
+is((slack_texts($chat, 'mrkdwn'))[1],
+	"<https://risk.example.com/alerts/$id|Alert $id> raised: medium, score 60, review",
 	'which links to each');
 is("$mail->{from} @{ $mail->{to} } $mail->{headers}{subject}",
 	'risk@example.com duty@example.com lead@example.com [risk_alert] 2 alerts in payments: 2 medium', 'and an e-mail');
@@ -131,9 +156,11 @@ wait_until_delivered($node, $_, 1503) foreach qw(chat duty pager);
 is(join(' ', map { $receiver->count($_) } qw(chat duty pager)), '2 2 1',
 	'1,503 alerts make two messages; a critical one waits neither for the interval nor for its group');
 $chat = ($receiver->messages('chat'))[1];
-is($chat->{json}{text}, '1501 alerts in payments: 1 critical, 500 high, 1000 low', 'its message takes along all that wait');
+is($chat->{json}{text}, '1501 alerts in payments: 1 critical, 500 high, 1000 low',
+	'its message takes along all that wait');
 like((slack_texts($chat, 'mrkdwn'))[0], qr/\|Alert $id> raised: critical/, 'the worst comes first');
-is((slack_texts($chat, 'plain_text'))[-1], 'Database postgres on node node_a. 1491 more, by rule: is_low 1000, is_high 491',
+is((slack_texts($chat, 'plain_text'))[-1],
+	'Database postgres on node node_a. 1491 more, by rule: is_low 1000, is_high 491',
 	'those beyond ten are counted by rule');
 wait_until($node, q{SELECT pending FROM risk_alert.stat_deliveries WHERE destination = 'patient'}, '1503');
 $sender->stop;
@@ -160,7 +187,8 @@ my %entity = ('&' => '&amp;', '<' => '&lt;', '>' => '&gt;');
 
 is("$hook->{verified} $hook->{json}{data}{reason}", "10 $hostile", 'a webhook has the very text, and is signed');
 like($hook->{body}, qr/"amount": "10.50"/, 'its amount is a string, which loses no digit');
-is((slack_texts($chat, 'plain_text'))[1], "$name | any | amount 10.50 | $flat" =~ s/([&<>])/$entity{$1}/gr, 'Slack has it as plain text');
+is((slack_texts($chat, 'plain_text'))[1], "$name | any | amount 10.50 | $flat" =~ s/([&<>])/$entity{$1}/gr,
+	'Slack has it as plain text');
 unlike(join('', slack_texts($chat, 'mrkdwn')) . $chat->{json}{text}, qr/<!|channel/, 'and never as markup');
 is($mail->{headers}{subject}, "[risk_alert] 1 alert in $name: 1 critical", 'the subject has it encoded');
 ok(!exists $mail->{headers}{bcc} && $mail->{data} !~ /[^\r\n -~]|[^\r\n]{77}/, 'the e-mail is short lines of ASCII');

@@ -75,7 +75,8 @@ note(scalar(@requests) . ' requests; accepted more than once: ' . grep { $_ > 1 
 
 is($alerts, $rounds * int($total / $rounds), 'each payment has raised an alert');
 is_same_data(join("\n", sort { $a <=> $b } keys %accepted),
-	$node->safe_psql('postgres', 'SELECT alert_id FROM risk_alert.alerts ORDER BY 1'), 'the receiver has accepted each alert');
+	$node->safe_psql('postgres', 'SELECT alert_id FROM risk_alert.alerts ORDER BY 1'),
+	'the receiver has accepted each alert');
 is(join(' ', sort keys %answers), '200 204 500 503 drop hang', 'although it has failed in every way');
 is(scalar(grep { $_->{verified} ne '10' } @requests), 0, 'standardwebhooks verifies each signature');
 is(scalar(grep { keys %$_ != 1 } values %ids), 0, 'all attempts for an alert have the same webhook-id');
@@ -88,7 +89,8 @@ cmp_ok(scalar @counts, '<=', 5, 'in a handful of messages');
 
 $receiver->wait_for_messages($_, 1) foreach qw(stuck stuck_mail);
 wait_until($node, q{SELECT sum(pending) FROM risk_alert.stat_deliveries WHERE destination LIKE 'stuck%'}, 2 * $alerts);
-is($node->safe_psql('postgres', q{SELECT sum(delivered) FROM risk_alert.stat_deliveries WHERE destination LIKE 'stuck%'}),
+is($node->safe_psql('postgres',
+		q{SELECT sum(delivered) FROM risk_alert.stat_deliveries WHERE destination LIKE 'stuck%'}),
 	0, 'all that while a webhook and a mail server have been hanging, and their alerts are kept');
 $_->crash foreach @senders;
 

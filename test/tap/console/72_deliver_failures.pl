@@ -1,4 +1,4 @@
-# Receivers that fail: retries, what check_setup() says, and that its remedies work.  Changes of destinations and alerts.
+# Receivers that fail: retries, check_setup() and its remedies.  Changes of destinations and alerts.
 
 use strict;
 use warnings FATAL => 'all';
@@ -68,7 +68,8 @@ is(join(' ', map { $receiver->count($_) } qw(busy gone elsewhere)), '1 1 0',
 	'nothing is sent after Retry-After, after 410, or to where a redirect points');
 is(($receiver->messages('gone'))[0]{json}{data}{severity}, 'critical', 'the critical alert went first');
 is(sql(q{SELECT bool_and(d.next_attempt_at = s.last_error_at + '2 hours')
-		   FROM risk_alert.deliveries d JOIN risk_alert.stat_deliveries s USING (destination) WHERE destination = 'busy'}),
+		   FROM risk_alert.deliveries d JOIN risk_alert.stat_deliveries s USING (destination)
+		  WHERE destination = 'busy'}),
 	't', 'Retry-After holds back the whole destination');
 wait_until($node, q{SELECT count(last_error) FROM risk_alert.deliveries WHERE destination = 'broken'}, '20');
 is(sql(q{SELECT bool_and(next_attempt_at - created_at BETWEEN '30 min' AND '70 min'),
@@ -77,7 +78,8 @@ is(sql(q{SELECT bool_and(next_attempt_at - created_at BETWEEN '30 min' AND '70 m
 	't|t', 'retries are spread over the second half of retry_wait');
 is(sql(q{SELECT sum(attempts) < 20 FROM risk_alert.deliveries WHERE destination = 'dead'}),
 	't', 'the backlog of a dead receiver is not tried row by row');
-unlike($sender->output . sql('TABLE risk_alert.stat_deliveries; TABLE risk_alert.deliveries; TABLE risk_alert.destination'),
+unlike($sender->output
+	  . sql('TABLE risk_alert.stat_deliveries; TABLE risk_alert.deliveries; TABLE risk_alert.destination'),
 	qr/127\.0|t0ken|whsec|example\.com/, 'neither the log nor an error has an address or a secret');
 like($sender->output, qr/^webhook broken, database postgres: could not deliver: HTTP 500$/m, 'the log has the failure');
 
@@ -115,14 +117,17 @@ is(finding('old', 'level, description'), 'error|alerts wait, but no sender serve
 	'one that has stopped is, if the outbox has alerts');
 
 pay($node, 1, 'high');
-$sender = Sender->start(database_section($node) . webhook_section($receiver, 'new', 'former_name = old', 'severities = high'));
+$sender = Sender->start(database_section($node)
+	  . webhook_section($receiver, 'new', 'former_name = old', 'severities = high'));
 wait_until_delivered($node, 'new', 2);
-is(finding('old', 'level') . finding('new', 'level'), '', 'a renamed destination gets what was in flight and what came since');
+is(finding('old', 'level') . finding('new', 'level'), '',
+	'a renamed destination gets what was in flight and what came since');
 is(scalar(grep { $_->{headers}{'webhook-id'} eq ($receiver->messages('old'))[0]{headers}{'webhook-id'} }
 		  $receiver->messages('new')), 1, 'with the same webhook-id');
 
 # Pruning
-sql(q{UPDATE risk_alert.delivery SET finished_at = now() - interval '8 days' WHERE status = 'delivered' AND alert_id = 21});
+sql(q{UPDATE risk_alert.delivery SET finished_at = now() - interval '8 days'
+	   WHERE status = 'delivered' AND alert_id = 21});
 pay($node, 1, 'high');
 wait_until_delivered($node, 'new', 3);
 is(one_line(sql(q{SELECT alert_id FROM risk_alert.deliveries WHERE destination = 'new' ORDER BY 1})), '22 23',

@@ -33,7 +33,8 @@ $node->safe_psql('legacy', 'CREATE PUBLICATION everything FOR ALL TABLES');
 
 my $config = database_section($node) . database_section($node, 'legacy')
   . webhook_section($receiver, 'both', 'customer_values = yes');
-is_deeply([ run_deliver($config . webhook_section($receiver, 'one', 'databases = legacy', 'streams = payment'), '--check') ],
+my $misspelt = webhook_section($receiver, 'one', 'databases = legacy', 'streams = payment');
+is_deeply([ run_deliver($config . $misspelt, '--check') ],
 	[ 0, <<'END' ], '--check tries each destination in its databases, and warns of a route that matches nothing');
 webhook one, database legacy: warning: the route of destination "one" names stream "payment", which does not exist
 webhook both, database postgres: ok
@@ -72,7 +73,8 @@ $receiver->behave('both', [200]);
 $node->safe_psql('restored', q{SELECT risk_alert.retry_deliveries('both')});
 $sender = Sender->start(database_section($node, 'restored') . webhook_section($receiver, 'both'));
 wait_until_delivered($node, 'both', 4, 'restored');
-is(accepted('both'), 'legacy:1 postgres:1 restored:2 restored:3 restored:4', 'after a restore nothing is lost or repeated');
+is(accepted('both'), 'legacy:1 postgres:1 restored:2 restored:3 restored:4',
+	'after a restore nothing is lost or repeated');
 $sender->stop;
 
 # Transaction pooling, with two senders
@@ -81,11 +83,12 @@ my ($port) = free_ports(1);
 my $pooler = Pooler->start($node, $port, 'transaction');
 my $pooled = "host=127.0.0.1 port=$port dbname=postgres user=" . getpwuid($<);
 wait_for { IPC::Run::run([ 'psql', '-Xc', 'SELECT', $pooled ], '>&', \my $ignored) } 'PgBouncer to listen';
-my @senders = map { Sender->start("[database]\nconnection = $pooled\n" . webhook_section($receiver, 'pooled', 'timeout = 1 h')) }
-  1 .. 2;
+$config = "[database]\nconnection = $pooled\n" . webhook_section($receiver, 'pooled', 'timeout = 1 h');
+my @senders = map { Sender->start($config) } 1 .. 2;
 pay($node, 50, 'high') foreach 1 .. 4;
 wait_until_delivered($node, 'pooled', 200);
-is(accepted('pooled'), join(' ', sort map { "postgres:$_" } 2 .. 201), 'through PgBouncer, two senders send each alert once');
+is(accepted('pooled'), join(' ', sort map { "postgres:$_" } 2 .. 201),
+	'through PgBouncer, two senders send each alert once');
 is(join('', map { $_->output } @senders), "webhook pooled, database main: connected\n" x 2,
 	'without errors, although the default is SERIALIZABLE');
 $_->stop foreach @senders;

@@ -96,7 +96,8 @@ like(join(' ', run_deliver('', '--test', 'none')), qr/^2 FILE: there is no secti
 
 # The example is right once it has a secret, also with all its optional settings.
 my $example = slurp_file('console/deliver/deliver.conf.example') =~ s/whsec_(change-me|\.\.\.)/$secret/gr;
-is_deeply([ run_deliver($_, '--test', 'none') ], [ 2, "the file has no destination \"none\"\n" ], 'the example has no mistake')
+is_deeply([ run_deliver($_, '--test', 'none') ], [ 2, "the file has no destination \"none\"\n" ],
+	'the example has no mistake')
   foreach $example, $example =~ s/^#(?=\w)//mgr =~ s/^ca_file = \S+/ca_file = $ca->{ca}/mr;
 
 # TLS

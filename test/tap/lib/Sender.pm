@@ -60,21 +60,24 @@ sub wait_until_delivered
 {
 	my ($node, $destination, $count, $db) = @_;
 	return wait_until($node,
-		"SELECT delivered, pending FROM risk_alert.stat_deliveries WHERE destination = '$destination'", "$count|0", $db);
+		"SELECT delivered, pending FROM risk_alert.stat_deliveries WHERE destination = '$destination'",
+		"$count|0", $db);
 }
 
 sub database_section
 {
 	my ($node, $db) = @_;
 	$db //= 'postgres';
-	return "[database $db]\nconnection = @{[ $node->connstr($db) ]} user=sender\nconsole_url = https://risk.example.com/\n";
+	return "[database $db]\nconnection = @{[ $node->connstr($db) ]} user=sender\n"
+	  . "console_url = https://risk.example.com/\n";
 }
 
 # These three take further lines of the section as their last arguments.
 sub webhook_section
 {
 	my ($receiver, $name, @lines) = @_;
-	return join("\n", "[webhook $name]", 'url = ' . $receiver->url($name), "secret = $Receiver::secrets[0]", @lines, '');
+	return join("\n", "[webhook $name]", 'url = ' . $receiver->url($name), "secret = $Receiver::secrets[0]",
+		@lines, '');
 }
 
 sub slack_section
@@ -94,7 +97,7 @@ sub _write_config
 {
 	my ($text) = @_;
 	$dir //= PostgreSQL::Test::Utils::tempdir('sender');
-	return write_file("$dir/" . ++$files . '.conf', $text, 0600);
+	return write_file("$dir/" . ++$files . '.conf', $text, oct(600));
 }
 
 # run_deliver(text of the file, options ...): exit status and all output, with "FILE" for the file's path
