@@ -13,20 +13,20 @@ prefix = /usr/local
 
 PG_CONFIG ?= pg_config
 NPM ?= npm
-CFLAGS ?= -O2 -g -fstack-protector-strong
+CFLAGS ?= -O2 -g -fstack-protector-strong -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2
 
 ifeq (,$(filter yes built no,$(PAGES)))
 $(error PAGES must be yes, built or no, not "$(PAGES)")
 endif
 
 version := $(shell sed -n "s/^default_version = '\(.*\)'/\1/p" ../risk_alert.control)
-sources := main.c $(sort $(wildcard common/*.c serve/*.c deliver/*.c))
+sources := main.c $(sort $(wildcard serve/*.c deliver/*.c))
 objects := $(sources:%.c=$(BUILD)/%.o) $(BUILD)/embedded.o
 
-override CPPFLAGS += -I. -isystem $(shell $(PG_CONFIG) --includedir) -D_GNU_SOURCE \
-	-DRA_CONSOLE_VERSION='"$(version)"' $(if $(shell grep -sl '^deliver_main' deliver/*.c),-DHAVE_DELIVER)
+override CPPFLAGS += -I. -isystem $(shell $(PG_CONFIG) --includedir) -D_GNU_SOURCE -DRA_CONSOLE_VERSION='"$(version)"'
 override CFLAGS += -std=gnu17 -pthread -Wall -Wextra -Wno-unused-parameter -Wno-missing-field-initializers \
 	-Wmissing-prototypes -Wformat-security $(WERROR)
+override LDFLAGS += -Wl,-z,relro,-z,now
 override LDLIBS += -L$(shell $(PG_CONFIG) --libdir) -lpq -lmicrohttpd -lcurl -lcrypto
 
 $(PROGRAM): $(objects)
@@ -35,8 +35,6 @@ $(PROGRAM): $(objects)
 $(BUILD)/%.o: %.c ../risk_alert.control
 	@mkdir -p $(@D)
 	$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -MP -c -o $@ $<
-
-$(BUILD)/main.o: $(wildcard deliver/*.c)
 
 # A compiler cache does not notice changes of the files that the assembler includes
 $(BUILD)/embedded.o: $(BUILD)/embedded.c serve/embedded.h
@@ -55,7 +53,7 @@ web/dist/index.html: web/node_modules/.package-lock.json \
 web/node_modules/.package-lock.json: web/package-lock.json
 	@command -v $(NPM) >/dev/null || { \
 		echo 'Building the pages needs Node and npm (Debian: apt-get install nodejs npm).' >&2; exit 1; }
-	cd web && $(NPM) ci --no-audit --no-fund
+	cd web && $(NPM) ci --ignore-scripts --no-audit --no-fund
 
 install: $(PROGRAM)
 	install -D -m 755 $(PROGRAM) '$(DESTDIR)$(prefix)/bin/risk-alert-console'

@@ -24,10 +24,8 @@ main(int argc, char **argv)
 
 	if (strcmp(command, "serve") == 0)
 		return serve_main(argc - 1, argv + 1);
-#ifdef HAVE_DELIVER
 	if (strcmp(command, "deliver") == 0)
 		return deliver_main(argc - 1, argv + 1);
-#endif
 	if (strcmp(command, "--version") == 0 || strcmp(command, "-V") == 0)
 	{
 		puts("risk-alert-console " RA_CONSOLE_VERSION);

@@ -55,7 +55,8 @@ CALL demo.replay(now());
 CREATE TEMPORARY TABLE work AS
 SELECT alert_id, event_time < now() - interval '2 days' AS is_old, entity,
        CASE WHEN demo.draw('analyst', alert_id) < 0.55 THEN 'analyst' ELSE 'colleague' END AS analyst,
-       CASE WHEN alert_id IN (SELECT alert_id FROM risk_alert.alert_events JOIN demo.fraud ON event_key = payment_id::text)
+       CASE WHEN alert_id IN (SELECT alert_id FROM risk_alert.alert_events
+                              JOIN demo.fraud ON event_key = payment_id::text)
             THEN 'true_positive' ELSE 'false_positive' END AS outcome,
        demo.draw('taken', alert_id) < 0.25 AS is_taken
 FROM risk_alert.alerts;

@@ -54,7 +54,8 @@ backend_configure(void)
 	/* On the Unix socket, libpq's own default, servers usually ask for no password */
 	if (get_parameter("hostaddr", "PGHOSTADDR") == NULL)
 		set_default("host", "PGHOST", "localhost");
-	if (names_remote_host(get_parameter("host", "PGHOST")) || names_remote_host(get_parameter("hostaddr", "PGHOSTADDR")))
+	if (names_remote_host(get_parameter("host", "PGHOST")) ||
+		names_remote_host(get_parameter("hostaddr", "PGHOSTADDR")))
 		require_verified_tls();
 
 	set_default("application_name", "PGAPPNAME", "risk-alert-console");

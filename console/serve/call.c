@@ -165,8 +165,9 @@ static bool
 read_arguments(Call *call, const char *arguments)
 {
 	static const char query[] = "SELECT key, value FROM pg_catalog.json_each_text($1)";
+	int			sent = PQsendQueryParams(call->conn, query, 1, NULL, &arguments, NULL, NULL, 0);
 
-	if (!finish_command(call, PQsendQueryParams(call->conn, query, 1, NULL, &arguments, NULL, NULL, 0), &call->arguments))
+	if (!finish_command(call, sent, &call->arguments))
 		return false;
 	for (int row = 0; row < PQntuples(call->arguments); row++)
 		for (int i = 0; i < call->route->nparameters; i++)

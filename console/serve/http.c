@@ -118,7 +118,8 @@ http_init(int port)
 
 /* Called first with the headers, then with each part of the body, and last with no data */
 enum MHD_Result
-http_handle(void *unused, struct MHD_Connection *connection, const char *path, const char *method, /* NOLINT */
+http_handle(void *unused, struct MHD_Connection *connection,
+			const char *path, const char *method,	/* NOLINT(bugprone-easily-swappable-parameters) */
 			const char *version, const char *upload, size_t *upload_size, void **state)
 {
 	Request    *request = *state;
@@ -396,7 +397,8 @@ add_headers(struct MHD_Response *response, const Reply *reply)
 	MHD_add_response_header(response, "Content-Security-Policy", policy.data);
 	text_free(&policy);
 
-	MHD_add_response_header(response, "Content-Type", reply->content_type != NULL ? reply->content_type : "application/json");
+	MHD_add_response_header(response, "Content-Type",
+							reply->content_type != NULL ? reply->content_type : "application/json");
 	MHD_add_response_header(response, "Cache-Control", reply->immutable ? "max-age=31536000, immutable" : "no-store");
 	MHD_add_response_header(response, "X-Content-Type-Options", "nosniff");
 	MHD_add_response_header(response, "Referrer-Policy", "same-origin");

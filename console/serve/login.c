@@ -83,7 +83,8 @@ login_attempt(const Credentials *credentials, const char *address, Reply *reply)
 	{
 		char		hint[64];
 
-		snprintf(hint, sizeof(hint), "Try again in %d second%s.", reply->retry_after, reply->retry_after > 1 ? "s" : "");
+		snprintf(hint, sizeof(hint), "Try again in %d second%s.",
+				 reply->retry_after, reply->retry_after > 1 ? "s" : "");
 		reply_refusal(reply, &(Refusal) {429, "28000", "too many failed logins", NULL, hint});
 		return NULL;
 	}
@@ -172,7 +173,8 @@ refuse_failed_connection(Attempt *attempt, PGconn *conn)
 	else
 		reply_refusal(attempt->reply, &(Refusal) {503, "08001", "could not connect to the database",
 					  said != NULL ? detail : NULL,
-					  "Check that the server runs and that pg_hba.conf admits the console. The console's log has details."});
+					  "Check that the server runs and that pg_hba.conf admits the console. "
+					  "The console's log has details."});
 }
 
 /* May this role use the console, in this database? */
@@ -190,10 +192,12 @@ admit_role(Attempt *attempt, PGconn *conn)
 	if (!PQgetisnull(facts, 0, PRIVILEGED_ROLE))
 	{
 		refusal = (Refusal) {403, "42501", "superusers and roles that can become one must not use the console"};
-		text_appendf(&detail, "Role \"%s\" is a superuser, can create roles, or can use the server's files or programs.",
+		text_appendf(&detail,
+					 "Role \"%s\" is a superuser, can create roles, or can use the server's files or programs.",
 					 PQgetvalue(facts, 0, PRIVILEGED_ROLE));
 		text_append(&hint, "Log in with a role of your own, created like this: "
-					"CREATE ROLE ann LOGIN IN ROLE risk_alert_analyst; Then set its password with \\password ann in psql.");
+					"CREATE ROLE ann LOGIN IN ROLE risk_alert_analyst; "
+					"Then set its password with \\password ann in psql.");
 	}
 	else if (*PQgetvalue(facts, 0, IS_STANDBY) == 't')
 	{
@@ -216,8 +220,10 @@ admit_role(Attempt *attempt, PGconn *conn)
 	else if (*PQgetvalue(facts, 0, IS_MEMBER) != 't')
 	{
 		refusal = (Refusal) {403, "42501", "your role has no access to risk_alert"};
-		text_append(&detail, "The console needs the privileges of risk_alert_analyst, risk_alert_admin or risk_alert_reader.");
-		text_appendf(&hint, "Ask an administrator to run: GRANT risk_alert_analyst TO %s;", PQgetvalue(facts, 0, QUOTED_USER));
+		text_append(&detail,
+					"The console needs the privileges of risk_alert_analyst, risk_alert_admin or risk_alert_reader.");
+		text_appendf(&hint, "Ask an administrator to run: GRANT risk_alert_analyst TO %s;",
+					 PQgetvalue(facts, 0, QUOTED_USER));
 	}
 
 	if (refusal.status != 0)

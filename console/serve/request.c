@@ -218,8 +218,8 @@ take_escape(Input *input)
 
 	if (input->end - input->next < 2)
 		return -1;
-	letter = memchr(letters, input->next[1], strlen(letters));
-	if (letter != NULL)
+	letter = strchr(letters, input->next[1]);
+	if (letter != NULL && *letter != '\0')
 	{
 		input->next += 2;
 		return (unsigned char) meanings[letter - letters];

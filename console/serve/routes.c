@@ -74,7 +74,8 @@ routes_append_sql(Text *sql, const Route *route, PGconn *conn, const char *const
 		else
 		{
 			/* The value comes from the server, so its encoding is valid */
-			char	   *literal = text_allocated(PQescapeLiteral(conn, values[number - 1], strlen(values[number - 1])));
+			const char *value = values[number - 1];
+			char	   *literal = text_allocated(PQescapeLiteral(conn, value, strlen(value)));
 
 			text_append(sql, literal + (literal[0] == ' '));
 			PQfreemem(literal);
@@ -123,7 +124,7 @@ load_file(const char *path, const char *contents)
 
 			for (const char *c = contents; c < start; c++)
 				line += *c == '\n';
-			serve_refuse_start("A route is a line \"" HEADER " read|write|slow name(parameter, ...)\" and one statement.",
+			serve_refuse_start("Write \"" HEADER " read|write|slow name(parameter, ...)\" and one statement.",
 							   "%s:%d: %s", path, line, problem);
 		}
 		routes = text_allocated(reallocarray(routes, nroutes + 1, sizeof(Route)));

@@ -162,7 +162,7 @@ start_daemon(int listener)
 												 MHD_OPTION_ARRAY, options, MHD_OPTION_END);
 
 	if (daemon == NULL)
-		serve_refuse_start(tls ? "Check that certificate and key are in PEM format, belong together, and need no passphrase." :
+		serve_refuse_start(tls ? "Check that certificate and key match, and are PEM files without a passphrase." :
 						   "See the message above.", "could not start the HTTP server");
 	started = true;
 	return daemon;

@@ -1,4 +1,4 @@
-# Fuzz targets of the server-free core, for clang's libFuzzer:
+# Fuzz targets of the server-free core and of the console, for clang's libFuzzer:
 #
 #	make -C test/fuzz check				a bounded number of runs of each
 #	make -C test/fuzz check RUNS=10000000	more of them
@@ -10,21 +10,23 @@ srcdir := ../../src/core
 out := build
 
 FUZZ_CC = $(if $(filter command% environment%,$(origin CC)),$(CC),clang)
-FUZZ_CFLAGS = -std=c11 -ffp-contract=off -I../../src -Wall -Wextra -Werror -fsanitize=fuzzer,address,undefined \
+FUZZ_CFLAGS = -std=c11 -ffp-contract=off -I../../src -I../../console -D_DEFAULT_SOURCE \
+	-Wall -Wextra -Werror -fsanitize=fuzzer,address,undefined \
 	-fno-sanitize-recover=all -g -O1
 
-targets = fuzz_decimal fuzz_window fuzz_model
+targets = fuzz_decimal fuzz_window fuzz_model fuzz_request
 
 fuzz_decimal_srcs = $(srcdir)/decimal.c
 fuzz_window_srcs = $(wildcard $(srcdir)/window/*.c $(srcdir)/bucket/*.c)
 fuzz_model_srcs = $(wildcard $(srcdir)/model/model*.c $(srcdir)/model/trees*.c) $(srcdir)/model/json.c
+fuzz_request_srcs = ../../console/serve/request.c
 
 # At most so many runs, and seconds, of each
 RUNS = 200000
 SECONDS = 12
 RISK_ALERT_SEED ?= 1
 
-headers = $(wildcard ../unit/*.h $(srcdir)/*.h $(srcdir)/*/*.h)
+headers = $(wildcard ../unit/*.h $(srcdir)/*.h $(srcdir)/*/*.h) ../../console/serve/request.h
 
 check: $(targets:%=$(out)/%)
 	@set -e; for target in $(targets); do \

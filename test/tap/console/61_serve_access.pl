@@ -45,9 +45,11 @@ note('pages');
 	my $policy = $first->{headers}{'content-security-policy'};
 	my ($nonce) = $policy =~ /style-src 'self' 'nonce-(\w{32,})'$/;
 
-	is($first->{content}, qq{<meta content="$nonce"><style nonce="$nonce"></style>}, 'the page has the nonce of its policy');
+	is($first->{content}, qq{<meta content="$nonce"><style nonce="$nonce"></style>},
+		'the page has the nonce of its policy');
 	like($second->{content}, qr/^<meta content="(?!$nonce)\w+">/, 'a view gets the page too, with another nonce');
-	like($policy, qr/^default-src 'none'; script-src 'self';.* frame-ancestors 'none';/, 'the policy allows only its own scripts');
+	like($policy, qr/^default-src 'none'; script-src 'self';.* frame-ancestors 'none';/,
+		'the policy allows only its own scripts');
 	is(join(' ', @{ $console->get('/assets/app.js')->{headers} }{qw(content-type x-content-type-options)}),
 		'text/javascript; charset=utf-8 nosniff', 'a script has its type');
 	is($console->get('/assets/gone.js')->{status}, 404, 'a missing asset is not answered with the page');
@@ -86,10 +88,12 @@ note('a session');
 	is($bob->client(Host => 'localhost:9', Origin => 'http://localhost:9')->call('mark')->{status}, 200,
 		'a tunnel from another local port works');
 	is($bob->client(Host => 'evil.example')->get('/')->{status}, 421, 'pages check Host too');
-	is($bob->client(Origin => 'http://evil.example')->get('/api/session')->{status}, 403, 'another site cannot ask for the token');
+	is($bob->client(Origin => 'http://evil.example')->get('/api/session')->{status}, 403,
+		'another site cannot ask for the token');
 	is($console->client(Origin => 'http://evil.example')->try_login('bob')->{status}, 403, '  nor log a browser in');
 
-	is($bob->call('login', { user => 'cyd', password => password_of('cyd') })->{user}, 'cyd', 'logging in as another role');
+	is($bob->call('login', { user => 'cyd', password => password_of('cyd') })->{user}, 'cyd',
+		'logging in as another role');
 	is($bob->call('mark')->{status}, 401, '  ends the former session of that browser');
 
 	$bob = $console->login('bob');
@@ -114,7 +118,8 @@ ALTER ROLE boss SUPERUSER;
 CREATE ROLE between_them NOINHERIT IN ROLE boss ROLE deputy;
 CREATE DATABASE empty;
 CREATE DATABASE old;});
-	$node->safe_psql('old', "CREATE EXTENSION risk_alert; UPDATE pg_extension SET extversion = '0.2' WHERE extname = 'risk_alert'");
+	$node->safe_psql('old',
+		"CREATE EXTENSION risk_alert; UPDATE pg_extension SET extversion = '0.2' WHERE extname = 'risk_alert'");
 
 	is($console->try_login($_)->{status}, 200, "role risk_alert_$_ may") foreach qw(admin reader);
 	like(verdict($console->try_login('ann', 'wrong')), qr/^401 .*password authentication failed/, 'a wrong password');
@@ -128,14 +133,16 @@ CREATE DATABASE old;});
 		'so can a role that runs programs on the server');
 
 	$node->safe_psql('postgres', 'REVOKE pg_execute_server_program FROM shell; ALTER ROLE shell CREATEROLE');
-	is($console->try_login('shell')->{status}, $node->pg_version < 16 ? 403 : 200, 'and, before PostgreSQL 16, CREATEROLE');
+	is($console->try_login('shell')->{status}, $node->pg_version < 16 ? 403 : 200,
+		'and, before PostgreSQL 16, CREATEROLE');
 
 	my ($grant) = verdict($console->try_login('No Body')) =~ /^403 .*no access.*run: (.*)/;
 	$node->safe_psql('postgres', $grant);
 	is($console->try_login('No Body')->{status}, 200, 'a role without access is told the statement that gives it');
 
 	$node->safe_psql('postgres', qq{ALTER ROLE cyd PASSWORD U&'\\00e4 "\\+01f511" \\\\ host=x'});
-	is($console->try_login('cyd', "\x{e4} \"\x{1f511}\" \\ host=x")->{status}, 200, 'a password can have any characters');
+	is($console->try_login('cyd', "\x{e4} \"\x{1f511}\" \\ host=x")->{status}, 200,
+		'a password can have any characters');
 	is($console->call('login', '{ "password" : "\u00e4 \"\ud83d\udd11\" \\\\ host=x", "user": "cyd" }')->{status}, 200,
 		'  also as escape sequences');
 	is($console->call('login', $_)->{status}, 400, 'malformed login: ' . substr(s/[^ -~]/?/gr, 0, 40))
@@ -147,7 +154,8 @@ CREATE DATABASE old;});
 	foreach my $case ([ 'empty', 'CREATE EXTENSION risk_alert;' ], [ 'old', 'ALTER EXTENSION risk_alert UPDATE;' ])
 	{
 		my $other = start_console($node, @files, '--database', console_conninfo($node, $case->[0]));
-		like(verdict($other->try_login('ann')), qr/^503 .*$case->[1]$/, "in database $case->[0], the hint is $case->[1]");
+		like(verdict($other->try_login('ann')), qr/^503 .*$case->[1]$/,
+			"in database $case->[0], the hint is $case->[1]");
 		$other->stop;
 	}
 
@@ -179,7 +187,8 @@ note('throttling, behind a proxy');
 	ok($tried >= 5 && $tried <= 5 + (time - $began) / 60, "of 9 guesses at once, $tried are tried");
 
 	my $reply = wait_for { my $r = $guesser->try_login('ann', 'wrong'); $r->{status} == 429 && $r } 'throttling';
-	like(verdict($reply), qr/Try again in $reply->{headers}{'retry-after'} second/, 'further ones are told how long to wait');
+	like(verdict($reply), qr/Try again in $reply->{headers}{'retry-after'} second/,
+		'further ones are told how long to wait');
 	is($guesser->try_login('bob')->{status}, 200, 'another role can log in from that address');
 
 	$reply = $colleague->try_login('ann');
@@ -236,10 +245,12 @@ note('TLS');
 
 	$console = start_console($node, @files, '--tls-cert', $server->{cert}, '--tls-key', $server->{key});
 	my $body = '{"user": "ann", "password": "' . password_of('ann') . '"}';
-	my $request = join("\r\n", 'POST /api/login HTTP/1.0', 'Host: 127.0.0.1:' . $console->port, 'Origin: ' . $console->url,
+	my $request = join("\r\n", 'POST /api/login HTTP/1.0', 'Host: 127.0.0.1:' . $console->port,
+		'Origin: ' . $console->url,
 		'Content-Type: application/json', 'Content-Length: ' . length $body, '', $body);
 	my ($response, $diagnostics);
-	IPC::Run::run([ qw(openssl s_client -quiet -verify_return_error -CAfile), $ca->{ca}, '-connect', '127.0.0.1:' . $console->port ],
+	IPC::Run::run([ qw(openssl s_client -quiet -verify_return_error -CAfile), $ca->{ca}, '-connect',
+		'127.0.0.1:' . $console->port ],
 		'<', \$request, '>', \$response, '2>', \$diagnostics);
 	like($response, qr{^HTTP/1.1 200 .*^Set-Cookie: __Host-[^\n]*; Secure}ms, 'a login over TLS') or diag($diagnostics);
 	$console->stop;
@@ -250,9 +261,11 @@ note('TLS');
 	# The name makes the database a remote one; hostaddr keeps the connection on this machine
 	my $remote = 'hostaddr=127.0.0.1 port=' . $node->port . " dbname=postgres sslrootcert=$ca->{ca}";
 	$console = start_console($node, @files, '--database', "host=db.example $remote");
-	like(verdict($console->try_login('ann')), qr/^503 \| could not connect/, 'a remote database without TLS gets no password');
+	like(verdict($console->try_login('ann')), qr/^503 \| could not connect/,
+		'a remote database without TLS gets no password');
 
-	$node->append_conf('postgresql.conf', "ssl = on\nssl_cert_file = '$server->{cert}'\nssl_key_file = '$server->{key}'");
+	$node->append_conf('postgresql.conf',
+		"ssl = on\nssl_cert_file = '$server->{cert}'\nssl_key_file = '$server->{key}'");
 	$node->restart;
 	is($console->login('ann')->call('mark')->{status}, 200, 'one with the right certificate does');
 	$console->stop;
@@ -265,7 +278,8 @@ note('TLS');
 
 $node->stop;
 $console = start_console($node, @files);
-like($console->logged, qr/warning: the database server does not accept connections/, 'it starts without the database, and warns');
+like($console->logged, qr/warning: the database server does not accept connections/,
+	'it starts without the database, and warns');
 $console->stop;
 
 done_testing();

@@ -106,7 +106,8 @@ note('arguments and results');
 		'rows keep their order');
 	is_deeply($ann->call('series', { n => 0 })->{rows}, [], 'no rows');
 	is_deeply($ann->call('complain', { fail => JSON::PP::false })->{notices},
-		[ { severity => 'WARNING', message => 'a "warning"', detail => "Two\nlines.", hint => 'Ignore it.' } ], 'notices');
+		[ { severity => 'WARNING', message => 'a "warning"', detail => "Two\nlines.", hint => 'Ignore it.' } ],
+			'notices');
 	is_deeply($ann->call('types')->{notices}, [], '  belong to one call');
 }
 
@@ -134,7 +135,8 @@ note('kinds of routes');
 	is($node->safe_psql('postgres', 'TABLE marks'), 3, 'only the write is committed');
 
 	my @requests = map { $ann->start_call('echo', { a => $_ }) } 1 .. 30;
-	is_deeply([ map { $_->reply->{rows}[0]{a} } @requests ], [ 1 .. 30 ], 'calls at the same time get their own results');
+	is_deeply([ map { $_->reply->{rows}[0]{a} } @requests ], [ 1 .. 30 ],
+		'calls at the same time get their own results');
 }
 
 note('cancelling');
@@ -164,7 +166,8 @@ note('cancelling');
 	ok(wait_for_sleepers(0), 'closing the page cancels it');
 
 	$ann->call('cancel');
-	is(outcome($ann->call('sleep_in_slow', { seconds => 0.1 })), 200, 'cancelling nothing does not affect the next request');
+	is(outcome($ann->call('sleep_in_slow', { seconds => 0.1 })), 200,
+		'cancelling nothing does not affect the next request');
 
 	$bob = $console->login('bob');
 	$running = $bob->start_call('sleep', { seconds => 3000 });

@@ -98,7 +98,7 @@ sub start_console
 		return 0;
 	}
 	'the console to start';
-	return bless { pid => $pid, url => $url, log => $log, headers => { Origin => $url } };
+	return bless { pid => $pid, url => $url, log => $log, headers => { Origin => $url } }, __PACKAGE__;
 }
 
 sub url { my ($self) = @_; return $self->{url}; }
@@ -121,14 +121,16 @@ sub stop
 sub client
 {
 	my ($self, %header) = @_;
-	return bless { %$self, headers => { %{ $self->{headers} }, %header } };
+	return bless { %$self, headers => { %{ $self->{headers} }, %header } }, __PACKAGE__;
 }
 
 # try_login(user [, password]): the reply to a login from a new browser
 sub try_login
 {
 	my ($self, $user, $password) = @_;
-	return $self->client(Cookie => undef)->call('login', { user => $user, password => $password // password_of($user) });
+
+	$password //= password_of($user);
+	return $self->client(Cookie => undef)->call('login', { user => $user, password => $password });
 }
 
 # login(user [, password]): a client with the session; dies if the login is refused
@@ -204,7 +206,8 @@ sub reply
 	my ($head, $content) = split(/\r\n\r\n/, $self->{received}, 2);
 	my ($status) = ($head // '') =~ m{^HTTP/1\.\d (\d+)} or Carp::croak('the console closed the connection');
 	my %header = map { /^([^:]+): (.*)/ ? (lc $1, $2) : () } split(/\r\n/, $head);
-	my $members = ($header{'content-type'} // '') eq 'application/json' && $content ne '' ? $json->decode($content) : {};
+	my $is_json = ($header{'content-type'} // '') eq 'application/json';
+	my $members = $is_json && $content ne '' ? $json->decode($content) : {};
 
 	return { %$members, status => $status, headers => \%header, content => $content };
 }
