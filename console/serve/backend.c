@@ -24,8 +24,8 @@ typedef struct Parameters
 
 static Parameters configured;
 
-/* The options own the strings of "configured" */
-static PQconninfoOption *given;
+/* Owns strings of "configured" until the program ends; volatile, so that leak checkers find the pointer */
+static PQconninfoOption *volatile given;
 
 static void parse_database_option(void);
 static void require_verified_tls(void);

@@ -182,8 +182,8 @@ note('throttling, behind a proxy');
 
 	# An attempt is earned back each minute, so a slow machine may get more
 	my $began = time;
-	my @replies = map { $_->reply } map { $guesser->start_call('login', { user => 'ann', password => "guess $_" }) } 1 .. 9;
-	my $tried = grep { $_->{status} == 401 } @replies;
+	my @requests = map { $guesser->start_call('login', { user => 'ann', password => "guess $_" }) } 1 .. 9;
+	my $tried = grep { $_->reply->{status} == 401 } @requests;
 	ok($tried >= 5 && $tried <= 5 + (time - $began) / 60, "of 9 guesses at once, $tried are tried");
 
 	my $reply = wait_for { my $r = $guesser->try_login('ann', 'wrong'); $r->{status} == 429 && $r } 'throttling';
