@@ -72,7 +72,12 @@ CREATE FUNCTION risk_alert_internal._silence(a risk_alert.alert, until timestamp
     SET jit = off
 AS $$
 BEGIN
-    IF a.entity IS NULL THEN
+    IF a.event_key IS NULL OR a.decision = 'approve' THEN
+        RAISE object_not_in_prerequisite_state USING
+            MESSAGE = pg_catalog.format('alert %s cannot be snoozed', a.alert_id),
+            DETAIL = 'It comes from an audit sample, an alarm or a circuit breaker, not from rules that fired for an entity.',
+            HINT = 'Resolve the alert without a snooze.';
+    ELSIF a.entity IS NULL THEN
         RAISE object_not_in_prerequisite_state USING
             MESSAGE = pg_catalog.format('alert %s is about no entity', a.alert_id),
             DETAIL = pg_catalog.format('Neither its lead rule "%s" nor its stream had an entity with a value, '

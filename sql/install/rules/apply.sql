@@ -45,9 +45,9 @@ DECLARE
 BEGIN
     IF its_condition IS NULL AND its_points IS NOT NULL OR its_condition IS NOT NULL AND r.rollout = 100 THEN
         RAISE invalid_parameter_value USING
-            MESSAGE = 'former_condition needs a rollout below 100, and former_points needs former_condition',
+            MESSAGE = 'a former condition needs a rollout below 100, and former points need a former condition',
             DETAIL = 'They apply to the entities outside the rollout.',
-            HINT = 'Leave them out, or give all three.';
+            HINT = 'Leave out former_condition and former_points, or give them with a rollout.';
     END IF;
     PERFORM risk_alert_internal._check_rule_settings(rule_name, its_points, NULL, NULL, NULL);
     IF its_condition IS NOT NULL AND (its_condition IN (before.former_condition, before.condition)) IS NOT TRUE THEN

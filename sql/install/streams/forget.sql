@@ -661,7 +661,6 @@ BEGIN
                               AND EXISTS (SELECT FROM jsonb_array_elements(all_features) f
                                            WHERE f ?| '{entity_sql,lookup_sql}') THEN NULL
                          ELSE a.entity END,
-           entity_hash = NULL,
            features = '{}',
            reasons = COALESCE((SELECT jsonb_agg(r.reason || jsonb_build_object('text', gone)
                                                 ORDER BY r.n)
@@ -671,6 +670,8 @@ BEGIN
     GET DIAGNOSTICS counted = ROW_COUNT;
     total := total + counted;
     RETURN QUERY SELECT 'alerts made anonymous', counted;
+    UPDATE risk_alert.alert a SET entity_hash = NULL
+     WHERE a.alert_id = ANY (anonymous) AND a.entity IS NULL AND a.entity_hash IS NOT NULL;
 
     UPDATE risk_alert.alert_change c SET note = NULL
      WHERE c.alert_id = ANY (anonymous) AND c.note IS NOT NULL;

@@ -81,6 +81,7 @@ bool		ra_trust_label = false;
 
 static bool is_restricted(Oid owner);
 static bool checks_names_only(void);
+static const char *subject(void);
 static int	errhint_trust(void);
 static void check_operator_name(Oid opno);
 static bool expression_walker(Node *node, RaTrust *trust);
@@ -148,12 +149,19 @@ ra_trust_constant(ParseState *pstate, Oid type, int location)
 }
 
 /* Add the common hint to an ereport() */
+/* What error messages call the restricted expression */
+static const char *
+subject(void)
+{
+	return ra_trust_label ? "a stream's label" : "a superuser's rule or feature";
+}
+
 static int
 errhint_trust(void)
 {
 	if (ra_trust_label)
-		return errhint("A stream's label runs with the privileges of whoever starts a backtest or "
-					   "report, so the same limits apply to it. Use only code that superusers own.");
+		return errhint("Use only code that superusers own, because the label runs with the "
+					   "privileges of whoever starts a backtest or report.");
 	return errhint("Let a role without superuser rights create it, or set "
 				   "risk_alert.allow_superuser_rules.");
 }
@@ -299,7 +307,7 @@ check_call(RaTrust *trust, Oid funcid, List *args, Oid result)
 	if (runs_arguments(funcid) && !checks_names_only())
 		ereport(ERROR,
 				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-				 errmsg("a superuser's rule or feature cannot call function %s", format_procedure(funcid)),
+				 errmsg("%s cannot call function %s", subject(), format_procedure(funcid)),
 				 errdetail("It may run what other roles have written."),
 				 errhint_trust(),
 				 parser_errposition(trust->pstate, trust->location)));
@@ -349,7 +357,7 @@ check_named_type(RaTrust *trust, Node *name)
 	if (!IsA(name, Const))
 		ereport(ERROR,
 				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-				 errmsg("a superuser's rule or feature must name types by constants"),
+				 errmsg("%s must name types by constants", subject()),
 				 errdetail("It may run what other roles have written."),
 				 errhint_trust(),
 				 parser_errposition(trust->pstate, trust->location)));
@@ -406,7 +414,7 @@ check_function(Oid funcid, void *context)
 	if (!superuser_arg(owner))
 		ereport(ERROR,
 				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-				 errmsg("a superuser's rule or feature cannot call function %s, which is owned by role %s",
+				 errmsg("%s cannot call function %s, which is owned by role %s", subject(),
 						format_procedure(funcid), GetUserNameFromId(owner, true)),
 				 OidIsValid(trust->type) ?
 				 errdetail("It runs for values of type %s. That role could make it do anything with "
@@ -418,8 +426,7 @@ check_function(Oid funcid, void *context)
 	if (OidIsValid(trust->author) && is_volatile)
 		ereport(ERROR,
 				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-				 errmsg("a superuser's rule or feature cannot cast to type %s, whose constraint "
-						"calls function %s",
+				 errmsg("%s cannot cast to type %s, whose constraint calls function %s", subject(),
 						format_type_be(trust->type), format_procedure(funcid)),
 				 errdetail("Role %s has chosen what the volatile function does with superuser rights.",
 						   GetUserNameFromId(trust->author, true)),
@@ -612,8 +619,7 @@ check_type_owner(RaTrust *trust, Oid owner)
 	}
 	ereport(ERROR,
 			(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-			 errmsg("a superuser's rule or feature cannot convert from or to type %s, which is "
-					"owned by role %s",
+			 errmsg("%s cannot convert from or to type %s, which is owned by role %s", subject(),
 					format_type_be(trust->type), GetUserNameFromId(owner, true)),
 			 errdetail("That role could make the conversion do anything with superuser rights."),
 			 errhint_trust(),
