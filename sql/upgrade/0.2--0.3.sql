@@ -40,7 +40,7 @@ ALTER TABLE risk_alert.feature
 ALTER TABLE risk_alert.rule
     ADD COLUMN decision text, ADD COLUMN priority int NOT NULL DEFAULT 0, ADD COLUMN wait interval,
     ADD COLUMN entity name[], ADD COLUMN former_condition text, ADD COLUMN former_points int,
-    ADD COLUMN former_owner risk_alert_internal._role;
+    ADD COLUMN former_owner risk_alert_internal._role, ADD COLUMN former_suspended bool NOT NULL DEFAULT false;
 ALTER TABLE risk_alert.alert ADD COLUMN amount numeric, ADD COLUMN entity_hash bigint;
 ALTER TABLE risk_alert.snooze ADD COLUMN entity_hash bigint;
 ALTER TABLE risk_alert.alert_event

@@ -70,8 +70,8 @@ enum
 	RULE_ID = 1, RULE_STREAM_ID, RULE_NAME, RULE_CONDITION, RULE_POINTS,
 	RULE_SEVERITY, RULE_REASON, RULE_STATUS, RULE_OWNER, RULE_SUSPENDED_AT,
 	RULE_ROLLOUT = 17, RULE_DECISION, RULE_PRIORITY, RULE_WAIT, RULE_ENTITY,
-	RULE_FORMER_CONDITION, RULE_FORMER_POINTS, RULE_FORMER_OWNER,
-	RULE_COLUMNS = RULE_FORMER_OWNER
+	RULE_FORMER_CONDITION, RULE_FORMER_POINTS, RULE_FORMER_OWNER, RULE_FORMER_SUSPENDED,
+	RULE_COLUMNS = RULE_FORMER_SUSPENDED
 };
 
 enum
@@ -206,6 +206,7 @@ ra_former_rule(const RaRuleRow *row)
 	former->condition = row->former_condition;
 	former->points = row->former_points;
 	former->owner = row->former_owner;
+	former->suspended = row->former_suspended;
 	return former;
 }
 
@@ -514,6 +515,7 @@ read_rule_row(const Datum *values, const bool *nulls)
 	{
 		row->former_points = DatumGetInt32(values[RULE_FORMER_POINTS - 1]);
 		row->former_owner = DatumGetObjectId(values[RULE_FORMER_OWNER - 1]);
+		row->former_suspended = row->suspended && DatumGetBool(values[RULE_FORMER_SUSPENDED - 1]);
 	}
 	return row;
 }

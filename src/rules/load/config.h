@@ -97,6 +97,7 @@ typedef struct RaRuleRow
 	char	   *former_condition;	/* for entities outside the rollout, or NULL */
 	int			former_points;		/* these two are set if that is */
 	Oid			former_owner;
+	bool		former_suspended;	/* errors of the new condition alone do not cause that */
 } RaRuleRow;
 
 typedef struct RaModelRow

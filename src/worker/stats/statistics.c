@@ -48,6 +48,7 @@ typedef struct RuleCounters
 	char		last_error[512];
 	int			last_errcode;
 	bool		suspend;		/* mark the rule as suspended */
+	bool		suspend_former; /* ... and its former condition too */
 	char		stream[LABEL_SIZE];
 	char		rule[LABEL_SIZE];
 } RuleCounters;
@@ -175,6 +176,7 @@ ra_statistics_absorb(RaRuleSet *rs)
 										  rule[rule->former ? -1 : 1].errors_in_row);
 		counters->time_ns += rule->time_ns;
 		counters->suspend = counters->suspend || (rule->suspended && rule->errors > 0);
+		counters->suspend_former |= rule->former && rule->suspended && rule->errors > 0;
 		if (rule->last_error && rule->errors > 0)
 		{
 			strlcpy(counters->last_error, rule->last_error, sizeof(counters->last_error));
@@ -522,13 +524,15 @@ suspend(HTAB *streams, const RuleCounters *counters)
 	RaStream   *stream = hash_search(streams, &counters->stream_id, HASH_FIND, NULL);
 
 	if (SPI_execute_with_args("UPDATE risk_alert.rule SET suspended_at = clock_timestamp(),"
-							  " suspended_for = $2, suspended_for_plain = $3"
-							  " WHERE rule_id = (SELECT rule_id FROM risk_alert.rule"
-							  " WHERE rule_id = $1 AND suspended_at IS NULL FOR NO KEY UPDATE SKIP LOCKED)",
-							  3, (Oid[]) {INT4OID, TEXTOID, TEXTOID},
+							  " suspended_for = $2, suspended_for_plain = $3, former_suspended = $4"
+							  " WHERE rule_id = (SELECT rule_id FROM risk_alert.rule WHERE rule_id = $1"
+							  " AND (suspended_at IS NULL OR ($4 AND NOT former_suspended))"
+							  " FOR NO KEY UPDATE SKIP LOCKED)",
+							  4, (Oid[]) {INT4OID, TEXTOID, TEXTOID, BOOLOID},
 							  (Datum[]) {Int32GetDatum(counters->rule_id),
 							  CStringGetTextDatum(counters->last_error),
-							  CStringGetTextDatum(ra_plain_error(counters->last_errcode))},
+							  CStringGetTextDatum(ra_plain_error(counters->last_errcode)),
+							  BoolGetDatum(counters->suspend_former)},
 							  NULL, false, 0) != SPI_OK_UPDATE)
 		elog(ERROR, "could not suspend rule %d", counters->rule_id);
 	if (SPI_processed > 0 && stream && stream->rs)
@@ -554,10 +558,11 @@ suspend_stuck(void)
 			continue;
 		SPI_connect();
 		if (SPI_execute_with_args("UPDATE risk_alert.rule SET suspended_at = clock_timestamp(),"
-								  " suspended_for = $3, suspended_for_plain = $3"
+								  " suspended_for = $3, suspended_for_plain = $3, former_suspended = true"
 								  " WHERE rule_id = (SELECT r.rule_id FROM risk_alert.rule r"
 								  " JOIN risk_alert.stream s USING (stream_id)"
-								  " WHERE r.rule_id = $1 AND s.version = $2 AND r.suspended_at IS NULL"
+								  " WHERE r.rule_id = $1 AND s.version = $2 AND (r.suspended_at IS NULL"
+								  " OR (r.former_condition IS NOT NULL AND NOT r.former_suspended))"
 								  " FOR NO KEY UPDATE OF r SKIP LOCKED)"
 								  " RETURNING (SELECT s.relation::oid FROM risk_alert.stream s"
 								  " WHERE s.stream_id = rule.stream_id)",
