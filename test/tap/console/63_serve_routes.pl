@@ -31,7 +31,8 @@ my %sample = (
 # Arguments for single routes
 my %special = (
 	create_list => { list => 'trusted' },
-	create_rule => { rule => 'new_rule', entity => 'card_id', severity => 'low', status => 'shadow' },
+	create_rule => {
+		rule => 'new_rule', entity => 'card_id', severity => 'low', status => 'shadow', rollout => 100, priority => 0 },
 	propose_version => { version => 6 },
 	reject => { proposal_id => 2 },
 	reopen => { alert_id => 1 },

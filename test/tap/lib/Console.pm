@@ -26,7 +26,7 @@ use POSIX ();
 use PostgreSQL::Test::Utils;
 use RiskAlert;
 
-our @EXPORT = qw(console_program console_node console_conninfo create_login password_of start_console);
+our @EXPORT = qw(console_program console_node console_conninfo create_login password_of start_console console_at);
 
 my $json = JSON::PP->new->utf8->canonical;
 my $consoles = 0;
@@ -98,7 +98,14 @@ sub start_console
 		return 0;
 	}
 	'the console to start';
-	return bless { pid => $pid, url => $url, log => $log, headers => { Origin => $url } }, __PACKAGE__;
+	return console_at($url, pid => $pid, log => $log);
+}
+
+# console_at(url): a client of a console that runs already
+sub console_at
+{
+	my ($url, %process) = @_;
+	return bless { %process, url => $url, headers => { Origin => $url } }, __PACKAGE__;
 }
 
 sub url { my ($self) = @_; return $self->{url}; }
