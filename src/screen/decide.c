@@ -14,8 +14,10 @@
 #include "postgres.h"
 
 #include "miscadmin.h"
+#include "utils/inval.h"
 #include "utils/rel.h"
 
+#include "citus.h"
 #include "extension.h"
 #include "features/eval/identity.h"
 #include "features/overlay/running.h"
@@ -30,7 +32,11 @@
 #include "screen/row.h"
 #include "screen/stored/statements.h"
 
+/* How often a row is scored again because shards have moved */
+#define MAX_RETRIES 3
+
 static void score_once(RaScreen *screen);
+static void assess_current(void *arg);
 static void assess(void *arg);
 static void assess_as(RaScreen *screen, RaDecision decision, int score);
 static void read_marked(void *arg);
@@ -67,8 +73,8 @@ score_once(RaScreen *screen)
 	static const RaDecision on_failure[] = {RA_APPROVE, RA_REVIEW, RA_DENY};
 
 	if (screen->options.timeout == 0)
-		assess(screen);
-	else if (!ra_within_time(screen->options.timeout, assess, screen))
+		assess_current(screen);
+	else if (!ra_within_time(screen->options.timeout, assess_current, screen))
 	{
 		screen->failure = psprintf("it took longer than %d ms", screen->options.timeout);
 		screen->errcode = ERRCODE_QUERY_CANCELED;
@@ -101,6 +107,28 @@ bool
 ra_screen_refuses(const RaScreen *screen)
 {
 	return screen->decision == RA_DENY && screen->options.on_deny != RA_DENY_MARK;
+}
+
+/*
+ * Call assess().  Citus may meanwhile have moved and dropped a shard that the rule set names.  So
+ * if rows could not be read and the rule set has changed, try again with the new one.
+ */
+static void
+assess_current(void *arg)
+{
+	RaScreen   *screen = arg;
+
+	assess(screen);
+	for (int retries = 0; retries < MAX_RETRIES; retries++)
+	{
+		if ((screen->failure == NULL && screen->new.missing_nodes == NULL) || screen->rs == NULL ||
+			!ra_citus_installed())
+			return;
+		AcceptInvalidationMessages();
+		if (!screen->rs->stale)
+			return;
+		assess(screen);
+	}
 }
 
 /* Read the row, lock its entities and score it; an error is left in screen->failure */

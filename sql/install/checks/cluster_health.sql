@@ -205,7 +205,7 @@ SELECT pg_catalog.jsonb_build_object(
                     WHEN l.epoch = n.epoch THEN format('Compare it with node %s.', n.node)
                     ELSE format('Node %s has epoch %s of it.', n.node, n.epoch) END,
                format('SELECT risk_alert.publish_list(%L) -- on %s', n.list,
-                      CASE WHEN l.list IS NULL THEN format('node %s; or drop it there', n.node)
+                      CASE WHEN l.list IS NULL THEN format('node %s, unless the list was dropped on purpose', n.node)
                            ELSE 'the node whose copy is right' END)
           FROM list_answer a
          CROSS JOIN (SELECT DISTINCT ON (o.list) o.* FROM list o WHERE o.epoch > 0

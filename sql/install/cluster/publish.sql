@@ -89,15 +89,23 @@ REVOKE ALL ON FUNCTION risk_alert_internal._publish_run(text, text, text[]) FROM
 
 -- Locks what is published on all nodes; which they are.  Who has come meanwhile is
 -- locked out of order, so nobody waits for it.
+--
+-- A caller that has written already may hold a lock for which another publisher waits.  No node would detect that
+-- deadlock, so such a caller waits on other nodes only for a limited time.
 CREATE FUNCTION risk_alert_internal._publish_lock_all(sql text, object text) RETURNS text[]
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
     nodes text[] := risk_alert_internal._publish_nodes();
+    has_written bool := pg_current_xact_id_if_assigned() IS NOT NULL;
     node text;
 BEGIN
     FOREACH node IN ARRAY nodes LOOP
+        IF has_written AND node <> current_setting('risk_alert.node_name') THEN
+            PERFORM risk_alert_internal._publish_run(node, 'SELECT pg_catalog.set_config(''lock_timeout'', $1, true)',
+                                                     COALESCE(NULLIF(current_setting('lock_timeout'), '0'), '10s'));
+        END IF;
         PERFORM risk_alert_internal._publish_run(node, sql, object, 'true');
     END LOOP;
     FOREACH node IN ARRAY risk_alert_internal._publish_nodes() LOOP

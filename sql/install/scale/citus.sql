@@ -305,11 +305,18 @@ BEGIN
         SELECT risk_alert_internal._stream_setup(s.name) || jsonb_build_object(
                    'epoch', p.epoch, 'role', pg_get_userbyid(s.epoch_role),
                    'list_epochs', (SELECT COALESCE(jsonb_object_agg(l.name, l.epoch), '{}') FROM risk_alert.list_epoch l
-                                    WHERE l.name = ANY (p.lists) AND NOT l.dropped),
+                                    WHERE l.name = ANY (n.lists) AND NOT l.dropped),
                    'definition', p.definition || jsonb_build_object('lists', (
                        SELECT COALESCE(jsonb_object_agg(l, risk_alert_internal._list_contents(l)), '{}')
-                         FROM unnest(p.lists) l)))
-          FROM risk_alert.stream s, risk_alert_internal._published_rule_set(s.name) p
+                         FROM unnest(n.lists) l)))
+          FROM risk_alert.stream s, risk_alert_internal._published_rule_set(s.name) p,
+               -- rules may compute the name of a list, so the first stream brings all that were published
+               LATERAL (SELECT ARRAY(
+                   SELECT unnest(p.lists) UNION
+                   SELECT l.list FROM risk_alert.stat_lists l
+                    WHERE l.epoch > 0 AND s.stream_id = (
+                          SELECT min(t.stream_id) FROM risk_alert.stream t
+                           WHERE t.epoch IS NOT NULL AND risk_alert_internal._citus_kind(t.relation) = 'distributed'))) n (lists)
          WHERE risk_alert_internal._citus_kind(s.relation) = 'distributed' ORDER BY s.stream_id));
 END
 $$;

@@ -8,6 +8,7 @@ use IPC::Run;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use RiskAlert;
+use Session;
 use Spread;
 use Test::More;
 
@@ -34,6 +35,21 @@ SELECT risk_alert.list_add('blocked', '0', cluster => true);
 SET citus.enable_unsafe_triggers = on;
 ALTER TABLE payments ENABLE ALWAYS TRIGGER risk_alert_capture;
 ALTER TABLE payments ENABLE ALWAYS TRIGGER risk_alert_screen});
+
+# A payment waits for its card, while another shard of its node moves away and is dropped
+my $card = run($coordinator, 'SELECT min(c) FROM generate_series(-100, -1) c, pg_dist_shard_placement
+	WHERE shardid = get_shard_id_for_distribution_column(\'payments\', c) AND c % 5 <> 0 AND nodeport = ' . $one->port
+	  . ' AND shardid > (SELECT min(shardid) FROM pg_dist_shard_placement WHERE nodeport = ' . $one->port . ')');
+my $pay = "INSERT INTO payments (card_id, shop, created_at) VALUES ($card, %s, clock_timestamp()) RETURNING decision";
+my ($holder, $waiter) = map { session($coordinator) } 1 .. 2;
+answer($holder, 'BEGIN; ' . sprintf $pay, 'NULL');
+begin($waiter, sprintf $pay, 2);
+wait_until($one, q{SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND NOT granted}, 1);
+move_shard($coordinator, $one, $two, 'block_writes');
+run($coordinator, 'CALL citus_cleanup_orphaned_resources()');
+answer($holder, 'COMMIT');
+is(outcome($waiter), 'approve', 'a payment is screened although its shards changed while it waited');
+move_shard($coordinator, $two, $one, 'block_writes');
 
 my $script = write_file(PostgreSQL::Test::Utils::tempdir() . '/pay.sql', q{
 SELECT nextval('attempts') / 10 AS card \gset

@@ -93,6 +93,7 @@ ok(wait_until($one, 'SELECT count(*) FROM risk_alert.nodes', 3), 'a removed node
 
 run($coordinator, q{SELECT risk_alert.alter_rule('payments', 'each', points => 70);
 	SELECT risk_alert.replace_list('shops', '{9}', cluster => true);
+	SELECT risk_alert.create_list('unnamed', cluster => true);
 	SELECT risk_alert.publish_cluster('payments')});
 my $stopped = stop_worker($three);
 citus_add($coordinator, $three);
@@ -102,6 +103,7 @@ is(run($three, $in_use), '', 'a node that is added again does not use its old ru
 kill 'CONT', $stopped;
 ok(wait_until($three, $in_use, 70), 'but fetches the new ones');
 is(run($three, 'SELECT value FROM risk_alert.list_entries'), 9, 'with their lists');
+is(run($three, q{SELECT epoch FROM risk_alert.lists WHERE list = 'unnamed'}), 1, 'and those that no rule names');
 run($coordinator, 'SELECT citus_remove_node(' . address($three) . ')');
 wait_until($_, 'SELECT count(*) FROM risk_alert.nodes', 3) foreach @nodes;
 

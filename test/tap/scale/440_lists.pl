@@ -117,6 +117,13 @@ like(errors($node_b, $publish_list), qr/55P03: cannot publish list/, 'an open ch
 answer($session, 'ROLLBACK');
 run($node_a, $publish_list);
 
+my $other = session($node_b);
+answer($other, q{SET lock_timeout = '1s'; BEGIN; INSERT INTO payments VALUES (DEFAULT, 1, 1, 'a', 1, 1, 'a', now())});
+answer($session, q{BEGIN; SELECT risk_alert.list_add('blocked', '8', cluster => true)});
+like(answer($other, q{SELECT risk_alert.list_add('blocked', '8', cluster => true)}), qr/55P03/,
+	'a transaction that holds locks does not wait on another node without limit');
+answer($_, 'ROLLBACK') foreach $other, $session;
+
 run($node_b, q{SELECT risk_alert.forget('payments', 'card_id', '8', '{blocked}')});
 is(run($node_a, "SELECT node, object $findings"), 'node_b|blocked', 'forget() counts as a change on one node');
 run($node_b, $publish_list);
