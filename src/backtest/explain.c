@@ -1,9 +1,12 @@
 /*
  * explain.c
- *	  explain_event(): shows why an event did or did not raise an alert.
+ *	  explain_event() and explain_alert(): show why an event did or did not raise an alert.
  *
  * Each rule's condition is split at AND, OR and NOT, and each part is evaluated separately with the
  * privileges of the rule's owner.  The models follow, with one row for each input.
+ *
+ * An alert is explained with the rules, the lists and the clock of its time, and with the feature
+ * values that it has recorded.  The row and its references are read as they are now.
  *
  * An event that row-level security hides from the caller does not exist here.  A feature such as
  * lag() shows other rows, so features and models are withheld if one of these may be hidden.
@@ -23,6 +26,7 @@
 
 #include "backtest/hidden.h"
 #include "backtest/order/ties.h"
+#include "backtest/request.h"
 #include "capture/stream.h"
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
@@ -32,10 +36,14 @@
 #include "rules/api/nearest.h"
 #include "rules/api/recheck.h"
 #include "rules/api/visible.h"
+#include "rules/list/list.h"
 #include "rules/load/condition.h"
 #include "rules/load/config.h"
 #include "rules/load/load.h"
 #include "rules/load/models.h"
+#include "rules/load/version.h"
+#include "rules/newrow/session_windows.h"
+#include "rules/score/rollout.h"
 #include "rules/score/waited.h"
 
 #define COLUMNS 10
@@ -49,6 +57,8 @@ typedef struct Explanation
 	RaNames		names;
 	ReturnSetInfo *result;
 	bool		withheld;		/* the caller may not see features and models */
+	RaInputs   *inputs;			/* NULL unless the clock is that of an alert */
+	Jsonb	   *recorded;		/* an alert's features */
 
 	/* the current rule */
 	const RaRuleRow *rule;
@@ -79,7 +89,15 @@ typedef struct Part
 } Part;
 
 PG_FUNCTION_INFO_V1(ra_explain_event);
+PG_FUNCTION_INFO_V1(ra_explain_as_of);
 
+static void begin_explanation(Explanation *explanation, FunctionCallInfo fcinfo);
+static RaRow score_event(Explanation *explanation, char *key, List *features);
+static void explain_alert(Explanation *explanation, char *key, const RaVersion *version,
+						  int64 wait);
+static void restore_features(void *arg);
+static char *scalar_text(const JsonbValue *value);
+static void evaluate_models(RaRuleSet *rs, int64 wait);
 static RaRow *row_as_screened(const RaFeatureSet *fs, const RaRow *row);
 static void explain_rules(Explanation *explanation, const List *rules, int64 wait);
 static void explain_rule(Explanation *explanation);
@@ -104,42 +122,16 @@ static void put_numbers(const Explanation *explanation, const RaModel *model, co
 Datum
 ra_explain_event(PG_FUNCTION_ARGS)
 {
-	char	   *name = text_to_cstring(PG_GETARG_TEXT_PP(0));
-	char	   *key = text_to_cstring(PG_GETARG_TEXT_PP(1));
-	int32		stream_id = ra_stream_by_name(name);
-	Explanation explanation = {0};
+	Explanation explanation;
+	int32		stream_id;
 	RaScore		score;
 	RaRow		row;
-	RaRow	   *screened;
 	List	   *rules;
 
-	if (stream_id == 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_UNDEFINED_OBJECT),
-				 errmsg("stream \"%s\" does not exist", name),
-				 errhint("The view risk_alert.streams lists the streams.")));
-	InitMaterializedSRF(fcinfo, 0);
-	explanation.result = (ReturnSetInfo *) fcinfo->resultinfo;
-	explanation.rs = ra_assess_ruleset_locked(stream_id, name);
-	if (!ra_stored_event(&explanation.rs->fs, key, &row) ||
-		!ra_row_is_visible(&explanation.rs->fs, &row))
-		ereport(ERROR,
-				(errcode(ERRCODE_NO_DATA_FOUND),
-				 errmsg("stream \"%s\" has no event \"%s\"", name, key),
-				 ra_is_spread(&explanation.rs->fs) && explanation.rs->fs.placement->citus == NULL ?
-				 errhint("Only this node was searched. Call explain_event() on the node that has "
-						 "the row; risk_alert.cluster_alerts shows the node of an alert.") : 0));
-	screened = row_as_screened(&explanation.rs->fs, &row);
-	explanation.withheld = !ra_entities_are_visible(&explanation.rs->fs, &row) ||
-		(screened != NULL && !ra_entities_are_visible(&explanation.rs->fs, screened));
-
-	/* which of the two results is shown would tell something about withheld features */
-	ra_assess_stored(explanation.rs, &row, explanation.withheld ? NULL : screened, &score);
-
-	ra_names_load(ra_read_stream(stream_id, NULL), ra_read_features(stream_id, NULL),
-				  &explanation.names);
-	explanation.names.references = explanation.rs->fs.references;
-	explanation.names.nreferences = explanation.rs->fs.nreferences;
+	begin_explanation(&explanation, fcinfo);
+	stream_id = explanation.rs->fs.stream_id;
+	row = score_event(&explanation, text_to_cstring(PG_GETARG_TEXT_PP(1)),
+					  ra_read_features(stream_id, NULL));
 	rules = ra_read_rules(stream_id, NULL);
 	explain_rules(&explanation, rules, 0);
 	for (int m = 0; m < explanation.rs->nmodels; m++)
@@ -151,6 +143,178 @@ ra_explain_event(PG_FUNCTION_ARGS)
 	}
 	table_close(explanation.names.rel, NoLock);
 	PG_RETURN_NULL();
+}
+
+/*
+ * risk_alert_internal._explain_as_of(stream text, event_key text, version bigint,
+ * scored_at timestamptz, wait bigint, features jsonb)
+ */
+Datum
+ra_explain_as_of(PG_FUNCTION_ARGS)
+{
+	Explanation explanation;
+	RaVersion	version = {.number = PG_GETARG_INT64(2)};
+	bool		earlier;
+	RaInputs	inputs;
+
+	begin_explanation(&explanation, fcinfo);
+	earlier = version.number != explanation.rs->fs.version;
+	if (earlier)
+	{
+		ra_check_row_security(explanation.rs->fs.relid);
+		explanation.rs = ra_version_load(explanation.rs, version.number, NULL, &version);
+	}
+	else
+	{
+		version.features = ra_read_features(explanation.rs->fs.stream_id, NULL);
+		version.rules = ra_read_rules(explanation.rs->fs.stream_id, NULL);
+	}
+	inputs = ra_inputs_of_rules(&explanation.rs, earlier);
+	explanation.inputs = &inputs;
+	explanation.recorded = PG_GETARG_JSONB_P(5);
+	ra_clock_set(PG_GETARG_TIMESTAMPTZ(3));
+
+	/* the session keeps windows by the address of their rule set, which may be reused */
+	ra_session_windows_forget();
+	ra_lists_forget_past();
+	PG_TRY();
+	{
+		ra_lists_at(PG_GETARG_TIMESTAMPTZ(3));
+		explain_alert(&explanation, text_to_cstring(PG_GETARG_TEXT_PP(1)), &version,
+					  PG_GETARG_INT64(4));
+	}
+	PG_FINALLY();
+	{
+		ra_lists_now();
+		ra_session_windows_forget();
+	}
+	PG_END_TRY();
+	ra_lists_forget_past();
+	PG_RETURN_NULL();
+}
+
+static void
+begin_explanation(Explanation *explanation, FunctionCallInfo fcinfo)
+{
+	InitMaterializedSRF(fcinfo, 0);
+	*explanation = (Explanation) {
+		.rs = ra_backtest_rules(ra_backtest_stream(fcinfo)),
+		.result = (ReturnSetInfo *) fcinfo->resultinfo
+	};
+}
+
+/* Read the event's row and score it.  The caller closes explanation->names.rel. */
+static RaRow
+score_event(Explanation *explanation, char *key, List *features)
+{
+	RaFeatureSet *fs = &explanation->rs->fs;
+	RaScore		score;
+	RaRow		row;
+	RaRow	   *screened;
+
+	if (!ra_stored_event(fs, key, &row) || !ra_row_is_visible(fs, &row))
+		ereport(ERROR,
+				(errcode(ERRCODE_NO_DATA_FOUND),
+				 errmsg("stream \"%s\" has no event \"%s\"", fs->name, key),
+				 ra_is_spread(fs) && fs->placement->citus == NULL && explanation->inputs == NULL ?
+				 errhint("Only this node was searched. Call explain_event() on the node that has "
+						 "the row; risk_alert.cluster_alerts shows the node of an alert.") : 0));
+	screened = row_as_screened(fs, &row);
+	explanation->withheld = !ra_entities_are_visible(fs, &row) ||
+		(screened != NULL && !ra_entities_are_visible(fs, screened));
+
+	/* which of the two results is shown would tell something about withheld features */
+	ra_assess_stored(explanation->rs, &row, explanation->withheld ? NULL : screened, &score);
+
+	ra_names_load(ra_read_stream(fs->stream_id, NULL), features, &explanation->names);
+	explanation->names.references = fs->references;
+	explanation->names.nreferences = fs->nreferences;
+	return row;
+}
+
+static void
+explain_alert(Explanation *explanation, char *key, const RaVersion *version, int64 wait)
+{
+	RaRow		row = score_event(explanation, key, version->features);
+	RaScore		score;
+	char	   *error;
+
+	if (wait != 0)
+		ra_assess_waited(explanation->rs, &row, wait, &score);
+	error = ra_attempt(GetUserId(), restore_features, explanation);
+	if (error != NULL)
+		ereport(WARNING,
+				(errmsg("some features have their present values, not those of the alert"),
+				 errdetail("%s", error)));
+	evaluate_models(explanation->rs, wait);
+	explain_rules(explanation, version->rules, wait);
+	for (int m = 0; m < explanation->rs->nmodels; m++)
+		explain_model(explanation, &explanation->rs->models[m]);
+	table_close(explanation->names.rel, NoLock);
+}
+
+/* Replace the computed feature values with the recorded ones */
+static void
+restore_features(void *arg)
+{
+	Explanation *explanation = arg;
+	RaRuleSet  *rs = explanation->rs;
+	TupleTableSlot *slot = rs->fs.values;
+	MemoryContext caller = MemoryContextSwitchTo(explanation->result->econtext->ecxt_per_tuple_memory);
+	int			level = ra_settings_enter();
+
+	for (int f = 0; f < rs->fs.nfeatures; f++)
+	{
+		const RaFeature *feature = &rs->fs.features[f];
+		JsonbValue *value = getKeyJsonValueFromContainer(&explanation->recorded->root, feature->name,
+														 (int) strlen(feature->name), NULL);
+		Oid			input;
+		Oid			param;
+
+		if (value == NULL || value->type == jbvBinary)
+			continue;
+		getTypeInputInfo(feature->result_type, &input, &param);
+		if (value->type != jbvNull)
+			slot->tts_values[f] = OidInputFunctionCall(input, scalar_text(value), param, -1);
+		slot->tts_isnull[f] = value->type == jbvNull;
+	}
+	MemoryContextSwitchTo(caller);
+	ra_settings_leave(level);
+}
+
+static char *
+scalar_text(const JsonbValue *value)
+{
+	if (value->type == jbvString)
+		return pnstrdup(value->val.string.val, value->val.string.len);
+	if (value->type == jbvBool)
+		return pstrdup(value->val.boolean ? "true" : "false");
+	return OidOutputFunctionCall(F_NUMERIC_OUT, NumericGetDatum(value->val.numeric));
+}
+
+/* Evaluate the models again, with the features that are in the slot */
+static void
+evaluate_models(RaRuleSet *rs, int64 wait)
+{
+	RaScore		score = {.fired = palloc(Max(rs->nrules, 1) * sizeof(int))};
+	RaTrial		trial;
+	int			level;
+
+	if (rs->nmodels == 0)
+		return;
+	level = ra_settings_enter_scoring();
+	ra_trial_begin(&trial);
+	PG_TRY();
+	{
+		ra_score_wait(rs, wait, &score);
+	}
+	PG_CATCH();
+	{
+		ra_trial_abandon(&trial);
+	}
+	PG_END_TRY();
+	ra_trial_end(&trial);
+	ra_settings_leave(level);
 }
 
 /* Return the row without the values that screen() filled in, or NULL if it has none */
@@ -174,7 +338,7 @@ explain_rules(Explanation *explanation, const List *rules, int64 wait)
 
 	foreach(lc, rules)
 	{
-		const RaRuleRow *rule = explanation->rule = lfirst(lc);
+		const RaRuleRow *rule = explanation->rule = ra_rule_in_force(explanation->rs, lfirst(lc));
 
 		if ((strcmp(rule->status, "active") == 0 || strcmp(rule->status, "shadow") == 0) &&
 			rule->wait.day * USECS_PER_DAY + rule->wait.time == wait)
@@ -238,6 +402,7 @@ evaluate(void *arg)
 	Part	   *part = arg;
 	const Explanation *explanation = part->explanation;
 	int			level = ra_settings_enter();
+	ExprState  *compiled;
 	ExprState  *state;
 
 	part->text = ra_expr_print(&explanation->names, part->expr, RA_EXPR_CONDITION);
@@ -247,9 +412,14 @@ evaluate(void *arg)
 	(void) add_values(part->expr, part);
 	part->values = JsonbValueToJsonb(pushJsonbValue(&part->json, WJB_END_OBJECT, NULL));
 
-	state = ra_condition_compile(explanation->rs, &explanation->names, part->expr);
+	state = compiled = ra_condition_compile(explanation->rs, &explanation->names, part->expr);
+	if (explanation->inputs != NULL)
+		state = ra_inputs_add(explanation->inputs, explanation->rs, state, "the condition");
 	part->holds = ra_condition_holds(explanation->rs, state, &part->isnull);
-	ra_nearest(explanation->rs, &explanation->names, part->expr, part->holds, &part->nearest);
+
+	/* ra_nearest() would compute a threshold with the present clock */
+	if (state == compiled)
+		ra_nearest(explanation->rs, &explanation->names, part->expr, part->holds, &part->nearest);
 	ra_settings_leave(level);
 }
 

@@ -56,7 +56,7 @@ ra_score_again(PG_FUNCTION_ARGS)
 	int32		stream_id = ra_stream_by_name(name);
 	RaRuleSet  *rs;
 	bool		earlier;
-	List	   *features;
+	RaVersion	rows;
 	RaInputs	inputs;
 	RaScore		score;
 	RaRow		row;
@@ -82,7 +82,7 @@ ra_score_again(PG_FUNCTION_ARGS)
 	if (earlier)
 	{
 		ra_check_row_security(rs->fs.relid);
-		rs = ra_version_load(rs, version, NULL, &features);
+		rs = ra_version_load(rs, version, NULL, &rows);
 	}
 	inputs = ra_inputs_of_rules(&rs, earlier);
 	if (!ra_stored_event(&rs->fs, text_to_cstring(PG_GETARG_TEXT_PP(1)), &row))

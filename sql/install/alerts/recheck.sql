@@ -150,6 +150,7 @@ DECLARE
     shared bool;            -- the feature's window has rows of several nodes
     features_differ bool := false;
     lists text;
+    changed_lists text;
     outage text;            -- the cause, if nodes were missing
     reason text;
 BEGIN
@@ -304,11 +305,20 @@ BEGIN
          WHERE h.stream = a.stream AND h.version = first_version;
     END IF;
     SELECT pg_catalog.string_agg(DISTINCT l.name, ', ') INTO lists
-      FROM pg_catalog.jsonb_to_recordset(definition -> 'rules') r (name text, condition text)
-     CROSS JOIN LATERAL risk_alert_internal._lists_used(r.condition) l (name)
+      FROM pg_catalog.jsonb_to_recordset(definition -> 'rules') r (name text, condition text, former_condition text)
+     CROSS JOIN LATERAL risk_alert_internal._lists_used(concat_ws(' ', r.condition, r.former_condition)) l (name)
      WHERE (r.name = ANY (first.rules)) <> (r.name = ANY (again.rules));
+
+    -- A row is also written when a column is set that no rule reads, so changed lists are named beside it
+    SELECT 'lists have other values: ' || string_agg(DISTINCT l.name, ', ') INTO changed_lists
+      FROM pg_catalog.jsonb_to_recordset(definition -> 'rules') r (name text, condition text, former_condition text)
+     CROSS JOIN LATERAL risk_alert_internal._lists_used(concat_ws(' ', r.condition, r.former_condition)) l (name)
+     WHERE row_written AND (r.name = ANY (first.rules)) <> (r.name = ANY (again.rules))
+       AND EXISTS (SELECT FROM risk_alert.list_history h
+                    WHERE h.list = l.name AND (h.changed_at >= a.raised_at OR h.expires BETWEEN a.raised_at AND now()));
     reason := CASE WHEN features_differ THEN 'features differ'
-                   WHEN row_written THEN 'the event''s row was written again after the alert'
+                   WHEN row_written
+                   THEN concat_ws('; ', changed_lists, 'the event''s row was written again after the alert')
                    WHEN lists IS NOT NULL THEN 'lists have other values: ' || lists
                    WHEN again.functions IS NOT NULL
                    THEN 'functions may read tables that have changed: ' || again.functions

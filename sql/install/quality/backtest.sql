@@ -33,6 +33,36 @@ COMMENT ON FUNCTION risk_alert.rule_impact(text, text, timestamptz, timestamptz,
     'current rules';
 REVOKE ALL ON FUNCTION risk_alert.rule_impact(text, text, timestamptz, timestamptz, text, interval, text) FROM PUBLIC;
 
+CREATE FUNCTION risk_alert.rule_variants(stream text, conditions text[], from_time timestamptz DEFAULT NULL,
+                                         to_time timestamptz DEFAULT NULL, label text DEFAULT NULL,
+                                         label_delay interval DEFAULT NULL, amount text DEFAULT NULL)
+    RETURNS TABLE (condition text, events bigint, fired bigint, new_alerts bigint, true_positives bigint,
+                   false_positives bigint, new_true_positives bigint, "precision" float8, recall float8,
+                   errors bigint, amount_caught numeric)
+    LANGUAGE c STABLE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_rule_variants';
+COMMENT ON FUNCTION risk_alert.rule_variants(text, text[], timestamptz, timestamptz, text, interval, text) IS
+    'returns what rule_impact() does for each of up to 200 conditions, in one pass over the events';
+REVOKE ALL ON FUNCTION risk_alert.rule_variants(text, text[], timestamptz, timestamptz, text, interval, text) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert.backtest_changes(stream text, change text, from_time timestamptz DEFAULT NULL,
+                                            to_time timestamptz DEFAULT NULL, label text DEFAULT NULL,
+                                            label_delay interval DEFAULT NULL, amount text DEFAULT NULL)
+    RETURNS TABLE (item text, events bigint, frauds bigint, legitimate bigint, fraud_amount numeric, examples jsonb)
+    LANGUAGE c VOLATILE PARALLEL UNSAFE ROWS 5 AS 'MODULE_PATHNAME', 'ra_backtest_changes';
+COMMENT ON FUNCTION risk_alert.backtest_changes(text, text, timestamptz, timestamptz, text, interval, text) IS
+    'compares the events that alert with the current rules and after a change, given as for propose_changes(). The '
+    'items are all, present, changed, gained and lost';
+REVOKE ALL ON FUNCTION risk_alert.backtest_changes(text, text, timestamptz, timestamptz, text, interval, text) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert.backtest_proposal(proposal_id bigint, from_time timestamptz DEFAULT NULL,
+                                             to_time timestamptz DEFAULT NULL, label text DEFAULT NULL,
+                                             label_delay interval DEFAULT NULL, amount text DEFAULT NULL)
+    RETURNS TABLE (item text, events bigint, frauds bigint, legitimate bigint, fraud_amount numeric, examples jsonb)
+    LANGUAGE c STABLE PARALLEL UNSAFE ROWS 5 AS 'MODULE_PATHNAME', 'ra_backtest_proposal';
+COMMENT ON FUNCTION risk_alert.backtest_proposal(bigint, timestamptz, timestamptz, text, interval, text) IS
+    'returns what backtest_changes() does, for the rule set that approving an open proposal would now give';
+REVOKE ALL ON FUNCTION risk_alert.backtest_proposal(bigint, timestamptz, timestamptz, text, interval, text) FROM PUBLIC;
+
 CREATE FUNCTION risk_alert.explain_event(stream text, event_key text)
     RETURNS TABLE (rule text, part text, condition text, holds bool, "values" jsonb, error text,
                    decides bool, actual text, threshold text, nearest text)

@@ -1,6 +1,6 @@
 /*
  * version.c
- *	  Loads earlier versions of a stream's rule set.
+ *	  Loads earlier and proposed versions of a stream's rule set.
  *
  * Table rule_set stores each version as JSON.  This file converts the JSON to rows like those of
  * the configuration tables, which ruleset.c compiles.  Columns and functions are resolved by name,
@@ -15,6 +15,7 @@
  */
 #include "postgres.h"
 
+#include "access/transam.h"
 #include "catalog/pg_authid.h"
 #include "catalog/pg_type.h"
 #include "executor/spi.h"
@@ -40,6 +41,8 @@
 #define AUTHOR(object) \
 	"(SELECT u.oid FROM pg_catalog.pg_roles u WHERE u.rolname = " object ".owner)"
 
+#define DEFINITION " FROM (VALUES ($1, $2)) v (stream_id, definition)"
+
 /* A table that was renamed is that of the present reference; one that is gone has the OID 0 */
 static const char references_query[] =
 "SELECT r.name, COALESCE(pg_catalog.to_regclass(r.table)::pg_catalog.oid,"
@@ -48,10 +51,10 @@ static const char references_query[] =
 " r.valid_from, COALESCE(" AUTHOR("r") ","
 " (SELECT p.owner::pg_catalog.oid FROM risk_alert.reference p WHERE p.stream_id = v.stream_id"
 " AND p.name = r.name AND p.match = r.match AND p.order_by IS NOT DISTINCT FROM r.order_by))"
-" FROM risk_alert.rule_set v CROSS JOIN LATERAL"
+DEFINITION " CROSS JOIN LATERAL"
 " ROWS FROM (pg_catalog.jsonb_to_recordset(v.definition -> 'references')"
 " AS (name pg_catalog.name, \"table\" text, match text, order_by text, valid_from text, owner text))"
-" WITH ORDINALITY r WHERE v.stream_id = $1 AND v.version = $2 ORDER BY r.ordinality";
+" WITH ORDINALITY r ORDER BY r.ordinality";
 
 static const char features_query[] =
 "SELECT f.name, f.entity, f.lookup, a.function, a.value,"
@@ -59,7 +62,7 @@ static const char features_query[] =
 " COALESCE(" AUTHOR("f") ", now.owner), f.since, COALESCE(f.delay, '0'),"
 " COALESCE((SELECT s.stream_id FROM risk_alert.stream s WHERE s.name = f.source),"
 " CASE WHEN f.source IS NULL THEN 0 ELSE -1 END), COALESCE(f.last, 0), f.entity_sql, f.lookup_sql"
-" FROM risk_alert.rule_set v"
+DEFINITION
 " CROSS JOIN LATERAL pg_catalog.jsonb_to_recordset(v.definition -> 'features') f"
 " (name pg_catalog.name, entity pg_catalog.name[], lookup pg_catalog.name[],"
 " aggregate text, filter text, source text, last int, entity_sql text, lookup_sql text,"
@@ -71,7 +74,7 @@ static const char features_query[] =
 " AND p.filter IS NOT DISTINCT FROM f.filter AND p.since IS NOT DISTINCT FROM f.since"
 " AND (p.entity_sql, p.lookup_sql) IS NOT DISTINCT FROM (f.entity_sql, f.lookup_sql)"
 " ORDER BY p.name <> f.name, p.name LIMIT 1) now ON true"
-" WHERE v.stream_id = $1 AND v.version = $2 ORDER BY f.name";
+" ORDER BY f.name";
 
 /* Returns one row per model input */
 static const char models_query[] =
@@ -81,11 +84,11 @@ static const char models_query[] =
 " LIMIT 1)),"
 " EXISTS (SELECT FROM risk_alert.model_file f"
 " WHERE f.stream_id = v.stream_id AND f.digest = m.digest)"
-" FROM risk_alert.rule_set v"
+DEFINITION
 " CROSS JOIN LATERAL pg_catalog.jsonb_to_recordset(v.definition -> 'models') m"
 " (name pg_catalog.name, version int, status text, inputs text[], digest text, owner text)"
 " CROSS JOIN LATERAL pg_catalog.unnest(m.inputs) WITH ORDINALITY i (input, n)"
-" WHERE v.stream_id = $1 AND v.version = $2 ORDER BY m.name, m.status, i.n";
+" ORDER BY m.name, m.status, i.n";
 
 /* Rules fire in the order of their IDs.  Reason texts are not needed here. */
 static const char rules_query[] =
@@ -93,18 +96,29 @@ static const char rules_query[] =
 " 2147483647 - pg_catalog.row_number() OVER (ORDER BY r.name DESC)) AS id,"
 " r.name, r.condition, r.points, r.severity, r.status, COALESCE(" AUTHOR("r") ", now.owner),"
 " COALESCE(now.suspended, false),"
-" (risk_alert_internal._missing_lists(r.condition))[1], COALESCE(r.rollout, 100),"
-" r.decision, COALESCE(r.priority, 0), COALESCE(r.wait, '0')"
-" FROM risk_alert.rule_set v"
+" (risk_alert_internal._missing_lists(concat_ws(' ', r.condition, r.former_condition)))[1],"
+" COALESCE(r.rollout, 100), r.decision, COALESCE(r.priority, 0), COALESCE(r.wait, '0'),"
+" r.entity, r.former_condition, r.former_points,"
+" (SELECT u.oid FROM pg_catalog.pg_roles u WHERE u.rolname = r.former_owner)"
+DEFINITION
 " CROSS JOIN LATERAL pg_catalog.jsonb_to_recordset(v.definition -> 'rules') r"
 " (name text, condition text, points int, severity text, status text, rollout int, owner text,"
-" decision text, priority int, wait interval)"
+" decision text, priority int, wait interval, entity text, former_condition text,"
+" former_points int, former_owner text)"
 " LEFT JOIN risk_alert.rule same ON same.stream_id = v.stream_id AND same.name = r.name"
 " LEFT JOIN LATERAL"
 " (SELECT p.owner::pg_catalog.oid AS owner, p.suspended_at IS NOT NULL AS suspended"
 " FROM risk_alert.rule p WHERE p.stream_id = v.stream_id AND p.condition = r.condition"
 " ORDER BY p.name <> r.name, p.name LIMIT 1) now ON true"
-" WHERE v.stream_id = $1 AND v.version = $2 AND r.status IN ('active', 'shadow') ORDER BY 1";
+" WHERE r.status IN ('active', 'shadow') ORDER BY 1";
+
+/* What is loaded */
+typedef struct Source
+{
+	const char *name;			/* for messages */
+	Datum		definition;		/* jsonb */
+	uint64		xid;			/* transaction that made it; 0 if it comes from a dump */
+} Source;
 
 /* The role that asks for a version */
 typedef struct Caller
@@ -115,10 +129,13 @@ typedef struct Caller
 
 static void add_label_references(const RaRuleSet *present, RaVersion *version, const char *label);
 static void check_row_security(Oid relid, const char *detail);
-static bool read_version(const RaRuleSet *present, RaVersion *version, uint64 *xid);
+static Datum find_definition(const RaRuleSet *present, int64 number, uint64 *xid);
+static RaRuleSet *load_definition(const RaRuleSet *present, const Source *source,
+								  const char *label, RaVersion *version);
+static bool read_version(const RaRuleSet *present, const Source *source, RaVersion *version);
 static void read_references(RaVersion *version, Caller *user);
-static void read_models(const RaRuleSet *present, RaVersion *version, Caller *user);
-static void run_query(const RaRuleSet *present, const RaVersion *version, const char *sql);
+static void read_models(const Source *source, RaVersion *version, Caller *user);
+static void run_query(const RaRuleSet *present, const Source *source, const char *sql);
 static char *text_at(uint64 row, int column);
 static Datum value_at(uint64 row, int column);
 static Oid	owner_at(uint64 row, int column, Caller *caller);
@@ -126,18 +143,73 @@ static List *names_at(uint64 row, int column);
 
 
 RaRuleSet *
-ra_version_load(const RaRuleSet *present, int64 number, const char *label, List **features)
+ra_version_load(const RaRuleSet *present, int64 number, const char *label, RaVersion *version)
 {
-	RaVersion	version = {.number = number};
-	uint64		xid;
-	bool		stands_in = read_version(present, &version, &xid);
+	Source		source = {psprintf("version " INT64_FORMAT " of stream \"%s\"", number,
+								   present->fs.name)};
+
+	source.definition = find_definition(present, number, &source.xid);
+	*version = (RaVersion) {.number = number};
+	return load_definition(present, &source, label, version);
+}
+
+RaRuleSet *
+ra_definition_load(const RaRuleSet *present, Datum definition, const char *label,
+				   RaVersion *version)
+{
+	Source		source = {psprintf("the changed rule set of stream \"%s\"", present->fs.name),
+	definition, U64FromFullTransactionId(ReadNextFullTransactionId())};
+
+	*version = (RaVersion) {.number = -1};
+	return load_definition(present, &source, label, version);
+}
+
+/* Return a version's definition.  Only the extension's owner may read its table. */
+static Datum
+find_definition(const RaRuleSet *present, int64 number, uint64 *xid)
+{
+	Datum		args[2] = {Int32GetDatum(present->fs.stream_id), Int64GetDatum(number)};
+	RaIdentity	identity;
+	Datum		definition;
+
+	ra_become(BOOTSTRAP_SUPERUSERID, &identity);
+	(void) ra_settings_enter();		/* safe search_path, until ra_unbecome() */
+	SPI_connect();
+	if (SPI_execute_with_args("SELECT definition, definition IS NULL,"
+							  " CASE WHEN xid::xid = xmin THEN xid ELSE '0' END"
+							  " FROM risk_alert.rule_set WHERE stream_id = $1 AND version = $2",
+							  2, (Oid[]) {INT4OID, INT8OID}, args, NULL, true, 0) != SPI_OK_SELECT)
+		elog(ERROR, "could not read the versions of stream \"%s\"", present->fs.name);
+	if (SPI_processed == 0)
+		ereport(ERROR,
+				(errcode(ERRCODE_UNDEFINED_OBJECT),
+				 errmsg("stream \"%s\" has no version " INT64_FORMAT, present->fs.name, number),
+				 errhint("The view risk_alert.rule_set_history lists the versions.")));
+	if (DatumGetBool(value_at(0, 2)))
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("version " INT64_FORMAT " of stream \"%s\" is not complete", number,
+						present->fs.name),
+				 errhint("It is when the transaction that makes it commits.")));
+	definition = SPI_datumTransfer(PointerGetDatum(PG_DETOAST_DATUM(value_at(0, 1))), false, -1);
+	*xid = DatumGetUInt64(value_at(0, 3));
+	SPI_finish();
+	ra_unbecome(&identity);
+	return definition;
+}
+
+static RaRuleSet *
+load_definition(const RaRuleSet *present, const Source *source, const char *label,
+				RaVersion *version)
+{
+	bool		stands_in = read_version(present, source, version);
 	volatile bool reused = false;
 	RaRuleSet  *volatile rs = NULL;
 	char	   *problem;
 	ListCell   *lc;
 
 	if (label != NULL)
-		add_label_references(present, &version, label);
+		add_label_references(present, version, label);
 	ra_reused_begin();
 	PG_TRY();
 	{
@@ -147,9 +219,9 @@ ra_version_load(const RaRuleSet *present, int64 number, const char *label, List 
 
 		(void) ra_ruleset_load(present->fs.stream_id, scratch);
 		MemoryContextDelete(scratch);
-		ra_reused_enforce(xid);
+		ra_reused_enforce(source->xid);
 		ra_trust_stand_in = stands_in ? GetUserId() : InvalidOid;
-		rs = ra_ruleset_load_version(present->fs.stream_id, CurrentMemoryContext, &version);
+		rs = ra_ruleset_load_version(present->fs.stream_id, CurrentMemoryContext, version);
 	}
 	PG_FINALLY();
 	{
@@ -161,8 +233,7 @@ ra_version_load(const RaRuleSet *present, int64 number, const char *label, List 
 	if (problem != NULL)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("version " INT64_FORMAT " of stream \"%s\" cannot be used", number,
-						present->fs.name),
+				 errmsg("%s cannot be used", source->name),
 				 errdetail("%s", problem),
 				 reused ?
 				 errhint("If it is what the author meant, give it to the author or to a superuser "
@@ -173,7 +244,7 @@ ra_version_load(const RaRuleSet *present, int64 number, const char *label, List 
 				 errhint("An author of this version no longer exists. Its expressions then run "
 						 "with your privileges and the restrictions of a superuser's rules. Create "
 						 "a role with the name that rule_set_history shows as owner.")));
-	foreach(lc, version.features)
+	foreach(lc, version->features)
 	{
 		RaFeatureRow *row = lfirst(lc);
 
@@ -183,7 +254,6 @@ ra_version_load(const RaRuleSet *present, int64 number, const char *label, List 
 				row->result_type = rs->fs.features[f].result_type;
 		}
 	}
-	*features = version.features;
 	return rs;
 }
 
@@ -240,12 +310,11 @@ check_row_security(Oid relid, const char *detail)
 }
 
 /*
- * Read a version's definition, as superuser because only the extension's owner may read its tables.
- * Sets *xid to the transaction that made it, or to 0 if it comes from a dump.  Returns true if the
- * caller stands in for one of the authors.
+ * Convert a definition to rows, as superuser because the queries read the extension's tables.
+ * Returns true if the caller stands in for one of the authors.
  */
 static bool
-read_version(const RaRuleSet *present, RaVersion *version, uint64 *xid)
+read_version(const RaRuleSet *present, const Source *source, RaVersion *version)
 {
 	MemoryContext caller = CurrentMemoryContext;
 	MemoryContext spi;
@@ -255,32 +324,21 @@ read_version(const RaRuleSet *present, RaVersion *version, uint64 *xid)
 	ra_become(BOOTSTRAP_SUPERUSERID, &identity);
 	(void) ra_settings_enter();		/* safe search_path, until ra_unbecome() */
 	SPI_connect();
-	run_query(present, version,
+	run_query(present, source,
 			  "SELECT (definition ->> 'review_at')::int, (definition ->> 'deny_at')::int,"
-			  " definition IS NULL, CASE WHEN xid::xid = xmin THEN xid ELSE '0' END"
-			  " FROM risk_alert.rule_set WHERE stream_id = $1 AND version = $2");
-	if (SPI_processed == 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_UNDEFINED_OBJECT),
-				 errmsg("stream \"%s\" has no version " INT64_FORMAT, present->fs.name,
-						version->number),
-				 errhint("The view risk_alert.rule_set_history lists the versions.")));
-	if (DatumGetBool(value_at(0, 3)))
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("version " INT64_FORMAT " of stream \"%s\" is not complete",
-						version->number, present->fs.name),
-				 errhint("It is when the transaction that makes it commits.")));
+			  " definition ->> 'entity'" DEFINITION);
+	spi = MemoryContextSwitchTo(caller);
 	version->review_at = DatumGetInt32(value_at(0, 1));
 	version->deny_at = DatumGetInt32(value_at(0, 2));
-	*xid = DatumGetUInt64(value_at(0, 4));
+	version->entity = ra_split_columns(text_at(0, 3));
+	MemoryContextSwitchTo(spi);
 
-	run_query(present, version, references_query);
+	run_query(present, source, references_query);
 	spi = MemoryContextSwitchTo(caller);
 	read_references(version, &user);
 	MemoryContextSwitchTo(spi);
 
-	run_query(present, version, features_query);
+	run_query(present, source, features_query);
 	spi = MemoryContextSwitchTo(caller);
 	for (uint64 i = 0; i < SPI_processed; i++)
 	{
@@ -309,12 +367,12 @@ read_version(const RaRuleSet *present, RaVersion *version, uint64 *xid)
 	}
 	MemoryContextSwitchTo(spi);
 
-	run_query(present, version, models_query);
+	run_query(present, source, models_query);
 	spi = MemoryContextSwitchTo(caller);
-	read_models(present, version, &user);
+	read_models(source, version, &user);
 	MemoryContextSwitchTo(spi);
 
-	run_query(present, version, rules_query);
+	run_query(present, source, rules_query);
 	spi = MemoryContextSwitchTo(caller);
 	for (uint64 i = 0; i < SPI_processed; i++)
 	{
@@ -326,8 +384,7 @@ read_version(const RaRuleSet *present, RaVersion *version, uint64 *xid)
 		if (missing != NULL)
 			ereport(ERROR,
 					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					 errmsg("version " INT64_FORMAT " of stream \"%s\" cannot be used",
-							version->number, present->fs.name),
+					 errmsg("%s cannot be used", source->name),
 					 errdetail("rule \"%s\": list \"%s\" does not exist", row->name, missing)));
 		row->condition = text_at(i, 3);
 		row->points = DatumGetInt32(value_at(i, 4));
@@ -340,6 +397,13 @@ read_version(const RaRuleSet *present, RaVersion *version, uint64 *xid)
 		row->decision = text_at(i, 11);
 		row->priority = DatumGetInt32(value_at(i, 12));
 		row->wait = *DatumGetIntervalP(value_at(i, 13));
+		row->entity = ra_split_columns(text_at(i, 14));
+		row->former_condition = text_at(i, 15);
+		if (row->former_condition != NULL)
+		{
+			row->former_points = DatumGetInt32(value_at(i, 16));
+			row->former_owner = owner_at(i, 17, &user);
+		}
 		version->rules = lappend(version->rules, row);
 	}
 	MemoryContextSwitchTo(spi);
@@ -366,7 +430,7 @@ read_references(RaVersion *version, Caller *user)
 }
 
 static void
-read_models(const RaRuleSet *present, RaVersion *version, Caller *user)
+read_models(const Source *source, RaVersion *version, Caller *user)
 {
 	RaModelRow *row = NULL;
 
@@ -384,8 +448,7 @@ read_models(const RaRuleSet *present, RaVersion *version, Caller *user)
 		if (!DatumGetBool(value_at(i, 7)))
 			ereport(ERROR,
 					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					 errmsg("version " INT64_FORMAT " of stream \"%s\" cannot be used",
-							version->number, present->fs.name),
+					 errmsg("%s cannot be used", source->name),
 					 errdetail("Version %d of model \"%s\" was dropped.", row->version,
 							   row->name)));
 		row->inputs = lappend(row->inputs, text_at(i, 2));
@@ -393,14 +456,13 @@ read_models(const RaRuleSet *present, RaVersion *version, Caller *user)
 }
 
 static void
-run_query(const RaRuleSet *present, const RaVersion *version, const char *sql)
+run_query(const RaRuleSet *present, const Source *source, const char *sql)
 {
-	Oid			types[2] = {INT4OID, INT8OID};
-	Datum		values[2] = {Int32GetDatum(present->fs.stream_id), Int64GetDatum(version->number)};
+	Oid			types[2] = {INT4OID, JSONBOID};
+	Datum		values[2] = {Int32GetDatum(present->fs.stream_id), source->definition};
 
 	if (SPI_execute_with_args(sql, 2, types, values, NULL, true, 0) != SPI_OK_SELECT)
-		elog(ERROR, "could not read version " INT64_FORMAT " of stream \"%s\"", version->number,
-			 present->fs.name);
+		elog(ERROR, "could not read %s", source->name);
 }
 
 /* Accessors for the SPI result; columns count from 1.  text_at() returns NULL for a null value. */

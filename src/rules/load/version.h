@@ -1,6 +1,6 @@
 /*
  * version.h
- *	  Loads earlier versions of a stream's rule set.
+ *	  Loads earlier and proposed versions of a stream's rule set.
  */
 #ifndef RA_VERSION_H
 #define RA_VERSION_H
@@ -9,17 +9,25 @@
 
 #include "nodes/pg_list.h"
 
+#include "rules/load/load.h"
 #include "rules/load/ruleset.h"
 
 /*
  * Load an earlier version, given the stream's current rule set, into the current memory context.
- * The stream's table must be locked.  *features receives the version's RaFeatureRows.  Raises an
+ * The stream's table must be locked.  *version receives the rows that it is made of.  Raises an
  * ERROR if the version does not exist or needs an object that was dropped.
  *
  * Unless "label" is NULL, the version also gets the present references that this expression names.
  */
-extern RaRuleSet *ra_version_load(const RaRuleSet *present, int64 version, const char *label,
-								  List **features);
+extern RaRuleSet *ra_version_load(const RaRuleSet *present, int64 number, const char *label,
+								  RaVersion *version);
+
+/*
+ * Like ra_version_load(), for a jsonb definition that is not stored as a version.  Its expressions
+ * run as the owners that it names, so it must not come from a user.
+ */
+extern RaRuleSet *ra_definition_load(const RaRuleSet *present, Datum definition, const char *label,
+									 RaVersion *version);
 
 /*
  * Raise an ERROR unless the current user can see all rows of the table.  This guards expressions

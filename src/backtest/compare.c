@@ -1,0 +1,330 @@
+/*
+ * compare.c
+ *	  backtest_changes() and backtest_proposal(): the present rule set against a changed one.
+ *
+ * The period is replayed twice under one snapshot.  The first pass remembers the events that alert
+ * with the present rules, so memory grows with their number.  The second pass finds which of them
+ * still alert, and which others do.
+ */
+#include "postgres.h"
+
+#include "catalog/pg_type.h"
+#include "executor/spi.h"
+#include "funcapi.h"
+#include "utils/builtins.h"
+#include "utils/datum.h"
+#include "utils/fmgroids.h"
+#include "utils/jsonb.h"
+#include "utils/timestamp.h"
+
+#include "backtest/request.h"
+#include "compat.h"
+#include "features/json.h"
+
+#define COLUMNS 6
+#define MAX_EXAMPLES 20
+
+typedef enum Line
+{
+	ITEM_ALL, ITEM_PRESENT, ITEM_CHANGED, ITEM_GAINED, ITEM_LOST, ITEMS
+} Line;
+
+static const char *const item_names[ITEMS] = {"all", "present", "changed", "gained", "lost"};
+
+/* An event that alerts */
+typedef struct Hit
+{
+	int64		time;			/* hash key, with "key" */
+	uint64		key;
+	char	   *key_text;
+	int			score;
+	RaLabel		label;
+	Datum		amount;			/* 0 if it has none */
+	bool		kept;			/* it alerts with the changed rules too */
+} Hit;
+
+typedef struct Comparison
+{
+	RaBacktest	test;			/* the current pass */
+	bool		alerted;		/* the current event has been counted as alerting */
+	HTAB	   *hits;			/* of the present rules */
+	List	   *in_order;		/* the same Hits, by event time */
+	RaTally		tallies[ITEMS];
+	List	   *examples[ITEMS][2];	/* Hits that are gained or lost: frauds, and others */
+} Comparison;
+
+PG_FUNCTION_INFO_V1(ra_backtest_changes);
+PG_FUNCTION_INFO_V1(ra_backtest_proposal);
+
+static Datum fetch_change(const char *query, int nargs, Oid *types, FunctionCallInfo fcinfo,
+						  char **stream);
+static void compare(FunctionCallInfo fcinfo, const char *stream, Datum definition, int period);
+static void run_pass(Comparison *comparison, RaReplayed count);
+static bool begins_to_alert(Comparison *comparison, const RaScore *score);
+static Hit describe_hit(const RaBacktest *test, const RaRow *row, const RaScore *score);
+static void keep_hit(const RaBacktest *test, Hit *hit);
+static void count_present(const RaRow *row, const RaScore *score, void *arg);
+static void count_changed(const RaRow *row, const RaScore *score, void *arg);
+static void count_difference(Comparison *comparison, Line item, const Hit *hit);
+static void put_item(const Comparison *comparison, Line item);
+static Datum examples_json(const List *hits);
+
+
+/*
+ * backtest_changes(stream text, change text, from_time timestamptz, to_time timestamptz,
+ * label text, label_delay interval, amount text)
+ */
+Datum
+ra_backtest_changes(PG_FUNCTION_ARGS)
+{
+	char	   *stream;
+	Datum		definition = fetch_change("SELECT * FROM risk_alert_internal._changed_rule_set("
+										  "$1, $2, pg_catalog.current_setting('search_path'))",
+										  2, (Oid[]) {TEXTOID, TEXTOID}, fcinfo, &stream);
+
+	compare(fcinfo, stream, definition, 2);
+	PG_RETURN_NULL();
+}
+
+/* backtest_proposal(proposal_id bigint, from_time timestamptz, ...) */
+Datum
+ra_backtest_proposal(PG_FUNCTION_ARGS)
+{
+	char	   *stream;
+	Datum		definition = fetch_change("SELECT * FROM risk_alert_internal._proposed_rule_set($1)",
+										  1, (Oid[]) {INT8OID}, fcinfo, &stream);
+
+	compare(fcinfo, stream, definition, 1);
+	PG_RETURN_NULL();
+}
+
+/* Run a query of a stream and its changed definition, with the call's first arguments */
+static Datum
+fetch_change(const char *query, int nargs, Oid *types, FunctionCallInfo fcinfo, char **stream)
+{
+	MemoryContext caller = CurrentMemoryContext;
+	Datum		args[2];
+	char		nulls[2];
+	Datum		definition;
+	bool		isnull;
+
+	for (int i = 0; i < nargs; i++)
+	{
+		args[i] = PG_GETARG_DATUM(i);
+		nulls[i] = PG_ARGISNULL(i) ? 'n' : ' ';
+	}
+	SPI_connect();
+	if (SPI_execute_with_args(query, nargs, types, args, nulls, false, 0) != SPI_OK_SELECT ||
+		SPI_processed != 1)
+		elog(ERROR, "could not compute the changed rule set");
+	definition = SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 2, &isnull);
+	if (isnull)
+		elog(ERROR, "the changed rule set is null");
+	definition = SPI_datumTransfer(definition, false, -1);
+	*stream = MemoryContextStrdup(caller,
+								  SPI_getvalue(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1));
+	SPI_finish();
+	return definition;
+}
+
+static void
+compare(FunctionCallInfo fcinfo, const char *stream, Datum definition, int period)
+{
+	HASHCTL		ctl = {.keysize = offsetof(Hit, key_text), .entrysize = sizeof(Hit)};
+	Comparison	comparison = {0};
+	RaBacktest *test = &comparison.test;
+	RaBacktest	changed;
+	ListCell   *lc;
+
+	InitMaterializedSRF(fcinfo, 0);
+	ctl.hcxt = CurrentMemoryContext;
+	comparison.hits = hash_create("risk_alert alerting events", 1024, &ctl,
+								  HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
+
+	/* load the changed rules first, so that their errors come at once */
+	ra_backtest_begin(test, fcinfo, stream, period);
+	ra_backtest_read_label(test, fcinfo, period + 2);
+	changed = *test;
+	ra_backtest_use_definition(&changed, definition);
+
+	run_pass(&comparison, count_present);
+	*test = changed;
+	run_pass(&comparison, count_changed);
+
+	foreach(lc, comparison.in_order)
+	{
+		if (!((Hit *) lfirst(lc))->kept)
+			count_difference(&comparison, ITEM_LOST, lfirst(lc));
+	}
+	for (Line item = ITEM_ALL; item < ITEMS; item++)
+		put_item(&comparison, item);
+}
+
+static void
+run_pass(Comparison *comparison, RaReplayed count)
+{
+	RaBacktest *test = &comparison->test;
+
+	ra_backtest_prepare(test);
+	ra_backtest_compile_label(test);
+	test->history.waited = count;
+	ra_replay(&test->history, NULL, count, comparison);
+}
+
+/* Is this the event's first result that alerts?  Rules that wait give it further results. */
+static bool
+begins_to_alert(Comparison *comparison, const RaScore *score)
+{
+	bool		before = comparison->alerted && score->wait != 0;
+
+	comparison->alerted = before || ra_is_alert(score->decision);
+	return comparison->alerted && !before;
+}
+
+/* Describe the current event, in the memory of the row */
+static Hit
+describe_hit(const RaBacktest *test, const RaRow *row, const RaScore *score)
+{
+	return (Hit) {
+		.time = row->time, .key = row->key, .key_text = ra_key_text(&test->history.rs->fs, row),
+		.score = score->score, .label = ra_backtest_label(test), .amount = ra_backtest_amount(test)
+	};
+}
+
+/* Copy what a Hit points to into the memory of the call */
+static void
+keep_hit(const RaBacktest *test, Hit *hit)
+{
+	MemoryContext caller = MemoryContextSwitchTo(test->cxt);
+
+	hit->key_text = pstrdup(hit->key_text);
+	if (hit->amount != (Datum) 0)
+		hit->amount = datumCopy(hit->amount, false, -1);
+	MemoryContextSwitchTo(caller);
+}
+
+static void
+count_present(const RaRow *row, const RaScore *score, void *arg)
+{
+	Comparison *comparison = arg;
+	const RaBacktest *test = &comparison->test;
+	MemoryContext caller;
+	Hit			hit;
+	Hit		   *entry;
+	bool		found;
+
+	if (score->wait == 0)
+	{
+		RaLabel		label = ra_backtest_label(test);
+
+		ra_tally_add(test, &comparison->tallies[ITEM_ALL], label,
+					 label == RA_FRAUD ? ra_backtest_amount(test) : (Datum) 0);
+	}
+	if (!begins_to_alert(comparison, score))
+		return;
+	hit = describe_hit(test, row, score);
+	ra_tally_add(test, &comparison->tallies[ITEM_PRESENT], hit.label, hit.amount);
+
+	/* rows of different nodes can have the same key and time */
+	entry = hash_search(comparison->hits, &hit, HASH_ENTER, &found);
+	if (found)
+		return;
+	*entry = hit;
+	keep_hit(test, entry);
+	caller = MemoryContextSwitchTo(test->cxt);
+	comparison->in_order = lappend(comparison->in_order, entry);
+	MemoryContextSwitchTo(caller);
+}
+
+static void
+count_changed(const RaRow *row, const RaScore *score, void *arg)
+{
+	Comparison *comparison = arg;
+	Hit			hit;
+	Hit		   *present;
+
+	if (!begins_to_alert(comparison, score))
+		return;
+	hit = describe_hit(&comparison->test, row, score);
+	ra_tally_add(&comparison->test, &comparison->tallies[ITEM_CHANGED], hit.label, hit.amount);
+	present = hash_search(comparison->hits, &hit, HASH_FIND, NULL);
+	if (present != NULL)
+		present->kept = true;
+	else
+		count_difference(comparison, ITEM_GAINED, &hit);
+}
+
+/* Count an event that is gained or lost, and keep it if more examples are needed */
+static void
+count_difference(Comparison *comparison, Line item, const Hit *hit)
+{
+	const RaBacktest *test = &comparison->test;
+	List	  **examples = &comparison->examples[item][hit->label != RA_FRAUD];
+	MemoryContext caller;
+	Hit		   *copy;
+
+	ra_tally_add(test, &comparison->tallies[item], hit->label, hit->amount);
+	if (list_length(*examples) == MAX_EXAMPLES)
+		return;
+	caller = MemoryContextSwitchTo(test->cxt);
+	copy = palloc(sizeof(Hit));
+	*copy = *hit;
+	keep_hit(test, copy);
+	*examples = lappend(*examples, copy);
+	MemoryContextSwitchTo(caller);
+}
+
+/* Emit (item, events, frauds, legitimate, fraud_amount, examples).  Frauds lead the examples. */
+static void
+put_item(const Comparison *comparison, Line item)
+{
+	const RaBacktest *test = &comparison->test;
+	const RaTally *tally = &comparison->tallies[item];
+	List	   *examples = list_concat_copy(comparison->examples[item][0],
+											comparison->examples[item][1]);
+	Datum		values[COLUMNS] = {CStringGetTextDatum(item_names[item])};
+	bool		nulls[COLUMNS] = {false};
+
+	values[1] = Int64GetDatum(tally->events);
+	values[2] = Int64GetDatum(tally->frauds);
+	values[3] = Int64GetDatum(tally->legitimate);
+	nulls[2] = nulls[3] = test->label == NULL;
+	values[4] = ra_tally_amount(test, tally, &nulls[4]);
+	values[5] = examples_json(list_truncate(examples, MAX_EXAMPLES));
+	nulls[5] = item != ITEM_GAINED && item != ITEM_LOST;
+	tuplestore_putvalues(test->result->setResult, test->result->setDesc, values, nulls);
+}
+
+/* The amount is a string, which keeps all its digits in any client */
+static Datum
+examples_json(const List *hits)
+{
+	JsonbParseState *json = NULL;
+	ListCell   *lc;
+
+	pushJsonbValue(&json, WJB_BEGIN_ARRAY, NULL);
+	foreach(lc, hits)
+	{
+		const Hit  *hit = lfirst(lc);
+
+		pushJsonbValue(&json, WJB_BEGIN_OBJECT, NULL);
+		ra_json_string(&json, WJB_KEY, "event_key");
+		ra_json_string(&json, WJB_VALUE, hit->key_text);
+		ra_json_string(&json, WJB_KEY, "event_time");
+		ra_json_value(&json, TimestampTzGetDatum(hit->time), TIMESTAMPTZOID, F_TIMESTAMPTZ_OUT, 0);
+		ra_json_string(&json, WJB_KEY, "score");
+		ra_json_value(&json, Int32GetDatum(hit->score), INT4OID, F_INT4OUT, 0);
+		ra_json_string(&json, WJB_KEY, "fraud");
+		if (hit->label == RA_UNLABELLED)
+			ra_json_null(&json);
+		else
+			ra_json_value(&json, BoolGetDatum(hit->label == RA_FRAUD), BOOLOID, F_BOOLOUT, 0);
+		ra_json_string(&json, WJB_KEY, "amount");
+		if (hit->amount == (Datum) 0)
+			ra_json_null(&json);
+		else
+			ra_json_string(&json, WJB_VALUE, OidOutputFunctionCall(F_NUMERIC_OUT, hit->amount));
+		pushJsonbValue(&json, WJB_END_OBJECT, NULL);
+	}
+	return JsonbPGetDatum(JsonbValueToJsonb(pushJsonbValue(&json, WJB_END_ARRAY, NULL)));
+}

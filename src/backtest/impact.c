@@ -1,0 +1,186 @@
+/*
+ * impact.c
+ *	  rule_impact() and rule_variants(): backtests of conditions that are not rules yet.
+ */
+#include "postgres.h"
+
+#include "catalog/pg_type.h"
+#include "funcapi.h"
+#include "utils/array.h"
+#include "utils/builtins.h"
+
+#include "backtest/request.h"
+#include "compat.h"
+#include "features/eval/trial.h"
+#include "rules/load/condition.h"
+
+#define COLUMNS 11				/* of rule_variants(); rule_impact() lacks the first */
+#define MAX_VARIANTS 200
+
+typedef struct Candidate
+{
+	ExprState  *condition;
+	bool		fires;			/* for the current event */
+	int64		errors;			/* events for which it failed */
+	RaTally		fired;
+	RaTally		added;			/* those of them that the rules approve */
+} Candidate;
+
+typedef struct Impact
+{
+	RaBacktest	test;
+	RaTally		all;
+	int			ncandidates;
+	Candidate  *candidates;
+} Impact;
+
+PG_FUNCTION_INFO_V1(ra_rule_impact);
+PG_FUNCTION_INFO_V1(ra_rule_variants);
+
+static void run(FunctionCallInfo fcinfo, const Datum *conditions, const bool *missing, int n);
+static void try_conditions(const RaRow *row, const RaScore *score, void *arg);
+static void try_condition(const RaRuleSet *rs, Candidate *candidate);
+static void count_conditions(const RaRow *row, const RaScore *score, void *arg);
+static void put_candidate(const Impact *impact, const Candidate *candidate, Datum condition);
+
+
+/*
+ * rule_impact(stream text, condition text, from_time timestamptz, to_time timestamptz, label text,
+ * label_delay interval, amount text)
+ */
+Datum
+ra_rule_impact(PG_FUNCTION_ARGS)
+{
+	run(fcinfo, &PG_GETARG_DATUM(1), &PG_ARGISNULL(1), 1);
+	PG_RETURN_NULL();
+}
+
+/* rule_variants(): the same with conditions text[] */
+Datum
+ra_rule_variants(PG_FUNCTION_ARGS)
+{
+	Datum	   *conditions;
+	bool	   *missing;
+	int			n;
+
+	if (PG_ARGISNULL(1))
+		ereport(ERROR,
+				(errcode(ERRCODE_NULL_VALUE_NOT_ALLOWED),
+				 errmsg("conditions must not be null")));
+	deconstruct_array(PG_GETARG_ARRAYTYPE_P(1), TEXTOID, -1, false, TYPALIGN_INT, &conditions,
+					  &missing, &n);
+	if (n > MAX_VARIANTS)
+		ereport(ERROR,
+				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+				 errmsg("there are too many conditions"),
+				 errdetail("There are %d; at most %d are possible.", n, MAX_VARIANTS),
+				 errhint("Pass them in several calls.")));
+	run(fcinfo, conditions, missing, n);
+	PG_RETURN_NULL();
+}
+
+static void
+run(FunctionCallInfo fcinfo, const Datum *conditions, const bool *missing, int n)
+{
+	Impact		impact = {.ncandidates = n, .candidates = palloc0(Max(n, 1) * sizeof(Candidate))};
+	RaBacktest *test = &impact.test;
+
+	InitMaterializedSRF(fcinfo, 0);
+	ra_backtest_begin(test, fcinfo, ra_backtest_stream(fcinfo), 2);
+	ra_backtest_read_label(test, fcinfo, 4);
+	ra_backtest_prepare(test);
+	for (int i = 0; i < n; i++)
+	{
+		if (missing[i])
+			ereport(ERROR,
+					(errcode(ERRCODE_NULL_VALUE_NOT_ALLOWED),
+					 errmsg("condition must not be null")));
+		impact.candidates[i].condition =
+			ra_backtest_condition(test, TextDatumGetCString(conditions[i]));
+	}
+	ra_backtest_compile_label(test);
+	ra_replay(&test->history, try_conditions, count_conditions, &impact);
+	for (int i = 0; i < n; i++)
+		put_candidate(&impact, &impact.candidates[i], conditions[i]);
+}
+
+static void
+try_conditions(const RaRow *row, const RaScore *score, void *arg)
+{
+	Impact	   *impact = arg;
+
+	for (int i = 0; i < impact->ncandidates; i++)
+		try_condition(impact->test.history.rs, &impact->candidates[i]);
+}
+
+/* Evaluate a condition.  As in a rule, an error means that it does not fire. */
+static void
+try_condition(const RaRuleSet *rs, Candidate *candidate)
+{
+	MemoryContext cxt = CurrentMemoryContext;
+
+	candidate->fires = false;
+	PG_TRY();
+	{
+		bool		isnull;
+
+		candidate->fires = ra_condition_holds(rs, candidate->condition, &isnull);
+	}
+	PG_CATCH();
+	{
+		RaFailure	failure;
+
+		ra_trial_failed(&failure, cxt);
+		candidate->errors++;
+	}
+	PG_END_TRY();
+}
+
+static void
+count_conditions(const RaRow *row, const RaScore *score, void *arg)
+{
+	Impact	   *impact = arg;
+	const RaBacktest *test = &impact->test;
+	RaLabel		label = ra_backtest_label(test);
+	Datum		amount = (Datum) 0;
+
+	ra_tally_add(test, &impact->all, label, (Datum) 0);
+	for (Candidate *c = impact->candidates; c < impact->candidates + impact->ncandidates; c++)
+	{
+		if (!c->fires)
+			continue;
+		if (label == RA_FRAUD && amount == (Datum) 0)
+			amount = ra_backtest_amount(test);
+		ra_tally_add(test, &c->fired, label, amount);
+		if (!ra_is_alert(score->decision))
+			ra_tally_add(test, &c->added, label, (Datum) 0);
+	}
+}
+
+/*
+ * Emit (condition, events, fired, new_alerts, true_positives, false_positives, new_true_positives,
+ * precision, recall, errors, amount_caught)
+ */
+static void
+put_candidate(const Impact *impact, const Candidate *candidate, Datum condition)
+{
+	const RaBacktest *test = &impact->test;
+	const RaTally *fired = &candidate->fired;
+	int			first = COLUMNS - test->result->setDesc->natts;
+	Datum		values[COLUMNS] = {condition};
+	bool		nulls[COLUMNS] = {false};
+
+	values[1] = Int64GetDatum(impact->all.events);
+	values[2] = Int64GetDatum(fired->events);
+	values[3] = Int64GetDatum(candidate->added.events);
+	values[4] = Int64GetDatum(fired->frauds);
+	values[5] = Int64GetDatum(fired->legitimate);
+	values[6] = Int64GetDatum(candidate->added.frauds);
+	nulls[4] = nulls[5] = nulls[6] = test->label == NULL;
+	values[7] = ra_share(fired->frauds, fired->frauds + fired->legitimate, &nulls[7]);
+	values[8] = ra_share(fired->frauds, impact->all.frauds, &nulls[8]);
+	values[9] = Int64GetDatum(candidate->errors);
+	values[10] = ra_tally_amount(test, fired, &nulls[10]);
+	tuplestore_putvalues(test->result->setResult, test->result->setDesc, values + first,
+						 nulls + first);
+}
