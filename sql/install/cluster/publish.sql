@@ -177,7 +177,7 @@ CREATE FUNCTION risk_alert_internal._lists_of(definition jsonb) RETURNS text[]
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT ARRAY(SELECT DISTINCT risk_alert_internal._lists_used(e #>> '{}')
-                   FROM unnest('{$.rules[*].condition, $.models[*].inputs[*]}'::jsonpath[]) path,
+                   FROM unnest('{$.rules[*].condition, $.rules[*].former_condition, $.models[*].inputs[*]}'::jsonpath[]) path,
                         jsonb_path_query(definition, path) e)
 $$;
 COMMENT ON FUNCTION risk_alert_internal._lists_of(jsonb) IS
@@ -566,10 +566,12 @@ BEGIN
         'SELECT risk_alert_internal._list_apply($1, $2::bigint, $3, $4, $5::timestamptz, $6)'
         '  FROM pg_catalog.set_config(''risk_alert_list.time'', %L, true) t,'
         '       pg_catalog.set_config(''risk_alert_list.spellings'', %L, true) s,'
-        '       pg_catalog.set_config(''risk_alert_list.checksum'', %L, true) c',
+        '       pg_catalog.set_config(''risk_alert_list.checksum'', %L, true) c,'
+        '       pg_catalog.set_config(''risk_alert_list.author'', %L, true) a',
         COALESCE(NULLIF(current_setting('risk_alert_list.time', true), ''), to_jsonb(clock_timestamp()) #>> '{}'),
         CASE WHEN action = 'remove' THEN spellings::text ELSE '' END,
-        CASE WHEN latest = 0 THEN risk_alert_internal._list_checksum(list)::text ELSE '' END);
+        CASE WHEN latest = 0 THEN risk_alert_internal._list_checksum(list)::text ELSE '' END,
+        COALESCE(current_setting('risk_alert_list.author', true), ''));
     FOR i IN 1 .. cardinality(nodes) LOOP
         IF epochs[i] < latest THEN
             PERFORM risk_alert_internal._publish_run(nodes[i], 'SELECT risk_alert_internal._adopt_list($1, $2::bigint, $3::bool, $4::jsonb)',

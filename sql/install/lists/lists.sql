@@ -148,8 +148,9 @@ BEGIN
     SELECT pg_catalog.string_agg(pg_catalog.format('%s of stream "%s"', r.name, s.name), ', ' ORDER BY s.name, r.name)
       INTO used_by
       FROM risk_alert.rule r JOIN risk_alert.stream s USING (stream_id)
-     WHERE pg_catalog.strpos(r.condition, 'risk_alert.in_list(') > 0
-       AND list_name IN (SELECT risk_alert_internal._lists_used(r.condition));
+     CROSS JOIN pg_catalog.concat_ws(' ', r.condition, r.former_condition) c (conditions)
+     WHERE pg_catalog.strpos(c.conditions, 'risk_alert.in_list(') > 0
+       AND list_name IN (SELECT risk_alert_internal._lists_used(c.conditions));
     IF used_by IS NOT NULL THEN
         RAISE dependent_objects_still_exist USING
             MESSAGE = pg_catalog.format('cannot drop list "%s" because rules use it', list_name),
@@ -172,7 +173,7 @@ BEGIN
     PERFORM risk_alert_internal._check_entries(target, NULL);
     PERFORM risk_alert_internal._check_snapshot('the rules or models that use the list', $query$
         SELECT count(*)
-          FROM (SELECT r.condition FROM risk_alert.rule r
+          FROM (SELECT concat_ws(' ', r.condition, r.former_condition) FROM risk_alert.rule r
                 UNION ALL
                 SELECT unnest(m.inputs) FROM risk_alert.models m WHERE m.status <> 'retired') u (e)
          WHERE strpos(u.e, 'in_list(') > 0 AND $1 IN (SELECT risk_alert_internal._lists_used(u.e))
@@ -211,11 +212,13 @@ BEGIN
             DETAIL = pg_catalog.format('It has %s bytes; at most 1000 are possible.', pg_catalog.octet_length(new_value)),
             HINT = 'List a digest of it, such as md5(value), and look that up.';
     END IF;
+    PERFORM risk_alert_internal._check_list_grant(list_name, caller, 'risk_alert.list_add');
     target := risk_alert_internal._find_list(list_name);
 
     -- xmax = 0: the row is new
     INSERT INTO risk_alert.list_entry AS e (list_id, value, expires, note, added_by, added_at)
-        VALUES (target, new_value, expiry, remark, pg_catalog.pg_get_userbyid(caller), risk_alert_internal._list_time())
+        VALUES (target, new_value, expiry, remark, risk_alert_internal._list_author(caller),
+                risk_alert_internal._list_time())
         ON CONFLICT (list_id, value) DO UPDATE
             SET expires = EXCLUDED.expires, note = EXCLUDED.note,
                 added_by = EXCLUDED.added_by, added_at = EXCLUDED.added_at
@@ -230,7 +233,7 @@ REVOKE ALL ON FUNCTION risk_alert_internal._list_add(text, text, timestamptz, te
 CREATE FUNCTION risk_alert.list_add(list text, value text, expires timestamptz DEFAULT NULL, note text DEFAULT NULL,
                                     cluster bool DEFAULT false) RETURNS bool
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN CASE WHEN cluster THEN risk_alert_internal._publish_list('add', list, value, expires, note)
+    RETURN CASE WHEN cluster THEN risk_alert_internal._publish_entries('add', list, value, expires, note)
                 ELSE risk_alert_internal._list_add(list, value, expires, note, risk_alert_internal._ticket()) END;
 COMMENT ON FUNCTION risk_alert.list_add(text, text, timestamptz, text, bool) IS
     'adds a value to a list and returns true; if the value is there already, sets its expiry and note and returns '
@@ -274,11 +277,11 @@ DECLARE
     removed bool;
 BEGIN
     PERFORM risk_alert_internal._not_null('list,value', list_name, old_value);
+    PERFORM risk_alert_internal._check_list_grant(list_name, caller, 'risk_alert.list_remove');
     target := risk_alert_internal._find_list(list_name);
     spellings := COALESCE(spellings, risk_alert_internal._equal_entries(list_name, old_value));
     PERFORM risk_alert_internal._check_entries(target, spellings);
-    removed := risk_alert_internal._take_off(target, spellings,
-                                             pg_catalog.pg_get_userbyid(caller)) > 0;
+    removed := risk_alert_internal._take_off(target, spellings, risk_alert_internal._list_author(caller)) > 0;
     IF removed THEN
         PERFORM risk_alert_internal._list_changed(list_name);
     END IF;
@@ -290,7 +293,7 @@ REVOKE ALL ON FUNCTION risk_alert_internal._list_remove(text, text, text[], bigi
 
 CREATE FUNCTION risk_alert.list_remove(list text, value text, cluster bool DEFAULT false) RETURNS bool
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN CASE WHEN cluster THEN risk_alert_internal._publish_list('remove', list, value, NULL, NULL)
+    RETURN CASE WHEN cluster THEN risk_alert_internal._publish_entries('remove', list, value, NULL, NULL)
                 ELSE risk_alert_internal._list_remove(list, value, NULL, risk_alert_internal._ticket()) END;
 COMMENT ON FUNCTION risk_alert.list_remove(text, text, bool) IS
     'removes a value from a list, in all its spellings; returns false if it was not there. '

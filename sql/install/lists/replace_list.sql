@@ -51,7 +51,7 @@ BEGIN
                COALESCE(a.atttypid, t.oid), COALESCE(a.atttypmod, -1),
                COALESCE(to_regcollation(e.collated[2])::oid, a.attcollation, t.typcollation)
           FROM risk_alert.rule r JOIN risk_alert.stream s USING (stream_id)
-         CROSS JOIN risk_alert_internal._list_arguments(r.condition) l
+         CROSS JOIN risk_alert_internal._list_arguments(concat_ws(' ', r.condition, r.former_condition)) l
          CROSS JOIN regexp_match(l.argument, '^[(](.*) COLLATE (' || identifier || ')[)]$') e (collated)
           LEFT JOIN LATERAL (
                 SELECT c.*
@@ -68,7 +68,8 @@ BEGIN
                  ON t.oid = to_regtype(substring(l.argument, '[)]::(' || identifier
                         || '(?: precision| with(?:out)? time zone)?)(?:[(][0-9,]+[)])?$'))
                 AND t.oid <> 'text'::regtype
-         WHERE strpos(r.condition, 'risk_alert.in_list(''' || concat(replace(only_list, '''', ''''''))) > 0
+         WHERE strpos(concat_ws(' ', r.condition, r.former_condition),
+                      'risk_alert.in_list(''' || concat(replace(only_list, '''', ''''''))) > 0
            AND (only_list IS NULL OR l.list = only_list);
 END
 $$;
@@ -146,12 +147,14 @@ CREATE FUNCTION risk_alert_internal._replace_list(list_name text, entries text[]
     SET plan_cache_mode = force_custom_plan     -- the others count on short arrays
 AS $$
 DECLARE
-    caller name := pg_get_userbyid(risk_alert_internal._caller(ticket));
+    role regrole := risk_alert_internal._caller(ticket);
+    caller name := risk_alert_internal._list_author(role);
     changed_at timestamptz := risk_alert_internal._list_time();
     target int;
 BEGIN
     PERFORM risk_alert_internal._not_null('list,entries', list_name, entries::text);
     PERFORM risk_alert_internal._check_length('note', remark);
+    PERFORM risk_alert_internal._check_list_grant(list_name, role, 'risk_alert.replace_list');
     PERFORM risk_alert_internal._find_list(list_name);
     IF clean THEN
         entries := risk_alert_internal._clean_values(list_name, entries);
@@ -205,7 +208,7 @@ BEGIN
       FROM (SELECT DISTINCT u.value FROM unnest(entries) u (value)) new
       FULL JOIN (SELECT e.value FROM risk_alert.list_entries e WHERE e.list = _publish_replacement.list) old
         ON old.value = new.value;
-    PERFORM risk_alert_internal._publish_list('replace', list, entries::text, expires, note);
+    PERFORM risk_alert_internal._publish_entries('replace', list, entries::text, expires, note);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._publish_replacement(text, text[], timestamptz, text) IS 'internal: replaces a list on all live nodes, or on none';

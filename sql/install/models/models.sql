@@ -143,7 +143,7 @@ BEGIN
               WHERE u.stream_id = s.stream_id AND (u.suspended_at IS NOT NULL OR (u.status, its_status) = ('active', 'shadow'))
               ORDER BY u.name
     LOOP
-        CONTINUE WHEN NOT risk_alert_internal._uses_feature(s.stream_id, id, r.condition, '', r.owner);
+        CONTINUE WHEN NOT risk_alert_internal._rule_uses_feature(r, id, false);
         IF (r.status, its_status) = ('active', 'shadow') THEN
             RAISE object_in_use USING
                 MESSAGE = format('a shadow version of model "%s" would have an effect', id),
@@ -300,7 +300,7 @@ BEGIN
     END IF;
     used_by := ARRAY(SELECT r.name FROM risk_alert.rule r
                       WHERE r.stream_id = s.stream_id
-                        AND risk_alert_internal._uses_feature(r.stream_id, id, r.condition, r.reason, r.owner)
+                        AND risk_alert_internal._rule_uses_feature(r, id)
                       ORDER BY r.name);
     IF id <> ANY (used_by) THEN
         RAISE dependent_objects_still_exist USING

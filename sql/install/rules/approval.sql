@@ -2,7 +2,7 @@
 -- agrees.
 --
 -- A change is first proposed: its statements run, the resulting rule set is recorded, and the
--- statements are rolled back.  Approval applies the recorded rule set.  The requirement is enforced
+-- statements are rolled back.  Approval applies the recorded changes (proposals.sql).  The requirement is enforced
 -- at commit, whichever function made the change: see _complete_rule_set().  Superusers are exempt,
 -- since they control the setting.
 
@@ -44,24 +44,6 @@ COMMENT ON COLUMN risk_alert.proposal.screens IS 'the screens before and after t
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.proposal', '');
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.proposal_proposal_id_seq', '');
 
-CREATE VIEW risk_alert.proposals AS
-    SELECT p.proposal_id, p.stream, p.change, p.note, pg_catalog.pg_get_userbyid(p.proposed_by) AS proposed_by, p.proposed_at,
-           CASE WHEN p.approved THEN 'approved' WHEN NOT p.approved THEN 'rejected' ELSE 'open' END AS status,
-           p.decided_by, p.decided_at, p.version
-      FROM risk_alert.proposal p;
-COMMENT ON VIEW risk_alert.proposals IS
-    'proposed changes of active rules that need four-eyes approval, and the decisions on them';
-COMMENT ON COLUMN risk_alert.proposals.proposal_id IS 'identifier of the proposal, as passed to approve_changes()';
-COMMENT ON COLUMN risk_alert.proposals.stream IS 'name of the stream whose rules would change';
-COMMENT ON COLUMN risk_alert.proposals.change IS 'the proposed statements; proposal_diff() shows their effect';
-COMMENT ON COLUMN risk_alert.proposals.note IS 'the proposer''s explanation';
-COMMENT ON COLUMN risk_alert.proposals.proposed_by IS 'role that made the proposal';
-COMMENT ON COLUMN risk_alert.proposals.proposed_at IS 'when the proposal was made';
-COMMENT ON COLUMN risk_alert.proposals.status IS 'open, approved or rejected';
-COMMENT ON COLUMN risk_alert.proposals.decided_by IS 'role that approved or rejected the proposal';
-COMMENT ON COLUMN risk_alert.proposals.decided_at IS 'when the proposal was approved or rejected';
-COMMENT ON COLUMN risk_alert.proposals.version IS 'version of the rule set that contains the change';
-
 -- What of a configuration has an effect on decisions: thresholds, active rules, and features and models that
 -- they may use.  A name that is part of another word counts, too: rather one approval too many.
 CREATE FUNCTION risk_alert_internal._live_part(definition jsonb) RETURNS jsonb
@@ -69,13 +51,14 @@ CREATE FUNCTION risk_alert_internal._live_part(definition jsonb) RETURNS jsonb
     SET search_path = pg_catalog, pg_temp
 AS $$
     WITH active AS (
-        SELECT r FROM jsonb_array_elements(definition -> 'rules') r WHERE r ->> 'status' = 'active'
+        SELECT r, concat_ws(' ', r ->> 'condition', r ->> 'former_condition') AS conditions
+          FROM jsonb_array_elements(definition -> 'rules') r WHERE r ->> 'status' = 'active'
     ), models AS (
         SELECT DISTINCT ON (m ->> 'name') m FROM jsonb_array_elements(definition -> 'models') m
-         WHERE EXISTS (SELECT FROM active WHERE strpos(r ->> 'condition', replace(m ->> 'name', '"', '""')) > 0)
+         WHERE EXISTS (SELECT FROM active WHERE strpos(conditions, replace(m ->> 'name', '"', '""')) > 0)
          ORDER BY m ->> 'name', m ->> 'status'
     ), direct (expression) AS (
-        SELECT r ->> 'condition' FROM active UNION ALL SELECT jsonb_array_elements_text(m -> 'inputs') FROM models
+        SELECT conditions FROM active UNION ALL SELECT jsonb_array_elements_text(m -> 'inputs') FROM models
     ), used (expression) AS (
         TABLE direct
         UNION ALL
@@ -91,7 +74,8 @@ AS $$
         UNION ALL
         SELECT r ->> 'name', concat(r ->> 'match', ' ', r ->> 'order_by') FROM jsonb_array_elements(definition -> 'references') r
     )
-    SELECT (definition - '{features,models,rules,references,table,stream,audit_share}'::text[]) || jsonb_build_object(
+    SELECT (definition - '{features,models,rules,references,table,stream,audit_share,amount,label,label_delay}'::text[])
+           || jsonb_build_object(
                'references', (SELECT jsonb_agg(r ORDER BY r ->> 'name') FROM jsonb_array_elements(definition -> 'references') r
                                WHERE EXISTS (SELECT FROM referring
                                               WHERE reference IS DISTINCT FROM r ->> 'name'
@@ -189,167 +173,73 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._end_renaming(int) IS 'internal: ends such a version, which is approved by itself';
 REVOKE ALL ON FUNCTION risk_alert_internal._end_renaming(int) FROM PUBLIC;
 
-CREATE FUNCTION risk_alert_internal._present_definition(stream text) RETURNS jsonb
-    LANGUAGE sql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
+-- Screens are triggers, not part of a rule set.  So dropping one leaves a row here, which is checked and deleted at commit.
+CREATE TABLE risk_alert.dropped_screen (
+    stream_id   int PRIMARY KEY,
+    screens     jsonb NOT NULL
+);
+COMMENT ON TABLE risk_alert.dropped_screen IS 'streams whose screens an open transaction has dropped without approval';
+COMMENT ON COLUMN risk_alert.dropped_screen.stream_id IS 'the stream';
+COMMENT ON COLUMN risk_alert.dropped_screen.screens IS 'its screens before that';
+
+CREATE FUNCTION risk_alert_internal._screen_list(s risk_alert.stream) RETURNS jsonb
+    LANGUAGE sql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT risk_alert_internal._with_files(s.stream_id, risk_alert_internal._definition(s.stream_id))
-      FROM risk_alert_internal._find_stream(stream) s
+    SELECT to_jsonb(ARRAY(
+        SELECT jsonb_build_object(
+                   'arguments', risk_alert_internal._trigger_arguments(c.on_table, c.trigger),
+                   'other', CASE WHEN c.on_table <> s.relation OR c.trigger <> 'risk_alert_screen' OR g.tgtype <> 7
+                                      OR g.tgqual IS NOT NULL OR g.tgenabled NOT IN ('O', 'A')
+                                 THEN c.definition END)
+          FROM risk_alert_internal._screens(s.relation) c
+          JOIN pg_trigger g ON (g.tgrelid, g.tgname) = (c.on_table, c.trigger) ORDER BY c.on_table, c.trigger))
 $$;
-COMMENT ON FUNCTION risk_alert_internal._present_definition(text) IS 'internal: a stream''s configuration, with what the transaction has changed';
-REVOKE ALL ON FUNCTION risk_alert_internal._present_definition(text) FROM PUBLIC;
+COMMENT ON FUNCTION risk_alert_internal._screen_list(risk_alert.stream) IS
+    'internal: the arguments of a stream''s screens; "other" describes a trigger that add_screen() would not make';
+REVOKE ALL ON FUNCTION risk_alert_internal._screen_list(risk_alert.stream) FROM PUBLIC;
 
-CREATE FUNCTION risk_alert_internal._propose_changes(stream_name text, change text, note text, wanted jsonb, ticket bigint) RETURNS bigint
-    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
-    SET search_path = pg_catalog, pg_temp
-AS $$
-DECLARE
-    caller regrole := risk_alert_internal._caller(ticket);
-    s risk_alert.stream := risk_alert_internal._find_stream(stream_name);
-    base jsonb := risk_alert_internal._definition(s.stream_id);
-    id bigint;
-BEGIN
-    IF NOT risk_alert_internal._differs_from(wanted, base) THEN
-        RAISE invalid_parameter_value USING
-            MESSAGE = format('the statements change nothing about stream "%s"', s.name);
-    END IF;
-    IF wanted -> 'models' <> '[]' THEN
-        -- nobody deletes its files for want of seeing it
-        PERFORM FROM risk_alert.stream t WHERE t.stream_id = s.stream_id FOR SHARE;
-    END IF;
-    wanted := risk_alert_internal._take_files(s.stream_id, wanted);
-    INSERT INTO risk_alert.proposal (stream_id, stream, change, note, base, definition, proposed_by, proposed_login)
-        VALUES (s.stream_id, s.name, change, note, base, wanted, caller::oid, session_user)
-        RETURNING proposal_id INTO id;
-    RETURN id;
-END
-$$;
-COMMENT ON FUNCTION risk_alert_internal._propose_changes(text, text, text, jsonb, bigint) IS 'internal: see propose_changes()';
-REVOKE ALL ON FUNCTION risk_alert_internal._propose_changes(text, text, text, jsonb, bigint) FROM PUBLIC;
-
--- The statements are the caller's, and run as any that he types.  What they have done, and the
--- search_path, end with the block.
-CREATE FUNCTION risk_alert_internal._try_changes(stream text, change text, note text, path text) RETURNS bigint
+CREATE FUNCTION risk_alert_internal._note_dropped_screen(s risk_alert.stream, caller regrole) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-DECLARE
-    wanted jsonb;
 BEGIN
-    PERFORM risk_alert_internal._not_null('stream,change', stream, change);
-    BEGIN
-        PERFORM set_config('search_path', path, true);
-        EXECUTE change;
-        wanted := risk_alert_internal._present_definition(stream);
-        RAISE EXCEPTION USING ERRCODE = 'RA002', MESSAGE = 'the statements are tried, and rolled back';
-    EXCEPTION WHEN SQLSTATE 'RA002' THEN
-        NULL;
-    END;
-    -- the statements have used up earlier tickets
-    RETURN risk_alert_internal._propose_changes(stream, change, note, wanted, risk_alert_internal._ticket());
+    INSERT INTO risk_alert.dropped_screen
+        SELECT s.stream_id, risk_alert_internal._screen_list(s)
+         WHERE current_setting('risk_alert.require_approval', true)::bool
+           AND EXISTS (SELECT FROM risk_alert.rule r WHERE r.stream_id = s.stream_id AND r.status = 'active')
+           AND NOT EXISTS (SELECT FROM pg_roles u
+                            WHERE u.oid = caller AND u.rolsuper AND pg_has_role(session_user, u.oid, 'MEMBER'))
+        ON CONFLICT DO NOTHING;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._try_changes(text, text, text, text) IS 'internal: see propose_changes()';
-REVOKE ALL ON FUNCTION risk_alert_internal._try_changes(text, text, text, text) FROM PUBLIC;
+COMMENT ON FUNCTION risk_alert_internal._note_dropped_screen(risk_alert.stream, regrole) IS
+    'internal: before screens are dropped, has the commit check that they are back, if approval is required';
+REVOKE ALL ON FUNCTION risk_alert_internal._note_dropped_screen(risk_alert.stream, regrole) FROM PUBLIC;
 
-CREATE FUNCTION risk_alert.propose_changes(stream text, change text, note text DEFAULT NULL) RETURNS bigint
-    LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN risk_alert_internal._try_changes(stream, change, note, pg_catalog.current_setting('search_path'));
-COMMENT ON FUNCTION risk_alert.propose_changes(text, text, text) IS
-    'submits a change of a stream''s rules, given as SQL statements, for approval by another role; returns the '
-    'proposal''s identifier';
-REVOKE ALL ON FUNCTION risk_alert.propose_changes(text, text, text) FROM PUBLIC;
-
-CREATE FUNCTION risk_alert.proposal_diff(proposal_id bigint)
-    RETURNS TABLE (kind text, name text, attribute text, old text, new text)
-    LANGUAGE sql STABLE PARALLEL SAFE SECURITY DEFINER
-    SET search_path = pg_catalog, pg_temp
-AS $$
-    SELECT kind, name, attribute, a.value, b.value
-      FROM (SELECT x.* FROM risk_alert.proposal p CROSS JOIN LATERAL risk_alert_internal._attributes(p.base) x
-             WHERE p.proposal_id = proposal_diff.proposal_id) a
-      FULL JOIN (SELECT x.* FROM risk_alert.proposal p CROSS JOIN LATERAL risk_alert_internal._attributes(p.definition) x
-                  WHERE p.proposal_id = proposal_diff.proposal_id) b USING (kind, name, attribute)
-     WHERE a.value IS DISTINCT FROM b.value
-     ORDER BY kind COLLATE "C", name COLLATE "C", attribute COLLATE "C"
-$$;
-COMMENT ON FUNCTION risk_alert.proposal_diff(bigint) IS
-    'shows what a proposal would change, in the format of rule_set_diff()';
-REVOKE ALL ON FUNCTION risk_alert.proposal_diff(bigint) FROM PUBLIC;
-
-CREATE FUNCTION risk_alert_internal._decide_proposal(id bigint, approve bool, ticket bigint) RETURNS bigint
+CREATE FUNCTION risk_alert_internal._check_dropped_screen() RETURNS trigger
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
-    caller regrole := risk_alert_internal._caller(ticket);
-    p risk_alert.proposal;
     s risk_alert.stream;
-    new_version bigint;
 BEGIN
-    PERFORM risk_alert_internal._not_null('proposal_id', id::text);
-    SELECT * INTO p FROM risk_alert.proposal t WHERE t.proposal_id = id FOR UPDATE;
-    IF NOT FOUND THEN
-        RAISE undefined_object USING
-            MESSAGE = format('proposal %s does not exist', id),
-            HINT = 'SELECT * FROM risk_alert.proposals WHERE status = ''open''';
-    ELSIF p.approved IS NOT NULL THEN
-        RAISE object_not_in_prerequisite_state USING
-            MESSAGE = format('proposal %s was %s already', id, CASE WHEN p.approved THEN 'approved' ELSE 'rejected' END),
-            DETAIL = format('%s did so.', p.decided_by);
+    DELETE FROM risk_alert.dropped_screen d WHERE d.stream_id = NEW.stream_id;
+    SELECT * INTO s FROM risk_alert.stream t WHERE t.stream_id = NEW.stream_id;
+    IF FOUND AND risk_alert_internal._screen_list(s) <> NEW.screens THEN
+        RAISE insufficient_privilege USING
+            MESSAGE = format('dropping or changing the screen of stream "%s" needs another role''s approval', s.name),
+            DETAIL = 'The setting risk_alert.require_approval is on.',
+            HINT = format('SELECT risk_alert.propose_changes(%L, %L)', s.name,
+                          format('SELECT risk_alert.drop_screen(%L)', s.name));
     END IF;
-    IF approve THEN
-        IF caller::oid = p.proposed_by::oid OR session_user = p.proposed_login THEN
-            RAISE insufficient_privilege USING
-                MESSAGE = format('proposal %s must be approved by somebody else', id),
-                DETAIL = format('%s has proposed it.', p.proposed_login);
-        END IF;
-        s := risk_alert_internal._begin_approved(p.stream, p.proposed_by::oid::regrole);
-        IF risk_alert_internal._differs_from(risk_alert_internal._definition(s.stream_id), p.base) THEN
-            RAISE object_not_in_prerequisite_state USING
-                MESSAGE = format('the rules of stream "%s" have changed since proposal %s', p.stream, id),
-                HINT = 'Reject it, and have its statements proposed again.';
-        END IF;
-        -- the version is checked when the proposal has its number, not before
-        SET CONSTRAINTS risk_alert.complete_rule_set DEFERRED;
-        new_version := risk_alert_internal._put_definition(p.stream, p.definition, p.proposed_by::oid::regrole);
-        p.definition := risk_alert_internal._definition(s.stream_id);    -- what has not changed keeps its owner
-    END IF;
-    UPDATE risk_alert.proposal t
-       SET approved = approve, decided_by = pg_get_userbyid(caller), decided_at = clock_timestamp(), version = new_version,
-           definition = p.definition
-     WHERE t.proposal_id = id;
-    IF NOT approve AND p.definition -> 'models' <> '[]' THEN
-        SELECT * INTO s FROM risk_alert.stream t WHERE t.stream_id = p.stream_id FOR NO KEY UPDATE;
-        PERFORM risk_alert_internal._drop_model_files(s);
-    END IF;
-    RETURN new_version;
+    RETURN NULL;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._decide_proposal(bigint, bool, bigint) IS 'internal: see approve_changes() and reject_changes()';
-REVOKE ALL ON FUNCTION risk_alert_internal._decide_proposal(bigint, bool, bigint) FROM PUBLIC;
+COMMENT ON FUNCTION risk_alert_internal._check_dropped_screen() IS
+    'internal: trigger function that refuses to commit the removal of a screen without approval';
+REVOKE ALL ON FUNCTION risk_alert_internal._check_dropped_screen() FROM PUBLIC;
 
-CREATE FUNCTION risk_alert.approve_changes(proposal_id bigint) RETURNS bigint
-    LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN risk_alert_internal._decide_proposal(proposal_id, true, risk_alert_internal._ticket());
-COMMENT ON FUNCTION risk_alert.approve_changes(bigint) IS
-    'approves and applies another role''s proposal; returns the new version of the rule set';
-REVOKE ALL ON FUNCTION risk_alert.approve_changes(bigint) FROM PUBLIC;
-
-CREATE FUNCTION risk_alert_internal._reject_changes(id bigint, ticket bigint) RETURNS void
-    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
-    SET search_path = pg_catalog, pg_temp
-AS $$
-BEGIN
-    PERFORM risk_alert_internal._decide_proposal(id, false, ticket);
-END
-$$;
-COMMENT ON FUNCTION risk_alert_internal._reject_changes(bigint, bigint) IS 'internal: see reject_changes()';
-REVOKE ALL ON FUNCTION risk_alert_internal._reject_changes(bigint, bigint) FROM PUBLIC;
-
-CREATE FUNCTION risk_alert.reject_changes(proposal_id bigint) RETURNS void
-    LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN risk_alert_internal._reject_changes(proposal_id, risk_alert_internal._ticket());
-COMMENT ON FUNCTION risk_alert.reject_changes(bigint) IS
-    'closes a proposal without applying it';
-REVOKE ALL ON FUNCTION risk_alert.reject_changes(bigint) FROM PUBLIC;
+CREATE CONSTRAINT TRIGGER check_dropped_screen AFTER INSERT ON risk_alert.dropped_screen
+    DEFERRABLE INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION risk_alert_internal._check_dropped_screen();
+COMMENT ON TRIGGER check_dropped_screen ON risk_alert.dropped_screen IS 'requires approval for dropping a screen';

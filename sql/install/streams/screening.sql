@@ -161,6 +161,30 @@ COMMENT ON FUNCTION risk_alert_internal._screened_entities(risk_alert.stream, te
 REVOKE ALL ON FUNCTION risk_alert_internal._screened_entities(risk_alert.stream, text[])
     FROM PUBLIC;
 
+CREATE FUNCTION risk_alert_internal._create_screen(s risk_alert.stream, arguments text[]) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET citus.enable_unsafe_triggers = on
+AS $$
+DECLARE
+    fullname text := risk_alert_internal._qualified(s.relation);
+BEGIN
+    PERFORM risk_alert_internal._check_screen(s.relation, arguments);
+    EXECUTE pg_catalog.format(
+        'CREATE TRIGGER risk_alert_screen BEFORE INSERT ON %s FOR EACH ROW '
+        'EXECUTE FUNCTION risk_alert.screen(%s)', fullname,
+        (SELECT pg_catalog.string_agg(pg_catalog.quote_literal(a.argument), ', ' ORDER BY a.n)
+           FROM pg_catalog.unnest(arguments) WITH ORDINALITY a (argument, n)));
+    EXECUTE pg_catalog.format('COMMENT ON TRIGGER risk_alert_screen ON %s IS %L', fullname,
+                              'made by risk_alert: scores rows before they are stored');
+    PERFORM risk_alert_internal._check_spread(s.stream_id);
+    PERFORM risk_alert_internal._remind_of_screens(s);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._create_screen(risk_alert.stream, text[]) IS
+    'internal: creates the screening trigger with these arguments';
+REVOKE ALL ON FUNCTION risk_alert_internal._create_screen(risk_alert.stream, text[]) FROM PUBLIC;
+
 CREATE FUNCTION risk_alert_internal._add_screen(
         stream_name text, score_column text, decision_column text, on_deny text, concurrency text,
         time_limit interval, on_failure text, entities text[], skipped_column text, ticket bigint)
@@ -201,16 +225,7 @@ BEGIN
         || CASE WHEN on_failure <> 'open' THEN 'on_failure=' || on_failure END
         || ('skipped_column=' || (pg_catalog.parse_ident(skipped_column))[1]);
     arguments := pg_catalog.array_remove(arguments, NULL);
-    PERFORM risk_alert_internal._check_screen(s.relation, arguments);
-    EXECUTE pg_catalog.format(
-        'CREATE TRIGGER risk_alert_screen BEFORE INSERT ON %s FOR EACH ROW '
-        'EXECUTE FUNCTION risk_alert.screen(%s)', fullname,
-        (SELECT pg_catalog.string_agg(pg_catalog.quote_literal(a.argument), ', ' ORDER BY a.n)
-           FROM pg_catalog.unnest(arguments) WITH ORDINALITY a (argument, n)));
-    EXECUTE pg_catalog.format('COMMENT ON TRIGGER risk_alert_screen ON %s IS %L', fullname,
-                              'made by risk_alert: scores rows before they are stored');
-    PERFORM risk_alert_internal._check_spread(s.stream_id);
-    PERFORM risk_alert_internal._remind_of_screens(s);
+    PERFORM risk_alert_internal._create_screen(s, arguments);
     RETURN (SELECT c.definition FROM risk_alert_internal._screens(s.relation) c);
 END
 $$;
@@ -250,6 +265,7 @@ DECLARE
 BEGIN
     PERFORM risk_alert_internal._check_table_exists(s);
     PERFORM risk_alert_internal._check_access(s.relation, caller, true);
+    PERFORM risk_alert_internal._note_dropped_screen(s, caller);
     IF NOT risk_alert_internal._drop_screens(s.relation) THEN
         RAISE undefined_object USING
             MESSAGE = pg_catalog.format('stream "%s" is not screened', s.name),

@@ -23,12 +23,16 @@
 #include "fmgr.h"
 #include "miscadmin.h"
 
+#include "rules/parse/caller.h"
+
 /* the ticket that was taken last */
 static struct
 {
 	int64		number;			/* 0: none, or redeemed */
 	Oid			userid;
 } ticket;
+
+RaProxy		ra_ticket_proxy = {InvalidOid, InvalidOid};
 
 PG_FUNCTION_INFO_V1(ra_ticket);
 PG_FUNCTION_INFO_V1(ra_redeem_ticket);
@@ -49,7 +53,7 @@ ra_ticket(PG_FUNCTION_ARGS)
 					 errmsg("could not generate a random number")));
 	}
 	ticket.number = number;
-	ticket.userid = GetUserId();
+	ticket.userid = GetUserId() == ra_ticket_proxy.agent ? ra_ticket_proxy.principal : GetUserId();
 	PG_RETURN_INT64(number);
 }
 

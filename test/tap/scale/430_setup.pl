@@ -101,7 +101,8 @@ sub propose
 my $earlier = propose('review_at => 40');
 run($node_a, propose(q{distributed_by => 'card_id'}));
 is(run($node_a, 'SELECT distributed_by FROM risk_alert.streams'), 'card_id', 'distributed_by can be proposed');
-like(errors($node_a, $earlier), qr/have changed since proposal/, 'an earlier proposal does not undo that');
+run($node_a, $earlier);
+is(run($node_a, 'SELECT review_at, distributed_by FROM risk_alert.streams'), '40|card_id', 'an earlier proposal does not undo that');
 run($node_a, propose(q{scope => 'node'}));
 is(run($node_a, 'SELECT scope FROM risk_alert.streams'), 'node', 'the scope can be proposed');
 

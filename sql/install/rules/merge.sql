@@ -1,0 +1,87 @@
+-- Three-way merge of rule sets: applies the changes of a proposal to a rule set that others have changed since.
+--
+-- The units are whole objects: a setting of the stream, a reference, a feature, a model or a rule.  There is a conflict if
+-- both sides have changed one object differently, or if one has changed an object that a change of the other uses.
+
+CREATE FUNCTION risk_alert_internal._mentions(expressions text, name text) RETURNS bool
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT strpos(expressions, name) > 0
+           AND expressions ~ format('(^|[^[:alnum:]_$])%s($|[^[:alnum:]_$])',
+                                    regexp_replace(name, '([^[:alnum:]_])', E'\\\\\\1', 'g'))
+           OR strpos(expressions, quote_ident(name)) > 0 AND quote_ident(name) <> name
+$$;
+COMMENT ON FUNCTION risk_alert_internal._mentions(text, text) IS 'internal: does a text have this name as a whole word?';
+REVOKE ALL ON FUNCTION risk_alert_internal._mentions(text, text) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._objects(definition jsonb)
+    RETURNS TABLE (kind text, name text, status text, place bigint, object jsonb, content jsonb)
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT 'setting', s.key, '', 0, s.value, s.value
+      FROM jsonb_each(definition - '{references,features,models,rules,files}'::text[]) s
+    UNION ALL
+    SELECT k.kind, o.object ->> 'name', CASE k.kind WHEN 'model' THEN o.object ->> 'status' ELSE '' END, o.place, o.object,
+           o.object - '{owner,former_owner}'::text[]
+      FROM unnest('{reference,feature,model,rule}'::text[]) k (kind),
+           jsonb_array_elements(definition -> (k.kind || 's')) WITH ORDINALITY o (object, place)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._objects(jsonb) IS
+    'internal: the objects of a definition; "content" is an object without its owners';
+REVOKE ALL ON FUNCTION risk_alert_internal._objects(jsonb) FROM PUBLIC;
+
+-- The owners that a proposal names are not trusted.  An expression keeps its present owner, or else is the proposer's.
+CREATE FUNCTION risk_alert_internal._with_owners(proposed jsonb, present jsonb, proposer name) RETURNS jsonb
+    LANGUAGE sql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT (proposed - 'former_owner') || jsonb_strip_nulls(jsonb_build_object(
+               'owner', CASE WHEN proposed -> 'condition' = present -> 'condition' THEN present ->> 'owner' ELSE proposer END,
+               'former_owner', CASE WHEN proposed -> 'former_condition' = present -> 'former_condition'
+                                    THEN present ->> 'former_owner'
+                                    WHEN proposed -> 'former_condition' = present -> 'condition' THEN present ->> 'owner'
+                                    WHEN proposed ? 'former_condition' THEN proposer END))
+$$;
+COMMENT ON FUNCTION risk_alert_internal._with_owners(jsonb, jsonb, name) IS
+    'internal: a changed object of a proposal, with the owners that it would get';
+REVOKE ALL ON FUNCTION risk_alert_internal._with_owners(jsonb, jsonb, name) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._merge(base jsonb, proposed jsonb, present jsonb, proposer name,
+                                           OUT definition jsonb, OUT conflict text)
+    LANGUAGE sql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    WITH unit AS MATERIALIZED (
+        SELECT kind, name, COALESCE(n.place, 1000000 + p.place) AS place, p.object AS proposed, n.object AS present,
+               p.content IS DISTINCT FROM b.content AND p.content IS DISTINCT FROM n.content AS ours,
+               n.content IS DISTINCT FROM b.content AND p.content IS DISTINCT FROM n.content AS theirs
+          FROM risk_alert_internal._objects(base) b
+          FULL JOIN risk_alert_internal._objects(proposed) p USING (kind, name, status)
+          FULL JOIN risk_alert_internal._objects(present) n USING (kind, name, status)
+    ), used (name, ours, expressions) AS (
+        SELECT u.name, u.ours, (SELECT string_agg(e.value, ' ')
+                                  FROM jsonb_each_text(CASE WHEN u.ours THEN u.proposed ELSE u.present END) e
+                                 WHERE e.key IN ('condition', 'aggregate', 'filter', 'inputs', 'match', 'entity_sql',
+                                                 'lookup_sql', 'since'))
+          FROM unit u WHERE (u.ours OR u.theirs) AND u.kind <> 'setting'
+    ), merged AS (
+        SELECT u.kind, u.name, u.place,
+               CASE WHEN NOT u.ours THEN u.present WHEN u.kind = 'setting' THEN u.proposed
+                    ELSE risk_alert_internal._with_owners(u.proposed, u.present, proposer) END AS object
+          FROM unit u
+    )
+    SELECT '{"features": [], "rules": []}'
+           || (SELECT jsonb_object_agg(m.name, m.object) FROM merged m WHERE m.kind = 'setting' AND m.object IS NOT NULL)
+           || COALESCE((SELECT jsonb_object_agg(k.kind || 's', k.objects)
+                          FROM (SELECT m.kind, jsonb_agg(m.object ORDER BY m.place) AS objects FROM merged m
+                                 WHERE m.kind <> 'setting' AND m.object IS NOT NULL GROUP BY m.kind) k), '{}'),
+           (SELECT string_agg(DISTINCT format('%s "%s"', u.kind, u.name), ', ') FROM unit u
+             WHERE u.ours AND u.theirs
+                OR (u.ours OR u.theirs) AND u.kind IN ('reference', 'feature', 'model')
+                   AND EXISTS (SELECT FROM used e WHERE e.ours <> u.ours AND risk_alert_internal._mentions(e.expressions, u.name)))
+$$;
+COMMENT ON FUNCTION risk_alert_internal._merge(jsonb, jsonb, jsonb, name) IS
+    'internal: the present definition with the changes from base to proposed, and the objects that conflict';
+REVOKE ALL ON FUNCTION risk_alert_internal._merge(jsonb, jsonb, jsonb, name) FROM PUBLIC;

@@ -1,0 +1,279 @@
+-- Proposals: making, showing, approving and rejecting them.  approval.sql says when one is needed.
+
+CREATE FUNCTION risk_alert_internal._merge_proposal(p risk_alert.proposal, OUT definition jsonb, OUT conflict text)
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    s risk_alert.stream;
+BEGIN
+    SELECT * INTO s FROM risk_alert.stream t WHERE t.stream_id = p.stream_id;
+    IF NOT FOUND THEN
+        conflict := format('stream "%s"', p.stream);
+        RETURN;
+    END IF;
+    SELECT m.definition, m.conflict INTO definition, conflict
+      FROM risk_alert_internal._merge(p.base, p.definition, risk_alert_internal._definition(s.stream_id),
+                                      pg_get_userbyid(p.proposed_by)) m;
+    IF p.screens -> 'before' <> risk_alert_internal._screen_list(s) THEN
+        conflict := concat_ws(', ', conflict, 'the screen');
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._merge_proposal(risk_alert.proposal) IS
+    'internal: the definition that approving a proposal would now give, or what prevents that';
+REVOKE ALL ON FUNCTION risk_alert_internal._merge_proposal(risk_alert.proposal) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._proposal_conflict(id bigint) RETURNS text
+    LANGUAGE sql STABLE PARALLEL SAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT m.conflict FROM risk_alert.proposal p, risk_alert_internal._merge_proposal(p) m WHERE p.proposal_id = id
+$$;
+COMMENT ON FUNCTION risk_alert_internal._proposal_conflict(bigint) IS 'internal: see view proposals';
+REVOKE ALL ON FUNCTION risk_alert_internal._proposal_conflict(bigint) FROM PUBLIC;
+
+CREATE VIEW risk_alert.proposals AS
+    SELECT p.proposal_id, p.stream, p.change, p.note, pg_catalog.pg_get_userbyid(p.proposed_by) AS proposed_by, p.proposed_at,
+           CASE WHEN p.approved THEN 'approved' WHEN NOT p.approved THEN 'rejected' ELSE 'open' END AS status,
+           p.decided_by, p.decided_at, p.version, p.reason,
+           CASE WHEN p.approved IS NULL THEN risk_alert_internal._proposal_conflict(p.proposal_id) END AS conflict
+      FROM risk_alert.proposal p;
+COMMENT ON VIEW risk_alert.proposals IS
+    'proposed changes of active rules that need four-eyes approval, and the decisions on them';
+COMMENT ON COLUMN risk_alert.proposals.proposal_id IS 'identifier of the proposal, as passed to approve_changes()';
+COMMENT ON COLUMN risk_alert.proposals.stream IS 'name of the stream whose rules would change';
+COMMENT ON COLUMN risk_alert.proposals.change IS 'the proposed statements; proposal_diff() shows their effect';
+COMMENT ON COLUMN risk_alert.proposals.note IS 'the proposer''s explanation';
+COMMENT ON COLUMN risk_alert.proposals.proposed_by IS 'role that made the proposal';
+COMMENT ON COLUMN risk_alert.proposals.proposed_at IS 'when the proposal was made';
+COMMENT ON COLUMN risk_alert.proposals.status IS 'open, approved or rejected';
+COMMENT ON COLUMN risk_alert.proposals.decided_by IS 'role that approved or rejected the proposal';
+COMMENT ON COLUMN risk_alert.proposals.decided_at IS 'when the proposal was approved or rejected';
+COMMENT ON COLUMN risk_alert.proposals.version IS 'version of the rule set that contains the change';
+COMMENT ON COLUMN risk_alert.proposals.reason IS 'why the proposal was rejected';
+COMMENT ON COLUMN risk_alert.proposals.conflict IS
+    'what has changed since an open proposal was made, so that it cannot be approved; NULL if nothing has';
+
+CREATE FUNCTION risk_alert_internal._propose_changes(stream_name text, change text, note text, result jsonb, ticket bigint)
+    RETURNS bigint
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    caller regrole := risk_alert_internal._caller(ticket);
+    s risk_alert.stream := risk_alert_internal._find_stream(stream_name);
+    base jsonb := result -> 'base';
+    wanted jsonb := result -> 'definition';
+    screens jsonb := NULLIF(result -> 'screens', risk_alert_internal._screen_list(s));
+    id bigint;
+BEGIN
+    PERFORM risk_alert_internal._not_null('change,result', change, (base || wanted)::text);
+    PERFORM risk_alert_internal._check_length('note', note);
+    IF screens IS NULL AND NOT risk_alert_internal._differs_from(wanted, base) THEN
+        RAISE invalid_parameter_value USING
+            MESSAGE = format('the statements change nothing about stream "%s"', s.name);
+    ELSIF screens @? '$[*] ? (@.other != null)' OR jsonb_array_length(screens) > 1 THEN
+        RAISE feature_not_supported USING MESSAGE = 'a proposal cannot create or change a trigger directly',
+            HINT = 'Use risk_alert.drop_screen() and risk_alert.add_screen().';
+    END IF;
+    IF wanted -> 'models' <> '[]' THEN
+        -- nobody deletes its files for want of seeing it
+        PERFORM FROM risk_alert.stream t WHERE t.stream_id = s.stream_id FOR SHARE;
+    END IF;
+    wanted := risk_alert_internal._take_files(s.stream_id, wanted);
+    INSERT INTO risk_alert.proposal (stream_id, stream, change, note, base, definition, screens, proposed_by, proposed_login)
+        VALUES (s.stream_id, s.name, change, note, base - 'files', wanted,
+                CASE WHEN screens IS NOT NULL
+                     THEN jsonb_build_object('before', risk_alert_internal._screen_list(s), 'after', screens) END,
+                caller::oid, session_user)
+        RETURNING proposal_id INTO id;
+    RETURN id;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._propose_changes(text, text, text, jsonb, bigint) IS 'internal: see propose_changes()';
+REVOKE ALL ON FUNCTION risk_alert_internal._propose_changes(text, text, text, jsonb, bigint) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._try_changes(stream text, change text, note text, path text) RETURNS bigint
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    result jsonb := risk_alert_internal._try_statements(stream, change, path);
+BEGIN
+    -- the statements have used up earlier tickets
+    RETURN risk_alert_internal._propose_changes(stream, change, note, result, risk_alert_internal._ticket());
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._try_changes(text, text, text, text) IS 'internal: see propose_changes()';
+REVOKE ALL ON FUNCTION risk_alert_internal._try_changes(text, text, text, text) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert.propose_changes(stream text, change text, note text DEFAULT NULL) RETURNS bigint
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    RETURN risk_alert_internal._try_changes(stream, change, note, pg_catalog.current_setting('search_path'));
+COMMENT ON FUNCTION risk_alert.propose_changes(text, text, text) IS
+    'submits a change of a stream''s rules or screen, given as SQL statements, for approval by another role; returns '
+    'the proposal''s identifier';
+REVOKE ALL ON FUNCTION risk_alert.propose_changes(text, text, text) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._screen_text(screens jsonb) RETURNS text
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT string_agg(COALESCE(c ->> 'other', format('screen(%s)', (SELECT string_agg(quote_literal(a), ', ')
+                                                                      FROM jsonb_array_elements_text(c -> 'arguments') a))), '; ')
+      FROM jsonb_array_elements(screens) c
+$$;
+COMMENT ON FUNCTION risk_alert_internal._screen_text(jsonb) IS 'internal: the result of _screen_list(), for people';
+REVOKE ALL ON FUNCTION risk_alert_internal._screen_text(jsonb) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert.proposal_diff(proposal_id bigint)
+    RETURNS TABLE (kind text, name text, attribute text, old text, new text)
+    LANGUAGE sql STABLE PARALLEL SAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT d.*
+      FROM risk_alert.proposal p,
+           LATERAL (SELECT kind, name, attribute, a.value, b.value
+                      FROM risk_alert_internal._attributes(p.base) a
+                      FULL JOIN risk_alert_internal._attributes(p.definition) b USING (kind, name, attribute)
+                    UNION ALL
+                    SELECT 'screen', p.stream, 'trigger', risk_alert_internal._screen_text(p.screens -> 'before'),
+                           risk_alert_internal._screen_text(p.screens -> 'after')) d (kind, name, attribute, old, new)
+     WHERE p.proposal_id = proposal_diff.proposal_id AND d.old IS DISTINCT FROM d.new
+     ORDER BY d.kind COLLATE "C", d.name COLLATE "C", d.attribute COLLATE "C"
+$$;
+COMMENT ON FUNCTION risk_alert.proposal_diff(bigint) IS
+    'shows what a proposal would change, in the format of rule_set_diff()';
+REVOKE ALL ON FUNCTION risk_alert.proposal_diff(bigint) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._check_open(id bigint, p risk_alert.proposal) RETURNS void
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    PERFORM risk_alert_internal._not_null('proposal_id', id::text);
+    IF p.proposal_id IS NULL THEN
+        RAISE undefined_object USING
+            MESSAGE = format('proposal %s does not exist', id),
+            HINT = 'SELECT * FROM risk_alert.proposals WHERE status = ''open''';
+    ELSIF p.approved IS NOT NULL THEN
+        RAISE object_not_in_prerequisite_state USING
+            MESSAGE = format('proposal %s was %s already', id, CASE WHEN p.approved THEN 'approved' ELSE 'rejected' END),
+            DETAIL = format('%s did so.', p.decided_by);
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_open(bigint, risk_alert.proposal) IS
+    'internal: refuses a proposal that was not found, or is decided';
+REVOKE ALL ON FUNCTION risk_alert_internal._check_open(bigint, risk_alert.proposal) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._proposed_rule_set(id bigint, OUT stream text, OUT definition jsonb)
+    LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    p risk_alert.proposal;
+    conflict text;
+BEGIN
+    SELECT * INTO p FROM risk_alert.proposal t WHERE t.proposal_id = id;
+    PERFORM risk_alert_internal._check_open(id, p);
+    SELECT p.stream, m.definition, m.conflict INTO stream, definition, conflict FROM risk_alert_internal._merge_proposal(p) m;
+    IF conflict IS NOT NULL THEN
+        RAISE object_not_in_prerequisite_state USING
+            MESSAGE = format('the rules of stream "%s" have changed since proposal %s', p.stream, id),
+            DETAIL = format('The changes conflict in %s.', conflict),
+            HINT = 'Reject it, and have its statements proposed again.';
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._proposed_rule_set(bigint) IS
+    'internal: the definition that approving an open proposal would now give';
+REVOKE ALL ON FUNCTION risk_alert_internal._proposed_rule_set(bigint) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._approve_changes(id bigint, ticket bigint) RETURNS bigint
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    caller regrole := risk_alert_internal._caller(ticket);
+    p risk_alert.proposal;
+    proposer regrole;
+    s risk_alert.stream;
+    before jsonb;
+    wanted jsonb;
+    new_version bigint;
+BEGIN
+    SELECT * INTO p FROM risk_alert.proposal t WHERE t.proposal_id = id FOR UPDATE;
+    PERFORM risk_alert_internal._check_open(id, p);
+    proposer := p.proposed_by::oid;
+    IF caller = proposer OR session_user = p.proposed_login THEN
+        RAISE insufficient_privilege USING
+            MESSAGE = format('proposal %s must be approved by somebody else', id),
+            DETAIL = format('%s has proposed it.', p.proposed_login);
+    END IF;
+    s := risk_alert_internal._begin_approved(p.stream, proposer);
+    before := risk_alert_internal._definition(s.stream_id);
+    wanted := (risk_alert_internal._proposed_rule_set(id)).definition;
+
+    -- the version is checked when the proposal has its number, not before
+    SET CONSTRAINTS risk_alert.complete_rule_set DEFERRED;
+    IF p.screens IS NOT NULL THEN
+        PERFORM risk_alert_internal._check_access(s.relation, proposer, true);
+        PERFORM risk_alert_internal._drop_screens(s.relation);
+    END IF;
+    new_version := risk_alert_internal._put_definition(p.stream, wanted, proposer);
+    PERFORM risk_alert_internal._create_screen(s, ARRAY(SELECT jsonb_array_elements_text(c -> 'arguments')))
+       FROM jsonb_array_elements(p.screens -> 'after') c;
+    UPDATE risk_alert.proposal t
+       SET approved = true, decided_by = pg_get_userbyid(caller), decided_at = clock_timestamp(), version = new_version,
+           base = before, definition = risk_alert_internal._definition(s.stream_id)
+     WHERE t.proposal_id = id;
+    RETURN new_version;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._approve_changes(bigint, bigint) IS 'internal: see approve_changes()';
+REVOKE ALL ON FUNCTION risk_alert_internal._approve_changes(bigint, bigint) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert.approve_changes(proposal_id bigint) RETURNS bigint
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    RETURN risk_alert_internal._approve_changes(proposal_id, risk_alert_internal._ticket());
+COMMENT ON FUNCTION risk_alert.approve_changes(bigint) IS
+    'approves another role''s proposal and applies its changes to the current rule set; returns the new version';
+REVOKE ALL ON FUNCTION risk_alert.approve_changes(bigint) FROM PUBLIC;
+
+-- Analysts can withdraw their own proposals.
+CREATE FUNCTION risk_alert_internal._reject_changes(id bigint, why text, ticket bigint) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    caller regrole := risk_alert_internal._caller(ticket);
+    p risk_alert.proposal;
+    s risk_alert.stream;
+BEGIN
+    PERFORM risk_alert_internal._check_length('note', why);
+    SELECT * INTO p FROM risk_alert.proposal t WHERE t.proposal_id = id FOR UPDATE;
+    PERFORM risk_alert_internal._check_open(id, p);
+    IF caller::oid <> p.proposed_by::oid AND NOT risk_alert_internal._has_full_grant(caller, 'risk_alert.reject_changes') THEN
+        RAISE insufficient_privilege USING MESSAGE = format('permission denied to reject proposal %s', id),
+            DETAIL = 'Analysts can only withdraw their own proposals.', HINT = 'Ask a member of risk_alert_admin.';
+    END IF;
+    UPDATE risk_alert.proposal t
+       SET approved = false, decided_by = pg_get_userbyid(caller), decided_at = clock_timestamp(), reason = why
+     WHERE t.proposal_id = id;
+    IF p.definition -> 'models' <> '[]' THEN
+        SELECT * INTO s FROM risk_alert.stream t WHERE t.stream_id = p.stream_id FOR NO KEY UPDATE;
+        PERFORM risk_alert_internal._drop_model_files(s);
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._reject_changes(bigint, text, bigint) IS 'internal: see reject_changes()';
+REVOKE ALL ON FUNCTION risk_alert_internal._reject_changes(bigint, text, bigint) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert.reject_changes(proposal_id bigint, reason text DEFAULT NULL) RETURNS void
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    RETURN risk_alert_internal._reject_changes(proposal_id, reason, risk_alert_internal._ticket());
+COMMENT ON FUNCTION risk_alert.reject_changes(bigint, text) IS
+    'closes a proposal without applying it; analysts can withdraw their own in this way';
+REVOKE ALL ON FUNCTION risk_alert.reject_changes(bigint, text) FROM PUBLIC;
