@@ -13,6 +13,7 @@
 
 #include "access/xact.h"
 
+#include "alerts/change_notice.h"
 #include "capture/capture.h"
 #include "capture/change_log.h"
 #include "capture/commit_order.h"
@@ -135,6 +136,7 @@ xact_callback(XactEvent event, void *arg)
 	ra_change_log_xact(event);
 	ra_commit_order_xact(event);
 	ra_part_xact(event);
+	ra_change_notice_xact(event);
 
 	/* Tell the launcher and the workers what has been committed */
 	ra_utility_xact(event);
@@ -145,4 +147,5 @@ subxact_callback(SubXactEvent event, SubTransactionId subid, SubTransactionId pa
 {
 	ra_screen_entities_subxact(event);
 	ra_kept_subxact(event);
+	ra_change_notice_subxact(event, subid);
 }

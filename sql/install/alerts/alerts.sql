@@ -46,6 +46,27 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._refuse_resolved(risk_alert.alert) IS 'internal: refuses an alert that is resolved';
 REVOKE ALL ON FUNCTION risk_alert_internal._refuse_resolved(risk_alert.alert) FROM PUBLIC;
 
+CREATE FUNCTION risk_alert_internal._notify_at_commit(payload text) RETURNS void
+    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_notify_at_commit';
+COMMENT ON FUNCTION risk_alert_internal._notify_at_commit(text) IS
+    'internal: notifies the channel risk_alert_changes, unless the transaction is prepared';
+REVOKE ALL ON FUNCTION risk_alert_internal._notify_at_commit(text) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._announce_change(alert_ids bigint[], action text, caller regrole) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    PERFORM risk_alert_internal._notify_at_commit(json_build_object(
+                'alert_id', i.id, 'stream', (SELECT a.stream FROM risk_alert.alert a WHERE a.alert_id = i.id),
+                'event', action, 'by', pg_get_userbyid(caller))::text)
+       FROM unnest(CASE WHEN cardinality(alert_ids) > 100 THEN '{NULL}' ELSE alert_ids END) i (id);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._announce_change(bigint[], text, regrole) IS
+    'internal: notifies listeners of an analyst''s action on each alert, or once if there are more than 100';
+REVOKE ALL ON FUNCTION risk_alert_internal._announce_change(bigint[], text, regrole) FROM PUBLIC;
+
 CREATE FUNCTION risk_alert_internal._acknowledge(wanted bigint, ticket bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -64,6 +85,7 @@ BEGIN
     UPDATE risk_alert.alert SET status = 'acknowledged' WHERE alert_id = a.alert_id;
     INSERT INTO risk_alert.alert_change (alert_id, changed_by, action, old_status, new_status)
         VALUES (a.alert_id, pg_catalog.pg_get_userbyid(caller), 'acknowledged', a.status, 'acknowledged');
+    PERFORM risk_alert_internal._announce_change(ARRAY[a.alert_id], 'acknowledged', caller);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._acknowledge(bigint, bigint) IS 'internal: see acknowledge()';
@@ -111,6 +133,7 @@ BEGIN
     INSERT INTO risk_alert.alert_change (alert_id, changed_by, action, old_status, new_status, assignee)
         VALUES (a.alert_id, pg_catalog.pg_get_userbyid(caller), 'assigned', a.status, 'investigating',
                 pg_catalog.pg_get_userbyid(analyst));
+    PERFORM risk_alert_internal._announce_change(ARRAY[a.alert_id], 'assigned', caller);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._give_alert(risk_alert.alert, regrole, regrole) IS
@@ -162,6 +185,7 @@ BEGIN
     UPDATE risk_alert.alert SET status = 'open', assignee = NULL WHERE alert_id = a.alert_id;
     INSERT INTO risk_alert.alert_change (alert_id, changed_by, action, old_status, new_status)
         VALUES (a.alert_id, pg_catalog.pg_get_userbyid(caller), 'unassigned', a.status, 'open');
+    PERFORM risk_alert_internal._announce_change(ARRAY[a.alert_id], 'unassigned', caller);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._unassign(bigint, bigint) IS 'internal: see unassign()';
@@ -193,6 +217,7 @@ BEGIN
     END IF;
     INSERT INTO risk_alert.alert_change (alert_id, changed_by, action, note, old_status, new_status)
         VALUES (a.alert_id, pg_catalog.pg_get_userbyid(caller), 'noted', remark, a.status, a.status);
+    PERFORM risk_alert_internal._announce_change(ARRAY[a.alert_id], 'noted', caller);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._add_note(bigint, text, bigint) IS 'internal: see add_note()';
@@ -311,6 +336,40 @@ COMMENT ON FUNCTION risk_alert_internal._check_outcome(text) IS
     'internal: refuses what is no outcome of an alert';
 REVOKE ALL ON FUNCTION risk_alert_internal._check_outcome(text) FROM PUBLIC;
 
+-- Without take_over there is only a warning, because programs written for 0.2 resolve any alert.
+CREATE FUNCTION risk_alert_internal._check_assignees(alert_ids bigint[], take_over bool, caller regrole) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET plan_cache_mode = force_generic_plan
+AS $$
+DECLARE
+    other record;
+    message text;
+    detail text;
+BEGIN
+    SELECT a.alert_id, r.rolname, count(*) OVER () AS alerts INTO other
+      FROM risk_alert.alert a JOIN pg_roles r ON r.oid = a.assignee
+     WHERE take_over IS NOT TRUE AND a.alert_id = ANY (alert_ids) AND r.oid <> caller
+       AND (r.rolcanlogin OR NOT pg_has_role(caller, r.oid, 'MEMBER'))      -- a group's alert is that of its members
+     ORDER BY a.alert_id LIMIT 1;
+    IF NOT FOUND THEN
+        RETURN;
+    END IF;
+    message := format('alert %s is assigned to "%s"', other.alert_id, other.rolname);
+    detail := CASE WHEN other.alerts > 1 THEN format('%s of these alerts are assigned to others.', other.alerts)
+                   ELSE 'That analyst may be working on it.' END;
+    IF NOT take_over THEN
+        RAISE object_in_use USING MESSAGE = message, DETAIL = detail,
+            HINT = 'To resolve it anyway, pass take_over => true.';
+    END IF;
+    RAISE WARNING object_in_use USING MESSAGE = message, DETAIL = detail,
+        HINT = 'It is resolved anyway. To have this refused, pass take_over => false.';
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_assignees(bigint[], bool, regrole) IS
+    'internal: refuses to resolve the alerts of other analysts, or warns of it';
+REVOKE ALL ON FUNCTION risk_alert_internal._check_assignees(bigint[], bool, regrole) FROM PUBLIC;
+
 CREATE FUNCTION risk_alert_internal._close_alerts(alert_ids bigint[], result text, remark text,
                                                   caller regrole)
     RETURNS void
@@ -327,6 +386,7 @@ BEGIN
     UPDATE risk_alert.alert SET status = 'resolved', outcome = result
      WHERE alert_id = ANY (alert_ids);
     PERFORM risk_alert_internal._count_outcomes(alert_ids, result, 1);
+    PERFORM risk_alert_internal._announce_change(alert_ids, 'resolved', caller);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._close_alerts(bigint[], text, text, regrole) IS
@@ -334,7 +394,7 @@ COMMENT ON FUNCTION risk_alert_internal._close_alerts(bigint[], text, text, regr
 REVOKE ALL ON FUNCTION risk_alert_internal._close_alerts(bigint[], text, text, regrole) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._resolve(wanted bigint, result text, remark text, silence interval,
-                                             ticket bigint)
+                                             take_over bool, ticket bigint)
     RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -353,6 +413,7 @@ BEGIN
             MESSAGE = 'rules that have found a true positive are not snoozed',
             HINT = 'Resolve the alert without snooze.';
     END IF;
+    PERFORM risk_alert_internal._check_assignees(ARRAY[a.alert_id], take_over, caller) WHERE a.assignee IS NOT NULL;
     PERFORM risk_alert_internal._close_alerts(ARRAY[a.alert_id], result, remark, caller);
     IF silence IS NOT NULL THEN
         PERFORM risk_alert_internal._silence(a, pg_catalog.clock_timestamp() + silence,
@@ -360,24 +421,27 @@ BEGIN
     END IF;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._resolve(bigint, text, text, interval, bigint) IS 'internal: see resolve()';
-REVOKE ALL ON FUNCTION risk_alert_internal._resolve(bigint, text, text, interval, bigint) FROM PUBLIC;
+COMMENT ON FUNCTION risk_alert_internal._resolve(bigint, text, text, interval, bool, bigint) IS 'internal: see resolve()';
+REVOKE ALL ON FUNCTION risk_alert_internal._resolve(bigint, text, text, interval, bool, bigint) FROM PUBLIC;
 
-CREATE FUNCTION risk_alert.resolve(alert_id bigint, outcome text, note text DEFAULT NULL, snooze interval DEFAULT NULL)
+CREATE FUNCTION risk_alert.resolve(alert_id bigint, outcome text, note text DEFAULT NULL, snooze interval DEFAULT NULL,
+                                   take_over bool DEFAULT NULL)
     RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN CASE WHEN risk_alert_internal._is_elsewhere(alert_id)
-                THEN risk_alert_internal._forward('resolve', alert_id, ROW(outcome, note, snooze))
-                ELSE risk_alert_internal._resolve(alert_id, outcome, note, snooze, risk_alert_internal._ticket()) END;
-COMMENT ON FUNCTION risk_alert.resolve(bigint, text, text, interval) IS
+                THEN risk_alert_internal._resolve_elsewhere(alert_id, outcome, note, snooze, take_over)
+                ELSE risk_alert_internal._resolve(alert_id, outcome, note, snooze, take_over,
+                                                  risk_alert_internal._ticket()) END;
+COMMENT ON FUNCTION risk_alert.resolve(bigint, text, text, interval, bool) IS
     'closes an alert with the outcome true_positive, false_positive or inconclusive; with `snooze`, the alert''s '
-    'rules raise no alerts for its entity for that long';
-REVOKE ALL ON FUNCTION risk_alert.resolve(bigint, text, text, interval) FROM PUBLIC;
+    'rules raise no alerts for its entity for that long. Another analyst''s alert is refused if `take_over` is false, '
+    'and closed with a warning if it is NULL';
+REVOKE ALL ON FUNCTION risk_alert.resolve(bigint, text, text, interval, bool) FROM PUBLIC;
 
 -- In the order of their numbers, so that two sessions that resolve the same alerts do not wait for
 -- each other in a circle.  No array is as good as an empty one: array_agg() makes none of no rows.
 CREATE FUNCTION risk_alert_internal._resolve_alerts(alert_ids bigint[], result text, remark text,
-                                                    ticket bigint)
+                                                    take_over bool, ticket bigint)
     RETURNS bigint
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -397,24 +461,28 @@ BEGIN
              WHERE a.alert_id = ANY (_resolve_alerts.alert_ids)
              ORDER BY a.alert_id FOR NO KEY UPDATE) l;
     IF closing IS NOT NULL THEN
+        PERFORM risk_alert_internal._check_assignees(closing, take_over, caller);
         PERFORM risk_alert_internal._close_alerts(closing, result, remark, caller);
     END IF;
     RETURN COALESCE(pg_catalog.cardinality(closing), 0);
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._resolve_alerts(bigint[], text, text, bigint) IS
+COMMENT ON FUNCTION risk_alert_internal._resolve_alerts(bigint[], text, text, bool, bigint) IS
     'internal: see resolve_alerts()';
-REVOKE ALL ON FUNCTION risk_alert_internal._resolve_alerts(bigint[], text, text, bigint) FROM PUBLIC;
+REVOKE ALL ON FUNCTION risk_alert_internal._resolve_alerts(bigint[], text, text, bool, bigint) FROM PUBLIC;
 
-CREATE FUNCTION risk_alert.resolve_alerts(alert_ids bigint[], outcome text, note text DEFAULT NULL)
+CREATE FUNCTION risk_alert.resolve_alerts(alert_ids bigint[], outcome text, note text DEFAULT NULL,
+                                          take_over bool DEFAULT NULL)
     RETURNS bigint
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN CASE WHEN EXISTS (SELECT FROM unnest(alert_ids) i WHERE risk_alert_internal._is_elsewhere(i))
-                THEN risk_alert_internal._resolve_on_nodes(alert_ids, outcome, note)
-                ELSE risk_alert_internal._resolve_alerts(alert_ids, outcome, note, risk_alert_internal._ticket()) END;
-COMMENT ON FUNCTION risk_alert.resolve_alerts(bigint[], text, text) IS
-    'closes those of the given alerts that are not resolved yet, and returns their number';
-REVOKE ALL ON FUNCTION risk_alert.resolve_alerts(bigint[], text, text) FROM PUBLIC;
+                THEN risk_alert_internal._resolve_on_nodes(alert_ids, outcome, note, take_over)
+                ELSE risk_alert_internal._resolve_alerts(alert_ids, outcome, note, take_over,
+                                                         risk_alert_internal._ticket()) END;
+COMMENT ON FUNCTION risk_alert.resolve_alerts(bigint[], text, text, bool) IS
+    'closes those of the given alerts that are not resolved yet, and returns their number; `take_over` is as in '
+    'resolve()';
+REVOKE ALL ON FUNCTION risk_alert.resolve_alerts(bigint[], text, text, bool) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._reopen(wanted bigint, remark text, ticket bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -434,6 +502,7 @@ BEGIN
     PERFORM risk_alert_internal._count_outcomes(ARRAY[a.alert_id], a.outcome, -1);
     INSERT INTO risk_alert.alert_change (alert_id, changed_by, action, note, old_status, new_status)
         VALUES (a.alert_id, pg_catalog.pg_get_userbyid(caller), 'reopened', remark, a.status, 'open');
+    PERFORM risk_alert_internal._announce_change(ARRAY[a.alert_id], 'reopened', caller);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._reopen(bigint, text, bigint) IS 'internal: see reopen()';

@@ -88,8 +88,7 @@ COMMENT ON FUNCTION risk_alert_internal._next_alert_rank(text, bool) IS
     'internal: the sort key of the alert that this node would hand out next; NULL if there is none';
 REVOKE ALL ON FUNCTION risk_alert_internal._next_alert_rank(text, bool) FROM PUBLIC;
 
--- Tries the nodes in the order of their best alerts.  Servers from CREATE SERVER are asked only on request: programs
--- written for 0.2 have such servers, and expect a local alert.
+-- Tries the nodes in the order of their best alerts
 CREATE FUNCTION risk_alert_internal._next_alert_of_nodes(stream_name text, cluster bool)
     RETURNS SETOF risk_alert.alerts
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE ROWS 1
@@ -97,11 +96,7 @@ CREATE FUNCTION risk_alert_internal._next_alert_of_nodes(stream_name text, clust
 AS $$
 DECLARE
     own text := risk_alert_internal._this_node();
-    others text[] := ARRAY(
-        SELECT n.name FROM risk_alert.nodes n LEFT JOIN pg_foreign_server s ON s.srvname = n.name
-         WHERE n.name <> own
-           AND COALESCE(cluster, s.srvversion = 'add_node' OR (s.oid IS NULL AND n.host IS NOT NULL)
-                                 OR risk_alert_internal._option(s.srvoptions, 'citus_group') IS NOT NULL));
+    others text[] := risk_alert_internal._other_nodes(cluster);
     a record;
 BEGIN
     IF others <> '{}' THEN

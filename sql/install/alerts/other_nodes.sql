@@ -82,7 +82,7 @@ CREATE FUNCTION risk_alert_internal._call_as_analyst(node text, action text, arg
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
-    IF action NOT IN ('recheck', 'entity_events', 'entity_alerts')
+    IF action NOT IN ('recheck', 'entity_events', 'entity_alerts', 'alert_details', 'alert_row', 'explain_alert')
        AND current_setting('transaction_read_only')::bool THEN
         RAISE read_only_sql_transaction USING
             MESSAGE = format('cannot execute %s() in a read-only transaction', action),
@@ -111,26 +111,116 @@ COMMENT ON FUNCTION risk_alert_internal._forward(text, bigint, record) IS
     'internal: calls a function on the node that has the alert';
 REVOKE ALL ON FUNCTION risk_alert_internal._forward(text, bigint, record) FROM PUBLIC;
 
+-- Warnings of other nodes do not reach the caller.  So a call without take_over is first made with false, and if that
+-- is refused, the warning is raised here.
+CREATE FUNCTION risk_alert_internal._resolve_on(node text, action text, arguments text[], take_over bool) RETURNS jsonb
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    detail text;
+BEGIN
+    RETURN risk_alert_internal._call_as_analyst(node, action, arguments || (take_over IS TRUE)::text);
+EXCEPTION WHEN object_in_use THEN
+    IF take_over IS NOT NULL THEN
+        RAISE;
+    END IF;
+    GET STACKED DIAGNOSTICS detail = PG_EXCEPTION_DETAIL;
+    RAISE WARNING object_in_use USING MESSAGE = SQLERRM, DETAIL = detail,
+        HINT = 'It is resolved anyway. To have this refused, pass take_over => false.';
+    RETURN risk_alert_internal._call_as_analyst(node, action, arguments || 'true'::text);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._resolve_on(text, text, text[], bool) IS
+    'internal: calls resolve() or resolve_alerts() on another node';
+REVOKE ALL ON FUNCTION risk_alert_internal._resolve_on(text, text, text[], bool) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._resolve_elsewhere(alert_id bigint, result text, remark text, silence interval,
+                                                       take_over bool) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET intervalstyle = 'iso_8601'
+AS $$
+BEGIN
+    PERFORM risk_alert_internal._resolve_on(risk_alert_internal._node_of_alert(alert_id), 'resolve',
+                                            ARRAY[alert_id::text, result, remark, silence::text], take_over);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._resolve_elsewhere(bigint, text, text, interval, bool) IS
+    'internal: resolve() for an alert of another node';
+REVOKE ALL ON FUNCTION risk_alert_internal._resolve_elsewhere(bigint, text, text, interval, bool) FROM PUBLIC;
+
 -- Local alerts come first, so that invalid arguments are refused before another node commits anything.
-CREATE FUNCTION risk_alert_internal._resolve_on_nodes(alert_ids bigint[], result text, remark text) RETURNS bigint
+CREATE FUNCTION risk_alert_internal._resolve_on_nodes(alert_ids bigint[], result text, remark text, take_over bool)
+    RETURNS bigint
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
     closed bigint := risk_alert.resolve_alerts(
-        ARRAY(SELECT i FROM unnest(alert_ids) i WHERE NOT risk_alert_internal._is_elsewhere(i)), result, remark);
+        ARRAY(SELECT i FROM unnest(alert_ids) i WHERE NOT risk_alert_internal._is_elsewhere(i)), result, remark,
+        take_over);
     part record;
 BEGIN
     FOR part IN SELECT risk_alert_internal._node_of_alert(min(i)) AS node, array_agg(i) AS ids
                   FROM unnest(alert_ids) i WHERE risk_alert_internal._is_elsewhere(i)
                  GROUP BY risk_alert_internal._range_of(i) ORDER BY 1
     LOOP
-        closed := closed + (SELECT r::bigint FROM risk_alert_internal._call_as_analyst(
-                                part.node, 'resolve_alerts', ARRAY[part.ids::text, result, remark]) r);
+        closed := closed + risk_alert_internal._resolve_on(part.node, 'resolve_alerts',
+                                                           ARRAY[part.ids::text, result, remark], take_over)::bigint;
     END LOOP;
     RETURN closed;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._resolve_on_nodes(bigint[], text, text) IS
+COMMENT ON FUNCTION risk_alert_internal._resolve_on_nodes(bigint[], text, text, bool) IS
     'internal: resolve_alerts() for alerts of several nodes';
-REVOKE ALL ON FUNCTION risk_alert_internal._resolve_on_nodes(bigint[], text, text) FROM PUBLIC;
+REVOKE ALL ON FUNCTION risk_alert_internal._resolve_on_nodes(bigint[], text, text, bool) FROM PUBLIC;
+
+-- Servers from CREATE SERVER count only on request: programs written for 0.2 have such servers, and expect local alerts.
+CREATE FUNCTION risk_alert_internal._other_nodes(cluster bool) RETURNS text[]
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    RETURN ARRAY(
+        SELECT n.name FROM risk_alert.nodes n LEFT JOIN pg_foreign_server s ON s.srvname = n.name
+         WHERE n.name <> risk_alert_internal._this_node()
+           AND COALESCE(cluster, s.srvversion = 'add_node' OR (s.oid IS NULL AND n.host IS NOT NULL)
+                                 OR risk_alert_internal._option(s.srvoptions, 'citus_group') IS NOT NULL));
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._other_nodes(bool) IS
+    'internal: the other nodes whose alerts a function covers, by its argument "cluster"';
+REVOKE ALL ON FUNCTION risk_alert_internal._other_nodes(bool) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._rows_of_nodes(cluster bool, query text, OUT node text, OUT result jsonb)
+    RETURNS SETOF record
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE ROWS 10
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    others text[] := ARRAY(
+        SELECT unnest(risk_alert_internal._other_nodes(cluster))
+        UNION
+        -- by default also those from CREATE SERVER, if the caller may use them
+        SELECT s.srvname::text FROM pg_foreign_server s
+         WHERE cluster IS NULL AND has_server_privilege(s.oid, 'USAGE')
+           AND s.srvname = ANY (risk_alert_internal._other_nodes(true)));
+    a record;
+BEGIN
+    IF others = '{}' THEN
+        RETURN;
+    END IF;
+    FOR a IN SELECT * FROM risk_alert_internal._ask_nodes(others, format('SELECT pg_catalog.jsonb_agg(r) FROM (%s) r', query))
+    LOOP
+        IF a.error IS NOT NULL THEN
+            RAISE WARNING 'alerts of node "%" are missing: %', a.node, a.error
+                USING HINT = COALESCE(a.hint, format('SELECT * FROM risk_alert.check_node(%L)', a.node));
+        END IF;
+        RETURN QUERY SELECT a.node, jsonb_array_elements(a.answer::jsonb);
+    END LOOP;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._rows_of_nodes(bool, text) IS
+    'internal: runs a query on the other nodes at once, and warns of those that do not answer';
+REVOKE ALL ON FUNCTION risk_alert_internal._rows_of_nodes(bool, text) FROM PUBLIC;

@@ -1,0 +1,404 @@
+-- The queue of alerts, for consoles: pages by key, filters and counts, over all nodes.
+--
+-- Unresolved alerts form groups by stream, lead rule and severity.  There are few groups, and all filters but the search
+-- select whole groups.  So a page merges the beginnings of the selected groups, and a count reads only the index.
+--
+-- Each row has a sort key, an array of integers that nodes can compare.  Its text is the cursor.
+
+CREATE INDEX alert_group ON risk_alert.alert (stream, lead_rule, severity, score DESC, magnitude DESC, raised_at, alert_id)
+    INCLUDE (assignee) WHERE status <> 'resolved';
+COMMENT ON INDEX risk_alert.alert_group IS 'pages through the queue, and counts it';
+CREATE INDEX alert_assignee ON risk_alert.alert ((assignee::oid)) WHERE status <> 'resolved' AND assignee IS NOT NULL;
+COMMENT ON INDEX risk_alert.alert_assignee IS 'finds the alerts of an analyst';
+CREATE INDEX alert_change_resolved ON risk_alert.alert_change (changed_at, alert_id) WHERE action = 'resolved';
+COMMENT ON INDEX risk_alert.alert_change_resolved IS 'finds the alerts that were resolved in a period';
+
+CREATE FUNCTION risk_alert_internal._microseconds(at timestamptz) RETURNS bigint
+    LANGUAGE sql STABLE STRICT PARALLEL SAFE
+    RETURN (EXTRACT(epoch FROM at) * 1000000)::bigint;
+COMMENT ON FUNCTION risk_alert_internal._microseconds(timestamptz) IS 'internal: a time as part of a sort key';
+REVOKE ALL ON FUNCTION risk_alert_internal._microseconds(timestamptz) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._severity_rank(severity text) RETURNS int
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    RETURN array_position('{critical,high,medium,low}'::text[], severity);
+COMMENT ON FUNCTION risk_alert_internal._severity_rank(text) IS 'internal: 1 for critical, up to 4 for low';
+REVOKE ALL ON FUNCTION risk_alert_internal._severity_rank(text) FROM PUBLIC;
+
+-- Skips through the index from group to group
+CREATE FUNCTION risk_alert_internal._alert_groups(OUT stream text, OUT lead_rule text, OUT severity text)
+    RETURNS SETOF record
+    LANGUAGE plpgsql STABLE PARALLEL SAFE ROWS 20
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    RETURN QUERY
+        WITH RECURSIVE found AS (
+            (SELECT a.stream, a.lead_rule, a.severity FROM risk_alert.alert a
+              WHERE a.status <> 'resolved' ORDER BY 1, 2, 3 LIMIT 1)
+            UNION ALL
+            SELECT n.* FROM found f, LATERAL (
+                (SELECT a.stream, a.lead_rule, a.severity FROM risk_alert.alert a
+                  WHERE a.status <> 'resolved' AND a.stream = f.stream AND a.lead_rule = f.lead_rule
+                    AND a.severity > f.severity ORDER BY 1, 2, 3 LIMIT 1)
+                UNION ALL
+                (SELECT a.stream, a.lead_rule, a.severity FROM risk_alert.alert a
+                  WHERE a.status <> 'resolved' AND a.stream = f.stream AND a.lead_rule > f.lead_rule
+                  ORDER BY 1, 2, 3 LIMIT 1)
+                UNION ALL
+                (SELECT a.stream, a.lead_rule, a.severity FROM risk_alert.alert a
+                  WHERE a.status <> 'resolved' AND a.stream > f.stream ORDER BY 1, 2, 3 LIMIT 1)
+                LIMIT 1) n)
+        SELECT * FROM found;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._alert_groups() IS 'internal: the groups of unresolved alerts';
+REVOKE ALL ON FUNCTION risk_alert_internal._alert_groups() FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._search_alerts(search text) RETURNS bigint[]
+    LANGUAGE plpgsql STABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+    SET enable_bitmapscan = on
+AS $$
+DECLARE
+    entities text[] := search || ARRAY(
+        SELECT DISTINCT format('%s=%s', n.name, search)
+          FROM risk_alert.stream s JOIN pg_attribute c ON c.attrelid = s.relation AND c.attnum > 0,
+               LATERAL (VALUES (c.attname::text), (quote_ident(c.attname))) n (name));
+    id bigint := substring(search, '^#?([0-9]{1,18})$');
+BEGIN
+    RETURN ARRAY(SELECT a.alert_id FROM risk_alert.alert a WHERE a.alert_id = id
+                 UNION SELECT a.alert_id FROM risk_alert.alert a WHERE a.entity = ANY (entities)
+                 UNION SELECT e.alert_id FROM risk_alert.alert_event e WHERE e.event_key = search);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._search_alerts(text) IS
+    'internal: the alerts with this id, event key, entity, or value of an entity';
+REVOKE ALL ON FUNCTION risk_alert_internal._search_alerts(text) FROM PUBLIC;
+
+-- The three branches are the rest of a group after the key, in the index's mixed order.
+CREATE FUNCTION risk_alert_internal._worst_alerts(of_stream text, of_severity text, of_rule text, unassigned bool,
+                                                  after bigint[], max_rows int, first_id bigint) RETURNS bigint[]
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    after_time timestamptz := timestamptz 'epoch' + COALESCE(after[4], 0) * interval '1 microsecond';
+BEGIN
+    RETURN ARRAY(
+        WITH waiting AS NOT MATERIALIZED (
+            SELECT a.stream, a.lead_rule, a.severity, a.score, a.magnitude, a.raised_at, a.alert_id
+              FROM risk_alert.alert a
+             WHERE a.status <> 'resolved' AND a.alert_id + 0 >= first_id
+               AND (NOT unassigned OR a.assignee IS NULL OR a.assignee::oid NOT IN (SELECT r.oid FROM pg_roles r)))
+        SELECT p.alert_id
+          FROM (SELECT g.*, r.rank,
+                       CASE WHEN r.rank = after[1] THEN -after[2] ELSE 1000 END AS score, -after[3] AS magnitude
+                  FROM risk_alert_internal._alert_groups() g, risk_alert_internal._severity_rank(g.severity) r (rank)
+                 WHERE (g.stream = of_stream AND g.severity = of_severity AND g.lead_rule = of_rule
+                        AND r.rank >= after[1]) IS NOT FALSE OFFSET 0) g,
+               LATERAL ((SELECT * FROM waiting w
+                          WHERE (w.stream, w.lead_rule, w.severity, w.score, w.magnitude)
+                                = (g.stream, g.lead_rule, g.severity, g.score, g.magnitude)
+                            AND (w.raised_at, w.alert_id) > (after_time, after[5])
+                          ORDER BY w.raised_at, w.alert_id LIMIT max_rows)
+                        UNION ALL
+                        (SELECT * FROM waiting w
+                          WHERE (w.stream, w.lead_rule, w.severity, w.score) = (g.stream, g.lead_rule, g.severity, g.score)
+                            AND w.magnitude < g.magnitude
+                          ORDER BY w.magnitude DESC, w.raised_at, w.alert_id LIMIT max_rows)
+                        UNION ALL
+                        (SELECT * FROM waiting w
+                          WHERE (w.stream, w.lead_rule, w.severity) = (g.stream, g.lead_rule, g.severity)
+                            AND w.score < g.score
+                          ORDER BY w.score DESC, w.magnitude DESC, w.raised_at, w.alert_id LIMIT max_rows)) p
+         ORDER BY g.rank, p.score DESC, p.magnitude DESC, p.raised_at, p.alert_id LIMIT max_rows);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._worst_alerts(text, text, text, bool, bigint[], int, bigint) IS
+    'internal: a page of unresolved alerts, worst first';
+REVOKE ALL ON FUNCTION risk_alert_internal._worst_alerts(text, text, text, bool, bigint[], int, bigint) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._overdue_alerts(of_stream text, of_severity text, of_rule text, after bigint[],
+                                                    max_rows int, first_id bigint) RETURNS bigint[]
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    after_time timestamptz := COALESCE(timestamptz 'epoch' + after[1] * interval '1 microsecond', '-infinity');
+BEGIN
+    -- Days and months differ in length, so the lower bound has a margin
+    RETURN ARRAY(
+        SELECT p.alert_id
+          FROM risk_alert.alert_deadline d,
+               LATERAL (SELECT a.alert_id FROM risk_alert.alert a
+                         WHERE a.status <> 'resolved' AND a.severity = d.severity AND a.raised_at < now() - d.within
+                           AND a.raised_at >= after_time - d.within
+                                              - CASE WHEN d.within >= '28 days' THEN interval '4 days'
+                                                     WHEN d.within >= '1 day' THEN '1 hour' ELSE '0' END
+                           AND (a.raised_at + d.within, a.alert_id) > (after_time, COALESCE(after[2], 0))
+                           AND (a.stream = of_stream AND a.lead_rule = of_rule) IS NOT FALSE AND a.alert_id + 0 >= first_id
+                         ORDER BY a.raised_at, a.alert_id LIMIT max_rows) p
+         WHERE d.severity IN (SELECT g.severity FROM risk_alert_internal._alert_groups() g
+                               WHERE (g.stream = of_stream AND g.severity = of_severity AND g.lead_rule = of_rule)
+                                     IS NOT FALSE));
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._overdue_alerts(text, text, text, bigint[], int, bigint) IS
+    'internal: a page of overdue alerts for each severity';
+REVOKE ALL ON FUNCTION risk_alert_internal._overdue_alerts(text, text, text, bigint[], int, bigint) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._resolved_alerts(of_stream text, of_severity text, of_rule text, after bigint[],
+                                                     max_rows int, first_id bigint) RETURNS bigint[]
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    after_time timestamptz := COALESCE(timestamptz 'epoch' - after[1] * interval '1 microsecond', 'infinity');
+BEGIN
+    RETURN ARRAY(
+        SELECT c.alert_id FROM risk_alert.alert_change c
+         WHERE c.action = 'resolved' AND (c.changed_at, c.alert_id) < (after_time, COALESCE(-after[2], 0))
+           AND (SELECT a.status = 'resolved' AND a.alert_id >= first_id
+                       AND (a.stream = of_stream AND a.severity = of_severity AND a.lead_rule = of_rule) IS NOT FALSE
+                       AND NOT EXISTS (SELECT FROM risk_alert.alert_change l
+                                        WHERE l.alert_id = c.alert_id AND l.action || '' = 'resolved'
+                                          AND l.change_id + 0 > c.change_id)
+                  FROM risk_alert.alert a WHERE a.alert_id = c.alert_id)
+         ORDER BY c.changed_at DESC, c.alert_id DESC LIMIT max_rows);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._resolved_alerts(text, text, text, bigint[], int, bigint) IS
+    'internal: a page of resolved alerts, latest first';
+REVOKE ALL ON FUNCTION risk_alert_internal._resolved_alerts(text, text, text, bigint[], int, bigint) FROM PUBLIC;
+
+-- Another node gets no alert whose id has no range, since the id means another alert there.
+CREATE FUNCTION risk_alert_internal._first_id(for_other_node bool) RETURNS bigint
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    RETURN CASE WHEN for_other_node THEN 1000000000000 ELSE 0 END;
+COMMENT ON FUNCTION risk_alert_internal._first_id(bool) IS 'internal: the lowest id of an alert that a queue shows';
+REVOKE ALL ON FUNCTION risk_alert_internal._first_id(bool) FROM PUBLIC;
+
+-- Finds candidates by an index, and then applies all conditions and the order to them.
+CREATE FUNCTION risk_alert_internal._queue_page(
+        queue text, of_stream text, of_severity text, of_rule text, search text, after bigint[], max_rows int,
+        analyst name, for_other_node bool)
+    RETURNS TABLE (alert_id bigint, stream text, severity text, score int, decision text, entity text, amount numeric,
+                   reason text, lead_rule text, events bigint, status text, assignee name, outcome text,
+                   event_time timestamptz, raised_at timestamptz, due_at timestamptz, sort_key bigint[])
+    LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER ROWS 50
+    SET search_path = pg_catalog, pg_temp
+    SET plan_cache_mode = force_generic_plan
+    SET enable_seqscan = off
+    SET enable_bitmapscan = off
+    SET jit = off
+AS $$
+#variable_conflict use_column
+DECLARE
+    me oid := (SELECT r.oid FROM pg_roles r WHERE r.rolname = analyst);
+    first_id bigint := risk_alert_internal._first_id(for_other_node);
+    candidates bigint[];
+BEGIN
+    IF search IS NOT NULL THEN
+        candidates := risk_alert_internal._search_alerts(search);
+    ELSIF queue = 'mine' THEN
+        candidates := ARRAY(SELECT a.alert_id FROM risk_alert.alert a
+                             WHERE a.status <> 'resolved' AND a.assignee IS NOT NULL AND a.assignee::oid = me);
+    ELSIF queue = 'overdue' THEN
+        candidates := risk_alert_internal._overdue_alerts(of_stream, of_severity, of_rule, after, max_rows, first_id);
+    ELSIF queue = 'resolved' THEN
+        candidates := risk_alert_internal._resolved_alerts(of_stream, of_severity, of_rule, after, max_rows, first_id);
+    ELSE
+        candidates := risk_alert_internal._worst_alerts(of_stream, of_severity, of_rule, queue = 'unassigned', after,
+                                                        max_rows, first_id);
+    END IF;
+    RETURN QUERY
+        SELECT v.alert_id, v.stream, v.severity, v.score, v.decision, v.entity, v.amount, v.reason, v.lead_rule,
+               v.events, v.status, v.assignee, v.outcome, v.event_time, v.raised_at, v.due_at, page.sort_key
+          FROM (SELECT a.alert_id, k.sort_key
+                  FROM risk_alert.alert a LEFT JOIN risk_alert.alert_deadline d USING (severity),
+                       LATERAL (SELECT CASE queue
+                           WHEN 'overdue' THEN ARRAY[risk_alert_internal._microseconds(a.raised_at + d.within), a.alert_id]
+                           WHEN 'resolved' THEN ARRAY[(SELECT -risk_alert_internal._microseconds(r.resolved_at)
+                                                         FROM risk_alert.alerts r WHERE r.alert_id = a.alert_id),
+                                                      -a.alert_id]
+                           ELSE ARRAY[risk_alert_internal._severity_rank(a.severity), -a.score, -a.magnitude,
+                                      risk_alert_internal._microseconds(a.raised_at), a.alert_id] END OFFSET 0) k (sort_key)
+                 WHERE a.alert_id = ANY (candidates) AND a.alert_id + 0 >= first_id
+                   AND (a.status = 'resolved') = (queue = 'resolved')
+                   AND (a.stream = of_stream AND a.severity = of_severity AND a.lead_rule = of_rule
+                        AND k.sort_key > after) IS NOT FALSE
+                   AND CASE queue WHEN 'mine' THEN a.assignee::oid = me
+                                  WHEN 'unassigned' THEN risk_alert_internal._role_exists(a.assignee) IS NOT TRUE
+                                  WHEN 'overdue' THEN a.raised_at < now() - d.within
+                                  ELSE true END
+                 ORDER BY k.sort_key LIMIT max_rows) page,
+               LATERAL (SELECT * FROM risk_alert.alerts w WHERE w.alert_id = page.alert_id LIMIT 1) v;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._queue_page(text, text, text, text, text, bigint[], int, name, bool) IS
+    'internal: this node''s part of alert_queue()';
+REVOKE ALL ON FUNCTION risk_alert_internal._queue_page(text, text, text, text, text, bigint[], int, name, bool) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._check_queue(queue text, severity text, search text) RETURNS void
+    LANGUAGE plpgsql IMMUTABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    IF queue NOT IN ('open', 'mine', 'unassigned', 'overdue', 'resolved') THEN
+        RAISE invalid_parameter_value USING MESSAGE = 'queue is not known', DETAIL = format('It is "%s".', left(queue, 100)),
+            HINT = 'Queues are: open, mine, unassigned, overdue, resolved.';
+    ELSIF severity NOT IN ('low', 'medium', 'high', 'critical') THEN
+        RAISE invalid_parameter_value USING MESSAGE = 'severity is not known',
+            DETAIL = format('It is "%s".', left(severity, 100)), HINT = 'Severities are: low, medium, high, critical.';
+    ELSIF octet_length(search) > 10000 THEN
+        RAISE program_limit_exceeded USING MESSAGE = 'search is too long',
+            DETAIL = format('It has %s bytes; at most 10000 are possible.', octet_length(search)),
+            HINT = 'Search for an alert id, an event key or an entity.';
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_queue(text, text, text) IS 'internal: checks the filters of a queue';
+REVOKE ALL ON FUNCTION risk_alert_internal._check_queue(text, text, text) FROM PUBLIC;
+
+-- A type, since a result column cannot have the name of an argument
+CREATE TYPE risk_alert_internal._queue_row AS (
+    node text, alert_id bigint, stream text, severity text, score int, decision text, entity text, amount numeric,
+    reason text, lead_rule text, events bigint, status text, assignee name, outcome text, event_time timestamptz,
+    raised_at timestamptz, due_at timestamptz, cursor text);
+COMMENT ON TYPE risk_alert_internal._queue_row IS 'internal: a row of alert_queue()';
+
+CREATE FUNCTION risk_alert.alert_queue(queue text DEFAULT 'open', stream text DEFAULT NULL, severity text DEFAULT NULL,
+                                       rule text DEFAULT NULL, search text DEFAULT NULL, after text DEFAULT NULL,
+                                       max_rows int DEFAULT 50, cluster bool DEFAULT NULL)
+    RETURNS SETOF risk_alert_internal._queue_row
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE ROWS 50
+    SET search_path = pg_catalog, pg_temp
+AS $$
+#variable_conflict use_variable
+DECLARE
+    key bigint[];
+BEGIN
+    queue := COALESCE(queue, 'open');
+    search := NULLIF(btrim(search), '');
+    max_rows := COALESCE(max_rows, 50);
+    PERFORM risk_alert_internal._check_queue(queue, severity, search);
+    IF max_rows NOT BETWEEN 1 AND 10000 THEN
+        RAISE invalid_parameter_value USING MESSAGE = 'max_rows must be between 1 and 10000',
+            DETAIL = format('It is %s.', max_rows), HINT = 'For more alerts, pass the last row''s cursor as "after".';
+    ELSIF after !~ (CASE WHEN queue IN ('overdue', 'resolved') THEN '^-?[0-9]{1,16},-?[0-9]{1,18}$'
+                        ELSE '^[1-4](,-?[0-9]{1,9}){2},-?[0-9]{1,16},[0-9]{1,18}$' END) THEN
+        RAISE invalid_parameter_value USING MESSAGE = format('"after" is not a cursor of the queue %s', queue),
+            DETAIL = format('It is "%s".', left(after, 100)),
+            HINT = 'Take it from the last row of the page before; NULL gives the first page.';
+    END IF;
+    key := string_to_array(after, ',');
+    RETURN QUERY
+        SELECT p.node, p.alert_id, p.stream, p.severity, p.score, p.decision, p.entity, p.amount, p.reason, p.lead_rule,
+               p.events, p.status, p.assignee, p.outcome, p.event_time, p.raised_at, p.due_at,
+               array_to_string(p.sort_key, ',')
+          FROM (SELECT NULLIF(current_setting('risk_alert.node_name', true), '') AS node, l.*
+                  FROM risk_alert_internal._queue_page(queue, stream, severity, rule, search, key, max_rows,
+                                                       current_user, false) l
+                UNION ALL
+                SELECT n.node, r.*
+                  FROM risk_alert_internal._rows_of_nodes(cluster, format(
+                           'SELECT * FROM risk_alert_internal._queue_page(%L, %L, %L, %L, %L, %L, %L, %L, true)',
+                           queue, stream, severity, rule, search, key, max_rows, current_user)) n,
+                       jsonb_to_record(n.result) r (
+                           alert_id bigint, stream text, severity text, score int, decision text, entity text,
+                           amount numeric, reason text, lead_rule text, events bigint, status text, assignee name,
+                           outcome text, event_time timestamptz, raised_at timestamptz, due_at timestamptz,
+                           sort_key bigint[])) p
+         ORDER BY p.sort_key LIMIT max_rows;
+END
+$$;
+COMMENT ON FUNCTION risk_alert.alert_queue(text, text, text, text, text, text, int, bool) IS
+    'returns a page of the queue open, mine, unassigned, overdue or resolved, from all nodes. `rule` is the lead rule, '
+    'and `search` an alert id, event key or entity. Pass the last row''s `cursor` as `after` for the next page. See '
+    'doc/queue.md';
+REVOKE ALL ON FUNCTION risk_alert.alert_queue(text, text, text, text, text, text, int, bool) FROM PUBLIC;
+
+-- Assigned alerts are few, and are counted by their own index, so that the scan of a group does little for each alert.
+CREATE FUNCTION risk_alert_internal._group_counts(search text, analyst name, for_other_node bool)
+    RETURNS TABLE (stream text, rule text, severity text, queue text, alerts bigint)
+    LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+    SET plan_cache_mode = force_generic_plan
+    SET enable_seqscan = off
+    SET enable_bitmapscan = off
+    SET jit = off
+AS $$
+#variable_conflict use_column
+DECLARE
+    me oid := (SELECT r.oid FROM pg_roles r WHERE r.rolname = analyst);
+    first_id bigint := risk_alert_internal._first_id(for_other_node);
+    matches bigint[] := risk_alert_internal._search_alerts(search);
+BEGIN
+    RETURN QUERY
+        WITH counted AS (
+            SELECT g.stream, g.lead_rule, g.severity, c.open, c.overdue, 0::bigint AS assigned, 0::bigint AS mine
+              FROM (SELECT g.*, now() - d.within AS due
+                      FROM risk_alert_internal._alert_groups() g LEFT JOIN risk_alert.alert_deadline d USING (severity)
+                     WHERE search IS NULL OFFSET 0) g,
+                   LATERAL (SELECT count(*) AS open, count(*) FILTER (WHERE a.raised_at < g.due) AS overdue
+                              FROM risk_alert.alert a
+                             WHERE a.status <> 'resolved' AND a.alert_id >= first_id
+                               AND (a.stream, a.lead_rule, a.severity) = (g.stream, g.lead_rule, g.severity)) c
+            UNION ALL
+            SELECT a.stream, a.lead_rule, a.severity, 0, 0, count(*), count(*) FILTER (WHERE r.oid = me)
+              FROM pg_roles r, LATERAL (SELECT * FROM risk_alert.alert a
+                                         WHERE a.status <> 'resolved' AND a.assignee IS NOT NULL
+                                           AND a.assignee::oid = r.oid OFFSET 0) a
+             WHERE search IS NULL AND a.alert_id >= first_id
+             GROUP BY 1, 2, 3
+            UNION ALL
+            SELECT a.stream, a.lead_rule, a.severity, count(*), count(*) FILTER (WHERE a.raised_at < now() - d.within),
+                   count(*) FILTER (WHERE risk_alert_internal._role_exists(a.assignee)),
+                   count(*) FILTER (WHERE a.assignee::oid = me)
+              FROM risk_alert.alert a LEFT JOIN risk_alert.alert_deadline d USING (severity)
+             WHERE a.alert_id = ANY (matches) AND a.status || '' <> 'resolved' AND a.alert_id + 0 >= first_id
+             GROUP BY 1, 2, 3)
+        SELECT c.stream, c.lead_rule, c.severity, q.name, sum(q.alerts)::bigint
+          FROM counted c, LATERAL (VALUES ('open', c.open), ('mine', c.mine), ('unassigned', c.open - c.assigned),
+                                          ('overdue', c.overdue)) q (name, alerts)
+         GROUP BY 1, 2, 3, 4 HAVING sum(q.alerts) > 0;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._group_counts(text, name, bool) IS
+    'internal: the number of this node''s unresolved alerts in each group and queue';
+REVOKE ALL ON FUNCTION risk_alert_internal._group_counts(text, name, bool) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert.alert_counts(queue text DEFAULT 'open', stream text DEFAULT NULL, severity text DEFAULT NULL,
+                                        rule text DEFAULT NULL, search text DEFAULT NULL, cluster bool DEFAULT NULL)
+    RETURNS TABLE (facet text, value text, alerts bigint)
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE ROWS 20
+    SET search_path = pg_catalog, pg_temp
+AS $$
+#variable_conflict use_variable
+BEGIN
+    queue := COALESCE(queue, 'open');
+    search := NULLIF(btrim(search), '');
+    PERFORM risk_alert_internal._check_queue(queue, severity, search);
+    RETURN QUERY
+        SELECT f.facet, f.value, sum(c.alerts)::bigint
+          FROM (SELECT * FROM risk_alert_internal._group_counts(search, current_user, false)
+                UNION ALL
+                SELECT r.*
+                  FROM risk_alert_internal._rows_of_nodes(cluster, format(
+                           'SELECT * FROM risk_alert_internal._group_counts(%L, %L, true)', search, current_user)) n,
+                       jsonb_to_record(n.result) r (stream text, rule text, severity text, queue text, alerts bigint)
+                UNION ALL
+                SELECT NULL, NULL, NULL, unnest('{open,mine,unassigned,overdue}'::text[]), 0) c,
+               LATERAL (VALUES ('queue', c.queue), ('stream', c.stream), ('severity', c.severity),
+                               ('rule', c.rule)) f (facet, value)
+         WHERE f.value IS NOT NULL
+           AND ((f.facet = 'queue' OR c.queue = queue) AND (f.facet = 'stream' OR c.stream = stream)
+                AND (f.facet = 'severity' OR c.severity = severity) AND (f.facet = 'rule' OR c.rule = rule)) IS NOT FALSE
+         GROUP BY 1, 2 ORDER BY 1, 3 DESC, 2;
+END
+$$;
+COMMENT ON FUNCTION risk_alert.alert_counts(text, text, text, text, text, bool) IS
+    'counts the unresolved alerts of all nodes by queue, stream, severity and lead rule. The filters are those of '
+    'alert_queue(), and each facet applies all of them but its own';
+REVOKE ALL ON FUNCTION risk_alert.alert_counts(text, text, text, text, text, bool) FROM PUBLIC;
