@@ -11,7 +11,7 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
     ('cleaned', 'alert: event_key entity reasons features; alert_change: note event_key;
         alert_event: event_key event_id; failed_evaluation: event_key event_id message;
         global_lost: note; list_change: value; list_entry: value note; list_past: value note;
-        proposal: note; refused_event: event_key entity reasons features event error;
+        proposal: note reason; refused_event: event_key entity reasons features event error;
         rule: suspended_for; rule_stat: last_error; snooze: entity reason; stream_stat: last_skip;
         timer: event_id key'),
     ('discarded afterwards', 'queue_0: data; queue_1: data; queue_2: data;
@@ -19,17 +19,19 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
         window_summary: window_key changed signature entity summary'),
     ('exempt: configuration and its history', 'feature: value filter since entity_sql lookup_sql;
         reference: match order_by;
-        model: inputs; model_file: content names; proposal: change base definition;
-        rule: condition reason; rule_set: definition'),
+        model: inputs; model_file: content names; proposal: change base definition screens;
+        dropped_screen: screens; stream_option: label; rule: condition former_condition reason; rule_set: definition'),
     ('exempt: chosen by the application', 'fence: key; once: key; refused_event: application_name'),
-    ('exempt: messages without values of events', 'queue_lane: denied; rule: suspended_for_plain;
+    ('exempt: messages without values of events', 'delivery: last_error; destination: last_error;
+        queue_lane: denied; rule: suspended_for_plain;
         rule_stat: last_error_plain; stream_stat: problem last_skip_plain problem_plain'),
-    ('exempt: names of objects and roles', 'alarm: rule list;
+    ('exempt: names of objects and roles', 'alarm: rule list; destination: name streams rules;
         alert: stream lead_rule rules first_rules; alert_count: stream rule; alert_event: rules;
         erasure: stream; list: name; list_epoch: name; list_past: list added_by removed_by;
         proposal: stream; refused_event: stream rules role; renamed_column: stream; rule: name;
         rule_hour: stream rule; rule_set: stream; snooze: stream rules; stream: name'),
-    ('exempt: keywords and digests', 'alarm_state: about; alert: decision severity status outcome;
+    ('exempt: keywords and digests', 'delivery: event severity decision status;
+        destination: kind severities events urgent feed_cursor; alarm_state: about; alert: decision severity status outcome;
         alert_change: action old_status new_status outcome old_decision new_decision old_severity
         new_severity; alert_deadline: severity; failed_evaluation: sqlstate;
         feature: function counts; fence: key_type; model: status digest; model_file: digest format;

@@ -14,9 +14,10 @@ DECLARE
     ['PUBLIC', 'risk_alert capture() follow_reference()'],
     -- Views and check_setup() call them.  In 0.1 they did not, and roles that were given what these
     -- took then go on using them.  This alone lets nobody call them: they may not use their schema.
-    ['PUBLIC', '_queued() _sees_values() _ticket() _check_setup() _citus_kind() _distribution_column()'],
+    ['PUBLIC', '_queued() _sees_values() _ticket() _check_setup() _citus_kind() _distribution_column()
+                _proposal_conflict()'],
     -- PL/pgSQL finds helpers by their names; the other roles call none that does.
-    ['risk_alert_admin risk_alert_analyst', 'risk_alert_internal'],
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'risk_alert_internal'],
 
     -- configure
     ['risk_alert_admin',
@@ -28,21 +29,25 @@ DECLARE
       load_model() alter_model() drop_model() _load_model() _alter_model() _drop_model()
       create_rule() alter_rule() drop_rule() _create_rule() _alter_rule() _drop_rule()
       set_deadline() set_breaker() _set_breaker() set_audit_sample() _set_audit_sample()
-      create_list() drop_list() list_add() list_remove() replace_list() file_lines()
-      _create_list() _drop_list() _list_add() _list_remove() _replace_list()
-      _publish_replacement() _clean_values() _not_emptied() _equal_entries()
+      create_list() drop_list() _create_list() _drop_list() grant_list() revoke_list() _grant_list()
       import_rules() _import_rules() restore_rule_set() _restore_rule_set()
-      propose_changes() approve_changes() reject_changes()
-      _try_changes() _propose_changes() _decide_proposal() _reject_changes() _present_definition()
-      list_entries=arwd'],
+      approve_changes() _approve_changes() list_entries=arwd'],
+
+    -- Analysts propose changes, withdraw their own proposals, and change lists that were granted to them
+    ['risk_alert_admin risk_alert_analyst',
+     'propose_changes() reject_changes() backtest_changes() _try_changes() _propose_changes() _reject_changes()
+      _try_statements() _try_for_analyst() _begin_trial() _end_trial() _changed_rule_set()
+      list_add() list_remove() replace_list() file_lines() _list_add() _list_remove() _replace_list()
+      _publish_entries() _publish_granted() _publish_replacement() _clean_values() _not_emptied()'],
 
     -- score; conditions call in_list() and the like with the rights of their owner
-    ['risk_alert_admin risk_alert_analyst risk_alert_scorer', 'risk_score() risk_assess()'],
-    ['risk_alert_admin risk_alert_analyst', 'in_list() distance_km() speed_kmh() backtest() backtest_events() rule_impact() explain_event()
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_scorer', 'risk_score() risk_assess()'],
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'in_list() distance_km() speed_kmh() backtest() backtest_events() rule_impact() explain_event()
+      rule_variants() backtest_proposal() _proposed_rule_set()
       check_feature() _feature_check() backtest_models() compare_models() _stability_index() model_performance'],
 
     -- read configuration and alerts, here and on other nodes
-    ['risk_alert_admin risk_alert_analyst',
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader',
      'models predict() features rules lists list_history rule_set_history _aggregate() _aggregate_parts() feature_sql()
       stream_references export_rules() rule_set_diff() proposals proposal_diff()
       alerts open_alerts alert_events alert_history rule_performance refused_events
@@ -50,31 +55,39 @@ DECLARE
       alerts_since() alerts_cursor() snoozes deadlines
       report() _html() _html_number() _html_share() _html_span() _html_bars() _html_table() _html_row()
       _report_figures() _report_delay() _report_times() _report_scores() _report_rules() _report_entities() _report_changes()
-      _report_change()
+      _report_change() _report_periods() _report_sample() _period_figures() _has_label() _html_amount()
+      rule_firings daily_alerts() daily_frauds() analyst_activity() _daily_alerts() _daily_frauds() _list_frauds()
+      _alerted() _resolutions() list_grants may_change_list() _not_null()
       cluster_alerts cluster_rule_sets _cluster_alerts() _cluster_rule_sets()'],
 
-    ['risk_alert_analyst', 'list_entries'],
+    ['risk_alert_analyst risk_alert_reader', 'list_entries'],
 
     -- erase what is stored of somebody, which also takes SELECT on the table
     ['risk_alert_admin', 'forget() _forget() _forget_rows() _stored_text() _check_snapshot()'],
-    ['risk_alert_admin risk_alert_analyst', 'erasures'],
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'erasures'],
 
     -- look at alerts in other ways
-    ['risk_alert_admin risk_alert_analyst',
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader',
      'alerts_export _cell() entity_events() entity_alerts() _equals()
       recheck() _score_again() _alert_xid() _event_of_alert() _widen_xid() _written_since()
       _lists_used() _recheck() _entity_events() _fixed_input() _fixed_output()
       _column_base_type() _equals_text() _compares_time()
       _spans_nodes() _is_forwarded() _warn_one_node() _rows_of_other_nodes() _entity_events_of_nodes()'],
 
+    -- the queue, and one alert in detail
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader',
+     'alert_queue() alert_counts() _queue_page() _group_counts() _check_queue() _other_nodes() _rows_of_nodes()
+      alert_details() alert_row() explain_alert() _shown_alert() _alert_context() _table_of_alert() _key_values()
+      _alert_row() _explain_alert() _explain_as_of() _mentions()'],
+
     -- alarms
     ['risk_alert_admin', 'set_rule_alarm() set_null_alarm() set_list_alarm()'],
-    ['risk_alert_admin risk_alert_analyst', 'alarms'],
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'alarms'],
     ['pg_database_owner', 'alarm alarm_alarm_id_seq'],
 
     -- work on alerts: who writes the rules does not label the alerts, unless granted both roles
     ['risk_alert_analyst',
-     'next_alert() acknowledge() assign() unassign() add_note() resolve(bigint,text,text,interval)
+     'next_alert() acknowledge() assign() unassign() add_note() resolve(bigint,text,text,interval,boolean)
       resolve_alerts() reopen() snooze() unsnooze() _snooze() _unsnooze()
       _next_alert() _acknowledge() _assign() _unassign() _add_note() _resolve()
       _resolve_alerts() _reopen()'],
@@ -82,14 +95,14 @@ DECLARE
     -- deliver alerts
     ['risk_alert_delivery',
      'declare_destinations() queue_deliveries() lease_deliveries() finish_deliveries()'],
-    ['risk_alert_admin', 'retry_deliveries()'],
+    ['risk_alert_admin', 'retry_deliveries() drop_destination()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_delivery', 'deliveries'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_monitor risk_alert_delivery',
      'stat_deliveries'],
     ['pg_database_owner', 'destination delivery delivery_delivery_id_seq'],
 
     -- statistics
-    ['risk_alert_admin risk_alert_analyst risk_alert_monitor',
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_monitor',
      'streams stat_streams stat_workers stat_alerts stat_rules stat_features stat_screen stat_progress
       stat_lists _shared_lists() _list_checksum()
       failed_evaluations check_setup() drain() _qualified() _worker_status() _cache_status()
@@ -99,21 +112,21 @@ DECLARE
     ['risk_alert_admin', 'risk_alert_node'],
 
     -- ask nodes, which takes USAGE of the foreign server, too, and a user mapping; and about them
-    ['risk_alert_admin risk_alert_analyst',
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader',
      'on_node() pick_node() check_node() _check_node() _look_at_node() _library_version()'],
-    ['risk_alert_admin risk_alert_analyst risk_alert_locker', 'is_leader()'],
-    ['risk_alert_admin risk_alert_analyst risk_alert_monitor',
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_locker', 'is_leader()'],
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_monitor',
      'nodes stat_nodes _members() _node_status() _option() cluster_health _ask_nodes()'],
 
     -- run global transactions, and finish them.  COMMIT may tell an application to ask for the outcome.
     ['risk_alert_admin risk_alert_transactor', 'global_execute() global_execute_all()'],
-    ['risk_alert_admin risk_alert_analyst risk_alert_monitor risk_alert_transactor',
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_monitor risk_alert_transactor',
      'global_outcome() _global_outcome()'],
     ['risk_alert_admin',
      'resolve(text,text) _resolve_branches() _local_outcome() _coordinator_alive()
       _branch_fate() _hear_by_hand() settle_lost_part() _parts_with() _part_committed()
       _votes_to_commit() _parts_missing() _node_answers()'],
-    ['risk_alert_admin risk_alert_analyst risk_alert_monitor',
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_monitor',
      'global_transactions decisions_by_hand lost_parts stat_recovery
       _gid() _global_unfinished() _recovery_status()'],
 
@@ -127,8 +140,8 @@ DECLARE
       _publish_lock_all() _publish_lock() _publish_state() _current_rule_set() _published_rule_set()
       _publish_apply() _publish_apply_as() _list_contents() _list_lock() _list_state()
       _note_list_epoch() _list_apply() _publish_list() _publications() _published()
-      _adopt_rule_set() _set_list_as() _adopt_list() _not_null()
-      publish_list() _share_list() _freeze_list() _is_unpublished() _list_status() _status_on()
+      _adopt_rule_set() _set_list_as() _adopt_list()
+      _equal_entries() publish_list() _share_list() _freeze_list() _is_unpublished() _list_status() _status_on()
       _losing_nodes() _warn_of_losses()
       set_owners() _stream_setup() _store_owners() _prepare_stream() _state_for() _check_screen()
       _own_node_problem() _check_same_types() _collated_type()
@@ -139,10 +152,11 @@ DECLARE
 
     -- ranges of alert ids, and alerts of other nodes
     ['risk_alert_admin', '_number_nodes() _store_alert_ranges()'],
-    ['risk_alert_admin risk_alert_analyst',
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader',
      '_alert_ranges() _this_node() _range_of() _node_of_alert() _call_as_analyst() _answer_analyst()
       _is_elsewhere()'],
-    ['risk_alert_analyst', '_forward() _resolve_on_nodes() _next_alert_of_nodes() _next_alert_rank()'],
+    ['risk_alert_analyst', '_forward() _resolve_on() _resolve_elsewhere() _resolve_on_nodes()
+                            _next_alert_of_nodes() _next_alert_rank()'],
 
     -- the Paxos register: nodes ask each other as a member of risk_alert_admin.  What gives an
     -- acceptor its vote is left to the owner of the extension.
@@ -156,13 +170,13 @@ DECLARE
       try_advisory_lock() try_advisory_lock_shared()
       try_advisory_xact_lock() try_advisory_xact_lock_shared()
       advisory_unlock() advisory_unlock_shared() advisory_unlock_all() check_fence()'],
-    ['risk_alert_admin risk_alert_analyst risk_alert_monitor risk_alert_locker',
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_monitor risk_alert_locker',
      'advisory_locks stat_coordination _lock_entries() _lock_list() _lock_status()'],
 
     -- pg_dump, run by the database's owner: what pg_extension_config_dump() names
     ['pg_database_owner',
      'renamed_column erasure erasure_erasure_id_seq
-      stream audit_sample feature rule list list_entry list_past list_past_since list_epoch
+      stream audit_sample feature rule list list_entry list_grant list_past list_past_since list_epoch
       rule_set alert alert_event alert_change fence once alert_range
       refused_event refused_event_refused_id_seq snooze snooze_snooze_id_seq alert_deadline
       stream_option reference reference_reference_id_seq rescore timer cluster_stream

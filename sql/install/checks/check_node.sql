@@ -49,7 +49,7 @@ BEGIN
                    (SELECT pg_catalog.string_agg(r.rolname::text, ', ' ORDER BY r.rolname)
                       FROM pg_catalog.pg_roles r
                      WHERE r.rolname IN ('risk_alert_admin', 'risk_alert_analyst', 'risk_alert_monitor', 'risk_alert_locker',
-                                         'risk_alert_scorer', 'risk_alert_transactor')
+                                         'risk_alert_scorer', 'risk_alert_transactor', 'risk_alert_reader')
                        AND pg_catalog.pg_has_role(r.oid, 'USAGE')),
                    (SELECT s.ssl FROM pg_catalog.pg_stat_ssl s WHERE s.pid = pg_catalog.pg_backend_pid()),
                    pg_catalog.inet_server_addr(),
@@ -213,7 +213,7 @@ BEGIN
             pg_catalog.format('GRANT risk_alert_admin TO %I -- on that server', f.usename))::risk_alert_internal._finding;
     ELSE
         SELECT pg_catalog.string_agg(pg_catalog.format('%s (%s)', u.use, pg_catalog.array_to_string(u.roles, ' or ')), '; ' ORDER BY u.n) INTO lacks
-          FROM (VALUES (1, 'read alerts', '{risk_alert_admin,risk_alert_analyst}'::text[]),
+          FROM (VALUES (1, 'read alerts', '{risk_alert_admin,risk_alert_analyst,risk_alert_reader}'::text[]),
                        (2, 'score', '{risk_alert_admin,risk_alert_analyst,risk_alert_scorer}'),
                        (3, 'work on alerts', '{risk_alert_analyst}'),
                        (4, 'configure, answer recovery, vote as Paxos acceptor', '{risk_alert_admin}'),

@@ -266,7 +266,8 @@ COMMENT ON FUNCTION risk_alert_internal._report_scores(text, timestamptz, timest
 REVOKE ALL ON FUNCTION risk_alert_internal._report_scores(text, timestamptz, timestamptz) FROM PUBLIC;
 
 -- With a label, also how many of the events that it marks each rule has found
-CREATE FUNCTION risk_alert_internal._report_rules(stream text, from_time timestamptz, to_time timestamptz, label text) RETURNS text
+CREATE FUNCTION risk_alert_internal._report_rules(stream text, from_time timestamptz, to_time timestamptz, label text,
+                                                  label_delay interval) RETURNS text
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
@@ -274,12 +275,18 @@ DECLARE
     header text[] := '{Rule,Status,Fired,Alerts,True positives,False positives,Not resolved,Precision}';
     align text := 'ldrrrrrr';
     found jsonb := '{}';
+    has_label bool := risk_alert_internal._has_label(stream, label);
+    has_amount bool := EXISTS (SELECT FROM risk_alert.streams s WHERE s.stream = _report_rules.stream AND s.amount IS NOT NULL);
 BEGIN
-    IF label IS NOT NULL THEN
+    IF has_amount THEN
+        header := header || '{Amount confirmed}'::text[];
+        align := align || 'r';
+    END IF;
+    IF has_label THEN
         header := header || '{Recall}'::text[];
         align := align || 'r';
         found := (SELECT jsonb_object_agg(b.rule, b.recall)
-                    FROM risk_alert.backtest(stream, from_time, to_time, label => label) b WHERE b.rule IS NOT NULL);
+                    FROM risk_alert.backtest(stream, from_time, to_time, label, label_delay) b WHERE b.rule IS NOT NULL);
     END IF;
     RETURN E'<h2>Rules</h2>\n' || risk_alert_internal._html_table(header, align, ARRAY(
         SELECT risk_alert_internal._html_row(align, VARIADIC
@@ -287,13 +294,14 @@ BEGIN
                          risk_alert_internal._html_number(q.fired), risk_alert_internal._html_number(q.alerts),
                          risk_alert_internal._html_number(q.true_positives), risk_alert_internal._html_number(q.false_positives),
                          risk_alert_internal._html_number(q.open), risk_alert_internal._html_share(q.precision)]
-                   || CASE WHEN label IS NOT NULL THEN ARRAY[risk_alert_internal._html_share((found ->> q.rule)::numeric)] END)
+                   || CASE WHEN has_amount THEN ARRAY[risk_alert_internal._html_amount(q.amount_caught)] END
+                   || CASE WHEN has_label THEN ARRAY[risk_alert_internal._html_share((found ->> q.rule)::numeric)] END)
           FROM risk_alert_internal._rule_quality(stream, from_time, to_time) q
          ORDER BY q.alerts DESC, q.fired DESC, q.rule));
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._report_rules(text, timestamptz, timestamptz, text) IS 'internal: the rules and what they found, for report()';
-REVOKE ALL ON FUNCTION risk_alert_internal._report_rules(text, timestamptz, timestamptz, text) FROM PUBLIC;
+COMMENT ON FUNCTION risk_alert_internal._report_rules(text, timestamptz, timestamptz, text, interval) IS 'internal: the rules and what they found, for report()';
+REVOKE ALL ON FUNCTION risk_alert_internal._report_rules(text, timestamptz, timestamptz, text, interval) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._report_entities(stream text, from_time timestamptz, to_time timestamptz) RETURNS text
     LANGUAGE sql STABLE PARALLEL SAFE
@@ -322,10 +330,12 @@ CREATE FUNCTION risk_alert_internal._report_change(before jsonb, after jsonb) RE
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT string_agg(CASE WHEN length(concat(before ->> k, after ->> k)) > 40 THEN k
-                           ELSE format('%s %s, was %s', k, COALESCE(after ->> k, 'none'),
-                                       COALESCE(before ->> k, 'none')) END, '; ' ORDER BY k)
-      FROM jsonb_object_keys(before || after) k
-     WHERE before -> k IS DISTINCT FROM after -> k AND k <> 'owner'
+                           ELSE format('%s %s, was %s', k, COALESCE(after ->> k, d.omitted),
+                                       COALESCE(before ->> k, d.omitted)) END, '; ' ORDER BY k)
+      FROM jsonb_object_keys(before || after) k,
+           -- a definition omits attributes that have their default
+           COALESCE('{"rollout": 100, "priority": 0, "counts": "stored", "scope": "node"}'::jsonb ->> k, 'none') d (omitted)
+     WHERE before -> k IS DISTINCT FROM after -> k AND k NOT IN ('owner', 'former_owner')
 $$;
 COMMENT ON FUNCTION risk_alert_internal._report_change(jsonb, jsonb) IS
     'internal: the fields of an object that have changed, in words';
@@ -387,7 +397,8 @@ COMMENT ON FUNCTION risk_alert_internal._report_changes(text, timestamptz, times
 REVOKE ALL ON FUNCTION risk_alert_internal._report_changes(text, timestamptz, timestamptz) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.report(stream text, from_time timestamptz DEFAULT now() - interval '7 days',
-                                  to_time timestamptz DEFAULT now(), label text DEFAULT NULL) RETURNS text
+                                  to_time timestamptz DEFAULT now(), label text DEFAULT NULL,
+                                  label_delay interval DEFAULT NULL) RETURNS text
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
@@ -406,7 +417,8 @@ BEGIN
     period := format('%s to %s', to_char(from_time, 'FMDD Month YYYY HH24:MI'), to_char(to_time, 'FMDD Month YYYY HH24:MI'));
     period := format('%s (%s)', regexp_replace(period, ' +', ' ', 'g'), risk_alert_internal._html(current_setting('TimeZone')));
     PERFORM risk_alert_internal._warn_one_node('report', stream,
-        ARRAY[to_jsonb(from_time) #>> '{}', to_jsonb(to_time) #>> '{}', label]);
+        ARRAY[to_jsonb(from_time) #>> '{}', to_jsonb(to_time) #>> '{}', label]
+        || CASE WHEN label_delay IS NOT NULL THEN ARRAY[label_delay::text] END);
     IF risk_alert_internal._spans_nodes(stream) THEN
         period := format('%s, node %s only', period, risk_alert_internal._html(risk_alert_internal._this_node()));
     END IF;
@@ -453,15 +465,17 @@ td.r, .d { white-space: nowrap }
 $css$
         || format(E'<h1>Alerts of %s</h1>\n<p>%s</p>\n', risk_alert_internal._html(stream), period)
         || risk_alert_internal._report_figures(stream, from_time, to_time)
+        || risk_alert_internal._report_periods(stream, from_time, to_time, label)
         || risk_alert_internal._report_times(stream, from_time, to_time)
         || risk_alert_internal._report_scores(stream, from_time, to_time)
-        || risk_alert_internal._report_rules(stream, from_time, to_time, label)
+        || risk_alert_internal._report_rules(stream, from_time, to_time, label, label_delay)
+        || risk_alert_internal._report_sample(stream, from_time, to_time)
         || risk_alert_internal._report_entities(stream, from_time, to_time)
         || risk_alert_internal._report_changes(stream, from_time, to_time)
         || E'</body>\n</html>\n';
 END
 $$;
-COMMENT ON FUNCTION risk_alert.report(text, timestamptz, timestamptz, text) IS
-    'returns a self-contained HTML page about a stream''s alerts in a period; `label` is a condition that is true for '
-    'frauds, used to compute the rules'' recall';
-REVOKE ALL ON FUNCTION risk_alert.report(text, timestamptz, timestamptz, text) FROM PUBLIC;
+COMMENT ON FUNCTION risk_alert.report(text, timestamptz, timestamptz, text, interval) IS
+    'returns a self-contained HTML page about a stream''s alerts in a period; with a label, also about the frauds and '
+    'the money caught and missed, and the rules'' recall. `label` and `label_delay` are as in backtest()';
+REVOKE ALL ON FUNCTION risk_alert.report(text, timestamptz, timestamptz, text, interval) FROM PUBLIC;

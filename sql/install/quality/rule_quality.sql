@@ -5,7 +5,7 @@
 
 CREATE FUNCTION risk_alert_internal._rule_quality(stream text, from_time timestamptz, to_time timestamptz)
     RETURNS TABLE (rule text, status text, fired bigint, alerts bigint, true_positives bigint, false_positives bigint,
-                   inconclusive bigint, open bigint, "precision" numeric)
+                   inconclusive bigint, open bigint, "precision" numeric, amount_caught numeric)
     LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
 AS $$
@@ -23,7 +23,8 @@ BEGIN
                    pg_catalog.count(*) FILTER (WHERE a.outcome = 'true_positive') AS true_positives,
                    pg_catalog.count(*) FILTER (WHERE a.outcome = 'false_positive') AS false_positives,
                    pg_catalog.count(*) FILTER (WHERE a.outcome = 'inconclusive') AS inconclusive,
-                   pg_catalog.count(*) FILTER (WHERE a.outcome IS NULL) AS open
+                   pg_catalog.count(*) FILTER (WHERE a.outcome IS NULL) AS open,
+                   pg_catalog.sum(a.amount) FILTER (WHERE a.outcome = 'true_positive') AS amount_caught
               FROM risk_alert.alert a
              CROSS JOIN LATERAL pg_catalog.unnest(COALESCE(a.first_rules, a.rules)) r (name)
              WHERE a.stream = _rule_quality.stream AND a.event_key IS NOT NULL
@@ -39,7 +40,8 @@ BEGIN
                COALESCE(r.true_positives, 0), COALESCE(r.false_positives, 0),
                COALESCE(r.inconclusive, 0), COALESCE(r.open, 0),
                pg_catalog.round(r.true_positives::numeric
-                                / NULLIF(r.true_positives + r.false_positives, 0), 4)
+                                / NULLIF(r.true_positives + r.false_positives, 0), 4),
+               r.amount_caught
           FROM present p FULL JOIN counted c USING (name) FULL JOIN raised r USING (name)
          ORDER BY name;
     IF NOT FOUND THEN
@@ -55,7 +57,7 @@ REVOKE ALL ON FUNCTION risk_alert_internal._rule_quality(text, timestamptz, time
 CREATE FUNCTION risk_alert.rule_quality(stream text, from_time timestamptz DEFAULT NULL,
                                         to_time timestamptz DEFAULT NULL)
     RETURNS TABLE (rule text, status text, fired bigint, alerts bigint, true_positives bigint, false_positives bigint,
-                   inconclusive bigint, open bigint, "precision" numeric)
+                   inconclusive bigint, open bigint, "precision" numeric, amount_caught numeric)
     LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
 AS $$
@@ -66,7 +68,8 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert.rule_quality(text, timestamptz, timestamptz) IS
-    'returns for each rule how often it fired in a period, how many alerts resulted, and their outcomes';
+    'returns for each rule how often it fired in a period, how many alerts resulted, their outcomes, and the amount '
+    'of the true positives';
 REVOKE ALL ON FUNCTION risk_alert.rule_quality(text, timestamptz, timestamptz) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.rule_overlap(stream text, from_time timestamptz DEFAULT NULL, to_time timestamptz DEFAULT NULL)

@@ -112,8 +112,8 @@ BEGIN
     EXECUTE format('CREATE SERVER %I FOREIGN DATA WRAPPER risk_alert_node '
                    'OPTIONS (host %L, port %L, citus_group %L)', asked.result, host, port, groupid);
     EXECUTE format('CREATE USER MAPPING FOR PUBLIC SERVER %I OPTIONS (password_required ''false'')', asked.result);
-    EXECUTE format('GRANT USAGE ON FOREIGN SERVER %I TO risk_alert_admin, risk_alert_analyst, risk_alert_monitor',
-                   asked.result);
+    EXECUTE format('GRANT USAGE ON FOREIGN SERVER %I TO risk_alert_admin, risk_alert_analyst, risk_alert_monitor, '
+                   'risk_alert_reader', asked.result);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._add_citus_server(int, text, int) IS

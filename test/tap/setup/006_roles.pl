@@ -13,7 +13,7 @@ use Test::More;
 
 # A role may call a helper if something that the table gives it calls that with the caller's rights.
 # These are the others:
-my @backtest = qw(_aggregate_parts _feature_check);	# check_feature() and backtests of earlier rules call them
+my @backtest = qw(_aggregate_parts _feature_check _proposed_rule_set);	# check_feature() and backtests call them
 my %helpers = (
 	# Recovery, the Paxos register, nodes that catch up (src/cluster/), src/scale/ and run_once() call them on
 	# other nodes, as a member of that role.
@@ -21,13 +21,14 @@ my %helpers = (
 		  _local_outcome _part_committed _parts_with _paxos_accept _paxos_decided _paxos_forget
 		  _paxos_learn _paxos_promise _paxos_votes _publications _published
 		  _node_answers _number_nodes _parts_missing _votes_to_commit
-		  _answer_requests _read_rows _send_changes _take_changes), @backtest ],
-	risk_alert_analyst => [ @backtest ],
+		  _answer_requests _read_rows _send_changes _take_changes _changed_rule_set), @backtest ],
+	risk_alert_analyst => [ '_changed_rule_set', @backtest ],
+	risk_alert_reader => [ @backtest ],
 	# Views and check_setup() call them, which users may have granted to others; see base/rights.sql.
-	public => [ qw(_check_setup _citus_kind _distribution_column _queued _sees_values _ticket) ]);
+	public => [ qw(_check_setup _citus_kind _distribution_column _proposal_conflict _queued _sees_values _ticket) ]);
 
 my @groups = qw(risk_alert_admin risk_alert_analyst risk_alert_monitor risk_alert_locker
-  risk_alert_scorer risk_alert_transactor);
+  risk_alert_scorer risk_alert_transactor risk_alert_reader risk_alert_delivery);
 my $node = new_node('roles');
 create_payments($node);
 $node->safe_psql('postgres', 'CREATE ROLE db_owner; ALTER DATABASE postgres OWNER TO db_owner');
@@ -94,7 +95,7 @@ WITH object (class, oid, kind, schema, name, argument, definer, body, rights) AS
 ), role (role) AS (
 	VALUES ('public'), ('risk_alert_admin'), ('risk_alert_analyst'), ('risk_alert_monitor'),
 		   ('risk_alert_locker'), ('risk_alert_scorer'), ('risk_alert_transactor'), ('pg_monitor'),
-		   ('db_owner')
+		   ('risk_alert_reader'), ('risk_alert_delivery'), ('db_owner')
 )
 SELECT o.oid, o.kind, o.schema, o.name, o.argument, o.definer, r.rights,
 	   o.oid = ANY (e.extconfig::oid[]) AS dumped,
@@ -168,6 +169,10 @@ foreach my $role ('public', @groups)
 		while (defined(my $used = shift @uses))
 		{
 			my $kind = $object{$used}{kind};
+
+			# these check first whether the caller may
+			next if $role ne 'risk_alert_admin'
+			  && "$o->{name} $object{$used}{name}" =~ /^(?:_publish_entries _publish_list|_try_statements drop_rule)$/;
 			if ($kind eq 'view' && $o->{kind} eq 'view')
 			{
 				push @uses, @{ $object{$used}{uses} };
@@ -195,9 +200,9 @@ foreach my $o (sort { "$a->{kind} $a->{name}" cmp "$b->{kind} $b->{name}" } valu
 			my %use = (function => 'EXECUTE', view => 'SELECT', wrapper => 'USAGE');
 			$right = $use{ $o->{kind} };
 
-			# who may change lists may also do it in this view
+			# who may change all lists may also do it in this view
 			$right .= ',INSERT,UPDATE,DELETE'
-			  if $o->{name} eq 'list_entries' && readme('list_add', 'list')->{$role};
+			  if $o->{name} eq 'list_entries' && readme('grant_list', 'list')->{$role};
 		}
 		elsif ($o->{kind} eq 'type' || $o->{name} eq 'risk_alert'
 			|| $o->{name} eq 'risk_alert_internal' && $looks_up{$role})

@@ -30,7 +30,7 @@ cmp_ok(scalar(@functions), '>', 200, 'the catalog names the functions');
 
 my %called;
 foreach my $role (qw(nobody risk_alert_admin risk_alert_analyst risk_alert_monitor risk_alert_locker
-	risk_alert_scorer risk_alert_transactor postgres))
+	risk_alert_scorer risk_alert_transactor risk_alert_delivery postgres))
 {
 	my %may = map { $_ => 1 } split(/\n/, $node->safe_psql('postgres', qq{
 SELECT oid FROM pg_proc WHERE pronamespace::regnamespace::text LIKE 'risk_alert%'

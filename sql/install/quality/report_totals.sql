@@ -1,0 +1,105 @@
+-- The parts of report() about frauds and money: the period beside the one before, and the audit sample.
+
+CREATE FUNCTION risk_alert_internal._html_amount(value numeric) RETURNS text
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT CASE WHEN value IS NULL THEN '&ndash;' WHEN NOT abs(value) < 1e30 THEN value::text
+                ELSE regexp_replace(round(value, 2)::text, E'(\\d)(?=(\\d\\d\\d)+[.])', E'\\1,', 'g') END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._html_amount(numeric) IS 'internal: 12,345.60';
+REVOKE ALL ON FUNCTION risk_alert_internal._html_amount(numeric) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._has_label(stream text, label text) RETURNS bool
+    LANGUAGE sql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT label IS NOT NULL OR EXISTS (
+        SELECT FROM risk_alert.streams s JOIN pg_class c ON c.relname = (parse_ident(s.table_name, false))[2]
+         WHERE s.stream = _has_label.stream AND s.label IS NOT NULL AND risk_alert_internal._qualified(c.oid) = s.table_name
+           AND has_table_privilege(c.oid, 'SELECT') AND NOT row_security_active(c.oid))
+$$;
+COMMENT ON FUNCTION risk_alert_internal._has_label(text, text) IS
+    'internal: is a label given, or does the stream have one that the caller can use?';
+REVOKE ALL ON FUNCTION risk_alert_internal._has_label(text, text) FROM PUBLIC;
+
+-- The figures of one period as HTML, in the order of _report_periods(); NULL where they do not apply
+CREATE FUNCTION risk_alert_internal._period_figures(stream text, from_time timestamptz, to_time timestamptz, label text)
+    RETURNS text[]
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    has_amount bool := EXISTS (SELECT FROM risk_alert.streams s WHERE s.stream = _period_figures.stream AND s.amount IS NOT NULL);
+    figures text[];
+BEGIN
+    SELECT ARRAY[risk_alert_internal._html_number(COALESCE(sum(d.alerts), 0)::bigint),
+                 risk_alert_internal._html_number(COALESCE(sum(d.true_positives), 0)::bigint),
+                 risk_alert_internal._html_share(sum(d.true_positives) / NULLIF(sum(d.true_positives + d.false_positives), 0)),
+                 CASE WHEN has_amount THEN risk_alert_internal._html_amount(COALESCE(sum(d.amount_confirmed), 0)) END]
+      INTO figures FROM risk_alert_internal._daily_alerts(stream, from_time, to_time, 'UTC') d;
+    IF risk_alert_internal._has_label(stream, label) THEN
+        SELECT figures || ARRAY[risk_alert_internal._html_number(COALESCE(sum(d.frauds), 0)::bigint),
+                                risk_alert_internal._html_number(COALESCE(sum(d.caught), 0)::bigint),
+                                risk_alert_internal._html_number(COALESCE(sum(d.frauds - d.caught), 0)::bigint),
+                                CASE WHEN has_amount THEN risk_alert_internal._html_amount(COALESCE(sum(d.amount_caught), 0)) END,
+                                CASE WHEN has_amount THEN risk_alert_internal._html_amount(COALESCE(sum(d.amount_missed), 0)) END]
+          INTO figures FROM risk_alert.daily_frauds(stream, from_time, to_time, label) d;
+    END IF;
+    RETURN figures;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._period_figures(text, timestamptz, timestamptz, text) IS
+    'internal: alerts, frauds and money of a period, for report()';
+REVOKE ALL ON FUNCTION risk_alert_internal._period_figures(text, timestamptz, timestamptz, text) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._report_periods(stream text, from_time timestamptz, to_time timestamptz, label text)
+    RETURNS text
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    -- a period of more than 1,000 years has nothing before it, and the subtraction could overflow
+    before timestamptz := CASE WHEN to_time - from_time < '1000 years' AND from_time > '0001-01-01Z'
+                               THEN from_time - (to_time - from_time) ELSE from_time END;
+BEGIN
+    RETURN E'<h2>Against the period before</h2>\n' || risk_alert_internal._html_table(
+        '{Figure,This period,The period before}', 'lrr', ARRAY(
+            SELECT risk_alert_internal._html_row('lrr', f.name, f.this, f.before)
+              FROM unnest('{Alerts,True positives,Precision,Amount confirmed,Frauds by the label,Frauds caught,Frauds missed,'
+                          'Amount caught,Amount missed}'::text[],
+                          risk_alert_internal._period_figures(stream, from_time, to_time, label),
+                          risk_alert_internal._period_figures(stream, before, from_time, label)) f (name, this, before)
+             WHERE f.this IS NOT NULL));
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._report_periods(text, timestamptz, timestamptz, text) IS
+    'internal: the period beside an equally long one before it, for report()';
+REVOKE ALL ON FUNCTION risk_alert_internal._report_periods(text, timestamptz, timestamptz, text) FROM PUBLIC;
+
+-- report() has warned already if other nodes are left out
+CREATE FUNCTION risk_alert_internal._report_sample(stream text, from_time timestamptz, to_time timestamptz) RETURNS text
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET client_min_messages = error
+AS $$
+DECLARE
+    m record;
+BEGIN
+    IF NOT EXISTS (SELECT FROM risk_alert.alerts a
+                    WHERE a.stream = _report_sample.stream AND a.decision = 'approve'
+                      AND a.raised_at >= from_time AND a.raised_at < to_time) THEN
+        RETURN '';
+    END IF;
+    SELECT * INTO m FROM risk_alert.missed_estimate(stream, from_time, to_time);
+    RETURN E'<h2>Audit sample of approved events</h2>\n' || risk_alert_internal._html_table(
+        '{Sampled,Reviewed,Frauds found,Share,At least,At most}', 'rrrrrr',
+        ARRAY[risk_alert_internal._html_row(
+            'rrrrrr', risk_alert_internal._html_number(m.sampled), risk_alert_internal._html_number(m.resolved),
+            risk_alert_internal._html_number(m.missed), risk_alert_internal._html_share(m.share, 2),
+            risk_alert_internal._html_share(m.at_least, 2), risk_alert_internal._html_share(m.at_most, 2))]);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._report_sample(text, timestamptz, timestamptz) IS
+    'internal: what reviews of the audit sample have found, for report()';
+REVOKE ALL ON FUNCTION risk_alert_internal._report_sample(text, timestamptz, timestamptz) FROM PUBLIC;

@@ -1,0 +1,187 @@
+-- Totals of a period, over all nodes: alerts and frauds by day, and the work of each analyst.
+--
+-- Days are those of the session's time zone.  Alerts about a rule itself and audit samples are left out.
+
+CREATE VIEW risk_alert.rule_firings AS
+    SELECT h.stream, h.rule, h.hour, h.fired FROM risk_alert.rule_hour h;
+COMMENT ON VIEW risk_alert.rule_firings IS 'how often each rule has fired on this node, by hour, for 400 days';
+COMMENT ON COLUMN risk_alert.rule_firings.stream IS 'name of the stream';
+COMMENT ON COLUMN risk_alert.rule_firings.rule IS 'name of the rule, which may have been dropped';
+COMMENT ON COLUMN risk_alert.rule_firings.hour IS 'start of the hour in which the events were scored';
+COMMENT ON COLUMN risk_alert.rule_firings.fired IS 'number of events for which the rule fired';
+
+-- An alert that is resolved has kept its deadline if that happened in time.  An unresolved one is late once it is due.
+CREATE FUNCTION risk_alert_internal._daily_alerts(of_stream text, from_time timestamptz, to_time timestamptz, zone text)
+    RETURNS TABLE (day date, alerts bigint, unresolved bigint, true_positives bigint, false_positives bigint,
+                   amount_confirmed numeric, on_time bigint, late bigint)
+    LANGUAGE plpgsql STABLE PARALLEL UNSAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+    SET plan_cache_mode = force_custom_plan
+    SET timezone = 'UTC'
+    SET work_mem = '64MB'
+    SET jit = off
+AS $$
+BEGIN
+    PERFORM set_config('timezone', zone, true);
+    RETURN QUERY
+        SELECT a.raised_at::date, count(*), count(*) FILTER (WHERE a.outcome IS NULL),
+               count(*) FILTER (WHERE a.outcome = 'true_positive'), count(*) FILTER (WHERE a.outcome = 'false_positive'),
+               COALESCE(sum(a.amount) FILTER (WHERE a.outcome = 'true_positive'), CASE WHEN count(a.amount) > 0 THEN 0 END),
+               count(*) FILTER (WHERE a.outcome IS NOT NULL AND c.resolved_at - a.raised_at <= d.within),
+               count(*) FILTER (WHERE CASE WHEN a.outcome IS NULL THEN now() ELSE c.resolved_at END - a.raised_at > d.within)
+          FROM risk_alert.alert a
+          LEFT JOIN risk_alert.alert_deadline d USING (severity)
+          LEFT JOIN (SELECT h.alert_id, max(h.changed_at) AS resolved_at FROM risk_alert.alert_change h
+                      WHERE h.action = 'resolved' AND h.changed_at >= COALESCE(from_time, '-infinity')
+                      GROUP BY h.alert_id) c USING (alert_id)
+         WHERE (of_stream IS NULL OR a.stream = of_stream) AND a.event_key IS NOT NULL AND a.decision <> 'approve'
+           AND a.raised_at >= COALESCE(from_time, '-infinity') AND a.raised_at < COALESCE(to_time, 'infinity')
+         GROUP BY 1;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._daily_alerts(text, timestamptz, timestamptz, text) IS
+    'internal: this node''s part of daily_alerts()';
+REVOKE ALL ON FUNCTION risk_alert_internal._daily_alerts(text, timestamptz, timestamptz, text) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert.daily_alerts(stream text, from_time timestamptz DEFAULT NULL, to_time timestamptz DEFAULT NULL)
+    RETURNS TABLE (day date, alerts bigint, unresolved bigint, true_positives bigint, false_positives bigint,
+                   amount_confirmed numeric, on_time bigint, late bigint)
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT t.day, sum(t.alerts)::bigint, sum(t.unresolved)::bigint, sum(t.true_positives)::bigint,
+           sum(t.false_positives)::bigint, sum(t.amount_confirmed), sum(t.on_time)::bigint, sum(t.late)::bigint
+      FROM (SELECT * FROM risk_alert_internal._daily_alerts(stream, from_time, to_time, current_setting('timezone'))
+            UNION ALL
+            SELECT r.*
+              FROM risk_alert_internal._rows_of_nodes(NULL, format(
+                       'SELECT * FROM risk_alert_internal._daily_alerts(%L, %L, %L, %L)', stream,
+                       to_jsonb(from_time) #>> '{}', to_jsonb(to_time) #>> '{}', current_setting('timezone'))) n,
+                   jsonb_to_record(n.result) r (day date, alerts bigint, unresolved bigint, true_positives bigint,
+                                                false_positives bigint, amount_confirmed numeric, on_time bigint,
+                                                late bigint)) t
+     GROUP BY t.day ORDER BY t.day
+$$;
+COMMENT ON FUNCTION risk_alert.daily_alerts(text, timestamptz, timestamptz) IS
+    'returns, by the day on which they were raised, the alerts of all nodes, their outcomes, the amount of the true '
+    'positives, and how many kept or missed their deadline; a NULL `stream` means all streams';
+REVOKE ALL ON FUNCTION risk_alert.daily_alerts(text, timestamptz, timestamptz) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._list_frauds(stream text, from_time timestamptz, to_time timestamptz, label text,
+                                                 label_delay interval, amount text)
+    RETURNS TABLE (event_key text, event_time timestamptz, amount numeric, events bigint)
+    LANGUAGE c STABLE PARALLEL UNSAFE SET risk_alert.backtest_by_time = on AS 'MODULE_PATHNAME', 'ra_list_frauds';
+COMMENT ON FUNCTION risk_alert_internal._list_frauds(text, timestamptz, timestamptz, text, interval, text) IS
+    'internal: a row for each fraud of a period, and rows without a key that count the other events';
+REVOKE ALL ON FUNCTION risk_alert_internal._list_frauds(text, timestamptz, timestamptz, text, interval, text) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._alerted(of_stream text, events jsonb, OUT event_key text, OUT event_time timestamptz)
+    RETURNS SETOF record
+    LANGUAGE sql STABLE PARALLEL SAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT f.event_key, f.event_time
+      FROM risk_alert.stream s, jsonb_to_recordset(events) f (event_key text, event_time timestamptz)
+     WHERE s.name = of_stream
+       AND EXISTS (SELECT FROM risk_alert.alert_event e JOIN risk_alert.alert a USING (alert_id)
+                    WHERE (e.stream_id, e.event_id, e.event_time)
+                          = (s.stream_id, risk_alert_internal._event_id(f.event_key), f.event_time)
+                      AND a.decision <> 'approve' OFFSET 0)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._alerted(text, jsonb) IS
+    'internal: those of the events that are part of an alert on this node';
+REVOKE ALL ON FUNCTION risk_alert_internal._alerted(text, jsonb) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._daily_frauds(stream text, from_time timestamptz, to_time timestamptz, label text,
+                                                  amount text, caller_path text)
+    RETURNS TABLE (day date, events bigint, frauds bigint, caught bigint, amount_caught numeric, amount_missed numeric)
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    listed jsonb;
+    keys jsonb;
+BEGIN
+    PERFORM set_config('search_path', caller_path, true);
+    SELECT pg_catalog.jsonb_agg(f) INTO listed
+      FROM risk_alert_internal._list_frauds(stream, from_time, to_time, label, NULL, amount) f;
+    PERFORM pg_catalog.set_config('search_path', 'pg_catalog, pg_temp', true);
+    keys := jsonb_path_query_array(listed, '$[*] ? (@.event_key != null)');
+    RETURN QUERY
+        SELECT f.event_time::date, sum(f.events)::bigint, count(f.event_key), count(c.event_key),
+               sum(CASE WHEN c.event_key IS NOT NULL THEN f.amount WHEN f.amount IS NOT NULL THEN 0 END),
+               sum(CASE WHEN c.event_key IS NULL THEN f.amount WHEN f.amount IS NOT NULL THEN 0 END)
+          FROM jsonb_to_recordset(listed) f (event_key text, event_time timestamptz, amount numeric, events bigint)
+          LEFT JOIN (SELECT * FROM risk_alert_internal._alerted(stream, keys)
+                     UNION
+                     SELECT r.*
+                       FROM risk_alert_internal._rows_of_nodes(risk_alert_internal._spans_nodes(stream), format(
+                                'SELECT * FROM risk_alert_internal._alerted(%L, %L)', stream, keys)) n,
+                            jsonb_to_record(n.result) r (event_key text, event_time timestamptz)) c
+                 USING (event_key, event_time)
+         GROUP BY 1 ORDER BY 1;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._daily_frauds(text, timestamptz, timestamptz, text, text, text) IS
+    'internal: daily_frauds(), which reads the label under the given search_path';
+REVOKE ALL ON FUNCTION risk_alert_internal._daily_frauds(text, timestamptz, timestamptz, text, text, text) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert.daily_frauds(stream text, from_time timestamptz DEFAULT NULL, to_time timestamptz DEFAULT NULL,
+                                        label text DEFAULT NULL, amount text DEFAULT NULL)
+    RETURNS TABLE (day date, events bigint, frauds bigint, caught bigint, amount_caught numeric, amount_missed numeric)
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+BEGIN ATOMIC
+    SELECT * FROM risk_alert_internal._daily_frauds(stream, from_time, to_time, label, amount,
+                                                    pg_catalog.current_setting('search_path'));
+END;
+COMMENT ON FUNCTION risk_alert.daily_frauds(text, timestamptz, timestamptz, text, text) IS
+    'returns, by the day of the event time, the events, the frauds by the label, those of them that are part of an '
+    'alert, and the amounts caught and missed; `label` and `amount` default to the stream''s';
+REVOKE ALL ON FUNCTION risk_alert.daily_frauds(text, timestamptz, timestamptz, text, text) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._resolutions(of_stream text, from_time timestamptz, to_time timestamptz)
+    RETURNS TABLE (analyst name, outcome text, seconds float8[])
+    LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+    SET plan_cache_mode = force_custom_plan
+    SET work_mem = '64MB'
+    SET jit = off
+AS $$
+BEGIN
+    RETURN QUERY
+        SELECT c.changed_by, a.outcome, array_agg(date_part('epoch', c.changed_at - a.raised_at))
+          FROM (SELECT DISTINCT ON (h.alert_id) h.alert_id, h.changed_by, h.changed_at FROM risk_alert.alert_change h
+                 WHERE h.action = 'resolved' AND h.changed_at >= COALESCE(from_time, '-infinity')
+                 ORDER BY h.alert_id, h.change_id DESC) c
+          JOIN risk_alert.alert a USING (alert_id)
+         WHERE a.status = 'resolved' AND (of_stream IS NULL OR a.stream = of_stream)
+           AND c.changed_at < COALESCE(to_time, 'infinity')
+         GROUP BY 1, 2;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._resolutions(text, timestamptz, timestamptz) IS
+    'internal: this node''s part of analyst_activity()';
+REVOKE ALL ON FUNCTION risk_alert_internal._resolutions(text, timestamptz, timestamptz) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert.analyst_activity(stream text, from_time timestamptz DEFAULT NULL, to_time timestamptz DEFAULT NULL)
+    RETURNS TABLE (analyst name, resolved bigint, true_positives bigint, false_positives bigint, median_time interval)
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT t.analyst, count(*), count(*) FILTER (WHERE t.outcome = 'true_positive'),
+           count(*) FILTER (WHERE t.outcome = 'false_positive'),
+           make_interval(secs => percentile_cont(0.5) WITHIN GROUP (ORDER BY s.seconds))
+      FROM (SELECT * FROM risk_alert_internal._resolutions(stream, from_time, to_time)
+            UNION ALL
+            SELECT r.*
+              FROM risk_alert_internal._rows_of_nodes(NULL, format(
+                       'SELECT * FROM risk_alert_internal._resolutions(%L, %L, %L)', stream,
+                       to_jsonb(from_time) #>> '{}', to_jsonb(to_time) #>> '{}')) n,
+                   jsonb_to_record(n.result) r (analyst name, outcome text, seconds float8[])) t,
+           unnest(t.seconds) s (seconds)
+     GROUP BY t.analyst ORDER BY count(*) DESC, t.analyst
+$$;
+COMMENT ON FUNCTION risk_alert.analyst_activity(text, timestamptz, timestamptz) IS
+    'returns for each analyst the alerts of all nodes that were resolved in a period, and the median time from alert to '
+    'outcome; a NULL `stream` means all streams';
+REVOKE ALL ON FUNCTION risk_alert.analyst_activity(text, timestamptz, timestamptz) FROM PUBLIC;
