@@ -107,6 +107,7 @@ BEGIN
     INSERT INTO risk_alert.alert_change (alert_id, changed_by, action, note, old_status, new_status)
         SELECT a.alert_id, pg_catalog.pg_get_userbyid(caller), 'snoozed', reason, n.status, n.status
           FROM risk_alert.alert n WHERE n.alert_id = a.alert_id;
+    PERFORM risk_alert_internal._announce_change(ARRAY[a.alert_id], 'snoozed', caller);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._silence(risk_alert.alert, timestamptz, text, regrole) IS
@@ -157,6 +158,9 @@ BEGIN
     INSERT INTO risk_alert.alert_change (alert_id, changed_by, action, old_status, new_status)
         SELECT a.alert_id, pg_catalog.pg_get_userbyid(caller), 'unsnoozed', a.status, a.status
           FROM risk_alert.alert a WHERE a.alert_id = z.alert_id FOR SHARE;
+    IF FOUND THEN
+        PERFORM risk_alert_internal._announce_change(ARRAY[z.alert_id], 'unsnoozed', caller);
+    END IF;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._unsnooze(bigint, bigint) IS 'internal: see unsnooze()';
