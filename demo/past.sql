@@ -8,10 +8,7 @@ SELECT risk_alert.set_deadline('critical', '8 hours'), risk_alert.set_deadline('
        risk_alert.set_deadline('medium', '3 days');
 
 SELECT risk_alert.create_list('blocked_cards');
-SELECT to_regproc('risk_alert.grant_list') IS NOT NULL AS has_grants \gset
-\if :has_grants
 SELECT risk_alert.grant_list('blocked_cards', 'analyst');
-\endif
 SELECT risk_alert.create_rule('payments', 'blocked_card',
          condition => $$risk_alert.in_list('blocked_cards', card_id::text)$$,
          points => 100, severity => 'critical', reason => 'card {card_id} is blocked');
@@ -104,15 +101,12 @@ GROUP BY 1, rule;
 ALTER SYSTEM SET risk_alert.require_approval = on;
 SELECT pg_reload_conf();
 
-SELECT has_function_privilege('analyst', 'risk_alert.propose_changes(text, text, text)', 'EXECUTE') AS may_propose \gset
-\if :may_propose
 SET SESSION AUTHORIZATION analyst;
 SELECT risk_alert.propose_changes('payments',
          $$SELECT risk_alert.alter_rule('payments', 'bad_terminal',
              condition => 'terminal_reports_7d >= 1 AND terminal_reports_7d > 0.3 * terminal_payments_7d')$$,
          'At small terminals, the second report comes days after the first.');
 RESET SESSION AUTHORIZATION;
-\endif
 
 -- A live payment: like a random one of the first month, and now and then five times as large
 CREATE SEQUENCE demo.payment_id;
