@@ -182,7 +182,7 @@ REVOKE ALL ON FUNCTION risk_alert_internal._first_id(bool) FROM PUBLIC;
 -- Finds candidates by an index, and then applies all conditions and the order to them.
 CREATE FUNCTION risk_alert_internal._queue_page(
         queue text, of_stream text, of_severity text, of_rule text, search text, after bigint[], max_rows int,
-        analyst name, for_other_node bool)
+        analyst text, for_other_node bool)
     RETURNS TABLE (alert_id bigint, stream text, severity text, score int, decision text, entity text, amount numeric,
                    reason text, lead_rule text, events bigint, status text, assignee name, outcome text,
                    event_time timestamptz, raised_at timestamptz, due_at timestamptz, sort_key bigint[])
@@ -236,9 +236,9 @@ BEGIN
                LATERAL (SELECT * FROM risk_alert.alerts w WHERE w.alert_id = page.alert_id LIMIT 1) v;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._queue_page(text, text, text, text, text, bigint[], int, name, bool) IS
+COMMENT ON FUNCTION risk_alert_internal._queue_page(text, text, text, text, text, bigint[], int, text, bool) IS
     'internal: this node''s part of alert_queue()';
-REVOKE ALL ON FUNCTION risk_alert_internal._queue_page(text, text, text, text, text, bigint[], int, name, bool) FROM PUBLIC;
+REVOKE ALL ON FUNCTION risk_alert_internal._queue_page(text, text, text, text, text, bigint[], int, text, bool) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._check_queue(queue text, severity text, search text) RETURNS void
     LANGUAGE plpgsql IMMUTABLE PARALLEL SAFE
@@ -277,6 +277,7 @@ CREATE FUNCTION risk_alert.alert_queue(queue text DEFAULT 'open', stream text DE
 AS $$
 #variable_conflict use_variable
 DECLARE
+    analyst text COLLATE "default" := current_user;     -- the collation of a name would rule out indexes
     key bigint[];
 BEGIN
     queue := COALESCE(queue, 'open');
@@ -299,12 +300,12 @@ BEGIN
                array_to_string(p.sort_key, ',')
           FROM (SELECT NULLIF(current_setting('risk_alert.node_name', true), '') AS node, l.*
                   FROM risk_alert_internal._queue_page(queue, stream, severity, rule, search, key, max_rows,
-                                                       current_user, false) l
+                                                       analyst, false) l
                 UNION ALL
                 SELECT n.node, r.*
                   FROM risk_alert_internal._rows_of_nodes(cluster, format(
                            'SELECT * FROM risk_alert_internal._queue_page(%L, %L, %L, %L, %L, %L, %L, %L, true)',
-                           queue, stream, severity, rule, search, key, max_rows, current_user)) n,
+                           queue, stream, severity, rule, search, key, max_rows, analyst)) n,
                        jsonb_to_record(n.result) r (
                            alert_id bigint, stream text, severity text, score int, decision text, entity text,
                            amount numeric, reason text, lead_rule text, events bigint, status text, assignee name,
@@ -320,7 +321,7 @@ COMMENT ON FUNCTION risk_alert.alert_queue(text, text, text, text, text, text, i
 REVOKE ALL ON FUNCTION risk_alert.alert_queue(text, text, text, text, text, text, int, bool) FROM PUBLIC;
 
 -- Assigned alerts are few, and are counted by their own index, so that the scan of a group does little for each alert.
-CREATE FUNCTION risk_alert_internal._group_counts(search text, analyst name, for_other_node bool)
+CREATE FUNCTION risk_alert_internal._group_counts(search text, analyst text, for_other_node bool)
     RETURNS TABLE (stream text, rule text, severity text, queue text, alerts bigint)
     LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -365,9 +366,9 @@ BEGIN
          GROUP BY 1, 2, 3, 4 HAVING sum(q.alerts) > 0;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._group_counts(text, name, bool) IS
+COMMENT ON FUNCTION risk_alert_internal._group_counts(text, text, bool) IS
     'internal: the number of this node''s unresolved alerts in each group and queue';
-REVOKE ALL ON FUNCTION risk_alert_internal._group_counts(text, name, bool) FROM PUBLIC;
+REVOKE ALL ON FUNCTION risk_alert_internal._group_counts(text, text, bool) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.alert_counts(queue text DEFAULT 'open', stream text DEFAULT NULL, severity text DEFAULT NULL,
                                         rule text DEFAULT NULL, search text DEFAULT NULL, cluster bool DEFAULT NULL)
@@ -376,17 +377,19 @@ CREATE FUNCTION risk_alert.alert_counts(queue text DEFAULT 'open', stream text D
     SET search_path = pg_catalog, pg_temp
 AS $$
 #variable_conflict use_variable
+DECLARE
+    analyst text COLLATE "default" := current_user;
 BEGIN
     queue := COALESCE(queue, 'open');
     search := NULLIF(btrim(search), '');
     PERFORM risk_alert_internal._check_queue(queue, severity, search);
     RETURN QUERY
         SELECT f.facet, f.value, sum(c.alerts)::bigint
-          FROM (SELECT * FROM risk_alert_internal._group_counts(search, current_user, false)
+          FROM (SELECT * FROM risk_alert_internal._group_counts(search, analyst, false)
                 UNION ALL
                 SELECT r.*
                   FROM risk_alert_internal._rows_of_nodes(cluster, format(
-                           'SELECT * FROM risk_alert_internal._group_counts(%L, %L, true)', search, current_user)) n,
+                           'SELECT * FROM risk_alert_internal._group_counts(%L, %L, true)', search, analyst)) n,
                        jsonb_to_record(n.result) r (stream text, rule text, severity text, queue text, alerts bigint)
                 UNION ALL
                 SELECT NULL, NULL, NULL, unnest('{open,mine,unassigned,overdue}'::text[]), 0) c,

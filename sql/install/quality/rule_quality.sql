@@ -19,17 +19,20 @@ BEGIN
                AND h.hour < COALESCE(to_time, 'infinity')
              GROUP BY h.rule
         ), raised AS (
-            SELECT r.name, pg_catalog.count(*) AS alerts,
-                   pg_catalog.count(*) FILTER (WHERE a.outcome = 'true_positive') AS true_positives,
-                   pg_catalog.count(*) FILTER (WHERE a.outcome = 'false_positive') AS false_positives,
-                   pg_catalog.count(*) FILTER (WHERE a.outcome = 'inconclusive') AS inconclusive,
-                   pg_catalog.count(*) FILTER (WHERE a.outcome IS NULL) AS open,
+            SELECT r.name, pg_catalog.sum(a.n)::bigint AS alerts,
+                   COALESCE(pg_catalog.sum(a.n) FILTER (WHERE a.outcome = 'true_positive'), 0)::bigint AS true_positives,
+                   COALESCE(pg_catalog.sum(a.n) FILTER (WHERE a.outcome = 'false_positive'), 0)::bigint AS false_positives,
+                   pg_catalog.sum(a.n) FILTER (WHERE a.outcome = 'inconclusive')::bigint AS inconclusive,
+                   pg_catalog.sum(a.n) FILTER (WHERE a.outcome IS NULL)::bigint AS open,
                    pg_catalog.sum(a.amount) FILTER (WHERE a.outcome = 'true_positive') AS amount_caught
-              FROM risk_alert.alert a
-             CROSS JOIN LATERAL pg_catalog.unnest(COALESCE(a.first_rules, a.rules)) r (name)
-             WHERE a.stream = _rule_quality.stream AND a.event_key IS NOT NULL
-               AND a.raised_at >= COALESCE(from_time, '-infinity')
-               AND a.raised_at < COALESCE(to_time, 'infinity')
+              FROM (SELECT COALESCE(b.first_rules, b.rules) AS rules, b.outcome, pg_catalog.count(*) AS n,
+                           pg_catalog.sum(b.amount) AS amount
+                      FROM risk_alert.alert b
+                     WHERE b.stream = _rule_quality.stream AND b.event_key IS NOT NULL
+                       AND b.raised_at >= COALESCE(from_time, '-infinity')
+                       AND b.raised_at < COALESCE(to_time, 'infinity')
+                     GROUP BY 1, 2) a
+             CROSS JOIN LATERAL pg_catalog.unnest(a.rules) r (name)
              GROUP BY r.name
         ), present AS (
             SELECT u.name, u.status
@@ -82,18 +85,19 @@ BEGIN
         ARRAY[to_jsonb(from_time) #>> '{}', to_jsonb(to_time) #>> '{}']);
     RETURN QUERY
         WITH raised AS MATERIALIZED (
-            SELECT COALESCE(a.first_rules, a.rules) AS rules
+            SELECT COALESCE(a.first_rules, a.rules) AS rules, pg_catalog.count(*) AS n
               FROM risk_alert.alert a
              WHERE a.stream = rule_overlap.stream AND a.event_key IS NOT NULL
                AND a.raised_at >= COALESCE(from_time, '-infinity')
                AND a.raised_at < COALESCE(to_time, 'infinity')
+             GROUP BY 1
         ), total AS (
-            SELECT r.name, pg_catalog.count(*) AS alerts,
-                   pg_catalog.count(*) FILTER (WHERE pg_catalog.cardinality(a.rules) = 1) AS alone
+            SELECT r.name, pg_catalog.sum(a.n)::bigint AS alerts,
+                   COALESCE(pg_catalog.sum(a.n) FILTER (WHERE pg_catalog.cardinality(a.rules) = 1), 0)::bigint AS alone
               FROM raised a CROSS JOIN LATERAL pg_catalog.unnest(a.rules) r (name)
              GROUP BY r.name
         ), together AS (
-            SELECT r.name, o.name AS other, pg_catalog.count(*) AS alerts
+            SELECT r.name, o.name AS other, pg_catalog.sum(a.n)::bigint AS alerts
               FROM raised a CROSS JOIN LATERAL pg_catalog.unnest(a.rules) r (name)
              CROSS JOIN LATERAL pg_catalog.unnest(a.rules) o (name)
              WHERE o.name <> r.name
