@@ -294,6 +294,31 @@ COMMENT ON FUNCTION risk_alert_internal._ensure_citus_stream(jsonb, bigint) IS
     'streams';
 REVOKE ALL ON FUNCTION risk_alert_internal._ensure_citus_stream(jsonb, bigint) FROM PUBLIC;
 
+-- A table that had rules when it was distributed keeps them on all nodes, as epoch 0, until the first publication.
+CREATE FUNCTION risk_alert_internal._rule_set_for_workers(s risk_alert.stream, OUT epoch bigint, OUT definition jsonb,
+                                                          OUT lists text[], OUT role name)
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    SELECT p.*, pg_get_userbyid(s.epoch_role) INTO epoch, definition, lists, role
+      FROM risk_alert_internal._published_rule_set(s.name) p;
+    IF epoch IS NULL THEN
+        SELECT 0, risk_alert_internal._with_files(s.stream_id, v.definition), risk_alert_internal._lists_of(v.definition),
+               CASE WHEN to_regrole(quote_ident(v.made_by)) IS NULL THEN pg_get_userbyid(s.owner) ELSE v.made_by END
+          INTO epoch, definition, lists, role
+          FROM (SELECT r.* FROM risk_alert.rule_set r, pg_dist_partition d
+                 WHERE r.stream_id = s.stream_id AND d.logicalrelid = s.relation
+                   AND risk_alert_internal._widen_xid(r.xmin) < risk_alert_internal._widen_xid(d.xmin)
+                 ORDER BY r.version DESC LIMIT 1) v
+         WHERE v.definition -> 'rules' <> '[]';
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._rule_set_for_workers(risk_alert.stream) IS
+    'internal: the rule set that worker nodes fetch, the lists that it uses, and the role that installs it';
+REVOKE ALL ON FUNCTION risk_alert_internal._rule_set_for_workers(risk_alert.stream) FROM PUBLIC;
+
 CREATE FUNCTION risk_alert_internal._citus_streams() RETURNS jsonb
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -303,13 +328,13 @@ BEGIN
     LOCK TABLE risk_alert.list_epoch IN SHARE MODE;
     RETURN to_jsonb(ARRAY(
         SELECT risk_alert_internal._stream_setup(s.name) || jsonb_build_object(
-                   'epoch', p.epoch, 'role', pg_get_userbyid(s.epoch_role),
+                   'epoch', p.epoch, 'role', p.role,
                    'list_epochs', (SELECT COALESCE(jsonb_object_agg(l.name, l.epoch), '{}') FROM risk_alert.list_epoch l
                                     WHERE l.name = ANY (n.lists) AND NOT l.dropped),
                    'definition', p.definition || jsonb_build_object('lists', (
                        SELECT COALESCE(jsonb_object_agg(l, risk_alert_internal._list_contents(l)), '{}')
                          FROM unnest(n.lists) l)))
-          FROM risk_alert.stream s, risk_alert_internal._published_rule_set(s.name) p,
+          FROM risk_alert.stream s, risk_alert_internal._rule_set_for_workers(s) p,
                -- rules may compute the name of a list, so the first stream brings all that were published
                LATERAL (SELECT ARRAY(
                    SELECT unnest(p.lists) UNION
@@ -370,7 +395,7 @@ BEGIN
     PERFORM risk_alert_internal._ensure_citus_stream(e, risk_alert_internal._ticket())
        FROM jsonb_array_elements(streams) e;
     PERFORM risk_alert_internal._install_fetched(e) FROM jsonb_array_elements(streams) e
-      WHERE (e ->> 'epoch')::bigint > (risk_alert_internal._state_for(e, '{}')).epoch;
+      WHERE (e ->> 'epoch')::bigint > COALESCE((SELECT s.epoch FROM risk_alert.stream s WHERE s.name = e ->> 'stream'), -1);
 
     -- a node that was removed and added again has missed changes of lists
     PERFORM risk_alert_internal._adopt_list(l.key, l.value::bigint, false, e -> 'definition' -> 'lists' -> l.key)

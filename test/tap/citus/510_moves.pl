@@ -113,4 +113,18 @@ is(run($nodes[-1], "SELECT outcome FROM risk_alert.alerts WHERE alert_id = $id")
 	'the alerts of a drained node are resolved from the coordinator');
 is(run($coordinator, q{SELECT * FROM risk_alert.cluster_health WHERE level = 'error'}), '', 'the cluster is healthy');
 
+run($coordinator, q{
+CREATE TABLE grown (card int PRIMARY KEY, amount int, at timestamptz DEFAULT now(), decision text);
+SELECT risk_alert.watch('grown', 'at');
+SELECT risk_alert.create_list('stolen');
+SELECT risk_alert.list_add('stolen', '7');
+SELECT risk_alert.create_rule('grown', 'large', 'amount > 100 OR in_list(''stolen'', card)', points => 100);
+SELECT risk_alert.add_screen('grown', decision_column => 'decision');
+SET citus.enable_unsafe_triggers = on;
+SELECT create_distributed_table_concurrently('grown', 'card', colocate_with => 'none')});
+run($coordinator, "INSERT INTO grown VALUES ($_, $_ % 2 * ($_ - 7)^2 * 500)") foreach 1 .. 12;
+is(run($coordinator, q{SELECT array_agg(card ORDER BY card) FROM grown WHERE decision = 'deny'}), '{1,3,5,7,9,11}',
+	'a table that is distributed under writes keeps its rules on all nodes');
+is(run($coordinator, q{SELECT risk_alert.publish_cluster('grown')}), 1, 'and can be published');
+
 done_testing();
