@@ -159,7 +159,7 @@ foreach my $header ((grep { /^write/ } @headers), (grep { !/^write/ } @headers))
 	my @outcomes = map { $_->{error} ? $_->{error}{sqlstate} : 'success' } @reply{@roles};
 	ok((grep { $_ eq ($refused{$route} // 'success') } @outcomes), "  and works: @outcomes")
 	  or diag(join("\n", map { $_->{content} } @reply{@roles}));
-	is($reply{reader}{status}, 403, '  but not for a reader') if $kind eq 'write' && $route ne 'unsnooze';
+	is($reply{reader}{status}, 403, '  but not for a reader') if $kind eq 'write';
 }
 
 my $state = q{
