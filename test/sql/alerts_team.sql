@@ -45,7 +45,7 @@ SELECT alert_id AS second FROM risk_alert.alerts WHERE stream = 'tm_pay' AND eve
 SELECT alert_id AS third FROM risk_alert.alerts WHERE stream = 'tm_pay' AND event_key = '3' \gset
 
 -- claim: an alert that somebody has only seen belongs to nobody yet; one that is resolved is not handed out
-SELECT risk_alert.resolve(:second, 'false_positive'), risk_alert.resolve(:first, 'false_positive');
+SELECT risk_alert.resolve(:second, 'false_positive', take_over => true), risk_alert.resolve(:first, 'false_positive');
 SELECT risk_alert.reopen(:first);
 SELECT risk_alert.acknowledge(:first);
 SELECT event_key, status, assignee FROM risk_alert.next_alert('tm_pay');

@@ -67,8 +67,10 @@ SELECT risk_alert.approve_changes(:id);
 
 -- claim: one that others have overtaken has to be made again, and can be rejected
 SELECT risk_alert.propose_changes('ap_pay', $$ SELECT risk_alert.drop_rule('ap_pay', 'many') $$) AS id \gset
+SELECT risk_alert.propose_changes('ap_pay', $$ SELECT risk_alert.alter_rule('ap_pay', 'many', severity => 'high') $$) AS rival \gset
 SELECT risk_alert.create_rule('ap_pay', 'another', 'amount > 10', status => 'draft');
 SET SESSION AUTHORIZATION ra_ap_ann;
+SELECT risk_alert.approve_changes(:rival) > 0 AS approved;
 SELECT risk_alert.approve_changes(:id);
 SELECT risk_alert.reject_changes(:id);
 SELECT status, decided_by FROM risk_alert.proposals WHERE proposal_id = :id;

@@ -297,9 +297,11 @@ WITH ours AS (
      WHERE pronamespace IN ('risk_alert'::regnamespace, 'risk_alert_internal'::regnamespace)
 )
 SELECT role, f.proname AS function, c.proname AS lacks
-  FROM unnest('{risk_alert_admin,risk_alert_analyst,risk_alert_monitor,risk_alert_locker,risk_alert_scorer,risk_alert_transactor}'::text[]) role, ours f, ours c
+  FROM unnest('{risk_alert_admin,risk_alert_analyst,risk_alert_monitor,risk_alert_locker,risk_alert_scorer,risk_alert_transactor,risk_alert_reader,risk_alert_delivery}'::text[]) role, ours f, ours c
  WHERE NOT f.prosecdef AND has_function_privilege(role, f.oid, 'EXECUTE') AND NOT has_function_privilege(role, c.oid, 'EXECUTE')
    AND f.body ~ ('risk_alert(_internal)?\.' || c.proname || '\(')
+   -- these check first whether the caller may
+   AND (f.proname, c.proname) NOT IN (('_publish_entries', '_publish_list'), ('_try_statements', 'drop_rule'))
  ORDER BY 1, 2, 3;
 
 DROP SCHEMA ro CASCADE;

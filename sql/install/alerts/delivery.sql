@@ -421,7 +421,7 @@ AS $$
                               WHERE t.alert_id = o.alert_id OFFSET 0) a
     )
     SELECT p.part, p.alert_id, p.heading,
-           CASE WHEN length(p.content) > 300 THEN "left"(p.content, 297) || '...' ELSE p.content END
+           CASE WHEN length(p.content) > 300 THEN rpad("left"(p.content, 297), 300, '.') ELSE p.content END
       FROM (SELECT 0, 'title', NULL::bigint, NULL,
                    format('%s %s in %s: %s', count(*), CASE count(*) WHEN 1 THEN 'alert' ELSE 'alerts' END,
                           CASE count(DISTINCT i.stream) WHEN 1 THEN min(i.stream)
