@@ -204,7 +204,7 @@ export interface Rows {
   };
   destinations: {
     destination: string; kind: string; state: string; pending: Num; delivered: Num; failed: Num;
-    last_success_at: string | null; last_error: string | null;
+    last_success_at: string | null; last_error: string | null; sender_seen_at: string | null;
   };
   failed_deliveries: {
     delivery_id: Num; destination: string; alert_id: Num; event: string; status: string; attempts: Num;

@@ -4,7 +4,7 @@ import { useState } from 'react';
 import { useRoute } from '../api/queries';
 import type { EntityEvent, Stream } from '../api/rows';
 import { cannotRead, cannotWork, useViewer } from '../api/viewer';
-import { count, intervalText, jsonText, money, NONE, plural, shorten } from '../lib/format';
+import { intervalText, jsonText, money, NONE, plural, shorten } from '../lib/format';
 import { alertUrl, entityUrl, Link, url, useParams } from '../lib/router';
 import { Button } from '../ui/controls';
 import { openDialog } from '../ui/Dialog';
@@ -99,7 +99,7 @@ function Entity({ stream, column, value }: Props) {
     }>
       <div className="columns with-side">
         <div className="stack">
-          <Panel title="Timeline" sql={[events]} note={events.data && `latest ${count(rows.length)} events`}>
+          <Panel title="Timeline" sql={[events]} note={events.data && `latest ${plural(rows.length, 'event')}`}>
             {denied ? <Denied reason={denied} /> : (
               <Rows of={events} empty="The table has no such events that you may see.">{() => (
                 <>

@@ -119,6 +119,7 @@ function Deliveries() {
               { title: 'Pending', kind: 'number', cell: (row) => count(row.pending) },
               { title: 'Delivered', kind: 'number', cell: (row) => count(row.delivered) },
               { title: 'Failed', kind: 'number', cell: (row) => count(row.failed) },
+              { title: 'Sender seen', cell: (row) => <Ago at={row.sender_seen_at} /> },
               { title: 'Last success', cell: (row) => <Ago at={row.last_success_at} /> },
               { title: 'Action', kind: 'action', cell: (row) => (row.state !== 'ok' || row.failed !== '0') &&
                 <Button denied={denied} onPress={() => retry(row.destination)}>Retry</Button> },

@@ -1,0 +1,157 @@
+// Every screen with hostile values, and what each role may do there.
+
+import axe from 'axe-core';
+import assert from 'node:assert/strict';
+import type { Page } from 'playwright-core';
+import { button, eventually, literal, logIn, open, panel, run, shownAlert, sql, submitDialog, submitLogin } from './harness';
+
+const MARKUP = `<img src=x class=injected onerror=alert(1)><b class=injected>"'&amp; %25 #?=`;
+const TEXT = literal(MARKUP);
+const ALERT = '17';
+
+let ann: Page;
+
+async function settled(page: Page) {
+  await eventually(() => page.locator('.loading, .spinner, .chart:not(:has(canvas))').count(), 0);
+}
+
+async function checkAccessibility(page: Page, rules?: string[]) {
+  if (!await page.evaluate("'axe' in window")) await page.evaluate(axe.source);
+
+  const { violations } = await page.evaluate<axe.AxeResults>(
+    `axe.run(${JSON.stringify({ preload: false, resultTypes: ['violations'], runOnly: rules })})`);
+
+  assert.deepEqual(violations.filter(({ impact }) => impact === 'serious' || impact === 'critical')
+    .flatMap(({ id, nodes }) => nodes.map((node) => `${id}: ${node.html} ${node.failureSummary}`)), []);
+}
+
+/** Checks a screen that shows the markup somewhere: wide and light, then narrow and dark. */
+async function checkScreen(path: string) {
+  await ann.setViewportSize({ width: 1440, height: 900 });
+  await ann.emulateMedia({ colorScheme: 'light' });
+  await ann.evaluate((to) => {
+    history.pushState(null, '', to);
+    dispatchEvent(new PopStateEvent('popstate'));
+  }, path);
+  await ann.getByRole('main').getByText(MARKUP).filter({ visible: true }).first().waitFor();
+  await settled(ann);
+  assert.equal(await ann.locator('.injected').count(), 0);
+  assert.deepEqual(await ann.getByRole('alert').allInnerTexts(), []);
+  await checkAccessibility(ann);
+
+  await ann.setViewportSize({ width: 390, height: 800 });
+  await ann.emulateMedia({ colorScheme: 'dark' });
+  await ann.locator('html[data-theme=dark]').waitFor();
+  await checkAccessibility(ann, ['color-contrast']);
+  await eventually(() => ann.locator('html, main, .detail').evaluateAll(
+    (boxes) => boxes.filter((box) => box.scrollWidth > box.clientWidth).map((box) => box.tagName)), []);
+}
+
+const isDenied = async (page: Page, name: string) => await button(page, name).getAttribute('aria-disabled') === 'true';
+const query = (values: Record<string, string>) => new URLSearchParams(values).toString();
+
+const SCREENS = {
+  queue: `/?alert=${ALERT}`,
+  entity: `/entity?${query({ stream: 'payments', column: 'shop', value: MARKUP })}`,
+  alert: `/alerts/${ALERT}`,
+  rules: '/rules',
+  workbench: `/workbench?rule=marked&alert=${ALERT}`,
+  versions: '/rules?tab=versions',
+  approvals: '/approvals/1',
+  lists: '/lists?list=blocked',
+  overview: `/overview?${query({ stream: MARKUP })}`,
+  system: '/system',
+};
+
+await run({
+  'the login is accessible, and a role without access is told what to ask for': async () => {
+    const page = await open('/');
+
+    await page.getByLabel('User').waitFor();
+    await checkAccessibility(page);
+    await submitLogin(page, 'nobody');
+    await page.getByText('Ask an administrator to grant').waitFor();
+    await page.context().close();
+  },
+
+  'markup is stored in a row, a rule, a note, a list, a proposal and the name of a stream': async () => {
+    sql(`SELECT risk_alert.create_rule('payments', 'marked', ${literal(`shop_count_1h >= 1 AND shop = ${TEXT}`)},
+                                       points => 70, severity => 'high', reason => 'paid at {shop}');
+         INSERT INTO payments (card_id, shop, amount) VALUES (77, ${TEXT}, 5);
+         CREATE TABLE other (id int PRIMARY KEY, at timestamptz NOT NULL);
+         SELECT risk_alert.watch('other', event_time => 'at', name => ${TEXT});
+         SELECT risk_alert.drain('3 minutes');
+         SET SESSION AUTHORIZATION ann;
+         SELECT risk_alert.add_note(${ALERT}, ${TEXT}), risk_alert.snooze(${ALERT}, 'infinity', ${TEXT});
+         SELECT risk_alert.propose_changes('payments',
+                  format('SELECT risk_alert.alter_rule(%L, %L, reason => %L)', 'payments', 'large', ${TEXT}), ${TEXT})`);
+    ann = await logIn('ann', `/alerts/${ALERT}`);
+    await panel(ann, 'Activity').waitFor();
+    await ann.keyboard.press('l');
+    await submitDialog(ann, 'Add');
+    assert.equal(sql('SELECT value, added_by FROM risk_alert.list_entries'), `${MARKUP}|ann`);
+  },
+
+  'a link carries such a value to its entity unchanged': async () => {
+    await panel(ann, 'Event').getByRole('link', { name: MARKUP }).click();
+    await panel(ann, 'Timeline').getByText('latest 1 event').waitFor();
+    await panel(ann, 'Lists with this value').getByRole('link', { name: 'blocked' }).waitFor();
+    await ann.getByRole('link', { name: 'Overview' }).click();
+  },
+
+  ...Object.fromEntries(Object.entries(SCREENS).map(([name, path]) => [
+    `${name}: markup stays text, axe-core finds nothing serious, and it fits 390 pixels`, () => checkScreen(path)])),
+
+  'an analyst uploads a granted list, and removes a value': async () => {
+    await ann.goto('/lists?list=blocked');
+    await button(ann, 'Upload a file').click();
+    await checkAccessibility(ann);
+    await ann.getByRole('dialog').locator('[type=file]')
+      .setInputFiles({ name: 'shops.txt', mimeType: 'text/plain', buffer: Buffer.from('\ufeffcafé\nbar\n', 'utf16le') });
+    await submitDialog(ann, 'Replace');
+    await button(ann, 'Remove bar').click();
+    await submitDialog(ann, 'Remove');
+    assert.equal(sql("SELECT value = U&'caf\\00e9' FROM risk_alert.list_entries"), 't');
+    await ann.context().close();
+  },
+
+  'a reader sees every screen without an error, and is told why a key does nothing': async () => {
+    const rita = await logIn('rita');
+
+    for (const path of Object.values(SCREENS).filter((path) => !path.includes('versions')).reverse()) {
+      await rita.goto(path);
+      await rita.locator('.panel').first().waitFor();
+      await settled(rita);
+      assert.deepEqual(await rita.locator('[role=alert], .denied').filter({ hasNotText: 'public.other' }).allInnerTexts(), []);
+    }
+    await rita.keyboard.press('f');
+    await rita.getByText('Working on alerts needs the role risk_alert_analyst.').waitFor();
+    assert.equal(sql("SELECT count(*) FROM risk_alert.alerts WHERE status = 'resolved'"), '0');
+    await rita.context().close();
+  },
+
+  'an administrator who is no analyst cannot resolve, but can create and grant a list': async () => {
+    const ada = await logIn('ada', '/alerts/1');
+
+    assert.deepEqual([await isDenied(ada, 'Fraud'), await isDenied(ada, 'Tune this rule')], [true, false]);
+    await ada.getByRole('link', { name: 'Lists' }).click();
+    await button(ada, 'New list').click();
+    await submitDialog(ada, 'Create', { Name: 'trusted' });
+    await ada.getByRole('link', { name: 'Access' }).click();
+    await button(ada, 'Grant').click();
+    await submitDialog(ada, 'Grant', { Role: 'bob' });
+    assert.equal(sql("SELECT role FROM risk_alert.list_grants WHERE list = 'trusted'"), 'bob');
+    await ada.context().close();
+  },
+
+  'an analyst without SELECT on the table can resolve, and is told what else needs it': async () => {
+    const guest = await logIn('guest', '/alerts/1');
+
+    await panel(guest, 'Event').getByText('This needs SELECT on the table public.payments').waitFor();
+    await settled(guest);
+    assert.deepEqual(await guest.getByRole('alert').allInnerTexts(), []);
+    assert.equal(await isDenied(guest, 'Tune this rule'), true);
+    await guest.keyboard.press('g');
+    await shownAlert(guest, '1').getByText('resolved by guest').waitFor();
+  },
+});

@@ -1,0 +1,161 @@
+// From a false alert to an approved rule.  The figures are compared with plain queries of the table.
+
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import type { Page } from 'playwright-core';
+import { checkConditions } from './conditions';
+import { button, eventually, logIn, panel, run, shownAlert, sql, submitDialog } from './harness';
+
+let ann: Page;
+let ada: Page;
+
+const editor = (page: Page) => page.getByRole('textbox', { name: 'Condition' });
+const savedCondition = () => sql("SELECT condition FROM risk_alert.rules WHERE rule = 'large'");
+
+/** Events, false alerts, frauds, money, precision and recall of `amount > limit` */
+function expectedFor(limit: number): string[] {
+  return sql(`
+    SELECT count(*), count(*) FILTER (WHERE NOT is_fraud), count(*) FILTER (WHERE is_fraud),
+           to_char(sum(amount) FILTER (WHERE is_fraud), 'FM999,999.00'), round(100 * avg(is_fraud::int), 1) || '%',
+           round(100.0 * sum(is_fraud::int) / (SELECT sum(is_fraud::int) FROM payments), 1) || '%'
+    FROM payments WHERE amount > ${limit}`).split('|');
+}
+
+/** The present and the changed figures, in the same order */
+async function figures(page: Page): Promise<string[][]> {
+  const rows = (await panel(page, 'Backtest').locator('tbody tr').allInnerTexts()).map((row) => row.split('\t'));
+
+  return [1, 2].map((column) => rows.filter(([name]) => name !== 'A day').map((row) => row[column] ?? ''));
+}
+
+async function retype(page: Page, condition: string) {
+  await editor(page).click();
+  await page.keyboard.press('Control+a');
+  await page.keyboard.insertText(condition);
+}
+
+await run({
+  'an alert says at which value it would have passed': async () => {
+    ann = await logIn('ann', '/?alert=1');
+    await shownAlert(ann, '1').getByText('211; would have passed at 200').waitFor();
+  },
+
+  'T opens its rule, with the figures of the present rules on both sides': async () => {
+    await ann.keyboard.press('t');
+    await eventually(() => editor(ann).innerText(), 'amount > 200');
+    await eventually(() => figures(ann), [expectedFor(200), expectedFor(200)]);
+  },
+
+  'a mistake is underlined and explained, and names are completed': async () => {
+    await retype(ann, 'amount > 1 AND card_sum > 3');
+    await eventually(() => ann.locator('.cm-lintRange-error').allInnerTexts(), ['card_sum']);
+    await ann.getByRole('alert').getByText('card_sum_1h').waitFor();
+    assert.equal(await button(ann, 'Propose').getAttribute('aria-disabled'), 'true');
+    await retype(ann, 'shop_c');
+    await ann.keyboard.press('Control+Space');
+    await ann.getByRole('option', { name: /shop_count_1h/ }).click();
+    await eventually(() => editor(ann).innerText(), 'shop_count_1h');
+    await button(ann, 'Reset').click();
+  },
+
+  'the slider changes the condition, and all figures equal plain SQL': async () => {
+    const [events, , , , precision, recall] = expectedFor(240);
+    const lost = sql('SELECT count(*), sum(is_fraud::int) FROM payments WHERE amount > 200 AND amount <= 240').split('|');
+
+    await ann.getByText('Valid', { exact: true }).waitFor();
+    for (const limit of [220, 240]) {
+      await ann.getByRole('slider').press('ArrowRight');
+      await eventually(() => editor(ann).innerText(), `amount > ${limit}`);
+    }
+    await eventually(() => ann.locator('.readout dd').allInnerTexts(), ['240', events, precision, recall]);
+    await eventually(() => figures(ann), [expectedFor(200), expectedFor(240)]);
+    await panel(ann, 'No longer alert').getByText(`${lost[0]} events, ${lost[1]} frauds`).waitFor();
+    await panel(ann, 'Alert 1').getByText('No longer fires').waitFor();
+  },
+
+  'the draft survives a reload': async () => {
+    await ann.reload();
+    await eventually(() => figures(ann), [expectedFor(200), expectedFor(240)]);
+    await panel(ann, 'Alert 1').getByText('No longer fires').waitFor();
+    await eventually(() => button(ann, 'Cancel').count(), 0);
+  },
+
+  'Cancel ends the backtest in the server': async () => {
+    const blocker = spawn('psql', ['-Xq'], { stdio: ['pipe', 'ignore', 'inherit'] });
+    const waiting = () => sql(`SELECT count(*) FROM pg_stat_activity
+                               WHERE usename = 'ann' AND wait_event_type = 'Lock' AND query ~ 'backtest_changes'`);
+
+    try {
+      blocker.stdin.write('BEGIN; LOCK payments;\n');
+      await eventually(() => sql(`SELECT count(*) FROM pg_locks
+        WHERE relation = 'payments'::regclass AND mode = 'AccessExclusiveLock' AND granted`), '1');
+      await ann.getByLabel('Points').fill('61');
+      await eventually(waiting, '1');
+      await button(panel(ann, 'Backtest'), 'Cancel').click();
+      await eventually(waiting, '0');
+    } finally {
+      blocker.stdin.end();
+    }
+    await button(ann, 'Run again').click();
+    await eventually(() => figures(ann), [expectedFor(200), expectedFor(240)]);
+  },
+
+  'the analyst proposes the change, and cannot approve it': async () => {
+    const before = savedCondition();
+
+    await button(ann, 'Propose').click();
+    await submitDialog(ann, 'Propose', { Why: 'too many false alerts' });
+    await ann.getByRole('heading', { name: 'too many false alerts' }).waitFor();
+    assert.equal(await button(ann, 'Approve').getAttribute('aria-disabled'), 'true');
+    assert.equal(savedCondition(), before);
+  },
+
+  'an administrator sees the difference and the same figures, and approves': async () => {
+    ada = await logIn('ada', '/approvals');
+    await ada.getByRole('link', { name: /too many false alerts/ }).click();
+    await ada.locator('ins', { hasText: '240' }).waitFor();
+    await eventually(() => figures(ada), [expectedFor(200), expectedFor(240)]);
+    await button(ada, 'Approve').click();
+    await submitDialog(ada, 'Approve');
+    assert.match(savedCondition(), /^\(?amount > \(240\)::numeric\)?$/);
+    assert.equal(sql("SELECT proposed_by, decided_by, status FROM risk_alert.proposals"), 'ann|ada|approved');
+  },
+
+  'going back to an earlier version is proposed too, and can be rejected with a reason': async () => {
+    const version = sql("SELECT version - 1 FROM risk_alert.streams WHERE stream = 'payments'");
+
+    await ann.goto(`/rules?tab=versions&version=${version}`);
+    await button(ann, 'Restore').click();
+    await submitDialog(ann, 'Propose');
+    await ada.goto(new URL(ann.url()).pathname);
+    await button(ada, 'Reject').click();
+    await submitDialog(ada, 'Reject', { Reason: 'wait a week' });
+    assert.equal(sql("SELECT reason FROM risk_alert.proposals WHERE status = 'rejected'"), 'wait a week');
+  },
+
+  'a new rule with quotes in its fields is backtested, and saved as a shadow rule': async () => {
+    await ada.goto('/workbench');
+    await ada.getByLabel('Name').fill('near_limit');
+    await ada.getByLabel('Reason shown').fill("it's \\ '); $$ %s");
+    await retype(ada, "amount > 180 AND shop <> 'o''clock'");
+    await eventually(() => figures(ada), [expectedFor(240), expectedFor(180)]);
+    await button(ada, 'Save as shadow').click();
+    await submitDialog(ada, 'Save');
+    assert.equal(sql("SELECT status, reason FROM risk_alert.rules WHERE rule = 'near_limit'"), "shadow|it's \\ '); $$ %s");
+  },
+
+  'the overview has the totals of plain SQL': async () => {
+    const totals = sql(`
+      SELECT to_char(COALESCE(sum(amount) FILTER (WHERE alerted), 0), 'FM999,990.00'),
+             to_char(sum(amount) FILTER (WHERE NOT alerted), 'FM999,990.00'),
+             count(*) FILTER (WHERE alerted), count(*) FILTER (WHERE NOT alerted)
+      FROM (SELECT amount, payment_id::text IN (SELECT event_key FROM risk_alert.alert_events) AS alerted
+            FROM payments WHERE is_fraud OR card_id <= 3 AND payment_id > 960) p`).split('|');
+
+    sql('UPDATE payments SET is_fraud = true WHERE card_id <= 3 AND payment_id > 960');
+    await ada.getByRole('link', { name: 'Overview' }).click();
+    await eventually(async () => (await ada.locator('.totals strong').allInnerTexts()).slice(0, 4), totals);
+  },
+
+  'the readable form of a condition means what the stored form means': checkConditions,
+});

@@ -1,0 +1,78 @@
+# Browser.pm
+#	Runs a script of console/web/test, which drives the console's pages in Chromium.
+#
+#	my $node = browser_node();			# with the data and roles of fixtures/console_pages.sql
+#	run_in_browser($node, 'queue');		# each step of console/web/test/queue.ts is a test
+#
+# It needs node and chromium on PATH, "npm ci" in console/web, and a console that has its pages.
+
+package Browser;
+
+use strict;
+use warnings FATAL => 'all';
+
+use Console;
+use Exporter 'import';
+use File::Spec;
+use IPC::Run;
+use JSON::PP;
+use PostgreSQL::Test::Utils;
+use RiskAlert;
+use Test::More;
+
+our @EXPORT = qw(browser_node run_in_browser);
+
+my $web = 'console/web';
+my $esbuild = File::Spec->rel2abs("$web/node_modules/.bin/esbuild");
+
+sub find_program
+{
+	my ($name) = @_;
+	my ($path) = grep { -x } map { "$_/$name" } File::Spec->path;
+	return $path;
+}
+
+sub browser_node
+{
+	plan skip_all => "$_ is not on PATH" foreach grep { !find_program($_) } qw(node chromium);
+	plan skip_all => "run \"npm ci\" in $web first" unless -d "$web/node_modules";
+
+	my $node = console_node('main');
+
+	create_login($node, $_, 'risk_alert_analyst') foreach qw(ann bob guest);
+	create_login($node, 'ada', 'risk_alert_admin');
+	create_login($node, 'rita', 'risk_alert_reader');
+	create_login($node, 'nobody');
+	$node->safe_psql('postgres', slurp_file('test/tap/fixtures/console_pages.sql'));
+	return $node;
+}
+
+sub run_in_browser
+{
+	my ($node, $name) = @_;
+	my $console = start_console($node);
+	my ($script, $output, $errors) = ('', '', '');
+	my @in_web = (init => sub { chdir $web or die "could not enter $web: $!" });
+
+	local @ENV{qw(PGHOST PGPORT PGDATABASE)} = ($node->host, $node->port, 'postgres');
+	local @ENV{qw(CONSOLE_URL CHROMIUM PASSWORD_SUFFIX)} = ($console->url, find_program('chromium'), password_of(''));
+	local $ENV{TIMEOUT_SECONDS} = $PostgreSQL::Test::Utils::timeout_default;
+	local $ENV{HOME} = File::Spec->rel2abs(PostgreSQL::Test::Utils::tempdir);
+
+	# Node 18 and 20 cannot run TypeScript
+	IPC::Run::run(
+		[ $esbuild, "test/$name.ts", qw(--bundle --platform=node --format=esm --packages=external) ],
+		'>', \$script, @in_web)
+	  or die "could not compile $name.ts";
+	my $succeeded = IPC::Run::run([qw(node --input-type=module)], \$script, \$output, \$errors, @in_web);
+
+	foreach my $step (map { decode_json($_) } split(/\n/, $output))
+	{
+		ok(!$step->{error}, $step->{claim}) or diag($step->{error});
+	}
+	ok($succeeded && $output ne '', "$name.ts has run to its end") or diag($errors);
+	$console->stop;
+	return;
+}
+
+1;
