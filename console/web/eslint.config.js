@@ -12,11 +12,15 @@ export default typescript.config(
     rules: {
       eqeqeq: ['error', 'always', { null: 'ignore' }],
       'react-hooks/exhaustive-deps': 'error',
-      'no-restricted-syntax': ['error', {
-        selector: ':matches(Identifier, JSXIdentifier)' +
-          '[name=/^(dangerouslySetInnerHTML|innerHTML|outerHTML|insertAdjacentHTML)$/]',
-        message: 'Values of events are hostile text, so the pages never write HTML.',
-      }],
+      'no-restricted-syntax': [
+        'error',
+        {
+          selector:
+            ':matches(Identifier, JSXIdentifier)' +
+            '[name=/^(dangerouslySetInnerHTML|innerHTML|outerHTML|insertAdjacentHTML)$/]',
+          message: 'Values of events are hostile text, so the pages never write HTML.',
+        },
+      ],
     },
   },
 );

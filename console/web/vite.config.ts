@@ -6,10 +6,13 @@ import { defineConfig, type Plugin } from 'vite';
 function licenseOf(directory: string): string {
   const read = (file: string) => readFileSync(join(directory, file), 'utf8').trim();
   const { name, version, license } = JSON.parse(read('package.json')) as Record<string, string>;
-  const files = readdirSync(directory, { withFileTypes: true, recursive: false })
-    .flatMap((entry) => entry.isDirectory() && entry.name === 'licenses'
+  const files = readdirSync(directory, { withFileTypes: true, recursive: false }).flatMap((entry) =>
+    entry.isDirectory() && entry.name === 'licenses'
       ? readdirSync(join(directory, 'licenses')).map((file) => join('licenses', file))
-      : /^(licen[cs]e|notice)/i.test(entry.name) ? [entry.name] : []);
+      : /^(licen[cs]e|notice)/i.test(entry.name)
+        ? [entry.name]
+        : [],
+  );
 
   if (files.length === 0) throw new Error(`package ${name} has no licence file`);
   return [`${name} ${version} (${license})`, ...files.sort().map(read)].join('\n\n');
@@ -20,10 +23,15 @@ function licenses(): Plugin {
   return {
     name: 'licenses',
     generateBundle(_options, bundle) {
-      const sources = Object.values(bundle)
-        .flatMap((file) => file.type === 'chunk' ? file.moduleIds : file.originalFileNames);
+      const sources = Object.values(bundle).flatMap((file) =>
+        file.type === 'chunk' ? file.moduleIds : file.originalFileNames,
+      );
       const packages = new Set(sources.flatMap((path) => /node_modules\/(@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? []));
-      const source = [...packages].sort().map(licenseOf).join(`\n\n${'-'.repeat(79)}\n\n`) + '\n';
+      const source =
+        [...packages]
+          .sort()
+          .map(licenseOf)
+          .join(`\n\n${'-'.repeat(79)}\n\n`) + '\n';
 
       this.emitFile({ type: 'asset', fileName: 'licenses.txt', source });
     },
@@ -40,7 +48,9 @@ export default defineConfig({
     chunkSizeWarningLimit: 700,
     rollupOptions: {
       // Libraries mark their modules with "use client", which only matters for rendering on a server.
-      onwarn: (warning, warn) => { if (warning.code !== 'MODULE_LEVEL_DIRECTIVE') warn(warning); },
+      onwarn: (warning, warn) => {
+        if (warning.code !== 'MODULE_LEVEL_DIRECTIVE') warn(warning);
+      },
     },
   },
 });

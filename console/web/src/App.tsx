@@ -39,18 +39,28 @@ function pageFor(path: string): ReactNode {
   if (section === 'alerts' && id) return <AlertPage id={id} />;
   if (section === 'approvals' || path === '/approvals') return <ApprovalsPage id={id} />;
   switch (path) {
-    case '/': return <QueuePage />;
-    case '/entity': return <EntityPage />;
-    case '/rules': return <RulesPage />;
-    case '/workbench': return <WorkbenchPage />;
-    case '/lists': return <ListsPage />;
-    case '/overview': return <OverviewPage />;
-    case '/system': return <SystemPage />;
-    default: return (
-      <Page title="Not found">
-        <Empty icon="search" title="There is no such page"><Link to="/">Go to the queue</Link></Empty>
-      </Page>
-    );
+    case '/':
+      return <QueuePage />;
+    case '/entity':
+      return <EntityPage />;
+    case '/rules':
+      return <RulesPage />;
+    case '/workbench':
+      return <WorkbenchPage />;
+    case '/lists':
+      return <ListsPage />;
+    case '/overview':
+      return <OverviewPage />;
+    case '/system':
+      return <SystemPage />;
+    default:
+      return (
+        <Page title="Not found">
+          <Empty icon="search" title="There is no such page">
+            <Link to="/">Go to the queue</Link>
+          </Empty>
+        </Page>
+      );
   }
 }
 
@@ -64,7 +74,11 @@ class Boundary extends Component<{ children: ReactNode }, { error?: unknown }> {
 
   override render() {
     if (!this.state.error) return this.props.children;
-    return <Page title="This page failed"><Failure error={this.state.error} retry={() => location.reload()} /></Page>;
+    return (
+      <Page title="This page failed">
+        <Failure error={this.state.error} retry={() => location.reload()} />
+      </Page>
+    );
   }
 }
 
@@ -75,9 +89,19 @@ function Console({ user, database }: Session) {
   const allowed = roles && (roles.analyst || roles.admin || roles.reader);
   const streams = useRoute('streams', allowed ? {} : null, { poll: 60_000 });
   const nodes = useRoute('cluster', allowed ? {} : null);
-  const viewer = useMemo(() => roles && streams.data && nodes.data && {
-    ...roles, user, database, streams: streams.data.rows, cluster: nodes.data.rows[0]?.cluster ?? false,
-  }, [roles, streams.data, nodes.data, user, database]);
+  const viewer = useMemo(
+    () =>
+      roles &&
+      streams.data &&
+      nodes.data && {
+        ...roles,
+        user,
+        database,
+        streams: streams.data.rows,
+        cluster: nodes.data.rows[0]?.cluster ?? false,
+      },
+    [roles, streams.data, nodes.data, user, database],
+  );
 
   if (!viewer) {
     const failed = [rights, streams, nodes].find((query) => query.error);
@@ -85,7 +109,9 @@ function Console({ user, database }: Session) {
     if (!failed && allowed !== false) return <Loading />;
     return (
       <Gate title={failed ? 'The console cannot start' : 'No access yet'}>
-        {failed ? <Failure error={failed.error} retry={failed.refetch} /> : (
+        {failed ? (
+          <Failure error={failed.error} retry={failed.refetch} />
+        ) : (
           <p>
             Ask an administrator to grant <code>risk_alert_analyst</code>, <code>risk_alert_admin</code> or{' '}
             <code>risk_alert_reader</code> to <strong>{user}</strong>.
@@ -99,7 +125,9 @@ function Console({ user, database }: Session) {
   return (
     <ViewerContext value={viewer}>
       <TopBar />
-      <main id="main" tabIndex={-1}><Boundary key={path.split('/')[1]}>{pageFor(path)}</Boundary></main>
+      <main id="main" tabIndex={-1}>
+        <Boundary key={path.split('/')[1]}>{pageFor(path)}</Boundary>
+      </main>
       <Toaster />
       <DialogHost />
     </ViewerContext>
@@ -110,5 +138,9 @@ export function App() {
   const current = useStore(session);
 
   if (current === 'unknown') return <Loading />;
-  return typeof current === 'object' ? <Console key={current.csrf} {...current} /> : <Login ended={current === 'ended'} />;
+  return typeof current === 'object' ? (
+    <Console key={current.csrf} {...current} />
+  ) : (
+    <Login ended={current === 'ended'} />
+  );
 }

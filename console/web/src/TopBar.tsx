@@ -12,14 +12,33 @@ import logo from './ui/logo.svg';
 import { showSql } from './ui/Sql';
 import { actionLog, toastError } from './ui/toast';
 
-const SECTIONS = [['/', 'Queue'], ['/rules', 'Rules'], ['/workbench', 'Workbench'], ['/approvals', 'Approvals'],
-  ['/lists', 'Lists'], ['/overview', 'Overview'], ['/system', 'System']] as const;
+const SECTIONS = [
+  ['/', 'Queue'],
+  ['/rules', 'Rules'],
+  ['/workbench', 'Workbench'],
+  ['/approvals', 'Approvals'],
+  ['/lists', 'Lists'],
+  ['/overview', 'Overview'],
+  ['/system', 'System'],
+] as const;
 
 const KEYS = [
-  ['N', 'Take the next alert'], ['J', 'Move down the queue'], ['K', 'Move up the queue'], ['X', 'Select the alert'],
-  ['F', 'Resolve as fraud'], ['G', 'Resolve as genuine'], ['I', 'Resolve as inconclusive'], ['S', 'Snooze'],
-  ['U', 'Undo the last resolution'], ['A', 'Assign'], ['C', 'Write a note'], ['L', 'Put on a list'],
-  ['T', 'Tune the lead rule'], ['.', 'Show new alerts'], ['/', 'Search'], ['?', 'Show this help'],
+  ['N', 'Take the next alert'],
+  ['J', 'Move down the queue'],
+  ['K', 'Move up the queue'],
+  ['X', 'Select the alert'],
+  ['F', 'Resolve as fraud'],
+  ['G', 'Resolve as genuine'],
+  ['I', 'Resolve as inconclusive'],
+  ['S', 'Snooze'],
+  ['U', 'Undo the last resolution'],
+  ['A', 'Assign'],
+  ['C', 'Write a note'],
+  ['L', 'Put on a list'],
+  ['T', 'Tune the lead rule'],
+  ['.', 'Show new alerts'],
+  ['/', 'Search'],
+  ['?', 'Show this help'],
 ];
 
 function Help() {
@@ -27,19 +46,42 @@ function Help() {
     <Dialog title="Keys and settings">
       <div className="stack">
         <dl className="keys">
-          {KEYS.map(([key, action]) => <div key={key}><dt><kbd>{key}</kbd></dt><dd>{action}</dd></div>)}
+          {KEYS.map(([key, action]) => (
+            <div key={key}>
+              <dt>
+                <kbd>{key}</kbd>
+              </dt>
+              <dd>{action}</dd>
+            </div>
+          ))}
         </dl>
         <div className="fields">
           <Field label="Single keys">
-            <Select value={useStore(hotkeys)} options={[['on', 'On'], ['off', 'Off']]} onChange={hotkeys.set} />
+            <Select
+              value={useStore(hotkeys)}
+              options={[
+                ['on', 'On'],
+                ['off', 'Off'],
+              ]}
+              onChange={hotkeys.set}
+            />
           </Field>
           <Field label="Theme">
-            <Select value={useStore(chosenTheme)} onChange={chosenTheme.set}
-              options={[['system', 'As the system'], ['light', 'Light'], ['dark', 'Dark']]} />
+            <Select
+              value={useStore(chosenTheme)}
+              onChange={chosenTheme.set}
+              options={[
+                ['system', 'As the system'],
+                ['light', 'Light'],
+                ['dark', 'Dark'],
+              ]}
+            />
           </Field>
         </div>
         <footer>
-          <a href="/licenses.txt" className="grow">Licences of libraries</a>
+          <a href="/licenses.txt" className="grow">
+            Licences of libraries
+          </a>
           <Button onPress={() => showSql(actionLog.get())}>Show SQL of my actions</Button>
         </footer>
       </div>
@@ -50,14 +92,21 @@ function Help() {
 export function TopBar() {
   const viewer = useViewer();
   const connected = useLiveUpdates();
-  const section = usePath().replace(/^\/alerts\/.*|^\/entity$/, '/').replace(/(.)\/.*/, '$1');
+  const section = usePath()
+    .replace(/^\/alerts\/.*|^\/entity$/, '/')
+    .replace(/(.)\/.*/, '$1');
   const proposals = useRoute('open_proposals', {}, { poll: 30_000 }).data?.rows[0]?.proposals ?? '0';
   const roles = (['analyst', 'admin', 'reader'] as const).filter((role) => viewer[role]).join(', ');
 
   return (
     <header className="top-bar">
-      <a className="skip" href="#main">Skip to the content</a>
-      <Link to="/" className="brand"><img src={logo} alt="" />risk_alert</Link>
+      <a className="skip" href="#main">
+        Skip to the content
+      </a>
+      <Link to="/" className="brand">
+        <img src={logo} alt="" />
+        risk_alert
+      </Link>
       <nav aria-label="Sections">
         {SECTIONS.map(([path, name]) => (
           <Link key={path} to={path} aria-current={path === section ? 'page' : undefined}>
@@ -66,10 +115,19 @@ export function TopBar() {
           </Link>
         ))}
       </nav>
-      <span className={connected ? 'live on' : 'live'} role="status"><i />{connected ? 'Live' : 'Connecting'}</span>
-      <span className="user" title={`Database ${viewer.database}`}><strong>{viewer.user}</strong> <span>{roles}</span></span>
-      <Button look="quiet" icon="moon" aria-label="Switch between light and dark"
-        onPress={() => chosenTheme.set(theme.get() === 'dark' ? 'light' : 'dark')} />
+      <span className={connected ? 'live on' : 'live'} role="status">
+        <i />
+        {connected ? 'Live' : 'Connecting'}
+      </span>
+      <span className="user" title={`Database ${viewer.database}`}>
+        <strong>{viewer.user}</strong> <span>{roles}</span>
+      </span>
+      <Button
+        look="quiet"
+        icon="moon"
+        aria-label="Switch between light and dark"
+        onPress={() => chosenTheme.set(theme.get() === 'dark' ? 'light' : 'dark')}
+      />
       <Button look="quiet" icon="help" hotkey="?" aria-label="Keys and settings" onPress={() => openDialog(<Help />)} />
       <Button look="quiet" icon="leave" aria-label="Log out" onPress={() => logOut().catch(toastError)} />
     </header>

@@ -9,5 +9,8 @@ import './styles/components.css';
 import './styles/pages.css';
 
 void refreshSession();
-createRoot(document.getElementById('root') as HTMLElement)
-  .render(<QueryClientProvider client={cache}><App /></QueryClientProvider>);
+createRoot(document.getElementById('root') as HTMLElement).render(
+  <QueryClientProvider client={cache}>
+    <App />
+  </QueryClientProvider>,
+);

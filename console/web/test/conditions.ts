@@ -35,11 +35,16 @@ const TRICKY = [
 
 export function checkConditions(): void {
   const conditions = [...PLAIN, ...TRICKY];
-  const store = (prefix: string, texts: string[]) => sql(
-    texts.map((text, index) => `SELECT risk_alert.create_rule('kinds', '${prefix}${100 + index}', ${literal(text)},
-                                                              status => 'draft');`).join('') +
-    `SELECT condition FROM risk_alert.rules WHERE stream = 'kinds' AND rule LIKE '${prefix}%' ORDER BY rule`,
-  ).split('\n');
+  const store = (prefix: string, texts: string[]) =>
+    sql(
+      texts
+        .map(
+          (text, index) => `SELECT risk_alert.create_rule('kinds', '${prefix}${100 + index}', ${literal(text)},
+                                                              status => 'draft');`,
+        )
+        .join('') +
+        `SELECT condition FROM risk_alert.rules WHERE stream = 'kinds' AND rule LIKE '${prefix}%' ORDER BY rule`,
+    ).split('\n');
 
   sql(`CREATE TABLE kinds (id int PRIMARY KEY, at timestamptz NOT NULL, i int, b bigint, n numeric, m numeric,
                            f float8, r real, t text, v varchar(9), "a ( b" numeric);
@@ -51,6 +56,8 @@ export function checkConditions(): void {
   assert.equal(stored.length, conditions.length);
   assert.deepEqual(store('b', shown), stored);
   assert.deepEqual(shown.slice(0, PLAIN.length), PLAIN);
-  assert.deepEqual(thresholds("n_30d > 3 * m AND i IN (7, 8) AND t = '> 9' AND round(n, 2) <= 0.5").map((t) => t.value),
-    ['3', '0.5']);
+  assert.deepEqual(
+    thresholds("n_30d > 3 * m AND i IN (7, 8) AND t = '> 9' AND round(n, 2) <= 0.5").map((t) => t.value),
+    ['3', '0.5'],
+  );
 }

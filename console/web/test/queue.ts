@@ -112,7 +112,7 @@ await run({
     await eventually(() => listed(ann), ['9007199254740993', ...before]);
     await choose(ann, '9007199254740993');
     await shownAlert(ann, '9007199254740993').getByText('12,345,678,901,234,567.89').waitFor();
-    assert.match(await panel(ann, 'Event').locator('details').textContent() ?? '', /12345678901234567\.89/);
+    assert.match((await panel(ann, 'Event').locator('details').textContent()) ?? '', /12345678901234567\.89/);
   },
 
   'filters and search are in the URL, and Show SQL gives the same rows in psql': async () => {

@@ -3,7 +3,19 @@
 import axe from 'axe-core';
 import assert from 'node:assert/strict';
 import type { Page } from 'playwright-core';
-import { button, eventually, literal, logIn, open, panel, run, shownAlert, sql, submitDialog, submitLogin } from './harness';
+import {
+  button,
+  eventually,
+  literal,
+  logIn,
+  open,
+  panel,
+  run,
+  shownAlert,
+  sql,
+  submitDialog,
+  submitLogin,
+} from './harness';
 
 const MARKUP = `<img src=x class=injected onerror=alert(1)><b class=injected>"'&amp; %25 #?=`;
 const TEXT = literal(MARKUP);
@@ -16,13 +28,18 @@ async function settled(page: Page) {
 }
 
 async function checkAccessibility(page: Page, rules?: string[]) {
-  if (!await page.evaluate("'axe' in window")) await page.evaluate(axe.source);
+  if (!(await page.evaluate("'axe' in window"))) await page.evaluate(axe.source);
 
   const { violations } = await page.evaluate<axe.AxeResults>(
-    `axe.run(${JSON.stringify({ preload: false, resultTypes: ['violations'], runOnly: rules })})`);
+    `axe.run(${JSON.stringify({ preload: false, resultTypes: ['violations'], runOnly: rules })})`,
+  );
 
-  assert.deepEqual(violations.filter(({ impact }) => impact === 'serious' || impact === 'critical')
-    .flatMap(({ id, nodes }) => nodes.map((node) => `${id}: ${node.html} ${node.failureSummary}`)), []);
+  assert.deepEqual(
+    violations
+      .filter(({ impact }) => impact === 'serious' || impact === 'critical')
+      .flatMap(({ id, nodes }) => nodes.map((node) => `${id}: ${node.html} ${node.failureSummary}`)),
+    [],
+  );
 }
 
 /** Checks a screen that shows the markup somewhere: wide and light, then narrow and dark. */
@@ -43,11 +60,17 @@ async function checkScreen(path: string) {
   await ann.emulateMedia({ colorScheme: 'dark' });
   await ann.locator('html[data-theme=dark]').waitFor();
   await checkAccessibility(ann, ['color-contrast']);
-  await eventually(() => ann.locator('html, main, .detail').evaluateAll(
-    (boxes) => boxes.filter((box) => box.scrollWidth > box.clientWidth).map((box) => box.tagName)), []);
+  await eventually(
+    () =>
+      ann
+        .locator('html, main, .detail')
+        .evaluateAll((boxes) => boxes.filter((box) => box.scrollWidth > box.clientWidth).map((box) => box.tagName)),
+    [],
+  );
 }
 
-const isDenied = async (page: Page, name: string) => await button(page, name).getAttribute('aria-disabled') === 'true';
+const isDenied = async (page: Page, name: string) =>
+  (await button(page, name).getAttribute('aria-disabled')) === 'true';
 const query = (values: Record<string, string>) => new URLSearchParams(values).toString();
 
 const SCREENS = {
@@ -99,15 +122,25 @@ await run({
     await ann.getByRole('link', { name: 'Overview' }).click();
   },
 
-  ...Object.fromEntries(Object.entries(SCREENS).map(([name, path]) => [
-    `${name}: markup stays text, axe-core finds nothing serious, and it fits 390 pixels`, () => checkScreen(path)])),
+  ...Object.fromEntries(
+    Object.entries(SCREENS).map(([name, path]) => [
+      `${name}: markup stays text, axe-core finds nothing serious, and it fits 390 pixels`,
+      () => checkScreen(path),
+    ]),
+  ),
 
   'an analyst uploads a granted list, and removes a value': async () => {
     await ann.goto('/lists?list=blocked');
     await button(ann, 'Upload a file').click();
     await checkAccessibility(ann);
-    await ann.getByRole('dialog').locator('[type=file]')
-      .setInputFiles({ name: 'shops.txt', mimeType: 'text/plain', buffer: Buffer.from('\ufeffcafé\nbar\n', 'utf16le') });
+    await ann
+      .getByRole('dialog')
+      .locator('[type=file]')
+      .setInputFiles({
+        name: 'shops.txt',
+        mimeType: 'text/plain',
+        buffer: Buffer.from('\ufeffcafé\nbar\n', 'utf16le'),
+      });
     await submitDialog(ann, 'Replace');
     await button(ann, 'Remove bar').click();
     await submitDialog(ann, 'Remove');
@@ -118,11 +151,16 @@ await run({
   'a reader sees every screen without an error, and is told why a key does nothing': async () => {
     const rita = await logIn('rita');
 
-    for (const path of Object.values(SCREENS).filter((path) => !path.includes('versions')).reverse()) {
+    for (const path of Object.values(SCREENS)
+      .filter((path) => !path.includes('versions'))
+      .reverse()) {
       await rita.goto(path);
       await rita.locator('.panel').first().waitFor();
       await settled(rita);
-      assert.deepEqual(await rita.locator('[role=alert], .denied').filter({ hasNotText: 'public.other' }).allInnerTexts(), []);
+      assert.deepEqual(
+        await rita.locator('[role=alert], .denied').filter({ hasNotText: 'public.other' }).allInnerTexts(),
+        [],
+      );
     }
     await rita.keyboard.press('f');
     await rita.getByText('Working on alerts needs the role risk_alert_analyst.').waitFor();

@@ -60,7 +60,9 @@ await run({
 
   'the slider changes the condition, and all figures equal plain SQL': async () => {
     const [events, , , , precision, recall] = expectedFor(240);
-    const lost = sql('SELECT count(*), sum(is_fraud::int) FROM payments WHERE amount > 200 AND amount <= 240').split('|');
+    const lost = sql('SELECT count(*), sum(is_fraud::int) FROM payments WHERE amount > 200 AND amount <= 240').split(
+      '|',
+    );
 
     await ann.getByText('Valid', { exact: true }).waitFor();
     for (const limit of [220, 240]) {
@@ -82,13 +84,18 @@ await run({
 
   'Cancel ends the backtest in the server': async () => {
     const blocker = spawn('psql', ['-Xq'], { stdio: ['pipe', 'ignore', 'inherit'] });
-    const waiting = () => sql(`SELECT count(*) FROM pg_stat_activity
+    const waiting = () =>
+      sql(`SELECT count(*) FROM pg_stat_activity
                                WHERE usename = 'ann' AND wait_event_type = 'Lock' AND query ~ 'backtest_changes'`);
 
     try {
       blocker.stdin.write('BEGIN; LOCK payments;\n');
-      await eventually(() => sql(`SELECT count(*) FROM pg_locks
-        WHERE relation = 'payments'::regclass AND mode = 'AccessExclusiveLock' AND granted`), '1');
+      await eventually(
+        () =>
+          sql(`SELECT count(*) FROM pg_locks
+        WHERE relation = 'payments'::regclass AND mode = 'AccessExclusiveLock' AND granted`),
+        '1',
+      );
       await ann.getByLabel('Points').fill('61');
       await eventually(waiting, '1');
       await button(panel(ann, 'Backtest'), 'Cancel').click();
@@ -118,7 +125,7 @@ await run({
     await button(ada, 'Approve').click();
     await submitDialog(ada, 'Approve');
     assert.match(savedCondition(), /^\(?amount > \(240\)::numeric\)?$/);
-    assert.equal(sql("SELECT proposed_by, decided_by, status FROM risk_alert.proposals"), 'ann|ada|approved');
+    assert.equal(sql('SELECT proposed_by, decided_by, status FROM risk_alert.proposals'), 'ann|ada|approved');
   },
 
   'going back to an earlier version is proposed too, and can be rejected with a reason': async () => {
@@ -141,7 +148,10 @@ await run({
     await eventually(() => figures(ada), [expectedFor(240), expectedFor(180)]);
     await button(ada, 'Save as shadow').click();
     await submitDialog(ada, 'Save');
-    assert.equal(sql("SELECT status, reason FROM risk_alert.rules WHERE rule = 'near_limit'"), "shadow|it's \\ '); $$ %s");
+    assert.equal(
+      sql("SELECT status, reason FROM risk_alert.rules WHERE rule = 'near_limit'"),
+      "shadow|it's \\ '); $$ %s",
+    );
   },
 
   'the overview has the totals of plain SQL': async () => {

@@ -3,9 +3,22 @@
 import { Store } from '../lib/store';
 import type { Num, Route, Rows } from './rows';
 
-export interface Session { user: string; database: string; csrf: string }
-export interface Notice { severity?: string; message: string; detail?: string | null; hint?: string | null }
-export interface Result<Row = unknown> { rows: Row[]; notices: Notice[]; sql: string }
+export interface Session {
+  user: string;
+  database: string;
+  csrf: string;
+}
+export interface Notice {
+  severity?: string;
+  message: string;
+  detail?: string | null;
+  hint?: string | null;
+}
+export interface Result<Row = unknown> {
+  rows: Row[];
+  notices: Notice[];
+  sql: string;
+}
 export type Params = Record<string, unknown>;
 
 interface Report extends Notice {
@@ -15,7 +28,11 @@ interface Report extends Notice {
 }
 
 export class ApiError extends Error {
-  constructor(readonly status: number, readonly report: Report, readonly sql?: string) {
+  constructor(
+    readonly status: number,
+    readonly report: Report,
+    readonly sql?: string,
+  ) {
     super(report.message);
   }
 }
@@ -28,14 +45,20 @@ const ACTIVE_MS = 10_000;
 let lastInput = Date.now();
 
 for (const type of ['keydown', 'pointerdown', 'wheel']) {
-  addEventListener(type, () => { lastInput = Date.now(); }, { capture: true, passive: true });
+  addEventListener(
+    type,
+    () => {
+      lastInput = Date.now();
+    },
+    { capture: true, passive: true },
+  );
 }
 
 /** Parses JSON but keeps every number as its text, since a row's jsonb can hold numbers of any length. */
 function parseExactly(json: string): unknown {
   const token = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
-  return JSON.parse(json.replace(token, (text) => text.startsWith('"') ? text : `"${text}"`));
+  return JSON.parse(json.replace(token, (text) => (text.startsWith('"') ? text : `"${text}"`)));
 }
 
 async function request<T>(name: string, params?: Params): Promise<T> {
@@ -50,7 +73,7 @@ async function request<T>(name: string, params?: Params): Promise<T> {
 
   try {
     response = await fetch(`/api/${name}`, { method: params ? 'POST' : 'GET', headers, body: JSON.stringify(params) });
-    body = parseExactly(await response.text() || '{}') as typeof body;
+    body = parseExactly((await response.text()) || '{}') as typeof body;
   } catch {
     throw new ApiError(0, { message: 'The console does not answer.', hint: 'Check your connection, and try again.' });
   }
@@ -76,7 +99,10 @@ export function callSlow<R extends Route>(route: R, params: Params, signal: Abor
     signal.throwIfAborted();
 
     const running = call(route, params);
-    const ended = running.then(() => 'ended', () => 'ended');
+    const ended = running.then(
+      () => 'ended',
+      () => 'ended',
+    );
     let state = await Promise.race([ended, new Promise((wake) => signal.addEventListener('abort', wake))]);
 
     // A request to cancel can overtake the call, so it is repeated.

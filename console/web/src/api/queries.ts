@@ -6,7 +6,9 @@ import { type ApiError, call, callSlow, type Params, type Result } from './clien
 import type { Route, Rows } from './rows';
 
 declare module '@tanstack/react-query' {
-  interface Register { defaultError: ApiError }
+  interface Register {
+    defaultError: ApiError;
+  }
 }
 
 export type Query<Row = unknown> = UseQueryResult<Result<Row>>;
@@ -45,10 +47,24 @@ export async function refresh(routes: Route[]): Promise<void> {
 
 export const QUEUE_ROUTES: Route[] = ['queue', 'queue_counts', 'alert', 'related_alerts'];
 export const ALERT_ROUTES: Route[] = [...QUEUE_ROUTES, 'entity_alerts', 'entity_events', 'entity_snoozes'];
-export const RULE_ROUTES: Route[] =
-  ['streams', 'rules', 'features', 'vocabulary', 'versions', 'proposals', 'proposal', 'open_proposals'];
-export const LIST_ROUTES: Route[] =
-  ['lists', 'list_entries', 'list_history', 'list_grants', 'entity_lists', 'vocabulary'];
+export const RULE_ROUTES: Route[] = [
+  'streams',
+  'rules',
+  'features',
+  'vocabulary',
+  'versions',
+  'proposals',
+  'proposal',
+  'open_proposals',
+];
+export const LIST_ROUTES: Route[] = [
+  'lists',
+  'list_entries',
+  'list_history',
+  'list_grants',
+  'entity_lists',
+  'vocabulary',
+];
 
 export interface SlowQuery<Row = unknown> {
   query: Query<Row>;

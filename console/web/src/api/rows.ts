@@ -5,115 +5,275 @@ export type Num = string;
 export type Json = string | boolean | null | Json[] | { [key: string]: Json };
 export type Outcome = 'true_positive' | 'false_positive' | 'inconclusive';
 
-export interface Rights { analyst: boolean; admin: boolean; reader: boolean; approval: boolean }
+export interface Rights {
+  analyst: boolean;
+  admin: boolean;
+  reader: boolean;
+  approval: boolean;
+}
 
 export interface Stream {
-  stream: string; table_name: string; key: string[]; event_time: string; review_at: Num; deny_at: Num; version: Num;
-  epoch: Num | null; modified: boolean | null; rules: Num; entity: string[] | null; amount: string | null;
-  label: string | null; label_delay: string | null; entity_columns: string[]; readable: boolean;
-  labelled_until: string; today: string;
+  stream: string;
+  table_name: string;
+  key: string[];
+  event_time: string;
+  review_at: Num;
+  deny_at: Num;
+  version: Num;
+  epoch: Num | null;
+  modified: boolean | null;
+  rules: Num;
+  entity: string[] | null;
+  amount: string | null;
+  label: string | null;
+  label_delay: string | null;
+  entity_columns: string[];
+  readable: boolean;
+  labelled_until: string;
+  today: string;
 }
 
 export interface AlertSummary {
-  alert_id: Num; severity: string; entity: string | null; amount: Num | null; reason: string | null; status: string;
-  assignee: string | null; outcome: Outcome | null; raised_at: string;
+  alert_id: Num;
+  severity: string;
+  entity: string | null;
+  amount: Num | null;
+  reason: string | null;
+  status: string;
+  assignee: string | null;
+  outcome: Outcome | null;
+  raised_at: string;
 }
 
 export interface QueueRow extends AlertSummary {
-  node: string | null; stream: string; score: Num; decision: string; lead_rule: string | null; events: Num;
-  event_time: string; due_at: string | null; cursor: string;
+  node: string | null;
+  stream: string;
+  score: Num;
+  decision: string;
+  lead_rule: string | null;
+  events: Num;
+  event_time: string;
+  due_at: string | null;
+  cursor: string;
 }
 
 export interface Snooze {
-  snooze_id: Num; alert_id: Num | null; rules: string[]; until: string; reason: string | null; snoozed_by: string;
+  snooze_id: Num;
+  alert_id: Num | null;
+  rules: string[];
+  until: string;
+  reason: string | null;
+  snoozed_by: string;
   snoozed_at: string;
 }
 
 export interface Change {
-  changed_at: string; changed_by: string | null; action: string; assignee: string | null; outcome: Outcome | null;
-  note: string | null; old_score: Num | null; new_score: Num | null;
+  changed_at: string;
+  changed_by: string | null;
+  action: string;
+  assignee: string | null;
+  outcome: Outcome | null;
+  note: string | null;
+  old_score: Num | null;
+  new_score: Num | null;
 }
 
 export interface Alert extends Omit<QueueRow, 'cursor'> {
-  event_key: string | null; rule_set_version: Num | null; review_at: Num | null; deny_at: Num | null;
+  event_key: string | null;
+  rule_set_version: Num | null;
+  review_at: Num | null;
+  deny_at: Num | null;
   reasons: { rule: string; points?: Num; text?: string; rollout?: Num }[] | null;
-  features: Record<string, Json> | null; resolved_by: string | null; resolved_at: string | null;
-  history: Change[] | null; snoozes: Snooze[] | null;
+  features: Record<string, Json> | null;
+  resolved_by: string | null;
+  resolved_at: string | null;
+  history: Change[] | null;
+  snoozes: Snooze[] | null;
   event_list: { event_key: string; event_time: string; score: Num; rules: string[]; amount: Num | null }[] | null;
 }
 
-export interface Cell { column_name: string; type: string; value: string | null; used: boolean }
+export interface Cell {
+  column_name: string;
+  type: string;
+  value: string | null;
+  used: boolean;
+}
 
 export interface Part {
-  rule: string; part: string | null; condition: string; holds: boolean | null; values: Record<string, Json> | null;
-  error: string | null; decides: boolean | null; actual: string | null; threshold: string | null;
+  rule: string;
+  part: string | null;
+  condition: string;
+  holds: boolean | null;
+  values: Record<string, Json> | null;
+  error: string | null;
+  decides: boolean | null;
+  actual: string | null;
+  threshold: string | null;
   nearest: string | null;
 }
 
 export interface EntityEvent {
-  event_key: string; event_time: string; score: Num | null; alert_id: Num | null; outcome: Outcome | null;
+  event_key: string;
+  event_time: string;
+  score: Num | null;
+  alert_id: Num | null;
+  outcome: Outcome | null;
   event: Record<string, Json>;
 }
 
 export interface Rule {
-  rule: string; condition: string; points: Num; severity: string; reason: string | null; status: string; rollout: Num;
-  owner: string; suspended_at: string | null; tripped_at: string | null; decision: string | null; priority: Num;
-  wait: string | null; entity: string[] | null; former_condition: string | null;
+  rule: string;
+  condition: string;
+  points: Num;
+  severity: string;
+  reason: string | null;
+  status: string;
+  rollout: Num;
+  owner: string;
+  suspended_at: string | null;
+  tripped_at: string | null;
+  decision: string | null;
+  priority: Num;
+  wait: string | null;
+  entity: string[] | null;
+  former_condition: string | null;
 }
 
 export interface Feature {
-  feature: string; entity: string[]; aggregate: string; within: string | null; filter: string | null;
-  include_current: boolean; source: string | null;
+  feature: string;
+  entity: string[];
+  aggregate: string;
+  within: string | null;
+  filter: string | null;
+  include_current: boolean;
+  source: string | null;
 }
 
 export interface Quality {
-  rule: string; fired: Num; alerts: Num; true_positives: Num; false_positives: Num; open: Num; precision: Num | null;
+  rule: string;
+  fired: Num;
+  alerts: Num;
+  true_positives: Num;
+  false_positives: Num;
+  open: Num;
+  precision: Num | null;
   amount_caught: Num | null;
 }
 
 export interface Alarm {
-  rule: string | null; column_name: string | null; list: string | null; factor: Num | null; at_least: Num | null;
-  at_most: Num | null; within: string | null; null_share: Num | null; breached_at: string | null; alert_id: Num | null;
+  rule: string | null;
+  column_name: string | null;
+  list: string | null;
+  factor: Num | null;
+  at_least: Num | null;
+  at_most: Num | null;
+  within: string | null;
+  null_share: Num | null;
+  breached_at: string | null;
+  alert_id: Num | null;
 }
 
-export interface Difference { kind: string; name: string; attribute: string; old: string | null; new: string | null }
-export interface Word { kind: string; name: string; type: string; about: string | null }
-export interface Example { event_key: string; event_time: string; fraud: boolean | null; amount: Num | null }
+export interface Difference {
+  kind: string;
+  name: string;
+  attribute: string;
+  old: string | null;
+  new: string | null;
+}
+export interface Word {
+  kind: string;
+  name: string;
+  type: string;
+  about: string | null;
+}
+export interface Example {
+  event_key: string;
+  event_time: string;
+  fraud: boolean | null;
+  amount: Num | null;
+}
 
 export interface Comparison {
-  item: 'all' | 'present' | 'changed' | 'gained' | 'lost'; events: Num; frauds: Num | null; legitimate: Num | null;
-  fraud_amount: Num | null; examples: Example[] | null;
+  item: 'all' | 'present' | 'changed' | 'gained' | 'lost';
+  events: Num;
+  frauds: Num | null;
+  legitimate: Num | null;
+  fraud_amount: Num | null;
+  examples: Example[] | null;
 }
 
-export interface Variant { condition: string; fired: Num; precision: Num | null; recall: Num | null }
+export interface Variant {
+  condition: string;
+  fired: Num;
+  precision: Num | null;
+  recall: Num | null;
+}
 
 export interface ProposalSummary {
-  proposal_id: Num; stream: string; note: string | null; proposed_by: string; proposed_at: string; status: string;
+  proposal_id: Num;
+  stream: string;
+  note: string | null;
+  proposed_by: string;
+  proposed_at: string;
+  status: string;
 }
 
 export interface Proposal extends ProposalSummary {
-  change: string; decided_by: string | null; decided_at: string | null; version: Num | null; reason: string | null;
+  change: string;
+  decided_by: string | null;
+  decided_at: string | null;
+  version: Num | null;
+  reason: string | null;
   conflict: string | null;
 }
 
-export interface List { list: string; entries: Num; expired: Num; epoch: Num | null; may_change: boolean }
+export interface List {
+  list: string;
+  entries: Num;
+  expired: Num;
+  epoch: Num | null;
+  may_change: boolean;
+}
 
 export interface Entry {
-  list: string; value: string; expires: string | null; note: string | null; added_by: string; added_at: string;
+  list: string;
+  value: string;
+  expires: string | null;
+  note: string | null;
+  added_by: string;
+  added_at: string;
 }
 
-export interface Day { current: boolean; day: string | null }
+export interface Day {
+  current: boolean;
+  day: string | null;
+}
 
 export interface AlertDay extends Day {
-  alerts: Num; unresolved: Num; true_positives: Num; false_positives: Num; amount_confirmed: Num | null;
-  on_time: Num | null; late: Num | null;
+  alerts: Num;
+  unresolved: Num;
+  true_positives: Num;
+  false_positives: Num;
+  amount_confirmed: Num | null;
+  on_time: Num | null;
+  late: Num | null;
 }
 
-export interface FraudDay extends Day { frauds: Num; caught: Num; amount_caught: Num | null; amount_missed: Num | null }
+export interface FraudDay extends Day {
+  frauds: Num;
+  caught: Num;
+  amount_caught: Num | null;
+  amount_missed: Num | null;
+}
 
 export interface Finding {
-  node?: string | null; name: string; level: string; object: string | null; description: string;
-  detail: string | null; remediation: string | null;
+  node?: string | null;
+  name: string;
+  level: string;
+  object: string | null;
+  description: string;
+  detail: string | null;
+  remediation: string | null;
 }
 
 /** The row type of each route; `unknown` for calls whose result is not used. */
@@ -188,27 +348,56 @@ export interface Rows {
   daily_alerts: AlertDay;
   daily_frauds: FraudDay;
   analyst_activity: {
-    analyst: string; resolved: Num; true_positives: Num; false_positives: Num; median_time: string | null;
+    analyst: string;
+    resolved: Num;
+    true_positives: Num;
+    false_positives: Num;
+    median_time: string | null;
   };
   missed_estimate: { resolved: Num; missed: Num; share: Num | null; at_least: Num | null; at_most: Num | null };
 
   check_setup: Finding;
   cluster_health: Finding;
   stream_status: {
-    stream: string; state: string; problem: string | null; queued: Num; lag: string | null; scored: Num; alerts: Num;
-    skipped: Num; last_processed_at: string | null;
+    stream: string;
+    state: string;
+    problem: string | null;
+    queued: Num;
+    lag: string | null;
+    scored: Num;
+    alerts: Num;
+    skipped: Num;
+    last_processed_at: string | null;
   };
   nodes: {
-    name: string; host: string | null; port: string | null; live: boolean; leader: boolean; self: boolean;
+    name: string;
+    host: string | null;
+    port: string | null;
+    live: boolean;
+    leader: boolean;
+    self: boolean;
     last_seen: string | null;
   };
   destinations: {
-    destination: string; kind: string; state: string; pending: Num; delivered: Num; failed: Num;
-    last_success_at: string | null; last_error: string | null; sender_seen_at: string | null;
+    destination: string;
+    kind: string;
+    state: string;
+    pending: Num;
+    delivered: Num;
+    failed: Num;
+    last_success_at: string | null;
+    last_error: string | null;
+    sender_seen_at: string | null;
   };
   failed_deliveries: {
-    delivery_id: Num; destination: string; alert_id: Num; event: string; status: string; attempts: Num;
-    next_attempt_at: string | null; last_error: string | null;
+    delivery_id: Num;
+    destination: string;
+    alert_id: Num;
+    event: string;
+    status: string;
+    attempts: Num;
+    next_attempt_at: string | null;
+    last_error: string | null;
   };
   retry_deliveries: unknown;
 }

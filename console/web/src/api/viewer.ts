@@ -36,7 +36,8 @@ export function cannotConfigure(viewer: Viewer): string | undefined {
 
 export function cannotPropose(viewer: Viewer): string | undefined {
   return viewer.admin || viewer.analyst
-    ? undefined : 'Proposing needs the role risk_alert_analyst or risk_alert_admin.';
+    ? undefined
+    : 'Proposing needs the role risk_alert_analyst or risk_alert_admin.';
 }
 
 export function cannotRead(stream: Stream | undefined): string | undefined {

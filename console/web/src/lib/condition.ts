@@ -39,13 +39,21 @@ export function tokenize(condition: string): Token[] {
 type Node = Token | Node[];
 
 const COMPARISON = 3;
-const PRECEDENCE = new Map([['OR', 1], ['AND', 1], ['NOT', 2], ['+', 4], ['-', 4], ['*', 5], ['/', 5],
-  ...['<', '<=', '=', '<>', '>=', '>'].map((operator) => [operator, COMPARISON] as const)]);
+const PRECEDENCE = new Map([
+  ['OR', 1],
+  ['AND', 1],
+  ['NOT', 2],
+  ['+', 4],
+  ['-', 4],
+  ['*', 5],
+  ['/', 5],
+  ...['<', '<=', '=', '<>', '>=', '>'].map((operator) => [operator, COMPARISON] as const),
+]);
 
-const textOf = (node: Node | undefined) => node && !Array.isArray(node) ? node.text : '';
-const kindOf = (node: Node | undefined) => node && !Array.isArray(node) ? node.kind : undefined;
+const textOf = (node: Node | undefined) => (node && !Array.isArray(node) ? node.text : '');
+const kindOf = (node: Node | undefined) => (node && !Array.isArray(node) ? node.kind : undefined);
 const solid = (nodes: Node[]) => nodes.filter((node) => kindOf(node) !== 'space');
-const print = (nodes: Node[]): string => nodes.map((n) => Array.isArray(n) ? `(${print(n)})` : n.text).join('');
+const print = (nodes: Node[]): string => nodes.map((n) => (Array.isArray(n) ? `(${print(n)})` : n.text)).join('');
 
 function nest(tokens: Iterator<Token, undefined>): Node[] {
   const nodes: Node[] = [];
@@ -83,8 +91,10 @@ function dropCast(nodes: Node[], integers: ReadonlySet<string>): Node[] {
 
 /** Returns how tightly an expression holds together, or 0 if it has anything that is not known here. */
 function binding(nodes: Node[]): number {
-  const joints = nodes.filter((n) => kindOf(n) === 'operator' || kindOf(n) === 'keyword' || textOf(n) === ',')
-    .map(textOf).filter((text) => text !== 'ANY' && text !== 'ALL');
+  const joints = nodes
+    .filter((n) => kindOf(n) === 'operator' || kindOf(n) === 'keyword' || textOf(n) === ',')
+    .map(textOf)
+    .filter((text) => text !== 'ANY' && text !== 'ALL');
 
   return joints.length === 0 ? 0 : Math.min(...joints.map((text) => PRECEDENCE.get(text) ?? 0));
 }
@@ -94,7 +104,7 @@ function simplify(nodes: Node[], integers: ReadonlySet<string>): Node[] {
   const neighbours = solid(uncast);
   const pull = (node: Node | undefined) => {
     if (!node) return 0;
-    return textOf(node) === 'NOT' ? Infinity : PRECEDENCE.get(textOf(node)) ?? Infinity;
+    return textOf(node) === 'NOT' ? Infinity : (PRECEDENCE.get(textOf(node)) ?? Infinity);
   };
 
   return uncast.flatMap((node): Node[] => {
@@ -124,7 +134,13 @@ export function readable(condition: string, integers: ReadonlySet<string> = new 
 }
 
 /** A number in a condition.  The condition is `before + value + after`. */
-export interface Threshold { before: string; value: string; after: string; label: string; whole: boolean }
+export interface Threshold {
+  before: string;
+  value: string;
+  after: string;
+  label: string;
+  whole: boolean;
+}
 
 const BOUND = /^(<|<=|>|>=|\*|between|and)$/i;
 

@@ -4,8 +4,11 @@ import type { Json, Num, Outcome } from '../api/rows';
 
 export const NONE = '–';
 export const SEVERITIES = ['critical', 'high', 'medium', 'low'];
-export const OUTCOMES: Record<Outcome, string> =
-  { true_positive: 'Fraud', false_positive: 'Genuine', inconclusive: 'Inconclusive' };
+export const OUTCOMES: Record<Outcome, string> = {
+  true_positive: 'Fraud',
+  false_positive: 'Genuine',
+  inconclusive: 'Inconclusive',
+};
 
 type Figure = Num | number | null | undefined;
 
@@ -13,7 +16,7 @@ type Figure = Num | number | null | undefined;
 function formatter(options: Intl.NumberFormatOptions): (value: Figure) => string {
   const format = new Intl.NumberFormat('en', options);
 
-  return (value) => value == null ? NONE : format.format(value as number);
+  return (value) => (value == null ? NONE : format.format(value as number));
 }
 
 export const count = formatter({ maximumFractionDigits: 0 });
@@ -92,8 +95,14 @@ export function span(milliseconds: number): string {
   return `${count(Math.floor(seconds / 86_400))} d`;
 }
 
-const UNITS = [['year', 365 * 86_400], ['month', 30 * 86_400], ['day', 86_400], ['hour', 3600], ['minute', 60],
-  ['second', 1]] as const;
+const UNITS = [
+  ['year', 365 * 86_400],
+  ['month', 30 * 86_400],
+  ['day', 86_400],
+  ['hour', 3600],
+  ['minute', 60],
+  ['second', 1],
+] as const;
 
 function intervalParts(interval: string) {
   const found = /^P(?:(.+?)Y)?(?:([^T]+?)M)?(?:(.+?)D)?(?:T(?:(.+?)H)?(?:(.+?)M)?(?:(.+?)S)?)?$/.exec(interval);
@@ -104,8 +113,12 @@ function intervalParts(interval: string) {
 /** Spells out an ISO 8601 duration. */
 export function intervalText(interval: string | null): string {
   if (interval === null) return NONE;
-  return intervalParts(interval).filter(({ amount }) => amount !== 0)
-    .map(({ amount, unit }) => `${amount} ${unit}${amount === 1 ? '' : 's'}`).join(' ') || '0 seconds';
+  return (
+    intervalParts(interval)
+      .filter(({ amount }) => amount !== 0)
+      .map(({ amount, unit }) => `${amount} ${unit}${amount === 1 ? '' : 's'}`)
+      .join(' ') || '0 seconds'
+  );
 }
 
 /** Rounds an ISO 8601 duration to its largest unit. */

@@ -5,7 +5,9 @@ import { preference, Store, useStore } from './store';
 export function useLatest<T>(value: T): { readonly current: T } {
   const latest = useRef(value);
 
-  useLayoutEffect(() => { latest.current = value; });
+  useLayoutEffect(() => {
+    latest.current = value;
+  });
   return latest;
 }
 

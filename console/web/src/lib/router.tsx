@@ -12,7 +12,7 @@ addEventListener('popstate', () => address.set(here()));
 
 /** Returns a path with a query string of the values that are not empty. */
 export function url(path: string, values: Values = {}): string {
-  const query = new URLSearchParams(Object.entries(values).flatMap(([key, value]) => value ? [[key, value]] : []));
+  const query = new URLSearchParams(Object.entries(values).flatMap(([key, value]) => (value ? [[key, value]] : [])));
 
   return query.toString() ? `${path}?${query.toString()}` : path;
 }
@@ -46,15 +46,21 @@ export function useParams(): Partial<Record<string, string>> {
 }
 
 export function useTitle(title: string): void {
-  useEffect(() => { document.title = `${title} · risk_alert`; }, [title]);
+  useEffect(() => {
+    document.title = `${title} · risk_alert`;
+  }, [title]);
 }
 
 export function Link({ to, ...rest }: { to: string } & Omit<ComponentProps<'a'>, 'href' | 'onClick'>) {
   return (
-    <a {...rest} href={to} onClick={(event) => {
-      if (event.metaKey || event.ctrlKey || event.shiftKey || event.altKey) return;
-      event.preventDefault();
-      navigate(to);
-    }} />
+    <a
+      {...rest}
+      href={to}
+      onClick={(event) => {
+        if (event.metaKey || event.ctrlKey || event.shiftKey || event.altKey) return;
+        event.preventDefault();
+        navigate(to);
+      }}
+    />
   );
 }

@@ -20,13 +20,29 @@ const POLL = { poll: 15_000 };
 function ProposalBacktest({ id, stream }: { id: string; stream: Stream }) {
   const period = usePeriod(stream);
   const denied = cannotRead(stream);
-  const backtest = useSlowRoute('backtest_proposal', denied ? null : { proposal_id: id, ...period.params }, stream.version);
+  const backtest = useSlowRoute(
+    'backtest_proposal',
+    denied ? null : { proposal_id: id, ...period.params },
+    stream.version,
+  );
 
   return (
     <>
-      <Panel title="Backtest" sql={[backtest.query]} tools={<><Running of={[backtest]} /><PeriodFields period={period} /></>}>
-        {denied ? <Denied reason={denied} />
-          : <SlowRows of={backtest}>{(rows) => <Figures rows={rows} stream={stream} period={period} />}</SlowRows>}
+      <Panel
+        title="Backtest"
+        sql={[backtest.query]}
+        tools={
+          <>
+            <Running of={[backtest]} />
+            <PeriodFields period={period} />
+          </>
+        }
+      >
+        {denied ? (
+          <Denied reason={denied} />
+        ) : (
+          <SlowRows of={backtest}>{(rows) => <Figures rows={rows} stream={stream} period={period} />}</SlowRows>
+        )}
       </Panel>
       <Examples backtest={backtest} />
     </>
@@ -38,22 +54,64 @@ function Decision({ proposal }: { proposal: Proposal }) {
   const { proposal_id } = proposal;
   const own = proposal.proposed_by === user;
   const notAdmin = admin ? undefined : 'Deciding needs the role risk_alert_admin.';
-  const denied = own ? 'Somebody else must approve your proposal.'
-    : notAdmin ?? (proposal.conflict ? 'The rules have changed since. It must be proposed again.' : undefined);
+  const denied = own
+    ? 'Somebody else must approve your proposal.'
+    : (notAdmin ?? (proposal.conflict ? 'The rules have changed since. It must be proposed again.' : undefined));
   const reject = own ? 'Withdraw' : 'Reject';
 
   return (
     <div className="row wrap actions">
-      <Button look="primary" icon="check" denied={denied} onPress={() => openDialog(
-        <FormDialog title={`Approve proposal ${proposal_id}`} submit="Approve" onSubmit={() =>
-          perform('approve', { proposal_id }, RULE_ROUTES, (row) => `Approved. Version ${row?.version} is in effect.`)}>
-          <p className="muted">The change takes effect for the next event of {proposal.stream}.</p>
-        </FormDialog>)}>Approve</Button>
-      <Button denied={own && analyst ? undefined : notAdmin} onPress={() => openDialog(
-        <FormDialog title={`${reject} proposal ${proposal_id}`} submit={reject} danger onSubmit={(field) =>
-          perform('reject', { proposal_id, reason: field('reason') }, RULE_ROUTES, () => 'The proposal is closed.')}>
-          <Field label="Reason"><input name="reason" required /></Field>
-        </FormDialog>)}>{reject}</Button>
+      <Button
+        look="primary"
+        icon="check"
+        denied={denied}
+        onPress={() =>
+          openDialog(
+            <FormDialog
+              title={`Approve proposal ${proposal_id}`}
+              submit="Approve"
+              onSubmit={() =>
+                perform(
+                  'approve',
+                  { proposal_id },
+                  RULE_ROUTES,
+                  (row) => `Approved. Version ${row?.version} is in effect.`,
+                )
+              }
+            >
+              <p className="muted">The change takes effect for the next event of {proposal.stream}.</p>
+            </FormDialog>,
+          )
+        }
+      >
+        Approve
+      </Button>
+      <Button
+        denied={own && analyst ? undefined : notAdmin}
+        onPress={() =>
+          openDialog(
+            <FormDialog
+              title={`${reject} proposal ${proposal_id}`}
+              submit={reject}
+              danger
+              onSubmit={(field) =>
+                perform(
+                  'reject',
+                  { proposal_id, reason: field('reason') },
+                  RULE_ROUTES,
+                  () => 'The proposal is closed.',
+                )
+              }
+            >
+              <Field label="Reason">
+                <input name="reason" required />
+              </Field>
+            </FormDialog>,
+          )
+        }
+      >
+        {reject}
+      </Button>
       <span className="muted">{denied}</span>
     </div>
   );
@@ -69,30 +127,44 @@ function Details({ proposal }: { proposal: Proposal }) {
     <article className="record" aria-label={`Proposal ${proposal_id}`}>
       <header>
         <div>
-          <div className="row wrap"><h2>{proposal.note ?? `Proposal ${proposal_id}`}</h2><Status is={status} /></div>
+          <div className="row wrap">
+            <h2>{proposal.note ?? `Proposal ${proposal_id}`}</h2>
+            <Status is={status} />
+          </div>
           <p className="facts">
-            <span>Proposal {proposal_id}</span><span>{proposal.stream}</span><span>by {proposal.proposed_by}</span>
+            <span>Proposal {proposal_id}</span>
+            <span>{proposal.stream}</span>
+            <span>by {proposal.proposed_by}</span>
             <Time at={proposal.proposed_at} />
           </p>
         </div>
         {status === 'open' && <Decision proposal={proposal} />}
       </header>
       <div className="body stack">
-        {status === 'open' && proposal.conflict &&
-          <Callout tone="warning">This can no longer be approved: {proposal.conflict}</Callout>}
+        {status === 'open' && proposal.conflict && (
+          <Callout tone="warning">This can no longer be approved: {proposal.conflict}</Callout>
+        )}
         {status !== 'open' && (
           <Callout tone={status === 'approved' ? 'good' : 'info'}>
             <strong>{proposal.decided_by}</strong> {status} it on <Time at={proposal.decided_at} />
             {proposal.reason && `: ${proposal.reason}`}
-            {version && <>, as <Link to={rules}>version {version}</Link></>}
+            {version && (
+              <>
+                , as <Link to={rules}>version {version}</Link>
+              </>
+            )}
             {version && stream?.modified && '. The other nodes get it when you publish the rules.'}
           </Callout>
         )}
         <Panel title="Change" sql={[diff]}>
-          <Rows of={diff} empty="No attribute changes.">{(rows) => <Diff stream={proposal.stream} rows={rows} />}</Rows>
+          <Rows of={diff} empty="No attribute changes.">
+            {(rows) => <Diff stream={proposal.stream} rows={rows} />}
+          </Rows>
           <details>
             <summary>Proposed statements</summary>
-            <p className="inset"><Code text={proposal.change} /></p>
+            <p className="inset">
+              <Code text={proposal.change} />
+            </p>
           </details>
         </Panel>
         {status === 'open' && !proposal.conflict && stream && <ProposalBacktest id={proposal_id} stream={stream} />}
@@ -109,39 +181,59 @@ export function ApprovalsPage({ id }: { id?: string }) {
   return (
     <div className={id ? 'split chosen' : 'split'}>
       <section className="master" aria-label="Proposals">
-        <header className="plain"><div className="row"><h1 className="grow">Approvals</h1><ShowSql of={[proposals]} /></div></header>
+        <header className="plain">
+          <div className="row">
+            <h1 className="grow">Approvals</h1>
+            <ShowSql of={[proposals]} />
+          </div>
+        </header>
         <div className="scroll">
-          <Rows of={proposals}>{(rows) => rows.length === 0 ? (
-            <Empty icon="check" title="No proposals yet">
-              Change a rule in the <Link to="/workbench">workbench</Link>, and propose it there.
-            </Empty>
-          ) : (
-            <ul className="items">
-              {rows.map((row) => (
-                <li key={row.proposal_id} className={row.proposal_id === id ? 'item current' : 'item'}>
-                  <Link to={`/approvals/${row.proposal_id}`} aria-current={row.proposal_id === id || undefined}>
-                    <span className="line">
-                      <strong className="clip grow">{row.note ?? `Proposal ${row.proposal_id}`}</strong>
-                      <Status is={row.status} />
-                    </span>
-                    <span className="line muted">
-                      <span className="clip grow">{row.proposal_id} · {row.stream} · {row.proposed_by}</span>
-                      <Ago at={row.proposed_at} />
-                    </span>
-                  </Link>
-                </li>
-              ))}
-            </ul>
-          )}</Rows>
+          <Rows of={proposals}>
+            {(rows) =>
+              rows.length === 0 ? (
+                <Empty icon="check" title="No proposals yet">
+                  Change a rule in the <Link to="/workbench">workbench</Link>, and propose it there.
+                </Empty>
+              ) : (
+                <ul className="items">
+                  {rows.map((row) => (
+                    <li key={row.proposal_id} className={row.proposal_id === id ? 'item current' : 'item'}>
+                      <Link to={`/approvals/${row.proposal_id}`} aria-current={row.proposal_id === id || undefined}>
+                        <span className="line">
+                          <strong className="clip grow">{row.note ?? `Proposal ${row.proposal_id}`}</strong>
+                          <Status is={row.status} />
+                        </span>
+                        <span className="line muted">
+                          <span className="clip grow">
+                            {row.proposal_id} · {row.stream} · {row.proposed_by}
+                          </span>
+                          <Ago at={row.proposed_at} />
+                        </span>
+                      </Link>
+                    </li>
+                  ))}
+                </ul>
+              )
+            }
+          </Rows>
         </div>
       </section>
       <div className="detail">
-        {id && <Link className="back" to="/approvals"><Icon name="back" />Approvals</Link>}
+        {id && (
+          <Link className="back" to="/approvals">
+            <Icon name="back" />
+            Approvals
+          </Link>
+        )}
         {id ? (
           <Rows of={chosen} empty={`There is no proposal ${id}.`}>
             {([proposal]) => proposal && <Details key={id} proposal={proposal} />}
           </Rows>
-        ) : <Empty icon="search" title="Choose a proposal">You see what it changes, and what it would have caught.</Empty>}
+        ) : (
+          <Empty icon="search" title="Choose a proposal">
+            You see what it changes, and what it would have caught.
+          </Empty>
+        )}
       </div>
     </div>
   );

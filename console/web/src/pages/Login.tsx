@@ -10,8 +10,14 @@ export function Gate({ title, children }: { title: string; children: ReactNode }
   useTitle(title);
   return (
     <main className="gate">
-      <span className="brand"><img src={logo} alt="" />risk_alert</span>
-      <div className="panel stack"><h1>{title}</h1>{children}</div>
+      <span className="brand">
+        <img src={logo} alt="" />
+        risk_alert
+      </span>
+      <div className="panel stack">
+        <h1>{title}</h1>
+        {children}
+      </div>
     </main>
   );
 }
@@ -30,16 +36,24 @@ export function Login({ ended }: { ended: boolean }) {
     <Gate title="Log in">
       <p className="muted">Use the name and password of your database role.</p>
       {ended && error === null && <Callout tone="info">Your session has ended. Log in to continue.</Callout>}
-      <form className="stack" method="post" onSubmit={(event) => {
-        event.preventDefault();
-        if (!busy) void submit(new FormData(event.currentTarget));
-      }}>
+      <form
+        className="stack"
+        method="post"
+        onSubmit={(event) => {
+          event.preventDefault();
+          if (!busy) void submit(new FormData(event.currentTarget));
+        }}
+      >
         <Field label="User">
           <input name="user" required autoFocus autoComplete="username" autoCapitalize="none" spellCheck={false} />
         </Field>
-        <Field label="Password"><input name="password" type="password" required autoComplete="current-password" /></Field>
+        <Field label="Password">
+          <input name="password" type="password" required autoComplete="current-password" />
+        </Field>
         {error !== null && <Failure error={error} />}
-        <Button type="submit" look="primary" aria-busy={busy}>Log in</Button>
+        <Button type="submit" look="primary" aria-busy={busy}>
+          Log in
+        </Button>
       </form>
     </Gate>
   );

@@ -3,7 +3,18 @@
 import { useRoute, useSlowRoute } from '../api/queries';
 import type { AlertDay, Day, FraudDay, Num, Stream } from '../api/rows';
 import { cannotRead, useViewer } from '../api/viewer';
-import { addDays, count, daysUntil, dayText, decimal, intervalSpan, money, percent, ratio, smallPercent } from '../lib/format';
+import {
+  addDays,
+  count,
+  daysUntil,
+  dayText,
+  decimal,
+  intervalSpan,
+  money,
+  percent,
+  ratio,
+  smallPercent,
+} from '../lib/format';
 import { DayChart } from '../ui/Chart';
 import { Button } from '../ui/controls';
 import { Denied, Empty } from '../ui/messages';
@@ -34,7 +45,12 @@ const ALERT_MEASURES: Measure<AlertDay>[] = [
   { name: 'Alerts', of: (total) => total.alerts, format: count },
   { name: 'Unresolved', of: (total) => total.unresolved, format: count },
   { name: 'Money confirmed', of: (total) => total.amount_confirmed, format: money },
-  { name: 'Precision', of: (total) => share(total.true_positives, total.false_positives), format: percent, better: 'more' },
+  {
+    name: 'Precision',
+    of: (total) => share(total.true_positives, total.false_positives),
+    format: percent,
+    better: 'more',
+  },
   { name: 'Deadlines kept', of: (total) => share(total.on_time, total.late), format: percent, better: 'more' },
 ];
 
@@ -49,9 +65,13 @@ function Totals<Row extends Day>({ rows, measures }: { rows: Row[]; measures: Me
         return (
           <div key={name}>
             <dt>{name}</dt>
-            <dd><strong>{format(value)}</strong></dd>
+            <dd>
+              <strong>{format(value)}</strong>
+            </dd>
             <dd className="small">
-              {earlier === null ? <span className="muted">nothing to compare</span> : (
+              {earlier === null ? (
+                <span className="muted">nothing to compare</span>
+              ) : (
                 <>
                   <Delta from={earlier} to={value} format={format === percent ? points : format} better={better} />
                   <span className="muted"> from {format(earlier)}</span>
@@ -70,7 +90,12 @@ function Overview({ stream }: { stream: Stream }) {
   const days = daysUntil(stream.today, useDays());
   const first = addDays(stream.today, 1 - days.length);
   const period = { stream: stream.stream, from_time: first, to_time: addDays(stream.today, 1) };
-  const both = { stream: stream.stream, before: addDays(first, -days.length), first_day: first, to_time: period.to_time };
+  const both = {
+    stream: stream.stream,
+    before: addDays(first, -days.length),
+    first_day: first,
+    to_time: period.to_time,
+  };
   const denied = cannotRead(stream);
   const alerts = useRoute('daily_alerts', both, { poll: 60_000 });
   const frauds = useSlowRoute('daily_frauds', denied || !stream.label ? null : both, stream.version);
@@ -79,7 +104,8 @@ function Overview({ stream }: { stream: Stream }) {
   const versions = useRoute('versions', { stream: stream.stream });
 
   // The latest version of each day
-  const marks = days.flatMap((day) => versions.data?.rows.filter((row) => row.day === day).slice(0, 1) ?? [])
+  const marks = days
+    .flatMap((day) => versions.data?.rows.filter((row) => row.day === day).slice(0, 1) ?? [])
     .map(({ day, version }) => ({ day, text: `v${version}` }));
 
   function byDay<Row extends Day>(rows: Row[], of: (row: Row) => Num | number | null): number[] {
@@ -87,63 +113,128 @@ function Overview({ stream }: { stream: Stream }) {
   }
 
   return (
-    <Page title="Overview"
+    <Page
+      title="Overview"
       about={`${stream.stream} · ${dayText(first)} to ${dayText(stream.today)}, against the ${days.length} days before`}
-      tools={<><StreamSelect value={stream.stream} /><DaysSelect /><Button onPress={() => print()}>Print</Button></>}>
-      <Panel title="Fraud caught and missed" sql={[frauds.query]} tools={<Running of={[frauds]} />}
-        note={`by the label${marks.length > 0 ? '; dashed lines are changes of the rules' : ''}`}>
-        {denied ? <Denied reason={denied} /> : !stream.label ? (
-          <Empty>To see this, give the stream a label: <code>alter_stream(…, label =&gt; 'is_fraud')</code>.</Empty>
+      tools={
+        <>
+          <StreamSelect value={stream.stream} />
+          <DaysSelect />
+          <Button onPress={() => print()}>Print</Button>
+        </>
+      }
+    >
+      <Panel
+        title="Fraud caught and missed"
+        sql={[frauds.query]}
+        tools={<Running of={[frauds]} />}
+        note={`by the label${marks.length > 0 ? '; dashed lines are changes of the rules' : ''}`}
+      >
+        {denied ? (
+          <Denied reason={denied} />
+        ) : !stream.label ? (
+          <Empty>
+            To see this, give the stream a label: <code>alter_stream(…, label =&gt; 'is_fraud')</code>.
+          </Empty>
         ) : (
-          <SlowRows of={frauds}>{(rows) => (
-            <>
-              <Totals rows={rows} measures={FRAUD_MEASURES} />
-              <DayChart label="Fraud caught and missed by day" days={days} marks={marks} series={stream.amount ? [
-                { name: 'Money caught', colour: 'chart-good', values: byDay(rows, (row) => row.amount_caught) },
-                { name: 'Money missed', colour: 'chart-bad', values: byDay(rows, (row) => row.amount_missed) },
-              ] : [
-                { name: 'Caught', colour: 'chart-good', values: byDay(rows, (row) => row.caught) },
-                { name: 'Missed', colour: 'chart-bad', values: byDay(rows, (row) => Number(row.frauds) - Number(row.caught)) },
-              ]} />
-            </>
-          )}</SlowRows>
+          <SlowRows of={frauds}>
+            {(rows) => (
+              <>
+                <Totals rows={rows} measures={FRAUD_MEASURES} />
+                <DayChart
+                  label="Fraud caught and missed by day"
+                  days={days}
+                  marks={marks}
+                  series={
+                    stream.amount
+                      ? [
+                          {
+                            name: 'Money caught',
+                            colour: 'chart-good',
+                            values: byDay(rows, (row) => row.amount_caught),
+                          },
+                          {
+                            name: 'Money missed',
+                            colour: 'chart-bad',
+                            values: byDay(rows, (row) => row.amount_missed),
+                          },
+                        ]
+                      : [
+                          { name: 'Caught', colour: 'chart-good', values: byDay(rows, (row) => row.caught) },
+                          {
+                            name: 'Missed',
+                            colour: 'chart-bad',
+                            values: byDay(rows, (row) => Number(row.frauds) - Number(row.caught)),
+                          },
+                        ]
+                  }
+                />
+              </>
+            )}
+          </SlowRows>
         )}
       </Panel>
       <Panel title="Alerts" note="by the analysts' outcomes" sql={[alerts]}>
-        <Rows of={alerts}>{(rows) => (
-          <>
-            <Totals rows={rows} measures={ALERT_MEASURES} />
-            <DayChart label="Alerts by day" days={days} marks={marks} height={180} series={[
-              { name: 'Fraud', colour: 'chart-bad', values: byDay(rows, (row) => row.true_positives) },
-              { name: 'Genuine', colour: 'chart-good', values: byDay(rows, (row) => row.false_positives) },
-              { name: 'Open or inconclusive', colour: 'chart-plain',
-                values: byDay(rows, (row) => Number(row.alerts) - Number(row.true_positives) - Number(row.false_positives)) },
-            ]} />
-          </>
-        )}</Rows>
+        <Rows of={alerts}>
+          {(rows) => (
+            <>
+              <Totals rows={rows} measures={ALERT_MEASURES} />
+              <DayChart
+                label="Alerts by day"
+                days={days}
+                marks={marks}
+                height={180}
+                series={[
+                  { name: 'Fraud', colour: 'chart-bad', values: byDay(rows, (row) => row.true_positives) },
+                  { name: 'Genuine', colour: 'chart-good', values: byDay(rows, (row) => row.false_positives) },
+                  {
+                    name: 'Open or inconclusive',
+                    colour: 'chart-plain',
+                    values: byDay(
+                      rows,
+                      (row) => Number(row.alerts) - Number(row.true_positives) - Number(row.false_positives),
+                    ),
+                  },
+                ]}
+              />
+            </>
+          )}
+        </Rows>
       </Panel>
       <div className="columns with-side">
         <Panel title="Work by analyst" sql={[analysts]}>
-          <Rows of={analysts} empty="Nobody has resolved an alert in this period.">{(rows) => (
-            <Table label="Analysts" rows={rows} columns={[
-              { title: 'Analyst', kind: 'wide', cell: (row) => <strong>{row.analyst}</strong> },
-              { title: 'Resolved', kind: 'number', cell: (row) => count(row.resolved) },
-              { title: 'Fraud', kind: 'number', cell: (row) => count(row.true_positives) },
-              { title: 'Genuine', kind: 'number', cell: (row) => count(row.false_positives) },
-              { title: 'Median time', kind: 'number', cell: (row) => intervalSpan(row.median_time) },
-            ]} />
-          )}</Rows>
+          <Rows of={analysts} empty="Nobody has resolved an alert in this period.">
+            {(rows) => (
+              <Table
+                label="Analysts"
+                rows={rows}
+                columns={[
+                  { title: 'Analyst', kind: 'wide', cell: (row) => <strong>{row.analyst}</strong> },
+                  { title: 'Resolved', kind: 'number', cell: (row) => count(row.resolved) },
+                  { title: 'Fraud', kind: 'number', cell: (row) => count(row.true_positives) },
+                  { title: 'Genuine', kind: 'number', cell: (row) => count(row.false_positives) },
+                  { title: 'Median time', kind: 'number', cell: (row) => intervalSpan(row.median_time) },
+                ]}
+              />
+            )}
+          </Rows>
         </Panel>
         <Panel title="Audit sample" note={cluster && 'on this node'} sql={[audit]}>
-          <Rows of={audit}>{([row]) => row?.share == null ? (
-            <Empty>No sampled event is resolved. <code>set_audit_sample()</code> sends approved events to review.</Empty>
-          ) : (
-            <p className="inset">
-              <strong>{smallPercent(row.share)}</strong> of approved events were frauds: {count(row.missed)} among{' '}
-              {count(row.resolved)} reviewed. With 95% confidence, the share is between {smallPercent(row.at_least)} and{' '}
-              {smallPercent(row.at_most)}.
-            </p>
-          )}</Rows>
+          <Rows of={audit}>
+            {([row]) =>
+              row?.share == null ? (
+                <Empty>
+                  No sampled event is resolved. <code>set_audit_sample()</code> sends approved events to review.
+                </Empty>
+              ) : (
+                <p className="inset">
+                  <strong>{smallPercent(row.share)}</strong> of approved events were frauds: {count(row.missed)} among{' '}
+                  {count(row.resolved)} reviewed. With 95% confidence, the share is between {smallPercent(row.at_least)}{' '}
+                  and {smallPercent(row.at_most)}.
+                </p>
+              )
+            }
+          </Rows>
         </Panel>
       </div>
     </Page>

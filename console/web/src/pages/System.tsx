@@ -17,23 +17,33 @@ const POLL = { poll: 5_000 };
 
 function Findings({ rows }: { rows: Finding[] }) {
   const passed = rows.filter((row) => row.level === 'ok');
-  const show = (findings: Finding[]) => findings.map((finding, index) => (
-    <div key={index} className="finding">
-      <Status is={finding.level} />
-      <div>
-        <p><strong className="sentence">{finding.description}</strong></p>
-        <p className="muted small">{[finding.node, finding.name, finding.object].filter(Boolean).join(' · ')}</p>
-        {finding.detail && <p>{finding.detail}</p>}
-        {finding.remediation && <pre>{finding.remediation}</pre>}
+  const show = (findings: Finding[]) =>
+    findings.map((finding, index) => (
+      <div key={index} className="finding">
+        <Status is={finding.level} />
+        <div>
+          <p>
+            <strong className="sentence">{finding.description}</strong>
+          </p>
+          <p className="muted small">{[finding.node, finding.name, finding.object].filter(Boolean).join(' · ')}</p>
+          {finding.detail && <p>{finding.detail}</p>}
+          {finding.remediation && <pre>{finding.remediation}</pre>}
+        </div>
       </div>
-    </div>
-  ));
+    ));
 
   return (
     <>
-      {rows.every((row) => row.level === 'ok' || row.level === 'info') && <Callout tone="good">No errors or warnings.</Callout>}
+      {rows.every((row) => row.level === 'ok' || row.level === 'info') && (
+        <Callout tone="good">No errors or warnings.</Callout>
+      )}
       {show(rows.filter((row) => row.level !== 'ok'))}
-      {passed.length > 0 && <details><summary>{plural(passed.length, 'check')} passed</summary>{show(passed)}</details>}
+      {passed.length > 0 && (
+        <details>
+          <summary>{plural(passed.length, 'check')} passed</summary>
+          {show(passed)}
+        </details>
+      )}
     </>
   );
 }
@@ -45,11 +55,22 @@ function Health() {
   const query = cluster ? everywhere.query : here;
 
   return (
-    <Panel title="Health" note={cluster && 'all nodes'} sql={[query]} tools={
-      <><Running of={[everywhere]} /><Button onPress={cluster ? everywhere.run : () => here.refetch()}>Check again</Button></>
-    }>
-      {cluster ? <SlowRows of={everywhere}>{(rows) => <Findings rows={rows} />}</SlowRows>
-        : <Rows of={here}>{(rows) => <Findings rows={rows} />}</Rows>}
+    <Panel
+      title="Health"
+      note={cluster && 'all nodes'}
+      sql={[query]}
+      tools={
+        <>
+          <Running of={[everywhere]} />
+          <Button onPress={cluster ? everywhere.run : () => here.refetch()}>Check again</Button>
+        </>
+      }
+    >
+      {cluster ? (
+        <SlowRows of={everywhere}>{(rows) => <Findings rows={rows} />}</SlowRows>
+      ) : (
+        <Rows of={here}>{(rows) => <Findings rows={rows} />}</Rows>
+      )}
     </Panel>
   );
 }
@@ -59,18 +80,40 @@ function Streams() {
 
   return (
     <Panel title="Streams" note={useViewer().cluster && 'on this node'} sql={[streams]}>
-      <Rows of={streams} empty={<>No table is watched. Begin with <code>watch()</code>.</>}>{(rows) => (
-        <Table label="Streams" rows={rows} columns={[
-          { title: 'Stream', kind: 'wide', cell: (row) => <><strong>{row.stream}</strong><p className="late">{row.problem}</p></> },
-          { title: 'State', cell: (row) => <Status is={row.state} /> },
-          { title: 'Waiting', kind: 'number', cell: (row) => count(row.queued) },
-          { title: 'Lag', kind: 'number', cell: (row) => intervalSpan(row.lag) },
-          { title: 'Scored', kind: 'number', cell: (row) => count(row.scored) },
-          { title: 'Alerts', kind: 'number', cell: (row) => count(row.alerts) },
-          { title: 'Skipped', kind: 'number', cell: (row) => count(row.skipped) },
-          { title: 'Last processed', cell: (row) => <Ago at={row.last_processed_at} /> },
-        ]} />
-      )}</Rows>
+      <Rows
+        of={streams}
+        empty={
+          <>
+            No table is watched. Begin with <code>watch()</code>.
+          </>
+        }
+      >
+        {(rows) => (
+          <Table
+            label="Streams"
+            rows={rows}
+            columns={[
+              {
+                title: 'Stream',
+                kind: 'wide',
+                cell: (row) => (
+                  <>
+                    <strong>{row.stream}</strong>
+                    <p className="late">{row.problem}</p>
+                  </>
+                ),
+              },
+              { title: 'State', cell: (row) => <Status is={row.state} /> },
+              { title: 'Waiting', kind: 'number', cell: (row) => count(row.queued) },
+              { title: 'Lag', kind: 'number', cell: (row) => intervalSpan(row.lag) },
+              { title: 'Scored', kind: 'number', cell: (row) => count(row.scored) },
+              { title: 'Alerts', kind: 'number', cell: (row) => count(row.alerts) },
+              { title: 'Skipped', kind: 'number', cell: (row) => count(row.skipped) },
+              { title: 'Last processed', cell: (row) => <Ago at={row.last_processed_at} /> },
+            ]}
+          />
+        )}
+      </Rows>
     </Panel>
   );
 }
@@ -80,16 +123,29 @@ function Nodes() {
 
   return (
     <Panel title="Nodes" sql={[nodes]}>
-      <Rows of={nodes}>{(rows) => (
-        <Table label="Nodes" rows={rows} columns={[
-          { title: 'Node', kind: 'wide', cell: (node) => (
-            <><strong>{node.name}</strong> {node.self && <Badge>This node</Badge>} {node.leader && <Badge>Leader</Badge>}</>
-          ) },
-          { title: 'Address', cell: (node) => [node.host, node.port].filter(Boolean).join(':') },
-          { title: 'Membership', cell: (node) => node.live ? <Status is="live" /> : <Badge>Not a member</Badge> },
-          { title: 'Last seen', cell: (node) => <Ago at={node.last_seen} /> },
-        ]} />
-      )}</Rows>
+      <Rows of={nodes}>
+        {(rows) => (
+          <Table
+            label="Nodes"
+            rows={rows}
+            columns={[
+              {
+                title: 'Node',
+                kind: 'wide',
+                cell: (node) => (
+                  <>
+                    <strong>{node.name}</strong> {node.self && <Badge>This node</Badge>}{' '}
+                    {node.leader && <Badge>Leader</Badge>}
+                  </>
+                ),
+              },
+              { title: 'Address', cell: (node) => [node.host, node.port].filter(Boolean).join(':') },
+              { title: 'Membership', cell: (node) => (node.live ? <Status is="live" /> : <Badge>Not a member</Badge>) },
+              { title: 'Last seen', cell: (node) => <Ago at={node.last_seen} /> },
+            ]}
+          />
+        )}
+      </Rows>
     </Panel>
   );
 }
@@ -99,46 +155,86 @@ function Deliveries() {
   const destinations = useRoute('destinations', {}, POLL);
   const failing = destinations.data?.rows.some((row) => row.state !== 'ok' || row.failed !== '0');
   const failures = useRoute('failed_deliveries', failing ? {} : null, { poll: 15_000 });
-  const retry = (destination: string) => perform('retry_deliveries', { destination }, ['destinations', 'failed_deliveries'],
-    () => `Deliveries to ${destination} are tried again now.`).catch(toastError);
+  const retry = (destination: string) =>
+    perform(
+      'retry_deliveries',
+      { destination },
+      ['destinations', 'failed_deliveries'],
+      () => `Deliveries to ${destination} are tried again now.`,
+    ).catch(toastError);
 
   return (
     <>
       <Panel title="Deliveries" sql={[destinations]}>
-        <Rows of={destinations}
-          empty={<>No destination yet. <code>risk-alert-console deliver</code> sends alerts to webhooks, Slack and e-mail.</>}>
+        <Rows
+          of={destinations}
+          empty={
+            <>
+              No destination yet. <code>risk-alert-console deliver</code> sends alerts to webhooks, Slack and e-mail.
+            </>
+          }
+        >
           {(rows) => (
-            <Table label="Destinations" rows={rows} columns={[
-              { title: 'Destination', kind: 'wide', cell: (row) => (
-                <>
-                  <strong>{row.destination}</strong> <span className="muted">{row.kind}</span>
-                  {row.state !== 'ok' && <p className="late">{row.last_error}</p>}
-                </>
-              ) },
-              { title: 'State', cell: (row) => <Status is={row.state} /> },
-              { title: 'Pending', kind: 'number', cell: (row) => count(row.pending) },
-              { title: 'Delivered', kind: 'number', cell: (row) => count(row.delivered) },
-              { title: 'Failed', kind: 'number', cell: (row) => count(row.failed) },
-              { title: 'Sender seen', cell: (row) => <Ago at={row.sender_seen_at} /> },
-              { title: 'Last success', cell: (row) => <Ago at={row.last_success_at} /> },
-              { title: 'Action', kind: 'action', cell: (row) => (row.state !== 'ok' || row.failed !== '0') &&
-                <Button denied={denied} onPress={() => retry(row.destination)}>Retry</Button> },
-            ]} />
+            <Table
+              label="Destinations"
+              rows={rows}
+              columns={[
+                {
+                  title: 'Destination',
+                  kind: 'wide',
+                  cell: (row) => (
+                    <>
+                      <strong>{row.destination}</strong> <span className="muted">{row.kind}</span>
+                      {row.state !== 'ok' && <p className="late">{row.last_error}</p>}
+                    </>
+                  ),
+                },
+                { title: 'State', cell: (row) => <Status is={row.state} /> },
+                { title: 'Pending', kind: 'number', cell: (row) => count(row.pending) },
+                { title: 'Delivered', kind: 'number', cell: (row) => count(row.delivered) },
+                { title: 'Failed', kind: 'number', cell: (row) => count(row.failed) },
+                { title: 'Sender seen', cell: (row) => <Ago at={row.sender_seen_at} /> },
+                { title: 'Last success', cell: (row) => <Ago at={row.last_success_at} /> },
+                {
+                  title: 'Action',
+                  kind: 'action',
+                  cell: (row) =>
+                    (row.state !== 'ok' || row.failed !== '0') && (
+                      <Button denied={denied} onPress={() => retry(row.destination)}>
+                        Retry
+                      </Button>
+                    ),
+                },
+              ]}
+            />
           )}
         </Rows>
       </Panel>
       {failing && (
         <Panel title="Latest failures" sql={[failures]}>
-          <Rows of={failures} empty="No delivery is waiting after a failure.">{(rows) => (
-            <Table label="Failures" rows={rows} columns={[
-              { title: 'Alert', cell: (row) => <><Link to={alertUrl(row.alert_id)}>{row.alert_id}</Link> {row.event}</> },
-              { title: 'Destination', cell: (row) => row.destination },
-              { title: 'Error', kind: 'wide', cell: (row) => row.last_error },
-              { title: 'State', cell: (row) => <Status is={row.status} /> },
-              { title: 'Attempts', kind: 'number', cell: (row) => row.attempts },
-              { title: 'Next attempt', cell: (row) => <Time at={row.next_attempt_at} /> },
-            ]} />
-          )}</Rows>
+          <Rows of={failures} empty="No delivery is waiting after a failure.">
+            {(rows) => (
+              <Table
+                label="Failures"
+                rows={rows}
+                columns={[
+                  {
+                    title: 'Alert',
+                    cell: (row) => (
+                      <>
+                        <Link to={alertUrl(row.alert_id)}>{row.alert_id}</Link> {row.event}
+                      </>
+                    ),
+                  },
+                  { title: 'Destination', cell: (row) => row.destination },
+                  { title: 'Error', kind: 'wide', cell: (row) => row.last_error },
+                  { title: 'State', cell: (row) => <Status is={row.status} /> },
+                  { title: 'Attempts', kind: 'number', cell: (row) => row.attempts },
+                  { title: 'Next attempt', cell: (row) => <Time at={row.next_attempt_at} /> },
+                ]}
+              />
+            )}
+          </Rows>
         </Panel>
       )}
     </>

@@ -8,8 +8,8 @@ import { theme } from '../lib/theme';
 import type { ChartHandle } from './echarts';
 import { Failure } from './messages';
 
-export type Colour = 'text' | 'muted' | 'line' | 'surface' | 'accent' | 'chart-bad' | 'chart-good' | 'chart-plain'
-  | 'chart-warn';
+export type Colour =
+  'text' | 'muted' | 'line' | 'surface' | 'accent' | 'chart-bad' | 'chart-good' | 'chart-plain' | 'chart-warn';
 export type Palette = (colour: Colour) => string;
 
 interface Props {
@@ -30,7 +30,11 @@ function themed({ tooltip, ...option }: EChartsOption): EChartsOption {
     grid: { left: 4, right: 12, top: 20, bottom: 4, outerBoundsMode: 'same', outerBoundsContain: 'axisLabel' },
     // Tooltips are drawn on the canvas, so nothing in them can become HTML.
     tooltip: {
-      ...tooltip, renderMode: 'richText', confine: true, backgroundColor: style('surface'), borderColor: style('line'),
+      ...tooltip,
+      renderMode: 'richText',
+      confine: true,
+      backgroundColor: style('surface'),
+      borderColor: style('line'),
       textStyle: { color: style('text'), fontSize: 12 },
     },
     ...option,
@@ -57,11 +61,14 @@ export function Chart({ label, height, option, legend, onPick }: Props) {
     let made: ChartHandle | undefined;
     let gone = false;
 
-    import('./echarts').then(({ createChart }) => {
-      if (gone || !element.current) return;
-      made = createChart(element.current, (data) => pick.current?.(data));
-      setChart(made);
-    }, () => setFailed(true));
+    import('./echarts').then(
+      ({ createChart }) => {
+        if (gone || !element.current) return;
+        made = createChart(element.current, (data) => pick.current?.(data));
+        setChart(made);
+      },
+      () => setFailed(true),
+    );
     return () => {
       gone = true;
       made?.dispose();
@@ -81,33 +88,66 @@ export function Chart({ label, height, option, legend, onPick }: Props) {
       <div ref={element} role="img" aria-label={label} style={{ height }} />
       {legend && (
         <figcaption>
-          {legend.map(([name, colour]) => <span key={name}><i style={{ background: `var(--${colour})` }} />{name}</span>)}
+          {legend.map(([name, colour]) => (
+            <span key={name}>
+              <i style={{ background: `var(--${colour})` }} />
+              {name}
+            </span>
+          ))}
         </figcaption>
       )}
     </figure>
   );
 }
 
-export interface Series { name: string; colour: Colour; values: number[] }
+export interface Series {
+  name: string;
+  colour: Colour;
+  values: number[];
+}
 
 /** Stacked bars for each day, with labelled lines on some days. */
-export function DayChart({ label, days, series, marks = [], height = 220 }: {
-  label: string; days: string[]; series: Series[]; marks?: { day: string; text: string }[]; height?: number;
+export function DayChart({
+  label,
+  days,
+  series,
+  marks = [],
+  height = 220,
+}: {
+  label: string;
+  days: string[];
+  series: Series[];
+  marks?: { day: string; text: string }[];
+  height?: number;
 }) {
   return (
-    <Chart label={label} height={height} legend={series.length > 1 ? series.map((s) => [s.name, s.colour]) : undefined}
+    <Chart
+      label={label}
+      height={height}
+      legend={series.length > 1 ? series.map((s) => [s.name, s.colour]) : undefined}
       option={(palette) => ({
         tooltip: { trigger: 'axis', axisPointer: { type: 'shadow' } },
         xAxis: { type: 'category', data: days, ...axis(palette, dayText, false) },
         yAxis: { type: 'value', minInterval: 1, ...axis(palette, compact, true) },
         series: series.map(({ name, colour, values }, index) => ({
-          type: 'bar', name, stack: 'day', data: values, color: palette(colour), barMaxWidth: 28,
-          markLine: index > 0 ? undefined : {
-            silent: true, symbol: 'none', lineStyle: { color: palette('accent'), type: 'dashed' },
-            label: { color: palette('accent'), fontSize: 11, formatter: '{b}' },
-            data: marks.map(({ day, text }) => ({ xAxis: day, name: text })),
-          },
+          type: 'bar',
+          name,
+          stack: 'day',
+          data: values,
+          color: palette(colour),
+          barMaxWidth: 28,
+          markLine:
+            index > 0
+              ? undefined
+              : {
+                  silent: true,
+                  symbol: 'none',
+                  lineStyle: { color: palette('accent'), type: 'dashed' },
+                  label: { color: palette('accent'), fontSize: 11, formatter: '{b}' },
+                  data: marks.map(({ day, text }) => ({ xAxis: day, name: text })),
+                },
         })),
-      })} />
+      })}
+    />
   );
 }

@@ -52,7 +52,7 @@ export function FormDialog({ title, submit, danger, onSubmit, children }: FormPr
 
     setBusy(true);
     try {
-      await onSubmit((name) => data.get(name) as string | null || null, data);
+      await onSubmit((name) => (data.get(name) as string | null) || null, data);
       if (shown.get() === self) closeDialog();
     } catch (failure) {
       setError(failure);
@@ -62,15 +62,20 @@ export function FormDialog({ title, submit, danger, onSubmit, children }: FormPr
 
   return (
     <Dialog title={title}>
-      <form className="stack" onSubmit={(event) => {
-        event.preventDefault();
-        if (!busy) void send(new FormData(event.currentTarget));
-      }}>
+      <form
+        className="stack"
+        onSubmit={(event) => {
+          event.preventDefault();
+          if (!busy) void send(new FormData(event.currentTarget));
+        }}
+      >
         {children}
         {error !== null && <Failure error={error} />}
         <footer>
           <Button onPress={closeDialog}>Cancel</Button>
-          <Button type="submit" look={danger ? 'danger' : 'primary'} aria-busy={busy}>{submit}</Button>
+          <Button type="submit" look={danger ? 'danger' : 'primary'} aria-busy={busy}>
+            {submit}
+          </Button>
         </footer>
       </form>
     </Dialog>

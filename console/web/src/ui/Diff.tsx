@@ -11,17 +11,28 @@ const EXPRESSIONS = ['condition', 'former_condition', 'filter', 'label'];
 function Changed({ before, after }: { before: string | null; after: string | null }) {
   const words = (text: string | null) => tokenize(text ?? '').map((token) => token.text);
   const pieces = diffArrays(words(before), words(after));
-  const line = (side: 'added' | 'removed', Mark: 'ins' | 'del') => pieces.map((piece, index) => {
-    const text = piece.value.join('');
+  const line = (side: 'added' | 'removed', Mark: 'ins' | 'del') =>
+    pieces.map((piece, index) => {
+      const text = piece.value.join('');
 
-    if (piece[side]) return <Mark key={index}>{text}</Mark>;
-    return piece.added || piece.removed ? null : text;
-  });
+      if (piece[side]) return <Mark key={index}>{text}</Mark>;
+      return piece.added || piece.removed ? null : text;
+    });
 
   return (
     <>
-      {before !== null && <code className="before"><span className="unseen">Before: </span>{line('removed', 'del')}</code>}
-      {after !== null && <code className="after"><span className="unseen">After: </span>{line('added', 'ins')}</code>}
+      {before !== null && (
+        <code className="before">
+          <span className="unseen">Before: </span>
+          {line('removed', 'del')}
+        </code>
+      )}
+      {after !== null && (
+        <code className="after">
+          <span className="unseen">After: </span>
+          {line('added', 'ins')}
+        </code>
+      )}
     </>
   );
 }
@@ -33,15 +44,18 @@ export function Diff({ stream, rows }: { stream: string; rows: Difference[] }) {
   for (const row of rows) {
     const key = JSON.stringify([row.kind, row.name]);
 
-    objects.set(key, [...objects.get(key) ?? [], row]);
+    objects.set(key, [...(objects.get(key) ?? []), row]);
   }
 
   return [...objects].map(([key, changes]) => (
     <div key={key} className="diff">
-      <h3><Badge>{changes[0]?.kind}</Badge> <Code text={changes[0]?.name ?? ''} /></h3>
+      <h3>
+        <Badge>{changes[0]?.kind}</Badge> <Code text={changes[0]?.name ?? ''} />
+      </h3>
       <dl>
         {changes.map((change) => {
-          const show = (text: string | null) => text && EXPRESSIONS.includes(change.attribute) ? readable(text) : text;
+          const show = (text: string | null) =>
+            text && EXPRESSIONS.includes(change.attribute) ? readable(text) : text;
 
           // If only casts differ, the stored forms show it.
           const same = show(change.old) === show(change.new);
@@ -49,7 +63,9 @@ export function Diff({ stream, rows }: { stream: string; rows: Difference[] }) {
           return (
             <div key={change.attribute}>
               <dt>{change.attribute}</dt>
-              <dd><Changed before={same ? change.old : show(change.old)} after={same ? change.new : show(change.new)} /></dd>
+              <dd>
+                <Changed before={same ? change.old : show(change.old)} after={same ? change.new : show(change.new)} />
+              </dd>
             </div>
           );
         })}

@@ -7,14 +7,25 @@ import { navigate, setParams, url, useParams, usePath, useTitle } from '../lib/r
 import { Select } from './controls';
 import { Empty } from './messages';
 
-export function Page({ title, about, tools, children }: {
-  title: string; about?: ReactNode; tools?: ReactNode; children: ReactNode;
+export function Page({
+  title,
+  about,
+  tools,
+  children,
+}: {
+  title: string;
+  about?: ReactNode;
+  tools?: ReactNode;
+  children: ReactNode;
 }) {
   useTitle(title);
   return (
     <div className="page">
       <header className="page-header">
-        <div className="grow"><h1>{title}</h1>{about && <p className="muted">{about}</p>}</div>
+        <div className="grow">
+          <h1>{title}</h1>
+          {about && <p className="muted">{about}</p>}
+        </div>
         <div className="row wrap tools">{tools}</div>
       </header>
       {children}
@@ -44,8 +55,12 @@ export function StreamSelect({ value }: { value: string }) {
 
   if (names.every((name) => name === value)) return null;
   return (
-    <Select aria-label="Stream" value={value} options={value ? names : [['', 'Choose a stream'], ...names]}
-      onChange={(stream) => navigate(url(path, { stream }))} />
+    <Select
+      aria-label="Stream"
+      value={value}
+      options={value ? names : [['', 'Choose a stream'], ...names]}
+      onChange={(stream) => navigate(url(path, { stream }))}
+    />
   );
 }
 
@@ -59,7 +74,11 @@ export function useDays(): number {
 
 export function DaysSelect() {
   return (
-    <Select aria-label="Period" value={useDays()} options={PERIODS.map((days) => [`${days}`, `Last ${days} days`])}
-      onChange={(days) => setParams({ days })} />
+    <Select
+      aria-label="Period"
+      value={useDays()}
+      options={PERIODS.map((days) => [`${days}`, `Last ${days} days`])}
+      onChange={(days) => setParams({ days })}
+    />
   );
 }

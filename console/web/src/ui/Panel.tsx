@@ -54,9 +54,20 @@ export function SlowRows<Row>({ of, outdated, ...rest }: RowsProps<Row> & { of: 
   const stale = outdated === true || of.query.isPlaceholderData;
 
   if (of.cancelled) {
-    return <Empty>Cancelled. <button type="button" className="link" onClick={of.run}>Run again</button></Empty>;
+    return (
+      <Empty>
+        Cancelled.{' '}
+        <button type="button" className="link" onClick={of.run}>
+          Run again
+        </button>
+      </Empty>
+    );
   }
-  return <div className={stale ? 'stale' : undefined} inert={stale}><Rows of={of.query} {...rest} /></div>;
+  return (
+    <div className={stale ? 'stale' : undefined} inert={stale}>
+      <Rows of={of.query} {...rest} />
+    </div>
+  );
 }
 
 /** The tools of a panel while its slow queries run */
@@ -67,7 +78,9 @@ export function Running({ of }: { of: SlowQuery[] }) {
   return (
     <span className="running">
       <i className="spinner" />
-      <Button look="quiet" onPress={() => running.forEach((slow) => slow.cancel())}>Cancel</Button>
+      <Button look="quiet" onPress={() => running.forEach((slow) => slow.cancel())}>
+        Cancel
+      </Button>
     </span>
   );
 }

@@ -12,8 +12,15 @@ const MAX_SHOWN = 20_000;
 export function Code({ text }: { text: string }) {
   return (
     <code className="sql">
-      {tokenize(text).map((token) => ['keyword', 'number', 'string'].includes(token.kind)
-        ? <span key={token.start} className={token.kind}>{token.text}</span> : token.text)}
+      {tokenize(text).map((token) =>
+        ['keyword', 'number', 'string'].includes(token.kind) ? (
+          <span key={token.start} className={token.kind}>
+            {token.text}
+          </span>
+        ) : (
+          token.text
+        ),
+      )}
     </code>
   );
 }
@@ -61,8 +68,18 @@ function SqlDialog({ statements }: { statements: string[] }) {
           {text ? 'The console ran this as your role. It works the same in psql.' : 'Nothing has run yet.'}
           {text.length > MAX_SHOWN && ' Only the beginning is shown; Copy takes all of it.'}
         </p>
-        {text && <pre tabIndex={0}><Code text={text.slice(0, MAX_SHOWN)} /></pre>}
-        {text && <footer><Button data-first onPress={copyText}>{copy}</Button></footer>}
+        {text && (
+          <pre tabIndex={0}>
+            <Code text={text.slice(0, MAX_SHOWN)} />
+          </pre>
+        )}
+        {text && (
+          <footer>
+            <Button data-first onPress={copyText}>
+              {copy}
+            </Button>
+          </footer>
+        )}
       </div>
     </Dialog>
   );
@@ -72,11 +89,21 @@ export function showSql(statements: (string | undefined)[]): void {
   openDialog(<SqlDialog statements={statements.filter((statement) => statement !== undefined)} />);
 }
 
-interface Source { data?: { sql: string }; error?: { sql?: string } | null }
+interface Source {
+  data?: { sql: string };
+  error?: { sql?: string } | null;
+}
 
 export function ShowSql({ of }: { of: Source[] }) {
   return (
-    <button type="button" className="show-sql" aria-label="Show SQL" title="Show SQL"
-      onClick={() => showSql(of.map((query) => query.error?.sql ?? query.data?.sql))}>SQL</button>
+    <button
+      type="button"
+      className="show-sql"
+      aria-label="Show SQL"
+      title="Show SQL"
+      onClick={() => showSql(of.map((query) => query.error?.sql ?? query.data?.sql))}
+    >
+      SQL
+    </button>
   );
 }

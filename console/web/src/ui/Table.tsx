@@ -22,12 +22,22 @@ export function Table<Row>({ label, rows, columns, marked }: Props<Row>) {
     <div className="table" tabIndex={0} role="group" aria-label={label}>
       <table>
         <thead>
-          <tr>{shown.map((c, at) => <th key={at} scope="col" className={c.kind}><span>{c.title}</span></th>)}</tr>
+          <tr>
+            {shown.map((c, at) => (
+              <th key={at} scope="col" className={c.kind}>
+                <span>{c.title}</span>
+              </th>
+            ))}
+          </tr>
         </thead>
         <tbody>
           {rows.map((row, index) => (
             <tr key={index} className={marked?.(row) ? 'marked' : undefined}>
-              {shown.map((c, at) => <td key={at} className={c.kind}>{c.cell(row)}</td>)}
+              {shown.map((c, at) => (
+                <td key={at} className={c.kind}>
+                  {c.cell(row)}
+                </td>
+              ))}
             </tr>
           ))}
         </tbody>

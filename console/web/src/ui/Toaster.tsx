@@ -34,9 +34,19 @@ export function Toaster() {
         <div className={message.failed ? 'toast failed' : 'toast'}>
           <div className="row">
             {message.failed && <Icon name="warning" />}
-            <div className="grow"><NoticeText notice={message} /></div>
-            {message.undo && <Button look="quiet" onPress={undo}>Undo<kbd aria-hidden="true">U</kbd></Button>}
-            {message.sql && <Button look="quiet" onPress={() => showSql([message.sql])}>Show SQL</Button>}
+            <div className="grow">
+              <NoticeText notice={message} />
+            </div>
+            {message.undo && (
+              <Button look="quiet" onPress={undo}>
+                Undo<kbd aria-hidden="true">U</kbd>
+              </Button>
+            )}
+            {message.sql && (
+              <Button look="quiet" onPress={() => showSql([message.sql])}>
+                Show SQL
+              </Button>
+            )}
             <Button look="quiet" icon="close" aria-label="Dismiss" onPress={() => currentToast.set(null)} />
           </div>
           <Notices notices={message.notices ?? []} />

@@ -35,9 +35,16 @@ export function Button({ look, icon, hotkey, denied, onPress, children, classNam
 
   useHotkey(hotkey, () => void press());
   return (
-    <button type="button" className={`button ${look ?? ''} ${children ? '' : 'square'} ${className}`}
-      title={denied ?? rest['aria-label']} aria-disabled={denied ? true : undefined} aria-busy={busy}
-      aria-keyshortcuts={hotkey} onClick={() => void press()} {...rest}>
+    <button
+      type="button"
+      className={`button ${look ?? ''} ${children ? '' : 'square'} ${className}`}
+      title={denied ?? rest['aria-label']}
+      aria-disabled={denied ? true : undefined}
+      aria-busy={busy}
+      aria-keyshortcuts={hotkey}
+      onClick={() => void press()}
+      {...rest}
+    >
       {icon && <Icon name={icon} />}
       {children}
       {hotkey && children && <kbd aria-hidden="true">{hotkey.toUpperCase()}</kbd>}
@@ -48,7 +55,10 @@ export function Button({ look, icon, hotkey, denied, onPress, children, classNam
 export function Field({ label, hint, children }: { label: string; hint?: string; children: ReactNode }) {
   return (
     <div className="field">
-      <label><span>{label}</span>{children}</label>
+      <label>
+        <span>{label}</span>
+        {children}
+      </label>
       {hint && <small>{hint}</small>}
     </div>
   );
@@ -64,8 +74,13 @@ interface SelectProps extends Omit<ComponentProps<'select'>, 'onChange'> {
 export function Select({ options, onChange, ...rest }: SelectProps) {
   return (
     <select {...rest} onChange={(event) => onChange?.(event.target.value)}>
-      {options.map((option) => typeof option === 'string' ? [option, option] as const : option)
-        .map(([value, label]) => <option key={value} value={value}>{label}</option>)}
+      {options
+        .map((option) => (typeof option === 'string' ? ([option, option] as const) : option))
+        .map(([value, label]) => (
+          <option key={value} value={value}>
+            {label}
+          </option>
+        ))}
     </select>
   );
 }
@@ -92,14 +107,29 @@ export function Search({ label, value, onChange }: { label: string; value: strin
   return (
     <div className="search">
       <Icon name="search" />
-      <input id={id} ref={input} type="search" aria-label={label} placeholder={label} value={typed ?? value}
+      <input
+        id={id}
+        ref={input}
+        type="search"
+        aria-label={label}
+        placeholder={label}
+        value={typed ?? value}
         onChange={(event) => setTyped(event.target.value)}
-        onKeyDown={(event) => { if (event.key === 'Enter' || event.key === 'Escape') event.currentTarget.blur(); }} />
+        onKeyDown={(event) => {
+          if (event.key === 'Enter' || event.key === 'Escape') event.currentTarget.blur();
+        }}
+      />
     </div>
   );
 }
 
-export interface Tab { label: string; to: string; current: boolean; count?: string; urgent?: boolean }
+export interface Tab {
+  label: string;
+  to: string;
+  current: boolean;
+  count?: string;
+  urgent?: boolean;
+}
 
 export function Tabs({ label, tabs }: { label: string; tabs: Tab[] }) {
   return (

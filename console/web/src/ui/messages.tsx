@@ -38,19 +38,32 @@ export function Failure({ error, retry }: { error: unknown; retry?: () => unknow
   return (
     <Callout tone="error">
       <NoticeText notice={report} />
-      {retry && <button type="button" className="link" onClick={() => void retry()}>Try again</button>}
+      {retry && (
+        <button type="button" className="link" onClick={() => void retry()}>
+          Try again
+        </button>
+      )}
     </Callout>
   );
 }
 
 export function Denied({ reason }: { reason: string }) {
-  return <div className="denied"><Icon name="lock" /><p className="sentence">{reason}</p></div>;
+  return (
+    <div className="denied">
+      <Icon name="lock" />
+      <p className="sentence">{reason}</p>
+    </div>
+  );
 }
 
 export function Empty({ icon, title, children }: { icon?: IconName; title?: string; children?: ReactNode }) {
   return (
     <div className={title ? 'empty large' : 'empty'}>
-      {icon && <span className="emblem"><Icon name={icon} /></span>}
+      {icon && (
+        <span className="emblem">
+          <Icon name={icon} />
+        </span>
+      )}
       {title && <strong>{title}</strong>}
       {children && <p>{children}</p>}
     </div>
@@ -58,5 +71,11 @@ export function Empty({ icon, title, children }: { icon?: IconName; title?: stri
 }
 
 export function Loading() {
-  return <div className="loading" role="status" aria-label="Loading"><i /><i /><i /></div>;
+  return (
+    <div className="loading" role="status" aria-label="Loading">
+      <i />
+      <i />
+      <i />
+    </div>
+  );
 }

@@ -40,7 +40,10 @@ export async function write<R extends Route>(route: R, params: Params): Promise<
 
 /** Performs an action, reports it with its warnings, and reads the affected routes again.  Errors are thrown. */
 export async function perform<R extends Route>(
-  route: R, params: Params, affected: Route[], describe: (row: Rows[R] | undefined) => string,
+  route: R,
+  params: Params,
+  affected: Route[],
+  describe: (row: Rows[R] | undefined) => string,
 ): Promise<Rows[R] | undefined> {
   try {
     const { rows, notices, sql } = await write(route, params);

@@ -23,11 +23,18 @@ export function Status({ is }: { is: string }) {
 }
 
 export function Severity({ is }: { is: string }) {
-  return <span className="severity" data-severity={is}><i />{capitalise(is)}</span>;
+  return (
+    <span className="severity" data-severity={is}>
+      <i />
+      {capitalise(is)}
+    </span>
+  );
 }
 
 export function OutcomeBadge({ is }: { is: Outcome }) {
-  return <Badge tone={is === 'true_positive' ? 'bad' : is === 'false_positive' ? 'good' : 'plain'}>{OUTCOMES[is]}</Badge>;
+  return (
+    <Badge tone={is === 'true_positive' ? 'bad' : is === 'false_positive' ? 'good' : 'plain'}>{OUTCOMES[is]}</Badge>
+  );
 }
 
 export function AlertState({ alert }: { alert: Pick<AlertSummary, 'outcome' | 'status'> }) {
@@ -35,14 +42,24 @@ export function AlertState({ alert }: { alert: Pick<AlertSummary, 'outcome' | 's
 }
 
 export function Time({ at }: { at: string | null }) {
-  return at === null ? NONE : <time dateTime={at} title={at}>{timeText(at)}</time>;
+  return at === null ? (
+    NONE
+  ) : (
+    <time dateTime={at} title={at}>
+      {timeText(at)}
+    </time>
+  );
 }
 
 export function Ago({ at }: { at: string | null }) {
   const age = useNow() - Date.parse(at ?? '');
 
   if (at === null) return NONE;
-  return <time dateTime={at} title={timeText(at)}>{age < 60_000 ? 'just now' : `${span(age)} ago`}</time>;
+  return (
+    <time dateTime={at} title={timeText(at)}>
+      {age < 60_000 ? 'just now' : `${span(age)} ago`}
+    </time>
+  );
 }
 
 export function Due({ at }: { at: string }) {
@@ -71,8 +88,9 @@ export function Delta({ from, to, format, better }: DeltaProps) {
 
   if (!/[1-9]/.test(text)) return <span className="muted">no change</span>;
   return (
-    <span className={!better ? 'delta' : (difference > 0) === (better === 'more') ? 'delta better' : 'delta worse'}>
-      {difference > 0 ? '+' : '−'}{text}
+    <span className={!better ? 'delta' : difference > 0 === (better === 'more') ? 'delta better' : 'delta worse'}>
+      {difference > 0 ? '+' : '−'}
+      {text}
     </span>
   );
 }

@@ -22,36 +22,64 @@ function Assign({ alert }: { alert: Alert }) {
   const analysts = useRoute('analysts');
 
   return (
-    <FormDialog key={String(analysts.isPending)} title={`Assign alert ${alert_id}`} submit="Assign" onSubmit={(field) => {
-      const assignee = field('assignee');
+    <FormDialog
+      key={String(analysts.isPending)}
+      title={`Assign alert ${alert_id}`}
+      submit="Assign"
+      onSubmit={(field) => {
+        const assignee = field('assignee');
 
-      return assignee
-        ? perform('assign', { alert_id, assignee }, ALERT_ROUTES, () => `Alert ${alert_id} is assigned to ${assignee}.`)
-        : perform('unassign', { alert_id }, ALERT_ROUTES, () => `Alert ${alert_id} is back in the queue.`);
-    }}>
-      <Rows of={analysts}>{(rows) => (
-        <Field label="Analyst">
-          <Select name="assignee" defaultValue={alert.assignee === user ? '' : user}
-            options={[...alert.assignee ? [['', 'Nobody'] as const] : [], ...rows.map((row) => row.analyst)]} />
-        </Field>
-      )}</Rows>
+        return assignee
+          ? perform(
+              'assign',
+              { alert_id, assignee },
+              ALERT_ROUTES,
+              () => `Alert ${alert_id} is assigned to ${assignee}.`,
+            )
+          : perform('unassign', { alert_id }, ALERT_ROUTES, () => `Alert ${alert_id} is back in the queue.`);
+      }}
+    >
+      <Rows of={analysts}>
+        {(rows) => (
+          <Field label="Analyst">
+            <Select
+              name="assignee"
+              defaultValue={alert.assignee === user ? '' : user}
+              options={[...(alert.assignee ? [['', 'Nobody'] as const] : []), ...rows.map((row) => row.analyst)]}
+            />
+          </Field>
+        )}
+      </Rows>
     </FormDialog>
   );
 }
 
-function Snooze({ alert, resolve }: { alert: Alert; resolve: (note: string | null, snooze: string | null) => Promise<void> }) {
+function Snooze({
+  alert,
+  resolve,
+}: {
+  alert: Alert;
+  resolve: (note: string | null, snooze: string | null) => Promise<void>;
+}) {
   const snooze = (reason: string | null, duration: string | null) =>
     perform('snooze', { alert_id: alert.alert_id, duration, reason }, ALERT_ROUTES, () => 'The rules are snoozed.');
 
   return (
-    <FormDialog title={`Snooze ${entityText(alert.entity ?? '')}`} submit={alert.outcome ? 'Snooze' : 'Resolve and snooze'}
-      onSubmit={(field) => (alert.outcome ? snooze : resolve)(field('note'), field('duration'))}>
+    <FormDialog
+      title={`Snooze ${entityText(alert.entity ?? '')}`}
+      submit={alert.outcome ? 'Snooze' : 'Resolve and snooze'}
+      onSubmit={(field) => (alert.outcome ? snooze : resolve)(field('note'), field('duration'))}
+    >
       <p className="muted">
         {!alert.outcome && 'The alert is resolved as genuine. '}
         Its rules raise no alerts for this entity for a while. Scores and refusals are not affected.
       </p>
-      <Field label="Reason"><input name="note" required={alert.outcome !== null} /></Field>
-      <Field label="For"><Select name="duration" defaultValue="30 days" options={DURATIONS} /></Field>
+      <Field label="Reason">
+        <input name="note" required={alert.outcome !== null} />
+      </Field>
+      <Field label="For">
+        <Select name="duration" defaultValue="30 days" options={DURATIONS} />
+      </Field>
     </FormDialog>
   );
 }
@@ -71,28 +99,62 @@ export function Actions({ alert, subjects, note, onResolved, onUndone }: Props) 
   const resolution = { alert, user: viewer.user, onResolved, onUndone };
   const resolveAs = (outcome: Outcome) => () =>
     resolveOne({ ...resolution, outcome, note: note.trim() || null }).catch(toastError);
-  const reopen = () => perform('reopen', { alert_id, note: note.trim() || null }, ALERT_ROUTES,
-    () => `Alert ${alert_id} is open again.`).catch(toastError);
+  const reopen = () =>
+    perform(
+      'reopen',
+      { alert_id, note: note.trim() || null },
+      ALERT_ROUTES,
+      () => `Alert ${alert_id} is open again.`,
+    ).catch(toastError);
 
   return (
     <div className="row wrap actions">
-      {alert.outcome ? <Button denied={denied} onPress={reopen}>Reopen</Button> : (
+      {alert.outcome ? (
+        <Button denied={denied} onPress={reopen}>
+          Reopen
+        </Button>
+      ) : (
         <>
-          <Button look="danger" hotkey="f" denied={denied} onPress={resolveAs('true_positive')}>Fraud</Button>
-          <Button look="good" hotkey="g" denied={denied} onPress={resolveAs('false_positive')}>Genuine</Button>
-          <Button hotkey="i" denied={denied} onPress={resolveAs('inconclusive')}>Inconclusive</Button>
+          <Button look="danger" hotkey="f" denied={denied} onPress={resolveAs('true_positive')}>
+            Fraud
+          </Button>
+          <Button look="good" hotkey="g" denied={denied} onPress={resolveAs('false_positive')}>
+            Genuine
+          </Button>
+          <Button hotkey="i" denied={denied} onPress={resolveAs('inconclusive')}>
+            Inconclusive
+          </Button>
         </>
       )}
-      <Button hotkey="s" denied={denied ?? (alert.entity ? undefined : 'Only an alert with an entity can be snoozed.')}
-        onPress={() => openDialog(<Snooze alert={alert} resolve={(reason, snooze) =>
-          resolveOne({ ...resolution, outcome: 'false_positive', note: reason ?? (note.trim() || null), snooze })} />)}>
+      <Button
+        hotkey="s"
+        denied={denied ?? (alert.entity ? undefined : 'Only an alert with an entity can be snoozed.')}
+        onPress={() =>
+          openDialog(
+            <Snooze
+              alert={alert}
+              resolve={(reason, snooze) =>
+                resolveOne({ ...resolution, outcome: 'false_positive', note: reason ?? (note.trim() || null), snooze })
+              }
+            />,
+          )
+        }
+      >
         Snooze
       </Button>
       <span className="grow" />
-      {!alert.outcome &&
-        <Button hotkey="a" denied={denied} onPress={() => openDialog(<Assign alert={alert} />)}>Assign</Button>}
-      <Button hotkey="l" denied={viewer.admin ? undefined : denied}
-        onPress={() => openDialog(<AddToList subjects={subjects} note={`alert ${alert_id}`} />)}>Put on a list</Button>
+      {!alert.outcome && (
+        <Button hotkey="a" denied={denied} onPress={() => openDialog(<Assign alert={alert} />)}>
+          Assign
+        </Button>
+      )}
+      <Button
+        hotkey="l"
+        denied={viewer.admin ? undefined : denied}
+        onPress={() => openDialog(<AddToList subjects={subjects} note={`alert ${alert_id}`} />)}
+      >
+        Put on a list
+      </Button>
       {lead_rule && alert.event_key && alert.decision !== 'approve' && (
         <Button icon="tune" hotkey="t" denied={cannotRead(stream)} onPress={() => navigate(tuneUrl(alert, lead_rule))}>
           Tune this rule

@@ -25,7 +25,7 @@ type Callbacks = Pick<Resolution, 'onResolved' | 'onUndone'>;
 function Heading({ alert, subjects }: { alert: Alert; subjects: Subject[] }) {
   const { cluster, user } = useViewer();
   const own = subjects.find(({ column, value }) => alert.entity === `${column}=${value}`);
-  const title = alert.entity ? entityText(alert.entity) : alert.lead_rule ?? alert.stream;
+  const title = alert.entity ? entityText(alert.entity) : (alert.lead_rule ?? alert.stream);
 
   return (
     <div className="heading">
@@ -39,17 +39,26 @@ function Heading({ alert, subjects }: { alert: Alert; subjects: Subject[] }) {
           <Link to={alertUrl(alert.alert_id)}>Alert {alert.alert_id}</Link>
           <span>{alert.stream}</span>
           {cluster && alert.node && <span>node {alert.node}</span>}
-          <span>raised <Time at={alert.raised_at} /></span>
-          {alert.outcome ? <span>resolved by {alert.resolved_by}</span> : (
+          <span>
+            raised <Time at={alert.raised_at} />
+          </span>
+          {alert.outcome ? (
+            <span>resolved by {alert.resolved_by}</span>
+          ) : (
             <>
-              <span>{!alert.assignee ? 'unassigned' : `assigned to ${alert.assignee === user ? 'you' : alert.assignee}`}</span>
+              <span>
+                {!alert.assignee ? 'unassigned' : `assigned to ${alert.assignee === user ? 'you' : alert.assignee}`}
+              </span>
               {alert.due_at && <Due at={alert.due_at} />}
             </>
           )}
         </p>
       </div>
       {alert.amount && (
-        <p className="amount"><strong>{money(alert.amount)}</strong><span>{plural(alert.events, 'event')}</span></p>
+        <p className="amount">
+          <strong>{money(alert.amount)}</strong>
+          <span>{plural(alert.events, 'event')}</span>
+        </p>
       )}
     </div>
   );
@@ -61,31 +70,53 @@ function EventRow({ alert, stream, row }: { alert: Alert; stream?: Stream; row: 
   const show = ({ column_name, type, value }: Cell) => {
     if (value === null) return <span className="muted">NULL</span>;
     if (type === 'timestamp with time zone') return <Time at={value} />;
-    return stream?.entity_columns.includes(column_name)
-      ? <Link to={entityUrl(alert.stream, column_name, value)}>{value}</Link> : value;
+    return stream?.entity_columns.includes(column_name) ? (
+      <Link to={entityUrl(alert.stream, column_name, value)}>{value}</Link>
+    ) : (
+      value
+    );
   };
 
   return (
-    <Panel title={alert.events === '1' ? 'Event' : 'First event'} sql={[row]}
-      note={!denied && <><i className="dot" /> read by rules</>}>
-      {denied ? <Denied reason={denied} /> : (
-        <Rows of={row} empty="The row was deleted, or a policy hides it from you.">{(cells) => (
-          <dl className="values">
-            {cells.map((cell) => (
-              <div key={cell.column_name} className={cell.used ? 'used' : undefined}>
-                <dt>{cell.column_name}{cell.used && <i className="dot" role="img" aria-label="read by rules" />}</dt>
-                <dd>{show(cell)}</dd>
-              </div>
-            ))}
-          </dl>
-        )}</Rows>
+    <Panel
+      title={alert.events === '1' ? 'Event' : 'First event'}
+      sql={[row]}
+      note={
+        !denied && (
+          <>
+            <i className="dot" /> read by rules
+          </>
+        )
+      }
+    >
+      {denied ? (
+        <Denied reason={denied} />
+      ) : (
+        <Rows of={row} empty="The row was deleted, or a policy hides it from you.">
+          {(cells) => (
+            <dl className="values">
+              {cells.map((cell) => (
+                <div key={cell.column_name} className={cell.used ? 'used' : undefined}>
+                  <dt>
+                    {cell.column_name}
+                    {cell.used && <i className="dot" role="img" aria-label="read by rules" />}
+                  </dt>
+                  <dd>{show(cell)}</dd>
+                </div>
+              ))}
+            </dl>
+          )}
+        </Rows>
       )}
       {features.length > 0 && (
         <details open={Boolean(denied)}>
           <summary>Features ({features.length})</summary>
           <dl className="values single">
             {features.map(([name, value]) => (
-              <div key={name}><dt>{name}</dt><dd title={jsonText(value)}>{shorten(jsonText(value))}</dd></div>
+              <div key={name}>
+                <dt>{name}</dt>
+                <dd title={jsonText(value)}>{shorten(jsonText(value))}</dd>
+              </div>
             ))}
           </dl>
         </details>
@@ -97,18 +128,34 @@ function EventRow({ alert, stream, row }: { alert: Alert; stream?: Stream; row: 
 function Activity({ alert, stream, subjects }: { alert: Alert; stream: Stream; subjects: Subject[] }) {
   const [column, setColumn] = useState('');
   const subject = subjects.find((other) => other.column === column) ?? subjects[0];
-  const events = useRoute('entity_events', subject
-    ? { stream: stream.stream, entity_column: subject.column, value: subject.value, max_rows: CHART_EVENTS } : null);
+  const events = useRoute(
+    'entity_events',
+    subject
+      ? { stream: stream.stream, entity_column: subject.column, value: subject.value, max_rows: CHART_EVENTS }
+      : null,
+  );
 
   return (
-    <Panel title="Activity" sql={[events]} note={events.data && `latest ${count(events.data.rows.length)}`} tools={
-      <div className="segments" role="group" aria-label="Entity">
-        {subjects.map((other) => (
-          <button key={other.column} type="button" aria-pressed={other === subject} title={other.value}
-            onClick={() => setColumn(other.column)}>{other.column}</button>
-        ))}
-      </div>
-    }>
+    <Panel
+      title="Activity"
+      sql={[events]}
+      note={events.data && `latest ${count(events.data.rows.length)}`}
+      tools={
+        <div className="segments" role="group" aria-label="Entity">
+          {subjects.map((other) => (
+            <button
+              key={other.column}
+              type="button"
+              aria-pressed={other === subject}
+              title={other.value}
+              onClick={() => setColumn(other.column)}
+            >
+              {other.column}
+            </button>
+          ))}
+        </div>
+      }
+    >
       <Rows of={events} empty="The table has no such events that you may see.">
         {(rows) => <Timeline stream={stream} events={rows} current={alert.alert_id} height={170} />}
       </Rows>
@@ -121,11 +168,13 @@ function Related({ alert, entity }: { alert: Alert; entity: string }) {
 
   return (
     <Panel title="Other alerts of this entity" sql={[related]}>
-      <Rows of={related}>{(rows) => {
-        const others = rows.filter((row) => row.alert_id !== alert.alert_id);
+      <Rows of={related}>
+        {(rows) => {
+          const others = rows.filter((row) => row.alert_id !== alert.alert_id);
 
-        return others.length > 0 ? <AlertTable alerts={others} /> : <Empty>This is its only alert.</Empty>;
-      }}</Rows>
+          return others.length > 0 ? <AlertTable alerts={others} /> : <Empty>This is its only alert.</Empty>;
+        }}
+      </Rows>
     </Panel>
   );
 }
@@ -141,10 +190,16 @@ function Details({ alert, source, onResolved, onUndone }: { alert: Alert; source
     <article className="record" aria-label={`Alert ${alert.alert_id}`}>
       <header>
         <Heading alert={alert} subjects={subjects} />
-        <Actions alert={alert} subjects={subjects} note={note} onUndone={onUndone} onResolved={() => {
-          setNote('');
-          onResolved?.();
-        }} />
+        <Actions
+          alert={alert}
+          subjects={subjects}
+          note={note}
+          onUndone={onUndone}
+          onResolved={() => {
+            setNote('');
+            onResolved?.();
+          }}
+        />
       </header>
       <div className="body">
         <Snoozes snoozes={alert.snoozes ?? []} />
@@ -157,14 +212,21 @@ function Details({ alert, source, onResolved, onUndone }: { alert: Alert; source
             {stream?.readable && subjects.length > 0 && <Activity alert={alert} stream={stream} subjects={subjects} />}
             {alert.event_key && <EventRow alert={alert} stream={stream} row={row} />}
             {events.length > 1 && (
-              <Panel title="Events in this alert" sql={[source]}
-                note={events.length < Number(alert.events) && `latest ${events.length} of ${count(alert.events)}`}>
-                <Table label="Events" rows={events} columns={[
-                  { title: 'Event', kind: 'wide', cell: (event) => event.event_key },
-                  { title: 'Time', cell: (event) => <Time at={event.event_time} /> },
-                  { title: 'Score', kind: 'number', cell: (event) => event.score },
-                  { title: 'Amount', kind: 'number', cell: (event) => money(event.amount) },
-                ]} />
+              <Panel
+                title="Events in this alert"
+                sql={[source]}
+                note={events.length < Number(alert.events) && `latest ${events.length} of ${count(alert.events)}`}
+              >
+                <Table
+                  label="Events"
+                  rows={events}
+                  columns={[
+                    { title: 'Event', kind: 'wide', cell: (event) => event.event_key },
+                    { title: 'Time', cell: (event) => <Time at={event.event_time} /> },
+                    { title: 'Score', kind: 'number', cell: (event) => event.score },
+                    { title: 'Amount', kind: 'number', cell: (event) => money(event.amount) },
+                  ]}
+                />
               </Panel>
             )}
             {alert.entity && <Related alert={alert} entity={alert.entity} />}
@@ -179,9 +241,17 @@ export function AlertView({ id, ...callbacks }: { id: string } & Callbacks) {
   const query = useRoute('alert', { alert_id: id }, { poll: useViewer().cluster ? 5_000 : undefined });
 
   return (
-    <Rows of={query}>{([row]) => row?.alert ? <Details alert={row.alert} source={query} {...callbacks} /> : (
-      <Empty icon="search" title={`There is no alert ${id}`}>It may have been deleted.</Empty>
-    )}</Rows>
+    <Rows of={query}>
+      {([row]) =>
+        row?.alert ? (
+          <Details alert={row.alert} source={query} {...callbacks} />
+        ) : (
+          <Empty icon="search" title={`There is no alert ${id}`}>
+            It may have been deleted.
+          </Empty>
+        )
+      }
+    </Rows>
   );
 }
 
@@ -190,7 +260,10 @@ export function AlertPage({ id }: { id: string }) {
   return (
     <div className="detail alone">
       <h1 className="unseen">Alert {id}</h1>
-      <Link className="back" to="/"><Icon name="back" />Queue</Link>
+      <Link className="back" to="/">
+        <Icon name="back" />
+        Queue
+      </Link>
       <AlertView key={id} id={id} />
     </div>
   );

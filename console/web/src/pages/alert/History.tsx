@@ -17,8 +17,16 @@ function describe({ action, assignee, outcome, old_score, new_score, changed_by 
   return action === 'noted' ? 'noted' : `${action} it`;
 }
 
-export function History({ alert, source, note, setNote }: {
-  alert: Alert; source: Query; note: string; setNote: (note: string) => void;
+export function History({
+  alert,
+  source,
+  note,
+  setNote,
+}: {
+  alert: Alert;
+  source: Query;
+  note: string;
+  setNote: (note: string) => void;
 }) {
   const { analyst } = useViewer();
   const input = useRef<HTMLInputElement>(null);
@@ -41,21 +49,37 @@ export function History({ alert, source, note, setNote }: {
         {alert.history?.map((change, index) => (
           <li key={index}>
             <p className="line">
-              <span className="grow">{change.changed_by && <strong>{change.changed_by} </strong>}{describe(change)}</span>
-              <span className="muted"><Time at={change.changed_at} /></span>
+              <span className="grow">
+                {change.changed_by && <strong>{change.changed_by} </strong>}
+                {describe(change)}
+              </span>
+              <span className="muted">
+                <Time at={change.changed_at} />
+              </span>
             </p>
             {change.note && <blockquote>{change.note}</blockquote>}
           </li>
         ))}
       </ol>
       {analyst && (
-        <form className="row inset" onSubmit={(event) => {
-          event.preventDefault();
-          if (note.trim()) void addNote();
-        }}>
-          <input ref={input} className="grow" aria-label="Note" placeholder="Write a note" value={note}
+        <form
+          className="row inset"
+          onSubmit={(event) => {
+            event.preventDefault();
+            if (note.trim()) void addNote();
+          }}
+        >
+          <input
+            ref={input}
+            className="grow"
+            aria-label="Note"
+            placeholder="Write a note"
+            value={note}
             onChange={(event) => setNote(event.target.value)}
-            onKeyDown={(event) => { if (event.key === 'Escape') event.currentTarget.blur(); }} />
+            onKeyDown={(event) => {
+              if (event.key === 'Escape') event.currentTarget.blur();
+            }}
+          />
           <Button type="submit">Add</Button>
         </form>
       )}

@@ -12,8 +12,13 @@ import { Table } from '../../ui/Table';
 import { perform, toastError } from '../../ui/toast';
 import { AlertState, Time } from '../../ui/values';
 
-const KINDS: [string, Colour][] = [['No alert', 'chart-plain'], ['Alert', 'chart-warn'], ['Genuine', 'chart-good'],
-  ['Fraud', 'chart-bad'], ['This alert', 'accent']];
+const KINDS: [string, Colour][] = [
+  ['No alert', 'chart-plain'],
+  ['Alert', 'chart-warn'],
+  ['Genuine', 'chart-good'],
+  ['Fraud', 'chart-bad'],
+  ['This alert', 'accent'],
+];
 
 function kindOf(event: EntityEvent, current?: string): string {
   if (event.alert_id === null) return 'No alert';
@@ -30,17 +35,29 @@ function tick(time: number): string {
 }
 
 /** Plots the events' amounts, or their scores if the stream has no amount or the viewer may not read it. */
-export function Timeline({ stream, events, current, height }: {
-  stream: Stream; events: EntityEvent[]; current?: string; height: number;
+export function Timeline({
+  stream,
+  events,
+  current,
+  height,
+}: {
+  stream: Stream;
+  events: EntityEvent[];
+  current?: string;
+  height: number;
 }) {
   const column = events.some((event) => event.event[stream.amount ?? ''] != null) ? stream.amount : null;
   const kinds = KINDS.filter(([name]) => events.some((event) => kindOf(event, current) === name));
   const point = (event: EntityEvent) => ({
-    value: [Date.parse(event.event_time), Number(column ? event.event[column] : event.score)], alert: event.alert_id,
+    value: [Date.parse(event.event_time), Number(column ? event.event[column] : event.score)],
+    alert: event.alert_id,
   });
 
   return (
-    <Chart label={`${column ?? 'Score'} of ${events.length} events over time`} height={height} legend={kinds}
+    <Chart
+      label={`${column ?? 'Score'} of ${events.length} events over time`}
+      height={height}
+      legend={kinds}
       onPick={(data) => {
         const { alert } = data as ReturnType<typeof point>;
 
@@ -57,31 +74,49 @@ export function Timeline({ stream, events, current, height }: {
         xAxis: { type: 'time', boundaryGap: ['2%', '3%'], ...axis(palette, tick, false) },
         yAxis: { type: 'value', ...axis(palette, compact, true) },
         series: kinds.map(([name, colour]) => ({
-          type: 'scatter', name, color: palette(colour), itemStyle: { opacity: 1 },
+          type: 'scatter',
+          name,
+          color: palette(colour),
+          itemStyle: { opacity: 1 },
           symbol: name === 'This alert' ? 'diamond' : name === 'Fraud' ? 'triangle' : 'circle',
           symbolSize: name === 'No alert' ? 5 : name === 'This alert' ? 13 : 8,
           cursor: name === 'No alert' || name === 'This alert' ? 'default' : 'pointer',
           data: events.filter((event) => kindOf(event, current) === name).map(point),
         })),
-      })} />
+      })}
+    />
   );
 }
 
 export function AlertTable({ alerts }: { alerts: AlertSummary[] }) {
   return (
-    <Table label="Alerts" rows={alerts} columns={[
-      { title: 'Alert', cell: (alert) => <Link to={alertUrl(alert.alert_id)}>{alert.alert_id}</Link> },
-      { title: 'Reason', kind: 'wide', cell: (alert) => <span className="one-line" title={alert.reason ?? ''}>{alert.reason}</span> },
-      { title: 'Amount', kind: 'number', cell: (alert) => money(alert.amount) },
-      { title: 'State', cell: (alert) => <AlertState alert={alert} /> },
-    ]} />
+    <Table
+      label="Alerts"
+      rows={alerts}
+      columns={[
+        { title: 'Alert', cell: (alert) => <Link to={alertUrl(alert.alert_id)}>{alert.alert_id}</Link> },
+        {
+          title: 'Reason',
+          kind: 'wide',
+          cell: (alert) => (
+            <span className="one-line" title={alert.reason ?? ''}>
+              {alert.reason}
+            </span>
+          ),
+        },
+        { title: 'Amount', kind: 'number', cell: (alert) => money(alert.amount) },
+        { title: 'State', cell: (alert) => <AlertState alert={alert} /> },
+      ]}
+    />
   );
 }
 
 export function Snoozes({ snoozes }: { snoozes: Snooze[] }) {
   const denied = cannotWork(useViewer());
-  const end = ({ snooze_id, alert_id }: Snooze) => perform('unsnooze', { snooze_id, alert_id }, ALERT_ROUTES, (ended) =>
-    ended ? 'The snooze is ended.' : 'This node has no such snooze. End it on the node of its alert.').catch(toastError);
+  const end = ({ snooze_id, alert_id }: Snooze) =>
+    perform('unsnooze', { snooze_id, alert_id }, ALERT_ROUTES, (ended) =>
+      ended ? 'The snooze is ended.' : 'This node has no such snooze. End it on the node of its alert.',
+    ).catch(toastError);
 
   return snoozes.map((snooze) => (
     <Callout key={snooze.snooze_id} tone="info">
@@ -90,7 +125,9 @@ export function Snoozes({ snoozes }: { snoozes: Snooze[] }) {
           <strong>{snooze.snoozed_by}</strong> snoozed {snooze.rules.join(', ')} until <Time at={snooze.until} />
           {snooze.reason && `: ${snooze.reason}`}
         </p>
-        <Button denied={denied} onPress={() => end(snooze)}>End snooze</Button>
+        <Button denied={denied} onPress={() => end(snooze)}>
+          End snooze
+        </Button>
       </div>
     </Callout>
   ));

@@ -12,20 +12,36 @@ import { Badge } from '../../ui/values';
 import { tuneUrl } from './Actions';
 
 function ScoreBar({ alert }: { alert: Alert }) {
-  const limits = [['review', alert.review_at], ['deny', alert.deny_at]] as const;
+  const limits = [
+    ['review', alert.review_at],
+    ['deny', alert.deny_at],
+  ] as const;
   const score = Number(alert.score);
   const gains = (alert.reasons ?? []).filter((reason) => Number(reason.points) > 0);
 
   return (
     <div className="score" data-decision={alert.decision}>
-      <p><strong>{alert.score}</strong><span>{alert.decision}</span></p>
+      <p>
+        <strong>{alert.score}</strong>
+        <span>{alert.decision}</span>
+      </p>
       <div className="track">
         <div className="points" style={{ width: `${score}%` }}>
-          {gains.map(({ rule, points }) => <i key={rule} title={`${rule}: ${points}`} style={{ flex: Number(points) }} />)}
+          {gains.map(({ rule, points }) => (
+            <i key={rule} title={`${rule}: ${points}`} style={{ flex: Number(points) }} />
+          ))}
         </div>
-        {limits.map(([name, at]) => at !== null && Number(at) <= 100 && (
-          <span key={name} className={`limit ${name}`} style={{ left: `${Number(at)}%` }}><span>{name} {at}</span></span>
-        ))}
+        {limits.map(
+          ([name, at]) =>
+            at !== null &&
+            Number(at) <= 100 && (
+              <span key={name} className={`limit ${name}`} style={{ left: `${Number(at)}%` }}>
+                <span>
+                  {name} {at}
+                </span>
+              </span>
+            ),
+        )}
       </div>
     </div>
   );
@@ -60,8 +76,9 @@ function Reading({ part }: { part: Part }) {
 
 /** Shows the parts of one rule's condition.  A condition without AND or OR is its own only part. */
 export function Parts({ stream, parts }: { stream: string; parts: Part[] }) {
-  const leaves = parts.filter(({ part }) => parts.length === 1 ||
-    (part !== null && !parts.some((other) => other.part?.startsWith(`${part}.`))));
+  const leaves = parts.filter(
+    ({ part }) => parts.length === 1 || (part !== null && !parts.some((other) => other.part?.startsWith(`${part}.`))),
+  );
   const whole = parts.find((part) => part.part === null);
 
   // The list reads as "all of these", so any other structure is shown too.
@@ -69,15 +86,25 @@ export function Parts({ stream, parts }: { stream: string; parts: Part[] }) {
 
   return (
     <>
-      {isNested && whole && <p className="whole"><Condition stream={stream} text={whole.condition} /></p>}
+      {isNested && whole && (
+        <p className="whole">
+          <Condition stream={stream} text={whole.condition} />
+        </p>
+      )}
       <ul className="parts">
         {leaves.map((part) => (
           <li key={part.part}>
-            <span className={part.holds ? 'mark holds' : 'mark'} role="img"
-              aria-label={part.holds ? 'holds' : part.holds === null ? 'unknown' : 'does not hold'}>
+            <span
+              className={part.holds ? 'mark holds' : 'mark'}
+              role="img"
+              aria-label={part.holds ? 'holds' : part.holds === null ? 'unknown' : 'does not hold'}
+            >
               <Icon name={part.holds ? 'check' : part.holds === null ? 'help' : 'close'} />
             </span>
-            <div><Condition stream={stream} text={part.condition} /><Reading part={part} /></div>
+            <div>
+              <Condition stream={stream} text={part.condition} />
+              <Reading part={part} />
+            </div>
           </li>
         ))}
       </ul>
@@ -95,34 +122,61 @@ export function Why({ alert }: { alert: Alert }) {
   const tunable = (rule: string) => !cannotRead(stream) && partsOf(rule).length > 0;
 
   return (
-    <Panel title="Why it was raised" sql={[explanation]}
-      note={alert.rule_set_version && `rules of version ${alert.rule_set_version}`}>
+    <Panel
+      title="Why it was raised"
+      sql={[explanation]}
+      note={alert.rule_set_version && `rules of version ${alert.rule_set_version}`}
+    >
       {alert.event_key && <ScoreBar alert={alert} />}
-      {alert.events !== '1' && parts.length > 0 &&
-        <p className="muted small inset">Points are those of the highest score. The parts show the first event.</p>}
+      {alert.events !== '1' && parts.length > 0 && (
+        <p className="muted small inset">Points are those of the highest score. The parts show the first event.</p>
+      )}
       {reasons.map(({ rule, points, text, rollout }) => (
         <div key={rule} className="fired">
           <h3>
-            {tunable(rule) ? <Link to={tuneUrl(alert, rule)} title="Tune this rule">{rule}</Link> : rule}
+            {tunable(rule) ? (
+              <Link to={tuneUrl(alert, rule)} title="Tune this rule">
+                {rule}
+              </Link>
+            ) : (
+              rule
+            )}
             {rollout && <Badge>{rollout}% rollout</Badge>}
-            {points && <span className="end">{Number(points) > 0 && '+'}{points}</span>}
+            {points && (
+              <span className="end">
+                {Number(points) > 0 && '+'}
+                {points}
+              </span>
+            )}
           </h3>
           {text !== rule && <p className="muted">{text}</p>}
           <Parts stream={alert.stream} parts={partsOf(rule)} />
         </div>
       ))}
       {explanation.isEnabled && (
-        <Rows of={explanation}>{() => others.length > 0 && (
-          <details>
-            <summary>Other rules ({others.length})</summary>
-            {others.map((rule) => (
-              <div key={rule} className="fired">
-                <h3>{tunable(rule) ? <Link to={tuneUrl(alert, rule)} title="Tune this rule">{rule}</Link> : rule}</h3>
-                <Parts stream={alert.stream} parts={partsOf(rule)} />
-              </div>
-            ))}
-          </details>
-        )}</Rows>
+        <Rows of={explanation}>
+          {() =>
+            others.length > 0 && (
+              <details>
+                <summary>Other rules ({others.length})</summary>
+                {others.map((rule) => (
+                  <div key={rule} className="fired">
+                    <h3>
+                      {tunable(rule) ? (
+                        <Link to={tuneUrl(alert, rule)} title="Tune this rule">
+                          {rule}
+                        </Link>
+                      ) : (
+                        rule
+                      )}
+                    </h3>
+                    <Parts stream={alert.stream} parts={partsOf(rule)} />
+                  </div>
+                ))}
+              </details>
+            )
+          }
+        </Rows>
       )}
     </Panel>
   );

@@ -43,9 +43,10 @@ async function undo(alerts: AlertSummary[], user: string, snoozed: boolean) {
       if (assignee) record(await write('assign', { alert_id, assignee }));
       if (!snoozed) continue;
 
-      const snooze = now.snoozes?.filter((other) => other.alert_id === alert_id)
+      const snooze = now.snoozes
+        ?.filter((other) => other.alert_id === alert_id)
         .sort((a, b) => Date.parse(b.snoozed_at) - Date.parse(a.snoozed_at))[0];
-      const ended = snooze && await write('unsnooze', { snooze_id: snooze.snooze_id, alert_id });
+      const ended = snooze && (await write('unsnooze', { snooze_id: snooze.snooze_id, alert_id }));
 
       if (ended?.rows.length) record(ended);
       else if (ended) notices.push({ severity: 'WARNING', message: `The snooze remains. End it on node ${now.node}.` });
@@ -54,8 +55,10 @@ async function undo(alerts: AlertSummary[], user: string, snoozed: boolean) {
     await refresh(ALERT_ROUTES);
   }
   toast({
-    message: reopened > 0 ? `Reopened ${plural(reopened, 'alert')}.` : 'Nothing was undone: a colleague has acted since.',
-    notices, sql: statements.join('\n') || undefined,
+    message:
+      reopened > 0 ? `Reopened ${plural(reopened, 'alert')}.` : 'Nothing was undone: a colleague has acted since.',
+    notices,
+    sql: statements.join('\n') || undefined,
   });
 }
 
@@ -68,8 +71,11 @@ async function askBeforeTakingOver(action: (takeOver: boolean) => Promise<void>)
     if (!(error instanceof ApiError) || error.report.sqlstate !== ASSIGNED_ELSEWHERE) throw error;
     openDialog(
       <FormDialog key="take over" title="Take over?" submit="Take over and resolve" onSubmit={() => action(true)}>
-        <Callout tone="warning"><NoticeText notice={{ ...error.report, hint: null }} /></Callout>
-      </FormDialog>);
+        <Callout tone="warning">
+          <NoticeText notice={{ ...error.report, hint: null }} />
+        </Callout>
+      </FormDialog>,
+    );
   }
 }
 
@@ -79,7 +85,9 @@ export function resolveOne({ alert, user, outcome, note, snooze, onResolved, onU
 
     toast({
       message: `Alert ${alert.alert_id} is resolved as ${OUTCOMES[outcome].toLowerCase()}${snooze ? ' and snoozed' : ''}.`,
-      notices, sql, undo: () => undo([alert], user, Boolean(snooze)).then(onUndone),
+      notices,
+      sql,
+      undo: () => undo([alert], user, Boolean(snooze)).then(onUndone),
     });
     onResolved?.();
     await refresh(ALERT_ROUTES);
@@ -88,21 +96,34 @@ export function resolveOne({ alert, user, outcome, note, snooze, onResolved, onU
 
 export function confirmResolveMany(alerts: AlertSummary[], outcome: Outcome, user: string, onResolved: () => void) {
   const name = OUTCOMES[outcome].toLowerCase();
-  const resolve = (note: string | null) => askBeforeTakingOver(async (take_over) => {
-    const { rows, notices, sql } =
-      await write('resolve_alerts', { alert_ids: alerts.map((alert) => alert.alert_id), outcome, note, take_over });
+  const resolve = (note: string | null) =>
+    askBeforeTakingOver(async (take_over) => {
+      const { rows, notices, sql } = await write('resolve_alerts', {
+        alert_ids: alerts.map((alert) => alert.alert_id),
+        outcome,
+        note,
+        take_over,
+      });
 
-    toast({
-      message: `Resolved ${plural(rows[0]?.resolved, 'alert')} as ${name}.`,
-      notices, sql, undo: () => undo(alerts, user, false),
+      toast({
+        message: `Resolved ${plural(rows[0]?.resolved, 'alert')} as ${name}.`,
+        notices,
+        sql,
+        undo: () => undo(alerts, user, false),
+      });
+      onResolved();
+      await refresh(ALERT_ROUTES);
     });
-    onResolved();
-    await refresh(ALERT_ROUTES);
-  });
 
   openDialog(
-    <FormDialog title={`Resolve ${plural(alerts.length, 'alert')} as ${name}`} submit="Resolve"
-      onSubmit={(field) => resolve(field('note'))}>
-      <Field label="Note" hint="Optional. It is added to the history of each alert."><input name="note" /></Field>
-    </FormDialog>);
+    <FormDialog
+      title={`Resolve ${plural(alerts.length, 'alert')} as ${name}`}
+      submit="Resolve"
+      onSubmit={(field) => resolve(field('note'))}
+    >
+      <Field label="Note" hint="Optional. It is added to the history of each alert.">
+        <input name="note" />
+      </Field>
+    </FormDialog>,
+  );
 }

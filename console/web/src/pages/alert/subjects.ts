@@ -1,7 +1,10 @@
 import type { Alert, Cell, Stream } from '../../api/rows';
 
 /** A value that identifies somebody or something, such as a card */
-export interface Subject { column: string; value: string }
+export interface Subject {
+  column: string;
+  value: string;
+}
 
 /**
  * Returns the entities of an alert's event, the alert's own first.  They are taken from the row, because the text
@@ -13,10 +16,13 @@ export function subjectsOf(alert: Alert, stream: Stream | undefined, row: Cell[]
   const isOwn = (column: string) => entity.startsWith(`${column}=`);
 
   if (row.length === 0) {
-    return entity.includes(', ') ? []
+    return entity.includes(', ')
+      ? []
       : columns.filter(isOwn).map((column) => ({ column, value: entity.slice(column.length + 1) }));
   }
   return row
-    .flatMap(({ column_name: column, value }) => value !== null && columns.includes(column) ? [{ column, value }] : [])
+    .flatMap(({ column_name: column, value }) =>
+      value !== null && columns.includes(column) ? [{ column, value }] : [],
+    )
     .sort((a, b) => Number(isOwn(b.column)) - Number(isOwn(a.column)));
 }

@@ -27,26 +27,59 @@ function Values({ list }: { list: List }) {
 
   return (
     <Panel title="Values" sql={[entries]}>
-      <Rows of={entries} empty={search ? 'No value contains this text.' : 'The list is empty. Add a value, or upload a file.'}>
+      <Rows
+        of={entries}
+        empty={search ? 'No value contains this text.' : 'The list is empty. Add a value, or upload a file.'}
+      >
         {(rows) => (
-          <Table label="Values" rows={rows.slice(0, PAGE)} columns={[
-            { title: 'Value', cell: ({ value }) => <strong className="value" title={value}>{value}</strong> },
-            { title: 'Note', kind: 'wide', cell: (entry) => entry.note },
-            { title: 'Expires', cell: ({ expires }) =>
-              expires && Date.parse(expires) <= now ? <Badge>Expired</Badge> : <Time at={expires} /> },
-            { title: 'Added', cell: (entry) => <Time at={entry.added_at} /> },
-            { title: 'By', cell: (entry) => entry.added_by },
-            list.may_change && { title: 'Action', kind: 'action', cell: ({ value }) => (
-              <Button look="quiet" icon="close" aria-label={`Remove ${value}`}
-                onPress={() => openDialog(<RemoveFromList list={list} value={value} />)} />
-            ) },
-          ]} />
+          <Table
+            label="Values"
+            rows={rows.slice(0, PAGE)}
+            columns={[
+              {
+                title: 'Value',
+                cell: ({ value }) => (
+                  <strong className="value" title={value}>
+                    {value}
+                  </strong>
+                ),
+              },
+              { title: 'Note', kind: 'wide', cell: (entry) => entry.note },
+              {
+                title: 'Expires',
+                cell: ({ expires }) =>
+                  expires && Date.parse(expires) <= now ? <Badge>Expired</Badge> : <Time at={expires} />,
+              },
+              { title: 'Added', cell: (entry) => <Time at={entry.added_at} /> },
+              { title: 'By', cell: (entry) => entry.added_by },
+              list.may_change && {
+                title: 'Action',
+                kind: 'action',
+                cell: ({ value }) => (
+                  <Button
+                    look="quiet"
+                    icon="close"
+                    aria-label={`Remove ${value}`}
+                    onPress={() => openDialog(<RemoveFromList list={list} value={value} />)}
+                  />
+                ),
+              },
+            ]}
+          />
         )}
       </Rows>
       {(next ?? start) && (
         <footer className="more-rows">
-          {start && <Link className="button" to={changedUrl({ start: null })}>First page</Link>}
-          {next && <Link className="button" to={changedUrl({ start: next })}>Next page</Link>}
+          {start && (
+            <Link className="button" to={changedUrl({ start: null })}>
+              First page
+            </Link>
+          )}
+          {next && (
+            <Link className="button" to={changedUrl({ start: next })}>
+              Next page
+            </Link>
+          )}
         </footer>
       )}
     </Panel>
@@ -58,15 +91,28 @@ function History({ list }: { list: List }) {
 
   return (
     <Panel title="History" note="latest 100 changes" sql={[history]}>
-      <Rows of={history} empty="No change matches.">{(rows) => (
-        <Table label="History" rows={rows} columns={[
-          { title: 'Time', cell: (change) => <Time at={change.changed_at} /> },
-          { title: 'Value', cell: ({ value }) => <strong className="value" title={value}>{value}</strong> },
-          { title: 'Change', cell: (change) => <Status is={change.action} /> },
-          { title: 'By', cell: (change) => change.changed_by },
-          { title: 'Note', kind: 'wide', cell: (change) => change.note },
-        ]} />
-      )}</Rows>
+      <Rows of={history} empty="No change matches.">
+        {(rows) => (
+          <Table
+            label="History"
+            rows={rows}
+            columns={[
+              { title: 'Time', cell: (change) => <Time at={change.changed_at} /> },
+              {
+                title: 'Value',
+                cell: ({ value }) => (
+                  <strong className="value" title={value}>
+                    {value}
+                  </strong>
+                ),
+              },
+              { title: 'Change', cell: (change) => <Status is={change.action} /> },
+              { title: 'By', cell: (change) => change.changed_by },
+              { title: 'Note', kind: 'wide', cell: (change) => change.note },
+            ]}
+          />
+        )}
+      </Rows>
     </Panel>
   );
 }
@@ -78,16 +124,34 @@ function Grants({ list }: { list: string }) {
     perform('revoke_list', { list, role }, LIST_ROUTES, () => `The grant to ${role} is revoked.`).catch(toastError);
 
   return (
-    <Panel title="Who may change it" note="besides administrators" sql={[grants]}
-      tools={<Button denied={denied} onPress={() => openDialog(<Grant list={list} />)}>Grant</Button>}>
-      <Rows of={grants} empty="Only administrators may change this list.">{(rows) => (
-        <Table label="Grants" rows={rows} columns={[
-          { title: 'Role', kind: 'wide', cell: (grant) => <strong>{grant.role}</strong> },
-          { title: 'Granted', cell: (grant) => <Time at={grant.granted_at} /> },
-          { title: 'By', cell: (grant) => grant.granted_by },
-          !denied && { title: 'Action', kind: 'action', cell: ({ role }) => <Button onPress={() => revoke(role)}>Revoke</Button> },
-        ]} />
-      )}</Rows>
+    <Panel
+      title="Who may change it"
+      note="besides administrators"
+      sql={[grants]}
+      tools={
+        <Button denied={denied} onPress={() => openDialog(<Grant list={list} />)}>
+          Grant
+        </Button>
+      }
+    >
+      <Rows of={grants} empty="Only administrators may change this list.">
+        {(rows) => (
+          <Table
+            label="Grants"
+            rows={rows}
+            columns={[
+              { title: 'Role', kind: 'wide', cell: (grant) => <strong>{grant.role}</strong> },
+              { title: 'Granted', cell: (grant) => <Time at={grant.granted_at} /> },
+              { title: 'By', cell: (grant) => grant.granted_by },
+              !denied && {
+                title: 'Action',
+                kind: 'action',
+                cell: ({ role }) => <Button onPress={() => revoke(role)}>Revoke</Button>,
+              },
+            ]}
+          />
+        )}
+      </Rows>
     </Panel>
   );
 }
@@ -95,8 +159,11 @@ function Grants({ list }: { list: string }) {
 function Details({ list }: { list: List }) {
   const { analyst } = useViewer();
   const { tab = 'values', search = '' } = useParams();
-  const denied = list.may_change ? undefined
-    : analyst ? 'An administrator must first grant you this list.' : 'Your role can only read lists.';
+  const denied = list.may_change
+    ? undefined
+    : analyst
+      ? 'An administrator must first grant you this list.'
+      : 'Your role can only read lists.';
 
   return (
     <article className="record" aria-label={`List ${list.list}`}>
@@ -110,17 +177,35 @@ function Details({ list }: { list: List }) {
           </p>
         </div>
         <div className="row wrap actions">
-          <Search label="Search values" value={search} onChange={(text) => setParams({ search: text, start: null }, true)} />
-          <Button denied={denied} onPress={() => openDialog(<Upload list={list} />)}>Upload a file</Button>
+          <Search
+            label="Search values"
+            value={search}
+            onChange={(text) => setParams({ search: text, start: null }, true)}
+          />
+          <Button denied={denied} onPress={() => openDialog(<Upload list={list} />)}>
+            Upload a file
+          </Button>
           <Button look="primary" icon="plus" denied={denied} onPress={() => openDialog(<AddToList list={list} />)}>
             Add a value
           </Button>
         </div>
       </header>
       <div className="body stack">
-        <Tabs label="Views" tabs={['Values', 'History', 'Access'].map((label) => (
-          { label, to: changedUrl({ tab: label.toLowerCase() }), current: label.toLowerCase() === tab }))} />
-        {tab === 'history' ? <History list={list} /> : tab === 'access' ? <Grants list={list.list} /> : <Values list={list} />}
+        <Tabs
+          label="Views"
+          tabs={['Values', 'History', 'Access'].map((label) => ({
+            label,
+            to: changedUrl({ tab: label.toLowerCase() }),
+            current: label.toLowerCase() === tab,
+          }))}
+        />
+        {tab === 'history' ? (
+          <History list={list} />
+        ) : tab === 'access' ? (
+          <Grants list={list.list} />
+        ) : (
+          <Values list={list} />
+        )}
       </div>
     </article>
   );
@@ -139,34 +224,47 @@ export function ListsPage() {
         <header className="plain">
           <div className="row">
             <h1 className="grow">Lists</h1>
-            <Button icon="plus" denied={cannotConfigure(viewer)} onPress={() => openDialog(<CreateList />)}>New list</Button>
+            <Button icon="plus" denied={cannotConfigure(viewer)} onPress={() => openDialog(<CreateList />)}>
+              New list
+            </Button>
             <ShowSql of={[lists]} />
           </div>
         </header>
         <div className="scroll">
-          <Rows of={lists} empty="No lists yet. An administrator creates one with “New list”.">{(rows) => (
-            <ul className="items">
-              {rows.map((row) => (
-                <li key={row.list} className={row === chosen ? 'item current' : 'item'}>
-                  <Link to={url('/lists', { list: row.list })} aria-current={row === chosen || undefined}>
-                    <span className="line">
-                      <strong className="clip grow">{row.list}</strong>
-                      {!row.may_change && <Badge>Read only</Badge>}
-                      <span className="muted">{plural(row.entries, 'value')}</span>
-                    </span>
-                  </Link>
-                </li>
-              ))}
-            </ul>
-          )}</Rows>
+          <Rows of={lists} empty="No lists yet. An administrator creates one with “New list”.">
+            {(rows) => (
+              <ul className="items">
+                {rows.map((row) => (
+                  <li key={row.list} className={row === chosen ? 'item current' : 'item'}>
+                    <Link to={url('/lists', { list: row.list })} aria-current={row === chosen || undefined}>
+                      <span className="line">
+                        <strong className="clip grow">{row.list}</strong>
+                        {!row.may_change && <Badge>Read only</Badge>}
+                        <span className="muted">{plural(row.entries, 'value')}</span>
+                      </span>
+                    </Link>
+                  </li>
+                ))}
+              </ul>
+            )}
+          </Rows>
         </div>
       </section>
       <div className="detail">
-        {name && <Link className="back" to="/lists"><Icon name="back" />Lists</Link>}
-        {chosen ? <Details key={chosen.list} list={chosen} /> : lists.data && (
-          <Empty icon="search" title={name ? `There is no list “${name}”` : 'Block lists and allow lists'}>
-            Rules look values up in them with <code>in_list()</code>.
-          </Empty>
+        {name && (
+          <Link className="back" to="/lists">
+            <Icon name="back" />
+            Lists
+          </Link>
+        )}
+        {chosen ? (
+          <Details key={chosen.list} list={chosen} />
+        ) : (
+          lists.data && (
+            <Empty icon="search" title={name ? `There is no list “${name}”` : 'Block lists and allow lists'}>
+              Rules look values up in them with <code>in_list()</code>.
+            </Empty>
+          )
         )}
       </div>
     </div>

@@ -21,8 +21,12 @@ const target = (list: List | undefined) => ({ list: list?.list, cluster: list?.e
 function ExpiryAndNote({ note }: { note?: string }) {
   return (
     <>
-      <Field label="Expires after"><Select name="duration" options={[['', 'Never'], ...DURATIONS]} /></Field>
-      <Field label="Note"><input name="note" defaultValue={note} /></Field>
+      <Field label="Expires after">
+        <Select name="duration" options={[['', 'Never'], ...DURATIONS]} />
+      </Field>
+      <Field label="Note">
+        <input name="note" defaultValue={note} />
+      </Field>
     </>
   );
 }
@@ -30,32 +34,51 @@ function ExpiryAndNote({ note }: { note?: string }) {
 /** Adds a value to the given list, or to one that the viewer chooses.  `subjects` are the suggested values. */
 export function AddToList({ list, subjects = [], note }: { list?: List; subjects?: Subject[]; note?: string }) {
   const lists = useRoute('lists');
-  const allowed = list ? [list] : lists.data?.rows.filter((row) => row.may_change) ?? [];
+  const allowed = list ? [list] : (lists.data?.rows.filter((row) => row.may_change) ?? []);
   const suggestions = useId();
 
   if (allowed.length === 0) {
     return (
       <Dialog title="Put on a list">
-        <Rows of={lists}>{() => (
-          <Denied reason="There is no list that you may change. An administrator can create one, and grant it to you." />
-        )}</Rows>
+        <Rows of={lists}>
+          {() => (
+            <Denied reason="There is no list that you may change. An administrator can create one, and grant it to you." />
+          )}
+        </Rows>
       </Dialog>
     );
   }
   return (
-    <FormDialog title={list ? `Add to ${list.list}` : 'Put on a list'} submit="Add" onSubmit={(field) => {
-      const chosen = list ?? allowed.find((row) => row.list === field('list'));
-      const value = field('value');
+    <FormDialog
+      title={list ? `Add to ${list.list}` : 'Put on a list'}
+      submit="Add"
+      onSubmit={(field) => {
+        const chosen = list ?? allowed.find((row) => row.list === field('list'));
+        const value = field('value');
 
-      return perform('list_add', { ...target(chosen), value, duration: field('duration'), note: field('note') }, LIST_ROUTES,
-        (row) => row?.added ? `${value} is on ${chosen?.list}.` : `${value} was there. Its expiry and note are replaced.`);
-    }}>
-      {!list && <Field label="List"><Select name="list" options={allowed.map((row) => row.list)} /></Field>}
+        return perform(
+          'list_add',
+          { ...target(chosen), value, duration: field('duration'), note: field('note') },
+          LIST_ROUTES,
+          (row) =>
+            row?.added ? `${value} is on ${chosen?.list}.` : `${value} was there. Its expiry and note are replaced.`,
+        );
+      }}
+    >
+      {!list && (
+        <Field label="List">
+          <Select name="list" options={allowed.map((row) => row.list)} />
+        </Field>
+      )}
       <Field label="Value" hint={subjects.map(({ column, value }) => `${column} is ${value}`).join(', ')}>
         <input name="value" required list={suggestions} defaultValue={subjects[0]?.value} autoComplete="off" />
       </Field>
       <datalist id={suggestions}>
-        {subjects.map(({ column, value }) => <option key={column} value={value}>{column}</option>)}
+        {subjects.map(({ column, value }) => (
+          <option key={column} value={value}>
+            {column}
+          </option>
+        ))}
       </datalist>
       <ExpiryAndNote note={note} />
     </FormDialog>
@@ -64,10 +87,19 @@ export function AddToList({ list, subjects = [], note }: { list?: List; subjects
 
 export function RemoveFromList({ list, value }: { list: List; value: string }) {
   return (
-    <FormDialog title={`Remove from ${list.list}`} submit="Remove" danger onSubmit={() =>
-      perform('list_remove', { ...target(list), value }, LIST_ROUTES,
-        (row) => row?.removed ? `${value} is removed.` : `${value} was not on the list.`)}>
-      <p><strong>{value}</strong> stops matching with the next event.</p>
+    <FormDialog
+      title={`Remove from ${list.list}`}
+      submit="Remove"
+      danger
+      onSubmit={() =>
+        perform('list_remove', { ...target(list), value }, LIST_ROUTES, (row) =>
+          row?.removed ? `${value} is removed.` : `${value} was not on the list.`,
+        )
+      }
+    >
+      <p>
+        <strong>{value}</strong> stops matching with the next event.
+      </p>
     </FormDialog>
   );
 }
@@ -85,13 +117,25 @@ function base64(file: Blob): Promise<string> {
 
 export function Upload({ list }: { list: List }) {
   return (
-    <FormDialog title={`Replace ${list.list} with a file`} submit="Replace" danger onSubmit={async (field, data) => {
-      const file = await base64(data.get('file') as File);
+    <FormDialog
+      title={`Replace ${list.list} with a file`}
+      submit="Replace"
+      danger
+      onSubmit={async (field, data) => {
+        const file = await base64(data.get('file') as File);
 
-      await perform('replace_list', { ...target(list), file, duration: field('duration'), note: field('note') },
-        LIST_ROUTES, (row) => `Added ${plural(row?.added, 'value')}, and removed ${count(row?.removed)}.`);
-    }}>
-      <Field label="File" hint="One value per line, without a header. Values that the file lacks are removed from the list.">
+        await perform(
+          'replace_list',
+          { ...target(list), file, duration: field('duration'), note: field('note') },
+          LIST_ROUTES,
+          (row) => `Added ${plural(row?.added, 'value')}, and removed ${count(row?.removed)}.`,
+        );
+      }}
+    >
+      <Field
+        label="File"
+        hint="One value per line, without a header. Values that the file lacks are removed from the list."
+      >
         <input name="file" type="file" required accept=".txt,.csv,text/plain,text/csv" />
       </Field>
       <ExpiryAndNote />
@@ -103,23 +147,51 @@ export function CreateList() {
   const { cluster } = useViewer();
 
   return (
-    <FormDialog title="New list" submit="Create" onSubmit={async (field) => {
-      const list = field('list');
+    <FormDialog
+      title="New list"
+      submit="Create"
+      onSubmit={async (field) => {
+        const list = field('list');
 
-      await perform('create_list', { list, cluster: field('cluster') ?? false }, LIST_ROUTES, () => `${list} is created.`);
-      navigate(url('/lists', { list }));
-    }}>
-      <Field label="Name" hint="Rules look values up with in_list('name', column)."><input name="list" required /></Field>
-      {cluster && <Field label="Where"><Select name="cluster" options={[['true', 'All nodes'], ['', 'This node']]} /></Field>}
+        await perform(
+          'create_list',
+          { list, cluster: field('cluster') ?? false },
+          LIST_ROUTES,
+          () => `${list} is created.`,
+        );
+        navigate(url('/lists', { list }));
+      }}
+    >
+      <Field label="Name" hint="Rules look values up with in_list('name', column).">
+        <input name="list" required />
+      </Field>
+      {cluster && (
+        <Field label="Where">
+          <Select
+            name="cluster"
+            options={[
+              ['true', 'All nodes'],
+              ['', 'This node'],
+            ]}
+          />
+        </Field>
+      )}
     </FormDialog>
   );
 }
 
 export function Grant({ list }: { list: string }) {
   return (
-    <FormDialog title={`Grant ${list}`} submit="Grant" onSubmit={(field) =>
-      perform('grant_list', { list, role: field('role') }, LIST_ROUTES, () => `${field('role')} may change ${list}.`)}>
-      <Field label="Role" hint="An analyst, or risk_alert_analyst for all of them."><input name="role" required /></Field>
+    <FormDialog
+      title={`Grant ${list}`}
+      submit="Grant"
+      onSubmit={(field) =>
+        perform('grant_list', { list, role: field('role') }, LIST_ROUTES, () => `${field('role')} may change ${list}.`)
+      }
+    >
+      <Field label="Role" hint="An analyst, or risk_alert_analyst for all of them.">
+        <input name="role" required />
+      </Field>
     </FormDialog>
   );
 }

@@ -18,8 +18,11 @@ import { Checkbox, groupByEntity, QueueRows, type Selection } from './QueueRows'
 import { type Filters, useQueue } from './useQueue';
 
 const QUEUES = new Map([
-  ['open', 'No open alerts'], ['mine', 'Nothing is assigned to you'], ['unassigned', 'Every alert is taken'],
-  ['overdue', 'Nothing is overdue'], ['resolved', 'Nothing is resolved yet'],
+  ['open', 'No open alerts'],
+  ['mine', 'Nothing is assigned to you'],
+  ['unassigned', 'Every alert is taken'],
+  ['overdue', 'Nothing is overdue'],
+  ['resolved', 'Nothing is resolved yet'],
 ]);
 
 // Notifications cover only this node, and no notification says that a deadline has passed.
@@ -31,67 +34,110 @@ function QueueTabs({ queue, counts }: { queue: string; counts: Counts }) {
   const { analyst } = useViewer();
 
   return (
-    <Tabs label="Queues" tabs={[...QUEUES.keys()].filter((name) => analyst || name !== 'mine').map((name) => {
-      const alerts = counts?.find((row) => row.facet === 'queue' && row.value === name)?.alerts ?? '0';
+    <Tabs
+      label="Queues"
+      tabs={[...QUEUES.keys()]
+        .filter((name) => analyst || name !== 'mine')
+        .map((name) => {
+          const alerts = counts?.find((row) => row.facet === 'queue' && row.value === name)?.alerts ?? '0';
 
-      return {
-        label: capitalise(name), to: changedUrl({ queue: name === 'open' ? null : name }), current: name === queue,
-        count: alerts === '0' ? undefined : count(alerts), urgent: name === 'overdue',
-      };
-    })} />
+          return {
+            label: capitalise(name),
+            to: changedUrl({ queue: name === 'open' ? null : name }),
+            current: name === queue,
+            count: alerts === '0' ? undefined : count(alerts),
+            urgent: name === 'overdue',
+          };
+        })}
+    />
   );
 }
 
-function Facet({ facet, all, values, filters, counts }: {
-  facet: keyof Filters; all: string; values: string[]; filters: Filters; counts: Counts;
+function Facet({
+  facet,
+  all,
+  values,
+  filters,
+  counts,
+}: {
+  facet: keyof Filters;
+  all: string;
+  values: string[];
+  filters: Filters;
+  counts: Counts;
 }) {
-  const found = new Map(counts?.flatMap((row) => row.facet === facet && row.value ? [[row.value, row.alerts]] : []));
+  const found = new Map(counts?.flatMap((row) => (row.facet === facet && row.value ? [[row.value, row.alerts]] : [])));
   const chosen = filters[facet] ?? '';
-  const options = [...new Set([...values, ...found.keys(), chosen])].filter(Boolean).map((value): Option =>
-    [value, filters.queue === 'resolved' ? value : `${value} (${count(found.get(value) ?? 0)})`]);
+  const options = [...new Set([...values, ...found.keys(), chosen])]
+    .filter(Boolean)
+    .map((value): Option => [
+      value,
+      filters.queue === 'resolved' ? value : `${value} (${count(found.get(value) ?? 0)})`,
+    ]);
 
   return (
-    <Select aria-label={capitalise(facet)} className={chosen ? 'set' : undefined} value={chosen}
-      options={[['', all], ...options]} onChange={(value) => setParams({ [facet]: value })} />
+    <Select
+      aria-label={capitalise(facet)}
+      className={chosen ? 'set' : undefined}
+      value={chosen}
+      options={[['', all], ...options]}
+      onChange={(value) => setParams({ [facet]: value })}
+    />
   );
 }
 
 export function QueuePage() {
   const viewer = useViewer();
   const { alert: current, group, ...params } = useParams();
-  const queueName = QUEUES.has(params.queue ?? '') ? params.queue ?? '' : 'open';
+  const queueName = QUEUES.has(params.queue ?? '') ? (params.queue ?? '') : 'open';
   const filters: Filters = {
-    queue: queueName, stream: params.stream, severity: params.severity, rule: params.rule,
+    queue: queueName,
+    stream: params.stream,
+    severity: params.severity,
+    rule: params.rule,
     search: params.search?.trim() || undefined,
   };
   const filtered = Boolean(filters.stream ?? filters.severity ?? filters.rule ?? filters.search);
   const poll = viewer.cluster ? POLL_MS.cluster : POLL_MS.single;
   const queue = useQueue(filters, poll);
-  const counts = useRoute('queue_counts', { ...filters, queue: queueName === 'resolved' ? 'open' : queueName },
-    { poll, keep: true });
-  const rules = useRoute('rules', queueName === 'resolved' ? { stream: filters.stream ?? viewer.streams[0]?.stream } : null);
+  const counts = useRoute(
+    'queue_counts',
+    { ...filters, queue: queueName === 'resolved' ? 'open' : queueName },
+    { poll, keep: true },
+  );
+  const rules = useRoute(
+    'rules',
+    queueName === 'resolved' ? { stream: filters.stream ?? viewer.streams[0]?.stream } : null,
+  );
   const groups = group ? groupByEntity(queue.rows) : queue.rows.map((row) => [row]);
   const rows = groups.flat();
 
   const [checked, setChecked] = useState(new Set<string>());
   const selected = rows.filter((row) => checked.has(row.alert_id) && !row.outcome);
-  const selection: Selection | undefined = !viewer.analyst || queueName === 'resolved' ? undefined : {
-    has: (id) => checked.has(id),
-    set: (ids, on) => setChecked(new Set(on ? [...checked, ...ids] : [...checked].filter((id) => !ids.includes(id)))),
-  };
+  const selection: Selection | undefined =
+    !viewer.analyst || queueName === 'resolved'
+      ? undefined
+      : {
+          has: (id) => checked.has(id),
+          set: (ids, on) =>
+            setChecked(new Set(on ? [...checked, ...ids] : [...checked].filter((id) => !ids.includes(id)))),
+        };
 
   // If the alert has left the list, J and K go on from where it was.
   const at = rows.findIndex((row) => row.alert_id === current);
   const place = useRef(0);
   const following = rows[at + 1]?.alert_id;
 
-  useEffect(() => { if (at >= 0) place.current = at; }, [at]);
+  useEffect(() => {
+    if (at >= 0) place.current = at;
+  }, [at]);
   useEffect(() => {
     if (following && current) prefetch('alert', { alert_id: following });
   }, [following, current]);
 
-  const neighbour = (step: 1 | -1) => rows[at >= 0 ? at + step : !current ? 0
-    : Math.min(rows.length - 1, Math.max(0, place.current + Math.min(step, 0)))]?.alert_id;
+  const neighbour = (step: 1 | -1) =>
+    rows[at >= 0 ? at + step : !current ? 0 : Math.min(rows.length - 1, Math.max(0, place.current + Math.min(step, 0)))]
+      ?.alert_id;
   const open = (id: string | undefined) => setParams({ alert: id }, true);
   const latest = useLatest({ current, neighbour });
 
@@ -102,7 +148,11 @@ export function QueuePage() {
 
   async function takeNext() {
     try {
-      const { rows: [taken], notices, sql } = await write('next_alert', { stream: filters.stream });
+      const {
+        rows: [taken],
+        notices,
+        sql,
+      } = await write('next_alert', { stream: filters.stream });
 
       toast({ message: taken ? `Alert ${taken.alert_id} is yours.` : 'No unassigned alert is left.', notices, sql });
       if (taken) {
@@ -125,7 +175,9 @@ export function QueuePage() {
   useTitle('Queue');
   useHotkey('j', () => move(1), true);
   useHotkey('k', () => move(-1), true);
-  useHotkey('x', () => { if (current) selection?.set([current], !checked.has(current)); });
+  useHotkey('x', () => {
+    if (current) selection?.set([current], !checked.has(current));
+  });
   useHotkey('.', queue.release);
 
   const facet = { filters, counts: counts.data?.rows };
@@ -136,9 +188,14 @@ export function QueuePage() {
         <header>
           <div className="row">
             <h1>Queue</h1>
-            <Search label="Alert, event or entity" value={params.search ?? ''}
-              onChange={(search) => setParams({ search }, true)} />
-            <Button look="primary" hotkey="n" denied={cannotWork(viewer)} onPress={takeNext}>Take next</Button>
+            <Search
+              label="Alert, event or entity"
+              value={params.search ?? ''}
+              onChange={(search) => setParams({ search }, true)}
+            />
+            <Button look="primary" hotkey="n" denied={cannotWork(viewer)} onPress={takeNext}>
+              Take next
+            </Button>
           </div>
           <QueueTabs queue={queueName} counts={facet.counts} />
         </header>
@@ -148,18 +205,30 @@ export function QueuePage() {
             <>
               <strong className="grow">{selected.length} selected</strong>
               {Object.entries(OUTCOMES).map(([outcome, name]) => (
-                <Button key={outcome} onPress={() => confirmResolveMany(selected, outcome as Outcome, viewer.user,
-                  () => setChecked(new Set()))}>{name}</Button>
+                <Button
+                  key={outcome}
+                  onPress={() =>
+                    confirmResolveMany(selected, outcome as Outcome, viewer.user, () => setChecked(new Set()))
+                  }
+                >
+                  {name}
+                </Button>
               ))}
             </>
           ) : (
             <>
-              {(viewer.streams.length > 1 || filters.stream) &&
-                <Facet facet="stream" all="Stream" values={viewer.streams.map((s) => s.stream)} {...facet} />}
+              {(viewer.streams.length > 1 || filters.stream) && (
+                <Facet facet="stream" all="Stream" values={viewer.streams.map((s) => s.stream)} {...facet} />
+              )}
               <Facet facet="severity" all="Severity" values={SEVERITIES} {...facet} />
               <Facet facet="rule" all="Rule" values={rules.data?.rows.map((rule) => rule.rule) ?? []} {...facet} />
-              <Button look="quiet" icon="group" aria-label="Group by entity" aria-pressed={Boolean(group)}
-                onPress={() => setParams({ group: group ? null : 'entity' })} />
+              <Button
+                look="quiet"
+                icon="group"
+                aria-label="Group by entity"
+                aria-pressed={Boolean(group)}
+                onPress={() => setParams({ group: group ? null : 'entity' })}
+              />
               <ShowSql of={[queue.sql, counts]} />
             </>
           )}
@@ -167,7 +236,9 @@ export function QueuePage() {
         <div className="scroll">
           {queue.held > 0 && (
             <div className="arrivals">
-              <Button look="primary" icon="up" onPress={queue.release}>{count(queue.held)} new</Button>
+              <Button look="primary" icon="up" onPress={queue.release}>
+                {count(queue.held)} new
+              </Button>
             </div>
           )}
           {queue.query.error && <Failure error={queue.query.error} retry={queue.query.refetch} />}
@@ -175,12 +246,20 @@ export function QueuePage() {
           <Notices notices={queue.notices} />
           {queue.query.isPending && <Loading />}
           {rows.length > 0 && <QueueRows groups={groups} current={current} selection={selection} />}
-          {queue.query.isSuccess && rows.length === 0 && (filtered ? (
-            <Empty icon="search" title="No alert matches">
-              A search finds whole values, such as an alert id or a card number, in this tab.{' '}
-              <Link to={changedUrl({ stream: null, severity: null, rule: null, search: null })}>Clear the filters</Link>
-            </Empty>
-          ) : <Empty icon="check" title={QUEUES.get(queueName)}>Alerts appear here as they come.</Empty>)}
+          {queue.query.isSuccess &&
+            rows.length === 0 &&
+            (filtered ? (
+              <Empty icon="search" title="No alert matches">
+                A search finds whole values, such as an alert id or a card number, in this tab.{' '}
+                <Link to={changedUrl({ stream: null, severity: null, rule: null, search: null })}>
+                  Clear the filters
+                </Link>
+              </Empty>
+            ) : (
+              <Empty icon="check" title={QUEUES.get(queueName)}>
+                Alerts appear here as they come.
+              </Empty>
+            ))}
           {queue.hasMore && (
             <footer className="more-rows">
               <span className="muted">{plural(rows.length, 'alert')} listed</span>
@@ -190,15 +269,29 @@ export function QueuePage() {
         </div>
       </section>
       <div className="detail">
-        {current && <Link className="back" to={changedUrl({ alert: null })}><Icon name="back" />Queue</Link>}
+        {current && (
+          <Link className="back" to={changedUrl({ alert: null })}>
+            <Icon name="back" />
+            Queue
+          </Link>
+        )}
         {current ? (
-          <AlertView key={current} id={current} onResolved={() => advance(current)} onUndone={() => {
-            queue.admit([current]);
-            if (location.pathname === '/') open(current);
-          }} />
+          <AlertView
+            key={current}
+            id={current}
+            onResolved={() => advance(current)}
+            onUndone={() => {
+              queue.admit([current]);
+              if (location.pathname === '/') open(current);
+            }}
+          />
         ) : (
           <Empty icon="search" title="Choose an alert">
-            {viewer.analyst && <><kbd>N</kbd> takes the most urgent one. </>}
+            {viewer.analyst && (
+              <>
+                <kbd>N</kbd> takes the most urgent one.{' '}
+              </>
+            )}
             <kbd>J</kbd> and <kbd>K</kbd> move through the queue, and <kbd>?</kbd> lists all keys.
           </Empty>
         )}

@@ -17,7 +17,7 @@ export function groupByEntity(rows: QueueRow[]): QueueRow[][] {
   for (const row of rows) {
     const key = JSON.stringify([row.stream, row.entity ?? row.alert_id]);
 
-    groups.set(key, [...groups.get(key) ?? [], row]);
+    groups.set(key, [...(groups.get(key) ?? []), row]);
   }
   return [...groups.values()];
 }
@@ -25,11 +25,17 @@ export function groupByEntity(rows: QueueRow[]): QueueRow[][] {
 export function Checkbox({ label, rows, selection }: { label: string; rows: QueueRow[]; selection?: Selection }) {
   const ids = rows.map((row) => row.alert_id);
 
-  return selection && (
-    <label className="check">
-      <input type="checkbox" aria-label={label} checked={ids.length > 0 && ids.every(selection.has)}
-        onChange={(event) => selection.set(ids, event.target.checked)} />
-    </label>
+  return (
+    selection && (
+      <label className="check">
+        <input
+          type="checkbox"
+          aria-label={label}
+          checked={ids.length > 0 && ids.every(selection.has)}
+          onChange={(event) => selection.set(ids, event.target.checked)}
+        />
+      </label>
+    )
   );
 }
 
@@ -37,13 +43,15 @@ function Row({ row, current, selection }: { row: QueueRow; current: boolean; sel
   const { cluster, user } = useViewer();
   const item = useRef<HTMLLIElement>(null);
 
-  useEffect(() => { if (current) item.current?.scrollIntoView({ block: 'nearest' }); }, [current]);
+  useEffect(() => {
+    if (current) item.current?.scrollIntoView({ block: 'nearest' });
+  }, [current]);
   return (
     <li ref={item} className={current ? 'item current' : 'item'} data-alert={row.alert_id}>
       <Checkbox label={`Select alert ${row.alert_id}`} rows={[row]} selection={selection} />
       <Link to={changedUrl({ alert: row.alert_id })} aria-current={current || undefined}>
         <span className="line">
-          <strong className="clip">{row.entity ? entityText(row.entity) : row.lead_rule ?? row.stream}</strong>
+          <strong className="clip">{row.entity ? entityText(row.entity) : (row.lead_rule ?? row.stream)}</strong>
           <Severity is={row.severity} />
           {row.events !== '1' && row.events !== '0' && <span className="muted">{plural(row.events, 'event')}</span>}
           <strong className="end">{row.amount && money(row.amount)}</strong>
@@ -52,15 +60,27 @@ function Row({ row, current, selection }: { row: QueueRow; current: boolean; sel
           <span className="clip grow">{row.reason}</span>
           {cluster && row.node && <Badge>{row.node}</Badge>}
           {row.assignee && !row.outcome && <Badge tone="accent">{row.assignee === user ? 'You' : row.assignee}</Badge>}
-          {row.outcome ? <OutcomeBadge is={row.outcome} /> : row.due_at ? <Due at={row.due_at} /> : <Ago at={row.raised_at} />}
+          {row.outcome ? (
+            <OutcomeBadge is={row.outcome} />
+          ) : row.due_at ? (
+            <Due at={row.due_at} />
+          ) : (
+            <Ago at={row.raised_at} />
+          )}
         </span>
       </Link>
     </li>
   );
 }
 
-export function QueueRows({ groups, current, selection }: {
-  groups: QueueRow[][]; current: string | undefined; selection?: Selection;
+export function QueueRows({
+  groups,
+  current,
+  selection,
+}: {
+  groups: QueueRow[][];
+  current: string | undefined;
+  selection?: Selection;
 }) {
   const rowsOf = (rows: QueueRow[]) =>
     rows.map((row) => <Row key={row.alert_id} row={row} current={row.alert_id === current} selection={selection} />);
@@ -70,7 +90,9 @@ export function QueueRows({ groups, current, selection }: {
       {groups.flatMap((rows) => {
         const entity = entityText(rows[0]?.entity ?? '');
 
-        return rows.length === 1 ? rowsOf(rows) : (
+        return rows.length === 1 ? (
+          rowsOf(rows)
+        ) : (
           <li key={`group ${rows[0]?.alert_id}`} className="group">
             <div className="line">
               <Checkbox label={`Select the alerts of ${entity}`} rows={rows} selection={selection} />

@@ -15,9 +15,8 @@ export function useHeldRows(listId: string, rows: QueueRow[]) {
   const newcomers = rows.filter((row, index) => index < lastKnown && !known.has(row.alert_id));
   const held = new Set(newcomers.length > MAX_HELD ? [] : newcomers);
   const shown = rows.filter((row) => !held.has(row));
-  const admit = (ids: string[]) => setState((old) => ({
-    listId, known: new Set([...old.listId === listId ? old.known : [], ...ids]),
-  }));
+  const admit = (ids: string[]) =>
+    setState((old) => ({ listId, known: new Set([...(old.listId === listId ? old.known : []), ...ids]) }));
 
   if (state.listId !== listId || shown.some((row) => !known.has(row.alert_id))) admit(shown.map((row) => row.alert_id));
   return { shown, held: held.size, admit, release: () => admit(rows.map((row) => row.alert_id)) };

@@ -16,7 +16,7 @@ export function useQueue(filters: Filters, poll: number) {
     queryKey: ['queue', filters],
     queryFn: ({ pageParam }) => call('queue', { ...filters, after: pageParam, max_rows: PAGE }),
     initialPageParam: null as string | null,
-    getNextPageParam: ({ rows }) => rows.length === PAGE ? rows.at(-1)?.cursor : undefined,
+    getNextPageParam: ({ rows }) => (rows.length === PAGE ? rows.at(-1)?.cursor : undefined),
     refetchInterval: poll,
     gcTime: 0,
   });
@@ -28,7 +28,9 @@ export function useQueue(filters: Filters, poll: number) {
   const { fetchNextPage } = query;
   const isShort = shown.length < wanted && query.hasNextPage && !query.isFetching && !query.isError;
 
-  useEffect(() => { if (isShort) void fetchNextPage(); }, [isShort, fetchNextPage]);
+  useEffect(() => {
+    if (isShort) void fetchNextPage();
+  }, [isShort, fetchNextPage]);
 
   return {
     ...holding,

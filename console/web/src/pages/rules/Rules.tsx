@@ -23,7 +23,7 @@ function Sparkline({ values }: { values: number[] }) {
 
   return (
     <svg className="sparkline" viewBox={`0 0 ${values.length} 20`} preserveAspectRatio="none" aria-hidden="true">
-      <path d={values.map((value, day) => `M${day + 0.5} 20v-${1 + 19 * value / top}`).join('')} />
+      <path d={values.map((value, day) => `M${day + 0.5} 20v-${1 + (19 * value) / top}`).join('')} />
     </svg>
   );
 }
@@ -31,7 +31,9 @@ function Sparkline({ values }: { values: number[] }) {
 function RuleName({ rule }: { rule: Rule }) {
   return (
     <span className="row wrap">
-      <Link to={changedUrl({ rule: rule.rule })}><strong>{rule.rule}</strong></Link>
+      <Link to={changedUrl({ rule: rule.rule })}>
+        <strong>{rule.rule}</strong>
+      </Link>
       <Status is={rule.suspended_at ? 'suspended' : rule.status} />
       {rule.tripped_at && <Status is="tripped" />}
       {rule.rollout !== '100' && <Badge>{rule.rollout}% rollout</Badge>}
@@ -44,11 +46,16 @@ function RuleName({ rule }: { rule: Rule }) {
 function describeAlarm({ rule, column_name, list, factor, at_least, at_most, within, null_share }: Alarm): string {
   if (list) return `List ${list} is unchanged for ${intervalText(within)}`;
   if (column_name) return `${column_name} is NULL in more than ${percent(null_share)} of events`;
-  return `${rule} fires ` + [
-    factor && `${factor} times more or less often than usual`,
-    at_least && `fewer than ${at_least} times in ${intervalText(within)}`,
-    at_most && `more than ${at_most} times in ${intervalText(within)}`,
-  ].filter(Boolean).join(', or ');
+  return (
+    `${rule} fires ` +
+    [
+      factor && `${factor} times more or less often than usual`,
+      at_least && `fewer than ${at_least} times in ${intervalText(within)}`,
+      at_most && `more than ${at_most} times in ${intervalText(within)}`,
+    ]
+      .filter(Boolean)
+      .join(', or ')
+  );
 }
 
 function RuleList({ stream }: { stream: Stream }) {
@@ -67,62 +74,132 @@ function RuleList({ stream }: { stream: Stream }) {
 
   return (
     <>
-      <Panel title="Rules" sql={[rules, quality, firings]}
-        note={`precision is by the analysts' outcomes${cluster ? ', on this node' : ''}`}>
+      <Panel
+        title="Rules"
+        sql={[rules, quality, firings]}
+        note={`precision is by the analysts' outcomes${cluster ? ', on this node' : ''}`}
+      >
         {!quality.isPending && <Rows of={quality}>{() => null}</Rows>}
-        <Rows of={rules} empty="This stream has no rules yet. Write the first one with “New rule”.">{(rows) => (
-          <Table label="Rules" rows={rows} marked={(rule) => rule.rule === chosen} columns={[
-            { title: 'Rule', kind: 'wide', cell: (rule) => (
-              <div className="rule">
-                <RuleName rule={rule} />
-                <Condition stream={stream.stream} text={rule.condition} />
-                {rule.former_condition &&
-                  <p className="muted">Outside the rollout: <Condition stream={stream.stream} text={rule.former_condition} /></p>}
-              </div>
-            ) },
-            { title: 'Points', kind: 'number', cell: (rule) => rule.points },
-            { title: 'By day', cell: (rule) => <Sparkline values={firingsOf(rule.rule)} /> },
-            { title: 'Fired', kind: 'number', cell: (rule) => count(qualityOf(rule)?.fired) },
-            { title: 'Alerts', kind: 'number', cell: (rule) => count(qualityOf(rule)?.alerts) },
-            { title: 'Precision', kind: 'number', cell: (rule) => percent(qualityOf(rule)?.precision) },
-            stream.amount !== null &&
-              { title: 'Money caught', kind: 'number', cell: (rule) => money(qualityOf(rule)?.amount_caught) },
-            { title: 'Action', kind: 'action', cell: ({ rule }) => (
-              <Link className="button" aria-label={`Tune ${rule}`} to={url('/workbench', { stream: stream.stream, rule })}>
-                Tune
-              </Link>
-            ) },
-          ]} />
-        )}</Rows>
+        <Rows of={rules} empty="This stream has no rules yet. Write the first one with “New rule”.">
+          {(rows) => (
+            <Table
+              label="Rules"
+              rows={rows}
+              marked={(rule) => rule.rule === chosen}
+              columns={[
+                {
+                  title: 'Rule',
+                  kind: 'wide',
+                  cell: (rule) => (
+                    <div className="rule">
+                      <RuleName rule={rule} />
+                      <Condition stream={stream.stream} text={rule.condition} />
+                      {rule.former_condition && (
+                        <p className="muted">
+                          Outside the rollout: <Condition stream={stream.stream} text={rule.former_condition} />
+                        </p>
+                      )}
+                    </div>
+                  ),
+                },
+                { title: 'Points', kind: 'number', cell: (rule) => rule.points },
+                { title: 'By day', cell: (rule) => <Sparkline values={firingsOf(rule.rule)} /> },
+                { title: 'Fired', kind: 'number', cell: (rule) => count(qualityOf(rule)?.fired) },
+                { title: 'Alerts', kind: 'number', cell: (rule) => count(qualityOf(rule)?.alerts) },
+                { title: 'Precision', kind: 'number', cell: (rule) => percent(qualityOf(rule)?.precision) },
+                stream.amount !== null && {
+                  title: 'Money caught',
+                  kind: 'number',
+                  cell: (rule) => money(qualityOf(rule)?.amount_caught),
+                },
+                {
+                  title: 'Action',
+                  kind: 'action',
+                  cell: ({ rule }) => (
+                    <Link
+                      className="button"
+                      aria-label={`Tune ${rule}`}
+                      to={url('/workbench', { stream: stream.stream, rule })}
+                    >
+                      Tune
+                    </Link>
+                  ),
+                },
+              ]}
+            />
+          )}
+        </Rows>
       </Panel>
       {chosen && (
         <div className="columns with-side">
           <Panel title={`Firings of ${chosen}`} sql={[firings]}>
-            <Rows of={firings}>{() => (
-              <DayChart label={`Firings of ${chosen} by day`} days={days}
-                series={[{ name: 'Fired', colour: 'accent', values: firingsOf(chosen) }]} />
-            )}</Rows>
+            <Rows of={firings}>
+              {() => (
+                <DayChart
+                  label={`Firings of ${chosen} by day`}
+                  days={days}
+                  series={[{ name: 'Fired', colour: 'accent', values: firingsOf(chosen) }]}
+                />
+              )}
+            </Rows>
           </Panel>
           <Panel title="Overlap" note={`alerts of ${chosen}`} sql={[overlap.query]} tools={<Running of={[overlap]} />}>
-            <SlowRows of={overlap}>{(rows) => rows.some((row) => row.rule === chosen) ? (
-              <Table label="Overlap" rows={rows.filter((row) => row.rule === chosen)} columns={[
-                { title: 'Fired with', kind: 'wide', cell: (row) => row.other_rule ?? <strong>No other rule</strong> },
-                { title: 'Alerts', kind: 'number', cell: (row) => count(row.alerts) },
-                { title: 'Share', kind: 'number', cell: (row) => percent(row.share) },
-              ]} />
-            ) : <p className="empty">It raised no alert in this period.</p>}</SlowRows>
+            <SlowRows of={overlap}>
+              {(rows) =>
+                rows.some((row) => row.rule === chosen) ? (
+                  <Table
+                    label="Overlap"
+                    rows={rows.filter((row) => row.rule === chosen)}
+                    columns={[
+                      {
+                        title: 'Fired with',
+                        kind: 'wide',
+                        cell: (row) => row.other_rule ?? <strong>No other rule</strong>,
+                      },
+                      { title: 'Alerts', kind: 'number', cell: (row) => count(row.alerts) },
+                      { title: 'Share', kind: 'number', cell: (row) => percent(row.share) },
+                    ]}
+                  />
+                ) : (
+                  <p className="empty">It raised no alert in this period.</p>
+                )
+              }
+            </SlowRows>
           </Panel>
         </div>
       )}
       <Panel title="Alarms" sql={[alarms]}>
-        <Rows of={alarms} empty={<>None is set. <code>set_rule_alarm()</code> tells you when a rule stops firing.</>}>
+        <Rows
+          of={alarms}
+          empty={
+            <>
+              None is set. <code>set_rule_alarm()</code> tells you when a rule stops firing.
+            </>
+          }
+        >
           {(rows) => (
-            <Table label="Alarms" rows={rows} columns={[
-              { title: 'Raises an alert if', kind: 'wide', cell: describeAlarm },
-              { title: 'State', cell: ({ breached_at }) => breached_at
-                ? <Badge tone="bad">Breached <Time at={breached_at} /></Badge> : <Status is="ok" /> },
-              { title: 'Latest alert', cell: ({ alert_id }) => alert_id && <Link to={alertUrl(alert_id)}>{alert_id}</Link> },
-            ]} />
+            <Table
+              label="Alarms"
+              rows={rows}
+              columns={[
+                { title: 'Raises an alert if', kind: 'wide', cell: describeAlarm },
+                {
+                  title: 'State',
+                  cell: ({ breached_at }) =>
+                    breached_at ? (
+                      <Badge tone="bad">
+                        Breached <Time at={breached_at} />
+                      </Badge>
+                    ) : (
+                      <Status is="ok" />
+                    ),
+                },
+                {
+                  title: 'Latest alert',
+                  cell: ({ alert_id }) => alert_id && <Link to={alertUrl(alert_id)}>{alert_id}</Link>,
+                },
+              ]}
+            />
           )}
         </Rows>
       </Panel>
@@ -135,16 +212,41 @@ function Features({ stream }: { stream: Stream }) {
 
   return (
     <Panel title="Features" sql={[features]}>
-      <Rows of={features} empty={<>None yet. An administrator adds one with <code>create_feature()</code>.</>}>{(rows) => (
-        <Table label="Features" rows={rows} columns={[
-          { title: 'Feature', cell: (row) => <strong>{row.feature}</strong> },
-          { title: 'Aggregate', cell: (row) => <><Code text={row.aggregate} />{row.source && ` of ${row.source}`}</> },
-          { title: 'For each', cell: (row) => row.entity.join(', ') },
-          { title: 'Within', cell: (row) => intervalText(row.within) },
-          { title: 'Filter', kind: 'wide', cell: (row) => row.filter && <Condition stream={stream.stream} text={row.filter} /> },
-          { title: 'Counts the event', cell: (row) => row.include_current && !row.source ? 'Yes' : 'No' },
-        ]} />
-      )}</Rows>
+      <Rows
+        of={features}
+        empty={
+          <>
+            None yet. An administrator adds one with <code>create_feature()</code>.
+          </>
+        }
+      >
+        {(rows) => (
+          <Table
+            label="Features"
+            rows={rows}
+            columns={[
+              { title: 'Feature', cell: (row) => <strong>{row.feature}</strong> },
+              {
+                title: 'Aggregate',
+                cell: (row) => (
+                  <>
+                    <Code text={row.aggregate} />
+                    {row.source && ` of ${row.source}`}
+                  </>
+                ),
+              },
+              { title: 'For each', cell: (row) => row.entity.join(', ') },
+              { title: 'Within', cell: (row) => intervalText(row.within) },
+              {
+                title: 'Filter',
+                kind: 'wide',
+                cell: (row) => row.filter && <Condition stream={stream.stream} text={row.filter} />,
+              },
+              { title: 'Counts the event', cell: (row) => (row.include_current && !row.source ? 'Yes' : 'No') },
+            ]}
+          />
+        )}
+      </Rows>
     </Panel>
   );
 }
@@ -157,27 +259,44 @@ function Rules({ stream }: { stream: Stream }) {
     perform('publish_rules', params, RULE_ROUTES, () => 'The rules are published to all nodes.').catch(toastError);
 
   return (
-    <Page title="Rules"
+    <Page
+      title="Rules"
       about={`${stream.stream} · version ${stream.version} · review at ${stream.review_at}, deny at ${stream.deny_at}`}
       tools={
         <>
           <StreamSelect value={stream.stream} />
           {tab === 'rules' && <DaysSelect />}
-          <Button look="primary" icon="plus" onPress={() => navigate(url('/workbench', params))}>New rule</Button>
+          <Button look="primary" icon="plus" onPress={() => navigate(url('/workbench', params))}>
+            New rule
+          </Button>
         </>
-      }>
-      <Tabs label="Views" tabs={TABS.map((name) => (
-        { label: capitalise(name), to: changedUrl({ ...params, tab: name }), current: name === tab }))} />
+      }
+    >
+      <Tabs
+        label="Views"
+        tabs={TABS.map((name) => ({
+          label: capitalise(name),
+          to: changedUrl({ ...params, tab: name }),
+          current: name === tab,
+        }))}
+      />
       {stream.modified && (
         <Callout tone="warning">
           <div className="row">
             <p className="grow">These rules have changed on this node since they were published.</p>
-            <Button denied={cannotConfigure(viewer)} onPress={publish}>Publish to all nodes</Button>
+            <Button denied={cannotConfigure(viewer)} onPress={publish}>
+              Publish to all nodes
+            </Button>
           </div>
         </Callout>
       )}
-      {tab === 'features' ? <Features stream={stream} />
-        : tab === 'versions' ? <Versions stream={stream} /> : <RuleList stream={stream} />}
+      {tab === 'features' ? (
+        <Features stream={stream} />
+      ) : tab === 'versions' ? (
+        <Versions stream={stream} />
+      ) : (
+        <RuleList stream={stream} />
+      )}
     </Page>
   );
 }

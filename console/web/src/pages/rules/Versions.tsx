@@ -24,17 +24,27 @@ function Restore({ stream, version }: { stream: Stream; version: string }) {
       return;
     }
 
-    const made = await perform('propose_version', { ...params, note: field('note') }, RULE_ROUTES,
-      (row) => `Proposal ${row?.proposal_id} waits for approval.`);
+    const made = await perform(
+      'propose_version',
+      { ...params, note: field('note') },
+      RULE_ROUTES,
+      (row) => `Proposal ${row?.proposal_id} waits for approval.`,
+    );
 
     navigate(`/approvals/${made?.proposal_id}`);
   }
 
   return (
     <FormDialog title={`Restore version ${version}`} submit={direct ? 'Restore' : 'Propose'} onSubmit={submit}>
-      {!direct && <Field label="Why"><input name="note" required defaultValue={`Go back to version ${version}`} /></Field>}
+      {!direct && (
+        <Field label="Why">
+          <input name="note" required defaultValue={`Go back to version ${version}`} />
+        </Field>
+      )}
       <div className="panel">
-        <Rows of={diff} empty="It equals the present version.">{(rows) => <Diff stream={stream.stream} rows={rows} />}</Rows>
+        <Rows of={diff} empty="It equals the present version.">
+          {(rows) => <Diff stream={stream.stream} rows={rows} />}
+        </Rows>
       </div>
     </FormDialog>
   );
@@ -45,34 +55,60 @@ export function Versions({ stream }: { stream: Stream }) {
   const versions = useRoute('versions', { stream: stream.stream });
   const version = useParams().version ?? stream.version;
   const before = versions.data?.rows.find((row) => Number(row.version) < Number(version))?.version;
-  const diff = useRoute('version_diff', before ? { stream: stream.stream, from_version: before, to_version: version } : null);
+  const diff = useRoute(
+    'version_diff',
+    before ? { stream: stream.stream, from_version: before, to_version: version } : null,
+  );
 
   return (
     <div className="columns">
       <Panel title="Versions" sql={[versions]}>
-        <Rows of={versions}>{(rows) => (
-          <Table label="Versions" rows={rows} marked={(row) => row.version === version} columns={[
-            { title: 'Version', cell: (row) => (
-              <>
-                <Link to={changedUrl({ version: row.version })}>Version {row.version}</Link>{' '}
-                {row.version === stream.version && <Badge tone="good">In effect</Badge>}
-              </>
-            ) },
-            { title: 'Made', cell: (row) => <Time at={row.made_at} /> },
-            { title: 'By', kind: 'wide', cell: (row) => row.made_by },
-            { title: 'Rules', kind: 'number', cell: (row) => row.rules },
-            { title: 'Features', kind: 'number', cell: (row) => row.features },
-          ]} />
-        )}</Rows>
+        <Rows of={versions}>
+          {(rows) => (
+            <Table
+              label="Versions"
+              rows={rows}
+              marked={(row) => row.version === version}
+              columns={[
+                {
+                  title: 'Version',
+                  cell: (row) => (
+                    <>
+                      <Link to={changedUrl({ version: row.version })}>Version {row.version}</Link>{' '}
+                      {row.version === stream.version && <Badge tone="good">In effect</Badge>}
+                    </>
+                  ),
+                },
+                { title: 'Made', cell: (row) => <Time at={row.made_at} /> },
+                { title: 'By', kind: 'wide', cell: (row) => row.made_by },
+                { title: 'Rules', kind: 'number', cell: (row) => row.rules },
+                { title: 'Features', kind: 'number', cell: (row) => row.features },
+              ]}
+            />
+          )}
+        </Rows>
       </Panel>
-      <Panel title={`Changes in version ${version}`} sql={[diff]} tools={version !== stream.version && (
-        <Button denied={cannotPropose(viewer)} onPress={() => openDialog(<Restore stream={stream} version={version} />)}>
-          Restore
-        </Button>
-      )}>
-        {before
-          ? <Rows of={diff} empty="Nothing changed.">{(rows) => <Diff stream={stream.stream} rows={rows} />}</Rows>
-          : <Empty>No earlier version is listed.</Empty>}
+      <Panel
+        title={`Changes in version ${version}`}
+        sql={[diff]}
+        tools={
+          version !== stream.version && (
+            <Button
+              denied={cannotPropose(viewer)}
+              onPress={() => openDialog(<Restore stream={stream} version={version} />)}
+            >
+              Restore
+            </Button>
+          )
+        }
+      >
+        {before ? (
+          <Rows of={diff} empty="Nothing changed.">
+            {(rows) => <Diff stream={stream.stream} rows={rows} />}
+          </Rows>
+        ) : (
+          <Empty>No earlier version is listed.</Empty>
+        )}
       </Panel>
     </div>
   );

@@ -2,14 +2,30 @@
 
 import type { SlowQuery } from '../../api/queries';
 import type { Comparison, Num, Stream } from '../../api/rows';
-import { addDays, count, daysBetween, decimal, intervalText, isDay, money, percent, plural, ratio } from '../../lib/format';
+import {
+  addDays,
+  count,
+  daysBetween,
+  decimal,
+  intervalText,
+  isDay,
+  money,
+  percent,
+  plural,
+  ratio,
+} from '../../lib/format';
 import { setParams, useParams } from '../../lib/router';
 import { Callout, Empty } from '../../ui/messages';
 import { Panel } from '../../ui/Panel';
 import { Table } from '../../ui/Table';
 import { Badge, Delta, Time } from '../../ui/values';
 
-export interface Period { first: string; last: string; days: number; params: { from_time: string; to_time: string } }
+export interface Period {
+  first: string;
+  last: string;
+  days: number;
+  params: { from_time: string; to_time: string };
+}
 
 /** Returns the period of the URL.  By default it is the latest 30 days whose frauds are known. */
 export function usePeriod(stream: Stream): Period {
@@ -22,9 +38,18 @@ export function usePeriod(stream: Stream): Period {
 
 export function PeriodFields({ period }: { period: Period }) {
   const field = (name: 'from' | 'to', label: string, day: string) => (
-    <input type="date" aria-label={label} defaultValue={day} max={name === 'from' ? period.last : undefined}
-      onChange={({ target }) => { if (isDay(target.value)) setParams({ from: period.first, [name]: target.value }, true); }}
-      onBlur={({ target }) => { target.value = day; }} />
+    <input
+      type="date"
+      aria-label={label}
+      defaultValue={day}
+      max={name === 'from' ? period.last : undefined}
+      onChange={({ target }) => {
+        if (isDay(target.value)) setParams({ from: period.first, [name]: target.value }, true);
+      }}
+      onBlur={({ target }) => {
+        target.value = day;
+      }}
+    />
   );
 
   return (
@@ -59,32 +84,47 @@ export function Figures({ rows, stream, period }: { rows: Comparison[]; stream: 
     { name: 'False alerts', of: (row) => row.legitimate, format: count, better: 'less' },
     { name: 'Frauds caught', of: (row) => row.frauds, format: count, better: 'more' },
     { name: 'Money caught', of: (row) => row.fraud_amount, format: money, better: 'more' },
-    { name: 'Precision', of: (row) => ratio(row.frauds, Number(row.frauds) + Number(row.legitimate)), format: percent,
-      change: points, better: 'more' },
+    {
+      name: 'Precision',
+      of: (row) => ratio(row.frauds, Number(row.frauds) + Number(row.legitimate)),
+      format: percent,
+      change: points,
+      better: 'more',
+    },
     { name: 'Recall', of: (row) => ratio(row.frauds, all.frauds), format: percent, change: points, better: 'more' },
   ];
 
   return (
     <>
       <div className="figures">
-        <Table label="Figures" rows={measures.filter(({ of }) => (of(present) ?? of(changed)) !== null)} columns={[
-          { title: 'All rules together', kind: 'wide', cell: (measure) => measure.name },
-          { title: 'Present', kind: 'number', cell: ({ of, format }) => format(of(present)) },
-          { title: 'Changed', kind: 'number', cell: ({ of, format }) => <strong>{format(of(changed))}</strong> },
-          { title: 'Difference', kind: 'number', cell: ({ of, format, change, better }) =>
-            <Delta from={of(present)} to={of(changed)} format={change ?? format} better={better} /> },
-        ]} />
+        <Table
+          label="Figures"
+          rows={measures.filter(({ of }) => (of(present) ?? of(changed)) !== null)}
+          columns={[
+            { title: 'All rules together', kind: 'wide', cell: (measure) => measure.name },
+            { title: 'Present', kind: 'number', cell: ({ of, format }) => format(of(present)) },
+            { title: 'Changed', kind: 'number', cell: ({ of, format }) => <strong>{format(of(changed))}</strong> },
+            {
+              title: 'Difference',
+              kind: 'number',
+              cell: ({ of, format, change, better }) => (
+                <Delta from={of(present)} to={of(changed)} format={change ?? format} better={better} />
+              ),
+            },
+          ]}
+        />
       </div>
       <p className="muted small inset">
         {plural(all.events, 'event')} in {plural(period.days, 'day')}
         {all.frauds !== null && `, with ${plural(all.frauds, 'fraud')}`}
-        {all.fraud_amount !== null && ` worth ${money(all.fraud_amount)}`}.
-        Events are counted before they are folded into alerts.
+        {all.fraud_amount !== null && ` worth ${money(all.fraud_amount)}`}. Events are counted before they are folded
+        into alerts.
         {stream.label_delay && ` Frauds are known after ${intervalText(stream.label_delay)}.`}
       </p>
       {stream.label === null && (
         <Callout tone="info">
-          To see frauds caught and missed, give the stream a label: <code>alter_stream(…, label =&gt; 'is_fraud')</code>.
+          To see frauds caught and missed, give the stream a label: <code>alter_stream(…, label =&gt; 'is_fraud')</code>
+          .
         </Callout>
       )}
     </>
@@ -94,22 +134,41 @@ export function Figures({ rows, stream, period }: { rows: Comparison[]; stream: 
 /** The events that the change wins or loses */
 export function Examples({ backtest, outdated }: { backtest: SlowQuery<Comparison>; outdated?: boolean }) {
   const { data, isPlaceholderData } = backtest.query;
-  const titles = new Map([['lost', 'No longer alert'], ['gained', 'Newly alert']]);
+  const titles = new Map([
+    ['lost', 'No longer alert'],
+    ['gained', 'Newly alert'],
+  ]);
   const rows = data?.rows.filter((row) => titles.has(row.item) && row.events !== '0') ?? [];
 
-  return !backtest.cancelled && rows.map(({ item, events, frauds, examples }) => (
-    <Panel key={item} title={titles.get(item) ?? item} sql={[backtest.query]}
-      note={`${plural(events, 'event')}${frauds === null ? '' : `, ${plural(frauds, 'fraud')}`}` +
-        (Number(events) > (examples?.length ?? 0) ? `; ${examples?.length} examples` : '')}>
-      <div className={outdated || isPlaceholderData ? 'short stale' : 'short'} inert={outdated || isPlaceholderData}>
-        <Table label="Examples" rows={examples ?? []} columns={[
-          { title: 'Event', kind: 'wide', cell: (event) => event.event_key },
-          { title: 'Time', cell: (event) => <Time at={event.event_time} /> },
-          { title: 'Amount', kind: 'number', cell: (event) => money(event.amount) },
-          frauds !== null && { title: 'Label', cell: ({ fraud }) => fraud !== null &&
-            <Badge tone={fraud ? 'bad' : 'good'}>{fraud ? 'Fraud' : 'Genuine'}</Badge> },
-        ]} />
-      </div>
-    </Panel>
-  ));
+  return (
+    !backtest.cancelled &&
+    rows.map(({ item, events, frauds, examples }) => (
+      <Panel
+        key={item}
+        title={titles.get(item) ?? item}
+        sql={[backtest.query]}
+        note={
+          `${plural(events, 'event')}${frauds === null ? '' : `, ${plural(frauds, 'fraud')}`}` +
+          (Number(events) > (examples?.length ?? 0) ? `; ${examples?.length} examples` : '')
+        }
+      >
+        <div className={outdated || isPlaceholderData ? 'short stale' : 'short'} inert={outdated || isPlaceholderData}>
+          <Table
+            label="Examples"
+            rows={examples ?? []}
+            columns={[
+              { title: 'Event', kind: 'wide', cell: (event) => event.event_key },
+              { title: 'Time', cell: (event) => <Time at={event.event_time} /> },
+              { title: 'Amount', kind: 'number', cell: (event) => money(event.amount) },
+              frauds !== null && {
+                title: 'Label',
+                cell: ({ fraud }) =>
+                  fraud !== null && <Badge tone={fraud ? 'bad' : 'good'}>{fraud ? 'Fraud' : 'Genuine'}</Badge>,
+              },
+            ]}
+          />
+        </div>
+      </Panel>
+    ))
+  );
 }

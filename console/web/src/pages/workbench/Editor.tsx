@@ -18,7 +18,12 @@ export interface Mistake {
   position: number | null;
 }
 
-interface Props { value: string; onChange: (value: string) => void; words: Word[]; mistake?: Mistake }
+interface Props {
+  value: string;
+  onChange: (value: string) => void;
+  words: Word[];
+  mistake?: Mistake;
+}
 
 const FUNCTIONS = ['in_list', 'distance_km', 'speed_kmh', 'abs', 'coalesce', 'greatest', 'least', 'lower', 'now'];
 const KEYWORDS = ['AND', 'OR', 'NOT', 'BETWEEN', 'IN', 'IS NULL', 'IS NOT NULL', 'LIKE'];
@@ -30,7 +35,8 @@ function complete(context: CompletionContext, words: Word[]) {
   if (list) {
     return {
       from: list.from + list.text.indexOf("'") + 1,
-      options: words.filter((word) => word.kind === 'list')
+      options: words
+        .filter((word) => word.kind === 'list')
         .map((word) => ({ label: word.name, apply: word.name.replaceAll("'", "''"), detail: 'list' })),
     };
   }
@@ -39,8 +45,14 @@ function complete(context: CompletionContext, words: Word[]) {
   return {
     from: name?.from ?? context.pos,
     options: [
-      ...words.filter((word) => word.kind !== 'list')
-        .map((word) => ({ label: word.name, detail: `${word.kind}, ${word.type}`, info: word.about ?? undefined, boost: 1 })),
+      ...words
+        .filter((word) => word.kind !== 'list')
+        .map((word) => ({
+          label: word.name,
+          detail: `${word.kind}, ${word.type}`,
+          info: word.about ?? undefined,
+          boost: 1,
+        })),
       ...FUNCTIONS.map((label) => ({ label, detail: 'function' })),
       ...KEYWORDS.map((label) => ({ label })),
     ],
@@ -74,10 +86,13 @@ export default function Editor({ value, onChange, words, mistake }: Props) {
           if (docChanged) latest.current.onChange(state.doc.toString());
         }),
         PostgreSQL.language,
-        syntaxHighlighting(tagHighlighter([
-          { tag: tags.keyword, class: 'keyword' }, { tag: tags.number, class: 'number' },
-          { tag: tags.string, class: 'string' },
-        ])),
+        syntaxHighlighting(
+          tagHighlighter([
+            { tag: tags.keyword, class: 'keyword' },
+            { tag: tags.number, class: 'number' },
+            { tag: tags.string, class: 'string' },
+          ]),
+        ),
         history(),
         closeBrackets(),
         autocompletion({ icons: false, override: [(context) => complete(context, latest.current.words)] }),
@@ -99,8 +114,14 @@ export default function Editor({ value, onChange, words, mistake }: Props) {
   useEffect(() => {
     const { current } = view;
 
-    current?.dispatch(setDiagnostics(current.state, mistake
-      ? [{ ...rangeOf(current.state.doc.toString(), mistake), severity: 'error', message: mistake.message }] : []));
+    current?.dispatch(
+      setDiagnostics(
+        current.state,
+        mistake
+          ? [{ ...rangeOf(current.state.doc.toString(), mistake), severity: 'error', message: mistake.message }]
+          : [],
+      ),
+    );
   }, [mistake]);
 
   return <div ref={parent} className="editor sql" />;

@@ -27,57 +27,107 @@ export function Save({ stream, rule, draft, fields, problem }: Props) {
   const viewer = useViewer();
   const { alert, from, to } = useParams();
   const name = rule?.rule ?? draft.name.trim();
-  const unready = problem ?? (!name ? 'Give the rule a name first.'
-    : Object.keys(fields).length === 0 ? 'Change something first.' : undefined);
+  const unready =
+    problem ??
+    (!name ? 'Give the rule a name first.' : Object.keys(fields).length === 0 ? 'Change something first.' : undefined);
   const target = { stream: stream.stream, rule: name };
   const creation = {
-    ...target, ...draft, reason: draft.reason || null, decision: rule?.decision, priority: rule?.priority ?? 0,
-    wait: rule?.wait, entity: rule?.entity?.map(quoted).join(', '),
+    ...target,
+    ...draft,
+    reason: draft.reason || null,
+    decision: rule?.decision,
+    priority: rule?.priority ?? 0,
+    wait: rule?.wait,
+    entity: rule?.entity?.map(quoted).join(', '),
   };
   const showRule = (saved: string | null) => navigate(url('/rules', { stream: stream.stream, rule: saved }));
 
-  const propose = () => openDialog(
-    <FormDialog title={`Propose ${rule ? 'the change of' : 'the rule'} ${name}`} submit="Propose" onSubmit={async (field) => {
-      const made = await perform('propose_rule', { ...target, is_new: !rule, fields, note: field('note') }, RULE_ROUTES,
-        (row) => `Proposal ${row?.proposal_id} waits for approval.`);
+  const propose = () =>
+    openDialog(
+      <FormDialog
+        title={`Propose ${rule ? 'the change of' : 'the rule'} ${name}`}
+        submit="Propose"
+        onSubmit={async (field) => {
+          const made = await perform(
+            'propose_rule',
+            { ...target, is_new: !rule, fields, note: field('note') },
+            RULE_ROUTES,
+            (row) => `Proposal ${row?.proposal_id} waits for approval.`,
+          );
 
-      navigate(url(`/approvals/${made?.proposal_id}`, { from, to }));
-    }}>
-      <p className="muted">Nothing changes until another administrator approves it. They see the same backtest.</p>
-      <Field label="Why">
-        <input name="note" required defaultValue={alert ? `Prompted by alert ${alert}` : ''} />
-      </Field>
-    </FormDialog>);
+          navigate(url(`/approvals/${made?.proposal_id}`, { from, to }));
+        }}
+      >
+        <p className="muted">Nothing changes until another administrator approves it. They see the same backtest.</p>
+        <Field label="Why">
+          <input name="note" required defaultValue={alert ? `Prompted by alert ${alert}` : ''} />
+        </Field>
+      </FormDialog>,
+    );
 
-  const shadow = () => openDialog(
-    <FormDialog title="Save as a shadow rule" submit="Save" onSubmit={async (field) => {
-      await perform('create_rule', { ...creation, rule: field('name'), status: 'shadow' }, RULE_ROUTES,
-        () => `${field('name')} runs in the shadow.`);
-      showRule(field('name'));
-    }}>
-      <p className="muted">
-        A shadow rule is counted on live events, but has no effect on scores.{rule && ` ${name} stays as it is.`}
-      </p>
-      <Field label="Name"><input name="name" required defaultValue={rule ? `${name}_trial` : name} /></Field>
-    </FormDialog>);
+  const shadow = () =>
+    openDialog(
+      <FormDialog
+        title="Save as a shadow rule"
+        submit="Save"
+        onSubmit={async (field) => {
+          await perform(
+            'create_rule',
+            { ...creation, rule: field('name'), status: 'shadow' },
+            RULE_ROUTES,
+            () => `${field('name')} runs in the shadow.`,
+          );
+          showRule(field('name'));
+        }}
+      >
+        <p className="muted">
+          A shadow rule is counted on live events, but has no effect on scores.{rule && ` ${name} stays as it is.`}
+        </p>
+        <Field label="Name">
+          <input name="name" required defaultValue={rule ? `${name}_trial` : name} />
+        </Field>
+      </FormDialog>,
+    );
 
-  const apply = () => openDialog(
-    <FormDialog title={`Apply ${name} now`} submit="Apply" onSubmit={async () => {
-      await perform(rule ? 'alter_rule' : 'create_rule', rule ? { ...target, ...fields } : creation, RULE_ROUTES,
-        () => `${name} is saved.`);
-      showRule(name);
-    }}>
-      <p className="muted">It takes effect for the next event, without review. The present version can be restored.</p>
-    </FormDialog>);
+  const apply = () =>
+    openDialog(
+      <FormDialog
+        title={`Apply ${name} now`}
+        submit="Apply"
+        onSubmit={async () => {
+          await perform(
+            rule ? 'alter_rule' : 'create_rule',
+            rule ? { ...target, ...fields } : creation,
+            RULE_ROUTES,
+            () => `${name} is saved.`,
+          );
+          showRule(name);
+        }}
+      >
+        <p className="muted">
+          It takes effect for the next event, without review. The present version can be restored.
+        </p>
+      </FormDialog>,
+    );
 
   const needsApproval = viewer.approval && (draft.status === 'active' || rule?.status === 'active');
-  const notAdmin = cannotConfigure(viewer)?.concat(viewer.analyst ? ' You can propose a rule with the status shadow.' : '');
+  const notAdmin = cannotConfigure(viewer)?.concat(
+    viewer.analyst ? ' You can propose a rule with the status shadow.' : '',
+  );
 
   return (
     <>
-      <Button denied={notAdmin ?? problem} onPress={shadow}>Save as shadow</Button>
-      {viewer.admin && !needsApproval && <Button denied={unready} onPress={apply}>Apply now</Button>}
-      <Button look="primary" denied={cannotPropose(viewer) ?? unready} onPress={propose}>Propose</Button>
+      <Button denied={notAdmin ?? problem} onPress={shadow}>
+        Save as shadow
+      </Button>
+      {viewer.admin && !needsApproval && (
+        <Button denied={unready} onPress={apply}>
+          Apply now
+        </Button>
+      )}
+      <Button look="primary" denied={cannotPropose(viewer) ?? unready} onPress={propose}>
+        Propose
+      </Button>
     </>
   );
 }

@@ -25,37 +25,63 @@ interface Props {
 
 const sameHole = (a: Threshold, b: Threshold) => a.before === b.before && a.after === b.after;
 
-function Curve({ values, rows, chosen, saved }: {
-  values: string[]; rows: (Variant | undefined)[]; chosen: string; saved?: string;
+function Curve({
+  values,
+  rows,
+  chosen,
+  saved,
+}: {
+  values: string[];
+  rows: (Variant | undefined)[];
+  chosen: string;
+  saved?: string;
 }) {
   const labelled = rows.some((row) => row?.recall != null);
   const lines: [string, Colour, 'precision' | 'recall' | 'fired'][] = labelled
-    ? [['Precision', 'accent', 'precision'], ['Recall', 'chart-warn', 'recall']] : [['Events', 'accent', 'fired']];
+    ? [
+        ['Precision', 'accent', 'precision'],
+        ['Recall', 'chart-warn', 'recall'],
+      ]
+    : [['Events', 'accent', 'fired']];
 
   return (
-    <Chart label={`${lines.map(([name]) => name).join(' and ')} for each value`} height={170}
+    <Chart
+      label={`${lines.map(([name]) => name).join(' and ')} for each value`}
+      height={170}
       legend={lines.map(([name, colour]) => [name, colour])}
       option={(palette) => ({
         grid: { left: 40, right: 12, top: 20, bottom: 22, outerBoundsMode: 'none' },
         tooltip: { trigger: 'axis', valueFormatter: (value) => (labelled ? percent : count)(value as number) },
         xAxis: { type: 'category', boundaryGap: false, data: values, ...axis(palette, String, false) },
         yAxis: {
-          type: 'value', min: 0, ...labelled && { max: 1, interval: 0.25 },
+          type: 'value',
+          min: 0,
+          ...(labelled && { max: 1, interval: 0.25 }),
           ...axis(palette, labelled ? (share: number) => `${100 * share}%` : compact, true),
         },
         series: lines.map(([name, colour, key], index) => ({
-          type: 'line', name, color: palette(colour), showSymbol: false,
-          data: rows.map((row) => row?.[key] == null ? null : Number(row[key])),
-          markLine: index > 0 ? undefined : {
-            silent: true, symbol: 'none', label: { color: palette('muted'), fontSize: 11, formatter: '{b}' },
-            data: [
-              { xAxis: values.indexOf(chosen), name: ' ', lineStyle: { color: palette('text'), type: 'solid' } },
-              ...saved && values.includes(saved)
-                ? [{ xAxis: values.indexOf(saved), name: 'present', lineStyle: { color: palette('muted') } }] : [],
-            ],
-          },
+          type: 'line',
+          name,
+          color: palette(colour),
+          showSymbol: false,
+          data: rows.map((row) => (row?.[key] == null ? null : Number(row[key]))),
+          markLine:
+            index > 0
+              ? undefined
+              : {
+                  silent: true,
+                  symbol: 'none',
+                  label: { color: palette('muted'), fontSize: 11, formatter: '{b}' },
+                  data: [
+                    { xAxis: values.indexOf(chosen), name: ' ', lineStyle: { color: palette('text'), type: 'solid' } },
+                    ...(saved && values.includes(saved)
+                      ? [{ xAxis: values.indexOf(saved), name: 'present', lineStyle: { color: palette('muted') } }]
+                      : []),
+                  ],
+                },
         })),
-      })} />
+      })}
+    />
   );
 }
 
@@ -77,8 +103,11 @@ export function Tuner({ stream, period, condition, original, outdated, onChange 
 
   const values = scale?.values ?? [];
   const conditions = values.map((value) => `${scale?.of.before}${value}${scale?.of.after}`);
-  const curve = useSlowRoute('rule_variants',
-    threshold && scale ? { stream: stream.stream, conditions, ...period.params } : null, stream.version);
+  const curve = useSlowRoute(
+    'rule_variants',
+    threshold && scale ? { stream: stream.stream, conditions, ...period.params } : null,
+    stream.version,
+  );
   const rows = conditions.map((text) => curve.query.data?.rows.find((row) => row.condition === text));
   const position = values.indexOf(threshold?.value ?? '');
   const chosen = rows[position];
@@ -86,33 +115,64 @@ export function Tuner({ stream, period, condition, original, outdated, onChange 
   if (!threshold) {
     return (
       <Panel title="Threshold">
-        <Empty>A condition with a bound, such as <code>amount &gt; 100</code>, gets a slider here.</Empty>
+        <Empty>
+          A condition with a bound, such as <code>amount &gt; 100</code>, gets a slider here.
+        </Empty>
       </Panel>
     );
   }
   return (
-    <Panel title="Threshold" note="this rule alone" sql={[curve.query]} tools={
-      <>
-        <Running of={[curve]} />
-        <Select aria-label="Number to tune" className="mono" value={at} onChange={(other) => setIndex(Number(other))}
-          options={found.map(({ label }, other) => [`${other}`, label])} />
-      </>
-    }>
+    <Panel
+      title="Threshold"
+      note="this rule alone"
+      sql={[curve.query]}
+      tools={
+        <>
+          <Running of={[curve]} />
+          <Select
+            aria-label="Number to tune"
+            className="mono"
+            value={at}
+            onChange={(other) => setIndex(Number(other))}
+            options={found.map(({ label }, other) => [`${other}`, label])}
+          />
+        </>
+      }
+    >
       <div className="curve">
         <SlowRows of={curve} outdated={outdated}>
           {() => <Curve values={values} rows={rows} chosen={threshold.value} saved={saved?.value} />}
         </SlowRows>
       </div>
       <div className="slider">
-        <input type="range" aria-label="Threshold" aria-valuetext={threshold.value} min={0} max={values.length - 1}
-          value={position} disabled={outdated}
-          onChange={(event) => onChange(conditions[Number(event.target.value)] ?? condition)} />
+        <input
+          type="range"
+          aria-label="Threshold"
+          aria-valuetext={threshold.value}
+          min={0}
+          max={values.length - 1}
+          value={position}
+          disabled={outdated}
+          onChange={(event) => onChange(conditions[Number(event.target.value)] ?? condition)}
+        />
       </div>
       <dl className="readout">
-        <div><dt>Value</dt><dd>{threshold.value}</dd></div>
-        <div><dt>Fires for</dt><dd>{count(chosen?.fired)}</dd></div>
-        <div><dt>Precision</dt><dd>{percent(chosen?.precision)}</dd></div>
-        <div><dt>Recall</dt><dd>{percent(chosen?.recall)}</dd></div>
+        <div>
+          <dt>Value</dt>
+          <dd>{threshold.value}</dd>
+        </div>
+        <div>
+          <dt>Fires for</dt>
+          <dd>{count(chosen?.fired)}</dd>
+        </div>
+        <div>
+          <dt>Precision</dt>
+          <dd>{percent(chosen?.precision)}</dd>
+        </div>
+        <div>
+          <dt>Recall</dt>
+          <dd>{percent(chosen?.recall)}</dd>
+        </div>
       </dl>
     </Panel>
   );

@@ -24,10 +24,12 @@ const Editor = lazy(() => import('./Editor'));
 const STATUSES = ['active', 'shadow', 'draft', 'retired'];
 
 function RuleFields({ draft, set }: { draft: Draft; set: (field: keyof Draft, value: string) => void }) {
-  const input = (field: keyof Draft, type = 'text') =>
-    <input type={type} value={draft[field]} onChange={(event) => set(field, event.target.value)} />;
-  const select = (field: keyof Draft, options: string[]) =>
-    <Select value={draft[field]} options={options} onChange={(value) => set(field, value)} />;
+  const input = (field: keyof Draft, type = 'text') => (
+    <input type={type} value={draft[field]} onChange={(event) => set(field, event.target.value)} />
+  );
+  const select = (field: keyof Draft, options: string[]) => (
+    <Select value={draft[field]} options={options} onChange={(value) => set(field, value)} />
+  );
 
   return (
     <>
@@ -44,55 +46,111 @@ function RuleFields({ draft, set }: { draft: Draft; set: (field: keyof Draft, va
 
 /** Returns the condition with its numbers left out.  Conditions of one shape are all valid, or all invalid. */
 function shapeOf(condition: string): string {
-  return thresholds(condition)
-    .reduceRight((text, { before, value }) => `${before}#${text.slice(before.length + value.length)}`, condition);
+  return thresholds(condition).reduceRight(
+    (text, { before, value }) => `${before}#${text.slice(before.length + value.length)}`,
+    condition,
+  );
 }
 
 function Bench({ stream, rules, rule, words }: { stream: Stream; rules: Rule[]; rule?: Rule; words: Word[] }) {
   const { alert, from, to } = useParams();
   const period = usePeriod(stream);
-  const saved = useMemo((): Draft => !rule ? NEW_RULE : {
-    name: rule.rule, condition: readable(rule.condition, integerNames(words)), points: rule.points,
-    severity: rule.severity, reason: rule.reason ?? '', status: rule.status, rollout: rule.rollout,
-  }, [rule, words]);
+  const saved = useMemo(
+    (): Draft =>
+      !rule
+        ? NEW_RULE
+        : {
+            name: rule.rule,
+            condition: readable(rule.condition, integerNames(words)),
+            points: rule.points,
+            severity: rule.severity,
+            reason: rule.reason ?? '',
+            status: rule.status,
+            rollout: rule.rollout,
+          },
+    [rule, words],
+  );
   const { draft, settled, set, reset } = useDraft(saved);
   const { check, good } = useCheck(stream.stream, settled.condition);
   const typing = draft.condition !== settled.condition;
-  const mistake = useMemo(() => !check.error || typing ? undefined : {
-    message: check.error.message,
-    position: check.error.report.internal_query === settled.condition ? Number(check.error.report.internal_position) : null,
-  }, [check.error, typing, settled.condition]);
+  const mistake = useMemo(
+    () =>
+      !check.error || typing
+        ? undefined
+        : {
+            message: check.error.message,
+            position:
+              check.error.report.internal_query === settled.condition
+                ? Number(check.error.report.internal_position)
+                : null,
+          },
+    [check.error, typing, settled.condition],
+  );
 
   const fieldsOf = (of: Draft) =>
     rule ? changesOf(of, saved) : { ...of, name: undefined, reason: of.reason || undefined };
-  const problem = !draft.condition.trim() ? 'Write a condition first.'
-    : mistake ? 'Correct the condition first.' : problemOf(draft);
+  const problem = !draft.condition.trim()
+    ? 'Write a condition first.'
+    : mistake
+      ? 'Correct the condition first.'
+      : problemOf(draft);
 
   // Names, reasons and severities have no effect on the figures, so editing them starts no backtest.
   const { condition, points, status, rollout } = fieldsOf(settled);
   const ready = check.isSuccess && !problemOf(settled);
-  const backtest = useSlowRoute('backtest_rule', !ready ? null : {
-    stream: stream.stream, rule: rule?.rule ?? `new_rule_${stream.version}`, is_new: !rule,
-    fields: { condition, points: points ?? settled.points, status, rollout }, ...period.params,
-  }, stream.version);
+  const backtest = useSlowRoute(
+    'backtest_rule',
+    !ready
+      ? null
+      : {
+          stream: stream.stream,
+          rule: rule?.rule ?? `new_rule_${stream.version}`,
+          is_new: !rule,
+          fields: { condition, points: points ?? settled.points, status, rollout },
+          ...period.params,
+        },
+    stream.version,
+  );
   const outdated = draft !== settled && JSON.stringify(draft) !== JSON.stringify(settled);
   const sliding = shapeOf(draft.condition) === shapeOf(good);
 
   return (
-    <Page title="Workbench" about="Try a change on past events before it meets a customer." tools={
-      <>
-        <StreamSelect value={stream.stream} />
-        <Select aria-label="Rule" value={rule?.rule ?? ''} options={[['', 'New rule'], ...rules.map((other) => other.rule)]}
-          onChange={(other) => navigate(url('/workbench', { stream: stream.stream, rule: other, from, to }))} />
-        <Save stream={stream} rule={rule} draft={draft} fields={fieldsOf(draft)} problem={problem} />
-      </>
-    }>
+    <Page
+      title="Workbench"
+      about="Try a change on past events before it meets a customer."
+      tools={
+        <>
+          <StreamSelect value={stream.stream} />
+          <Select
+            aria-label="Rule"
+            value={rule?.rule ?? ''}
+            options={[['', 'New rule'], ...rules.map((other) => other.rule)]}
+            onChange={(other) => navigate(url('/workbench', { stream: stream.stream, rule: other, from, to }))}
+          />
+          <Save stream={stream} rule={rule} draft={draft} fields={fieldsOf(draft)} problem={problem} />
+        </>
+      }
+    >
       <div className="columns">
         <div className="stack">
-          <Panel title={rule?.rule ?? 'New rule'} sql={[check]}
-            note={[rule?.decision && `decides ${rule.decision}`, rule?.wait && `waits ${intervalText(rule.wait)}`,
-              `review at ${stream.review_at}, deny at ${stream.deny_at}`].filter(Boolean).join(' · ')}
-            tools={Object.keys(changesOf(draft, saved)).length > 0 && <Button look="quiet" onPress={reset}>Reset</Button>}>
+          <Panel
+            title={rule?.rule ?? 'New rule'}
+            sql={[check]}
+            note={[
+              rule?.decision && `decides ${rule.decision}`,
+              rule?.wait && `waits ${intervalText(rule.wait)}`,
+              `review at ${stream.review_at}, deny at ${stream.deny_at}`,
+            ]
+              .filter(Boolean)
+              .join(' · ')}
+            tools={
+              Object.keys(changesOf(draft, saved)).length > 0 && (
+                <Button look="quiet" onPress={reset}>
+                  Reset
+                </Button>
+              )
+            }
+          >
             <div className="stack inset">
               {!rule && (
                 <Field label="Name">
@@ -102,30 +160,62 @@ function Bench({ stream, rules, rule, words }: { stream: Stream; rules: Rule[]; 
               <div className="field">
                 <span className="line">
                   <span className="grow">Condition</span>
-                  {check.isSuccess && sliding && <span className="valid"><Icon name="check" />Valid</span>}
+                  {check.isSuccess && sliding && (
+                    <span className="valid">
+                      <Icon name="check" />
+                      Valid
+                    </span>
+                  )}
                 </span>
                 <Suspense fallback={<div className="editor" />}>
-                  <Editor value={draft.condition} onChange={(text) => set('condition', text)} words={words} mistake={mistake} />
+                  <Editor
+                    value={draft.condition}
+                    onChange={(text) => set('condition', text)}
+                    words={words}
+                    mistake={mistake}
+                  />
                 </Suspense>
               </div>
               {check.error && <Failure error={check.error} />}
               <RuleFields draft={draft} set={set} />
             </div>
           </Panel>
-          <Tuner stream={stream} period={period} condition={sliding ? draft.condition : good} original={saved.condition}
-            outdated={!sliding} onChange={(text) => set('condition', text)} />
+          <Tuner
+            stream={stream}
+            period={period}
+            condition={sliding ? draft.condition : good}
+            original={saved.condition}
+            outdated={!sliding}
+            onChange={(text) => set('condition', text)}
+          />
         </div>
         <div className="stack">
-          <Panel title="Backtest" sql={[backtest.query]} tools={<><Running of={[backtest]} /><PeriodFields period={period} /></>}>
-            {!ready && problem ? <Empty>{problem}</Empty> : (
+          <Panel
+            title="Backtest"
+            sql={[backtest.query]}
+            tools={
+              <>
+                <Running of={[backtest]} />
+                <PeriodFields period={period} />
+              </>
+            }
+          >
+            {!ready && problem ? (
+              <Empty>{problem}</Empty>
+            ) : (
               <SlowRows of={backtest} outdated={outdated}>
                 {(rows) => <Figures rows={rows} stream={stream} period={period} />}
               </SlowRows>
             )}
           </Panel>
           {alert && rule && (
-            <Origin id={alert} stream={stream} rule={rule.rule} waits={rule.wait !== null}
-              condition={check.isSuccess ? condition ?? null : null} />
+            <Origin
+              id={alert}
+              stream={stream}
+              rule={rule.rule}
+              waits={rule.wait !== null}
+              condition={check.isSuccess ? (condition ?? null) : null}
+            />
           )}
           <Examples backtest={backtest} outdated={outdated} />
         </div>
@@ -143,16 +233,33 @@ function Loader({ stream }: { stream: Stream }) {
 
   if (!denied && rules.data && words.data && (rule ?? !name)) {
     return (
-      <Bench key={JSON.stringify([stream.stream, name])} stream={stream} rules={rules.data.rows} rule={rule}
-        words={words.data.rows} />
+      <Bench
+        key={JSON.stringify([stream.stream, name])}
+        stream={stream}
+        rules={rules.data.rows}
+        rule={rule}
+        words={words.data.rows}
+      />
     );
   }
   return (
     <Page title="Workbench" tools={<StreamSelect value={stream.stream} />}>
-      {denied ? <div className="panel"><Denied reason={denied} /></div> : (
-        <Rows of={words}>{() => (
-          <Rows of={rules}>{() => <Empty icon="search" title={`There is no rule “${name}”`}>It may have been dropped.</Empty>}</Rows>
-        )}</Rows>
+      {denied ? (
+        <div className="panel">
+          <Denied reason={denied} />
+        </div>
+      ) : (
+        <Rows of={words}>
+          {() => (
+            <Rows of={rules}>
+              {() => (
+                <Empty icon="search" title={`There is no rule “${name}”`}>
+                  It may have been dropped.
+                </Empty>
+              )}
+            </Rows>
+          )}
+        </Rows>
       )}
     </Page>
   );

@@ -7,32 +7,41 @@ import { setParams, useParams } from '../../lib/router';
 
 const FIELDS = ['name', 'condition', 'points', 'severity', 'reason', 'status', 'rollout'] as const;
 
-export type Draft = Record<typeof FIELDS[number], string>;
+export type Draft = Record<(typeof FIELDS)[number], string>;
 
-export const NEW_RULE: Draft =
-  { name: '', condition: '', points: '50', severity: 'medium', reason: '', status: 'active', rollout: '100' };
+export const NEW_RULE: Draft = {
+  name: '',
+  condition: '',
+  points: '50',
+  severity: 'medium',
+  reason: '',
+  status: 'active',
+  rollout: '100',
+};
 
 /** Longer texts are not put into the URL, since servers limit its length. */
 const MAX_IN_URL = 1_500;
 
 /** Returns the fields in which a draft differs from the saved rule. */
 export function changesOf(draft: Draft, saved: Draft): Partial<Draft> {
-  return Object.fromEntries(FIELDS.filter((field) => draft[field].trim() !== saved[field].trim())
-    .map((field) => [field, draft[field]]));
+  return Object.fromEntries(
+    FIELDS.filter((field) => draft[field].trim() !== saved[field].trim()).map((field) => [field, draft[field]]),
+  );
 }
 
 /** Keeps a draft, and mirrors it in the URL after each pause in typing. */
 export function useDraft(saved: Draft) {
   const params = useParams();
-  const [edits, setEdits] = useState<Partial<Draft>>(
-    () => Object.fromEntries(FIELDS.flatMap((field) => params[field] ? [[field, params[field]]] : [])));
+  const [edits, setEdits] = useState<Partial<Draft>>(() =>
+    Object.fromEntries(FIELDS.flatMap((field) => (params[field] ? [[field, params[field]]] : []))),
+  );
   const settledEdits = useSettled(edits, 350);
   const draft = useMemo(() => ({ ...saved, ...edits }), [saved, edits]);
   const settled = useMemo(() => ({ ...saved, ...settledEdits }), [saved, settledEdits]);
 
   useEffect(() => {
     const changes = changesOf(settled, saved);
-    const short = (text = '') => encodeURIComponent(text).length <= MAX_IN_URL ? text : null;
+    const short = (text = '') => (encodeURIComponent(text).length <= MAX_IN_URL ? text : null);
 
     setParams(Object.fromEntries(FIELDS.map((field) => [field, short(changes[field])])), true);
   }, [settled, saved]);
@@ -40,7 +49,8 @@ export function useDraft(saved: Draft) {
   return {
     draft,
     settled,
-    set: (field: keyof Draft, value: string) => setEdits((old) => old[field] === value ? old : { ...old, [field]: value }),
+    set: (field: keyof Draft, value: string) =>
+      setEdits((old) => (old[field] === value ? old : { ...old, [field]: value })),
     reset: () => setEdits({}),
   };
 }
