@@ -120,7 +120,7 @@ export function TopBar() {
         {connected ? 'Live' : 'Connecting'}
       </span>
       <span className="user" title={`Database ${viewer.database}`}>
-        <strong>{viewer.user}</strong> <span>{roles}</span>
+        <strong>{viewer.user}</strong> <span>{roles !== viewer.user && roles}</span>
       </span>
       <Button
         look="quiet"

@@ -21,6 +21,7 @@ const TRICKY = [
   '1::numeric / 3::numeric > n',
   'i::numeric * b::numeric > 10',
   'f::numeric > 1.5',
+  "in_list('blocked', i::text) OR in_list('blocked', v) OR in_list('blocked', t)",
   't::numeric > 2',
   'i / 2 * 2 = i',
   'n / (m * 2) > -1',

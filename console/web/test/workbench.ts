@@ -25,7 +25,9 @@ function expectedFor(limit: number): string[] {
 async function figures(page: Page): Promise<string[][]> {
   const rows = (await panel(page, 'Backtest').locator('tbody tr').allInnerTexts()).map((row) => row.split('\t'));
 
-  return [1, 2].map((column) => rows.filter(([name]) => name !== 'A day').map((row) => row[column] ?? ''));
+  return [1, 2].map((column) =>
+    rows.filter(([name]) => name !== 'Alerting events a day').map((row) => row[column] ?? ''),
+  );
 }
 
 async function retype(page: Page, condition: string) {
@@ -119,7 +121,7 @@ await run({
 
   'an administrator sees the difference and the same figures, and approves': async () => {
     ada = await logIn('ada', '/approvals');
-    await ada.getByRole('link', { name: /too many false alerts/ }).click();
+
     await ada.locator('ins', { hasText: '240' }).waitFor();
     await eventually(() => figures(ada), [expectedFor(200), expectedFor(240)]);
     await button(ada, 'Approve').click();

@@ -101,7 +101,7 @@ export interface Cell {
 
 export interface Part {
   rule: string;
-  part: string | null;
+  part: string;
   condition: string;
   holds: boolean | null;
   values: Record<string, Json> | null;

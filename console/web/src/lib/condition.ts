@@ -99,6 +99,9 @@ function binding(nodes: Node[]): number {
   return joints.length === 0 ? 0 : Math.min(...joints.map((text) => PRECEDENCE.get(text) ?? 0));
 }
 
+/** The two ways in which the arguments of in_list('list', column) are stored */
+const LOOKUP = /^('[^']*')::text, (?:(\w+)|\((\w+)\)::text)$/;
+
 function simplify(nodes: Node[], integers: ReadonlySet<string>): Node[] {
   const uncast = dropCast(nodes, integers);
   const neighbours = solid(uncast);
@@ -111,8 +114,8 @@ function simplify(nodes: Node[], integers: ReadonlySet<string>): Node[] {
     if (!Array.isArray(node)) return [node];
 
     const at = neighbours.indexOf(node);
-    const isLookup = textOf(neighbours[at - 1]) === 'in_list' && /^'[^']*'::text, \w+$/.test(print(node));
-    const inner = isLookup ? tokenize(print(node).replace("'::text,", "',")) : simplify(node, integers);
+    const lookup = textOf(neighbours[at - 1]) === 'in_list' ? LOOKUP.exec(print(node)) : null;
+    const inner = lookup ? tokenize(`${lookup[1]}, ${lookup[2] ?? lookup[3]}`) : simplify(node, integers);
     const outer = Math.max(pull(neighbours[at - 1]), pull(neighbours[at + 1]));
 
     return outer > 0 && binding(inner) > outer ? inner : [inner];

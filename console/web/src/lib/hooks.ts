@@ -23,6 +23,15 @@ export function useSettled<T>(value: T, milliseconds: number): T {
   return settled;
 }
 
+/** Chooses the first item of a list if none is chosen, provided that the screen has room for both. */
+export function useFirstChoice(chosen: string | undefined, first: string | undefined, choose: (id: string) => void) {
+  const latest = useLatest(choose);
+
+  useEffect(() => {
+    if (!chosen && first && matchMedia('(min-width: 901px)').matches) latest.current(first);
+  }, [chosen, first, latest]);
+}
+
 /** Single keys get in the way of speech input, so they can be switched off. */
 export const hotkeys = preference('hotkeys', 'on');
 

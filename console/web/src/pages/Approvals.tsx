@@ -3,7 +3,8 @@
 import { RULE_ROUTES, useRoute, useSlowRoute } from '../api/queries';
 import type { Proposal, Stream } from '../api/rows';
 import { cannotRead, useStream, useViewer } from '../api/viewer';
-import { Link, url, useTitle } from '../lib/router';
+import { useFirstChoice } from '../lib/hooks';
+import { Link, navigate, url, useTitle } from '../lib/router';
 import { Button, Field } from '../ui/controls';
 import { FormDialog, openDialog } from '../ui/Dialog';
 import { Diff } from '../ui/Diff';
@@ -175,9 +176,11 @@ function Details({ proposal }: { proposal: Proposal }) {
 
 export function ApprovalsPage({ id }: { id?: string }) {
   const proposals = useRoute('proposals', {}, POLL);
+
   const chosen = useRoute('proposal', id ? { proposal_id: id } : null, POLL);
 
   useTitle('Approvals');
+  useFirstChoice(id, proposals.data?.rows[0]?.proposal_id, (first) => navigate(`/approvals/${first}`, true));
   return (
     <div className={id ? 'split chosen' : 'split'}>
       <section className="master" aria-label="Proposals">

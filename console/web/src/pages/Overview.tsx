@@ -150,20 +150,20 @@ function Overview({ stream }: { stream: Stream }) {
                       ? [
                           {
                             name: 'Money caught',
-                            colour: 'chart-good',
+                            colour: 'chart-main',
                             values: byDay(rows, (row) => row.amount_caught),
                           },
                           {
                             name: 'Money missed',
-                            colour: 'chart-bad',
+                            colour: 'chart-warn',
                             values: byDay(rows, (row) => row.amount_missed),
                           },
                         ]
                       : [
-                          { name: 'Caught', colour: 'chart-good', values: byDay(rows, (row) => row.caught) },
+                          { name: 'Caught', colour: 'chart-main', values: byDay(rows, (row) => row.caught) },
                           {
                             name: 'Missed',
-                            colour: 'chart-bad',
+                            colour: 'chart-warn',
                             values: byDay(rows, (row) => Number(row.frauds) - Number(row.caught)),
                           },
                         ]

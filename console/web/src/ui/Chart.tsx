@@ -9,7 +9,16 @@ import type { ChartHandle } from './echarts';
 import { Failure } from './messages';
 
 export type Colour =
-  'text' | 'muted' | 'line' | 'surface' | 'accent' | 'chart-bad' | 'chart-good' | 'chart-plain' | 'chart-warn';
+  | 'text'
+  | 'muted'
+  | 'line'
+  | 'surface'
+  | 'accent'
+  | 'chart-main'
+  | 'chart-bad'
+  | 'chart-good'
+  | 'chart-plain'
+  | 'chart-warn';
 export type Palette = (colour: Colour) => string;
 
 interface Props {
@@ -142,8 +151,8 @@ export function DayChart({
               : {
                   silent: true,
                   symbol: 'none',
-                  lineStyle: { color: palette('accent'), type: 'dashed' },
-                  label: { color: palette('accent'), fontSize: 11, formatter: '{b}' },
+                  lineStyle: { color: palette('text'), type: 'dashed' },
+                  label: { color: palette('text'), fontSize: 11, formatter: '{b}' },
                   data: marks.map(({ day, text }) => ({ xAxis: day, name: text })),
                 },
         })),

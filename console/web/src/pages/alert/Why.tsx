@@ -1,7 +1,7 @@
 // Why an alert was raised: its points, and each condition part by part.
 
 import { useRoute } from '../../api/queries';
-import type { Alert, Part } from '../../api/rows';
+import type { Alert, Json, Part } from '../../api/rows';
 import { cannotRead, useStream } from '../../api/viewer';
 import { jsonText, shorten } from '../../lib/format';
 import { Link } from '../../lib/router';
@@ -48,8 +48,10 @@ function ScoreBar({ alert }: { alert: Alert }) {
 }
 
 function Reading({ part }: { part: Part }) {
-  const values = Object.entries(part.values ?? {});
-  const isPlain = values.length === 1 && jsonText(values[0]?.[1]) === part.actual;
+  // The value that is compared is shown in front, and is not repeated.
+  const isCompared = (name: string, value: Json) =>
+    jsonText(value) === part.actual && part.condition.replace(/^\(+/, '').startsWith(name);
+  const values = Object.entries(part.values ?? {}).filter(([name, value]) => !isCompared(name, value));
 
   if (part.error) return <p className="late">{part.error}</p>;
   return (
@@ -65,7 +67,7 @@ function Reading({ part }: { part: Part }) {
           )}
         </p>
       )}
-      {!isPlain && (
+      {values.length > 0 && (
         <p className="muted small">
           {values.map(([name, value]) => `${name} ${shorten(jsonText(value))}`).join(' · ')}
         </p>
@@ -77,9 +79,9 @@ function Reading({ part }: { part: Part }) {
 /** Shows the parts of one rule's condition.  A condition without AND or OR is its own only part. */
 export function Parts({ stream, parts }: { stream: string; parts: Part[] }) {
   const leaves = parts.filter(
-    ({ part }) => parts.length === 1 || (part !== null && !parts.some((other) => other.part?.startsWith(`${part}.`))),
+    ({ part }) => parts.length === 1 || (part !== '' && !parts.some((other) => other.part?.startsWith(`${part}.`))),
   );
-  const whole = parts.find((part) => part.part === null);
+  const whole = parts.find((part) => part.part === '');
 
   // The list reads as "all of these", so any other structure is shown too.
   const isNested = parts.length > 1 && /\b(OR|NOT)\b/.test(whole?.condition ?? '');

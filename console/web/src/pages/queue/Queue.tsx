@@ -4,8 +4,8 @@ import { useEffect, useRef, useState } from 'react';
 import { prefetch, QUEUE_ROUTES, refresh, useRoute } from '../../api/queries';
 import type { Outcome, Rows } from '../../api/rows';
 import { cannotWork, useViewer } from '../../api/viewer';
-import { capitalise, count, OUTCOMES, plural, SEVERITIES } from '../../lib/format';
-import { useHotkey, useLatest } from '../../lib/hooks';
+import { capitalise, compact, count, OUTCOMES, plural, SEVERITIES } from '../../lib/format';
+import { useFirstChoice, useHotkey, useLatest } from '../../lib/hooks';
 import { changedUrl, Link, setParams, useParams, useTitle } from '../../lib/router';
 import { Button, type Option, Search, Select, Tabs } from '../../ui/controls';
 import { Icon } from '../../ui/Icon';
@@ -45,7 +45,7 @@ function QueueTabs({ queue, counts }: { queue: string; counts: Counts }) {
             label: capitalise(name),
             to: changedUrl({ queue: name === 'open' ? null : name }),
             current: name === queue,
-            count: alerts === '0' ? undefined : count(alerts),
+            count: alerts === '0' ? undefined : (alerts.length > 3 ? compact : count)(alerts),
             urgent: name === 'overdue',
           };
         })}
@@ -169,10 +169,11 @@ export function QueuePage() {
   function advance(from: string) {
     const now = latest.current;
 
-    if (now.current === from && location.pathname === '/') open(now.neighbour(1) ?? now.neighbour(-1));
+    if (now.current === from && location.pathname === '/') open(now.neighbour(1) ?? now.neighbour(-1) ?? from);
   }
 
   useTitle('Queue');
+  useFirstChoice(current, rows[0]?.alert_id, open);
   useHotkey('j', () => move(1), true);
   useHotkey('k', () => move(-1), true);
   useHotkey('x', () => {
@@ -286,7 +287,7 @@ export function QueuePage() {
             }}
           />
         ) : (
-          <Empty icon="search" title="Choose an alert">
+          <Empty icon="search" title="No alert is chosen">
             {viewer.analyst && (
               <>
                 <kbd>N</kbd> takes the most urgent one.{' '}

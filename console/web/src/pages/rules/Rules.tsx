@@ -138,7 +138,7 @@ function RuleList({ stream }: { stream: Stream }) {
                 <DayChart
                   label={`Firings of ${chosen} by day`}
                   days={days}
-                  series={[{ name: 'Fired', colour: 'accent', values: firingsOf(chosen) }]}
+                  series={[{ name: 'Fired', colour: 'chart-main', values: firingsOf(chosen) }]}
                 />
               )}
             </Rows>

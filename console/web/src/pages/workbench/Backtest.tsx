@@ -80,7 +80,7 @@ export function Figures({ rows, stream, period }: { rows: Comparison[]; stream: 
 
   const measures: Measure[] = [
     { name: 'Alerting events', of: (row) => row.events, format: count },
-    { name: 'A day', of: (row) => ratio(row.events, period.days), format: decimal },
+    { name: 'Alerting events a day', of: (row) => ratio(row.events, period.days), format: decimal },
     { name: 'False alerts', of: (row) => row.legitimate, format: count, better: 'less' },
     { name: 'Frauds caught', of: (row) => row.frauds, format: count, better: 'more' },
     { name: 'Money caught', of: (row) => row.fraud_amount, format: money, better: 'more' },

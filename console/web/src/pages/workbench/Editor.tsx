@@ -5,6 +5,7 @@ import { defaultKeymap, history, historyKeymap } from '@codemirror/commands';
 import { PostgreSQL } from '@codemirror/lang-sql';
 import { syntaxHighlighting } from '@codemirror/language';
 import { setDiagnostics } from '@codemirror/lint';
+import { EditorState } from '@codemirror/state';
 import { EditorView, keymap, placeholder } from '@codemirror/view';
 import { tagHighlighter, tags } from '@lezer/highlight';
 import { useEffect, useLayoutEffect, useRef } from 'react';
@@ -82,6 +83,7 @@ export default function Editor({ value, onChange, words, mistake }: Props) {
         EditorView.cspNonce.of(document.querySelector<HTMLElement>('meta[property=csp-nonce]')?.nonce ?? ''),
         EditorView.contentAttributes.of({ 'aria-label': 'Condition' }),
         EditorView.lineWrapping,
+        EditorState.lineSeparator.of('\n'), // a carriage return in a string stays one
         EditorView.updateListener.of(({ docChanged, state }) => {
           if (docChanged) latest.current.onChange(state.doc.toString());
         }),

@@ -20,6 +20,8 @@ interface Props {
   original: string;
   /** True while the editor has another text */
   outdated: boolean;
+  /** True while the first backtest runs, which the analyst wants to see before the curve */
+  waiting: boolean;
   onChange: (condition: string) => void;
 }
 
@@ -85,7 +87,7 @@ function Curve({
   );
 }
 
-export function Tuner({ stream, period, condition, original, outdated, onChange }: Props) {
+export function Tuner({ stream, period, condition, original, outdated, waiting, onChange }: Props) {
   const found = thresholds(condition);
   const [index, setIndex] = useState<number>();
   const at = Math.min(index ?? Infinity, found.length - 1);
@@ -105,7 +107,7 @@ export function Tuner({ stream, period, condition, original, outdated, onChange 
   const conditions = values.map((value) => `${scale?.of.before}${value}${scale?.of.after}`);
   const curve = useSlowRoute(
     'rule_variants',
-    threshold && scale ? { stream: stream.stream, conditions, ...period.params } : null,
+    threshold && scale && !waiting ? { stream: stream.stream, conditions, ...period.params } : null,
     stream.version,
   );
   const rows = conditions.map((text) => curve.query.data?.rows.find((row) => row.condition === text));

@@ -186,6 +186,7 @@ function Bench({ stream, rules, rule, words }: { stream: Stream; rules: Rule[]; 
             condition={sliding ? draft.condition : good}
             original={saved.condition}
             outdated={!sliding}
+            waiting={backtest.query.isLoading}
             onChange={(text) => set('condition', text)}
           />
         </div>
