@@ -86,9 +86,8 @@ function Console({ user, database }: Session) {
   const path = usePath();
   const rights = useRoute('rights');
   const roles = rights.data?.rows[0];
-  const allowed = roles && (roles.analyst || roles.admin || roles.reader);
-  const streams = useRoute('streams', allowed ? {} : null, { poll: 60_000 });
-  const nodes = useRoute('cluster', allowed ? {} : null);
+  const streams = useRoute('streams', {}, { poll: 60_000 });
+  const nodes = useRoute('cluster');
   const viewer = useMemo(
     () =>
       roles &&
@@ -106,17 +105,10 @@ function Console({ user, database }: Session) {
   if (!viewer) {
     const failed = [rights, streams, nodes].find((query) => query.error);
 
-    if (!failed && allowed !== false) return <Loading />;
+    if (!failed) return <Loading />;
     return (
-      <Gate title={failed ? 'The console cannot start' : 'No access yet'}>
-        {failed ? (
-          <Failure error={failed.error} retry={failed.refetch} />
-        ) : (
-          <p>
-            Ask an administrator to grant <code>risk_alert_analyst</code>, <code>risk_alert_admin</code> or{' '}
-            <code>risk_alert_reader</code> to <strong>{user}</strong>.
-          </p>
-        )}
+      <Gate title="The console cannot start">
+        <Failure error={failed.error} retry={failed.refetch} />
         <Button onPress={() => logOut().catch(toastError)}>Log out</Button>
         <Toaster />
       </Gate>

@@ -97,7 +97,9 @@ export async function run(steps: Record<string, () => Promise<void> | void>): Pr
       console.log(JSON.stringify({ claim }));
     } catch (error) {
       const pages = browser.contexts().flatMap((context) => context.pages());
-      const texts = await Promise.all(pages.map(async (page) => `${page.url()}\n${await page.innerText('body')}`));
+      const texts = await Promise.all(
+        pages.map(async (page) => `${page.url()}\n${(await page.innerText('body')).replace(/\n+/g, ' | ')}`),
+      );
 
       console.log(JSON.stringify({ claim, error: [inspect(error), ...offences, ...texts].join('\n\n') }));
       process.exitCode = 1;

@@ -93,7 +93,7 @@ await run({
     await page.getByLabel('User').waitFor();
     await checkAccessibility(page);
     await submitLogin(page, 'nobody');
-    await page.getByText('Ask an administrator to grant').waitFor();
+    await page.getByText('GRANT risk_alert_analyst TO nobody').waitFor();
     await page.context().close();
   },
 

@@ -99,23 +99,29 @@ function binding(nodes: Node[]): number {
   return joints.length === 0 ? 0 : Math.min(...joints.map((text) => PRECEDENCE.get(text) ?? 0));
 }
 
-/** The two ways in which the arguments of in_list('list', column) are stored */
-const LOOKUP = /^('[^']*')::text, (?:(\w+)|\((\w+)\)::text)$/;
+/** Shortens the arguments of in_list().  With a cast of anything but an integer, the stored form has its own meaning. */
+function shortenLookup(nodes: Node[], integers: ReadonlySet<string>): Node[] | undefined {
+  const [, list, plain, cast] = /^('[^']*')::text, (?:(\w+)|\((\w+)\)::text)$/.exec(print(nodes)) ?? [];
+
+  if (plain) return tokenize(`${list}, ${plain}`);
+  return cast && integers.has(cast) ? tokenize(`${list}, ${cast}::text`) : undefined;
+}
 
 function simplify(nodes: Node[], integers: ReadonlySet<string>): Node[] {
   const uncast = dropCast(nodes, integers);
   const neighbours = solid(uncast);
   const pull = (node: Node | undefined) => {
     if (!node) return 0;
-    return textOf(node) === 'NOT' ? Infinity : (PRECEDENCE.get(textOf(node)) ?? Infinity);
+    // A prefix operator, such as NOT or a minus sign, keeps its parentheses.
+    return node === neighbours[0] ? Infinity : (PRECEDENCE.get(textOf(node)) ?? Infinity);
   };
 
   return uncast.flatMap((node): Node[] => {
     if (!Array.isArray(node)) return [node];
 
     const at = neighbours.indexOf(node);
-    const lookup = textOf(neighbours[at - 1]) === 'in_list' ? LOOKUP.exec(print(node)) : null;
-    const inner = lookup ? tokenize(`${lookup[1]}, ${lookup[2] ?? lookup[3]}`) : simplify(node, integers);
+    const lookup = textOf(neighbours[at - 1]) === 'in_list' ? shortenLookup(node, integers) : undefined;
+    const inner = lookup ?? simplify(node, integers);
     const outer = Math.max(pull(neighbours[at - 1]), pull(neighbours[at + 1]));
 
     return outer > 0 && binding(inner) > outer ? inner : [inner];
