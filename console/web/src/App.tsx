@@ -21,7 +21,7 @@ import { Button } from './ui/controls';
 import { closeDialog, DialogHost } from './ui/Dialog';
 import { Empty, Failure, Loading } from './ui/messages';
 import { Page } from './ui/Page';
-import { actionLog, currentToast, lastUndo, toastError } from './ui/toast';
+import { actionLog, currentToast, undoStack, toastError } from './ui/toast';
 import { Toaster } from './ui/Toaster';
 
 // Nothing of one session is left for the next.
@@ -30,7 +30,7 @@ session.subscribe(() => {
   closeDialog();
   actionLog.set([]);
   currentToast.set(null);
-  lastUndo.set(null);
+  undoStack.set([]);
 });
 
 function pageFor(path: string): ReactNode {

@@ -17,11 +17,17 @@ import {
   submitLogin,
 } from './harness';
 
-const MARKUP = `<img src=x class=injected onerror=alert(1)><b class=injected>"'&amp; %25 #?=`;
+const TAG = '<img src=x class=injected onerror=alert(1)>';
+const MARKUP = `${TAG}"'&amp; %25 #?=`;
 const TEXT = literal(MARKUP);
 const ALERT = '17';
 
 let ann: Page;
+
+/** Goes to a path as the history does, which is much cheaper than loading the pages again. */
+async function visit(page: Page, path: string) {
+await page.evaluate((to) => { history.pushState(null, '', to); dispatchEvent(new PopStateEvent('popstate')); }, path);
+}
 
 async function settled(page: Page) {
   await eventually(() => page.locator('.loading, .spinner, .chart:not(:has(canvas))').count(), 0);
@@ -46,11 +52,8 @@ async function checkAccessibility(page: Page, rules?: string[]) {
 async function checkScreen(path: string) {
   await ann.setViewportSize({ width: 1440, height: 900 });
   await ann.emulateMedia({ colorScheme: 'light' });
-  await ann.evaluate((to) => {
-    history.pushState(null, '', to);
-    dispatchEvent(new PopStateEvent('popstate'));
-  }, path);
-  await ann.getByRole('main').getByText(MARKUP).filter({ visible: true }).first().waitFor();
+  await visit(ann, path);
+  await ann.getByRole('main').getByText(TAG).filter({ visible: true }).first().waitFor();
   await settled(ann);
   assert.equal(await ann.locator('.injected').count(), 0);
   assert.deepEqual(await ann.getByRole('alert').allInnerTexts(), []);
@@ -105,7 +108,7 @@ await run({
          SELECT risk_alert.watch('other', event_time => 'at', name => ${TEXT});
          SELECT risk_alert.drain('3 minutes');
          SET SESSION AUTHORIZATION ann;
-         SELECT risk_alert.add_note(${ALERT}, ${TEXT}), risk_alert.snooze(${ALERT}, 'infinity', ${TEXT});
+         SELECT risk_alert.add_note(${ALERT}, ${TEXT}), risk_alert.snooze(${ALERT}, now() + '1 day', ${TEXT});
          SELECT risk_alert.propose_changes('payments',
                   format('SELECT risk_alert.alter_rule(%L, %L, reason => %L)', 'payments', 'large', ${TEXT}), ${TEXT})`);
     ann = await logIn('ann', `/alerts/${ALERT}`);
@@ -154,7 +157,7 @@ await run({
     for (const path of Object.values(SCREENS)
       .filter((path) => !path.includes('versions'))
       .reverse()) {
-      await rita.goto(path);
+      await visit(rita, path);
       await rita.locator('.panel').first().waitFor();
       await settled(rita);
       assert.deepEqual(

@@ -32,12 +32,15 @@ sub find_program
 	return $path;
 }
 
+# browser_node(name): the name is also that of the node in a cluster
 sub browser_node
 {
+	my ($name) = @_;
+
 	plan skip_all => "$_ is not on PATH" foreach grep { !find_program($_) } qw(node chromium);
 	plan skip_all => "run \"npm ci\" in $web first" unless -d "$web/node_modules";
 
-	my $node = console_node('main');
+	my $node = console_node($name // 'main', conf => $name ? "risk_alert.node_name = '$name'" : '');
 
 	create_login($node, $_, 'risk_alert_analyst') foreach qw(ann bob guest);
 	create_login($node, 'ada', 'risk_alert_admin');

@@ -4,10 +4,13 @@ import { useEffect, useState } from 'react';
 import { refreshSession } from './client';
 import { cache, QUEUE_ROUTES, refresh } from './queries';
 
-const PAUSE_MS = { change: 150, resync: 150, alert: 1_500 };
+const PAUSE_MS = { change: 150, resync: 1_000, alert: 1_500 };
 const RECONNECT_MS = 3_000;
 
-/** Returns a function that asks for a refresh.  One runs at a time, followed by a pause, however many events come. */
+/**
+ * Returns a function that asks for a refresh.  One runs at a time, followed by a pause, however many events come.
+ * The slower the database answers, the longer the pause.
+ */
 function throttledRefresh(pause: number): () => void {
   let wanted = false;
   let running = false;
@@ -15,12 +18,14 @@ function throttledRefresh(pause: number): () => void {
   async function run() {
     running = true;
     while (wanted) {
+      const start = performance.now();
+
       wanted = false;
 
       // A query's first request may have been sent before the event, and a refresh would only join it.
       wanted ||= QUEUE_ROUTES.some((route) => cache.isFetching({ queryKey: [route], predicate: (q) => !q.state.data }));
       await refresh(QUEUE_ROUTES);
-      await new Promise((wake) => setTimeout(wake, pause));
+      await new Promise((wake) => setTimeout(wake, Math.max(pause, 2 * (performance.now() - start))));
     }
     running = false;
   }
@@ -40,7 +45,7 @@ export function useLiveUpdates(): boolean {
 
   useEffect(() => {
     const listeners = Object.entries(PAUSE_MS).map(([event, pause]) => [event, throttledRefresh(pause)] as const);
-    const catchUp = throttledRefresh(PAUSE_MS.resync);
+
     let source: EventSource | undefined;
     let timer: number | undefined;
 
@@ -55,10 +60,8 @@ export function useLiveUpdates(): boolean {
       void refreshSession();
       source = new EventSource('/api/events');
       for (const [event, listener] of listeners) source.addEventListener(event, listener);
-      source.onopen = () => {
-        setConnected(true);
-        catchUp();
-      };
+      // The stream begins with a resync, which covers the time without a connection.
+      source.onopen = () => setConnected(true);
       source.onerror = () => {
         setConnected(false);
         disconnect();

@@ -37,6 +37,14 @@ export const hotkeys = preference('hotkeys', 'on');
 
 const TYPING = 'input:not([type=checkbox], [type=range]), textarea, select, [contenteditable=true]';
 
+// Escape leaves a field, so that the keys work again.  The editor needs it for its own list of names.
+addEventListener('keydown', (event) => {
+  const { target } = event;
+
+  if (event.key !== 'Escape' || event.defaultPrevented || !(target instanceof HTMLElement)) return;
+  if (target.matches(TYPING) && !target.closest('dialog')) target.blur();
+});
+
 /** Calls `action` when the key is pressed outside text fields and dialogs.  Holding it repeats only if allowed. */
 export function useHotkey(key: string | undefined, action: () => void, repeats = false): void {
   const latest = useLatest(action);

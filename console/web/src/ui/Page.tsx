@@ -1,6 +1,6 @@
 // The frame of a page, and the choices that several pages share.
 
-import type { ReactNode } from 'react';
+import { type ReactNode, useEffect } from 'react';
 import type { Stream } from '../api/rows';
 import { useViewer } from '../api/viewer';
 import { navigate, setParams, url, useParams, usePath, useTitle } from '../lib/router';
@@ -19,6 +19,9 @@ export function Page({
   children: ReactNode;
 }) {
   useTitle(title);
+  useEffect(() => {
+    document.querySelector('main')?.scrollTo(0, 0);
+  }, [title]);
   return (
     <div className="page">
       <header className="page-header">

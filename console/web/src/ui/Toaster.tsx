@@ -5,12 +5,12 @@ import { Button } from './controls';
 import { Icon } from './Icon';
 import { Notices, NoticeText } from './messages';
 import { showSql } from './Sql';
-import { currentToast, lastUndo, toast, toastError } from './toast';
+import { currentToast, undoStack, toast, toastError } from './toast';
 
 async function undo() {
-  const action = lastUndo.get();
+  const action = undoStack.get().at(-1);
 
-  lastUndo.set(null);
+  undoStack.set(undoStack.get().slice(0, -1));
   if (action) await action().catch(toastError);
   else toast({ message: 'There is nothing to undo.' });
 }

@@ -1,6 +1,6 @@
 // Buttons, fields and tabs.
 
-import { type ComponentProps, type ReactNode, useEffect, useId, useRef, useState } from 'react';
+import { type ComponentProps, type ReactNode, useEffect, useRef, useState } from 'react';
 import { useHotkey, useLatest } from '../lib/hooks';
 import { Link } from '../lib/router';
 import { Icon, type IconName } from './Icon';
@@ -85,12 +85,11 @@ export function Select({ options, onChange, ...rest }: SelectProps) {
   );
 }
 
-/** A search field that reports its text after a pause in typing, or on Enter.  The key / focuses it. */
+/** A search field that reports its text after a pause in typing.  The key / focuses it. */
 export function Search({ label, value, onChange }: { label: string; value: string; onChange: (text: string) => void }) {
   const input = useRef<HTMLInputElement>(null);
   const latest = useLatest(onChange);
   const [typed, setTyped] = useState<string | null>(null);
-  const id = useId();
 
   useHotkey('/', () => input.current?.select());
   useEffect(() => {
@@ -108,7 +107,6 @@ export function Search({ label, value, onChange }: { label: string; value: strin
     <div className="search">
       <Icon name="search" />
       <input
-        id={id}
         ref={input}
         type="search"
         aria-label={label}
@@ -116,7 +114,7 @@ export function Search({ label, value, onChange }: { label: string; value: strin
         value={typed ?? value}
         onChange={(event) => setTyped(event.target.value)}
         onKeyDown={(event) => {
-          if (event.key === 'Enter' || event.key === 'Escape') event.currentTarget.blur();
+          if (event.key === 'Enter') event.currentTarget.blur();
         }}
       />
     </div>

@@ -17,12 +17,12 @@ export const currentToast = new Store<Toast | null>(null);
 /** The statements of the latest actions, oldest first */
 export const actionLog = new Store<string[]>([]);
 
-/** What the key U does */
-export const lastUndo = new Store<(() => Promise<void>) | null>(null);
+/** What the key U does, the latest action last */
+export const undoStack = new Store<(() => Promise<void>)[]>([]);
 
 export function toast(message: Toast): void {
   currentToast.set(message);
-  if (message.undo) lastUndo.set(message.undo);
+  if (message.undo) undoStack.set([...undoStack.get().slice(-9), message.undo]);
 }
 
 export function toastError(error: unknown): void {

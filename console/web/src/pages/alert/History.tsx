@@ -76,9 +76,6 @@ export function History({
             placeholder="Write a note"
             value={note}
             onChange={(event) => setNote(event.target.value)}
-            onKeyDown={(event) => {
-              if (event.key === 'Escape') event.currentTarget.blur();
-            }}
           />
           <Button type="submit">Add</Button>
         </form>

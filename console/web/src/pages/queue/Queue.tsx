@@ -6,7 +6,7 @@ import type { Outcome, Rows } from '../../api/rows';
 import { cannotWork, useViewer } from '../../api/viewer';
 import { capitalise, compact, count, OUTCOMES, plural, SEVERITIES } from '../../lib/format';
 import { useFirstChoice, useHotkey, useLatest } from '../../lib/hooks';
-import { changedUrl, Link, setParams, useParams, useTitle } from '../../lib/router';
+import { changedUrl, entityUrl, Link, setParams, useParams, useTitle } from '../../lib/router';
 import { Button, type Option, Search, Select, Tabs } from '../../ui/controls';
 import { Icon } from '../../ui/Icon';
 import { Empty, Failure, Loading, Notices } from '../../ui/messages';
@@ -83,6 +83,24 @@ function Facet({
       options={[['', all], ...options]}
       onChange={(value) => setParams({ [facet]: value })}
     />
+  );
+}
+
+/** Leads from a search to the entities with that value, which need not have an alert. */
+function EntityLinks({ stream: name, value }: { stream?: string; value: string }) {
+  const { streams } = useViewer();
+  const stream = streams.find((other) => !name || other.stream === name);
+
+  if (!stream?.entity_columns.length || value.includes('=')) return null;
+  return (
+    <nav className="chips lookup" aria-label="Entities">
+      <span className="muted">Open as</span>
+      {stream.entity_columns.map((column) => (
+        <Link key={column} to={entityUrl(stream.stream, column, value)}>
+          {column}
+        </Link>
+      ))}
+    </nav>
   );
 }
 
@@ -245,6 +263,7 @@ export function QueuePage() {
           {queue.query.error && <Failure error={queue.query.error} retry={queue.query.refetch} />}
           {counts.error && !queue.query.error && <Failure error={counts.error} retry={counts.refetch} />}
           <Notices notices={queue.notices} />
+          {filters.search && <EntityLinks stream={filters.stream} value={filters.search} />}
           {queue.query.isPending && <Loading />}
           {rows.length > 0 && <QueueRows groups={groups} current={current} selection={selection} />}
           {queue.query.isSuccess &&
@@ -269,7 +288,7 @@ export function QueuePage() {
           )}
         </div>
       </section>
-      <div className="detail">
+      <div key={current} className="detail">
         {current && (
           <Link className="back" to={changedUrl({ alert: null })}>
             <Icon name="back" />
@@ -278,7 +297,6 @@ export function QueuePage() {
         )}
         {current ? (
           <AlertView
-            key={current}
             id={current}
             onResolved={() => advance(current)}
             onUndone={() => {

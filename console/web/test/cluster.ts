@@ -1,0 +1,48 @@
+// The console of node east, with the alerts of node west.
+
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import type { Page } from 'playwright-core';
+import { button, literal, logIn, panel, run, shownAlert, sql, submitDialog } from './harness';
+
+let ann: Page;
+let id: string;
+
+const onWest = (query: string) => sql(`SELECT * FROM risk_alert.on_node('west', ${literal(query)}) AS t (value text)`);
+
+await run({
+  'an alert of another node appears with its node, although no notification tells of it': async () => {
+    ann = await logIn('ann', '/?search=777');
+    await ann.getByText('No alert matches').waitFor();
+    onWest("INSERT INTO public.payments (card_id, shop, amount) VALUES (777, 'shop 1', 250) RETURNING 'done'");
+    await ann.locator('[data-alert]').getByText('west').waitFor();
+    id = onWest("SELECT alert_id::text FROM risk_alert.alerts WHERE entity = 'card_id=777'");
+    await shownAlert(ann, id).getByText('250; would have passed at 200').waitFor();
+    await panel(ann, 'Event').getByRole('link', { name: 'shop 1' }).waitFor();
+  },
+
+  "it is resolved there, and undoing its snooze does not end this node's snooze of the same number": async () => {
+    sql("SELECT risk_alert.snooze(1, now() + '1 day', 'local')", 'ann');
+    await ann.keyboard.press('s');
+    await submitDialog(ann, 'Resolve and snooze');
+    assert.equal(onWest(`SELECT resolved_by::text FROM risk_alert.alerts WHERE alert_id = ${id}`), 'ann');
+    assert.equal(onWest('SELECT snooze_id::text FROM risk_alert.snoozes'), sql('SELECT snooze_id FROM risk_alert.snoozes'));
+    await ann.keyboard.press('u');
+    await ann.getByText('The snooze remains. End it on node west.').waitFor();
+    await button(ann, 'Fraud').waitFor();
+    assert.equal(sql('SELECT reason FROM risk_alert.snoozes'), 'local');
+  },
+
+  'the system page lists the nodes': async () => {
+    await ann.getByRole('link', { name: 'System' }).click();
+    await panel(ann, 'Nodes').getByText('west').waitFor();
+    await panel(ann, 'Health').locator('.finding').first().waitFor({ state: 'attached' });
+  },
+
+  'the queue warns of a node that is down, and goes on with the others': async () => {
+    execFileSync('pg_ctl', ['stop', '-s', '-m', 'fast', '-D', onWest("SELECT current_setting('data_directory')")]);
+    await ann.getByRole('link', { name: 'Queue' }).click();
+    await panel(ann, 'Queue').locator('.callout.warning', { hasText: 'west' }).waitFor();
+    assert.equal(await ann.locator('[data-alert]').count(), 16);
+  },
+});
