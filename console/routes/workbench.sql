@@ -8,7 +8,7 @@
 -- route: read vocabulary(stream)
 SELECT CASE WHEN t.reference IS NULL THEN 'column' ELSE 'reference' END AS kind,
        concat(quote_ident(t.reference) || '.', quote_ident(a.attname)) AS name,
-       format_type(a.atttypid, NULL) AS type, NULL AS about
+       format_type(a.atttypid, NULL) AS type, NULL AS about, NULL::interval AS within
 FROM (SELECT NULL::name AS reference, table_name FROM risk_alert.streams WHERE stream = $1::text
       UNION ALL
       SELECT reference, table_name FROM risk_alert.stream_references WHERE stream = $1::text) t
@@ -16,13 +16,13 @@ JOIN (pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace) ON format('%I.%I
 JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
 UNION ALL
 SELECT 'feature', quote_ident(feature), result_type::text,
-       concat(aggregate, ' by ', array_to_string(entity, ', '), ' within ' || within::text, ' where ' || filter)
+       concat(aggregate, ' of ' || source, ' by ', array_to_string(entity, ', '), ' where ' || filter), within
 FROM risk_alert.features WHERE stream = $1::text
 UNION ALL
-SELECT 'model', quote_ident(model), 'double precision', 'probability of fraud'
+SELECT 'model', quote_ident(model), 'double precision', 'probability of fraud', NULL
 FROM risk_alert.models WHERE stream = $1::text AND status = 'active'
 UNION ALL
-SELECT 'list', list, 'list', NULL FROM risk_alert.stat_lists;
+SELECT 'list', list, 'list', NULL, NULL FROM risk_alert.stat_lists;
 
 -- An empty period has no events, so this only reports mistakes.
 -- route: read check_condition(stream, condition)

@@ -1,3 +1,4 @@
+import { useEffect, useRef } from 'react';
 import { logOut } from './api/client';
 import { useLiveUpdates } from './api/live';
 import { useRoute } from './api/queries';
@@ -96,7 +97,13 @@ export function TopBar() {
     .replace(/^\/alerts\/.*|^\/entity$/, '/')
     .replace(/(.)\/.*/, '$1');
   const proposals = useRoute('open_proposals', {}, { poll: 30_000 }).data?.rows[0]?.proposals ?? '0';
+  const nav = useRef<HTMLElement>(null);
   const roles = (['analyst', 'admin', 'reader'] as const).filter((role) => viewer[role]).join(', ');
+
+  // On a narrow screen, the sections scroll sideways.
+  useEffect(() => {
+    nav.current?.querySelector('[aria-current]')?.scrollIntoView({ block: 'nearest', inline: 'center' });
+  }, [section]);
 
   return (
     <header className="top-bar">
@@ -107,7 +114,7 @@ export function TopBar() {
         <img src={logo} alt="" />
         risk_alert
       </Link>
-      <nav aria-label="Sections">
+      <nav ref={nav} aria-label="Sections">
         {SECTIONS.map(([path, name]) => (
           <Link key={path} to={path} aria-current={path === section ? 'page' : undefined}>
             {name}

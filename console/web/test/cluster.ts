@@ -26,7 +26,10 @@ await run({
     await ann.keyboard.press('s');
     await submitDialog(ann, 'Resolve and snooze');
     assert.equal(onWest(`SELECT resolved_by::text FROM risk_alert.alerts WHERE alert_id = ${id}`), 'ann');
-    assert.equal(onWest('SELECT snooze_id::text FROM risk_alert.snoozes'), sql('SELECT snooze_id FROM risk_alert.snoozes'));
+    assert.equal(
+      onWest('SELECT snooze_id::text FROM risk_alert.snoozes'),
+      sql('SELECT snooze_id FROM risk_alert.snoozes'),
+    );
     await ann.keyboard.press('u');
     await ann.getByText('The snooze remains. End it on node west.').waitFor();
     await button(ann, 'Fraud').waitFor();

@@ -26,7 +26,10 @@ let ann: Page;
 
 /** Goes to a path as the history does, which is much cheaper than loading the pages again. */
 async function visit(page: Page, path: string) {
-await page.evaluate((to) => { history.pushState(null, '', to); dispatchEvent(new PopStateEvent('popstate')); }, path);
+  await page.evaluate((to) => {
+    history.pushState(null, '', to);
+    dispatchEvent(new PopStateEvent('popstate'));
+  }, path);
 }
 
 async function settled(page: Page) {
@@ -154,14 +157,15 @@ await run({
   'a reader sees every screen without an error, and is told why a key does nothing': async () => {
     const rita = await logIn('rita');
 
-    for (const path of Object.values(SCREENS)
-      .filter((path) => !path.includes('versions'))
-      .reverse()) {
+    for (const path of Object.values(SCREENS).reverse()) {
       await visit(rita, path);
       await rita.locator('.panel').first().waitFor();
       await settled(rita);
       assert.deepEqual(
-        await rita.locator('[role=alert], .denied').filter({ hasNotText: 'public.other' }).allInnerTexts(),
+        await rita
+          .locator('[role=alert], .denied')
+          .filter({ hasNotText: /public\.other|Trying a change/ })
+          .allInnerTexts(),
         [],
       );
     }

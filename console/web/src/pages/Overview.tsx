@@ -9,7 +9,7 @@ import {
   daysUntil,
   dayText,
   decimal,
-  intervalSpan,
+  intervalSpan, intervalText,
   money,
   percent,
   ratio,
@@ -141,6 +141,7 @@ function Overview({ stream }: { stream: Stream }) {
             {(rows) => (
               <>
                 <Totals rows={rows} measures={FRAUD_MEASURES} />
+{stream.label_delay && <p className="muted small inset">Frauds are known after {intervalText(stream.label_delay)}, so the latest ones are missing here.</p>}
                 <DayChart
                   label="Fraud caught and missed by day"
                   days={days}
@@ -212,7 +213,7 @@ function Overview({ stream }: { stream: Stream }) {
                   { title: 'Analyst', kind: 'wide', cell: (row) => <strong>{row.analyst}</strong> },
                   { title: 'Resolved', kind: 'number', cell: (row) => count(row.resolved) },
                   { title: 'Fraud', kind: 'number', cell: (row) => count(row.true_positives) },
-                  { title: 'Genuine', kind: 'number', cell: (row) => count(row.false_positives) },
+                  { title: 'Genuine', minor: true, kind: 'number', cell: (row) => count(row.false_positives) },
                   { title: 'Median time', kind: 'number', cell: (row) => intervalSpan(row.median_time) },
                 ]}
               />

@@ -36,7 +36,7 @@ function themed({ tooltip, ...option }: EChartsOption): EChartsOption {
   return {
     animation: false,
     textStyle: { fontFamily: style('sans'), fontSize: 11 },
-    grid: { left: 4, right: 12, top: 20, bottom: 4, outerBoundsMode: 'same', outerBoundsContain: 'axisLabel' },
+    grid: { left: 4, right: 18, top: 20, bottom: 4, outerBoundsMode: 'same', outerBoundsContain: 'axisLabel' },
     // Tooltips are drawn on the canvas, so nothing in them can become HTML.
     tooltip: {
       ...tooltip,

@@ -5,6 +5,8 @@ export interface Column<Row> {
   cell: (row: Row) => ReactNode;
   /** number: aligned right; wide: takes the spare room and wraps; action: the title is not shown */
   kind?: 'number' | 'wide' | 'action';
+/** Left out on a narrow screen */
+minor?: boolean;
 }
 
 interface Props<Row> {
@@ -24,7 +26,7 @@ export function Table<Row>({ label, rows, columns, marked }: Props<Row>) {
         <thead>
           <tr>
             {shown.map((c, at) => (
-              <th key={at} scope="col" className={c.kind}>
+              <th key={at} scope="col" className={c.kind} data-minor={c.minor}>
                 <span>{c.title}</span>
               </th>
             ))}
@@ -34,7 +36,7 @@ export function Table<Row>({ label, rows, columns, marked }: Props<Row>) {
           {rows.map((row, index) => (
             <tr key={index} className={marked?.(row) ? 'marked' : undefined}>
               {shown.map((c, at) => (
-                <td key={at} className={c.kind}>
+                <td key={at} className={c.kind} data-minor={c.minor}>
                   {c.cell(row)}
                 </td>
               ))}

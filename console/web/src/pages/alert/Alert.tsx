@@ -14,7 +14,7 @@ import { AlertState, Due, Severity, Time } from '../../ui/values';
 import { Actions } from './Actions';
 import { History } from './History';
 import type { Resolution } from './resolve';
-import { type Subject, subjectsOf } from './subjects';
+import { shownEvent, type Subject, subjectsOf } from './subjects';
 import { AlertTable, Snoozes, Timeline } from './Timeline';
 import { Why } from './Why';
 
@@ -79,7 +79,7 @@ function EventRow({ alert, stream, row }: { alert: Alert; stream?: Stream; row: 
 
   return (
     <Panel
-      title={alert.events === '1' ? 'Event' : 'First event'}
+      title={alert.events === '1' ? 'Event' : 'Event with the highest score'}
       sql={[row]}
       note={
         !denied && (
@@ -181,7 +181,7 @@ function Related({ alert, entity }: { alert: Alert; entity: string }) {
 
 function Details({ alert, source, onResolved, onUndone }: { alert: Alert; source: Query } & Callbacks) {
   const stream = useStream(alert.stream);
-  const row = useRoute('alert_row', alert.event_key && stream?.readable ? { alert_id: alert.alert_id } : null);
+  const row = useRoute('alert_row', alert.event_key && stream?.readable ? shownEvent(alert) : null);
   const subjects = subjectsOf(alert, stream, row.data?.rows);
   const events = alert.event_list ?? [];
   const [note, setNote] = useState('');

@@ -10,7 +10,7 @@ import { Button } from '../../ui/controls';
 import { Callout } from '../../ui/messages';
 import { Table } from '../../ui/Table';
 import { perform, toastError } from '../../ui/toast';
-import { AlertState, Time } from '../../ui/values';
+import { Ago, AlertState, Time } from '../../ui/values';
 
 const KINDS: [string, Colour][] = [
   ['No alert', 'chart-plain'],
@@ -104,7 +104,8 @@ export function AlertTable({ alerts }: { alerts: AlertSummary[] }) {
             </span>
           ),
         },
-        { title: 'Amount', kind: 'number', cell: (alert) => money(alert.amount) },
+        { title: 'Raised', minor: true, cell: (alert) => <Ago at={alert.raised_at} /> },
+{ title: 'Amount', kind: 'number', cell: (alert) => money(alert.amount) },
         { title: 'State', cell: (alert) => <AlertState alert={alert} /> },
       ]}
     />

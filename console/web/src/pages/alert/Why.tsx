@@ -3,13 +3,14 @@
 import { useRoute } from '../../api/queries';
 import type { Alert, Json, Part } from '../../api/rows';
 import { cannotRead, useStream } from '../../api/viewer';
-import { jsonText, shorten } from '../../lib/format';
+import { count, jsonText, shorten } from '../../lib/format';
 import { Link } from '../../lib/router';
 import { Icon } from '../../ui/Icon';
 import { Panel, Rows } from '../../ui/Panel';
 import { Condition } from '../../ui/Sql';
 import { Badge } from '../../ui/values';
 import { tuneUrl } from './Actions';
+import { shownEvent } from './subjects';
 
 function ScoreBar({ alert }: { alert: Alert }) {
   const limits = [
@@ -18,6 +19,12 @@ function ScoreBar({ alert }: { alert: Alert }) {
   ] as const;
   const score = Number(alert.score);
   const gains = (alert.reasons ?? []).filter((reason) => Number(reason.points) > 0);
+
+  // Points beyond 100 are cut off, as they are in the score.
+  const total = Math.min(
+    100,
+    gains.reduce((sum, reason) => sum + Number(reason.points), 0),
+  );
 
   return (
     <div className="score" data-decision={alert.decision}>
@@ -28,7 +35,7 @@ function ScoreBar({ alert }: { alert: Alert }) {
       <div className="track">
         <div className="points" style={{ width: `${score}%` }}>
           {gains.map(({ rule, points }) => (
-            <i key={rule} title={`${rule}: ${points}`} style={{ flex: Number(points) }} />
+            <i key={rule} title={`${rule}: ${points}`} style={{ width: `${(100 * Number(points)) / total}%` }} />
           ))}
         </div>
         {limits.map(
@@ -93,6 +100,9 @@ export function Parts({ stream, parts }: { stream: string; parts: Part[] }) {
           <Condition stream={stream} text={whole.condition} />
         </p>
       )}
+      {whole?.error && !leaves.some((part) => part.error === whole.error) && (
+        <p className="late sentence">{whole.error}</p>
+      )}
       <ul className="parts">
         {leaves.map((part) => (
           <li key={part.part}>
@@ -116,7 +126,7 @@ export function Parts({ stream, parts }: { stream: string; parts: Part[] }) {
 
 export function Why({ alert }: { alert: Alert }) {
   const stream = useStream(alert.stream);
-  const explanation = useRoute('explain_alert', alert.event_key && stream ? { alert_id: alert.alert_id } : null);
+  const explanation = useRoute('explain_alert', alert.event_key && stream ? shownEvent(alert) : null);
   const parts = explanation.data?.rows ?? [];
   const reasons = alert.reasons ?? [];
   const partsOf = (rule: string) => parts.filter((part) => part.rule === rule);
@@ -131,7 +141,9 @@ export function Why({ alert }: { alert: Alert }) {
     >
       {alert.event_key && <ScoreBar alert={alert} />}
       {alert.events !== '1' && parts.length > 0 && (
-        <p className="muted small inset">Points are those of the highest score. The parts show the first event.</p>
+        <p className="muted small inset">
+          Of its {count(alert.events)} events, this is the one with the highest score.
+        </p>
       )}
       {reasons.map(({ rule, points, text, rollout }) => (
         <div key={rule} className="fired">

@@ -26,3 +26,9 @@ export function subjectsOf(alert: Alert, stream: Stream | undefined, row: Cell[]
     )
     .sort((a, b) => Number(isOwn(b.column)) - Number(isOwn(a.column)));
 }
+
+/**
+ * Returns the parameters of the routes about an alert's event with the highest score.  They ignore `score`, but it
+ * makes the page read them again after an escalation.
+ */
+export const shownEvent = ({ alert_id, score }: Alert) => ({ alert_id, score });

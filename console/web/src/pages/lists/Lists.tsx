@@ -50,8 +50,8 @@ function Values({ list }: { list: List }) {
                 cell: ({ expires }) =>
                   expires && Date.parse(expires) <= now ? <Badge>Expired</Badge> : <Time at={expires} />,
               },
-              { title: 'Added', cell: (entry) => <Time at={entry.added_at} /> },
-              { title: 'By', cell: (entry) => entry.added_by },
+              { title: 'Added', minor: true, cell: (entry) => <Time at={entry.added_at} /> },
+              { title: 'By', minor: true, cell: (entry) => entry.added_by },
               list.may_change && {
                 title: 'Action',
                 kind: 'action',

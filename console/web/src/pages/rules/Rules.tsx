@@ -102,13 +102,13 @@ function RuleList({ stream }: { stream: Stream }) {
                     </div>
                   ),
                 },
-                { title: 'Points', kind: 'number', cell: (rule) => rule.points },
-                { title: 'By day', cell: (rule) => <Sparkline values={firingsOf(rule.rule)} /> },
-                { title: 'Fired', kind: 'number', cell: (rule) => count(qualityOf(rule)?.fired) },
-                { title: 'Alerts', kind: 'number', cell: (rule) => count(qualityOf(rule)?.alerts) },
+                { title: 'Points', minor: true, kind: 'number', cell: (rule) => rule.points },
+                { title: 'By day', minor: true, cell: (rule) => <Sparkline values={firingsOf(rule.rule)} /> },
+                { title: 'Fired', minor: true, kind: 'number', cell: (rule) => count(qualityOf(rule)?.fired) },
+                { title: 'Alerts', minor: true, kind: 'number', cell: (rule) => count(qualityOf(rule)?.alerts) },
                 { title: 'Precision', kind: 'number', cell: (rule) => percent(qualityOf(rule)?.precision) },
                 stream.amount !== null && {
-                  title: 'Money caught',
+                  title: 'Money caught', minor: true,
                   kind: 'number',
                   cell: (rule) => money(qualityOf(rule)?.amount_caught),
                 },

@@ -12,6 +12,7 @@ import { useEffect, useLayoutEffect, useRef } from 'react';
 import type { Word } from '../../api/rows';
 import { tokenize } from '../../lib/condition';
 import { useLatest } from '../../lib/hooks';
+import { meaningOf } from './draft';
 
 export interface Mistake {
   message: string;
@@ -51,7 +52,7 @@ function complete(context: CompletionContext, words: Word[]) {
         .map((word) => ({
           label: word.name,
           detail: `${word.kind}, ${word.type}`,
-          info: word.about ?? undefined,
+          info: word.about ? meaningOf(word) : undefined,
           boost: 1,
         })),
       ...FUNCTIONS.map((label) => ({ label, detail: 'function' })),

@@ -1,5 +1,5 @@
 import { useRoute, useSlowRoute } from '../../api/queries';
-import type { Stream } from '../../api/rows';
+import type { Alert, Stream } from '../../api/rows';
 import { entityText } from '../../lib/format';
 import { alertUrl, Link } from '../../lib/router';
 import { Failure } from '../../ui/messages';
@@ -7,7 +7,13 @@ import { Panel, Rows, Running } from '../../ui/Panel';
 import { AlertState, Badge } from '../../ui/values';
 import { Parts } from '../alert/Why';
 
-/** The alert that the analyst came from, and whether the edited condition would still fire for its first event */
+/** Returns the time of the first event that reached the alert's score, unless the list of its events is cut off. */
+function timeOfShownEvent({ event_list, events, score }: Alert): string | undefined {
+  if (!event_list || event_list.length < Number(events)) return undefined;
+  return event_list.findLast((event) => event.score === score)?.event_time;
+}
+
+/** The alert that the analyst came from, and whether the edited condition would still fire for the event that it shows */
 export function Origin({
   id,
   stream,
@@ -24,9 +30,10 @@ export function Origin({
   const details = useRoute('alert', { alert_id: id });
   const explanation = useRoute('explain_alert', { alert_id: id });
   const alert = details.data?.rows[0]?.alert;
+  const time = alert ? timeOfShownEvent(alert) : undefined;
   const test = useSlowRoute(
     'test_moment',
-    alert && condition && !waits ? { stream: stream.stream, condition, event_time: alert.event_time } : null,
+    time && condition && !waits ? { stream: stream.stream, condition, event_time: time } : null,
     stream.version,
   );
   const result = test.query.isPlaceholderData ? undefined : test.query.data?.rows[0];

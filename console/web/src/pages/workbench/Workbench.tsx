@@ -3,7 +3,7 @@
 import { lazy, Suspense, useMemo } from 'react';
 import { useRoute, useSlowRoute } from '../../api/queries';
 import type { Rule, Stream, Word } from '../../api/rows';
-import { cannotRead } from '../../api/viewer';
+import { cannotPropose, cannotRead, useViewer } from '../../api/viewer';
 import { readable, thresholds } from '../../lib/condition';
 import { intervalText, SEVERITIES } from '../../lib/format';
 import { navigate, url, useParams } from '../../lib/router';
@@ -13,8 +13,9 @@ import { Denied, Empty, Failure } from '../../ui/messages';
 import { Page, StreamSelect, WithStream } from '../../ui/Page';
 import { Panel, Rows, Running, SlowRows } from '../../ui/Panel';
 import { integerNames } from '../../ui/Sql';
+import { Table } from '../../ui/Table';
 import { Examples, Figures, PeriodFields, usePeriod } from './Backtest';
-import { changesOf, type Draft, NEW_RULE, problemOf, useCheck, useDraft } from './draft';
+import { changesOf, type Draft, meaningOf, NEW_RULE, problemOf, useCheck, useDraft } from './draft';
 import { Origin } from './Origin';
 import { Save } from './Save';
 import { Tuner } from './Tuner';
@@ -41,6 +42,22 @@ function RuleFields({ draft, set }: { draft: Draft; set: (field: keyof Draft, va
       </div>
       <Field label="Reason shown in alerts">{input('reason')}</Field>
     </>
+  );
+}
+
+function Names({ stream }: { stream: string }) {
+  const words = useRoute('vocabulary', { stream });
+
+  return (
+    <Panel title="Names that a condition can use" sql={[words]}>
+      <Rows of={words}>{(rows) => (
+        <Table label="Names" rows={rows} columns={[
+          { title: 'Name', cell: (word) => <code>{word.name}</code> },
+          { title: 'Kind', minor: true, cell: (word) => word.kind },
+          { title: 'Meaning', kind: 'wide', cell: (word) => <span className="muted">{meaningOf(word)}</span> },
+        ]} />
+      )}</Rows>
+    </Panel>
   );
 }
 
@@ -97,7 +114,9 @@ function Bench({ stream, rules, rule, words }: { stream: Stream; rules: Rule[]; 
 
   // Names, reasons and severities have no effect on the figures, so editing them starts no backtest.
   const { condition, points, status, rollout } = fieldsOf(settled);
-  const ready = check.isSuccess && !problemOf(settled);
+  const denied =
+    cannotPropose(useViewer()) && 'Trying a change of all rules needs the role risk_alert_analyst or risk_alert_admin.';
+  const ready = !denied && check.isSuccess && !problemOf(settled);
   const backtest = useSlowRoute(
     'backtest_rule',
     !ready
@@ -201,7 +220,9 @@ function Bench({ stream, rules, rule, words }: { stream: Stream; rules: Rule[]; 
               </>
             }
           >
-            {!ready && problem ? (
+            {denied ? (
+              <Denied reason={denied} />
+            ) : !ready && problem ? (
               <Empty>{problem}</Empty>
             ) : (
               <SlowRows of={backtest} outdated={outdated}>
@@ -219,6 +240,7 @@ function Bench({ stream, rules, rule, words }: { stream: Stream; rules: Rule[]; 
             />
           )}
           <Examples backtest={backtest} outdated={outdated} />
+{!rule && <Names stream={stream.stream} />}
         </div>
       </div>
     </Page>

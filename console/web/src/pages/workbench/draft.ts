@@ -2,6 +2,8 @@
 
 import { useEffect, useMemo, useState } from 'react';
 import { useRoute } from '../../api/queries';
+import type { Word } from '../../api/rows';
+import { intervalText } from '../../lib/format';
 import { useSettled } from '../../lib/hooks';
 import { setParams, useParams } from '../../lib/router';
 
@@ -68,4 +70,10 @@ export function useCheck(stream: string, condition: string) {
 
   if (check.isSuccess && good !== condition) setGood(condition);
   return { check, good };
+}
+
+/** Describes a name that a condition can use. */
+export function meaningOf({ kind, type, about, within }: Word): string {
+  if (kind === 'list') return 'for in_list()';
+  return (about ?? type) + (within ? `, within ${intervalText(within)}` : '');
 }
