@@ -51,7 +51,7 @@ await run({
       await shownAlert(ann, id).waitFor();
       await ann.keyboard.press(key);
       await bob.locator(`[data-alert="${id}"]`).waitFor({ state: 'detached' });
-      await ann.getByText(`Alert ${id} is resolved`).waitFor();
+      await shownAlert(ann, id).waitFor({ state: 'detached' });
       assert.equal(outcomeOf(id), `${outcome}|ann`);
     }
     assert.equal(loads, 0);
@@ -102,7 +102,9 @@ await run({
   },
 
   'a new alert waits behind a button, and its id and amount keep all digits': async () => {
-    const before = await listed(ann);
+    const before = openAlerts();
+
+    await eventually(() => listed(ann), before);
 
     sql(`ALTER TABLE risk_alert.alert ALTER alert_id RESTART 9007199254740993;
          INSERT INTO payments (card_id, shop, amount) VALUES (9007199254740995, 'shop 2', 12345678901234567.89)`);
@@ -146,7 +148,7 @@ await run({
 
   'when the session ends, the login replaces the data': async () => {
     await bob.context().clearCookies();
-    await bob.getByRole('link', { name: 'Rules' }).dispatchEvent('click');
+    await bob.evaluate(() => document.dispatchEvent(new Event('visibilitychange')));
     await bob.getByText('Your session has ended').waitFor();
     assert.deepEqual(await listed(bob), []);
   },

@@ -103,23 +103,28 @@ await run({
     await page.context().close();
   },
 
-  'markup is stored in a row, a rule, a note, a list, a proposal and the name of a stream': async () => {
-    sql(`SELECT risk_alert.create_rule('payments', 'marked', ${literal(`shop_count_1h >= 1 AND shop = ${TEXT}`)},
+  "markup is stored in a row, a rule, a note, a list, a proposal, a receiver's error and the name of a stream":
+    async () => {
+      sql(`SELECT risk_alert.create_rule('payments', 'marked', ${literal(`shop_count_1h >= 1 AND shop = ${TEXT}`)},
                                        points => 70, severity => 'high', reason => 'paid at {shop}');
          INSERT INTO payments (card_id, shop, amount) VALUES (77, ${TEXT}, 5);
          CREATE TABLE other (id int PRIMARY KEY, at timestamptz NOT NULL);
          SELECT risk_alert.watch('other', event_time => 'at', name => ${TEXT});
          SELECT risk_alert.drain('3 minutes');
+         SELECT risk_alert.set_rule_alarm('payments', 'marked', factor => 5);
+         INSERT INTO risk_alert.destination (name, kind, urgent, group_wait, group_interval, retry_wait, retry_for,
+                                             feed_cursor, disabled, last_error)
+         VALUES ('cases', 'webhook', '{}', '0', '0', '5 s', '3 days', risk_alert.alerts_cursor(), true, ${TEXT});
          SET SESSION AUTHORIZATION ann;
          SELECT risk_alert.add_note(${ALERT}, ${TEXT}), risk_alert.snooze(${ALERT}, now() + '1 day', ${TEXT});
          SELECT risk_alert.propose_changes('payments',
                   format('SELECT risk_alert.alter_rule(%L, %L, reason => %L)', 'payments', 'large', ${TEXT}), ${TEXT})`);
-    ann = await logIn('ann', `/alerts/${ALERT}`);
-    await panel(ann, 'Activity').waitFor();
-    await ann.keyboard.press('l');
-    await submitDialog(ann, 'Add');
-    assert.equal(sql('SELECT value, added_by FROM risk_alert.list_entries'), `${MARKUP}|ann`);
-  },
+      ann = await logIn('ann', `/alerts/${ALERT}`);
+      await panel(ann, 'Activity').waitFor();
+      await ann.keyboard.press('l');
+      await submitDialog(ann, 'Add');
+      assert.equal(sql('SELECT value, added_by FROM risk_alert.list_entries'), `${MARKUP}|ann`);
+    },
 
   'a link carries such a value to its entity unchanged': async () => {
     await panel(ann, 'Event').getByRole('link', { name: MARKUP }).click();
@@ -175,19 +180,25 @@ await run({
     await rita.context().close();
   },
 
-  'an administrator who is no analyst cannot resolve, but can create and grant a list': async () => {
-    const ada = await logIn('ada', '/alerts/1');
+  'an administrator who is no analyst cannot resolve, but can create and grant a list, and retry deliveries':
+    async () => {
+      const ada = await logIn('ada', '/alerts/1');
 
-    assert.deepEqual([await isDenied(ada, 'Fraud'), await isDenied(ada, 'Tune this rule')], [true, false]);
-    await ada.getByRole('link', { name: 'Lists' }).click();
-    await button(ada, 'New list').click();
-    await submitDialog(ada, 'Create', { Name: 'trusted' });
-    await ada.getByRole('link', { name: 'Access' }).click();
-    await button(ada, 'Grant').click();
-    await submitDialog(ada, 'Grant', { Role: 'bob' });
-    assert.equal(sql("SELECT role FROM risk_alert.list_grants WHERE list = 'trusted'"), 'bob');
-    await ada.context().close();
-  },
+      assert.deepEqual([await isDenied(ada, 'Fraud'), await isDenied(ada, 'Tune this rule')], [true, false]);
+      await ada.getByRole('link', { name: 'Lists' }).click();
+      await button(ada, 'New list').click();
+      await submitDialog(ada, 'Create', { Name: 'trusted' });
+      await ada.getByRole('link', { name: 'Access' }).click();
+      await button(ada, 'Grant').click();
+      await submitDialog(ada, 'Grant', { Role: 'bob' });
+      assert.equal(sql("SELECT role FROM risk_alert.list_grants WHERE list = 'trusted'"), 'bob');
+      await button(ada, 'Revoke').click();
+      await eventually(() => sql("SELECT count(*) FROM risk_alert.list_grants WHERE list = 'trusted'"), '0');
+      await ada.getByRole('link', { name: 'System' }).click();
+      await button(ada, 'Retry').click();
+      await eventually(() => sql('SELECT state FROM risk_alert.stat_deliveries'), 'ok');
+      await ada.context().close();
+    },
 
   'an analyst without SELECT on the table can resolve, and is told what else needs it': async () => {
     const guest = await logIn('guest', '/alerts/1');

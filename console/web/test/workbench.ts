@@ -144,7 +144,7 @@ await run({
 
   'a new rule with quotes in its fields is backtested, and saved as a shadow rule': async () => {
     await ada.goto('/workbench');
-    await ada.getByLabel('Name').fill('near_limit');
+    await ada.getByRole('textbox', { name: 'Name' }).fill('near_limit');
     await ada.getByLabel('Reason shown').fill("it's \\ '); $$ %s");
     await retype(ada, "amount > 180 AND shop <> 'o''clock'");
     await eventually(() => figures(ada), [expectedFor(240), expectedFor(180)]);
@@ -154,6 +154,24 @@ await run({
       sql("SELECT status, reason FROM risk_alert.rules WHERE rule = 'near_limit'"),
       "shadow|it's \\ '); $$ %s",
     );
+  },
+
+  'where no approval is required, an administrator applies a change and restores the version before': async () => {
+    const points = () => sql("SELECT points FROM risk_alert.rules WHERE rule = 'huge'");
+    const version = sql("SELECT version FROM risk_alert.streams WHERE stream = 'payments'");
+
+    assert.equal(sql('SHOW risk_alert.require_approval'), 'on');
+    sql('ALTER SYSTEM RESET risk_alert.require_approval; SELECT pg_reload_conf()');
+    await eventually(() => sql('SHOW risk_alert.require_approval'), 'off');
+    await ada.goto('/workbench?rule=huge&points=95');
+    await button(ada, 'Apply now').click();
+    await submitDialog(ada, 'Apply');
+    assert.equal(points(), '95');
+    await ada.getByRole('link', { name: 'Versions' }).click();
+    await ada.getByRole('link', { name: `Version ${version}`, exact: true }).click();
+    await button(ada, 'Restore').click();
+    await submitDialog(ada, 'Restore');
+    assert.equal(points(), '90');
   },
 
   'the overview has the totals of plain SQL': async () => {

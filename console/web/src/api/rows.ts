@@ -185,7 +185,7 @@ export interface Word {
   name: string;
   type: string;
   about: string | null;
-within: string | null;
+  within: string | null;
 }
 export interface Example {
   event_key: string;

@@ -9,7 +9,8 @@ import {
   daysUntil,
   dayText,
   decimal,
-  intervalSpan, intervalText,
+  intervalSpan,
+  intervalText,
   money,
   percent,
   ratio,
@@ -141,7 +142,11 @@ function Overview({ stream }: { stream: Stream }) {
             {(rows) => (
               <>
                 <Totals rows={rows} measures={FRAUD_MEASURES} />
-{stream.label_delay && <p className="muted small inset">Frauds are known after {intervalText(stream.label_delay)}, so the latest ones are missing here.</p>}
+                {stream.label_delay && (
+                  <p className="muted small inset">
+                    Frauds are known after {intervalText(stream.label_delay)}, so the latest ones are missing here.
+                  </p>
+                )}
                 <DayChart
                   label="Fraud caught and missed by day"
                   days={days}

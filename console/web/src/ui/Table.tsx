@@ -5,8 +5,8 @@ export interface Column<Row> {
   cell: (row: Row) => ReactNode;
   /** number: aligned right; wide: takes the spare room and wraps; action: the title is not shown */
   kind?: 'number' | 'wide' | 'action';
-/** Left out on a narrow screen */
-minor?: boolean;
+  /** Left out on a narrow screen */
+  minor?: boolean;
 }
 
 interface Props<Row> {

@@ -105,7 +105,7 @@ export function AlertTable({ alerts }: { alerts: AlertSummary[] }) {
           ),
         },
         { title: 'Raised', minor: true, cell: (alert) => <Ago at={alert.raised_at} /> },
-{ title: 'Amount', kind: 'number', cell: (alert) => money(alert.amount) },
+        { title: 'Amount', kind: 'number', cell: (alert) => money(alert.amount) },
         { title: 'State', cell: (alert) => <AlertState alert={alert} /> },
       ]}
     />

@@ -108,7 +108,8 @@ function RuleList({ stream }: { stream: Stream }) {
                 { title: 'Alerts', minor: true, kind: 'number', cell: (rule) => count(qualityOf(rule)?.alerts) },
                 { title: 'Precision', kind: 'number', cell: (rule) => percent(qualityOf(rule)?.precision) },
                 stream.amount !== null && {
-                  title: 'Money caught', minor: true,
+                  title: 'Money caught',
+                  minor: true,
                   kind: 'number',
                   cell: (rule) => money(qualityOf(rule)?.amount_caught),
                 },

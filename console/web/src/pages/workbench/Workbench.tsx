@@ -50,13 +50,19 @@ function Names({ stream }: { stream: string }) {
 
   return (
     <Panel title="Names that a condition can use" sql={[words]}>
-      <Rows of={words}>{(rows) => (
-        <Table label="Names" rows={rows} columns={[
-          { title: 'Name', cell: (word) => <code>{word.name}</code> },
-          { title: 'Kind', minor: true, cell: (word) => word.kind },
-          { title: 'Meaning', kind: 'wide', cell: (word) => <span className="muted">{meaningOf(word)}</span> },
-        ]} />
-      )}</Rows>
+      <Rows of={words}>
+        {(rows) => (
+          <Table
+            label="Names"
+            rows={rows}
+            columns={[
+              { title: 'Name', cell: (word) => <code>{word.name}</code> },
+              { title: 'Kind', minor: true, cell: (word) => word.kind },
+              { title: 'Meaning', kind: 'wide', cell: (word) => <span className="muted">{meaningOf(word)}</span> },
+            ]}
+          />
+        )}
+      </Rows>
     </Panel>
   );
 }
@@ -240,7 +246,7 @@ function Bench({ stream, rules, rule, words }: { stream: Stream; rules: Rule[]; 
             />
           )}
           <Examples backtest={backtest} outdated={outdated} />
-{!rule && <Names stream={stream.stream} />}
+          {!rule && <Names stream={stream.stream} />}
         </div>
       </div>
     </Page>
