@@ -23,7 +23,7 @@ function Findings({ rows }: { rows: Finding[] }) {
         <Status is={finding.level} />
         <div>
           <p>
-            <strong className="sentence">{finding.description}</strong>
+            <strong>{finding.description}</strong>
           </p>
           <p className="muted small">{[finding.node, finding.name, finding.object].filter(Boolean).join(' · ')}</p>
           {finding.detail && <p>{finding.detail}</p>}

@@ -16,7 +16,7 @@ export function Callout({ tone, children }: { tone: 'error' | 'warning' | 'info'
 export function NoticeText({ notice }: { notice: Notice }) {
   return (
     <>
-      <p className="sentence">{notice.message}</p>
+      <p>{notice.message}</p>
       {notice.detail && <p className="more">{notice.detail}</p>}
       {notice.hint && <p className="more">{notice.hint}</p>}
     </>
@@ -51,7 +51,7 @@ export function Denied({ reason }: { reason: string }) {
   return (
     <div className="denied">
       <Icon name="lock" />
-      <p className="sentence">{reason}</p>
+      <p>{reason}</p>
     </div>
   );
 }

@@ -100,9 +100,7 @@ export function Parts({ stream, parts }: { stream: string; parts: Part[] }) {
           <Condition stream={stream} text={whole.condition} />
         </p>
       )}
-      {whole?.error && !leaves.some((part) => part.error === whole.error) && (
-        <p className="late sentence">{whole.error}</p>
-      )}
+      {whole?.error && !leaves.some((part) => part.error === whole.error) && <p className="late">{whole.error}</p>}
       <ul className="parts">
         {leaves.map((part) => (
           <li key={part.part}>
