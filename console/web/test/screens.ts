@@ -118,7 +118,8 @@ await run({
          SET SESSION AUTHORIZATION ann;
          SELECT risk_alert.add_note(${ALERT}, ${TEXT}), risk_alert.snooze(${ALERT}, now() + '1 day', ${TEXT});
          SELECT risk_alert.propose_changes('payments',
-                  format('SELECT risk_alert.alter_rule(%L, %L, reason => %L)', 'payments', 'large', ${TEXT}), ${TEXT})`);
+                  format('SELECT risk_alert.alter_rule(%L, %L, reason => %L)', 'payments', 'large', ${TEXT}),
+                  ${TEXT})`);
       ann = await logIn('ann', `/alerts/${ALERT}`);
       await panel(ann, 'Activity').waitFor();
       await ann.keyboard.press('l');

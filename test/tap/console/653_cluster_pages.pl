@@ -18,7 +18,8 @@ foreach my $node (@nodes)
 	write_file($hba, "local all ann scram-sha-256\n" . slurp_file($hba));
 	$node->reload;
 }
-$east->safe_psql('postgres', sprintf(q{SELECT risk_alert.add_node('%s', 'host=%s port=%d')}, $_->name, $_->host, $_->port))
+$east->safe_psql('postgres',
+	sprintf(q{SELECT risk_alert.add_node('%s', 'host=%s port=%d')}, $_->name, $_->host, $_->port))
   foreach @nodes;
 $east->safe_psql('postgres', "SELECT risk_alert.add_node_user('ann', '@{[ password_of('ann') ]}')");
 

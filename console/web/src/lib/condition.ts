@@ -99,7 +99,7 @@ function binding(nodes: Node[]): number {
   return joints.length === 0 ? 0 : Math.min(...joints.map((text) => PRECEDENCE.get(text) ?? 0));
 }
 
-/** Shortens the arguments of in_list().  With a cast of anything but an integer, the stored form has its own meaning. */
+/** Shortens the arguments of in_list().  If they cast anything but an integer, their form has its own meaning. */
 function shortenLookup(nodes: Node[], integers: ReadonlySet<string>): Node[] | undefined {
   const [, list, plain, cast] = /^('[^']*')::text, (?:(\w+)|\((\w+)\)::text)$/.exec(print(nodes)) ?? [];
 

@@ -80,11 +80,13 @@ async function askBeforeTakingOver(action: (takeOver: boolean) => Promise<void>)
 }
 
 export function resolveOne({ alert, user, outcome, note, snooze, onResolved, onUndone }: Resolution): Promise<void> {
+  const name = OUTCOMES[outcome].toLowerCase() + (snooze ? ' and snoozed' : '');
+
   return askBeforeTakingOver(async (take_over) => {
     const { notices, sql } = await write('resolve', { alert_id: alert.alert_id, outcome, note, snooze, take_over });
 
     toast({
-      message: `Alert ${alert.alert_id} is resolved as ${OUTCOMES[outcome].toLowerCase()}${snooze ? ' and snoozed' : ''}.`,
+      message: `Alert ${alert.alert_id} is resolved as ${name}.`,
       notices,
       sql,
       undo: () => undo([alert], user, Boolean(snooze)).then(onUndone),

@@ -41,9 +41,7 @@ export function AddToList({ list, subjects = [], note }: { list?: List; subjects
     return (
       <Dialog title="Put on a list">
         <Rows of={lists}>
-          {() => (
-            <Denied reason="There is no list that you may change. An administrator can create one, and grant it to you." />
-          )}
+          {() => <Denied reason="There is no list that you may change. Ask an administrator to create or grant one." />}
         </Rows>
       </Dialog>
     );

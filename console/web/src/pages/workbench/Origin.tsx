@@ -13,7 +13,7 @@ function timeOfShownEvent({ event_list, events, score }: Alert): string | undefi
   return event_list.findLast((event) => event.score === score)?.event_time;
 }
 
-/** The alert that the analyst came from, and whether the edited condition would still fire for the event that it shows */
+/** The alert that the analyst came from, and whether the edited condition would still fire for its event */
 export function Origin({
   id,
   stream,
