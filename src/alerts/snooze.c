@@ -50,7 +50,7 @@ typedef struct Search
 	bool		certain;		/* its snoozes count whichever rules they have */
 	Datum		entity;			/* text */
 	int64		hash;			/* see spelling.c */
-	List	   *rules;			/* RaRules that speak against the event, and are not covered yet */
+	List	   *rules;			/* fired RaRules that count toward an alert, not yet snoozed */
 } Search;
 
 static bool known = false;		/* "any" matches the table */

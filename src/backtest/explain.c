@@ -172,6 +172,10 @@ ra_explain_as_of(PG_FUNCTION_ARGS)
 	inputs = ra_inputs_of_rules(&explanation.rs, earlier);
 	explanation.inputs = &inputs;
 	explanation.recorded = PG_GETARG_JSONB_P(5);
+	if (!JB_ROOT_IS_OBJECT(explanation.recorded))
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("the features of an alert must be a JSON object")));
 	ra_clock_set(PG_GETARG_TIMESTAMPTZ(3));
 
 	/* the session keeps windows by the address of their rule set, which may be reused */

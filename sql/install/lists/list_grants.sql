@@ -26,14 +26,13 @@ CREATE FUNCTION risk_alert_internal._has_full_grant(caller regrole, function tex
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
-    RETURN NOT pg_has_role(caller, 'risk_alert_analyst', 'USAGE')
-        OR EXISTS (SELECT FROM pg_proc p, aclexplode(p.proacl) a
+    RETURN EXISTS (SELECT FROM pg_proc p, aclexplode(p.proacl) a
                     WHERE p.oid = function::regproc AND a.grantee <> 'risk_alert_analyst'::regrole
                       AND (a.grantee = 0 OR pg_has_role(caller, a.grantee, 'USAGE')));
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._has_full_grant(regrole, text) IS
-    'internal: does a role that may execute a function have that privilege other than as an analyst?';
+    'internal: may a role execute a function other than as an analyst?';
 REVOKE ALL ON FUNCTION risk_alert_internal._has_full_grant(regrole, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._check_list_grant(list_name text, caller regrole, function text) RETURNS void

@@ -43,14 +43,20 @@ COMMENT ON COLUMN risk_alert.list_past_since.since IS 'the earliest of these: en
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.list_past', '');
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.list_past_since', '');
 
--- A cluster-wide change brings the publisher's time in a setting, which counts only for administrators.
+-- A cluster-wide change brings the publisher's time in a setting, which counts only for administrators.  It may differ
+-- from this node's only as much as clocks plausibly do, so that nobody can backdate the history.
 CREATE FUNCTION risk_alert_internal._list_time() RETURNS timestamptz
     LANGUAGE plpgsql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
+DECLARE
+    given timestamptz;
 BEGIN
     IF current_setting('risk_alert_list.time', true) <> '' AND pg_has_role(session_user, 'risk_alert_admin', 'MEMBER') THEN
-        RETURN current_setting('risk_alert_list.time');
+        given := current_setting('risk_alert_list.time');
+        IF given BETWEEN now() - interval '5 minutes' AND clock_timestamp() + interval '5 minutes' THEN
+            RETURN given;
+        END IF;
     END IF;
     RETURN now();
 END

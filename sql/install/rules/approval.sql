@@ -199,13 +199,13 @@ COMMENT ON FUNCTION risk_alert_internal._screen_list(risk_alert.stream) IS
     'internal: the arguments of a stream''s screens; "other" describes a trigger that add_screen() would not make';
 REVOKE ALL ON FUNCTION risk_alert_internal._screen_list(risk_alert.stream) FROM PUBLIC;
 
-CREATE FUNCTION risk_alert_internal._note_dropped_screen(s risk_alert.stream, caller regrole) RETURNS void
+CREATE FUNCTION risk_alert_internal._note_dropped_screen(s risk_alert.stream, screens jsonb, caller regrole) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
     INSERT INTO risk_alert.dropped_screen
-        SELECT s.stream_id, risk_alert_internal._screen_list(s)
+        SELECT s.stream_id, screens
          WHERE current_setting('risk_alert.require_approval', true)::bool
            AND EXISTS (SELECT FROM risk_alert.rule r WHERE r.stream_id = s.stream_id AND r.status = 'active')
            AND NOT EXISTS (SELECT FROM pg_roles u
@@ -213,9 +213,9 @@ BEGIN
         ON CONFLICT DO NOTHING;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._note_dropped_screen(risk_alert.stream, regrole) IS
-    'internal: before screens are dropped, has the commit check that they are back, if approval is required';
-REVOKE ALL ON FUNCTION risk_alert_internal._note_dropped_screen(risk_alert.stream, regrole) FROM PUBLIC;
+COMMENT ON FUNCTION risk_alert_internal._note_dropped_screen(risk_alert.stream, jsonb, regrole) IS
+    'internal: after screens were dropped, has the commit check that they are back, if approval is required';
+REVOKE ALL ON FUNCTION risk_alert_internal._note_dropped_screen(risk_alert.stream, jsonb, regrole) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._check_dropped_screen() RETURNS trigger
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER

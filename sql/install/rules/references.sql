@@ -239,6 +239,11 @@ BEGIN
                       WITH ORDINALITY x
          WHERE x.ordinality > kept ORDER BY x.ordinality
     LOOP
+        -- a reference decides the types, and so the casts, in the rules of other authors
+        IF NOT has_function_privilege(caller, 'risk_alert.create_reference'::regproc, 'EXECUTE') THEN
+            RAISE insufficient_privilege USING MESSAGE = format('only administrators can create or change reference "%s"', w.name),
+                HINT = 'Leave the references as they are, or let a member of risk_alert_admin propose the change.';
+        END IF;
         BEGIN
             PERFORM risk_alert_internal._add_reference(s, w.name, w."table"::regclass, w.match, w.order_by,
                                                        quote_ident(w.valid_from), 'pg_catalog, pg_temp', caller);

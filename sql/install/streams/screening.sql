@@ -262,15 +262,17 @@ AS $$
 DECLARE
     caller regrole := risk_alert_internal._caller(ticket);
     s risk_alert.stream := risk_alert_internal._find_stream(stream_name);
+    screens jsonb;
 BEGIN
     PERFORM risk_alert_internal._check_table_exists(s);
     PERFORM risk_alert_internal._check_access(s.relation, caller, true);
-    PERFORM risk_alert_internal._note_dropped_screen(s, caller);
+    screens := risk_alert_internal._screen_list(s);
     IF NOT risk_alert_internal._drop_screens(s.relation) THEN
         RAISE undefined_object USING
             MESSAGE = pg_catalog.format('stream "%s" is not screened', s.name),
             HINT = pg_catalog.format('SELECT risk_alert.add_screen(%L)', s.name);
     END IF;
+    PERFORM risk_alert_internal._note_dropped_screen(s, screens, caller);
     PERFORM risk_alert_internal._remind_of_screens(s);
 END
 $$;

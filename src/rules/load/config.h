@@ -76,6 +76,7 @@ typedef struct RaFeatureRow
 	int			last;			/* 0: all events of the window count */
 	char	   *entity_sql;		/* unless NULL, "entity" has only the labels of these */
 	char	   *lookup_sql;		/* likewise */
+	bool		proposed;		/* part of a rule set that nobody has approved */
 } RaFeatureRow;
 
 typedef struct RaRuleRow
@@ -97,7 +98,7 @@ typedef struct RaRuleRow
 	char	   *former_condition;	/* for entities outside the rollout, or NULL */
 	int			former_points;		/* these two are set if that is */
 	Oid			former_owner;
-	bool		former_suspended;	/* errors of the new condition alone do not cause that */
+	bool		former_suspended;	/* the former condition is suspended too */
 } RaRuleRow;
 
 typedef struct RaModelRow

@@ -102,7 +102,7 @@ load_amount(RaLoader *loader, const char *name)
 		loader->uses->columns = bms_add_member(loader->uses->columns, attno);
 }
 
-/* Another step.  The stream depends on what its label uses, but events do not carry that. */
+/* Record the label's dependencies, which events do not carry.  Run by ra_attempt(). */
 static void
 load_label(void *arg)
 {

@@ -45,6 +45,7 @@
 #include "features/last.h"
 #include "features/spread/placement.h"
 #include "rules/parse/entity.h"
+#include "rules/parse/feature_type.h"
 #include "rules/score/guard.h"
 #include "rules/load/loader.h"
 #include "rules/load/models.h"
@@ -517,6 +518,8 @@ load_feature(void *arg)
 	ra_aggregate_types(feature->function,
 					   value != NULL ? getBaseType(exprType(value)) : InvalidOid,
 					   &value_class, &feature->result_type);
+	if (row->proposed)
+		ra_check_feature_type(row->owner, feature->result_type, RelationGetRelid(names.rel));
 	if (type_is_collatable(feature->result_type))
 		feature->collation = exprCollation(value);
 

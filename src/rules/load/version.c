@@ -363,6 +363,7 @@ read_version(const RaRuleSet *present, const Source *source, RaVersion *version)
 		row->last = DatumGetInt32(value_at(i, 14));
 		row->entity_sql = text_at(i, 15);
 		row->lookup_sql = text_at(i, 16);
+		row->proposed = version->number < 0;
 		version->features = lappend(version->features, row);
 	}
 	MemoryContextSwitchTo(spi);

@@ -18,6 +18,7 @@
 #include "rules/load/load.h"
 #include "rules/parse/checks.h"
 #include "rules/parse/entity.h"
+#include "rules/parse/feature_type.h"
 
 /* Arguments and result columns of _check_feature() */
 enum
@@ -160,6 +161,7 @@ check_aggregate(Feature *feature, const char *aggregate, const char *filter_text
 	check_function(feature, function, fraction);
 	ra_aggregate_types(function, value != NULL ? getBaseType(exprType(value)) : InvalidOid,
 					   &value_class, &result_type);
+	ra_check_feature_type(feature->owner, result_type, RelationGetRelid(names->rel));
 	feature->values[OUT_RESULT_TYPE] = ObjectIdGetDatum(result_type);
 	set_text(feature, OUT_FUNCTION, ra_aggregate_write(function, fraction));
 	if (value != NULL)

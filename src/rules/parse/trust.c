@@ -148,7 +148,6 @@ ra_trust_constant(ParseState *pstate, Oid type, int location)
 	return trust.reader;
 }
 
-/* Add the common hint to an ereport() */
 /* What error messages call the restricted expression */
 static const char *
 subject(void)
@@ -156,6 +155,7 @@ subject(void)
 	return ra_trust_label ? "a stream's label" : "a superuser's rule or feature";
 }
 
+/* Add the common hint to an ereport() */
 static int
 errhint_trust(void)
 {
