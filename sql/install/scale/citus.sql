@@ -105,7 +105,7 @@ BEGIN
     ELSIF EXISTS (SELECT FROM pg_foreign_server s WHERE s.srvname = asked.result) THEN
         RAISE duplicate_object USING MESSAGE = format('the name of node %s:%s is taken', host, port),
             DETAIL = format('There is a foreign server "%s" already.', asked.result),
-            HINT = 'Give each node its own risk_alert.node_name, and drop servers that were made by hand.';
+            HINT = 'Give each node its own risk_alert.node_name, and drop servers that were made by hand or under a former name.';
     END IF;
 
     -- as with Citus itself, each role connects under its own name, with the credentials that Citus has for it
