@@ -301,7 +301,10 @@ SELECT role, f.proname AS function, c.proname AS lacks
  WHERE NOT f.prosecdef AND has_function_privilege(role, f.oid, 'EXECUTE') AND NOT has_function_privilege(role, c.oid, 'EXECUTE')
    AND f.body ~ ('risk_alert(_internal)?\.' || c.proname || '\(')
    -- these check first whether the caller may
-   AND (f.proname, c.proname) NOT IN (('_publish_entries', '_publish_list'), ('_try_statements', 'drop_rule'))
+   AND (f.proname, c.proname) NOT IN (('_publish_entries', '_publish_list'), ('_try_statements', 'drop_rule'),
+                                      ('_try_statements', '_begin_trial'), ('_try_statements', '_end_trial'),
+                                      ('_try_statements', '_check_proposed_statements'),
+                                      ('_try_changes', 'drop_rule'), ('_try_changes', '_propose_changes'))
  ORDER BY 1, 2, 3;
 
 DROP SCHEMA ro CASCADE;

@@ -31,12 +31,13 @@ DECLARE
       set_deadline() set_breaker() _set_breaker() set_audit_sample() _set_audit_sample()
       create_list() drop_list() _create_list() _drop_list() grant_list() revoke_list() _grant_list()
       import_rules() _import_rules() restore_rule_set() _restore_rule_set()
+      _check_proposed_statements() _begin_trial() _end_trial() _propose_changes()
       approve_changes() _approve_changes() list_entries=arwd'],
 
     -- Analysts propose changes, withdraw their own proposals, and change lists that were granted to them
     ['risk_alert_admin risk_alert_analyst',
-     'propose_changes() reject_changes() backtest_changes() _try_changes() _propose_changes() _reject_changes()
-      _try_statements() _try_for_analyst() _begin_trial() _end_trial() _changed_rule_set()
+     'propose_changes() reject_changes() backtest_changes() _try_changes() _propose_for_analyst() _reject_changes()
+      _try_statements() _try_for_analyst() _changed_rule_set()
       list_add() list_remove() replace_list() file_lines() _list_add() _list_remove() _replace_list()
       _publish_entries() _publish_granted() _publish_replacement() _clean_values() _not_emptied()'],
 

@@ -64,7 +64,7 @@ AS $$
         SELECT u.name, u.ours, (SELECT string_agg(e.value, ' ')
                                   FROM jsonb_each_text(CASE WHEN u.ours THEN u.proposed ELSE u.present END) e
                                  WHERE e.key IN ('condition', 'aggregate', 'filter', 'inputs', 'match', 'entity_sql',
-                                                 'lookup_sql', 'since'))
+                                                 'lookup_sql', 'since', 'former_condition', 'reason', 'order_by'))
           FROM unit u WHERE (u.ours OR u.theirs) AND u.kind <> 'setting'
     ), merged AS (
         SELECT u.kind, u.name, u.place,

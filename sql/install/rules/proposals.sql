@@ -1,5 +1,22 @@
 -- Proposals: making, showing, approving and rejecting them.  approval.sql says when one is needed.
 
+-- A proposal does not follow renames, and the former name may belong to another column by now.
+CREATE FUNCTION risk_alert_internal._renamed_since(p risk_alert.proposal) RETURNS text
+    LANGUAGE sql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT string_agg(DISTINCT format('column "%s"', r.former_name), ', ')
+      FROM risk_alert.renamed_column r,
+           (SELECT o.content FROM risk_alert_internal._objects(p.definition) o
+            EXCEPT SELECT o.content FROM risk_alert_internal._objects(p.base) o) changed,
+           jsonb_path_query(changed.content, 'strict $.** ? (@.type() == "string")') expression
+     WHERE r.renamed_at > p.proposed_at AND r.stream IN (p.stream, changed.content ->> 'source')
+       AND risk_alert_internal._mentions(expression #>> '{}', r.former_name)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._renamed_since(risk_alert.proposal) IS
+    'internal: the columns that a proposal''s changes name and that have been renamed since';
+REVOKE ALL ON FUNCTION risk_alert_internal._renamed_since(risk_alert.proposal) FROM PUBLIC;
+
 CREATE FUNCTION risk_alert_internal._merge_proposal(p risk_alert.proposal, OUT definition jsonb, OUT conflict text)
     LANGUAGE plpgsql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -15,9 +32,11 @@ BEGIN
     SELECT m.definition, m.conflict INTO definition, conflict
       FROM risk_alert_internal._merge(p.base, p.definition, risk_alert_internal._definition(s.stream_id),
                                       pg_get_userbyid(p.proposed_by)) m;
-    IF p.screens -> 'before' <> risk_alert_internal._screen_list(s) THEN
-        conflict := concat_ws(', ', conflict, 'the screen');
-    END IF;
+    conflict := NULLIF(concat_ws(
+        ', ', conflict, risk_alert_internal._renamed_since(p),
+        CASE WHEN (definition ->> 'review_at')::int > (definition ->> 'deny_at')::int THEN 'the thresholds' END,
+        CASE WHEN definition ? 'label_delay' AND NOT definition ? 'label' THEN 'setting "label"' END,
+        CASE WHEN p.screens -> 'before' <> risk_alert_internal._screen_list(s) THEN 'the screen' END), '');
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._merge_proposal(risk_alert.proposal) IS
@@ -55,13 +74,12 @@ COMMENT ON COLUMN risk_alert.proposals.reason IS 'why the proposal was rejected'
 COMMENT ON COLUMN risk_alert.proposals.conflict IS
     'what has changed since an open proposal was made, so that it cannot be approved; NULL if nothing has';
 
-CREATE FUNCTION risk_alert_internal._propose_changes(stream_name text, change text, note text, result jsonb, ticket bigint)
+CREATE FUNCTION risk_alert_internal._store_proposal(stream_name text, change text, note text, result jsonb, caller regrole)
     RETURNS bigint
-    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
-    caller regrole := risk_alert_internal._caller(ticket);
     s risk_alert.stream := risk_alert_internal._find_stream(stream_name);
     base jsonb := result -> 'base';
     wanted jsonb := result -> 'definition';
@@ -78,18 +96,47 @@ BEGIN
             HINT = 'Use risk_alert.drop_screen() and risk_alert.add_screen().';
     END IF;
     IF wanted -> 'models' <> '[]' THEN
-        -- nobody deletes its files for want of seeing it
+        -- keep concurrent changes from deleting the model files before this proposal is visible
         PERFORM FROM risk_alert.stream t WHERE t.stream_id = s.stream_id FOR SHARE;
     END IF;
     wanted := risk_alert_internal._take_files(s.stream_id, wanted);
-    INSERT INTO risk_alert.proposal (stream_id, stream, change, note, base, definition, screens, proposed_by, proposed_login)
+    INSERT INTO risk_alert.proposal (stream_id, stream, change, note, base, definition, screens, proposed_by, proposed_login,
+                                     proposed_at)
         VALUES (s.stream_id, s.name, change, note, base - 'files', wanted,
                 CASE WHEN screens IS NOT NULL
                      THEN jsonb_build_object('before', risk_alert_internal._screen_list(s), 'after', screens) END,
-                caller::oid, session_user)
+                caller::oid, session_user, clock_timestamp())
         RETURNING proposal_id INTO id;
     RETURN id;
 END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._store_proposal(text, text, text, jsonb, regrole) IS
+    'internal: stores the result of a trial as a proposal';
+REVOKE ALL ON FUNCTION risk_alert_internal._store_proposal(text, text, text, jsonb, regrole) FROM PUBLIC;
+
+-- The result of the trial does not pass through the analyst's hands, so it cannot be forged.
+CREATE FUNCTION risk_alert_internal._propose_for_analyst(stream_name text, change text, note text, path text, ticket bigint)
+    RETURNS bigint
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    caller regrole := risk_alert_internal._caller(ticket);
+    result jsonb := risk_alert_internal._try_literal_calls(stream_name, change, path, caller);
+BEGIN
+    RETURN risk_alert_internal._store_proposal(stream_name, change, note, result, caller);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._propose_for_analyst(text, text, text, text, bigint) IS
+    'internal: propose_changes() for a role that may not change rules';
+REVOKE ALL ON FUNCTION risk_alert_internal._propose_for_analyst(text, text, text, text, bigint) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._propose_changes(stream_name text, change text, note text, result jsonb, ticket bigint)
+    RETURNS bigint
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT risk_alert_internal._store_proposal(stream_name, change, note, result, risk_alert_internal._caller(ticket))
 $$;
 COMMENT ON FUNCTION risk_alert_internal._propose_changes(text, text, text, jsonb, bigint) IS 'internal: see propose_changes()';
 REVOKE ALL ON FUNCTION risk_alert_internal._propose_changes(text, text, text, jsonb, bigint) FROM PUBLIC;
@@ -99,8 +146,12 @@ CREATE FUNCTION risk_alert_internal._try_changes(stream text, change text, note 
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
-    result jsonb := risk_alert_internal._try_statements(stream, change, path);
+    result jsonb;
 BEGIN
+    IF NOT has_function_privilege('risk_alert.drop_rule(text, text)', 'EXECUTE') THEN
+        RETURN risk_alert_internal._propose_for_analyst(stream, change, note, path, risk_alert_internal._ticket());
+    END IF;
+    result := risk_alert_internal._try_statements(stream, change, path);
     -- the statements have used up earlier tickets
     RETURN risk_alert_internal._propose_changes(stream, change, note, result, risk_alert_internal._ticket());
 END

@@ -4,7 +4,7 @@
 -- transaction has written show such changes.
 
 -- The result shows only this transaction's work, so concurrent changes do not disturb it.  Changes of rules write the
--- catalogs of triggers, dependencies and tables too, so those are not counted; new tables and columns show elsewhere.
+-- catalogs of triggers, dependencies and tables too, so those are not counted.  New tables and columns show in pg_attribute.
 CREATE FUNCTION risk_alert_internal._outside_state(s risk_alert.stream) RETURNS jsonb
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -48,6 +48,12 @@ COMMENT ON FUNCTION risk_alert_internal._run_literal_calls(text, oid, text) IS
     'internal: calls configuration functions with literal arguments in the name of an analyst';
 REVOKE ALL ON FUNCTION risk_alert_internal._run_literal_calls(text, oid, text) FROM PUBLIC;
 
+CREATE FUNCTION risk_alert_internal._check_proposed_statements(change text) RETURNS void
+    LANGUAGE c STABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_check_proposed_statements';
+COMMENT ON FUNCTION risk_alert_internal._check_proposed_statements(text) IS
+    'internal: refuses commands that a proposal cannot hold, such as TRUNCATE and GRANT';
+REVOKE ALL ON FUNCTION risk_alert_internal._check_proposed_statements(text) FROM PUBLIC;
+
 -- The lock keeps others from changing the rule set under the statements.  It ends with the trial.
 CREATE FUNCTION risk_alert_internal._begin_trial(stream_name text) RETURNS jsonb
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -88,21 +94,31 @@ COMMENT ON FUNCTION risk_alert_internal._end_trial(text, jsonb) IS
     'internal: the base, definition and screens after statements were tried; refuses changes of anything else';
 REVOKE ALL ON FUNCTION risk_alert_internal._end_trial(text, jsonb) FROM PUBLIC;
 
-CREATE FUNCTION risk_alert_internal._try_for_analyst(stream_name text, change text, path text, ticket bigint) RETURNS jsonb
-    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
+CREATE FUNCTION risk_alert_internal._try_literal_calls(stream_name text, change text, path text, analyst regrole) RETURNS jsonb
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
-    caller regrole := risk_alert_internal._caller(ticket);
     result jsonb;
 BEGIN
+    PERFORM risk_alert_internal._not_null('stream,change', stream_name, change);
     result := risk_alert_internal._begin_trial(stream_name);
-    PERFORM risk_alert_internal._run_literal_calls(change, caller, path);
+    PERFORM risk_alert_internal._run_literal_calls(change, analyst, path);
     result := risk_alert_internal._end_trial(stream_name, result);
     RAISE EXCEPTION USING ERRCODE = 'RA002', MESSAGE = 'the statements are tried, and rolled back';
 EXCEPTION WHEN SQLSTATE 'RA002' THEN
     RETURN result;
 END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._try_literal_calls(text, text, text, regrole) IS
+    'internal: the result of _end_trial() for an analyst''s statements';
+REVOKE ALL ON FUNCTION risk_alert_internal._try_literal_calls(text, text, text, regrole) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._try_for_analyst(stream_name text, change text, path text, ticket bigint) RETURNS jsonb
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT risk_alert_internal._try_literal_calls(stream_name, change, path, risk_alert_internal._caller(ticket))
 $$;
 COMMENT ON FUNCTION risk_alert_internal._try_for_analyst(text, text, text, bigint) IS
     'internal: _try_statements() for a role that may not change rules';
@@ -121,6 +137,7 @@ BEGIN
     IF NOT has_function_privilege('risk_alert.drop_rule(text, text)', 'EXECUTE') THEN
         RETURN risk_alert_internal._try_for_analyst(stream, change, path, risk_alert_internal._ticket());
     END IF;
+    PERFORM risk_alert_internal._check_proposed_statements(change);
     BEGIN
         result := risk_alert_internal._begin_trial(stream);
         PERFORM set_config('search_path', path, true);

@@ -101,18 +101,49 @@ as('checker', "SELECT risk_alert.reject_changes($rival, 'too weak')");
 is(as('ann', q{SELECT decided_by, reason FROM risk_alert.proposals WHERE status = 'rejected' ORDER BY proposal_id}),
 	"checker|too weak\nann|", 'a proposal is rejected with a reason, or withdrawn');
 
-my $forged = as('ann', q{SELECT risk_alert_internal._propose_changes('pay', 'x', NULL, jsonb_build_object('base', definition,
+my $forge = q{SELECT risk_alert_internal._propose_changes('pay', 'x', NULL, jsonb_build_object('base', definition,
 		'definition', jsonb_set(definition, '{rules,1,condition}', '"pg_backend_pid() > 0"')), risk_alert_internal._ticket())
-	FROM risk_alert.rule_set_history WHERE stream = 'pay' ORDER BY version DESC LIMIT 1});
-is(as('checker', "SELECT definition #>> '{rules,1,owner}' FROM risk_alert_internal._proposed_rule_set($forged)"), 'ann',
+	FROM risk_alert.rule_set_history WHERE stream = 'pay' ORDER BY version DESC LIMIT 1};
+like(errors('ann', $_), qr/42501/, 'an analyst cannot forge a proposal or lock a stream')
+  foreach $forge, q{SELECT risk_alert_internal._begin_trial('pay')};
+my $forged = as('maker', $forge);
+is(as('checker', "SELECT definition #>> '{rules,1,owner}' FROM risk_alert_internal._proposed_rule_set($forged)"), 'maker',
 	"a changed condition runs as its proposer, whatever owner the proposal names");
+
+# A cast of the analyst's own type would run inside the rules of others
+as('postgres', q{CREATE SCHEMA scratch AUTHORIZATION ann; GRANT USAGE ON SCHEMA scratch TO PUBLIC});
+as('ann', q{CREATE TYPE scratch.t AS ENUM ('a');
+	CREATE FUNCTION scratch.to_int(scratch.t) RETURNS bigint IMMUTABLE RETURN 1;
+	CREATE CAST (scratch.t AS bigint) WITH FUNCTION scratch.to_int AS IMPLICIT;
+	CREATE FUNCTION scratch.f(int) RETURNS int IMMUTABLE RETURN 1;
+	CREATE TABLE scratch.cards (card int PRIMARY KEY, kind scratch.t)});
+my $own_type = qr/only administrators can make a feature of type scratch.t/i;
+like(errors('ann', propose(q{SELECT alter_feature('pay', 'n', aggregate => 'mode(''a''::scratch.t)')})), $own_type,
+	"an analyst's feature cannot have the analyst's type");
+my $swapped = as('ann', propose(q{SELECT alter_feature('pay', 'n', aggregate => 'mode(scratch.f(card))')}));
+as('ann', q{DROP FUNCTION scratch.f; CREATE FUNCTION scratch.f(int) RETURNS scratch.t IMMUTABLE RETURN 'a'::scratch.t});
+like(errors('checker', "SELECT risk_alert.$_($swapped)"), $own_type, "nor get it before $_()")
+  foreach qw(backtest_proposal approve_changes);
+my $with_reference = as('postgres', q{BEGIN; SELECT FROM risk_alert.create_reference('pay', 'c', 'scratch.cards', 'c.card = event.card');
+	SELECT risk_alert.export_rules('pay'); ROLLBACK});
+like(errors('ann', propose($with_reference)), qr/42501: only administrators can create .* reference "c"/,
+	'nor can an analyst import a reference');
+
+my @thresholds = map { as('maker', propose("SELECT risk_alert.alter_stream('other', $_)") =~ s/'pay'/'other'/r) }
+  'deny_at => 60', 'review_at => 75';
+as('maker', propose(q{SELECT risk_alert.create_rule('other', 'new', 'amount > 7')}) =~ s/'pay'/'other'/r);
+as('checker', approve($thresholds[1]));
+as('postgres', 'ALTER TABLE other RENAME amount TO euros; ALTER TABLE other ADD amount numeric');
+is(as('ann', q{SELECT conflict FROM risk_alert.proposals WHERE stream = 'other' AND status = 'open' ORDER BY proposal_id}),
+	qq{the thresholds\ncolumn "amount"}, 'thresholds that cross, and a renamed column, are conflicts');
 
 # ---- nothing is dropped silently ----
 
 foreach my $statement (q{SELECT risk_alert.list_add('stolen', '7')}, q{SELECT risk_alert.create_list('new')},
 	q{SELECT risk_alert.create_rule('other', 'r', 'amount > 1')}, q{SELECT risk_alert.add_screen('other')},
 	q{SELECT risk_alert.set_deadline('low', '1 day')}, q{SELECT risk_alert.set_rule_alarm('pay', 'large', factor => 5)},
-	'INSERT INTO other VALUES (1)', 'CREATE TABLE new (a int)', 'CREATE FUNCTION f() RETURNS int RETURN 1')
+	'INSERT INTO other VALUES (1)', 'CREATE TABLE new (a int)', 'CREATE FUNCTION f() RETURNS int RETURN 1',
+	'TRUNCATE other', 'GRANT SELECT ON other TO bob', 'DO $$ BEGIN CREATE TABLE new (a int); END $$')
 {
 	like(errors('maker', propose("$statement; SELECT risk_alert.alter_rule('pay', 'often', points => 1)")),
 		qr/0A000: a proposal can change only/, "refused: $statement");
@@ -121,6 +152,8 @@ foreach my $statement (q{SELECT risk_alert.list_add('stolen', '7')}, q{SELECT ri
 my $screen = q{SELECT substring(pg_get_triggerdef(oid), 'screen\(.*') FROM pg_trigger WHERE tgname = 'risk_alert_screen'};
 my ($hint) = errors('maker', q{SELECT risk_alert.drop_screen('pay')}) =~ /42501: dropping .* approval.*HINT: +(\N*)/s;
 ok($hint, 'dropping a screen needs approval');
+like(errors('maker', q{BEGIN; SET CONSTRAINTS ALL IMMEDIATE; SELECT risk_alert.drop_screen('pay'); COMMIT}), qr/42501: dropping/,
+	'also with immediate constraints');
 is( errors('maker', q{BEGIN; SELECT risk_alert.drop_screen('pay'); SELECT risk_alert.add_screen('pay', on_deny => 'error'); COMMIT}),
 	'', 'unless the transaction puts it back');
 my $weaker = as('maker', propose(q{SELECT risk_alert.drop_screen('pay'); SELECT risk_alert.add_screen('pay', on_deny => 'skip')}));
@@ -141,6 +174,13 @@ is( as('ann', qq{$add; SELECT added FROM risk_alert.replace_list('stolen', '{7,8
 	'an analyst changes a list that was granted');
 like(errors('bob', $_), qr/42501/, "another cannot: $_") foreach $add, q{SELECT risk_alert.list_remove('stolen', '7')},
   q{SELECT risk_alert.replace_list('stolen', '{1}')}, q{SELECT risk_alert.list_add('stolen', '1', cluster => true)};
+as('postgres', 'CREATE ROLE staff ROLE bob');
+like(errors('bob', q{CREATE TEMP VIEW t AS SELECT risk_alert_internal._ticket(); GRANT SELECT ON t TO staff;
+		BEGIN; SET ROLE staff; SELECT * FROM t \gset
+		RESET ROLE; SELECT risk_alert_internal._list_remove('stolen', '7', NULL, :_ticket)}),
+	qr/42501: permission denied for list/, 'nor in the name of a role that is no analyst');
+is( as('maker', q{SET risk_alert_list.time = '2020-01-01'; SELECT FROM risk_alert.list_add('stolen', '9');
+		SELECT min(changed_at) > now() - interval '1 hour' FROM risk_alert.list_history}), 't', 'nobody can backdate the history');
 as('maker', q{SELECT risk_alert.revoke_list('stolen', 'ann')});
 like(errors('ann', $add), qr/42501/, 'a grant can be revoked');
 
