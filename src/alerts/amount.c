@@ -16,7 +16,6 @@
 #define AMOUNT_MAX "1e100"
 
 static Datum to_numeric(Datum value, Oid type);
-static bool is_in_range(Datum amount);
 
 
 Datum
@@ -26,7 +25,7 @@ ra_amount(const RaRuleSet *rs, const RaRow *row)
 	Datum		amount = rs->amount != 0 ? ra_row_value(&rs->fs, row, rs->amount, &isnull) : 0;
 
 	amount = isnull ? (Datum) 0 : to_numeric(amount, rs->amount_type);
-	return amount != (Datum) 0 && is_in_range(amount) ? amount : (Datum) 0;
+	return amount != (Datum) 0 && ra_amount_is_valid(amount) ? amount : (Datum) 0;
 }
 
 Datum
@@ -66,9 +65,8 @@ to_numeric(Datum value, Oid type)
 	}
 }
 
-/* NaN is not, because it sorts after all numbers */
-static bool
-is_in_range(Datum amount)
+bool
+ra_amount_is_valid(Datum amount)
 {
 	Datum		max = DirectFunctionCall3(numeric_in, CStringGetDatum(AMOUNT_MAX),
 										  ObjectIdGetDatum(InvalidOid), Int32GetDatum(-1));

@@ -20,6 +20,7 @@
 #include "utils/rls.h"
 #include "utils/timestamp.h"
 
+#include "alerts/amount.h"
 #include "backtest/label.h"
 #include "backtest/request.h"
 #include "capture/stream.h"
@@ -274,7 +275,9 @@ ra_backtest_amount(const RaBacktest *test)
 	Datum		amount = test->amount == NULL ? (Datum) 0 :
 		ra_condition_value(test->history.rs, test->amount, &isnull);
 
-	return isnull ? (Datum) 0 : PointerGetDatum(PG_DETOAST_DATUM_COPY(amount));
+	if (isnull || !ra_amount_is_valid(amount))
+		return (Datum) 0;
+	return PointerGetDatum(PG_DETOAST_DATUM_COPY(amount));
 }
 
 void

@@ -186,6 +186,18 @@ SELECT count(*) FILTER (WHERE risk_alert.risk_score('rc', event) > 0) BETWEEN 23
        bool_and(risk_alert.risk_score('rc', event) = risk_alert.risk_score('rc', event || '{}'))
   FROM generate_series(1, 1000) n, jsonb_build_object('amount', n, 'at', '2026-01-01Z') event;
 
+-- claim: if only the new condition has a feature, the stream's entity still divides the events
+CREATE TABLE rc_mail (id int PRIMARY KEY, card int, mail text, amount int, at timestamptz);
+CREATE INDEX ON rc_mail (mail, at);
+SELECT risk_alert.watch('rc_mail', 'at', entity => 'card');
+SELECT risk_alert.create_feature('rc_mail', 'n', 'mail', 'count(*)', '1 day'), risk_alert.create_rule('rc_mail', 'r', 'amount > 100', 60);
+SELECT risk_alert.alter_rule('rc_mail', 'r', condition => 'amount > 500 AND n >= 1', rollout => 50);
+SELECT count(DISTINCT (card, score)) AS sides, count(DISTINCT score) AS scores
+  FROM generate_series(1, 20) card, generate_series(1, 10) mail,
+       risk_alert.risk_score('rc_mail', jsonb_build_object('card', card, 'mail', mail, 'amount', 200, 'at', '2026-01-01Z')) score;
+SELECT risk_alert.unwatch('rc_mail');
+DROP TABLE rc_mail;
+
 SELECT risk_alert.unwatch('rc');
 SELECT risk_alert.drop_list('rc_list');
 DELETE FROM risk_alert.alert WHERE stream = 'rc';

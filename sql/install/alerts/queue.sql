@@ -179,6 +179,17 @@ CREATE FUNCTION risk_alert_internal._first_id(for_other_node bool) RETURNS bigin
 COMMENT ON FUNCTION risk_alert_internal._first_id(bool) IS 'internal: the lowest id of an alert that a queue shows';
 REVOKE ALL ON FUNCTION risk_alert_internal._first_id(bool) FROM PUBLIC;
 
+-- A superuser counts as a member of every role, but does not own everybody's alerts.
+CREATE FUNCTION risk_alert_internal._own_roles(analyst text) RETURNS oid[]
+    LANGUAGE sql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT array_agg(r.oid) FROM pg_roles me, pg_roles r
+     WHERE me.rolname = analyst AND (r.oid = me.oid OR NOT me.rolsuper AND pg_has_role(me.oid, r.oid, 'MEMBER'))
+$$;
+COMMENT ON FUNCTION risk_alert_internal._own_roles(text) IS 'internal: an analyst and the analyst''s groups';
+REVOKE ALL ON FUNCTION risk_alert_internal._own_roles(text) FROM PUBLIC;
+
 -- Finds candidates by an index, and then applies all conditions and the order to them.
 CREATE FUNCTION risk_alert_internal._queue_page(
         queue text, of_stream text, of_severity text, of_rule text, search text, after bigint[], max_rows int,
@@ -195,7 +206,7 @@ CREATE FUNCTION risk_alert_internal._queue_page(
 AS $$
 #variable_conflict use_column
 DECLARE
-    me oid := (SELECT r.oid FROM pg_roles r WHERE r.rolname = analyst);
+    me oid[] := risk_alert_internal._own_roles(analyst);
     first_id bigint := risk_alert_internal._first_id(for_other_node);
     candidates bigint[];
 BEGIN
@@ -203,7 +214,7 @@ BEGIN
         candidates := risk_alert_internal._search_alerts(search);
     ELSIF queue = 'mine' THEN
         candidates := ARRAY(SELECT a.alert_id FROM risk_alert.alert a
-                             WHERE a.status <> 'resolved' AND a.assignee IS NOT NULL AND a.assignee::oid = me);
+                             WHERE a.status <> 'resolved' AND a.assignee IS NOT NULL AND a.assignee::oid = ANY (me));
     ELSIF queue = 'overdue' THEN
         candidates := risk_alert_internal._overdue_alerts(of_stream, of_severity, of_rule, after, max_rows, first_id);
     ELSIF queue = 'resolved' THEN
@@ -228,7 +239,7 @@ BEGIN
                    AND (a.status = 'resolved') = (queue = 'resolved')
                    AND (a.stream = of_stream AND a.severity = of_severity AND a.lead_rule = of_rule
                         AND k.sort_key > after) IS NOT FALSE
-                   AND CASE queue WHEN 'mine' THEN a.assignee::oid = me
+                   AND CASE queue WHEN 'mine' THEN a.assignee::oid = ANY (me)
                                   WHEN 'unassigned' THEN risk_alert_internal._role_exists(a.assignee) IS NOT TRUE
                                   WHEN 'overdue' THEN a.raised_at < now() - d.within
                                   ELSE true END
@@ -332,7 +343,7 @@ CREATE FUNCTION risk_alert_internal._group_counts(search text, analyst text, for
 AS $$
 #variable_conflict use_column
 DECLARE
-    me oid := (SELECT r.oid FROM pg_roles r WHERE r.rolname = analyst);
+    me oid[] := risk_alert_internal._own_roles(analyst);
     first_id bigint := risk_alert_internal._first_id(for_other_node);
     matches bigint[] := risk_alert_internal._search_alerts(search);
 BEGIN
@@ -347,7 +358,7 @@ BEGIN
                              WHERE a.status <> 'resolved' AND a.alert_id >= first_id
                                AND (a.stream, a.lead_rule, a.severity) = (g.stream, g.lead_rule, g.severity)) c
             UNION ALL
-            SELECT a.stream, a.lead_rule, a.severity, 0, 0, count(*), count(*) FILTER (WHERE r.oid = me)
+            SELECT a.stream, a.lead_rule, a.severity, 0, 0, count(*), count(*) FILTER (WHERE r.oid = ANY (me))
               FROM pg_roles r, LATERAL (SELECT * FROM risk_alert.alert a
                                          WHERE a.status <> 'resolved' AND a.assignee IS NOT NULL
                                            AND a.assignee::oid = r.oid OFFSET 0) a
@@ -356,7 +367,7 @@ BEGIN
             UNION ALL
             SELECT a.stream, a.lead_rule, a.severity, count(*), count(*) FILTER (WHERE a.raised_at < now() - d.within),
                    count(*) FILTER (WHERE risk_alert_internal._role_exists(a.assignee)),
-                   count(*) FILTER (WHERE a.assignee::oid = me)
+                   count(*) FILTER (WHERE a.assignee::oid = ANY (me))
               FROM risk_alert.alert a LEFT JOIN risk_alert.alert_deadline d USING (severity)
              WHERE a.alert_id = ANY (matches) AND a.status || '' <> 'resolved' AND a.alert_id + 0 >= first_id
              GROUP BY 1, 2, 3)

@@ -26,7 +26,8 @@ BEGIN
     RETURN QUERY
         SELECT a.raised_at::date, count(*), count(*) FILTER (WHERE a.outcome IS NULL),
                count(*) FILTER (WHERE a.outcome = 'true_positive'), count(*) FILTER (WHERE a.outcome = 'false_positive'),
-               COALESCE(sum(a.amount) FILTER (WHERE a.outcome = 'true_positive'), CASE WHEN count(a.amount) > 0 THEN 0 END),
+               COALESCE(sum(a.amount - COALESCE(again.amount, 0)) FILTER (WHERE a.outcome = 'true_positive'),
+                        CASE WHEN count(a.amount) > 0 THEN 0 END),
                count(*) FILTER (WHERE a.outcome IS NOT NULL AND c.resolved_at - a.raised_at <= d.within),
                count(*) FILTER (WHERE CASE WHEN a.outcome IS NULL THEN now() ELSE c.resolved_at END - a.raised_at > d.within)
           FROM risk_alert.alert a
@@ -34,6 +35,13 @@ BEGIN
           LEFT JOIN (SELECT h.alert_id, max(h.changed_at) AS resolved_at FROM risk_alert.alert_change h
                       WHERE h.action = 'resolved' AND h.changed_at >= COALESCE(from_time, '-infinity')
                       GROUP BY h.alert_id) c USING (alert_id)
+          -- a waiting rule puts an event into a second alert, but its money counts once
+          LEFT JOIN (SELECT e.alert_id, sum(e.amount) AS amount FROM risk_alert.alert_event e
+                      WHERE e.wait > 0 AND EXISTS (
+                                SELECT FROM risk_alert.alert_event f JOIN risk_alert.alert b USING (alert_id)
+                                 WHERE (f.stream_id, f.event_id, f.event_time) = (e.stream_id, e.event_id, e.event_time)
+                                   AND f.wait < e.wait AND b.outcome = 'true_positive' AND b.decision <> 'approve')
+                      GROUP BY e.alert_id) again USING (alert_id)
          WHERE (of_stream IS NULL OR a.stream = of_stream) AND a.event_key IS NOT NULL AND a.decision <> 'approve'
            AND a.raised_at >= COALESCE(from_time, '-infinity') AND a.raised_at < COALESCE(to_time, 'infinity')
          GROUP BY 1;

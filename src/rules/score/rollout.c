@@ -192,7 +192,7 @@ ra_rollout_prepare(RaRuleSet *rs)
 		 */
 		if (rule->changing && !rule->former)
 		{
-			if (rule[1].rollout_entity != NULL)
+			if (rule[1].rollout_entity != NULL || rs->entity != NULL)
 				rule->rollout_entity = rule[1].rollout_entity;
 			rule[1].rollout_entity = rule->rollout_entity;
 		}

@@ -106,6 +106,13 @@ like(messages('ann', "SELECT risk_alert.resolve($bobs[0], 'inconclusive')"), qr/
 is(messages('ann', "SELECT risk_alert.resolve($bobs[1], 'inconclusive', take_over => true)"), '', 'or can be taken over');
 is(messages('bob', "SELECT risk_alert.resolve($bobs[2], 'inconclusive', take_over => false)"), '', 'its assignee is not asked');
 
+as('postgres', "CREATE ROLE team IN ROLE risk_alert_analyst ROLE bob; SELECT risk_alert.assign($bobs[3], 'team')");
+is( as('bob', q{SELECT count(*), min(c.alerts) FROM risk_alert.alert_queue('mine', max_rows => 1000), risk_alert.alert_counts() c
+		WHERE c.value = 'mine'}),
+	as('bob', q{SELECT count(*), count(*) FROM risk_alert.open_alerts WHERE assignee IN ('bob', 'team')}),
+	"a group's alerts are in the queues of its members");
+as('postgres', "SELECT risk_alert.assign($bobs[3], 'bob')");
+
 # ---- notifications ----
 
 sub heard

@@ -100,6 +100,17 @@ my @missed = split /\|/, as($node_a, 'rita', "SELECT
 like($page, qr{Amount missed</td><td class="r">\Q$missed[0]\E</td><td class="r">\Q$missed[1]\E<},
 	'the report has the money missed in the period and in the one before');
 
+as($node_a, 'postgres', q{
+CREATE TABLE odd (id int PRIMARY KEY, card int, amount numeric, fraud bool, at timestamptz DEFAULT now());
+SELECT risk_alert.watch('odd', 'at', entity => 'card', amount => 'amount', label => 'fraud');
+SELECT risk_alert.create_rule('odd', 'now', 'card > 0', 60), risk_alert.create_rule('odd', 'later', 'card > 0', 60, wait => '1 s');
+INSERT INTO odd VALUES (1, 1, 200, true), (2, 1, 'NaN', true), (3, 1, 'Infinity', true)});
+$node_a->poll_query_until('postgres', q{SELECT sum(events) = 6 FROM risk_alert.alerts WHERE stream = 'odd'}) or die 'no second alert';
+as($node_a, 'ann', q{SELECT risk_alert.resolve_alerts(array_agg(alert_id), 'true_positive') FROM risk_alert.alerts WHERE stream = 'odd'});
+is(as($node_a, 'postgres', q{SELECT sum(amount_caught) FROM risk_alert.daily_frauds('odd')}), 200, 'NaN and Infinity spoil no sum');
+is(as($node_a, 'rita', q{SELECT sum(amount_confirmed) FROM risk_alert.daily_alerts('odd')}), 200,
+	'a payment in two confirmed alerts counts once');
+
 $node_b->stop;
 like(($node_a->psql('postgres', "SET ROLE rita; SELECT count(*) FROM $queue"))[2],
 	qr/^\N*WARNING: .*alerts of node "node_b" are missing/, 'a node that is down gives a warning');
