@@ -4,6 +4,10 @@
  *
  * PostgreSQL checks the password.  The console makes sure that it has really done so, that the role cannot
  * take over the server, and that the database is one that the pages can work with.
+ *
+ * Each connection that the server refuses, or accepts without a password, counts as a wrong guess.  libpq
+ * may connect twice, with TLS and without, and reports only whether the second attempt used the password.
+ * The first may have tried it.
  */
 #include <stdatomic.h>
 #include <stdio.h>
@@ -21,7 +25,7 @@ typedef struct Attempt
 	const Credentials *credentials;
 	const char *address;
 	Reply	   *reply;
-	bool		wrong_guess;	/* the server has tried the password, and refused */
+	bool		wrong_guess;	/* the server may have tried the password, and refused it */
 } Attempt;
 
 /*
@@ -139,9 +143,12 @@ open_connection(Attempt *attempt, int timeout)
 	if (PQstatus(conn) != CONNECTION_OK)
 		refuse_failed_connection(attempt, conn);
 	else if (!PQconnectionUsedPassword(conn))
+	{
+		attempt->wrong_guess = true;
 		refuse(attempt, (Refusal) {403, "28000", "the database did not ask for the password",
 			   "With an authentication method such as trust or peer, anybody could log in to the console as this role.",
 			   "In pg_hba.conf, use scram-sha-256 for connections from the console, and reload the server."});
+	}
 	else if (run_command(attempt, conn, settings))
 		return conn;
 	PQfinish(conn);
@@ -155,7 +162,8 @@ open_connection(Attempt *attempt, int timeout)
 static void
 refuse_failed_connection(Attempt *attempt, PGconn *conn)
 {
-	static const char marker[] = "FATAL:  ";
+	/* libpq writes this after the severity of a server's message; the severity itself may be translated */
+	static const char marker[] = ":  ";
 	const char *said = strstr(PQerrorMessage(conn), marker);
 	char		detail[512] = "";
 
@@ -166,8 +174,8 @@ refuse_failed_connection(Attempt *attempt, PGconn *conn)
 	}
 	serve_log("login of \"%s\" from %s failed: %s", attempt->credentials->user, attempt->address, PQerrorMessage(conn));
 
-	attempt->wrong_guess = PQconnectionUsedPassword(conn);
-	if (attempt->wrong_guess)
+	attempt->wrong_guess = said != NULL || PQconnectionUsedPassword(conn);
+	if (PQconnectionUsedPassword(conn))
 		reply_refusal(attempt->reply, &(Refusal) {401, "28P01", "could not log in", said != NULL ? detail : NULL,
 					  "Use the name and the password of your database role."});
 	else

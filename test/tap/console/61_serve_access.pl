@@ -274,12 +274,28 @@ note('TLS');
 	is($console->try_login('ann')->{status}, 503, 'one with the certificate of another host does not');
 	like($console->logged, qr/does not match host name/, '  and the log says why');
 	$console->stop;
+
+	# After a wrong password over TLS, libpq tries again without TLS.  There the server asks for no password.
+	write_file($node->data_dir . '/pg_hba.conf',
+		"local all all trust\nhostssl all all 127.0.0.1/32 scram-sha-256\nhostnossl all bob 127.0.0.1/32 trust\n");
+	$node->restart;
+	$console = start_console($node, @files, '--database', console_conninfo($node) . ' sslmode=prefer');
+	foreach my $case ([ 'ann', 'refuses' ], [ 'bob', 'trusts' ])
+	{
+		my ($user, $what) = @$case;
+		is($console->try_login($user)->{status}, 200, "$user can log in over TLS");
+		ok((grep { $console->try_login($user, "guess $_")->{status} == 429 } 1 .. 10),
+			"  and guesses are throttled, although the server $what the role without TLS");
+	}
+	$console->stop;
 }
 
 $node->stop;
 $console = start_console($node, @files);
 like($console->logged, qr/warning: the database server does not accept connections/,
 	'it starts without the database, and warns');
+is(join(' ', map { $console->try_login('ann')->{status} } 1 .. 7), join(' ', (503) x 7),
+	'logins that do not reach the server are not throttled');
 $console->stop;
 
 done_testing();
