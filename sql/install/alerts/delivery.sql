@@ -541,7 +541,8 @@ REVOKE ALL ON FUNCTION risk_alert.lease_deliveries(text, int, interval, bool, te
 --   delivered     the receiver has accepted the message
 --   refused       it has not accepted this message; others may succeed
 --   unavailable   it cannot be reached or is overloaded; after eight failures in a row the whole destination pauses,
---                 so that a large backlog is not tried row by row
+--                 so that a large backlog is not tried row by row.  Slack and e-mail also pause after refusals,
+--                 since each of their messages carries the whole backlog
 --   gone          it has answered 410; the destination is disabled and keeps its backlog
 --   interrupted   the sender is stopping; the deliveries are due again at once
 --
@@ -558,6 +559,7 @@ DECLARE
     moment CONSTANT timestamptz := clock_timestamp();
     r record;
     finished bigint;
+    most_attempts int;
 BEGIN
     FOR r IN
         SELECT j.lease, j.outcome, "left"(j.error, 200) AS error, 0.5 + random() / 2 AS jitter,
@@ -578,12 +580,15 @@ BEGIN
             CONTINUE WHEN NOT FOUND;
             d.last_message_at := NULL;
         ELSIF r.outcome IN ('refused', 'unavailable', 'gone') THEN
-            -- The wait doubles with each attempt, up to an hour.
+            -- The wait doubles with each attempt, up to an hour.  A group waits as long as its most often tried
+            -- delivery, or else a steady flow of new alerts would keep the wait short.  Urgent ones count their own.
+            SELECT max(o.attempts) INTO most_attempts FROM risk_alert.delivery o WHERE o.lease = r.lease;
             UPDATE risk_alert.delivery o
                SET lease = NULL, leased_until = NULL, last_error = r.error,
                    first_failed_at = COALESCE(o.first_failed_at, moment),
-                   next_attempt_at = moment + r.jitter * LEAST(d.retry_wait * 2 ^ LEAST(o.attempts - 1, 20),
-                                                               interval '1 hour'),
+                   next_attempt_at = moment + r.jitter * LEAST(
+                       d.retry_wait * 2 ^ LEAST(CASE WHEN o.urgent THEN o.attempts ELSE most_attempts END - 1, 20),
+                       interval '1 hour'),
                    status = CASE WHEN o.first_failed_at + d.retry_for <= moment THEN 'failed' ELSE 'pending' END,
                    finished_at = CASE WHEN o.first_failed_at + d.retry_for <= moment THEN moment END
              WHERE o.lease = r.lease;
@@ -594,7 +599,8 @@ BEGIN
             d.last_message_at := NULL;
             d.disabled := d.disabled OR r.outcome = 'gone';
             d.paused_until := GREATEST(d.paused_until, r.not_before,
-                CASE WHEN r.outcome = 'unavailable' AND d.failures >= 8 THEN moment + r.jitter * d.retry_wait END);
+                CASE WHEN (r.outcome = 'unavailable' OR d.kind <> 'webhook') AND d.failures >= 8
+                     THEN moment + r.jitter * d.retry_wait END);
         ELSE
             RAISE invalid_parameter_value USING
                 MESSAGE = format('unknown outcome "%s"', r.outcome),

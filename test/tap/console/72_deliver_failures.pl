@@ -158,4 +158,31 @@ sql(sprintf($finish, $current, 'delivered')) foreach 1 .. 2;
 is(sql(q{SELECT state, pending, delivered FROM risk_alert.stat_deliveries WHERE destination = 'race'}), 'ok|0|1',
 	'the result of an expired lease is ignored, and a repeated result counts once');
 
+# A channel that refuses each message, while alerts keep coming
+sql(q{SET ROLE sender;
+	  SELECT risk_alert.declare_destinations('[{"name": "deaf", "kind": "slack", "retry_wait": "1 min"}]')});
+
+sub refuse_next_alert
+{
+	my ($severity) = @_;
+
+	pay($node, 1, $severity);
+	return sql(q{SET ROLE sender; SELECT FROM risk_alert.queue_deliveries('deaf');
+		SELECT FROM risk_alert.finish_deliveries('deaf', (
+			SELECT jsonb_agg(jsonb_build_object('lease', lease, 'outcome', 'refused'))
+			  FROM risk_alert.lease_deliveries('deaf', 1, '1 hour') WHERE part = 'title'))});
+}
+
+my $deaf = q{FROM risk_alert.deliveries d JOIN risk_alert.stat_deliveries s USING (destination)
+			 WHERE destination = 'deaf'};
+refuse_next_alert('high') foreach 1 .. 5;
+is(sql("SELECT min(d.next_attempt_at - s.last_error_at) >= '8 min' $deaf"), 't',
+	'the wait of a group doubles, although it has a new alert in each attempt');
+refuse_next_alert('critical');
+is(sql("SELECT count(*) $deaf AND d.next_attempt_at <= s.last_error_at + '1 min'"), 1,
+	'only an urgent alert is retried sooner');
+refuse_next_alert('critical') foreach 7 .. 8;
+is(sql(q{SELECT paused_until >= last_error_at + '30 s' FROM risk_alert.destination WHERE name = 'deaf'}), 't',
+	'after eight refusals, urgent alerts wait too');
+
 done_testing();
