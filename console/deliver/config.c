@@ -210,7 +210,7 @@ read_setting(Reader *reader, const DlIniLine *line)
 	}
 }
 
-/* Checks what holds for the values of all settings.  Returns as a parser does. */
+/* Checks what holds for the values of all settings.  Returns what is wrong, or NULL. */
 static const char *
 check_value(const DlIniLine *line)
 {

@@ -9,7 +9,7 @@
  *	 mentions and links are escaped as well.
  * - In e-mail the body is plain text in base64, and a subject that is not simple is encoded as RFC 2047 describes.
  *
- * In both, such text is kept on one line, so that it cannot imitate another alert of the message.
+ * In Slack and e-mail, such text is kept on one line, so that it cannot imitate another alert of the message.
  */
 #include <stdlib.h>
 #include <string.h>

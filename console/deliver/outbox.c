@@ -153,8 +153,8 @@ dl_outbox_free(DlOutbox *outbox)
 }
 
 /*
- * The connection string overrides the options before it.  They make a vanished server show within a minute, and
- * choose the primary if the string has several hosts.
+ * Connects to the database.  The defaults here detect a dead server within a minute, and choose the primary among
+ * several hosts.  The operator's connection string overrides those that come before "dbname".
  */
 static bool
 connect_database(DlOutbox *outbox)
@@ -174,7 +174,7 @@ connect_database(DlOutbox *outbox)
 		return false;
 	PQsetNoticeReceiver(outbox->connection, log_notice, outbox);
 
-	/* Such a server would refuse to send a value that is not UTF-8, and so hold up all alerts behind it. */
+	/* Turn off conversion for SQL_ASCII: one value that is not UTF-8 would raise an error, and hold up all alerts. */
 	encoding = PQparameterStatus(outbox->connection, "server_encoding");
 	return encoding == NULL || strcmp(encoding, "SQL_ASCII") != 0 ||
 		PQsetClientEncoding(outbox->connection, "SQL_ASCII") == 0;
@@ -221,7 +221,7 @@ put_list(FILE *out, const char *key, const DlList *list)
 	fputc(']', out);
 }
 
-/* Fills the message from the rows that have the first one's lease.  Returns the row after them. */
+/* Fills the message from row "first" and the following rows with the same lease.  Returns the next row's number. */
 static int
 read_message(const PGresult *rows, int first, DlMessage *message)
 {

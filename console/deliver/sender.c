@@ -33,7 +33,7 @@
 #define MAX_RECONNECT_WAIT	4000
 #define FAILURE_LOG_INTERVAL 60000
 #define TRANSFER_GRACE		2000	/* how long transfers may go on after a request to stop */
-#define THREAD_GRACE		5000	/* and how long the threads may */
+#define THREAD_GRACE		5000	/* how long to wait for the threads after that request */
 
 /* Room for one transfer; free if transfer.curl is NULL */
 typedef struct Slot
@@ -58,7 +58,7 @@ typedef struct Sender
 	int64_t		next_poll;		/* when to ask the database again, or to connect again */
 	int			reconnect_wait;
 	int64_t		next_failure_log;
-	bool		failure_logged; /* whether the log's last word on the receiver is a failure */
+	bool		failure_logged; /* a failure was logged, and nothing has succeeded since */
 } Sender;
 
 static atomic_bool stop_requested;
@@ -128,7 +128,7 @@ start_sender(const DlSection *database, const DlSection *destination)
 	dl_outbox_init(&sender->outbox, database, destination);
 	sender->multi = dl_allocated(curl_multi_init());
 
-	/* By default the cache of connections shrinks whenever few transfers run. */
+	/* Keep a connection for each slot.  By default, libcurl closes idle ones whenever few transfers run. */
 	curl_multi_setopt(sender->multi, CURLMOPT_MAXCONNECTS, (long) destination->concurrency);
 	running_threads++;
 	if (pthread_create(&sender->thread, NULL, run_sender, sender) != 0)

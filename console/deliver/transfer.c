@@ -127,8 +127,8 @@ prepare_request(DlTransfer *transfer, const char *id, time_t now)
 }
 
 /*
- * smtp:// requires STARTTLS, except on the loopback address if no ca_file is set.  Merely trying it would let anybody
- * on the way turn it off.
+ * Sets the options for e-mail.  smtp:// requires STARTTLS, except with allow_unencrypted, or on the loopback address
+ * without ca_file.  It is never merely tried, since anybody on the way could then turn it off.
  */
 static void
 prepare_mail(DlTransfer *transfer)

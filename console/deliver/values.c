@@ -219,7 +219,7 @@ dl_parse_secret(char *value, void *field)
 	return secret->length >= 24 && secret->length <= 64 ? NULL : problem;
 }
 
-/* Checks a destination's url, which depends on its other settings, and sets is_loopback.  Returns as a parser does. */
+/* Checks a destination's url against its other settings, and sets is_loopback.  Returns what is wrong, or NULL. */
 const char *
 dl_check_url(DlSection *destination)
 {

@@ -7,7 +7,7 @@
  * 1. json_each_text() splits the request's body into the values of the parameters.
  * 2. The route's statement is prepared, to learn the names and types of its columns.
  * 3. It runs inside a query that turns each row into a JSON object.  The rows are fetched one at a time, so
- *    that a result that is too large is never held in memory.
+ *    that the statement can be cancelled as soon as its result exceeds the limit.
  *
  * Only the thread that runs a statement cancels it; other threads ask for that by changing the session's
  * ticket.  So a cancel request cannot hit the statement of a later call.
@@ -49,10 +49,10 @@ typedef struct Call
 	Reply	   *reply;			/* has a status as soon as a step has failed */
 	PGconn	   *conn;
 	int			timeout;		/* of a statement, in seconds */
-	int64_t		cancel_at;		/* no cancel request is sent before; 0 if none may be sent */
+	int64_t		cancel_at;		/* earliest time for a cancel request; 0 if none may be sent */
 
 	/* For slow routes */
-	unsigned int ticket;
+	unsigned int ticket;		/* the session's slow_ticket when the call began */
 	int			client_socket;
 
 	PGresult   *arguments;		/* owns the values */
@@ -335,6 +335,7 @@ await_result(Call *call)
 	return PQgetResult(call->conn);
 }
 
+/* Has the session ended?  For a slow route also: has it been cancelled or replaced, or has its browser left? */
 static bool
 is_unwanted(const Call *call)
 {
@@ -344,7 +345,7 @@ is_unwanted(const Call *call)
 		(call->ticket != call->session->slow_ticket || serve_client_has_left(call->client_socket));
 }
 
-/* Returns when the server has signalled the backend */
+/* Cancel the running statement, and wait until the server has signalled the backend */
 static void
 send_cancel(PGconn *conn)
 {

@@ -37,7 +37,7 @@ typedef struct Endpoint
 	const char *name;			/* after /api/ */
 	const char *method;
 	bool		needs_session;
-	bool		is_activity;	/* for the idle limit, unless the request says otherwise */
+	bool		is_activity;	/* resets the idle limit, unless X-Background is set */
 	size_t		max_body;
 	void		(*answer) (Request *request);
 } Endpoint;
@@ -49,7 +49,7 @@ struct Request
 	const Endpoint *endpoint;
 	const Route *route;
 	Session    *session;		/* a reference, or NULL */
-	bool		active;			/* what kind of reference */
+	bool		active;			/* whether that reference counts as activity */
 	size_t		received;		/* bytes of the body, also discarded ones */
 	Text		body;
 	Reply		reply;			/* has a status once the request is refused or answered */
@@ -300,7 +300,7 @@ answer_login(Request *request)
 		return;
 	request->active = true;
 
-	/* The new cookie replaces the browser's former one, whose session nobody could end any more */
+	/* End the browser's former session: once its cookie is replaced, nobody could log it out */
 	former = find_session(request, false);
 	if (former != NULL)
 	{

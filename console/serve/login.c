@@ -17,7 +17,7 @@
 #include "serve/login.h"
 #include "serve/throttle.h"
 
-/* Each of them takes connection slots of the server, also with a wrong password */
+/* A login in progress takes connection slots of the server, even with a wrong password */
 #define MAX_CONCURRENT_LOGINS 10
 
 typedef struct Attempt

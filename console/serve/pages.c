@@ -56,7 +56,7 @@ pages_check(void)
 	reply_free(&reply);
 }
 
-/* A path that is no file is a view of the application, which index.html finds by itself */
+/* Reply with a file.  Any other path outside /assets/ gets index.html, whose script shows the view for that path. */
 void
 pages_get(const char *path, bool accepts_gzip, Reply *reply)
 {

@@ -2,7 +2,7 @@
  * serve.c
  *	  The command "serve": starts the HTTP server, and watches the sessions until it is told to stop.
  *
- * console/README.md describes the threads and the way of a request.
+ * console/README.md describes the threads, and http.c the phases of a request.
  */
 #include <errno.h>
 #include <netdb.h>
@@ -168,7 +168,7 @@ start_daemon(int listener)
 	return daemon;
 }
 
-/* Once the server runs, the library reports each connection that a client breaks off, which is not logged */
+/* Log libmicrohttpd's errors during start-up only.  Later it would report each connection that a client drops. */
 static void
 log_library_error(void *unused, const char *format, va_list arguments)
 {

@@ -146,7 +146,7 @@ session_end(Session *session, const char *reason)
 		serve_log("session of \"%s\" ended: %s", session->user, reason);
 }
 
-/* Wait until no other thread uses the connection.  Returns false after so many seconds. */
+/* Wait until no other thread uses the connection.  Returns false if that takes longer than "seconds". */
 bool
 session_lock(Connection *connection, int seconds)
 {
@@ -242,8 +242,9 @@ receive_notice(void *argument, const PGresult *notice)
 }
 
 /*
- * Is there room for another session of this role?  If the role is at its own limit or the table is full, its
- * least recently used session gives way, and the caller must release that.  Needs the table's lock.
+ * Make room for another session of this role, or return false.  If the role is at its own limit or the table is
+ * full, the role's least recently used session is ended and put into *replaced, which the caller must release.
+ * Needs the table's lock.
  */
 static bool
 make_room(const char *user, Session **replaced)

@@ -87,7 +87,7 @@ throttle_refund(const char *role, const char *address)
 	}
 }
 
-/* Case is ignored, as it is by the directory servers that PostgreSQL may pass a password to */
+/* Find a limit's bucket.  The role's case is ignored, because an LDAP server may ignore it too. */
 static int64_t *
 find_bucket(int limit, const char *role, const char *address)
 {
