@@ -109,14 +109,24 @@ AS $$
 DECLARE
     listed jsonb;
     keys jsonb;
+    has_dates bool := EXISTS (
+        SELECT FROM risk_alert.streams s JOIN pg_attribute a ON a.attname = s.event_time AND a.atttypid = 'date'::regtype
+          JOIN pg_class c ON c.oid = a.attrelid JOIN pg_namespace n ON n.oid = c.relnamespace
+         WHERE s.stream = _daily_frauds.stream AND s.table_name = format('%I.%I', n.nspname, c.relname));
 BEGIN
+    -- an event time of type date is midnight UTC, but means that day in every time zone
+    IF has_dates THEN
+        from_time := from_time::timestamp AT TIME ZONE 'UTC';
+        to_time := to_time::timestamp AT TIME ZONE 'UTC';
+    END IF;
     PERFORM set_config('search_path', caller_path, true);
     SELECT pg_catalog.jsonb_agg(f) INTO listed
       FROM risk_alert_internal._list_frauds(stream, from_time, to_time, label, NULL, amount) f;
     PERFORM pg_catalog.set_config('search_path', 'pg_catalog, pg_temp', true);
     keys := jsonb_path_query_array(listed, '$[*] ? (@.event_key != null)');
     RETURN QUERY
-        SELECT f.event_time::date, sum(f.events)::bigint, count(f.event_key), count(c.event_key),
+        SELECT CASE WHEN has_dates THEN (f.event_time AT TIME ZONE 'UTC')::date ELSE f.event_time::date END,
+               sum(f.events)::bigint, count(f.event_key), count(c.event_key),
                sum(CASE WHEN c.event_key IS NOT NULL THEN f.amount WHEN f.amount IS NOT NULL THEN 0 END),
                sum(CASE WHEN c.event_key IS NULL THEN f.amount WHEN f.amount IS NOT NULL THEN 0 END)
           FROM jsonb_to_recordset(listed) f (event_key text, event_time timestamptz, amount numeric, events bigint)

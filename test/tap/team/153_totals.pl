@@ -111,6 +111,13 @@ is(as($node_a, 'postgres', q{SELECT sum(amount_caught) FROM risk_alert.daily_fra
 is(as($node_a, 'rita', q{SELECT sum(amount_confirmed) FROM risk_alert.daily_alerts('odd')}), 200,
 	'a payment in two confirmed alerts counts once');
 
+is( as($node_a, 'postgres', q{CREATE TABLE booked (id int PRIMARY KEY, fraud bool, on_day date);
+		INSERT INTO booked VALUES (1, true, '2026-03-01'), (2, true, '2026-04-01');
+		SELECT FROM risk_alert.watch('booked', 'on_day', label => 'fraud');
+		SET timezone = 'America/New_York';
+		SELECT day, frauds FROM risk_alert.daily_frauds('booked', '2026-03-01', '2026-04-01')}),
+	'2026-03-01|1', 'a date is the same day in every time zone');
+
 $node_b->stop;
 like(($node_a->psql('postgres', "SET ROLE rita; SELECT count(*) FROM $queue"))[2],
 	qr/^\N*WARNING: .*alerts of node "node_b" are missing/, 'a node that is down gives a warning');
