@@ -1,4 +1,4 @@
-// The servers of Receiver.pm: HTTP, HTTPS and SMTP on the loopback address.
+// HTTP, HTTPS and SMTP servers on the loopback address, for Receiver.pm.
 //
 // Usage: node Receiver.cjs DIRECTORY
 //
