@@ -42,6 +42,9 @@ BEGIN
     INSERT INTO risk_alert.alert_deadline (severity, within)
         SELECT set_deadline.severity, set_deadline.within WHERE set_deadline.within IS NOT NULL
         ON CONFLICT (severity) DO UPDATE SET within = EXCLUDED.within;
+    IF risk_alert_internal._other_nodes(NULL) <> '{}' THEN
+        RAISE NOTICE 'the deadline applies only to the alerts of this node' USING HINT = 'Set it on every node.';
+    END IF;
 END
 $$;
 COMMENT ON FUNCTION risk_alert.set_deadline(text, interval) IS

@@ -69,6 +69,13 @@ BEGIN
             HINT = 'Create the role on that node, and name it in the user mapping.';
     END IF;
     PERFORM set_config('role', analyst, true), set_config('risk_alert_asked.by', 'analyst', true);
+    IF action IN ('entity_events', 'entity_alerts') THEN
+        -- a policy may depend on settings that only the analyst's own session has
+        IF (SELECT row_security_active(s.table_name) FROM risk_alert.streams s WHERE s.stream = arguments[1]) THEN
+            RAISE insufficient_privilege USING MESSAGE = 'row-level security restricts you on that node',
+                HINT = 'Call the function there.';
+        END IF;
+    END IF;
     RETURN QUERY EXECUTE format('SELECT to_jsonb(r) FROM risk_alert.%I(%s) r', action,
                                 (SELECT string_agg(quote_nullable(a), ', ') FROM unnest(arguments) a));
 END

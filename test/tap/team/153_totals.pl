@@ -76,6 +76,14 @@ as($node_a, 'ann', "SELECT risk_alert.reopen($id)");
 as($node_a, 'ann', q{SELECT risk_alert.list_add('stolen', '7', cluster => true)});
 is(as($node_b, 'rita', 'SELECT value, added_by FROM risk_alert.list_entries'), '7|ann', 'an analyst changes a granted list on all nodes');
 
+as($node_b, 'postgres', 'ALTER TABLE pay ENABLE ROW LEVEL SECURITY');
+like(($node_a->psql('postgres', "SET ROLE rita; SELECT risk_alert.$_('pay', 'card', '1')"))[2],
+	qr/WARNING: .*lacks the rows of node "node_b": .*row-level security/, "$_() warns of a policy on another node")
+  foreach qw(entity_events entity_alerts);
+as($node_b, 'postgres', 'ALTER TABLE pay DISABLE ROW LEVEL SECURITY');
+like(($node_a->psql('postgres', q{SELECT risk_alert.set_deadline('low', NULL)}))[2], qr/NOTICE: .*only to the alerts of this node/,
+	'a deadline is known to be local');
+
 # ---- outcomes ----
 
 as($node_a, 'ann', "SELECT risk_alert.resolve_alerts(array_agg(alert_id), 'true_positive') FROM $queue WHERE amount > 900");
