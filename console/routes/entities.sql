@@ -15,10 +15,8 @@ FROM risk_alert.risk_assess($1::text, jsonb_build_object($2::text, $3::text)) a,
 WHERE f.stream = $1::text AND f.lookup = ARRAY[$2::text::name] AND f.lookup_sql IS NULL AND f.entity_sql IS NULL
 ORDER BY f.feature;
 
--- route: read entity_lists(value)
-SELECT list, value, expires, note, added_by, added_at FROM risk_alert.list_entries
-WHERE list = ANY (ARRAY(SELECT list FROM risk_alert.stat_lists)) AND value = $1
-ORDER BY list;
+-- route: read entity_lists(stream, entity_column, value)
+SELECT * FROM risk_alert.entity_lists($1, $2, $3);
 
--- route: read entity_snoozes(stream, entity)
-SELECT * FROM risk_alert.snoozes WHERE stream = $1 AND entity = $2 ORDER BY until;
+-- route: read entity_snoozes(stream, entity_column, value)
+SELECT * FROM risk_alert.entity_snoozes($1, $2, $3);

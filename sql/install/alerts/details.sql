@@ -117,6 +117,17 @@ COMMENT ON FUNCTION risk_alert_internal._key_values(text, int) IS
     'internal: the values of an event key, which is written as a row if it has several columns';
 REVOKE ALL ON FUNCTION risk_alert_internal._key_values(text, int) FROM PUBLIC;
 
+-- A cast to text would differ from an alert's entity: it adds /32 to an address, for example.
+CREATE FUNCTION risk_alert_internal._fixed_text(value anyelement) RETURNS text
+    LANGUAGE sql STABLE STRICT PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT (risk_alert_internal._fixed_output(value, NULL::timestamptz, ROW())).event_key
+$$;
+COMMENT ON FUNCTION risk_alert_internal._fixed_text(anyelement) IS
+    'internal: a value as entities and event keys have it, whatever the session''s settings';
+REVOKE ALL ON FUNCTION risk_alert_internal._fixed_text(anyelement) FROM PUBLIC;
+
 -- The table is read with the caller's privileges and search_path, as in streams/entities.sql.
 CREATE FUNCTION risk_alert_internal._alert_row(wanted bigint, caller_path text)
     RETURNS TABLE (column_name name, type text, value text, used bool)
@@ -148,7 +159,8 @@ BEGIN
                     WHERE c.attrelid = relation AND c.attnum > 0 AND NOT c.attisdropped
                       AND has_column_privilege(relation, c.attnum, 'SELECT') ORDER BY c.attnum);
     query := format('SELECT ARRAY[%s]::pg_catalog.text[] FROM %s t WHERE %s',
-                    (SELECT string_agg(format('t.%I::pg_catalog.text', n), ', ') FROM unnest(names) n), s.table_name,
+                    (SELECT string_agg(format('risk_alert_internal._fixed_text(t.%I)', n), ', ') FROM unnest(names) n),
+                    s.table_name,
                     (SELECT string_agg(risk_alert_internal._equals_text(relation, k.name, format('$1[%s]', k.n)), ' AND ')
                        FROM unnest(s.key) WITH ORDINALITY k (name, n)));
     PERFORM set_config('search_path', caller_path, true);

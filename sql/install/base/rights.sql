@@ -79,7 +79,12 @@ DECLARE
     ['risk_alert_admin risk_alert_analyst risk_alert_reader',
      'alert_queue() alert_counts() _queue_page() _group_counts() _check_queue() _other_nodes() _rows_of_nodes()
       alert_details() alert_row() explain_alert() _shown_alert() _alert_context() _table_of_alert() _key_values()
-      _alert_row() _explain_alert() _explain_as_of() _mentions()'],
+      _alert_row() _explain_alert() _explain_as_of() _mentions() _fixed_text()'],
+
+    -- the lists and snoozes of one value
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader',
+     'entity_lists() entity_snoozes() _entity_column() _matching_entries() _unmapped()
+      _list_spellings() _list_compared() _equal_texts() _invalid_texts()'],
 
     -- alarms
     ['risk_alert_admin', 'set_rule_alarm() set_null_alarm() set_list_alarm()'],

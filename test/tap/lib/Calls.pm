@@ -47,6 +47,7 @@ my %values = (
 	'regrole' => [ q{'postgres'}, 0, '4294967295' ],
 	'uuid' => [ q{'6ba7b810-9dad-11d1-80b4-00c04fd430c8'}, q{'00000000-0000-0000-0000-000000000000'},
 		q{'ffffffff-ffff-ffff-ffff-ffffffffffff'} ],
+	'inet' => [ q{'192.0.2.1'}, q{'::/0'}, q{'::ffff:255.255.255.255'} ],
 	'regtype' => [ q{'integer'}, 0, '4294967295' ],
 	'risk_alert_internal._role' => [ q{'postgres'}, q{'-'}, q{'postgres'} ],
 	'anyelement' => [ 1, q{'{}'::jsonb}, "to_jsonb($long)" ],
