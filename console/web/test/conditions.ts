@@ -1,12 +1,14 @@
 // The readable form of conditions, with PostgreSQL's parser as the judge.
 
 import assert from 'node:assert/strict';
-import { readable, thresholds } from '../src/lib/condition';
+import { candidates, readable, thresholds } from '../src/lib/condition';
 import { literal, sql } from './harness';
 
 /** Written as the console should show them */
 const PLAIN = [
   'n > 220',
+  'n < -100',
+  'i <= -3 OR n > -0.5 * m',
   'i >= 5 AND n > 3 * m',
   'i >= 2 AND i > 0.3 * b',
   "(t = 'a)(b' AND n < 1) OR (NOT (f > 2) AND (i IS NULL))",
@@ -25,6 +27,7 @@ const TRICKY = [
   't::numeric > 2',
   'i / 2 * 2 = i',
   'n / (m * 2) > -1',
+  "i / '-2'::numeric > -2 ^ m AND f < -1.5 AND n - -1 > (-1.5)::int AND i IN (-1, -2) AND b > -3000000000",
   '-(n + m) < -(n * m)',
   '(n > 1) = (m > 2)',
   "t || 'x' = '(1)::numeric'",
@@ -61,4 +64,9 @@ export function checkConditions(): void {
     thresholds("n_30d > 3 * m AND i IN (7, 8) AND t = '> 9' AND round(n, 2) <= 0.5").map((t) => t.value),
     ['3', '0.5'],
   );
+  assert.deepEqual(
+    thresholds('n < -100 AND m -1 > i AND n BETWEEN -2.5 AND 4').map((t) => t.value),
+    ['-100', '1', '-2.5', '4'],
+  );
+  assert.deepEqual(candidates({ value: '-2', whole: true }).join(' '), '-10 -9 -8 -7 -6 -5 -4 -3 -2 -1');
 }

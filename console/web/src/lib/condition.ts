@@ -35,6 +35,25 @@ export function tokenize(condition: string): Token[] {
   return tokens;
 }
 
+/** Makes a minus sign part of the number that follows it directly, unless it subtracts. */
+function joinSigns(tokens: Token[]): Token[] {
+  const joined: Token[] = [];
+
+  for (const token of tokens) {
+    const sign = joined.at(-1);
+    const isSign = () => {
+      const before = joined.slice(0, -1).findLast(({ kind }) => kind !== 'space');
+
+      return !before || before.kind === 'operator' || /^([(,]|and|or|not|between|when|then|else)$/i.test(before.text);
+    };
+
+    if (token.kind === 'number' && sign?.text === '-' && isSign()) {
+      joined.splice(-1, 1, { ...token, text: `-${token.text}`, start: sign.start });
+    } else joined.push(token);
+  }
+  return joined;
+}
+
 /** A token, or the contents of a pair of parentheses */
 type Node = Token | Node[];
 
@@ -79,11 +98,11 @@ function dropCast(nodes: Node[], integers: ReadonlySet<string>): Node[] {
   const bare = (side: string, other: string) => {
     const number = /^\(([^()]+)\)::(?:numeric|double precision)$/.exec(side)?.[1];
 
-    if (number) return /^\d+$/.test(number) || integers.has(number) ? number : undefined;
+    if (number) return /^-?\d+$/.test(number) || integers.has(number) ? number : undefined;
     return /^['(]/.test(other) ? undefined : /^('(?:[^']|'')*')::text$/.exec(side)?.[1];
   };
   const [bareLeft, bareRight] = left && right ? [bare(left, right), bare(right, left)] : [];
-  const parse = (side: string) => nest(tokenize(side).values());
+  const parse = (side: string) => nest(joinSigns(tokenize(side)).values());
 
   if (bareRight) return [...nodes.slice(0, at + 1), ...parse(` ${bareRight}`)];
   return bareLeft ? [...parse(`${bareLeft} `), ...nodes.slice(at)] : nodes;
@@ -128,15 +147,30 @@ function simplify(nodes: Node[], integers: ReadonlySet<string>): Node[] {
   });
 }
 
+/** PostgreSQL stores -5 as '-5'::integer.  Writes it plainly where no neighbour binds more tightly than its sign. */
+function unquoteNegatives(tokens: Token[]): Token[] {
+  const result = [...tokens];
+
+  for (let at = result.length - 1; at >= 0; at--) {
+    const text = print(result.slice(at, at + 4));
+    const [, integer, decimal] = /^(?:'(-\d{1,9})'::integer|'(-\d+\.\d+)'::numeric)[ ),]?$/.exec(text) ?? [];
+    const number = integer ?? decimal;
+
+    if (number) result.splice(at, 3, { kind: 'number', text: number, start: result[at]?.start ?? 0 });
+  }
+  return result;
+}
+
 /**
  * Returns a stored condition as a person would write it, without the casts and parentheses that PostgreSQL added.
  * The result means the same, since the workbench saves it.  `integers` names the columns and features of integer type.
  */
 export function readable(condition: string, integers: ReadonlySet<string> = new Set()): string {
-  const nodes = nest(tokenize(condition).values());
+  const tokens = tokenize(condition);
 
-  if (print(nodes) !== condition) return condition;
+  if (print(nest(tokens.values())) !== condition) return condition;
 
+  const nodes = nest(unquoteNegatives(tokens).values());
   const [first] = nodes;
 
   return print(simplify(nodes.length === 1 && Array.isArray(first) ? first : nodes, integers));
@@ -155,12 +189,12 @@ const BOUND = /^(<|<=|>|>=|\*|between|and)$/i;
 
 /** Finds the numbers that are bounds or factors, as opposed to ids and arguments. */
 export function thresholds(condition: string): Threshold[] {
-  const tokens = tokenize(condition).filter((token) => token.kind !== 'space');
+  const tokens = joinSigns(tokenize(condition)).filter((token) => token.kind !== 'space');
   const word = (at: number) => tokens[at]?.text ?? '';
   const isEdge = (at: number) => /^(and|or|not|)$/i.test(word(at));
 
   return tokens.flatMap(({ kind, text, start }, at) => {
-    if (kind !== 'number' || !/^\d{1,12}(\.\d{1,6})?$/.test(text)) return [];
+    if (kind !== 'number' || !/^-?\d{1,12}(\.\d{1,6})?$/.test(text)) return [];
     if (!BOUND.test(word(at - 1)) && !/^(<|<=|>|>=|\*)$/.test(word(at + 1))) return [];
 
     const isFactor = word(at - 1) === '*' || word(at + 1) === '*';
@@ -183,6 +217,12 @@ export function thresholds(condition: string): Threshold[] {
 
 /** Returns up to about 40 round values to try around a threshold, in ascending order and including its own. */
 export function candidates({ value, whole }: Pick<Threshold, 'value' | 'whole'>): string[] {
+  if (value.startsWith('-')) {
+    return candidates({ value: value.slice(1), whole })
+      .map((other) => `-${other}`)
+      .reverse();
+  }
+
   const middle = Number(value);
   const top = middle > 0 && middle < 1 ? Math.min(1, 3 * middle) : Math.max(2.5 * middle, whole ? 10 : 1);
   const magnitude = 10 ** Math.floor(Math.log10(top / 25));
