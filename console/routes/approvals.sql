@@ -1,7 +1,7 @@
 -- Proposals, and the decisions on them.
 
 -- route: read proposals()
-SELECT proposal_id, stream, note, proposed_by, proposed_at, status FROM risk_alert.proposals
+SELECT proposal_id, stream, note, proposed_by, proposed_at, status, decided_by FROM risk_alert.proposals
 WHERE change <> ''
 ORDER BY status <> 'open', proposal_id DESC LIMIT 200;
 

@@ -56,6 +56,7 @@ function Help() {
             </div>
           ))}
         </dl>
+        <p className="muted">While alerts are selected, F, G and I resolve those instead of the open one.</p>
         <div className="fields">
           <Field label="Single keys">
             <Select

@@ -135,6 +135,22 @@ await run({
     assert.equal(sql("SELECT alert_id FROM risk_alert.alerts WHERE outcome = 'inconclusive' ORDER BY 1"), '14\n15');
   },
 
+  'F, G and I resolve the selection, and the open alert only when there is none': async () => {
+    await choose(bob, '11');
+    for (const id of ['12', '13']) await bob.getByLabel(`Select alert ${id}`).check();
+    for (const [key, name] of Object.entries({ f: 'fraud', i: 'inconclusive', g: 'genuine' })) {
+      await bob.keyboard.press(key);
+      await bob.getByRole('dialog', { name: `Resolve 2 alerts as ${name}` }).waitFor();
+      if (key === 'g') break;
+      await bob.keyboard.press('Escape');
+      await bob.getByRole('dialog').waitFor({ state: 'hidden' });
+    }
+    await submitDialog(bob, 'Resolve');
+    assert.deepEqual(['11', '12', '13'].map(outcomeOf), ['|', 'false_positive|bob', 'false_positive|bob']);
+    await bob.keyboard.press('f');
+    await eventually(() => outcomeOf('11'), 'true_positive|bob');
+  },
+
   'a long queue is read page by page': async () => {
     sql(`INSERT INTO payments (card_id, shop, amount) SELECT n, 'shop 3', 300 FROM generate_series(1000, 1119) n;
          SELECT risk_alert.drain('3 minutes')`);

@@ -201,6 +201,42 @@ await run({
       await ada.context().close();
     },
 
+  'an address leads to its page, which has its network and the snooze of a pair': async () => {
+    sql(`CREATE TABLE logins (id int PRIMARY KEY, login text, ip inet, at timestamp(0) NOT NULL);
+         GRANT SELECT ON logins TO bob;
+         ALTER SYSTEM RESET risk_alert.require_approval;
+         SELECT pg_reload_conf()`);
+    await eventually(() => sql('SHOW risk_alert.require_approval'), 'off');
+    sql(`SELECT risk_alert.watch('logins', event_time => 'at', entity => 'login, ip');
+         SELECT risk_alert.create_rule('logins', 'any', 'id > 0', points => 60);
+         SELECT risk_alert.list_add('trusted', '198.51.100.0/24');
+         INSERT INTO logins VALUES (1, 'kim', '198.51.100.7', timezone('UTC', now()));
+         SELECT risk_alert.drain('3 minutes')`);
+
+    const id = sql("SELECT alert_id FROM risk_alert.alerts WHERE stream = 'logins'");
+
+    sql(`SELECT risk_alert.snooze(${id}, now() + '1 day', 'office')`);
+
+    const bob = await logIn('bob', `/alerts/${id}`);
+
+    await panel(bob, 'Event')
+      .getByText(`${sql('SELECT at FROM logins')} UTC`)
+      .waitFor();
+    await panel(bob, 'Event').getByRole('link', { name: '198.51.100.7', exact: true }).click();
+    await panel(bob, 'Lists with this value').getByText('198.51.100.0/24').waitFor();
+    await panel(bob, 'Snoozes').getByText('snoozed any for login=kim, ip=198.51.100.7').waitFor();
+    await bob.context().close();
+  },
+
+  'a proposal that its author takes back is shown as withdrawn': async () => {
+    ann = await logIn('ann', '/approvals/1');
+    await button(ann, 'Withdraw').click();
+    await submitDialog(ann, 'Withdraw', { Reason: 'a mistake' });
+    await panel(ann, 'Proposals').getByText('Withdrawn').waitFor();
+    await ann.getByText('ann withdrew it').waitFor();
+    await ann.context().close();
+  },
+
   'an analyst without SELECT on the table can resolve, and is told what else needs it': async () => {
     const guest = await logIn('guest', '/alerts/1');
 

@@ -140,6 +140,7 @@ await run({
     await button(ada, 'Reject').click();
     await submitDialog(ada, 'Reject', { Reason: 'wait a week' });
     assert.equal(sql("SELECT reason FROM risk_alert.proposals WHERE status = 'rejected'"), 'wait a week');
+    await ada.getByText('ada rejected it').waitFor();
   },
 
   'a new rule with quotes in its fields is backtested, and saved as a shadow rule': async () => {

@@ -59,6 +59,7 @@ export interface QueueRow extends AlertSummary {
 
 export interface Snooze {
   snooze_id: Num;
+  entity: string;
   alert_id: Num | null;
   rules: string[];
   until: string;
@@ -217,11 +218,11 @@ export interface ProposalSummary {
   proposed_by: string;
   proposed_at: string;
   status: string;
+  decided_by: string | null;
 }
 
 export interface Proposal extends ProposalSummary {
   change: string;
-  decided_by: string | null;
   decided_at: string | null;
   version: Num | null;
   reason: string | null;

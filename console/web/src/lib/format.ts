@@ -9,6 +9,7 @@ export const OUTCOMES: Record<Outcome, string> = {
   false_positive: 'Genuine',
   inconclusive: 'Inconclusive',
 };
+export const OUTCOME_KEYS: Record<Outcome, string> = { true_positive: 'f', false_positive: 'g', inconclusive: 'i' };
 
 type Figure = Num | number | null | undefined;
 

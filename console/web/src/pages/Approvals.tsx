@@ -1,7 +1,7 @@
 // Proposals on the left, and the chosen one with its difference and backtest on the right.
 
 import { RULE_ROUTES, useRoute, useSlowRoute } from '../api/queries';
-import type { Proposal, Stream } from '../api/rows';
+import type { Proposal, ProposalSummary, Stream } from '../api/rows';
 import { cannotRead, useStream, useViewer } from '../api/viewer';
 import { useFirstChoice } from '../lib/hooks';
 import { Link, navigate, url, useTitle } from '../lib/router';
@@ -49,6 +49,10 @@ function ProposalBacktest({ id, stream }: { id: string; stream: Stream }) {
     </>
   );
 }
+
+/** The database records a proposal that its author took back as rejected. */
+const statusOf = ({ status, proposed_by, decided_by }: ProposalSummary) =>
+  status === 'rejected' && decided_by === proposed_by ? 'withdrawn' : status;
 
 function Decision({ proposal }: { proposal: Proposal }) {
   const { admin, analyst, user } = useViewer();
@@ -119,7 +123,8 @@ function Decision({ proposal }: { proposal: Proposal }) {
 }
 
 function Details({ proposal }: { proposal: Proposal }) {
-  const { proposal_id, status, version } = proposal;
+  const { proposal_id, version } = proposal;
+  const status = statusOf(proposal);
   const stream = useStream(proposal.stream);
   const diff = useRoute('proposal_diff', { proposal_id });
   const rules = url('/rules', { stream: proposal.stream, tab: 'versions', version });
@@ -147,7 +152,8 @@ function Details({ proposal }: { proposal: Proposal }) {
         )}
         {status !== 'open' && (
           <Callout tone={status === 'approved' ? 'good' : 'info'}>
-            <strong>{proposal.decided_by}</strong> {status} it on <Time at={proposal.decided_at} />
+            <strong>{proposal.decided_by}</strong> {status === 'withdrawn' ? 'withdrew' : status} it on{' '}
+            <Time at={proposal.decided_at} />
             {proposal.reason && `: ${proposal.reason}`}
             {version && (
               <>
@@ -204,7 +210,7 @@ export function ApprovalsPage({ id }: { id?: string }) {
                       <Link to={`/approvals/${row.proposal_id}`} aria-current={row.proposal_id === id || undefined}>
                         <span className="line">
                           <strong className="clip grow">{row.note ?? `Proposal ${row.proposal_id}`}</strong>
-                          <Status is={row.status} />
+                          <Status is={statusOf(row)} />
                         </span>
                         <span className="line muted">
                           <span className="clip grow">

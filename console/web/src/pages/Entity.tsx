@@ -124,8 +124,8 @@ function Entity({ stream, column, value }: Props) {
   const ownAlerts = useRoute('related_alerts', denied ? { stream: stream.stream, search: entity } : null);
   const alerts = denied ? ownAlerts : allAlerts;
   const features = useRoute('entity_features', params);
-  const lists = useRoute('entity_lists', { value });
-  const snoozes = useRoute('entity_snoozes', { stream: stream.stream, entity });
+  const lists = useRoute('entity_lists', params);
+  const snoozes = useRoute('entity_snoozes', params);
   const rows = events.data?.rows ?? [];
 
   return (
@@ -196,8 +196,9 @@ function Entity({ stream, column, value }: Props) {
                   columns={[
                     {
                       title: 'List',
-                      cell: ({ list }) => <Link to={url('/lists', { list, search: value })}>{list}</Link>,
+                      cell: ({ list, value: search }) => <Link to={url('/lists', { list, search })}>{list}</Link>,
                     },
+                    { title: 'Entry', cell: (entry) => <span className="value">{entry.value}</span> },
                     { title: 'Note', kind: 'wide', cell: (entry) => entry.note },
                     { title: 'Expires', cell: (entry) => <Time at={entry.expires} /> },
                   ]}
@@ -207,7 +208,7 @@ function Entity({ stream, column, value }: Props) {
           </Panel>
           <Panel title="Snoozes" note={viewer.cluster && 'on this node'} sql={[snoozes]}>
             <Rows of={snoozes} empty="No rule is snoozed.">
-              {(found) => <Snoozes snoozes={found} />}
+              {(found) => <Snoozes snoozes={found} shown={entity} />}
             </Rows>
           </Panel>
         </div>

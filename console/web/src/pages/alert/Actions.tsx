@@ -3,7 +3,7 @@
 import { ALERT_ROUTES, useRoute } from '../../api/queries';
 import type { Alert, Outcome } from '../../api/rows';
 import { cannotRead, cannotWork, useStream, useViewer } from '../../api/viewer';
-import { entityText } from '../../lib/format';
+import { entityText, OUTCOME_KEYS } from '../../lib/format';
 import { navigate, url } from '../../lib/router';
 import { Button, Field, Select } from '../../ui/controls';
 import { FormDialog, openDialog } from '../../ui/Dialog';
@@ -89,16 +89,21 @@ interface Props extends Pick<Resolution, 'onResolved' | 'onUndone'> {
   subjects: Subject[];
   /** What is typed in the note field; a resolution takes it along */
   note: string;
+  /** True while alerts are selected in the queue.  The keys that resolve then belong to the selection. */
+  hasSelection?: boolean;
 }
 
-export function Actions({ alert, subjects, note, onResolved, onUndone }: Props) {
+export function Actions({ alert, subjects, note, hasSelection, onResolved, onUndone }: Props) {
   const viewer = useViewer();
   const stream = useStream(alert.stream);
   const denied = cannotWork(viewer);
   const { alert_id, lead_rule } = alert;
   const resolution = { alert, user: viewer.user, onResolved, onUndone };
-  const resolveAs = (outcome: Outcome) => () =>
-    resolveOne({ ...resolution, outcome, note: note.trim() || null }).catch(toastError);
+  const resolveAs = (outcome: Outcome) => ({
+    hotkey: hasSelection ? undefined : OUTCOME_KEYS[outcome],
+    denied,
+    onPress: () => resolveOne({ ...resolution, outcome, note: note.trim() || null }).catch(toastError),
+  });
   const reopen = () =>
     perform(
       'reopen',
@@ -115,15 +120,13 @@ export function Actions({ alert, subjects, note, onResolved, onUndone }: Props) 
         </Button>
       ) : (
         <>
-          <Button look="danger" hotkey="f" denied={denied} onPress={resolveAs('true_positive')}>
+          <Button look="danger" {...resolveAs('true_positive')}>
             Fraud
           </Button>
-          <Button look="good" hotkey="g" denied={denied} onPress={resolveAs('false_positive')}>
+          <Button look="good" {...resolveAs('false_positive')}>
             Genuine
           </Button>
-          <Button hotkey="i" denied={denied} onPress={resolveAs('inconclusive')}>
-            Inconclusive
-          </Button>
+          <Button {...resolveAs('inconclusive')}>Inconclusive</Button>
         </>
       )}
       <Button

@@ -20,7 +20,7 @@ import { Why } from './Why';
 
 const CHART_EVENTS = 200;
 
-type Callbacks = Pick<Resolution, 'onResolved' | 'onUndone'>;
+type FromQueue = Pick<Resolution, 'onResolved' | 'onUndone'> & { hasSelection?: boolean };
 
 function Heading({ alert, subjects }: { alert: Alert; subjects: Subject[] }) {
   const { cluster, user } = useViewer();
@@ -70,10 +70,14 @@ function EventRow({ alert, stream, row }: { alert: Alert; stream?: Stream; row: 
   const show = ({ column_name, type, value }: Cell) => {
     if (value === null) return <span className="muted">NULL</span>;
     if (type === 'timestamp with time zone') return <Time at={value} />;
+    if (column_name === stream?.event_time && type.endsWith('without time zone')) return `${value} UTC`;
+
+    const text = type === 'boolean' ? String(value === 't') : value;
+
     return stream?.entity_columns.includes(column_name) ? (
-      <Link to={entityUrl(alert.stream, column_name, value)}>{value}</Link>
+      <Link to={entityUrl(alert.stream, column_name, value)}>{text}</Link>
     ) : (
-      value
+      text
     );
   };
 
@@ -179,7 +183,7 @@ function Related({ alert, entity }: { alert: Alert; entity: string }) {
   );
 }
 
-function Details({ alert, source, onResolved, onUndone }: { alert: Alert; source: Query } & Callbacks) {
+function Details({ alert, source, hasSelection, onResolved, onUndone }: { alert: Alert; source: Query } & FromQueue) {
   const stream = useStream(alert.stream);
   const row = useRoute('alert_row', alert.event_key && stream?.readable ? shownEvent(alert) : null);
   const subjects = subjectsOf(alert, stream, row.data?.rows);
@@ -194,6 +198,7 @@ function Details({ alert, source, onResolved, onUndone }: { alert: Alert; source
           alert={alert}
           subjects={subjects}
           note={note}
+          hasSelection={hasSelection}
           onUndone={onUndone}
           onResolved={() => {
             setNote('');
@@ -202,7 +207,7 @@ function Details({ alert, source, onResolved, onUndone }: { alert: Alert; source
         />
       </header>
       <div className="body">
-        <Snoozes snoozes={alert.snoozes ?? []} />
+        <Snoozes snoozes={alert.snoozes ?? []} shown={alert.entity} />
         <div className="columns">
           <div className="stack">
             <Why alert={alert} />
@@ -237,14 +242,14 @@ function Details({ alert, source, onResolved, onUndone }: { alert: Alert; source
   );
 }
 
-export function AlertView({ id, ...callbacks }: { id: string } & Callbacks) {
+export function AlertView({ id, ...fromQueue }: { id: string } & FromQueue) {
   const query = useRoute('alert', { alert_id: id }, { poll: useViewer().cluster ? 5_000 : undefined });
 
   return (
     <Rows of={query}>
       {([row]) =>
         row?.alert ? (
-          <Details alert={row.alert} source={query} {...callbacks} />
+          <Details alert={row.alert} source={query} {...fromQueue} />
         ) : (
           <Empty icon="search" title={`There is no alert ${id}`}>
             It may have been deleted.

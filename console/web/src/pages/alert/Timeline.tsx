@@ -112,7 +112,8 @@ export function AlertTable({ alerts }: { alerts: AlertSummary[] }) {
   );
 }
 
-export function Snoozes({ snoozes }: { snoozes: Snooze[] }) {
+/** A snooze names its entity if that differs from the one that is `shown`. */
+export function Snoozes({ snoozes, shown }: { snoozes: Snooze[]; shown: string | null }) {
   const denied = cannotWork(useViewer());
   const end = ({ snooze_id, alert_id }: Snooze) =>
     perform('unsnooze', { snooze_id, alert_id }, ALERT_ROUTES, (ended) =>
@@ -123,7 +124,8 @@ export function Snoozes({ snoozes }: { snoozes: Snooze[] }) {
     <Callout key={snooze.snooze_id} tone="info">
       <div className="row">
         <p className="grow">
-          <strong>{snooze.snoozed_by}</strong> snoozed {snooze.rules.join(', ')} until <Time at={snooze.until} />
+          <strong>{snooze.snoozed_by}</strong> snoozed {snooze.rules.join(', ')}
+          {snooze.entity !== shown && ` for ${snooze.entity}`} until <Time at={snooze.until} />
           {snooze.reason && `: ${snooze.reason}`}
         </p>
         <Button denied={denied} onPress={() => end(snooze)}>

@@ -4,7 +4,7 @@ import { useEffect, useRef, useState } from 'react';
 import { prefetch, QUEUE_ROUTES, refresh, useRoute } from '../../api/queries';
 import type { Outcome, Rows } from '../../api/rows';
 import { cannotWork, useViewer } from '../../api/viewer';
-import { capitalise, compact, count, OUTCOMES, plural, SEVERITIES } from '../../lib/format';
+import { capitalise, compact, count, OUTCOME_KEYS, OUTCOMES, plural, SEVERITIES } from '../../lib/format';
 import { useFirstChoice, useHotkey, useLatest } from '../../lib/hooks';
 import { changedUrl, entityUrl, Link, setParams, useParams, useTitle } from '../../lib/router';
 import { Button, type Option, Search, Select, Tabs } from '../../ui/controls';
@@ -226,6 +226,7 @@ export function QueuePage() {
               {Object.entries(OUTCOMES).map(([outcome, name]) => (
                 <Button
                   key={outcome}
+                  hotkey={OUTCOME_KEYS[outcome as Outcome]}
                   onPress={() =>
                     confirmResolveMany(selected, outcome as Outcome, viewer.user, () => setChecked(new Set()))
                   }
@@ -298,6 +299,7 @@ export function QueuePage() {
         {current ? (
           <AlertView
             id={current}
+            hasSelection={selected.length > 0}
             onResolved={() => advance(current)}
             onUndone={() => {
               queue.admit([current]);
