@@ -314,7 +314,7 @@ AS $$
                    risk_alert_internal._html_number(count(*) FILTER (WHERE a.outcome = 'true_positive')),
                    to_char(max(a.raised_at), 'FMDD Mon HH24:MI'))
           FROM risk_alert.alerts a
-         WHERE a.stream = _report_entities.stream AND a.event_key IS NOT NULL AND a.entity IS NOT NULL
+         WHERE a.stream = _report_entities.stream AND a.event_key IS NOT NULL AND a.entity IS NOT NULL AND a.decision <> 'approve'
            AND a.raised_at >= from_time AND a.raised_at < to_time
          GROUP BY a.entity
          ORDER BY count(*) DESC, sum(a.events) DESC, a.entity

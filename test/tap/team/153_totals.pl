@@ -126,6 +126,10 @@ is( as($node_a, 'postgres', q{CREATE TABLE booked (id int PRIMARY KEY, fraud boo
 		SELECT day, frauds FROM risk_alert.daily_frauds('booked', '2026-03-01', '2026-04-01')}),
 	'2026-03-01|1', 'a date is the same day in every time zone');
 
+my $sampled = as($node_a, 'postgres', q{SELECT risk_alert.set_audit_sample('odd', 1);
+	INSERT INTO odd VALUES (4, -5, 1), (5, -5, 1); SELECT risk_alert.drain(); SELECT risk_alert.report('odd')});
+is_deeply([ $sampled =~ /<td[^>]*>(card=-?\d+)</g ], ['card=1'], "the report's entities leave out audit samples");
+
 $node_b->stop;
 like(($node_a->psql('postgres', "SET ROLE rita; SELECT count(*) FROM $queue"))[2],
 	qr/^\N*WARNING: .*alerts of node "node_b" are missing/, 'a node that is down gives a warning');
