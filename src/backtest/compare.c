@@ -19,6 +19,7 @@
 
 #include "backtest/request.h"
 #include "compat.h"
+#include "features/eval/identity.h"
 #include "features/json.h"
 
 #define COLUMNS 6
@@ -59,6 +60,7 @@ PG_FUNCTION_INFO_V1(ra_backtest_proposal);
 static Datum fetch_change(const char *query, int nargs, Oid *types, FunctionCallInfo fcinfo,
 						  char **stream);
 static void compare(FunctionCallInfo fcinfo, const char *stream, Datum definition, int period);
+static void warn_of_refusals(FunctionCallInfo fcinfo, const char *stream, int period);
 static void run_pass(Comparison *comparison, RaReplayed count);
 static bool begins_to_alert(Comparison *comparison, const RaScore *score);
 static Hit describe_hit(const RaBacktest *test, const RaRow *row, const RaScore *score);
@@ -147,6 +149,7 @@ compare(FunctionCallInfo fcinfo, const char *stream, Datum definition, int perio
 	changed = *test;
 	ra_backtest_use_definition(&changed, definition);
 
+	warn_of_refusals(fcinfo, stream, period);
 	run_pass(&comparison, count_present);
 	*test = changed;
 	run_pass(&comparison, count_changed);
@@ -158,6 +161,34 @@ compare(FunctionCallInfo fcinfo, const char *stream, Datum definition, int perio
 	}
 	for (Line item = ITEM_ALL; item < ITEMS; item++)
 		put_item(&comparison, item);
+}
+
+/* Refused rows are not in the table, so a rule that refuses would seem safe to drop */
+static void
+warn_of_refusals(FunctionCallInfo fcinfo, const char *stream, int period)
+{
+	Datum		args[3] = {
+		CStringGetTextDatum(stream),
+		PG_ARGISNULL(period) ? TimestampTzGetDatum(DT_NOBEGIN) : PG_GETARG_DATUM(period),
+		PG_ARGISNULL(period + 1) ? TimestampTzGetDatum(DT_NOEND) : PG_GETARG_DATUM(period + 1)
+	};
+	int			level = ra_settings_enter();
+
+	SPI_connect();
+	if (SPI_execute_with_args("SELECT count(*) FROM risk_alert.refused_events WHERE stream = $1"
+							  " AND event_time >= $2 AND event_time < $3 HAVING count(*) > 0",
+							  3, (Oid[]) {TEXTOID, TIMESTAMPTZOID, TIMESTAMPTZOID}, args, NULL,
+							  true, 0) != SPI_OK_SELECT)
+		elog(ERROR, "could not count the refused rows");
+	if (SPI_processed > 0)
+		ereport(WARNING,
+				(errmsg("the comparison leaves out the rows that screening has refused"),
+				 errdetail("The period has %s of them. The changed rules may let them pass.",
+						   SPI_getvalue(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1)),
+				 errhint("SELECT * FROM risk_alert.refused_events WHERE stream = %s",
+						 quote_literal_cstr(stream))));
+	SPI_finish();
+	ra_settings_leave(level);
 }
 
 static void

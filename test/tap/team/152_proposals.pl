@@ -149,6 +149,12 @@ foreach my $statement (q{SELECT risk_alert.list_add('stolen', '7')}, q{SELECT ri
 		qr/0A000: a proposal can change only/, "refused: $statement");
 }
 
+as('postgres', q{SELECT risk_alert.create_rule('pay', 'never', 'amount < 0', 100)});
+errors('postgres', 'INSERT INTO pay VALUES (0, 1, -1, NULL, now())');
+$node->poll_query_until('postgres', 'SELECT count(*) = 1 FROM risk_alert.refused_events') or die 'no refusal';
+like(errors('ann', q{SELECT risk_alert.backtest_changes('pay', $$SELECT drop_rule('pay', 'never')$$)}),
+	qr/WARNING: .*screening has refused.*period has 1 of them/s, 'a comparison says that it lacks refused rows');
+
 my $screen = q{SELECT substring(pg_get_triggerdef(oid), 'screen\(.*') FROM pg_trigger WHERE tgname = 'risk_alert_screen'};
 my ($hint) = errors('maker', q{SELECT risk_alert.drop_screen('pay')}) =~ /42501: dropping .* approval.*HINT: +(\N*)/s;
 ok($hint, 'dropping a screen needs approval');
