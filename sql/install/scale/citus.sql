@@ -236,6 +236,12 @@ BEGIN
         END IF;
     END LOOP;
 
+    IF EXISTS (SELECT FROM risk_alert.stream t JOIN pg_dist_partition d ON d.logicalrelid = t.relation
+                WHERE t.relation = new_table AND age(d.xmin) <= 0 AND d.partmethod = 'h' AND d.repmodel <> 's') THEN
+        RAISE feature_not_supported USING MESSAGE = format('watched table %s cannot have several copies of a shard', new_table),
+            DETAIL = 'Each copy would raise its own alerts.', HINT = 'SET citus.shard_replication_factor = 1';
+    END IF;
+
     -- A table that this transaction has distributed may have another distribution column than its screen relies on
     SELECT p.* INTO problem
       FROM (SELECT t FROM risk_alert.stream t JOIN pg_dist_partition d ON d.logicalrelid = t.relation

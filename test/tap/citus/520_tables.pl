@@ -128,6 +128,12 @@ wait_until($one, 'SELECT count(*) FROM risk_alert.streams', 2);
 run($coordinator, q{SELECT risk_alert.unwatch('logins')});
 ok(wait_until($one, 'SELECT stream FROM risk_alert.streams', 'payments'), 'unwatch reaches all nodes');
 
+like(($coordinator->psql('postgres', q{SET citus.enable_unsafe_triggers = on;
+		CREATE TABLE copied (id int PRIMARY KEY, at timestamptz);
+		SELECT create_distributed_table('copied', 'id', colocate_with => 'none'); SELECT risk_alert.watch('copied', 'at');
+		SET citus.shard_replication_factor = 2; SELECT alter_distributed_table('copied', shard_count => 3)}))[2],
+	qr/cannot have several copies of a shard/, 'a watched table cannot become a replicated one');
+
 # A foreign key turns a local table into a shard, and dropping it turns it back
 run($coordinator, q{
 CREATE TABLE transfers (id int PRIMARY KEY, account int, currency text, at timestamptz DEFAULT now(), decision text);
