@@ -151,6 +151,25 @@ await run({
     await eventually(() => outcomeOf('11'), 'true_positive|bob');
   },
 
+  'an alert that gets another event behind the dialog stays open': async () => {
+    const pay = (cards: string, amount: number) =>
+      sql(`INSERT INTO payments (card_id, shop, amount) SELECT unnest('{${cards}}'::int[]), 'shop 4', ${amount};
+           SELECT risk_alert.drain('3 minutes')`);
+
+    pay('901,902', 300);
+    const ids = sql("SELECT alert_id FROM risk_alert.alerts WHERE entity ~ '=90[12]$' ORDER BY entity").split('\n');
+
+    await bob.reload();
+    for (const id of ids) await bob.getByLabel(`Select alert ${id}`).check();
+    await bob.keyboard.press('g');
+    await bob.getByRole('dialog', { name: 'Resolve 2 alerts as genuine' }).waitFor();
+    pay('901', 400);
+    await bob.locator(`[data-alert="${ids[0]}"]`, { hasText: '2 events' }).waitFor();
+    await submitDialog(bob, 'Resolve');
+    await bob.getByText('Left out 1 alert that changed meanwhile.').waitFor();
+    assert.deepEqual(ids.map(outcomeOf), ['|', 'false_positive|bob']);
+  },
+
   'a long queue is read page by page': async () => {
     sql(`INSERT INTO payments (card_id, shop, amount) SELECT n, 'shop 3', 300 FROM generate_series(1000, 1119) n;
          SELECT risk_alert.drain('3 minutes')`);

@@ -2,7 +2,7 @@
 
 import { ApiError, call, type Notice } from '../../api/client';
 import { ALERT_ROUTES, refresh } from '../../api/queries';
-import type { AlertSummary, Outcome } from '../../api/rows';
+import type { AlertSummary, Outcome, QueueRow } from '../../api/rows';
 import { OUTCOMES, plural } from '../../lib/format';
 import { Field } from '../../ui/controls';
 import { FormDialog, openDialog } from '../../ui/Dialog';
@@ -96,10 +96,14 @@ export function resolveOne({ alert, user, outcome, note, snooze, onResolved, onU
   });
 }
 
-export function confirmResolveMany(alerts: AlertSummary[], outcome: Outcome, user: string, onResolved: () => void) {
+/** Leaves out alerts that leave the selection, or get more events, while the dialog hides them. */
+export function confirmResolveMany(selected: () => QueueRow[], outcome: Outcome, user: string, onResolved: () => void) {
   const name = OUTCOMES[outcome].toLowerCase();
+  const seen = new Map(selected().map((alert) => [alert.alert_id, alert.events]));
   const resolve = (note: string | null) =>
     askBeforeTakingOver(async (take_over) => {
+      const alerts = selected().filter((alert) => seen.get(alert.alert_id) === alert.events);
+      const changed = seen.size - alerts.length;
       const { rows, notices, sql } = await write('resolve_alerts', {
         alert_ids: alerts.map((alert) => alert.alert_id),
         outcome,
@@ -109,7 +113,13 @@ export function confirmResolveMany(alerts: AlertSummary[], outcome: Outcome, use
 
       toast({
         message: `Resolved ${plural(rows[0]?.resolved, 'alert')} as ${name}.`,
-        notices,
+        notices:
+          changed > 0
+            ? [
+                ...notices,
+                { severity: 'WARNING', message: `Left out ${plural(changed, 'alert')} that changed meanwhile.` },
+              ]
+            : notices,
         sql,
         undo: () => undo(alerts, user, false),
       });
@@ -119,7 +129,7 @@ export function confirmResolveMany(alerts: AlertSummary[], outcome: Outcome, use
 
   openDialog(
     <FormDialog
-      title={`Resolve ${plural(alerts.length, 'alert')} as ${name}`}
+      title={`Resolve ${plural(seen.size, 'alert')} as ${name}`}
       submit="Resolve"
       onSubmit={(field) => resolve(field('note'))}
     >

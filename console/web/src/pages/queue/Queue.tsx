@@ -132,6 +132,7 @@ export function QueuePage() {
 
   const [checked, setChecked] = useState(new Set<string>());
   const selected = rows.filter((row) => checked.has(row.alert_id) && !row.outcome);
+  const latestSelected = useLatest(selected);
   const selection: Selection | undefined =
     !viewer.analyst || queueName === 'resolved'
       ? undefined
@@ -228,7 +229,12 @@ export function QueuePage() {
                   key={outcome}
                   hotkey={OUTCOME_KEYS[outcome as Outcome]}
                   onPress={() =>
-                    confirmResolveMany(selected, outcome as Outcome, viewer.user, () => setChecked(new Set()))
+                    confirmResolveMany(
+                      () => latestSelected.current,
+                      outcome as Outcome,
+                      viewer.user,
+                      () => setChecked(new Set()),
+                    )
                   }
                 >
                   {name}
