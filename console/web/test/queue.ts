@@ -1,7 +1,7 @@
 // Working the queue.
 
 import assert from 'node:assert/strict';
-import type { Page } from 'playwright-core';
+import type { Page, Route } from 'playwright-core';
 import { button, eventually, logIn, open, panel, run, shownAlert, sql, submitDialog, submitLogin } from './harness';
 
 let ann: Page;
@@ -57,8 +57,18 @@ await run({
     assert.equal(loads, 0);
   },
 
-  'U reopens the last alert and shows it again': async () => {
+  'U reopens the last alert and shows it again, and no key resolves another one meanwhile': async () => {
+    const before = openAlerts();
+    const held = new Promise<Route>((hold) => void ann.route('**/api/reopen', hold, { times: 1 }));
+
+    await button(shownAlert(ann, before[0] ?? ''), 'Genuine').waitFor();
     await ann.keyboard.press('u');
+    const reopening = await held;
+
+    await ann.keyboard.press('g');
+    await ann.getByText('Undo is still at work').waitFor();
+    assert.deepEqual(openAlerts(), before);
+    await reopening.continue();
     await button(shownAlert(ann, '10'), 'Fraud').waitFor();
     assert.equal(stateOf('10'), 'open');
     await eventually(() => listed(ann), openAlerts());

@@ -5,14 +5,16 @@ import { Button } from './controls';
 import { Icon } from './Icon';
 import { Notices, NoticeText } from './messages';
 import { showSql } from './Sql';
-import { currentToast, undoStack, toast, toastError } from './toast';
+import { currentToast, pendingUndos, undoStack, toast, toastError } from './toast';
 
 async function undo() {
   const action = undoStack.get().at(-1);
 
   undoStack.set(undoStack.get().slice(0, -1));
-  if (action) await action().catch(toastError);
-  else toast({ message: 'There is nothing to undo.' });
+  if (!action) return toast({ message: 'There is nothing to undo.' });
+  pendingUndos.set(pendingUndos.get() + 1);
+  await action().catch(toastError);
+  pendingUndos.set(pendingUndos.get() - 1);
 }
 
 /** Shows the latest message.  Errors and warnings stay until they are closed or replaced. */

@@ -20,6 +20,9 @@ export const actionLog = new Store<string[]>([]);
 /** What the key U does, the latest action last */
 export const undoStack = new Store<(() => Promise<void>)[]>([]);
 
+/** How many undos are under way.  The page still shows the next alert then, not the one that comes back. */
+export const pendingUndos = new Store(0);
+
 export function toast(message: Toast): void {
   currentToast.set(message);
   if (message.undo) undoStack.set([...undoStack.get().slice(-9), message.undo]);

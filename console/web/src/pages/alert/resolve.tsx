@@ -7,7 +7,7 @@ import { OUTCOMES, plural } from '../../lib/format';
 import { Field } from '../../ui/controls';
 import { FormDialog, openDialog } from '../../ui/Dialog';
 import { Callout, NoticeText } from '../../ui/messages';
-import { toast, write } from '../../ui/toast';
+import { pendingUndos, toast, write } from '../../ui/toast';
 
 /** object_in_use: the alert is a colleague's */
 const ASSIGNED_ELSEWHERE = '55006';
@@ -64,6 +64,7 @@ async function undo(alerts: AlertSummary[], user: string, snoozed: boolean) {
 
 /** Runs an action without taking over alerts.  If they are a colleague's, it asks whether to do so. */
 async function askBeforeTakingOver(action: (takeOver: boolean) => Promise<void>) {
+  if (pendingUndos.get() > 0) return toast({ message: 'Nothing was resolved: Undo is still at work.', failed: true });
   try {
     await action(false);
   } catch (error) {
