@@ -200,15 +200,13 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._check_capture(risk_alert.stream) IS 'internal: findings about a stream''s table';
 REVOKE ALL ON FUNCTION risk_alert_internal._check_capture(risk_alert.stream) FROM PUBLIC;
 
--- A stream's features and rules: can each be evaluated, by its owner?  _check_streams() keeps from
--- those who don't see values what findings say about thresholds, and all remediations but indexes.
 -- Returns why a call of one of our checking functions fails, or NULL
 CREATE FUNCTION risk_alert_internal._fails(call text, sees_values bool) RETURNS text
     LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
-    EXECUTE 'SELECT risk_alert_internal.' || call;
+    EXECUTE format('SELECT risk_alert_internal.%s', call);
     RETURN NULL;
 EXCEPTION WHEN OTHERS THEN
     RETURN CASE WHEN sees_values THEN SQLERRM ELSE 'SQLSTATE ' || SQLSTATE END;
@@ -258,6 +256,8 @@ COMMENT ON FUNCTION risk_alert_internal._check_options(risk_alert.stream, bool) 
     'internal: findings about entities, amounts, labels and former conditions';
 REVOKE ALL ON FUNCTION risk_alert_internal._check_options(risk_alert.stream, bool) FROM PUBLIC;
 
+-- A stream's features and rules: can each be evaluated, by its owner?  _check_streams() keeps from
+-- those who don't see values what findings say about thresholds, and all remediations but indexes.
 CREATE FUNCTION risk_alert_internal._check_rules(s risk_alert.stream, sees_values bool)
     RETURNS SETOF risk_alert_internal._finding
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE

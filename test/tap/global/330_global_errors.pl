@@ -124,12 +124,21 @@ foreach my $request ('cancel', 'terminate', 'statement_timeout')
 	# who comes after a pause has asked before COMMIT, while its statements ran
 	($session) = deciding('paxos');
 	answer($session, $transfer);
-	$before = $node_a->safe_psql('postgres', 'SELECT clock_timestamp()');
-	wait_until($node_a, "SELECT clock_timestamp() > '$before'::timestamptz + interval '1 s'");
-	answer($session, join(';', 'BEGIN', on('node_b', take($id)), on('node_c', give($id))));
-	ok(wait_until($node_a, q{SELECT count(*) FROM pg_stat_activity
-		WHERE application_name = 'risk_alert node_a' AND query LIKE '%_paxos_learn%'}, 1),
-		'paxos: the question travels beside the statements');
+	my $question = q{EXISTS (SELECT FROM pg_stat_activity
+		WHERE application_name = 'risk_alert node_a' AND query LIKE '%_paxos_learn%')};
+	my $seen;
+
+	# No question is needed if recovery has just heard from the acceptors, so try again then
+	foreach my $attempt (1 .. 20)
+	{
+		answer($session, 'ROLLBACK') if $attempt > 1;
+		$before = $node_a->safe_psql('postgres', 'SELECT clock_timestamp()');
+		wait_until($node_a, "SELECT clock_timestamp() > '$before'::timestamptz + interval '1 s'");
+		answer($session, join(';', 'BEGIN', on('node_b', take($id)), on('node_c', give($id))));
+		wait_until($node_a, "SELECT $question OR clock_timestamp() > '$before'::timestamptz + interval '3 s'");
+		last if $seen = $node_a->safe_psql('postgres', "SELECT $question") eq 't';
+	}
+	ok($seen, 'paxos: the question travels beside the statements');
 	is(answer($session, 'COMMIT'), '', 'paxos: and COMMIT finds the answer');
 	$before = $node_a->safe_psql('postgres', 'SELECT clock_timestamp()');
 	$session->quit;

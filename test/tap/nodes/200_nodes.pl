@@ -260,7 +260,7 @@ CREATE USER MAPPING FOR CURRENT_USER SERVER c_$i;});
 	# what each use needs
 	my $role = q{SET SESSION AUTHORIZATION operator; SELECT level, detail FROM risk_alert.check_node('node_c') WHERE name = 'remote_role'};
 	$node_c->safe_psql('postgres', 'GRANT risk_alert_locker TO remote');
-	is($node_a->safe_psql('postgres', $role), 'info|Role remote has those of risk_alert_locker. It can\'t: read alerts (risk_alert_admin or risk_alert_analyst); '
+	is($node_a->safe_psql('postgres', $role), 'info|Role remote has those of risk_alert_locker. It can\'t: read alerts (risk_alert_admin or risk_alert_analyst or risk_alert_reader); '
 		. 'score (risk_alert_admin or risk_alert_analyst or risk_alert_scorer); '
 		. 'work on alerts (risk_alert_analyst); configure, answer recovery, vote as Paxos acceptor (risk_alert_admin).', 'a role that may lock only');
 	$node_c->safe_psql('postgres', 'REVOKE risk_alert_locker FROM remote; GRANT risk_alert_analyst TO remote');
