@@ -4,7 +4,7 @@
 SELECT * FROM risk_alert.entity_events($1, $2, $3, max_rows => $4);
 
 -- route: read entity_alerts(stream, entity_column, value)
-SELECT alert_id, severity, entity, amount, reason, status, assignee, outcome, raised_at
+SELECT alert_id, severity, entity, alert_amount AS amount, reason, status, assignee, outcome, raised_at
 FROM risk_alert.entity_alerts($1, $2, $3)
 ORDER BY raised_at DESC, alert_id DESC LIMIT 50;
 

@@ -13,7 +13,7 @@ SELECT risk_alert.watch('so', 'at', entity => 'card', amount => 'amount', label 
                         label_delay => '7 days');
 CREATE TEMP VIEW options AS SELECT entity, amount, label, label_delay FROM risk_alert.streams WHERE stream = 'so';
 CREATE TEMP VIEW raised AS
-    SELECT event_key, lead_rule, entity, events, amount FROM risk_alert.alerts WHERE stream = 'so' ORDER BY alert_id;
+    SELECT event_key, lead_rule, entity, events, alert_amount FROM risk_alert.alerts WHERE stream = 'so' ORDER BY alert_id;
 CREATE TEMP VIEW wrong_sums AS
     SELECT a.alert_id FROM risk_alert.alerts a LEFT JOIN risk_alert.alert_events e USING (alert_id)
      WHERE a.stream = 'so' GROUP BY a.alert_id, a.amount HAVING COALESCE(a.amount, 0) <> COALESCE(sum(e.amount), 0);
@@ -39,12 +39,12 @@ INSERT INTO so (id, card, amount) VALUES (8, 1, 1500), (9, 1, 'NaN'), (10, 1, 9e
 SELECT risk_alert.drain();
 INSERT INTO so (id, card, device, amount) VALUES (12, 1, 'x', 1001);
 SELECT risk_alert.drain();
-SELECT score, events, amount FROM risk_alert.open_alerts WHERE stream = 'so' AND entity = 'card=1';
-SELECT event_key, amount, decision FROM risk_alert.alert_events
+SELECT score, events, alert_amount FROM risk_alert.open_alerts WHERE stream = 'so' AND entity = 'card=1';
+SELECT event_key, event_amount, decision FROM risk_alert.alert_events
  WHERE stream = 'so' AND 'large' = ANY (rules) ORDER BY event_key::int;
-SELECT amount FROM risk_alert.alerts_export WHERE stream = 'so' AND entity = 'card=1'
+SELECT alert_amount FROM risk_alert.alerts_export WHERE stream = 'so' AND entity = 'card=1'
  UNION ALL
-SELECT amount FROM risk_alert.cluster_alerts WHERE stream = 'so' AND entity = 'card=1';
+SELECT alert_amount FROM risk_alert.cluster_alerts WHERE stream = 'so' AND entity = 'card=1';
 
 -- claim: entity_events() has each event's own decision, and max_rows returns the end of the full result
 SELECT event_key, score, decision FROM risk_alert.entity_events('so', 'card', '1') WHERE event_key IN ('1', '12');

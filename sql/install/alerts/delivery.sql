@@ -388,7 +388,7 @@ BEGIN
     END IF;
     IF with_values THEN
         data := data || (SELECT jsonb_build_object('entity', v.entity, 'event_key', v.event_key,
-                                                   'amount', v.amount::text, 'reason', v.reason)
+                                                   'amount', v.alert_amount::text, 'reason', v.reason)
                            FROM risk_alert.alerts v WHERE v.alert_id = o.alert_id);
     END IF;
 
@@ -432,7 +432,7 @@ AS $$
              UNION ALL
             SELECT i.n, 'alert', i.alert_id, format('%s: %s, score %s, %s', i.event, i.severity, i.score, i.decision),
                    concat_ws(' | ', i.stream, i.lead_rule,
-                             (SELECT NULLIF(concat_ws(' | ', v.entity, 'amount ' || v.amount, v.reason), '')
+                             (SELECT NULLIF(concat_ws(' | ', v.entity, 'amount ' || v.alert_amount, v.reason), '')
                                 FROM risk_alert.alerts v WHERE with_values AND v.alert_id = i.alert_id))
               FROM item i WHERE i.n <= 10
              UNION ALL

@@ -55,15 +55,16 @@ BEGIN
     END IF;
     a := risk_alert_internal._shown_alert(alert_id);
     context := risk_alert_internal._alert_context(alert_id);
-    RETURN to_jsonb(a) || jsonb_build_object(
-        'alert_id', a.alert_id::text, 'amount', a.amount::text,
+    RETURN (to_jsonb(a) - 'alert_amount') || jsonb_build_object(
+        'alert_id', a.alert_id::text, 'amount', a.alert_amount::text,
         'node', NULLIF(current_setting('risk_alert.node_name', true), ''),
         'review_at', context.definition -> 'review_at', 'deny_at', context.definition -> 'deny_at',
         'snoozes', context.snoozes,
         'history', to_jsonb(ARRAY(SELECT to_jsonb(h) || jsonb_build_object('alert_id', h.alert_id::text)
                                     FROM risk_alert.alert_history h WHERE h.alert_id = a.alert_id)),
         'event_list', to_jsonb(ARRAY(
-            SELECT to_jsonb(e) || jsonb_build_object('alert_id', e.alert_id::text, 'amount', e.amount::text)
+            SELECT (to_jsonb(e) - 'event_amount')
+                   || jsonb_build_object('alert_id', e.alert_id::text, 'amount', e.event_amount::text)
               FROM (SELECT * FROM risk_alert.alert_events v WHERE v.alert_id = a.alert_id
                      ORDER BY v.event_time DESC, v.event_key LIMIT 100) e)));
 END

@@ -224,7 +224,7 @@ BEGIN
                                                         max_rows, first_id);
     END IF;
     RETURN QUERY
-        SELECT v.alert_id, v.stream, v.severity, v.score, v.decision, v.entity, v.amount, v.reason, v.lead_rule,
+        SELECT v.alert_id, v.stream, v.severity, v.score, v.decision, v.entity, v.alert_amount, v.reason, v.lead_rule,
                v.events, v.status, v.assignee, v.outcome, v.event_time, v.raised_at, v.due_at, page.sort_key
           FROM (SELECT a.alert_id, k.sort_key
                   FROM risk_alert.alert a LEFT JOIN risk_alert.alert_deadline d USING (severity),

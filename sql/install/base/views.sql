@@ -298,7 +298,7 @@ CREATE VIEW risk_alert.alerts AS
            (SELECT pg_catalog.string_agg(r.value ->> 'text', '; ' ORDER BY r.n)
               FROM pg_catalog.jsonb_array_elements(a.reasons) WITH ORDINALITY r (value, n)) AS reason,
            a.raised_at + (SELECT d.within FROM risk_alert.alert_deadline d WHERE d.severity = a.severity) AS due_at,
-           a.amount
+           a.amount AS alert_amount
       FROM risk_alert.alert a;
 COMMENT ON VIEW risk_alert.alerts IS 'all alerts, including resolved ones';
 COMMENT ON COLUMN risk_alert.alerts.alert_id IS 'identifier of the alert, as passed to functions';
@@ -338,7 +338,8 @@ COMMENT ON COLUMN risk_alert.alerts.due_at IS
     'deadline for the alert''s severity, see set_deadline(); NULL if there is none';
 COMMENT ON COLUMN risk_alert.alerts.reason IS
     'all reason texts in one string: lead rule first, then by descending points';
-COMMENT ON COLUMN risk_alert.alerts.amount IS
+-- A column "amount" would make existing joins with users' tables ambiguous.
+COMMENT ON COLUMN risk_alert.alerts.alert_amount IS
     'sum of the amounts of the alert''s events; NULL if the stream has no amount, see watch()';
 
 -- For spreadsheets.  They take a text for a formula that begins like one.
@@ -366,7 +367,7 @@ CREATE VIEW risk_alert.alerts_export AS
            a.outcome,
            risk_alert_internal._cell(a.resolved_by::text) AS resolved_by,
            pg_catalog.date_trunc('second', a.resolved_at)::timestamp AS resolved_at,
-           a.amount
+           a.alert_amount
       FROM risk_alert.alerts a;
 COMMENT ON VIEW risk_alert.alerts_export IS
     'all alerts in plain columns, for spreadsheets; rules are separated by commas, and times are in the session''s '
@@ -381,7 +382,7 @@ CREATE VIEW risk_alert.open_alerts AS
            (SELECT pg_catalog.string_agg(r.value ->> 'text', '; ' ORDER BY r.n)
               FROM pg_catalog.jsonb_array_elements(a.reasons) WITH ORDINALITY r (value, n)) AS reason,
            a.raised_at + (SELECT d.within FROM risk_alert.alert_deadline d WHERE d.severity = a.severity) AS due_at,
-           a.amount
+           a.amount AS alert_amount
       FROM risk_alert.alert a
      WHERE a.status <> 'resolved'
      ORDER BY pg_catalog.array_position('{critical,high,medium}'::text[], a.severity),  -- low: NULL, the last
@@ -405,7 +406,7 @@ CREATE VIEW risk_alert.cluster_alerts AS
            (c.alert).status, (c.alert).assignee, (c.alert).age, (c.alert).event_key,
            (c.alert).event_time, (c.alert).raised_at, (c.alert).last_event_time, (c.alert).rules,
            (c.alert).lead_rule, (c.alert).features, (c.alert).rule_set_version, (c.alert).epoch,
-           c.missing_nodes, (c.alert).reason, (c.alert).due_at, (c.alert).amount
+           c.missing_nodes, (c.alert).reason, (c.alert).due_at, (c.alert).alert_amount
       FROM risk_alert_internal._cluster_alerts() c
      ORDER BY CASE (c.alert).severity WHEN 'critical' THEN 1 WHEN 'high' THEN 2 WHEN 'medium' THEN 3 ELSE 4 END,
               (c.alert).score DESC, (c.alert).events DESC, (c.alert).raised_at, c.node, (c.alert).alert_id;
@@ -447,7 +448,7 @@ $$;
 CREATE VIEW risk_alert.alert_events AS
     SELECT e.alert_id, a.stream, e.event_key, e.event_time, e.score, e.rules,
            NULLIF(e.wait, 0) * interval '1 microsecond' AS wait,
-           e.amount,
+           e.amount AS event_amount,
            CASE WHEN e.decision IS NOT NULL THEN e.decision
                 WHEN a.decision <> 'deny' OR e.score >= a.score THEN a.decision
                 WHEN e.score >= (SELECT (v.definition ->> 'deny_at')::int FROM risk_alert.rule_set v
@@ -464,7 +465,7 @@ COMMENT ON COLUMN risk_alert.alert_events.score IS 'score of the event, 0 to 100
 COMMENT ON COLUMN risk_alert.alert_events.rules IS
     'rules that fired for the event: lead rule first, then by descending points';
 COMMENT ON COLUMN risk_alert.alert_events.wait IS 'wait of the rules that fired; NULL for rules without one';
-COMMENT ON COLUMN risk_alert.alert_events.amount IS 'amount of the event when it was scored; NULL if the stream has none';
+COMMENT ON COLUMN risk_alert.alert_events.event_amount IS 'amount of the event when it was scored; NULL if the stream has none';
 COMMENT ON COLUMN risk_alert.alert_events.decision IS 'decision about the event, which may be milder than the alert''s';
 
 CREATE VIEW risk_alert.alert_history AS

@@ -24,7 +24,7 @@ INSERT INTO p SELECT n, (ARRAY[1, 7, 13])[1 + n % 3], 1, 100 * n, false, timesta
   FROM generate_series(1, 9) n});
 drain($_) foreach @nodes;
 
-is(run($coordinator, 'SELECT entity, amount FROM risk_alert.cluster_alerts ORDER BY amount'),
+is(run($coordinator, 'SELECT entity, alert_amount FROM risk_alert.cluster_alerts ORDER BY 2'),
 	"card=13|800\ncard=7|1100\ncard=1|1800", 'each card has had its condition, and its alert has the sum');
 is(run($coordinator, q{SELECT event_key, score FROM risk_alert.entity_events('p', 'shop', '1', max_rows => 2)}),
 	"(13,8)|60\n(1,9)|60", 'max_rows returns the latest events of all shards');

@@ -32,7 +32,7 @@ run($node_b, q{INSERT INTO p (id, card, shop, amount, at) VALUES
 	(3, 7, 1, 200, '2026-01-01 10:02Z'), (4, 7, 1, 900, '2026-01-01 10:03Z'), (5, 13, 1, 200, '2026-01-01 10:04Z'),
 	(6, 13, 1, 900, '2026-01-01 10:05Z'), (7, 13, 666, 5, '2026-01-01 10:07Z')});
 drain($_) foreach @nodes;
-is( run($node_a, 'SELECT node, entity, score, amount FROM risk_alert.cluster_alerts ORDER BY node, entity COLLATE "C"'),
+is( run($node_a, 'SELECT node, entity, score, alert_amount FROM risk_alert.cluster_alerts ORDER BY node, entity COLLATE "C"'),
 	"node_a|card=1|60|200\nnode_b|card=13|65|900\nnode_b|card=7|60|1100\nnode_b|shop=666|70|5",
 	'cluster_alerts has the entities and amounts, and each card has had its condition');
 is( run($node_a, q{SELECT event_key, score FROM risk_alert.entity_events('p', 'shop', '1', max_rows => 3)}),

@@ -27,7 +27,7 @@ is( after('bank', q{INSERT INTO logins VALUES ('d1', '2026-01-01 00:04', false, 
 	'0|1', 'a snooze of 0.2 still covers its entity');
 is( after('bank', q{SELECT risk_alert.alter_stream('payments', amount => 'amount');
 		INSERT INTO payments VALUES (100, 1, 'a new merchant', 12.50, '2026-01-01 10:04Z')},
-		q{SELECT a.alert_id, a.amount FROM risk_alert.alerts a JOIN risk_alert.alert_events e USING (alert_id)
+		q{SELECT a.alert_id, a.alert_amount FROM risk_alert.alerts a JOIN risk_alert.alert_events e USING (alert_id)
 		WHERE e.stream = 'payments' AND e.event_key = '100'}),
 	'3|12.50', 'an open alert of 0.2 takes further events, and their amounts');
 is( $node->safe_psql('bank', 'SELECT alert_id, decision FROM risk_alert.alert_events WHERE alert_id IN (2, 4) ORDER BY 1'),
@@ -51,7 +51,7 @@ $node->safe_psql('postgres', 'CREATE DATABASE restored');
 $node->command_ok([ 'pg_restore', '-d', $node->connstr('restored'), $dump ], 'pg_restore works');
 is($node->safe_psql('restored', $export), $node->safe_psql('bank', $export), 'the rule set is the same');
 is( after('restored', 'INSERT INTO orders VALUES (3, 7.00, 1, 300), (4, 1.00, 1, 200), (5, 13, 1, 200), (6, 13, 666, 1)',
-		q{SELECT entity, events, amount FROM risk_alert.open_alerts WHERE stream = 'orders' ORDER BY alert_id}),
+		q{SELECT entity, events, alert_amount FROM risk_alert.open_alerts WHERE stream = 'orders' ORDER BY alert_id}),
 	"card=7.0|2|500\nshop=666|1|1",
 	'other spellings are folded and snoozed, and the rollout goes on');
 
