@@ -16,7 +16,7 @@ CREATE TEMP VIEW raised AS
     SELECT event_key, lead_rule, entity, events, alert_amount FROM risk_alert.alerts WHERE stream = 'so' ORDER BY alert_id;
 CREATE TEMP VIEW wrong_sums AS
     SELECT a.alert_id FROM risk_alert.alerts a LEFT JOIN risk_alert.alert_events e USING (alert_id)
-     WHERE a.stream = 'so' GROUP BY a.alert_id, a.amount HAVING COALESCE(a.amount, 0) <> COALESCE(sum(e.amount), 0);
+     WHERE a.stream = 'so' GROUP BY a.alert_id, a.alert_amount HAVING COALESCE(a.alert_amount, 0) <> COALESCE(sum(e.event_amount), 0);
 TABLE options;
 
 -- claim: an alert is about its rule's own entity, else that of its first feature, else the stream's
