@@ -99,7 +99,7 @@ reply_free(Reply *reply)
 	text_free(&reply->cookie);
 }
 
-/* Start the body anew, with the members that all errors have */
+/* Reset the body, and write the members that all errors have */
 static void
 begin_error(Reply *reply, const Refusal *refusal)
 {

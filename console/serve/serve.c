@@ -21,7 +21,7 @@
 #include "serve/session.h"
 #include "serve/throttle.h"
 
-/* A browser's connection is closed after so many seconds without traffic */
+/* A browser's connection is closed after this many idle seconds */
 #define CONNECTION_TIMEOUT 60
 
 #define TLS_PRIORITIES "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2"

@@ -70,6 +70,7 @@ ra_amount_is_valid(Datum amount)
 {
 	Datum		max = DirectFunctionCall3(numeric_in, CStringGetDatum(AMOUNT_MAX),
 										  ObjectIdGetDatum(InvalidOid), Int32GetDatum(-1));
+	Datum		size = DirectFunctionCall1(numeric_abs, amount);
 
-	return DatumGetBool(DirectFunctionCall2(numeric_lt, DirectFunctionCall1(numeric_abs, amount), max));
+	return DatumGetBool(DirectFunctionCall2(numeric_lt, size, max));
 }

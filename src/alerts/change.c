@@ -93,7 +93,8 @@ ra_alerts_uncount(const RaRows *rows)
 	ra_rows_by_index(rows, &plan, "UPDATE risk_alert.alert a SET events = a.events - d.events,"
 					 " amount = a.amount - coalesce(d.amount, 0)"
 					 " FROM (SELECT u.alert_id, count(*) AS events, sum(u.amount) AS amount"
-					 " FROM unnest($1) AS u (alert_id bigint, amount numeric) GROUP BY u.alert_id) d,"
+					 " FROM unnest($1) AS u (alert_id bigint, amount numeric)"
+					 " GROUP BY u.alert_id) d,"
 					 " LATERAL (SELECT FROM risk_alert.alert l WHERE l.alert_id = d.alert_id"
 					 " FOR NO KEY UPDATE SKIP LOCKED) l"
 					 " WHERE a.alert_id = d.alert_id",

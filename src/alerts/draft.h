@@ -84,7 +84,7 @@ struct RaAlertDraft
 /* Add the drafts' events to existing alerts, and record escalations */
 extern void ra_alerts_change(RaAlertDraft *const *drafts, int ndrafts);
 
-/* Take events that have moved to other alerts off the count.  "rows" has (alert_id, amount) for each. */
+/* Subtract events that have moved to other alerts.  "rows" has (alert_id, amount) for each. */
 extern void ra_alerts_uncount(const RaRows *rows);
 
 /* Return the value of column "magnitude" for an alert with this many events */

@@ -4,8 +4,8 @@
  *
  * A packed draft is a header followed by its values, without padding.  It waits in the queue as a
  * part of a verdict, so a change of this layout needs a new format number in capture/verdict.c.
- * The amount and the entity's hash are the exception.  They come last and may be missing, as they are
- * in drafts that version 0.2 has queued.
+ * The amount and the entity's hash are the exception.  They come last and may be missing, as they
+ * are in drafts that version 0.2 has queued.
  */
 #include "postgres.h"
 

@@ -11,8 +11,8 @@
 
 /*
  * Return true if snoozes cover every rule that speaks against the row.  "shown" has the columns of
- * the entity that its alert would be about, or is NULL.  With "only_shown", no other entity of the row
- * is looked at, because the output function of one has failed.
+ * the entity that its alert would be about, or is NULL.  With "only_shown", no other entity of the
+ * row is looked at, because the output function of one has failed.
  */
 extern bool ra_snoozed(const RaRuleSet *rs, const RaScore *score, const RaRow *row,
 					   const RaColumns *shown, bool only_shown);

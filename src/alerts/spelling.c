@@ -3,10 +3,10 @@
  *	  Entities whose equal values have several spellings.
  *
  * Alerts and snoozes know an entity by its text.  But 'Kim' and 'kim' are one value of type citext,
- * and so are 10.5 and 10.50 of type numeric.  A nondeterministic collation has no canonical spelling
- * at all.  So for such types, alerts and snoozes also store a hash that is the same for equal
- * values.  Before drafts are written, each takes the text of an open alert with its hash.  From
- * there on, deduplication compares texts, and analysts see one entity under one name.
+ * and so are 10.5 and 10.50 of type numeric.  A nondeterministic collation has no canonical
+ * spelling at all.  So for such types, alerts and snoozes also store a hash that is the same for
+ * equal values.  Before drafts are written, each takes the text of an open alert with its hash.
+ * From there on, deduplication compares texts, and analysts see one entity under one name.
  *
  * Rows without a hash, which version 0.2 has stored, still match their own spelling.  The same
  * holds if a new version of a collation library changes the hashes.
@@ -154,7 +154,8 @@ open_spelling(const RaAlertDraft *draft)
 		ScanKeyData keys[2];
 
 		ScanKeyInit(&keys[0], 1, BTEqualStrategyNumber, F_INT4EQ, Int32GetDatum(draft->stream_id));
-		ScanKeyInit(&keys[1], 2, BTEqualStrategyNumber, F_INT8EQ, Int64GetDatum(draft->entity_hash));
+		ScanKeyInit(&keys[1], 2, BTEqualStrategyNumber, F_INT8EQ,
+					Int64GetDatum(draft->entity_hash));
 		index_rescan(scan, keys, lengthof(keys), NULL, 0);
 		if (index_getnext_slot(scan, ForwardScanDirection, slot))
 		{

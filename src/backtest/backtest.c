@@ -177,7 +177,8 @@ static void
 put_found(const Summary *summary, const RaRule *rule, const Found *found)
 {
 	const RaBacktest *test = &summary->test;
-	const RaTally *due = &summary->due[rule != NULL ? wait_number(test->history.rs, rule->wait) : 0];
+	const RaTally *due =
+		&summary->due[rule != NULL ? wait_number(test->history.rs, rule->wait) : 0];
 	const RaTally *fired = &found->fired;
 	Datum		values[RULE_COLUMNS];
 	bool		nulls[RULE_COLUMNS] = {false};

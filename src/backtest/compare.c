@@ -93,7 +93,8 @@ Datum
 ra_backtest_proposal(PG_FUNCTION_ARGS)
 {
 	char	   *stream;
-	Datum		definition = fetch_change("SELECT * FROM risk_alert_internal._proposed_rule_set($1)",
+	Datum		definition = fetch_change("SELECT *"
+										  " FROM risk_alert_internal._proposed_rule_set($1)",
 										  1, (Oid[]) {INT8OID}, fcinfo, &stream);
 
 	compare(fcinfo, stream, definition, 1);

@@ -264,13 +264,15 @@ restore_features(void *arg)
 	Explanation *explanation = arg;
 	RaRuleSet  *rs = explanation->rs;
 	TupleTableSlot *slot = rs->fs.values;
-	MemoryContext caller = MemoryContextSwitchTo(explanation->result->econtext->ecxt_per_tuple_memory);
+	MemoryContext caller =
+		MemoryContextSwitchTo(explanation->result->econtext->ecxt_per_tuple_memory);
 	int			level = ra_settings_enter();
 
 	for (int f = 0; f < rs->fs.nfeatures; f++)
 	{
 		const RaFeature *feature = &rs->fs.features[f];
-		JsonbValue *value = getKeyJsonValueFromContainer(&explanation->recorded->root, feature->name,
+		JsonbValue *value = getKeyJsonValueFromContainer(&explanation->recorded->root,
+														 feature->name,
 														 (int) strlen(feature->name), NULL);
 		Oid			input;
 		Oid			param;

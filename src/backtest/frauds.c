@@ -46,8 +46,8 @@ ra_list_frauds(PG_FUNCTION_ARGS)
 {
 	Listing		listing = {0};
 	RaBacktest *test = &listing.test;
-	Datum		no_rules = DirectFunctionCall1(jsonb_in,
-											   CStringGetDatum("{\"review_at\": 1, \"deny_at\": 1}"));
+	Datum		no_rules =
+		DirectFunctionCall1(jsonb_in, CStringGetDatum("{\"review_at\": 1, \"deny_at\": 1}"));
 
 	InitMaterializedSRF(fcinfo, 0);
 	ra_backtest_begin(test, fcinfo, ra_backtest_stream(fcinfo), 1);

@@ -654,5 +654,5 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert.drop_destination(text) IS
-    'removes a destination and discards its deliveries; a sender whose file still has it declares it anew';
+    'removes a destination and discards its deliveries; a sender whose file still has it declares it again';
 REVOKE ALL ON FUNCTION risk_alert.drop_destination(text) FROM PUBLIC;

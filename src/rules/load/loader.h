@@ -72,7 +72,8 @@ extern void ra_load_options(RaLoader *loader, const RaVersion *version);
 
 /*
  * Return the member of rs->entities for a list of column names, or raise an error if they cannot be
- * an entity.  For a rule that does not run, the columns are only noted as used, and NULL is returned.
+ * an entity.  For a rule that does not run, the columns are only noted as used, and NULL is
+ * returned.
  */
 extern const RaColumns *ra_load_named_entity(RaLoader *loader, List *names, bool runs);
 

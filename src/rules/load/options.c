@@ -96,7 +96,8 @@ load_amount(RaLoader *loader, const char *name)
 	if (attno == 0)
 		return;
 	loader->rs->amount = attno;
-	loader->rs->amount_type = getBaseType(TupleDescAttr(RelationGetDescr(rel), attno - 1)->atttypid);
+	loader->rs->amount_type =
+		getBaseType(TupleDescAttr(RelationGetDescr(rel), attno - 1)->atttypid);
 	loader->captured = bms_add_member(loader->captured, attno);
 	if (loader->uses != NULL)
 		loader->uses->columns = bms_add_member(loader->uses->columns, attno);

@@ -3,8 +3,8 @@
  *	  Limits the types of features that analysts propose.
  *
  * A rule is parsed again when one of its features changes, and runs with its own author's
- * privileges.  The owner of a type can add implicit casts to it, and so choose code that such a rule
- * calls.  Therefore only administrators can choose any type.
+ * privileges.  The owner of a type can add implicit casts to it, and so choose code that such a
+ * rule calls.  Therefore only administrators can choose any type.
  */
 #include "postgres.h"
 

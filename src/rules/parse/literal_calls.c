@@ -5,7 +5,7 @@
  * Analysts may not call the functions that change rules, but a proposal has to try its statements.
  * So the extension's owner runs them in the analyst's name, and rolls them back.  The analyst's
  * text is never executed: it may hold only calls of some functions with literal arguments, and each
- * call is written anew from its parse tree.
+ * call is rebuilt from its parse tree.
  */
 #include "postgres.h"
 

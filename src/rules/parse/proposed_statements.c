@@ -34,7 +34,8 @@ is_allowed(const Node *statement)
 		case T_DropStmt:
 			return ((const DropStmt *) statement)->removeType == OBJECT_TRIGGER;
 		case T_CreateStmt:
-			return ((const CreateStmt *) statement)->relation->relpersistence == RELPERSISTENCE_TEMP;
+			return ((const CreateStmt *) statement)->relation->relpersistence ==
+				RELPERSISTENCE_TEMP;
 		case T_CreateTableAsStmt:
 			return ((const CreateTableAsStmt *) statement)->into->rel->relpersistence ==
 				RELPERSISTENCE_TEMP;

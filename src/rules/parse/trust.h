@@ -12,7 +12,7 @@
 /* A role that is restricted like a superuser while it loads expressions of another role, if any */
 extern Oid	ra_trust_stand_in;
 
-/* True while the stand-in is restricted because a stream's label is checked; this changes messages */
+/* True while the stand-in is restricted for checking a stream's label; this changes messages */
 extern bool ra_trust_label;
 
 /*

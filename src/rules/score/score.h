@@ -122,8 +122,9 @@ extern char *ra_entity_text(RaRuleSet *rs, int lookup, const RaRow *row);
 extern char *ra_columns_text(const RaRuleSet *rs, const RaColumns *entity, const RaRow *row);
 
 /*
- * Return the entity that a scored row's alert is about, and set *columns to its columns.  It is that
- * of the lead rule or, if that has none or a value is null, the stream's.  NULL if there is none.
+ * Return the entity that a scored row's alert is about, and set *columns to its columns.  It is
+ * that of the lead rule or, if that has none or a value is null, the stream's.  NULL if there is
+ * none.
  */
 extern char *ra_score_entity(const RaRuleSet *rs, const RaScore *score, const RaRow *row,
 							 const RaColumns **columns);

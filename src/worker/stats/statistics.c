@@ -525,7 +525,8 @@ suspend(HTAB *streams, const RuleCounters *counters)
 
 	if (SPI_execute_with_args("UPDATE risk_alert.rule SET suspended_at = clock_timestamp(),"
 							  " suspended_for = $2, suspended_for_plain = $3, former_suspended = $4"
-							  " WHERE rule_id = (SELECT rule_id FROM risk_alert.rule WHERE rule_id = $1"
+							  " WHERE rule_id = (SELECT rule_id FROM risk_alert.rule"
+							  " WHERE rule_id = $1"
 							  " AND (suspended_at IS NULL OR ($4 AND NOT former_suspended))"
 							  " FOR NO KEY UPDATE SKIP LOCKED)",
 							  4, (Oid[]) {INT4OID, TEXTOID, TEXTOID, BOOLOID},
@@ -558,10 +559,12 @@ suspend_stuck(void)
 			continue;
 		SPI_connect();
 		if (SPI_execute_with_args("UPDATE risk_alert.rule SET suspended_at = clock_timestamp(),"
-								  " suspended_for = $3, suspended_for_plain = $3, former_suspended = true"
+								  " suspended_for = $3, suspended_for_plain = $3,"
+								  " former_suspended = true"
 								  " WHERE rule_id = (SELECT r.rule_id FROM risk_alert.rule r"
 								  " JOIN risk_alert.stream s USING (stream_id)"
-								  " WHERE r.rule_id = $1 AND s.version = $2 AND (r.suspended_at IS NULL"
+								  " WHERE r.rule_id = $1 AND s.version = $2"
+								  " AND (r.suspended_at IS NULL"
 								  " OR (r.former_condition IS NOT NULL AND NOT r.former_suspended))"
 								  " FOR NO KEY UPDATE OF r SKIP LOCKED)"
 								  " RETURNING (SELECT s.relation::oid FROM risk_alert.stream s"

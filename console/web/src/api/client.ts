@@ -78,7 +78,7 @@ async function request<T>(name: string, params?: Params): Promise<T> {
     throw new ApiError(0, { message: 'The console does not answer.', hint: 'Check your connection, and try again.' });
   }
   if (response.status === 401 && typeof current === 'object' && session.get() === current) session.set('ended');
-  // The token is refused if another tab has logged in anew.
+  // The token is refused if another tab has logged in again.
   if (response.status === 403 && params && name !== 'login') void refreshSession();
   if (!response.ok) {
     throw new ApiError(response.status, body.error ?? { message: `HTTP status ${response.status}` }, body.sql);
