@@ -31,7 +31,7 @@
 
 #include <libpq-fe.h>
 
-#define INSERTERS 4
+#define MAX_INSERTERS 64
 
 typedef struct Sample
 {
@@ -44,6 +44,7 @@ static const char *conninfo;
 static const char *table;
 static int	rate = 1000;		/* payments per second */
 static int	seconds = 20;
+static int	inserters;			/* connections that insert payments */
 static int	every = 10;			/* one in so many is marked */
 static long first_card;			/* card of sample i: this plus i, never used before */
 static bool plpgsql;
@@ -102,7 +103,7 @@ open_connection(void)
 	return conn;
 }
 
-/* Insert events number id, id + INSERTERS, ... of the schedule */
+/* Insert events number id, id + inserters, ... of the schedule */
 static void *
 insert_events(void *arg)
 {
@@ -116,11 +117,11 @@ insert_events(void *arg)
 			 "VALUES (clock_timestamp(), $1::int, $2::int, $3::numeric, 'DE', 1)", table);
 	check(conn, PQprepare(conn, "ins", sql, 3, NULL), "PREPARE");
 
-	for (int64_t i = id; i < nevents; i += INSERTERS)
+	for (int64_t i = id; i < nevents; i += inserters)
 	{
 		/* spread the marks over the inserters */
-		bool		marked = (i / INSERTERS) % every == 0 && i / INSERTERS / every < nsamples / INSERTERS;
-		int64_t		n = i / INSERTERS / every * INSERTERS + id;
+		bool		marked = (i / inserters) % every == 0 && i / inserters / every < nsamples / inserters;
+		int64_t		n = i / inserters / every * inserters + id;
 		char		card[16],
 					merchant[16],
 					amount[16];
@@ -273,7 +274,7 @@ print_percentiles(const char *label, double *v, int n)
 int
 main(int argc, char **argv)
 {
-	pthread_t	inserter[INSERTERS],
+	pthread_t	inserter[MAX_INSERTERS],
 				listener,
 				consumer,
 				floorer;
@@ -283,9 +284,9 @@ main(int argc, char **argv)
 	int			n = 0,
 				lost = 0;
 
-	if (argc != 7 || (strcmp(argv[2], "risk_alert") != 0 && strcmp(argv[2], "plpgsql") != 0))
+	if (argc != 8 || (strcmp(argv[2], "risk_alert") != 0 && strcmp(argv[2], "plpgsql") != 0))
 	{
-		fprintf(stderr, "usage: latency CONNINFO risk_alert|plpgsql EVENTS_PER_SECOND SECONDS ONE_ALERT_IN FIRST_CARD\n");
+		fprintf(stderr, "usage: latency CONNINFO risk_alert|plpgsql EVENTS_PER_SECOND SECONDS ONE_ALERT_IN FIRST_CARD CONNECTIONS\n");
 		return 2;
 	}
 	conninfo = argv[1];
@@ -295,19 +296,22 @@ main(int argc, char **argv)
 	seconds = atoi(argv[4]);
 	every = atoi(argv[5]);
 	first_card = atol(argv[6]);
-	if (rate <= 0 || seconds <= 0 || every <= 0 || first_card <= 0)
+	inserters = atoi(argv[7]);
+	if (rate <= 0 || seconds <= 0 || every <= 0 || first_card <= 0 ||
+		inserters <= 0 || inserters > MAX_INSERTERS)
 	{
-		fprintf(stderr, "latency: the numbers must be positive\n");
+		fprintf(stderr, "latency: the numbers must be positive, and connections at most %d\n",
+				MAX_INSERTERS);
 		return 2;
 	}
 
 	nevents = (int64_t) rate * seconds;
-	nsamples = (int) (nevents / every / INSERTERS * INSERTERS);
-	samples = calloc(nsamples + INSERTERS, sizeof(Sample));
-	floor_ms = calloc(nsamples + INSERTERS, sizeof(double));
-	from_return = calloc(nsamples + INSERTERS, sizeof(double));
-	from_send = calloc(nsamples + INSERTERS, sizeof(double));
-	commit = calloc(nsamples + INSERTERS, sizeof(double));
+	nsamples = (int) (nevents / every / inserters * inserters);
+	samples = calloc(nsamples + inserters, sizeof(Sample));
+	floor_ms = calloc(nsamples + inserters, sizeof(double));
+	from_return = calloc(nsamples + inserters, sizeof(double));
+	from_send = calloc(nsamples + inserters, sizeof(double));
+	commit = calloc(nsamples + inserters, sizeof(double));
 	if (!samples || !floor_ms || !from_return || !from_send || !commit)
 		return 1;
 
@@ -317,10 +321,11 @@ main(int argc, char **argv)
 	if (plpgsql)
 		pthread_create(&consumer, NULL, consume, NULL);
 	pthread_create(&floorer, NULL, insert_floor, NULL);
-	for (intptr_t i = 0; i < INSERTERS; i++)
+	for (intptr_t i = 0; i < inserters; i++)
 		pthread_create(&inserter[i], NULL, insert_events, (void *) i);
-	for (int i = 0; i < INSERTERS; i++)
+	for (int i = 0; i < inserters; i++)
 		pthread_join(inserter[i], NULL);
+	printf("load n=%lld rate=%.0f\n", (long long) nevents, nevents * 1e9 / (now_ns() - start));
 	inserted_all = true;
 	pthread_join(floorer, NULL);
 	sleep_until(now_ns() + 1500000000);

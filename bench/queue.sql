@@ -29,29 +29,29 @@ END
 $$;
 
 SET search_path = public, risk_alert;
-CREATE TABLE bench.queue_call (place serial, aim int, name text, ours text, peer text);
-INSERT INTO bench.queue_call (aim, name, ours, peer) VALUES
-    (100, 'a page of open alerts', 'alert_queue()', 'open_alerts LIMIT 50'),
-    (100, 'a page of one rule', $$alert_queue(rule => 'r0')$$, $$open_alerts WHERE lead_rule = 'r0' LIMIT 50$$),
-    (100, 'a page of overdue alerts', $$alert_queue('overdue')$$, 'open_alerts WHERE due_at < now() ORDER BY due_at LIMIT 50'),
-    (100, 'a page of resolved alerts', $$alert_queue('resolved')$$,
+CREATE TABLE bench.queue_call (place serial, name text, ours text, peer text);
+INSERT INTO bench.queue_call (name, ours, peer) VALUES
+    ('a page of open alerts', 'alert_queue()', 'open_alerts LIMIT 50'),
+    ('a page of one rule', $$alert_queue(rule => 'r0')$$, $$open_alerts WHERE lead_rule = 'r0' LIMIT 50$$),
+    ('a page of overdue alerts', $$alert_queue('overdue')$$, 'open_alerts WHERE due_at < now() ORDER BY due_at LIMIT 50'),
+    ('a page of resolved alerts', $$alert_queue('resolved')$$,
      $$alerts WHERE status = 'resolved' ORDER BY resolved_at DESC LIMIT 50$$),
-    (100, 'a search', $$alert_queue(search => '471')$$, $$open_alerts WHERE event_key = '471' OR entity = 'card_id=471'$$),
-    (100, 'the counts of all filters', 'alert_counts()',
+    ('a search', $$alert_queue(search => '471')$$, $$open_alerts WHERE event_key = '471' OR entity = 'card_id=471'$$),
+    ('the counts of all filters', 'alert_counts()',
      $$(SELECT count(*), count(assignee), count(*) FILTER (WHERE due_at < now()) FROM alerts WHERE status <> 'resolved'
          GROUP BY stream, lead_rule, severity) c$$),
-    (100, 'an alert, its row and explanation', 'ROWS FROM (alert_details(471), alert_row(471), explain_alert(471))', NULL),
-    (100, 'an entity''s events and alerts',
+    ('an alert, its row and explanation', 'ROWS FROM (alert_details(471), alert_row(471), explain_alert(471))', NULL),
+    ('an entity''s events and alerts',
      $$ROWS FROM (entity_events('payments', 'card_id', '471'), entity_alerts('payments', 'card_id', '471'))$$, NULL),
-    (1000, 'daily_alerts()', $$daily_alerts('payments')$$, NULL),
-    (1000, 'daily_frauds()', $$daily_frauds('payments')$$, NULL),
-    (1000, 'analyst_activity()', $$analyst_activity('payments')$$, NULL),
-    (1000, 'rule_quality()', $$rule_quality('payments')$$, NULL);
+    ('daily_alerts()', $$daily_alerts('payments')$$, NULL),
+    ('daily_frauds()', $$daily_frauds('payments')$$, NULL),
+    ('analyst_activity()', $$analyst_activity('payments')$$, NULL),
+    ('rule_quality()', $$rule_quality('payments')$$, NULL);
 
 CREATE TABLE bench.queue_result AS
-SELECT place, aim, name, round(percentile_cont(0.5) WITHIN GROUP (ORDER BY ours)::numeric, 1) AS ours,
+SELECT place, name, round(percentile_cont(0.5) WITHIN GROUP (ORDER BY ours)::numeric, 1) AS ours,
        round(percentile_cont(0.5) WITHIN GROUP (ORDER BY peer)::numeric, 1) AS peer
-FROM (SELECT place, aim, name, bench.milliseconds('SELECT * FROM ' || ours) AS ours,
+FROM (SELECT place, name, bench.milliseconds('SELECT * FROM ' || ours) AS ours,
              bench.milliseconds('SELECT * FROM ' || peer) AS peer
       FROM generate_series(1, :rounds), bench.queue_call OFFSET 0) timed
-GROUP BY place, aim, name;
+GROUP BY place, name;
