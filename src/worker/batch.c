@@ -106,7 +106,6 @@ static MemoryContext batch_cxt;
 static RaQueueReader *reader;
 
 uint64		ra_batch_events = 0;
-uint64		ra_batch_commits = 0;
 uint64		ra_batch_number = 0;
 int32		ra_at_stream = 0;
 
@@ -880,7 +879,6 @@ process_batch(RaLane *lane, Snapshot snapshot)
 		RaQueueEvent queued;
 		RaQueueItem image;
 
-		ra_batch_commits += i == tick->next || tick->items[i].xid != tick->items[i - 1].xid;
 		ra_queue_fetch(reader, &tick->items[i], &queued);
 		if (lane->kind == RA_LANE_MAIN && ra_side_lanes != NIL &&
 			ra_lane_of(queued.stream_id) != NULL)

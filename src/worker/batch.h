@@ -29,9 +29,6 @@ extern bool ra_batch_run(RaDatabase *db);
 /* How many events this process has processed */
 extern uint64 ra_batch_events;
 
-/* Of about how many transactions they were */
-extern uint64 ra_batch_commits;
-
 /* A stream as this worker maintains it */
 typedef struct RaStream
 {

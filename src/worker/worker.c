@@ -28,6 +28,10 @@
  * one dropped and created anew is not mistaken for the old one.  Its tables'
  * relcache invalidations tell us when to look whether it is still there.
  *
+ * Batch size.  The worker never waits for more events.  A batch has whatever was committed while the
+ * worker was busy or waiting for a processor, so batches grow only when the machine is loaded or the
+ * worker falls behind.
+ *
  * Errors.  An error in a batch is logged, and the batch is tried again after a
  * pause that grows to ten seconds; the process stays.  Only FATAL ends it.
  *
@@ -86,16 +90,6 @@
 #define LAZY_POLL_MS	10000	/* nothing happens, and nothing can be prepared */
 #define LAZY_AFTER_MS	60000	/* what "nothing happens" means */
 
-/*
- * Under many small commits a batch for each would cost more than it is worth, as would the caches
- * that others have used meanwhile.  If so many batches have had so many commits a millisecond, the
- * worker takes what a millisecond gathers, then two, and so on up to RA_SOON_MS, or until batches
- * have enough events.  The time is halved whenever fewer commits have come.
- */
-#define CROWDED_BATCHES 8
-#define CROWDED_COMMITS	4
-#define CROWDED_ENOUGH	128
-
 /* between looks whether events may be taken; who has caught up wakes us */
 #define HOLD_POLL_MS	200
 
@@ -152,8 +146,6 @@ static void leave_duties(void);
 static void check_signals(void);
 static bool may_process(void);
 static bool wait_for_work(long ms);
-static int	gathering_time(TimestampTz now, uint64 events, uint64 commits);
-static void nap(int ms);
 
 void
 ra_worker_main(Datum main_arg)
@@ -197,10 +189,8 @@ ra_worker_main(Datum main_arg)
 	{
 		bool		more = false;
 		bool		lazy;
-		int			gather;
 		TimestampTz now;
 		uint64		events;
-		uint64		commits = ra_batch_commits;
 
 		check_signals();
 
@@ -248,13 +238,6 @@ ra_worker_main(Datum main_arg)
 			busy_at = now;
 		if ((more || extension_stale) && error_pause == 0)
 			continue;
-
-		gather = error_pause == 0 ? gathering_time(now, events, ra_batch_commits - commits) : 0;
-		if (gather > 0)
-		{
-			nap(gather);
-			continue;
-		}
 
 		lazy = max_prepared_xacts == 0 &&
 			now >= TimestampTzPlusMilliseconds(busy_at, LAZY_AFTER_MS);
@@ -730,50 +713,6 @@ check_signals(void)
 			pg_atomic_write_u32(&my_slot->crowded_out, 0);
 		}
 	}
-}
-
-/*
- * For how many milliseconds events are to gather; 0 unless many commits come, each with few.
- * Called after each batch, with the time at which it began, and what it had.
- */
-static int
-gathering_time(TimestampTz now, uint64 events, uint64 commits)
-{
-	static int	ms = 0;
-	static int	batches = 0;
-	static uint64 sum = 0;		/* of their commits */
-	static TimestampTz since = 0;
-
-	if (ms > 0 && commits < (uint64) ms * CROWDED_COMMITS)
-		ms /= 2;
-	else if (ms > 0)
-		ms = events < CROWDED_ENOUGH ? Min(ms + 1, RA_SOON_MS) : Max(ms - 1, 1);
-	else if (events > 0)
-	{
-		sum += commits;
-		if (++batches < CROWDED_BATCHES)
-			return 0;
-		ms = now >= since && (uint64) (now - since) < sum * 1000 / CROWDED_COMMITS;
-		batches = 0;
-		sum = 0;
-		since = now;
-	}
-	return ms;
-}
-
-/*
- * A while in which commits don't wake us.  What they bring is seen right
- * after it, by a snapshot that is taken when our latch can be found again.
- */
-static void
-nap(int ms)
-{
-	my_share->latch = NULL;
-	ResetLatch(MyLatch);
-	ra_window_check();
-	wait_for_work(ms);
-	my_share->latch = MyLatch;
-	pg_memory_barrier();
 }
 
 /* Sleep until woken, which the result tells, or for that long */
