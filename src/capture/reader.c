@@ -128,7 +128,7 @@ static void open_table(RaQueueReader *reader, int t);
 static void table_collect(Collection *c, int t);
 static void take_notes(RaShare *share, QueueTable *table, int t);
 static inline bool is_noted(const QueueTable *table, BlockNumber block);
-static void page_collect(Collection *c, int t, BlockNumber block);
+static bool page_collect(Collection *c, int t, BlockNumber block);
 static void trim_items(Collection *c);
 static void search_page(RaQueueReader *reader, RaQueueSearch *search);
 static void *item_room(RaQueueItem **items, uint64 n, uint64 *nalloc);
@@ -628,7 +628,7 @@ table_collect(Collection *c, int t)
 		open_table(c->reader, t);
 		nblocks = RelationGetNumberOfBlocks(table->rel);
 		for (block = 0; block < nblocks; block++)
-			page_collect(c, t, block);
+			(void) page_collect(c, t, block);
 		return;
 	}
 
@@ -663,8 +663,8 @@ table_collect(Collection *c, int t)
 			for (block = w * 64 + pg_rightmost_one_pos64(left); block < table->first;
 				 block += RA_QUEUE_NOTES)
 			{
-				page_collect(c, t, block);
-				first = Min(first, block);
+				if (page_collect(c, t, block))
+					first = Min(first, block);
 			}
 		}
 	}
@@ -677,7 +677,7 @@ table_collect(Collection *c, int t)
 			ra_xidset_ended(range->low, state->waits))
 			state->waits = PAGE_DONE;
 		if (is_noted(table, block) || is_due(state, range))
-			page_collect(c, t, block);
+			(void) page_collect(c, t, block);
 	}
 
 	table->first = first;
@@ -706,7 +706,8 @@ is_noted(const QueueTable *table, BlockNumber block)
 	return (table->notes[block % RA_QUEUE_NOTES / 64] >> (block % 64) & 1) != 0;
 }
 
-static void
+/* Collect the events of one page.  Returns false if it has not changed and has none that are due. */
+static bool
 page_collect(Collection *c, int t, BlockNumber block)
 {
 	QueueTable *table = &c->reader->tables[t];
@@ -740,7 +741,7 @@ page_collect(Collection *c, int t, BlockNumber block)
 			state->lsn == PageGetLSN(page) && state->lsn != InvalidXLogRecPtr)
 		{
 			UnlockReleaseBuffer(buffer);
-			return;
+			return false;
 		}
 		state->lsn = PageGetLSN(page);
 	}
@@ -798,6 +799,7 @@ page_collect(Collection *c, int t, BlockNumber block)
 			PAGE_DONE;
 		table->pages[block].left = left;
 	}
+	return true;
 }
 
 /*
