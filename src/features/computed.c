@@ -78,7 +78,7 @@ evaluate(RaFeatureSet *fs, RaComputed *computed, bool *isnull)
 	Datum		value;
 
 	ra_evaluation_begin(fs, &computed->expr);
-	ra_become(computed->owner, &caller);
+	ra_become_to_evaluate(computed->owner, &fs->nature, &caller);
 	value = ExecEvalExpr(computed->state, fs->econtext, isnull);
 	ra_unbecome(&caller);
 	ra_evaluation_end();

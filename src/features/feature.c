@@ -477,7 +477,7 @@ measure_evaluate(RaFeatureSet *fs, RaMeasure *measure, Datum *value, bool *isnul
 	RaIdentity	save;
 	bool		counts = true;
 
-	ra_become(measure->owner, &save);
+	ra_become_to_evaluate(measure->owner, &fs->nature, &save);
 	if (measure->filter)
 	{
 		bool		filter_null;

@@ -112,8 +112,16 @@ ra_settings_leave(int nestlevel)
 void
 ra_become(Oid owner, RaIdentity *save)
 {
+	static const RaNature anything = {.may_fail = true, .by_settings = true};
+
+	ra_become_to_evaluate(owner, &anything, save);
+}
+
+void
+ra_become_to_evaluate(Oid owner, const RaNature *nature, RaIdentity *save)
+{
 	GetUserIdAndSecContext(&save->userid, &save->sec_context);
-	save->gucs = NewGUCNestLevel();
+	save->gucs = nature->by_settings ? NewGUCNestLevel() : -1;
 	SetUserIdAndSecContext(owner, save->sec_context | SECURITY_LOCAL_USERID_CHANGE |
 						   SECURITY_RESTRICTED_OPERATION);
 }
@@ -121,7 +129,7 @@ ra_become(Oid owner, RaIdentity *save)
 void
 ra_unbecome(const RaIdentity *save)
 {
-	AtEOXact_GUC(false, save->gucs);
+	ra_settings_leave(save->gucs);
 	SetUserIdAndSecContext(save->userid, save->sec_context);
 }
 

@@ -7,6 +7,8 @@
 
 #include "postgres.h"
 
+#include "features/eval/may_fail.h"
+
 /*
  * State saved by ra_become(), which switches to the owner in security-restricted mode, and restored
  * by ra_unbecome()
@@ -15,10 +17,16 @@ typedef struct RaIdentity
 {
 	Oid			userid;
 	int			sec_context;
-	int			gucs;			/* GUC nest level; later SETs are undone */
+	int			gucs;			/* GUC nest level; later SETs are undone.  -1: none */
 } RaIdentity;
 extern void ra_become(Oid owner, RaIdentity *save);
 extern void ra_unbecome(const RaIdentity *save);
+
+/*
+ * A cheaper ra_become() for evaluating expressions of that nature.  Undoing SET costs more than most
+ * rules, and is not needed if they call only built-in immutable functions.
+ */
+extern void ra_become_to_evaluate(Oid owner, const RaNature *nature, RaIdentity *save);
 
 /*
  * Switch to the fixed settings under which expressions are parsed, printed and evaluated: the

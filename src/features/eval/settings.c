@@ -74,6 +74,11 @@ ra_settings_restore(int *nestlevel, bool placeholders)
 		if (!placeholders && (setting->flags & GUC_CUSTOM_PLACEHOLDER))
 			continue;
 		value = setting->reset_source >= PGC_S_USER ? shared_value(setting) : NULL;
+
+		/* the worker has set some of these, usually to the same value */
+		if (value != NULL && (setting->vartype == PGC_BOOL || setting->vartype == PGC_ENUM) &&
+			strcmp(value, GetConfigOption(setting->name, false, false)) == 0)
+			continue;
 		if (*nestlevel < 0)
 			*nestlevel = NewGUCNestLevel();
 		(void) set_config_option(setting->name, value, PGC_USERSET, PGC_S_SESSION, GUC_ACTION_SAVE,

@@ -86,7 +86,7 @@ compute_inputs(RaRuleSet *rs, RaModel *model, double *values)
 	MemoryContext old = MemoryContextSwitchTo(econtext->ecxt_per_tuple_memory);
 	RaIdentity	save;
 
-	ra_become(model->owner, &save);
+	ra_become_to_evaluate(model->owner, &rs->nature, &save);
 	ra_evaluation_begin(&rs->fs, &model->expr);
 	for (uint32 i = 0; i < model->compiled->ninputs; i++)
 	{

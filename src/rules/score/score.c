@@ -212,7 +212,7 @@ evaluate_rules(RaRuleSet *rs, RaScore *result)
 		{
 			if (OidIsValid(as))
 				ra_unbecome(&save);
-			ra_become(rule->owner, &save);
+			ra_become_to_evaluate(rule->owner, &rs->nature, &save);
 			as = rule->owner;
 		}
 
