@@ -14,11 +14,18 @@
 #include "access/table.h"
 #include "access/tableam.h"
 #include "executor/tuptable.h"
+#include "storage/bufmgr.h"
+#include "utils/rel.h"
 #include "utils/snapmgr.h"
 
 #include "capture/row_origin.h"
 #include "capture/xidset.h"
 
+/* A whole page is read at this many consecutive requests for its rows */
+#define PAGE_REQUESTS 3
+
+static void read_page(RaPageOrigins *page);
+static RaRowOrigin origin_of(HeapTupleHeader header);
 static bool is_xmin_ambiguous(HeapTupleHeader header);
 
 
@@ -40,14 +47,64 @@ ra_row_origin(Oid relid, ItemPointerData ctid)
 		bool		should_free;
 		HeapTuple	version = ExecFetchSlotHeapTuple(slot, false, &should_free);
 
-		if ((version->t_data->t_infomask & HEAP_UPDATED) == 0)
-			origin = is_xmin_ambiguous(version->t_data) ? RA_ROW_FROZEN : RA_ROW_INSERTED;
+		origin = origin_of(version->t_data);
 		if (should_free)
 			heap_freetuple(version);
 	}
 	ExecDropSingleTupleTableSlot(slot);
 	table_close(rel, AccessShareLock);
 	return origin;
+}
+
+RaRowOrigin
+ra_row_origin_cached(RaPageOrigins *page, Oid relid, ItemPointerData ctid)
+{
+	BlockNumber block = ItemPointerGetBlockNumber(&ctid);
+	OffsetNumber offset = ItemPointerGetOffsetNumber(&ctid);
+
+	if (relid != page->relid || block != page->block)
+	{
+		page->relid = relid;
+		page->block = block;
+		page->asked = page->n = 0;
+	}
+	if (page->asked < PAGE_REQUESTS && ++page->asked == PAGE_REQUESTS)
+		read_page(page);
+	return offset <= page->n ? page->origins[offset - 1] : ra_row_origin(relid, ctid);
+}
+
+/* Fill in the origins of all row versions on the page, if the table is a heap */
+static void
+read_page(RaPageOrigins *page)
+{
+	Relation	rel = table_open(page->relid, AccessShareLock);
+
+	if (rel->rd_tableam == GetHeapamTableAmRoutine())
+	{
+		Buffer		buffer = ReadBuffer(rel, page->block);
+		Page		contents = BufferGetPage(buffer);
+
+		LockBuffer(buffer, BUFFER_LOCK_SHARE);
+		page->n = Min(PageGetMaxOffsetNumber(contents), MaxHeapTuplesPerPage);
+		for (OffsetNumber offset = FirstOffsetNumber; offset <= page->n; offset++)
+		{
+			ItemId		item = PageGetItemId(contents, offset);
+
+			page->origins[offset - 1] = !ItemIdIsNormal(item) ? RA_ROW_UPDATED :
+				origin_of((HeapTupleHeader) PageGetItem(contents, item));
+		}
+		UnlockReleaseBuffer(buffer);
+	}
+	table_close(rel, AccessShareLock);
+}
+
+/* Return what a tuple header tells about the row's origin */
+static RaRowOrigin
+origin_of(HeapTupleHeader header)
+{
+	if ((header->t_infomask & HEAP_UPDATED) != 0)
+		return RA_ROW_UPDATED;
+	return is_xmin_ambiguous(header) ? RA_ROW_FROZEN : RA_ROW_INSERTED;
 }
 
 /* Can the row be a multiple of 2^32 transactions older than its widened xmin says? */

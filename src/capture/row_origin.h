@@ -7,6 +7,7 @@
 
 #include "postgres.h"
 
+#include "access/htup_details.h"
 #include "storage/itemptr.h"
 
 /*
@@ -25,5 +26,21 @@ typedef enum RaRowOrigin
 } RaRowOrigin;
 
 extern RaRowOrigin ra_row_origin(Oid relid, ItemPointerData ctid);
+
+/* The origins of the row versions on the page that was asked for last.  It starts zeroed. */
+typedef struct RaPageOrigins
+{
+	Oid			relid;
+	BlockNumber block;
+	int			asked;			/* requests for this page before it was read */
+	OffsetNumber n;				/* 0 until it has been read */
+	uint8		origins[MaxHeapTuplesPerPage];	/* RaRowOrigins, by offset - 1 */
+} RaPageOrigins;
+
+/*
+ * Like ra_row_origin(), but faster for consecutive rows on one page.  All rows must be visible to a
+ * snapshot that was taken before the first call.
+ */
+extern RaRowOrigin ra_row_origin_cached(RaPageOrigins *page, Oid relid, ItemPointerData ctid);
 
 #endif							/* RA_ROW_ORIGIN_H */

@@ -53,7 +53,6 @@
 #include "backtest/order/arrival.h"
 #include "backtest/hidden.h"
 #include "capture/change_log.h"
-#include "capture/row_origin.h"
 #include "capture/xidset.h"
 #include "extension.h"
 #include "features/spread/placement.h"
@@ -158,7 +157,7 @@ ra_arrival_of(RaArrivals *arrivals, Oid relid, ItemPointer place, TransactionId 
 	*inserter = (RaInserter) {0};
 	if (!ra_arrival_is_certain(arrivals->kind))
 		return arrivals->kind;
-	switch (ra_row_origin(relid, *place))
+	switch (ra_row_origin_cached(&arrivals->page, relid, *place))
 	{
 		case RA_ROW_UPDATED:
 			return RA_ARRIVAL_UPDATED;

@@ -15,6 +15,7 @@
 #include "utils/hsearch.h"
 
 #include "capture/commit_order.h"
+#include "capture/row_origin.h"
 
 /* How far an event time without a time zone can be from UTC */
 #define RA_MAX_ZONE_OFFSET (14 * USECS_PER_HOUR)
@@ -114,6 +115,7 @@ typedef struct RaArrivals
 	RaArrival	latest;
 	RaArrivalKind kind;
 	RaInserter	inserter;
+	RaPageOrigins page;
 
 	/* the last replicated transaction that was numbered */
 	uint64		replicated;
