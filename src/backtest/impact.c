@@ -1,11 +1,16 @@
 /*
  * impact.c
  *	  rule_impact() and rule_variants(): backtests of conditions that are not rules yet.
+ *
+ * All conditions are evaluated in one pass over the events.  They have a predicate index of their
+ * own (rules/score/guard.c), so the thresholds of one feature share a binary search, and only the
+ * conditions that may hold are evaluated.
  */
 #include "postgres.h"
 
 #include "catalog/pg_type.h"
 #include "funcapi.h"
+#include "port/pg_bitutils.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
 
@@ -13,6 +18,7 @@
 #include "compat.h"
 #include "features/eval/trial.h"
 #include "rules/load/condition.h"
+#include "rules/score/guard.h"
 
 #define COLUMNS 11				/* of rule_variants(); rule_impact() lacks the first */
 #define MAX_VARIANTS 200
@@ -20,7 +26,6 @@
 typedef struct Candidate
 {
 	ExprState  *condition;
-	bool		fires;			/* for the current event */
 	int64		errors;			/* events for which it failed */
 	RaTally		fired;
 	RaTally		added;			/* those of them that the rules approve */
@@ -32,14 +37,23 @@ typedef struct Impact
 	RaTally		all;
 	int			ncandidates;
 	Candidate  *candidates;
+	RaRuleSet	index;			/* has the conditions as rules, for their predicate index */
+
+	/* the current event */
+	const uint64 *possible;		/* bitmap of the candidates that the index lets through ... */
+	int			nwords;
+	int			current;		/* ... and the one that is being evaluated */
+	int			nfired;
+	int			fired[MAX_VARIANTS];	/* indexes of those that hold */
 } Impact;
 
 PG_FUNCTION_INFO_V1(ra_rule_impact);
 PG_FUNCTION_INFO_V1(ra_rule_variants);
 
 static void run(FunctionCallInfo fcinfo, const Datum *conditions, const bool *missing, int n);
+static void build_index(Impact *impact);
 static void try_conditions(const RaRow *row, const RaScore *score, void *arg);
-static void try_condition(const RaRuleSet *rs, Candidate *candidate);
+static void try_remaining(Impact *impact);
 static void count_conditions(const RaRow *row, const RaScore *score, void *arg);
 static void put_candidate(const Impact *impact, const Candidate *candidate, Datum condition);
 
@@ -99,41 +113,89 @@ run(FunctionCallInfo fcinfo, const Datum *conditions, const bool *missing, int n
 			ra_backtest_condition(test, TextDatumGetCString(conditions[i]));
 	}
 	ra_backtest_compile_label(test);
+	build_index(&impact);
 	ra_replay(&test->history, try_conditions, count_conditions, &impact);
 	for (int i = 0; i < n; i++)
 		put_candidate(&impact, &impact.candidates[i], conditions[i]);
 }
 
+/* Make a rule set for ra_guard_candidates().  It reads the slots of the stream's rule set. */
+static void
+build_index(Impact *impact)
+{
+	RaRuleSet  *index = &impact->index;
+
+	index->fs = impact->test.history.rs->fs;
+	index->fs.cxt = impact->test.cxt;
+	index->nrules = impact->ncandidates;
+	index->rules = palloc0(index->nrules * sizeof(RaRule));
+	for (int i = 0; i < index->nrules; i++)
+	{
+		RaRule	   *rule = &index->rules[i];
+
+		rule->expr.name = "condition";
+		rule->condition = impact->candidates[i].condition;
+		rule->guard = ra_guard_find(rule->condition->expr);
+	}
+}
+
+/* Find the conditions that hold.  As in a rule, an error means that a condition does not fire. */
 static void
 try_conditions(const RaRow *row, const RaScore *score, void *arg)
 {
 	Impact	   *impact = arg;
+	MemoryContext cxt = CurrentMemoryContext;
+	volatile bool done = false;
 
-	for (int i = 0; i < impact->ncandidates; i++)
-		try_condition(impact->test.history.rs, &impact->candidates[i]);
+	/* the index takes a model that has failed for NULL, but its conditions have to fail */
+	impact->possible = impact->test.history.rs->model_failed ?
+		ra_guard_all(&impact->index, &impact->nwords) : NULL;
+	impact->current = impact->nfired = 0;
+	while (!done)
+	{
+		PG_TRY();
+		{
+			if (impact->possible == NULL)
+				impact->possible = ra_guard_candidates(&impact->index, &impact->nwords);
+			try_remaining(impact);
+			done = true;
+		}
+		PG_CATCH();
+		{
+			RaFailure	failure;
+
+			ra_trial_failed(&failure, cxt);
+
+			/* if the index cannot read a value, each condition finds out for itself */
+			if (impact->possible == NULL)
+				impact->possible = ra_guard_all(&impact->index, &impact->nwords);
+			else
+				impact->candidates[impact->current++].errors++;
+		}
+		PG_END_TRY();
+	}
 }
 
-/* Evaluate a condition.  As in a rule, an error means that it does not fire. */
+/* Evaluate the possible conditions from impact->current on */
 static void
-try_condition(const RaRuleSet *rs, Candidate *candidate)
+try_remaining(Impact *impact)
 {
-	MemoryContext cxt = CurrentMemoryContext;
-
-	candidate->fires = false;
-	PG_TRY();
+	while (impact->current < impact->ncandidates)
 	{
+		uint64		rest = impact->possible[impact->current / 64] >> (impact->current % 64);
 		bool		isnull;
 
-		candidate->fires = ra_condition_holds(rs, candidate->condition, &isnull);
+		if (rest == 0)
+		{
+			impact->current += 64 - impact->current % 64;
+			continue;
+		}
+		impact->current += pg_rightmost_one_pos64(rest);
+		if (ra_condition_holds(impact->test.history.rs,
+							   impact->candidates[impact->current].condition, &isnull))
+			impact->fired[impact->nfired++] = impact->current;
+		impact->current++;
 	}
-	PG_CATCH();
-	{
-		RaFailure	failure;
-
-		ra_trial_failed(&failure, cxt);
-		candidate->errors++;
-	}
-	PG_END_TRY();
 }
 
 static void
@@ -145,10 +207,10 @@ count_conditions(const RaRow *row, const RaScore *score, void *arg)
 	Datum		amount = (Datum) 0;
 
 	ra_tally_add(test, &impact->all, label, (Datum) 0);
-	for (Candidate *c = impact->candidates; c < impact->candidates + impact->ncandidates; c++)
+	for (int i = 0; i < impact->nfired; i++)
 	{
-		if (!c->fires)
-			continue;
+		Candidate  *c = &impact->candidates[impact->fired[i]];
+
 		if (label == RA_FRAUD && amount == (Datum) 0)
 			amount = ra_backtest_amount(test);
 		ra_tally_add(test, &c->fired, label, amount);
