@@ -29,6 +29,7 @@
 #include "features/eval/identity.h"
 #include "features/last.h"
 #include "features/reference/reference.h"
+#include "rules/load/loader.h"
 #include "rules/load/models.h"
 
 /* The parameter that stands for the clock */
@@ -46,7 +47,7 @@ typedef struct Search
 static RaInputs examine_rule_set(RaRuleSet *rs, bool replace);
 static void add_feature_columns(RaInputs *inputs, const RaFeatureSet *fs);
 static void add_columns(RaInputs *inputs, const RaFeatureSet *fs, const ExprState *expr);
-static bool examine(RaInputs *inputs, const RaFeatureSet *fs, const ExprState *expr,
+static bool examine(RaInputs *inputs, const RaRuleSet *rs, const ExprState *expr,
 					const char *description);
 static bool find_calls(Node *node, Search *search);
 static bool note_function(Oid function, void *context);
@@ -76,7 +77,7 @@ ra_inputs_of_rules(RaRuleSet **rs, bool is_private)
 ExprState *
 ra_inputs_add(RaInputs *inputs, RaRuleSet *rs, ExprState *expr, const char *description)
 {
-	return examine(inputs, &rs->fs, expr, description) ? replace_clock(rs, expr, GetUserId()) : expr;
+	return examine(inputs, rs, expr, description) ? replace_clock(rs, expr, GetUserId()) : expr;
 }
 
 void
@@ -97,7 +98,7 @@ examine_rule_set(RaRuleSet *rs, bool replace)
 		{
 			RaInput    *input = &model->inputs[i];
 
-			if (examine(&inputs, &rs->fs, input->expr,
+			if (examine(&inputs, rs, input->expr,
 						psprintf("input %d of model \"%s\"", i + 1, model->expr.name)) && replace)
 				input->expr = replace_clock(rs, input->expr, model->owner);
 		}
@@ -105,7 +106,7 @@ examine_rule_set(RaRuleSet *rs, bool replace)
 	for (RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
 	{
 		if (rule->condition != NULL &&
-			examine(&inputs, &rs->fs, rule->condition, psprintf("rule \"%s\"", rule->expr.name)) &&
+			examine(&inputs, rs, rule->condition, psprintf("rule \"%s\"", rule->expr.name)) &&
 			replace)
 			rule->condition = replace_clock(rs, rule->condition, rule->owner);
 	}
@@ -174,11 +175,12 @@ add_columns(RaInputs *inputs, const RaFeatureSet *fs, const ExprState *expr)
 
 /* Add an expression's inputs.  Returns true if it reads the clock. */
 static bool
-examine(RaInputs *inputs, const RaFeatureSet *fs, const ExprState *expr, const char *description)
+examine(RaInputs *inputs, const RaRuleSet *rs, const ExprState *expr, const char *description)
 {
 	Search		search = {inputs, description, NIL, false};
 
-	add_columns(inputs, fs, expr);
+	add_columns(inputs, &rs->fs, expr);
+	inputs->features = bms_join(inputs->features, ra_features_used(rs, expr));
 	(void) find_calls((Node *) expr->expr, &search);
 	if (search.reads_clock)
 		inputs->clock_readers = lappend(inputs->clock_readers, pstrdup(description));

@@ -19,6 +19,7 @@ typedef struct RaStableCall
 typedef struct RaInputs
 {
 	Bitmapset  *columns;		/* read by features, models and conditions */
+	Bitmapset  *features;		/* likewise, by index; also those of the label and the amount */
 	List	   *clock_readers;	/* descriptions, as in RaStableCall.caller */
 	List	   *clock_casts;	/* the same for casts like 'now'::text::timestamptz */
 	List	   *setting_readers;	/* likewise, for current_setting() */

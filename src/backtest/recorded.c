@@ -61,6 +61,9 @@ struct RaRecorded
 	Portal		portal;
 	int64		read_until;		/* all records before this event time have been read */
 	HTAB	   *records;		/* those that have not been matched with an event */
+	int64	   *times;			/* event times of the records read, ascending ... */
+	Size		ntimes;
+	Size		passed;			/* ... of which so many are before the current event's */
 
 	int64		counted;		/* events of the stream that have alerted, by its counters */
 	int64		excused;		/* events that were snoozed, skipped or repeated, or are queued */
@@ -115,6 +118,7 @@ FROM_RECORDS " AND e.event_time >= $5 AND e.event_time < $6 ORDER BY e.event_tim
 static void run_query(const char *sql, const RaFeatureSet *fs);
 static Datum value_at(uint64 row, int column);
 static Record record_key(int64 time, const char *key);
+static bool has_record_at(RaRecorded *recorded, int64 time);
 static bool arrived_under_rules(const RaRecorded *recorded, const RaStoredRow *stored);
 static int	errdetail_difference(bool contradicted, const char *key);
 static int	errhint_causes(const RaFeatureSet *fs, const Bitmapset *outputs);
@@ -154,6 +158,7 @@ ra_recorded_open(const RaHistory *history, RaArrivals *arrivals, bool restored)
 	recorded->counted = DatumGetInt64(value_at(0, 5));
 	recorded->excused = DatumGetInt64(value_at(0, 6));
 	recorded->read_until = PG_INT64_MIN;
+	recorded->times = palloc(PORTION * sizeof(int64));
 	recorded->records = hash_create("risk_alert recorded alerts", PORTION, &ctl,
 									HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
 
@@ -201,6 +206,12 @@ ra_recorded_advance(RaRecorded *recorded, int64 time)
 	while (recorded->read_until <= time)
 	{
 		SPI_cursor_fetch(recorded->portal, true, PORTION);
+		recorded->ntimes -= recorded->passed;
+		memmove(recorded->times, recorded->times + recorded->passed,
+				recorded->ntimes * sizeof(int64));
+		recorded->passed = 0;
+		recorded->times = repalloc_huge(recorded->times,
+										(recorded->ntimes + PORTION) * sizeof(int64));
 		for (uint64 i = 0; i < SPI_processed; i++)
 		{
 			char	   *key = TextDatumGetCString(value_at(i, 2));
@@ -209,7 +220,7 @@ ra_recorded_advance(RaRecorded *recorded, int64 time)
 
 			record->score = DatumGetInt32(value_at(i, 3));
 			record->same_rules = DatumGetBool(value_at(i, 4));
-			recorded->read_until = record->time;
+			recorded->read_until = recorded->times[recorded->ntimes++] = record->time;
 			pfree(key);
 		}
 		if (SPI_processed < PORTION)
@@ -234,7 +245,8 @@ ra_recorded_compare(RaRecorded *recorded, const RaStoredRow *stored, const RaRow
 	Record		wanted;
 	char	   *key;
 
-	if (!alerts && hash_get_num_entries(recorded->records) == 0)
+	/* most events have no record, and their time shows that faster than the text of their key */
+	if (!has_record_at(recorded, row->time) && !alerts)
 		return;
 	key = ra_key_text(recorded->fs, row);
 	wanted = record_key(row->time, key);
@@ -256,6 +268,15 @@ ra_recorded_compare(RaRecorded *recorded, const RaStoredRow *stored, const RaRow
 		return;
 	if (record->same_rules && recorded->contradicted++ == 0)
 		recorded->contradicted_key = MemoryContextStrdup(recorded->cxt, key);
+}
+
+/* Is there a record with this event time?  The time must not decrease from call to call. */
+static bool
+has_record_at(RaRecorded *recorded, int64 time)
+{
+	while (recorded->passed < recorded->ntimes && recorded->times[recorded->passed] < time)
+		recorded->passed++;
+	return recorded->passed < recorded->ntimes && recorded->times[recorded->passed] == time;
 }
 
 /* Did the row arrive while the replayed rules were live?  If in doubt, its event time decides. */

@@ -8,6 +8,10 @@
  * events have expired.  Refused rows enter the windows of features that count them, and are not
  * scored.
  *
+ * Only the features that the question needs are computed (needed.c).  Rows are taken in small
+ * groups, whose windows are prefetched together; waiting for memory would otherwise take as long as
+ * all other work.
+ *
  * Reading rows in arrival order would be simpler.  But windows would have to keep everything that a
  * late row might need, and the arrival of some rows is unknown.
  *
@@ -36,11 +40,13 @@
 
 #include "backtest/order/as_of.h"
 #include "backtest/doubts.h"
+#include "backtest/needed.h"
 #include "backtest/progress.h"
 #include "backtest/recorded.h"
 #include "backtest/replay.h"
 #include "backtest/screened.h"
 #include "backtest/sources.h"
+#include "backtest/order/replayed_rows.h"
 #include "backtest/order/stored_rows.h"
 #include "capture/xidset.h"
 #include "features/eval/identity.h"
@@ -67,18 +73,11 @@ typedef struct Correction
 	MemoryContext cxt;			/* shared by all corrections of one portion */
 } Correction;
 
-/* A stored or refused row that has been replayed */
-typedef struct Seen
-{
-	int64		time;			/* hash key, with "key" */
-	uint64		key;
-	uint64		number;			/* of its arrival, if that is certain; else 0 */
-} Seen;
-
 typedef struct Replay
 {
 	const RaHistory *history;
 	RaFeatureSet *fs;
+	RaNeeded	needed;			/* the features that are computed */
 	int64		span;			/* length of the longest window */
 	RaArrivals *arrivals;		/* NULL if arrival order is ignored */
 	RaTimeline *timeline;		/* NULL if the time of arrival is ignored or does not matter */
@@ -99,14 +98,25 @@ typedef struct Replay
 	RaScreened *screened;		/* NULL if no screen can cause doubts */
 	RaRecorded *recorded;		/* live results; NULL if they are not compared */
 
+	/* the current group of rows */
+	RaRow		group[RA_THEN_GROUP];
+	RaEntityId *group_ids;		/* by row and entity; not present for a computed entity */
+
 	/* the current row */
 	const RaStoredRow *stored;
+	int			member;			/* its index in the group */
 	int64		time;			/* its event time */
 
+	/* set by prepare_windows() */
+	RaEntityId *ids;			/* by entity */
+	RaValue   **measures;		/* likewise; NULL if a number is too large, or none is needed */
+	RaValue   **measures_room;	/* what "measures" points to */
+
+	RaEntityId *lookups;		/* set by evaluate_row() */
+
 	/* for row_as_of() */
-	HTAB	   *seen;			/* NULL if there are no windows */
+	RaReplayedRows *seen;			/* the stored and refused rows so far; NULL if there are no windows */
 	int64		seen_span;		/* how long they are needed */
-	long		forget_at;		/* number of entries at which expired ones are removed */
 
 	List	   *corrections;	/* in order of time */
 	int			ncorrected;		/* number of corrections already applied */
@@ -124,10 +134,12 @@ typedef struct Replay
 static const Replay *current_replay = NULL;
 
 static void begin_replay(Replay *replay, const RaHistory *history);
+static void begin_windows(Replay *replay);
 static void begin_seen(Replay *replay);
 static AttrNumber find_serial(const RaFeatureSet *fs);
 static void next_refused(Replay *replay);
 static void score_portion(Replay *replay, const RaStoredRow *rows, Size n, MemoryContext row_cxt);
+static void begin_group(Replay *replay, const RaStoredRow *rows, int n);
 static void replay_row(Replay *replay);
 static void set_moment(Replay *replay);
 static void store_others(Replay *replay, bool known);
@@ -136,16 +148,14 @@ static void check_refused(Replay *replay);
 static RaRow *row_at_the_time(Replay *replay, const RaRow *row);
 static void apply_corrections(Replay *replay, int64 until);
 static void forget_corrections(Replay *replay);
-static void score_row(Replay *replay, const RaRow *row, const RaRow *now, RaEntityId **ids,
-					  RaValue ***measures);
+static void score_row(Replay *replay, const RaRow *row, const RaRow *now);
 static void score_waits(Replay *replay, const RaRow *row);
 static int64 shortest_wait(const RaRuleSet *rs);
 static bool is_overdue(const Replay *replay);
 static void report_overdue(int64 events);
-static void evaluate_row(Replay *replay, const RaRow *row, RaEntityId **ids, RaValue ***measures);
-static void prepare_windows(Replay *replay, const RaRow *row, RaEntityId **ids,
-							RaValue ***measures);
-static void add_row(Replay *replay, const RaRow *row, const RaEntityId *ids, RaValue **measures);
+static void evaluate_row(Replay *replay, const RaRow *row);
+static void prepare_windows(Replay *replay, const RaRow *row);
+static void add_row(Replay *replay, const RaRow *row);
 static void note_doubt(Replay *replay, const RaRow *row, RaOrderDoubt doubt);
 static int64 serial_of(const Replay *replay, const RaRow *row);
 static void note_seen(Replay *replay, const RaRow *row, uint64 number);
@@ -230,11 +240,9 @@ begin_replay(Replay *replay, const RaHistory *history)
 		replay->timeline = ra_timeline(replay->arrivals, fs->stream_id);
 	if (replay->arrivals != NULL && history->waited != NULL && shortest_wait(history->rs) > 0)
 		replay->wait_timeline = ra_timeline(replay->arrivals, fs->stream_id);
-	replay->past = ra_then(fs, read_again, replay);
+	begin_windows(replay);
 	replay->sources = ra_sources_begin(fs);
 	replay->ahead = ra_waited_windows(fs, NULL);
-	replay->instances = palloc0(Max(fs->nentities, 1) * sizeof(RaInstance));
-	replay->results = ra_feature_results(fs);
 	replay->outputs = ra_hidden_by_screen(fs, history->inputs.columns);
 	replay->serial = find_serial(fs);
 	replay->has_sequence = replay->serial != 0 && ra_column_has_sequence(fs->relid, replay->serial);
@@ -255,24 +263,40 @@ begin_replay(Replay *replay, const RaHistory *history)
 	replay->rows = ra_stored_rows_open(fs, replay->arrivals, history->columns, first, end);
 }
 
+/* Decide which features to compute, and allocate what that takes for each row */
+static void
+begin_windows(Replay *replay)
+{
+	const RaFeatureSet *fs = replay->fs;
+	const RaHistory *history = replay->history;
+
+	replay->needed = ra_needed(fs, history->all_features ?
+							   bms_add_range(NULL, 0, fs->nfeatures - 1) : history->inputs.features);
+	replay->past = ra_then(fs, &replay->needed, read_again, replay);
+	replay->instances = palloc0(fs->nentities * sizeof(RaInstance));
+	replay->results = ra_feature_results(fs);
+	replay->group_ids = palloc0(fs->nentities * sizeof(RaEntityId) * RA_THEN_GROUP);
+	replay->ids = palloc(fs->nentities * sizeof(RaEntityId));
+	replay->lookups = palloc(fs->nlookups * sizeof(RaEntityId));
+	replay->measures = palloc0(fs->nentities * sizeof(RaValue *));
+	replay->measures_room = palloc(fs->nentities * sizeof(RaValue *));
+	for (int i = 0; i < fs->nentities; i++)
+		replay->measures_room[i] = palloc(fs->entities[i].spec.nmeasures * sizeof(RaValue));
+}
+
 /* Prepare for row_as_of() */
 static void
 begin_seen(Replay *replay)
 {
 	const RaFeatureSet *fs = replay->fs;
-	HASHCTL		ctl = {.keysize = offsetof(Seen, number), .entrysize = sizeof(Seen)};
 
 	for (const RaEntity *entity = fs->entities; entity < fs->entities + fs->nentities; entity++)
 	{
 		if (entity->spec.earliest == 0)
 			replay->seen_span = Max(replay->seen_span, entity->max_span);
 	}
-	if (replay->seen_span == 0)
-		return;
-	ctl.hcxt = CurrentMemoryContext;
-	replay->seen = hash_create("risk_alert replayed rows", PORTION, &ctl,
-							   HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
-	replay->forget_at = PORTION;
+	if (replay->seen_span > 0)
+		replay->seen = ra_replayed_rows(replay->seen_span);
 }
 
 /* Return the key's last integer column, which may come from a sequence, or 0 if it has none */
@@ -322,6 +346,9 @@ score_portion(Replay *replay, const RaStoredRow *rows, Size n, MemoryContext row
 			pg_atomic_write_u64(replay->read, pg_atomic_read_u64(replay->read) + 1);
 			MemoryContextReset(row_cxt);
 			MemoryContextSwitchTo(row_cxt);
+			replay->member = (int) (i % RA_THEN_GROUP);
+			if (replay->member == 0)
+				begin_group(replay, rows + i, (int) Min(n - i, RA_THEN_GROUP));
 			replay->stored = &rows[i];
 			replay_row(replay);
 		}
@@ -337,36 +364,56 @@ score_portion(Replay *replay, const RaStoredRow *rows, Size n, MemoryContext row
 	MemoryContextSwitchTo(caller);
 }
 
+/*
+ * Identify the next n rows and their entities, and prefetch their windows.  A computed entity is
+ * left to prepare_windows(), because its expression must see the row as it was at the time.
+ */
+static void
+begin_group(Replay *replay, const RaStoredRow *rows, int n)
+{
+	const RaFeatureSet *fs = replay->fs;
+
+	for (int r = 0; r < n; r++)
+	{
+		replay->group[r] = ra_stored_row(replay->rows, &rows[r]);
+		for (int i = 0; i < fs->nentities; i++)
+		{
+			if (!fs->entities[i].columns.computed)
+				replay->group_ids[r * fs->nentities + i] =
+					ra_own_id(fs, &fs->entities[i], &replay->group[r], false);
+		}
+	}
+	ra_then_prefetch(replay->past, replay->group_ids, n);
+}
+
 /* Advance to the event time of the current row, score it if it is in the period, and add it */
 static void
 replay_row(Replay *replay)
 {
 	RaFeatureSet *fs = replay->fs;
 	const RaStoredRow *stored = replay->stored;
-	RaRow		now = ra_stored_row(replay->rows, stored);
+	const RaRow *now = &replay->group[replay->member];
 	const RaRow *row;
-	RaEntityId *ids;
-	RaValue   **measures;
 
-	replay->time = now.time;
-	add_refused(replay, now.time);
+	replay->time = now->time;
+	add_refused(replay, now->time);
 	if (replay->screened != NULL)
-		ra_screened_row(replay->screened, stored, &now, serial_of(replay, &now));
-	if (now.time >= replay->history->to)
+		ra_screened_row(replay->screened, stored, now, serial_of(replay, now));
+	if (now->time >= replay->history->to)
 		return;
 	ResetExprContext(fs->econtext);
 	ra_then_at(replay->past, NULL, false);
-	apply_corrections(replay, now.time);
+	apply_corrections(replay, now->time);
 	ra_then_at(replay->past, &stored->arrival, ra_arrival_is_certain(stored->kind));
 	ra_doubts_row(&replay->doubts, &stored->arrival, stored->kind, replay->span);
 
-	row = row_at_the_time(replay, &now);
-	if (now.time >= replay->history->from)
-		score_row(replay, row, &now, &ids, &measures);
+	row = row_at_the_time(replay, now);
+	if (now->time >= replay->history->from)
+		score_row(replay, row, now);
 	else
-		prepare_windows(replay, row, &ids, &measures);
-	add_row(replay, row, ids, measures);
-	ra_then_forget(replay->past, now.time);
+		prepare_windows(replay, row);
+	add_row(replay, row);
+	ra_then_forget(replay->past, now->time);
 }
 
 /* Set the clock and the lists to the moment at which the current row arrived */
@@ -552,26 +599,25 @@ forget_corrections(Replay *replay)
 }
 
 /*
- * Score a row and call the callbacks.  "now" is the same row with its present values.  Sets *ids
- * and *measures as prepare_windows() does.
+ * Score a row and call the callbacks.  "now" is the same row with its present values.  Includes
+ * prepare_windows().
  */
 static void
-score_row(Replay *replay, const RaRow *row, const RaRow *now, RaEntityId **ids,
-		  RaValue ***measures)
+score_row(Replay *replay, const RaRow *row, const RaRow *now)
 {
 	const RaRow *screened = ra_hide(&replay->outputs, replay->fs, row);
 
 	set_moment(replay);
 	replay->sources->arrival = ra_arrival_is_certain(replay->stored->kind) ?
 		replay->stored->arrival.number : 0;
-	evaluate_row(replay, row, ids, measures);
+	evaluate_row(replay, row);
 	if (screened != NULL)
 	{
 		RaScore		worker = ra_copy_score(&replay->score);
 
-		evaluate_row(replay, screened, ids, measures);
+		evaluate_row(replay, screened);
 		if (ra_worker_prevails(&worker, &replay->score))
-			evaluate_row(replay, row, ids, measures);
+			evaluate_row(replay, row);
 	}
 	if (replay->recorded != NULL)
 		ra_recorded_compare(replay->recorded, replay->stored, row, &replay->score);
@@ -587,7 +633,7 @@ score_row(Replay *replay, const RaRow *row, const RaRow *now, RaEntityId **ids,
 
 	/* windows hold the row as it was stored */
 	if (screened != NULL)
-		prepare_windows(replay, row, ids, measures);
+		prepare_windows(replay, row);
 }
 
 /*
@@ -660,13 +706,16 @@ report_overdue(int64 events)
 
 /* Compute the row's features and evaluate the rules.  The row is left in the rule set's slot. */
 static void
-evaluate_row(Replay *replay, const RaRow *row, RaEntityId **ids, RaValue ***measures)
+evaluate_row(Replay *replay, const RaRow *row)
 {
 	RaFeatureSet *fs = replay->fs;
-	RaEntityId *lookups = palloc(Max(fs->nlookups, 1) * sizeof(RaEntityId));
+	RaEntityId *lookups = replay->lookups;
 	RaWindowAccess look = {
 		.row = row,
+		.ids = replay->ids,
 		.lookups = lookups,
+		.measures = replay->measures,
+		.only = replay->needed.features,
 		.instances = replay->instances,
 		.snapshot = present_snapshot,
 		.all_peers = true,
@@ -676,9 +725,7 @@ evaluate_row(Replay *replay, const RaRow *row, RaEntityId **ids, RaValue ***meas
 		.arg = replay
 	};
 
-	prepare_windows(replay, row, ids, measures);
-	look.ids = *ids;
-	look.measures = *measures;
+	prepare_windows(replay, row);
 	for (int l = 0; l < fs->nlookups; l++)
 	{
 		const RaLookup *lookup = &fs->lookups[l];
@@ -690,29 +737,53 @@ evaluate_row(Replay *replay, const RaRow *row, RaEntityId **ids, RaValue ***meas
 	}
 	ra_row_store(fs, row);
 	store_others(replay, false);
-	ra_features_compute(fs, &look, replay->results);
+	ExecClearTuple(fs->values);
+	memset(fs->values->tts_isnull, true, fs->nfeatures * sizeof(bool));
+	for (int l = 0; l < fs->nlookups; l++)
+	{
+		if (replay->needed.lookups[l])
+			ra_lookup_compute(fs, &look, l, replay->results);
+	}
+	ExecStoreVirtualTuple(fs->values);
 	ra_score_rules(replay->history->rs, &replay->score);
 }
 
 /* Find the row's entities and measures, and bring its own windows to the moment of its arrival */
 static void
-prepare_windows(Replay *replay, const RaRow *row, RaEntityId **ids, RaValue ***measures)
+prepare_windows(Replay *replay, const RaRow *row)
 {
 	RaFeatureSet *fs = replay->fs;
+	bool		unchanged = row == &replay->group[replay->member];
 
-	ra_measure_entities(fs, row, ids, measures);
+	ResetExprContext(fs->econtext);
+	ra_row_store(fs, row);
 	for (int i = 0; i < fs->nentities; i++)
 	{
-		if ((*ids)[i].present)
-			(void) ra_then_as_of(replay->past, i, (*ids)[i].hash);
+		RaEntity   *entity = &fs->entities[i];
+		RaValue    *values = replay->measures_room[i];
+
+		if (unchanged && !entity->columns.computed)
+			replay->ids[i] = replay->group_ids[replay->member * fs->nentities + i];
+		else
+			replay->ids[i] = ra_own_id(fs, entity, row, false);
+		if (replay->needed.entities[i])
+			replay->measures[i] = ra_measure_row(fs, entity, values) ? values : NULL;
+	}
+
+	/* this may read other rows into the slot */
+	for (int i = 0; i < fs->nentities; i++)
+	{
+		if (replay->ids[i].present)
+			(void) ra_then_as_of(replay->past, i, replay->ids[i].hash);
 	}
 }
 
 /* Add the current row to its windows, and note if its place in any that it uses is in doubt */
 static void
-add_row(Replay *replay, const RaRow *row, const RaEntityId *ids, RaValue **measures)
+add_row(Replay *replay, const RaRow *row)
 {
 	const RaFeatureSet *fs = replay->fs;
+	const RaEntityId *ids = replay->ids;
 	const RaStoredRow *stored = replay->stored;
 	bool		scored = row->time >= replay->history->from;
 	RaOrderedRow ordered = {
@@ -731,8 +802,8 @@ add_row(Replay *replay, const RaRow *row, const RaEntityId *ids, RaValue **measu
 
 		if (!ids[i].present)
 			continue;
-		ra_then_add(replay->past, i, ids[i].hash, &(RaEvent) {row->time, row->key, measures[i]},
-					false);
+		ra_then_add(replay->past, i, ids[i].hash,
+					&(RaEvent) {row->time, row->key, replay->measures[i]}, false);
 		doubt = ra_then_check_added(replay->past, i, ids[i].hash, &ordered);
 		if (scored)
 			note_doubt(replay, row, doubt);
@@ -783,23 +854,8 @@ serial_of(const Replay *replay, const RaRow *row)
 static void
 note_seen(Replay *replay, const RaRow *row, uint64 number)
 {
-	Seen		key = {row->time, row->key};
-	HASH_SEQ_STATUS seq;
-	Seen	   *seen;
-
-	if (replay->seen == NULL)
-		return;
-	seen = hash_search(replay->seen, &key, HASH_ENTER, NULL);
-	seen->number = number;
-	if (hash_get_num_entries(replay->seen) <= replay->forget_at)
-		return;
-	hash_seq_init(&seq, replay->seen);
-	while ((seen = hash_seq_search(&seq)) != NULL)
-	{
-		if (seen->time <= row->time - replay->seen_span)
-			(void) hash_search(replay->seen, seen, HASH_REMOVE, NULL);
-	}
-	replay->forget_at = Max(2 * hash_get_num_entries(replay->seen), replay->forget_at);
+	if (replay->seen != NULL)
+		ra_replayed_rows_add(replay->seen, row, number);
 }
 
 /*
@@ -811,14 +867,13 @@ row_as_of(const RaRow *other)
 {
 	const Replay *replay = current_replay;
 	uint64		number = replay->stored->arrival.number;
-	Seen		key = {other->time, other->key};
-	const Seen *seen;
+	uint64		arrived;
 
 	/* only first_seen reaches back so far */
 	if (other->time <= replay->time - replay->seen_span)
 		return other;
-	seen = replay->seen != NULL ? hash_search(replay->seen, &key, HASH_FIND, NULL) : NULL;
-	if (seen == NULL || (number != 0 && seen->number > number))
+	if (replay->seen == NULL || !ra_replayed_rows_find(replay->seen, other, &arrived) ||
+		(number != 0 && arrived > number))
 		return NULL;
 	return hide_label(replay, other);
 }
@@ -880,7 +935,8 @@ find_window(const RaWindowAccess *look, int lookup, int64 needed)
 	if (window != NULL)
 	{
 		/* keys that contain a NULL are all equal; the latest row counts, as in the worker */
-		if (ra_look_is_own(fs, look, lookup))
+		if (window->count > 0 && ra_window_time(window, window->count - 1) >= look->row->time &&
+			ra_look_is_own(fs, look, lookup))
 			(void) ra_window_remove(window, spec, look->row->time, look->row->key);
 		return window->complete_from <= needed ? window : NULL;
 	}

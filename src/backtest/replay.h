@@ -30,7 +30,8 @@ typedef struct RaHistory
 
 	/* Unless NULL, called after "now" for each wait of the rules that has passed for the event */
 	RaReplayed	waited;
-	bool		all_features;	/* it needs them even for events that raise no alert */
+
+	bool		all_features;	/* the callbacks read all features, not only those of "inputs" */
 
 	/* columns of the label that are expected to be updated; the caller warns of them if need be */
 	Bitmapset  *label_columns;

@@ -28,6 +28,7 @@
 #include "rules/api/assess.h"
 #include "rules/load/condition.h"
 #include "rules/load/config.h"
+#include "rules/load/loader.h"
 #include "rules/load/version.h"
 #include "rules/parse/trust.h"
 
@@ -230,7 +231,7 @@ compile_stream_label(RaBacktest *test, Node **parsed)
 	return state;
 }
 
-/* Parse and compile an expression, and have the replay also read the uncaptured columns it uses */
+/* Parse and compile an expression, and have the replay supply the columns and features it uses */
 static ExprState *
 compile_expression(RaBacktest *test, const char *source, RaExprKind kind, Node **parsed)
 {
@@ -249,6 +250,8 @@ compile_expression(RaBacktest *test, const char *source, RaExprKind kind, Node *
 	test->history.columns = bms_union(test->history.columns,
 									  bms_difference(ra_expr_columns(*parsed, NULL), captured));
 	state = ra_condition_compile(test->history.rs, &names, *parsed);
+	test->history.inputs.features = bms_join(test->history.inputs.features,
+											 ra_features_used(test->history.rs, state));
 	table_close(names.rel, NoLock);
 	return state;
 }

@@ -18,6 +18,7 @@
  */
 #include "postgres.h"
 
+#include "common/hashfn.h"
 #include "utils/hsearch.h"
 #include "utils/memutils.h"
 
@@ -29,6 +30,11 @@
  * after the last removal.
  */
 #define MIN_FORGET 10000
+
+#define CACHE_LINE 64
+
+/* Bytes at the start of a window that tell which other parts of it will be read */
+#define WINDOW_HEADER ((Size) 3 * CACHE_LINE)
 
 typedef struct WindowKey
 {
@@ -104,7 +110,7 @@ typedef struct Readers
 
 typedef struct PastWindow
 {
-	WindowKey	key;
+	WindowKey	key;			/* must be first */
 	RaWindow   *window;			/* complete only after the last value that did not fit */
 	Stack		known;
 	Stack		late;
@@ -113,10 +119,38 @@ typedef struct PastWindow
 	bool		copies;			/* some event on the stacks may have a copy */
 } PastWindow;
 
+/* An entry of the hash table of windows.  It is small, so that the table stays in the CPU cache. */
+typedef struct WindowSlot
+{
+	WindowKey  *key;			/* the start of a PastWindow */
+	uint32		hash;
+	char		status;
+} WindowSlot;
+
+static inline uint32
+hash_key(const WindowKey *key)
+{
+	return murmurhash32((uint32) (key->hash.h[0] ^ (key->hash.h[1] >> 32)) + (uint32) key->entity);
+}
+
+#define SH_PREFIX windows
+#define SH_ELEMENT_TYPE WindowSlot
+#define SH_KEY_TYPE WindowKey *
+#define SH_KEY key
+#define SH_HASH_KEY(tb, k) hash_key(k)
+#define SH_EQUAL(tb, a, b) ((a)->entity == (b)->entity && ra_same_entity((a)->hash, (b)->hash))
+#define SH_STORE_HASH
+#define SH_GET_HASH(tb, a) (a)->hash
+#define SH_SCOPE static inline
+#define SH_DECLARE
+#define SH_DEFINE
+#include "lib/simplehash.h"
+
 struct RaThen
 {
 	const RaFeatureSet *fs;
-	HTAB	   *windows;
+	const RaNeeded *needed;
+	windows_hash *windows;
 	PastWindow **latest;		/* by entity: window that was looked up last, or NULL */
 	MemoryContext cxt;			/* holds the windows and stacks */
 	long		forget_at;		/* window count that triggers the next removal */
@@ -128,6 +162,7 @@ struct RaThen
 	bool		certain;		/* the row arrived then, and not before */
 };
 
+static void prefetch_entity(const RaThen *past, int entity, const RaEntityId *ids, int nrows);
 static void note_reader(RaThen *past, int entity, RaEntityHash hash, const RaOrderedRow *row);
 static int64 readers_expired(const RaThen *past, int entity, const RaOrderedRow *row);
 static void check_rows(const RaThen *past, Rows *rows, const RaOrderedRow *row, int64 order_expired,
@@ -152,22 +187,77 @@ static int64 latest_held(const RaWindow *window);
 
 
 RaThen *
-ra_then(const RaFeatureSet *fs, RaThenRead read, void *arg)
+ra_then(const RaFeatureSet *fs, const RaNeeded *needed, RaThenRead read, void *arg)
 {
-	HASHCTL		ctl = {.keysize = sizeof(WindowKey), .entrysize = sizeof(PastWindow)};
 	RaThen	   *past = palloc0(sizeof(RaThen));
 
 	past->fs = fs;
+	past->needed = needed;
 	past->read = read;
 	past->arg = arg;
 	past->cxt = AllocSetContextCreate(CurrentMemoryContext, "risk_alert replayed windows",
 									  ALLOCSET_DEFAULT_SIZES);
-	ctl.hcxt = past->cxt;
-	past->windows = hash_create("risk_alert replayed windows", MIN_FORGET, &ctl,
-								HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
+	past->windows = windows_create(past->cxt, 1024, NULL);
 	past->latest = palloc0(Max(fs->nentities, 1) * sizeof(PastWindow *));
 	past->forget_at = past->forget_readers_at = MIN_FORGET;
 	return past;
+}
+
+void
+ra_then_prefetch(const RaThen *past, const RaEntityId *ids, int nrows)
+{
+	for (int entity = 0; entity < past->fs->nentities; entity++)
+		prefetch_entity(past, entity, ids, nrows);
+}
+
+/*
+ * Prefetch the rows' windows of one entity.  Each step reads an address from the memory that the
+ * previous step has fetched.  It is taken for all rows at once, so that their cache misses overlap.
+ */
+static void
+prefetch_entity(const RaThen *past, int entity, const RaEntityId *ids, int nrows)
+{
+	const windows_hash *table = past->windows;
+	const RaWindowSpec *spec = &past->fs->entities[entity].spec;
+	const PastWindow *found[RA_THEN_GROUP];
+	uint32		hashes[RA_THEN_GROUP];
+	int			nhashes = 0;
+	int			n = 0;
+
+	for (int i = 0; i < nrows; i++)
+	{
+		const RaEntityId *id = &ids[i * past->fs->nentities + entity];
+
+		if (!id->present)
+			continue;
+		hashes[nhashes] = hash_key(&(WindowKey) {entity, id->hash});
+		__builtin_prefetch(&table->data[hashes[nhashes++] & table->sizemask]);
+	}
+	for (int i = 0; i < nhashes; i++)
+	{
+		/* a lookup would wait for the key; if the hashes collide, only a prefetch is wasted */
+		const WindowSlot *slot = &table->data[hashes[i] & table->sizemask];
+
+		while (slot->status == windows_SH_IN_USE && slot->hash != hashes[i])
+			slot = &table->data[(slot - table->data + 1) & table->sizemask];
+		if (slot->status != windows_SH_IN_USE)
+			continue;
+		for (Size at = 0; at < sizeof(PastWindow) + CACHE_LINE - 1; at += CACHE_LINE)
+			__builtin_prefetch((const char *) slot->key + at);
+		found[n++] = (const PastWindow *) slot->key;
+	}
+	for (int i = 0; i < n; i++)
+	{
+		for (Size at = 0; at < WINDOW_HEADER; at += CACHE_LINE)
+			__builtin_prefetch((const char *) found[i]->window + at);
+		if (found[i]->known.events != NULL)
+			__builtin_prefetch(&found[i]->known.events[found[i]->known.n]);
+	}
+	for (int i = 0; i < n && past->needed->entities[entity]; i++)
+	{
+		ra_window_prefetch_end(found[i]->window, spec);
+		ra_window_prefetch_ranges(found[i]->window, spec, &past->needed->reads[entity], false);
+	}
 }
 
 void
@@ -196,16 +286,25 @@ void
 ra_then_add(RaThen *past, int entity, RaEntityHash hash, const RaEvent *event, bool refused)
 {
 	const RaEntity *e = &past->fs->entities[entity];
-	WindowKey	key = {entity, hash};
 	MemoryContext caller = MemoryContextSwitchTo(past->cxt);
 	PastWindow *in = find_window(past, entity, hash);
 
 	if (in == NULL)
 	{
-		in = hash_search(past->windows, &key, HASH_ENTER, NULL);
-		memset((char *) in + sizeof(WindowKey), 0, sizeof(PastWindow) - sizeof(WindowKey));
+		bool		found;
+
+		in = palloc0(sizeof(PastWindow));
+		in->key = (WindowKey) {entity, hash};
+		(void) windows_insert(past->windows, &in->key, &found);
 		in->window = new_window(e, PG_INT64_MIN);
 		in->first = past->certain ? past->now.number : 0;
+	}
+	if (!past->needed->entities[entity])
+	{
+		/* only the time is kept, for ra_then_forget() */
+		ra_window_trim(in->window, &e->spec, event->time);
+		MemoryContextSwitchTo(caller);
+		return;
 	}
 	put_event(in, e, event);
 
@@ -462,17 +561,17 @@ ra_then_find(const RaThen *past, int entity, RaEntityHash hash)
 void
 ra_then_forget(RaThen *past, int64 time)
 {
-	HASH_SEQ_STATUS seq;
-	PastWindow *each;
+	windows_iterator iterator;
+	WindowSlot *slot;
 
-	if (hash_get_num_entries(past->windows) <= past->forget_at)
+	if (past->windows->members <= past->forget_at)
 		return;
 	memset(past->latest, 0, past->fs->nentities * sizeof(PastWindow *));
-	hash_seq_init(&seq, past->windows);
-	while ((each = hash_seq_search(&seq)) != NULL)
+	windows_start_iterate(past->windows, &iterator);
+	while ((slot = windows_iterate(past->windows, &iterator)) != NULL)
 	{
+		PastWindow *each = (PastWindow *) slot->key;
 		const RaEntity *entity = &past->fs->entities[each->key.entity];
-		WindowKey	key = each->key;
 		int64		latest = latest_held(each->window);
 
 		for (uint32 i = 0; i < each->late.n; i++)
@@ -482,20 +581,23 @@ ra_then_forget(RaThen *past, int64 time)
 		clear_stack(&each->known, &entity->spec);
 		clear_stack(&each->late, &entity->spec);
 		pfree(each->window);
-		(void) hash_search(past->windows, &key, HASH_REMOVE, NULL);
+		windows_delete_item(past->windows, slot);
+		pfree(each);
 	}
-	past->forget_at = Max(2 * hash_get_num_entries(past->windows), MIN_FORGET);
+	past->forget_at = Max(2 * (long) past->windows->members, MIN_FORGET);
 }
 
 static PastWindow *
 find_window(const RaThen *past, int entity, RaEntityHash hash)
 {
-	WindowKey	key = {entity, hash};
 	PastWindow *latest = past->latest[entity];
+	const WindowSlot *slot;
 
-	if (latest == NULL || memcmp(&latest->key.hash, &hash, sizeof(RaEntityHash)) != 0)
-		latest = past->latest[entity] = hash_search(past->windows, &key, HASH_FIND, NULL);
-	return latest;
+	if (latest != NULL && ra_same_entity(latest->key.hash, hash))
+		return latest;
+	slot = windows_lookup(past->windows, &(WindowKey) {entity, hash});
+	past->latest[entity] = slot != NULL ? (PastWindow *) slot->key : NULL;
+	return past->latest[entity];
 }
 
 /*

@@ -9,6 +9,7 @@
 
 #include "postgres.h"
 
+#include "backtest/needed.h"
 #include "backtest/order/arrival.h"
 #include "features/feature.h"
 
@@ -39,7 +40,14 @@ typedef struct RaOrderDoubt
  */
 typedef void (*RaThenRead) (const RaArrival *arrival, int entity, RaEvent *event, void *arg);
 
-extern RaThen *ra_then(const RaFeatureSet *fs, RaThenRead read, void *arg);
+/* The windows of entities that are not needed stay empty, but the order of their rows is checked */
+extern RaThen *ra_then(const RaFeatureSet *fs, const RaNeeded *needed, RaThenRead read, void *arg);
+
+/* The number of rows whose windows are prefetched together */
+#define RA_THEN_GROUP 16
+
+/* Prefetch the windows of up to that many rows into the CPU cache.  "ids" is by row and entity. */
+extern void ra_then_prefetch(const RaThen *past, const RaEntityId *ids, int nrows);
 
 /*
  * Set the point in time for the following calls to a row's arrival.  If the arrival is NULL or has

@@ -31,12 +31,11 @@
 /* Number of rows fetched at a time */
 #define PORTION 1000
 
-/* Column numbers in the queries; the captured columns start at ROW_CAPTURED */
-#define ROW_TIME 1
-#define ROW_XMIN 2
-#define ROW_TABLE 3
-#define ROW_CTID 4
-#define ROW_CAPTURED 5
+/* Column indexes in the queries; the captured columns start at ROW_CAPTURED */
+#define ROW_XMIN 0
+#define ROW_TABLE 1
+#define ROW_CTID 2
+#define ROW_CAPTURED 3
 
 struct RaStoredRows
 {
@@ -45,6 +44,7 @@ struct RaStoredRows
 	Oid			owner;
 	Portal		portal;
 	TupleDesc	desc;			/* of its rows */
+	int			time_column;	/* index of the event time among their columns */
 	bool		at_end;
 	Tuplestorestate *gathered;	/* the rows of other nodes, or NULL */
 	SPIPlanPtr	again;			/* fetches a row by its TID */
@@ -78,7 +78,7 @@ static void append_key_order(StringInfo sql, const RaFeatureSet *fs);
 static SPIPlanPtr prepare(const RaStoredRows *rows, const char *sql, int n, Oid *types);
 static void discard_returned(RaStoredRows *rows);
 static void fetch_portion(RaStoredRows *rows);
-static void add_row(RaStoredRows *rows, HeapTuple tuple);
+static void add_row(RaStoredRows *rows, Datum *values, bool *nulls);
 static void order_ties(RaStoredRow *rows, Size n);
 static int	compare_ranks(const void *a, const void *b);
 
@@ -176,6 +176,7 @@ open_rows(RaFeatureSet *fs, RaArrivals *arrivals, const Bitmapset *extra, const 
 	rows->fs = fs;
 	rows->arrivals = arrivals;
 	rows->owner = ra_owner_of(fs->relid);
+	rows->time_column = ROW_CAPTURED + ra_captured_index(fs, fs->time_attno);
 	rows->room = (Size) 2 * PORTION;
 	rows->rows = palloc(rows->room * sizeof(RaStoredRow));
 
@@ -248,8 +249,7 @@ ra_stored_rows_expected(const RaStoredRows *rows)
 static void
 append_select(StringInfo sql, RaFeatureSet *fs, const Bitmapset *extra)
 {
-	appendStringInfo(sql, "SELECT t.%s, t.xmin, t.tableoid, t.ctid",
-					 quote_identifier(get_attname(fs->relid, fs->time_attno, false)));
+	appendStringInfoString(sql, "SELECT t.xmin, t.tableoid, t.ctid");
 	ra_append_columns(sql, fs);
 	for (int attno = -1; (attno = bms_next_member(extra, attno)) >= 0;)
 		appendStringInfo(sql, ", t.%s",
@@ -270,7 +270,7 @@ append_key_order(StringInfo sql, const RaFeatureSet *fs)
 	appendStringInfoString(sql, ", t.ctid");
 }
 
-/* Prepare a query with n parameters */
+/* Prepare a query with n parameters.  If it could scroll, a large sort would write one more pass. */
 static SPIPlanPtr
 prepare(const RaStoredRows *rows, const char *sql, int n, Oid *types)
 {
@@ -278,7 +278,7 @@ prepare(const RaStoredRows *rows, const char *sql, int n, Oid *types)
 	SPIPlanPtr	plan;
 
 	ra_owner_become(rows->owner, &caller);
-	plan = SPI_prepare(sql, n, types);
+	plan = SPI_prepare_cursor(sql, n, types, CURSOR_OPT_NO_SCROLL);
 	if (plan == NULL)
 		elog(ERROR, "could not prepare a query of stream \"%s\": %s", rows->fs->name,
 			 SPI_result_code_string(SPI_result));
@@ -336,8 +336,11 @@ discard_returned(RaStoredRows *rows)
 static void
 fetch_portion(RaStoredRows *rows)
 {
+	Size		natts = rows->desc->natts;
 	RaIdentity	caller;
 	SPITupleTable *table;
+	Datum	   *values;
+	bool	   *nulls;
 
 	CHECK_FOR_INTERRUPTS();
 	ra_owner_become(rows->owner, &caller);
@@ -351,31 +354,30 @@ fetch_portion(RaStoredRows *rows)
 		rows->room *= 2;
 		rows->rows = repalloc_huge(rows->rows, rows->room * sizeof(RaStoredRow));
 	}
-	for (uint64 i = 0; i < table->numvals; i++)
-		add_row(rows, table->vals[i]);
+	values = MemoryContextAlloc(table->tuptabcxt, table->numvals * natts * sizeof(Datum));
+	nulls = MemoryContextAlloc(table->tuptabcxt, table->numvals * natts * sizeof(bool));
+	for (uint64 i = 0; i < table->numvals; i++, values += natts, nulls += natts)
+	{
+		heap_deform_tuple(table->vals[i], rows->desc, values, nulls);
+		add_row(rows, values, nulls);
+	}
 }
 
 /* Append a fetched row, unless its event time is infinite */
 static void
-add_row(RaStoredRows *rows, HeapTuple tuple)
+add_row(RaStoredRows *rows, Datum *values, bool *nulls)
 {
 	RaStoredRow *row = &rows->rows[rows->n];
-	bool		isnull;
 	int64		time;
 
-	if (!ra_time_value(rows->fs, SPI_getbinval(tuple, rows->desc, ROW_TIME, &isnull), &time))
+	if (!ra_time_value(rows->fs, values[rows->time_column], &time))
 		return;
-	*row = (RaStoredRow) {.tuple = tuple, .kind = RA_ARRIVAL_HISTORY};
+	*row = (RaStoredRow) {.values = values, .nulls = nulls, .kind = RA_ARRIVAL_HISTORY};
 	if (rows->arrivals != NULL)
-	{
-		Datum		xmin = SPI_getbinval(tuple, rows->desc, ROW_XMIN, &isnull);
-		Datum		relid = SPI_getbinval(tuple, rows->desc, ROW_TABLE, &isnull);
-		Datum		place = SPI_getbinval(tuple, rows->desc, ROW_CTID, &isnull);
-
-		row->kind = ra_arrival_of(rows->arrivals, DatumGetObjectId(relid),
-								  (ItemPointer) DatumGetPointer(place),
-								  DatumGetTransactionId(xmin), &row->arrival, &row->inserter);
-	}
+		row->kind = ra_arrival_of(rows->arrivals, DatumGetObjectId(values[ROW_TABLE]),
+								  (ItemPointer) DatumGetPointer(values[ROW_CTID]),
+								  DatumGetTransactionId(values[ROW_XMIN]), &row->arrival,
+								  &row->inserter);
 	row->arrival.time = time;
 	rows->n++;
 }
@@ -423,29 +425,22 @@ compare_ranks(const void *a, const void *b)
 RaRow
 ra_stored_row(const RaStoredRows *rows, const RaStoredRow *stored)
 {
-	const RaFeatureSet *fs = rows->fs;
-	RaRow		row;
+	RaRow		row = {stored->values + ROW_CAPTURED, stored->nulls + ROW_CAPTURED};
 
-	row.values = palloc(fs->ncaptured * sizeof(Datum));
-	row.nulls = palloc(fs->ncaptured * sizeof(bool));
-	for (int c = 0; c < fs->ncaptured; c++)
-		row.values[c] = SPI_getbinval(stored->tuple, rows->desc, ROW_CAPTURED + c, &row.nulls[c]);
-	ra_row_identify(fs, &row);
+	ra_row_identify(rows->fs, &row);
 	if (rows->gathered != NULL)
-	{
-		bool		isnull;
-		Datum		xmin = SPI_getbinval(stored->tuple, rows->desc, ROW_XMIN, &isnull);
-		Datum		salt = SPI_getbinval(stored->tuple, rows->desc, ROW_TABLE, &isnull);
-
-		row.key = ra_salted_key(row.key, DatumGetTransactionId(xmin), DatumGetObjectId(salt));
-	}
+		row.key = ra_salted_key(row.key, DatumGetTransactionId(stored->values[ROW_XMIN]),
+								DatumGetObjectId(stored->values[ROW_TABLE]));
 	return row;
 }
 
 Datum
 ra_stored_row_extra(const RaStoredRows *rows, const RaStoredRow *row, int i, bool *isnull)
 {
-	return SPI_getbinval(row->tuple, rows->desc, ROW_CAPTURED + rows->fs->ncaptured + i, isnull);
+	int			column = ROW_CAPTURED + rows->fs->ncaptured + i;
+
+	*isnull = row->nulls[column];
+	return row->values[column];
 }
 
 RaRow
@@ -455,7 +450,8 @@ ra_stored_row_again(RaStoredRows *rows, const RaArrival *arrival)
 	ItemPointerData place = arrival->place;
 	Oid			relid = rows->arrivals->tables[arrival->table].relid;
 	Datum		args[2] = {PointerGetDatum(&place), ObjectIdGetDatum(relid)};
-	RaStoredRow stored;
+	int			natts = ROW_CAPTURED + rows->fs->ncaptured;
+	RaStoredRow stored = {palloc(natts * sizeof(Datum)), palloc(natts * sizeof(bool))};
 	RaIdentity	identity;
 
 	SPI_connect();
@@ -464,7 +460,8 @@ ra_stored_row_again(RaStoredRows *rows, const RaArrival *arrival)
 		elog(ERROR, "could not read a row of stream \"%s\" again", rows->fs->name);
 	ra_unbecome(&identity);
 	MemoryContextSwitchTo(caller);
-	stored.tuple = heap_copytuple(SPI_tuptable->vals[0]);
+	heap_deform_tuple(heap_copytuple(SPI_tuptable->vals[0]), SPI_tuptable->tupdesc, stored.values,
+					  stored.nulls);
 	SPI_finish();
 
 	/* both queries begin with the same columns */

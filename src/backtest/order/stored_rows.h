@@ -7,8 +7,6 @@
 
 #include "postgres.h"
 
-#include "access/htup.h"
-
 #include "backtest/order/arrival.h"
 #include "features/feature.h"
 
@@ -16,7 +14,8 @@ typedef struct RaStoredRows RaStoredRows;
 
 typedef struct RaStoredRow
 {
-	HeapTuple	tuple;
+	Datum	   *values;			/* the columns of the query */
+	bool	   *nulls;
 	RaArrival	arrival;
 	RaArrivalKind kind;
 	RaInserter	inserter;
@@ -44,7 +43,7 @@ extern double ra_stored_rows_expected(const RaStoredRows *rows);
 /* Read the next *n rows, which are valid until the next call.  *n is 0 at the end. */
 extern const RaStoredRow *ra_stored_rows_next(RaStoredRows *rows, Size *n);
 
-/* Return the captured columns of a row, or its i-th extra column */
+/* Return the captured columns of a row, without copying them, or its i-th extra column */
 extern RaRow ra_stored_row(const RaStoredRows *rows, const RaStoredRow *row);
 extern Datum ra_stored_row_extra(const RaStoredRows *rows, const RaStoredRow *row, int i,
 								 bool *isnull);
