@@ -21,10 +21,15 @@
 
 _Static_assert(NEDGES - 1 <= 8, "RaWindowReads has a bit for each");
 
+/*
+ * GCC takes a function that only prefetches for one without any effect, and drops the calls that it
+ * has not inlined yet.  The empty statement counts as an effect.
+ */
 static inline void
 fetch(const void *p)
 {
 	__builtin_prefetch(p);
+	__asm__ __volatile__("");
 }
 
 /* Prefetch n cache lines starting at p, forwards (step 1) or backwards (-1) */
