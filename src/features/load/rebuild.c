@@ -53,6 +53,7 @@ ra_rebuild_some(RaFeatureSet *fs, int entity_no, int n, RaRebuild *rebuilds, int
 	RaTableRows *rows;
 	int			begun = 0;
 	Size		used = 0;
+	bool		filtered = false;
 
 	if (upper == PG_INT64_MAX && entity->counts != RA_COUNTS_REFUSED)
 		horizon = ra_partitions_horizon(fs);
@@ -66,9 +67,13 @@ ra_rebuild_some(RaFeatureSet *fs, int entity_no, int n, RaRebuild *rebuilds, int
 			n = k;
 	}
 	for (int k = 0; k < n; k++)
+	{
 		rebuilds[k].wide = rebuilds[k].distant = rebuilds[k].lower < horizon;
+		filtered |= rebuilds[k].filter != NULL;
+	}
 
-	rows = ra_table_rows_open(fs, entity_no, n, rebuilds, upper, snapshot);
+	rows = filtered ? ra_table_rows_open(fs, entity_no, n, rebuilds, upper, snapshot) :
+		ra_table_rows_open_narrow(fs, entity_no, n, rebuilds, upper, snapshot, skip != NULL);
 	row_cxt = AllocSetContextCreate(CurrentMemoryContext, "risk_alert row", ALLOCSET_DEFAULT_SIZES);
 	for (;;)
 	{

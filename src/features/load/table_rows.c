@@ -6,6 +6,9 @@
  * one query reads many entities.  Only plain columns are selected.  Refused rows come from another
  * table (refused_rows.c) and are merged in.
  *
+ * Windows are built from a "narrow" query, which an index-only scan can serve (covering.c).  If the
+ * previous query had to wait for storage, the pages are prefetched (prefetch.c).
+ *
  * If other nodes may have rows of the entities, the same query runs there too (ra_gather_hook).
  *
  * Each event of a large window is read again when it leaves a time range, so the cost per row must
@@ -18,6 +21,7 @@
 #include "postgres.h"
 
 #include "access/table.h"
+#include "access/xact.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_type.h"
 #include "executor/executor.h"
@@ -40,10 +44,12 @@
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
 #include "features/key_order.h"
+#include "features/load/covering.h"
 #include "features/load/entity_filter.h"
 #include "features/load/equality.h"
 #include "features/load/owner.h"
 #include "features/load/partitions.h"
+#include "features/load/prefetch.h"
 #include "features/load/refused_rows.h"
 #include "features/load/table_rows.h"
 #include "features/load/unlocked.h"
@@ -56,15 +62,13 @@
 /* Rows that are read for a window of the first events; some may have to be left out */
 #define EARLIEST_ROWS "10"
 
-/* names that no column has */
-#define ROW_XMIN "\"risk_alert: xmin\""
-#define ROW_TABLE "\"risk_alert: tableoid\""
-#define ROW_CTID "\"risk_alert: ctid\""
+/* Prefetching pays if at least one page is read from storage for so many entities */
+#define ENTITIES_PER_READ 8
 
 /* For kept_plan(): the query of one row, rather than of an entity */
 #define BY_KEY (-1)
 
-/* Columns of the queries, from 0 on */
+/* Columns of the queries, from 0 on.  In a narrow query, the table's follow the first one. */
 #define MANY_ORDINALITY 0
 #define MANY_XMIN 1
 #define MANY_TABLE 2
@@ -78,6 +82,7 @@ typedef struct RebuildPlans
 	int			n;
 	SPIPlanPtr *kept;			/* see kept_plan() */
 	Oid			owner;			/* whom to run as */
+	bool	   *on_disk;		/* by entity: its latest query had to wait for storage */
 	MemoryContextCallback callback;
 } RebuildPlans;
 
@@ -86,9 +91,7 @@ typedef struct StoredRow
 {
 	RaRow		row;
 	int			entity;
-	TransactionId xmin;
-	Oid			table;
-	ItemPointerData ctid;
+	RaRowVersion version;
 	RaValue		order;			/* sortable key; valid only within order_ties() */
 } StoredRow;
 
@@ -102,6 +105,11 @@ struct RaTableRows
 
 	/* rows of the table come in portions */
 	const RaEntity *entity;
+	int			nentities;
+	bool		narrow;			/* the query is narrow; before it is opened: it may be */
+	bool		skips;			/* see ra_table_rows_open_narrow() */
+	int		   *positions;		/* of the captured columns in the query's result; 0: not there */
+	int64		pages_before;	/* ra_pages_from_storage() at the start */
 	RaEntityFilter *filter;		/* for a computed entity; else NULL */
 	bool		several;		/* rows come in no order, so all are read at once and sorted */
 	Portal		portal;			/* NULL: the last portion is there */
@@ -129,6 +137,8 @@ typedef struct Reader
 
 static List *plan_cache = NIL;	/* of RebuildPlans, in TopMemoryContext */
 
+static RaTableRows *open_rows(RaFeatureSet *fs, int entity_no, int n, const RaRebuild *rebuilds,
+							  int64 upper, Snapshot snapshot, bool narrow, bool skips);
 static RebuildPlans *plans_get(RaFeatureSet *fs);
 static void plans_forget(void *arg);
 static bool is_queued(const RaFeatureSet *fs, const RaRow *row, HeapTuple tuple, TupleDesc desc,
@@ -136,9 +146,13 @@ static bool is_queued(const RaFeatureSet *fs, const RaRow *row, HeapTuple tuple,
 static void begin_reading(const RaFeatureSet *fs, const RebuildPlans *plans, Reader *reader);
 static void end_reading(const Reader *reader);
 static void explain_denial(void *arg);
-static SPIPlanPtr *kept_plan(RaFeatureSet *fs, int entity, int shard);
+static SPIPlanPtr *kept_plan(RaFeatureSet *fs, int entity, int shard, bool narrow);
 static SPIPlanPtr prepare_query(RaFeatureSet *fs, const RaTableQuery *query, bool keep);
-static RaTableQuery entities_query(RaFeatureSet *fs, int entity, int shard, Datum *args);
+static RaTableQuery entities_query(RaFeatureSet *fs, int entity, int shard, Datum *args,
+								   bool narrow);
+static void append_selected(StringInfo sql, RaFeatureSet *fs, const RaEntity *entity, bool narrow);
+static void find_positions(RaTableRows *rows);
+static Portal open_cursor(RaTableRows *rows, int shard, Datum *args);
 static bool reread(RaFeatureSet *fs, RaRow *row, bool by_time, Snapshot snapshot);
 static HeapTuple reread_elsewhere(RaFeatureSet *fs, const RaTableQuery *query, TupleDesc desc);
 static RaTableQuery key_query(RaFeatureSet *fs, int shard, Datum *args, const char *nulls);
@@ -157,7 +171,7 @@ static void begin_receiving(DestReceiver *self, int operation, TupleDesc desc);
 static bool receive_row(TupleTableSlot *slot, DestReceiver *self);
 static void end_receiving(DestReceiver *self);
 static void copy_values(RaTableRows *rows, RaRow *row, const Datum *values, const bool *nulls,
-						MemoryContext cxt);
+						const int *positions, MemoryContext cxt);
 static void order_ties(RaTableRows *rows);
 static int	compare_keys(const void *a, const void *b, void *fs);
 static bool precedes(const RaFeatureSet *fs, const RaRow *a, const RaRow *b);
@@ -165,6 +179,27 @@ static bool precedes(const RaFeatureSet *fs, const RaRow *a, const RaRow *b);
 RaTableRows *
 ra_table_rows_open(RaFeatureSet *fs, int entity_no, int n, const RaRebuild *rebuilds, int64 upper,
 				   Snapshot snapshot)
+{
+	return open_rows(fs, entity_no, n, rebuilds, upper, snapshot, false, true);
+}
+
+RaTableRows *
+ra_table_rows_open_narrow(RaFeatureSet *fs, int entity_no, int n, const RaRebuild *rebuilds,
+						  int64 upper, Snapshot snapshot, bool skips)
+{
+	const RaEntity *entity = &fs->entities[entity_no];
+
+	/* unlocked.c cannot keep an index-only scan from taking predicate locks */
+	bool		narrow = entity->has_index && !entity->columns.computed &&
+		!IsolationIsSerializable();
+
+	return open_rows(fs, entity_no, n, rebuilds, upper, snapshot, narrow, skips);
+}
+
+/* Begin reading; see the two functions above */
+static RaTableRows *
+open_rows(RaFeatureSet *fs, int entity_no, int n, const RaRebuild *rebuilds, int64 upper,
+		  Snapshot snapshot, bool narrow, bool skips)
 {
 	RaEntity   *entity = &fs->entities[entity_no];
 	MemoryContext caller = CurrentMemoryContext;
@@ -177,6 +212,9 @@ ra_table_rows_open(RaFeatureSet *fs, int entity_no, int n, const RaRebuild *rebu
 		DestTuplestore};
 	rows->fs = fs;
 	rows->entity = entity;
+	rows->nentities = n;
+	rows->narrow = narrow;
+	rows->skips = skips;
 	rows->snapshot = snapshot;
 	rows->caller = caller;
 	for (int k = 0; k < n; k++)
@@ -190,6 +228,7 @@ ra_table_rows_open(RaFeatureSet *fs, int entity_no, int n, const RaRebuild *rebu
 												  ALLOCSET_DEFAULT_SIZES);
 		rows->spare_cxt = AllocSetContextCreate(CurrentMemoryContext, "risk_alert rows",
 												ALLOCSET_DEFAULT_SIZES);
+		rows->pages_before = ra_pages_from_storage();
 		rows->room = 64;
 		rows->stored = palloc(rows->room * sizeof(StoredRow));
 		rows->portal = entity->columns.computed ? open_computed(rows, n, rebuilds, lower, upper) :
@@ -219,6 +258,9 @@ ra_table_rows_close(RaTableRows *rows)
 	ra_trial_end(&rows->trial);
 	if (rows->portal != NULL)
 		SPI_cursor_close(rows->portal);
+	if (rows->stored != NULL)
+		plans_get(rows->fs)->on_disk[rows->entity - rows->fs->entities] =
+			(ra_pages_from_storage() - rows->pages_before) * ENTITIES_PER_READ >= rows->nentities;
 	SPI_finish();
 	MemoryContextSwitchTo(caller);
 }
@@ -258,9 +300,8 @@ ra_table_rows_next(RaTableRows *rows, int *entity)
 RaRowVersion
 ra_table_rows_version(const RaTableRows *rows)
 {
-	const StoredRow *stored = &rows->stored[rows->next - 1];
-
-	return (RaRowVersion) {stored->xmin, stored->table, stored->ctid};
+	Assert(!rows->narrow);
+	return rows->stored[rows->next - 1].version;
 }
 
 bool
@@ -272,12 +313,13 @@ ra_table_rows_skipped(const RaTableRows *rows, RaSkipEvent skip)
 	if (skip == NULL || rows->refused_taken)
 		return false;
 	stored = &rows->stored[rows->next - 1];
-	if (!TransactionIdIsValid(stored->xmin))
+	if (!TransactionIdIsValid(stored->version.xmin))
 		return false;			/* another node has it */
-	verdict = skip(rows->fs->stream_id, stored->row.key, stored->xmin);
+	verdict = skip(rows->fs->stream_id, stored->row.key, stored->version.xmin);
 	if (verdict != RA_SKIP_IF_INSERTED)
 		return verdict == RA_SKIP;
-	return ra_row_inserted_by_xmin(stored->table, stored->ctid);
+	return stored->version.inserted ||
+		ra_row_inserted_by_xmin(stored->version.table, stored->version.ctid);
 }
 
 bool
@@ -326,7 +368,7 @@ reread(RaFeatureSet *fs, RaRow *row, bool by_time, Snapshot snapshot)
 	nulls[fs->key.n] = ' ';
 	if (memchr(nulls, 'n', fs->key.n) == NULL)
 		shard = ra_shard_of(fs, &fs->key, args);
-	kept = kept_plan(fs, BY_KEY, shard);
+	kept = kept_plan(fs, BY_KEY, shard, false);
 
 	/* a table that is small now may grow before it is planned anew */
 	level = ra_plan_settings(true);
@@ -478,7 +520,7 @@ read_portion(RaTableRows *rows)
 		RaRow	   *row = &rows->stored[i].row;
 
 		rows->stored[i] = rows->stored[rows->nready + i];
-		copy_values(rows, row, row->values, row->nulls, rows->portion_cxt);
+		copy_values(rows, row, row->values, row->nulls, NULL, rows->portion_cxt);
 	}
 	MemoryContextReset(done);
 
@@ -517,7 +559,8 @@ identify_rows(RaTableRows *rows, Size first)
 		StoredRow  *stored = &rows->stored[i];
 
 		ra_row_identify(rows->fs, &stored->row);
-		stored->row.key = ra_salted_key(stored->row.key, stored->xmin, stored->table);
+		stored->row.key = ra_salted_key(stored->row.key, stored->version.xmin,
+										stored->version.table);
 		if (i > 0 && !rows->several && !is_tie(stored - 1, stored))
 			rows->nready = i;
 	}
@@ -562,7 +605,8 @@ keep_wanted(RaTableRows *rows, Size first)
 		stored.entity = ra_entity_filter_find(rows->filter, rows->fs, rows->entity, &stored.row);
 		if (stored.entity < 0)
 			continue;
-		copy_values(rows, &stored.row, stored.row.values, stored.row.nulls, rows->portion_cxt);
+		copy_values(rows, &stored.row, stored.row.values, stored.row.nulls, NULL,
+					rows->portion_cxt);
 		rows->stored[n++] = stored;
 	}
 	rows->nstored = n;
@@ -600,11 +644,20 @@ receive_row(TupleTableSlot *slot, DestReceiver *self)
 	stored = &rows->stored[rows->nstored++];
 	slot_getallattrs(slot);
 	stored->entity = (int) DatumGetInt64(slot->tts_values[MANY_ORDINALITY]) - 1;
-	stored->xmin = DatumGetTransactionId(slot->tts_values[MANY_XMIN]);
-	stored->table = DatumGetObjectId(slot->tts_values[MANY_TABLE]);
-	stored->ctid = *(ItemPointer) DatumGetPointer(slot->tts_values[MANY_CTID]);
+	if (rows->narrow)
+	{
+		stored->version = rows->skips ? ra_current_version(rows->portal->queryDesc->planstate) :
+			(RaRowVersion) {FrozenTransactionId};
+		copy_values(rows, &stored->row, slot->tts_values, slot->tts_isnull, rows->positions,
+					rows->portion_cxt);
+		return true;
+	}
+	stored->version.inserted = false;
+	stored->version.xmin = DatumGetTransactionId(slot->tts_values[MANY_XMIN]);
+	stored->version.table = DatumGetObjectId(slot->tts_values[MANY_TABLE]);
+	stored->version.ctid = *(ItemPointer) DatumGetPointer(slot->tts_values[MANY_CTID]);
 	copy_values(rows, &stored->row, slot->tts_values + MANY_CAPTURED,
-				slot->tts_isnull + MANY_CAPTURED,
+				slot->tts_isnull + MANY_CAPTURED, NULL,
 				rows->filter != NULL ? rows->spare_cxt : rows->portion_cxt);
 	return true;
 }
@@ -614,10 +667,10 @@ end_receiving(DestReceiver *self)
 {
 }
 
-/* Give the row a copy of the captured columns */
+/* Give the row a copy of the captured columns.  For "positions", if given, see RaTableRows. */
 static void
 copy_values(RaTableRows *rows, RaRow *row, const Datum *values, const bool *nulls,
-			MemoryContext cxt)
+			const int *positions, MemoryContext cxt)
 {
 	const RaFeatureSet *fs = rows->fs;
 	MemoryContext old = MemoryContextSwitchTo(cxt);
@@ -627,10 +680,11 @@ copy_values(RaTableRows *rows, RaRow *row, const Datum *values, const bool *null
 	for (int i = 0; i < fs->ncaptured; i++)
 	{
 		Form_pg_attribute att = TupleDescAttr(fs->row->tts_tupleDescriptor, fs->captured[i] - 1);
+		int			from = positions != NULL ? positions[i] : i;
 
-		row->nulls[i] = nulls[i];
-		row->values[i] = nulls[i] || att->attbyval ? values[i]
-			: datumCopy(values[i], false, att->attlen);
+		row->nulls[i] = nulls[from] || (positions != NULL && from == 0);
+		row->values[i] = row->nulls[i] ? (Datum) 0 :
+			att->attbyval ? values[from] : datumCopy(values[from], false, att->attlen);
 	}
 	MemoryContextSwitchTo(old);
 }
@@ -706,8 +760,9 @@ plans_get(RaFeatureSet *fs)
 	plans = palloc0(sizeof(RebuildPlans));
 	plans->cxt = fs->cxt;
 	plans->owner = owner;
-	plans->n = (fs->nentities + 1) * (ra_shard_count(fs) + 1);
+	plans->n = 2 * (fs->nentities + 1) * (ra_shard_count(fs) + 1);
 	plans->kept = palloc0(plans->n * sizeof(SPIPlanPtr));
+	plans->on_disk = palloc0(fs->nentities * sizeof(bool));
 	plan_cache = lcons(plans, plan_cache);
 	MemoryContextSwitchTo(old);
 
@@ -719,9 +774,11 @@ plans_get(RaFeatureSet *fs)
 
 /* Where the plan is kept that reads an entity, or a row BY_KEY, from a shard or RA_ANY_SHARD */
 static SPIPlanPtr *
-kept_plan(RaFeatureSet *fs, int entity, int shard)
+kept_plan(RaFeatureSet *fs, int entity, int shard, bool narrow)
 {
-	return &plans_get(fs)->kept[(entity + 1) * (ra_shard_count(fs) + 1) + shard + 1];
+	int			query = 2 * (entity + 1) + narrow;
+
+	return &plans_get(fs)->kept[query * (ra_shard_count(fs) + 1) + shard + 1];
 }
 
 /* Prepare a query for this node's rows */
@@ -751,6 +808,7 @@ plans_forget(void *arg)
 			SPI_freeplan(plans->kept[i]);
 	}
 	pfree(plans->kept);
+	pfree(plans->on_disk);
 	pfree(plans);
 }
 
@@ -800,7 +858,7 @@ explain_denial(void *arg)
  * ordinal and time.
  */
 static RaTableQuery
-entities_query(RaFeatureSet *fs, int entity_no, int shard, Datum *args)
+entities_query(RaFeatureSet *fs, int entity_no, int shard, Datum *args, bool narrow)
 {
 	RaEntity   *entity = &fs->entities[entity_no];
 	StringInfoData sql;
@@ -811,10 +869,10 @@ entities_query(RaFeatureSet *fs, int entity_no, int shard, Datum *args)
 
 	time = quote_identifier(get_attname(fs->relid, fs->time_attno, false));
 	initStringInfo(&sql);
-	appendStringInfoString(&sql, entity->has_index
-						   ? "SELECT e.ordinality, t." ROW_XMIN ", t." ROW_TABLE ", t." ROW_CTID
-						   : "SELECT e.ordinality, t.xmin, t.tableoid, t.ctid");
-	ra_append_columns(&sql, fs);
+	appendStringInfoString(&sql, entity->has_index ? "SELECT e.ordinality, t.*" :
+						   "SELECT e.ordinality, t.xmin, t.tableoid, t.ctid");
+	if (!entity->has_index)
+		ra_append_columns(&sql, fs);
 	appendStringInfoString(&sql, " FROM ROWS FROM (");
 	for (i = 0; i < entity->columns.n; i++)
 	{
@@ -844,9 +902,8 @@ entities_query(RaFeatureSet *fs, int entity_no, int shard, Datum *args)
 	 */
 	if (entity->has_index)
 	{
-		appendStringInfoString(&sql, "LATERAL (SELECT t.xmin AS " ROW_XMIN
-							   ", t.tableoid AS " ROW_TABLE ", t.ctid AS " ROW_CTID);
-		ra_append_columns(&sql, fs);
+		appendStringInfoString(&sql, "LATERAL (SELECT ");
+		append_selected(&sql, fs, entity, narrow);
 		appendStringInfoString(&sql, " FROM ");
 	}
 	table_at = sql.len;
@@ -865,6 +922,37 @@ entities_query(RaFeatureSet *fs, int entity_no, int shard, Datum *args)
 		appendStringInfo(&sql, " ORDER BY e.ordinality, t.%s", time);
 	return (RaTableQuery) {sql, table_at, entity->columns.n + 2, types, args, shard,
 		.by_index = entity->has_index};
+}
+
+/* Append the columns that a query of entities selects from the table */
+static void
+append_selected(StringInfo sql, RaFeatureSet *fs, const RaEntity *entity, bool narrow)
+{
+	Bitmapset  *columns;
+	const char *separator = "";
+
+	if (!narrow)
+	{
+		appendStringInfoString(sql, "t.xmin, t.tableoid, t.ctid");
+		ra_append_columns(sql, fs);
+		return;
+	}
+	columns = ra_window_columns(fs, entity);
+	for (int attno = -1; (attno = bms_next_member(columns, attno)) >= 0; separator = ", ")
+		appendStringInfo(sql, "%st.%s", separator,
+						 quote_identifier(get_attname(fs->relid, (AttrNumber) attno, false)));
+}
+
+/* Find out where the result of a narrow query has the captured columns */
+static void
+find_positions(RaTableRows *rows)
+{
+	const RaFeatureSet *fs = rows->fs;
+	Bitmapset  *columns = ra_window_columns(fs, rows->entity);
+
+	rows->positions = palloc(fs->ncaptured * sizeof(int));
+	for (int i = 0; i < fs->ncaptured; i++)
+		rows->positions[i] = bms_member_index(columns, fs->captured[i]) + 1;
 }
 
 /*
@@ -951,7 +1039,7 @@ open_entities(RaTableRows *rows, int n, const RaRebuild *rebuilds, int64 lower, 
 	const RaEntity *entity = rows->entity;
 	int			entity_no = (int) (entity - fs->entities);
 	int			shard = common_shard(fs, entity, n, rebuilds);
-	SPIPlanPtr *plan = kept_plan(fs, entity_no, shard);
+	bool		elsewhere = ra_is_elsewhere(fs, entity, shard);
 	RaTableQuery query;
 	RebuildPlans *plans = plans_get(fs);
 	int			ncolumns = entity->columns.n;
@@ -992,24 +1080,53 @@ open_entities(RaTableRows *rows, int n, const RaRebuild *rebuilds, int64 lower, 
 		(void) set_config_option("enable_bitmapscan", "off", PGC_USERSET, PGC_S_SESSION,
 								 GUC_ACTION_SAVE, true, 0, false);
 	}
+
+	/* other nodes' rows need their system columns, and must be of the same type as ours */
+	rows->narrow &= !elsewhere;
 	begin_reading(fs, plans, &reader);
-	if (*plan == NULL)
+	if (plans->on_disk[entity_no] && entity->has_index && entity->spec.earliest == 0 &&
+		!IsolationIsSerializable())
+		ra_prefetch_and_close(open_cursor(rows, shard, args), rows->skips);
+	portal = open_cursor(rows, shard, args);
+	if (rows->narrow && rows->skips && !ra_can_find_version(portal->queryDesc->planstate))
 	{
-		query = entities_query(fs, entity_no, shard, args);
-		*plan = prepare_query(fs, &query, true);
+		SPI_cursor_close(portal);
+		rows->narrow = false;
+		portal = open_cursor(rows, shard, args);
 	}
-	PushActiveSnapshot(rows->snapshot);
-	portal = SPI_cursor_open(NULL, *plan, args, NULL, true);
-	PopActiveSnapshot();
+	if (rows->narrow)
+		find_positions(rows);
 	ra_scan_unlocked(portal->queryDesc);
 	end_reading(&reader);
 	if (level >= 0)
 		AtEOXact_GUC(false, level);
-	if (ra_is_elsewhere(fs, entity, shard))
+	if (elsewhere)
 	{
-		query = entities_query(fs, entity_no, shard, args);
+		query = entities_query(fs, entity_no, shard, args, false);
 		gather(rows, &query, portal);
 	}
+	return portal;
+}
+
+/* Open the query of entities on this node, and prepare it first if necessary */
+static Portal
+open_cursor(RaTableRows *rows, int shard, Datum *args)
+{
+	RaFeatureSet *fs = rows->fs;
+	int			entity_no = (int) (rows->entity - fs->entities);
+	SPIPlanPtr *plan = kept_plan(fs, entity_no, shard, rows->narrow);
+	Portal		portal;
+
+	if (*plan == NULL)
+	{
+		RaTableQuery query = entities_query(fs, entity_no, shard, args, rows->narrow);
+
+		*plan = prepare_query(fs, &query, true);
+	}
+	PushActiveSnapshot(rows->snapshot);
+	portal = rows->narrow ? ra_open_index_only(*plan, args) :
+		SPI_cursor_open(NULL, *plan, args, NULL, true);
+	PopActiveSnapshot();
 	return portal;
 }
 

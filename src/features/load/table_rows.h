@@ -23,6 +23,15 @@ extern RaTableRows *ra_table_rows_open(RaFeatureSet *fs, int entity, int n,
 extern void ra_table_rows_close(RaTableRows *rows);
 
 /*
+ * The same for building windows, which an index-only scan can serve.  Columns that are not among
+ * ra_window_columns() may be NULL, and ra_table_rows_version() must not be called.  Nor must
+ * ra_table_rows_skipped() be given a callback, unless "skips" is true.
+ */
+extern RaTableRows *ra_table_rows_open_narrow(RaFeatureSet *fs, int entity, int n,
+											  const RaRebuild *rebuilds, int64 upper,
+											  Snapshot snapshot, bool skips);
+
+/*
  * Return the next row in order of entity and time, or NULL at the end.  *entity is set to the index
  * of its entity.  The row is valid until the next call.
  */
@@ -34,6 +43,7 @@ typedef struct RaRowVersion
 	TransactionId xmin;
 	Oid			table;
 	ItemPointerData ctid;
+	bool		inserted;		/* true: ra_row_inserted_by_xmin() is known to be true */
 } RaRowVersion;
 extern RaRowVersion ra_table_rows_version(const RaTableRows *rows);
 

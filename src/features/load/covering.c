@@ -1,0 +1,273 @@
+/*
+ * covering.c
+ *	  Lets windows be read by index-only scans.
+ *
+ * An entity's rows are usually on as many pages as there are rows, while their index entries are
+ * adjacent.  So the query that builds windows selects only the columns that the windows need, and
+ * no system column, which would rule out an index-only scan.
+ *
+ * During a backlog, however, the worker needs each row's xmin to leave out the rows of later
+ * batches (RaSkipEvent).  We get it as WHERE CURRENT OF gets a ctid: from the scan node that has
+ * produced the current row.  For an index-only scan that means a visit to the heap, unless the row
+ * is certainly old.  An all-visible page does not prove that, because VACUUM does not wait for the
+ * worker.  The LSN of the visibility map's page does:
+ *
+ * 1. From time to time we take a mark: the WAL insert position, and then the next transaction ID.
+ * 2. Setting a bit in the map advances the LSN of the map's page.  So if a row's bit is set and
+ *    that LSN is not past the mark, the row was written before the mark, by a lower ID.
+ * 3. Once the worker has processed all lower IDs, such a row cannot belong to a later batch.
+ */
+#include "postgres.h"
+
+#include "access/htup_details.h"
+#include "access/sysattr.h"
+#include "access/tableam.h"
+#include "access/visibilitymap.h"
+#include "access/xlog.h"
+#include "lib/binaryheap.h"
+#include "optimizer/optimizer.h"
+#include "optimizer/plancat.h"
+#include "storage/bufmgr.h"
+#include "utils/rel.h"
+
+#include "features/load/covering.h"
+#include "features/reference/reference.h"
+
+/* Rows that were written before this WAL position have transaction IDs below next_xid */
+typedef struct Mark
+{
+	XLogRecPtr	lsn;
+	uint64		next_xid;
+} Mark;
+
+static Mark passed;				/* the latest mark that the worker has passed */
+static Mark ahead;				/* the next one */
+static uint64 processed_before; /* see ra_note_processed_before() */
+
+static get_relation_info_hook_type other_relation_info_hook;
+
+static bool add_columns(Bitmapset **columns, const ExprState *expr);
+static void assume_all_visible(PlannerInfo *root, Oid relid, bool inherited, RelOptInfo *rel);
+static PlanState *skip_to_scans(PlanState *node);
+static RaRowVersion index_only_version(IndexOnlyScanState *scan);
+static RaRowVersion slot_version(TupleTableSlot *slot);
+
+Bitmapset *
+ra_window_columns(const RaFeatureSet *fs, const RaEntity *entity)
+{
+	Bitmapset  *columns = bms_make_singleton(fs->time_attno);
+	bool		known = !entity->columns.computed;
+
+	for (int i = 0; i < fs->key.n; i++)
+		columns = bms_add_member(columns, fs->key.attnos[i]);
+	for (int m = 0; m < entity->spec.nmeasures; m++)
+	{
+		const RaMeasure *measure = &entity->measures[m];
+
+		if (measure->attno > 0)
+			columns = bms_add_member(columns, measure->attno);
+		known = known && !measure->is_packed && add_columns(&columns, measure->value) &&
+			add_columns(&columns, measure->filter);
+	}
+	for (int i = 0; i < fs->ncaptured && !known; i++)
+		columns = bms_add_member(columns, fs->captured[i]);
+	return columns;
+}
+
+/*
+ * Add the columns that an expression, which may be NULL, names.  Returns false if it may read
+ * others as well, through a reference or the whole row.
+ */
+static bool
+add_columns(Bitmapset **columns, const ExprState *expr)
+{
+	Bitmapset  *used = NULL;
+
+	if (expr == NULL)
+		return true;
+	pull_varattnos((Node *) expr->expr, 1, &used);
+	for (int i = -1; (i = bms_next_member(used, i)) >= 0;)
+	{
+		if (i + FirstLowInvalidHeapAttributeNumber <= 0)
+			return false;
+		*columns = bms_add_member(*columns, i + FirstLowInvalidHeapAttributeNumber);
+	}
+	return ra_reference_params((Node *) expr->expr, NIL) == NIL;
+}
+
+/*
+ * The planner expects one row in a time range that it does not know, and rounds the heap pages of
+ * an index-only scan up to one unless the whole table is all-visible.  It would then see no
+ * advantage in a covering index, and often choose a smaller one.
+ */
+Portal
+ra_open_index_only(SPIPlanPtr plan, Datum *args)
+{
+	get_relation_info_hook_type before = get_relation_info_hook;
+	Portal		portal;
+
+	if (before != assume_all_visible)
+		other_relation_info_hook = before;
+	get_relation_info_hook = assume_all_visible;
+	PG_TRY();
+	{
+		portal = SPI_cursor_open(NULL, plan, args, NULL, true);
+	}
+	PG_FINALLY();
+	{
+		get_relation_info_hook = before;
+	}
+	PG_END_TRY();
+	return portal;
+}
+
+/* A get_relation_info_hook */
+static void
+assume_all_visible(PlannerInfo *root, Oid relid, bool inherited, RelOptInfo *rel)
+{
+	if (other_relation_info_hook != NULL)
+		other_relation_info_hook(root, relid, inherited, rel);
+	rel->allvisfrac = 1;
+}
+
+bool
+ra_can_find_version(PlanState *plan)
+{
+	PlanState  *node = skip_to_scans(plan);
+	PlanState **children;
+	int			n;
+
+	if (node == NULL || IsA(node, IndexScanState) || IsA(node, IndexOnlyScanState))
+		return true;
+	if (IsA(node, AppendState))
+	{
+		children = ((AppendState *) node)->appendplans;
+		n = ((AppendState *) node)->as_nplans;
+	}
+	else if (IsA(node, MergeAppendState))
+	{
+		children = ((MergeAppendState *) node)->mergeplans;
+		n = ((MergeAppendState *) node)->ms_nplans;
+	}
+	else
+		return false;			/* a sort, for example, has read ahead */
+	while (n > 0 && ra_can_find_version(children[n - 1]))
+		n--;
+	return n == 0;
+}
+
+RaRowVersion
+ra_current_version(PlanState *plan)
+{
+	PlanState  *node = skip_to_scans(plan);
+
+	if (IsA(node, AppendState))
+	{
+		AppendState *append = (AppendState *) node;
+
+		return ra_current_version(append->appendplans[append->as_whichplan]);
+	}
+	if (IsA(node, MergeAppendState))
+	{
+		MergeAppendState *merge = (MergeAppendState *) node;
+		int			child = DatumGetInt32(binaryheap_first(merge->ms_heap));
+
+		return ra_current_version(merge->mergeplans[child]);
+	}
+	if (IsA(node, IndexOnlyScanState))
+		return index_only_version((IndexOnlyScanState *) node);
+	return slot_version(castNode(IndexScanState, node)->ss.ss_ScanTupleSlot);
+}
+
+/*
+ * Descend through the nodes that pass on the table's rows one at a time.  Returns NULL if the
+ * planner has found that there are no rows.
+ */
+static PlanState *
+skip_to_scans(PlanState *node)
+{
+	while (node != NULL)
+	{
+		if (IsA(node, NestLoopState))
+			node = innerPlanState(node);	/* the outer side has the entities */
+		else if (IsA(node, SubqueryScanState))
+			node = ((SubqueryScanState *) node)->subplan;
+		else if (IsA(node, LimitState) || IsA(node, ResultState))
+			node = outerPlanState(node);
+		else
+			break;
+	}
+	return node;
+}
+
+/* Return the version of an index-only scan's current row */
+static RaRowVersion
+index_only_version(IndexOnlyScanState *scan)
+{
+	Relation	rel = scan->ss.ss_currentRelation;
+	Snapshot	snapshot = scan->ss.ps.state->es_snapshot;
+	TupleTableSlot *slot = scan->ioss_TableSlot;
+	ItemPointerData tid = scan->ioss_ScanDesc->xs_heaptid;
+	RaRowVersion version = {FrozenTransactionId};
+
+	if (ra_page_is_processed(scan, ItemPointerGetBlockNumber(&tid)))
+		return version;
+
+	/* If the scan has not visited the heap, tid may be the root of a HOT chain; follow that */
+	if (!table_tuple_fetch_row_version(rel, &tid, snapshot, slot) &&
+		!(table_index_fetch_tuple_check(rel, &tid, snapshot, NULL) &&
+		  table_tuple_fetch_row_version(rel, &tid, snapshot, slot)))
+		elog(ERROR, "could not find a row of index \"%s\" in its table",
+			 RelationGetRelationName(scan->ioss_RelationDesc));
+	version = slot_version(slot);
+	ExecClearTuple(slot);
+	return version;
+}
+
+bool
+ra_page_is_processed(IndexOnlyScanState *scan, BlockNumber block)
+{
+	XLogRecPtr	lsn;
+
+	if (passed.next_xid > processed_before ||
+		!VM_ALL_VISIBLE(scan->ss.ss_currentRelation, block, &scan->ioss_VMBuffer))
+		return false;
+
+	/* VACUUM sets the bit first and then the LSN, both under this lock */
+	LockBuffer(scan->ioss_VMBuffer, BUFFER_LOCK_SHARE);
+	lsn = BufferGetLSNAtomic(scan->ioss_VMBuffer);
+	LockBuffer(scan->ioss_VMBuffer, BUFFER_LOCK_UNLOCK);
+
+	/* the map of an unlogged table has no LSNs */
+	return lsn != InvalidXLogRecPtr && lsn <= passed.lsn;
+}
+
+/* Return the version of the table's row in a slot */
+static RaRowVersion
+slot_version(TupleTableSlot *slot)
+{
+	bool		isnull;
+	Datum		xmin = slot_getsysattr(slot, MinTransactionIdAttributeNumber, &isnull);
+	RaRowVersion version = {DatumGetTransactionId(xmin), slot->tts_tableOid, slot->tts_tid};
+
+	/* this saves a second fetch for most rows of a long backlog */
+	if (TTS_IS_BUFFERTUPLE(slot))
+	{
+		HeapTupleHeader header = ExecFetchSlotHeapTuple(slot, false, NULL)->t_data;
+
+		version.inserted = (header->t_infomask & HEAP_UPDATED) == 0 &&
+			!HeapTupleHeaderXminFrozen(header);
+	}
+	return version;
+}
+
+void
+ra_note_processed_before(uint64 xid)
+{
+	processed_before = xid;
+	if (ahead.next_xid > xid)
+		return;
+	passed = ahead;
+	ahead.lsn = GetXLogInsertRecPtr();
+	ahead.next_xid = U64FromFullTransactionId(ReadNextFullTransactionId());
+}

@@ -1,0 +1,38 @@
+/*
+ * covering.h
+ *	  Lets windows be read by index-only scans.
+ */
+#ifndef RA_COVERING_H
+#define RA_COVERING_H
+
+#include "postgres.h"
+
+#include "executor/spi.h"
+
+#include "features/load/table_rows.h"
+
+/* Return the numbers of the columns that an entity's windows are built from; all are captured */
+extern Bitmapset *ra_window_columns(const RaFeatureSet *fs, const RaEntity *entity);
+
+/* Open a read-only cursor.  If the query must be planned, index-only scans are preferred. */
+extern Portal ra_open_index_only(SPIPlanPtr plan, Datum *args);
+
+/* Does ra_current_version() work for this plan of a query of entities? */
+extern bool ra_can_find_version(PlanState *plan);
+
+/*
+ * Return the version of the row that the plan has just returned.  If the row is known to be older
+ * than the bound of ra_note_processed_before(), only xmin is set, to FrozenTransactionId.
+ */
+extern RaRowVersion ra_current_version(PlanState *plan);
+
+/* Can ra_current_version() do without this heap page of an index-only scan? */
+extern bool ra_page_is_processed(IndexOnlyScanState *scan, BlockNumber block);
+
+/*
+ * Called by the worker with each RaSkipEvent that it creates: the callback treats rows of
+ * transactions before this one like frozen rows.
+ */
+extern void ra_note_processed_before(uint64 xid);
+
+#endif							/* RA_COVERING_H */
