@@ -292,7 +292,7 @@ REVOKE ALL ON FUNCTION risk_alert_internal._screen_status() FROM PUBLIC;
 CREATE FUNCTION risk_alert_internal._cache_status(
         OUT stream_id int, OUT entity text, OUT entities bigint, OUT memory bigint, OUT hits bigint,
         OUT rebuilds bigint, OUT evictions bigint, OUT uncached bigint, OUT checked bigint,
-        OUT differing bigint)
+        OUT differing bigint, OUT seen bigint)
     RETURNS SETOF record
     LANGUAGE c VOLATILE PARALLEL RESTRICTED ROWS 10 AS 'MODULE_PATHNAME', 'ra_cache_status';
 COMMENT ON FUNCTION risk_alert_internal._cache_status() IS 'internal: see view stat_features';

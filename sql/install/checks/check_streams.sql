@@ -568,17 +568,7 @@ BEGIN
                               pg_catalog.date_trunc('second', pg_catalog.clock_timestamp())),
             'Set the clocks; a column of type timestamp is read as UTC.')::risk_alert_internal._finding;
     END IF;
-    -- (what was read from the table is found in memory at once, which counts as a hit)
-    FOR r IN
-        SELECT * FROM risk_alert_internal._cache_status() c
-         WHERE c.stream_id = s.stream_id AND c.evictions > 0 AND c.rebuilds > c.hits - c.rebuilds
-    LOOP
-        RETURN NEXT ROW('feature_memory', 'warning', s.name, 'there is too little memory for features',
-            pg_catalog.format('Entities by %s: found in memory %s times, read from the table %s times, %s times to make room.',
-                              r.entity, r.hits, r.rebuilds, r.evictions),
-            pg_catalog.format('ALTER SYSTEM SET risk_alert.feature_memory = %L -- then restart the server',
-                              2 * pg_catalog.pg_size_bytes(pg_catalog.current_setting('risk_alert.feature_memory')) / 1024 || 'kB'))::risk_alert_internal._finding;
-    END LOOP;
+    RETURN QUERY SELECT * FROM risk_alert_internal._check_cache(s);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_activity(risk_alert.stream, risk_alert.stat_streams) IS 'internal: findings about what happens with a stream''s events';

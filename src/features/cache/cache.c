@@ -35,6 +35,7 @@
 #include "access/xlog.h"
 #include "catalog/pg_control.h"
 #include "common/hashfn.h"
+#include "lib/hyperloglog.h"
 #include "miscadmin.h"
 #include "port/atomics.h"
 #include "storage/lwlock.h"
@@ -362,7 +363,13 @@ bool
 ra_cache_put(RaInstance instance, RaEntityHash hash, const RaWindow *window, bool wide)
 {
 	if (instance.serial != 0)
-		pg_atomic_fetch_add_u64(&cache->instances[instance.slot].rebuilds, 1);
+	{
+		InstanceSlot *slot = &cache->instances[instance.slot];
+		hyperLogLogState seen = {.registerWidth = SEEN_BITS, .hashesArr = slot->seen};
+
+		pg_atomic_fetch_add_u64(&slot->rebuilds, 1);
+		addHyperLogLog(&seen, murmurhash32((uint32) hash.h[1]));
+	}
 	return ra_cache_replace(instance, hash, window, wide);
 }
 

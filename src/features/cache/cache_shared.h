@@ -14,6 +14,9 @@
 
 #define CACHE_PARTITIONS	128
 
+/* Register width of InstanceSlot.seen; the standard error is 4.6 % */
+#define SEEN_BITS			9
+
 typedef struct InstanceSlot
 {
 	Oid			dboid;			/* under instance_lock */
@@ -37,6 +40,8 @@ typedef struct InstanceSlot
 	pg_atomic_uint64 differing;
 	pg_atomic_uint64 late[2];	/* see ra_cache_note_late(); by "screened" */
 	pg_atomic_uint64 late_by[2];	/* the largest delay, in us */
+	uint8		seen[1 << SEEN_BITS];	/* HyperLogLog registers of the entities that were read
+										 * from the table; only the worker writes them */
 	char		apart[64];		/* separates the counters from the next slot */
 } InstanceSlot;
 

@@ -18,6 +18,7 @@
 #include "access/htup_details.h"
 #include "fmgr.h"
 #include "funcapi.h"
+#include "lib/hyperloglog.h"
 #include "miscadmin.h"
 #include "utils/builtins.h"
 
@@ -69,6 +70,7 @@ ra_cache_begin_instance(uint64 layout_hash, int32 stream_id, const char *label,
 		pg_atomic_write_u64(&slot->evictions, 0);
 		pg_atomic_write_u64(&slot->checked, 0);
 		pg_atomic_write_u64(&slot->differing, 0);
+		memset(slot->seen, 0, sizeof(slot->seen));
 		for (int k = 0; k < (int) lengthof(slot->late); k++)
 		{
 			pg_atomic_write_u64(&slot->late[k], 0);
@@ -281,14 +283,16 @@ ra_cache_status(PG_FUNCTION_ARGS)
 {
 	CacheShared *shared = ra_cache_shared;
 	ReturnSetInfo *rsinfo = (ReturnSetInfo *) fcinfo->resultinfo;
+	hyperLogLogState seen;
 	int			i;
 
 	InitMaterializedSRF(fcinfo, 0);
+	initHyperLogLog(&seen, SEEN_BITS);
 	for (i = 0; shared != NULL && i < shared->ninstances; i++)
 	{
 		InstanceSlot *slot = &shared->instances[i];
-		Datum		values[10];
-		bool		nulls[10] = {false};
+		Datum		values[11];
+		bool		nulls[11] = {false};
 		char		label[sizeof(slot->label)];
 		bool		mine;
 
@@ -308,6 +312,8 @@ ra_cache_status(PG_FUNCTION_ARGS)
 		values[7] = Int64GetDatum((int64) pg_atomic_read_u64(&slot->wide));
 		values[8] = Int64GetDatum((int64) pg_atomic_read_u64(&slot->checked));
 		values[9] = Int64GetDatum((int64) pg_atomic_read_u64(&slot->differing));
+		memcpy(seen.hashesArr, slot->seen, sizeof(slot->seen));
+		values[10] = Int64GetDatum((int64) (estimateHyperLogLog(&seen) + 0.5));
 		tuplestore_putvalues(rsinfo->setResult, rsinfo->setDesc, values, nulls);
 	}
 	return (Datum) 0;

@@ -214,7 +214,8 @@ FROM (SELECT * FROM risk_alert.alerts WHERE event_key::int % 5 = 0 AND entity <>
 		AND o.created_at > p.created_at - interval '30 days' AND o.created_at <= p.created_at
 	WHERE p.payment_id = a.event_key::int) t}), 0, 'distinct counts, too');
 	$node->restart;
-	is($node->safe_psql('postgres', 'SHOW risk_alert.feature_memory'), '2MB', 'what it says gives more');
+	cmp_ok($node->safe_psql('postgres', q{SELECT pg_size_bytes(current_setting('risk_alert.feature_memory'))}),
+		'>', 2**21, 'what it says gives more');
 	$node->stop;
 }
 

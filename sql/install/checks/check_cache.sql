@@ -1,0 +1,107 @@
+-- check_setup(), the window cache: are many windows read from the table, and what would help?
+
+CREATE FUNCTION risk_alert_internal._window_columns(stream_id int,
+        OUT entity text, OUT entity_attnums int2[], OUT attnum int2)
+    RETURNS SETOF record
+    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE ROWS 10
+    AS 'MODULE_PATHNAME', 'ra_list_window_columns';
+COMMENT ON FUNCTION risk_alert_internal._window_columns(int) IS
+    'internal: the columns that a stream''s indexed windows are built from';
+REVOKE ALL ON FUNCTION risk_alert_internal._window_columns(int) FROM PUBLIC;
+
+-- Covering indexes for the given entities of stat_features.  All windows with the same entity
+-- columns share one index.
+CREATE FUNCTION risk_alert_internal._check_covering(s risk_alert.stream, entities text[])
+    RETURNS SETOF risk_alert_internal._finding
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    WITH needed AS (
+        SELECT ARRAY(SELECT a.attname
+                       FROM unnest(w.entity_attnums) WITH ORDINALITY e (attnum, n)
+                       JOIN pg_attribute a ON a.attrelid = s.relation AND a.attnum = e.attnum
+                      ORDER BY e.n) AS entity,
+               array_agg(DISTINCT w.attnum) AS attnums
+          FROM risk_alert_internal._window_columns(s.stream_id) w
+         GROUP BY w.entity_attnums HAVING bool_or(w.entity = ANY (entities)))
+    SELECT 'index', 'info', s.name,
+           'a covering index would speed up entities that are not in memory',
+           format('Most windows by %s are read from the table. With this index, rows that VACUUM '
+                  'has seen come from the index alone. It can replace the index on (%s).',
+                  risk_alert_internal._column_list(n.entity),
+                  risk_alert_internal._column_list(n.entity || s.event_time))
+           || COALESCE(' Rows with more than about 2,700 bytes in '
+                       || risk_alert_internal._column_list(c.unbounded)
+                       || ' could no longer be stored.', ''),
+           risk_alert_internal._create_index(s.relation, n.entity || s.event_time, false)
+           || COALESCE(' INCLUDE (' || risk_alert_internal._column_list(c.included) || ')', '')
+      FROM needed n,
+           LATERAL (SELECT array_agg(a.attname ORDER BY a.attnum) AS included,
+                           array_agg(a.attname ORDER BY a.attnum) FILTER (
+                               WHERE a.attlen < 0 AND t.typcategory <> 'N'
+                                 AND NOT (t.typcategory = 'S' AND a.atttypmod BETWEEN 0 AND 260)
+                           ) AS unbounded,
+                           count(*) FILTER (WHERE a.attgenerated = 'v') AS virtual,
+                           count(*) + cardinality(n.entity) + 1 AS width
+                      FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid
+                     WHERE a.attrelid = s.relation AND a.attnum = ANY (n.attnums)
+                       AND a.attname <> ALL (n.entity || s.event_time)) c
+     WHERE c.virtual = 0 AND c.width <= current_setting('max_index_keys')::int
+       AND NOT EXISTS (SELECT FROM pg_index i, risk_alert_internal._index_columns(i.indexrelid) key
+                        WHERE i.indrelid = s.relation AND i.indisvalid AND i.indpred IS NULL
+                          AND key[:cardinality(n.entity)] @> n.entity
+                          AND key[cardinality(n.entity) + 1] = s.event_time
+                          AND i.indkey::int2[] @> n.attnums)
+     ORDER BY n.entity
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_covering(risk_alert.stream, text[]) IS
+    'internal: findings about covering indexes that a stream lacks';
+REVOKE ALL ON FUNCTION risk_alert_internal._check_covering(risk_alert.stream, text[]) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._check_cache(s risk_alert.stream)
+    RETURNS SETOF risk_alert_internal._finding
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    present numeric := pg_size_bytes(current_setting('risk_alert.feature_memory'));
+    enough numeric;
+    missed text[];
+    r record;
+BEGIN
+    -- Room for the windows that this database has lost to eviction, and for them to grow
+    SELECT GREATEST(1.5 * sum(GREATEST(c.seen - c.entities, 0)::numeric * c.memory / c.entities),
+                    present / 4) + present
+      INTO enough
+      FROM risk_alert_internal._cache_status() c WHERE c.evictions > 0 AND c.entities > 0;
+
+    -- A window that was read from the table is then found in memory, which counts as a hit
+    FOR r IN
+        SELECT * FROM risk_alert_internal._cache_status() c
+         WHERE c.stream_id = s.stream_id AND c.rebuilds > c.hits - c.rebuilds
+    LOOP
+        -- No amount of memory saves an entity's first read.  The margin covers the error of "seen".
+        IF r.evictions > 0 AND r.rebuilds > 1.25 * r.seen THEN
+            RETURN NEXT ROW('feature_memory', 'warning', s.name,
+                'there is too little memory for features',
+                format('Entities by %s: found in memory %s times, read from the table %s times, '
+                       'evicted %s times. Of about %s entities, %s are in memory.', r.entity,
+                       GREATEST(r.hits - r.rebuilds, 0), r.rebuilds, r.evictions, r.seen,
+                       r.entities),
+                format('ALTER SYSTEM SET risk_alert.feature_memory = ''%sMB'' '
+                       '-- if the machine can spare it; then restart the server',
+                       ceil(enough / 1048576)))::risk_alert_internal._finding;
+        END IF;
+        -- fewer reads take less than a second in all
+        IF r.rebuilds >= 10000 THEN
+            missed := missed || r.entity;
+        END IF;
+    END LOOP;
+    IF missed IS NOT NULL THEN
+        RETURN QUERY SELECT * FROM risk_alert_internal._check_covering(s, missed);
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_cache(risk_alert.stream) IS
+    'internal: findings about windows that are often read from the table';
+REVOKE ALL ON FUNCTION risk_alert_internal._check_cache(risk_alert.stream) FROM PUBLIC;
