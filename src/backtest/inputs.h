@@ -19,13 +19,14 @@ typedef struct RaStableCall
 typedef struct RaInputs
 {
 	Bitmapset  *columns;		/* read by features, models and conditions */
-	Bitmapset  *features;		/* likewise, by index; also those of the label and the amount */
+	Bitmapset  *features;		/* indexes of those that models and conditions read */
 	List	   *clock_readers;	/* descriptions, as in RaStableCall.caller */
 	List	   *clock_casts;	/* the same for casts like 'now'::text::timestamptz */
 	List	   *setting_readers;	/* likewise, for current_setting() */
 	List	   *calls;			/* RaStableCalls of users' functions, which may read tables */
 	uint32		references;		/* bitmap of the references that are read */
 	bool		by_time;		/* some expression is not immutable */
+	bool		parallel_unsafe;	/* something here must not be used in parallel mode */
 } RaInputs;
 
 /*

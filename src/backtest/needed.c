@@ -3,7 +3,7 @@
  *	  Decides which features a backtest computes.
  *
  * A feature that no expression reads cannot change a result, so it is left NULL.  If that holds for
- * all features of an entity, its windows stay empty.
+ * all features of an entity, its windows keep no events.
  *
  * Warnings do not depend on this choice.  The rows that are read, and the checks of their order,
  * are the same for all questions.  Features that read another stream, or the windows of other rows,
@@ -24,6 +24,7 @@ ra_needed(const RaFeatureSet *fs, const Bitmapset *used)
 		.features = palloc0(fs->nfeatures * sizeof(bool)),
 		.lookups = palloc0(fs->nlookups * sizeof(bool)),
 		.entities = palloc0(fs->nentities * sizeof(bool)),
+		.foreign = palloc0(fs->nentities * sizeof(bool)),
 		.reads = palloc0(fs->nentities * sizeof(RaWindowReads))
 	};
 
@@ -51,6 +52,7 @@ add_feature(RaNeeded *needed, const RaFeatureSet *fs, int f)
 	if (needed->features[f])
 		return;
 	needed->features[f] = needed->lookups[feature->lookup] = needed->entities[entity] = true;
+	needed->foreign[entity] |= !fs->lookups[feature->lookup].own;
 	if (fs->entities[entity].source == NULL)
 		ra_window_reads(&needed->reads[entity], feature->measure, feature->begin,
 						ra_aggregates[feature->function].want);

@@ -10,7 +10,8 @@
  *
  * Only the features that the question needs are computed (needed.c).  Rows are taken in small
  * groups, whose windows are prefetched together; waiting for memory would otherwise take as long as
- * all other work.
+ * all other work.  A parallel worker may maintain some of the windows (parallel.c).  If a rule fails
+ * meanwhile, the replay starts again without the worker, and does not report an event twice.
  *
  * Reading rows in arrival order would be simpler.  But windows would have to keep everything that a
  * late row might need, and the arrival of some rows is unknown.
@@ -31,6 +32,7 @@
 
 #include "access/xact.h"
 #include "catalog/pg_type.h"
+#include "common/hashfn.h"
 #include "executor/executor.h"
 #include "executor/spi.h"
 #include "miscadmin.h"
@@ -41,6 +43,7 @@
 #include "backtest/order/as_of.h"
 #include "backtest/doubts.h"
 #include "backtest/needed.h"
+#include "backtest/parallel.h"
 #include "backtest/progress.h"
 #include "backtest/recorded.h"
 #include "backtest/replay.h"
@@ -73,12 +76,24 @@ typedef struct Correction
 	MemoryContext cxt;			/* shared by all corrections of one portion */
 } Correction;
 
+/* The recipient of the results.  It outlives a parallel replay that fails. */
+typedef struct Recipient
+{
+	RaReplayed	then;
+	RaReplayed	now;
+	void	   *arg;
+	int64		delivered;		/* events for which "now" has been called */
+	bool		resumable;		/* after an error, a serial replay can go on from there */
+} Recipient;
+
 typedef struct Replay
 {
 	const RaHistory *history;
 	RaFeatureSet *fs;
 	RaNeeded	needed;			/* the features that are computed */
 	int64		span;			/* length of the longest window */
+	int64		first;			/* event time from which rows are read */
+	RaStreamStart start;
 	RaArrivals *arrivals;		/* NULL if arrival order is ignored */
 	RaTimeline *timeline;		/* NULL if the time of arrival is ignored or does not matter */
 	RaTimeline *wait_timeline;	/* the same for rules that wait, which always need it */
@@ -111,8 +126,9 @@ typedef struct Replay
 	RaEntityId *ids;			/* by entity */
 	RaValue   **measures;		/* likewise; NULL if a number is too large, or none is needed */
 	RaValue   **measures_room;	/* what "measures" points to */
+	uint64		row_serial;		/* while fs->row_serial equals this, the row is in the slot */
 
-	RaEntityId *lookups;		/* set by evaluate_row() */
+	RaEntityId *lookups;		/* set by compute_features() */
 
 	/* for row_as_of() */
 	RaReplayedRows *seen;			/* the stored and refused rows so far; NULL if there are no windows */
@@ -125,22 +141,30 @@ typedef struct Replay
 
 	RaScore		score;
 	pg_atomic_uint64 *read;		/* progress counter: rows read */
-	RaReplayed	then;
-	RaReplayed	now;
-	void	   *arg;
+	Recipient  *recipient;		/* NULL in a parallel worker */
+	RaParallel *parallel;		/* NULL in a serial replay */
+	uint64		checksum;		/* of the rows so far; the same in the leader and the worker */
 } Replay;
 
 /* The replay that row_as_of() works for */
 static const Replay *current_replay = NULL;
 
+static bool try_parallel(const RaHistory *history, Recipient *recipient);
+static void run_replay(const RaHistory *history, Recipient *recipient, bool parallel);
 static void begin_replay(Replay *replay, const RaHistory *history);
+static void begin_scoring(Replay *replay);
+static void open_rows(Replay *replay, int64 end);
+static void replay_rows(Replay *replay);
+static void finish_scoring(Replay *replay);
 static void begin_windows(Replay *replay);
 static void begin_seen(Replay *replay);
 static AttrNumber find_serial(const RaFeatureSet *fs);
 static void next_refused(Replay *replay);
 static void score_portion(Replay *replay, const RaStoredRow *rows, Size n, MemoryContext row_cxt);
 static void begin_group(Replay *replay, const RaStoredRow *rows, int n);
+static void add_to_checksum(Replay *replay, const RaRow *row, uint64 number, bool certain);
 static void replay_row(Replay *replay);
+static void replay_row_for_leader(Replay *replay);
 static void set_moment(Replay *replay);
 static void store_others(Replay *replay, bool known);
 static void add_refused(Replay *replay, int64 time);
@@ -149,12 +173,15 @@ static RaRow *row_at_the_time(Replay *replay, const RaRow *row);
 static void apply_corrections(Replay *replay, int64 until);
 static void forget_corrections(Replay *replay);
 static void score_row(Replay *replay, const RaRow *row, const RaRow *now);
+static void deliver(Replay *replay, const RaRow *row);
 static void score_waits(Replay *replay, const RaRow *row);
 static int64 shortest_wait(const RaRuleSet *rs);
 static bool is_overdue(const Replay *replay);
 static void report_overdue(int64 events);
 static void evaluate_row(Replay *replay, const RaRow *row);
+static void compute_features(Replay *replay, const RaRow *row);
 static void prepare_windows(Replay *replay, const RaRow *row);
+static bool needs_measures(const Replay *replay, int entity);
 static void add_row(Replay *replay, const RaRow *row);
 static void note_doubt(Replay *replay, const RaRow *row, RaOrderDoubt doubt);
 static int64 serial_of(const Replay *replay, const RaRow *row);
@@ -170,77 +197,128 @@ static RaWindow *find_window(const RaWindowAccess *look, int lookup, int64 neede
 void
 ra_replay(const RaHistory *history, RaReplayed then, RaReplayed now, void *arg)
 {
-	Replay		replay = {.then = then, .now = now, .arg = arg};
+	Recipient	recipient = {then, now, arg};
 	int			level = ra_settings_enter_scoring();
-	MemoryContext row_cxt;
 
 	ra_owner_check(&history->rs->fs);
-	ra_lists_forget_past();
-	SPI_connect();
-	begin_replay(&replay, history);
-	row_cxt = AllocSetContextCreate(CurrentMemoryContext, "risk_alert replayed row",
-									ALLOCSET_DEFAULT_SIZES);
-	replay.read = ra_progress_begin(replay.fs->stream_id, ra_stored_rows_expected(replay.rows));
-	PG_TRY();
-	{
-		Size		n;
-
-		current_replay = &replay;
-		ra_exact_row_hook = row_as_of;
-		do
-		{
-			const RaStoredRow *rows = ra_stored_rows_next(replay.rows, &n);
-
-			for (Size i = 0; i < n; i += PORTION)
-				score_portion(&replay, rows + i, Min(n - i, PORTION), row_cxt);
-		} while (n > 0);
-	}
-	PG_FINALLY();
-	{
-		current_replay = NULL;
-		ra_exact_row_hook = NULL;
-		ra_progress_end(replay.read);
-	}
-	PG_END_TRY();
-	ra_stored_rows_close(replay.rows);
-	for (; replay.screened != NULL && replay.refused != NULL; next_refused(&replay))
-		check_refused(&replay);
-	if (replay.reader != NULL)
-		ra_refused_rows_close(replay.reader);
-	replay.doubts.differs = replay.recorded != NULL && ra_recorded_close(replay.recorded);
-	replay.doubts.warned |= ra_sources_report(replay.sources, history->from, history->to);
-	if (!ra_doubts_report(&replay.doubts) && replay.doubts.differs)
-		ra_recorded_report(replay.recorded, replay.outputs.columns);
-	if (replay.overdue > 0)
-		report_overdue(replay.overdue);
-	SPI_finish();
-	ra_lists_forget_past();
+	if (!ra_parallel_is_possible(history) || !try_parallel(history, &recipient))
+		run_replay(history, &recipient, false);
 	ra_settings_leave(level);
 }
 
+/* Replay with a parallel worker if there is one.  Returns false if a serial replay must follow. */
+static bool
+try_parallel(const RaHistory *history, Recipient *recipient)
+{
+	volatile bool done = false;
+	RaTrial		trial;
+
+	ra_trial_begin(&trial);
+	PG_TRY();
+	{
+		run_replay(history, recipient, true);
+		ra_trial_end(&trial);
+		done = true;
+	}
+	PG_CATCH();
+	{
+		int			code;
+		const char *message;
+
+		if (!recipient->resumable)
+			ra_trial_abandon(&trial);
+		message = ra_trial_caught(&trial, &code);
+		ereport(DEBUG1,
+				(errmsg_internal("the backtest starts again without a parallel worker"),
+				 errdetail_log("%s", message)));
+	}
+	PG_END_TRY();
+	return done;
+}
+
+/* Replay and score all rows, and raise the warnings */
+static void
+run_replay(const RaHistory *history, Recipient *recipient, bool parallel)
+{
+	Replay		replay = {.recipient = recipient};
+	double		expected;
+
+	ra_lists_forget_past();
+	SPI_connect();
+	begin_replay(&replay, history);
+	begin_scoring(&replay);
+	open_rows(&replay, replay.screened != NULL ? ra_screened_end(replay.screened) : history->to);
+	expected = ra_stored_rows_expected(replay.rows);
+	replay.read = ra_progress_begin(replay.fs->stream_id, expected);
+	PG_TRY();
+	{
+		recipient->resumable = parallel;
+		if (parallel)
+			replay.parallel = ra_parallel_begin(history, &replay.needed, expected);
+		recipient->resumable = replay.parallel != NULL;
+		replay.needed.share = replay.parallel != NULL ? RA_SHARE_LEADER : RA_SHARE_ALL;
+		replay_rows(&replay);
+		if (replay.parallel != NULL)
+			ra_parallel_end(replay.parallel);
+		recipient->resumable = false;
+	}
+	PG_FINALLY();
+	{
+		ra_progress_end(replay.read);
+	}
+	PG_END_TRY();
+	finish_scoring(&replay);
+	SPI_finish();
+	ra_lists_forget_past();
+}
+
+void
+ra_replay_for_leader(const RaHistory *history, RaParallel *leader)
+{
+	Replay		replay = {.parallel = leader};
+
+	SPI_connect();
+	begin_replay(&replay, history);
+	replay.needed.share = RA_SHARE_WORKER;
+	open_rows(&replay, history->to);
+	replay_rows(&replay);
+	if (replay.reader != NULL)
+		ra_refused_rows_close(replay.reader);
+	SPI_finish();
+}
+
+/* Prepare to maintain windows */
 static void
 begin_replay(Replay *replay, const RaHistory *history)
 {
 	RaFeatureSet *fs = &history->rs->fs;
-	RaStreamStart start = ra_stream_start(fs->stream_id);
-	int64		first;
-	int64		end;
 
 	for (int i = 0; i < fs->nentities; i++)
 		replay->span = Max(replay->span, fs->entities[i].max_span);
-	first = history->from < PG_INT64_MIN + replay->span ? PG_INT64_MIN :
+	replay->first = history->from < PG_INT64_MIN + replay->span ? PG_INT64_MIN :
 		history->from - replay->span;
 	replay->history = history;
 	replay->fs = fs;
+	replay->start = ra_stream_start(fs->stream_id);
 	ra_placement_begin(fs, RA_FOR_HISTORY);
 	if (ra_uses_arrivals(fs))
 		replay->arrivals = ra_arrivals(fs->stream_id, fs->relid,
-									   start.restored ? PG_UINT64_MAX : start.xid);
+									   replay->start.restored ? PG_UINT64_MAX : replay->start.xid);
+	begin_windows(replay);
+	begin_seen(replay);
+}
+
+/* Prepare to evaluate rules, and to find the causes of warnings */
+static void
+begin_scoring(Replay *replay)
+{
+	const RaHistory *history = replay->history;
+	RaFeatureSet *fs = replay->fs;
+
 	if (replay->arrivals != NULL && history->inputs.by_time)
 		replay->timeline = ra_timeline(replay->arrivals, fs->stream_id);
 	if (replay->arrivals != NULL && history->waited != NULL && shortest_wait(history->rs) > 0)
 		replay->wait_timeline = ra_timeline(replay->arrivals, fs->stream_id);
-	begin_windows(replay);
 	replay->sources = ra_sources_begin(fs);
 	replay->ahead = ra_waited_windows(fs, NULL);
 	replay->outputs = ra_hidden_by_screen(fs, history->inputs.columns);
@@ -248,19 +326,74 @@ begin_replay(Replay *replay, const RaHistory *history)
 	replay->has_sequence = replay->serial != 0 && ra_column_has_sequence(fs->relid, replay->serial);
 	replay->list_cxt = CurrentMemoryContext;
 	replay->score.fired = palloc(Max(history->rs->nrules, 1) * sizeof(int));
-	ra_doubts_begin(&replay->doubts, history, replay->arrivals, start, first);
+	ra_doubts_begin(&replay->doubts, history, replay->arrivals, replay->start, replay->first);
 	replay->screened = ra_screened_begin(&replay->doubts, replay->serial);
-	end = replay->screened != NULL ? ra_screened_end(replay->screened) : history->to;
-	replay->recorded = ra_recorded_open(history, replay->arrivals, start.restored);
-	begin_seen(replay);
+	replay->recorded = ra_recorded_open(history, replay->arrivals, replay->start.restored);
+}
+
+/* Begin reading the stored and refused rows before "end" */
+static void
+open_rows(Replay *replay, int64 end)
+{
+	RaFeatureSet *fs = replay->fs;
+
 	for (int i = 0; i < fs->nentities && replay->reader == NULL; i++)
 	{
 		if (fs->entities[i].counts != RA_COUNTS_STORED)
-			replay->reader = ra_refused_rows_all(fs, first, end);
+			replay->reader = ra_refused_rows_all(fs, replay->first, end);
 	}
 	if (replay->reader != NULL)
 		next_refused(replay);
-	replay->rows = ra_stored_rows_open(fs, replay->arrivals, history->columns, first, end);
+	replay->rows = ra_stored_rows_open(fs, replay->arrivals, replay->history->columns,
+									   replay->first, end);
+}
+
+/* Replay all stored rows, and close their reader */
+static void
+replay_rows(Replay *replay)
+{
+	MemoryContext row_cxt = AllocSetContextCreate(CurrentMemoryContext, "risk_alert replayed row",
+												  ALLOCSET_DEFAULT_SIZES);
+
+	PG_TRY();
+	{
+		Size		n;
+
+		current_replay = replay;
+		ra_exact_row_hook = row_as_of;
+		do
+		{
+			const RaStoredRow *rows = ra_stored_rows_next(replay->rows, &n);
+
+			for (Size i = 0; i < n; i += PORTION)
+				score_portion(replay, rows + i, Min(n - i, PORTION), row_cxt);
+		} while (n > 0);
+	}
+	PG_FINALLY();
+	{
+		current_replay = NULL;
+		ra_exact_row_hook = NULL;
+	}
+	PG_END_TRY();
+	ra_stored_rows_close(replay->rows);
+}
+
+/* Check the remaining refused rows, and raise the warnings */
+static void
+finish_scoring(Replay *replay)
+{
+	const RaHistory *history = replay->history;
+
+	for (; replay->screened != NULL && replay->refused != NULL; next_refused(replay))
+		check_refused(replay);
+	if (replay->reader != NULL)
+		ra_refused_rows_close(replay->reader);
+	replay->doubts.differs = replay->recorded != NULL && ra_recorded_close(replay->recorded);
+	replay->doubts.warned |= ra_sources_report(replay->sources, history->from, history->to);
+	if (!ra_doubts_report(&replay->doubts) && replay->doubts.differs)
+		ra_recorded_report(replay->recorded, replay->outputs.columns);
+	if (replay->overdue > 0)
+		report_overdue(replay->overdue);
 }
 
 /* Decide which features to compute, and allocate what that takes for each row */
@@ -343,14 +476,18 @@ score_portion(Replay *replay, const RaStoredRow *rows, Size n, MemoryContext row
 		for (Size i = 0; i < n; i++)
 		{
 			CHECK_FOR_INTERRUPTS();
-			pg_atomic_write_u64(replay->read, pg_atomic_read_u64(replay->read) + 1);
 			MemoryContextReset(row_cxt);
 			MemoryContextSwitchTo(row_cxt);
 			replay->member = (int) (i % RA_THEN_GROUP);
 			if (replay->member == 0)
 				begin_group(replay, rows + i, (int) Min(n - i, RA_THEN_GROUP));
 			replay->stored = &rows[i];
-			replay_row(replay);
+			add_to_checksum(replay, &replay->group[replay->member], rows[i].arrival.number,
+							ra_arrival_is_certain(rows[i].kind));
+			if (replay->needed.share == RA_SHARE_WORKER)
+				replay_row_for_leader(replay);
+			else
+				replay_row(replay);
 		}
 	}
 	PG_CATCH();
@@ -378,12 +515,25 @@ begin_group(Replay *replay, const RaStoredRow *rows, int n)
 		replay->group[r] = ra_stored_row(replay->rows, &rows[r]);
 		for (int i = 0; i < fs->nentities; i++)
 		{
-			if (!fs->entities[i].columns.computed)
-				replay->group_ids[r * fs->nentities + i] =
-					ra_own_id(fs, &fs->entities[i], &replay->group[r], false);
+			RaEntityId *id = &replay->group_ids[r * fs->nentities + i];
+
+			if (fs->entities[i].columns.computed)
+				continue;
+			*id = ra_own_id(fs, &fs->entities[i], &replay->group[r], false);
+
+			/* the leader checks the order of rows in all windows; the worker needs only its own */
+			if (replay->needed.share == RA_SHARE_WORKER)
+				id->present = id->present && ra_needed_here(&replay->needed, id->hash);
 		}
 	}
 	ra_then_prefetch(replay->past, replay->group_ids, n);
+}
+
+/* Add a row to the checksum, with all that decides which windows it is in at a given time */
+static void
+add_to_checksum(Replay *replay, const RaRow *row, uint64 number, bool certain)
+{
+	replay->checksum = hash_combine64(hash_combine64(replay->checksum, row->key + certain), number);
 }
 
 /* Advance to the event time of the current row, score it if it is in the period, and add it */
@@ -395,6 +545,7 @@ replay_row(Replay *replay)
 	const RaRow *now = &replay->group[replay->member];
 	const RaRow *row;
 
+	pg_atomic_write_u64(replay->read, pg_atomic_read_u64(replay->read) + 1);
 	replay->time = now->time;
 	add_refused(replay, now->time);
 	if (replay->screened != NULL)
@@ -414,6 +565,29 @@ replay_row(Replay *replay)
 		prepare_windows(replay, row);
 	add_row(replay, row);
 	ra_then_forget(replay->past, now->time);
+}
+
+/* In a parallel worker: send the features of the current row, and add it to its windows */
+static void
+replay_row_for_leader(Replay *replay)
+{
+	const RaStoredRow *stored = replay->stored;
+	const RaRow *row = &replay->group[replay->member];
+
+	replay->time = row->time;
+	add_refused(replay, row->time);
+	ra_then_at(replay->past, &stored->arrival, ra_arrival_is_certain(stored->kind));
+	prepare_windows(replay, row);
+	if (row->time >= replay->history->from)
+		compute_features(replay, row);
+	for (int i = 0; i < replay->fs->nentities; i++)
+	{
+		if (replay->ids[i].present)
+			ra_then_add(replay->past, i, replay->ids[i].hash,
+						&(RaEvent) {row->time, row->key, replay->measures[i]}, false);
+	}
+	note_seen(replay, row, ra_arrival_is_certain(stored->kind) ? stored->arrival.number : 0);
+	ra_then_forget(replay->past, row->time);
 }
 
 /* Set the clock and the lists to the moment at which the current row arrived */
@@ -477,6 +651,7 @@ add_refused(Replay *replay, int64 time)
 
 		if (replay->arrivals != NULL)
 			arrival.number = ra_arrival_of_refusal(replay->arrivals, &arrival.place, xmin);
+		add_to_checksum(replay, row, arrival.number, true);
 		ra_then_at(replay->past, &arrival, true);
 		ResetExprContext(fs->econtext);
 		for (int i = 0; i < fs->nentities; i++)
@@ -621,12 +796,14 @@ score_row(Replay *replay, const RaRow *row, const RaRow *now)
 	}
 	if (replay->recorded != NULL)
 		ra_recorded_compare(replay->recorded, replay->stored, row, &replay->score);
-	if (replay->then != NULL)
-		replay->then(row, &replay->score, replay->arg);
-	ra_row_store(replay->fs, now);
+	if (replay->recipient->then != NULL)
+		replay->recipient->then(row, &replay->score, replay->recipient->arg);
+	if (replay->fs->row_serial != replay->row_serial || screened != NULL ||
+		replay->history->delay > 0)
+		ra_row_store(replay->fs, now);
 	if (replay->history->delay > 0)
 		store_others(replay, true);
-	replay->now(row, &replay->score, replay->arg);
+	deliver(replay, row);
 
 	if (replay->history->waited != NULL)
 		score_waits(replay, now);
@@ -634,6 +811,22 @@ score_row(Replay *replay, const RaRow *row, const RaRow *now)
 	/* windows hold the row as it was stored */
 	if (screened != NULL)
 		prepare_windows(replay, row);
+}
+
+/* Call "now" for the current event, unless a parallel replay did so before it failed */
+static void
+deliver(Replay *replay, const RaRow *row)
+{
+	Recipient  *recipient = replay->recipient;
+
+	if (replay->doubts.scored <= recipient->delivered)
+		return;
+
+	/* an error could leave the event partly counted */
+	recipient->resumable = false;
+	recipient->now(row, &replay->score, recipient->arg);
+	recipient->delivered++;
+	recipient->resumable = replay->parallel != NULL;
 }
 
 /*
@@ -657,7 +850,7 @@ score_waits(Replay *replay, const RaRow *row)
 		ra_lists_at(row->time + rs->waits[i]);
 		ra_score_waited(rs, row, rs->waits[i], &how, &replay->score);
 		store_others(replay, true);
-		replay->history->waited(row, &replay->score, replay->arg);
+		replay->history->waited(row, &replay->score, replay->recipient->arg);
 	}
 	ra_exact_row_hook = row_as_of;
 }
@@ -708,8 +901,18 @@ report_overdue(int64 events)
 static void
 evaluate_row(Replay *replay, const RaRow *row)
 {
+	prepare_windows(replay, row);
+	compute_features(replay, row);
+	ra_score_rules(replay->history->rs, &replay->score);
+}
+
+/* After prepare_windows(): store the row and its needed features in the rule set's slots */
+static void
+compute_features(Replay *replay, const RaRow *row)
+{
 	RaFeatureSet *fs = replay->fs;
 	RaEntityId *lookups = replay->lookups;
+	bool		in_worker = replay->needed.share == RA_SHARE_WORKER;
 	RaWindowAccess look = {
 		.row = row,
 		.ids = replay->ids,
@@ -725,7 +928,6 @@ evaluate_row(Replay *replay, const RaRow *row)
 		.arg = replay
 	};
 
-	prepare_windows(replay, row);
 	for (int l = 0; l < fs->nlookups; l++)
 	{
 		const RaLookup *lookup = &fs->lookups[l];
@@ -735,17 +937,27 @@ evaluate_row(Replay *replay, const RaRow *row)
 		if (lookups[l].present && !ra_then_as_of(replay->past, lookup->entity, lookups[l].hash))
 			replay->doubts.first_seen = true;
 	}
-	ra_row_store(fs, row);
+	if (fs->row_serial != replay->row_serial)
+		ra_row_store(fs, row);
 	store_others(replay, false);
 	ExecClearTuple(fs->values);
 	memset(fs->values->tts_isnull, true, fs->nfeatures * sizeof(bool));
 	for (int l = 0; l < fs->nlookups; l++)
 	{
-		if (replay->needed.lookups[l])
+		/* an event without this entity has no window, and the leader computes that case */
+		bool		here = lookups[l].present ? ra_needed_here(&replay->needed, lookups[l].hash) :
+			!in_worker;
+
+		if (!replay->needed.lookups[l])
+			continue;
+		if (here)
 			ra_lookup_compute(fs, &look, l, replay->results);
+		if (here && in_worker)
+			ra_parallel_send(replay->parallel, replay->checksum, l);
+		else if (!here && !in_worker)
+			ra_parallel_receive(replay->parallel, replay->checksum, l);
 	}
 	ExecStoreVirtualTuple(fs->values);
-	ra_score_rules(replay->history->rs, &replay->score);
 }
 
 /* Find the row's entities and measures, and bring its own windows to the moment of its arrival */
@@ -757,6 +969,7 @@ prepare_windows(Replay *replay, const RaRow *row)
 
 	ResetExprContext(fs->econtext);
 	ra_row_store(fs, row);
+	replay->row_serial = fs->row_serial;
 	for (int i = 0; i < fs->nentities; i++)
 	{
 		RaEntity   *entity = &fs->entities[i];
@@ -766,8 +979,8 @@ prepare_windows(Replay *replay, const RaRow *row)
 			replay->ids[i] = replay->group_ids[replay->member * fs->nentities + i];
 		else
 			replay->ids[i] = ra_own_id(fs, entity, row, false);
-		if (replay->needed.entities[i])
-			replay->measures[i] = ra_measure_row(fs, entity, values) ? values : NULL;
+		replay->measures[i] =
+			needs_measures(replay, i) && ra_measure_row(fs, entity, values) ? values : NULL;
 	}
 
 	/* this may read other rows into the slot */
@@ -776,6 +989,18 @@ prepare_windows(Replay *replay, const RaRow *row)
 		if (replay->ids[i].present)
 			(void) ra_then_as_of(replay->past, i, replay->ids[i].hash);
 	}
+}
+
+/* Does this process need the current row's measures for an entity? */
+static bool
+needs_measures(const Replay *replay, int entity)
+{
+	const RaNeeded *needed = &replay->needed;
+	const RaEntityId *id = &replay->ids[entity];
+
+	return needed->entities[entity] &&
+		(needed->share == RA_SHARE_ALL || needed->foreign[entity] ||
+		 (id->present && ra_needed_here(needed, id->hash)));
 }
 
 /* Add the current row to its windows, and note if its place in any that it uses is in doubt */

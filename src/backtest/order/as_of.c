@@ -111,7 +111,8 @@ typedef struct Readers
 typedef struct PastWindow
 {
 	WindowKey	key;			/* must be first */
-	RaWindow   *window;			/* complete only after the last value that did not fit */
+	RaWindow   *window;			/* complete only after the last value that did not fit; or NULL */
+	int64		latest;			/* if it is NULL, because it is not needed: the latest event time */
 	Stack		known;
 	Stack		late;
 	uint64		first;			/* arrival number of the first event, if certain; else 0 */
@@ -248,13 +249,17 @@ prefetch_entity(const RaThen *past, int entity, const RaEntityId *ids, int nrows
 	}
 	for (int i = 0; i < n; i++)
 	{
+		if (found[i]->window == NULL)
+			continue;
 		for (Size at = 0; at < WINDOW_HEADER; at += CACHE_LINE)
 			__builtin_prefetch((const char *) found[i]->window + at);
 		if (found[i]->known.events != NULL)
 			__builtin_prefetch(&found[i]->known.events[found[i]->known.n]);
 	}
-	for (int i = 0; i < n && past->needed->entities[entity]; i++)
+	for (int i = 0; i < n; i++)
 	{
+		if (found[i]->window == NULL)
+			continue;
 		ra_window_prefetch_end(found[i]->window, spec);
 		ra_window_prefetch_ranges(found[i]->window, spec, &past->needed->reads[entity], false);
 	}
@@ -296,20 +301,22 @@ ra_then_add(RaThen *past, int entity, RaEntityHash hash, const RaEvent *event, b
 		in = palloc0(sizeof(PastWindow));
 		in->key = (WindowKey) {entity, hash};
 		(void) windows_insert(past->windows, &in->key, &found);
-		in->window = new_window(e, PG_INT64_MIN);
+
+		/* collisions cost mispredicted branches, and a slot is far smaller than a window */
+		if (past->windows->members > past->windows->size / 4)
+			windows_grow(past->windows, past->windows->size * 2);
+		if (past->needed->entities[entity] && ra_needed_here(past->needed, hash))
+			in->window = new_window(e, PG_INT64_MIN);
+		in->latest = event->time;
 		in->first = past->certain ? past->now.number : 0;
 	}
-	if (!past->needed->entities[entity])
-	{
-		/* only the time is kept, for ra_then_forget() */
-		ra_window_trim(in->window, &e->spec, event->time);
-		MemoryContextSwitchTo(caller);
-		return;
-	}
-	put_event(in, e, event);
+	if (in->window != NULL)
+		put_event(in, e, event);
+	else
+		in->latest = Max(in->latest, event->time);
 
 	/* a window of the earliest events cannot give one up, and its stack would never shrink */
-	if (event->values != NULL && past->certain && e->spec.earliest == 0)
+	if (in->window != NULL && event->values != NULL && past->certain && e->spec.earliest == 0)
 	{
 		PastEvent	added = {past->now, refused ? make_copy(&e->spec, event) : NULL};
 
@@ -534,7 +541,7 @@ ra_then_remove(RaThen *past, int entity, RaEntityHash hash, int64 time, uint64 k
 	const RaWindowSpec *spec = &past->fs->entities[entity].spec;
 	PastWindow *in = find_window(past, entity, hash);
 
-	if (in == NULL)
+	if (in == NULL || in->window == NULL)
 		return;
 	(void) ra_window_remove(in->window, spec, time, key);
 
@@ -572,7 +579,7 @@ ra_then_forget(RaThen *past, int64 time)
 	{
 		PastWindow *each = (PastWindow *) slot->key;
 		const RaEntity *entity = &past->fs->entities[each->key.entity];
-		int64		latest = latest_held(each->window);
+		int64		latest = each->window != NULL ? latest_held(each->window) : each->latest;
 
 		for (uint32 i = 0; i < each->late.n; i++)
 			latest = Max(latest, each->late.events[i].arrival.time);
@@ -580,7 +587,8 @@ ra_then_forget(RaThen *past, int64 time)
 			continue;
 		clear_stack(&each->known, &entity->spec);
 		clear_stack(&each->late, &entity->spec);
-		pfree(each->window);
+		if (each->window != NULL)
+			pfree(each->window);
 		windows_delete_item(past->windows, slot);
 		pfree(each);
 	}

@@ -40,7 +40,7 @@ typedef struct RaOrderDoubt
  */
 typedef void (*RaThenRead) (const RaArrival *arrival, int entity, RaEvent *event, void *arg);
 
-/* The windows of entities that are not needed stay empty, but the order of their rows is checked */
+/* Windows that this process does not need keep no events, but the order of their rows is checked */
 extern RaThen *ra_then(const RaFeatureSet *fs, const RaNeeded *needed, RaThenRead read, void *arg);
 
 /* The number of rows whose windows are prefetched together */

@@ -1,0 +1,226 @@
+# A backtest gives the same results and warnings with and without a parallel worker, and they are
+# those of window functions.  It computes only the features that the question needs.
+
+use strict;
+use warnings FATAL => 'all';
+
+use RiskAlert;
+use Test::More;
+
+my $node = new_node('parallel', conf => "timezone = 'UTC'\nmax_worker_processes = 16");
+
+my $serial = 'SET max_parallel_workers_per_gather = 0;';
+my $parallel = 'SET max_parallel_workers_per_gather = 2; SET parallel_setup_cost = 0;';
+
+# Some payments have no card or no shop, and two amounts are too large for a window
+$node->safe_psql('postgres', q{
+CREATE TABLE payments (id int PRIMARY KEY, at timestamptz, card int, payee int, shop text, amount numeric, fraud bool);
+CREATE INDEX ON payments (card, at);
+CREATE INDEX ON payments (shop, at);
+INSERT INTO payments
+SELECT n, '2026-01-01'::timestamptz + n * interval '1 minute', NULLIF(n * n % 101, 4), n % 101,
+	'shop ' || NULLIF(n * 7 % 23, 5), CASE WHEN n IN (3001, 4500) THEN 1e40 ELSE n * 37 % 1000 / 4.0 END, n % 9 = 0
+FROM generate_series(1, 5000) n;
+ANALYZE payments;
+SELECT risk_alert.watch('payments', event_time => 'at');
+SELECT risk_alert.create_feature('payments', name, entity, aggregate, within::interval)
+FROM (VALUES ('n', 'card', 'count(*)', '3 hours'),
+	('spent', 'card', 'sum(amount)', '1 day'),
+	('mean', 'card', 'avg(amount)', '1 day'),
+	('last_shop', 'card', 'lag(shop)', '1 day'),
+	('largest', 'shop', 'max(amount) FILTER (WHERE amount < 200)', '2 hours'),
+	('everyone', '', 'count(*)', '10 minutes')) f (name, entity, aggregate, within);
+SELECT risk_alert.create_feature('payments', 'payee_paid', entity => 'card', lookup => 'payee',
+	aggregate => 'count(*)', within => '5 hours');
+SELECT risk_alert.create_rule('payments', 'busy', 'n > 3 AND spent > 3500', points => 60);
+
+CREATE TABLE oracle AS
+SELECT id, at, amount, fraud,
+	CASE WHEN card IS NULL THEN 0 ELSE count(*) OVER (by_card RANGE '179 minutes' PRECEDING) END AS n,
+	CASE WHEN card IS NOT NULL THEN sum(amount) OVER (by_card RANGE '1439 minutes' PRECEDING) END AS spent,
+	CASE WHEN card IS NOT NULL THEN lag(shop) OVER by_card END AS last_shop,
+	CASE WHEN shop IS NOT NULL THEN max(amount) FILTER (WHERE amount < 200)
+		OVER (PARTITION BY shop ORDER BY at RANGE '119 minutes' PRECEDING) END AS largest,
+	count(*) OVER (ORDER BY at RANGE '9 minutes' PRECEDING) AS everyone,
+	(SELECT count(*) FROM payments o WHERE o.card = p.payee AND o.at <= p.at AND o.at > p.at - interval '5 hours')
+		AS payee_paid
+FROM payments p WINDOW by_card AS (PARTITION BY card ORDER BY at);
+CREATE ROLE analyst IN ROLE risk_alert_analyst;});
+
+# Run SQL, and return its output with the warnings and errors, and what became of the worker
+sub run_sql
+{
+	my ($sql) = @_;
+	my (undef, $stdout, $stderr) = $node->psql('postgres', "SET client_min_messages = debug1; $sql");
+	my $mode = $stderr =~ /starts again without a parallel worker/ ? 'restarted' :
+	  $stderr =~ /uses a parallel worker/ ? 'parallel' : 'serial';
+
+	return (join("\n", $stdout, grep { !/DEBUG:/ } split(/\n/, $stderr)), $mode);
+}
+
+# Check that SQL gives the same with a worker as without one, and return that
+sub same_both_ways
+{
+	my ($sql, $expected_mode, $caption) = @_;
+	my ($alone, $serial_mode) = run_sql("$serial $sql");
+	my ($shared, $mode) = run_sql("$parallel $sql");
+
+	is("$serial_mode, $mode", "serial, $expected_mode", "$caption: runs $expected_mode");
+	is_same_data($shared, $alone, "$caption: same output");
+	return $shared;
+}
+
+# Check that rule_variants() counts as a query over the oracle does
+sub check_variants
+{
+	my ($caption, @conditions) = @_;
+	my $array = join(', ', map { "\$\$$_\$\$" } @conditions);
+	my $from = q{'2026-01-02'};
+
+	is_same_data(
+		same_both_ways(qq{
+SELECT fired, new_alerts, true_positives, amount_caught
+FROM risk_alert.rule_variants('payments', ARRAY[$array], $from, label => 'fraud', amount => 'amount')},
+			'parallel', $caption),
+		$node->safe_psql('postgres', join(';', map { qq{
+SELECT count(*), count(*) FILTER (WHERE (n > 3 AND spent > 3500) IS NOT TRUE), count(*) FILTER (WHERE fraud),
+	COALESCE(sum(amount) FILTER (WHERE fraud), 0)
+FROM oracle WHERE at >= $from AND ($_)} } @conditions)),
+		"$caption: as window functions");
+	return;
+}
+
+is_same_data(
+	same_both_ways(q{
+SELECT event_key, features->>'n', trim_scale((features->>'spent')::numeric), features->>'last_shop',
+	trim_scale((features->>'largest')::numeric), features->>'everyone', features->>'payee_paid'
+FROM risk_alert.backtest_events('payments')}, 'parallel', 'features'),
+	$node->safe_psql('postgres', q{
+SELECT id, n, trim_scale(spent), last_shop, trim_scale(largest), everyone, payee_paid FROM oracle ORDER BY at}),
+	'features: as window functions');
+
+check_variants('thresholds', (map { "spent > $_ * 40" } 1 .. 130), (map { "largest <= $_ * 10" } 10 .. 20),
+	(map { "n = $_" } 0 .. 5), 'amount > 0.05 * spent', q{last_shop = 'shop 3' OR payee_paid > 5});
+check_variants('a feature that no rule reads', 'largest > 190');
+
+# An error ends the parallel replay after 2,999 events
+is( same_both_ways(q{
+SELECT events, fired, errors
+FROM risk_alert.rule_variants('payments', ARRAY['n >= 0', '1 / (id % 1000 + (id < 3000)::int) >= 0', 'id > 4000'])},
+		'restarted', 'a condition that fails'),
+	"5000|5000|0\n5000|4997|3\n5000|1000|0", 'each event counts once');
+same_both_ways(q{
+BEGIN;
+SELECT FROM risk_alert.create_rule('payments', 'fails', 'n / (id - 2500) >= 0', points => 60);
+SELECT * FROM risk_alert.backtest_events('payments');
+ROLLBACK}, 'restarted', 'an uncommitted rule that fails');
+like(
+	same_both_ways(q{SELECT * FROM risk_alert.backtest('payments', label => '1 / (id - 2500) > 0')},
+		'parallel', 'a label that fails'),
+	qr/ERROR:  division by zero/, 'a label that fails is an error');
+
+same_both_ways(q{
+BEGIN;
+INSERT INTO payments VALUES (0, '2026-01-02 00:00:30', 1, 1, 'shop 1', 5000, true);
+SELECT FROM risk_alert.create_feature('payments', 'shops', 'card', 'count(DISTINCT shop)', '1 day');
+SELECT * FROM risk_alert.backtest_events('payments', '2026-01-02', '2026-01-03');
+ROLLBACK}, 'parallel', 'uncommitted rows and features');
+same_both_ways(q{SET ROLE analyst; SELECT * FROM risk_alert.backtest('payments')}, 'parallel',
+	'an analyst who may not read the table');
+same_both_ways(q{
+SELECT * FROM risk_alert.backtest('payments', label => 'fraud', label_delay => '1 day', amount => 'amount')},
+	'parallel', 'a label delay');
+
+# Where a worker cannot be used
+$node->safe_psql('postgres', q{
+CREATE FUNCTION unsafe(n bigint) RETURNS bool LANGUAGE plpgsql IMMUTABLE AS $$ BEGIN RETURN n > 3; END $$;
+CREATE FUNCTION noisy(amount numeric) RETURNS numeric LANGUAGE plpgsql IMMUTABLE AS $$
+BEGIN
+	RAISE NOTICE 'measured';
+	RETURN amount;
+END $$;});
+same_both_ways(q{SET max_parallel_workers = 0; SELECT * FROM risk_alert.backtest('payments')}, 'serial',
+	'no worker is free');
+same_both_ways(q{RESET parallel_setup_cost; SELECT * FROM risk_alert.backtest('payments')}, 'serial', 'few rows');
+same_both_ways(q{SELECT * FROM risk_alert.rule_impact('payments', 'unsafe(n)')}, 'serial',
+	'a parallel unsafe function');
+same_both_ways(q{SELECT * FROM risk_alert.backtest('payments', label => 'unsafe(id)')}, 'serial',
+	'a function in the label');
+same_both_ways(q{SELECT * FROM risk_alert.backtest_events('payments', to_time => '2026-01-02', version => 3)},
+	'serial', 'an earlier version');
+same_both_ways(q{
+BEGIN;
+SELECT FROM risk_alert.create_feature('payments', 'frauds', 'card', 'count(*) FILTER (WHERE fraud)', '2 days');
+SELECT * FROM risk_alert.rule_impact('payments', 'frauds > 1', label => 'fraud', label_delay => '1 day');
+ROLLBACK}, 'serial', 'a feature over the delayed label');
+
+foreach my $case ([ 'n > 0', 0 ], [ 'loud > 0', 9 ])
+{
+	my ($condition, $times) = @$case;
+	my $output = same_both_ways(qq{
+BEGIN;
+SELECT FROM risk_alert.create_feature('payments', 'loud', 'shop', 'sum(noisy(amount))', '1 hour');
+SELECT * FROM risk_alert.rule_impact('payments', '$condition', to_time => '2026-01-01 00:10');
+ROLLBACK}, 'serial', "a function in a feature, $condition");
+
+	is(scalar(() = $output =~ /NOTICE:  measured/g), $times, "$condition computes the feature $times times");
+}
+
+# Rows that arrive late, share their event time, or are updated
+$node->safe_psql('postgres', q{
+DO $$ BEGIN
+	FOR batch IN 1..20 LOOP
+		INSERT INTO payments
+		SELECT 10000 + batch * 100 + n, '2026-01-05'::timestamptz + (batch * 7 % 20 * 5 + n / 10) * interval '10 minutes',
+			n % 13, n % 5, 'shop ' || n % 3, n * batch, false
+		FROM generate_series(0, 99) n;
+		COMMIT;
+	END LOOP;
+END $$;
+UPDATE payments SET amount = amount + 1 WHERE id % 50 = 0 AND id > 10000;});
+drain($node);
+like(same_both_ways(q{SELECT * FROM risk_alert.backtest_events('payments', '2026-01-04')}, 'parallel', 'late rows'),
+	qr/WARNING:  the order of arrival is not known for rows that were updated/, 'late rows: there are warnings');
+
+# Only the leader knows that its transaction has inserted these rows again
+same_both_ways(q{
+BEGIN;
+CREATE TEMP TABLE saved AS SELECT * FROM payments WHERE id BETWEEN 10201 AND 10220;
+DELETE FROM payments WHERE id BETWEEN 10201 AND 10220;
+INSERT INTO payments TABLE saved;
+SELECT * FROM risk_alert.backtest_events('payments', '2026-01-04');
+ROLLBACK}, 'restarted', 'rows that the transaction has inserted again');
+
+# The queue cannot hold all features, so the worker is still there while the leader sleeps
+$node->safe_psql('postgres', q{
+CREATE TABLE visits (id int PRIMARY KEY, at timestamptz, card int, page text);
+CREATE INDEX ON visits (card, at);
+INSERT INTO visits SELECT n, '2026-01-01'::timestamptz + n * interval '1 second', n % 100, repeat('x', 1000)
+FROM generate_series(1, 4000) n;
+SELECT risk_alert.watch('visits', event_time => 'at');
+SELECT risk_alert.create_feature('visits', 'before', 'card', 'lag(page)', '1 hour');
+CREATE FUNCTION sleeps(page text) RETURNS bool LANGUAGE plpgsql STABLE PARALLEL SAFE AS $$
+BEGIN
+	PERFORM pg_sleep(1000);
+	RETURN true;
+END $$;});
+
+my $workers = q{FROM pg_stat_activity WHERE backend_type = 'parallel worker'};
+
+foreach my $whom ('leader_pid', 'pid')
+{
+	my $session = $node->background_psql('postgres', on_error_stop => 0);
+
+	$session->query_until(qr/started/,
+		qq{$parallel\n\\echo started\nSELECT * FROM risk_alert.rule_impact('visits', 'sleeps(before)');\n});
+	ok(wait_until($node, "SELECT count(*) = 1 $workers AND wait_event LIKE 'MessageQueueSend'"), 'the worker waits');
+	ok(wait_until($node, 'SELECT array_agg(events_read) = ARRAY[1::bigint] FROM risk_alert.stat_progress'),
+		'stat_progress shows the backtest once');
+	$node->safe_psql('postgres', "SELECT pg_cancel_backend($whom) $workers");
+	ok(wait_until($node, "SELECT NOT EXISTS (SELECT $workers) AND NOT EXISTS (TABLE risk_alert.stat_progress)"),
+		"cancelling $whom of the worker ends both processes");
+	$session->quit;
+}
+
+$node->stop;
+done_testing();
