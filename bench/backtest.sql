@@ -14,25 +14,49 @@ CREATE FUNCTION bench.window_query() RETURNS text LANGUAGE sql STABLE AS $$
         (SELECT string_agg(format('(%L, %I)', name, name), ', ') FROM bench.rule))
 $$;
 
--- Events per second of both
-CREATE FUNCTION bench.time_backtest(OUT ours float8, OUT windows float8) LANGUAGE plpgsql AS $$
+-- Runs a query into a temporary table, and returns the events per second
+CREATE FUNCTION bench.rate(result text, query text, workers int DEFAULT 0) RETURNS float8
+LANGUAGE plpgsql AS $$
 DECLARE
     events bigint := (SELECT count(*) FROM payments);
     began timestamptz := clock_timestamp();
+BEGIN
+    PERFORM set_config('max_parallel_workers_per_gather', workers::text, true);
+    EXECUTE format('CREATE TEMP TABLE %I ON COMMIT DROP AS %s', result, query);
+    RETURN events / extract(epoch FROM clock_timestamp() - began);
+END
+$$;
+
+-- Events per second of backtest() without and with a parallel worker, and of the query
+CREATE FUNCTION bench.time_backtest(OUT alone float8, OUT shared float8, OUT windows float8)
+LANGUAGE plpgsql AS $$
+DECLARE
+    ours text := 'SELECT rule, fired FROM risk_alert.backtest(''payments'') WHERE rule IS NOT NULL';
     different bigint;
 BEGIN
-    CREATE TEMP TABLE found AS
-        SELECT rule, fired FROM risk_alert.backtest('payments') WHERE rule IS NOT NULL;
-    ours := events / extract(epoch FROM clock_timestamp() - began);
-    began := clock_timestamp();
-    EXECUTE 'CREATE TEMP TABLE expected AS ' || bench.window_query();
-    windows := events / extract(epoch FROM clock_timestamp() - began);
+    alone := bench.rate('found', ours);
+    shared := bench.rate('found_shared', ours, workers => 1);
+    windows := bench.rate('expected', bench.window_query());
 
     SELECT count(*) INTO different
-      FROM found f FULL JOIN expected e USING (rule) WHERE f.fired IS DISTINCT FROM e.fired;
+      FROM found f FULL JOIN found_shared s USING (rule) FULL JOIN expected e USING (rule)
+     WHERE f.fired IS DISTINCT FROM e.fired OR s.fired IS DISTINCT FROM e.fired;
     IF different > 0 OR (SELECT sum(fired) FROM found) = 0 THEN
         RAISE 'backtest() and the query differ for % rules, or find nothing', different;
     END IF;
-    DROP TABLE found, expected;
+END
+$$;
+
+-- Events per second of rule_variants() with one threshold, and with 100 of them
+CREATE FUNCTION bench.time_variants(OUT one float8, OUT hundred float8) LANGUAGE plpgsql AS $$
+DECLARE
+    variants text := $q$SELECT * FROM risk_alert.rule_variants('payments',
+        ARRAY(SELECT 'card_sum_1d > ' || 400 + 10 * n FROM generate_series(1, %s) n))$q$;
+BEGIN
+    one := bench.rate('one_variant', format(variants, 1));
+    hundred := bench.rate('all_variants', format(variants, 100));
+    IF EXISTS (TABLE one_variant EXCEPT TABLE all_variants) THEN
+        RAISE 'a condition has another result among 100 variants than alone';
+    END IF;
 END
 $$;

@@ -10,8 +10,8 @@
  *
  * Only the features that the question needs are computed (needed.c).  Rows are taken in small
  * groups, whose windows are prefetched together; waiting for memory would otherwise take as long as
- * all other work.  A parallel worker may maintain some of the windows (parallel.c).  If a rule fails
- * meanwhile, the replay starts again without the worker, and does not report an event twice.
+ * all other work.  A parallel worker may maintain some of the windows (parallel.c).  If a rule
+ * fails meanwhile, the replay starts again without the worker, and reports no event twice.
  *
  * Reading rows in arrival order would be simpler.  But windows would have to keep everything that a
  * late row might need, and the arrival of some rows is unknown.
@@ -131,7 +131,7 @@ typedef struct Replay
 	RaEntityId *lookups;		/* set by compute_features() */
 
 	/* for row_as_of() */
-	RaReplayedRows *seen;			/* the stored and refused rows so far; NULL if there are no windows */
+	RaReplayedRows *seen;		/* stored and refused ones; NULL if there are no windows */
 	int64		seen_span;		/* how long they are needed */
 
 	List	   *corrections;	/* in order of time */
@@ -401,10 +401,10 @@ static void
 begin_windows(Replay *replay)
 {
 	const RaFeatureSet *fs = replay->fs;
-	const RaHistory *history = replay->history;
+	const Bitmapset *used = replay->history->all_features ?
+		bms_add_range(NULL, 0, fs->nfeatures - 1) : replay->history->inputs.features;
 
-	replay->needed = ra_needed(fs, history->all_features ?
-							   bms_add_range(NULL, 0, fs->nfeatures - 1) : history->inputs.features);
+	replay->needed = ra_needed(fs, used);
 	replay->past = ra_then(fs, &replay->needed, read_again, replay);
 	replay->instances = palloc0(fs->nentities * sizeof(RaInstance));
 	replay->results = ra_feature_results(fs);

@@ -270,7 +270,7 @@ append_key_order(StringInfo sql, const RaFeatureSet *fs)
 	appendStringInfoString(sql, ", t.ctid");
 }
 
-/* Prepare a query with n parameters.  If it could scroll, a large sort would write one more pass. */
+/* Prepare a query with n parameters.  It must not scroll, or a large sort takes one more pass. */
 static SPIPlanPtr
 prepare(const RaStoredRows *rows, const char *sql, int n, Oid *types)
 {
