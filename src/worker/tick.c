@@ -29,6 +29,7 @@
 
 #include "capture/capture.h"
 #include "capture/commit_order.h"
+#include "features/load/covering.h"
 #include "guc.h"
 #include "shmem.h"
 #include "worker/batch.h"
@@ -540,6 +541,7 @@ ra_tick_skip(RaLane *lane, int32 stream_id)
 	ordinary = ra_lane_of(stream_id);
 	if (ordinary == NULL)
 		ordinary = ra_main_lane;
+	ra_note_processed_before(ordinary->low->xmin);
 	large = ra_lane_active(stream_id);
 	finished = palloc(Max(list_length(ra_side_lanes), 1) * sizeof(uint64));
 	nfinished = 0;
