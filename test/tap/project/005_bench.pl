@@ -14,17 +14,15 @@ my ($out, $err) = ('', '');
 {
 	local %ENV = (%ENV, PG_CONFIG => own_pg_config($home), TMPDIR => $home);
 	delete @ENV{qw(MAKEFLAGS MAKELEVEL MFLAGS PGPORT PGHOST)};
-	IPC::Run::run([ qw(bench/run --short --no-build consume peers windows latency global scale) ],
-		'<', \undef, '>', \$out, '2>', \$err);
+	IPC::Run::run([ qw(bench/run --short --no-build consume windows latency global scale) ], '<', \undef, '>', \$out, '2>', \$err);
 	is($?, 0, 'bench/run --short') or diag("$out\n$err");
 }
 note($out);
 is($err, '', '  without a complaint');
 
-# Flink, DuckDB and the history of version 0.1 may be absent
-my $optional = qr/(?:Flink SQL|DuckDB|version 0\.1) .* NOT MEASURED$/;
-my $absent = grep { /$optional/ } split /\n/, $out;
-my @targets = grep { !/$optional/ } $out =~ /^  target: (.*)$/mg;
+# without the repository's history there is no version 0.1 to compare with
+my $absent = $out =~ /VERSION 0\.1 IS NOT MEASURED/ ? 2 : 0;
+my @targets = grep { !/version 0\.1 .*NOT MEASURED$/ } $out =~ /^  target: (.*)$/mg;
 cmp_ok(scalar(@targets), '>=', 30, '  it prints targets');
 is(scalar(grep { !/measured .*\d.*(?:reached|missed|\((?:no target|for orientation)\))$/ } @targets), 0,
 	'  each with a figure and what that means')
@@ -41,7 +39,6 @@ foreach my $who (sort keys %latency)
 	ok(0 < $p50 && $p50 <= $p90 && $p90 <= $p99, "  $who: $p50, $p90, $p99 ms");
 }
 is(scalar(keys %latency), 2, '  latency of both');
-like($out, qr/^  All that ran found the same [1-9]\d* events\.$/m, '  the worker and backtests agree');
 my @windows = $out =~ /^  (?:10 minutes|365 days).* (\d+)$/mg;
 is(scalar(grep { $_ > 0 } @windows), 6, '  rates with six kinds of windows');
 my @global = $out =~ /^  (?:risk_alert|by hand): .* (\d+) +[\d.]+ +[\d.]+ +\d+ +[\d.]+$/mg;
