@@ -122,11 +122,12 @@ def draw(panels: list[Panel], caption: str) -> str:
         for bar in panel.bars:
             y += ROW_HEIGHT
             width = BAR_WIDTH * bar.value / longest
+            rounded = float(f"{bar.value:.3g}")  # further digits are noise
             shapes += [
                 text(BAR_LEFT - 10, y, bar.label, anchor="end"),
                 f'<rect x="{BAR_LEFT}" y="{y - 13}" width="{width:.1f}" height="16" rx="2"'
                 f' class="{"ours" if bar.ours else "peer"}"/>',
-                text(BAR_LEFT + width + 8, y, f"{bar.value:,.{panel.digits}f}"),
+                text(BAR_LEFT + width + 8, y, f"{rounded:,.{panel.digits}f}"),
             ]
         y += ROW_HEIGHT + 16
     height = y + MARGIN - 8

@@ -57,7 +57,7 @@ $out =~ s/^(  risk_alert: COMMIT to alert .*)$/$1\n  version 0.1: COMMIT to aler
 ($succeeded, undef, $err) = run_chart($out);
 ok($succeeded, 'a complete output gives a chart') or diag($err);
 my $chart = slurp_file("$home/chart.svg");
-like($chart, qr/>\Q$_\E 9\.9\b.*\n.*\n.*>12,345</, "  with the rate of $_")
+like($chart, qr/>\Q$_\E 9\.9\b.*\n.*\n.*>12,300</, "  with the rate of $_")
   foreach 'Flink SQL', 'DuckDB';
 is(scalar(() = $chart =~ />77\.70</g), 2, '  and the median latency of version 0.1 at both rates');
 
