@@ -22,6 +22,7 @@ DECLARE
     began timestamptz := clock_timestamp();
 BEGIN
     PERFORM set_config('max_parallel_workers_per_gather', workers::text, true);
+    PERFORM set_config('parallel_setup_cost', '0', true);    -- also for the few rows of --short
     EXECUTE format('CREATE TEMP TABLE %I ON COMMIT DROP AS %s', result, query);
     RETURN events / extract(epoch FROM clock_timestamp() - began);
 END
