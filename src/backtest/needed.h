@@ -15,7 +15,7 @@ typedef enum RaShare
 	RA_SHARE_ALL, RA_SHARE_LEADER, RA_SHARE_WORKER
 } RaShare;
 
-/* The leader has so many of 256 windows.  It has less than half, as it also evaluates the rules. */
+/* The leader's share of the windows, in 256ths.  It is small because the leader also runs rules. */
 #define RA_LEADER_PARTS 64
 
 typedef struct RaNeeded

@@ -13,8 +13,9 @@
  * and some warnings depend on all earlier rows.  There is only one worker, because each further one
  * would read and sort all rows again, and the leader's own work already takes most of the time.
  *
- * Parallel mode allows no subtransactions, so a rule that fails for an event cannot be passed over.
- * After such an error, replay.c starts again without the worker.
+ * In parallel mode trial.c uses no subtransactions (PostgreSQL allows them only from version 17
+ * on), so the replay cannot continue past a rule that fails for an event.  After such an error,
+ * replay.c starts again without the worker.
  */
 #include "postgres.h"
 
@@ -82,8 +83,9 @@ static uint64 signature_of(const RaFeatureSet *fs);
  */
 
 /*
- * The worker loads the current rule set, and knows nothing of columns that are hidden for a while.
- * Rules that wait are excluded because a replay can only be resumed between two events.
+ * The worker loads the current rule set and sees rows as they are stored, so no expression may read
+ * a column that the replay hides (hidden.c).  Rules that wait give an event several results, and a
+ * replay that starts again can skip only whole events.
  */
 bool
 ra_parallel_is_possible(const RaHistory *history)

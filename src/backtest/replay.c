@@ -83,7 +83,7 @@ typedef struct Recipient
 	RaReplayed	now;
 	void	   *arg;
 	int64		delivered;		/* events for which "now" has been called */
-	bool		resumable;		/* after an error, a serial replay can go on from there */
+	bool		resumable;		/* if an error occurs now, a serial replay may take over */
 } Recipient;
 
 typedef struct Replay
@@ -126,7 +126,7 @@ typedef struct Replay
 	RaEntityId *ids;			/* by entity */
 	RaValue   **measures;		/* likewise; NULL if a number is too large, or none is needed */
 	RaValue   **measures_room;	/* what "measures" points to */
-	uint64		row_serial;		/* while fs->row_serial equals this, the row is in the slot */
+	uint64		row_serial;		/* while fs->row_serial equals this, the row is in fs->row */
 
 	RaEntityId *lookups;		/* set by compute_features() */
 

@@ -654,7 +654,10 @@ table_collect(Collection *c, int t)
 		table->pages[table->nblocks++].left = NONE_LEFT;
 	}
 
-	/* if this fails, notes are still there, and lead to the same pages */
+	/*
+	 * Pages before table->first were finished, so only those with a note can have changed.  After
+	 * an error the recorded state of pages is unreliable, and ra_queue_reader_reset() discards it.
+	 */
 	first = table->first;
 	for (int w = 0; table->noted && w < RA_QUEUE_NOTES / 64; w++)
 	{
@@ -706,7 +709,7 @@ is_noted(const QueueTable *table, BlockNumber block)
 	return (table->notes[block % RA_QUEUE_NOTES / 64] >> (block % 64) & 1) != 0;
 }
 
-/* Collect the events of one page.  Returns false if it has not changed and has none that are due. */
+/* Collect the events of one page.  Returns false if it was skipped: unchanged, and nothing due. */
 static bool
 page_collect(Collection *c, int t, BlockNumber block)
 {

@@ -7,10 +7,10 @@
  * no system column, which would rule out an index-only scan.
  *
  * During a backlog, however, the worker needs each row's xmin to leave out the rows of later
- * batches (RaSkipEvent).  We get it as WHERE CURRENT OF gets a ctid: from the scan node that has
- * produced the current row.  For an index-only scan that means a visit to the heap, unless the row
- * is certainly old.  An all-visible page does not prove that, because VACUUM does not wait for the
- * worker.  The LSN of the visibility map's page does:
+ * batches (RaSkipEvent).  We take it from the scan node that has produced the current row, which is
+ * also how WHERE CURRENT OF finds its row.  For an index-only scan that means a visit to the heap,
+ * unless the worker has certainly processed the row.  An all-visible page does not prove that,
+ * because VACUUM does not wait for the worker.  The LSN of the visibility map's page does:
  *
  * 1. From time to time we take a mark: the WAL insert position, and then the next transaction ID.
  * 2. Setting a bit in the map advances the LSN of the map's page.  So if a row's bit is set and
@@ -41,7 +41,7 @@ typedef struct Mark
 } Mark;
 
 static Mark passed;				/* the latest mark that the worker has passed */
-static Mark ahead;				/* the next one */
+static Mark ahead;				/* the mark that it has yet to pass */
 static uint64 processed_before; /* see ra_note_processed_before() */
 
 static get_relation_info_hook_type other_relation_info_hook;
@@ -98,7 +98,8 @@ add_columns(Bitmapset **columns, const ExprState *expr)
 /*
  * The planner expects one row in a time range that it does not know, and rounds the heap pages of
  * an index-only scan up to one unless the whole table is all-visible.  It would then see no
- * advantage in a covering index, and often choose a smaller one.
+ * advantage in a covering index, and often choose a smaller one.  So while this query is planned,
+ * a hook reports the table as all-visible.
  */
 Portal
 ra_open_index_only(SPIPlanPtr plan, Datum *args)
@@ -261,6 +262,7 @@ slot_version(TupleTableSlot *slot)
 	return version;
 }
 
+/* Take a new mark only when the previous one is passed, or a worker that lags would pass none */
 void
 ra_note_processed_before(uint64 xid)
 {

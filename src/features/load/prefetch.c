@@ -33,7 +33,7 @@
 /* The unit of ru_inblock, in bytes */
 #define RUSAGE_BLOCK 512
 
-/* The argument of ra_prefetch_and_close() */
+/* The "versions" argument of the running ra_prefetch_and_close(), for its scans */
 static bool needs_versions;
 
 static bool replace_scans(PlanState *node, void *arg);

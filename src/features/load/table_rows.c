@@ -62,13 +62,13 @@
 /* Rows that are read for a window of the first events; some may have to be left out */
 #define EARLIEST_ROWS "10"
 
-/* Prefetching pays if at least one page is read from storage for so many entities */
+/* Prefetch if a query reads at least one page from storage per this many entities */
 #define ENTITIES_PER_READ 8
 
 /* For kept_plan(): the query of one row, rather than of an entity */
 #define BY_KEY (-1)
 
-/* Columns of the queries, from 0 on.  In a narrow query, the table's follow the first one. */
+/* Column indexes in the queries.  A narrow query has MANY_ORDINALITY, then ra_window_columns(). */
 #define MANY_ORDINALITY 0
 #define MANY_XMIN 1
 #define MANY_TABLE 2
@@ -106,7 +106,7 @@ struct RaTableRows
 	/* rows of the table come in portions */
 	const RaEntity *entity;
 	int			nentities;
-	bool		narrow;			/* the query is narrow; before it is opened: it may be */
+	bool		narrow;			/* use the narrow query; open_entities() may clear this */
 	bool		skips;			/* see ra_table_rows_open_narrow() */
 	int		   *positions;		/* of the captured columns in the query's result; 0: not there */
 	int64		pages_before;	/* ra_pages_from_storage() at the start */
