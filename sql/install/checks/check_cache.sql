@@ -47,6 +47,11 @@ AS $$
                      WHERE a.attrelid = s.relation AND a.attnum = ANY (n.attnums)
                        AND a.attname <> ALL (n.entity || s.event_time)) c
      WHERE c.virtual = 0 AND c.width <= current_setting('max_index_keys')::int
+       -- the index could not be built if a value is long, and such a value is in a TOAST table
+       AND (c.unbounded IS NULL OR NOT EXISTS (
+                SELECT FROM pg_class
+                 WHERE oid IN (SELECT s.relation UNION SELECT relid FROM pg_partition_tree(s.relation))
+                   AND pg_relation_size(reltoastrelid) > 0))
        AND NOT EXISTS (SELECT FROM pg_index i, risk_alert_internal._index_columns(i.indexrelid) key
                         WHERE i.indrelid = s.relation AND i.indisvalid AND i.indpred IS NULL
                           AND key[:cardinality(n.entity)] @> n.entity
@@ -69,11 +74,15 @@ DECLARE
     missed text[];
     r record;
 BEGIN
-    -- Room for the windows that this database has lost to eviction, and for them to grow
-    SELECT GREATEST(1.5 * sum(GREATEST(c.seen - c.entities, 0)::numeric * c.memory / c.entities),
-                    present / 4) + present
+    -- Room for the windows that this database has lost to eviction, and for them to grow.  Where
+    -- all windows of an entity are evicted, assume that they are as large as the others.
+    SELECT GREATEST(1.5 * sum(GREATEST(c.seen - c.entities, 0) * c.each), present / 4) + present
       INTO enough
-      FROM risk_alert_internal._cache_status() c WHERE c.evictions > 0 AND c.entities > 0;
+      FROM (SELECT seen, entities, evictions,
+                   COALESCE(memory::numeric / NULLIF(entities, 0),
+                            sum(memory) OVER () / NULLIF(sum(entities) OVER (), 0), 1024) AS each
+              FROM risk_alert_internal._cache_status()) c
+     WHERE c.evictions > 0;
 
     -- A window that was read from the table is then found in memory, which counts as a hit
     FOR r IN
@@ -84,10 +93,9 @@ BEGIN
         IF r.evictions > 0 AND r.rebuilds > 1.25 * r.seen THEN
             RETURN NEXT ROW('feature_memory', 'warning', s.name,
                 'there is too little memory for features',
-                format('Entities by %s: found in memory %s times, read from the table %s times, '
-                       'evicted %s times. Of about %s entities, %s are in memory.', r.entity,
-                       GREATEST(r.hits - r.rebuilds, 0), r.rebuilds, r.evictions, r.seen,
-                       r.entities),
+                format('Entities by %s: read from the table %s times, evicted %s times. '
+                       'Of about %s entities, %s are in memory.', r.entity,
+                       r.rebuilds, r.evictions, r.seen, r.entities),
                 format('ALTER SYSTEM SET risk_alert.feature_memory = ''%sMB'' '
                        '-- if the machine can spare it; then restart the server',
                        ceil(enough / 1048576)))::risk_alert_internal._finding;

@@ -181,6 +181,10 @@ is(finding('feature_memory', 'description'), '', 'nor are first reads a reason f
 is(finding('index', 'remediation'), 'CREATE INDEX CONCURRENTLY ON public."Pay" ("Card", at) INCLUDE (id, amount, shop)',
 	'after many reads, check_setup() suggests an index with the columns of the windows');
 like(finding('index', 'detail'), qr/2,700 bytes in shop could/, '  and names the column that could be too long for it');
+sql(q{INSERT INTO "Pay" ("Card", shop) SELECT 1, string_agg(md5(i::text), '') FROM generate_series(1, 150) i});
+is(finding('index', 'description'), '', '  but none while a value is too long for it');
+sql(q{DELETE FROM "Pay" WHERE length(shop) > 1; VACUUM FULL "Pay"});
+pay(12000);
 sql(finding('index', 'remediation'));
 is(finding('index', 'description'), '', '  until that index exists');
 
@@ -193,6 +197,35 @@ is(sql('SELECT entities, rebuilds, evictions FROM risk_alert.stat_features'), '1
 	'the suggested feature_memory holds all cards');
 cmp_ok($megabytes * 2**20, '<', 2.5 * sql('SELECT memory FROM risk_alert.stat_features'), '  and not many more');
 is(finding('feature_memory', 'description'), '', '  and the finding is gone');
+
+# Three streams take turns, and each evicts all windows of the others
+$node->safe_psql('postgres', "ALTER SYSTEM SET risk_alert.feature_memory = '1MB'");
+$node->restart;
+foreach my $table ('second', 'third')
+{
+	sql(qq{CREATE TABLE $table (id serial PRIMARY KEY, card int, at timestamptz DEFAULT now(), amount int);
+CREATE INDEX ON $table (card, at);
+SELECT risk_alert.watch('$table', 'at');
+SELECT risk_alert.create_feature('$table', 'total', 'card', 'sum(amount)', '1 day')});
+}
+
+sub take_turns
+{
+	foreach (1 .. 2)
+	{
+		pay(12000);
+		sql("INSERT INTO $_ (card, amount) SELECT i, 1 FROM generate_series(1, 12000) i; SELECT risk_alert.drain()")
+		  foreach ('second', 'third');
+	}
+	return;
+}
+
+take_turns();
+sql(finding('feature_memory', 'DISTINCT remediation'));
+$node->restart;
+take_turns();
+is(sql('SELECT sum(entities), sum(evictions) FROM risk_alert.stat_features'),
+	'36000|0', 'the suggested size also holds the cards of streams that had none in memory');
 
 $node->stop;
 done_testing();
