@@ -19,14 +19,15 @@ SELECT risk_alert.create_rule('payments', 'unusual', :'rule', points => 50);
 CREATE UNLOGGED TABLE bench.input (LIKE payments);
 COPY bench.input FROM :'csv' (FORMAT csv);
 
--- Inserts the input into the watched table, in transactions of 1,000 rows
-CREATE PROCEDURE bench.replay() LANGUAGE plpgsql AS $$
+-- Inserts a part of the input into the watched table, in transactions of 1,000 rows
+CREATE PROCEDURE bench.replay(after_id bigint, last_id bigint) LANGUAGE plpgsql AS $$
 DECLARE
     batch payments[];
 BEGIN
     FOR batch IN
         SELECT array_agg(ROW(i.*)::payments ORDER BY payment_id)
-        FROM bench.input i GROUP BY payment_id / 1000 ORDER BY payment_id / 1000
+        FROM bench.input i WHERE payment_id > after_id AND payment_id <= last_id
+        GROUP BY payment_id / 1000 ORDER BY payment_id / 1000
     LOOP
         INSERT INTO payments SELECT * FROM unnest(batch);
         COMMIT;
