@@ -16,6 +16,7 @@
 #include "access/table.h"
 #include "catalog/pg_type.h"
 #include "funcapi.h"
+#include "mb/pg_wchar.h"
 #include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
 #include "utils/builtins.h"
@@ -115,7 +116,8 @@ static void put_part(const Part *part);
 static const char *model_error(const Explanation *explanation, const RaModel *model);
 static void explain_model(const Explanation *explanation, const RaModel *model);
 static void put_numbers(const Explanation *explanation, const RaModel *model, const char *place,
-						const char *text, const char *const *names, const double *numbers);
+						const char *text, const char *const *names, const double *numbers,
+						const char *category);
 
 
 /* explain_event(stream text, event_key text) */
@@ -597,22 +599,28 @@ explain_model(const Explanation *explanation, const RaModel *model)
 	for (uint32 i = 0; i < n; i++)
 		base -= all[i].margin;
 	put_numbers(explanation, model, "model", psprintf("version %d", model->version), of_model,
-				(double[]) {ra_model_says(rs, model), margin, base});
+				(double[]) {ra_model_says(rs, model), margin, base}, NULL);
 	for (uint32 i = 0; i < n; i++)
 	{
 		int			input = all[i].input;
+		double		value = ra_model_inputs(rs, model)[input];
+		const char *category = NULL;
 
+		if (ra_model_input_kind(model->compiled, input) == RA_INPUT_TEXT)
+			category = ra_model_category(model->compiled, input, value);
 		put_numbers(explanation, model, psprintf("input %d", input + 1), model->inputs[input].text,
-					of_input,
-					(double[]) {ra_model_inputs(rs, model)[input], all[i].margin, all[i].share});
+					of_input, (double[]) {value, all[i].margin, all[i].share}, category);
 	}
 	ra_settings_leave(level);
 }
 
-/* Emit a row with three named numbers in "values", or with the model's error */
+/*
+ * Emit a row with three named numbers in "values", or with the model's error.  A category, in
+ * UTF-8, is shown instead of the first number.
+ */
 static void
 put_numbers(const Explanation *explanation, const RaModel *model, const char *place,
-			const char *text, const char *const *names, const double *numbers)
+			const char *text, const char *const *names, const double *numbers, const char *category)
 {
 	const char *error = model_error(explanation, model);
 	JsonbParseState *json = NULL;
@@ -624,7 +632,9 @@ put_numbers(const Explanation *explanation, const RaModel *model, const char *pl
 	for (int i = 0; i < 3; i++)
 	{
 		ra_json_string(&json, WJB_KEY, names[i]);
-		if (isnan(numbers[i]))
+		if (i == 0 && category != NULL)
+			ra_json_string(&json, WJB_VALUE, pg_any_to_server(category, strlen(category), PG_UTF8));
+		else if (isnan(numbers[i]))
 			ra_json_null(&json);
 		else
 			ra_json_value(&json, Float8GetDatum(numbers[i]), FLOAT8OID, F_FLOAT8OUT, 0);

@@ -14,6 +14,7 @@
 #include "mb/pg_wchar.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
+#include "utils/float.h"
 
 #include "compat.h"
 #include "models/file.h"
@@ -23,11 +24,19 @@
 PG_FUNCTION_INFO_V1(ra_model_text);
 PG_FUNCTION_INFO_V1(ra_read_model);
 
+static void report_fault(const RaModelFile *file);
 static void *allocate(size_t size);
-static const char *describe_binary_file(const unsigned char *bytes, int len);
+static void refuse_foreign_file(const unsigned char *bytes, int len);
 
 void
 ra_model_compile(const char *content, RaModelFile *file)
+{
+	if (!ra_model_read(pg_server_to_any(content, strlen(content), PG_UTF8), allocate, file))
+		report_fault(file);
+}
+
+static void
+report_fault(const RaModelFile *file)
 {
 	static const int codes[] = {
 		[RA_MODEL_DAMAGED] = ERRCODE_INVALID_PARAMETER_VALUE,
@@ -36,14 +45,41 @@ ra_model_compile(const char *content, RaModelFile *file)
 		[RA_MODEL_NO_MEMORY] = ERRCODE_OUT_OF_MEMORY
 	};
 
-	if (!ra_model_read(pg_server_to_any(content, strlen(content), PG_UTF8), allocate, file))
+	ereport(ERROR,
+			(errcode(codes[file->fault]),
+			 errmsg(file->fault == RA_MODEL_UNSUPPORTED ? "this kind of model is not supported"
+					: file->fault == RA_MODEL_DAMAGED ? "the model's file cannot be read"
+					: "the model is too large"),
+			 errdetail("%s", file->detail),
+			 file->hint != NULL ? errhint("%s", file->hint) : 0));
+}
+
+void
+ra_model_check_type(const RaCompiledModel *model, int input, bool is_text, const char *shown)
+{
+	RaInputKind kind = ra_model_input_kind(model, input);
+
+	if (kind == RA_INPUT_NUMBER && is_text)
 		ereport(ERROR,
-				(errcode(codes[file->fault]),
-				 errmsg(file->fault == RA_MODEL_UNSUPPORTED ? "this kind of model is not supported"
-						: file->fault == RA_MODEL_DAMAGED ? "the model's file cannot be read"
-						: "the model is too large"),
-				 errdetail("%s", file->detail),
-				 file->hint != NULL ? errhint("%s", file->hint) : 0));
+				(errcode(ERRCODE_DATATYPE_MISMATCH),
+				 errmsg("input %d of the model must be a number or a boolean: %s", input + 1,
+						shown),
+				 errdetail("The model's file has no categories of text for this input."),
+				 errhint("Convert the value to the number that the model was trained with.")));
+	if (kind == RA_INPUT_TEXT && !is_text)
+		ereport(ERROR,
+				(errcode(ERRCODE_DATATYPE_MISMATCH),
+				 errmsg("input %d of the model must be text: %s", input + 1, shown),
+				 errdetail("The model was trained with categories of text for this input."),
+				 errhint("Cast the value to text, or check the order of the inputs.")));
+}
+
+double
+ra_model_encode(const RaCompiledModel *model, int input, const char *category)
+{
+	if (ra_model_input_kind(model, input) != RA_INPUT_TEXT)
+		return get_float8_nan();
+	return ra_model_code(model, input, pg_server_to_any(category, strlen(category), PG_UTF8));
 }
 
 static void *
@@ -54,16 +90,16 @@ allocate(size_t size)
 
 /*
  * risk_alert_internal._read_model(content text, OUT format text, OUT inputs int, OUT names text[],
- * OUT trees int, OUT best_rounds int)
+ * OUT trees int, OUT best_rounds int, OUT coded_input int)
  */
 Datum
 ra_read_model(PG_FUNCTION_ARGS)
 {
-	static const char *const formats[] = {"xgboost", "lightgbm", "logistic"};
+	static const char *const formats[] = {"xgboost", "lightgbm", "logistic", "trees"};
 	RaModelFile file;
 	Datum	   *names;
-	Datum		values[5];
-	bool		nulls[5] = {false};
+	Datum		values[6];
+	bool		nulls[6] = {false};
 	TupleDesc	desc;
 	int			n = 0;
 
@@ -79,12 +115,13 @@ ra_read_model(PG_FUNCTION_ARGS)
 	values[2] = PointerGetDatum(construct_array(names, n, TEXTOID, -1, false, TYPALIGN_INT));
 	values[3] = Int32GetDatum(file.model->ntrees);
 	values[4] = Int32GetDatum(file.best_rounds);
+	values[5] = Int32GetDatum(file.coded_input);
 	PG_RETURN_DATUM(HeapTupleGetDatum(heap_form_tuple(BlessTupleDesc(desc), values, nulls)));
 }
 
 /*
  * risk_alert_internal._model_text(file bytea) returns text: from UTF-8 or UTF-16, with or without
- * a byte-order mark
+ * a byte-order mark, or from UBJSON
  */
 Datum
 ra_model_text(PG_FUNCTION_ARGS)
@@ -102,13 +139,24 @@ ra_model_text(PG_FUNCTION_ARGS)
 				 errhint("Train a smaller model.")));
 	utf8 = text_to_cstring(PG_GETARG_BYTEA_PP(0));
 	bytes = (const unsigned char *) utf8;
-	if (len >= 2 && (bytes[0] == 0 || bytes[1] == 0 || bytes[0] >= 0xFE))
+	refuse_foreign_file(bytes, len);
+	if (len >= 2 && memcmp(bytes, "{L", 2) == 0)
+	{
+		RaModelFile file;
+
+		utf8 = ra_model_from_ubjson(bytes, size, allocate, &file);
+		if (utf8 == NULL)
+			report_fault(&file);
+		else
+			len = (int) strlen(utf8);
+	}
+	else if (len >= 2 && (bytes[0] == 0 || bytes[1] == 0 || bytes[0] >= 0xFE))
 		utf8 = ra_utf16_to_utf8(bytes, &len, bytes[0] == 0 || bytes[0] == 0xFE);
 	if (!pg_verify_mbstr(PG_UTF8, utf8, len, true))
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("the model's file cannot be read"),
-				 errdetail("%s", describe_binary_file(bytes, (int) size)),
+				 errdetail("It is no text in UTF-8 or UTF-16."),
 				 errhint("Pass what save_model('model.json') of XGBoost or save_model('model.txt') "
 						 "of LightGBM has written.")));
 	while (strncmp(utf8, UTF8_MARK, strlen(UTF8_MARK)) == 0)
@@ -140,15 +188,36 @@ ra_utf16_to_utf8(const unsigned char *bytes, int *len, bool big_endian)
 	return (char *) utf8;
 }
 
-/* Return an error detail that says what kind of file was passed instead of text */
-static const char *
-describe_binary_file(const unsigned char *bytes, int len)
+/* Raise an error that names the kind of file, if its first bytes are those of a known other kind */
+static void
+refuse_foreign_file(const unsigned char *bytes, int len)
 {
-	if (len >= 2 && memcmp(bytes, "{L", 2) == 0)
-		return "It is UBJSON, which XGBoost writes unless the file's name ends with \".json\".";
-	if (len >= 2 && (memcmp(bytes, "\x1F\x8B", 2) == 0 || memcmp(bytes, "PK", 2) == 0))
-		return "It is compressed.";
-	if (bytes[0] == 0x80)
-		return "It is a pickle, which only Python reads.";
-	return "It is no text in UTF-8 or UTF-16.";
+	const char *detail;
+	const char *hint = RA_HINT_CONVERT;
+
+	if (len < 3)
+		return;
+	if (len >= 4 && memcmp(bytes, "CBM1", 4) == 0)
+		detail = "It is a CatBoost model.";
+	else if (bytes[0] == 0x80)
+		detail = "It is a pickle or joblib file, which only Python reads.";
+	else if (bytes[0] == 0x08 && bytes[1] > 0 && bytes[1] < 0x20 && (bytes[2] & 7) == 2)
+	{
+		/* a protocol buffer that begins with a small version number and a string */
+		detail = "It is an ONNX model.";
+		hint = "Load the model that it was exported from, with \"risk-alert-model load\".";
+	}
+	else if (memcmp(bytes, "\x1F\x8B", 2) == 0 || memcmp(bytes, "PK\x03", 3) == 0 ||
+			 (bytes[0] == 0x78 && bytes[1] != 0 && (0x7800 + bytes[1]) % 31 == 0))
+	{
+		detail = "It is compressed.";
+		hint = "Unpack it. If joblib has written it, load it with \"risk-alert-model load\".";
+	}
+	else
+		return;
+	ereport(ERROR,
+			(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+			 errmsg("the model's file cannot be read"),
+			 errdetail("%s", detail),
+			 errhint("%s", hint)));
 }

@@ -12,6 +12,13 @@
 /* Compile a model file's text in the current memory context; raise an ERROR if it is unusable */
 extern void ra_model_compile(const char *content, RaModelFile *file);
 
+/* Raise an ERROR unless an input, counted from 0, takes text or a number, as "is_text" says */
+extern void ra_model_check_type(const RaCompiledModel *model, int input, bool is_text,
+								const char *shown);
+
+/* Return the number that stands for a category in the server's encoding; NaN if it is unknown */
+extern double ra_model_encode(const RaCompiledModel *model, int input, const char *category);
+
 /* Convert UTF-16 to UTF-8 and update *len.  An unpaired surrogate yields invalid UTF-8. */
 extern char *ra_utf16_to_utf8(const unsigned char *bytes, int *len, bool big_endian);
 

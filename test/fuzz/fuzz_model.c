@@ -8,6 +8,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "core/model/json.h"
 #include "core/model/model.h"
 #include "../unit/pool.h"
 
@@ -32,17 +33,30 @@ use(const RaCompiledModel *model)
 			abort();
 	ra_model_explain(model, inputs, contributions);
 	for (size_t i = 0; i < n; i++)
-		if (!isfinite(contributions[i]))
+	{
+		uint32_t	input = (uint32_t) i;
+
+		if (!isfinite(contributions[i]) ||
+			(ra_model_input_kind(model, input) == RA_INPUT_TEXT &&
+			 ra_model_code(model, input, ra_model_category(model, input, 0)) != 0))
 			abort();
+	}
 }
 
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	RaModelFile file;
+	const char *text;
+	bool		too_deep;
 
 	pool_reset(POOL_FOR(size));
-	if (ra_model_read(memcpy(pool_allocate(size + 1), data, size), pool_allocate, &file))
+	text = ra_model_from_ubjson(data, size, pool_allocate, &file);
+	if (text == NULL)
+		text = memcpy(pool_allocate(size + 1), data, size);
+	else if (ra_json_check(text, &too_deep) != NULL)
+		abort();
+	if (ra_model_read(text, pool_allocate, &file))
 	{
 		pool_left = SIZE_MAX;
 		use(file.model);

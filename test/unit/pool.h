@@ -38,7 +38,7 @@ pool_reset(size_t limit)
 	pool_left = limit;
 }
 
-/* Memory allowed for reading a model file: one tree of maximum size, plus 20 times the length */
-#define POOL_FOR(len) (((size_t) 3 << 20) + 20 * (len))
+/* Memory allowed for reading a model file: the largest fixed needs, plus 40 times its size */
+#define POOL_FOR(len) (((size_t) 8 << 20) + 40 * (len))
 
 #endif							/* TEST_POOL_H */

@@ -48,6 +48,33 @@ read_model(const char *text)
 	return file.fault;
 }
 
+/* Read a file with the option that load_model() records for LightGBM's categories */
+static RaModelFault
+read_as_loaded(const char *text)
+{
+	size_t		size = strlen(text) + 100;
+	char	   *stored = malloc(size);
+	RaModelFault fault;
+
+	assert_non_null(stored);
+	snprintf(stored, size, RA_MODEL_OPTIONS "{\"categories\": true}\n%s", text);
+	fault = read_model(stored);
+	free(stored);
+	return fault;
+}
+
+/* Read the next word of a case as a category, and return its code */
+static double
+read_category(char **at, uint32_t input)
+{
+	char		word[100];
+	int			len;
+
+	assert_int_equal(sscanf(*at, "%99s%n", word, &len), 1);
+	*at += len;
+	return ra_model_code(file.model, input, word);
+}
+
 /* How many cases come out otherwise */
 static int
 count_wrong(const char *model_path)
@@ -55,23 +82,32 @@ count_wrong(const char *model_path)
 	char		path[1000];
 	char	   *cases;
 	int			wrong = 0;
+	void	   *work = pool_allocate(ra_model_work_size(file.model));
 
-	snprintf(path, sizeof(path), "%.*scases", (int) strlen(model_path) - 5, model_path);
+	snprintf(path, sizeof(path), "%.*s.cases", (int) (strrchr(model_path, '.') - model_path),
+			 model_path);
 	cases = slurp(path);
 	for (char *at = cases; at[1] != '\0';)
 	{
 		double		line[2 * INPUTS + 2];
 		double		parts[INPUTS];
 		double		margin;
+		double		in_batch;
 		double		apart = 0;
 
 		for (int i = 0; i < 2 * INPUTS + 2; i++)
-			line[i] = strtod(at, &at);
+		{
+			bool		text = i < INPUTS &&
+				ra_model_input_kind(file.model, (uint32_t) i) == RA_INPUT_TEXT;
+
+			line[i] = text ? read_category(&at, (uint32_t) i) : strtod(at, &at);
+		}
+		ra_model_margins(file.model, line, 1, &in_batch, work);
 		margin = ra_model_margin(file.model, line);
 		ra_model_explain(file.model, line, parts);
 		for (int i = 0; i < INPUTS; i++)
 			apart += fabs(parts[i] - line[INPUTS + 2 + i]);
-		if (!(margin == line[INPUTS] && apart < 1e-4 &&
+		if (!(margin == line[INPUTS] && margin == in_batch && apart < 1e-4 &&
 			  fabs(ra_model_probability(file.model, margin) - line[INPUTS + 1]) < 1e-7) &&
 			wrong++ == 0)
 			print_error("%s: margin %.17g for %.17g, contributions %g apart\n", path, margin,
@@ -93,12 +129,68 @@ libraries_agree(void **state)
 		char	   *text = slurp(path);
 		bool		refused = strstr(path, "refused") != NULL;
 
-		if (read_model(text) != (refused ? RA_MODEL_UNSUPPORTED : RA_MODEL_OK))
+		if (read_as_loaded(text) != (refused ? RA_MODEL_UNSUPPORTED : RA_MODEL_OK))
 			fail_msg("%s: fault %d: %s", path, (int) file.fault, file.detail);
 		wrong += refused ? 0 : count_wrong(path);
 		free(text);
 	}
 	assert_int_equal(wrong, 0);
+}
+
+static void
+ubjson_is_converted(void **state)
+{
+	static const char path[] = "../models/xgboost-3.4.2-binary.ubj";
+	static unsigned char bytes[20000];
+	FILE	   *stream = fopen(path, "rb");
+	size_t		len;
+	const char *json;
+
+	(void) state;
+	assert_non_null(stream);
+	len = fread(bytes, 1, sizeof(bytes), stream);
+	fclose(stream);
+	pool_reset(POOL_FOR(len));
+	for (size_t part = 0; part < len; part += 7)
+		assert_null(ra_model_from_ubjson(bytes, part, pool_allocate, &file));
+	json = ra_model_from_ubjson(bytes, len, pool_allocate, &file);
+	assert_non_null(json);
+	assert_true(ra_model_read(json, pool_allocate, &file));
+	assert_int_equal(count_wrong(path), 0);
+}
+
+/* Read a LightGBM model of two inputs with these feature_infos and pandas_categorical */
+static RaModelFault
+read_pandas(const char *options, const char *infos, const char *lists)
+{
+	char		text[600];
+
+	snprintf(text, sizeof(text),
+			 "%stree\nnum_class=1\nmax_feature_idx=1\nobjective=binary sigmoid:1\n"
+			 "feature_names=a b\nfeature_infos=%s\nTree=0\nnum_leaves=2\nsplit_feature=1\n"
+			 "threshold=0.5\ndecision_type=2\nleft_child=-1\nright_child=-2\nleaf_value=3 4\n"
+			 "leaf_count=1 1\ninternal_count=2\nend of trees\npandas_categorical:%s\n",
+			 options, infos, lists);
+	return read_model(text);
+}
+
+static void
+lists_of_pandas_find_their_inputs(void **state)
+{
+	static const char options[] = RA_MODEL_OPTIONS "{\"categories\": true}\n";
+
+	(void) state;
+	assert_int_equal(read_pandas(options, "[0:1] [0:2]", "[[70, 50, 60]]"), RA_MODEL_OK);
+	assert_true(ra_model_margin(file.model, (double[]) {0, 70}) == 3);
+	assert_int_equal(read_pandas(options, "none [0:1]", "[[\"x\"], [true, false]]"), RA_MODEL_OK);
+	assert_int_equal(ra_model_input_kind(file.model, 0), RA_INPUT_IGNORED);
+	assert_true(ra_model_margin(file.model, (double[]) {0, 0}) == 4);
+	assert_int_equal(read_pandas(options, "[0:2] [0:2]", "[[70, 50, 60]]"), RA_MODEL_UNSUPPORTED);
+	assert_int_equal(read_pandas(options, "[0:9] [0:9]", "[[70, 50, 60]]"), RA_MODEL_DAMAGED);
+
+	/* as version 0.2 has stored it */
+	assert_int_equal(read_pandas("", "[0:1] [0:2]", "[[70, 50, 60]]"), RA_MODEL_OK);
+	assert_true(ra_model_margin(file.model, (double[]) {0, 70}) == 4);
 }
 
 static void
@@ -185,6 +277,8 @@ main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(libraries_agree),
+		cmocka_unit_test(ubjson_is_converted),
+		cmocka_unit_test(lists_of_pandas_find_their_inputs),
 		cmocka_unit_test(truncated_files_are_refused),
 		cmocka_unit_test(memory_may_run_out),
 		cmocka_unit_test(counts_are_not_believed),

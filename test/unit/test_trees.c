@@ -52,7 +52,7 @@ draw_node(Tree *tree, uint32_t depth, float cover)
 	float		part = cover * (float) (draw(9) + 1) / 10;
 
 	tree->nodes[at] = (RaTreeNode) {-1, -1, (int32_t) draw(INPUTS), draw_value() / 1000, cover,
-		draw(2) == 0, false};
+		draw(2) == 0, false, NULL};
 	if (depth > 0 && draw(8) > 0 && tree->n < MAX_NODES - 30)
 	{
 		int32_t		first = draw_node(tree, depth - 1, part);
@@ -211,8 +211,8 @@ contributions_are_shapley_values(void **state)
 static const char *
 fault_of(int32_t left, int32_t right, int32_t input, double value, float cover)
 {
-	const RaTreeNode leaf = {-1, -1, 0, 1, 1, false, false};
-	RaTree		tree = {3, (RaTreeNode[]) {{left, right, input, value, cover, 0, 0}, leaf, leaf}};
+	const RaTreeNode leaf = {-1, -1, 0, 1, 1, false, false, NULL};
+	RaTree		tree = {3, (RaTreeNode[]) {{left, right, input, value, cover, 0, 0, NULL}, leaf, leaf}};
 	const char *fault;
 	size_t		size;
 
@@ -254,8 +254,8 @@ make_counter(uint32_t thresholds, uint32_t depth)
 		for (int32_t d = 0; d <= (int32_t) depth; d++)
 		{
 			if (d < (int32_t) depth)
-				*node++ = (RaTreeNode) {2 * d + 1, 2 * d + 2, 0, k * depth + d + 1, 1, 0, 0};
-			*node++ = (RaTreeNode) {-1, -1, 0, d, 1, 0, 0};
+				*node++ = (RaTreeNode) {2 * d + 1, 2 * d + 2, 0, k * depth + d + 1, 1, 0, 0, NULL};
+			*node++ = (RaTreeNode) {-1, -1, 0, d, 1, 0, 0, NULL};
 		}
 	}
 	return ra_trees_build(&forest, pool_allocate, &size, &fault);

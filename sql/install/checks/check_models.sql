@@ -21,6 +21,8 @@ BEGIN
         ELSE
             BEGIN
                 PERFORM risk_alert_internal._check_input(s.stream_id, i, 'pg_catalog', m.owner) FROM unnest(m.inputs) i;
+                PERFORM risk_alert_internal._check_input_types(s.stream_id, m.inputs, f.content, m.owner, f.digest)
+                   FROM risk_alert.model_file f WHERE f.stream_id = s.stream_id AND f.digest = m.digest;
                 SELECT format('Feature "%s" cannot be computed.', f) INTO problem
                   FROM unnest(lost_features) f WHERE risk_alert_internal._model_uses(m, f) LIMIT 1;
             EXCEPTION WHEN OTHERS THEN

@@ -8,11 +8,70 @@ COMMENT ON FUNCTION risk_alert_internal._model_text(bytea) IS
 REVOKE ALL ON FUNCTION risk_alert_internal._model_text(bytea) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._read_model(content text, OUT format text, OUT inputs int, OUT names text[],
-                                                OUT trees int, OUT best_rounds int)
+                                                OUT trees int, OUT best_rounds int, OUT coded_input int)
     LANGUAGE c STABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_read_model';
 COMMENT ON FUNCTION risk_alert_internal._read_model(text) IS
     'internal: what a model''s file has; an error if it cannot be used';
 REVOKE ALL ON FUNCTION risk_alert_internal._read_model(text) FROM PUBLIC;
+
+-- What load_model() decides about a file is stored in a line before it (see src/core/model/model.h).  So it is part of
+-- the digest, and travels with exports, publications and dumps; and files without that line keep their results.
+CREATE FUNCTION risk_alert_internal._with_options(file_text text, calibration jsonb) RETURNS text
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    options jsonb := '{}';
+    rounds int;
+BEGIN
+    IF starts_with(file_text, 'risk_alert {') THEN
+        PERFORM risk_alert_internal._read_model(file_text);
+        options := substr(split_part(file_text, E'\n', 1), length('risk_alert ') + 1);
+        file_text := substr(file_text, strpos(file_text, E'\n') + 1);
+    ELSIF strpos(file_text, '"scikit_learn"') > 0 AND strpos(file_text, '"best_iteration"') > 0 THEN
+        rounds := (risk_alert_internal._read_model(file_text)).best_rounds;
+        options := jsonb_strip_nulls(jsonb_build_object('rounds', NULLIF(rounds, 0)));
+    ELSIF substr(file_text, NULLIF(strpos(file_text, 'pandas_categorical'), 0), 100) ~ '^\w+"?\s*:\s*\[\s*\[' THEN
+        options := '{"categories": true}';
+    END IF;
+    IF calibration <> 'null' THEN
+        options := options || jsonb_build_object('calibration', calibration);
+    END IF;
+    RETURN CASE WHEN options = '{}' THEN file_text ELSE format(E'risk_alert %s\n%s', options, file_text) END;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._with_options(text, jsonb) IS
+    'internal: the text to store for a model''s file and its calibration';
+REVOKE ALL ON FUNCTION risk_alert_internal._with_options(text, jsonb) FROM PUBLIC;
+
+-- Warns if an input mentions the model's name for another position, and neither position mentions its own name
+CREATE FUNCTION risk_alert_internal._check_input_order(inputs text[], names text[]) RETURNS void
+    LANGUAGE plpgsql STABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    IF EXISTS (
+        WITH mentions AS MATERIALIZED (
+            SELECT i.place, n.place AS named
+              FROM unnest(inputs) WITH ORDINALITY i (input, place),
+                   LATERAL (SELECT i.input
+                            UNION SELECT COALESCE(replace(m[1], '""', '"'), m[2])
+                                    FROM regexp_matches(i.input, $re$'[^']*'|"((?:[^"]|"")+)"|(\w+)$re$, 'g') m) w (word),
+                   unnest(names) WITH ORDINALITY n (name, place)
+             WHERE lower(w.word) = lower(n.name))
+        SELECT FROM mentions m
+         WHERE NOT EXISTS (SELECT FROM mentions own WHERE own.place = own.named AND own.place IN (m.place, m.named)))
+    THEN
+        RAISE WARNING USING
+            MESSAGE = 'the model has the same inputs in another order',
+            DETAIL = format('Its own is: %s.', array_to_string(ARRAY(SELECT quote_ident(unnest(names))), ', ')),
+            HINT = 'List the inputs in that order, or leave out the argument inputs.';
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_input_order(text[], text[]) IS
+    'internal: warns if inputs seem to be in another order than the model''s names';
+REVOKE ALL ON FUNCTION risk_alert_internal._check_input_order(text[], text[]) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._store_model_file(of_stream int, file_text text) RETURNS text
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -33,6 +92,13 @@ BEGIN
                              file.trees, file.best_rounds),
             DETAIL = 'So does Booster.predict(), but XGBClassifier.predict_proba() stops there.',
             HINT = format('booster[:%s].save_model("model.json")', file.best_rounds);
+    END IF;
+    IF file.coded_input > 0 THEN
+        RAISE WARNING USING
+            MESSAGE = format('the model knows the categories of input %s only by their codes', file.coded_input),
+            DETAIL = 'Its file does not have their values, so such an input must be the number that training used. '
+                     'For a categorical column of pandas, that is the position in its categories, from 0.',
+            HINT = 'XGBoost 3.1 and later, and LightGBM, save the values if they are trained on a data frame.';
     END IF;
     INSERT INTO risk_alert.model_file (stream_id, digest, content, format, inputs, names, trees)
         VALUES (of_stream, id, file_text, file.format, file.inputs, file.names, file.trees)

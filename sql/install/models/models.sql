@@ -11,6 +11,13 @@ COMMENT ON FUNCTION risk_alert_internal._check_input(int, text, text, oid) IS
     'internal: the canonical text of an input of a model; an error if it cannot be one';
 REVOKE ALL ON FUNCTION risk_alert_internal._check_input(int, text, text, oid) FROM PUBLIC;
 
+CREATE FUNCTION risk_alert_internal._check_input_types(stream_id int, inputs text[], content text, owner oid,
+                                                       digest text) RETURNS void
+    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_check_input_types';
+COMMENT ON FUNCTION risk_alert_internal._check_input_types(int, text[], text, oid, text) IS
+    'internal: an error if an input is text where the model''s file needs a number, or the reverse';
+REVOKE ALL ON FUNCTION risk_alert_internal._check_input_types(int, text[], text, oid, text) FROM PUBLIC;
+
 CREATE FUNCTION risk_alert_internal._model_uses(m risk_alert.model, feature name) RETURNS bool
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -69,6 +76,8 @@ BEGIN
     its_inputs := ARRAY(SELECT risk_alert_internal._check_input(s.stream_id, i, search_path, its_owner)
                           FROM unnest(its_inputs) WITH ORDINALITY x (i, n) ORDER BY n);
     PERFORM risk_alert_internal._find_list(risk_alert_internal._lists_used(i)) FROM unnest(its_inputs) i;
+    PERFORM risk_alert_internal._check_input_types(s.stream_id, its_inputs, f.content, its_owner, f.digest)
+       FROM risk_alert.model_file f WHERE f.stream_id = s.stream_id AND f.digest = its_digest;
 
     -- another database counts its versions from 1, too: ours of that number gets the next one
     UPDATE risk_alert.model m
@@ -161,8 +170,8 @@ REVOKE ALL ON FUNCTION risk_alert_internal._put_model_rule(risk_alert.stream, na
     FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._load_model(stream_name text, model_name text, definition bytea, its_format text,
-                                                its_inputs text[], its_points int, its_status text, search_path text,
-                                                ticket bigint) RETURNS int
+                                                its_inputs text[], its_points int, its_status text, calibration jsonb,
+                                                search_path text, ticket bigint) RETURNS int
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
 AS $$
@@ -183,26 +192,22 @@ BEGIN
             MESSAGE = 'points of a model must be between 0 and 100',
             DETAIL = format('They are %s.', its_points),
             HINT = 'They are multiplied by its probability, and added to the score.';
-    ELSIF lower(its_format) NOT IN ('xgboost', 'lightgbm', 'logistic') THEN
+    ELSIF lower(its_format) NOT IN ('xgboost', 'lightgbm', 'logistic', 'trees') THEN
         RAISE invalid_parameter_value USING
             MESSAGE = format('format "%s" of models is not known', its_format),
-            HINT = 'Formats are: xgboost, lightgbm, logistic.';
+            HINT = 'Formats are: xgboost, lightgbm, logistic, trees.';
     END IF;
     s := risk_alert_internal._begin_change(stream_name, caller);
     PERFORM risk_alert_internal._check_table_exists(s);
     id := risk_alert_internal._identifier('model', model_name);
-    its_digest := risk_alert_internal._store_model_file(s.stream_id, risk_alert_internal._model_text(definition));
-    SELECT f.format, ARRAY(SELECT quote_ident(unnest(f.names))) AS names INTO file
+    its_digest := risk_alert_internal._store_model_file(
+        s.stream_id, risk_alert_internal._with_options(risk_alert_internal._model_text(definition), calibration));
+    SELECT f.format, ARRAY(SELECT quote_ident(unnest(f.names))) AS names, f.names AS plain_names INTO file
       FROM risk_alert.model_file f WHERE f.stream_id = s.stream_id AND f.digest = its_digest;
     IF file.format <> lower(its_format) THEN
         RAISE invalid_parameter_value USING
             MESSAGE = format('the model''s format is %s, not %s', file.format, its_format),
             HINT = 'Leave out the argument format.';
-    ELSIF its_inputs <> file.names AND its_inputs @> file.names AND its_inputs <@ file.names THEN
-        RAISE WARNING USING
-            MESSAGE = 'the model has the same inputs in another order',
-            DETAIL = format('Its own is: %s.', array_to_string(file.names, ', ')),
-            HINT = 'Leave out the argument inputs.';
     END IF;
 
     SELECT COALESCE(max(m.version), 0) + 1 INTO new_version
@@ -210,54 +215,61 @@ BEGIN
     was_active := risk_alert_internal._model_has(s, id, 'active');
     PERFORM risk_alert_internal._put_model(s, id, new_version, its_status, COALESCE(its_inputs, file.names), its_digest,
                                            search_path, caller);
+    PERFORM risk_alert_internal._check_input_order(its_inputs, file.plain_names);
     PERFORM risk_alert_internal._put_model_rule(s, id, its_points, its_status, was_active, caller);
     PERFORM risk_alert_internal._end_change(s.stream_id);
     RETURN new_version;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._load_model(text, text, bytea, text, text[], int, text, text, bigint) IS
+COMMENT ON FUNCTION risk_alert_internal._load_model(text, text, bytea, text, text[], int, text, jsonb, text, bigint) IS
     'internal: see load_model()';
-REVOKE ALL ON FUNCTION risk_alert_internal._load_model(text, text, bytea, text, text[], int, text, text, bigint)
+REVOKE ALL ON FUNCTION risk_alert_internal._load_model(text, text, bytea, text, text[], int, text, jsonb, text, bigint)
     FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.load_model(stream text, name text, definition bytea, format text DEFAULT NULL,
-                                      inputs text[] DEFAULT NULL, points int DEFAULT NULL, status text DEFAULT 'active')
+                                      inputs text[] DEFAULT NULL, points int DEFAULT NULL, status text DEFAULT 'active',
+                                      calibration jsonb DEFAULT NULL)
     RETURNS int
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN risk_alert_internal._load_model(
-        stream, name, definition, format, inputs, points, status,
+        stream, name, definition, format, inputs, points, status, calibration,
         pg_catalog.current_setting('search_path'), risk_alert_internal._ticket());
-COMMENT ON FUNCTION risk_alert.load_model(text, text, bytea, text, text[], int, text) IS
+COMMENT ON FUNCTION risk_alert.load_model(text, text, bytea, text, text[], int, text, jsonb) IS
     'loads a model, or a new version of one, and returns the version. `definition` is the content of the model''s '
-    'file; `format` is xgboost, lightgbm or logistic, and is detected if omitted; `inputs` lists columns, features or '
-    'expressions in the model''s order. See doc/models.md';
-REVOKE ALL ON FUNCTION risk_alert.load_model(text, text, bytea, text, text[], int, text) FROM PUBLIC;
+    'file; `format` is xgboost, lightgbm, logistic or trees, and is detected if omitted; `inputs` lists columns, '
+    'features or expressions in the model''s order; `calibration` corrects the probability. See doc/models.md and '
+    'doc/model-files.md';
+REVOKE ALL ON FUNCTION risk_alert.load_model(text, text, bytea, text, text[], int, text, jsonb) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.load_model(stream text, name text, definition text, format text DEFAULT NULL,
-                                      inputs text[] DEFAULT NULL, points int DEFAULT NULL, status text DEFAULT 'active')
+                                      inputs text[] DEFAULT NULL, points int DEFAULT NULL, status text DEFAULT 'active',
+                                      calibration jsonb DEFAULT NULL)
     RETURNS int
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN risk_alert_internal._load_model(
-        stream, name, pg_catalog.convert_to(definition, 'UTF8'), format, inputs, points, status,
+        stream, name, pg_catalog.convert_to(definition, 'UTF8'), format, inputs, points, status, calibration,
         pg_catalog.current_setting('search_path'), risk_alert_internal._ticket());
-COMMENT ON FUNCTION risk_alert.load_model(text, text, text, text, text[], int, text) IS
+COMMENT ON FUNCTION risk_alert.load_model(text, text, text, text, text[], int, text, jsonb) IS
     'loads a model, or a new version of one, and returns the version. `definition` is the content of the model''s '
-    'file; `format` is xgboost, lightgbm or logistic, and is detected if omitted; `inputs` lists columns, features or '
-    'expressions in the model''s order. See doc/models.md';
-REVOKE ALL ON FUNCTION risk_alert.load_model(text, text, text, text, text[], int, text) FROM PUBLIC;
+    'file; `format` is xgboost, lightgbm, logistic or trees, and is detected if omitted; `inputs` lists columns, '
+    'features or expressions in the model''s order; `calibration` corrects the probability. See doc/models.md and '
+    'doc/model-files.md';
+REVOKE ALL ON FUNCTION risk_alert.load_model(text, text, text, text, text[], int, text, jsonb) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.load_model(stream text, name text, definition jsonb, format text DEFAULT NULL,
-                                      inputs text[] DEFAULT NULL, points int DEFAULT NULL, status text DEFAULT 'active')
+                                      inputs text[] DEFAULT NULL, points int DEFAULT NULL, status text DEFAULT 'active',
+                                      calibration jsonb DEFAULT NULL)
     RETURNS int
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN risk_alert_internal._load_model(
-        stream, name, pg_catalog.convert_to(definition::text, 'UTF8'), format, inputs, points, status,
+        stream, name, pg_catalog.convert_to(definition::text, 'UTF8'), format, inputs, points, status, calibration,
         pg_catalog.current_setting('search_path'), risk_alert_internal._ticket());
-COMMENT ON FUNCTION risk_alert.load_model(text, text, jsonb, text, text[], int, text) IS
+COMMENT ON FUNCTION risk_alert.load_model(text, text, jsonb, text, text[], int, text, jsonb) IS
     'loads a model, or a new version of one, and returns the version. `definition` is the content of the model''s '
-    'file; `format` is xgboost, lightgbm or logistic, and is detected if omitted; `inputs` lists columns, features or '
-    'expressions in the model''s order. See doc/models.md';
-REVOKE ALL ON FUNCTION risk_alert.load_model(text, text, jsonb, text, text[], int, text) FROM PUBLIC;
+    'file; `format` is xgboost, lightgbm, logistic or trees, and is detected if omitted; `inputs` lists columns, '
+    'features or expressions in the model''s order; `calibration` corrects the probability. See doc/models.md and '
+    'doc/model-files.md';
+REVOKE ALL ON FUNCTION risk_alert.load_model(text, text, jsonb, text, text[], int, text, jsonb) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._find_model(s risk_alert.stream, model_name text, its_version int)
     RETURNS risk_alert.model
@@ -402,10 +414,21 @@ COMMENT ON FUNCTION risk_alert.predict(text, text, float8[]) IS
     'probability';
 REVOKE ALL ON FUNCTION risk_alert.predict(text, text, float8[]) FROM PUBLIC;
 
+CREATE FUNCTION risk_alert.predict_rows(stream text, model text, rows jsonb)
+    RETURNS TABLE (row_number bigint, margin float8, probability float8)
+    LANGUAGE c STABLE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_predict_rows';
+COMMENT ON FUNCTION risk_alert.predict_rows(text, text, jsonb) IS
+    'evaluates a model for many rows, numbered from 1. `rows` is an array with one array of inputs for each row: '
+    'numbers, booleans, strings for categories of text, or null';
+REVOKE ALL ON FUNCTION risk_alert.predict_rows(text, text, jsonb) FROM PUBLIC;
+
 CREATE VIEW risk_alert.models AS
     SELECT s.name AS stream, m.name::text AS model, m.version, m.status, f.format, m.inputs, f.trees,
            pg_catalog.octet_length(f.content) AS bytes, m.digest, pg_catalog.pg_get_userbyid(m.owner) AS owner,
-           m.loaded_at
+           m.loaded_at,
+           CASE WHEN pg_catalog.substr(f.content, 1, 12) = 'risk_alert {'
+                THEN pg_catalog.substr(pg_catalog.split_part(f.content, E'\n', 1), 12)::jsonb -> 'calibration'
+           END AS calibration
       FROM risk_alert.model m
       JOIN risk_alert.stream s USING (stream_id)
       LEFT JOIN risk_alert.model_file f USING (stream_id, digest);
@@ -415,10 +438,12 @@ COMMENT ON COLUMN risk_alert.models.stream IS 'name of the stream';
 COMMENT ON COLUMN risk_alert.models.model IS 'name of the model, as used in conditions';
 COMMENT ON COLUMN risk_alert.models.version IS 'version number, counted per model from 1';
 COMMENT ON COLUMN risk_alert.models.status IS 'active, shadow (scored, but without effect) or retired';
-COMMENT ON COLUMN risk_alert.models.format IS 'file format: xgboost, lightgbm or logistic';
+COMMENT ON COLUMN risk_alert.models.format IS 'file format: xgboost, lightgbm, logistic or trees';
 COMMENT ON COLUMN risk_alert.models.inputs IS 'columns, features or expressions, in the model''s order';
-COMMENT ON COLUMN risk_alert.models.trees IS 'number of trees';
+COMMENT ON COLUMN risk_alert.models.trees IS 'number of trees that are used';
 COMMENT ON COLUMN risk_alert.models.bytes IS 'size of the model''s file';
-COMMENT ON COLUMN risk_alert.models.digest IS 'SHA-256 of the model''s file in UTF-8';
+COMMENT ON COLUMN risk_alert.models.digest IS
+    'SHA-256 of the model''s file in UTF-8, as it is stored: see doc/model-files.md';
 COMMENT ON COLUMN risk_alert.models.owner IS 'role whose privileges are used to evaluate the inputs';
 COMMENT ON COLUMN risk_alert.models.loaded_at IS 'when the version was loaded on this node';
+COMMENT ON COLUMN risk_alert.models.calibration IS 'the calibration that was passed to load_model(), or NULL';

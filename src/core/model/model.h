@@ -13,11 +13,28 @@
 #define RA_MODEL_MAX_BYTES ((size_t) 64 << 20)	/* maximum file size */
 #define RA_MODEL_MAX_INPUTS RA_TREES_MAX_INPUTS
 #define RA_MODEL_BATCH RA_TREES_BATCH
+#define RA_MODEL_OPTIONS "risk_alert "
+
+#define RA_HINT_CONVERT "Load it with the command \"risk-alert-model load\", which converts it."
 
 typedef enum RaModelFormat
 {
-	RA_MODEL_XGBOOST, RA_MODEL_LIGHTGBM, RA_MODEL_LOGISTIC
+	RA_MODEL_XGBOOST, RA_MODEL_LIGHTGBM, RA_MODEL_LOGISTIC, RA_MODEL_TREES
 } RaModelFormat;
+
+/* How the margin becomes a probability, before calibration */
+typedef enum RaLink
+{
+	RA_LINK_LOGISTIC, RA_LINK_IDENTITY, RA_LINK_ISOLATION
+} RaLink;
+
+/* What an input takes */
+typedef enum RaInputKind
+{
+	RA_INPUT_NUMBER,			/* also a category that is a number */
+	RA_INPUT_TEXT,				/* a category, which ra_model_code() turns into a number */
+	RA_INPUT_IGNORED			/* anything: no tree uses it, and its type is not known */
+} RaInputKind;
 
 typedef struct RaCompiledModel
 {
@@ -26,6 +43,13 @@ typedef struct RaCompiledModel
 	uint32_t	ninputs;
 	uint32_t	ntrees;
 	double		slope;			/* slope * margin is the log-odds */
+	RaLink		link;
+
+	/* byte offsets of optional parts from the start of this struct, or 0; see model_read.h */
+	size_t		encodings;
+	size_t		scaling;
+	size_t		calibration;
+
 	double		body[];			/* RaTrees; or coefficients, imputed values and intercept */
 } RaCompiledModel;
 
@@ -45,6 +69,8 @@ typedef struct RaModelFile
 	char	  **names;			/* input names, or NULL if the file has none */
 	uint32_t	best_rounds;	/* rounds up to the best iteration, if the model has more rounds
 								 * than that; else 0 */
+	int			coded_input;	/* first input, from 1, that is split by categories whose values
+								 * the file lacks; or 0 */
 
 	RaModelFault fault;			/* first error found */
 	char		detail[200];	/* error detail: complete sentences, in ASCII */
@@ -54,8 +80,29 @@ typedef struct RaModelFile
 /*
  * Read a model file in any supported format.  The text is null-terminated UTF-8.  Time and memory
  * are proportional to its length, whatever counts the file claims.
+ *
+ * The file may be preceded by one line of options: RA_MODEL_OPTIONS and a JSON object with any of
+ *
+ *	"calibration"	replaces that of the file
+ *	"rounds"		use only the first rounds of an XGBoost model
+ *	"categories"	true: apply LightGBM's pandas_categorical even if no split is categorical
+ *
+ * load_model() writes this line.  Files stored by version 0.2 lack it, and keep their results.
  */
 extern bool ra_model_read(const char *text, RaAllocate allocate, RaModelFile *file);
+
+/*
+ * Convert UBJSON, as XGBoost writes it, to null-terminated JSON.  On failure, returns NULL and sets
+ * the error fields of *file.
+ */
+extern char *ra_model_from_ubjson(const unsigned char *bytes, size_t len, RaAllocate allocate,
+								  RaModelFile *file);
+
+extern RaInputKind ra_model_input_kind(const RaCompiledModel *model, uint32_t input);
+
+/* For RA_INPUT_TEXT: the code of a category in UTF-8, or NaN; and the reverse, or NULL */
+extern double ra_model_code(const RaCompiledModel *model, uint32_t input, const char *category);
+extern const char *ra_model_category(const RaCompiledModel *model, uint32_t input, double code);
 
 /* Return the index of the first infinite or too large input, or -1.  NaN means a missing input. */
 extern int	ra_model_bad_input(const RaCompiledModel *model, const double *inputs);

@@ -7,6 +7,7 @@
  * are nested.
  */
 #include <math.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "core/model/model_read.h"
@@ -14,22 +15,24 @@
 /* Header fields, in both formats */
 enum
 {
-	OBJECTIVE, CLASSES, LAST_INPUT, FEATURE_NAMES, AVERAGE, TREES, NHEAD
+	OBJECTIVE, CLASSES, LAST_INPUT, FEATURE_NAMES, AVERAGE, TREES, INFOS, PANDAS, NHEAD
 };
 
 static const char *const head_names[] = {"objective", "num_class", "max_feature_idx",
-"feature_names", "average_output", "tree_info"};
+"feature_names", "average_output", "tree_info", "feature_infos", "pandas_categorical"};
 
 /* Fields of a tree's nodes, in both formats */
 enum
 {
 	INPUT, THRESHOLD, DECISION, LEFT, RIGHT, COVER, LEAF, LEAF_COVER, LINEAR, LEAVES, DEFAULT_LEFT,
-	MISSING, NFIELDS
+	MISSING, SET_ENDS, SET_WORDS, NFIELDS
 };
 
 static const char *const field_names[] = {"split_feature", "threshold", "decision_type",
 	"left_child", "right_child", "internal_count", "leaf_value", "leaf_count", "leaf_const",
-"num_leaves", "default_left", "missing_type"};
+"num_leaves", "default_left", "missing_type", "cat_boundaries", "cat_threshold"};
+
+#define PANDAS_LINE "\npandas_categorical:"
 
 /* Bits of "decision_type" in the text */
 #define BY_CATEGORY		1
@@ -50,6 +53,10 @@ static bool read_text_names(const RaModelReader *r, const char *line, uint32_t n
 static bool read_text_tree(const RaModelReader *r, const char **fields, RaTree *tree);
 static bool read_text_child(const RaModelReader *r, const char **fields, int side, int32_t nsplits,
 							int32_t *child);
+static bool read_text_set(const RaModelReader *r, const char **fields, int32_t *nsets,
+						  int32_t *nwords, RaTreeNode *node);
+static bool read_json_set(const RaModelReader *r, const char *value, RaTreeNode *node);
+static void use_set(RaTreeNode *node, const RaCodeSet *set);
 static bool read_json_node(const RaModelReader *r, const char **at, RaTree *tree, uint32_t *used);
 
 static inline bool
@@ -79,6 +86,7 @@ ra_read_lightgbm_text(const RaModelReader *r, const char *text)
 	const char *head[NHEAD];
 	const char *first = read_lines(text, NHEAD, head_names, head);
 	const char *line = first;
+	const char *pandas;
 	RaForest	forest = {.arithmetic = RA_TREES_DOUBLES};
 	size_t		ntrees = 0;
 	double		slope;
@@ -103,7 +111,14 @@ ra_read_lightgbm_text(const RaModelReader *r, const char *text)
 		if (!read_text_tree(r, fields, &forest.trees[k]))
 			return false;
 	}
-	return compile_forest(r, &forest, slope, head[AVERAGE] != NULL);
+
+	/* the Python package appends this line */
+	pandas = strstr(line, PANDAS_LINE);
+	if (pandas != NULL)
+		pandas = ra_read_json_line(r, pandas + strlen(PANDAS_LINE));
+	return r->file->fault == RA_MODEL_OK &&
+		compile_forest(r, &forest, slope, head[AVERAGE] != NULL) &&
+		ra_read_pandas(r, pandas, head[INFOS], false);
 }
 
 bool
@@ -132,7 +147,8 @@ ra_read_lightgbm_json(const RaModelReader *r, const char *root)
 		if (used != tree->nnodes)
 			return ra_read_wrong(r, "num_leaves", members[0]);
 	}
-	return compile_forest(r, &forest, slope, starts_with(head[AVERAGE], "true"));
+	return compile_forest(r, &forest, slope, starts_with(head[AVERAGE], "true")) &&
+		ra_read_pandas(r, head[PANDAS], head[INFOS], true);
 }
 
 
@@ -144,6 +160,7 @@ static bool
 read_head(const RaModelReader *r, const char *const *head, RaForest *forest, double *slope)
 {
 	static const char binary[] = "binary sigmoid:";
+	static const char entropy[] = "cross_entropy";
 	const char *at = starts_with(head[OBJECTIVE], "\"") ? head[OBJECTIVE] + 1 : head[OBJECTIVE];
 	uint32_t	classes;
 
@@ -155,8 +172,11 @@ read_head(const RaModelReader *r, const char *const *head, RaForest *forest, dou
 	if (classes != 1)
 		return ra_read_refuse(r, RA_MODEL_UNSUPPORTED, RA_HINT_CLASSES,
 							  "It has several classes, and a score takes one number.");
+	if (starts_with(at, entropy) && strchr("\" \r\n", at[strlen(entropy)]) != NULL)
+		return true;
 	if (!starts_with(at, binary))
-		return ra_read_other(r, "objective", at, "This gives a probability: binary.");
+		return ra_read_other(r, "objective", at,
+							 "These give a probability: binary, cross_entropy.");
 	at += strlen(binary);
 	return (ra_read_double(r, "objective", &at, slope) && *slope > 0 && isfinite(*slope)) ||
 		ra_read_wrong(r, "objective", head[OBJECTIVE]);
@@ -181,18 +201,18 @@ read_leaves(const RaModelReader *r, const char *value, RaTree *tree)
 		ra_read_tree(r, leaves > 0 ? 2 * (size_t) leaves - 1 : 0, tree);
 }
 
-/* Read a split node, except for its children */
+/* Read a split node, except for its children and for the threshold field of a categorical split */
 static bool
 read_split(const RaModelReader *r, const char **fields, int decision, RaTreeNode *node)
 {
 	double		threshold;
 
-	if (decision & BY_CATEGORY)
-		return ra_read_refuse(r, RA_MODEL_UNSUPPORTED, RA_HINT_CATEGORIES,
-							  "It splits by categories, and inputs are numbers.");
 	if (!ra_read_integer(r, field_names[INPUT], next_value(&fields[INPUT]), &node->input) ||
-		!ra_read_double(r, field_names[THRESHOLD], next_value(&fields[THRESHOLD]), &threshold) ||
 		!ra_read_float(r, field_names[COVER], next_value(&fields[COVER]), &node->cover))
+		return false;
+	if (decision & BY_CATEGORY)
+		return true;
+	if (!ra_read_double(r, field_names[THRESHOLD], next_value(&fields[THRESHOLD]), &threshold))
 		return false;
 
 	/*
@@ -203,6 +223,21 @@ read_split(const RaModelReader *r, const char **fields, int decision, RaTreeNode
 	node->missing_left = decision & (MISSING_ZERO | MISSING_NAN) ? (decision & MISSING_LEFT) != 0
 		: 0 <= threshold;
 	return true;
+}
+
+/*
+ * Make a split categorical, after its children are known.  In LightGBM the set goes left, and all
+ * else goes right, also a missing input.  In compiled trees the set goes right.
+ */
+static void
+use_set(RaTreeNode *node, const RaCodeSet *set)
+{
+	int32_t		left = node->left;
+
+	node->left = node->right;
+	node->right = left;
+	node->missing_left = true;
+	node->set = set;
 }
 
 /* Read a leaf.  If it is the tree's only node ("alone"), the file may have no count for it. */
@@ -273,6 +308,8 @@ static bool
 read_text_tree(const RaModelReader *r, const char **fields, RaTree *tree)
 {
 	int32_t		nsplits;
+	int32_t		nsets = 0;
+	int32_t		nwords = 0;
 
 	if (!read_leaves(r, fields[LEAVES], tree))
 		return false;
@@ -287,7 +324,8 @@ read_text_tree(const RaModelReader *r, const char **fields, RaTree *tree)
 			return ra_read_wrong(r, field_names[DECISION], at);
 		if (!read_split(r, fields, decision, node) ||
 			!read_text_child(r, fields, LEFT, nsplits, &node->left) ||
-			!read_text_child(r, fields, RIGHT, nsplits, &node->right))
+			!read_text_child(r, fields, RIGHT, nsplits, &node->right) ||
+			((decision & BY_CATEGORY) && !read_text_set(r, fields, &nsets, &nwords, node)))
 			return false;
 	}
 	for (int32_t i = 0; i <= nsplits; i++)
@@ -296,6 +334,55 @@ read_text_tree(const RaModelReader *r, const char **fields, RaTree *tree)
 	for (int f = INPUT; f <= LEAF_COVER; f++)
 		if (!ends_line(fields[f]))
 			return ra_read_wrong(r, field_names[f], fields[f]);
+	return true;
+}
+
+/*
+ * Read the next set of a tree, which is a bitmap of 32-bit words.  *nsets and *nwords count what
+ * has been read of this tree.
+ */
+static bool
+read_text_set(const RaModelReader *r, const char **fields, int32_t *nsets, int32_t *nwords,
+			  RaTreeNode *node)
+{
+	const char *name = field_names[SET_ENDS];
+	const char *ends = fields[SET_ENDS];
+	const char *words = fields[SET_WORDS];
+	RaCodeSet  *set = NULL;
+	int32_t		number;
+	int32_t		end = 0;
+
+	if (!ra_read_integer(r, field_names[THRESHOLD], next_value(&fields[THRESHOLD]), &number) ||
+		(*nsets == 0 && !ra_read_integer(r, name, next_value(&fields[SET_ENDS]), &end)))
+		return false;
+	if (number != (*nsets)++ || end != 0 ||
+		!ra_read_integer(r, name, next_value(&fields[SET_ENDS]), &end) || end < *nwords ||
+		end - *nwords > INT32_MAX / 32)
+		return ra_read_wrong(r, name, ends);
+
+	/* the first pass counts the codes, and the second stores them */
+	for (int pass = 0; pass < 2; pass++)
+	{
+		size_t		n = 0;
+
+		fields[SET_WORDS] = words;
+		for (uint32_t w = 0; w < (uint32_t) (end - *nwords); w++)
+		{
+			double		word;
+
+			if (!ra_read_double(r, field_names[SET_WORDS], next_value(&fields[SET_WORDS]), &word) ||
+				!(word >= 0 && word <= UINT32_MAX))
+				return ra_read_wrong(r, field_names[SET_WORDS], words);
+			for (uint32_t bits = (uint32_t) word; bits != 0; bits &= bits - 1, n++)
+				if (set != NULL)
+					set->codes[n] = 32 * w + (uint32_t) __builtin_ctz(bits);
+		}
+		set = set != NULL ? set : ra_read_set(r, n);
+		if (set == NULL)
+			return false;
+	}
+	*nwords = end;
+	use_set(node, set);
 	return true;
 }
 
@@ -364,5 +451,36 @@ read_json_node(const RaModelReader *r, const char **at, RaTree *tree, uint32_t *
 		decision |= MISSING_NAN;
 	else if (!ra_json_is(fields[MISSING], "None"))
 		return ra_read_wrong(r, field_names[MISSING], fields[MISSING]);
-	return read_split(r, fields, decision, node);
+	return read_split(r, fields, decision, node) &&
+		(!(decision & BY_CATEGORY) || read_json_set(r, fields[THRESHOLD], node));
+}
+
+/* Read a set that is written as "1||4||7" */
+static bool
+read_json_set(const RaModelReader *r, const char *value, RaTreeNode *node)
+{
+	const char *at = value;
+	size_t		bars = 0;
+	RaCodeSet  *set;
+
+	if (!starts_with(value, "\""))
+		return ra_read_wrong(r, field_names[THRESHOLD], value);
+	for (const char *p = value + 1; *p != '"'; p++)
+		bars += *p == '|';
+	set = ra_read_set(r, bars / 2 + 1);
+	if (set == NULL)
+		return false;
+	for (uint32_t i = 0; i < set->n; i++)
+	{
+		char	   *end;
+		long long	code = strtoll(at + 1, &end, 10);
+
+		if (end == at + 1 || code < 0 || code > INT32_MAX ||
+			!starts_with(end, i + 1 < set->n ? "||" : "\""))
+			return ra_read_wrong(r, field_names[THRESHOLD], value);
+		set->codes[i] = (uint32_t) code;
+		at = end + 1;
+	}
+	use_set(node, set);
+	return true;
 }

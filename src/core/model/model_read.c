@@ -4,6 +4,7 @@
  *
  * Numbers are parsed by the C library.  This relies on LC_NUMERIC being "C", as it is in a server.
  */
+#include <math.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,6 +17,7 @@
 #define HINT_SAVE "Save it again, with save_model('model.json') of XGBoost or " \
 	"save_model('model.txt') of LightGBM."
 
+static bool read_file(const RaModelReader *r, const char *text);
 static bool refuse_json(const RaModelReader *r, const char *text, const char *at, bool too_deep);
 static int	shown_length(const char *value, const char *ends);
 static bool end_number(const RaModelReader *r, const char *name, const char **at, const char *end);
@@ -23,40 +25,80 @@ static bool end_number(const RaModelReader *r, const char *name, const char **at
 bool
 ra_model_read(const char *text, RaAllocate allocate, RaModelFile *file)
 {
-	static const char *const names[] = {"learner", "version", "tree_info", "coef"};
-	const char *members[4];
-	RaModelReader r = {allocate, file};
-	const char *root = text + strspn(text, " \t\r\n");
-	const char *wrong;
-	bool		too_deep;
+	size_t		ncodes = 0;
+	RaModelReader r = {allocate, file, NULL, &ncodes};
+	const char *calibration;
 
 	memset(file, 0, sizeof(RaModelFile));
 	if (!ra_read_limit(&r, "bytes", strlen(text), RA_MODEL_MAX_BYTES))
 		return false;
+	if (strncmp(text, RA_MODEL_OPTIONS "{", strlen(RA_MODEL_OPTIONS) + 1) == 0)
+	{
+		r.options = ra_read_json_line(&r, text + strlen(RA_MODEL_OPTIONS));
+		if (r.options == NULL)
+			return false;
+		text += strcspn(text, "\r\n");
+	}
+	calibration = ra_json_member(r.options, "calibration");
+	return read_file(&r, text) && (calibration == NULL || ra_read_calibration(&r, calibration));
+}
+
+/* Detect the format, and call its reader */
+static bool
+read_file(const RaModelReader *r, const char *text)
+{
+	static const char *const names[] = {"learner", "version", "tree_info", "coef", "format",
+	"features_info"};
+	const char *members[6];
+	const char *root = text + strspn(text, " \t\r\n");
+	const char *wrong;
+	bool		too_deep;
+
 	if (*root == '\0')
-		return ra_read_refuse(&r, RA_MODEL_DAMAGED, HINT_SAVE, "The file is empty.");
+		return ra_read_refuse(r, RA_MODEL_DAMAGED, HINT_SAVE, "The file is empty.");
 	if (strncmp(root, "tree", 4) == 0 && strchr(" \t\r\n", root[4]) != NULL)
-		return ra_read_lightgbm_text(&r, root);
+		return ra_read_lightgbm_text(r, root);
 	if (*root != '{')
-		return ra_read_refuse(&r, RA_MODEL_DAMAGED,
+		return ra_read_refuse(r, RA_MODEL_DAMAGED,
 							  "Pass what save_model() has written, not the name of the file: "
 							  "pg_read_binary_file('/path/model.json')",
 							  "It is neither a JSON object nor a text of LightGBM: \"%.*s\".",
 							  shown_length(root, "\r\n"), root);
 	wrong = ra_json_check(root, &too_deep);
 	if (wrong != NULL)
-		return refuse_json(&r, text, wrong, too_deep);
+		return refuse_json(r, text, wrong, too_deep);
 
-	ra_json_members(root, 4, names, members);
+	ra_json_members(root, 6, names, members);
 	if (members[0] != NULL)
-		return ra_read_xgboost(&r, members[0], members[1]);
+		return ra_read_xgboost(r, members[0], members[1]);
 	if (members[2] != NULL)
-		return ra_read_lightgbm_json(&r, root);
+		return ra_read_lightgbm_json(r, root);
 	if (members[3] != NULL)
-		return ra_read_logistic(&r, root);
-	return ra_read_refuse(&r, RA_MODEL_DAMAGED, HINT_SAVE,
-						  "It has no \"learner\" (XGBoost), \"tree_info\" (LightGBM) or \"coef\" "
-						  "(logistic regression).");
+		return ra_read_logistic(r, root);
+	if (ra_json_is(members[4], "trees"))
+		return ra_read_trees(r, root);
+	if (members[5] != NULL)
+		return ra_read_refuse(r, RA_MODEL_UNSUPPORTED, RA_HINT_CONVERT, "It is a CatBoost model.");
+	return ra_read_refuse(r, RA_MODEL_DAMAGED, HINT_SAVE,
+						  "It has no \"learner\" (XGBoost), \"tree_info\" (LightGBM), \"coef\" "
+						  "(logistic regression) or \"format\": \"trees\".");
+}
+
+const char *
+ra_read_json_line(const RaModelReader *r, const char *line)
+{
+	size_t		len = strcspn(line, "\r\n");
+	char	   *copy = ra_read_allocate(r, len + 1);
+	const char *wrong;
+	bool		too_deep;
+
+	if (copy == NULL)
+		return NULL;
+	wrong = ra_json_check(memcpy(copy, line, len), &too_deep);
+	if (wrong == NULL)
+		return copy + strspn(copy, " \t");
+	(void) refuse_json(r, copy, wrong, too_deep);
+	return NULL;
 }
 
 static bool
@@ -198,6 +240,18 @@ ra_read_count(const RaModelReader *r, const char *name, const char *value, uint3
 	return true;
 }
 
+bool
+ra_read_numbers(const RaModelReader *r, const char *name, const char *array, size_t n,
+				double *numbers)
+{
+	if (n == 0 || ra_json_length(array) != n)
+		return ra_read_wrong(r, name, array);
+	for (const char *at = array; ra_json_next(&at, NULL); numbers++)
+		if (!ra_read_double(r, name, &at, numbers) || !(fabs(*numbers) <= RA_LOGISTIC_MAX))
+			return ra_read_wrong(r, name, array);
+	return true;
+}
+
 char *
 ra_read_string(const RaModelReader *r, const char *name, const char *value)
 {
@@ -261,7 +315,8 @@ ra_read_begin_model(const RaModelReader *r, RaModelFormat format, uint32_t ninpu
 	size += sizeof(RaCompiledModel);
 	r->file->model = ra_read_allocate(r, size);
 	if (r->file->model != NULL)
-		*r->file->model = (RaCompiledModel) {size, format, ninputs, 0, 1};
+		*r->file->model = (RaCompiledModel) {.size = size, .format = format, .ninputs = ninputs,
+		.slope = 1};
 	return r->file->model != NULL;
 }
 
@@ -281,4 +336,17 @@ ra_read_compile(const RaModelReader *r, RaModelFormat format, const RaForest *fo
 	memcpy(r->file->model->body, trees, size);
 	r->file->model->ntrees = forest->ntrees;
 	return true;
+}
+
+size_t
+ra_read_extend(const RaModelReader *r, size_t size)
+{
+	size_t		offset = (r->file->model->size + 7) / 8 * 8;
+	RaCompiledModel *larger = ra_read_allocate(r, offset + size);
+
+	if (larger == NULL)
+		return 0;
+	r->file->model = memcpy(larger, r->file->model, r->file->model->size);
+	larger->size = offset + size;
+	return offset;
 }

@@ -28,6 +28,8 @@ typedef struct Builder
 	uint32_t	nsplits;
 	uint32_t	nthresholds;
 	uint32_t	depth;
+	size_t		set_words;		/* length of the array of sets; entry 0 is not used */
+	uint32_t	sets_written;
 } Builder;
 
 static const char *order_tree(Builder *b, uint32_t k);
@@ -35,12 +37,14 @@ static const char *add_split(Builder *b, uint32_t k, const RaTreeNode *node);
 static const char *sort_thresholds(Builder *b);
 static int	compare_doubles(const void *a, const void *b);
 static size_t reserve_bytes(size_t *size, size_t bytes);
-static void write_tree(const Builder *b, const Tree *tree, RaTrees *t);
+static void write_tree(Builder *b, const Tree *tree, RaTrees *t);
+static uint32_t write_set(Builder *b, const RaCodeSet *set, RaTrees *t);
+static int	compare_codes(const void *a, const void *b);
 
 RaTrees *
 ra_trees_build(const RaForest *forest, RaAllocate allocate, size_t *size, const char **fault)
 {
-	Builder		b = {.forest = forest, .nnodes = 1};
+	Builder		b = {.forest = forest, .nnodes = 1, .set_words = 1, .sets_written = 1};
 	RaTrees		head = {.ninputs = forest->ninputs, .arithmetic = forest->arithmetic,
 	.before = forest->before, .after = forest->after};
 	RaTrees    *t;
@@ -85,6 +89,9 @@ ra_trees_build(const RaForest *forest, RaAllocate allocate, size_t *size, const 
 	head.nodes = reserve_bytes(size, b.nnodes * sizeof(Node));
 	head.leaves = reserve_bytes(size, b.nnodes * sizeof(double));
 	head.shares = reserve_bytes(size, b.nnodes * sizeof(float));
+	head.has_sets = b.set_words > 1;
+	head.set_of = reserve_bytes(size, head.has_sets ? b.nnodes * sizeof(uint32_t) : 0);
+	head.sets = reserve_bytes(size, b.set_words * sizeof(uint32_t));
 	t = allocate(*size);
 	if (t == NULL)
 		return NULL;
@@ -156,13 +163,21 @@ add_split(Builder *b, uint32_t k, const RaTreeNode *node)
 	}
 	if ((uint32_t) node->input >= b->forest->ninputs)
 		return "A tree asks for an input that is not there.";
+	input = &b->inputs[node->input];
+	b->nsplits++;
+	if (node->set != NULL ? input->nthresholds > 0 : input->by_category)
+		return "An input is split both by categories and as a number.";
+	if (node->set != NULL)
+	{
+		input->by_category = true;
+		b->set_words += 1 + (size_t) node->set->n;
+		return NULL;
+	}
 	if (isnan(node->value))
 		return "A threshold is not a number.";
-	input = &b->inputs[node->input];
 	if (input->nthresholds++ > 0 && input->zero_missing != node->zero_missing)
 		return "Some trees take 0 for a missing input, and others do not.";
 	input->zero_missing = node->zero_missing;
-	b->nsplits++;
 	return NULL;
 }
 
@@ -178,7 +193,7 @@ sort_thresholds(Builder *b)
 		b->inputs[i].thresholds = end;
 	}
 	for (uint32_t i = 1; i < b->nnodes; i++)
-		if (b->order[i]->left != -1)
+		if (b->order[i]->left != -1 && b->order[i]->set == NULL)
 			b->thresholds[--b->inputs[b->order[i]->input].thresholds] = b->order[i]->value;
 
 	for (uint32_t i = 0; i < b->forest->ninputs; i++)
@@ -218,7 +233,7 @@ reserve_bytes(size_t *size, size_t bytes)
 }
 
 static void
-write_tree(const Builder *b, const Tree *tree, RaTrees *t)
+write_tree(Builder *b, const Tree *tree, RaTrees *t)
 {
 	Node	   *nodes = ARRAY_OF(t, Node, nodes);
 	Split	   *split = ARRAY_OF(t, Split, splits) + tree->splits;
@@ -236,8 +251,11 @@ write_tree(const Builder *b, const Tree *tree, RaTrees *t)
 			continue;
 		}
 		input = &b->inputs[node->input];
-		nodes[i].rank = (uint16_t) (rank_among(b->thresholds + input->thresholds,
-											   input->nthresholds, node->value) - 1);
+		if (node->set != NULL)
+			ARRAY_OF(t, uint32_t, set_of)[i] = write_set(b, node->set, t);
+		else
+			nodes[i].rank = (uint16_t) (rank_among(b->thresholds + input->thresholds,
+												   input->nthresholds, node->value) - 1);
 		nodes[i].column = (uint16_t) (2 * node->input + !node->missing_left);
 		nodes[i].left = child;
 		*split++ = (Split) {(int16_t) (nodes[i].rank + INT16_MIN), nodes[i].column,
@@ -246,4 +264,27 @@ write_tree(const Builder *b, const Tree *tree, RaTrees *t)
 			ARRAY_OF(t, float, shares)[child] =
 				node->cover > 0 ? fminf(b->order[child]->cover / node->cover, 1) : 0.5f;
 	}
+}
+
+/* Append a sorted copy of a set to the array of sets, and return its index */
+static uint32_t
+write_set(Builder *b, const RaCodeSet *set, RaTrees *t)
+{
+	uint32_t	index = b->sets_written;
+	uint32_t   *copy = ARRAY_OF(t, uint32_t, sets) + index;
+
+	*copy++ = set->n;
+	memcpy(copy, set->codes, set->n * sizeof(uint32_t));
+	qsort(copy, set->n, sizeof(uint32_t), compare_codes);
+	b->sets_written += 1 + set->n;
+	return index;
+}
+
+static int
+compare_codes(const void *a, const void *b)
+{
+	uint32_t	x = *(const uint32_t *) a;
+	uint32_t	y = *(const uint32_t *) b;
+
+	return (x > y) - (x < y);
 }

@@ -25,6 +25,13 @@
 
 typedef struct RaTrees RaTrees;
 
+/* The categories that go right at a split, by their codes */
+typedef struct RaCodeSet
+{
+	uint32_t	n;
+	uint32_t	codes[];		/* at most INT32_MAX each */
+} RaCodeSet;
+
 /* A node as stored in model files.  Nodes are numbered by position in their tree; the root is 0. */
 typedef struct RaTreeNode
 {
@@ -36,6 +43,7 @@ typedef struct RaTreeNode
 	float		cover;			/* weight of the training data that reached the node */
 	bool		missing_left;	/* missing inputs go left */
 	bool		zero_missing;	/* 0 also counts as missing */
+	const RaCodeSet *set;		/* replaces "value" in a categorical split; else NULL */
 } RaTreeNode;
 
 typedef struct RaTree
@@ -48,7 +56,8 @@ typedef struct RaTree
 typedef enum RaArithmetic
 {
 	RA_TREES_FLOATS,			/* XGBoost: 32-bit inputs and sums */
-	RA_TREES_DOUBLES			/* LightGBM: 64-bit, and inputs near 0 count as 0 */
+	RA_TREES_DOUBLES,			/* LightGBM: 64-bit, and inputs near 0 count as 0 */
+	RA_TREES_PLAIN				/* 64-bit, with no special case */
 } RaArithmetic;
 
 typedef struct RaForest
@@ -67,6 +76,9 @@ typedef struct RaForest
  */
 extern RaTrees *ra_trees_build(const RaForest *forest, RaAllocate allocate, size_t *size,
 							   const char **fault);
+
+/* Do the trees split this input by categories? */
+extern bool ra_trees_by_category(const RaTrees *t, uint32_t input);
 
 /* Would the library accept this input?  NaN means a missing input. */
 extern bool ra_trees_takes(const RaTrees *t, double input);

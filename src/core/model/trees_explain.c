@@ -38,6 +38,7 @@ typedef struct Passed
 
 typedef struct Explanation
 {
+	const RaTrees *trees;
 	const Node *nodes;
 	const double *leaves;
 	const float *shares;
@@ -101,6 +102,7 @@ ra_trees_explain(const RaTrees *t, const double *inputs, double *contributions)
 	static const Passed not_asked = {1, {{1, 1, 1, 1}}};
 	Explanation e;
 
+	e.trees = t;
 	e.nodes = ARRAY_OF(t, Node, nodes);
 	e.leaves = ARRAY_OF(t, double, leaves);
 	e.shares = ARRAY_OF(t, float, shares);
@@ -132,7 +134,7 @@ static void
 explain_split(Explanation *e, const Node *node, Lanes *product)
 {
 	uint32_t	input = node->column / 2U;
-	uint32_t	right = node->rank < e->row[node->column];
+	uint32_t	right = goes_right(e->trees, node, e->row);
 	double		taken_share = e->shares[node->left + right];
 	double		other_share = e->shares[node->left + !right];
 	const Passed *before = e->passed[input];

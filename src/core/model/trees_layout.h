@@ -9,6 +9,10 @@
  *
  * The nodes of a tree are stored in breadth-first order, so siblings are adjacent, and the children
  * of the k-th split are the tree's nodes 2k + 1 and 2k + 2.  A leaf points to itself.
+ *
+ * For an input that is split by categories, the two entries of a row hold the halves of its code
+ * instead.  Trees with such splits are walked by separate code, which looks the code up in the
+ * node's sorted set.
  */
 #ifndef RA_CORE_TREES_LAYOUT_H
 #define RA_CORE_TREES_LAYOUT_H
@@ -16,6 +20,8 @@
 #include "core/model/trees.h"
 
 #define GROUP 8					/* number of trees that are walked together */
+#define MISSING_CODE UINT32_MAX
+#define INVALID_CODE (UINT32_MAX - 1)	/* in no set */
 #define LANES 4					/* quadrature points that are computed together */
 #define MAX_POINTS ((RA_TREES_MAX_DEPTH + 1) / 2)
 
@@ -47,6 +53,7 @@ typedef struct Input
 	uint32_t	thresholds;		/* index of its lowest threshold */
 	uint32_t	nthresholds;
 	bool		zero_missing;
+	bool		by_category;
 } Input;
 
 struct RaTrees
@@ -56,6 +63,7 @@ struct RaTrees
 	RaArithmetic arithmetic;
 	double		before;
 	double		after;
+	bool		has_sets;		/* is there a categorical split? */
 
 	/* quadrature points and weights, for explanations */
 	uint32_t	npoints;		/* a multiple of LANES */
@@ -70,6 +78,8 @@ struct RaTrees
 	size_t		nodes;			/* Node */
 	size_t		leaves;			/* double, by node */
 	size_t		shares;			/* float, by node: fraction of the parent's cover */
+	size_t		set_of;			/* uint32_t, by node if has_sets: index in "sets", or 0 */
+	size_t		sets;			/* uint32_t: for each set, its size and its ascending codes */
 };
 
 #define ARRAY_OF(t, type, array) ((type *) ((uintptr_t) (t) + (t)->array))
@@ -85,6 +95,27 @@ rank_among(const double *thresholds, uint32_t n, double x)
 	for (; n > 1; n -= n / 2)
 		rank += thresholds[rank + n / 2] <= x ? n / 2 : 0;
 	return rank + (thresholds[rank] <= x);
+}
+
+/* Does a row go right at this node?  For trees with or without categorical splits. */
+static inline bool
+goes_right(const RaTrees *t, const Node *node, const uint16_t *row)
+{
+	const Node *nodes = ARRAY_OF(t, Node, nodes);
+	uint32_t	set = t->has_sets ? ARRAY_OF(t, uint32_t, set_of)[node - nodes] : 0;
+	const uint32_t *codes;
+	uint32_t	code;
+	uint32_t	n;
+
+	if (set == 0)
+		return node->rank < row[node->column];
+	code = (uint32_t) row[node->column | 1U] << 16 | row[node->column & ~1U];
+	if (code == MISSING_CODE)
+		return node->column & 1U;
+	codes = ARRAY_OF(t, uint32_t, sets) + set;
+	for (n = *codes++; n > 1; n -= n / 2)
+		codes += codes[n / 2] <= code ? n / 2 : 0;
+	return n > 0 && *codes == code;
 }
 
 /* Convert inputs to a row of ranks.  "row" must have room for two entries per input. */

@@ -11,6 +11,8 @@
  * Sweeping.  A batch of rows visits every split of a tree, and each split advances the rows that
  * are currently at that node.  This is more work, but one AVX2 instruction handles 16 rows.  It is
  * faster unless the trees are very large or the rows are few.
+ *
+ * Trees with categorical splits are walked one at a time, with ordinary branches.
  */
 #include <math.h>
 #include <string.h>
@@ -35,6 +37,29 @@ ra_trees_takes(const RaTrees *t, double input)
 	return !isinf(t->arithmetic == RA_TREES_FLOATS ? (float) input : input);
 }
 
+bool
+ra_trees_by_category(const RaTrees *t, uint32_t input)
+{
+	return ARRAY_OF(t, Input, inputs)[input].by_category;
+}
+
+/* Put the codes of categorical inputs into a row.  Both libraries cut off a fraction. */
+static void
+put_codes(const RaTrees *t, const double *inputs, uint16_t *row)
+{
+	for (size_t i = 0; i < t->ninputs; i++)
+	{
+		double		x = t->arithmetic == RA_TREES_FLOATS ? (float) inputs[i] : trunc(inputs[i]);
+		uint32_t	code;
+
+		if (!ARRAY_OF(t, Input, inputs)[i].by_category)
+			continue;
+		code = isnan(x) ? MISSING_CODE : x >= 0 && x <= INT32_MAX ? (uint32_t) x : INVALID_CODE;
+		row[2 * i] = (uint16_t) code;
+		row[2 * i + 1] = (uint16_t) (code >> 16);
+	}
+}
+
 void
 ra_trees_row(const RaTrees *t, const double *inputs, uint16_t *row)
 {
@@ -49,13 +74,15 @@ ra_trees_row(const RaTrees *t, const double *inputs, uint16_t *row)
 
 		if (t->arithmetic == RA_TREES_FLOATS)
 			x = (float) x;
-		else if (fabs(x) <= NEXT_TO_ZERO)
+		else if (fabs(x) <= NEXT_TO_ZERO && t->arithmetic == RA_TREES_DOUBLES)
 			x = input->zero_missing ? NAN : 0;
 		missing = isnan(x) ? UINT16_MAX : 0;
 		rank = rank_among(thresholds + input->thresholds, input->nthresholds, x);
 		row[2 * i] = (uint16_t) rank;	/* NaN has rank 0 */
 		row[2 * i + 1] = (uint16_t) (rank | missing);
 	}
+	if (t->has_sets)
+		put_codes(t, inputs, row);
 }
 
 static inline uint32_t
@@ -99,6 +126,25 @@ walk_group(const RaTrees *t, const Tree *group, uint32_t depth, const uint16_t *
 	return t->arithmetic == RA_TREES_FLOATS ? sum : margin;
 }
 
+/* Like walk_group(), for trees with categorical splits */
+static double
+walk_group_with_sets(const RaTrees *t, const Tree *group, const uint16_t *row, double margin)
+{
+	const Node *nodes = ARRAY_OF(t, Node, nodes);
+
+	for (int k = 0; k < GROUP; k++)
+	{
+		uint32_t	at = group[k].root;
+		double		leaf;
+
+		while (nodes[at].left != at)
+			at = nodes[at].left + goes_right(t, &nodes[at], row);
+		leaf = ARRAY_OF(t, double, leaves)[at];
+		margin = t->arithmetic == RA_TREES_FLOATS ? (float) margin + (float) leaf : margin + leaf;
+	}
+	return margin;
+}
+
 static inline double
 finish_margin(const RaTrees *t, double margin)
 {
@@ -113,8 +159,12 @@ ra_trees_margin(const RaTrees *t, const double *inputs)
 	double		margin = t->before;
 
 	ra_trees_row(t, inputs, row);
-	for (uint32_t k = 0; k < t->ntrees; k += GROUP)
-		margin = walk_group(t, trees + k, depth_of(trees + k), row, margin);
+	if (t->has_sets)
+		for (uint32_t k = 0; k < t->ntrees; k += GROUP)
+			margin = walk_group_with_sets(t, trees + k, row, margin);
+	else
+		for (uint32_t k = 0; k < t->ntrees; k += GROUP)
+			margin = walk_group(t, trees + k, depth_of(trees + k), row, margin);
 	return finish_margin(t, margin);
 }
 
@@ -220,6 +270,12 @@ ra_trees_margins(const RaTrees *t, const double *inputs, uint32_t n, double *mar
 	{
 		uint32_t	depth = depth_of(group);
 
+		if (t->has_sets)
+		{
+			for (size_t i = 0; i < n; i++)
+				sums[i] = walk_group_with_sets(t, group, rows + i * width, sums[i]);
+			continue;
+		}
 #ifdef CAN_SWEEP
 		if (vectors && __builtin_cpu_supports("avx2") && sweeping_pays(group, depth, n))
 		{

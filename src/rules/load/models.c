@@ -8,10 +8,14 @@
 #include "postgres.h"
 
 #include "access/sysattr.h"
+#include "catalog/pg_type.h"
+#include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
 #include "utils/fmgroids.h"
+#include "utils/lsyscache.h"
 
 #include "features/eval/identity.h"
+#include "models/file.h"
 #include "models/shared.h"
 #include "rules/load/loader.h"
 #include "rules/load/models.h"
@@ -91,7 +95,12 @@ load_model(void *arg)
 
 	ra_loading_begin(fs, true, model->expr.id, model->expr.name);
 	foreach(lc, draft->row->inputs)
-		load_input(draft->loader, model, lfirst(lc), &model->inputs[foreach_current_index(lc)]);
+	{
+		int			i = foreach_current_index(lc);
+
+		load_input(draft->loader, model, lfirst(lc), &model->inputs[i]);
+		ra_model_check_type(model->compiled, i, model->inputs[i].category, lfirst(lc));
+	}
 }
 
 static char *
@@ -125,10 +134,7 @@ load_input(RaLoader *loader, RaModel *model, const char *text, RaInput *input)
 	if (model->lookup < 0)
 		model->lookup = ra_first_lookup(loader, expr);
 
-	/* strip the server's cast, which converts through text and is slower than the trees */
-	input->numeric = IsA(expr, FuncExpr) && ((FuncExpr *) expr)->funcid == F_FLOAT8_NUMERIC;
-	if (input->numeric)
-		expr = linitial(((FuncExpr *) expr)->args);
+	expr = ra_input_prepare(input, expr, rs->fs.cxt);
 	input->text = MemoryContextStrdup(rs->fs.cxt, text);
 	input->expr = ra_compile(loader, expr, &rs->nature);
 	ra_add_lookups(rs, input->expr, &model->lookups);
@@ -137,6 +143,24 @@ load_input(RaLoader *loader, RaModel *model, const char *text, RaInput *input)
 	model->features = bms_join(model->features, ra_features_used(rs, input->expr));
 	model->columns = bms_add_members(model->columns, columns);
 	MemoryContextSwitchTo(old);
+}
+
+Node *
+ra_input_prepare(RaInput *input, Node *parsed, MemoryContext cxt)
+{
+	input->category = exprType(parsed) != FLOAT8OID;
+	if (input->category)
+	{
+		Oid			function;
+		bool		varlena;
+
+		getTypeOutputInfo(exprType(parsed), &function, &varlena);
+		fmgr_info_cxt(function, &input->output, cxt);
+	}
+
+	/* strip the server's cast, which converts through text and is slower than the trees */
+	input->numeric = IsA(parsed, FuncExpr) && ((FuncExpr *) parsed)->funcid == F_FLOAT8_NUMERIC;
+	return input->numeric ? linitial(((FuncExpr *) parsed)->args) : parsed;
 }
 
 Bitmapset *

@@ -20,6 +20,8 @@ typedef struct RaInput
 	char	   *text;
 	ExprState  *expr;
 	bool		numeric;		/* expr returns numeric, not double precision */
+	bool		category;		/* expr returns no number, and the model gets its text */
+	FmgrInfo	output;			/* output function of a category's type */
 } RaInput;
 
 typedef struct RaModel
@@ -50,6 +52,16 @@ ra_model_at(const RaRuleSet *rs, int slot)
 {
 	return slot >= rs->fs.nfeatures ? &rs->models[slot - rs->fs.nfeatures] : NULL;
 }
+
+/*
+ * Record in *input how to convert the results of an expression of kind RA_EXPR_INPUT, and return
+ * the expression to compile.  cxt must live as long as *input.
+ */
+extern Node *ra_input_prepare(RaInput *input, Node *parsed, MemoryContext cxt);
+
+/* Convert a non-null result of an input's expression, depending on input->category */
+extern double ra_input_number(const RaInput *input, Datum value);
+extern char *ra_input_text(RaInput *input, Datum value);
 
 /* Return the indexes of the models that a compiled expression uses */
 extern Bitmapset *ra_models_used(const RaRuleSet *rs, const ExprState *expr);

@@ -19,6 +19,7 @@
 #include "executor/spi.h"
 #include "funcapi.h"
 #include "miscadmin.h"
+#include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
@@ -29,6 +30,8 @@
 
 #include "features/columns.h"
 #include "features/eval/identity.h"
+#include "models/file.h"
+#include "models/shared.h"
 #include "rules/load/load.h"
 #include "rules/parse/checks.h"
 #include "rules/parse/reason.h"
@@ -37,6 +40,7 @@ PG_FUNCTION_INFO_V1(ra_columns);
 PG_FUNCTION_INFO_V1(ra_sample);
 PG_FUNCTION_INFO_V1(ra_check_condition);
 PG_FUNCTION_INFO_V1(ra_check_input);
+PG_FUNCTION_INFO_V1(ra_check_input_types);
 PG_FUNCTION_INFO_V1(ra_check_reason);
 PG_FUNCTION_INFO_V1(ra_uses_feature);
 PG_FUNCTION_INFO_V1(ra_entity_index);
@@ -60,6 +64,7 @@ typedef struct RaSample
 	bool		isnull;
 } RaSample;
 
+static char *fetch_content(void *arg);
 static Datum check_expression(FunctionCallInfo fcinfo, RaExprKind kind);
 static void take_sample(void *arg);
 static void find_use(void *arg);
@@ -176,6 +181,45 @@ Datum
 ra_check_input(PG_FUNCTION_ARGS)
 {
 	return check_expression(fcinfo, RA_EXPR_INPUT);
+}
+
+/*
+ * risk_alert_internal._check_input_types(stream_id int, inputs text[], content text, owner oid,
+ * digest text): check that the canonical inputs are text where the model's file has categories of
+ * text, and numbers elsewhere
+ */
+Datum
+ra_check_input_types(PG_FUNCTION_ARGS)
+{
+	RaChecking	check;
+	const RaCompiledModel *model;
+	Oid			owner = PG_GETARG_OID(3);
+	Datum	   *inputs;
+	int			n;
+
+	deconstruct_array(PG_GETARG_ARRAYTYPE_P(1), TEXTOID, -1, false, TYPALIGN_INT, &inputs, NULL,
+					  &n);
+	model = ra_model_use(text_to_cstring(PG_GETARG_TEXT_PP(4)), CurrentMemoryContext, fetch_content,
+						 fcinfo);
+	ra_check_begin(&check, PG_GETARG_INT32(0), "pg_catalog, pg_temp", owner);
+	for (int i = 0; i < Min(n, (int) model->ninputs); i++)
+	{
+		char	   *source = TextDatumGetCString(inputs[i]);
+		Node	   *expr = ra_expr_parse(&check.names, source, RA_EXPR_INPUT, owner);
+
+		ra_model_check_type(model, i, exprType(expr) != FLOAT8OID, source);
+	}
+	ra_check_end(&check);
+	PG_RETURN_VOID();
+}
+
+/* Return the model's file, which is needed only if no process has compiled it yet */
+static char *
+fetch_content(void *arg)
+{
+	FunctionCallInfo fcinfo = arg;
+
+	return text_to_cstring(PG_GETARG_TEXT_PP(2));
 }
 
 static Datum

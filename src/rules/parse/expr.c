@@ -84,6 +84,7 @@ const char *const ra_expr_kinds[] = {
 	[RA_EXPR_ORDER] = "an order"
 };
 
+static bool is_number(Oid type);
 static Node *parse_raw(const char *text, const char *what, ParseState *pstate);
 static List *parse_order(const RaNames *names, const char *text, Oid owner);
 static List *parse_entity(const RaNames *names, const char *text, Oid owner);
@@ -176,7 +177,9 @@ ra_expr_parse_adapted(const RaNames *names, const char *text, RaExprKind kind, O
 		adapt(&raw, arg);
 	old_calls = ra_old_list_calls(raw);
 	expr = transform(&cxt, raw);
-	if (kind != RA_EXPR_VALUE)
+	if (kind == RA_EXPR_INPUT && !is_number(exprType(expr)))
+		assign_expr_collations(cxt.pstate, expr);
+	else if (kind != RA_EXPR_VALUE)
 		expr = as_type(&cxt, expr, kind == RA_EXPR_AMOUNT ? NUMERICOID :
 					   kind == RA_EXPR_INPUT ? FLOAT8OID : BOOLOID);
 	ra_resolve_list_calls(expr, old_calls);
@@ -270,6 +273,15 @@ is_of_event(const RaExprContext *cxt)
 	return cxt->kind == RA_EXPR_CONDITION || cxt->kind == RA_EXPR_INPUT;
 }
 
+/* Does a model get values of this type as numbers?  Those of other types are categories. */
+static bool
+is_number(Oid type)
+{
+	Oid			wanted = FLOAT8OID;
+
+	return getBaseType(type) == BOOLOID || can_coerce_type(1, &type, &wanted, COERCION_ASSIGNMENT);
+}
+
 static Node *
 as_type(const RaExprContext *cxt, Node *expr, Oid wanted)
 {
@@ -277,7 +289,7 @@ as_type(const RaExprContext *cxt, Node *expr, Oid wanted)
 	int			location = exprLocation(expr);
 
 	/* models have 1 for true */
-	if (type == BOOLOID && wanted == FLOAT8OID)
+	if (getBaseType(type) == BOOLOID && wanted == FLOAT8OID)
 	{
 		expr = coerce_to_target_type(cxt->pstate, expr, type, INT4OID, -1, COERCION_EXPLICIT,
 									 COERCE_IMPLICIT_CAST, -1);

@@ -24,7 +24,7 @@
 typedef enum RaExprKind
 {
 	RA_EXPR_CONDITION,			/* of a rule: columns, features and models */
-	RA_EXPR_INPUT,				/* of a model: columns and features, of type float8 */
+	RA_EXPR_INPUT,				/* of a model: columns and features; float8 if it is a number */
 	RA_EXPR_VALUE,				/* what a feature aggregates: columns only */
 	RA_EXPR_FILTER,				/* of a feature: columns only */
 	RA_EXPR_LABEL,				/* of a backtest: columns only */

@@ -1,6 +1,6 @@
 /*
  * predict.c
- *	  Computes model predictions from an event's columns and features; risk_alert.predict().
+ *	  Computes predictions from an event's columns and features; predict() and predict_rows().
  *
  * If an input fails or is infinite, the model has no prediction for that event.  Each rule that
  * uses the model then fails with the model's error, so that error counters, suspension and
@@ -11,9 +11,12 @@
 #include "catalog/pg_type.h"
 #include "executor/executor.h"
 #include "funcapi.h"
+#include "miscadmin.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/float.h"
+#include "utils/jsonb.h"
+#include "utils/memutils.h"
 #include "utils/varlena.h"
 
 #include "arguments.h"
@@ -21,10 +24,12 @@
 #include "core/decimal.h"
 #include "features/eval/identity.h"
 #include "guc.h"
+#include "models/file.h"
 #include "rules/api/assess.h"
 #include "rules/load/models.h"
 
 PG_FUNCTION_INFO_V1(ra_predict);
+PG_FUNCTION_INFO_V1(ra_predict_rows);
 
 static void take_inputs(RaRuleSet *rs, RaModel *model, int place);
 static void try_inputs(RaRuleSet *rs, RaModel *model, double *values, RaFailure *failure);
@@ -32,6 +37,7 @@ static void compute_inputs(RaRuleSet *rs, RaModel *model, double *values);
 static double numeric_as_double(Datum value);
 static void check_inputs(const RaModel *model, const double *values);
 static int	compare_contributions(const void *a, const void *b);
+static void read_row(const RaModel *model, const JsonbValue *row, double *inputs);
 static const RaModel *find_model(const char *stream, const char *name);
 
 void
@@ -90,11 +96,16 @@ compute_inputs(RaRuleSet *rs, RaModel *model, double *values)
 	ra_evaluation_begin(&rs->fs, &model->expr);
 	for (uint32 i = 0; i < model->compiled->ninputs; i++)
 	{
+		RaInput    *input = &model->inputs[i];
 		bool		isnull;
-		Datum		value = ExecEvalExpr(model->inputs[i].expr, econtext, &isnull);
+		Datum		value = ExecEvalExpr(input->expr, econtext, &isnull);
 
-		values[i] = isnull ? get_float8_nan() :
-			model->inputs[i].numeric ? numeric_as_double(value) : DatumGetFloat8(value);
+		if (isnull)
+			values[i] = get_float8_nan();
+		else if (input->category)
+			values[i] = ra_model_encode(model->compiled, (int) i, ra_input_text(input, value));
+		else
+			values[i] = ra_input_number(input, value);
 	}
 	check_inputs(model, values);
 	ra_evaluation_end();
@@ -112,6 +123,18 @@ numeric_as_double(Datum value)
 	if (ra_decimal_to_double(VARDATA_ANY(number), VARSIZE_ANY_EXHDR(number), &result))
 		return result;
 	return DatumGetFloat8(DirectFunctionCall1(numeric_float8, value));
+}
+
+double
+ra_input_number(const RaInput *input, Datum value)
+{
+	return input->numeric ? numeric_as_double(value) : DatumGetFloat8(value);
+}
+
+char *
+ra_input_text(RaInput *input, Datum value)
+{
+	return OutputFunctionCall(&input->output, value);
 }
 
 static void
@@ -234,6 +257,86 @@ ra_predict(PG_FUNCTION_ARGS)
 	values[0] = Float8GetDatum(margin);
 	values[1] = Float8GetDatum(ra_model_probability(model->compiled, margin));
 	PG_RETURN_DATUM(HeapTupleGetDatum(heap_form_tuple(BlessTupleDesc(desc), values, nulls)));
+}
+
+/* predict_rows(stream text, model text, rows jsonb): row_number, margin, probability */
+Datum
+ra_predict_rows(PG_FUNCTION_ARGS)
+{
+	ReturnSetInfo *result = (ReturnSetInfo *) fcinfo->resultinfo;
+	const RaModel *model;
+	Jsonb	   *rows;
+	double	   *inputs;
+	MemoryContext row_cxt;
+	MemoryContext old;
+
+	ra_refuse_null(fcinfo, 0, "stream");
+	ra_refuse_null(fcinfo, 1, "model");
+	ra_refuse_null(fcinfo, 2, "rows");
+	rows = PG_GETARG_JSONB_P(2);
+	InitMaterializedSRF(fcinfo, 0);
+	model = find_model(text_to_cstring(PG_GETARG_TEXT_PP(0)),
+					   text_to_cstring(PG_GETARG_TEXT_PP(1)));
+	if (!JB_ROOT_IS_ARRAY(rows) || JB_ROOT_IS_SCALAR(rows))
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("rows must be a JSON array"),
+				 errhint("Pass one array for each row, as in [[12.5, \"AT\"], [80, null]].")));
+	inputs = palloc(model->compiled->ninputs * sizeof(double));
+	row_cxt = AllocSetContextCreate(CurrentMemoryContext, "risk_alert row", ALLOCSET_DEFAULT_SIZES);
+	old = MemoryContextSwitchTo(row_cxt);
+	for (uint32 i = 0; i < JB_ROOT_COUNT(rows); i++)
+	{
+		Datum		values[3] = {Int64GetDatum((int64) i + 1)};
+		bool		nulls[3] = {false};
+		double		margin;
+
+		CHECK_FOR_INTERRUPTS();
+		read_row(model, getIthJsonbValueFromContainer(&rows->root, i), inputs);
+		check_inputs(model, inputs);
+		margin = ra_model_margin(model->compiled, inputs);
+		values[1] = Float8GetDatum(margin);
+		values[2] = Float8GetDatum(ra_model_probability(model->compiled, margin));
+		tuplestore_putvalues(result->setResult, result->setDesc, values, nulls);
+		MemoryContextReset(row_cxt);
+	}
+	MemoryContextSwitchTo(old);
+	MemoryContextDelete(row_cxt);
+	return (Datum) 0;
+}
+
+/* Convert a JSON array of input values to the numbers that the model gets */
+static void
+read_row(const RaModel *model, const JsonbValue *row, double *inputs)
+{
+	int			n = (int) model->compiled->ninputs;
+
+	if (row->type != jbvBinary || !JsonContainerIsArray(row->val.binary.data) ||
+		JsonContainerSize(row->val.binary.data) != n)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("each row must be an array of the model's %d inputs", n),
+				 errhint("The view risk_alert.models lists them. null is a missing one.")));
+	for (int i = 0; i < n; i++)
+	{
+		const JsonbValue *value = getIthJsonbValueFromContainer(row->val.binary.data, i);
+
+		if (value->type == jbvBinary)
+			ereport(ERROR,
+					(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+					 errmsg("input %d of a row is an array or an object", i + 1),
+					 errhint("Pass a number, a string, a boolean or null.")));
+		if (value->type != jbvNull)
+			ra_model_check_type(model->compiled, i, value->type == jbvString,
+								model->inputs[i].text);
+		if (value->type == jbvString)
+			inputs[i] = ra_model_encode(model->compiled, i,
+										pnstrdup(value->val.string.val, value->val.string.len));
+		else if (value->type == jbvNumeric)
+			inputs[i] = numeric_as_double(NumericGetDatum(value->val.numeric));
+		else
+			inputs[i] = value->type == jbvBool ? (double) value->val.boolean : get_float8_nan();
+	}
 }
 
 /* Find a model by "name" or "name@version", first literally and then as an SQL identifier */

@@ -1,0 +1,215 @@
+/*
+ * model_pandas.c
+ *	  Assigns the lists of LightGBM's pandas_categorical to the model's inputs.
+ *
+ * The file has one list for each categorical column of the data frame, in column order, but does
+ * not say which columns these were.  feature_infos tells what training saw of each input: a list of
+ * codes, a range of numbers (also for an ordered category), or nothing if the input was of no use.
+ *
+ * Each pair of a list and an input gets a rating, and dynamic programming finds the assignments in
+ * column order with the highest sum.  If these differ for an input that matters, the file is
+ * refused.
+ */
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/model/model_read.h"
+
+/* Ratings.  One pair with a higher rating outweighs any number of pairs with a lower one. */
+#define IMPOSSIBLE	(-(1 << 30))
+#define FITS		0			/* whole numbers within the list's codes */
+#define USELESS		1			/* nothing is known of the input */
+#define SAME_RANGE	(RA_MODEL_MAX_INPUTS + 1)	/* numbers from the first code to the last */
+#define CODES		(SAME_RANGE * SAME_RANGE)	/* categorical, with codes that the list has */
+
+#define HINT "Train it with unordered categories, or with the codes of ordered ones as numbers."
+
+/* What training saw of an input */
+typedef struct Seen
+{
+	bool		useless;
+	bool		categorical;
+	double		min;
+	double		max;
+} Seen;
+
+static bool read_text_infos(const RaModelReader *r, const char *line, Seen *seen);
+static bool read_json_infos(const RaModelReader *r, const char *object, Seen *seen);
+static bool assign_lists(const RaModelReader *r, const Seen *seen, const RaCategoryList *lists,
+						 size_t nlists, RaCategoryList *by_input);
+
+bool
+ra_read_pandas(const RaModelReader *r, const char *array, const char *infos, bool json)
+{
+	const char *asked = ra_json_member(r->options, "categories");
+	size_t		ninputs = r->file->model->ninputs;
+	size_t		nlists = ra_json_length(array);
+	RaCategoryList *lists;
+	RaCategoryList *list;
+	Seen	   *seen;
+
+	/* version 0.2 accepted only files without sets, and ignored their lists */
+	if (nlists == 0 || (*r->ncodes == 0 && (asked == NULL || *asked != 't')))
+		return ra_read_encodings(r, NULL);
+	if (nlists > ninputs)
+		return ra_read_wrong(r, "pandas_categorical", array);
+	list = lists = ra_read_allocate(r, (nlists + ninputs) * sizeof(RaCategoryList));
+	seen = ra_read_allocate(r, ninputs * sizeof(Seen));
+	if (lists == NULL || seen == NULL)
+		return false;
+	for (const char *at = array; ra_json_next(&at, NULL); at = ra_json_skip(at))
+		if (!ra_read_category_list(r, "pandas_categorical", at, list++))
+			return false;
+	return (json ? read_json_infos(r, infos, seen) : read_text_infos(r, infos, seen)) &&
+		assign_lists(r, seen, lists, nlists, lists + nlists) &&
+		ra_read_encodings(r, lists + nlists);
+}
+
+/* Read one word for each input: "none", "[min:max]" or "code:code:code" */
+static bool
+read_text_infos(const RaModelReader *r, const char *line, Seen *seen)
+{
+	const char *at = line;
+
+	if (line == NULL)
+		return ra_read_wrong(r, "feature_infos", NULL);
+	for (Seen *last = seen + r->file->model->ninputs; seen < last; seen++)
+	{
+		const char *end;
+
+		at += strspn(at, " \t");
+		end = at + strcspn(at, " \t\r\n");
+		if (at == end)
+			return ra_read_wrong(r, "feature_infos", line);
+		*seen = (Seen) {*at == 'n', *at != 'n' && *at != '[', INFINITY, -INFINITY};
+		for (at += *at == '['; !seen->useless && at < end;)
+		{
+			char	   *after;
+			double		x = strtod(at, &after);
+
+			if (after == at || after > end)
+				return ra_read_wrong(r, "feature_infos", line);
+			seen->min = fmin(seen->min, x);
+			seen->max = fmax(seen->max, x);
+			at = after + (after < end);
+		}
+		at = end;
+	}
+	return true;
+}
+
+/* Read an object that has a member for each useful input, in the order of the inputs */
+static bool
+read_json_infos(const RaModelReader *r, const char *object, Seen *seen)
+{
+	static const char *const names[] = {"min_value", "max_value", "values"};
+	uint32_t	n = r->file->model->ninputs;
+	uint32_t	i;
+	const char *key;
+
+	if (object == NULL || *object != '{')
+		return ra_read_wrong(r, "feature_infos", object);
+	for (i = 0; i < n; i++)
+		seen[i].useless = true;
+	i = 0;
+	for (const char *at = object; ra_json_next(&at, &key); at = ra_json_skip(at), i++)
+	{
+		const char *name = ra_read_string(r, "feature_infos", key);
+		const char *members[3];
+
+		while (name != NULL && i < n && strcmp(r->file->names[i], name) != 0)
+			i++;
+		if (name == NULL || i == n)
+			return ra_read_wrong(r, "feature_infos", key);
+		ra_json_members(at, 3, names, members);
+		seen[i].useless = false;
+		seen[i].categorical = ra_json_length(members[2]) > 0;
+		if (!ra_read_double(r, names[0], &members[0], &seen[i].min) ||
+			!ra_read_double(r, names[1], &members[1], &seen[i].max))
+			return false;
+	}
+	return true;
+}
+
+/* Rate the assumption that an input had this list of categories */
+static int32_t
+rate(const Seen *seen, const RaCategoryList *list)
+{
+	if (seen->useless)
+		return USELESS;
+	if (!(seen->max < list->n))
+		return IMPOSSIBLE;
+	if (seen->categorical)
+		return CODES;
+	if (seen->min < 0 || seen->min != floor(seen->min) || seen->max != floor(seen->max))
+		return IMPOSSIBLE;
+	return seen->min == 0 && seen->max == list->n - 1 ? SAME_RANGE : FITS;
+}
+
+static inline int32_t
+add_ratings(int32_t a, int32_t b)
+{
+	return a == IMPOSSIBLE || b == IMPOSSIBLE ? IMPOSSIBLE : a + b;
+}
+
+/* Fill by_input with each input's list */
+static bool
+assign_lists(const RaModelReader *r, const Seen *seen, const RaCategoryList *lists, size_t nlists,
+			 RaCategoryList *by_input)
+{
+	size_t		ninputs = r->file->model->ninputs;
+	size_t		width = nlists + 1;
+
+	/* best[i * width + k] is the highest sum for the lists from k on and the inputs from i on */
+	int32_t    *best = ra_read_allocate(r, (ninputs + 1) * width * sizeof(int32_t));
+
+	/* reached[k]: does a best assignment give exactly k lists to the inputs so far? */
+	bool		reached[RA_MODEL_MAX_INPUTS + 1] = {true};
+
+	if (best == NULL)
+		return false;
+	for (size_t k = 0; k < nlists; k++)
+		best[ninputs * width + k] = IMPOSSIBLE;
+	for (size_t i = ninputs; i-- > 0;)
+	{
+		for (size_t k = 0; k < nlists; k++)
+		{
+			const int32_t *next = &best[(i + 1) * width + k];
+			int32_t		taken = add_ratings(rate(&seen[i], &lists[k]), next[1]);
+
+			best[i * width + k] = taken > next[0] ? taken : next[0];
+		}
+	}
+	if (best[0] == IMPOSSIBLE)
+		return ra_read_refuse(r, RA_MODEL_DAMAGED, NULL,
+							  "Its \"pandas_categorical\" does not fit its \"feature_infos\".");
+
+	for (size_t i = 0; i < ninputs; i++)
+	{
+		bool		without = false;
+		int			choices = 0;
+
+		for (size_t k = width; k-- > 0;)
+		{
+			const int32_t *next = &best[(i + 1) * width + k];
+			int32_t		sum = best[i * width + k];
+
+			if (reached[k] && k < nlists && add_ratings(rate(&seen[i], &lists[k]), next[1]) == sum)
+			{
+				by_input[i] = lists[k];
+				reached[k + 1] = true;
+				choices++;
+			}
+			reached[k] = reached[k] && next[0] == sum;
+			without |= reached[k];
+		}
+		if (seen[i].useless)
+			by_input[i] = (RaCategoryList) {.kind = RA_INPUT_IGNORED};
+		else if (choices + without > 1)
+			return ra_read_refuse(r, RA_MODEL_UNSUPPORTED, HINT,
+								  "It does not tell which of its lists of categories, if any, "
+								  "belongs to input \"%.63s\".", r->file->names[i]);
+	}
+	return true;
+}

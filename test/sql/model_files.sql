@@ -1,0 +1,81 @@
+--
+-- Categories, calibration and the format "trees", with small models whose answers are worked out by hand.
+-- test/unit/test_model.c compares the arithmetic with the libraries.
+--
+\set SHOW_CONTEXT never
+SET client_min_messages = warning;
+CREATE SCHEMA mf;
+SET search_path = mf;
+CREATE TYPE land AS ENUM ('AT', 'DE', 'US');
+CREATE TABLE sale (id int PRIMARY KEY, at timestamptz NOT NULL DEFAULT '2026-01-01Z', country land, mcc int);
+SELECT risk_alert.watch('sale', event_time => 'at');
+INSERT INTO sale (id, country, mcc) VALUES (1, 'AT', 5411), (2, 'DE', 7995), (3, 'US', 1), (4, NULL, NULL);
+
+-- The first tree gives 1 for DE, else -1; a missing country goes with DE.  The second gives 2 for 7995, else 0.
+CREATE FUNCTION xgboost(attributes jsonb DEFAULT '{}') RETURNS jsonb LANGUAGE sql AS $$
+SELECT format('{"version": [3, 1, 0], "learner": {"attributes": %s, "feature_names": ["country", "mcc"],
+	"learner_model_param": {"base_score": "[5E-1]", "num_feature": "2"}, "objective": {"name": "binary:logistic"},
+	"gradient_booster": {"name": "gbtree", "model": {
+		"cats": {"enc": [{"offsets": [0, 2, 4], "values": [65, 84, 68, 69]}, {"type": 15, "values": [5411, 7995]}]},
+		"trees": [{%s, "split_indices": [0, 0, 0], "split_conditions": [0, -1, 1], "default_left": [0, 0, 0]},
+		          {%2$s, "split_indices": [1, 0, 0], "split_conditions": [0, 0, 2], "default_left": [1, 0, 0]}]}}}}',
+	attributes, '"left_children": [1, -1, -1], "right_children": [2, -1, -1], "sum_hessian": [2, 1, 1],
+	"split_type": [1, 0, 0], "categories": [1], "categories_nodes": [0], "categories_segments": [0],
+	"categories_sizes": [1]')::jsonb $$;
+
+-- claim: an input takes the column's own value, and an unseen one is missing
+SELECT risk_alert.load_model('sale', 'm', xgboost(), points => 100);
+SELECT event_key, round(ln(probability / (1 - probability))) AS margin, inputs FROM risk_alert.backtest_models('sale') ORDER BY 1;
+SELECT row_number, margin FROM risk_alert.predict_rows('sale', 'm@1', '[["AT", 5411], ["DE", 7995], ["US", 1], [null, null]]');
+SELECT margin FROM risk_alert.predict('sale', 'm', '{1, 7995}');
+SELECT * FROM risk_alert.explain_event('sale', '2') e WHERE e::text ~ 'input \d';
+SELECT risk_alert.risk_score(ROW(5, '2026-01-02Z', 'AT', 5411)::sale), risk_alert.risk_score(ROW(5, '2026-01-02Z', 'DE', 7995)::sale);
+
+-- claim: text is never taken for a number, nor a number for text
+SELECT risk_alert.load_model('sale', 'other', xgboost(), inputs => '{id, mcc}');
+SELECT risk_alert.load_model('sale', 'other', xgboost(), inputs => '{country, mcc::text}');
+SELECT * FROM risk_alert.predict_rows('sale', 'm', '[[1, 5411]]');
+SELECT * FROM risk_alert.predict_rows('sale', 'm', '[["AT"]]');
+SELECT * FROM risk_alert.predict_rows('sale', 'm', '[["AT", []]]');
+SELECT * FROM risk_alert.predict_rows('sale', 'm', '1');
+
+-- claim: a file that has only codes says so, and so do inputs in another order, also among expressions
+SELECT risk_alert.load_model('sale', 'codes', xgboost() #- '{learner,gradient_booster,model,cats}',
+	inputs => ARRAY['mcc % 2', $$country = 'DE'$$]);
+SELECT risk_alert.load_model('sale', 'm', xgboost(), inputs => ARRAY['upper(country::text)', 'mcc + 0']);
+
+-- claim: a classifier of scikit-learn stops at its best round; a file that was stored without that option does not
+SELECT risk_alert.load_model('sale', 'early', xgboost('{"best_iteration": "0", "scikit_learn": "{}"}'));
+SELECT margin FROM risk_alert.predict_rows('sale', 'early', '[["DE", 7995]]');
+SELECT trees FROM risk_alert_internal._read_model(xgboost('{"best_iteration": "0", "scikit_learn": "{}"}')::text);
+
+-- claim: calibration changes the probability and not the margin, and travels with an export
+SELECT risk_alert.load_model('sale', 'sigmoid', xgboost(), calibration => '{"method": "sigmoid", "a": -2, "b": 6, "of": "margin"}');
+SELECT risk_alert.load_model('sale', 'isotonic', xgboost(), calibration => '{"method": "isotonic", "x": [0, 2], "y": [0.25, 0.75], "of": "margin"}');
+SELECT risk_alert.export_rules('sale') AS exported \gset
+SELECT risk_alert.unwatch('sale');
+SELECT risk_alert.watch('sale', event_time => 'at');
+\set ECHO none
+:exported
+\set ECHO all
+SELECT model, trees, calibration FROM risk_alert.models WHERE stream = 'sale' ORDER BY 1;
+SELECT * FROM risk_alert.predict_rows('sale', 'sigmoid', '[["DE", 7995]]');
+SELECT * FROM risk_alert.predict_rows('sale', 'isotonic', '[["AT", 5411], ["DE", 5411], ["DE", 7995]]');
+SELECT risk_alert.load_model('sale', 'other', xgboost(), calibration => '{"method": "beta"}');
+SELECT risk_alert.load_model('sale', 'other', xgboost(), calibration => '{"method": "sigmoid", "a": 1, "b": 0, "on": "margin"}');
+SELECT risk_alert.load_model('sale', 'other', xgboost(), calibration => '{"method": "isotonic", "x": [1, 0], "y": [0, 1]}');
+
+-- claim: in the format "trees", an input equal to the threshold goes left, however close to 0 both are
+SELECT risk_alert.load_model('sale', 'forest', format => 'trees', definition => '{"format": "trees", "version": 1,
+	"features": ["mcc"], "inputs": "float64", "base": 0, "link": "isolation", "trees": [{"left": [1, -1, -1], "right": [2, -1, -1],
+	"feature": [0, 0, 0], "threshold": [1e-40, 0, 0], "missing_left": [true, false, false], "value": [0, -2, -1], "cover": [2, 1, 1]}]}');
+SELECT * FROM risk_alert.predict_rows('sale', 'forest', '[[1e-40], [2e-40], [null], [true]]');
+
+-- claim: a file of another kind is called by its name
+SELECT risk_alert.load_model('sale', 'other', 'CBM1\000\001'::bytea);
+SELECT risk_alert.load_model('sale', 'other', '{"features_info": {}, "oblivious_trees": []}');
+SELECT risk_alert.load_model('sale', 'other', '\x08081208736b6c326f6e6e78'::bytea);
+SELECT risk_alert.load_model('sale', 'other', '\x785e0102'::bytea);
+
+SELECT risk_alert.unwatch('sale');
+DROP SCHEMA mf CASCADE;
