@@ -37,6 +37,8 @@ static bool reads_all_rows(Oid relid);
 static char *texts_to_resolve(const RaBacktest *test);
 static ExprState *compile_expression(RaBacktest *test, const char *source, RaExprKind kind,
 									 Node **parsed);
+static Node *parse_expression(RaBacktest *test, const char *source, RaExprKind kind,
+							  RaNames *names);
 static bool is_plain(const ExprState *expr);
 static ExprState *compile_stream_label(RaBacktest *test, Node **parsed);
 
@@ -80,12 +82,18 @@ ra_backtest_begin(RaBacktest *test, FunctionCallInfo fcinfo, const char *stream,
 void
 ra_backtest_read_label(RaBacktest *test, FunctionCallInfo fcinfo, int label)
 {
+	if (label + 2 < PG_NARGS() && !PG_ARGISNULL(label + 2))
+		test->amount_text = text_to_cstring(PG_GETARG_TEXT_PP(label + 2));
+	ra_backtest_read_label_only(test, fcinfo, label);
+}
+
+void
+ra_backtest_read_label_only(RaBacktest *test, FunctionCallInfo fcinfo, int label)
+{
 	if (!PG_ARGISNULL(label))
 		test->label_text = text_to_cstring(PG_GETARG_TEXT_PP(label));
 	if (!PG_ARGISNULL(label + 1))
 		test->delay = PG_GETARG_INTERVAL_P(label + 1);
-	if (label + 2 < PG_NARGS() && !PG_ARGISNULL(label + 2))
-		test->amount_text = text_to_cstring(PG_GETARG_TEXT_PP(label + 2));
 	use_stream_label(test);
 }
 
@@ -195,6 +203,22 @@ ra_backtest_condition(RaBacktest *test, const char *source)
 }
 
 void
+ra_backtest_input(RaBacktest *test, char *source, int number, RaInput *input)
+{
+	RaNames		names;
+	Node	   *parsed = parse_expression(test, source, RA_EXPR_INPUT, &names);
+	int			level = ra_settings_enter();	/* planning evaluates constant parts */
+
+	input->text = source;
+	parsed = ra_input_prepare(input, parsed, test->cxt);
+	input->expr = ra_condition_compile(test->history.rs, &names, parsed);
+	input->expr = ra_inputs_add(&test->history.inputs, test->history.rs, input->expr,
+								psprintf("input %d", number));
+	ra_settings_leave(level);
+	table_close(names.rel, NoLock);
+}
+
+void
 ra_backtest_compile_label(RaBacktest *test)
 {
 	Node	   *label;
@@ -252,27 +276,39 @@ compile_stream_label(RaBacktest *test, Node **parsed)
 	return state;
 }
 
-/* Parse and compile an expression, and have the replay also read the uncaptured columns it uses */
 static ExprState *
 compile_expression(RaBacktest *test, const char *source, RaExprKind kind, Node **parsed)
 {
-	RaFeatureSet *fs = &test->history.rs->fs;
 	RaNames		names;
 	ExprState  *state;
-	Bitmapset  *captured = NULL;
 
-	ra_check_row_security(fs->relid);
-	ra_names_load(ra_read_stream(fs->stream_id, NULL), test->features, &names);
-	names.references = fs->references;	/* those of the version that is tested */
-	names.nreferences = fs->nreferences;
-	*parsed = ra_expr_parse(&names, source, kind, GetUserId());
-	for (int i = 0; i < fs->ncaptured; i++)
-		captured = bms_add_member(captured, fs->captured[i]);
-	test->history.columns = bms_union(test->history.columns,
-									  bms_difference(ra_expr_columns(*parsed, NULL), captured));
+	*parsed = parse_expression(test, source, kind, &names);
 	state = ra_condition_compile(test->history.rs, &names, *parsed);
 	table_close(names.rel, NoLock);
 	return state;
+}
+
+/*
+ * Parse an expression, and have the replay also read the uncaptured columns it uses.  The caller
+ * closes names->rel.
+ */
+static Node *
+parse_expression(RaBacktest *test, const char *source, RaExprKind kind, RaNames *names)
+{
+	RaFeatureSet *fs = &test->history.rs->fs;
+	Bitmapset  *captured = NULL;
+	Node	   *parsed;
+
+	ra_check_row_security(fs->relid);
+	ra_names_load(ra_read_stream(fs->stream_id, NULL), test->features, names);
+	names->references = fs->references; /* those of the version that is tested */
+	names->nreferences = fs->nreferences;
+	parsed = ra_expr_parse(names, source, kind, GetUserId());
+	for (int i = 0; i < fs->ncaptured; i++)
+		captured = bms_add_member(captured, fs->captured[i]);
+	test->history.columns = bms_union(test->history.columns,
+									  bms_difference(ra_expr_columns(parsed, NULL), captured));
+	return parsed;
 }
 
 

@@ -11,6 +11,7 @@
 #include "nodes/execnodes.h"
 
 #include "backtest/replay.h"
+#include "rules/load/models.h"
 #include "rules/parse/expr.h"
 
 typedef struct RaBacktest
@@ -55,18 +56,22 @@ extern char *ra_backtest_stream(FunctionCallInfo fcinfo);
 /*
  * A backtest is set up in this order: begin, optionally read_label, optionally use_version or
  * use_definition, prepare.  "period" is the position of the arguments from_time and to_time, and
- * "label" that of label, label_delay and, if the function has it, amount.  The caller has called
- * InitMaterializedSRF().
+ * "label" that of label, label_delay and, if the function has it, amount; read_label_only is for a
+ * function with another argument there.  The caller has called InitMaterializedSRF().
  */
 extern void ra_backtest_begin(RaBacktest *test, FunctionCallInfo fcinfo, const char *stream,
 							  int period);
 extern void ra_backtest_read_label(RaBacktest *test, FunctionCallInfo fcinfo, int label);
+extern void ra_backtest_read_label_only(RaBacktest *test, FunctionCallInfo fcinfo, int label);
 extern void ra_backtest_use_version(RaBacktest *test, FunctionCallInfo fcinfo, int version);
 extern void ra_backtest_use_definition(RaBacktest *test, Datum definition);
 extern void ra_backtest_prepare(RaBacktest *test);
 
 /* After ra_backtest_prepare(): compile a condition of the caller's */
 extern ExprState *ra_backtest_condition(RaBacktest *test, const char *source);
+
+/* Likewise an input of a model that is yet to be trained; "number" is its position, from 1 */
+extern void ra_backtest_input(RaBacktest *test, char *source, int number, RaInput *input);
 
 /* Compile the label and the amount; call this last, since it checks what the others read */
 extern void ra_backtest_compile_label(RaBacktest *test);
