@@ -9,6 +9,7 @@
 #include "postgres.h"
 
 #include "access/table.h"
+#include "catalog/namespace.h"
 #include "catalog/pg_authid.h"
 #include "catalog/pg_type.h"
 #include "executor/spi.h"
@@ -30,6 +31,7 @@
 #include "rules/load/condition.h"
 #include "rules/load/config.h"
 #include "rules/load/version.h"
+#include "rules/parse/checks.h"
 #include "rules/parse/trust.h"
 
 static void use_stream_label(RaBacktest *test);
@@ -298,12 +300,15 @@ parse_expression(RaBacktest *test, const char *source, RaExprKind kind, RaNames 
 	RaFeatureSet *fs = &test->history.rs->fs;
 	Bitmapset  *captured = NULL;
 	Node	   *parsed;
+	int			level;
 
 	ra_check_row_security(fs->relid);
 	ra_names_load(ra_read_stream(fs->stream_id, NULL), test->features, names);
 	names->references = fs->references; /* those of the version that is tested */
 	names->nreferences = fs->nreferences;
+	level = ra_enter_rule_path(namespace_search_path);
 	parsed = ra_expr_parse(names, source, kind, GetUserId());
+	ra_settings_leave(level);
 	for (int i = 0; i < fs->ncaptured; i++)
 		captured = bms_add_member(captured, fs->captured[i]);
 	test->history.columns = bms_union(test->history.columns,

@@ -364,9 +364,14 @@ ra_check_begin(RaChecking *check, int32 stream_id, const char *search_path, Oid 
 				(errcode(ERRCODE_UNDEFINED_OBJECT),
 				 errmsg("role with OID %u does not exist", owner)));
 	ra_become(owner, &check->save);
-	check->nestlevel = NewGUCNestLevel();
+	check->nestlevel = ra_enter_rule_path(search_path);
+}
 
-	/* in_list() and the like are part of the language of rules */
+int
+ra_enter_rule_path(const char *search_path)
+{
+	int			nestlevel = NewGUCNestLevel();
+
 	while (*search_path == ' ')
 		search_path++;
 	if (*search_path != '\0')
@@ -375,6 +380,7 @@ ra_check_begin(RaChecking *check, int32 stream_id, const char *search_path, Oid 
 		search_path = "risk_alert";
 	(void) set_config_option("search_path", search_path, PGC_USERSET, PGC_S_SESSION,
 							 GUC_ACTION_SAVE, true, 0, false);
+	return nestlevel;
 }
 
 void

@@ -22,6 +22,12 @@ typedef struct RaChecking
 extern void ra_check_begin(RaChecking *check, int32 stream_id, const char *search_path, Oid owner);
 extern void ra_check_end(RaChecking *check);
 
+/*
+ * Set the search path to this one followed by risk_alert, since in_list() and the like are part of
+ * the language of rules.  Returns the nest level for ra_settings_leave().
+ */
+extern int	ra_enter_rule_path(const char *search_path);
+
 /* Plan an expression, to find now what would fail then, such as 1 / 0 */
 extern void ra_check_executable(Node *expr, const char *text);
 
