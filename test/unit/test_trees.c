@@ -212,7 +212,8 @@ static const char *
 fault_of(int32_t left, int32_t right, int32_t input, double value, float cover)
 {
 	const RaTreeNode leaf = {-1, -1, 0, 1, 1, false, false, NULL};
-	RaTree		tree = {3, (RaTreeNode[]) {{left, right, input, value, cover, 0, 0, NULL}, leaf, leaf}};
+	RaTreeNode	nodes[] = {{left, right, input, value, cover, 0, 0, NULL}, leaf, leaf};
+	RaTree		tree = {3, nodes};
 	const char *fault;
 	size_t		size;
 

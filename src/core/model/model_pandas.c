@@ -23,7 +23,7 @@
 #define SAME_RANGE	(RA_MODEL_MAX_INPUTS + 1)	/* numbers from the first code to the last */
 #define CODES		(SAME_RANGE * SAME_RANGE)	/* categorical, with codes that the list has */
 
-#define HINT "Train it with unordered categories, or with the codes of ordered ones as numbers."
+#define HINT "Train it with every categorical input as an unordered category of pandas."
 
 /* What training saw of an input */
 typedef struct Seen
