@@ -30,7 +30,7 @@ SELECT row_number, margin FROM risk_alert.predict_rows('sale', 'm@1', '[["AT", 5
 SELECT margin FROM risk_alert.predict('sale', 'm', '{1, 7995}');
 SELECT * FROM risk_alert.explain_event('sale', '2') e WHERE e::text ~ 'input \d';
 SELECT risk_alert.risk_score(ROW(5, '2026-01-02Z', 'AT', 5411)::sale), risk_alert.risk_score(ROW(5, '2026-01-02Z', 'DE', 7995)::sale);
-SELECT risk_alert.add_screen('sale');
+SELECT risk_alert.add_screen('sale', on_deny => 'error');
 \set VERBOSITY sqlstate
 INSERT INTO sale (id, country, mcc) VALUES (5, 'AT', 5411);
 INSERT INTO sale (id, country, mcc) VALUES (6, 'DE', 7995);

@@ -38,7 +38,7 @@ typedef struct Passed
 
 typedef struct Explanation
 {
-	const RaTrees *trees;
+	const RaTrees *with_sets;	/* NULL unless there are categorical splits */
 	const Node *nodes;
 	const double *leaves;
 	const float *shares;
@@ -102,7 +102,7 @@ ra_trees_explain(const RaTrees *t, const double *inputs, double *contributions)
 	static const Passed not_asked = {1, {{1, 1, 1, 1}}};
 	Explanation e;
 
-	e.trees = t;
+	e.with_sets = t->has_sets ? t : NULL;
 	e.nodes = ARRAY_OF(t, Node, nodes);
 	e.leaves = ARRAY_OF(t, double, leaves);
 	e.shares = ARRAY_OF(t, float, shares);
@@ -134,7 +134,8 @@ static void
 explain_split(Explanation *e, const Node *node, Lanes *product)
 {
 	uint32_t	input = node->column / 2U;
-	uint32_t	right = goes_right(e->trees, node, e->row);
+	uint32_t	right = __builtin_expect(e->with_sets == NULL, 1) ?
+		node->rank < e->row[node->column] : goes_right(e->with_sets, node, e->row);
 	double		taken_share = e->shares[node->left + right];
 	double		other_share = e->shares[node->left + !right];
 	const Passed *before = e->passed[input];
