@@ -1,39 +1,44 @@
-# Runs the walk-through of doc/models.md as printed: export history, train in Python, load the model,
-# get an alert.  Then compares our probabilities and AUC with those of XGBoost and scikit-learn.
+# Runs doc/models.md as printed: the two commands, and the recipe that exports history, trains in
+# Python, loads the model and gets an alert.  Then compares our probabilities and AUC with those of
+# XGBoost and scikit-learn.
 
 use strict;
 use warnings FATAL => 'all';
 
 use IPC::Run;
+use ModelPackage;
 use PostgreSQL::Test::Utils;
 use Readme;
 use RiskAlert;
 use Test::More;
 
-# Debian's, whatever other one comes first in PATH
-my $python = '/usr/bin/python3';
-plan skip_all => 'python3-xgboost or python3-sklearn is not installed' if system($python, '-c', 'import xgboost, sklearn');
-
+my $python = debian_python();
 my $node = new_node('training');
 my @blocks = readme_blocks('doc/models.md');
-my $sales = $blocks[0];    # the table, its history and its features
-my @steps = grep { $_->{section} eq 'From history to an alert' } @blocks;
-is(join(' ', map { $_->{kind} } @steps), 'sql python sql', 'the page has three steps');
+my ($train, $load) = grep { $_->{kind} eq 'sh' } @blocks;
+my ($sales) = grep { $_->{kind} eq 'sql' } @blocks;    # the table, its history and its features
+my @steps = grep { $_->{section} eq 'Training by hand' } @blocks;
+is(join(' ', map { $_->{kind} } @steps), 'sql python sql', 'the recipe has three steps');
+
+local %ENV = (%ENV, package_environment($node));
+my %programs = (python => [$python], sql => [qw(psql -XAtq -v ON_ERROR_STOP=1)], sh => ['sh']);
 
 sub run_text
 {
 	my ($kind, $text) = @_;
 	my ($out, $err) = ('', '');
 
-	local $ENV{OMP_NUM_THREADS} = 1;
-	IPC::Run::run($kind eq 'python' ? [$python] : [ qw(psql -XAtq -v ON_ERROR_STOP=1 -d), $node->connstr('postgres') ],
-		'<', \$text, '>', \$out, '2>', \$err, init => sub { chdir $node->basedir });
+	$text =~ s/^risk-alert-model/$python -m risk_alert_model/ if $kind eq 'sh';
+	IPC::Run::run($programs{$kind}, '<', \$text, '>', \$out, '2>', \$err,
+		init => sub { chdir $node->basedir });
 	is("$?$err", 0, "$kind runs without a complaint");
 	return $out;
 }
 
 $node->safe_psql('postgres', $sales->{text});
 
+# The reader stays in one psql session, which keeps its variables
+$steps[2]{text} = ($steps[0]{text} =~ /^(\\set .*\n)/)[0] . $steps[2]{text};
 my @out = map { run_text($_->{kind}, $_->{text}) } @steps;
 like($out[-1], qr/^\d+\|fraud_xgb: .*amount \/ NULLIF\(usual.* \+\d+/m, 'a large sale raises an alert that says why');
 
@@ -51,6 +56,19 @@ print(abs(p - numpy.loadtxt("ours.csv")).max(), sklearn.metrics.roc_auc_score(ta
 cmp_ok($apart, '<', 1e-7, "the probabilities of all $rows events are those that XGBoost gives the training data");
 cmp_ok(abs($ours[0] - $theirs[0]), '<', 1e-5, 'AUC is that of scikit-learn');
 cmp_ok(abs($ours[1] - $theirs[1]), '<', 1e-9, 'precision is that of the events with 50 points and more');
+
+my $report = run_text('sh', $train->{text});
+like($report, qr/^Loaded fraud\@1 as shadow/m, 'the first command of the page loads a shadow model');
+like($report, qr/fraud\@1 \(new\) +fraud_xgb\@1 \(active\)\nAUC +0\.[89]\d+ +0\.[89]\d+$/m,
+	'and prints its quality beside that of the active model');
+
+run_text('python', q{
+import joblib, numpy, sklearn.ensemble, sklearn.impute, sklearn.pipeline
+table = numpy.loadtxt("training.csv", delimiter=",")
+forest = sklearn.pipeline.make_pipeline(sklearn.impute.SimpleImputer(strategy="constant"),
+                                        sklearn.ensemble.RandomForestClassifier(5, random_state=0))
+joblib.dump(forest.fit(table[:, [1, 3]], table[:, 0]), "forest.joblib")});
+like(run_text('sh', $load->{text}), qr/^Loaded forest\@1 as active/, 'the second command loads a forest');
 
 $node->stop;
 done_testing();

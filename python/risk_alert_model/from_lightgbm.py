@@ -1,0 +1,93 @@
+"""LightGBM's models.  The database reads their files, so only pipelines need a conversion."""
+
+import re
+from typing import Any
+
+import numpy as np
+
+from .model import Categories, Floats, Json, Model, Refusal, Rows, to_matrix
+from .trees import Forest, Tree
+
+
+def read_file(content: bytes) -> Model:
+    """Returns the model of a text file."""
+    import lightgbm
+
+    return from_booster(lightgbm.Booster(model_str=content.decode("utf-8-sig")))
+
+
+def from_booster(booster: Any) -> Model:
+    """Returns a Booster's model, up to the best iteration if training stopped early."""
+    text = booster.model_to_string()
+    categories = _read_categories(booster, text)
+    names = booster.feature_name()
+    named = names != [f"Column_{i}" for i in range(len(names))]
+
+    def predict(rows: Rows) -> Floats:
+        return np.asarray(booster.predict(to_matrix(rows, categories)), dtype=np.float64)
+
+    thresholds = set()
+    nodes = [tree["tree_structure"] for tree in booster.dump_model()["tree_info"]]
+    while nodes:
+        node = nodes.pop()
+        if "left_child" in node:
+            nodes += [node["left_child"], node["right_child"]]
+            if node["decision_type"] == "<=":
+                thresholds.add((node["split_feature"], float(node["threshold"])))
+    return Model(
+        text.encode(), len(names), names if named else None, predict, sorted(thresholds), categories
+    )
+
+
+def to_frame(rows: Rows, model: Model) -> Any:
+    """Returns rows as an estimator expects them.  LightGBM finds the codes of categories itself."""
+    if not model.categories:
+        return to_matrix(rows)
+    import pandas
+
+    frame = pandas.DataFrame(np.array(rows, dtype=object), columns=model.names)
+    return frame.astype(
+        {name: "category" if i in model.categories else float for i, name in enumerate(frame)}
+    )
+
+
+def to_forest(booster: Any) -> Forest:
+    """Converts a Booster with numeric splits."""
+    document = booster.dump_model()
+    if document.get("objective") != "binary sigmoid:1" or document["average_output"]:
+        raise Refusal("in a pipeline, LightGBM must use boosting and the objective binary")
+    trees = []
+    for source in document["tree_info"]:
+        trees.append(Tree())
+        _add_node(trees[-1], source["tree_structure"])
+    return Forest(trees, "float64", "logistic")
+
+
+def _add_node(tree: Tree, source: Json) -> int:
+    """Appends a node of dump_model() with its descendants, and returns its number."""
+    if "left_child" not in source:
+        return tree.add_leaf(source["leaf_value"], source.get("leaf_count", 1))
+    if source["decision_type"] != "<=" or source["missing_type"] == "Zero":
+        raise Refusal("categorical splits and zero_as_missing are not supported in a pipeline")
+    node = tree.add_leaf(0, source["internal_count"])
+    left, right = _add_node(tree, source["left_child"]), _add_node(tree, source["right_child"])
+    # If an input was never missing in training, LightGBM takes a missing value for 0
+    threshold = source["threshold"]
+    missing_left = source["default_left"] if source["missing_type"] == "NaN" else threshold >= 0
+    tree.split(node, source["split_feature"], threshold, missing_left, left, right)
+    return node
+
+
+def _read_categories(booster: Any, text: str) -> Categories:
+    """Assigns the lists of pandas_categorical, which name no column, to the categorical inputs."""
+    lists = booster.pandas_categorical
+    if not lists:
+        return {}
+    found = re.search(r"^\[categorical_feature: ([\d,]+)\]$", text, re.MULTILINE)
+    columns = sorted(int(column) for column in found[1].split(",")) if found else []
+    if len(columns) != len(lists):
+        raise Refusal(
+            "the model does not tell which inputs its categories belong to",
+            "Train with unordered pandas categories for all categorical inputs, and no others.",
+        )
+    return {column: np.array(values).tolist() for column, values in zip(columns, lists)}

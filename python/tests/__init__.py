@@ -1,0 +1,1 @@
+"""Tests against the database that PGHOST and PGPORT name.  test/tap/models/ runs them."""
