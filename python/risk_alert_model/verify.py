@@ -67,7 +67,9 @@ def _make_samples(model: Model, inputs: list[str], real_rows: Rows) -> list[list
         _check_complete(inputs, real)
     for column, known in model.categories.items():
         numbers = [value for value in known if not isinstance(value, str)]
-        unseen = max(int(n or 0) for n in numbers) + 1 if numbers else "(an unseen category)"
+        unseen: Value = "(an unseen category)"
+        if numbers:
+            unseen = max(int(n or 0) for n in numbers) + 1
         vary(column, choice.sample(known, min(len(known), 100)))
         for _ in range(5):
             vary(column, [unseen])
