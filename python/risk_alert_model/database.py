@@ -107,7 +107,7 @@ class Stream:
         for key, time, fraud, numbers, texts in self.connection.cursor().stream(
             "SELECT event_key, event_time, label, inputs, categories"
             " FROM risk_alert.training_data(%s, %s::text[], %s, %s, %s, %s)",
-            (self.name, inputs, label, delay, start, end),
+            (self.name, inputs, label, delay or None, start, end),
             binary=True,
         ):
             keys.append(key)
@@ -126,7 +126,8 @@ class Stream:
                 " WHERE {0} <= now() ORDER BY 1 DESC LIMIT {2}) latest"
             ).format(sql.Identifier(self.time_column), sql.SQL(self.table), count)
         )[0][0]
-        return self.read_events(inputs, "false", timedelta(0), start, None).rows[-count:]
+        # The shortest delay overrides the stream's, which would leave the latest events out
+        return self.read_events(inputs, "false", timedelta.resolution, start, None).rows[-count:]
 
     def score_champions(
         self, label: str | None, delay: timedelta, start: datetime, end: datetime
@@ -141,7 +142,7 @@ class Stream:
                 "SELECT model || '@' || version, event_key, event_time, COALESCE(probability, 0)"
                 " FROM risk_alert.backtest_models(%s, %s, %s, %s, %s)"
                 f" WHERE (model, version) IN ({active})",
-                *(self.name, start, end, label, delay, self.name),
+                *(self.name, start, end, label, delay or None, self.name),
             ):
                 scores.setdefault(model, {})[key, time] = probability
         return scores
