@@ -77,11 +77,17 @@ class Stream:
         return interval
 
     def default_inputs(self) -> list[str]:
-        """Returns the amount and the features.  A time is replaced by the seconds since then."""
-        inputs = [self.amount] if self.amount else []
+        """Returns the amount and the features, in forms that trees can use.
+
+        A time is replaced by the seconds since then.  An average of the amount also yields the
+        amount's ratio to it, which trees could only approximate with many splits.
+        """
+        inputs = self.quote([self.amount] if self.amount else [])
+        ratios = {f"avg({amount})": amount for amount in inputs}
         (event_time,) = self.quote([self.time_column])
-        for name, category in self._query(
-            "SELECT quote_ident(f.feature), t.typcategory::text FROM risk_alert.features f"
+        for name, category, aggregate in self._query(
+            "SELECT quote_ident(f.feature), t.typcategory::text, f.aggregate"
+            " FROM risk_alert.features f"
             " JOIN pg_catalog.pg_type t ON t.oid = f.result_type::text::regtype"
             ' WHERE f.stream = %s ORDER BY f.feature COLLATE "C"',
             self.name,
@@ -92,6 +98,8 @@ class Stream:
                 inputs.append(f"extract(epoch FROM {name})")
             else:
                 inputs.append(name)
+            if aggregate in ratios:
+                inputs.append(f"{ratios[aggregate]} / NULLIF({name}, 0)")
         return inputs
 
     def read_events(
@@ -126,8 +134,7 @@ class Stream:
                 " WHERE {0} <= now() ORDER BY 1 DESC LIMIT {2}) latest"
             ).format(sql.Identifier(self.time_column), sql.SQL(self.table), count)
         )[0][0]
-        # The shortest delay overrides the stream's, which would leave the latest events out
-        return self.read_events(inputs, "false", timedelta.resolution, start, None).rows[-count:]
+        return self.read_events(inputs, "false", None, start, None).rows[-count:]
 
     def score_champions(
         self, label: str | None, delay: timedelta, start: datetime, end: datetime

@@ -18,7 +18,7 @@ def one_hot(country: str) -> Any:
 class Advice(Case):
     def check(self, training: str, table: Any, missing: float = np.nan) -> None:
         data = xgboost.DMatrix(table, read_labels(), missing=missing)
-        options = {"objective": "binary:logistic", "tree_method": "exact"}
+        options = {"objective": "binary:logistic", "tree_method": "hist"}
         booster = xgboost.train(options, data, 5)
         self.check_advice(training, booster, booster.predict(data))
 

@@ -80,6 +80,7 @@ class Kinds(Case):
         model = XGBClassifier(n_estimators=50, early_stopping_rounds=5)
         model.fit(table[:1500], labels[:1500], eval_set=[(table[1500:], labels[1500:])])
         self.assertLess(model.best_iteration, 40)
+        model._estimator_type = "classifier"  # XGBoost 2 needs it; new scikit-learn lacks it
         files = [self.directory / "model.json", self.directory / "model.ubj"]
         for path in files:
             model.save_model(path)
@@ -126,7 +127,7 @@ class Refusals(Case):
         self.check_refused("does not name its 3 inputs", model)
         self.check_refused("has 3 inputs, not 1", model, "amount")
         self.check_refused('"country" is not a number', model, "amount", "amount", "country")
-        self.check_refused('"nothing" does not exist', model, "amount", "amount", "nothing")
+        self.check_refused('"nothing" is neither', model, "amount", "amount", "nothing")
 
     def test_bad_files_are_refused(self) -> None:
         self.check_refused("No such file", self.directory / "absent.json")

@@ -48,10 +48,15 @@ class MoreKinds(Case):
             self.check_scores(model.predict_proba(frame)[:, 1])
 
     def test_xgboost_takes_categories_by_value_or_else_by_code(self) -> None:
-        frame = read_frame().iloc[:, 1:]
+        frame = read_frame()
         model = XGBClassifier(n_estimators=10, enable_categorical=True).fit(frame, read_labels())
-        stores_values = tuple(map(int, __version__.split(".")[:2])) >= (3, 1)
-        self.load(model, "amount", "shop" if stores_values else "shop / 10", "x")
+        if tuple(map(int, __version__.split(".")[:2])) >= (3, 1):
+            self.load(model)
+        else:
+            self.check_refused("gives the category's code", model)
+            countries = ", ".join(f"'{name}'" for name in frame["country"].cat.categories)
+            code = f"array_position(ARRAY[{countries}], country) - 1"
+            self.load(model, code, "amount", "shop / 10", "x")
         self.check_scores(model.predict_proba(frame)[:, 1])
 
     def test_lightgbm_in_a_pipeline(self) -> None:

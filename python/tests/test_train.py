@@ -47,7 +47,7 @@ class Training(Case):
         self.assertAlmostEqual(read_scores()[1241:1552].mean(), labels[1241:1552].mean(), 2)
         self.assertEqual(
             query("SELECT status, cardinality(inputs) FROM risk_alert.models WHERE model = 'm'"),
-            [("shadow", 6)],
+            [("shadow", 7)],
         )
 
     def test_categories_are_learned_by_value(self) -> None:
