@@ -69,7 +69,7 @@ CREATE FUNCTION risk_alert_internal._check_cache(s risk_alert.stream)
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
-    present numeric := pg_size_bytes(current_setting('risk_alert.feature_memory'));
+    present numeric := pg_size_bytes(current_setting('risk_alert.feature_memory', true));
     enough numeric;
     missed text[];
     r record;
