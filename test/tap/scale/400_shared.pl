@@ -61,7 +61,10 @@ run($_, q{UPDATE payments SET amount = amount + 1, country = 'US' WHERE n % 7 = 
 	DELETE FROM payments WHERE n % 5 = 0 OR n < 9;
 	BEGIN; SAVEPOINT s; DELETE FROM payments; ROLLBACK TO s; COMMIT}) foreach @nodes;
 pay_and_compare('changed and deleted rows');
-cmp_ok(total(\@nodes, $loads), '<=', $loaded + 6, 'owners apply changes, and do not read the tables each time');
+
+# A window is read again if an event needs an older part of it, which depends on how far each node's worker lags.
+# Reading it for every question would take at least 60 reads.
+cmp_ok(total(\@nodes, $loads), '<', $loaded + 30, 'owners apply changes, and do not read the tables each time');
 
 features_match('risk_assess', \@nodes, [$node_b], 'n % 2 = 0',
 	'SELECT n, (risk_alert.risk_assess(p)).features FROM payments p WHERE n % 2 = 0');
