@@ -15,7 +15,7 @@ trees_of(const RaCompiledModel *model)
 static inline bool
 needs_preparing(const RaCompiledModel *model)
 {
-	return model->encodings != 0 || model->scaling != 0;
+	return model->encodings != 0 || model->float_inputs;
 }
 
 /* Return the number that the trees get for an input */
@@ -29,14 +29,7 @@ prepare_input(const RaCompiledModel *model, size_t i, double x)
 		if (encoding->kind == RA_INPUT_NUMBER && encoding->ncategories > 0)
 			x = ra_code_of_number(model, encoding, x);
 	}
-	if (model->scaling != 0)
-	{
-		const RaScaling *scaling = PART_OF(model, RaScaling, model->scaling) + i;
-
-		x = ((isnan(x) ? scaling->impute : x) - scaling->center) / scaling->scale;
-		x = scaling->to_float ? (float) x : x;
-	}
-	return x;
+	return model->float_inputs ? (float) x : x;
 }
 
 /* Return n rows as the trees get them: either "inputs" itself, or "buffer" after filling it */

@@ -44,10 +44,10 @@ typedef struct RaCompiledModel
 	uint32_t	ntrees;
 	double		slope;			/* slope * margin is the log-odds */
 	RaLink		link;
+	bool		float_inputs;	/* format "trees": round the inputs to 32 bits */
 
 	/* byte offsets of optional parts from the start of this struct, or 0; see model_read.h */
 	size_t		encodings;
-	size_t		scaling;
 	size_t		calibration;
 
 	double		body[];			/* RaTrees; or coefficients, imputed values and intercept */

@@ -38,15 +38,6 @@ typedef struct RaEncoding
 	size_t		categories;		/* offset of RaCategory[], sorted by value */
 } RaEncoding;
 
-/* "scaling" has one for each input */
-typedef struct RaScaling
-{
-	double		impute;			/* replaces a missing input; may be NaN */
-	double		center;
-	double		scale;
-	bool		to_float;		/* round the result to 32 bits */
-} RaScaling;
-
 typedef struct RaCalibration
 {
 	bool		of_margin;		/* its argument is the margin, not the probability */

@@ -3,18 +3,17 @@
  *	  Reader for the format "trees", which doc/model-files.md describes.
  */
 #include <math.h>
-#include <string.h>
 
 #include "core/model/model_read.h"
 
 /* Members of the file */
 enum
 {
-	VERSION, FEATURES, INPUTS, BASE, LINK, TREES, IMPUTE, CENTER, SCALE, CALIBRATION, NMEMBERS
+	VERSION, FEATURES, INPUTS, BASE, LINK, TREES, CALIBRATION, NMEMBERS
 };
 
 static const char *const member_names[] = {"version", "features", "inputs", "base", "link", "trees",
-"impute", "center", "scale", "calibration"};
+"calibration"};
 
 /* Members of a tree: arrays with one element per node */
 enum
@@ -28,8 +27,7 @@ static const char *const array_names[] = {"left", "right", "feature", "missing_l
 static bool read_tree(const RaModelReader *r, const char *object, RaTree *tree);
 static bool read_element(const RaModelReader *r, int array, const char **at, RaTreeNode *node);
 static bool read_link(const RaModelReader *r, const char *value);
-static bool read_scaling(const RaModelReader *r, const char *const *members);
-static bool read_impute(const RaModelReader *r, const char *object, RaScaling *scaling);
+static bool read_precision(const RaModelReader *r, const char *value);
 
 bool
 ra_read_trees(const RaModelReader *r, const char *root)
@@ -57,7 +55,7 @@ ra_read_trees(const RaModelReader *r, const char *root)
 		if (!read_tree(r, at, tree++))
 			return false;
 	return ra_read_compile(r, RA_MODEL_TREES, &forest) && read_link(r, members[LINK]) &&
-		read_scaling(r, members) &&
+		read_precision(r, members[INPUTS]) &&
 		(members[CALIBRATION] == NULL || ra_read_calibration(r, members[CALIBRATION]));
 }
 
@@ -122,57 +120,10 @@ read_link(const RaModelReader *r, const char *value)
 	return true;
 }
 
-/* Read what happens to the inputs before the trees get them */
 static bool
-read_scaling(const RaModelReader *r, const char *const *members)
+read_precision(const RaModelReader *r, const char *value)
 {
-	size_t		n = r->file->model->ninputs;
-	bool		to_float = ra_json_is(members[INPUTS], "float32");
-	double		center[RA_MODEL_MAX_INPUTS] = {0};
-	double		scale[RA_MODEL_MAX_INPUTS];
-	RaScaling  *scaling;
-	size_t		offset;
-
-	if (!to_float && !ra_json_is(members[INPUTS], "float64"))
-		return ra_read_wrong(r, "inputs", members[INPUTS]);
-	for (size_t i = 0; i < n; i++)
-		scale[i] = 1;
-	if ((members[CENTER] != NULL && !ra_read_numbers(r, "center", members[CENTER], n, center)) ||
-		(members[SCALE] != NULL && !ra_read_numbers(r, "scale", members[SCALE], n, scale)))
-		return false;
-	offset = ra_read_extend(r, n * sizeof(RaScaling));
-	if (offset == 0)
-		return false;
-	r->file->model->scaling = offset;
-	scaling = PART_OF(r->file->model, RaScaling, offset);
-	for (size_t i = 0; i < n; i++)
-	{
-		if (scale[i] == 0)
-			return ra_read_wrong(r, "scale", members[SCALE]);
-		scaling[i] = (RaScaling) {NAN, center[i], scale[i], to_float};
-	}
-	return members[IMPUTE] == NULL || read_impute(r, members[IMPUTE], scaling);
-}
-
-/* Read an object with at most one number for each input, keyed by the input's name */
-static bool
-read_impute(const RaModelReader *r, const char *object, RaScaling *scaling)
-{
-	uint32_t	n = r->file->model->ninputs;
-	const char *key;
-
-	if (*object != '{')
-		return ra_read_wrong(r, "impute", object);
-	for (const char *at = object; ra_json_next(&at, &key);)
-	{
-		const char *name = ra_read_string(r, "impute", key);
-		uint32_t	i = 0;
-
-		while (name != NULL && i < n && strcmp(r->file->names[i], name) != 0)
-			i++;
-		if (name == NULL || i == n || !isnan(scaling[i].impute) ||
-			!ra_read_double(r, "impute", &at, &scaling[i].impute) || !isfinite(scaling[i].impute))
-			return ra_read_wrong(r, "impute", key);
-	}
-	return true;
+	r->file->model->float_inputs = ra_json_is(value, "float32");
+	return r->file->model->float_inputs || ra_json_is(value, "float64") ||
+		ra_read_wrong(r, "inputs", value);
 }
