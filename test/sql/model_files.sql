@@ -50,6 +50,23 @@ SELECT risk_alert.load_model('sale', 'codes', xgboost() #- '{learner,gradient_bo
 	inputs => ARRAY['mcc % 2', $$country = 'DE'$$]);
 SELECT risk_alert.load_model('sale', 'm', xgboost(), inputs => ARRAY['upper(country::text)', 'mcc + 0']);
 
+-- claim: if no tree splits by categories, such an input may still be a number, as version 0.2 has stored it
+SELECT risk_alert.load_model('sale', 'unsplit', replace(xgboost()::text, '"split_type": [1', '"split_type": [0'), inputs => '{id, mcc}');
+
+-- claim: a line of options that the view models could not read is not stored
+\set VERBOSITY sqlstate
+SELECT risk_alert_internal._store_model_file(stream_id, E'risk_alert {"x": NaN}\n' || xgboost()) FROM risk_alert.stream WHERE name = 'sale';
+\set VERBOSITY default
+
+-- claim: LightGBM's list of categories may belong to either input, which gets a warning; jsonb reorders feature_infos
+SELECT risk_alert.load_model('sale', 'guessed', '{"num_class": 1, "max_feature_idx": 1, "objective": "binary sigmoid:1",
+	"feature_names": ["mcc", "id"], "pandas_categorical": [[7995, 5411, 1]],
+	"feature_infos": {"mcc": {"min_value": 0, "max_value": 2, "values": []}, "id": {"min_value": 0, "max_value": 1, "values": []}},
+	"tree_info": [{"num_leaves": 2, "tree_structure": {"split_feature": 0, "threshold": 0.5, "decision_type": "<=",
+		"default_left": true, "missing_type": "None", "internal_count": 2,
+		"left_child": {"leaf_value": 3, "leaf_count": 1}, "right_child": {"leaf_value": 4, "leaf_count": 1}}}]}'::jsonb);
+SELECT margin FROM risk_alert.predict_rows('sale', 'guessed', '[[7995, 0], [5411, 0]]');
+
 -- claim: a classifier of scikit-learn stops at its best round; a file that was stored without that option does not
 SELECT risk_alert.load_model('sale', 'early', xgboost('{"best_iteration": "0", "scikit_learn": "{}"}'));
 SELECT margin FROM risk_alert.predict_rows('sale', 'early', '[["DE", 7995]]');

@@ -182,6 +182,16 @@ lists_of_pandas_find_their_inputs(void **state)
 	(void) state;
 	assert_int_equal(read_pandas(options, "[0:1] [0:2]", "[[70, 50, 60]]"), RA_MODEL_OK);
 	assert_true(ra_model_margin(file.model, (double[]) {0, 70}) == 3);
+	assert_int_equal(file.guessed_input, 1);
+	assert_int_equal(read_pandas(options, "-1:0:1 [0:2]", "[[70, 50, 60]]"), RA_MODEL_OK);
+	assert_int_equal(file.guessed_input, 1);
+	assert_int_equal(read_pandas(options, "[0:9] [0:2]", "[[70, 50, 60]]"), RA_MODEL_OK);
+	assert_int_equal(file.guessed_input, 0);
+
+	/* the types of the inputs will tell whether the strings are in the right place */
+	assert_int_equal(read_pandas(options, "[0:1] [0:2]", "[[\"x\", \"y\", \"z\"]]"), RA_MODEL_OK);
+	assert_int_equal(file.guessed_input, 0);
+
 	assert_int_equal(read_pandas(options, "none [0:1]", "[[\"x\"], [true, false]]"), RA_MODEL_OK);
 	assert_int_equal(ra_model_input_kind(file.model, 0), RA_INPUT_IGNORED);
 	assert_true(ra_model_margin(file.model, (double[]) {0, 0}) == 4);

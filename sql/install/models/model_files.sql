@@ -8,7 +8,8 @@ COMMENT ON FUNCTION risk_alert_internal._model_text(bytea) IS
 REVOKE ALL ON FUNCTION risk_alert_internal._model_text(bytea) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._read_model(content text, OUT format text, OUT inputs int, OUT names text[],
-                                                OUT trees int, OUT best_rounds int, OUT coded_input int)
+                                                OUT trees int, OUT best_rounds int, OUT coded_input int,
+                                                OUT guessed_input int)
     LANGUAGE c STABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_read_model';
 COMMENT ON FUNCTION risk_alert_internal._read_model(text) IS
     'internal: what a model''s file has; an error if it cannot be used';
@@ -44,7 +45,7 @@ COMMENT ON FUNCTION risk_alert_internal._with_options(text, jsonb) IS
     'internal: the text to store for a model''s file and its calibration';
 REVOKE ALL ON FUNCTION risk_alert_internal._with_options(text, jsonb) FROM PUBLIC;
 
--- Warns if an input mentions the model's name for another position, and neither position mentions its own name
+-- Warns if input i mentions the name that the model has for input j, unless input i or input j mentions its own name
 CREATE FUNCTION risk_alert_internal._check_input_order(inputs text[], names text[]) RETURNS void
     LANGUAGE plpgsql STABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -86,6 +87,10 @@ BEGIN
         RETURN id;
     END IF;
     file := risk_alert_internal._read_model(file_text);
+    -- An imported file brings its own line of options.  The view models reads it as jsonb, which is stricter.
+    IF starts_with(file_text, 'risk_alert {') THEN
+        PERFORM substr(split_part(file_text, E'\n', 1), length('risk_alert ') + 1)::jsonb;
+    END IF;
     IF file.best_rounds > 0 THEN
         RAISE WARNING USING
             MESSAGE = format('all %s trees of the model are used, though it was best after %s rounds',
@@ -99,6 +104,13 @@ BEGIN
             DETAIL = 'Its file does not have their values, so such an input must be the number that training used. '
                      'For a categorical column of pandas, that is the position in its categories, from 0.',
             HINT = 'XGBoost 3.1 and later, and LightGBM, save the values if they are trained on a data frame.';
+    END IF;
+    IF file.guessed_input > 0 THEN
+        RAISE WARNING USING
+            MESSAGE = format('it is not certain which categories, if any, belong to input %s', file.guessed_input),
+            DETAIL = 'LightGBM does not record the columns of its lists of categories, and they fit the inputs in more '
+                     'than one way. The most likely one is used.',
+            HINT = 'Compare risk_alert.predict_rows() with the library, or train with unordered categories of strings.';
     END IF;
     INSERT INTO risk_alert.model_file (stream_id, digest, content, format, inputs, names, trees)
         VALUES (of_stream, id, file_text, file.format, file.inputs, file.names, file.trees)

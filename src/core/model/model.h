@@ -71,6 +71,8 @@ typedef struct RaModelFile
 								 * than that; else 0 */
 	int			coded_input;	/* first input, from 1, that is split by categories whose values
 								 * the file lacks; or 0 */
+	int			guessed_input;	/* first input, from 1, for which the file leaves open which
+								 * categories it has, if any; or 0 */
 
 	RaModelFault fault;			/* first error found */
 	char		detail[200];	/* error detail: complete sentences, in ASCII */

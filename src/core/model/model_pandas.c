@@ -9,6 +9,10 @@
  * Each pair of a list and an input gets a rating, and dynamic programming finds the assignments in
  * column order with the highest sum.  If these differ for an input that matters, the file is
  * refused.
+ *
+ * The best assignment is only the most likely one.  If it takes text for a number, or the reverse,
+ * the check of the inputs' types refuses the model.  Any other mistake would go unnoticed, so a
+ * second search looks for another possible assignment with the same types, which causes a warning.
  */
 #include <math.h>
 #include <stdlib.h>
@@ -23,7 +27,8 @@
 #define SAME_RANGE	(RA_MODEL_MAX_INPUTS + 1)	/* numbers from the first code to the last */
 #define CODES		(SAME_RANGE * SAME_RANGE)	/* categorical, with codes that the list has */
 
-#define HINT "Train it with every categorical input as an unordered category of pandas."
+#define HINT "Train it without constant inputs, and with every categorical input as an " \
+	"unordered category of pandas."
 
 /* What training saw of an input */
 typedef struct Seen
@@ -32,11 +37,14 @@ typedef struct Seen
 	bool		categorical;
 	double		min;
 	double		max;
+	bool		text;			/* the best assignment gives it a list of strings */
 } Seen;
+
+typedef int32_t (*Rate) (const Seen *seen, const RaCategoryList *list);
 
 static bool read_text_infos(const RaModelReader *r, const char *line, Seen *seen);
 static bool read_json_infos(const RaModelReader *r, const char *object, Seen *seen);
-static bool assign_lists(const RaModelReader *r, const Seen *seen, const RaCategoryList *lists,
+static bool assign_lists(const RaModelReader *r, Seen *seen, const RaCategoryList *lists,
 						 size_t nlists, RaCategoryList *by_input);
 
 bool
@@ -49,7 +57,7 @@ ra_read_pandas(const RaModelReader *r, const char *array, const char *infos, boo
 	RaCategoryList *list;
 	Seen	   *seen;
 
-	/* version 0.2 accepted only files without sets, and ignored their lists */
+	/* version 0.2 accepted only files without categorical splits, and ignored their lists */
 	if (nlists == 0 || (*r->ncodes == 0 && (asked == NULL || *asked != 't')))
 		return ra_read_encodings(r, NULL);
 	if (nlists > ninputs)
@@ -82,7 +90,7 @@ read_text_infos(const RaModelReader *r, const char *line, Seen *seen)
 		end = at + strcspn(at, " \t\r\n");
 		if (at == end)
 			return ra_read_wrong(r, "feature_infos", line);
-		*seen = (Seen) {*at == 'n', *at != 'n' && *at != '[', INFINITY, -INFINITY};
+		*seen = (Seen) {*at == 'n', *at != 'n' && *at != '[', INFINITY, -INFINITY, false};
 		for (at += *at == '['; !seen->useless && at < end;)
 		{
 			char	   *after;
@@ -99,28 +107,27 @@ read_text_infos(const RaModelReader *r, const char *line, Seen *seen)
 	return true;
 }
 
-/* Read an object that has a member for each useful input, in the order of the inputs */
+/* Read an object that has a member for each useful input, in any order: jsonb sorts them */
 static bool
 read_json_infos(const RaModelReader *r, const char *object, Seen *seen)
 {
 	static const char *const names[] = {"min_value", "max_value", "values"};
 	uint32_t	n = r->file->model->ninputs;
-	uint32_t	i;
 	const char *key;
 
 	if (object == NULL || *object != '{')
 		return ra_read_wrong(r, "feature_infos", object);
-	for (i = 0; i < n; i++)
+	for (uint32_t i = 0; i < n; i++)
 		seen[i].useless = true;
-	i = 0;
-	for (const char *at = object; ra_json_next(&at, &key); at = ra_json_skip(at), i++)
+	for (const char *at = object; ra_json_next(&at, &key); at = ra_json_skip(at))
 	{
 		const char *name = ra_read_string(r, "feature_infos", key);
 		const char *members[3];
+		uint32_t	i = 0;
 
 		while (name != NULL && i < n && strcmp(r->file->names[i], name) != 0)
 			i++;
-		if (name == NULL || i == n)
+		if (name == NULL || i == n || !seen[i].useless)
 			return ra_read_wrong(r, "feature_infos", key);
 		ra_json_members(at, 3, names, members);
 		seen[i].useless = false;
@@ -134,7 +141,7 @@ read_json_infos(const RaModelReader *r, const char *object, Seen *seen)
 
 /* Rate the assumption that an input had this list of categories */
 static int32_t
-rate(const Seen *seen, const RaCategoryList *list)
+rate_likely(const Seen *seen, const RaCategoryList *list)
 {
 	if (seen->useless)
 		return USELESS;
@@ -147,28 +154,39 @@ rate(const Seen *seen, const RaCategoryList *list)
 	return seen->min == 0 && seen->max == list->n - 1 ? SAME_RANGE : FITS;
 }
 
+/* Rate so that all possible assignments in which the same inputs are text have the highest sum */
+static int32_t
+rate_possible(const Seen *seen, const RaCategoryList *list)
+{
+	if (seen->useless)
+		return 0;
+	if (rate_likely(seen, list) == IMPOSSIBLE || (list->kind == RA_INPUT_TEXT) != seen->text)
+		return IMPOSSIBLE;
+	return seen->text ? 1 : 0;
+}
+
 static inline int32_t
 add_ratings(int32_t a, int32_t b)
 {
 	return a == IMPOSSIBLE || b == IMPOSSIBLE ? IMPOSSIBLE : a + b;
 }
 
-/* Fill by_input with each input's list */
-static bool
-assign_lists(const RaModelReader *r, const Seen *seen, const RaCategoryList *lists, size_t nlists,
-			 RaCategoryList *by_input)
+/*
+ * Find the assignments with the highest sum.  Returns the first useful input, from 1, for which
+ * they differ, or 0.  by_input, unless it is NULL, gets the list of each input that has one.
+ *
+ * best[i * (nlists + 1) + k] is set to the highest sum for the lists from k on and the inputs from
+ * i on.  Its elements for k = nlists must be 0.
+ */
+static int
+search(const Seen *seen, size_t ninputs, const RaCategoryList *lists, size_t nlists, Rate rate,
+	   int32_t *best, RaCategoryList *by_input)
 {
-	size_t		ninputs = r->file->model->ninputs;
 	size_t		width = nlists + 1;
-
-	/* best[i * width + k] is the highest sum for the lists from k on and the inputs from i on */
-	int32_t    *best = ra_read_allocate(r, (ninputs + 1) * width * sizeof(int32_t));
 
 	/* reached[k]: does a best assignment give exactly k lists to the inputs so far? */
 	bool		reached[RA_MODEL_MAX_INPUTS + 1] = {true};
 
-	if (best == NULL)
-		return false;
 	for (size_t k = 0; k < nlists; k++)
 		best[ninputs * width + k] = IMPOSSIBLE;
 	for (size_t i = ninputs; i-- > 0;)
@@ -181,9 +199,6 @@ assign_lists(const RaModelReader *r, const Seen *seen, const RaCategoryList *lis
 			best[i * width + k] = taken > next[0] ? taken : next[0];
 		}
 	}
-	if (best[0] == IMPOSSIBLE)
-		return ra_read_refuse(r, RA_MODEL_DAMAGED, NULL,
-							  "Its \"pandas_categorical\" does not fit its \"feature_infos\".");
 
 	for (size_t i = 0; i < ninputs; i++)
 	{
@@ -197,19 +212,45 @@ assign_lists(const RaModelReader *r, const Seen *seen, const RaCategoryList *lis
 
 			if (reached[k] && k < nlists && add_ratings(rate(&seen[i], &lists[k]), next[1]) == sum)
 			{
-				by_input[i] = lists[k];
+				if (by_input != NULL)
+					by_input[i] = lists[k];
 				reached[k + 1] = true;
 				choices++;
 			}
 			reached[k] = reached[k] && next[0] == sum;
 			without |= reached[k];
 		}
+		if (!seen[i].useless && choices + without > 1)
+			return (int) i + 1;
+	}
+	return 0;
+}
+
+/* Fill by_input with each input's list */
+static bool
+assign_lists(const RaModelReader *r, Seen *seen, const RaCategoryList *lists, size_t nlists,
+			 RaCategoryList *by_input)
+{
+	size_t		ninputs = r->file->model->ninputs;
+	int32_t    *best = ra_read_allocate(r, (ninputs + 1) * (nlists + 1) * sizeof(int32_t));
+	int			tied;
+
+	if (best == NULL)
+		return false;
+	tied = search(seen, ninputs, lists, nlists, rate_likely, best, by_input);
+	if (best[0] == IMPOSSIBLE)
+		return ra_read_refuse(r, RA_MODEL_DAMAGED, NULL,
+							  "Its \"pandas_categorical\" does not fit its \"feature_infos\".");
+	if (tied > 0)
+		return ra_read_refuse(r, RA_MODEL_UNSUPPORTED, HINT,
+							  "It does not tell which of its lists of categories, if any, "
+							  "belongs to input \"%.63s\".", r->file->names[tied - 1]);
+	for (size_t i = 0; i < ninputs; i++)
+	{
 		if (seen[i].useless)
 			by_input[i] = (RaCategoryList) {.kind = RA_INPUT_IGNORED};
-		else if (choices + without > 1)
-			return ra_read_refuse(r, RA_MODEL_UNSUPPORTED, HINT,
-								  "It does not tell which of its lists of categories, if any, "
-								  "belongs to input \"%.63s\".", r->file->names[i]);
+		seen[i].text = by_input[i].kind == RA_INPUT_TEXT;
 	}
+	r->file->guessed_input = search(seen, ninputs, lists, nlists, rate_possible, best, NULL);
 	return true;
 }

@@ -339,6 +339,10 @@ read_categories(const RaModelReader *r, const char *array)
 		if (ra_json_length(members[0]) > 1 ? !read_strings(r, members[0], members[1], list) :
 			!ra_read_category_list(r, "values", members[1], list))
 			return false;
+
+		/* version 0.2 accepted files without categorical splits, with a number for such an input */
+		if (*r->ncodes == 0 && list->n > 0)
+			*list = (RaCategoryList) {.kind = RA_INPUT_IGNORED};
 	}
 	return ra_read_encodings(r, lists);
 }
