@@ -60,13 +60,25 @@ def _load(stream: Stream, options: argparse.Namespace) -> None:
             else f"the model does not name its {model.width} inputs",
             "Pass --input for each, in the model's order.",
         )
+    if model.coded and not options.input:
+        raise Refusal(
+            "the model knows its categories only by their codes, not by the columns' values",
+            "Pass --input for each input, with an expression that gives the category's code."
+            "  Or train on a data frame, with LightGBM or with XGBoost 3.1 or later.",
+        )
+    for category in options.category:
+        if category not in inputs:
+            raise Refusal(f'"{category}" is not an input', f"The inputs are: {', '.join(inputs)}.")
     rows = stream.read_latest(inputs, REAL_ROWS)
+    if model.place_categories:
+        model.place_categories(rows, [i for i, x in enumerate(inputs) if x in options.category])
     load_verified(stream, options.name, model, inputs, rows, options.points, options.status)
 
 
 def _train(stream: Stream, options: argparse.Namespace) -> None:
     """Runs the subcommand "train"."""
     library = train.choose_library(options.library)
+    stream.check_may_load()
     inputs = [] if options.no_default_inputs else stream.default_inputs()
     inputs = [i for i in inputs + options.input if i not in options.category]
     inputs = list(dict.fromkeys(inputs + [f"({i})::text" for i in options.category]))
@@ -177,6 +189,13 @@ def _make_parser() -> argparse.ArgumentParser:
     add("file", type=Path, help="of XGBoost, LightGBM or CatBoost, or a pickle (.pkl, .joblib)")
     add(
         "--input", action="append", metavar="SQL", help="each in order (default: the model's names)"
+    )
+    add(
+        "--category",
+        action="append",
+        default=[],
+        metavar="SQL",
+        help="an input that was a category of pandas; needed only if LightGBM leaves that in doubt",
     )
     add("--status", choices=("shadow", "active"), default="shadow", help="default: shadow")
     return parser

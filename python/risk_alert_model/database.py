@@ -62,6 +62,14 @@ class Stream:
     def _query(self, query: Any, *arguments: object) -> list[Any]:
         return self.connection.execute(query, arguments or None).fetchall()
 
+    def check_may_load(self) -> None:
+        """Fails unless the user may load models."""
+        if not self._query(
+            "SELECT bool_or(has_function_privilege(oid, 'EXECUTE')) FROM pg_proc"
+            " WHERE pronamespace = 'risk_alert'::regnamespace AND proname = 'load_model'"
+        )[0][0]:
+            raise Refusal("you may not load models", "Connect as a member of risk_alert_admin.")
+
     def quote(self, names: list[str]) -> list[str]:
         """Returns names as SQL identifiers."""
         return [row[0] for row in self._query("SELECT quote_ident(unnest(%s::text[]))", names)]

@@ -1,11 +1,13 @@
 """LightGBM's models.  The database reads their files, so only pipelines need a conversion."""
 
+import json
 import re
 from typing import Any
 
 import numpy as np
 
 from .model import Categories, Floats, Json, Model, Refusal, Rows, to_matrix
+from .placement import place
 from .trees import Forest, Tree
 
 
@@ -16,15 +18,28 @@ def read_file(content: bytes) -> Model:
     return from_booster(lightgbm.Booster(model_str=content.decode("utf-8-sig")))
 
 
-def from_booster(booster: Any) -> Model:
-    """Returns a Booster's model, up to the best iteration if training stopped early."""
+def from_booster(booster: Any, categories: Categories | None = None) -> Model:
+    """Returns a Booster's model, up to the best iteration if training stopped early.
+
+    Pass "categories" if it was trained on their codes.
+    """
     text = booster.model_to_string()
-    categories = _read_categories(booster, text)
+    lists = [np.array(values).tolist() for values in booster.pandas_categorical or []]
     names = booster.feature_name()
     named = names != [f"Column_{i}" for i in range(len(names))]
 
     def predict(rows: Rows) -> Floats:
-        return np.asarray(booster.predict(to_matrix(rows, categories)), dtype=np.float64)
+        return np.asarray(booster.predict(to_matrix(rows, model.categories)), dtype=np.float64)
+
+    def set_categories(by_input: Categories) -> None:
+        model.categories = by_input
+        model.definition = _with_categories(text, by_input, model.width)
+
+    def place_categories(rows: Rows, chosen: list[int]) -> None:
+        if chosen and len(chosen) != len(lists):
+            raise Refusal(f"the model has categories for {len(lists)} inputs, not {len(chosen)}")
+        columns = chosen or place(lists, _declared_categories(text), model.width, rows)
+        set_categories(dict(zip(columns, lists)))
 
     thresholds = set()
     nodes = [tree["tree_structure"] for tree in booster.dump_model()["tree_info"]]
@@ -34,9 +49,14 @@ def from_booster(booster: Any) -> Model:
             nodes += [node["left_child"], node["right_child"]]
             if node["decision_type"] == "<=":
                 thresholds.add((node["split_feature"], float(node["threshold"])))
-    return Model(
-        text.encode(), len(names), names if named else None, predict, sorted(thresholds), categories
-    )
+    model = Model(text.encode(), len(names), names if named else None, predict, sorted(thresholds))
+    if categories:
+        set_categories(categories)
+    elif lists:
+        model.place_categories = place_categories
+    else:
+        model.coded = bool(_declared_categories(text))
+    return model
 
 
 def to_frame(rows: Rows, model: Model) -> Any:
@@ -78,16 +98,14 @@ def _add_node(tree: Tree, source: Json) -> int:
     return node
 
 
-def _read_categories(booster: Any, text: str) -> Categories:
-    """Assigns the lists of pandas_categorical, which name no column, to the categorical inputs."""
-    lists = booster.pandas_categorical
-    if not lists:
-        return {}
+def _declared_categories(text: str) -> list[int]:
+    """Returns the inputs that training split as categories.  Ordered ones are not among them."""
     found = re.search(r"^\[categorical_feature: ([\d,]+)\]$", text, re.MULTILINE)
-    columns = sorted(int(column) for column in found[1].split(",")) if found else []
-    if len(columns) != len(lists):
-        raise Refusal(
-            "the model does not tell which inputs its categories belong to",
-            "Train with unordered pandas categories for all categorical inputs, and no others.",
-        )
-    return {column: np.array(values).tolist() for column, values in zip(columns, lists)}
+    return sorted(int(column) for column in found[1].split(",")) if found else []
+
+
+def _with_categories(text: str, categories: Categories, width: int) -> bytes:
+    """Returns the file with an entry for every input in pandas_categorical, its last line."""
+    trees = text.rpartition("\npandas_categorical:")[0]
+    entries = json.dumps([categories.get(i) for i in range(width)])
+    return f"{trees}\npandas_categorical:{entries}\n".encode()

@@ -69,7 +69,9 @@ def from_booster(booster: Any, categories: Categories | None = None) -> Model:
         for node, left in enumerate(tree["left_children"])
         if left >= 0 and not tree["split_type"][node]
     }
-    return Model(definition, width, booster.feature_names, predict, sorted(thresholds), known)
+    model = Model(definition, width, booster.feature_names, predict, sorted(thresholds), known)
+    model.coded = not known and "c" in (booster.feature_types or [])
+    return model
 
 
 def to_forest(booster: Any) -> Forest:

@@ -32,6 +32,22 @@ class Model:
     thresholds: list[tuple[int, float]] = field(default_factory=list)  # input and value
     categories: Categories = field(default_factory=dict)
     calibration: Json | None = None
+    coded: bool = False  # it splits by categories, but knows only their codes
+    # If set, it must be called first, with real rows and the inputs that the user calls categories
+    place_categories: Callable[[Rows, list[int]], None] | None = None
+
+
+def category_finder(known: list[Value]) -> Callable[[Value], Value]:
+    """Returns a function that finds an input's value among the categories, as the database does."""
+    exact = {key: value for value in known for key in (value, str(value))}
+    fractions = {np.float32(v): v for v in known if isinstance(v, float) and not v.is_integer()}
+
+    def find(value: Value) -> Value:
+        if value not in exact and isinstance(value, float) and not value.is_integer():
+            return fractions.get(np.float32(value))
+        return exact.get(value)
+
+    return find
 
 
 def to_matrix(rows: Rows, categories: Categories | None = None) -> Floats:

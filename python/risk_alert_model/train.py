@@ -181,8 +181,8 @@ def _fit_lightgbm(sets: list[tuple[Floats, Floats]], categories: Categories) -> 
         valid_sets=[training.create_valid(*sets[1])],
         callbacks=[lightgbm.early_stopping(PATIENCE, verbose=False)],
     )
-    booster.pandas_categorical = [categories[column] for column in sorted(categories)]
-    return from_lightgbm.from_booster(booster), lambda table: booster.predict(table, raw_score=True)
+    model = from_lightgbm.from_booster(booster, categories)
+    return model, lambda table: booster.predict(table, raw_score=True)
 
 
 def _sigmoid(x: Floats) -> Floats:

@@ -8,7 +8,7 @@ import sys
 import numpy as np
 
 from .database import Stream
-from .model import Model, Refusal, Rows, Value
+from .model import Model, Refusal, Rows, Value, category_finder
 
 TOLERANCE = 1e-6
 REAL_ROWS = 1000
@@ -73,7 +73,8 @@ def _make_samples(model: Model, inputs: list[str], real_rows: Rows) -> list[list
         vary(column, choice.sample(known, min(len(known), 100)))
         for _ in range(5):
             vary(column, [unseen])
-    finite = [(column, t) for column, t in model.thresholds if abs(t) < 1e38]
+    # The thresholds of an ordered category lie between its codes, not between its values
+    finite = [(i, t) for i, t in model.thresholds if abs(t) < 1e38 and i not in model.categories]
     for column, threshold in choice.sample(finite, min(len(finite), THRESHOLDS)):
         edges: list[Value] = [threshold]
         for side in (-math.inf, math.inf):
@@ -85,16 +86,14 @@ def _make_samples(model: Model, inputs: list[str], real_rows: Rows) -> list[list
 
 def _adapt_rows(model: Model, inputs: list[str], rows: Rows) -> list[list[Value]]:
     """Gives categories the type that they have in the model, and refuses text for a number."""
-    known = {
-        column: {key: value for value in values for key in (value, str(value))}
-        for column, values in model.categories.items()
-    }
+    finders = {column: category_finder(known) for column, known in model.categories.items()}
 
     def adapt(column: int, value: Value) -> Value:
         if isinstance(value, float) and not math.isfinite(value):
             return None  # JSON has neither NaN nor infinity
-        if column in known:
-            return known[column].get(value, value)
+        if column in finders:
+            found = finders[column](value)
+            return value if found is None else found
         if isinstance(value, str):
             raise Refusal(
                 f'input "{inputs[column]}" is not a number, and the model has no categories for it',

@@ -47,6 +47,32 @@ class MoreKinds(Case):
             self.load(source)
             self.check_scores(model.predict_proba(frame)[:, 1])
 
+    def test_lightgbm_categories_go_to_the_inputs_that_have_their_values(self) -> None:
+        rows = query("SELECT card % 2, shop, country, (id % 3 * 0.1)::real FROM events ORDER BY id")
+        frame = pandas.DataFrame(rows, columns=["odd", "shop", "country", "rate"])
+        frame = frame.astype({"shop": "category", "country": "category", "rate": "category"})
+        frame["country"] = frame["country"].cat.as_ordered()
+        labels = read_labels() | ((frame["rate"] == 0.1) & (frame["odd"] == 1))
+        for declared in ("auto", ["odd"], ["odd", "country", "rate"]):
+            model = LGBMClassifier(n_estimators=10, verbose=-1, n_jobs=1)
+            model.fit(frame, labels, categorical_feature=declared)
+            self.load(model, "card % 2", "shop", "country", "(id % 3 * 0.1)::real")
+            self.check_scores(model.predict_proba(frame)[:, 1])
+
+    def test_the_user_names_lightgbm_categories_that_fit_several_inputs(self) -> None:
+        frame = pandas.DataFrame(read_table("card % 2 * 10", "shop"), columns=["a", "shop"])
+        frame["shop"] = frame["shop"].astype("category").cat.as_ordered()
+        model = LGBMClassifier(n_estimators=10, verbose=-1, n_jobs=1).fit(frame, read_labels())
+        self.check_refused("Pass --category", model, "card % 2 * 10", "shop")
+        options = ("--input=card % 2 * 10", "--input=shop", "--category=shop")
+        self.run_command("load", "events", "m", str(self.directory / "model.pkl"), *options)
+        self.check_scores(model.predict_proba(frame)[:, 1])
+
+    def test_isotonic_calibration_of_xgboost(self) -> None:
+        for seed in range(6):
+            model = XGBClassifier(n_estimators=30, subsample=0.5, random_state=seed, n_jobs=1)
+            self.check_classifier(CalibratedClassifierCV(model, method="isotonic", ensemble=False))
+
     def test_xgboost_takes_categories_by_value_or_else_by_code(self) -> None:
         frame = read_frame()
         model = XGBClassifier(n_estimators=10, enable_categorical=True).fit(frame, read_labels())

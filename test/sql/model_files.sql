@@ -67,6 +67,16 @@ SELECT risk_alert.load_model('sale', 'guessed', '{"num_class": 1, "max_feature_i
 		"left_child": {"leaf_value": 3, "leaf_count": 1}, "right_child": {"leaf_value": 4, "leaf_count": 1}}}]}'::jsonb);
 SELECT margin FROM risk_alert.predict_rows('sale', 'guessed', '[[7995, 0], [5411, 0]]');
 
+-- claim: an entry for each input leaves no doubt, and a fraction also matches as a real
+SELECT risk_alert.load_model('sale', 'named', '{"num_class": 1, "max_feature_idx": 1, "objective": "binary sigmoid:1",
+	"feature_names": ["id", "mcc"], "pandas_categorical": [null, [0.1, 0.2, 16777216]], "feature_infos": {},
+	"tree_info": [{"num_leaves": 2, "tree_structure": {"split_feature": 1, "threshold": 0.5, "decision_type": "<=",
+		"default_left": true, "missing_type": "NaN", "internal_count": 2,
+		"left_child": {"leaf_value": 3, "leaf_count": 1}, "right_child": {"leaf_value": 4, "leaf_count": 1}}}]}'::jsonb);
+SELECT x, margin FROM unnest(ARRAY[0.1, 0.2, 0.2::real::float8, 0.2001, 16777216, 16777217]) x,
+	risk_alert.predict('sale', 'named', ARRAY[0, x]);
+SELECT risk_alert.drop_model('sale', 'named');
+
 -- claim: a classifier of scikit-learn stops at its best round; a file that was stored without that option does not
 SELECT risk_alert.load_model('sale', 'early', xgboost('{"best_iteration": "0", "scikit_learn": "{}"}'));
 SELECT margin FROM risk_alert.predict_rows('sale', 'early', '[["DE", 7995]]');

@@ -32,7 +32,7 @@ BEGIN
     ELSIF strpos(file_text, '"scikit_learn"') > 0 AND strpos(file_text, '"best_iteration"') > 0 THEN
         rounds := (risk_alert_internal._read_model(file_text)).best_rounds;
         options := jsonb_strip_nulls(jsonb_build_object('rounds', NULLIF(rounds, 0)));
-    ELSIF substr(file_text, NULLIF(strpos(file_text, 'pandas_categorical'), 0), 100) ~ '^\w+"?\s*:\s*\[\s*\[' THEN
+    ELSIF substr(file_text, NULLIF(strpos(file_text, 'pandas_categorical'), 0), 100) ~ '^\w+"?\s*:\s*\[\s*(\[|null)' THEN
         options := '{"categories": true}';
     END IF;
     IF calibration <> 'null' THEN
@@ -110,7 +110,7 @@ BEGIN
             MESSAGE = format('it is not certain which categories, if any, belong to input %s', file.guessed_input),
             DETAIL = 'LightGBM does not record the columns of its lists of categories, and they fit the inputs in more '
                      'than one way. The most likely one is used.',
-            HINT = 'Compare risk_alert.predict_rows() with the library, or train with unordered categories of strings.';
+            HINT = 'Load the file with "risk-alert-model load", which looks at the values of the inputs.';
     END IF;
     INSERT INTO risk_alert.model_file (stream_id, digest, content, format, inputs, names, trees)
         VALUES (of_stream, id, file_text, file.format, file.inputs, file.names, file.trees)

@@ -83,6 +83,10 @@ ra_model_probability(const RaCompiledModel *model, double margin)
 		p = fmin(fmax(model->link == RA_LINK_ISOLATION ? exp2(margin) : margin, 0), 1);
 	if (model->calibration == 0)
 		return p;
+
+	/* XGBoost's probability is a float, and a steep calibration magnifies its rounding */
+	if (model->format == RA_MODEL_XGBOOST && model->link == RA_LINK_LOGISTIC)
+		p = 1 / (1 + expf((float) (-model->slope * margin)));
 	return ra_calibrate(calibration, calibration->of_margin ? margin : p);
 }
 

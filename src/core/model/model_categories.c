@@ -172,8 +172,10 @@ static double
 find_code(const RaCompiledModel *model, const RaEncoding *encoding, const char *text, double number)
 {
 	const RaCategory *categories = PART_OF(model, RaCategory, encoding->categories);
+	uint32_t	low = 0;
+	uint32_t	high = encoding->ncategories;
 
-	for (uint32_t low = 0, high = encoding->ncategories; low < high;)
+	while (low < high)
 	{
 		uint32_t	middle = (low + high) / 2;
 		const RaCategory *category = &categories[middle];
@@ -186,6 +188,16 @@ find_code(const RaCompiledModel *model, const RaEncoding *encoding, const char *
 			high = middle;
 		else
 			low = middle + 1;
+	}
+
+	/* a fraction such as 0.1 may be a real on one side and a double on the other */
+	for (uint32_t i = low - (low > 0); text == NULL && i <= low && i < encoding->ncategories; i++)
+	{
+		double		category = categories[i].number;
+
+		if (number != floor(number) && category != floor(category) &&
+			(float) number == (float) category)
+			return categories[i].code;
 	}
 	return NAN;
 }

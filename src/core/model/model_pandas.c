@@ -6,6 +6,9 @@
  * not say which columns these were.  feature_infos tells what training saw of each input: a list of
  * codes, a range of numbers (also for an ordered category), or nothing if the input was of no use.
  *
+ * A file with an entry for every input leaves no doubt.  risk-alert-model writes such files, with
+ * null for the inputs that have no categories.  For other files the columns must be inferred.
+ *
  * Each pair of a list and an input gets a rating, and dynamic programming finds the assignments in
  * column order with the highest sum.  If these differ for an input that matters, the file is
  * refused.
@@ -27,8 +30,7 @@
 #define SAME_RANGE	(RA_MODEL_MAX_INPUTS + 1)	/* numbers from the first code to the last */
 #define CODES		(SAME_RANGE * SAME_RANGE)	/* categorical, with codes that the list has */
 
-#define HINT "Train it without constant inputs, and with every categorical input as an " \
-	"unordered category of pandas."
+#define HINT "Load it with \"risk-alert-model load\", which looks at the values of the inputs."
 
 /* What training saw of an input */
 typedef struct Seen
@@ -66,9 +68,15 @@ ra_read_pandas(const RaModelReader *r, const char *array, const char *infos, boo
 	seen = ra_read_allocate(r, ninputs * sizeof(Seen));
 	if (lists == NULL || seen == NULL)
 		return false;
-	for (const char *at = array; ra_json_next(&at, NULL); at = ra_json_skip(at))
-		if (!ra_read_category_list(r, "pandas_categorical", at, list++))
+	for (const char *at = array; ra_json_next(&at, NULL); at = ra_json_skip(at), list++)
+	{
+		if (nlists == ninputs && *at == 'n')
+			*list = (RaCategoryList) {.kind = RA_INPUT_NUMBER};
+		else if (!ra_read_category_list(r, "pandas_categorical", at, list))
 			return false;
+	}
+	if (nlists == ninputs)
+		return ra_read_encodings(r, lists);
 	return (json ? read_json_infos(r, infos, seen) : read_text_infos(r, infos, seen)) &&
 		assign_lists(r, seen, lists, nlists, lists + nlists) &&
 		ra_read_encodings(r, lists + nlists);
