@@ -195,7 +195,7 @@ def _make_parser() -> argparse.ArgumentParser:
         action="append",
         default=[],
         metavar="SQL",
-        help="an input that was a category of pandas; needed only if LightGBM leaves that in doubt",
+        help="an input that was a category of pandas; only for LightGBM",
     )
     add("--status", choices=("shadow", "active"), default="shadow", help="default: shadow")
     return parser

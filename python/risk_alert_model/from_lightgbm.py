@@ -1,7 +1,6 @@
 """LightGBM's models.  The database reads their files, so only pipelines need a conversion."""
 
 import json
-import re
 from typing import Any
 
 import numpy as np
@@ -23,7 +22,7 @@ def from_booster(booster: Any, categories: Categories | None = None) -> Model:
 
     Pass "categories" if it was trained on their codes.
     """
-    text = booster.model_to_string()
+    text, document = booster.model_to_string(), booster.dump_model()
     lists = [np.array(values).tolist() for values in booster.pandas_categorical or []]
     names = booster.feature_name()
     named = names != [f"Column_{i}" for i in range(len(names))]
@@ -36,13 +35,11 @@ def from_booster(booster: Any, categories: Categories | None = None) -> Model:
         model.definition = _with_categories(text, by_input, model.width)
 
     def place_categories(rows: Rows, chosen: list[int]) -> None:
-        if chosen and len(chosen) != len(lists):
-            raise Refusal(f"the model has categories for {len(lists)} inputs, not {len(chosen)}")
-        columns = chosen or place(lists, _declared_categories(text), model.width, rows)
-        set_categories(dict(zip(columns, lists)))
+        seen = [document["feature_infos"].get(name, {}) for name in names]
+        set_categories(dict(zip(place(lists, seen, rows, chosen), lists)))
 
     thresholds = set()
-    nodes = [tree["tree_structure"] for tree in booster.dump_model()["tree_info"]]
+    nodes = [tree["tree_structure"] for tree in document["tree_info"]]
     while nodes:
         node = nodes.pop()
         if "left_child" in node:
@@ -55,7 +52,7 @@ def from_booster(booster: Any, categories: Categories | None = None) -> Model:
     elif lists:
         model.place_categories = place_categories
     else:
-        model.coded = bool(_declared_categories(text))
+        model.coded = any(info["values"] for info in document["feature_infos"].values())
     return model
 
 
@@ -96,12 +93,6 @@ def _add_node(tree: Tree, source: Json) -> int:
     missing_left = source["default_left"] if source["missing_type"] == "NaN" else threshold >= 0
     tree.split(node, source["split_feature"], threshold, missing_left, left, right)
     return node
-
-
-def _declared_categories(text: str) -> list[int]:
-    """Returns the inputs that training split as categories.  Ordered ones are not among them."""
-    found = re.search(r"^\[categorical_feature: ([\d,]+)\]$", text, re.MULTILINE)
-    return sorted(int(column) for column in found[1].split(",")) if found else []
 
 
 def _with_categories(text: str, categories: Categories, width: int) -> bytes:

@@ -1,37 +1,44 @@
 """Finds the inputs that LightGBM's lists of categories belong to.
 
 A model has one list for each categorical column of its data frame, in column order, but does not
-say which columns these were.  The inputs' real values usually tell.
+say which columns these were.  Nothing is guessed: unless the inputs' types and their ranges in
+training allow only one assignment, the user must name the columns.
 """
 
-from .model import Refusal, Rows, Value, category_finder
+from .model import Json, Refusal, Rows, Value
 
 
-def place(lists: list[list[Value]], declared: list[int], width: int, rows: Rows) -> list[int]:
-    """Returns each list's input.  "declared" are those that LightGBM split as categories."""
-    columns = [[row[i] for row in rows if row[i] is not None] for i in range(width)]
-    fitting = [
-        [i for i, seen in enumerate(columns) if (_fits(seen, known) if seen else i in declared)]
-        for known in lists
-    ]
-    if len(declared) == len(lists) and all(i in fit for i, fit in zip(declared, fitting)):
-        return declared
+def place(lists: list[list[Value]], seen: list[Json], rows: Rows, chosen: list[int]) -> list[int]:
+    """Returns each list's input.
+
+    "seen" has each input's entry in feature_infos, which is empty if the input was constant.
+    "chosen" are the inputs that the user has named; those of type text need not be among them.
+    """
+    types = [{isinstance(r[i], str) for r in rows if r[i] is not None} for i in range(len(seen))]
+    named = {i for i, is_text in enumerate(types) if True in is_text or i in chosen}
+    inputs = sorted(named) if chosen or len(named) == len(lists) else range(len(seen))
+    possible = [[i for i in inputs if _may_have(known, seen[i], types[i])] for known in lists]
 
     # The assignment is unique if the earliest and the latest possible one are the same
-    earliest = _first_increasing(fitting)
-    latest = _first_increasing([[-i for i in reversed(fit)] for fit in reversed(fitting)])
+    earliest = _first_increasing(possible)
+    latest = _first_increasing([[-i for i in reversed(some)] for some in reversed(possible)])
     if len(earliest) < len(lists) or earliest != [-i for i in reversed(latest)]:
         raise Refusal(
-            "it is not certain which inputs the model's categories belong to",
+            f"it is not certain which {len(lists)} of the inputs have the model's categories",
             "Pass --category for each input that was a categorical column of pandas.",
         )
     return earliest
 
 
-def _fits(values: list[Value], known: list[Value]) -> bool:
-    """Tells whether at least nine in ten values are among the categories."""
-    find = category_finder(known)
-    return sum(find(value) is not None for value in values) >= 0.9 * len(values)
+def _may_have(known: list[Value], seen: Json, is_text: set[bool]) -> bool:
+    """Tells whether an input has the type of these categories, and training saw only codes."""
+    if known and is_text - {isinstance(known[0], str)}:
+        return False
+    if not seen:
+        return True
+    low, high = float(seen["min_value"]), float(seen["max_value"])
+    lowest = -1 if seen["values"] else 0  # a categorical input has the code -1 for missing values
+    return low >= lowest and high < len(known) and low.is_integer() and high.is_integer()
 
 
 def _first_increasing(choices: list[list[int]]) -> list[int]:

@@ -47,7 +47,7 @@ class MoreKinds(Case):
             self.load(source)
             self.check_scores(model.predict_proba(frame)[:, 1])
 
-    def test_lightgbm_categories_go_to_the_inputs_that_have_their_values(self) -> None:
+    def test_lightgbm_categories_go_to_the_named_inputs(self) -> None:
         rows = query("SELECT card % 2, shop, country, (id % 3 * 0.1)::real FROM events ORDER BY id")
         frame = pandas.DataFrame(rows, columns=["odd", "shop", "country", "rate"])
         frame = frame.astype({"shop": "category", "country": "category", "rate": "category"})
@@ -56,16 +56,18 @@ class MoreKinds(Case):
         for declared in ("auto", ["odd"], ["odd", "country", "rate"]):
             model = LGBMClassifier(n_estimators=10, verbose=-1, n_jobs=1)
             model.fit(frame, labels, categorical_feature=declared)
-            self.load(model, "card % 2", "shop", "country", "(id % 3 * 0.1)::real")
+            rate = "(id % 3 * 0.1)::real"
+            inputs = ("card % 2", "shop", "country", rate)
+            self.check_refused("Pass --category", model, *inputs)
+            options = [f"--input={i}" for i in inputs] + ["--category=shop", f"--category={rate}"]
+            self.run_command("load", "events", "m", str(self.directory / "model.pkl"), *options)
             self.check_scores(model.predict_proba(frame)[:, 1])
 
-    def test_the_user_names_lightgbm_categories_that_fit_several_inputs(self) -> None:
-        frame = pandas.DataFrame(read_table("card % 2 * 10", "shop"), columns=["a", "shop"])
-        frame["shop"] = frame["shop"].astype("category").cat.as_ordered()
+    def test_lightgbm_takes_ordered_categories(self) -> None:
+        frame = read_frame()
+        frame = frame.assign(**{c: frame[c].cat.as_ordered() for c in ("country", "shop")})
         model = LGBMClassifier(n_estimators=10, verbose=-1, n_jobs=1).fit(frame, read_labels())
-        self.check_refused("Pass --category", model, "card % 2 * 10", "shop")
-        options = ("--input=card % 2 * 10", "--input=shop", "--category=shop")
-        self.run_command("load", "events", "m", str(self.directory / "model.pkl"), *options)
+        self.load(model)
         self.check_scores(model.predict_proba(frame)[:, 1])
 
     def test_isotonic_calibration_of_xgboost(self) -> None:

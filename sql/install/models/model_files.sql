@@ -110,7 +110,7 @@ BEGIN
             MESSAGE = format('it is not certain which categories, if any, belong to input %s', file.guessed_input),
             DETAIL = 'LightGBM does not record the columns of its lists of categories, and they fit the inputs in more '
                      'than one way. The most likely one is used.',
-            HINT = 'Load the file with "risk-alert-model load", which looks at the values of the inputs.';
+            HINT = 'Load the file with "risk-alert-model load" and its option --category.';
     END IF;
     INSERT INTO risk_alert.model_file (stream_id, digest, content, format, inputs, names, trees)
         VALUES (of_stream, id, file_text, file.format, file.inputs, file.names, file.trees)

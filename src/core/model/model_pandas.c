@@ -30,7 +30,7 @@
 #define SAME_RANGE	(RA_MODEL_MAX_INPUTS + 1)	/* numbers from the first code to the last */
 #define CODES		(SAME_RANGE * SAME_RANGE)	/* categorical, with codes that the list has */
 
-#define HINT "Load it with \"risk-alert-model load\", which looks at the values of the inputs."
+#define HINT "Load it with \"risk-alert-model load\" and its option --category."
 
 /* What training saw of an input */
 typedef struct Seen
