@@ -14,7 +14,7 @@ from . import quality, train
 from .convert import read_model
 from .database import Events, Stream, connect
 from .model import Refusal
-from .verify import REAL_ROWS, load_verified
+from .verify import REAL_ROWS, load_verified, warn_of_rounding
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
@@ -73,6 +73,7 @@ def _load(stream: Stream, options: argparse.Namespace) -> None:
     if model.place_categories:
         model.place_categories(rows, [i for i, x in enumerate(inputs) if x in options.category])
     load_verified(stream, options.name, model, inputs, rows, options.points, options.status)
+    warn_of_rounding(model, inputs, rows)
 
 
 def _train(stream: Stream, options: argparse.Namespace) -> None:

@@ -13,6 +13,7 @@ from .model import Model, Refusal, Rows, Value, category_finder
 TOLERANCE = 1e-6
 REAL_ROWS = 1000
 THRESHOLDS = 300
+ROUNDING_TOLERANCE = 1e-3
 
 
 def load_verified(
@@ -46,6 +47,37 @@ def load_verified(
         f" by at most {differences[worst]:.1g}."
     )
     return loaded
+
+
+def warn_of_rounding(model: Model, inputs: list[str], real_rows: Rows) -> None:
+    """Warns of inputs for which it matters whether training had them as float32 or as float64.
+
+    A model does not record that, and values such as 0.3 often lie right on a threshold.
+    """
+    rows = _adapt_rows(model, inputs, real_rows)
+    if not rows:
+        return
+    scores = model.predict(rows)
+    for column, expression in enumerate(inputs):
+        if column in model.categories:
+            continue
+        changed = [[*r[:column], _other_precision(r[column]), *r[column + 1 :]] for r in rows]
+        count = (np.abs(model.predict(changed) - scores) > ROUNDING_TOLERANCE).sum()
+        if count:
+            print(
+                f'WARNING: {count} of {len(rows)} scores depend on how input "{expression}" is'
+                " rounded\nHINT: They may be wrong if it was float32 in training, or is a real."
+                "  If so, fit the model again on the float64 values of training_data().",
+                file=sys.stderr,
+            )
+
+
+def _other_precision(x: Value) -> Value:
+    """Rounds a number to float32.  If it is one, returns the float64 that a client reads for it."""
+    if not isinstance(x, float) or abs(x) > 1e38:
+        return x
+    single = np.float32(x)
+    return float(str(single)) if float(single) == x else float(single)
 
 
 def _make_samples(model: Model, inputs: list[str], real_rows: Rows) -> list[list[Value]]:

@@ -37,6 +37,15 @@ class Kinds(Case):
                 self.check_classifier(make_pipeline(SimpleImputer(), forest))
                 self.check_classifier(forest, *FILLED)
 
+    def test_a_score_that_depends_on_the_precision_of_training_gets_a_warning(self) -> None:
+        table, labels = (np.arange(2000) % 10 / 10).reshape(-1, 1), np.arange(2000) % 2
+        boosted = XGBClassifier(n_estimators=5, n_jobs=1, tree_method="hist")
+        model = make_pipeline(preprocessing.StandardScaler(), boosted)
+        for trained, given in (("float32", "id % 10 / 10.0"), ("float64", "(id % 10 * .1)::real")):
+            model.fit(table.astype(trained), labels)
+            self.assertIn(f'depend on how input "{given}" is rounded', self.load(model, given))
+        self.assertNotIn("WARNING", self.load(boosted.fit(table, labels), "id % 10 / 10.0"))
+
     def test_histogram_boosting_routes_nulls(self) -> None:
         self.check_classifier(ensemble.HistGradientBoostingClassifier(max_iter=10))
 
