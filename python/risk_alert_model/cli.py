@@ -64,7 +64,7 @@ def _load(stream: Stream, options: argparse.Namespace) -> None:
         raise Refusal(
             "the model knows its categories only by their codes, not by the columns' values",
             "Pass --input for each input, with an expression that gives the category's code."
-            "  Or train on a data frame, with LightGBM or with XGBoost 3.1 or later.",
+            "  Or train on the dtype category, with LightGBM or XGBoost 3.1 or later.",
         )
     for category in options.category:
         if category not in inputs:
@@ -82,7 +82,7 @@ def _train(stream: Stream, options: argparse.Namespace) -> None:
     stream.check_may_load()
     inputs = [] if options.no_default_inputs else stream.default_inputs()
     inputs = [i for i in inputs + options.input if i not in options.category]
-    inputs = list(dict.fromkeys(inputs + [f"({i})::text" for i in options.category]))
+    inputs = list(dict.fromkeys(inputs + [_as_category(stream, i) for i in options.category]))
     if not inputs:
         raise Refusal("the model would have no inputs", "Create features, or pass --input.")
     if not (options.label or stream.label):
@@ -119,6 +119,13 @@ def _train(stream: Stream, options: argparse.Namespace) -> None:
         for title, probabilities in scores.items()
     }
     print(f"\n{quality.format_table(measures)}")
+
+
+def _as_category(stream: Stream, expression: str) -> str:
+    """Returns an input that gives the expression's value as text, the same for 4 and 4.0."""
+    if any(isinstance(row[0], float) for row in stream.read_latest([expression], REAL_ROWS)):
+        return f"trim_scale(({expression})::numeric)::text"
+    return f"({expression})::text"
 
 
 def _score_champions(

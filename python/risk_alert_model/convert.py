@@ -67,6 +67,12 @@ def convert(fitted: Any) -> Model:
         raise Refusal(f"{kind} is not supported", f"Supported are: {supported}.")
     if kind != "IsolationForest" and len(getattr(estimator, "classes_", [])) != 2:
         raise Refusal(f"the {kind} is not fitted to two classes")
+    if kind != "IsolationForest" and list(estimator.classes_)[1] not in (1, "1", "True"):
+        first, second = estimator.classes_
+        raise Refusal(
+            f'the model gives the probability of "{second}" against "{first}"',
+            "Fit it to labels that are 1 or true for a fraud.",
+        )
 
     def predict(rows: Rows) -> Floats:
         if kind == "IsolationForest":

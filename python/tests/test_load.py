@@ -130,6 +130,11 @@ class Refusals(Case):
         self.check_refused("adds or drops columns", fit(indicating, INPUTS), *INPUTS)
         self.check_refused("not fitted to two classes", LogisticRegression(), *FILLED)
 
+    def test_labels_that_could_invert_the_score_are_refused(self) -> None:
+        labels = np.where(read_labels(), "fraud", "legit")
+        model = DecisionTreeClassifier(max_depth=2).fit(read_table(*FILLED), labels)
+        self.check_refused('probability of "legit"', model, *FILLED)
+
     def test_wrong_inputs_are_refused(self) -> None:
         model = fit(LogisticRegression(max_iter=1000))
         self.check_refused('input "x" is NULL for some events', model, *INPUTS)

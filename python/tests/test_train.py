@@ -55,6 +55,11 @@ class Training(Case):
         risky = read_table("COALESCE(country IN ('AT', 'Ö') OR shop = 30, false)::int")[:, 0] > 0
         self.assertGreater(metrics.roc_auc_score(risky, read_scores()), 0.99)
 
+    def test_a_numeric_category_does_not_depend_on_its_scale(self) -> None:
+        self.train("--no-default-inputs", "--category=round(shop::numeric, id % 3)")
+        scores, shops = read_scores(), read_table("shop")[:, 0]
+        self.assertEqual(len(set(zip(shops, scores))), len(set(shops)))
+
     def test_a_second_run_is_a_challenger_with_its_own_periods(self) -> None:
         self.train("--points=50")
         query("SELECT risk_alert.alter_model('events', 'm', 1, 'active')")

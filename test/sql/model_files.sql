@@ -77,6 +77,25 @@ SELECT x, margin FROM unnest(ARRAY[0.1, 0.2, 0.2::real::float8, 0.2001, 16777216
 	risk_alert.predict('sale', 'named', ARRAY[0, x]);
 SELECT risk_alert.drop_model('sale', 'named');
 
+-- claim: the text of a category does not depend on the session's settings
+CREATE TABLE visit (id int PRIMARY KEY, at timestamptz NOT NULL, day date);
+SELECT risk_alert.watch('visit', event_time => 'at');
+SELECT risk_alert.load_model('visit', 'm', '{"num_class": 1, "max_feature_idx": 0, "objective": "binary sigmoid:1",
+	"feature_names": ["day"], "pandas_categorical": [["2026-01-01", "2026-01-02"]], "feature_infos": {},
+	"tree_info": [{"num_leaves": 2, "tree_structure": {"split_feature": 0, "threshold": 0.5, "decision_type": "<=",
+		"default_left": true, "missing_type": "NaN", "internal_count": 2,
+		"left_child": {"leaf_value": -9, "leaf_count": 1}, "right_child": {"leaf_value": 9, "leaf_count": 1}}}]}'::jsonb,
+	points => 100);
+SET datestyle = German;
+SELECT risk_alert.risk_score(ROW(1, '2026-01-02Z', '2026-01-02')::visit);
+SELECT risk_alert.add_screen('visit', on_deny => 'error');
+\set VERBOSITY sqlstate
+INSERT INTO visit VALUES (1, '2026-01-02Z', '2026-01-02');
+\set VERBOSITY default
+RESET datestyle;
+SELECT risk_alert.drop_screen('visit');
+SELECT risk_alert.unwatch('visit');
+
 -- claim: a classifier of scikit-learn stops at its best round; a file that was stored without that option does not
 SELECT risk_alert.load_model('sale', 'early', xgboost('{"best_iteration": "0", "scikit_learn": "{}"}'));
 SELECT margin FROM risk_alert.predict_rows('sale', 'early', '[["DE", 7995]]');

@@ -135,6 +135,12 @@ load_input(RaLoader *loader, RaModel *model, const char *text, RaInput *input)
 		model->lookup = ra_first_lookup(loader, expr);
 
 	expr = ra_input_prepare(input, expr, rs->fs.cxt);
+
+	/* the text of a date, for example, depends on DateStyle */
+	if (input->category && input->output.fn_oid != F_TEXTOUT &&
+		input->output.fn_oid != F_VARCHAROUT && input->output.fn_oid != F_BPCHAROUT &&
+		input->output.fn_oid != F_ENUM_OUT)
+		rs->nature.by_settings = true;
 	input->text = MemoryContextStrdup(rs->fs.cxt, text);
 	input->expr = ra_compile(loader, expr, &rs->nature);
 	ra_add_lookups(rs, input->expr, &model->lookups);
