@@ -14,7 +14,7 @@ from . import quality, train
 from .convert import read_model
 from .database import Events, Stream, connect
 from .model import Refusal
-from .verify import REAL_ROWS, load_verified, warn_of_rounding
+from .verify import REAL_ROWS, load_verified, warn_of_rounding, warn_of_unknown_categories
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
@@ -73,6 +73,7 @@ def _load(stream: Stream, options: argparse.Namespace) -> None:
     if model.place_categories:
         model.place_categories(rows, [i for i, x in enumerate(inputs) if x in options.category])
     load_verified(stream, options.name, model, inputs, rows, options.points, options.status)
+    warn_of_unknown_categories(model, inputs, rows)
     warn_of_rounding(model, inputs, rows)
 
 
@@ -123,7 +124,11 @@ def _train(stream: Stream, options: argparse.Namespace) -> None:
 
 def _as_category(stream: Stream, expression: str) -> str:
     """Returns an input that gives the expression's value as text, the same for 4 and 4.0."""
-    if any(isinstance(row[0], float) for row in stream.read_latest([expression], REAL_ROWS)):
+    rows = stream.read_latest([expression], REAL_ROWS)
+    numbers = {row[0] for row in rows if isinstance(row[0], float)}
+    if numbers and numbers <= {0, 1}:
+        return expression  # perhaps a boolean; one threshold separates two values anyway
+    if numbers:
         return f"trim_scale(({expression})::numeric)::text"
     return f"({expression})::text"
 

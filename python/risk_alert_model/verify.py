@@ -49,6 +49,22 @@ def load_verified(
     return loaded
 
 
+def warn_of_unknown_categories(model: Model, inputs: list[str], real_rows: Rows) -> None:
+    """Warns of values that match no category, as when training spelled them in another way."""
+    for column, known in model.categories.items():
+        find = category_finder(known)
+        values = [row[column] for row in real_rows if row[column] is not None]
+        unknown = [value for value in values if find(value) is None]
+        if unknown:
+            print(
+                f'WARNING: {len(unknown)} of {len(values)} values of input "{inputs[column]}" match'
+                f" no category, and count as missing\nDETAIL: One is {unknown[0]!r}.  The categories"
+                f" begin with {known[:5]!r}.\nHINT: Unless the values are new, pass an --input that"
+                " spells them as training did.",
+                file=sys.stderr,
+            )
+
+
 def warn_of_rounding(model: Model, inputs: list[str], real_rows: Rows) -> None:
     """Warns of inputs for which it matters whether training had them as float32 or as float64.
 

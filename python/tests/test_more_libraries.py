@@ -70,6 +70,16 @@ class MoreKinds(Case):
         self.load(model)
         self.check_scores(model.predict_proba(frame)[:, 1])
 
+    def test_categories_in_another_spelling_get_a_warning(self) -> None:
+        frame = read_frame()
+        frame["shop"] = frame["shop"].astype(float).astype(str).astype("category")
+        model = LGBMClassifier(n_estimators=10, verbose=-1, n_jobs=1).fit(frame, read_labels())
+        output = self.load(model, "country", "amount", "shop::text", "x")
+        self.assertIn('values of input "shop::text" match no category', output)
+        output = self.load(model, "country", "amount", "shop || '.0'", "x")
+        self.assertNotIn("match no category", output)
+        self.check_scores(model.predict_proba(frame)[:, 1])
+
     def test_isotonic_calibration_of_xgboost(self) -> None:
         for seed in range(6):
             model = XGBClassifier(n_estimators=30, subsample=0.5, random_state=seed, n_jobs=1)

@@ -56,7 +56,8 @@ class Training(Case):
         self.assertGreater(metrics.roc_auc_score(risky, read_scores()), 0.99)
 
     def test_a_numeric_category_does_not_depend_on_its_scale(self) -> None:
-        self.train("--no-default-inputs", "--category=round(shop::numeric, id % 3)")
+        categories = ("--category=round(shop::numeric, id % 3)", "--category=shop = 30")
+        self.train("--no-default-inputs", *categories)
         scores, shops = read_scores(), read_table("shop")[:, 0]
         self.assertEqual(len(set(zip(shops, scores))), len(set(shops)))
 
