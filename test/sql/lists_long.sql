@@ -57,7 +57,8 @@ SELECT * FROM ll_cost('ll_most', 100);
 SELECT risk_alert.in_list('ll_most', 'x'), risk_alert.in_list('ll_long', 'x');
 SELECT risk_alert.list_remove('ll_long', v) FROM unnest('{x,1}'::text[]) v;
 SELECT hits FROM ll_cost('ll_long', 100);
-SELECT * FROM ll_cost('ll_long', 100);
+-- the removed value's index entry is read for as long as any snapshot can see it
+SELECT hits, seq_scans, index_scans, row_reads IN (99, 100) AS one_each FROM ll_cost('ll_long', 100);
 SELECT risk_alert.in_list('ll_long', 'x');
 
 -- claim: so it is for rules
