@@ -20,8 +20,8 @@ typedef struct RaParallel RaParallel;
 extern bool ra_parallel_is_possible(const RaHistory *history);
 
 /*
- * Enter parallel mode and start the worker for a replay of about so many rows.  Returns NULL,
- * outside parallel mode, if that is not worth it or no worker is available.
+ * Enter parallel mode and start the worker for a replay, given its estimated number of rows.
+ * Returns NULL, outside parallel mode, if that is not worth it or no worker is available.
  */
 extern RaParallel *ra_parallel_begin(const RaHistory *history, const RaNeeded *needed, double rows);
 

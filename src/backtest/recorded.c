@@ -63,7 +63,7 @@ struct RaRecorded
 	HTAB	   *records;		/* those that have not been matched with an event */
 	int64	   *times;			/* event times of the records read, ascending ... */
 	Size		ntimes;
-	Size		passed;			/* ... of which so many are before the current event's */
+	Size		passed;			/* ... and how many of them precede the current event */
 
 	int64		counted;		/* events of the stream that have alerted, by its counters */
 	int64		excused;		/* events that were snoozed, skipped or repeated, or are queued */

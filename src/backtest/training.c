@@ -113,7 +113,8 @@ compile_inputs(Training *training, ArrayType *array)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("there are no inputs"),
-				 errhint("Name columns, features or expressions, as for risk_alert.load_model().")));
+				 errhint("Name columns, features or expressions, as for "
+						 "risk_alert.load_model().")));
 	if (n > RA_MODEL_MAX_INPUTS)
 		ereport(ERROR,
 				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
@@ -206,7 +207,8 @@ put_event(const RaRow *row, const RaScore *score, void *arg)
 		if (training->left_out++ == 0)
 			training->first_failure =
 				MemoryContextStrdup(test->cxt,
-									psprintf("The first is event %s, where input %d (%s) failed: %s.",
+									psprintf("The first is event %s, where input %d (%s) "
+											 "failed: %s.",
 											 key, training->current + 1,
 											 training->inputs[training->current].text,
 											 training->failure.message));

@@ -28,9 +28,9 @@
  * one dropped and created anew is not mistaken for the old one.  Its tables'
  * relcache invalidations tell us when to look whether it is still there.
  *
- * Batch size.  The worker never waits for more events.  A batch has whatever was committed while the
- * worker was busy or waiting for a processor, so batches grow only when the machine is loaded or the
- * worker falls behind.
+ * Batch size.  The worker never waits for more events.  A batch has whatever was committed while
+ * the worker was busy or waiting for a processor, so batches grow only when the machine is loaded
+ * or the worker falls behind.
  *
  * Errors.  An error in a batch is logged, and the batch is tried again after a
  * pause that grows to ten seconds; the process stays.  Only FATAL ends it.

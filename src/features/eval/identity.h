@@ -23,8 +23,8 @@ extern void ra_become(Oid owner, RaIdentity *save);
 extern void ra_unbecome(const RaIdentity *save);
 
 /*
- * A cheaper ra_become() for evaluating expressions of that nature.  Undoing SET costs more than most
- * rules, and is not needed if they call only built-in immutable functions.
+ * A cheaper ra_become() for evaluating expressions of that nature.  Undoing SET costs more than
+ * most rules, and is not needed if they call only built-in immutable functions.
  */
 extern void ra_become_to_evaluate(Oid owner, const RaNature *nature, RaIdentity *save);
 

@@ -201,7 +201,7 @@ SELECT risk_alert.watch('visits', event_time => 'at');
 SELECT risk_alert.create_feature('visits', 'before', 'card', 'lag(page)', '1 hour');
 CREATE FUNCTION sleeps(page text) RETURNS bool LANGUAGE plpgsql STABLE PARALLEL SAFE AS $$
 BEGIN
-	PERFORM pg_sleep(1000);
+	PERFORM pg_sleep(1000);		-- blocks until the test cancels it
 	RETURN true;
 END $$;});
 
