@@ -12,8 +12,8 @@
 # and work before PostgreSQL's build files are there; so they do without PGXS.
 # console, dist and reference do not need it either.
 
-THIS = 0.3
-RELEASED = 0.2
+THIS = 0.4
+RELEASED = 0.3
 
 # The source tree.  In a VPATH build it is not the current directory.
 top := $(or $(VPATH),$(patsubst %/,%,$(dir $(firstword $(MAKEFILE_LIST)))))
