@@ -37,6 +37,7 @@
 #include "rules/ddl/referenced.h"
 #include "rules/ddl/rename.h"
 #include "rules/ddl/restore.h"
+#include "rules/ddl/roles.h"
 #include "rules/load/ruleset.h"
 #include "scale/scale.h"
 #include "screen/entities.h"
@@ -62,6 +63,7 @@ static const RaCommandHandler command_handlers[] = {
 	ra_untriggered_command,		/* report rows that come or go without firing triggers */
 	ra_rewrites_command,		/* record rewrites of watched tables for backtests */
 	ra_depend_command,			/* record deferred dependencies before DROP and ALTER TABLE */
+	ra_roles_command,			/* refuse to drop, and reassign, the owners of rules */
 	ra_hint_command,			/* say what to do if these dependencies block the command */
 	ra_referenced_command,		/* refuse to drop or retype what references use */
 	ra_dropped_command,			/* detach the streams of dropped tables */

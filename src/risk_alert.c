@@ -517,10 +517,10 @@ define_settings(void)
 							 NULL, NULL, NULL);
 
 	DefineCustomIntVariable("risk_alert.rule_error_limit",
-							"Sets the number of consecutive errors after which a rule is "
-							"suspended.",
-							"A suspended rule does not fire until it is altered. 0 disables "
-							"suspension, so a rule that always fails slows down every event.",
+							"Sets the number of consecutive failures after which a rule that "
+							"takes too long is suspended.",
+							"A suspended rule is unknown until it is altered. 0 disables "
+							"suspension, so a rule that always times out slows down every event.",
 							&ra_rule_error_limit,
 							100, 0, INT_MAX,
 							PGC_SIGHUP, 0,

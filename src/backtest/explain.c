@@ -64,6 +64,7 @@ typedef struct Explanation
 	/* the current rule */
 	const RaRuleRow *rule;
 	Node	   *condition;
+	RaStored	stored;			/* of parsing that rule */
 } Explanation;
 
 typedef enum Truth
@@ -357,7 +358,8 @@ explain_rules(Explanation *explanation, const List *rules, int64 wait)
 static void
 explain_rule(Explanation *explanation)
 {
-	char	   *error = ra_attempt(explanation->rule->owner, parse_rule, explanation);
+	char	   *error = ra_attempt_stored(&explanation->stored, explanation->rule->owner, parse_rule,
+										  explanation);
 	Part		unreadable = {.explanation = explanation, .place = "", .isnull = true, .error = error};
 
 	if (error != NULL)
@@ -372,6 +374,7 @@ parse_rule(void *arg)
 	Explanation *explanation = arg;
 	int			level = ra_settings_enter();
 
+	explanation->names.stored = &explanation->stored;
 	explanation->condition = ra_expr_parse(&explanation->names, explanation->rule->condition,
 										   RA_EXPR_CONDITION, explanation->rule->owner);
 	ra_settings_leave(level);
@@ -390,7 +393,7 @@ examine(const Explanation *explanation, Node *expr, const Part *whole, const cha
 	part->expr = expr;
 	part->place = place;
 	part->isnull = true;
-	part->error = ra_attempt(explanation->rule->owner, evaluate, part);
+	part->error = ra_attempt(ra_stored_role(&explanation->stored), evaluate, part);
 	if (!IsA(expr, BoolExpr))
 		return part;
 	foreach(lc, ((BoolExpr *) expr)->args)

@@ -471,14 +471,18 @@ target_load(CaptureTarget *target)
 	target->valid = !target->changed;
 }
 
+Oid
+ra_screen_function(void)
+{
+	return GetSysCacheOid3(PROCNAMEARGSNSP, Anum_pg_proc_oid, CStringGetDatum("screen"),
+						   PointerGetDatum(buildoidvector(NULL, 0)),
+						   ObjectIdGetDatum(get_namespace_oid(RA_EXTENSION, true)));
+}
+
 static bool
 has_screen_trigger(Oid relid)
 {
-	Oid			schema = get_namespace_oid(RA_EXTENSION, true);
-	Oid			function = GetSysCacheOid3(PROCNAMEARGSNSP, Anum_pg_proc_oid,
-										   CStringGetDatum("screen"),
-										   PointerGetDatum(buildoidvector(NULL, 0)),
-										   ObjectIdGetDatum(schema));
+	Oid			function = ra_screen_function();
 	Relation	triggers;
 	SysScanDesc scan;
 	ScanKeyData key;

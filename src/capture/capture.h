@@ -80,4 +80,7 @@ extern void ra_capture_xact(XactEvent event);
  */
 extern void ra_capture_await_stream(Relation rel);
 
+/* The OID of risk_alert.screen(), or InvalidOid */
+extern Oid	ra_screen_function(void);
+
 #endif							/* RA_CAPTURE_H */

@@ -85,6 +85,19 @@ evaluate(RaFeatureSet *fs, RaComputed *computed, bool *isnull)
 	return *isnull ? (Datum) 0 : datumCopy(value, computed->typbyval, computed->typlen);
 }
 
+bool
+ra_columns_compute(const RaFeatureSet *fs, const RaColumns *columns, const RaExpression *expr)
+{
+	for (int i = 0; i < columns->n; i++)
+	{
+		const RaComputed *computed = ra_computed(fs, columns->attnos[i]);
+
+		if (computed != NULL && &computed->expr == expr)
+			return true;
+	}
+	return false;
+}
+
 Bitmapset *
 ra_columns_read(const RaFeatureSet *fs, const RaColumns *columns, Bitmapset *attnos)
 {

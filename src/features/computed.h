@@ -19,6 +19,7 @@ typedef struct RaComputed
 	RaExpression expr;			/* must be first; the feature that used it first */
 	Node	   *parsed;
 	ExprState  *state;
+	Oid			author;
 	Oid			owner;			/* role that it runs as */
 	int16		typlen;
 	bool		typbyval;
@@ -42,6 +43,10 @@ ra_computed(const RaFeatureSet *fs, AttrNumber attno)
  */
 extern Datum ra_computed_value(RaFeatureSet *fs, RaComputed *computed, const RaRow *row,
 							   bool *isnull);
+
+/* Is the expression a computed part of this entity or lookup? */
+extern bool ra_columns_compute(const RaFeatureSet *fs, const RaColumns *columns,
+							   const RaExpression *expr);
 
 /* Add the table's columns that are read to get the values of "columns" */
 extern Bitmapset *ra_columns_read(const RaFeatureSet *fs, const RaColumns *columns,

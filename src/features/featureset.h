@@ -120,6 +120,7 @@ typedef struct RaEntity
 	bool		read_own;		/* some feature reads the event's own window */
 	bool		has_index;		/* a btree index starts with the columns, then the time */
 	bool		shared;			/* events read windows that have rows of other nodes */
+	bool		unscreened;		/* kept apart from what screens read (rules/load/screened.c) */
 	uint32		references;		/* bitmap of the references that its windows depend on */
 	char	   *label;			/* 'card_id' or 'device, country' */
 
@@ -206,6 +207,7 @@ typedef struct RaFeatureSet
 	List	   *sources;		/* RaFeatureSets of other streams that features read */
 	Bitmapset  *hops;			/* indexes of the features with hops() */
 	uint64		row_serial;		/* changes whenever another row is stored in "row" */
+	int			busy_lookup;	/* the lookup that is being computed, or -1 */
 	RaNature	nature;			/* of all measures, and of key and entity column types */
 
 	/*

@@ -62,7 +62,6 @@ static const RaRow *as_seen(const Search *search, const RaRow *row);
 static bool is_over_budget(const Search *search);
 static bool passes(Search *search, RaMeasure *test, const RaRow *row);
 static void arrive(Search *search, RaEntityHash hash, Datum value, int64 time);
-static int	find_value(const RaFeatureSet *fs, const Bitmapset *features, int value);
 
 
 bool
@@ -103,9 +102,7 @@ ra_hops_compute(RaFeatureSet *fs, const RaWindowAccess *look, int lookup_no)
 
 	if (!ra_look_wants(look, f))
 		return;
-	if (bms_is_member(f, look->omitted))
-		hops = RA_HOPS_OMITTED;
-	else if (!no_start && !no_target)
+	if (!no_start && !no_target)
 	{
 		search.target = ra_entity_id_of(&search.entity->columns, &target).hash;
 		hops = find_chain(&search, start, ra_feature_lower(&fs->features[f], look->row->time));
@@ -280,22 +277,9 @@ arrive(Search *search, RaEntityHash hash, Datum value, int64 time)
 int
 ra_hops_unknown(const RaFeatureSet *fs, const Bitmapset *features)
 {
-	return find_value(fs, features, RA_HOPS_UNKNOWN);
-}
-
-bool
-ra_hops_omitted(const RaFeatureSet *fs, const Bitmapset *features)
-{
-	return find_value(fs, features, RA_HOPS_OMITTED) >= 0;
-}
-
-/* Return the first of these features that is a search and has this value, or -1 */
-static int
-find_value(const RaFeatureSet *fs, const Bitmapset *features, int value)
-{
 	for (int f = -1; (f = bms_next_member(fs->hops, f)) >= 0;)
 	{
-		if (bms_is_member(f, features) && ra_hops_value_is(fs, f, value))
+		if (bms_is_member(f, features) && ra_hops_is_unknown(fs, f))
 			return f;
 	}
 	return -1;

@@ -19,9 +19,6 @@
 /* The value of a feature whose search exceeded its budget */
 #define RA_HOPS_UNKNOWN (-1)
 
-/* The value of a feature in RaWindowAccess.omitted.  Users never see it. */
-#define RA_HOPS_OMITTED (-2)
-
 #define RA_HOPS_BUDGET_HINT \
 	"Pass a larger budget as the fourth argument of hops(), or filter out the rows that lead to " \
 	"hubs. To skip the search for payments to a hub, test a column of the event in the filter."
@@ -60,15 +57,12 @@ extern int	ra_hops_unknown(const RaFeatureSet *fs, const Bitmapset *features);
 /* Raise an error if there is such a feature */
 extern void ra_hops_require(const RaFeatureSet *fs, const Bitmapset *features);
 
-/* Is one of these features RA_HOPS_OMITTED? */
-extern bool ra_hops_omitted(const RaFeatureSet *fs, const Bitmapset *features);
-
-/* Is feature f a search that has this value in fs->values? */
+/* Is feature f a search that has exceeded its budget, according to fs->values? */
 static inline bool
-ra_hops_value_is(const RaFeatureSet *fs, int f, int value)
+ra_hops_is_unknown(const RaFeatureSet *fs, int f)
 {
 	return bms_is_member(f, fs->hops) && !fs->values->tts_isnull[f] &&
-		DatumGetInt32(fs->values->tts_values[f]) == value;
+		DatumGetInt32(fs->values->tts_values[f]) == RA_HOPS_UNKNOWN;
 }
 
 #endif							/* RA_HOPS_H */

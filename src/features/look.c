@@ -165,6 +165,7 @@ ra_lookup_compute(RaFeatureSet *fs, const RaWindowAccess *look, int l, RaFeature
 
 	if (take_known(fs, look, l))
 		return;
+	fs->busy_lookup = l;
 	(void) features_bounds(fs, look, l, lower, &needed);
 	if (fs->entities[fs->lookups[l].entity].source != NULL)
 		ra_source_compute(fs, look, l, look->row);
@@ -174,6 +175,7 @@ ra_lookup_compute(RaFeatureSet *fs, const RaWindowAccess *look, int l, RaFeature
 		store_values(fs, look, l, results);
 	else
 		ra_exact_features(fs, look, l, lower);
+	fs->busy_lookup = -1;
 }
 
 /* Store the features of a lookup if they were computed beforehand */

@@ -97,7 +97,6 @@ typedef struct RaWindowAccess
 
 	/* The remaining fields are set only for a row that is about to be stored. */
 	const RaRow *replaced;		/* its stored version, which does not count; or NULL */
-	const Bitmapset *omitted;	/* features with hops() whose search is left to the worker */
 
 	/*
 	 * Unless "next" is NULL, reading a window sets next[lookup] to the time of the first event that

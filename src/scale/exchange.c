@@ -445,8 +445,8 @@ run_task(void *arg)
 {
 	Task	   *task = arg;
 	RaRuleSet  *rs = ra_lock_stream_nowait(task->stream_id) ?
-		ra_ruleset_get(task->stream_id) : NULL;
-	RaFeatureSet *fs = rs != NULL && rs->broken == NULL ? &rs->fs : NULL;
+		ra_ruleset_get(task->stream_id, RA_COMPLETE) : NULL;
+	RaFeatureSet *volatile fs = rs != NULL && rs->broken == NULL ? &rs->fs : NULL;
 	RaRouting  *routing;
 	RaTrial		trial;
 	int			level;
@@ -455,14 +455,17 @@ run_task(void *arg)
 	task->sent = fs != NULL && !ra_has_shared(fs) && rs->nproblems == 0;
 	if (fs == NULL || !ra_has_shared(fs))
 		return;
+	if (task->load == NULL)
+		routing = ra_routing(fs);
+	else if ((fs = ra_agreed_features(task->stream_id, task->load->signature, &routing)) == NULL)
+		return;
 	level = ra_settings_enter_scoring();
-	routing = ra_routing(fs);
 	ra_trial_begin(&trial);
 	PG_TRY();
 	{
 		if (task->load == NULL)
 			task->sent = ra_send_events(fs, routing, task->events);
-		else if (task->load->signature == routing->signature)
+		else
 			ra_owned_load(fs, ra_requests_by_window(fs, ra_read_requests(fs, routing, ra_node_name,
 																		 task->load->message,
 																		true)));

@@ -23,6 +23,7 @@
 #include "features/last.h"
 #include "guc.h"
 #include "invalidate.h"
+#include "rules/load/ruleset.h"
 #include "scale/routing.h"
 #include "shmem.h"
 
@@ -86,6 +87,22 @@ ra_routing(RaFeatureSet *fs)
 	MemoryContextSwitchTo(caller);
 	fs->placement->routing = routing;
 	return routing;
+}
+
+RaFeatureSet *
+ra_agreed_features(int32 stream_id, uint64 signature, RaRouting **routing)
+{
+	for (RaRuleSetKind kind = RA_COMPLETE; kind <= RA_FOR_SCREENS; kind++)
+	{
+		RaRuleSet  *rs = ra_ruleset_get(stream_id, kind);
+
+		if (rs == NULL || rs->broken != NULL || !ra_has_shared(&rs->fs))
+			return NULL;
+		*routing = ra_routing(&rs->fs);
+		if ((*routing)->signature == signature)
+			return &rs->fs;
+	}
+	return NULL;
 }
 
 static void

@@ -43,6 +43,12 @@ typedef struct RaRouting
 /* Return the routing of a spread stream.  It lives as long as the feature set. */
 extern RaRouting *ra_routing(RaFeatureSet *fs);
 
+/*
+ * Return the features that another node means by a signature: all of the stream's, or those that
+ * screens need.  NULL if this node has other ones.
+ */
+extern RaFeatureSet *ra_agreed_features(int32 stream_id, uint64 signature, RaRouting **routing);
+
 /* Divide requests among the owners: a list for each.  Those that no owner can take are left out. */
 extern List **ra_requests_by_owner(const RaFeatureSet *fs, RaRouting *routing, List *requests);
 

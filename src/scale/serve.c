@@ -66,7 +66,10 @@ ra_send_changes(PG_FUNCTION_ARGS)
 	fs = agreed_stream(fcinfo, &routing);
 	if (fs == NULL || !ra_exchange_send(fs->stream_id))
 		PG_RETURN_NULL();
-	PG_RETURN_INT64((int64) (ra_shared_state(fs, routing) + ra_exchange_gaps(fs->stream_id)));
+
+	/* screens and workers must get the same token, or each would discard the other's windows */
+	fs = &ra_ruleset_known(fs->stream_id, RA_COMPLETE)->fs;
+	PG_RETURN_INT64((int64) (ra_shared_state(fs, ra_routing(fs)) + ra_exchange_gaps(fs->stream_id)));
 }
 
 /*
@@ -188,13 +191,12 @@ agreed_stream(FunctionCallInfo fcinfo, RaRouting **routing)
 	ra_require_preload();
 	if (stream_id == 0 || !ra_lock_stream_nowait(stream_id))
 		return NULL;
-	fs = &ra_assess_ruleset(stream_id, name)->fs;
+	fs = &ra_assess_ruleset(stream_id, RA_COMPLETE, name)->fs;
 	if (!ra_has_shared(fs))
 		return NULL;
 	if (GetUserId() != ra_owner_of(fs->relid) &&
 		(pg_class_aclcheck(fs->relid, GetUserId(), ACL_SELECT) != ACLCHECK_OK ||
 		 check_enable_rls(fs->relid, InvalidOid, true) == RLS_ENABLED))
 		aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_TABLE, get_rel_name(fs->relid));
-	*routing = ra_routing(fs);
-	return (*routing)->signature == (uint64) PG_GETARG_INT64(ARG_SIGNATURE) ? fs : NULL;
+	return ra_agreed_features(stream_id, (uint64) PG_GETARG_INT64(ARG_SIGNATURE), routing);
 }

@@ -217,8 +217,8 @@ try_to_measure(void *arg)
 
 	/* the screen's timeout has ended, so we must not wait for a referenced table */
 	ra_check_version();
-	if (change->rs != NULL || ra_referenced_lock(change->stream_id, NULL))
-		change->rs = ra_assess_ruleset(change->stream_id, NULL);
+	if (change->rs != NULL || ra_referenced_lock_screened(change->stream_id))
+		change->rs = ra_assess_ruleset(change->stream_id, RA_FOR_SCREENS, NULL);
 	if (change->rs == NULL || !ra_referenced_lock_measured(&change->rs->fs))
 		ereport(ERROR,
 				(errcode(ERRCODE_LOCK_NOT_AVAILABLE),

@@ -34,6 +34,9 @@ static volatile sig_atomic_t cancelled = false; /* by somebody else, during the 
 #define MAX_PREPARING_MS 10000
 static volatile sig_atomic_t excusable = 0;
 
+/* The expression that was being evaluated when time ran out */
+static const RaExpression *volatile interrupted = NULL;
+
 static void (*server_handler) (int signo);
 
 /* SIGINT handler.  lock_timeout sends the signal too, but fails only the wait for the lock. */
@@ -70,10 +73,18 @@ time_is_up(void)
 	ra_names_prepared = preparing;
 	if (!running || excused)
 		return;
+	if (!late)
+		interrupted = ra_culprit;
 	late = true;
 	QueryCancelPending = true;
 	InterruptPending = true;
 	SetLatch(MyLatch);
+}
+
+const RaExpression *
+ra_interrupted_expression(void)
+{
+	return interrupted;
 }
 
 bool

@@ -7,10 +7,15 @@
 
 #include "postgres.h"
 
+#include "features/eval/budget.h"
+
 /*
  * Run step in a subtransaction.  Returns false if it exceeded the limit and was rolled back.  Other
  * errors are rethrown.  A nested call runs under the outer call's limit instead of its own.
  */
 extern bool ra_within_time(int ms, void (*step) (void *arg), void *arg);
+
+/* After ra_within_time() has returned false: the expression that was running then, or NULL */
+extern const RaExpression *ra_interrupted_expression(void);
 
 #endif							/* RA_DEADLINE_H */

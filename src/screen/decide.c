@@ -3,9 +3,9 @@
  *	  Scores the row that the trigger screen() has fired for.
  *
  * An error in scoring must not fail the payment by itself.  So everything that can fail, except
- * locking, runs in a subtransaction, and after an error the option on_failure decides.  If only a
- * rule has failed, the other rules still apply, so a value that breaks one rule does not bypass
- * them.
+ * locking, runs in a subtransaction.  After an error or a timeout, the rules that it does not
+ * concern are still evaluated (rules/newrow/salvage.c).  The option on_failure applies if the
+ * others could have changed the decision (rules/score/unknown.c).
  *
  * A feature's filter may read the columns that the screen fills in.  How the row counts for later
  * and concurrent rows then depends on its own result.  So it is first assumed to be approved with a
@@ -25,6 +25,8 @@
 #include "features/reference/changes.h"
 #include "rules/api/assess.h"
 #include "rules/ddl/depend.h"
+#include "rules/newrow/salvage.h"
+#include "rules/score/unknown.h"
 #include "screen/counters.h"
 #include "screen/deadline.h"
 #include "screen/decide.h"
@@ -36,6 +38,8 @@
 #define MAX_RETRIES 3
 
 static void score_once(RaScreen *screen);
+static bool run_in_time(const RaScreen *screen, void (*step) (void *arg), void *arg);
+static bool salvage(RaScreen *screen, bool timed_out);
 static void assess_current(void *arg);
 static void assess(void *arg);
 static void assess_as(RaScreen *screen, RaDecision decision, int score);
@@ -70,23 +74,57 @@ ra_screen_decide(RaScreen *screen)
 static void
 score_once(RaScreen *screen)
 {
-	static const RaDecision on_failure[] = {RA_APPROVE, RA_REVIEW, RA_DENY};
+	static const RaDecision decisions[] = {RA_APPROVE, RA_REVIEW, RA_DENY};
+	RaDecision	on_failure = decisions[screen->options.on_failure];
+	bool		timed_out = !run_in_time(screen, assess_current, screen);
 
-	if (screen->options.timeout == 0)
-		assess_current(screen);
-	else if (!ra_within_time(screen->options.timeout, assess_current, screen))
+	if (timed_out)
 	{
 		screen->failure = psprintf("it took longer than %d ms", screen->options.timeout);
 		screen->errcode = ERRCODE_QUERY_CANCELED;
 		ra_screen_count(screen->stream_id, RA_SCREEN_TIMED_OUT);
 	}
-	screen->scored = screen->failure == NULL;
-	screen->decision = screen->scored ? screen->score.decision : RA_APPROVE;
+	screen->scored = screen->failure == NULL || salvage(screen, timed_out);
+	if (!screen->scored)
+	{
+		screen->decision = on_failure;
+		return;
+	}
+	if (screen->new.missing_nodes != NULL)
+		ra_note_missing_nodes(screen->rs, &screen->score);
+	if (screen->unguarded)
+		ra_note_missing_payments(screen->rs, &screen->score);
+	screen->decision = ra_decision_or(screen->rs, &screen->score, on_failure);
+}
 
-	/* on_failure applies if scoring, a rule, locking or a node has failed */
-	if (!screen->scored || screen->score.failed >= 0 || screen->unguarded ||
-		screen->new.missing_nodes != NULL)
-		screen->decision = Max(screen->decision, on_failure[screen->options.on_failure]);
+/* Run a step within the screen's timeout, if it has one.  Returns false if that was exceeded. */
+static bool
+run_in_time(const RaScreen *screen, void (*step) (void *arg), void *arg)
+{
+	if (screen->options.timeout > 0)
+		return ra_within_time(screen->options.timeout, step, arg);
+	step(arg);
+	return true;
+}
+
+/*
+ * After scoring has failed, evaluate the rules that still can be.  Returns false if there are none.
+ * The locks of the row's entities were released, or never taken, so concurrent rows may be missed.
+ */
+static bool
+salvage(RaScreen *screen, bool timed_out)
+{
+	RaSalvage  *state;
+
+	if (!screen->readable)
+		return false;
+	state = ra_salvage_begin(screen->rs, &screen->row, &screen->new, &screen->score, timed_out,
+							 timed_out ? ra_interrupted_expression() : NULL);
+	(void) run_in_time(screen, ra_salvage_run, state);
+	if (!ra_salvage_end(state, screen->errcode, screen->failure))
+		return false;
+	screen->unguarded |= screen->options.concurrency != RA_CONCURRENCY_COMMITTED;
+	return true;
 }
 
 void
@@ -97,10 +135,7 @@ ra_screen_lock_stored(const RaScreen *screen, TupleTableSlot *stored)
 	if (screen->options.concurrency != RA_CONCURRENCY_SERIAL)
 		return;
 	other.slot = stored;
-	if (screen->options.timeout == 0)
-		read_and_lock(&other);
-	else
-		(void) ra_within_time(screen->options.timeout, read_and_lock, &other);
+	(void) run_in_time(screen, read_and_lock, &other);
 }
 
 bool
@@ -231,7 +266,8 @@ attempt(RaScreen *screen, void (*step) (void *arg))
 	char	   *failure;
 
 	screen->row.values = NULL;	/* they may belong to another rule set */
-	screen->identified = false;
+	screen->identified = screen->readable = false;
+	screen->score = (RaScore) {0};
 	screen->rs = ra_assess_ruleset_ready(screen->stream_id);
 	if (screen->rs != NULL && !screen->rs->fs.nature.may_fail && !ra_screen_computes(screen->rel))
 	{
@@ -252,7 +288,7 @@ read_row(void *arg)
 	RaRuleSet  *rs = screen->rs;
 
 	if (rs == NULL)
-		rs = screen->rs = ra_assess_ruleset(screen->stream_id,
+		rs = screen->rs = ra_assess_ruleset(screen->stream_id, RA_FOR_SCREENS,
 											RelationGetRelationName(screen->rel));
 	ra_screen_row(screen->rel, rs, ra_mark_reset(screen), false, &screen->row);
 	if (screen->replaced != NULL)
@@ -264,6 +300,8 @@ read_row(void *arg)
 	}
 	if (screen->new.check_move)
 		ra_screen_row(screen->rel, rs, screen->slot, false, &screen->new.given);
+	screen->readable = true;
+	rs->fs.busy_lookup = -1;
 	if (screen->options.concurrency != RA_CONCURRENCY_COMMITTED)
 		ra_screen_entities(rs, &screen->row, screen->options.entities, &screen->entities);
 }

@@ -26,7 +26,7 @@ extern bool ra_screen_refuses(const RaScreen *screen);
 
 /*
  * Collect the row's fired rules and the draft of its alert.  Returns NULL if a rule has failed.
- * The row is then left to the worker, which counts errors and eventually suspends the rule.
+ * The row is then left to the worker, which counts the error.
  */
 extern RaDecided *ra_screen_decided(RaScreen *screen);
 

@@ -49,6 +49,7 @@ static HeldLocks of_transaction;	/* the server releases them at the end */
 static bool is_chosen(const RaEntity *entity, const List *chosen);
 static bool is_entity(const RaEntity *entity, const List *names);
 static void warn_of_unknown(const RaRuleSet *rs, const List *chosen);
+static bool has_names(const List *entity, const List *names);
 static char *known_entities(const RaRuleSet *rs);
 static char *join_names(const List *names);
 static void add_key(RaScreenEntities *entities, const RaFeatureSet *fs, const RaEntity *entity,
@@ -142,9 +143,10 @@ warn_of_unknown(const RaRuleSet *rs, const List *chosen)
 	foreach(lc, chosen)
 	{
 		bool		found = false;
+		ListCell   *entity;
 
-		for (int e = 0; e < rs->fs.nentities; e++)
-			found = found || is_entity(&rs->fs.entities[e], lfirst(lc));
+		foreach(entity, rs->feature_entities)
+			found = found || has_names(lfirst(entity), lfirst(lc));
 		if (!found)
 			unknown = lappend(unknown, join_names(lfirst(lc)));
 	}
@@ -158,26 +160,39 @@ warn_of_unknown(const RaRuleSet *rs, const List *chosen)
 				(errmsg("no feature of stream \"%s\" has the entity (%s)", rs->fs.name,
 						(char *) lfirst(lc)),
 				 errdetail("So rows that have it in common do not wait for each other."),
-				 rs->fs.nentities == 0 ? 0 :
+				 rs->feature_entities == NIL ? 0 :
 				 errhint("Entities of features are: %s.", known_entities(rs))));
 }
 
+/* Does a member of RaRuleSet.feature_entities have exactly these columns, in any order? */
+static bool
+has_names(const List *entity, const List *names)
+{
+	ListCell   *lc;
+
+	foreach(lc, names)
+	{
+		if (!list_member(entity, makeString(lfirst(lc))))
+			return false;
+	}
+	return list_length(names) == list_length(entity);
+}
+
+/* List the entities of all features, for a hint */
 static char *
 known_entities(const RaRuleSet *rs)
 {
 	StringInfoData known;
+	ListCell   *entity;
+	ListCell   *name;
 
 	initStringInfo(&known);
-	for (int e = 0; e < rs->fs.nentities; e++)
+	foreach(entity, rs->feature_entities)
 	{
-		const RaColumns *columns = &rs->fs.entities[e].columns;
-		bool		again = false;	/* same columns as an earlier entity */
-
-		for (int before = 0; before < e; before++)
-			again |= strcmp(rs->fs.entities[before].label, rs->fs.entities[e].label) == 0;
-		for (int c = 0; c < columns->n && !again; c++)
-			appendStringInfo(&known, "%s%s", c > 0 ? ", " : e > 0 ? "; " : "",
-							 quote_identifier(columns->names[c]));
+		foreach(name, lfirst(entity))
+			appendStringInfo(&known, "%s%s",
+							 foreach_current_index(name) > 0 ? ", " : known.len > 0 ? "; " : "",
+							 quote_identifier(strVal(lfirst(name))));
 	}
 	return known.data;
 }

@@ -9,6 +9,7 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+#include "rules/score/unknown.h"
 #include "screen/mark.h"
 
 static char *column_text(const RaScreen *screen, AttrNumber attno);
@@ -151,46 +152,35 @@ ra_marked_columns(const RaScreen *screen)
 }
 
 /*
- * The value for the column of skipped rules: those that failed, are suspended or could not be
- * loaded.  It has only their names, since an error message may contain values that the row's
- * readers must not see.
+ * The value for the column of skipped rules.  It has only the names of the unknown ones, since an
+ * error message may contain values that the row's readers must not see.
  */
 static char *
 skipped(const RaScreen *screen)
 {
+	const RaScore *score = &screen->score;
 	StringInfoData text;
-	Bitmapset  *rules;
+	ListCell   *lc;
 
-	if (!screen->scored)
-		return screen->failure != NULL ? pstrdup("(all)") : NULL;
-	rules = screen->failure != NULL ? bms_copy(screen->score.missed) : NULL;
-	for (int r = 0; screen->rs != NULL && r < screen->rs->nrules; r++)
-	{
-		const RaRule *rule = &screen->rs->rules[r];
-
-		if ((rule->condition == NULL || rule->suspended) && rule->status == RA_RULE_ACTIVE &&
-			rule->wait == 0 && (rule->points != 0 || rule->decides))
-			rules = bms_add_member(rules, r);
-	}
-	if (screen->failure == NULL && rules == NULL)
+	if (screen->failure == NULL)
 		return NULL;
+	if (!screen->scored)
+		return pstrdup("(all)");
 	initStringInfo(&text);
-	if (screen->unguarded)
+	if (screen->unguarded && (!score->partial || !bms_is_empty(score->lacking)))
 		appendStringInfoString(&text, "(waiting)");
 	else if (screen->new.missing_nodes != NULL)
 		appendStringInfoString(&text, "(nodes)");
-	for (int r = -1; (r = bms_next_member(rules, r)) >= 0;)
+	foreach(lc, ra_rule_names(screen->rs, bms_difference(score->unknown, score->lacking)))
 	{
-		const char *name = screen->rs->rules[r].expr.name;
+		const char *name = lfirst(lc);
 		bool		fits = text.len + strlen(name) + strlen(", , ...") <= RA_SCREEN_SKIPPED_MAX;
 
-		if (screen->rs->rules[r].former && bms_is_member(r - 1, rules))
-			continue;			/* the rule is named already */
 		appendStringInfo(&text, "%s%s", text.len > 0 ? ", " : "", fits ? name : "...");
 		if (!fits)
 			break;
 	}
-	return text.data;
+	return text.len > 0 ? text.data : NULL;
 }
 
 static void

@@ -33,7 +33,7 @@ ra_screen_report_failure(RaScreen *screen, bool *told_once)
 	const RaScore *score = &screen->score;
 	bool		told = *told_once;
 
-	if (screen->scored && score->failed >= 0)
+	if (ra_screen_is_complete(screen) && score->failed >= 0)
 	{
 		screen->failure = psprintf("rule \"%s\": %s", screen->rs->rules[score->failed].expr.name,
 								   score->error);
@@ -43,7 +43,8 @@ ra_screen_report_failure(RaScreen *screen, bool *told_once)
 	{
 		count_failure(screen);
 		ereport(WARNING,
-				(errmsg(screen->scored ? "a rule failed for a row of table \"%s\"" :
+				(errmsg(ra_screen_is_complete(screen) ? "a rule failed for a row of table \"%s\"" :
+						screen->scored ? "a row of table \"%s\" could be scored only in part" :
 						"a row of table \"%s\" could not be scored",
 						table_name(screen)),
 				 errdetail("%s", screen->failure),
@@ -155,7 +156,7 @@ may_lose_row(const RaScreen *screen)
 		return true;
 	if (screen->sources == NIL)
 		return false;
-	return !screen->scored ||
+	return !ra_screen_is_complete(screen) ||
 		ra_deleted_may_include(screen->rel, screen->slot, screen->sources, &screen->rs->fs,
 							   &screen->row, ra_marked_columns(screen));
 }
@@ -182,10 +183,12 @@ write_reasons(void *arg)
 						 TextDatumGetCString(DirectFunctionCall2(jsonb_object_field_text, reason,
 																 CStringGetTextDatum("text"))));
 	}
-	if (score->failed >= 0)
+	if (score->failed >= 0 && !score->partial)
 		appendStringInfo(&lines, "\nRule \"%s\" failed.",
 						 screen->rs->rules[score->failed].expr.name);
-	if (screen->unguarded)
+	if (score->partial)
+		appendStringInfoString(&lines, "\nIt could be scored only in part.");
+	else if (screen->unguarded)
 		appendStringInfoString(&lines, screen->new.open_missing ?
 							   "\nRows of an open transaction are not known." :
 							   "\nIts transaction has too many entities.");

@@ -275,10 +275,10 @@ put_score(Note *note, const RaRefusal *refusal, bool plain)
 	if (entity != NULL)
 		put_text(note, ENTITY, entity);
 	put(note, REASONS, JsonbPGetDatum(ra_score_reasons(rs, score, plain)));
-	put(note, FEATURES, JsonbPGetDatum(ra_score_features(rs, plain)));
+	put(note, FEATURES, JsonbPGetDatum(ra_score_features(rs, plain || score->partial)));
 }
 
-/* Add the IDs of the rules that fired, including shadow rules */
+/* Add the IDs of the rules that fired, also outside their rollout */
 static void
 put_fired(Note *note, const RaRuleSet *rs, const RaScore *score)
 {

@@ -177,11 +177,12 @@ screen_row(FunctionCallInfo fcinfo)
 		ra_screen_refuse(&screen);
 		return PointerGetDatum(NULL);
 	}
-	if (screen.scored && screen.options.concurrency == RA_CONCURRENCY_PENDING)
+	if (ra_screen_is_complete(&screen) && screen.options.concurrency == RA_CONCURRENCY_PENDING)
 		ra_reserve(&screen.rs->fs, &screen.row, &screen.new, screen.noted);
-	if (screen.scored && sources != NIL)
+	if (ra_screen_is_complete(&screen) && sources != NIL)
 		ra_reinsert_admitted(&screen.rs->fs, screen.new.ids);
-	if (screen.scored && screen.noted && screen.replaced == NULL && !screen.likely_duplicate)
+	if (ra_screen_is_complete(&screen) && screen.noted && screen.replaced == NULL &&
+		!screen.likely_duplicate)
 		propose(&screen, statement);
 	else
 		statement->screen.partial = true;
@@ -189,7 +190,7 @@ screen_row(FunctionCallInfo fcinfo)
 		return PointerGetDatum(ra_mark(&screen));
 	if (screen.identified)
 		ra_updates_remember(&screen.rs->fs, &screen.row,
-							screen.scored ? ra_screen_decided(&screen) : NULL);
+							ra_screen_is_complete(&screen) ? ra_screen_decided(&screen) : NULL);
 	marked = ra_mark_generated(&screen, ra_mark(&screen));
 	remember_upsert(statement, call, marked);
 	return PointerGetDatum(marked);
@@ -214,7 +215,7 @@ pass_retry(RaScreen *screen, Statement *statement, const TriggerData *call)
 	}
 
 	/* other transactions must count the row at its new time */
-	if (screen->scored && screen->options.concurrency == RA_CONCURRENCY_PENDING)
+	if (ra_screen_is_complete(screen) && screen->options.concurrency == RA_CONCURRENCY_PENDING)
 		ra_reserve(&screen->rs->fs, &screen->row, &screen->new, screen->noted);
 	if (screen->identified && has_later_triggers(call, TRIGGER_TYPE_UPDATE))
 	{
@@ -485,7 +486,7 @@ is_no_worse(const RaScreen *screen, const RaScreen *stored)
 	Bitmapset  *fired;
 	Bitmapset  *before;
 
-	if (!screen->scored || !stored->scored || screen->rs != stored->rs)
+	if (!ra_screen_is_complete(screen) || !ra_screen_is_complete(stored) || screen->rs != stored->rs)
 		return false;
 	fired = fired_rules(screen, &attempts);
 	before = fired_rules(stored, &unused);

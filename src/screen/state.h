@@ -44,6 +44,7 @@ typedef struct RaScreen
 	RaRow		row;
 	RaRow		old_row;
 	RaRow		marked_row;		/* see RaNewRow.marked */
+	bool		readable;		/* the rules are loaded, and "row" is complete */
 	bool		identified;		/* UPDATE: row.key is set */
 	RaNewRow	new;
 	RaScreenEntities entities;
@@ -52,9 +53,16 @@ typedef struct RaScreen
 	char	   *failure;		/* why scoring or a rule failed, or NULL */
 	int			errcode;		/* SQLSTATE of the failure */
 	bool		unguarded;		/* concurrent rows may have been missed */
-	bool		scored;
+	bool		scored;			/* "score" is valid, but may be partial */
 	RaDecision	decision;
 	char	   *reasons;
 } RaScreen;
+
+/* Has the row been scored in the normal way, so that all of RaScreen.new is filled in? */
+static inline bool
+ra_screen_is_complete(const RaScreen *screen)
+{
+	return screen->scored && !screen->score.partial;
+}
 
 #endif							/* RA_SCREEN_STATE_H */

@@ -1,6 +1,6 @@
 /*
  * attempts.c
- *	  Adds refused rows to the cached windows.
+ *	  Adds refused rows to the cached windows, and evaluates shadow rules for them.
  *
  * screen/refused.c has stored the rows in their table.  Here they enter the windows of the features
  * that count them, in the same way as the events of a batch.
@@ -8,6 +8,9 @@
  * Every window that these rows read is also built if it is not cached.  A card that is refused
  * repeatedly is looked up each time, but may never have a stored row that would make the worker
  * build its window.  Each attempt would then read the card's history from the table.
+ *
+ * A screen does not evaluate shadow rules.  Their counters must include the rows that it refuses,
+ * so that is done here, from the values in the log.
  *
  * If that fails, the windows that count refused rows are invalidated, and later rebuilt from the
  * tables.
@@ -21,6 +24,8 @@
 #include "utils/snapmgr.h"
 
 #include "capture/capture.h"
+#include "rules/load/models.h"
+#include "rules/newrow/session_windows.h"
 #include "worker/attempts.h"
 #include "worker/batch.h"
 #include "worker/stats/failure.h"
@@ -30,6 +35,8 @@ static bool is_first(const RaRefusedEvent *refused, int i);
 static bool concern_windows(const RaRefusedEvent *refused, int n);
 static bool try_apply(int32 stream_id, const RaRefusedEvent *refused, int n);
 static bool apply_refused(int32 stream_id, const RaRefusedEvent *refused, int n);
+static Bitmapset *shadow_rules(const RaRuleSet *rs);
+static void count_shadow_rules(RaStream *stream, Snapshot snapshot);
 static void make_events(RaFeed *feed, const RaRefusedEvent *refused, int n);
 
 
@@ -81,16 +88,19 @@ try_apply(int32 stream_id, const RaRefusedEvent *refused, int n)
 }
 
 /*
- * Can the refused rows of the first row's stream affect any window?  Usually not: no feature counts
- * them, and the windows that they read are cached.
+ * Is there anything to do for the refused rows of the first row's stream?  Often not: it has no shadow
+ * rule, no feature counts them, and the windows that they read are cached.
  */
 static bool
 concern_windows(const RaRefusedEvent *refused, int n)
 {
-	const RaRuleSet *rs = ra_ruleset_known(refused->stream_id);
+	const RaRuleSet *rs = ra_ruleset_known(refused->stream_id, RA_COMPLETE);
 
 	if (rs == NULL || rs->stale)
 		return true;
+	for (int r = 0; r < rs->nrules; r++)
+		if (rs->rules[r].status == RA_RULE_SHADOW)
+			return true;
 	for (int i = 0; i < rs->fs.nentities; i++)
 		if (rs->fs.entities[i].counts != RA_COUNTS_STORED)
 			return true;
@@ -123,7 +133,7 @@ apply_refused(int32 stream_id, const RaRefusedEvent *refused, int n)
 	ra_batch_forget_events();
 	stream = ra_stream(stream_id);
 	applied = stream != NULL;
-	if (applied && stream->rs != NULL && !stream->rs->broken && stream->rs->fs.nentities > 0)
+	if (applied && stream->rs != NULL && !stream->rs->broken)
 	{
 		feed = &stream->feed;
 		make_events(feed, refused, n);
@@ -131,6 +141,7 @@ apply_refused(int32 stream_id, const RaRefusedEvent *refused, int n)
 		ra_failure_stream(stream);
 		ra_scoring_identify(stream);
 		ra_apply(feed, snapshot, ra_tick_skip(NULL, stream_id));
+		count_shadow_rules(stream, snapshot);
 		ra_scoring_end();
 		feed->events = NULL;
 		feed->nevents = feed->nalloc = 0;
@@ -138,6 +149,52 @@ apply_refused(int32 stream_id, const RaRefusedEvent *refused, int n)
 	PopActiveSnapshot();
 	CommitTransactionCommand();
 	return applied;
+}
+
+/* Return the indexes of the shadow rules that do not wait, or NULL if there are none */
+static Bitmapset *
+shadow_rules(const RaRuleSet *rs)
+{
+	Bitmapset  *rules = NULL;
+
+	for (int r = 0; r < rs->nrules; r++)
+	{
+		if (rs->rules[r].status == RA_RULE_SHADOW && rs->rules[r].wait == 0)
+			rules = bms_add_member(rules, r);
+	}
+	return rules;
+}
+
+/* Evaluate the shadow rules for the refused rows in the stream's feed, which updates their counters */
+static void
+count_shadow_rules(RaStream *stream, Snapshot snapshot)
+{
+	RaRuleSet  *rs = stream->rs;
+	const Bitmapset *rules = shadow_rules(rs);
+	RaReading	reading = {.snapshot = snapshot, .cxt = CurrentMemoryContext};
+	RaScore		score = {.fired = palloc((rs->nrules + 1) * sizeof(int))};
+	MemoryContext row_cxt;
+
+	if (rules == NULL)
+		return;
+	row_cxt = AllocSetContextCreate(reading.cxt, "risk_alert refused row", ALLOCSET_DEFAULT_SIZES);
+	ra_reading_try(&reading);
+	MemoryContextSwitchTo(row_cxt);
+	for (int e = 0; e < stream->feed.nevents; e++)
+	{
+		if (!stream->feed.events[e].score)
+			continue;
+		CHECK_FOR_INTERRUPTS();
+		MemoryContextReset(row_cxt);
+		ra_session_refused(rs, &stream->feed.events[e].row, &reading);
+		ra_models_take(rs, 0);
+		ra_models_predict(rs, 1);
+		ra_models_store(rs, 0);
+		ra_score_begin(&score);
+		ra_score_chosen(rs, rules, &score);
+	}
+	ra_trial_end(&reading.trial);
+	MemoryContextDelete(row_cxt);
 }
 
 /* Each refused row is an INSERT of a new one */

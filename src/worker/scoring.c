@@ -29,6 +29,7 @@
 #include "rules/score/guard.h"
 #include "rules/load/models.h"
 #include "alerts/alert.h"
+#include "alerts/complete.h"
 #include "worker/batch.h"
 #include "worker/referenced.h"
 #include "worker/stats/failure.h"
@@ -106,6 +107,7 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 
 	ra_failure_stream(stream);
 	ra_alert_begin();
+	ra_alert_forget_features();
 	if (stream->feed.forget)
 		ra_apply_forget(&stream->feed);
 	ra_guard_begin(rs);
@@ -158,6 +160,7 @@ write_alerts(void)
 {
 	int			written = ra_alert_write(true);
 
+	ra_alert_complete_features();
 	ra_alert_begin();
 	return written;
 }
@@ -286,6 +289,8 @@ score_event(RaStream *stream, const RaBatchEvent *event, RaScore *score)
 	note_scored(stream, event);
 	if (event->verdict != NULL && !event->verdict->rescore)
 		may_be_higher = compare_with_screen(rs, event->verdict, score);
+	if (has_screened_alert(event) && rs->screens_less && event->op == RA_OP_INSERT)
+		ra_alert_note_features(rs, &event->old);
 	if (has_screened_alert(event) && !may_be_higher)
 		return;
 	if (ra_is_alert(score->decision) && score->lead >= 0)
@@ -314,8 +319,10 @@ compare_with_screen(RaRuleSet *rs, const RaVerdict *verdict, const RaScore *scor
 		bool		here_too = false;
 
 		for (int i = 0; i < score->nfired + score->nshadow && !here_too; i++)
+		{
 			here_too = ra_score_fired(rs, score, i)->expr.id == verdict->fired[f];
-		common += here_too;
+			common += here_too && i < score->nfired;
+		}
 		for (int i = 0; i < rs->nrules && !here_too; i++)
 		{
 			if (rs->rules[i].expr.id != verdict->fired[f])
@@ -324,7 +331,7 @@ compare_with_screen(RaRuleSet *rs, const RaVerdict *verdict, const RaScore *scor
 			discounted |= rs->rules[i].points < 0 || rs->rules[i].decides;
 		}
 	}
-	return graded || discounted || common < score->nfired + score->nshadow;
+	return graded || discounted || common < score->nfired;
 }
 
 /* Is the event in the audit sample?  Call in a trial. doc/quality.md has the same test in SQL. */

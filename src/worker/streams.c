@@ -68,7 +68,7 @@ ra_stream(int32 stream_id)
 		stream->feed.fs = NULL;
 		if (ra_share_is_mine(stream_id))
 			ra_at_stream = stream_id;
-		stream->rs = ra_ruleset_get(stream_id);
+		stream->rs = ra_ruleset_get(stream_id, RA_COMPLETE);
 		ra_at_stream = outer;
 		stream->feed.stream_id = stream_id;
 		stream->feed.fs = stream->rs ? &stream->rs->fs : NULL;

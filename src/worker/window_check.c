@@ -151,7 +151,7 @@ check_some(void)
 	{
 		int32		stream_id = ((RaStreamRow *) lfirst(lc))->stream_id;
 
-		if (ra_share_is_mine(stream_id) && ra_ruleset_known(stream_id) != NULL)
+		if (ra_share_is_mine(stream_id) && ra_ruleset_known(stream_id, RA_COMPLETE) != NULL)
 			streams = lappend_int(streams, stream_id);
 	}
 	if (streams != NIL)

@@ -333,7 +333,7 @@ SET search_path = expr2, public;
 -- a superuser must not run what another role can change
 SELECT rule('bad', 'others(amount)');
 SELECT rulename, owner FROM (SELECT name AS rulename, owner FROM risk_alert.rule) r WHERE rulename LIKE 'by%' OR rulename = 'no_path' ORDER BY 1;
--- rights that are taken away
+-- rights that are taken away: a rule needs EXECUTE to keep working, but not SELECT
 REVOKE EXECUTE ON FUNCTION others(numeric) FROM PUBLIC;
 REVOKE SELECT ON payment FROM regress_expr_admin;
 SELECT risk_alert.alter_rule('expr', 'true', points => 9);

@@ -45,14 +45,14 @@ INSERT INTO pay VALUES (1050, 1, 250, '2026-01-01 10:03Z');
 SELECT * FROM scored(1050);
 SELECT rule, errors, errors_in_row FROM risk_alert.stat_rules WHERE stream = 'faulty' AND rule = 'divides';
 
--- errors in a row suspend the rule (risk_alert.rule_error_limit, 100 by default)
+-- errors suspend no rule, however many come in a row
 INSERT INTO pay SELECT g, g, 200, timestamptz '2026-01-01Z' + g * interval '1 s' FROM generate_series(1101, 1250) g;
 SELECT count(*), sum(score) FROM scored(1101);
 SELECT * FROM stats() WHERE rule = 'divides';
 SELECT level, object, description FROM risk_alert.check_setup() WHERE object ~ 'divides';
 INSERT INTO pay VALUES (1300, 1, 250, '2026-01-01 10:04Z');
 SELECT * FROM scored(1300);
--- ... until it is altered
+-- the rule can be corrected
 SELECT risk_alert.alter_rule('faulty', 'divides', condition => '100 / nullif(amount - 200, 0) > 0');
 INSERT INTO pay VALUES (1301, 1, 250, '2026-01-01 10:05Z'), (1302, 1, 200, '2026-01-01 10:05Z');
 SELECT * FROM scored(1301);
@@ -239,7 +239,7 @@ SELECT risk_alert.drop_feature('faulty', 'heavy');
 ALTER SYSTEM RESET risk_alert.rule_timeout;
 SELECT pg_reload_conf();
 
--- the owner of a rule loses the role, or goes altogether
+-- the owner of a rule that calls a function loses the role, and cannot be dropped
 \set VERBOSITY terse
 DROP ROLE faulty_author;
 \set VERBOSITY default
@@ -247,12 +247,12 @@ REVOKE risk_alert_admin FROM faulty_author;
 INSERT INTO pay VALUES (2000, 1, 250, '2026-01-01 10:15Z');
 SELECT * FROM scored(2000);
 DROP OWNED BY faulty_author;
-DROP ROLE faulty_author;
 INSERT INTO pay VALUES (2001, 1, 250, '2026-01-01 10:16Z');
 SELECT * FROM scored(2001);
 SELECT level, object FROM risk_alert.check_setup() WHERE object ~ 'guarded';
 
 SELECT risk_alert.drop_rule('faulty', 'guarded');
+DROP ROLE faulty_author;
 
 -- a reason shows what is not there as "null"
 SELECT risk_alert.alter_rule('faulty', 'good', reason => 'card {card}: {amount} at {at}, {n} so far, {{not a column}}');
@@ -279,6 +279,7 @@ SELECT risk_alert.risk_score('pay_too', '{"id": 1, "a": 70, "b": 70, "amount": 4
 CREATE FUNCTION scores_other(int) RETURNS bool LANGUAGE sql IMMUTABLE AS $$
 	SELECT risk_alert.risk_score('pay_too', '{"id": 1, "a": 70, "b": 70, "amount": 40, "at": "2026-01-01Z"}') >= 0
 $$;
+SET client_min_messages = error;
 SELECT risk_alert.create_rule('faulty', 'folds', 'amount > 100 AND faulty.scores_other(1)', points => 5);
 INSERT INTO pay_too VALUES (1, 70, 70, 40, '2026-01-01Z');
 INSERT INTO pay VALUES (2200, 1, 250, '2026-01-01 10:18Z');
@@ -290,6 +291,7 @@ SELECT risk_alert.alter_stream('faulty', review_at => 20);
 INSERT INTO pay VALUES (2202, 1, 250, '2026-01-01 10:18Z');
 INSERT INTO pay_too VALUES (3, 70, 70, 40, '2026-01-01Z');
 SELECT * FROM scored(2201);
+RESET client_min_messages;
 SELECT risk_alert.risk_score('faulty', '{"id": 9, "card": 1, "amount": 250, "at": "2026-01-01Z"}');
 SELECT risk_alert.drop_rule('faulty', 'folds');
 SELECT risk_alert.unwatch('pay_too');

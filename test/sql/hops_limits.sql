@@ -30,7 +30,7 @@ SELECT cy('b', 'a') AS two_pass;
 SELECT risk_alert.drain();
 
 -- Conditions fail also if there are enough of them for the predicate index.  A reason says "unknown".
-SELECT count(risk_alert.create_rule('moves', 'r' || n, 'cy >= ' || n, 10)) FROM generate_series(1, 4) n;
+SELECT count(risk_alert.create_rule('moves', 'r' || n, 'cy >= ' || n, 15)) FROM generate_series(1, 4) n;
 SELECT risk_alert.create_rule('moves', 'large', 'amount >= 5000', 60, reason => 'back in {cy}');
 INSERT INTO moves VALUES (3, 'b', 'a', 5000, '2026-01-02');
 SELECT risk_alert.drain();
@@ -44,7 +44,8 @@ INSERT INTO moves VALUES (4, 'b', 'a', 1000, '2026-01-02'), (5, 'b', 'a', 5, '20
 SELECT risk_alert.drain();
 SELECT count(risk_alert.drop_rule('moves', 'r' || n)) FROM generate_series(2, 4) n;
 
--- A screen leaves the searches of shadow rules and models to the worker.  The function tells who searches.
+-- A screen leaves the searches of shadow rules and models to the worker, which adds them to the alerts.
+--  The function tells who searches.
 CREATE FUNCTION traced(amount int) RETURNS bool LANGUAGE plpgsql IMMUTABLE
     AS $$ BEGIN RAISE NOTICE 'searching'; RETURN true; END $$;
 SELECT risk_alert.alter_feature('moves', 'cy', aggregate => 'hops(payee, event.payer, 4)', filter => 'traced(amount)');

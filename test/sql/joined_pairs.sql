@@ -82,6 +82,7 @@ DO $$ BEGIN
 END $$;
 INSERT INTO pay (payer, payee, amount, at) VALUES (4711, 8, 4711, hour(15));
 INSERT INTO pay (payer, payee, amount, at) VALUES (5, 8, 1, hour(16));
+SELECT risk_alert.drain();
 SELECT kind FROM risk_alert.forget('jp', 'payer', '4711') WHERE removed > 0;
 SELECT features, reasons -> 0 ->> 'text' FROM risk_alert.alerts WHERE stream = 'jp' AND lead_rule = 'shows';
 
@@ -112,7 +113,7 @@ SELECT sum(removed) FROM risk_alert.forget('jp_in', 'id', '123456789');
 COMMIT;
 SELECT reason FROM risk_alert.open_alerts WHERE stream = 'jp' AND features ->> 'd.id' = '123456789';
 
--- claim: the column of skipped rules names a rule whose owner may not read its reference any more
+-- claim: the column of skipped rules names a rule that has lost a column of its reference
 ALTER TABLE pay ADD skipped text;
 ALTER TABLE account DISABLE ROW LEVEL SECURITY;
 GRANT risk_alert_admin TO regress_jp;
@@ -121,7 +122,7 @@ SET ROLE regress_jp;
 SELECT risk_alert.create_rule('jp', 'blocked', 'account.most = 0', decision => 'deny');
 RESET ROLE;
 INSERT INTO pay (at) VALUES (hour(19)) RETURNING skipped IS NULL;
-REVOKE SELECT ON account FROM regress_jp;
+ALTER TABLE account DROP most CASCADE;
 INSERT INTO pay (at) VALUES (hour(19)) RETURNING skipped;
 
 -- claim: a backtest warns of that rule

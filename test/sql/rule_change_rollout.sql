@@ -74,8 +74,17 @@ TABLE scores;
 SELECT errors, suspended_at FROM risk_alert.stat_rules WHERE stream = 'rc';
 
 -- claim: if the new condition is suspended, the other entities keep the former one
-SELECT risk_alert.alter_rule('rc', 'large', rollout => 25);
-INSERT INTO rc (card, shop, amount) SELECT 13, 1, 1 FROM generate_series(1, 200);
+ALTER SYSTEM SET risk_alert.rule_error_limit = 2;
+SELECT pg_reload_conf();
+SELECT count(pg_terminate_backend(pid, 60000)) >= 0 FROM pg_stat_activity
+ WHERE backend_type = 'risk_alert worker' AND datname = current_database();
+CREATE FUNCTION rc_hangs(int) RETURNS bool LANGUAGE plpgsql STABLE AS $$
+BEGIN
+    PERFORM pg_sleep(60) WHERE current_setting('application_name') = 'risk_alert worker';
+    RETURN true;
+END $$;
+SELECT risk_alert.alter_rule('rc', 'large', condition => 'rc_hangs(amount)', rollout => 25);
+INSERT INTO rc (card, shop, amount) SELECT 13, 1, 1 FROM generate_series(1, 5);
 SELECT risk_alert.drain();
 SELECT suspended_for FROM risk_alert.stat_rules WHERE stream = 'rc';
 TABLE scores;
@@ -96,16 +105,19 @@ SELECT risk_alert.alter_rule('rc', 'large', condition => 'amount > 102', rollout
 TABLE state;
 SELECT risk_alert.alter_rule('rc', 'large', rollout => 100);
 
--- claim: errors of the former condition suspend the whole rule, and a suspended condition is not kept by a later change
-SELECT risk_alert.alter_rule('rc', 'large', condition => 'amount / (amount - 1) > 0');
+-- claim: timeouts of the former condition suspend the whole rule, and a suspended condition is not kept by a later change
+SELECT risk_alert.alter_rule('rc', 'large', condition => 'rc_hangs(amount)');
 SELECT risk_alert.alter_rule('rc', 'large', condition => 'amount > 0', rollout => 25);
-INSERT INTO rc (card, shop, amount) SELECT 7, 1, 1 FROM generate_series(1, 200);
+INSERT INTO rc (card, shop, amount) SELECT 7, 1, 1 FROM generate_series(1, 5);
 SELECT risk_alert.drain();
 TABLE scores;
 SELECT risk_alert.alter_rule('rc', 'large', rollout => 100);
 SELECT risk_alert.alter_rule('rc', 'large', condition => 'amount > 1', rollout => 25);
 TABLE state;
 SELECT risk_alert.alter_rule('rc', 'large', rollout => 100);
+DROP FUNCTION rc_hangs;
+ALTER SYSTEM RESET risk_alert.rule_error_limit;
+SELECT pg_reload_conf();
 
 -- claim: a change that would reach the other entities too is refused
 SELECT risk_alert.alter_rule('rc', 'large', condition => 'amount > 500', decision => 'deny', rollout => 25);
@@ -174,6 +186,8 @@ SELECT risk_alert.import_rules('rc', '{"features": [], "rules": [{"name": "r", "
 -- claim: a former condition that cannot be used is reported, and the new one still applies
 SELECT risk_alert.alter_rule('rc', 'large', condition => 'true');
 TABLE owners;
+UPDATE risk_alert.rule SET former_owner = 4294967295::oid WHERE former_owner = 'rc_bob'::regrole;
+SELECT risk_alert.alter_stream('rc');
 REVOKE SELECT ON rc FROM rc_bob;
 DROP ROLE rc_bob;
 SELECT level, description, remediation FROM risk_alert.check_setup() WHERE object = 'rc.large' AND level = 'error';

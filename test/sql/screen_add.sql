@@ -89,7 +89,7 @@ BEGIN
     END IF;
     RETURN false;
 END $$;
-SELECT risk_alert.create_rule('sa_pay', 'slow', 'sa_slow(amount)', points => 10);
+SELECT risk_alert.create_rule('sa_pay', 'slow', 'sa_slow(amount)', points => 50);
 SELECT risk_alert.add_screen('sa_pay', '"Score"', 'risk_decision', timeout => '1s');
 INSERT INTO sa_pay VALUES (3, 1, 10) RETURNING "Score", risk_decision;
 INSERT INTO sa_pay VALUES (4, 1, 50), (5, 1, 10), (6, 1, 51) RETURNING "Score", risk_decision;

@@ -4,7 +4,7 @@
 \set SHOW_CONTEXT never
 CREATE TABLE sf_pay (id int PRIMARY KEY, amount int, parts int, at timestamptz NOT NULL DEFAULT now(), score int, decision text);
 SELECT risk_alert.watch('sf_pay', event_time => 'at');
-SELECT risk_alert.create_rule('sf_pay', 'parts', 'amount / parts > 100', points => 20);
+SELECT risk_alert.create_rule('sf_pay', 'parts', 'amount / parts > 100', points => 50);
 SELECT risk_alert.create_rule('sf_pay', 'large', 'amount > 1000', points => 80);
 SELECT risk_alert.create_rule('sf_pay', 'medium', 'amount > 500', points => 10);
 
@@ -35,8 +35,8 @@ INSERT INTO sf_pay VALUES (31, 10, 0) RETURNING id, score, decision;
 SELECT risk_alert.alter_rule('sf_pay', 'parts', status => 'active', points => 0);
 INSERT INTO sf_pay VALUES (32, 10, 0) RETURNING id, score, decision;
 
--- claim: after many errors the rule is suspended, and then it is left out
-SELECT risk_alert.alter_rule('sf_pay', 'parts', points => 20);
+-- claim: after many errors the rule is not suspended, and on_failure still applies
+SELECT risk_alert.alter_rule('sf_pay', 'parts', points => 50);
 SELECT risk_alert.drop_screen('sf_pay');
 SELECT risk_alert.add_screen('sf_pay', 'score', 'decision', on_failure => 'review');
 SET client_min_messages = error;

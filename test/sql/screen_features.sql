@@ -67,7 +67,7 @@ SELECT count(*) > 20 AS many,
 -- claim: so has a row that is refused only because a rule has failed, in a session that has learned nothing yet
 SELECT risk_alert.drop_screen('lazy');
 SELECT risk_alert.add_screen('lazy', 'score', 'decision', on_deny => 'skip', on_failure => 'closed');
-SELECT risk_alert.alter_rule('lazy', 'i', condition => 'amount = 7.5 AND 1 / (id - id) > 0');
+SELECT risk_alert.alter_rule('lazy', 'i', condition => 'amount = 7.5 AND 1 / (id - id) > 0', points => 100);
 CALL more(401, 401);
 SELECT risk_alert.drain();
 CALL more(402, 402);

@@ -38,15 +38,17 @@ REVOKE ALL ON FUNCTION risk_alert.risk_score(text, jsonb) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.risk_assess(event record,
         OUT score int, OUT decision text, OUT reasons jsonb, OUT features jsonb, OUT rule_set_version bigint,
-        OUT epoch bigint)
+        OUT epoch bigint, OUT unknown_rules text[])
     LANGUAGE c STABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_risk_assess_row';
 COMMENT ON FUNCTION risk_alert.risk_assess(record) IS
-    'returns the score, decision, reasons and feature values of a row of a watched table';
+    'returns the score, decision, reasons and feature values of a row of a watched table. `unknown_rules` names the '
+    'active rules that could not be evaluated; if they could have changed the decision, the `on_failure` option of '
+    'the table''s screen applies to it';
 REVOKE ALL ON FUNCTION risk_alert.risk_assess(record) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.risk_assess(stream text, event jsonb,
         OUT score int, OUT decision text, OUT reasons jsonb, OUT features jsonb, OUT rule_set_version bigint,
-        OUT epoch bigint)
+        OUT epoch bigint, OUT unknown_rules text[])
     LANGUAGE c STABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_risk_assess_json';
 COMMENT ON FUNCTION risk_alert.risk_assess(text, jsonb) IS
     'returns the score, decision, reasons and feature values of an event that is not stored yet, given as a JSON '

@@ -444,25 +444,6 @@ COMMENT ON FUNCTION risk_alert_internal._take_feature(text, risk_alert.feature) 
     'internal: the statement by which a feature becomes the caller''s';
 REVOKE ALL ON FUNCTION risk_alert_internal._take_feature(text, risk_alert.feature) FROM PUBLIC;
 
-CREATE FUNCTION risk_alert_internal._check_rule_owner(s risk_alert.stream, r risk_alert.rule)
-    RETURNS void
-    LANGUAGE plpgsql STABLE PARALLEL SAFE
-    SET search_path = pg_catalog, pg_temp
-AS $$
-BEGIN
-    IF NOT risk_alert_internal._role_exists(r.owner) THEN
-        RAISE undefined_object USING
-            MESSAGE = pg_catalog.format('the owner of rule "%s" no longer exists', r.name),
-            DETAIL = 'A rule is evaluated with the rights of its owner.',
-            HINT = risk_alert_internal._take_rule(s.name, r.name, r.condition);
-    END IF;
-END
-$$;
-COMMENT ON FUNCTION risk_alert_internal._check_rule_owner(risk_alert.stream, risk_alert.rule) IS
-    'internal: refuses a rule whose owner was dropped';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_rule_owner(risk_alert.stream, risk_alert.rule)
-    FROM PUBLIC;
-
 -- Options are left out unless they are used, since nodes compare definitions with those of earlier versions
 CREATE FUNCTION risk_alert_internal._feature_definition(f risk_alert.feature) RETURNS jsonb
     LANGUAGE sql STABLE PARALLEL SAFE

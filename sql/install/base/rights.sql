@@ -12,6 +12,9 @@ DECLARE
     rights CONSTANT text[] := ARRAY[
     -- Table owners write the trigger by hand.
     ['PUBLIC', 'risk_alert capture() follow_reference()'],
+
+    -- these only compute, and a reference may call them as the owner of its table
+    ['PUBLIC', 'distance_km() speed_kmh() name_score()'],
     -- Views and check_setup() call them.  In 0.1 they did not, and roles that were given what these
     -- took then go on using them.  This alone lets nobody call them: they may not use their schema.
     ['PUBLIC', '_queued() _sees_values() _ticket() _check_setup() _citus_kind() _distribution_column()
@@ -47,8 +50,8 @@ DECLARE
 
     -- score; conditions call in_list() and the like with the rights of their owner
     ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_scorer', 'risk_score() risk_assess()'],
-    ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'in_list() distance_km() speed_kmh() backtest() backtest_events() rule_impact() explain_event()
-      name_score() explain_name_score() name_score_version() match_names()
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'in_list() backtest() backtest_events() rule_impact() explain_event()
+      explain_name_score() name_score_version() match_names()
       rule_variants() training_data() backtest_proposal() _proposed_rule_set()
       check_feature() _feature_check() backtest_models() compare_models() _stability_index() model_performance'],
 

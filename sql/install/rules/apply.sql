@@ -108,6 +108,7 @@ CREATE FUNCTION risk_alert_internal._apply_definition(s risk_alert.stream, wante
 AS $$
 DECLARE
     path CONSTANT text := 'pg_catalog, pg_temp';    -- all names in it are qualified
+    problem record;
     here jsonb := risk_alert_internal._definition(s.stream_id);
     former risk_alert.feature[] := ARRAY(SELECT f FROM risk_alert.feature f WHERE f.stream_id = s.stream_id);
     w record;
@@ -211,15 +212,15 @@ BEGIN
         END IF;
         IF num_nonnulls(w.former_condition, w.former_points, r.former_condition) > 0 THEN
             PERFORM risk_alert_internal._put_former(s, w.name, r, w.former_condition, w.former_points, caller);
-            PERFORM risk_alert_internal._check_condition(s.stream_id, u.former_condition, path, u.former_owner)
-               FROM risk_alert.rule u WHERE u.rule_id = r.rule_id AND features_changed;
         END IF;
-        IF features_changed AND new_condition IS NULL AND r.rule_id IS NOT NULL THEN
-            -- it may mean something else now
-            PERFORM risk_alert_internal._check_rule_owner(s, r);
-            PERFORM risk_alert_internal._check_condition(s.stream_id, r.condition, path, r.owner);
-            PERFORM risk_alert_internal._check_reason(s.stream_id, w.reason, r.owner);
-        END IF;
+    END LOOP;
+
+    -- an unchanged rule may mean something else now
+    FOR problem IN
+        SELECT * FROM risk_alert_internal._load_problems(s.stream_id) p WHERE features_changed AND p.kind LIKE '%rule'
+    LOOP
+        what := format('rule "%s"', problem.name);
+        RAISE USING ERRCODE = problem.code, MESSAGE = problem.message, HINT = problem.hint;
     END LOOP;
     what := 'the entity, amount or label';
     PERFORM risk_alert_internal._apply_options(s, here, wanted, caller);

@@ -668,8 +668,9 @@ BEGIN
         -- the caller must not have shown to him what only the owner may read
         PERFORM risk_alert_internal._check_access(s.relation, caller, false);
         r.reason := risk_alert_internal._check_reason(s.stream_id, reason_text, caller);
-        PERFORM risk_alert_internal._check_rule_owner(s, r);
-        PERFORM risk_alert_internal._check_reason(s.stream_id, reason_text, r.owner);
+        IF (SELECT u.rolsuper FROM pg_roles u WHERE u.oid = r.owner) THEN     -- whose rules are restricted
+            PERFORM risk_alert_internal._check_reason(s.stream_id, reason_text, r.owner);
+        END IF;
     END IF;
     UPDATE risk_alert.rule u
        SET condition = r.condition, owner = r.owner, reason = r.reason,
@@ -710,8 +711,7 @@ BEGIN
         UPDATE risk_alert.rule u SET rollout = 100, former_condition = NULL, former_points = NULL, former_owner = NULL
          WHERE u.rule_id = r.rule_id;
         RETURN;
-    ELSIF before.rollout = 100 AND before.status = 'active' AND r.status = 'active' AND before.suspended_at IS NULL
-          AND risk_alert_internal._role_exists(before.owner) THEN
+    ELSIF before.rollout = 100 AND before.status = 'active' AND r.status = 'active' AND before.suspended_at IS NULL THEN
         UPDATE risk_alert.rule u
            SET former_condition = before.condition, former_points = before.points, former_owner = before.owner
          WHERE u.rule_id = r.rule_id;

@@ -36,6 +36,7 @@
 #define RA_SEARCH_PATH "pg_catalog, pg_temp"
 
 static int	attempt_errcode;	/* see ra_attempt_errcode() */
+static const char *attempt_hint;
 
 static void
 set(int *nestlevel, const char *name, const char *value)
@@ -142,6 +143,7 @@ ra_attempt(Oid owner, void (*step) (void *arg), void *arg)
 	RaIdentity	save;
 	char	   *volatile message = NULL;
 
+	attempt_hint = NULL;
 	if (!SearchSysCacheExists1(AUTHOID, ObjectIdGetDatum(owner)))
 	{
 		attempt_errcode = ERRCODE_UNDEFINED_OBJECT;
@@ -201,6 +203,7 @@ ra_attempt(Oid owner, void (*step) (void *arg), void *arg)
 		else
 			message = edata->message != NULL ? edata->message : "unknown error";
 		attempt_errcode = too_long ? ERRCODE_PROGRAM_LIMIT_EXCEEDED : edata->sqlerrcode;
+		attempt_hint = edata->hint;
 		switch (too_long ? 0 : ERRCODE_TO_CATEGORY(edata->sqlerrcode))
 		{
 			case MAKE_SQLSTATE('5', '3', '0', '0', '0'):	/* resources */
@@ -220,4 +223,10 @@ int
 ra_attempt_errcode(void)
 {
 	return attempt_errcode;
+}
+
+const char *
+ra_attempt_hint(void)
+{
+	return attempt_hint;
 }

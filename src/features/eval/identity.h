@@ -48,7 +48,8 @@ extern void ra_settings_leave(int nestlevel);
  */
 extern char *ra_attempt(Oid owner, void (*step) (void *arg), void *arg);
 
-/* Return the SQLSTATE of the error that the latest ra_attempt() reported */
+/* Return the SQLSTATE, and the hint or NULL, of the error that the latest ra_attempt() reported */
 extern int	ra_attempt_errcode(void);
+extern const char *ra_attempt_hint(void);
 
 #endif							/* RA_IDENTITY_H */

@@ -57,8 +57,8 @@ extern char *ra_trial_caught(const RaTrial *trial, int *errcode);
 extern void ra_trial_failed(RaFailure *failure, MemoryContext cxt);
 
 /*
- * Called for a failure that will not be retried; fs->row holds the event.  Only the worker sets
- * this hook; sessions do not record failures.
+ * Called for a failure that will not be retried; fs->row holds the event.  The worker records
+ * failures, and a session finds the rules that they make unknown.
  */
 extern void (*ra_failure_hook) (const RaFeatureSet *fs, RaExpression *expr,
 								const RaFailure *failure);

@@ -14,7 +14,7 @@
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 
-#include "features/eval/identity.h"
+#include "features/load/owner.h"
 #include "features/eval/trial.h"
 #include "features/name_score.h"
 #include "features/reference/by_name.h"
@@ -175,7 +175,7 @@ explain_row(RaFeatureSet *fs, RaReference *reference)
 	double		score;
 	char	   *words;
 
-	ra_become(reference->owner, &caller);
+	ra_owner_become(reference->owner, &caller);
 	reference->candidate = reference->row;
 	names[0] = ExecEvalExpr(reference->shape.event_name, fs->econtext, &nulls[0]);
 	names[1] = ExecEvalExpr(reference->shape.row_name, fs->econtext, &nulls[1]);

@@ -24,7 +24,7 @@
 #include "utils/snapmgr.h"
 
 #include "citus.h"
-#include "features/eval/identity.h"
+#include "features/load/owner.h"
 #include "features/load/equality.h"
 #include "features/load/rewritten.h"
 #include "features/load/unlocked.h"
@@ -279,7 +279,7 @@ ra_reference_keys(const RaReference *reference, AttrNumber attno, Datum values, 
 	params->params[0] = (ParamExternData) {values, false, PARAM_FLAG_CONST, type};
 	PushActiveSnapshot(ra_snapshot_for_table(reference->relid, snapshot));
 	SPI_connect();
-	ra_become(reference->owner, &caller);
+	ra_owner_become(reference->owner, &caller);
 	run(prepare(sql, 1, &type), params, take_key, keys);
 	ra_unbecome(&caller);
 	SPI_finish();

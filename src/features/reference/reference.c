@@ -22,7 +22,7 @@
 #include "utils/lsyscache.h"
 #include "utils/timestamp.h"
 
-#include "features/eval/identity.h"
+#include "features/load/owner.h"
 #include "features/eval/trial.h"
 #include "features/reference/copy.h"
 #include "features/reference/query.h"
@@ -157,7 +157,7 @@ look_up(RaFeatureSet *fs, RaReference *reference)
 	RaIdentity	caller;
 	const RaReferenceRow *row;
 
-	ra_become(reference->owner, &caller);
+	ra_owner_become(reference->owner, &caller);
 	row = reference->compares_names ? find_by_name(fs, reference) : find_row(fs, reference);
 	ra_unbecome(&caller);
 	reference->row = row;

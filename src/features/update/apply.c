@@ -47,6 +47,7 @@ typedef enum Purpose
 
 static bool was_followed(const RaFeed *feed, int entity);
 static void renew_instance(RaFeed *feed, int entity);
+static const char *describe_rows(const RaEntity *entity);
 static void begin_batch(RaFeed *feed, Snapshot snapshot, RaSkipEvent skip);
 static bool is_update(const RaBatchEvent *event);
 static bool may_fit_again(const RaEntity *entity, const RaWindow *window, int64 time);
@@ -181,8 +182,9 @@ renew_instance(RaFeed *feed, int entity)
 													  noted_elsewhere);
 }
 
-const char *
-ra_instance_label(const RaEntity *entity)
+/* Return the entity's columns, and which of its rows the windows hold */
+static const char *
+describe_rows(const RaEntity *entity)
 {
 	if (entity->delay > 0)
 		return psprintf("%s (%s%.15g s before)", entity->label,
@@ -201,6 +203,13 @@ ra_instance_label(const RaEntity *entity)
 			return psprintf("%s (all)", entity->label);
 	}
 	return entity->label;
+}
+
+const char *
+ra_instance_label(const RaEntity *entity)
+{
+	return entity->unscreened ? psprintf("%s (unscreened)", describe_rows(entity)) :
+		describe_rows(entity);
 }
 
 void

@@ -15,6 +15,7 @@
 #include "executor/executor.h"
 #include "funcapi.h"
 #include "storage/lmgr.h"
+#include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/fmgrprotos.h"
 #include "utils/datum.h"
@@ -37,6 +38,7 @@
 #include "rules/load/ruleset.h"
 #include "rules/newrow/session_windows.h"
 #include "rules/score/score.h"
+#include "rules/score/unknown.h"
 
 PG_FUNCTION_INFO_V1(ra_risk_score_row);
 PG_FUNCTION_INFO_V1(ra_risk_score_json);
@@ -50,11 +52,22 @@ typedef struct Assessment
 	RaScore		score;
 } Assessment;
 
+/* The arguments of ra_assess_new() */
+typedef struct NewRowTask
+{
+	RaRuleSet  *rs;
+	RaRow	   *row;
+	RaNewRow   *new;
+	RaScore    *score;
+} NewRowTask;
+
 static bool has_assessed = false;
 
 static void assess_row(HeapTupleHeader header, Assessment *result);
 static void assess_json(text *stream, Jsonb *event, Assessment *result);
+static void score_new_row(RaReading *reading, void *arg);
 static void check_time(const RaRuleSet *rs, const RaRow *row);
+static int32 assessment_score(FunctionCallInfo fcinfo, const Assessment *a);
 static Datum assessment_record(FunctionCallInfo fcinfo, Assessment *a);
 
 Datum
@@ -63,7 +76,7 @@ ra_risk_score_row(PG_FUNCTION_ARGS)
 	Assessment	a;
 
 	assess_row(PG_GETARG_HEAPTUPLEHEADER(0), &a);
-	PG_RETURN_INT32(a.score.score);
+	PG_RETURN_INT32(assessment_score(fcinfo, &a));
 }
 
 Datum
@@ -72,7 +85,7 @@ ra_risk_score_json(PG_FUNCTION_ARGS)
 	Assessment	a;
 
 	assess_json(PG_GETARG_TEXT_PP(0), PG_GETARG_JSONB_P(1), &a);
-	PG_RETURN_INT32(a.score.score);
+	PG_RETURN_INT32(assessment_score(fcinfo, &a));
 }
 
 Datum
@@ -117,7 +130,7 @@ assess_row(HeapTupleHeader header, Assessment *result)
 				 errmsg("type %s is not the row type of a watched table", format_type_be(type)),
 				 errhint("Pass a row of the table itself, as in SELECT risk_alert.risk_score(t) FROM payments t, "
 						 "or name the stream: risk_alert.risk_score('payments', to_jsonb(t)).")));
-	rs = ra_assess_ruleset(stream_id, NULL);
+	rs = ra_assess_ruleset(stream_id, RA_COMPLETE, NULL);
 
 	desc = lookup_rowtype_tupdesc(type, HeapTupleHeaderGetTypMod(header));
 	tuple.t_len = HeapTupleHeaderGetDatumLength(header);
@@ -180,14 +193,14 @@ ra_assess_xact(XactEvent event)
 RaRuleSet *
 ra_assess_ruleset_ready(int32 stream_id)
 {
-	RaRuleSet  *rs = ra_ruleset_current(stream_id);
+	RaRuleSet  *rs = ra_ruleset_current(stream_id, RA_FOR_SCREENS);
 
 	return rs == NULL || rs->broken || !has_assessed || !ra_version_fits() ||
 		ra_culprit != NULL || ra_ruleset_loading() || ra_budget_in_worker() ? NULL : rs;
 }
 
 RaRuleSet *
-ra_assess_ruleset(int32 stream_id, const char *name)
+ra_assess_ruleset(int32 stream_id, RaRuleSetKind kind, const char *name)
 {
 	RaRuleSet  *rs;
 
@@ -213,7 +226,7 @@ ra_assess_ruleset(int32 stream_id, const char *name)
 				 errhint("Remove the call of risk_score() or risk_assess() from what rules, features and tables' columns call.")));
 	has_assessed = true;
 	ra_check_version();
-	rs = ra_ruleset_get(stream_id);
+	rs = ra_ruleset_get(stream_id, kind);
 	if (rs == NULL)
 		ereport(ERROR,
 				(errcode(ERRCODE_UNDEFINED_OBJECT),
@@ -231,10 +244,10 @@ ra_assess_ruleset(int32 stream_id, const char *name)
 RaRuleSet *
 ra_assess_ruleset_locked(int32 stream_id, const char *name)
 {
-	RaRuleSet  *rs = ra_assess_ruleset(stream_id, name);
+	RaRuleSet  *rs = ra_assess_ruleset(stream_id, RA_COMPLETE, name);
 
 	LockRelationOid(rs->fs.relid, AccessShareLock);
-	return rs->stale ? ra_assess_ruleset(stream_id, name) : rs;
+	return rs->stale ? ra_assess_ruleset(stream_id, RA_COMPLETE, name) : rs;
 }
 
 void
@@ -243,62 +256,91 @@ ra_assess(RaRuleSet *rs, RaRow *row, RaScore *score)
 	RaReading	reading = {.snapshot = GetActiveSnapshot(), .cxt = CurrentMemoryContext};
 	int			level = ra_ruleset_settings(rs);
 
+	ra_failures_begin(&rs->fs, row);
 	ra_reading_try(&reading);
 	PG_TRY();
 	{
 		ra_row_identify(&rs->fs, row);
 		check_time(rs, row);
 		ra_session_score(rs, row, NULL, &reading, score);
+		ra_note_failed_features(rs, score);
 	}
 	PG_CATCH();
 	{
+		ra_failures_end();
 		ra_trial_abandon(&reading.trial);
 	}
 	PG_END_TRY();
+	ra_failures_end();
 	ra_trial_end(&reading.trial);
 	ra_settings_leave(level);
-	if (ra_missing_nodes(&rs->fs) != NULL)
-		ereport(WARNING,
-				(errcode(ERRCODE_CONNECTION_FAILURE),
-				 errmsg("an event of stream \"%s\" is scored without the rows of some nodes",
-						rs->fs.name),
-				 errdetail("No answer came from: %s.", ra_missing_nodes(&rs->fs)),
-				 errhint("SELECT * FROM risk_alert.cluster_health")));
+	if (ra_missing_nodes(&rs->fs) == NULL)
+		return;
+	ra_note_missing_nodes(rs, score);
+	ereport(WARNING,
+			(errcode(ERRCODE_CONNECTION_FAILURE),
+			 errmsg("an event of stream \"%s\" is scored without the rows of some nodes",
+					rs->fs.name),
+			 errdetail("No answer came from: %s.", ra_missing_nodes(&rs->fs)),
+			 errhint("SELECT * FROM risk_alert.cluster_health")));
 }
 
 char *
 ra_assess_new(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaScore *score, int *errcode)
 {
-	RaReading  *reading = palloc0(sizeof(RaReading));
-	char	   *volatile failure = NULL;
-	int			level;
+	NewRowTask	task = {rs, row, new, score};
 
 	new->zone = session_timezone;
 	new->missing_nodes = NULL;
-	level = ra_ruleset_settings(rs);
+	return ra_assess_step(rs, score_new_row, &task, errcode);
+}
+
+/* The step of ra_assess_new() */
+static void
+score_new_row(RaReading *reading, void *arg)
+{
+	const NewRowTask *task = arg;
+	RaRuleSet  *rs = task->rs;
+	RaNewRow   *new = task->new;
+
+	ra_failures_begin(&rs->fs, task->row);
+	if (rs->nature.may_fail || rs->fs.nature.may_fail || new->open_too || new->replaced != NULL ||
+		ra_proposed_count() > 0)
+		ra_reading_try(reading);
+	ra_row_identify(&rs->fs, task->row);
+	if (!task->row->timed)
+		ra_reading_try(reading);
+	check_time(rs, task->row);
+	if (new->replaced != NULL)
+		ra_row_identify(&rs->fs, new->replaced);
+	ra_session_score(rs, task->row, new, reading, task->score);
+	ra_note_failed_features(rs, task->score);
+	new->read = reading->snapshot != NULL;
+	new->missing_nodes = ra_missing_nodes(&rs->fs);
+}
+
+char *
+ra_assess_step(RaRuleSet *rs, void (*step) (RaReading *reading, void *arg), void *arg, int *errcode)
+{
+	RaReading  *reading = palloc0(sizeof(RaReading));
+	char	   *volatile failure = NULL;
+	int			level = ra_ruleset_settings(rs);
+
 	reading->owner = CurrentResourceOwner;
 	reading->cxt = CurrentMemoryContext;
 	reading->level = GetCurrentTransactionNestLevel();
 
 	PG_TRY();
 	{
-		if (rs->nature.may_fail || rs->fs.nature.may_fail || new->open_too ||
-			new->replaced != NULL || ra_proposed_count() > 0)
-			ra_reading_try(reading);
-		ra_row_identify(&rs->fs, row);
-		if (!row->timed)
-			ra_reading_try(reading);
-		check_time(rs, row);
-		if (new->replaced != NULL)
-			ra_row_identify(&rs->fs, new->replaced);
-		ra_session_score(rs, row, new, reading, score);
-		new->read = reading->snapshot != NULL;
-		new->missing_nodes = ra_missing_nodes(&rs->fs);
+		step(reading, arg);
+		ra_failures_end();
 		if (reading->trying)
 			ra_trial_end(&reading->trial);
 	}
 	PG_CATCH();
 	{
+		ra_failures_end();
+
 		/* nothing of ours, then: the server has run out of memory, say */
 		if (!reading->trying)
 		{
@@ -333,24 +375,46 @@ check_time(const RaRuleSet *rs, const RaRow *row)
 						rs->fs.name)));
 }
 
-/* (score int, decision text, reasons jsonb, features jsonb, rule_set_version bigint, epoch bigint) */
+/* Return the score.  It cannot show unknown rules, so the first such row of a query gives a warning. */
+static int32
+assessment_score(FunctionCallInfo fcinfo, const Assessment *a)
+{
+	if (a->score.failed >= 0 && fcinfo->flinfo->fn_extra == NULL)
+	{
+		fcinfo->flinfo->fn_extra = fcinfo->flinfo;
+		ereport(WARNING,
+				(errmsg("rule \"%s\" of stream \"%s\" could not be evaluated, and is missing from a score",
+						a->rs->rules[a->score.failed].expr.name, a->rs->fs.name),
+				 errhint("Call risk_alert.risk_assess(), whose column unknown_rules names such rules.")));
+	}
+	return a->score.score;
+}
+
+/* Return the columns of risk_assess() */
 static Datum
 assessment_record(FunctionCallInfo fcinfo, Assessment *a)
 {
 	TupleDesc	desc;
-	Datum		values[6];
-	bool		nulls[6] = {false};
+	Datum		values[7];
+	bool		nulls[7] = {false};
+	ArrayBuildState *unknown = initArrayResult(TEXTOID, CurrentMemoryContext, false);
+	ListCell   *lc;
 	int			level = ra_settings_enter_scoring();
 
 	if (get_call_result_type(fcinfo, NULL, &desc) != TYPEFUNC_COMPOSITE)
 		elog(ERROR, "return type must be a row type");
 	values[0] = Int32GetDatum(a->score.score);
-	values[1] = CStringGetTextDatum(ra_decision_names[a->score.decision]);
+	values[1] = CStringGetTextDatum(ra_decision_names[ra_decision_or(a->rs, &a->score,
+																	 a->rs->on_failure)]);
 	values[2] = JsonbPGetDatum(ra_score_reasons(a->rs, &a->score, false));
 	values[3] = JsonbPGetDatum(ra_score_features(a->rs, false));
 	values[4] = Int64GetDatum(a->rs->fs.version);
 	values[5] = Int64GetDatum(a->rs->epoch);
 	nulls[5] = a->rs->epoch == 0;
+	foreach(lc, ra_rule_names(a->rs, a->score.unknown))
+		(void) accumArrayResult(unknown, CStringGetTextDatum(lfirst(lc)), false, TEXTOID,
+								CurrentMemoryContext);
+	values[6] = makeArrayResult(unknown, CurrentMemoryContext);
 	ra_settings_leave(level);
 	return HeapTupleGetDatum(heap_form_tuple(BlessTupleDesc(desc), values, nulls));
 }

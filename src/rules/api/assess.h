@@ -17,7 +17,7 @@
  * Return the stream's current rule set.  Raises an error if the rule set is unusable, or if scoring
  * is not allowed here (inside a rule, while loading rules, or in the worker).
  */
-extern RaRuleSet *ra_assess_ruleset(int32 stream_id, const char *name);
+extern RaRuleSet *ra_assess_ruleset(int32 stream_id, RaRuleSetKind kind, const char *name);
 
 /*
  * Like ra_assess_ruleset(), for callers that do not already have a row of the table.  Locks the
@@ -26,8 +26,8 @@ extern RaRuleSet *ra_assess_ruleset(int32 stream_id, const char *name);
 extern RaRuleSet *ra_assess_ruleset_locked(int32 stream_id, const char *name);
 
 /*
- * Fast path of ra_assess_ruleset().  Returns NULL if that function would have to look something up
- * or would raise an error.  Does not throw.
+ * Fast path of ra_assess_ruleset() for screens.  Returns NULL if that function would have to look
+ * something up or would raise an error.  Does not throw.
  */
 extern RaRuleSet *ra_assess_ruleset_ready(int32 stream_id);
 
@@ -49,6 +49,13 @@ extern void ra_assess(RaRuleSet *rs, RaRow *row, RaScore *score);
  * transaction.  Returns NULL on success, else an error message, with its SQLSTATE in *errcode.
  */
 extern char *ra_assess_new(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaScore *score, int *errcode);
+
+/*
+ * Run step(reading, arg) under the settings for scoring, and return its error like ra_assess_new().
+ * The step must call ra_reading_try() before anything that may fail.
+ */
+extern char *ra_assess_step(RaRuleSet *rs, void (*step) (RaReading *reading, void *arg), void *arg,
+							int *errcode);
 
 /* After an abort, forget which expression was being evaluated */
 extern void ra_assess_xact(XactEvent event);

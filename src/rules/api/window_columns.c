@@ -30,7 +30,7 @@ ra_list_window_columns(PG_FUNCTION_ARGS)
 	RaRuleSet  *rs;
 
 	InitMaterializedSRF(fcinfo, 0);
-	rs = ra_ruleset_get(PG_GETARG_INT32(0));
+	rs = ra_ruleset_get(PG_GETARG_INT32(0), RA_COMPLETE);
 	for (int i = 0; rs != NULL && i < rs->fs.nentities; i++)
 	{
 		const RaEntity *entity = &rs->fs.entities[i];

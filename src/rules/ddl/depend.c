@@ -63,6 +63,7 @@
 #include "features/eval/identity.h"
 #include "features/reference/uses.h"
 #include "rules/ddl/depend.h"
+#include "rules/ddl/roles.h"
 #include "rules/load/load.h"
 #include "rules/parse/reason.h"
 
@@ -81,6 +82,7 @@ typedef struct RaAddedRule
 	const char *reason;
 	const char *entity;			/* a list of columns, or NULL */
 	Oid			owner;
+	RaStored	stored;
 	RaUses		uses;
 	bool		new_references; /* it reads a column of a reference that was not in use */
 } RaAddedRule;
@@ -177,7 +179,7 @@ ra_depend_command(RaCommand *command)
 	NodeTag		tag = nodeTag(command->pstmt->utilityStmt);
 
 	if (put_off != NIL && (tag == T_DropStmt || tag == T_DropOwnedStmt ||
-						   tag == T_AlterTableStmt) &&
+						   tag == T_DropRoleStmt || tag == T_AlterTableStmt) &&
 		put_off_by == GetTopTransactionIdIfAny())
 	{
 		List	   *streams = list_copy(put_off);
@@ -225,7 +227,8 @@ add_rule(RaAddedRule *rule, bool runs)
 	Oid			type = INT4OID;
 	Datum		value = Int32GetDatum(rule->stream->layout_id);
 	Bitmapset  *captured = NULL;
-	bool		added = ra_attempt(rule->owner, parse_rule, rule) == NULL && !rule->new_references;
+	bool		added = ra_attempt_stored(&rule->stored, rule->owner, parse_rule, rule) == NULL &&
+		!rule->new_references;
 
 	if (added)
 	{
@@ -280,6 +283,7 @@ parse_rule(void *arg)
 	ListCell   *lc;
 
 	ra_names_load(rule->stream, ra_read_features(rule->stream->stream_id, NULL), &names);
+	names.stored = &rule->stored;
 	condition = ra_expr_parse(&names, rule->condition, RA_EXPR_CONDITION, rule->owner);
 	rule->uses.exprs = list_make1(condition);
 	rule->uses.columns = ra_expr_columns(condition, NULL);
@@ -371,6 +375,7 @@ ra_stream_refresh(int32 stream_id)
 		refresh_dependencies(rs->fs.relid, &uses, true);
 		ra_reference_uses_store(&rs->fs);
 	}
+	ra_pin_roles(stream_id, uses.roles);
 	MemoryContextDelete(rs->fs.cxt);
 	ra_stream_invalidate(stream_id);
 	ra_settings_leave(nestlevel);

@@ -708,10 +708,13 @@ add_text(RaRenameStream *stream, const char *table, const char *column, int32 id
 	t->relid = RelationGetRelid(stream->names.rel);
 	t->function = function;
 	t->old = stream->old;
-	if (ra_attempt(owner, parse_text, t) != NULL &&
-		(t->old == NULL || is_reason || ra_attempt(owner, parse_retyped_text, t) != NULL))
+	t->names.stored = palloc(sizeof(RaStored));
+	if (ra_attempt_stored(t->names.stored, owner, parse_text, t) != NULL &&
+		(t->old == NULL || is_reason ||
+		 ra_attempt_stored(t->names.stored, owner, parse_retyped_text, t) != NULL))
 		return NULL;
-	if (t->old != NULL && function != NULL && ra_attempt(owner, find_result_type, t) != NULL)
+	if (t->old != NULL && function != NULL &&
+		ra_attempt_stored(t->names.stored, owner, find_result_type, t) != NULL)
 		return NULL;
 	stream->texts = lappend(stream->texts, t);
 	return t;

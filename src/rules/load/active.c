@@ -5,10 +5,6 @@
  * These are the ones that active rules without a wait read, directly or through models and other
  * features.  Events carry more: what shadow rules, unused features and reasons read.  A change of
  * those must not turn the retry of a stored row into a new payment.
- *
- * A screen does not run the searches of hops() that no active rule needs.  One search can take
- * longer than the screen's timeout, and a shadow rule, which needs no approval, could then leave a
- * row unscored.
  */
 #include "postgres.h"
 
@@ -17,7 +13,6 @@
 #include "rules/load/models.h"
 
 static void add_rule(RaRuleSet *rs, const RaRule *rule);
-static void keep_shown_hops(RaRuleSet *rs, const RaRule *rule);
 static void add_feature(RaRuleSet *rs, int f);
 
 
@@ -30,19 +25,11 @@ ra_find_active(RaLoader *loader)
 	rs->active_columns = bms_make_singleton(rs->fs.time_attno);
 	for (int k = 0; k < rs->fs.key.n; k++)
 		rs->active_columns = bms_add_member(rs->active_columns, rs->fs.key.attnos[k]);
-	for (int f = 0; f < rs->fs.nfeatures; f++)
-	{
-		if (rs->fs.features[f].function == RA_AGG_HOPS)
-			rs->worker_hops = bms_add_member(rs->worker_hops, f);
-	}
 	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
 	{
-		if (rule->status != RA_RULE_ACTIVE || rule->wait != 0)
-			continue;
-		add_rule(rs, rule);
-		keep_shown_hops(rs, rule);
+		if (ra_rule_is_screened(rule))
+			add_rule(rs, rule);
 	}
-	rs->worker_hops = bms_del_members(rs->worker_hops, rs->active_features);
 	for (int i = 0; i < loader->names.nfeatures; i++)
 	{
 		int			f = loader->names.features[i].slot;
@@ -64,23 +51,6 @@ add_rule(RaRuleSet *rs, const RaRule *rule)
 		rs->active_columns = bms_add_members(rs->active_columns, rs->models[m].columns);
 		for (int f = -1; (f = bms_next_member(rs->models[m].features, f)) >= 0;)
 			add_feature(rs, f);
-	}
-}
-
-/* The screen also runs the searches whose results the reason of an active rule shows */
-static void
-keep_shown_hops(RaRuleSet *rs, const RaRule *rule)
-{
-	for (int p = 0; p < rule->nreason; p++)
-	{
-		int			slot = -rule->reason[p].column - 1;
-		const RaModel *model;
-
-		if (slot < 0)
-			continue;
-		model = ra_model_at(rs, slot);
-		rs->worker_hops = model != NULL ? bms_del_members(rs->worker_hops, model->features) :
-			bms_del_member(rs->worker_hops, slot);
 	}
 }
 

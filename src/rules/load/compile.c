@@ -14,6 +14,7 @@
 #include "utils/memutils.h"
 #include "utils/syscache.h"
 
+#include "features/eval/identity.h"
 #include "rules/load/loader.h"
 #include "rules/load/models.h"
 
@@ -73,7 +74,9 @@ ra_compile(RaLoader *loader, Node *expr, RaNature *nature)
 	Expr	   *planned;
 	ExprState  *state;
 	MemoryContext old;
+	RaIdentity	caller;
 
+	ra_become(ra_stored_role(&loader->stored), &caller);
 	planned = expression_planner_with_deps(copyObject((Expr *) expr), &relids, &inval_items);
 	domains_walker((Node *) planned, &inval_items);
 	ra_expr_nature((Node *) planned, nature);
@@ -85,6 +88,7 @@ ra_compile(RaLoader *loader, Node *expr, RaNature *nature)
 	state = ExecInitExpr(copyObject(planned), NULL);
 	rs->inval_items = list_concat(rs->inval_items, copyObject(inval_items));
 	MemoryContextSwitchTo(old);
+	ra_unbecome(&caller);
 	return state;
 }
 

@@ -46,7 +46,7 @@ find_computed(RaLoader *loader, const RaFeatureRow *row, Node *part)
 	foreach(lc, fs->computed)
 	{
 		computed = lfirst(lc);
-		if (computed->owner == row->owner && equal(computed->parsed, part))
+		if (computed->author == row->owner && equal(computed->parsed, part))
 			return (AttrNumber) (RA_FIRST_COMPUTED + foreach_current_index(lc));
 	}
 	if (list_length(fs->computed) > PG_INT16_MAX - RA_FIRST_COMPUTED)
@@ -68,7 +68,8 @@ find_computed(RaLoader *loader, const RaFeatureRow *row, Node *part)
 	computed->expr = (RaExpression) {true, row->feature_id, pstrdup(row->name)};
 	computed->parsed = copyObject(part);
 	computed->state = state;
-	computed->owner = row->owner;
+	computed->author = row->owner;
+	computed->owner = ra_stored_role(&loader->stored);
 	get_typlenbyval(exprType(part), &computed->typlen, &computed->typbyval);
 	computed->may_fail = nature.may_fail;
 	computed->columns = ra_columns_behind(fs, part, NULL);

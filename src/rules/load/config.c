@@ -440,7 +440,7 @@ read_scope_row(const Datum *values, const bool *nulls)
 static void *
 read_reference_row(const Datum *values, const bool *nulls)
 {
-	RaReferenceDefinition *row = palloc(sizeof(RaReferenceDefinition));
+	RaReferenceDefinition *row = palloc0(sizeof(RaReferenceDefinition));
 
 	row->reference_id = DatumGetInt32(values[REFERENCE_ID - 1]);
 	row->name = name_value(values, REFERENCE_NAME);
@@ -465,7 +465,7 @@ compare_references(const ListCell *a, const ListCell *b)
 static void *
 read_feature_row(const Datum *values, const bool *nulls)
 {
-	RaFeatureRow *row = palloc(sizeof(RaFeatureRow));
+	RaFeatureRow *row = palloc0(sizeof(RaFeatureRow));
 
 	row->feature_id = DatumGetInt32(values[FEATURE_ID - 1]);
 	row->xmin = DatumGetTransactionId(values[ROW_XMIN]);

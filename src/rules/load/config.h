@@ -53,6 +53,7 @@ typedef struct RaReferenceDefinition
 	char	   *order_by;		/* may be NULL */
 	char	   *valid_from;		/* name of a column, or NULL */
 	Oid			owner;
+	bool		screened;		/* screens need it; see screened.c */
 } RaReferenceDefinition;
 
 typedef struct RaFeatureRow
@@ -77,6 +78,7 @@ typedef struct RaFeatureRow
 	char	   *entity_sql;		/* unless NULL, "entity" has only the labels of these */
 	char	   *lookup_sql;		/* likewise */
 	bool		proposed;		/* part of a rule set that nobody has approved */
+	bool		screened;		/* screens need it */
 } RaFeatureRow;
 
 typedef struct RaRuleRow
@@ -110,6 +112,7 @@ typedef struct RaModelRow
 	List	   *inputs;			/* expressions */
 	Oid			owner;
 	char	   *digest;			/* of its file */
+	bool		screened;		/* screens need it */
 } RaModelRow;
 
 /* An alarm of a column that is NULL too often */

@@ -35,7 +35,7 @@ ra_load_hops(RaLoader *loader, RaFeatureDraft *draft, List *entity, List *lookup
 	(void) ra_hops_read(draft->row->function, &hops->limits);
 	ra_hops_check_columns(&loader->names, entity, lookup, value, &hops->next, &hops->target);
 	hops->test.expr = (RaExpression) {true, feature->feature_id, feature->name};
-	hops->test.owner = draft->row->owner;
+	hops->test.owner = ra_stored_role(&loader->stored);
 	hops->event_test = hops->test;
 	if (of_event != NIL)
 		hops->event_test.filter =

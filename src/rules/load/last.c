@@ -51,7 +51,7 @@ ra_load_last(RaLoader *loader, RaFeatureDraft *draft, int entity, Node *value, N
 
 	last->n = feature->written == RA_AGG_LAG ? (int) feature->fraction : kept.last;
 	last->value.expr = (RaExpression) {true, kept.feature_id, feature->name};
-	last->value.owner = kept.owner;
+	last->value.owner = ra_stored_role(&loader->stored);
 	last->test = last->value;
 	if (test != NULL)
 		last->test.filter = ra_compile(loader, test, &fs->nature);

@@ -16,6 +16,7 @@ typedef struct RaUses
 {
 	List	   *exprs;			/* trees of features and rules */
 	Bitmapset  *columns;		/* of the root table */
+	List	   *roles;			/* the owners of those that need their role (stored.c) */
 	char	   *excess;			/* a limit that the features exceed, or NULL */
 } RaUses;
 

@@ -19,6 +19,7 @@ typedef struct RaFeatureDraft
 	Bitmapset  *columns;		/* that it reads, also through references */
 	char	   *error;
 	int			errcode;
+	const char *hint;
 } RaFeatureDraft;
 
 typedef struct RaLoader
@@ -27,12 +28,21 @@ typedef struct RaLoader
 	RaStreamRow *stream;
 	RaOptionsRow options;
 	RaNames		names;
+	RaStored	stored;			/* of the object that is being loaded */
 	Snapshot	snapshot;		/* for reading the configuration */
 	RaUses	   *uses;			/* or NULL */
 	RaFeatureDraft *drafts;		/* parallel to names.features */
 	Bitmapset  *captured;
+	bool		separate;		/* features that screens do not need get windows of their own */
 	List	  **measure_keys;	/* per entity: text that identifies each measure */
 } RaLoader;
+
+/*
+ * Load an object of this owner by running a step, which may be run twice.  Returns the error, or
+ * NULL.  An object that is "in_use" keeps its owner from being dropped, if it needs the role.
+ */
+extern char *ra_load_object(RaLoader *loader, Oid owner, bool in_use, void (*step) (void *arg),
+							void *arg);
 
 /*
  * Return the index of the measure that a feature reads, creating the measure unless another feature
@@ -43,7 +53,7 @@ extern int	ra_find_measure(RaLoader *loader, int entity, const RaFeatureRow *row
 
 /*
  * Compile an expression for evaluation over the rule set's slots, and add its properties to
- * *nature.  The current user must be the expression's owner, because planning evaluates constant
+ * *nature.  This is done as the role that evaluates it, because planning evaluates constant
  * subexpressions and initialization checks EXECUTE privileges.
  */
 extern ExprState *ra_compile(RaLoader *loader, Node *expr, RaNature *nature);
@@ -136,14 +146,14 @@ extern void ra_load_sources(RaLoader *loader, List *rows);
 extern List *ra_load_source_feature(RaLoader *loader, RaFeatureDraft *draft);
 
 /* Load any version of a stream's configuration; "uses" may be NULL */
-extern RaRuleSet *ra_ruleset_load_as(int32 stream_id, MemoryContext parent, RaUses *uses,
-									 const RaVersion *version);
+extern RaRuleSet *ra_ruleset_load_as(int32 stream_id, RaRuleSetKind kind, MemoryContext parent,
+									 RaUses *uses, const RaVersion *version);
 
 /* Append the versions of the user-defined functions in a tree to a description of windows */
 extern void ra_append_function_versions(StringInfo buf, Node *expr);
 
-/* Record that an object of the rule set is unusable.  The strings are copied. */
+/* Record that an object of the rule set is unusable.  The strings are copied; "hint" may be NULL. */
 extern void ra_add_problem(RaRuleSet *rs, const char *kind, const char *name, const char *error,
-						   int errcode);
+						   int errcode, const char *hint);
 
 #endif							/* RA_LOADER_H */

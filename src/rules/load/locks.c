@@ -12,6 +12,7 @@
 #include "features/reference/reference.h"
 #include "rules/load/config.h"
 #include "rules/load/locks.h"
+#include "rules/load/screened.h"
 #include "rules/load/ruleset.h"
 
 static bool lock_configured(int32 stream_id, bool with_sources);
@@ -21,11 +22,11 @@ static bool lock_table(Oid relid);
 bool
 ra_lock_stream_nowait(int32 stream_id)
 {
-	const RaRuleSet *rs = ra_ruleset_current(stream_id);
+	const RaRuleSet *rs = ra_ruleset_current(stream_id, RA_COMPLETE);
 	Oid			relid = rs != NULL ? rs->fs.relid : ra_stream_relation(stream_id);
 
 	return OidIsValid(relid) && ConditionalLockRelationOid(relid, AccessShareLock) &&
-		(ra_ruleset_current(stream_id) != NULL || ra_referenced_lock(stream_id, NULL));
+		(ra_ruleset_current(stream_id, RA_COMPLETE) != NULL || ra_referenced_lock(stream_id, NULL));
 }
 
 bool
@@ -45,6 +46,35 @@ ra_referenced_lock(int32 stream_id, const RaFeatureSet *fs)
 		const RaFeatureSet *source = lfirst(lc);
 
 		if (!lock_table(source->relid) || !ra_referenced_lock(source->stream_id, source))
+			return false;
+	}
+	return true;
+}
+
+bool
+ra_referenced_lock_screened(int32 stream_id)
+{
+	RaVersion	config = {
+		.references = ra_read_references(stream_id, NULL),
+		.features = ra_read_features(stream_id, NULL),
+		.models = ra_read_models(stream_id, NULL, false),
+		.rules = ra_read_rules(stream_id, NULL)
+	};
+	ListCell   *lc;
+
+	ra_mark_screened(&config);
+	ra_keep_screened(&config);
+	foreach(lc, config.references)
+	{
+		if (!lock_table(((RaReferenceDefinition *) lfirst(lc))->relid))
+			return false;
+	}
+	foreach(lc, config.features)
+	{
+		int32		source_id = ((RaFeatureRow *) lfirst(lc))->source_id;
+
+		if (source_id != 0 &&
+			(!lock_table(ra_stream_relation(source_id)) || !lock_configured(source_id, false)))
 			return false;
 	}
 	return true;

@@ -22,4 +22,7 @@ extern bool ra_referenced_lock_measured(const RaFeatureSet *fs);
 /* Lock a stream's table, and what loading its rule set needs.  Returns false instead of waiting. */
 extern bool ra_lock_stream_nowait(int32 stream_id);
 
+/* Like ra_referenced_lock() before the rule set is loaded, but only what screens need */
+extern bool ra_referenced_lock_screened(int32 stream_id);
+
 #endif							/* RA_LOAD_LOCKS_H */

@@ -107,7 +107,7 @@ ra_find_measure(RaLoader *loader, int entity, const RaFeatureRow *row,
 
 	memset(&new, 0, sizeof(new));
 	memset(&new_spec, 0, sizeof(new_spec));
-	new.owner = row->owner;
+	new.owner = ra_stored_role(&loader->stored);
 	if (value != NULL)
 	{
 		Oid			result_type;
@@ -121,7 +121,7 @@ ra_find_measure(RaLoader *loader, int entity, const RaFeatureRow *row,
 	}
 
 	initStringInfo(&key);
-	appendStringInfo(&key, "owner %u value %s filter %s", new.owner,
+	appendStringInfo(&key, "owner %u value %s filter %s", row->owner,
 					 value != NULL ? quote_literal_cstr(row->value) : "-",
 					 row->filter != NULL ? quote_literal_cstr(row->filter) : "-");
 	if (value != NULL)
@@ -149,7 +149,7 @@ ra_find_measure(RaLoader *loader, int entity, const RaFeatureRow *row,
 			ra_attribute_is_not_null(RelationGetDescr(loader->names.rel), new.attno))
 		{
 			resetStringInfo(&key);
-			appendStringInfo(&key, "owner %u value - filter %s", new.owner,
+			appendStringInfo(&key, "owner %u value - filter %s", row->owner,
 							 row->filter != NULL ? quote_literal_cstr(row->filter) : "-");
 			if (filter != NULL)
 				function_version_walker(filter, &key);

@@ -2,8 +2,7 @@
  * models.c
  *	  Loading the models of a rule set.
  *
- * Like a feature, each model is loaded with its owner's privileges.  A broken model disables only
- * the rules that use it.
+ * A broken model disables only the rules that use it.
  */
 #include "postgres.h"
 
@@ -53,17 +52,16 @@ ra_load_models(RaLoader *loader, List *rows)
 			.name = MemoryContextStrdup(rs->fs.cxt, row->name),
 			.version = row->version,
 			.challenger = name == NULL,
-			.owner = row->owner,
 			.lookup = -1
 		};
-		error = ra_attempt(row->owner, load_model, &(Draft) {loader, row, model});
+		error = ra_load_object(loader, row->owner, true, load_model, &(Draft) {loader, row, model});
 		if (name != NULL)
 		{
 			name->error = error;
 			name->slot = error == NULL ? rs->fs.nfeatures + rs->nmodels : -1;
 		}
 		if (error != NULL)
-			ra_add_problem(rs, "model", shown, error, ra_attempt_errcode());
+			ra_add_problem(rs, "model", shown, error, ra_attempt_errcode(), ra_attempt_hint());
 		else
 			rs->nmodels++;
 	}
@@ -101,6 +99,7 @@ load_model(void *arg)
 		load_input(draft->loader, model, lfirst(lc), &model->inputs[i]);
 		ra_model_check_type(model->compiled, i, model->inputs[i].category, lfirst(lc));
 	}
+	model->owner = ra_stored_role(&draft->loader->stored);
 }
 
 static char *
@@ -121,7 +120,7 @@ static void
 load_input(RaLoader *loader, RaModel *model, const char *text, RaInput *input)
 {
 	RaRuleSet  *rs = loader->rs;
-	Node	   *expr = ra_expr_parse(&loader->names, text, RA_EXPR_INPUT, model->owner);
+	Node	   *expr = ra_expr_parse(&loader->names, text, RA_EXPR_INPUT, loader->stored.owner);
 	Bitmapset  *columns = ra_columns_behind(&rs->fs, expr, NULL);
 	MemoryContext old;
 

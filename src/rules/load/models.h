@@ -73,6 +73,7 @@ extern Bitmapset *ra_models_used(const RaRuleSet *rs, const ExprState *expr);
  * event.  The worker has RA_MODEL_BATCH places, and a session has one.
  */
 extern void ra_models_take(RaRuleSet *rs, int place);
+extern void ra_model_take(RaRuleSet *rs, RaModel *model, int place);
 extern void ra_models_predict(RaRuleSet *rs, int n);
 extern void ra_models_store(RaRuleSet *rs, int place);
 

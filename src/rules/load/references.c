@@ -21,10 +21,13 @@
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
+#include "utils/rls.h"
 #include "utils/syscache.h"
 
 #include "citus.h"
+#include "compat.h"
 #include "features/eval/identity.h"
+#include "features/load/owner.h"
 #include "features/reference/by_name.h"
 #include "features/reference/uses.h"
 #include "rules/load/loader.h"
@@ -42,6 +45,8 @@ typedef struct Draft
 } Draft;
 
 static void load_reference(void *arg);
+static Oid	choose_reader(const Draft *draft, const RaReference *reference);
+static bool may_read_table(Oid relid, Oid role);
 static char *order_sql(Draft *draft, RaReference *reference, const char *order_by);
 static void take_inputs(Draft *draft, Node *expr);
 static void compile_match(Draft *draft, Node *match);
@@ -75,16 +80,18 @@ ra_load_references(RaLoader *loader, List *rows)
 		RaReference *reference = &fs->references[draft.index];
 		char	   *error = reference->error;
 		int			errcode = ERRCODE_UNDEFINED_TABLE;
+		const char *hint = NULL;
 
 		if (error == NULL)
 		{
-			error = ra_attempt(reference->owner, load_reference, &draft);
+			error = ra_load_object(loader, draft.row->owner, true, load_reference, &draft);
 			errcode = ra_attempt_errcode();
+			hint = ra_attempt_hint();
 		}
 		if (error == NULL)
 			continue;
 		reference->error = MemoryContextStrdup(fs->cxt, error);
-		ra_add_problem(loader->rs, "reference", reference->name, error, errcode);
+		ra_add_problem(loader->rs, "reference", reference->name, error, errcode, hint);
 	}
 }
 
@@ -102,6 +109,7 @@ load_reference(void *arg)
 	Node	   *match;
 	Node	   *order = NULL;
 	Node	   *rank;
+	RaIdentity	caller;
 
 	ra_loading_begin(fs, true, -row->reference_id, row->name);
 	if (row->valid_from != NULL)
@@ -115,6 +123,7 @@ load_reference(void *arg)
 		reference->time_attno = get_attnum(reference->relid, row->valid_from);
 
 	reference->needs = 1U << draft->index;
+	reference->inputs = NIL;
 	take_inputs(draft, (Node *) list_make2(match, order));
 	if (reference->deciding == NULL)
 		ereport(ERROR,
@@ -123,9 +132,12 @@ load_reference(void *arg)
 				 errhint("Write a match such as %s.id = event.id.", quote_identifier(row->name))));
 	reference->where_sql = MemoryContextStrdup(fs->cxt, where);
 	reference->order_sql = MemoryContextStrdup(fs->cxt, order_sql(draft, reference, row->order_by));
+	reference->owner = choose_reader(draft, reference);
+	ra_become(ra_stored_role(&loader->stored), &caller);
 	compile_match(draft, match);
 	reference->compares_names = ra_contains_name_score((Node *) list_make2(match, order));
 	rank = (Node *) compile_names(draft, match, (List *) order);
+	ra_unbecome(&caller);
 	reference->rank_sql = rank == order ? reference->order_sql :
 		MemoryContextStrdup(fs->cxt, order_sql(draft, reference, rank == NULL ? NULL :
 											   ra_expr_print(&names, rank, RA_EXPR_ORDER)));
@@ -143,6 +155,35 @@ load_reference(void *arg)
 		foreach(lc, (List *) order)
 			loader->uses->exprs = lappend(loader->uses->exprs, lfirst_node(TargetEntry, lc)->expr);
 	}
+}
+
+/*
+ * Return the role that reads the table: the reference's owner while that role can read all of it,
+ * or else the table's owner.  A match that needs its role must not get the table owner's privileges.
+ */
+static Oid
+choose_reader(const Draft *draft, const RaReference *reference)
+{
+	const RaStored *stored = &draft->loader->stored;
+	RaNames		checked = draft->loader->names;
+
+	if (!stored->needs_role)
+		return ra_stored_role(stored) == stored->owner && may_read_table(reference->relid, stored->owner) ?
+			stored->owner : ra_owner_of(reference->relid);
+	checked.stored = NULL;
+	for (int attno = -1; (attno = bms_next_member(reference->deciding, attno)) >= 0;)
+		ra_check_reference_rights(&checked, ra_reference_paramid(draft->index, (AttrNumber) attno),
+								  stored->owner);
+	return stored->owner;
+}
+
+/* May the role read all columns and rows of the table? */
+static bool
+may_read_table(Oid relid, Oid role)
+{
+	return ra_may_use_schema(get_rel_namespace(relid), role) &&
+		pg_class_aclcheck(relid, role, ACL_SELECT) == ACLCHECK_OK &&
+		check_enable_rls(relid, role, true) != RLS_ENABLED;
 }
 
 /*
@@ -181,7 +222,6 @@ order_sql(Draft *draft, RaReference *reference, const char *order_by)
 
 			reference->deciding = bms_add_member(reference->deciding, index->indkey.values[i]);
 			MemoryContextSwitchTo(old);
-			ra_check_reference_rights(&draft->loader->names, paramid, row->owner);
 			appendStringInfo(&sql, "%s%s", i == 0 ? "ROW(" : ", ",
 							 ra_reference_column_name(fs->references, paramid));
 		}
@@ -325,7 +365,7 @@ find_identity(Draft *draft, Node *exprs)
 
 	initStringInfo(&identity);
 	appendStringInfo(&identity, "reference %d of %u where %s order by %s", reference->id,
-					 reference->owner, reference->where_sql, reference->order_sql);
+					 draft->row->owner, reference->where_sql, reference->order_sql);
 	ra_append_function_versions(&identity, exprs);
 
 	/* an earlier version, or a match whose function was replaced, may have another key */

@@ -31,14 +31,14 @@
 #include "features/reference/reference.h"
 #include "guc.h"
 #include "invalidate.h"
-#include "rules/load/ruleset.h"
+#include "rules/load/loader.h"
 
 #define LOAD_TRIES 3
 
 typedef struct RaCacheEntry
 {
 	int32		stream_id;		/* hash key */
-	RaRuleSet  *rs;				/* may be NULL */
+	RaRuleSet  *rs[RA_FOR_SCREENS + 1]; /* by kind; may be NULL */
 } RaCacheEntry;
 
 /* A load in progress.  What planning evaluates can't score (assess.c), so they hardly nest. */
@@ -59,26 +59,27 @@ static bool superuser_rules_allowed = false;	/* what the rule sets were loaded w
 static Oid	stream_table = InvalidOid;	/* OID of risk_alert.stream, once known */
 
 static void initialise(void);
-static RaRuleSet *load(int32 stream_id, bool *invalidated);
+static RaRuleSet *load(int32 stream_id, RaRuleSetKind kind, bool *invalidated);
 static bool casts_to_domain(const RaRuleSet *rs);
 static void carry_over(RaRuleSet *new, const RaRuleSet *old);
 static void add_former_counters(RaRuleSet *rs, RaRule *rule, const RaRule *former);
+static bool depends_on(const RaRuleSet *rs, int cacheid, uint32 hashvalue);
 static void relcache_callback(Oid relid);
 static void object_callback(int cacheid, uint32 hashvalue);
 static void everything_callback(int cacheid, uint32 hashvalue);
 
 RaRuleSet *
-ra_ruleset_known(int32 stream_id)
+ra_ruleset_known(int32 stream_id, RaRuleSetKind kind)
 {
 	if (cache != NULL && (latest == NULL || latest->stream_id != stream_id))
 		latest = hash_search(cache, &stream_id, HASH_FIND, NULL);
-	return latest != NULL ? latest->rs : NULL;
+	return latest != NULL ? latest->rs[kind] : NULL;
 }
 
 RaRuleSet *
-ra_ruleset_current(int32 stream_id)
+ra_ruleset_current(int32 stream_id, RaRuleSetKind kind)
 {
-	RaRuleSet  *rs = ra_ruleset_known(stream_id);
+	RaRuleSet  *rs = ra_ruleset_known(stream_id, kind);
 
 	return rs == NULL || rs->stale || superuser_rules_allowed != ra_allow_superuser_rules ? NULL : rs;
 }
@@ -92,10 +93,10 @@ ra_ruleset_listen(void)
 }
 
 RaRuleSet *
-ra_ruleset_get(int32 stream_id)
+ra_ruleset_get(int32 stream_id, RaRuleSetKind kind)
 {
 	RaCacheEntry *entry;
-	RaRuleSet  *rs = ra_ruleset_current(stream_id);
+	RaRuleSet  *rs = ra_ruleset_current(stream_id, kind);
 	int			tries = 0;
 	bool		invalidated;
 	bool		pushed;
@@ -124,7 +125,7 @@ ra_ruleset_get(int32 stream_id)
 	 * with the old name, and the catalogs with the new one.  And a domain may have got another
 	 * constraint after we had looked at whose code these run.
 	 */
-	while (rs = load(stream_id, &invalidated),
+	while (rs = load(stream_id, kind, &invalidated),
 		   rs != NULL && invalidated &&
 		   (rs->nproblems > 0 || rs->broken != NULL || casts_to_domain(rs)) && ++tries < LOAD_TRIES)
 		MemoryContextDelete(rs->fs.cxt);
@@ -133,32 +134,32 @@ ra_ruleset_get(int32 stream_id)
 
 	entry = hash_search(cache, &stream_id, HASH_ENTER, &found);
 	if (!found)
-		entry->rs = NULL;
-	if (entry->rs != NULL)
+		entry->rs[RA_COMPLETE] = entry->rs[RA_FOR_SCREENS] = NULL;
+	if (entry->rs[kind] != NULL)
 	{
 		MemoryContext old = MemoryContextSwitchTo(cache_cxt);
 
-		retired = lappend(retired, entry->rs);
+		retired = lappend(retired, entry->rs[kind]);
 		MemoryContextSwitchTo(old);
 		if (rs != NULL)
-			carry_over(rs, entry->rs);
+			carry_over(rs, entry->rs[kind]);
 		/* who compares pointers must not be fooled by one that is used again */
 		ra_config_generation++;
 	}
-	entry->rs = rs;
-	if (rs == NULL)
+	entry->rs[kind] = rs;
+	if (entry->rs[RA_COMPLETE] == NULL && entry->rs[RA_FOR_SCREENS] == NULL)
 	{
 		hash_search(cache, &stream_id, HASH_REMOVE, NULL);
 		latest = NULL;
 	}
-	else if (invalidated)
+	if (rs != NULL && invalidated)
 		rs->stale = true;
 	return rs;
 }
 
 /* invalidated: something changed meanwhile */
 static RaRuleSet *
-load(int32 stream_id, bool *invalidated)
+load(int32 stream_id, RaRuleSetKind kind, bool *invalidated)
 {
 	RaRuleSet  *rs;
 	RaLoading	this;
@@ -168,7 +169,7 @@ load(int32 stream_id, bool *invalidated)
 	loading = &this;
 	PG_TRY();
 	{
-		rs = ra_ruleset_load(stream_id, cache_cxt);
+		rs = ra_ruleset_load_as(stream_id, kind, cache_cxt, NULL, NULL);
 	}
 	PG_FINALLY();
 	{
@@ -319,12 +320,31 @@ relcache_callback(Oid relid)
 	hash_seq_init(&status, cache);
 	while ((entry = hash_seq_search(&status)) != NULL)
 	{
-		if (entry->rs != NULL && (all || reads_table(&entry->rs->fs, relid)))
-			mark_stale(entry->rs);
+		for (int kind = 0; kind < lengthof(entry->rs); kind++)
+		{
+			if (entry->rs[kind] != NULL && (all || reads_table(&entry->rs[kind]->fs, relid)))
+				mark_stale(entry->rs[kind]);
+		}
 	}
 
 	for (RaLoading *l = loading; l != NULL; l = l->outer)
 		l->invalidated = true;
+}
+
+/* Does the rule set use the function or type that has this hash value in its catalog cache? */
+static bool
+depends_on(const RaRuleSet *rs, int cacheid, uint32 hashvalue)
+{
+	ListCell   *lc;
+
+	foreach(lc, rs->inval_items)
+	{
+		const PlanInvalItem *item = lfirst(lc);
+
+		if (item->cacheId == cacheid && item->hashValue == hashvalue)
+			return true;
+	}
+	return false;
 }
 
 /*
@@ -339,22 +359,13 @@ object_callback(int cacheid, uint32 hashvalue)
 	hash_seq_init(&status, cache);
 	while ((entry = hash_seq_search(&status)) != NULL)
 	{
-		RaRuleSet  *rs = entry->rs;
-		ListCell   *lc;
-
-		if (rs == NULL || rs->stale)
-			continue;
-		if (hashvalue == 0 || rs->nproblems > 0)
-			mark_stale(rs);
-		foreach(lc, rs->inval_items)
+		for (int kind = 0; kind < lengthof(entry->rs); kind++)
 		{
-			PlanInvalItem *item = lfirst(lc);
+			RaRuleSet  *rs = entry->rs[kind];
 
-			if (item->cacheId == cacheid && item->hashValue == hashvalue)
-			{
+			if (rs != NULL && !rs->stale &&
+				(hashvalue == 0 || rs->nproblems > 0 || depends_on(rs, cacheid, hashvalue)))
 				mark_stale(rs);
-				break;
-			}
 		}
 	}
 	for (RaLoading *l = loading; l != NULL; l = l->outer)

@@ -14,7 +14,7 @@
  * 4. Compile: plan, turn features' Params into Vars of the outer slot, and
  *	  prepare for execution in an EState of the rule set's own.
  *
- * Each feature and each rule is loaded in a subtransaction and as its owner.  One
+ * Each feature and each rule is loaded in a subtransaction (rules/parse/stored.c says as whom).  One
  * that fails, because a function, a right, a role or a column it needs is gone,
  * is noted as a problem and does not stop the rest; rules over a broken feature
  * are broken with it.  A stream whose table, key or time is gone is broken as a whole.
@@ -50,6 +50,7 @@
 #include "rules/score/guard.h"
 #include "rules/load/loader.h"
 #include "rules/load/models.h"
+#include "rules/load/screened.h"
 #include "rules/parse/reason.h"
 #include "rules/score/rollout.h"
 #include "rules/score/score.h"
@@ -66,6 +67,8 @@ typedef struct RaRuleDraft
 	char	   *error;
 } RaRuleDraft;
 
+static RaVersion read_config(const RaLoader *loader);
+static void choose_objects(RaLoader *loader, RaVersion *config);
 static bool load_stream(RaLoader *loader);
 static char *find_stream_columns(RaLoader *loader);
 static void load_features(RaLoader *loader, List *rows);
@@ -81,7 +84,7 @@ static void add_wait(MemoryContext cxt, int64 **waits, int *n, int64 wait);
 static void load_rescored(RaLoader *loader, List *names);
 static void load_null_alarms(RaRuleSet *rs, List *rows);
 static int	find_entity(RaLoader *loader, int n, const AttrNumber *entity, RaCounts counts,
-						uint32 earliest, int64 delay, AttrNumber *lookup);
+						uint32 earliest, int64 delay, bool screened, AttrNumber *lookup);
 static int	find_lookup(RaLoader *loader, int entity, int n, const AttrNumber *attnos);
 static void finish_entities(RaLoader *loader);
 
@@ -89,25 +92,26 @@ static void finish_entities(RaLoader *loader);
 RaRuleSet *
 ra_ruleset_load(int32 stream_id, MemoryContext parent)
 {
-	return ra_ruleset_load_as(stream_id, parent, NULL, NULL);
+	return ra_ruleset_load_as(stream_id, RA_COMPLETE, parent, NULL, NULL);
 }
 
 RaRuleSet *
 ra_ruleset_load_all(int32 stream_id, MemoryContext parent, RaUses *uses)
 {
 	memset(uses, 0, sizeof(RaUses));
-	return ra_ruleset_load_as(stream_id, parent, uses, NULL);
+	return ra_ruleset_load_as(stream_id, RA_COMPLETE, parent, uses, NULL);
 }
 
 RaRuleSet *
 ra_ruleset_load_version(int32 stream_id, MemoryContext parent, const RaVersion *version)
 {
-	return ra_ruleset_load_as(stream_id, parent, NULL, version);
+	return ra_ruleset_load_as(stream_id, RA_COMPLETE, parent, NULL, version);
 }
 
 /* version: NULL is the present one */
 RaRuleSet *
-ra_ruleset_load_as(int32 stream_id, MemoryContext parent, RaUses *uses, const RaVersion *version)
+ra_ruleset_load_as(int32 stream_id, RaRuleSetKind kind, MemoryContext parent, RaUses *uses,
+				   const RaVersion *version)
 {
 	MemoryContext caller = CurrentMemoryContext;
 	MemoryContext scratch;
@@ -121,6 +125,7 @@ ra_ruleset_load_as(int32 stream_id, MemoryContext parent, RaUses *uses, const Ra
 
 	memset(&loader, 0, sizeof(loader));
 	loader.uses = uses;
+	loader.names.stored = &loader.stored;
 	/*
 	 * Who renames a column renames it in the rules, too: after the snapshot he must wait
 	 * for us.
@@ -150,6 +155,8 @@ ra_ruleset_load_as(int32 stream_id, MemoryContext parent, RaUses *uses, const Ra
 
 		rs = MemoryContextAllocZero(cxt, sizeof(RaRuleSet));
 		rs->fs.cxt = cxt;
+		rs->fs.busy_lookup = -1;
+		rs->kind = kind;
 	}
 	loader.rs = rs;
 	if (version != NULL)
@@ -163,21 +170,17 @@ ra_ruleset_load_as(int32 stream_id, MemoryContext parent, RaUses *uses, const Ra
 
 	if (load_stream(&loader))
 	{
-		List	   *references = version != NULL ? version->references :
-			ra_read_references(stream_id, loader.snapshot);
-		List	   *features = version != NULL ? version->features :
-			ra_read_features(stream_id, loader.snapshot);
+		RaVersion	config = version != NULL ? *version : read_config(&loader);
 
 		ra_load_placement(&loader);
-		ra_load_references(&loader, references);
-		load_features(&loader, features);
-		ra_describe_shared(&loader, list_length(features), references);
-		ra_load_models(&loader, version != NULL ? version->models :
-					   ra_read_models(stream_id, loader.snapshot, false));
+		choose_objects(&loader, &config);
+		ra_load_references(&loader, config.references);
+		load_features(&loader, config.features);
+		ra_describe_shared(&loader, list_length(config.features), config.references);
+		ra_load_models(&loader, config.models);
 		make_values_slot(rs);
 		ra_load_options(&loader, version);
-		load_rules(&loader, version != NULL ? version->rules :
-				   ra_read_rules(stream_id, loader.snapshot));
+		load_rules(&loader, config.rules);
 		ra_link_models(rs);
 		ra_find_active(&loader);
 		finish_entities(&loader);
@@ -201,6 +204,7 @@ ra_ruleset_load_as(int32 stream_id, MemoryContext parent, RaUses *uses, const Ra
 		MemoryContextSwitchTo(caller);
 		uses->exprs = copyObject(uses->exprs);
 		uses->columns = bms_copy(uses->columns);
+		uses->roles = list_copy(uses->roles);
 		if (uses->excess != NULL)
 			uses->excess = pstrdup(uses->excess);
 	}
@@ -208,6 +212,54 @@ ra_ruleset_load_as(int32 stream_id, MemoryContext parent, RaUses *uses, const Ra
 	MemoryContextSwitchTo(caller);
 	MemoryContextDelete(scratch);
 	return rs;
+}
+
+/* Read the rows of the stream's present references, features, models and rules */
+static RaVersion
+read_config(const RaLoader *loader)
+{
+	int32		stream_id = loader->stream->stream_id;
+
+	return (RaVersion) {
+		.references = ra_read_references(stream_id, loader->snapshot),
+		.features = ra_read_features(stream_id, loader->snapshot),
+		.models = ra_read_models(stream_id, loader->snapshot, false),
+		.rules = ra_read_rules(stream_id, loader->snapshot)
+	};
+}
+
+/* Find what screens need, and reduce "config" to that if the rule set is for them */
+static void
+choose_objects(RaLoader *loader, RaVersion *config)
+{
+	RaRuleSet  *rs = loader->rs;
+	ListCell   *lc;
+
+	/* the check of a change counts all measures of an entity together, since a screen may go */
+	loader->separate = ra_find_screens(loader->names.rel, &rs->on_failure) && loader->uses == NULL;
+	ra_mark_screened(config);
+	foreach(lc, config->models)
+		rs->screens_less |= !((RaModelRow *) lfirst(lc))->screened;
+	foreach(lc, config->features)
+	{
+		const RaFeatureRow *row = lfirst(lc);
+		MemoryContext old = MemoryContextSwitchTo(rs->fs.cxt);
+		List	   *names = NIL;
+		ListCell   *name;
+
+		rs->screens_less |= !row->screened;
+		foreach(name, rs->kind == RA_FOR_SCREENS ? row->entity : NIL)
+			names = lappend(names, makeString(pstrdup(lfirst(name))));
+		if (names != NIL)
+			rs->feature_entities = list_append_unique(rs->feature_entities, names);
+		MemoryContextSwitchTo(old);
+	}
+	if (rs->kind != RA_FOR_SCREENS)
+		return;
+	ra_keep_screened(config);
+
+	/* the log of refused rows must have the columns that the other rules and features read */
+	loader->captured = ra_add_layout_columns(loader->captured, loader->names.rel, rs->layout_id);
 }
 
 static void
@@ -345,8 +397,20 @@ find_stream_columns(RaLoader *loader)
 	return NULL;
 }
 
+char *
+ra_load_object(RaLoader *loader, Oid owner, bool in_use, void (*step) (void *arg), void *arg)
+{
+	char	   *error = ra_attempt_stored(&loader->stored, owner, step, arg);
+
+	if (loader->stored.needs_role && in_use && loader->uses != NULL)
+		loader->uses->roles = list_append_unique_oid(loader->uses->roles, owner);
+	loader->stored.stand_in = false;
+	return error;
+}
+
 void
-ra_add_problem(RaRuleSet *rs, const char *kind, const char *name, const char *error, int errcode)
+ra_add_problem(RaRuleSet *rs, const char *kind, const char *name, const char *error, int errcode,
+			   const char *hint)
 {
 	MemoryContext old = MemoryContextSwitchTo(rs->fs.cxt);
 
@@ -358,6 +422,7 @@ ra_add_problem(RaRuleSet *rs, const char *kind, const char *name, const char *er
 	rs->problems[rs->nproblems].name = pstrdup(name);
 	rs->problems[rs->nproblems].error = pstrdup(error);
 	rs->problems[rs->nproblems].errcode = errcode;
+	rs->problems[rs->nproblems].hint = hint != NULL ? pstrdup(hint) : NULL;
 	rs->nproblems++;
 	MemoryContextSwitchTo(old);
 }
@@ -413,8 +478,9 @@ load_features(RaLoader *loader, List *rows)
 				continue;
 			draft->loader = loader;
 			draft->row = row;
-			name->error = draft->error = ra_attempt(row->owner, load_feature, draft);
+			name->error = draft->error = ra_load_object(loader, row->owner, true, load_feature, draft);
 			draft->errcode = ra_attempt_errcode();
+			draft->hint = ra_attempt_hint();
 			if (draft->error != NULL)
 				continue;
 			name->type = draft->feature.result_type;
@@ -429,7 +495,8 @@ load_features(RaLoader *loader, List *rows)
 
 		if (draft->error != NULL)
 		{
-			ra_add_problem(rs, "feature", draft->row->name, draft->error, draft->errcode);
+			ra_add_problem(rs, "feature", draft->row->name, draft->error, draft->errcode,
+						   draft->hint);
 			continue;
 		}
 		loader->names.features[i].slot = rs->fs.nfeatures;
@@ -541,6 +608,10 @@ load_feature(void *arg)
 	}
 	counts = strcmp(row->counts, "stored") == 0 ? RA_COUNTS_STORED :
 		strcmp(row->counts, "refused") == 0 ? RA_COUNTS_REFUSED : RA_COUNTS_ALL;
+
+	/* a row that is being scored is no refused attempt, even once it is logged as one */
+	if (counts == RA_COUNTS_REFUSED)
+		feature->include_current = false;
 	if (feature->function == RA_AGG_FIRST_SEEN)
 	{
 		feature->span = RA_FOREVER;
@@ -550,7 +621,8 @@ load_feature(void *arg)
 	entity_index = find_entity(loader, list_length(entity_parts),
 							   ra_load_parts(loader, row, entity_parts), counts,
 							   feature->function == RA_AGG_FIRST_SEEN ? RA_EARLIEST : 0,
-							   row->delay.day * USECS_PER_DAY + row->delay.time, lookup);
+							   row->delay.day * USECS_PER_DAY + row->delay.time, row->screened,
+							   lookup);
 	if (row->last > 0 || (feature->function == RA_AGG_LAG && feature->fraction > 1))
 		ra_load_last(loader, draft, entity_index, value, filter);
 	else
@@ -603,11 +675,14 @@ note_uses(RaFeatureDraft *draft, List *exprs)
  */
 static int
 find_entity(RaLoader *loader, int n, const AttrNumber *entity, RaCounts counts, uint32 earliest,
-			int64 delay, AttrNumber *lookup)
+			int64 delay, bool screened, AttrNumber *lookup)
 {
 	RaRuleSet  *rs = loader->rs;
 	AttrNumber *reordered = palloc(n * sizeof(AttrNumber));
 	bool		shared = ra_entity_is_shared(&rs->fs, n, entity, lookup);
+
+	/* nodes must agree on shared windows, whichever of them have a screen */
+	bool		unscreened = !screened && (loader->separate || (shared && loader->uses == NULL));
 	RaEntity   *e;
 	StringInfoData label;
 	MemoryContext old;
@@ -618,7 +693,8 @@ find_entity(RaLoader *loader, int n, const AttrNumber *entity, RaCounts counts, 
 
 		e = &rs->fs.entities[i];
 		if (e->columns.n != n || e->counts != counts || e->spec.earliest != earliest ||
-			e->delay != delay || !ra_entity_has_windows(e) || e->shared != shared)
+			e->delay != delay || !ra_entity_has_windows(e) || e->shared != shared ||
+			e->unscreened != unscreened)
 			continue;
 		for (int j = 0; j < n; j++)
 		{
@@ -646,6 +722,7 @@ find_entity(RaLoader *loader, int n, const AttrNumber *entity, RaCounts counts, 
 	e->counts = counts;
 	e->delay = delay;
 	e->shared = shared;
+	e->unscreened = unscreened;
 	e->spec.earliest = earliest;
 	e->measures = palloc0(RA_MAX_MEASURES * sizeof(RaMeasure));
 	initStringInfo(&label);
@@ -742,6 +819,8 @@ finish_entities(RaLoader *loader)
 						 e->spec.earliest, e->delay);
 		if (e->shared)
 			appendStringInfoString(&buf, " shared");
+		if (e->unscreened)
+			appendStringInfoString(&buf, " unscreened");
 		if (e->hops != NULL)
 			appendStringInfo(&buf, " hops %d", i);
 		if (e->source != NULL)
@@ -853,20 +932,21 @@ add_rule(RaLoader *loader, const RaRuleRow *rule, bool former)
 
 	draft.rule.expr.id = row->rule_id;
 	draft.rule.expr.name = MemoryContextStrdup(rs->fs.cxt, row->name);
-	draft.rule.owner = row->owner;
 	draft.rule.points = row->points;
 	draft.rule.suspended = row->suspended;
 	draft.rule.rollout = row->rollout;
 	draft.rule.changing = row->former_condition != NULL;
 	draft.rule.former = former;
 
-	draft.error = ra_attempt(row->owner, load_rule, &draft);
+	draft.error = ra_load_object(loader, row->owner, draft.rule.status != RA_RULE_RETIRED, load_rule,
+								 &draft);
 	if (draft.error != NULL)
 	{
 		ra_add_problem(rs, former ? "former condition of rule" : "rule", row->name, draft.error,
-					   ra_attempt_errcode());
+					   ra_attempt_errcode(), ra_attempt_hint());
 		draft.rule.condition = NULL;
 		draft.rule.error = MemoryContextStrdup(rs->fs.cxt, draft.error);
+		draft.rule.errcode = ra_attempt_errcode();
 		draft.rule.nreason = 0;
 	}
 	if (draft.runs)
@@ -913,6 +993,8 @@ load_rule(void *arg)
 	pieces = ra_reason_parse(names, row->reason, draft->reason_owner);
 	columns = ra_expr_columns(condition, NULL);
 
+	draft->rule.owner = ra_stored_role(&loader->stored);
+	draft->rule.nreason = 0;
 	draft->rule.reason = MemoryContextAllocZero(rs->fs.cxt,
 												list_length(pieces) * sizeof(RaReasonPart));
 	foreach(lc, pieces)
@@ -954,7 +1036,7 @@ load_rule(void *arg)
 		Bitmapset  *read = ra_columns_behind(&rs->fs, condition, NULL);
 		uint32		by_name = ra_references_by_name(&rs->fs, condition);
 
-		draft->rule.compares_names = by_name != 0 || ra_contains_name_score(condition);
+		draft->rule.may_wait = loader->stored.needs_role || ra_reference_params(condition, NIL) != NIL;
 		draft->rule.shown_names = ra_readable_names(&rs->fs, by_name, draft->reason_owner);
 		draft->rule.condition = ra_compile(loader, condition, &rs->nature);
 		ra_add_lookups(rs, draft->rule.condition, &draft->rule.lookups);

@@ -58,6 +58,7 @@ typedef struct RaRule
 	ExprState  *condition;		/* NULL: invalid, see error */
 	struct RaGuard *guard;		/* or NULL, see guard.c */
 	char	   *error;			/* why it can't be used, or NULL */
+	int			errcode;		/* SQLSTATE of that error */
 	Oid			owner;
 	int			points;
 	bool		decides;		/* it has a decision of its own, see decision.c ... */
@@ -78,7 +79,7 @@ typedef struct RaRule
 	Bitmapset  *models;			/* that the condition uses */
 	struct RaModel *graded;		/* that of its name: points are times its probability; or NULL */
 	struct RaModel *explained;	/* whose inputs the reason names, or NULL */
-	bool		compares_names; /* it calls name_score(), itself or through a reference */
+	bool		may_wait;		/* it calls a user's function, or reads a reference */
 	uint32		shown_names;	/* references whose matched words the reason shows */
 	int			worth;			/* points for the event at hand */
 	const RaColumns *entity;	/* its own, or that of the first feature used; or NULL */
@@ -107,6 +108,13 @@ typedef struct RaRule
 	int			last_errcode;	/* its code */
 } RaRule;
 
+/* How much of a stream's configuration a rule set has */
+typedef enum RaRuleSetKind
+{
+	RA_COMPLETE,
+	RA_FOR_SCREENS				/* only what can decide a payment; see screened.c */
+} RaRuleSetKind;
+
 /* What keeps a feature or a rule from being used */
 typedef struct RaProblem
 {
@@ -114,6 +122,7 @@ typedef struct RaProblem
 	char	   *name;
 	char	   *error;
 	int			errcode;		/* what those see of it who may not see values */
+	char	   *hint;			/* or NULL */
 } RaProblem;
 
 /* A column that should not be NULL too often */
@@ -123,6 +132,13 @@ typedef struct RaNullAlarm
 	int			captured;		/* its place among the columns that events carry */
 	int64		nulls;			/* counted by the worker since it wrote that last */
 } RaNullAlarm;
+
+/* Do screens evaluate the rule? */
+static inline bool
+ra_rule_is_screened(const RaRule *rule)
+{
+	return rule->status == RA_RULE_ACTIVE && rule->wait == 0;
+}
 
 typedef struct RaRuleSet
 {
@@ -146,7 +162,10 @@ typedef struct RaRuleSet
 	int64	   *stages;			/* the same including drafts, which may be active by then */
 	Bitmapset  *active_features;	/* that can affect the result of screening a row ... */
 	Bitmapset  *active_columns; /* ... and the columns that can, with the key and the time */
-	Bitmapset  *worker_hops;	/* features with hops() that a screen leaves to the worker */
+	RaRuleSetKind kind;
+	RaDecision	on_failure;		/* the strictest option among the table's screens */
+	bool		screens_less;	/* screens leave out some of its features or models */
+	List	   *feature_entities;	/* for screens: the column names of all features' entities */
 	List	   *rescored;		/* columns whose change is scored anew, by number */
 	struct RaGuards *guards;	/* made by guard.c when first needed */
 	struct RaLazy *lazy;		/* likewise by lazy.c */
@@ -183,16 +202,16 @@ extern RaRuleSet *ra_ruleset_load(int32 stream_id, MemoryContext parent);
  * when its configuration has changed since.  NULL: no such stream.  Valid until the next call
  * with the same stream_id.
  */
-extern RaRuleSet *ra_ruleset_get(int32 stream_id);
+extern RaRuleSet *ra_ruleset_get(int32 stream_id, RaRuleSetKind kind);
 
 /* Advance ra_config_generation with every change, even if no rule set has been loaded yet */
 extern void ra_ruleset_listen(void);
 
 /* The same if there is nothing to load, else NULL.  Does not throw. */
-extern RaRuleSet *ra_ruleset_current(int32 stream_id);
+extern RaRuleSet *ra_ruleset_current(int32 stream_id, RaRuleSetKind kind);
 
 /* The one that this process has already, which may be stale; or NULL.  Does not throw. */
-extern RaRuleSet *ra_ruleset_known(int32 stream_id);
+extern RaRuleSet *ra_ruleset_known(int32 stream_id, RaRuleSetKind kind);
 
 /*
  * What is wrong with the first feature or rule that can't be used; NULL: all can.  plain: for those

@@ -68,13 +68,14 @@ load_source(RaLoader *loader, int32 stream_id, List *rows)
 		row->lookup_sql = row->entity_sql;
 		version.features = lappend(version.features, row);
 	}
-	source = ra_ruleset_load_as(stream_id, loader->rs->fs.cxt, loader->uses != NULL ? &uses : NULL,
-								&version);
+	source = ra_ruleset_load_as(stream_id, loader->rs->kind, loader->rs->fs.cxt,
+								loader->uses != NULL ? &uses : NULL, &version);
 	if (loader->uses != NULL)
 	{
 		/* the functions are protected like the stream's own, and the columns by reference_use */
 		loader->uses->exprs = list_concat(loader->uses->exprs,
 										  (List *) without_columns((Node *) uses.exprs, NULL));
+		loader->uses->roles = list_concat_unique_oid(loader->uses->roles, uses.roles);
 		if (uses.excess != NULL)
 			loader->uses->excess = uses.excess;
 	}
@@ -140,7 +141,9 @@ find_source_feature(const RaLoader *loader, const RaFeatureRow *row, RaRuleSet *
 		for (const RaProblem *p = rs->problems; p < rs->problems + rs->nproblems; p++)
 		{
 			if (strcmp(p->kind, "feature") == 0 && strcmp(p->name, row->name) == 0)
-				ereport(ERROR, (errcode(p->errcode), errmsg("%s", p->error)));
+				ereport(ERROR,
+						(errcode(p->errcode), errmsg("%s", p->error),
+						 p->hint != NULL ? errhint("%s", p->hint) : 0));
 		}
 	}
 	ereport(ERROR,
@@ -155,14 +158,14 @@ fitted_lookup(RaLoader *loader, const RaFeatureRow *row, const RaFeatureSet *sou
 			  const RaColumns *columns)
 {
 	RaNames		there = {.rel = relation_open(source->relid, AccessShareLock),
-	.nreferences = source->nreferences, .references = source->references};
+	.nreferences = source->nreferences, .references = source->references,
+	.stored = loader->names.stored};
 	List	   *entity = ra_entity_stored(&there, row->entity, row->entity_sql, row->owner);
 	List	   *lookup = ra_entity_check(&there, entity, &loader->names,
 										 ra_entity_stored(&loader->names, row->lookup,
 														  row->lookup_sql, row->owner));
 	List	   *ordered = NIL;
 
-	ra_check_column_rights(there.rel, source->time_attno, row->owner);
 	relation_close(there.rel, AccessShareLock);
 	for (int c = 0; c < columns->n; c++)
 	{

@@ -115,6 +115,7 @@ hash_feature(const RaFeatureDraft *draft)
 	uint64		hash = 0;
 	ListCell   *lc;
 
+	hash += !row->screened;
 	for (int i = 0; i < lengthof(texts); i++)
 		hash = add_text(hash, texts[i]);
 	foreach(lc, list_concat_copy(row->entity, row->lookup))

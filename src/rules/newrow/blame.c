@@ -70,7 +70,7 @@ ra_is_blameless(RaRuleSet *rs, const RaFeatureValues *with, const RaFeatureValue
 	Probe		probe = {&rs->fs, NULL, with, without, NULL, influences};
 	bool		improves = false;
 
-	if (ra_score_rank(score) == 0 || score->failed >= 0)
+	if (ra_score_rank(score) == 0 || score->nfailed > 0)
 		return false;
 	ra_values_save(&rs->fs, &magnified);
 	anyway = fired_rules(rs, without, score);

@@ -53,6 +53,9 @@ static RaRuleSet *known_rs = NULL;
 static uint64 known_generation = 0;
 static RaInstance *known_instances = NULL;
 
+static RaWindowAccess begin_look(RaRuleSet *rs, const RaRow *row, const RaEntityId *lookups,
+								 Making *making);
+static void choose_sources(RaFeatureSet *fs, RaWindowAccess *look, RaNewRow *new);
 static void score_new(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaScore *score);
 static void score_combinations(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new,
 							   const List *writers, RaHighest *highest, RaScore *score);
@@ -90,18 +93,9 @@ ra_session_score(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaReading *reading, R
 	Making		making = {fs, reading};
 	RaEntityId *ids = NULL;
 	RaEntityId *lookups = palloc(Max(fs->nlookups, 1) * sizeof(RaEntityId));
-	RaWindowAccess	look = {
-		.row = row,
-		.lookups = lookups,
-		.instances = find_instances(rs),
-		.snapshot = latest_snapshot,
-		.all_peers = true,
-		.hints = new != NULL,
-		.make = make_window,
-		.read = read_lacking,
-		.arg = &making
-	};
+	RaWindowAccess look = begin_look(rs, row, lookups, &making);
 
+	look.hints = new != NULL;
 	ra_placement_begin(fs, new != NULL ? RA_FOR_OWN_ROW : RA_FOR_ANY_ROW);
 	if (new != NULL)
 		measure_new(fs, &look, new);
@@ -121,6 +115,78 @@ ra_session_score(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaReading *reading, R
 		ra_features_compute(fs, &look, ra_feature_results(fs));
 		ra_score_rules(rs, score);
 	}
+}
+
+void
+ra_session_lookup(RaRuleSet *rs, RaRow *row, const RaNewRow *options, RaReading *reading, int l)
+{
+	RaFeatureSet *fs = &rs->fs;
+	int			e = fs->lookups[l].entity;
+	RaEntity   *entity = &fs->entities[e];
+	Making		making = {fs, reading};
+	RaEntityId *lookups = palloc0(fs->nlookups * sizeof(RaEntityId));
+	RaWindowAccess look = begin_look(rs, row, lookups, &making);
+	RaNewRow	new = *options;
+
+	new.marked = NULL;
+	new.least = NULL;
+	new.as_committed = false;
+	new.rolled_back = NIL;
+	look.ids = new.ids = palloc0(fs->nentities * sizeof(RaEntityId));
+	look.measures = (RaValue **) palloc0(fs->nentities * sizeof(RaValue *));
+	new.measures = new.own_measures = (RaValue **) palloc0(fs->nentities * sizeof(RaValue *));
+	new.effects = palloc0(fs->nentities * sizeof(RaEffect));
+
+	ra_row_store(fs, row);
+	fs->busy_lookup = l;
+	lookups[l] = ra_entity_id(fs, &fs->lookups[l].columns, row);
+	new.ids[e] = fs->lookups[l].own ? lookups[l] : ra_own_id(fs, entity, row, false);
+	new.measures[e] = palloc(Max(entity->spec.nmeasures, 1) * sizeof(RaValue));
+	if (ra_measure_row(fs, entity, new.measures[e]))
+		look.measures[e] = new.measures[e];
+
+	choose_sources(fs, &look, &new);
+	ra_lookup_compute(fs, &look, l, ra_feature_results(fs));
+	ra_row_store(fs, row);
+}
+
+void
+ra_session_refused(RaRuleSet *rs, RaRow *row, RaReading *reading)
+{
+	RaFeatureSet *fs = &rs->fs;
+	Making		making = {fs, reading};
+	RaEntityId *lookups = palloc(Max(fs->nlookups, 1) * sizeof(RaEntityId));
+	RaWindowAccess look = begin_look(rs, row, lookups, &making);
+	RaEntityId *ids;
+
+	/* the row is in the windows of refused rows by now, and must be recognized there */
+	ra_measure_entities(fs, row, &ids, &look.measures);
+	for (int e = 0; e < fs->nentities; e++)
+	{
+		if (fs->entities[e].counts == RA_COUNTS_REFUSED)
+			ids[e] = ra_own_id(fs, &fs->entities[e], row, true);
+	}
+	look.ids = ids;
+	for (int l = 0; l < fs->nlookups; l++)
+		lookups[l] = ra_entity_id(fs, &fs->lookups[l].columns, row);
+	look.known = ask_owners(&look, NULL);
+	ra_features_compute(fs, &look, ra_feature_results(fs));
+}
+
+/* Set up the access to a row's windows.  The caller fills in "lookups", and the row's measures. */
+static RaWindowAccess
+begin_look(RaRuleSet *rs, const RaRow *row, const RaEntityId *lookups, Making *making)
+{
+	return (RaWindowAccess) {
+		.row = row,
+		.lookups = lookups,
+		.instances = find_instances(rs),
+		.snapshot = latest_snapshot,
+		.all_peers = true,
+		.make = make_window,
+		.read = read_lacking,
+		.arg = making
+	};
 }
 
 /*
@@ -144,7 +210,11 @@ ask_owners(const RaWindowAccess *look, const RaNewRow *new)
 			requests = lappend(requests, ra_make_request(RA_SCORE_OTHER, look->row, l, known));
 	}
 	if (requests != NIL)
+	{
+		fs->busy_lookup = ((RaRequest *) linitial(requests))->lookup;
 		ra_ask_owners_hook(fs, requests, new != NULL);
+		fs->busy_lookup = -1;
+	}
 	ra_row_store(fs, look->row);
 	return known;
 }
@@ -273,6 +343,20 @@ lacks_open_rows(const RaRuleSet *rs, const RaRecent *recent)
 	return !ra_recent_has_open();
 }
 
+/* Decide where the windows of a new row come from: the cache, the table or their owners */
+static void
+choose_sources(RaFeatureSet *fs, RaWindowAccess *look, RaNewRow *new)
+{
+	Making	   *making = look->arg;
+
+	making->trust = ra_cache_trust(fs, look->row, new, look->instances, look->lookups);
+	making->wide = palloc0(Max(fs->nlookups, 1) * sizeof(bool));
+	look->instances = making->trust.instances;
+	look->recent = making->trust.recent;
+	look->replaced = new->replaced;
+	look->known = ask_owners(look, new);
+}
+
 /* Choose the sources of the windows, and score the row as of its own time and of later ones */
 static void
 score_once(RaRuleSet *rs, RaWindowAccess look, RaNewRow *new, RaScore *score)
@@ -282,15 +366,9 @@ score_once(RaRuleSet *rs, RaWindowAccess look, RaNewRow *new, RaScore *score)
 	int			n = Max(fs->nlookups, 1);
 	int64		recent = recent_until(fs, look.row->time, new->zone);
 
-	making->trust = ra_cache_trust(fs, look.row, new, look.instances, look.lookups);
+	choose_sources(fs, &look, new);
 	new->open_missing |= new->open_too && lacks_open_rows(rs, making->trust.recent);
 	new->may_excuse = new->as_committed || list_length(making->trust.writers) <= RA_MAX_WRITERS;
-	making->wide = palloc0(n * sizeof(bool));
-	look.instances = making->trust.instances;
-	look.recent = making->trust.recent;
-	look.replaced = new->replaced;
-	look.omitted = rs->worker_hops;
-	look.known = ask_owners(&look, new);
 	look.until = new->later_too ? PG_INT64_MAX - 1 : recent;
 	if (look.until > look.row->time)
 	{

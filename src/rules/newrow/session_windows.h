@@ -99,6 +99,19 @@ extern void ra_reading_try(RaReading *reading);
 extern void ra_session_score(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaReading *reading,
 							 RaScore *score);
 
+/*
+ * Compute only the features of one lookup for a new row, as of the row's own time.  No expression
+ * of another entity is evaluated.  The caller must have begun a trial.
+ */
+extern void ra_session_lookup(RaRuleSet *rs, RaRow *row, const RaNewRow *options,
+							  RaReading *reading, int lookup);
+
+/*
+ * Compute all features of a row from the log of refused rows, as a screen would have: the row counts
+ * as if it were stored, and not as an attempt.  The caller must have begun a trial.
+ */
+extern void ra_session_refused(RaRuleSet *rs, RaRow *row, RaReading *reading);
+
 /* Forget the cached window instances.  Call before and after using a temporary rule set. */
 extern void ra_session_windows_forget(void);
 

@@ -53,6 +53,7 @@ typedef struct RaUseOfFeature
 	const char *condition;
 	const char *reason;
 	Oid			owner;
+	RaStored	stored;
 	bool		used;
 } RaUseOfFeature;
 
@@ -275,7 +276,7 @@ ra_uses_feature(PG_FUNCTION_ARGS)
 	use.reason = text_to_cstring(PG_GETARG_TEXT_PP(3));
 	use.owner = PG_GETARG_OID(4);
 	use.used = false;
-	if (ra_attempt(use.owner, find_use, &use) != NULL)
+	if (ra_attempt_stored(&use.stored, use.owner, find_use, &use) != NULL)
 		use.used = mentions(use.condition, use.name) || mentions(use.reason, use.name);
 	ra_settings_leave(nestlevel);
 	PG_RETURN_BOOL(use.used);
@@ -294,6 +295,7 @@ find_use(void *arg)
 	bool		used;
 
 	open_names(&check, use->stream_id);
+	check.names.stored = &use->stored;
 	feature = ra_feature_by_name(&check.names, use->name);
 	condition = ra_expr_parse(&check.names, use->condition, RA_EXPR_CONDITION, use->owner);
 	used = ra_expr_uses_feature(condition, feature);

@@ -26,6 +26,7 @@ typedef struct Argument
 	const RaNames *names;
 	const RaFeatureRow *row;
 	Oid			collation;
+	RaStored	stored;
 } Argument;
 
 static void parse_argument(void *arg);
@@ -43,7 +44,7 @@ ra_feature_collation(const RaNames *names, const RaFeatureRow *row)
 	{
 		int			level = ra_settings_enter();
 
-		(void) ra_attempt(row->owner, parse_argument, &argument);
+		(void) ra_attempt_stored(&argument.stored, row->owner, parse_argument, &argument);
 		ra_settings_leave(level);
 	}
 	return argument.collation;
@@ -61,6 +62,7 @@ parse_argument(void *arg)
 	if (source != NULL)
 		ra_names_load(source, NIL, &names);
 	names.with_event = row->last > 0;
+	names.stored = &argument->stored;
 	argument->collation = exprCollation(ra_expr_parse(&names, row->value, RA_EXPR_VALUE, row->owner));
 	if (source != NULL)
 		relation_close(names.rel, NoLock);

@@ -96,7 +96,7 @@ ra_entity_stored(const RaNames *names, List *columns, const char *text, Oid owne
 					(errcode(ERRCODE_UNDEFINED_COLUMN),
 					 errmsg("column \"%s\" of table \"%s\" does not exist", name,
 							RelationGetRelationName(names->rel))));
-		ra_check_column_rights(names->rel, attno, owner);
+		ra_check_column_use(names, attno, owner);
 		parts = lappend(parts, ra_column_reference(names->rel, name, -1));
 	}
 	return parts;

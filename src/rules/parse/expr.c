@@ -16,8 +16,8 @@
  * change of a search_path changes what a rule means, and the text survives dump
  * and restore.
  *
- * Every parse, the stored text's too, checks what an expression may use with
- * the rights of its owner: rights and volatility of functions change.
+ * A new text is checked against the rights of its author; stored.c has the rules for a stored one.
+ * The volatility of functions is checked by every parse, since it can change.
  * Nothing of the user's runs while we parse, but type input functions of
  * literals; constant folding is the business of the planner (ruleset.c), after
  * the checks.  For a superuser, it is checked before whose code these run (literal.c).
@@ -101,6 +101,7 @@ static bool is_of_event(const RaExprContext *cxt);
 static Node *as_type(const RaExprContext *cxt, Node *expr, Oid wanted);
 static bool check_walker(Node *node, RaExprContext *cxt);
 static bool check_function(Oid funcid, void *context);
+static void check_type(RaExprContext *cxt, Oid type);
 static bool is_for_rules(Oid funcid);
 static void check_not_temporary(RaExprContext *cxt, Oid classid, Oid objid);
 static void check_domain(RaExprContext *cxt, Oid type);
@@ -884,14 +885,14 @@ check_walker(Node *node, RaExprContext *cxt)
 					 parser_errposition(cxt->pstate, exprLocation(node))));
 			break;
 		case T_Var:
-			ra_check_column_rights(cxt->names->rel, ((Var *) node)->varattno, cxt->owner);
+			ra_check_column_use(cxt->names, ((Var *) node)->varattno, cxt->owner);
 			return false;
 		case T_Param:
 			if (ra_is_reference_param(node))
 				ra_check_reference_rights(cxt->names, ((Param *) node)->paramid, cxt->owner);
 			else if (ra_is_event_param(node))
-				ra_check_column_rights(cxt->names->rel, ((Param *) node)->paramid - RA_EVENT_PARAMS,
-									   cxt->owner);
+				ra_check_column_use(cxt->names, ((Param *) node)->paramid - RA_EVENT_PARAMS,
+									cxt->owner);
 			return false;
 		case T_FuncExpr:
 			returns_set = ((FuncExpr *) node)->funcretset;
@@ -915,6 +916,8 @@ check_walker(Node *node, RaExprContext *cxt)
 								ra_expr_kinds[cxt->kind]),
 						 errhint("A window's events are looked at again and again; use the event's own time."),
 						 parser_errposition(cxt->pstate, exprLocation(node))));
+			if (cxt->names->stored != NULL && exprType(node) == NAMEOID)
+				ra_stored_reads_session(cxt->names->stored);
 			break;
 		case T_SubLink:
 		case T_SubPlan:
@@ -944,12 +947,12 @@ check_walker(Node *node, RaExprContext *cxt)
 		case T_RelabelType:
 		case T_ConvertRowtypeExpr:
 		case T_RowExpr:
-			check_not_temporary(cxt, TypeRelationId, exprType(node));
+			check_type(cxt, exprType(node));
 			break;
 		case T_CoerceViaIO:
 		case T_ArrayCoerceExpr:
 		case T_CoerceToDomain:
-			check_not_temporary(cxt, TypeRelationId, exprType(node));
+			check_type(cxt, exprType(node));
 			check_domain(cxt, exprType(node));
 			break;
 		default:
@@ -1011,7 +1014,8 @@ check_function(Oid funcid, void *context)
 				 errhint("Use the function in a rule's condition, or declare it IMMUTABLE if it is."),
 				 parser_errposition(cxt->pstate, cxt->location)));
 
-	if (!ra_may_execute(funcid, cxt->owner))
+	if ((cxt->names->stored == NULL || ra_stored_calls(cxt->names->stored, funcid)) &&
+		!ra_may_execute(funcid, cxt->owner))
 		ereport(ERROR,
 				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				 errmsg("permission denied for function %s", format_procedure(funcid)),
@@ -1023,6 +1027,15 @@ check_function(Oid funcid, void *context)
 
 	check_not_temporary(cxt, ProcedureRelationId, funcid);
 	return false;
+}
+
+/* Check a type of which the expression makes a value */
+static void
+check_type(RaExprContext *cxt, Oid type)
+{
+	check_not_temporary(cxt, TypeRelationId, type);
+	if (cxt->names->stored != NULL)
+		ra_stored_converts_to(cxt->names->stored, type);
 }
 
 /* One of ours that conditions may call */

@@ -10,6 +10,7 @@
 #include "features/aggregate.h"
 #include "features/reference/reference.h"
 #include "rules/load/ruleset.h"
+#include "rules/parse/stored.h"
 #include "nodes/bitmapset.h"
 #include "nodes/pg_list.h"
 #include "utils/rel.h"
@@ -72,6 +73,7 @@ typedef struct RaNames
 	int			nreferences;
 	RaReference *references;
 	bool		with_event;		/* values and filters may use event.x and features */
+	RaStored   *stored;			/* NULL for a new text, whose author's privileges are checked */
 } RaNames;
 
 /*
@@ -126,6 +128,14 @@ extern int	ra_feature_by_name(const RaNames *names, const char *name);
 
 /* ERROR unless role may read the column */
 extern void ra_check_column_rights(Relation rel, AttrNumber attno, Oid role);
+
+/* The same for a column of names->rel, unless a stored text is being parsed */
+static inline void
+ra_check_column_use(const RaNames *names, AttrNumber attno, Oid role)
+{
+	if (names->stored == NULL)
+		ra_check_column_rights(names->rel, attno, role);
+}
 
 /* "Perhaps you mean ..." about a name that isn't known; NULL if nothing is like it */
 extern char *ra_similar_names(const RaNames *names, const char *name, bool with_features);

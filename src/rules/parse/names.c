@@ -287,6 +287,7 @@ ra_names_load(const RaStreamRow *stream, List *feature_rows, RaNames *names)
 				 errhint("Forget the stream with risk_alert.unwatch().")));
 	names->event_time = stream->event_time;
 	names->with_event = false;
+	names->stored = NULL;
 	ra_names_add_references(names, ra_read_references(stream->stream_id, NULL));
 	names->nfeatures = list_length(feature_rows);
 	names->features = palloc0(Max(names->nfeatures, 1) * sizeof(RaFeatureName));

@@ -87,7 +87,7 @@ ra_reason_parse(const RaNames *names, const char *text, Oid owner)
 			TupleDesc	desc = RelationGetDescr(names->rel);
 
 			if (OidIsValid(owner))
-				ra_check_column_rights(names->rel, piece->attno, owner);
+				ra_check_column_use(names, piece->attno, owner);
 			if (ra_trust_needed(owner))
 				ra_trust_shown(cxt.pstate, TupleDescAttr(desc, piece->attno - 1)->atttypid, p - text);
 		}

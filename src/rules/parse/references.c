@@ -132,9 +132,8 @@ ra_check_reference_rights(const RaNames *names, int paramid, Oid role)
 {
 	const RaReference *reference = &names->references[ra_paramid_reference(paramid)];
 
-	check_rights(reference->relid, ra_paramid_attno(paramid), role);
-	if (reference->owner != role)
-		check_rights(reference->relid, ra_paramid_attno(paramid), reference->owner);
+	if (names->stored == NULL)
+		check_rights(reference->relid, ra_paramid_attno(paramid), role);
 }
 
 static void

@@ -77,6 +77,7 @@ typedef struct RaTrust
 } RaTrust;
 
 Oid			ra_trust_stand_in = InvalidOid;
+bool		ra_trust_nobody = false;
 bool		ra_trust_label = false;
 
 static bool is_restricted(Oid owner);
@@ -110,7 +111,8 @@ ra_trust_needed(Oid owner)
 static bool
 is_restricted(Oid owner)
 {
-	return owner == ra_trust_stand_in || (!ra_allow_superuser_rules && superuser_arg(owner));
+	return ra_trust_nobody || owner == ra_trust_stand_in ||
+		(!ra_allow_superuser_rules && superuser_arg(owner));
 }
 
 /* Is the walk made for reused.c alone?  A rule set's expressions are parsed as their owners. */

@@ -49,6 +49,14 @@ ra_decide(const RaRuleSet *rs, RaScore *score)
 	}
 }
 
+RaDecision
+ra_decision_of(const RaRuleSet *rs, const RaScore *score)
+{
+	int			winner;
+
+	return choose(rs, score, 0, &winner);
+}
+
 bool
 ra_lead_overrides(const RaRuleSet *rs, const RaScore *score)
 {

@@ -15,4 +15,7 @@ extern void ra_decide(const RaRuleSet *rs, RaScore *score);
 /* Did the lead rule decide, and would the decision be another one without it? */
 extern bool ra_lead_overrides(const RaRuleSet *rs, const RaScore *score);
 
+/* Return the decision that ra_decide() would set */
+extern RaDecision ra_decision_of(const RaRuleSet *rs, const RaScore *score);
+
 #endif							/* RA_DECISION_H */

@@ -431,10 +431,8 @@ arrange(RaRuleSet *rs)
 	{
 		RaRule	   *rule = &rs->rules[i];
 
-		if (rule->condition == NULL)
-			continue;
 		guards->all[WORD(i)] |= BIT(i);
-		if (rule->guard != NULL && !rule->suspended)
+		if (rule->guard != NULL && rule->condition != NULL && !rule->suspended)
 		{
 			RaGuardGroup *group = find_group(guards, rule->guard);
 
@@ -764,7 +762,8 @@ ra_guard_suspend(RaRuleSet *rs, RaRule *rule)
 	if (rule->guarded)
 		rule->evaluated += rs->guard_events - rule->let_through;
 	rule->guarded = false;
-	rs->guards->stale = true;
+	if (rs->guards != NULL)
+		rs->guards->stale = true;
 }
 
 void

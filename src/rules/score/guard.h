@@ -23,7 +23,7 @@ extern struct RaGuard *ra_guard_find(Expr *condition);
  */
 extern const uint64 *ra_guard_candidates(RaRuleSet *rs, int *nwords);
 
-/* The same if that has failed: all rules that can be evaluated */
+/* The same if that has failed: all rules */
 extern const uint64 *ra_guard_all(RaRuleSet *rs, int *nwords);
 
 /*

@@ -3,8 +3,8 @@
  *	  Computes predictions from an event's columns and features; predict() and predict_rows().
  *
  * If an input fails or is infinite, the model has no prediction for that event.  Each rule that
- * uses the model then fails with the model's error, so that error counters, suspension and
- * on_failure apply as usual.
+ * uses the model then fails with the model's error, so that error counters and on_failure apply as
+ * usual.
  */
 #include "postgres.h"
 
@@ -27,11 +27,12 @@
 #include "models/file.h"
 #include "rules/api/assess.h"
 #include "rules/load/models.h"
+#include "rules/score/suspend.h"
 
 PG_FUNCTION_INFO_V1(ra_predict);
 PG_FUNCTION_INFO_V1(ra_predict_rows);
 
-static void take_inputs(RaRuleSet *rs, RaModel *model, int place);
+static void probe_inputs(RaRuleSet *rs, void *model);
 static void try_inputs(RaRuleSet *rs, RaModel *model, double *values, RaFailure *failure);
 static void compute_inputs(RaRuleSet *rs, RaModel *model, double *values);
 static double numeric_as_double(Datum value);
@@ -44,15 +45,15 @@ void
 ra_models_take(RaRuleSet *rs, int place)
 {
 	for (int m = 0; m < rs->nmodels; m++)
-		take_inputs(rs, &rs->models[m], place);
+		ra_model_take(rs, &rs->models[m], place);
 }
 
 /*
- * Compute a model's inputs for one event.  A timeout is retried once, as for rules.  After
- * risk_alert.rule_error_limit consecutive timeouts the inputs are no longer evaluated.
+ * A timeout is retried once, as for rules.  After risk_alert.rule_error_limit consecutive timeouts
+ * the inputs are no longer evaluated, provided that no payer's values are the cause (suspend.c).
  */
-static void
-take_inputs(RaRuleSet *rs, RaModel *model, int place)
+void
+ra_model_take(RaRuleSet *rs, RaModel *model, int place)
 {
 	double	   *values = model->values + (Size) place * model->compiled->ninputs;
 	RaFailure  *failure = &model->failures[place];
@@ -66,6 +67,16 @@ take_inputs(RaRuleSet *rs, RaModel *model, int place)
 	if (failure->out_of_time)
 		try_inputs(rs, model, values, failure);
 	model->timeouts = failure->out_of_time ? model->timeouts + 1 : 0;
+	if (failure->out_of_time && model->timeouts == ra_rule_error_limit && !model->challenger &&
+		!ra_is_slow_for_any_event(rs, probe_inputs, model))
+		model->timeouts = 0;
+}
+
+/* Compute a model's inputs, and ignore the result */
+static void
+probe_inputs(RaRuleSet *rs, void *model)
+{
+	compute_inputs(rs, model, palloc(((RaModel *) model)->compiled->ninputs * sizeof(double)));
 }
 
 static void
@@ -343,7 +354,7 @@ read_row(const RaModel *model, const JsonbValue *row, double *inputs)
 static const RaModel *
 find_model(const char *stream, const char *name)
 {
-	const RaRuleSet *rs = ra_assess_ruleset(ra_stream_by_name(stream), stream);
+	const RaRuleSet *rs = ra_assess_ruleset(ra_stream_by_name(stream), RA_COMPLETE, stream);
 	List	   *read = NIL;
 
 	if (!SplitIdentifierString(pstrdup(name), ',', &read) || list_length(read) != 1)

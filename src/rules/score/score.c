@@ -41,13 +41,14 @@
 #include "features/json.h"
 #include "features/reference/by_name.h"
 #include "features/spread/placement.h"
-#include "guc.h"
 #include "rules/load/models.h"
 #include "rules/score/decision.h"
 #include "rules/score/guard.h"
 #include "rules/score/rollout.h"
 #include "rules/score/score.h"
 #include "rules/score/shown.h"
+#include "rules/score/suspend.h"
+#include "rules/score/unknown.h"
 
 /* One evaluation in so many is timed: reading the clock costs as much as a rule */
 #define TIME_SAMPLE 64
@@ -69,12 +70,12 @@ const char *const ra_decision_names[] = {"approve", "challenge", "review", "deny
 const char *const ra_severity_names[] = {"low", "medium", "high", "critical"};
 
 static bool score_rules(RaRuleSet *rs, const uint64 *rules, int64 wait, RaScore *result);
+static bool try_rules(RaRuleSet *rs, const uint64 *rules, RaScore *result);
 static bool has_effect(const RaRule *rule);
 static void evaluate_rules(RaRuleSet *rs, RaScore *result);
 static void note_fired(RaRuleSet *rs, RaScore *result, int i);
-static void note_failed(const RaRuleSet *rs, RaScore *result, const RaFailure *failure);
+static void note_unusable(const RaRuleSet *rs, RaScore *result);
 static bool rule_evaluate(RaRuleSet *rs, RaRule *rule);
-static void rule_failed(RaRuleSet *rs, RaRule *rule, const RaFailure *failure);
 static void show_reference(RaFeatureSet *fs, RaReasonPart *part, bool plain, StringInfo text);
 static void show_matched_words(RaFeatureSet *fs, const RaRule *rule, StringInfo text);
 static void add_reference(RaFeatureSet *fs, int index, JsonbParseState **json);
@@ -130,22 +131,60 @@ ra_score_among(RaRuleSet *rs, const uint64 *rules, RaScore *result)
 	return score_rules(rs, rules, 0, result);
 }
 
+void
+ra_score_begin(RaScore *result)
+{
+	*result = (RaScore) {.fired = result->fired, .lead = -1, .failed = -1};
+}
+
+void
+ra_score_chosen(RaRuleSet *rs, const Bitmapset *rules, RaScore *result)
+{
+	int			nwords = rs->nrules / 64 + 1;
+	uint64	   *words = palloc0(nwords * sizeof(uint64));
+
+	for (int i = -1; (i = bms_next_member(rules, i)) >= 0;)
+		words[i / 64] |= UINT64CONST(1) << (i % 64);
+	result->candidates = words;
+	result->nwords = nwords;
+	result->chosen = true;
+	(void) try_rules(rs, NULL, result);
+	result->candidates = NULL;
+	pfree(words);
+}
+
+void
+ra_score_end(const RaRuleSet *rs, RaScore *result)
+{
+	result->score = Max(0, Min(100, result->total));
+	ra_decide(rs, result);
+}
+
 static bool
 score_rules(RaRuleSet *rs, const uint64 *rules, int64 wait, RaScore *result)
+{
+	bool		among;
+
+	ra_score_begin(result);
+	result->wait = wait;
+	if (wait != 0)
+		result->candidates = ra_guard_all(rs, &result->nwords);
+	among = try_rules(rs, rules, result);
+	ra_score_end(rs, result);
+	return among;
+}
+
+/*
+ * Evaluate result->candidates, or those that the guards let through if it is NULL, and catch their
+ * errors.  Returns false, without evaluating any, if "rules" is given and lacks one of them.
+ */
+static bool
+try_rules(RaRuleSet *rs, const uint64 *rules, RaScore *result)
 {
 	MemoryContext cxt = CurrentMemoryContext;
 	volatile bool done = false;
 	volatile bool among = true;
 
-	result->wait = wait;
-	result->total = 0;
-	result->nfired = result->nshadow = 0;
-	result->lead = -1;
-	result->nfailed = 0;
-	result->missed = NULL;
-	result->failed = -1;
-	result->severity = RA_SEVERITY_LOW;
-	result->candidates = wait != 0 ? ra_guard_all(rs, &result->nwords) : NULL;
 	result->rule = 0;
 	result->again = false;
 	while (!done)
@@ -154,7 +193,7 @@ score_rules(RaRuleSet *rs, const uint64 *rules, int64 wait, RaScore *result)
 		{
 			if (result->candidates == NULL)
 				result->candidates = ra_guard_candidates(rs, &result->nwords);
-			if (ra_guard_is_blind(rs))
+			if (!result->chosen && ra_guard_is_blind(rs))
 				result->candidates = ra_guard_all(rs, &result->nwords);
 			for (int w = 0; rules != NULL && w < result->nwords; w++)
 				among = among && (result->candidates[w] & ~rules[w]) == 0;
@@ -177,17 +216,16 @@ score_rules(RaRuleSet *rs, const uint64 *rules, int64 wait, RaScore *result)
 				result->again = true;
 			else
 			{
-				note_failed(rs, result, &failure);
-				rule_failed(rs, &rs->rules[result->rule], &failure);
+				result->nfailed++;
+				if (has_effect(&rs->rules[result->rule]))
+					ra_note_unknown(rs, result, result->rule, failure.sqlerrcode, failure.message);
+				ra_count_rule_error(rs, &rs->rules[result->rule], &failure);
 				result->rule++;
 				result->again = false;
 			}
 		}
 		PG_END_TRY();
 	}
-
-	result->score = Max(0, Min(100, result->total));
-	ra_decide(rs, result);
 	return among;
 }
 
@@ -205,9 +243,13 @@ evaluate_rules(RaRuleSet *rs, RaScore *result)
 		bool		fired;
 
 		result->rule = i++;
-		if (rule->suspended || rule->wait != result->wait ||
-			(unlikely(rule->hops != NULL) && ra_hops_omitted(&rs->fs, rule->hops)))
+		if (rule->wait != result->wait)
 			continue;
+		if (unlikely(rule->suspended || rule->condition == NULL))
+		{
+			note_unusable(rs, result);
+			continue;
+		}
 
 		/* rules mostly have one owner: change identity as seldom as possible */
 		if (rule->owner != as)
@@ -227,7 +269,7 @@ evaluate_rules(RaRuleSet *rs, RaScore *result)
 		if (!result->again)
 		{
 			rule->evaluated++;
-			rule->let_through++;
+			rule->let_through += !result->chosen;
 		}
 		if (result->again)
 			rule->included = ra_rollout_includes(rs, rule);
@@ -302,29 +344,29 @@ ra_score_count(RaRuleSet *rs, int nfired, const int32 *fired)
 
 		if (rule->former)
 			continue;
-		if (rule->condition != NULL && !rule->suspended && rule->wait == 0 &&
-			!bms_overlap(rule->hops, rs->worker_hops))
+		if (rule->condition != NULL && !rule->suspended && ra_rule_is_screened(rule))
 			rule->evaluated++;
 		for (int f = 0; f < nfired; f++)
 			rule->fired += rule->expr.id == fired[f];
 	}
 }
 
-/* The rule under way has failed */
+/*
+ * The rule under way is suspended or could not be loaded.  Such a rule may not have its entity, so
+ * it is unknown for all events unless its rollout is 0.
+ */
 static void
-note_failed(const RaRuleSet *rs, RaScore *result, const RaFailure *failure)
+note_unusable(const RaRuleSet *rs, RaScore *result)
 {
 	const RaRule *rule = &rs->rules[result->rule];
 
-	result->nfailed++;
-	if (!has_effect(rule) || (rule->points == 0 && !rule->decides))
+	if (rule->status != RA_RULE_ACTIVE || (rule->rollout == 0 && !rule->former))
 		return;
-	result->missed = bms_add_member(result->missed, result->rule);
-	if (result->failed >= 0)
-		return;
-	result->failed = result->rule;
-	result->errcode = failure->sqlerrcode;
-	result->error = failure->message;
+	if (rule->error != NULL)
+		ra_note_unknown(rs, result, result->rule, rule->errcode, rule->error);
+	else
+		ra_note_unknown(rs, result, result->rule, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+						"it is suspended");
 }
 
 /* The caller has become the rule's owner */
@@ -348,50 +390,6 @@ rule_evaluate(RaRuleSet *rs, RaRule *rule)
 		return DatumGetBool(d) && (rule->worth != 0 || rule->decides);
 	}
 	return !isnull && DatumGetBool(d);
-}
-
-/*
- * Count a rule's error, and suspend the rule after ra_rule_error_limit in a row.  In a session
- * an error just means that the rule does not fire: only the worker suspends rules, for all.
- */
-static void
-rule_failed(RaRuleSet *rs, RaRule *rule, const RaFailure *failure)
-{
-	if (!ra_budget_in_worker())
-		return;
-	if (ra_failure_hook != NULL)
-		ra_failure_hook(&rs->fs, &rule->expr, failure);
-
-	/* its guard has ruled it out since: that was no error */
-	if (ra_guard_passed(rs, rule))
-		rule->errors_in_row = 0;
-	rule->errors++;
-
-	/* the transfers of one hub, or overlong names, must not switch the rule off for everybody */
-	if (ra_hops_unknown(&rs->fs, rule->hops) < 0 &&
-		(!rule->compares_names || failure->sqlerrcode != ERRCODE_PROGRAM_LIMIT_EXCEEDED))
-		rule->errors_in_row++;
-	if (failure->out_of_time)
-		rule->time_ns += ra_rule_timeout * 1e6;
-	rule->last_errcode = failure->sqlerrcode;
-	if (rule->last_error == NULL || strcmp(rule->last_error, failure->message) != 0)
-	{
-		if (rule->last_error)
-			pfree(rule->last_error);
-		rule->last_error = MemoryContextStrdup(rs->fs.cxt, failure->message);
-	}
-	if (!rule->suspended && ra_rule_error_limit > 0 &&
-		rule->errors_in_row >= (uint64) ra_rule_error_limit)
-	{
-		ra_guard_suspend(rs, rule);
-		ereport(WARNING,
-				(errmsg("rule \"%s\" of stream \"%s\" is suspended after " UINT64_FORMAT " errors "
-																						 "in a row",
-						rule->expr.name, rs->fs.name, rule->errors_in_row),
-				 errdetail("Last error: %s", failure->message),
-				 errhint("Correct it with risk_alert.alter_rule(), which also ends the "
-						 "suspension.")));
-	}
 }
 
 Jsonb *
@@ -418,14 +416,14 @@ ra_score_reasons(RaRuleSet *rs, const RaScore *score, bool plain)
 
 			appendStringInfoString(&text, part->literal);
 			if (part->reference != 0)
-				show_reference(&rs->fs, part, plain, &text);
+				show_reference(&rs->fs, part, plain || score->partial, &text);
 			if (part->column == 0)
 				continue;
 			if (slot->tts_isnull[a])
 				appendStringInfoString(&text, "null");
 			else if (plain)
 				appendStringInfoChar(&text, '?');
-			else if (part->column < 0 && ra_hops_value_is(&rs->fs, a, RA_HOPS_UNKNOWN))
+			else if (part->column < 0 && ra_hops_is_unknown(&rs->fs, a))
 				appendStringInfoString(&text, "unknown");
 			else
 			{
@@ -438,7 +436,7 @@ ra_score_reasons(RaRuleSet *rs, const RaScore *score, bool plain)
 		}
 		if (rule->explained != NULL && rule->worth > 0)
 			name_inputs(rs, rule, &text);
-		if (rule->shown_names != 0 && !plain)
+		if (rule->shown_names != 0 && !plain && !score->partial)
 			show_matched_words(&rs->fs, rule, &text);
 		if (missing != NULL && rule->lookups != NULL)
 			appendStringInfo(&text, " (without the rows of %s)", missing);
@@ -529,8 +527,6 @@ ra_score_features(RaRuleSet *rs, bool plain)
 	{
 		RaFeature  *feature = &rs->fs.features[f];
 
-		if (ra_hops_value_is(&rs->fs, f, RA_HOPS_OMITTED))
-			continue;
 		ra_json_string(&json, WJB_KEY, feature->name);
 		if (rs->fs.values->tts_isnull[f])
 			ra_json_null(&json);
@@ -542,8 +538,6 @@ ra_score_features(RaRuleSet *rs, bool plain)
 	{
 		const RaModel *model = &rs->models[f];
 
-		if (ra_hops_omitted(&rs->fs, model->features))
-			continue;
 		ra_json_string(&json, WJB_KEY, model->expr.name);
 		if (ra_model_error(rs, model) != NULL)
 			ra_json_null(&json);

@@ -20,17 +20,22 @@ typedef struct RaScore
 	int		   *fired;			/* their indexes in rs->rules; room for all ... */
 	int			nshadow;		/* ... and at its end, backwards, others that fired */
 	int			lead;			/* the one that decides, or else has most points; or -1 */
-	int			nfailed;		/* rules that failed */
-	Bitmapset  *missed;			/* those of them that have a say */
-	int			failed;			/* the first of these, or -1 ... */
-	int			errcode;		/* ... and its error */
+	int			nfailed;		/* rules whose evaluation raised an error */
+
+	/* see unknown.c */
+	Bitmapset  *unknown;		/* indexes of the unknown rules that have a say */
+	Bitmapset  *lacking;		/* those of them that only lack rows of other nodes or transactions */
+	int			failed;			/* the first of the others, or -1 ... */
+	int			errcode;		/* ... and why it is unknown */
 	const char *error;
+	bool		partial;		/* only some features were computed (rules/newrow/salvage.c) */
 
 	/* where the evaluation is; it outlives errors of rules */
 	int64		wait;			/* of the rules that are evaluated */
 	int			total;			/* points so far */
 	const uint64 *candidates;	/* rules to evaluate, see guard.h */
 	int			nwords;
+	bool		chosen;			/* the caller has chosen them, and guards were not asked */
 	int			rule;			/* index of the one under way */
 	bool		again;			/* it has failed, and is tried once more */
 } RaScore;
@@ -96,6 +101,15 @@ extern void ra_score_predicted(RaRuleSet *rs, RaScore *result);
  */
 extern bool ra_score_among(RaRuleSet *rs, const uint64 *rules, RaScore *result);
 
+/*
+ * Scoring in steps.  ra_score_begin() leaves an empty result; result->fired must be allocated.
+ * ra_score_chosen() adds some rules to it, whose features and models must be stored.
+ * ra_score_end() sets the score and the decision.
+ */
+extern void ra_score_begin(RaScore *result);
+extern void ra_score_chosen(RaRuleSet *rs, const Bitmapset *rules, RaScore *result);
+extern void ra_score_end(const RaRuleSet *rs, RaScore *result);
+
 /* The i-th rule that has fired; the first score->nfired count, the next score->nshadow do not */
 static inline RaRule *
 ra_score_fired(const RaRuleSet *rs, const RaScore *score, int i)
@@ -103,7 +117,7 @@ ra_score_fired(const RaRuleSet *rs, const RaScore *score, int i)
 	return &rs->rules[score->fired[i < score->nfired ? i : rs->nrules - 1 - (i - score->nfired)]];
 }
 
-/* Another process has scored an event, for which the rules of these numbers fired: count that */
+/* A screen has refused a row, for which the rules of these numbers fired: count that */
 extern void ra_score_count(RaRuleSet *rs, int nfired, const int32 *fired);
 
 /*

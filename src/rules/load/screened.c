@@ -1,0 +1,259 @@
+/*
+ * screened.c
+ *	  Finds the part of a stream's configuration that screens need.
+ *
+ * Only active rules without a wait can decide a payment.  A screen therefore has a rule set of its
+ * own, with just these rules and the models, features and references that they use.  Everything
+ * else is never parsed, locked or computed in a payment's session, so it can neither slow the
+ * payment down nor make it fail.
+ *
+ * The screen reads the windows that the worker maintains, so both must lay them out alike.  The
+ * complete rule set therefore keeps the other features in windows of their own (RaEntity.unscreened).
+ * As a result, adding such a feature does not invalidate the windows that payments read either.
+ *
+ * Uses are found by the names in the stored texts, because parsing a text would lock the tables
+ * that it mentions.  A name that happens to mean something else only makes a screen load more.
+ */
+#include "postgres.h"
+
+#include <ctype.h>
+
+#include "catalog/pg_trigger.h"
+#include "commands/trigger.h"
+#include "utils/rel.h"
+
+#include "capture/capture.h"
+#include "capture/layout.h"
+#include "rules/load/screened.h"
+
+static void mark_reason(RaVersion *config, const char *reason);
+static void mark_expression(RaVersion *config, const char *text);
+static const char *read_quoted(const char *start, StringInfo word);
+static void mark_name(RaVersion *config, const char *name);
+static void mark_model(RaVersion *config, RaModelRow *model);
+static void mark_feature(RaVersion *config, RaFeatureRow *feature);
+static void mark_reference(RaVersion *config, RaReferenceDefinition *reference);
+
+static inline bool
+is_word_char(char c)
+{
+	return isalnum((unsigned char) c) || c == '_' || c == '$' || IS_HIGHBIT_SET(c);
+}
+
+void
+ra_mark_screened(RaVersion *config)
+{
+	ListCell   *lc;
+
+	foreach(lc, config->features)
+	{
+		if (((RaFeatureRow *) lfirst(lc))->screened)
+			mark_feature(config, lfirst(lc));
+	}
+	foreach(lc, config->rules)
+	{
+		const RaRuleRow *rule = lfirst(lc);
+
+		if (!ra_rule_row_is_screened(rule))
+			continue;
+		mark_expression(config, rule->condition);
+		mark_expression(config, rule->former_condition);
+		mark_reason(config, rule->reason);
+	}
+}
+
+/* Mark what a reason names in braces.  A feature's name needs no quotes there. */
+static void
+mark_reason(RaVersion *config, const char *reason)
+{
+	for (const char *open = strchr(reason, '{'); open != NULL; open = strchr(open + 1, '{'))
+	{
+		const char *end = open + 1;
+		StringInfoData quoted;
+		char	   *inside;
+
+		initStringInfo(&quoted);
+		while (*end != '\0' && *end != '}')
+			end = *end == '"' || *end == '\'' ? read_quoted(end, &quoted) : end + 1;
+		mark_expression(config, pnstrdup(open + 1, end - open - 1));
+		inside = pnstrdup(open + 1, strcspn(open + 1, "}"));
+		mark_name(config, inside);
+	}
+}
+
+/* Mark every object whose name is an identifier of a canonical expression, which may be NULL */
+static void
+mark_expression(RaVersion *config, const char *text)
+{
+	StringInfoData word;
+
+	initStringInfo(&word);
+	while (text != NULL && *text != '\0')
+	{
+		bool		is_string = *text == '\'';
+
+		resetStringInfo(&word);
+		if (is_string || *text == '"')
+			text = read_quoted(text, &word);
+		else if (!is_word_char(*text))
+			text++;
+		else
+		{
+			while (is_word_char(*text))
+				appendStringInfoChar(&word, *text++);
+		}
+		if (word.len > 0 && !is_string)
+			mark_name(config, word.data);
+	}
+	pfree(word.data);
+}
+
+/* Append the content of a string literal or quoted identifier to "word", and return what follows */
+static const char *
+read_quoted(const char *start, StringInfo word)
+{
+	const char *p = start + 1;
+
+	for (; *p != '\0'; p++)
+	{
+		if (*p == *start && *++p != *start)
+			break;
+		appendStringInfoChar(word, *p);
+	}
+	return p;
+}
+
+/* Mark the objects of this name, and what they use in turn */
+static void
+mark_name(RaVersion *config, const char *name)
+{
+	ListCell   *lc;
+
+	foreach(lc, config->features)
+	{
+		RaFeatureRow *feature = lfirst(lc);
+
+		if (!feature->screened && strcmp(feature->name, name) == 0)
+			mark_feature(config, feature);
+	}
+	foreach(lc, config->references)
+	{
+		RaReferenceDefinition *reference = lfirst(lc);
+
+		if (!reference->screened && strcmp(reference->name, name) == 0)
+			mark_reference(config, reference);
+	}
+
+	/* rules read the first version of a name; the others are challengers */
+	foreach(lc, config->models)
+	{
+		RaModelRow *model = lfirst(lc);
+
+		if (strcmp(model->name, name) != 0)
+			continue;
+		if (!model->screened)
+			mark_model(config, model);
+		break;
+	}
+}
+
+/* Mark a model and its inputs */
+static void
+mark_model(RaVersion *config, RaModelRow *model)
+{
+	ListCell   *lc;
+
+	model->screened = true;
+	foreach(lc, model->inputs)
+		mark_expression(config, lfirst(lc));
+}
+
+/* Mark a feature and what it uses.  Of one with a source, only the lookup is about this stream. */
+static void
+mark_feature(RaVersion *config, RaFeatureRow *feature)
+{
+	feature->screened = true;
+	mark_expression(config, feature->lookup_sql);
+	if (feature->source_id != 0)
+		return;
+	mark_expression(config, feature->entity_sql);
+	mark_expression(config, feature->value);
+	mark_expression(config, feature->filter);
+	mark_expression(config, feature->since);
+}
+
+/* Mark a reference and the earlier ones that it uses */
+static void
+mark_reference(RaVersion *config, RaReferenceDefinition *reference)
+{
+	reference->screened = true;
+	mark_expression(config, reference->match);
+	mark_expression(config, reference->order_by);
+}
+
+void
+ra_keep_screened(RaVersion *config)
+{
+	ListCell   *lc;
+
+	foreach(lc, config->references)
+	{
+		if (!((RaReferenceDefinition *) lfirst(lc))->screened)
+			config->references = foreach_delete_current(config->references, lc);
+	}
+	foreach(lc, config->features)
+	{
+		if (!((RaFeatureRow *) lfirst(lc))->screened)
+			config->features = foreach_delete_current(config->features, lc);
+	}
+	foreach(lc, config->models)
+	{
+		if (!((RaModelRow *) lfirst(lc))->screened)
+			config->models = foreach_delete_current(config->models, lc);
+	}
+	foreach(lc, config->rules)
+	{
+		if (!ra_rule_row_is_screened(lfirst(lc)))
+			config->rules = foreach_delete_current(config->rules, lc);
+	}
+}
+
+bool
+ra_find_screens(Relation rel, RaDecision *on_failure)
+{
+	Oid			screen = ra_screen_function();
+	bool		found = false;
+
+	*on_failure = RA_APPROVE;
+	for (int t = 0; rel->trigdesc != NULL && t < rel->trigdesc->numtriggers; t++)
+	{
+		const Trigger *trigger = &rel->trigdesc->triggers[t];
+
+		if (trigger->tgfoid != screen)
+			continue;
+		found = true;
+		for (int a = 2; a < trigger->tgnargs; a++)
+		{
+			if (strcmp(trigger->tgargs[a], "on_failure=closed") == 0)
+				*on_failure = RA_DENY;
+			else if (strcmp(trigger->tgargs[a], "on_failure=review") == 0)
+				*on_failure = Max(*on_failure, RA_REVIEW);
+		}
+	}
+	return found;
+}
+
+Bitmapset *
+ra_add_layout_columns(Bitmapset *columns, Relation rel, int32 layout_id)
+{
+	TupleDesc	desc = RelationGetDescr(rel);
+	int			natts = 0;
+	const Oid  *types = ra_layout_types(layout_id, &natts);
+
+	for (int i = 0; types != NULL && i < Min(natts, desc->natts); i++)
+	{
+		if (OidIsValid(types[i]) && !TupleDescAttr(desc, i)->attisdropped)
+			columns = bms_add_member(columns, i + 1);
+	}
+	return columns;
+}

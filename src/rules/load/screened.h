@@ -1,0 +1,33 @@
+/*
+ * screened.h
+ *	  Finds the part of a stream's configuration that screens need.
+ */
+#ifndef RA_LOAD_SCREENED_H
+#define RA_LOAD_SCREENED_H
+
+#include "postgres.h"
+
+#include "rules/load/load.h"
+
+static inline bool
+ra_rule_row_is_screened(const RaRuleRow *rule)
+{
+	return strcmp(rule->status, "active") == 0 && rule->wait.day == 0 && rule->wait.time == 0;
+}
+
+/*
+ * Set "screened" in the rows of the models, features and references that screens need.  Features
+ * that have the flag already count as needed.
+ */
+extern void ra_mark_screened(RaVersion *config);
+
+/* After ra_mark_screened(), remove all rows that screens do not need */
+extern void ra_keep_screened(RaVersion *config);
+
+/* Does the table have a screen?  *on_failure is the strictest decision of their option. */
+extern bool ra_find_screens(Relation rel, RaDecision *on_failure);
+
+/* Add the columns that the stream's events carry, as far as the table still has them */
+extern Bitmapset *ra_add_layout_columns(Bitmapset *columns, Relation rel, int32 layout_id);
+
+#endif							/* RA_LOAD_SCREENED_H */

@@ -1,0 +1,230 @@
+/*
+ * salvage.c
+ *	  Evaluates as many rules as possible for a new row whose scoring has failed or timed out.
+ *
+ * Normally all features are computed before any rule is evaluated, so one window that cannot be
+ * read, or one slow function, ends it all.  That must not lift the limits which do not depend on
+ * it.  So the row is scored again, rule by rule, and each rule computes only what it reads.
+ *
+ * This second attempt can run out of time too.  So it leaves out what the first one was busy with,
+ * does not wait for locks, and begins with the rules that are most likely to be quick.
+ *
+ * Features are computed as of the row's own time.  Whether the row also fits beside concurrent and
+ * later ones remains unknown.
+ */
+#include "postgres.h"
+
+#include "executor/executor.h"
+#include "storage/proc.h"
+
+#include "features/computed.h"
+#include "features/eval/identity.h"
+#include "features/spread/placement.h"
+#include "rules/api/assess.h"
+#include "rules/load/models.h"
+#include "rules/newrow/salvage.h"
+#include "rules/score/unknown.h"
+
+/* The order in which rules are evaluated */
+typedef enum Turn
+{
+	TURN_FIRED,					/* it has fired in the first attempt */
+	TURN_COLUMNS,				/* it reads only the row and lists */
+	TURN_WINDOWS,				/* it also reads this node's windows */
+	TURN_REST,
+	TURN_NEVER
+} Turn;
+
+struct RaSalvage
+{
+	RaRuleSet  *rs;
+	RaRow	   *row;
+	RaNewRow   *new;
+	RaScore    *score;
+	Turn	   *turns;			/* by rule */
+	Bitmapset  *unusable;		/* lookups that are slow or have failed */
+	Bitmapset  *computed;		/* lookups whose features are in the slot */
+	Bitmapset  *evaluated;		/* rules */
+	int			rule;			/* the one under way */
+};
+
+static Bitmapset *slow_lookups(const RaFeatureSet *fs, const RaExpression *slow);
+static Turn choose_turn(const RaRuleSet *rs, const RaRule *rule, const RaExpression *slow);
+static void evaluate_all(RaSalvage *salvage);
+static void evaluate_rule(RaReading *reading, void *arg);
+
+
+RaSalvage *
+ra_salvage_begin(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaScore *score, bool timed_out,
+				 const RaExpression *slow)
+{
+	RaSalvage  *salvage = palloc(sizeof(RaSalvage));
+
+	*salvage = (RaSalvage) {rs, row, new, score, palloc((rs->nrules + 1) * sizeof(Turn))};
+	if (timed_out)
+		salvage->unusable = slow_lookups(&rs->fs, slow);
+	for (int r = 0; r < rs->nrules; r++)
+		salvage->turns[r] = choose_turn(rs, &rs->rules[r], slow);
+	for (int i = 0; i < score->nfired; i++)
+		salvage->turns[score->fired[i]] = TURN_FIRED;
+
+	score->fired = palloc((rs->nrules + 1) * sizeof(int));
+	ra_score_begin(score);
+	score->partial = true;
+	ExecStoreAllNullTuple(rs->fs.values);
+	ra_placement_begin(&rs->fs, RA_FOR_OWN_ROW);
+	return salvage;
+}
+
+/*
+ * Return the lookups that would take too long again: the one that was being computed, all shared
+ * ones if that is shared, and those that evaluate the slow expression.
+ */
+static Bitmapset *
+slow_lookups(const RaFeatureSet *fs, const RaExpression *slow)
+{
+	bool		nodes = fs->busy_lookup >= 0 &&
+		fs->entities[fs->lookups[fs->busy_lookup].entity].shared;
+	Bitmapset  *lookups = NULL;
+
+	for (int l = 0; l < fs->nlookups; l++)
+	{
+		const RaLookup *lookup = &fs->lookups[l];
+		const RaEntity *entity = &fs->entities[lookup->entity];
+		bool		is_slow = l == fs->busy_lookup || (nodes && entity->shared) ||
+			ra_columns_compute(fs, &lookup->columns, slow);
+
+		/* the row itself is measured before any lookup is computed */
+		for (int m = 0; m < entity->spec.nmeasures && fs->busy_lookup < 0; m++)
+			is_slow |= slow == &entity->measures[m].expr;
+		if (is_slow)
+			lookups = bms_add_member(lookups, l);
+	}
+	return lookups;
+}
+
+/* Choose when to evaluate a rule.  A plain one may have been running when time ran out by chance. */
+static Turn
+choose_turn(const RaRuleSet *rs, const RaRule *rule, const RaExpression *slow)
+{
+	Turn		turn = rule->may_wait || rule->models != NULL ? TURN_REST : TURN_COLUMNS;
+
+	if (slow == &rule->expr)
+		return rule->may_wait ? TURN_NEVER : TURN_REST;
+	for (int m = -1; (m = bms_next_member(rule->models, m)) >= 0;)
+	{
+		if (slow == &rs->models[m].expr)
+			return TURN_NEVER;
+	}
+	for (int l = -1; (l = bms_next_member(rule->lookups, l)) >= 0;)
+	{
+		const RaEntity *entity = &rs->fs.entities[rs->fs.lookups[l].entity];
+		bool		plain = ra_entity_has_windows(entity) && !entity->shared &&
+			entity->references == 0;
+
+		turn = Max(turn, plain ? TURN_WINDOWS : TURN_REST);
+	}
+	return turn;
+}
+
+void
+ra_salvage_run(void *salvage)
+{
+	int			lock_timeout = LockTimeout;
+	int			level = ra_settings_enter_scoring();
+
+	LockTimeout = 1;
+	PG_TRY();
+	{
+		evaluate_all(salvage);
+	}
+	PG_FINALLY();
+	{
+		LockTimeout = lock_timeout;
+	}
+	PG_END_TRY();
+	ra_settings_leave(level);
+}
+
+/* Evaluate the rules turn by turn, and in each turn first those that can deny on their own */
+static void
+evaluate_all(RaSalvage *salvage)
+{
+	RaRuleSet  *rs = salvage->rs;
+
+	for (int pass = 0; pass < 2 * TURN_NEVER; pass++)
+	{
+		for (int r = 0; r < rs->nrules; r++)
+		{
+			const RaRule *rule = &rs->rules[r];
+			int			errcode;
+
+			if (2 * (int) salvage->turns[r] + (ra_rule_weight(rule) < rs->deny_at) != pass ||
+				bms_overlap(rule->lookups, salvage->unusable))
+				continue;
+			salvage->rule = r;
+			rs->fs.busy_lookup = -1;
+			if (ra_assess_step(rs, evaluate_rule, salvage, &errcode) != NULL &&
+				rs->fs.busy_lookup >= 0)
+				salvage->unusable = bms_add_member(salvage->unusable, rs->fs.busy_lookup);
+		}
+	}
+}
+
+/* Compute the features and models of the rule under way, and evaluate it */
+static void
+evaluate_rule(RaReading *reading, void *arg)
+{
+	RaSalvage  *salvage = arg;
+	RaRuleSet  *rs = salvage->rs;
+	const RaRule *rule = &rs->rules[salvage->rule];
+
+	ra_failures_begin(&rs->fs, salvage->row);
+	ra_reading_try(reading);
+	ra_row_identify(&rs->fs, salvage->row);
+	if (!salvage->row->timed && !bms_is_empty(rule->lookups))
+		return;
+	if (salvage->new->replaced != NULL)
+		ra_row_identify(&rs->fs, salvage->new->replaced);
+	ra_row_store(&rs->fs, salvage->row);
+	for (int l = -1; (l = bms_next_member(rule->lookups, l)) >= 0;)
+	{
+		if (bms_is_member(l, salvage->computed))
+			continue;
+		ra_session_lookup(rs, salvage->row, salvage->new, reading, l);
+		salvage->computed = bms_add_member(salvage->computed, l);
+	}
+	for (int m = -1; (m = bms_next_member(rule->models, m)) >= 0;)
+		ra_model_take(rs, &rs->models[m], 0);
+	if (rule->models != NULL)
+	{
+		ra_models_predict(rs, 1);
+		ra_models_store(rs, 0);
+	}
+	ra_score_chosen(rs, bms_make_singleton(salvage->rule), salvage->score);
+	salvage->evaluated = bms_add_member(salvage->evaluated, salvage->rule);
+	ra_note_failed_features(rs, salvage->score);
+}
+
+bool
+ra_salvage_end(RaSalvage *salvage, int errcode, const char *error)
+{
+	RaRuleSet  *rs = salvage->rs;
+	RaScore    *score = salvage->score;
+
+	/* a rule that was marked for a failed feature before its own turn may have fired since */
+	for (int i = 0; i < score->nfired; i++)
+	{
+		if (ra_rule_accuses(&rs->rules[score->fired[i]]))
+			score->unknown = bms_del_member(score->unknown, score->fired[i]);
+	}
+	for (int r = 0; r < rs->nrules; r++)
+	{
+		if (!bms_is_member(r, salvage->evaluated))
+			ra_note_unknown(rs, score, r, errcode, error);
+	}
+	ra_score_end(rs, score);
+	ra_row_store(&rs->fs, salvage->row);
+	salvage->new->missing_nodes = ra_missing_nodes(&rs->fs);
+	return !bms_is_empty(salvage->evaluated);
+}

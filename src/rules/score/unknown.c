@@ -1,0 +1,382 @@
+/*
+ * unknown.c
+ *	  Rules of which it is not known whether they fire for an event.
+ *
+ * A rule is unknown if it fails, is suspended or cannot be loaded (score.c), if time runs out
+ * (rules/newrow/salvage.c), if a feature that it reads fails for the row, or if its windows lack
+ * rows.  In the last two cases the rule is evaluated on what there is.  If it then fires against the
+ * event, that stands: a malformed amount must not lift a limit that is exceeded without it.
+ *
+ * Unknown rules do not change the score.  If they could have changed the decision, a screen's
+ * option on_failure applies.
+ */
+#include "postgres.h"
+
+#include "utils/datum.h"
+
+#include "features/computed.h"
+#include "features/hops.h"
+#include "features/last.h"
+#include "features/spread/placement.h"
+#include "rules/load/models.h"
+#include "rules/score/decision.h"
+#include "rules/score/rollout.h"
+#include "rules/score/unknown.h"
+
+/* A failure of one of a feature's expressions */
+typedef struct Failure
+{
+	const RaFeatureSet *fs;		/* the stream's, or that of a source */
+	const RaExpression *expr;
+	bool		of_event;		/* it is not just the bad value of another row */
+	int			errcode;
+	const char *message;
+} Failure;
+
+/* The row that this session is scoring, and the failures so far: one for each expression */
+static struct
+{
+	const RaFeatureSet *fs;
+	const RaRow *row;
+	MemoryContext cxt;
+	List	   *failures;
+}			scoring;
+
+static void collect_failure(const RaFeatureSet *fs, RaExpression *expr, const RaFailure *failure);
+static bool is_caused_by_values(int errcode);
+static bool is_event_stored(const RaFeatureSet *fs);
+static bool spoils_rule(const RaRuleSet *rs, const RaRule *rule, const Failure *failure);
+static bool spoils_any(const RaFeatureSet *fs, const Bitmapset *features, const Failure *failure);
+static bool spoils_feature(const RaFeatureSet *fs, int f, const Failure *failure);
+static void note_lacking(const RaRuleSet *rs, RaScore *score, const Bitmapset *lookups);
+static bool is_in_doubt(const RaRuleSet *rs, const RaScore *score, int rule);
+static bool has_fired(const RaScore *score, int rule);
+static bool could_change_decision(const RaRuleSet *rs, const RaScore *score);
+static bool decides_otherwise(const RaRuleSet *rs, RaScore *assumed, int points, RaDecision actual);
+
+/* Can the rule affect an event's score or decision? */
+static inline bool
+has_say(const RaRule *rule)
+{
+	return rule->status == RA_RULE_ACTIVE && (rule->points != 0 || rule->decides);
+}
+
+void
+ra_note_unknown(const RaRuleSet *rs, RaScore *score, int rule, int errcode, const char *error)
+{
+	if (!has_say(&rs->rules[rule]))
+		return;
+	score->unknown = bms_add_member(score->unknown, rule);
+	if (score->failed >= 0)
+		return;
+	score->failed = rule;
+	score->errcode = errcode;
+	score->error = error;
+}
+
+
+/*
+ * Features that fail
+ */
+
+void
+ra_failures_begin(const RaFeatureSet *fs, const RaRow *row)
+{
+	scoring.fs = fs;
+	scoring.row = row;
+	scoring.cxt = CurrentMemoryContext;
+	scoring.failures = NIL;
+	ra_failure_hook = collect_failure;
+}
+
+void
+ra_failures_end(void)
+{
+	scoring.failures = NIL;
+	ra_failure_hook = NULL;
+}
+
+/* The ra_failure_hook of a session */
+static void
+collect_failure(const RaFeatureSet *fs, RaExpression *expr, const RaFailure *failure)
+{
+	bool		of_event = !is_caused_by_values(failure->sqlerrcode) || is_event_stored(fs);
+	Failure    *noted = NULL;
+	MemoryContext caller;
+	ListCell   *lc;
+
+	foreach(lc, scoring.failures)
+	{
+		if (((Failure *) lfirst(lc))->expr == expr)
+			noted = lfirst(lc);
+	}
+	if (noted != NULL && (noted->of_event || !of_event))
+		return;
+	caller = MemoryContextSwitchTo(scoring.cxt);
+	if (noted == NULL)
+	{
+		noted = palloc(sizeof(Failure));
+		scoring.failures = lappend(scoring.failures, noted);
+	}
+
+	/* the message may quote a value of another row, which the payer must not see */
+	*noted = (Failure) {fs, expr, of_event, failure->sqlerrcode,
+		psprintf("feature \"%s\": %s", expr->name, is_event_stored(fs) ? failure->message :
+				 psprintf("SQLSTATE %s", unpack_sql_state(failure->sqlerrcode)))};
+	MemoryContextSwitchTo(caller);
+}
+
+/* Is this an error that the values of one row cause, unlike a missing privilege or a lock timeout? */
+static bool
+is_caused_by_values(int errcode)
+{
+	int			category = ERRCODE_TO_CATEGORY(errcode);
+
+	return category == ERRCODE_DATA_EXCEPTION || category == ERRCODE_PLPGSQL_ERROR ||
+		category == ERRCODE_INTEGRITY_CONSTRAINT_VIOLATION ||
+		category == ERRCODE_PROGRAM_LIMIT_EXCEEDED;
+}
+
+/* Does the feature set's slot hold the values of the row that is being scored? */
+static bool
+is_event_stored(const RaFeatureSet *fs)
+{
+	if (fs != scoring.fs)
+		return false;
+	for (int i = 0; i < fs->ncaptured; i++)
+	{
+		int			column = fs->captured[i] - 1;
+		Form_pg_attribute att = TupleDescAttr(fs->row->tts_tupleDescriptor, column);
+
+		if (fs->row->tts_isnull[column] != scoring.row->nulls[i] ||
+			(!scoring.row->nulls[i] &&
+			 !datum_image_eq(fs->row->tts_values[column], scoring.row->values[i], att->attbyval,
+							 att->attlen)))
+			return false;
+	}
+	return true;
+}
+
+void
+ra_note_failed_features(const RaRuleSet *rs, RaScore *score)
+{
+	/* by index, since finding a rule's rollout can append to the list */
+	for (int i = 0; i < list_length(scoring.failures); i++)
+	{
+		const Failure *failure = list_nth(scoring.failures, i);
+
+		for (int r = 0; r < rs->nrules; r++)
+		{
+			const RaRule *rule = &rs->rules[r];
+
+			if (is_in_doubt(rs, score, r) && spoils_rule(rs, rule, failure) &&
+				ra_rollout_includes(rs, rule))
+				ra_note_unknown(rs, score, r, failure->errcode, failure->message);
+		}
+	}
+}
+
+/* Does the failure concern a feature that the rule reads, directly or through a model? */
+static bool
+spoils_rule(const RaRuleSet *rs, const RaRule *rule, const Failure *failure)
+{
+	for (int m = -1; (m = bms_next_member(rule->models, m)) >= 0;)
+	{
+		if (spoils_any(&rs->fs, rs->models[m].features, failure))
+			return true;
+	}
+	return spoils_any(&rs->fs, rule->features, failure);
+}
+
+/* Does the failure concern one of these features? */
+static bool
+spoils_any(const RaFeatureSet *fs, const Bitmapset *features, const Failure *failure)
+{
+	for (int f = -1; (f = bms_next_member(features, f)) >= 0;)
+	{
+		if (spoils_feature(fs, f, failure))
+			return true;
+	}
+	return false;
+}
+
+/*
+ * Does the failure make a feature's value unreliable?  An earlier row with a bad value does not: it
+ * never counts.  But an expression that compares rows with the event may have failed for either.
+ */
+static bool
+spoils_feature(const RaFeatureSet *fs, int f, const Failure *failure)
+{
+	const RaFeature *feature = &fs->features[f];
+	const RaLookup *lookup = &fs->lookups[feature->lookup];
+	const RaEntity *entity = &fs->entities[lookup->entity];
+	const RaExpression *expr = failure->expr;
+	const RaLast *last = feature->last;
+	ListCell   *lc;
+
+	if (entity->hops != NULL)
+		return expr == &entity->hops->event_test.expr ||
+			(expr == &entity->hops->test.expr && failure->of_event);
+	if (last != NULL && (expr == &last->value.expr || expr == &last->test.expr))
+		return failure->of_event || last->reads_inner;
+	foreach(lc, last != NULL ? last->nested : NIL)
+	{
+		if (spoils_feature(fs, lfirst_int(lc), failure))
+			return true;
+	}
+	if (!failure->of_event)
+		return false;
+	if (ra_columns_compute(fs, &lookup->columns, expr))
+		return true;
+	if (entity->source != NULL)
+		return spoils_feature(entity->source, feature->source_feature, failure);
+	return expr == &entity->measures[feature->measure].expr ||
+		(feature->since >= 0 && expr == &entity->measures[feature->since].expr) ||
+		ra_columns_compute(fs, &entity->columns, expr);
+}
+
+
+/*
+ * Windows that lack rows
+ */
+
+void
+ra_note_missing_nodes(const RaRuleSet *rs, RaScore *score)
+{
+	const RaFeatureSet *fs = &rs->fs;
+	Bitmapset  *lookups = NULL;
+
+	/* on Citus, any entity's shard may be on another node */
+	for (int l = 0; l < fs->nlookups; l++)
+	{
+		const RaEntity *entity = &fs->entities[fs->lookups[l].entity];
+
+		if (entity->shared || !ra_entity_has_windows(entity) || ra_shard_count(fs) > 0)
+			lookups = bms_add_member(lookups, l);
+	}
+	note_lacking(rs, score, lookups);
+}
+
+void
+ra_note_missing_payments(const RaRuleSet *rs, RaScore *score)
+{
+	const RaFeatureSet *fs = &rs->fs;
+	Bitmapset  *lookups = NULL;
+
+	for (int l = 0; l < fs->nlookups; l++)
+	{
+		const RaEntity *entity = &fs->entities[fs->lookups[l].entity];
+
+		if (ra_entity_has_windows(entity) && entity->counts != RA_COUNTS_REFUSED)
+			lookups = bms_add_member(lookups, l);
+	}
+	note_lacking(rs, score, lookups);
+}
+
+/* Make the rules unknown that read one of these lookups */
+static void
+note_lacking(const RaRuleSet *rs, RaScore *score, const Bitmapset *lookups)
+{
+	for (int r = 0; r < rs->nrules; r++)
+	{
+		if (!bms_overlap(rs->rules[r].lookups, lookups) || !is_in_doubt(rs, score, r))
+			continue;
+		score->unknown = bms_add_member(score->unknown, r);
+		score->lacking = bms_add_member(score->lacking, r);
+	}
+}
+
+/* Would unreliable features make this rule unknown, which it is not yet? */
+static bool
+is_in_doubt(const RaRuleSet *rs, const RaScore *score, int rule)
+{
+	const RaRule *it = &rs->rules[rule];
+
+	return has_say(it) && it->wait == 0 && !bms_is_member(rule, score->unknown) &&
+		!(ra_rule_accuses(it) && it->graded == NULL && has_fired(score, rule));
+}
+
+/* Is the rule among those that count for the score? */
+static bool
+has_fired(const RaScore *score, int rule)
+{
+	for (int i = 0; i < score->nfired; i++)
+	{
+		if (score->fired[i] == rule)
+			return true;
+	}
+	return false;
+}
+
+
+/*
+ * Consequences
+ */
+
+RaDecision
+ra_decision_or(const RaRuleSet *rs, const RaScore *score, RaDecision on_failure)
+{
+	return on_failure > score->decision && !bms_is_empty(score->unknown) &&
+		could_change_decision(rs, score) ? on_failure : score->decision;
+}
+
+/*
+ * Could the decision be another one if all rules were known?  It is enough to try the lowest and
+ * the highest possible score, each without and with one unknown rule that decides: of several such
+ * rules, only one wins.
+ */
+static bool
+could_change_decision(const RaRuleSet *rs, const RaScore *score)
+{
+	RaScore		assumed = {.fired = palloc((score->nfired + 1) * sizeof(int))};
+	int			lowest = score->total;
+	int			highest = score->total;
+
+	for (int i = 0; i < score->nfired; i++)
+	{
+		if (!bms_is_member(score->fired[i], score->unknown))
+			assumed.fired[assumed.nfired++] = score->fired[i];
+		else
+		{
+			lowest -= rs->rules[score->fired[i]].worth;
+			highest -= rs->rules[score->fired[i]].worth;
+		}
+	}
+	for (int r = -1; (r = bms_next_member(score->unknown, r)) >= 0;)
+		*(rs->rules[r].points < 0 ? &lowest : &highest) += rs->rules[r].points;
+
+	if (decides_otherwise(rs, &assumed, lowest, score->decision) ||
+		decides_otherwise(rs, &assumed, highest, score->decision))
+		return true;
+	assumed.nfired++;
+	for (int r = -1; (r = bms_next_member(score->unknown, r)) >= 0;)
+	{
+		assumed.fired[assumed.nfired - 1] = r;
+		if (decides_otherwise(rs, &assumed, lowest, score->decision) ||
+			decides_otherwise(rs, &assumed, highest, score->decision))
+			return true;
+	}
+	return false;
+}
+
+/* Would the rules in assumed->fired and this sum of points give another decision? */
+static bool
+decides_otherwise(const RaRuleSet *rs, RaScore *assumed, int points, RaDecision actual)
+{
+	assumed->score = Max(0, Min(100, points));
+	return ra_decision_of(rs, assumed) != actual;
+}
+
+List *
+ra_rule_names(const RaRuleSet *rs, const Bitmapset *rules)
+{
+	List	   *names = NIL;
+
+	for (int r = -1; (r = bms_next_member(rules, r)) >= 0;)
+	{
+		/* a rule whose change is being rolled out has two entries */
+		if (!rs->rules[r].former || !bms_is_member(r - 1, rules))
+			names = lappend(names, unconstify(char *, rs->rules[r].expr.name));
+	}
+	return names;
+}

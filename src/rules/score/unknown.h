@@ -1,0 +1,35 @@
+/*
+ * unknown.h
+ *	  Rules of which it is not known whether they fire for an event.
+ */
+#ifndef RA_UNKNOWN_H
+#define RA_UNKNOWN_H
+
+#include "postgres.h"
+
+#include "rules/score/score.h"
+
+/* Note that the rule with this index is unknown, and why.  A rule that has no say is ignored. */
+extern void ra_note_unknown(const RaRuleSet *rs, RaScore *score, int rule, int errcode,
+							const char *error);
+
+/*
+ * Collect the failures of features while a session scores a row.  ra_failures_end() must also be
+ * called after an error.  ra_note_failed_features() makes the rules that read them unknown; it
+ * must be called between the two, after the rules were evaluated.
+ */
+extern void ra_failures_begin(const RaFeatureSet *fs, const RaRow *row);
+extern void ra_note_failed_features(const RaRuleSet *rs, RaScore *score);
+extern void ra_failures_end(void);
+
+/* Make the rules unknown whose windows may lack rows of other nodes, or of concurrent payments */
+extern void ra_note_missing_nodes(const RaRuleSet *rs, RaScore *score);
+extern void ra_note_missing_payments(const RaRuleSet *rs, RaScore *score);
+
+/* Return the score's decision, or on_failure if that is stricter and an unknown rule matters */
+extern RaDecision ra_decision_or(const RaRuleSet *rs, const RaScore *score, RaDecision on_failure);
+
+/* Return the distinct names of some rules, which are given by their indexes */
+extern List *ra_rule_names(const RaRuleSet *rs, const Bitmapset *rules);
+
+#endif							/* RA_UNKNOWN_H */
