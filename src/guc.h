@@ -34,6 +34,7 @@ extern int	ra_max_locks;		/* keys in use, postmaster */
 extern char *ra_paxos_acceptors;	/* names, or empty: all nodes */
 extern bool ra_paxos_readmit;
 extern int	ra_prepared_warning;	/* s */
+extern int	ra_protection_delay;	/* ms, 0: no alerts about protection */
 extern int	ra_recovery_interval;	/* ms */
 extern char *ra_redis_hosts;
 extern int	ra_decision_retention;	/* s */

@@ -51,6 +51,7 @@
 #include "screen/stored/statements.h"
 #include "shmem.h"
 #include "worker/attempts.h"
+#include "worker/protection/inspector.h"
 
 PG_MODULE_MAGIC;
 
@@ -83,6 +84,7 @@ int			ra_node_timeout = 5000;
 char	   *ra_paxos_acceptors = "";
 bool		ra_paxos_readmit = false;
 int			ra_prepared_warning = 300;
+int			ra_protection_delay = 5000;
 int			ra_queue_rotate_size = 64 * 1024;
 int			ra_recovery_interval = 5000;
 char	   *ra_redis_hosts = "";
@@ -134,6 +136,7 @@ static shmem_startup_hook_type prev_shmem_startup = NULL;
 
 void		_PG_init(void);
 
+static long launcher_duties(bool all_started);
 static void define_settings(void);
 static bool check_name(const char *value);
 static bool check_cluster_name(char **newval, void **extra, GucSource source);
@@ -165,7 +168,7 @@ _PG_init(void)
 	ra_statements_init();
 	ra_refused_written_hook = ra_attempts_apply;
 	ra_worker_duties = &cluster_duties;
-	ra_launcher_duty = ra_witness_judge;
+	ra_launcher_duty = launcher_duties;
 
 	/* pg_upgrade runs both servers: nothing may be processed meanwhile */
 	if (!IsBinaryUpgrade)
@@ -173,6 +176,16 @@ _PG_init(void)
 		ra_launcher_register();
 		ra_broker_register();
 	}
+}
+
+/* What the launcher does besides starting workers; see RaLauncherDuty */
+static long
+launcher_duties(bool all_started)
+{
+	long		witness_ms = ra_witness_judge(all_started);
+	long		inspectors_ms = ra_inspectors_start();
+
+	return Min(witness_ms, inspectors_ms);
 }
 
 /*
@@ -460,6 +473,16 @@ define_settings(void)
 							&ra_prepared_warning,
 							300, 1, INT_MAX,
 							PGC_SIGHUP, GUC_UNIT_S,
+							NULL, NULL, NULL);
+
+	DefineCustomIntVariable("risk_alert.protection_delay",
+							"Sets how long a stream may be degraded or off before an alert is "
+							"raised.",
+							"The alert is resolved when the stream has been protecting for as long. "
+							"0 disables these alerts, but not the view protection.",
+							&ra_protection_delay,
+							5000, 0, 86400000,
+							PGC_SIGHUP, GUC_UNIT_MS,
 							NULL, NULL, NULL);
 
 	DefineCustomIntVariable("risk_alert.queue_rotate_size",

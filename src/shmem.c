@@ -113,6 +113,8 @@ ra_shmem_startup(void)
 			pg_atomic_init_u64(&db->events, 0);
 			pg_atomic_init_u64(&db->wakeups, 0);
 			pg_atomic_init_u64(&db->last_batch_at, 0);
+			pg_atomic_init_u64(&db->next_round, 0);
+			pg_atomic_init_u64(&db->next_inspector, 0);
 			pg_atomic_init_u32(&db->nshares, 0);
 			pg_atomic_init_u32(&db->divisions, 0);
 			pg_atomic_init_u32(&db->most, 0);
@@ -146,6 +148,8 @@ share_init(RaShare *share, bool first)
 	pg_atomic_init_u64(&share->refused_written, 0);
 	pg_atomic_init_u64(&share->wakes_at, 0);
 	pg_atomic_init_u32(&share->look_soon, 0);
+	pg_atomic_init_u64(&share->alive_at, 0);
+	pg_atomic_init_u64(&share->caught_up_at, 0);
 }
 
 RaDatabase *
@@ -196,6 +200,8 @@ ra_slot_make(Oid dboid)
 	pg_atomic_write_u64(&db->events, 0);
 	pg_atomic_write_u64(&db->wakeups, 0);
 	pg_atomic_write_u64(&db->last_batch_at, 0);
+	pg_atomic_write_u64(&db->next_round, GetCurrentTimestamp());
+	pg_atomic_write_u64(&db->next_inspector, 0);
 	pg_atomic_write_u32(&db->nshares, 0);
 	pg_atomic_write_u32(&db->most, 0);
 	pg_atomic_write_u32(&db->crowded_out, 0);

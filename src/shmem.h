@@ -83,6 +83,8 @@ typedef struct RaShare
 	pg_atomic_uint64 refused_written;	/* so many of them are in the table */
 	pg_atomic_uint64 wakes_at;	/* TimestampTz when it wakes by itself; 0: it does not sleep */
 	pg_atomic_uint32 look_soon; /* 1: it must not sleep for long */
+	pg_atomic_uint64 alive_at;	/* TimestampTz when it last woke up or began a batch */
+	pg_atomic_uint64 caught_up_at;	/* TimestampTz when it last had nothing left to do */
 } RaShare;
 
 typedef struct RaDatabase
@@ -120,6 +122,8 @@ typedef struct RaDatabase
 	pg_atomic_uint64 events;
 	pg_atomic_uint64 wakeups;
 	pg_atomic_uint64 last_batch_at; /* TimestampTz */
+	pg_atomic_uint64 next_round;	/* TimestampTz, see worker/protection/rounds.c */
+	pg_atomic_uint64 next_inspector;	/* TimestampTz, see worker/protection/inspector.c */
 	ConditionVariable drain_cv;		/* a share's drain_done has grown */
 	ConditionVariable worker_cv;	/* a worker has left the database */
 

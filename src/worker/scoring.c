@@ -32,6 +32,7 @@
 #include "worker/batch.h"
 #include "worker/referenced.h"
 #include "worker/stats/failure.h"
+#include "worker/stats/inputs.h"
 #include "worker/timers.h"
 
 /* A group whose features take so much memory is complete */
@@ -171,6 +172,8 @@ note_scored(RaStream *stream, const RaBatchEvent *event)
 	if (!stream->has_event_time || event->row.time > stream->last_event_time)
 		stream->last_event_time = event->row.time;
 	stream->has_event_time = true;
+	ra_inputs_count_lookups(&rs->fs, event, false);
+	ra_inputs_count_arrival(rs, event);
 
 	rs->null_events++;
 	for (int i = 0; i < rs->nnull_alarms; i++)
@@ -470,6 +473,7 @@ ra_scoring_identify(RaStream *stream)
 			event->measures[i] = ra_measure_row(&rs->fs, entity, values) ? values : NULL;
 			values += entity->spec.nmeasures;
 		}
+		ra_inputs_count_lookups(&rs->fs, event, true);
 	}
 	if (rs->fs.nature.may_fail)
 		ra_trial_end(&trial);

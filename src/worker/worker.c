@@ -76,6 +76,7 @@
 #include "process.h"
 #include "rules/ddl/restore.h"
 #include "shmem.h"
+#include "worker/protection/rounds.h"
 #include "worker/share.h"
 #include "worker/timers.h"
 #include "worker/worker.h"
@@ -193,6 +194,7 @@ ra_worker_main(Datum main_arg)
 		uint64		events;
 
 		check_signals();
+		pg_atomic_write_u64(&my_share->alive_at, GetCurrentTimestamp());
 
 		if (extension_stale)
 		{
@@ -243,13 +245,15 @@ ra_worker_main(Datum main_arg)
 			now >= TimestampTzPlusMilliseconds(busy_at, LAZY_AFTER_MS);
 		if (error_pause == 0)
 		{
+			pg_atomic_write_u64(&my_share->caught_up_at, GetCurrentTimestamp());
 			ra_window_check();
 
 			/* who has not woken us since has left a note in the queue, or there is nothing new */
 			if (events > 0 && (wait_for_work(RA_SOON_MS) || ra_my_queue_unsettled()))
 				continue;
 			wait_for_work(ra_timers_pause(Min(ra_batch_waiting() ? BUSY_POLL_MS :
-											  lazy ? LAZY_POLL_MS : POLL_MS, tend)));
+											  lazy ? LAZY_POLL_MS : POLL_MS,
+											  Min(tend, ra_protection_interval()))));
 		}
 		else
 		{
@@ -630,12 +634,14 @@ look_after_duties(void)
 {
 	static const RaWorkerDuties breakers = {.tick = ra_breaker_tick};
 	static const RaWorkerDuties alarms = {.tick = ra_alarm_tick};
+	static const RaWorkerDuties protection = {.tick = ra_protection_tick};
 	bool		hold = false;
 
 	if (ra_my_share == 0)
 	{
 		hold = look_after(&breakers);
 		hold = look_after(&alarms) || hold;
+		hold = look_after(&protection) || hold;
 	}
 	for (const RaWorkerDuties *duties = ra_worker_duties; duties != NULL; duties = duties->next)
 	{
@@ -734,6 +740,8 @@ wait_for_work(long ms)
 	}
 	woken = (WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, ms,
 					   ra_wait_event(&wait_event, "RiskAlertWorker")) & WL_LATCH_SET) != 0;
+	pg_atomic_write_u64(&my_share->alive_at, GetCurrentTimestamp());
+	pg_write_barrier();
 	pg_atomic_write_u64(&my_share->wakes_at, 0);
 	ResetLatch(MyLatch);
 	pg_atomic_fetch_add_u64(&my_slot->wakeups, 1);

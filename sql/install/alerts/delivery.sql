@@ -280,6 +280,7 @@ DECLARE
     rows_read int;
     new_cursor text;
 BEGIN
+    PERFORM risk_alert_internal._stand_in_for_worker();
     IF d.sender_seen_at > clock_timestamp() - interval '30 seconds'
        AND NOT EXISTS (SELECT FROM risk_alert.alerts_since(d.feed_cursor, 1, changes => true)) THEN
         RETURN false;

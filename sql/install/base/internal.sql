@@ -678,6 +678,7 @@ BEGIN
     PERFORM risk_alert_internal._check_spread(of_stream);
     PERFORM risk_alert_internal._renew_definition(of_stream);
     PERFORM risk_alert_internal._refresh_stream(of_stream);
+    PERFORM risk_alert_internal._note_tables(ARRAY[of_stream]);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._end_change(int) IS 'internal: makes a change of a stream known';

@@ -828,6 +828,9 @@ BEGIN
             DELETE FROM risk_alert.alarm_state t USING risk_alert.alarm a, gone g
              WHERE t.alarm_id = a.alarm_id AND a.stream_id = g.stream_id;
             DELETE FROM risk_alert.alarm a USING gone g WHERE a.stream_id = g.stream_id;
+            DELETE FROM risk_alert.accepted_cause a USING gone g WHERE a.stream_id = g.stream_id;
+            DELETE FROM risk_alert.known_table k USING gone g WHERE k.stream_id = g.stream_id;
+            DELETE FROM risk_alert.input_stat t USING gone g WHERE t.stream_id = g.stream_id;
         WHEN 'list DELETE' THEN
             DELETE FROM risk_alert.list_entry e USING gone g WHERE e.list_id = g.list_id;
         WHEN 'alert DELETE' THEN
@@ -846,7 +849,8 @@ BEGIN
             TRUNCATE risk_alert.rule, risk_alert.feature, risk_alert.audit_sample, risk_alert.snooze,
                      risk_alert.alarm, risk_alert.alarm_state, risk_alert.model, risk_alert.model_file,
                      risk_alert.reference, risk_alert.reference_use, risk_alert.rescore, risk_alert.timer,
-                     risk_alert.cluster_stream, risk_alert.stream_option;
+                     risk_alert.cluster_stream, risk_alert.stream_option, risk_alert.accepted_cause,
+                     risk_alert.known_table, risk_alert.input_stat;
         WHEN 'list TRUNCATE' THEN
             TRUNCATE risk_alert.list_entry;
         WHEN 'alert TRUNCATE' THEN

@@ -30,8 +30,9 @@ BEGIN
             RETURN NEXT ROW('reference', 'error', format('%s.%s', s.name, r.name), 'a reference cannot be read', problem,
                 COALESCE(NULLIF(remedy, ''), 'Repair what it uses, or drop it and create it again.')
                 )::risk_alert_internal._finding;
-        ELSIF NOT EXISTS (SELECT FROM pg_trigger g
-                           WHERE g.tgrelid = r.relation AND g.tgname = 'risk_alert_reference' AND g.tgenabled = 'A') THEN
+        ELSIF EXISTS (SELECT FROM pg_trigger g
+                       WHERE g.tgrelid = r.relation AND g.tgname = 'risk_alert_reference' AND g.tgenabled = 'O') THEN
+            -- only replicated changes are missed; _referenced_problems() reports a trigger that misses all
             RETURN NEXT ROW('reference', 'error', format('%s.%s', s.name, r.name),
                 'changes of a referenced table are not reported',
                 format('Trigger "risk_alert_reference" on table %s is missing or not always enabled.', fullname),

@@ -118,6 +118,22 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._check_deliveries() IS 'internal: see check_setup()';
 REVOKE ALL ON FUNCTION risk_alert_internal._check_deliveries() FROM PUBLIC;
 
+-- The problems of view protection as findings
+CREATE FUNCTION risk_alert_internal._check_protection(reader name) RETURNS SETOF risk_alert_internal._finding
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT p.name, CASE WHEN p.accepted_by IS NULL THEN p.level ELSE 'info' END, concat_ws('.', s.name, p.object),
+           p.description, concat_ws(' ', p.detail, 'Accepted by ' || p.accepted_by || '.'),
+           CASE WHEN p.accepted_by IS NULL THEN p.remedy END
+      FROM risk_alert_internal._problems(reader) WITH ORDINALITY p JOIN risk_alert.stream s USING (stream_id)
+     ORDER BY s.name, p.ordinality
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_protection(name) IS 'internal: see check_setup()';
+REVOKE ALL ON FUNCTION risk_alert_internal._check_protection(name) FROM PUBLIC;
+
+-- The checks of view protection must be cheap.  Of workers, rules, columns and owners, the functions here find out more,
+-- such as who holds a lock or which privilege is missing.  Where they do, their finding is shown instead.
 CREATE FUNCTION risk_alert_internal._check_setup(ticket bigint)
     RETURNS SETOF risk_alert_internal._finding
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -125,15 +141,18 @@ CREATE FUNCTION risk_alert_internal._check_setup(ticket bigint)
 AS $$
 DECLARE
     reader name := pg_catalog.pg_get_userbyid(risk_alert_internal._caller(ticket));
+    protection CONSTANT numeric := 2.5;     -- its part: after the server and the cluster, before the streams
 BEGIN
     RETURN QUERY
-        SELECT f.name, f.level, f.object, f.description, f.detail, f.remediation
-          FROM (SELECT 1 AS part, a.*
+        WITH finding AS MATERIALIZED (
+                SELECT 1 AS part, a.*
                   FROM risk_alert_internal._check_server(reader) WITH ORDINALITY a
                  UNION ALL
                 SELECT 2, b.* FROM risk_alert_internal._check_cluster() WITH ORDINALITY b
                  UNION ALL
                 SELECT 2, p.* FROM risk_alert_internal._check_parts() WITH ORDINALITY p
+                 UNION ALL
+                SELECT protection, q.* FROM risk_alert_internal._check_protection(reader) WITH ORDINALITY q
                  UNION ALL
                 SELECT 3, c.* FROM risk_alert_internal._check_streams(reader) WITH ORDINALITY c
                  UNION ALL
@@ -146,7 +165,14 @@ BEGIN
                  UNION ALL
                 SELECT 4, o.* FROM risk_alert_internal._check_deliveries() WITH ORDINALITY o
                  UNION ALL
-                SELECT 5, d.* FROM risk_alert_internal._check_elsewhere() WITH ORDINALITY d) f
+                SELECT 5, d.* FROM risk_alert_internal._check_elsewhere() WITH ORDINALITY d)
+        SELECT f.name, f.level, f.object, f.description, f.detail, f.remediation
+          FROM finding f
+         WHERE f.name NOT IN ('worker', 'rule', 'columns', 'table_owner')
+            OR NOT EXISTS (SELECT FROM finding o
+                            WHERE o.name = f.name AND (o.object = f.object OR f.name = 'worker')
+                              AND CASE WHEN f.part = protection THEN o.part <> protection AND o.level IN ('error', 'warning')
+                                       ELSE o.part = protection AND f.level IN ('info', 'ok') END)
          ORDER BY pg_catalog.array_position('{error,warning,info,ok}'::text[], f.level),
                   f.part, f.ordinality;
 END

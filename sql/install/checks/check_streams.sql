@@ -6,7 +6,7 @@ COMMENT ON FUNCTION risk_alert_internal._key_is_indexed(regclass, name[]) IS
     'internal: can the planner use an index to find a row by these columns?';
 REVOKE ALL ON FUNCTION risk_alert_internal._key_is_indexed(regclass, name[]) FROM PUBLIC;
 
--- A stream's table: does each change of it reach the queue?
+-- A stream's table: does each change of it reach the queue?  _capture_problems() reports rows that are not captured.
 CREATE FUNCTION risk_alert_internal._check_capture(s risk_alert.stream) RETURNS SETOF risk_alert_internal._finding
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -51,6 +51,7 @@ BEGIN
          ORDER BY g.tgname
     LOOP
         IF r.tgenabled IN ('D', 'R') THEN
+            CONTINUE WHEN problem IS NOT NULL;
             RETURN NEXT ROW('trigger',
                 CASE WHEN r.tgenabled = 'R' AND copying IS NOT NULL THEN 'warning' ELSE 'error' END,
                 s.name,
@@ -67,43 +68,17 @@ BEGIN
                 pg_catalog.format('DROP TRIGGER %I ON %s; %s', r.tgname, fullname, repair))::risk_alert_internal._finding;
         END IF;
     END LOOP;
-    IF problem IN ('no trigger', 'trigger incomplete') THEN
-        RETURN NEXT ROW('trigger', 'error', s.name,
-            CASE problem WHEN 'no trigger' THEN 'no trigger captures the rows of the table'
-                         ELSE 'the triggers capture only some of INSERT, UPDATE and DELETE' END,
-            pg_catalog.format('Table %s.', fullname), repair)::risk_alert_internal._finding;
-    ELSIF problem IS NULL THEN
+    IF problem IS NULL THEN
         RETURN NEXT ROW('trigger', 'ok', s.name, 'changes of the table are captured',
                         pg_catalog.format('Table %s.', fullname), NULL)::risk_alert_internal._finding;
     END IF;
 
-    -- a partition's copy of the trigger can be disabled by itself
-    IF risk_alert_internal._is_partitioned(s.relation) THEN
-        FOR r IN
-            SELECT c.oid::regclass AS partition, c.relkind, p.problem,
-                   (SELECT pg_catalog.min(g.tgname) FROM pg_catalog.pg_trigger g
-                     WHERE g.tgrelid = c.oid AND g.tgfoid = 'risk_alert.capture()'::regprocedure
-                       AND g.tgtype & 1 = 1 AND g.tgenabled IN ('D', 'R')) AS disabled
-              FROM risk_alert_internal._partitions(s.relation) t
-              JOIN pg_catalog.pg_class c ON c.oid = t.relid
-              JOIN risk_alert_internal._captures p ON p.relation = t.relid
-             WHERE t.isleaf AND t.relid <> s.relation
-             ORDER BY c.oid
-        LOOP
-            IF r.relkind = 'f' THEN
-                RETURN NEXT ROW('partition', 'warning', s.name, 'a partition is a foreign table',
-                    pg_catalog.format('Changes of %s on its own server are not captured.', risk_alert_internal._qualified(r.partition)),
-                    risk_alert_internal._detach_foreign(s.relation))::risk_alert_internal._finding;
-            ELSIF r.problem IS NOT NULL AND problem IS NULL THEN
-                RETURN NEXT ROW('partition', 'error', s.name, 'rows of a partition are not captured',
-                    pg_catalog.format('Partition %s: %s.', risk_alert_internal._qualified(r.partition), r.problem),
-                    CASE WHEN r.disabled IS NOT NULL
-                         THEN pg_catalog.format('ALTER TABLE %s %s TRIGGER %I',
-                                  risk_alert_internal._qualified(r.partition), enable, r.disabled)
-                         ELSE repair END)::risk_alert_internal._finding;
-            END IF;
-        END LOOP;
-    END IF;
+    RETURN QUERY
+        SELECT 'partition', 'warning', s.name, 'a partition is a foreign table',
+               pg_catalog.format('Changes of %s on its own server are not captured.', risk_alert_internal._qualified(c.oid)),
+               risk_alert_internal._detach_foreign(s.relation)
+          FROM risk_alert_internal._partitions(s.relation) t JOIN pg_catalog.pg_class c ON c.oid = t.relid
+         WHERE c.relkind = 'f' ORDER BY c.oid;
 
     SELECT pg_catalog.min(g.tgname) FILTER (WHERE g.tgenabled IN ('D', 'R')) AS disabled,
            pg_catalog.bool_or(g.tgenabled IN ('O', 'A')
@@ -895,14 +870,7 @@ BEGIN
          ORDER BY t.name
     LOOP
         s := r.stream;
-        IF risk_alert_internal._qualified(s.relation) IS NULL THEN
-            RETURN NEXT ROW('table', 'error', s.name, 'the table no longer exists',
-                (SELECT pg_catalog.format('It was %s.', v.definition ->> 'table') FROM risk_alert.rule_set v
-                  WHERE v.stream_id = s.stream_id AND v.definition ->> 'table' LIKE '%.%'
-                  ORDER BY v.version DESC LIMIT 1),
-                pg_catalog.format('SELECT risk_alert.unwatch(%L)', s.name))::risk_alert_internal._finding;
-            CONTINUE;
-        END IF;
+        CONTINUE WHEN risk_alert_internal._qualified(s.relation) IS NULL;
         activity := r.activity;
         sees_values := risk_alert_internal._sees_values(s.relation, reader);
         locked := risk_alert_internal._check_lock(s, activity);

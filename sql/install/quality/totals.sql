@@ -172,7 +172,7 @@ BEGIN
                  WHERE h.action = 'resolved' AND h.changed_at >= COALESCE(from_time, '-infinity')
                  ORDER BY h.alert_id, h.change_id DESC) c
           JOIN risk_alert.alert a USING (alert_id)
-         WHERE a.status = 'resolved' AND (of_stream IS NULL OR a.stream = of_stream)
+         WHERE a.status = 'resolved' AND (of_stream IS NULL OR a.stream = of_stream) AND c.changed_by IS NOT NULL
            AND c.changed_at < COALESCE(to_time, 'infinity')
          GROUP BY 1, 2;
 END

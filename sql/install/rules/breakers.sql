@@ -73,6 +73,19 @@ COMMENT ON FUNCTION risk_alert.set_breaker(text, text, float8) IS
     'events; NULL removes the breaker';
 REVOKE ALL ON FUNCTION risk_alert.set_breaker(text, text, float8) FROM PUBLIC;
 
+CREATE FUNCTION risk_alert_internal._notify_eventless(alert_id bigint, stream text, severity text, score int, event text)
+    RETURNS void
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT pg_notify('risk_alert', format(
+        '{"alert_id": %s, "stream": %s, "severity": "%s", "score": %s, "entity": null, '
+        '"decision": "review", "event_key": null, "event": "%s"}', alert_id, to_json(stream), severity, score, event))
+$$;
+COMMENT ON FUNCTION risk_alert_internal._notify_eventless(bigint, text, text, int, text) IS
+    'internal: notifies listeners of an alert that has no event';
+REVOKE ALL ON FUNCTION risk_alert_internal._notify_eventless(bigint, text, text, int, text) FROM PUBLIC;
+
 -- An alert that no event has raised
 CREATE FUNCTION risk_alert_internal._raise_alert(s risk_alert.stream, lead_rule text, rules text[],
                                                  points int, explanation text)
@@ -92,10 +105,7 @@ BEGIN
                     'rule', lead_rule, 'points', points, 'text', explanation)),
                 '{}', s.version)
         RETURNING alert_id INTO new_alert;
-    PERFORM pg_catalog.pg_notify('risk_alert', pg_catalog.format(
-        '{"alert_id": %s, "stream": %s, "severity": "high", "score": %s, "entity": null, '
-        '"decision": "review", "event_key": null, "event": "raised"}',
-        new_alert, pg_catalog.to_json(s.name), score));
+    PERFORM risk_alert_internal._notify_eventless(new_alert, s.name, 'high', score, 'raised');
     RETURN new_alert;
 END
 $$;

@@ -108,6 +108,11 @@ BEGIN
                 DETAIL = pg_catalog.format('It was: %s', t.definition);
         END IF;
     END LOOP;
+
+    -- view protection no longer expects a screen, also one that was dropped by hand
+    any_dropped := any_dropped OR EXISTS (SELECT FROM risk_alert.known_table k
+                                           WHERE k.relation = _drop_screens.relation AND k.screen IS NOT NULL);
+    UPDATE risk_alert.known_table k SET screen = NULL WHERE k.relation = _drop_screens.relation;
     RETURN any_dropped;
 END
 $$;
@@ -178,6 +183,7 @@ BEGIN
     EXECUTE pg_catalog.format('COMMENT ON TRIGGER risk_alert_screen ON %s IS %L', fullname,
                               'made by risk_alert: scores rows before they are stored');
     PERFORM risk_alert_internal._check_spread(s.stream_id);
+    PERFORM risk_alert_internal._note_tables(ARRAY[s.stream_id]);
     PERFORM risk_alert_internal._remind_of_screens(s);
 END
 $$;

@@ -22,6 +22,7 @@
 #include "utils/timestamp.h"
 
 #include "worker/stats/failure.h"
+#include "worker/stats/inputs.h"
 #include "alerts/rows.h"
 #include "worker/share.h"
 #include "worker/stats/statistics.h"
@@ -92,6 +93,7 @@ ra_statistics_write(HTAB *streams, bool rules)
 		start_counting(streams);
 		flush_rules(streams);
 		flush_null_alarms(streams);
+		ra_inputs_write();
 	}
 }
 

@@ -36,7 +36,8 @@ $ENV{PGCTLTIMEOUT} //= $PostgreSQL::Test::Utils::timeout_default;
 # new_node(name, conf => 'lines of postgresql.conf', start => 0, extension => 0):
 # a server of its own with settings that make tests quick.  Crashes restart it.  "server" names the
 # folder of another PostgreSQL's bin/.  A database has one worker, which tests can stop, unless the
-# settings or RISK_ALERT_WORKERS say otherwise.
+# settings or RISK_ALERT_WORKERS say otherwise.  Alerts about protection are off, so that a test can
+# count alerts however long it keeps something broken.
 sub new_node
 {
 	my ($name, %option) = @_;
@@ -52,6 +53,7 @@ log_statement = none
 autovacuum_naptime = 1d
 timezone = 'UTC'
 datestyle = 'ISO, YMD'
+risk_alert.protection_delay = 0
 risk_alert.workers = @{[ $ENV{RISK_ALERT_WORKERS} // 1 ]}
 });
 	$node->append_conf('postgresql.conf', $option{conf}) if defined $option{conf};

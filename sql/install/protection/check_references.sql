@@ -1,0 +1,113 @@
+-- Checks of view protection: do references find the rows that active rules need?
+
+CREATE FUNCTION risk_alert_internal._referenced_problems() RETURNS SETOF risk_alert_internal._problem
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    RETURN QUERY
+        SELECT s.stream_id, 'table_name', r.name::text, 'degraded', 'error',
+               'another table has taken the name of a referenced table',
+               format('The reference reads %s, not %s.', risk_alert_internal._qualified(r.relation), t.name),
+               format('SELECT risk_alert.alter_reference(%L, %L, table_name => %L) -- or, if the tables are unrelated: %s',
+                      s.name, quote_ident(r.name), t.name, risk_alert_internal._accept_call(s.name, 'table_name', r.name))
+          FROM risk_alert.reference r JOIN risk_alert.stream s USING (stream_id)
+          JOIN risk_alert_internal._taken_names t ON (t.stream_id, t.relation) = (r.stream_id, r.relation)
+         WHERE CASE WHEN t.successor <> r.relation THEN risk_alert_internal._reference_matters(r) END;
+
+    RETURN QUERY
+        SELECT s.stream_id, 'reference', r.name::text, 'degraded', 'error', 'changes of a referenced table are not reported',
+               format('Trigger "risk_alert_reference" on table %s is missing or not always enabled.', t.fullname),
+               CASE WHEN d.on_table <> r.relation
+                    THEN format('ALTER TABLE %s ENABLE ALWAYS TRIGGER risk_alert_reference', t.fullname)
+                    ELSE format('SELECT risk_alert.alter_stream(%L)', s.name) END
+          FROM risk_alert.reference r JOIN risk_alert.stream s USING (stream_id)
+          JOIN pg_class c ON c.oid = r.relation
+          LEFT JOIN risk_alert_internal._disabled_triggers d
+                 ON d.relation = r.relation AND d.tgfoid = 'risk_alert.follow_reference()'::regprocedure
+         CROSS JOIN LATERAL (SELECT risk_alert_internal._qualified(COALESCE(d.on_table, r.relation))) t (fullname)
+         WHERE d.on_table IS NOT NULL
+            OR NOT EXISTS (SELECT FROM pg_trigger g WHERE g.tgrelid = r.relation AND g.tgname = 'risk_alert_reference');
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._referenced_problems() IS
+    'internal: referenced tables that were replaced, or whose trigger is disabled or gone';
+REVOKE ALL ON FUNCTION risk_alert_internal._referenced_problems() FROM PUBLIC;
+
+-- Many references rarely find a row, such as a list of sanctions.  So a run of misses counts only if most lookups
+-- used to find one, and if chance would give so long a run less than once in a billion times.
+CREATE FUNCTION risk_alert_internal._row_problems() RETURNS SETOF risk_alert_internal._problem
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    t record;
+    used risk_alert.reference;
+    description text;
+BEGIN
+    FOR t IN
+        SELECT r AS reference, s.name AS stream, i.missing_at > clock_timestamp() - interval '1 hour' AS is_missing,
+               CASE WHEN k.had_rows AND risk_alert_internal._citus_kind(r.relation) IS NULL
+                    THEN risk_alert_internal._has_rows(r.relation) ELSE true END AS has_rows,
+               i.hits >= GREATEST(i.misses, 5) AND i.misses_in_row >= 20
+                   AND i.misses_in_row * ln((i.misses + 1) / (i.hits + i.misses + 2)::float8) < ln(1e-9) AS has_stopped
+          FROM risk_alert.reference r JOIN risk_alert.stream s USING (stream_id)
+          JOIN pg_class c ON c.oid = r.relation
+          LEFT JOIN risk_alert.known_table k ON (k.stream_id, k.relation) = (r.stream_id, r.relation)
+          LEFT JOIN risk_alert.input_stat i ON (i.stream_id, i.reference_id) = (r.stream_id, r.reference_id)
+    LOOP
+        used := t.reference;
+        IF t.has_rows IS NULL THEN
+            RETURN QUERY SELECT used.stream_id, 'missing_rows', used.name::text, NULL, NULL, NULL, NULL, NULL;
+            CONTINUE;
+        ELSIF NOT t.has_rows THEN
+            description := 'a referenced table has become empty';
+        ELSIF t.has_stopped THEN
+            description := 'a reference no longer finds rows';
+        ELSIF (CASE WHEN t.is_missing THEN risk_alert_internal._converts_amounts(used) END) THEN
+            description := 'amounts are left out of a limit because a reference finds no row for them';
+        ELSE
+            CONTINUE;
+        END IF;
+        RETURN QUERY
+            SELECT used.stream_id, 'missing_rows', used.name::text, 'degraded', 'warning', description,
+                   format('Table %s.', risk_alert_internal._qualified(used.relation)),
+                   format('Add the missing rows, or correct the match with risk_alert.alter_reference(). If this is intended: %s',
+                          risk_alert_internal._accept_call(t.stream, 'missing_rows', used.name))
+             WHERE risk_alert_internal._reference_matters(used);
+    END LOOP;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._row_problems() IS 'internal: references that lack rows';
+REVOKE ALL ON FUNCTION risk_alert_internal._row_problems() FROM PUBLIC;
+
+-- If the match names all columns of a unique key that lacks valid_from, a new version can only replace the old one.
+-- Where no key tells, _row_problems() reports the events that have lost their row.
+CREATE FUNCTION risk_alert_internal._history_problems() RETURNS SETOF risk_alert_internal._problem
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    RETURN QUERY
+        SELECT s.stream_id, 'valid_from', r.name::text, 'degraded', 'warning',
+               'a table with valid_from can hold only one version of each row',
+               format('When a row of %s is updated in place with a later %I, earlier events lose it, and features leave them out.',
+                      risk_alert_internal._qualified(r.relation), r.valid_from),
+               format('SELECT risk_alert.alter_reference(%L, %L, valid_from => '''') -- or add %I to the unique key, and '
+                      'append new versions; or, if that column never changes: %s', s.name, quote_ident(r.name), r.valid_from,
+                      risk_alert_internal._accept_call(s.name, 'valid_from', r.name))
+          FROM risk_alert.reference r JOIN risk_alert.stream s USING (stream_id)
+         WHERE CASE WHEN r.valid_from IS NOT NULL AND EXISTS (
+                        SELECT FROM pg_index i
+                         WHERE i.indrelid = r.relation AND i.indisunique AND i.indpred IS NULL AND i.indexprs IS NULL
+                           AND NOT EXISTS (
+                               SELECT FROM pg_attribute a
+                                WHERE a.attrelid = i.indrelid AND a.attnum = ANY ((i.indkey::int2[])[0:i.indnkeyatts - 1])
+                                  AND (a.attname = r.valid_from OR format('%I.%I', r.name, a.attname)
+                                       <> ALL (risk_alert_internal._expression_tokens(r.match)))))
+                    THEN EXISTS (SELECT FROM risk_alert_internal._reference_features(r)) END;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._history_problems() IS
+    'internal: references with valid_from whose table cannot keep former versions';
+REVOKE ALL ON FUNCTION risk_alert_internal._history_problems() FROM PUBLIC;

@@ -1,0 +1,167 @@
+-- Checks of view protection: can the active rules be evaluated, and do their results take effect?
+
+CREATE FUNCTION risk_alert_internal._unusable_rules(stream_id int, OUT rule text, OUT error text, OUT plain text)
+    RETURNS SETOF record
+    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE ROWS 1 AS 'MODULE_PATHNAME', 'ra_unusable_rules';
+COMMENT ON FUNCTION risk_alert_internal._unusable_rules(int) IS
+    'internal: the active rules of a stream that cannot be loaded; see src/worker/protection/unusable.c';
+REVOKE ALL ON FUNCTION risk_alert_internal._unusable_rules(int) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._unusable_problems(reader name) RETURNS SETOF risk_alert_internal._problem
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    s risk_alert.stream;
+BEGIN
+    FOR s IN
+        SELECT * FROM risk_alert.stream t
+         WHERE EXISTS (SELECT FROM pg_class c WHERE c.oid = t.relation) AND risk_alert_internal._preloaded()
+    LOOP
+        BEGIN
+            RETURN QUERY
+                SELECT s.stream_id, CASE WHEN u.rule IS NULL AND u.error IS NOT NULL THEN 'columns' ELSE 'rule' END, u.rule,
+                       CASE WHEN u.error IS NULL THEN NULL
+                            WHEN u.rule IS NOT NULL
+                                 AND count(*) OVER () < (SELECT count(*) FROM risk_alert.rule r
+                                                          WHERE r.stream_id = s.stream_id AND r.status = 'active')
+                            THEN 'degraded' ELSE 'off' END,
+                       'error', CASE WHEN u.rule IS NULL THEN 'no event can be scored' ELSE 'a rule cannot be evaluated' END,
+                       CASE WHEN risk_alert_internal._sees_values(s.relation, reader) THEN u.error ELSE u.plain END,
+                       'SELECT object, detail, remediation FROM risk_alert.check_setup() WHERE level = ''error'''
+                  FROM risk_alert_internal._unusable_rules(s.stream_id) u;
+        EXCEPTION WHEN lock_not_available THEN
+            RETURN QUERY SELECT s.stream_id, 'rule', NULL, NULL, NULL, NULL, NULL, NULL;
+        END;
+    END LOOP;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._unusable_problems(name) IS
+    'internal: streams and active rules that cannot be loaded';
+REVOKE ALL ON FUNCTION risk_alert_internal._unusable_problems(name) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._suspended_problems(reader name) RETURNS SETOF risk_alert_internal._problem
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    RETURN QUERY
+        SELECT s.stream_id, 'rule', r.name,
+               CASE WHEN EXISTS (SELECT FROM risk_alert.rule o
+                                  WHERE o.stream_id = s.stream_id AND o.status = 'active' AND o.suspended_at IS NULL)
+                    THEN 'degraded' ELSE 'off' END,
+               CASE WHEN r.status = 'active' THEN 'error' ELSE 'warning' END,
+               CASE WHEN r.status = 'active' THEN 'a rule is suspended after repeated errors'
+                    ELSE 'a rule fired for far more events than usual, and is shadow now' END,
+               CASE WHEN r.status <> 'active' THEN 'Its circuit breaker has tripped.'
+                    WHEN risk_alert_internal._sees_values(s.relation, reader) THEN r.suspended_for
+                    ELSE r.suspended_for_plain END,
+               format('SELECT risk_alert.alter_rule(%L, %L, status => ''active'') -- once it is correct; or ''shadow''',
+                      s.name, r.name)
+          FROM risk_alert.rule r JOIN risk_alert.stream s USING (stream_id)
+         WHERE (r.status = 'active' AND r.suspended_at IS NOT NULL) OR (r.status = 'shadow' AND r.tripped_at IS NOT NULL);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._suspended_problems(name) IS
+    'internal: active rules that errors or a circuit breaker have taken out of use';
+REVOKE ALL ON FUNCTION risk_alert_internal._suspended_problems(name) FROM PUBLIC;
+
+-- A failure counts for a minute, that of a rule also until its next success.  A change of the rule set ends it.
+CREATE FUNCTION risk_alert_internal._failure_problems(reader name) RETURNS SETOF risk_alert_internal._problem
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    recently timestamptz := clock_timestamp() - interval '1 minute';
+BEGIN
+    RETURN QUERY
+        SELECT s.stream_id, 'rule', r.name, 'degraded', 'warning', 'a rule fails',
+               CASE WHEN risk_alert_internal._sees_values(s.relation, reader) THEN t.last_error ELSE t.last_error_plain END,
+               format('SELECT * FROM risk_alert.failed_evaluations WHERE stream = %L AND rule = %L '
+                      '-- then correct it with alter_rule()', s.name, r.name)
+          FROM risk_alert.rule_stat t JOIN risk_alert.rule r USING (rule_id) JOIN risk_alert.stream s USING (stream_id)
+         WHERE r.status = 'active' AND r.suspended_at IS NULL AND (t.errors_in_row > 0 OR t.last_error_at > recently)
+           AND t.last_error_at > (SELECT v.made_at FROM risk_alert.rule_set v
+                                   WHERE v.stream_id = s.stream_id AND v.version = s.version);
+
+    RETURN QUERY
+        SELECT s.stream_id, 'feature', f.name::text, 'degraded', 'warning', 'a feature fails for some events',
+               CASE WHEN risk_alert_internal._sees_values(s.relation, reader) THEN e.message
+                    ELSE 'SQLSTATE ' || e.sqlstate END,
+               format('SELECT * FROM risk_alert.failed_evaluations WHERE stream = %L AND feature = %L '
+                      '-- then correct it with alter_feature()', s.name, f.name)
+          FROM (SELECT DISTINCT ON (x.id) x.* FROM risk_alert.failed_evaluation x
+                 WHERE x.is_feature AND x.failed_at > recently ORDER BY x.id, x.failed_at DESC) e
+          JOIN risk_alert.feature f ON f.feature_id = e.id JOIN risk_alert.stream s ON s.stream_id = f.stream_id
+         WHERE CASE WHEN e.failed_at > (SELECT v.made_at FROM risk_alert.rule_set v
+                                         WHERE v.stream_id = s.stream_id AND v.version = s.version)
+                    THEN risk_alert_internal._rules_read(s.stream_id, f.name) END;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._failure_problems(name) IS
+    'internal: active rules and their features that fail in the worker';
+REVOKE ALL ON FUNCTION risk_alert_internal._failure_problems(name) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._challenge_problems() RETURNS SETOF risk_alert_internal._problem
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    RETURN QUERY
+        SELECT s.stream_id, 'unread_challenge', r.name, 'degraded', 'warning', 'the application cannot see a challenge',
+               'The screen has no decision column, so a challenged row is stored like an approved one.',
+               format('ALTER TABLE %s ADD COLUMN IF NOT EXISTS risk_decision text; %s '
+                      '-- and have the application read this column; or, if it calls risk_assess(): %s',
+                      risk_alert_internal._qualified(s.relation),
+                      risk_alert_internal._screen_statement(
+                          risk_alert_internal._qualified(g.tgrelid), g.tgname,
+                          ARRAY[COALESCE(g.arguments[1], ''), 'risk_decision'] || g.arguments[3:]),
+                      risk_alert_internal._accept_call(s.name, 'unread_challenge', r.name))
+          FROM risk_alert.rule r JOIN risk_alert.stream s USING (stream_id)
+         CROSS JOIN LATERAL (
+                SELECT x.tgrelid, x.tgname, a.arguments
+                  FROM pg_trigger x, risk_alert_internal._trigger_arguments(x.tgrelid, x.tgname) a (arguments)
+                 WHERE x.tgfoid = 'risk_alert.screen()'::regprocedure AND x.tgparentid = 0
+                   AND COALESCE(pg_partition_root(x.tgrelid), x.tgrelid::regclass) = s.relation
+                 ORDER BY COALESCE(a.arguments[2], '') DESC, x.tgname LIMIT 1) g
+         WHERE r.status = 'active' AND r.decision = 'challenge' AND COALESCE(g.arguments[2], '') = '';
+
+    -- see src/rules/score/decision.c; a rule that denies by itself cannot lead to review
+    RETURN QUERY
+        SELECT s.stream_id, 'hidden_challenge', r.name, 'degraded', 'warning', 'review can hide a challenge',
+               'If other rules send the same event to review, its decision is review instead of challenge.',
+               risk_alert_internal._accept_call(s.name, 'hidden_challenge', r.name)
+                   || ' -- once the application asks for the second factor on review too'
+          FROM risk_alert.rule r JOIN risk_alert.stream s USING (stream_id)
+         WHERE r.status = 'active' AND r.decision = 'challenge'
+           AND (SELECT bool_or(o.decision = 'review' AND o.priority >= r.priority)
+                       OR (r.priority <= 0 AND s.review_at < s.deny_at
+                           AND sum(o.points) FILTER (WHERE o.points BETWEEN 1 AND s.deny_at - 1) >= s.review_at)
+                  FROM risk_alert.rule o
+                 WHERE o.stream_id = s.stream_id AND o.status = 'active' AND o.wait IS NULL
+                   AND o.decision IS DISTINCT FROM 'deny');
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._challenge_problems() IS
+    'internal: challenges that do not reach the application';
+REVOKE ALL ON FUNCTION risk_alert_internal._challenge_problems() FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._wait_problems() RETURNS SETOF risk_alert_internal._problem
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    RETURN QUERY
+        SELECT s.stream_id, 'wait', r.name, 'degraded', 'warning', 'the wait of a rule ends before its events arrive',
+               'A wait counts from the event time, so the rule is evaluated at once and cannot see what follows.',
+               format('SELECT risk_alert.alter_rule(%L, %L, wait => %L) -- or as long as events are late; '
+                      'or correct the event times', s.name, r.name, r.wait + interval '1 day')
+          FROM risk_alert.input_stat t JOIN risk_alert.stream s USING (stream_id)
+          JOIN risk_alert.rule r USING (stream_id)
+         WHERE t.reference_id = 0 AND t.misses_in_row >= 20 AND r.status = 'active'
+           AND r.wait = (SELECT min(o.wait) FROM risk_alert.rule o WHERE o.stream_id = s.stream_id AND o.status = 'active');
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._wait_problems() IS
+    'internal: rules whose wait had ended when each of the latest 20 events arrived';
+REVOKE ALL ON FUNCTION risk_alert_internal._wait_problems() FROM PUBLIC;

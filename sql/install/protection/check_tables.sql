@@ -1,0 +1,131 @@
+-- Checks of view protection: do the rows of a stream's table reach the queue and the screen?
+
+CREATE VIEW risk_alert_internal._taken_names AS
+    SELECT k.stream_id, k.relation, k.screen, n.name, c.oid::regclass AS successor
+      FROM risk_alert.known_table k
+     CROSS JOIN LATERAL pg_catalog.unnest(k.names) n (name)
+     CROSS JOIN LATERAL (SELECT * FROM pg_catalog.pg_class x WHERE x.oid = pg_catalog.to_regclass(n.name) OFFSET 0) c
+     WHERE c.oid <> k.relation AND c.relkind IN ('r', 'p')
+       AND EXISTS (SELECT FROM pg_catalog.pg_class x WHERE x.oid = k.relation);
+COMMENT ON VIEW risk_alert_internal._taken_names IS
+    'internal: former names of watched and referenced tables that other tables have now';
+
+-- The row triggers of ours that do not fire in ordinary sessions, except a partition's copy of such a trigger
+CREATE VIEW risk_alert_internal._disabled_triggers AS
+    SELECT COALESCE(pg_catalog.pg_partition_root(g.tgrelid), g.tgrelid::regclass) AS relation,
+           g.tgrelid::regclass AS on_table, g.tgname, g.tgfoid, g.tgenabled
+      FROM pg_catalog.pg_trigger g
+     WHERE g.tgenabled IN ('D', 'R') AND g.tgtype & 1 = 1
+       AND g.tgfoid IN ('risk_alert.capture()'::regprocedure, 'risk_alert.screen()'::regprocedure,
+                        'risk_alert.follow_reference()'::regprocedure)
+       AND NOT EXISTS (SELECT FROM pg_catalog.pg_trigger p WHERE p.oid = g.tgparentid AND p.tgenabled IN ('D', 'R'));
+COMMENT ON VIEW risk_alert_internal._disabled_triggers IS 'internal: our triggers that are disabled, by root table';
+
+CREATE FUNCTION risk_alert_internal._table_problems() RETURNS SETOF risk_alert_internal._problem
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    RETURN QUERY
+        SELECT s.stream_id, 'table', NULL, 'off', 'error', 'the table no longer exists',
+               (SELECT format('It was %s.', v.definition ->> 'table') FROM risk_alert.rule_set v
+                 WHERE v.stream_id = s.stream_id AND v.definition ->> 'table' LIKE '%.%'
+                 ORDER BY v.version DESC LIMIT 1),
+               format('SELECT risk_alert.unwatch(%L)', s.name)
+          FROM risk_alert.stream s
+         WHERE NOT EXISTS (SELECT FROM pg_class c WHERE c.oid = s.relation);
+
+    RETURN QUERY
+        SELECT s.stream_id, 'table_name', NULL, 'off', 'error', 'another table has taken the name of the watched table',
+               format('Rows of %s are not scored. The watched table is now %s.', t.name,
+                      risk_alert_internal._qualified(s.relation)),
+               format('DO %L -- or, if the tables are unrelated: %s',
+                      format('DECLARE rules text := risk_alert.export_rules(%1$L); BEGIN PERFORM risk_alert.unwatch(%1$L); '
+                             'PERFORM risk_alert.watch(%2$L, event_time => %3$L, key => %4$L, name => %1$L); '
+                             'EXECUTE rules; %5$sEND', s.name, t.name, quote_ident(s.event_time),
+                             risk_alert_internal._column_list(s.key),
+                             risk_alert_internal._screen_statement(t.name, 'risk_alert_screen', t.screen) || '; '),
+                      risk_alert_internal._accept_call(s.name, 'table_name', NULL))
+          FROM risk_alert.stream s JOIN risk_alert_internal._taken_names t USING (stream_id, relation)
+         WHERE NOT EXISTS (SELECT FROM risk_alert.stream o WHERE o.relation = t.successor);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._table_problems() IS 'internal: watched tables that were dropped or replaced';
+REVOKE ALL ON FUNCTION risk_alert_internal._table_problems() FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._capture_problems() RETURNS SETOF risk_alert_internal._problem
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    t record;
+    problem text;
+    remedy text;
+BEGIN
+    RETURN QUERY
+        SELECT s.stream_id, 'trigger', NULL, 'off', 'error',
+               CASE c.problem WHEN 'no trigger' THEN 'no trigger captures the rows of the table'
+                              ELSE 'the triggers capture only some of INSERT, UPDATE and DELETE' END,
+               format('Table %s.', risk_alert_internal._qualified(s.relation)),
+               format('SELECT risk_alert.alter_stream(%L)', s.name)
+          FROM risk_alert.stream s JOIN risk_alert_internal._captures c USING (relation)
+         WHERE c.problem IN ('no trigger', 'trigger incomplete');
+
+    FOR t IN
+        SELECT s.stream_id, d.*, risk_alert_internal._qualified(d.on_table) AS fullname
+          FROM risk_alert.stream s JOIN risk_alert_internal._disabled_triggers d USING (relation)
+         WHERE d.tgfoid = 'risk_alert.capture()'::regprocedure
+         ORDER BY d.on_table, d.tgname
+    LOOP
+        problem := (SELECT c.problem FROM risk_alert_internal._captures c WHERE c.relation = t.on_table);
+        CONTINUE WHEN problem IS NULL;      -- another trigger captures the rows
+        remedy := format('ALTER TABLE %s %s TRIGGER %I', t.fullname,
+                         CASE WHEN t.tgenabled = 'R' OR EXISTS (SELECT FROM risk_alert_internal._subscribed b
+                                                                 WHERE b.relation = t.relation AND NOT b.copying)
+                              THEN 'ENABLE ALWAYS' ELSE 'ENABLE' END, t.tgname);
+        IF t.on_table = t.relation THEN
+            RETURN QUERY
+                SELECT t.stream_id, 'trigger', NULL, 'off', 'error',
+                       CASE t.tgenabled WHEN 'D' THEN 'a trigger that captures rows is disabled'
+                                        ELSE 'a trigger that captures rows fires for replicated rows only' END,
+                       format('Trigger "%s" on table %s.', t.tgname, t.fullname), remedy;
+        ELSE
+            RETURN QUERY
+                SELECT t.stream_id, 'partition', NULL, 'degraded', 'error', 'rows of a partition are not captured',
+                       format('Partition %s: %s.', t.fullname, problem), remedy;
+        END IF;
+    END LOOP;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._capture_problems() IS 'internal: capture triggers that are disabled or gone';
+REVOKE ALL ON FUNCTION risk_alert_internal._capture_problems() FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._screen_problems() RETURNS SETOF risk_alert_internal._problem
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    RETURN QUERY
+        SELECT s.stream_id, 'screen', NULL, CASE WHEN d.on_table = s.relation THEN 'off' ELSE 'degraded' END, 'error',
+               'a trigger that screens rows is disabled',
+               format('Trigger "%s" on table %s.', d.tgname, risk_alert_internal._qualified(d.on_table)),
+               format('ALTER TABLE %s ENABLE TRIGGER %I', risk_alert_internal._qualified(d.on_table), d.tgname)
+          FROM risk_alert.stream s JOIN risk_alert_internal._disabled_triggers d USING (relation)
+         WHERE d.tgfoid = 'risk_alert.screen()'::regprocedure;
+
+    RETURN QUERY
+        SELECT s.stream_id, 'screen', NULL, 'off', 'error', 'the trigger that screened rows was dropped',
+               format('Table %s.', risk_alert_internal._qualified(s.relation)),
+               format('%s -- or, to do without it: SELECT risk_alert.drop_screen(%L)',
+                      risk_alert_internal._screen_statement(risk_alert_internal._qualified(s.relation),
+                                                            'risk_alert_screen', k.screen), s.name)
+          FROM risk_alert.stream s JOIN risk_alert.known_table k USING (stream_id, relation)
+         WHERE k.screen IS NOT NULL AND EXISTS (SELECT FROM pg_class c WHERE c.oid = s.relation)
+           AND NOT EXISTS (SELECT FROM pg_trigger g
+                            WHERE g.tgfoid = 'risk_alert.screen()'::regprocedure
+                              AND COALESCE(pg_partition_root(g.tgrelid), g.tgrelid::regclass) = s.relation);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._screen_problems() IS
+    'internal: screens that are disabled, or were dropped without drop_screen()';
+REVOKE ALL ON FUNCTION risk_alert_internal._screen_problems() FROM PUBLIC;

@@ -1,0 +1,181 @@
+-- View protection: is each stream protected?  See doc/protection.md.
+--
+-- _checks() is the one list of checks.  The views, check_setup() and the alerts (alerts.sql) all read it.  A check is a
+-- function that returns a _problem for each thing that is wrong, for all streams at once.  It runs every second, so:
+--
+--   * It reads only the catalog, the configuration and statistics, never anything that grows with history.
+--   * It writes nothing, and does not wait for a user's table.  If it cannot tell, it returns a row whose state is NULL,
+--     and what the last round recorded under that name remains valid.
+--   * Its texts have no times or counts, since a round writes them whenever they change.
+--   * It shows values, conditions and error messages only if _sees_values(relation, reader).  For alerts, the reader is
+--     NULL.
+
+-- Causes come before their effects, since the view shows the first of the worst.
+CREATE FUNCTION risk_alert_internal._checks(reader name) RETURNS SETOF risk_alert_internal._problem
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET lock_timeout = '100ms'
+    SET plan_cache_mode = force_generic_plan
+    SET jit = off
+AS $$
+BEGIN
+    RETURN QUERY SELECT * FROM risk_alert_internal._table_problems();
+    RETURN QUERY SELECT * FROM risk_alert_internal._capture_problems();
+    RETURN QUERY SELECT * FROM risk_alert_internal._screen_problems();
+    RETURN QUERY SELECT * FROM risk_alert_internal._worker_problems(reader);
+    RETURN QUERY SELECT * FROM risk_alert_internal._held_problems(reader);
+    RETURN QUERY SELECT * FROM risk_alert_internal._referenced_problems();
+    RETURN QUERY SELECT * FROM risk_alert_internal._unusable_problems(reader);
+    RETURN QUERY SELECT * FROM risk_alert_internal._suspended_problems(reader);
+    RETURN QUERY SELECT * FROM risk_alert_internal._failure_problems(reader);
+    RETURN QUERY SELECT * FROM risk_alert_internal._row_problems();
+    RETURN QUERY SELECT * FROM risk_alert_internal._history_problems();
+    RETURN QUERY SELECT * FROM risk_alert_internal._challenge_problems();
+    RETURN QUERY SELECT * FROM risk_alert_internal._wait_problems();
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._checks(name) IS 'internal: runs all checks of view protection';
+REVOKE ALL ON FUNCTION risk_alert_internal._checks(name) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._cause(description text, object text, detail text) RETURNS text
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    RETURN description || COALESCE(' (' || NULLIF(object, '') || ')', '') || COALESCE(': ' || detail, '');
+COMMENT ON FUNCTION risk_alert_internal._cause(text, text, text) IS 'internal: a problem as one text';
+REVOKE ALL ON FUNCTION risk_alert_internal._cause(text, text, text) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._problems(reader name)
+    RETURNS TABLE (stream_id int, name text, object text, state text, level text, description text, detail text,
+                   remedy text, since timestamptz, accepted_by name)
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET plan_cache_mode = force_generic_plan
+    SET jit = off
+AS $$
+BEGIN
+    RETURN QUERY
+        WITH checked AS MATERIALIZED (
+            SELECT * FROM risk_alert_internal._checks(reader) WITH ORDINALITY c
+        ), present AS (
+            SELECT * FROM checked c WHERE c.state IS NOT NULL
+             UNION ALL
+            SELECT l.stream_id, l.name, NULLIF(l.object, ''), l.state, l.level, l.description, l.detail, l.remedy,
+                   c.ordinality
+              FROM checked c
+              JOIN risk_alert.lapse l ON (l.stream_id, l.name, l.object) = (c.stream_id, c.name, COALESCE(c.object, l.object))
+             WHERE c.state IS NULL AND l.over_at IS NULL
+               AND NOT EXISTS (SELECT FROM checked o
+                                WHERE (o.stream_id, o.name, COALESCE(o.object, '')) = (l.stream_id, l.name, l.object)
+                                  AND o.state IS NOT NULL)
+        )
+        SELECT p.stream_id, p.name, p.object, p.state, p.level, p.description, p.detail, p.remedy,
+               COALESCE(l.since, statement_timestamp()), a.accepted_by
+          FROM present p
+          LEFT JOIN risk_alert.lapse l ON (l.stream_id, l.name, l.object) = (p.stream_id, p.name, COALESCE(p.object, ''))
+          LEFT JOIN risk_alert.accepted_cause a
+                 ON (a.stream_id, a.name, a.object) = (p.stream_id, p.name, COALESCE(p.object, ''))
+                AND a.cause = risk_alert_internal._cause(p.description, p.object, p.detail)
+         ORDER BY p.state = 'off' DESC, p.ordinality;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._problems(name) IS 'internal: the present problems of all streams, worst first';
+REVOKE ALL ON FUNCTION risk_alert_internal._problems(name) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._protection(ticket bigint)
+    RETURNS TABLE (stream_id int, name text, object text, state text, cause text, since timestamptz, remedy text,
+                   accepted_by name, rank bigint)
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER ROWS 10
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    reader name := pg_get_userbyid(risk_alert_internal._caller(ticket));
+BEGIN
+    RETURN QUERY
+        SELECT p.stream_id, p.name, p.object, p.state, risk_alert_internal._cause(p.description, p.object, p.detail),
+               p.since, p.remedy, p.accepted_by, p.ordinality
+          FROM risk_alert_internal._problems(reader) WITH ORDINALITY p;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._protection(bigint) IS 'internal: see view protection_causes';
+REVOKE ALL ON FUNCTION risk_alert_internal._protection(bigint) FROM PUBLIC;
+
+CREATE VIEW risk_alert.protection_causes AS
+    SELECT s.name AS stream, p.name, p.object, p.state, p.cause, p.since, p.remedy, p.accepted_by
+      FROM risk_alert_internal._protection(risk_alert_internal._ticket()) p JOIN risk_alert.stream s USING (stream_id)
+     ORDER BY s.name, p.rank;
+COMMENT ON VIEW risk_alert.protection_causes IS 'all reasons why streams are not fully protected, worst first';
+COMMENT ON COLUMN risk_alert.protection_causes.stream IS 'name of the stream';
+COMMENT ON COLUMN risk_alert.protection_causes.name IS 'kind of the cause, and name of its finding in check_setup()';
+COMMENT ON COLUMN risk_alert.protection_causes.object IS 'rule, feature or reference concerned; NULL for the stream';
+COMMENT ON COLUMN risk_alert.protection_causes.state IS 'state that it puts the stream in: degraded or off';
+COMMENT ON COLUMN risk_alert.protection_causes.cause IS 'what is wrong; monitoring roles see only the SQLSTATE of an error';
+COMMENT ON COLUMN risk_alert.protection_causes.since IS 'when it was first seen';
+COMMENT ON COLUMN risk_alert.protection_causes.remedy IS 'what to do, if possible as a statement';
+COMMENT ON COLUMN risk_alert.protection_causes.accepted_by IS
+    'role that has accepted it with accept_cause(), so that it does not count; otherwise NULL';
+
+CREATE VIEW risk_alert.protection AS
+    SELECT s.name AS stream, COALESCE(w.state, 'protecting') AS state, w.cause, w.since, w.remedy
+      FROM risk_alert.stream s
+      LEFT JOIN (SELECT DISTINCT ON (p.stream_id) p.stream_id, p.state, p.remedy,
+                        p.cause || COALESCE(' (and ' || NULLIF(pg_catalog.count(*) OVER stream - 1, 0) || ' more)', '') AS cause,
+                        pg_catalog.min(p.since) OVER stream AS since
+                   FROM risk_alert_internal._protection(risk_alert_internal._ticket()) p
+                  WHERE p.accepted_by IS NULL
+                 WINDOW stream AS (PARTITION BY p.stream_id)
+                  ORDER BY p.stream_id, p.rank) w USING (stream_id);
+COMMENT ON VIEW risk_alert.protection IS 'whether each stream is protected, and if not, why';
+COMMENT ON COLUMN risk_alert.protection.stream IS 'name of the stream';
+COMMENT ON COLUMN risk_alert.protection.state IS
+    'protecting; degraded (some rules or rows are affected); or off (rows are not scored, or not screened)';
+COMMENT ON COLUMN risk_alert.protection.cause IS
+    'the worst reason, see protection_causes for all; NULL while the stream is protecting';
+COMMENT ON COLUMN risk_alert.protection.since IS 'when the oldest reason was first seen; NULL while the stream is protecting';
+COMMENT ON COLUMN risk_alert.protection.remedy IS 'what to do about the cause, if possible as a statement';
+
+CREATE FUNCTION risk_alert_internal._accept_cause(stream_name text, wanted text, of_object text, accepted bool,
+                                                  ticket bigint)
+    RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    acceptable CONSTANT text[] := '{hidden_challenge,missing_rows,table_name,unread_challenge,valid_from,wait}';
+    caller regrole := risk_alert_internal._caller(ticket);
+    s risk_alert.stream;
+BEGIN
+    PERFORM risk_alert_internal._not_null('stream,name,accepted', stream_name, wanted, accepted::text);
+    s := risk_alert_internal._find_stream(stream_name);
+    IF wanted <> ALL (acceptable) THEN
+        RAISE invalid_parameter_value USING
+            MESSAGE = format('cause "%s" cannot be accepted', wanted),
+            DETAIL = format('Only these causes can be intended: %s.', array_to_string(acceptable, ', ')),
+            HINT = format('SELECT name, object, remedy FROM risk_alert.protection_causes WHERE stream = %L', s.name);
+    ELSIF NOT accepted THEN
+        DELETE FROM risk_alert.accepted_cause a
+         WHERE (a.stream_id, a.name, a.object) = (s.stream_id, wanted, COALESCE(of_object, ''));
+        RETURN;
+    END IF;
+    INSERT INTO risk_alert.accepted_cause
+        SELECT s.stream_id, wanted, COALESCE(of_object, ''),
+               risk_alert_internal._cause(p.description, p.object, p.detail), pg_get_userbyid(caller)
+          FROM risk_alert_internal._problems(NULL) p
+         WHERE p.stream_id = s.stream_id AND p.name = wanted AND p.object IS NOT DISTINCT FROM of_object LIMIT 1
+        ON CONFLICT (stream_id, name, object) DO UPDATE SET cause = excluded.cause, accepted_by = excluded.accepted_by;
+    IF NOT FOUND THEN
+        RAISE undefined_object USING
+            MESSAGE = format('stream "%s" has no cause "%s"%s', s.name, wanted, ' for "' || of_object || '"'),
+            HINT = format('SELECT name, object FROM risk_alert.protection_causes WHERE stream = %L', s.name);
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._accept_cause(text, text, text, bool, bigint) IS 'internal: see accept_cause()';
+REVOKE ALL ON FUNCTION risk_alert_internal._accept_cause(text, text, text, bool, bigint) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert.accept_cause(stream text, name text, object text DEFAULT NULL, accepted bool DEFAULT true)
+    RETURNS void
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    RETURN risk_alert_internal._accept_cause(stream, name, object, accepted, risk_alert_internal._ticket());
+COMMENT ON FUNCTION risk_alert.accept_cause(text, text, text, bool) IS
+    'declares that a row of protection_causes is intended, so that it no longer counts in the view protection; '
+    '`accepted => false` takes that back';
+REVOKE ALL ON FUNCTION risk_alert.accept_cause(text, text, text, bool) FROM PUBLIC;

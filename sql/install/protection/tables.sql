@@ -1,0 +1,186 @@
+-- What view protection remembers: problems that have begun, facts about tables, and counts of the worker.
+
+CREATE TYPE risk_alert_internal._problem AS (
+    stream_id   int,
+    name        text,       -- of the finding in check_setup()
+    object      text,       -- the rule, feature or reference concerned; NULL for the stream
+    state       text,       -- degraded or off; NULL if the check could not be made
+    level       text,       -- of the finding
+    description text,
+    detail      text,
+    remedy      text
+);
+COMMENT ON TYPE risk_alert_internal._problem IS 'internal: a reason why a stream is not fully protected';
+
+-- Not dumped: the first round after a restore finds the problems again, and their open alert.
+CREATE TABLE risk_alert.lapse (
+    stream_id   int,
+    name        text,
+    object      text,
+    state       text NOT NULL,
+    level       text NOT NULL,
+    description text NOT NULL,
+    detail      text,
+    remedy      text,
+    since       timestamptz NOT NULL,
+    over_at     timestamptz,
+    reported    text,
+    PRIMARY KEY (stream_id, name, object)
+);
+COMMENT ON TABLE risk_alert.lapse IS 'problems that the periodic checks have seen, without values; see view protection';
+COMMENT ON COLUMN risk_alert.lapse.stream_id IS 'the stream, which may be gone';
+COMMENT ON COLUMN risk_alert.lapse.name IS 'kind of the problem';
+COMMENT ON COLUMN risk_alert.lapse.object IS 'the rule, feature or reference concerned; empty for the stream';
+COMMENT ON COLUMN risk_alert.lapse.state IS 'degraded or off';
+COMMENT ON COLUMN risk_alert.lapse.level IS 'level of its finding in check_setup()';
+COMMENT ON COLUMN risk_alert.lapse.description IS 'what is wrong';
+COMMENT ON COLUMN risk_alert.lapse.detail IS 'more about it';
+COMMENT ON COLUMN risk_alert.lapse.remedy IS 'what to do';
+COMMENT ON COLUMN risk_alert.lapse.since IS 'when it was first seen';
+COMMENT ON COLUMN risk_alert.lapse.over_at IS 'when it was first no longer seen; NULL while it lasts';
+COMMENT ON COLUMN risk_alert.lapse.reported IS 'the worst state that an alert has reported for it; NULL if none has';
+
+CREATE TABLE risk_alert.accepted_cause (
+    stream_id   int,
+    name        text,
+    object      text,
+    cause       text NOT NULL,
+    accepted_by name NOT NULL,
+    PRIMARY KEY (stream_id, name, object)
+);
+COMMENT ON TABLE risk_alert.accepted_cause IS 'causes that are intended; see accept_cause()';
+COMMENT ON COLUMN risk_alert.accepted_cause.stream_id IS 'the stream';
+COMMENT ON COLUMN risk_alert.accepted_cause.name IS 'kind of the cause';
+COMMENT ON COLUMN risk_alert.accepted_cause.object IS 'the rule or reference concerned; empty for the stream';
+COMMENT ON COLUMN risk_alert.accepted_cause.cause IS 'its text; a cause with another text is not accepted';
+COMMENT ON COLUMN risk_alert.accepted_cause.accepted_by IS 'name of the role that accepted it';
+SELECT pg_catalog.pg_extension_config_dump('risk_alert.accepted_cause', '');
+
+CREATE TABLE risk_alert.known_table (
+    stream_id   int,
+    relation    regclass,
+    names       text[] NOT NULL,
+    had_rows    bool NOT NULL DEFAULT false,
+    screen      text[],
+    PRIMARY KEY (stream_id, relation)
+);
+COMMENT ON TABLE risk_alert.known_table IS 'what watched and referenced tables have been like; see view protection';
+COMMENT ON COLUMN risk_alert.known_table.stream_id IS 'stream that reads the table';
+COMMENT ON COLUMN risk_alert.known_table.relation IS 'the table';
+COMMENT ON COLUMN risk_alert.known_table.names IS 'the qualified names that it has had since';
+COMMENT ON COLUMN risk_alert.known_table.had_rows IS 'true if it is referenced and was seen with rows';
+COMMENT ON COLUMN risk_alert.known_table.screen IS 'arguments of its screen, until drop_screen() is called';
+SELECT pg_catalog.pg_extension_config_dump('risk_alert.known_table', '');
+
+-- See src/worker/stats/inputs.c
+CREATE TABLE risk_alert.input_stat (
+    stream_id   int,
+    reference_id int,
+    hits        bigint NOT NULL,
+    misses      bigint NOT NULL,
+    misses_in_row bigint NOT NULL,
+    missing_at  timestamptz,
+    PRIMARY KEY (stream_id, reference_id)
+) WITH (fillfactor = 50);
+COMMENT ON TABLE risk_alert.input_stat IS
+    'how often references found a row, and events arrived before their wait ended; see view protection';
+COMMENT ON COLUMN risk_alert.input_stat.stream_id IS 'the stream';
+COMMENT ON COLUMN risk_alert.input_stat.reference_id IS 'the reference; 0 for the arrival of events';
+COMMENT ON COLUMN risk_alert.input_stat.hits IS 'lookups that found a row, or events that arrived in time';
+COMMENT ON COLUMN risk_alert.input_stat.misses IS 'the others before the latest hit, at most 100 for each hit';
+COMMENT ON COLUMN risk_alert.input_stat.misses_in_row IS 'those after the latest hit';
+COMMENT ON COLUMN risk_alert.input_stat.missing_at IS 'when a row was last missing; NULL if it was supplied since';
+
+-- A long run of misses counts as 100, so that an outage does not make misses look usual afterwards.
+CREATE FUNCTION risk_alert_internal._count_input(of_stream int, of_reference int, new_hits bigint, new_misses bigint,
+                                                 latest_misses bigint, missed bool, supplied bool)
+    RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    INSERT INTO risk_alert.input_stat AS t
+        SELECT of_stream, of_reference, new_hits, LEAST(new_misses - latest_misses, 100 * new_hits), latest_misses,
+               CASE WHEN missed THEN clock_timestamp() END
+         WHERE EXISTS (SELECT FROM risk_alert.stream s WHERE s.stream_id = of_stream)
+        ON CONFLICT (stream_id, reference_id) DO UPDATE
+           SET hits = t.hits + new_hits,
+               misses = t.misses + LEAST(t.misses_in_row + new_misses - latest_misses, 100 * new_hits),
+               misses_in_row = latest_misses + CASE WHEN new_hits = 0 THEN t.misses_in_row ELSE 0 END,
+               missing_at = CASE WHEN missed OR supplied THEN excluded.missing_at ELSE t.missing_at END;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._count_input(int, int, bigint, bigint, bigint, bool, bool) IS
+    'internal: adds counts of the worker to input_stat';
+REVOKE ALL ON FUNCTION risk_alert_internal._count_input(int, int, bigint, bigint, bigint, bool, bool) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._has_rows(relation regclass) RETURNS bool
+    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_has_rows';
+COMMENT ON FUNCTION risk_alert_internal._has_rows(regclass) IS 'internal: has the table a row?  NULL if it is locked';
+REVOKE ALL ON FUNCTION risk_alert_internal._has_rows(regclass) FROM PUBLIC;
+
+-- Brings known_table up to date.  It is called after each change of a stream, and in each round of checks.  It writes
+-- only what has changed, and skips rows that somebody else has changed since the statement began.
+CREATE FUNCTION risk_alert_internal._note_tables(streams int[]) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET plan_cache_mode = force_generic_plan
+    SET jit = off
+AS $$
+DECLARE
+    t record;
+BEGIN
+    FOR t IN
+        WITH used AS (
+            SELECT u.stream_id, u.relation, bool_or(u.watched) AS watched, bool_or(NOT u.watched) AS referenced
+              FROM (SELECT s.stream_id, s.relation, true FROM risk_alert.stream s
+                     UNION ALL
+                    SELECT r.stream_id, r.relation, false FROM risk_alert.reference r) u (stream_id, relation, watched)
+             WHERE u.stream_id = ANY (streams)
+             GROUP BY 1, 2
+        ), compared AS MATERIALIZED (
+            SELECT stream_id, relation, k.xmin AS version, k.names, k.had_rows, k.screen AS known_screen,
+                   (SELECT format('%I.%I', n.nspname, c.relname)
+                      FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = u.relation) AS name,
+                   CASE WHEN k.had_rows OR NOT u.referenced THEN COALESCE(k.had_rows, false)
+                        ELSE risk_alert_internal._has_rows(u.relation) IS TRUE END AS has_rows,
+                   (SELECT risk_alert_internal._trigger_arguments(g.tgrelid, g.tgname) FROM pg_trigger g
+                     WHERE u.watched AND g.tgrelid = u.relation AND g.tgfoid = 'risk_alert.screen()'::regprocedure
+                     ORDER BY g.tgname LIMIT 1) AS screen
+              FROM used u FULL JOIN (SELECT x.xmin, x.* FROM risk_alert.known_table x WHERE x.stream_id = ANY (streams)) k
+                   USING (stream_id, relation)
+        )
+        SELECT * FROM compared c
+         WHERE CASE WHEN c.name IS NULL OR c.names IS NULL THEN num_nonnulls(c.name, c.names) = 1
+                    ELSE c.name <> ALL (c.names) OR c.has_rows <> c.had_rows
+                         OR COALESCE(c.screen, c.known_screen) IS DISTINCT FROM c.known_screen END
+    LOOP
+        IF t.names IS NULL THEN
+            INSERT INTO risk_alert.known_table VALUES (t.stream_id, t.relation, ARRAY[t.name], t.has_rows, t.screen)
+                ON CONFLICT DO NOTHING;
+            CONTINUE;
+        END IF;
+        PERFORM FROM risk_alert.known_table k
+          WHERE (k.stream_id, k.relation) = (t.stream_id, t.relation) AND k.xmin = t.version FOR UPDATE SKIP LOCKED;
+        CONTINUE WHEN NOT FOUND;
+        IF t.name IS NULL THEN
+            DELETE FROM risk_alert.known_table k WHERE (k.stream_id, k.relation) = (t.stream_id, t.relation);
+        ELSE
+            UPDATE risk_alert.known_table k
+               SET names = array_remove(k.names, t.name) || t.name, had_rows = t.has_rows,
+                   screen = COALESCE(t.screen, k.screen)
+             WHERE (k.stream_id, k.relation) = (t.stream_id, t.relation);
+        END IF;
+    END LOOP;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._note_tables(int[]) IS
+    'internal: records the names, rows and screens of the tables that these streams read';
+REVOKE ALL ON FUNCTION risk_alert_internal._note_tables(int[]) FROM PUBLIC;
+
+-- for an upgrade
+DO $$
+BEGIN
+    PERFORM risk_alert_internal._note_tables(ARRAY(SELECT s.stream_id FROM risk_alert.stream s));
+END
+$$;

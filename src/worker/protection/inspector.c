@@ -1,0 +1,132 @@
+/*
+ * inspector.c
+ *	  A short-lived process that checks the protection of a database whose worker does not.
+ *
+ * A worker that is stuck, or fails again and again, cannot raise the alert about itself.  So the
+ * launcher starts an inspector, which runs one round (rounds.c) and exits.  A healthy database thus
+ * needs no further process.  If the server has no room for one, a sender of alerts runs the round.
+ *
+ * The launcher postpones the next inspector by RETRY_MS, and one that succeeds shortens that time.
+ * So inspectors that hang or fail neither pile up nor flood the log.
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "catalog/pg_extension.h"
+#include "miscadmin.h"
+#include "postmaster/bgworker.h"
+#include "storage/ipc.h"
+#include "storage/lmgr.h"
+#include "tcop/tcopprot.h"
+#include "utils/snapmgr.h"
+
+#include "extension.h"
+#include "guc.h"
+#include "process.h"
+#include "worker/protection/inspector.h"
+#include "worker/protection/rounds.h"
+
+#define RETRY_MS 60000
+
+static bool needs_inspector(RaDatabase *db, TimestampTz now);
+static bool start_inspector(Oid dboid);
+
+
+long
+ra_inspectors_start(void)
+{
+	TimestampTz now = GetCurrentTimestamp();
+	RaDatabase *chosen = NULL;
+	Oid			dboid = InvalidOid;
+	bool		starting = false;
+
+	/* one in each call, the one that has waited longest */
+	LWLockAcquire(ra_shared->lock, LW_SHARED);
+	for (RaDatabase *db = ra_shared->databases; db < ra_shared->databases + RA_MAX_DATABASES; db++)
+	{
+		if (!OidIsValid(db->dboid))
+			continue;
+		starting |= db->state == RA_WORKER_STARTING && db->worker_pid == 0;
+		if (needs_inspector(db, now) &&
+			(chosen == NULL ||
+			 pg_atomic_read_u64(&db->next_inspector) < pg_atomic_read_u64(&chosen->next_inspector)))
+		{
+			chosen = db;
+			dboid = db->dboid;
+		}
+	}
+	LWLockRelease(ra_shared->lock);
+
+	/* do not take the place that a worker is about to get */
+	if (chosen != NULL && !starting)
+	{
+		pg_atomic_write_u64(&chosen->next_inspector, TimestampTzPlusMilliseconds(now, RETRY_MS));
+		if (!start_inspector(dboid))
+			pg_atomic_write_u64(&chosen->next_inspector, now);
+	}
+	return ra_protection_interval();
+}
+
+void
+ra_inspector_main(Datum main_arg)
+{
+	Oid			dboid = DatumGetObjectId(main_arg);
+	Oid			extension;
+	char	   *version = NULL;
+	RaDatabase *db;
+
+	pqsignal(SIGTERM, die);
+	BackgroundWorkerUnblockSignals();
+	BackgroundWorkerInitializeConnectionByOid(dboid, InvalidOid, 0);
+	ra_process_settings("risk_alert inspector");
+
+	SetCurrentStatementStartTimestamp();
+	StartTransactionCommand();
+	extension = ra_extension_oid(&version);
+	if (!OidIsValid(extension) || strcmp(version, RA_VERSION) != 0)
+		proc_exit(0);			/* nothing to check; inspectors are never restarted */
+	LockDatabaseObject(ExtensionRelationId, extension, 0, AccessShareLock);
+	PushActiveSnapshot(GetTransactionSnapshot());
+	ra_protection_round();
+	PopActiveSnapshot();
+	CommitTransactionCommand();
+
+	db = ra_my_database();
+	if (db != NULL)
+		pg_atomic_write_u64(&db->next_inspector, GetCurrentTimestamp());
+	proc_exit(0);
+}
+
+/*
+ * Has the database a worker, or a failed one, that misses its rounds?  Where a worker is not even
+ * started, an inspector could not be either.  The caller holds the lock.
+ */
+static bool
+needs_inspector(RaDatabase *db, TimestampTz now)
+{
+	TimestampTz next = TimestampTzPlusMilliseconds((TimestampTz) pg_atomic_read_u64(&db->next_inspector),
+												   Min(ra_protection_interval(), RETRY_MS) / 2);
+
+	/* a time further ahead than any pause means that the clock was set back */
+	return (db->worker_pid != 0 || db->state == RA_WORKER_FAILED) && db->holds == 0 &&
+		pg_atomic_read_u32(&db->misfit) == 0 && ra_protection_overdue(db) &&
+		(now >= next || next > TimestampTzPlusMilliseconds(now, 2 * RETRY_MS));
+}
+
+/* Ask the postmaster for an inspector.  Returns false if there is no room for it. */
+static bool
+start_inspector(Oid dboid)
+{
+	BackgroundWorker worker = {
+		.bgw_name = "risk_alert inspector",
+		.bgw_type = "risk_alert inspector",
+		.bgw_flags = BGWORKER_SHMEM_ACCESS | BGWORKER_BACKEND_DATABASE_CONNECTION,
+		.bgw_start_time = BgWorkerStart_RecoveryFinished,
+		.bgw_restart_time = BGW_NEVER_RESTART,
+		.bgw_library_name = "risk_alert",
+		.bgw_function_name = "ra_inspector_main",
+		.bgw_main_arg = ObjectIdGetDatum(dboid)
+	};
+
+	return RegisterDynamicBackgroundWorker(&worker, NULL);
+}

@@ -1,0 +1,157 @@
+/*
+ * rounds.c
+ *	  Runs the checks of view protection periodically, and tracks the progress of workers.
+ *
+ * A round calls _judge_protection() (sql/install/protection/alerts.sql), which records problems and
+ * raises or resolves their alerts.  The first worker of a database runs the rounds between its
+ * batches.  If it misses them, an inspector (inspector.c) or a sender of alerts runs them instead.
+ * All that decides about alerts is in tables, so it does not matter which process runs a round.
+ */
+#include "postgres.h"
+
+#include <limits.h>
+
+#include "access/xact.h"
+#include "executor/spi.h"
+#include "fmgr.h"
+#include "funcapi.h"
+#include "miscadmin.h"
+#include "utils/snapmgr.h"
+#include "utils/timestamp.h"
+
+#include "compat.h"
+#include "guc.h"
+#include "worker/protection/rounds.h"
+#include "worker/worker.h"
+
+/* Bounds of the time between two rounds */
+#define MIN_INTERVAL_MS 50
+#define MAX_INTERVAL_MS 10000
+
+/* The worker pauses for this multiple of a round's duration, so that many streams do not slow it */
+#define PAUSE_FACTOR 20
+
+/* Another process runs a round that is this late */
+#define OVERDUE_MS 1000
+
+PG_FUNCTION_INFO_V1(ra_protection_overdue_fn);
+PG_FUNCTION_INFO_V1(ra_worker_progress);
+
+static bool is_due(TimestampTz when, TimestampTz now);
+
+
+long
+ra_protection_interval(void)
+{
+	if (ra_protection_delay == 0)
+		return LONG_MAX;
+	return Min(Max(ra_protection_delay / 5, MIN_INTERVAL_MS), MAX_INTERVAL_MS);
+}
+
+void
+ra_protection_tick(void)
+{
+	static long last_duration = 0;
+	RaDatabase *db = ra_my_database();
+	TimestampTz began = GetCurrentTimestamp();
+	long		duration;
+	long		pause;
+
+	if (ra_protection_delay == 0 || !is_due((TimestampTz) pg_atomic_read_u64(&db->next_round), began))
+		return;
+
+	/* also after an error */
+	pg_atomic_write_u64(&db->next_round, TimestampTzPlusMilliseconds(began, ra_protection_interval()));
+
+	SetCurrentStatementStartTimestamp();
+	StartTransactionCommand();
+	PushActiveSnapshot(GetTransactionSnapshot());
+	if (ra_worker_lock_extension())
+		ra_protection_round();
+	PopActiveSnapshot();
+	CommitTransactionCommand();
+
+	/* a single slow round, such as one that loads the rules, does not count */
+	duration = TimestampDifferenceMilliseconds(began, GetCurrentTimestamp());
+	pause = Min(PAUSE_FACTOR * Min(duration, last_duration), MAX_INTERVAL_MS);
+	last_duration = duration;
+	if (pause > ra_protection_interval())
+		pg_atomic_write_u64(&db->next_round, TimestampTzPlusMilliseconds(began, pause));
+}
+
+bool
+ra_protection_overdue(RaDatabase *db)
+{
+	TimestampTz next = (TimestampTz) pg_atomic_read_u64(&db->next_round);
+
+	return ra_protection_delay > 0 &&
+		is_due(TimestampTzPlusMilliseconds(next, OVERDUE_MS), GetCurrentTimestamp());
+}
+
+void
+ra_protection_round(void)
+{
+	SPI_connect();
+	if (SPI_execute("SELECT risk_alert_internal._judge_protection()", false, 0) != SPI_OK_SELECT)
+		elog(ERROR, "could not check the protection of streams");
+	SPI_finish();
+}
+
+/*
+ * risk_alert_internal._protection_overdue(): should this session run a round?  True at most once
+ * per interval.  Without shared memory there is no worker, so rounds are always overdue.
+ */
+Datum
+ra_protection_overdue_fn(PG_FUNCTION_ARGS)
+{
+	static TimestampTz next = 0;
+	RaDatabase *db = ra_my_database();
+	TimestampTz now = GetCurrentTimestamp();
+
+	if (ra_protection_delay == 0 || !is_due(next, now) || (db != NULL && !ra_protection_overdue(db)))
+		PG_RETURN_BOOL(false);
+	next = TimestampTzPlusMilliseconds(now, ra_protection_interval());
+	PG_RETURN_BOOL(true);
+}
+
+/*
+ * risk_alert_internal._worker_progress(): stream_group, pid, alive_at, caught_up_at; one row for
+ * each group of streams
+ */
+Datum
+ra_worker_progress(PG_FUNCTION_ARGS)
+{
+	ReturnSetInfo *rsinfo = (ReturnSetInfo *) fcinfo->resultinfo;
+	RaDatabase *db = ra_my_database();
+
+	InitMaterializedSRF(fcinfo, 0);
+	for (int group = 0; db != NULL && group < RA_STREAM_GROUPS; group++)
+	{
+		RaShare    *share = &db->shares[ra_share_of(db, group)];
+		TimestampTz alive_at = (TimestampTz) pg_atomic_read_u64(&share->wakes_at);
+		Datum		values[4];
+		bool		nulls[4] = {false};
+
+		/* a worker that wakes up sets alive_at before it clears wakes_at */
+		pg_read_barrier();
+		if (alive_at == 0)
+			alive_at = (TimestampTz) pg_atomic_read_u64(&share->alive_at);
+		values[0] = Int32GetDatum(group);
+		values[2] = TimestampTzGetDatum(alive_at);
+		values[3] = TimestampTzGetDatum((TimestampTz) pg_atomic_read_u64(&share->caught_up_at));
+
+		LWLockAcquire(ra_shared->lock, LW_SHARED);
+		values[1] = Int32GetDatum((int32) share->pid);
+		nulls[1] = share->pid == 0;
+		LWLockRelease(ra_shared->lock);
+		tuplestore_putvalues(rsinfo->setResult, rsinfo->setDesc, values, nulls);
+	}
+	return (Datum) 0;
+}
+
+/* Has the time come?  One further ahead than any pause means that the clock was set back. */
+static bool
+is_due(TimestampTz when, TimestampTz now)
+{
+	return now >= when || when > TimestampTzPlusMilliseconds(now, 2 * MAX_INTERVAL_MS);
+}

@@ -1,0 +1,24 @@
+/*
+ * rounds.h
+ *	  Runs the checks of view protection periodically, and tracks the progress of workers.
+ */
+#ifndef RA_PROTECTION_ROUNDS_H
+#define RA_PROTECTION_ROUNDS_H
+
+#include "postgres.h"
+
+#include "shmem.h"
+
+/* Milliseconds between two rounds; LONG_MAX if risk_alert.protection_delay disables them */
+extern long ra_protection_interval(void);
+
+/* A duty of the first worker: run a round if one is due */
+extern void ra_protection_tick(void);
+
+/* Has the first worker missed its rounds, so that another process should run one? */
+extern bool ra_protection_overdue(RaDatabase *db);
+
+/* Run a round, in a transaction that has a snapshot and has locked the extension */
+extern void ra_protection_round(void);
+
+#endif							/* RA_PROTECTION_ROUNDS_H */

@@ -1,0 +1,184 @@
+/*
+ * inputs.c
+ *	  Counts references that find no row and events that arrive after their wait, for view protection.
+ *
+ * Neither is an error, but a long run of them means that rules no longer see what they should.  A
+ * lookup that finds a row and an event that arrives in time are hits, the others misses.  The counts
+ * need not be exact: a batch that is repeated counts twice.
+ *
+ * A reference also remembers the values for which it last found no row, as a hash and only in this
+ * process.  When the same values find a row, the missing one has been supplied.
+ */
+#include "postgres.h"
+
+#include "catalog/pg_type.h"
+#include "common/hashfn.h"
+#include "executor/spi.h"
+#include "utils/datum.h"
+#include "utils/hsearch.h"
+#include "utils/timestamp.h"
+
+#include "features/reference/reference.h"
+#include "kept_plan.h"
+#include "worker/stats/inputs.h"
+
+typedef struct InputKey
+{
+	int32		stream_id;
+	int32		reference_id;	/* 0 for arrivals */
+} InputKey;
+
+typedef struct Input
+{
+	InputKey	key;
+
+	/* since the last write */
+	int64		hits;
+	int64		misses;
+	int64		misses_in_row;	/* after the last hit */
+	bool		changed;
+
+	/* the latest row that was not found */
+	bool		missing;		/* it has not been supplied since */
+	bool		missed_again;	/* it was missed since the last write */
+	bool		supplied;		/* it was found since the last write */
+	uint32		missing_hash;
+	int64		missing_until;	/* only an event up to this time shows that it was supplied */
+} Input;
+
+static HTAB *inputs = NULL;
+
+static Input *find_input(int32 stream_id, int32 reference_id);
+static void count_outcome(Input *input, bool hit);
+static uint32 hash_inputs(const RaFeatureSet *fs, const RaReference *reference);
+
+
+void
+ra_inputs_count_lookups(const RaFeatureSet *fs, const RaBatchEvent *event, bool of_windows)
+{
+	for (int i = 0; i < fs->nreferences && (event->score || event->again); i++)
+	{
+		const RaReference *reference = &fs->references[i];
+		Input	   *input;
+
+		if (reference->row_serial != fs->row_serial || reference->error != NULL ||
+			(reference->in_windows != NULL) != of_windows)
+			continue;
+		input = find_input(fs->stream_id, reference->id);
+		if (event->score)
+			count_outcome(input, reference->row != NULL);
+		if (reference->row == NULL)
+		{
+			input->missing = input->missed_again = input->changed = true;
+			input->supplied = false;
+			input->missing_hash = hash_inputs(fs, reference);
+
+			/* a stored event has lost its row; new events may find one that applies only to them */
+			input->missing_until = event->score ? PG_INT64_MAX : event->row.time;
+		}
+		else if (input->missing && event->row.time <= input->missing_until &&
+				 input->missing_hash == hash_inputs(fs, reference))
+		{
+			input->missing = input->missed_again = false;
+			input->supplied = input->changed = true;
+		}
+	}
+}
+
+void
+ra_inputs_count_arrival(const RaRuleSet *rs, const RaBatchEvent *event)
+{
+	int64		shortest = PG_INT64_MAX;
+
+	if (rs->nwaits == 0 || event->op != RA_OP_INSERT)
+		return;
+	for (int i = 0; i < rs->nrules; i++)
+	{
+		if (rs->rules[i].wait > 0 && rs->rules[i].status == RA_RULE_ACTIVE)
+			shortest = Min(shortest, rs->rules[i].wait);
+	}
+	if (shortest != PG_INT64_MAX)
+		count_outcome(find_input(rs->fs.stream_id, 0), event->row.time > event->came - shortest);
+}
+
+void
+ra_inputs_write(void)
+{
+	static SPIPlanPtr plan = NULL;
+	Oid			types[] = {INT4OID, INT4OID, INT8OID, INT8OID, INT8OID, BOOLOID, BOOLOID};
+	HASH_SEQ_STATUS seq;
+	Input	   *input;
+
+	if (inputs == NULL)
+		return;
+	SPI_connect();
+	hash_seq_init(&seq, inputs);
+	while ((input = hash_seq_search(&seq)) != NULL)
+	{
+		Datum		values[] = {
+			Int32GetDatum(input->key.stream_id), Int32GetDatum(input->key.reference_id),
+			Int64GetDatum(input->hits), Int64GetDatum(input->misses), Int64GetDatum(input->misses_in_row),
+			BoolGetDatum(input->missed_again), BoolGetDatum(input->supplied)
+		};
+
+		if (!input->changed)
+			continue;
+		if (SPI_execute_plan(ra_kept_plan(&plan, "SELECT risk_alert_internal._count_input($1, $2, $3, $4, $5, $6, $7)",
+										  lengthof(types), types), values, NULL, false, 0) != SPI_OK_SELECT)
+			elog(ERROR, "could not write statistics of stream %d", input->key.stream_id);
+		input->hits = input->misses = input->misses_in_row = 0;
+		input->changed = input->missed_again = input->supplied = false;
+	}
+	SPI_finish();
+}
+
+/* Return the counts of a reference, or of a stream's arrivals; create them if necessary */
+static Input *
+find_input(int32 stream_id, int32 reference_id)
+{
+	InputKey	key = {stream_id, reference_id};
+	Input	   *input;
+	bool		found;
+
+	if (inputs == NULL)
+	{
+		HASHCTL		ctl = {.keysize = sizeof(InputKey), .entrysize = sizeof(Input)};
+
+		inputs = hash_create("risk_alert inputs", 16, &ctl, HASH_ELEM | HASH_BLOBS);
+	}
+	input = hash_search(inputs, &key, HASH_ENTER, &found);
+	if (!found)
+		*input = (Input) {.key = key};
+	return input;
+}
+
+/* Count a hit or a miss */
+static void
+count_outcome(Input *input, bool hit)
+{
+	input->hits += hit;
+	input->misses += !hit;
+	input->misses_in_row = hit ? 0 : input->misses_in_row + 1;
+	input->changed = true;
+}
+
+/* Hash the columns of the stored row that a reference's match reads, except the event time */
+static uint32
+hash_inputs(const RaFeatureSet *fs, const RaReference *reference)
+{
+	uint32		hash = 0;
+	ListCell   *lc;
+
+	foreach(lc, reference->inputs)
+	{
+		const Var  *column = lfirst(lc);
+		Form_pg_attribute att;
+
+		if (!IsA(column, Var) || column->varattno == fs->time_attno || fs->row->tts_isnull[column->varattno - 1])
+			continue;
+		att = TupleDescAttr(fs->row->tts_tupleDescriptor, column->varattno - 1);
+		hash = hash_combine(hash, datum_image_hash(fs->row->tts_values[column->varattno - 1], att->attbyval,
+												   att->attlen));
+	}
+	return hash;
+}

@@ -1,0 +1,25 @@
+/*
+ * inputs.h
+ *	  Counts references that find no row and events that arrive after their wait, for view protection.
+ */
+#ifndef RA_INPUTS_H
+#define RA_INPUTS_H
+
+#include "postgres.h"
+
+#include "features/update/feed.h"
+#include "rules/load/ruleset.h"
+
+/*
+ * Count the lookups that were made for the event whose row is stored: those of the references that
+ * windows depend on, or those of the others
+ */
+extern void ra_inputs_count_lookups(const RaFeatureSet *fs, const RaBatchEvent *event, bool of_windows);
+
+/* Count whether a scored event has arrived before the shortest wait of the active rules ended */
+extern void ra_inputs_count_arrival(const RaRuleSet *rs, const RaBatchEvent *event);
+
+/* Add the counts to table input_stat */
+extern void ra_inputs_write(void);
+
+#endif							/* RA_INPUTS_H */
