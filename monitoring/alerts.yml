@@ -6,6 +6,26 @@
 groups:
   - name: risk_alert
     rules:
+      - alert: RiskAlertProtectionOff
+        expr: risk_alert_protection_off == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Rows of stream {{ $labels.stream }} are not scored, or not screened'
+          description: >-
+            SELECT * FROM risk_alert.protection says why, and what to do. See
+            doc/protection.md#causes
+
+      - alert: RiskAlertProtectionDegraded
+        expr: risk_alert_protection_degraded == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Stream {{ $labels.stream }} is only partly protected'
+          description: >-
+            SELECT * FROM risk_alert.protection says why, and what to do. See
+            doc/protection.md#causes
+
       - alert: RiskAlertWorkerDown
         expr: risk_alert_worker_up == 0
         for: 1m
@@ -161,14 +181,17 @@ groups:
             SELECT * FROM risk_alert.check_setup() says what is wrong, and column remediation how to
             put it right. See doc/monitoring.md
 
+      # all servers are silent, or one in a job whose other servers have our metrics
       - alert: RiskAlertNoMetrics
         expr: >-
           absent(risk_alert_worker_up)
+          or ((up == 0 or pg_up == 0 or pg_exporter_last_scrape_error == 1)
+              and on (job) risk_alert_worker_up)
           or sql_exporter_last_scrape_failed{sql_job=~"risk_alert.*"} == 1
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: 'There are no figures of risk_alert'
+          summary: 'There are no figures of risk_alert from {{ or $labels.instance "any server" }}'
           description: >-
             Without them none of these alerts can fire. Does the server run, and the exporter? The
             exporter's log says why a query fails. See doc/monitoring.md#prometheus

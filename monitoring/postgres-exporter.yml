@@ -39,6 +39,18 @@ risk_alert_stream:
     - folded_events_total: {usage: COUNTER, description: "Events folded into an open alert"}
     - skipped_events_total: {usage: COUNTER, description: "Events that could not be scored"}
 
+risk_alert_protection:
+  query: |
+    SELECT current_database() AS datname, stream,
+           (state = 'degraded')::int AS degraded,
+           (state = 'off')::int AS off
+      FROM risk_alert.protection WHERE NOT pg_is_in_recovery()
+  metrics:
+    - datname: {usage: LABEL, description: "Database"}
+    - stream: {usage: LABEL, description: "Stream"}
+    - degraded: {usage: GAUGE, description: "1 if the stream is only partly protected"}
+    - "off": {usage: GAUGE, description: "1 if its rows are not scored, or not screened"}
+
 risk_alert_screen:
   query: |
     SELECT current_database() AS datname, stream,

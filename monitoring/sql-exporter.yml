@@ -36,6 +36,16 @@ jobs:
                  folded AS folded_events_total,
                  skipped AS skipped_events_total
             FROM risk_alert.stat_streams WHERE NOT pg_is_in_recovery()
+      - name: risk_alert_protection
+        help: protection of streams
+        labels: [datname, stream]
+        values: [degraded, "off"]
+        allow_zero_rows: true
+        query: |
+          SELECT current_database() AS datname, stream,
+                 (state = 'degraded')::int AS degraded,
+                 (state = 'off')::int AS off
+            FROM risk_alert.protection WHERE NOT pg_is_in_recovery()
       - name: risk_alert_screen
         help: screening
         labels: [datname, stream]

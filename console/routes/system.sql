@@ -3,6 +3,9 @@
 -- route: read check_setup()
 SELECT * FROM risk_alert.check_setup();
 
+-- route: read protection_causes()
+SELECT * FROM risk_alert.protection_causes WHERE accepted_by IS NULL;
+
 -- route: slow cluster_health()
 SELECT * FROM risk_alert.cluster_health;
 

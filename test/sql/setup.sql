@@ -40,6 +40,8 @@ SELECT name, object, description FROM risk_alert.check_setup() WHERE object ~ '^
 -- claim: rows that cannot be scored, rules that fail, events from the future
 INSERT INTO su_pay VALUES (7, 2, 10, NULL), (8, 2, 0, '2020-01-01'), (9, 2, 10, now() + interval '1 day');
 SELECT risk_alert.drain();
+-- (in the first minute the failure is a warning)
+UPDATE risk_alert.rule_stat SET last_error_at = last_error_at - interval '1 minute';
 SELECT * FROM finding;
 SELECT risk_alert.alter_rule('su_pay', 'large', condition => 'amount > 1000');
 DELETE FROM su_pay WHERE id >= 7;

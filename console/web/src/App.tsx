@@ -16,6 +16,7 @@ import { QueuePage } from './pages/queue/Queue';
 import { RulesPage } from './pages/rules/Rules';
 import { SystemPage } from './pages/System';
 import { WorkbenchPage } from './pages/workbench/Workbench';
+import { ProtectionBanner } from './ProtectionBanner';
 import { TopBar } from './TopBar';
 import { Button } from './ui/controls';
 import { closeDialog, DialogHost } from './ui/Dialog';
@@ -117,6 +118,7 @@ function Console({ user, database }: Session) {
   return (
     <ViewerContext value={viewer}>
       <TopBar />
+      <ProtectionBanner />
       <main id="main" tabIndex={-1}>
         <Boundary key={path.split('/')[1]}>{pageFor(path)}</Boundary>
       </main>

@@ -282,6 +282,33 @@ await run({
     await ann.context().close();
   },
 
+  'a banner says that protection is lost, and a rule that cannot run is not shown as active': async () => {
+    sql(`CREATE TABLE offices (ip inet PRIMARY KEY);
+         SELECT risk_alert.create_reference('logins', 'office', 'offices', 'office.ip = event.ip');
+         SELECT risk_alert.create_rule('logins', 'elsewhere', 'office.ip IS NULL');
+         SET client_min_messages = error;
+         DROP TABLE offices CASCADE`);
+
+    const bob = await logIn('bob', '/rules?stream=logins');
+    const banner = panel(bob, 'Protection');
+    const badges = () => panel(bob, 'Rules').locator('.badge').allInnerTexts();
+
+    await banner.getByText(/Protection of logins is degraded. A rule cannot be evaluated \(elsewhere\)/).waitFor();
+    await eventually(badges, ['Active', 'Failing']);
+
+    sql('ALTER TABLE logins DISABLE TRIGGER risk_alert_capture');
+    await banner.getByText('Protection of logins is off.').waitFor();
+    await eventually(badges, ['Stream is off', 'Failing']);
+    await checkAccessibility(bob);
+    await banner.getByRole('link', { name: 'See 2 causes' }).click();
+    await panel(bob, 'Health').getByText('ALTER TABLE public.logins ENABLE TRIGGER risk_alert_capture').waitFor();
+
+    sql(`ALTER TABLE logins ENABLE TRIGGER risk_alert_capture;
+         SELECT risk_alert.drop_rule('logins', 'elsewhere')`);
+    await banner.waitFor({ state: 'hidden' });
+    await bob.context().close();
+  },
+
   'an analyst without SELECT on the table can resolve, and is told what else needs it': async () => {
     const guest = await logIn('guest', '/alerts/1');
 

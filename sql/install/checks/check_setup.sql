@@ -138,6 +138,7 @@ CREATE FUNCTION risk_alert_internal._check_setup(ticket bigint)
     RETURNS SETOF risk_alert_internal._finding
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
+    SET jit = off
 AS $$
 DECLARE
     reader name := pg_catalog.pg_get_userbyid(risk_alert_internal._caller(ticket));

@@ -384,7 +384,10 @@ BEGIN
                 pg_catalog.format('Its breaker did that at %s.', pg_catalog.date_trunc('second', r.tripped_at)),
                 pg_catalog.format('SELECT risk_alert.alter_rule(%L, %L, status => ''active'') -- or ''shadow'', if it is to stay so', s.name, r.name))::risk_alert_internal._finding;
         ELSIF r.errors_in_row > 0 OR r.last_error_at > pg_catalog.clock_timestamp() - interval '1 day' THEN
-            RETURN NEXT ROW('rule', CASE WHEN r.errors_in_row > 0 THEN 'warning' ELSE 'info' END,
+            RETURN NEXT ROW('rule',
+                CASE WHEN r.errors_in_row > 0
+                          OR r.status = 'active' AND r.last_error_at > pg_catalog.clock_timestamp() - interval '1 minute'
+                     THEN 'warning' ELSE 'info' END,
                 pg_catalog.format('%s.%s', s.name, r.name),
                 CASE WHEN r.errors_in_row > 0 THEN 'a rule fails' ELSE 'a rule has failed for some events' END,
                 pg_catalog.format('%s times, the last time with: %s', r.errors, r.last_error),

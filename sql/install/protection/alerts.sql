@@ -79,7 +79,6 @@ BEGIN
                                                   CASE WHEN open_alert IS NULL THEN 'raised' ELSE 'escalated' END);
     UPDATE risk_alert.lapse l SET reported = GREATEST(l.reported, l.state)
      WHERE l.stream_id = of_stream AND l.over_at IS NULL AND l.since <= due;
-    RAISE LOG USING MESSAGE = format('stream "%s": %s', s.name, new_reasons -> 0 ->> 'text');
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._report_lapses(int, timestamptz) IS
@@ -117,6 +116,8 @@ DECLARE
 BEGIN
     streams := risk_alert_internal._judged_streams();
     PERFORM risk_alert_internal._note_tables(streams);
+    DELETE FROM risk_alert.input_stat t
+     WHERE t.reference_id <> 0 AND NOT EXISTS (SELECT FROM risk_alert.reference r WHERE r.reference_id = t.reference_id);
     present := ARRAY(
         SELECT DISTINCT ON (p.stream_id, p.name, p.object)
                ROW(p.stream_id, p.name, COALESCE(p.object, ''), p.state, p.level, p.description, p.detail,

@@ -10,6 +10,7 @@ REVOKE ALL ON FUNCTION risk_alert_internal._unusable_rules(int) FROM PUBLIC;
 CREATE FUNCTION risk_alert_internal._unusable_problems(reader name) RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
+    SET lock_timeout = '100ms'
 AS $$
 DECLARE
     s risk_alert.stream;
@@ -146,7 +147,7 @@ COMMENT ON FUNCTION risk_alert_internal._challenge_problems() IS
     'internal: challenges that do not reach the application';
 REVOKE ALL ON FUNCTION risk_alert_internal._challenge_problems() FROM PUBLIC;
 
-CREATE FUNCTION risk_alert_internal._wait_problems() RETURNS SETOF risk_alert_internal._problem
+CREATE FUNCTION risk_alert_internal._wait_problems(reader name) RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
@@ -154,14 +155,16 @@ BEGIN
     RETURN QUERY
         SELECT s.stream_id, 'wait', r.name, 'degraded', 'warning', 'the wait of a rule ends before its events arrive',
                'A wait counts from the event time, so the rule is evaluated at once and cannot see what follows.',
-               format('SELECT risk_alert.alter_rule(%L, %L, wait => %L) -- or as long as events are late; '
-                      'or correct the event times', s.name, r.name, r.wait + interval '1 day')
+               CASE WHEN risk_alert_internal._sees_values(s.relation, reader)
+                    THEN format('SELECT risk_alert.alter_rule(%L, %L, wait => %L) -- or as long as events are late; '
+                                'or correct the event times', s.name, r.name, r.wait + interval '1 day')
+                    ELSE 'Correct the event times, or make the wait longer with risk_alert.alter_rule().' END
           FROM risk_alert.input_stat t JOIN risk_alert.stream s USING (stream_id)
           JOIN risk_alert.rule r USING (stream_id)
          WHERE t.reference_id = 0 AND t.misses_in_row >= 20 AND r.status = 'active'
            AND r.wait = (SELECT min(o.wait) FROM risk_alert.rule o WHERE o.stream_id = s.stream_id AND o.status = 'active');
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._wait_problems() IS
+COMMENT ON FUNCTION risk_alert_internal._wait_problems(name) IS
     'internal: rules whose wait had ended when each of the latest 20 events arrived';
-REVOKE ALL ON FUNCTION risk_alert_internal._wait_problems() FROM PUBLIC;
+REVOKE ALL ON FUNCTION risk_alert_internal._wait_problems(name) FROM PUBLIC;

@@ -1,7 +1,7 @@
 -- Checks of view protection: do the rows of a stream's table reach the queue and the screen?
 
 CREATE VIEW risk_alert_internal._taken_names AS
-    SELECT k.stream_id, k.relation, k.screen, n.name, c.oid::regclass AS successor
+    SELECT k.stream_id, k.relation, n.name, c.oid::regclass AS successor
       FROM risk_alert.known_table k
      CROSS JOIN LATERAL pg_catalog.unnest(k.names) n (name)
      CROSS JOIN LATERAL (SELECT * FROM pg_catalog.pg_class x WHERE x.oid = pg_catalog.to_regclass(n.name) OFFSET 0) c
@@ -44,7 +44,10 @@ BEGIN
                              'PERFORM risk_alert.watch(%2$L, event_time => %3$L, key => %4$L, name => %1$L); '
                              'EXECUTE rules; %5$sEND', s.name, t.name, quote_ident(s.event_time),
                              risk_alert_internal._column_list(s.key),
-                             risk_alert_internal._screen_statement(t.name, 'risk_alert_screen', t.screen) || '; '),
+                             (SELECT string_agg(risk_alert_internal._screen_statement(
+                                         t.name, g.tgname, risk_alert_internal._trigger_arguments(g.tgrelid, g.tgname)) || '; ', '')
+                                FROM pg_trigger g
+                               WHERE g.tgrelid = s.relation AND g.tgfoid = 'risk_alert.screen()'::regprocedure)),
                       risk_alert_internal._accept_call(s.name, 'table_name', NULL))
           FROM risk_alert.stream s JOIN risk_alert_internal._taken_names t USING (stream_id, relation)
          WHERE NOT EXISTS (SELECT FROM risk_alert.stream o WHERE o.relation = t.successor);
@@ -121,9 +124,8 @@ BEGIN
                                                             'risk_alert_screen', k.screen), s.name)
           FROM risk_alert.stream s JOIN risk_alert.known_table k USING (stream_id, relation)
          WHERE k.screen IS NOT NULL AND EXISTS (SELECT FROM pg_class c WHERE c.oid = s.relation)
-           AND NOT EXISTS (SELECT FROM pg_trigger g
-                            WHERE g.tgfoid = 'risk_alert.screen()'::regprocedure
-                              AND COALESCE(pg_partition_root(g.tgrelid), g.tgrelid::regclass) = s.relation);
+           AND s.relation NOT IN (SELECT COALESCE(pg_partition_root(g.tgrelid), g.tgrelid::regclass) FROM pg_trigger g
+                                   WHERE g.tgfoid = 'risk_alert.screen()'::regprocedure AND g.tgparentid = 0);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._screen_problems() IS

@@ -14,7 +14,6 @@
 CREATE FUNCTION risk_alert_internal._checks(reader name) RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
-    SET lock_timeout = '100ms'
     SET plan_cache_mode = force_generic_plan
     SET jit = off
 AS $$
@@ -31,7 +30,7 @@ BEGIN
     RETURN QUERY SELECT * FROM risk_alert_internal._row_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._history_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._challenge_problems();
-    RETURN QUERY SELECT * FROM risk_alert_internal._wait_problems();
+    RETURN QUERY SELECT * FROM risk_alert_internal._wait_problems(reader);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._checks(name) IS 'internal: runs all checks of view protection';

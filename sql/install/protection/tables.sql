@@ -144,7 +144,11 @@ BEGIN
                       FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = u.relation) AS name,
                    CASE WHEN k.had_rows OR NOT u.referenced THEN COALESCE(k.had_rows, false)
                         ELSE risk_alert_internal._has_rows(u.relation) IS TRUE END AS has_rows,
-                   (SELECT risk_alert_internal._trigger_arguments(g.tgrelid, g.tgname) FROM pg_trigger g
+                   (SELECT CASE WHEN g.tgargs = (SELECT string_agg(convert_to(a, getdatabaseencoding()) || decode('00', 'hex'), '')
+                                                   FROM unnest(k.screen) a)
+                                THEN k.screen       -- much faster than to take them apart
+                                ELSE risk_alert_internal._trigger_arguments(g.tgrelid, g.tgname) END
+                      FROM pg_trigger g
                      WHERE u.watched AND g.tgrelid = u.relation AND g.tgfoid = 'risk_alert.screen()'::regprocedure
                      ORDER BY g.tgname LIMIT 1) AS screen
               FROM used u FULL JOIN (SELECT x.xmin, x.* FROM risk_alert.known_table x WHERE x.stream_id = ANY (streams)) k

@@ -105,7 +105,7 @@ static bool
 needs_inspector(RaDatabase *db, TimestampTz now)
 {
 	TimestampTz next = TimestampTzPlusMilliseconds((TimestampTz) pg_atomic_read_u64(&db->next_inspector),
-												   Min(ra_protection_interval(), RETRY_MS) / 2);
+												   Min(ra_protection_interval(), RETRY_MS));
 
 	/* a time further ahead than any pause means that the clock was set back */
 	return (db->worker_pid != 0 || db->state == RA_WORKER_FAILED) && db->holds == 0 &&

@@ -26,10 +26,11 @@
 
 /* Bounds of the time between two rounds */
 #define MIN_INTERVAL_MS 50
-#define MAX_INTERVAL_MS 10000
+#define MAX_INTERVAL_MS 1000
 
 /* The worker pauses for this multiple of a round's duration, so that many streams do not slow it */
-#define PAUSE_FACTOR 20
+#define PAUSE_FACTOR 50
+#define MAX_PAUSE_MS 10000
 
 /* Another process runs a round that is this late */
 #define OVERDUE_MS 1000
@@ -52,6 +53,7 @@ void
 ra_protection_tick(void)
 {
 	static long last_duration = 0;
+	static bool failed = false;
 	RaDatabase *db = ra_my_database();
 	TimestampTz began = GetCurrentTimestamp();
 	long		duration;
@@ -60,8 +62,10 @@ ra_protection_tick(void)
 	if (ra_protection_delay == 0 || !is_due((TimestampTz) pg_atomic_read_u64(&db->next_round), began))
 		return;
 
-	/* also after an error */
-	pg_atomic_write_u64(&db->next_round, TimestampTzPlusMilliseconds(began, ra_protection_interval()));
+	/* this stands if the round fails; repeated errors must not flood the log */
+	pause = failed ? MAX_PAUSE_MS : ra_protection_interval();
+	pg_atomic_write_u64(&db->next_round, TimestampTzPlusMilliseconds(began, pause));
+	failed = true;
 
 	SetCurrentStatementStartTimestamp();
 	StartTransactionCommand();
@@ -70,13 +74,13 @@ ra_protection_tick(void)
 		ra_protection_round();
 	PopActiveSnapshot();
 	CommitTransactionCommand();
+	failed = false;
 
 	/* a single slow round, such as one that loads the rules, does not count */
 	duration = TimestampDifferenceMilliseconds(began, GetCurrentTimestamp());
-	pause = Min(PAUSE_FACTOR * Min(duration, last_duration), MAX_INTERVAL_MS);
+	pause = Min(PAUSE_FACTOR * Min(duration, last_duration), MAX_PAUSE_MS);
 	last_duration = duration;
-	if (pause > ra_protection_interval())
-		pg_atomic_write_u64(&db->next_round, TimestampTzPlusMilliseconds(began, pause));
+	pg_atomic_write_u64(&db->next_round, TimestampTzPlusMilliseconds(began, Max(pause, ra_protection_interval())));
 }
 
 bool
@@ -153,5 +157,5 @@ ra_worker_progress(PG_FUNCTION_ARGS)
 static bool
 is_due(TimestampTz when, TimestampTz now)
 {
-	return now >= when || when > TimestampTzPlusMilliseconds(now, 2 * MAX_INTERVAL_MS);
+	return now >= when || when > TimestampTzPlusMilliseconds(now, 2 * MAX_PAUSE_MS);
 }

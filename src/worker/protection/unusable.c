@@ -38,7 +38,7 @@ typedef struct Loaded
 	bool		superuser_rules;	/* the setting that it was loaded with */
 	MemoryContext cxt;			/* holds the lists */
 	List	   *relids;			/* the tables that it reads, and our table of streams */
-	List	   *inval_items;	/* PlanInvalItems of its functions and types */
+	List	   *inval_items;	/* PlanInvalItems, for its types */
 	List	   *problems;		/* RaProblems; one without a name concerns the whole stream */
 } Loaded;
 
@@ -48,6 +48,7 @@ PG_FUNCTION_INFO_V1(ra_unusable_rules);
 
 static void start_listening(void);
 static bool load_stream(Loaded *loaded);
+static bool met_lock(const RaRuleSet *rs);
 static List *add_tables(List *relids, const RaFeatureSet *fs);
 static List *add_problem(List *problems, const char *rule, const char *error, int errcode);
 static int	find_errcode(const RaRuleSet *rs, const RaRule *rule);
@@ -127,6 +128,11 @@ load_stream(Loaded *loaded)
 	rs = ra_ruleset_load(loaded->stream_id, CurrentMemoryContext);
 	if (rs == NULL)
 		return true;
+	if (met_lock(rs))
+	{
+		MemoryContextDelete(rs->fs.cxt);
+		return false;
+	}
 
 	caller = MemoryContextSwitchTo(loaded->cxt);
 	loaded->relids = add_tables(list_make1_oid(stream_table), &rs->fs);
@@ -144,6 +150,18 @@ load_stream(Loaded *loaded)
 	MemoryContextDelete(rs->fs.cxt);
 	loaded->complete = true;
 	return true;
+}
+
+/* Has a part of the rule set failed to load only because of the caller's lock_timeout? */
+static bool
+met_lock(const RaRuleSet *rs)
+{
+	for (int i = 0; i < rs->nproblems; i++)
+	{
+		if (rs->problems[i].errcode == ERRCODE_LOCK_NOT_AVAILABLE)
+			return true;
+	}
+	return false;
 }
 
 /* Add the tables that a feature set reads to a list */
@@ -197,7 +215,10 @@ table_changed(Oid relid)
 	}
 }
 
-/* Invalidate the streams that use a function or type, or all after a change of another object */
+/*
+ * Invalidate the streams that use a type, since each temporary table changes one.  Any other object
+ * invalidates all: a function that was evaluated while loading leaves no PlanInvalItem.
+ */
 static void
 object_changed(int cacheid, uint32 hash)
 {
@@ -209,8 +230,7 @@ object_changed(int cacheid, uint32 hash)
 	{
 		ListCell   *lc;
 
-		if ((cacheid != PROCOID && cacheid != TYPEOID) || hash == 0 || !loaded->complete ||
-			loaded->problems != NIL)
+		if (cacheid != TYPEOID || hash == 0 || !loaded->complete || loaded->problems != NIL)
 			loaded->valid = false;
 		foreach(lc, loaded->inval_items)
 		{

@@ -120,7 +120,8 @@ serve({}, 'prometheus', "--config.file=$config", "--storage.tsdb.path=$etc/data"
 
 # ---- a server on which something has happened ----
 
-my ($node) = new_cluster([ 'node_a' ], conf => "risk_alert.rule_error_limit = 2\n");
+# (with so long a delay, the worker that is stopped below does not count as stuck)
+my ($node) = new_cluster([ 'node_a' ], conf => "risk_alert.rule_error_limit = 2\nrisk_alert.protection_delay = 1h\n");
 my ($socket, $port) = ($node->host, $node->port);
 create_payments($node);
 $node->safe_psql('postgres', q{
@@ -212,6 +213,8 @@ my $payments = "$in_bank,stream=\"payments\"";
 my %expected = (
 	"risk_alert_worker_up{$in_bank}" => 1,
 	"risk_alert_stream_up{$payments}" => 1,
+	"risk_alert_protection_degraded{$payments}" => 1,
+	"risk_alert_protection_off{$payments}" => 0,
 	"risk_alert_stream_waiting_events{$payments}" => 2,
 	"risk_alert_stream_events_total{$payments}" => 6,
 	"risk_alert_stream_alerts_total{$payments}" => 4,

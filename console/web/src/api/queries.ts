@@ -36,6 +36,11 @@ export function useRoute<R extends Route>(route: R, params: Params | null = {}, 
   });
 }
 
+/** The reasons why streams are not fully protected, kept up to date. */
+export function useProtectionCauses(): Rows['protection_causes'][] {
+  return useRoute('protection_causes', {}, { poll: 5_000 }).data?.rows ?? [];
+}
+
 export function prefetch(route: Route, params: Params): void {
   void cache.prefetchQuery({ queryKey: [route, params], queryFn: () => call(route, params) });
 }
@@ -56,6 +61,7 @@ export const RULE_ROUTES: Route[] = [
   'proposals',
   'proposal',
   'open_proposals',
+  'protection_causes',
 ];
 export const LIST_ROUTES: Route[] = [
   'lists',

@@ -382,6 +382,7 @@ export interface Rows {
   missed_estimate: { resolved: Num; missed: Num; share: Num | null; at_least: Num | null; at_most: Num | null };
 
   check_setup: Finding;
+  protection_causes: { stream: string; name: string; object: string | null; state: 'degraded' | 'off'; cause: string };
   cluster_health: Finding;
   stream_status: {
     stream: string;

@@ -9,6 +9,7 @@ export type Tone = 'bad' | 'warn' | 'good' | 'accent' | 'plain';
 
 const TONES = new Map<string, Tone>([
   ...['error', 'failing', 'failed', 'deny', 'rejected', 'suspended', 'down'].map((word) => [word, 'bad'] as const),
+  ['stream is off', 'bad'],
   ...['warning', 'disabled', 'tripped', 'rebuilding', 'pending'].map((word) => [word, 'warn'] as const),
   ...['ok', 'active', 'approved', 'running', 'live', 'added'].map((word) => [word, 'good'] as const),
   ...['open', 'shadow', 'info'].map((word) => [word, 'accent'] as const),

@@ -143,8 +143,8 @@ export function Why({ alert }: { alert: Alert }) {
           Of its {count(alert.events)} events, this is the one with the highest score.
         </p>
       )}
-      {reasons.map(({ rule, points, text, rollout }) => (
-        <div key={rule} className="fired">
+      {reasons.map(({ rule, points, text, rollout }, index) => (
+        <div key={`${rule} ${index}`} className="fired">
           <h3>
             {tunable(rule) ? (
               <Link to={tuneUrl(alert, rule)} title="Tune this rule">
@@ -154,7 +154,7 @@ export function Why({ alert }: { alert: Alert }) {
               rule
             )}
             {rollout && <Badge>{rollout}% rollout</Badge>}
-            {points && (
+            {points && (alert.event_key || points !== '0') && (
               <span className="end">
                 {Number(points) > 0 && '+'}
                 {points}

@@ -1,6 +1,6 @@
 // The rules of a stream and how well they do, its features, its versions, and the packs that it can get.
 
-import { RULE_ROUTES, useRoute, useSlowRoute } from '../../api/queries';
+import { RULE_ROUTES, useProtectionCauses, useRoute, useSlowRoute } from '../../api/queries';
 import type { Alarm, Rule, Stream } from '../../api/rows';
 import { cannotConfigure, useViewer } from '../../api/viewer';
 import { capitalise, count, daysUntil, intervalText, money, percent } from '../../lib/format';
@@ -29,18 +29,26 @@ function Sparkline({ values }: { values: number[] }) {
   );
 }
 
-function RuleName({ rule }: { rule: Rule }) {
+/** A rule's name and state.  An active rule that cannot do its work says so, and why. */
+function RuleName({ stream, rule }: { stream: string; rule: Rule }) {
+  const causes = useProtectionCauses().filter((cause) => cause.stream === stream && rule.status === 'active');
+  const own = causes.find((cause) => cause.name === 'rule' && cause.object === rule.rule);
+  const isOff = causes.some((cause) => cause.state === 'off' && cause.object === null);
+
   return (
-    <span className="row wrap">
-      <Link to={changedUrl({ rule: rule.rule })}>
-        <strong>{rule.rule}</strong>
-      </Link>
-      <Status is={rule.suspended_at ? 'suspended' : rule.status} />
-      {rule.tripped_at && <Status is="tripped" />}
-      {rule.rollout !== '100' && <Badge>{rule.rollout}% rollout</Badge>}
-      {rule.decision && <Badge>decides {rule.decision}</Badge>}
-      {rule.wait && <Badge>waits {intervalText(rule.wait)}</Badge>}
-    </span>
+    <>
+      <span className="row wrap">
+        <Link to={changedUrl({ rule: rule.rule })}>
+          <strong>{rule.rule}</strong>
+        </Link>
+        <Status is={rule.suspended_at ? 'suspended' : own ? 'failing' : isOff ? 'stream is off' : rule.status} />
+        {rule.tripped_at && <Status is="tripped" />}
+        {rule.rollout !== '100' && <Badge>{rule.rollout}% rollout</Badge>}
+        {rule.decision && <Badge>decides {rule.decision}</Badge>}
+        {rule.wait && <Badge>waits {intervalText(rule.wait)}</Badge>}
+      </span>
+      {own && <p className="muted">{capitalise(own.cause)}</p>}
+    </>
   );
 }
 
@@ -105,7 +113,7 @@ function RuleList({ stream }: { stream: Stream }) {
                   kind: 'wide',
                   cell: (rule) => (
                     <div className="rule">
-                      <RuleName rule={rule} />
+                      <RuleName stream={stream.stream} rule={rule} />
                       <Condition stream={stream.stream} text={rule.condition} />
                       {rule.former_condition && (
                         <p className="muted">
