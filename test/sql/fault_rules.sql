@@ -291,7 +291,7 @@ SELECT risk_alert.alter_stream('faulty', review_at => 20);
 INSERT INTO pay VALUES (2202, 1, 250, '2026-01-01 10:18Z');
 INSERT INTO pay_too VALUES (3, 70, 70, 40, '2026-01-01Z');
 SELECT * FROM scored(2201);
-RESET client_min_messages;
+SET client_min_messages = warning;
 SELECT risk_alert.risk_score('faulty', '{"id": 9, "card": 1, "amount": 250, "at": "2026-01-01Z"}');
 SELECT risk_alert.drop_rule('faulty', 'folds');
 SELECT risk_alert.unwatch('pay_too');

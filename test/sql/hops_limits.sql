@@ -45,7 +45,7 @@ SELECT risk_alert.drain();
 SELECT count(risk_alert.drop_rule('moves', 'r' || n)) FROM generate_series(2, 4) n;
 
 -- A screen leaves the searches of shadow rules and models to the worker, which adds them to the alerts.
---  The function tells who searches.
+-- The function tells who searches.
 CREATE FUNCTION traced(amount int) RETURNS bool LANGUAGE plpgsql IMMUTABLE
     AS $$ BEGIN RAISE NOTICE 'searching'; RETURN true; END $$;
 SELECT risk_alert.alter_feature('moves', 'cy', aggregate => 'hops(payee, event.payer, 4)', filter => 'traced(amount)');

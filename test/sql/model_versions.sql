@@ -90,7 +90,7 @@ RESET risk_alert.require_approval;
 TABLE mv_now;
 SELECT risk_alert.alter_feature('mv', 'spent', aggregate => 'max(at)');
 
--- claim: who makes a version active doesn't become its owner, unless that is gone
+-- claim: who makes a version active doesn't become its owner, and it keeps working when that is gone
 SELECT risk_alert.alter_model('mv', 'm', 3, 'active');
 SELECT owner FROM risk_alert.models WHERE status = 'active';
 SELECT risk_alert.drop_feature('mv', 'spent');
@@ -115,7 +115,7 @@ SELECT risk_alert.load_model('mv', 'm', :'by_x', inputs => ARRAY[$$in_list('mv',
 SELECT risk_alert.drop_list('mv');
 SELECT lists FROM risk_alert_internal._current_rule_set('mv');
 
--- claim: rules that a slow version has had suspended run again with the next one
+-- claim: a slow version suspends only shadow rules, and they run again with the next one
 ALTER SYSTEM SET risk_alert.rule_error_limit = 2;
 SELECT pg_reload_conf();
 SELECT count(pg_terminate_backend(pid, 60000)) >= 0 FROM pg_stat_activity
@@ -127,7 +127,7 @@ BEGIN
 END $$;
 SELECT risk_alert.load_model('mv', 'm', :'by_x', inputs => '{mv_hangs(x)}');
 SELECT risk_alert.drop_list('mv');
-SELECT risk_alert.create_rule('mv', 'sure', 'm > 0.9');
+SELECT risk_alert.create_rule('mv', 'sure', 'm > 0.9', status => 'shadow');
 INSERT INTO mv (id, x) SELECT n, 0 FROM generate_series(1000, 1004) n;
 SELECT risk_alert.drain();
 SELECT count(suspended_at) FROM risk_alert.rules WHERE stream = 'mv';

@@ -51,22 +51,30 @@ INSERT INTO ow_pay VALUES (1, 1, 1, 2000, '2026-01-01 10:00Z');
 SELECT risk_alert.drain();
 SELECT * FROM raised;
 
--- claim: a right that the owner of a rule or a feature has lost is named with what gives it back
+-- claim: the owner of a rule or a feature needs no SELECT any more; a lost EXECUTE is named with what gives it back
 REVOKE EXECUTE ON FUNCTION large FROM ow_writer;
 REVOKE SELECT ON ow_pay FROM ow_writer;
 SELECT * FROM finding ORDER BY name, object;
 SELECT remedied(current_user);
 
--- claim: rules and features of a role that is dropped become those of who writes them again
+-- claim: a role is not dropped while a rule calls a function as it; REASSIGN OWNED needs an heir who may call that
+\set SHOW_CONTEXT never
+DROP ROLE ow_writer;
+REASSIGN OWNED BY ow_writer TO ow_keeper;
 REASSIGN OWNED BY ow_writer TO ow_heir;
 DROP OWNED BY ow_writer;
 DROP ROLE ow_writer;
+SELECT count(*) FROM finding;
+SELECT rule, owner FROM risk_alert.rules WHERE stream = 'ow_pay';
+
+-- claim: without an owner, as after an update from 0.3, only what calls a function stops, until somebody writes it again
+UPDATE risk_alert.rule SET owner = 4294967295::oid WHERE owner = 'ow_heir'::regrole;
+UPDATE risk_alert.feature SET owner = 4294967295::oid WHERE owner = 'ow_heir'::regrole;
+SELECT risk_alert.alter_stream('ow_pay');
 SELECT * FROM finding ORDER BY name, object;
-\set SHOW_CONTEXT never
-SELECT risk_alert.alter_rule('ow_pay', 'it''s large', reason => 'large');
 SELECT risk_alert.create_feature('ow_pay', 'n', 'card', 'count(*)', '1 hour');
 SELECT remedied('ow_heir');
-SELECT feature, owner FROM risk_alert.features WHERE stream = 'ow_pay' ORDER BY feature;
+SELECT feature, owner FROM risk_alert.features WHERE stream = 'ow_pay' AND feature = 'n';
 SELECT rule, owner FROM risk_alert.rules WHERE stream = 'ow_pay';
 INSERT INTO ow_pay VALUES (2, 1, 1, 2000, '2026-01-01 11:00Z');
 SELECT risk_alert.drain();

@@ -101,8 +101,8 @@ GRANT SELECT ON su_pay TO ra_setup_owner;
 SET ROLE ra_setup_owner;
 SELECT risk_alert.create_rule('su_pay', 'owned', 'amount > 5', points => 1);
 RESET ROLE;
+-- a rule needs neither its author's privileges nor the author
 REVOKE SELECT ON su_pay FROM ra_setup_owner;
-SELECT detail FROM risk_alert.check_setup() WHERE object = 'su_pay.owned';
 DROP ROLE ra_setup_owner;
 SELECT detail FROM risk_alert.check_setup() WHERE object = 'su_pay.owned';
 SELECT risk_alert.drop_rule('su_pay', 'owned');

@@ -244,11 +244,8 @@ BEGIN
             ON d.name = n.name
          WHERE a.features -> n.name IS DISTINCT FROM shown_again.features -> n.name
            AND (n.name <> '_missing_nodes' OR d.name IS NOT NULL)
-           -- a screen omits the searches that no active rule needs, and the models that read them
-           AND (a.features ? n.name
-                OR (pg_catalog.starts_with(d.aggregate, 'hops(')
-                    OR definition -> 'models' @> pg_catalog.jsonb_build_array(
-                           pg_catalog.jsonb_build_object('name', n.name))) IS NOT TRUE)
+           -- a screen computes only what active rules read, and the worker may not have added the rest
+           AND (a.features ? n.name OR NOT screened)
          ORDER BY n.name
     LOOP
         features_differ := true;

@@ -95,6 +95,12 @@ DECLARE
      'entity_lists() entity_snoozes() _entity_column() _matching_entries() _unmapped()
       _list_spellings() _list_compared() _equal_texts() _invalid_texts()'],
 
+    -- protection
+    ['risk_alert_admin', 'accept_cause() _accept_cause()'],
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_monitor',
+     'protection protection_causes _protection()'],
+    ['pg_database_owner', 'accepted_cause known_table'],
+
     -- alarms
     ['risk_alert_admin', 'set_rule_alarm() set_null_alarm() set_list_alarm()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'alarms'],

@@ -1,6 +1,7 @@
 -- check_setup(): can a stream's references be read, and are their tables' changes reported?
 
-CREATE FUNCTION risk_alert_internal._check_references(s risk_alert.stream, sees_values bool)
+-- "problems" comes from _check_rules()
+CREATE FUNCTION risk_alert_internal._check_references(s risk_alert.stream, problems jsonb)
     RETURNS SETOF risk_alert_internal._finding
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -8,27 +9,18 @@ AS $$
 DECLARE
     r risk_alert.reference;
     fullname text;
-    problem text;
-    remedy text;
+    problem jsonb;
 BEGIN
     FOR r IN SELECT * FROM risk_alert.reference t WHERE t.stream_id = s.stream_id ORDER BY t.name LOOP
         fullname := risk_alert_internal._qualified(r.relation);
-        problem := CASE WHEN fullname IS NULL THEN 'Its table no longer exists.'
-                        WHEN NOT risk_alert_internal._role_exists(r.owner) THEN 'Its owner no longer exists.' END;
-        remedy := format('SELECT risk_alert.create_reference(%L, %L, %L, %L, %L, %L)', s.name, quote_ident(r.name),
-                         COALESCE(fullname, 'new_table'), r.match, r.order_by, quote_ident(r.valid_from));
-        IF problem IS NULL THEN
-            BEGIN
-                PERFORM risk_alert_internal._check_reference(s.stream_id, r.name, r.relation, r.match, r.order_by,
-                                                             quote_ident(r.valid_from), 'pg_catalog', r.owner);
-            EXCEPTION WHEN OTHERS THEN
-                GET STACKED DIAGNOSTICS remedy = PG_EXCEPTION_HINT;
-                problem := CASE WHEN sees_values THEN SQLERRM ELSE 'SQLSTATE ' || SQLSTATE END;
-            END;
-        END IF;
+        problem := problems -> ('reference ' || r.name);
         IF problem IS NOT NULL THEN
-            RETURN NEXT ROW('reference', 'error', format('%s.%s', s.name, r.name), 'a reference cannot be read', problem,
-                COALESCE(NULLIF(remedy, ''), 'Repair what it uses, or drop it and create it again.')
+            RETURN NEXT ROW('reference', 'error', format('%s.%s', s.name, r.name), 'a reference cannot be read',
+                CASE WHEN fullname IS NULL THEN 'Its table no longer exists.' ELSE problem ->> 'detail' END,
+                CASE WHEN fullname IS NULL OR NOT risk_alert_internal._role_exists(r.owner)
+                     THEN format('SELECT risk_alert.create_reference(%L, %L, %L, %L, %L, %L)', s.name, quote_ident(r.name),
+                                 COALESCE(fullname, 'new_table'), r.match, r.order_by, quote_ident(r.valid_from))
+                     ELSE COALESCE(problem ->> 'remedy', 'Repair what it uses, or drop it and create it again.') END
                 )::risk_alert_internal._finding;
         ELSIF EXISTS (SELECT FROM pg_trigger g
                        WHERE g.tgrelid = r.relation AND g.tgname = 'risk_alert_reference' AND g.tgenabled = 'O') THEN
@@ -41,6 +33,6 @@ BEGIN
     END LOOP;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._check_references(risk_alert.stream, bool) IS
+COMMENT ON FUNCTION risk_alert_internal._check_references(risk_alert.stream, jsonb) IS
     'internal: findings about a stream''s references';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_references(risk_alert.stream, bool) FROM PUBLIC;
+REVOKE ALL ON FUNCTION risk_alert_internal._check_references(risk_alert.stream, jsonb) FROM PUBLIC;

@@ -190,8 +190,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._fails(text, bool) IS 'internal: the error of a check, or NULL';
 REVOKE ALL ON FUNCTION risk_alert_internal._fails(text, bool) FROM PUBLIC;
 
--- The entity, amount and label of a stream, and the entities and former conditions of its rules.  Only a former
--- condition has an owner; the others are checked with the privileges of the extension's owner.
+-- The entity, amount and label of a stream, and the entities of its rules.  They have no owner, and are checked with
+-- the privileges of the extension's owner.
 CREATE FUNCTION risk_alert_internal._check_options(s risk_alert.stream, sees_values bool)
     RETURNS SETOF risk_alert_internal._finding
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -212,26 +212,20 @@ BEGIN
                risk_alert_internal._fails(c.call, sees_values) problem
          WHERE o.stream_id = s.stream_id AND problem IS NOT NULL;
     RETURN QUERY
-        SELECT 'rule', 'error', format('%s.%s', s.name, r.name), format('a rule''s %s cannot be used', c.part), problem,
-               format('SELECT risk_alert.alter_rule(%L, %L, %s', s.name, r.name, c.remedy)
+        SELECT 'rule', 'error', format('%s.%s', s.name, r.name), 'a rule''s entity cannot be used', problem,
+               format('SELECT risk_alert.alter_rule(%L, %L, entity => '''') -- or give it another one', s.name, r.name)
           FROM risk_alert.rule r,
-               LATERAL (VALUES ('entity', 'entity => '''') -- or give it another one',
-                                format('_check_entity(%s, %L, %s)', s.stream_id, risk_alert_internal._column_list(r.entity), me)),
-                               ('former condition', 'rollout => 100) -- this gives all entities the new condition',
-                                format('_check_condition(%s, %L, ''pg_catalog'', %L)', s.stream_id, r.former_condition,
-                                       r.former_owner::oid))
-                       ) c (part, remedy, call),
-               risk_alert_internal._fails(c.call, sees_values) problem
-         WHERE r.stream_id = s.stream_id AND r.status <> 'retired' AND num_nonnulls(r.entity, r.former_condition) > 0
-           AND problem IS NOT NULL
-         ORDER BY r.name, c.part;
+               risk_alert_internal._fails(format('_check_entity(%s, %L, %s)', s.stream_id,
+                                                 risk_alert_internal._column_list(r.entity), me), sees_values) problem
+         WHERE r.stream_id = s.stream_id AND r.status <> 'retired' AND r.entity IS NOT NULL AND problem IS NOT NULL
+         ORDER BY r.name;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_options(risk_alert.stream, bool) IS
-    'internal: findings about entities, amounts, labels and former conditions';
+    'internal: findings about entities, amounts and labels';
 REVOKE ALL ON FUNCTION risk_alert_internal._check_options(risk_alert.stream, bool) FROM PUBLIC;
 
--- A stream's features and rules: can each be evaluated, by its owner?  _check_streams() keeps from
+-- A stream's features and rules: can each be evaluated?  _check_streams() keeps from
 -- those who don't see values what findings say about thresholds, and all remediations but indexes.
 CREATE FUNCTION risk_alert_internal._check_rules(s risk_alert.stream, sees_values bool)
     RETURNS SETOF risk_alert_internal._finding
@@ -240,47 +234,24 @@ CREATE FUNCTION risk_alert_internal._check_rules(s risk_alert.stream, sees_value
 AS $$
 DECLARE
     r record;
-    problem text;
-    remedy text;            -- a right that is missing
-    lost name[] := '{}';    -- features that cannot be computed, and take their rules with them
+    -- by kind and name: why it cannot be loaded, and the GRANT that is missing
+    problems CONSTANT jsonb := (
+        SELECT jsonb_object_agg(p.kind || ' ' || p.name, jsonb_build_object(
+                   'detail', CASE WHEN sees_values THEN p.message ELSE 'SQLSTATE ' || p.code END,
+                   'remedy', CASE WHEN p.code = '42501' THEN NULLIF(p.hint, '') END))
+          FROM risk_alert_internal._load_problems(s.stream_id) p);
+    problem jsonb;
     broken text[] := '{}';
     reachable bigint;
 BEGIN
-    RETURN QUERY SELECT * FROM risk_alert_internal._check_references(s, sees_values);
+    RETURN QUERY SELECT * FROM risk_alert_internal._check_references(s, problems);
     RETURN QUERY SELECT * FROM risk_alert_internal._check_options(s, sees_values);
     FOR r IN
         SELECT f.*, t.relation, t.event_time
           FROM risk_alert.feature f LEFT JOIN risk_alert.stream t ON t.stream_id = COALESCE(f.source_id, f.stream_id)
          WHERE f.stream_id = s.stream_id ORDER BY f.name
     LOOP
-        problem := NULL;
-        remedy := NULL;
-        IF NOT risk_alert_internal._role_exists(r.owner) THEN
-            problem := 'Its owner no longer exists.';
-            SELECT risk_alert_internal._take_feature(s.name, f) INTO remedy
-              FROM risk_alert.feature f WHERE f.feature_id = r.feature_id;
-        ELSE
-            BEGIN
-                PERFORM risk_alert_internal._check_feature(s.stream_id, risk_alert_internal._entity_text(r.entity, r.entity_sql),
-                            risk_alert_internal._entity_text(r.lookup, r.lookup_sql),
-                            risk_alert_internal._aggregate(r.function, r.value),
-                            r.filter, r.within, 'pg_catalog', r.owner, r.source_id, r.last);
-            EXCEPTION
-                WHEN insufficient_privilege THEN
-                    GET STACKED DIAGNOSTICS remedy = PG_EXCEPTION_HINT;
-                    problem := CASE WHEN sees_values THEN SQLERRM ELSE 'SQLSTATE ' || SQLSTATE END;
-                WHEN OTHERS THEN
-                    problem := CASE WHEN sees_values THEN SQLERRM ELSE 'SQLSTATE ' || SQLSTATE END;
-            END;
-        END IF;
-        IF problem IS NULL AND r.source_id IS NOT NULL THEN
-            SELECT format('Reference "%s" of its source cannot be read.', t.name) INTO problem
-              FROM risk_alert.feature f JOIN risk_alert.stream source ON source.stream_id = f.source_id
-              JOIN risk_alert.reference t ON t.stream_id = source.stream_id,
-                   risk_alert_internal._check_references(source, false) c (name, level, object, description)
-             WHERE f.feature_id = r.feature_id AND risk_alert_internal._feature_uses_reference(f, t)
-               AND c.object = format('%s.%s', source.name, t.name) AND c.description = 'a reference cannot be read';
-        END IF;
+        problem := problems -> ('feature ' || r.name);
         RETURN QUERY
             SELECT 'feature', 'warning', format('%s.%s', s.name, r.name), 'a feature can miss refused attempts',
                    format('Refused rows keep at most 1,000 bytes of column %I. A longer value counts as NULL.', a.attname),
@@ -292,11 +263,12 @@ BEGIN
                    ~ ('(?<![[:alnum:]_])' || risk_alert_internal._regexp_quote(quote_ident(a.attname)) || '(?![[:alnum:]_(])')
              ORDER BY a.attnum;
         IF problem IS NOT NULL THEN
-            lost := lost || r.name;
-            RETURN NEXT ROW('feature', 'error', pg_catalog.format('%s.%s', s.name, r.name), 'a feature cannot be computed',
-                problem, COALESCE(NULLIF(remedy, ''),
-                                  'Put right what it uses, or drop it and create it anew.')
-                )::risk_alert_internal._finding;
+            RETURN QUERY
+                SELECT 'feature', 'error', format('%s.%s', s.name, r.name), 'a feature cannot be computed',
+                       problem ->> 'detail',
+                       CASE WHEN NOT risk_alert_internal._role_exists(f.owner) THEN risk_alert_internal._take_feature(s.name, f)
+                            ELSE COALESCE(problem ->> 'remedy', 'Put right what it uses, or drop it and create it anew.') END
+                  FROM risk_alert.feature f WHERE f.feature_id = r.feature_id;
         ELSIF r.counts = 'refused' THEN
             RETURN NEXT ROW('index', 'ok', pg_catalog.format('%s.%s', s.name, r.name), 'an index finds the entity''s events',
                 'risk_alert.refused_event', NULL)::risk_alert_internal._finding;
@@ -321,10 +293,7 @@ BEGIN
         END IF;
     END LOOP;
 
-    FOR r IN SELECT * FROM risk_alert_internal._check_models(s, sees_values, lost) LOOP
-        lost := lost || r.lost;
-        RETURN NEXT r.finding;
-    END LOOP;
+    RETURN QUERY SELECT * FROM risk_alert_internal._check_models(s, problems);
 
     FOR r IN
         SELECT u.*, st.errors, st.errors_in_row, st.last_error, st.last_error_at,
@@ -338,33 +307,22 @@ BEGIN
             r.suspended_for := r.suspended_for_plain;
             r.last_error := r.last_error_plain;
         END IF;
-        problem := NULL;
-        remedy := NULL;
-        IF NOT risk_alert_internal._role_exists(r.owner) THEN
-            problem := 'Its owner no longer exists.';
-            remedy := risk_alert_internal._take_rule(s.name, r.name, r.condition);
-        ELSE
-            BEGIN
-                PERFORM risk_alert_internal._check_condition(s.stream_id, r.condition, 'pg_catalog', r.owner);
-                PERFORM risk_alert_internal._check_reason(s.stream_id, r.reason, r.owner);
-                SELECT pg_catalog.format('Feature "%s" cannot be computed.', f) INTO problem
-                  FROM pg_catalog.unnest(lost) f
-                 WHERE risk_alert_internal._uses_feature(s.stream_id, f, r.condition, r.reason, r.owner)
-                    OR risk_alert_internal._uses_feature(s.stream_id, f, r.former_condition, '', r.former_owner) LIMIT 1;
-            EXCEPTION
-                WHEN insufficient_privilege THEN
-                    GET STACKED DIAGNOSTICS remedy = PG_EXCEPTION_HINT;
-                    problem := CASE WHEN sees_values THEN SQLERRM ELSE 'SQLSTATE ' || SQLSTATE END;
-                WHEN OTHERS THEN
-                    problem := CASE WHEN sees_values THEN SQLERRM ELSE 'SQLSTATE ' || SQLSTATE END;
-            END;
+        problem := problems -> ('former condition of rule ' || r.name);
+        IF problem IS NOT NULL THEN
+            RETURN NEXT ROW('rule', 'error', format('%s.%s', s.name, r.name), 'a rule''s former condition cannot be used',
+                problem ->> 'detail',
+                format('SELECT risk_alert.alter_rule(%L, %L, rollout => 100) -- this gives all entities the new condition',
+                       s.name, r.name))::risk_alert_internal._finding;
         END IF;
+        problem := problems -> ('rule ' || r.name);
         IF problem IS NOT NULL THEN
             broken := broken || r.name;
             RETURN NEXT ROW('rule', CASE r.status WHEN 'draft' THEN 'warning' ELSE 'error' END,
-                pg_catalog.format('%s.%s', s.name, r.name), 'a rule cannot be evaluated', problem,
-                COALESCE(NULLIF(remedy, ''), 'Put right what it uses, or correct its condition '
-                                             'with risk_alert.alter_rule().')
+                pg_catalog.format('%s.%s', s.name, r.name), 'a rule cannot be evaluated', problem ->> 'detail',
+                CASE WHEN NOT risk_alert_internal._role_exists(r.owner)
+                     THEN risk_alert_internal._take_rule(s.name, r.name, r.condition)
+                     ELSE COALESCE(problem ->> 'remedy',
+                                   'Put right what it uses, or correct its condition with risk_alert.alter_rule().') END
                 )::risk_alert_internal._finding;
         ELSIF pg_catalog.strpos(r.conditions, 'in_list') > 0 AND risk_alert_internal._missing_lists(r.conditions) IS NOT NULL THEN
             broken := broken || r.name;

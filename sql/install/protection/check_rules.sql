@@ -97,10 +97,21 @@ BEGIN
          WHERE CASE WHEN e.failed_at > (SELECT v.made_at FROM risk_alert.rule_set v
                                          WHERE v.stream_id = s.stream_id AND v.version = s.version)
                     THEN risk_alert_internal._rules_read(s.stream_id, f.name) END;
+
+    -- The worker does not see a screen's timeouts, nor the failures for rows that were refused
+    RETURN QUERY
+        SELECT s.stream_id, 'screen_failure', NULL, 'degraded', 'warning', 'the screen could not evaluate all rules',
+               CASE WHEN risk_alert_internal._sees_values(s.relation, reader) THEN c.last_error ELSE c.last_error_plain END,
+               format('SELECT failed, timed_out, last_error, last_error_at FROM risk_alert.stat_screen WHERE stream = %L',
+                      s.name)
+          FROM risk_alert_internal._screen_status() c JOIN risk_alert.stream s USING (stream_id)
+         WHERE c.last_error_at > recently
+           AND c.last_error_at > (SELECT v.made_at FROM risk_alert.rule_set v
+                                   WHERE v.stream_id = s.stream_id AND v.version = s.version);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._failure_problems(name) IS
-    'internal: active rules and their features that fail in the worker';
+    'internal: active rules and their features that have failed lately, in the worker or in a screen';
 REVOKE ALL ON FUNCTION risk_alert_internal._failure_problems(name) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._challenge_problems() RETURNS SETOF risk_alert_internal._problem

@@ -51,7 +51,6 @@ static bool load_stream(Loaded *loaded);
 static bool met_lock(const RaRuleSet *rs);
 static List *add_tables(List *relids, const RaFeatureSet *fs);
 static List *add_problem(List *problems, const char *rule, const char *error, int errcode);
-static int	find_errcode(const RaRuleSet *rs, const RaRule *rule);
 static void table_changed(Oid relid);
 static void object_changed(int cacheid, uint32 hash);
 
@@ -144,7 +143,7 @@ load_stream(Loaded *loaded)
 		const RaRule *rule = &rs->rules[i];
 
 		if (rule->status == RA_RULE_ACTIVE && rule->error != NULL)
-			loaded->problems = add_problem(loaded->problems, rule->expr.name, rule->error, find_errcode(rs, rule));
+			loaded->problems = add_problem(loaded->problems, rule->expr.name, rule->error, rule->errcode);
 	}
 	MemoryContextSwitchTo(caller);
 	MemoryContextDelete(rs->fs.cxt);
@@ -185,18 +184,6 @@ add_problem(List *problems, const char *rule, const char *error, int errcode)
 
 	*problem = (RaProblem) {"rule", rule != NULL ? pstrdup(rule) : NULL, pstrdup(error), errcode};
 	return lappend(problems, problem);
-}
-
-/* Return the SQLSTATE of a rule's error */
-static int
-find_errcode(const RaRuleSet *rs, const RaRule *rule)
-{
-	for (int i = 0; i < rs->nproblems; i++)
-	{
-		if (strcmp(rs->problems[i].name, rule->expr.name) == 0 && strcmp(rs->problems[i].error, rule->error) == 0)
-			return rs->problems[i].errcode;
-	}
-	return ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE;
 }
 
 /* Invalidate the streams that read a table.  One with problems may miss any table. */

@@ -92,8 +92,8 @@ SET ROLE leaver;
 SELECT risk_alert.create_reference('STREAM', 'm', 'merchants', 'm.id = event.merchant');
 SELECT risk_alert.create_feature('STREAM', 'spent', entity => 'card', within => '1 day',
                                  aggregate => $$sum((payload ->> 'amount')::numeric)$$);
-SELECT risk_alert.load_model('STREAM', 'model', '{"intercept": -50, "coefficients": [1]}', format => 'logistic',
-                             inputs => '{risk}', points => 100);
+SELECT risk_alert.load_model('STREAM', 'model', '{"features": ["risk"], "coef": {"risk": 1}, "intercept": -50}',
+                             points => 100);
 SELECT risk_alert.create_rule('STREAM', 'large', 'amount > 9000', points => 100);
 SELECT risk_alert.create_rule('STREAM', 'limit', 'spent > 1000', points => 100);
 SELECT risk_alert.create_rule('STREAM', 'merchant', 'm.blocked', decision => 'deny');
@@ -142,7 +142,7 @@ sub pay
 
 sub connect_payer
 {
-	my $session = Session->new($node, 'postgres');
+	my $session = session($node);
 
 	$session->query_safe("SET client_min_messages = error; SET application_name = 'payer'");
 	return $session;
@@ -192,7 +192,7 @@ sub try_disturbance
 	ask($_) for @{ $disturbance->{once} };
 	if (@{ $disturbance->{hold} })
 	{
-		$holder = Session->new($node, 'postgres');
+		$holder = session($node);
 		$holder->query_safe('BEGIN; ' . for_each_mode(@{ $disturbance->{hold} }));
 	}
 	for my $what (@{ $disturbance->{process} })
