@@ -69,6 +69,9 @@
 /* workers on their way up or out at any time: leave some to other people */
 #define MAX_IN_FLIGHT 4
 
+/* how often to check whether one of them is up, while other databases wait for their turn */
+#define IN_FLIGHT_POLL_MS 50
+
 typedef struct KnownDatabase
 {
 	Oid			dboid;
@@ -627,7 +630,7 @@ make_room(const char *datname)
 
 /*
  * How long to sleep, unless somebody sets the latch: until the next restart is
- * due.  What waits for other workers to come up first will be told by them.
+ * due.  A worker does not set the latch when it has come up, so that is polled.
  */
 static long
 time_to_sleep(TimestampTz now)
@@ -664,7 +667,7 @@ time_to_sleep(TimestampTz now)
 	if (!waiting)
 		starved_reported = false;
 	if (waiting && full)
-		return LAUNCHER_INTERVAL_MS;
+		return IN_FLIGHT_POLL_MS;
 	ms = TimestampDifferenceMilliseconds(now, next);
 	return Max(Min(ms, LAUNCHER_INTERVAL_MS), 10);
 }
