@@ -108,7 +108,7 @@ ra_hops_compute(RaFeatureSet *fs, const RaWindowAccess *look, int lookup_no)
 	else if (!no_start && !no_target)
 	{
 		search.target = ra_entity_id_of(&search.entity->columns, &target).hash;
-		hops = find_chain(&search, start, ra_feature_lower(&fs->features[f], look->row->time));
+		hops = find_chain(&search, start, ra_look_lower(look, &fs->features[f], look->row->time));
 	}
 	fs->values->tts_values[f] = Int32GetDatum(hops);
 	fs->values->tts_isnull[f] = hops == 0;

@@ -380,6 +380,16 @@ ra_feature_lower(const RaFeature *feature, int64 time)
 }
 
 int64
+ra_look_lower(const RaWindowAccess *look, const RaFeature *feature, int64 end)
+{
+	int64		lower = feature_bound(feature, look->row->time, end);
+
+	if (unlikely(look->closed_at != NULL) && lower == *look->closed_at && feature->zone == NULL)
+		return lower - 1;
+	return lower;
+}
+
+int64
 ra_look_upper(const RaWindowAccess *look, const RaEntity *entity)
 {
 	int64		reach;
@@ -410,7 +420,7 @@ features_bounds(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, 
 
 		if (!ra_look_wants(look, f))
 			continue;
-		lower[f] = feature_bound(&fs->features[f], time, end);
+		lower[f] = ra_look_lower(look, &fs->features[f], end);
 		if (look->restart != NULL)
 			lower[f] = Max(lower[f], *look->restart);
 		least = Min(least, lower[f]);

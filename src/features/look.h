@@ -95,6 +95,9 @@ typedef struct RaWindowAccess
 	bool		foreign;		/* the event is of another stream, and "row" has only its time */
 	RaRowFilter filter;			/* then, which of the table's rows count; NULL means all */
 
+	/* Unless NULL, a window that begins exactly at this time includes the rows of that time */
+	const int64 *closed_at;
+
 	/* The remaining fields are set only for a row that is about to be stored. */
 	const RaRow *replaced;		/* its stored version, which does not count; or NULL */
 	const Bitmapset *omitted;	/* features with hops() whose search is left to the worker */
@@ -140,6 +143,9 @@ extern int64 ra_look_upper(const RaWindowAccess *look, const RaEntity *entity);
 
 /* The exclusive lower bound of the window of a feature without a delay, for an event at "time" */
 extern int64 ra_feature_lower(const RaFeature *feature, int64 time);
+
+/* The same for a window that ends at "end", with regard to look->closed_at */
+extern int64 ra_look_lower(const RaWindowAccess *look, const RaFeature *feature, int64 end);
 
 /* Allocate raw results for all features of fs in the current memory context */
 extern RaFeatureResult *ra_feature_results(const RaFeatureSet *fs);

@@ -188,6 +188,7 @@ ra_source_compute(RaFeatureSet *fs, const RaWindowAccess *outer, int lookup_no, 
 		.snapshot = outer_snapshot,
 		.filter = outer->sources != NULL && outer->sources->arrival_of != NULL ? had_arrived : NULL,
 		.all_peers = true,
+		.closed_at = outer->closed_at,
 		.make = make_window,
 		.arg = &reading
 	};

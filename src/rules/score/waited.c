@@ -5,6 +5,9 @@
  * Windows end at the event's time plus the wait.  In them the event is a stored row like any other,
  * except for hops() and for features that leave out the current event.  Conditions and references
  * still see the event's own time.
+ *
+ * A window that is as long as the wait begins exactly at the event.  It includes the other rows of
+ * that time, since a follow-up in the event's transaction has it, but never the event itself.
  */
 #include "postgres.h"
 
@@ -29,10 +32,12 @@ static bool *wanted_features(const RaRuleSet *rs, int64 wait, bool all);
 static void compute_features(RaFeatureSet *fs, const RaWindowAccess *look, const bool *wanted);
 static void compute_part(const RaWindowAccess *look, int l, const bool *wanted, bool without_event,
 						 RaFeatureResult *results);
-static void choose_windows(RaWindowAccess *look, bool without_event);
+static void choose_windows(RaWindowAccess *look, int l, bool without_event);
 static void begin_nested(RaWindowAccess *look, int feature);
 static void limit_first_seen(RaWindowAccess *look, int l);
 static bool must_leave_out(const RaWindowAccess *look, const RaFeature *feature);
+static bool holds_event(const RaWindowAccess *look, int l);
+static bool is_alone(const Looking *looking, int entity);
 static Snapshot given_snapshot(const RaWindowAccess *look);
 static RaWindow *make_window(const RaWindowAccess *look, int lookup, int64 needed);
 static RaWindow *read_lacking(const RaWindowAccess *look, int lookup, RaLack *lack);
@@ -140,18 +145,22 @@ compute_part(const RaWindowAccess *look, int l, const bool *wanted, bool without
 	if (!any)
 		return;
 	part.only = only;
-	choose_windows(&part, without_event);
+	choose_windows(&part, l, without_event);
 	if (without_event)
 		limit_first_seen(&part, l);
 	ra_lookup_compute(fs, &part, l, results);
 }
 
-/* Cached windows contain the event, so they serve only features that count it */
+/*
+ * Choose the windows for features of a lookup.  Cached ones contain the event, so they serve only
+ * features that count it or that can begin after its time.
+ */
 static void
-choose_windows(RaWindowAccess *look, bool without_event)
+choose_windows(RaWindowAccess *look, int l, bool without_event)
 {
 	const Looking *looking = look->arg;
 
+	look->closed_at = without_event || !holds_event(look, l) ? &looking->row->time : NULL;
 	look->replaced = without_event ? looking->row : NULL;
 	look->instances = !without_event && looking->how->instances != NULL ? looking->how->instances :
 		palloc0(looking->fs->nentities * sizeof(RaInstance));
@@ -164,7 +173,7 @@ begin_nested(RaWindowAccess *look, int feature)
 	const RaFeatureSet *fs = ((const Looking *) look->arg)->fs;
 	bool		without_event = must_leave_out(look, &fs->features[feature]);
 
-	choose_windows(look, without_event);
+	choose_windows(look, fs->features[feature].lookup, without_event);
 	if (without_event)
 		limit_first_seen(look, fs->features[feature].lookup);
 }
@@ -179,8 +188,7 @@ limit_first_seen(RaWindowAccess *look, int l)
 	const Looking *looking = look->arg;
 	int			entity = looking->fs->lookups[l].entity;
 
-	if (looking->fs->entities[entity].spec.earliest > 0 && look->lookups[l].present &&
-		ra_same_entity(look->lookups[l].hash, looking->ids[entity].hash))
+	if (looking->fs->entities[entity].spec.earliest > 0 && holds_event(look, l))
 		look->row = looking->row;
 }
 
@@ -191,12 +199,51 @@ must_leave_out(const RaWindowAccess *look, const RaFeature *feature)
 	const Looking *looking = look->arg;
 	int			entity = looking->fs->lookups[feature->lookup].entity;
 	int64		end = look->row->time - looking->fs->entities[entity].delay;
+	int64		lower = ra_feature_lower(feature, end);
 
 	if (feature->function == RA_AGG_HOPS)
 		return true;
+	if (lower == looking->row->time && feature->zone == NULL)
+		return holds_event(look, feature->lookup) && !is_alone(looking, entity);
 	return (!feature->include_current || feature->function == RA_AGG_LAG ||
 			feature->function == RA_AGG_IS_NEW) &&
-		looking->ids[entity].present && ra_feature_lower(feature, end) < looking->row->time;
+		looking->ids[entity].present && lower < looking->row->time;
+}
+
+/* Does the lookup select a window that the event belongs to? */
+static bool
+holds_event(const RaWindowAccess *look, int l)
+{
+	const Looking *looking = look->arg;
+	int			entity = looking->fs->lookups[l].entity;
+
+	return ra_entity_has_windows(&looking->fs->entities[entity]) && look->lookups[l].present &&
+		looking->ids[entity].present &&
+		ra_same_entity(look->lookups[l].hash, looking->ids[entity].hash);
+}
+
+/*
+ * Does the event's cached window show that no other row has its time?  That saves copying the
+ * window in order to leave the event out.
+ */
+static bool
+is_alone(const Looking *looking, int entity)
+{
+	const RaInstance *instances = looking->how->instances;
+	RaEntityHash hash = looking->ids[entity].hash;
+	const RaRow *row = looking->row;
+	RaWindow   *window;
+	bool		wide;
+	bool		alone;
+
+	if (instances == NULL)
+		return false;
+	window = ra_cache_lock(instances[entity], hash, RA_CACHE_READ, &wide);
+	alone = window != NULL && !wide && window->complete_from < row->time &&
+		ra_window_bound(window, row->time) - ra_window_bound(window, row->time - 1) ==
+		(ra_window_find(window, row->time, row->key) >= 0 ? 1 : 0);
+	ra_cache_unlock(instances[entity], hash);
+	return alone;
 }
 
 static Snapshot
