@@ -112,6 +112,7 @@ int32		ra_at_stream = 0;
 static TimestampTz tick_began;	/* the main lane's tick has all that was committed by then */
 static bool sides_turn;			/* side lanes and the main lane take turns */
 static uint64 drained;			/* drain() calls that the main lane has answered */
+static bool had_side_lanes;		/* when drain() was last to be answered */
 
 static bool dirty;				/* something to write ... */
 static TimestampTz dirty_since; /* ... since then */
@@ -365,7 +366,7 @@ step_main(Step *step)
 
 	if (ra_tick_advance(lane, step->reached))
 	{
-		if (!ra_timers_left())
+		if (!ra_timers_left() && !ra_timers_postponed(tick_began))
 			drained = Max(drained, lane->tick.drain);
 		ra_lane_partial = NULL;
 	}
@@ -722,12 +723,19 @@ flush(RaLane *lane, const RaXidSet *reached, bool gone, bool durable, bool rules
 								 GUC_ACTION_LOCAL, true, 0, false);
 }
 
-/* What side lanes have left may be among what drain() waits for */
+/*
+ * Answer the drain() calls that the main lane has completed, unless side lanes have events left.
+ * The main lane skips the timers of their streams, so after the last of them it completes these
+ * calls once more.
+ */
 static void
 answer_drain(RaDatabase *db)
 {
 	pg_atomic_uint64 *done = &db->shares[ra_my_share].drain_done;
 
+	if (had_side_lanes && ra_side_lanes == NIL)
+		drained = Min(drained, pg_atomic_read_u64(done));
+	had_side_lanes = ra_side_lanes != NIL;
 	if (ra_side_lanes == NIL && drained > pg_atomic_read_u64(done))
 	{
 		pg_atomic_write_u64(done, drained);

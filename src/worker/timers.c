@@ -8,10 +8,17 @@
  * each is evaluated once, also across crashes.  Events also wait for drafts, since a rule's status
  * counts only when the wait ends.
  *
+ * A wait that is new for its stream also applies to stored events.  The change of the rule leaves a
+ * request for that in the same table (see _cover_wait()): a row without a key, whose "waited" is the
+ * negated wait.  It asks for timers for the events after its event_time.  The worker creates them in
+ * portions, in order of time, and advances the request.  Meanwhile it evaluates none of the stream's
+ * timers, since an event whose timer is gone would get another one.
+ *
  * The worker remembers when each stream's next timer is due, and reads the table only then.
  */
 #include "postgres.h"
 
+#include "access/table.h"
 #include "catalog/pg_type.h"
 #include "miscadmin.h"
 #include "utils/array.h"
@@ -20,6 +27,7 @@
 #include "utils/memutils.h"
 
 #include "alerts/rows.h"
+#include "features/columns.h"
 #include "features/eval/trial.h"
 #include "features/load/owner.h"
 #include "features/load/table_rows.h"
@@ -31,6 +39,10 @@
 
 /* Most timers that a transaction evaluates for a stream */
 #define PORTION 1000
+
+/* Stored events that a transaction creates timers for; without an index, each scans the table */
+#define COVER_PORTION 10000
+#define COVER_PORTION_UNINDEXED 100000
 
 /* Pause before due timers are tried again, if their stream was held up or had an error */
 #define RETRY_MS 200
@@ -56,6 +68,13 @@ typedef struct Stage
 	TimestampTz due;			/* of the first one */
 } Stage;
 
+/* A request for timers for stored events */
+typedef struct Request
+{
+	int64		wait;
+	TimestampTz after;			/* later events may lack a timer */
+} Request;
+
 static HTAB *waiting;
 static uint64 known_generation; /* of the configuration for which "waiting" is complete */
 static TimestampTz not_before;	/* after an error */
@@ -69,6 +88,11 @@ static List *read_stages(const RaStream *stream);
 static void note_remaining(const RaStream *stream, TimestampTz horizon);
 static SPITupleTable *run(SPIPlanPtr *plan, const char *sql, int32 stream_id, int64 waited,
 						  TimestampTz until);
+static void cover_portion(RaRuleSet *rs, TimestampTz horizon, Snapshot snapshot);
+static List *take_requests(int32 stream_id);
+static int	cover_portion_size(const RaFeatureSet *fs);
+static int64 wait_passed(const RaRuleSet *rs, List *requests, int64 time, TimestampTz horizon);
+static void insert_missing_timers(const RaRows *rows);
 static int	fire_stage(RaStream *stream, int64 waited, TimestampTz horizon, Snapshot snapshot);
 static bool read_row(RaFeatureSet *fs, Datum key, Snapshot snapshot, RaRow *row);
 static void add_timer(RaRows *rows, const RaFeatureSet *fs, const RaRow *row, int64 waited);
@@ -278,6 +302,12 @@ ra_timers_fire(RaStream *stream, TimestampTz horizon, Snapshot snapshot)
 	{
 		const Stage *stage = lfirst(lc);
 
+		/* requests come first */
+		if (stage->waited < 0)
+		{
+			cover_portion(stream->rs, horizon, snapshot);
+			break;
+		}
 		if (stage->due <= horizon)
 			alerts += fire_stage(stream, stage->waited, horizon, snapshot);
 	}
@@ -286,7 +316,7 @@ ra_timers_fire(RaStream *stream, TimestampTz horizon, Snapshot snapshot)
 	return alerts;
 }
 
-/* Return a Stage for each value of "waited" among the stream's timers */
+/* Return a Stage for each value of "waited" among the stream's timers, in ascending order */
 static List *
 read_stages(const RaStream *stream)
 {
@@ -307,7 +337,7 @@ read_stages(const RaStream *stream)
 		int64		wait = ra_next_wait(stream->rs, waited);
 		Stage	   *stage = palloc(sizeof(Stage));
 
-		*stage = (Stage) {waited, wait > 0 ? due_at(first, wait) : DT_NOBEGIN};
+		*stage = (Stage) {waited, waited >= 0 && wait > 0 ? due_at(first, wait) : DT_NOBEGIN};
 		stages = lappend(stages, stage);
 	}
 	return stages;
@@ -341,6 +371,135 @@ run(SPIPlanPtr *plan, const char *sql, int32 stream_id, int64 waited, TimestampT
 				TimestampTzGetDatum(until)});
 	ra_rows_by_index(&rows, plan, sql, SPI_OK_SELECT);
 	return SPI_tuptable;
+}
+
+/* Create timers for the next portion of the stored events that the stream's requests ask for */
+static void
+cover_portion(RaRuleSet *rs, TimestampTz horizon, Snapshot snapshot)
+{
+	RaFeatureSet *fs = &rs->fs;
+	List	   *requests = take_requests(fs->stream_id);
+	int			portion = cover_portion_size(fs);
+	TimestampTz after = DT_NOEND;
+	const RaRow *last;
+	List	   *rows;
+	RaRows		timers;
+	ListCell   *lc;
+
+	written_in = ra_batch_number;
+	foreach(lc, requests)
+		after = Min(after, ((Request *) lfirst(lc))->after);
+	rows = requests != NIL ? ra_read_keys_after(fs, after, portion, snapshot) : NIL;
+	for (int from = 0; from < list_length(rows); from += PORTION)
+	{
+		begin_timers(&timers, PORTION);
+		for (int i = from; i < Min(from + PORTION, list_length(rows)); i++)
+		{
+			const RaRow *row = list_nth(rows, i);
+
+			if (row->timed)
+				add_timer(&timers, fs, row, wait_passed(rs, requests, row->time, horizon));
+		}
+		insert_missing_timers(&timers);
+	}
+
+	/* infinite times come last */
+	last = list_length(rows) >= portion ? llast(rows) : NULL;
+	if (last == NULL || !last->timed)
+		return;
+	begin_timers(&timers, list_length(requests));
+	foreach(lc, requests)
+	{
+		const Request *request = lfirst(lc);
+
+		ra_rows_add(&timers, (Datum[]) {Int32GetDatum(fs->stream_id), Int64GetDatum(-request->wait),
+					TimestampTzGetDatum(Max(request->after, last->time)),
+					PointerGetDatum(construct_empty_array(TEXTOID))});
+	}
+	insert_timers(&timers);
+}
+
+/* Delete the stream's requests, and return those whose wait a rule still has */
+static List *
+take_requests(int32 stream_id)
+{
+	static SPIPlanPtr plan = NULL;
+	static const char sql[] =
+		"WITH gone AS (DELETE FROM risk_alert.timer t WHERE t.waited < 0 AND t.stream_id ="
+		" (SELECT d.stream_id FROM unnest($1) AS d (stream_id int, waited bigint, until timestamptz))"
+		" RETURNING t.stream_id, -t.waited AS wait, t.event_time)"
+		" SELECT g.wait, g.event_time FROM gone g WHERE EXISTS (SELECT FROM risk_alert.rule r"
+		" WHERE r.stream_id = g.stream_id AND r.status <> 'retired'"
+		" AND extract(epoch FROM r.wait) * 1000000 = g.wait)";
+	SPITupleTable *rows = run(&plan, sql, stream_id, 0, 0);
+	List	   *requests = NIL;
+
+	for (uint64 i = 0; i < rows->numvals; i++)
+	{
+		Request    *request = palloc(sizeof(Request));
+		bool		isnull;
+
+		request->wait = DatumGetInt64(SPI_getbinval(rows->vals[i], rows->tupdesc, 1, &isnull));
+		request->after = DatumGetInt64(SPI_getbinval(rows->vals[i], rows->tupdesc, 2, &isnull));
+		requests = lappend(requests, request);
+	}
+	return requests;
+}
+
+/* Return the number of stored events to read at a time */
+static int
+cover_portion_size(const RaFeatureSet *fs)
+{
+	Relation	rel = table_open(fs->relid, AccessShareLock);
+	bool		indexed = ra_entity_has_index(rel, 0, NULL, fs->time_attno);
+
+	table_close(rel, NoLock);
+	return indexed ? COVER_PORTION : COVER_PORTION_UNINDEXED;
+}
+
+/*
+ * Return "waited" for a stored event without a timer: the longest wait before the first one that is
+ * requested for the event or has not ended yet.  So no rule sees the event a second time.
+ */
+static int64
+wait_passed(const RaRuleSet *rs, List *requests, int64 time, TimestampTz horizon)
+{
+	int64		requested = PG_INT64_MAX;
+	int64		passed = 0;
+	ListCell   *lc;
+
+	foreach(lc, requests)
+	{
+		const Request *request = lfirst(lc);
+
+		if (time > request->after)
+			requested = Min(requested, request->wait);
+	}
+	for (int i = 0; i < rs->nstages; i++)
+	{
+		if (rs->stages[i] < requested && due_at(time, rs->stages[i]) <= horizon)
+			passed = rs->stages[i];
+	}
+	return passed;
+}
+
+/* Insert the timers of one stream, except for events that have one */
+static void
+insert_missing_timers(const RaRows *rows)
+{
+	static SPIPlanPtr plan = NULL;
+
+	ra_rows_by_index(rows, &plan,
+					 "WITH d AS MATERIALIZED (SELECT d.stream_id, d.waited, d.event_time,"
+					 " risk_alert_internal._event_id(d.key::text) AS event_id, d.key FROM unnest($1)"
+					 " AS d (stream_id int, waited bigint, event_time timestamptz, key text[])),"
+					 " stages AS MATERIALIZED (" STAGES("(SELECT stream_id FROM d LIMIT 1)")
+					 " SELECT waited FROM stage)"
+					 " INSERT INTO risk_alert.timer SELECT * FROM d WHERE NOT EXISTS ("
+					 "SELECT FROM stages s, LATERAL (SELECT FROM risk_alert.timer t"
+					 " WHERE (t.stream_id, t.waited, t.event_time, t.event_id)"
+					 " = (d.stream_id, s.waited, d.event_time, d.event_id) OFFSET 0) t OFFSET 0)"
+					 " ON CONFLICT DO NOTHING", SPI_OK_INSERT);
 }
 
 /* Evaluate the due timers with this value of "waited".  If no rule waits longer, delete them. */
@@ -461,6 +620,12 @@ bool
 ra_timers_left(void)
 {
 	return left_in == ra_batch_number;
+}
+
+bool
+ra_timers_postponed(TimestampTz horizon)
+{
+	return horizon < not_before && hash_get_num_entries(waiting) > 0;
 }
 
 void

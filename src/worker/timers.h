@@ -31,6 +31,9 @@ extern int	ra_timers_fire(RaStream *stream, TimestampTz horizon, Snapshot snapsh
 extern bool ra_timers_written(void);
 extern bool ra_timers_left(void);
 
+/* Are timers that may be due at "horizon" put off because of an error? */
+extern bool ra_timers_postponed(TimestampTz horizon);
+
 /* The transaction has failed: read again when timers are due, after a pause */
 extern void ra_timers_undo(void);
 

@@ -521,6 +521,25 @@ COMMENT ON FUNCTION risk_alert_internal._add_rule(risk_alert.stream, text, text,
     'internal: makes a rule';
 REVOKE ALL ON FUNCTION risk_alert_internal._add_rule(risk_alert.stream, text, text, int, text, text, text, int, text, regrole) FROM PUBLIC;
 
+-- After a rule has begun to wait: has the worker create timers for the stored events whose wait is still running.  They
+-- have them already if another rule has the same wait.  See src/worker/timers.c.
+CREATE FUNCTION risk_alert_internal._cover_wait(of_rule int) RETURNS void
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    INSERT INTO risk_alert.timer (stream_id, waited, event_time, event_id, key)
+    SELECT r.stream_id, -extract(epoch FROM r.wait) * 1000000,
+           (clock_timestamp() AT TIME ZONE 'UTC' - r.wait) AT TIME ZONE 'UTC', '', '{}'
+      FROM risk_alert.rule r
+     WHERE r.rule_id = of_rule AND r.wait IS NOT NULL AND r.status <> 'retired'
+       AND NOT EXISTS (SELECT FROM risk_alert.rule o
+                        WHERE o.stream_id = r.stream_id AND o.rule_id <> r.rule_id AND o.wait = r.wait
+                          AND o.status <> 'retired')
+        ON CONFLICT DO NOTHING
+$$;
+COMMENT ON FUNCTION risk_alert_internal._cover_wait(int) IS 'internal: applies the wait of a rule to stored events';
+REVOKE ALL ON FUNCTION risk_alert_internal._cover_wait(int) FROM PUBLIC;
+
 -- Within a change of a stream.  NULL keeps what the rule has; an empty decision and a wait of 0 remove it.
 CREATE FUNCTION risk_alert_internal._change_effect(s risk_alert.stream, rule_name text, new_decision text,
                                                    new_priority int, new_wait interval) RETURNS void
@@ -529,6 +548,7 @@ CREATE FUNCTION risk_alert_internal._change_effect(s risk_alert.stream, rule_nam
 AS $$
 DECLARE
     r risk_alert.rule := risk_alert_internal._find_rule(s, rule_name);
+    old_wait CONSTANT interval := r.wait;
 BEGIN
     r.decision := NULLIF(COALESCE(new_decision, r.decision), '');
     r.priority := COALESCE(new_priority, CASE WHEN r.decision IS NULL THEN 0 ELSE r.priority END);
@@ -555,6 +575,9 @@ BEGIN
     UPDATE risk_alert.rule u SET decision = r.decision, priority = r.priority, wait = r.wait
      WHERE u.rule_id = r.rule_id
        AND (u.decision, u.priority, u.wait::text) IS DISTINCT FROM (r.decision, r.priority, r.wait::text);
+    IF r.wait IS DISTINCT FROM old_wait THEN
+        PERFORM risk_alert_internal._cover_wait(r.rule_id);
+    END IF;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._change_effect(risk_alert.stream, text, text, int, interval) IS
@@ -687,6 +710,9 @@ BEGIN
                               THEN pg_catalog.clock_timestamp() ELSE u.usual_since END,
            tripped_at = CASE WHEN rule_status IS NULL THEN u.tripped_at END
      WHERE u.rule_id = r.rule_id;
+    IF r.status = 'retired' THEN
+        PERFORM risk_alert_internal._cover_wait(r.rule_id);
+    END IF;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._change_rule(risk_alert.stream, text, text, int, text, text, text, int, text, regrole) IS

@@ -141,6 +141,7 @@ static RaTableRows *open_rows(RaFeatureSet *fs, int entity_no, int n, const RaRe
 							  int64 upper, Snapshot snapshot, bool narrow, bool skips);
 static RebuildPlans *plans_get(RaFeatureSet *fs);
 static void plans_forget(void *arg);
+static RaRow *copy_result_row(RaFeatureSet *fs, const SPITupleTable *table, uint64 r);
 static bool is_queued(const RaFeatureSet *fs, const RaRow *row, HeapTuple tuple, TupleDesc desc,
 					  RaSkipEvent skip);
 static void begin_reading(const RaFeatureSet *fs, const RebuildPlans *plans, Reader *reader);
@@ -468,20 +469,75 @@ ra_read_matching_rows(RaFeatureSet *fs, const RaReference *reference, Datum keys
 	table = SPI_tuptable;
 	for (uint64 r = 0; r < table->numvals && !*too_many; r++)
 	{
-		HeapTuple	tuple = heap_copytuple(table->vals[r]);
-		RaRow	   *row = palloc(sizeof(RaRow));
+		RaRow	   *row = copy_result_row(fs, table, r);
 
-		row->values = palloc(fs->ncaptured * sizeof(Datum));
-		row->nulls = palloc(fs->ncaptured * sizeof(bool));
-		for (int i = 0; i < fs->ncaptured; i++)
-			row->values[i] = SPI_getbinval(tuple, table->tupdesc, i + 2, &row->nulls[i]);
-		ra_row_identify(fs, row);
-		if (skip == NULL || !is_queued(fs, row, tuple, table->tupdesc, skip))
+		if (skip == NULL || !is_queued(fs, row, table->vals[r], table->tupdesc, skip))
 			rows = lappend(rows, row);
 	}
 	SPI_finish();
 	MemoryContextSwitchTo(caller);
 	return rows;
+}
+
+List *
+ra_read_keys_after(RaFeatureSet *fs, int64 after, int limit, Snapshot snapshot)
+{
+	MemoryContext caller = CurrentMemoryContext;
+	const char *time = quote_identifier(get_attname(fs->relid, fs->time_attno, false));
+	Bitmapset  *wanted = bms_make_singleton(fs->time_attno);
+	Datum		arg = ra_time_datum(fs, after);
+	List	   *rows = NIL;
+	StringInfoData sql;
+	SPIPlanPtr	plan;
+	SPITupleTable *table;
+	Reader		reader;
+
+	for (int i = 0; i < fs->key.n; i++)
+		wanted = bms_add_member(wanted, fs->key.attnos[i]);
+	initStringInfo(&sql);
+	appendStringInfoString(&sql, "SELECT NULL");
+	for (int i = 0; i < fs->ncaptured; i++)
+	{
+		if (bms_is_member(fs->captured[i], wanted))
+			appendStringInfo(&sql, ", t.%s",
+							 quote_identifier(get_attname(fs->relid, fs->captured[i], false)));
+		else
+			appendStringInfoString(&sql, ", NULL");
+	}
+	appendStringInfoString(&sql, " FROM ");
+	ra_append_table(&sql, fs);
+	appendStringInfo(&sql, " WHERE t.%s > $1 ORDER BY t.%s FETCH FIRST %d ROWS WITH TIES", time, time,
+					 limit);
+
+	SPI_connect();
+	begin_reading(fs, plans_get(fs), &reader);
+	plan = SPI_prepare(sql.data, 1, &fs->time_type);
+	if (plan == NULL || SPI_execute_snapshot(plan, &arg, NULL, snapshot, InvalidSnapshot, true, false,
+											 0) != SPI_OK_SELECT)
+		elog(ERROR, "could not read events of stream \"%s\"", fs->name);
+	end_reading(&reader);
+	MemoryContextSwitchTo(caller);
+	table = SPI_tuptable;
+	for (uint64 r = 0; r < table->numvals; r++)
+		rows = lappend(rows, copy_result_row(fs, table, r));
+	SPI_finish();
+	MemoryContextSwitchTo(caller);
+	return rows;
+}
+
+/* Copy row r of a result, which has the captured columns from its second column on */
+static RaRow *
+copy_result_row(RaFeatureSet *fs, const SPITupleTable *table, uint64 r)
+{
+	HeapTuple	tuple = heap_copytuple(table->vals[r]);
+	RaRow	   *row = palloc(sizeof(RaRow));
+
+	row->values = palloc(fs->ncaptured * sizeof(Datum));
+	row->nulls = palloc(fs->ncaptured * sizeof(bool));
+	for (int i = 0; i < fs->ncaptured; i++)
+		row->values[i] = SPI_getbinval(tuple, table->tupdesc, i + 2, &row->nulls[i]);
+	ra_row_identify(fs, row);
+	return row;
 }
 
 /* Does the row belong to a later batch?  The tuple ends with its xmin, tableoid and ctid. */

@@ -86,4 +86,10 @@ extern List *ra_read_matching_rows(RaFeatureSet *fs, const struct RaReference *r
 								   int64 from, int limit, Snapshot snapshot, RaSkipEvent skip,
 								   bool *too_many);
 
+/*
+ * Return the first "limit" stored rows after a time, and those that tie with the last one, as RaRows
+ * in order of time.  Only their key and time are read; the other columns are NULL.
+ */
+extern List *ra_read_keys_after(RaFeatureSet *fs, int64 after, int limit, Snapshot snapshot);
+
 #endif							/* RA_TABLE_ROWS_H */

@@ -84,6 +84,30 @@ INSERT INTO logins VALUES (1);});
 	eval { $reader->quit };
 }
 
+# The timers of a stream with a lane of its own are left alone, but drain() waits for them
+{
+	$node->safe_psql('postgres', q{
+CREATE TABLE orders (id int PRIMARY KEY, at timestamptz);
+SELECT risk_alert.watch('orders', 'at');
+SELECT risk_alert.create_rule('orders', 'last', 'id = 3000', wait => '1 minute');});
+	drain($node);
+	my $worker = stop_worker($node);
+	my ($holder, $draining) = (session($node), session($node));
+
+	$node->safe_psql('postgres', q{
+INSERT INTO orders SELECT i, timestamptz '2026-01-01Z' + i * interval '1 s' FROM generate_series(1, 3000) i});
+	answer($holder, 'BEGIN; LOCK TABLE orders');
+	my $pid = answer($draining, 'SELECT pg_backend_pid()');
+	begin($draining, q{SELECT risk_alert.drain('1 hour'); SELECT count(*) FROM risk_alert.alerts WHERE stream = 'orders'});
+	wait_until($node, "SELECT wait_event_type FROM pg_stat_activity WHERE pid = $pid", 'Extension');
+	kill('CONT', $worker);
+	wait_until($node, 'SELECT EXISTS (SELECT FROM risk_alert.queue_lane)');
+	answer($holder, 'COMMIT');
+	is(outcome($draining), "t\n1", 'drain() returns after the waits of a stream that was set aside');
+	$_->quit foreach $holder, $draining;
+	$node->safe_psql('postgres', q{SELECT risk_alert.unwatch('orders'); DROP TABLE orders});
+}
+
 # Who locks two tables is never the victim of a deadlock with the worker
 {
 	my $holder = session($node);
