@@ -49,7 +49,8 @@ BEGIN
        AND (stream_name IS NULL OR a.stream = stream_name)
        AND (NOT forwarded OR risk_alert_internal._range_of(a.alert_id) >= 0)
      ORDER BY pg_catalog.array_position('{critical,high,medium}'::text[], a.severity),
-              a.score DESC, a.magnitude DESC, a.raised_at, a.alert_id
+              a.score + CASE a.decision WHEN 'deny' THEN 200 WHEN 'review' THEN 0 ELSE -200 END DESC,
+              a.magnitude DESC, a.raised_at, a.alert_id
      LIMIT 1
        FOR NO KEY UPDATE SKIP LOCKED;
     IF FOUND THEN
@@ -70,7 +71,8 @@ CREATE FUNCTION risk_alert_internal._next_alert_rank(stream_name text, for_other
     SET search_path = pg_catalog, pg_temp
 AS $$
     WITH waiting AS NOT MATERIALIZED (
-        SELECT a.*, array_position('{critical,high,medium}'::text[], a.severity) AS level
+        SELECT a.*, array_position('{critical,high,medium}'::text[], a.severity) AS level,
+               a.score + CASE a.decision WHEN 'deny' THEN 200 WHEN 'review' THEN 0 ELSE -200 END AS urgency
           FROM risk_alert.alert a
          WHERE a.status <> 'resolved' AND (stream_name IS NULL OR a.stream = stream_name)
            AND (a.assignee IS NULL OR NOT EXISTS (SELECT FROM pg_roles r WHERE r.oid = a.assignee))
@@ -81,8 +83,8 @@ AS $$
            FROM risk_alert.alert_deadline d,
                 LATERAL (SELECT * FROM waiting w WHERE w.severity = d.severity AND w.raised_at < now() - d.within
                           ORDER BY w.raised_at LIMIT 1) o),
-        (SELECT ARRAY[1, w.level, -w.score, -w.magnitude, extract(epoch FROM w.raised_at)]
-           FROM waiting w ORDER BY w.level, w.score DESC, w.magnitude DESC, w.raised_at LIMIT 1))
+        (SELECT ARRAY[1, w.level, -w.urgency, -w.magnitude, extract(epoch FROM w.raised_at)]
+           FROM waiting w ORDER BY w.level, w.urgency DESC, w.magnitude DESC, w.raised_at LIMIT 1))
 $$;
 COMMENT ON FUNCTION risk_alert_internal._next_alert_rank(text, bool) IS
     'internal: the sort key of the alert that this node would hand out next; NULL if there is none';

@@ -3,10 +3,14 @@
 -- Unresolved alerts form groups by stream, lead rule and severity.  There are few groups, and all filters but the search
 -- select whole groups.  So a page merges the beginnings of the selected groups, and a count reads only the index.
 --
--- Each row has a sort key, an array of integers that nodes can compare.  Its text is the cursor.
+-- Each row has a sort key, an array of integers that nodes can compare.  Its text is the cursor.  Decision and
+-- score make one integer, the urgency, so that the keys of nodes with version 0.3 have the same form.
 
-CREATE INDEX alert_group ON risk_alert.alert (stream, lead_rule, severity, score DESC, magnitude DESC, raised_at, alert_id)
-    INCLUDE (assignee) WHERE status <> 'resolved';
+CREATE INDEX alert_group ON risk_alert.alert (
+        stream, lead_rule, severity,
+        (score + CASE decision WHEN 'deny' THEN 200 WHEN 'review' THEN 0 ELSE -200 END) DESC,
+        magnitude DESC, raised_at, alert_id)
+    INCLUDE (assignee, score, decision) WHERE status <> 'resolved';
 COMMENT ON INDEX risk_alert.alert_group IS 'pages through the queue, and counts it';
 CREATE INDEX alert_assignee ON risk_alert.alert ((assignee::oid)) WHERE status <> 'resolved' AND assignee IS NOT NULL;
 COMMENT ON INDEX risk_alert.alert_assignee IS 'finds the alerts of an analyst';
@@ -87,32 +91,34 @@ DECLARE
 BEGIN
     RETURN ARRAY(
         WITH waiting AS NOT MATERIALIZED (
-            SELECT a.stream, a.lead_rule, a.severity, a.score, a.magnitude, a.raised_at, a.alert_id
+            SELECT a.stream, a.lead_rule, a.severity, a.magnitude, a.raised_at, a.alert_id,
+                   a.score + CASE a.decision WHEN 'deny' THEN 200 WHEN 'review' THEN 0 ELSE -200 END AS urgency
               FROM risk_alert.alert a
              WHERE a.status <> 'resolved' AND a.alert_id + 0 >= first_id
                AND (NOT unassigned OR a.assignee IS NULL OR a.assignee::oid NOT IN (SELECT r.oid FROM pg_roles r)))
         SELECT p.alert_id
           FROM (SELECT g.*, r.rank,
-                       CASE WHEN r.rank = after[1] THEN -after[2] ELSE 1000 END AS score, -after[3] AS magnitude
+                       CASE WHEN r.rank = after[1] THEN -after[2] ELSE 1000 END AS urgency, -after[3] AS magnitude
                   FROM risk_alert_internal._alert_groups() g, risk_alert_internal._severity_rank(g.severity) r (rank)
                  WHERE (g.stream = of_stream AND g.severity = of_severity AND g.lead_rule = of_rule
                         AND r.rank >= after[1]) IS NOT FALSE OFFSET 0) g,
                LATERAL ((SELECT * FROM waiting w
-                          WHERE (w.stream, w.lead_rule, w.severity, w.score, w.magnitude)
-                                = (g.stream, g.lead_rule, g.severity, g.score, g.magnitude)
+                          WHERE (w.stream, w.lead_rule, w.severity, w.urgency, w.magnitude)
+                                = (g.stream, g.lead_rule, g.severity, g.urgency, g.magnitude)
                             AND (w.raised_at, w.alert_id) > (after_time, after[5])
                           ORDER BY w.raised_at, w.alert_id LIMIT max_rows)
                         UNION ALL
                         (SELECT * FROM waiting w
-                          WHERE (w.stream, w.lead_rule, w.severity, w.score) = (g.stream, g.lead_rule, g.severity, g.score)
+                          WHERE (w.stream, w.lead_rule, w.severity, w.urgency)
+                                = (g.stream, g.lead_rule, g.severity, g.urgency)
                             AND w.magnitude < g.magnitude
                           ORDER BY w.magnitude DESC, w.raised_at, w.alert_id LIMIT max_rows)
                         UNION ALL
                         (SELECT * FROM waiting w
                           WHERE (w.stream, w.lead_rule, w.severity) = (g.stream, g.lead_rule, g.severity)
-                            AND w.score < g.score
-                          ORDER BY w.score DESC, w.magnitude DESC, w.raised_at, w.alert_id LIMIT max_rows)) p
-         ORDER BY g.rank, p.score DESC, p.magnitude DESC, p.raised_at, p.alert_id LIMIT max_rows);
+                            AND w.urgency < g.urgency
+                          ORDER BY w.urgency DESC, w.magnitude DESC, w.raised_at, w.alert_id LIMIT max_rows)) p
+         ORDER BY g.rank, p.urgency DESC, p.magnitude DESC, p.raised_at, p.alert_id LIMIT max_rows);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._worst_alerts(text, text, text, bool, bigint[], int, bigint) IS
@@ -233,8 +239,10 @@ BEGIN
                            WHEN 'resolved' THEN ARRAY[(SELECT -risk_alert_internal._microseconds(r.resolved_at)
                                                          FROM risk_alert.alerts r WHERE r.alert_id = a.alert_id),
                                                       -a.alert_id]
-                           ELSE ARRAY[risk_alert_internal._severity_rank(a.severity), -a.score, -a.magnitude,
-                                      risk_alert_internal._microseconds(a.raised_at), a.alert_id] END OFFSET 0) k (sort_key)
+                           ELSE ARRAY[risk_alert_internal._severity_rank(a.severity),
+                                      -(a.score + CASE a.decision WHEN 'deny' THEN 200 WHEN 'review' THEN 0 ELSE -200 END),
+                                      -a.magnitude, risk_alert_internal._microseconds(a.raised_at),
+                                      a.alert_id] END OFFSET 0) k (sort_key)
                  WHERE a.alert_id = ANY (candidates) AND a.alert_id + 0 >= first_id
                    AND (a.status = 'resolved') = (queue = 'resolved')
                    AND (a.stream = of_stream AND a.severity = of_severity AND a.lead_rule = of_rule

@@ -386,8 +386,9 @@ CREATE VIEW risk_alert.open_alerts AS
       FROM risk_alert.alert a
      WHERE a.status <> 'resolved'
      ORDER BY pg_catalog.array_position('{critical,high,medium}'::text[], a.severity),  -- low: NULL, the last
-              a.score DESC, a.magnitude DESC, a.raised_at, a.alert_id;
-COMMENT ON VIEW risk_alert.open_alerts IS 'the alerts that are not resolved yet, worst first';
+              a.score + CASE a.decision WHEN 'deny' THEN 200 WHEN 'review' THEN 0 ELSE -200 END DESC,  -- as in alert_worst
+              a.magnitude DESC, a.raised_at, a.alert_id;
+COMMENT ON VIEW risk_alert.open_alerts IS 'the alerts that are not resolved yet, worst first: by severity, decision and score';
 
 -- The other nodes send theirs by name of column, so versions may differ; see
 -- src/cluster/node/cluster_alerts.c
@@ -409,6 +410,7 @@ CREATE VIEW risk_alert.cluster_alerts AS
            c.missing_nodes, (c.alert).reason, (c.alert).due_at, (c.alert).alert_amount
       FROM risk_alert_internal._cluster_alerts() c
      ORDER BY CASE (c.alert).severity WHEN 'critical' THEN 1 WHEN 'high' THEN 2 WHEN 'medium' THEN 3 ELSE 4 END,
+              CASE (c.alert).decision WHEN 'deny' THEN 1 WHEN 'review' THEN 2 ELSE 3 END,
               (c.alert).score DESC, (c.alert).events DESC, (c.alert).raised_at, c.node, (c.alert).alert_id;
 COMMENT ON VIEW risk_alert.cluster_alerts IS
     'the open alerts of all reachable nodes, worst first; queries them through the caller''s user mappings, and '

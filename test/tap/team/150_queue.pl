@@ -26,6 +26,7 @@ SELECT risk_alert.watch(t::regclass, 'at', entity => 'card', amount => 'amount')
 SELECT risk_alert.create_rule(t, 'r' || n, format('card %% 5 = %s', n), 55 + n % 2 * 5,
 		('{low,medium,high,critical}'::text[])[1 + n % 4]) FROM unnest('{pay,tap}'::text[]) t, generate_series(0, 4) n;
 SELECT risk_alert.create_rule('pay', 'more', 'card % 3 = 0', 10, 'low');
+SELECT risk_alert.create_rule('tap', 'embargo', 'card % 7 = 0', -50, 'low', decision => 'deny');
 SELECT risk_alert.set_deadline('high', '2 days'), risk_alert.set_deadline('low', '1 hour');
 INSERT INTO pay SELECT n, (n * n) % 211, n FROM generate_series(1, 700) n;
 INSERT INTO tap SELECT n, n, n FROM generate_series(1, 60) n;
@@ -51,6 +52,20 @@ BEGIN
 		EXIT WHEN NOT FOUND;
 	END LOOP;
 END $$});
+
+my $ranking = q{array_position('{critical,high,medium,low}', severity), decision = 'deny' DESC, score DESC};
+
+foreach my $view ('open_alerts', 'cluster_alerts')
+{
+	is_same_data(as('postgres', "SELECT severity, decision, score FROM risk_alert.$view"),
+		as('postgres', "SELECT severity, decision, score FROM risk_alert.alerts WHERE status <> 'resolved' ORDER BY $ranking"),
+		"$view has denials before reviews with a higher score");
+}
+is_same_data(
+	as('ann', q{BEGIN; RESET ROLE; DELETE FROM risk_alert.alert_deadline; SET LOCAL ROLE ann;
+		SELECT n.severity, n.decision, n.score FROM generate_series(1, 9) i, risk_alert.next_alert(left('tap', 3 + i)) n; ROLLBACK}),
+	as('ann', "SELECT severity, decision, score FROM risk_alert.alert_queue('unassigned', 'tap', max_rows => 9)"),
+	'next_alert() has the order of the queue');
 
 my $worst = 'FROM (SELECT row_number() OVER () AS place, * FROM risk_alert.open_alerts) a WHERE';
 my %queues = (
