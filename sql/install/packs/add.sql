@@ -265,6 +265,21 @@ COMMENT ON FUNCTION risk_alert_internal._pack_plan(risk_alert.stream, jsonb, jso
     'internal: for each rule of a pack, whether a stream has it, gets it, or lacks something for it';
 REVOKE ALL ON FUNCTION risk_alert_internal._pack_plan(risk_alert.stream, jsonb, jsonb, jsonb, text) FROM PUBLIC;
 
+-- A feature's "unless" names an optional column.  If that is mapped, the feature leaves out the rows for which it is true.
+CREATE FUNCTION risk_alert_internal._pack_with_exclusions(pack jsonb, mapping jsonb) RETURNS jsonb
+    LANGUAGE sql STABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT jsonb_set(pack, '{features}', COALESCE(jsonb_agg(
+               f.feature - 'unless' || CASE WHEN mapping ? (f.feature ->> 'unless') THEN jsonb_build_object(
+                   'filter', concat('(' || (f.feature ->> 'filter') || E'\n) AND ', quote_ident(f.feature ->> 'unless'),
+                                    ' IS NOT TRUE')) ELSE '{}' END ORDER BY f.n), '[]'))
+      FROM jsonb_array_elements(pack -> 'features') WITH ORDINALITY f (feature, n)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._pack_with_exclusions(jsonb, jsonb) IS
+    'internal: a pack whose features have their "unless" in their filters';
+REVOKE ALL ON FUNCTION risk_alert_internal._pack_with_exclusions(jsonb, jsonb) FROM PUBLIC;
+
 -- Returns the rows of install_pack() as JSON, without the figures of the backtest
 CREATE FUNCTION risk_alert_internal._add_pack(stream_name text, name_or_text text, columns jsonb, prefix text,
                                               search_path text, ticket bigint) RETURNS jsonb
@@ -295,6 +310,7 @@ BEGIN
     mapping := risk_alert_internal._pack_mapping(
         s, pack, ARRAY(SELECT DISTINCT n ->> 'name' FROM jsonb_array_elements(needs) n WHERE n ->> 'kind' = 'column'),
         columns, search_path, caller);
+    pack := risk_alert_internal._pack_with_exclusions(pack, mapping);
     plan := (SELECT jsonb_agg(p) FROM risk_alert_internal._pack_plan(s, pack, needs, mapping, prefix) p);
 
     WITH new AS (SELECT p.name FROM jsonb_to_recordset(plan) p (name text, is_new bool) WHERE p.is_new)

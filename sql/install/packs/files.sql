@@ -23,7 +23,7 @@ DECLARE
                       "valid_from": "string"},
         "feature": {"name": "STRING", "entity": "STRING", "lookup": "string", "aggregate": "STRING", "within": "STRING",
                     "filter": "string", "include_current": "boolean", "counts": "string", "since": "string",
-                    "delay": "string", "source": "string", "last": "number"},
+                    "delay": "string", "source": "string", "last": "number", "unless": "string"},
         "rule": {"name": "STRING", "condition": "STRING", "points": "number", "severity": "string", "reason": "string",
                  "status": "string", "breaker": "number", "rollout": "number", "decision": "string",
                  "priority": "number", "wait": "string", "entity": "string", "former_condition": "string",
@@ -53,6 +53,14 @@ BEGIN
         RAISE invalid_parameter_value USING
             MESSAGE = format('"%s" is not a type of a pack''s column', wrong),
             HINT = 'Types are: any, amount, number, boolean, time.';
+    END IF;
+    SELECT f ->> 'unless' INTO wrong FROM jsonb_array_elements(pack -> 'features') f
+     WHERE f ? 'unless' AND (f ? 'source' OR NOT COALESCE(pack -> 'columns', '[]') @> jsonb_build_array(
+                                 jsonb_build_object('name', f -> 'unless', 'type', 'boolean')));
+    IF FOUND THEN
+        RAISE invalid_parameter_value USING
+            MESSAGE = format('"%s" cannot be the "unless" of a feature', wrong),
+            HINT = 'Name a column that the pack declares as boolean, in a feature without a source.';
     END IF;
     RETURN pack;
 END

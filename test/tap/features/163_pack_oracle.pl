@@ -36,12 +36,12 @@ my %cards = (
 	daily_velocity => [ payment => over('payment', 'card', '24h', 'count(*) > 10') ],
 	high_spend => [ payment => over('card_payments', 'card', '24h', 'sum(amount) > 2000') ],
 	above_average => [ payment =>
-		over('payment', 'card', '30d', 'count(*) >= 5 AND e.amount > 5 * avg(amount)', @before) ],
+		over('paid', 'card', '30d', 'count(*) >= 5 AND e.amount > 5 * avg(amount)', @before) ],
 	outlier => [ payment =>
-		over('payment', 'card', '30d', 'count(*) >= 10 AND e.amount >= 1.5 * avg(amount)
+		over('paid', 'card', '30d', 'count(*) >= 10 AND e.amount >= 1.5 * avg(amount)
 		AND e.amount - avg(amount) > 4 * stddev(amount)', @before) ],
 	new_merchant => [ payment => 'amount >= 500 AND merchant IS NOT NULL AND '
-		. over('payment', 'card', '30d',
+		. over('paid', 'card', '30d',
 			'count(*) >= 5 AND count(*) FILTER (WHERE merchant = e.merchant) = 0', @before) ],
 	tiny_payments => [ payment =>
 		'amount <= 1 AND ' . over('payment', 'card', '1h', 'count(*) >= 3', where => 'amount <= 1') ],
@@ -61,10 +61,10 @@ my %cards = (
 	shared_card => [ attempt => over('attempt', 'card', '30d', 'count(DISTINCT customer) > 2') ],
 	country_mismatch => [ attempt => 'card_country <> ip_country' ],
 	impossible_travel => [ attempt =>
-		over('attempt', 'card', '1 year', $too_fast, @placed, last => 1) ],
+		over('accepted', 'card', '1 year', $too_fast, @placed, last => 1) ],
 	large_prepaid => [ payment => 'prepaid AND amount > 1000' ],
 	wrong_cvc => [ attempt => 'cvc_failed' ],
-	compromised_merchant => [ payment => over('payment', 'merchant', '14d',
+	compromised_merchant => [ payment => over('paid', 'merchant', '14d',
 		'sum(fraud::int) >= 3 AND sum(fraud::int) > count(*) / 2.0', where => q{x.at <= e.at - interval '7d'}) ]);
 
 # The event and the rows of its window meet the same condition
@@ -74,7 +74,7 @@ sub among
 	return "$where AND " . over('transfer', @window, where => $where);
 }
 
-my $received = over('transfer', 'payee=payer', '48h', 'sum(amount)');
+my $received = over('done', 'payee=payer', '48h', 'sum(amount)');
 my %transfers = (
 	large => 'amount >= 10000',
 	structuring => among('amount >= 9000 AND amount < 10000', 'payer', '7d', 'count(*) >= 3'),
@@ -85,17 +85,19 @@ my %transfers = (
 	fan_out => over('transfer', 'payer', '8h', 'count(DISTINCT payee) >= 5'),
 	rapid_transfers => over('transfer', 'payer', '5min', 'count(*) >= 3'),
 	pass_through => "$received > 5000 AND $received * 0.8 <= " . over('transfer', 'payer', '48h', 'sum(amount)'),
-	mirrored => 'amount >= 1000 AND ' . over('transfer', 'payee=payer', '24h', "$alike = 1", last => 1),
-	similar_sent => 'amount >= 1000 AND ' . over('transfer', 'payer', '7d', "$alike = 3", @before, last => 3),
+	mirrored => 'amount >= 1000 AND ' . over('done', 'payee=payer', '24h', "$alike = 1", last => 1),
+	similar_sent => 'amount >= 1000 AND ' . over('done', 'payer', '7d', "$alike = 3", @before, last => 3),
 	similar_received => over('transfer', 'payee', '24h', "$alike >= 4", @before, last => 20),
 	above_maximum => 'amount >= 1000 AND '
-	  . over('transfer', 'payer', '90d', 'count(*) >= 5 AND e.amount >= 1.5 * max(amount)', @before),
-	unusual_receipt => 'amount >= 1000 AND ' . over('transfer', 'payee', '90d', 'count(*) >= 10
+	  . over('done', 'payer', '90d', 'count(*) >= 5 AND e.amount >= 1.5 * max(amount)', @before),
+	unusual_receipt => 'amount >= 1000 AND ' . over('done', 'payee', '90d', 'count(*) >= 10
 		AND e.amount >= 1.5 * avg(amount) AND e.amount - avg(amount) > 3 * stddev(amount)', @before),
 	unfamiliar_payee => 'amount >= 5000 AND payee IS NOT NULL AND '
-	  . over('transfer', 'payer', '90d', 'count(*) >= 5 AND count(*) FILTER (WHERE payee = e.payee) = 0', @before),
-	dormant_payer => "amount >= 1000 AND payer_opened $aged AND " . over('transfer', 'payer', '90d', 'count(*) = 1'),
-	dormant_payee => "amount >= 1000 AND payee_opened $aged AND " . over('transfer', 'payee', '90d', 'count(*) = 1'),
+	  . over('done', 'payer', '90d', 'count(*) >= 5 AND count(*) FILTER (WHERE payee = e.payee) = 0', @before),
+	dormant_payer => "amount >= 1000 AND payer_opened $aged AND payer IS NOT NULL AND "
+	  . over('done', 'payer', '90d', 'count(*) = 0', @before),
+	dormant_payee => "amount >= 1000 AND payee_opened $aged AND payee IS NOT NULL AND "
+	  . over('done', 'payee', '90d', 'count(*) = 0', @before),
 	new_account => q{amount >= 1000 AND payee IS NOT NULL AND at - payee_opened < interval '1 day'},
 	risky_country => 'amount >= 1000 AND high_risk_country',
 	cycle => q{amount >= 1000 AND EXISTS (
@@ -165,6 +167,8 @@ SELECT id, at, one_of(spread) AS card,
 FROM times;
 CREATE VIEW attempt AS SELECT * FROM card_payments WHERE amount >= 0;
 CREATE VIEW payment AS SELECT * FROM attempt WHERE amount <> 0;
+CREATE VIEW accepted AS SELECT * FROM attempt WHERE declined IS NOT TRUE;
+CREATE VIEW paid AS SELECT * FROM accepted WHERE amount <> 0;
 CREATE VIEW decline AS SELECT * FROM attempt WHERE declined;
 
 CREATE TABLE transfers AS
@@ -172,9 +176,10 @@ SELECT id, at, one_of(3 * spread) AS payer, one_of(3 * spread) AS payee,
 	CASE WHEN random() < 0.1 THEN pick(5000, 9000, 9000, 9500, 10000, 30000)
 		 ELSE pick(NULL, -1000, 0, 20, 900, 1000, 1000, 1000, 1100, 2500, 3000) END AS amount,
 	at - one_of(4) * interval '45d' AS payer_opened, at - pick(NULL, 0, 1, 89, 90, 500) * interval '1d' AS payee_opened,
-	chance(0.1) AS high_risk_country, one_of(3) AS currency
+	chance(0.1) AS high_risk_country, one_of(3) AS currency, NULLIF(id % 9, 1) = 0 AS declined
 FROM times;
 CREATE VIEW transfer AS SELECT * FROM transfers WHERE amount > 0 AND COALESCE(payer <> payee, true);
+CREATE VIEW done AS SELECT * FROM transfer WHERE declined IS NOT TRUE;
 
 CREATE TABLE logins AS
 SELECT id, at, one_of(spread) AS account, chance(1 - bad) AS success, one_of(pick(1, 1, 6)) AS ip, one_of(30) AS device,
@@ -202,10 +207,11 @@ INSERT INTO rates VALUES (0, 1), (1, 1.05), (2, 2.5);
 SELECT risk_alert.unwatch('transfers');
 SELECT risk_alert.watch('transfers', 'at');
 SELECT risk_alert.create_reference('transfers', 'fx', 'rates', 'fx.currency = event.currency');
-DROP VIEW transfer;
+DROP VIEW done, transfer;
 CREATE TABLE transfer AS
-SELECT id, at, payer, payee, amount * usd AS amount, payer_opened, payee_opened, high_risk_country
+SELECT id, at, payer, payee, amount * usd AS amount, payer_opened, payee_opened, high_risk_country, declined
 FROM transfers JOIN rates USING (currency) WHERE amount > 0 AND COALESCE(payer <> payee, true);
+CREATE VIEW done AS SELECT * FROM transfer WHERE declined IS NOT TRUE;
 CREATE INDEX ON transfer (payer, at);
 CREATE INDEX ON transfer (payee, at);
 ANALYZE transfer});
