@@ -20,7 +20,8 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
     ('exempt: configuration and its history', 'feature: value filter since entity_sql lookup_sql;
         reference: match order_by;
         model: inputs; model_file: content names; proposal: change base definition screens;
-        dropped_screen: screens; stream_option: label; rule: condition former_condition reason; rule_set: definition'),
+        dropped_screen: screens; stream_option: label; rule: condition former_condition reason entity_sql;
+        rule_set: definition'),
     ('exempt: chosen by the application', 'fence: key; once: key; refused_event: application_name'),
     ('exempt: messages without values of events', 'delivery: last_error; destination: last_error;
         queue_lane: denied; rule: suspended_for_plain;

@@ -68,7 +68,12 @@ DECLARE
     entities text[] := search || ARRAY(
         SELECT DISTINCT format('%s=%s', n.name, search)
           FROM risk_alert.stream s JOIN pg_attribute c ON c.attrelid = s.relation AND c.attnum > 0,
-               LATERAL (VALUES (c.attname::text), (quote_ident(c.attname))) n (name));
+               LATERAL (VALUES (c.attname::text), (quote_ident(c.attname))) n (name)
+        UNION
+        SELECT format('%s=%s', f.entity[1], search) FROM risk_alert.feature f WHERE f.entity_sql IS NOT NULL
+        UNION
+        SELECT format('%s=%s', (risk_alert_internal._entity_labels(r.entity_sql))[1], search)
+          FROM (SELECT DISTINCT u.entity_sql FROM risk_alert.rule u WHERE u.entity_sql IS NOT NULL) r);
     id bigint := substring(search, '^#?([0-9]{1,18})$');
 BEGIN
     RETURN ARRAY(SELECT a.alert_id FROM risk_alert.alert a WHERE a.alert_id = id

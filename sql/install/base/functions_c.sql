@@ -187,17 +187,25 @@ COMMENT ON FUNCTION risk_alert_internal._check_entity(int, text, oid) IS
     'internal: checks the entity of a stream or rule, and returns its columns; NULL for an empty list';
 REVOKE ALL ON FUNCTION risk_alert_internal._check_entity(int, text, oid) FROM PUBLIC;
 
+CREATE FUNCTION risk_alert_internal._entity_expressions(stream_id int, entity text, search_path text, author oid)
+    RETURNS text
+    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_entity_expressions';
+COMMENT ON FUNCTION risk_alert_internal._entity_expressions(int, text, text, oid) IS
+    'internal: checks the entity of a rule, and returns it as it is stored; NULL if it has only columns';
+REVOKE ALL ON FUNCTION risk_alert_internal._entity_expressions(int, text, text, oid) FROM PUBLIC;
+
 CREATE FUNCTION risk_alert_internal._check_label(stream_id int, label text, search_path text, caller oid) RETURNS text
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_check_label';
 COMMENT ON FUNCTION risk_alert_internal._check_label(int, text, text, oid) IS
     'internal: checks a stream''s label and returns it as it is stored';
 REVOKE ALL ON FUNCTION risk_alert_internal._check_label(int, text, text, oid) FROM PUBLIC;
 
-CREATE FUNCTION risk_alert_internal._check_reason(stream_id int, reason text, owner oid) RETURNS text
+CREATE FUNCTION risk_alert_internal._check_reason(stream_id int, reason text, owner oid,
+                                                  search_path text DEFAULT 'pg_catalog') RETURNS text
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_check_reason';
-COMMENT ON FUNCTION risk_alert_internal._check_reason(int, text, oid) IS
+COMMENT ON FUNCTION risk_alert_internal._check_reason(int, text, oid, text) IS
     'internal: checks a rule''s reason template and says how it is stored';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_reason(int, text, oid) FROM PUBLIC;
+REVOKE ALL ON FUNCTION risk_alert_internal._check_reason(int, text, oid, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._uses_feature(stream_id int, feature name, condition text, reason text, owner oid) RETURNS bool
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_uses_feature';

@@ -172,7 +172,8 @@ CREATE VIEW risk_alert.rules AS
            r.wait,
            r.entity,
            r.former_condition,
-           r.former_points
+           r.former_points,
+           r.entity_sql
       FROM risk_alert.rule r JOIN risk_alert.stream s USING (stream_id);
 COMMENT ON VIEW risk_alert.rules IS 'the rules of all streams';
 COMMENT ON COLUMN risk_alert.rules.stream IS 'name of the stream';
@@ -199,7 +200,8 @@ COMMENT ON COLUMN risk_alert.rules.decision IS 'what the rule decides when it fi
 COMMENT ON COLUMN risk_alert.rules.priority IS 'priority of its decision; the highest wins';
 COMMENT ON COLUMN risk_alert.rules.wait IS 'how long after the event it is evaluated; NULL if at once';
 COMMENT ON COLUMN risk_alert.rules.entity IS
-    'columns that its alerts are about; NULL if they are those of its first feature, or else the stream''s';
+    'columns that its alerts are about; NULL if they are those of `entity_sql`, its first feature, or else the stream''s';
+COMMENT ON COLUMN risk_alert.rules.entity_sql IS 'what its alerts are about, if that has expressions; otherwise NULL';
 COMMENT ON COLUMN risk_alert.rules.former_condition IS
     'while a change is rolled out, the condition that the entities outside the rollout keep; otherwise NULL';
 COMMENT ON COLUMN risk_alert.rules.former_points IS 'points of the former condition';

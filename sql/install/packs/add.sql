@@ -115,7 +115,8 @@ BEGIN
         risk_alert_internal._pack_search_path(s.relation), caller);
     PERFORM risk_alert_internal._change_effect(s, rule_name, given ->> 'decision', (given ->> 'priority')::int,
                                                (given ->> 'wait')::interval);
-    PERFORM risk_alert_internal._change_entity(s, rule_name, given ->> 'entity', caller);
+    PERFORM risk_alert_internal._change_entity(s, rule_name, given ->> 'entity',
+                                               risk_alert_internal._pack_search_path(s.relation), caller);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._add_pack_rule(risk_alert.stream, text, jsonb, regrole) IS
@@ -158,6 +159,41 @@ COMMENT ON FUNCTION risk_alert_internal._warn_of_pack_indexes(risk_alert.stream,
     'internal: names the indexes that the features of a pack need';
 REVOKE ALL ON FUNCTION risk_alert_internal._warn_of_pack_indexes(risk_alert.stream, text[]) FROM PUBLIC;
 
+-- A rule's entity and reason may use only code that superusers own.  Returns the pack's columns that the needed rules
+-- would use there, but that are mapped to other code.
+CREATE FUNCTION risk_alert_internal._hidden_pack_columns(s risk_alert.stream, objects jsonb, needed jsonb, mapping jsonb,
+                                                         caller regrole) RETURNS text[]
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    hidden text[] := '{}';
+    column_name text;
+BEGIN
+    FOR column_name IN
+        SELECT DISTINCT p.used COLLATE "C"
+          FROM jsonb_to_recordset(needed) n (kind text, name text),
+               risk_alert_internal._pack_pieces(objects, 'rule', objects -> 'rule' -> n.name) p
+         WHERE n.kind = 'rule' AND p.attribute <> 'condition' AND p.used_kind = 'column' ORDER BY 1
+    LOOP
+        BEGIN
+            PERFORM risk_alert_internal._check_reason(
+                s.stream_id, risk_alert_internal._mapped_column(mapping ->> column_name, 'reason', true, s.relation), caller);
+        EXCEPTION WHEN insufficient_privilege THEN
+            hidden := hidden || column_name;
+            RAISE WARNING USING
+                MESSAGE = format('alerts cannot show column "%s" of the pack, nor be about it', column_name),
+                DETAIL = format('It is mapped to %s, but %s.', mapping ->> column_name, SQLERRM),
+                HINT = 'Map it to a generated column, or let a superuser own the code.';
+        END;
+    END LOOP;
+    RETURN hidden;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._hidden_pack_columns(risk_alert.stream, jsonb, jsonb, jsonb, regrole) IS
+    'internal: the columns of a pack that entities and reasons cannot use';
+REVOKE ALL ON FUNCTION risk_alert_internal._hidden_pack_columns(risk_alert.stream, jsonb, jsonb, jsonb, regrole) FROM PUBLIC;
+
 -- "needed" has the pack's objects to add, as [{"kind": ..., "name": ...}].  The settings are those of export_rules().
 CREATE FUNCTION risk_alert_internal._add_pack_objects(stream_name text, pack jsonb, needed jsonb, mapping jsonb,
                                                       prefix text, caller regrole) RETURNS void
@@ -172,6 +208,7 @@ AS $$
 DECLARE
     s risk_alert.stream := risk_alert_internal._begin_change(stream_name, caller);
     objects CONSTANT jsonb := risk_alert_internal._pack_objects(pack);
+    hidden CONSTANT text[] := risk_alert_internal._hidden_pack_columns(s, objects, needed, mapping, caller);
     features jsonb := '{}';         -- their names in the stream
     o record;
     given jsonb;
@@ -189,7 +226,7 @@ BEGIN
          ORDER BY r.position, n.kind, objects -> n.kind -> n.name ? 'last', n.name COLLATE "C"
     LOOP
         what := format('%s "%s"', o.kind, o.name);
-        given := risk_alert_internal._mapped_object(objects, o.kind, o.object, mapping, features, s.relation);
+        given := risk_alert_internal._mapped_object(objects, o.kind, o.object, mapping, features, hidden, s.relation);
         CASE o.kind
         WHEN 'reference' THEN
             PERFORM risk_alert_internal._add_pack_reference(s, given, caller);

@@ -8,7 +8,9 @@
 --   row                 in any other feature: a column of the window's row
 --   match               in a reference: a column of the event
 --   entity              in a feature's entity or lookup: a column
---   columns             in a rule's entity, which cannot have expressions: a column
+--   subject             in a rule's entity: a column
+--
+-- An expression in a reason has the context condition.
 
 CREATE FUNCTION risk_alert_internal._split_expression(expressions text)
     RETURNS TABLE (before text, written text, qualifier text, name text)
@@ -24,7 +26,7 @@ COMMENT ON FUNCTION risk_alert_internal._has_several_values(text) IS
 REVOKE ALL ON FUNCTION risk_alert_internal._has_several_values(text) FROM PUBLIC;
 
 -- Reads names as src/rules/parse/reason.c writes them.  In {a.b}, a is a qualifier only if it is "event" or a
--- reference.
+-- reference.  {(...)} is split as an expression, so its names are written without braces.
 CREATE FUNCTION risk_alert_internal._split_reason(reason text, objects jsonb)
     RETURNS TABLE (before text, written text, qualifier text, name text)
     LANGUAGE plpgsql STABLE STRICT PARALLEL SAFE ROWS 5
@@ -35,7 +37,15 @@ DECLARE
     token text[];
     parts text[];
 BEGIN
-    FOR token IN SELECT regexp_matches(reason, '(\{\{|[^{]+)|(\{(?:"[^"]*"|[^{}"])+\})|(\{)', 'g') LOOP
+    FOR token IN
+        SELECT regexp_matches(reason, '(\{\{|[^{]+)|(\{\((?:''[^'']*''|"[^"]*"|[^{}''"])*\)\}|\{(?:"[^"]*"|[^{}"])+\})|(\{)', 'g')
+    LOOP
+        IF token[2] LIKE '{(%)}' THEN
+            RETURN QUERY SELECT '{', '', NULL::text, NULL::text;
+            RETURN QUERY SELECT * FROM risk_alert_internal._split_expression(left(substr(token[2], 2), -1));
+            RETURN QUERY SELECT '}', '', NULL::text, NULL::text;
+            CONTINUE;
+        END IF;
         before := concat(token[1], token[3]);
         written := COALESCE(token[2], '');
         name := btrim(left(substr(token[2], 2), -1));
@@ -80,7 +90,7 @@ CREATE FUNCTION risk_alert_internal._pack_pieces(objects jsonb, kind text, objec
 AS $$
     WITH texts (attribute, context) AS MATERIALIZED (
         SELECT t.attribute, CASE WHEN t.context = 'row' AND object ? 'last' THEN 'nested' ELSE t.context END
-          FROM (VALUES ('rule', 'condition', 'condition'), ('rule', 'reason', 'reason'), ('rule', 'entity', 'columns'),
+          FROM (VALUES ('rule', 'condition', 'condition'), ('rule', 'reason', 'reason'), ('rule', 'entity', 'subject'),
                        ('feature', 'entity', 'entity'), ('feature', 'lookup', 'entity'),
                        ('feature', 'aggregate', 'row'), ('feature', 'filter', 'row'), ('feature', 'since', 'row'),
                        ('reference', 'match', 'match'), ('reference', 'order_by', 'match'))
@@ -89,7 +99,7 @@ AS $$
            AND (kind <> 'feature' OR NOT object ? 'source' OR t.attribute = 'lookup')
            AND (t.attribute <> 'since' OR risk_alert_internal._calendar_length(object ->> 'since') IS NULL)
     )
-    SELECT t.attribute, t.context, p.n,
+    SELECT t.attribute, CASE WHEN t.context = 'reason' AND p.written !~ '^[{]' THEN 'condition' ELSE t.context END, p.n,
            CASE WHEN p.n = 1 AND t.attribute = 'order_by' THEN substr(p.before, length('ORDER BY ') + 1)
                 ELSE p.before END,
            p.written, p.qualifier IS NOT DISTINCT FROM 'event', k.used_kind,
@@ -153,33 +163,26 @@ COMMENT ON FUNCTION risk_alert_internal._pack_needs(jsonb) IS
     'internal: all that each rule of a pack uses, directly or through features and references';
 REVOKE ALL ON FUNCTION risk_alert_internal._pack_needs(jsonb) FROM PUBLIC;
 
--- Columns are qualified, so that a feature of the stream with the same name cannot take their place.  A reason and a
--- rule's entity cannot have expressions, and get the columns that the expression reads.
+-- Columns are qualified, so that a feature of the stream with the same name cannot take their place.  A rule's
+-- entity cannot have a constant.
 CREATE FUNCTION risk_alert_internal._mapped_column(expression text, context text, of_event bool, relation regclass)
     RETURNS text
     LANGUAGE sql STABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
     WITH piece AS (
-        SELECT p.*, concat(quote_ident(p.qualifier) || '.', quote_ident(p.name)) AS plain
-          FROM risk_alert_internal._split_expression(expression) WITH ORDINALITY p (before, written, qualifier, name, n)
+        SELECT * FROM risk_alert_internal._split_expression(expression) WITH ORDINALITY p (before, written, qualifier, name, n)
     ), whole AS (
-        SELECT bool_and(before = '') AS is_name,
-               string_agg(before || CASE WHEN name IS NULL OR qualifier IS NOT NULL OR context = 'entity' THEN ''
-                                         WHEN of_event OR context IN ('condition', 'match') THEN 'event.'
+        SELECT bool_and(before = '') AS is_name, count(name) = 0 AS is_constant,
+               string_agg(before || CASE WHEN name IS NULL OR qualifier IS NOT NULL OR context IN ('entity', 'subject') THEN ''
+                                         WHEN of_event OR context IN ('condition', 'reason', 'match') THEN 'event.'
                                          ELSE risk_alert_internal._qualified(relation) || '.' END || written,
                           '' ORDER BY n) AS qualified
           FROM piece
     )
     SELECT CASE
-           WHEN context = 'reason' THEN COALESCE(
-               (SELECT string_agg(DISTINCT concat(
-                           CASE WHEN NOT is_name THEN risk_alert_internal._plain_reason(name) || '=' END,
-                           '{', CASE WHEN qualifier IS NULL THEN 'event.' END, plain, '}'), ', ')
-                  FROM piece WHERE name IS NOT NULL),
-               risk_alert_internal._plain_reason(expression))
-           WHEN context = 'columns' THEN
-               (SELECT string_agg(DISTINCT plain, ', ') FROM piece WHERE name IS NOT NULL AND qualifier IS NULL)
+           WHEN context = 'reason' THEN format(CASE WHEN is_name THEN '{%s}' ELSE '{(%s)}' END, qualified)
+           WHEN context = 'subject' AND is_constant THEN NULL
            WHEN is_name THEN qualified || ' '
            ELSE '(' || qualified || ')' END
       FROM whole
@@ -189,9 +192,9 @@ COMMENT ON FUNCTION risk_alert_internal._mapped_column(text, text, bool, regclas
 REVOKE ALL ON FUNCTION risk_alert_internal._mapped_column(text, text, bool, regclass) FROM PUBLIC;
 
 -- "columns" has the expression for each of the pack's columns, and "features" the stream's name for each feature.
--- A rule loses its entity if a part of it is mapped to no column of the table.
+-- A rule loses its entity if a part of it is a constant or among the "hidden" columns, for which a reason has a "?".
 CREATE FUNCTION risk_alert_internal._mapped_object(objects jsonb, kind text, object jsonb, columns jsonb,
-                                                   features jsonb, relation regclass) RETURNS jsonb
+                                                   features jsonb, hidden text[], relation regclass) RETURNS jsonb
     LANGUAGE sql STABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
@@ -200,13 +203,15 @@ AS $$
                    CASE WHEN bool_and(r.name IS NOT NULL) THEN string_agg(p.before || r.name, '' ORDER BY p.n) END
               FROM risk_alert_internal._pack_pieces(objects, kind, object) p,
                    LATERAL (SELECT CASE p.used_kind
-                       WHEN 'column' THEN risk_alert_internal._mapped_column(columns ->> p.used, p.context, p.of_event,
-                                                                             relation)
+                       WHEN 'column' THEN CASE
+                           WHEN kind <> 'rule' OR p.attribute = 'condition' OR p.used <> ALL (hidden)
+                           THEN risk_alert_internal._mapped_column(columns ->> p.used, p.context, p.of_event, relation)
+                           WHEN p.context = 'reason' THEN '?' END
                        WHEN 'feature' THEN format(CASE p.context WHEN 'reason' THEN '{%I}' ELSE '%I ' END,
                                                   features ->> p.used)
                        ELSE p.written END) r (name)
              GROUP BY p.attribute) t (attribute, mapped)
 $$;
-COMMENT ON FUNCTION risk_alert_internal._mapped_object(jsonb, text, jsonb, jsonb, jsonb, regclass) IS
+COMMENT ON FUNCTION risk_alert_internal._mapped_object(jsonb, text, jsonb, jsonb, jsonb, text[], regclass) IS
     'internal: a pack''s rule, feature or reference with the names of a stream';
-REVOKE ALL ON FUNCTION risk_alert_internal._mapped_object(jsonb, text, jsonb, jsonb, jsonb, regclass) FROM PUBLIC;
+REVOKE ALL ON FUNCTION risk_alert_internal._mapped_object(jsonb, text, jsonb, jsonb, jsonb, text[], regclass) FROM PUBLIC;

@@ -193,8 +193,8 @@ BEGIN
             PERFORM risk_alert_internal._change_effect(s, w.name, COALESCE(w.decision, ''), COALESCE(w.priority, 0),
                                                        COALESCE(w.wait, '0'));
         END IF;
-        IF w.entity IS DISTINCT FROM risk_alert_internal._column_list(r.entity) THEN
-            PERFORM risk_alert_internal._change_entity(s, w.name, COALESCE(w.entity, ''), caller);
+        IF w.entity IS DISTINCT FROM COALESCE(r.entity_sql, risk_alert_internal._column_list(r.entity)) THEN
+            PERFORM risk_alert_internal._change_entity(s, w.name, COALESCE(w.entity, ''), path, caller);
         END IF;
         new_condition := NULL;
         IF w.condition <> r.condition THEN          -- or just written in another way
@@ -218,7 +218,7 @@ BEGIN
             -- it may mean something else now
             PERFORM risk_alert_internal._check_rule_owner(s, r);
             PERFORM risk_alert_internal._check_condition(s.stream_id, r.condition, path, r.owner);
-            PERFORM risk_alert_internal._check_reason(s.stream_id, w.reason, r.owner);
+            PERFORM risk_alert_internal._check_reason(s.stream_id, w.reason, r.owner, path);
         END IF;
     END LOOP;
     what := 'the entity, amount or label';

@@ -513,7 +513,7 @@ BEGIN
         VALUES (s.stream_id, rule_name, condition_text,
                 rule_points, rule_severity,
                 CASE WHEN reason_text IS NULL THEN risk_alert_internal._plain_reason(rule_name)
-                     ELSE risk_alert_internal._check_reason(s.stream_id, reason_text, caller) END,
+                     ELSE risk_alert_internal._check_reason(s.stream_id, reason_text, caller, search_path) END,
                 rule_status, caller, rule_rollout);
 END
 $$;
@@ -585,25 +585,30 @@ COMMENT ON FUNCTION risk_alert_internal._change_effect(risk_alert.stream, text, 
 REVOKE ALL ON FUNCTION risk_alert_internal._change_effect(risk_alert.stream, text, text, int, interval) FROM PUBLIC;
 
 -- Within a change of a stream.  NULL keeps the rule's entity, and an empty list removes it.
-CREATE FUNCTION risk_alert_internal._change_entity(s risk_alert.stream, rule_name text, list text, caller regrole)
-    RETURNS void
+CREATE FUNCTION risk_alert_internal._change_entity(s risk_alert.stream, rule_name text, list text, search_path text,
+                                                   caller regrole) RETURNS void
     LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
     columns name[];
+    expressions text;
 BEGIN
     PERFORM risk_alert_internal._check_length('entity', list);
-    columns := risk_alert_internal._check_entity(s.stream_id, list, caller);
-    IF columns IS NOT NULL THEN
+    expressions := risk_alert_internal._entity_expressions(s.stream_id, list, search_path, caller);
+    IF expressions IS NULL THEN
+        columns := risk_alert_internal._check_entity(s.stream_id, list, caller);
+    END IF;
+    IF num_nonnulls(columns, expressions) > 0 THEN
         PERFORM risk_alert_internal._check_access(s.relation, caller, false);
     END IF;
-    UPDATE risk_alert.rule r SET entity = columns WHERE r.stream_id = s.stream_id AND r.name = rule_name;
+    UPDATE risk_alert.rule r SET entity = columns, entity_sql = expressions
+     WHERE r.stream_id = s.stream_id AND r.name = rule_name;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._change_entity(risk_alert.stream, text, text, regrole) IS
-    'internal: changes the columns that a rule''s alerts are about';
-REVOKE ALL ON FUNCTION risk_alert_internal._change_entity(risk_alert.stream, text, text, regrole) FROM PUBLIC;
+COMMENT ON FUNCTION risk_alert_internal._change_entity(risk_alert.stream, text, text, text, regrole) IS
+    'internal: changes what a rule''s alerts are about';
+REVOKE ALL ON FUNCTION risk_alert_internal._change_entity(risk_alert.stream, text, text, text, regrole) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._create_rule(stream_name text, rule_name text, condition_text text, rule_points int,
                                         rule_severity text, reason_text text, rule_status text, rule_rollout int,
@@ -637,7 +642,7 @@ BEGIN
     PERFORM risk_alert_internal._add_rule(s, rule_name, condition_text, rule_points, rule_severity, reason_text, rule_status,
                                     rule_rollout, search_path, caller);
     PERFORM risk_alert_internal._change_effect(s, rule_name, rule_decision, rule_priority, rule_wait);
-    PERFORM risk_alert_internal._change_entity(s, rule_name, rule_entity, caller);
+    PERFORM risk_alert_internal._change_entity(s, rule_name, rule_entity, search_path, caller);
     PERFORM risk_alert_internal._end_change(s.stream_id, rule_name);
 END
 $$;
@@ -657,12 +662,12 @@ CREATE FUNCTION risk_alert.create_rule(stream text, name text, condition text, p
 COMMENT ON FUNCTION risk_alert.create_rule(text, text, text, int, text, text, text, int, text, int, interval, text) IS
     'creates a rule, which adds its points to the score of every event for which the condition is true. The condition '
     'is a boolean expression over columns, features, models and lists. `severity` is low, medium, high or critical. '
-    '`reason` is the text for alerts, in which {name} stands for a column or feature; it defaults to the rule''s '
-    'name. `status` is draft, shadow, active or retired. `rollout` is the percentage of entities for which the rule '
+    '`reason` is the text for alerts, in which {name} stands for a column, feature or expression; it defaults to the '
+    'rule''s name. `status` is draft, shadow, active or retired. `rollout` is the percentage of entities for which the rule '
     'counts. `decision` (approve, challenge, review or deny) lets the rule decide regardless of the score; the highest '
     '`priority` wins. `points` defaults to 50, or to 0 with a decision. With `wait`, the rule is evaluated that long '
-    'after the event. `entity` names the columns that its alerts are about, by default those of its first feature or '
-    'else the stream''s. See doc/rules.md';
+    'after the event. `entity` has the columns or expressions that its alerts are about, by default those of its first '
+    'feature or else the stream''s. See doc/rules.md';
 REVOKE ALL ON FUNCTION risk_alert.create_rule(text, text, text, int, text, text, text, int, text, int, interval, text) FROM PUBLIC;
 
 -- Who writes a condition owns the rule from then on: nobody gains another's
@@ -690,9 +695,9 @@ BEGIN
     IF reason_text IS NOT NULL THEN
         -- the caller must not have shown to him what only the owner may read
         PERFORM risk_alert_internal._check_access(s.relation, caller, false);
-        r.reason := risk_alert_internal._check_reason(s.stream_id, reason_text, caller);
+        r.reason := risk_alert_internal._check_reason(s.stream_id, reason_text, caller, search_path);
         PERFORM risk_alert_internal._check_rule_owner(s, r);
-        PERFORM risk_alert_internal._check_reason(s.stream_id, reason_text, r.owner);
+        PERFORM risk_alert_internal._check_reason(s.stream_id, r.reason, r.owner);
     END IF;
     UPDATE risk_alert.rule u
        SET condition = r.condition, owner = r.owner, reason = r.reason,
@@ -778,7 +783,7 @@ BEGIN
     PERFORM risk_alert_internal._change_rule(s, rule_name, condition_text, rule_points, rule_severity, reason_text, rule_status,
                                     rule_rollout, search_path, caller);
     PERFORM risk_alert_internal._change_effect(s, rule_name, rule_decision, rule_priority, rule_wait);
-    PERFORM risk_alert_internal._change_entity(s, rule_name, rule_entity, caller);
+    PERFORM risk_alert_internal._change_entity(s, rule_name, rule_entity, search_path, caller);
     PERFORM risk_alert_internal._keep_former(before, rule_rollout IS NOT NULL);
     PERFORM risk_alert_internal._end_change(s.stream_id, rule_name);
 END

@@ -64,7 +64,9 @@ BEGIN
             UNION ALL
             SELECT format('rule "%s"', t.name), t.stream_id FROM risk_alert.rule t
              WHERE t.stream_id = s.stream_id
-               AND (risk_alert_internal._mentions_reference(r.name, t.condition, t.former_condition)
+               AND (risk_alert_internal._mentions_reference(r.name, t.condition, t.former_condition, t.entity_sql)
+                    OR EXISTS (SELECT FROM risk_alert_internal._split_reason(t.reason, '{}') p
+                                WHERE p.qualifier = r.name AND p.written !~ '^[{]')
                     OR strpos(replace(t.reason, '{{', ''), '{' || quote_ident(r.name) || '.') > 0)
             UNION ALL
             SELECT 'the stream''s label', o.stream_id FROM risk_alert.stream_option o

@@ -657,7 +657,7 @@ BEGIN
     UPDATE risk_alert.alert a
        SET entity = CASE WHEN a.alert_id = ANY (about) THEN NULL
                          -- a computed entity, such as the holder of the account, may name the person
-                         WHEN a.entity ~ '(^|, )[^=,]*[.(][^=,]*='
+                         WHEN a.entity ~ '(^|, )[^=,]*([.(:|>]| [-+*/%#] )[^=,]*='
                               AND EXISTS (SELECT FROM jsonb_array_elements(all_features) f
                                            WHERE f ?| '{entity_sql,lookup_sql}') THEN NULL
                          ELSE a.entity END,

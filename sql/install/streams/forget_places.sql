@@ -105,19 +105,47 @@ COMMENT ON FUNCTION risk_alert_internal._entity_parts(text[]) IS
     'internal: the columns and values of entities';
 REVOKE ALL ON FUNCTION risk_alert_internal._entity_parts(text[]) FROM PUBLIC;
 
+-- The names of an entity's parts in alerts, given its stored list of columns and expressions.  They are
+-- those of ra_entity_label() in src/rules/parse/entity.c.
+CREATE FUNCTION risk_alert_internal._entity_labels(list text) RETURNS text[]
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    WITH token AS (
+        -- a comma outside parentheses and brackets separates two parts
+        SELECT m.n, t.token,
+               t.token = ',' AND sum((t.token IN ('(', '['))::int - (t.token IN (')', ']'))::int)
+                                     OVER (ORDER BY m.n) = 0 AS separates
+          FROM regexp_matches(list, '''[^'']*''|"[^"]*"|.', 'g') WITH ORDINALITY m (found, n),
+               unnest(m.found) t (token)
+    ), part AS (
+        SELECT t.place, btrim(string_agg(t.token, '' ORDER BY t.n)) AS written
+          FROM (SELECT *, sum(separates::int) OVER (ORDER BY n) AS place FROM token) t
+         WHERE NOT t.separates GROUP BY 1
+    )
+    SELECT ARRAY(SELECT CASE WHEN p.written ~ '^(?:(?:"[^"]*")+|[a-z0-9_]+)$' THEN (parse_ident(p.written))[1]
+                             ELSE translate(p.written, E',=\n', ';~ ')::name::text COLLATE "default" END
+                   FROM part p ORDER BY p.place)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._entity_labels(text) IS
+    'internal: the names that alerts give the parts of an entity';
+REVOKE ALL ON FUNCTION risk_alert_internal._entity_labels(text) FROM PUBLIC;
+
 -- The entities that a definition's stream and rules name, in the form of features without a name
 CREATE FUNCTION risk_alert_internal._named_entities(definition jsonb) RETURNS jsonb
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT COALESCE(jsonb_agg(jsonb_build_object('entity', c.columns, 'lookup', c.columns)), '[]')
-      FROM (SELECT DISTINCT ARRAY(SELECT (parse_ident(m.name[1]))[1]
-                                    FROM regexp_matches(e.list #>> '{}', '(?:"[^"]*")+|[^", ]+', 'g') m (name))
+    SELECT COALESCE(jsonb_agg(jsonb_strip_nulls(jsonb_build_object(
+               'entity', labels, 'lookup', labels,
+               'lookup_sql', CASE WHEN c.list !~ '^(?:"[^"]*"|[a-z0-9_, ])*$' THEN c.list END))), '[]')
+      FROM (SELECT DISTINCT e.list #>> '{}'
               FROM unnest('{$.entity, $.rules[*].entity}'::jsonpath[]) path,
-                   jsonb_path_query(definition, path) e (list)) c (columns)
+                   jsonb_path_query(definition, path) e (list)) c (list),
+           risk_alert_internal._entity_labels(c.list) labels
 $$;
 COMMENT ON FUNCTION risk_alert_internal._named_entities(jsonb) IS
-    'internal: the column lists that a definition''s stream and rules name as their entities';
+    'internal: the lists that a definition''s stream and rules name as their entities';
 REVOKE ALL ON FUNCTION risk_alert_internal._named_entities(jsonb) FROM PUBLIC;
 
 -- The ways to read an entity by the column lists of these features.  Values are not quoted, so

@@ -207,7 +207,8 @@ AS $$
                END AS pattern
           FROM jsonb_to_recordset(definition -> 'rules') t (name text, reason text),
                regexp_matches(t.reason,
-                              '[{]((?:"[^"]*"|[^{}"])+)[}]|([{][{]|[}][}]?)|([^{}]+)', 'g')
+                              '[{]([(](?:''[^'']*''|"[^"]*"|[^{}''"])*[)]|(?:"[^"]*"|[^{}"])+)[}]'
+                              '|([{][{]|[}][}]?)|([^{}]+)', 'g')
                WITH ORDINALITY m (part, n),
                replace(regexp_replace(m.part[1], '^(event[.])?"?|"$', '', 'g'), '""', '"') p (name)
     ), place AS (

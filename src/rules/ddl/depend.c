@@ -64,6 +64,7 @@
 #include "features/reference/uses.h"
 #include "rules/ddl/depend.h"
 #include "rules/load/load.h"
+#include "rules/parse/entity.h"
 #include "rules/parse/reason.h"
 
 /* What expressions depend on, other than what the server cannot lose */
@@ -275,30 +276,32 @@ parse_rule(void *arg)
 {
 	RaAddedRule *rule = arg;
 	RaNames		names;
-	Node	   *condition;
-	List	   *params;
+	bool		computed = ra_entity_has_expressions(rule->entity);
+	List	   *params = NIL;
 	ListCell   *lc;
 
 	ra_names_load(rule->stream, ra_read_features(rule->stream->stream_id, NULL), &names);
-	condition = ra_expr_parse(&names, rule->condition, RA_EXPR_CONDITION, rule->owner);
-	rule->uses.exprs = list_make1(condition);
-	rule->uses.columns = ra_expr_columns(condition, NULL);
-	foreach(lc, ra_split_columns(rule->entity))
+	rule->uses.exprs = lcons(ra_expr_parse(&names, rule->condition, RA_EXPR_CONDITION, rule->owner),
+							 computed ? ra_entity_stored(&names, NIL, rule->entity, rule->owner) : NIL);
+	foreach(lc, computed ? NIL : ra_split_columns(rule->entity))
 	{
 		AttrNumber	attno = ra_column_by_name(names.rel, lfirst(lc));
 
 		if (attno != 0)
 			rule->uses.columns = bms_add_member(rule->uses.columns, attno);
 	}
-	params = ra_reference_params(condition, NIL);
-	foreach(lc, ra_reason_parse(&names, rule->reason, rule->owner))
+	foreach(lc, ra_reason_parse_all(&names, rule->reason, rule->owner))
 	{
 		RaReasonPiece *piece = lfirst(lc);
 
 		if (piece->attno > 0)
 			rule->uses.columns = bms_add_member(rule->uses.columns, piece->attno);
 		params = ra_reference_params((Node *) piece->reference, params);
+		if (piece->expr != NULL)
+			rule->uses.exprs = lappend(rule->uses.exprs, piece->expr);
 	}
+	rule->uses.columns = ra_expr_columns((Node *) rule->uses.exprs, rule->uses.columns);
+	params = ra_reference_params((Node *) rule->uses.exprs, params);
 	foreach(lc, params)
 		rule->new_references |= !is_in_use(&names, lfirst_node(Param, lc)->paramid);
 	relation_close(names.rel, NoLock);

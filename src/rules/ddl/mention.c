@@ -232,7 +232,7 @@ dependencies_on(Oid classid, Oid objid)
 	return rows;
 }
 
-/* Return the texts of the stream's expressions; some may be NULL.  Reasons name only columns. */
+/* Return the texts of the stream's expressions; some may be NULL. */
 static List *
 stream_expressions(int32 stream_id)
 {
@@ -258,7 +258,9 @@ stream_expressions(int32 stream_id)
 	{
 		const RaRuleRow *rule = lfirst(lc);
 
-		texts = list_concat(texts, list_make2(rule->condition, rule->former_condition));
+		texts = list_concat(texts, list_make3(rule->condition, rule->former_condition,
+											  rule->entity_sql));
+		texts = lappend(texts, strstr(rule->reason, "{("));
 	}
 	return lappend(texts, ra_read_options(stream_id, NULL).label);
 }

@@ -590,6 +590,8 @@ prepare(RaStreamRow *row, const RaOldTypes *old)
 				 NULL);
 		add_text(stream, "rule", "former_condition", r->rule_id, r->former_owner,
 				 r->former_condition, false, RA_EXPR_CONDITION, NULL);
+		add_text(stream, "rule", "entity_sql", r->rule_id, r->owner, r->entity_sql, false,
+				 RA_EXPR_ENTITY, NULL);
 		if (r->entity != NIL)
 			add_columns(stream, "rule", "entity", r->rule_id, true, r->entity);
 	}
@@ -723,7 +725,7 @@ parse_text(void *arg)
 	RaRenameText *t = arg;
 
 	if (t->is_reason)
-		t->pieces = ra_reason_parse(&t->names, t->text, t->owner);
+		t->pieces = ra_reason_parse_all(&t->names, t->text, t->owner);
 	else
 		t->expr = ra_expr_parse(&t->names,
 								t->old != NULL && t->function != NULL ?

@@ -12,6 +12,7 @@
  */
 #include "postgres.h"
 
+#include "features/computed.h"
 #include "features/last.h"
 #include "rules/load/loader.h"
 #include "rules/load/models.h"
@@ -76,6 +77,9 @@ keep_shown_hops(RaRuleSet *rs, const RaRule *rule)
 		int			slot = -rule->reason[p].column - 1;
 		const RaModel *model;
 
+		if (rule->reason[p].computed != NULL)
+			rs->worker_hops = bms_del_members(rs->worker_hops,
+											  ra_hops_used(rs, rule->reason[p].computed->state));
 		if (slot < 0)
 			continue;
 		model = ra_model_at(rs, slot);

@@ -14,29 +14,35 @@
 #include "rules/load/loader.h"
 #include "rules/parse/entity.h"
 
-static AttrNumber find_computed(RaLoader *loader, const RaFeatureRow *row, Node *part);
+static AttrNumber find_computed(RaLoader *loader, const RaExpression *user, Oid owner, Node *part);
 static char *index_sql(Relation rel, Node *part);
 
 
 AttrNumber *
 ra_load_parts(RaLoader *loader, const RaFeatureRow *row, List *parts)
 {
+	return ra_load_parts_of(loader, &(RaExpression) {true, row->feature_id, row->name}, row->owner,
+							parts);
+}
+
+AttrNumber *
+ra_load_parts_of(RaLoader *loader, const RaExpression *user, Oid owner, List *parts)
+{
 	AttrNumber *attnos = palloc((list_length(parts) + 1) * sizeof(AttrNumber));
 	ListCell   *lc;
 
 	foreach(lc, parts)
 		attnos[foreach_current_index(lc)] = IsA(lfirst(lc), Var) ? lfirst_node(Var, lc)->varattno :
-			find_computed(loader, row, lfirst(lc));
+			find_computed(loader, user, owner, lfirst(lc));
 	return attnos;
 }
 
+/* Return the number of a part that is an expression, compiling it if it is new */
 static AttrNumber
-find_computed(RaLoader *loader, const RaFeatureRow *row, Node *part)
+find_computed(RaLoader *loader, const RaExpression *user, Oid owner, Node *part)
 {
 	RaFeatureSet *fs = &loader->rs->fs;
-	RaNature	nature = {0};
 	RaComputed *computed;
-	ExprState  *state;
 	StringInfoData identity;
 	char	   *label;
 	char	   *indexed;
@@ -46,7 +52,7 @@ find_computed(RaLoader *loader, const RaFeatureRow *row, Node *part)
 	foreach(lc, fs->computed)
 	{
 		computed = lfirst(lc);
-		if (computed->owner == row->owner && equal(computed->parsed, part))
+		if (computed->owner == owner && equal(computed->parsed, part))
 			return (AttrNumber) (RA_FIRST_COMPUTED + foreach_current_index(lc));
 	}
 	if (list_length(fs->computed) > PG_INT16_MAX - RA_FIRST_COMPUTED)
@@ -54,24 +60,15 @@ find_computed(RaLoader *loader, const RaFeatureRow *row, Node *part)
 				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
 				 errmsg("the entities of a stream have too many expressions")));
 
-	state = ra_compile(loader, part, &nature);
-	fs->nature.by_settings |= nature.by_settings;
+	computed = ra_compile_computed(loader, user, owner, part);
 	initStringInfo(&identity);
-	appendStringInfo(&identity, "owner %u %s", row->owner,
+	appendStringInfo(&identity, "owner %u %s", owner,
 					 ra_expr_print(&loader->names, part, RA_EXPR_ENTITY));
 	ra_append_function_versions(&identity, part);
 	label = ra_entity_label(&loader->names, part);
 	indexed = index_sql(loader->names.rel, part);
 
 	old = MemoryContextSwitchTo(fs->cxt);
-	computed = palloc0(sizeof(RaComputed));
-	computed->expr = (RaExpression) {true, row->feature_id, pstrdup(row->name)};
-	computed->parsed = copyObject(part);
-	computed->state = state;
-	computed->owner = row->owner;
-	get_typlenbyval(exprType(part), &computed->typlen, &computed->typbyval);
-	computed->may_fail = nature.may_fail;
-	computed->columns = ra_columns_behind(fs, part, NULL);
 	computed->label = pstrdup(label);
 	computed->identity = pstrdup(identity.data);
 	computed->index_sql = indexed != NULL ? pstrdup(indexed) : NULL;
@@ -80,6 +77,27 @@ find_computed(RaLoader *loader, const RaFeatureRow *row, Node *part)
 	fs->computed = lappend(fs->computed, computed);
 	MemoryContextSwitchTo(old);
 	return (AttrNumber) (RA_FIRST_COMPUTED + list_length(fs->computed) - 1);
+}
+
+RaComputed *
+ra_compile_computed(RaLoader *loader, const RaExpression *user, Oid owner, Node *expr)
+{
+	RaFeatureSet *fs = &loader->rs->fs;
+	RaNature	nature = {0};
+	ExprState  *state = ra_compile(loader, expr, &nature);
+	MemoryContext old = MemoryContextSwitchTo(fs->cxt);
+	RaComputed *computed = palloc0(sizeof(RaComputed));
+
+	fs->nature.by_settings |= nature.by_settings;
+	computed->expr = (RaExpression) {user->is_feature, user->id, pstrdup(user->name)};
+	computed->parsed = copyObject(expr);
+	computed->state = state;
+	computed->owner = owner;
+	get_typlenbyval(exprType(expr), &computed->typlen, &computed->typbyval);
+	computed->may_fail = nature.may_fail;
+	computed->columns = ra_columns_behind(fs, expr, NULL);
+	MemoryContextSwitchTo(old);
+	return computed;
 }
 
 /*

@@ -71,7 +71,8 @@ enum
 	RULE_SEVERITY, RULE_REASON, RULE_STATUS, RULE_OWNER, RULE_SUSPENDED_AT,
 	RULE_ROLLOUT = 17, RULE_DECISION, RULE_PRIORITY, RULE_WAIT, RULE_ENTITY,
 	RULE_FORMER_CONDITION, RULE_FORMER_POINTS, RULE_FORMER_OWNER, RULE_FORMER_SUSPENDED,
-	RULE_COLUMNS = RULE_FORMER_SUSPENDED
+	RULE_ENTITY_SQL,
+	RULE_COLUMNS = RULE_ENTITY_SQL
 };
 
 enum
@@ -510,6 +511,7 @@ read_rule_row(const Datum *values, const bool *nulls)
 	row->priority = nulls[RULE_PRIORITY - 1] ? 0 : DatumGetInt32(values[RULE_PRIORITY - 1]);
 	row->wait = nulls[RULE_WAIT - 1] ? (Interval) {0} : *DatumGetIntervalP(values[RULE_WAIT - 1]);
 	row->entity = nulls[RULE_ENTITY - 1] ? NIL : names_value(values, RULE_ENTITY);
+	row->entity_sql = text_value(values, nulls, RULE_ENTITY_SQL);
 	row->former_condition = text_value(values, nulls, RULE_FORMER_CONDITION);
 	if (row->former_condition != NULL)
 	{

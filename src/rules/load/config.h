@@ -95,6 +95,7 @@ typedef struct RaRuleRow
 	int			priority;
 	Interval	wait;			/* without months */
 	List	   *entity;			/* the columns that it names itself, or NIL */
+	char	   *entity_sql;		/* or its entity with expressions; else NULL */
 	char	   *former_condition;	/* for entities outside the rollout, or NULL */
 	int			former_points;		/* these two are set if that is */
 	Oid			former_owner;

@@ -80,6 +80,16 @@ extern void ra_load_options(RaLoader *loader, const RaVersion *version);
  */
 extern const RaColumns *ra_load_named_entity(RaLoader *loader, List *names, bool runs);
 
+/* Return the member of rs->entities with these columns and names, adding it if it is new */
+extern const RaColumns *ra_keep_entity(RaRuleSet *rs, const RaColumns *columns, char **names);
+
+/*
+ * Load the expressions in the reason of a loaded rule, and its entity with expressions unless that is
+ * NULL.  Those that cannot be loaded become problems of the rule set, and the rule works without them.
+ */
+extern void ra_load_alert_text(RaLoader *loader, RaRule *rule, const char *entity, Oid owner,
+							   bool runs);
+
 /* Return the member of rs->entities for a lookup of features; NULL for the lookup -1 */
 extern const RaColumns *ra_load_lookup_entity(RaLoader *loader, int lookup);
 
@@ -116,6 +126,14 @@ extern Bitmapset *ra_columns_behind(const RaFeatureSet *fs, Node *expr, Bitmapse
 
 /* Compile the expressions of an entity or lookup, and return the numbers of all its parts */
 extern AttrNumber *ra_load_parts(RaLoader *loader, const RaFeatureRow *row, List *parts);
+
+/* The same for any feature or rule; failed evaluations are recorded under its name */
+extern AttrNumber *ra_load_parts_of(RaLoader *loader, const RaExpression *user, Oid owner,
+									List *parts);
+
+/* Compile an expression of a feature or rule for ra_computed_value() */
+extern struct RaComputed *ra_compile_computed(RaLoader *loader, const RaExpression *user, Oid owner,
+											  Node *expr);
 
 /* Build an RaColumns from such numbers, in the rule set's memory context */
 extern RaColumns ra_load_columns(RaLoader *loader, int n, const AttrNumber *attnos);

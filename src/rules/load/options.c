@@ -16,7 +16,6 @@
 static void load_entity(void *arg);
 static void load_amount(RaLoader *loader, const char *name);
 static void load_label(void *arg);
-static const RaColumns *keep_entity(RaRuleSet *rs, const RaColumns *columns, char **names);
 
 
 void
@@ -64,7 +63,7 @@ ra_load_named_entity(RaLoader *loader, List *names, bool runs)
 		return NULL;
 	loader->captured = bms_add_members(loader->captured, used);
 	columns = ra_load_columns(loader, list_length(names), attnos);
-	return keep_entity(loader->rs, &columns, columns.names);
+	return ra_keep_entity(loader->rs, &columns, columns.names);
 }
 
 const RaColumns *
@@ -77,10 +76,10 @@ ra_load_lookup_entity(RaLoader *loader, int lookup)
 
 	/* a chain has many entities, so it is known by the event's column */
 	if (fs->entities[fs->lookups[lookup].entity].hops != NULL)
-		return keep_entity(loader->rs, &fs->lookups[lookup].columns,
-						   fs->lookups[lookup].columns.names);
-	return keep_entity(loader->rs, &fs->lookups[lookup].columns,
-					   fs->entities[fs->lookups[lookup].entity].columns.names);
+		return ra_keep_entity(loader->rs, &fs->lookups[lookup].columns,
+							  fs->lookups[lookup].columns.names);
+	return ra_keep_entity(loader->rs, &fs->lookups[lookup].columns,
+						  fs->entities[fs->lookups[lookup].entity].columns.names);
 }
 
 /* A step of ra_attempt() */
@@ -120,9 +119,8 @@ load_label(void *arg)
 	loader->uses->exprs = lappend(loader->uses->exprs, label);
 }
 
-/* Return the member of rs->entities with these columns and names, adding it if it is new */
-static const RaColumns *
-keep_entity(RaRuleSet *rs, const RaColumns *columns, char **names)
+const RaColumns *
+ra_keep_entity(RaRuleSet *rs, const RaColumns *columns, char **names)
 {
 	MemoryContext old;
 	RaColumns  *kept;

@@ -869,6 +869,8 @@ add_rule(RaLoader *loader, const RaRuleRow *rule, bool former)
 		draft.rule.error = MemoryContextStrdup(rs->fs.cxt, draft.error);
 		draft.rule.nreason = 0;
 	}
+	else
+		ra_load_alert_text(loader, &draft.rule, row->entity_sql, draft.reason_owner, draft.runs);
 	if (draft.runs)
 		rs->rules[rs->nrules++] = draft.rule;
 	if (draft.runs && draft.rule.wait > 0)
@@ -936,6 +938,8 @@ load_rule(void *arg)
 			(void) ra_use_references(&rs->fs, (Node *) piece->reference, true);
 			getTypeOutputInfo(piece->reference->paramtype, &output, &varlena);
 		}
+		else if (piece->source != NULL)
+			part->source = MemoryContextStrdup(rs->fs.cxt, piece->source);
 		else if (piece->feature >= 0)
 		{
 			part->column = -(names->features[piece->feature].slot + 1);
@@ -984,6 +988,8 @@ load_rule_entity(RaRuleDraft *draft, Node *condition)
 	RaLoader   *loader = draft->loader;
 	RaRule	   *rule = &draft->rule;
 
+	if (draft->row->entity_sql != NULL)
+		return;					/* see ra_load_alert_text() */
 	if (draft->row->entity != NIL)
 		rule->entity = ra_load_named_entity(loader, draft->row->entity, draft->runs);
 	else if (draft->runs)

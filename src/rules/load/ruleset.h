@@ -44,6 +44,8 @@ typedef struct RaReasonPart
 	char	   *literal;		/* never NULL */
 	int			column;			/* > 0: attno of the row; < 0: -(feature + 1); 0: none */
 	int			reference;		/* or the Param ID of a reference's column; 0: none */
+	char	   *source;			/* or the text of an expression ... */
+	struct RaComputed *computed;	/* ... and its compiled form, unless it could not be loaded */
 	FmgrInfo	output;			/* output function of that value */
 } RaReasonPart;
 
@@ -110,7 +112,7 @@ typedef struct RaRule
 /* What keeps a feature or a rule from being used */
 typedef struct RaProblem
 {
-	const char *kind;			/* "reference", "feature", "model" or "rule" */
+	const char *kind;			/* "reference", "feature", "model", "rule" or "... of rule" */
 	char	   *name;
 	char	   *error;
 	int			errcode;		/* what those see of it who may not see values */

@@ -34,6 +34,7 @@
 #include "features/reference/reference.h"
 #include "rules/load/load.h"
 #include "rules/load/version.h"
+#include "rules/parse/entity.h"
 #include "rules/parse/reused.h"
 #include "rules/parse/trust.h"
 
@@ -398,7 +399,10 @@ read_version(const RaRuleSet *present, const Source *source, RaVersion *version)
 		row->decision = text_at(i, 11);
 		row->priority = DatumGetInt32(value_at(i, 12));
 		row->wait = *DatumGetIntervalP(value_at(i, 13));
-		row->entity = ra_split_columns(text_at(i, 14));
+		if (ra_entity_has_expressions(text_at(i, 14)))
+			row->entity_sql = text_at(i, 14);
+		else
+			row->entity = ra_split_columns(text_at(i, 14));
 		row->former_condition = text_at(i, 15);
 		if (row->former_condition != NULL)
 		{

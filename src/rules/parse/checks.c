@@ -33,6 +33,7 @@
 #include "models/file.h"
 #include "models/shared.h"
 #include "rules/load/load.h"
+#include "rules/parse/alert_text.h"
 #include "rules/parse/checks.h"
 #include "rules/parse/reason.h"
 
@@ -240,8 +241,8 @@ check_expression(FunctionCallInfo fcinfo, RaExprKind kind)
 }
 
 /*
- * risk_alert_internal._check_reason(stream_id int, reason text, owner oid): the canonical
- * text
+ * risk_alert_internal._check_reason(stream_id int, reason text, owner oid, search_path text): the
+ * canonical text
  */
 Datum
 ra_check_reason(PG_FUNCTION_ARGS)
@@ -253,6 +254,9 @@ ra_check_reason(PG_FUNCTION_ARGS)
 	open_names(&check, PG_GETARG_INT32(0));
 	pieces = ra_reason_parse(&check.names, text_to_cstring(PG_GETARG_TEXT_PP(1)),
 							 PG_GETARG_OID(2));
+	ra_check_reason_expressions(PG_GETARG_INT32(0), pieces,
+								PG_NARGS() > 3 ? text_to_cstring(PG_GETARG_TEXT_PP(3)) : "pg_catalog",
+								PG_GETARG_OID(2));
 	result = cstring_to_text(ra_reason_print(&check.names, pieces));
 	relation_close(check.names.rel, NoLock);
 	PG_RETURN_TEXT_P(result);
@@ -297,9 +301,14 @@ find_use(void *arg)
 	feature = ra_feature_by_name(&check.names, use->name);
 	condition = ra_expr_parse(&check.names, use->condition, RA_EXPR_CONDITION, use->owner);
 	used = ra_expr_uses_feature(condition, feature);
-	pieces = ra_reason_parse(&check.names, use->reason, use->owner);
+	pieces = ra_reason_parse_all(&check.names, use->reason, use->owner);
 	foreach(lc, pieces)
-		used = used || (feature >= 0 && ((RaReasonPiece *) lfirst(lc))->feature == feature);
+	{
+		const RaReasonPiece *piece = lfirst(lc);
+
+		used = used || (feature >= 0 && piece->feature == feature) ||
+			ra_expr_uses_feature(piece->expr, feature);
+	}
 	relation_close(check.names.rel, NoLock);
 	use->used = used;
 }

@@ -102,6 +102,21 @@ ra_entity_stored(const RaNames *names, List *columns, const char *text, Oid owne
 	return parts;
 }
 
+bool
+ra_entity_has_expressions(const char *text)
+{
+	bool		quoted = false;
+
+	for (const char *p = text; p != NULL && *p != '\0'; p++)
+	{
+		if (*p == '"')
+			quoted = !quoted;
+		else if (!quoted && strchr("abcdefghijklmnopqrstuvwxyz0123456789_, ", *p) == NULL)
+			return true;
+	}
+	return false;
+}
+
 char *
 ra_entity_canonical(const RaNames *names, List *parts, Oid owner)
 {

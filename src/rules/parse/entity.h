@@ -17,6 +17,9 @@ extern List *ra_entity_parse(const RaNames *names, const char *text, const char 
 /* Parse what is stored: the text if it is not NULL, or else the names of the columns */
 extern List *ra_entity_stored(const RaNames *names, List *columns, const char *text, Oid owner);
 
+/* Does a rule's entity, as a definition has it, have expressions?  The text may be NULL. */
+extern bool ra_entity_has_expressions(const char *text);
+
 /* Return the text to store, or NULL if all parts are columns */
 extern char *ra_entity_canonical(const RaNames *names, List *parts, Oid owner);
 

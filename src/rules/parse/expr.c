@@ -76,6 +76,7 @@ typedef struct RaExprContext
 const char *const ra_expr_kinds[] = {
 	[RA_EXPR_CONDITION] = "a condition",
 	[RA_EXPR_INPUT] = "an input of a model",
+	[RA_EXPR_REASON] = "a reason",
 	[RA_EXPR_VALUE] = "an aggregated value",
 	[RA_EXPR_FILTER] = "a filter",
 	[RA_EXPR_LABEL] = "a label",
@@ -180,7 +181,7 @@ ra_expr_parse_adapted(const RaNames *names, const char *text, RaExprKind kind, O
 	expr = transform(&cxt, raw);
 	if (kind == RA_EXPR_INPUT && !is_number(exprType(expr)))
 		assign_expr_collations(cxt.pstate, expr);
-	else if (kind != RA_EXPR_VALUE)
+	else if (kind != RA_EXPR_VALUE && kind != RA_EXPR_REASON)
 		expr = as_type(&cxt, expr, kind == RA_EXPR_AMOUNT ? NUMERICOID :
 					   kind == RA_EXPR_INPUT ? FLOAT8OID : BOOLOID);
 	ra_resolve_list_calls(expr, old_calls);
@@ -271,7 +272,15 @@ parse_entity(const RaNames *names, const char *text, Oid owner)
 static bool
 is_of_event(const RaExprContext *cxt)
 {
-	return cxt->kind == RA_EXPR_CONDITION || cxt->kind == RA_EXPR_INPUT;
+	return cxt->kind == RA_EXPR_CONDITION || cxt->kind == RA_EXPR_INPUT ||
+		cxt->kind == RA_EXPR_REASON;
+}
+
+/* Is its value stored or shown, in whatever type it has? */
+static bool
+is_kept(const RaExprContext *cxt)
+{
+	return cxt->kind == RA_EXPR_VALUE || cxt->kind == RA_EXPR_ENTITY || cxt->kind == RA_EXPR_REASON;
 }
 
 /* Does a model get values of this type as numbers?  Those of other types are categories. */
@@ -617,7 +626,7 @@ transform(RaExprContext *cxt, Node *raw)
 		expr = ra_literals_restore(&cxt->literals, cxt->pstate, expr);
 
 	/* a string or NULL of no particular type, as a SELECT would take it */
-	if (exprType(expr) == UNKNOWNOID && (cxt->kind == RA_EXPR_VALUE || cxt->kind == RA_EXPR_ENTITY))
+	if (exprType(expr) == UNKNOWNOID && is_kept(cxt))
 		expr = coerce_type(cxt->pstate, expr, UNKNOWNOID, TEXTOID, -1,
 						   COERCION_IMPLICIT, COERCE_IMPLICIT_CAST, -1);
 	assign_expr_collations(cxt->pstate, expr);
@@ -859,8 +868,7 @@ static void
 check(RaExprContext *cxt, Node *expr)
 {
 	if (cxt->careful)
-		ra_trust_expression(cxt->pstate, expr,
-							cxt->kind == RA_EXPR_VALUE || cxt->kind == RA_EXPR_ENTITY);
+		ra_trust_expression(cxt->pstate, expr, is_kept(cxt));
 	check_walker(expr, cxt);
 }
 
@@ -998,7 +1006,7 @@ check_function(Oid funcid, void *context)
 	 * not depend on when or by whom that is done.  Stable functions of
 	 * pg_catalog mostly depend on settings, which are fixed here.
 	 */
-	if (!is_of_event(cxt) && volatility == PROVOLATILE_STABLE &&
+	if ((!is_of_event(cxt) || cxt->kind == RA_EXPR_REASON) && volatility == PROVOLATILE_STABLE &&
 		(funcid >= FirstNormalObjectId ||
 		 funcid == F_NOW || funcid == F_TRANSACTION_TIMESTAMP ||
 		 funcid == F_STATEMENT_TIMESTAMP || funcid == F_AGE_TIMESTAMPTZ ||
@@ -1007,6 +1015,7 @@ check_function(Oid funcid, void *context)
 				(errcode(ERRCODE_INVALID_OBJECT_DEFINITION),
 				 errmsg("%s cannot call function %s, which is not immutable",
 						ra_expr_kinds[cxt->kind], format_procedure(funcid)),
+				 ra_trust_alert_text ? 0 :
 				 errdetail("What counts in a window must depend on nothing but the event's row."),
 				 errhint("Use the function in a rule's condition, or declare it IMMUTABLE if it is."),
 				 parser_errposition(cxt->pstate, cxt->location)));

@@ -25,6 +25,7 @@ typedef enum RaExprKind
 {
 	RA_EXPR_CONDITION,			/* of a rule: columns, features and models */
 	RA_EXPR_INPUT,				/* of a model: columns and features; float8 if it is a number */
+	RA_EXPR_REASON,				/* in a rule's reason: as in its condition, but of any type */
 	RA_EXPR_VALUE,				/* what a feature aggregates: columns only */
 	RA_EXPR_FILTER,				/* of a feature: columns only */
 	RA_EXPR_LABEL,				/* of a backtest: columns only */

@@ -46,9 +46,10 @@ ra_check_entity(PG_FUNCTION_ARGS)
 		if (!IsA(part, Var))
 			ereport(ERROR,
 					(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-					 errmsg("the entity of a stream or rule must consist of columns"),
+					 errmsg("the entity of a stream must consist of columns"),
 					 errdetail("It is \"%s\".", list),
-					 errhint("Store the expression in a generated column, and name that column.")));
+					 errhint("Give the expression to the rules as their entity, or store it in a "
+							 "generated column.")));
 		name = ra_entity_label(&check.names, part);
 		ra_check_entity_type(name, exprType(part));
 		names[foreach_current_index(lc)] = DirectFunctionCall1(namein, CStringGetDatum(name));

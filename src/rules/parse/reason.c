@@ -7,6 +7,10 @@
  * {Card_Id} are the same unless both exist.  {"odd} name"} is quoted as
  * identifiers are, and {event.amount} is the column even if there is a feature
  * called amount.  {fx.usd} is a column of a reference.
+ *
+ * What is no name but has an operator or parentheses is an SQL expression, as in
+ * {lower(login)}.  It is stored as {(...)}, which is how the SQL functions that
+ * read templates recognize it.
  */
 #include "postgres.h"
 
@@ -29,6 +33,8 @@ typedef struct RaReasonContext
 
 static const char *parse_reference(RaReasonContext *cxt, const char *p, RaReasonPiece *piece,
 								   const char **name);
+static const char *parse_expression(const char *start, RaReasonPiece *piece);
+static void print_expression(StringInfo buf, const RaNames *names, const RaReasonPiece *piece);
 static bool resolve(const RaNames *names, const char *name, bool column_only, RaReasonPiece *piece);
 static bool resolve_reference(const RaNames *names, const char *name, RaReasonPiece *piece);
 static int	reason_position(RaReasonContext *cxt, const char *at);
@@ -98,7 +104,7 @@ ra_reason_parse(const RaNames *names, const char *text, Oid owner)
 			if (ra_trust_needed(owner))
 				ra_trust_shown(cxt.pstate, piece->reference->paramtype, p - text);
 		}
-		else if (names->features[piece->feature].error != NULL)
+		else if (piece->feature >= 0 && names->features[piece->feature].error != NULL)
 			ereport(ERROR,
 					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 					 errmsg("feature \"%s\" cannot be computed: %s",
@@ -119,6 +125,22 @@ ra_reason_parse(const RaNames *names, const char *text, Oid owner)
 	}
 	ra_text_context_pop(&text_cxt);
 	free_parsestate(cxt.pstate);
+	return pieces;
+}
+
+List *
+ra_reason_parse_all(const RaNames *names, const char *text, Oid owner)
+{
+	List	   *pieces = ra_reason_parse(names, text, owner);
+	ListCell   *lc;
+
+	foreach(lc, pieces)
+	{
+		RaReasonPiece *piece = lfirst(lc);
+
+		if (piece->source != NULL)
+			piece->expr = ra_expr_parse(names, piece->source, RA_EXPR_REASON, owner);
+	}
 	return pieces;
 }
 
@@ -165,7 +187,9 @@ parse_reference(RaReasonContext *cxt, const char *p, RaReasonPiece *piece, const
 			end++;
 		while (*end == ' ')
 			end++;
-		if (*end != '}')
+		if (*end != '}' && (end = parse_expression(start, piece)) != NULL)
+			return end;
+		if (end == NULL)
 			ereport(ERROR,
 					(errcode(ERRCODE_SYNTAX_ERROR),
 					 errmsg("unterminated name in reason"),
@@ -197,19 +221,53 @@ parse_reference(RaReasonContext *cxt, const char *p, RaReasonPiece *piece, const
 			 resolve(cxt->names, spelled + strlen(RA_ROW_ALIAS) + 1, true, piece)))
 			return end + 1;
 	}
-	return resolve_reference(cxt->names, buf.data, piece) ? end + 1 : NULL;
+	if (resolve_reference(cxt->names, buf.data, piece))
+		return end + 1;
+	return parse_expression(start, piece);
 }
 
-/* Resolve a name such as fx.usd, whose parts are read as SQL reads them */
+/*
+ * Take the text up to the next } outside quotes as an expression, and return what is behind it.
+ * Returns NULL if there is no such brace, or if the text looks like a name.
+ */
+static const char *
+parse_expression(const char *start, RaReasonPiece *piece)
+{
+	bool		found = pg_strncasecmp(start, "CASE ", strlen("CASE ")) == 0;
+	const char *p;
+
+	for (p = start; *p != '}'; p++)
+	{
+		if (*p == '\'' || *p == '"')
+			p = strchr(p + 1, *p);
+		if (p == NULL || *p == '\0')
+			return NULL;
+		found |= strchr("([+-*/%|#<>=", *p) != NULL || (p[0] == ':' && p[1] == ':');
+	}
+	if (!found)
+		return NULL;
+	piece->attno = 0;
+	piece->feature = -1;
+	piece->source = pnstrdup(start, p - start);
+	return p + 1;
+}
+
+/* Resolve a name such as fx.usd.  Its parts are read as SQL reads them, or else as they are spelled. */
 static bool
 resolve_reference(const RaNames *names, const char *name, RaReasonPiece *piece)
 {
+	const char *dot = strchr(name, '.');
 	List	   *parts;
 	int			index = -1;
 
 	if (SplitIdentifierString(pstrdup(name), '.', &parts) && list_length(parts) == 2)
 		index = ra_reference_by_name(names, linitial(parts));
 	piece->reference = index >= 0 ? ra_reference_column(names, index, lsecond(parts)) : NULL;
+	if (piece->reference != NULL || dot == NULL)
+		return piece->reference != NULL;
+	if (index < 0)
+		index = ra_reference_by_name(names, pnstrdup(name, dot - name));
+	piece->reference = index >= 0 ? ra_reference_column(names, index, dot + 1) : NULL;
 	return piece->reference != NULL;
 }
 
@@ -246,6 +304,8 @@ ra_reason_print(const RaNames *names, List *pieces)
 		if (piece->reference != NULL)
 			appendStringInfo(&buf, "{%s}", ra_reference_column_name(names->references,
 																	piece->reference->paramid));
+		if (piece->source != NULL)
+			print_expression(&buf, names, piece);
 		if (piece->attno == 0 && piece->feature < 0)
 			continue;
 
@@ -283,6 +343,19 @@ ra_reason_print(const RaNames *names, List *pieces)
 		}
 	}
 	return buf.data;
+}
+
+/* Append an expression in the form {(...)} */
+static void
+print_expression(StringInfo buf, const RaNames *names, const RaReasonPiece *piece)
+{
+	const char *text = piece->expr != NULL ? ra_expr_print(names, piece->expr, RA_EXPR_REASON) :
+		piece->source;
+
+	if (text[0] == '(' && text[strlen(text) - 1] == ')')
+		appendStringInfo(buf, "{%s}", text);
+	else
+		appendStringInfo(buf, "{(%s)}", text);
 }
 
 static int

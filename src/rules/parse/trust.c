@@ -78,6 +78,7 @@ typedef struct RaTrust
 
 Oid			ra_trust_stand_in = InvalidOid;
 bool		ra_trust_label = false;
+bool		ra_trust_alert_text = false;
 
 static bool is_restricted(Oid owner);
 static bool checks_names_only(void);
@@ -152,6 +153,8 @@ ra_trust_constant(ParseState *pstate, Oid type, int location)
 static const char *
 subject(void)
 {
+	if (ra_trust_alert_text)
+		return "a rule's entity or reason";
 	return ra_trust_label ? "a stream's label" : "a superuser's rule or feature";
 }
 
@@ -159,6 +162,9 @@ subject(void)
 static int
 errhint_trust(void)
 {
+	if (ra_trust_alert_text)
+		return errhint("Use only code that superusers own, because the expression runs with the "
+					   "privileges of whoever owns the rule.");
 	if (ra_trust_label)
 		return errhint("Use only code that superusers own, because the label runs with the "
 					   "privileges of whoever starts a backtest or report.");

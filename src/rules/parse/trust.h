@@ -15,6 +15,9 @@ extern Oid	ra_trust_stand_in;
 /* True while the stand-in is restricted for checking a stream's label; this changes messages */
 extern bool ra_trust_label;
 
+/* The same for checking the expressions in a rule's entity and reason */
+extern bool ra_trust_alert_text;
+
 /*
  * Must expressions of this owner go through the functions below?  That is so if they are restricted
  * to code owned by superusers, and for all owners while an earlier version is loaded.

@@ -35,6 +35,7 @@
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 
+#include "features/computed.h"
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
 #include "features/hops.h"
@@ -76,6 +77,7 @@ static void note_failed(const RaRuleSet *rs, RaScore *result, const RaFailure *f
 static bool rule_evaluate(RaRuleSet *rs, RaRule *rule);
 static void rule_failed(RaRuleSet *rs, RaRule *rule, const RaFailure *failure);
 static void show_reference(RaFeatureSet *fs, RaReasonPart *part, bool plain, StringInfo text);
+static void show_expression(RaFeatureSet *fs, RaReasonPart *part, bool plain, StringInfo text);
 static void show_matched_words(RaFeatureSet *fs, const RaRule *rule, StringInfo text);
 static void add_reference(RaFeatureSet *fs, int index, JsonbParseState **json);
 static void name_inputs(const RaRuleSet *rs, const RaRule *rule, StringInfo text);
@@ -419,6 +421,8 @@ ra_score_reasons(RaRuleSet *rs, const RaScore *score, bool plain)
 			appendStringInfoString(&text, part->literal);
 			if (part->reference != 0)
 				show_reference(&rs->fs, part, plain, &text);
+			if (part->source != NULL)
+				show_expression(&rs->fs, part, plain, &text);
 			if (part->column == 0)
 				continue;
 			if (slot->tts_isnull[a])
@@ -476,6 +480,20 @@ show_reference(RaFeatureSet *fs, RaReasonPart *part, bool plain, StringInfo text
 	Datum		value = plain ? (Datum) 0 : ra_reference_shown(fs, part->reference, &isnull);
 
 	if (plain || isnull)
+		appendStringInfoString(text, plain ? "?" : "null");
+	else
+		ra_clip(text, OutputFunctionCall(&part->output, value), REASON_VALUE_MAX);
+}
+
+/* Append the value of an expression, which is null if it fails or could not be loaded */
+static void
+show_expression(RaFeatureSet *fs, RaReasonPart *part, bool plain, StringInfo text)
+{
+	bool		isnull = true;
+	Datum		value = plain || part->computed == NULL ? (Datum) 0 :
+		ra_computed_value(fs, part->computed, NULL, &isnull);
+
+	if (isnull)
 		appendStringInfoString(text, plain ? "?" : "null");
 	else
 		ra_clip(text, OutputFunctionCall(&part->output, value), REASON_VALUE_MAX);

@@ -1,0 +1,115 @@
+/*
+ * alert_text.c
+ *	  Compiles the expressions in a rule's entity and reason.
+ *
+ * They only describe an alert, so they are loaded apart from the condition, each in an attempt of its
+ * own.  One that cannot be loaded is reported as a problem, and the rule works without it: its value
+ * is NULL, as it is for a row on which the expression fails.
+ */
+#include "postgres.h"
+
+#include "nodes/nodeFuncs.h"
+#include "utils/lsyscache.h"
+
+#include "features/computed.h"
+#include "features/eval/identity.h"
+#include "rules/load/loader.h"
+#include "rules/parse/entity.h"
+
+/* What a step of ra_attempt() loads */
+typedef struct Loading
+{
+	RaLoader   *loader;
+	RaRule	   *rule;
+	Oid			owner;
+	bool		runs;			/* the rule is shadow or active */
+	const char *entity;
+	RaReasonPart *part;
+} Loading;
+
+static void attempt(Loading *loading, void (*step) (void *arg), const char *kind);
+static void load_entity(void *arg);
+static void load_reason_part(void *arg);
+static void note_uses(const Loading *loading, Node *expr);
+
+
+void
+ra_load_alert_text(RaLoader *loader, RaRule *rule, const char *entity, Oid owner, bool runs)
+{
+	Loading		loading = {loader, rule, owner, runs, entity};
+
+	if (entity != NULL)
+		attempt(&loading, load_entity, "entity of rule");
+	for (int p = 0; p < rule->nreason; p++)
+	{
+		loading.part = &rule->reason[p];
+		if (loading.part->source != NULL)
+			attempt(&loading, load_reason_part, "reason of rule");
+	}
+}
+
+/* Run a step, and report its failure once for both entries of a changed rule */
+static void
+attempt(Loading *loading, void (*step) (void *arg), const char *kind)
+{
+	char	   *error = ra_attempt(loading->owner, step, loading);
+
+	if (error != NULL && !loading->rule->former)
+		ra_add_problem(loading->loader->rs, kind, loading->rule->expr.name, error,
+					   ra_attempt_errcode());
+}
+
+/* A step of ra_attempt(): compile the entity */
+static void
+load_entity(void *arg)
+{
+	const Loading *loading = arg;
+	RaLoader   *loader = loading->loader;
+	RaRule	   *rule = loading->rule;
+	List	   *parts = ra_entity_stored(&loader->names, NIL, loading->entity, loading->owner);
+	RaColumns	columns;
+	ListCell   *lc;
+
+	foreach(lc, parts)
+	{
+		ra_check_entity_type(ra_entity_label(&loader->names, lfirst(lc)), exprType(lfirst(lc)));
+		note_uses(loading, lfirst(lc));
+	}
+	if (!loading->runs)
+		return;
+	columns = ra_load_columns(loader, list_length(parts),
+							  ra_load_parts_of(loader, &rule->expr, loading->owner, parts));
+	rule->entity = rule->rollout_entity = ra_keep_entity(loader->rs, &columns, columns.names);
+}
+
+/* A step of ra_attempt(): compile an expression of the reason */
+static void
+load_reason_part(void *arg)
+{
+	const Loading *loading = arg;
+	RaLoader   *loader = loading->loader;
+	RaReasonPart *part = loading->part;
+	Node	   *expr = ra_expr_parse(&loader->names, part->source, RA_EXPR_REASON, loading->owner);
+	Oid			output;
+	bool		varlena;
+
+	note_uses(loading, expr);
+	getTypeOutputInfo(exprType(expr), &output, &varlena);
+	fmgr_info_cxt(output, &part->output, loader->rs->fs.cxt);
+	part->computed = ra_compile_computed(loader, &loading->rule->expr, loading->owner, expr);
+}
+
+/* Capture the columns that an expression reads, and note what it depends on */
+static void
+note_uses(const Loading *loading, Node *expr)
+{
+	RaLoader   *loader = loading->loader;
+
+	(void) ra_use_references(&loader->rs->fs, expr, true);
+	if (loading->runs)
+		loader->captured = ra_expr_columns(expr, loader->captured);
+	if (loader->uses == NULL)
+		return;
+	loader->uses->columns = ra_expr_columns(expr, loader->uses->columns);
+	loader->uses->exprs = lappend(loader->uses->exprs, expr);
+}
