@@ -32,3 +32,18 @@ BEGIN
     PERFORM pg_catalog.set_config('lock_timeout', before, true);
 END
 $locks$;
+
+ALTER TABLE risk_alert.rule ADD COLUMN entity_sql text;
+
+-- A denial sorts before a review
+DROP INDEX risk_alert.alert_worst, risk_alert.alert_group;
+CREATE INDEX alert_worst ON risk_alert.alert (
+        pg_catalog.array_position('{critical,high,medium}'::text[], severity),
+        (score + CASE decision WHEN 'deny' THEN 200 WHEN 'review' THEN 0 ELSE -200 END) DESC,
+        magnitude DESC, raised_at, alert_id)
+    WHERE status <> 'resolved';
+CREATE INDEX alert_group ON risk_alert.alert (
+        stream, lead_rule, severity,
+        (score + CASE decision WHEN 'deny' THEN 200 WHEN 'review' THEN 0 ELSE -200 END) DESC,
+        magnitude DESC, raised_at, alert_id)
+    INCLUDE (assignee, score, decision) WHERE status <> 'resolved';

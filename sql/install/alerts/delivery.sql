@@ -413,7 +413,8 @@ CREATE FUNCTION risk_alert_internal._group_message(wanted uuid, with_values bool
 AS $$
     WITH item AS MATERIALIZED (
         SELECT o.*, a.stream, a.lead_rule,
-               row_number() OVER (ORDER BY o.urgent DESC, o.rank, o.score DESC, o.alert_id) AS n
+               row_number() OVER (ORDER BY o.urgent DESC, o.rank, array_position('{deny,review}'::text[], o.decision),
+                                           o.score DESC, o.alert_id) AS n
           FROM (SELECT DISTINCT ON (t.alert_id) t.alert_id, t.event, t.severity, t.decision, t.score, t.urgent,
                        array_position('{critical,high,medium,low}'::text[], t.severity) AS rank
                   FROM risk_alert.delivery t WHERE t.lease = wanted

@@ -502,7 +502,7 @@ AS $$
                                ELSE pg_catalog.jsonb_build_object('rollout', r.rollout) END
                        || pg_catalog.jsonb_strip_nulls(pg_catalog.jsonb_build_object(
                               'decision', r.decision, 'priority', NULLIF(r.priority, 0), 'wait', r.wait::text,
-                              'entity', risk_alert_internal._column_list(r.entity),
+                              'entity', COALESCE(r.entity_sql, risk_alert_internal._column_list(r.entity)),
                               'former_condition', r.former_condition, 'former_points', r.former_points,
                               'former_owner', pg_catalog.pg_get_userbyid(r.former_owner)))
                    ORDER BY r.name)
@@ -675,7 +675,7 @@ DECLARE
 BEGIN
     SELECT * INTO r FROM risk_alert.rule u WHERE u.stream_id = of_stream AND u.name = rule_name;
     PERFORM risk_alert_internal._refresh_rule(of_stream, r.condition, r.reason, r.status, r.owner,
-                                              risk_alert_internal._column_list(r.entity));
+                                              COALESCE(r.entity_sql, risk_alert_internal._column_list(r.entity)));
     IF r.former_condition IS NOT NULL THEN
         PERFORM risk_alert_internal._refresh_rule(of_stream, r.former_condition, '', r.status, r.former_owner, NULL);
     END IF;

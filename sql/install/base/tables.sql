@@ -171,6 +171,7 @@ CREATE TABLE risk_alert.rule (
     former_points int,
     former_owner risk_alert_internal._role,
     former_suspended bool NOT NULL DEFAULT false,
+    entity_sql  text,
     UNIQUE (stream_id, name)
 );
 COMMENT ON TABLE risk_alert.rule IS 'conditions with their points; see view rules';
@@ -196,6 +197,7 @@ COMMENT ON COLUMN risk_alert.rule.priority IS 'of its decision; the highest wins
 COMMENT ON COLUMN risk_alert.rule.wait IS 'it is evaluated so long after the event; NULL: at once';
 COMMENT ON COLUMN risk_alert.rule.rollout IS 'for how many percent of the entities it counts; see src/rules/score/rollout.c';
 COMMENT ON COLUMN risk_alert.rule.entity IS 'columns that its alerts are about; NULL: those of its first feature, or the stream''s';
+COMMENT ON COLUMN risk_alert.rule.entity_sql IS 'canonical text of an entity with expressions; entity is NULL then';
 COMMENT ON COLUMN risk_alert.rule.former_condition IS 'the condition that entities outside the rollout keep; NULL: they have none';
 COMMENT ON COLUMN risk_alert.rule.former_points IS 'the points of the former condition';
 COMMENT ON COLUMN risk_alert.rule.former_owner IS 'role whose privileges the former condition is evaluated with';
@@ -580,11 +582,13 @@ CREATE INDEX alert_spelling ON risk_alert.alert (stream_id, entity_hash)
 CREATE INDEX alert_raised_at ON risk_alert.alert (raised_at);
 CREATE INDEX alert_entity ON risk_alert.alert USING gin (entity risk_alert_internal._text_hash) WITH (fastupdate = off);
 CREATE INDEX alert_feed_position ON risk_alert.alert (feed_position, alert_id) WHERE decision <> 'approve';
--- Its order is that of view open_alerts.  It has no column that changes with each further event of an
--- alert: then all indexes would change, and writing the event would take twice as long.
+-- Its order is that of view open_alerts; the sum orders by decision, then by score.  It has
+-- no column that changes with each further event of an alert: then all indexes would change,
+-- and writing the event would take twice as long.
 CREATE INDEX alert_worst ON risk_alert.alert (
         pg_catalog.array_position('{critical,high,medium}'::text[], severity),
-        score DESC, magnitude DESC, raised_at, alert_id)
+        (score + CASE decision WHEN 'deny' THEN 200 WHEN 'review' THEN 0 ELSE -200 END) DESC,
+        magnitude DESC, raised_at, alert_id)
     WHERE status <> 'resolved';
 COMMENT ON TABLE risk_alert.alert IS 'what analysts work on; see views alerts and open_alerts';
 COMMENT ON COLUMN risk_alert.alert.alert_id IS 'numbers alerts';

@@ -172,7 +172,8 @@ CREATE VIEW risk_alert.rules AS
            r.wait,
            r.entity,
            r.former_condition,
-           r.former_points
+           r.former_points,
+           r.entity_sql
       FROM risk_alert.rule r JOIN risk_alert.stream s USING (stream_id);
 COMMENT ON VIEW risk_alert.rules IS 'the rules of all streams';
 COMMENT ON COLUMN risk_alert.rules.stream IS 'name of the stream';
@@ -199,7 +200,8 @@ COMMENT ON COLUMN risk_alert.rules.decision IS 'what the rule decides when it fi
 COMMENT ON COLUMN risk_alert.rules.priority IS 'priority of its decision; the highest wins';
 COMMENT ON COLUMN risk_alert.rules.wait IS 'how long after the event it is evaluated; NULL if at once';
 COMMENT ON COLUMN risk_alert.rules.entity IS
-    'columns that its alerts are about; NULL if they are those of its first feature, or else the stream''s';
+    'columns that its alerts are about; NULL if they are those of `entity_sql`, its first feature, or else the stream''s';
+COMMENT ON COLUMN risk_alert.rules.entity_sql IS 'what its alerts are about, if that has expressions; otherwise NULL';
 COMMENT ON COLUMN risk_alert.rules.former_condition IS
     'while a change is rolled out, the condition that the entities outside the rollout keep; otherwise NULL';
 COMMENT ON COLUMN risk_alert.rules.former_points IS 'points of the former condition';
@@ -386,8 +388,9 @@ CREATE VIEW risk_alert.open_alerts AS
       FROM risk_alert.alert a
      WHERE a.status <> 'resolved'
      ORDER BY pg_catalog.array_position('{critical,high,medium}'::text[], a.severity),  -- low: NULL, the last
-              a.score DESC, a.magnitude DESC, a.raised_at, a.alert_id;
-COMMENT ON VIEW risk_alert.open_alerts IS 'the alerts that are not resolved yet, worst first';
+              a.score + CASE a.decision WHEN 'deny' THEN 200 WHEN 'review' THEN 0 ELSE -200 END DESC,  -- as in alert_worst
+              a.magnitude DESC, a.raised_at, a.alert_id;
+COMMENT ON VIEW risk_alert.open_alerts IS 'the alerts that are not resolved yet, worst first: by severity, decision and score';
 
 -- The other nodes send theirs by name of column, so versions may differ; see
 -- src/cluster/node/cluster_alerts.c
@@ -409,6 +412,7 @@ CREATE VIEW risk_alert.cluster_alerts AS
            c.missing_nodes, (c.alert).reason, (c.alert).due_at, (c.alert).alert_amount
       FROM risk_alert_internal._cluster_alerts() c
      ORDER BY CASE (c.alert).severity WHEN 'critical' THEN 1 WHEN 'high' THEN 2 WHEN 'medium' THEN 3 ELSE 4 END,
+              CASE (c.alert).decision WHEN 'deny' THEN 1 WHEN 'review' THEN 2 ELSE 3 END,
               (c.alert).score DESC, (c.alert).events DESC, (c.alert).raised_at, c.node, (c.alert).alert_id;
 COMMENT ON VIEW risk_alert.cluster_alerts IS
     'the open alerts of all reachable nodes, worst first; queries them through the caller''s user mappings, and '

@@ -215,9 +215,11 @@ BEGIN
         SELECT 'rule', 'error', format('%s.%s', s.name, r.name), 'a rule''s entity cannot be used', problem,
                format('SELECT risk_alert.alter_rule(%L, %L, entity => '''') -- or give it another one', s.name, r.name)
           FROM risk_alert.rule r,
-               risk_alert_internal._fails(format('_check_entity(%s, %L, %s)', s.stream_id,
-                                                 risk_alert_internal._column_list(r.entity), me), sees_values) problem
-         WHERE r.stream_id = s.stream_id AND r.status <> 'retired' AND r.entity IS NOT NULL AND problem IS NOT NULL
+               risk_alert_internal._fails(format('_entity_expressions(%s, %L, ''pg_catalog'', %s)', s.stream_id,
+                                                 risk_alert_internal._entity_text(r.entity, r.entity_sql), me),
+                                          sees_values) problem
+         WHERE r.stream_id = s.stream_id AND r.status <> 'retired' AND num_nonnulls(r.entity, r.entity_sql) > 0
+           AND problem IS NOT NULL
          ORDER BY r.name;
 END
 $$;
@@ -307,13 +309,14 @@ BEGIN
             r.suspended_for := r.suspended_for_plain;
             r.last_error := r.last_error_plain;
         END IF;
-        problem := problems -> ('former condition of rule ' || r.name);
-        IF problem IS NOT NULL THEN
-            RETURN NEXT ROW('rule', 'error', format('%s.%s', s.name, r.name), 'a rule''s former condition cannot be used',
-                problem ->> 'detail',
-                format('SELECT risk_alert.alter_rule(%L, %L, rollout => 100) -- this gives all entities the new condition',
-                       s.name, r.name))::risk_alert_internal._finding;
-        END IF;
+        RETURN QUERY
+            SELECT 'rule', 'error', format('%s.%s', s.name, r.name), format('a rule''s %s cannot be used', c.part), p ->> 'detail',
+                   format('SELECT risk_alert.alter_rule(%L, %L, %s', s.name, r.name, c.remedy)
+              FROM (VALUES ('former condition', 'rollout => 100) -- this gives all entities the new condition'),
+                           ('reason', format('reason => %L) -- or give it another one', translate(r.name, '{}', '()')))
+                   ) c (part, remedy),
+                   jsonb_extract_path(problems, format('%s of rule %s', c.part, r.name)) p
+             WHERE p IS NOT NULL;
         problem := problems -> ('rule ' || r.name);
         IF problem IS NOT NULL THEN
             broken := broken || r.name;

@@ -8,6 +8,7 @@
  */
 #include "postgres.h"
 
+#include "features/computed.h"
 #include "features/last.h"
 #include "rules/load/loader.h"
 #include "rules/load/models.h"

@@ -949,6 +949,8 @@ add_rule(RaLoader *loader, const RaRuleRow *rule, bool former)
 		draft.rule.errcode = ra_attempt_errcode();
 		draft.rule.nreason = 0;
 	}
+	else
+		ra_load_alert_text(loader, &draft.rule, row->entity_sql, draft.reason_owner, draft.runs);
 	if (draft.runs)
 		rs->rules[rs->nrules++] = draft.rule;
 	if (draft.runs && draft.rule.wait > 0)
@@ -1018,6 +1020,8 @@ load_rule(void *arg)
 			(void) ra_use_references(&rs->fs, (Node *) piece->reference, true);
 			getTypeOutputInfo(piece->reference->paramtype, &output, &varlena);
 		}
+		else if (piece->source != NULL)
+			part->source = MemoryContextStrdup(rs->fs.cxt, piece->source);
 		else if (piece->feature >= 0)
 		{
 			part->column = -(names->features[piece->feature].slot + 1);
@@ -1066,6 +1070,8 @@ load_rule_entity(RaRuleDraft *draft, Node *condition)
 	RaLoader   *loader = draft->loader;
 	RaRule	   *rule = &draft->rule;
 
+	if (draft->row->entity_sql != NULL)
+		return;					/* see ra_load_alert_text() */
 	if (draft->row->entity != NIL)
 		rule->entity = ra_load_named_entity(loader, draft->row->entity, draft->runs);
 	else if (draft->runs)

@@ -58,6 +58,7 @@ ra_mark_screened(RaVersion *config)
 			continue;
 		mark_expression(config, rule->condition);
 		mark_expression(config, rule->former_condition);
+		mark_expression(config, rule->entity_sql);
 		mark_reason(config, rule->reason);
 	}
 }

@@ -35,6 +35,7 @@
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 
+#include "features/computed.h"
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
 #include "features/hops.h"
@@ -77,6 +78,7 @@ static void note_fired(RaRuleSet *rs, RaScore *result, int i);
 static void note_unusable(const RaRuleSet *rs, RaScore *result);
 static bool rule_evaluate(RaRuleSet *rs, RaRule *rule);
 static void show_reference(RaFeatureSet *fs, RaReasonPart *part, bool plain, StringInfo text);
+static void show_expression(RaFeatureSet *fs, RaReasonPart *part, bool plain, StringInfo text);
 static void show_matched_words(RaFeatureSet *fs, const RaRule *rule, StringInfo text);
 static void add_reference(RaFeatureSet *fs, int index, JsonbParseState **json);
 static void name_inputs(const RaRuleSet *rs, const RaRule *rule, StringInfo text);
@@ -417,6 +419,8 @@ ra_score_reasons(RaRuleSet *rs, const RaScore *score, bool plain)
 			appendStringInfoString(&text, part->literal);
 			if (part->reference != 0)
 				show_reference(&rs->fs, part, plain || score->partial, &text);
+			if (part->source != NULL)
+				show_expression(&rs->fs, part, plain || score->partial, &text);
 			if (part->column == 0)
 				continue;
 			if (slot->tts_isnull[a])
@@ -474,6 +478,20 @@ show_reference(RaFeatureSet *fs, RaReasonPart *part, bool plain, StringInfo text
 	Datum		value = plain ? (Datum) 0 : ra_reference_shown(fs, part->reference, &isnull);
 
 	if (plain || isnull)
+		appendStringInfoString(text, plain ? "?" : "null");
+	else
+		ra_clip(text, OutputFunctionCall(&part->output, value), REASON_VALUE_MAX);
+}
+
+/* Append the value of an expression, which is null if it fails or could not be loaded */
+static void
+show_expression(RaFeatureSet *fs, RaReasonPart *part, bool plain, StringInfo text)
+{
+	bool		isnull = true;
+	Datum		value = plain || part->computed == NULL ? (Datum) 0 :
+		ra_computed_value(fs, part->computed, NULL, &isnull);
+
+	if (isnull)
 		appendStringInfoString(text, plain ? "?" : "null");
 	else
 		ra_clip(text, OutputFunctionCall(&part->output, value), REASON_VALUE_MAX);
