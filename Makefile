@@ -62,9 +62,12 @@ else
 
 EXTENSION = risk_alert
 MODULE_big = risk_alert
-DATA_built = sql/risk_alert--$(THIS).sql sql/risk_alert--$(RELEASED)--$(THIS).sql
-# Older versions reach this one through the frozen upgrade scripts of the releases in between
-DATA = $(patsubst $(top)/%,%,$(wildcard $(top)/sql/released/risk_alert--*--*.sql))
+# The frozen upgrade scripts, each from one release to the next
+DATA = $(patsubst $(top)/%,%,$(sort $(wildcard $(top)/sql/released/risk_alert--*--*.sql)))
+upgrades_from = $(word 2,$(subst --, ,$(notdir $(1))))
+# Each released version has a script that leads directly to this one
+DATA_built = sql/risk_alert--$(THIS).sql \
+	$(foreach version,$(foreach step,$(DATA),$(call upgrades_from,$(step))) $(RELEASED),sql/risk_alert--$(version)--$(THIS).sql)
 PGFILEDESC = "risk_alert - real-time risk control"
 
 # The objects of some folders of src/
@@ -282,13 +285,16 @@ sql/risk_alert--$(THIS).sql: $(install_order) $(INSTALL_SQL)
 upgrade_sql = $(top)/sql/upgrade/$(RELEASED)--$(THIS).sql
 released_sql = $(top)/sql/released/risk_alert--$(RELEASED).sql
 
-sql/risk_alert--$(RELEASED)--$(THIS).sql: $(wildcard $(top)/sql/upgrade/*) $(released_sql) $(install_order) $(INSTALL_SQL)
+sql/risk_alert--%--$(THIS).sql: $(wildcard $(top)/sql/upgrade/* $(top)/sql/released/*) $(install_order) $(INSTALL_SQL)
 	@$(call ascii_only,$(wildcard $(top)/sql/upgrade/*.sql))
 	awk -f $(top)/sql/upgrade/assemble.awk part=released $(released_sql) \
 		part=upgrade $(top)/sql/upgrade/begin.sql part=install $(firstword $(INSTALL_SQL)) \
 		part=upgrade $(upgrade_sql) \
-		part=install $(wordlist 2,999,$(INSTALL_SQL)) > $@.tmp
-	cat $(top)/sql/upgrade/end.sql >> $@.tmp
+		part=install $(wordlist 2,999,$(INSTALL_SQL)) > $@.step.tmp
+	awk -f $(top)/sql/upgrade/chain.awk from=$* $(top)/sql/upgrade/before.sql \
+		$(foreach step,$(DATA),step=$(call upgrades_from,$(step)) $(top)/$(step)) \
+		step=$(RELEASED) $@.step.tmp $(top)/sql/upgrade/end.sql step= $(top)/sql/upgrade/after.sql > $@.tmp
+	rm $@.step.tmp
 	mv $@.tmp $@
 
 endif

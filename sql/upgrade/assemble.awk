@@ -1,9 +1,9 @@
-# Makes the script that upgrades the extension from a released version:
+# Makes the step that upgrades the extension from the latest release; chain.awk completes the script:
 #
 #	awk -f sql/upgrade/assemble.awk \
-#		part=released sql/released/risk_alert--0.2.sql \
+#		part=released sql/released/risk_alert--0.3.sql \
 #		part=upgrade sql/upgrade/begin.sql part=install sql/install/base/schema.sql \
-#		part=upgrade sql/upgrade/0.2--0.3.sql \
+#		part=upgrade sql/upgrade/0.3--0.4.sql \
 #		part=install (the other files of sql/install/order)
 #
 # The statements of the install script are compared with those of the released one:
@@ -21,10 +21,6 @@
 #
 # Since PostgreSQL 14.5, CREATE OR REPLACE in an extension's script fails if the object is there and
 # does not belong to the extension, so that nobody can plant one.
-
-BEGIN {
-	print "\\echo Use \"ALTER EXTENSION risk_alert UPDATE\" to load this file. \\quit"
-}
 
 FNR == 1 && part == "upgrade" {
 	print ""

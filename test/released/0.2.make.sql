@@ -1,4 +1,4 @@
--- The database that 0.2.make.sh builds with version 0.2: all that 0.1.make.sql has, and what 0.2 has
+-- The database that make.sh builds with version 0.2: all that 0.1.make.sql has, and what 0.2 has
 -- added.
 
 -- A large window, with a stored summary and a journal.  This table comes first, since the summary is

@@ -76,7 +76,7 @@ SELECT oid::regprocedure AS function, lanname AS language,
 SELECT unnest(extconfig)::regclass FROM pg_extension WHERE extname = 'risk_alert';
 
 -- claim: the script replaces nothing and puts up with nothing that is there already
-SELECT line FROM (SELECT pg_read_file(setting || '/extension/risk_alert--0.3.sql') AS script FROM pg_config WHERE name = 'SHAREDIR') s,
+SELECT line FROM (SELECT pg_read_file(setting || '/extension/risk_alert--' || risk_alert_internal._library_version() || '.sql') AS script FROM pg_config WHERE name = 'SHAREDIR') s,
        regexp_split_to_table(script, '\n') line
  WHERE line ~* 'OR REPLACE' OR line ~* 'IF NOT EXISTS [a-z]';
 

@@ -23,7 +23,7 @@ SELECT risk_alert.create_rule('pay', 'own', 'cents = 2000', points => 7);
 
 -- claim: mistakes are refused, and change nothing
 SELECT * FROM risk_alert.install_pack('pay', 'cards');
-SELECT * FROM risk_alert.install_pack('pay', '../extension/risk_alert--0.3');
+SELECT * FROM risk_alert.install_pack('pay', '../extension/risk_alert--0.1--0.2');
 SELECT * FROM risk_alert.install_pack('pay', NULL);
 SELECT * FROM risk_alert.install_pack('pay', 'card_payments');
 SELECT * FROM risk_alert.install_pack('pay', 'card_payments', '[]');

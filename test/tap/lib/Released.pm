@@ -21,7 +21,13 @@ use PostgreSQL::Test::Utils;
 use RiskAlert;
 use Test::More;
 
-our @EXPORT = qw(create_released released_node restore catalog same_catalog same_rows);
+our @EXPORT = qw(released_versions create_released released_node restore catalog same_catalog same_rows);
+
+# The released versions, oldest first
+sub released_versions
+{
+	return map { /risk_alert--(\d+\.\d+)\.sql$/ } sort glob('sql/released/*.sql');
+}
 
 # Functions in C that the library no longer has are created all the same, as pg_upgrade does it.
 sub create_released
@@ -40,7 +46,7 @@ sub create_released
 # version has stored.
 #
 # A stored summary is valid only with the server's secret and the OIDs of its database and table.  So
-# these are made the same as in 0.2.make.sh, where the table is the server's first object.
+# these are made the same as in make.sh, where the table is the server's first object.
 sub released_node
 {
 	my ($version) = @_;

@@ -12,7 +12,7 @@ use RiskAlert;
 use Session;
 use Test::More;
 
-upgrade_from($_) foreach '0.1', '0.2';
+upgrade_from($_) foreach released_versions();
 done_testing();
 
 sub upgrade_from

@@ -1,4 +1,4 @@
-# Restoring dumps of versions 0.1, 0.2 and the current one; pg_upgrade; and dropping schemas, which
+# Restoring dumps of the released versions and of the current one; pg_upgrade; and dropping schemas, which
 # must not drop the extension.
 
 use strict;
@@ -52,30 +52,35 @@ drain($node, 'bank');
 is($node->safe_psql('bank', q{SELECT rules, features FROM risk_alert.alerts WHERE event_key = '103'}),
 	'{large,velocity}|{"card_n": 6, "card_sum": 13003.00, "last_merchant": "c"}', '  and what comes then is scored with the restored rows as history');
 
-# A dump of version 0.2, which also has a screen, refused rows and models
-$node->safe_psql('postgres', 'CREATE DATABASE bank2');
-restore($node, 'bank2', 'test/released/0.2.dump.sql');
-same_rows($node->safe_psql('bank2', slurp_file('test/tap/fixtures/shown.sql')), '0.2', 'a dump of 0.2 restores, with all that it holds');
-is($node->safe_psql('bank2', q{SELECT DISTINCT state FROM queue}), 'running', '  without a step by hand');
-is($node->safe_psql('bank2', q{SELECT string_agg(concat_ws(' ', name, object, description), '; ') FROM risk_alert.check_setup() WHERE level IN ('error', 'warning')}),
-	'', '  and check_setup() finds nothing wrong');
-is($node->safe_psql('bank2', q{INSERT INTO withdrawals VALUES (4, 1, 401, '2026-01-01 12:00Z'), (5, 5, 900, '2026-01-01 12:00Z') RETURNING id, score, decision}),
-	'5|60|review', '  the screen keeps its limit and uses the model');
-$node->safe_psql('postgres', 'DROP DATABASE bank2');
+# Dumps of later versions, which also have a screen, refused rows and models
+foreach my $version (grep { $_ ne '0.1' } released_versions())
+{
+	$node->safe_psql('postgres', 'CREATE DATABASE bank2');
+	restore($node, 'bank2', "test/released/$version.dump.sql");
+	same_rows($node->safe_psql('bank2', slurp_file('test/tap/fixtures/shown.sql')), $version, "a dump of $version restores, with all that it holds");
+	is($node->safe_psql('bank2', q{SELECT DISTINCT state FROM queue}), 'running', '  without a step by hand');
+	is($node->safe_psql('bank2', q{SELECT string_agg(concat_ws(' ', name, object, description), '; ') FROM risk_alert.check_setup() WHERE level IN ('error', 'warning')}),
+		'', '  and check_setup() finds nothing wrong');
+	is($node->safe_psql('bank2', q{INSERT INTO withdrawals VALUES (4, 1, 401, '2026-01-01 12:00Z'), (5, 5, 900, '2026-01-01 12:00Z') RETURNING id, score, decision}),
+		'5|60|review', '  the screen keeps its limit and uses the model');
+	is($node->safe_psql('bank2', q{SELECT decision, features ->> 'usd_1d' FROM assessed WHERE id = 1}),
+		'deny|600.00', '  references and sources are read') if $version ne '0.2';
+	$node->safe_psql('postgres', 'DROP DATABASE bank2');
+}
 
 # The database's owner, who is no superuser, can dump it
 $node->safe_psql('postgres', 'CREATE ROLE landlord LOGIN; CREATE DATABASE rented OWNER landlord');
 $node->safe_psql('rented', 'CREATE EXTENSION risk_alert');
 $node->command_ok([ 'pg_dump', '-U', 'landlord', '-f', $node->basedir . '/rented.sql', $node->connstr('rented') ], 'pg_dump by the owner of the database');
 
-# pg_upgrade (to the same version of PostgreSQL, since there is no other): a database in use, and two
+# pg_upgrade (to the same version of PostgreSQL, since there is no other): a database in use, and others
 # whose extension has not been updated before
 {
 	my $bindir = `pg_config --bindir` =~ s/\n//r;
 	my $here = `pwd` =~ s/\n//r;
 	my $new = new_node('upgraded', start => 0);
 
-	foreach my $version ('0.1', '0.2')
+	foreach my $version (released_versions())
 	{
 		$node->safe_psql('postgres', qq{CREATE DATABASE "old$version"});
 		create_released($node, $version, "old$version");
@@ -95,7 +100,7 @@ $node->command_ok([ 'pg_dump', '-U', 'landlord', '-f', $node->basedir . '/rented
 	is($new->safe_psql('bank', q{SELECT event_key, rules FROM risk_alert.alerts WHERE event_key IN ('103', '104') ORDER BY 1}),
 		"103|{large,velocity}\n104|{stolen}", '  everything goes on');
 	same_catalog($new, 'postgres', $fresh, '  the catalogs say the same as before');
-	foreach my $version ('0.1', '0.2')
+	foreach my $version (released_versions())
 	{
 		$new->safe_psql("old$version", 'ALTER EXTENSION risk_alert UPDATE');
 		same_catalog($new, "old$version", $fresh, "  and so they do where $version is updated afterwards");

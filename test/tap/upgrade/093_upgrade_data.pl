@@ -1,5 +1,5 @@
-# The upgrade from 0.2 with what the real library of 0.2 has stored: waiting events, a summary with its
-# journal, models and refused rows.  And what screens do between the restart and ALTER EXTENSION UPDATE.
+# The upgrade from 0.2 and later with what the real library has stored: waiting events, a summary with its
+# journal, models, refused rows and timers.  And what screens do between the restart and ALTER EXTENSION UPDATE.
 
 use strict;
 use warnings FATAL => 'all';
@@ -10,7 +10,7 @@ use Released;
 use RiskAlert;
 use Test::More;
 
-my $node = released_node('0.2');
+my $node;
 my $stored = 'SELECT (SELECT count(*) FROM risk_alert.window_summary), (SELECT count(*) > 0 FROM risk_alert.window_journal)';
 my $queued = q{SELECT stream, queued FROM queue WHERE queued > 0 ORDER BY 1};
 
@@ -20,63 +20,83 @@ sub bank
 	return $node->safe_psql('bank', $sql);
 }
 
-# ---- between the restart and the update ----
-
-wait_until($node, 'SELECT DISTINCT state FROM queue', 'worker waiting for ALTER EXTENSION risk_alert UPDATE', 'bank');
-is(bank($queued), "sales|4\nwithdrawals|1", 'the events that 0.2 has captured wait');
-is(bank($stored), '1|t', 'its summary and journal are there');
-same_rows(bank('BEGIN; ALTER EXTENSION risk_alert UPDATE;' . slurp_file('test/tap/fixtures/shown.sql') . 'ROLLBACK'),
-	'0.2', 'an update keeps all rows that 0.2 has shown');
-$node->command_ok([ 'pg_dump', '-f', $node->basedir . '/between.sql', $node->connstr('bank') ], 'pg_dump works');
-
-# No row can be scored, so on_failure decides
-my ($rc, $out, $err) = $node->psql('bank',
-	q{INSERT INTO withdrawals VALUES (4, 4, 2000, '2026-01-01 12:00Z') RETURNING id, score, decision});
-is($out, '4||', 'on_failure open: a row over the limit is stored without a score');
-like($err, qr/WARNING: .* could not be scored\nDETAIL: .* has version 0\.2 here/, '  with a warning that says why');
-
-is(bank(q{SELECT failed FROM risk_alert.stat_screen WHERE stream = 'withdrawals'}), 1, '  and stat_screen counts it');
-
-my $upsert = 'INSERT INTO withdrawals SELECT * FROM withdrawals WHERE id = 1 ON CONFLICT (id) DO UPDATE SET id = 1';
-is(bank("$upsert RETURNING score, decision"), '0|approve', '  a retry keeps its score and decision');
-
-bank(q{CREATE TRIGGER closed BEFORE INSERT ON withdrawals FOR EACH ROW WHEN (NEW.id = 5)
-	EXECUTE FUNCTION risk_alert.screen('', '', 'on_deny=error', 'on_failure=closed')});
-($rc, $out, $err) = $node->psql('bank', q{INSERT INTO withdrawals VALUES (5, 5, 1, '2026-01-01 12:00Z')});
-like($err, qr/ERROR: .* is refused\nDETAIL:  It could not be scored/, 'on_failure closed: every row is refused');
-bank('DROP TRIGGER closed ON withdrawals');
-is(bank($queued), "sales|4\nwithdrawals|2", 'the stored row waits for the worker');
-
-# ---- after the update ----
-
-bank('ALTER EXTENSION risk_alert UPDATE');
-drain($node, 'bank');
-is(bank($queued), '', 'updated: the queue is processed');
-is(bank(q{SELECT stream, processed, scored, skipped FROM queue WHERE stream IN ('sales', 'withdrawals') ORDER BY 1}),
-	"sales|7|5|0\nwithdrawals|3|3|0", '  each event once');
-is(bank(q{SELECT event_key, rules FROM risk_alert.alerts WHERE stream = 'withdrawals' AND event_key <> '2'}),
-	'4|{daily_limit,by_amount}', '  the row that passed without a score has its alert');
-is(bank(q{SELECT features FROM risk_alert.alerts WHERE stream = 'sales' AND event_key = '1002'}),
-	bank(q{SELECT to_jsonb(f) FROM (SELECT count(*) AS n, sum(amount) AS total FROM sales) f}),
-	'  the large window is what SQL finds in the table');
-
-# Only a window that comes from a summary is compared with the table here.  Servers of another major
-# version or architecture read the window from the table instead.
-if (bank(q{SELECT current_setting('server_version_num')::int / 10000}) == 15 && $Config{byteorder} eq '12345678')
-{
-	ok(wait_until($node, q{SELECT checked, differing FROM risk_alert.stat_features WHERE stream = 'sales'}, '1|0', 'bank'),
-		'  it comes from the summary and journal of 0.2, and agrees with the table');
-}
-
-is(bank(q{SELECT event_key, score, error LIKE '%has version 0.2 here%' FROM refusals ORDER BY refused_id}), "2|100|\n||t",
-	'rows that were refused before the restart and before the update are recorded');
-is(bank(q{SELECT features FROM risk_alert.risk_assess('withdrawals', '{"id": 0, "account": 1, "amount": 1, "at": "2026-01-01 12:00Z"}')})
-	  =~ /"refused_1d": (\d+)/ ? $1 : undef, 1, '  and features count those of 0.2');
-is(bank(q{SELECT model, version, margin FROM models_in_use, risk_alert.predict('withdrawals', model, '{800}')}),
-	'by_amount|1|10', 'the model of 0.2 predicts');
-is(bank(q{INSERT INTO withdrawals VALUES (6, 1, 401, '2026-01-01 12:00Z'), (7, 7, 900, '2026-01-01 12:00Z') RETURNING id, score, decision}),
-	'7|60|review', 'the screen keeps its limit again, and uses the model');
-is(bank('SELECT score FROM sale_scores WHERE id = 1002'), 60, 'a user\'s view that calls our function works');
-
-$node->stop;
+upgrade_from($_) foreach grep { $_ ne '0.1' } released_versions();
 done_testing();
+
+sub upgrade_from
+{
+	my ($version) = @_;
+
+	$node = released_node($version);
+
+	# ---- between the restart and the update ----
+
+	wait_until($node, 'SELECT DISTINCT state FROM queue', 'worker waiting for ALTER EXTENSION risk_alert UPDATE', 'bank');
+	is(bank($queued), "sales|4\nwithdrawals|1", "the events that $version has captured wait");
+	is(bank($stored), '1|t', 'its summary and journal are there');
+	same_rows(bank('BEGIN; ALTER EXTENSION risk_alert UPDATE;' . slurp_file('test/tap/fixtures/shown.sql') . 'ROLLBACK'),
+		$version, "an update keeps all rows that $version has shown");
+	$node->command_ok([ 'pg_dump', '-f', $node->basedir . '/between.sql', $node->connstr('bank') ], 'pg_dump works');
+
+	# No row can be scored, so on_failure decides
+	my ($rc, $out, $err) = $node->psql('bank',
+		q{INSERT INTO withdrawals VALUES (4, 4, 2000, '2026-01-01 12:00Z') RETURNING id, score, decision});
+	is($out, '4||', 'on_failure open: a row over the limit is stored without a score');
+	like($err, qr/WARNING: .* could not be scored\nDETAIL: .* has version \Q$version\E here/, '  with a warning that says why');
+
+	is(bank(q{SELECT failed FROM risk_alert.stat_screen WHERE stream = 'withdrawals'}), 1, '  and stat_screen counts it');
+
+	my $upsert = 'INSERT INTO withdrawals SELECT * FROM withdrawals WHERE id = 1 ON CONFLICT (id) DO UPDATE SET id = 1';
+	is(bank("$upsert RETURNING score, decision"), '0|approve', '  a retry keeps its score and decision');
+
+	bank(q{CREATE TRIGGER closed BEFORE INSERT ON withdrawals FOR EACH ROW WHEN (NEW.id = 5)
+		EXECUTE FUNCTION risk_alert.screen('', '', 'on_deny=error', 'on_failure=closed')});
+	($rc, $out, $err) = $node->psql('bank', q{INSERT INTO withdrawals VALUES (5, 5, 1, '2026-01-01 12:00Z')});
+	like($err, qr/ERROR: .* is refused\nDETAIL:  It could not be scored/, 'on_failure closed: every row is refused');
+	bank('DROP TRIGGER closed ON withdrawals');
+	is(bank($queued), "sales|4\nwithdrawals|2", 'the stored row waits for the worker');
+
+	# ---- after the update ----
+
+	bank('ALTER EXTENSION risk_alert UPDATE');
+	drain($node, 'bank');
+	is(bank($queued), '', 'updated: the queue is processed');
+	is(bank(q{SELECT stream, processed, scored, skipped FROM queue WHERE stream IN ('sales', 'withdrawals') ORDER BY 1}),
+		"sales|7|5|0\nwithdrawals|3|3|0", '  each event once');
+	is(bank(q{SELECT event_key, rules FROM risk_alert.alerts WHERE stream = 'withdrawals' AND event_key <> '2'}),
+		'4|{daily_limit,by_amount}', '  the row that passed without a score has its alert');
+	is(bank(q{SELECT features FROM risk_alert.alerts WHERE stream = 'sales' AND event_key = '1002'}),
+		bank(q{SELECT to_jsonb(f) FROM (SELECT count(*) AS n, sum(amount) AS total FROM sales) f}),
+		'  the large window is what SQL finds in the table');
+
+	# Only a window that comes from a summary is compared with the table here.  Servers of another major
+	# version or architecture read the window from the table instead.
+	if (bank(q{SELECT current_setting('server_version_num')::int / 10000}) == 15 && $Config{byteorder} eq '12345678')
+	{
+		ok(wait_until($node, q{SELECT checked, differing FROM risk_alert.stat_features WHERE stream = 'sales'}, '1|0', 'bank'),
+			"  it comes from the summary and journal of $version, and agrees with the table");
+	}
+
+	is(bank(qq{SELECT event_key, score, error LIKE '%has version $version here%' FROM refusals ORDER BY refused_id}), "2|100|\n||t",
+		'rows that were refused before the restart and before the update are recorded');
+	is(bank(q{SELECT features FROM risk_alert.risk_assess('withdrawals', '{"id": 0, "account": 1, "amount": 1, "at": "2026-01-01 12:00Z"}')})
+		  =~ /"refused_1d": (\d+)/ ? $1 : undef, 1, "  and features count those of $version");
+	is(bank(q{SELECT model, version, margin FROM models_in_use, risk_alert.predict('withdrawals', model, '{800}')}),
+		'by_amount|1|10', "the model of $version predicts");
+	is(bank(q{INSERT INTO withdrawals VALUES (6, 1, 401, '2026-01-01 12:00Z'), (7, 7, 900, '2026-01-01 12:00Z') RETURNING id, score, decision}),
+		'7|60|review', 'the screen keeps its limit again, and uses the model');
+	is(bank('SELECT score FROM sale_scores WHERE id = 1002'), 60, 'a user\'s view that calls our function works');
+
+	if ($version ne '0.2')
+	{
+		is(bank(q{SELECT decision, features ->> 'usd_1d' FROM assessed WHERE id = 1}), 'deny|600.00', 'references and sources are read');
+		is(bank('SELECT key[1] FROM risk_alert.timer'), 2, 'a wait that has not ended goes on');
+		bank(q{UPDATE rates SET usd = 3; INSERT INTO transfers VALUES (3, 1, 1, 'EUR', '2026-01-01 11:30Z')});
+		drain($node, 'bank');
+		is(bank(q{SELECT features ->> 'usd_1d' FROM risk_alert.alerts WHERE stream = 'transfers' AND event_key = '3'}),
+			'903.00', 'windows follow a change of the referenced table');
+	}
+
+	$node->stop;
+	return;
+}

@@ -1,5 +1,5 @@
-# Released is released: today's functions, views and settings are compatible with those of 0.2, and
-# the released scripts have not changed.
+# Released is released: today's functions, views and settings are compatible with those of each
+# release, and the released scripts have not changed.
 
 use strict;
 use warnings FATAL => 'all';
@@ -7,6 +7,7 @@ use warnings FATAL => 'all';
 use Digest::SHA 'sha256_hex';
 use Interface;
 use PostgreSQL::Test::Utils;
+use Released;
 use RiskAlert;
 use Test::More;
 
@@ -15,13 +16,17 @@ is(join('', map { sha256_hex(slurp_file($_)) . "  $_\n" } sort glob('sql/release
 
 my $node = new_node('interface');
 my $query = slurp_file('test/tap/fixtures/interface.sql');
-my $released = slurp_file('test/released/0.2.interface');
-
-# The default of create_rule()'s points is NULL now, which means 50 unless the rule has a decision
-$released =~ s/("name": "create_rule".*"name": "points", "type": "integer", "default": )"50"/$1"NULL::integer"/;
 my $today = $node->safe_psql('postgres', $query);
+my $released;
 
-is(join("\n", incompatibilities($released, $today)), '', 'the interface is compatible with that of 0.2');
+foreach my $version (grep { $_ ne '0.1' } released_versions())
+{
+	$released = slurp_file("test/released/$version.interface");
+
+	# Since 0.3 the default of create_rule()'s points is NULL, which means 50 unless the rule has a decision
+	$released =~ s/("name": "create_rule".*"name": "points", "type": "integer", "default": )"50"/$1"NULL::integer"/;
+	is(join("\n", incompatibilities($released, $today)), '', "the interface is compatible with that of $version");
+}
 
 # The comparison itself, on objects of our own: what it allows, and what it finds
 my %sample = (

@@ -1,17 +1,18 @@
 #!/bin/sh
 #
-# 0.2.make.sh
-#	  Makes the test data of version 0.2, in a temporary server that has this version installed.
+# make.sh
+#	  Makes the test data of a version from 0.2 on, in a temporary server that has this version installed.
 #
-# Usage: PATH=<bin folder of that server>:$PATH test/released/0.2.make.sh	(not as root)
+# Usage: PATH=<bin folder of that server>:$PATH test/released/make.sh VERSION	(not as root)
 #
-#	0.2.dump.sql		pg_dump of the database that 0.2.make.sql builds
-#	0.2.shown			the rows that its views had then
-#	0.2.rest.sql		what pg_dump leaves out: statistics, summaries, journal, waiting events
-#	0.2.nonce			the server's secret, which the summaries are signed with
-#	0.2.interface		the public functions, view columns and settings
+#	VERSION.dump.sql	pg_dump of the database that VERSION.make.sql builds
+#	VERSION.shown		the rows that its views had then
+#	VERSION.rest.sql	what pg_dump leaves out: statistics, summaries, journal, waiting events
+#	VERSION.nonce		the server's secret, which the summaries are signed with
+#	VERSION.interface	the public functions, view columns and settings
 
 set -eu
+version=$1
 cd "$(dirname "$0")"
 
 PGHOST=$(mktemp -d)
@@ -34,28 +35,30 @@ risk_alert.debug_fold_events = 128
 EOF
 pg_ctl -s -l "$PGHOST/log" start
 sql -d postgres -c 'CREATE DATABASE bank OID 16384'
-sql -o /dev/null -f 0.2.make.sql
-[ "$(sql -c 'SELECT risk_alert_internal._library_version()')" = 0.2 ]
+sql -o /dev/null -f "$version.make.sql"
+[ "$(sql -c 'SELECT risk_alert_internal._library_version()')" = "$version" ]
 
 # From here on there is no worker
 pg_ctl -s -l "$PGHOST/log" -o '-c max_worker_processes=0' restart
 
-sql -f ../tap/fixtures/interface.sql >0.2.interface
-sql -f ../tap/fixtures/shown.sql >0.2.shown
-pg_controldata | sed -n 's/^Mock authentication nonce: *//p' >0.2.nonce
+sql -f ../tap/fixtures/interface.sql >"$version.interface"
+sql -f ../tap/fixtures/shown.sql >"$version.shown"
+pg_controldata | sed -n 's/^Mock authentication nonce: *//p' >"$version.nonce"
 # (older psql lack \restrict)
-pg_dump --no-comments | sed '/^\\\(un\)\{0,1\}restrict /d' >0.2.dump.sql
+pg_dump --no-comments | sed '/^\\\(un\)\{0,1\}restrict /d' >"$version.dump.sql"
 
 {
 	./0.1.rest.sh bank
-	for table in rule_hour window_summary window_journal
+	for table in rule_hour window_summary window_journal reference_use alert_count alert_counted
 	do
+		[ -n "$(sql -c "SELECT to_regclass('risk_alert.$table')")" ] || continue
+		echo "DELETE FROM risk_alert.$table;"
 		echo "COPY risk_alert.$table FROM stdin;"
 		sql -c "COPY risk_alert.$table TO stdout"
 		printf '%s\n' '\.'
 	done
 
-	# The same changes without triggers, and in their transaction the events that 0.2 has captured
+	# The same changes without triggers, and in their transaction the events that the library has captured
 	xid=$(sql -1 -c 'SELECT pg_current_xact_id()' -f 0.2.waiting.sql)
 	printf '%s\n' 'BEGIN;' 'SET LOCAL session_replication_role = replica;' '\ir 0.2.waiting.sql'
 	sql -c "SELECT format('INSERT INTO risk_alert.queue_0 VALUES (clock_timestamp(), pg_current_xact_id(), %s, %s, %L, %L);',
@@ -63,4 +66,4 @@ pg_dump --no-comments | sed '/^\\\(un\)\{0,1\}restrict /d' >0.2.dump.sql
 			  FROM (TABLE risk_alert.queue_0 UNION ALL TABLE risk_alert.queue_1 UNION ALL TABLE risk_alert.queue_2) q
 			 WHERE xid = '$xid' ORDER BY arrived"
 	echo 'COMMIT;'
-} >0.2.rest.sql
+} >"$version.rest.sql"
