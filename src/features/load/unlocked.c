@@ -9,9 +9,12 @@
  * The server tracks every scan that uses an MVCC snapshot, and no other.  SnapshotSelf is not
  * enough, since it can miss a row that is updated during the scan.  So the scans run with
  * SnapshotAny, and each row version that they return is then tested against the query's snapshot.
+ * That test comes before the scan's conditions and output expressions, which can be a user's and can
+ * fail for a row that was deleted, corrected or never committed.
  */
 #include "postgres.h"
 
+#include "access/relscan.h"
 #include "access/tableam.h"
 #include "access/xact.h"
 #include "executor/executor.h"
@@ -35,7 +38,13 @@ typedef struct Unlocked
 static dlist_head queries = DLIST_STATIC_INIT(queries);
 
 static bool wrap_scans(PlanState *node, void *arg);
-static TupleTableSlot *next_visible(PlanState *node);
+static TupleTableSlot *scan_table(PlanState *node);
+static TupleTableSlot *scan_index(PlanState *node);
+static TupleTableSlot *next_in_table(ScanState *scan);
+static TupleTableSlot *next_in_index(ScanState *scan);
+static ExecProcNodeMtd original_function(const PlanState *node);
+static bool is_visible(ScanState *scan);
+static bool recheck_row(ScanState *scan, TupleTableSlot *slot);
 static void query_ended(void *arg);
 
 
@@ -58,15 +67,21 @@ ra_scan_unlocked(QueryDesc *query)
 	(void) wrap_scans(query->planstate, unlocked);
 }
 
-/* Walk the plan.  A merge join may rewind an index scan, which needs an MVCC snapshot. */
+/*
+ * Walk the plan and wrap its scans.  Two kinds of index scan need an MVCC snapshot, and are left as
+ * they are: one that a merge join may rewind, and one that sorts its rows by distance.
+ */
 static bool
 wrap_scans(PlanState *node, void *arg)
 {
 	Unlocked   *unlocked = arg;
 	bool		merging = unlocked->merging;
 
-	if ((IsA(node, SeqScanState) || (IsA(node, IndexScanState) && !merging)) &&
-		TTS_IS_BUFFERTUPLE(((ScanState *) node)->ss_ScanTupleSlot))
+	if (IsA(node, SeqScanState) && TTS_IS_BUFFERTUPLE(((ScanState *) node)->ss_ScanTupleSlot))
+		ExecSetExecProcNode(node, scan_table);
+	else if (IsA(node, IndexScanState) && !merging &&
+			 ((IndexScanState *) node)->iss_NumOrderByKeys == 0 &&
+			 TTS_IS_BUFFERTUPLE(((ScanState *) node)->ss_ScanTupleSlot))
 	{
 		int			id = node->plan->plan_node_id;
 
@@ -76,7 +91,7 @@ wrap_scans(PlanState *node, void *arg)
 			unlocked->scans = repalloc(unlocked->scans, unlocked->nscans * sizeof(ExecProcNodeMtd));
 		}
 		unlocked->scans[id] = node->ExecProcNodeReal;
-		ExecSetExecProcNode(node, next_visible);
+		ExecSetExecProcNode(node, scan_index);
 	}
 	unlocked->merging |= IsA(node, MergeJoinState);
 	(void) planstate_tree_walker(node, wrap_scans, unlocked);
@@ -84,41 +99,105 @@ wrap_scans(PlanState *node, void *arg)
 	return false;
 }
 
-/* Return the scan's next row that the query's snapshot sees */
+/* Execute a sequential scan.  ExecScan() applies the conditions and the projection. */
 static TupleTableSlot *
-next_visible(PlanState *node)
+scan_table(PlanState *node)
 {
-	ScanState  *scan = (ScanState *) node;
-	EState	   *estate = node->state;
-	Snapshot	snapshot = estate->es_snapshot;
-	ExecProcNodeMtd next = NULL;
-	TupleTableSlot *result;
+	return ExecScan((ScanState *) node, next_in_table, recheck_row);
+}
+
+/* Execute an index scan.  Its keys are computed first, under the query's own snapshot. */
+static TupleTableSlot *
+scan_index(PlanState *node)
+{
+	const IndexScanState *scan = (IndexScanState *) node;
+
+	if (scan->iss_NumRuntimeKeys != 0 && !scan->iss_RuntimeKeysReady)
+		ExecReScan(node);
+	return ExecScan((ScanState *) node, next_in_index, recheck_row);
+}
+
+/* Return the table's next visible row, or NULL */
+static TupleTableSlot *
+next_in_table(ScanState *scan)
+{
+	if (scan->ss_currentScanDesc == NULL)
+		scan->ss_currentScanDesc = table_beginscan(scan->ss_currentRelation, SnapshotAny, 0, NULL);
+	while (table_scan_getnextslot(scan->ss_currentScanDesc, scan->ps.state->es_direction,
+								  scan->ss_ScanTupleSlot))
+	{
+		if (is_visible(scan))
+			return scan->ss_ScanTupleSlot;
+	}
+	return NULL;
+}
+
+/*
+ * Return the next visible row that matches the index's keys, or an empty slot.  The server's own
+ * function fetches the rows, while the node has no expressions.  After an error the executor's state
+ * is only freed, so nothing needs to be put back then.
+ */
+static TupleTableSlot *
+next_in_index(ScanState *scan)
+{
+	IndexScanState *index = (IndexScanState *) scan;
+	PlanState  *node = &scan->ps;
+	ExecProcNodeMtd next = original_function(node);
+	Snapshot	snapshot = node->state->es_snapshot;
+	ExprState  *qual = node->qual;
+	ExprState  *index_qual = index->indexqualorig;
+	ProjectionInfo *projection = node->ps_ProjInfo;
+	TupleTableSlot *slot;
+
+	node->qual = index->indexqualorig = NULL;
+	node->ps_ProjInfo = NULL;
+	do
+	{
+		node->state->es_snapshot = SnapshotAny;
+		slot = next(node);
+		node->state->es_snapshot = snapshot;
+		node->ps_ExprContext->ecxt_scantuple = slot;
+	} while (!TupIsNull(slot) &&
+			 (!is_visible(scan) ||
+			  (index->iss_ScanDesc->xs_recheck && !ExecQualAndReset(index_qual, node->ps_ExprContext))));
+	node->qual = qual;
+	node->ps_ProjInfo = projection;
+	index->indexqualorig = index_qual;
+	return slot;
+}
+
+/* Return the function that executed an index scan before it was wrapped */
+static ExecProcNodeMtd
+original_function(const PlanState *node)
+{
 	dlist_iter	i;
 
 	dlist_foreach(i, &queries)
 	{
 		const Unlocked *unlocked = dlist_container(Unlocked, node, i.cur);
 
-		if (unlocked->estate == estate)
-			next = unlocked->scans[node->plan->plan_node_id];
+		if (unlocked->estate == node->state)
+			return unlocked->scans[node->plan->plan_node_id];
 	}
-	Assert(next != NULL);
-
-	/*
-	 * The scan begins with its first call.  After an error the executor's state is only freed, so
-	 * the snapshot need not be put back then.
-	 */
-	do
-	{
-		estate->es_snapshot = SnapshotAny;
-		result = next(node);
-		estate->es_snapshot = snapshot;
-	} while (!TupIsNull(result) &&
-			 !table_tuple_satisfies_snapshot(scan->ss_currentRelation, scan->ss_ScanTupleSlot,
-											 snapshot));
-	return result;
+	elog(ERROR, "the scan belongs to no wrapped query");
 }
 
+/* Does the query's snapshot see the row that the scan has just fetched? */
+static bool
+is_visible(ScanState *scan)
+{
+	return table_tuple_satisfies_snapshot(scan->ss_currentRelation, scan->ss_ScanTupleSlot,
+										  scan->ps.state->es_snapshot);
+}
+
+/* ExecScan() calls this only for queries that lock rows, and ours do not */
+static bool
+recheck_row(ScanState *scan, TupleTableSlot *slot)
+{
+	return true;
+}
+
+/* Forget a query when its memory is freed */
 static void
 query_ended(void *arg)
 {

@@ -11,8 +11,7 @@
 
 /*
  * Make the query's sequential and index scans take no predicate locks.  Call it after the executor
- * has started, and before the first row is fetched.  The scans' conditions are also evaluated for
- * invisible rows, so they must neither fail nor have side effects.
+ * has started, and before the first row is fetched.
  */
 extern void ra_scan_unlocked(QueryDesc *query);
 
