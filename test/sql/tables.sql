@@ -59,7 +59,7 @@ SELECT * FROM scored('gen') WHERE event_key >= '20';
 SELECT country, sum(amount), count(*) FILTER (WHERE refund) AS refunds, count(DISTINCT iban) FILTER (WHERE NOT refund) AS ibans
 FROM gen GROUP BY 1 ORDER BY 1;
 
--- claim: risk_assess() of a stored row says the same, of jsonb it does not compute them
+-- claim: risk_assess() of a stored row says the same, and of jsonb it computes them
 SELECT id, (risk_alert.risk_assess(g)).* FROM gen g WHERE id >= 20 ORDER BY 1;
 SELECT score, features FROM risk_alert.risk_assess('gen', '{"id": 30, "iban": "DE1", "cents": 100, "at": "2026-01-01 12:00Z"}');
 SELECT score, features FROM risk_alert.risk_assess('gen', '{"id": 30, "iban": "DE1", "country": "DE", "amount": 1, "refund": false, "at": "2026-01-01 12:00Z"}');

@@ -34,6 +34,7 @@
 #include "features/spread/placement.h"
 #include "rules/api/assess.h"
 #include "rules/api/event.h"
+#include "rules/api/generated.h"
 #include "rules/load/ruleset.h"
 #include "rules/newrow/session_windows.h"
 #include "rules/score/score.h"
@@ -127,6 +128,7 @@ assess_row(HeapTupleHeader header, Assessment *result)
 	values = palloc(desc->natts * sizeof(Datum));
 	nulls = palloc(desc->natts * sizeof(bool));
 	heap_deform_tuple(&tuple, desc, values, nulls);
+	ra_generate_columns(&rs->fs, desc, values, nulls, NULL);
 
 	row.values = palloc0(Max(rs->fs.ncaptured, 1) * sizeof(Datum));
 	row.nulls = palloc(Max(rs->fs.ncaptured, 1) * sizeof(bool));

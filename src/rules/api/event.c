@@ -12,21 +12,21 @@
 
 #include "access/htup_details.h"
 #include "access/xact.h"
-#include "catalog/pg_class.h"
 #include "catalog/pg_type.h"
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
-#include "utils/acl.h"
 #include "utils/date.h"
 #include "utils/fmgroids.h"
+#include "utils/fmgrprotos.h"
+#include "utils/json.h"
 #include "utils/lsyscache.h"
-#include "utils/syscache.h"
 #include "utils/timestamp.h"
 #include "utils/typcache.h"
 #include "utils/varlena.h"
 
 #include "features/eval/identity.h"
 #include "rules/api/event.h"
+#include "rules/api/generated.h"
 
 typedef struct Field
 {
@@ -61,36 +61,43 @@ static bool find_column(const Names *names, Field *field);
 static void warn_of_typos(const Names *names);
 static bool is_typo(const char *field, const char *column);
 static Jsonb *make_event(const Names *names);
+static void default_to_now(const RaFeatureSet *fs, Datum *time, bool *isnull);
+static Jsonb *times_in_utc(Jsonb *event, TupleDesc desc);
+static bool convert_to_utc(JsonbValue *value, Oid type);
 static HeapTupleHeader populate_row_as_owner(Oid relid, Jsonb *event);
 static HeapTupleHeader populate_row(Oid type, Jsonb *event);
 
 void
 ra_event_row(const RaFeatureSet *fs, Jsonb *event, RaRow *row)
 {
-	HeapTupleHeader header = populate_row_as_owner(fs->relid, name_columns(fs, event));
+	Jsonb	   *named = name_columns(fs, event);
 	TupleDesc	desc = lookup_rowtype_tupdesc(get_rel_type_id(fs->relid), -1);
+	HeapTupleHeader header = populate_row_as_owner(fs->relid, times_in_utc(named, desc));
+	Datum	   *values = palloc(desc->natts * sizeof(Datum));
+	bool	   *nulls = palloc(desc->natts * sizeof(bool));
+	int			time = fs->time_attno - 1;
 	HeapTupleData tuple;
 
 	tuple.t_len = HeapTupleHeaderGetDatumLength(header);
 	ItemPointerSetInvalid(&tuple.t_self);
 	tuple.t_tableOid = InvalidOid;
 	tuple.t_data = header;
+	heap_deform_tuple(&tuple, desc, values, nulls);
+
+	/* generated columns can read the time, or the time can be one of them */
+	if (!TupleDescAttr(desc, time)->attgenerated)
+		default_to_now(fs, &values[time], &nulls[time]);
+	ra_generate_columns(fs, desc, values, nulls, named);
+	default_to_now(fs, &values[time], &nulls[time]);
+	ReleaseTupleDesc(desc);
 
 	row->values = palloc0(Max(fs->ncaptured, 1) * sizeof(Datum));
 	row->nulls = palloc(Max(fs->ncaptured, 1) * sizeof(bool));
 	for (int i = 0; i < fs->ncaptured; i++)
 	{
-		row->values[i] = heap_getattr(&tuple, fs->captured[i], desc, &row->nulls[i]);
-		if (fs->captured[i] == fs->time_attno && row->nulls[i])
-		{
-			TimestampTz now = GetCurrentTransactionStartTimestamp();
-
-			row->nulls[i] = false;
-			row->values[i] = fs->time_type == DATEOID
-				? DateADTGetDatum((DateADT) (now / USECS_PER_DAY)) : TimestampTzGetDatum(now);
-		}
+		row->values[i] = values[fs->captured[i] - 1];
+		row->nulls[i] = nulls[fs->captured[i] - 1];
 	}
-	ReleaseTupleDesc(desc);
 }
 
 
@@ -314,26 +321,96 @@ make_event(const Names *names)
  * Values
  */
 
+/* Replace a missing event time with the start of the transaction */
+static void
+default_to_now(const RaFeatureSet *fs, Datum *time, bool *isnull)
+{
+	TimestampTz now = GetCurrentTransactionStartTimestamp();
+
+	if (!*isnull)
+		return;
+	*isnull = false;
+	*time = fs->time_type == DATEOID ? DateADTGetDatum((DateADT) (now / USECS_PER_DAY)) :
+		TimestampTzGetDatum(now);
+}
+
 /*
- * Build the row.  This runs the constraints of domain columns, normally with the caller's
- * privileges, as an INSERT would.  If the caller has the privileges of the table's owner, switch to
- * the owner, so that a superuser can safely score events of any table.
+ * Return the event with the times for its timestamp and date columns converted to UTC.  The input
+ * functions of these types would ignore an offset, and the values are read as UTC.
  */
+static Jsonb *
+times_in_utc(Jsonb *event, TupleDesc desc)
+{
+	for (int i = 0; i < desc->natts; i++)
+	{
+		Form_pg_attribute att = TupleDescAttr(desc, i);
+		JsonbValue	name = {.type = jbvString};
+		JsonbParseState *state = NULL;
+		JsonbValue	value;
+		Jsonb	   *field;
+		Oid			type;
+
+		if (att->attisdropped || !att->attbyval)
+			continue;
+		name.val.string.val = NameStr(att->attname);
+		name.val.string.len = (int) strlen(NameStr(att->attname));
+		if (getKeyJsonValueFromContainer(&event->root, name.val.string.val, name.val.string.len,
+										 &value) == NULL || value.type != jbvString)
+			continue;
+		type = getBaseType(att->atttypid);
+		if ((type != TIMESTAMPOID && type != DATEOID) || !convert_to_utc(&value, type))
+			continue;
+		pushJsonbValue(&state, WJB_BEGIN_OBJECT, NULL);
+		pushJsonbValue(&state, WJB_KEY, &name);
+		pushJsonbValue(&state, WJB_VALUE, &value);
+		field = JsonbValueToJsonb(pushJsonbValue(&state, WJB_END_OBJECT, NULL));
+		event = DatumGetJsonbP(DirectFunctionCall2(jsonb_concat, JsonbPGetDatum(event),
+												   JsonbPGetDatum(field)));
+	}
+	return event;
+}
+
+/* Convert a JSON string for a column of this type to UTC.  Returns false if it has no time of day. */
+static bool
+convert_to_utc(JsonbValue *value, Oid type)
+{
+	char	   *string = pnstrdup(value->val.string.val, value->val.string.len);
+	pg_tz	   *zone = session_timezone;
+	volatile Datum instant = 0;
+
+	if (strpbrk(string, "Tt ") == NULL)
+		return false;
+
+	/* an error about the syntax should name the column's type */
+	(void) OidInputFunctionCall(type == DATEOID ? F_DATE_IN : F_TIMESTAMP_IN, string, type, -1);
+
+	/* a time without a zone stays as it is */
+	session_timezone = pg_tzset_offset(0);
+	PG_TRY();
+	{
+		instant = OidInputFunctionCall(F_TIMESTAMPTZ_IN, string, TIMESTAMPTZOID, -1);
+	}
+	PG_FINALLY();
+	{
+		session_timezone = zone;
+	}
+	PG_END_TRY();
+	value->val.string.val = JsonEncodeDateTime(NULL, instant, TIMESTAMPOID, NULL);
+	value->val.string.len = (int) strlen(value->val.string.val);
+	return true;
+}
+
+/* Build the row.  This runs the constraints of domain columns. */
 static HeapTupleHeader
 populate_row_as_owner(Oid relid, Jsonb *event)
 {
-	HeapTuple	tuple = SearchSysCache1(RELOID, ObjectIdGetDatum(relid));
+	Oid			role = ra_table_code_role(relid);
 	HeapTupleHeader row;
-	Oid			owner;
 	RaIdentity	save;
 
-	if (!HeapTupleIsValid(tuple))
-		elog(ERROR, "cache lookup failed for relation %u", relid);
-	owner = ((Form_pg_class) GETSTRUCT(tuple))->relowner;
-	ReleaseSysCache(tuple);
-	if (owner == GetUserId() || !has_privs_of_role(GetUserId(), owner))
+	if (role == GetUserId())
 		return populate_row(get_rel_type_id(relid), event);
-	ra_become(owner, &save);
+	ra_become(role, &save);
 	row = populate_row(get_rel_type_id(relid), event);
 	ra_unbecome(&save);
 	return row;

@@ -1,0 +1,120 @@
+/*
+ * generated.c
+ *	  Computes the generated columns of an event that has not been stored.
+ *
+ * An event must get the score that its row would get, so a generated column is computed as an INSERT
+ * would compute it.  A JSON event may also give the column's value in place of its inputs.
+ */
+#include "postgres.h"
+
+#include "access/sysattr.h"
+#include "executor/executor.h"
+#include "miscadmin.h"
+#include "optimizer/optimizer.h"
+#include "utils/acl.h"
+#include "utils/datum.h"
+#include "utils/lsyscache.h"
+
+#include "features/eval/identity.h"
+#include "features/load/owner.h"
+#include "rules/api/generated.h"
+
+static bool is_captured(const RaFeatureSet *fs, const char *column);
+static bool has_inputs(Jsonb *event, TupleDesc desc, Node *expr);
+static void compute_column(Oid relid, TupleDesc desc, int column, Node *expr, Datum *values,
+						   bool *nulls);
+
+void
+ra_generate_columns(const RaFeatureSet *fs, TupleDesc desc, Datum *values, bool *nulls, Jsonb *event)
+{
+	if (desc->constr == NULL || !desc->constr->has_generated_stored)
+		return;
+	for (int i = 0; i < desc->constr->num_defval; i++)
+	{
+		const AttrDefault *definition = &desc->constr->defval[i];
+		int			column = definition->adnum - 1;
+		Form_pg_attribute att = TupleDescAttr(desc, column);
+		Node	   *expr;
+
+		if (att->attgenerated != ATTRIBUTE_GENERATED_STORED || (event == NULL && !nulls[column]) ||
+			!is_captured(fs, NameStr(att->attname)))
+			continue;
+		expr = stringToNode(definition->adbin);
+		if (nulls[column] || has_inputs(event, desc, expr))
+			compute_column(fs->relid, desc, column, expr, values, nulls);
+	}
+}
+
+/*
+ * Normally that is the caller, as in an INSERT.  A caller with the privileges of the table's owner
+ * switches to the owner, so that a superuser can safely score events of any table.
+ */
+Oid
+ra_table_code_role(Oid relid)
+{
+	Oid			owner = ra_owner_of(relid);
+
+	return has_privs_of_role(GetUserId(), owner) ? owner : GetUserId();
+}
+
+/* Does the stream use the column?  It is found by name, since a partition may number it differently. */
+static bool
+is_captured(const RaFeatureSet *fs, const char *column)
+{
+	AttrNumber	attno = get_attnum(fs->relid, column);
+
+	for (int i = 0; i < fs->ncaptured; i++)
+	{
+		if (fs->captured[i] == attno)
+			return true;
+	}
+	return false;
+}
+
+/* Does the event have a field for each column that the expression reads? */
+static bool
+has_inputs(Jsonb *event, TupleDesc desc, Node *expr)
+{
+	Bitmapset  *inputs = NULL;
+
+	pull_varattnos(expr, 1, &inputs);
+	for (int i = -1; (i = bms_next_member(inputs, i)) >= 0;)
+	{
+		int			attno = i + FirstLowInvalidHeapAttributeNumber;
+		const char *name = attno > 0 ? NameStr(TupleDescAttr(desc, attno - 1)->attname) : NULL;
+
+		if (name != NULL &&
+			getKeyJsonValueFromContainer(&event->root, name, (int) strlen(name), NULL) == NULL)
+			return false;
+	}
+	return true;
+}
+
+/* Evaluate a column's expression over the row, and store the result in the row */
+static void
+compute_column(Oid relid, TupleDesc desc, int column, Node *expr, Datum *values, bool *nulls)
+{
+	Form_pg_attribute att = TupleDescAttr(desc, column);
+	TupleTableSlot *slot = MakeSingleTupleTableSlot(desc, &TTSOpsVirtual);
+	EState	   *estate = CreateExecutorState();
+	ExprContext *econtext = GetPerTupleExprContext(estate);
+	Oid			role = ra_table_code_role(relid);
+	bool		switches = role != GetUserId();
+	RaIdentity	caller;
+
+	memcpy(slot->tts_values, values, desc->natts * sizeof(Datum));
+	memcpy(slot->tts_isnull, nulls, desc->natts * sizeof(bool));
+	slot->tts_tableOid = relid;
+	econtext->ecxt_scantuple = ExecStoreVirtualTuple(slot);
+
+	if (switches)
+		ra_become(role, &caller);
+	values[column] = ExecEvalExpr(ExecPrepareExpr((Expr *) expr, estate), econtext, &nulls[column]);
+	if (switches)
+		ra_unbecome(&caller);
+
+	if (!nulls[column])
+		values[column] = datumCopy(values[column], att->attbyval, att->attlen);
+	FreeExecutorState(estate);
+	ExecDropSingleTupleTableSlot(slot);
+}
