@@ -81,7 +81,6 @@ SELECT risk_alert.drop_feature('jpay', 'highest');
 SELECT risk_alert.unwatch('jlogin');
 DROP TABLE rates;
 ALTER TABLE rates DROP COLUMN usd;
-ALTER TABLE rates ALTER usd TYPE float8;
 ALTER TABLE login DROP COLUMN ok;
 
 -- claim: a column that a feature with "last" reads cannot get the name of a feature

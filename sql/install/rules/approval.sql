@@ -87,6 +87,23 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._live_part(jsonb) IS 'internal: what of a definition has an effect on decisions';
 REVOKE ALL ON FUNCTION risk_alert_internal._live_part(jsonb) FROM PUBLIC;
 
+-- Features of other streams read these references through a source.  A reference can use the earlier ones, so those
+-- count too.
+CREATE FUNCTION risk_alert_internal._shared_references(of_stream int, definition jsonb) RETURNS jsonb
+    LANGUAGE sql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT COALESCE(jsonb_agg(d ORDER BY r.reference_id), '[]')
+      FROM jsonb_array_elements(definition -> 'references') d
+      JOIN risk_alert.reference r ON r.stream_id = of_stream AND r.name = d ->> 'name'
+     WHERE r.reference_id <= (SELECT max(u.reference_id) FROM risk_alert.reference u, risk_alert.feature f
+                               WHERE u.stream_id = of_stream AND f.stream_id <> of_stream
+                                 AND risk_alert_internal._feature_uses_reference(f, u))
+$$;
+COMMENT ON FUNCTION risk_alert_internal._shared_references(int, jsonb) IS
+    'internal: the references of a stream''s definition that other streams depend on';
+REVOKE ALL ON FUNCTION risk_alert_internal._shared_references(int, jsonb) FROM PUBLIC;
+
 -- At commit.  Who has begun the version is noted there, and others may have gone on with it: a superuser
 -- whose proposal is approved, or whose function is called, frees nobody else.  So the login counts, too.
 -- The worker, whose login is a superuser's, makes a rule shadow when its breaker trips.
@@ -98,6 +115,8 @@ DECLARE
     r risk_alert.rule_set;
     before jsonb;
     after jsonb;
+    shared jsonb;
+    shared_before jsonb;
 BEGIN
     SELECT * INTO r FROM risk_alert.rule_set v WHERE v.stream_id = of_stream AND v.version = of_version;
     IF NOT FOUND OR EXISTS (SELECT FROM pg_roles u
@@ -105,13 +124,20 @@ BEGIN
                                AND r.made_by IN (u.rolname, 'risk_alert worker')) THEN
         RETURN;
     END IF;
-    after := risk_alert_internal._live_part(COALESCE(r.definition, risk_alert_internal._definition(of_stream)));
-    before := (SELECT risk_alert_internal._live_part(v.definition) FROM risk_alert.rule_set v
-                WHERE v.stream_id = of_stream AND v.version < of_version ORDER BY v.version DESC LIMIT 1);
-    IF after = before OR (after -> 'rules' = '[]' AND COALESCE(before -> 'rules', '[]') = '[]')
+    r.definition := COALESCE(r.definition, risk_alert_internal._definition(of_stream));
+    after := risk_alert_internal._live_part(r.definition);
+    shared := risk_alert_internal._shared_references(of_stream, r.definition);
+    SELECT risk_alert_internal._live_part(v.definition), risk_alert_internal._shared_references(of_stream, v.definition)
+      INTO before, shared_before
+      FROM (SELECT v.definition FROM risk_alert.rule_set v
+             WHERE v.stream_id = of_stream AND v.version < of_version ORDER BY v.version DESC LIMIT 1) v;
+    IF (after = before OR (after -> 'rules' = '[]' AND COALESCE(before -> 'rules', '[]') = '[]'))
+       AND NOT EXISTS (SELECT FROM jsonb_array_elements(shared) a JOIN jsonb_array_elements(shared_before) b
+                                ON a -> 'name' = b -> 'name' AND a <> b)
        OR EXISTS (SELECT FROM risk_alert.proposal p
                    WHERE p.stream_id = of_stream AND p.version = of_version AND p.approved
-                     AND risk_alert_internal._live_part(p.definition) = after) THEN
+                     AND risk_alert_internal._live_part(p.definition) = after
+                     AND risk_alert_internal._shared_references(of_stream, p.definition) = shared) THEN
         RETURN;
     END IF;
     RAISE insufficient_privilege USING

@@ -4,7 +4,8 @@
  *
  * The server's dependencies would have to belong to the stream's capture trigger, and then CASCADE
  * would stop all scoring.  So the columns in use are noted before a command, and compared after it.
- * With CASCADE the command succeeds, and only the reference and what uses it stop working.
+ * With CASCADE a drop succeeds, and only the reference and what uses it stop working.  A column can
+ * get another type if all rules and features still work with it.
  */
 #include "postgres.h"
 
@@ -14,16 +15,21 @@
 #include "catalog/pg_authid.h"
 #include "catalog/pg_type.h"
 #include "executor/spi.h"
+#include "miscadmin.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
+#include "utils/memutils.h"
 #include "utils/syscache.h"
 
+#include "capture/capture.h"
 #include "extension.h"
 #include "features/eval/identity.h"
 #include "features/reference/uses.h"
 #include "rules/ddl/depend.h"
 #include "rules/ddl/referenced.h"
+#include "rules/ddl/rename.h"
 #include "rules/load/config.h"
+#include "rules/load/load.h"
 
 /* A column in use, as it was before the command */
 typedef struct Column
@@ -34,11 +40,16 @@ typedef struct Column
 	FormData_pg_attribute before;
 } Column;
 
+PG_FUNCTION_INFO_V1(ra_retype_reader);
+
 static bool may_remove(Node *stmt, bool *cascade);
 static List *note_columns(void);
 static bool read_column(Oid relid, AttrNumber attno, FormData_pg_attribute *column);
 static void check_attached(const Column *column);
 static bool check_column(const Column *column, bool cascade);
+static bool is_retyped(const Column *column);
+static void follow_types(const List *columns);
+static void check_usable(int32 stream_id, const char *action);
 static bool is_captured(Oid relid);
 static const char *reference_name(const RaReferenceUse *use);
 static void detach(int32 reference_id);
@@ -64,6 +75,16 @@ ra_referenced_command(RaCommand *command)
 		if (column->use != reported && !check_column(column, cascade))
 			reported = column->use;
 	}
+	follow_types(columns);
+}
+
+/* risk_alert_internal._retype_reader(stream_id int, caller regrole) */
+Datum
+ra_retype_reader(PG_FUNCTION_ARGS)
+{
+	ra_renew_types(PG_GETARG_INT32(0), PG_GETARG_OID(1));
+	check_usable(PG_GETARG_INT32(0), "change the reference");
+	PG_RETURN_VOID();
 }
 
 /* Can the statement drop a table or column, change a column's type, or attach a partition? */
@@ -147,26 +168,23 @@ check_attached(const Column *column)
 				(errcode(ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST),
 				 errmsg("cannot attach table \"%s\" as a partition because reference \"%s\" uses it",
 						column->table, name),
-				 errhint("In one transaction, point the reference at the partitioned table and then "
-						 "attach this one. To change a reference, edit the output of "
-						 "risk_alert.export_rules() and run it.")));
+				 errhint("In one transaction, point the reference at the partitioned table with "
+						 "risk_alert.alter_reference(), and then attach this one.")));
 }
 
-/* Returns true if the column is as it was.  Otherwise raises an error, or warns and returns false. */
+/* Returns true if the column still exists.  Otherwise raises an error, or warns and returns false. */
 static bool
 check_column(const Column *column, bool cascade)
 {
 	const RaReferenceUse *use = column->use;
 	FormData_pg_attribute now;
-	bool		exists = read_column(use->relid, column->before.attnum, &now);
 	bool		has_table = get_rel_name(use->relid) != NULL;
 	const RaStreamRow *stream;
 	const char *name;
 	char	   *what;
 	char	   *user;
 
-	if (exists && now.atttypid == column->before.atttypid &&
-		now.attcollation == column->before.attcollation)
+	if (read_column(use->relid, column->before.attnum, &now))
 		return true;
 	stream = ra_read_stream(use->stream_id, NULL);
 	if (stream == NULL)
@@ -185,14 +203,13 @@ check_column(const Column *column, bool cascade)
 	/* pg_restore --clean drops all triggers first, and then the tables in any order */
 	if (!has_table && !cascade)
 		cascade = !is_captured(stream->relid);
-	if (exists || !cascade)
+	if (!cascade)
 		ereport(ERROR,
 				(errcode(ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST),
-				 exists ? errmsg("cannot alter the type of %s because %s uses it", what, user) :
 				 errmsg("cannot drop %s because %s uses it", what, user),
 				 name != NULL ?
-				 errhint("First drop the reference with risk_alert.drop_reference(), and the rules "
-						 "and features that use it.") :
+				 errhint("First change the reference with risk_alert.alter_reference(), or drop it "
+						 "and the rules and features that use it.") :
 				 errhint("SELECT feature FROM risk_alert.features WHERE stream = %s"
 						 " AND source IS NOT NULL -- and drop those that read it",
 						 quote_literal_cstr(stream->name))));
@@ -202,6 +219,73 @@ check_column(const Column *column, bool cascade)
 			 errdetail("Rules and features that use it no longer work."),
 			 errhint("SELECT * FROM risk_alert.check_setup()")));
 	return false;
+}
+
+/* Has the column got another type or collation? */
+static bool
+is_retyped(const Column *column)
+{
+	FormData_pg_attribute now;
+
+	return read_column(column->use->relid, column->before.attnum, &now) &&
+		(now.atttypid != column->before.atttypid || now.attcollation != column->before.attcollation);
+}
+
+/* Adapt the streams that read a column whose type has changed, or raise an error */
+static void
+follow_types(const List *columns)
+{
+	List	   *streams = NIL;
+	const Column *retyped = NULL;
+	ListCell   *lc;
+
+	foreach(lc, columns)
+	{
+		const Column *column = lfirst(lc);
+		const RaStreamRow *stream;
+
+		if (!is_retyped(column) || (stream = ra_read_stream(column->use->stream_id, NULL)) == NULL ||
+			get_rel_name(stream->relid) == NULL)
+			continue;
+		retyped = column;
+		if (column->use->in_windows != NIL)
+			ra_capture_truncate(stream->relid);
+
+		/* a reference's own stream comes before those that have this stream as a source */
+		streams = list_delete_int(streams, stream->stream_id);
+		streams = reference_name(column->use) != NULL ? lcons_int(stream->stream_id, streams) :
+			lappend_int(streams, stream->stream_id);
+	}
+	if (retyped == NULL)
+		return;
+	foreach(lc, streams)
+		ra_renew_types(lfirst_int(lc), GetUserId());
+	foreach(lc, streams)
+		check_usable(lfirst_int(lc), psprintf("alter the type of column \"%s\" of table \"%s\"",
+											  NameStr(retyped->before.attname), retyped->table));
+}
+
+/* Refuse an action if a part of the stream's rule set cannot be loaded after it */
+static void
+check_usable(int32 stream_id, const char *action)
+{
+	RaIdentity	caller;
+	RaRuleSet  *rs;
+	RaUses		uses;
+
+	ra_become(BOOTSTRAP_SUPERUSERID, &caller);
+	(void) ra_settings_enter();		/* safe search_path, until ra_unbecome() */
+	rs = ra_ruleset_load_all(stream_id, CurrentMemoryContext, &uses);
+	ra_unbecome(&caller);
+	if (rs->nproblems > 0)
+		ereport(ERROR,
+				(errcode(ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST),
+				 errmsg("cannot %s because %s \"%s\" of stream \"%s\" would not work", action,
+						rs->problems[0].kind, rs->problems[0].name, rs->fs.name),
+				 errdetail("%s", rs->problems[0].error),
+				 errhint("First change that %s, for example by adding a cast, or drop it.",
+						 rs->problems[0].kind)));
+	MemoryContextDelete(rs->fs.cxt);
 }
 
 /* Does the table have a capture trigger?  The current user may have no privilege on our schema. */

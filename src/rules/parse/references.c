@@ -181,6 +181,18 @@ ra_check_reference(PG_FUNCTION_ARGS)
 	if (get_call_result_type(fcinfo, NULL, &desc) != TYPEFUNC_COMPOSITE || desc->natts != 3)
 		elog(ERROR, "risk_alert_internal._check_reference must return a row of 3 columns");
 	ra_check_begin(&check, PG_GETARG_INT32(0), text_to_cstring(PG_GETARG_TEXT_PP(6)), row.owner);
+
+	/*
+	 * A reference that replaces another takes its place, and cannot use the later ones.  The replaced
+	 * one has the same name, or has been given an empty one.
+	 */
+	for (int i = 0; i < check.names.nreferences; i++)
+	{
+		if (check.names.references[i].name[0] == '\0' ||
+			strcmp(check.names.references[i].name, row.name) == 0)
+			check.names.nreferences = i;
+	}
+	check.names.references[check.names.nreferences] = (RaReference) {0};
 	describe(&check.names.references[check.names.nreferences++], &row);
 	values[0] = check_text(&check.names, PG_GETARG_TEXT_PP(3), RA_EXPR_MATCH, row.owner);
 	if (!nulls[1])

@@ -152,6 +152,12 @@ is(answer($session, $publish), ++$epoch, 'a rule set that reads other tables is 
 is(on_each($export), join(' ', ($node_a->safe_psql('postgres', $export)) x 3), '  all nodes have the same');
 is(on_each(q{SELECT decision FROM risk_alert.risk_assess('payments', '{"card_id": 1}')}),
 	'approve challenge approve', '  and decide by their own rows');
+$_->safe_psql('postgres', 'CREATE TABLE new_cards AS SELECT id, risk + 1 AS risk FROM cards; GRANT ALL ON new_cards TO operator, remote')
+  foreach @nodes;
+$node_a->safe_psql('postgres', q{SELECT risk_alert.alter_reference('payments', 'card', 'new_cards')});
+is(answer($session, $publish), ++$epoch, 'an altered reference is published');
+is(on_each(q{SELECT decision FROM risk_alert.risk_assess('payments', '{"card_id": 1}')}),
+	'challenge approve approve', '  and all nodes read the other table');
 
 $session->quit;
 $_->stop foreach @nodes;
