@@ -33,6 +33,7 @@
 #include "rules/api/assess.h"
 #include "rules/ddl/depend.h"
 #include "rules/ddl/dropped.h"
+#include "rules/ddl/former_names.h"
 #include "rules/ddl/hint.h"
 #include "rules/ddl/referenced.h"
 #include "rules/ddl/rename.h"
@@ -63,11 +64,12 @@ static const RaCommandHandler command_handlers[] = {
 	ra_rewrites_command,		/* record rewrites of watched tables for backtests */
 	ra_depend_command,			/* record deferred dependencies before DROP and ALTER TABLE */
 	ra_hint_command,			/* say what to do if these dependencies block the command */
-	ra_referenced_command,		/* refuse to drop or retype what references use */
+	ra_referenced_command,		/* guard and follow what references and sources use */
 	ra_dropped_command,			/* detach the streams of dropped tables */
 	ra_citus_command,			/* follow a table that Citus replaces */
 	ra_restoring_command,		/* neither screen nor score the rows of a dump */
 	ra_restore_command,			/* refresh a stream when a restore creates its trigger */
+	ra_former_names_command,	/* record renamed enum labels and referenced columns */
 	ra_rename_command,			/* rewrite rules and features after a rename or type change */
 	ra_utility_command,			/* start, stop and wake workers */
 	execute_command,

@@ -224,6 +224,7 @@ BEGIN
     END IF;
     a := risk_alert_internal._shown_alert(wanted);
     PERFORM risk_alert_internal._table_of_alert(a);
+    a.features := (risk_alert_internal._translate_alert(wanted, a.features)).features;
     shown := risk_alert_internal._event_of_alert(wanted, true);
     SELECT COALESCE(max(h.changed_at), a.raised_at) INTO scored_at FROM risk_alert.alert_history h
      WHERE h.alert_id = wanted AND h.action = 'escalated' AND h.event_key = shown.event_key;

@@ -206,8 +206,8 @@ BEGIN
     END IF;
 
     SELECT * INTO s FROM risk_alert.streams v WHERE v.stream = a.stream;
-    SELECT h.definition INTO definition FROM risk_alert.rule_set_history h
-     WHERE h.stream = a.stream AND h.version = a.rule_set_version;
+    SELECT t.definition, t.features INTO definition, a.features
+      FROM risk_alert_internal._translate_alert(a.alert_id, a.features) t;
     IF shown_again.score IS NULL THEN
         RETURN QUERY VALUES ('event', shown.event_key, NULL, false, 'its row is gone');
     END IF;

@@ -92,6 +92,9 @@ BEGIN
     PERFORM risk_alert_internal._not_null('stream,version', stream_name, of_version::text);
     PERFORM risk_alert_internal._lock_stream(stream_name);
     wanted := risk_alert_internal._version(stream_name, of_version);
+    wanted := COALESCE((SELECT risk_alert_internal._translate_version(v) FROM risk_alert.rule_set v
+                         WHERE v.stream_id = (risk_alert_internal._find_stream(stream_name)).stream_id
+                           AND v.version = of_version), wanted);
 
     -- a referenced table may have been renamed since
     wanted := wanted || jsonb_strip_nulls(jsonb_build_object('references', (
