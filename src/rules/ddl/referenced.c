@@ -260,9 +260,11 @@ follow_types(const List *columns)
 		return;
 	foreach(lc, streams)
 		ra_renew_types(lfirst_int(lc), GetUserId());
+
+	/* of several streams that would break, always name the oldest */
+	list_sort(streams, list_int_cmp);
 	foreach(lc, streams)
-		check_usable(lfirst_int(lc), psprintf("alter the type of column \"%s\" of table \"%s\"",
-											  NameStr(retyped->before.attname), retyped->table));
+		check_usable(lfirst_int(lc), psprintf("change the column types of table \"%s\"", retyped->table));
 }
 
 /* Refuse an action if a part of the stream's rule set cannot be loaded after it */
