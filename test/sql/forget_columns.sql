@@ -30,7 +30,8 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
         alert: stream lead_rule rules first_rules; alert_count: stream rule; alert_event: rules;
         erasure: stream; list: name; list_epoch: name; list_past: list added_by removed_by;
         proposal: stream; refused_event: stream rules role; renamed_column: stream; rule: name;
-        rule_hour: stream rule; rule_set: stream; snooze: stream rules; stream: name'),
+        rule_hour: stream rule; rule_set: stream; snooze: stream rules; stream: name;
+        renamed_member: object former_name latest_name'),
     ('exempt: keywords and digests', 'delivery: event severity decision status;
         destination: kind severities events urgent feed_cursor; alarm_state: about; alert: decision severity status outcome;
         alert_change: action old_status new_status outcome old_decision new_decision old_severity

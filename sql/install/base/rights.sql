@@ -27,6 +27,7 @@ DECLARE
      'watch() unwatch() alter_stream() _watch() _unwatch() _alter_stream()
       screen() add_screen() drop_screen() _add_screen() _drop_screen()
       create_reference() drop_reference() _create_reference() _drop_reference()
+      alter_reference() _alter_reference()
       create_feature() alter_feature() drop_feature()
       _create_feature() _alter_feature() _drop_feature()
       load_model() alter_model() drop_model() _load_model() _alter_model() _drop_model()
@@ -88,7 +89,7 @@ DECLARE
     ['risk_alert_admin risk_alert_analyst risk_alert_reader',
      'alert_queue() alert_counts() _queue_page() _group_counts() _check_queue() _other_nodes() _rows_of_nodes()
       alert_details() alert_row() explain_alert() _shown_alert() _alert_context() _table_of_alert() _key_values()
-      _alert_row() _explain_alert() _explain_as_of() _mentions() _fixed_text()'],
+      _alert_row() _explain_alert() _explain_as_of() _translate_alert() _mentions() _fixed_text()'],
 
     -- the lists and snoozes of one value
     ['risk_alert_admin risk_alert_analyst risk_alert_reader',
@@ -196,7 +197,7 @@ DECLARE
 
     -- pg_dump, run by the database's owner: what pg_extension_config_dump() names
     ['pg_database_owner',
-     'renamed_column erasure erasure_erasure_id_seq
+     'renamed_column renamed_member erasure erasure_erasure_id_seq
       stream audit_sample feature rule list list_entry list_grant list_past list_past_since list_epoch
       rule_set alert alert_event alert_change fence once alert_range
       refused_event refused_event_refused_id_seq snooze snooze_snooze_id_seq alert_deadline

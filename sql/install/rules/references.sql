@@ -127,6 +127,34 @@ COMMENT ON FUNCTION risk_alert_internal._follow(regclass) IS
     'internal: attaches the trigger to a referenced table, or drops it from one that no reference reads';
 REVOKE ALL ON FUNCTION risk_alert_internal._follow(regclass) FROM PUBLIC;
 
+CREATE FUNCTION risk_alert_internal._check_referable(s risk_alert.stream, table_name regclass) RETURNS void
+    LANGUAGE plpgsql STABLE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    IF NOT EXISTS (SELECT FROM pg_class c
+                    WHERE c.oid = table_name AND c.relkind IN ('r', 'p') AND c.relpersistence <> 't'
+                      AND NOT c.relispartition
+                      AND c.relnamespace NOT IN ('pg_catalog'::regnamespace, 'risk_alert'::regnamespace)) THEN
+        RAISE wrong_object_type USING
+            MESSAGE = format('%s cannot be referenced', table_name),
+            DETAIL = 'It is a view, a partition, or a foreign, temporary or system table.',
+            HINT = 'Refer to an ordinary or partitioned table that has its rows.';
+    ELSIF 'distributed' IN (risk_alert_internal._citus_kind(s.relation), risk_alert_internal._citus_kind(table_name))
+          AND risk_alert_internal._citus_kind(table_name) IS DISTINCT FROM 'reference' THEN
+        RAISE wrong_object_type USING
+            MESSAGE = format('%s cannot be referenced', table_name),
+            DETAIL = 'Each node that scores events must have all of its rows.',
+            HINT = CASE risk_alert_internal._citus_kind(table_name)
+                   WHEN 'distributed' THEN 'Watch it and use it as the source of a feature, or use a reference table.'
+                   ELSE format('SELECT pg_catalog.create_reference_table(%L)', table_name) END;
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_referable(risk_alert.stream, regclass) IS
+    'internal: refuses a table that the stream cannot have a reference to';
+REVOKE ALL ON FUNCTION risk_alert_internal._check_referable(risk_alert.stream, regclass) FROM PUBLIC;
+
 -- Within a change of a stream
 CREATE FUNCTION risk_alert_internal._add_reference(s risk_alert.stream, id name, table_name regclass, match text,
                                                    order_by text, valid_from text, search_path text,
@@ -150,25 +178,10 @@ BEGIN
             MESSAGE = format('"%s" cannot be the name of a reference', id),
             DETAIL = 'In expressions, it stands for the event.',
             HINT = 'Choose another name.';
-    ELSIF EXISTS (SELECT FROM risk_alert.reference r WHERE r.stream_id = s.stream_id OFFSET 31) THEN
+    ELSIF EXISTS (SELECT FROM risk_alert.reference r WHERE r.stream_id = s.stream_id AND r.name <> '' OFFSET 31) THEN
         PERFORM risk_alert_internal._too_many('references of stream "' || s.name || '"', 32);
-    ELSIF NOT EXISTS (SELECT FROM pg_class c
-                       WHERE c.oid = table_name AND c.relkind IN ('r', 'p') AND c.relpersistence <> 't'
-                         AND NOT c.relispartition
-                         AND c.relnamespace NOT IN ('pg_catalog'::regnamespace, 'risk_alert'::regnamespace)) THEN
-        RAISE wrong_object_type USING
-            MESSAGE = format('%s cannot be referenced', table_name),
-            DETAIL = 'It is a view, a partition, or a foreign, temporary or system table.',
-            HINT = 'Refer to an ordinary or partitioned table that has its rows.';
-    ELSIF 'distributed' IN (risk_alert_internal._citus_kind(s.relation), risk_alert_internal._citus_kind(table_name))
-          AND risk_alert_internal._citus_kind(table_name) IS DISTINCT FROM 'reference' THEN
-        RAISE wrong_object_type USING
-            MESSAGE = format('%s cannot be referenced', table_name),
-            DETAIL = 'Each node that scores events must have all of its rows.',
-            HINT = CASE risk_alert_internal._citus_kind(table_name)
-                   WHEN 'distributed' THEN 'Watch it and use it as the source of a feature, or use a reference table.'
-                   ELSE format('SELECT pg_catalog.create_reference_table(%L)', table_name) END;
     END IF;
+    PERFORM risk_alert_internal._check_referable(s, table_name);
     checked := risk_alert_internal._check_reference(s.stream_id, id, table_name, match, order_by, valid_from,
                                                     search_path, caller);
     IF checked.time_column IS NULL
@@ -206,8 +219,9 @@ COMMENT ON FUNCTION risk_alert_internal._reference_definition(risk_alert.referen
 REVOKE ALL ON FUNCTION risk_alert_internal._reference_definition(risk_alert.reference) FROM PUBLIC;
 
 -- Part of _apply_definition().  A reference is kept if it is unchanged, uses none that has
--- changed, and stays in its place: new ones can only be appended.  The features that use a dropped
--- one are dropped too, for the caller to create again.  Returns true if anything has changed.
+-- changed, and stays in its place: new ones can only be appended.  One that only keeps its name and
+-- place is replaced there, and other streams' features go on using it.  The stream's own features that
+-- use a replaced or dropped one are dropped, for the caller to create again.  Returns true if anything has changed.
 CREATE FUNCTION risk_alert_internal._apply_references(s risk_alert.stream, wanted jsonb, caller regrole)
     RETURNS bool
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -216,7 +230,8 @@ AS $$
 DECLARE
     r risk_alert.reference;
     kept int := 0;
-    dropped risk_alert.reference[] := '{}';
+    dropped risk_alert.reference[] := '{}';     -- also the replaced ones
+    replaced int[] := '{}';                     -- positions in wanted
     w record;
     message text;
     detail text;
@@ -229,9 +244,15 @@ BEGIN
             kept := kept + 1;
             CONTINUE;
         END IF;
-        PERFORM risk_alert_internal._check_reference_unused(s, r, true);
-        DELETE FROM risk_alert.feature f WHERE risk_alert_internal._feature_uses_reference(f, r);
-        DELETE FROM risk_alert.reference t WHERE t.reference_id = r.reference_id;
+        IF wanted -> kept ->> 'name' = r.name THEN
+            kept := kept + 1;
+            replaced := replaced || kept;
+        ELSE
+            PERFORM risk_alert_internal._check_reference_unused(s, r, true);
+            DELETE FROM risk_alert.reference t WHERE t.reference_id = r.reference_id;
+        END IF;
+        DELETE FROM risk_alert.feature f
+         WHERE f.stream_id = s.stream_id AND risk_alert_internal._feature_uses_reference(f, r);
         dropped := dropped || r;
     END LOOP;
 
@@ -239,7 +260,7 @@ BEGIN
         SELECT * FROM ROWS FROM (jsonb_to_recordset(wanted)
                                  AS (name name, "table" text, match text, order_by text, valid_from name))
                       WITH ORDINALITY x
-         WHERE x.ordinality > kept ORDER BY x.ordinality
+         WHERE x.ordinality > kept OR x.ordinality = ANY (replaced) ORDER BY x.ordinality
     LOOP
         -- a reference decides the types, and so the casts, in the rules of other authors
         IF NOT has_function_privilege(caller, 'risk_alert.create_reference'::regproc, 'EXECUTE') THEN
@@ -247,8 +268,10 @@ BEGIN
                 HINT = 'Leave the references as they are, or let a member of risk_alert_admin propose the change.';
         END IF;
         BEGIN
+            UPDATE risk_alert.reference t SET name = '' WHERE t.stream_id = s.stream_id AND t.name = w.name AND w.ordinality <= kept;
             PERFORM risk_alert_internal._add_reference(s, w.name, w."table"::regclass, w.match, w.order_by,
                                                        quote_ident(w.valid_from), 'pg_catalog, pg_temp', caller);
+            PERFORM risk_alert_internal._replace_reference(s, w.name);
         EXCEPTION WHEN OTHERS THEN
             IF NOT risk_alert_internal._is_refusal(SQLSTATE) THEN
                 RAISE;
@@ -259,6 +282,9 @@ BEGIN
         END;
     END LOOP;
     PERFORM risk_alert_internal._follow(d.relation) FROM unnest(dropped) d;
+    PERFORM risk_alert_internal._retype_reader(t.stream_id, caller)
+       FROM (SELECT DISTINCT f.stream_id FROM risk_alert.feature f, unnest(dropped) d
+              WHERE f.stream_id <> s.stream_id AND risk_alert_internal._feature_uses_reference(f, d) ORDER BY 1) t;
     RETURN cardinality(dropped) > 0 OR kept < COALESCE(jsonb_array_length(wanted), 0);
 END
 $$;
@@ -303,7 +329,7 @@ COMMENT ON FUNCTION risk_alert_internal._create_reference(text, text, regclass, 
 REVOKE ALL ON FUNCTION risk_alert_internal._create_reference(text, text, regclass, text, text, text, text, bigint)
     FROM PUBLIC;
 
--- The new reference takes the number of the broken one, so that later references can still use it
+-- The new reference takes the number of the former one, so that later references can still use it
 CREATE FUNCTION risk_alert_internal._replace_reference(s risk_alert.stream, id name) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -321,7 +347,7 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._replace_reference(risk_alert.stream, name) IS
-    'internal: puts a new reference in the place of the broken one that had its name';
+    'internal: puts a new reference in the place of the one that had its name';
 REVOKE ALL ON FUNCTION risk_alert_internal._replace_reference(risk_alert.stream, name) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.create_reference(stream text, name text, table_name regclass, match text,

@@ -104,6 +104,9 @@ typedef struct RaRetypedStream
 	RaOldTypes	old;
 } RaRetypedStream;
 
+/* For expressions over a table whose own columns have kept their types */
+static const RaOldTypes no_old_types = {0};
+
 PG_FUNCTION_INFO_V1(ra_retype_stream);
 
 static bool names_in_expressions(ObjectType type);
@@ -242,6 +245,18 @@ ra_retype_stream(PG_FUNCTION_ARGS)
 			retype(row->stream_id, &old, PG_GETARG_OID(1));
 	}
 	PG_RETURN_VOID();
+}
+
+void
+ra_renew_types(int32 stream_id, Oid user)
+{
+	int			nestlevel = ra_settings_enter();
+	RaStreamRow *row = ra_read_stream(stream_id, NULL);
+	RaRenameStream *stream = row != NULL ? prepare(row, &no_old_types) : NULL;
+
+	if (stream != NULL)
+		finish(stream, user);
+	ra_settings_leave(nestlevel);
 }
 
 /*
@@ -625,10 +640,12 @@ add_feature(RaRenameStream *stream, const RaFeatureRow *f)
 		add_columns(stream, "feature", "lookup", f->feature_id, true, f->lookup);
 	add_text(stream, "feature", "lookup_sql", f->feature_id, f->owner, f->lookup_sql, false,
 			 RA_EXPR_ENTITY, NULL);
-	if (f->source_id != 0 && (old != NULL || source == NULL || get_rel_name(source->relid) == NULL))
+	if (f->source_id != 0 && (source == NULL || get_rel_name(source->relid) == NULL))
 		return NULL;
 	if (source != NULL)
 		ra_names_load(source, NIL, &stream->names);
+	if (source != NULL && old != NULL)
+		stream->old = &no_old_types;
 
 	if (f->entity_sql == NULL)
 		add_columns(stream, "feature", "entity", f->feature_id, true, f->entity);
@@ -646,6 +663,7 @@ add_feature(RaRenameStream *stream, const RaFeatureRow *f)
 	if (source != NULL)
 		relation_close(stream->names.rel, NoLock);
 	stream->names = own;
+	stream->old = old;
 	return hops ? NULL : value;
 }
 

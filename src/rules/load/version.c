@@ -4,7 +4,7 @@
  *
  * Table rule_set stores each version as JSON.  This file converts the JSON to rows like those of
  * the configuration tables, which ruleset.c compiles.  Columns and functions are resolved by name,
- * against the current catalogs.
+ * against the current catalogs, after renamed columns and enum labels have been translated.
  *
  * An expression runs with the privileges of its author, the role that owned it in that version.
  * Running it as the caller would hand the caller's privileges to the author's functions.  If no
@@ -176,9 +176,9 @@ find_definition(const RaRuleSet *present, int64 number, uint64 *xid)
 	ra_become(BOOTSTRAP_SUPERUSERID, &identity);
 	(void) ra_settings_enter();		/* safe search_path, until ra_unbecome() */
 	SPI_connect();
-	if (SPI_execute_with_args("SELECT definition, definition IS NULL,"
+	if (SPI_execute_with_args("SELECT risk_alert_internal._translate_version(v), definition IS NULL,"
 							  " CASE WHEN xid::xid = xmin THEN xid ELSE '0' END"
-							  " FROM risk_alert.rule_set WHERE stream_id = $1 AND version = $2",
+							  " FROM risk_alert.rule_set v WHERE stream_id = $1 AND version = $2",
 							  2, (Oid[]) {INT4OID, INT8OID}, args, NULL, true, 0) != SPI_OK_SELECT)
 		elog(ERROR, "could not read the versions of stream \"%s\"", present->fs.name);
 	if (SPI_processed == 0)
@@ -240,8 +240,8 @@ load_definition(const RaRuleSet *present, const Source *source, const char *labe
 				 errhint("If it is what the author meant, give it to the author or to a superuser "
 						 "with ALTER ... OWNER TO.") :
 				 !stands_in ?
-				 errhint("Earlier versions do not follow renames. Use a later one, or restore "
-						 "what this one needs.") :
+				 errhint("Earlier versions follow only the renames of columns and enum labels. Use "
+						 "a later one, or restore what this one needs.") :
 				 errhint("An author of this version no longer exists. Its expressions then run "
 						 "with your privileges and the restrictions of a superuser's rules. Create "
 						 "a role with the name that rule_set_history shows as owner.")));
