@@ -36,7 +36,7 @@ static bool concern_windows(const RaRefusedEvent *refused, int n);
 static bool try_apply(int32 stream_id, const RaRefusedEvent *refused, int n);
 static bool apply_refused(int32 stream_id, const RaRefusedEvent *refused, int n);
 static Bitmapset *shadow_rules(const RaRuleSet *rs);
-static void count_shadow_rules(RaStream *stream, Snapshot snapshot);
+static bool count_shadow_rules(RaStream *stream, Snapshot snapshot);
 static void make_events(RaFeed *feed, const RaRefusedEvent *refused, int n);
 
 
@@ -127,6 +127,7 @@ apply_refused(int32 stream_id, const RaRefusedEvent *refused, int n)
 	RaStream   *stream;
 	RaFeed	   *feed;
 	bool		applied;
+	bool		counted = false;
 
 	if (snapshot == NULL)
 		return true;			/* nobody keeps windows */
@@ -141,13 +142,20 @@ apply_refused(int32 stream_id, const RaRefusedEvent *refused, int n)
 		ra_failure_stream(stream);
 		ra_scoring_identify(stream);
 		ra_apply(feed, snapshot, ra_tick_skip(NULL, stream_id));
-		count_shadow_rules(stream, snapshot);
+		counted = count_shadow_rules(stream, snapshot);
 		ra_scoring_end();
 		feed->events = NULL;
 		feed->nevents = feed->nalloc = 0;
 	}
 	PopActiveSnapshot();
 	CommitTransactionCommand();
+
+	/* drain() returns once we are done, and its caller expects the counters */
+	if (counted)
+	{
+		ra_batch_rules_counted();
+		(void) ra_batch_run(ra_my_database());
+	}
 	return applied;
 }
 
@@ -165,8 +173,8 @@ shadow_rules(const RaRuleSet *rs)
 	return rules;
 }
 
-/* Evaluate the shadow rules for the refused rows in the stream's feed, which updates their counters */
-static void
+/* Evaluate and count the shadow rules for the refused rows in the feed.  False if there are none. */
+static bool
 count_shadow_rules(RaStream *stream, Snapshot snapshot)
 {
 	RaRuleSet  *rs = stream->rs;
@@ -176,7 +184,7 @@ count_shadow_rules(RaStream *stream, Snapshot snapshot)
 	MemoryContext row_cxt;
 
 	if (rules == NULL)
-		return;
+		return false;
 	row_cxt = AllocSetContextCreate(reading.cxt, "risk_alert refused row", ALLOCSET_DEFAULT_SIZES);
 	ra_reading_try(&reading);
 	MemoryContextSwitchTo(row_cxt);
@@ -195,6 +203,7 @@ count_shadow_rules(RaStream *stream, Snapshot snapshot)
 	}
 	ra_trial_end(&reading.trial);
 	MemoryContextDelete(row_cxt);
+	return true;
 }
 
 /* Each refused row is an INSERT of a new one */

@@ -683,6 +683,13 @@ note_progress(void)
 	dirty = true;
 }
 
+void
+ra_batch_rules_counted(void)
+{
+	note_progress();
+	last_rule_flush = 0;
+}
+
 /* Is there something to do right away? */
 static bool
 is_more(RaDatabase *db)

@@ -70,6 +70,9 @@ extern Snapshot ra_batch_begin(void);
 /* Is there something to do later, which no latch will announce? */
 extern bool ra_batch_waiting(void);
 
+/* Rules were evaluated outside a batch: have the next batch write their counters */
+extern void ra_batch_rules_counted(void);
+
 /* Counts the worker's transactions */
 extern uint64 ra_batch_number;
 

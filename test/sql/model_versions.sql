@@ -115,35 +115,24 @@ SELECT risk_alert.load_model('mv', 'm', :'by_x', inputs => ARRAY[$$in_list('mv',
 SELECT risk_alert.drop_list('mv');
 SELECT lists FROM risk_alert_internal._current_rule_set('mv');
 
--- claim: a slow version suspends only shadow rules, and they run again with the next one
-ALTER SYSTEM SET risk_alert.rule_error_limit = 2;
-SELECT pg_reload_conf();
-SELECT count(pg_terminate_backend(pid, 60000)) >= 0 FROM pg_stat_activity
- WHERE backend_type = 'risk_alert worker' AND datname = current_database();
-CREATE FUNCTION mv_hangs(int) RETURNS int LANGUAGE plpgsql STABLE AS $$
-BEGIN
-    PERFORM pg_sleep(60) WHERE current_setting('application_name') = 'risk_alert worker';
-    RETURN 0;
-END $$;
-SELECT risk_alert.load_model('mv', 'm', :'by_x', inputs => '{mv_hangs(x)}');
+-- claim: a failing version suspends no rule; those that 0.3 has suspended for it run again with the next one
+SELECT risk_alert.load_model('mv', 'm', :'by_x', inputs => '{1 / x}');
 SELECT risk_alert.drop_list('mv');
-SELECT risk_alert.create_rule('mv', 'sure', 'm > 0.9', status => 'shadow');
-INSERT INTO mv (id, x) SELECT n, 0 FROM generate_series(1000, 1004) n;
+SELECT risk_alert.create_rule('mv', 'sure', 'm > 0.9');
+INSERT INTO mv (id, x) SELECT n, 0 FROM generate_series(1000, 1200) n;
 SELECT risk_alert.drain();
 SELECT count(suspended_at) FROM risk_alert.rules WHERE stream = 'mv';
+UPDATE risk_alert.rule SET suspended_at = now(), suspended_for = 'division by zero' WHERE name IN ('m', 'sure');
 SELECT risk_alert.alter_model('mv', 'm', 1, 'active');
 SELECT count(suspended_at) FROM risk_alert.rules WHERE stream = 'mv';
 
 -- claim: also when the next one comes with a whole rule set
 SELECT version AS good FROM risk_alert.streams WHERE stream = 'mv' \gset
-SELECT risk_alert.load_model('mv', 'm', :'by_x', inputs => '{mv_hangs(x)}') AS failing \gset
-INSERT INTO mv (id, x) SELECT n, 0 FROM generate_series(1300, 1304) n;
-SELECT risk_alert.drain();
+SELECT risk_alert.load_model('mv', 'm', :'by_x', inputs => '{1 / x}') AS failing \gset
+UPDATE risk_alert.rule SET suspended_at = now(), suspended_for = 'division by zero' WHERE name IN ('m', 'sure');
 SELECT count(suspended_at) FROM risk_alert.rules WHERE stream = 'mv';
 SELECT risk_alert.restore_rule_set('mv', :good) > 0;
 SELECT count(suspended_at) FROM risk_alert.rules WHERE stream = 'mv';
-ALTER SYSTEM RESET risk_alert.rule_error_limit;
-SELECT pg_reload_conf();
 
 -- claim: a model's own rule can't do without the model, whose points it would get in full
 SELECT risk_alert.alter_rule('mv', 'm', condition => 'x < 0');
@@ -181,5 +170,4 @@ SELECT risk_alert.unwatch('mv');
 SELECT count(*) FROM risk_alert.model_file;
 DELETE FROM risk_alert.alert WHERE stream = 'mv';
 DELETE FROM risk_alert.proposal WHERE stream = 'mv';
-DROP FUNCTION mv_hangs;
 DROP ROLE mv_bob, mv_cat;

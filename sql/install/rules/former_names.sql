@@ -176,7 +176,7 @@ BEGIN
                        WHEN 'references' THEN risk_alert_internal._translate_attributes(o, '{match,order_by,valid_from}', plain, labels)
                        WHEN 'models' THEN risk_alert_internal._translate_attributes(o, '{inputs}', with_features, labels)
                        WHEN 'rules' THEN risk_alert_internal._translate_attributes(
-                           risk_alert_internal._translate_attributes(o, '{entity,entity_sql}', plain, labels),
+                           risk_alert_internal._translate_attributes(o, '{entity}', plain, labels),
                            '{condition,former_condition,reason}', with_features, labels)
                        ELSE risk_alert_internal._translate_feature(o, s, refs, since, features, labels) END ORDER BY n) AS objects
               FROM unnest('{references,features,models,rules}'::text[]) kind,

@@ -2,9 +2,9 @@
 
 -- DROP ROLE shows this function's name when it refuses in another database.
 CREATE FUNCTION risk_alert_internal._rules_run_as_this_role(stream_id int) RETURNS void
-    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_unpin_roles';
+    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_repin_roles';
 COMMENT ON FUNCTION risk_alert_internal._rules_run_as_this_role(int) IS
-    'internal: pg_shdepend ties the roles that rules run as to this function; calling it releases those of a stream';
+    'internal: pg_shdepend ties the roles that rules run as to this function; calling it renews that for a stream';
 REVOKE ALL ON FUNCTION risk_alert_internal._rules_run_as_this_role(int) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._release_roles() RETURNS trigger
@@ -100,3 +100,10 @@ CREATE FUNCTION risk_alert_internal._load_problems(stream_id int)
 COMMENT ON FUNCTION risk_alert_internal._load_problems(int) IS
     'internal: the references, features, models and rules of a stream that cannot be loaded, and why';
 REVOKE ALL ON FUNCTION risk_alert_internal._load_problems(int) FROM PUBLIC;
+
+-- for an upgrade
+DO $$
+BEGIN
+    PERFORM risk_alert_internal._rules_run_as_this_role(s.stream_id) FROM risk_alert.stream s;
+END
+$$;

@@ -24,13 +24,15 @@
 #include "utils/acl.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
+#include "utils/memutils.h"
 #include "utils/syscache.h"
 
 #include "extension.h"
 #include "features/eval/identity.h"
 #include "rules/ddl/roles.h"
+#include "rules/load/load.h"
 
-PG_FUNCTION_INFO_V1(ra_unpin_roles);
+PG_FUNCTION_INFO_V1(ra_repin_roles);
 
 static Oid	pinning_function(void);
 static Datum role_array(List *specs);
@@ -56,11 +58,16 @@ ra_pin_roles(int32 stream_id, const List *roles)
 	CommandCounterIncrement();
 }
 
-/* risk_alert_internal._rules_run_as_this_role(stream_id int): release the roles of a deleted stream */
+/* risk_alert_internal._rules_run_as_this_role(stream_id int): pin those that it needs now */
 Datum
-ra_unpin_roles(PG_FUNCTION_ARGS)
+ra_repin_roles(PG_FUNCTION_ARGS)
 {
-	ra_pin_roles(PG_GETARG_INT32(0), NIL);
+	RaUses		uses;
+	RaRuleSet  *rs = ra_ruleset_load_all(PG_GETARG_INT32(0), CurrentMemoryContext, &uses);
+
+	ra_pin_roles(PG_GETARG_INT32(0), uses.roles);
+	if (rs != NULL)
+		MemoryContextDelete(rs->fs.cxt);
 	PG_RETURN_VOID();
 }
 

@@ -98,7 +98,7 @@ SELECT risk_alert.create_rule('STREAM', 'large', 'amount > 9000', points => 100)
 SELECT risk_alert.create_rule('STREAM', 'limit', 'spent > 1000', points => 100);
 SELECT risk_alert.create_rule('STREAM', 'merchant', 'm.blocked', decision => 'deny');
 SELECT risk_alert.create_rule('STREAM', 'listed', $$in_list('stolen', card)$$, points => 100);
-RESET ROLE}, "SELECT risk_alert.add_screen('payments', decision_column => 'decision', skipped_column => 'skipped',"
+RESET ROLE}, "SELECT risk_alert.add_screen('STREAM', decision_column => 'decision', skipped_column => 'skipped',"
 	  . " on_failure => 'STREAM', timeout => $timeout)") . 'COMMIT; SELECT risk_alert.drain()');
 }
 
