@@ -95,6 +95,17 @@ SELECT state, cause FROM risk_alert.protection WHERE stream = 'pr';
 RESET ROLE;
 CREATE OR REPLACE FUNCTION pr_odd(int) RETURNS bool LANGUAGE plpgsql IMMUTABLE AS 'BEGIN RETURN true; END';
 :show
+
+-- claim: a rule that is suspended, or whose circuit breaker has tripped
+UPDATE risk_alert.rule SET suspended_at = now(), suspended_for = 'an error'
+ WHERE name = 'odd' AND stream_id = (SELECT stream_id FROM risk_alert.stream WHERE name = 'pr');
+:show
+:remedy
+UPDATE risk_alert.rule SET status = 'shadow', tripped_at = now()
+ WHERE name = 'odd' AND stream_id = (SELECT stream_id FROM risk_alert.stream WHERE name = 'pr');
+:show
+:remedy
+:show
 SELECT FROM risk_alert.drop_rule('pr', 'odd');
 
 -- claim: a feature that fails counts only if an active rule reads it, and so does a rule that fails

@@ -110,7 +110,7 @@ needs_inspector(RaDatabase *db, TimestampTz now)
 	/* a time further ahead than any pause means that the clock was set back */
 	return (db->worker_pid != 0 || db->state == RA_WORKER_FAILED) && db->holds == 0 &&
 		pg_atomic_read_u32(&db->misfit) == 0 && ra_protection_overdue(db) &&
-		(now >= next || next > TimestampTzPlusMilliseconds(now, 2 * RETRY_MS));
+		(now >= next || next > TimestampTzPlusMilliseconds(now, 2L * RETRY_MS));
 }
 
 /* Ask the postmaster for an inspector.  Returns false if there is no room for it. */

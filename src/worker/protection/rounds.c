@@ -157,5 +157,5 @@ ra_worker_progress(PG_FUNCTION_ARGS)
 static bool
 is_due(TimestampTz when, TimestampTz now)
 {
-	return now >= when || when > TimestampTzPlusMilliseconds(now, 2 * MAX_PAUSE_MS);
+	return now >= when || when > TimestampTzPlusMilliseconds(now, 2L * MAX_PAUSE_MS);
 }

@@ -199,7 +199,8 @@ CREATE TRIGGER refuse BEFORE INSERT OR UPDATE ON risk_alert.stream_stat
 INSERT INTO b VALUES (4, '1', 1, now())});
 ok(wait_until($node, 'SELECT state, last_error FROM risk_alert.stat_workers',
 		'failed|no room for 4713471347134713'), 'the worker fails');
-my $both = 'check_setup().worker cluster_health.detail stat_recovery.last_error stat_workers.last_error';
+my $both = 'check_setup().worker cluster_health.detail protection.cause protection_causes.cause '
+  . 'stat_recovery.last_error stat_workers.last_error';
 is(places('server', $superuser), $both, '  a superuser sees a value in their errors');
 is(places('server', 'analyst'), $both, '  so does an analyst');
 is(places('server', 'monitor'), '', '  a monitor does not');

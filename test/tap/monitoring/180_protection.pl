@@ -24,14 +24,13 @@ sub set_delay
 	return;
 }
 
-# Wait until the worker has completed about so many further rounds; it wakes up for each
+# Give the worker time for several rounds of checks: it wakes up five times per delay
 sub wait_for_rounds
 {
-	my ($rounds) = @_;
-	my $sleeps = 'SELECT wakeups FROM risk_alert.stat_workers WHERE database = current_database()';
-	my $target = ask($sleeps) + 2 * $rounds + 2;
+	my $wakeups = 'SELECT wakeups FROM risk_alert.stat_workers WHERE database = current_database()';
+	my $target = ask($wakeups) + 20;
 
-	wait_until($node, "SELECT ($sleeps) >= $target");
+	wait_until($node, "SELECT ($wakeups) >= $target");
 	return;
 }
 
@@ -71,15 +70,15 @@ set_delay('250ms');
 wait_until($node, 'SELECT count(*) FROM risk_alert.lapse', 0);
 
 my $next_xid = 'SELECT pg_snapshot_xmax(pg_current_snapshot())';
-wait_for { my $before = ask($next_xid); wait_for_rounds(5); $before eq ask($next_xid) } 'rounds that take no transaction ID';
+wait_for { my $before = ask($next_xid); wait_for_rounds(); $before eq ask($next_xid) } 'rounds that take no transaction ID';
 pass('rounds on a quiet stream write nothing');
 
 my $migration = $node->background_psql('postgres');
 $migration->query_safe('BEGIN; ALTER TABLE payments ADD note text; TRUNCATE cards');
-wait_for_rounds(10);
+wait_for_rounds();
 is(ask('SELECT state FROM risk_alert.protection'), 'protecting', 'neither the view nor the worker waits for locked tables');
 $migration->query_safe('INSERT INTO cards VALUES (1, false); COMMIT');
-wait_for_rounds(10);
+wait_for_rounds();
 is(ask($histories), '', '  and a migration raises nothing');
 
 # ---- one alert, from the beginning to the end ----
@@ -88,16 +87,16 @@ ask('DELETE FROM cards');
 wait_until($node, $histories, 'raised high');
 is(ask($reason), 'protection is degraded: a referenced table has become empty (card): Table public.cards.',
 	'a problem that lasts raises an alert');
-wait_for { my $before = ask($next_xid); wait_for_rounds(5); $before eq ask($next_xid) } 'rounds that take no transaction ID';
+wait_for { my $before = ask($next_xid); wait_for_rounds(); $before eq ask($next_xid) } 'rounds that take no transaction ID';
 pass('  further rounds write nothing');
 
 $migration->query_safe('BEGIN; LOCK TABLE cards');
-wait_for_rounds(10);
+wait_for_rounds();
 is(ask('SELECT state FROM risk_alert.protection'), 'degraded', '  a lock that prevents the check does not end it');
 $migration->quit;
 $node->restart;
 wait_for_worker($node);
-wait_for_rounds(10);
+wait_for_rounds();
 is(ask($histories), 'raised high', '  a restart does not repeat it');
 
 ask('ALTER TABLE payments DISABLE TRIGGER risk_alert_capture');
@@ -121,7 +120,7 @@ forget_alerts();
 ask('DELETE FROM cards');
 wait_until($node, $histories, 'raised high');
 ask(q{SELECT risk_alert.resolve(alert_id, 'true_positive') FROM risk_alert.open_alerts});
-wait_for_rounds(10);
+wait_for_rounds();
 is(ask($histories), 'raised high, resolved', 'an alert that an analyst has resolved is not repeated');
 ask('ALTER TABLE payments DISABLE TRIGGER risk_alert_capture');
 ok(wait_until($node, $histories, 'raised high, resolved; raised critical'), '  but a further cause raises a new one');

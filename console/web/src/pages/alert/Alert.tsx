@@ -43,7 +43,7 @@ function Heading({ alert, subjects }: { alert: Alert; subjects: Subject[] }) {
             raised <Time at={alert.raised_at} />
           </span>
           {alert.outcome ? (
-            <span>resolved by {alert.resolved_by}</span>
+            <span>resolved by {alert.resolved_by ?? 'risk_alert'}</span>
           ) : (
             <>
               <span>

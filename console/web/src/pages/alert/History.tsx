@@ -11,8 +11,10 @@ import { Time } from '../../ui/values';
 
 function describe({ action, assignee, outcome, old_score, new_score, changed_by }: Change): string {
   if (action === 'raised') return `Raised with score ${new_score}`;
+  if (action === 'escalated' && old_score === new_score) return 'Escalated';
   if (action === 'escalated') return `Escalated from ${old_score} to ${new_score}`;
   if (action === 'assigned') return assignee === changed_by ? 'took it' : `assigned it to ${assignee}`;
+  if (action === 'resolved' && !changed_by) return 'Resolved by itself';
   if (action === 'resolved' && outcome) return `resolved it as ${OUTCOMES[outcome].toLowerCase()}`;
   return action === 'noted' ? 'noted' : `${action} it`;
 }
