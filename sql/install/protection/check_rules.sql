@@ -111,9 +111,12 @@ BEGIN
     RETURN QUERY
         SELECT s.stream_id, 'unread_challenge', r.name, 'degraded', 'warning', 'the application cannot see a challenge',
                'The screen has no decision column, so a challenged row is stored like an approved one.',
-               format('ALTER TABLE %s ADD COLUMN IF NOT EXISTS risk_decision text; %s '
-                      '-- and have the application read this column; or, if it calls risk_assess(): %s',
-                      risk_alert_internal._qualified(s.relation),
+               format('BEGIN; %sDROP TRIGGER %I ON %s; %s; COMMIT '
+                      '-- and have the application read risk_decision; or, if it calls risk_assess(): %s',
+                      CASE WHEN NOT EXISTS (SELECT FROM pg_attribute a
+                                             WHERE a.attrelid = s.relation AND a.attname = 'risk_decision')
+                           THEN format('ALTER TABLE %s ADD risk_decision text; ', risk_alert_internal._qualified(s.relation)) END,
+                      g.tgname, risk_alert_internal._qualified(g.tgrelid),
                       risk_alert_internal._screen_statement(
                           risk_alert_internal._qualified(g.tgrelid), g.tgname,
                           ARRAY[COALESCE(g.arguments[1], ''), 'risk_decision'] || g.arguments[3:]),

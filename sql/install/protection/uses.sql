@@ -97,7 +97,7 @@ CREATE FUNCTION risk_alert_internal._screen_statement(table_name text, trigger n
     LANGUAGE sql STABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT format('CREATE OR REPLACE TRIGGER %I BEFORE INSERT ON %s FOR EACH ROW EXECUTE FUNCTION risk_alert.screen(%s)',
+    SELECT format('CREATE TRIGGER %I BEFORE INSERT ON %s FOR EACH ROW EXECUTE FUNCTION risk_alert.screen(%s)',
                   trigger, table_name,
                   (SELECT string_agg(quote_literal(a.argument), ', ' ORDER BY a.n)
                      FROM unnest(arguments) WITH ORDINALITY a (argument, n)))
