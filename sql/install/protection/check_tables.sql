@@ -53,7 +53,7 @@ BEGIN
          WHERE NOT EXISTS (SELECT FROM risk_alert.stream o WHERE o.relation = t.successor);
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._table_problems() IS 'internal: watched tables that were dropped or replaced';
+COMMENT ON FUNCTION risk_alert_internal._table_problems() IS 'internal: watched tables that are gone, or have lost their name';
 REVOKE ALL ON FUNCTION risk_alert_internal._table_problems() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._capture_problems() RETURNS SETOF risk_alert_internal._problem
