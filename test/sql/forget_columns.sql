@@ -24,20 +24,22 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
         rule_set: definition'),
     ('exempt: chosen by the application', 'fence: key; once: key; refused_event: application_name'),
     ('exempt: messages without values of events', 'delivery: last_error; destination: last_error;
-        queue_lane: denied; rule: suspended_for_plain;
+        queue_lane: denied; rule: suspended_for_plain; accepted_cause: cause; lapse: description detail remedy;
         rule_stat: last_error_plain; stream_stat: problem last_skip_plain problem_plain'),
     ('exempt: names of objects and roles', 'alarm: rule list; destination: name streams rules;
         alert: stream lead_rule rules first_rules; alert_count: stream rule; alert_event: rules;
         erasure: stream; list: name; list_epoch: name; list_past: list added_by removed_by;
         proposal: stream; refused_event: stream rules role; renamed_column: stream; rule: name;
         rule_hour: stream rule; rule_set: stream; snooze: stream rules; stream: name;
-        renamed_member: object former_name latest_name'),
+        renamed_member: object former_name latest_name; accepted_cause: object; known_table: names screen;
+        lapse: object'),
     ('exempt: keywords and digests', 'delivery: event severity decision status;
         destination: kind severities events urgent feed_cursor; alarm_state: about; alert: decision severity status outcome;
         alert_change: action old_status new_status outcome old_decision new_decision old_severity
         new_severity; alert_deadline: severity; failed_evaluation: sqlstate;
         feature: function counts; fence: key_type; model: status digest; model_file: digest format;
-        rule: severity status decision; alert_event: decision; cluster_stream: scope'),
+        rule: severity status decision; alert_event: decision; cluster_stream: scope;
+        accepted_cause: name; lapse: name state level reported'),
     ('exempt: nodes and their transactions', 'alert_range: node;
         global_by_hand: gid node decision decided_by register told;
         global_commit: gid participants parts; global_comparison: node;

@@ -26,7 +26,7 @@ my %denied = (
 	listed => { card => 666 },
 	model => { risk => 100 });
 
-my $node = new_node('disturbances');
+my $node = new_node('disturbances', conf => 'risk_alert.protection_delay = 5s');
 
 sub ask { my ($query) = @_; return $node->safe_psql('postgres', "SET client_min_messages = error; $query"); }
 
