@@ -81,7 +81,6 @@ BEGIN
     SELECT count(*) AS rules,
            count(*) FILTER (WHERE r.missing <> '{}') AS lacking,
            string_agg(r.rule, ', ') FILTER (WHERE NOT r.added AND r.status <> 'left out') AS kept,
-           bool_or(r.added) AS any_added,
            bool_or(r.status <> 'left out') AS any_there INTO n
       FROM jsonb_to_recordset(rules) r (rule text, status text, missing text[], added bool);
     IF n.lacking > 0 THEN
@@ -97,17 +96,6 @@ BEGIN
             MESSAGE = format('stream "%s" has rules of the same names already, which stay as they are', stream_name),
             DETAIL = format('They are: %s.', n.kept),
             HINT = 'To get the pack''s version of these, drop them first, or pass another prefix.';
-    END IF;
-
-    IF n.any_added AND EXISTS (SELECT FROM risk_alert.streams s JOIN pg_trigger g ON g.tgrelid = s.table_name::regclass
-                                WHERE s.stream = stream_name AND g.tgfoid = 'risk_alert.screen()'::regprocedure
-                                  AND position('timeout='::bytea IN g.tgargs) > 0) THEN
-        RAISE WARNING USING
-            MESSAGE = format('the screen of stream "%s" may now exceed its timeout', stream_name),
-            DETAIL = 'A screen also computes the features of shadow rules. A row that takes too long is not scored at '
-                     'all, and on_failure decides it.',
-            HINT = 'Watch timed_out in risk_alert.stat_screen. To only try the pack, install it in a transaction and '
-                   'roll back.';
     END IF;
 
     IF backtest > '0' AND n.any_there THEN
