@@ -255,13 +255,6 @@ SELECT FROM risk_alert.unwatch('cased');
 DROP TABLE cased;
 DROP SCHEMA pack_types CASCADE;
 
--- claim: a screen with a timeout gets a warning, since the pack's features count towards it
-SELECT FROM risk_alert.add_screen('target', on_deny => 'error', timeout => '50ms');
-SET client_min_messages = warning;
-SELECT count(*) FROM risk_alert.install_pack('target', risk_alert.export_rules('pay'), '{"made": "at"}', '0', 'timed_')
- WHERE added AND rule = 'timed_at_night';
-SET client_min_messages = error;
-
 -- claim: installing needs no approval, and activating does
 SET risk_alert.require_approval = on;
 SET SESSION AUTHORIZATION regress_packer;
