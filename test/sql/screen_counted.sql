@@ -85,6 +85,7 @@ SELECT features->'refused_10min' AS refused FROM risk_alert.risk_assess('counted
 
 -- claim: in a transaction with many rows of a card, those that are refused meanwhile count with the others
 SELECT risk_alert.create_feature('counted', 'card_all', 'card', 'count(*)', '1 hour', counts => 'all');
+SELECT risk_alert.create_rule('counted', 'reads_all', 'card_all < 0', points => 1);
 INSERT INTO counted (card, device, amount) VALUES (9, 'd', 2000);
 SELECT risk_alert.drain();
 BEGIN;
