@@ -59,7 +59,7 @@ ra_alert_note_features(RaRuleSet *rs, const RaRow *row)
 	PG_END_TRY();
 }
 
-/* An alert shows the first of its events that has its score and rules */
+/* Each alert takes the features of its first event with the same score and rules */
 void
 ra_alert_complete_features(void)
 {

@@ -55,7 +55,7 @@ ra_backtest_rules(const char *stream)
 				(errcode(ERRCODE_UNDEFINED_OBJECT),
 				 errmsg("stream \"%s\" does not exist", stream),
 				 errhint("The view risk_alert.streams lists the streams.")));
-	return ra_assess_ruleset_locked(stream_id, stream);
+	return ra_assess_ruleset_locked(stream_id, RA_COMPLETE, stream);
 }
 
 char *

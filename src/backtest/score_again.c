@@ -77,7 +77,7 @@ ra_score_again(PG_FUNCTION_ARGS)
 				(errcode(ERRCODE_UNDEFINED_OBJECT),
 				 errmsg("stream \"%s\" does not exist", name),
 				 errhint("The view risk_alert.streams lists the streams.")));
-	rs = ra_assess_ruleset_locked(stream_id, name);
+	rs = ra_assess_ruleset_locked(stream_id, RA_COMPLETE, name);
 	earlier = version != rs->fs.version;
 	if (earlier)
 	{

@@ -23,6 +23,7 @@
 #include "features/overlay/running.h"
 #include "features/overlay/statement_rows.h"
 #include "features/reference/changes.h"
+#include "no_wait.h"
 #include "rules/api/assess.h"
 #include "rules/ddl/depend.h"
 #include "rules/newrow/salvage.h"
@@ -40,6 +41,8 @@
 static void score_once(RaScreen *screen);
 static bool run_in_time(const RaScreen *screen, void (*step) (void *arg), void *arg);
 static bool salvage(RaScreen *screen, bool timed_out);
+static void read_without_waiting(void *arg);
+static void try_reading(void *arg);
 static void assess_current(void *arg);
 static void assess(void *arg);
 static void assess_as(RaScreen *screen, RaDecision decision, int score);
@@ -49,6 +52,7 @@ static char *attempt(RaScreen *screen, void (*step) (void *arg));
 static void read_row(void *arg);
 static MemoryContext decided_context(const RaScreen *screen);
 static void draft_alert(void *arg);
+static void make_draft(void *arg);
 
 bool
 ra_screen_read(RaScreen *screen)
@@ -116,6 +120,12 @@ salvage(RaScreen *screen, bool timed_out)
 {
 	RaSalvage  *state;
 
+	/* a session that has not loaded the rules yet may have waited for a table that one of them reads */
+	if (!screen->readable && (timed_out || screen->errcode == ERRCODE_LOCK_NOT_AVAILABLE))
+	{
+		(void) run_in_time(screen, read_without_waiting, screen);
+		timed_out = false;
+	}
 	if (!screen->readable)
 		return false;
 	state = ra_salvage_begin(screen->rs, &screen->row, &screen->new, &screen->score, timed_out,
@@ -125,6 +135,33 @@ salvage(RaScreen *screen, bool timed_out)
 		return false;
 	screen->unguarded |= screen->options.concurrency != RA_CONCURRENCY_COMMITTED;
 	return true;
+}
+
+/* Read the row with a rule set that leaves out the locked tables */
+static void
+read_without_waiting(void *arg)
+{
+	ra_without_waiting(try_reading, arg);
+}
+
+/* The step of read_without_waiting(); screen->readable tells whether it has succeeded */
+static void
+try_reading(void *arg)
+{
+	RaScreen   *screen = arg;
+	int			errcode = screen->errcode;
+
+	(void) attempt(screen, read_row);
+	screen->errcode = errcode;
+}
+
+void
+ra_screen_describe(const RaScreen *screen, void (*step) (void *arg), void *arg)
+{
+	if (screen->options.timeout > 0 || screen->score.partial)
+		ra_without_waiting(step, arg);
+	else
+		step(arg);
 }
 
 void
@@ -338,6 +375,13 @@ decided_context(const RaScreen *screen)
 /* Draft the alert.  If an output function fails here, the worker raises the alert instead. */
 static void
 draft_alert(void *arg)
+{
+	ra_screen_describe(arg, make_draft, arg);
+}
+
+/* The step of draft_alert() */
+static void
+make_draft(void *arg)
 {
 	static RaStreamCounters counters;	/* the worker counts */
 	RaScreen   *screen = arg;

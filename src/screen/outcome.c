@@ -17,6 +17,7 @@
 #include "extension.h"
 #include "features/eval/identity.h"
 #include "screen/counters.h"
+#include "screen/decide.h"
 #include "screen/mark.h"
 #include "screen/outcome.h"
 #include "screen/refused.h"
@@ -25,6 +26,8 @@
 static const char *table_name(const RaScreen *screen);
 static void count_failure(RaScreen *screen);
 static bool may_lose_row(const RaScreen *screen);
+static void log_refusal(void *arg);
+static void describe_reasons(void *arg);
 static void write_reasons(void *arg);
 
 void
@@ -112,21 +115,13 @@ ra_screen_refuse(RaScreen *screen)
 {
 	bool		skip = screen->options.on_deny == RA_DENY_SKIP && !may_lose_row(screen);
 
-	ra_refused_note(&(RaRefusal) {
-		.stream_id = screen->stream_id,
-		.table = RelationGetRelationName(screen->rel),
-		.rs = screen->row.values != NULL ? screen->rs : NULL,
-		.row = &screen->row,
-		.score = screen->scored ? &screen->score : NULL,
-		.read = screen->new.read,
-		.error = screen->failure
-	});
+	ra_screen_describe(screen, log_refusal, screen);
 	ra_screen_count(screen->stream_id, skip ? RA_SCREEN_SKIPPED : RA_SCREEN_REFUSED);
 	if (skip)
 		return;
 	if (!screen->scored)
 		screen->reasons = "It could not be scored.";
-	else if (ra_attempt(GetUserId(), write_reasons, screen) != NULL)
+	else if (ra_attempt(GetUserId(), describe_reasons, screen) != NULL)
 		screen->reasons = psprintf("Score %d.", screen->score.score);
 	ereport(ERROR,
 			(errcode(RA_ERRCODE_REFUSED),
@@ -137,6 +132,30 @@ ra_screen_refuse(RaScreen *screen)
 			 errhint("Skipping it could lose a row that this transaction has removed. To move "
 					 "rows, use UPDATE, or DELETE them and insert them unchanged, before any new "
 					 "rows. Purge or truncate in a separate transaction.")));
+}
+
+/* Add the row to the log of refused rows */
+static void
+log_refusal(void *arg)
+{
+	RaScreen   *screen = arg;
+
+	ra_refused_note(&(RaRefusal) {
+		.stream_id = screen->stream_id,
+		.table = RelationGetRelationName(screen->rel),
+		.rs = screen->row.values != NULL ? screen->rs : NULL,
+		.row = &screen->row,
+		.score = screen->scored ? &screen->score : NULL,
+		.read = screen->new.read,
+		.error = screen->failure
+	});
+}
+
+/* A step of ra_attempt(): write the detail of the error */
+static void
+describe_reasons(void *arg)
+{
+	ra_screen_describe(arg, write_reasons, arg);
 }
 
 /* Could the row stand for one that the transaction has removed, so that skipping it loses data? */

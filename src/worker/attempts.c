@@ -34,7 +34,7 @@
 static bool is_first(const RaRefusedEvent *refused, int i);
 static bool concern_windows(const RaRefusedEvent *refused, int n);
 static bool try_apply(int32 stream_id, const RaRefusedEvent *refused, int n);
-static bool apply_refused(int32 stream_id, const RaRefusedEvent *refused, int n);
+static void apply_refused(int32 stream_id, const RaRefusedEvent *refused, int n, volatile bool *applied);
 static Bitmapset *shadow_rules(const RaRuleSet *rs);
 static bool count_shadow_rules(RaStream *stream, Snapshot snapshot);
 static void make_events(RaFeed *feed, const RaRefusedEvent *refused, int n);
@@ -66,7 +66,7 @@ try_apply(int32 stream_id, const RaRefusedEvent *refused, int n)
 		 * from a dump have none: they were there before the triggers.
 		 */
 		(void) ra_batch_run(ra_my_database());
-		applied = apply_refused(stream_id, refused, n);
+		apply_refused(stream_id, refused, n, &applied);
 	}
 	PG_CATCH();
 	{
@@ -120,21 +120,22 @@ is_first(const RaRefusedEvent *refused, int i)
 	return true;
 }
 
-static bool
-apply_refused(int32 stream_id, const RaRefusedEvent *refused, int n)
+/* Set *applied as soon as the windows have the rows, so that a shadow rule's error cannot end them */
+static void
+apply_refused(int32 stream_id, const RaRefusedEvent *refused, int n, volatile bool *applied)
 {
 	Snapshot	snapshot = ra_batch_begin();
 	RaStream   *stream;
 	RaFeed	   *feed;
-	bool		applied;
 	bool		counted = false;
 
+	*applied = snapshot == NULL;	/* nobody keeps windows */
 	if (snapshot == NULL)
-		return true;			/* nobody keeps windows */
+		return;
 	ra_batch_forget_events();
 	stream = ra_stream(stream_id);
-	applied = stream != NULL;
-	if (applied && stream->rs != NULL && !stream->rs->broken)
+	*applied = stream != NULL && (stream->rs == NULL || stream->rs->broken);
+	if (stream != NULL && !*applied)
 	{
 		feed = &stream->feed;
 		make_events(feed, refused, n);
@@ -142,6 +143,7 @@ apply_refused(int32 stream_id, const RaRefusedEvent *refused, int n)
 		ra_failure_stream(stream);
 		ra_scoring_identify(stream);
 		ra_apply(feed, snapshot, ra_tick_skip(NULL, stream_id));
+		*applied = true;
 		counted = count_shadow_rules(stream, snapshot);
 		ra_scoring_end();
 		feed->events = NULL;
@@ -156,7 +158,6 @@ apply_refused(int32 stream_id, const RaRefusedEvent *refused, int n)
 		ra_batch_rules_counted();
 		(void) ra_batch_run(ra_my_database());
 	}
-	return applied;
 }
 
 /* Return the indexes of the shadow rules that do not wait, or NULL if there are none */

@@ -39,7 +39,8 @@ SELECT count(*), count(*) FILTER (WHERE in_doubt) AS in_doubt,
 -- claim: the row, stat_screen and risk_assess() show all unknown rules, also those that did not matter
 SELECT count(*) FILTER (WHERE COALESCE(skipped, '') <> unknown) FROM ur JOIN ur_expected USING (id);
 SELECT failed, (SELECT count(*) FROM ur_expected WHERE unknown <> '') FROM risk_alert.stat_screen WHERE stream = 'ur';
-SELECT count(*) FILTER (WHERE (r.decision, array_to_string(r.unknown_rules, ', ')) <> (x.decision, x.unknown))
+SELECT count(*) FILTER (WHERE (r.decision, COALESCE(r.features -> '_unknown_rules', '[]'))
+                              <> (x.decision, to_jsonb(string_to_array(x.unknown, ', '))))
   FROM ur JOIN ur_expected x USING (id), risk_alert.risk_assess(ur) r;
 
 -- claim: risk_score() has no column for them, and warns once in a query

@@ -38,17 +38,16 @@ REVOKE ALL ON FUNCTION risk_alert.risk_score(text, jsonb) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.risk_assess(event record,
         OUT score int, OUT decision text, OUT reasons jsonb, OUT features jsonb, OUT rule_set_version bigint,
-        OUT epoch bigint, OUT unknown_rules text[])
+        OUT epoch bigint)
     LANGUAGE c STABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_risk_assess_row';
 COMMENT ON FUNCTION risk_alert.risk_assess(record) IS
-    'returns the score, decision, reasons and feature values of a row of a watched table. `unknown_rules` names the '
-    'active rules that could not be evaluated; if they could have changed the decision, the `on_failure` option of '
-    'the table''s screen applies to it';
+    'returns the score, decision, reasons and feature values of a row of a watched table. If active rules could not be '
+    'evaluated, `features` lists them under `_unknown_rules`, and the `on_failure` option of the table''s screen applies';
 REVOKE ALL ON FUNCTION risk_alert.risk_assess(record) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.risk_assess(stream text, event jsonb,
         OUT score int, OUT decision text, OUT reasons jsonb, OUT features jsonb, OUT rule_set_version bigint,
-        OUT epoch bigint, OUT unknown_rules text[])
+        OUT epoch bigint)
     LANGUAGE c STABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_risk_assess_json';
 COMMENT ON FUNCTION risk_alert.risk_assess(text, jsonb) IS
     'returns the score, decision, reasons and feature values of an event that is not stored yet, given as a JSON '

@@ -1,6 +1,5 @@
 -- The owners of rules, features, models and references: DROP ROLE and REASSIGN OWNED (src/rules/ddl/roles.c)
 
--- DROP ROLE shows this function's name when it refuses in another database.
 CREATE FUNCTION risk_alert_internal._rules_run_as_this_role(stream_id int) RETURNS void
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_repin_roles';
 COMMENT ON FUNCTION risk_alert_internal._rules_run_as_this_role(int) IS

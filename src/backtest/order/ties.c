@@ -94,7 +94,7 @@ assess_image(RaRuleSet *rs, RaRow *row, bool warn, RaScore *score)
 		hash_get_num_entries(ties.later) + hash_get_num_entries(ties.later_refused) > 0)
 		score_without_later(rs, &ties, score);
 	else
-		ra_assess(rs, row, score);
+		ra_assess(rs, row, false, score);
 	ra_settings_leave(level);
 	hash_destroy(ties.later);
 	hash_destroy(ties.later_refused);

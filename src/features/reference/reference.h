@@ -62,6 +62,7 @@ typedef struct RaReference
 	int32		id;
 	char	   *name;
 	Oid			relid;
+	bool		locked;			/* the error is that its table was locked */
 	Oid			owner;			/* once it is loaded: the role that reads the table */
 	TupleDesc	desc;			/* of the table; NULL if it is gone */
 	char	   *error;			/* why the reference is unusable, or NULL */

@@ -15,7 +15,6 @@
 #include "executor/executor.h"
 #include "funcapi.h"
 #include "storage/lmgr.h"
-#include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/fmgrprotos.h"
 #include "utils/datum.h"
@@ -31,11 +30,13 @@
 #include "extension.h"
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
+#include "features/json.h"
 #include "features/overlay/statement_rows.h"
 #include "features/spread/placement.h"
 #include "rules/api/assess.h"
 #include "rules/api/event.h"
 #include "rules/api/generated.h"
+#include "rules/load/locks.h"
 #include "rules/load/ruleset.h"
 #include "rules/newrow/session_windows.h"
 #include "rules/score/score.h"
@@ -65,10 +66,12 @@ typedef struct NewRowTask
 static bool has_assessed = false;
 
 static void assess_row(HeapTupleHeader header, Assessment *result);
+static RaRuleSetKind choose_kind(int32 stream_id);
 static void assess_json(text *stream, Jsonb *event, Assessment *result);
 static void score_new_row(RaReading *reading, void *arg);
 static void check_time(const RaRuleSet *rs, const RaRow *row);
 static int32 assessment_score(FunctionCallInfo fcinfo, const Assessment *a);
+static Datum unknown_rules(const Assessment *a);
 static Datum assessment_record(FunctionCallInfo fcinfo, Assessment *a);
 
 Datum
@@ -131,7 +134,7 @@ assess_row(HeapTupleHeader header, Assessment *result)
 				 errmsg("type %s is not the row type of a watched table", format_type_be(type)),
 				 errhint("Pass a row of the table itself, as in SELECT risk_alert.risk_score(t) FROM payments t, "
 						 "or name the stream: risk_alert.risk_score('payments', to_jsonb(t)).")));
-	rs = ra_assess_ruleset(stream_id, RA_COMPLETE, NULL);
+	rs = ra_assess_ruleset(stream_id, choose_kind(stream_id), NULL);
 
 	desc = lookup_rowtype_tupdesc(type, HeapTupleHeaderGetTypMod(header));
 	tuple.t_len = HeapTupleHeaderGetDatumLength(header);
@@ -158,7 +161,22 @@ assess_row(HeapTupleHeader header, Assessment *result)
 	}
 	ReleaseTupleDesc(desc);
 	result->rs = rs;
-	ra_assess(rs, &row, &result->score);
+	ra_assess(rs, &row, true, &result->score);
+}
+
+/*
+ * The result has all features.  But while a referenced table is locked, it has only those of the
+ * active rules, so that the caller does not wait for a table that cannot affect the decision.
+ */
+static RaRuleSetKind
+choose_kind(int32 stream_id)
+{
+	const RaRuleSet *rs = ra_ruleset_current(stream_id, RA_COMPLETE);
+
+	if (rs == NULL)
+		ra_check_version();
+	return IsInParallelMode() || ra_referenced_lock(stream_id, rs != NULL ? &rs->fs : NULL) ?
+		RA_COMPLETE : RA_FOR_SCREENS;
 }
 
 static void
@@ -178,10 +196,10 @@ assess_json(text *stream, Jsonb *event, Assessment *result)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("an event must be a JSON object with the columns of stream \"%s\"", name)));
-	rs = ra_assess_ruleset_locked(stream_id, name);
+	rs = ra_assess_ruleset_locked(stream_id, choose_kind(stream_id), name);
 	ra_event_row(&rs->fs, event, &row);
 	result->rs = rs;
-	ra_assess(rs, &row, &result->score);
+	ra_assess(rs, &row, true, &result->score);
 }
 
 /* After an error that nobody here caught, nothing is being evaluated */
@@ -244,22 +262,23 @@ ra_assess_ruleset(int32 stream_id, RaRuleSetKind kind, const char *name)
 }
 
 RaRuleSet *
-ra_assess_ruleset_locked(int32 stream_id, const char *name)
+ra_assess_ruleset_locked(int32 stream_id, RaRuleSetKind kind, const char *name)
 {
-	RaRuleSet  *rs = ra_assess_ruleset(stream_id, RA_COMPLETE, name);
+	RaRuleSet  *rs = ra_assess_ruleset(stream_id, kind, name);
 
 	LockRelationOid(rs->fs.relid, AccessShareLock);
-	return rs->stale ? ra_assess_ruleset(stream_id, RA_COMPLETE, name) : rs;
+	return rs->stale ? ra_assess_ruleset(stream_id, kind, name) : rs;
 }
 
 void
-ra_assess(RaRuleSet *rs, RaRow *row, RaScore *score)
+ra_assess(RaRuleSet *rs, RaRow *row, bool active_only, RaScore *score)
 {
 	RaReading	reading = {.snapshot = GetActiveSnapshot(), .cxt = CurrentMemoryContext};
 	int			level = ra_ruleset_settings(rs);
 
 	ra_failures_begin(&rs->fs, row);
 	ra_reading_try(&reading);
+	rs->active_only = active_only;
 	PG_TRY();
 	{
 		ra_row_identify(&rs->fs, row);
@@ -269,10 +288,12 @@ ra_assess(RaRuleSet *rs, RaRow *row, RaScore *score)
 	}
 	PG_CATCH();
 	{
+		rs->active_only = false;
 		ra_failures_end();
 		ra_trial_abandon(&reading.trial);
 	}
 	PG_END_TRY();
+	rs->active_only = false;
 	ra_failures_end();
 	ra_trial_end(&reading.trial);
 	ra_settings_leave(level);
@@ -387,9 +408,25 @@ assessment_score(FunctionCallInfo fcinfo, const Assessment *a)
 		ereport(WARNING,
 				(errmsg("rule \"%s\" of stream \"%s\" could not be evaluated, and is missing from a score",
 						a->rs->rules[a->score.failed].expr.name, a->rs->fs.name),
-				 errhint("Call risk_alert.risk_assess(), whose column unknown_rules names such rules.")));
+				 errhint("Call risk_alert.risk_assess(), whose features list such rules under _unknown_rules.")));
 	}
 	return a->score.score;
+}
+
+/* Return {"_unknown_rules": [names]}.  A further column would break INSERT ... SELECT * in triggers. */
+static Datum
+unknown_rules(const Assessment *a)
+{
+	JsonbParseState *json = NULL;
+	ListCell   *lc;
+
+	pushJsonbValue(&json, WJB_BEGIN_OBJECT, NULL);
+	ra_json_string(&json, WJB_KEY, "_unknown_rules");
+	pushJsonbValue(&json, WJB_BEGIN_ARRAY, NULL);
+	foreach(lc, ra_rule_names(a->rs, a->score.unknown))
+		ra_json_string(&json, WJB_ELEM, lfirst(lc));
+	pushJsonbValue(&json, WJB_END_ARRAY, NULL);
+	return JsonbPGetDatum(JsonbValueToJsonb(pushJsonbValue(&json, WJB_END_OBJECT, NULL)));
 }
 
 /* Return the columns of risk_assess() */
@@ -397,10 +434,8 @@ static Datum
 assessment_record(FunctionCallInfo fcinfo, Assessment *a)
 {
 	TupleDesc	desc;
-	Datum		values[7];
-	bool		nulls[7] = {false};
-	ArrayBuildState *unknown = initArrayResult(TEXTOID, CurrentMemoryContext, false);
-	ListCell   *lc;
+	Datum		values[6];
+	bool		nulls[6] = {false};
 	int			level = ra_settings_enter_scoring();
 
 	if (get_call_result_type(fcinfo, NULL, &desc) != TYPEFUNC_COMPOSITE)
@@ -413,10 +448,8 @@ assessment_record(FunctionCallInfo fcinfo, Assessment *a)
 	values[4] = Int64GetDatum(a->rs->fs.version);
 	values[5] = Int64GetDatum(a->rs->epoch);
 	nulls[5] = a->rs->epoch == 0;
-	foreach(lc, ra_rule_names(a->rs, a->score.unknown))
-		(void) accumArrayResult(unknown, CStringGetTextDatum(lfirst(lc)), false, TEXTOID,
-								CurrentMemoryContext);
-	values[6] = makeArrayResult(unknown, CurrentMemoryContext);
+	if (!bms_is_empty(a->score.unknown))
+		values[3] = DirectFunctionCall2(jsonb_concat, values[3], unknown_rules(a));
 	ra_settings_leave(level);
 	return HeapTupleGetDatum(heap_form_tuple(BlessTupleDesc(desc), values, nulls));
 }

@@ -23,7 +23,7 @@ extern RaRuleSet *ra_assess_ruleset(int32 stream_id, RaRuleSetKind kind, const c
  * Like ra_assess_ruleset(), for callers that do not already have a row of the table.  Locks the
  * table until the end of the transaction, so that its columns keep matching the rule set.
  */
-extern RaRuleSet *ra_assess_ruleset_locked(int32 stream_id, const char *name);
+extern RaRuleSet *ra_assess_ruleset_locked(int32 stream_id, RaRuleSetKind kind, const char *name);
 
 /*
  * Fast path of ra_assess_ruleset() for screens.  Returns NULL if that function would have to look
@@ -40,9 +40,9 @@ extern int	ra_ruleset_settings(const RaRuleSet *rs);
 /*
  * Score a row that is already stored or will never be; the caller has filled in its values.
  * Windows reflect what the worker has processed so far.  The row and its features remain in rs for
- * ra_score_reasons() and ra_score_features().
+ * ra_score_reasons() and ra_score_features().  With "active_only", shadow rules are left out.
  */
-extern void ra_assess(RaRuleSet *rs, RaRow *row, RaScore *score);
+extern void ra_assess(RaRuleSet *rs, RaRow *row, bool active_only, RaScore *score);
 
 /*
  * Score a row that is about to be stored, counting all committed changes and those of our own

@@ -97,7 +97,7 @@ ra_check_feature_fn(PG_FUNCTION_ARGS)
 				 errdetail("The windows have what was committed."),
 				 errhint("Call check_feature() after COMMIT.")));
 	InitMaterializedSRF(fcinfo, 0);
-	rs = ra_assess_ruleset_locked(stream_id, name);
+	rs = ra_assess_ruleset_locked(stream_id, RA_COMPLETE, name);
 	feature = find_feature(rs, text_to_cstring(PG_GETARG_TEXT_PP(1)));
 	lookup = rs->fs.features[feature].lookup;
 

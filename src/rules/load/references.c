@@ -32,6 +32,7 @@
 #include "features/reference/uses.h"
 #include "rules/load/loader.h"
 #include "rules/parse/references.h"
+#include "rules/parse/trust.h"
 
 /* The trigger that _add_reference() creates */
 #define TRIGGER_NAME "risk_alert_reference"
@@ -45,7 +46,7 @@ typedef struct Draft
 } Draft;
 
 static void load_reference(void *arg);
-static Oid	choose_reader(const Draft *draft, const RaReference *reference);
+static Oid	choose_reader(const Draft *draft, const RaReference *reference, Node *exprs);
 static bool may_read_table(Oid relid, Oid role);
 static char *order_sql(Draft *draft, RaReference *reference, const char *order_by);
 static void take_inputs(Draft *draft, Node *expr);
@@ -79,7 +80,7 @@ ra_load_references(RaLoader *loader, List *rows)
 		Draft		draft = {loader, lfirst(lc), foreach_current_index(lc)};
 		RaReference *reference = &fs->references[draft.index];
 		char	   *error = reference->error;
-		int			errcode = ERRCODE_UNDEFINED_TABLE;
+		int			errcode = reference->locked ? ERRCODE_LOCK_NOT_AVAILABLE : ERRCODE_UNDEFINED_TABLE;
 		const char *hint = NULL;
 
 		if (error == NULL)
@@ -132,7 +133,7 @@ load_reference(void *arg)
 				 errhint("Write a match such as %s.id = event.id.", quote_identifier(row->name))));
 	reference->where_sql = MemoryContextStrdup(fs->cxt, where);
 	reference->order_sql = MemoryContextStrdup(fs->cxt, order_sql(draft, reference, row->order_by));
-	reference->owner = choose_reader(draft, reference);
+	reference->owner = choose_reader(draft, reference, (Node *) list_make2(match, order));
 	ra_become(ra_stored_role(&loader->stored), &caller);
 	compile_match(draft, match);
 	reference->compares_names = ra_contains_name_score((Node *) list_make2(match, order));
@@ -162,14 +163,20 @@ load_reference(void *arg)
  * or else the table's owner.  A match that needs its role must not get the table owner's privileges.
  */
 static Oid
-choose_reader(const Draft *draft, const RaReference *reference)
+choose_reader(const Draft *draft, const RaReference *reference, Node *exprs)
 {
 	const RaStored *stored = &draft->loader->stored;
 	RaNames		checked = draft->loader->names;
 
 	if (!stored->needs_role)
-		return ra_stored_role(stored) == stored->owner && may_read_table(reference->relid, stored->owner) ?
-			stored->owner : ra_owner_of(reference->relid);
+	{
+		if (ra_stored_role(stored) == stored->owner && may_read_table(reference->relid, stored->owner))
+			return stored->owner;
+
+		/* that role may be a superuser, so apply the checks for a superuser's expressions too */
+		ra_trust_expression(NULL, exprs, false);
+		return ra_owner_of(reference->relid);
+	}
 	checked.stored = NULL;
 	for (int attno = -1; (attno = bms_next_member(reference->deciding, attno)) >= 0;)
 		ra_check_reference_rights(&checked, ra_reference_paramid(draft->index, (AttrNumber) attno),

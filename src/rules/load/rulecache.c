@@ -152,7 +152,7 @@ ra_ruleset_get(int32 stream_id, RaRuleSetKind kind)
 		hash_search(cache, &stream_id, HASH_REMOVE, NULL);
 		latest = NULL;
 	}
-	if (rs != NULL && invalidated)
+	if (rs != NULL && (invalidated || ra_ruleset_met_lock(rs)))
 		rs->stale = true;
 	return rs;
 }

@@ -427,6 +427,17 @@ ra_add_problem(RaRuleSet *rs, const char *kind, const char *name, const char *er
 	MemoryContextSwitchTo(old);
 }
 
+bool
+ra_ruleset_met_lock(const RaRuleSet *rs)
+{
+	for (int i = 0; i < rs->nproblems; i++)
+	{
+		if (rs->problems[i].errcode == ERRCODE_LOCK_NOT_AVAILABLE)
+			return true;
+	}
+	return false;
+}
+
 char *
 ra_ruleset_problem(const RaRuleSet *rs, bool plain)
 {

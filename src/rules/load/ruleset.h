@@ -166,6 +166,7 @@ typedef struct RaRuleSet
 	Bitmapset  *active_columns; /* ... and the columns that can, with the key and the time */
 	RaRuleSetKind kind;
 	RaDecision	on_failure;		/* the strictest option among the table's screens */
+	bool		active_only;	/* for the present event, other rules are not evaluated */
 	bool		screens_less;	/* screens leave out some of its features or models */
 	List	   *feature_entities;	/* for screens: the column names of all features' entities */
 	List	   *rescored;		/* columns whose change is scored anew, by number */
@@ -229,5 +230,8 @@ extern uint64 ra_config_generation;
 
 /* Free outdated rule sets at the end of the transaction */
 extern void ra_ruleset_xact(XactEvent event);
+
+/* Has a part of the rule set failed to load only because a table was locked? */
+extern bool ra_ruleset_met_lock(const RaRuleSet *rs);
 
 #endif							/* RA_RULESET_H */

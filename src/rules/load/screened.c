@@ -169,7 +169,7 @@ mark_model(RaVersion *config, RaModelRow *model)
 		mark_expression(config, lfirst(lc));
 }
 
-/* Mark a feature and what it uses.  Of one with a source, only the lookup is about this stream. */
+/* Mark a feature and what it uses.  If it has a source, only its lookup refers to this stream. */
 static void
 mark_feature(RaVersion *config, RaFeatureRow *feature)
 {

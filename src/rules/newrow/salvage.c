@@ -15,11 +15,11 @@
 #include "postgres.h"
 
 #include "executor/executor.h"
-#include "storage/proc.h"
 
 #include "features/computed.h"
 #include "features/eval/identity.h"
 #include "features/spread/placement.h"
+#include "no_wait.h"
 #include "rules/api/assess.h"
 #include "rules/load/models.h"
 #include "rules/newrow/salvage.h"
@@ -50,7 +50,7 @@ struct RaSalvage
 
 static Bitmapset *slow_lookups(const RaFeatureSet *fs, const RaExpression *slow);
 static Turn choose_turn(const RaRuleSet *rs, const RaRule *rule, const RaExpression *slow);
-static void evaluate_all(RaSalvage *salvage);
+static void evaluate_all(void *arg);
 static void evaluate_rule(RaReading *reading, void *arg);
 
 
@@ -103,7 +103,10 @@ slow_lookups(const RaFeatureSet *fs, const RaExpression *slow)
 	return lookups;
 }
 
-/* Choose when to evaluate a rule.  A plain one may have been running when time ran out by chance. */
+/*
+ * Choose when to evaluate a rule.  The interrupted rule is tried again, last, unless it calls a
+ * user's function or reads a reference.
+ */
 static Turn
 choose_turn(const RaRuleSet *rs, const RaRule *rule, const RaExpression *slow)
 {
@@ -130,26 +133,17 @@ choose_turn(const RaRuleSet *rs, const RaRule *rule, const RaExpression *slow)
 void
 ra_salvage_run(void *salvage)
 {
-	int			lock_timeout = LockTimeout;
 	int			level = ra_settings_enter_scoring();
 
-	LockTimeout = 1;
-	PG_TRY();
-	{
-		evaluate_all(salvage);
-	}
-	PG_FINALLY();
-	{
-		LockTimeout = lock_timeout;
-	}
-	PG_END_TRY();
+	ra_without_waiting(evaluate_all, salvage);
 	ra_settings_leave(level);
 }
 
 /* Evaluate the rules turn by turn, and in each turn first those that can deny on their own */
 static void
-evaluate_all(RaSalvage *salvage)
+evaluate_all(void *arg)
 {
+	RaSalvage  *salvage = arg;
 	RaRuleSet  *rs = salvage->rs;
 
 	for (int pass = 0; pass < 2 * TURN_NEVER; pass++)
@@ -192,6 +186,7 @@ evaluate_rule(RaReading *reading, void *arg)
 		if (bms_is_member(l, salvage->computed))
 			continue;
 		ra_session_lookup(rs, salvage->row, salvage->new, reading, l);
+		ra_note_failed_features(rs, salvage->score);
 		salvage->computed = bms_add_member(salvage->computed, l);
 	}
 	for (int m = -1; (m = bms_next_member(rule->models, m)) >= 0;)
@@ -215,7 +210,7 @@ ra_salvage_end(RaSalvage *salvage, int errcode, const char *error)
 	/* a rule that was marked for a failed feature before its own turn may have fired since */
 	for (int i = 0; i < score->nfired; i++)
 	{
-		if (ra_rule_accuses(&rs->rules[score->fired[i]]))
+		if (ra_rule_accuses(&rs->rules[score->fired[i]]) && rs->rules[score->fired[i]].graded == NULL)
 			score->unknown = bms_del_member(score->unknown, score->fired[i]);
 	}
 	for (int r = 0; r < rs->nrules; r++)
@@ -223,7 +218,7 @@ ra_salvage_end(RaSalvage *salvage, int errcode, const char *error)
 		if (!bms_is_member(r, salvage->evaluated))
 			ra_note_unknown(rs, score, r, errcode, error);
 	}
-	ra_score_end(rs, score);
+	ra_withdraw_unknown(rs, score);
 	ra_row_store(&rs->fs, salvage->row);
 	salvage->new->missing_nodes = ra_missing_nodes(&rs->fs);
 	return !bms_is_empty(salvage->evaluated);

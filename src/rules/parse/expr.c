@@ -924,8 +924,6 @@ check_walker(Node *node, RaExprContext *cxt)
 								ra_expr_kinds[cxt->kind]),
 						 errhint("A window's events are looked at again and again; use the event's own time."),
 						 parser_errposition(cxt->pstate, exprLocation(node))));
-			if (cxt->names->stored != NULL && exprType(node) == NAMEOID)
-				ra_stored_reads_session(cxt->names->stored);
 			break;
 		case T_SubLink:
 		case T_SubPlan:
@@ -947,6 +945,8 @@ check_walker(Node *node, RaExprContext *cxt)
 				 parser_errposition(cxt->pstate, cxt->location)));
 	if (OidIsValid(opno))
 		check_not_temporary(cxt, OperatorRelationId, opno);
+	if (cxt->names->stored != NULL)
+		ra_stored_has_node(cxt->names->stored, node, opno);
 	check_functions_in_node(node, check_function, cxt);
 
 	switch (nodeTag(node))

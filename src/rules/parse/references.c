@@ -13,12 +13,14 @@
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "optimizer/optimizer.h"
+#include "storage/lmgr.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/rls.h"
 
 #include "citus.h"
 #include "compat.h"
+#include "no_wait.h"
 #include "rules/load/config.h"
 #include "rules/parse/checks.h"
 #include "rules/parse/references.h"
@@ -50,16 +52,20 @@ ra_names_add_references(RaNames *names, List *rows)
 static void
 describe(RaReference *reference, const RaReferenceDefinition *row)
 {
-	Relation	rel = OidIsValid(row->relid) ? try_relation_open(row->relid, AccessShareLock) : NULL;
-	const RaCitusTable *citus = ra_citus_table(row->relid);
+	bool		locked = ra_must_not_wait && OidIsValid(row->relid) &&
+		!ConditionalLockRelationOid(row->relid, AccessShareLock);
+	Relation	rel = OidIsValid(row->relid) && !locked ?
+		try_relation_open(row->relid, AccessShareLock) : NULL;
+	const RaCitusTable *citus = locked ? NULL : ra_citus_table(row->relid);
 
 	reference->id = row->reference_id;
 	reference->name = pstrdup(row->name);
 	reference->relid = row->relid;
 	reference->owner = row->owner;
+	reference->locked = locked;
 	if (rel == NULL)
 	{
-		reference->error = pstrdup("its table no longer exists");
+		reference->error = pstrdup(locked ? "its table is locked" : "its table no longer exists");
 		return;
 	}
 	if (rel->rd_rel->relkind != RELKIND_RELATION &&

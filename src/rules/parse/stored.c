@@ -24,6 +24,7 @@
 #include "catalog/pg_proc.h"
 #include "catalog/pg_type.h"
 #include "miscadmin.h"
+#include "nodes/nodeFuncs.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
@@ -101,6 +102,8 @@ ra_stored_role(const RaStored *stored)
 {
 	if (stored->needs_role || (!stored->stand_in && may_call_ours(stored->owner)))
 		return stored->owner;
+
+	/* if that role was dropped, take one that may read nothing */
 	return OidIsValid(reader_role()) ? reader_role() : ROLE_PG_CHECKPOINT;
 }
 
@@ -125,7 +128,7 @@ ra_stored_calls(RaStored *stored, Oid function)
 	return true;
 }
 
-/* Does the function do the same whoever calls it, and may everybody who has one of our roles? */
+/* Is the function's result independent of the caller, and may risk_alert_reader execute it? */
 static bool
 is_same_for_all_roles(Oid function)
 {
@@ -206,10 +209,22 @@ ra_stored_converts_to(RaStored *stored, Oid type)
 		require_role(stored, psprintf("makes a value of type %s", format_type_be(type)));
 }
 
+/* The planner may replace an operator by its negator or commutator, which its owner chooses */
 void
-ra_stored_reads_session(RaStored *stored)
+ra_stored_has_node(RaStored *stored, const Node *node, Oid opno)
 {
-	require_role(stored, "asks for the current role");
+	if (opno >= FirstNormalObjectId && !ra_superuser_owns_operator(opno))
+		require_role(stored, psprintf("uses operator %s", format_operator(opno)));
+	if (IsA(node, SQLValueFunction) && exprType(node) == NAMEOID)
+		require_role(stored, "asks for the current role");
+#if PG_VERSION_NUM >= 160000
+	if (IsA(node, JsonConstructorExpr))
+		require_role(stored, "may call a cast to json");
+#endif
+#if PG_VERSION_NUM >= 170000
+	if (IsA(node, JsonExpr))
+		ra_stored_converts_to(stored, exprType(node));
+#endif
 }
 
 /* Note that the expression needs its role, because of what it does.  A stand-in must refuse it. */

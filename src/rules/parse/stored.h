@@ -7,6 +7,8 @@
 
 #include "postgres.h"
 
+#include "nodes/nodes.h"
+
 /* The state of parsing one stored object.  RaNames.stored must point to it meanwhile. */
 typedef struct RaStored
 {
@@ -24,6 +26,6 @@ extern Oid	ra_stored_role(const RaStored *stored);
 /* The parser reports what an expression uses.  The first returns true if the call needs a role. */
 extern bool ra_stored_calls(RaStored *stored, Oid function);
 extern void ra_stored_converts_to(RaStored *stored, Oid type);
-extern void ra_stored_reads_session(RaStored *stored);
+extern void ra_stored_has_node(RaStored *stored, const Node *node, Oid opno);
 
 #endif							/* RA_STORED_H */

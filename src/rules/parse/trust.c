@@ -85,6 +85,7 @@ static bool is_restricted(Oid owner);
 static bool checks_names_only(void);
 static const char *subject(void);
 static int	errhint_trust(void);
+static HeapTuple copy_operator(Oid opno);
 static void check_operator_name(Oid opno);
 static bool expression_walker(Node *node, RaTrust *trust);
 static void check_call(RaTrust *trust, Oid funcid, List *args, Oid result);
@@ -239,19 +240,44 @@ expression_walker(Node *node, RaTrust *trust)
 	return expression_tree_walker(node, expression_walker, (void *) trust);
 }
 
-/* The owner of an operator chooses its function, even if that belongs to a superuser */
+bool
+ra_superuser_owns_operator(Oid opno)
+{
+	HeapTuple	tuple = copy_operator(opno);
+
+	return superuser_arg(((Form_pg_operator) GETSTRUCT(tuple))->oprowner);
+}
+
+/* Return a copy of an operator's catalog row */
+static HeapTuple
+copy_operator(Oid opno)
+{
+	HeapTuple	tuple = SearchSysCacheCopy1(OPEROID, ObjectIdGetDatum(opno));
+
+	if (!HeapTupleIsValid(tuple))
+		elog(ERROR, "cache lookup failed for operator %u", opno);
+	return tuple;
+}
+
+/*
+ * The owner of an operator chooses its function, even if that belongs to a superuser.  It also
+ * chooses the negator and the commutator, which the planner may call instead.
+ */
 static void
 check_operator_name(Oid opno)
 {
-	HeapTuple	tuple;
+	HeapTuple	tuple = copy_operator(opno);
+	Form_pg_operator form = (Form_pg_operator) GETSTRUCT(tuple);
 
-	if (!ra_reused_active())
-		return;
-	tuple = SearchSysCacheCopy1(OPEROID, ObjectIdGetDatum(opno));
-	if (!HeapTupleIsValid(tuple))
-		elog(ERROR, "cache lookup failed for operator %u", opno);
-	ra_reused_check(OperatorRelationId, opno, ((Form_pg_operator) GETSTRUCT(tuple))->oprowner,
-					tuple);
+	if (ra_reused_active())
+		ra_reused_check(OperatorRelationId, opno, form->oprowner, tuple);
+	if (!checks_names_only() && !superuser_arg(form->oprowner) &&
+		(OidIsValid(form->oprnegate) || OidIsValid(form->oprcom)))
+		ereport(ERROR,
+				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				 errmsg("%s cannot use operator %s, which is owned by role %s", subject(),
+						format_operator(opno), GetUserNameFromId(form->oprowner, false)),
+				 errhint_trust()));
 }
 
 /* Is this a polymorphic or record pseudo-type, whose handling a function looks up at run time? */

@@ -33,6 +33,8 @@ extern bool ra_trust_needed(Oid owner);
  */
 extern void ra_trust_expression(ParseState *pstate, Node *expr, bool kept);
 
+extern bool ra_superuser_owns_operator(Oid opno);
+
 /* Raise an error if printing a value of the type may run untrusted code */
 extern void ra_trust_shown(ParseState *pstate, Oid type, int location);
 

@@ -245,7 +245,7 @@ evaluate_rules(RaRuleSet *rs, RaScore *result)
 		bool		fired;
 
 		result->rule = i++;
-		if (rule->wait != result->wait)
+		if (rule->wait != result->wait || (rs->active_only && rule->status != RA_RULE_ACTIVE))
 			continue;
 		if (unlikely(rule->suspended || rule->condition == NULL))
 		{

@@ -25,8 +25,8 @@ typedef struct RaScore
 	/* see unknown.c */
 	Bitmapset  *unknown;		/* indexes of the unknown rules that have a say */
 	Bitmapset  *lacking;		/* those of them that only lack rows of other nodes or transactions */
-	int			failed;			/* the first of the others, or -1 ... */
-	int			errcode;		/* ... and why it is unknown */
+	int			failed;			/* the first rule that is unknown because of an error, or -1 */
+	int			errcode;		/* that error */
 	const char *error;
 	bool		partial;		/* only some features were computed (rules/newrow/salvage.c) */
 

@@ -6,22 +6,34 @@
  * Otherwise a payer could switch a rule off by sending malformed payments.
  *
  * A rule that runs out of time for every event delays the alerts of all other rules, and is
- * suspended.  A payer can send values that take long, too.  So an active rule must also run out of
- * time for an empty event, which has nothing from any payer.  A shadow rule protects nothing and
- * needs no approval, so it gets no such benefit of the doubt.
+ * suspended.  A payer can send values that take long, too.  So an active rule is suspended only if it
+ * also times out for two made-up events.  Shadow rules are suspended without this test.
  */
 #include "postgres.h"
 
+#include "catalog/pg_type.h"
 #include "executor/executor.h"
+#include "utils/lsyscache.h"
 
 #include "features/eval/identity.h"
 #include "guc.h"
 #include "rules/score/guard.h"
 #include "rules/score/suspend.h"
 
+/* The contents of a virtual slot */
+typedef struct Saved
+{
+	TupleTableSlot *slot;
+	Datum	   *values;
+	bool	   *nulls;
+} Saved;
+
 static bool must_suspend(RaRuleSet *rs, RaRule *rule, const RaFailure *failure);
 static void evaluate_condition(RaRuleSet *rs, void *arg);
-static bool *make_all_null(TupleTableSlot *slot);
+static bool times_out(RaRuleSet *rs, void (*step) (RaRuleSet *rs, void *arg), void *arg);
+static Saved save_values(TupleTableSlot *slot);
+static void restore_values(const Saved *saved);
+static void make_up_values(TupleTableSlot *slot, int n);
 
 
 void
@@ -85,12 +97,30 @@ bool
 ra_is_slow_for_any_event(RaRuleSet *rs, void (*step) (RaRuleSet *rs, void *arg), void *arg)
 {
 	RaFeatureSet *fs = &rs->fs;
+	Saved		row = save_values(fs->row);
+	Saved		features = save_values(fs->values);
+	bool		slow = true;
+
+	for (int n = 1; n <= 2 && slow; n++)
+	{
+		make_up_values(fs->row, n);
+		make_up_values(fs->values, n);
+		fs->row_serial++;
+		slow = times_out(rs, step, arg);
+	}
+	restore_values(&row);
+	restore_values(&features);
+	fs->row_serial++;
+	return slow;
+}
+
+/* Run a step, and tell whether it has failed by a timeout */
+static bool
+times_out(RaRuleSet *rs, void (*step) (RaRuleSet *rs, void *arg), void *arg)
+{
 	MemoryContext cxt = CurrentMemoryContext;
-	bool	   *row_nulls = make_all_null(fs->row);
-	bool	   *value_nulls = make_all_null(fs->values);
 	volatile bool slow = false;
 
-	fs->row_serial++;
 	PG_TRY();
 	{
 		step(rs, arg);
@@ -103,19 +133,70 @@ ra_is_slow_for_any_event(RaRuleSet *rs, void (*step) (RaRuleSet *rs, void *arg),
 		slow = failure.out_of_time;
 	}
 	PG_END_TRY();
-	memcpy(fs->row->tts_isnull, row_nulls, fs->row->tts_tupleDescriptor->natts);
-	memcpy(fs->values->tts_isnull, value_nulls, fs->values->tts_tupleDescriptor->natts);
-	fs->row_serial++;
 	return slow;
 }
 
-/* Set all null flags of a virtual slot, and return a copy of the former ones */
-static bool *
-make_all_null(TupleTableSlot *slot)
+/* Copy the arrays of a virtual slot */
+static Saved
+save_values(TupleTableSlot *slot)
 {
 	Size		n = slot->tts_tupleDescriptor->natts;
-	bool	   *former = memcpy(palloc(n), slot->tts_isnull, n);
 
-	memset(slot->tts_isnull, true, n);
-	return former;
+	return (Saved) {slot, memcpy(palloc(n * sizeof(Datum)), slot->tts_values, n * sizeof(Datum)),
+	memcpy(palloc(n), slot->tts_isnull, n)};
+}
+
+/* Copy them back */
+static void
+restore_values(const Saved *saved)
+{
+	Size		n = saved->slot->tts_tupleDescriptor->natts;
+
+	memcpy(saved->slot->tts_values, saved->values, n * sizeof(Datum));
+	memcpy(saved->slot->tts_isnull, saved->nulls, n);
+}
+
+/*
+ * Fill a virtual slot with the number n in each column's type.  NULL would not do, since a strict
+ * function is not called for it.  It remains for the types that have no such value.
+ */
+static void
+make_up_values(TupleTableSlot *slot, int n)
+{
+	for (int i = 0; i < slot->tts_tupleDescriptor->natts; i++)
+	{
+		Form_pg_attribute att = TupleDescAttr(slot->tts_tupleDescriptor, i);
+		Oid			type = att->attisdropped ? InvalidOid : getBaseType(att->atttypid);
+		Oid			input;
+		Oid			parameter;
+
+		slot->tts_isnull[i] = false;
+		switch (type)
+		{
+			case BOOLOID:
+				slot->tts_values[i] = BoolGetDatum(n == 1);
+				break;
+			case DATEOID:
+			case TIMESTAMPOID:
+			case TIMESTAMPTZOID:
+			case INT2OID:
+			case INT4OID:
+			case INT8OID:
+				slot->tts_values[i] = att->attlen < 8 ? Int32GetDatum(n) : Int64GetDatum(n);
+				break;
+			case BPCHAROID:
+			case FLOAT4OID:
+			case FLOAT8OID:
+			case JSONBOID:
+			case NUMERICOID:
+			case TEXTOID:
+			case VARCHAROID:
+				getTypeInputInfo(type, &input, &parameter);
+				slot->tts_values[i] = OidInputFunctionCall(input, psprintf("%d", n), parameter, -1);
+				break;
+			default:
+				slot->tts_isnull[i] = true;
+				break;
+		}
+	}
 }

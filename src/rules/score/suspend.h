@@ -14,8 +14,8 @@
 extern void ra_count_rule_error(RaRuleSet *rs, RaRule *rule, const RaFailure *failure);
 
 /*
- * Does step(rs, arg) exceed the time limit even for an event whose columns and features are all
- * NULL?  The step must bracket its work as an evaluation.  Call in a trial.
+ * Does step(rs, arg) exceed the time limit even for made-up events, which have nothing from a
+ * payer?  The step must bracket its work as an evaluation.  Call in a trial.
  */
 extern bool ra_is_slow_for_any_event(RaRuleSet *rs, void (*step) (RaRuleSet *rs, void *arg),
 									 void *arg);

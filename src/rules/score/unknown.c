@@ -4,8 +4,9 @@
  *
  * A rule is unknown if it fails, is suspended or cannot be loaded (score.c), if time runs out
  * (rules/newrow/salvage.c), if a feature that it reads fails for the row, or if its windows lack
- * rows.  In the last two cases the rule is evaluated on what there is.  If it then fires against the
- * event, that stands: a malformed amount must not lift a limit that is exceeded without it.
+ * rows.  In the last two cases the rule is evaluated on what there is.  If it fires anyway and adds
+ * points or raises an alert, it counts as fired: a malformed amount must not lift a limit that is
+ * exceeded without it.  If it fires in the event's favour, it does not count.
  *
  * Unknown rules do not change the score.  If they could have changed the decision, a screen's
  * option on_failure applies.
@@ -28,7 +29,7 @@ typedef struct Failure
 {
 	const RaFeatureSet *fs;		/* the stream's, or that of a source */
 	const RaExpression *expr;
-	bool		of_event;		/* it is not just the bad value of another row */
+	bool		of_event;		/* the scored row fails, or the error does not depend on values */
 	int			errcode;
 	const char *message;
 } Failure;
@@ -174,6 +175,8 @@ ra_note_failed_features(const RaRuleSet *rs, RaScore *score)
 				ra_note_unknown(rs, score, r, failure->errcode, failure->message);
 		}
 	}
+	if (scoring.failures != NIL)
+		ra_withdraw_unknown(rs, score);
 }
 
 /* Does the failure concern a feature that the rule reads, directly or through a model? */
@@ -201,8 +204,8 @@ spoils_any(const RaFeatureSet *fs, const Bitmapset *features, const Failure *fai
 }
 
 /*
- * Does the failure make a feature's value unreliable?  An earlier row with a bad value does not: it
- * never counts.  But an expression that compares rows with the event may have failed for either.
+ * Does the failure make a feature's value unreliable?  A bad value in an earlier row does not, because
+ * that row is left out.  If the expression also reads the event, either row may be the cause.
  */
 static bool
 spoils_feature(const RaFeatureSet *fs, int f, const Failure *failure)
@@ -284,9 +287,10 @@ note_lacking(const RaRuleSet *rs, RaScore *score, const Bitmapset *lookups)
 		score->unknown = bms_add_member(score->unknown, r);
 		score->lacking = bms_add_member(score->lacking, r);
 	}
+	ra_withdraw_unknown(rs, score);
 }
 
-/* Would unreliable features make this rule unknown, which it is not yet? */
+/* Should this rule become unknown if a feature that it reads is unreliable? */
 static bool
 is_in_doubt(const RaRuleSet *rs, const RaScore *score, int rule)
 {
@@ -312,6 +316,28 @@ has_fired(const RaScore *score, int rule)
 /*
  * Consequences
  */
+
+void
+ra_withdraw_unknown(const RaRuleSet *rs, RaScore *score)
+{
+	int			kept = 0;
+
+	score->severity = 0;
+	for (int i = 0; i < score->nfired; i++)
+	{
+		const RaRule *rule = &rs->rules[score->fired[i]];
+
+		if (!ra_rule_accuses(rule) && bms_is_member(score->fired[i], score->unknown))
+		{
+			score->total -= rule->worth;
+			continue;
+		}
+		score->fired[kept++] = score->fired[i];
+		score->severity = Max(score->severity, rule->severity);
+	}
+	score->nfired = kept;
+	ra_score_end(rs, score);
+}
 
 RaDecision
 ra_decision_or(const RaRuleSet *rs, const RaScore *score, RaDecision on_failure)

@@ -48,7 +48,6 @@ PG_FUNCTION_INFO_V1(ra_unusable_rules);
 
 static void start_listening(void);
 static bool load_stream(Loaded *loaded);
-static bool met_lock(const RaRuleSet *rs);
 static List *add_tables(List *relids, const RaFeatureSet *fs);
 static List *add_problem(List *problems, const char *rule, const char *error, int errcode);
 static void table_changed(Oid relid);
@@ -127,7 +126,7 @@ load_stream(Loaded *loaded)
 	rs = ra_ruleset_load(loaded->stream_id, CurrentMemoryContext);
 	if (rs == NULL)
 		return true;
-	if (met_lock(rs))
+	if (ra_ruleset_met_lock(rs))
 	{
 		MemoryContextDelete(rs->fs.cxt);
 		return false;
@@ -149,18 +148,6 @@ load_stream(Loaded *loaded)
 	MemoryContextDelete(rs->fs.cxt);
 	loaded->complete = true;
 	return true;
-}
-
-/* Has a part of the rule set failed to load only because of the caller's lock_timeout? */
-static bool
-met_lock(const RaRuleSet *rs)
-{
-	for (int i = 0; i < rs->nproblems; i++)
-	{
-		if (rs->problems[i].errcode == ERRCODE_LOCK_NOT_AVAILABLE)
-			return true;
-	}
-	return false;
 }
 
 /* Add the tables that a feature set reads to a list */
