@@ -41,6 +41,7 @@
 #include "capture/capture.h"
 #include "capture/commit_order.h"
 #include "features/checkpoint/summary_table.h"
+#include "features/eval/trial.h"
 #include "features/load/owner.h"
 #include "features/overlay/unapplied.h"
 #include "features/spread/shared.h"
@@ -138,6 +139,7 @@ static bool waits(int32 stream_id);
 static void note_refused(RaDatabase *db);
 static bool rules_to_count(int32 stream_id, RaRuleSet **rs);
 static void note_progress(void);
+static bool is_outdated(void);
 static bool is_more(RaDatabase *db);
 static bool may_go_on(RaLane *lane);
 static bool is_its_turn(const RaLane *lane);
@@ -173,6 +175,7 @@ ra_batch_init(void)
 	ra_resume_init(worker_cxt);
 	ra_timers_init(worker_cxt);
 	ra_statistics_init(worker_cxt);
+	ra_outdated_hook = is_outdated;
 	dirty = false;
 	ra_at_stream = 0;
 	last_flush = last_rule_flush = GetCurrentTimestamp();
@@ -688,6 +691,15 @@ ra_batch_rules_counted(void)
 {
 	note_progress();
 	last_rule_flush = 0;
+}
+
+/* See ra_outdated_hook */
+static bool
+is_outdated(void)
+{
+	const RaRuleSet *rs = ra_ruleset_known(ra_at_stream, RA_COMPLETE);
+
+	return rs != NULL && rs->stale;
 }
 
 /* Is there something to do right away? */

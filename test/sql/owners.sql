@@ -80,6 +80,22 @@ INSERT INTO ow_pay VALUES (2, 1, 1, 2000, '2026-01-01 11:00Z');
 SELECT risk_alert.drain();
 SELECT * FROM raised;
 
+-- claim: a match whose operator has a user's negator never runs as the owner of the referenced table
+CREATE TABLE ow_rate (id int PRIMARY KEY);
+INSERT INTO ow_rate VALUES (1);
+GRANT SELECT, TRIGGER ON ow_rate TO ow_heir;
+SET ROLE ow_heir;
+CREATE FUNCTION is_me(int, int) RETURNS bool LANGUAGE plpgsql IMMUTABLE AS $$ BEGIN RETURN current_user = 'ow_heir'; END $$;
+CREATE OPERATOR === (FUNCTION = is_me, LEFTARG = int, RIGHTARG = int);
+CREATE OPERATOR !== (FUNCTION = int4ne, LEFTARG = int, RIGHTARG = int, NEGATOR = ===);
+SELECT risk_alert.create_reference('ow_pay', 'r', 'ow_rate', 'r.id = event.card AND NOT (r.id !== event.card)');
+SELECT risk_alert.create_rule('ow_pay', 'rated', 'r.id = 1', 1);
+RESET ROLE;
+SELECT features -> 'r.id' AS found FROM risk_alert.risk_assess('ow_pay', '{"card": 1}');
+REVOKE SELECT ON ow_rate FROM ow_heir;
+SELECT features -> '_unknown_rules' AS unknown FROM risk_alert.risk_assess('ow_pay', '{"card": 1}');
+SELECT risk_alert.drop_rule('ow_pay', 'rated'), risk_alert.drop_reference('ow_pay', 'r');
+
 -- claim: if catalogs are damaged so that the owner of the table is gone, it is the same
 SET allow_system_table_mods = on;
 UPDATE pg_class SET relowner = 4000000000 WHERE oid = 'ow_pay'::regclass;

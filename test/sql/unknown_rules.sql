@@ -61,6 +61,11 @@ SELECT FROM risk_alert.add_screen('ur_pay', decision_column => 'decision', skipp
 -- claim: a malformed value makes a limit unknown for its own row only, and does not lift one that is exceeded without it
 INSERT INTO ur_pay (card, amount) VALUES (1, '5,000'), (1, '10'), (1, '1000'), (1, '5,000') RETURNING amount, decision, skipped;
 
+-- claim: nor does it earn the negative points of a rule that fires only because the value is left out
+SELECT FROM risk_alert.create_rule('ur_pay', 'stolen', 'card = 7', 90);
+SELECT FROM risk_alert.create_rule('ur_pay', 'modest', 'card = 7 AND COALESCE(spent, 0) < 100', -60);
+INSERT INTO ur_pay (card, amount) VALUES (7, '5,000'), (7, '5') RETURNING amount, decision, skipped;
+
 -- claim: a timeout in one rule does not lift another's limit
 CREATE FUNCTION ur_hangs(card int) RETURNS bool LANGUAGE plpgsql STABLE AS $$
 BEGIN
@@ -109,6 +114,12 @@ SELECT count(pg_terminate_backend(pid, 60000)) >= 0 FROM pg_stat_activity
 INSERT INTO ur_pay (card, amount) SELECT 9, '1' FROM generate_series(1, 4);
 SELECT risk_alert.drain();
 SELECT errors, suspended_at FROM risk_alert.stat_rules WHERE stream = 'ur_pay' AND rule = 'slow';
+
+-- claim: a rule that takes long for any value is suspended, also if its function is strict
+CREATE OR REPLACE FUNCTION ur_slow(card int) RETURNS bool LANGUAGE plpgsql STABLE STRICT AS 'BEGIN LOOP END LOOP; END';
+INSERT INTO ur_pay (card, amount) SELECT 9, '1' FROM generate_series(1, 4);
+SELECT risk_alert.drain();
+SELECT suspended_for FROM risk_alert.stat_rules WHERE stream = 'ur_pay' AND rule = 'slow';
 ALTER SYSTEM RESET risk_alert.rule_error_limit;
 SELECT pg_reload_conf();
 

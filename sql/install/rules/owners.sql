@@ -68,7 +68,9 @@ BEGIN
          ORDER BY t.stream_id
     LOOP
         PERFORM risk_alert_internal._begin_approved(s.name, caller);
-        broken := ARRAY(SELECT p.kind || ' ' || p.name FROM risk_alert_internal._load_problems(s.stream_id) p);
+        -- what is broken already is no obstacle, unless the new owner needs a privilege for it
+        broken := ARRAY(SELECT p.kind || ' ' || p.name FROM risk_alert_internal._load_problems(s.stream_id) p
+                         WHERE p.code <> '42501');
         UPDATE risk_alert.rule SET owner = new_role WHERE stream_id = s.stream_id AND owner::oid = ANY (old_roles);
         UPDATE risk_alert.rule SET former_owner = new_role
          WHERE stream_id = s.stream_id AND former_owner::oid = ANY (old_roles);
@@ -84,7 +86,7 @@ BEGIN
                                  new_role::regrole),
                 DETAIL = problem.message,
                 HINT = CASE WHEN problem.hint LIKE 'GRANT %' THEN problem.hint
-                            ELSE 'Reassign to a role that is no superuser and may call its functions.' END;
+                            ELSE 'Reassign to a role that is no superuser, and may use its functions and their schemas.' END;
         END IF;
         PERFORM risk_alert_internal._end_change(s.stream_id);
     END LOOP;

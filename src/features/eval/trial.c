@@ -37,6 +37,8 @@
 void		(*ra_failure_hook) (const RaFeatureSet *fs, RaExpression *expr,
 								const RaFailure *failure) = NULL;
 
+bool		(*ra_outdated_hook) (void) = NULL;
+
 /* Nest level of the innermost open trial, or 0 */
 static int	trial_level = 0;
 
@@ -133,6 +135,7 @@ ra_trial_failed(RaFailure *failure, MemoryContext cxt)
 
 	if (ra_evaluation_disturbed(geterrcode()) ||
 		(ra_budget_in_worker() && is_blocked(ra_culprit)) ||
+		(geterrcode() == ERRCODE_INSUFFICIENT_PRIVILEGE && ra_outdated_hook && ra_outdated_hook()) ||
 		(!IsInParallelMode() && trial_level != GetCurrentTransactionNestLevel()))
 		PG_RE_THROW();
 

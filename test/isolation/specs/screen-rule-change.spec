@@ -21,7 +21,8 @@ teardown
 session migration
 step begin		{ BEGIN; }
 step rule		{ BEGIN; DO $$ BEGIN PERFORM risk_alert.alter_rule('rc_pay', 'limit', points => 90); END $$; }
-step feature	{ BEGIN; DO $$ BEGIN PERFORM risk_alert.create_feature('rc_pay', 'ids', 'card', 'max(id)', '1 day'); END $$; }
+step feature	{ BEGIN; DO $$ BEGIN PERFORM risk_alert.create_feature('rc_pay', 'ids', 'card', 'max(id)', '1 day'), risk_alert.create_rule('rc_pay', 'ids', 'ids < 0', 1); END $$; }
+step shadow		{ BEGIN; DO $$ BEGIN PERFORM risk_alert.create_feature('rc_pay', 'ids', 'card', 'max(id)', '1 day'), risk_alert.create_rule('rc_pay', 'ids', 'ids < 0', 1, status => 'shadow'); END $$; }
 step early		{ INSERT INTO rc_pay (at) VALUES ('2026-01-01 10:00') RETURNING decision; }
 step commit		{ COMMIT; }
 
@@ -44,6 +45,9 @@ permutation rule early later commit
 # A row that was recorded for other features cannot be counted, so on_failure applies to its card.
 permutation feature early later other commit
 permutation begin early alter later other commit
+
+# The feature of a shadow rule makes no difference.
+permutation shadow early later other commit
 
 # That does not matter for an entity that no rule reads.
 permutation unused begin early alter_unused other commit
