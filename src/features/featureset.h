@@ -120,7 +120,8 @@ typedef struct RaEntity
 	bool		read_own;		/* some feature reads the event's own window */
 	bool		has_index;		/* a btree index starts with the columns, then the time */
 	bool		shared;			/* events read windows that have rows of other nodes */
-	bool		unscreened;		/* kept apart from what screens read (rules/load/screened.c) */
+	bool		apart;			/* kept apart from what screens read (rules/load/screened.c) ... */
+	bool		unscreened;		/* ... which has another entity with the same columns */
 	uint32		references;		/* bitmap of the references that its windows depend on */
 	char	   *label;			/* 'card_id' or 'device, country' */
 

@@ -693,7 +693,8 @@ find_entity(RaLoader *loader, int n, const AttrNumber *entity, RaCounts counts, 
 	bool		shared = ra_entity_is_shared(&rs->fs, n, entity, lookup);
 
 	/* nodes must agree on shared windows, whichever of them have a screen */
-	bool		unscreened = !screened && (loader->separate || (shared && loader->uses == NULL));
+	bool		apart = !screened && (loader->separate || (shared && loader->uses == NULL));
+	RaEntity   *twin = NULL;
 	RaEntity   *e;
 	StringInfoData label;
 	MemoryContext old;
@@ -704,8 +705,7 @@ find_entity(RaLoader *loader, int n, const AttrNumber *entity, RaCounts counts, 
 
 		e = &rs->fs.entities[i];
 		if (e->columns.n != n || e->counts != counts || e->spec.earliest != earliest ||
-			e->delay != delay || !ra_entity_has_windows(e) || e->shared != shared ||
-			e->unscreened != unscreened)
+			e->delay != delay || !ra_entity_has_windows(e) || e->shared != shared)
 			continue;
 		for (int j = 0; j < n; j++)
 		{
@@ -719,7 +719,9 @@ find_entity(RaLoader *loader, int n, const AttrNumber *entity, RaCounts counts, 
 				}
 			}
 		}
-		if (matched == n)
+		if (matched == n && e->apart != apart)
+			twin = e;
+		else if (matched == n)
 		{
 			memcpy(lookup, reordered, n * sizeof(AttrNumber));
 			return i;
@@ -733,7 +735,11 @@ find_entity(RaLoader *loader, int n, const AttrNumber *entity, RaCounts counts, 
 	e->counts = counts;
 	e->delay = delay;
 	e->shared = shared;
-	e->unscreened = unscreened;
+	e->apart = apart;
+
+	/* only twins need different names, so adding a screen leaves other windows valid */
+	if (twin != NULL)
+		(apart ? e : twin)->unscreened = true;
 	e->spec.earliest = earliest;
 	e->measures = palloc0(RA_MAX_MEASURES * sizeof(RaMeasure));
 	initStringInfo(&label);

@@ -8,7 +8,7 @@
  * payment down nor make it fail.
  *
  * The screen reads the windows that the worker maintains, so both must lay them out alike.  The
- * complete rule set therefore keeps the other features in windows of their own (RaEntity.unscreened).
+ * complete rule set therefore keeps the other features in windows of their own (RaEntity.apart).
  * As a result, adding such a feature does not invalidate the windows that payments read either.
  *
  * Uses are found by the names in the stored texts, because parsing a text would lock the tables

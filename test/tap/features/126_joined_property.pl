@@ -74,7 +74,8 @@ SELECT risk_alert.create_feature('$_', 'distance', entity => 'card', within => '
 	aggregate => 'sum(abs(amount - event.amount))', include_current => false);
 SELECT risk_alert.create_feature('$_', 'last_usd', entity => 'card', within => '1 hour', last => 2,
 	aggregate => 'sum(amount * fx.usd)', filter => 'currency = event.currency');
-SELECT risk_alert.create_rule('$_', 'always', 'num_nulls(acct.holder, bin.brand, net.country, fx.usd) >= 0', points => 1);
+SELECT risk_alert.create_rule('$_', 'always', 'num_nulls(acct.holder, bin.brand, net.country, fx.usd, usd_sum, abroad,
+	holder_sum, failures, countries, distance, last_usd) >= 0', points => 1);
 }) foreach @streams;
 sql(q{SELECT risk_alert.add_screen('screened')});
 

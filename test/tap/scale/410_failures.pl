@@ -131,9 +131,10 @@ drain($node_a);
 like(run($node_a, q{SELECT (risk_alert.risk_assess(p)).features ->> '_missing_nodes' FROM payments p LIMIT 1}),
 	qr/node_b/, 'risk_assess marks its features');
 like(errors($node_a, q{SELECT risk_alert.backtest('payments')}), qr/08001.*node_b/, 'a backtest fails');
+my $busy = q{SELECT FROM risk_alert.create_rule('payments', 'busy', 'merchant_count > 100000', points => 70);};
 my $screened = sub {
 	my ($on_failure) = @_;
-	return qq{BEGIN; SELECT FROM risk_alert.add_screen('payments', on_deny => 'error', on_failure => '$on_failure',
+	return qq{BEGIN; $busy SELECT FROM risk_alert.add_screen('payments', on_deny => 'error', on_failure => '$on_failure',
 		skipped_column => 'skipped'); } . insert_payments($next, $next) =~ s/;$/ RETURNING skipped;/r;
 };
 is(run($node_a, $screened->('open')), '(nodes)', 'on_failure open stores the row, and marks it');
@@ -160,9 +161,9 @@ run($node_a, "DELETE FROM payments WHERE $marked AND n % 2 = 0");
 drain($node_a);
 set_timeout($node_a, '100s');
 my $payment = insert_payments($next, $next) =~ s/;$/ RETURNING skipped;/r;
-like(answer($payer, qq{BEGIN; SET LOCAL client_min_messages = error;
+like(answer($payer, qq{BEGIN; SET LOCAL client_min_messages = error; $busy
 	SELECT FROM risk_alert.add_screen('payments', on_deny => 'error', skipped_column => 'skipped', timeout => '2s');
-	SAVEPOINT s; } . "$payment ROLLBACK TO s;" x 3 . 'ROLLBACK'), qr/\(all\).*\(nodes\)/s,
+	SAVEPOINT s; } . "$payment ROLLBACK TO s;" x 3 . 'ROLLBACK'), qr/^busy\n.*\(nodes\)/ms,
 	'after a screen has timed out, its session skips the node');
 $payer->quit;
 kill 'CONT', @frozen;
