@@ -77,3 +77,37 @@ SELECT risk_alert.unwatch('fn_pay'), risk_alert.unwatch('fn_login');
 DROP TABLE fn_pay, fn_login, fn_rate;
 DROP TYPE fn_state;
 DROP FUNCTION fn_restored;
+
+-- reasons and entities with expressions, and referenced columns whose names need quotes
+CREATE TABLE fn_account (id int PRIMARY KEY, country text, "Limit" int);
+INSERT INTO fn_account VALUES (1, 'DE', 100);
+CREATE TABLE fn_order (id int PRIMARY KEY, account int, amount int, "fee (in %)" int, "it's" int, payload jsonb,
+                       at timestamptz DEFAULT '2026-01-01Z');
+DO $$ BEGIN
+    PERFORM risk_alert.watch('fn_order', 'at');
+    PERFORM risk_alert.create_reference('fn_order', 'a', 'fn_account', 'a.id = event.account');
+    PERFORM risk_alert.create_rule('fn_order', 'over', 'amount > a."Limit"', entity => $r$payload ->> 'card', account$r$,
+        reason => $r${payload ->> 'card'} at {payload ->> 'a"}'}, {payload #>> '{b,"c d"}'}{payload ->> '"'} in {a.country}: $r$
+                  || $r${fee (in %)} {it's} isn't {amount} {it's}$r$);
+END $$;
+INSERT INTO fn_order VALUES (1, 1, 500, 2, 3, '{"card": "c1"}');
+SELECT risk_alert.drain();
+SELECT alert_id, rule_set_version AS old FROM risk_alert.alerts WHERE stream = 'fn_order' \gset
+ALTER TABLE fn_order RENAME payload TO doc;
+ALTER TABLE fn_order RENAME amount TO total;
+ALTER TABLE fn_account RENAME "Limit" TO "Daily Limit";
+SELECT * FROM risk_alert.recheck(:alert_id);
+SELECT condition, holds, "values", error FROM risk_alert.explain_alert(:alert_id);
+SELECT column_name FROM risk_alert.alert_row(:alert_id) WHERE used;
+SELECT count(*) FROM risk_alert.backtest_events('fn_order', version => :old) WHERE score = 50;
+ALTER TABLE fn_account RENAME country TO nation;
+SELECT risk_alert.drop_rule('fn_order', 'over');
+SELECT risk_alert.restore_rule_set('fn_order', :old) > :old AS restored;
+SELECT entity_sql, reason FROM risk_alert.rules WHERE stream = 'fn_order';
+
+-- a referenced value that has really changed is still reported
+UPDATE fn_account SET "Daily Limit" = 200;
+SELECT * FROM risk_alert.recheck(:alert_id);
+
+SELECT risk_alert.unwatch('fn_order');
+DROP TABLE fn_order, fn_account;

@@ -168,7 +168,7 @@ BEGIN
     EXECUTE query INTO texts USING key_values;
     PERFORM pg_catalog.set_config('search_path', 'pg_catalog, pg_temp', true);
 
-    definition := (risk_alert_internal._alert_context(wanted)).definition;
+    definition := (risk_alert_internal._translate_alert(wanted, '{}')).definition;
     SELECT string_agg(e #>> '{}', ' ') INTO expressions
       FROM unnest('{"$.rules[*] ? (@.status == \"active\").condition", "$.rules[*].former_condition", $.models[*].inputs[*],
                     $.features[*].lookup[*], $.features[*].lookup_sql, $.references[*].match,

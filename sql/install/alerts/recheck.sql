@@ -246,6 +246,10 @@ BEGIN
            AND (n.name <> '_missing_nodes' OR d.name IS NOT NULL)
            -- a screen computes only what active rules read, and the worker may not have added the rest
            AND (a.features ? n.name OR NOT screened)
+           -- an earlier version is loaded without its reasons, and so without the referenced columns that only they read
+           AND (shown_again.features ? n.name OR d.name IS NOT NULL
+                OR NOT EXISTS (SELECT FROM pg_catalog.jsonb_array_elements(definition -> 'references') r
+                                WHERE pg_catalog.starts_with(n.name, (r ->> 'name') || '.')))
          ORDER BY n.name
     LOOP
         features_differ := true;

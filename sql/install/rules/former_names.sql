@@ -103,7 +103,8 @@ COMMENT ON FUNCTION risk_alert_internal._column_map(risk_alert.stream, jsonb, ti
     'internal: the present text for each way in which an expression names a renamed column';
 REVOKE ALL ON FUNCTION risk_alert_internal._column_map(risk_alert.stream, jsonb, timestamptz, text[], bool) FROM PUBLIC;
 
--- A reason has names in braces, which are quoted only if they have to be
+-- Reads a reason as src/rules/parse/reason.c writes it.  {(...)} is an expression, whose strings may contain braces.
+-- Anything else in braces is a name, which is quoted only if it has to be.
 CREATE FUNCTION risk_alert_internal._translate_reason(reason text, columns jsonb, labels jsonb) RETURNS text
     LANGUAGE sql STABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -111,10 +112,11 @@ AS $$
     SELECT COALESCE(string_agg(
                COALESCE('{' || COALESCE(columns ->> p.piece[2], columns ->> quote_ident(p.piece[2]),
                                         columns ->> ('event.' || quote_ident(substring(p.piece[2] FROM '^event[.](.*)'))),
-                                        CASE WHEN p.piece[2] ~ '[(]|::'
+                                        CASE WHEN p.piece[2] LIKE '(%)'
                                              THEN risk_alert_internal._translate_expression(p.piece[2], columns, labels) END)
                         || '}', p.piece[1]), '' ORDER BY p.n), '')
-      FROM regexp_matches(reason, '([{][{]|[{]((?:"[^"]*"|''[^'']*''|[^{}"])+)[}]|[^{]+|[{])', 'g') WITH ORDINALITY p (piece, n)
+      FROM regexp_matches(reason, '([{][{]|[^{]+|[{]|[{]([(](?:''[^'']*''|"[^"]*"|[^{}''"])*[)]'
+                                  '|[^{}"]+|(?![(])(?:"[^"]*"|[^{}"])+)[}])', 'g') WITH ORDINALITY p (piece, n)
 $$;
 COMMENT ON FUNCTION risk_alert_internal._translate_reason(text, jsonb, jsonb) IS
     'internal: replaces the names of columns in a reason';
@@ -217,8 +219,8 @@ COMMENT ON FUNCTION risk_alert_internal._translate_feature(jsonb, risk_alert.str
 REVOKE ALL ON FUNCTION risk_alert_internal._translate_feature(jsonb, risk_alert.stream, jsonb, timestamptz, text[], jsonb)
     FROM PUBLIC;
 
--- An alert shows the columns of references among its features.  The type of a value is that of the present feature or
--- column.
+-- An alert shows the columns of references among its features, as reference.column without quotes.  The type of a value
+-- is that of the present feature or column.
 CREATE FUNCTION risk_alert_internal._translate_alert(wanted bigint, shown jsonb, OUT definition jsonb, OUT features jsonb)
     LANGUAGE sql STABLE PARALLEL SAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -232,13 +234,14 @@ AS $$
                                  UNION ALL
                                  SELECT c.atttypid::regtype::text
                                    FROM risk_alert.reference r JOIN pg_attribute c ON c.attrelid = r.relation
-                                  WHERE r.stream_id = s.stream_id AND format('%I.%I', r.name, c.attname) = n.name
+                                  WHERE r.stream_id = s.stream_id AND r.name || '.' || c.attname = n.name
                                  LIMIT 1) t (type) ON true)
       FROM risk_alert.alert a
       LEFT JOIN risk_alert.stream s USING (stream_id)
       LEFT JOIN risk_alert.rule_set v ON (v.stream_id, v.version) = (a.stream_id, a.rule_set_version)
-     CROSS JOIN LATERAL (SELECT risk_alert_internal._column_map(s, v.definition -> 'references', a.raised_at,
-                                                                ARRAY(SELECT jsonb_object_keys(shown)), false),
+     CROSS JOIN LATERAL (SELECT (SELECT jsonb_object_agg(c.reference || '.' || c.former_name, c.reference || '.' || c.latest_name)
+                                   FROM risk_alert_internal._renamed_columns(s, v.definition -> 'references', a.raised_at) c
+                                  WHERE c.reference IS NOT NULL),
                                 risk_alert_internal._renamed_members(a.raised_at) OFFSET 0) m (columns, labels)
      WHERE a.alert_id = wanted
 $$;
