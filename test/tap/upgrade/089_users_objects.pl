@@ -95,14 +95,46 @@ like(($node->psql('from_0_2', 'SET ROLE clerk; TABLE tested'))[2], qr/permission
 is($node->safe_psql('from_0_2', q{SET client_min_messages = warning; DROP EXTENSION risk_alert CASCADE; SELECT count(*) FROM pg_proc WHERE proname ~ '_0_2$'}),
 	0, 'wrappers are dropped with the extension');
 
+# Functions with a body in a string: those named warn_* get a warning, and the others still work
 $node->safe_psql('postgres', 'CREATE DATABASE unusual');
 create_released($node, '0.2', 'unusual');
-$node->safe_psql('unusual', q{
-CREATE VIEW shape AS SELECT * FROM risk_alert.alerts;
-CREATE FUNCTION latest() RETURNS SETOF shape LANGUAGE plpgsql AS 'BEGIN RETURN QUERY SELECT * FROM risk_alert.alerts; END'});
-like(($node->psql('unusual', 'ALTER EXTENSION risk_alert UPDATE'))[2],
-	qr/WARNING:  function public\.latest\(\) may no longer match its result type\nDETAIL:  risk_alert\.alerts has new columns/,
-	'the update names a function that it cannot adjust');
+$node->safe_psql('unusual', <<'SQL');
+CREATE TABLE kept AS SELECT * FROM risk_alert.rules;
+CREATE TABLE tested AS SELECT * FROM risk_alert.backtest('pay') WITH NO DATA;
+CREATE TABLE alerts (id int);
+CREATE FUNCTION warn_query() RETURNS SETOF kept LANGUAGE plpgsql AS 'BEGIN RETURN QUERY SELECT * FROM risk_alert.rules; END';
+CREATE PROCEDURE warn_insert() LANGUAGE sql AS 'INSERT INTO kept SELECT * FROM "risk_alert"."rules"';
+CREATE FUNCTION warn_table() RETURNS void LANGUAGE sql AS 'INSERT INTO kept TABLE risk_alert.rules';
+CREATE FUNCTION warn_execute() RETURNS void LANGUAGE plpgsql AS $$BEGIN EXECUTE 'INSERT INTO kept SELECT * FROM risk_alert.rules'; END$$;
+CREATE FUNCTION warn_call() RETURNS SETOF tested LANGUAGE sql AS $$SELECT (risk_alert.backtest('pay')).*$$;
+CREATE FUNCTION warn_join() RETURNS SETOF kept LANGUAGE sql AS 'SELECT r.* FROM alerts, risk_alert.rules r';
+CREATE FUNCTION warn_distinct() RETURNS SETOF kept LANGUAGE sql AS 'SELECT DISTINCT ON (rule) * FROM risk_alert.rules';
+CREATE FUNCTION warn_path() RETURNS SETOF kept LANGUAGE sql SET search_path = risk_alert AS 'select * from rules';
+CREATE FUNCTION warn_session_path() RETURNS SETOF kept LANGUAGE plpgsql AS 'BEGIN RETURN QUERY SELECT * FROM rules; END';
+CREATE FUNCTION warn_result() RETURNS SETOF risk_alert.rules LANGUAGE sql AS 'SELECT * FROM kept';
+SELECT format('CREATE FUNCTION warn_listed() RETURNS SETOF risk_alert.rules LANGUAGE sql AS %L',
+              'SELECT ' || string_agg(quote_ident(attname), ', ' ORDER BY attnum) || ' FROM risk_alert.rules')
+  FROM pg_attribute WHERE attrelid = 'kept'::regclass AND attnum > 0 \gexec
+CREATE FUNCTION warn_half_adjusted() RETURNS SETOF kept LANGUAGE sql
+    AS 'SELECT * FROM risk_alert.rules UNION ALL (SELECT * FROM risk_alert.rules)';
+CREATE FUNCTION fine_adjusted() RETURNS SETOF kept LANGUAGE sql AS 'SELECT r.* FROM risk_alert.rules r JOIN kept k ON true';
+CREATE FUNCTION fine_result() RETURNS SETOF risk_alert.rules LANGUAGE sql AS 'SELECT * FROM risk_alert.rules';
+CREATE FUNCTION fine_next() RETURNS SETOF risk_alert.alerts LANGUAGE sql AS 'SELECT * FROM risk_alert.next_alert() WHERE false';
+CREATE FUNCTION fine_count() RETURNS bigint LANGUAGE sql
+    AS 'SELECT count(*) * 2 + count(r.*) /* not SELECT *, but */ FROM risk_alert.rules r -- SELECT * FROM';
+CREATE FUNCTION fine_exists() RETURNS bool LANGUAGE sql AS 'SELECT EXISTS (SELECT * FROM risk_alert.rules)';
+CREATE FUNCTION fine_own_table() RETURNS SETOF alerts LANGUAGE sql AS 'SELECT a.* FROM alerts a';
+CREATE FUNCTION fine_other_star() RETURNS SETOF kept LANGUAGE sql AS 'SELECT * FROM kept WHERE rule IN (SELECT rule FROM risk_alert.rules)';
+CREATE FUNCTION fine_record() RETURNS void LANGUAGE plpgsql
+    AS 'DECLARE r record; BEGIN SELECT * INTO r FROM risk_alert.rules; FOR r IN SELECT * FROM risk_alert.rules LOOP END LOOP; END';
+SQL
+my $warnings = ($node->psql('unusual', 'ALTER EXTENSION risk_alert UPDATE'))[2];
+is(join("\n", sort $warnings =~ /WARNING:  function public\.(\w+)\(\) may no longer work/g),
+	$node->safe_psql('unusual', q{SELECT proname FROM pg_proc WHERE proname ~ '^warn_' ORDER BY 1}),
+	'the update names the functions that it cannot adjust, and no others');
+like($warnings, qr/warn_call.*\nDETAIL:  There are new columns at the end of risk_alert\.backtest\./, '  and what has grown');
+is(($node->psql('unusual', q{SELECT format('SELECT %s()', proname) FROM pg_proc WHERE proname ~ '^fine_' \gexec}))[2],
+	'', '  the others work');
 
 $node->stop;
 done_testing();
