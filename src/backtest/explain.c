@@ -20,6 +20,7 @@
 #include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
 #include "utils/builtins.h"
+#include "utils/datum.h"
 #include "utils/float.h"
 #include "utils/fmgroids.h"
 #include "utils/jsonb.h"
@@ -109,6 +110,8 @@ static Part *examine(const Explanation *explanation, Node *expr, const Part *who
 static void evaluate(void *arg);
 static bool uses_features(Node *node, void *context);
 static bool add_values(Node *node, Part *part);
+static bool is_json_field(const Node *node);
+static bool extracts_json(Oid function);
 static Truth combine(const Part *whole, const int *count);
 static bool changes_outcome(const Part *part, Truth would_be);
 static bool decides(const Part *part);
@@ -442,11 +445,16 @@ uses_features(Node *node, void *context)
 		(IsA(node, Param) || expression_tree_walker(node, uses_features, context));
 }
 
-/* Tree walker: add the values of the columns and features used by the part to part->json */
+/*
+ * Tree walker: add the values of the columns and features used by the part to part->json.  A field
+ * of a JSON column is shown instead of the whole document.
+ */
 static bool
 add_values(Node *node, Part *part)
 {
-	RaFeatureSet *fs = &part->explanation->rs->fs;
+	RaRuleSet  *rs = part->explanation->rs;
+	const RaNames *names = &part->explanation->names;
+	RaFeatureSet *fs = &rs->fs;
 	const TupleTableSlot *slot = fs->row;
 	const char *name = NULL;
 	int			i = -1;
@@ -462,6 +470,13 @@ add_values(Node *node, Part *part)
 		i = ((Var *) node)->varattno - 1;
 		name = get_attname(fs->relid, ((Var *) node)->varattno, false);
 	}
+	else if (is_json_field(node))
+	{
+		name = ra_expr_print(names, node, RA_EXPR_CONDITION);
+		value = ra_condition_value(rs, ra_condition_compile(rs, names, node), &isnull);
+		if (!isnull)
+			value = datumCopy(value, false, -1);
+	}
 	else if (ra_is_reference_param(node))
 	{
 		name = ra_reference_column_name(fs->references, ((Param *) node)->paramid);
@@ -470,16 +485,18 @@ add_values(Node *node, Part *part)
 	else if (IsA(node, Param))
 	{
 		slot = fs->values;
-		name = part->explanation->names.features[((Param *) node)->paramid - 1].name;
+		name = names->features[((Param *) node)->paramid - 1].name;
 		i = ra_value_index(fs, name);
+		if (i < 0)
+			return false;
 	}
+	else
+		return expression_tree_walker(node, add_values, (void *) part);
 	if (i >= 0)
 	{
 		value = slot->tts_values[i];
 		isnull = slot->tts_isnull[i];
 	}
-	else if (!ra_is_reference_param(node))
-		return expression_tree_walker(node, add_values, (void *) part);
 
 	ra_json_string(&part->json, WJB_KEY, name);
 	getTypeOutputInfo(exprType(node), &output, &varlena);
@@ -487,6 +504,56 @@ add_values(Node *node, Part *part)
 		ra_json_null(&part->json);
 	else
 		ra_json_value(&part->json, value, getBaseType(exprType(node)), output, VALUE_MAX);
+	return false;
+}
+
+/* Is this a path of constant keys into a JSON column, written with operators or subscripts? */
+static bool
+is_json_field(const Node *node)
+{
+	const Node *document;
+	const List *keys;
+	ListCell   *lc;
+
+	check_stack_depth();
+	if (IsA(node, SubscriptingRef) && ((SubscriptingRef *) node)->refcontainertype == JSONBOID)
+	{
+		document = (Node *) ((SubscriptingRef *) node)->refexpr;
+		keys = ((SubscriptingRef *) node)->refupperindexpr;
+	}
+	else if (IsA(node, OpExpr) && extracts_json(get_opcode(((OpExpr *) node)->opno)))
+	{
+		document = linitial(((OpExpr *) node)->args);
+		keys = list_make1(lsecond(((OpExpr *) node)->args));
+	}
+	else
+		return false;
+	foreach(lc, keys)
+	{
+		if (!IsA(lfirst(lc), Const))
+			return false;
+	}
+	if (IsA(document, RelabelType))
+		document = (Node *) ((RelabelType *) document)->arg;
+	return IsA(document, Var) || is_json_field(document);
+}
+
+/* Is this the function of one of the operators ->, ->>, #> and #>> for json or jsonb? */
+static bool
+extracts_json(Oid function)
+{
+	static const Oid functions[] = {
+		F_JSON_ARRAY_ELEMENT, F_JSON_ARRAY_ELEMENT_TEXT, F_JSON_EXTRACT_PATH,
+		F_JSON_EXTRACT_PATH_TEXT, F_JSON_OBJECT_FIELD, F_JSON_OBJECT_FIELD_TEXT,
+		F_JSONB_ARRAY_ELEMENT, F_JSONB_ARRAY_ELEMENT_TEXT, F_JSONB_EXTRACT_PATH,
+		F_JSONB_EXTRACT_PATH_TEXT, F_JSONB_OBJECT_FIELD, F_JSONB_OBJECT_FIELD_TEXT
+	};
+
+	for (int i = 0; i < lengthof(functions); i++)
+	{
+		if (functions[i] == function)
+			return true;
+	}
 	return false;
 }
 

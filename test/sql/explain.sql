@@ -44,3 +44,14 @@ SELECT part, holds, decides, nearest, error FROM risk_alert.explain_event('ex_pa
 
 SELECT risk_alert.unwatch('ex_pay');
 DROP TABLE ex_pay;
+
+-- claim: of a JSON column, only the fields that a part extracts are shown
+CREATE TABLE ex_doc (id int PRIMARY KEY, name text, doc jsonb, raw json, at timestamptz DEFAULT '2026-01-01Z');
+INSERT INTO ex_doc VALUES (1, 'card', '{"card": "c1", "sum": 5, "shop": {"id": 7, "pin": 1}, "pan": "secret"}', '[1, 2]');
+SELECT risk_alert.watch('ex_doc', 'at');
+SELECT risk_alert.create_rule('ex_doc', 'fields', $$(doc ->> 'sum')::int > id AND doc -> 'shop' ->> 'id' = doc #>> '{shop,no}'
+                                                    AND doc['card'] = '"c1"' AND raw ->> 0 = name$$);
+SELECT risk_alert.create_rule('ex_doc', 'whole', $$doc -> 'shop' ->> name IS NULL$$);
+SELECT rule, part, holds, "values" FROM risk_alert.explain_event('ex_doc', '1') WHERE part <> '' OR rule = 'whole';
+SELECT risk_alert.unwatch('ex_doc');
+DROP TABLE ex_doc;
