@@ -137,7 +137,37 @@ SELECT note, status, version = s.latest AS latest
   FROM risk_alert.proposals, (SELECT max(version) AS latest FROM risk_alert.rule_set_history WHERE stream = 'ap_pay') s
  ORDER BY proposal_id DESC LIMIT 1;
 
+-- claim: the proposal of a dropped role has a conflict, and the error's hint proposes it again
 RESET SESSION AUTHORIZATION;
+CREATE ROLE ra_ap_gone IN ROLE risk_alert_analyst;
+CREATE TABLE ap_left (id int PRIMARY KEY, shop text, at timestamptz NOT NULL DEFAULT now());
+GRANT SELECT ON ap_left TO PUBLIC;
+SELECT risk_alert.watch('ap_left', event_time => 'at');
+SET SESSION AUTHORIZATION ra_ap_gone;
+SELECT risk_alert.propose_changes('ap_left', $$SELECT risk_alert.create_rule('ap_left', 'shop', 'shop = ''a''')$$) AS orphan \gset
+RESET SESSION AUTHORIZATION;
+DROP ROLE ra_ap_gone;
+SET SESSION AUTHORIZATION ra_ap_ann;
+SELECT conflict FROM risk_alert.proposals WHERE proposal_id = :orphan;
+DO $$
+DECLARE
+    id bigint := (SELECT proposal_id FROM risk_alert.proposals WHERE stream = 'ap_left');
+    hint text;
+BEGIN
+    PERFORM risk_alert.approve_changes(id);
+EXCEPTION WHEN object_not_in_prerequisite_state THEN
+    GET STACKED DIAGNOSTICS hint = PG_EXCEPTION_HINT;
+    RAISE WARNING '%', replace(SQLERRM, id::text, 'N');
+    EXECUTE hint;
+    PERFORM risk_alert.reject_changes(id);
+END $$;
+SET SESSION AUTHORIZATION ra_ap_bob;
+SELECT risk_alert.approve_changes(proposal_id) FROM risk_alert.proposals WHERE stream = 'ap_left' AND status = 'open';
+SELECT rule, condition, owner FROM risk_alert.rules WHERE stream = 'ap_left';
+RESET SESSION AUTHORIZATION;
+SELECT risk_alert.unwatch('ap_left');
+DROP TABLE ap_left;
+
 REVOKE CREATE ON SCHEMA public FROM ra_ap_ann;
 RESET risk_alert.require_approval;
 DELETE FROM risk_alert.proposal;

@@ -34,6 +34,7 @@ BEGIN
                                       pg_get_userbyid(p.proposed_by)) m;
     conflict := NULLIF(concat_ws(
         ', ', conflict, risk_alert_internal._renamed_since(p),
+        CASE WHEN NOT EXISTS (SELECT FROM pg_roles u WHERE u.oid = p.proposed_by::oid) THEN 'the proposer, who was dropped' END,
         CASE WHEN (definition ->> 'review_at')::int > (definition ->> 'deny_at')::int THEN 'the thresholds' END,
         CASE WHEN definition ? 'label_delay' AND NOT definition ? 'label' THEN 'setting "label"' END,
         CASE WHEN p.screens -> 'before' <> risk_alert_internal._screen_list(s) THEN 'the screen' END), '');
@@ -219,6 +220,25 @@ COMMENT ON FUNCTION risk_alert_internal._check_open(bigint, risk_alert.proposal)
     'internal: refuses a proposal that was not found, or is decided';
 REVOKE ALL ON FUNCTION risk_alert_internal._check_open(bigint, risk_alert.proposal) FROM PUBLIC;
 
+-- A proposal is applied with its proposer's privileges, and no other role may stand in.
+CREATE FUNCTION risk_alert_internal._check_proposer(p risk_alert.proposal) RETURNS void
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    IF NOT EXISTS (SELECT FROM pg_roles u WHERE u.oid = p.proposed_by::oid) THEN
+        RAISE object_not_in_prerequisite_state USING
+            MESSAGE = format('the role that made proposal %s was dropped', p.proposal_id),
+            DETAIL = 'Reject the proposal. You can propose its statements again, but read them first: they will run with '
+                     'your privileges.',
+            HINT = format('SELECT risk_alert.propose_changes(%L, %L, %L)', p.stream, p.change, p.note);
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_proposer(risk_alert.proposal) IS
+    'internal: refuses a proposal whose proposer no longer exists';
+REVOKE ALL ON FUNCTION risk_alert_internal._check_proposer(risk_alert.proposal) FROM PUBLIC;
+
 CREATE FUNCTION risk_alert_internal._proposed_rule_set(id bigint, OUT stream text, OUT definition jsonb)
     LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -229,6 +249,7 @@ DECLARE
 BEGIN
     SELECT * INTO p FROM risk_alert.proposal t WHERE t.proposal_id = id;
     PERFORM risk_alert_internal._check_open(id, p);
+    PERFORM risk_alert_internal._check_proposer(p);
     SELECT p.stream, m.definition, m.conflict INTO stream, definition, conflict FROM risk_alert_internal._merge_proposal(p) m;
     IF conflict IS NOT NULL THEN
         RAISE object_not_in_prerequisite_state USING
@@ -257,6 +278,7 @@ DECLARE
 BEGIN
     SELECT * INTO p FROM risk_alert.proposal t WHERE t.proposal_id = id FOR UPDATE;
     PERFORM risk_alert_internal._check_open(id, p);
+    PERFORM risk_alert_internal._check_proposer(p);
     proposer := p.proposed_by::oid;
     IF caller = proposer OR session_user = p.proposed_login THEN
         RAISE insufficient_privilege USING
