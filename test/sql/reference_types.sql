@@ -55,3 +55,23 @@ SELECT score FROM risk_alert.risk_assess('rt_pay', '{"customer": 1, "at": "2026-
 
 SELECT risk_alert.unwatch('rt_pay'), risk_alert.unwatch('rt_login');
 DROP TABLE rt_pay, rt_login, rt_customer;
+
+-- a rule that was broken before does not stop a change, and does not hide one that the change breaks
+CREATE ROLE ra_rt_author IN ROLE risk_alert_admin;
+CREATE TABLE rt_limit (id int PRIMARY KEY, most int);
+CREATE TABLE rt_order (id int PRIMARY KEY, amount int, at timestamptz);
+GRANT SELECT ON rt_order TO ra_rt_author;
+CREATE FUNCTION rt_odd(n int) RETURNS bool LANGUAGE plpgsql IMMUTABLE AS 'BEGIN RETURN n % 2 = 1; END';
+SELECT risk_alert.watch('rt_order', 'at'), risk_alert.create_reference('rt_order', 'l', 'rt_limit', 'l.id = event.id');
+SET ROLE ra_rt_author;
+SELECT risk_alert.create_rule('rt_order', 'odd', 'rt_odd(amount)', status => 'retired');
+RESET ROLE;
+SELECT risk_alert.create_rule('rt_order', 'over', 'amount > l.most');
+REVOKE EXECUTE ON FUNCTION rt_odd FROM PUBLIC;
+SELECT p.kind, p.name FROM risk_alert.stream s, risk_alert_internal._load_problems(s.stream_id) p WHERE s.name = 'rt_order';
+ALTER TABLE rt_limit ALTER most TYPE bigint;
+ALTER TABLE rt_limit ALTER most TYPE text;
+SELECT risk_alert.unwatch('rt_order');
+DROP TABLE rt_order, rt_limit;
+DROP FUNCTION rt_odd;
+DROP ROLE ra_rt_author;

@@ -5,15 +5,17 @@
  * The server's dependencies would have to belong to the stream's capture trigger, and then CASCADE
  * would stop all scoring.  So the columns in use are noted before a command, and compared after it.
  * With CASCADE a drop succeeds, and only the reference and what uses it stop working.  A column can
- * get another type if all rules and features still work with it.
+ * get another type if the rules and features that worked before still work with it.
  */
 #include "postgres.h"
 
 #include "access/htup_details.h"
 #include "access/xact.h"
+#include "catalog/namespace.h"
 #include "catalog/pg_attribute.h"
 #include "catalog/pg_authid.h"
 #include "catalog/pg_type.h"
+#include "commands/tablecmds.h"
 #include "executor/spi.h"
 #include "miscadmin.h"
 #include "utils/builtins.h"
@@ -22,6 +24,7 @@
 #include "utils/syscache.h"
 
 #include "capture/capture.h"
+#include "capture/stream.h"
 #include "extension.h"
 #include "features/eval/identity.h"
 #include "features/reference/uses.h"
@@ -48,8 +51,11 @@ static bool read_column(Oid relid, AttrNumber attno, FormData_pg_attribute *colu
 static void check_attached(const Column *column);
 static bool check_column(const Column *column, bool cascade);
 static bool is_retyped(const Column *column);
-static void follow_types(const List *columns);
-static void check_usable(int32 stream_id, const char *action);
+static List *note_problems(Node *stmt, const List *columns);
+static void follow_types(const List *columns, const List *known);
+static void check_usable(int32 stream_id, const char *action, const List *known);
+static RaRuleSet *load_all(int32 stream_id);
+static String *problem_key(int32 stream_id, const RaProblem *problem);
 static bool is_captured(Oid relid);
 static const char *reference_name(const RaReferenceUse *use);
 static void detach(int32 reference_id);
@@ -59,11 +65,13 @@ ra_referenced_command(RaCommand *command)
 {
 	bool		cascade = false;
 	List	   *columns = NIL;
+	List	   *known;
 	const RaReferenceUse *reported = NULL;
 	ListCell   *lc;
 
 	if (may_remove(command->pstmt->utilityStmt, &cascade) && ra_extension_concerned())
 		columns = note_columns();
+	known = note_problems(command->pstmt->utilityStmt, columns);
 	ra_command_run(command);
 	if (columns != NIL)
 		CommandCounterIncrement();
@@ -75,7 +83,7 @@ ra_referenced_command(RaCommand *command)
 		if (column->use != reported && !check_column(column, cascade))
 			reported = column->use;
 	}
-	follow_types(columns);
+	follow_types(columns, known);
 }
 
 /* risk_alert_internal._retype_reader(stream_id int, caller regrole) */
@@ -83,7 +91,7 @@ Datum
 ra_retype_reader(PG_FUNCTION_ARGS)
 {
 	ra_renew_types(PG_GETARG_INT32(0), PG_GETARG_OID(1));
-	check_usable(PG_GETARG_INT32(0), "change the reference");
+	check_usable(PG_GETARG_INT32(0), "change the reference", NIL);
 	PG_RETURN_VOID();
 }
 
@@ -231,9 +239,53 @@ is_retyped(const Column *column)
 		(now.atttypid != column->before.atttypid || now.attcollation != column->before.attcollation);
 }
 
+/* If the statement changes column types, return what is already broken in the table's readers */
+static List *
+note_problems(Node *stmt, const List *columns)
+{
+	Oid			relid = InvalidOid;
+	List	   *streams = NIL;
+	List	   *known = NIL;
+	char	   *version;
+	ListCell   *lc;
+
+	foreach(lc, columns != NIL && IsA(stmt, AlterTableStmt) ? ((AlterTableStmt *) stmt)->cmds : NIL)
+	{
+		if (lfirst_node(AlterTableCmd, lc)->subtype == AT_AlterColumnType)
+			relid = RangeVarGetRelid(((AlterTableStmt *) stmt)->relation, NoLock, true);
+	}
+	foreach(lc, columns)
+	{
+		const RaReferenceUse *use = ((Column *) lfirst(lc))->use;
+
+		if (use->relid == relid)
+			streams = list_append_unique_int(streams, use->stream_id);
+	}
+	if (streams == NIL || !OidIsValid(ra_extension_oid(&version)) || strcmp(version, RA_VERSION) != 0)
+		return NIL;
+
+	/*
+	 * Loading keeps a weak lock on a referenced table, and upgrading that could deadlock.  A watched
+	 * table is left to rename.c, which must lock the stream first.
+	 */
+	if (ra_stream_by_relid(relid) == 0)
+		(void) AlterTableLookupRelation((AlterTableStmt *) stmt, AccessExclusiveLock);
+	foreach(lc, streams)
+	{
+		RaRuleSet  *rs = load_all(lfirst_int(lc));
+
+		if (rs == NULL)
+			continue;
+		for (int i = 0; i < rs->nproblems; i++)
+			known = lappend(known, problem_key(lfirst_int(lc), &rs->problems[i]));
+		MemoryContextDelete(rs->fs.cxt);
+	}
+	return known;
+}
+
 /* Adapt the streams that read a column whose type has changed, or raise an error */
 static void
-follow_types(const List *columns)
+follow_types(const List *columns, const List *known)
 {
 	List	   *streams = NIL;
 	const Column *retyped = NULL;
@@ -264,12 +316,35 @@ follow_types(const List *columns)
 	/* of several streams that would break, always name the oldest */
 	list_sort(streams, list_int_cmp);
 	foreach(lc, streams)
-		check_usable(lfirst_int(lc), psprintf("change the column types of table \"%s\"", retyped->table));
+		check_usable(lfirst_int(lc), psprintf("change the column types of table \"%s\"", retyped->table),
+					 known);
 }
 
-/* Refuse an action if a part of the stream's rule set cannot be loaded after it */
+/* Refuse an action after which a part of the rule set cannot be loaded, except the "known" parts */
 static void
-check_usable(int32 stream_id, const char *action)
+check_usable(int32 stream_id, const char *action, const List *known)
+{
+	RaRuleSet  *rs = load_all(stream_id);
+
+	for (int i = 0; i < rs->nproblems; i++)
+	{
+		const RaProblem *problem = &rs->problems[i];
+
+		if (!list_member(known, problem_key(stream_id, problem)))
+			ereport(ERROR,
+					(errcode(ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST),
+					 errmsg("cannot %s because %s \"%s\" of stream \"%s\" would not work", action,
+							problem->kind, problem->name, rs->fs.name),
+					 errdetail("%s", problem->error),
+					 errhint("First change that %s, for example by adding a cast, or drop it.",
+							 problem->kind)));
+	}
+	MemoryContextDelete(rs->fs.cxt);
+}
+
+/* Load a stream's rule set, including the rules that do not run */
+static RaRuleSet *
+load_all(int32 stream_id)
 {
 	RaIdentity	caller;
 	RaRuleSet  *rs;
@@ -279,15 +354,14 @@ check_usable(int32 stream_id, const char *action)
 	(void) ra_settings_enter();		/* safe search_path, until ra_unbecome() */
 	rs = ra_ruleset_load_all(stream_id, CurrentMemoryContext, &uses);
 	ra_unbecome(&caller);
-	if (rs->nproblems > 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST),
-				 errmsg("cannot %s because %s \"%s\" of stream \"%s\" would not work", action,
-						rs->problems[0].kind, rs->problems[0].name, rs->fs.name),
-				 errdetail("%s", rs->problems[0].error),
-				 errhint("First change that %s, for example by adding a cast, or drop it.",
-						 rs->problems[0].kind)));
-	MemoryContextDelete(rs->fs.cxt);
+	return rs;
+}
+
+/* Return a text that identifies the broken rule, feature, model or reference */
+static String *
+problem_key(int32 stream_id, const RaProblem *problem)
+{
+	return makeString(psprintf("%d %s %s", stream_id, problem->kind, problem->name));
 }
 
 /* Does the table have a capture trigger?  The current user may have no privilege on our schema. */
