@@ -56,6 +56,7 @@ SELECT event_key, s.features, e.features FROM expected e LEFT JOIN $source s USI
  WHERE s.features IS DISTINCT FROM e.features LIMIT 3});
 }
 
+$node->safe_psql('postgres', read_all_features('t'));
 for my $fold (0, 2)
 {
 	for my $scorer ('worker', 'screen')

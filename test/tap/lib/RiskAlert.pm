@@ -28,7 +28,7 @@ use Time::HiRes;
 
 our @EXPORT = qw(new_node new_cluster create_payments drain wait_until worker_pid wait_for_worker stop_worker
   wait_for_restart start_again wait_for_logged wait_for wait_for_fast_answer count_sleeps stop_cleanly seed one_line
-  is_same_data data_file write_file own_pg_config neighbour);
+  is_same_data data_file write_file own_pg_config neighbour read_all_features);
 
 # so long a server may take to start or stop, on a busy machine, too
 $ENV{PGCTLTIMEOUT} //= $PostgreSQL::Test::Utils::timeout_default;
@@ -353,6 +353,15 @@ sub is_same_data
 	fail($claim);
 	diag("there is no data to compare with: \"$expected\"");
 	return 0;
+}
+
+# read_all_features(stream): SQL for a rule that never fires, but makes a screen compute all features
+sub read_all_features
+{
+	my ($stream) = @_;
+	return qq{SELECT risk_alert.create_rule(stream, 'reads_all',
+	format('num_nulls(%s) < 0', string_agg(quote_ident(feature), ', ')), points => 1)
+FROM risk_alert.features WHERE stream = '$stream' GROUP BY stream;};
 }
 
 # one_line(text): lines joined by blanks, for short comparisons

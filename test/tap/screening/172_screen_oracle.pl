@@ -66,7 +66,8 @@ SELECT risk_alert.create_rule('$stream', 'everything', 'tx_id >= $set->{first}',
 SELECT risk_alert.create_feature('$stream', 'others', '$set->{other}', 'count(*)', '1 day');
 SELECT risk_alert.create_rule('$stream', 'busy', 'others > 5', points => 10, reason => '{others} at {$set->{other}}');
 } . join('', map { "SELECT risk_alert.create_feature('$stream', '$_', '$set->{other}', '$set->{more}{$_}[0]', '$set->{more}{$_}[1]');\n" } sort keys %{ $set->{more} // {} })
-			  . join('', map { "SELECT risk_alert.create_rule('$stream', '$_', '$set->{rules}{$_}', points => 35, reason => '{amount} at {ts}');\n" } sort keys %{ $set->{rules} }) . $trigger);
+			  . join('', map { "SELECT risk_alert.create_rule('$stream', '$_', '$set->{rules}{$_}', points => 35, reason => '{amount} at {ts}');\n" } sort keys %{ $set->{rules} })
+			  . read_all_features($stream) . $trigger);
 		play($node, $stream, $set->{first}, $set->{last}, 0.5);
 		drain($node);
 	}
