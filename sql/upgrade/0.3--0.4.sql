@@ -23,7 +23,8 @@ BEGIN
                 EXECUTE pg_catalog.format('ALTER VIEW %s RESET (check_option)', view);
             END LOOP;
             LOCK TABLE risk_alert.queue_lane, risk_alert.feature, risk_alert.rule, risk_alert.alert,
-                       risk_alert.alert_event, risk_alert.alert_change, risk_alert.proposal, risk_alert.snooze;
+                       risk_alert.alert_event, risk_alert.alert_change, risk_alert.proposal, risk_alert.snooze,
+                       risk_alert.stream_stat;
             EXIT;
         EXCEPTION WHEN lock_not_available THEN
             PERFORM pg_catalog.pg_sleep(0.2);
@@ -34,6 +35,7 @@ END
 $locks$;
 
 ALTER TABLE risk_alert.rule ADD COLUMN entity_sql text;
+ALTER TABLE risk_alert.stream_stat ADD COLUMN skipped_at timestamptz;
 
 -- A denial sorts before a review
 DROP INDEX risk_alert.alert_worst, risk_alert.alert_group;

@@ -19,6 +19,7 @@
 #include "features/load/table_rows.h"
 #include "features/reference/changes.h"
 #include "worker/batch.h"
+#include "worker/stats/inputs.h"
 
 /* A layout of captured rows, and where its columns go in a rule set */
 typedef struct LayoutMap
@@ -463,7 +464,13 @@ take_reference_change(RaStream *stream, const RaQueueEvent *queued)
 	event->row.values = palloc0(n * sizeof(Datum));
 	event->row.nulls = memset(palloc(n * sizeof(bool)), true, n * sizeof(bool));
 	change->xid = queued->xid;
-	feed->reference_changes = lappend(feed->reference_changes, change);
+	if (change->reference_id < 0)	/* see report_replaced() */
+	{
+		ra_inputs_note_replaced(stream->stream_id, -change->reference_id);
+		ra_batch_rules_counted();
+	}
+	else
+		feed->reference_changes = lappend(feed->reference_changes, change);
 	stream->batch.processed--;
 }
 

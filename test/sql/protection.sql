@@ -70,6 +70,22 @@ DROP TRIGGER risk_alert_screen ON pr;
 :show
 INSERT INTO pr (card, amount) VALUES (1, 5000);
 
+-- claim: session_replication_role = replica for the database, unless the triggers are always enabled
+BEGIN;
+ALTER DATABASE :"DBNAME" SET session_replication_role = replica;
+SELECT state, cause FROM risk_alert.protection WHERE stream = 'pr';
+SELECT level, object FROM risk_alert.check_setup() WHERE name = 'replication_role' AND object IN ('pr', :'DBNAME');
+SAVEPOINT ordinary;
+ALTER TABLE pr ENABLE ALWAYS TRIGGER risk_alert_capture, ENABLE ALWAYS TRIGGER risk_alert_screen;
+SELECT state FROM risk_alert.protection WHERE stream = 'pr';
+ROLLBACK TO ordinary;
+\set ECHO none
+:remedy
+\set ECHO all
+ALTER ROLE risk_alert_monitor SET session_replication_role = replica;
+SELECT state FROM risk_alert.protection WHERE stream = 'pr';
+ROLLBACK;
+
 -- claim: drop_screen() confirms that a screen was dropped on purpose
 BEGIN;
 DROP TRIGGER risk_alert_screen ON pr;
@@ -128,12 +144,28 @@ INSERT INTO pr (card) VALUES (1);
 INSERT INTO pr_rate VALUES ('USD', '2020-01-01', 1);
 :show
 
+-- claim: so is a rate that is NULL, but not NULL in a column that converts no amount
+ALTER TABLE pr_rate ADD ceiling numeric;
+SELECT FROM risk_alert.create_rule('pr', 'above_ceiling', 'amount > fx.ceiling');
+INSERT INTO pr (card) VALUES (1);
+:show
+INSERT INTO pr_rate VALUES ('GBP', '2020-01-01', NULL);
+INSERT INTO pr (card, currency) VALUES (1, 'GBP'), (1, 'EUR');
+:show
+UPDATE pr_rate SET usd = 1.3 WHERE currency = 'GBP';
+:show
+SELECT FROM risk_alert.drop_rule('pr', 'above_ceiling');
+
 -- claim: so are earlier payments that lose their rate because it is updated in place
 UPDATE pr_rate SET since = clock_timestamp() WHERE currency = 'USD';
 SELECT FROM risk_alert.drain();
 INSERT INTO pr (card, currency) VALUES (1, 'USD');
 :show
 UPDATE pr_rate SET since = '2020-01-01' WHERE currency = 'USD';
+:show
+
+-- claim: that UPDATE is reported for an hour
+UPDATE risk_alert.input_stat SET missing_at = missing_at - interval '1 hour' WHERE attnum = -1;
 :show
 
 -- claim: a missing row is no problem if the feature provides for it
@@ -228,6 +260,103 @@ DROP TABLE pr;
 :remedy
 
 DROP TABLE pr_archive, pr_rate, pr_card_old, pr_listed;
+
+CREATE TABLE pr_login (id serial PRIMARY KEY, card int, at timestamptz DEFAULT now());
+CREATE TABLE pr_limit (id serial PRIMARY KEY, card int, most numeric, since timestamptz);
+INSERT INTO pr_limit (card, most, since) VALUES (1, 100, '2020-01-01'), (1, 200, '2999-01-01');
+CREATE TABLE pr (id serial PRIMARY KEY, card int, amount numeric, note text, at timestamptz DEFAULT now());
+SELECT FROM risk_alert.watch('pr', 'at');
+SELECT FROM risk_alert.watch('pr_login', 'at');
+SELECT FROM risk_alert.create_reference('pr', 'l', 'pr_limit', 'l.card = event.card', valid_from => 'since');
+SELECT FROM risk_alert.create_feature('pr', 'spent', entity => 'card', aggregate => 'sum(amount)', within => '1 day');
+SELECT FROM risk_alert.create_feature('pr', 'logins', source => 'pr_login', entity => 'card', aggregate => 'count(*)',
+                                      within => '1 day');
+SELECT FROM risk_alert.create_rule('pr', 'over_limit', 'spent > l.most AND logins < 5 AND card > 0', decision => 'deny');
+SELECT FROM risk_alert.create_rule('pr', 'trial', 'note = ''card''', status => 'shadow');
+
+-- claim: valid_from that is raised in place, with a surrogate key and no feature; a future row may be postponed
+UPDATE pr_limit SET most = most + 1;
+UPDATE pr_limit SET since = '3000-01-01' WHERE since > now();
+:show
+UPDATE pr_limit SET since = now() WHERE since < now();
+:show
+:remedy
+:show
+
+-- claim: a column whose name another has taken, but neither a mere rename nor a column that only a shadow rule reads
+ALTER TABLE pr RENAME note TO note_old;
+ALTER TABLE pr ADD note text;
+ALTER TABLE pr RENAME card TO card_old;
+:show
+ALTER TABLE pr ADD card bigint;
+:show
+SELECT remedy FROM risk_alert.protection WHERE stream = 'pr';
+SET ROLE risk_alert_monitor;
+SELECT remedy FROM risk_alert.protection WHERE stream = 'pr';
+RESET ROLE;
+BEGIN;
+SELECT risk_alert.accept_cause('pr', 'column_name', 'card');
+SELECT state FROM risk_alert.protection WHERE stream = 'pr';
+ROLLBACK;
+
+-- claim: the same in a source and in a referenced table; after the remedies, the new columns are read
+ALTER TABLE pr_login RENAME card TO card_old;
+ALTER TABLE pr_login ADD card bigint;
+:remedy
+:show
+:remedy
+ALTER TABLE pr_limit RENAME most TO most_old;
+ALTER TABLE pr_limit ADD most numeric DEFAULT 10;
+:show
+:remedy
+:show
+SELECT decision, features FROM risk_alert.risk_assess('pr', '{"card": 1, "amount": 50}');
+
+-- claim: an inheritance child
+CREATE TABLE pr_child () INHERITS (pr);
+:show
+BEGIN;
+SELECT risk_alert.accept_cause('pr', 'inheritance', 'public.pr_child');
+SELECT state FROM risk_alert.protection WHERE stream = 'pr';
+ROLLBACK;
+:remedy
+:show
+
+-- claim: an event that the worker has skipped counts for a minute, unless the stream has no active rule
+INSERT INTO pr (card, at) VALUES (1, NULL);
+INSERT INTO pr_login (card, at) VALUES (1, NULL);
+:show
+SELECT state FROM risk_alert.protection WHERE stream = 'pr_login';
+UPDATE risk_alert.stream_stat SET skipped_at = skipped_at - interval '1 minute';
+INSERT INTO pr (card) VALUES (1);
+:show
+
+-- claim: the remedy for a dropped referenced table is alter_reference()
+DROP TABLE pr_limit CASCADE;
+CREATE TABLE pr_limit (card bigint PRIMARY KEY, most numeric);
+SELECT state, remedy FROM risk_alert.protection WHERE stream = 'pr';
+:remedy
+:show
+
+-- claim: a source that is off degrades its reader, and is not told to unwatch while it is a source
+ALTER TABLE pr_login RENAME TO pr_login_old;
+CREATE TABLE pr_login (LIKE pr_login_old INCLUDING ALL);
+:show
+SELECT state, remedy FROM risk_alert.protection WHERE stream = 'pr_login';
+SELECT risk_alert.export_rules('pr') AS script \gset
+SELECT FROM risk_alert.drop_rule('pr', 'over_limit'), risk_alert.drop_feature('pr', 'logins');
+SELECT remedy FROM risk_alert.protection WHERE stream = 'pr_login' \gexec
+\o /dev/null
+:script
+\o
+INSERT INTO pr_login (card) VALUES (1);
+:show
+SELECT features -> 'logins' FROM risk_alert.risk_assess('pr', '{"card": 1, "amount": 50}');
+
+SELECT risk_alert.unwatch('pr'), risk_alert.unwatch('pr_login');
+DROP TABLE pr, pr_child, pr_limit, pr_login, pr_login_old;
+DELETE FROM risk_alert.renamed_column WHERE stream IN ('pr', 'pr_login');
+DELETE FROM risk_alert.renamed_member WHERE object = 'public.pr_limit';
 DROP FUNCTION pr_odd;
 DELETE FROM risk_alert.alert WHERE stream = 'pr';
 DELETE FROM risk_alert.refused_event WHERE stream = 'pr';

@@ -427,7 +427,8 @@ CREATE TABLE risk_alert.stream_stat (
     problem_plain text,
     snoozed     bigint NOT NULL DEFAULT 0,   -- events that raised no alert because of a snooze
     last_arrival timestamptz,                -- no processed event has arrived later, ...
-    last_change timestamptz                  -- ... nor one that is no INSERT: worker/overtaken.c
+    last_change timestamptz,                 -- ... nor one that is no INSERT: worker/overtaken.c
+    skipped_at  timestamptz                  -- when "skipped" last grew
 ) WITH (fillfactor = 50);
 COMMENT ON TABLE risk_alert.stream_stat IS 'what was done for each stream; see view stat_streams';
 

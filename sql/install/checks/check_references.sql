@@ -14,12 +14,15 @@ BEGIN
     FOR r IN SELECT * FROM risk_alert.reference t WHERE t.stream_id = s.stream_id ORDER BY t.name LOOP
         fullname := risk_alert_internal._qualified(r.relation);
         problem := problems -> ('reference ' || r.name);
+        -- _referenced_problems() reports a dropped table that active rules need
+        CONTINUE WHEN CASE WHEN fullname IS NULL THEN risk_alert_internal._reference_matters(r) END;
         IF problem IS NOT NULL THEN
             RETURN NEXT ROW('reference', 'error', format('%s.%s', s.name, r.name), 'a reference cannot be read',
                 CASE WHEN fullname IS NULL THEN 'Its table no longer exists.' ELSE problem ->> 'detail' END,
-                CASE WHEN fullname IS NULL OR NOT risk_alert_internal._role_exists(r.owner)
+                CASE WHEN fullname IS NULL THEN risk_alert_internal._repoint_call(r)
+                     WHEN NOT risk_alert_internal._role_exists(r.owner)
                      THEN format('SELECT risk_alert.create_reference(%L, %L, %L, %L, %L, %L)', s.name, quote_ident(r.name),
-                                 COALESCE(fullname, 'new_table'), r.match, r.order_by, quote_ident(r.valid_from))
+                                 fullname, r.match, r.order_by, quote_ident(r.valid_from))
                      ELSE COALESCE(problem ->> 'remedy', 'Repair what it uses, or drop it and create it again.') END
                 )::risk_alert_internal._finding;
         ELSIF EXISTS (SELECT FROM pg_trigger g

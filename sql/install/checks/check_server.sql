@@ -160,7 +160,7 @@ BEGIN
                               GREATEST(r.places / 4, 8)))::risk_alert_internal._finding;
     END IF;
 
-    -- who writes without triggers
+    -- who writes without triggers; _bypass_problems() reports a setting that applies to all roles
     IF pg_catalog.current_setting('session_replication_role') = 'replica' THEN
         RETURN NEXT ROW('replication_role', 'warning', 'session', 'triggers do not fire in this session',
             'session_replication_role is replica.', 'RESET session_replication_role')::risk_alert_internal._finding;
@@ -169,14 +169,12 @@ BEGIN
         SELECT s.setdatabase, s.setrole, d.datname, pg_catalog.pg_get_userbyid(s.setrole) AS rolname
           FROM pg_catalog.pg_db_role_setting s LEFT JOIN pg_catalog.pg_database d ON d.oid = s.setdatabase
          WHERE 'session_replication_role=replica' = ANY (s.setconfig)
-           AND (s.setdatabase = 0 OR d.datname = database)
+           AND s.setrole <> 0 AND (s.setdatabase = 0 OR d.datname = database)
          ORDER BY 1, 2
     LOOP
-        RETURN NEXT ROW('replication_role', 'warning',
-            CASE WHEN r.setrole = 0 THEN database ELSE r.rolname END,
+        RETURN NEXT ROW('replication_role', 'warning', r.rolname,
             'triggers do not fire in sessions with this setting', 'session_replication_role is set to replica.',
-            CASE WHEN r.setrole = 0 THEN pg_catalog.format('ALTER DATABASE %I RESET session_replication_role', r.datname)
-                 WHEN r.setdatabase = 0 THEN pg_catalog.format('ALTER ROLE %I RESET session_replication_role', r.rolname)
+            CASE WHEN r.setdatabase = 0 THEN pg_catalog.format('ALTER ROLE %I RESET session_replication_role', r.rolname)
                  ELSE pg_catalog.format('ALTER ROLE %I IN DATABASE %I RESET session_replication_role', r.rolname, r.datname)
                  END)::risk_alert_internal._finding;
     END LOOP;

@@ -132,8 +132,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._check_protection(name) IS 'internal: see check_setup()';
 REVOKE ALL ON FUNCTION risk_alert_internal._check_protection(name) FROM PUBLIC;
 
--- The checks of view protection must be cheap.  Of workers, rules, columns and owners, the functions here find out more,
--- such as who holds a lock or which privilege is missing.  Where they do, their finding is shown instead.
+-- The checks of view protection must be cheap.  Of workers, rules, columns, owners and skipped events, the functions here
+-- find out more, such as who holds a lock or which privilege is missing.  Where they do, their finding is shown instead.
 CREATE FUNCTION risk_alert_internal._check_setup(ticket bigint)
     RETURNS SETOF risk_alert_internal._finding
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -169,7 +169,7 @@ BEGIN
                 SELECT 5, d.* FROM risk_alert_internal._check_elsewhere() WITH ORDINALITY d)
         SELECT f.name, f.level, f.object, f.description, f.detail, f.remediation
           FROM finding f
-         WHERE f.name NOT IN ('worker', 'rule', 'columns', 'table_owner')
+         WHERE f.name NOT IN ('worker', 'rule', 'columns', 'table_owner', 'skipped')
             OR NOT EXISTS (SELECT FROM finding o
                             WHERE o.name = f.name AND (o.object = f.object OR f.name = 'worker')
                               AND CASE WHEN f.part = protection THEN o.part <> protection AND o.level IN ('error', 'warning')

@@ -157,15 +157,6 @@ BEGIN
             risk_alert_internal._column_list(s.key), NULL)::risk_alert_internal._finding;
     END IF;
 
-    RETURN QUERY
-        SELECT 'table', 'warning', s.name, 'another table inherits from the table',
-               pg_catalog.format('Rows of table %s are not scored, and count for no feature.',
-                                 risk_alert_internal._qualified(c.oid)),
-               pg_catalog.format('ALTER TABLE %s NO INHERIT %s',
-                                 risk_alert_internal._qualified(c.oid), fullname)
-          FROM pg_catalog.pg_inherits i JOIN pg_catalog.pg_class c ON c.oid = i.inhrelid
-         WHERE i.inhparent = s.relation AND NOT c.relispartition ORDER BY c.oid;
-
     IF EXISTS (SELECT FROM pg_catalog.pg_class c WHERE c.oid = s.relation AND c.relpersistence = 'u') THEN
         RETURN NEXT ROW('unlogged', 'info', s.name, 'the table is unlogged',
             'After a crash it is empty, and so are all features; alerts stay.', NULL)::risk_alert_internal._finding;

@@ -6,6 +6,11 @@ CREATE FUNCTION risk_alert_internal._referenced_problems() RETURNS SETOF risk_al
 AS $$
 BEGIN
     RETURN QUERY
+        SELECT r.stream_id, 'reference', r.name::text, 'degraded', 'error', 'a reference cannot be read',
+               'Its table no longer exists.', risk_alert_internal._repoint_call(r)
+          FROM risk_alert_internal._lost_references() r ORDER BY r.reference_id;
+
+    RETURN QUERY
         SELECT s.stream_id, 'table_name', r.name::text, 'degraded', 'error',
                'another table has taken the name of a referenced table',
                format('The reference reads %s, not %s.', risk_alert_internal._qualified(r.relation), t.name),
@@ -22,16 +27,16 @@ BEGIN
                     THEN format('ALTER TABLE %s ENABLE ALWAYS TRIGGER risk_alert_reference', t.fullname)
                     ELSE format('SELECT risk_alert.alter_stream(%L)', s.name) END
           FROM risk_alert.reference r JOIN risk_alert.stream s USING (stream_id)
-          JOIN pg_class c ON c.oid = r.relation
           LEFT JOIN risk_alert_internal._disabled_triggers d
                  ON d.relation = r.relation AND d.tgfoid = 'risk_alert.follow_reference()'::regprocedure
          CROSS JOIN LATERAL (SELECT risk_alert_internal._qualified(COALESCE(d.on_table, r.relation))) t (fullname)
-         WHERE d.on_table IS NOT NULL
-            OR NOT EXISTS (SELECT FROM pg_trigger g WHERE g.tgrelid = r.relation AND g.tgname = 'risk_alert_reference');
+         WHERE risk_alert_internal._table_exists(r.relation)
+           AND (d.on_table IS NOT NULL OR NOT EXISTS (
+                    SELECT FROM pg_trigger g WHERE g.tgrelid = r.relation AND g.tgname = 'risk_alert_reference' OFFSET 0));
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._referenced_problems() IS
-    'internal: referenced tables that were replaced, or whose trigger is disabled or gone';
+    'internal: referenced tables that were dropped or replaced, or whose trigger is disabled or gone';
 REVOKE ALL ON FUNCTION risk_alert_internal._referenced_problems() FROM PUBLIC;
 
 -- Many references rarely find a row, such as a list of sanctions.  So a run of misses counts only if most lookups
@@ -47,14 +52,18 @@ DECLARE
 BEGIN
     FOR t IN
         SELECT r AS reference, s.name AS stream, i.missing_at > clock_timestamp() - interval '1 hour' AS is_missing,
+               ARRAY(SELECT a.attname
+                       FROM risk_alert.input_stat n JOIN pg_attribute a ON (a.attrelid, a.attnum) = (r.relation, n.attnum)
+                      WHERE (n.stream_id, n.reference_id) = (r.stream_id, r.reference_id) AND n.attnum > 0
+                        AND n.missing_at > clock_timestamp() - interval '1 hour') AS null_columns,
                CASE WHEN k.had_rows AND risk_alert_internal._citus_kind(r.relation) IS NULL
                     THEN risk_alert_internal._has_rows(r.relation) ELSE true END AS has_rows,
                i.hits >= GREATEST(i.misses, 5) AND i.misses_in_row >= 20
                    AND i.misses_in_row * ln((i.misses + 1) / (i.hits + i.misses + 2)::float8) < ln(1e-9) AS has_stopped
           FROM risk_alert.reference r JOIN risk_alert.stream s USING (stream_id)
-          JOIN pg_class c ON c.oid = r.relation
           LEFT JOIN risk_alert.known_table k ON (k.stream_id, k.relation) = (r.stream_id, r.relation)
-          LEFT JOIN risk_alert.input_stat i ON (i.stream_id, i.reference_id) = (r.stream_id, r.reference_id)
+          LEFT JOIN risk_alert.input_stat i ON (i.stream_id, i.reference_id, i.attnum) = (r.stream_id, r.reference_id, 0)
+         WHERE risk_alert_internal._table_exists(r.relation)
     LOOP
         used := t.reference;
         IF t.has_rows IS NULL THEN
@@ -64,15 +73,18 @@ BEGIN
             description := 'a referenced table has become empty';
         ELSIF t.has_stopped THEN
             description := 'a reference no longer finds rows';
-        ELSIF (CASE WHEN t.is_missing THEN risk_alert_internal._converts_amounts(used) END) THEN
+        ELSIF (CASE WHEN t.is_missing THEN risk_alert_internal._converts_amounts(used, NULL) END) THEN
             description := 'amounts are left out of a limit because a reference finds no row for them';
+        ELSIF EXISTS (SELECT FROM unnest(t.null_columns) c WHERE risk_alert_internal._converts_amounts(used, c)) THEN
+            description := 'amounts are left out of a limit because their rate is NULL';
         ELSE
             CONTINUE;
         END IF;
         RETURN QUERY
             SELECT used.stream_id, 'missing_rows', used.name::text, 'degraded', 'warning', description,
                    format('Table %s.', risk_alert_internal._qualified(used.relation)),
-                   format('Add the missing rows, or correct the match with risk_alert.alter_reference(). If this is intended: %s',
+                   format('Add the missing rows or values, or correct the match with risk_alert.alter_reference(). '
+                          'If this is intended: %s',
                           risk_alert_internal._accept_call(t.stream, 'missing_rows', used.name))
              WHERE risk_alert_internal._reference_matters(used);
     END LOOP;
@@ -81,8 +93,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._row_problems() IS 'internal: references that lack rows';
 REVOKE ALL ON FUNCTION risk_alert_internal._row_problems() FROM PUBLIC;
 
--- If the match names all columns of a unique key that lacks valid_from, a new version can only replace the old one.
--- Where no key tells, _row_problems() reports the events that have lost their row.
+-- The trigger of the table reports an UPDATE that raises valid_from.  A unique key can tell before that happens: if
+-- the match names all its columns, and it lacks valid_from, a new version can only replace the old one.
 CREATE FUNCTION risk_alert_internal._history_problems() RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -90,24 +102,29 @@ AS $$
 BEGIN
     RETURN QUERY
         SELECT s.stream_id, 'valid_from', r.name::text, 'degraded', 'warning',
-               'a table with valid_from can hold only one version of each row',
+               CASE WHEN i.missing_at IS NULL THEN 'a table with valid_from can hold only one version of each row'
+                    ELSE 'a table with valid_from is updated in place' END,
                format('When a row of %s is updated in place with a later %I, earlier events lose it, and features leave them out.',
                       risk_alert_internal._qualified(r.relation), r.valid_from),
-               format('SELECT risk_alert.alter_reference(%L, %L, valid_from => '''') -- or add %I to the unique key, and '
-                      'append new versions; or, if that column never changes: %s', s.name, quote_ident(r.name), r.valid_from,
+               format('SELECT risk_alert.alter_reference(%L, %L, valid_from => '''') -- or append new versions, with %I '
+                      'in the unique key; or, if this is intended: %s', s.name, quote_ident(r.name), r.valid_from,
                       risk_alert_internal._accept_call(s.name, 'valid_from', r.name))
           FROM risk_alert.reference r JOIN risk_alert.stream s USING (stream_id)
-         WHERE CASE WHEN r.valid_from IS NOT NULL AND EXISTS (
-                        SELECT FROM pg_index i
-                         WHERE i.indrelid = r.relation AND i.indisunique AND i.indpred IS NULL AND i.indexprs IS NULL
+          LEFT JOIN risk_alert.input_stat i ON (i.stream_id, i.reference_id, i.attnum) = (r.stream_id, r.reference_id, -1)
+                                           AND i.missing_at > clock_timestamp() - interval '1 hour'
+         WHERE CASE WHEN r.valid_from IS NULL THEN false
+                    WHEN i.missing_at IS NOT NULL THEN risk_alert_internal._reference_matters(r)
+                    WHEN EXISTS (
+                        SELECT FROM pg_index x
+                         WHERE x.indrelid = r.relation AND x.indisunique AND x.indpred IS NULL AND x.indexprs IS NULL
                            AND NOT EXISTS (
                                SELECT FROM pg_attribute a
-                                WHERE a.attrelid = i.indrelid AND a.attnum = ANY ((i.indkey::int2[])[0:i.indnkeyatts - 1])
+                                WHERE a.attrelid = x.indrelid AND a.attnum = ANY ((x.indkey::int2[])[0:x.indnkeyatts - 1])
                                   AND (a.attname = r.valid_from OR format('%I.%I', r.name, a.attname)
                                        <> ALL (risk_alert_internal._expression_tokens(r.match)))))
                     THEN EXISTS (SELECT FROM risk_alert_internal._reference_features(r)) END;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._history_problems() IS
-    'internal: references with valid_from whose table cannot keep former versions';
+    'internal: references with valid_from whose table does not keep former versions';
 REVOKE ALL ON FUNCTION risk_alert_internal._history_problems() FROM PUBLIC;

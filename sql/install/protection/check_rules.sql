@@ -17,7 +17,7 @@ DECLARE
 BEGIN
     FOR s IN
         SELECT * FROM risk_alert.stream t
-         WHERE EXISTS (SELECT FROM pg_class c WHERE c.oid = t.relation) AND risk_alert_internal._preloaded()
+         WHERE risk_alert_internal._table_exists(t.relation) AND risk_alert_internal._preloaded()
     LOOP
         BEGIN
             RETURN QUERY
@@ -29,7 +29,9 @@ BEGIN
                             THEN 'degraded' ELSE 'off' END,
                        'error', CASE WHEN u.rule IS NULL THEN 'no event can be scored' ELSE 'a rule cannot be evaluated' END,
                        CASE WHEN risk_alert_internal._sees_values(s.relation, reader) THEN u.error ELSE u.plain END,
-                       'SELECT object, detail, remediation FROM risk_alert.check_setup() WHERE level = ''error'''
+                       COALESCE((SELECT risk_alert_internal._repoint_call(r) FROM risk_alert_internal._lost_references() r
+                                  WHERE r.stream_id = s.stream_id ORDER BY r.reference_id LIMIT 1),
+                                'SELECT object, detail, remediation FROM risk_alert.check_setup() WHERE level = ''error''')
                   FROM risk_alert_internal._unusable_rules(s.stream_id) u;
         EXCEPTION WHEN lock_not_available THEN
             RETURN QUERY SELECT s.stream_id, 'rule', NULL, NULL, NULL, NULL, NULL, NULL;

@@ -6,7 +6,7 @@ CREATE VIEW risk_alert_internal._taken_names AS
      CROSS JOIN LATERAL pg_catalog.unnest(k.names) n (name)
      CROSS JOIN LATERAL (SELECT * FROM pg_catalog.pg_class x WHERE x.oid = pg_catalog.to_regclass(n.name) OFFSET 0) c
      WHERE c.oid <> k.relation AND c.relkind IN ('r', 'p')
-       AND EXISTS (SELECT FROM pg_catalog.pg_class x WHERE x.oid = k.relation);
+       AND risk_alert_internal._table_exists(k.relation);
 COMMENT ON VIEW risk_alert_internal._taken_names IS
     'internal: former names of watched and referenced tables that other tables have now';
 
@@ -21,6 +21,20 @@ CREATE VIEW risk_alert_internal._disabled_triggers AS
        AND NOT EXISTS (SELECT FROM pg_catalog.pg_trigger p WHERE p.oid = g.tgparentid AND p.tgenabled IN ('D', 'R'));
 COMMENT ON VIEW risk_alert_internal._disabled_triggers IS 'internal: our triggers that are disabled, by root table';
 
+-- unwatch() refuses a source, so a remedy that calls it must wait until the features of other streams are dropped.
+CREATE FUNCTION risk_alert_internal._release_source(s risk_alert.stream) RETURNS text
+    LANGUAGE sql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT format('SELECT risk_alert.export_rules(stream) FROM risk_alert.features WHERE source = %L GROUP BY stream '
+                  '-- keep this script, drop the features with this source and their rules, apply the remedy that is shown '
+                  'then, and run the script', s.name)
+     WHERE EXISTS (SELECT FROM risk_alert.feature f WHERE f.source_id = s.stream_id)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._release_source(risk_alert.stream) IS
+    'internal: what to do before a stream can be unwatched; NULL unless it is a source';
+REVOKE ALL ON FUNCTION risk_alert_internal._release_source(risk_alert.stream) FROM PUBLIC;
+
 CREATE FUNCTION risk_alert_internal._table_problems() RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -31,15 +45,17 @@ BEGIN
                (SELECT format('It was %s.', v.definition ->> 'table') FROM risk_alert.rule_set v
                  WHERE v.stream_id = s.stream_id AND v.definition ->> 'table' LIKE '%.%'
                  ORDER BY v.version DESC LIMIT 1),
-               format('SELECT risk_alert.unwatch(%L)', s.name)
+               COALESCE(risk_alert_internal._release_source(s),
+                        format('SELECT risk_alert.unwatch(%L) -- this discards its rules, snoozes and history of versions', s.name))
           FROM risk_alert.stream s
-         WHERE NOT EXISTS (SELECT FROM pg_class c WHERE c.oid = s.relation);
+         WHERE NOT risk_alert_internal._table_exists(s.relation);
 
     RETURN QUERY
         SELECT s.stream_id, 'table_name', NULL, 'off', 'error', 'another table has taken the name of the watched table',
                format('Rows of %s are not scored. The watched table is now %s.', t.name,
                       risk_alert_internal._qualified(s.relation)),
-               format('DO %L -- or, if the tables are unrelated: %s',
+               COALESCE(risk_alert_internal._release_source(s), format(
+                      'DO %L -- this discards the stream''s snoozes and history of versions',
                       format('DECLARE rules text := risk_alert.export_rules(%1$L); BEGIN PERFORM risk_alert.unwatch(%1$L); '
                              'PERFORM risk_alert.watch(%2$L, event_time => %3$L, key => %4$L, name => %1$L); '
                              'EXECUTE rules; %5$sEND', s.name, t.name, quote_ident(s.event_time),
@@ -47,8 +63,8 @@ BEGIN
                              (SELECT string_agg(risk_alert_internal._screen_statement(
                                          t.name, g.tgname, risk_alert_internal._trigger_arguments(g.tgrelid, g.tgname)) || '; ', '')
                                 FROM pg_trigger g
-                               WHERE g.tgrelid = s.relation AND g.tgfoid = 'risk_alert.screen()'::regprocedure)),
-                      risk_alert_internal._accept_call(s.name, 'table_name', NULL))
+                               WHERE g.tgrelid = s.relation AND g.tgfoid = 'risk_alert.screen()'::regprocedure))))
+               || '; or, if the tables are unrelated: ' || risk_alert_internal._accept_call(s.name, 'table_name', NULL)
           FROM risk_alert.stream s JOIN risk_alert_internal._taken_names t USING (stream_id, relation)
          WHERE NOT EXISTS (SELECT FROM risk_alert.stream o WHERE o.relation = t.successor);
 END
@@ -65,14 +81,18 @@ DECLARE
     problem text;
     remedy text;
 BEGIN
+    -- view _captures would read the triggers of all partitions; 28 is INSERT, UPDATE and DELETE
     RETURN QUERY
         SELECT s.stream_id, 'trigger', NULL, 'off', 'error',
-               CASE c.problem WHEN 'no trigger' THEN 'no trigger captures the rows of the table'
-                              ELSE 'the triggers capture only some of INSERT, UPDATE and DELETE' END,
+               CASE WHEN c.events IS NULL THEN 'no trigger captures the rows of the table'
+                    ELSE 'the triggers capture only some of INSERT, UPDATE and DELETE' END,
                format('Table %s.', risk_alert_internal._qualified(s.relation)),
                format('SELECT risk_alert.alter_stream(%L)', s.name)
-          FROM risk_alert.stream s JOIN risk_alert_internal._captures c USING (relation)
-         WHERE c.problem IN ('no trigger', 'trigger incomplete');
+          FROM risk_alert.stream s,
+               LATERAL (SELECT bit_or(g.tgtype::int) & 28 FROM pg_trigger g
+                         WHERE g.tgrelid = s.relation AND g.tgfoid = 'risk_alert.capture()'::regprocedure
+                           AND g.tgtype & 67 = 1 AND g.tgqual IS NULL AND cardinality(g.tgattr::int2[]) = 0) c (events)
+         WHERE c.events IS DISTINCT FROM 28 AND risk_alert_internal._table_exists(s.relation);
 
     FOR t IN
         SELECT s.stream_id, d.*, risk_alert_internal._qualified(d.on_table) AS fullname
@@ -123,11 +143,66 @@ BEGIN
                       risk_alert_internal._screen_statement(risk_alert_internal._qualified(s.relation),
                                                             'risk_alert_screen', k.screen), s.name)
           FROM risk_alert.stream s JOIN risk_alert.known_table k USING (stream_id, relation)
-         WHERE k.screen IS NOT NULL AND EXISTS (SELECT FROM pg_class c WHERE c.oid = s.relation)
-           AND s.relation NOT IN (SELECT COALESCE(pg_partition_root(g.tgrelid), g.tgrelid::regclass) FROM pg_trigger g
-                                   WHERE g.tgfoid = 'risk_alert.screen()'::regprocedure AND g.tgparentid = 0);
+         WHERE CASE WHEN k.screen IS NOT NULL AND risk_alert_internal._table_exists(s.relation)
+                         AND NOT EXISTS (SELECT FROM pg_trigger g
+                                          WHERE g.tgrelid = s.relation AND g.tgfoid = 'risk_alert.screen()'::regprocedure OFFSET 0)
+                    THEN NOT EXISTS (SELECT FROM risk_alert_internal._screens(s.relation)) END;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._screen_problems() IS
     'internal: screens that are disabled, or were dropped without drop_screen()';
 REVOKE ALL ON FUNCTION risk_alert_internal._screen_problems() FROM PUBLIC;
+
+-- Rows get past enabled triggers under session_replication_role = replica, and in inheritance children.  The setting
+-- can be intended for a role, of which check_setup() warns.  The server's value is read from its files, since our
+-- processes override it.
+CREATE FUNCTION risk_alert_internal._bypass_problems() RETURNS SETOF risk_alert_internal._problem
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    setting record;
+BEGIN
+    SELECT * INTO setting
+      FROM (SELECT 1, split_part(c, '=', 2), 'this database',
+                   format('ALTER DATABASE %I RESET session_replication_role -- then reconnect the applications', d.datname)
+              FROM pg_db_role_setting t JOIN pg_database d ON d.oid = t.setdatabase, unnest(t.setconfig) c
+             WHERE t.setrole = 0 AND d.datname = current_database() AND starts_with(c, 'session_replication_role=')
+             UNION ALL
+            SELECT 2, split_part(c, '=', 2), 'all roles',
+                   'ALTER ROLE ALL RESET session_replication_role -- then reconnect the applications'
+              FROM pg_db_role_setting t, unnest(t.setconfig) c
+             WHERE t.setrole = 0 AND t.setdatabase = 0 AND starts_with(c, 'session_replication_role=')
+             UNION ALL
+            SELECT 3, f.setting, 'the server',
+                   'ALTER SYSTEM SET session_replication_role = origin -- then SELECT pg_reload_conf()'
+              FROM pg_file_settings f WHERE lower(f.name) = 'session_replication_role' AND f.applied
+           ) v (precedence, value, scope, remedy)
+     ORDER BY v.precedence LIMIT 1;
+    IF lower(setting.value) = 'replica' THEN
+        RETURN QUERY
+            SELECT s.stream_id, 'replication_role', NULL, 'off', 'error', 'triggers do not fire in new sessions',
+                   format('session_replication_role is replica for %s.', setting.scope), setting.remedy
+              FROM risk_alert.stream s
+             WHERE EXISTS (SELECT FROM pg_trigger g
+                            WHERE g.tgrelid = s.relation AND g.tgenabled = 'O' AND g.tgtype & 1 = 1
+                              AND g.tgfoid IN ('risk_alert.capture()'::regprocedure, 'risk_alert.screen()'::regprocedure));
+    END IF;
+
+    RETURN QUERY
+        SELECT s.stream_id, 'inheritance', child, 'degraded', 'warning', 'another table inherits from the table',
+               format('Rows of table %s are not scored, and count for no feature.', child),
+               format('ALTER TABLE %s NO INHERIT %2$s -- and insert new rows into %2$s; or watch that table too; or, if this '
+                      'is intended: %3$s', child, risk_alert_internal._qualified(s.relation),
+                      risk_alert_internal._accept_call(s.name, 'inheritance', child))
+          FROM risk_alert.stream s
+         CROSS JOIN LATERAL (SELECT i.inhrelid FROM pg_inherits i
+                              WHERE i.inhparent = s.relation
+                                AND (SELECT c.relkind FROM pg_class c WHERE c.oid = s.relation) = 'r' OFFSET 0) i
+         CROSS JOIN risk_alert_internal._qualified(i.inhrelid) child
+         WHERE NOT EXISTS (SELECT FROM risk_alert.stream o WHERE o.relation = i.inhrelid)
+         ORDER BY child;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._bypass_problems() IS 'internal: ways in which rows get past enabled triggers';
+REVOKE ALL ON FUNCTION risk_alert_internal._bypass_problems() FROM PUBLIC;

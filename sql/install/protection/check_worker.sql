@@ -94,3 +94,24 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._held_problems(name) IS
     'internal: streams whose events the worker has set aside';
 REVOKE ALL ON FUNCTION risk_alert_internal._held_problems(name) FROM PUBLIC;
+
+-- No skip is ordinary: a row without an event time is not scored later either.  The detail has no values for any
+-- reader, so that an accepted reason is the same for all.
+CREATE FUNCTION risk_alert_internal._skip_problems() RETURNS SETOF risk_alert_internal._problem
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    RETURN QUERY
+        SELECT s.stream_id, 'skipped', NULL, 'degraded', 'warning', 'the worker has skipped an event', t.last_skip_plain,
+               format('SELECT skipped, last_skip FROM risk_alert.stat_streams WHERE stream = %L '
+                      '-- then correct the rows or the feature; or, if this is intended: %s',
+                      s.name, risk_alert_internal._accept_call(s.name, 'skipped', NULL))
+          FROM risk_alert.stream_stat t JOIN risk_alert.stream s USING (stream_id)
+         WHERE t.skipped_at > clock_timestamp() - interval '1 minute'
+           AND EXISTS (SELECT FROM risk_alert.rule r WHERE r.stream_id = s.stream_id AND r.status = 'active');
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._skip_problems() IS
+    'internal: streams of which the worker could not score an event in the last minute';
+REVOKE ALL ON FUNCTION risk_alert_internal._skip_problems() FROM PUBLIC;

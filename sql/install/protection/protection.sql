@@ -4,6 +4,7 @@
 -- function that returns a _problem for each thing that is wrong, for all streams at once.  It runs every second, so:
 --
 --   * It reads only the catalog, the configuration and statistics, never anything that grows with history.
+--   * It finds tables in the catalog by index, since there may be thousands of partitions.
 --   * It writes nothing, and does not wait for a user's table.  If it cannot tell, it returns a row whose state is NULL,
 --     and what the last round recorded under that name remains valid.
 --   * Its texts have no times or counts, since a round writes them whenever they change.
@@ -21,12 +22,15 @@ BEGIN
     RETURN QUERY SELECT * FROM risk_alert_internal._table_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._capture_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._screen_problems();
+    RETURN QUERY SELECT * FROM risk_alert_internal._bypass_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._worker_problems(reader);
     RETURN QUERY SELECT * FROM risk_alert_internal._held_problems(reader);
     RETURN QUERY SELECT * FROM risk_alert_internal._referenced_problems();
+    RETURN QUERY SELECT * FROM risk_alert_internal._column_problems(reader);
     RETURN QUERY SELECT * FROM risk_alert_internal._unusable_problems(reader);
     RETURN QUERY SELECT * FROM risk_alert_internal._suspended_problems(reader);
     RETURN QUERY SELECT * FROM risk_alert_internal._failure_problems(reader);
+    RETURN QUERY SELECT * FROM risk_alert_internal._skip_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._row_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._history_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._challenge_problems();
@@ -42,6 +46,8 @@ CREATE FUNCTION risk_alert_internal._cause(description text, object text, detail
 COMMENT ON FUNCTION risk_alert_internal._cause(text, text, text) IS 'internal: a problem as one text';
 REVOKE ALL ON FUNCTION risk_alert_internal._cause(text, text, text) FROM PUBLIC;
 
+-- A source that is off degrades the streams whose active rules read it.  That is decided here, since it depends on the
+-- results of the checks and on what is accepted.  Each stream reports its worker itself.
 CREATE FUNCTION risk_alert_internal._problems(reader name)
     RETURNS TABLE (stream_id int, name text, object text, state text, level text, description text, detail text,
                    remedy text, since timestamptz, accepted_by name)
@@ -65,14 +71,26 @@ BEGIN
                AND NOT EXISTS (SELECT FROM checked o
                                 WHERE (o.stream_id, o.name, COALESCE(o.object, '')) = (l.stream_id, l.name, l.object)
                                   AND o.state IS NOT NULL)
+        ), own AS (
+            SELECT p.*, a.accepted_by
+              FROM present p
+              LEFT JOIN risk_alert.accepted_cause a
+                     ON (a.stream_id, a.name, a.object) = (p.stream_id, p.name, COALESCE(p.object, ''))
+                    AND a.cause = risk_alert_internal._cause(p.description, p.object, p.detail)
+        ), inherited AS (
+            SELECT DISTINCT ON (f.stream_id, s.name)
+                   f.stream_id, 'source', s.name, 'degraded', 'error', 'a source of features is off',
+                   format('There, %s.', o.description),
+                   format('SELECT cause, remedy FROM risk_alert.protection WHERE stream = %L', s.name), o.ordinality, NULL::name
+              FROM own o JOIN risk_alert.stream s USING (stream_id) JOIN risk_alert.feature f ON f.source_id = s.stream_id
+             WHERE CASE WHEN o.state = 'off' AND o.accepted_by IS NULL AND o.name <> 'worker' AND f.stream_id <> o.stream_id
+                        THEN risk_alert_internal._rules_read(f.stream_id, f.name) END
+             ORDER BY f.stream_id, s.name, o.ordinality
         )
         SELECT p.stream_id, p.name, p.object, p.state, p.level, p.description, p.detail, p.remedy,
-               COALESCE(l.since, statement_timestamp()), a.accepted_by
-          FROM present p
+               COALESCE(l.since, statement_timestamp()), p.accepted_by
+          FROM (TABLE own UNION ALL TABLE inherited) p
           LEFT JOIN risk_alert.lapse l ON (l.stream_id, l.name, l.object) = (p.stream_id, p.name, COALESCE(p.object, ''))
-          LEFT JOIN risk_alert.accepted_cause a
-                 ON (a.stream_id, a.name, a.object) = (p.stream_id, p.name, COALESCE(p.object, ''))
-                AND a.cause = risk_alert_internal._cause(p.description, p.object, p.detail)
          ORDER BY p.state = 'off' DESC, p.ordinality;
 END
 $$;
@@ -104,7 +122,8 @@ CREATE VIEW risk_alert.protection_causes AS
 COMMENT ON VIEW risk_alert.protection_causes IS 'all reasons why streams are not fully protected, worst first';
 COMMENT ON COLUMN risk_alert.protection_causes.stream IS 'name of the stream';
 COMMENT ON COLUMN risk_alert.protection_causes.name IS 'kind of the cause, and name of its finding in check_setup()';
-COMMENT ON COLUMN risk_alert.protection_causes.object IS 'rule, feature or reference concerned; NULL for the stream';
+COMMENT ON COLUMN risk_alert.protection_causes.object IS
+    'rule, feature, reference, column, table or source concerned; NULL for the stream';
 COMMENT ON COLUMN risk_alert.protection_causes.state IS 'state that it puts the stream in: degraded or off';
 COMMENT ON COLUMN risk_alert.protection_causes.cause IS 'what is wrong; monitoring roles see only the SQLSTATE of an error';
 COMMENT ON COLUMN risk_alert.protection_causes.since IS 'when it was first seen';
@@ -138,7 +157,8 @@ CREATE FUNCTION risk_alert_internal._accept_cause(stream_name text, wanted text,
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
-    acceptable CONSTANT text[] := '{hidden_challenge,missing_rows,table_name,unread_challenge,valid_from,wait}';
+    acceptable CONSTANT text[] :=
+        '{column_name,hidden_challenge,inheritance,missing_rows,skipped,table_name,unread_challenge,valid_from,wait}';
     caller regrole := risk_alert_internal._caller(ticket);
     s risk_alert.stream;
 BEGIN

@@ -76,43 +76,53 @@ SELECT pg_catalog.pg_extension_config_dump('risk_alert.known_table', '');
 CREATE TABLE risk_alert.input_stat (
     stream_id   int,
     reference_id int,
+    attnum      int,
     hits        bigint NOT NULL,
     misses      bigint NOT NULL,
     misses_in_row bigint NOT NULL,
     missing_at  timestamptz,
-    PRIMARY KEY (stream_id, reference_id)
+    PRIMARY KEY (stream_id, reference_id, attnum)
 ) WITH (fillfactor = 50);
 COMMENT ON TABLE risk_alert.input_stat IS
     'how often references found a row, and events arrived before their wait ended; see view protection';
 COMMENT ON COLUMN risk_alert.input_stat.stream_id IS 'the stream';
 COMMENT ON COLUMN risk_alert.input_stat.reference_id IS 'the reference; 0 for the arrival of events';
+COMMENT ON COLUMN risk_alert.input_stat.attnum IS
+    'what was missing: 0 for the row, a column''s number for its value, -1 for a version that an UPDATE has replaced';
 COMMENT ON COLUMN risk_alert.input_stat.hits IS 'lookups that found a row, or events that arrived in time';
 COMMENT ON COLUMN risk_alert.input_stat.misses IS 'the others before the latest hit, at most 100 for each hit';
 COMMENT ON COLUMN risk_alert.input_stat.misses_in_row IS 'those after the latest hit';
-COMMENT ON COLUMN risk_alert.input_stat.missing_at IS 'when a row was last missing; NULL if it was supplied since';
+COMMENT ON COLUMN risk_alert.input_stat.missing_at IS 'when it was last missing; NULL if it was supplied since';
 
 -- A long run of misses counts as 100, so that an outage does not make misses look usual afterwards.
-CREATE FUNCTION risk_alert_internal._count_input(of_stream int, of_reference int, new_hits bigint, new_misses bigint,
-                                                 latest_misses bigint, missed bool, supplied bool)
+CREATE FUNCTION risk_alert_internal._count_input(of_stream int, of_reference int, of_attnum int, new_hits bigint,
+                                                 new_misses bigint, latest_misses bigint, missed bool, supplied bool)
     RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
     INSERT INTO risk_alert.input_stat AS t
-        SELECT of_stream, of_reference, new_hits, LEAST(new_misses - latest_misses, 100 * new_hits), latest_misses,
+        SELECT of_stream, of_reference, of_attnum, new_hits, LEAST(new_misses - latest_misses, 100 * new_hits), latest_misses,
                CASE WHEN missed THEN clock_timestamp() END
          WHERE EXISTS (SELECT FROM risk_alert.stream s WHERE s.stream_id = of_stream)
-        ON CONFLICT (stream_id, reference_id) DO UPDATE
+        ON CONFLICT (stream_id, reference_id, attnum) DO UPDATE
            SET hits = t.hits + new_hits,
                misses = t.misses + LEAST(t.misses_in_row + new_misses - latest_misses, 100 * new_hits),
                misses_in_row = latest_misses + CASE WHEN new_hits = 0 THEN t.misses_in_row ELSE 0 END,
                missing_at = CASE WHEN missed OR supplied THEN excluded.missing_at ELSE t.missing_at END;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._count_input(int, int, bigint, bigint, bigint, bool, bool) IS
+COMMENT ON FUNCTION risk_alert_internal._count_input(int, int, int, bigint, bigint, bigint, bool, bool) IS
     'internal: adds counts of the worker to input_stat';
-REVOKE ALL ON FUNCTION risk_alert_internal._count_input(int, int, bigint, bigint, bigint, bool, bool) FROM PUBLIC;
+REVOKE ALL ON FUNCTION risk_alert_internal._count_input(int, int, int, bigint, bigint, bigint, bool, bool) FROM PUBLIC;
+
+-- A join with pg_class may scan all of it, which is slow with thousands of partitions.  This is a lookup in the cache.
+CREATE FUNCTION risk_alert_internal._table_exists(relation regclass) RETURNS bool
+    LANGUAGE sql STABLE PARALLEL SAFE
+    RETURN pg_catalog.pg_table_is_visible(relation) IS NOT NULL;
+COMMENT ON FUNCTION risk_alert_internal._table_exists(regclass) IS 'internal: false if the table was dropped';
+REVOKE ALL ON FUNCTION risk_alert_internal._table_exists(regclass) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._has_rows(relation regclass) RETURNS bool
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_has_rows';

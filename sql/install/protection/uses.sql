@@ -65,13 +65,15 @@ COMMENT ON FUNCTION risk_alert_internal._reference_matters(risk_alert.reference)
 REVOKE ALL ON FUNCTION risk_alert_internal._reference_matters(risk_alert.reference) FROM PUBLIC;
 
 -- That is so if a rule or its feature multiplies or divides by a column of the reference, as in sum(amount * fx.usd),
--- and neither tests the column with IS NULL nor puts a COALESCE around it or the product.
-CREATE FUNCTION risk_alert_internal._converts_amounts(r risk_alert.reference) RETURNS bool
+-- and neither tests the column with IS NULL nor puts a COALESCE around it or the product.  With "wanted", only that
+-- column counts.
+CREATE FUNCTION risk_alert_internal._converts_amounts(r risk_alert.reference, wanted name) RETURNS bool
     LANGUAGE plpgsql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
     prefix text := quote_ident(r.name) || '.';
+    token text := prefix || quote_ident(wanted);
 BEGIN
     RETURN EXISTS (
         SELECT FROM (SELECT f.value FROM risk_alert_internal._reference_features(r) f
@@ -83,15 +85,46 @@ BEGIN
                                FROM unnest(risk_alert_internal._expression_tokens(e.expression)) WITH ORDINALITY t (token, n)
                               WHERE t.token NOT IN ('(', ')') AND NOT starts_with(t.token, '::')) w (tokens),
                     generate_subscripts(w.tokens, 1) i
-         WHERE starts_with(w.tokens[i], prefix) AND ARRAY[w.tokens[i - 1], w.tokens[i + 1]] && '{*,/}'
+         WHERE COALESCE(w.tokens[i] = token, starts_with(w.tokens[i], prefix))
+           AND ARRAY[w.tokens[i - 1], w.tokens[i + 1]] && '{*,/}'
            AND NOT EXISTS (SELECT FROM generate_subscripts(w.tokens, 1) j
                             WHERE (w.tokens[j] = 'COALESCE(' AND j < i AND w.tokens[j + 2] <> ',')
-                               OR (starts_with(w.tokens[j], prefix) AND w.tokens[j + 1] = 'IS')));
+                               OR (COALESCE(w.tokens[j] = token, starts_with(w.tokens[j], prefix)) AND w.tokens[j + 1] = 'IS')));
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._converts_amounts(risk_alert.reference) IS
-    'internal: does a missing row of the reference hide an amount from an active rule?';
-REVOKE ALL ON FUNCTION risk_alert_internal._converts_amounts(risk_alert.reference) FROM PUBLIC;
+COMMENT ON FUNCTION risk_alert_internal._converts_amounts(risk_alert.reference, name) IS
+    'internal: does a missing row of the reference, or NULL in this column, hide an amount from an active rule?';
+REVOKE ALL ON FUNCTION risk_alert_internal._converts_amounts(risk_alert.reference, name) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._lost_references() RETURNS SETOF risk_alert.reference
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    RETURN QUERY
+        SELECT * FROM risk_alert.reference r
+         WHERE CASE WHEN NOT risk_alert_internal._table_exists(r.relation) THEN risk_alert_internal._reference_matters(r) END;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._lost_references() IS
+    'internal: the references that active rules depend on, and whose table was dropped';
+REVOKE ALL ON FUNCTION risk_alert_internal._lost_references() FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._repoint_call(r risk_alert.reference) RETURNS text
+    LANGUAGE sql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT format('SELECT risk_alert.alter_reference(%L, %L, table_name => %L) -- once that table exists', s.name,
+                  quote_ident(r.name),
+                  COALESCE((SELECT d."table"
+                              FROM risk_alert.rule_set v, jsonb_to_recordset(v.definition -> 'references') d (name text, "table" text)
+                             WHERE v.stream_id = s.stream_id AND d.name = r.name AND d."table" LIKE '%.%'
+                             ORDER BY v.version DESC LIMIT 1), 'new_table'))
+      FROM risk_alert.stream s WHERE s.stream_id = r.stream_id
+$$;
+COMMENT ON FUNCTION risk_alert_internal._repoint_call(risk_alert.reference) IS
+    'internal: the statement that points a reference whose table was dropped at a new table of that name';
+REVOKE ALL ON FUNCTION risk_alert_internal._repoint_call(risk_alert.reference) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._screen_statement(table_name text, trigger name, arguments text[]) RETURNS text
     LANGUAGE sql STABLE STRICT PARALLEL SAFE

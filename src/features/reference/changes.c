@@ -29,6 +29,7 @@
 #include "utils/memutils.h"
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
+#include "utils/timestamp.h"
 #include "utils/typcache.h"
 
 #include "capture/capture.h"
@@ -59,6 +60,7 @@ typedef struct Use
 	AttrNumber	key_attno;
 	AttrNumber	time_attno;
 	int			nchanges;		/* queued by this statement */
+	bool		replaced;		/* this statement has reported a replaced version */
 } Use;
 
 /* What the trigger keeps for a statement */
@@ -81,7 +83,10 @@ static AttrNumber local_attno(Oid root, Relation rel, AttrNumber attno);
 static void mark_row(Oid root, const Use *use, TupleTableSlot *row);
 static void set_mark(pg_atomic_uint64 *mark);
 static bool differ(TupleTableSlot *a, TupleTableSlot *b, const List *attnos);
+static void report_replaced(Use *use, TupleTableSlot *row, TupleTableSlot *updated);
+static int64 valid_from(const Use *use, TupleTableSlot *row);
 static void queue_change(Use *use, TupleTableSlot *row);
+static void send_change(const Use *use, const RaReferenceChange *change, bool byval, int length);
 
 /* The mark of a key's hash in a column; that of column 0 is set by every change of the table */
 static inline pg_atomic_uint64 *
@@ -262,7 +267,10 @@ ra_follow_reference(PG_FUNCTION_ARGS)
 	{
 		mark_row(statement->root, use, row);
 		if (updated != NULL)
+		{
 			mark_row(statement->root, use, updated);
+			report_replaced(use, row, updated);
+		}
 		if (use->in_windows == NIL ||
 			(updated != NULL && statement->key != NIL && !differ(row, updated, statement->key) &&
 			 !differ(row, updated, use->in_windows)))
@@ -374,6 +382,37 @@ differ(TupleTableSlot *a, TupleTableSlot *b, const List *attnos)
 	return false;
 }
 
+/*
+ * Tell the worker if an UPDATE raises the valid_from of a row that is in force, since earlier events
+ * lose that row.  The notice is for view protection, and has the negated ID of the reference.
+ */
+static void
+report_replaced(Use *use, TupleTableSlot *row, TupleTableSlot *updated)
+{
+	RaReferenceChange change = {-use->root->reference_id, InvalidOid, PG_INT64_MIN};
+	int64		before;
+
+	if (use->time_attno == 0 || use->replaced)
+		return;
+	before = valid_from(use, row);
+	if (before >= valid_from(use, updated) || before > GetCurrentTimestamp() ||
+		get_rel_name(use->stream_relid) == NULL)
+		return;
+	use->replaced = true;
+	send_change(use, &change, true, sizeof(Datum));
+}
+
+/* Return the time from which a version of a row applies.  With NULL it never does. */
+static int64
+valid_from(const Use *use, TupleTableSlot *row)
+{
+	Oid			type = TupleDescAttr(row->tts_tupleDescriptor, use->time_attno - 1)->atttypid;
+	bool		isnull;
+	Datum		time = slot_getattr(row, use->time_attno, &isnull);
+
+	return isnull ? PG_INT64_MAX : ra_shape_time(time, getBaseType(type));
+}
+
 /* Queue an RaReferenceChange for a version of a row, unless no event can match it */
 static void
 queue_change(Use *use, TupleTableSlot *row)
@@ -383,9 +422,6 @@ queue_change(Use *use, TupleTableSlot *row)
 	bool		isnull = false;
 	bool		byval = true;
 	int			length = sizeof(Datum);
-	Size		size;
-	char	   *data;
-	char	   *end;
 
 	if (use->nchanges++ >= MANY_CHANGES)
 	{
@@ -395,12 +431,9 @@ queue_change(Use *use, TupleTableSlot *row)
 	}
 	if (use->time_attno != 0)
 	{
-		Datum		time = slot_getattr(row, use->time_attno, &isnull);
-
-		if (isnull)
+		if (slot_attisnull(row, use->time_attno))
 			return;
-		change.from = ra_shape_time(time,
-									getBaseType(TupleDescAttr(desc, use->time_attno - 1)->atttypid));
+		change.from = valid_from(use, row);
 	}
 	if (use->key_attno != 0)
 	{
@@ -415,11 +448,18 @@ queue_change(Use *use, TupleTableSlot *row)
 		if (length == -1)
 			change.key = PointerGetDatum(PG_DETOAST_DATUM(change.key));
 	}
+	send_change(use, &change, byval, length);
+}
 
-	size = offsetof(RaReferenceChange, key) + datumEstimateSpace(change.key, false, byval, length);
-	data = memcpy(palloc(size), &change, offsetof(RaReferenceChange, key));
-	end = data + offsetof(RaReferenceChange, key);
-	datumSerialize(change.key, false, byval, length, &end);
+/* Append a change to the stream's queue; "byval" and "length" describe the type of its key */
+static void
+send_change(const Use *use, const RaReferenceChange *change, bool byval, int length)
+{
+	Size		size = offsetof(RaReferenceChange, key) + datumEstimateSpace(change->key, false, byval, length);
+	char	   *data = memcpy(palloc(size), change, offsetof(RaReferenceChange, key));
+	char	   *end = data + offsetof(RaReferenceChange, key);
+
+	datumSerialize(change->key, false, byval, length, &end);
 	ra_capture_notice(use->stream_relid, RA_OP_REFERENCE, data, size);
 }
 

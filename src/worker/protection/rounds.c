@@ -28,8 +28,13 @@
 #define MIN_INTERVAL_MS 50
 #define MAX_INTERVAL_MS 1000
 
-/* The worker pauses for this multiple of a round's duration, so that many streams do not slow it */
+/*
+ * The worker pauses for a multiple of a round's duration, so that many streams do not slow it.  A pause
+ * longer than LONG_PAUSE_MS can miss a short outage, so beyond that the smaller factor applies.
+ */
 #define PAUSE_FACTOR 50
+#define LONG_PAUSE_FACTOR 10
+#define LONG_PAUSE_MS 2000
 #define MAX_PAUSE_MS 10000
 
 /* Another process runs a round that is this late */
@@ -38,6 +43,7 @@
 PG_FUNCTION_INFO_V1(ra_protection_overdue_fn);
 PG_FUNCTION_INFO_V1(ra_worker_progress);
 
+static long pause_after(long duration);
 static bool is_due(TimestampTz when, TimestampTz now);
 
 
@@ -78,7 +84,7 @@ ra_protection_tick(void)
 
 	/* a single slow round, such as one that loads the rules, does not count */
 	duration = TimestampDifferenceMilliseconds(began, GetCurrentTimestamp());
-	pause = Min(PAUSE_FACTOR * Min(duration, last_duration), MAX_PAUSE_MS);
+	pause = pause_after(Min(duration, last_duration));
 	last_duration = duration;
 	pg_atomic_write_u64(&db->next_round, TimestampTzPlusMilliseconds(began, Max(pause, ra_protection_interval())));
 }
@@ -151,6 +157,15 @@ ra_worker_progress(PG_FUNCTION_ARGS)
 		tuplestore_putvalues(rsinfo->setResult, rsinfo->setDesc, values, nulls);
 	}
 	return (Datum) 0;
+}
+
+/* Return the milliseconds until the next round, if rounds take this many */
+static long
+pause_after(long duration)
+{
+	if (LONG_PAUSE_FACTOR * duration > LONG_PAUSE_MS)
+		return Min(LONG_PAUSE_FACTOR * duration, MAX_PAUSE_MS);
+	return Min(PAUSE_FACTOR * duration, LONG_PAUSE_MS);
 }
 
 /* Has the time come?  One further ahead than any pause means that the clock was set back. */

@@ -7,7 +7,8 @@
  * need not be exact: a batch that is repeated counts twice.
  *
  * A reference also remembers the values for which it last found no row, as a hash and only in this
- * process.  When the same values find a row, the missing one has been supplied.
+ * process.  When the same values find a row, the missing one has been supplied.  The same is
+ * remembered for each column in use that was NULL in a row that was found.
  */
 #include "postgres.h"
 
@@ -22,15 +23,21 @@
 #include "kept_plan.h"
 #include "worker/stats/inputs.h"
 
+/* Values of InputKey.attnum that are no column */
+#define WHOLE_ROW 0
+#define REPLACED_VERSION (-1)
+
 typedef struct InputKey
 {
 	int32		stream_id;
 	int32		reference_id;	/* 0 for arrivals */
+	int32		attnum;			/* a column of the reference, or one of the above */
 } InputKey;
 
 typedef struct Input
 {
 	InputKey	key;
+	bool		had_nulls;		/* of WHOLE_ROW: a column has an entry of its own */
 
 	/* since the last write */
 	int64		hits;
@@ -48,7 +55,10 @@ typedef struct Input
 
 static HTAB *inputs = NULL;
 
-static Input *find_input(int32 stream_id, int32 reference_id);
+static Input *find_input(int32 stream_id, int32 reference_id, int32 attnum);
+static void note_values(Input *row, const RaFeatureSet *fs, const RaReference *reference, const RaBatchEvent *event);
+static void note_presence(Input *input, bool present, const RaFeatureSet *fs, const RaReference *reference,
+						  const RaBatchEvent *event);
 static void count_outcome(Input *input, bool hit);
 static uint32 hash_inputs(const RaFeatureSet *fs, const RaReference *reference);
 
@@ -64,25 +74,21 @@ ra_inputs_count_lookups(const RaFeatureSet *fs, const RaBatchEvent *event, bool 
 		if (reference->row_serial != fs->row_serial || reference->error != NULL ||
 			(reference->in_windows != NULL) != of_windows)
 			continue;
-		input = find_input(fs->stream_id, reference->id);
+		input = find_input(fs->stream_id, reference->id, WHOLE_ROW);
 		if (event->score)
 			count_outcome(input, reference->row != NULL);
-		if (reference->row == NULL)
-		{
-			input->missing = input->missed_again = input->changed = true;
-			input->supplied = false;
-			input->missing_hash = hash_inputs(fs, reference);
-
-			/* a stored event has lost its row; new events may find one that applies only to them */
-			input->missing_until = event->score ? PG_INT64_MAX : event->row.time;
-		}
-		else if (input->missing && event->row.time <= input->missing_until &&
-				 input->missing_hash == hash_inputs(fs, reference))
-		{
-			input->missing = input->missed_again = false;
-			input->supplied = input->changed = true;
-		}
+		note_presence(input, reference->row != NULL, fs, reference, event);
+		if (reference->row != NULL)
+			note_values(input, fs, reference, event);
 	}
+}
+
+void
+ra_inputs_note_replaced(int32 stream_id, int32 reference_id)
+{
+	Input	   *input = find_input(stream_id, reference_id, REPLACED_VERSION);
+
+	input->missed_again = input->changed = true;
 }
 
 void
@@ -98,14 +104,14 @@ ra_inputs_count_arrival(const RaRuleSet *rs, const RaBatchEvent *event)
 			shortest = Min(shortest, rs->rules[i].wait);
 	}
 	if (shortest != PG_INT64_MAX)
-		count_outcome(find_input(rs->fs.stream_id, 0), event->row.time > event->came - shortest);
+		count_outcome(find_input(rs->fs.stream_id, 0, WHOLE_ROW), event->row.time > event->came - shortest);
 }
 
 void
 ra_inputs_write(void)
 {
 	static SPIPlanPtr plan = NULL;
-	Oid			types[] = {INT4OID, INT4OID, INT8OID, INT8OID, INT8OID, BOOLOID, BOOLOID};
+	Oid			types[] = {INT4OID, INT4OID, INT4OID, INT8OID, INT8OID, INT8OID, BOOLOID, BOOLOID};
 	HASH_SEQ_STATUS seq;
 	Input	   *input;
 
@@ -117,13 +123,14 @@ ra_inputs_write(void)
 	{
 		Datum		values[] = {
 			Int32GetDatum(input->key.stream_id), Int32GetDatum(input->key.reference_id),
+			Int32GetDatum(input->key.attnum),
 			Int64GetDatum(input->hits), Int64GetDatum(input->misses), Int64GetDatum(input->misses_in_row),
 			BoolGetDatum(input->missed_again), BoolGetDatum(input->supplied)
 		};
 
 		if (!input->changed)
 			continue;
-		if (SPI_execute_plan(ra_kept_plan(&plan, "SELECT risk_alert_internal._count_input($1, $2, $3, $4, $5, $6, $7)",
+		if (SPI_execute_plan(ra_kept_plan(&plan, "SELECT risk_alert_internal._count_input($1, $2, $3, $4, $5, $6, $7, $8)",
 										  lengthof(types), types), values, NULL, false, 0) != SPI_OK_SELECT)
 			elog(ERROR, "could not write statistics of stream %d", input->key.stream_id);
 		input->hits = input->misses = input->misses_in_row = 0;
@@ -134,9 +141,9 @@ ra_inputs_write(void)
 
 /* Return the counts of a reference, or of a stream's arrivals; create them if necessary */
 static Input *
-find_input(int32 stream_id, int32 reference_id)
+find_input(int32 stream_id, int32 reference_id, int32 attnum)
 {
-	InputKey	key = {stream_id, reference_id};
+	InputKey	key = {stream_id, reference_id, attnum};
 	Input	   *input;
 	bool		found;
 
@@ -150,6 +157,44 @@ find_input(int32 stream_id, int32 reference_id)
 	if (!found)
 		*input = (Input) {.key = key};
 	return input;
+}
+
+/* Note which columns are NULL in the row that a reference has found */
+static void
+note_values(Input *row, const RaFeatureSet *fs, const RaReference *reference, const RaBatchEvent *event)
+{
+	const bool *nulls = (const bool *) (reference->row->values + reference->ncolumns);
+
+	for (int attnum = 0; (attnum = bms_next_member(reference->columns, attnum)) >= 0;)
+	{
+		bool		isnull = nulls[reference->place[attnum]];
+
+		row->had_nulls |= isnull;
+		if (row->had_nulls)
+			note_presence(find_input(fs->stream_id, reference->id, attnum), !isnull, fs, reference, event);
+	}
+}
+
+/* Note that a row or value is missing for an event, or that the one that was missing has been supplied */
+static void
+note_presence(Input *input, bool present, const RaFeatureSet *fs, const RaReference *reference,
+			  const RaBatchEvent *event)
+{
+	if (!present)
+	{
+		input->missing = input->missed_again = input->changed = true;
+		input->supplied = false;
+		input->missing_hash = hash_inputs(fs, reference);
+
+		/* a stored event has lost its row; new events may find one that applies only to them */
+		input->missing_until = event->score ? PG_INT64_MAX : event->row.time;
+	}
+	else if (input->missing && event->row.time <= input->missing_until &&
+			 input->missing_hash == hash_inputs(fs, reference))
+	{
+		input->missing = input->missed_again = false;
+		input->supplied = input->changed = true;
+	}
 }
 
 /* Count a hit or a miss */

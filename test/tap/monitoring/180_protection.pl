@@ -128,6 +128,16 @@ ask('ALTER TABLE payments ENABLE TRIGGER risk_alert_capture; INSERT INTO cards V
 wait_until($node, 'SELECT count(*) FROM risk_alert.open_alerts', 0);
 forget_alerts();
 
+# ---- a setting of the server, which the worker overrides for itself ----
+
+ask('ALTER SYSTEM SET session_replication_role = replica; SELECT pg_reload_conf()');
+wait_until($node, $histories, 'raised critical');
+like(ask($reason), qr/session_replication_role is replica for the server/, 'a server whose triggers do not fire raises an alert');
+ask(ask('SELECT remedy FROM risk_alert.protection'));
+ask('SELECT pg_reload_conf()');
+ok(wait_until($node, $histories, 'raised critical, resolved'), '  and the remedy ends it');
+forget_alerts();
+
 # ---- a worker that is stuck, as the primary and a standby see it ----
 
 $node->backup('base');
