@@ -259,7 +259,7 @@ SET client_min_messages = error;
 DROP TABLE chargebacks CASCADE;
 SELECT * FROM risk_alert.check_setup() c WHERE c::text LIKE '(reference,%';
 CREATE TABLE new_table (payment int PRIMARY KEY);
-SELECT risk_alert.create_reference('jpay', 'back', 'new_table', 'back.payment = event.id'), risk_alert.alter_stream('jpay');
+SELECT risk_alert.alter_reference('jpay', 'back', table_name => 'new_table'), risk_alert.alter_stream('jpay');
 SELECT count(*) FROM risk_alert.check_setup() c WHERE c::text LIKE '(reference,%';
 
 SELECT risk_alert.unwatch('jpay'), risk_alert.unwatch('jlogin');

@@ -83,8 +83,9 @@ BEGIN
                        -- in a rule, a feature hides the column of its name
                        risk_alert_internal._translate_expression(e.expression, columns || CASE
                            WHEN c.reference IS NOT NULL OR (e.kind = 'rule' AND c.latest_name = ANY (features)) THEN '{}'
-                           ELSE jsonb_build_object(quote_ident(c.latest_name),
-                                                   CASE WHEN e.kind = 'rule' THEN 'event.' ELSE '' END || quote_ident(c.former_name))
+                           ELSE jsonb_build_object(
+                               quote_ident(c.latest_name),
+                               CASE WHEN e.kind = 'rule' THEN 'event.' ELSE '' END || quote_ident(c.former_name))
                            END, '{}') t (translated)
                  WHERE e.of_stream = c.stream_id AND t.translated <> e.expression
             ), users AS (
@@ -92,20 +93,21 @@ BEGIN
                        string_agg(u.argument || ' => ' || quote_literal(u.translated), ', ' ORDER BY u.argument) AS arguments
                   FROM changed u GROUP BY 1, 2, 3
             )
-            SELECT s.stream_id, 'column_name', object, 'degraded', 'error', 'another column has taken the name of a column in use',
+            SELECT s.stream_id, 'column_name', object, 'degraded', 'error',
+                   'another column has taken the name of a column in use',
                    format('Column %I of %s is read, not %I.', c.latest_name, risk_alert_internal._qualified(c.relation),
                           c.former_name),
                    CASE WHEN risk_alert_internal._sees_values(s.relation, reader)
                              AND risk_alert_internal._sees_values(owner.relation, reader)
                         THEN concat_ws(' -- ',
-                                 string_agg(format('SELECT risk_alert.alter_%s(%L, %L, ', u.kind, s.name, u.name) || u.arguments || ')',
-                                            '; ' ORDER BY u.kind, u.name),
+                                 string_agg(format('SELECT risk_alert.alter_%s(%L, %L, ', u.kind, s.name, u.name)
+                                            || u.arguments || ')', '; ' ORDER BY u.kind, u.name),
                                  'Define again with the new column: '
                                  || string_agg(u.kind || ' ' || u.name, ', ' ORDER BY u.kind, u.name) FILTER (WHERE u.by_hand),
                                  'or, if the columns are unrelated: '
                                  || risk_alert_internal._accept_call(s.name, 'column_name', object))
-                        ELSE format('SELECT remedy FROM risk_alert.protection_causes WHERE stream = %L AND name = ''column_name'' '
-                                    '-- as an administrator', s.name) END
+                        ELSE format('SELECT remedy FROM risk_alert.protection_causes WHERE stream = %L '
+                                    'AND name = ''column_name'' -- as an administrator', s.name) END
               FROM users u JOIN risk_alert.stream s USING (stream_id),
                    concat_ws('.', NULLIF(owner.name, s.name), c.reference, c.former_name) object
              GROUP BY s.stream_id, object;

@@ -46,7 +46,8 @@ BEGIN
                  WHERE v.stream_id = s.stream_id AND v.definition ->> 'table' LIKE '%.%'
                  ORDER BY v.version DESC LIMIT 1),
                COALESCE(risk_alert_internal._release_source(s),
-                        format('SELECT risk_alert.unwatch(%L) -- this discards its rules, snoozes and history of versions', s.name))
+                        format('SELECT risk_alert.unwatch(%L) -- this discards its rules, snoozes and history of versions',
+                               s.name))
           FROM risk_alert.stream s
          WHERE NOT risk_alert_internal._table_exists(s.relation);
 
@@ -145,7 +146,8 @@ BEGIN
           FROM risk_alert.stream s JOIN risk_alert.known_table k USING (stream_id, relation)
          WHERE CASE WHEN k.screen IS NOT NULL AND risk_alert_internal._table_exists(s.relation)
                          AND NOT EXISTS (SELECT FROM pg_trigger g
-                                          WHERE g.tgrelid = s.relation AND g.tgfoid = 'risk_alert.screen()'::regprocedure OFFSET 0)
+                                          WHERE g.tgrelid = s.relation
+                                            AND g.tgfoid = 'risk_alert.screen()'::regprocedure OFFSET 0)
                     THEN NOT EXISTS (SELECT FROM risk_alert_internal._screens(s.relation)) END;
 END
 $$;

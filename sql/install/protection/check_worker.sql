@@ -108,7 +108,7 @@ BEGIN
                       '-- then correct the rows or the feature; or, if this is intended: %s',
                       s.name, risk_alert_internal._accept_call(s.name, 'skipped', NULL))
           FROM risk_alert.stream_stat t JOIN risk_alert.stream s USING (stream_id)
-         WHERE t.skipped_at > clock_timestamp() - interval '1 minute'
+         WHERE t.skipped_at > clock_timestamp() - interval '1 minute' AND risk_alert_internal._table_exists(s.relation)
            AND EXISTS (SELECT FROM risk_alert.rule r WHERE r.stream_id = s.stream_id AND r.status = 'active');
 END
 $$;

@@ -117,7 +117,8 @@ AS $$
     SELECT format('SELECT risk_alert.alter_reference(%L, %L, table_name => %L) -- once that table exists', s.name,
                   quote_ident(r.name),
                   COALESCE((SELECT d."table"
-                              FROM risk_alert.rule_set v, jsonb_to_recordset(v.definition -> 'references') d (name text, "table" text)
+                              FROM risk_alert.rule_set v,
+                                   jsonb_to_recordset(v.definition -> 'references') d (name text, "table" text)
                              WHERE v.stream_id = s.stream_id AND d.name = r.name AND d."table" LIKE '%.%'
                              ORDER BY v.version DESC LIMIT 1), 'new_table'))
       FROM risk_alert.stream s WHERE s.stream_id = r.stream_id
