@@ -11,7 +11,6 @@ use RiskAlert;
 use Test::More;
 
 my ($node) = new_cluster([ 'node_a' ], conf => q{
-risk_alert.rule_error_limit = 3
 risk_alert.recovery_interval = '200ms'
 });
 
@@ -69,8 +68,11 @@ GRANT SELECT ON risk_alert.streams, risk_alert.stat_streams, risk_alert.stat_rul
 GRANT EXECUTE ON FUNCTION risk_alert.check_setup(), risk_alert_internal._qualified(regclass),
 	risk_alert_internal._worker_status() TO chosen});
 drain($node);
-ok(wait_until($node, q{SELECT count(suspended_at) FROM risk_alert.stat_rules}, 2),
-	'rules are suspended');
+
+# Version 0.3 suspended rules for such errors, whose messages have values
+$node->safe_psql('postgres', q{
+UPDATE risk_alert.rule r SET suspended_at = now(), suspended_for = t.last_error, suspended_for_plain = t.last_error_plain
+  FROM risk_alert.rule_stat t WHERE t.rule_id = r.rule_id AND r.name = 'suspended'});
 
 # ---- where are they? ----
 
@@ -155,13 +157,14 @@ SELECT object, detail FROM risk_alert.check_setup()
 $node->safe_psql('postgres', q{
 CREATE ROLE leaver IN ROLE risk_alert_admin BYPASSRLS;
 GRANT SELECT ON a TO leaver;
+CREATE FUNCTION same(id bigint) RETURNS bigint IMMUTABLE RETURN id;
 SET ROLE leaver;
 SELECT risk_alert.create_feature('a', 'ownerless', 'card', 'count(*)', '1 hour',
-								 filter => 'id <> 4711471147114711');
-SELECT risk_alert.create_rule('a', 'ownerless', 'id = 4711471147114711', points => 1);
+								 filter => 'same(id) <> 4711471147114711');
+SELECT risk_alert.create_rule('a', 'ownerless', 'same(id) = 4711471147114711', points => 1);
 RESET ROLE;
-DROP OWNED BY leaver;
-DROP ROLE leaver});
+UPDATE risk_alert.feature SET owner = 0 WHERE name = 'ownerless';
+UPDATE risk_alert.rule SET owner = 0 WHERE name = 'ownerless'});
 is($node->safe_psql('postgres', q{
 SELECT name FROM risk_alert.check_setup() WHERE object = 'a.ownerless' ORDER BY name}),
 	"feature\nrule", 'check_setup() tells of what belongs to nobody');

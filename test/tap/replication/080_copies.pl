@@ -101,8 +101,8 @@ DROP ROLE alice});
 	is($origin->safe_psql('restored', 'SELECT state FROM risk_alert.stat_streams'), 'running', 'the stream needs no step by hand');
 	$origin->safe_psql('restored', q{INSERT INTO payments VALUES (2001, 1, 1, '2026-01-05 00:30Z'), (2002, 1, 5000, '2026-01-05 00:31Z')});
 	drain($origin, 'restored');
-	is($origin->safe_psql('restored', q{SELECT event_key, score, features->>'card_n' FROM risk_alert.alerts WHERE event_key > '2'  AND event_key LIKE '200%'}), '2002|60|3',
-		'new rows in the restored database are scored, with the restored ones as history');
+	is($origin->safe_psql('restored', q{SELECT event_key, score, features->>'card_n' FROM risk_alert.alerts WHERE event_key > '2'  AND event_key LIKE '200%'}), '2002|100|3',
+		'new rows in the restored database are scored, with the restored ones as history, and by that rule too');
 	$origin->safe_psql('postgres', 'DROP DATABASE restored');
 	$origin->safe_psql('postgres', q{SELECT risk_alert.drop_rule('payments', 'of_alice')});
 }
