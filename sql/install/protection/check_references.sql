@@ -36,7 +36,7 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._referenced_problems() IS
-    'internal: referenced tables that were dropped or replaced, or whose trigger is disabled or gone';
+    'internal: referenced tables that were replaced or dropped, or whose trigger is disabled or gone';
 REVOKE ALL ON FUNCTION risk_alert_internal._referenced_problems() FROM PUBLIC;
 
 -- Many references rarely find a row, such as a list of sanctions.  So a run of misses counts only if most lookups
