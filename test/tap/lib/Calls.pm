@@ -42,6 +42,7 @@ my %values = (
 	'timestamp with time zone' => [ q{'2026-01-01'}, q{'-infinity'}, q{'infinity'} ],
 	'timestamp with time zone[]' => [ q{'{2026-01-01}'}, q{'{}'}, q{array_fill('infinity'::timestamptz, ARRAY[100000])} ],
 	'xid' => [ q{'3'}, q{'0'}, q{'4294967295'} ],
+	'oid[]' => [ q{'{10}'}, q{'{}'}, q{'{NULL,4294967295}'} ],
 	'oid' => [ q{'postgres'::regrole}, 0, '4294967295' ],
 	'regclass' => [ q{'payments'}, 0, '4294967295' ],
 	'regrole' => [ q{'postgres'}, 0, '4294967295' ],

@@ -70,8 +70,8 @@ $node->safe_psql('postgres', q{DROP TRIGGER z_look ON payments;
 SELECT risk_alert.alter_rule('payments', 'hangs', 'hangs(card) OR card = 99', points => 100);
 SELECT risk_alert.drop_screen('payments');
 SELECT risk_alert.add_screen('payments', decision_column => 'decision', timeout => '1s')});
-is($node->safe_psql('postgres', 'INSERT INTO payments VALUES (13, 99) RETURNING decision IS NULL'), 't',
-	'a payment passes without a decision');
+is($node->safe_psql('postgres', 'INSERT INTO payments VALUES (13, 99) RETURNING decision'), 'approve',
+	'a payment passes on the other rules');
 drain($node);
 is($node->safe_psql('postgres', q{SELECT decision FROM risk_alert.alerts WHERE event_key = '13'
 	OR alert_id IN (SELECT alert_id FROM risk_alert.alert_event WHERE event_key = '13')}), 'deny',

@@ -134,6 +134,8 @@ sub is_right
 	return;
 }
 
+$node->safe_psql('postgres', read_all_features('payments'));
+
 # Reading refused rows has a high estimated cost, and compiling that query would stall each payment
 is($node->safe_psql('postgres', seeded(q{CALL play(200); SELECT pg_read_file('/proc/self/maps') ~ 'llvmjit'})),
 	'f', 'screening does not start the JIT compiler');
