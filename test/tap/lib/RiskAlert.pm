@@ -360,7 +360,7 @@ sub read_all_features
 {
 	my ($stream) = @_;
 	return qq{SELECT risk_alert.create_rule(stream, 'reads_all',
-	format('num_nulls(%s) < 0', string_agg(quote_ident(feature), ', ')), points => 1)
+	format('num_nulls(%s) < 0', string_agg(quote_ident(feature), ', ')), points => 100)
 FROM risk_alert.features WHERE stream = '$stream' GROUP BY stream;};
 }
 

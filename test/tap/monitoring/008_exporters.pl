@@ -223,7 +223,7 @@ my %expected = (
 	"risk_alert_screen_denied_total{$payments}" => 1,
 	"risk_alert_screen_failed_total{$payments}" => 1,
 	"risk_alert_worker_events_total{$in_bank}" => 6,
-	"risk_alert_rule_evaluations_total{$in_bank,rule=\"large\",stream=\"payments\"}" => 6,
+	"risk_alert_rule_evaluations_total{$in_bank,rule=\"large\",stream=\"payments\"}" => 7,
 	"risk_alert_rule_fired_total{$in_bank,rule=\"large\",stream=\"payments\"}" => 4,
 	"risk_alert_rule_errors_total{$in_bank,rule=\"large\",stream=\"payments\"}" => 0,
 	"risk_alert_rule_errors_total{$in_bank,rule=\"fails\",stream=\"payments\"}" => 2,

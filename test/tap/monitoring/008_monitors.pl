@@ -56,13 +56,13 @@ CREATE OR REPLACE FUNCTION known(value text) RETURNS text IMMUTABLE LANGUAGE plp
 BEGIN
 	RAISE EXCEPTION '% is not known', value;
 END $$;
-INSERT INTO a VALUES (3, '1', 1, now());
-INSERT INTO b VALUES (3, '1', 1, now());
 GRANT SELECT ON a TO reader_of_a;
 GRANT SELECT ON a, b TO reader_of_rows;
 ALTER TABLE a ENABLE ROW LEVEL SECURITY;
 ALTER TABLE b ENABLE ROW LEVEL SECURITY;
 ALTER ROLE reader_of_a BYPASSRLS;
+INSERT INTO a VALUES (3, '0', 1, now());
+INSERT INTO b VALUES (3, '0', 1, now());
 GRANT SELECT ON risk_alert.streams, risk_alert.stat_streams, risk_alert.stat_rules,
 	risk_alert.failed_evaluations TO chosen;
 GRANT EXECUTE ON FUNCTION risk_alert.check_setup(), risk_alert_internal._qualified(regclass),
@@ -163,8 +163,8 @@ SELECT risk_alert.create_feature('a', 'ownerless', 'card', 'count(*)', '1 hour',
 								 filter => 'same(id) <> 4711471147114711');
 SELECT risk_alert.create_rule('a', 'ownerless', 'same(id) = 4711471147114711', points => 1);
 RESET ROLE;
-UPDATE risk_alert.feature SET owner = 0 WHERE name = 'ownerless';
-UPDATE risk_alert.rule SET owner = 0 WHERE name = 'ownerless'});
+UPDATE risk_alert.feature SET owner = 0::oid WHERE name = 'ownerless';
+UPDATE risk_alert.rule SET owner = 0::oid WHERE name = 'ownerless'});
 is($node->safe_psql('postgres', q{
 SELECT name FROM risk_alert.check_setup() WHERE object = 'a.ownerless' ORDER BY name}),
 	"feature\nrule", 'check_setup() tells of what belongs to nobody');
