@@ -21,6 +21,7 @@
 
 #include "features/reference/reference.h"
 #include "kept_plan.h"
+#include "worker/lane.h"
 #include "worker/stats/inputs.h"
 
 /* Values of InputKey.attnum that are no column */
@@ -95,8 +96,14 @@ void
 ra_inputs_count_arrival(const RaRuleSet *rs, const RaBatchEvent *event)
 {
 	int64		shortest = PG_INT64_MAX;
+	const RaLane *lane;
 
 	if (rs->nwaits == 0 || event->op != RA_OP_INSERT)
+		return;
+
+	/* a very large transaction loads history, which says nothing about how late new events are */
+	lane = ra_lane_active(rs->fs.stream_id);
+	if (lane != NULL && lane->kind == RA_LANE_LARGE)
 		return;
 	for (int i = 0; i < rs->nrules; i++)
 	{
