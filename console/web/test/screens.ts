@@ -293,18 +293,18 @@ await run({
     const banner = panel(bob, 'Protection');
     const badges = () => panel(bob, 'Rules').locator('.badge').allInnerTexts();
 
-    await banner.getByText(/Protection of logins is degraded. A rule cannot be evaluated \(elsewhere\)/).waitFor();
+    await banner.getByText(/Protection of logins is degraded. A reference cannot be read \(office\)/).waitFor();
     await eventually(badges, ['Active', 'Failing']);
 
     sql('ALTER TABLE logins DISABLE TRIGGER risk_alert_capture');
     await banner.getByText('Protection of logins is off.').waitFor();
     await eventually(badges, ['Stream is off', 'Failing']);
     await checkAccessibility(bob);
-    await banner.getByRole('link', { name: 'See 2 causes' }).click();
+    await banner.getByRole('link', { name: 'See 3 causes' }).click();
     await panel(bob, 'Health').getByText('ALTER TABLE public.logins ENABLE TRIGGER risk_alert_capture').waitFor();
 
     sql(`ALTER TABLE logins ENABLE TRIGGER risk_alert_capture;
-         SELECT risk_alert.drop_rule('logins', 'elsewhere')`);
+         SELECT risk_alert.drop_rule('logins', 'elsewhere'), risk_alert.drop_reference('logins', 'office')`);
     await banner.waitFor({ state: 'hidden' });
     await bob.context().close();
   },
