@@ -152,7 +152,7 @@ CREATE VIEW ${t}_new AS
 CREATE VIEW ${t}_live AS } . _oracle($s, "${t}_new", '(q.at < e.at OR q.phase IS NOT NULL OR q.seq <= e.seq)') . qq{;
 CREATE VIEW ${t}_now AS } . _oracle($s, $t, 'true') . qq{;
 CREATE VIEW ${t}_assessed AS
-	SELECT '$t' AS stream, o.*, a.score AS got_score, a.decision AS got_decision, a.features AS got_features,
+	SELECT '$t' AS stream, o.*, a.score AS got_score, a.decision AS got_decision, a.features - '_unknown_rules' AS got_features,
 		coalesce((SELECT string_agg(r->>'rule', '+' ORDER BY r->>'rule' COLLATE "C") FROM jsonb_array_elements(a.reasons) r), '-') AS got_fired,
 		risk_alert.risk_score(e) AS alone, risk_alert.risk_score('$t', to_jsonb(e)) AS as_json
 	FROM ${t}_now o JOIN $t e USING (id) CROSS JOIN LATERAL risk_alert.risk_assess(e) a
@@ -474,7 +474,7 @@ sub ask_and_insert
 			my $id = _new_id($s, 0);
 			my $time = _time($s, 0);
 			$feed .= "INSERT INTO ${t}_feed (" . _columns($s) . ") VALUES ($id, $time, " . join(', ', $s->{row}->(0)) . ");\n";
-			$ask .= "INSERT INTO asked SELECT '$t', f.id, a.score, a.decision, a.features\nFROM ${t}_feed f, risk_alert.risk_assess('$t', to_jsonb(f)) a WHERE id = $id;\n"
+			$ask .= "INSERT INTO asked SELECT '$t', f.id, a.score, a.decision, a.features - '_unknown_rules'\nFROM ${t}_feed f, risk_alert.risk_assess('$t', to_jsonb(f)) a WHERE id = $id;\n"
 			  . "INSERT INTO $t SELECT * FROM ${t}_feed WHERE id = $id;\n";
 		}
 		$node->safe_psql('postgres', "$feed $ask");
