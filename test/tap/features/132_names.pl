@@ -169,7 +169,7 @@ wait_until($node, q{SELECT count(*) > 0 FROM pg_stat_activity WHERE wait_event =
 query(q{INSERT INTO sanctions (name) VALUES ('Another Name')});
 like(outcome($payer), qr/^approve$/m, "... but a screen's timeout does not, even if the list changes meanwhile");
 answer($older, 'BEGIN; LOCK sanctions');
-like(answer(session($node), q{INSERT INTO timed (name) VALUES ('Anna Berg')}), qr/could not be scored|not scored|is refused/,
+like(answer(session($node), q{INSERT INTO timed (name) VALUES ('Anna Berg')}), qr/scored only in part.*took longer than/s,
 	'the timeout ends the wait for a locked list');
 
 $_->quit foreach $payer, $older, $newer, $idle;
