@@ -260,7 +260,7 @@ BEGIN
                 SELECT 'feature', 'error', format('%s.%s', s.name, r.name), 'a feature cannot be computed',
                        problem ->> 'detail',
                        CASE WHEN NOT risk_alert_internal._role_exists(f.owner) THEN risk_alert_internal._take_feature(s.name, f)
-                            ELSE COALESCE(problem ->> 'remedy', 'Put right what it uses, or drop it and create it anew.') END
+                            ELSE COALESCE(problem ->> 'remedy', 'Repair what it uses, or drop it and create it again.') END
                   FROM risk_alert.feature f WHERE f.feature_id = r.feature_id;
         ELSIF r.counts = 'refused' THEN
             RETURN NEXT ROW('index', 'ok', pg_catalog.format('%s.%s', s.name, r.name), 'an index finds the entity''s events',
