@@ -24,6 +24,7 @@
 #include "cluster/twophase/xact.h"
 #include "command.h"
 #include "features/checkpoint/summary_table.h"
+#include "features/eval/budget.h"
 #include "features/overlay/statement_rows.h"
 #include "features/overlay/xact_cache.h"
 #include "features/update/disorder.h"
@@ -41,6 +42,7 @@
 #include "rules/ddl/roles.h"
 #include "rules/load/ruleset.h"
 #include "scale/scale.h"
+#include "screen/deadline.h"
 #include "screen/entities.h"
 #include "screen/follow.h"
 #include "screen/reserve.h"
@@ -152,4 +154,6 @@ subxact_callback(SubXactEvent event, SubTransactionId subid, SubTransactionId pa
 	ra_screen_entities_subxact(event);
 	ra_kept_subxact(event);
 	ra_change_notice_subxact(event, subid);
+	ra_budget_subxact(event);
+	ra_deadline_subxact(event);
 }

@@ -48,6 +48,7 @@
 #include "screen/after_row.h"
 #include "screen/counters.h"
 #include "screen/refused.h"
+#include "screen/stalls.h"
 #include "screen/stored/statements.h"
 #include "shmem.h"
 #include "worker/attempts.h"
@@ -647,6 +648,7 @@ shmem_request(void)
 	ra_shmem_request();
 	RequestAddinShmemSpace(ra_cache_shmem_size());
 	ra_counters_shmem_request();
+	ra_stalls_shmem_request();
 	ra_progress_shmem_request();
 	ra_commit_order_shmem_request();
 	ra_model_shmem_request();
@@ -669,6 +671,7 @@ shmem_startup(void)
 	ra_shmem_startup();
 	ra_cache_shmem_startup();
 	ra_counters_shmem_startup();
+	ra_stalls_shmem_startup();
 	ra_progress_shmem_startup();
 	ra_commit_order_shmem_startup();
 	ra_model_shmem_startup();

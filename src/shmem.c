@@ -92,7 +92,6 @@ ra_shmem_startup(void)
 			RaDatabase *db = &ra_shared->databases[i];
 
 			db->dboid = InvalidOid;
-			pg_atomic_init_u32(&db->nstuck, 0);
 			pg_atomic_init_u32(&db->queue_current, 0);
 			pg_atomic_init_u32(&db->empty_queue, 0);
 			for (int t = 0; t < RA_MAX_CHANGING; t++)
@@ -185,8 +184,6 @@ ra_slot_make(Oid dboid)
 	db->started_at = 0;
 	db->last_error[0] = '\0';
 	db->last_errcode = 0;
-	memset(db->stuck, 0, sizeof(db->stuck));
-	pg_atomic_write_u32(&db->nstuck, 0);
 	pg_atomic_write_u32(&db->queue_current, 0);
 	pg_atomic_write_u32(&db->empty_queue, 0);
 	pg_atomic_write_u64(&db->drain_requested, 0);

@@ -37,20 +37,6 @@ typedef enum RaWorkerState
 	RA_WORKER_FAILED			/* ended with an error; retried after a pause */
 } RaWorkerState;
 
-/*
- * A rule or a feature that could not be ended, and took the worker with it: the
- * next worker leaves it out until the stream has another version (score.c).
- */
-#define RA_MAX_STUCK 8
-
-typedef struct RaStuck
-{
-	int32		stream_id;		/* 0: free */
-	bool		is_feature;
-	int32		id;				/* rule_id or feature_id */
-	int64		version;		/* of the stream's rule set */
-} RaStuck;
-
 /* Transactions that are about to commit changed configuration, see announce.c */
 #define RA_MAX_CHANGING 16
 
@@ -99,10 +85,6 @@ typedef struct RaDatabase
 	TimestampTz started_at;
 	char		last_error[256];
 	int			last_errcode;	/* its code; 0: it has no values, see readers.h */
-
-	/* the workers' own, left to its successor */
-	RaStuck		stuck[RA_MAX_STUCK];
-	pg_atomic_uint32 nstuck;	/* entries written so far; "stuck" is a ring buffer */
 
 	/* free of locks */
 	pg_atomic_uint32 queue_current; /* which of the queue tables takes events */

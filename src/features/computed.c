@@ -77,7 +77,7 @@ evaluate(RaFeatureSet *fs, RaComputed *computed, bool *isnull)
 	RaIdentity	caller;
 	Datum		value;
 
-	ra_evaluation_begin(fs, &computed->expr);
+	ra_evaluation_begin(&computed->expr);
 	ra_become_to_evaluate(computed->owner, &fs->nature, &caller);
 	value = ExecEvalExpr(computed->state, fs->econtext, isnull);
 	ra_unbecome(&caller);

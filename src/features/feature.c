@@ -29,6 +29,7 @@
 #include "features/key_order.h"
 #include "features/last.h"
 
+static void check_summand(RaFeatureSet *fs, RaMeasure *measure, const RaValue *value);
 static bool measure_evaluate(RaFeatureSet *fs, RaMeasure *measure, Datum *value, bool *isnull);
 
 int
@@ -240,6 +241,8 @@ ra_measure_row(RaFeatureSet *fs, RaEntity *entity, RaValue *values)
 		values[m].dscale = 0;
 		values[m].len = 0;
 		values[m].v.h = 0;
+		if (unlikely(entity->left_out & (UINT64CONST(1) << m)))
+			continue;
 		if (measure->attno > 0 && measure->filter == NULL)
 		{
 			value = fs->row->tts_values[measure->attno - 1];
@@ -257,8 +260,25 @@ ra_measure_row(RaFeatureSet *fs, RaEntity *entity, RaValue *values)
 			(void) ra_measure_value(measure, value, &values[m]);
 			values[m].state = RA_VALUE_NONE;
 		}
+		if (counts && measure->summed)
+			check_summand(fs, measure, &values[m]);
 	}
 	return fits;
+}
+
+/*
+ * Report a summand of -Infinity as a failure of the feature.  It still counts, as it does in SQL,
+ * but no limit on the sum can be exceeded while it is in the window.
+ */
+static void
+check_summand(RaFeatureSet *fs, RaMeasure *measure, const RaValue *value)
+{
+	RaFailure	failure = {ERRCODE_NUMERIC_VALUE_OUT_OF_RANGE, false, "a summand is -Infinity"};
+	bool		infinite = measure->value_class == RA_CLASS_FLOAT8 ?
+		value->v.f == -get_float8_infinity() : value->state == RA_VALUE_NINF;
+
+	if (unlikely(infinite) && ra_failure_hook != NULL)
+		ra_failure_hook(fs, &measure->expr, &failure);
 }
 
 bool
@@ -311,7 +331,7 @@ ra_measure_evaluate(RaFeatureSet *fs, RaMeasure *measure, Datum *value, bool *is
 	{
 		PG_TRY();
 		{
-			ra_evaluation_begin(fs, &measure->expr);
+			ra_evaluation_begin(&measure->expr);
 			counts = measure_evaluate(fs, measure, value, isnull);
 			ra_evaluation_end();
 			measure->expr.hung = 0;
@@ -416,6 +436,8 @@ ra_features_arrange(RaFeatureSet *fs)
 			order_by_key(fs, e);
 		e->read_own |= fs->lookups[feature->lookup].own;
 		e->max_span = Max(e->max_span, span + e->delay);
+		if (feature->function == RA_AGG_SUM || feature->function == RA_AGG_AVG)
+			e->measures[feature->measure].summed = true;
 		feature->needs_values = ra_aggregate_needs_values(feature->function);
 		if (feature->needs_values)
 			e->measures[feature->measure].values_span =

@@ -77,6 +77,7 @@ typedef struct RaMeasure
 	Bitmapset  *packs;			/* ... with these columns */
 	FmgrInfo	hash;			/* HASH: extended hash function */
 	bool		compared;		/* HASH: the value is needed for filtered-out events too */
+	bool		summed;			/* a feature computes its sum or average */
 	bool		several_spellings;	/* for mode: equal values can have different bytes */
 	int64		values_span;	/* longest window plus delay of features with needs_values */
 	Oid			collation;
@@ -115,6 +116,7 @@ typedef struct RaEntity
 	RaWindowSpec spec;
 	RaWindowReads reads;		/* parts of a window that its features read */
 	RaMeasure  *measures;		/* spec.nmeasures of them */
+	uint64		left_out;		/* bitmap of measures not to evaluate; see ra_session_lookup() */
 	int64		max_span;		/* longest window plus delay, in us (month = 31 days) */
 	bool		has_distinct;	/* some measure is used to count distinct values */
 	bool		read_own;		/* some feature reads the event's own window */

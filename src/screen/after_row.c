@@ -31,6 +31,7 @@
 #include "rules/ddl/depend.h"
 #include "rules/load/locks.h"
 #include "screen/after_row.h"
+#include "screen/deadline.h"
 #include "screen/row.h"
 #include "screen/stored/deleted.h"
 #include "screen/stored/reinsert.h"
@@ -57,6 +58,7 @@ typedef struct Change
 	RaRow		rows[2];
 	RaEntityId *ids[2];			/* by entity */
 	RaValue   **measures[2];
+	bool		measured;		/* the result of attempt_measuring() */
 	RaAlertDraft *draft;		/* for identify_alert() */
 } Change;
 
@@ -76,6 +78,7 @@ static RaDecided *adopt_decision(Change *change);
 static void identify_alert(void *arg);
 static bool are_many_deleted(void);
 static bool measure(Change *change);
+static void attempt_measuring(void *arg);
 static void try_to_measure(void *arg);
 static void measure_rows(Change *change);
 static char *judge_insert(const Change *change, const RaDecided *decided, Size *len);
@@ -191,20 +194,33 @@ are_many_deleted(void)
 }
 
 /*
- * Compute the entities and measures of the changed row; false if that fails.  A subtransaction is
- * used only if it can fail.
+ * Compute the entities and measures of the changed row; false if that fails.  If a screen has timed
+ * out in this transaction, the cause may be a feature's expression, so the same limit applies here.
  */
 static bool
 measure(Change *change)
 {
+	int			limit = ra_exceeded_limit();
+
+	if (limit > 0)
+		return ra_within_time(limit, attempt_measuring, change) && change->measured;
+	attempt_measuring(change);
+	return change->measured;
+}
+
+/* The step of measure().  A subtransaction is used only if it can fail. */
+static void
+attempt_measuring(void *arg)
+{
+	Change	   *change = arg;
+
 	change->rs = ra_assess_ruleset_ready(change->stream_id);
+	change->measured = true;
 	if (change->rs != NULL && !change->rs->fs.nature.may_fail && !ra_screen_computes(change->rel) &&
 		ra_referenced_lock_measured(&change->rs->fs))
-	{
 		measure_rows(change);
-		return true;
-	}
-	return ra_attempt(GetUserId(), try_to_measure, change) == NULL;
+	else
+		change->measured = ra_attempt(GetUserId(), try_to_measure, change) == NULL;
 }
 
 /* Measure under a trial (features/eval/trial.h), so that a failing expression is not counted */

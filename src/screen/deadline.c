@@ -37,6 +37,10 @@ static volatile sig_atomic_t excusable = 0;
 /* The expression that was being evaluated when time ran out */
 static const RaExpression *volatile interrupted = NULL;
 
+/* The limit that a step has exceeded last, and the start of its transaction */
+static int	exceeded_ms = 0;
+static TimestampTz exceeded_in = 0;
+
 static void (*server_handler) (int signo);
 
 /* SIGINT handler.  lock_timeout sends the signal too, but fails only the wait for the lock. */
@@ -61,7 +65,7 @@ watch_for_cancels(void)
 	(void) sigaction(SIGINT, &action, NULL);
 }
 
-/* Timeout handler.  It fires repeatedly, because a function can catch a cancellation. */
+/* Timeout handler.  It fires repeatedly, because a C function can discard a cancellation. */
 static void
 time_is_up(void)
 {
@@ -79,6 +83,19 @@ time_is_up(void)
 	QueryCancelPending = true;
 	InterruptPending = true;
 	SetLatch(MyLatch);
+}
+
+void
+ra_deadline_subxact(SubXactEvent event)
+{
+	if (event == SUBXACT_EVENT_ABORT_SUB && running && late)
+		InterruptPending = QueryCancelPending = true;
+}
+
+int
+ra_exceeded_limit(void)
+{
+	return exceeded_in == GetCurrentTransactionStartTimestamp() ? exceeded_ms : 0;
 }
 
 const RaExpression *
@@ -157,6 +174,8 @@ ra_within_time(int ms, void (*step) (void *arg), void *arg)
 		if (!late || cancelled || error->sqlerrcode != ERRCODE_QUERY_CANCELED)
 			ReThrowError(error);
 		FreeErrorData(error);
+		exceeded_ms = ms;
+		exceeded_in = GetCurrentTransactionStartTimestamp();
 	}
 	PG_END_TRY();
 	return !late;

@@ -33,11 +33,13 @@
 #include "screen/decide.h"
 #include "screen/mark.h"
 #include "screen/row.h"
+#include "screen/stalls.h"
 #include "screen/stored/statements.h"
 
 /* How often a row is scored again because shards have moved */
 #define MAX_RETRIES 3
 
+static void decide(RaScreen *screen);
 static void score_once(RaScreen *screen);
 static bool run_in_time(const RaScreen *screen, void (*step) (void *arg), void *arg);
 static bool salvage(RaScreen *screen, bool timed_out);
@@ -62,6 +64,22 @@ ra_screen_read(RaScreen *screen)
 
 void
 ra_screen_decide(RaScreen *screen)
+{
+	ra_stall_begin(screen->stream_id);
+	PG_TRY();
+	{
+		decide(screen);
+	}
+	PG_FINALLY();
+	{
+		ra_stall_end();
+	}
+	PG_END_TRY();
+}
+
+/* Score the row.  If running statements may have caused a refusal, wait for them and score again. */
+static void
+decide(RaScreen *screen)
 {
 	int			locks = ra_screen_locks();
 

@@ -7,7 +7,8 @@
  * dropped.  Therefore RENAME COLUMN also rewrites the arguments, and DROP COLUMN is refused.  A
  * catalog dependency would prevent the drop too, but would also forbid changing the column's type.
  *
- * DETACH PARTITION is passed on to detached.c.
+ * A stream's rule set depends on its screens, so it is invalidated when a partition gains or loses a
+ * trigger.  DETACH PARTITION is passed on to detached.c.
  */
 #include "postgres.h"
 
@@ -29,6 +30,7 @@
 #include "utils/rel.h"
 #include "utils/varlena.h"
 
+#include "citus.h"
 #include "compat.h"
 #include "extension.h"
 #include "screen/follow.h"
@@ -43,6 +45,8 @@ typedef struct Change
 	bool		named;			/* out: do the trigger's arguments name it? */
 } Change;
 
+static RangeVar *table_of_trigger(const Node *stmt);
+static void invalidate_root(const RangeVar *table);
 static void each_trigger(const RangeVar *relation, Change change);
 static void look_at_triggers(Relation triggers, Oid relid, Oid screen, Change *change);
 static bytea *new_arguments(bytea *old, int n, Change *change);
@@ -55,6 +59,7 @@ ra_screen_follow_command(RaCommand *command)
 	Node	   *stmt = command->pstmt->utilityStmt;
 	RenameStmt *renamed = NULL;
 	AlterTableStmt *detaching = NULL;
+	RangeVar   *triggered = table_of_trigger(stmt);
 
 	if (IsA(stmt, RenameStmt) && ((RenameStmt *) stmt)->renameType == OBJECT_COLUMN &&
 		((RenameStmt *) stmt)->relation != NULL && ra_extension_concerned())
@@ -75,6 +80,8 @@ ra_screen_follow_command(RaCommand *command)
 		}
 	}
 	ra_command_run(command);
+	if (triggered != NULL && ra_extension_concerned())
+		invalidate_root(triggered);
 	if (detaching != NULL)
 		ra_detached_note(detaching);
 	if (renamed != NULL)
@@ -83,6 +90,32 @@ ra_screen_follow_command(RaCommand *command)
 		each_trigger(renamed->relation, (Change) {renamed->subname, renamed->newname});
 		CommandCounterIncrement();
 	}
+}
+
+/* Return the table of CREATE TRIGGER or DROP TRIGGER, or NULL for other commands */
+static RangeVar *
+table_of_trigger(const Node *stmt)
+{
+	List	   *name;
+
+	if (IsA(stmt, CreateTrigStmt))
+		return copyObject(((const CreateTrigStmt *) stmt)->relation);
+	if (!IsA(stmt, DropStmt) || ((const DropStmt *) stmt)->removeType != OBJECT_TRIGGER)
+		return NULL;
+
+	/* the trigger's name follows that of the table */
+	name = copyObject((List *) linitial(((const DropStmt *) stmt)->objects));
+	return makeRangeVarFromNameList(list_delete_last(name));
+}
+
+/* If the table is a partition, invalidate the partitioned table at the top */
+static void
+invalidate_root(const RangeVar *table)
+{
+	Oid			relid = RangeVarGetRelid(table, NoLock, true);
+
+	if (OidIsValid(relid) && get_rel_relispartition(relid))
+		CacheInvalidateRelcacheByRelid(ra_root_table(relid));
 }
 
 /* Apply the change to the screen() triggers of the table and of its partitions or children */

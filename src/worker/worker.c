@@ -206,8 +206,6 @@ ra_worker_main(Datum main_arg)
 				 * Dropped; perhaps created anew, but all we remember is of
 				 * the old one.  The launcher sends another worker to see.
 				 */
-				if (ra_my_share == 0)
-					memset(my_slot->stuck, 0, sizeof(my_slot->stuck));
 				end_for_successor();
 			}
 		}
@@ -452,15 +450,6 @@ worker_emit_log(ErrorData *edata)
 	if (edata->elevel >= FATAL && !terminated && edata->message)
 	{
 		exit_errcode = edata->sqlerrcode;
-
-		/* it reads as if an administrator had ended us */
-		if (ra_budget_gave_up())
-		{
-			exit_errcode = 0;
-			edata->message = MemoryContextStrdup(edata->assoc_context, ra_budget_gave_up());
-			edata->hint = MemoryContextStrdup(edata->assoc_context,
-											  "It is left out from now on, until the rules of its stream are altered.");
-		}
 		strlcpy(exit_error, edata->message, sizeof(exit_error));
 	}
 	if (prev_emit_log)

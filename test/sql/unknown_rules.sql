@@ -69,7 +69,12 @@ INSERT INTO ur_pay (card, amount) VALUES (7, '5,000'), (7, '5') RETURNING amount
 -- claim: a timeout in one rule does not lift another's limit
 CREATE FUNCTION ur_hangs(card int) RETURNS bool LANGUAGE plpgsql STABLE AS $$
 BEGIN
-    PERFORM pg_sleep(3600) WHERE current_setting('application_name') <> 'risk_alert worker';
+    WHILE current_setting('application_name') <> 'risk_alert worker' LOOP
+        BEGIN
+            PERFORM pg_sleep(3600);
+        EXCEPTION WHEN query_canceled THEN      -- even this does not get around the timeout
+        END;
+    END LOOP;
     RETURN false;
 END $$;
 SELECT FROM risk_alert.create_rule('ur_pay', 'hangs', 'ur_hangs(card)', 100);
@@ -124,7 +129,44 @@ ALTER SYSTEM RESET risk_alert.rule_error_limit;
 SELECT pg_reload_conf();
 
 SELECT FROM risk_alert.unwatch('ur_pay');
+DROP TABLE ur_pay;
+
+CREATE TABLE ur_pay (card int, amount numeric, note text, at timestamptz DEFAULT clock_timestamp(), decision text, skipped text,
+                     PRIMARY KEY (card, at)) PARTITION BY LIST (card);
+CREATE TABLE ur_part PARTITION OF ur_pay DEFAULT;
+CREATE FUNCTION ur_odd(note text) RETURNS bool LANGUAGE plpgsql IMMUTABLE AS $$
+BEGIN
+    PERFORM pg_sleep(3600) WHERE note = 'slow' AND current_setting('application_name') <> 'risk_alert worker';
+    RETURN true;
+END $$;
+SELECT FROM risk_alert.watch('ur_pay', 'at');
+SELECT FROM risk_alert.create_feature('ur_pay', 'notes', 'card', 'count(*)', '1 day', filter => 'ur_odd(note)');
+SELECT FROM risk_alert.create_feature('ur_pay', 'noted', 'card', 'max(amount)', '1 day', filter => 'ur_odd(note)');
+SELECT FROM risk_alert.create_feature('ur_pay', 'spent', 'card', 'sum(amount)', '1 day', filter => 'amount <> 0');
+SELECT FROM risk_alert.create_rule('ur_pay', 'notes', 'notes > 5', 10);
+SELECT FROM risk_alert.create_rule('ur_pay', 'noted', 'noted > 5000', 10);
+SELECT FROM risk_alert.create_rule('ur_pay', 'limit', 'spent > 1000', 100);
+
+-- claim: a summand of -Infinity, with which no limit holds, makes the rule unknown
+-- claim: risk_assess follows a screen on one partition
+\set event '{"card": 1, "amount": "-Infinity"}'
+SELECT decision, features -> '_unknown_rules' AS unknown FROM risk_alert.risk_assess('ur_pay', :'event');
+CREATE TRIGGER own BEFORE INSERT ON ur_part FOR EACH ROW EXECUTE FUNCTION risk_alert.screen('', 'decision', 'on_failure=closed');
+SELECT decision FROM risk_alert.risk_assess('ur_pay', :'event');
+DROP TRIGGER own ON ur_part;
+SELECT decision FROM risk_alert.risk_assess('ur_pay', :'event');
+INSERT INTO ur_pay (card, amount) VALUES (1, '-Infinity');
+SELECT risk_alert.drain();
+SELECT state, cause FROM risk_alert.protection_causes WHERE stream = 'ur_pay' AND name = 'feature';
+
+-- claim: slow filters of other features do not lift a limit on the same entity, and do not hold up the stored row
+SELECT FROM risk_alert.add_screen('ur_pay', decision_column => 'decision', skipped_column => 'skipped', timeout => '1s');
+INSERT INTO ur_pay (card, amount) VALUES (2, 600) RETURNING decision, skipped;
+INSERT INTO ur_pay (card, amount, note) VALUES (2, 600, 'slow') RETURNING decision, skipped;
+
+SELECT risk_alert.drain();
+SELECT FROM risk_alert.unwatch('ur_pay');
 DELETE FROM risk_alert.alert WHERE stream IN ('ur', 'ur_pay');
 DELETE FROM risk_alert.refused_event WHERE stream = 'ur_pay';
 DROP TABLE ur_pay;
-DROP FUNCTION ur_hangs, ur_slow;
+DROP FUNCTION ur_hangs, ur_odd, ur_slow;

@@ -116,6 +116,28 @@ COMMENT ON FUNCTION risk_alert_internal._failure_problems(name) IS
     'internal: active rules and their features that have failed lately, in the worker or in a screen';
 REVOKE ALL ON FUNCTION risk_alert_internal._failure_problems(name) FROM PUBLIC;
 
+CREATE FUNCTION risk_alert_internal._screening_now(OUT stream_id int, OUT since timestamptz) RETURNS SETOF record
+    LANGUAGE c VOLATILE PARALLEL RESTRICTED ROWS 10 AS 'MODULE_PATHNAME', 'ra_screening_now';
+COMMENT ON FUNCTION risk_alert_internal._screening_now() IS 'internal: the rows that sessions are screening right now';
+REVOKE ALL ON FUNCTION risk_alert_internal._screening_now() FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._stall_problems() RETURNS SETOF risk_alert_internal._problem
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    RETURN QUERY
+        SELECT DISTINCT n.stream_id, 'stall', NULL, 'degraded', 'warning', 'rows wait in the screen',
+               'A row has waited for more than 2 seconds, for a lock or a slow rule.',
+               'SELECT pid, wait_event, pg_blocking_pids(pid), query FROM pg_stat_activity '
+               'WHERE state = ''active'' ORDER BY query_start -- and give the screen a short timeout'
+          FROM risk_alert_internal._screening_now() n
+         WHERE n.since < clock_timestamp() - interval '2 seconds';
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._stall_problems() IS 'internal: screens that hold up a row';
+REVOKE ALL ON FUNCTION risk_alert_internal._stall_problems() FROM PUBLIC;
+
 CREATE FUNCTION risk_alert_internal._challenge_problems() RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

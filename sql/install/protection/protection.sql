@@ -30,6 +30,7 @@ BEGIN
     RETURN QUERY SELECT * FROM risk_alert_internal._unusable_problems(reader);
     RETURN QUERY SELECT * FROM risk_alert_internal._suspended_problems(reader);
     RETURN QUERY SELECT * FROM risk_alert_internal._failure_problems(reader);
+    RETURN QUERY SELECT * FROM risk_alert_internal._stall_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._skip_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._row_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._history_problems();

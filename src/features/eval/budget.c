@@ -18,11 +18,8 @@
  * rule or feature also has a budget, because the planner evaluates its constant parts; that budget
  * is generous, since loading reads catalogs.
  *
- * A function can catch every cancellation and continue.  After ten more budgets, and at least
- * several seconds, the worker terminates itself, which cannot be caught.  It first records the
- * expression in the database's shared-memory slot.  The next worker treats that expression as
- * broken for as long as the stream's configuration is unchanged and, if it is a rule, suspends it
- * durably.
+ * A function can catch a cancellation.  To do so it must roll back a subtransaction, and then the
+ * cancellation is raised again (ra_budget_subxact()), before the handler's first statement.
  */
 #include "postgres.h"
 
@@ -34,9 +31,8 @@
 #include "utils/timeout.h"
 #include "utils/timestamp.h"
 
-#include "features/featureset.h"
+#include "features/eval/budget.h"
 #include "guc.h"
-#include "shmem.h"
 
 /*
  * How long the worker waits for a lock that a user may keep, in ms.  This is the shortest possible
@@ -52,9 +48,6 @@
 
 /* Minimum waiting time before the first cancellation, in us */
 #define WAITING_US INT64CONST(2000000)
-
-/* Minimum time past the limit before the worker terminates itself, in us */
-#define GIVE_UP_US INT64CONST(5000000)
 
 /* Bounds of the CPU time per tick, in us, below which the process counts as waiting */
 #define IDLE_MIN_US 100
@@ -81,7 +74,6 @@ static struct
 static volatile int64 period;
 static volatile int64 limit_used;
 static volatile int64 limit_waited;
-static volatile int64 limit_end;	/* excess over either limit that ends the worker */
 
 /* CPU time not charged to evaluations, and the CPU clock when the current pause began */
 static volatile int64 excused = 0;
@@ -91,22 +83,12 @@ static volatile sig_atomic_t out_of_time = false;
 /* Number of calls of ra_budget_relax() that are in effect */
 static volatile sig_atomic_t relaxed = 0;
 
-/* The feature set being evaluated or loaded; valid only during that time */
-static const RaFeatureSet *volatile current_fs = NULL;
+/* Is a rule or feature being loaded? */
 static volatile sig_atomic_t loading = false;
-static RaExpression loading_expr;
-
-/* The database's slot, and the runaway expression that was recorded there */
-static RaDatabase *slot = NULL;
-static volatile sig_atomic_t gave_up = false;
-static const char *volatile stuck_name;
-static const char *volatile stuck_stream;
-static volatile bool stuck_feature;
 
 static void budget_start(void);
 static int64 cpu_clock(void);
 static void budget_handler(void);
-static void give_up(void);
 
 
 void
@@ -116,7 +98,6 @@ ra_budget_init(void)
 	{
 		budget_timeout = RegisterTimeout(USER_TIMEOUT, budget_handler);
 		budget_registered = true;
-		slot = ra_my_database();
 	}
 }
 
@@ -141,7 +122,6 @@ ra_budget_begin(void)
 {
 	limit_used = ra_rule_timeout * INT64CONST(1000);
 	limit_waited = Max(10 * limit_used, WAITING_US);
-	limit_end = Max(10 * limit_used, GIVE_UP_US);
 	budget_start();
 }
 
@@ -252,12 +232,10 @@ budget_handler(void)
 	patience = limit_waited;
 	if (ra_culprit != NULL)
 		patience = Max(patience >> Min(ra_culprit->hung, 16), 2 * limit_used);
-	if (seen.used >= limit_used + limit_end || seen.waited >= limit_waited + limit_end)
-		give_up();
-	else if ((seen.used >= limit_used || seen.waited >= patience) &&
-			 seen.used + seen.waited >= seen.next_cancel)
+	if ((seen.used >= limit_used || seen.waited >= patience) &&
+		seen.used + seen.waited >= seen.next_cancel)
 	{
-		/* cancel again after another budget, in case a function catches this one */
+		/* cancel again after another budget, in case a C function discards this one */
 		seen.next_cancel = seen.used + seen.waited + limit_used;
 		if (ra_culprit != NULL && seen.waited >= patience)
 			ra_culprit->hung++;
@@ -268,81 +246,23 @@ budget_handler(void)
 	}
 }
 
-/*
- * Record the runaway expression, then terminate the process as pg_terminate_backend() does.  Runs
- * in the signal handler.
- */
-static void
-give_up(void)
+void
+ra_budget_subxact(SubXactEvent event)
 {
-	if (!gave_up)
-	{
-		const RaExpression *expr = ra_culprit ? ra_culprit : &loading_expr;
-
-		stuck_name = expr->name;
-		stuck_stream = current_fs->name;
-		stuck_feature = expr->is_feature;
-		if (slot != NULL)
-		{
-			/* other workers may give up at the same time, or read the notes meanwhile */
-			uint32		place = pg_atomic_fetch_add_u32(&slot->nstuck, 1) % RA_MAX_STUCK;
-			RaStuck    *note = &slot->stuck[place];
-
-			note->stream_id = 0;
-			pg_write_barrier();
-			note->version = current_fs->version;
-			note->is_feature = expr->is_feature;
-			note->id = expr->id;
-			pg_write_barrier();
-			note->stream_id = current_fs->stream_id;
-		}
-		gave_up = true;
-	}
-	ProcDiePending = true;
-	InterruptPending = true;
-	SetLatch(MyLatch);
-}
-
-const char *
-ra_budget_gave_up(void)
-{
-	static char message[3 * NAMEDATALEN + 64];
-
-	if (!gave_up)
-		return NULL;
-	snprintf(message, sizeof(message),
-			 "%s \"%s\" of stream \"%s\" does not end, and cannot be cancelled",
-			 stuck_feature ? "feature" : "rule", stuck_name, stuck_stream);
-	return message;
+	if (event == SUBXACT_EVENT_ABORT_SUB && out_of_time && (ra_culprit != NULL || loading))
+		InterruptPending = QueryCancelPending = true;
 }
 
 void
-ra_loading_begin(const RaFeatureSet *fs, bool is_feature, int32 id, const char *name)
+ra_loading_begin(void)
 {
 	if (!budget_registered)
 		return;
-	for (int i = 0; slot != NULL && i < RA_MAX_STUCK; i++)
-	{
-		RaStuck    *stuck = &slot->stuck[i];
-
-		if (stuck->stream_id != fs->stream_id || stuck->is_feature != is_feature || stuck->id != id)
-			continue;
-		if (stuck->version == fs->version)
-			ereport(ERROR,
-					(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
-					 errmsg("it does not end, and cannot be cancelled")));
-		stuck->stream_id = 0;	/* the expression may have been altered since */
-	}
 	evaluation++;
 	out_of_time = false;
-	current_fs = fs;
-	loading_expr.is_feature = is_feature;
-	loading_expr.id = id;
-	loading_expr.name = name;
 	loading = true;
 	limit_used = Max(ra_rule_timeout * INT64CONST(10000), LOADING_US);
 	limit_waited = 5 * limit_used;
-	limit_end = 2 * limit_used;
 	budget_start();
 }
 
@@ -364,11 +284,10 @@ ra_loading_end(void)
 }
 
 void
-ra_evaluation_begin(const RaFeatureSet *fs, RaExpression *expr)
+ra_evaluation_begin(RaExpression *expr)
 {
 	evaluation++;
 	out_of_time = false;
-	current_fs = fs;
 	ra_culprit = expr;
 }
 

@@ -7,9 +7,8 @@
 
 #include "postgres.h"
 
+#include "access/xact.h"
 #include "utils/timestamp.h"
-
-struct RaFeatureSet;
 
 /* The expressions of one rule or feature, as the unit that time limits and errors apply to */
 typedef struct RaExpression
@@ -67,21 +66,19 @@ extern void ra_budget_restore(void);
  * new budget.  ra_evaluation_end() raises an error if the budget was exceeded; it is not called
  * after an error.
  */
-extern void ra_evaluation_begin(const struct RaFeatureSet *fs, RaExpression *expr);
+extern void ra_evaluation_begin(RaExpression *expr);
 extern void ra_evaluation_end(void);
 
 /*
  * Bracket the loading of a rule or feature, during which the planner evaluates constant
- * subexpressions.  ra_loading_begin() raises an error if this rule or feature forced an earlier
- * worker to exit.  ra_loading_end() must also be called after an error, and returns whether the
+ * subexpressions.  ra_loading_end() must also be called after an error, and returns whether the
  * budget was exceeded.
  */
-extern void ra_loading_begin(const struct RaFeatureSet *fs, bool is_feature, int32 id,
-							 const char *name);
+extern void ra_loading_begin(void);
 extern bool ra_loading_end(void);
 
-/* If a runaway expression forced this worker to exit, return a message that names it; else NULL */
-extern const char *ra_budget_gave_up(void);
+/* Cancel the evaluation again if a function has caught its cancellation */
+extern void ra_budget_subxact(SubXactEvent event);
 
 /* Must an error be rethrown rather than blamed on the expression?  See budget.c for the cases. */
 extern bool ra_evaluation_disturbed(int sqlerrcode);

@@ -49,7 +49,7 @@ ra_condition_value(const RaRuleSet *rs, ExprState *expr, bool *isnull)
 	static RaExpression nobody = {.name = "condition"};
 	Datum		value;
 
-	ra_evaluation_begin(&rs->fs, &nobody);
+	ra_evaluation_begin(&nobody);
 	if (rs->model_failed)
 		ra_models_require(rs, ra_models_used(rs, expr));
 	if (rs->fs.hops != NULL)

@@ -91,7 +91,7 @@ load_model(void *arg)
 	if (places > 1)
 		model->work = MemoryContextAlloc(fs->cxt, ra_model_work_size(model->compiled));
 
-	ra_loading_begin(fs, true, model->expr.id, model->expr.name);
+	ra_loading_begin();
 	foreach(lc, draft->row->inputs)
 	{
 		int			i = foreach_current_index(lc);

@@ -112,7 +112,7 @@ load_reference(void *arg)
 	Node	   *rank;
 	RaIdentity	caller;
 
-	ra_loading_begin(fs, true, -row->reference_id, row->name);
+	ra_loading_begin();
 	if (row->valid_from != NULL)
 		where = psprintf("(%s) AND %s <= %s", where,
 						 quote_qualified_identifier(row->name, row->valid_from),

@@ -572,7 +572,7 @@ load_feature(void *arg)
 	int			entity_index;
 	bool		varlena;
 
-	ra_loading_begin(&loader->rs->fs, true, row->feature_id, row->name);
+	ra_loading_begin();
 	if (row->source_id != 0)
 	{
 		note_uses(draft, ra_load_source_feature(loader, draft));
@@ -1007,7 +1007,7 @@ load_rule(void *arg)
 	MemoryContext old;
 	ListCell   *lc;
 
-	ra_loading_begin(&rs->fs, false, row->rule_id, row->name);
+	ra_loading_begin();
 	condition = ra_expr_parse(names, row->condition, RA_EXPR_CONDITION, row->owner);
 	pieces = ra_reason_parse(names, row->reason, draft->reason_owner);
 	columns = ra_expr_columns(condition, NULL);

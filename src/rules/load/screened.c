@@ -18,12 +18,16 @@
 
 #include <ctype.h>
 
+#include "access/genam.h"
+#include "access/htup_details.h"
+#include "access/table.h"
 #include "catalog/pg_trigger.h"
-#include "commands/trigger.h"
+#include "utils/fmgroids.h"
 #include "utils/rel.h"
 
 #include "capture/capture.h"
 #include "capture/layout.h"
+#include "citus.h"
 #include "rules/load/screened.h"
 
 static void mark_reason(RaVersion *config, const char *reason);
@@ -33,6 +37,7 @@ static void mark_name(RaVersion *config, const char *name);
 static void mark_model(RaVersion *config, RaModelRow *model);
 static void mark_feature(RaVersion *config, RaFeatureRow *feature);
 static void mark_reference(RaVersion *config, RaReferenceDefinition *reference);
+static RaDecision read_on_failure(HeapTuple trigger, TupleDesc desc);
 
 static inline bool
 is_word_char(char c)
@@ -222,26 +227,54 @@ ra_keep_screened(RaVersion *config)
 bool
 ra_find_screens(Relation rel, RaDecision *on_failure)
 {
+	bool		partitioned = rel->rd_rel->relkind == RELKIND_PARTITIONED_TABLE;
+	Relation	triggers = table_open(TriggerRelationId, AccessShareLock);
 	Oid			screen = ra_screen_function();
 	bool		found = false;
+	ScanKeyData key;
+	SysScanDesc scan;
+	HeapTuple	tuple;
 
+	/* a partition can have a screen of its own; reading the whole catalog is the quickest search */
+	ScanKeyInit(&key, Anum_pg_trigger_tgrelid, BTEqualStrategyNumber, F_OIDEQ,
+				ObjectIdGetDatum(RelationGetRelid(rel)));
+	scan = systable_beginscan(triggers, TriggerRelidNameIndexId, !partitioned, NULL,
+							  partitioned ? 0 : 1, &key);
 	*on_failure = RA_APPROVE;
-	for (int t = 0; rel->trigdesc != NULL && t < rel->trigdesc->numtriggers; t++)
+	while (HeapTupleIsValid(tuple = systable_getnext(scan)))
 	{
-		const Trigger *trigger = &rel->trigdesc->triggers[t];
+		Form_pg_trigger trigger = (Form_pg_trigger) GETSTRUCT(tuple);
 
-		if (trigger->tgfoid != screen)
+		if (trigger->tgfoid != screen ||
+			(trigger->tgrelid != RelationGetRelid(rel) &&
+			 (OidIsValid(trigger->tgparentid) ||
+			  ra_root_table(trigger->tgrelid) != RelationGetRelid(rel))))
 			continue;
 		found = true;
-		for (int a = 2; a < trigger->tgnargs; a++)
-		{
-			if (strcmp(trigger->tgargs[a], "on_failure=closed") == 0)
-				*on_failure = RA_DENY;
-			else if (strcmp(trigger->tgargs[a], "on_failure=review") == 0)
-				*on_failure = Max(*on_failure, RA_REVIEW);
-		}
+		*on_failure = Max(*on_failure, read_on_failure(tuple, RelationGetDescr(triggers)));
 	}
+	systable_endscan(scan);
+	table_close(triggers, AccessShareLock);
 	return found;
+}
+
+/* Return the decision that a screen's option on_failure stands for */
+static RaDecision
+read_on_failure(HeapTuple trigger, TupleDesc desc)
+{
+	bool		isnull;
+	Datum		arguments = heap_getattr(trigger, Anum_pg_trigger_tgargs, desc, &isnull);
+	const char *argument = VARDATA_ANY(DatumGetByteaPP(arguments));
+
+	for (int a = 0; a < ((Form_pg_trigger) GETSTRUCT(trigger))->tgnargs; a++)
+	{
+		if (a >= 2 && strcmp(argument, "on_failure=closed") == 0)
+			return RA_DENY;
+		if (a >= 2 && strcmp(argument, "on_failure=review") == 0)
+			return RA_REVIEW;
+		argument += strlen(argument) + 1;
+	}
+	return RA_APPROVE;
 }
 
 Bitmapset *

@@ -24,7 +24,7 @@ extern void ra_mark_screened(RaVersion *config);
 /* After ra_mark_screened(), remove all rows that screens do not need */
 extern void ra_keep_screened(RaVersion *config);
 
-/* Does the table have a screen?  *on_failure is the strictest decision of their option. */
+/* Has the table, or a partition of it, a screen?  *on_failure is the strictest of their options. */
 extern bool ra_find_screens(Relation rel, RaDecision *on_failure);
 
 /* Add the columns that the stream's events carry, as far as the table still has them */

@@ -187,7 +187,7 @@ holds(const Probe *probe, ExprState *condition, const RaFeatureValues *values)
 	Datum		result;
 
 	ra_values_load(probe->fs, values);
-	ra_evaluation_begin(probe->fs, &probe->rule->expr);
+	ra_evaluation_begin(&probe->rule->expr);
 	result = ExecEvalExprSwitchContext(condition, probe->fs->econtext, &isnull);
 	ra_evaluation_end();
 	return !isnull && DatumGetBool(result);

@@ -7,7 +7,9 @@
  * it.  So the row is scored again, rule by rule, and each rule computes only what it reads.
  *
  * This second attempt can run out of time too.  So it leaves out what the first one was busy with,
- * does not wait for locks, and begins with the rules that are most likely to be quick.
+ * does not wait for locks, and begins with the rules that are most likely to be quick.  If the first
+ * attempt was busy with a feature's value or filter, each rule evaluates only the measures that it
+ * needs, because other features of the same entity may be just as slow.
  *
  * Features are computed as of the row's own time.  Whether the row also fits beside concurrent and
  * later ones remains unknown.
@@ -45,13 +47,16 @@ struct RaSalvage
 	Bitmapset  *unusable;		/* lookups that are slow or have failed */
 	Bitmapset  *computed;		/* lookups whose features are in the slot */
 	Bitmapset  *evaluated;		/* rules */
+	bool		slow_measure;	/* time ran out in a feature's value or filter */
 	int			rule;			/* the one under way */
 };
 
+static bool is_measure(const RaFeatureSet *fs, const RaExpression *expr);
 static Bitmapset *slow_lookups(const RaFeatureSet *fs, const RaExpression *slow);
 static Turn choose_turn(const RaRuleSet *rs, const RaRule *rule, const RaExpression *slow);
 static void evaluate_all(void *arg);
 static void evaluate_rule(RaReading *reading, void *arg);
+static void compute_lookup(RaSalvage *salvage, RaReading *reading, int l);
 
 
 RaSalvage *
@@ -61,7 +66,8 @@ ra_salvage_begin(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaScore *score, bool 
 	RaSalvage  *salvage = palloc(sizeof(RaSalvage));
 
 	*salvage = (RaSalvage) {rs, row, new, score, palloc((rs->nrules + 1) * sizeof(Turn))};
-	if (timed_out)
+	salvage->slow_measure = is_measure(&rs->fs, slow);
+	if (timed_out && !salvage->slow_measure)
 		salvage->unusable = slow_lookups(&rs->fs, slow);
 	for (int r = 0; r < rs->nrules; r++)
 		salvage->turns[r] = choose_turn(rs, &rs->rules[r], slow);
@@ -74,6 +80,21 @@ ra_salvage_begin(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaScore *score, bool 
 	ExecStoreAllNullTuple(rs->fs.values);
 	ra_placement_begin(&rs->fs, RA_FOR_OWN_ROW);
 	return salvage;
+}
+
+/* Is this the expression of a measure in the stream's own windows? */
+static bool
+is_measure(const RaFeatureSet *fs, const RaExpression *expr)
+{
+	for (const RaEntity *entity = fs->entities; entity < fs->entities + fs->nentities; entity++)
+	{
+		for (int m = 0; m < entity->spec.nmeasures; m++)
+		{
+			if (expr == &entity->measures[m].expr)
+				return true;
+		}
+	}
+	return false;
 }
 
 /*
@@ -91,13 +112,9 @@ slow_lookups(const RaFeatureSet *fs, const RaExpression *slow)
 	{
 		const RaLookup *lookup = &fs->lookups[l];
 		const RaEntity *entity = &fs->entities[lookup->entity];
-		bool		is_slow = l == fs->busy_lookup || (nodes && entity->shared) ||
-			ra_columns_compute(fs, &lookup->columns, slow);
 
-		/* the row itself is measured before any lookup is computed */
-		for (int m = 0; m < entity->spec.nmeasures && fs->busy_lookup < 0; m++)
-			is_slow |= slow == &entity->measures[m].expr;
-		if (is_slow)
+		if (l == fs->busy_lookup || (nodes && entity->shared) ||
+			ra_columns_compute(fs, &lookup->columns, slow))
 			lookups = bms_add_member(lookups, l);
 	}
 	return lookups;
@@ -114,6 +131,8 @@ choose_turn(const RaRuleSet *rs, const RaRule *rule, const RaExpression *slow)
 
 	if (slow == &rule->expr)
 		return rule->may_wait ? TURN_NEVER : TURN_REST;
+	if (is_measure(&rs->fs, slow) && ra_rule_depends_on(rs, rule, slow))
+		return TURN_NEVER;
 	for (int m = -1; (m = bms_next_member(rule->models, m)) >= 0;)
 	{
 		if (slow == &rs->models[m].expr)
@@ -185,9 +204,8 @@ evaluate_rule(RaReading *reading, void *arg)
 	{
 		if (bms_is_member(l, salvage->computed))
 			continue;
-		ra_session_lookup(rs, salvage->row, salvage->new, reading, l);
+		compute_lookup(salvage, reading, l);
 		ra_note_failed_features(rs, salvage->score);
-		salvage->computed = bms_add_member(salvage->computed, l);
 	}
 	for (int m = -1; (m = bms_next_member(rule->models, m)) >= 0;)
 		ra_model_take(rs, &rs->models[m], 0);
@@ -199,6 +217,45 @@ evaluate_rule(RaReading *reading, void *arg)
 	ra_score_chosen(rs, bms_make_singleton(salvage->rule), salvage->score);
 	salvage->evaluated = bms_add_member(salvage->evaluated, salvage->rule);
 	ra_note_failed_features(rs, salvage->score);
+}
+
+/* Compute a lookup's features.  Those whose measures are left out keep their former values. */
+static void
+compute_lookup(RaSalvage *salvage, RaReading *reading, int l)
+{
+	RaRuleSet  *rs = salvage->rs;
+	RaFeatureSet *fs = &rs->fs;
+	const RaEntity *entity = &fs->entities[fs->lookups[l].entity];
+	NullableDatum *former = palloc(fs->nfeatures * sizeof(NullableDatum));
+	Bitmapset  *spoiled = NULL;
+	uint64		left_out = 0;
+
+	for (int m = 0; salvage->slow_measure && m < entity->spec.nmeasures; m++)
+	{
+		const RaMeasure *measure = &entity->measures[m];
+
+		if ((measure->value == NULL && measure->filter == NULL) ||
+			ra_rule_depends_on(rs, &rs->rules[salvage->rule], &measure->expr))
+			continue;
+		left_out |= UINT64CONST(1) << m;
+		for (int f = 0; f < fs->nfeatures; f++)
+		{
+			if (ra_feature_depends_on(fs, f, &measure->expr))
+				spoiled = bms_add_member(spoiled, f);
+		}
+	}
+	for (int f = -1; (f = bms_next_member(spoiled, f)) >= 0;)
+		former[f] = (NullableDatum) {fs->values->tts_values[f], fs->values->tts_isnull[f]};
+
+	ra_session_lookup(rs, salvage->row, salvage->new, reading, l, left_out);
+
+	for (int f = -1; (f = bms_next_member(spoiled, f)) >= 0;)
+	{
+		fs->values->tts_values[f] = former[f].value;
+		fs->values->tts_isnull[f] = former[f].isnull;
+	}
+	if (left_out == 0)
+		salvage->computed = bms_add_member(salvage->computed, l);
 }
 
 bool

@@ -118,7 +118,8 @@ ra_session_score(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaReading *reading, R
 }
 
 void
-ra_session_lookup(RaRuleSet *rs, RaRow *row, const RaNewRow *options, RaReading *reading, int l)
+ra_session_lookup(RaRuleSet *rs, RaRow *row, const RaNewRow *options, RaReading *reading, int l,
+				  uint64 left_out)
 {
 	RaFeatureSet *fs = &rs->fs;
 	int			e = fs->lookups[l].entity;
@@ -142,11 +143,24 @@ ra_session_lookup(RaRuleSet *rs, RaRow *row, const RaNewRow *options, RaReading 
 	lookups[l] = ra_entity_id(fs, &fs->lookups[l].columns, row);
 	new.ids[e] = fs->lookups[l].own ? lookups[l] : ra_own_id(fs, entity, row, false);
 	new.measures[e] = palloc(Max(entity->spec.nmeasures, 1) * sizeof(RaValue));
-	if (ra_measure_row(fs, entity, new.measures[e]))
-		look.measures[e] = new.measures[e];
+	PG_TRY();
+	{
+		entity->left_out = left_out;
+		if (ra_measure_row(fs, entity, new.measures[e]))
+			look.measures[e] = new.measures[e];
 
-	choose_sources(fs, &look, &new);
-	ra_lookup_compute(fs, &look, l, ra_feature_results(fs));
+		/* this can record the statement's earlier rows for other sessions, which need all measures */
+		entity->left_out = 0;
+		choose_sources(fs, &look, &new);
+
+		entity->left_out = left_out;
+		ra_lookup_compute(fs, &look, l, ra_feature_results(fs));
+	}
+	PG_FINALLY();
+	{
+		entity->left_out = 0;
+	}
+	PG_END_TRY();
 	ra_row_store(fs, row);
 }
 
@@ -533,7 +547,7 @@ make_window(const RaWindowAccess *look, int lookup, int64 needed)
 	const RaRow *row = look->row;
 	const RaRow *replaced = look->replaced;
 	bool		keep = recent != NULL && recent->own > 0 && recent->statements == NIL &&
-		!recent->unreadable && replaced == NULL &&
+		!recent->unreadable && replaced == NULL && entity->left_out == 0 &&
 		(look->instances[fs->lookups[lookup].entity].serial != 0 || making->trust.all_noted);
 	RaWindow   *window;
 

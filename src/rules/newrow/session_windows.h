@@ -101,10 +101,11 @@ extern void ra_session_score(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaReading
 
 /*
  * Compute only the features of one lookup for a new row, as of the row's own time.  No expression
- * of another entity is evaluated.  The caller must have begun a trial.
+ * of another entity is evaluated, and none of the measures in the bitmap left_out.  The features
+ * that depend on these get meaningless values.  The caller must have begun a trial.
  */
 extern void ra_session_lookup(RaRuleSet *rs, RaRow *row, const RaNewRow *options,
-							  RaReading *reading, int lookup);
+							  RaReading *reading, int lookup, uint64 left_out);
 
 /*
  * Compute all features of a row from the log of refused rows, as a screen would have: the row counts

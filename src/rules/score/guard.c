@@ -599,7 +599,7 @@ ra_guard_candidates(RaRuleSet *rs, int *nwords)
 		}
 
 		/* a stored value may turn out to be unreadable; the rule would, too */
-		ra_evaluation_begin(&rs->fs, &rs->rules[linitial_int(group->rules)].expr);
+		ra_evaluation_begin(&rs->rules[linitial_int(group->rules)].expr);
 		look_up(group, value, guards->candidates);
 		ra_evaluation_end();
 	}

@@ -104,7 +104,7 @@ compute_inputs(RaRuleSet *rs, RaModel *model, double *values)
 	RaIdentity	save;
 
 	ra_become_to_evaluate(model->owner, &rs->nature, &save);
-	ra_evaluation_begin(&rs->fs, &model->expr);
+	ra_evaluation_begin(&model->expr);
 	for (uint32 i = 0; i < model->compiled->ninputs; i++)
 	{
 		RaInput    *input = &model->inputs[i];

@@ -378,7 +378,7 @@ rule_evaluate(RaRuleSet *rs, RaRule *rule)
 	bool		isnull;
 	Datum		d;
 
-	ra_evaluation_begin(&rs->fs, &rule->expr);
+	ra_evaluation_begin(&rule->expr);
 	if (unlikely(rs->model_failed))
 		ra_models_require(rs, rule->models);
 	if (unlikely(rs->fs.hops != NULL))

@@ -87,7 +87,7 @@ evaluate_condition(RaRuleSet *rs, void *arg)
 	bool		isnull;
 
 	ra_become(rule->owner, &caller);
-	ra_evaluation_begin(&rs->fs, &rule->expr);
+	ra_evaluation_begin(&rule->expr);
 	(void) ExecEvalExprSwitchContext(rule->condition, rs->fs.econtext, &isnull);
 	ra_evaluation_end();
 	ra_unbecome(&caller);

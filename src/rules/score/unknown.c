@@ -179,6 +179,18 @@ ra_note_failed_features(const RaRuleSet *rs, RaScore *score)
 		ra_withdraw_unknown(rs, score);
 }
 
+bool
+ra_rule_depends_on(const RaRuleSet *rs, const RaRule *rule, const RaExpression *expr)
+{
+	return spoils_rule(rs, rule, &(Failure) {&rs->fs, expr, true});
+}
+
+bool
+ra_feature_depends_on(const RaFeatureSet *fs, int feature, const RaExpression *expr)
+{
+	return spoils_feature(fs, feature, &(Failure) {fs, expr, true});
+}
+
 /* Does the failure concern a feature that the rule reads, directly or through a model? */
 static bool
 spoils_rule(const RaRuleSet *rs, const RaRule *rule, const Failure *failure)
@@ -234,6 +246,7 @@ spoils_feature(const RaFeatureSet *fs, int f, const Failure *failure)
 	if (entity->source != NULL)
 		return spoils_feature(entity->source, feature->source_feature, failure);
 	return expr == &entity->measures[feature->measure].expr ||
+		(feature->function == RA_AGG_LAG && expr == &entity->measures[feature->which].expr) ||
 		(feature->since >= 0 && expr == &entity->measures[feature->since].expr) ||
 		ra_columns_compute(fs, &entity->columns, expr);
 }

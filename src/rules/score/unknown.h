@@ -22,6 +22,10 @@ extern void ra_failures_begin(const RaFeatureSet *fs, const RaRow *row);
 extern void ra_note_failed_features(const RaRuleSet *rs, RaScore *score);
 extern void ra_failures_end(void);
 
+/* Does the result of a rule, or the value of a feature, depend on an expression of a feature? */
+extern bool ra_rule_depends_on(const RaRuleSet *rs, const RaRule *rule, const RaExpression *expr);
+extern bool ra_feature_depends_on(const RaFeatureSet *fs, int feature, const RaExpression *expr);
+
 /* Make the rules unknown whose windows may lack rows of other nodes, or of concurrent payments */
 extern void ra_note_missing_nodes(const RaRuleSet *rs, RaScore *score);
 extern void ra_note_missing_payments(const RaRuleSet *rs, RaScore *score);

@@ -68,7 +68,6 @@ static void flush_null_alarms(HTAB *streams);
 static void forget_hours(TimestampTz hour);
 static void suspend(HTAB *streams, const RuleCounters *counters);
 static bool is_empty(const RaStreamCounters *counters);
-static void suspend_stuck(void);
 
 void
 ra_statistics_init(MemoryContext cxt)
@@ -376,7 +375,6 @@ flush_rules(HTAB *streams)
 	RaRows		rows;
 	int			n;
 
-	suspend_stuck();
 	hash_seq_init(&seq, streams);
 	while ((stream = hash_seq_search(&seq)) != NULL)
 		if (stream->rs)
@@ -542,47 +540,6 @@ suspend(HTAB *streams, const RuleCounters *counters)
 		elog(ERROR, "could not suspend rule %d", counters->rule_id);
 	if (SPI_processed > 0 && stream && stream->rs)
 		CacheInvalidateRelcacheByRelid(stream->rs->fs.relid);
-}
-
-/*
- * Rules for which an earlier worker had to end itself, and that are as they were
- * then.  We have left them out since we came; now all get to know it.
- */
-static void
-suspend_stuck(void)
-{
-	RaDatabase *db = ra_my_database();
-	int			i;
-
-	for (i = 0; db != NULL && i < RA_MAX_STUCK; i++)
-	{
-		RaStuck    *stuck = &db->stuck[i];
-		bool		isnull;
-
-		if (stuck->stream_id == 0 || stuck->is_feature)
-			continue;
-		SPI_connect();
-		if (SPI_execute_with_args("UPDATE risk_alert.rule SET suspended_at = clock_timestamp(),"
-								  " suspended_for = $3, suspended_for_plain = $3,"
-								  " former_suspended = true"
-								  " WHERE rule_id = (SELECT r.rule_id FROM risk_alert.rule r"
-								  " JOIN risk_alert.stream s USING (stream_id)"
-								  " WHERE r.rule_id = $1 AND s.version = $2"
-								  " AND (r.suspended_at IS NULL"
-								  " OR (r.former_condition IS NOT NULL AND NOT r.former_suspended))"
-								  " FOR NO KEY UPDATE OF r SKIP LOCKED)"
-								  " RETURNING (SELECT s.relation::oid FROM risk_alert.stream s"
-								  " WHERE s.stream_id = rule.stream_id)",
-								  3, (Oid[]) {INT4OID, INT8OID, TEXTOID},
-								  (Datum[]) {Int32GetDatum(stuck->id), Int64GetDatum(stuck->version),
-								  CStringGetTextDatum("it does not end, and cannot be cancelled")},
-								  NULL, false, 0) != SPI_OK_UPDATE_RETURNING)
-			elog(ERROR, "could not suspend rule %d", stuck->id);
-		if (SPI_processed > 0)
-			CacheInvalidateRelcacheByRelid(DatumGetObjectId(SPI_getbinval(SPI_tuptable->vals[0],
-																		  SPI_tuptable->tupdesc, 1, &isnull)));
-		SPI_finish();
-	}
 }
 
 static bool

@@ -1,5 +1,5 @@
-# Rules and features that don't end, and don't let themselves be cancelled: the
-# worker ends itself, and its successor leaves them out.
+# Rules and features that never end, and catch their cancellation: they time out all the same.
+# In a screen without a timeout, they are reported.
 
 use strict;
 use warnings FATAL => 'all';
@@ -45,52 +45,52 @@ sub scored
 	return;
 }
 
-sub suspended
-{
-	my ($rule) = @_;
-	return $node->safe_psql('postgres', "SELECT suspended_for FROM risk_alert.stat_rules WHERE rule = '$rule' AND suspended_at IS NOT NULL");
-}
-
 scored('before', '{large}');
 my $pid = worker_pid($node);
 
 # a condition
 $node->safe_psql('postgres', q{SELECT risk_alert.create_rule('payments', 'stubborn', 'stubborn(amount) > 0', points => 10)});
-scored('a rule that catches each cancellation is left out, the others go on', '{large}');
-like(suspended('stubborn'), qr/does not end/, '... and suspended');
-isnt(worker_pid($node), $pid, '... by another worker');
-like(slurp_file($node->logfile), qr/FATAL:  rule "stubborn" of stream "payments" does not end/, '... as the log tells');
-$pid = worker_pid($node);
-scored('the next event finds it suspended', '{large}');
-is(worker_pid($node), $pid, '... and the worker stays');
-$node->safe_psql('postgres', q{SELECT risk_alert.alter_rule('payments', 'stubborn', condition => 'amount > 0')});
-scored('corrected, it is a rule again', '{large,stubborn}');
+scored('a rule that catches each cancellation fails, and the others go on', '{large}');
+is( $node->safe_psql('postgres', q{SELECT errors, last_error, suspended_at FROM risk_alert.stat_rules WHERE rule = 'stubborn'}),
+	'1|took longer than risk_alert.rule_timeout (20 ms)|',
+	'... and one event does not suspend it');
 $node->safe_psql('postgres', q{SELECT risk_alert.drop_rule('payments', 'stubborn')});
 
 # what planning evaluates
-$node->safe_psql('postgres', q{SELECT risk_alert.create_rule('payments', 'endless', 'amount > endless(1)', points => 10)});
-scored('a rule whose constant part takes too long is broken, the others go on', '{large}');
-is(worker_pid($node), $pid, '... and the worker stays');
-$node->safe_psql('postgres', q{SELECT risk_alert.drop_rule('payments', 'endless')});
-$node->safe_psql('postgres', q{SELECT risk_alert.create_rule('payments', 'folded', 'amount > stubborn(1)', points => 10)});
-scored('one whose constant part catches cancellations, too', '{large}');
-like(suspended('folded'), qr/does not end/, '... and is suspended');
-isnt(worker_pid($node), $pid, '... by another worker');
-$pid = worker_pid($node);
-$node->safe_psql('postgres', q{SELECT risk_alert.alter_stream('payments', review_at => 30)});
-scored('suspended, it is not even loaded', '{large}');
-is(worker_pid($node), $pid, '... so the worker stays');
-$node->safe_psql('postgres', q{SELECT risk_alert.drop_rule('payments', 'folded')});
+for my $function (qw(endless stubborn))
+{
+	$node->safe_psql('postgres', "SELECT risk_alert.create_rule('payments', 'folded', 'amount > $function(1)', points => 10)");
+	scored("a rule whose constant part is $function is broken, and the others go on", '{large}');
+	$node->safe_psql('postgres', q{SELECT risk_alert.drop_rule('payments', 'folded')});
+}
 
 # a feature
 $node->safe_psql('postgres', q{
 SELECT risk_alert.create_feature('payments', 'stubborn', entity => 'card_id', aggregate => 'sum(stubborn(amount))', within => '1 hour');
-SELECT risk_alert.create_rule('payments', 'sum', 'coalesce(stubborn, 0) >= 0', points => 10)});
-scored('a feature that catches cancellations is left out, with the rules over it', '{large}');
-like(slurp_file($node->logfile), qr/FATAL:  feature "stubborn" of stream "payments" does not end/, '... as the log tells');
-$pid = worker_pid($node);
-scored('... for good', '{large}');
-is(worker_pid($node), $pid, '... and the worker stays');
+SELECT risk_alert.create_rule('payments', 'sum', 'stubborn >= 0', points => 10)});
+scored('a feature that catches each cancellation fails for the event', '{large}');
+is($node->safe_psql('postgres', q{SELECT DISTINCT sqlstate FROM risk_alert.failed_evaluations WHERE feature = 'stubborn'}),
+	'57014', '... by a timeout');
+is(worker_pid($node), $pid, 'the worker has survived all of this');
+
+# a screen without a timeout
+$node->safe_psql('postgres', q{
+SELECT risk_alert.drop_rule('payments', 'sum'), risk_alert.drop_feature('payments', 'stubborn');
+CREATE FUNCTION waits(x numeric) RETURNS bool LANGUAGE plpgsql STABLE AS 'BEGIN PERFORM pg_sleep(3600); RETURN false; END';
+SELECT risk_alert.create_rule('payments', 'waits', 'waits(amount)', points => 10);
+SELECT risk_alert.add_screen('payments')});
+my $stalls = q{SELECT count(*) FROM risk_alert.protection_causes WHERE name = 'stall'};
+for my $ending (qw(pg_cancel_backend pg_terminate_backend))
+{
+	my $payer = $node->background_psql('postgres', on_error_stop => 0);
+	my $backend = $payer->query_safe('SELECT pg_backend_pid()');
+
+	$payer->query_until(qr/begun/, "\\echo begun\nINSERT INTO payments VALUES (0, 1, 1, now());\n");
+	ok(wait_until($node, $stalls, 1), 'the view protection reports a payment that waits in the screen');
+	$node->safe_psql('postgres', "SELECT $ending($backend)");
+	ok(wait_until($node, $stalls, 0), "... until $ending ends it");
+	$payer->{run}->kill_kill;
+}
 
 $node->stop;
 done_testing();
