@@ -168,6 +168,31 @@ UPDATE pr_rate SET since = '2020-01-01' WHERE currency = 'USD';
 UPDATE risk_alert.input_stat SET missing_at = missing_at - interval '1 hour' WHERE attnum = -1;
 :show
 
+-- claim: new versions, a purge of superseded ones, and a reload that keeps the latest raise nothing
+INSERT INTO pr_rate VALUES ('EUR', '2021-01-01', 1.10), ('SEK', '2021-01-01', 0.1);
+:show
+DELETE FROM pr_rate WHERE currency = 'EUR' AND since < '2021-01-01';
+INSERT INTO pr_rate VALUES ('EUR', '2022-01-01', 1.10);
+:show
+CREATE TEMP TABLE pr_export AS SELECT * FROM pr_rate WHERE (currency, since) <> ('EUR', '2021-01-01');
+TRUNCATE pr_rate;
+INSERT INTO pr_rate TABLE pr_export;
+:show
+
+-- claim: a row that is deleted and inserted with a later valid_from is reported, and so is such a reload
+DELETE FROM pr_rate WHERE currency = 'SEK';
+SELECT FROM risk_alert.drain();
+INSERT INTO pr_rate VALUES ('SEK', '2022-01-01', 0.1);
+:show
+UPDATE risk_alert.input_stat SET missing_at = missing_at - interval '1 hour' WHERE attnum = -1;
+:show
+TRUNCATE pr_rate;
+INSERT INTO pr_rate SELECT currency, '2023-01-01', usd FROM pr_export;
+:show
+UPDATE risk_alert.input_stat SET missing_at = missing_at - interval '1 hour' WHERE attnum = -1;
+UPDATE pr_rate SET since = '2020-01-01';
+DROP TABLE pr_export;
+
 -- claim: a missing row is no problem if the feature provides for it
 INSERT INTO pr (card, currency) VALUES (1, 'CHF');
 :show
@@ -197,6 +222,50 @@ DELETE FROM pr_card;
 :show
 INSERT INTO pr_card SELECT g, false FROM generate_series(1, 100) g;
 :show
+
+-- claim: a list that never had entries raises nothing, nor does list_remove() of the only entry, nor expiry and a purge
+SELECT FROM risk_alert.create_list('pr''s list');
+SELECT FROM risk_alert.create_rule('pr', 'blocked', $$in_list('pr''s list', card)$$, decision => 'deny');
+\set fill 'SELECT FROM risk_alert.list_add($$pr''s list$$, ''666'');'
+\set empty 'DELETE FROM risk_alert.list_entries WHERE list = $$pr''s list$$;'
+:show
+:fill
+SELECT risk_alert.list_remove('pr''s list', '666');
+:show
+SELECT FROM risk_alert.list_add('pr''s list', '666', expires => now());
+:show
+:empty
+:show
+
+-- claim: a DELETE that empties a list is reported if an active rule uses the list, until it is loaded again
+:fill
+:empty
+:show
+BEGIN;
+SELECT risk_alert.accept_cause('pr', 'empty_list', 'pr''s list');
+SELECT state FROM risk_alert.protection WHERE stream = 'pr';
+ROLLBACK;
+SELECT FROM risk_alert.alter_rule('pr', 'blocked', status => 'shadow');
+:show
+SELECT FROM risk_alert.alter_rule('pr', 'blocked', status => 'active');
+:fill
+:show
+
+-- claim: after a reload, list_remove() or expiry of the last entry raises nothing either
+BEGIN;
+:empty
+:fill
+COMMIT;
+:show
+SELECT risk_alert.list_remove('pr''s list', '666');
+:show
+:fill
+BEGIN;
+:empty
+SELECT FROM risk_alert.list_add('pr''s list', '666', expires => now() + interval '1 microsecond');
+COMMIT;
+:show
+SELECT FROM risk_alert.drop_rule('pr', 'blocked'), risk_alert.drop_list('pr''s list');
 
 -- claim: a referenced table whose name another has taken; a change of the rules does not hide that
 ALTER TABLE pr_card RENAME TO pr_card_old;
@@ -353,6 +422,24 @@ INSERT INTO pr_login (card) VALUES (1);
 :show
 SELECT features -> 'logins' FROM risk_alert.risk_assess('pr', '{"card": 1, "amount": 50}');
 
+-- claim: a stream that never had an active rule raises nothing; one that has lost its last is off, but not its readers
+\set causes 'SELECT stream, state, cause FROM risk_alert.protection WHERE stream IN (''pr'', ''pr_login'') ORDER BY 1;'
+SELECT FROM risk_alert.create_rule('pr_login', 'odd', 'card < 0', status => 'shadow');
+:causes
+SELECT FROM risk_alert.alter_rule('pr_login', 'odd', status => 'active');
+SELECT FROM risk_alert.alter_rule('pr_login', 'odd', status => 'draft');
+:causes
+SELECT level, description FROM risk_alert.check_setup() WHERE name = 'rules' AND object = 'pr_login';
+
+-- claim: accepting that does not cover the next loss; the remedy restores the rule
+SELECT risk_alert.accept_cause('pr_login', 'rules');
+:causes
+SELECT FROM risk_alert.alter_rule('pr_login', 'odd', status => 'active');
+SELECT FROM risk_alert.drop_rule('pr_login', 'odd');
+:causes
+SELECT remedy FROM risk_alert.protection WHERE stream = 'pr_login' \gexec
+:causes
+
 SELECT risk_alert.unwatch('pr'), risk_alert.unwatch('pr_login');
 DROP TABLE pr, pr_child, pr_limit, pr_login, pr_login_old;
 DELETE FROM risk_alert.renamed_column WHERE stream IN ('pr', 'pr_login');
@@ -360,3 +447,4 @@ DELETE FROM risk_alert.renamed_member WHERE object = 'public.pr_limit';
 DROP FUNCTION pr_odd;
 DELETE FROM risk_alert.alert WHERE stream = 'pr';
 DELETE FROM risk_alert.refused_event WHERE stream = 'pr';
+DELETE FROM risk_alert.list_past WHERE list = 'pr''s list';

@@ -838,6 +838,7 @@ BEGIN
             DELETE FROM risk_alert.input_stat t USING gone g WHERE t.stream_id = g.stream_id;
         WHEN 'list DELETE' THEN
             DELETE FROM risk_alert.list_entry e USING gone g WHERE e.list_id = g.list_id;
+            DELETE FROM risk_alert.list_deletion d USING gone g WHERE d.list_id = g.list_id;
         WHEN 'alert DELETE' THEN
             DELETE FROM risk_alert.alert_event e USING gone g WHERE e.alert_id = g.alert_id;
             DELETE FROM risk_alert.alert_change c USING gone g WHERE c.alert_id = g.alert_id;
@@ -857,7 +858,7 @@ BEGIN
                      risk_alert.cluster_stream, risk_alert.stream_option, risk_alert.accepted_cause,
                      risk_alert.known_table, risk_alert.input_stat;
         WHEN 'list TRUNCATE' THEN
-            TRUNCATE risk_alert.list_entry;
+            TRUNCATE risk_alert.list_entry, risk_alert.list_deletion;
         WHEN 'alert TRUNCATE' THEN
             TRUNCATE risk_alert.alert_event, risk_alert.alert_change, risk_alert.alert_count;
             UPDATE risk_alert.alert_counted SET through = 0;

@@ -169,7 +169,7 @@ BEGIN
                 SELECT 5, d.* FROM risk_alert_internal._check_elsewhere() WITH ORDINALITY d)
         SELECT f.name, f.level, f.object, f.description, f.detail, f.remediation
           FROM finding f
-         WHERE f.name NOT IN ('worker', 'rule', 'columns', 'table_owner', 'skipped')
+         WHERE f.name NOT IN ('worker', 'rule', 'rules', 'columns', 'table_owner', 'skipped')
             OR NOT EXISTS (SELECT FROM finding o
                             WHERE o.name = f.name AND (o.object = f.object OR f.name = 'worker')
                               AND CASE WHEN f.part = protection THEN o.part <> protection AND o.level IN ('error', 'warning')

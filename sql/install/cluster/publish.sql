@@ -609,6 +609,18 @@ BEGIN
         UPDATE risk_alert.list l SET modified = true WHERE l.name = list_name AND NOT l.modified;
     END IF;
 
+    -- an earlier transaction's DELETE is no longer the latest change
+    IF EXISTS (SELECT FROM risk_alert.list_deletion d JOIN risk_alert.list l USING (list_id)
+                WHERE l.name = list_name AND d.deleted_at <> now()) THEN
+        BEGIN
+            DELETE FROM risk_alert.list_deletion x
+             WHERE x.ctid IN (SELECT d.ctid FROM risk_alert.list_deletion d JOIN risk_alert.list l USING (list_id)
+                               WHERE l.name = list_name AND d.deleted_at <> now() FOR UPDATE OF d SKIP LOCKED);
+        EXCEPTION WHEN serialization_failure THEN
+            NULL;       -- another transaction has removed the row since our snapshot
+        END;
+    END IF;
+
     -- once per transaction; _list_apply() sets the same mark
     IF current_setting('risk_alert_list.changed', true) IS DISTINCT FROM list_name THEN
         IF list_name IN (SELECT risk_alert_internal._shared_lists()) THEN

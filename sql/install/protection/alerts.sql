@@ -100,7 +100,8 @@ COMMENT ON FUNCTION risk_alert_internal._resolve_lapse(bigint) IS
     'internal: resolves an alert about protection, unless an analyst has locked it';
 REVOKE ALL ON FUNCTION risk_alert_internal._resolve_lapse(bigint) FROM PUBLIC;
 
-CREATE FUNCTION risk_alert_internal._judge_protection() RETURNS void
+-- Returns when the next problem will have lasted for the delay, or NULL.
+CREATE FUNCTION risk_alert_internal._judge_protection() RETURNS timestamptz
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
     SET lock_timeout = '100ms'
@@ -166,8 +167,10 @@ BEGIN
             LATERAL (SELECT p.alert_id FROM risk_alert_internal._protection_alerts p
                       WHERE p.stream_id = s.stream_id OFFSET 0) a
       WHERE NOT EXISTS (SELECT FROM risk_alert.lapse l WHERE l.stream_id = s.stream_id);
+    RETURN (SELECT GREATEST(min(l.since), pg_postmaster_start_time()) + delay FROM risk_alert.lapse l
+             WHERE l.over_at IS NULL AND l.since > due AND l.state > COALESCE(l.reported, '') HAVING count(*) > 0);
 EXCEPTION WHEN lock_not_available THEN
-    RETURN;     -- the next round tries again
+    RETURN NULL;    -- the next round tries again
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._judge_protection() IS

@@ -93,8 +93,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._row_problems() IS 'internal: references that lack rows';
 REVOKE ALL ON FUNCTION risk_alert_internal._row_problems() FROM PUBLIC;
 
--- The trigger of the table reports an UPDATE that raises valid_from.  A unique key can tell before that happens: if
--- the match names all its columns, and it lacks valid_from, a new version can only replace the old one.
+-- The trigger of the table reports an UPDATE that raises valid_from, and the worker finds rows that were deleted and
+-- inserted with a later one (src/worker/protection/versions.c).  A unique key can tell before that happens: if the
+-- match names all its columns, and it lacks valid_from, a new version can only replace the old one.
 CREATE FUNCTION risk_alert_internal._history_problems() RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -103,8 +104,8 @@ BEGIN
     RETURN QUERY
         SELECT s.stream_id, 'valid_from', r.name::text, 'degraded', 'warning',
                CASE WHEN i.missing_at IS NULL THEN 'a table with valid_from can hold only one version of each row'
-                    ELSE 'a table with valid_from is updated in place' END,
-               format('When a row of %s is updated in place with a later %I, earlier events lose it, and features leave them out.',
+                    ELSE 'a table with valid_from has lost former versions of rows' END,
+               format('When a row of %s is replaced by one with a later %I, earlier events lose it, and features leave them out.',
                       risk_alert_internal._qualified(r.relation), r.valid_from),
                format('SELECT risk_alert.alter_reference(%L, %L, valid_from => '''') -- or append new versions, with %I '
                       'in the unique key; or, if this is intended: %s', s.name, quote_ident(r.name), r.valid_from,

@@ -157,7 +157,7 @@ REVOKE ALL ON FUNCTION risk_alert_internal._screen_problems() FROM PUBLIC;
 
 -- Rows get past enabled triggers under session_replication_role = replica, and in inheritance children.  The setting
 -- can be intended for a role, of which check_setup() warns.  The server's value is read from its files, since our
--- processes override it.
+-- processes override it; postmaster.opts has the command line.
 CREATE FUNCTION risk_alert_internal._bypass_problems() RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -176,7 +176,12 @@ BEGIN
               FROM pg_db_role_setting t, unnest(t.setconfig) c
              WHERE t.setrole = 0 AND t.setdatabase = 0 AND starts_with(c, 'session_replication_role=')
              UNION ALL
-            SELECT 3, f.setting, 'the server',
+            SELECT 3, m[1], 'the server''s command line', 'Restart the server without that option.'
+              FROM regexp_match(encode(pg_read_binary_file('postmaster.opts', 0, 100000, true), 'escape'),
+                                '.*"(?:--|-c)?session[_-]replication[_-]role=([a-z]+)"', 'i') m
+             WHERE m IS NOT NULL
+             UNION ALL
+            SELECT 4, f.setting, 'the server',
                    'ALTER SYSTEM SET session_replication_role = origin -- then SELECT pg_reload_conf()'
               FROM pg_file_settings f WHERE lower(f.name) = 'session_replication_role' AND f.applied
            ) v (precedence, value, scope, remedy)

@@ -28,10 +28,12 @@ BEGIN
     RETURN QUERY SELECT * FROM risk_alert_internal._referenced_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._column_problems(reader);
     RETURN QUERY SELECT * FROM risk_alert_internal._unusable_problems(reader);
+    RETURN QUERY SELECT * FROM risk_alert_internal._no_rule_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._suspended_problems(reader);
     RETURN QUERY SELECT * FROM risk_alert_internal._failure_problems(reader);
     RETURN QUERY SELECT * FROM risk_alert_internal._skip_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._row_problems();
+    RETURN QUERY SELECT * FROM risk_alert_internal._list_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._history_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._challenge_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._wait_problems(reader);
@@ -47,7 +49,7 @@ COMMENT ON FUNCTION risk_alert_internal._cause(text, text, text) IS 'internal: a
 REVOKE ALL ON FUNCTION risk_alert_internal._cause(text, text, text) FROM PUBLIC;
 
 -- A source that is off degrades the streams whose active rules read it.  That is decided here, since it depends on the
--- results of the checks and on what is accepted.  Each stream reports its worker itself.
+-- results of the checks and on what is accepted.  Each stream reports its worker itself, and a source needs no rules.
 CREATE FUNCTION risk_alert_internal._problems(reader name)
     RETURNS TABLE (stream_id int, name text, object text, state text, level text, description text, detail text,
                    remedy text, since timestamptz, accepted_by name)
@@ -83,7 +85,8 @@ BEGIN
                    format('There, %s.', o.description),
                    format('SELECT cause, remedy FROM risk_alert.protection WHERE stream = %L', s.name), o.ordinality, NULL::name
               FROM own o JOIN risk_alert.stream s USING (stream_id) JOIN risk_alert.feature f ON f.source_id = s.stream_id
-             WHERE CASE WHEN o.state = 'off' AND o.accepted_by IS NULL AND o.name <> 'worker' AND f.stream_id <> o.stream_id
+             WHERE CASE WHEN o.state = 'off' AND o.accepted_by IS NULL AND o.name NOT IN ('worker', 'rules')
+                             AND f.stream_id <> o.stream_id
                         THEN risk_alert_internal._rules_read(f.stream_id, f.name) END
              ORDER BY f.stream_id, s.name, o.ordinality
         )
@@ -123,7 +126,7 @@ COMMENT ON VIEW risk_alert.protection_causes IS 'all reasons why streams are not
 COMMENT ON COLUMN risk_alert.protection_causes.stream IS 'name of the stream';
 COMMENT ON COLUMN risk_alert.protection_causes.name IS 'kind of the cause, and name of its finding in check_setup()';
 COMMENT ON COLUMN risk_alert.protection_causes.object IS
-    'rule, feature, reference, column, table or source concerned; NULL for the stream';
+    'rule, feature, reference, list, column, table or source concerned; NULL for the stream';
 COMMENT ON COLUMN risk_alert.protection_causes.state IS 'state that it puts the stream in: degraded or off';
 COMMENT ON COLUMN risk_alert.protection_causes.cause IS 'what is wrong; monitoring roles see only the SQLSTATE of an error';
 COMMENT ON COLUMN risk_alert.protection_causes.since IS 'when it was first seen';
@@ -158,7 +161,8 @@ CREATE FUNCTION risk_alert_internal._accept_cause(stream_name text, wanted text,
 AS $$
 DECLARE
     acceptable CONSTANT text[] :=
-        '{column_name,hidden_challenge,inheritance,missing_rows,skipped,table_name,unread_challenge,valid_from,wait}';
+        '{column_name,empty_list,hidden_challenge,inheritance,missing_rows,rules,skipped,table_name,unread_challenge,'
+        'valid_from,wait}';
     caller regrole := risk_alert_internal._caller(ticket);
     s risk_alert.stream;
 BEGIN

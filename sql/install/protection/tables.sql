@@ -72,6 +72,23 @@ COMMENT ON COLUMN risk_alert.known_table.had_rows IS 'true if it is referenced a
 COMMENT ON COLUMN risk_alert.known_table.screen IS 'arguments of its screen, until drop_screen() is called';
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.known_table', '');
 
+-- A reload of a list begins with a DELETE on view list_entries, so only that can leave it empty by accident.  The next
+-- change of the list removes the row.  There is no key, so that concurrent deletions do not wait for each other.
+CREATE TABLE risk_alert.list_deletion (
+    list_id     int NOT NULL,
+    deleted_at  timestamptz NOT NULL
+);
+ALTER TABLE risk_alert.list_deletion REPLICA IDENTITY FULL;
+COMMENT ON TABLE risk_alert.list_deletion IS
+    'lists whose latest change was a DELETE of entries that had not expired; see view protection';
+COMMENT ON COLUMN risk_alert.list_deletion.list_id IS 'the list';
+COMMENT ON COLUMN risk_alert.list_deletion.deleted_at IS 'when the deleting transaction began';
+SELECT pg_catalog.pg_extension_config_dump('risk_alert.list_deletion', '');
+
+CREATE INDEX rule_set_active ON risk_alert.rule_set (stream_id, version)
+    WHERE definition @> '{"rules": [{"status": "active"}]}';
+COMMENT ON INDEX risk_alert.rule_set_active IS 'finds the latest version that had an active rule';
+
 -- See src/worker/stats/inputs.c
 CREATE TABLE risk_alert.input_stat (
     stream_id   int,
@@ -88,7 +105,7 @@ COMMENT ON TABLE risk_alert.input_stat IS
 COMMENT ON COLUMN risk_alert.input_stat.stream_id IS 'the stream';
 COMMENT ON COLUMN risk_alert.input_stat.reference_id IS 'the reference; 0 for the arrival of events';
 COMMENT ON COLUMN risk_alert.input_stat.attnum IS
-    'what was missing: 0 for the row, a column''s number for its value, -1 for a version that an UPDATE has replaced';
+    'what was missing: 0 for the row, a column''s number for its value, -1 for a version that a later one has replaced';
 COMMENT ON COLUMN risk_alert.input_stat.hits IS 'lookups that found a row, or events that arrived in time';
 COMMENT ON COLUMN risk_alert.input_stat.misses IS 'the others before the latest hit, at most 100 for each hit';
 COMMENT ON COLUMN risk_alert.input_stat.misses_in_row IS 'those after the latest hit';

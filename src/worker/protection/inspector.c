@@ -64,7 +64,7 @@ ra_inspectors_start(void)
 		if (!start_inspector(dboid))
 			pg_atomic_write_u64(&chosen->next_inspector, now);
 	}
-	return ra_protection_interval();
+	return ra_protection_period();
 }
 
 void
@@ -105,7 +105,7 @@ static bool
 needs_inspector(RaDatabase *db, TimestampTz now)
 {
 	TimestampTz next = TimestampTzPlusMilliseconds((TimestampTz) pg_atomic_read_u64(&db->next_inspector),
-												   Min(ra_protection_interval(), RETRY_MS));
+												   Min(ra_protection_period(), RETRY_MS));
 
 	/* a time further ahead than any pause means that the clock was set back */
 	return (db->worker_pid != 0 || db->state == RA_WORKER_FAILED) && db->holds == 0 &&

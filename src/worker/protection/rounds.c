@@ -48,11 +48,24 @@ static bool is_due(TimestampTz when, TimestampTz now);
 
 
 long
-ra_protection_interval(void)
+ra_protection_period(void)
 {
 	if (ra_protection_delay == 0)
 		return LONG_MAX;
 	return Min(Max(ra_protection_delay / 5, MIN_INTERVAL_MS), MAX_INTERVAL_MS);
+}
+
+long
+ra_protection_interval(void)
+{
+	TimestampTz next;
+	long		left;
+
+	if (ra_protection_delay == 0 || ra_my_share != 0)
+		return ra_protection_period();
+	next = (TimestampTz) pg_atomic_read_u64(&ra_my_database()->next_round);
+	left = TimestampDifferenceMilliseconds(GetCurrentTimestamp(), next);
+	return Min(Max(left, MIN_INTERVAL_MS), ra_protection_period());
 }
 
 void
@@ -62,6 +75,8 @@ ra_protection_tick(void)
 	static bool failed = false;
 	RaDatabase *db = ra_my_database();
 	TimestampTz began = GetCurrentTimestamp();
+	TimestampTz alert_due = DT_NOEND;
+	TimestampTz next;
 	long		duration;
 	long		pause;
 
@@ -69,7 +84,7 @@ ra_protection_tick(void)
 		return;
 
 	/* this stands if the round fails; repeated errors must not flood the log */
-	pause = failed ? MAX_PAUSE_MS : ra_protection_interval();
+	pause = failed ? MAX_PAUSE_MS : ra_protection_period();
 	pg_atomic_write_u64(&db->next_round, TimestampTzPlusMilliseconds(began, pause));
 	failed = true;
 
@@ -77,7 +92,7 @@ ra_protection_tick(void)
 	StartTransactionCommand();
 	PushActiveSnapshot(GetTransactionSnapshot());
 	if (ra_worker_lock_extension())
-		ra_protection_round();
+		alert_due = ra_protection_round();
 	PopActiveSnapshot();
 	CommitTransactionCommand();
 	failed = false;
@@ -86,7 +101,10 @@ ra_protection_tick(void)
 	duration = TimestampDifferenceMilliseconds(began, GetCurrentTimestamp());
 	pause = pause_after(Min(duration, last_duration));
 	last_duration = duration;
-	pg_atomic_write_u64(&db->next_round, TimestampTzPlusMilliseconds(began, Max(pause, ra_protection_interval())));
+	next = TimestampTzPlusMilliseconds(began, Max(pause, ra_protection_period()));
+
+	/* an alert does not wait for the pause to end, or its cause could be over by then */
+	pg_atomic_write_u64(&db->next_round, Min(next, alert_due));
 }
 
 bool
@@ -98,13 +116,20 @@ ra_protection_overdue(RaDatabase *db)
 		is_due(TimestampTzPlusMilliseconds(next, OVERDUE_MS), GetCurrentTimestamp());
 }
 
-void
+TimestampTz
 ra_protection_round(void)
 {
+	Datum		result;
+	bool		isnull;
+	TimestampTz alert_due;
+
 	SPI_connect();
 	if (SPI_execute("SELECT risk_alert_internal._judge_protection()", false, 0) != SPI_OK_SELECT)
 		elog(ERROR, "could not check the protection of streams");
+	result = SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1, &isnull);
+	alert_due = isnull ? DT_NOEND : DatumGetTimestampTz(result);
 	SPI_finish();
+	return alert_due;
 }
 
 /*
@@ -120,7 +145,7 @@ ra_protection_overdue_fn(PG_FUNCTION_ARGS)
 
 	if (ra_protection_delay == 0 || !is_due(next, now) || (db != NULL && !ra_protection_overdue(db)))
 		PG_RETURN_BOOL(false);
-	next = TimestampTzPlusMilliseconds(now, ra_protection_interval());
+	next = TimestampTzPlusMilliseconds(now, ra_protection_period());
 	PG_RETURN_BOOL(true);
 }
 

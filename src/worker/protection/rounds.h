@@ -9,7 +9,10 @@
 
 #include "shmem.h"
 
-/* Milliseconds between two rounds; LONG_MAX if risk_alert.protection_delay disables them */
+/* Least milliseconds between two regular rounds; LONG_MAX if risk_alert.protection_delay disables them */
+extern long ra_protection_period(void);
+
+/* Milliseconds that an idle worker may sleep without delaying the next round */
 extern long ra_protection_interval(void);
 
 /* A duty of the first worker: run a round if one is due */
@@ -18,7 +21,10 @@ extern void ra_protection_tick(void);
 /* Has the first worker missed its rounds, so that another process should run one? */
 extern bool ra_protection_overdue(RaDatabase *db);
 
-/* Run a round, in a transaction that has a snapshot and has locked the extension */
-extern void ra_protection_round(void);
+/*
+ * Run a round, in a transaction that has a snapshot and has locked the extension.  Returns when the
+ * next alert is due, or DT_NOEND.
+ */
+extern TimestampTz ra_protection_round(void);
 
 #endif							/* RA_PROTECTION_ROUNDS_H */

@@ -22,6 +22,7 @@
 #include "features/reference/reference.h"
 #include "kept_plan.h"
 #include "worker/lane.h"
+#include "worker/protection/versions.h"
 #include "worker/stats/inputs.h"
 
 /* Values of InputKey.attnum that are no column */
@@ -39,6 +40,7 @@ typedef struct Input
 {
 	InputKey	key;
 	bool		had_nulls;		/* of WHOLE_ROW: a column has an entry of its own */
+	RaVersions	versions;		/* of WHOLE_ROW: what a table with valid_from has held */
 
 	/* since the last write */
 	int64		hits;
@@ -76,6 +78,8 @@ ra_inputs_count_lookups(const RaFeatureSet *fs, const RaBatchEvent *event, bool 
 			(reference->in_windows != NULL) != of_windows)
 			continue;
 		input = find_input(fs->stream_id, reference->id, WHOLE_ROW);
+		if (reference->time_attno != 0 && !ra_versions_known(&input->versions, reference))
+			(void) ra_versions_replaced(&input->versions, reference);
 		if (event->score)
 			count_outcome(input, reference->row != NULL);
 		note_presence(input, reference->row != NULL, fs, reference, event);
@@ -90,6 +94,17 @@ ra_inputs_note_replaced(int32 stream_id, int32 reference_id)
 	Input	   *input = find_input(stream_id, reference_id, REPLACED_VERSION);
 
 	input->missed_again = input->changed = true;
+}
+
+void
+ra_inputs_note_inserted(const RaFeatureSet *fs, int32 reference_id)
+{
+	for (const RaReference *r = fs->references; r < fs->references + fs->nreferences; r++)
+	{
+		if (r->id == reference_id && r->error == NULL && r->time_attno != 0 &&
+			ra_versions_replaced(&find_input(fs->stream_id, r->id, WHOLE_ROW)->versions, r))
+			ra_inputs_note_replaced(fs->stream_id, r->id);
+	}
 }
 
 void

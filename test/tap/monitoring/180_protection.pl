@@ -138,6 +138,53 @@ ask('SELECT pg_reload_conf()');
 ok(wait_until($node, $histories, 'raised critical, resolved'), '  and the remedy ends it');
 forget_alerts();
 
+$node->stop;
+$node->command_ok([ 'pg_ctl', '-w', '-D', $node->data_dir, '-l', $node->logfile, '-o', '-c session_replication_role=replica', 'start' ],
+	'the server starts with that setting on its command line');
+$node->_update_pid(1);
+ok(wait_until($node, "SELECT ($reason) LIKE '%replica for the server''s command line%'"), '  which raises an alert too');
+$node->stop;
+$node->start;
+wait_until($node, 'SELECT count(*) FROM risk_alert.open_alerts', 0);
+forget_alerts();
+
+# ---- a bulk load of old events ----
+
+ask(q{
+SELECT risk_alert.create_rule('payments', 'unconfirmed', 'amount < 0', wait => '1 minute');
+ALTER SYSTEM SET risk_alert.batch_size = 10});
+$node->restart;
+
+my $load = q{INSERT INTO payments SELECT g, 1, 1, now() - g * interval '2 hours' FROM generate_series(%d, %d) g};
+my $waits = q{SELECT count(*) FROM risk_alert.protection_causes WHERE name = 'wait'};
+
+ask(sprintf($load, 101, 300));
+drain($node);
+is(ask($waits), 0, 'a transaction of more than ten batches may bring events whose wait has ended');
+ask(sprintf($load, 301, 330));
+drain($node);
+is(ask($waits), 1, '  but a smaller one may not');
+ask(q{SELECT risk_alert.drop_rule('payments', 'unconfirmed')});
+wait_until($node, 'SELECT (SELECT count(*) FROM risk_alert.lapse) + (SELECT count(*) FROM risk_alert.open_alerts)', 0);
+forget_alerts();
+
+# ---- slow rounds, as with thousands of partitions ----
+
+# While the table is empty a round takes a second, which is followed by a pause of ten
+my $check = ask(q{SELECT pg_get_functiondef('risk_alert_internal._row_problems'::regproc)});
+
+set_delay('3s');
+ask($check =~ s/^BEGIN$/BEGIN PERFORM pg_sleep(1) WHERE NOT EXISTS (TABLE public.cards);/mr);
+ask('DELETE FROM cards');
+wait_until($node, $histories, 'raised high');
+is(ask(q{SELECT a.event_time < l.since + interval '9 seconds' FROM risk_alert.alert a, risk_alert.lapse l}), 't',
+	'an alert that is due does not wait for the pause between slow rounds');
+ask("$check; INSERT INTO cards VALUES (1, false)");
+set_delay('250ms');
+$node->restart;
+wait_until($node, 'SELECT count(*) FROM risk_alert.open_alerts', 0);
+forget_alerts();
+
 # ---- a worker that is stuck, as the primary and a standby see it ----
 
 $node->backup('base');

@@ -10,6 +10,7 @@ use PostgreSQL::Test::Utils;
 use RiskAlert;
 use Session;
 use Test::More;
+use Time::HiRes ();
 
 # The decision of each option on_failure, which is also the name of a schema and of its stream
 my %on_failure = (open => 'approve', review => 'review', closed => 'deny');
@@ -167,6 +168,23 @@ sub disturb_process
 	return;
 }
 
+# Repeat a query until it gives the expected answer, or was sent after the deadline.  Returns the last answer.  The
+# view compares times itself, so a busy machine can delay the answer but cannot make it wrong.
+sub ask_until
+{
+	my ($query, $expected, $deadline) = @_;
+	my $answer;
+
+	wait_for {
+		my $is_last = Time::HiRes::time() > $deadline;
+
+		$answer = ask($query);
+		$answer eq $expected || $is_last;
+	}
+	'the deadline';
+	return $answer;
+}
+
 # What pay() must return for a payment
 sub expected
 {
@@ -202,6 +220,7 @@ sub try_disturbance
 		$payer = connect_payer();
 	}
 
+	my $deadline = Time::HiRes::time() + 10;
 	my $results = pay($payer, \@payments, \%sent);
 	for my $mode (@modes)
 	{
@@ -214,8 +233,9 @@ sub try_disturbance
 	my ($cause) = @{ $disturbance->{cause} };
 	my $said = q{SELECT count(DISTINCT stream) FROM risk_alert.protection_causes JOIN risk_alert.protection p USING (stream)
                   WHERE p.state <> 'protecting' AND protection_causes.cause ~ $$} . ($cause // '') . '$$';
-	wait_until($node, $said, defined $cause ? scalar @modes : 0) if @{ $disturbance->{process} };
-	is(ask($said), defined $cause ? scalar @modes : 0, defined $cause ? '  protection says why' : '  all streams are protected')
+	wait_until($node, $said, 0) if @{ $disturbance->{process} } && !defined $cause;
+	is(@stopped ? ask_until($said, scalar @modes, $deadline) : ask($said), defined $cause ? scalar @modes : 0,
+		defined $cause ? '  protection says why within 10 seconds' : '  all streams are protected')
 	  or diag(ask('SELECT stream, cause FROM risk_alert.protection_causes'));
 
 	kill('CONT', @stopped);

@@ -102,6 +102,34 @@ WHERE NOT granted AND waitstart IS NOT NULL AND relation = 'risk_alert.alert'::r
 	$session->quit;
 	set_clock(0);
 }
+
+# The view protection reports a worker that has been busy with a backlog for a minute
+{
+	my $function = q{CREATE OR REPLACE FUNCTION slow(int) RETURNS bool IMMUTABLE LANGUAGE plpgsql
+AS 'BEGIN PERFORM pg_sleep(%s); RETURN false; END'};
+	my $cause = q{SELECT state, cause FROM risk_alert.protection_causes WHERE stream = 'busy' AND name = 'worker'};
+
+	$node->safe_psql('postgres', sprintf($function, 0.02) . q{;
+CREATE ROLE author IN ROLE risk_alert_admin;
+CREATE TABLE busy (id serial PRIMARY KEY, at timestamptz DEFAULT now());
+ALTER TABLE busy OWNER TO author;
+ALTER SYSTEM SET risk_alert.batch_size = 20;
+SELECT pg_reload_conf();
+SET ROLE author;
+SELECT risk_alert.watch('busy', 'at'), risk_alert.create_rule('busy', 'slow', 'slow(id)');
+SELECT risk_alert.drain();
+DO 'BEGIN FOR i IN 1 .. 100 LOOP INSERT INTO busy SELECT FROM generate_series(1, 100); COMMIT; END LOOP; END'});
+	wait_until($node, q{SELECT scored > 0 FROM risk_alert.stat_streams WHERE stream = 'busy'});
+	is($node->safe_psql('postgres', $cause), '', 'protection: a short backlog is no cause');
+	set_clock(61);
+	ok(wait_until($node, $cause, 'degraded|the worker is far behind: It has had a backlog for more than a minute.'),
+		'  one of a minute is');
+	$node->safe_psql('postgres', sprintf($function, 0) . '; ALTER SYSTEM RESET risk_alert.batch_size; SELECT pg_reload_conf()');
+	drain($node);
+	ok(wait_until($node, $cause, ''), '  until the worker has caught up');
+	$node->safe_psql('postgres', q{SELECT risk_alert.unwatch('busy')});
+	set_clock(0);
+}
 set_clock(-$hour);
 works('the clock is set back by an hour', 2, -$hour);
 {

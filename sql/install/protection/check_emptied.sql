@@ -1,0 +1,52 @@
+-- Checks of view protection: has a stream lost its active rules, or a list its entries?
+
+-- The text names the version, so that accepting the cause does not cover a later loss.  _suspended_problems() reports a
+-- rule that its circuit breaker has made shadow.
+CREATE FUNCTION risk_alert_internal._no_rule_problems() RETURNS SETOF risk_alert_internal._problem
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    RETURN QUERY
+        SELECT s.stream_id, 'rules', NULL, 'off', 'warning', 'no rule is active any more',
+               format('Version %s was the last with an active rule.', v.version),
+               format('SELECT risk_alert.restore_rule_set(%L, %s) -- or, if this is intended: %s', s.name, v.version,
+                      risk_alert_internal._accept_call(s.name, 'rules', NULL))
+          FROM risk_alert.stream s,
+               LATERAL (SELECT x.version FROM risk_alert.rule_set x     -- by index rule_set_active
+                         WHERE x.stream_id = s.stream_id AND x.definition @> '{"rules": [{"status": "active"}]}'
+                         ORDER BY x.version DESC LIMIT 1) v
+         WHERE NOT EXISTS (SELECT FROM risk_alert.rule r
+                            WHERE r.stream_id = s.stream_id
+                              AND (r.status = 'active' OR (r.status = 'shadow' AND r.tripped_at IS NOT NULL)) OFFSET 0);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._no_rule_problems() IS 'internal: streams that had active rules and have none';
+REVOKE ALL ON FUNCTION risk_alert_internal._no_rule_problems() FROM PUBLIC;
+
+-- An entry that outlasted the DELETE counts even if it has expired since.  ORDER BY makes the search use the index.
+CREATE FUNCTION risk_alert_internal._list_problems() RETURNS SETOF risk_alert_internal._problem
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    emptied text;
+BEGIN
+    FOR emptied IN
+        SELECT DISTINCT l.name FROM risk_alert.list_deletion d JOIN risk_alert.list l USING (list_id)
+         WHERE (SELECT e.value FROM risk_alert.list_entry e
+                 WHERE e.list_id = d.list_id AND COALESCE(e.expires > d.deleted_at, true) ORDER BY e.value LIMIT 1) IS NULL
+         ORDER BY 1
+    LOOP
+        RETURN QUERY
+            SELECT s.stream_id, 'empty_list', emptied, 'degraded', 'warning', 'a list has become empty',
+                   'Its entries were deleted from list_entries, and none were loaded since.',
+                   'Load the list again. If this is intended: ' || risk_alert_internal._accept_call(s.name, 'empty_list', emptied)
+              FROM risk_alert.stream s
+             WHERE s.stream_id IN (SELECT e.stream_id FROM risk_alert_internal._needed_expressions(
+                                       format('risk_alert.in_list(''%s''::text', replace(emptied, '''', ''''''))) e);
+    END LOOP;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._list_problems() IS 'internal: lists that active rules use and a DELETE has emptied';
+REVOKE ALL ON FUNCTION risk_alert_internal._list_problems() FROM PUBLIC;

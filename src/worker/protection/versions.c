@@ -1,0 +1,165 @@
+/*
+ * versions.c
+ *	  Notices that rows of a table with valid_from were replaced by later versions.
+ *
+ * A DELETE alone may be a purge, and TRUNCATE fires no trigger of ours.  So the worker remembers the
+ * range of valid_from for each key, and reads the table again after an INSERT.  Rows were replaced if
+ * a key had a version in force, and now has only versions that are later than all it had.  A purge
+ * keeps the latest version, so it does not count.
+ *
+ * The key is RaShape.key_attno; without one, all rows count as versions of one key.  Large tables are
+ * not read, since that would delay scoring.
+ */
+#include "postgres.h"
+
+#include "access/relation.h"
+#include "access/tableam.h"
+#include "access/xact.h"
+#include "storage/bufmgr.h"
+#include "storage/lmgr.h"
+#include "utils/datum.h"
+#include "utils/lsyscache.h"
+#include "utils/memutils.h"
+#include "utils/rel.h"
+#include "utils/snapmgr.h"
+
+#include "worker/protection/versions.h"
+
+/* Size of the largest table that is read, and the number of keys from which deleted ones are forgotten */
+#define MAX_BLOCKS (4 * 1024 * 1024 / BLCKSZ)
+#define MAX_KEYS 200000
+
+/* The least and the greatest valid_from of a key */
+typedef struct Range
+{
+	uint32		key;			/* hash of the key's value */
+	int64		first;
+	int64		last;
+} Range;
+
+static HTAB *create_ranges(MemoryContext cxt);
+static bool read_table(const RaReference *reference, HTAB *ranges);
+static void read_rows(const RaReference *reference, Relation rel, Snapshot snapshot, HTAB *ranges);
+
+
+bool
+ra_versions_replaced(RaVersions *versions, const RaReference *reference)
+{
+	TimestampTz now = GetCurrentTransactionStartTimestamp();
+	bool		known = ra_versions_known(versions, reference);
+	bool		replaced = false;
+	HTAB	   *present;
+	bool		complete;
+	HASH_SEQ_STATUS seq;
+	Range	   *range;
+
+	if (known && versions->read_in == now)
+		return false;
+	present = create_ranges(CurrentMemoryContext);
+	complete = read_table(reference, present);
+
+	/* after changes that were not seen, a purge could look like a replacement */
+	if (!known || !complete || hash_get_num_entries(versions->keys) > MAX_KEYS)
+	{
+		HTAB	   *empty = create_ranges(TopMemoryContext);
+
+		hash_destroy(versions->keys);
+		*versions = (RaVersions) {reference->relid, reference->shape.key_attno, reference->time_attno, 0, empty};
+	}
+	versions->read_in = now;
+	if (complete)
+	{
+		hash_seq_init(&seq, present);
+		while ((range = hash_seq_search(&seq)) != NULL)
+		{
+			bool		found;
+			Range	   *before = hash_search(versions->keys, &range->key, HASH_ENTER, &found);
+
+			replaced |= found && before->first <= now && before->last < range->first;
+			*before = *range;
+		}
+	}
+	hash_destroy(present);
+	return replaced;
+}
+
+/* Create a hash table of Ranges */
+static HTAB *
+create_ranges(MemoryContext cxt)
+{
+	HASHCTL		ctl = {.keysize = sizeof(uint32), .entrysize = sizeof(Range), .hcxt = cxt};
+
+	return hash_create("risk_alert versions", 64, &ctl, HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
+}
+
+/* Collect the ranges of the table and its partitions.  Returns false if they are too large, or one is locked. */
+static bool
+read_table(const RaReference *reference, HTAB *ranges)
+{
+	List	   *tables = NIL;
+	uint64		blocks = 0;
+	Snapshot	snapshot;
+	ListCell   *lc;
+
+	foreach(lc, reference->relids)
+	{
+		Relation	rel;
+
+		if (!ConditionalLockRelationOid(lfirst_oid(lc), AccessShareLock))
+			return false;
+		if (get_rel_relkind(lfirst_oid(lc)) != RELKIND_RELATION)
+			continue;
+		rel = relation_open(lfirst_oid(lc), NoLock);
+		blocks += RelationGetNumberOfBlocks(rel);
+		relation_close(rel, NoLock);
+		if (blocks > MAX_BLOCKS)
+			return false;
+		tables = lappend_oid(tables, lfirst_oid(lc));
+	}
+
+	/* the snapshot is new, since an older one misses rows after TRUNCATE */
+	snapshot = RegisterSnapshot(GetLatestSnapshot());
+	foreach(lc, tables)
+	{
+		Relation	rel = relation_open(lfirst_oid(lc), NoLock);
+
+		read_rows(reference, rel, snapshot, ranges);
+		relation_close(rel, NoLock);
+	}
+	UnregisterSnapshot(snapshot);
+	return true;
+}
+
+/* Add the rows of a table or partition to the ranges */
+static void
+read_rows(const RaReference *reference, Relation rel, Snapshot snapshot, HTAB *ranges)
+{
+	Form_pg_attribute time = TupleDescAttr(reference->desc, reference->time_attno - 1);
+	Form_pg_attribute key = reference->shape.key_attno != 0 ?
+		TupleDescAttr(reference->desc, reference->shape.key_attno - 1) : NULL;
+	AttrNumber	time_attno = get_attnum(RelationGetRelid(rel), NameStr(time->attname));
+	AttrNumber	key_attno = key != NULL ? get_attnum(RelationGetRelid(rel), NameStr(key->attname)) : 0;
+	Oid			time_type = getBaseType(time->atttypid);
+	TupleTableSlot *slot = table_slot_create(rel, NULL);
+	TableScanDesc scan = table_beginscan(rel, snapshot, 0, NULL);
+
+	while (time_attno != 0 && table_scan_getnextslot(scan, ForwardScanDirection, slot))
+	{
+		uint32		hash = 0;
+		bool		found;
+		int64		from;
+		Range	   *range;
+
+		slot_getsomeattrs(slot, Max(time_attno, key_attno));
+		if (slot->tts_isnull[time_attno - 1] || (key_attno != 0 && slot->tts_isnull[key_attno - 1]))
+			continue;
+		if (key_attno != 0)
+			hash = datum_image_hash(slot->tts_values[key_attno - 1], key->attbyval, key->attlen);
+		from = ra_shape_time(slot->tts_values[time_attno - 1], time_type);
+		range = hash_search(ranges, &hash, HASH_ENTER, &found);
+		range->first = found ? Min(range->first, from) : from;
+		range->last = found ? Max(range->last, from) : from;
+	}
+	table_endscan(scan);
+	ExecDropSingleTupleTableSlot(slot);
+}
