@@ -161,6 +161,26 @@ ra_row_json(const RaFeatureSet *fs, const RaRow *row, int max)
 	return JsonbValueToJsonb(pushJsonbValue(&json, WJB_END_OBJECT, NULL));
 }
 
+Bitmapset *
+ra_clipped_columns(const RaFeatureSet *fs, Jsonb *json, int max)
+{
+	Bitmapset  *columns = NULL;
+
+	for (int i = 0; i < fs->ncaptured; i++)
+	{
+		const char *name = NameStr(TupleDescAttr(fs->row->tts_tupleDescriptor,
+												 fs->captured[i] - 1)->attname);
+		JsonbValue	v;
+
+		/* clipping at a character boundary drops at most as many bytes as the dots add */
+		if (getKeyJsonValueFromContainer(&json->root, name, strlen(name), &v) == NULL ||
+			(v.type == jbvString && v.val.string.len >= Max(max, 3) &&
+			 memcmp(v.val.string.val + v.val.string.len - 3, "...", 3) == 0))
+			columns = bms_add_member(columns, fs->captured[i]);
+	}
+	return columns;
+}
+
 void
 ra_json_rows(const RaFeatureSet *fs, int n, Jsonb *const *jsons, RaRow *const *rows)
 {

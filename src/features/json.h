@@ -26,6 +26,9 @@ extern void ra_json_null(JsonbParseState **json);
 /* Return {"column": value, ...} for the captured columns, with strings clipped to max bytes */
 extern Jsonb *ra_row_json(const RaFeatureSet *fs, const RaRow *row, int max);
 
+/* Return the captured columns that such an object lacks, or has only in clipped form */
+extern Bitmapset *ra_clipped_columns(const RaFeatureSet *fs, Jsonb *json, int max);
+
 /*
  * Convert n such objects back to the values of rows.  A column becomes NULL if it is missing, or if
  * its type has changed and no longer accepts the value.

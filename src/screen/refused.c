@@ -11,6 +11,9 @@
  * space.  So one list whose worker is not running leaves half of the blocks to the others, two
  * leave a third, and so on.  A note that does not fit is only counted (counters.c).
  *
+ * The table gets long texts in clipped form.  For the worker's shadow rules, a note also has the
+ * whole row if that fits and the list is short.
+ *
  * One lock protects everything.  It is held to copy one note or one list, and nothing under it can
  * throw.  Only the worker removes notes, after it has committed them.
  */
@@ -21,6 +24,7 @@
 #include "executor/spi.h"
 #include "miscadmin.h"
 #include "storage/ipc.h"
+#include "storage/latch.h"
 #include "storage/lmgr.h"
 #include "storage/lwlock.h"
 #include "storage/shmem.h"
@@ -48,6 +52,9 @@
 #define NOTE_MAX (32 * BLOCK_ROOM)
 #define NONE (-1)
 
+/* A list with more blocks takes no whole rows, which would crowd out other notes */
+#define WHOLE_BLOCKS (BLOCKS / 16)
+
 /* Delay between attempts to write notes after an error, and the number of attempts */
 #define RETRY_MS 1000
 #define MAX_TRIES 5
@@ -59,6 +66,7 @@ typedef enum Column
 	STREAM, ROLE, APPLICATION, EVENT_KEY, ENTITY, RULES, ERROR_TEXT, REASONS, EVENT, FEATURES,
 	COLUMNS,
 	FIRED = COLUMNS,			/* not in the table: numbers of the rules, for their statistics */
+	WHOLE,						/* nor this: see RaRefusedEvent; must be last in a note */
 	FIELDS
 } Column;
 
@@ -91,6 +99,7 @@ typedef struct Note
 {
 	uint32		size;			/* including the varlena values */
 	bool		read;			/* see RaRefusal */
+	int			text_max;		/* see RaRefusedEvent */
 	bool		isnull[FIELDS];
 	Datum		values[FIELDS]; /* for a varlena, its offset in the note */
 } Note;
@@ -154,7 +163,7 @@ static void put(Note *note, Column column, Datum value);
 static void put_text(Note *note, Column column, const char *text);
 static void put_score(Note *note, const RaRefusal *refusal, bool plain);
 static void put_fired(Note *note, const RaRuleSet *rs, const RaScore *score);
-static bool keep(RaDatabase *db, const Note *note);
+static bool keep(RaDatabase *db, Note *note);
 static NoteList *find_list(const RaDatabase *db, int share);
 static void append(NoteList *list, int b);
 static void reclaim(void);
@@ -226,6 +235,7 @@ describe(void *arg)
 	RaRuleSet  *rs = refusal->rs;
 	int			level = ra_settings_enter_scoring();
 	Note	   *note = palloc0(NOTE_MAX);
+	Jsonb	   *event = NULL;
 
 	note->size = MAXALIGN(sizeof(Note));
 	note->read = refusal->read;
@@ -247,11 +257,19 @@ describe(void *arg)
 	{
 		/* features need the row's values, so shorten long texts until the row fits */
 		for (int max = RA_REFUSED_TEXT_MAX; max > 0 && note->isnull[EVENT]; max /= 10)
-			put(note, EVENT, JsonbPGetDatum(ra_row_json(&rs->fs, refusal->row, max)));
+		{
+			event = ra_row_json(&rs->fs, refusal->row, max);
+			note->text_max = max;
+			put(note, EVENT, JsonbPGetDatum(event));
+		}
 		put_text(note, EVENT_KEY, ra_key_text(&rs->fs, refusal->row));
 	}
 	if (refusal->score != NULL)
 		put_score(note, refusal, description->plain);
+
+	/* if this clips a text too, the result does not fit */
+	if (event != NULL && ra_clipped_columns(&rs->fs, event, note->text_max) != NULL)
+		put(note, WHOLE, JsonbPGetDatum(ra_row_json(&rs->fs, refusal->row, NOTE_MAX)));
 	ra_settings_leave(level);
 	description->note = note;
 }
@@ -321,9 +339,9 @@ put_text(Note *note, Column column, const char *text)
 
 /* Append the note to its worker's list; false if there is no room */
 static bool
-keep(RaDatabase *db, const Note *note)
+keep(RaDatabase *db, Note *note)
 {
-	int			needed = blocks_of(note);
+	int			needed;
 	NoteList   *list;
 	bool		fits;
 	int			share;
@@ -331,6 +349,12 @@ keep(RaDatabase *db, const Note *note)
 	LWLockAcquire(notes->lock, LW_EXCLUSIVE);
 	share = ra_share_of(db, DatumGetInt32(note->values[STREAM_ID]));
 	list = find_list(db, share);
+	if (list->nblocks > WHOLE_BLOCKS && !note->isnull[WHOLE])
+	{
+		note->size = note->values[WHOLE];
+		note->isnull[WHOLE] = true;
+	}
+	needed = blocks_of(note);
 	if (list->nblocks + needed > notes->nfree)
 		reclaim();
 	fits = list->nblocks + needed <= notes->nfree;
@@ -465,6 +489,7 @@ ra_refused_divide(RaDatabase *db)
 void
 ra_refused_write(void)
 {
+	static bool started = false;
 	static int	tries = 0;
 	static TimestampTz tried_at = 0;
 	static MemoryContext written_cxt = NULL;
@@ -479,6 +504,13 @@ ra_refused_write(void)
 	char	   *copy;
 	int			nblocks;
 
+	/* the hook needs what a new worker sets up for its first batch, which follows this call */
+	if (!started)
+	{
+		started = true;
+		SetLatch(MyLatch);
+		return;
+	}
 	if (notes == NULL || db == NULL)
 		return;
 	reached = pg_atomic_read_u64(&share->refused);
@@ -612,6 +644,9 @@ copy_for_hook(const Note *note, int64 id, MemoryContext cxt, RaRefusedEvent *ref
 	refused->refused_id = id;
 	refused->event = DatumGetJsonbPCopy(note->values[EVENT]);
 	refused->read = note->read;
+	refused->text_max = note->text_max;
+	refused->whole = note->isnull[WHOLE] ? NULL :
+		DatumGetJsonbPCopy(PointerGetDatum((const char *) note + note->values[WHOLE]));
 	MemoryContextSwitchTo(old);
 }
 

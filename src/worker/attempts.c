@@ -10,10 +10,11 @@
  * build its window.  Each attempt would then read the card's history from the table.
  *
  * A screen does not evaluate shadow rules.  Their counters must include the rows that it refuses,
- * so that is done here, from the values in the log.
+ * so that is done here.  The log and the windows have long texts in clipped form, so the rules get
+ * the whole row if the screen could pass it on.  A rule that would still read a clipped value fails.
  *
- * If that fails, the windows that count refused rows are invalidated, and later rebuilt from the
- * tables.
+ * If the rows cannot be added, the windows that count refused rows are invalidated, and later
+ * rebuilt from the tables.
  */
 #include "postgres.h"
 
@@ -24,8 +25,10 @@
 #include "utils/snapmgr.h"
 
 #include "capture/capture.h"
+#include "features/json.h"
 #include "rules/load/models.h"
 #include "rules/newrow/session_windows.h"
+#include "rules/score/suspend.h"
 #include "worker/attempts.h"
 #include "worker/batch.h"
 #include "worker/stats/failure.h"
@@ -36,8 +39,11 @@ static bool concern_windows(const RaRefusedEvent *refused, int n);
 static bool try_apply(int32 stream_id, const RaRefusedEvent *refused, int n);
 static void apply_refused(int32 stream_id, const RaRefusedEvent *refused, int n, volatile bool *applied);
 static Bitmapset *shadow_rules(const RaRuleSet *rs);
-static bool count_shadow_rules(RaStream *stream, Snapshot snapshot);
-static void make_events(RaFeed *feed, const RaRefusedEvent *refused, int n);
+static bool count_shadow_rules(RaStream *stream, const RaRefusedEvent *refused, Snapshot snapshot);
+static void use_whole_row(const RaFeatureSet *fs, RaRefusedEvent refused, RaRow *row);
+static Bitmapset *fail_clipped(RaRuleSet *rs, const Bitmapset *rules,
+							   const RaRefusedEvent *refused);
+static RaRefusedEvent *make_events(RaFeed *feed, const RaRefusedEvent *refused, int n);
 
 
 void
@@ -138,13 +144,13 @@ apply_refused(int32 stream_id, const RaRefusedEvent *refused, int n, volatile bo
 	if (stream != NULL && !*applied)
 	{
 		feed = &stream->feed;
-		make_events(feed, refused, n);
+		refused = make_events(feed, refused, n);
 		ra_scoring_begin();
 		ra_failure_stream(stream);
 		ra_scoring_identify(stream);
 		ra_apply(feed, snapshot, ra_tick_skip(NULL, stream_id));
 		*applied = true;
-		counted = count_shadow_rules(stream, snapshot);
+		counted = count_shadow_rules(stream, refused, snapshot);
 		ra_scoring_end();
 		feed->events = NULL;
 		feed->nevents = feed->nalloc = 0;
@@ -176,7 +182,7 @@ shadow_rules(const RaRuleSet *rs)
 
 /* Evaluate and count the shadow rules for the refused rows in the feed.  False if there are none. */
 static bool
-count_shadow_rules(RaStream *stream, Snapshot snapshot)
+count_shadow_rules(RaStream *stream, const RaRefusedEvent *refused, Snapshot snapshot)
 {
 	RaRuleSet  *rs = stream->rs;
 	const Bitmapset *rules = shadow_rules(rs);
@@ -186,6 +192,8 @@ count_shadow_rules(RaStream *stream, Snapshot snapshot)
 
 	if (rules == NULL)
 		return false;
+	for (int e = 0; e < stream->feed.nevents; e++)
+		use_whole_row(&rs->fs, refused[e], &stream->feed.events[e].row);
 	row_cxt = AllocSetContextCreate(reading.cxt, "risk_alert refused row", ALLOCSET_DEFAULT_SIZES);
 	ra_reading_try(&reading);
 	MemoryContextSwitchTo(row_cxt);
@@ -200,15 +208,62 @@ count_shadow_rules(RaStream *stream, Snapshot snapshot)
 		ra_models_predict(rs, 1);
 		ra_models_store(rs, 0);
 		ra_score_begin(&score);
-		ra_score_chosen(rs, rules, &score);
+		ra_score_chosen(rs, fail_clipped(rs, rules, &refused[e]), &score);
 	}
 	ra_trial_end(&reading.trial);
 	MemoryContextDelete(row_cxt);
 	return true;
 }
 
-/* Each refused row is an INSERT of a new one */
+/* Replace a row's clipped values by the whole ones, if there are any */
 static void
+use_whole_row(const RaFeatureSet *fs, RaRefusedEvent refused, RaRow *row)
+{
+	refused.event = refused.whole;
+	if (refused.event != NULL)
+		ra_refused_rows(fs, 1, &refused, &row);
+}
+
+/* Count an error for those of the rules that would read a clipped value, and return the others */
+static Bitmapset *
+fail_clipped(RaRuleSet *rs, const Bitmapset *rules, const RaRefusedEvent *refused)
+{
+	const RaFeatureSet *fs = &rs->fs;
+	Bitmapset  *in_log = ra_clipped_columns(fs, refused->event, refused->text_max);
+	Bitmapset  *in_row = refused->whole ? ra_clipped_columns(fs, refused->whole, INT_MAX) : in_log;
+	Bitmapset  *others = bms_copy(rules);
+	RaFailure	failure = {.sqlerrcode = ERRCODE_PROGRAM_LIMIT_EXCEEDED,
+	.message = "it reads a value of a refused row that was not kept in full"};
+
+	for (int r = -1; in_log != NULL && (r = bms_next_member(rules, r)) >= 0;)
+	{
+		RaRule	   *rule = &rs->rules[r];
+		Bitmapset  *columns = NULL;
+		Bitmapset  *features = NULL;
+		bool		clipped;
+
+		ra_add_rule_inputs(rs, rule, &columns, &features);
+		clipped = bms_overlap(columns, in_row);
+
+		/* windows that count refused rows have this one as it is in the log */
+		for (int f = -1; (f = bms_next_member(features, f)) >= 0;)
+		{
+			const RaEntity *entity = &fs->entities[fs->lookups[fs->features[f].lookup].entity];
+
+			if (entity->counts != RA_COUNTS_STORED)
+				clipped |= bms_overlap(rs->feature_columns[f], in_log);
+		}
+		if (!clipped || rule->suspended)
+			continue;
+		rule->evaluated++;
+		ra_count_rule_error(rs, rule, &failure);
+		others = bms_del_member(others, r);
+	}
+	return others;
+}
+
+/* Make each of the stream's refused rows an INSERT of a new one, and return them in that order */
+static RaRefusedEvent *
 make_events(RaFeed *feed, const RaRefusedEvent *refused, int n)
 {
 	RaRefusedEvent *ours = palloc(n * sizeof(RaRefusedEvent));
@@ -227,4 +282,5 @@ make_events(RaFeed *feed, const RaRefusedEvent *refused, int n)
 		ours[feed->nevents++] = refused[i];
 	}
 	ra_refused_rows(feed->fs, feed->nevents, ours, rows);
+	return ours;
 }

@@ -66,6 +66,38 @@ SELECT risk_alert.drain();
 SELECT rule, s.evaluated - b.evaluated AS evaluated, s.fired - b.fired AS fired
   FROM risk_alert.stat_rules s JOIN before b USING (rule) WHERE stream = 'sr_pay' ORDER BY rule;
 
+-- claim: shadow rules see the whole of a text that the log shortens.  If it is too long even for that, or if they read it
+-- from a window of refused rows, they count an error.
+CREATE TABLE sr_long (id int PRIMARY KEY, card int DEFAULT 1, note text, at timestamptz DEFAULT '2026-01-01 10:00Z');
+CREATE INDEX ON sr_long (card, at);
+DO $$ BEGIN
+    PERFORM risk_alert.watch('sr_long', 'at'), risk_alert.create_rule('sr_long', 'each', 'true', points => 100);
+    PERFORM risk_alert.create_feature('sr_long', 'stored', 'card', 'max(length(note))', '1 hour');
+    PERFORM risk_alert.create_feature('sr_long', 'tried', 'card', 'max(length(note))', '1 hour', counts => 'all');
+    PERFORM risk_alert.create_rule('sr_long', name, condition, status => 'shadow')
+       FROM (VALUES ('ends', $c$note LIKE '%END'$c$), ('by_stored', 'stored > 2000'), ('by_tried', 'tried > 2000'),
+                    ('other', 'card = 1')) r (name, condition);
+    PERFORM risk_alert.add_screen('sr_long', on_deny => 'skip');
+END $$;
+CREATE VIEW sr_counted AS
+    SELECT rule, evaluated, fired, errors, last_error FROM risk_alert.stat_rules WHERE stream = 'sr_long' ORDER BY rule;
+INSERT INTO sr_long (id, note) VALUES (1, 'wait...'), (2, repeat('x', 3000) || 'END');
+SELECT risk_alert.drain();
+TABLE sr_counted;
+INSERT INTO sr_long (id, note) VALUES (3, repeat('x', 30000) || 'END');
+SELECT risk_alert.drain();
+TABLE sr_counted;
+SELECT event_key, length(event ->> 'note') FROM risk_alert.refused_events WHERE stream = 'sr_long' ORDER BY 1;
+
+-- claim: whole texts do not crowd refusals out of the log, and each long row is counted as fired or as an error
+INSERT INTO sr_long (id, note) SELECT i, repeat('x', 12000) || 'END' FROM generate_series(4, 403) i;
+SELECT risk_alert.drain();
+SELECT count(*) FROM risk_alert.refused_events WHERE stream = 'sr_long';
+SELECT evaluated, evaluated - fired - errors AS not_fired FROM sr_counted WHERE rule = 'ends';
+SELECT risk_alert.drop_screen('sr_long'), risk_alert.unwatch('sr_long');
+DROP VIEW sr_counted;
+DROP TABLE sr_long;
+
 -- claim: a row that is marked is stored, and so not refused
 DROP TRIGGER screen ON sr_pay;
 CREATE TRIGGER screen BEFORE INSERT ON sr_pay FOR EACH ROW EXECUTE FUNCTION risk_alert.screen('', '');

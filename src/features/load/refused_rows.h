@@ -22,6 +22,10 @@ typedef struct RaRefusedEvent
 	int64		refused_id;
 	Jsonb	   *event;
 	bool		read;			/* its windows were not cached when it was scored */
+
+	/* only for a row that has just been refused */
+	int			text_max;		/* texts in "event" are clipped to this many bytes */
+	Jsonb	   *whole;			/* if any is, the row without clipping; NULL if there was no room */
 } RaRefusedEvent;
 
 /*

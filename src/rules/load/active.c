@@ -13,8 +13,7 @@
 #include "rules/load/loader.h"
 #include "rules/load/models.h"
 
-static void add_rule(RaRuleSet *rs, const RaRule *rule);
-static void add_feature(RaRuleSet *rs, int f);
+static void add_feature(const RaRuleSet *rs, int f, Bitmapset **columns, Bitmapset **features);
 
 
 void
@@ -26,43 +25,46 @@ ra_find_active(RaLoader *loader)
 	rs->active_columns = bms_make_singleton(rs->fs.time_attno);
 	for (int k = 0; k < rs->fs.key.n; k++)
 		rs->active_columns = bms_add_member(rs->active_columns, rs->fs.key.attnos[k]);
-	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
-	{
-		if (ra_rule_is_screened(rule))
-			add_rule(rs, rule);
-	}
+	rs->feature_columns = palloc0(rs->fs.nfeatures * sizeof(Bitmapset *));
 	for (int i = 0; i < loader->names.nfeatures; i++)
 	{
 		int			f = loader->names.features[i].slot;
 
-		if (f >= 0 && bms_is_member(f, rs->active_features))
-			rs->active_columns = bms_add_members(rs->active_columns, loader->drafts[i].columns);
+		if (f >= 0 && f < rs->fs.nfeatures)
+			rs->feature_columns[f] = bms_copy(loader->drafts[i].columns);
+	}
+	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
+	{
+		if (ra_rule_is_screened(rule))
+			ra_add_rule_inputs(rs, rule, &rs->active_columns, &rs->active_features);
 	}
 	MemoryContextSwitchTo(caller);
 }
 
-static void
-add_rule(RaRuleSet *rs, const RaRule *rule)
+void
+ra_add_rule_inputs(const RaRuleSet *rs, const RaRule *rule, Bitmapset **columns,
+				   Bitmapset **features)
 {
-	rs->active_columns = bms_add_members(rs->active_columns, rule->columns);
+	*columns = bms_add_members(*columns, rule->columns);
 	for (int f = -1; (f = bms_next_member(rule->features, f)) >= 0;)
-		add_feature(rs, f);
+		add_feature(rs, f, columns, features);
 	for (int m = -1; (m = bms_next_member(rule->models, m)) >= 0;)
 	{
-		rs->active_columns = bms_add_members(rs->active_columns, rs->models[m].columns);
+		*columns = bms_add_members(*columns, rs->models[m].columns);
 		for (int f = -1; (f = bms_next_member(rs->models[m].features, f)) >= 0;)
-			add_feature(rs, f);
+			add_feature(rs, f, columns, features);
 	}
 }
 
 /* Add a feature, and those that it computes for each of its last events */
 static void
-add_feature(RaRuleSet *rs, int f)
+add_feature(const RaRuleSet *rs, int f, Bitmapset **columns, Bitmapset **features)
 {
 	const RaLast *last = rs->fs.features[f].last;
 	ListCell   *lc;
 
-	rs->active_features = bms_add_member(rs->active_features, f);
+	*features = bms_add_member(*features, f);
+	*columns = bms_add_members(*columns, rs->feature_columns[f]);
 	foreach(lc, last != NULL ? last->nested : NIL)
-		add_feature(rs, lfirst_int(lc));
+		add_feature(rs, lfirst_int(lc), columns, features);
 }

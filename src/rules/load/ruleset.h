@@ -164,6 +164,7 @@ typedef struct RaRuleSet
 	int64	   *stages;			/* the same including drafts, which may be active by then */
 	Bitmapset  *active_features;	/* that can affect the result of screening a row ... */
 	Bitmapset  *active_columns; /* ... and the columns that can, with the key and the time */
+	Bitmapset **feature_columns;	/* for each feature, the columns that it reads */
 	RaRuleSetKind kind;
 	RaDecision	on_failure;		/* the strictest option among the table's screens */
 	bool		active_only;	/* for the present event, other rules are not evaluated */
@@ -221,6 +222,10 @@ extern RaRuleSet *ra_ruleset_known(int32 stream_id, RaRuleSetKind kind);
  * who may not see values and conditions
  */
 extern char *ra_ruleset_problem(const RaRuleSet *rs, bool plain);
+
+/* Add the columns and features that a rule reads, also through models and features, to the sets */
+extern void ra_add_rule_inputs(const RaRuleSet *rs, const RaRule *rule, Bitmapset **columns,
+							   Bitmapset **features);
 
 /* Is a rule set being loaded? */
 extern bool ra_ruleset_loading(void);

@@ -134,5 +134,23 @@ foreach my $db (@databases[ 0, 1 ])
 	is((recorded('postgres'))[0], $after + 1, '  and further ones are recorded');
 }
 
+# A new worker counts shadow rules for the refusals that it finds waiting
+{
+	$node->safe_psql('postgres', q{
+CREATE TABLE tried (LIKE payments INCLUDING ALL);
+SELECT risk_alert.watch('tried', event_time => 'at');
+SELECT risk_alert.create_rule('tried', 'large', 'amount > 100', points => 100);
+SELECT risk_alert.create_rule('tried', 'trial', 'amount > 500', status => 'shadow');
+SELECT risk_alert.add_screen('tried', on_deny => 'skip');});
+	my $worker = stop_worker($node);
+
+	$node->safe_psql('postgres', 'INSERT INTO tried VALUES (1, 200), (2, 1000)');
+	kill('TERM', $worker);
+	kill('CONT', $worker);
+	drain($node);
+	is($node->safe_psql('postgres', q{SELECT evaluated, fired FROM risk_alert.stat_rules WHERE rule = 'trial'}),
+		'2|1', 'shadow rules count the rows that were refused before the worker started');
+}
+
 $node->stop;
 done_testing();
