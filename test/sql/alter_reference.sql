@@ -70,6 +70,15 @@ SELECT risk_alert.alter_reference('ar_pay', 'none');
 SELECT risk_alert.alter_reference('ar_pay', NULL);
 TABLE ar_seen;
 
+-- a rule of another stream that was broken before is no obstacle, but one that the change breaks is
+CREATE TABLE ar_gone (card int PRIMARY KEY);
+SELECT risk_alert.create_reference('ar_payout', 'gone', 'ar_gone', 'gone.card = event.card');
+SELECT risk_alert.create_rule('ar_payout', 'broken', 'gone.card > 0');
+DROP TABLE ar_gone CASCADE;
+SELECT risk_alert.alter_reference('ar_pay', 'fx', order_by => 'fx.usd');
+SELECT risk_alert.alter_reference('ar_pay', 'fx', 'ar_other', order_by => '');
+SELECT risk_alert.drop_rule('ar_payout', 'broken'), risk_alert.drop_reference('ar_payout', 'gone');
+
 -- a dropped table is replaced
 DROP TABLE ar_regions CASCADE;
 SELECT risk_alert.alter_reference('ar_pay', 'region', match => 'region.id = 1');

@@ -1,11 +1,12 @@
 -- Changes a reference while rules and features use it.  _apply_references() does the work, as it does for approved,
 -- imported and published rule sets.
 
-CREATE FUNCTION risk_alert_internal._retype_reader(stream_id int, caller regrole) RETURNS void
+CREATE FUNCTION risk_alert_internal._retype_reader(stream_id int, caller regrole, known text[]) RETURNS void
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_retype_reader';
-COMMENT ON FUNCTION risk_alert_internal._retype_reader(int, regrole) IS
-    'internal: adapts a stream to a changed reference of its source, and fails if one of its features or rules would break';
-REVOKE ALL ON FUNCTION risk_alert_internal._retype_reader(int, regrole) FROM PUBLIC;
+COMMENT ON FUNCTION risk_alert_internal._retype_reader(int, regrole, text[]) IS
+    'internal: adapts a stream to a changed reference of its source, and fails if one of its features or rules would '
+    'break. "known" lists those that were broken before, as "stream_id kind name"';
+REVOKE ALL ON FUNCTION risk_alert_internal._retype_reader(int, regrole, text[]) FROM PUBLIC;
 
 -- The given expressions are read with the caller's search_path; the stored ones have qualified names
 CREATE FUNCTION risk_alert_internal._alter_reference(stream_name text, reference_name text, table_name regclass,
@@ -18,7 +19,6 @@ DECLARE
     caller regrole := risk_alert_internal._caller(ticket);
     s risk_alert.stream;
     r risk_alert.reference;
-    id name;
     checked record;
     wanted jsonb;
 BEGIN
@@ -28,23 +28,16 @@ BEGIN
     PERFORM risk_alert_internal._check_length('valid_from', valid_from);
     s := risk_alert_internal._lock_stream(stream_name);
     PERFORM risk_alert_internal._check_table_exists(s);
-    id := risk_alert_internal._identifier('reference', reference_name);
-    SELECT * INTO r FROM risk_alert.reference t WHERE t.stream_id = s.stream_id AND t.name = id;
-    IF NOT FOUND THEN
-        RAISE undefined_object USING
-            MESSAGE = format('reference "%s" of stream "%s" does not exist', id, s.name),
-            HINT = format('SELECT reference FROM risk_alert.stream_references WHERE stream = %L', s.name);
-    END IF;
-
+    r := risk_alert_internal._find_reference(s, reference_name);
     r.relation := COALESCE(table_name, r.relation);
     IF NOT EXISTS (SELECT FROM pg_class c WHERE c.oid = r.relation) THEN
         RAISE undefined_table USING
-            MESSAGE = format('the table of reference "%s" does not exist', id),
+            MESSAGE = format('the table of reference "%s" does not exist', r.name),
             HINT = 'Pass the table that replaces it as table_name.';
     END IF;
     PERFORM risk_alert_internal._check_referable(s, r.relation);
     checked := risk_alert_internal._check_reference(
-        s.stream_id, id, r.relation, COALESCE(match, r.match), NULLIF(COALESCE(order_by, r.order_by), ''),
+        s.stream_id, r.name, r.relation, COALESCE(match, r.match), NULLIF(COALESCE(order_by, r.order_by), ''),
         NULLIF(COALESCE(valid_from, quote_ident(r.valid_from)), ''), search_path, caller);
     r.match := checked.match_text;
     r.order_by := checked.order_text;
@@ -52,7 +45,8 @@ BEGIN
 
     wanted := risk_alert_internal._definition(s.stream_id);
     wanted := wanted || jsonb_build_object('references', (
-        SELECT jsonb_agg(CASE WHEN e.x ->> 'name' = id THEN risk_alert_internal._reference_definition(r) ELSE e.x END ORDER BY e.n)
+        SELECT jsonb_agg(CASE WHEN e.x ->> 'name' = r.name THEN risk_alert_internal._reference_definition(r) ELSE e.x END
+                         ORDER BY e.n)
           FROM jsonb_array_elements(wanted -> 'references') WITH ORDINALITY e (x, n)));
     PERFORM risk_alert_internal._put_definition(stream_name, wanted, caller);
 END

@@ -232,6 +232,7 @@ DECLARE
     kept int := 0;
     dropped risk_alert.reference[] := '{}';     -- also the replaced ones
     replaced int[] := '{}';                     -- positions in wanted
+    known text[];                               -- what is already broken in streams that have this one as a source
     w record;
     message text;
     detail text;
@@ -243,6 +244,11 @@ BEGIN
                             WHERE risk_alert_internal._mentions_reference(d.name, r.match, r.order_by)) THEN
             kept := kept + 1;
             CONTINUE;
+        END IF;
+        IF known IS NULL THEN
+            known := ARRAY(SELECT concat_ws(' ', t.stream_id, p.kind, p.name)
+                             FROM (SELECT DISTINCT f.stream_id FROM risk_alert.feature f WHERE f.source_id = s.stream_id) t,
+                                  risk_alert_internal._load_problems(t.stream_id) p);
         END IF;
         IF wanted -> kept ->> 'name' = r.name THEN
             kept := kept + 1;
@@ -282,7 +288,7 @@ BEGIN
         END;
     END LOOP;
     PERFORM risk_alert_internal._follow(d.relation) FROM unnest(dropped) d;
-    PERFORM risk_alert_internal._retype_reader(t.stream_id, caller)
+    PERFORM risk_alert_internal._retype_reader(t.stream_id, caller, known)
        FROM (SELECT DISTINCT f.stream_id FROM risk_alert.feature f, unnest(dropped) d
               WHERE f.stream_id <> s.stream_id AND risk_alert_internal._feature_uses_reference(f, d) ORDER BY 1) t;
     RETURN cardinality(dropped) > 0 OR kept < COALESCE(jsonb_array_length(wanted), 0);
@@ -362,6 +368,27 @@ COMMENT ON FUNCTION risk_alert.create_reference(text, text, regclass, text, text
     '`valid_from` names a column with the time from which a row applies. See doc/references.md';
 REVOKE ALL ON FUNCTION risk_alert.create_reference(text, text, regclass, text, text, text) FROM PUBLIC;
 
+CREATE FUNCTION risk_alert_internal._find_reference(s risk_alert.stream, reference_name text) RETURNS risk_alert.reference
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    id name := risk_alert_internal._identifier('reference', reference_name);
+    r risk_alert.reference;
+BEGIN
+    SELECT * INTO r FROM risk_alert.reference t WHERE t.stream_id = s.stream_id AND t.name = id;
+    IF NOT FOUND THEN
+        RAISE undefined_object USING
+            MESSAGE = format('reference "%s" of stream "%s" does not exist', id, s.name),
+            HINT = format('SELECT reference FROM risk_alert.stream_references WHERE stream = %L', s.name);
+    END IF;
+    RETURN r;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._find_reference(risk_alert.stream, text) IS
+    'internal: the stream''s reference of that name, or an error';
+REVOKE ALL ON FUNCTION risk_alert_internal._find_reference(risk_alert.stream, text) FROM PUBLIC;
+
 CREATE FUNCTION risk_alert_internal._drop_reference(stream_name text, reference_name text, ticket bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -370,17 +397,11 @@ DECLARE
     caller regrole := risk_alert_internal._caller(ticket);
     s risk_alert.stream;
     r risk_alert.reference;
-    id name;
 BEGIN
     PERFORM risk_alert_internal._not_null('stream,name', stream_name, reference_name);
     s := risk_alert_internal._begin_change(stream_name, caller);
-    id := risk_alert_internal._identifier('reference', reference_name);
-    DELETE FROM risk_alert.reference t WHERE t.stream_id = s.stream_id AND t.name = id RETURNING * INTO r;
-    IF NOT FOUND THEN
-        RAISE undefined_object USING
-            MESSAGE = format('reference "%s" of stream "%s" does not exist', id, s.name),
-            HINT = format('SELECT reference FROM risk_alert.stream_references WHERE stream = %L', s.name);
-    END IF;
+    r := risk_alert_internal._find_reference(s, reference_name);
+    DELETE FROM risk_alert.reference t WHERE t.reference_id = r.reference_id;
     PERFORM risk_alert_internal._check_reference_unused(s, r, false);
     PERFORM risk_alert_internal._end_change(s.stream_id);
     PERFORM risk_alert_internal._follow(r.relation);

@@ -18,6 +18,7 @@
 #include "commands/tablecmds.h"
 #include "executor/spi.h"
 #include "miscadmin.h"
+#include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
@@ -86,12 +87,22 @@ ra_referenced_command(RaCommand *command)
 	follow_types(columns, known);
 }
 
-/* risk_alert_internal._retype_reader(stream_id int, caller regrole) */
+/* risk_alert_internal._retype_reader(stream_id int, caller regrole, known text[]) */
 Datum
 ra_retype_reader(PG_FUNCTION_ARGS)
 {
+	ArrayIterator keys = array_create_iterator(PG_GETARG_ARRAYTYPE_P(2), 0, NULL);
+	List	   *known = NIL;
+	Datum		key;
+	bool		isnull;
+
+	while (array_iterate(keys, &key, &isnull))
+	{
+		if (!isnull)
+			known = lappend(known, makeString(TextDatumGetCString(key)));
+	}
 	ra_renew_types(PG_GETARG_INT32(0), PG_GETARG_OID(1));
-	check_usable(PG_GETARG_INT32(0), "change the reference", NIL);
+	check_usable(PG_GETARG_INT32(0), "change the reference", known);
 	PG_RETURN_VOID();
 }
 
@@ -357,7 +368,7 @@ load_all(int32 stream_id)
 	return rs;
 }
 
-/* Return a text that identifies the broken rule, feature, model or reference */
+/* Return a text that identifies the broken object; _apply_references() builds the same */
 static String *
 problem_key(int32 stream_id, const RaProblem *problem)
 {
