@@ -225,6 +225,13 @@ SELECT count(*) FROM risk_alert.install_pack('target', '{"features": [], "rules"
     "reason": "{x}"}]}', '{"x": "n_2"}');
 SELECT condition, reason FROM risk_alert.rules WHERE stream = 'target' AND rule = 'r';
 
+-- claim: quotes and braces in a string literal do not end or extend an expression in a reason
+SELECT count(*) FROM risk_alert.install_pack('target', jsonb_build_object('features', '[]'::jsonb, 'rules', jsonb_build_array(
+    jsonb_build_object('name', 'literals', 'condition', 'x > 0', 'reason',
+                       $${(x || '"')} {x} {(x || '"')} {(x || '}')} {(x || '{x}')} {(x || ')}')} {{x}} {it's}$$)))::text,
+    '{"x": "n_2", "it''s": "total"}');
+SELECT reason FROM risk_alert.rules WHERE stream = 'target' AND rule = 'literals';
+
 -- claim: a mapping can use the stream's references, and functions on the caller's search_path
 CREATE FUNCTION half(numeric) RETURNS numeric LANGUAGE sql IMMUTABLE RETURN $1 / 2;
 SELECT count(*) FROM risk_alert.install_pack('target', 'transfers', prefix => 'usd_',

@@ -34,11 +34,13 @@ CREATE FUNCTION risk_alert_internal._split_reason(reason text, objects jsonb)
     SET standard_conforming_strings = on
 AS $$
 DECLARE
+    expression CONSTANT text := '\{\((?:''[^'']*''|"[^"]*"|[^{}''"])*\)\}';
     token text[];
     parts text[];
 BEGIN
+    -- The longest alternative wins.  Read as a name, an expression with a " in a literal would extend to the next ".
     FOR token IN
-        SELECT regexp_matches(reason, '(\{\{|[^{]+)|(\{\((?:''[^'']*''|"[^"]*"|[^{}''"])*\)\}|\{(?:"[^"]*"|[^{}"])+\})|(\{)', 'g')
+        SELECT regexp_matches(reason, format('(\{\{|[^{]+)|(%1$s|(?!%1$s)\{(?:"[^"]*"|[^{}"])+\})|(\{)', expression), 'g')
     LOOP
         IF token[2] LIKE '{(%)}' THEN
             RETURN QUERY SELECT '{', '', NULL::text, NULL::text;
