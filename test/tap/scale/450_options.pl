@@ -1,4 +1,5 @@
 # A stream's entity, amount and label, and a rule's former condition, reach all nodes of a cluster.
+# A shadow rule makes a screen ask no other node.
 
 use strict;
 use warnings FATAL => 'all';
@@ -6,6 +7,7 @@ use warnings FATAL => 'all';
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use RiskAlert;
+use Session;
 use Spread;
 use Test::More;
 
@@ -45,5 +47,25 @@ SELECT risk_alert.publish_cluster('p')});
 is( run($node_b, q{SELECT num_nonnulls(s.entity, s.amount, s.label, s.label_delay, r.former_condition)
 		FROM risk_alert.streams s JOIN risk_alert.rules r USING (stream) WHERE r.rule = 'large'}),
 	0, 'a publication also removes options, and ends a rollout');
+
+# Only the payer's open transaction sees the server's new option, so its connections can be told from the worker's
+run($node_a, q{CREATE INDEX ON p (shop, at);
+SELECT risk_alert.create_feature('p', 'shop_count', 'shop', 'count(*)', '1 day');
+SELECT risk_alert.create_rule('p', 'busy', 'shop_count > 6', points => 100, status => 'shadow');
+SELECT risk_alert.add_screen('p', on_deny => 'skip', timeout => '1min');
+SELECT risk_alert.publish_cluster('p')});
+foreach my $case ([ 'shadow', '8', 'f', 'asks no other node' ], [ 'active', '', 't', 'asks the other node' ])
+{
+	my ($status, $stored, $asked, $name) = @$case;
+	my $payer = session($node_a);
+
+	run($node_a, qq{SELECT risk_alert.alter_rule('p', 'busy', status => '$status'), risk_alert.publish_cluster('p')});
+	answer($payer, q{BEGIN; ALTER SERVER node_b OPTIONS (application_name 'payer')});
+	is(answer($payer, q{INSERT INTO p (id, card, shop, amount, at) VALUES (8, 2, 1, 1, '2026-01-01 10:08Z') RETURNING id}),
+		$stored, "the shop's seventh payment, if the rule is $status");
+	is(run($node_b, q{SELECT count(*) > 0 FROM pg_stat_activity WHERE application_name = 'payer'}),
+		$asked, "  the screen $name");
+	$payer->quit;
+}
 
 done_testing();

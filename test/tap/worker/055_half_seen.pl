@@ -1,4 +1,5 @@
 # A rule set that is published while the worker reads it: the worker sees all of it, or nothing.
+# A privilege that is revoked in the middle of a batch loses no alert.
 
 use strict;
 use warnings FATAL => 'all';
@@ -44,6 +45,33 @@ answer($session, 'ALTER FUNCTION big(numeric) RENAME TO bigger');
 answer($session, 'SELECT pg_advisory_unlock(42)');
 drain($node);
 is($node->safe_psql('postgres', "SELECT score FROM risk_alert.alerts WHERE event_key = '4'"), '71', 'a rule counts though a function in it is renamed while it is read');
+
+# A reference's author loses its table after the batch has loaded the rule set.  The rule "hold" stops the batch
+# before the reference is read.
+$node->safe_psql('postgres', q{
+CREATE TABLE transfers (id int PRIMARY KEY, currency text, at timestamptz DEFAULT now());
+CREATE TABLE rates (currency text PRIMARY KEY, usd numeric);
+INSERT INTO rates VALUES ('EUR', 2);
+CREATE FUNCTION hold(int) RETURNS bool LANGUAGE plpgsql IMMUTABLE SET lock_timeout = 0
+	AS $$BEGIN PERFORM pg_advisory_xact_lock_shared(43); RETURN false; END$$;
+CREATE ROLE author IN ROLE risk_alert_admin;
+GRANT SELECT, TRIGGER ON transfers, rates TO author;
+SELECT risk_alert.watch('transfers', 'at', suppress => '0');
+SELECT risk_alert.create_rule('transfers', 'hold', 'hold(id)');
+SET ROLE author;
+SELECT risk_alert.create_reference('transfers', 'fx', 'rates', 'fx.currency = event.currency');
+SELECT risk_alert.create_rule('transfers', 'dear', 'fx.usd > 1', points => 60);});
+answer($session, 'SELECT pg_advisory_lock(43)');
+answer($session, q{INSERT INTO transfers SELECT generate_series(1, 5), 'EUR'});
+ok(wait_until($node, "SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND objid = 43 AND NOT granted", 1),
+	'the worker is in the middle of a batch');
+answer($session, 'REVOKE ALL ON rates FROM author');
+answer($session, 'SELECT pg_advisory_unlock(43)');
+drain($node);
+is($node->safe_psql('postgres', q{SELECT count(*) FROM risk_alert.alerts WHERE stream = 'transfers'}),
+	5, 'a REVOKE at that moment loses no alert');
+is($node->safe_psql('postgres', q{SELECT sum(errors) FROM risk_alert.stat_rules WHERE stream = 'transfers'}),
+	0, '  and makes no rule fail');
 $session->quit;
 $node->stop;
 done_testing();
