@@ -86,13 +86,15 @@ ra_alert_complete_features(void)
 	}
 	noted = NIL;
 	ra_rows_by_index(&rows, &plan,
-					 "UPDATE risk_alert.alert u SET features = (c.features - '_missing_nodes') || u.features"
+					 "UPDATE risk_alert.alert u"
+					 " SET features = (c.features - '_missing_nodes') || u.features"
 					 " FROM (SELECT DISTINCT ON (a.alert_id) a.alert_id, d.features"
 					 " FROM unnest($1) AS d (n int, stream_id int, event_key text,"
 					 " event_time timestamptz, version bigint, features jsonb),"
 					 " LATERAL (SELECT a.alert_id FROM risk_alert.alert_event e"
 					 " JOIN risk_alert.alert a USING (alert_id)"
-					 " WHERE e.stream_id = d.stream_id AND e.event_time = d.event_time AND e.wait = 0"
+					 " WHERE e.stream_id = d.stream_id AND e.event_time = d.event_time"
+					 " AND e.wait = 0"
 					 " AND e.event_id = risk_alert_internal._event_id(d.event_key)"
 					 " AND (a.score, a.rules, a.rule_set_version) = (e.score, e.rules, d.version)"
 					 " AND (d.features - '_missing_nodes') || a.features <> a.features"

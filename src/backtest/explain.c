@@ -361,8 +361,8 @@ explain_rules(Explanation *explanation, const List *rules, int64 wait)
 static void
 explain_rule(Explanation *explanation)
 {
-	char	   *error = ra_attempt_stored(&explanation->stored, explanation->rule->owner, parse_rule,
-										  explanation);
+	char	   *error = ra_attempt_stored(&explanation->stored, explanation->rule->owner,
+										  parse_rule, explanation);
 	Part		unreadable = {.explanation = explanation, .place = "", .isnull = true, .error = error};
 
 	if (error != NULL)

@@ -69,7 +69,8 @@ ra_send_changes(PG_FUNCTION_ARGS)
 
 	/* screens and workers must get the same token, or each would discard the other's windows */
 	fs = &ra_ruleset_known(fs->stream_id, RA_COMPLETE)->fs;
-	PG_RETURN_INT64((int64) (ra_shared_state(fs, ra_routing(fs)) + ra_exchange_gaps(fs->stream_id)));
+	PG_RETURN_INT64((int64) (ra_shared_state(fs, ra_routing(fs)) +
+							 ra_exchange_gaps(fs->stream_id)));
 }
 
 /*

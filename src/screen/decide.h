@@ -31,8 +31,9 @@ extern bool ra_screen_refuses(const RaScreen *screen);
 extern RaDecided *ra_screen_decided(RaScreen *screen);
 
 /*
- * Run a step that describes the result.  A reason or an entity may read a table that scoring has not
- * needed.  The screen's timeout is over by now, so the step does not wait for locks if there is one.
+ * Run a step that describes the result.  A reason or an entity may read a table that scoring has
+ * not needed.  The screen's timeout is over by now, so the step does not wait for locks if there is
+ * one.
  */
 extern void ra_screen_describe(const RaScreen *screen, void (*step) (void *arg), void *arg);
 

@@ -11,7 +11,7 @@
  *
  * A screen does not evaluate shadow rules.  Their counters must include the rows that it refuses,
  * so that is done here.  The log and the windows have long texts in clipped form, so the rules get
- * the whole row if the screen could pass it on.  A rule that would still read a clipped value fails.
+ * the whole row if the screen could pass it on.  A rule that would read a clipped value fails.
  *
  * If the rows cannot be added, the windows that count refused rows are invalidated, and later
  * rebuilt from the tables.
@@ -37,7 +37,8 @@
 static bool is_first(const RaRefusedEvent *refused, int i);
 static bool concern_windows(const RaRefusedEvent *refused, int n);
 static bool try_apply(int32 stream_id, const RaRefusedEvent *refused, int n);
-static void apply_refused(int32 stream_id, const RaRefusedEvent *refused, int n, volatile bool *applied);
+static void apply_refused(int32 stream_id, const RaRefusedEvent *refused, int n,
+						  volatile bool *applied);
 static Bitmapset *shadow_rules(const RaRuleSet *rs);
 static bool count_shadow_rules(RaStream *stream, const RaRefusedEvent *refused, Snapshot snapshot);
 static void use_whole_row(const RaFeatureSet *fs, RaRefusedEvent refused, RaRow *row);
@@ -94,8 +95,8 @@ try_apply(int32 stream_id, const RaRefusedEvent *refused, int n)
 }
 
 /*
- * Is there anything to do for the refused rows of the first row's stream?  Often not: it has no shadow
- * rule, no feature counts them, and the windows that they read are cached.
+ * Is there anything to do for the refused rows of the first row's stream?  Often not: it has no
+ * shadow rule, no feature counts them, and the windows that they read are cached.
  */
 static bool
 concern_windows(const RaRefusedEvent *refused, int n)
@@ -126,7 +127,9 @@ is_first(const RaRefusedEvent *refused, int i)
 	return true;
 }
 
-/* Set *applied as soon as the windows have the rows, so that a shadow rule's error cannot end them */
+/*
+ * Set *applied as soon as the windows have the rows, so that a shadow rule's error cannot end them
+ */
 static void
 apply_refused(int32 stream_id, const RaRefusedEvent *refused, int n, volatile bool *applied)
 {
@@ -180,7 +183,9 @@ shadow_rules(const RaRuleSet *rs)
 	return rules;
 }
 
-/* Evaluate and count the shadow rules for the refused rows in the feed.  False if there are none. */
+/*
+ * Evaluate and count the shadow rules for the refused rows in the feed.  False if there are none.
+ */
 static bool
 count_shadow_rules(RaStream *stream, const RaRefusedEvent *refused, Snapshot snapshot)
 {

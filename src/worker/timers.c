@@ -9,10 +9,10 @@
  * counts only when the wait ends.
  *
  * A wait that is new for its stream also applies to stored events.  The change of the rule leaves a
- * request for that in the same table (see _cover_wait()): a row without a key, whose "waited" is the
- * negated wait.  It asks for timers for the events after its event_time.  The worker creates them in
- * portions, in order of time, and advances the request.  Meanwhile it evaluates none of the stream's
- * timers, since an event whose timer is gone would get another one.
+ * request for that in the same table (see _cover_wait()): a row without a key, whose "waited" is
+ * the negated wait.  It asks for timers for the events after its event_time.  The worker creates
+ * them in portions, in order of time, and advances the request.  Meanwhile it evaluates none of the
+ * stream's timers, since an event whose timer is gone would get another one.
  *
  * The worker remembers when each stream's next timer is due, and reads the table only then.
  */
@@ -426,7 +426,8 @@ take_requests(int32 stream_id)
 	static SPIPlanPtr plan = NULL;
 	static const char sql[] =
 		"WITH gone AS (DELETE FROM risk_alert.timer t WHERE t.waited < 0 AND t.stream_id ="
-		" (SELECT d.stream_id FROM unnest($1) AS d (stream_id int, waited bigint, until timestamptz))"
+		" (SELECT d.stream_id"
+		" FROM unnest($1) AS d (stream_id int, waited bigint, until timestamptz))"
 		" RETURNING t.stream_id, -t.waited AS wait, t.event_time)"
 		" SELECT g.wait, g.event_time FROM gone g WHERE EXISTS (SELECT FROM risk_alert.rule r"
 		" WHERE r.stream_id = g.stream_id AND r.status <> 'retired'"
@@ -491,7 +492,8 @@ insert_missing_timers(const RaRows *rows)
 
 	ra_rows_by_index(rows, &plan,
 					 "WITH d AS MATERIALIZED (SELECT d.stream_id, d.waited, d.event_time,"
-					 " risk_alert_internal._event_id(d.key::text) AS event_id, d.key FROM unnest($1)"
+					 " risk_alert_internal._event_id(d.key::text) AS event_id, d.key"
+					 " FROM unnest($1)"
 					 " AS d (stream_id int, waited bigint, event_time timestamptz, key text[])),"
 					 " stages AS MATERIALIZED (" STAGES("(SELECT stream_id FROM d LIMIT 1)")
 					 " SELECT waited FROM stage)"

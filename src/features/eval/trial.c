@@ -135,7 +135,8 @@ ra_trial_failed(RaFailure *failure, MemoryContext cxt)
 
 	if (ra_evaluation_disturbed(geterrcode()) ||
 		(ra_budget_in_worker() && is_blocked(ra_culprit)) ||
-		(geterrcode() == ERRCODE_INSUFFICIENT_PRIVILEGE && ra_outdated_hook && ra_outdated_hook()) ||
+		(geterrcode() == ERRCODE_INSUFFICIENT_PRIVILEGE && ra_outdated_hook &&
+		 ra_outdated_hook()) ||
 		(!IsInParallelMode() && trial_level != GetCurrentTransactionNestLevel()))
 		PG_RE_THROW();
 

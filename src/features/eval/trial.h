@@ -57,8 +57,8 @@ extern char *ra_trial_caught(const RaTrial *trial, int *errcode);
 extern void ra_trial_failed(RaFailure *failure, MemoryContext cxt);
 
 /*
- * In a worker: has the rule set been invalidated during this batch?  A new one may choose other roles,
- * so ra_trial_failed() then rethrows a missing privilege, and the batch is repeated.
+ * In a worker: has the rule set been invalidated during this batch?  A new one may choose other
+ * roles, so ra_trial_failed() then rethrows a missing privilege, and the batch is repeated.
  */
 extern bool (*ra_outdated_hook) (void);
 

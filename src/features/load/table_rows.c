@@ -506,14 +506,15 @@ ra_read_keys_after(RaFeatureSet *fs, int64 after, int limit, Snapshot snapshot)
 	}
 	appendStringInfoString(&sql, " FROM ");
 	ra_append_table(&sql, fs);
-	appendStringInfo(&sql, " WHERE t.%s > $1 ORDER BY t.%s FETCH FIRST %d ROWS WITH TIES", time, time,
-					 limit);
+	appendStringInfo(&sql, " WHERE t.%s > $1 ORDER BY t.%s FETCH FIRST %d ROWS WITH TIES", time,
+					 time, limit);
 
 	SPI_connect();
 	begin_reading(fs, plans_get(fs), &reader);
 	plan = SPI_prepare(sql.data, 1, &fs->time_type);
-	if (plan == NULL || SPI_execute_snapshot(plan, &arg, NULL, snapshot, InvalidSnapshot, true, false,
-											 0) != SPI_OK_SELECT)
+	if (plan == NULL ||
+		SPI_execute_snapshot(plan, &arg, NULL, snapshot, InvalidSnapshot, true, false,
+							 0) != SPI_OK_SELECT)
 		elog(ERROR, "could not read events of stream \"%s\"", fs->name);
 	end_reading(&reader);
 	MemoryContextSwitchTo(caller);

@@ -87,8 +87,8 @@ extern List *ra_read_matching_rows(RaFeatureSet *fs, const struct RaReference *r
 								   bool *too_many);
 
 /*
- * Return the first "limit" stored rows after a time, and those that tie with the last one, as RaRows
- * in order of time.  Only their key and time are read; the other columns are NULL.
+ * Return the first "limit" stored rows after a time, and those that tie with the last one, as
+ * RaRows in order of time.  Only their key and time are read; the other columns are NULL.
  */
 extern List *ra_read_keys_after(RaFeatureSet *fs, int64 after, int limit, Snapshot snapshot);
 

@@ -9,8 +9,8 @@
  * The server tracks every scan that uses an MVCC snapshot, and no other.  SnapshotSelf is not
  * enough, since it can miss a row that is updated during the scan.  So the scans run with
  * SnapshotAny, and each row version that they return is then tested against the query's snapshot.
- * That test comes before the scan's conditions and output expressions, which can be a user's and can
- * fail for a row that was deleted, corrected or never committed.
+ * That test comes before the scan's conditions and output expressions, which can be a user's and
+ * can fail for a row that was deleted, corrected or never committed.
  */
 #include "postgres.h"
 
@@ -134,8 +134,8 @@ next_in_table(ScanState *scan)
 
 /*
  * Return the next visible row that matches the index's keys, or an empty slot.  The server's own
- * function fetches the rows, while the node has no expressions.  After an error the executor's state
- * is only freed, so nothing needs to be put back then.
+ * function fetches the rows, while the node has no expressions.  After an error the executor's
+ * state is only freed, so nothing needs to be put back then.
  */
 static TupleTableSlot *
 next_in_index(ScanState *scan)
@@ -159,7 +159,8 @@ next_in_index(ScanState *scan)
 		node->ps_ExprContext->ecxt_scantuple = slot;
 	} while (!TupIsNull(slot) &&
 			 (!is_visible(scan) ||
-			  (index->iss_ScanDesc->xs_recheck && !ExecQualAndReset(index_qual, node->ps_ExprContext))));
+			  (index->iss_ScanDesc->xs_recheck &&
+			   !ExecQualAndReset(index_qual, node->ps_ExprContext))));
 	node->qual = qual;
 	node->ps_ProjInfo = projection;
 	index->indexqualorig = index_qual;

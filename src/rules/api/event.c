@@ -370,7 +370,9 @@ times_in_utc(Jsonb *event, TupleDesc desc)
 	return event;
 }
 
-/* Convert a JSON string for a column of this type to UTC.  Returns false if it has no time of day. */
+/*
+ * Convert a JSON string for a column of this type to UTC.  Returns false if it has no time of day.
+ */
 static bool
 convert_to_utc(JsonbValue *value, Oid type)
 {

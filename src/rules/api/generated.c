@@ -2,8 +2,8 @@
  * generated.c
  *	  Computes the generated columns of an event that has not been stored.
  *
- * An event must get the score that its row would get, so a generated column is computed as an INSERT
- * would compute it.  A JSON event may also give the column's value in place of its inputs.
+ * An event must get the score that its row would get, so a generated column is computed as an
+ * INSERT would compute it.  A JSON event may also give the column's value in place of its inputs.
  */
 #include "postgres.h"
 
@@ -25,7 +25,8 @@ static void compute_column(Oid relid, TupleDesc desc, int column, Node *expr, Da
 						   bool *nulls);
 
 void
-ra_generate_columns(const RaFeatureSet *fs, TupleDesc desc, Datum *values, bool *nulls, Jsonb *event)
+ra_generate_columns(const RaFeatureSet *fs, TupleDesc desc, Datum *values, bool *nulls,
+					Jsonb *event)
 {
 	if (desc->constr == NULL || !desc->constr->has_generated_stored)
 		return;
@@ -57,7 +58,10 @@ ra_table_code_role(Oid relid)
 	return has_privs_of_role(GetUserId(), owner) ? owner : GetUserId();
 }
 
-/* Does the stream use the column?  It is found by name, since a partition may number it differently. */
+/*
+ * Does the stream use the column?  It is found by name, since a partition may number it
+ * differently.
+ */
 static bool
 is_captured(const RaFeatureSet *fs, const char *column)
 {

@@ -4,8 +4,8 @@
  *
  * Earlier versions of a rule set and their alerts keep the names of their time, and are translated
  * when they are used (sql/install/rules/former_names.sql).  A record must be later than the version
- * that rename.c makes for the same command, so this hook encloses that one.  rename.c itself records
- * the columns of watched tables.
+ * that rename.c makes for the same command, so this hook encloses that one.  rename.c itself
+ * records the columns of watched tables.
  */
 #include "postgres.h"
 
@@ -74,8 +74,8 @@ record_name(Oid type, const char *former_name, const char *new_name)
 	ra_become(BOOTSTRAP_SUPERUSERID, &caller);
 	(void) ra_settings_enter(); /* safe search_path, until ra_unbecome() */
 	SPI_connect();
-	if (SPI_execute_with_args("SELECT risk_alert_internal._record_former_name($1, $2, $3)", 3, types,
-							  values, NULL, false, 0) != SPI_OK_SELECT)
+	if (SPI_execute_with_args("SELECT risk_alert_internal._record_former_name($1, $2, $3)", 3,
+							  types, values, NULL, false, 0) != SPI_OK_SELECT)
 		elog(ERROR, "could not record the former name \"%s\"", former_name);
 	SPI_finish();
 	ra_unbecome(&caller);

@@ -191,7 +191,9 @@ check_attached(const Column *column)
 						 "risk_alert.alter_reference(), and then attach this one.")));
 }
 
-/* Returns true if the column still exists.  Otherwise raises an error, or warns and returns false. */
+/*
+ * Returns true if the column still exists.  Otherwise raises an error, or warns and returns false.
+ */
 static bool
 check_column(const Column *column, bool cascade)
 {
@@ -247,7 +249,8 @@ is_retyped(const Column *column)
 	FormData_pg_attribute now;
 
 	return read_column(column->use->relid, column->before.attnum, &now) &&
-		(now.atttypid != column->before.atttypid || now.attcollation != column->before.attcollation);
+		(now.atttypid != column->before.atttypid ||
+		 now.attcollation != column->before.attcollation);
 }
 
 /* If the statement changes column types, return what is already broken in the table's readers */
@@ -272,12 +275,13 @@ note_problems(Node *stmt, const List *columns)
 		if (use->relid == relid)
 			streams = list_append_unique_int(streams, use->stream_id);
 	}
-	if (streams == NIL || !OidIsValid(ra_extension_oid(&version)) || strcmp(version, RA_VERSION) != 0)
+	if (streams == NIL || !OidIsValid(ra_extension_oid(&version)) ||
+		strcmp(version, RA_VERSION) != 0)
 		return NIL;
 
 	/*
-	 * Loading keeps a weak lock on a referenced table, and upgrading that could deadlock.  A watched
-	 * table is left to rename.c, which must lock the stream first.
+	 * Loading keeps a weak lock on a referenced table, and upgrading that could deadlock.  A
+	 * watched table is left to rename.c, which must lock the stream first.
 	 */
 	if (ra_stream_by_relid(relid) == 0)
 		(void) AlterTableLookupRelation((AlterTableStmt *) stmt, AccessExclusiveLock);
@@ -307,7 +311,8 @@ follow_types(const List *columns, const List *known)
 		const Column *column = lfirst(lc);
 		const RaStreamRow *stream;
 
-		if (!is_retyped(column) || (stream = ra_read_stream(column->use->stream_id, NULL)) == NULL ||
+		if (!is_retyped(column) ||
+			(stream = ra_read_stream(column->use->stream_id, NULL)) == NULL ||
 			get_rel_name(stream->relid) == NULL)
 			continue;
 		retyped = column;
@@ -327,8 +332,8 @@ follow_types(const List *columns, const List *known)
 	/* of several streams that would break, always name the oldest */
 	list_sort(streams, list_int_cmp);
 	foreach(lc, streams)
-		check_usable(lfirst_int(lc), psprintf("change the column types of table \"%s\"", retyped->table),
-					 known);
+		check_usable(lfirst_int(lc),
+					 psprintf("change the column types of table \"%s\"", retyped->table), known);
 }
 
 /* Refuse an action after which a part of the rule set cannot be loaded, except the "known" parts */

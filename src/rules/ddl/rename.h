@@ -13,8 +13,9 @@
 extern void ra_rename_command(RaCommand *command);
 
 /*
- * Renew a stream's expressions and the types of its features, after a column of one of its references
- * or sources has got another type.  A new version is made in the name of "user" if they change.
+ * Renew a stream's expressions and the types of its features, after a column of one of its
+ * references or sources has got another type.  A new version is made in the name of "user" if they
+ * change.
  */
 extern void ra_renew_types(int32 stream_id, Oid user);
 

@@ -3,8 +3,8 @@
  *	  Follows DROP ROLE and REASSIGN OWNED for the owners of rules.
  *
  * A rule that calls a user's function runs as its owner (rules/parse/stored.c), so that role must
- * not be dropped.  DROP ROLE can be typed in any database, and only pg_shdepend is visible in all of
- * them.  So a stream records there that the role has a privilege on a function which exists for
+ * not be dropped.  DROP ROLE can be typed in any database, and only pg_shdepend is visible in all
+ * of them.  So a stream records there that the role has a privilege on a function which exists for
  * this purpose, with the stream's ID in place of a column number.  No privilege is really granted.
  * The record is therefore neither dumped nor removed by DROP OWNED, and a restore makes it again
  * when it refreshes the stream.
@@ -54,7 +54,8 @@ ra_pin_roles(int32 stream_id, const List *roles)
 	qsort(members, n, sizeof(Oid), oid_cmp);
 	deleteSharedDependencyRecordsFor(ProcedureRelationId, function, stream_id);
 	CommandCounterIncrement();
-	updateAclDependencies(ProcedureRelationId, function, stream_id, InvalidOid, 0, NULL, n, members);
+	updateAclDependencies(ProcedureRelationId, function, stream_id, InvalidOid, 0, NULL, n,
+						  members);
 	CommandCounterIncrement();
 }
 
@@ -129,7 +130,8 @@ role_array(List *specs)
 		const RoleSpec *spec = lfirst(lc);
 
 		roles[foreach_current_index(lc)] =
-			ObjectIdGetDatum(spec->roletype == ROLESPEC_PUBLIC ? InvalidOid : get_rolespec_oid(spec, true));
+			ObjectIdGetDatum(spec->roletype == ROLESPEC_PUBLIC ? InvalidOid :
+							 get_rolespec_oid(spec, true));
 	}
 	return PointerGetDatum(construct_array(roles, list_length(specs), OIDOID, sizeof(Oid), true,
 										   TYPALIGN_INT));

@@ -9,7 +9,10 @@
 
 #include "command.h"
 
-/* Keep these roles, a list of OIDs, from being dropped, in place of those that the stream kept before */
+/*
+ * Keep these roles, a list of OIDs, from being dropped, in place of those that the stream kept
+ * before
+ */
 extern void ra_pin_roles(int32 stream_id, const List *roles);
 
 extern void ra_roles_command(RaCommand *command);

@@ -2,9 +2,9 @@
  * alert_text.c
  *	  Compiles the expressions in a rule's entity and reason.
  *
- * They only describe an alert, so they are loaded apart from the condition, each in an attempt of its
- * own.  One that cannot be loaded is reported as a problem, and the rule works without it: its value
- * is NULL, as it is for a row on which the expression fails.
+ * They only describe an alert, so they are loaded apart from the condition, each in an attempt of
+ * its own.  One that cannot be loaded is reported as a problem, and the rule works without it: its
+ * value is NULL, as it is for a row on which the expression fails.
  */
 #include "postgres.h"
 

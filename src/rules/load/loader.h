@@ -94,8 +94,9 @@ extern const RaColumns *ra_load_named_entity(RaLoader *loader, List *names, bool
 extern const RaColumns *ra_keep_entity(RaRuleSet *rs, const RaColumns *columns, char **names);
 
 /*
- * Load the expressions in the reason of a loaded rule, and its entity with expressions unless that is
- * NULL.  Those that cannot be loaded become problems of the rule set, and the rule works without them.
+ * Load the expressions in the reason of a loaded rule, and its entity with expressions unless that
+ * is NULL.  Those that cannot be loaded become problems of the rule set, and the rule works without
+ * them.
  */
 extern void ra_load_alert_text(RaLoader *loader, RaRule *rule, const char *entity, Oid owner,
 							   bool runs);
@@ -170,7 +171,9 @@ extern RaRuleSet *ra_ruleset_load_as(int32 stream_id, RaRuleSetKind kind, Memory
 /* Append the versions of the user-defined functions in a tree to a description of windows */
 extern void ra_append_function_versions(StringInfo buf, Node *expr);
 
-/* Record that an object of the rule set is unusable.  The strings are copied; "hint" may be NULL. */
+/*
+ * Record that an object of the rule set is unusable.  The strings are copied; "hint" may be NULL.
+ */
 extern void ra_add_problem(RaRuleSet *rs, const char *kind, const char *name, const char *error,
 						   int errcode, const char *hint);
 

@@ -80,7 +80,8 @@ ra_load_references(RaLoader *loader, List *rows)
 		Draft		draft = {loader, lfirst(lc), foreach_current_index(lc)};
 		RaReference *reference = &fs->references[draft.index];
 		char	   *error = reference->error;
-		int			errcode = reference->locked ? ERRCODE_LOCK_NOT_AVAILABLE : ERRCODE_UNDEFINED_TABLE;
+		int			errcode = reference->locked ? ERRCODE_LOCK_NOT_AVAILABLE :
+			ERRCODE_UNDEFINED_TABLE;
 		const char *hint = NULL;
 
 		if (error == NULL)
@@ -160,7 +161,8 @@ load_reference(void *arg)
 
 /*
  * Return the role that reads the table: the reference's owner while that role can read all of it,
- * or else the table's owner.  A match that needs its role must not get the table owner's privileges.
+ * or else the table's owner.  A match that needs its role must not get the table owner's
+ * privileges.
  */
 static Oid
 choose_reader(const Draft *draft, const RaReference *reference, Node *exprs)
@@ -170,7 +172,8 @@ choose_reader(const Draft *draft, const RaReference *reference, Node *exprs)
 
 	if (!stored->needs_role)
 	{
-		if (ra_stored_role(stored) == stored->owner && may_read_table(reference->relid, stored->owner))
+		if (ra_stored_role(stored) == stored->owner &&
+			may_read_table(reference->relid, stored->owner))
 			return stored->owner;
 
 		/* that role may be a superuser, so apply the checks for a superuser's expressions too */

@@ -176,7 +176,8 @@ find_definition(const RaRuleSet *present, int64 number, uint64 *xid)
 	ra_become(BOOTSTRAP_SUPERUSERID, &identity);
 	(void) ra_settings_enter();		/* safe search_path, until ra_unbecome() */
 	SPI_connect();
-	if (SPI_execute_with_args("SELECT risk_alert_internal._translate_version(v), definition IS NULL,"
+	if (SPI_execute_with_args("SELECT risk_alert_internal._translate_version(v),"
+							  " definition IS NULL,"
 							  " CASE WHEN xid::xid = xmin THEN xid ELSE '0' END"
 							  " FROM risk_alert.rule_set v WHERE stream_id = $1 AND version = $2",
 							  2, (Oid[]) {INT4OID, INT8OID}, args, NULL, true, 0) != SPI_OK_SELECT)

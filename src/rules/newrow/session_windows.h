@@ -107,8 +107,8 @@ extern void ra_session_lookup(RaRuleSet *rs, RaRow *row, const RaNewRow *options
 							  RaReading *reading, int lookup);
 
 /*
- * Compute all features of a row from the log of refused rows, as a screen would have: the row counts
- * as if it were stored, and not as an attempt.  The caller must have begun a trial.
+ * Compute all features of a row from the log of refused rows, as a screen would have: the row
+ * counts as if it were stored, and not as an attempt.  The caller must have begun a trial.
  */
 extern void ra_session_refused(RaRuleSet *rs, RaRow *row, RaReading *reading);
 

@@ -32,15 +32,16 @@ static char *check_reason_expression(const RaNames *names, const char *text, Oid
 
 
 /*
- * risk_alert_internal._entity_expressions(stream_id int, entity text, search_path text, author oid):
- * the canonical text, or NULL if the entity has only columns
+ * risk_alert_internal._entity_expressions(stream_id int, entity text, search_path text,
+ * author oid): the canonical text, or NULL if the entity has only columns
  */
 Datum
 ra_entity_expressions(PG_FUNCTION_ARGS)
 {
 	char	   *canonical = check_restricted(check_entity, PG_GETARG_INT32(0),
 											 text_to_cstring(PG_GETARG_TEXT_PP(1)),
-											 text_to_cstring(PG_GETARG_TEXT_PP(2)), PG_GETARG_OID(3));
+											 text_to_cstring(PG_GETARG_TEXT_PP(2)),
+											 PG_GETARG_OID(3));
 
 	if (canonical == NULL)
 		PG_RETURN_NULL();
@@ -64,7 +65,8 @@ ra_check_reason_expressions(int32 stream_id, List *pieces, const char *search_pa
 
 /* Run a check as the author, who is restricted to code that superusers own meanwhile */
 static char *
-check_restricted(Check check, int32 stream_id, const char *text, const char *search_path, Oid author)
+check_restricted(Check check, int32 stream_id, const char *text, const char *search_path,
+				 Oid author)
 {
 	Oid			stand_in = ra_trust_stand_in;
 	char	   *volatile canonical = NULL;

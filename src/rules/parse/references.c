@@ -188,8 +188,8 @@ ra_check_reference(PG_FUNCTION_ARGS)
 	ra_check_begin(&check, PG_GETARG_INT32(0), text_to_cstring(PG_GETARG_TEXT_PP(6)), row.owner);
 
 	/*
-	 * A reference that replaces another takes its place, and cannot use the later ones.  The replaced
-	 * one has the same name, or has been given an empty one.
+	 * A reference that replaces another takes its place, and cannot use the later ones.  The
+	 * replaced one has the same name, or has been given an empty one.
 	 */
 	for (int i = 0; i < check.names.nreferences; i++)
 	{

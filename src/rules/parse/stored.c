@@ -107,12 +107,15 @@ ra_stored_role(const RaStored *stored)
 	return OidIsValid(reader_role()) ? reader_role() : ROLE_PG_CHECKPOINT;
 }
 
-/* May the role call the extension's functions for conditions?  It may if it has one of our roles. */
+/*
+ * May the role call the extension's functions for conditions?  It may if it has one of our roles.
+ */
 static bool
 may_call_ours(Oid role)
 {
 	Oid			types[] = {TEXTOID, TEXTOID};
-	Oid			in_list = GetSysCacheOid3(PROCNAMEARGSNSP, Anum_pg_proc_oid, CStringGetDatum("in_list"),
+	Oid			in_list = GetSysCacheOid3(PROCNAMEARGSNSP, Anum_pg_proc_oid,
+										  CStringGetDatum("in_list"),
 										  PointerGetDatum(buildoidvector(types, lengthof(types))),
 										  ObjectIdGetDatum(get_namespace_oid(RA_EXTENSION, true)));
 
@@ -140,7 +143,8 @@ is_same_for_all_roles(Oid function)
 		elog(ERROR, "cache lookup failed for function %u", function);
 	proc = (Form_pg_proc) GETSTRUCT(tuple);
 	if (function < FirstNormalObjectId)
-		same = proc->provolatile == PROVOLATILE_IMMUTABLE || depends_only_on_settings(function, proc);
+		same = proc->provolatile == PROVOLATILE_IMMUTABLE ||
+			depends_only_on_settings(function, proc);
 	else
 		same = superuser_arg(proc->proowner) &&
 			(proc->prolang == ClanguageId || proc->prolang == INTERNALlanguageId) &&
@@ -152,7 +156,8 @@ is_same_for_all_roles(Oid function)
 
 /*
  * Is this built-in function stable only because of settings, such as the time zone, or the clock?
- * Others read catalogs or tables, like table_to_xml(), or convert text to any type, like record_in().
+ * Others read catalogs or tables, like table_to_xml(), or convert text to any type, like
+ * record_in().
  */
 static bool
 depends_only_on_settings(Oid function, Form_pg_proc proc)

@@ -3,8 +3,8 @@
  *	  Replaces the names of columns and the labels of enums in the text of an expression.
  *
  * The text comes from an earlier version of a rule set, so it cannot be analyzed with the present
- * catalogs.  Its raw parse tree still tells columns from functions, types and keywords, and says where
- * they are.  The rest of the text is kept as it is.
+ * catalogs.  Its raw parse tree still tells columns from functions, types and keywords, and says
+ * where they are.  The rest of the text is kept as it is.
  */
 #include "postgres.h"
 
@@ -88,7 +88,8 @@ ra_translate_expression(PG_FUNCTION_ARGS)
 
 		if (replacement->start < position)
 			continue;
-		appendBinaryStringInfo(&result, translation.query + position, replacement->start - position);
+		appendBinaryStringInfo(&result, translation.query + position,
+							   replacement->start - position);
 		appendStringInfoString(&result, replacement->text);
 		position = replacement->end;
 	}
@@ -157,7 +158,9 @@ translate_array(JsonbContainer *labels, char *literal)
 	return OidOutputFunctionCall(F_ARRAY_OUT, PointerGetDatum(array));
 }
 
-/* Replace a string, or "count" identifiers with dots between them.  Does nothing if text is NULL. */
+/*
+ * Replace a string, or "count" identifiers with dots between them.  Does nothing if text is NULL.
+ */
 static void
 replace_tokens(Translation *translation, int start, int count, const char *text)
 {
@@ -202,7 +205,8 @@ quoted_name(const List *names)
 
 	initStringInfo(&name);
 	foreach(lc, names)
-		appendStringInfo(&name, "%s%s", name.len > 0 ? "." : "", quote_identifier(strVal(lfirst(lc))));
+		appendStringInfo(&name, "%s%s", name.len > 0 ? "." : "",
+						 quote_identifier(strVal(lfirst(lc))));
 	return name.data;
 }
 

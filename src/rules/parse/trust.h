@@ -12,7 +12,9 @@
 /* A role that is restricted like a superuser while it loads expressions of another role, if any */
 extern Oid	ra_trust_stand_in;
 
-/* True while a superuser parses for an owner who cannot (stored.c); all roles are then restricted */
+/*
+ * True while a superuser parses for an owner who cannot (stored.c); all roles are then restricted
+ */
 extern bool ra_trust_nobody;
 
 /* True while the stand-in is restricted for checking a stream's label; this changes messages */

@@ -26,7 +26,9 @@ extern void ra_failures_end(void);
 extern void ra_note_missing_nodes(const RaRuleSet *rs, RaScore *score);
 extern void ra_note_missing_payments(const RaRuleSet *rs, RaScore *score);
 
-/* Remove the unknown rules that have fired in the event's favour from the score, and decide again */
+/*
+ * Remove the unknown rules that have fired in the event's favour from the score, and decide again
+ */
 extern void ra_withdraw_unknown(const RaRuleSet *rs, RaScore *score);
 
 /* Return the score's decision, or on_failure if that is stricter and an unknown rule matters */

@@ -2,8 +2,8 @@
  * has_rows.c
  *	  Tells whether a referenced table is empty, without waiting for it or keeping it locked.
  *
- * A table that is reloaded by DELETE and COPY can begin with many blocks of dead rows.  So the block
- * in which a row was found is tried first the next time.
+ * A table that is reloaded by DELETE and COPY can begin with many blocks of dead rows.  So the
+ * block in which a row was found is tried first the next time.
  */
 #include "postgres.h"
 
@@ -75,8 +75,8 @@ find_row(Relation rel)
 {
 	BlockNumber *hint = &found_in[RelationGetRelid(rel) % lengthof(found_in)];
 	Snapshot	snapshot = RegisterSnapshot(GetLatestSnapshot());
-	bool		found = rel->rd_tableam == GetHeapamTableAmRoutine() && *hint < RelationGetNumberOfBlocks(rel) &&
-		scan_for_row(rel, snapshot, *hint, hint);
+	bool		found = rel->rd_tableam == GetHeapamTableAmRoutine() &&
+		*hint < RelationGetNumberOfBlocks(rel) && scan_for_row(rel, snapshot, *hint, hint);
 
 	found = found || scan_for_row(rel, snapshot, InvalidBlockNumber, hint);
 	UnregisterSnapshot(snapshot);

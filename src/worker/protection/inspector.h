@@ -9,7 +9,10 @@
 
 #include "fmgr.h"
 
-/* A duty of the launcher: start the inspectors that are needed.  Returns when to call it again, in ms. */
+/*
+ * A duty of the launcher: start the inspectors that are needed.  Returns when to call it again, in
+ * ms.
+ */
 extern long ra_inspectors_start(void);
 
 extern PGDLLEXPORT void ra_inspector_main(Datum main_arg);

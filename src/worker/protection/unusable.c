@@ -55,8 +55,9 @@ static void object_changed(int cacheid, uint32 hash);
 
 
 /*
- * risk_alert_internal._unusable_rules(stream_id): rule, error, plain.  The rule is NULL if the whole
- * stream is unusable.  All three are NULL if a table is locked, so that the answer is not known.
+ * risk_alert_internal._unusable_rules(stream_id): rule, error, plain.  The rule is NULL if the
+ * whole stream is unusable.  All three are NULL if a table is locked, so that the answer is not
+ * known.
  */
 Datum
 ra_unusable_rules(PG_FUNCTION_ARGS)
@@ -74,10 +75,12 @@ ra_unusable_rules(PG_FUNCTION_ARGS)
 	loaded = hash_search(streams, &stream_id, HASH_ENTER, &found);
 	if (!found)
 		*loaded = (Loaded) {.stream_id = stream_id};
-	if (!(loaded->valid && loaded->complete && loaded->superuser_rules == ra_allow_superuser_rules) &&
+	if (!(loaded->valid && loaded->complete &&
+		  loaded->superuser_rules == ra_allow_superuser_rules) &&
 		!load_stream(loaded))
 	{
-		tuplestore_putvalues(rsinfo->setResult, rsinfo->setDesc, (Datum[3]) {0}, (bool[]) {true, true, true});
+		tuplestore_putvalues(rsinfo->setResult, rsinfo->setDesc, (Datum[3]) {0},
+							 (bool[]) {true, true, true});
 		return (Datum) 0;
 	}
 	foreach(lc, loaded->problems)
@@ -87,7 +90,8 @@ ra_unusable_rules(PG_FUNCTION_ARGS)
 
 		values[0] = problem->name != NULL ? CStringGetTextDatum(problem->name) : (Datum) 0;
 		values[1] = CStringGetTextDatum(problem->error);
-		values[2] = problem->name != NULL ? CStringGetTextDatum(ra_plain_error(problem->errcode)) : values[1];
+		values[2] = problem->name != NULL ? CStringGetTextDatum(ra_plain_error(problem->errcode)) :
+			values[1];
 		tuplestore_putvalues(rsinfo->setResult, rsinfo->setDesc, values,
 							 (bool[]) {problem->name == NULL, false, false});
 	}
@@ -117,12 +121,15 @@ load_stream(Loaded *loaded)
 	MemoryContext caller;
 
 	if (OidIsValid(relid) &&
-		!(ConditionalLockRelationOid(relid, AccessShareLock) && ra_referenced_lock(loaded->stream_id, NULL)))
+		!(ConditionalLockRelationOid(relid, AccessShareLock) &&
+		  ra_referenced_lock(loaded->stream_id, NULL)))
 		return false;
 	if (loaded->cxt != NULL)
 		MemoryContextDelete(loaded->cxt);
-	*loaded = (Loaded) {.stream_id = loaded->stream_id, .valid = true, .superuser_rules = ra_allow_superuser_rules};
-	loaded->cxt = AllocSetContextCreate(TopMemoryContext, "risk_alert unusable rules", ALLOCSET_SMALL_SIZES);
+	*loaded = (Loaded) {.stream_id = loaded->stream_id, .valid = true,
+						.superuser_rules = ra_allow_superuser_rules};
+	loaded->cxt = AllocSetContextCreate(TopMemoryContext, "risk_alert unusable rules",
+										ALLOCSET_SMALL_SIZES);
 	rs = ra_ruleset_load(loaded->stream_id, CurrentMemoryContext);
 	if (rs == NULL)
 		return true;
@@ -142,7 +149,8 @@ load_stream(Loaded *loaded)
 		const RaRule *rule = &rs->rules[i];
 
 		if (rule->status == RA_RULE_ACTIVE && rule->error != NULL)
-			loaded->problems = add_problem(loaded->problems, rule->expr.name, rule->error, rule->errcode);
+			loaded->problems = add_problem(loaded->problems, rule->expr.name, rule->error,
+										   rule->errcode);
 	}
 	MemoryContextSwitchTo(caller);
 	MemoryContextDelete(rs->fs.cxt);
@@ -159,7 +167,8 @@ add_tables(List *relids, const RaFeatureSet *fs)
 	foreach(lc, fs->sources)
 		relids = add_tables(relids, lfirst(lc));
 	for (int i = 0; i < fs->nreferences; i++)
-		relids = list_concat(lappend_oid(relids, fs->references[i].relid), fs->references[i].relids);
+		relids = list_concat(lappend_oid(relids, fs->references[i].relid),
+							 fs->references[i].relids);
 	return lappend_oid(relids, fs->relid);
 }
 
