@@ -18,6 +18,7 @@
 #include "commands/tablecmds.h"
 #include "executor/spi.h"
 #include "miscadmin.h"
+#include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
@@ -86,12 +87,22 @@ ra_referenced_command(RaCommand *command)
 	follow_types(columns, known);
 }
 
-/* risk_alert_internal._retype_reader(stream_id int, caller regrole) */
+/* risk_alert_internal._retype_reader(stream_id int, caller regrole, known text[]) */
 Datum
 ra_retype_reader(PG_FUNCTION_ARGS)
 {
+	ArrayIterator keys = array_create_iterator(PG_GETARG_ARRAYTYPE_P(2), 0, NULL);
+	List	   *known = NIL;
+	Datum		key;
+	bool		isnull;
+
+	while (array_iterate(keys, &key, &isnull))
+	{
+		if (!isnull)
+			known = lappend(known, makeString(TextDatumGetCString(key)));
+	}
 	ra_renew_types(PG_GETARG_INT32(0), PG_GETARG_OID(1));
-	check_usable(PG_GETARG_INT32(0), "change the reference", NIL);
+	check_usable(PG_GETARG_INT32(0), "change the reference", known);
 	PG_RETURN_VOID();
 }
 
@@ -180,7 +191,9 @@ check_attached(const Column *column)
 						 "risk_alert.alter_reference(), and then attach this one.")));
 }
 
-/* Returns true if the column still exists.  Otherwise raises an error, or warns and returns false. */
+/*
+ * Returns true if the column still exists.  Otherwise raises an error, or warns and returns false.
+ */
 static bool
 check_column(const Column *column, bool cascade)
 {
@@ -236,7 +249,8 @@ is_retyped(const Column *column)
 	FormData_pg_attribute now;
 
 	return read_column(column->use->relid, column->before.attnum, &now) &&
-		(now.atttypid != column->before.atttypid || now.attcollation != column->before.attcollation);
+		(now.atttypid != column->before.atttypid ||
+		 now.attcollation != column->before.attcollation);
 }
 
 /* If the statement changes column types, return what is already broken in the table's readers */
@@ -261,12 +275,13 @@ note_problems(Node *stmt, const List *columns)
 		if (use->relid == relid)
 			streams = list_append_unique_int(streams, use->stream_id);
 	}
-	if (streams == NIL || !OidIsValid(ra_extension_oid(&version)) || strcmp(version, RA_VERSION) != 0)
+	if (streams == NIL || !OidIsValid(ra_extension_oid(&version)) ||
+		strcmp(version, RA_VERSION) != 0)
 		return NIL;
 
 	/*
-	 * Loading keeps a weak lock on a referenced table, and upgrading that could deadlock.  A watched
-	 * table is left to rename.c, which must lock the stream first.
+	 * Loading keeps a weak lock on a referenced table, and upgrading that could deadlock.  A
+	 * watched table is left to rename.c, which must lock the stream first.
 	 */
 	if (ra_stream_by_relid(relid) == 0)
 		(void) AlterTableLookupRelation((AlterTableStmt *) stmt, AccessExclusiveLock);
@@ -296,7 +311,8 @@ follow_types(const List *columns, const List *known)
 		const Column *column = lfirst(lc);
 		const RaStreamRow *stream;
 
-		if (!is_retyped(column) || (stream = ra_read_stream(column->use->stream_id, NULL)) == NULL ||
+		if (!is_retyped(column) ||
+			(stream = ra_read_stream(column->use->stream_id, NULL)) == NULL ||
 			get_rel_name(stream->relid) == NULL)
 			continue;
 		retyped = column;
@@ -316,8 +332,8 @@ follow_types(const List *columns, const List *known)
 	/* of several streams that would break, always name the oldest */
 	list_sort(streams, list_int_cmp);
 	foreach(lc, streams)
-		check_usable(lfirst_int(lc), psprintf("change the column types of table \"%s\"", retyped->table),
-					 known);
+		check_usable(lfirst_int(lc),
+					 psprintf("change the column types of table \"%s\"", retyped->table), known);
 }
 
 /* Refuse an action after which a part of the rule set cannot be loaded, except the "known" parts */
@@ -357,7 +373,7 @@ load_all(int32 stream_id)
 	return rs;
 }
 
-/* Return a text that identifies the broken rule, feature, model or reference */
+/* Return a text that identifies the broken object; _apply_references() builds the same */
 static String *
 problem_key(int32 stream_id, const RaProblem *problem)
 {
