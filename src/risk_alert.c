@@ -115,9 +115,15 @@ static const struct config_enum_entry commit_registers[] = {
 	{NULL, 0, false}
 };
 
+static const RaWorkerDuties shadow_duties = {
+	.tick = ra_attempts_tick,
+	.everyone = true
+};
+
 static const RaWorkerDuties screen_duties = {
 	.tick = ra_refused_write,
-	.everyone = true
+	.everyone = true,
+	.next = &shadow_duties
 };
 
 static const RaWorkerDuties citus_duties = {

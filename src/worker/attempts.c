@@ -14,7 +14,8 @@
  * the whole row if the screen could pass it on.  A rule that would read a clipped value fails.
  *
  * If the rows cannot be added, the windows that count refused rows are invalidated, and later
- * rebuilt from the tables.
+ * rebuilt from the tables.  The usual cause is a locked table.  The rows then wait in memory until
+ * the shadow rules can be evaluated.
  */
 #include "postgres.h"
 
@@ -34,10 +35,20 @@
 #include "worker/stats/failure.h"
 #include "worker/tick.h"
 
+/* At most this many rows wait for their shadow rules; further ones are not counted */
+#define MAX_POSTPONED 10000
+
+/* The rows that wait, of all streams */
+static RaRefusedEvent *postponed = NULL;
+static int	npostponed = 0;
+
+static void postpone(const RaRefusedEvent *refused, int n);
+static Jsonb *keep_json(const Jsonb *json);
+static void forget_postponed(int32 stream_id);
 static bool is_first(const RaRefusedEvent *refused, int i);
 static bool concern_windows(const RaRefusedEvent *refused, int n);
-static bool try_apply(int32 stream_id, const RaRefusedEvent *refused, int n);
-static void apply_refused(int32 stream_id, const RaRefusedEvent *refused, int n,
+static bool try_apply(const RaRefusedEvent *refused, int n, bool to_windows);
+static void apply_refused(const RaRefusedEvent *refused, int n, bool to_windows,
 						  volatile bool *applied);
 static Bitmapset *shadow_rules(const RaRuleSet *rs);
 static bool count_shadow_rules(RaStream *stream, const RaRefusedEvent *refused, Snapshot snapshot);
@@ -53,14 +64,79 @@ ra_attempts_apply(const RaRefusedEvent *refused, int n)
 	for (int i = 0; i < n; i++)
 	{
 		if (is_first(refused, i) && concern_windows(refused + i, n - i) &&
-			!try_apply(refused[i].stream_id, refused + i, n - i))
+			!try_apply(refused + i, n - i, true))
+		{
 			ra_batch_end_windows(refused[i].stream_id);
+			postpone(refused + i, n - i);
+		}
 	}
 }
 
-/* Apply the refused rows of one stream.  Returns false if its windows did not get them. */
+void
+ra_attempts_tick(void)
+{
+	for (int i = 0; i < npostponed;)
+	{
+		if (is_first(postponed, i) && try_apply(postponed + i, npostponed - i, false))
+			forget_postponed(postponed[i].stream_id);
+		else
+			i++;
+	}
+}
+
+/* Keep copies of the refused rows of the first row's stream for ra_attempts_tick() */
+static void
+postpone(const RaRefusedEvent *refused, int n)
+{
+	if (postponed == NULL)
+		postponed = MemoryContextAlloc(TopMemoryContext, MAX_POSTPONED * sizeof(RaRefusedEvent));
+	for (int i = 0; i < n && npostponed < MAX_POSTPONED; i++)
+	{
+		RaRefusedEvent copy = refused[i];
+
+		if (copy.stream_id != refused->stream_id)
+			continue;
+		copy.event = keep_json(copy.event);
+		copy.whole = keep_json(copy.whole);
+		postponed[npostponed++] = copy;
+	}
+}
+
+/* Copy a document, which may be NULL, to long-lived memory */
+static Jsonb *
+keep_json(const Jsonb *json)
+{
+	if (json == NULL)
+		return NULL;
+	return memcpy(MemoryContextAlloc(TopMemoryContext, VARSIZE(json)), json, VARSIZE(json));
+}
+
+/* Free the postponed rows of a stream */
+static void
+forget_postponed(int32 stream_id)
+{
+	int			kept = 0;
+
+	for (int i = 0; i < npostponed; i++)
+	{
+		if (postponed[i].stream_id != stream_id)
+		{
+			postponed[kept++] = postponed[i];
+			continue;
+		}
+		pfree(postponed[i].event);
+		if (postponed[i].whole != NULL)
+			pfree(postponed[i].whole);
+	}
+	npostponed = kept;
+}
+
+/*
+ * Evaluate the shadow rules for the refused rows of the first row's stream, after adding the rows
+ * to its windows if to_windows is set.  Returns false if it did not get as far as the rules.
+ */
 static bool
-try_apply(int32 stream_id, const RaRefusedEvent *refused, int n)
+try_apply(const RaRefusedEvent *refused, int n, bool to_windows)
 {
 	MemoryContext caller = CurrentMemoryContext;
 	volatile bool applied = false;
@@ -72,8 +148,9 @@ try_apply(int32 stream_id, const RaRefusedEvent *refused, int n)
 		 * whose transactions the worker has not seen yet, since their events come later.  But rows
 		 * from a dump have none: they were there before the triggers.
 		 */
-		(void) ra_batch_run(ra_my_database());
-		apply_refused(stream_id, refused, n, &applied);
+		if (to_windows)
+			(void) ra_batch_run(ra_my_database());
+		apply_refused(refused, n, to_windows, &applied);
 	}
 	PG_CATCH();
 	{
@@ -83,6 +160,10 @@ try_apply(int32 stream_id, const RaRefusedEvent *refused, int n)
 		if (geterrcode() != ERRCODE_INSUFFICIENT_PRIVILEGE &&
 			geterrcode() != ERRCODE_LOCK_NOT_AVAILABLE)
 			EmitErrorReport();
+
+		/* postponed rows are tried again only after a lock conflict */
+		if (!to_windows && geterrcode() != ERRCODE_LOCK_NOT_AVAILABLE)
+			applied = true;
 		AbortOutOfAnyTransaction();
 		FlushErrorState();
 		ra_budget_end();
@@ -131,8 +212,9 @@ is_first(const RaRefusedEvent *refused, int i)
  * Set *applied as soon as the windows have the rows, so that a shadow rule's error cannot end them
  */
 static void
-apply_refused(int32 stream_id, const RaRefusedEvent *refused, int n, volatile bool *applied)
+apply_refused(const RaRefusedEvent *refused, int n, bool to_windows, volatile bool *applied)
 {
+	int32		stream_id = refused->stream_id;
 	Snapshot	snapshot = ra_batch_begin();
 	RaStream   *stream;
 	RaFeed	   *feed;
@@ -151,7 +233,8 @@ apply_refused(int32 stream_id, const RaRefusedEvent *refused, int n, volatile bo
 		ra_scoring_begin();
 		ra_failure_stream(stream);
 		ra_scoring_identify(stream);
-		ra_apply(feed, snapshot, ra_tick_skip(NULL, stream_id));
+		if (to_windows)
+			ra_apply(feed, snapshot, ra_tick_skip(NULL, stream_id));
 		*applied = true;
 		counted = count_shadow_rules(stream, refused, snapshot);
 		ra_scoring_end();

@@ -12,4 +12,7 @@
 /* Add refused rows, already stored in their table, to the windows.  Call outside a transaction. */
 extern void ra_attempts_apply(const RaRefusedEvent *refused, int n);
 
+/* Evaluate the shadow rules for the rows that had to wait.  Called outside a transaction. */
+extern void ra_attempts_tick(void);
+
 #endif							/* RA_ATTEMPTS_H */

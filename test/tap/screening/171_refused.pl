@@ -150,6 +150,18 @@ SELECT risk_alert.add_screen('tried', on_deny => 'skip');});
 	drain($node);
 	is($node->safe_psql('postgres', q{SELECT evaluated, fired FROM risk_alert.stat_rules WHERE rule = 'trial'}),
 		'2|1', 'shadow rules count the rows that were refused before the worker started');
+
+	$node->safe_psql('postgres', q{
+CREATE TABLE notes AS SELECT 1000 AS amount;
+SELECT risk_alert.create_reference('tried', 'note', 'notes', 'note.amount = event.amount');
+SELECT risk_alert.create_rule('tried', 'noted', 'note.amount IS NOT NULL', status => 'shadow')});
+	my $migration = $node->background_psql('postgres');
+	$migration->query_safe('BEGIN; LOCK TABLE notes');
+	$node->safe_psql('postgres', 'INSERT INTO tried VALUES (3, 200), (4, 1000)');
+	wait_until($node, q{SELECT count(*) FROM risk_alert.refused_events WHERE stream = 'tried'}, 4);
+	$migration->quit;
+	ok(wait_until($node, q{SELECT evaluated, fired FROM risk_alert.stat_rules WHERE rule = 'noted'}, '2|1'),
+		'  and those that were refused while a referenced table was locked');
 }
 
 $node->stop;
