@@ -42,6 +42,7 @@
 #include "rules/ddl/roles.h"
 #include "rules/load/ruleset.h"
 #include "scale/scale.h"
+#include "screen/after_row.h"
 #include "screen/deadline.h"
 #include "screen/entities.h"
 #include "screen/follow.h"
@@ -126,6 +127,7 @@ xact_callback(XactEvent event, void *arg)
 {
 	/* State of this process.  Rule sets are freed last, since the rest may refer to them. */
 	ra_screen_entities_xact(event);
+	ra_after_row_xact(event);
 	ra_reserve_xact(event);
 	ra_proposed_xact(event);
 	ra_kept_xact(event);

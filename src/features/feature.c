@@ -268,7 +268,7 @@ ra_measure_row(RaFeatureSet *fs, RaEntity *entity, RaValue *values)
 
 /*
  * Report a summand of -Infinity as a failure of the feature.  It still counts, as it does in SQL,
- * but no limit on the sum can be exceeded while it is in the window.
+ * so no limit on the sum can be exceeded while it is in the window; see also score/unknown.c.
  */
 static void
 check_summand(RaFeatureSet *fs, RaMeasure *measure, const RaValue *value)

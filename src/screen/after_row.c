@@ -33,6 +33,7 @@
 #include "screen/after_row.h"
 #include "screen/deadline.h"
 #include "screen/row.h"
+#include "screen/stalls.h"
 #include "screen/stored/deleted.h"
 #include "screen/stored/reinsert.h"
 #include "screen/stored/retry.h"
@@ -69,6 +70,10 @@ typedef struct Alert
 	RaVerdict	verdict;
 } Alert;
 
+/* The stream whose screen has timed out last in this transaction, or 0, and its timeout in ms */
+static int32 limited_stream = 0;
+static int	limit_ms;
+
 static char *record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row,
 						   TupleTableSlot *new_row, Size *verdict_len);
 static bool record_rows(Change *change, char op, void **decided);
@@ -78,6 +83,7 @@ static RaDecided *adopt_decision(Change *change);
 static void identify_alert(void *arg);
 static bool are_many_deleted(void);
 static bool measure(Change *change);
+static void measure_in_time(void *arg);
 static void attempt_measuring(void *arg);
 static void try_to_measure(void *arg);
 static void measure_rows(Change *change);
@@ -91,6 +97,20 @@ ra_screen_note_init(void)
 	ra_screened_changed_hook = record_change;
 	ra_screened_unchanged_hook = judge_unchanged;
 	ra_unscreened_hook = ra_cache_unfollow;
+}
+
+void
+ra_after_row_limit(int32 stream_id, int ms)
+{
+	limited_stream = stream_id;
+	limit_ms = ms;
+}
+
+void
+ra_after_row_xact(XactEvent event)
+{
+	if (event == XACT_EVENT_COMMIT || event == XACT_EVENT_ABORT || event == XACT_EVENT_PREPARE)
+		limited_stream = 0;
 }
 
 /* Record a stored change, and return the verdict for its event in the queue, or NULL */
@@ -194,33 +214,40 @@ are_many_deleted(void)
 }
 
 /*
- * Compute the entities and measures of the changed row; false if that fails.  If a screen has timed
- * out in this transaction, the cause may be a feature's expression, so the same limit applies here.
+ * Compute the entities and measures of the changed row; false if that fails.  A subtransaction is
+ * used only if measuring can fail.
  */
 static bool
 measure(Change *change)
 {
-	int			limit = ra_exceeded_limit();
-
-	if (limit > 0)
-		return ra_within_time(limit, attempt_measuring, change) && change->measured;
-	attempt_measuring(change);
+	change->rs = ra_assess_ruleset_ready(change->stream_id);
+	if (change->rs != NULL && !change->rs->fs.nature.may_fail && !ra_screen_computes(change->rel) &&
+		ra_referenced_lock_measured(&change->rs->fs))
+	{
+		measure_rows(change);
+		return true;
+	}
+	ra_run_watched(change->stream_id, measure_in_time, change);
 	return change->measured;
 }
 
-/* The step of measure().  A subtransaction is used only if it can fail. */
+/* After a timeout of the screen, apply its limit here too: a feature may have been the cause */
 static void
-attempt_measuring(void *arg)
+measure_in_time(void *arg)
 {
 	Change	   *change = arg;
 
-	change->rs = ra_assess_ruleset_ready(change->stream_id);
-	change->measured = true;
-	if (change->rs != NULL && !change->rs->fs.nature.may_fail && !ra_screen_computes(change->rel) &&
-		ra_referenced_lock_measured(&change->rs->fs))
-		measure_rows(change);
-	else
-		change->measured = ra_attempt(GetUserId(), try_to_measure, change) == NULL;
+	if (change->stream_id != limited_stream)
+		attempt_measuring(change);
+	else if (!ra_within_time(limit_ms, attempt_measuring, change))
+		change->measured = false;
+}
+
+/* Measure in a subtransaction, and set change->measured */
+static void
+attempt_measuring(void *arg)
+{
+	((Change *) arg)->measured = ra_attempt(GetUserId(), try_to_measure, arg) == NULL;
 }
 
 /* Measure under a trial (features/eval/trial.h), so that a failing expression is not counted */

@@ -37,10 +37,6 @@ static volatile sig_atomic_t excusable = 0;
 /* The expression that was being evaluated when time ran out */
 static const RaExpression *volatile interrupted = NULL;
 
-/* The limit that a step has exceeded last, and the start of its transaction */
-static int	exceeded_ms = 0;
-static TimestampTz exceeded_in = 0;
-
 static void (*server_handler) (int signo);
 
 /* SIGINT handler.  lock_timeout sends the signal too, but fails only the wait for the lock. */
@@ -90,12 +86,6 @@ ra_deadline_subxact(SubXactEvent event)
 {
 	if (event == SUBXACT_EVENT_ABORT_SUB && running && late)
 		InterruptPending = QueryCancelPending = true;
-}
-
-int
-ra_exceeded_limit(void)
-{
-	return exceeded_in == GetCurrentTransactionStartTimestamp() ? exceeded_ms : 0;
 }
 
 const RaExpression *
@@ -174,8 +164,6 @@ ra_within_time(int ms, void (*step) (void *arg), void *arg)
 		if (!late || cancelled || error->sqlerrcode != ERRCODE_QUERY_CANCELED)
 			ReThrowError(error);
 		FreeErrorData(error);
-		exceeded_ms = ms;
-		exceeded_in = GetCurrentTransactionStartTimestamp();
 	}
 	PG_END_TRY();
 	return !late;

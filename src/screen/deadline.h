@@ -18,9 +18,6 @@ extern bool ra_within_time(int ms, void (*step) (void *arg), void *arg);
 /* After ra_within_time() has returned false: the expression that was running then, or NULL */
 extern const RaExpression *ra_interrupted_expression(void);
 
-/* Return the limit in ms that a step of this transaction has exceeded, or 0 if none has */
-extern int	ra_exceeded_limit(void);
-
 /* Cancel the step again if a function has caught its cancellation */
 extern void ra_deadline_subxact(SubXactEvent event);
 

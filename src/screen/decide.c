@@ -28,6 +28,7 @@
 #include "rules/ddl/depend.h"
 #include "rules/newrow/salvage.h"
 #include "rules/score/unknown.h"
+#include "screen/after_row.h"
 #include "screen/counters.h"
 #include "screen/deadline.h"
 #include "screen/decide.h"
@@ -39,7 +40,8 @@
 /* How often a row is scored again because shards have moved */
 #define MAX_RETRIES 3
 
-static void decide(RaScreen *screen);
+static void decide(void *arg);
+static void lock_in_time(void *arg);
 static void score_once(RaScreen *screen);
 static bool run_in_time(const RaScreen *screen, void (*step) (void *arg), void *arg);
 static bool salvage(RaScreen *screen, bool timed_out);
@@ -65,22 +67,14 @@ ra_screen_read(RaScreen *screen)
 void
 ra_screen_decide(RaScreen *screen)
 {
-	ra_stall_begin(screen->stream_id);
-	PG_TRY();
-	{
-		decide(screen);
-	}
-	PG_FINALLY();
-	{
-		ra_stall_end();
-	}
-	PG_END_TRY();
+	ra_run_watched(screen->stream_id, decide, screen);
 }
 
-/* Score the row.  If running statements may have caused a refusal, wait for them and score again. */
+/* Score the row.  If running statements may have caused a refusal, wait for them and try again. */
 static void
-decide(RaScreen *screen)
+decide(void *arg)
 {
+	RaScreen   *screen = arg;
 	int			locks = ra_screen_locks();
 
 	score_once(screen);
@@ -105,6 +99,7 @@ score_once(RaScreen *screen)
 		screen->failure = psprintf("it took longer than %d ms", screen->options.timeout);
 		screen->errcode = ERRCODE_QUERY_CANCELED;
 		ra_screen_count(screen->stream_id, RA_SCREEN_TIMED_OUT);
+		ra_after_row_limit(screen->stream_id, screen->options.timeout);
 	}
 	screen->scored = screen->failure == NULL || salvage(screen, timed_out);
 	if (!screen->scored)
@@ -190,7 +185,14 @@ ra_screen_lock_stored(const RaScreen *screen, TupleTableSlot *stored)
 	if (screen->options.concurrency != RA_CONCURRENCY_SERIAL)
 		return;
 	other.slot = stored;
-	(void) run_in_time(screen, read_and_lock, &other);
+	ra_run_watched(screen->stream_id, lock_in_time, &other);
+}
+
+/* The step of ra_screen_lock_stored() */
+static void
+lock_in_time(void *arg)
+{
+	(void) run_in_time(arg, read_and_lock, arg);
 }
 
 bool

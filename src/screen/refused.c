@@ -267,7 +267,7 @@ describe(void *arg)
 	if (refusal->score != NULL)
 		put_score(note, refusal, description->plain);
 
-	/* if this clips a text too, the result does not fit */
+	/* a text longer than NOTE_MAX makes the row too large, so put() omits it */
 	if (event != NULL && ra_clipped_columns(&rs->fs, event, note->text_max) != NULL)
 		put(note, WHOLE, JsonbPGetDatum(ra_row_json(&rs->fs, refusal->row, NOTE_MAX)));
 	ra_settings_leave(level);

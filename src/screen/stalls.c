@@ -57,10 +57,13 @@ ra_stalls_shmem_startup(void)
 }
 
 void
-ra_stall_begin(int32 stream_id)
+ra_run_watched(int32 stream_id, void (*step) (void *arg), void *arg)
 {
 	if (entries == NULL)
+	{
+		step(arg);
 		return;
+	}
 	if (mine == NULL)
 	{
 		on_shmem_exit(clear_at_exit, 0);
@@ -69,20 +72,22 @@ ra_stall_begin(int32 stream_id)
 	pg_atomic_write_u64(&mine->since, GetCurrentTimestamp());
 	pg_write_barrier();
 	mine->stream_id = stream_id;
-}
-
-void
-ra_stall_end(void)
-{
-	if (mine != NULL)
+	PG_TRY();
+	{
+		step(arg);
+	}
+	PG_FINALLY();
+	{
 		pg_atomic_write_u64(&mine->since, 0);
+	}
+	PG_END_TRY();
 }
 
 /* Clear the entry of a backend that is terminated while it screens a row */
 static void
 clear_at_exit(int code, Datum arg)
 {
-	ra_stall_end();
+	pg_atomic_write_u64(&mine->since, 0);
 }
 
 /*

@@ -11,8 +11,7 @@
 extern void ra_stalls_shmem_request(void);
 extern void ra_stalls_shmem_startup(void);
 
-/* Bracket the screening of a row.  ra_stall_end() must also be called after an error. */
-extern void ra_stall_begin(int32 stream_id);
-extern void ra_stall_end(void);
+/* Run a step in the screening of a row, and let other sessions see how long it is taking */
+extern void ra_run_watched(int32 stream_id, void (*step) (void *arg), void *arg);
 
 #endif							/* RA_STALLS_H */

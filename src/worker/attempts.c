@@ -209,7 +209,8 @@ is_first(const RaRefusedEvent *refused, int i)
 }
 
 /*
- * Set *applied as soon as the windows have the rows, so that a shadow rule's error cannot end them
+ * The work of try_apply().  *applied is set as soon as the windows have the rows, so that a shadow
+ * rule's error cannot invalidate them.
  */
 static void
 apply_refused(const RaRefusedEvent *refused, int n, bool to_windows, volatile bool *applied)

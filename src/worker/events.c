@@ -464,10 +464,10 @@ take_reference_change(RaStream *stream, const RaQueueEvent *queued)
 	event->row.values = palloc0(n * sizeof(Datum));
 	event->row.nulls = memset(palloc(n * sizeof(bool)), true, n * sizeof(bool));
 	change->xid = queued->xid;
-	if (change->reference_id < 0)	/* see report_replaced() and report_inserted() */
+	if (change->reference_id < 0)	/* see report_replaced() and report_changed() */
 	{
 		if (change->from == PG_INT64_MAX)
-			ra_inputs_note_inserted(feed->fs, -change->reference_id);
+			ra_inputs_note_changed(feed->fs, -change->reference_id);
 		else
 			ra_inputs_note_replaced(stream->stream_id, -change->reference_id);
 		ra_batch_rules_counted();

@@ -251,7 +251,7 @@ ra_worker_main(Datum main_arg)
 				continue;
 			wait_for_work(ra_timers_pause(Min(ra_batch_waiting() ? BUSY_POLL_MS :
 											  lazy ? LAZY_POLL_MS : POLL_MS,
-											  Min(tend, ra_protection_interval()))));
+											  Min(tend, ra_protection_sleep_ms()))));
 		}
 		else
 		{

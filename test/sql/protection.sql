@@ -179,6 +179,13 @@ TRUNCATE pr_rate;
 INSERT INTO pr_rate TABLE pr_export;
 :show
 
+-- claim: a version that is postponed before it is in force raises nothing
+INSERT INTO pr_rate VALUES ('NOK', '2100-01-01', 0.1);
+SELECT FROM risk_alert.drain();
+UPDATE pr_rate SET since = '2101-01-01' WHERE currency = 'NOK';
+:show
+DELETE FROM pr_rate WHERE currency = 'NOK';
+
 -- claim: a row that is deleted and inserted with a later valid_from is reported, and so is such a reload
 DELETE FROM pr_rate WHERE currency = 'SEK';
 SELECT FROM risk_alert.drain();
@@ -239,6 +246,9 @@ SELECT FROM risk_alert.list_add('pr''s list', '666', expires => now());
 
 -- claim: a DELETE that empties a list is reported if an active rule uses the list, until it is loaded again
 :fill
+SELECT FROM risk_alert.list_add('pr''s list', '7', expires => now());
+DELETE FROM risk_alert.list_entries WHERE list = 'pr''s list' AND value = '666';
+:show
 :empty
 :show
 BEGIN;

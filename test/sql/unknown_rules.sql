@@ -158,6 +158,7 @@ SELECT decision FROM risk_alert.risk_assess('ur_pay', :'event');
 INSERT INTO ur_pay (card, amount) VALUES (1, '-Infinity');
 SELECT risk_alert.drain();
 SELECT state, cause FROM risk_alert.protection_causes WHERE stream = 'ur_pay' AND name = 'feature';
+SELECT features -> '_unknown_rules' AS later FROM risk_alert.risk_assess('ur_pay', '{"card": 1, "amount": 5000}');
 
 -- claim: slow filters of other features do not lift a limit on the same entity, and do not hold up the stored row
 SELECT FROM risk_alert.add_screen('ur_pay', decision_column => 'decision', skipped_column => 'skipped', timeout => '1s');

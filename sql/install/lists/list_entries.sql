@@ -74,15 +74,22 @@ CREATE FUNCTION risk_alert_internal._remove_entries(list_ids int[], old_values t
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
 AS $$
+DECLARE
+    -- purging their expired entries must not end the cause empty_list
+    emptied int[] := ARRAY(SELECT d.list_id FROM risk_alert.list_deletion d
+                            WHERE d.list_id = ANY (list_ids)
+                              AND NOT EXISTS (SELECT FROM risk_alert.list_entry e
+                                               WHERE e.list_id = d.list_id AND COALESCE(e.expires > d.deleted_at, true)));
 BEGIN
     PERFORM risk_alert_internal._hold_lists(list_ids);
     INSERT INTO risk_alert.list_deletion
         SELECT l.id, now() FROM (SELECT DISTINCT unnest(list_ids)) l (id)
          WHERE NOT EXISTS (SELECT FROM risk_alert.list_deletion d WHERE d.list_id = l.id AND d.deleted_at = now())
-           AND EXISTS (SELECT FROM unnest(list_ids, old_values) o (list_id, value)
-                        WHERE o.list_id = l.id
-                          AND (SELECT COALESCE(e.expires > now(), true) FROM risk_alert.list_entry e
-                                WHERE e.list_id = o.list_id AND e.value = o.value));
+           AND (l.id = ANY (emptied)
+                OR EXISTS (SELECT FROM unnest(list_ids, old_values) o (list_id, value)
+                            WHERE o.list_id = l.id
+                              AND (SELECT COALESCE(e.expires > now(), true) FROM risk_alert.list_entry e
+                                    WHERE e.list_id = o.list_id AND e.value = o.value)));
     PERFORM risk_alert_internal._take_off(o.list_id, pg_catalog.array_agg(o.value), caller)
        FROM unnest(list_ids, old_values) o (list_id, value)
       GROUP BY o.list_id;

@@ -131,7 +131,8 @@ BEGIN
     IF cardinality(entries) = 0 AND EXISTS (SELECT FROM risk_alert.list_entries e WHERE e.list = list_name) THEN
         RAISE invalid_parameter_value USING
             MESSAGE = format('there are no values to replace those of list "%s"', list_name),
-            HINT = format('If it shall be empty: DELETE FROM risk_alert.list_entries WHERE list = %L', list_name);
+            HINT = format('If it shall be empty: SELECT risk_alert.list_remove(list, value) '
+                          'FROM risk_alert.list_entries WHERE list = %L', list_name);
     END IF;
 END
 $$;

@@ -10,7 +10,8 @@ BEGIN
     RETURN QUERY
         SELECT s.stream_id, 'rules', NULL, 'off', 'warning', 'no rule is active any more',
                format('Version %s was the last with an active rule.', v.version),
-               format('SELECT risk_alert.restore_rule_set(%L, %s) -- or, if this is intended: %s', s.name, v.version,
+               format('SELECT risk_alert.restore_rule_set(%L, %s) -- which also undoes all later changes; '
+                      'or, if this is intended: %s', s.name, v.version,
                       risk_alert_internal._accept_call(s.name, 'rules', NULL))
           FROM risk_alert.stream s,
                LATERAL (SELECT x.version FROM risk_alert.rule_set x     -- by index rule_set_active
@@ -24,7 +25,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._no_rule_problems() IS 'internal: streams that had active rules and have none';
 REVOKE ALL ON FUNCTION risk_alert_internal._no_rule_problems() FROM PUBLIC;
 
--- An entry that outlasted the DELETE counts even if it has expired since.  ORDER BY makes the search use the index.
+-- A list is not empty if the DELETE left an entry that was live then.  ORDER BY makes the search use the index.
 CREATE FUNCTION risk_alert_internal._list_problems() RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

@@ -25,7 +25,7 @@ typedef struct RaRefusedEvent
 
 	/* only for a row that has just been refused */
 	int			text_max;		/* texts in "event" are clipped to this many bytes */
-	Jsonb	   *whole;			/* if any is, the row without clipping; NULL if there was no room */
+	Jsonb	   *whole;			/* unclipped; NULL if nothing was clipped or there was no room */
 } RaRefusedEvent;
 
 /*

@@ -61,7 +61,7 @@ typedef struct Use
 	AttrNumber	time_attno;
 	int			nchanges;		/* queued by this statement */
 	bool		replaced;		/* this statement has reported a replaced version */
-	bool		inserted;		/* it has reported new versions */
+	bool		changed;		/* it has reported any change of the versions */
 } Use;
 
 /* What the trigger keeps for a statement */
@@ -85,7 +85,7 @@ static void mark_row(Oid root, const Use *use, TupleTableSlot *row);
 static void set_mark(pg_atomic_uint64 *mark);
 static bool differ(TupleTableSlot *a, TupleTableSlot *b, const List *attnos);
 static void report_replaced(Use *use, TupleTableSlot *row, TupleTableSlot *updated);
-static void report_inserted(Use *use);
+static void report_changed(Use *use);
 static int64 valid_from(const Use *use, TupleTableSlot *row);
 static void queue_change(Use *use, TupleTableSlot *row);
 static void send_change(const Use *use, const RaReferenceChange *change, bool byval, int length);
@@ -273,8 +273,7 @@ ra_follow_reference(PG_FUNCTION_ARGS)
 			mark_row(statement->root, use, updated);
 			report_replaced(use, row, updated);
 		}
-		else if (TRIGGER_FIRED_BY_INSERT(trigger->tg_event))
-			report_inserted(use);
+		report_changed(use);
 		if (use->in_windows == NIL ||
 			(updated != NULL && statement->key != NIL && !differ(row, updated, statement->key) &&
 			 !differ(row, updated, use->in_windows)))
@@ -407,17 +406,17 @@ report_replaced(Use *use, TupleTableSlot *row, TupleTableSlot *updated)
 }
 
 /*
- * Tell the worker that a table with valid_from has new rows, which may have replaced deleted ones.  The
+ * Tell the worker that a table with valid_from has changed, so that it looks for lost versions.  The
  * notice is that of report_replaced(), but with the greatest time.
  */
 static void
-report_inserted(Use *use)
+report_changed(Use *use)
 {
 	RaReferenceChange change = {-use->root->reference_id, InvalidOid, PG_INT64_MAX};
 
-	if (use->time_attno == 0 || use->inserted || get_rel_name(use->stream_relid) == NULL)
+	if (use->time_attno == 0 || use->changed || get_rel_name(use->stream_relid) == NULL)
 		return;
-	use->inserted = true;
+	use->changed = true;
 	send_change(use, &change, true, sizeof(Datum));
 }
 

@@ -13,7 +13,11 @@
  */
 #include "postgres.h"
 
+#include "catalog/pg_type.h"
 #include "utils/datum.h"
+#include "utils/float.h"
+#include "utils/fmgrprotos.h"
+#include "utils/numeric.h"
 
 #include "features/computed.h"
 #include "features/hops.h"
@@ -46,6 +50,8 @@ static struct
 static void collect_failure(const RaFeatureSet *fs, RaExpression *expr, const RaFailure *failure);
 static bool is_caused_by_values(int errcode);
 static bool is_event_stored(const RaFeatureSet *fs);
+static bool note_infinite_sums(const RaRuleSet *rs, RaScore *score);
+static bool is_minus_infinity(Datum value, Oid type);
 static bool spoils_rule(const RaRuleSet *rs, const RaRule *rule, const Failure *failure);
 static bool spoils_any(const RaFeatureSet *fs, const Bitmapset *features, const Failure *failure);
 static bool spoils_feature(const RaFeatureSet *fs, int f, const Failure *failure);
@@ -175,8 +181,47 @@ ra_note_failed_features(const RaRuleSet *rs, RaScore *score)
 				ra_note_unknown(rs, score, r, failure->errcode, failure->message);
 		}
 	}
-	if (scoring.failures != NIL)
+	if (note_infinite_sums(rs, score) || scoring.failures != NIL)
 		ra_withdraw_unknown(rs, score);
+}
+
+/*
+ * Make the rules unknown that read a sum or average of -Infinity, since one such amount would lift
+ * a limit for the length of its window.  Returns false if there is no such feature.
+ */
+static bool
+note_infinite_sums(const RaRuleSet *rs, RaScore *score)
+{
+	const RaFeatureSet *fs = &rs->fs;
+	bool		found = false;
+
+	for (int f = 0; f < fs->nfeatures; f++)
+	{
+		const RaFeature *feature = &fs->features[f];
+
+		if ((feature->written != RA_AGG_SUM && feature->written != RA_AGG_AVG) ||
+			fs->values->tts_isnull[f] ||
+			!is_minus_infinity(fs->values->tts_values[f], feature->result_type))
+			continue;
+		found = true;
+		for (int r = 0; r < rs->nrules; r++)
+		{
+			if (bms_is_member(f, rs->rules[r].features) && is_in_doubt(rs, score, r))
+				ra_note_unknown(rs, score, r, ERRCODE_NUMERIC_VALUE_OUT_OF_RANGE,
+								psprintf("feature \"%s\" is -Infinity", feature->name));
+		}
+	}
+	return found;
+}
+
+/* Is this number, of any type that a sum can have, -Infinity? */
+static bool
+is_minus_infinity(Datum value, Oid type)
+{
+	if (type == NUMERICOID && numeric_is_inf(DatumGetNumeric(value)))
+		return DatumGetFloat8(DirectFunctionCall1(numeric_float8, value)) < 0;
+	return (type == FLOAT8OID && DatumGetFloat8(value) == -get_float8_infinity()) ||
+		(type == FLOAT4OID && DatumGetFloat4(value) == -get_float4_infinity());
 }
 
 bool

@@ -56,7 +56,7 @@ ra_protection_period(void)
 }
 
 long
-ra_protection_interval(void)
+ra_protection_sleep_ms(void)
 {
 	TimestampTz next;
 	long		left;

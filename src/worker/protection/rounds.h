@@ -13,7 +13,7 @@
 extern long ra_protection_period(void);
 
 /* Milliseconds that an idle worker may sleep without delaying the next round */
-extern long ra_protection_interval(void);
+extern long ra_protection_sleep_ms(void);
 
 /* A duty of the first worker: run a round if one is due */
 extern void ra_protection_tick(void);

@@ -3,12 +3,12 @@
  *	  Notices that rows of a table with valid_from were replaced by later versions.
  *
  * A DELETE alone may be a purge, and TRUNCATE fires no trigger of ours.  So the worker remembers the
- * range of valid_from for each key, and reads the table again after an INSERT.  Rows were replaced if
- * a key had a version in force, and now has only versions that are later than all it had.  A purge
- * keeps the latest version, so it does not count.
+ * range of valid_from for each key, and reads the table again after it has changed.  Rows were
+ * replaced if a key had a version in force, and now has only versions that are later than all it
+ * had.  A purge keeps the latest version, so it does not count.
  *
- * The key is RaShape.key_attno; without one, all rows count as versions of one key.  Large tables are
- * not read, since that would delay scoring.
+ * The key is RaShape.key_attno; without one, all rows count as versions of one key.  Reading delays
+ * scoring, so larger tables are read less often, and very large ones not at all.
  */
 #include "postgres.h"
 
@@ -25,9 +25,14 @@
 
 #include "worker/protection/versions.h"
 
-/* Size of the largest table that is read, and the number of keys from which deleted ones are forgotten */
+/* Size of the largest table that is read */
 #define MAX_BLOCKS (4 * 1024 * 1024 / BLCKSZ)
-#define MAX_KEYS 200000
+
+/* Pause after reading a table, for each 1,000 rows */
+#define PAUSE_MS 100
+
+/* A key that has had no row for this long is forgotten; if it comes back, it is a new one */
+#define ABSENT_US USECS_PER_DAY
 
 /* The least and the greatest valid_from of a key */
 typedef struct Range
@@ -35,51 +40,73 @@ typedef struct Range
 	uint32		key;			/* hash of the key's value */
 	int64		first;
 	int64		last;
+	TimestampTz absent_since;	/* 0 if the key had a row at the latest reading */
 } Range;
 
 static HTAB *create_ranges(MemoryContext cxt);
-static bool read_table(const RaReference *reference, HTAB *ranges);
-static void read_rows(const RaReference *reference, Relation rel, Snapshot snapshot, HTAB *ranges);
+static bool merge_ranges(HTAB *known, HTAB *present, TimestampTz now);
+static int64 read_table(const RaReference *reference, HTAB *ranges);
+static int64 read_rows(const RaReference *reference, Relation rel, Snapshot snapshot,
+					   HTAB *ranges);
 
 
 bool
 ra_versions_replaced(RaVersions *versions, const RaReference *reference)
 {
 	TimestampTz now = GetCurrentTransactionStartTimestamp();
-	bool		known = ra_versions_known(versions, reference);
-	bool		replaced = false;
+	bool		known = versions->relid == reference->relid &&
+		versions->key_attno == reference->shape.key_attno &&
+		versions->time_attno == reference->time_attno;
+	bool		replaced;
 	HTAB	   *present;
-	bool		complete;
-	HASH_SEQ_STATUS seq;
-	Range	   *range;
+	int64		nrows;
 
-	if (known && versions->read_in == now)
+	if (known && (!versions->changed || now <= versions->pause_until))
 		return false;
 	present = create_ranges(CurrentMemoryContext);
-	complete = read_table(reference, present);
+	nrows = read_table(reference, present);
 
-	/* after changes that were not seen, a purge could look like a replacement */
-	if (!known || !complete || hash_get_num_entries(versions->keys) > MAX_KEYS)
+	/* start afresh: without a complete earlier reading, a purge could look like a replacement */
+	if (!known || nrows < 0)
 	{
 		HTAB	   *empty = create_ranges(TopMemoryContext);
 
 		hash_destroy(versions->keys);
-		*versions = (RaVersions) {reference->relid, reference->shape.key_attno, reference->time_attno, 0, empty};
+		*versions = (RaVersions) {reference->relid, reference->shape.key_attno,
+		reference->time_attno, .keys = empty};
 	}
-	versions->read_in = now;
-	if (complete)
-	{
-		hash_seq_init(&seq, present);
-		while ((range = hash_seq_search(&seq)) != NULL)
-		{
-			bool		found;
-			Range	   *before = hash_search(versions->keys, &range->key, HASH_ENTER, &found);
-
-			replaced |= found && before->first <= now && before->last < range->first;
-			*before = *range;
-		}
-	}
+	versions->changed = false;
+	versions->pause_until = TimestampTzPlusMilliseconds(now, nrows / 1000 * PAUSE_MS);
+	replaced = nrows >= 0 && merge_ranges(versions->keys, present, now);
 	hash_destroy(present);
+	return replaced;
+}
+
+/* Bring the known ranges up to date.  Returns true if a key has lost its versions to later ones. */
+static bool
+merge_ranges(HTAB *known, HTAB *present, TimestampTz now)
+{
+	bool		replaced = false;
+	HASH_SEQ_STATUS seq;
+	Range	   *range;
+
+	hash_seq_init(&seq, known);
+	while ((range = hash_seq_search(&seq)) != NULL)
+	{
+		if (range->absent_since == 0)
+			range->absent_since = now;	/* reset below if it is present */
+		else if (now - range->absent_since > ABSENT_US)
+			(void) hash_search(known, &range->key, HASH_REMOVE, NULL);
+	}
+	hash_seq_init(&seq, present);
+	while ((range = hash_seq_search(&seq)) != NULL)
+	{
+		bool		found;
+		Range	   *before = hash_search(known, &range->key, HASH_ENTER, &found);
+
+		replaced |= found && before->first <= now && before->last < range->first;
+		*before = (Range) {range->key, range->first, range->last};
+	}
 	return replaced;
 }
 
@@ -92,12 +119,16 @@ create_ranges(MemoryContext cxt)
 	return hash_create("risk_alert versions", 64, &ctl, HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
 }
 
-/* Collect the ranges of the table and its partitions.  Returns false if they are too large, or one is locked. */
-static bool
+/*
+ * Collect the ranges of the table and its partitions.  Returns the number of rows, or -1 if there
+ * are too many or a partition is locked.
+ */
+static int64
 read_table(const RaReference *reference, HTAB *ranges)
 {
 	List	   *tables = NIL;
 	uint64		blocks = 0;
+	int64		nrows = 0;
 	Snapshot	snapshot;
 	ListCell   *lc;
 
@@ -106,14 +137,14 @@ read_table(const RaReference *reference, HTAB *ranges)
 		Relation	rel;
 
 		if (!ConditionalLockRelationOid(lfirst_oid(lc), AccessShareLock))
-			return false;
+			return -1;
 		if (get_rel_relkind(lfirst_oid(lc)) != RELKIND_RELATION)
 			continue;
 		rel = relation_open(lfirst_oid(lc), NoLock);
 		blocks += RelationGetNumberOfBlocks(rel);
 		relation_close(rel, NoLock);
 		if (blocks > MAX_BLOCKS)
-			return false;
+			return -1;
 		tables = lappend_oid(tables, lfirst_oid(lc));
 	}
 
@@ -123,25 +154,27 @@ read_table(const RaReference *reference, HTAB *ranges)
 	{
 		Relation	rel = relation_open(lfirst_oid(lc), NoLock);
 
-		read_rows(reference, rel, snapshot, ranges);
+		nrows += read_rows(reference, rel, snapshot, ranges);
 		relation_close(rel, NoLock);
 	}
 	UnregisterSnapshot(snapshot);
-	return true;
+	return nrows;
 }
 
-/* Add the rows of a table or partition to the ranges */
-static void
+/* Add the rows of a table or partition to the ranges, and return their number */
+static int64
 read_rows(const RaReference *reference, Relation rel, Snapshot snapshot, HTAB *ranges)
 {
 	Form_pg_attribute time = TupleDescAttr(reference->desc, reference->time_attno - 1);
 	Form_pg_attribute key = reference->shape.key_attno != 0 ?
 		TupleDescAttr(reference->desc, reference->shape.key_attno - 1) : NULL;
 	AttrNumber	time_attno = get_attnum(RelationGetRelid(rel), NameStr(time->attname));
-	AttrNumber	key_attno = key != NULL ? get_attnum(RelationGetRelid(rel), NameStr(key->attname)) : 0;
+	AttrNumber	key_attno = key != NULL ?
+		get_attnum(RelationGetRelid(rel), NameStr(key->attname)) : 0;
 	Oid			time_type = getBaseType(time->atttypid);
 	TupleTableSlot *slot = table_slot_create(rel, NULL);
 	TableScanDesc scan = table_beginscan(rel, snapshot, 0, NULL);
+	int64		nrows = 0;
 
 	while (time_attno != 0 && table_scan_getnextslot(scan, ForwardScanDirection, slot))
 	{
@@ -150,6 +183,7 @@ read_rows(const RaReference *reference, Relation rel, Snapshot snapshot, HTAB *r
 		int64		from;
 		Range	   *range;
 
+		nrows++;
 		slot_getsomeattrs(slot, Max(time_attno, key_attno));
 		if (slot->tts_isnull[time_attno - 1] || (key_attno != 0 && slot->tts_isnull[key_attno - 1]))
 			continue;
@@ -162,4 +196,5 @@ read_rows(const RaReference *reference, Relation rel, Snapshot snapshot, HTAB *r
 	}
 	table_endscan(scan);
 	ExecDropSingleTupleTableSlot(slot);
+	return nrows;
 }

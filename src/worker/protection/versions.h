@@ -18,19 +18,12 @@ typedef struct RaVersions
 	Oid			relid;
 	AttrNumber	key_attno;
 	AttrNumber	time_attno;
-	TimestampTz read_in;		/* start of the transaction that read it */
+	bool		changed;		/* the caller sets this when the table changes */
+	TimestampTz pause_until;	/* transactions that start up to then do not read it again */
 	HTAB	   *keys;
 } RaVersions;
 
-/* Has the table been read for the reference as it is defined now? */
-static inline bool
-ra_versions_known(const RaVersions *versions, const RaReference *reference)
-{
-	return versions->relid == reference->relid && versions->key_attno == reference->shape.key_attno &&
-		versions->time_attno == reference->time_attno;
-}
-
-/* Read the table again, at most once per transaction.  Returns true if a key has lost its versions to later ones. */
+/* Read the table if that is due.  Returns true if a key has lost its versions to later ones. */
 extern bool ra_versions_replaced(RaVersions *versions, const RaReference *reference);
 
 #endif							/* RA_VERSIONS_H */

@@ -149,7 +149,7 @@ note(const RaFeatureSet *fs, RaExpression *expr, const RaFailure *failure)
 		ereport(WARNING,
 				(errmsg("feature \"%s\" of stream \"%s\" could not be computed of an event: %s",
 						expr->name, fs->name, failure->message),
-				 errdetail("Such events do not count for the feature; this message is not "
+				 errdetail("The view failed_evaluations lists such events; this message is not "
 						   "repeated."),
 				 errhint("Make its value or filter safe for all rows, for example with NULLIF or "
 						 "CASE.")));

@@ -78,8 +78,8 @@ ra_inputs_count_lookups(const RaFeatureSet *fs, const RaBatchEvent *event, bool 
 			(reference->in_windows != NULL) != of_windows)
 			continue;
 		input = find_input(fs->stream_id, reference->id, WHOLE_ROW);
-		if (reference->time_attno != 0 && !ra_versions_known(&input->versions, reference))
-			(void) ra_versions_replaced(&input->versions, reference);
+		if (reference->time_attno != 0 && ra_versions_replaced(&input->versions, reference))
+			ra_inputs_note_replaced(fs->stream_id, reference->id);
 		if (event->score)
 			count_outcome(input, reference->row != NULL);
 		note_presence(input, reference->row != NULL, fs, reference, event);
@@ -97,12 +97,17 @@ ra_inputs_note_replaced(int32 stream_id, int32 reference_id)
 }
 
 void
-ra_inputs_note_inserted(const RaFeatureSet *fs, int32 reference_id)
+ra_inputs_note_changed(const RaFeatureSet *fs, int32 reference_id)
 {
 	for (const RaReference *r = fs->references; r < fs->references + fs->nreferences; r++)
 	{
-		if (r->id == reference_id && r->error == NULL && r->time_attno != 0 &&
-			ra_versions_replaced(&find_input(fs->stream_id, r->id, WHOLE_ROW)->versions, r))
+		RaVersions *versions;
+
+		if (r->id != reference_id || r->error != NULL || r->time_attno == 0)
+			continue;
+		versions = &find_input(fs->stream_id, r->id, WHOLE_ROW)->versions;
+		versions->changed = true;
+		if (ra_versions_replaced(versions, r))
 			ra_inputs_note_replaced(fs->stream_id, r->id);
 	}
 }

@@ -19,8 +19,8 @@ extern void ra_inputs_count_lookups(const RaFeatureSet *fs, const RaBatchEvent *
 /* Note that an UPDATE has raised the valid_from of a referenced row that was in force */
 extern void ra_inputs_note_replaced(int32 stream_id, int32 reference_id);
 
-/* Note that a referenced table with valid_from has new rows, and look whether they have replaced others */
-extern void ra_inputs_note_inserted(const RaFeatureSet *fs, int32 reference_id);
+/* Note that a referenced table with valid_from has changed, and look for lost versions */
+extern void ra_inputs_note_changed(const RaFeatureSet *fs, int32 reference_id);
 
 /* Count whether a scored event has arrived before the shortest wait of the active rules ended */
 extern void ra_inputs_count_arrival(const RaRuleSet *rs, const RaBatchEvent *event);
