@@ -230,6 +230,15 @@ DELETE FROM pr_card;
 INSERT INTO pr_card SELECT g, false FROM generate_series(1, 100) g;
 :show
 
+-- claim: a reload is reported afterwards if an event was scored while the table was empty
+TRUNCATE pr_card;
+INSERT INTO pr (card, currency) VALUES (1, 'EUR');
+SELECT FROM risk_alert.drain();
+INSERT INTO pr_card SELECT g, false FROM generate_series(1, 100) g;
+:show
+UPDATE risk_alert.input_stat SET missing_at = missing_at - interval '1 minute' WHERE attnum = -2;
+:show
+
 -- claim: a list that never had entries raises nothing, nor does list_remove() of the only entry, nor expiry and a purge
 SELECT FROM risk_alert.create_list('pr''s list');
 SELECT FROM risk_alert.create_rule('pr', 'blocked', $$in_list('pr''s list', card)$$, decision => 'deny');
@@ -448,6 +457,10 @@ SELECT FROM risk_alert.alter_rule('pr_login', 'odd', status => 'active');
 SELECT FROM risk_alert.drop_rule('pr_login', 'odd');
 :causes
 SELECT remedy FROM risk_alert.protection WHERE stream = 'pr_login' \gexec
+:causes
+
+-- claim: a rule that applies to no entity does not count as active
+SELECT FROM risk_alert.alter_rule('pr_login', 'odd', rollout => 0);
 :causes
 
 SELECT risk_alert.unwatch('pr'), risk_alert.unwatch('pr_login');

@@ -16,10 +16,12 @@ BEGIN
           FROM risk_alert.stream s,
                LATERAL (SELECT x.version FROM risk_alert.rule_set x     -- by index rule_set_active
                          WHERE x.stream_id = s.stream_id AND x.definition @> '{"rules": [{"status": "active"}]}'
+                           AND x.definition @? '$.rules[*] ? (@.status == "active" && !(@.rollout == 0))'
                          ORDER BY x.version DESC LIMIT 1) v
          WHERE NOT EXISTS (SELECT FROM risk_alert.rule r
                             WHERE r.stream_id = s.stream_id
-                              AND (r.status = 'active' OR (r.status = 'shadow' AND r.tripped_at IS NOT NULL)) OFFSET 0);
+                              AND ((r.status = 'active' AND (r.rollout > 0 OR r.former_condition IS NOT NULL))
+                                   OR (r.status = 'shadow' AND r.tripped_at IS NOT NULL)) OFFSET 0);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._no_rule_problems() IS 'internal: streams that had active rules and have none';

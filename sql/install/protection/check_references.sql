@@ -58,6 +58,9 @@ BEGIN
                         AND n.missing_at > clock_timestamp() - interval '1 hour') AS null_columns,
                CASE WHEN k.had_rows AND risk_alert_internal._citus_kind(r.relation) IS NULL
                     THEN risk_alert_internal._has_rows(r.relation) ELSE true END AS has_rows,
+               EXISTS (SELECT FROM risk_alert.input_stat n
+                        WHERE (n.stream_id, n.reference_id, n.attnum) = (r.stream_id, r.reference_id, -2)
+                          AND n.missing_at > clock_timestamp() - interval '1 minute') AS was_empty,
                i.hits >= GREATEST(i.misses, 5) AND i.misses_in_row >= 20
                    AND i.misses_in_row * ln((i.misses + 1) / (i.hits + i.misses + 2)::float8) < ln(1e-9) AS has_stopped
           FROM risk_alert.reference r JOIN risk_alert.stream s USING (stream_id)
@@ -71,6 +74,8 @@ BEGIN
             CONTINUE;
         ELSIF NOT t.has_rows THEN
             description := 'a referenced table has become empty';
+        ELSIF t.was_empty THEN
+            description := 'events were scored while a referenced table was empty';
         ELSIF t.has_stopped THEN
             description := 'a reference no longer finds rows';
         ELSIF (CASE WHEN t.is_missing THEN risk_alert_internal._converts_amounts(used, NULL) END) THEN
@@ -83,8 +88,10 @@ BEGIN
         RETURN QUERY
             SELECT used.stream_id, 'missing_rows', used.name::text, 'degraded', 'warning', description,
                    format('Table %s.', risk_alert_internal._qualified(used.relation)),
-                   format('Add the missing rows or values, or correct the match with risk_alert.alter_reference(). '
-                          'If this is intended: %s',
+                   format('%s If this is intended: %s',
+                          CASE WHEN t.has_rows AND t.was_empty
+                               THEN 'Review these events, and empty and load the table in one transaction next time.'
+                               ELSE 'Add the missing rows or values, or correct the match with risk_alert.alter_reference().' END,
                           risk_alert_internal._accept_call(t.stream, 'missing_rows', used.name))
              WHERE risk_alert_internal._reference_matters(used);
     END LOOP;

@@ -105,7 +105,8 @@ COMMENT ON TABLE risk_alert.input_stat IS
 COMMENT ON COLUMN risk_alert.input_stat.stream_id IS 'the stream';
 COMMENT ON COLUMN risk_alert.input_stat.reference_id IS 'the reference; 0 for the arrival of events';
 COMMENT ON COLUMN risk_alert.input_stat.attnum IS
-    'what was missing: 0 for the row, a column''s number for its value, -1 for a version that a later one has replaced';
+    'what was missing: 0 for the row, a column''s number for its value, -1 for a version that a later one has replaced, '
+    '-2 for all rows of a table that had some';
 COMMENT ON COLUMN risk_alert.input_stat.hits IS 'lookups that found a row, or events that arrived in time';
 COMMENT ON COLUMN risk_alert.input_stat.misses IS 'the others before the latest hit, at most 100 for each hit';
 COMMENT ON COLUMN risk_alert.input_stat.misses_in_row IS 'those after the latest hit';
@@ -123,6 +124,10 @@ BEGIN
         SELECT of_stream, of_reference, of_attnum, new_hits, LEAST(new_misses - latest_misses, 100 * new_hits), latest_misses,
                CASE WHEN missed THEN clock_timestamp() END
          WHERE EXISTS (SELECT FROM risk_alert.stream s WHERE s.stream_id = of_stream)
+           AND (of_attnum <> -2 OR EXISTS (
+                    SELECT FROM risk_alert.reference r JOIN risk_alert.known_table k USING (stream_id, relation)
+                     WHERE r.reference_id = of_reference AND k.had_rows
+                       AND risk_alert_internal._citus_kind(r.relation) IS NULL))
         ON CONFLICT (stream_id, reference_id, attnum) DO UPDATE
            SET hits = t.hits + new_hits,
                misses = t.misses + LEAST(t.misses_in_row + new_misses - latest_misses, 100 * new_hits),

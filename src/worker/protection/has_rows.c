@@ -19,6 +19,8 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
+#include "worker/protection/has_rows.h"
+
 /* Blocks in which a row was found, by table OID modulo the array's length; only hints */
 static BlockNumber found_in[61];
 
@@ -28,19 +30,26 @@ static bool find_row(Relation rel);
 static bool scan_for_row(Relation rel, Snapshot snapshot, BlockNumber only, BlockNumber *found);
 
 
-/*
- * risk_alert_internal._has_rows(table): has the table, or a partition, a committed row?  NULL if
- * that is not known, because one of them is locked or its rows are not on this server.
- */
+/* risk_alert_internal._has_rows(table): NULL if that is not known */
 Datum
 ra_has_rows(PG_FUNCTION_ARGS)
 {
-	Oid			root = PG_GETARG_OID(0);
+	bool		known;
+	bool		found = ra_table_has_rows(PG_GETARG_OID(0), &known);
+
+	if (!known)
+		PG_RETURN_NULL();
+	PG_RETURN_BOOL(found);
+}
+
+bool
+ra_table_has_rows(Oid root, bool *known)
+{
 	List	   *tables = get_rel_relkind(root) == RELKIND_PARTITIONED_TABLE ?
 		find_all_inheritors(root, NoLock, NULL) : list_make1_oid(root);
-	bool		known = true;
 	ListCell   *lc;
 
+	*known = true;
 	foreach(lc, tables)
 	{
 		Oid			relid = lfirst_oid(lc);
@@ -49,24 +58,25 @@ ra_has_rows(PG_FUNCTION_ARGS)
 
 		if (!ConditionalLockRelationOid(relid, AccessShareLock))
 		{
-			known = false;
+			*known = false;
 			continue;
 		}
 		rel = try_relation_open(relid, NoLock);
 		if (rel == NULL || rel->rd_rel->relkind == RELKIND_FOREIGN_TABLE ||
 			(RecoveryInProgress() && !RelationIsPermanent(rel)))
-			known = false;
+			*known = false;
 		else if (rel->rd_rel->relkind == RELKIND_RELATION)
 			found = find_row(rel);
 		if (rel != NULL)
 			relation_close(rel, NoLock);
 		UnlockRelationOid(relid, AccessShareLock);
 		if (found)
-			PG_RETURN_BOOL(true);
+		{
+			*known = true;
+			return true;
+		}
 	}
-	if (!known)
-		PG_RETURN_NULL();
-	PG_RETURN_BOOL(false);
+	return false;
 }
 
 /* Has a locked table a row?  The snapshot is new, since an older one misses rows after TRUNCATE. */

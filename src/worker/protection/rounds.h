@@ -9,7 +9,7 @@
 
 #include "shmem.h"
 
-/* Least milliseconds between two regular rounds; LONG_MAX if risk_alert.protection_delay disables them */
+/* Least milliseconds between two regular rounds; LONG_MAX if they are disabled */
 extern long ra_protection_period(void);
 
 /* Milliseconds that an idle worker may sleep without delaying the next round */

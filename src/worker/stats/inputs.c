@@ -12,6 +12,7 @@
  */
 #include "postgres.h"
 
+#include "access/xact.h"
 #include "catalog/pg_type.h"
 #include "common/hashfn.h"
 #include "executor/spi.h"
@@ -22,12 +23,14 @@
 #include "features/reference/reference.h"
 #include "kept_plan.h"
 #include "worker/lane.h"
+#include "worker/protection/has_rows.h"
 #include "worker/protection/versions.h"
 #include "worker/stats/inputs.h"
 
 /* Values of InputKey.attnum that are no column */
 #define WHOLE_ROW 0
 #define REPLACED_VERSION (-1)
+#define EMPTY_TABLE (-2)
 
 typedef struct InputKey
 {
@@ -40,6 +43,7 @@ typedef struct Input
 {
 	InputKey	key;
 	bool		had_nulls;		/* of WHOLE_ROW: a column has an entry of its own */
+	TimestampTz next_look;		/* of WHOLE_ROW: see note_if_empty() */
 	RaVersions	versions;		/* of WHOLE_ROW: what a table with valid_from has held */
 
 	/* since the last write */
@@ -62,6 +66,7 @@ static Input *find_input(int32 stream_id, int32 reference_id, int32 attnum);
 static void note_values(Input *row, const RaFeatureSet *fs, const RaReference *reference, const RaBatchEvent *event);
 static void note_presence(Input *input, bool present, const RaFeatureSet *fs, const RaReference *reference,
 						  const RaBatchEvent *event);
+static void note_if_empty(Input *row, const RaReference *reference);
 static void count_outcome(Input *input, bool hit);
 static uint32 hash_inputs(const RaFeatureSet *fs, const RaReference *reference);
 
@@ -85,6 +90,8 @@ ra_inputs_count_lookups(const RaFeatureSet *fs, const RaBatchEvent *event, bool 
 		note_presence(input, reference->row != NULL, fs, reference, event);
 		if (reference->row != NULL)
 			note_values(input, fs, reference, event);
+		else if (event->score)
+			note_if_empty(input, reference);
 	}
 }
 
@@ -222,6 +229,27 @@ note_presence(Input *input, bool present, const RaFeatureSet *fs, const RaRefere
 		input->missing = input->missed_again = false;
 		input->supplied = input->changed = true;
 	}
+}
+
+/*
+ * After a miss, note it if the table is empty: a reload may fill it again before anybody looks.
+ * This is checked once per batch.  An empty table can have many dead rows, so then once per second.
+ */
+static void
+note_if_empty(Input *row, const RaReference *reference)
+{
+	TimestampTz now = GetCurrentTransactionStartTimestamp();
+	Input	   *empty;
+	bool		known;
+
+	if (now < row->next_look)
+		return;
+	row->next_look = now + 1;
+	if (ra_table_has_rows(reference->relid, &known) || !known)
+		return;
+	row->next_look = now + USECS_PER_SEC;
+	empty = find_input(row->key.stream_id, reference->id, EMPTY_TABLE);
+	empty->missed_again = empty->changed = true;
 }
 
 /* Count a hit or a miss */
