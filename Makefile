@@ -6,11 +6,12 @@
 #   make console                             builds console/risk-alert-console: see console/README.md
 #   make demo, make bench                    see demo/ and bench/
 #   make reference                           generates doc/reference.md from the catalog
+#   make site                                builds the manual into site/html
 #   make dist                                makes the source archive of this version
 #
 # The checks, demo and bench install what they need on Debian (test/install-deps)
 # and work before PostgreSQL's build files are there; so they do without PGXS.
-# console, dist and reference do not need it either.
+# console, dist, reference and site do not need it either.
 
 THIS = 0.4
 RELEASED = 0.3
@@ -18,7 +19,7 @@ RELEASED = 0.3
 # The source tree.  In a VPATH build it is not the current directory.
 top := $(or $(VPATH),$(patsubst %/,%,$(dir $(firstword $(MAKEFILE_LIST)))))
 
-STANDALONE = check check-long console demo bench dist reference
+STANDALONE = check check-long console demo bench dist reference site
 
 ifneq (,$(filter $(STANDALONE),$(MAKECMDGOALS)))
 
@@ -41,6 +42,9 @@ bench:
 
 reference:
 	'$(top)/sql/reference/update'
+
+site:
+	'$(top)/site/build'
 
 # What the last commit has or, outside a repository, all files but those that .gitignore names
 dist: archive = risk_alert-$(THIS)

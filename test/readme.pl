@@ -1,8 +1,9 @@
 # The commands and examples of README.md and of the pages under doc/ do what the text says.
 #
 # Each page runs by itself, in a new database "app", so it has to create the tables and roles that
-# it uses.  The extension is there already, unless the page has a CREATE EXTENSION of its own.  All
-# pages share one server.  PAGES="doc/rules.md doc/alerts.md" runs only these.
+# it uses.  The extension is there already, unless the page has a CREATE EXTENSION of its own.  A page
+# that links to the tutorial's section "The example table" starts with what that section creates.
+# All pages share one server.  PAGES="doc/rules.md doc/alerts.md" runs only these.
 #
 # A page's sql blocks run in one session.  What a block commits is processed before the next one
 # starts.  A text block directly after an sql block must be the output of its last statement (column
@@ -37,7 +38,7 @@ my $node = new_node(
 foreach my $page (@pages)
 {
 	my @blocks = readme_blocks($page);
-	my @sql = sql_blocks(@blocks);
+	my @sql = sql_blocks(example_blocks($page), @blocks);
 	my @commands = grep { $_->{kind} eq 'sh' && !$_->{not_run} } @blocks;
 
 	ok(@sql && @commands, "$page has examples and commands") if $released || $page eq 'README.md';

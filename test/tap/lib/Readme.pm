@@ -23,7 +23,7 @@ use Exporter 'import';
 use Ports;
 use PostgreSQL::Test::Utils;
 
-our @EXPORT = qw(readme_pages readme_blocks);
+our @EXPORT = qw(readme_pages readme_blocks example_blocks);
 
 my $nobody;
 
@@ -37,6 +37,15 @@ sub readme_blocks
 {
 	my @pages = @_;
 	return map { _blocks($_) } @pages ? @pages : readme_pages();
+}
+
+# The blocks of the tutorial that create the example table, if the page links to them
+sub example_blocks
+{
+	my ($page) = @_;
+
+	return if slurp_file($page) !~ /tutorial\.md#the-example-table/;
+	return grep { $_->{section} eq 'The example table' } _blocks('doc/tutorial.md');
 }
 
 sub _blocks

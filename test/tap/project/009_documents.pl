@@ -1,9 +1,10 @@
 # The documentation is consistent: doc/reference.md is what the catalog says, pages name only objects
-# that exist, links lead somewhere, and every page can be reached from the README.
+# that exist, links lead somewhere, and every page is in the contents.
 
 use strict;
 use warnings FATAL => 'all';
 
+use File::Find;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Readme;
@@ -89,11 +90,27 @@ foreach my $page (@documents)
 cmp_ok($links, '>', 50, 'pages have links');
 is(join("\n", @broken), '', '  which lead somewhere');
 
-# A folder's README.md is its index.
-my @listed = map { $_->[0] } links('README.md', join("\n", without_code('README.md') =~ /^\| \[.*/mg));
+# doc/README.md lists the pages, and is the site's navigation.  A folder's README.md is its index.
+my @listed = map { $_->[0] } links('doc/README.md', join("\n", without_code('doc/README.md') =~ /^\| \[.*/mg));
 push @listed, map { $_->[0] } map { links($_, without_code($_)) } grep { /\/README\.md$/ } @listed;
-my %listed = map { $_ => 1 } 'README.md', @listed;
-is(join(' ', grep { !$listed{$_} } @pages), '', "every page is in the README's table, or in an index that is");
+my %listed = map { $_ => 1 } 'README.md', 'doc/README.md', @listed;
+is(join(' ', grep { !$listed{$_} } @pages), '', 'every page is in the contents, or in an index that is');
+
+# Hints, comments and Prometheus' alerts name pages too.  Released scripts cannot change.
+my @stale;
+File::Find::find({ no_chdir => 1, wanted => sub {
+	return $File::Find::prune = 1 if m{/(?:released|node_modules|html)$};
+	return if !-f || !-T || /\.md$|risk_alert--/;
+	my ($file, $text) = ($_, slurp_file($_));
+
+	while ($text =~ m{(?<![\w/])(doc/[\w/-]+\.md)(?:#([\w-]+))?}g)
+	{
+		my ($target, $anchor) = ($1, $2);
+		push @stale, "$file: " . join('#', $target, $anchor // ())
+		  if !-e $target || (defined $anchor && !grep { $_ eq $anchor } anchors($target));
+	}
+} }, qw(bench console demo monitoring packs python sql src test));
+is(join("\n", @stale), '', 'the pages and sections that other files name exist');
 
 # ---- lines ----
 
