@@ -10,6 +10,7 @@
 use strict;
 use warnings FATAL => 'all';
 
+use FindBin;
 use JSON::PP;
 use Text::Wrap;
 
@@ -64,22 +65,22 @@ my %is_setting = map { $_->{name} => 1 } @settings;
 die "$_ is a function and a view, which would share an anchor\n" foreach grep { $is_view{$_} } @function_names;
 
 print <<'TEXT';
-# Reference
+# Functions, views and settings
 
 Look up any [function](#functions), [view](#views) or [setting](#settings) here, with its types and defaults. Functions
-and views are in the schema `risk_alert`. [Roles and security](roles.md) says who may use them, and the
-[glossary](glossary.md) explains the terms.
+and views are in the schema `risk_alert`. [Roles](roles.md) says who may use them.
 
 psql shows the same descriptions: `\df+ risk_alert.*`, `\d+ risk_alert.alerts`. This page is generated from the catalog
 by `make reference`; do not edit it.
 TEXT
 
-print_index('Functions', @function_names);
+print_tasks();
+print "\n## Functions\n";
 print_function($_) foreach @function_names;
-print_index('Views', map { $_->{name} } @views);
+print "\n## Views\n";
 print_view($_) foreach @views;
-print_index('Settings', map { $_->{name} } @settings);
-print "\n[Settings](settings.md) explains how to change them, and when you would.\n";
+print "\n## Settings\n\n", wrapped(join(', ', map { link_to($_->{name}, $_->{name}) } @settings));
+print "\n[Operations](operations.md#settings) explains how to change them.\n";
 print_setting($_) foreach @settings;
 
 # The rows of a query, as hashes
@@ -95,11 +96,28 @@ sub query
 	return @{ decode_json($json) };
 }
 
-sub print_index
+# The index, from the file "tasks"
+sub print_tasks
 {
-	my ($title, @names) = @_;
+	my %unlisted = map { $_ => 1 } @function_names, keys %is_view;
 
-	print "\n## $title\n\n", wrapped(join(', ', map { link_to($_, $_) } @names));
+	open(my $file, '<', "$FindBin::Bin/tasks") or die "could not read tasks: $!\n";
+	my @paragraphs = split /\n\n+/, join('', grep { !/^#/ } <$file>) =~ s/^\n+//r;
+	close($file);
+
+	print "\n## By task\n\n| task | functions | views |\n|---|---|---|\n";
+	foreach my $paragraph (@paragraphs)
+	{
+		my ($task, $guide, $text) = $paragraph =~ /^([^\n]*): (\S+)\n(.*)/s;
+		my @names = split ' ', $text;
+
+		die "tasks names $_, which does not exist\n" foreach grep { !$overloads{$_} && !$is_view{$_} } @names;
+		delete @unlisted{@names};
+		printf "| [%s](%s) | %s | %s |\n", $task, $guide,
+		  join(', ', map { link_to($_, $_) } grep { $overloads{$_} } @names),
+		  join(', ', map { link_to($_, $_) } grep { $is_view{$_} } @names);
+	}
+	die "$_ is missing in sql/reference/tasks\n" foreach sort keys %unlisted;
 	return;
 }
 
