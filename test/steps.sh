@@ -21,6 +21,7 @@ start_step() {
 
 	shift
 	steps+=("$name")
+	echo "$EPOCHSECONDS" >"test_output/$name.began"
 	LOGS=test_output/$name "$@" >"test_output/$name.out" 2>&1 &
 	echo $! >"test_output/$name.pid"
 }
@@ -48,10 +49,29 @@ step() {
 	finish_step "$1"
 }
 
+# Print how long each step took, up to its last output, and the slowest test files
+report_times() {
+	local name
+
+	echo '== seconds by step (some run side by side)'
+	for name in "${steps[@]}"; do
+		printf '%6d %s\n' $(($(stat -c %Y "test_output/$name.out") - $(cat "test_output/$name.began"))) "$name"
+	done
+	echo '== seconds of the ten slowest files'
+	find test_output -name times -exec cat {} + | sort -rn | head -n 10 |
+		awk '{ $1 = sprintf("%6d", $1); print }'
+}
+
 # Print the total as the last line.  A step that failed without counting a failure counts as one.
 report_steps() {
 	local name p f s passed=0 failed=0 skipped=0
 
+	report_times
+	if [ -n "$(find test_output -name without-data)" ]; then
+		echo '== public data'
+		cat test/data-sources
+		find test_output -name without-data -exec cat {} + | sort -u
+	fi
 	echo "== all steps: $(((SECONDS - began + 30) / 60)) minutes"
 	for name in "${steps[@]}"; do
 		p=0 f=0 s=0

@@ -8,7 +8,7 @@ use RiskAlert;
 use Session;
 use Test::More;
 
-plan skip_all => 'the public data is not there' if !defined data_file('name_pairs.csv.gz');
+plan skip_all => 'the public data sets are not there (RISK_ALERT_DATA)' if !defined data_file('name_pairs.csv.gz');
 
 my $node = new_node('names', conf => "jit = off\nsearch_path = 'public, risk_alert'");
 
