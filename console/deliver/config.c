@@ -9,6 +9,7 @@
 
 #include "config.h"
 #include "ini.h"
+#include "utf8.h"
 #include "values.h"
 
 /* Sets of kinds of sections */
@@ -67,7 +68,7 @@ typedef struct Reader
 	DlConfig   *config;
 	bool		saw_header;
 	DlSection  *section;		/* NULL before the first header, and after one of an unknown kind */
-	int			given[dl_lengthof(settings)];	/* the line of each of its settings, or 0 */
+	int			given[lengthof(settings)];	/* the line of each of its settings, or 0 */
 } Reader;
 
 static void begin_section(Reader *reader, const DlIniLine *header);
@@ -152,21 +153,21 @@ begin_section(Reader *reader, const DlIniLine *header)
 
 	reader->saw_header = true;
 	reader->section = NULL;
-	while (kind < dl_lengthof(kind_names) && strcmp(kind_name, kind_names[kind]) != 0)
+	while (kind < lengthof(kind_names) && strcmp(kind_name, kind_names[kind]) != 0)
 		kind++;
-	if (kind == dl_lengthof(kind_names))
+	if (kind == lengthof(kind_names))
 	{
 		dl_ini_mistake(ini, ini->line, "a section must be [database], [webhook NAME], [slack NAME] or [email NAME]");
 		return;
 	}
 
-	section = dl_allocated(malloc(sizeof(DlSection)));
+	section = text_allocated(malloc(sizeof(DlSection)));
 	*section = (DlSection) {
 		.kind = (DlKind) kind, .line = ini->line, .timeout = 15, .retry_wait = 5, .retry_for = 3 * 86400,
 		.concurrency = 8, .group_wait = kind == DL_WEBHOOK ? 0 : 30, .group_interval = kind == DL_WEBHOOK ? 0 : 300
 	};
 	if (kind == DL_DATABASE && *header->value == '\0')
-		section->name = dl_copy("main");
+		section->name = text_copy("main");
 	else
 		problem = dl_parse_name(header->value, &section->name);
 
@@ -174,7 +175,7 @@ begin_section(Reader *reader, const DlIniLine *header)
 	if (problem != NULL)
 	{
 		dl_ini_mistake(ini, ini->line, "NAME in [%s NAME] %s", kind_name, problem);
-		section->name = dl_copy("NAME");
+		section->name = text_copy("NAME");
 	}
 	else if ((earlier = dl_find_section(*list, section->name)) != NULL)
 		dl_ini_mistake(ini, ini->line, "the name \"%s\" is already used in line %d", section->name, earlier->line);
@@ -222,7 +223,7 @@ check_value(const DlIniLine *line)
 		return "is followed by \"#\", which may be a comment or part of it; put the value in quotes";
 	if (*value == '\0' || strcmp(value, "\"\"") == 0 || strcmp(value, "''") == 0)
 		return "has no value; give it one, or remove the line";
-	if (!dl_is_utf8(value))
+	if (!utf8_is_valid(value))
 		return "is not in UTF-8; save the file as UTF-8";
 	if (is_quoted && strchr(value + 1, *value) == NULL)
 		return "has a quote that is not closed";
@@ -237,21 +238,20 @@ check_value(const DlIniLine *line)
 static void
 report_unknown(Reader *reader, const char *key)
 {
-	DlText		known;
+	Text		known = {0};
 	const char *separator = "";
 	bool		is_word = strlen(key) <= 20 && key[strspn(key, "abcdefghijklmnopqrstuvwxyz_")] == '\0';
 
-	dl_text_begin(&known);
-	for (size_t i = 0; i < dl_lengthof(settings); i++)
+	for (size_t i = 0; i < lengthof(settings); i++)
 	{
 		if ((settings[i].allowed & (1U << reader->section->kind)) == 0)
 			continue;
-		fprintf(known.out, "%s%s", separator, settings[i].key);
+		text_appendf(&known, "%s%s", separator, settings[i].key);
 		separator = ", ";
 	}
 	dl_ini_mistake(&reader->ini, reader->ini.line, "unknown setting%s%s; a section [%s] can have %s",
-				   is_word ? " " : "", is_word ? key : "", dl_kind_name(reader->section->kind), dl_text_end(&known));
-	free(known.data);
+				   is_word ? " " : "", is_word ? key : "", dl_kind_name(reader->section->kind), known.data);
+	text_free(&known);
 }
 
 /* Checks what depends on several settings of the section, and adds the defaults of lists. */
@@ -265,7 +265,7 @@ end_section(Reader *reader)
 
 	if (section == NULL)
 		return;
-	for (size_t i = 0; i < dl_lengthof(settings); i++)
+	for (size_t i = 0; i < lengthof(settings); i++)
 		if ((settings[i].required & (1U << section->kind)) != 0 && reader->given[i] == 0)
 			dl_ini_mistake(&reader->ini, section->line, "[%s %s] lacks the setting %s",
 						   dl_kind_name(section->kind), section->name, settings[i].key);
@@ -310,7 +310,7 @@ check_references(Reader *reader)
 static int
 find_setting(const char *key)
 {
-	for (size_t i = 0; i < dl_lengthof(settings); i++)
+	for (size_t i = 0; i < lengthof(settings); i++)
 		if (strcmp(settings[i].key, key) == 0)
 			return (int) i;
 	return -1;
@@ -326,9 +326,9 @@ free_sections(DlSection *section)
 		s->user, s->password, s->from, s->former_name};
 		DlList	   *lists[] = {&s->to, &s->databases, &s->streams, &s->rules, &s->severities, &s->events, &s->urgent};
 
-		for (size_t i = 0; i < dl_lengthof(strings); i++)
+		for (size_t i = 0; i < lengthof(strings); i++)
 			free(strings[i]);
-		for (size_t i = 0; i < dl_lengthof(lists); i++)
+		for (size_t i = 0; i < lengthof(lists); i++)
 			dl_list_free(lists[i]);
 		section = s->next;
 		free(s);

@@ -8,14 +8,15 @@
  *	 sender.c					a thread for each database and destination
  *	 outbox.c					its SQL calls, which sql/install/alerts/delivery.sql defines
  *	 message.c, transfer.c		formats and signatures; HTTP and SMTP
- *	 text.c						strings and the log
  */
 #include <getopt.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "../commands.h"
+#include "log.h"
 #include "outbox.h"
 #include "sender.h"
 #include "text.h"
@@ -71,7 +72,7 @@ deliver_main(int argc, char **argv)
 	signal(SIGPIPE, SIG_IGN);
 	if (curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK)
 	{
-		dl_log("could not initialize libcurl");
+		log_line("could not initialize libcurl");
 		return EXIT_FAILURE;
 	}
 
@@ -132,7 +133,7 @@ send_test(const DlConfig *config, const char *name)
 
 	if (destination == NULL)
 	{
-		dl_log("the file has no destination \"%s\"", name);
+		log_line("the file has no destination \"%s\"", name);
 		return EXIT_MISTAKE;
 	}
 	while (!dl_serves(destination, database))
@@ -149,7 +150,7 @@ send_test(const DlConfig *config, const char *name)
 
 	if (result.outcome != DL_DELIVERED)
 	{
-		dl_log("%s %s: could not deliver: %s", dl_kind_name(destination->kind), name, result.error);
+		log_line("%s %s: could not deliver: %s", dl_kind_name(destination->kind), name, result.error);
 		return EXIT_FAILURE;
 	}
 	printf("%s %s: the receiver accepted the test message\n", dl_kind_name(destination->kind), name);

@@ -9,11 +9,13 @@
 #include <ctype.h>
 #include <errno.h>
 #include <stdarg.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
 #include "ini.h"
+#include "log.h"
 
 #define MAX_FILE_SIZE	((size_t) 1024 * 1024)
 #define BYTE_ORDER_MARK "\xEF\xBB\xBF"
@@ -39,10 +41,10 @@ dl_ini_open(DlIni *ini, const char *path)
 	*ini = (DlIni) {.path = path};
 	if (file == NULL)
 	{
-		dl_log("%s: could not open the file: %s", path, strerror(errno));
+		log_line("%s: could not open the file: %s", path, strerror(errno));
 		return false;
 	}
-	ini->text = ini->rest = dl_allocated(calloc(MAX_FILE_SIZE + 2, 1));
+	ini->text = ini->rest = text_allocated(calloc(MAX_FILE_SIZE + 2, 1));
 	size = fread(ini->text, 1, MAX_FILE_SIZE + 1, file);
 
 	if (ferror(file))
@@ -52,12 +54,12 @@ dl_ini_open(DlIni *ini, const char *path)
 	else if (strlen(ini->text) < size)
 		problem = "it is in UTF-16, or is not text; save it as UTF-8";
 	else if (fstat(fileno(file), &status) == 0 && (status.st_mode & S_IROTH) != 0)
-		dl_log("%s: warning: all users can read the secrets in this file; change that with chmod o-r", path);
+		log_line("%s: warning: all users can read the secrets in this file; change that with chmod o-r", path);
 	fclose(file);
 
 	if (problem != NULL)
 	{
-		dl_log("%s: could not read the file: %s", path, problem);
+		log_line("%s: could not read the file: %s", path, problem);
 		dl_ini_close(ini);
 	}
 	return problem == NULL;
@@ -92,17 +94,17 @@ dl_ini_close(DlIni *ini)
 void
 dl_ini_mistake(DlIni *ini, int line, const char *format,...)
 {
-	DlText		text;
+	Text		text = {0};
 	va_list		arguments;
 
 	va_start(arguments, format);
-	vfprintf(dl_text_begin(&text), format, arguments);
+	text_vappendf(&text, format, arguments);
 	va_end(arguments);
 	if (line > 0)
-		dl_log("%s:%d: %s", ini->path, line, dl_text_end(&text));
+		log_line("%s:%d: %s", ini->path, line, text.data);
 	else
-		dl_log("%s: %s", ini->path, dl_text_end(&text));
-	free(text.data);
+		log_line("%s: %s", ini->path, text.data);
+	text_free(&text);
 	ini->mistakes++;
 }
 

@@ -5,6 +5,8 @@
 #ifndef RA_DELIVER_INI_H
 #define RA_DELIVER_INI_H
 
+#include <stdbool.h>
+
 #include "text.h"
 
 typedef struct DlIni
@@ -28,7 +30,7 @@ typedef struct DlIniLine
 extern bool dl_ini_open(DlIni *ini, const char *path);
 extern bool dl_ini_next(DlIni *ini, DlIniLine *line);
 extern void dl_ini_close(DlIni *ini);
-extern void dl_ini_mistake(DlIni *ini, int line, const char *format,...) DL_PRINTF(3, 4);
+extern void dl_ini_mistake(DlIni *ini, int line, const char *format,...) __attribute__((format(printf, 3, 4)));
 extern char *dl_ini_unquote(char *value);
 extern char *dl_ini_next_item(char **list);
 

@@ -8,9 +8,11 @@
  * A function that returns false has logged the error and closed the connection.  Opening it again declares the
  * destination again, which repairs whatever a restore or drop_destination() has removed.
  */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "log.h"
 #include "outbox.h"
 #include "text.h"
 
@@ -27,11 +29,11 @@ enum
 
 static bool connect_database(DlOutbox *outbox);
 static char *declaration(const DlSection *destination);
-static void put_list(FILE *out, const char *key, const DlList *list);
+static void put_list(Text *out, const char *key, const DlList *list);
 static int	read_message(const PGresult *rows, int first, DlMessage *message);
-static FILE *begin_call(DlText *sql, const DlOutbox *outbox, const char *function);
-static void put_literal(FILE *out, const DlOutbox *outbox, const char *text);
-static PGresult *run(DlOutbox *outbox, DlText *sql);
+static void begin_call(Text *sql, const DlOutbox *outbox, const char *function);
+static void put_literal(Text *out, const DlOutbox *outbox, const char *text);
+static PGresult *run(DlOutbox *outbox, Text *sql);
 static bool fail(DlOutbox *outbox, const PGresult *result);
 static const char *hint_for(const char *sqlstate);
 static void log_notice(void *argument, const PGresult *notice);
@@ -48,7 +50,7 @@ dl_outbox_init(DlOutbox *outbox, const DlSection *database, const DlSection *des
 bool
 dl_outbox_open(DlOutbox *outbox, bool dry_run)
 {
-	DlText		sql;
+	Text		sql = {0};
 	char	   *json;
 	PGresult   *result;
 
@@ -56,9 +58,9 @@ dl_outbox_open(DlOutbox *outbox, bool dry_run)
 		return fail(outbox, NULL);
 
 	json = declaration(outbox->destination);
-	fputs("BEGIN ISOLATION LEVEL READ COMMITTED; SELECT risk_alert.declare_destinations(", dl_text_begin(&sql));
-	put_literal(sql.out, outbox, json);
-	fputs(dry_run ? "); ROLLBACK" : "); COMMIT", sql.out);
+	text_append(&sql, "BEGIN ISOLATION LEVEL READ COMMITTED; SELECT risk_alert.declare_destinations(");
+	put_literal(&sql, outbox, json);
+	text_append(&sql, dry_run ? "); ROLLBACK" : "); COMMIT");
 	free(json);
 	result = run(outbox, &sql);
 	PQclear(result);
@@ -69,10 +71,11 @@ dl_outbox_open(DlOutbox *outbox, bool dry_run)
 bool
 dl_outbox_queue(DlOutbox *outbox, bool *more)
 {
-	DlText		sql;
+	Text		sql = {0};
 	PGresult   *result;
 
-	fputc(')', begin_call(&sql, outbox, "queue_deliveries"));
+	begin_call(&sql, outbox, "queue_deliveries");
+	text_append(&sql, ")");
 	result = run(outbox, &sql);
 	*more = result != NULL && strcmp(PQgetvalue(result, 0, 0), "t") == 0;
 	PQclear(result);
@@ -84,13 +87,14 @@ bool
 dl_outbox_lease(DlOutbox *outbox, int max_messages, DlMessageHandler *handle, void *argument)
 {
 	const DlSection *destination = outbox->destination;
-	DlText		sql;
+	Text		sql = {0};
 	PGresult   *rows;
 
-	fprintf(begin_call(&sql, outbox, "lease_deliveries"), ", %d, '%d seconds', %s, ",
-			max_messages, 2 * destination->timeout + 1, destination->customer_values ? "true" : "false");
-	put_literal(sql.out, outbox, outbox->database->console_url);
-	fputc(')', sql.out);
+	begin_call(&sql, outbox, "lease_deliveries");
+	text_appendf(&sql, ", %d, '%d seconds', %s, ",
+				 max_messages, 2 * destination->timeout + 1, destination->customer_values ? "true" : "false");
+	put_literal(&sql, outbox, outbox->database->console_url);
+	text_append(&sql, ")");
 	rows = run(outbox, &sql);
 	if (rows == NULL)
 		return false;
@@ -103,7 +107,7 @@ dl_outbox_lease(DlOutbox *outbox, int max_messages, DlMessageHandler *handle, vo
 		row = read_message(rows, row, &message);
 		if ((destination->kind == DL_WEBHOOK) != (message.payload != NULL))
 		{
-			dl_log("%s: another sender has declared this name as a destination of another kind", outbox->label);
+			log_line("%s: another sender has declared this name as a destination of another kind", outbox->label);
 			break;
 		}
 		handle(argument, lease, &message);
@@ -111,7 +115,7 @@ dl_outbox_lease(DlOutbox *outbox, int max_messages, DlMessageHandler *handle, vo
 	PQclear(rows);
 
 	if (outbox->logged_error != NULL)
-		dl_log("%s: the database works again", outbox->label);
+		log_line("%s: the database works again", outbox->label);
 	free(outbox->logged_error);
 	outbox->logged_error = NULL;
 	return true;
@@ -122,25 +126,26 @@ bool
 dl_outbox_finish(DlOutbox *outbox, const DlReport *reports, int count)
 {
 	static const char *const outcomes[] = {"delivered", "refused", "unavailable", "gone", "interrupted"};
-	DlText		json;
-	DlText		sql;
+	Text		json = {0};
+	Text		sql = {0};
 
-	fputc('[', dl_text_begin(&json));
+	text_append(&json, "[");
 	for (int i = 0; i < count; i++)
 	{
 		const DlResult *result = &reports[i].result;
 
-		fprintf(json.out, "%s{\"lease\":\"%s\",\"outcome\":\"%s\",\"retry_after\":%lld,\"error\":",
-				i > 0 ? "," : "", reports[i].lease, outcomes[result->outcome], result->retry_after);
-		dl_put_json(json.out, result->error);
-		fputc('}', json.out);
+		text_appendf(&json, "%s{\"lease\":\"%s\",\"outcome\":\"%s\",\"retry_after\":%lld,\"error\":",
+					 i > 0 ? "," : "", reports[i].lease, outcomes[result->outcome], result->retry_after);
+		text_append_json(&json, result->error);
+		text_append(&json, "}");
 	}
-	fputc(']', json.out);
+	text_append(&json, "]");
 
-	fputs(", ", begin_call(&sql, outbox, "finish_deliveries"));
-	put_literal(sql.out, outbox, dl_text_end(&json));
-	fputc(')', sql.out);
-	free(json.data);
+	begin_call(&sql, outbox, "finish_deliveries");
+	text_append(&sql, ", ");
+	put_literal(&sql, outbox, json.data);
+	text_append(&sql, ")");
+	text_free(&json);
 	PQclear(run(outbox, &sql));
 	return outbox->connection != NULL;
 }
@@ -169,7 +174,7 @@ connect_database(DlOutbox *outbox)
 	};
 	const char *encoding;
 
-	outbox->connection = dl_allocated(PQconnectdbParams(keys, values, 1));
+	outbox->connection = text_allocated(PQconnectdbParams(keys, values, 1));
 	if (PQstatus(outbox->connection) != CONNECTION_OK)
 		return false;
 	PQsetNoticeReceiver(outbox->connection, log_notice, outbox);
@@ -184,41 +189,41 @@ connect_database(DlOutbox *outbox)
 static char *
 declaration(const DlSection *destination)
 {
-	DlText		json;
-	FILE	   *out = dl_text_begin(&json);
+	Text		json = {0};
 
-	fprintf(out, "[{\"kind\":\"%s\",\"name\":", dl_kind_name(destination->kind));
-	dl_put_json(out, destination->name);
+	text_appendf(&json, "[{\"kind\":\"%s\",\"name\":", dl_kind_name(destination->kind));
+	text_append_json(&json, destination->name);
 	if (destination->former_name != NULL)
 	{
-		fputs(",\"former_name\":", out);
-		dl_put_json(out, destination->former_name);
+		text_append(&json, ",\"former_name\":");
+		text_append_json(&json, destination->former_name);
 	}
-	put_list(out, "streams", &destination->streams);
-	put_list(out, "rules", &destination->rules);
-	put_list(out, "severities", &destination->severities);
-	put_list(out, "events", &destination->events);
-	put_list(out, "urgent", &destination->urgent);
-	fprintf(out, ",\"group_wait\":\"%d s\",\"group_interval\":\"%d s\"",
-			destination->group_wait, destination->group_interval);
-	fprintf(out, ",\"retry_wait\":\"%d s\",\"retry_for\":\"%d s\"}]", destination->retry_wait, destination->retry_for);
-	return dl_text_end(&json);
+	put_list(&json, "streams", &destination->streams);
+	put_list(&json, "rules", &destination->rules);
+	put_list(&json, "severities", &destination->severities);
+	put_list(&json, "events", &destination->events);
+	put_list(&json, "urgent", &destination->urgent);
+	text_appendf(&json, ",\"group_wait\":\"%d s\",\"group_interval\":\"%d s\"",
+				 destination->group_wait, destination->group_interval);
+	text_appendf(&json, ",\"retry_wait\":\"%d s\",\"retry_for\":\"%d s\"}]",
+				 destination->retry_wait, destination->retry_for);
+	return json.data;
 }
 
 /* Writes a further member of a JSON object, if the list was given. */
 static void
-put_list(FILE *out, const char *key, const DlList *list)
+put_list(Text *out, const char *key, const DlList *list)
 {
 	if (list->items == NULL)
 		return;
-	fprintf(out, ",\"%s\":[", key);
+	text_appendf(out, ",\"%s\":[", key);
 	for (int i = 0; i < list->count; i++)
 	{
 		if (i > 0)
-			fputc(',', out);
-		dl_put_json(out, list->items[i]);
+			text_append(out, ",");
+		text_append_json(out, list->items[i]);
 	}
-	fputc(']', out);
+	text_append(out, "]");
 }
 
 /* Fills the message from row "first" and the following rows with the same lease.  Returns the next row's number. */
@@ -241,7 +246,7 @@ read_message(const PGresult *rows, int first, DlMessage *message)
 			message->title = content;
 		else if (strcmp(part, "footer") == 0)
 			message->footer = content;
-		else if (strcmp(part, "alert") == 0 && message->line_count < (int) dl_lengthof(message->lines))
+		else if (strcmp(part, "alert") == 0 && message->line_count < (int) lengthof(message->lines))
 			message->lines[message->line_count++] = (DlLine) {
 				PQgetvalue(rows, row, COLUMN_ALERT_ID), PQgetvalue(rows, row, COLUMN_HEADING), content
 			};
@@ -250,32 +255,30 @@ read_message(const PGresult *rows, int first, DlMessage *message)
 }
 
 /* Writes a call up to its first argument.  The functions rely on READ COMMITTED, whatever the database's default. */
-static FILE *
-begin_call(DlText *sql, const DlOutbox *outbox, const char *function)
+static void
+begin_call(Text *sql, const DlOutbox *outbox, const char *function)
 {
-	dl_text_begin(sql);
-	fprintf(sql->out, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SELECT * FROM risk_alert.%s(", function);
-	put_literal(sql->out, outbox, outbox->destination->name);
-	return sql->out;
+	text_appendf(sql, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SELECT * FROM risk_alert.%s(", function);
+	put_literal(sql, outbox, outbox->destination->name);
 }
 
 /* Quoting can fail only for lack of memory, since all text here is valid UTF-8. */
 static void
-put_literal(FILE *out, const DlOutbox *outbox, const char *text)
+put_literal(Text *out, const DlOutbox *outbox, const char *text)
 {
-	char	   *literal = text != NULL ? dl_allocated(PQescapeLiteral(outbox->connection, text, strlen(text))) : NULL;
+	char	   *literal = text != NULL ? text_allocated(PQescapeLiteral(outbox->connection, text, strlen(text))) : NULL;
 
-	fputs(literal != NULL ? literal : "NULL", out);
+	text_append(out, literal != NULL ? literal : "NULL");
 	PQfreemem(literal);
 }
 
 /* Runs and frees the statements.  Returns the last one's result, or NULL after an error. */
 static PGresult *
-run(DlOutbox *outbox, DlText *sql)
+run(DlOutbox *outbox, Text *sql)
 {
-	PGresult   *result = PQexec(outbox->connection, dl_text_end(sql));
+	PGresult   *result = PQexec(outbox->connection, sql->data);
 
-	free(sql->data);
+	text_free(sql);
 	if (PQresultStatus(result) == PGRES_TUPLES_OK || PQresultStatus(result) == PGRES_COMMAND_OK)
 		return result;
 	fail(outbox, result);
@@ -288,11 +291,11 @@ static bool
 fail(DlOutbox *outbox, const PGresult *result)
 {
 	const char *message = PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY);
-	char	   *error = dl_format("%s%s", message != NULL ? message : PQerrorMessage(outbox->connection),
-								  hint_for(PQresultErrorField(result, PG_DIAG_SQLSTATE)));
+	char	   *error = text_format("%s%s", message != NULL ? message : PQerrorMessage(outbox->connection),
+									hint_for(PQresultErrorField(result, PG_DIAG_SQLSTATE)));
 
 	if (outbox->logged_error == NULL || strcmp(outbox->logged_error, error) != 0)
-		dl_log("%s: %s", outbox->label, error);
+		log_line("%s: %s", outbox->label, error);
 	free(outbox->logged_error);
 	outbox->logged_error = error;
 	PQfinish(outbox->connection);
@@ -322,5 +325,5 @@ log_notice(void *argument, const PGresult *notice)
 	const char *message = PQresultErrorField(notice, PG_DIAG_MESSAGE_PRIMARY);
 
 	if (message != NULL)
-		dl_log("%s: warning: %s", outbox->label, message);
+		log_line("%s: warning: %s", outbox->label, message);
 }

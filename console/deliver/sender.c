@@ -24,6 +24,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "log.h"
 #include "outbox.h"
 #include "sender.h"
 #include "text.h"
@@ -102,8 +103,8 @@ dl_run_senders(const DlConfig *config)
 			}
 
 	while (sigwait(&signals, &received) == 0 && received == SIGHUP)
-		dl_log("SIGHUP is ignored; restart the sender to read its file again");
-	dl_log("stopping");
+		log_line("SIGHUP is ignored; restart the sender to read its file again");
+	log_line("stopping");
 	stop_requested = true;
 
 	/* A thread may be blocked on a server.  It need not be waited for, since its leases expire. */
@@ -123,17 +124,17 @@ dl_run_senders(const DlConfig *config)
 static Sender *
 start_sender(const DlSection *database, const DlSection *destination)
 {
-	Sender	   *sender = dl_allocated(calloc(1, sizeof(Sender)));
+	Sender	   *sender = text_allocated(calloc(1, sizeof(Sender)));
 
 	dl_outbox_init(&sender->outbox, database, destination);
-	sender->multi = dl_allocated(curl_multi_init());
+	sender->multi = text_allocated(curl_multi_init());
 
 	/* Keep a connection for each slot.  By default, libcurl closes idle ones whenever few transfers run. */
 	curl_multi_setopt(sender->multi, CURLMOPT_MAXCONNECTS, (long) destination->concurrency);
 	running_threads++;
 	if (pthread_create(&sender->thread, NULL, run_sender, sender) != 0)
 	{
-		dl_log("%s: could not start a thread", sender->outbox.label);
+		log_line("%s: could not start a thread", sender->outbox.label);
 		_exit(1);
 	}
 	return sender;
@@ -167,7 +168,7 @@ serve_outbox(Sender *sender)
 		if (clock_ms() < sender->next_poll)
 			return;
 		if (dl_outbox_open(outbox, false) && outbox->logged_error == NULL)
-			dl_log("%s: connected", outbox->label);
+			log_line("%s: connected", outbox->label);
 	}
 	if (outbox->connection != NULL && exchange(sender))
 		sender->reconnect_wait = 0;
@@ -270,14 +271,14 @@ log_result(Sender *sender, const DlResult *result)
 	if (result->outcome == DL_DELIVERED)
 	{
 		if (sender->failure_logged)
-			dl_log("%s: the receiver accepts messages again", label);
+			log_line("%s: the receiver accepts messages again", label);
 		sender->failure_logged = false;
 	}
 	else if (result->outcome == DL_GONE)
-		dl_log("%s: %s; disabled until risk_alert.retry_deliveries() is called", label, result->error);
+		log_line("%s: %s; disabled until risk_alert.retry_deliveries() is called", label, result->error);
 	else if (result->outcome != DL_INTERRUPTED && clock_ms() >= sender->next_failure_log)
 	{
-		dl_log("%s: could not deliver: %s", label, result->error);
+		log_line("%s: could not deliver: %s", label, result->error);
 		sender->failure_logged = true;
 		sender->next_failure_log = clock_ms() + FAILURE_LOG_INTERVAL;
 	}

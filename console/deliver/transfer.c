@@ -38,7 +38,7 @@ dl_transfer_begin(DlTransfer *transfer, const DlSection *destination, const DlMe
 
 	*transfer = (DlTransfer) {
 		.destination = destination,
-		.curl = dl_allocated(curl_easy_init()),
+		.curl = text_allocated(curl_easy_init()),
 		.body = dl_message_body(destination, message, now)
 	};
 	SET_OPTION(transfer, CURLOPT_URL, destination->url);
@@ -107,19 +107,19 @@ prepare_request(DlTransfer *transfer, const char *id, time_t now)
 {
 	const DlSection *destination = transfer->destination;
 
-	add_to_list(transfer, dl_copy("Content-Type: application/json"));
-	add_to_list(transfer, dl_copy("Expect:"));
+	add_to_list(transfer, text_copy("Content-Type: application/json"));
+	add_to_list(transfer, text_copy("Expect:"));
 	if (destination->kind == DL_WEBHOOK)
 	{
 		char	   *signatures = dl_signatures(destination, id, now, transfer->body);
 
-		add_to_list(transfer, dl_format("webhook-id: %s", id));
-		add_to_list(transfer, dl_format("webhook-timestamp: %lld", (long long) now));
-		add_to_list(transfer, dl_format("webhook-signature: %s", signatures));
+		add_to_list(transfer, text_format("webhook-id: %s", id));
+		add_to_list(transfer, text_format("webhook-timestamp: %lld", (long long) now));
+		add_to_list(transfer, text_format("webhook-signature: %s", signatures));
 		free(signatures);
 	}
 	if (destination->authorization != NULL)
-		add_to_list(transfer, dl_format("Authorization: %s", destination->authorization));
+		add_to_list(transfer, text_format("Authorization: %s", destination->authorization));
 
 	SET_OPTION(transfer, CURLOPT_HTTPHEADER, transfer->list);
 	SET_OPTION(transfer, CURLOPT_USERAGENT, "risk-alert-console");
@@ -138,7 +138,7 @@ prepare_mail(DlTransfer *transfer)
 		(destination->is_loopback && destination->ca_file == NULL);
 
 	for (int i = 0; i < destination->to.count; i++)
-		add_to_list(transfer, dl_format("<%s>", destination->to.items[i]));
+		add_to_list(transfer, text_format("<%s>", destination->to.items[i]));
 	SET_OPTION(transfer, CURLOPT_MAIL_RCPT, transfer->list);
 	SET_OPTION(transfer, CURLOPT_MAIL_FROM, destination->from);
 	SET_OPTION(transfer, CURLOPT_USE_SSL, (long) (may_be_plain ? CURLUSESSL_NONE : CURLUSESSL_ALL));
@@ -160,7 +160,7 @@ prepare_mail(DlTransfer *transfer)
 static void
 add_to_list(DlTransfer *transfer, char *item)
 {
-	transfer->list = dl_allocated(curl_slist_append(transfer->list, item));
+	transfer->list = text_allocated(curl_slist_append(transfer->list, item));
 	free(item);
 }
 

@@ -31,7 +31,7 @@ static const char *parse_time(char *value, int *seconds);
 const char *
 dl_parse_text(char *value, void *field)
 {
-	*(char **) field = dl_copy(dl_ini_unquote(value));
+	*(char **) field = text_copy(dl_ini_unquote(value));
 	return NULL;
 }
 
@@ -135,7 +135,7 @@ dl_parse_urgent(char *value, void *field)
 	value = dl_ini_unquote(value);
 	if (strcasecmp(value, "none") == 0)
 	{
-		list->items = dl_allocated(calloc(1, sizeof(char *)));
+		list->items = text_allocated(calloc(1, sizeof(char *)));
 		return NULL;
 	}
 	return parse_words(value, severity_words, list) ? NULL :
@@ -226,7 +226,7 @@ dl_check_url(DlSection *destination)
 	static const char *const web[] = {"https", "http", NULL};
 	static const char *const mail[] = {"smtps", "smtp", NULL};
 	bool		is_mail = destination->kind == DL_EMAIL;
-	CURLU	   *url = dl_allocated(curl_url());
+	CURLU	   *url = text_allocated(curl_url());
 	char	   *scheme = NULL;
 	char	   *host = NULL;
 	const char *problem = NULL;
@@ -252,8 +252,8 @@ dl_check_url(DlSection *destination)
 void
 dl_list_add(DlList *list, const char *item)
 {
-	list->items = dl_allocated(realloc(list->items, (list->count + 1) * sizeof(char *)));
-	list->items[list->count++] = dl_copy(item);
+	list->items = text_allocated(realloc(list->items, (list->count + 1) * sizeof(char *)));
+	list->items[list->count++] = text_copy(item);
 }
 
 void
@@ -337,7 +337,7 @@ parse_time(char *value, int *seconds)
 	value = dl_ini_unquote(value);
 	number = strtol(value, &unit, 10);
 	unit += strspn(unit, " \t");
-	for (size_t i = 0; isdigit((unsigned char) *value) && i < dl_lengthof(units); i++)
+	for (size_t i = 0; isdigit((unsigned char) *value) && i < lengthof(units); i++)
 	{
 		if (find_word(unit, units[i].words) == NULL && (number != 0 || *unit != '\0'))
 			continue;

@@ -10,7 +10,7 @@
 
 #include "serve/backend.h"
 #include "serve/serve.h"
-#include "serve/text.h"
+#include "text.h"
 
 /* More than libpq has keywords */
 #define MAX_PARAMETERS 128
@@ -71,8 +71,8 @@ backend_warn_if_unreachable(void)
 {
 	if (PQpingParams(configured.keywords, configured.values, 0) == PQPING_OK)
 		return;
-	serve_log("warning: the database server does not accept connections, so nobody can log in yet");
-	serve_log("hint: Check that it runs, and the host and port in --database.");
+	log_line("warning: the database server does not accept connections, so nobody can log in yet");
+	log_line("hint: Check that it runs, and the host and port in --database.");
 }
 
 /* Never returns NULL, but the connection may have failed */
@@ -125,7 +125,7 @@ require_verified_tls(void)
 static bool
 names_remote_host(const char *hosts)
 {
-	char	   *copy = text_allocated(strdup(hosts != NULL ? hosts : ""));
+	char	   *copy = text_copy(hosts != NULL ? hosts : "");
 	char	   *rest = copy;
 	bool		remote = false;
 

@@ -353,6 +353,6 @@ send_cancel(PGconn *conn)
 	char		error[256];
 
 	if (cancel != NULL && !PQcancel(cancel, error, sizeof(error)))
-		serve_log("could not cancel a statement: %s", error);
+		log_line("could not cancel a statement: %s", error);
 	PQfreeCancel(cancel);
 }

@@ -11,7 +11,7 @@
 
 #include <libpq-fe.h>
 
-#include "serve/text.h"
+#include "text.h"
 
 #define EVENTS_KEPT 100
 

@@ -102,7 +102,7 @@ login_attempt(const Credentials *credentials, const char *address, Reply *reply)
 	if (!attempt.wrong_guess)
 		throttle_refund(credentials->user, address);
 	if (session != NULL)
-		serve_log("login of \"%s\" from %s", credentials->user, address);
+		log_line("login of \"%s\" from %s", credentials->user, address);
 	return session;
 }
 
@@ -172,7 +172,7 @@ refuse_failed_connection(Attempt *attempt, PGconn *conn)
 		said += strlen(marker);
 		snprintf(detail, sizeof(detail), "The database said: %.*s.", (int) strcspn(said, "\n"), said);
 	}
-	serve_log("login of \"%s\" from %s failed: %s", attempt->credentials->user, attempt->address, PQerrorMessage(conn));
+	log_line("login of \"%s\" from %s failed: %s", attempt->credentials->user, attempt->address, PQerrorMessage(conn));
 
 	attempt->wrong_guess = said != NULL || PQconnectionUsedPassword(conn);
 	if (PQconnectionUsedPassword(conn))
@@ -273,6 +273,6 @@ run_command(Attempt *attempt, PGconn *conn, const char *command)
 static void
 refuse(Attempt *attempt, Refusal refusal)
 {
-	serve_log("login of \"%s\" from %s refused: %s", attempt->credentials->user, attempt->address, refusal.message);
+	log_line("login of \"%s\" from %s refused: %s", attempt->credentials->user, attempt->address, refusal.message);
 	reply_refusal(attempt->reply, &refusal);
 }

@@ -50,8 +50,8 @@ pages_check(void)
 	{
 		if (serve_options.pages != NULL)
 			serve_refuse_start("Check --pages.", "could not read \"%s" INDEX "\"", serve_options.pages);
-		serve_log("warning: %s", no_pages.message);
-		serve_log("hint: %s", no_pages.hint);
+		log_line("warning: %s", no_pages.message);
+		log_line("hint: %s", no_pages.hint);
 	}
 	reply_free(&reply);
 }

@@ -10,7 +10,7 @@
 #include <libpq-fe.h>
 
 #include "serve/serve.h"
-#include "serve/text.h"
+#include "text.h"
 
 /* Starts as {0} */
 typedef struct Reply

@@ -7,7 +7,7 @@
 
 #include <libpq-fe.h>
 
-#include "serve/text.h"
+#include "text.h"
 
 #define ROUTE_MAX_PARAMETERS 32
 

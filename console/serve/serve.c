@@ -46,6 +46,7 @@ serve_main(int argc, char **argv)
 	int			listener;
 	int			port;
 
+	log_as_server = true;
 	serve_parse_options(argc, argv);
 	backend_configure();
 	routes_load();
@@ -126,8 +127,8 @@ open_listener(int *port)
 		getsockname(listener, address->ai_addr, &address->ai_addrlen) != 0 ||
 		getnameinfo(address->ai_addr, address->ai_addrlen, NULL, 0, service, sizeof(service), NI_NUMERICSERV) != 0)
 	{
-		serve_log("could not listen on %s, port %d: %s", wanted->host, wanted->port, strerror(errno));
-		serve_log("hint: Choose another address or port with --listen.");
+		log_line("could not listen on %s, port %d: %s", wanted->host, wanted->port, strerror(errno));
+		log_line("hint: Choose another address or port with --listen.");
 		freeaddrinfo(address);
 		exit(1);
 	}
@@ -177,7 +178,7 @@ log_library_error(void *unused, const char *format, va_list arguments)
 	if (started)
 		return;
 	vsnprintf(message, sizeof(message), format, arguments);
-	serve_log("%s", message);
+	log_line("%s", message);
 }
 
 static void
@@ -186,6 +187,6 @@ announce(int port)
 	const char *host = serve_options.listen.host;
 	bool		ipv6 = strchr(host, ':') != NULL;
 
-	serve_log("listening on %s://%s%s%s:%d", serve_options.tls_cert != NULL ? "https" : "http",
-			  ipv6 ? "[" : "", host, ipv6 ? "]" : "", port);
+	log_line("listening on %s://%s%s%s:%d", serve_options.tls_cert != NULL ? "https" : "http",
+			 ipv6 ? "[" : "", host, ipv6 ? "]" : "", port);
 }

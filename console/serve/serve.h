@@ -8,6 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "log.h"
 #include "serve/request.h"
 
 /* Set before the first thread starts, and constant from then on.  Times are in seconds. */
@@ -42,7 +43,6 @@ extern ServeOptions serve_options;
 extern void serve_parse_options(int argc, char **argv);
 
 /* util.c */
-extern void serve_log(const char *format,...) __attribute__((format(printf, 1, 2)));
 extern _Noreturn void serve_refuse_start(const char *hint, const char *format,...)
 			__attribute__((format(printf, 2, 3)));
 extern int64_t serve_now_ms(void);

@@ -54,8 +54,8 @@ session_create(PGconn *main_conn, PGconn *slow_conn)
 
 	serve_random_token(session->id);
 	serve_random_token(session->csrf);
-	session->user = text_allocated(strdup(PQuser(main_conn)));
-	session->database = text_allocated(strdup(PQdb(main_conn)));
+	session->user = text_copy(PQuser(main_conn));
+	session->database = text_copy(PQdb(main_conn));
 	session->started_at = session->used_at = serve_now_ms();
 	init_connection(&session->main, main_conn);
 	init_connection(&session->slow, slow_conn);
@@ -74,7 +74,7 @@ session_create(PGconn *main_conn, PGconn *slow_conn)
 
 	if (replaced != NULL)
 	{
-		serve_log("session of \"%s\" ended: replaced by a newer one", replaced->user);
+		log_line("session of \"%s\" ended: replaced by a newer one", replaced->user);
 		session_release(replaced, false);
 	}
 	if (admitted)
@@ -143,7 +143,7 @@ session_end(Session *session, const char *reason)
 	pthread_mutex_unlock(&table_lock);
 
 	if (unlinked)
-		serve_log("session of \"%s\" ended: %s", session->user, reason);
+		log_line("session of \"%s\" ended: %s", session->user, reason);
 }
 
 /* Wait until no other thread uses the connection.  Returns false if that takes longer than "seconds". */

@@ -16,8 +16,8 @@
 #include <openssl/hmac.h>
 
 #include "serve/serve.h"
-#include "serve/text.h"
 #include "serve/throttle.h"
+#include "text.h"
 
 #define NLIMITS 3
 #define NBUCKETS 65536

@@ -1,6 +1,6 @@
 /*
  * util.c
- *	  The server's log, clock and random tokens.
+ *	  The server's refusal to start, its clock and random tokens.
  */
 #include <poll.h>
 #include <stdarg.h>
@@ -14,19 +14,6 @@
 
 #include "serve/serve.h"
 
-static void log_line(const char *format, va_list arguments) __attribute__((format(printf, 1, 0)));
-
-/* Write a line to standard error.  The service manager adds the time. */
-void
-serve_log(const char *format,...)
-{
-	va_list		arguments;
-
-	va_start(arguments, format);
-	log_line(format, arguments);
-	va_end(arguments);
-}
-
 /* Say why the server cannot start with its options, and exit */
 void
 serve_refuse_start(const char *hint, const char *format,...)
@@ -34,9 +21,9 @@ serve_refuse_start(const char *hint, const char *format,...)
 	va_list		arguments;
 
 	va_start(arguments, format);
-	log_line(format, arguments);
+	log_vline(format, arguments);
 	va_end(arguments);
-	serve_log("hint: %s", hint);
+	log_line("hint: %s", hint);
 	exit(SERVE_EXIT_USAGE);
 }
 
@@ -57,7 +44,7 @@ serve_random_token(char token[SERVE_TOKEN_SIZE])
 
 	if (RAND_bytes(bytes, sizeof(bytes)) != 1)
 	{
-		serve_log("could not generate random numbers");
+		log_line("could not generate random numbers");
 		abort();
 	}
 	for (size_t i = 0; i < sizeof(bytes); i++)
@@ -79,21 +66,4 @@ serve_client_has_left(int client_socket)
 	struct pollfd watched = {.fd = client_socket,.events = POLLRDHUP};
 
 	return poll(&watched, 1, 0) > 0;
-}
-
-/* Messages of libraries can have several lines; each entry of the log has one */
-static void
-log_line(const char *format, va_list arguments)
-{
-	char		line[2048];
-	size_t		length;
-
-	vsnprintf(line, sizeof(line), format, arguments);
-	length = strlen(line);
-	while (length > 0 && line[length - 1] == '\n')
-		line[--length] = '\0';
-	for (size_t i = 0; i < length; i++)
-		if ((unsigned char) line[i] < ' ')
-			line[i] = ' ';
-	fprintf(stderr, "risk-alert-console: %s\n", line);
 }

@@ -3,22 +3,37 @@
  *	  A string that grows, and allocation that does not fail.
  */
 #include <errno.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "serve/text.h"
+#include "log.h"
+#include "text.h"
 
 void *
 text_allocated(void *memory)
 {
 	if (memory == NULL)
-	{
-		fputs("risk-alert-console: out of memory\n", stderr);
-		abort();
-	}
+		log_out_of_memory();
 	return memory;
+}
+
+char *
+text_copy(const char *string)
+{
+	return text_allocated(strdup(string));
+}
+
+char *
+text_format(const char *format,...)
+{
+	Text		text = {0};
+	va_list		arguments;
+
+	va_start(arguments, format);
+	text_vappendf(&text, format, arguments);
+	va_end(arguments);
+	return text.data;
 }
 
 /* Make room, so that appending this many bytes does not move the data */
@@ -53,12 +68,19 @@ void
 text_appendf(Text *text, const char *format,...)
 {
 	va_list		arguments;
-	char	   *string;
 
 	va_start(arguments, format);
+	text_vappendf(text, format, arguments);
+	va_end(arguments);
+}
+
+void
+text_vappendf(Text *text, const char *format, va_list arguments)
+{
+	char	   *string;
+
 	if (vasprintf(&string, format, arguments) < 0)
 		string = NULL;
-	va_end(arguments);
 	text_append(text, text_allocated(string));
 	free(string);
 }
