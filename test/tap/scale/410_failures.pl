@@ -70,6 +70,26 @@ run($node_a, q{SELECT risk_alert.set_owners('payments', '{node_b}');
 	SELECT risk_alert.create_rule('logins', 'each', 'true', points => 60)});
 features_match('before any failure', @all, pay(@nodes, @nodes));
 
+# A message that adds rows arrives late, after the one that removes them.  It is taken from the owner's log.
+run($node_b, q{ALTER SYSTEM SET log_statement = 'all'; SELECT pg_reload_conf()});
+wait_until($node_b, 'SHOW log_statement', 'all');
+my $log_offset = -s $node_b->logfile;
+my $deleted = pay($node_a);
+drain($node_a);
+my ($message, $deadline) =
+  slurp_file($node_b->logfile, $log_offset) =~ /_take_changes\(.*\n.*parameters: (.*), \$5 = '(\d+)'$/mi
+  or die 'the owner has logged no changes';
+run($node_b, 'ALTER SYSTEM RESET log_statement; SELECT pg_reload_conf()');
+run($node_a, "DELETE FROM payments WHERE $deleted");
+features_match('deleted rows leave the windows', @all, pay($node_a));
+cmp_ok(run($node_b, q{SELECT sum(entities) FROM risk_alert.stat_features WHERE entity = 'merchant (owned)'}),
+	'>', 0, '  which the owner keeps');
+my $now = q{(extract(epoch FROM now() - '2000-01-01 00:00Z') * 1e6)::bigint};
+is(run($node_b, "SELECT $deadline <= $now + 100e6"), 't', 'a message expires when its sender stops waiting');
+is(run($node_b, 'SELECT risk_alert_internal._take_changes(' . $message =~ s/\$\d = //gr . ", $now) IS NOT NULL"),
+	't', 'the owner gets a message that has expired');
+features_match('  and its rows do not return', @all, pay($node_a));
+
 # node_a is the origin, and node_b the owner.  A stopped process holds the exchange at a step; then a node crashes.
 my %steps = (
 	'before sending' => [ $node_a, $exchange, $node_a, q{backend_type = 'risk_alert worker' AND state = 'active'} ],
