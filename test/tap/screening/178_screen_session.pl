@@ -56,7 +56,8 @@ foreach my $name (sort keys %changes)
 $node->safe_psql('postgres', 'ALTER DATABASE postgres SET pg_trgm.similarity_threshold = 0.8');
 is(as_shop($pay, '-c pg_trgm.similarity_threshold=0.1'), 6, 'the value of the database applies');
 
-# A rule that outlasts the timeout: it ignores cancellations until it is given advisory lock 1
+# A rule swallows the statement's timeout, and then waits for the screen's.  134_server_internals.pl does the same
+# with a cancel.
 $node->safe_psql('postgres', q{
 CREATE FUNCTION stubborn() RETURNS bool LANGUAGE plpgsql STABLE AS $$
 BEGIN
@@ -64,8 +65,6 @@ BEGIN
 		BEGIN
 			PERFORM pg_sleep(3600);
 		EXCEPTION WHEN query_canceled THEN
-			PERFORM pg_advisory_lock(2);
-			EXIT WHEN pg_try_advisory_lock(1) OR SQLERRM ~ 'statement timeout';
 		END;
 	END LOOP;
 	RETURN false;
@@ -74,25 +73,10 @@ SELECT risk_alert.create_rule('wires', 'slow', 'id > 0 AND stubborn()', points =
 SELECT risk_alert.drop_screen('wires');
 SELECT risk_alert.add_screen('wires', 'score', timeout => '2s')});
 
-my $holder = $node->background_psql('postgres');
-$holder->query_safe('SELECT pg_advisory_lock(1)');
-my $payer = $node->background_psql('postgres', on_error_stop => 0);
-my $pid = $payer->query_safe('SET application_name = payer; SELECT pg_backend_pid()');
-$payer->query_until(qr/begun/, "\\echo begun\n$pay;\n");
-ok(wait_until($node, q{SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND objid = 2}, 1),
-	'a row is past the timeout');
-$node->safe_psql('postgres', "SELECT pg_cancel_backend($pid)");
-$holder->query_safe('SELECT pg_advisory_unlock(1)');
-like($payer->query_until(qr/state \w{5}/, "\\echo state :SQLSTATE\n"), qr/state 57014/,
-	'a cancel ends its statement');
-$payer->quit;
-
-$holder->query_safe('SELECT pg_advisory_lock(1)');
 my (undef, $state) = $node->psql('postgres',
-	"SET application_name = payer; SET statement_timeout = '3s'; $pay;\n\\echo :SQLSTATE",
+	"SET application_name = payer; SET statement_timeout = '1s'; $pay;\n\\echo :SQLSTATE",
 	on_error_stop => 0);
-is($state, '57014', 'so does statement_timeout');
-$holder->quit;
+is($state, '57014', "statement_timeout ends the statement, although the screen's timeout follows it");
 
 $node->stop;
 done_testing();
