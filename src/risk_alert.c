@@ -94,6 +94,7 @@ int			ra_register_retention = 86400;
 int			ra_rule_error_limit = 100;
 int			ra_rule_timeout = 100;
 int			ra_session_timeout = 10000;
+bool		ra_use_server_internals = true;
 int			ra_window_check_interval = 10000;
 int			ra_workers = 2;
 char	   *ra_zookeeper_hosts = "";
@@ -574,6 +575,17 @@ define_settings(void)
 							10000, 100, 3600000,
 							PGC_SIGHUP, GUC_UNIT_MS,
 							NULL, NULL, NULL);
+
+	DefineCustomBoolVariable("risk_alert.use_server_internals",
+							 "Enables the code that depends on internals of PostgreSQL.",
+							 "Turn it off only to diagnose a fault. Results stay the same, but "
+							 "windows are read more slowly, screens add serialization failures "
+							 "to SERIALIZABLE transactions, and a cancel can be lost if it arrives "
+							 "while a row is past its screen's timeout.",
+							 &ra_use_server_internals,
+							 true,
+							 PGC_SUSET, 0,
+							 NULL, NULL, NULL);
 
 	DefineCustomIntVariable("risk_alert.window_check_interval",
 							"Sets how often the worker compares a window in memory with the table.",

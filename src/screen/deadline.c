@@ -9,6 +9,10 @@
  * The server has a single flag for a pending cancellation, so ours could hide one that must end the
  * statement.  All others, statement_timeout included, arrive as SIGINT, and ours does not.  A
  * handler in front of the server's therefore tells them apart.
+ *
+ * No public interface says who has requested a cancellation.  Without the handler, a cancel would
+ * be lost if it met the timeout, and the statement would go on.  risk_alert.use_server_internals
+ * keeps new sessions from installing it, and 134_server_internals.pl tests it.
  */
 #include "postgres.h"
 
@@ -24,6 +28,7 @@
 #include "utils/timestamp.h"
 
 #include "features/name_score.h"
+#include "guc.h"
 #include "screen/deadline.h"
 
 static volatile sig_atomic_t running = false;	/* a step is running and may be cancelled */
@@ -48,6 +53,7 @@ note_cancel(int signo)
 	server_handler(signo);
 }
 
+/* Put note_cancel() in front of the server's handler, for the rest of the session */
 static void
 watch_for_cancels(void)
 {
@@ -111,9 +117,10 @@ ra_within_time(int ms, void (*step) (void *arg), void *arg)
 	if (!registered)
 	{
 		timer = RegisterTimeout(USER_TIMEOUT, time_is_up);
-		watch_for_cancels();
 		registered = true;
 	}
+	if (server_handler == NULL && ra_use_server_internals)
+		watch_for_cancels();
 
 	BeginInternalSubTransaction(NULL);
 	MemoryContextSwitchTo(cxt);

@@ -26,8 +26,11 @@ extern bool ra_can_find_version(PlanState *plan);
  */
 extern RaRowVersion ra_current_version(PlanState *plan);
 
-/* Can ra_current_version() do without this heap page of an index-only scan? */
-extern bool ra_page_is_processed(IndexOnlyScanState *scan, BlockNumber block);
+/*
+ * Can ra_current_version() do without this heap page in an index-only scan?  *map keeps a page of
+ * the visibility map pinned, as for visibilitymap_get_status().
+ */
+extern bool ra_page_is_processed(Relation rel, BlockNumber block, Buffer *map);
 
 /*
  * Called by the worker with each RaSkipEvent that it creates: the callback treats rows of

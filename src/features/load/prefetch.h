@@ -7,15 +7,27 @@
 
 #include "postgres.h"
 
-#include "utils/portal.h"
+#include "executor/execdesc.h"
+
+#include "features/load/rebuild.h"
+
+/* The rows that a query of entities reads */
+typedef struct RaPrefetch
+{
+	const RaColumns *columns;	/* of the entity */
+	int			n;
+	const RaRebuild *entities;
+	const char *time_name;
+	Oid			time_type;
+	Datum		after;			/* the range of event times, without this bound ... */
+	Datum		until;			/* ... and with this one */
+	bool		versions;		/* will ra_current_version() be called for the rows? */
+} RaPrefetch;
 
 /* Return how many pages this process has read from storage so far, not from the kernel's cache */
 extern int64 ra_pages_from_storage(void);
 
-/*
- * Prefetch the heap pages of a query that was just opened, and close it.  "versions" tells whether
- * ra_current_version() will be called for its rows.
- */
-extern void ra_prefetch_and_close(Portal portal, bool versions);
+/* Prefetch the heap pages of a query that was just opened.  The query is not changed. */
+extern void ra_prefetch(QueryDesc *query, RaPrefetch *wanted);
 
 #endif							/* RA_PREFETCH_H */

@@ -55,6 +55,7 @@
 #include "features/load/unlocked.h"
 #include "features/reference/reference.h"
 #include "features/spread/placement.h"
+#include "guc.h"
 
 /* So many rows are read at a time */
 #define PORTION 1000
@@ -191,9 +192,12 @@ ra_table_rows_open_narrow(RaFeatureSet *fs, int entity_no, int n, const RaRebuil
 {
 	const RaEntity *entity = &fs->entities[entity_no];
 
-	/* unlocked.c cannot keep an index-only scan from taking predicate locks */
+	/*
+	 * unlocked.c cannot keep an index-only scan from taking predicate locks.  Skipping rows needs
+	 * their xmin, which only the executor's state has for a narrow query.
+	 */
 	bool		narrow = entity->has_index && !entity->columns.computed &&
-		!IsolationIsSerializable();
+		!IsolationIsSerializable() && (!skips || ra_use_server_internals);
 
 	return open_rows(fs, entity_no, n, rebuilds, upper, snapshot, narrow, skips);
 }
@@ -1159,15 +1163,21 @@ open_entities(RaTableRows *rows, int n, const RaRebuild *rebuilds, int64 lower, 
 	/* other nodes' rows need their system columns, and must be of the same type as ours */
 	rows->narrow &= !elsewhere;
 	begin_reading(fs, plans, &reader);
-	if (plans->on_disk[entity_no] && entity->has_index && entity->spec.earliest == 0 &&
-		entity->hops == NULL && !IsolationIsSerializable())
-		ra_prefetch_and_close(open_cursor(rows, shard, args), rows->skips);
 	portal = open_cursor(rows, shard, args);
 	if (rows->narrow && rows->skips && !ra_can_find_version(portal->queryDesc->planstate))
 	{
 		SPI_cursor_close(portal);
 		rows->narrow = false;
 		portal = open_cursor(rows, shard, args);
+	}
+	if (plans->on_disk[entity_no] && entity->has_index && entity->spec.earliest == 0 &&
+		entity->hops == NULL && !IsolationIsSerializable())
+	{
+		RaPrefetch	wanted = {&entity->columns, n, rebuilds,
+			get_attname(fs->relid, fs->time_attno, false), fs->time_type,
+			args[ncolumns], args[ncolumns + 1], rows->skips};
+
+		ra_prefetch(portal->queryDesc, &wanted);
 	}
 	if (rows->narrow)
 		find_positions(rows);

@@ -11,6 +11,12 @@
  * SnapshotAny, and each row version that they return is then tested against the query's snapshot.
  * That test comes before the scan's conditions and output expressions, which can be a user's and
  * can fail for a row that was deleted, corrected or never committed.
+ *
+ * This replaces the functions of plan nodes and swaps the executor's snapshot, since no public
+ * interface exempts a query from predicate locks.  The access methods alone cannot serve: the
+ * queries need the planner's choice of indexes and partitions, and those of references have users'
+ * expressions.  Without this file, 9 % of the transactions of eight sessions that only inserted
+ * failed.  risk_alert.use_server_internals turns it off, and 134_server_internals.pl tests it.
  */
 #include "postgres.h"
 
@@ -23,6 +29,7 @@
 #include "utils/snapmgr.h"
 
 #include "features/load/unlocked.h"
+#include "guc.h"
 
 /* A query whose scans are wrapped; in the query's memory */
 typedef struct Unlocked
@@ -54,7 +61,7 @@ ra_scan_unlocked(QueryDesc *query)
 	MemoryContext cxt = query->estate->es_query_cxt;
 	Unlocked   *unlocked;
 
-	if (!IsolationIsSerializable())
+	if (!IsolationIsSerializable() || !ra_use_server_internals)
 		return;
 	unlocked = MemoryContextAllocZero(cxt, sizeof(Unlocked));
 	unlocked->estate = query->estate;

@@ -136,6 +136,17 @@ FROM TAB p WHERE id > 9600 AND card >= 390 AND id % 7 <> 2; COMMIT})),
 sql('DROP INDEX plain_covering, by_hash_covering, unlogged_covering, unlogged_narrow;
 CREATE INDEX ON unlogged (card, at NULLS FIRST) INCLUDE (id, amount, shop)');
 
+# An entity of two columns, which the index has in another order, and by which the table is partitioned
+sql(q{CREATE TABLE pairs (id serial, shop varchar(9), card int, at timestamptz DEFAULT now(), PRIMARY KEY (id, card))
+	PARTITION BY HASH (card);
+CREATE TABLE pairs_0 PARTITION OF pairs FOR VALUES WITH (MODULUS 2, REMAINDER 0);
+CREATE TABLE pairs_1 PARTITION OF pairs FOR VALUES WITH (MODULUS 2, REMAINDER 1);
+INSERT INTO pairs (shop, card) SELECT 's' || i % 5, i % 50 FROM generate_series(1, 10000) i;
+CREATE INDEX ON pairs (card, shop, at);
+VACUUM ANALYZE pairs;
+SELECT risk_alert.watch('pairs', 'at');
+SELECT risk_alert.create_feature('pairs', 'n', 'shop, card', 'count(*)', '1 day')});
+
 # Pages are prefetched if they come from storage.  Where the kernel cannot drop them, as on tmpfs,
 # this tests the ordinary reads once more.
 my @files = split(/\n/, sql(q{SELECT pg_relation_filepath(oid) FROM pg_class
@@ -150,10 +161,19 @@ $node->append_conf('postgresql.conf', "risk_alert.batch_size = 2\n");
 $node->start;
 add_backlog(300);
 values_are_right(300, 'other plans, and pages that are not in memory');
+sql(q{INSERT INTO pairs (shop, card) SELECT 's' || i % 5, i FROM generate_series(0, 49) i});
+drain($node);
 
 # 12,000 cards that do not fit into the cache
 $node->append_conf('postgresql.conf', "risk_alert.batch_size = 1000\nrisk_alert.feature_memory = 1MB\n");
 $node->restart;
+SKIP:
+{
+	skip('the files are on tmpfs', 1) if (run_command([ 'stat', '-f', '-c', '%T', $node->data_dir ]))[0] eq 'tmpfs';
+	cmp_ok(sql(q{SELECT sum(idx_tup_read - idx_tup_fetch) FROM pg_stat_user_indexes WHERE indexrelname ~ 'card_shop'}),
+		'>=', 400, 'prefetching finds the index entries of an entity of two columns');
+}
+sql(q{SELECT risk_alert.unwatch('pairs')});
 for_tables(q{SELECT risk_alert.unwatch('TAB')});
 sql(q{CREATE TABLE "Pay" (id serial PRIMARY KEY, "Card" int, at timestamptz DEFAULT now(), amount int, shop text, memo text);
 CREATE INDEX ON "Pay" ("Card", at);
