@@ -167,9 +167,8 @@ drain($node);
 # 12,000 cards that do not fit into the cache
 $node->append_conf('postgresql.conf', "risk_alert.batch_size = 1000\nrisk_alert.feature_memory = 1MB\n");
 $node->restart;
-SKIP:
+if ((run_command([ 'stat', '-f', '-c', '%T', $node->data_dir ]))[0] ne 'tmpfs')    # where nothing is prefetched
 {
-	skip('the files are on tmpfs', 1) if (run_command([ 'stat', '-f', '-c', '%T', $node->data_dir ]))[0] eq 'tmpfs';
 	cmp_ok(sql(q{SELECT sum(idx_tup_read - idx_tup_fetch) FROM pg_stat_user_indexes WHERE indexrelname ~ 'card_shop'}),
 		'>=', 400, 'prefetching finds the index entries of an entity of two columns');
 }
