@@ -55,10 +55,10 @@
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
 #include "features/hops.h"
-#include "features/load/exact.h"
 #include "features/load/owner.h"
 #include "features/load/rebuild.h"
 #include "features/load/refused_rows.h"
+#include "features/load/table_rows.h"
 #include "features/look.h"
 #include "features/spread/placement.h"
 #include "guc.h"
@@ -106,7 +106,6 @@ typedef struct Replay
 	RaStoredRows *rows;
 	RaRefusedReader *reader;	/* of refused rows; NULL: no feature counts them */
 	const RaRow *refused;		/* next refused row, or NULL */
-	RaInstance *instances;		/* all empty: the worker's cache is not point-in-time */
 	RaFeatureResult *results;
 	RaHidden	outputs;		/* used columns that screen() fills in */
 	AttrNumber	serial;			/* a key column that may grow with arrival, or 0 */
@@ -148,9 +147,6 @@ typedef struct Replay
 	uint64		checksum;		/* of the rows so far; the same in the leader and the worker */
 } Replay;
 
-/* The replay that row_as_of() works for */
-static const Replay *current_replay = NULL;
-
 static bool try_parallel(const RaHistory *history, Recipient *recipient);
 static void run_replay(const RaHistory *history, Recipient *recipient, bool parallel);
 static void begin_replay(Replay *replay, const RaHistory *history);
@@ -189,12 +185,19 @@ static void add_row(Replay *replay, const RaRow *row);
 static void note_doubt(Replay *replay, const RaRow *row, RaOrderDoubt doubt);
 static int64 serial_of(const Replay *replay, const RaRow *row);
 static void note_seen(Replay *replay, const RaRow *row, uint64 number);
-static const RaRow *row_as_of(const RaRow *other);
+static const RaRow *row_as_of(const RaWindowAccess *look, const RaTableRows *rows,
+							  const RaRow *other);
 static const RaRow *hide_label(const Replay *replay, const RaRow *row);
 static void read_again(const RaArrival *arrival, int entity, RaEvent *event, void *arg);
-static Snapshot present_snapshot(const RaWindowAccess *look);
 static void begin_nested(RaWindowAccess *look, int feature);
-static RaWindow *find_window(const RaWindowAccess *look, int lookup, int64 needed);
+static RaWindow *find_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
+							 int64 needed);
+
+static const RaWindowMethods methods = {
+	.load = find_window,
+	.visible = row_as_of,
+	.begin_nested = begin_nested
+};
 
 
 void
@@ -357,27 +360,15 @@ replay_rows(Replay *replay)
 {
 	MemoryContext row_cxt = AllocSetContextCreate(CurrentMemoryContext, "risk_alert replayed row",
 												  ALLOCSET_DEFAULT_SIZES);
+	Size		n;
 
-	PG_TRY();
+	do
 	{
-		Size		n;
+		const RaStoredRow *rows = ra_stored_rows_next(replay->rows, &n);
 
-		current_replay = replay;
-		ra_exact_row_hook = row_as_of;
-		do
-		{
-			const RaStoredRow *rows = ra_stored_rows_next(replay->rows, &n);
-
-			for (Size i = 0; i < n; i += PORTION)
-				score_portion(replay, rows + i, Min(n - i, PORTION), row_cxt);
-		} while (n > 0);
-	}
-	PG_FINALLY();
-	{
-		current_replay = NULL;
-		ra_exact_row_hook = NULL;
-	}
-	PG_END_TRY();
+		for (Size i = 0; i < n; i += PORTION)
+			score_portion(replay, rows + i, Min(n - i, PORTION), row_cxt);
+	} while (n > 0);
 	ra_stored_rows_close(replay->rows);
 }
 
@@ -411,7 +402,6 @@ begin_windows(Replay *replay)
 
 	replay->needed = ra_needed(fs, used);
 	replay->past = ra_then(fs, &replay->needed, read_again, replay);
-	replay->instances = palloc0(fs->nentities * sizeof(RaInstance));
 	replay->results = ra_feature_results(fs);
 	replay->group_ids = palloc0(fs->nentities * sizeof(RaEntityId) * RA_THEN_GROUP);
 	replay->ids = palloc(fs->nentities * sizeof(RaEntityId));
@@ -849,7 +839,6 @@ score_waits(Replay *replay, const RaRow *row)
 
 	replay->overdue += is_overdue(replay);
 	replay->sources->arrival = 0;
-	ra_exact_row_hook = NULL;
 	for (int i = 0; i < rs->nwaits && row->time <= GetCurrentStatementStartTimestamp() - rs->waits[i];
 		 i++)
 	{
@@ -860,7 +849,6 @@ score_waits(Replay *replay, const RaRow *row)
 		store_others(replay, true);
 		replay->history->waited(row, &replay->score, replay->recipient->arg);
 	}
-	ra_exact_row_hook = row_as_of;
 }
 
 /* Return the shortest wait of a rule that reads features, or 0 if there is none */
@@ -933,26 +921,22 @@ compute_features(Replay *replay, const RaRow *row)
 	RaEntityId *lookups = replay->lookups;
 	bool		in_worker = replay->needed.share == RA_SHARE_WORKER;
 	RaWindowAccess look = {
+		.methods = &methods,
+		.arg = replay,
 		.row = row,
 		.ids = replay->ids,
 		.lookups = lookups,
 		.measures = replay->measures,
-		.only = replay->needed.features,
-		.instances = replay->instances,
-		.snapshot = present_snapshot,
-		.all_peers = true,
-		.make = find_window,
-		.begin_nested = begin_nested,
+		.snapshot = GetActiveSnapshot(),
 		.sources = replay->sources,
-		.arg = replay
+		.only = replay->needed.features
 	};
 
 	for (int l = 0; l < fs->nlookups; l++)
 	{
 		const RaLookup *lookup = &fs->lookups[l];
 
-		lookups[l] = lookup->own ? look.ids[lookup->entity] :
-			ra_entity_id(fs, &lookup->columns, row);
+		lookups[l] = ra_look_lookup_id(fs, &look, l);
 		if (lookups[l].present && !ra_then_as_of(replay->past, lookup->entity, lookups[l].hash))
 			replay->doubts.first_seen = true;
 	}
@@ -1103,13 +1087,13 @@ note_seen(Replay *replay, const RaRow *row, uint64 number)
 }
 
 /*
- * ra_exact_row_hook.  If numbers are too large for a window, features are computed from the table.
- * This restricts its rows to those that the window would hold.
+ * Restrict the table's rows to those that a window would hold.  They are read for hops(), and if
+ * numbers are too large for a window.
  */
 static const RaRow *
-row_as_of(const RaRow *other)
+row_as_of(const RaWindowAccess *look, const RaTableRows *rows, const RaRow *other)
 {
-	const Replay *replay = current_replay;
+	const Replay *replay = look->arg;
 	uint64		number = replay->stored->arrival.number;
 	uint64		arrived;
 
@@ -1148,12 +1132,6 @@ read_again(const RaArrival *arrival, int entity, RaEvent *event, void *arg)
 		event->values = NULL;
 }
 
-static Snapshot
-present_snapshot(const RaWindowAccess *look)
-{
-	return GetActiveSnapshot();
-}
-
 /* Bring the window of a nested feature to the moment of the current row's arrival */
 static void
 begin_nested(RaWindowAccess *look, int feature)
@@ -1168,10 +1146,9 @@ begin_nested(RaWindowAccess *look, int feature)
 
 /* Return a lookup's window without the current row, or NULL if the window is incomplete */
 static RaWindow *
-find_window(const RaWindowAccess *look, int lookup, int64 needed)
+find_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 needed)
 {
 	Replay	   *replay = look->arg;
-	RaFeatureSet *fs = replay->fs;
 	int			entity = fs->lookups[lookup].entity;
 	const RaWindowSpec *spec = &fs->entities[entity].spec;
 	RaWindow   *window = ra_then_find(replay->past, entity, look->lookups[lookup].hash);

@@ -27,7 +27,6 @@
 
 #include "features/eval/identity.h"
 #include "features/hops.h"
-#include "features/load/exact.h"
 #include "features/load/table_rows.h"
 
 typedef struct Account
@@ -58,7 +57,6 @@ typedef struct Search
 static int	find_chain(Search *search, Datum start, int64 lower);
 static void store_event(const RaFeatureSet *fs, const RaRow *row, TupleTableSlot *slot);
 static void run_round(Search *search, Snapshot snapshot, bool is_last);
-static const RaRow *as_seen(const Search *search, const RaRow *row);
 static bool is_over_budget(const Search *search);
 static bool passes(Search *search, RaMeasure *test, const RaRow *row);
 static void arrive(Search *search, RaEntityHash hash, Datum value, int64 time);
@@ -119,7 +117,7 @@ find_chain(Search *search, Datum start, int64 lower)
 	const RaWindowAccess *look = search->look;
 
 	/* this may start a subtransaction, so it must precede the change of settings */
-	Snapshot	snapshot = look->snapshot(look);
+	Snapshot	snapshot = ra_look_snapshot(look);
 	int			level = ra_settings_enter();
 	MemoryContext caller = CurrentMemoryContext;
 	HASHCTL		ctl = {.keysize = sizeof(RaEntityHash), .entrysize = sizeof(Account)};
@@ -193,7 +191,7 @@ run_round(Search *search, Snapshot snapshot, bool is_last)
 		bool		isnull;
 
 		CHECK_FOR_INTERRUPTS();
-		if ((row = as_seen(search, row)) == NULL)
+		if ((row = ra_look_visible(search->look, rows, row)) == NULL)
 			continue;
 		search->read++;
 		if (!passes(search, &hops->test, row))
@@ -209,21 +207,6 @@ run_round(Search *search, Snapshot snapshot, bool is_last)
 			arrive(search, hash, next, row->time);
 	}
 	ra_table_rows_close(rows);
-}
-
-/*
- * Return a stored row as the event sees it.  It is NULL for the version that an UPDATE is about to
- * replace, for the event's own row after a wait, and in a backtest for a row that had not arrived.
- */
-static const RaRow *
-as_seen(const Search *search, const RaRow *row)
-{
-	const RaRow *replaced = search->look->replaced;
-
-	if (replaced != NULL && replaced->timed && replaced->key == row->key &&
-		replaced->time == row->time)
-		return NULL;
-	return ra_exact_row_hook != NULL ? ra_exact_row_hook(row) : row;
 }
 
 static bool

@@ -3,8 +3,8 @@
  *	  Computes an event's features from windows, or from the table if necessary.
  *
  * Features that read the same window share a lookup, so that each window is locked once.  The
- * window comes from the cache.  If it is missing or does not reach back far enough, a callback of
- * the caller builds one.  Raw results are copied while the window is locked, and converted to
+ * window comes from the cache.  If it is missing or does not reach back far enough, the caller
+ * loads one (access.h).  Raw results are copied while the window is locked, and converted to
  * Datums after the lock is released.
  *
  * A large window holds its older events only as aggregates per bucket (the bucketed history, or
@@ -77,7 +77,7 @@ static void store_values(RaFeatureSet *fs, const RaWindowAccess *look, int looku
 static bool has_sorted_peers(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup);
 static bool compute_cached(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 *lower,
 						   RaFeatureResult *results);
-static bool look_up(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
+static bool look_up(RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
 					const int64 *lower, int64 needed, RaFeatureResult *results);
 static LookResult look_in_cache(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
 								int64 needed, const RaValue *self, const int64 *lower,
@@ -163,6 +163,7 @@ ra_lookup_compute(RaFeatureSet *fs, const RaWindowAccess *look, int l, RaFeature
 	int64	   *lower = fs->nfeatures <= FEW_FEATURES ? few : palloc(fs->nfeatures * sizeof(int64));
 	int64		needed;
 
+	ra_look_check(look);
 	if (take_known(fs, look, l))
 		return;
 	fs->busy_lookup = l;
@@ -195,7 +196,7 @@ take_known(RaFeatureSet *fs, const RaWindowAccess *look, int lookup)
 }
 
 /*
- * Without begin_nested(), the callbacks of an RaWindowAccess know only the event's own lookups, and
+ * Without begin_nested(), the methods of an RaWindowAccess know only the event's own lookups, and
  * so do its unapplied changes.  The window is then taken from the cache if that is complete, or
  * else from the table.
  */
@@ -220,9 +221,10 @@ ra_feature_for_row(RaFeatureSet *fs, const RaWindowAccess *look, int f, const Ra
 	other.lookups = lookups;
 	other.recent = NULL;
 	other.known = NULL;
-	other.next = NULL;
+	other.later = NULL;
 	other.restart = NULL;
-	other.viewpoint = RA_VIEW_ROW;
+	if (look->order >= RA_BEFORE_EVENT)
+		other.order = RA_AFTER_ALL_PEERS;
 
 	/* the other row may belong on another node */
 	if (own_row)
@@ -235,9 +237,9 @@ ra_feature_for_row(RaFeatureSet *fs, const RaWindowAccess *look, int f, const Ra
 		if (other.given != NULL)
 			lookups[l] = ra_entity_id_of(&fs->lookups[l].columns, other.given);
 		(void) features_bounds(fs, &other, l, lower, &needed);
-		if (look->begin_nested != NULL)
+		if (look->methods->begin_nested != NULL)
 		{
-			look->begin_nested(&other, f);
+			look->methods->begin_nested(&other, f);
 			ra_lookup_compute(fs, &other, l, ra_feature_results(fs));
 		}
 		else if ((other.given != NULL && (look->recent != NULL || has_sorted_peers(fs, &other, l))) ||
@@ -267,13 +269,13 @@ has_sorted_peers(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup)
 	bool		wide;
 	bool		found;
 
-	if (look->all_peers || !fs->entities[entity].spec.ordered)
+	if (look->order != RA_AS_ARRIVED || !fs->entities[entity].spec.ordered)
 		return false;
-	window = ra_cache_lock(look->instances[entity], hash, RA_CACHE_READ, &wide);
+	window = ra_cache_lock(ra_look_instance(look, entity), hash, RA_CACHE_READ, &wide);
 	found = window != NULL && !wide &&
 		(ra_window_bound(window, time) - ra_window_bound(window, time - 1) > 1 ||
 		 time <= window->complete_from);
-	ra_cache_unlock(look->instances[entity], hash);
+	ra_cache_unlock(ra_look_instance(look, entity), hash);
 	return found;
 }
 
@@ -285,6 +287,7 @@ ra_features_cached(RaFeatureSet *fs, const RaWindowAccess *look, const bool *wan
 	int64	   *lower = fs->nfeatures <= FEW_FEATURES ? few : palloc(fs->nfeatures * sizeof(int64));
 	RaWindowAccess	some = *look;
 
+	ra_look_check(look);
 	some.only = wanted;
 	ExecClearTuple(fs->values);
 	memset(fs->values->tts_isnull, true, fs->nfeatures * sizeof(bool));
@@ -346,16 +349,6 @@ store_values(RaFeatureSet *fs, const RaWindowAccess *look, int l, const RaFeatur
 	}
 }
 
-bool
-ra_look_is_own(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup)
-{
-	const RaEntityId *id = &look->lookups[lookup];
-	const RaEntityId *own = &look->ids[fs->lookups[lookup].entity];
-
-	return id->present && own->present &&
-		own->hash.h[0] == id->hash.h[0] && own->hash.h[1] == id->hash.h[1];
-}
-
 /* Return the exclusive lower bound of a feature's window ending at "end", for an event at "time" */
 static inline int64
 feature_bound(const RaFeature *feature, int64 time, int64 end)
@@ -396,11 +389,11 @@ ra_look_upper(const RaWindowAccess *look, const RaEntity *entity)
 {
 	int64		reach;
 
-	if (look->next == NULL || entity->delay != 0)
+	if (look->later == NULL || entity->delay != 0)
 		return look->row->time;
 	if (pg_add_s64_overflow(look->row->time, entity->max_span, &reach))
-		return look->until;
-	return Min(reach, look->until);
+		return look->later->until;
+	return Min(reach, look->later->until);
 }
 
 /*
@@ -451,7 +444,7 @@ own_measures(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, con
  * Returns false if the numbers do not fit a window.
  */
 static bool
-look_up(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, const int64 *lower,
+look_up(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, const int64 *lower,
 		int64 needed, RaFeatureResult *results)
 {
 	int			entity = fs->lookups[lookup].entity;
@@ -464,10 +457,10 @@ look_up(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, const in
 		return look_at(fs, look, lookup, NULL, false, NULL, lower, results, &lacking) == LOOK_DONE;
 	if (!own_measures(fs, look, lookup, &self))
 		return false;
-	if (look->private_windows != NULL)
+	if (look->later != NULL)
 	{
-		made = look->private_windows[lookup];
-		look->private_windows[lookup] = NULL;
+		made = look->later->windows[lookup];
+		look->later->windows[lookup] = NULL;
 
 		/* a window of months can start earlier than that of an earlier time */
 		if (made != NULL && ra_past_from(made) > needed)
@@ -487,15 +480,13 @@ look_up(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, const in
 			return false;
 		if (result == LOOK_DONE && !grow_results(fs, look, lookup, results))
 		{
-			if (look->private_windows != NULL)
-				look->private_windows[lookup] = made;
+			if (look->later != NULL)
+				look->later->windows[lookup] = made;
 			return true;
 		}
 		if (result == LOOK_LACKING)
 		{
-			bool		each = lacking.single && look->read_each != NULL;
-			RaWindow   *events = (each ? look->read_each : look->read)
-				(look, lookup, &lacking.lack);
+			RaWindow   *events = ra_look_load_range(fs, look, lookup, &lacking.lack, lacking.single);
 
 			if (events == NULL)
 				return false;
@@ -504,8 +495,8 @@ look_up(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, const in
 				lacking.events = events;
 				continue;
 			}
-			if (made == NULL && look->made != NULL &&
-				ra_cache_learn(look->instances[entity], id->hash, &fs->entities[entity].spec,
+			if (made == NULL && look->methods->moved != NULL &&
+				ra_cache_learn(ra_look_instance(look, entity), id->hash, &fs->entities[entity].spec,
 							   events, &lacking.lack))
 			{
 				pfree(events);
@@ -516,7 +507,7 @@ look_up(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, const in
 
 			/* making room for the events may have evicted the window itself */
 			made = made != NULL ? extend_history(fs, look, lookup, made, events, &lacking.lack)
-				: look->make(look, lookup, needed);
+				: look->methods->load(fs, look, lookup, needed);
 			pfree(events);
 			if (made == NULL)
 				return false;
@@ -528,7 +519,7 @@ look_up(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, const in
 		if (result == LOOK_CACHE_MISS ||
 			((result == LOOK_AMONG_PEERS || result == LOOK_NO_ROOM) && made == NULL))
 		{
-			made = look->make(look, lookup, needed);
+			made = look->methods->load(fs, look, lookup, needed);
 			if (made == NULL)
 				return false;
 		}
@@ -542,6 +533,8 @@ look_in_cache(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, in
 			  Lacking *lacking)
 {
 	int			entity = fs->lookups[lookup].entity;
+	RaInstance	instance = ra_look_instance(look, entity);
+	RaEntityHash hash = look->lookups[lookup].hash;
 	const RaWindowSpec *spec = &fs->entities[entity].spec;
 	const RaRecent *recent = look->recent ? &look->recent[lookup] : NULL;
 	bool		lacks = recent != NULL && recent->n > 0;
@@ -558,13 +551,12 @@ look_in_cache(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, in
 		use = RA_CACHE_WRITE;
 	else if (note)
 		use = RA_CACHE_READ_NOTE;
-	window = ra_cache_lock(look->instances[entity], look->lookups[lookup].hash, use, &wide);
+	window = ra_cache_lock(instance, hash, use, &wide);
 	if (use == RA_CACHE_READ && window != NULL && ra_past_has_values(window))
 	{
 		/* reading quantile samples or value counts always writes hints */
-		ra_cache_unlock(look->instances[entity], look->lookups[lookup].hash);
-		window = ra_cache_lock(look->instances[entity], look->lookups[lookup].hash,
-							   RA_CACHE_READ_NOTE, &wide);
+		ra_cache_unlock(instance, hash);
+		window = ra_cache_lock(instance, hash, RA_CACHE_READ_NOTE, &wide);
 	}
 	if (window != NULL && wide)
 		result = LOOK_TOO_LARGE;
@@ -577,7 +569,7 @@ look_in_cache(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, in
 		if (lent != 0)
 			remove_unapplied(window, spec, recent, lent);
 	}
-	ra_cache_unlock(look->instances[entity], look->lookups[lookup].hash);
+	ra_cache_unlock(instance, hash);
 	return result;
 }
 
@@ -632,6 +624,7 @@ copy_window(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup)
 {
 	int			entity = fs->lookups[lookup].entity;
 	const RaRecent *recent = look->recent != NULL ? &look->recent[lookup] : NULL;
+	RaInstance	instance = ra_look_instance(look, entity);
 	RaEntityHash hash = look->lookups[lookup].hash;
 	RaWindow   *copy = NULL;
 	Size		room = 0;
@@ -639,12 +632,12 @@ copy_window(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup)
 	for (;;)
 	{
 		bool		wide;
-		const RaWindow *window = ra_cache_lock(look->instances[entity], hash, RA_CACHE_READ, &wide);
+		const RaWindow *window = ra_cache_lock(instance, hash, RA_CACHE_READ, &wide);
 		Size		size = window != NULL && !wide ? window->size : 0;
 
 		if (size > 0 && size <= room)
 			memcpy(copy, window, size);
-		ra_cache_unlock(look->instances[entity], hash);
+		ra_cache_unlock(instance, hash);
 		if (size == 0)
 			return NULL;
 		if (size <= room)
@@ -704,8 +697,8 @@ extend_history(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, R
 						events, lack);
 	if (next == NULL)
 		return NULL;
-	if (look->made != NULL)
-		look->made(look, lookup, made, next);
+	if (look->methods->moved != NULL)
+		look->methods->moved(look, lookup, made, next);
 	pfree(made);
 	return next;
 }
@@ -760,7 +753,7 @@ look_at(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, RaWindow
 		if (window->past != 0 && end <= window->complete_from)
 		{
 			/* a bucket does not tell the times of the events that follow it */
-			if (look->next != NULL && entity->delay == 0)
+			if (look->later != NULL && entity->delay == 0)
 				return LOOK_CACHE_MISS;
 			place.window = ra_past_piece(window, &entity->spec, end, note, &lacking->lack);
 			lacking->single = note_edges = false;
@@ -770,12 +763,12 @@ look_at(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, RaWindow
 		result = find_place(fs, look, lookup, place.window, note_edges, self, &place);
 		if (result != LOOK_DONE)
 			return result;
-		if (look->next != NULL)
+		if (look->later != NULL)
 		{
 			uint32		after = place.hi + place.held;
 
-			look->next[lookup] = after < place.window->count ? ra_window_time(place.window, after)
-				: PG_INT64_MAX;
+			look->later->next[lookup] = after < place.window->count ?
+				ra_window_time(place.window, after) : PG_INT64_MAX;
 		}
 	}
 
@@ -798,11 +791,11 @@ look_at(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, RaWindow
 		result->needed = 0;
 		if (window == NULL)
 			continue;
-		if (look->next != NULL && feature->since >= 0 && entity->delay == 0)
+		if (look->later != NULL && feature->since >= 0 && entity->delay == 0)
 		{
 			lo = Min(ra_window_bound(window, look->row->time - 1), place.hi);
 			if (ra_window_since(window, &entity->spec, feature->since, lo, place.hi) > lo)
-				look->resets[lookup] |= UINT64CONST(1) << feature->since;
+				look->later->resets[lookup] |= UINT64CONST(1) << feature->since;
 		}
 		at = feature_place(look, entity, feature, place);
 		if (window->past != 0 && lower[f] < place.window->complete_from &&
@@ -860,12 +853,12 @@ find_place(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, RaWin
 	place->held = pos >= 0;
 	if (pos >= 0)
 	{
-		if (look->all_peers && pos != (int64) hi - 1)
+		if (look->order != RA_AS_ARRIVED && pos != (int64) hi - 1)
 			return LOOK_AMONG_PEERS;
 		hi = (uint32) pos;
 	}
-	else if (look->later && delay_of(fs, lookup) == 0)
-		hi -= Min(look->later(look, lookup, window), hi);
+	else if (look->order == RA_AS_ARRIVED && delay_of(fs, lookup) == 0)
+		hi -= Min(look->methods->count_later(look, lookup, window), hi);
 	place->hi = place->before = hi;
 	return LOOK_DONE;
 }
@@ -878,7 +871,7 @@ feature_place(const RaWindowAccess *look, const RaEntity *entity, const RaFeatur
 	uint32		first;
 	uint32		after;
 
-	if (look->viewpoint == RA_VIEW_ROW)
+	if (look->order < RA_BEFORE_EVENT)
 		return place;
 	first = ra_window_bound(place.window, look->row->time - 1);
 	if (first >= place.hi)

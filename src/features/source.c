@@ -49,7 +49,7 @@ typedef struct Kept
 	List	   *latest;			/* in a backtest, a Latest for each row that raises the number */
 } Kept;
 
-/* Private data of the RaWindowAccess callbacks */
+/* Private data of the RaWindowMethods */
 typedef struct Reading
 {
 	const RaWindowAccess *outer;
@@ -62,12 +62,21 @@ static void prefetch_lookup(const RaFeatureSet *fs, const RaLookup *lookup,
 							Snapshot snapshot);
 static Kept *find_kept(RaSourceWindows *windows, const RaEntity *entity, RaEntityHash hash);
 static Snapshot outer_snapshot(const RaWindowAccess *look);
-static RaWindow *make_window(const RaWindowAccess *look, int lookup, int64 needed);
+static RaWindow *load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
+							 int64 needed);
 static RaWindow *read_window(const RaWindowAccess *look, int lookup, int64 lower, int64 upper,
 							 RaRowFilter filter);
 static bool note_arrival(const RaTableRows *rows, const RaRow *row, void *arg);
 static bool had_arrived(const RaTableRows *rows, const RaRow *row, void *arg);
+static const RaRow *visible_row(const RaWindowAccess *look, const RaTableRows *rows,
+								const RaRow *other);
 static uint64 latest_arrival(const Kept *kept, int64 time);
+
+static const RaWindowMethods methods = {
+	.load = load_window,
+	.visible = visible_row,
+	.snapshot = outer_snapshot
+};
 
 
 RaSourceWindows *
@@ -178,19 +187,14 @@ ra_source_compute(RaFeatureSet *fs, const RaWindowAccess *outer, int lookup_no, 
 		.time = outer->row->time
 	};
 	RaWindowAccess look = {
+		.methods = &methods,
+		.arg = &reading,
 		.row = &moment,
-		.given = ra_lookup_values(fs, &lookup->columns, row),
-		.foreign = true,
-		.ids = palloc0(source->nentities * sizeof(RaEntityId)),
 		.lookups = lookups,
 		.measures = palloc0(source->nentities * sizeof(RaValue *)),
-		.instances = palloc0(source->nentities * sizeof(RaInstance)),	/* none is cached */
-		.snapshot = outer_snapshot,
-		.filter = outer->sources != NULL && outer->sources->arrival_of != NULL ? had_arrived : NULL,
-		.all_peers = true,
-		.closed_at = outer->closed_at,
-		.make = make_window,
-		.arg = &reading
+		.given = ra_lookup_values(fs, &lookup->columns, row),
+		.foreign = true,
+		.closed_at = outer->closed_at
 	};
 
 	if (look.given != NULL)
@@ -206,20 +210,22 @@ ra_source_compute(RaFeatureSet *fs, const RaWindowAccess *outer, int lookup_no, 
 	}
 }
 
+/* Return the snapshot of the event's own access, unless the source was rewritten after it */
 static Snapshot
 outer_snapshot(const RaWindowAccess *look)
 {
 	const Reading *reading = look->arg;
 
-	return ra_snapshot_for_table(reading->source->relid, reading->outer->snapshot(reading->outer));
+	return ra_snapshot_for_table(reading->source->relid, ra_look_snapshot(reading->outer));
 }
 
+/* Return a kept window if it has the right rows, or else read one */
 static RaWindow *
-make_window(const RaWindowAccess *look, int lookup, int64 needed)
+load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 needed)
 {
 	Reading    *reading = look->arg;
 	RaSourceWindows *windows = reading->outer->sources;
-	const RaEntity *entity = &reading->source->entities[reading->source->lookups[lookup].entity];
+	const RaEntity *entity = &fs->entities[fs->lookups[lookup].entity];
 	int64		time = look->row->time;
 	Kept	   *kept;
 
@@ -262,12 +268,11 @@ read_window(const RaWindowAccess *look, int lookup, int64 lower, int64 upper, Ra
 	RaFeatureSet *source = ((Reading *) look->arg)->source;
 	Snapshot	snapshot = outer_snapshot(look);	/* may begin a trial, which comes first */
 	int			level = ra_settings_enter();
-	RaRebuild	rebuild = {.values = look->given, .lower = lower, .filter = filter,
-	.arg = look->arg};
+	RaRebuild	rebuild = {.lower = lower, .filter = filter, .arg = look->arg};
+	RaWindow   *window = ra_look_read(source, look, lookup, &rebuild, upper, snapshot, NULL);
 
-	ra_rebuild(source, source->lookups[lookup].entity, &rebuild, upper, snapshot, NULL);
 	ra_settings_leave(level);
-	return rebuild.wide ? NULL : rebuild.window;
+	return window;
 }
 
 /* An RaRowFilter that takes every row, and fills Kept.latest */
@@ -298,6 +303,17 @@ had_arrived(const RaTableRows *rows, const RaRow *row, void *arg)
 
 	return windows->arrival_of(windows, reading->source, rows) <= windows->arrival ||
 		windows->arrival == 0;
+}
+
+/* In a backtest, leave out the rows that arrived after the event */
+static const RaRow *
+visible_row(const RaWindowAccess *look, const RaTableRows *rows, const RaRow *other)
+{
+	const RaSourceWindows *windows = ((const Reading *) look->arg)->outer->sources;
+
+	if (windows == NULL || windows->arrival_of == NULL)
+		return other;
+	return had_arrived(rows, other, look->arg) ? other : NULL;
 }
 
 /* Return the highest arrival number among the rows up to an event time */

@@ -23,8 +23,8 @@
 #include "backtest/order/timeline.h"
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
-#include "features/load/exact.h"
 #include "features/load/refused_rows.h"
+#include "features/load/table_rows.h"
 #include "features/look.h"
 #include "guc.h"
 #include "rules/api/assess.h"
@@ -38,7 +38,7 @@ typedef struct Ties
 	HTAB	   *later_refused;	/* ... and of the refused ones */
 } Ties;
 
-/* The event that the callbacks without an argument work for */
+/* The event that skip_later(), which has no argument for it, works for */
 static const Ties *current = NULL;
 
 static void assess_image(RaRuleSet *rs, RaRow *row, bool warn, RaScore *score);
@@ -49,10 +49,13 @@ static bool page_tells_order(const RaArrivals *arrivals, const RaArrival *a, con
 static bool is_out_of_order(const RaFeatureSet *fs, const RaStoredRow *rows, Size n, Size own);
 static void find_later_refused(Ties *ties, RaArrivals *arrivals, uint64 number);
 static void score_without_later(RaRuleSet *rs, Ties *ties, RaScore *score);
-static RaWindow *make_window(const RaWindowAccess *look, int lookup, int64 needed);
-static Snapshot present_snapshot(const RaWindowAccess *look);
+static RaWindow *load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
+							 int64 needed);
 static RaSkipVerdict skip_later(int32 stream_id, uint64 key, TransactionId xmin);
-static const RaRow *unless_refused_later(const RaRow *other);
+static const RaRow *visible_row(const RaWindowAccess *look, const RaTableRows *rows,
+								const RaRow *other);
+
+static const RaWindowMethods methods = {.load = load_window, .visible = visible_row};
 
 
 void
@@ -239,13 +242,10 @@ score_without_later(RaRuleSet *rs, Ties *ties, RaScore *score)
 	RaFeatureSet *fs = ties->fs;
 	RaEntityId *lookups = palloc(fs->nlookups * sizeof(RaEntityId));
 	RaWindowAccess look = {
+		.methods = &methods,
 		.row = ties->row,
 		.lookups = lookups,
-		.instances = palloc0(fs->nentities * sizeof(RaInstance)),	/* none is cached */
-		.snapshot = present_snapshot,
-		.skip = skip_later,
-		.all_peers = true,
-		.make = make_window
+		.snapshot = GetActiveSnapshot()
 	};
 	RaTrial		trial;
 
@@ -256,41 +256,32 @@ score_without_later(RaRuleSet *rs, Ties *ties, RaScore *score)
 		RaEntityId *ids;
 
 		current = ties;
-		ra_exact_row_hook = unless_refused_later;
 		ra_measure_entities(fs, ties->row, &ids, &look.measures);
 		look.ids = ids;
 		for (int l = 0; l < fs->nlookups; l++)
-			lookups[l] = fs->lookups[l].own ? ids[fs->lookups[l].entity] :
-				ra_entity_id(fs, &fs->lookups[l].columns, ties->row);
+			lookups[l] = ra_look_lookup_id(fs, &look, l);
 		ra_features_compute(fs, &look, ra_feature_results(fs));
 		ra_score_rules(rs, score);
 	}
 	PG_CATCH();
 	{
-		ra_exact_row_hook = NULL;
 		ra_trial_abandon(&trial);
 	}
 	PG_END_TRY();
-	ra_exact_row_hook = NULL;
 	ra_trial_end(&trial);
 }
 
 /* Read a window without the event and the later rows.  Returns NULL if its numbers do not fit. */
 static RaWindow *
-make_window(const RaWindowAccess *look, int lookup, int64 needed)
+load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 needed)
 {
-	RaFeatureSet *fs = current->fs;
 	const RaRow *row = look->row;
-	int			entity = fs->lookups[lookup].entity;
-	const RaWindowSpec *spec = &fs->entities[entity].spec;
-	RaRebuild	rebuild = {.values = ra_entity_values(fs, &fs->lookups[lookup].columns, row),
-	.lower = needed};
+	const RaWindowSpec *spec = &fs->entities[fs->lookups[lookup].entity].spec;
+	RaRebuild	rebuild = {.lower = needed};
 	HASH_SEQ_STATUS seq;
 	const uint64 *key;
 
-	ra_rebuild(fs, entity, &rebuild, row->time, GetActiveSnapshot(), skip_later);
-	ra_row_store(fs, row);
-	if (rebuild.wide)
+	if (ra_look_read(fs, look, lookup, &rebuild, row->time, look->snapshot, skip_later) == NULL)
 		return NULL;
 	if (ra_look_is_own(fs, look, lookup))
 		(void) ra_window_remove(rebuild.window, spec, row->time, row->key);
@@ -302,12 +293,6 @@ make_window(const RaWindowAccess *look, int lookup, int64 needed)
 	return rebuild.window;
 }
 
-static Snapshot
-present_snapshot(const RaWindowAccess *look)
-{
-	return GetActiveSnapshot();
-}
-
 /* RaSkipEvent callback */
 static RaSkipVerdict
 skip_later(int32 stream_id, uint64 key, TransactionId xmin)
@@ -315,9 +300,11 @@ skip_later(int32 stream_id, uint64 key, TransactionId xmin)
 	return hash_search(current->later, &key, HASH_FIND, NULL) != NULL ? RA_SKIP : RA_KEEP;
 }
 
-/* ra_exact_row_hook */
+/* Leave out the stored and the refused rows that arrived after the event */
 static const RaRow *
-unless_refused_later(const RaRow *other)
+visible_row(const RaWindowAccess *look, const RaTableRows *rows, const RaRow *other)
 {
+	if (other->time == look->row->time && ra_table_rows_skipped(rows, skip_later))
+		return NULL;
 	return hash_search(current->later_refused, &other->key, HASH_FIND, NULL) != NULL ? NULL : other;
 }

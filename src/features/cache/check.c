@@ -43,13 +43,11 @@
 #include "features/load/table_rows.h"
 #include "features/look.h"
 
-/* What make_window() has to know, and what it finds out */
+/* What given_window() has to know, and what it finds out */
 typedef struct Making
 {
-	RaFeatureSet *fs;
 	RaWindow   *window;
 	bool		incomplete;
-	Snapshot	snapshot;
 } Making;
 
 /* Features of an event as windows tell them; by feature */
@@ -69,9 +67,8 @@ typedef struct Rows
 static RaCheckResult check(RaFeatureSet *fs, RaRow *row, int lookup, int only, RaCheck *result);
 static bool compute_features(RaFeatureSet *fs, const RaRow *row, int lookup, RaEntityHash hash,
 							 RaWindow *window, Snapshot snapshot, Values *values);
-static RaWindow *make_window(const RaWindowAccess *look, int lookup, int64 needed);
-static RaWindow *read_events(const RaWindowAccess *look, int lookup, RaLack *lack);
-static Snapshot given_snapshot(const RaWindowAccess *look);
+static RaWindow *given_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
+							  int64 needed);
 static void provide_rows(RaFeatureSet *fs, const RaRow *row, int lookup, Snapshot snapshot,
 						 Rows *rows);
 static void register_rows(const char *name, TupleDesc desc, Tuplestorestate *rows);
@@ -189,23 +186,21 @@ static bool
 compute_features(RaFeatureSet *fs, const RaRow *row, int lookup, RaEntityHash hash,
 				 RaWindow *window, Snapshot snapshot, Values *values)
 {
+	static const RaWindowMethods methods = {.load = given_window};
+
 	/* a copy, since a window that gets to know more events may be freed */
-	Making		making = {fs, memcpy(palloc_extended(window->size, MCXT_ALLOC_HUGE), window,
-									 window->size), false, snapshot};
+	Making		making = {memcpy(palloc_extended(window->size, MCXT_ALLOC_HUGE), window,
+								 window->size)};
 	int			entity = fs->lookups[lookup].entity;
 	RaValue    *measures = palloc(Max(fs->entities[entity].spec.nmeasures, 1) * sizeof(RaValue));
 	RaEntityId *lookups = palloc0(fs->nlookups * sizeof(RaEntityId));
-	RaInstance *none = palloc0(fs->nentities * sizeof(RaInstance));
-	RaWindowAccess	event = {
+	RaWindowAccess event = {
+		.methods = &methods,
+		.arg = &making,
 		.row = row,
-		.ids = palloc0(fs->nentities * sizeof(RaEntityId)),
 		.lookups = lookups,
 		.measures = palloc0(fs->nentities * sizeof(RaValue *)),
-		.instances = none,
-		.snapshot = given_snapshot,
-		.make = make_window,
-		.read = read_events,
-		.arg = &making
+		.snapshot = snapshot
 	};
 	RaTrial		trial;
 
@@ -229,33 +224,14 @@ compute_features(RaFeatureSet *fs, const RaRow *row, int lookup, RaEntityHash ha
 	return !making.incomplete;
 }
 
+/* Return the window that is being checked, and note if it is too short */
 static RaWindow *
-make_window(const RaWindowAccess *look, int lookup, int64 needed)
+given_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 needed)
 {
 	Making	   *making = look->arg;
 
 	making->incomplete = ra_past_from(making->window) > needed;
 	return making->window;
-}
-
-/* Read the events at the start of a range, which a large window has only as aggregates */
-static RaWindow *
-read_events(const RaWindowAccess *look, int lookup, RaLack *lack)
-{
-	const Making *making = look->arg;
-	RaFeatureSet *fs = making->fs;
-	const RaColumns *columns = &fs->lookups[lookup].columns;
-	RaRebuild	rebuild = {.values = ra_entity_values(fs, columns, look->row), .lower = lack->from};
-
-	ra_rebuild(fs, fs->lookups[lookup].entity, &rebuild, lack->to, making->snapshot, NULL);
-	ra_row_store(fs, look->row);
-	return rebuild.wide ? NULL : rebuild.window;
-}
-
-static Snapshot
-given_snapshot(const RaWindowAccess *look)
-{
-	return ((Making *) look->arg)->snapshot;
 }
 
 /* Make the event, and the rows of the entity that it looks up, available to SPI queries */

@@ -33,15 +33,12 @@ typedef struct Exact
 	List	   *alternatives[RA_MAX_MEASURES];	/* further values of the row being added */
 	int64		later;			/* time of the first event after the row's */
 
-	/* unless the viewpoint is the row's */
+	/* for RA_BEFORE_EVENT and RA_BEFORE_EVENT_SWAPPED */
 	RaValue    *held;			/* by feature: see add_peer() */
 	bool	   *complete;		/* by feature: the event that it is computed for was reached */
 } Exact;
 
-const RaRow *(*ra_exact_row_hook) (const RaRow *other) = NULL;
-
 static void add_table_rows(Exact *exact, RaTableRows *rows);
-static bool is_left_out(const Exact *exact, const RaTableRows *rows, const RaRow *other);
 static void merge_open(Exact *exact, const RaRow *other, RaValue *values);
 static int	compare_events(const void *a, const void *b, void *arg);
 static void add_open_before(Exact *exact, const RaEvent *next);
@@ -58,13 +55,12 @@ ra_exact_features(RaFeatureSet *fs, const RaWindowAccess *look, int lookup_no, c
 	const RaRow *row = look->row;
 	Exact		exact = {fs, look, lookup_no, &fs->entities[lookup->entity], lower,
 		.states = palloc0(fs->nfeatures * sizeof(RaExactState)), .later = PG_INT64_MAX};
-	RaRebuild	rebuild = {.lower = PG_INT64_MAX,
-	.values = look->given != NULL ? look->given : ra_entity_values(fs, &lookup->columns, row)};
+	RaRebuild	rebuild = {.lower = PG_INT64_MAX, .values = ra_look_values(fs, look, lookup_no)};
 	MemoryContext caller = CurrentMemoryContext;
 	RaValue		own[RA_MAX_MEASURES] = {0};
 	RaTableRows *rows;
 
-	if (look->viewpoint != RA_VIEW_ROW)
+	if (look->order >= RA_BEFORE_EVENT)
 	{
 		exact.held = palloc0(fs->nfeatures * sizeof(RaValue));
 		exact.complete = palloc0(fs->nfeatures * sizeof(bool));
@@ -87,7 +83,7 @@ ra_exact_features(RaFeatureSet *fs, const RaWindowAccess *look, int lookup_no, c
 	}
 
 	rows = ra_table_rows_open(fs, lookup->entity, 1, &rebuild, ra_look_upper(look, exact.entity),
-							  look->snapshot(look));
+							  ra_look_snapshot(look));
 	ra_row_store(fs, row);
 	if (!look->foreign)
 		(void) ra_measure_row(fs, exact.entity, own);
@@ -106,8 +102,8 @@ ra_exact_features(RaFeatureSet *fs, const RaWindowAccess *look, int lookup_no, c
 	ra_table_rows_close(rows);
 
 	ra_row_store(fs, row);
-	if (look->next != NULL)
-		look->next[lookup_no] = exact.later;
+	if (look->later != NULL)
+		look->later->next[lookup_no] = exact.later;
 	for (int i = 0; i < lookup->nfeatures; i++)
 	{
 		int			f = lookup->features[i];
@@ -129,6 +125,7 @@ ra_exact_features(RaFeatureSet *fs, const RaWindowAccess *look, int lookup_no, c
 static void
 add_table_rows(Exact *exact, RaTableRows *rows)
 {
+	const RaWindowAccess *look = exact->look;
 	MemoryContext caller = CurrentMemoryContext;
 	MemoryContext row_cxt = AllocSetContextCreate(caller, "risk_alert row", ALLOCSET_DEFAULT_SIZES);
 
@@ -144,10 +141,11 @@ add_table_rows(Exact *exact, RaTableRows *rows)
 		other = ra_table_rows_next(rows, &k);
 		if (other == NULL)
 			break;
-		if (is_left_out(exact, rows, other))
-			continue;
-		if (ra_exact_row_hook != NULL && !exact->look->foreign &&
-			(other = ra_exact_row_hook(other)) == NULL)
+
+		/* the current row counts with the values passed in, not with those in the table */
+		if (!other->timed ||
+			(ra_is_version_of(look->row, other) && ra_look_is_own(exact->fs, look, exact->lookup)) ||
+			(other = ra_look_visible(look, rows, other)) == NULL)
 			continue;
 		ra_row_store(exact->fs, other);
 		ResetExprContext(exact->fs->econtext);
@@ -158,24 +156,6 @@ add_table_rows(Exact *exact, RaTableRows *rows)
 		add_event(exact, other->time, values, false);
 	}
 	MemoryContextSwitchTo(caller);
-}
-
-static bool
-is_version_of(const RaRow *row, const RaRow *other)
-{
-	return row != NULL && row->timed && other->key == row->key && other->time == row->time;
-}
-
-/* The current row counts with the values passed in, not with those in the table */
-static bool
-is_left_out(const Exact *exact, const RaTableRows *rows, const RaRow *other)
-{
-	const RaWindowAccess *look = exact->look;
-
-	return !other->timed || is_version_of(look->replaced, other) ||
-		(look->filter != NULL && !look->filter(rows, other, look->arg)) ||
-		(is_version_of(look->row, other) && ra_look_is_own(exact->fs, look, exact->lookup)) ||
-		(other->time == look->row->time && ra_table_rows_skipped(rows, look->skip));
 }
 
 /* If another transaction is changing the row, replace its values by those that count */
@@ -268,9 +248,9 @@ add_to_features(Exact *exact, int64 time, const RaValue *values, bool is_self)
 		if (!ra_look_wants(exact->look, f) || time <= exact->lower[f])
 			continue;
 		restarts = !is_self && feature->since >= 0 && ra_value_counts(&values[feature->since]);
-		if (restarts && exact->look->next != NULL && is_peer)
-			exact->look->resets[exact->lookup] |= UINT64CONST(1) << feature->since;
-		if (is_peer && exact->look->viewpoint != RA_VIEW_ROW)
+		if (restarts && exact->look->later != NULL && is_peer)
+			exact->look->later->resets[exact->lookup] |= UINT64CONST(1) << feature->since;
+		if (is_peer && exact->look->order >= RA_BEFORE_EVENT)
 		{
 			if (!exact->complete[f])
 				add_peer(exact, f, &values[feature->measure]);

@@ -16,10 +16,4 @@
 extern void ra_exact_features(RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
 							  const int64 *lower);
 
-/*
- * Called for each other row that is read from the table.  Returns the row as it is to be counted,
- * or NULL to leave it out.  Only backtests set this hook.  hops.c calls it too.
- */
-extern const RaRow *(*ra_exact_row_hook) (const RaRow *other);
-
 #endif							/* RA_EXACT_H */

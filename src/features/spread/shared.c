@@ -28,7 +28,7 @@
 typedef struct Source
 {
 	RaFeatureSet *fs;
-	const RaInstance *instances;	/* of the cache; or all invalid, and then ... */
+	const RaInstance *instances;	/* of the cache; or NULL, and then ... */
 	RaWindow   *window;			/* ... this is the window; NULL if the numbers do not fit one */
 	Snapshot	snapshot;		/* NULL if tables must not be read */
 } Source;
@@ -46,8 +46,11 @@ static void answer_ties(RaFeatureSet *fs, const RaRequestGroup *group, const RaW
 static void put_back(Source *source, const RaWindowSpec *spec, const RaWindow *whole, uint32 index);
 static void answer(Source *source, const RaRequest *request);
 static void measure_row(RaFeatureSet *fs, const RaLookup *lookup, RaWindowAccess *look);
-static RaWindow *source_window(const RaWindowAccess *look, int lookup, int64 needed);
-static Snapshot source_snapshot(const RaWindowAccess *look);
+static RaWindow *source_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
+							   int64 needed);
+static Snapshot refuse_snapshot(const RaWindowAccess *look);
+
+static const RaWindowMethods methods = {.load = source_window, .snapshot = refuse_snapshot};
 
 static inline RaWindow *
 copy_window(const RaWindow *window)
@@ -200,8 +203,7 @@ static void
 answer_gathered(RaFeatureSet *fs, const RaRequestGroup *group, const RaRebuild *result,
 				void *snapshot)
 {
-	Source		source = {fs, palloc0(fs->nentities * sizeof(RaInstance)),
-	result->wide ? NULL : result->window, snapshot};
+	Source		source = {fs, NULL, result->wide ? NULL : result->window, snapshot};
 
 	if (source.window != NULL && has_ties(group, source.window))
 		answer_ties(fs, group, source.window, snapshot);
@@ -266,8 +268,7 @@ static void
 answer_ties(RaFeatureSet *fs, const RaRequestGroup *group, const RaWindow *whole, Snapshot snapshot)
 {
 	const RaWindowSpec *spec = &fs->entities[fs->lookups[group->lookup].entity].spec;
-	Source		source = {fs, palloc0(fs->nentities * sizeof(RaInstance)), copy_window(whole),
-	snapshot};
+	Source		source = {fs, NULL, copy_window(whole), snapshot};
 	int64	   *indexes = palloc(list_length(group->requests) * sizeof(int64));
 	Bitmapset  *is_new = NULL;
 	uint32		next;
@@ -322,16 +323,15 @@ answer(Source *source, const RaRequest *request)
 	const RaLookup *lookup = &fs->lookups[request->lookup];
 	MemoryContext caller = CurrentMemoryContext;
 	MemoryContext scratch = AllocSetContextCreate(caller, "risk_alert row", ALLOCSET_DEFAULT_SIZES);
-	RaWindowAccess look = {.row = request->row, .instances = source->instances, .all_peers = true,
-	.hints = true, .make = source_window, .snapshot = source_snapshot, .arg = source};
+	RaWindowAccess look = {.methods = &methods, .arg = source, .row = request->row,
+	.snapshot = source->snapshot, .instances = source->instances, .hints = true};
 	RaEntityId *lookups;
 
 	CHECK_FOR_INTERRUPTS();
 	MemoryContextSwitchTo(scratch);
 	measure_row(fs, lookup, &look);
 	look.lookups = lookups = palloc0(fs->nlookups * sizeof(RaEntityId));
-	lookups[request->lookup] = lookup->own ? look.ids[lookup->entity] :
-		ra_entity_id(fs, &lookup->columns, request->row);
+	lookups[request->lookup] = ra_look_lookup_id(fs, &look, request->lookup);
 	ra_lookup_compute(fs, &look, request->lookup, ra_feature_results(fs));
 	MemoryContextSwitchTo(caller);
 	for (int i = 0; i < lookup->nfeatures; i++)
@@ -373,11 +373,9 @@ measure_row(RaFeatureSet *fs, const RaLookup *lookup, RaWindowAccess *look)
 
 /* Return the source's window; if the row lies among others of its time, a copy without the row */
 static RaWindow *
-source_window(const RaWindowAccess *look, int lookup, int64 needed)
+source_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 needed)
 {
-	const Source *source = look->arg;
-	const RaFeatureSet *fs = source->fs;
-	RaWindow   *window = source->window;
+	RaWindow   *window = ((const Source *) look->arg)->window;
 	int64		index = window != NULL ?
 		ra_window_find(window, look->row->time, look->row->key) : -1;
 
@@ -391,13 +389,11 @@ source_window(const RaWindowAccess *look, int lookup, int64 needed)
 
 /* An owner that would have to read tables gives up, and the asking node reads them itself */
 static Snapshot
-source_snapshot(const RaWindowAccess *look)
+refuse_snapshot(const RaWindowAccess *look)
 {
 	const Source *source = look->arg;
 
-	if (source->snapshot == NULL)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("a window of stream \"%s\" is not in memory", source->fs->name)));
-	return source->snapshot;
+	ereport(ERROR,
+			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			 errmsg("a window of stream \"%s\" is not in memory", source->fs->name)));
 }

@@ -17,6 +17,7 @@
 #include "utils/memutils.h"
 
 #include "features/checkpoint/summary.h"
+#include "features/load/table_rows.h"
 #include "features/source.h"
 #include "features/spread/shared.h"
 #include "features/update/batch_look.h"
@@ -27,11 +28,13 @@
 #define AHEAD_BYTES ((Size) 16 << 20)
 #define AHEAD_BLOCK ((Size) 64 << 10)
 
-/* What the functions of an RaWindowAccess have to know */
+/* The access to an event's windows, with the private data of its methods */
 typedef struct Looking
 {
+	RaWindowAccess look;
 	RaFeed	   *feed;
 	RaBatchEvent *event;
+	RaWindow   *view;			/* unless NULL, the window to use; see ra_peers_view() */
 } Looking;
 
 /*
@@ -46,30 +49,32 @@ typedef struct RaReread
 	RaWindow   *window;
 } RaReread;
 
-/* For skip_later_peer(), which has no argument for it */
-static Looking looking;
-
-static RaWindowAccess begin_looking(RaFeed *feed, RaBatchEvent *event);
+static void begin_looking(Looking *looking, RaFeed *feed, RaBatchEvent *event);
 static void correct_for_peers(RaFeed *feed, RaBatchEvent *event, int lookup,
 							  RaFeatureResult *results);
-static RaWindow *given_view(const RaWindowAccess *look, int lookup, int64 needed);
-static RaWindow *read_for_view(const RaWindowAccess *look, int lookup, RaLack *lack);
-static void note_view_moved(const RaWindowAccess *look, int lookup, const RaWindow *window,
-							RaWindow *next);
 static bool is_ahead_cheaper(RaFeed *feed);
 static void look_ahead(RaFeed *feed, RaBatchEvent *event, int lookup, RaFeatureResult *results,
 					   MemoryContext kept);
-static Snapshot batch_snapshot(const RaWindowAccess *look);
-static RaWindow *make_window(const RaWindowAccess *look, int lookup, int64 needed);
-static RaWindow *make_without_row(const RaWindowAccess *look, int lookup, int64 needed);
-static RaWindow *read_span(const RaWindowAccess *look, int lookup, RaLack *lack);
+static RaWindow *load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
+							 int64 needed);
+static RaWindow *load_range(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, RaLack *lack,
+							bool borrow);
 static RaWindow *read_events(const RaWindowAccess *look, int lookup, RaLack *lack);
 static int	first_later(RaBatchEvent *const *by_time, int n, int64 time);
 static RaWindow *read_each(const RaWindowAccess *look, int lookup, RaLack *lack);
-static void note_made(const RaWindowAccess *look, int lookup, const RaWindow *window,
-					  RaWindow *next);
-static uint32 later_peers(const RaWindowAccess *look, int lookup, const RaWindow *window);
-static RaSkipVerdict skip_later_peer(int32 stream_id, uint64 key, TransactionId xmin);
+static void note_moved(const RaWindowAccess *look, int lookup, const RaWindow *window,
+					   RaWindow *next);
+static const RaRow *visible_row(const RaWindowAccess *look, const RaTableRows *rows,
+								const RaRow *other);
+static uint32 count_later(const RaWindowAccess *look, int lookup, const RaWindow *window);
+
+static const RaWindowMethods methods = {
+	.load = load_window,
+	.load_range = load_range,
+	.moved = note_moved,
+	.visible = visible_row,
+	.count_later = count_later
+};
 
 void
 ra_batch_features(RaFeed *feed, RaBatchEvent *event, RaFeatureResult *results)
@@ -78,9 +83,10 @@ ra_batch_features(RaFeed *feed, RaBatchEvent *event, RaFeatureResult *results)
 
 	if (event->features == NULL)
 	{
-		RaWindowAccess	look = begin_looking(feed, event);
+		Looking		looking;
 
-		ra_features_compute(fs, &look, results);
+		begin_looking(&looking, feed, event);
+		ra_features_compute(fs, &looking.look, results);
 		for (int l = 0; l < fs->nlookups; l++)
 			correct_for_peers(feed, event, l, results);
 		return;
@@ -187,44 +193,17 @@ static void
 correct_for_peers(RaFeed *feed, RaBatchEvent *event, int lookup, RaFeatureResult *results)
 {
 	RaFeatureSet *fs = feed->fs;
-	RaWindowAccess look;
+	Looking		looking;
 	RaWindow   *view;
 
 	if (event->rescores || !fs->entities[fs->lookups[lookup].entity].spec.ordered ||
 		fs->entities[fs->lookups[lookup].entity].shared ||
 		(view = ra_peers_view(feed, event, lookup)) == NULL)
 		return;
-	look = begin_looking(feed, event);
-	look.instances = palloc0(fs->nentities * sizeof(RaInstance));	/* bypass the cache */
-	look.later = NULL;
-	look.make = given_view;
-	look.read = read_for_view;
-	look.read_each = NULL;
-	look.made = note_view_moved;
-	look.arg = view;
-	ra_lookup_compute(fs, &look, lookup, results);
-}
-
-static RaWindow *
-given_view(const RaWindowAccess *look, int lookup, int64 needed)
-{
-	return look->arg;
-}
-
-static RaWindow *
-read_for_view(const RaWindowAccess *look, int lookup, RaLack *lack)
-{
-	RaWindow   *events = read_events(look, lookup, lack);
-
-	if (events != NULL)
-		ra_peers_hide(looking.feed, events);
-	return events;
-}
-
-static void
-note_view_moved(const RaWindowAccess *look, int lookup, const RaWindow *window, RaWindow *next)
-{
-	ra_peers_view_moved(looking.feed, next);
+	begin_looking(&looking, feed, event);
+	looking.view = view;
+	looking.look.instances = NULL;
+	ra_lookup_compute(fs, &looking.look, lookup, results);
 }
 
 static bool
@@ -238,37 +217,29 @@ is_ahead_cheaper(RaFeed *feed)
 	return feed->nlate > 1 || ra_missing_crowded(feed) || ra_peers_unsorted(feed);
 }
 
-static RaWindowAccess
-begin_looking(RaFeed *feed, RaBatchEvent *event)
+/* Set up the access to an event's windows */
+static void
+begin_looking(Looking *looking, RaFeed *feed, RaBatchEvent *event)
 {
-	RaWindowAccess	look = {
+	looking->feed = feed;
+	looking->event = event;
+	looking->view = NULL;
+	looking->look = (RaWindowAccess) {
+		.methods = &methods,
+		.arg = looking,
 		.row = &event->row,
 		.ids = event->ids,
 		.lookups = event->lookups,
 		.measures = event->measures,
+
+		/* an updated row did not arrive, so all rows of its time count, as for risk_assess() */
+		.order = event->rescores ? RA_AFTER_ALL_PEERS : RA_AS_ARRIVED,
+		.snapshot = feed->snapshot,
 		.instances = feed->instances,
-		.known = event->shared,
-		.snapshot = batch_snapshot,
 		.hints = true,
-		.skip = skip_later_peer,
-		.later = later_peers,
-		.make = make_window,
-		.read = read_span,
-		.read_each = read_each,
-		.made = note_made,
+		.known = event->shared,
 		.sources = feed->sources
 	};
-
-	/* an updated row did not arrive, so all rows of its time count, as for risk_assess() */
-	if (event->rescores)
-	{
-		look.all_peers = true;
-		look.skip = feed->skip;
-		look.later = NULL;
-		look.make = make_without_row;
-	}
-	looking = (Looking) {feed, event};
-	return look;
 }
 
 static void
@@ -276,10 +247,11 @@ look_ahead(RaFeed *feed, RaBatchEvent *event, int lookup, RaFeatureResult *resul
 		   MemoryContext kept)
 {
 	RaFeatureSet *fs = feed->fs;
-	RaWindowAccess	look = begin_looking(feed, event);
+	Looking		looking;
 	bool	   *nulls = (bool *) (event->features + fs->nfeatures);
 
-	ra_lookup_compute(fs, &look, lookup, results);
+	begin_looking(&looking, feed, event);
+	ra_lookup_compute(fs, &looking.look, lookup, results);
 	correct_for_peers(feed, event, lookup, results);
 	kept = MemoryContextSwitchTo(kept);
 	for (int i = 0; i < fs->lookups[lookup].nfeatures; i++)
@@ -294,42 +266,50 @@ look_ahead(RaFeed *feed, RaBatchEvent *event, int lookup, RaFeatureResult *resul
 	MemoryContextSwitchTo(kept);
 }
 
-static Snapshot
-batch_snapshot(const RaWindowAccess *look)
-{
-	return looking.feed->snapshot;
-}
-
+/* Return a window that is not cached, or whose cached form has the row in the wrong place */
 static RaWindow *
-make_window(const RaWindowAccess *look, int lookup, int64 needed)
+load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 needed)
 {
-	return ra_missing_window(looking.feed, looking.event, lookup);
-}
+	const Looking *looking = look->arg;
+	RaWindow   *window;
 
-/* The batch's own windows contain the row, so this one is read from the table */
-static RaWindow *
-make_without_row(const RaWindowAccess *look, int lookup, int64 needed)
-{
-	const RaFeatureSet *fs = looking.feed->fs;
-	RaWindow   *window = read_events(look, lookup,
-									 &(RaLack) {.from = needed, .to = look->row->time});
+	if (looking->view != NULL)
+		return looking->view;
+	if (look->order == RA_AS_ARRIVED)
+		return ra_missing_window(looking->feed, looking->event, lookup);
 
+	/* the batch's own windows contain the row, so this one is read from the table */
+	window = read_events(look, lookup, &(RaLack) {.from = needed, .to = look->row->time});
 	if (window != NULL && ra_look_is_own(fs, look, lookup))
 		(void) ra_window_remove(window, &fs->entities[fs->lookups[lookup].entity].spec,
 								look->row->time, look->row->key);
 	return window;
 }
 
-/*
- * Read the events of a bucket.  A checkpoint lacks the same data, so count them towards a new one,
- * unless they are read only to be kept as individual events.
- */
+/* Read events that a window holds only as aggregates */
 static RaWindow *
-read_span(const RaWindowAccess *look, int lookup, RaLack *lack)
+load_range(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, RaLack *lack, bool borrow)
 {
+	const Looking *looking = look->arg;
+
+	if (looking->view != NULL)
+	{
+		RaWindow   *events = read_events(look, lookup, lack);
+
+		if (events != NULL)
+			ra_peers_hide(looking->feed, events);
+		return events;
+	}
+	if (borrow)
+		return read_each(look, lookup, lack);
+
+	/*
+	 * A checkpoint lacks the same data, so count the events towards a new one, unless they are read
+	 * only to be kept as individual events.
+	 */
 	if (!lack->keep)
-		ra_summary_consider(looking.feed, looking.feed->fs->lookups[lookup].entity,
-							look->lookups[lookup].hash, lack->events);
+		ra_summary_consider(looking->feed, fs->lookups[lookup].entity, look->lookups[lookup].hash,
+							lack->events);
 	return read_events(look, lookup, lack);
 }
 
@@ -340,16 +320,13 @@ read_span(const RaWindowAccess *look, int lookup, RaLack *lack)
 static RaWindow *
 read_events(const RaWindowAccess *look, int lookup, RaLack *lack)
 {
-	RaFeed	   *feed = looking.feed;
+	RaFeed	   *feed = ((const Looking *) look->arg)->feed;
 	RaFeatureSet *fs = feed->fs;
 	int			entity = fs->lookups[lookup].entity;
 	RaBatchEvent **by_time = ra_feed_by_time(feed);
-	RaRebuild	rebuild = {.values = ra_entity_values(fs, &fs->lookups[lookup].columns, look->row),
-		.lower = lack->from, .events = lack->events};
+	RaRebuild	rebuild = {.lower = lack->from, .events = lack->events};
 
-	ra_rebuild(fs, entity, &rebuild, lack->to, feed->snapshot, feed->skip);
-	ra_row_store(fs, look->row);
-	if (rebuild.wide)
+	if (ra_look_read(fs, look, lookup, &rebuild, lack->to, feed->snapshot, feed->skip) == NULL)
 		return NULL;
 	lack->as_of = ra_as_of(feed->snapshot);
 
@@ -398,7 +375,7 @@ first_later(RaBatchEvent *const *by_time, int n, int64 time)
 static RaWindow *
 read_each(const RaWindowAccess *look, int lookup, RaLack *lack)
 {
-	RaFeed	   *feed = looking.feed;
+	RaFeed	   *feed = ((const Looking *) look->arg)->feed;
 	RaWindowKey key = {look->lookups[lookup].hash, feed->fs->lookups[lookup].entity};
 	RaLack		wanted = *lack;
 	RaReread   *reread;
@@ -433,53 +410,39 @@ read_each(const RaWindowAccess *look, int lookup, RaLack *lack)
 	return reread->window;
 }
 
+/* Tell the keeper of a window that it was reallocated */
 static void
-note_made(const RaWindowAccess *look, int lookup, const RaWindow *window, RaWindow *next)
+note_moved(const RaWindowAccess *look, int lookup, const RaWindow *window, RaWindow *next)
 {
-	ra_missing_replace(looking.feed, looking.feed->fs->lookups[lookup].entity,
-					   look->lookups[lookup].hash, window, next);
+	const Looking *looking = look->arg;
+	RaFeed	   *feed = looking->feed;
+
+	if (looking->view != NULL)
+		ra_peers_view_moved(feed, next);
+	else
+		ra_missing_replace(feed, feed->fs->lookups[lookup].entity, look->lookups[lookup].hash,
+						   window, next);
 }
 
-/*
- * Count the later events of the batch that have the current event's time and belong to the entity
- * that it looks up.  Needed only if the window does not hold the event itself, because the event
- * belongs to another entity or has been deleted.
- */
+/* Leave out the peers that belong to a later batch, or that arrived later in this one */
+static const RaRow *
+visible_row(const RaWindowAccess *look, const RaTableRows *rows, const RaRow *other)
+{
+	const Looking *looking = look->arg;
+
+	if (other->time != look->row->time)
+		return other;
+	if (look->order == RA_AS_ARRIVED)
+		return ra_peers_is_later(looking->feed, looking->event, rows) ? NULL : other;
+	return ra_table_rows_skipped(rows, looking->feed->skip) ? NULL : other;
+}
+
+/* Count the peers in a window that arrived after the event.  A view has none. */
 static uint32
-later_peers(const RaWindowAccess *look, int lookup, const RaWindow *window)
+count_later(const RaWindowAccess *look, int lookup, const RaWindow *window)
 {
-	int			entity = looking.feed->fs->lookups[lookup].entity;
-	RaEntityId	id = look->lookups[lookup];
-	uint32		hi;
-	uint32		n = 0;
-	RaBatchEvent *end = looking.feed->events + looking.feed->nevents;
-	RaBatchEvent *event;
+	const Looking *looking = look->arg;
 
-	hi = ra_window_bound(window, looking.event->row.time);
-	if (hi == 0 || ra_window_time(window, hi - 1) != looking.event->row.time)
-		return 0;
-	for (event = looking.event + 1; event < end; event++)
-	{
-		if (event->usable && event->arrived && !event->gone && event->row.timed &&
-			event->row.time == looking.event->row.time && event->ids[entity].present &&
-			ra_same_entity(event->ids[entity].hash, id.hash) &&
-			ra_window_find(window, event->row.time, event->row.key) >= 0)
-			n++;
-	}
-	return n;
-}
-
-/* Did the event with this key, which has the current event's time, arrive after it? */
-static RaSkipVerdict
-skip_later_peer(int32 stream_id, uint64 key, TransactionId xmin)
-{
-	RaBatchEvent *end = looking.feed->events + looking.feed->nevents;
-	RaBatchEvent *event;
-
-	for (event = looking.event + 1; event < end; event++)
-	{
-		if (event->arrived && event->row.key == key)
-			return RA_SKIP;
-	}
-	return looking.feed->skip ? looking.feed->skip(stream_id, key, xmin) : RA_KEEP;
+	return looking->view != NULL ? 0 :
+		ra_peers_count_later(looking->feed, looking->event, lookup, window);
 }

@@ -1,6 +1,6 @@
 /*
  * peers.c
- *	  Hides the events that arrived later, among those of equal time, in windows sorted by key.
+ *	  The order of arrival among a batch's events of equal time.
  *
  * An event's peers are the events with the same entity and time.  Those that arrived before it
  * count for its features, and those that arrived later do not.  All events of a batch are in the
@@ -18,6 +18,7 @@
 #include "miscadmin.h"
 
 #include "features/key_order.h"
+#include "features/load/table_rows.h"
 #include "features/update/missing.h"
 #include "features/update/peers.h"
 
@@ -60,6 +61,11 @@ typedef struct RaPeers
 	Peer	   *hidden;			/* list of the events that it lacks */
 } RaPeers;
 
+/* For skip_later(), which has no argument for them */
+static const RaFeed *skipping_feed;
+static const RaBatchEvent *skipping_after;
+
+static RaSkipVerdict skip_later(int32 stream_id, uint64 key, TransactionId xmin);
 static RaPeers *find_peers(RaFeed *feed);
 static void link_peers(RaFeed *feed, RaPeers *peers, int entity);
 static bool is_in_place(RaWindow *window, const RaWindowSpec *spec, int64 time, const Peer *from);
@@ -67,6 +73,49 @@ static bool window_serves(RaFeed *feed, const RaBatchEvent *event, int lookup, c
 static RaWindow *copy_window(RaFeed *feed, const RaBatchEvent *event, int lookup);
 static void reveal_until(RaPeers *peers, const RaWindowSpec *spec, const Peer *end);
 static void hide_from(RaPeers *peers, const RaWindowSpec *spec, Peer *from);
+
+uint32
+ra_peers_count_later(const RaFeed *feed, const RaBatchEvent *event, int lookup,
+					 const RaWindow *window)
+{
+	int			entity = feed->fs->lookups[lookup].entity;
+	int64		time = event->row.time;
+	uint32		hi = ra_window_bound(window, time);
+	uint32		n = 0;
+
+	if (hi == 0 || ra_window_time(window, hi - 1) != time)
+		return 0;
+	for (const RaBatchEvent *later = event + 1; later < feed->events + feed->nevents; later++)
+	{
+		if (ra_has_arrived(later) && later->row.time == time && later->ids[entity].present &&
+			ra_same_entity(later->ids[entity].hash, event->lookups[lookup].hash) &&
+			ra_window_find(window, time, later->row.key) >= 0)
+			n++;
+	}
+	return n;
+}
+
+bool
+ra_peers_is_later(const RaFeed *feed, const RaBatchEvent *event, const RaTableRows *rows)
+{
+	skipping_feed = feed;
+	skipping_after = event;
+	return ra_table_rows_skipped(rows, skip_later);
+}
+
+/* An RaSkipEvent for the rows that a later event of this batch, or a later batch, inserts */
+static RaSkipVerdict
+skip_later(int32 stream_id, uint64 key, TransactionId xmin)
+{
+	const RaFeed *feed = skipping_feed;
+
+	for (const RaBatchEvent *later = skipping_after + 1; later < feed->events + feed->nevents; later++)
+	{
+		if (later->arrived && later->row.key == key)
+			return RA_SKIP;
+	}
+	return feed->skip != NULL ? feed->skip(stream_id, key, xmin) : RA_KEEP;
+}
 
 bool
 ra_peers_unsorted(RaFeed *feed)

@@ -1,6 +1,6 @@
 /*
  * peers.h
- *	  Hides the events that arrived later, among those of equal time, in windows sorted by key.
+ *	  The order of arrival among a batch's events of equal time.
  */
 #ifndef RA_PEERS_H
 #define RA_PEERS_H
@@ -8,6 +8,18 @@
 #include "postgres.h"
 
 #include "features/update/feed.h"
+
+/*
+ * Count the peers in a lookup's window that follow the event in the batch.  This is needed only if
+ * the window does not hold the event, which belongs to another entity or has been deleted.  Does
+ * not throw.
+ */
+extern uint32 ra_peers_count_later(const RaFeed *feed, const RaBatchEvent *event, int lookup,
+								   const RaWindow *window);
+
+/* Did the current row of a reader, which is a peer of the event, arrive after it? */
+extern bool ra_peers_is_later(const RaFeed *feed, const RaBatchEvent *event,
+							  const struct RaTableRows *rows);
 
 /* Did events with the same entity and time arrive in this batch in another order than by key? */
 extern bool ra_peers_unsorted(RaFeed *feed);

@@ -76,7 +76,7 @@ typedef struct Walk
 	bool	   *finished;		/* by lookup: its further events are of no interest */
 	int64	   *covered;		/* by lookup: its private window is complete up to this time */
 	Choice	   *choices;		/* by feature */
-	uint64	   *restarted;		/* by lookup: look->resets before the current step */
+	uint64	   *restarted;		/* by lookup: RaLaterEvents.resets before the current step */
 	bool	   *swapped;		/* by feature: see find_swapped() */
 	bool	   *displaced;		/* by feature: the row is no longer among its last rows */
 	int64	   *filled_at;		/* by feature: the first step that has enough later rows for that */
@@ -120,7 +120,7 @@ static RaInfluence influence_on(const Walk *walk, int f);
 static bool is_same_value(const RaFeature *feature, int f, const RaFeatureValues *a,
 						  const RaFeatureValues *b);
 static int	compare_values(const RaFeature *feature, Datum a, Datum b);
-static RaViewpoint viewpoint_for(const Walk *walk, int f);
+static RaPeerOrder order_for(const Walk *walk, int f);
 static void compute(Walk *walk, int f, Version version);
 static void note_displaced(Walk *walk, int f, RaWindowAccess step);
 static RaMeasure *summand_of(const RaFeatureSet *fs, const RaFeature *feature);
@@ -217,7 +217,7 @@ begin_walk(Walk *walk, const RaRuleSet *rs)
 		walk->measures[i] = walk->look->measures[i] != NULL ? walk->new->measures[i] : NULL;
 	for (int l = 0; l < fs->nlookups; l++)
 	{
-		walk->look->resets[l] = 0;
+		walk->look->later->resets[l] = 0;
 		walk->covered[l] = ra_look_upper(walk->look, &fs->entities[fs->lookups[l].entity]);
 	}
 	for (int f = 0; f < fs->nfeatures; f++)
@@ -321,7 +321,7 @@ source_of(const RaFeatureSet *fs, int lookup)
 static bool
 has_later(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup)
 {
-	return look->next[lookup] <= look->until && is_followable(fs, lookup);
+	return look->later->next[lookup] <= look->later->until && is_followable(fs, lookup);
 }
 
 static RaEffect
@@ -429,9 +429,9 @@ advance(Walk *walk)
 	walk->time = PG_INT64_MAX;
 	for (int l = 0; l < walk->fs->nlookups; l++)
 	{
-		walk->restarted[l] = walk->look->resets[l];
+		walk->restarted[l] = walk->look->later->resets[l];
 		if (!walk->finished[l] && has_later(walk->fs, walk->look, l))
-			walk->time = Min(walk->time, walk->look->next[l]);
+			walk->time = Min(walk->time, walk->look->later->next[l]);
 	}
 	return walk->time != PG_INT64_MAX;
 }
@@ -452,7 +452,7 @@ must_score_now(const Walk *walk)
 
 		if (walk->choices[f] != EACH)
 			continue;
-		at_event |= walk->look->next[feature->lookup] == walk->time &&
+		at_event |= walk->look->later->next[feature->lookup] == walk->time &&
 			ra_look_is_own(walk->fs, walk->look, feature->lookup);
 		changed |= is_changed(walk, feature) && may_contain_row(walk, feature) &&
 			!is_cut_off(walk, feature);
@@ -504,7 +504,7 @@ restarts(const Walk *walk, const RaFeature *feature, Version version)
 static bool
 is_cut_off(const Walk *walk, const RaFeature *feature)
 {
-	const uint64 *resets = walk->new->later_too ? walk->restarted : walk->look->resets;
+	const uint64 *resets = walk->new->later_too ? walk->restarted : walk->look->later->resets;
 
 	return walk->displaced[feature - walk->fs->features] ||
 		(feature->since >= 0 && (resets[feature->lookup] & RA_MEASURE_BIT(feature->since)) != 0);
@@ -525,7 +525,7 @@ static bool
 follow_lookup(Walk *walk, int l, bool each)
 {
 	const RaLookup *lookup = &walk->fs->lookups[l];
-	bool		at_event = !walk->finished[l] && walk->look->next[l] == walk->time &&
+	bool		at_event = !walk->finished[l] && walk->look->later->next[l] == walk->time &&
 		is_followable(walk->fs, l);
 	bool		any = false;
 
@@ -677,7 +677,7 @@ influence_on(const Walk *walk, int f)
 	if (!is_reached(walk, feature))
 		return RA_INFLUENCE_NONE;
 	if (feature->function == RA_AGG_COUNT_SAME || walk->swapped[f] ||
-		(!feature->include_current && viewpoint_for(walk, f) != RA_VIEW_EVENT))
+		(!feature->include_current && order_for(walk, f) != RA_BEFORE_EVENT))
 		return RA_INFLUENCE_UNKNOWN;
 	return RA_INFLUENCE_ADDS;
 }
@@ -703,15 +703,15 @@ compare_values(const RaFeature *feature, Datum a, Datum b)
 }
 
 /* Limits are computed for the later event; other features as if the row came after it */
-static RaViewpoint
-viewpoint_for(const Walk *walk, int f)
+static RaPeerOrder
+order_for(const Walk *walk, int f)
 {
 	if (!walk->new->later_too || walk->time == walk->look->row->time ||
 		walk->choices[f] == LATEST ||
 		!ra_look_is_own(walk->fs, walk->look, walk->fs->features[f].lookup))
-		return RA_VIEW_ROW;
+		return RA_AFTER_ALL_PEERS;
 	return walk->swapped[f] && !walk->fs->features[f].include_current ?
-		RA_VIEW_SWAPPED : RA_VIEW_EVENT;
+		RA_BEFORE_EVENT_SWAPPED : RA_BEFORE_EVENT;
 }
 
 /* Compute a feature as of the current step into fs->values, with this version of the row stored */
@@ -731,7 +731,7 @@ compute(Walk *walk, int f, Version version)
 	moved.time = walk->time;
 	step.row = &moved;
 	step.sources = walk->sources;
-	step.viewpoint = viewpoint_for(walk, f);
+	step.order = order_for(walk, f);
 	if (late && restarts(walk, feature, version))
 	{
 		step.restart = &walk->look->row->time;
@@ -739,7 +739,7 @@ compute(Walk *walk, int f, Version version)
 	}
 	if (version == OLD_VERSION)
 		step.measures = walk->new->before;
-	else if (walk->new->marked != NULL && step.viewpoint != RA_VIEW_ROW &&
+	else if (walk->new->marked != NULL && step.order != RA_AFTER_ALL_PEERS &&
 			 !(walk->swapped[f] && feature->include_current))
 	{
 		moved.values = walk->new->marked->values;
@@ -747,7 +747,7 @@ compute(Walk *walk, int f, Version version)
 		step.measures = walk->measures;
 	}
 	if (!counts)
-		step.ids = palloc0(fs->nentities * sizeof(RaEntityId));
+		step.ids = NULL;
 
 	memset(walk->only, false, fs->nfeatures * sizeof(bool));
 	walk->only[f] = walk->only[feature->answer] = true;
@@ -755,7 +755,7 @@ compute(Walk *walk, int f, Version version)
 
 	if (walk->time > walk->covered[l])
 	{
-		step.private_windows[l] = NULL;
+		step.later->windows[l] = NULL;
 		walk->covered[l] = ra_look_upper(&step, &fs->entities[fs->lookups[l].entity]);
 	}
 	if (late && feature->last != NULL && !walk->displaced[f])
@@ -765,7 +765,7 @@ compute(Walk *walk, int f, Version version)
 	/* only reading the window has shown that an event of this step cuts the row off */
 	if (late && counts && is_cut_off(walk, feature))
 		compute(walk, f, NO_VERSION);
-	if (step.restart != NULL && step.viewpoint != RA_VIEW_ROW && walk->swapped[f] &&
+	if (step.restart != NULL && step.order != RA_AFTER_ALL_PEERS && walk->swapped[f] &&
 		feature->written == RA_AGG_SUM && version == NEW_VERSION)
 		subtract_row(walk, f);
 	if (walk->new->marked != NULL)
@@ -779,9 +779,9 @@ note_displaced(Walk *walk, int f, RaWindowAccess step)
 	const RaFeature *feature = &walk->fs->features[f];
 
 	step.restart = &walk->look->row->time;
-	step.ids = palloc0(walk->fs->nentities * sizeof(RaEntityId));
-	if (step.viewpoint == RA_VIEW_SWAPPED)
-		step.viewpoint = RA_VIEW_EVENT;
+	step.ids = NULL;
+	if (step.order == RA_BEFORE_EVENT_SWAPPED)
+		step.order = RA_BEFORE_EVENT;
 	ra_lookup_compute(walk->fs, &step, feature->lookup, walk->results);
 	if (feature->last->taken < feature->last->n)
 		return;

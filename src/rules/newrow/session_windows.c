@@ -38,7 +38,7 @@
 #include "rules/newrow/outcomes.h"
 #include "rules/newrow/session_windows.h"
 
-/* Private data of the RaWindowAccess callbacks */
+/* Private data of the RaWindowMethods */
 typedef struct Making
 {
 	RaFeatureSet *fs;
@@ -70,10 +70,18 @@ static void prefetch(const RaFeatureSet *fs, const RaWindowAccess *look);
 static int64 recent_until(const RaFeatureSet *fs, int64 time, pg_tz *zone);
 static int64 event_time(const RaFeatureSet *fs, TimestampTz time, pg_tz *zone);
 static Snapshot latest_snapshot(const RaWindowAccess *look);
-static RaWindow *make_window(const RaWindowAccess *look, int lookup, int64 needed);
+static RaWindow *load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
+							 int64 needed);
 static RaWindow *read_window(const RaWindowAccess *look, int lookup, int64 lower, int64 upper);
-static RaWindow *read_lacking(const RaWindowAccess *look, int lookup, RaLack *lack);
+static RaWindow *load_range(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, RaLack *lack,
+							bool borrow);
 static const RaInstance *find_instances(RaRuleSet *rs);
+
+static const RaWindowMethods methods = {
+	.load = load_window,
+	.load_range = load_range,
+	.snapshot = latest_snapshot
+};
 
 
 void
@@ -103,8 +111,7 @@ ra_session_score(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaReading *reading, R
 		ra_measure_entities(fs, row, &ids, &look.measures);
 	look.ids = new != NULL ? new->ids : ids;
 	for (int l = 0; l < fs->nlookups; l++)
-		lookups[l] = fs->lookups[l].own ? look.ids[fs->lookups[l].entity]
-			: ra_entity_id(fs, &fs->lookups[l].columns, row);
+		lookups[l] = ra_look_lookup_id(fs, &look, l);
 
 	score->fired = palloc(Max(rs->nrules, 1) * sizeof(int));
 	if (new != NULL)
@@ -192,14 +199,11 @@ static RaWindowAccess
 begin_look(RaRuleSet *rs, const RaRow *row, const RaEntityId *lookups, Making *making)
 {
 	return (RaWindowAccess) {
+		.methods = &methods,
+		.arg = making,
 		.row = row,
 		.lookups = lookups,
-		.instances = find_instances(rs),
-		.snapshot = latest_snapshot,
-		.all_peers = true,
-		.make = make_window,
-		.read = read_lacking,
-		.arg = making
+		.instances = find_instances(rs)
 	};
 }
 
@@ -379,18 +383,19 @@ score_once(RaRuleSet *rs, RaWindowAccess look, RaNewRow *new, RaScore *score)
 	Making	   *making = look.arg;
 	int			n = Max(fs->nlookups, 1);
 	int64		recent = recent_until(fs, look.row->time, new->zone);
+	RaLaterEvents later = {.until = new->later_too ? PG_INT64_MAX - 1 : recent};
 
 	choose_sources(fs, &look, new);
 	new->open_missing |= new->open_too && lacks_open_rows(rs, making->trust.recent);
 	new->may_excuse = new->as_committed || list_length(making->trust.writers) <= RA_MAX_WRITERS;
-	look.until = new->later_too ? PG_INT64_MAX - 1 : recent;
-	if (look.until > look.row->time)
+	if (later.until > look.row->time)
 	{
-		look.private_windows = palloc0(n * sizeof(RaWindow *));
-		look.resets = palloc0(n * sizeof(uint64));
-		look.next = palloc(n * sizeof(int64));
+		later.windows = palloc0(n * sizeof(RaWindow *));
+		later.resets = palloc0(n * sizeof(uint64));
+		later.next = palloc(n * sizeof(int64));
 		for (int l = 0; l < fs->nlookups; l++)
-			look.next[l] = PG_INT64_MAX;
+			later.next[l] = PG_INT64_MAX;
+		look.later = &later;
 	}
 
 	if (!new->all_features && !new->open_missing)
@@ -401,7 +406,7 @@ score_once(RaRuleSet *rs, RaWindowAccess look, RaNewRow *new, RaScore *score)
 		ra_score_rules(rs, score);
 	}
 	making->charged = true;
-	if (look.next != NULL)
+	if (look.later != NULL)
 	{
 		bool		excused = making->trust.uncertain != NULL && !new->as_committed &&
 			new->may_excuse && ra_improves_own_window(rs, &look, new, score);
@@ -537,12 +542,11 @@ latest_snapshot(const RaWindowAccess *look)
  * its stored position is irrelevant: all other events of its time precede it.
  */
 static RaWindow *
-make_window(const RaWindowAccess *look, int lookup, int64 needed)
+load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 needed)
 {
 	const Making *making = look->arg;
 	const RaRecent *recent = making->trust.recent != NULL ? &making->trust.recent[lookup] : NULL;
 	RaWindow   *kept = making->trust.kept != NULL ? making->trust.kept[lookup] : NULL;
-	RaFeatureSet *fs = making->fs;
 	RaEntity   *entity = &fs->entities[fs->lookups[lookup].entity];
 	const RaRow *row = look->row;
 	const RaRow *replaced = look->replaced;
@@ -582,23 +586,20 @@ make_window(const RaWindowAccess *look, int lookup, int64 needed)
 static RaWindow *
 read_window(const RaWindowAccess *look, int lookup, int64 lower, int64 upper)
 {
-	const Making *making = look->arg;
-	RaFeatureSet *fs = making->fs;
-	int			entity = fs->lookups[lookup].entity;
-	const RaColumns *columns = &fs->lookups[lookup].columns;
+	RaFeatureSet *fs = ((const Making *) look->arg)->fs;
 	Snapshot	snapshot = latest_snapshot(look);	/* begins the trial, which must enclose the
 													 * settings */
 	int			level = ra_settings_enter();
-	RaRebuild	rebuild = {.values = ra_entity_values(fs, columns, look->row), .lower = lower};
+	RaRebuild	rebuild = {.lower = lower};
+	RaWindow   *window = ra_look_read(fs, look, lookup, &rebuild, upper, snapshot, NULL);
 
-	ra_rebuild(fs, entity, &rebuild, upper, snapshot, NULL);
 	ra_settings_leave(level);
-	ra_row_store(fs, look->row);
-	return rebuild.wide ? NULL : rebuild.window;
+	return window;
 }
 
+/* Read events that a window holds only as aggregates */
 static RaWindow *
-read_lacking(const RaWindowAccess *look, int lookup, RaLack *lack)
+load_range(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, RaLack *lack, bool borrow)
 {
 	return read_window(look, lookup, lack->from, lack->to);
 }

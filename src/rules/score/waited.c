@@ -18,7 +18,7 @@
 #include "features/eval/trial.h"
 #include "rules/score/waited.h"
 
-/* Private data of the RaWindowAccess callbacks */
+/* Private data of the RaWindowMethods */
 typedef struct Looking
 {
 	RaFeatureSet *fs;
@@ -38,9 +38,10 @@ static void limit_first_seen(RaWindowAccess *look, int l);
 static bool must_leave_out(const RaWindowAccess *look, const RaFeature *feature);
 static bool holds_event(const RaWindowAccess *look, int l);
 static bool is_alone(const Looking *looking, int entity);
-static Snapshot given_snapshot(const RaWindowAccess *look);
-static RaWindow *make_window(const RaWindowAccess *look, int lookup, int64 needed);
-static RaWindow *read_lacking(const RaWindowAccess *look, int lookup, RaLack *lack);
+static RaWindow *load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
+							 int64 needed);
+
+static const RaWindowMethods methods = {.load = load_window, .begin_nested = begin_nested};
 
 
 int64
@@ -65,16 +66,12 @@ ra_score_waited(RaRuleSet *rs, const RaRow *row, int64 wait, const RaWaited *how
 	RaEntityId *ids;
 	RaRow		later = *row;
 	RaWindowAccess look = {
+		.methods = &methods,
+		.arg = &looking,
 		.row = &later,
-		.ids = palloc0(n * sizeof(RaEntityId)),
 		.lookups = lookups,
-		.snapshot = given_snapshot,
-		.sources = how->sources,
-		.all_peers = true,
-		.make = make_window,
-		.read = read_lacking,
-		.begin_nested = begin_nested,
-		.arg = &looking
+		.snapshot = how->snapshot,
+		.sources = how->sources
 	};
 
 	later.time = Min(row->time, PG_INT64_MAX - 1 - wait) + wait;
@@ -162,8 +159,7 @@ choose_windows(RaWindowAccess *look, int l, bool without_event)
 
 	look->closed_at = without_event || !holds_event(look, l) ? &looking->row->time : NULL;
 	look->replaced = without_event ? looking->row : NULL;
-	look->instances = !without_event && looking->how->instances != NULL ? looking->how->instances :
-		palloc0(looking->fs->nentities * sizeof(RaInstance));
+	look->instances = without_event ? NULL : looking->how->instances;
 }
 
 /* Whether the event counts for a nested feature does not depend on the outer one */
@@ -246,31 +242,13 @@ is_alone(const Looking *looking, int entity)
 	return alone;
 }
 
-static Snapshot
-given_snapshot(const RaWindowAccess *look)
-{
-	return ((const Looking *) look->arg)->how->snapshot;
-}
-
+/* Return a private window that reaches to the end of the wait */
 static RaWindow *
-make_window(const RaWindowAccess *look, int lookup, int64 needed)
+load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 needed)
 {
 	const Looking *looking = look->arg;
 
 	return ra_waited_window(looking->how->windows, look, lookup, needed, looking->wait);
-}
-
-/* Read a part of a window from the table.  Returns NULL if the numbers do not fit a window. */
-static RaWindow *
-read_lacking(const RaWindowAccess *look, int lookup, RaLack *lack)
-{
-	RaFeatureSet *fs = ((const Looking *) look->arg)->fs;
-	RaRebuild	rebuild = {.lower = lack->from, .values = look->given != NULL ? look->given :
-	ra_entity_values(fs, &fs->lookups[lookup].columns, look->row)};
-
-	ra_rebuild(fs, fs->lookups[lookup].entity, &rebuild, lack->to, given_snapshot(look), NULL);
-	ra_row_store(fs, look->row);
-	return rebuild.wide ? NULL : rebuild.window;
 }
 
 void

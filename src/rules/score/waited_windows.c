@@ -73,8 +73,7 @@ ra_waited_window(RaWaitedWindows *windows, const RaWindowAccess *look, int looku
 	const RaEntity *entity = &fs->entities[entity_no];
 	int64		time = look->row->time;
 	int64		upper = Min(time, PG_INT64_MAX - 1 - wait) + wait;
-	RaRebuild	rebuild = {.lower = needed, .values = look->given != NULL ? look->given :
-	ra_entity_values(fs, &fs->lookups[lookup].columns, look->row)};
+	RaRebuild	rebuild = {.lower = needed, .values = ra_look_values(fs, look, lookup)};
 	Kept	   *kept = find_kept(windows, (KeptKey) {look->lookups[lookup].hash, entity_no, wait});
 	MemoryContext caller = MemoryContextSwitchTo(windows->cxt);
 
@@ -88,7 +87,7 @@ ra_waited_window(RaWaitedWindows *windows, const RaWindowAccess *look, int looku
 		copy_cached(windows, kept, needed, upper);
 	if (kept->window == NULL || kept->upper < time)
 	{
-		read_rows(fs, kept, &rebuild, upper, look->snapshot(look));
+		read_rows(fs, kept, &rebuild, upper, ra_look_snapshot(look));
 		ra_row_store(fs, look->row);
 	}
 	if (kept->window != NULL && look->replaced != NULL)

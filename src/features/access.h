@@ -1,0 +1,241 @@
+/*
+ * access.h
+ *	  Says which rows the windows of an event hold, and where these windows come from.
+ *
+ * The code that computes features (look.h) is the same for all callers.  A caller describes its
+ * event with an RaWindowAccess, and in it answers three questions:
+ *
+ * 1. How is a window loaded that the cache does not have?  See RaWindowMethods.load.
+ * 2. Is a row of the table visible to the event?  See ra_look_visible().
+ * 3. Which rows with the event's own time precede it?  See RaPeerOrder.
+ *
+ * So a kind of feature that has no window, like hops(), reads the table with ra_look_snapshot() and
+ * passes each row through ra_look_visible().  It is then right for all of these callers:
+ *
+ * The worker (update/batch_look.c)
+ *		sees the events of this batch and of earlier ones.  Of the rows with the event's time, it
+ *		sees those that arrived earlier, or all of them if it scores an UPDATE.
+ * risk_assess() (rules/newrow/session_windows.c)
+ *		sees what the worker has applied to a cached window, and otherwise the table.
+ * screen() (the same file)
+ *		sees all committed rows and those of its own transaction, except the version that the row
+ *		replaces.  With concurrency=pending, it also sees the uncommitted rows of others.
+ * A rule that waits (rules/score/waited.c)
+ *		sees the stored rows up to the end of the wait, whenever they arrived.
+ * A feature with a source (source.c)
+ *		sees the other stream's rows under the snapshot of the event's access.  In a backtest, it
+ *		sees those of them that had arrived before the event.
+ * A shared entity (spread/shared.c)
+ *		sees the committed rows of all nodes, except new rows of the event's time that follow it in
+ *		the same list of requests.
+ * A backtest (backtest/replay.c)
+ *		sees the rows that had arrived before the event, without labels that were not known yet.
+ * explain_event() (backtest/order/ties.c)
+ *		sees the table, except the rows with the event's time that arrived after it.
+ * The check of a cached window (cache/check.c)
+ *		sees a copy of that window.
+ *
+ * Throughout, "the row" is the one whose features are computed, and its "peers" are the other rows
+ * of a window that have the same event time.
+ */
+#ifndef RA_ACCESS_H
+#define RA_ACCESS_H
+
+#include "postgres.h"
+
+#include "features/feature.h"
+#include "features/load/rebuild.h"
+#include "features/overlay/unapplied.h"
+
+typedef struct RaWindowAccess RaWindowAccess;
+
+/* Where the row stands among its peers */
+typedef enum RaPeerOrder
+{
+	RA_AFTER_ALL_PEERS,			/* all peers that the window holds count */
+	RA_AS_ARRIVED,				/* only those count that arrived before the row */
+
+	/*
+	 * To find what a late row does to a stored event, the row is moved to that event's time, and
+	 * the features are computed for the event.  Of several peers, a feature takes the first that
+	 * restarts its window, or else the last.
+	 */
+	RA_BEFORE_EVENT,			/* include_current applies to that event */
+	RA_BEFORE_EVENT_SWAPPED		/* include_current applies to the row */
+} RaPeerOrder;
+
+/*
+ * What differs between the kinds of callers.  Only load() is required.  A function that returns a
+ * window returns NULL if the numbers do not fit one; the features are then computed row by row.
+ */
+typedef struct RaWindowMethods
+{
+	/*
+	 * Return the window of a lookup, complete from time "needed" on, with the rows that visible()
+	 * admits.  Unless the order is RA_AS_ARRIVED, no peer may follow the row in it.
+	 */
+	RaWindow   *(*load) (RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 needed);
+
+	/*
+	 * Return a range of events that a large window holds only as bucket aggregates.  If "borrow" is
+	 * set, the result is only read; otherwise it is merged into the window and freed.  The default
+	 * reads the table.
+	 */
+	RaWindow   *(*load_range) (RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
+							   RaLack *lack, bool borrow);
+
+	/*
+	 * Note that such a merge has moved "window", which load() may have returned, to "next".  Only
+	 * the worker has this method, and only a caller that has it may merge into cached windows.
+	 */
+	void		(*moved) (const RaWindowAccess *look, int lookup, const RaWindow *window,
+						  RaWindow *next);
+
+	/*
+	 * Return the current row of a reader (load/table_rows.h) with the values that count, or NULL if
+	 * it does not count.  By default, every row counts as it is stored.
+	 */
+	const RaRow *(*visible) (const RaWindowAccess *look, const struct RaTableRows *rows,
+							 const RaRow *other);
+
+	/*
+	 * Required for RA_AS_ARRIVED: count the peers that arrived after the row, in a window that does
+	 * not hold the row.  The window may be locked, so this must not throw.
+	 */
+	uint32		(*count_later) (const RaWindowAccess *look, int lookup, const RaWindow *window);
+
+	/* Required if RaWindowAccess.snapshot is NULL: return a snapshot when one is needed */
+	Snapshot	(*snapshot) (const RaWindowAccess *look);
+
+	/*
+	 * Adjust a copy of the access for a nested feature, whose window another row looks up.  Without
+	 * this method, load() is called only for the windows that the row itself looks up.
+	 */
+	void		(*begin_nested) (RaWindowAccess *look, int feature);
+} RaWindowMethods;
+
+/* Features of an event that were computed beforehand, perhaps by another node */
+typedef struct RaKnownFeatures
+{
+	bool	   *lookups;		/* by lookup: are its features known? */
+	NullableDatum *values;		/* by feature */
+} RaKnownFeatures;
+
+/* What reading a window finds out about the events after a new row.  Arrays are by lookup. */
+typedef struct RaLaterEvents
+{
+	int64		until;			/* events after this time may be missed */
+	int64	   *next;			/* time of the first event after the row, or PG_INT64_MAX */
+	uint64	   *resets;			/* the measures (RaFeature.since) by which a peer restarts a wanted
+								 * feature */
+	RaWindow  **windows;		/* a loaded window, which serves the same or a later time again */
+} RaLaterEvents;
+
+/* An event and its view of the windows.  Only methods, row, lookups and measures are required. */
+struct RaWindowAccess
+{
+	const RaWindowMethods *methods;
+	void	   *arg;			/* private data of the methods */
+
+	/* the event */
+	const RaRow *row;			/* already stored with ra_row_store() */
+	const RaEntityId *ids;		/* by entity: the window that it belongs to; NULL if none at all */
+	const RaEntityId *lookups;	/* by lookup: the window that it reads */
+	RaValue   **measures;		/* by entity; an element is NULL if a number is too large */
+	Datum	   *given;			/* values that select the window in place of the row's */
+	bool		foreign;		/* the event is of another stream, and "row" has only its time */
+
+	/* the rows that it sees */
+	RaPeerOrder order;
+	Snapshot	snapshot;		/* for reading the table */
+	const RaRecent *recent;		/* by lookup: changes that are not in the cache yet */
+	const RaRow *replaced;		/* a stored version of the row, which does not count */
+	const int64 *closed_at;		/* a window that begins exactly at this time includes it */
+	const int64 *restart;		/* windows begin after this time at the earliest */
+
+	/* where windows and features are found without load() */
+	const RaInstance *instances;	/* by entity: the cached windows; NULL bypasses the cache */
+	bool		hints;			/* store hints in cached windows to speed up later rows */
+	const RaKnownFeatures *known;
+	struct RaSourceWindows *sources;	/* keeps windows of other streams (source.h) */
+
+	/* what is wanted */
+	const bool *only;			/* by feature, including the answers of these; NULL means all */
+	RaLaterEvents *later;
+};
+
+static inline bool
+ra_look_wants(const RaWindowAccess *look, int feature)
+{
+	return look->only == NULL || look->only[feature];
+}
+
+/* Does the row belong to the window that it reads through this lookup? */
+static inline bool
+ra_look_is_own(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup)
+{
+	int			entity = fs->lookups[lookup].entity;
+
+	return look->ids != NULL && look->ids[entity].present && look->lookups[lookup].present &&
+		ra_same_entity(look->ids[entity].hash, look->lookups[lookup].hash);
+}
+
+/* Identify the window that the row reads through a lookup, once look->ids is set */
+static inline RaEntityId
+ra_look_lookup_id(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup)
+{
+	const RaLookup *l = &fs->lookups[lookup];
+
+	return l->own ? look->ids[l->entity] : ra_entity_id(fs, &l->columns, look->row);
+}
+
+/* Return the cached windows of an entity.  An instance of zeros finds no window. */
+static inline RaInstance
+ra_look_instance(const RaWindowAccess *look, int entity)
+{
+	return look->instances != NULL ? look->instances[entity] : (RaInstance) {0};
+}
+
+/* Is "other" a version of the row, which may be NULL? */
+static inline bool
+ra_is_version_of(const RaRow *row, const RaRow *other)
+{
+	return row != NULL && row->timed && other->key == row->key && other->time == row->time;
+}
+
+/* Check the invariants of an access, if assertions are enabled */
+static inline void
+ra_look_check(const RaWindowAccess *look)
+{
+	Assert(look->methods != NULL && look->methods->load != NULL);
+	Assert(look->row != NULL && look->lookups != NULL && look->measures != NULL);
+	Assert(look->snapshot != NULL || look->methods->snapshot != NULL);
+	Assert(look->order != RA_AS_ARRIVED || look->methods->count_later != NULL);
+	Assert(look->order != RA_AS_ARRIVED || (look->recent == NULL && look->later == NULL));
+	Assert(look->order < RA_BEFORE_EVENT || look->later != NULL);
+	Assert(look->recent == NULL || look->instances != NULL);
+	Assert(!look->foreign || (look->ids == NULL && look->instances == NULL));
+}
+
+/* Return the snapshot for reading the table.  This may begin a trial (eval/trial.h). */
+extern Snapshot ra_look_snapshot(const RaWindowAccess *look);
+
+/* Return the current row of a reader as the event sees it, or NULL if it does not count */
+extern const RaRow *ra_look_visible(const RaWindowAccess *look, const struct RaTableRows *rows,
+									const RaRow *other);
+
+/* Return the values that select the window of a lookup */
+extern Datum *ra_look_values(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup);
+
+/*
+ * Read the window of a lookup from the table with ra_rebuild(), and store the row again.
+ * rebuild->values may be left NULL.  Returns NULL if the numbers do not fit a window.
+ */
+extern RaWindow *ra_look_read(RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
+							  RaRebuild *rebuild, int64 upper, Snapshot snapshot, RaSkipEvent skip);
+
+/* Call RaWindowMethods.load_range(), or its default */
+extern RaWindow *ra_look_load_range(RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
+									RaLack *lack, bool borrow);
+
+#endif							/* RA_ACCESS_H */
