@@ -52,6 +52,7 @@
 #include "backtest/order/replayed_rows.h"
 #include "backtest/order/stored_rows.h"
 #include "capture/xidset.h"
+#include "features/equal_times.h"
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
 #include "features/hops.h"
@@ -1156,9 +1157,7 @@ find_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 need
 	if (window != NULL)
 	{
 		/* keys that contain a NULL are all equal; the latest row counts, as in the worker */
-		if (window->count > 0 && ra_window_time(window, window->count - 1) >= look->row->time &&
-			ra_look_is_own(fs, look, lookup))
-			(void) ra_window_remove(window, spec, look->row->time, look->row->key);
+		(void) ra_remove_own_row(fs, look, lookup, window);
 		return window->complete_from <= needed ? window : NULL;
 	}
 	return ra_window_init(palloc(ra_window_size(spec, NULL, 0, 0)), spec, NULL, 0, 0, PG_INT64_MIN);

@@ -7,7 +7,7 @@
  *
  * 1. How is a window loaded that the cache does not have?  See RaWindowMethods.load.
  * 2. Is a row of the table visible to the event?  See ra_look_visible().
- * 3. Which rows with the event's own time precede it?  See RaPeerOrder.
+ * 3. Which rows with the event's own time precede it?  See RaPeerOrder, and equal_times.c.
  *
  * So a kind of feature that has no window, like hops(), reads the table with ra_look_snapshot() and
  * passes each row through ra_look_visible().  It is then right for all of these callers:

@@ -25,6 +25,7 @@
 #include "utils/timestamp.h"
 
 #include "features/calendar.h"
+#include "features/equal_times.h"
 #include "features/hops.h"
 #include "features/last.h"
 #include "features/load/exact.h"
@@ -55,18 +56,6 @@ typedef struct Lacking
 	RaWindow   *events;			/* ... the window but kept here; NULL until read */
 } Lacking;
 
-/*
- * Position of the current row: it follows the events before index hi.  If "held", the window
- * contains the row itself at index hi.
- */
-typedef struct Place
-{
-	RaWindow   *window;			/* the entity's window, or the events of one bucket */
-	uint32		hi;
-	bool		held;
-	uint32		before;			/* only events before this index can restart the window */
-} Place;
-
 static bool take_known(RaFeatureSet *fs, const RaWindowAccess *look, int lookup);
 static bool features_bounds(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
 							int64 *lower, int64 *needed);
@@ -74,11 +63,12 @@ static bool own_measures(const RaFeatureSet *fs, const RaWindowAccess *look, int
 						 const RaValue **self);
 static void store_values(RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
 						 const RaFeatureResult *results);
-static bool has_sorted_peers(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup);
 static bool compute_cached(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 *lower,
 						   RaFeatureResult *results);
 static bool look_up(RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
 					const int64 *lower, int64 needed, RaFeatureResult *results);
+static RaWindow *load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
+							 int64 needed);
 static LookResult look_in_cache(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
 								int64 needed, const RaValue *self, const int64 *lower,
 								RaFeatureResult *results, Lacking *lacking);
@@ -94,18 +84,12 @@ static RaWindow *copy_without_row(const RaFeatureSet *fs, const RaWindowAccess *
 static LookResult look_at(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
 						  RaWindow *window, bool note, const RaValue *self, const int64 *lower,
 						  RaFeatureResult *results, Lacking *lacking);
-static LookResult find_place(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
-							 RaWindow *window, bool note, const RaValue *self, Place *place);
-static Place feature_place(const RaWindowAccess *look, const RaEntity *entity,
-						   const RaFeature *feature, Place place);
-static uint32 after_restart(const RaEntity *entity, const RaFeature *feature, const Place *place,
-							uint32 lo);
 static LookResult look_at_history(const RaEntity *entity, const RaFeature *feature,
-								  RaWindow *window, const Place *place, bool note, int64 lower,
+								  RaWindow *window, const RaPlace *place, bool note, int64 lower,
 								  const RaValue *same, const RaValue *own, RaFeatureResult *result,
 								  RaLack *lack);
 static LookResult look_at_values(const RaEntity *entity, const RaFeature *feature, RaWindow *window,
-								 const Place *place, RaBegin begin, const RaValue *same,
+								 const RaPlace *place, RaBegin begin, const RaValue *same,
 								 const RaValue *own, RaFeatureResult *result, RaLack *lack);
 static void take_mode(RaFeatureResult *result, const RaValue *own);
 static LookResult look_at_single(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
@@ -242,7 +226,8 @@ ra_feature_for_row(RaFeatureSet *fs, const RaWindowAccess *look, int f, const Ra
 			look->methods->begin_nested(&other, f);
 			ra_lookup_compute(fs, &other, l, ra_feature_results(fs));
 		}
-		else if ((other.given != NULL && (look->recent != NULL || has_sorted_peers(fs, &other, l))) ||
+		else if ((other.given != NULL &&
+				  (look->recent != NULL || ra_has_sorted_peers(fs, &other, l))) ||
 				 !compute_cached(fs, &other, l, lower, ra_feature_results(fs)))
 			ra_exact_features(fs, &other, l, lower);
 	}
@@ -253,30 +238,6 @@ ra_feature_for_row(RaFeatureSet *fs, const RaWindowAccess *look, int f, const Ra
 	memcpy(fs->values->tts_values, values, n * sizeof(Datum));
 	memcpy(fs->values->tts_isnull, nulls, n);
 	return result;
-}
-
-/*
- * Has the cached window sorted several events of the row's time by key?  Then a place in it does not
- * separate those that arrived earlier from the later ones.
- */
-static bool
-has_sorted_peers(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup)
-{
-	int			entity = fs->lookups[lookup].entity;
-	RaEntityHash hash = look->lookups[lookup].hash;
-	int64		time = look->row->time;
-	RaWindow   *window;
-	bool		wide;
-	bool		found;
-
-	if (look->order != RA_AS_ARRIVED || !fs->entities[entity].spec.ordered)
-		return false;
-	window = ra_cache_lock(ra_look_instance(look, entity), hash, RA_CACHE_READ, &wide);
-	found = window != NULL && !wide &&
-		(ra_window_bound(window, time) - ra_window_bound(window, time - 1) > 1 ||
-		 time <= window->complete_from);
-	ra_cache_unlock(ra_look_instance(look, entity), hash);
-	return found;
 }
 
 bool
@@ -486,7 +447,8 @@ look_up(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, const int64 *l
 		}
 		if (result == LOOK_LACKING)
 		{
-			RaWindow   *events = ra_look_load_range(fs, look, lookup, &lacking.lack, lacking.single);
+			RaWindow   *events = ra_look_load_range(fs, look, lookup, &lacking.lack,
+													lacking.single);
 
 			if (events == NULL)
 				return false;
@@ -507,7 +469,7 @@ look_up(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, const int64 *l
 
 			/* making room for the events may have evicted the window itself */
 			made = made != NULL ? extend_history(fs, look, lookup, made, events, &lacking.lack)
-				: look->methods->load(fs, look, lookup, needed);
+				: load_window(fs, look, lookup, needed);
 			pfree(events);
 			if (made == NULL)
 				return false;
@@ -519,11 +481,23 @@ look_up(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, const int64 *l
 		if (result == LOOK_CACHE_MISS ||
 			((result == LOOK_AMONG_PEERS || result == LOOK_NO_ROOM) && made == NULL))
 		{
-			made = look->methods->load(fs, look, lookup, needed);
+			made = load_window(fs, look, lookup, needed);
 			if (made == NULL)
 				return false;
 		}
 	}
+}
+
+/* Have the caller load a window.  Returns NULL if the numbers do not fit one. */
+static RaWindow *
+load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 needed)
+{
+	RaWindow   *window = look->methods->load(fs, look, lookup, needed);
+
+	/* look_up() would ask for such a window again and again */
+	Assert(window == NULL || look->order == RA_AS_ARRIVED || delay_of(fs, lookup) != 0 ||
+		   !ra_look_is_own(fs, look, lookup) || !ra_is_among_peers(window, look->row));
+	return window;
 }
 
 /* Lock the cached window and read it with look_at().  Does not throw while holding the lock. */
@@ -667,8 +641,7 @@ copy_without_row(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
 
 	if (copy == NULL || copy->past != 0 || copy->complete_from > needed)
 		return NULL;
-	(void) ra_window_remove(copy, &fs->entities[fs->lookups[lookup].entity].spec, look->row->time,
-							look->row->key);
+	(void) ra_remove_own_row(fs, look, lookup, copy);
 	return copy;
 }
 
@@ -737,7 +710,7 @@ look_at(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, RaWindow
 {
 	const RaEntity *entity = &fs->entities[fs->lookups[lookup].entity];
 	const RaValue *measures = look->measures[fs->lookups[lookup].entity];
-	Place		place = {window, 0, false};
+	RaPlace		place = {window, 0, false};
 	bool		note_edges = note;
 	uint32		begins[32];
 	uint32		known = 0;		/* bitmap of valid entries in begins[] */
@@ -745,7 +718,6 @@ look_at(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, RaWindow
 	if (window)
 	{
 		int64		end = look->row->time - entity->delay;
-		LookResult	result;
 
 		ra_past_begin(window, &lacking->lack);
 
@@ -760,9 +732,8 @@ look_at(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, RaWindow
 			if (place.window == NULL)
 				return LOOK_LACKING;
 		}
-		result = find_place(fs, look, lookup, place.window, note_edges, self, &place);
-		if (result != LOOK_DONE)
-			return result;
+		if (!ra_find_place(fs, look, lookup, place.window, self != NULL, note_edges, &place))
+			return LOOK_AMONG_PEERS;
 		if (look->later != NULL)
 		{
 			uint32		after = place.hi + place.held;
@@ -779,7 +750,7 @@ look_at(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, RaWindow
 		RaFeatureResult *result = &results[f];
 		const RaValue *own = self && ra_look_counts_row(look, feature) ?
 			&self[feature->measure] : NULL;
-		Place		at;
+		RaPlace		at;
 		uint32		lo;
 
 		if (!ra_look_wants(look, f) || feature->answer != f)
@@ -797,9 +768,11 @@ look_at(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, RaWindow
 			if (ra_window_since(window, &entity->spec, feature->since, lo, place.hi) > lo)
 				look->later->resets[lookup] |= UINT64CONST(1) << feature->since;
 		}
-		at = feature_place(look, entity, feature, place);
+		at = place;
+		if (look->order >= RA_BEFORE_EVENT)
+			ra_place_at_event(look, entity, feature, &at);
 		if (window->past != 0 && lower[f] < place.window->complete_from &&
-			after_restart(entity, feature, &at, 0) == 0)
+			ra_after_restart(entity, feature, &at, 0) == 0)
 		{
 			LookResult	back = look_at_history(entity, feature, window, &at, note, lower[f],
 											   measures ? &measures[feature->measure] : NULL, own,
@@ -829,66 +802,12 @@ look_at(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, RaWindow
 			}
 		}
 		if (!look_at_feature(entity, feature, place.window, note_edges,
-							 after_restart(entity, feature, &at, lo), at.hi,
+							 ra_after_restart(entity, feature, &at, lo), at.hi,
 							 measures ? &measures[feature->measure] : NULL, own, place.held,
 							 result))
 			return LOOK_TOO_LARGE;
 	}
 	return LOOK_DONE;
-}
-
-/* Find the row's position in a window: by time and, if the window contains the row, by key */
-static LookResult
-find_place(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, RaWindow *window,
-		   bool note, const RaValue *self, Place *place)
-{
-	const RaWindowSpec *spec = &fs->entities[fs->lookups[lookup].entity].spec;
-	const RaRow *row = look->row;
-	uint32		hi = ra_window_begin(window, spec, RA_WINDOW_NOW, row->time - delay_of(fs, lookup));
-	int64		pos = self ? ra_window_find_before(window, hi, row->time, row->key) : -1;
-
-	if (note)
-		ra_window_note_begin(window, spec, RA_WINDOW_NOW, hi);
-	place->window = window;
-	place->held = pos >= 0;
-	if (pos >= 0)
-	{
-		if (look->order != RA_AS_ARRIVED && pos != (int64) hi - 1)
-			return LOOK_AMONG_PEERS;
-		hi = (uint32) pos;
-	}
-	else if (look->order == RA_AS_ARRIVED && delay_of(fs, lookup) == 0)
-		hi -= Min(look->methods->count_later(look, lookup, window), hi);
-	place->hi = place->before = hi;
-	return LOOK_DONE;
-}
-
-/* Given the row's position, return that of the event for which a feature is computed */
-static inline Place
-feature_place(const RaWindowAccess *look, const RaEntity *entity, const RaFeature *feature,
-			  Place place)
-{
-	uint32		first;
-	uint32		after;
-
-	if (look->order < RA_BEFORE_EVENT)
-		return place;
-	first = ra_window_bound(place.window, look->row->time - 1);
-	if (first >= place.hi)
-		return place;
-	place.before = place.hi - 1;
-	while ((after = after_restart(entity, feature, &place, first)) > first)
-		place.before = after - 1;
-	place.hi = place.before + ra_look_counts_event(look, feature);
-	return place;
-}
-
-/* Return the index after the latest event from lo on that restarts the window, or else lo */
-static inline uint32
-after_restart(const RaEntity *entity, const RaFeature *feature, const Place *place, uint32 lo)
-{
-	return feature->since < 0 ? lo :
-		ra_window_since(place->window, &entity->spec, feature->since, lo, place->before);
 }
 
 /*
@@ -897,7 +816,7 @@ after_restart(const RaEntity *entity, const RaFeature *feature, const Place *pla
  */
 static LookResult
 look_at_history(const RaEntity *entity, const RaFeature *feature, RaWindow *window,
-				const Place *place, bool note, int64 lower, const RaValue *same,
+				const RaPlace *place, bool note, int64 lower, const RaValue *same,
 				const RaValue *own, RaFeatureResult *result, RaLack *lack)
 {
 	const RaWindowSpec *spec = &entity->spec;
@@ -969,7 +888,7 @@ look_at_history(const RaEntity *entity, const RaFeature *feature, RaWindow *wind
 /* The part of look_at_history() for percentiles, mode and count_same() */
 static LookResult
 look_at_values(const RaEntity *entity, const RaFeature *feature, RaWindow *window,
-			   const Place *place, RaBegin begin, const RaValue *same, const RaValue *own,
+			   const RaPlace *place, RaBegin begin, const RaValue *same, const RaValue *own,
 			   RaFeatureResult *result, RaLack *lack)
 {
 	const RaWindowSpec *spec = &entity->spec;
@@ -1017,8 +936,7 @@ look_at_single(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, i
 	const RaFeature *feature = &fs->features[f];
 	const RaEntity *entity = &fs->entities[fs->lookups[lookup].entity];
 	const RaValue *measures = look->measures[fs->lookups[lookup].entity];
-	Place		place;
-	LookResult	found;
+	RaPlace		place;
 	uint32		lo;
 
 	if (lacking->events == NULL)
@@ -1033,13 +951,13 @@ look_at_single(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, i
 				lacking->lack.from = Min(lacking->lack.from, lower[g]);
 		return LOOK_LACKING;
 	}
-	found = find_place(fs, look, lookup, lacking->events, false, self, &place);
-	if (found != LOOK_DONE)
-		return found;
-	place = feature_place(look, entity, feature, place);
+	if (!ra_find_place(fs, look, lookup, lacking->events, self != NULL, false, &place))
+		return LOOK_AMONG_PEERS;
+	if (look->order >= RA_BEFORE_EVENT)
+		ra_place_at_event(look, entity, feature, &place);
 	lo = Min(ra_window_bound(place.window, lower[f]), place.before);
 	if (!look_at_feature(entity, feature, place.window, false,
-						 after_restart(entity, feature, &place, lo), place.hi,
+						 ra_after_restart(entity, feature, &place, lo), place.hi,
 						 measures ? &measures[feature->measure] : NULL,
 						 self && ra_look_counts_row(look, feature) ? &self[feature->measure] : NULL,
 						 place.held, result))

@@ -15,20 +15,6 @@
 #include "features/access.h"
 #include "features/aggregate.h"
 
-/* Does the row count for the feature, provided that it belongs to the window? */
-static inline bool
-ra_look_counts_row(const RaWindowAccess *look, const RaFeature *feature)
-{
-	return feature->include_current || look->order == RA_BEFORE_EVENT;
-}
-
-/* Does the stored event count whose features are computed? */
-static inline bool
-ra_look_counts_event(const RaWindowAccess *look, const RaFeature *feature)
-{
-	return feature->include_current || look->order != RA_BEFORE_EVENT;
-}
-
 /* The latest event time that must be read from the table for a window of this entity */
 extern int64 ra_look_upper(const RaWindowAccess *look, const RaEntity *entity);
 

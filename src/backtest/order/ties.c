@@ -21,6 +21,7 @@
 #include "backtest/order/stored_rows.h"
 #include "backtest/order/ties.h"
 #include "backtest/order/timeline.h"
+#include "features/equal_times.h"
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
 #include "features/load/refused_rows.h"
@@ -283,8 +284,7 @@ load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 need
 
 	if (ra_look_read(fs, look, lookup, &rebuild, row->time, look->snapshot, skip_later) == NULL)
 		return NULL;
-	if (ra_look_is_own(fs, look, lookup))
-		(void) ra_window_remove(rebuild.window, spec, row->time, row->key);
+	(void) ra_remove_own_row(fs, look, lookup, rebuild.window);
 
 	/* an RaSkipEvent is not asked about refused rows */
 	hash_seq_init(&seq, current->later_refused);

@@ -12,6 +12,7 @@
 #include "miscadmin.h"
 #include "utils/memutils.h"
 
+#include "features/equal_times.h"
 #include "features/key_order.h"
 #include "features/last.h"
 #include "features/load/exact.h"
@@ -144,7 +145,8 @@ add_table_rows(Exact *exact, RaTableRows *rows)
 
 		/* the current row counts with the values passed in, not with those in the table */
 		if (!other->timed ||
-			(ra_is_version_of(look->row, other) && ra_look_is_own(exact->fs, look, exact->lookup)) ||
+			(ra_is_version_of(look->row, other) &&
+			 ra_look_is_own(exact->fs, look, exact->lookup)) ||
 			(other = ra_look_visible(look, rows, other)) == NULL)
 			continue;
 		ra_row_store(exact->fs, other);

@@ -16,6 +16,7 @@
 #include "utils/memutils.h"
 #include "utils/snapmgr.h"
 
+#include "features/equal_times.h"
 #include "features/eval/trial.h"
 #include "features/last.h"
 #include "features/spread/shared.h"
@@ -241,11 +242,8 @@ has_ties(const RaRequestGroup *group, const RaWindow *window)
 	foreach(lc, group->requests)
 	{
 		const RaRequest *request = lfirst(lc);
-		uint32		after = ra_window_bound(window, request->row->time);
-		int64		index = ra_window_find_before(window, after, request->row->time,
-												  request->row->key);
 
-		if (request->kind == RA_SCORE_NEW && index >= 0 && index + 1 < after)
+		if (request->kind == RA_SCORE_NEW && ra_is_among_peers(window, request->row))
 			return true;
 	}
 	return false;
@@ -376,10 +374,8 @@ static RaWindow *
 source_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 needed)
 {
 	RaWindow   *window = ((const Source *) look->arg)->window;
-	int64		index = window != NULL ?
-		ra_window_find(window, look->row->time, look->row->key) : -1;
 
-	if (index < 0 || index + 1 == ra_window_bound(window, look->row->time))
+	if (window == NULL || !ra_is_among_peers(window, look->row))
 		return window;
 	window = copy_window(window);
 	(void) ra_window_remove(window, &fs->entities[fs->lookups[lookup].entity].spec, look->row->time,

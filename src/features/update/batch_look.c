@@ -17,6 +17,7 @@
 #include "utils/memutils.h"
 
 #include "features/checkpoint/summary.h"
+#include "features/equal_times.h"
 #include "features/load/table_rows.h"
 #include "features/source.h"
 #include "features/spread/shared.h"
@@ -280,9 +281,8 @@ load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 need
 
 	/* the batch's own windows contain the row, so this one is read from the table */
 	window = read_events(look, lookup, &(RaLack) {.from = needed, .to = look->row->time});
-	if (window != NULL && ra_look_is_own(fs, look, lookup))
-		(void) ra_window_remove(window, &fs->entities[fs->lookups[lookup].entity].spec,
-								look->row->time, look->row->key);
+	if (window != NULL)
+		(void) ra_remove_own_row(fs, look, lookup, window);
 	return window;
 }
 

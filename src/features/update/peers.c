@@ -108,8 +108,9 @@ static RaSkipVerdict
 skip_later(int32 stream_id, uint64 key, TransactionId xmin)
 {
 	const RaFeed *feed = skipping_feed;
+	const RaBatchEvent *end = feed->events + feed->nevents;
 
-	for (const RaBatchEvent *later = skipping_after + 1; later < feed->events + feed->nevents; later++)
+	for (const RaBatchEvent *later = skipping_after + 1; later < end; later++)
 	{
 		if (later->arrived && later->row.key == key)
 			return RA_SKIP;

@@ -24,6 +24,7 @@
 #include "utils/timestamp.h"
 
 #include "features/cache/cache.h"
+#include "features/equal_times.h"
 #include "features/eval/identity.h"
 #include "features/look.h"
 #include "features/overlay/open_rows.h"
@@ -573,9 +574,7 @@ load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 need
 			making->wide[lookup] = true;
 		return NULL;
 	}
-	if (ra_look_is_own(fs, look, lookup) && ra_window_find(window, row->time, row->key) >= 0)
-		ra_window_remove(window, &entity->spec, row->time, row->key);
-	else if (keep && ra_missing_nodes(fs) == NULL)
+	if (!ra_remove_own_row(fs, look, lookup, window) && keep && ra_missing_nodes(fs) == NULL)
 		ra_kept_keep(entity, look->lookups[lookup].hash, recent, window, making->reading->level);
 	if (replaced != NULL && replaced->timed)
 		ra_window_remove(window, &entity->spec, replaced->time, replaced->key);

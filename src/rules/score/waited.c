@@ -14,6 +14,7 @@
 #include "executor/executor.h"
 #include "utils/snapmgr.h"
 
+#include "features/equal_times.h"
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
 #include "rules/score/waited.h"
@@ -226,20 +227,9 @@ static bool
 is_alone(const Looking *looking, int entity)
 {
 	const RaInstance *instances = looking->how->instances;
-	RaEntityHash hash = looking->ids[entity].hash;
-	const RaRow *row = looking->row;
-	RaWindow   *window;
-	bool		wide;
-	bool		alone;
 
-	if (instances == NULL)
-		return false;
-	window = ra_cache_lock(instances[entity], hash, RA_CACHE_READ, &wide);
-	alone = window != NULL && !wide && window->complete_from < row->time &&
-		ra_window_bound(window, row->time) - ra_window_bound(window, row->time - 1) ==
-		(ra_window_find(window, row->time, row->key) >= 0 ? 1 : 0);
-	ra_cache_unlock(instances[entity], hash);
-	return alone;
+	return instances != NULL &&
+		ra_has_no_peers(instances[entity], looking->ids[entity].hash, looking->row);
 }
 
 /* Return a private window that reaches to the end of the wait */
