@@ -103,7 +103,7 @@ typedef struct Replay
 	int64		over_budget;	/* evaluations for which a search of hops() gave up */
 	RaThen	   *past;			/* all windows */
 	RaSourceWindows *sources;	/* those of other streams */
-	RaWaitedWindows *ahead;		/* those of rules that wait */
+	RaPrivateWindows *ahead;	/* those of rules that wait */
 	RaStoredRows *rows;
 	RaRefusedReader *reader;	/* of refused rows; NULL: no feature counts them */
 	const RaRow *refused;		/* next refused row, or NULL */
@@ -327,7 +327,7 @@ begin_scoring(Replay *replay)
 	if (replay->arrivals != NULL && history->waited != NULL && shortest_wait(history->rs) > 0)
 		replay->wait_timeline = ra_timeline(replay->arrivals, fs->stream_id);
 	replay->sources = ra_sources_begin(fs);
-	replay->ahead = ra_waited_windows(fs, NULL);
+	replay->ahead = ra_private_windows(RA_PRIVATE_BYTES);
 	replay->outputs = ra_hidden_by_screen(fs, history->inputs.columns);
 	replay->serial = find_serial(fs);
 	replay->has_sequence = replay->serial != 0 && ra_column_has_sequence(fs->relid, replay->serial);
@@ -829,7 +829,7 @@ deliver(Replay *replay, const RaRow *row)
 
 /*
  * Score the row with the rules whose wait has passed.  Their windows lie ahead of the replay, and
- * are read separately (rules/score/waited_windows.c).
+ * are read separately (features/load/private_windows.c).
  */
 static void
 score_waits(Replay *replay, const RaRow *row)

@@ -21,46 +21,30 @@
 #include "features/overlay/xact_cache.h"
 #include "features/source.h"
 
-/* Kept windows are discarded when they take more memory than this */
-#define KEPT_BYTES ((Size) 64 << 20)
-
 /* Windows are prefetched only if the events' times lie within this many window lengths */
 #define PREFETCH_SPANS 16
 
-typedef struct KeptKey
-{
-	RaEntityHash hash;
-	const RaEntity *entity;		/* of the source's feature set */
-} KeptKey;
-
-/* No row up to this event time has a higher arrival number */
+/*
+ * No row up to this event time has a higher arrival number.  In a backtest, the notes of a kept
+ * window have one of these for each row that raises the number.
+ */
 typedef struct Latest
 {
 	int64		time;
 	uint64		arrival;
 } Latest;
 
-typedef struct Kept
-{
-	KeptKey		key;
-	int64		lower;			/* it has the rows after this time ... */
-	int64		upper;			/* ... up to this one */
-	RaWindow   *window;			/* NULL if the numbers do not fit */
-	List	   *latest;			/* in a backtest, a Latest for each row that raises the number */
-} Kept;
-
 /* Private data of the RaWindowMethods */
 typedef struct Reading
 {
 	const RaWindowAccess *outer;
 	RaFeatureSet *source;
-	Kept	   *filling;		/* the window being read in full */
+	RaPrivateWindow *filling;	/* the window being read in full */
 } Reading;
 
 static void prefetch_lookup(const RaFeatureSet *fs, const RaLookup *lookup,
 							RaSourceWindows *windows, List *rows, int64 first, int64 last,
 							Snapshot snapshot);
-static Kept *find_kept(RaSourceWindows *windows, const RaEntity *entity, RaEntityHash hash);
 static Snapshot outer_snapshot(const RaWindowAccess *look);
 static RaWindow *load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
 							 int64 needed);
@@ -70,7 +54,7 @@ static bool note_arrival(const RaTableRows *rows, const RaRow *row, void *arg);
 static bool had_arrived(const RaTableRows *rows, const RaRow *row, void *arg);
 static const RaRow *visible_row(const RaWindowAccess *look, const RaTableRows *rows,
 								const RaRow *other);
-static uint64 latest_arrival(const Kept *kept, int64 time);
+static uint64 latest_arrival(const RaPrivateWindow *kept, int64 time);
 
 static const RaWindowMethods methods = {
 	.load = load_window,
@@ -84,8 +68,7 @@ ra_source_windows(void)
 {
 	RaSourceWindows *windows = palloc0(sizeof(RaSourceWindows));
 
-	windows->cxt = AllocSetContextCreate(CurrentMemoryContext, "risk_alert windows of sources",
-										 ALLOCSET_DEFAULT_SIZES);
+	windows->kept = ra_private_windows(RA_PRIVATE_BYTES);
 	return windows;
 }
 
@@ -117,7 +100,8 @@ prefetch_lookup(const RaFeatureSet *fs, const RaLookup *lookup, RaSourceWindows 
 	int			entity_no = source->lookups[own->source_lookup].entity;
 	const RaEntity *entity = &source->entities[entity_no];
 	RaRebuild  *rebuilds = palloc0(list_length(rows) * sizeof(RaRebuild));
-	Kept	  **kept = palloc(list_length(rows) * sizeof(Kept *));
+	RaPrivateWindow **kept = palloc(list_length(rows) * sizeof(RaPrivateWindow *));
+	RaPrivateWindows *set = windows->kept;
 	int64		lower = ra_time_before(first, entity->max_span);
 	int			n = 0;
 	MemoryContext caller;
@@ -130,8 +114,8 @@ prefetch_lookup(const RaFeatureSet *fs, const RaLookup *lookup, RaSourceWindows 
 		rebuilds[n].values = ra_lookup_values(fs, &lookup->columns, lfirst(lc));
 		if (rebuilds[n].values == NULL)
 			continue;
-		kept[n] = find_kept(windows, entity,
-							ra_entity_id_of(&entity->columns, rebuilds[n].values).hash);
+		kept[n] = ra_private_find(set, entity,
+								  ra_entity_id_of(&entity->columns, rebuilds[n].values).hash, 0);
 		if (kept[n]->lower != PG_INT64_MAX)
 			continue;
 		kept[n]->lower = rebuilds[n].lower = lower;
@@ -139,11 +123,11 @@ prefetch_lookup(const RaFeatureSet *fs, const RaLookup *lookup, RaSourceWindows 
 	}
 
 	snapshot = ra_snapshot_for_table(source->relid, snapshot);
-	caller = MemoryContextSwitchTo(windows->cxt);
-	for (int done = 0; done < n && MemoryContextMemAllocated(windows->cxt, false) < KEPT_BYTES / 2;)
+	caller = MemoryContextSwitchTo(set->cxt);
+	for (int done = 0; done < n && MemoryContextMemAllocated(set->cxt, false) < set->limit / 2;)
 	{
 		int			end = done + ra_rebuild_some(source, entity_no, n - done, rebuilds + done, last,
-												 snapshot, NULL, KEPT_BYTES / 4);
+												 snapshot, NULL, set->limit / 4);
 
 		for (; done < end; done++)
 		{
@@ -152,24 +136,6 @@ prefetch_lookup(const RaFeatureSet *fs, const RaLookup *lookup, RaSourceWindows 
 		}
 	}
 	MemoryContextSwitchTo(caller);
-}
-
-/* Return the entry of a window.  A new one covers no time. */
-static Kept *
-find_kept(RaSourceWindows *windows, const RaEntity *entity, RaEntityHash hash)
-{
-	HASHCTL		ctl = {.keysize = sizeof(KeptKey), .entrysize = sizeof(Kept), .hcxt = windows->cxt};
-	KeptKey		key = {hash, entity};
-	Kept	   *kept;
-	bool		found;
-
-	if (windows->windows == NULL)
-		windows->windows = hash_create("risk_alert windows of sources", 64, &ctl,
-									   HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
-	kept = hash_search(windows->windows, &key, HASH_ENTER, &found);
-	if (!found)
-		*kept = (Kept) {key, PG_INT64_MAX, PG_INT64_MIN};
-	return kept;
 }
 
 void
@@ -227,30 +193,22 @@ load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 need
 	RaSourceWindows *windows = reading->outer->sources;
 	const RaEntity *entity = &fs->entities[fs->lookups[lookup].entity];
 	int64		time = look->row->time;
-	Kept	   *kept;
+	RaPrivateWindow *kept;
 
 	if (windows == NULL)
 		return read_window(look, lookup, needed, time, NULL);
-	kept = find_kept(windows, entity, look->lookups[lookup].hash);
+	kept = ra_private_find(windows->kept, entity, look->lookups[lookup].hash, 0);
 	if (kept->lower > needed || kept->upper < time)
 	{
 		MemoryContext caller;
 
-		if (MemoryContextMemAllocated(windows->cxt, true) > KEPT_BYTES)
-		{
-			MemoryContextReset(windows->cxt);
-			windows->windows = NULL;
-			kept = find_kept(windows, entity, look->lookups[lookup].hash);
-		}
-		if (kept->window != NULL)
-			pfree(kept->window);
-		list_free_deep(kept->latest);
+		kept = ra_private_renew(windows->kept, kept);
 
 		/* the margins serve the following events, and those that are a little late */
-		*kept = (Kept) {kept->key, ra_time_before(needed, entity->max_span / 4), PG_INT64_MIN};
+		kept->lower = ra_time_before(needed, entity->max_span / 4);
 		time += Min(entity->max_span, PG_INT64_MAX - 1 - Max(time, 0));
 		reading->filling = kept;
-		caller = MemoryContextSwitchTo(windows->cxt);
+		caller = MemoryContextSwitchTo(windows->kept->cxt);
 		kept->window = read_window(look, lookup, kept->lower, time,
 								   windows->arrival_of != NULL ? note_arrival : NULL);
 		MemoryContextSwitchTo(caller);
@@ -275,18 +233,18 @@ read_window(const RaWindowAccess *look, int lookup, int64 lower, int64 upper, Ra
 	return window;
 }
 
-/* An RaRowFilter that takes every row, and fills Kept.latest */
+/* An RaRowFilter that takes every row, and notes the arrivals in the window being read */
 static bool
 note_arrival(const RaTableRows *rows, const RaRow *row, void *arg)
 {
 	Reading    *reading = arg;
 	RaSourceWindows *windows = reading->outer->sources;
-	List	  **latest = &reading->filling->latest;
+	List	  **latest = &reading->filling->notes;
 	Latest		next = {row->time, windows->arrival_of(windows, reading->source, rows)};
 
 	if (next.arrival > (*latest != NIL ? ((Latest *) llast(*latest))->arrival : 0))
 	{
-		MemoryContext caller = MemoryContextSwitchTo(windows->cxt);
+		MemoryContext caller = MemoryContextSwitchTo(windows->kept->cxt);
 
 		*latest = lappend(*latest, memcpy(palloc(sizeof(Latest)), &next, sizeof(Latest)));
 		MemoryContextSwitchTo(caller);
@@ -318,19 +276,19 @@ visible_row(const RaWindowAccess *look, const RaTableRows *rows, const RaRow *ot
 
 /* Return the highest arrival number among the rows up to an event time */
 static uint64
-latest_arrival(const Kept *kept, int64 time)
+latest_arrival(const RaPrivateWindow *kept, int64 time)
 {
 	int			lo = 0;
-	int			hi = list_length(kept->latest);
+	int			hi = list_length(kept->notes);
 
 	while (lo < hi)
 	{
 		int			middle = lo + (hi - lo) / 2;
 
-		if (((Latest *) list_nth(kept->latest, middle))->time <= time)
+		if (((Latest *) list_nth(kept->notes, middle))->time <= time)
 			lo = middle + 1;
 		else
 			hi = middle;
 	}
-	return lo > 0 ? ((Latest *) list_nth(kept->latest, lo - 1))->arrival : 0;
+	return lo > 0 ? ((Latest *) list_nth(kept->notes, lo - 1))->arrival : 0;
 }

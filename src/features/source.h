@@ -7,8 +7,7 @@
 
 #include "postgres.h"
 
-#include "utils/hsearch.h"
-
+#include "features/load/private_windows.h"
 #include "features/look.h"
 
 struct RaTableRows;
@@ -16,8 +15,7 @@ struct RaTableRows;
 /* Windows of sources that have been read under one snapshot, kept for further events */
 typedef struct RaSourceWindows
 {
-	MemoryContext cxt;			/* holds the windows; reset when they take too much memory */
-	HTAB	   *windows;		/* NULL if there is none */
+	RaPrivateWindows *kept;
 
 	/*
 	 * Only backtests set these.  arrival_of() numbers the current row of a source, and rows whose

@@ -521,7 +521,7 @@ fire_stage(RaStream *stream, int64 waited, TimestampTz horizon, Snapshot snapsho
 							 " SELECT key, event_time FROM gone ORDER BY event_time, key",
 							 stream->stream_id, waited, wait > 0 ? horizon - wait : DT_NOEND);
 	RaWaited	how = {snapshot, stream->feed.instances, ra_source_windows(),
-	ra_waited_windows(&rs->fs, stream->feed.instances)};
+	ra_private_windows(RA_PRIVATE_BYTES)};
 	RaScore		score = {.fired = palloc(Max(rs->nrules, 1) * sizeof(int))};
 	MemoryContext caller = CurrentMemoryContext;
 	MemoryContext row_cxt = AllocSetContextCreate(caller, "risk_alert timer", ALLOCSET_DEFAULT_SIZES);

@@ -18,6 +18,7 @@
 
 #include "features/checkpoint/summary.h"
 #include "features/equal_times.h"
+#include "features/load/private_windows.h"
 #include "features/load/table_rows.h"
 #include "features/source.h"
 #include "features/spread/shared.h"
@@ -37,18 +38,6 @@ typedef struct Looking
 	RaBatchEvent *event;
 	RaWindow   *view;			/* unless NULL, the window to use; see ra_peers_view() */
 } Looking;
-
-/*
- * Events that a late one has needed one by one, while the window has aggregates of them.  Others of
- * the batch may be as late.
- */
-typedef struct RaReread
-{
-	RaWindowKey key;
-	int64		from;
-	int64		to;
-	RaWindow   *window;
-} RaReread;
 
 static void begin_looking(Looking *looking, RaFeed *feed, RaBatchEvent *event);
 static void correct_for_peers(RaFeed *feed, RaBatchEvent *event, int lookup,
@@ -369,24 +358,28 @@ first_later(RaBatchEvent *const *by_time, int n, int64 time)
 }
 
 /*
- * Like read_events(), but the result is shared by the batch's late events.  When another time range
- * of the same window is needed, a margin around it is read too.
+ * Like read_events(), but the latest result is kept for the batch's other late events.  When
+ * another time range of the same window is needed, a margin around it is read too.
  */
 static RaWindow *
 read_each(const RaWindowAccess *look, int lookup, RaLack *lack)
 {
 	RaFeed	   *feed = ((const Looking *) look->arg)->feed;
-	RaWindowKey key = {look->lookups[lookup].hash, feed->fs->lookups[lookup].entity};
+	const RaEntity *entity = &feed->fs->entities[feed->fs->lookups[lookup].entity];
 	RaLack		wanted = *lack;
-	RaReread   *reread;
+	RaPrivateWindow *reread;
 	MemoryContext old;
 
 	if (feed->reread == NULL)
-		feed->reread = MemoryContextAllocZero(feed->cxt, sizeof(RaReread));
-	reread = feed->reread;
-	if (reread->window != NULL && memcmp(&reread->key, &key, sizeof(key)) == 0)
 	{
-		if (reread->from <= lack->from && reread->to >= lack->to)
+		old = MemoryContextSwitchTo(feed->cxt);
+		feed->reread = ra_private_windows(0);
+		MemoryContextSwitchTo(old);
+	}
+	reread = ra_private_find(feed->reread, entity, look->lookups[lookup].hash, 0);
+	if (reread->window != NULL)
+	{
+		if (reread->lower <= lack->from && reread->upper >= lack->to)
 			return reread->window;
 		if (lack->from > PG_INT64_MIN / 2 && lack->to < PG_INT64_MAX / 2)
 		{
@@ -397,15 +390,15 @@ read_each(const RaWindowAccess *look, int lookup, RaLack *lack)
 		/* in the order of time, nobody comes back */
 		if (feed->nlate < 2)
 		{
-			wanted.from = Min(wanted.from, reread->from);
-			wanted.to = Max(wanted.to, reread->to);
+			wanted.from = Min(wanted.from, reread->lower);
+			wanted.to = Max(wanted.to, reread->upper);
 		}
 	}
-	if (reread->window != NULL)
-		pfree(reread->window);
-	reread->window = NULL;
-	old = MemoryContextSwitchTo(feed->cxt);
-	*reread = (RaReread) {key, wanted.from, wanted.to, read_events(look, lookup, &wanted)};
+	reread = ra_private_renew(feed->reread, reread);
+	old = MemoryContextSwitchTo(feed->reread->cxt);
+	reread->window = read_events(look, lookup, &wanted);
+	reread->lower = wanted.from;
+	reread->upper = wanted.to;
 	MemoryContextSwitchTo(old);
 	return reread->window;
 }

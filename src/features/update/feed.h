@@ -88,7 +88,7 @@ typedef struct RaFeed
 	RaBatchEvent **by_time;		/* see ra_feed_by_time(); NULL: not sorted yet */
 	struct RaMissing *missing;	/* missing.c; NULL if no window is missing */
 	struct RaLate *late;		/* late.c; NULL if no event is late */
-	struct RaReread *reread;	/* batch_look.c; NULL: nothing was read yet */
+	struct RaPrivateWindows *reread;	/* batch_look.c; NULL: nothing was read yet */
 	struct RaSourceWindows *sources;	/* NULL if no feature has a source */
 	struct RaPeers *peers;		/* peers.c; NULL until needed */
 } RaFeed;

@@ -238,7 +238,8 @@ load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 need
 {
 	const Looking *looking = look->arg;
 
-	return ra_waited_window(looking->how->windows, look, lookup, needed, looking->wait);
+	return ra_private_slide(looking->how->windows, fs, look, lookup, needed, looking->wait,
+							looking->how->instances);
 }
 
 void
@@ -248,7 +249,7 @@ ra_assess_waited(RaRuleSet *rs, const RaRow *row, int64 wait, RaScore *score)
 	int			level = ra_settings_enter_scoring();
 	RaTrial		trial;
 
-	how.windows = ra_waited_windows(&rs->fs, NULL);
+	how.windows = ra_private_windows(RA_PRIVATE_BYTES);
 	score->fired = palloc(Max(rs->nrules, 1) * sizeof(int));
 	ra_trial_begin(&trial);
 	PG_TRY();

@@ -9,14 +9,13 @@
 
 #include "features/source.h"
 #include "rules/score/score.h"
-#include "rules/score/waited_windows.h"
 
 typedef struct RaWaited
 {
 	Snapshot	snapshot;		/* for reading tables */
 	const RaInstance *instances;	/* of windows that are up to date, or NULL */
 	RaSourceWindows *sources;	/* or NULL */
-	RaWaitedWindows *windows;	/* of the stream itself, kept from event to event */
+	RaPrivateWindows *windows;	/* of the stream itself, kept from event to event */
 	bool		all_features;	/* compute them even if the result is no alert */
 } RaWaited;
 
