@@ -9,12 +9,16 @@
  * 2. Is a row of the table visible to the event?  See ra_look_visible().
  * 3. Which rows with the event's own time precede it?  See RaPeerOrder, and equal_times.c.
  *
- * So a kind of feature that has no window, like hops(), reads the table with ra_look_snapshot() and
- * passes each row through ra_look_visible().  It is then right for all of these callers:
+ * So a kind of feature that has no window, like hops(), is written once: it reads the table with
+ * ra_look_snapshot() and passes each row through ra_look_visible().  The row itself, and the
+ * uncommitted rows in RaWindowAccess.recent, are left to the feature; load/exact.c adds both.
+ *
+ * The callers see these rows:
  *
  * The worker (update/batch_look.c)
  *		sees the events of this batch and of earlier ones.  Of the rows with the event's time, it
- *		sees those that arrived earlier, or all of them if it scores an UPDATE.
+ *		sees those that arrived earlier, or all of them if it scores an UPDATE.  Where it reads the
+ *		table row by row, it also sees rows of earlier times that are committed but still queued.
  * risk_assess() (rules/newrow/session_windows.c)
  *		sees what the worker has applied to a cached window, and otherwise the table.
  * screen() (the same file)
@@ -71,8 +75,8 @@ typedef enum RaPeerOrder
 typedef struct RaWindowMethods
 {
 	/*
-	 * Return the window of a lookup, complete from time "needed" on, with the rows that visible()
-	 * admits.  Unless the order is RA_AS_ARRIVED, no peer may follow the row in it.
+	 * Return the window of a lookup, complete from time "needed" on.  Unless the order is
+	 * RA_AS_ARRIVED, no peer may follow the row in it.  Its rows are not passed to visible().
 	 */
 	RaWindow   *(*load) (RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 needed);
 
