@@ -3,8 +3,8 @@
  *	  Computes an event's features from windows, or from the table if necessary.
  *
  * Features that read the same window share a lookup, so that each window is locked once.  The
- * window comes from the cache.  If it is missing or does not reach back far enough, a callback of
- * the caller builds one.  Raw results are copied while the window is locked, and converted to
+ * window comes from the cache.  If it is missing or does not reach back far enough, the caller
+ * loads one (access.h).  Raw results are copied while the window is locked, and converted to
  * Datums after the lock is released.
  *
  * A large window holds its older events only as aggregates per bucket (the bucketed history, or
@@ -25,6 +25,7 @@
 #include "utils/timestamp.h"
 
 #include "features/calendar.h"
+#include "features/equal_times.h"
 #include "features/hops.h"
 #include "features/last.h"
 #include "features/load/exact.h"
@@ -55,18 +56,6 @@ typedef struct Lacking
 	RaWindow   *events;			/* ... the window but kept here; NULL until read */
 } Lacking;
 
-/*
- * Position of the current row: it follows the events before index hi.  If "held", the window
- * contains the row itself at index hi.
- */
-typedef struct Place
-{
-	RaWindow   *window;			/* the entity's window, or the events of one bucket */
-	uint32		hi;
-	bool		held;
-	uint32		before;			/* only events before this index can restart the window */
-} Place;
-
 static bool take_known(RaFeatureSet *fs, const RaWindowAccess *look, int lookup);
 static bool features_bounds(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
 							int64 *lower, int64 *needed);
@@ -74,11 +63,12 @@ static bool own_measures(const RaFeatureSet *fs, const RaWindowAccess *look, int
 						 const RaValue **self);
 static void store_values(RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
 						 const RaFeatureResult *results);
-static bool has_sorted_peers(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup);
 static bool compute_cached(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 *lower,
 						   RaFeatureResult *results);
-static bool look_up(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
+static bool look_up(RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
 					const int64 *lower, int64 needed, RaFeatureResult *results);
+static RaWindow *load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
+							 int64 needed);
 static LookResult look_in_cache(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
 								int64 needed, const RaValue *self, const int64 *lower,
 								RaFeatureResult *results, Lacking *lacking);
@@ -94,18 +84,12 @@ static RaWindow *copy_without_row(const RaFeatureSet *fs, const RaWindowAccess *
 static LookResult look_at(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
 						  RaWindow *window, bool note, const RaValue *self, const int64 *lower,
 						  RaFeatureResult *results, Lacking *lacking);
-static LookResult find_place(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
-							 RaWindow *window, bool note, const RaValue *self, Place *place);
-static Place feature_place(const RaWindowAccess *look, const RaEntity *entity,
-						   const RaFeature *feature, Place place);
-static uint32 after_restart(const RaEntity *entity, const RaFeature *feature, const Place *place,
-							uint32 lo);
 static LookResult look_at_history(const RaEntity *entity, const RaFeature *feature,
-								  RaWindow *window, const Place *place, bool note, int64 lower,
+								  RaWindow *window, const RaPlace *place, bool note, int64 lower,
 								  const RaValue *same, const RaValue *own, RaFeatureResult *result,
 								  RaLack *lack);
 static LookResult look_at_values(const RaEntity *entity, const RaFeature *feature, RaWindow *window,
-								 const Place *place, RaBegin begin, const RaValue *same,
+								 const RaPlace *place, RaBegin begin, const RaValue *same,
 								 const RaValue *own, RaFeatureResult *result, RaLack *lack);
 static void take_mode(RaFeatureResult *result, const RaValue *own);
 static LookResult look_at_single(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
@@ -163,6 +147,7 @@ ra_lookup_compute(RaFeatureSet *fs, const RaWindowAccess *look, int l, RaFeature
 	int64	   *lower = fs->nfeatures <= FEW_FEATURES ? few : palloc(fs->nfeatures * sizeof(int64));
 	int64		needed;
 
+	ra_look_check(look);
 	if (take_known(fs, look, l))
 		return;
 	fs->busy_lookup = l;
@@ -195,7 +180,7 @@ take_known(RaFeatureSet *fs, const RaWindowAccess *look, int lookup)
 }
 
 /*
- * Without begin_nested(), the callbacks of an RaWindowAccess know only the event's own lookups, and
+ * Without begin_nested(), the methods of an RaWindowAccess know only the event's own lookups, and
  * so do its unapplied changes.  The window is then taken from the cache if that is complete, or
  * else from the table.
  */
@@ -220,9 +205,10 @@ ra_feature_for_row(RaFeatureSet *fs, const RaWindowAccess *look, int f, const Ra
 	other.lookups = lookups;
 	other.recent = NULL;
 	other.known = NULL;
-	other.next = NULL;
+	other.later = NULL;
 	other.restart = NULL;
-	other.viewpoint = RA_VIEW_ROW;
+	if (look->order >= RA_BEFORE_EVENT)
+		other.order = RA_AFTER_ALL_PEERS;
 
 	/* the other row may belong on another node */
 	if (own_row)
@@ -235,12 +221,13 @@ ra_feature_for_row(RaFeatureSet *fs, const RaWindowAccess *look, int f, const Ra
 		if (other.given != NULL)
 			lookups[l] = ra_entity_id_of(&fs->lookups[l].columns, other.given);
 		(void) features_bounds(fs, &other, l, lower, &needed);
-		if (look->begin_nested != NULL)
+		if (look->methods->begin_nested != NULL)
 		{
-			look->begin_nested(&other, f);
+			look->methods->begin_nested(&other, f);
 			ra_lookup_compute(fs, &other, l, ra_feature_results(fs));
 		}
-		else if ((other.given != NULL && (look->recent != NULL || has_sorted_peers(fs, &other, l))) ||
+		else if ((other.given != NULL &&
+				  (look->recent != NULL || ra_has_sorted_peers(fs, &other, l))) ||
 				 !compute_cached(fs, &other, l, lower, ra_feature_results(fs)))
 			ra_exact_features(fs, &other, l, lower);
 	}
@@ -253,30 +240,6 @@ ra_feature_for_row(RaFeatureSet *fs, const RaWindowAccess *look, int f, const Ra
 	return result;
 }
 
-/*
- * Has the cached window sorted several events of the row's time by key?  Then a place in it does not
- * separate those that arrived earlier from the later ones.
- */
-static bool
-has_sorted_peers(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup)
-{
-	int			entity = fs->lookups[lookup].entity;
-	RaEntityHash hash = look->lookups[lookup].hash;
-	int64		time = look->row->time;
-	RaWindow   *window;
-	bool		wide;
-	bool		found;
-
-	if (look->all_peers || !fs->entities[entity].spec.ordered)
-		return false;
-	window = ra_cache_lock(look->instances[entity], hash, RA_CACHE_READ, &wide);
-	found = window != NULL && !wide &&
-		(ra_window_bound(window, time) - ra_window_bound(window, time - 1) > 1 ||
-		 time <= window->complete_from);
-	ra_cache_unlock(look->instances[entity], hash);
-	return found;
-}
-
 bool
 ra_features_cached(RaFeatureSet *fs, const RaWindowAccess *look, const bool *wanted,
 				   RaFeatureResult *results)
@@ -285,6 +248,7 @@ ra_features_cached(RaFeatureSet *fs, const RaWindowAccess *look, const bool *wan
 	int64	   *lower = fs->nfeatures <= FEW_FEATURES ? few : palloc(fs->nfeatures * sizeof(int64));
 	RaWindowAccess	some = *look;
 
+	ra_look_check(look);
 	some.only = wanted;
 	ExecClearTuple(fs->values);
 	memset(fs->values->tts_isnull, true, fs->nfeatures * sizeof(bool));
@@ -346,16 +310,6 @@ store_values(RaFeatureSet *fs, const RaWindowAccess *look, int l, const RaFeatur
 	}
 }
 
-bool
-ra_look_is_own(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup)
-{
-	const RaEntityId *id = &look->lookups[lookup];
-	const RaEntityId *own = &look->ids[fs->lookups[lookup].entity];
-
-	return id->present && own->present &&
-		own->hash.h[0] == id->hash.h[0] && own->hash.h[1] == id->hash.h[1];
-}
-
 /* Return the exclusive lower bound of a feature's window ending at "end", for an event at "time" */
 static inline int64
 feature_bound(const RaFeature *feature, int64 time, int64 end)
@@ -396,11 +350,11 @@ ra_look_upper(const RaWindowAccess *look, const RaEntity *entity)
 {
 	int64		reach;
 
-	if (look->next == NULL || entity->delay != 0)
+	if (look->later == NULL || entity->delay != 0)
 		return look->row->time;
 	if (pg_add_s64_overflow(look->row->time, entity->max_span, &reach))
-		return look->until;
-	return Min(reach, look->until);
+		return look->later->until;
+	return Min(reach, look->later->until);
 }
 
 /*
@@ -451,7 +405,7 @@ own_measures(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, con
  * Returns false if the numbers do not fit a window.
  */
 static bool
-look_up(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, const int64 *lower,
+look_up(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, const int64 *lower,
 		int64 needed, RaFeatureResult *results)
 {
 	int			entity = fs->lookups[lookup].entity;
@@ -464,10 +418,10 @@ look_up(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, const in
 		return look_at(fs, look, lookup, NULL, false, NULL, lower, results, &lacking) == LOOK_DONE;
 	if (!own_measures(fs, look, lookup, &self))
 		return false;
-	if (look->private_windows != NULL)
+	if (look->later != NULL)
 	{
-		made = look->private_windows[lookup];
-		look->private_windows[lookup] = NULL;
+		made = look->later->windows[lookup];
+		look->later->windows[lookup] = NULL;
 
 		/* a window of months can start earlier than that of an earlier time */
 		if (made != NULL && ra_past_from(made) > needed)
@@ -487,15 +441,14 @@ look_up(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, const in
 			return false;
 		if (result == LOOK_DONE && !grow_results(fs, look, lookup, results))
 		{
-			if (look->private_windows != NULL)
-				look->private_windows[lookup] = made;
+			if (look->later != NULL)
+				look->later->windows[lookup] = made;
 			return true;
 		}
 		if (result == LOOK_LACKING)
 		{
-			bool		each = lacking.single && look->read_each != NULL;
-			RaWindow   *events = (each ? look->read_each : look->read)
-				(look, lookup, &lacking.lack);
+			RaWindow   *events = ra_look_load_range(fs, look, lookup, &lacking.lack,
+													lacking.single);
 
 			if (events == NULL)
 				return false;
@@ -504,8 +457,8 @@ look_up(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, const in
 				lacking.events = events;
 				continue;
 			}
-			if (made == NULL && look->made != NULL &&
-				ra_cache_learn(look->instances[entity], id->hash, &fs->entities[entity].spec,
+			if (made == NULL && look->methods->moved != NULL &&
+				ra_cache_learn(ra_look_instance(look, entity), id->hash, &fs->entities[entity].spec,
 							   events, &lacking.lack))
 			{
 				pfree(events);
@@ -516,7 +469,7 @@ look_up(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, const in
 
 			/* making room for the events may have evicted the window itself */
 			made = made != NULL ? extend_history(fs, look, lookup, made, events, &lacking.lack)
-				: look->make(look, lookup, needed);
+				: load_window(fs, look, lookup, needed);
 			pfree(events);
 			if (made == NULL)
 				return false;
@@ -528,11 +481,23 @@ look_up(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, const in
 		if (result == LOOK_CACHE_MISS ||
 			((result == LOOK_AMONG_PEERS || result == LOOK_NO_ROOM) && made == NULL))
 		{
-			made = look->make(look, lookup, needed);
+			made = load_window(fs, look, lookup, needed);
 			if (made == NULL)
 				return false;
 		}
 	}
+}
+
+/* Have the caller load a window.  Returns NULL if the numbers do not fit one. */
+static RaWindow *
+load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 needed)
+{
+	RaWindow   *window = look->methods->load(fs, look, lookup, needed);
+
+	/* look_up() would ask for such a window again and again */
+	Assert(window == NULL || look->order == RA_AS_ARRIVED || delay_of(fs, lookup) != 0 ||
+		   !ra_look_is_own(fs, look, lookup) || !ra_is_among_peers(window, look->row));
+	return window;
 }
 
 /* Lock the cached window and read it with look_at().  Does not throw while holding the lock. */
@@ -542,6 +507,8 @@ look_in_cache(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, in
 			  Lacking *lacking)
 {
 	int			entity = fs->lookups[lookup].entity;
+	RaInstance	instance = ra_look_instance(look, entity);
+	RaEntityHash hash = look->lookups[lookup].hash;
 	const RaWindowSpec *spec = &fs->entities[entity].spec;
 	const RaRecent *recent = look->recent ? &look->recent[lookup] : NULL;
 	bool		lacks = recent != NULL && recent->n > 0;
@@ -558,13 +525,12 @@ look_in_cache(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, in
 		use = RA_CACHE_WRITE;
 	else if (note)
 		use = RA_CACHE_READ_NOTE;
-	window = ra_cache_lock(look->instances[entity], look->lookups[lookup].hash, use, &wide);
+	window = ra_cache_lock(instance, hash, use, &wide);
 	if (use == RA_CACHE_READ && window != NULL && ra_past_has_values(window))
 	{
 		/* reading quantile samples or value counts always writes hints */
-		ra_cache_unlock(look->instances[entity], look->lookups[lookup].hash);
-		window = ra_cache_lock(look->instances[entity], look->lookups[lookup].hash,
-							   RA_CACHE_READ_NOTE, &wide);
+		ra_cache_unlock(instance, hash);
+		window = ra_cache_lock(instance, hash, RA_CACHE_READ_NOTE, &wide);
 	}
 	if (window != NULL && wide)
 		result = LOOK_TOO_LARGE;
@@ -577,7 +543,7 @@ look_in_cache(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, in
 		if (lent != 0)
 			remove_unapplied(window, spec, recent, lent);
 	}
-	ra_cache_unlock(look->instances[entity], look->lookups[lookup].hash);
+	ra_cache_unlock(instance, hash);
 	return result;
 }
 
@@ -632,6 +598,7 @@ copy_window(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup)
 {
 	int			entity = fs->lookups[lookup].entity;
 	const RaRecent *recent = look->recent != NULL ? &look->recent[lookup] : NULL;
+	RaInstance	instance = ra_look_instance(look, entity);
 	RaEntityHash hash = look->lookups[lookup].hash;
 	RaWindow   *copy = NULL;
 	Size		room = 0;
@@ -639,12 +606,12 @@ copy_window(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup)
 	for (;;)
 	{
 		bool		wide;
-		const RaWindow *window = ra_cache_lock(look->instances[entity], hash, RA_CACHE_READ, &wide);
+		const RaWindow *window = ra_cache_lock(instance, hash, RA_CACHE_READ, &wide);
 		Size		size = window != NULL && !wide ? window->size : 0;
 
 		if (size > 0 && size <= room)
 			memcpy(copy, window, size);
-		ra_cache_unlock(look->instances[entity], hash);
+		ra_cache_unlock(instance, hash);
 		if (size == 0)
 			return NULL;
 		if (size <= room)
@@ -674,8 +641,7 @@ copy_without_row(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
 
 	if (copy == NULL || copy->past != 0 || copy->complete_from > needed)
 		return NULL;
-	(void) ra_window_remove(copy, &fs->entities[fs->lookups[lookup].entity].spec, look->row->time,
-							look->row->key);
+	(void) ra_remove_own_row(fs, look, lookup, copy);
 	return copy;
 }
 
@@ -704,8 +670,8 @@ extend_history(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, R
 						events, lack);
 	if (next == NULL)
 		return NULL;
-	if (look->made != NULL)
-		look->made(look, lookup, made, next);
+	if (look->methods->moved != NULL)
+		look->methods->moved(look, lookup, made, next);
 	pfree(made);
 	return next;
 }
@@ -744,7 +710,7 @@ look_at(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, RaWindow
 {
 	const RaEntity *entity = &fs->entities[fs->lookups[lookup].entity];
 	const RaValue *measures = look->measures[fs->lookups[lookup].entity];
-	Place		place = {window, 0, false};
+	RaPlace		place = {window, 0, false};
 	bool		note_edges = note;
 	uint32		begins[32];
 	uint32		known = 0;		/* bitmap of valid entries in begins[] */
@@ -752,7 +718,6 @@ look_at(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, RaWindow
 	if (window)
 	{
 		int64		end = look->row->time - entity->delay;
-		LookResult	result;
 
 		ra_past_begin(window, &lacking->lack);
 
@@ -760,22 +725,21 @@ look_at(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, RaWindow
 		if (window->past != 0 && end <= window->complete_from)
 		{
 			/* a bucket does not tell the times of the events that follow it */
-			if (look->next != NULL && entity->delay == 0)
+			if (look->later != NULL && entity->delay == 0)
 				return LOOK_CACHE_MISS;
 			place.window = ra_past_piece(window, &entity->spec, end, note, &lacking->lack);
 			lacking->single = note_edges = false;
 			if (place.window == NULL)
 				return LOOK_LACKING;
 		}
-		result = find_place(fs, look, lookup, place.window, note_edges, self, &place);
-		if (result != LOOK_DONE)
-			return result;
-		if (look->next != NULL)
+		if (!ra_find_place(fs, look, lookup, place.window, self != NULL, note_edges, &place))
+			return LOOK_AMONG_PEERS;
+		if (look->later != NULL)
 		{
 			uint32		after = place.hi + place.held;
 
-			look->next[lookup] = after < place.window->count ? ra_window_time(place.window, after)
-				: PG_INT64_MAX;
+			look->later->next[lookup] = after < place.window->count ?
+				ra_window_time(place.window, after) : PG_INT64_MAX;
 		}
 	}
 
@@ -786,7 +750,7 @@ look_at(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, RaWindow
 		RaFeatureResult *result = &results[f];
 		const RaValue *own = self && ra_look_counts_row(look, feature) ?
 			&self[feature->measure] : NULL;
-		Place		at;
+		RaPlace		at;
 		uint32		lo;
 
 		if (!ra_look_wants(look, f) || feature->answer != f)
@@ -798,15 +762,17 @@ look_at(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, RaWindow
 		result->needed = 0;
 		if (window == NULL)
 			continue;
-		if (look->next != NULL && feature->since >= 0 && entity->delay == 0)
+		if (look->later != NULL && feature->since >= 0 && entity->delay == 0)
 		{
 			lo = Min(ra_window_bound(window, look->row->time - 1), place.hi);
 			if (ra_window_since(window, &entity->spec, feature->since, lo, place.hi) > lo)
-				look->resets[lookup] |= UINT64CONST(1) << feature->since;
+				look->later->resets[lookup] |= UINT64CONST(1) << feature->since;
 		}
-		at = feature_place(look, entity, feature, place);
+		at = place;
+		if (look->order >= RA_BEFORE_EVENT)
+			ra_place_at_event(look, entity, feature, &at);
 		if (window->past != 0 && lower[f] < place.window->complete_from &&
-			after_restart(entity, feature, &at, 0) == 0)
+			ra_after_restart(entity, feature, &at, 0) == 0)
 		{
 			LookResult	back = look_at_history(entity, feature, window, &at, note, lower[f],
 											   measures ? &measures[feature->measure] : NULL, own,
@@ -836,66 +802,12 @@ look_at(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, RaWindow
 			}
 		}
 		if (!look_at_feature(entity, feature, place.window, note_edges,
-							 after_restart(entity, feature, &at, lo), at.hi,
+							 ra_after_restart(entity, feature, &at, lo), at.hi,
 							 measures ? &measures[feature->measure] : NULL, own, place.held,
 							 result))
 			return LOOK_TOO_LARGE;
 	}
 	return LOOK_DONE;
-}
-
-/* Find the row's position in a window: by time and, if the window contains the row, by key */
-static LookResult
-find_place(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, RaWindow *window,
-		   bool note, const RaValue *self, Place *place)
-{
-	const RaWindowSpec *spec = &fs->entities[fs->lookups[lookup].entity].spec;
-	const RaRow *row = look->row;
-	uint32		hi = ra_window_begin(window, spec, RA_WINDOW_NOW, row->time - delay_of(fs, lookup));
-	int64		pos = self ? ra_window_find_before(window, hi, row->time, row->key) : -1;
-
-	if (note)
-		ra_window_note_begin(window, spec, RA_WINDOW_NOW, hi);
-	place->window = window;
-	place->held = pos >= 0;
-	if (pos >= 0)
-	{
-		if (look->all_peers && pos != (int64) hi - 1)
-			return LOOK_AMONG_PEERS;
-		hi = (uint32) pos;
-	}
-	else if (look->later && delay_of(fs, lookup) == 0)
-		hi -= Min(look->later(look, lookup, window), hi);
-	place->hi = place->before = hi;
-	return LOOK_DONE;
-}
-
-/* Given the row's position, return that of the event for which a feature is computed */
-static inline Place
-feature_place(const RaWindowAccess *look, const RaEntity *entity, const RaFeature *feature,
-			  Place place)
-{
-	uint32		first;
-	uint32		after;
-
-	if (look->viewpoint == RA_VIEW_ROW)
-		return place;
-	first = ra_window_bound(place.window, look->row->time - 1);
-	if (first >= place.hi)
-		return place;
-	place.before = place.hi - 1;
-	while ((after = after_restart(entity, feature, &place, first)) > first)
-		place.before = after - 1;
-	place.hi = place.before + ra_look_counts_event(look, feature);
-	return place;
-}
-
-/* Return the index after the latest event from lo on that restarts the window, or else lo */
-static inline uint32
-after_restart(const RaEntity *entity, const RaFeature *feature, const Place *place, uint32 lo)
-{
-	return feature->since < 0 ? lo :
-		ra_window_since(place->window, &entity->spec, feature->since, lo, place->before);
 }
 
 /*
@@ -904,7 +816,7 @@ after_restart(const RaEntity *entity, const RaFeature *feature, const Place *pla
  */
 static LookResult
 look_at_history(const RaEntity *entity, const RaFeature *feature, RaWindow *window,
-				const Place *place, bool note, int64 lower, const RaValue *same,
+				const RaPlace *place, bool note, int64 lower, const RaValue *same,
 				const RaValue *own, RaFeatureResult *result, RaLack *lack)
 {
 	const RaWindowSpec *spec = &entity->spec;
@@ -976,7 +888,7 @@ look_at_history(const RaEntity *entity, const RaFeature *feature, RaWindow *wind
 /* The part of look_at_history() for percentiles, mode and count_same() */
 static LookResult
 look_at_values(const RaEntity *entity, const RaFeature *feature, RaWindow *window,
-			   const Place *place, RaBegin begin, const RaValue *same, const RaValue *own,
+			   const RaPlace *place, RaBegin begin, const RaValue *same, const RaValue *own,
 			   RaFeatureResult *result, RaLack *lack)
 {
 	const RaWindowSpec *spec = &entity->spec;
@@ -1024,8 +936,7 @@ look_at_single(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, i
 	const RaFeature *feature = &fs->features[f];
 	const RaEntity *entity = &fs->entities[fs->lookups[lookup].entity];
 	const RaValue *measures = look->measures[fs->lookups[lookup].entity];
-	Place		place;
-	LookResult	found;
+	RaPlace		place;
 	uint32		lo;
 
 	if (lacking->events == NULL)
@@ -1040,13 +951,13 @@ look_at_single(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, i
 				lacking->lack.from = Min(lacking->lack.from, lower[g]);
 		return LOOK_LACKING;
 	}
-	found = find_place(fs, look, lookup, lacking->events, false, self, &place);
-	if (found != LOOK_DONE)
-		return found;
-	place = feature_place(look, entity, feature, place);
+	if (!ra_find_place(fs, look, lookup, lacking->events, self != NULL, false, &place))
+		return LOOK_AMONG_PEERS;
+	if (look->order >= RA_BEFORE_EVENT)
+		ra_place_at_event(look, entity, feature, &place);
 	lo = Min(ra_window_bound(place.window, lower[f]), place.before);
 	if (!look_at_feature(entity, feature, place.window, false,
-						 after_restart(entity, feature, &place, lo), place.hi,
+						 ra_after_restart(entity, feature, &place, lo), place.hi,
 						 measures ? &measures[feature->measure] : NULL,
 						 self && ra_look_counts_row(look, feature) ? &self[feature->measure] : NULL,
 						 place.held, result))

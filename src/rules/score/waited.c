@@ -14,11 +14,12 @@
 #include "executor/executor.h"
 #include "utils/snapmgr.h"
 
+#include "features/equal_times.h"
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
 #include "rules/score/waited.h"
 
-/* Private data of the RaWindowAccess callbacks */
+/* Private data of the RaWindowMethods */
 typedef struct Looking
 {
 	RaFeatureSet *fs;
@@ -38,9 +39,10 @@ static void limit_first_seen(RaWindowAccess *look, int l);
 static bool must_leave_out(const RaWindowAccess *look, const RaFeature *feature);
 static bool holds_event(const RaWindowAccess *look, int l);
 static bool is_alone(const Looking *looking, int entity);
-static Snapshot given_snapshot(const RaWindowAccess *look);
-static RaWindow *make_window(const RaWindowAccess *look, int lookup, int64 needed);
-static RaWindow *read_lacking(const RaWindowAccess *look, int lookup, RaLack *lack);
+static RaWindow *load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
+							 int64 needed);
+
+static const RaWindowMethods methods = {.load = load_window, .begin_nested = begin_nested};
 
 
 int64
@@ -65,16 +67,12 @@ ra_score_waited(RaRuleSet *rs, const RaRow *row, int64 wait, const RaWaited *how
 	RaEntityId *ids;
 	RaRow		later = *row;
 	RaWindowAccess look = {
+		.methods = &methods,
+		.arg = &looking,
 		.row = &later,
-		.ids = palloc0(n * sizeof(RaEntityId)),
 		.lookups = lookups,
-		.snapshot = given_snapshot,
-		.sources = how->sources,
-		.all_peers = true,
-		.make = make_window,
-		.read = read_lacking,
-		.begin_nested = begin_nested,
-		.arg = &looking
+		.snapshot = how->snapshot,
+		.sources = how->sources
 	};
 
 	later.time = Min(row->time, PG_INT64_MAX - 1 - wait) + wait;
@@ -162,8 +160,7 @@ choose_windows(RaWindowAccess *look, int l, bool without_event)
 
 	look->closed_at = without_event || !holds_event(look, l) ? &looking->row->time : NULL;
 	look->replaced = without_event ? looking->row : NULL;
-	look->instances = !without_event && looking->how->instances != NULL ? looking->how->instances :
-		palloc0(looking->fs->nentities * sizeof(RaInstance));
+	look->instances = without_event ? NULL : looking->how->instances;
 }
 
 /* Whether the event counts for a nested feature does not depend on the outer one */
@@ -230,47 +227,19 @@ static bool
 is_alone(const Looking *looking, int entity)
 {
 	const RaInstance *instances = looking->how->instances;
-	RaEntityHash hash = looking->ids[entity].hash;
-	const RaRow *row = looking->row;
-	RaWindow   *window;
-	bool		wide;
-	bool		alone;
 
-	if (instances == NULL)
-		return false;
-	window = ra_cache_lock(instances[entity], hash, RA_CACHE_READ, &wide);
-	alone = window != NULL && !wide && window->complete_from < row->time &&
-		ra_window_bound(window, row->time) - ra_window_bound(window, row->time - 1) ==
-		(ra_window_find(window, row->time, row->key) >= 0 ? 1 : 0);
-	ra_cache_unlock(instances[entity], hash);
-	return alone;
+	return instances != NULL &&
+		ra_has_no_peers(instances[entity], looking->ids[entity].hash, looking->row);
 }
 
-static Snapshot
-given_snapshot(const RaWindowAccess *look)
-{
-	return ((const Looking *) look->arg)->how->snapshot;
-}
-
+/* Return a private window that reaches to the end of the wait */
 static RaWindow *
-make_window(const RaWindowAccess *look, int lookup, int64 needed)
+load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 needed)
 {
 	const Looking *looking = look->arg;
 
-	return ra_waited_window(looking->how->windows, look, lookup, needed, looking->wait);
-}
-
-/* Read a part of a window from the table.  Returns NULL if the numbers do not fit a window. */
-static RaWindow *
-read_lacking(const RaWindowAccess *look, int lookup, RaLack *lack)
-{
-	RaFeatureSet *fs = ((const Looking *) look->arg)->fs;
-	RaRebuild	rebuild = {.lower = lack->from, .values = look->given != NULL ? look->given :
-	ra_entity_values(fs, &fs->lookups[lookup].columns, look->row)};
-
-	ra_rebuild(fs, fs->lookups[lookup].entity, &rebuild, lack->to, given_snapshot(look), NULL);
-	ra_row_store(fs, look->row);
-	return rebuild.wide ? NULL : rebuild.window;
+	return ra_private_slide(looking->how->windows, fs, look, lookup, needed, looking->wait,
+							looking->how->instances);
 }
 
 void
@@ -280,7 +249,7 @@ ra_assess_waited(RaRuleSet *rs, const RaRow *row, int64 wait, RaScore *score)
 	int			level = ra_settings_enter_scoring();
 	RaTrial		trial;
 
-	how.windows = ra_waited_windows(&rs->fs, NULL);
+	how.windows = ra_private_windows(RA_PRIVATE_BYTES);
 	score->fired = palloc(Max(rs->nrules, 1) * sizeof(int));
 	ra_trial_begin(&trial);
 	PG_TRY();
