@@ -1,4 +1,4 @@
-"""Builds the format "trees" of doc/model-files.md."""
+"""Builds the format "trees" of doc/exact/models.md."""
 
 import json
 from collections.abc import Callable

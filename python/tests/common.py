@@ -14,7 +14,7 @@ import psycopg
 
 from risk_alert_model.cli import main
 
-MANUAL = Path(__file__).parents[2] / "doc" / "models.md"
+MANUAL = Path(__file__).parents[2] / "doc" / "exact" / "models.md"
 
 # One event an hour.  A missing x or country tells something about the label, as do 0 and -999.
 SETUP = """

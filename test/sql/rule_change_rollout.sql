@@ -11,7 +11,7 @@ SELECT risk_alert.watch('rc', 'at', suppress => '0', entity => 'card'), risk_ale
 CREATE TEMP VIEW state AS
     SELECT condition, points, rollout, former_condition, former_points FROM risk_alert.rules WHERE stream = 'rc' AND rule = 'large';
 
--- as doc/semantics.md has it
+-- as doc/exact/rules.md has it
 CREATE FUNCTION pg_temp.share(entity int) RETURNS bigint LANGUAGE sql AS $$
     SELECT ('x' || left(encode(sha256(convert_to(entity::text, 'UTF8')), 'hex'), 8))::bit(32)::bigint * 100 >> 32
 $$;

@@ -9,7 +9,7 @@ SELECT risk_alert.watch('ro', event_time => 'at', suppress => '0');
 SELECT risk_alert.create_feature('ro', 'n', entity => 'card', aggregate => 'count(*)', within => '1 hour');
 SELECT risk_alert.create_rule('ro', 'tried', 'n > 0', points => 60, rollout => 10);
 
--- as doc/semantics.md has it
+-- as doc/exact/rules.md has it
 CREATE FUNCTION pg_temp.share(entity text) RETURNS bigint LANGUAGE sql AS $$
     SELECT ('x' || left(encode(sha256(convert_to(entity, 'UTF8')), 'hex'), 8))::bit(32)::bigint * 100 >> 32
 $$;

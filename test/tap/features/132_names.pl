@@ -39,7 +39,7 @@ my @theirs = quality('theirs');
 my $false_hits = query(q{
 SELECT count(DISTINCT name)
   FROM match_names(ARRAY(SELECT name FROM unlisted_names), ARRAY(SELECT name FROM sdn_names))});
-my $page = PostgreSQL::Test::Utils::slurp_file('doc/sanctions.md');
+my $page = PostgreSQL::Test::Utils::slurp_file('doc/exact/rules.md');
 
 cmp_ok($ours[1], '>=', $theirs[1], 'the recall is at least that of logic-v2');
 cmp_ok($ours[2], '>=', $theirs[2], '... and so is F1');

@@ -157,7 +157,7 @@ dormant_account        [90d|<90d]: success=t; : ; : success=[t|f] account_create
 END
 
 my $node = new_node('packs');
-my $manual = slurp_file('doc/packs.md');
+my $manual = slurp_file('doc/pack-rules.md');
 my $serial = 0;
 
 is($node->safe_psql('postgres', 'SELECT pack FROM risk_alert.packs'),

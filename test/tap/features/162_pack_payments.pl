@@ -1,4 +1,4 @@
-# The precision and recall of the card pack on the public payments are those in doc/packs.md.
+# The precision and recall of the card pack on the public payments are those in doc/pack-rules.md.
 
 use strict;
 use warnings FATAL => 'all';
@@ -32,7 +32,7 @@ SELECT format('| %s | %s | %s | %s | %s | %s |',
 	COALESCE(round("precision"::numeric, 3)::text, '-'), round(recall::numeric, 3))
 FROM found LEFT JOIN installed USING (rule) ORDER BY rule IS NULL, true_positives DESC, rule COLLATE "C"});
 note $table;
-is(join("\n", slurp_file('doc/packs.md') =~ /^(\| (?:`\w+`|any of them)(?: \| [\d.,-]+){5} \|)$/mg),
+is(join("\n", slurp_file('doc/pack-rules.md') =~ /^(\| (?:`\w+`|any of them)(?: \| [\d.,-]+){5} \|)$/mg),
 	$table, 'the manual has these figures');
 
 is($node->safe_psql('postgres', 'SELECT events FROM found WHERE rule IS NULL'),

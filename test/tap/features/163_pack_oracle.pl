@@ -1,4 +1,4 @@
-# Each rule of each pack fires for exactly the events that its description in doc/packs.md names.  The
+# Each rule of each pack fires for exactly the events that its description in doc/pack-rules.md names.  The
 # descriptions are written again here, as plain SQL over random rows.  These have bursts, pauses and
 # equal times, NULL in every column, zero and negative amounts, and transfers to the same account.
 
