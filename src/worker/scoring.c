@@ -337,7 +337,7 @@ compare_with_screen(RaRuleSet *rs, const RaVerdict *verdict, const RaScore *scor
 	return graded || discounted || common < score->nfired;
 }
 
-/* Is the event in the audit sample?  Call in a trial. doc/quality.md has the same test in SQL. */
+/* Is the event in the audit sample?  Call in a trial.  doc/exact/backtests.md has it in SQL. */
 static bool
 is_sampled(const RaRuleSet *rs, const RaRow *row)
 {

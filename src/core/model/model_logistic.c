@@ -1,6 +1,6 @@
 /*
  * model_logistic.c
- *	  Reader for logistic regression models, in the JSON format that doc/model-files.md describes.
+ *	  Reader for logistic regression models, in the JSON format that doc/exact/models.md describes.
  */
 #include <math.h>
 #include <string.h>

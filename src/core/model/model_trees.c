@@ -1,6 +1,6 @@
 /*
  * model_trees.c
- *	  Reader for the format "trees", which doc/model-files.md describes.
+ *	  Reader for the format "trees", which doc/exact/models.md describes.
  */
 #include <math.h>
 

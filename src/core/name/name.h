@@ -4,7 +4,7 @@
  *
  * A name is read into words of lower-case Latin letters (name_read.c).  Two names are compared by
  * pairing their words (name_score.c).  An index finds the names of a list that can reach a score
- * (name_index.c).  doc/sanctions.md describes the result for users.
+ * (name_index.c).  doc/exact/rules.md describes the result for users.
  *
  * Users rely on scores staying the same.  A change of any score, also by a new entry in the tables
  * of name_minor.c or name_spelling.c, needs a new RA_NAME_VERSION and a new SQL function.

@@ -8,7 +8,7 @@
  *
  * The number comes from a SHA-256 digest of the values' text, because PostgreSQL's hash functions
  * differ between platforms.  The digest includes neither column names nor the rule, so rules that
- * are rolled out together apply to the same entities.  doc/semantics.md shows how to compute the
+ * are rolled out together apply to the same entities.  doc/exact/rules.md shows how to compute the
  * number in SQL.
  */
 #include "postgres.h"

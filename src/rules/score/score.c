@@ -644,7 +644,7 @@ ra_score_entity(const RaRuleSet *rs, const RaScore *score, const RaRow *row,
 	return text;
 }
 
-/* doc/semantics.md says how to compute it in SQL, to find an entity's alerts */
+/* doc/exact/features.md says how to compute it in SQL, to find an entity's alerts */
 static char *
 short_entity(const char *entity, int len)
 {
