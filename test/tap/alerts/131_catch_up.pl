@@ -22,7 +22,7 @@ SELECT risk_alert.watch('transfers', event_time => 'created_at', suppress => '0'
 SELECT risk_alert.create_rule('transfers', 'large', 'amount > 1000', points => 60);
 CREATE TRIGGER screen BEFORE INSERT ON transfers FOR EACH ROW EXECUTE FUNCTION risk_alert.screen('', '')});
 
-my ($documented) = map { $_->{text} } grep { $_->{kind} eq 'sql' && $_->{section} eq 'Alerts' }
+my ($documented) = map { $_->{text} } grep { $_->{kind} eq 'sql' && $_->{text} =~ /alerts_since/ }
   grep { $_->{file} eq 'doc/applications.md' } readme_blocks();
 my ($table, $news) = $documented =~ /^(CREATE TABLE .*?)\n\n(WITH .*);\n/ms
   or die 'doc/applications.md has no statement for new alerts';

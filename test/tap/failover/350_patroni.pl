@@ -1,4 +1,4 @@
-# One node runs under Patroni, with the settings of doc/patroni.md, and another is a plain server.
+# One node runs under Patroni, with the settings of doc/failover.md, and another is a plain server.
 # While the first restarts, switches over and loses its primary, money moves between them and
 # payments raise alerts.  In the end nothing is lost, duplicated or left over.
 
@@ -16,7 +16,7 @@ use ZooKeeper;
 
 plan skip_all => Patroni::missing() if Patroni::missing();
 
-my $page = slurp_file('doc/patroni.md');
+my $page = slurp_file('doc/failover.md');
 my ($yml) = $page =~ /^```yaml\n(.*?)^```$/ms;
 my ($servers) = $page =~ /^```sql\n(CREATE SERVER node_a.*?)^```$/ms;
 my $zookeeper = ZooKeeper->new(PostgreSQL::Test::Utils::tempdir('zookeeper') . '/zk');
@@ -34,8 +34,8 @@ $patroni->wait_for_role('pg1', 'leader');
 	my @ports = map { $patroni->node($_)->port } 'pg1', 'pg2';
 	my $user = getpwuid($<);
 
-	$servers =~ s/'10\.0\.0\.1,10\.0\.0\.2', port '5432', dbname 'app'/'127.0.0.1,127.0.0.1', port '$ports[0],$ports[1]', dbname 'postgres'/ or die 'doc/patroni.md has another server';
-	$servers =~ s/user '\w+'/user '$user'/ or die 'doc/patroni.md has another user mapping';
+	$servers =~ s/'10\.0\.0\.1,10\.0\.0\.2', port '5432', dbname 'app'/'127.0.0.1,127.0.0.1', port '$ports[0],$ports[1]', dbname 'postgres'/ or die 'doc/failover.md has another server';
+	$servers =~ s/user '\w+'/user '$user'/ or die 'doc/failover.md has another user mapping';
 	$node_a->safe_psql('postgres', 'CREATE EXTENSION risk_alert');
 	create_payments($node_a);
 	foreach my $node ($node_a, $node_b)

@@ -2,8 +2,8 @@
 #
 # Three nodes are set up by the first steps of doc/cluster.md: its lines for postgresql.conf and
 # pg_hba.conf and its statements, with other addresses.  Each page then gets a fresh database on
-# every node, so that its examples depend on those first steps only.  The comment in front of an
-# example, "not run here: it needs a cluster, on ...", says where it runs.
+# every node, so that its examples depend only on those first steps and the tutorial's table.  The
+# comment in front of an example, "not run here: it needs a cluster, on ...", says where it runs.
 
 use strict;
 use warnings FATAL => 'all';
@@ -25,7 +25,7 @@ foreach my $block (grep { ($_->{not_run} // '') =~ /it needs a cluster/ } readme
 	push @{ $examples{ $block->{file} =~ s/^doc\/|\.md$//gr } }, $block;
 }
 is(join(', ', map { "$_: " . scalar @{ $examples{$_} } } sort keys %examples),
-	'cluster: 6, publishing: 4, transactions: 3', 'there are examples for several nodes');
+	'cluster: 9, scale: 4, transactions: 3', 'there are examples for several nodes');
 
 # ---- the first steps ----
 
@@ -68,7 +68,7 @@ sub run_block
 
 	$session->{stderr} = '';
 	my $out = $session->query($block->{text});
-	is(join("\n", grep { /(?:ERROR|FATAL|WARNING):|^psql/ } split /\n/, $session->{stderr}),
+	is(join("\n", grep { /(?:ERROR|FATAL|WARNING):|^psql/ && !/: NOTICE:  / } split /\n/, $session->{stderr}),
 		'', "$block->{where}: runs without errors on " . $node->name);
 	$session->quit;
 	drain($node, $database);
@@ -105,15 +105,45 @@ sub run_next
 	return (map { run_block($_, $page, $block) } @$nodes)[0];
 }
 
+# Creates the tutorial's table on all nodes
+sub create_example_table
+{
+	my ($page) = @_;
+
+	foreach my $node (@nodes)
+	{
+		run_block($node, $page, $_) foreach example_blocks("doc/$page.md");
+	}
+	return;
+}
+
 # ---- doc/cluster.md ----
 
 create_databases('cluster');
 is(run_next('cluster'), '', 'cluster_health: nothing is wrong with the cluster');
-run_next('cluster') foreach 1, 2;
-is(run_next('cluster'), 60, 'on_node: the score of a large payment');
-is( join(' ', sort map { join '|', (split /\|/)[ 0, 1, 3, 5 ] } split /\n/, run_next('cluster')),
-	'node_a|1000000000001|60|{} node_b|2000000000001|60|{} node_c|3000000000001|60|{}',
+
+create_example_table('cluster');
+like(run_next('cluster'), qr/^1\nt\z/m, 'publish_cluster: the first epoch; list_add: a new value');
+is(run_next('cluster'), "node_a|1|f\nnode_b|1|f\nnode_c|1|f", 'all nodes have that epoch');
+run_next('cluster');
+is( $node_b->safe_psql(
+		'cluster', q{SELECT a.epoch, r->>'rule' FROM risk_alert.alerts a, jsonb_array_elements(reasons) r}),
+	'1|blocked',
+	'another node uses the rule and the list, and its alert names the epoch');
+is( run_next('cluster'),
+	"node_a|1000000000001|100|{}\nnode_b|2000000000001|100|{}\nnode_c|3000000000001|100|{}",
 	'cluster_alerts: the alert of each node');
+run_next('cluster');
+is(run_next('cluster'), 100, 'on_node: the score of a payment with the blocked card');
+
+# node_b becomes a new node by watching its table again
+my $rule_set = q{
+SELECT epoch, (SELECT string_agg(rule, ' ') FROM risk_alert.rules) FROM risk_alert.streams WHERE stream = 'payments'};
+$node_b->safe_psql('cluster',
+	q{SELECT risk_alert.unwatch('payments'); SELECT risk_alert.watch('payments', event_time => 'created_at')});
+is($node_b->safe_psql('cluster', $rule_set), '|', 'a new node has no epoch and no rules');
+is(run_next('cluster'), 1, 'pull_cluster: it fetches what was published');
+is($node_b->safe_psql('cluster', $rule_set), '1|blocked', 'and has the epoch and its rules');
 
 # ---- doc/transactions.md ----
 
@@ -127,27 +157,13 @@ SELECT string_agg(id || '=' || balance || CASE WHEN frozen THEN ' frozen' ELSE '
 is(join(' ', map { $_->safe_psql('transactions', $changed) } $node_a, $node_b),
 	'42=800,43=1000 frozen 7=1200,43=1000 frozen', 'the rows are changed, each with its own parameters');
 
-# ---- doc/publishing.md ----
+# ---- doc/scale.md ----
 
-create_databases('publishing');
-run_next('publishing');
-like(run_next('publishing'), qr/^1\nt\z/m, 'publish_cluster: the first epoch; list_add: a new value');
-is(run_next('publishing'), "node_a|1|f|\nnode_b|1|f|\nnode_c|1|f|", 'all nodes have that epoch');
-$node_b->safe_psql('publishing', 'INSERT INTO payments (card_id, amount) VALUES (4711, 1.00)');
-drain($node_b, 'publishing');
-is( $node_b->safe_psql(
-		'publishing', q{SELECT a.epoch, r->>'rule' FROM risk_alert.alerts a, jsonb_array_elements(reasons) r}),
-	'1|blocked',
-	'another node uses the rule and the list, and its alert names the epoch');
-
-# node_b becomes a new node by watching its table again
-my $rule_set = q{
-SELECT epoch, (SELECT string_agg(rule, ' ') FROM risk_alert.rules) FROM risk_alert.streams WHERE stream = 'payments'};
-$node_b->safe_psql('publishing',
-	q{SELECT risk_alert.unwatch('payments'); SELECT risk_alert.watch('payments', event_time => 'created_at')});
-is($node_b->safe_psql('publishing', $rule_set), '|', 'a new node has no epoch and no rules');
-is(run_next('publishing'), 1, 'pull_cluster: it fetches what was published');
-is($node_b->safe_psql('publishing', $rule_set), '1|blocked', 'and has the epoch and its rules');
+create_databases('scale');
+create_example_table('scale');
+run_next('scale') foreach 1, 2;
+is(run_next('scale'), 'node_c|card_id=7|3 payments in an hour', 'a feature counts the rows of all nodes');
+is(join(' ', sort split /\n/, run_next('scale')), 'node_a|t node_b|t node_c|t', 'on_node: drain() on every node');
 
 is(scalar(map { @$_ } values %examples), 0, 'all examples have run');
 

@@ -1,11 +1,13 @@
 # A Django application (fixtures/django_shop.py) pays through a screen, in all three on_deny modes.
-# The limit is 1,000 per account, and Django sets the event times.
+# The limit is 1,000 per account, and Django sets the event times.  The model of doc/applications.md
+# pays into the tutorial's table.
 
 use strict;
 use warnings FATAL => 'all';
 
 use IPC::Run;
 use PostgreSQL::Test::Utils;
+use Readme;
 use RiskAlert;
 use Test::More;
 
@@ -63,6 +65,32 @@ foreach my $mode (sort keys %expected)
 		(SELECT count(*) FROM risk_alert.refused_events WHERE stream = 'payment_$mode')}),
 		$mode eq 'mark' ? '7|0' : '0|5', "$mode: each denied payment is recorded once, and no retry");
 }
+
+# ---- the example of the manual ----
+
+my $page = 'doc/applications.md';
+my @blocks = (example_blocks($page), grep { $_->{section} eq 'ORMs' } readme_blocks($page));
+my ($model) = map { $_->{kind} eq 'python' ? $_->{text} : () } @blocks;
+
+$node->safe_psql('postgres', $_->{text}) foreach grep { $_->{kind} eq 'sql' } @blocks;
+$model =~ s/class Meta:\n\K/        app_label = "shop"\n/ or die "$page has no model";
+my ($out, $err) = run_command([ $python, '-c', <<"PYTHON" ]);
+import django, django.conf
+django.conf.settings.configure(
+    USE_TZ=True, DATABASES={"default": {"ENGINE": "django.db.backends.postgresql", "NAME": "postgres"}})
+django.setup()
+$model
+with transaction.atomic():
+    print(pay(9, 600), pay(9, 500), pay(9, 400))
+payment = Payment.objects.latest("pk")
+payment.save()
+payment.amount += 1
+try:
+    payment.save()
+except DatabaseError as error:
+    print(error.__cause__.pgcode)
+PYTHON
+is("$out$err", "approve deny approve\nRA001", "$page: the limit holds for new and for changed payments");
 
 $node->stop;
 done_testing();
