@@ -71,7 +71,7 @@ groups:
             The queue of database {{ $labels.datname }} has {{ $value | humanize1024 }}B and grows
           description: >-
             A transaction that stays open, or a stream that is held up, keeps it from being emptied.
-            risk_alert.check_setup() names it. See doc/operations.md#the-queue
+            risk_alert.check_setup() names it. See doc/operations.md#the-event-queue
 
       - alert: RiskAlertEventsSkipped
         expr: increase(risk_alert_stream_skipped_events_total[15m]) > 0

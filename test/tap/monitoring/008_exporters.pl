@@ -1,8 +1,8 @@
 # What monitoring/ has for Prometheus works with Debian's exporters: they serve each metric with the
-# right value, under the same names, and doc/monitoring.md names them all.  Alerts fire when they
-# should.  The dashboard can draw each of its graphs.
+# right value, under the same names, and doc/exact/servers.md names them all.  Alerts fire when
+# they should.  The dashboard can draw each of its graphs.
 #
-# Exporters and Prometheus are set up by the very commands of doc/monitoring.md, in a directory
+# Exporters and Prometheus are set up by the very commands of the manual, in a directory
 # instead of /etc, and started as Debian's service files do.
 
 use strict;
@@ -288,7 +288,8 @@ sub names { return join(' ', sort keys %{ { map { (s/\{.*//r => 1) } @_ } }); }
 
 my $names = names(keys %{ $served{postgres} });
 is(names(keys %expected, keys %between), $names, 'each metric was looked at');
-is(names($page =~ /^\| `(risk_alert_\w+)` \|/mg), $names, '  and is documented');
+my ($metrics) = slurp_file('doc/exact/servers.md') =~ /^### Metrics\n(.*?)^#/ms;
+is(names($metrics =~ /^\| `(risk_alert_\w+)` \|/mg), $names, '  and is documented');
 my %labels = map { $_ => 1 } map { /(\w+)="/g } keys %{ $served{postgres} };
 is(join(' ', sort keys %labels), 'datname level node rule severity state stream',
 	'no label has values of a table');

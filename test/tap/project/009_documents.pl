@@ -1,5 +1,5 @@
 # The documentation is consistent: doc/reference.md is what the catalog says, pages name only objects
-# that exist, links lead somewhere, and every page is in the contents.
+# that exist, doc/errors.md has all findings, links lead somewhere, and every page is in the contents.
 
 use strict;
 use warnings FATAL => 'all';
@@ -41,6 +41,29 @@ foreach my $page (@pages)
 }
 is(join("\n", @unknown), '', 'whatever a page calls risk_alert.something exists');
 $node->stop;
+
+# ---- findings ----
+
+# A pattern for an SQL expression that yields one of these words: a literal, or a CASE
+sub one_of
+{
+	my $word = "'(?:" . join('|', @_) . ")'";
+	return qr/$word|CASE\b(?:(?!\bEND\b).)*?\b(?:THEN|ELSE)\s+$word/s;
+}
+
+# Findings are recognised by their shape, in whichever function or file they are.  The name is followed by
+# a level, or in a check of protection by an object and a state.  Or it begins a ROW, or is assigned to a field.
+my $checks = join("\n", map { slurp_file($_) } glob('sql/install/{checks,protection}/*.sql')) =~ s/^\s*--.*//mgr;
+my ($level, $state) = (one_of(qw(error warning info ok)), one_of(qw(degraded off)));
+my $object = qr/(?:[\w.:]|\([^()]*\))+/;
+my %findings = map { $_ => 1 } $checks =~ /'(\w+)'(?=(?:::text)?,\s*(?:$level|$object,\s*$state))/g,
+  $checks =~ /(?:\bROW\(\s*|\.name := )'(\w+)'/g;
+delete @findings{qw(error warning info ok degraded off)};
+
+my ($tables) = slurp_file('doc/errors.md') =~ /^## Findings\n(.*)/ms;
+my %described = map { $_ => 1 } $tables =~ /^\| `(\w+)` \|.*\. \|/mg;
+is(join(' ', grep { !$described{$_} } sort keys %findings), '', 'doc/errors.md describes every finding');
+is(join(' ', grep { !$findings{$_} } sort keys %described), '', '  and no other');
 
 # ---- links ----
 

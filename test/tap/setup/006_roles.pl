@@ -1,4 +1,4 @@
-# The table of roles in doc/roles.md is true: each role may call, read and use what it says, and
+# The table of roles in doc/exact/servers.md is true: each role may call, read and use what it says, and
 # nothing else of the extension.  A new function or view needs a place there.
 
 use strict;
@@ -33,13 +33,13 @@ my $node = new_node('roles');
 create_payments($node);
 $node->safe_psql('postgres', 'CREATE ROLE db_owner; ALTER DATABASE postgres OWNER TO db_owner');
 
-# ---- what doc/roles.md says: names and patterns, and who may ----
+# ---- what doc/exact/servers.md says: names and patterns, and who may ----
 
-my ($section) = slurp_file('doc/roles.md') =~ /^# Roles and security\n(.*)/ms;
+my ($section) = slurp_file('doc/exact/servers.md') =~ /^### Privileges of each role\n(.*?)^#/ms;
 my ($head, undef, @lines) = grep { /^\|/ } split(/\n/, $section);
 my (undef, undef, @columns) = map { s/[` ]//gr } split(/\|/, $head);
 @columns = map { $_ eq 'PUBLIC' ? $_ : "risk_alert_$_" } @columns;
-is("@columns", "@groups PUBLIC", 'doc/roles.md has a table of roles');
+is("@columns", "@groups PUBLIC", 'doc/exact/servers.md has a table of roles');
 $columns[-1] = 'public';
 
 my %says;
@@ -220,7 +220,7 @@ foreach my $o (sort { "$a->{kind} $a->{name}" cmp "$b->{kind} $b->{name}" } valu
 	}
 }
 cmp_ok(scalar(keys %object), '>', 300, 'the catalog names the objects');
-is(join("\n", @wrong), '', 'each role has the rights that doc/roles.md says, and no others');
+is(join("\n", @wrong), '', 'each role has the rights that doc/exact/servers.md says, and no others');
 is(join(' ', grep { !$says{$_}{used} } sort keys %says), '', '  which names nothing else');
 
 # ---- the same by trying, as somebody who has logged in ----
