@@ -89,8 +89,8 @@ typedef struct RaWindowMethods
 							   RaLack *lack, bool borrow);
 
 	/*
-	 * Note that such a merge has moved "window", which load() may have returned, to "next".  Only
-	 * the worker has this method, and only a caller that has it may merge into cached windows.
+	 * Called when such a merge has reallocated "window", which load() may have returned, as "next".
+	 * Only the worker has this method, and only a caller that has it may merge into cached windows.
 	 */
 	void		(*moved) (const RaWindowAccess *look, int lookup, const RaWindow *window,
 						  RaWindow *next);
@@ -104,7 +104,8 @@ typedef struct RaWindowMethods
 
 	/*
 	 * Required for RA_AS_ARRIVED: count the peers that arrived after the row, in a window that does
-	 * not hold the row.  The window may be locked, so this must not throw.
+	 * not hold the row.  The window may be locked, so this must not throw.  For a nested feature,
+	 * look->lookups names the window of another row than the event.
 	 */
 	uint32		(*count_later) (const RaWindowAccess *look, int lookup, const RaWindow *window);
 
@@ -130,12 +131,15 @@ typedef struct RaLaterEvents
 {
 	int64		until;			/* events after this time may be missed */
 	int64	   *next;			/* time of the first event after the row, or PG_INT64_MAX */
-	uint64	   *resets;			/* the measures (RaFeature.since) by which a peer restarts a wanted
+	uint64	   *resets;			/* bitmap of the "since" measures for which a peer restarts a wanted
 								 * feature */
 	RaWindow  **windows;		/* a loaded window, which serves the same or a later time again */
 } RaLaterEvents;
 
-/* An event and its view of the windows.  Only methods, row, lookups and measures are required. */
+/*
+ * An event and its view of the windows.  Only methods, row, lookups and measures are required, and
+ * either snapshot or methods->snapshot.
+ */
 struct RaWindowAccess
 {
 	const RaWindowMethods *methods;
@@ -164,7 +168,8 @@ struct RaWindowAccess
 	struct RaSourceWindows *sources;	/* keeps windows of other streams (source.h) */
 
 	/* what is wanted */
-	const bool *only;			/* by feature, including the answers of these; NULL means all */
+	const bool *only;			/* by feature: is it wanted, or the RaFeature.answer of one that
+								 * is?  NULL means all */
 	RaLaterEvents *later;
 };
 

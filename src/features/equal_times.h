@@ -25,7 +25,7 @@ ra_look_counts_row(const RaWindowAccess *look, const RaFeature *feature)
 	return feature->include_current || look->order == RA_BEFORE_EVENT;
 }
 
-/* Does the stored event count whose features are computed? */
+/* Does the stored event count towards its own feature? */
 static inline bool
 ra_look_counts_event(const RaWindowAccess *look, const RaFeature *feature)
 {

@@ -101,3 +101,20 @@ TABLE et_results;
 
 DROP PROCEDURE et_try;
 DROP TABLE et_rows, et_results;
+
+-- claim: a nested feature does not count rows of the event's time that follow it in the batch
+CREATE TABLE et (id int PRIMARY KEY, payer int, payee int, at timestamptz DEFAULT '2026-01-01 06:00');
+CREATE INDEX ON et (payer, at);
+CREATE INDEX ON et (payee, at);
+SELECT FROM risk_alert.watch('et', 'at');
+SELECT FROM risk_alert.create_feature('et', 'sent', 'payer', 'count(*)', '1 day');
+SELECT FROM risk_alert.create_feature('et', 'most', 'payee', 'max(sent)', '1 day', last => 3);
+SELECT FROM risk_alert.create_rule('et', 'second', 'id = 2 AND most > 0', points => 100);
+INSERT INTO et VALUES (1, 1, 9, '2026-01-01 05:00');
+SELECT FROM risk_alert.drain();
+INSERT INTO et (id, payer, payee) VALUES (2, 2, 9), (3, 1, 8), (4, 1, 8);
+SELECT FROM risk_alert.drain();
+SELECT features ->> 'most' AS most FROM risk_alert.alerts WHERE stream = 'et';
+SELECT FROM risk_alert.unwatch('et');
+DELETE FROM risk_alert.alert WHERE stream = 'et';
+DROP TABLE et;

@@ -5,7 +5,8 @@
  * An index scan waits for one heap page after the other, although storage can serve many requests
  * at once.  So before the query runs, we look up its entities through the index access method, and
  * prefetch the heap pages that the entries point to.  The query's plan only tells us which indexes
- * of which partitions it uses.  Nothing here can change its result.
+ * of which partitions it uses.  Nothing here can change its result, or modifies the executor's state,
+ * so risk_alert.use_server_internals does not turn it off.
  */
 #include "postgres.h"
 
@@ -55,7 +56,7 @@ static bool visit_scans(PlanState *node, void *wanted);
 static void prefetch_entities(Lookup *lookup, Snapshot snapshot);
 static bool make_keys(Lookup *lookup);
 static bool is_column(const Lookup *lookup, int k, const char *name, Oid type);
-static void init_key(ScanKey key, Relation index, int k, StrategyNumber strategy, Datum value);
+static bool init_key(ScanKey key, Relation index, int k, StrategyNumber strategy, Datum value);
 static List *entity_constraints(const Lookup *lookup);
 static void prefetch_pages(Lookup *lookup, IndexScanDesc scan);
 static bool needs_page(Lookup *lookup, BlockNumber block);
@@ -109,12 +110,16 @@ prefetch_entities(Lookup *lookup, Snapshot snapshot)
 	for (int e = 0; e < wanted->n; e++)
 	{
 		CHECK_FOR_INTERRUPTS();
+		ResetExprContext(econtext);
 		for (int k = 0; k < ncolumns; k++)
 		{
 			int			place = lookup->index->rd_index->indkey.values[k] - 1;
+			Datum		value = wanted->entities[e].values[lookup->columns[k]];
 
-			lookup->keys[k].sk_argument = wanted->entities[e].values[lookup->columns[k]];
-			row->tts_values[place] = lookup->keys[k].sk_argument;
+			/* the index compares it while it has a page locked */
+			if (TupleDescAttr(row->tts_tupleDescriptor, place)->attlen == -1)
+				value = PointerGetDatum(PG_DETOAST_DATUM_PACKED(value));
+			row->tts_values[place] = lookup->keys[k].sk_argument = value;
 			row->tts_isnull[place] = false;
 		}
 		if (!ExecCheck(constraints, econtext))
@@ -148,14 +153,12 @@ make_keys(Lookup *lookup)
 
 		while (c < n && !is_column(lookup, k, columns->names[c], columns->types[c]))
 			c++;
-		if (c == n)
+		if (c == n || !init_key(&lookup->keys[k], index, k, BTEqualStrategyNumber, (Datum) 0))
 			return false;
 		lookup->columns[k] = c;
-		init_key(&lookup->keys[k], index, k, BTEqualStrategyNumber, (Datum) 0);
 	}
-	init_key(&lookup->keys[n], index, n, BTGreaterStrategyNumber, wanted->after);
-	init_key(&lookup->keys[n + 1], index, n, BTLessEqualStrategyNumber, wanted->until);
-	return true;
+	return init_key(&lookup->keys[n], index, n, BTGreaterStrategyNumber, wanted->after) &&
+		init_key(&lookup->keys[n + 1], index, n, BTLessEqualStrategyNumber, wanted->until);
 }
 
 /* Is column k of the index this column of the table?  Its number can differ between partitions. */
@@ -172,20 +175,26 @@ is_column(const Lookup *lookup, int k, const char *name, Oid type)
 		getBaseType(column->atttypid) == getBaseType(type);
 }
 
-/* Make a scan key that compares column k of an index with a value of its own type */
-static void
+/*
+ * Make a scan key that compares column k of an index with a value of its own type.  Returns false
+ * if its operator class lacks the operator.
+ */
+static bool
 init_key(ScanKey key, Relation index, int k, StrategyNumber strategy, Datum value)
 {
 	Oid			type = index->rd_opcintype[k];
 	Oid			opno = get_opfamily_member(index->rd_opfamily[k], type, type, (int16) strategy);
 
+	if (!OidIsValid(opno))
+		return false;
 	ScanKeyEntryInitialize(key, 0, (AttrNumber) (k + 1), strategy, InvalidOid,
 						   index->rd_indcollation[k], get_opcode(opno), value);
+	return true;
 }
 
 /*
  * Return the constraints of a partition that read only the entity's columns.  Those that could fail
- * for some value, because the partition key is an expression, are left out.
+ * for some value are left out: expressions, and operators that are not leakproof.
  */
 static List *
 entity_constraints(const Lookup *lookup)

@@ -93,7 +93,8 @@ ra_private_slide(RaPrivateWindows *set, RaFeatureSet *fs, const RaWindowAccess *
 
 	/*
 	 * A window may be larger than the limit, and is then kept as long as no other one is needed.
-	 * One of the earliest events is short, and cannot take back an event.
+	 * A window that keeps only the earliest events cannot take a removed event back, so it is read
+	 * again each time.
 	 */
 	if (kept->window == NULL || entity->spec.earliest > 0)
 		kept = ra_private_renew(set, kept);

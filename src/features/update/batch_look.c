@@ -373,7 +373,7 @@ read_each(const RaWindowAccess *look, int lookup, RaLack *lack)
 	if (feed->reread == NULL)
 	{
 		old = MemoryContextSwitchTo(feed->cxt);
-		feed->reread = ra_private_windows(0);
+		feed->reread = ra_private_windows(0);	/* keeps only the latest window */
 		MemoryContextSwitchTo(old);
 	}
 	reread = ra_private_find(feed->reread, entity, look->lookups[lookup].hash, 0);
@@ -437,5 +437,7 @@ count_later(const RaWindowAccess *look, int lookup, const RaWindow *window)
 	const Looking *looking = look->arg;
 
 	return looking->view != NULL ? 0 :
-		ra_peers_count_later(looking->feed, looking->event, lookup, window);
+		ra_peers_count_later(looking->feed, looking->event,
+							 looking->feed->fs->lookups[lookup].entity, look->lookups[lookup].hash,
+							 window);
 }

@@ -75,10 +75,9 @@ static void reveal_until(RaPeers *peers, const RaWindowSpec *spec, const Peer *e
 static void hide_from(RaPeers *peers, const RaWindowSpec *spec, Peer *from);
 
 uint32
-ra_peers_count_later(const RaFeed *feed, const RaBatchEvent *event, int lookup,
+ra_peers_count_later(const RaFeed *feed, const RaBatchEvent *event, int entity, RaEntityHash hash,
 					 const RaWindow *window)
 {
-	int			entity = feed->fs->lookups[lookup].entity;
 	int64		time = event->row.time;
 	uint32		hi = ra_window_bound(window, time);
 	uint32		n = 0;
@@ -88,7 +87,7 @@ ra_peers_count_later(const RaFeed *feed, const RaBatchEvent *event, int lookup,
 	for (const RaBatchEvent *later = event + 1; later < feed->events + feed->nevents; later++)
 	{
 		if (ra_has_arrived(later) && later->row.time == time && later->ids[entity].present &&
-			ra_same_entity(later->ids[entity].hash, event->lookups[lookup].hash) &&
+			ra_same_entity(later->ids[entity].hash, hash) &&
 			ra_window_find(window, time, later->row.key) >= 0)
 			n++;
 	}

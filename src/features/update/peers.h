@@ -10,12 +10,12 @@
 #include "features/update/feed.h"
 
 /*
- * Count the peers in a lookup's window that follow the event in the batch.  This is needed only if
+ * Count the peers in an entity's window that follow the event in the batch.  This is needed only if
  * the window does not hold the event, which belongs to another entity or has been deleted.  Does
  * not throw.
  */
-extern uint32 ra_peers_count_later(const RaFeed *feed, const RaBatchEvent *event, int lookup,
-								   const RaWindow *window);
+extern uint32 ra_peers_count_later(const RaFeed *feed, const RaBatchEvent *event, int entity,
+								   RaEntityHash hash, const RaWindow *window);
 
 /* Did the current row of a reader, which is a peer of the event, arrive after it? */
 extern bool ra_peers_is_later(const RaFeed *feed, const RaBatchEvent *event,

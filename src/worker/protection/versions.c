@@ -28,7 +28,10 @@
 /* Size of the largest table that is read */
 #define MAX_BLOCKS (4 * 1024 * 1024 / BLCKSZ)
 
-/* Pause after reading a table, for each 1,000 rows */
+/* With more remembered keys than this, those that have no row are forgotten at once */
+#define MAX_KEYS 200000
+
+/* Pause after reading a table, for each 1,000 rows or remembered keys */
 #define PAUSE_MS 100
 
 /* A key that has had no row for this long is forgotten; if it comes back, it is a new one */
@@ -60,6 +63,7 @@ ra_versions_replaced(RaVersions *versions, const RaReference *reference)
 	bool		replaced;
 	HTAB	   *present;
 	int64		nrows;
+	int64		work;
 
 	if (known && (!versions->changed || now <= versions->pause_until))
 		return false;
@@ -67,7 +71,7 @@ ra_versions_replaced(RaVersions *versions, const RaReference *reference)
 	nrows = read_table(reference, present);
 
 	/* start afresh: without a complete earlier reading, a purge could look like a replacement */
-	if (!known || nrows < 0)
+	if (!known || nrows < 0 || hash_get_num_entries(versions->keys) > MAX_KEYS)
 	{
 		HTAB	   *empty = create_ranges(TopMemoryContext);
 
@@ -76,7 +80,8 @@ ra_versions_replaced(RaVersions *versions, const RaReference *reference)
 		reference->time_attno, .keys = empty};
 	}
 	versions->changed = false;
-	versions->pause_until = TimestampTzPlusMilliseconds(now, nrows / 1000 * PAUSE_MS);
+	work = Max(nrows, hash_get_num_entries(versions->keys));
+	versions->pause_until = TimestampTzPlusMilliseconds(now, work / 1000 * PAUSE_MS);
 	replaced = nrows >= 0 && merge_ranges(versions->keys, present, now);
 	hash_destroy(present);
 	return replaced;
