@@ -179,7 +179,7 @@ SELECT erase('Mia@a.test');
 SELECT features, reason FROM kept WHERE event_key = '3';
 CALL finish();
 
--- claim: an equal number stays where it is computed from another value, or is another column's
+-- claim: an equal number stays where it is another column's, but not where it is computed from the column
 CALL fill('int', '44');
 SELECT risk_alert.drain();
 SELECT count(risk_alert.create_feature('fg', name, 'shop', definition, '1 day'))
@@ -204,12 +204,15 @@ SELECT erase('55');
 TABLE kept;
 CALL finish();
 
--- claim: forget() does not run an argument that only looks like arithmetic without its "conditions"
-CREATE FUNCTION public.fg_tell() RETURNS text LANGUAGE plpgsql IMMUTABLE AS $$BEGIN RAISE 'it runs'; END$$;
-SELECT risk_alert_internal._can_show($$('WHEN ' || public.fg_tell() || ' THEN 1')::integer + who$$, 'who', '55');
-DROP FUNCTION public.fg_tell;
+-- claim: only expressions with harmless built-in functions may be run, whatever their constants look like
+SELECT e, f.inputs, f.computable, f.plain
+  FROM unnest(ARRAY[$$('WHEN ' || public.tell() || ' THEN 1')::integer + who$$, 'public.lower(who)', 'who::public.mail',
+                    'who OPERATOR(public.+) 1', '(SELECT who)', 'CASE WHEN tell(shop) THEN who END',
+                    $$NULLIF(lower(prev."Who"), 'tell()')$$, $$"left"(who, 3) || shop$$]) e,
+       risk_alert_internal._expression_flow(e) f;
+SELECT risk_alert_internal._expression_flow('who, tell()');
 
--- claim: placeholders that only a space separates are told apart
+-- claim: placeholders that only a space separates are told apart by features and numbers; else both count
 CREATE TABLE fg (id int PRIMARY KEY, who text, card int, amount int, shop text, till int DEFAULT 1,
                  at timestamptz DEFAULT clock_timestamp());
 CREATE INDEX ON fg (till, at);

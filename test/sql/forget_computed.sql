@@ -26,7 +26,7 @@ SELECT count(risk_alert.resolve(alert_id, 'false_positive', snooze => '30 days')
 
 -- claim: entities that respell the value are found without their rows; its parts and Bob's stay
 DELETE FROM fc;
-SELECT count(*) FILTER (WHERE kind LIKE 'kept%')
+SELECT string_agg(value || ' ' || kind, '; ') FILTER (WHERE kind LIKE 'kept%')
   FROM (VALUES ('mail', 'Ann@x.com'), ('iban', 'de12 3456'), ('card', '4111111111111111'), ('ip', '192.0.2.1'),
                ('name', 'Bob Lee'), ('name', 'Eve')) v (c, value), risk_alert.forget('fc', c, value);
 SELECT event_key, substring(entity, '[^=]*$') FROM risk_alert.alerts WHERE stream = 'fc' ORDER BY 1;

@@ -25,7 +25,7 @@ INSERT INTO pay VALUES (1, 2, '2026-01-01');
 SELECT risk_alert.drain();
 SELECT reason FROM risk_alert.open_alerts WHERE stream = 'fi_pay';
 
--- claim: only Bob's address is left
+-- claim: each feature that shows the address is blanked whole
 SELECT kind FROM risk_alert.forget('fi_person', 'mail', 'Ann@x.org') WHERE removed > 0;
 SELECT reason, features FROM risk_alert.open_alerts WHERE stream = 'fi_pay';
 

@@ -87,7 +87,7 @@ INSERT INTO wr_pending VALUES (204, 9, 600, NULL, NULL, t(4)) RETURNING decision
 COMMIT PREPARED 'waits_large';
 ROLLBACK PREPARED 'waits_small';
 
--- claim: forget() takes a value out of arrays, also a short or quoted one, and where a reason cuts it off
+-- claim: forget() blanks the arrays that have a value, also a short or quoted one, and where a reason cuts it off
 CALL make('wr_arrays');
 SELECT create_feature('wr_arrays', 'notes', 'card', 'array_agg(note)', '1 day', last => 5),
        create_feature('wr_arrays', 'lowered', 'card', 'array_agg(lower(note))', '1 day', last => 5),

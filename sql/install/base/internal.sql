@@ -783,3 +783,22 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._aggregate_parts(text) IS 'internal: function and value as table feature has them';
 REVOKE ALL ON FUNCTION risk_alert_internal._aggregate_parts(text) FROM PUBLIC;
+
+-- Splits a stored expression into tokens.  A cast or COLLATE clause is one token, and the name of a
+-- function includes the opening parenthesis.
+CREATE FUNCTION risk_alert_internal._expression_tokens(expression text) RETURNS text[]
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT ARRAY(
+        SELECT t.token[1]
+          FROM regexp_matches(expression,
+                   '(?:''[^'']*'')+'
+                   '|(?:::|COLLATE )(?:"[^"]*"|[a-z0-9_$.])+(?: precision| varying)?'
+                   '(?:[(][0-9,]+[)])?(?: with(?:out)? time zone)?'
+                   '|(?:"[^"]*"|[[:alnum:]_$.])+[(]?|[-+*/<>=~!@#%^&|`?]+|[^[:space:]]',
+                   'g') t (token))
+$$;
+COMMENT ON FUNCTION risk_alert_internal._expression_tokens(text) IS
+    'internal: the tokens of a stored expression';
+REVOKE ALL ON FUNCTION risk_alert_internal._expression_tokens(text) FROM PUBLIC;

@@ -149,6 +149,15 @@ sub upgrade_from
 	$node->safe_psql('bank', q{REVOKE SELECT ON risk_alert.alert, risk_alert.alert_history FROM auditor; GRANT SELECT ON risk_alert.rules TO risk_alert_analyst});
 	same_catalog($node, 'bank', $fresh, 'but for them, the catalogs say the same as after CREATE EXTENSION');
 
+	# The rows are gone, so only the indexes that the upgrade has built can find these alerts
+	$node->safe_psql('bank', q{
+	SELECT risk_alert.resolve(alert_id, 'inconclusive') FROM risk_alert.open_alerts WHERE stream = 'payments';
+	DELETE FROM payments;
+	SELECT FROM risk_alert.forget('payments', 'card_id', '1');
+	SELECT FROM risk_alert.forget('payments', 'merchant', 'a')});
+	is($node->safe_psql('bank', q{SELECT entity, features ->> 'last_merchant', reason FROM risk_alert.alerts WHERE alert_id IN (2, 3) ORDER BY alert_id}),
+		"|(forgotten)|6000.00 at (forgotten)\n||(forgotten)", "forget() finds what $version has stored");
+
 	$node->stop;
 	return;
 }
