@@ -66,6 +66,68 @@ COMMENT ON FUNCTION risk_alert.alerts_cursor() IS
     'returns a cursor from which alerts_since() reports only what happens from now on';
 REVOKE ALL ON FUNCTION risk_alert.alerts_cursor() FROM PUBLIC;
 
+-- Returns the next alerts and changes after a cursor, except at the positions of running transactions.  It
+-- relies on the planner settings of alerts_since().
+CREATE FUNCTION risk_alert_internal._read_feed(upto bigint, late bigint[], late_kinds int[], late_ids bigint[],
+                                               running bigint[], max_rows int, changes bool, OUT positions bigint[],
+                                               OUT kinds int[], OUT ids bigint[], OUT n int)
+    LANGUAGE plpgsql STABLE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    -- The caller's own alerts come when it has committed: there may be more of them until then.
+    -- Escalations have an index of their own: there may be a million other changes between two.
+    SELECT pg_catalog.array_agg(f.position ORDER BY f.position, f.kind, f.id),
+           pg_catalog.array_agg(f.kind ORDER BY f.position, f.kind, f.id),
+           pg_catalog.array_agg(f.id ORDER BY f.position, f.kind, f.id), pg_catalog.count(*)
+      INTO positions, kinds, ids, n
+      FROM (SELECT u.position, u.kind, u.id
+              FROM ((SELECT a.feed_position, 0, a.alert_id
+                       FROM risk_alert.alert a
+                      WHERE a.feed_position >= upto AND a.feed_position <> ALL (running)
+                        AND a.decision <> 'approve'
+                      ORDER BY a.feed_position, a.alert_id LIMIT max_rows)
+                     UNION ALL
+                    (SELECT c.feed_position, 1, c.change_id
+                       FROM risk_alert.alert_change c
+                      WHERE c.feed_position >= upto AND c.feed_position <> ALL (running)
+                        AND c.action = 'escalated'
+                      ORDER BY c.feed_position, c.change_id LIMIT max_rows)
+                     UNION ALL
+                    (SELECT c.feed_position, 1, c.change_id
+                       FROM risk_alert.alert_change c
+                      WHERE c.feed_position >= upto AND c.feed_position <> ALL (running)
+                        AND changes AND c.action <> 'escalated'
+                      ORDER BY c.feed_position, c.change_id LIMIT max_rows)
+                     UNION ALL
+                    SELECT l.position, r.kind, r.id
+                      FROM ROWS FROM (pg_catalog.unnest(late), pg_catalog.unnest(late_kinds),
+                                      pg_catalog.unnest(late_ids)) l (position, kind, id)
+                     CROSS JOIN LATERAL (
+                           (SELECT 0, a.alert_id
+                              FROM risk_alert.alert a
+                             WHERE a.feed_position = l.position AND a.decision <> 'approve'
+                               AND l.kind = 0 AND a.alert_id > l.id
+                             ORDER BY a.feed_position, a.alert_id LIMIT max_rows)
+                            UNION ALL
+                           (SELECT 1, c.change_id
+                              FROM risk_alert.alert_change c
+                             WHERE c.feed_position = l.position AND c.action = 'escalated'
+                               AND c.change_id > CASE l.kind WHEN 1 THEN l.id ELSE 0 END
+                             ORDER BY c.feed_position, c.change_id LIMIT max_rows)
+                            UNION ALL
+                           (SELECT 1, c.change_id
+                              FROM risk_alert.alert_change c
+                             WHERE c.feed_position = l.position AND changes AND c.action <> 'escalated'
+                               AND c.change_id > CASE l.kind WHEN 1 THEN l.id ELSE 0 END
+                             ORDER BY c.feed_position, c.change_id LIMIT max_rows)) r (kind, id)
+                     WHERE l.position <> ALL (running)) u (position, kind, id)
+             ORDER BY u.position, u.kind, u.id LIMIT max_rows) f;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._read_feed(bigint, bigint[], int[], bigint[], bigint[], int, bool) IS
+    'internal: the next entries for alerts_since()';
+
 -- STABLE: all its queries see what the caller's statement sees
 CREATE FUNCTION risk_alert.alerts_since(cursor text DEFAULT NULL, max_rows int DEFAULT 1000, changes bool DEFAULT false)
     RETURNS TABLE (alert_id bigint, event text, event_key text, stream text, entity text, score int,
@@ -111,54 +173,8 @@ BEGIN
       FROM pg_catalog.unnest(parts[2:]) p;
     SELECT * INTO running FROM risk_alert_internal._open_positions();
 
-    -- The caller's own alerts come when it has committed: there may be more of them until then.
-    -- Escalations have an index of their own: there may be a million other changes between two.
-    SELECT pg_catalog.array_agg(f.position ORDER BY f.position, f.kind, f.id),
-           pg_catalog.array_agg(f.kind ORDER BY f.position, f.kind, f.id),
-           pg_catalog.array_agg(f.id ORDER BY f.position, f.kind, f.id), pg_catalog.count(*)
-      INTO positions, kinds, ids, n
-      FROM (SELECT u.position, u.kind, u.id
-              FROM ((SELECT a.feed_position, 0, a.alert_id
-                       FROM risk_alert.alert a
-                      WHERE a.feed_position >= upto AND a.feed_position <> ALL (running.positions)
-                        AND a.decision <> 'approve'
-                      ORDER BY a.feed_position, a.alert_id LIMIT max_rows)
-                     UNION ALL
-                    (SELECT c.feed_position, 1, c.change_id
-                       FROM risk_alert.alert_change c
-                      WHERE c.feed_position >= upto AND c.feed_position <> ALL (running.positions)
-                        AND c.action = 'escalated'
-                      ORDER BY c.feed_position, c.change_id LIMIT max_rows)
-                     UNION ALL
-                    (SELECT c.feed_position, 1, c.change_id
-                       FROM risk_alert.alert_change c
-                      WHERE c.feed_position >= upto AND c.feed_position <> ALL (running.positions)
-                        AND changes AND c.action <> 'escalated'
-                      ORDER BY c.feed_position, c.change_id LIMIT max_rows)
-                     UNION ALL
-                    SELECT l.position, r.kind, r.id
-                      FROM ROWS FROM (pg_catalog.unnest(late), pg_catalog.unnest(late_kinds),
-                                      pg_catalog.unnest(late_ids)) l (position, kind, id)
-                     CROSS JOIN LATERAL (
-                           (SELECT 0, a.alert_id
-                              FROM risk_alert.alert a
-                             WHERE a.feed_position = l.position AND a.decision <> 'approve'
-                               AND l.kind = 0 AND a.alert_id > l.id
-                             ORDER BY a.feed_position, a.alert_id LIMIT max_rows)
-                            UNION ALL
-                           (SELECT 1, c.change_id
-                              FROM risk_alert.alert_change c
-                             WHERE c.feed_position = l.position AND c.action = 'escalated'
-                               AND c.change_id > CASE l.kind WHEN 1 THEN l.id ELSE 0 END
-                             ORDER BY c.feed_position, c.change_id LIMIT max_rows)
-                            UNION ALL
-                           (SELECT 1, c.change_id
-                              FROM risk_alert.alert_change c
-                             WHERE c.feed_position = l.position AND changes AND c.action <> 'escalated'
-                               AND c.change_id > CASE l.kind WHEN 1 THEN l.id ELSE 0 END
-                             ORDER BY c.feed_position, c.change_id LIMIT max_rows)) r (kind, id)
-                     WHERE l.position <> ALL (running.positions)) u (position, kind, id)
-             ORDER BY u.position, u.kind, u.id LIMIT max_rows) f;
+    SELECT * INTO positions, kinds, ids, n
+      FROM risk_alert_internal._read_feed(upto, late, late_kinds, late_ids, running.positions, max_rows, changes);
     IF n = 0 THEN
         RETURN;
     END IF;

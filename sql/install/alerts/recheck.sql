@@ -124,46 +124,16 @@ COMMENT ON FUNCTION risk_alert_internal._written_since(
 REVOKE ALL ON FUNCTION risk_alert_internal._written_since(
         risk_alert.streams, name[], name[], jsonb, xid, interval, interval, text) FROM PUBLIC;
 
-CREATE FUNCTION risk_alert_internal._recheck(alert_id bigint, caller_path text)
-    RETURNS TABLE (item text, alerted text, now text, same bool, why text)
+-- Raises an error if an alert of this node cannot be rechecked.  a is its row, or NULL.
+CREATE FUNCTION risk_alert_internal._require_recheckable(wanted bigint, a risk_alert.alerts)
+    RETURNS void
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-#variable_conflict use_column
-DECLARE
-    a risk_alert.alerts;
-    first record;
-    shown record;           -- the event whose features the alert has
-    escalated bool;         -- that is another event
-    first_version bigint;
-    s risk_alert.streams;
-    again record;
-    shown_again record;
-    restored bool;          -- the event was added to the alert before the dump
-    of_event text;
-    definition jsonb;
-    f record;
-    written bigint;
-    row_written bool;
-    refused bool;
-    screened bool;
-    shared bool;            -- the feature's window has rows of several nodes
-    features_differ bool := false;
-    lists text;
-    changed_lists text;
-    outage text;            -- the cause, if nodes were missing
-    reason text;
 BEGIN
-    SELECT * INTO a FROM risk_alert.alerts v WHERE v.alert_id = _recheck.alert_id;
-    IF NOT FOUND AND risk_alert_internal._is_elsewhere(_recheck.alert_id) THEN
-        RETURN QUERY SELECT t.*
-            FROM risk_alert_internal._call_as_analyst(risk_alert_internal._node_of_alert(_recheck.alert_id),
-                                                      'recheck', ARRAY[_recheck.alert_id::text]) j,
-                 pg_catalog.jsonb_to_record(j) t (item text, alerted text, now text, same bool, why text);
-        RETURN;
-    ELSIF NOT FOUND THEN
+    IF a.alert_id IS NULL THEN
         RAISE undefined_object USING
-            MESSAGE = pg_catalog.format('alert %s does not exist', _recheck.alert_id);
+            MESSAGE = pg_catalog.format('alert %s does not exist', wanted);
     ELSIF a.event_key IS NULL THEN
         RAISE object_not_in_prerequisite_state USING
             MESSAGE = pg_catalog.format('alert %s has no event', a.alert_id),
@@ -176,56 +146,29 @@ BEGIN
             DETAIL = 'A policy may depend on settings that only your session has.',
             HINT = 'Use a role that row-level security does not restrict.';
     END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._require_recheckable(bigint, risk_alert.alerts) IS
+    'internal: refuses to recheck some alerts';
 
-    -- an event that escalates an alert replaces its version and its features
-    SELECT * INTO first FROM risk_alert_internal._event_of_alert(a.alert_id, false);
-    SELECT * INTO shown FROM risk_alert_internal._event_of_alert(a.alert_id, true);
-    escalated := (shown.event_key, shown.event_time, shown.wait) <> (first.event_key, first.event_time, first.wait);
-    of_event := CASE WHEN escalated THEN ' of event ' || shown.event_key ELSE '' END;
-    SELECT h.version INTO first_version FROM risk_alert.rule_set_history h
-     WHERE escalated AND h.stream = a.stream AND h.version <= a.rule_set_version
-       AND h.made_at <= a.raised_at
-     ORDER BY h.made_at DESC LIMIT 1;
-    first_version := COALESCE(first_version, a.rule_set_version);
-
-    -- _score_again() evaluates policies; until the path is restored, all names must be qualified
-    PERFORM pg_catalog.set_config('search_path', caller_path, true);
-    SELECT * INTO again
-      FROM risk_alert_internal._score_again(a.stream, a.event_key, first_version, a.raised_at, first.wait);
-    shown_again := again;
-    IF escalated AND again.score IS NOT NULL THEN
-        SELECT * INTO shown_again
-          FROM risk_alert_internal._score_again(a.stream, shown.event_key, a.rule_set_version,
-                                                a.raised_at, shown.wait);
-    END IF;
-    PERFORM pg_catalog.set_config('search_path', 'pg_catalog, pg_temp', true);
-
-    IF again.score IS NULL THEN
-        RETURN QUERY VALUES ('event', a.event_key, NULL, false, 'its row is gone');
-        RETURN;
-    END IF;
-
-    SELECT * INTO s FROM risk_alert.streams v WHERE v.stream = a.stream;
-    SELECT t.definition, t.features INTO definition, a.features
-      FROM risk_alert_internal._translate_alert(a.alert_id, a.features) t;
-    IF shown_again.score IS NULL THEN
-        RETURN QUERY VALUES ('event', shown.event_key, NULL, false, 'its row is gone');
-    END IF;
-
-    -- among what a restore has written, transaction IDs tell nothing
-    restored := risk_alert_internal._widen_xid(shown.added)
-                <= risk_alert_internal._widen_xid(again.restored);
-    IF restored THEN
-        shown.added := again.restored;
-    END IF;
-    IF risk_alert_internal._widen_xid(first.added)
-       <= risk_alert_internal._widen_xid(again.restored) THEN
-        first.added := again.restored;
-    END IF;
-    row_written := shown_again.score IS NOT NULL AND
-        risk_alert_internal._written_since(s, s.key, s.key, shown_again.event, shown.added,
-                                           NULL, NULL, caller_path) > 0;
-
+-- Returns the features that differ between an alert and its event as it is scored now, each with the likely
+-- cause.  The arguments are variables of _recheck().
+CREATE FUNCTION risk_alert_internal._recheck_features(a risk_alert.alerts, s risk_alert.streams, definition jsonb,
+                                                      shown record, shown_again record, of_event text, restored bool,
+                                                      row_written bool, caller_path text)
+    RETURNS TABLE (item text, alerted text, now text, same bool, why text)
+    LANGUAGE plpgsql STABLE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+#variable_conflict use_column
+DECLARE
+    f record;
+    written bigint;
+    refused bool;
+    screened bool;
+    shared bool;            -- the feature's window has rows of several nodes
+    outage text;            -- the cause, if nodes were missing
+BEGIN
     screened := EXISTS (
         SELECT FROM pg_catalog.pg_trigger g JOIN pg_catalog.pg_proc p ON p.oid = g.tgfoid
          WHERE p.proname = 'screen' AND p.pronamespace = 'risk_alert'::regnamespace
@@ -252,7 +195,6 @@ BEGIN
                                 WHERE pg_catalog.starts_with(n.name, (r ->> 'name') || '.')))
          ORDER BY n.name
     LOOP
-        features_differ := true;
         shared := s.scope = 'cluster' AND NOT EXISTS (SELECT FROM unnest(f.entity, f.lookup) u (entity, lookup)
                                                        WHERE u.entity = s.distributed_by AND u.lookup = u.entity);
         IF f.entity IS NULL AND EXISTS (SELECT FROM pg_catalog.jsonb_array_elements(definition -> 'references') r
@@ -304,13 +246,25 @@ BEGIN
                  THEN 'rows that counted are gone, or others have the same event time'
                  END);
     END LOOP;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._recheck_features(risk_alert.alerts, risk_alert.streams, jsonb, record,
+        record, text, bool, bool, text) IS
+    'internal: the features that recheck() reports';
 
-    IF escalated THEN
-        row_written := risk_alert_internal._written_since(s, s.key, s.key, again.event, first.added,
-                                                          NULL, NULL, caller_path) > 0;
-        SELECT h.definition INTO definition FROM risk_alert.rule_set_history h
-         WHERE h.stream = a.stream AND h.version = first_version;
-    END IF;
+-- Returns why the score or the rules of an alert's first event may differ although no feature does.  The
+-- arguments are variables of _recheck().
+CREATE FUNCTION risk_alert_internal._recheck_cause(a risk_alert.alerts, definition jsonb, first record, again record,
+                                                   escalated bool, row_written bool)
+    RETURNS text
+    LANGUAGE plpgsql STABLE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+#variable_conflict use_column
+DECLARE
+    lists text;
+    changed_lists text;
+BEGIN
     SELECT pg_catalog.string_agg(DISTINCT l.name, ', ') INTO lists
       FROM pg_catalog.jsonb_to_recordset(definition -> 'rules') r (name text, condition text, former_condition text)
      CROSS JOIN LATERAL risk_alert_internal._lists_used(concat_ws(' ', r.condition, r.former_condition)) l (name)
@@ -323,17 +277,114 @@ BEGIN
      WHERE row_written AND (r.name = ANY (first.rules)) <> (r.name = ANY (again.rules))
        AND EXISTS (SELECT FROM risk_alert.list_history h
                     WHERE h.list = l.name AND (h.changed_at >= a.raised_at OR h.expires BETWEEN a.raised_at AND now()));
+    RETURN CASE WHEN row_written
+                THEN concat_ws('; ', changed_lists, 'the event''s row was written again after the alert')
+                WHEN lists IS NOT NULL THEN 'lists have other values: ' || lists
+                WHEN again.functions IS NOT NULL
+                THEN 'functions may read tables that have changed: ' || again.functions
+                WHEN first.added = again.restored
+                THEN 'not known: the alert was restored from a dump'
+                WHEN escalated
+                THEN 'its features may differ; the alert has those of a later event'
+                ELSE 'the rules depend on something else that has changed' END;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._recheck_cause(risk_alert.alerts, jsonb, record, record, bool, bool) IS
+    'internal: the cause that recheck() gives for another score';
+
+CREATE FUNCTION risk_alert_internal._recheck(alert_id bigint, caller_path text)
+    RETURNS TABLE (item text, alerted text, now text, same bool, why text)
+    LANGUAGE plpgsql STABLE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+#variable_conflict use_column
+DECLARE
+    a risk_alert.alerts;
+    first record;
+    shown record;           -- the event whose features the alert has
+    escalated bool;         -- that is another event
+    first_version bigint;
+    s risk_alert.streams;
+    again record;
+    shown_again record;
+    restored bool;          -- the event was added to the alert before the dump
+    of_event text;
+    definition jsonb;
+    row_written bool;
+    features_differ bool;
+    reason text;
+BEGIN
+    SELECT * INTO a FROM risk_alert.alerts v WHERE v.alert_id = _recheck.alert_id;
+    IF NOT FOUND AND risk_alert_internal._is_elsewhere(_recheck.alert_id) THEN
+        RETURN QUERY SELECT t.*
+            FROM risk_alert_internal._call_as_analyst(risk_alert_internal._node_of_alert(_recheck.alert_id),
+                                                      'recheck', ARRAY[_recheck.alert_id::text]) j,
+                 pg_catalog.jsonb_to_record(j) t (item text, alerted text, now text, same bool, why text);
+        RETURN;
+    END IF;
+    PERFORM risk_alert_internal._require_recheckable(_recheck.alert_id, a);
+
+    -- an event that escalates an alert replaces its version and its features
+    SELECT * INTO first FROM risk_alert_internal._event_of_alert(a.alert_id, false);
+    SELECT * INTO shown FROM risk_alert_internal._event_of_alert(a.alert_id, true);
+    escalated := (shown.event_key, shown.event_time, shown.wait) <> (first.event_key, first.event_time, first.wait);
+    of_event := CASE WHEN escalated THEN ' of event ' || shown.event_key ELSE '' END;
+    SELECT h.version INTO first_version FROM risk_alert.rule_set_history h
+     WHERE escalated AND h.stream = a.stream AND h.version <= a.rule_set_version
+       AND h.made_at <= a.raised_at
+     ORDER BY h.made_at DESC LIMIT 1;
+    first_version := COALESCE(first_version, a.rule_set_version);
+
+    -- _score_again() evaluates policies; until the path is restored, all names must be qualified
+    PERFORM pg_catalog.set_config('search_path', caller_path, true);
+    SELECT * INTO again
+      FROM risk_alert_internal._score_again(a.stream, a.event_key, first_version, a.raised_at, first.wait);
+    shown_again := again;
+    IF escalated AND again.score IS NOT NULL THEN
+        SELECT * INTO shown_again
+          FROM risk_alert_internal._score_again(a.stream, shown.event_key, a.rule_set_version,
+                                                a.raised_at, shown.wait);
+    END IF;
+    PERFORM pg_catalog.set_config('search_path', 'pg_catalog, pg_temp', true);
+
+    IF again.score IS NULL THEN
+        RETURN QUERY VALUES ('event', a.event_key, NULL, false, 'its row is gone');
+        RETURN;
+    END IF;
+
+    SELECT * INTO s FROM risk_alert.streams v WHERE v.stream = a.stream;
+    SELECT t.definition, t.features INTO definition, a.features
+      FROM risk_alert_internal._translate_alert(a.alert_id, a.features) t;
+    IF shown_again.score IS NULL THEN
+        RETURN QUERY VALUES ('event', shown.event_key, NULL, false, 'its row is gone');
+    END IF;
+
+    -- among what a restore has written, transaction IDs tell nothing
+    restored := risk_alert_internal._widen_xid(shown.added)
+                <= risk_alert_internal._widen_xid(again.restored);
+    IF restored THEN
+        shown.added := again.restored;
+    END IF;
+    IF risk_alert_internal._widen_xid(first.added)
+       <= risk_alert_internal._widen_xid(again.restored) THEN
+        first.added := again.restored;
+    END IF;
+    row_written := shown_again.score IS NOT NULL AND
+        risk_alert_internal._written_since(s, s.key, s.key, shown_again.event, shown.added,
+                                           NULL, NULL, caller_path) > 0;
+
+    RETURN QUERY SELECT * FROM risk_alert_internal._recheck_features(a, s, definition, shown, shown_again, of_event,
+                                                                     restored, row_written, caller_path);
+    features_differ := FOUND;
+
+    IF escalated THEN
+        row_written := risk_alert_internal._written_since(s, s.key, s.key, again.event, first.added,
+                                                          NULL, NULL, caller_path) > 0;
+        SELECT h.definition INTO definition FROM risk_alert.rule_set_history h
+         WHERE h.stream = a.stream AND h.version = first_version;
+    END IF;
     reason := CASE WHEN features_differ THEN 'features differ'
-                   WHEN row_written
-                   THEN concat_ws('; ', changed_lists, 'the event''s row was written again after the alert')
-                   WHEN lists IS NOT NULL THEN 'lists have other values: ' || lists
-                   WHEN again.functions IS NOT NULL
-                   THEN 'functions may read tables that have changed: ' || again.functions
-                   WHEN first.added = again.restored
-                   THEN 'not known: the alert was restored from a dump'
-                   WHEN escalated
-                   THEN 'its features may differ; the alert has those of a later event'
-                   ELSE 'the rules depend on something else that has changed' END;
+                   ELSE risk_alert_internal._recheck_cause(a, definition, first, again, escalated, row_written) END;
     RETURN QUERY
         SELECT v.item, v.alerted, v.now, v.alerted IS NOT DISTINCT FROM v.now,
                CASE WHEN v.alerted IS DISTINCT FROM v.now THEN reason END

@@ -81,7 +81,8 @@ DECLARE
     ['risk_alert_admin risk_alert_analyst risk_alert_reader',
      'alerts_export _cell() entity_events() entity_alerts() _equals()
       recheck() _score_again() _alert_xid() _event_of_alert() _widen_xid() _written_since()
-      _lists_used() _recheck() _entity_events() _fixed_input() _fixed_output()
+      _lists_used() _recheck() _require_recheckable() _recheck_features() _recheck_cause()
+      _entity_events() _fixed_input() _fixed_output()
       _column_base_type() _equals_text() _compares_time()
       _spans_nodes() _is_forwarded() _warn_one_node() _rows_of_other_nodes() _entity_events_of_nodes()'],
 
@@ -135,7 +136,9 @@ DECLARE
 
     -- ask nodes, which takes USAGE of the foreign server, too, and a user mapping; and about them
     ['risk_alert_admin risk_alert_analyst risk_alert_reader',
-     'on_node() pick_node() check_node() _check_node() _look_at_node() _library_version()'],
+     'on_node() pick_node() check_node() _check_node() _look_at_node() _library_version()
+      _check_node_versions() _check_node_identity() _check_node_transactions() _check_node_clock()
+      _check_node_access()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_locker', 'is_leader()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_monitor',
      'nodes stat_nodes _members() _node_status() _option() cluster_health _ask_nodes()'],

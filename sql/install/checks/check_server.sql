@@ -61,36 +61,19 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._setting_hint(text, text) IS 'internal: how to change a setting that takes a restart';
 REVOKE ALL ON FUNCTION risk_alert_internal._setting_hint(text, text) FROM PUBLIC;
 
--- The server: library, worker, transactions that hold things up
-CREATE FUNCTION risk_alert_internal._check_server(reader name)
+-- Does this database's worker run, and are there enough worker processes?
+CREATE FUNCTION risk_alert_internal._check_worker_process(reader name, preloaded bool)
     RETURNS SETOF risk_alert_internal._finding
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
-    preloaded bool := risk_alert_internal._preloaded();
     database name := pg_catalog.current_database();
     w record;
-    r record;
     slots int := pg_catalog.current_setting('max_worker_processes')::int;
     used bigint;
-    installed text;
+    r record;
 BEGIN
-    RETURN NEXT ROW('preload', CASE WHEN preloaded THEN 'ok' ELSE 'error' END, 'server',
-        CASE WHEN preloaded THEN 'the library is preloaded'
-             ELSE 'the library is not preloaded: nothing processes events' END,
-        pg_catalog.format('shared_preload_libraries = ''%s''', pg_catalog.current_setting('shared_preload_libraries')),
-        CASE WHEN NOT preloaded THEN risk_alert_internal._preload_hint() END)::risk_alert_internal._finding;
-
-    SELECT e.extversion INTO installed FROM pg_catalog.pg_extension e WHERE e.extname = 'risk_alert';
-    IF installed = risk_alert_internal._library_version() THEN
-        RETURN NEXT ROW('version', 'ok', 'server', 'extension and library have the same version', installed, NULL)::risk_alert_internal._finding;
-    ELSE
-        RETURN NEXT ROW('version', 'error', 'server', 'extension and library have different versions',
-            pg_catalog.format('The extension has version %s, the loaded library %s.', installed, risk_alert_internal._library_version()),
-            'ALTER EXTENSION risk_alert UPDATE -- or restart the server, if the library is the older one')::risk_alert_internal._finding;
-    END IF;
-
     SELECT pg_catalog.count(*) INTO used FROM pg_catalog.pg_stat_activity a
      WHERE a.backend_type NOT IN ('client backend', 'autovacuum launcher', 'autovacuum worker', 'background writer',
                                   'checkpointer', 'walwriter', 'walsender', 'walreceiver', 'startup', 'archiver',
@@ -150,17 +133,20 @@ BEGIN
         'The launcher, the workers of each database, the broker and recovery of global transactions take one each, out of max_worker_processes.',
         CASE WHEN used >= slots
              THEN risk_alert_internal._setting_hint('max_worker_processes', (slots + 8)::text) END)::risk_alert_internal._finding;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_worker_process(name, bool) IS
+    'internal: findings about the worker process';
 
-    SELECT p.used, p.places INTO r FROM risk_alert_internal._cache_places() p;
-    IF preloaded AND r.used >= r.places THEN
-        RETURN NEXT ROW('feature_memory', 'warning', 'server', 'there is no place for the windows of further entities',
-            pg_catalog.format('Features of all databases use %s of %s places. For entities (other columns, or another stream) that have none, '
-                              'each event reads the table.', r.used, r.places),
-            pg_catalog.format('ALTER SYSTEM SET risk_alert.feature_memory = ''%sMB'' -- then restart the server; there is a place for each 128 kB',
-                              GREATEST(r.places / 4, 8)))::risk_alert_internal._finding;
-    END IF;
-
-    -- who writes without triggers; _bypass_problems() reports a setting that applies to all roles
+-- Sessions that write without triggers.  _bypass_problems() reports a setting that applies to all roles.
+CREATE FUNCTION risk_alert_internal._check_replication_role()
+    RETURNS SETOF risk_alert_internal._finding
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    r record;
+BEGIN
     IF pg_catalog.current_setting('session_replication_role') = 'replica' THEN
         RETURN NEXT ROW('replication_role', 'warning', 'session', 'triggers do not fire in this session',
             'session_replication_role is replica.', 'RESET session_replication_role')::risk_alert_internal._finding;
@@ -169,7 +155,7 @@ BEGIN
         SELECT s.setdatabase, s.setrole, d.datname, pg_catalog.pg_get_userbyid(s.setrole) AS rolname
           FROM pg_catalog.pg_db_role_setting s LEFT JOIN pg_catalog.pg_database d ON d.oid = s.setdatabase
          WHERE 'session_replication_role=replica' = ANY (s.setconfig)
-           AND s.setrole <> 0 AND (s.setdatabase = 0 OR d.datname = database)
+           AND s.setrole <> 0 AND (s.setdatabase = 0 OR d.datname = pg_catalog.current_database())
          ORDER BY 1, 2
     LOOP
         RETURN NEXT ROW('replication_role', 'warning', r.rolname,
@@ -178,21 +164,20 @@ BEGIN
                  ELSE pg_catalog.format('ALTER ROLE %I IN DATABASE %I RESET session_replication_role', r.rolname, r.datname)
                  END)::risk_alert_internal._finding;
     END LOOP;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_replication_role() IS
+    'internal: findings about session_replication_role';
 
-    SELECT c.since, c.behind INTO r FROM risk_alert_internal._catching_up() c;
-    IF (r.since IS NOT NULL OR r.behind) AND NOT pg_catalog.pg_is_in_recovery()
-       AND (EXISTS (SELECT FROM risk_alert.stream s WHERE s.epoch IS NOT NULL) OR EXISTS (SELECT FROM risk_alert.list_epoch)) THEN
-        RETURN NEXT ROW('catch_up', 'warning', pg_catalog.current_setting('risk_alert.node_name'),
-            CASE WHEN r.since IS NOT NULL THEN 'events wait until this node has caught up with the others'
-                 ELSE 'events are scored although this node has not caught up with the others' END,
-            pg_catalog.concat_ws(' ', 'What was published while it was away may be missing here.',
-                'Since ' || pg_catalog.date_trunc('second', r.since) || '.',
-                (SELECT pg_catalog.format('Last error: %s.', k.last_error)
-                   FROM risk_alert_internal._recovery_status_for(reader) k
-                  WHERE k.last_error IS NOT NULL)),
-            'SELECT n.name, c.* FROM risk_alert.nodes n, risk_alert.check_node(n.name) c -- risk_alert.catch_up_timeout limits how long events wait')::risk_alert_internal._finding;
-    END IF;
-
+-- Transactions that do not end, and global ones that have ended differently on two nodes
+CREATE FUNCTION risk_alert_internal._check_transactions(reader name)
+    RETURNS SETOF risk_alert_internal._finding
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    r record;
+BEGIN
     -- Events become visible when their transaction commits.  Who has written
     -- events holds a lock on a queue table.
     FOR r IN
@@ -246,6 +231,65 @@ BEGIN
             'Then delete its rows of table risk_alert.global_by_hand on each node.'
             )::risk_alert_internal._finding;
     END LOOP;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_transactions(name) IS
+    'internal: findings about transactions';
+
+-- The server: library, worker, transactions that hold things up
+CREATE FUNCTION risk_alert_internal._check_server(reader name)
+    RETURNS SETOF risk_alert_internal._finding
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    preloaded bool := risk_alert_internal._preloaded();
+    r record;
+    installed text;
+BEGIN
+    RETURN NEXT ROW('preload', CASE WHEN preloaded THEN 'ok' ELSE 'error' END, 'server',
+        CASE WHEN preloaded THEN 'the library is preloaded'
+             ELSE 'the library is not preloaded: nothing processes events' END,
+        pg_catalog.format('shared_preload_libraries = ''%s''', pg_catalog.current_setting('shared_preload_libraries')),
+        CASE WHEN NOT preloaded THEN risk_alert_internal._preload_hint() END)::risk_alert_internal._finding;
+
+    SELECT e.extversion INTO installed FROM pg_catalog.pg_extension e WHERE e.extname = 'risk_alert';
+    IF installed = risk_alert_internal._library_version() THEN
+        RETURN NEXT ROW('version', 'ok', 'server', 'extension and library have the same version', installed, NULL)::risk_alert_internal._finding;
+    ELSE
+        RETURN NEXT ROW('version', 'error', 'server', 'extension and library have different versions',
+            pg_catalog.format('The extension has version %s, the loaded library %s.', installed, risk_alert_internal._library_version()),
+            'ALTER EXTENSION risk_alert UPDATE -- or restart the server, if the library is the older one')::risk_alert_internal._finding;
+    END IF;
+
+    RETURN QUERY SELECT * FROM risk_alert_internal._check_worker_process(reader, preloaded);
+
+    SELECT p.used, p.places INTO r FROM risk_alert_internal._cache_places() p;
+    IF preloaded AND r.used >= r.places THEN
+        RETURN NEXT ROW('feature_memory', 'warning', 'server', 'there is no place for the windows of further entities',
+            pg_catalog.format('Features of all databases use %s of %s places. For entities (other columns, or another stream) that have none, '
+                              'each event reads the table.', r.used, r.places),
+            pg_catalog.format('ALTER SYSTEM SET risk_alert.feature_memory = ''%sMB'' -- then restart the server; there is a place for each 128 kB',
+                              GREATEST(r.places / 4, 8)))::risk_alert_internal._finding;
+    END IF;
+
+    RETURN QUERY SELECT * FROM risk_alert_internal._check_replication_role();
+
+    SELECT c.since, c.behind INTO r FROM risk_alert_internal._catching_up() c;
+    IF (r.since IS NOT NULL OR r.behind) AND NOT pg_catalog.pg_is_in_recovery()
+       AND (EXISTS (SELECT FROM risk_alert.stream s WHERE s.epoch IS NOT NULL) OR EXISTS (SELECT FROM risk_alert.list_epoch)) THEN
+        RETURN NEXT ROW('catch_up', 'warning', pg_catalog.current_setting('risk_alert.node_name'),
+            CASE WHEN r.since IS NOT NULL THEN 'events wait until this node has caught up with the others'
+                 ELSE 'events are scored although this node has not caught up with the others' END,
+            pg_catalog.concat_ws(' ', 'What was published while it was away may be missing here.',
+                'Since ' || pg_catalog.date_trunc('second', r.since) || '.',
+                (SELECT pg_catalog.format('Last error: %s.', k.last_error)
+                   FROM risk_alert_internal._recovery_status_for(reader) k
+                  WHERE k.last_error IS NOT NULL)),
+            'SELECT n.name, c.* FROM risk_alert.nodes n, risk_alert.check_node(n.name) c -- risk_alert.catch_up_timeout limits how long events wait')::risk_alert_internal._finding;
+    END IF;
+
+    RETURN QUERY SELECT * FROM risk_alert_internal._check_transactions(reader);
 
     FOR r IN
         SELECT u.role FROM pg_catalog.unnest('{risk_alert_admin,risk_alert_analyst,risk_alert_monitor,risk_alert_locker,risk_alert_scorer,risk_alert_transactor,'

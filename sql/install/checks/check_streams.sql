@@ -6,28 +6,19 @@ COMMENT ON FUNCTION risk_alert_internal._key_is_indexed(regclass, name[]) IS
     'internal: can the planner use an index to find a row by these columns?';
 REVOKE ALL ON FUNCTION risk_alert_internal._key_is_indexed(regclass, name[]) FROM PUBLIC;
 
--- A stream's table: does each change of it reach the queue?  _capture_problems() reports rows that are not captured.
-CREATE FUNCTION risk_alert_internal._check_capture(s risk_alert.stream) RETURNS SETOF risk_alert_internal._finding
+-- Triggers that fail, capture nothing, or capture only some rows.  The arguments are those of
+-- _check_capture().
+CREATE FUNCTION risk_alert_internal._check_row_triggers(s risk_alert.stream, problem text, copying bool, enable text,
+                                                        repair text)
+    RETURNS SETOF risk_alert_internal._finding
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
     fullname text := risk_alert_internal._qualified(s.relation);
-    problem text := (SELECT c.problem FROM risk_alert_internal._captures c WHERE c.relation = s.relation);
-    repair text := pg_catalog.format('SELECT risk_alert.alter_stream(%L)', s.name);
     r record;
     idle name[] := '{}';    -- triggers on the table itself that capture nothing
-    missing name[];
-    -- NULL: no subscription writes to the table
-    copying bool := (SELECT b.copying FROM risk_alert_internal._subscribed b
-                      WHERE b.relation = s.relation);
-    enable text := CASE WHEN NOT copying THEN 'ENABLE ALWAYS' ELSE 'ENABLE' END;
-    elsewhere record := risk_alert_internal._held_elsewhere(s.relation);
 BEGIN
-    IF elsewhere.reason IS NOT NULL THEN
-        RETURN NEXT ROW('trigger', 'error', s.name, 'the rows of the table cannot be captured', elsewhere.reason, elsewhere.hint)::risk_alert_internal._finding;
-        RETURN;
-    END IF;
     FOR r IN SELECT w.* FROM risk_alert_internal._wrong_triggers(s.relation) w LOOP
         RETURN NEXT ROW('trigger', 'error', s.name, 'a trigger makes statements on the table fail',
             pg_catalog.format('Trigger "%s" on table %s. %s', r.trigger, risk_alert_internal._qualified(r.on_table), r.reason),
@@ -68,6 +59,68 @@ BEGIN
                 pg_catalog.format('DROP TRIGGER %I ON %s; %s', r.tgname, fullname, repair))::risk_alert_internal._finding;
         END IF;
     END LOOP;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_row_triggers(risk_alert.stream, text, bool, text, text) IS
+    'internal: findings about the triggers that capture rows';
+
+-- Does the table have the key and the event time, and a unique index on the key?
+CREATE FUNCTION risk_alert_internal._check_key_columns(s risk_alert.stream)
+    RETURNS SETOF risk_alert_internal._finding
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    missing name[];
+BEGIN
+    SELECT pg_catalog.array_agg(k ORDER BY k) INTO missing
+      FROM pg_catalog.unnest(s.key || s.event_time) k
+     WHERE NOT EXISTS (SELECT FROM pg_catalog.pg_attribute a
+                        WHERE a.attrelid = s.relation AND a.attname = k AND NOT a.attisdropped);
+    IF missing IS NOT NULL THEN
+        RETURN NEXT ROW('columns', 'error', s.name, 'the table lacks columns that the stream needs',
+            pg_catalog.format('Key or event time: %s.', risk_alert_internal._column_list(missing)),
+            pg_catalog.format('SELECT risk_alert.unwatch(%L) -- then watch the table with other columns', s.name))::risk_alert_internal._finding;
+    ELSIF risk_alert_internal._key_index(s.relation, s.key) IS NULL THEN
+        RETURN NEXT ROW('key', 'error', s.name, 'nothing keeps the key of the table unique',
+            'Events are told apart by it: of two with the same key one counts.',
+            risk_alert_internal._create_index(s.relation, s.key, true))::risk_alert_internal._finding;
+    ELSIF NOT risk_alert_internal._key_is_indexed(s.relation, s.key) THEN
+        RETURN NEXT ROW('key', 'warning', s.name, 'no index finds a row by its key',
+            'The unique index has another collation or operator class than the columns, or is '
+            'invalid on a partition. Rows that are read again are found by a sequential scan.',
+            risk_alert_internal._create_index(s.relation, s.key, true)
+            )::risk_alert_internal._finding;
+    ELSE
+        RETURN NEXT ROW('key', 'ok', s.name, 'the key of the table has a unique index',
+            risk_alert_internal._column_list(s.key), NULL)::risk_alert_internal._finding;
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_key_columns(risk_alert.stream) IS
+    'internal: findings about a stream''s key';
+
+-- A stream's table: does each change of it reach the queue?  _capture_problems() reports rows that are not captured.
+CREATE FUNCTION risk_alert_internal._check_capture(s risk_alert.stream) RETURNS SETOF risk_alert_internal._finding
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    fullname text := risk_alert_internal._qualified(s.relation);
+    problem text := (SELECT c.problem FROM risk_alert_internal._captures c WHERE c.relation = s.relation);
+    repair text := pg_catalog.format('SELECT risk_alert.alter_stream(%L)', s.name);
+    r record;
+    -- NULL: no subscription writes to the table
+    copying bool := (SELECT b.copying FROM risk_alert_internal._subscribed b
+                      WHERE b.relation = s.relation);
+    enable text := CASE WHEN NOT copying THEN 'ENABLE ALWAYS' ELSE 'ENABLE' END;
+    elsewhere record := risk_alert_internal._held_elsewhere(s.relation);
+BEGIN
+    IF elsewhere.reason IS NOT NULL THEN
+        RETURN NEXT ROW('trigger', 'error', s.name, 'the rows of the table cannot be captured', elsewhere.reason, elsewhere.hint)::risk_alert_internal._finding;
+        RETURN;
+    END IF;
+    RETURN QUERY SELECT * FROM risk_alert_internal._check_row_triggers(s, problem, copying, enable, repair);
     IF problem IS NULL THEN
         RETURN NEXT ROW('trigger', 'ok', s.name, 'changes of the table are captured',
                         pg_catalog.format('Table %s.', fullname), NULL)::risk_alert_internal._finding;
@@ -134,28 +187,7 @@ BEGIN
             repair)::risk_alert_internal._finding;
     END IF;
 
-    SELECT pg_catalog.array_agg(k ORDER BY k) INTO missing
-      FROM pg_catalog.unnest(s.key || s.event_time) k
-     WHERE NOT EXISTS (SELECT FROM pg_catalog.pg_attribute a
-                        WHERE a.attrelid = s.relation AND a.attname = k AND NOT a.attisdropped);
-    IF missing IS NOT NULL THEN
-        RETURN NEXT ROW('columns', 'error', s.name, 'the table lacks columns that the stream needs',
-            pg_catalog.format('Key or event time: %s.', risk_alert_internal._column_list(missing)),
-            pg_catalog.format('SELECT risk_alert.unwatch(%L) -- then watch the table with other columns', s.name))::risk_alert_internal._finding;
-    ELSIF risk_alert_internal._key_index(s.relation, s.key) IS NULL THEN
-        RETURN NEXT ROW('key', 'error', s.name, 'nothing keeps the key of the table unique',
-            'Events are told apart by it: of two with the same key one counts.',
-            risk_alert_internal._create_index(s.relation, s.key, true))::risk_alert_internal._finding;
-    ELSIF NOT risk_alert_internal._key_is_indexed(s.relation, s.key) THEN
-        RETURN NEXT ROW('key', 'warning', s.name, 'no index finds a row by its key',
-            'The unique index has another collation or operator class than the columns, or is '
-            'invalid on a partition. Rows that are read again are found by a sequential scan.',
-            risk_alert_internal._create_index(s.relation, s.key, true)
-            )::risk_alert_internal._finding;
-    ELSE
-        RETURN NEXT ROW('key', 'ok', s.name, 'the key of the table has a unique index',
-            risk_alert_internal._column_list(s.key), NULL)::risk_alert_internal._finding;
-    END IF;
+    RETURN QUERY SELECT * FROM risk_alert_internal._check_key_columns(s);
 
     IF EXISTS (SELECT FROM pg_catalog.pg_class c WHERE c.oid = s.relation AND c.relpersistence = 'u') THEN
         RETURN NEXT ROW('unlogged', 'info', s.name, 'the table is unlogged',
@@ -218,27 +250,16 @@ COMMENT ON FUNCTION risk_alert_internal._check_options(risk_alert.stream, bool) 
     'internal: findings about entities, amounts and labels';
 REVOKE ALL ON FUNCTION risk_alert_internal._check_options(risk_alert.stream, bool) FROM PUBLIC;
 
--- A stream's features and rules: can each be evaluated?  _check_streams() keeps from
--- those who don't see values what findings say about thresholds, and all remediations but indexes.
-CREATE FUNCTION risk_alert_internal._check_rules(s risk_alert.stream, sees_values bool)
+-- Can each feature be computed, and does an index find its events?  "problems" is as in _check_rules().
+CREATE FUNCTION risk_alert_internal._check_stream_features(s risk_alert.stream, problems jsonb)
     RETURNS SETOF risk_alert_internal._finding
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
     r record;
-    -- by kind and name: why it cannot be loaded, and the GRANT that is missing
-    problems CONSTANT jsonb := (
-        SELECT jsonb_object_agg(p.kind || ' ' || p.name, jsonb_build_object(
-                   'detail', CASE WHEN sees_values THEN p.message ELSE 'SQLSTATE ' || p.code END,
-                   'remedy', CASE WHEN p.code = '42501' THEN NULLIF(p.hint, '') END))
-          FROM risk_alert_internal._load_problems(s.stream_id) p);
     problem jsonb;
-    broken text[] := '{}';
-    reachable bigint;
 BEGIN
-    RETURN QUERY SELECT * FROM risk_alert_internal._check_references(s, problems);
-    RETURN QUERY SELECT * FROM risk_alert_internal._check_options(s, sees_values);
     FOR r IN
         SELECT f.*, t.relation, t.event_time
           FROM risk_alert.feature f LEFT JOIN risk_alert.stream t ON t.stream_id = COALESCE(f.source_id, f.stream_id)
@@ -285,7 +306,81 @@ BEGIN
                 risk_alert_internal._column_list(r.entity || r.event_time), NULL)::risk_alert_internal._finding;
         END IF;
     END LOOP;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_stream_features(risk_alert.stream, jsonb) IS
+    'internal: findings about a stream''s features';
 
+-- Can the active rules, without the broken ones, reach the thresholds?
+CREATE FUNCTION risk_alert_internal._check_reachable_score(s risk_alert.stream, broken text[])
+    RETURNS SETOF risk_alert_internal._finding
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    r record;
+    reachable bigint;
+BEGIN
+    SELECT COALESCE(pg_catalog.sum(CASE u.decision WHEN 'deny' THEN 100 WHEN 'review' THEN GREATEST(u.points, s.review_at)
+                                   ELSE GREATEST(u.points, u.former_points, 0) END), 0) INTO reachable
+      FROM risk_alert.rule u
+     WHERE u.stream_id = s.stream_id AND u.status = 'active' AND u.suspended_at IS NULL AND u.name <> ALL (broken);
+    SELECT pg_catalog.count(*) FILTER (WHERE u.status = 'active') AS active,
+           pg_catalog.count(*) FILTER (WHERE u.status = 'shadow') AS shadow,
+           pg_catalog.count(*) FILTER (WHERE u.status = 'draft') AS draft,
+           pg_catalog.count(*) FILTER (WHERE u.status = 'retired') AS retired INTO r
+      FROM risk_alert.rule u WHERE u.stream_id = s.stream_id;
+    IF r.active + r.shadow + r.draft = 0 AND EXISTS (SELECT FROM risk_alert.feature f WHERE f.source_id = s.stream_id) THEN
+        RETURN NEXT ROW('rules', 'ok', s.name, 'the stream is a source of features, and has no rules', NULL, NULL
+            )::risk_alert_internal._finding;
+    ELSIF r.active = 0 THEN
+        RETURN NEXT ROW('rules', 'warning', s.name, 'no rule is active, so every score is 0',
+            pg_catalog.format('Rules: %s shadow, %s draft, %s retired.', r.shadow, r.draft, r.retired),
+            CASE WHEN r.shadow + r.draft + r.retired > 0
+                 THEN pg_catalog.format('SELECT risk_alert.alter_rule(stream, rule, status => ''active'') FROM risk_alert.rules WHERE stream = %L AND status = %L', s.name,
+                                        CASE WHEN r.shadow > 0 THEN 'shadow' WHEN r.draft > 0 THEN 'draft' ELSE 'retired' END)
+                 ELSE 'Make one with risk_alert.create_rule().' END)::risk_alert_internal._finding;
+    ELSIF reachable < s.review_at THEN
+        RETURN NEXT ROW('thresholds', 'warning', s.name, 'no score can reach review_at, so there will be no alerts',
+            pg_catalog.format('The active rules add up to %s points at most; review_at is %s.', reachable, s.review_at),
+            CASE reachable WHEN 0 THEN 'Give a rule points, or the decision review or deny.'
+            ELSE pg_catalog.format('SELECT risk_alert.alter_stream(%L, review_at => %s) -- or give rules more points', s.name, reachable)
+            END)::risk_alert_internal._finding;
+    ELSE
+        RETURN NEXT ROW('rules', 'ok', s.name, pg_catalog.format('active rules: %s', r.active),
+            pg_catalog.format('They add up to %s points at most; review_at is %s, deny_at is %s.', reachable, s.review_at, s.deny_at),
+            NULL)::risk_alert_internal._finding;
+        IF reachable < s.deny_at THEN
+            RETURN NEXT ROW('thresholds', 'info', s.name, 'no score can reach deny_at',
+                pg_catalog.format('The active rules add up to %s points at most; deny_at is %s.', reachable, s.deny_at), NULL)::risk_alert_internal._finding;
+        END IF;
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_reachable_score(risk_alert.stream, text[]) IS
+    'internal: findings about a stream''s highest score';
+
+-- A stream's features and rules: can each be evaluated?  _check_streams() keeps from
+-- those who don't see values what findings say about thresholds, and all remediations but indexes.
+CREATE FUNCTION risk_alert_internal._check_rules(s risk_alert.stream, sees_values bool)
+    RETURNS SETOF risk_alert_internal._finding
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    r record;
+    -- by kind and name: why it cannot be loaded, and the GRANT that is missing
+    problems CONSTANT jsonb := (
+        SELECT jsonb_object_agg(p.kind || ' ' || p.name, jsonb_build_object(
+                   'detail', CASE WHEN sees_values THEN p.message ELSE 'SQLSTATE ' || p.code END,
+                   'remedy', CASE WHEN p.code = '42501' THEN NULLIF(p.hint, '') END))
+          FROM risk_alert_internal._load_problems(s.stream_id) p);
+    problem jsonb;
+    broken text[] := '{}';
+BEGIN
+    RETURN QUERY SELECT * FROM risk_alert_internal._check_references(s, problems);
+    RETURN QUERY SELECT * FROM risk_alert_internal._check_options(s, sees_values);
+    RETURN QUERY SELECT * FROM risk_alert_internal._check_stream_features(s, problems);
     RETURN QUERY SELECT * FROM risk_alert_internal._check_models(s, problems);
 
     FOR r IN
@@ -351,49 +446,17 @@ BEGIN
         END IF;
     END LOOP;
 
-    SELECT COALESCE(pg_catalog.sum(CASE u.decision WHEN 'deny' THEN 100 WHEN 'review' THEN GREATEST(u.points, s.review_at)
-                                   ELSE GREATEST(u.points, u.former_points, 0) END), 0) INTO reachable
-      FROM risk_alert.rule u
-     WHERE u.stream_id = s.stream_id AND u.status = 'active' AND u.suspended_at IS NULL AND u.name <> ALL (broken);
-    SELECT pg_catalog.count(*) FILTER (WHERE u.status = 'active') AS active,
-           pg_catalog.count(*) FILTER (WHERE u.status = 'shadow') AS shadow,
-           pg_catalog.count(*) FILTER (WHERE u.status = 'draft') AS draft,
-           pg_catalog.count(*) FILTER (WHERE u.status = 'retired') AS retired INTO r
-      FROM risk_alert.rule u WHERE u.stream_id = s.stream_id;
-    IF r.active + r.shadow + r.draft = 0 AND EXISTS (SELECT FROM risk_alert.feature f WHERE f.source_id = s.stream_id) THEN
-        RETURN NEXT ROW('rules', 'ok', s.name, 'the stream is a source of features, and has no rules', NULL, NULL
-            )::risk_alert_internal._finding;
-    ELSIF r.active = 0 THEN
-        RETURN NEXT ROW('rules', 'warning', s.name, 'no rule is active, so every score is 0',
-            pg_catalog.format('Rules: %s shadow, %s draft, %s retired.', r.shadow, r.draft, r.retired),
-            CASE WHEN r.shadow + r.draft + r.retired > 0
-                 THEN pg_catalog.format('SELECT risk_alert.alter_rule(stream, rule, status => ''active'') FROM risk_alert.rules WHERE stream = %L AND status = %L', s.name,
-                                        CASE WHEN r.shadow > 0 THEN 'shadow' WHEN r.draft > 0 THEN 'draft' ELSE 'retired' END)
-                 ELSE 'Make one with risk_alert.create_rule().' END)::risk_alert_internal._finding;
-    ELSIF reachable < s.review_at THEN
-        RETURN NEXT ROW('thresholds', 'warning', s.name, 'no score can reach review_at, so there will be no alerts',
-            pg_catalog.format('The active rules add up to %s points at most; review_at is %s.', reachable, s.review_at),
-            CASE reachable WHEN 0 THEN 'Give a rule points, or the decision review or deny.'
-            ELSE pg_catalog.format('SELECT risk_alert.alter_stream(%L, review_at => %s) -- or give rules more points', s.name, reachable)
-            END)::risk_alert_internal._finding;
-    ELSE
-        RETURN NEXT ROW('rules', 'ok', s.name, pg_catalog.format('active rules: %s', r.active),
-            pg_catalog.format('They add up to %s points at most; review_at is %s, deny_at is %s.', reachable, s.review_at, s.deny_at),
-            NULL)::risk_alert_internal._finding;
-        IF reachable < s.deny_at THEN
-            RETURN NEXT ROW('thresholds', 'info', s.name, 'no score can reach deny_at',
-                pg_catalog.format('The active rules add up to %s points at most; deny_at is %s.', reachable, s.deny_at), NULL)::risk_alert_internal._finding;
-        END IF;
-    END IF;
+    RETURN QUERY SELECT * FROM risk_alert_internal._check_reachable_score(s, broken);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_rules(risk_alert.stream, bool) IS
     'internal: findings about a stream''s features and rules';
 REVOKE ALL ON FUNCTION risk_alert_internal._check_rules(risk_alert.stream, bool) FROM PUBLIC;
 
--- What happens with a stream's events, and if nothing does, the first reason on
--- their way from the table to an alert.
-CREATE FUNCTION risk_alert_internal._check_activity(s risk_alert.stream, st risk_alert.stat_streams) RETURNS SETOF risk_alert_internal._finding
+-- What happens with a stream's events, and if nothing does, the first reason on their way from the table to
+-- an alert.
+CREATE FUNCTION risk_alert_internal._activity_finding(s risk_alert.stream, st risk_alert.stat_streams)
+    RETURNS risk_alert_internal._finding
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
@@ -490,7 +553,19 @@ BEGIN
         f.description := 'events are scored and alerts are raised';
         f.detail := pg_catalog.format('%s events scored, %s alerts, %s events folded into open alerts.', st.scored, st.alerts, st.folded);
     END IF;
-    RETURN NEXT f;
+    RETURN f;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._activity_finding(risk_alert.stream, risk_alert.stat_streams) IS
+    'internal: the finding "activity" of a stream';
+
+-- A stream's events: their progress, those that were skipped, their times, and the cache
+CREATE FUNCTION risk_alert_internal._check_activity(s risk_alert.stream, st risk_alert.stat_streams) RETURNS SETOF risk_alert_internal._finding
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    RETURN NEXT risk_alert_internal._activity_finding(s, st);
 
     IF st.skipped > 0 AND st.scored > 0 THEN
         RETURN NEXT ROW('skipped', CASE WHEN st.skipped > st.scored / 100 THEN 'warning' ELSE 'info' END, s.name, 'some events could not be scored',

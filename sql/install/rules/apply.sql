@@ -93,6 +93,132 @@ COMMENT ON FUNCTION risk_alert_internal._apply_options(risk_alert.stream, jsonb,
     'internal: makes a stream''s entity, amount and label those of a definition';
 REVOKE ALL ON FUNCTION risk_alert_internal._apply_options(risk_alert.stream, jsonb, jsonb, regrole) FROM PUBLIC;
 
+-- Deletes the features and retires the models that differ in the wanted definition, and returns whether there
+-- were any.  "here" and "former" are the definition and the features before the change.
+CREATE FUNCTION risk_alert_internal._remove_changed(s risk_alert.stream, here jsonb, wanted jsonb,
+                                                    former risk_alert.feature[])
+    RETURNS bool
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    removed bool;
+BEGIN
+    -- a feature that differs is another one, and so is one that uses such a feature
+    DELETE FROM risk_alert.feature f
+     WHERE f.stream_id = s.stream_id
+       AND NOT EXISTS (SELECT FROM jsonb_array_elements(here -> 'features') x
+                         JOIN jsonb_array_elements(wanted -> 'features') y
+                           ON x - 'owner' = y - 'owner'
+                        WHERE x ->> 'name' = f.name);
+    removed := FOUND;
+    DELETE FROM risk_alert.feature f USING unnest(former) g
+     WHERE f.stream_id = s.stream_id AND f.last IS NOT NULL AND risk_alert_internal._feature_uses_feature(f, g)
+       AND g.feature_id NOT IN (SELECT t.feature_id FROM risk_alert.feature t);
+    UPDATE risk_alert.model m SET status = 'retired'
+     WHERE m.stream_id = s.stream_id AND m.status <> 'retired'
+       AND (m.name, m.version, m.status, m.inputs, m.digest) NOT IN (
+               SELECT * FROM jsonb_to_recordset(wanted -> 'models')
+                             x (name name, version int, status text, inputs text[], digest text));
+    RETURN removed OR FOUND;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._remove_changed(risk_alert.stream, jsonb, jsonb, risk_alert.feature[]) IS
+    'internal: removes the features and models that a definition changes';
+
+-- Creates or changes one rule.  w has the members of the rule in the wanted definition.
+CREATE FUNCTION risk_alert_internal._apply_rule(s risk_alert.stream, w record, path text, caller regrole)
+    RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    r risk_alert.rule;
+    new_condition text;             -- NULL: it stays
+BEGIN
+    w.rollout := COALESCE(w.rollout, 100);
+    SELECT * INTO r FROM risk_alert.rule u WHERE u.stream_id = s.stream_id AND u.name = w.name;
+    IF NOT FOUND THEN
+        PERFORM risk_alert_internal._add_rule(s, w.name, w.condition, w.points, w.severity,
+                                              w.reason, w.status, w.rollout, path, caller);
+    END IF;
+    IF num_nonnulls(w.decision, w.priority, w.wait, r.decision, r.wait) > 0 THEN
+        PERFORM risk_alert_internal._change_effect(s, w.name, COALESCE(w.decision, ''), COALESCE(w.priority, 0),
+                                                   COALESCE(w.wait, '0'));
+    END IF;
+    IF w.entity IS DISTINCT FROM COALESCE(r.entity_sql, risk_alert_internal._column_list(r.entity)) THEN
+        PERFORM risk_alert_internal._change_entity(s, w.name, COALESCE(w.entity, ''), path, caller);
+    END IF;
+    IF w.condition <> r.condition THEN          -- or just written in another way
+        new_condition := NULLIF(
+            risk_alert_internal._check_condition(s.stream_id, w.condition, path, caller),
+            r.condition);
+    END IF;
+    IF new_condition IS NOT NULL
+       OR r.rule_id IS NOT NULL AND (r.points, r.severity, r.reason, r.status, r.rollout)
+                                    IS DISTINCT FROM (w.points, w.severity, w.reason, w.status, w.rollout) THEN
+        PERFORM risk_alert_internal._change_rule(
+            s, w.name, new_condition, w.points, w.severity, NULLIF(w.reason, r.reason),
+            NULLIF(w.status, r.status), w.rollout, path, caller);
+    END IF;
+    IF num_nonnulls(w.former_condition, w.former_points, r.former_condition) > 0 THEN
+        PERFORM risk_alert_internal._put_former(s, w.name, r, w.former_condition, w.former_points, caller);
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._apply_rule(risk_alert.stream, record, text, regrole) IS
+    'internal: makes a rule that of a definition';
+
+-- Resumes the suspended rules that use one of these models, whose earlier version may have made them fail
+CREATE FUNCTION risk_alert_internal._resume_rules(s risk_alert.stream, new_models name[])
+    RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    r risk_alert.rule;
+BEGIN
+    FOR r IN SELECT * FROM risk_alert.rule u WHERE u.stream_id = s.stream_id AND u.suspended_at IS NOT NULL
+    LOOP
+        IF EXISTS (SELECT FROM unnest(new_models) m
+                    WHERE risk_alert_internal._rule_uses_feature(r, m, false)) THEN
+            UPDATE risk_alert.rule u SET suspended_at = NULL, suspended_for = NULL WHERE u.rule_id = r.rule_id;
+        END IF;
+    END LOOP;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._resume_rules(risk_alert.stream, name[]) IS
+    'internal: resumes the rules of models that have a new version';
+
+-- Sets the breakers, thresholds, scope, rescored columns and audit sample of a definition
+CREATE FUNCTION risk_alert_internal._apply_settings(s risk_alert.stream, wanted jsonb)
+    RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    PERFORM risk_alert_internal._change_breaker(u.rule_id, x.breaker)
+       FROM jsonb_to_recordset(wanted -> 'rules') x (name text, breaker float8)
+       JOIN risk_alert.rule u ON u.stream_id = s.stream_id AND u.name = x.name
+      WHERE u.breaker IS DISTINCT FROM x.breaker;
+
+    PERFORM risk_alert_internal._check_thresholds((wanted ->> 'review_at')::int,
+                                                  (wanted ->> 'deny_at')::int,
+                                                  (wanted ->> 'suppress')::interval);
+    UPDATE risk_alert.stream u
+       SET review_at = (wanted ->> 'review_at')::int,
+           deny_at = (wanted ->> 'deny_at')::int,
+           suppress = (wanted ->> 'suppress')::interval
+     WHERE u.stream_id = s.stream_id;
+    PERFORM risk_alert_internal._change_scope(s, wanted ->> 'scope', wanted ->> 'distributed_by');
+    PERFORM risk_alert_internal._change_rescore(s, COALESCE(wanted ->> 'rescore', ''));
+    PERFORM risk_alert_internal._change_audit_sample(s.stream_id,
+                                                     (wanted ->> 'audit_share')::float8);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._apply_settings(risk_alert.stream, jsonb) IS
+    'internal: makes a stream''s settings those of a definition';
+
 -- Within a change of a stream, under the settings that definitions are written with.
 -- What can't be had here (a column is missing, the caller may not read it) is an error.
 CREATE FUNCTION risk_alert_internal._apply_definition(s risk_alert.stream, wanted jsonb,
@@ -112,8 +238,6 @@ DECLARE
     here jsonb := risk_alert_internal._definition(s.stream_id);
     former risk_alert.feature[] := ARRAY(SELECT f FROM risk_alert.feature f WHERE f.stream_id = s.stream_id);
     w record;
-    r risk_alert.rule;
-    new_condition text;             -- NULL: it stays
     features_changed bool;          -- or models
     new_models name[];              -- those that have got another version
     what text;                      -- is being looked at
@@ -129,23 +253,7 @@ BEGIN
 
     features_changed := risk_alert_internal._apply_references(s, wanted -> 'references', caller);
 
-    -- a feature that differs is another one, and so is one that uses such a feature
-    DELETE FROM risk_alert.feature f
-     WHERE f.stream_id = s.stream_id
-       AND NOT EXISTS (SELECT FROM jsonb_array_elements(here -> 'features') x
-                         JOIN jsonb_array_elements(wanted -> 'features') y
-                           ON x - 'owner' = y - 'owner'
-                        WHERE x ->> 'name' = f.name);
-    features_changed := features_changed OR FOUND;
-    DELETE FROM risk_alert.feature f USING unnest(former) g
-     WHERE f.stream_id = s.stream_id AND f.last IS NOT NULL AND risk_alert_internal._feature_uses_feature(f, g)
-       AND g.feature_id NOT IN (SELECT t.feature_id FROM risk_alert.feature t);
-    UPDATE risk_alert.model m SET status = 'retired'
-     WHERE m.stream_id = s.stream_id AND m.status <> 'retired'
-       AND (m.name, m.version, m.status, m.inputs, m.digest) NOT IN (
-               SELECT * FROM jsonb_to_recordset(wanted -> 'models')
-                             x (name name, version int, status text, inputs text[], digest text));
-    features_changed := features_changed OR FOUND;
+    features_changed := risk_alert_internal._remove_changed(s, here, wanted, former) OR features_changed;
     FOR w IN
         SELECT x ->> 'name' AS name, risk_alert_internal._portable_feature(x) AS given
           FROM jsonb_array_elements(wanted -> 'features') x
@@ -184,35 +292,7 @@ BEGIN
          ORDER BY x.name
     LOOP
         what := format('rule "%s"', w.name);
-        w.rollout := COALESCE(w.rollout, 100);
-        SELECT * INTO r FROM risk_alert.rule u WHERE u.stream_id = s.stream_id AND u.name = w.name;
-        IF NOT FOUND THEN
-            PERFORM risk_alert_internal._add_rule(s, w.name, w.condition, w.points, w.severity,
-                                                  w.reason, w.status, w.rollout, path, caller);
-        END IF;
-        IF num_nonnulls(w.decision, w.priority, w.wait, r.decision, r.wait) > 0 THEN
-            PERFORM risk_alert_internal._change_effect(s, w.name, COALESCE(w.decision, ''), COALESCE(w.priority, 0),
-                                                       COALESCE(w.wait, '0'));
-        END IF;
-        IF w.entity IS DISTINCT FROM COALESCE(r.entity_sql, risk_alert_internal._column_list(r.entity)) THEN
-            PERFORM risk_alert_internal._change_entity(s, w.name, COALESCE(w.entity, ''), path, caller);
-        END IF;
-        new_condition := NULL;
-        IF w.condition <> r.condition THEN          -- or just written in another way
-            new_condition := NULLIF(
-                risk_alert_internal._check_condition(s.stream_id, w.condition, path, caller),
-                r.condition);
-        END IF;
-        IF new_condition IS NOT NULL
-           OR r.rule_id IS NOT NULL AND (r.points, r.severity, r.reason, r.status, r.rollout)
-                                        IS DISTINCT FROM (w.points, w.severity, w.reason, w.status, w.rollout) THEN
-            PERFORM risk_alert_internal._change_rule(
-                s, w.name, new_condition, w.points, w.severity, NULLIF(w.reason, r.reason),
-                NULLIF(w.status, r.status), w.rollout, path, caller);
-        END IF;
-        IF num_nonnulls(w.former_condition, w.former_points, r.former_condition) > 0 THEN
-            PERFORM risk_alert_internal._put_former(s, w.name, r, w.former_condition, w.former_points, caller);
-        END IF;
+        PERFORM risk_alert_internal._apply_rule(s, w, path, caller);
     END LOOP;
 
     -- an unchanged rule may mean something else now
@@ -226,32 +306,8 @@ BEGIN
     PERFORM risk_alert_internal._apply_options(s, here, wanted, caller);
     what := NULL;
 
-    -- a model's version before may have been the fault of rules that are suspended
-    FOR r IN SELECT * FROM risk_alert.rule u WHERE u.stream_id = s.stream_id AND u.suspended_at IS NOT NULL
-    LOOP
-        IF EXISTS (SELECT FROM unnest(new_models) m
-                    WHERE risk_alert_internal._rule_uses_feature(r, m, false)) THEN
-            UPDATE risk_alert.rule u SET suspended_at = NULL, suspended_for = NULL WHERE u.rule_id = r.rule_id;
-        END IF;
-    END LOOP;
-
-    PERFORM risk_alert_internal._change_breaker(u.rule_id, x.breaker)
-       FROM jsonb_to_recordset(wanted -> 'rules') x (name text, breaker float8)
-       JOIN risk_alert.rule u ON u.stream_id = s.stream_id AND u.name = x.name
-      WHERE u.breaker IS DISTINCT FROM x.breaker;
-
-    PERFORM risk_alert_internal._check_thresholds((wanted ->> 'review_at')::int,
-                                                  (wanted ->> 'deny_at')::int,
-                                                  (wanted ->> 'suppress')::interval);
-    UPDATE risk_alert.stream u
-       SET review_at = (wanted ->> 'review_at')::int,
-           deny_at = (wanted ->> 'deny_at')::int,
-           suppress = (wanted ->> 'suppress')::interval
-     WHERE u.stream_id = s.stream_id;
-    PERFORM risk_alert_internal._change_scope(s, wanted ->> 'scope', wanted ->> 'distributed_by');
-    PERFORM risk_alert_internal._change_rescore(s, COALESCE(wanted ->> 'rescore', ''));
-    PERFORM risk_alert_internal._change_audit_sample(s.stream_id,
-                                                     (wanted ->> 'audit_share')::float8);
+    PERFORM risk_alert_internal._resume_rules(s, new_models);
+    PERFORM risk_alert_internal._apply_settings(s, wanted);
 EXCEPTION WHEN OTHERS THEN
     IF what IS NULL OR NOT risk_alert_internal._is_refusal(SQLSTATE) THEN
         RAISE;

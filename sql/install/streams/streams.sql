@@ -630,6 +630,53 @@ COMMENT ON FUNCTION risk_alert_internal._change_options(risk_alert.stream, text,
 REVOKE ALL ON FUNCTION risk_alert_internal._change_options(risk_alert.stream, text, text, text, interval, text, regrole)
     FROM PUBLIC;
 
+-- Deletes the rows that unwatch() leaves behind so that it need not wait for the worker
+CREATE FUNCTION risk_alert_internal._delete_unwatched()
+    RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    DELETE FROM risk_alert.stream_stat st
+     WHERE NOT EXISTS (SELECT FROM risk_alert.stream s WHERE s.stream_id = st.stream_id);
+    DELETE FROM risk_alert.rule_stat st
+     WHERE NOT EXISTS (SELECT FROM risk_alert.rule r WHERE r.rule_id = st.rule_id);
+    DELETE FROM risk_alert.failed_evaluation f
+     WHERE NOT EXISTS (SELECT FROM risk_alert.stream s WHERE s.stream_id = f.stream_id);
+    DELETE FROM risk_alert.capture_layout l
+     WHERE NOT EXISTS (SELECT FROM risk_alert.stream s WHERE s.stream_id = l.stream_id);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._delete_unwatched() IS
+    'internal: deletes the statistics of former streams';
+
+-- Warns of triggers that capture nothing, and if no worker will process the events
+CREATE FUNCTION risk_alert_internal._warn_of_capture(table_name regclass)
+    RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    g record;
+BEGIN
+    FOR g IN SELECT i.* FROM risk_alert_internal._idle_triggers(table_name) i LOOP
+        RAISE WARNING USING
+            MESSAGE = pg_catalog.format('trigger "%s" on table %s captures nothing', g.trigger, risk_alert_internal._qualified(g.on_table)),
+            DETAIL = 'Another trigger captures all that it fires for, and no event counts twice.',
+            HINT = pg_catalog.format('DROP TRIGGER %I ON %s', g.trigger, risk_alert_internal._qualified(g.on_table));
+    END LOOP;
+
+    IF NOT risk_alert_internal._preloaded() THEN
+        RAISE WARNING USING
+            MESSAGE = 'events are captured, but nothing processes them',
+            DETAIL = 'risk_alert is not in shared_preload_libraries, so it has no worker.',
+            HINT = risk_alert_internal._preload_hint();
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._warn_of_capture(regclass) IS
+    'internal: warnings about a newly watched table';
+
 CREATE FUNCTION risk_alert_internal._watch(table_name regclass, time_column text, key_columns text, review int, deny int,
                                   fold_within interval, stream_name text, scope text, distributed_by text,
                                   entity text, amount text, label text, label_delay interval, search_path text,
@@ -706,16 +753,7 @@ BEGIN
     INSERT INTO risk_alert.rule_set (stream_id, stream, version, made_by)
         VALUES (new_id, stream_name, 1, pg_catalog.pg_get_userbyid(caller));
 
-    -- What unwatch() has left, lest it wait for the worker
-    DELETE FROM risk_alert.stream_stat st
-     WHERE NOT EXISTS (SELECT FROM risk_alert.stream s WHERE s.stream_id = st.stream_id);
-    DELETE FROM risk_alert.rule_stat st
-     WHERE NOT EXISTS (SELECT FROM risk_alert.rule r WHERE r.rule_id = st.rule_id);
-    DELETE FROM risk_alert.failed_evaluation f
-     WHERE NOT EXISTS (SELECT FROM risk_alert.stream s WHERE s.stream_id = f.stream_id);
-    DELETE FROM risk_alert.capture_layout l
-     WHERE NOT EXISTS (SELECT FROM risk_alert.stream s WHERE s.stream_id = l.stream_id);
-
+    PERFORM risk_alert_internal._delete_unwatched();
     PERFORM risk_alert_internal._change_scope(risk_alert_internal._find_stream(stream_name), scope, distributed_by);
     PERFORM risk_alert_internal._change_options(risk_alert_internal._find_stream(stream_name), entity, amount, label,
                                                 label_delay, search_path, caller);
@@ -724,19 +762,7 @@ BEGIN
       WHERE risk_alert_internal._citus_kind(table_name) = 'distributed';
     PERFORM risk_alert_internal._end_change(new_id);
     PERFORM risk_alert_internal._warn_of_owner(new_id);
-    FOR g IN SELECT i.* FROM risk_alert_internal._idle_triggers(table_name) i LOOP
-        RAISE WARNING USING
-            MESSAGE = pg_catalog.format('trigger "%s" on table %s captures nothing', g.trigger, risk_alert_internal._qualified(g.on_table)),
-            DETAIL = 'Another trigger captures all that it fires for, and no event counts twice.',
-            HINT = pg_catalog.format('DROP TRIGGER %I ON %s', g.trigger, risk_alert_internal._qualified(g.on_table));
-    END LOOP;
-
-    IF NOT risk_alert_internal._preloaded() THEN
-        RAISE WARNING USING
-            MESSAGE = 'events are captured, but nothing processes them',
-            DETAIL = 'risk_alert is not in shared_preload_libraries, so it has no worker.',
-            HINT = risk_alert_internal._preload_hint();
-    END IF;
+    PERFORM risk_alert_internal._warn_of_capture(table_name);
     RETURN stream_name;
 END
 $$;
