@@ -28,7 +28,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._find_alert(bigint) IS 'internal: the alert of that number, locked';
-REVOKE ALL ON FUNCTION risk_alert_internal._find_alert(bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._refuse_resolved(a risk_alert.alert) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -44,13 +43,11 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._refuse_resolved(risk_alert.alert) IS 'internal: refuses an alert that is resolved';
-REVOKE ALL ON FUNCTION risk_alert_internal._refuse_resolved(risk_alert.alert) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._notify_at_commit(payload text) RETURNS void
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_notify_at_commit';
 COMMENT ON FUNCTION risk_alert_internal._notify_at_commit(text) IS
     'internal: notifies the channel risk_alert_changes, unless the transaction is prepared';
-REVOKE ALL ON FUNCTION risk_alert_internal._notify_at_commit(text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._announce_change(alert_ids bigint[], action text, caller regrole) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -65,7 +62,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._announce_change(bigint[], text, regrole) IS
     'internal: notifies listeners of an analyst''s action on each alert, or once if there are more than 100';
-REVOKE ALL ON FUNCTION risk_alert_internal._announce_change(bigint[], text, regrole) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._acknowledge(wanted bigint, ticket bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -89,7 +85,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._acknowledge(bigint, bigint) IS 'internal: see acknowledge()';
-REVOKE ALL ON FUNCTION risk_alert_internal._acknowledge(bigint, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.acknowledge(alert_id bigint) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
@@ -122,7 +117,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._find_analyst(text) IS 'internal: the role of that name, a member of risk_alert_analyst';
-REVOKE ALL ON FUNCTION risk_alert_internal._find_analyst(text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._give_alert(a risk_alert.alert, analyst regrole, caller regrole) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -138,7 +132,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._give_alert(risk_alert.alert, regrole, regrole) IS
     'internal: assigns an alert, which is locked, to an analyst';
-REVOKE ALL ON FUNCTION risk_alert_internal._give_alert(risk_alert.alert, regrole, regrole) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._assign(wanted bigint, assignee text, ticket bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -157,7 +150,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._assign(bigint, text, bigint) IS 'internal: see assign()';
-REVOKE ALL ON FUNCTION risk_alert_internal._assign(bigint, text, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.assign(alert_id bigint, assignee text) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
@@ -189,7 +181,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._unassign(bigint, bigint) IS 'internal: see unassign()';
-REVOKE ALL ON FUNCTION risk_alert_internal._unassign(bigint, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.unassign(alert_id bigint) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
@@ -221,7 +212,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._add_note(bigint, text, bigint) IS 'internal: see add_note()';
-REVOKE ALL ON FUNCTION risk_alert_internal._add_note(bigint, text, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.add_note(alert_id bigint, note text) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
@@ -253,7 +243,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._count_outcomes(bigint[], text, int) IS
     'internal: counts alerts that are resolved or reopened';
-REVOKE ALL ON FUNCTION risk_alert_internal._count_outcomes(bigint[], text, int) FROM PUBLIC;
 
 -- Called by the worker between its batches: bring alert_count up to date if that is worth it, by some alerts
 -- at a time.  True: there are more.  It waits for nobody; while somebody changes alerts, a later call does it.
@@ -317,7 +306,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._count_alerts(int) IS 'internal: counts the latest alerts in alert_count; are there more?';
-REVOKE ALL ON FUNCTION risk_alert_internal._count_alerts(int) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._check_outcome(result text) RETURNS void
     LANGUAGE plpgsql IMMUTABLE PARALLEL SAFE
@@ -334,7 +322,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_outcome(text) IS
     'internal: refuses what is no outcome of an alert';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_outcome(text) FROM PUBLIC;
 
 -- Without take_over there is only a warning, because programs written for 0.2 resolve any alert.
 CREATE FUNCTION risk_alert_internal._check_assignees(alert_ids bigint[], take_over bool, caller regrole) RETURNS void
@@ -368,7 +355,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_assignees(bigint[], bool, regrole) IS
     'internal: refuses to resolve the alerts of other analysts, or warns of it';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_assignees(bigint[], bool, regrole) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._close_alerts(alert_ids bigint[], result text, remark text,
                                                   caller regrole)
@@ -391,7 +377,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._close_alerts(bigint[], text, text, regrole) IS
     'internal: resolves alerts, which are locked and not resolved yet';
-REVOKE ALL ON FUNCTION risk_alert_internal._close_alerts(bigint[], text, text, regrole) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._resolve(wanted bigint, result text, remark text, silence interval,
                                              take_over bool, ticket bigint)
@@ -422,7 +407,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._resolve(bigint, text, text, interval, bool, bigint) IS 'internal: see resolve()';
-REVOKE ALL ON FUNCTION risk_alert_internal._resolve(bigint, text, text, interval, bool, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.resolve(alert_id bigint, outcome text, note text DEFAULT NULL, snooze interval DEFAULT NULL,
                                    take_over bool DEFAULT NULL)
@@ -469,7 +453,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._resolve_alerts(bigint[], text, text, bool, bigint) IS
     'internal: see resolve_alerts()';
-REVOKE ALL ON FUNCTION risk_alert_internal._resolve_alerts(bigint[], text, text, bool, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.resolve_alerts(alert_ids bigint[], outcome text, note text DEFAULT NULL,
                                           take_over bool DEFAULT NULL)
@@ -506,7 +489,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._reopen(bigint, text, bigint) IS 'internal: see reopen()';
-REVOKE ALL ON FUNCTION risk_alert_internal._reopen(bigint, text, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.reopen(alert_id bigint, note text DEFAULT NULL) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE

@@ -32,7 +32,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._open_positions() IS
     'internal: positions of transactions that have not ended, and the first one that is not given yet';
-REVOKE ALL ON FUNCTION risk_alert_internal._open_positions() FROM PUBLIC;
 
 -- A standby does not know which transactions are open
 CREATE FUNCTION risk_alert_internal._refuse_standby() RETURNS void
@@ -48,7 +47,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._refuse_standby() IS 'internal: refuses to read new alerts on a standby';
-REVOKE ALL ON FUNCTION risk_alert_internal._refuse_standby() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.alerts_cursor() RETURNS text
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE SECURITY DEFINER

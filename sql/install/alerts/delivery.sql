@@ -190,7 +190,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._find_destination(text, bool) IS
     'internal: the destination of a name, or an error';
-REVOKE ALL ON FUNCTION risk_alert_internal._find_destination(text, bool) FROM PUBLIC;
 
 -- A destination that is not named stays as it is: another sender may serve it, and a mistake in a file must not
 -- discard alerts.  A new one starts at the present, so that a first start does not send the alerts of years.
@@ -265,7 +264,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._destination_feed(risk_alert.destination, int) IS
     'internal: what has happened since a destination''s cursor, and whether its route accepts it';
-REVOKE ALL ON FUNCTION risk_alert_internal._destination_feed(risk_alert.destination, int) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.queue_deliveries(destination text) RETURNS bool
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -359,7 +357,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._lock_deliveries(uuid, timestamptz, int) IS
     'internal: locks pending deliveries of a destination that are not leased, urgent ones first';
-REVOKE ALL ON FUNCTION risk_alert_internal._lock_deliveries(uuid, timestamptz, int) FROM PUBLIC;
 
 -- The id is derived from the event and not drawn at random.  So it is the same if a failover loses the outbox's
 -- latest rows and they are queued again, and it differs if a lost alert's number is given to another alert.
@@ -402,7 +399,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._webhook_message(risk_alert.delivery, bool, text) IS
     'internal: the webhook-id and the payload of a delivery';
-REVOKE ALL ON FUNCTION risk_alert_internal._webhook_message(risk_alert.delivery, bool, text) FROM PUBLIC;
 
 -- A title, the ten worst alerts, and a footer, as plain text.  The sender adds links and markup, and escapes the rest.
 -- An alert with several events in the group is shown once, with its latest.
@@ -449,7 +445,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._group_message(uuid, bool) IS
     'internal: the parts of the Slack message or e-mail for the deliveries of a lease';
-REVOKE ALL ON FUNCTION risk_alert_internal._group_message(uuid, bool) FROM PUBLIC;
 
 -- Slack takes one message a second, so urgent groups are that far apart.
 CREATE FUNCTION risk_alert_internal._group_is_due(d risk_alert.destination) RETURNS bool
@@ -470,7 +465,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._group_is_due(risk_alert.destination) IS
     'internal: whether it is time for a Slack message or an e-mail';
-REVOKE ALL ON FUNCTION risk_alert_internal._group_is_due(risk_alert.destination) FROM PUBLIC;
 
 -- A webhook is one row, of part "payload".  A group is several consecutive rows with the same lease.
 CREATE FUNCTION risk_alert.lease_deliveries(destination text, max_messages int, lease_time interval,

@@ -20,7 +20,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._shown_alert(bigint) IS 'internal: an alert of this node';
-REVOKE ALL ON FUNCTION risk_alert_internal._shown_alert(bigint) FROM PUBLIC;
 
 -- A stream that was watched again has the same version numbers once more, so the alert's own stream is needed.
 CREATE FUNCTION risk_alert_internal._alert_context(wanted bigint, OUT definition jsonb, OUT is_watched bool,
@@ -39,7 +38,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._alert_context(bigint) IS
     'internal: the rule set of an alert, whether its stream still exists, and the snoozes of its entity';
-REVOKE ALL ON FUNCTION risk_alert_internal._alert_context(bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.alert_details(alert_id bigint) RETURNS jsonb
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE
@@ -104,7 +102,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._table_of_alert(risk_alert.alerts) IS
     'internal: the stream of an alert, if the alert has a row that this call can read';
-REVOKE ALL ON FUNCTION risk_alert_internal._table_of_alert(risk_alert.alerts) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._key_values(event_key text, columns int) RETURNS text[]
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
@@ -116,7 +113,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._key_values(text, int) IS
     'internal: the values of an event key, which is written as a row if it has several columns';
-REVOKE ALL ON FUNCTION risk_alert_internal._key_values(text, int) FROM PUBLIC;
 
 -- A cast to text would differ from an alert's entity: it adds /32 to an address, for example.
 CREATE FUNCTION risk_alert_internal._fixed_text(value anyelement) RETURNS text
@@ -127,7 +123,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._fixed_text(anyelement) IS
     'internal: a value as entities and event keys have it, whatever the session''s settings';
-REVOKE ALL ON FUNCTION risk_alert_internal._fixed_text(anyelement) FROM PUBLIC;
 
 -- The table is read with the caller's privileges and search_path, as in streams/entities.sql.
 CREATE FUNCTION risk_alert_internal._alert_row(wanted bigint, caller_path text)
@@ -181,7 +176,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._alert_row(bigint, text) IS 'internal: see alert_row()';
-REVOKE ALL ON FUNCTION risk_alert_internal._alert_row(bigint, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.alert_row(alert_id bigint) RETURNS TABLE (column_name name, type text, value text, used bool)
     LANGUAGE sql STABLE PARALLEL UNSAFE
@@ -200,7 +194,6 @@ CREATE FUNCTION risk_alert_internal._explain_as_of(stream text, event_key text, 
     LANGUAGE c STABLE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_explain_as_of';
 COMMENT ON FUNCTION risk_alert_internal._explain_as_of(text, text, bigint, timestamptz, bigint, jsonb) IS
     'internal: explain_event() with a version of the rules, the lists of a time, and given feature values';
-REVOKE ALL ON FUNCTION risk_alert_internal._explain_as_of(text, text, bigint, timestamptz, bigint, jsonb) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._explain_alert(wanted bigint, caller_path text)
     RETURNS TABLE (rule text, part text, condition text, holds bool, "values" jsonb, error text,
@@ -249,7 +242,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._explain_alert(bigint, text) IS 'internal: see explain_alert()';
-REVOKE ALL ON FUNCTION risk_alert_internal._explain_alert(bigint, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.explain_alert(alert_id bigint)
     RETURNS TABLE (rule text, part text, condition text, holds bool, "values" jsonb, error text,

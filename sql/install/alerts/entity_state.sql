@@ -31,7 +31,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._entity_column(text, text) IS
     'internal: a column of a stream, named as for entity_events(), and how its values are compared';
-REVOKE ALL ON FUNCTION risk_alert_internal._entity_column(text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._unmapped(address inet) RETURNS inet
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
@@ -39,7 +38,6 @@ CREATE FUNCTION risk_alert_internal._unmapped(address inet) RETURNS inet
                 THEN pg_catalog.set_masklen('0.0.0.0'::inet + (address - '::ffff:0:0'::inet), pg_catalog.masklen(address) - 96)
                 ELSE address END;
 COMMENT ON FUNCTION risk_alert_internal._unmapped(inet) IS 'internal: 192.0.2.1 for ::ffff:192.0.2.1';
-REVOKE ALL ON FUNCTION risk_alert_internal._unmapped(inet) FROM PUBLIC;
 
 -- This must agree with look_up() in src/rules/list/list.c
 CREATE FUNCTION risk_alert_internal._matching_entries(list_name text, wanted text, type oid, collation_id oid)
@@ -71,7 +69,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._matching_entries(text, text, oid, oid) IS
     'internal: texts that in_list() accepts for a value of a type, including all that the list has';
-REVOKE ALL ON FUNCTION risk_alert_internal._matching_entries(text, text, oid, oid) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.entity_lists(stream text, entity_column text, value text)
     RETURNS SETOF risk_alert.list_entries

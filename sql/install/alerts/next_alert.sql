@@ -63,7 +63,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._next_alert(text, bigint) IS 'internal: see next_alert()';
-REVOKE ALL ON FUNCTION risk_alert_internal._next_alert(text, bigint) FROM PUBLIC;
 
 -- The order of _next_alert() as a value that nodes can compare.  Nothing is locked.
 CREATE FUNCTION risk_alert_internal._next_alert_rank(stream_name text, for_other_node bool) RETURNS numeric[]
@@ -88,7 +87,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._next_alert_rank(text, bool) IS
     'internal: the sort key of the alert that this node would hand out next; NULL if there is none';
-REVOKE ALL ON FUNCTION risk_alert_internal._next_alert_rank(text, bool) FROM PUBLIC;
 
 -- Tries the nodes in the order of their best alerts
 CREATE FUNCTION risk_alert_internal._next_alert_of_nodes(stream_name text, cluster bool)
@@ -131,7 +129,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._next_alert_of_nodes(text, bool) IS
     'internal: next_alert() over this node and others';
-REVOKE ALL ON FUNCTION risk_alert_internal._next_alert_of_nodes(text, bool) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.next_alert(stream text DEFAULT NULL, cluster bool DEFAULT NULL)
     RETURNS SETOF risk_alert.alerts

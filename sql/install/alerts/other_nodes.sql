@@ -8,7 +8,6 @@ CREATE FUNCTION risk_alert_internal._is_forwarded() RETURNS bool
     LANGUAGE sql STABLE PARALLEL SAFE
     RETURN current_setting('risk_alert_asked.by', true) IS NOT DISTINCT FROM 'analyst';
 COMMENT ON FUNCTION risk_alert_internal._is_forwarded() IS 'internal: has another node forwarded this call?';
-REVOKE ALL ON FUNCTION risk_alert_internal._is_forwarded() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._is_elsewhere(alert_id bigint) RETURNS bool
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE SECURITY DEFINER
@@ -22,7 +21,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._is_elsewhere(bigint) IS 'internal: can only another node have this alert?';
-REVOKE ALL ON FUNCTION risk_alert_internal._is_elsewhere(bigint) FROM PUBLIC;
 
 -- If the range's owner is not known, or has been renamed, all nodes are asked.
 CREATE FUNCTION risk_alert_internal._node_of_alert(alert_id bigint) RETURNS text
@@ -54,7 +52,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._node_of_alert(bigint) IS 'internal: the other node that has an alert';
-REVOKE ALL ON FUNCTION risk_alert_internal._node_of_alert(bigint) FROM PUBLIC;
 
 -- Runs on the alert's node.  PostgreSQL decides whether the role of the user mapping may become the analyst.
 CREATE FUNCTION risk_alert_internal._answer_analyst(analyst text, action text, arguments text[]) RETURNS SETOF jsonb
@@ -82,7 +79,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._answer_analyst(text, text, text[]) IS
     'internal: calls a function for an analyst on another node, and returns its rows';
-REVOKE ALL ON FUNCTION risk_alert_internal._answer_analyst(text, text, text[]) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._call_as_analyst(node text, action text, arguments text[]) RETURNS SETOF jsonb
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -101,7 +97,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._call_as_analyst(text, text, text[]) IS
     'internal: calls a function on another node under the caller''s name, and returns its rows';
-REVOKE ALL ON FUNCTION risk_alert_internal._call_as_analyst(text, text, text[]) FROM PUBLIC;
 
 -- The arguments come as a row, so that they become text here, whatever the caller's formats are.
 CREATE FUNCTION risk_alert_internal._forward(action text, alert_id bigint, arguments record) RETURNS void
@@ -116,7 +111,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._forward(text, bigint, record) IS
     'internal: calls a function on the node that has the alert';
-REVOKE ALL ON FUNCTION risk_alert_internal._forward(text, bigint, record) FROM PUBLIC;
 
 -- Warnings of other nodes do not reach the caller.  So a call without take_over is first made with false, and if that
 -- is refused, the warning is raised here.
@@ -140,7 +134,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._resolve_on(text, text, text[], bool) IS
     'internal: calls resolve() or resolve_alerts() on another node';
-REVOKE ALL ON FUNCTION risk_alert_internal._resolve_on(text, text, text[], bool) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._resolve_elsewhere(alert_id bigint, result text, remark text, silence interval,
                                                        take_over bool) RETURNS void
@@ -155,7 +148,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._resolve_elsewhere(bigint, text, text, interval, bool) IS
     'internal: resolve() for an alert of another node';
-REVOKE ALL ON FUNCTION risk_alert_internal._resolve_elsewhere(bigint, text, text, interval, bool) FROM PUBLIC;
 
 -- Local alerts come first, so that invalid arguments are refused before another node commits anything.
 CREATE FUNCTION risk_alert_internal._resolve_on_nodes(alert_ids bigint[], result text, remark text, take_over bool)
@@ -181,7 +173,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._resolve_on_nodes(bigint[], text, text, bool) IS
     'internal: resolve_alerts() for alerts of several nodes';
-REVOKE ALL ON FUNCTION risk_alert_internal._resolve_on_nodes(bigint[], text, text, bool) FROM PUBLIC;
 
 -- Servers from CREATE SERVER count only on request: programs written for 0.2 have such servers, and expect local alerts.
 CREATE FUNCTION risk_alert_internal._other_nodes(cluster bool) RETURNS text[]
@@ -198,7 +189,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._other_nodes(bool) IS
     'internal: the other nodes whose alerts a function covers, by its argument "cluster"';
-REVOKE ALL ON FUNCTION risk_alert_internal._other_nodes(bool) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._rows_of_nodes(cluster bool, query text, OUT node text, OUT result jsonb)
     RETURNS SETOF record
@@ -230,4 +220,3 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._rows_of_nodes(bool, text) IS
     'internal: runs a query on the other nodes at once, and warns of those that do not answer';
-REVOKE ALL ON FUNCTION risk_alert_internal._rows_of_nodes(bool, text) FROM PUBLIC;

@@ -21,13 +21,11 @@ CREATE FUNCTION risk_alert_internal._microseconds(at timestamptz) RETURNS bigint
     LANGUAGE sql STABLE STRICT PARALLEL SAFE
     RETURN (EXTRACT(epoch FROM at) * 1000000)::bigint;
 COMMENT ON FUNCTION risk_alert_internal._microseconds(timestamptz) IS 'internal: a time as part of a sort key';
-REVOKE ALL ON FUNCTION risk_alert_internal._microseconds(timestamptz) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._severity_rank(severity text) RETURNS int
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     RETURN array_position('{critical,high,medium,low}'::text[], severity);
 COMMENT ON FUNCTION risk_alert_internal._severity_rank(text) IS 'internal: 1 for critical, up to 4 for low';
-REVOKE ALL ON FUNCTION risk_alert_internal._severity_rank(text) FROM PUBLIC;
 
 -- Skips through the index from group to group
 CREATE FUNCTION risk_alert_internal._alert_groups(OUT stream text, OUT lead_rule text, OUT severity text)
@@ -57,7 +55,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._alert_groups() IS 'internal: the groups of unresolved alerts';
-REVOKE ALL ON FUNCTION risk_alert_internal._alert_groups() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._search_alerts(search text) RETURNS bigint[]
     LANGUAGE plpgsql STABLE STRICT PARALLEL SAFE
@@ -83,7 +80,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._search_alerts(text) IS
     'internal: the alerts with this id, event key, entity, or value of an entity';
-REVOKE ALL ON FUNCTION risk_alert_internal._search_alerts(text) FROM PUBLIC;
 
 -- The three branches are the rest of a group after the key, in the index's mixed order.
 CREATE FUNCTION risk_alert_internal._worst_alerts(of_stream text, of_severity text, of_rule text, unassigned bool,
@@ -128,7 +124,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._worst_alerts(text, text, text, bool, bigint[], int, bigint) IS
     'internal: a page of unresolved alerts, worst first';
-REVOKE ALL ON FUNCTION risk_alert_internal._worst_alerts(text, text, text, bool, bigint[], int, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._overdue_alerts(of_stream text, of_severity text, of_rule text, after bigint[],
                                                     max_rows int, first_id bigint) RETURNS bigint[]
@@ -157,7 +152,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._overdue_alerts(text, text, text, bigint[], int, bigint) IS
     'internal: a page of overdue alerts for each severity';
-REVOKE ALL ON FUNCTION risk_alert_internal._overdue_alerts(text, text, text, bigint[], int, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._resolved_alerts(of_stream text, of_severity text, of_rule text, after bigint[],
                                                      max_rows int, first_id bigint) RETURNS bigint[]
@@ -181,14 +175,12 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._resolved_alerts(text, text, text, bigint[], int, bigint) IS
     'internal: a page of resolved alerts, latest first';
-REVOKE ALL ON FUNCTION risk_alert_internal._resolved_alerts(text, text, text, bigint[], int, bigint) FROM PUBLIC;
 
 -- Another node gets no alert whose id has no range, since the id means another alert there.
 CREATE FUNCTION risk_alert_internal._first_id(for_other_node bool) RETURNS bigint
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
     RETURN CASE WHEN for_other_node THEN 1000000000000 ELSE 0 END;
 COMMENT ON FUNCTION risk_alert_internal._first_id(bool) IS 'internal: the lowest id of an alert that a queue shows';
-REVOKE ALL ON FUNCTION risk_alert_internal._first_id(bool) FROM PUBLIC;
 
 -- A superuser counts as a member of every role, but does not own everybody's alerts.
 CREATE FUNCTION risk_alert_internal._own_roles(analyst text) RETURNS oid[]
@@ -199,7 +191,6 @@ AS $$
      WHERE me.rolname = analyst AND (r.oid = me.oid OR NOT me.rolsuper AND pg_has_role(me.oid, r.oid, 'MEMBER'))
 $$;
 COMMENT ON FUNCTION risk_alert_internal._own_roles(text) IS 'internal: an analyst and the analyst''s groups';
-REVOKE ALL ON FUNCTION risk_alert_internal._own_roles(text) FROM PUBLIC;
 
 -- Finds candidates by an index, and then applies all conditions and the order to them.
 CREATE FUNCTION risk_alert_internal._queue_page(
@@ -262,7 +253,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._queue_page(text, text, text, text, text, bigint[], int, text, bool) IS
     'internal: this node''s part of alert_queue()';
-REVOKE ALL ON FUNCTION risk_alert_internal._queue_page(text, text, text, text, text, bigint[], int, text, bool) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._check_queue(queue text, severity text, search text) RETURNS void
     LANGUAGE plpgsql IMMUTABLE PARALLEL SAFE
@@ -283,7 +273,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_queue(text, text, text) IS 'internal: checks the filters of a queue';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_queue(text, text, text) FROM PUBLIC;
 
 -- A type, since a result column cannot have the name of an argument
 CREATE TYPE risk_alert_internal._queue_row AS (
@@ -392,7 +381,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._group_counts(text, text, bool) IS
     'internal: the number of this node''s unresolved alerts in each group and queue';
-REVOKE ALL ON FUNCTION risk_alert_internal._group_counts(text, text, bool) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.alert_counts(queue text DEFAULT 'open', stream text DEFAULT NULL, severity text DEFAULT NULL,
                                         rule text DEFAULT NULL, search text DEFAULT NULL, cluster bool DEFAULT NULL)

@@ -12,7 +12,6 @@ CREATE FUNCTION risk_alert_internal._score_again(stream text, event_key text, ve
     LANGUAGE c STABLE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_score_again';
 COMMENT ON FUNCTION risk_alert_internal._score_again(text, text, bigint, timestamptz, bigint) IS
     'internal: scores a stored event as of its time with a version of the rules; NULL: it is gone';
-REVOKE ALL ON FUNCTION risk_alert_internal._score_again(text, text, bigint, timestamptz, bigint) FROM PUBLIC;
 
 -- Rows that were written later have a younger transaction
 CREATE FUNCTION risk_alert_internal._alert_xid(wanted bigint) RETURNS xid
@@ -24,7 +23,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._alert_xid(bigint) IS
     'internal: the transaction that has raised the alert';
-REVOKE ALL ON FUNCTION risk_alert_internal._alert_xid(bigint) FROM PUBLIC;
 
 -- An alert's first event, or with "shown" the event whose rules and features the alert shows: the
 -- first one that was added with its score and rules.  Rows that were written after the event was
@@ -61,14 +59,12 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._event_of_alert(bigint, bool) IS
     'internal: the first event of an alert, or the one whose features it shows';
-REVOKE ALL ON FUNCTION risk_alert_internal._event_of_alert(bigint, bool) FROM PUBLIC;
 
 -- For comparing the xmin of stored rows: age() turns negative after 2^31 transactions
 CREATE FUNCTION risk_alert_internal._widen_xid(xid) RETURNS bigint
     LANGUAGE c STABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_widen_xid_fn';
 COMMENT ON FUNCTION risk_alert_internal._widen_xid(xid) IS
     'internal: the latest 64-bit transaction ID that has these low 32 bits';
-REVOKE ALL ON FUNCTION risk_alert_internal._widen_xid(xid) FROM PUBLIC;
 
 -- How many rows were written after the alert whose columns have the event's values in its given
 -- columns?  within: those in the window of that length, less those of the event's own time;
@@ -121,8 +117,6 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._written_since(
         risk_alert.streams, name[], name[], jsonb, xid, interval, interval, text) IS
     'internal: how many rows of an entity were written after an alert';
-REVOKE ALL ON FUNCTION risk_alert_internal._written_since(
-        risk_alert.streams, name[], name[], jsonb, xid, interval, interval, text) FROM PUBLIC;
 
 -- Raises an error if an alert of this node cannot be rechecked.  a is its row, or NULL.
 CREATE FUNCTION risk_alert_internal._require_recheckable(wanted bigint, a risk_alert.alerts)
@@ -395,7 +389,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._recheck(bigint, text) IS
     'internal: recheck(), which reads the table under the given search_path';
-REVOKE ALL ON FUNCTION risk_alert_internal._recheck(bigint, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.recheck(alert_id bigint)
     RETURNS TABLE (item text, alerted text, now text, same bool, why text)

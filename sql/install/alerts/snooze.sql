@@ -60,7 +60,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._name_entity_hint(risk_alert.alert) IS
     'internal: how to give an entity to alerts like this one';
-REVOKE ALL ON FUNCTION risk_alert_internal._name_entity_hint(risk_alert.alert) FROM PUBLIC;
 
 -- Snoozes a locked alert.  The table's statistics are stale while it grows within one transaction,
 -- so sequential scans are turned off.
@@ -112,7 +111,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._silence(risk_alert.alert, timestamptz, text, regrole) IS
     'internal: makes the rules of an alert silent for its entity';
-REVOKE ALL ON FUNCTION risk_alert_internal._silence(risk_alert.alert, timestamptz, text, regrole) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._snooze(wanted bigint, until timestamptz, reason text, ticket bigint)
     RETURNS void
@@ -128,7 +126,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._snooze(bigint, timestamptz, text, bigint) IS 'internal: see snooze()';
-REVOKE ALL ON FUNCTION risk_alert_internal._snooze(bigint, timestamptz, text, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.snooze(alert_id bigint, until timestamptz, reason text) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
@@ -164,7 +161,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._unsnooze(bigint, bigint) IS 'internal: see unsnooze()';
-REVOKE ALL ON FUNCTION risk_alert_internal._unsnooze(bigint, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.unsnooze(snooze_id bigint) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE

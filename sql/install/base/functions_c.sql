@@ -8,7 +8,6 @@ CREATE FUNCTION risk_alert_internal._require_preload() RETURNS void
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_require_preload_fn';
 COMMENT ON FUNCTION risk_alert_internal._require_preload() IS
     'internal: an error, with what to do, unless the library is in shared_preload_libraries';
-REVOKE ALL ON FUNCTION risk_alert_internal._require_preload() FROM PUBLIC;
 
 SELECT risk_alert_internal._require_preload();
 
@@ -115,56 +114,47 @@ REVOKE ALL ON FUNCTION risk_alert.drain(interval) FROM PUBLIC;
 CREATE FUNCTION risk_alert_internal._library_version() RETURNS text
     LANGUAGE c STABLE PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_library_version';
 COMMENT ON FUNCTION risk_alert_internal._library_version() IS 'internal: the extension version that the loaded library goes with';
-REVOKE ALL ON FUNCTION risk_alert_internal._library_version() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._ticket() RETURNS bigint
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_ticket';
 COMMENT ON FUNCTION risk_alert_internal._ticket() IS
     'internal: tells a SECURITY DEFINER function of the extension, through _caller(), who calls it';
-REVOKE ALL ON FUNCTION risk_alert_internal._ticket() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._caller(ticket bigint) RETURNS regrole
     LANGUAGE c VOLATILE CALLED ON NULL INPUT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_redeem_ticket';
 COMMENT ON FUNCTION risk_alert_internal._caller(bigint) IS
     'internal: the role that took the ticket; a ticket is valid once';
-REVOKE ALL ON FUNCTION risk_alert_internal._caller(bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._sees_values(relation oid, reader name) RETURNS bool
     LANGUAGE c STABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_sees_values_fn';
 COMMENT ON FUNCTION risk_alert_internal._sees_values(oid, name) IS
     'internal: may the role see values of a watched table, and rules about it?  0: of all of them';
-REVOKE ALL ON FUNCTION risk_alert_internal._sees_values(oid, name) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._columns(relation regclass, list text) RETURNS name[]
     LANGUAGE c STABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_columns';
 COMMENT ON FUNCTION risk_alert_internal._columns(regclass, text) IS
     'internal: the columns that a comma-separated list names, as SQL reads identifiers';
-REVOKE ALL ON FUNCTION risk_alert_internal._columns(regclass, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._equals(type regtype) RETURNS text
     LANGUAGE c STABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_equality';
 COMMENT ON FUNCTION risk_alert_internal._equals(regtype) IS
     'internal: SQL that compares a column of this type with $1, a text';
-REVOKE ALL ON FUNCTION risk_alert_internal._equals(regtype) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._show_invisible(name text) RETURNS text
     LANGUAGE c STABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_show_invisible';
 COMMENT ON FUNCTION risk_alert_internal._show_invisible(text) IS
     'internal: the name with the invisible characters shown that new names must not have; NULL: it has none';
-REVOKE ALL ON FUNCTION risk_alert_internal._show_invisible(text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._sample(relation regclass, query text) RETURNS float8
     LANGUAGE c STABLE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_sample';
 COMMENT ON FUNCTION risk_alert_internal._sample(regclass, text) IS
     'internal: the number that a query about a table finds, run as the table''s owner; NULL: it failed';
-REVOKE ALL ON FUNCTION risk_alert_internal._sample(regclass, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._owner_denial(
         relation regclass, event_time name, columns name[], OUT reason text, OUT remedy text)
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_owner_denial';
 COMMENT ON FUNCTION risk_alert_internal._owner_denial(regclass, name, name[]) IS
     'internal: what keeps the owner of a table from reading it by these columns, and what helps';
-REVOKE ALL ON FUNCTION risk_alert_internal._owner_denial(regclass, name, name[]) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._check_feature(
         stream_id int, entity text, lookup text, aggregate text, filter text, within interval, search_path text,
@@ -174,93 +164,78 @@ CREATE FUNCTION risk_alert_internal._check_feature(
     LANGUAGE c VOLATILE CALLED ON NULL INPUT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_check_feature';
 COMMENT ON FUNCTION risk_alert_internal._check_feature(int, text, text, text, text, interval, text, oid, int, int) IS
     'internal: checks a feature''s definition and says how it is stored';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_feature(int, text, text, text, text, interval, text, oid, int, int) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._check_condition(stream_id int, condition text, search_path text, owner oid) RETURNS text
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_check_condition';
 COMMENT ON FUNCTION risk_alert_internal._check_condition(int, text, text, oid) IS
     'internal: checks a rule''s condition and says how it is stored';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_condition(int, text, text, oid) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._check_entity(stream_id int, entity text, caller oid) RETURNS name[]
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_check_entity';
 COMMENT ON FUNCTION risk_alert_internal._check_entity(int, text, oid) IS
     'internal: checks the entity of a stream or rule, and returns its columns; NULL for an empty list';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_entity(int, text, oid) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._entity_expressions(stream_id int, entity text, search_path text, author oid)
     RETURNS text
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_entity_expressions';
 COMMENT ON FUNCTION risk_alert_internal._entity_expressions(int, text, text, oid) IS
     'internal: checks the entity of a rule, and returns it as it is stored; NULL if it has only columns';
-REVOKE ALL ON FUNCTION risk_alert_internal._entity_expressions(int, text, text, oid) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._check_label(stream_id int, label text, search_path text, caller oid) RETURNS text
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_check_label';
 COMMENT ON FUNCTION risk_alert_internal._check_label(int, text, text, oid) IS
     'internal: checks a stream''s label and returns it as it is stored';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_label(int, text, text, oid) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._check_reason(stream_id int, reason text, owner oid,
                                                   search_path text DEFAULT 'pg_catalog') RETURNS text
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_check_reason';
 COMMENT ON FUNCTION risk_alert_internal._check_reason(int, text, oid, text) IS
     'internal: checks a rule''s reason template and says how it is stored';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_reason(int, text, oid, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._uses_feature(stream_id int, feature name, condition text, reason text, owner oid) RETURNS bool
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_uses_feature';
 COMMENT ON FUNCTION risk_alert_internal._uses_feature(int, name, text, text, oid) IS
     'internal: does a rule with this condition and reason use the feature?';
-REVOKE ALL ON FUNCTION risk_alert_internal._uses_feature(int, name, text, text, oid) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._refresh_stream(stream_id int) RETURNS void
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_refresh_stream';
 COMMENT ON FUNCTION risk_alert_internal._refresh_stream(int) IS
     'internal: validates a changed stream, renews what it captures and depends on, and makes all processes reload it';
-REVOKE ALL ON FUNCTION risk_alert_internal._refresh_stream(int) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._retype_stream(stream_id int, caller regrole) RETURNS void
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_retype_stream';
 COMMENT ON FUNCTION risk_alert_internal._retype_stream(int, regrole) IS
     'internal: renews what is stored about the types of columns that have another one now';
-REVOKE ALL ON FUNCTION risk_alert_internal._retype_stream(int, regrole) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._refresh_rule(stream_id int, condition text, reason text, status text, owner oid,
                                                   entity text) RETURNS void
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_refresh_rule';
 COMMENT ON FUNCTION risk_alert_internal._refresh_rule(int, text, text, text, oid, text) IS
     'internal: after a change of one rule; the stream is refreshed later in the transaction';
-REVOKE ALL ON FUNCTION risk_alert_internal._refresh_rule(int, text, text, text, oid, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._refresh_put_off(stream_id int) RETURNS void
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_refresh_put_off';
 COMMENT ON FUNCTION risk_alert_internal._refresh_put_off(int) IS 'internal: refreshes a stream if the transaction still has to';
-REVOKE ALL ON FUNCTION risk_alert_internal._refresh_put_off(int) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._invalidate_stream(stream_id int) RETURNS void
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_invalidate_stream';
 COMMENT ON FUNCTION risk_alert_internal._invalidate_stream(int) IS
     'internal: makes all processes reload a stream';
-REVOKE ALL ON FUNCTION risk_alert_internal._invalidate_stream(int) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._forget_windows(relation regclass) RETURNS void
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_forget_windows';
 COMMENT ON FUNCTION risk_alert_internal._forget_windows(regclass) IS
     'internal: has the worker read the entities of a watched table anew';
-REVOKE ALL ON FUNCTION risk_alert_internal._forget_windows(regclass) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._config_changed() RETURNS trigger
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_config_changed';
 COMMENT ON FUNCTION risk_alert_internal._config_changed() IS
     'internal: trigger function that makes all processes look at the lists again';
-REVOKE ALL ON FUNCTION risk_alert_internal._config_changed() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._entity_index(relation regclass, entity name[], event_time name) RETURNS bool
     LANGUAGE c STABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_entity_index';
 COMMENT ON FUNCTION risk_alert_internal._entity_index(regclass, name[], name) IS
     'internal: has the table an index that finds an entity''s latest events?';
-REVOKE ALL ON FUNCTION risk_alert_internal._entity_index(regclass, name[], name) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._worker_status(
         OUT database name, OUT pid int, OUT state text, OUT started_at timestamptz, OUT batches bigint,
@@ -268,7 +243,6 @@ CREATE FUNCTION risk_alert_internal._worker_status(
     RETURNS SETOF record
     LANGUAGE c VOLATILE PARALLEL RESTRICTED ROWS 10 AS 'MODULE_PATHNAME', 'ra_worker_status';
 COMMENT ON FUNCTION risk_alert_internal._worker_status() IS 'internal: see view stat_workers';
-REVOKE ALL ON FUNCTION risk_alert_internal._worker_status() FROM PUBLIC;
 
 -- The same as the role may see it: check_setup() runs as the extension's owner.  workers: how many there are,
 -- workers_missing: there was no room for more
@@ -280,13 +254,11 @@ CREATE FUNCTION risk_alert_internal._worker_status_for(
     LANGUAGE c VOLATILE STRICT PARALLEL RESTRICTED ROWS 10 AS 'MODULE_PATHNAME', 'ra_worker_status';
 COMMENT ON FUNCTION risk_alert_internal._worker_status_for(name) IS
     'internal: view stat_workers, as a role sees it';
-REVOKE ALL ON FUNCTION risk_alert_internal._worker_status_for(name) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._queued(OUT stream_id int, OUT events bigint, OUT oldest timestamptz)
     RETURNS SETOF record
     LANGUAGE c STABLE PARALLEL RESTRICTED ROWS 100 AS 'MODULE_PATHNAME', 'ra_waiting';
 COMMENT ON FUNCTION risk_alert_internal._queued() IS 'internal: committed events that are not processed yet, per stream';
-REVOKE ALL ON FUNCTION risk_alert_internal._queued() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._screen_status(
         OUT stream_id int, OUT approved bigint, OUT challenged bigint, OUT review bigint, OUT denied bigint,
@@ -296,7 +268,6 @@ CREATE FUNCTION risk_alert_internal._screen_status(
     RETURNS SETOF record
     LANGUAGE c VOLATILE PARALLEL RESTRICTED ROWS 10 AS 'MODULE_PATHNAME', 'ra_screen_status';
 COMMENT ON FUNCTION risk_alert_internal._screen_status() IS 'internal: see view stat_screen';
-REVOKE ALL ON FUNCTION risk_alert_internal._screen_status() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._cache_status(
         OUT stream_id int, OUT entity text, OUT entities bigint, OUT memory bigint, OUT hits bigint,
@@ -305,16 +276,13 @@ CREATE FUNCTION risk_alert_internal._cache_status(
     RETURNS SETOF record
     LANGUAGE c VOLATILE PARALLEL RESTRICTED ROWS 10 AS 'MODULE_PATHNAME', 'ra_cache_status';
 COMMENT ON FUNCTION risk_alert_internal._cache_status() IS 'internal: see view stat_features';
-REVOKE ALL ON FUNCTION risk_alert_internal._cache_status() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._cache_places(OUT used int, OUT places int) RETURNS record
     LANGUAGE c VOLATILE PARALLEL RESTRICTED AS 'MODULE_PATHNAME', 'ra_cache_places';
 COMMENT ON FUNCTION risk_alert_internal._cache_places() IS 'internal: entities (by columns) that windows are kept for, of all databases, and how many there can be';
-REVOKE ALL ON FUNCTION risk_alert_internal._cache_places() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._check_snapshot(subject text, query text,
                                                     VARIADIC parameters "any") RETURNS void
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_check_snapshot';
 COMMENT ON FUNCTION risk_alert_internal._check_snapshot(text, text, "any") IS
     'internal: fails if a query has another result now than in the snapshot of the transaction';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_snapshot(text, text, "any") FROM PUBLIC;

@@ -19,7 +19,6 @@ AS $$
            ~ '(^|[,/[:space:]"])risk_alert([.]so)?"?[[:space:]]*(,|$)'
 $$;
 COMMENT ON FUNCTION risk_alert_internal._preloaded() IS 'internal: is the library in shared_preload_libraries?';
-REVOKE ALL ON FUNCTION risk_alert_internal._preloaded() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._preload_hint() RETURNS text
     LANGUAGE sql STABLE PARALLEL SAFE
@@ -32,7 +31,6 @@ AS $$
      WHERE l.library <> ''
 $$;
 COMMENT ON FUNCTION risk_alert_internal._preload_hint() IS 'internal: how to preload the library';
-REVOKE ALL ON FUNCTION risk_alert_internal._preload_hint() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._qualified(relation regclass) RETURNS text
     LANGUAGE sql STABLE STRICT PARALLEL SAFE
@@ -43,7 +41,6 @@ AS $$
      WHERE c.oid = relation
 $$;
 COMMENT ON FUNCTION risk_alert_internal._qualified(regclass) IS 'internal: a table''s quoted and qualified name, NULL if it is gone';
-REVOKE ALL ON FUNCTION risk_alert_internal._qualified(regclass) FROM PUBLIC;
 
 -- As pg_partition_tree(), which locks all partitions: there may be more than the server can lock.
 -- check_setup() calls it several times for each stream: PL/pgSQL keeps the query's plan, SQL does
@@ -69,7 +66,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._partitions(regclass) IS 'internal: a table and its partitions';
-REVOKE ALL ON FUNCTION risk_alert_internal._partitions(regclass) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._column_list(columns name[]) RETURNS text
     LANGUAGE plpgsql IMMUTABLE STRICT PARALLEL SAFE
@@ -86,7 +82,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._column_list(name[]) IS 'internal: columns as a quoted, comma-separated list';
-REVOKE ALL ON FUNCTION risk_alert_internal._column_list(name[]) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._is_partitioned(relation regclass) RETURNS bool
     LANGUAGE sql STABLE STRICT PARALLEL SAFE
@@ -95,7 +90,6 @@ AS $$
     SELECT EXISTS (SELECT FROM pg_catalog.pg_class c WHERE c.oid = relation AND c.relkind = 'p')
 $$;
 COMMENT ON FUNCTION risk_alert_internal._is_partitioned(regclass) IS 'internal: is it a partitioned table?';
-REVOKE ALL ON FUNCTION risk_alert_internal._is_partitioned(regclass) FROM PUBLIC;
 
 -- CONCURRENTLY where it works: the table is in use
 CREATE FUNCTION risk_alert_internal._create_index(relation regclass, columns name[], is_unique bool) RETURNS text
@@ -108,7 +102,6 @@ AS $$
                              risk_alert_internal._qualified(relation), risk_alert_internal._column_list(columns))
 $$;
 COMMENT ON FUNCTION risk_alert_internal._create_index(regclass, name[], bool) IS 'internal: the statement that makes such an index';
-REVOKE ALL ON FUNCTION risk_alert_internal._create_index(regclass, name[], bool) FROM PUBLIC;
 
 -- Index columns in any order; with a predicate, an expression, or checked at
 -- commit only, it does not tell rows apart at all times.
@@ -130,7 +123,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._key_index(regclass, name[]) IS
     'internal: the unique index that makes the columns a key of the table, or NULL';
-REVOKE ALL ON FUNCTION risk_alert_internal._key_index(regclass, name[]) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._not_null(argument text, VARIADIC given text[]) RETURNS void
     LANGUAGE plpgsql IMMUTABLE PARALLEL SAFE
@@ -148,7 +140,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._not_null(text, text[]) IS 'internal: refuses NULL arguments, by name';
-REVOKE ALL ON FUNCTION risk_alert_internal._not_null(text, text[]) FROM PUBLIC;
 
 -- Limits of what users write.  doc/semantics.md names them all.  They are for users' calls, which ask
 -- before they do anything with a text.  What is there already goes on working, is restored from a dump
@@ -178,7 +169,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_length(text, text) IS 'internal: refuses a text that is too long for what it is';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_length(text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._too_many(what text, most int) RETURNS void
     LANGUAGE plpgsql IMMUTABLE PARALLEL SAFE
@@ -192,7 +182,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._too_many(text, int) IS 'internal: refuses one more of something';
-REVOKE ALL ON FUNCTION risk_alert_internal._too_many(text, int) FROM PUBLIC;
 
 -- Names of streams, rules and lists are labels, not identifiers: any text that
 -- can be shown on one line.
@@ -214,7 +203,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._label(text, text) IS 'internal: checks the name of a stream, rule or list';
-REVOKE ALL ON FUNCTION risk_alert_internal._label(text, text) FROM PUBLIC;
 
 -- Names of features are identifiers: conditions use them beside columns.  So
 -- they are read as SQL reads identifiers, folded to lower case unless quoted.
@@ -251,7 +239,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._identifier(text, text) IS 'internal: reads and checks the name of a feature';
-REVOKE ALL ON FUNCTION risk_alert_internal._identifier(text, text) FROM PUBLIC;
 
 -- Names that users choose from now on.  Version 0.1 had others, which go on working.
 CREATE FUNCTION risk_alert_internal._check_new_name(kind text, name text) RETURNS void
@@ -274,7 +261,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_new_name(text, text) IS 'internal: refuses names that look like others';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_new_name(text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._check_thresholds(review_at int, deny_at int, suppress interval) RETURNS void
     LANGUAGE plpgsql IMMUTABLE PARALLEL SAFE
@@ -303,7 +289,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_thresholds(int, int, interval) IS 'internal: checks a stream''s settings';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_thresholds(int, int, interval) FROM PUBLIC;
 
 -- What features and conditions may read of the table is the parser's to check,
 -- column by column.  Row-level security would be undone by features: windows
@@ -344,7 +329,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_access(regclass, regrole, bool) IS
     'internal: may the caller watch the table, or make features and rules over it?';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_access(regclass, regrole, bool) FROM PUBLIC;
 
 -- Windows are read with the rights of the table's owner.  What keeps him from it?
 CREATE FUNCTION risk_alert_internal._denied(s risk_alert.stream, OUT reason text, OUT remedy text)
@@ -359,7 +343,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._denied(risk_alert.stream) IS
     'internal: what keeps the owner of a stream''s table from reading it, and what helps';
-REVOKE ALL ON FUNCTION risk_alert_internal._denied(risk_alert.stream) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._warn_of_owner(of_stream int) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -384,7 +367,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._warn_of_owner(int) IS
     'internal: warns if the owner of a stream''s table may not read it';
-REVOKE ALL ON FUNCTION risk_alert_internal._warn_of_owner(int) FROM PUBLIC;
 
 -- A role can be dropped although rules belong to it
 CREATE FUNCTION risk_alert_internal._role_exists(role oid) RETURNS bool
@@ -394,7 +376,6 @@ AS $$
     SELECT EXISTS (SELECT FROM pg_catalog.pg_roles r WHERE r.oid = role)
 $$;
 COMMENT ON FUNCTION risk_alert_internal._role_exists(oid) IS 'internal: is there such a role?';
-REVOKE ALL ON FUNCTION risk_alert_internal._role_exists(oid) FROM PUBLIC;
 
 -- How a rule or a feature becomes somebody else's: he writes the same
 CREATE FUNCTION risk_alert_internal._take_rule(stream text, rule text, condition text) RETURNS text
@@ -406,7 +387,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._take_rule(text, text, text) IS
     'internal: the statement by which a rule becomes the caller''s';
-REVOKE ALL ON FUNCTION risk_alert_internal._take_rule(text, text, text) FROM PUBLIC;
 
 -- An entity or lookup as users write it
 CREATE FUNCTION risk_alert_internal._entity_text(columns name[], expressions text) RETURNS text
@@ -416,7 +396,6 @@ AS $$
     SELECT COALESCE(expressions, risk_alert_internal._column_list(columns), '')
 $$;
 COMMENT ON FUNCTION risk_alert_internal._entity_text(name[], text) IS 'internal: an entity or lookup as users write it';
-REVOKE ALL ON FUNCTION risk_alert_internal._entity_text(name[], text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._take_feature(stream text, f risk_alert.feature) RETURNS text
     LANGUAGE sql STABLE PARALLEL SAFE
@@ -442,7 +421,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._take_feature(text, risk_alert.feature) IS
     'internal: the statement by which a feature becomes the caller''s';
-REVOKE ALL ON FUNCTION risk_alert_internal._take_feature(text, risk_alert.feature) FROM PUBLIC;
 
 -- Options are left out unless they are used, since nodes compare definitions with those of earlier versions
 CREATE FUNCTION risk_alert_internal._feature_definition(f risk_alert.feature) RETURNS jsonb
@@ -469,7 +447,6 @@ AS $$
                'lookup_sql', f.lookup_sql))
 $$;
 COMMENT ON FUNCTION risk_alert_internal._feature_definition(risk_alert.feature) IS 'internal: a feature as definitions have it';
-REVOKE ALL ON FUNCTION risk_alert_internal._feature_definition(risk_alert.feature) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._definition(of_stream int) RETURNS jsonb
     LANGUAGE sql STABLE STRICT PARALLEL SAFE
@@ -539,7 +516,6 @@ AS $$
      WHERE s.stream_id = of_stream
 $$;
 COMMENT ON FUNCTION risk_alert_internal._definition(int) IS 'internal: a stream''s configuration as kept in rule_set';
-REVOKE ALL ON FUNCTION risk_alert_internal._definition(int) FROM PUBLIC;
 
 -- At commit: what the transaction leaves is what the version says
 CREATE FUNCTION risk_alert_internal._complete_rule_set() RETURNS trigger
@@ -565,7 +541,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._complete_rule_set() IS 'internal: trigger function that fills in a new version of a rule set';
-REVOKE ALL ON FUNCTION risk_alert_internal._complete_rule_set() FROM PUBLIC;
 
 -- Not on the configuration tables: it must not fire when a dump is restored.
 -- Rows from a dump have their definition.
@@ -596,7 +571,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._find_stream(text) IS 'internal: the stream of that name';
-REVOKE ALL ON FUNCTION risk_alert_internal._find_stream(text) FROM PUBLIC;
 
 -- Before a change: the stream, locked against changes by others, with this
 -- transaction's version of it begun.
@@ -632,7 +606,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._begin_change(text, regrole) IS 'internal: locks a stream and begins a new version of it';
-REVOKE ALL ON FUNCTION risk_alert_internal._begin_change(text, regrole) FROM PUBLIC;
 
 -- The version has a definition already if constraints are checked at once (SET
 -- CONSTRAINTS ... IMMEDIATE): have it made anew.
@@ -648,7 +621,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._renew_definition(int) IS 'internal: has a version written down again that is not the last one of its transaction';
-REVOKE ALL ON FUNCTION risk_alert_internal._renew_definition(int) FROM PUBLIC;
 
 -- After a change
 CREATE FUNCTION risk_alert_internal._end_change(of_stream int) RETURNS void
@@ -663,7 +635,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._end_change(int) IS 'internal: makes a change of a stream known';
-REVOKE ALL ON FUNCTION risk_alert_internal._end_change(int) FROM PUBLIC;
 
 -- After a change of one rule, which must not cost by the number of the others
 CREATE FUNCTION risk_alert_internal._end_change(of_stream int, rule_name text) RETURNS void
@@ -683,7 +654,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._end_change(int, text) IS 'internal: makes a change of one rule known';
-REVOKE ALL ON FUNCTION risk_alert_internal._end_change(int, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._check_table_exists(s risk_alert.stream) RETURNS void
     LANGUAGE plpgsql STABLE PARALLEL SAFE
@@ -698,7 +668,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_table_exists(risk_alert.stream) IS 'internal: refuses a stream whose table was dropped';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_table_exists(risk_alert.stream) FROM PUBLIC;
 
 -- Lists that a condition (as stored, in canonical spelling) names by a literal
 CREATE FUNCTION risk_alert_internal._lists_used(condition text) RETURNS SETOF text
@@ -709,7 +678,6 @@ AS $$
       FROM pg_catalog.regexp_matches(condition, '(?:^|[^a-z0-9_$])risk_alert[.]in_list[(]''((?:[^'']|'''')*)''::text', 'g') m (part)
 $$;
 COMMENT ON FUNCTION risk_alert_internal._lists_used(text) IS 'internal: lists that a condition uses';
-REVOKE ALL ON FUNCTION risk_alert_internal._lists_used(text) FROM PUBLIC;
 
 -- Those of them that are not there
 CREATE FUNCTION risk_alert_internal._missing_lists(condition text) RETURNS text[]
@@ -721,7 +689,6 @@ AS $$
      WHERE NOT EXISTS (SELECT FROM risk_alert.list l WHERE l.name = u.name)
 $$;
 COMMENT ON FUNCTION risk_alert_internal._missing_lists(text) IS 'internal: lists that a condition uses and that do not exist, or NULL';
-REVOKE ALL ON FUNCTION risk_alert_internal._missing_lists(text) FROM PUBLIC;
 
 -- Not an error: the list may be made after the rule
 CREATE FUNCTION risk_alert_internal._warn_of_lists(rule_name text, condition text) RETURNS void
@@ -740,7 +707,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._warn_of_lists(text, text) IS 'internal: warns of lists that a rule uses and that do not exist';
-REVOKE ALL ON FUNCTION risk_alert_internal._warn_of_lists(text, text) FROM PUBLIC;
 
 -- A rule's name as a template: braces stand for themselves
 CREATE FUNCTION risk_alert_internal._plain_reason(label text) RETURNS text
@@ -750,7 +716,6 @@ AS $$
     SELECT pg_catalog.replace(pg_catalog.replace(label, '{', '{{'), '}', '}}')
 $$;
 COMMENT ON FUNCTION risk_alert_internal._plain_reason(text) IS 'internal: the reason template that shows just this text';
-REVOKE ALL ON FUNCTION risk_alert_internal._plain_reason(text) FROM PUBLIC;
 
 -- The aggregate as users write it.  The function of a percentile has its fraction: percentile_cont(0.95).
 CREATE FUNCTION risk_alert_internal._aggregate(function text, value text) RETURNS text
@@ -766,7 +731,6 @@ AS $$
            || COALESCE(replace(substring(function, '^(?:lag|hops)(_.*)'), '_', ', '), '') || ')'
 $$;
 COMMENT ON FUNCTION risk_alert_internal._aggregate(text, text) IS 'internal: a feature''s aggregate as users write it';
-REVOKE ALL ON FUNCTION risk_alert_internal._aggregate(text, text) FROM PUBLIC;
 
 -- And back
 CREATE FUNCTION risk_alert_internal._aggregate_parts(aggregate text, OUT function text, OUT value text)
@@ -782,7 +746,6 @@ AS $$
                             pg_catalog.regexp_match(aggregate, E'^(\\w+)\\((.*)\\)$'))) a (parts)
 $$;
 COMMENT ON FUNCTION risk_alert_internal._aggregate_parts(text) IS 'internal: function and value as table feature has them';
-REVOKE ALL ON FUNCTION risk_alert_internal._aggregate_parts(text) FROM PUBLIC;
 
 -- Splits a stored expression into tokens.  A cast or COLLATE clause is one token, and the name of a
 -- function includes the opening parenthesis.
@@ -801,4 +764,3 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._expression_tokens(text) IS
     'internal: the tokens of a stored expression';
-REVOKE ALL ON FUNCTION risk_alert_internal._expression_tokens(text) FROM PUBLIC;

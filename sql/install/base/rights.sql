@@ -214,6 +214,15 @@ DECLARE
     o record;
     r record;
 BEGIN
+    -- Internal functions have no REVOKE of their own.  This takes the default right from the new ones.
+    FOR o IN
+        SELECT p.oid::regprocedure AS function
+          FROM pg_proc p JOIN pg_depend d ON d.classid = 'pg_proc'::regclass AND d.objid = p.oid AND d.deptype = 'e'
+         WHERE p.pronamespace = 'risk_alert_internal'::regnamespace AND p.proacl IS NULL
+    LOOP
+        EXECUTE format('REVOKE ALL ON FUNCTION %s FROM PUBLIC', o.function);
+    END LOOP;
+
     -- Each object gets these rights and no others, whatever default privileges have given or taken
     -- away.  In an upgrade, what users have changed since then stays.
     FOR o IN

@@ -14,11 +14,9 @@ CREATE TYPE risk_alert_internal._role;
 CREATE FUNCTION risk_alert_internal._role_in(cstring) RETURNS risk_alert_internal._role
     LANGUAGE c STABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_role_in';
 COMMENT ON FUNCTION risk_alert_internal._role_in(cstring) IS 'internal: input of type _role';
-REVOKE ALL ON FUNCTION risk_alert_internal._role_in(cstring) FROM PUBLIC;
 CREATE FUNCTION risk_alert_internal._role_out(risk_alert_internal._role) RETURNS cstring
     LANGUAGE c STABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_role_out';
 COMMENT ON FUNCTION risk_alert_internal._role_out(risk_alert_internal._role) IS 'internal: output of type _role';
-REVOKE ALL ON FUNCTION risk_alert_internal._role_out(risk_alert_internal._role) FROM PUBLIC;
 CREATE TYPE risk_alert_internal._role (INPUT = risk_alert_internal._role_in, OUTPUT = risk_alert_internal._role_out, LIKE = pg_catalog.regrole);
 COMMENT ON TYPE risk_alert_internal._role IS 'internal: a role, shown by its name; - if it is gone';
 CREATE CAST (risk_alert_internal._role AS oid) WITHOUT FUNCTION AS IMPLICIT;
@@ -498,17 +496,14 @@ COMMENT ON TABLE risk_alert.alarm_state IS 'what is known of rules, columns and 
 CREATE FUNCTION risk_alert_internal._text_hash_value(text, internal) RETURNS internal
     LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_text_hash_value';
 COMMENT ON FUNCTION risk_alert_internal._text_hash_value(text, internal) IS 'internal: what an index keeps of a text';
-REVOKE ALL ON FUNCTION risk_alert_internal._text_hash_value(text, internal) FROM PUBLIC;
 CREATE FUNCTION risk_alert_internal._text_hash_query(text, internal, smallint, internal, internal) RETURNS internal
     LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_text_hash_query';
 COMMENT ON FUNCTION risk_alert_internal._text_hash_query(text, internal, smallint, internal, internal) IS
     'internal: what is looked up for a text';
-REVOKE ALL ON FUNCTION risk_alert_internal._text_hash_query(text, internal, smallint, internal, internal) FROM PUBLIC;
 CREATE FUNCTION risk_alert_internal._text_hash_consistent(internal, smallint, text, int, internal, internal) RETURNS bool
     LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_text_hash_consistent';
 COMMENT ON FUNCTION risk_alert_internal._text_hash_consistent(internal, smallint, text, int, internal, internal) IS
     'internal: may a row with this hash have the text?';
-REVOKE ALL ON FUNCTION risk_alert_internal._text_hash_consistent(internal, smallint, text, int, internal, internal) FROM PUBLIC;
 CREATE OPERATOR CLASS risk_alert_internal._text_hash FOR TYPE text USING gin AS
     OPERATOR 1 pg_catalog.= (text, text),
     FUNCTION 1 pg_catalog.btint8cmp(bigint, bigint),
@@ -562,7 +557,6 @@ COMMENT ON COLUMN risk_alert.alert_feed.ahead IS 'by so much a position is great
 CREATE FUNCTION risk_alert_internal._feed_position() RETURNS bigint
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_feed_position';
 COMMENT ON FUNCTION risk_alert_internal._feed_position() IS 'internal: the position of what this transaction writes';
-REVOKE ALL ON FUNCTION risk_alert_internal._feed_position() FROM PUBLIC;
 ALTER TABLE risk_alert.alert ALTER COLUMN feed_position SET DEFAULT risk_alert_internal._feed_position();
 
 -- The server compiles a CHECK anew for each statement, and most alerts are written by one of their own.
@@ -571,7 +565,6 @@ CREATE FUNCTION risk_alert_internal._alert_fits(decision text, severity text, st
     LANGUAGE c IMMUTABLE PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_alert_fits_fn';
 COMMENT ON FUNCTION risk_alert_internal._alert_fits(text, text, text, text) IS
     'internal: are these values what an alert may have, each and together?';
-REVOKE ALL ON FUNCTION risk_alert_internal._alert_fits(text, text, text, text) FROM PUBLIC;
 ALTER TABLE risk_alert.alert ADD CONSTRAINT alert_fits
     CHECK (risk_alert_internal._alert_fits(decision, severity, status, outcome));
 
@@ -632,7 +625,6 @@ CREATE FUNCTION risk_alert_internal._event_id(event_key text) RETURNS text
     LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_event_id_fn';
 COMMENT ON FUNCTION risk_alert_internal._event_id(text) IS
     'internal: the key itself up to 63 bytes, else the 64 digits of its SHA-256';
-REVOKE ALL ON FUNCTION risk_alert_internal._event_id(text) FROM PUBLIC;
 
 -- For which events rules and features have failed; see src/worker/stats/failure.c
 CREATE TABLE risk_alert.failed_evaluation (
@@ -699,7 +691,6 @@ CREATE FUNCTION risk_alert_internal._refused_keys(stream_id int, refused_at time
     LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_refused_keys';
 COMMENT ON FUNCTION risk_alert_internal._refused_keys(int, timestamptz, jsonb) IS
     'internal: hashes of a refused row''s values';
-REVOKE ALL ON FUNCTION risk_alert_internal._refused_keys(int, timestamptz, jsonb) FROM PUBLIC;
 
 -- Rows that screen() has refused, and that no other table has.  See src/screen/refused.c.
 CREATE TABLE risk_alert.refused_event (
@@ -806,7 +797,6 @@ AS $$
     SELECT c.through FROM risk_alert.alert_counted c FOR SHARE
 $$;
 COMMENT ON FUNCTION risk_alert_internal._counted_through() IS 'internal: the latest alert that is counted in alert_count';
-REVOKE ALL ON FUNCTION risk_alert_internal._counted_through() FROM PUBLIC;
 
 -- What belongs to a deleted row goes with it
 CREATE FUNCTION risk_alert_internal._delete_dependents() RETURNS trigger
@@ -867,7 +857,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._delete_dependents() IS 'internal: trigger function that deletes what belongs to deleted rows';
-REVOKE ALL ON FUNCTION risk_alert_internal._delete_dependents() FROM PUBLIC;
 
 CREATE TRIGGER delete_dependents AFTER DELETE ON risk_alert.stream
     REFERENCING OLD TABLE AS gone FOR EACH STATEMENT EXECUTE FUNCTION risk_alert_internal._delete_dependents();

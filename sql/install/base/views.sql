@@ -351,7 +351,6 @@ CREATE FUNCTION risk_alert_internal._cell(value text) RETURNS text
                 THEN '''' || value ELSE value END;
 COMMENT ON FUNCTION risk_alert_internal._cell(text) IS
     'internal: a text with an apostrophe in front if spreadsheets would take it for a formula';
-REVOKE ALL ON FUNCTION risk_alert_internal._cell(text) FROM PUBLIC;
 
 CREATE VIEW risk_alert.alerts_export AS
     SELECT a.alert_id,
@@ -401,7 +400,6 @@ CREATE FUNCTION risk_alert_internal._cluster_alerts(OUT node text, OUT alert ris
     SET intervalstyle = 'postgres'
     AS 'MODULE_PATHNAME', 'ra_cluster_alerts';
 COMMENT ON FUNCTION risk_alert_internal._cluster_alerts() IS 'internal: see view cluster_alerts';
-REVOKE ALL ON FUNCTION risk_alert_internal._cluster_alerts() FROM PUBLIC;
 
 CREATE VIEW risk_alert.cluster_alerts AS
     SELECT c.node, (c.alert).alert_id, (c.alert).stream, (c.alert).severity, (c.alert).score,

@@ -7,7 +7,6 @@ CREATE FUNCTION risk_alert_internal._window_columns(stream_id int,
     AS 'MODULE_PATHNAME', 'ra_list_window_columns';
 COMMENT ON FUNCTION risk_alert_internal._window_columns(int) IS
     'internal: the columns that a stream''s indexed windows are built from';
-REVOKE ALL ON FUNCTION risk_alert_internal._window_columns(int) FROM PUBLIC;
 
 -- Covering indexes for the given entities of stat_features.  All windows with the same entity
 -- columns share one index.
@@ -61,7 +60,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_covering(risk_alert.stream, text[]) IS
     'internal: findings about covering indexes that a stream lacks';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_covering(risk_alert.stream, text[]) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._check_cache(s risk_alert.stream)
     RETURNS SETOF risk_alert_internal._finding
@@ -112,4 +110,3 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_cache(risk_alert.stream) IS
     'internal: findings about windows that are often read from the table';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_cache(risk_alert.stream) FROM PUBLIC;

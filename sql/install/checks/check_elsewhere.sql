@@ -80,4 +80,3 @@ SELECT pg_catalog.jsonb_build_object(
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_elsewhere() IS 'internal: what other nodes find wrong';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_elsewhere() FROM PUBLIC;

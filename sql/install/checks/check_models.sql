@@ -20,4 +20,3 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_models(risk_alert.stream, jsonb) IS
     'internal: findings about a stream''s models';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_models(risk_alert.stream, jsonb) FROM PUBLIC;

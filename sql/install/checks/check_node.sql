@@ -6,7 +6,6 @@
 CREATE FUNCTION risk_alert_internal._look_at_node(node text, sql text) RETURNS SETOF record
     LANGUAGE c VOLATILE CALLED ON NULL INPUT PARALLEL UNSAFE ROWS 1 AS 'MODULE_PATHNAME', 'ra_look_at_node';
 COMMENT ON FUNCTION risk_alert_internal._look_at_node(text, text) IS 'internal: on_node() without a check who is there';
-REVOKE ALL ON FUNCTION risk_alert_internal._look_at_node(text, text) FROM PUBLIC;
 
 -- The versions of PostgreSQL and of the extension.  In all these steps, f is what _check_node() has read on
 -- the node.
@@ -314,7 +313,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_node(text) IS 'internal: findings about a node';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_node(text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.check_node(node text,
         OUT name text, OUT level text, OUT description text, OUT detail text, OUT remediation text)

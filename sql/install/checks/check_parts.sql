@@ -87,4 +87,3 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_parts() IS
     'internal: findings about parts of global transactions that were lost, or can be';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_parts() FROM PUBLIC;

@@ -38,4 +38,3 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_references(risk_alert.stream, jsonb) IS
     'internal: findings about a stream''s references';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_references(risk_alert.stream, jsonb) FROM PUBLIC;

@@ -40,7 +40,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_scale(risk_alert.stream) IS
     'internal: see check_setup()';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_scale(risk_alert.stream) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._check_citus() RETURNS SETOF risk_alert_internal._finding
     LANGUAGE sql STABLE PARALLEL SAFE
@@ -55,4 +54,3 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_citus() IS
     'internal: see check_setup()';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_citus() FROM PUBLIC;

@@ -45,7 +45,6 @@ AS $$
       FROM blocker b LEFT JOIN pg_catalog.pg_stat_activity a ON a.pid = b.pid
 $$;
 COMMENT ON FUNCTION risk_alert_internal._blockers(int[]) IS 'internal: the sessions that those of the processes wait for in the end, and how to end them';
-REVOKE ALL ON FUNCTION risk_alert_internal._blockers(int[]) FROM PUBLIC;
 
 -- How to change a setting that takes a restart.  What stands on the command line outdoes ALTER SYSTEM.
 CREATE FUNCTION risk_alert_internal._setting_hint(wanted text, value text) RETURNS text
@@ -59,7 +58,6 @@ AS $$
       FROM pg_catalog.pg_settings s WHERE s.name = wanted
 $$;
 COMMENT ON FUNCTION risk_alert_internal._setting_hint(text, text) IS 'internal: how to change a setting that takes a restart';
-REVOKE ALL ON FUNCTION risk_alert_internal._setting_hint(text, text) FROM PUBLIC;
 
 -- Does this database's worker run, and are there enough worker processes?
 CREATE FUNCTION risk_alert_internal._check_worker_process(reader name, preloaded bool)
@@ -309,7 +307,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_server(name) IS
     'internal: findings about the server';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_server(name) FROM PUBLIC;
 
 -- This node's part in the cluster: its session at the coordination service, its vote
 CREATE FUNCTION risk_alert_internal._check_cluster() RETURNS SETOF risk_alert_internal._finding
@@ -397,4 +394,3 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_cluster() IS 'internal: findings about this node''s part in the cluster';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_cluster() FROM PUBLIC;

@@ -69,7 +69,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_lists(name) IS 'internal: see check_setup()';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_lists(name) FROM PUBLIC;
 
 -- Destinations that fail, and those that no sender serves while alerts wait.  A standby reports nothing: it cannot
 -- read the feed, it may lag behind the sender's heartbeat, and the remedies write.
@@ -116,7 +115,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_deliveries() IS 'internal: see check_setup()';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_deliveries() FROM PUBLIC;
 
 -- The problems of view protection as findings
 CREATE FUNCTION risk_alert_internal._check_protection(reader name) RETURNS SETOF risk_alert_internal._finding
@@ -130,7 +128,6 @@ AS $$
      ORDER BY s.name, p.ordinality
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_protection(name) IS 'internal: see check_setup()';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_protection(name) FROM PUBLIC;
 
 -- The checks of view protection must be cheap.  Of workers, rules, columns, owners and skipped events, the functions here
 -- find out more, such as who holds a lock or which privilege is missing.  Where they do, their finding is shown instead.
@@ -179,7 +176,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_setup(bigint) IS 'internal: see check_setup()';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_setup(bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.check_setup(
         OUT name text, OUT level text, OUT object text, OUT description text, OUT detail text,

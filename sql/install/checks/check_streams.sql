@@ -4,7 +4,6 @@ CREATE FUNCTION risk_alert_internal._key_is_indexed(relation regclass, key name[
     LANGUAGE c STABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_entity_index';
 COMMENT ON FUNCTION risk_alert_internal._key_is_indexed(regclass, name[]) IS
     'internal: can the planner use an index to find a row by these columns?';
-REVOKE ALL ON FUNCTION risk_alert_internal._key_is_indexed(regclass, name[]) FROM PUBLIC;
 
 -- Triggers that fail, capture nothing, or capture only some rows.  The arguments are those of
 -- _check_capture().
@@ -196,7 +195,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_capture(risk_alert.stream) IS 'internal: findings about a stream''s table';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_capture(risk_alert.stream) FROM PUBLIC;
 
 -- Returns why a call of one of our checking functions fails, or NULL
 CREATE FUNCTION risk_alert_internal._fails(call text, sees_values bool) RETURNS text
@@ -211,7 +209,6 @@ EXCEPTION WHEN OTHERS THEN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._fails(text, bool) IS 'internal: the error of a check, or NULL';
-REVOKE ALL ON FUNCTION risk_alert_internal._fails(text, bool) FROM PUBLIC;
 
 -- The entity, amount and label of a stream, and the entities of its rules.  They have no owner, and are checked with
 -- the privileges of the extension's owner.
@@ -248,7 +245,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_options(risk_alert.stream, bool) IS
     'internal: findings about entities, amounts and labels';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_options(risk_alert.stream, bool) FROM PUBLIC;
 
 -- Can each feature be computed, and does an index find its events?  "problems" is as in _check_rules().
 CREATE FUNCTION risk_alert_internal._check_stream_features(s risk_alert.stream, problems jsonb)
@@ -451,7 +447,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_rules(risk_alert.stream, bool) IS
     'internal: findings about a stream''s features and rules';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_rules(risk_alert.stream, bool) FROM PUBLIC;
 
 -- What happens with a stream's events, and if nothing does, the first reason on their way from the table to
 -- an alert.
@@ -582,7 +577,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_activity(risk_alert.stream, risk_alert.stat_streams) IS 'internal: findings about what happens with a stream''s events';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_activity(risk_alert.stream, risk_alert.stat_streams) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._late_events(
         OUT stream_id int, OUT entity text, OUT screened bool, OUT events bigint,
@@ -591,7 +585,6 @@ CREATE FUNCTION risk_alert_internal._late_events(
     LANGUAGE c VOLATILE PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_late_events';
 COMMENT ON FUNCTION risk_alert_internal._late_events() IS
     'internal: how many events arrived after a later one of their entity, and the largest delay';
-REVOKE ALL ON FUNCTION risk_alert_internal._late_events() FROM PUBLIC;
 
 -- Do event times arrive out of order?  See src/features/update/disorder.c.  Screens with
 -- concurrency pending or serial keep their limits in any order.  Concurrent sessions often commit a
@@ -630,7 +623,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_event_order(risk_alert.stream) IS
     'internal: findings about events that arrive out of order';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_event_order(risk_alert.stream) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._check_numbers(reader name)
     RETURNS SETOF risk_alert_internal._finding
@@ -662,7 +654,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_numbers(name) IS
     'internal: findings about numbers that make features slow';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_numbers(name) FROM PUBLIC;
 
 -- Who keeps others from reading a stream's table, or NULL.  If nobody does, it can't be locked until we are done: what
 -- checks features and rules opens the table, and would wait.
@@ -696,7 +687,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_lock(risk_alert.stream, risk_alert.stat_streams) IS 'internal: who keeps a stream''s table locked, or NULL';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_lock(risk_alert.stream, risk_alert.stat_streams) FROM PUBLIC;
 
 -- May the owner of a stream's table read it?  Windows are read with his rights.
 CREATE FUNCTION risk_alert_internal._check_owner(s risk_alert.stream, st risk_alert.stat_streams)
@@ -736,8 +726,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_owner(risk_alert.stream, risk_alert.stat_streams) IS
     'internal: findings about the owner of a stream''s table';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_owner(risk_alert.stream, risk_alert.stat_streams)
-    FROM PUBLIC;
 
 -- Row-level security may have been switched on after watch().  Then there can be features and rules
 -- of roles that could not make them now.
@@ -781,7 +769,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_row_security(risk_alert.stream) IS
     'internal: findings about row-level security of a stream''s table';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_row_security(risk_alert.stream) FROM PUBLIC;
 
 -- A trigger with screen() may name an entity whose features are gone: see src/screen/entities.c.  Its arguments
 -- end with a zero byte each.
@@ -875,7 +862,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_screens(risk_alert.stream) IS
     'internal: findings about triggers that screen a stream';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_screens(risk_alert.stream) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._check_streams(reader name)
     RETURNS SETOF risk_alert_internal._finding
@@ -954,4 +940,3 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_streams(name) IS
     'internal: findings about all streams';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_streams(name) FROM PUBLIC;

@@ -10,7 +10,6 @@ CREATE FUNCTION risk_alert_internal._parse_conninfo(conninfo text, OUT keyword t
     RETURNS SETOF record
     LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE ROWS 5 AS 'MODULE_PATHNAME', 'ra_parse_conninfo';
 COMMENT ON FUNCTION risk_alert_internal._parse_conninfo(text) IS 'internal: the options of a connection string';
-REVOKE ALL ON FUNCTION risk_alert_internal._parse_conninfo(text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._node_step(node text, sql text, argument jsonb DEFAULT NULL) RETURNS text
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -32,7 +31,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._node_step(text, text, jsonb) IS
     'internal: evaluates an expression on a node, without logging its argument there';
-REVOKE ALL ON FUNCTION risk_alert_internal._node_step(text, text, jsonb) FROM PUBLIC;
 
 -- Returns {node: state}.  Nodes in "optional" are left out if they do not answer.
 CREATE FUNCTION risk_alert_internal._node_states(nodes text[], optional text[], changing bool) RETURNS jsonb
@@ -64,7 +62,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._node_states(text[], text[], bool) IS
     'internal: checks that nodes answer and, if the set of nodes is changing, that nothing is in doubt';
-REVOKE ALL ON FUNCTION risk_alert_internal._node_states(text[], text[], bool) FROM PUBLIC;
 
 -- The set of acceptors changes by one node, so its old and new majorities overlap.  paxos_admit() normally waits for
 -- proposals that count on lost votes.  There are none unless an acceptor of the new set has votes already.
@@ -93,7 +90,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._give_votes(text[]) IS
     'internal: admits those of the nodes that are Paxos acceptors and have no vote';
-REVOKE ALL ON FUNCTION risk_alert_internal._give_votes(text[]) FROM PUBLIC;
 
 -- Connects even to this node, since the others will use the same address.
 CREATE FUNCTION risk_alert_internal._check_new_node(node text) RETURNS void
@@ -144,7 +140,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_new_node(text) IS
     'internal: checks the connection to a new node';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_new_node(text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.add_node(name text, conninfo text) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER

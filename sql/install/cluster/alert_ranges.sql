@@ -23,7 +23,6 @@ CREATE FUNCTION risk_alert_internal._range_of(alert_id bigint) RETURNS bigint
     RETURN alert_id / 1000000000000 - 1;
 COMMENT ON FUNCTION risk_alert_internal._range_of(bigint) IS
     'internal: the range of an alert id; negative if it has none';
-REVOKE ALL ON FUNCTION risk_alert_internal._range_of(bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._this_node() RETURNS text
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
@@ -33,7 +32,6 @@ AS $$
                     current_setting('risk_alert.node_name', true), '')
 $$;
 COMMENT ON FUNCTION risk_alert_internal._this_node() IS 'internal: the name of this node; empty if it has none';
-REVOKE ALL ON FUNCTION risk_alert_internal._this_node() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._use_alert_range(n int) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -55,7 +53,6 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._use_alert_range(int) IS
     'internal: takes this node''s new alert ids from range n, unless it uses that or a later one; not undone by a '
     'rollback';
-REVOKE ALL ON FUNCTION risk_alert_internal._use_alert_range(int) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._alert_ranges() RETURNS jsonb
     LANGUAGE sql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -68,7 +65,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._alert_ranges() IS
     'internal: this node''s name, the range that it uses, and the ranges that it knows';
-REVOKE ALL ON FUNCTION risk_alert_internal._alert_ranges() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._store_alert_ranges(ranges jsonb) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -82,7 +78,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._store_alert_ranges(jsonb) IS
     'internal: merges ranges into alert_range, and uses the latest one of this node';
-REVOKE ALL ON FUNCTION risk_alert_internal._store_alert_ranges(jsonb) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._number_nodes() RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -138,4 +133,3 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._number_nodes() IS
     'internal: gives a range of alert ids to every reachable node that lacks one, through the caller''s user mappings';
-REVOKE ALL ON FUNCTION risk_alert_internal._number_nodes() FROM PUBLIC;

@@ -37,7 +37,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._branch_fate(text) IS
     'internal: what this node has done in a global transaction: commit or abort; NULL: nothing yet, or it does not know';
-REVOKE ALL ON FUNCTION risk_alert_internal._branch_fate(text) FROM PUBLIC;
 
 -- Who has done otherwise tells so, in a row of its own
 CREATE FUNCTION risk_alert_internal._hear_by_hand(decision text) RETURNS bool
@@ -61,7 +60,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._hear_by_hand(text) IS
     'internal: another node tells what was decided there by hand, as a row of global_by_hand in JSON';
-REVOKE ALL ON FUNCTION risk_alert_internal._hear_by_hand(text) FROM PUBLIC;
 
 -- For check_setup()
 CREATE FUNCTION risk_alert_internal._contradictions(OUT gid text, OUT detail text) RETURNS SETOF record
@@ -80,7 +78,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._contradictions() IS
     'internal: global transactions that were decided by hand, and otherwise elsewhere';
-REVOKE ALL ON FUNCTION risk_alert_internal._contradictions() FROM PUBLIC;
 
 CREATE VIEW risk_alert.decisions_by_hand AS
     SELECT h.gid, h.node, h.decision, h.decided_by, h.decided_at, h.register

@@ -40,7 +40,6 @@ CREATE FUNCTION risk_alert_internal._members(
     RETURNS SETOF record
     LANGUAGE c VOLATILE PARALLEL RESTRICTED ROWS 10 AS 'MODULE_PATHNAME', 'ra_members_fn';
 COMMENT ON FUNCTION risk_alert_internal._members() IS 'internal: see view nodes';
-REVOKE ALL ON FUNCTION risk_alert_internal._members() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._node_status(
         OUT name text, OUT requests bigint, OUT errors bigint, OUT in_flight int, OUT mean_time float8,
@@ -48,7 +47,6 @@ CREATE FUNCTION risk_alert_internal._node_status(
     RETURNS SETOF record
     LANGUAGE c VOLATILE PARALLEL RESTRICTED ROWS 10 AS 'MODULE_PATHNAME', 'ra_node_status';
 COMMENT ON FUNCTION risk_alert_internal._node_status() IS 'internal: see view stat_nodes';
-REVOKE ALL ON FUNCTION risk_alert_internal._node_status() FROM PUBLIC;
 
 -- Options of servers are no secrets: everybody can read pg_foreign_server
 CREATE FUNCTION risk_alert_internal._option(options text[], name text) RETURNS text
@@ -58,7 +56,6 @@ AS $$
     SELECT o.option_value FROM pg_catalog.pg_options_to_table(options) o WHERE o.option_name = name
 $$;
 COMMENT ON FUNCTION risk_alert_internal._option(text[], text) IS 'internal: the value of an option, NULL if it is not set';
-REVOKE ALL ON FUNCTION risk_alert_internal._option(text[], text) FROM PUBLIC;
 
 CREATE VIEW risk_alert.nodes AS
     SELECT COALESCE(s.srvname, m.name) AS name,

@@ -103,7 +103,6 @@ CREATE FUNCTION risk_alert_internal._global_unfinished(OUT gid text, OUT partici
     SET search_path = pg_catalog, pg_temp SET jit = off
     AS 'SELECT u.gid, u.participants, u.decided_at FROM risk_alert_internal._global_unfinished u';
 COMMENT ON FUNCTION risk_alert_internal._global_unfinished() IS 'internal: see the view of the same name';
-REVOKE ALL ON FUNCTION risk_alert_internal._global_unfinished() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.global_execute(node text, sql text, params text[] DEFAULT '{}') RETURNS bigint
     LANGUAGE c VOLATILE CALLED ON NULL INPUT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_global_execute';
@@ -125,26 +124,22 @@ CREATE FUNCTION risk_alert_internal._global_outcome(gid text, OUT outcome text, 
     SET search_path = pg_catalog, pg_temp
     AS 'MODULE_PATHNAME', 'ra_global_outcome';
 COMMENT ON FUNCTION risk_alert_internal._global_outcome(text) IS 'internal: see global_outcome()';
-REVOKE ALL ON FUNCTION risk_alert_internal._global_outcome(text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._local_outcome(gid text, OUT outcome text, OUT reason text)
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
     AS 'MODULE_PATHNAME', 'ra_local_outcome_fn';
 COMMENT ON FUNCTION risk_alert_internal._local_outcome(text) IS 'internal: what this node knows of a transaction that it has coordinated with register local';
-REVOKE ALL ON FUNCTION risk_alert_internal._local_outcome(text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._coordinator_alive(gid text) RETURNS bool
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_coordinator_alive_fn';
 COMMENT ON FUNCTION risk_alert_internal._coordinator_alive(text) IS 'internal: does the session of this node that coordinates the transaction still do so?';
-REVOKE ALL ON FUNCTION risk_alert_internal._coordinator_alive(text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._node_answers(name text) RETURNS bool
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
     AS 'MODULE_PATHNAME', 'ra_node_answers_fn';
 COMMENT ON FUNCTION risk_alert_internal._node_answers(text) IS 'internal: a server that may be a copy asks whether another one answers as the node of its name';
-REVOKE ALL ON FUNCTION risk_alert_internal._node_answers(text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.global_outcome(gid text) RETURNS text
     LANGUAGE sql VOLATILE STRICT PARALLEL UNSAFE
@@ -158,14 +153,12 @@ CREATE FUNCTION risk_alert_internal._gid(gid text, OUT cluster text, OUT coordin
         OUT transaction text, OUT database oid, OUT epoch bigint, OUT number bigint, OUT branch int)
     LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_gid_parts';
 COMMENT ON FUNCTION risk_alert_internal._gid(text) IS 'internal: parts of the name of a branch or a global transaction; NULL: it is none';
-REVOKE ALL ON FUNCTION risk_alert_internal._gid(text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._recovery_status(
         OUT pid int, OUT rounds bigint, OUT committed bigint, OUT aborted bigint, OUT waiting bigint,
         OUT last_run timestamptz, OUT last_error text, OUT last_error_at timestamptz)
     LANGUAGE c VOLATILE PARALLEL RESTRICTED AS 'MODULE_PATHNAME', 'ra_recovery_status';
 COMMENT ON FUNCTION risk_alert_internal._recovery_status() IS 'internal: see view stat_recovery';
-REVOKE ALL ON FUNCTION risk_alert_internal._recovery_status() FROM PUBLIC;
 
 -- The same as the role may see it: check_setup() runs as the extension's owner
 CREATE FUNCTION risk_alert_internal._recovery_status_for(
@@ -175,14 +168,12 @@ CREATE FUNCTION risk_alert_internal._recovery_status_for(
     LANGUAGE c VOLATILE STRICT PARALLEL RESTRICTED AS 'MODULE_PATHNAME', 'ra_recovery_status';
 COMMENT ON FUNCTION risk_alert_internal._recovery_status_for(name) IS
     'internal: view stat_recovery, as a role sees it';
-REVOKE ALL ON FUNCTION risk_alert_internal._recovery_status_for(name) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._resolve_branches(gid text, decision text) RETURNS bigint
     LANGUAGE c VOLATILE CALLED ON NULL INPUT PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
     AS 'MODULE_PATHNAME', 'ra_resolve_branches';
 COMMENT ON FUNCTION risk_alert_internal._resolve_branches(text, text) IS 'internal: see resolve(text, text)';
-REVOKE ALL ON FUNCTION risk_alert_internal._resolve_branches(text, text) FROM PUBLIC;
 
 CREATE VIEW risk_alert.stat_recovery AS
     SELECT r.pid, r.rounds, r.committed, r.aborted, r.waiting, r.last_run, r.last_error, r.last_error_at

@@ -201,13 +201,11 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_fence(text, text, numeric, bool) IS 'internal: see check_fence()';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_fence(text, text, numeric, bool) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._lock_check_token(key text, token numeric) RETURNS void
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_lock_check_token_text';
 COMMENT ON FUNCTION risk_alert_internal._lock_check_token(text, numeric) IS
     'internal: an error if this session has lost the lock, or this server knows of a newer grant';
-REVOKE ALL ON FUNCTION risk_alert_internal._lock_check_token(text, numeric) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.check_fence(key text, token numeric, shared bool DEFAULT false) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -227,7 +225,6 @@ CREATE FUNCTION risk_alert_internal._lock_check_token(key bigint, token numeric)
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_lock_check_token_number';
 COMMENT ON FUNCTION risk_alert_internal._lock_check_token(bigint, numeric) IS
     'internal: an error if this session has lost the lock, or this server knows of a newer grant';
-REVOKE ALL ON FUNCTION risk_alert_internal._lock_check_token(bigint, numeric) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.check_fence(key bigint, token numeric, shared bool DEFAULT false) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -249,14 +246,12 @@ CREATE FUNCTION risk_alert_internal._lock_entries(
     RETURNS SETOF record
     LANGUAGE c VOLATILE PARALLEL RESTRICTED ROWS 10 AS 'MODULE_PATHNAME', 'ra_lock_entries';
 COMMENT ON FUNCTION risk_alert_internal._lock_entries() IS 'internal: see view advisory_locks';
-REVOKE ALL ON FUNCTION risk_alert_internal._lock_entries() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._lock_list(
         OUT key_type text, OUT key text, OUT node text, OUT exclusive bool, OUT granted bool, OUT queue_position int)
     RETURNS SETOF record
     LANGUAGE c VOLATILE PARALLEL RESTRICTED ROWS 10 AS 'MODULE_PATHNAME', 'ra_lock_list';
 COMMENT ON FUNCTION risk_alert_internal._lock_list() IS 'internal: see view advisory_locks';
-REVOKE ALL ON FUNCTION risk_alert_internal._lock_list() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._lock_status(
         OUT provider text, OUT state text, OUT since timestamptz, OUT pid int, OUT last_error text, OUT lease_ms bigint,
@@ -264,7 +259,6 @@ CREATE FUNCTION risk_alert_internal._lock_status(
     RETURNS record
     LANGUAGE c VOLATILE PARALLEL RESTRICTED AS 'MODULE_PATHNAME', 'ra_lock_status';
 COMMENT ON FUNCTION risk_alert_internal._lock_status() IS 'internal: see view stat_coordination';
-REVOKE ALL ON FUNCTION risk_alert_internal._lock_status() FROM PUBLIC;
 
 -- Sessions of this server from its lock manager; of another one it is known only what the service knows.
 -- The planner expects one matching row of pg_locks, and would choose a nested loop, which takes quadratic time.

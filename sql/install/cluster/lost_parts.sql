@@ -147,7 +147,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._other_databases() IS
     'internal: one server for each other database that this one may have global transactions with';
-REVOKE ALL ON FUNCTION risk_alert_internal._other_databases() FROM PUBLIC;
 
 -- A timeline begins when a standby is promoted, or a server is restored to a point in time.  last_commit is
 -- the latest one that it has received then; NULL: not known any more, because it was restarted since.
@@ -189,7 +188,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._note_promotion(bigint, oid, bigint, timestamptz) IS
     'internal: if this run of the server is on another timeline than the previous one, other nodes are to be asked what it has lost';
-REVOKE ALL ON FUNCTION risk_alert_internal._note_promotion(bigint, oid, bigint, timestamptz) FROM PUBLIC;
 
 -- What a coordinator has decided is no part of its own: xid is NULL
 CREATE FUNCTION risk_alert_internal._parts_with(part text, since timestamptz, OUT parts jsonb, OUT next timestamptz)
@@ -214,7 +212,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._parts_with(text, timestamptz) IS
     'internal: a node that was promoted asks which global transactions have committed here in which it has a part; next: there are more, from then on';
-REVOKE ALL ON FUNCTION risk_alert_internal._parts_with(text, timestamptz) FROM PUBLIC;
 
 -- Other nodes may have prepared theirs earlier, by commit_timeout at most.  The search is by time.
 CREATE FUNCTION risk_alert_internal._part_committed(gid text, seconds_ago bigint) RETURNS bool
@@ -228,7 +225,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._part_committed(text, bigint) IS
     'internal: has this node committed its part of the global transaction, which was prepared since so many seconds ago?';
-REVOKE ALL ON FUNCTION risk_alert_internal._part_committed(text, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._compare_parts(other text, parts jsonb, next timestamptz) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -260,4 +256,3 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._compare_parts(text, jsonb, timestamptz) IS
     'internal: lists global transactions that the other node has committed, and of which this one has no part';
-REVOKE ALL ON FUNCTION risk_alert_internal._compare_parts(text, jsonb, timestamptz) FROM PUBLIC;

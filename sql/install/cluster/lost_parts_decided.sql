@@ -26,7 +26,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._votes_to_commit(timestamptz) IS
     'internal: a node that was promoted asks for which global transactions this one has voted commit; next: there are more, from then on';
-REVOKE ALL ON FUNCTION risk_alert_internal._votes_to_commit(timestamptz) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._recall(decisions jsonb) RETURNS bool
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
@@ -42,7 +41,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._recall(jsonb) IS
     'internal: keeps the commits that a register has told of, but for those that came well after the promotion; true: there were such';
-REVOKE ALL ON FUNCTION risk_alert_internal._recall(jsonb) FROM PUBLIC;
 
 -- Sets are subtracted, as that costs the same whatever the planner believes of their sizes
 CREATE FUNCTION risk_alert_internal._parts_missing(decisions jsonb, nearby bool) RETURNS jsonb
@@ -80,4 +78,3 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._parts_missing(jsonb, bool) IS
     'internal: those of the transactions of which this database surely has no part, and no vote to abort; nearby: it looks at about their time only';
-REVOKE ALL ON FUNCTION risk_alert_internal._parts_missing(jsonb, bool) FROM PUBLIC;

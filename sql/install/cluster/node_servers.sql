@@ -14,7 +14,6 @@ AS $$
                   WHERE s.srvversion = 'add_node' ORDER BY s.srvname)
 $$;
 COMMENT ON FUNCTION risk_alert_internal._added_nodes() IS 'internal: the nodes that add_node() has defined';
-REVOKE ALL ON FUNCTION risk_alert_internal._added_nodes() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._options(options text[]) RETURNS jsonb
     LANGUAGE sql STABLE PARALLEL UNSAFE
@@ -24,7 +23,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._options(text[]) IS
     'internal: the options of a server or user mapping as an object';
-REVOKE ALL ON FUNCTION risk_alert_internal._options(text[]) FROM PUBLIC;
 
 -- An error is raised again, because its context would quote the statement with the password.
 CREATE FUNCTION risk_alert_internal._set_options(object text, present text[], wanted jsonb) RETURNS void
@@ -53,7 +51,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._set_options(text, text[], jsonb) IS
     'internal: replaces the options of a server or user mapping';
-REVOKE ALL ON FUNCTION risk_alert_internal._set_options(text, text[], jsonb) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._map_role(role_name text, node text, options jsonb) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -73,7 +70,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._map_role(text, text, jsonb) IS
     'internal: gives a role USAGE and a user mapping for a node';
-REVOKE ALL ON FUNCTION risk_alert_internal._map_role(text, text, jsonb) FROM PUBLIC;
 
 -- nodes is {name: {server: options, owner: options}}.  users is {role: options}, and applies to new servers only, so
 -- that access which was revoked stays revoked.
@@ -110,7 +106,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._define_nodes(jsonb, jsonb) IS
     'internal: creates or updates the servers and user mappings of nodes';
-REVOKE ALL ON FUNCTION risk_alert_internal._define_nodes(jsonb, jsonb) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._drop_node(node text) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -132,7 +127,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._drop_node(text) IS
     'internal: drops the server of a node; on that node itself, the servers of all nodes';
-REVOKE ALL ON FUNCTION risk_alert_internal._drop_node(text) FROM PUBLIC;
 
 -- vote is "has", "needs", "none" (not an acceptor) or "cannot" (add_node() has not defined all acceptors).
 CREATE FUNCTION risk_alert_internal._node_state() RETURNS jsonb
@@ -159,7 +153,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._node_state() IS
     'internal: what add_node() and remove_node() must know about this node';
-REVOKE ALL ON FUNCTION risk_alert_internal._node_state() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._take_vote(at_once bool) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -174,4 +167,3 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._take_vote(bool) IS
     'internal: paxos_admit() as the extension''s owner; at_once skips its waiting time, but still copies the votes';
-REVOKE ALL ON FUNCTION risk_alert_internal._take_vote(bool) FROM PUBLIC;

@@ -51,7 +51,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._publish_nodes() IS 'internal: the nodes that a publication goes to';
-REVOKE ALL ON FUNCTION risk_alert_internal._publish_nodes() FROM PUBLIC;
 
 -- A branch to this very node would wait for locks of its own caller
 CREATE FUNCTION risk_alert_internal._publish_check() RETURNS void
@@ -69,7 +68,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._publish_check() IS 'internal: refuses to publish in a transaction that has changes of its own';
-REVOKE ALL ON FUNCTION risk_alert_internal._publish_check() FROM PUBLIC;
 
 -- One step of a publication on a node
 CREATE FUNCTION risk_alert_internal._publish_run(node text, sql text, VARIADIC params text[]) RETURNS void
@@ -85,7 +83,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._publish_run(text, text, text[]) IS 'internal: runs one step of a publication on a node';
-REVOKE ALL ON FUNCTION risk_alert_internal._publish_run(text, text, text[]) FROM PUBLIC;
 
 -- Locks what is published on all nodes; which they are.  Who has come meanwhile is
 -- locked out of order, so nobody waits for it.
@@ -117,7 +114,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._publish_lock_all(text, text) IS 'internal: locks what is to be published on all nodes, and names them';
-REVOKE ALL ON FUNCTION risk_alert_internal._publish_lock_all(text, text) FROM PUBLIC;
 
 -- Rule sets
 
@@ -138,7 +134,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._publish_begin(bool) IS
     'internal: begins to lock what is published; returns the lock_timeout to be restored';
-REVOKE ALL ON FUNCTION risk_alert_internal._publish_begin(bool) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._publish_lock(stream_name text, wait bool) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -156,7 +151,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._publish_lock(text, bool) IS 'internal: locks a stream''s configuration until the transaction ends';
-REVOKE ALL ON FUNCTION risk_alert_internal._publish_lock(text, bool) FROM PUBLIC;
 
 -- What a publisher must know of a node, of these lists and of the stream
 CREATE FUNCTION risk_alert_internal._publish_state(stream_name text, lists text[], OUT epoch bigint, OUT missing text[])
@@ -170,7 +164,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._publish_state(text, text[]) IS 'internal: a stream''s epoch, 0 if it was never published, and which of the lists are not there';
-REVOKE ALL ON FUNCTION risk_alert_internal._publish_state(text, text[]) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._lists_of(definition jsonb) RETURNS text[]
     LANGUAGE sql STABLE PARALLEL SAFE
@@ -182,7 +175,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._lists_of(jsonb) IS
     'internal: the lists that a definition''s rules and models use';
-REVOKE ALL ON FUNCTION risk_alert_internal._lists_of(jsonb) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._current_rule_set(stream_name text, OUT version bigint, OUT definition jsonb, OUT lists text[])
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -197,7 +189,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._current_rule_set(text) IS 'internal: a stream''s configuration here, and the lists that it uses';
-REVOKE ALL ON FUNCTION risk_alert_internal._current_rule_set(text) FROM PUBLIC;
 
 -- What was published last, though it may have been changed here since
 CREATE FUNCTION risk_alert_internal._published_rule_set(stream_name text, OUT epoch bigint, OUT definition jsonb, OUT lists text[])
@@ -214,7 +205,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._published_rule_set(text) IS 'internal: the rule set of a stream that was published last, and the lists that it uses; NULL: none was';
-REVOKE ALL ON FUNCTION risk_alert_internal._published_rule_set(text) FROM PUBLIC;
 
 -- Makes this node's configuration of the stream that of the definition.  What it can't have
 -- here (a column is missing, the role may not read it) is an error.  expected: the version that the
@@ -264,7 +254,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._install_publication(text, bigint, jsonb, bigint, regrole) IS
     'internal: see _publish_apply()';
-REVOKE ALL ON FUNCTION risk_alert_internal._install_publication(text, bigint, jsonb, bigint, regrole) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._publish_apply_as(stream_name text, new_epoch bigint, wanted jsonb, expected bigint, ticket bigint)
     RETURNS void
@@ -275,14 +264,12 @@ AS $$
                                                     risk_alert_internal._caller(ticket))
 $$;
 COMMENT ON FUNCTION risk_alert_internal._publish_apply_as(text, bigint, jsonb, bigint, bigint) IS 'internal: see _publish_apply()';
-REVOKE ALL ON FUNCTION risk_alert_internal._publish_apply_as(text, bigint, jsonb, bigint, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._publish_apply(stream text, epoch bigint, definition jsonb, expected bigint) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN risk_alert_internal._publish_apply_as(stream, epoch, definition, expected, risk_alert_internal._ticket());
 COMMENT ON FUNCTION risk_alert_internal._publish_apply(text, bigint, jsonb, bigint) IS
     'internal: puts a published rule set into use on this node; new rules and features are the caller''s';
-REVOKE ALL ON FUNCTION risk_alert_internal._publish_apply(text, bigint, jsonb, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.publish_cluster(stream text) RETURNS bigint
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -432,7 +419,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._list_lock(text, bool) IS 'internal: locks a list against other changes on all nodes, until the transaction ends';
-REVOKE ALL ON FUNCTION risk_alert_internal._list_lock(text, bool) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._list_state(list_name text, OUT epoch bigint, OUT dropped bool)
     LANGUAGE sql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -442,7 +428,6 @@ AS $$
       FROM risk_alert.list_epoch l WHERE l.name = list_name
 $$;
 COMMENT ON FUNCTION risk_alert_internal._list_state(text) IS 'internal: a list''s epoch, 0 if it was never changed on all nodes, and whether it was dropped with that';
-REVOKE ALL ON FUNCTION risk_alert_internal._list_state(text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._note_list_epoch(list_name text, new_epoch bigint, is_dropped bool, is_modified bool, ticket bigint)
     RETURNS void
@@ -460,7 +445,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._note_list_epoch(text, bigint, bool, bool, bigint) IS 'internal: notes a change of a list on all nodes';
-REVOKE ALL ON FUNCTION risk_alert_internal._note_list_epoch(text, bigint, bool, bool, bigint) FROM PUBLIC;
 
 -- A change of a list on this node that all others make too; with the caller's rights
 CREATE FUNCTION risk_alert_internal._list_apply(list text, epoch bigint, action text, value text, expires timestamptz, note text) RETURNS void
@@ -501,7 +485,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._list_apply(text, bigint, text, text, timestamptz, text) IS 'internal: one node''s share of a change of a list on all nodes';
-REVOKE ALL ON FUNCTION risk_alert_internal._list_apply(text, bigint, text, text, timestamptz, text) FROM PUBLIC;
 
 -- A node that has missed earlier changes (it has not caught up yet, or is new) gets the whole list first
 CREATE FUNCTION risk_alert_internal._publish_list(action text, list text, value text, expires timestamptz, note text) RETURNS bool
@@ -585,7 +568,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._publish_list(text, text, text, timestamptz, text) IS 'internal: changes a list on all live nodes, or on none';
-REVOKE ALL ON FUNCTION risk_alert_internal._publish_list(text, text, text, timestamptz, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._publish_list(action text, list text) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -596,7 +578,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._publish_list(text, text) IS 'internal: makes or drops a list on all live nodes, or on none';
-REVOKE ALL ON FUNCTION risk_alert_internal._publish_list(text, text) FROM PUBLIC;
 
 -- A change on this node alone, of a list that is changed on all nodes otherwise
 CREATE FUNCTION risk_alert_internal._list_changed(list_name text) RETURNS void
@@ -634,7 +615,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._list_changed(text) IS 'internal: notes that a list was changed on this node';
-REVOKE ALL ON FUNCTION risk_alert_internal._list_changed(text) FROM PUBLIC;
 
 -- Catching up: src/cluster/node/catchup.c
 
@@ -642,7 +622,6 @@ CREATE FUNCTION risk_alert_internal._is_member(node text, run text) RETURNS bool
     LANGUAGE c VOLATILE STRICT PARALLEL RESTRICTED AS 'MODULE_PATHNAME', 'ra_is_member_fn';
 COMMENT ON FUNCTION risk_alert_internal._is_member(text, text) IS
     'internal: is the node a member of the cluster, in this session of it, as far as this one knows?';
-REVOKE ALL ON FUNCTION risk_alert_internal._is_member(text, text) FROM PUBLIC;
 
 -- The order matters: see there.  The lock is against that of _publish_begin().
 CREATE FUNCTION risk_alert_internal._publications(asker text, run text) RETURNS jsonb
@@ -662,7 +641,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._publications(text, text) IS
     'internal: the epochs of what was published on this node, for another one that catches up; NULL: it is not known as a member';
-REVOKE ALL ON FUNCTION risk_alert_internal._publications(text, text) FROM PUBLIC;
 
 -- What others have and this node does not, by their answers: lists first, since rules use them,
 -- and those that were dropped last.  Streams that were never published here are none of its business.
@@ -696,7 +674,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._behind(jsonb) IS 'internal: what other nodes have published and this one has not';
-REVOKE ALL ON FUNCTION risk_alert_internal._behind(jsonb) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._published(stream text) RETURNS jsonb
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -710,7 +687,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._published(text) IS 'internal: the rule set of a stream that was published last, for another node; NULL: none was';
-REVOKE ALL ON FUNCTION risk_alert_internal._published(text) FROM PUBLIC;
 
 -- content: what _published() says on another node, and lists that are missing here
 CREATE FUNCTION risk_alert_internal._adopt_rule_set(stream text, epoch bigint, dropped bool, content jsonb) RETURNS void
@@ -727,7 +703,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._adopt_rule_set(text, bigint, bool, jsonb) IS 'internal: puts a rule set into use that was published while this node was away';
-REVOKE ALL ON FUNCTION risk_alert_internal._adopt_rule_set(text, bigint, bool, jsonb) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._set_list_as(list_name text, contents jsonb, ticket bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -738,7 +713,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._set_list_as(text, jsonb, bigint) IS 'internal: gives a list these values';
-REVOKE ALL ON FUNCTION risk_alert_internal._set_list_as(text, jsonb, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._adopt_list(list text, epoch bigint, dropped bool, content jsonb) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -758,13 +732,11 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._adopt_list(text, bigint, bool, jsonb) IS 'internal: gives a list the values that it got on all nodes while this one was away';
-REVOKE ALL ON FUNCTION risk_alert_internal._adopt_list(text, bigint, bool, jsonb) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._catching_up(OUT since timestamptz, OUT behind bool)
     LANGUAGE c VOLATILE PARALLEL RESTRICTED AS 'MODULE_PATHNAME', 'ra_catching_up_fn';
 COMMENT ON FUNCTION risk_alert_internal._catching_up() IS
     'internal: since when events wait until this node has caught up with publications of others (NULL: they do not), and whether it has yet to';
-REVOKE ALL ON FUNCTION risk_alert_internal._catching_up() FROM PUBLIC;
 
 -- Comparing nodes
 
@@ -776,7 +748,6 @@ CREATE FUNCTION risk_alert_internal._ask_nodes(
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE ROWS 10 AS 'MODULE_PATHNAME', 'ra_ask_nodes';
 COMMENT ON FUNCTION risk_alert_internal._ask_nodes(text[], text, int, int) IS
     'internal: asks nodes at the same time, with the caller''s rights there; the first value of what each says, or why it does not (denied: the role there that lacks a right); within connect_ms and then answer_ms';
-REVOKE ALL ON FUNCTION risk_alert_internal._ask_nodes(text[], text, int, int) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._cluster_rule_sets(
         OUT node text, OUT stream text, OUT epoch bigint, OUT version bigint, OUT modified bool, OUT error text)
@@ -803,4 +774,3 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._cluster_rule_sets() IS 'internal: see view cluster_rule_sets';
-REVOKE ALL ON FUNCTION risk_alert_internal._cluster_rule_sets() FROM PUBLIC;

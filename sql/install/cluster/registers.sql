@@ -70,7 +70,6 @@ CREATE FUNCTION risk_alert_internal._paxos_promise(acceptors text, node text, gi
     AS 'MODULE_PATHNAME', 'ra_acceptor_promise';
 COMMENT ON FUNCTION risk_alert_internal._paxos_promise(text, text, text, bigint, bigint) IS
     'internal: other nodes ask this one to ignore lower ballots, and for what it has accepted';
-REVOKE ALL ON FUNCTION risk_alert_internal._paxos_promise(text, text, text, bigint, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._paxos_accept(acceptors text, node text, gid text, ballot bigint, proposer bigint, decision text,
         OUT granted bool, OUT promised bigint, OUT promised_by bigint, OUT accepted bigint, OUT accepted_by bigint,
@@ -81,7 +80,6 @@ CREATE FUNCTION risk_alert_internal._paxos_accept(acceptors text, node text, gid
     AS 'MODULE_PATHNAME', 'ra_acceptor_accept';
 COMMENT ON FUNCTION risk_alert_internal._paxos_accept(text, text, text, bigint, bigint, text) IS
     'internal: other nodes ask this one to accept a decision';
-REVOKE ALL ON FUNCTION risk_alert_internal._paxos_accept(text, text, text, bigint, bigint, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._paxos_learn(acceptors text, node text, gid text,
         OUT granted bool, OUT promised bigint, OUT promised_by bigint, OUT accepted bigint, OUT accepted_by bigint,
@@ -92,7 +90,6 @@ CREATE FUNCTION risk_alert_internal._paxos_learn(acceptors text, node text, gid 
     AS 'MODULE_PATHNAME', 'ra_acceptor_learn';
 COMMENT ON FUNCTION risk_alert_internal._paxos_learn(text, text, text) IS
     'internal: other nodes ask this one for what it has accepted';
-REVOKE ALL ON FUNCTION risk_alert_internal._paxos_learn(text, text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._paxos_decided(acceptors text, node text, gid text, decision text,
         OUT granted bool, OUT promised bigint, OUT promised_by bigint, OUT accepted bigint, OUT accepted_by bigint,
@@ -103,7 +100,6 @@ CREATE FUNCTION risk_alert_internal._paxos_decided(acceptors text, node text, gi
     AS 'MODULE_PATHNAME', 'ra_acceptor_decided';
 COMMENT ON FUNCTION risk_alert_internal._paxos_decided(text, text, text, text) IS
     'internal: another node tells the outcome';
-REVOKE ALL ON FUNCTION risk_alert_internal._paxos_decided(text, text, text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._paxos_forget(acceptors text, node text, gids text[]) RETURNS void
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE SECURITY DEFINER
@@ -111,31 +107,26 @@ CREATE FUNCTION risk_alert_internal._paxos_forget(acceptors text, node text, gid
     AS 'MODULE_PATHNAME', 'ra_acceptor_forget';
 COMMENT ON FUNCTION risk_alert_internal._paxos_forget(text, text, text[]) IS
     'internal: all branches are finished, so the entries may go after register_retention';
-REVOKE ALL ON FUNCTION risk_alert_internal._paxos_forget(text, text, text[]) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._paxos_problem() RETURNS text
     LANGUAGE c VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
     AS 'MODULE_PATHNAME', 'ra_acceptor_problem';
 COMMENT ON FUNCTION risk_alert_internal._paxos_problem() IS 'internal: why this node has no vote in the Paxos register; NULL: it has one';
-REVOKE ALL ON FUNCTION risk_alert_internal._paxos_problem() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._paxos_acceptors() RETURNS text[]
     LANGUAGE c STABLE PARALLEL RESTRICTED AS 'MODULE_PATHNAME', 'ra_acceptor_names';
 COMMENT ON FUNCTION risk_alert_internal._paxos_acceptors() IS 'internal: names of the nodes whose majority is the Paxos register';
-REVOKE ALL ON FUNCTION risk_alert_internal._paxos_acceptors() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._paxos_identity() RETURNS text
     LANGUAGE c STABLE PARALLEL RESTRICTED AS 'MODULE_PATHNAME', 'ra_acceptor_identity';
 COMMENT ON FUNCTION risk_alert_internal._paxos_identity() IS 'internal: the set of acceptors, as all of them must know it';
-REVOKE ALL ON FUNCTION risk_alert_internal._paxos_identity() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._paxos_admit(incarnation text) RETURNS text
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
     AS 'MODULE_PATHNAME', 'ra_acceptor_admit';
 COMMENT ON FUNCTION risk_alert_internal._paxos_admit(text) IS 'internal: lets this server vote, see paxos_admit()';
-REVOKE ALL ON FUNCTION risk_alert_internal._paxos_admit(text) FROM PUBLIC;
 
 -- The votes of this node, in portions; problem: why it has no vote itself, so that it may lack some
 CREATE FUNCTION risk_alert_internal._paxos_votes(after text, OUT votes jsonb, OUT next text, OUT problem text)
@@ -147,7 +138,6 @@ AS $$
               FROM risk_alert.paxos_acceptor a WHERE a.gid > after ORDER BY a.gid LIMIT 10000) v
 $$;
 COMMENT ON FUNCTION risk_alert_internal._paxos_votes(text) IS 'internal: votes of this node on transactions whose names come after that one; next: there are more';
-REVOKE ALL ON FUNCTION risk_alert_internal._paxos_votes(text) FROM PUBLIC;
 
 -- An acceptor that has forgotten votes takes over those of all others.  Why nothing is undone by that:
 --
@@ -222,7 +212,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._paxos_import(bool) IS
     'internal: takes over the votes of all other acceptors, see paxos_admit()';
-REVOKE ALL ON FUNCTION risk_alert_internal._paxos_import(bool) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._run_age() RETURNS interval
     LANGUAGE c VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -230,7 +219,6 @@ CREATE FUNCTION risk_alert_internal._run_age() RETURNS interval
     AS 'MODULE_PATHNAME', 'ra_run_age';
 COMMENT ON FUNCTION risk_alert_internal._run_age() IS
     'internal: for how long this run of the server has had this extension in this database; NULL: its worker has not noted it yet';
-REVOKE ALL ON FUNCTION risk_alert_internal._run_age() FROM PUBLIC;
 
 -- A server that lost votes, or never had any, may vote again when it has taken over those of the others.
 -- Proposals that count on its own end within a minute; what votes there were, was lost before this run, or
@@ -270,7 +258,6 @@ AS $$
     SELECT a.acceptors, a.admitted_at FROM risk_alert.paxos_admission a
 $$;
 COMMENT ON FUNCTION risk_alert_internal._paxos_admission() IS 'internal: the set of acceptors that this node was admitted to';
-REVOKE ALL ON FUNCTION risk_alert_internal._paxos_admission() FROM PUBLIC;
 
 -- Only where whoever promotes sees to it that the old primary server is gone: it could still vote
 CREATE FUNCTION risk_alert_internal._paxos_may_return() RETURNS bool
@@ -286,7 +273,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._paxos_may_return() IS
     'internal: has this server lost the vote that it was given, and shall it get it back by itself?';
-REVOKE ALL ON FUNCTION risk_alert_internal._paxos_may_return() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._paxos_return() RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -300,22 +286,18 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._paxos_return() IS 'internal: gives this server its vote again, as soon as that is safe';
-REVOKE ALL ON FUNCTION risk_alert_internal._paxos_return() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._register_propose(kind text, gid text, decision text, timeout int DEFAULT 5000) RETURNS text
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_register_propose_fn';
 COMMENT ON FUNCTION risk_alert_internal._register_propose(text, text, text, int) IS
     'internal: proposes a decision to a register (zookeeper, paxos), and returns what stands: commit, abort, or unknown and why';
-REVOKE ALL ON FUNCTION risk_alert_internal._register_propose(text, text, text, int) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._register_read(kind text, gid text, timeout int DEFAULT 5000) RETURNS text
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_register_read_fn';
 COMMENT ON FUNCTION risk_alert_internal._register_read(text, text, int) IS
     'internal: what stands in a register (zookeeper, paxos): commit, abort, none, or unknown and why';
-REVOKE ALL ON FUNCTION risk_alert_internal._register_read(text, text, int) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._register_forget(kind text, gid text) RETURNS void
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_register_forget_fn';
 COMMENT ON FUNCTION risk_alert_internal._register_forget(text, text) IS
     'internal: tells a register (zookeeper, paxos) that all branches are finished';
-REVOKE ALL ON FUNCTION risk_alert_internal._register_forget(text, text) FROM PUBLIC;

@@ -52,7 +52,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._period_start(interval, timestamptz) IS 'internal: see run_once()';
-REVOKE ALL ON FUNCTION risk_alert_internal._period_start(interval, timestamptz) FROM PUBLIC;
 
 -- Notes on this node that the job is run; false: it has been since the period began.  A time that is far
 -- ahead comes from a clock that was wrong, and counts for nothing.
@@ -77,7 +76,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._claim_run(text, text, timestamptz, timestamptz) IS 'internal: other nodes tell this one that they run a job, see run_once()';
-REVOKE ALL ON FUNCTION risk_alert_internal._claim_run(text, text, timestamptz, timestamptz) FROM PUBLIC;
 
 -- The same on a majority of the nodes, in this transaction.  Times travel in a form that does not
 -- depend on settings.
@@ -141,12 +139,10 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._claim_period(text, interval) IS 'internal: may this transaction run the job? See run_once()';
-REVOKE ALL ON FUNCTION risk_alert_internal._claim_period(text, interval) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._run_job(sql text) RETURNS bool
     LANGUAGE c VOLATILE CALLED ON NULL INPUT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_run_job';
 COMMENT ON FUNCTION risk_alert_internal._run_job(text) IS 'internal: runs statements with the caller''s rights and settings; true';
-REVOKE ALL ON FUNCTION risk_alert_internal._run_job(text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.run_once(key text, period interval, sql text) RETURNS bool
     LANGUAGE sql VOLATILE PARALLEL UNSAFE

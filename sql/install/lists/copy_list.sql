@@ -24,7 +24,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._list_contents(text) IS
     'internal: a copy of a list: its entries, and the latest 100,000 of their earlier versions';
-REVOKE ALL ON FUNCTION risk_alert_internal._list_contents(text) FROM PUBLIC;
 
 -- The history is merged, so that the audit trail keeps changes that were made on this node alone.  All nodes record a
 -- cluster-wide change with the same time, so a version is identified by its value and the time when it was added.
@@ -84,7 +83,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._set_list(text, jsonb, regrole) IS
     'internal: makes a list equal to a copy from _list_contents(), creating it if necessary';
-REVOKE ALL ON FUNCTION risk_alert_internal._set_list(text, jsonb, regrole) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._shared_lists() RETURNS SETOF text
     LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER
@@ -99,7 +97,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._shared_lists() IS
     'internal: the lists that published streams over several nodes use';
-REVOKE ALL ON FUNCTION risk_alert_internal._shared_lists() FROM PUBLIC;
 
 -- Local changes wait for this lock, so none is lost between reading the list and clearing its flag "modified".  The
 -- wait for them is bounded, because they may in turn wait for this publication on another node.
@@ -126,7 +123,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._freeze_list(text, bool) IS
     'internal: locks a list against all changes until the transaction ends';
-REVOKE ALL ON FUNCTION risk_alert_internal._freeze_list(text, bool) FROM PUBLIC;
 
 -- A list has unpublished changes if it was modified since its last publication, or never published.
 CREATE FUNCTION risk_alert_internal._is_unpublished(list_name text) RETURNS bool
@@ -138,7 +134,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._is_unpublished(text) IS
     'internal: does a list have changes that were made on this node alone?';
-REVOKE ALL ON FUNCTION risk_alert_internal._is_unpublished(text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._list_checksum(list_name text) RETURNS numeric
     LANGUAGE sql STABLE PARALLEL SAFE SECURITY DEFINER
@@ -148,7 +143,6 @@ AS $$
       FROM risk_alert.list l JOIN risk_alert.list_entry e USING (list_id) WHERE l.name = list_name
 $$;
 COMMENT ON FUNCTION risk_alert_internal._list_checksum(text) IS 'internal: a checksum of a list''s entries';
-REVOKE ALL ON FUNCTION risk_alert_internal._list_checksum(text) FROM PUBLIC;
 
 -- Epochs do not show whether one copy descends from another: a node that was removed from the cluster goes on counting.
 -- A copy descends from another if it has a change at the time of the other's latest change.
@@ -166,7 +160,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._list_status(text, timestamptz) IS
     'internal: what is needed to compare this node''s copy of a list with another';
-REVOKE ALL ON FUNCTION risk_alert_internal._list_status(text, timestamptz) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._status_on(node text, list text, other_change text) RETURNS jsonb
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -182,7 +175,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._status_on(text, text, text) IS
     'internal: _list_status() on a node; NULL if the node cannot tell, as with version 0.2';
-REVOKE ALL ON FUNCTION risk_alert_internal._status_on(text, text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._losing_nodes(list text, source text, nodes text[]) RETURNS text
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -209,7 +201,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._losing_nodes(text, text, text[]) IS
     'internal: the nodes that would lose changes of their own if they got the source''s copy of a list; NULL if none';
-REVOKE ALL ON FUNCTION risk_alert_internal._losing_nodes(text, text, text[]) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._warn_of_losses(list text, source text, nodes text[]) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -227,7 +218,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._warn_of_losses(text, text, text[]) IS
     'internal: warns if the source''s copy of a list discards changes on these nodes';
-REVOKE ALL ON FUNCTION risk_alert_internal._warn_of_losses(text, text, text[]) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._share_list(list text, force bool) RETURNS bigint
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -281,7 +271,6 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._share_list(text, bool) IS
     'internal: gives all live nodes the same list, and returns its epoch; without force, only warns if a node would '
     'lose changes of its own';
-REVOKE ALL ON FUNCTION risk_alert_internal._share_list(text, bool) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.publish_list(list text) RETURNS bigint
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE

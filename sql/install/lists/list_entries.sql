@@ -22,7 +22,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._hold_lists(int[]) IS 'internal: keeps lists that are about to change from being dropped';
-REVOKE ALL ON FUNCTION risk_alert_internal._hold_lists(int[]) FROM PUBLIC;
 
 -- As list_add() for each of them in turn, but an entry that stays the same is left alone: a file that
 -- comes every day changes little.
@@ -68,7 +67,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._put_entries(int[], text[], timestamptz[], text[], name) IS 'internal: puts values on lists';
-REVOKE ALL ON FUNCTION risk_alert_internal._put_entries(int[], text[], timestamptz[], text[], name) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._remove_entries(list_ids int[], old_values text[], caller name) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -96,12 +94,10 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._remove_entries(int[], text[], name) IS 'internal: takes values off lists';
-REVOKE ALL ON FUNCTION risk_alert_internal._remove_entries(int[], text[], name) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._list_rows() RETURNS trigger
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_list_rows';
 COMMENT ON FUNCTION risk_alert_internal._list_rows() IS 'internal: trigger function that changes lists through view list_entries';
-REVOKE ALL ON FUNCTION risk_alert_internal._list_rows() FROM PUBLIC;
 
 CREATE TRIGGER change_begins BEFORE INSERT OR UPDATE OR DELETE ON risk_alert.list_entries
     FOR EACH STATEMENT EXECUTE FUNCTION risk_alert_internal._list_rows();

@@ -33,7 +33,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._has_full_grant(regrole, text) IS
     'internal: may a role execute a function other than as an analyst?';
-REVOKE ALL ON FUNCTION risk_alert_internal._has_full_grant(regrole, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._check_list_grant(list_name text, caller regrole, function text) RETURNS void
     LANGUAGE plpgsql STABLE PARALLEL SAFE
@@ -51,7 +50,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_list_grant(text, regrole, text) IS
     'internal: refuses an analyst''s change of a list that was not granted';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_list_grant(text, regrole, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.may_change_list(list text) RETURNS bool
     LANGUAGE sql STABLE STRICT PARALLEL SAFE
@@ -90,7 +88,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._grant_list(text, text, bool, bigint) IS 'internal: see grant_list() and revoke_list()';
-REVOKE ALL ON FUNCTION risk_alert_internal._grant_list(text, text, bool, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.grant_list(list text, role text) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
@@ -120,7 +117,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._list_author(regrole) IS 'internal: the name under which a change of a list is recorded';
-REVOKE ALL ON FUNCTION risk_alert_internal._list_author(regrole) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._publish_granted(action text, list text, value text, expires timestamptz, note text,
                                                      ticket bigint) RETURNS bool
@@ -148,7 +144,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._publish_granted(text, text, text, timestamptz, text, bigint) IS
     'internal: changes a list on all live nodes for an analyst';
-REVOKE ALL ON FUNCTION risk_alert_internal._publish_granted(text, text, text, timestamptz, text, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._publish_entries(action text, list text, value text, expires timestamptz, note text)
     RETURNS bool
@@ -164,4 +159,3 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._publish_entries(text, text, text, timestamptz, text) IS
     'internal: changes the entries of a list on all live nodes, for an administrator or an analyst';
-REVOKE ALL ON FUNCTION risk_alert_internal._publish_entries(text, text, text, timestamptz, text) FROM PUBLIC;

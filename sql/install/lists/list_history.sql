@@ -62,7 +62,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._list_time() IS 'internal: the time of this transaction''s changes of lists';
-REVOKE ALL ON FUNCTION risk_alert_internal._list_time() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._keep_list_past() RETURNS trigger
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -78,7 +77,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._keep_list_past() IS 'internal: trigger function that keeps entries of lists as they were before they changed';
-REVOKE ALL ON FUNCTION risk_alert_internal._keep_list_past() FROM PUBLIC;
 
 CREATE TRIGGER keep_past AFTER UPDATE ON risk_alert.list_entry
     REFERENCING OLD TABLE AS before FOR EACH STATEMENT EXECUTE FUNCTION risk_alert_internal._keep_list_past();
@@ -123,7 +121,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._take_off(int, text[], name) IS 'internal: removes values from a list, and returns how many were there';
-REVOKE ALL ON FUNCTION risk_alert_internal._take_off(int, text[], name) FROM PUBLIC;
 
 -- A version counts from the start of the transaction that made it to that of the one that ended it.  So
 -- what one transaction does to a list happens at one time, and a list that is emptied and filled anew in
@@ -152,7 +149,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._list_versions(text, timestamptz) IS
     'internal: from when until when in_list() found which values of a list, as far as that was after a time';
-REVOKE ALL ON FUNCTION risk_alert_internal._list_versions(text, timestamptz) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._list_at(list_name text, at timestamptz) RETURNS SETOF text
     LANGUAGE plpgsql STABLE PARALLEL SAFE
@@ -163,7 +159,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._list_at(text, timestamptz) IS 'internal: what in_list() would have found on a list at a time';
-REVOKE ALL ON FUNCTION risk_alert_internal._list_at(text, timestamptz) FROM PUBLIC;
 
 CREATE VIEW risk_alert.list_history AS
     SELECT l.name AS list, e.value, 'added' AS action, e.added_at AS changed_at, e.added_by AS changed_by, e.expires, e.note

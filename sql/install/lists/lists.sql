@@ -43,7 +43,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._note_list_changes() IS 'internal: trigger function that notes which values of lists have changed';
-REVOKE ALL ON FUNCTION risk_alert_internal._note_list_changes() FROM PUBLIC;
 
 CREATE TRIGGER note_added AFTER INSERT ON risk_alert.list_entry
     REFERENCING NEW TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION risk_alert_internal._note_list_changes();
@@ -77,7 +76,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._find_list(text) IS 'internal: the list of that name';
-REVOKE ALL ON FUNCTION risk_alert_internal._find_list(text) FROM PUBLIC;
 
 -- Under REPEATABLE READ, fails if entries were added, changed or removed after the snapshot.
 -- "only_values" restricts the check to these values; NULL checks the whole list.
@@ -99,7 +97,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_entries(int, text[]) IS
     'internal: fails if the snapshot misses a change of a list';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_entries(int, text[]) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._create_list(list_name text, ticket bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -123,7 +120,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._create_list(text, bigint) IS 'internal: see create_list()';
-REVOKE ALL ON FUNCTION risk_alert_internal._create_list(text, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.create_list(name text, cluster bool DEFAULT false) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
@@ -184,7 +180,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._drop_list(text, bigint) IS 'internal: see drop_list()';
-REVOKE ALL ON FUNCTION risk_alert_internal._drop_list(text, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.drop_list(name text, cluster bool DEFAULT false) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
@@ -228,7 +223,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._list_add(text, text, timestamptz, text, bigint) IS 'internal: see list_add()';
-REVOKE ALL ON FUNCTION risk_alert_internal._list_add(text, text, timestamptz, text, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.list_add(list text, value text, expires timestamptz DEFAULT NULL, note text DEFAULT NULL,
                                     cluster bool DEFAULT false) RETURNS bool
@@ -245,7 +239,6 @@ CREATE FUNCTION risk_alert_internal._list_spellings(list text, value text, type 
     LANGUAGE c STABLE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_list_spellings';
 COMMENT ON FUNCTION risk_alert_internal._list_spellings(text, text, oid, oid) IS
     'internal: spellings of a value of a type, including all that a list has';
-REVOKE ALL ON FUNCTION risk_alert_internal._list_spellings(text, text, oid, oid) FROM PUBLIC;
 
 -- The texts that list_remove() removes: the value, and those that the list's rules take as equal
 CREATE FUNCTION risk_alert_internal._equal_entries(list_name text, value text) RETURNS text[]
@@ -264,7 +257,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._equal_entries(text, text) IS
     'internal: the spellings under which a list may have a value';
-REVOKE ALL ON FUNCTION risk_alert_internal._equal_entries(text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._list_remove(list_name text, old_value text, spellings text[], ticket bigint)
     RETURNS bool
@@ -289,7 +281,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._list_remove(text, text, text[], bigint) IS 'internal: see list_remove()';
-REVOKE ALL ON FUNCTION risk_alert_internal._list_remove(text, text, text[], bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.list_remove(list text, value text, cluster bool DEFAULT false) RETURNS bool
     LANGUAGE sql VOLATILE PARALLEL UNSAFE

@@ -29,7 +29,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._list_arguments(text) IS
     'internal: the lists that an expression uses, and what it looks up in them';
-REVOKE ALL ON FUNCTION risk_alert_internal._list_arguments(text) FROM PUBLIC;
 
 -- The calls of in_list() in rules, with the name and type of what each one looks up: a column of the
 -- stream or of a reference, perhaps with COLLATE, or a cast.  These are NULL for other expressions.
@@ -75,7 +74,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._list_calls(text) IS
     'internal: the columns that rules look up in lists';
-REVOKE ALL ON FUNCTION risk_alert_internal._list_calls(text) FROM PUBLIC;
 
 -- What rules compare the list with: type, type modifier, name and collation of a column, if all
 -- rules look up columns of one type; else nothing.  The collation is 0 if the columns differ in it.
@@ -97,24 +95,20 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._list_compared(text) IS 'internal: the type of the columns that rules look up in a list, and one of them';
-REVOKE ALL ON FUNCTION risk_alert_internal._list_compared(text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._invalid_texts(texts text[], type oid) RETURNS text[]
     LANGUAGE c STABLE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_invalid_texts';
 COMMENT ON FUNCTION risk_alert_internal._invalid_texts(text[], oid) IS
     'internal: the texts that are not values of a type';
-REVOKE ALL ON FUNCTION risk_alert_internal._invalid_texts(text[], oid) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._ambiguous_dates(texts text[], type oid) RETURNS text[]
     LANGUAGE c STABLE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_ambiguous_dates';
 COMMENT ON FUNCTION risk_alert_internal._ambiguous_dates(text[], oid) IS
     'internal: the texts whose meaning as values of a type depends on DateStyle';
-REVOKE ALL ON FUNCTION risk_alert_internal._ambiguous_dates(text[], oid) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._clean_values(list text, entries text[]) RETURNS text[]
     LANGUAGE c STABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_clean_values';
 COMMENT ON FUNCTION risk_alert_internal._clean_values(text, text[]) IS 'internal: values for a list, from a file, as in_list() will look for them';
-REVOKE ALL ON FUNCTION risk_alert_internal._clean_values(text, text[]) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.file_lines(file bytea) RETURNS text[]
     LANGUAGE c STABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_file_lines';
@@ -137,7 +131,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._not_emptied(text, text[]) IS 'internal: refuses to replace the values of a list by none';
-REVOKE ALL ON FUNCTION risk_alert_internal._not_emptied(text, text[]) FROM PUBLIC;
 
 -- clean: are the values from a file?  Else another node has cleaned them.
 CREATE FUNCTION risk_alert_internal._replace_list(list_name text, entries text[], expiry timestamptz, remark text, clean bool, ticket bigint,
@@ -193,7 +186,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._replace_list(text, text[], timestamptz, text, bool, bigint) IS 'internal: see replace_list()';
-REVOKE ALL ON FUNCTION risk_alert_internal._replace_list(text, text[], timestamptz, text, bool, bigint) FROM PUBLIC;
 
 -- The counts are those of this node
 CREATE FUNCTION risk_alert_internal._publish_replacement(list text, entries text[], expires timestamptz, note text,
@@ -213,7 +205,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._publish_replacement(text, text[], timestamptz, text) IS 'internal: replaces a list on all live nodes, or on none';
-REVOKE ALL ON FUNCTION risk_alert_internal._publish_replacement(text, text[], timestamptz, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.replace_list(list text, entries text[], expires timestamptz DEFAULT NULL, note text DEFAULT NULL,
                                         cluster bool DEFAULT false, OUT added bigint, OUT removed bigint)

@@ -5,7 +5,6 @@ CREATE FUNCTION risk_alert_internal._model_text(file bytea) RETURNS text
     LANGUAGE c STABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_model_text';
 COMMENT ON FUNCTION risk_alert_internal._model_text(bytea) IS
     'internal: the text of a model''s file, whatever its encoding';
-REVOKE ALL ON FUNCTION risk_alert_internal._model_text(bytea) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._read_model(content text, OUT format text, OUT inputs int, OUT names text[],
                                                 OUT trees int, OUT best_rounds int, OUT coded_input int,
@@ -13,7 +12,6 @@ CREATE FUNCTION risk_alert_internal._read_model(content text, OUT format text, O
     LANGUAGE c STABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_read_model';
 COMMENT ON FUNCTION risk_alert_internal._read_model(text) IS
     'internal: what a model''s file has; an error if it cannot be used';
-REVOKE ALL ON FUNCTION risk_alert_internal._read_model(text) FROM PUBLIC;
 
 -- What load_model() decides about a file is stored in a line before it (see src/core/model/model.h).  So it is part of
 -- the digest, and travels with exports, publications and dumps; and files without that line keep their results.
@@ -43,7 +41,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._with_options(text, jsonb) IS
     'internal: the text to store for a model''s file and its calibration';
-REVOKE ALL ON FUNCTION risk_alert_internal._with_options(text, jsonb) FROM PUBLIC;
 
 -- Warns if input i mentions the name that the model has for input j, unless input i or input j mentions its own name
 CREATE FUNCTION risk_alert_internal._check_input_order(inputs text[], names text[]) RETURNS void
@@ -72,7 +69,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_input_order(text[], text[]) IS
     'internal: warns if inputs seem to be in another order than the model''s names';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_input_order(text[], text[]) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._store_model_file(of_stream int, file_text text) RETURNS text
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -128,7 +124,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._store_model_file(int, text) IS
     'internal: checks and stores a model''s file; returns its digest';
-REVOKE ALL ON FUNCTION risk_alert_internal._store_model_file(int, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._with_files(of_stream int, definition jsonb) RETURNS jsonb
     LANGUAGE sql STABLE STRICT PARALLEL SAFE
@@ -141,7 +136,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._with_files(int, jsonb) IS
     'internal: a definition with the files of its models';
-REVOKE ALL ON FUNCTION risk_alert_internal._with_files(int, jsonb) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._take_files(of_stream int, definition jsonb) RETURNS jsonb
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -154,7 +148,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._take_files(int, jsonb) IS
     'internal: stores the files that a definition has brought; returns it without them';
-REVOKE ALL ON FUNCTION risk_alert_internal._take_files(int, jsonb) FROM PUBLIC;
 
 -- Nodes that were away will ask for what was published last, and a proposal may be approved
 CREATE FUNCTION risk_alert_internal._drop_model_files(s risk_alert.stream) RETURNS void
@@ -175,4 +168,3 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._drop_model_files(risk_alert.stream) IS
     'internal: deletes the files that nothing needs any more';
-REVOKE ALL ON FUNCTION risk_alert_internal._drop_model_files(risk_alert.stream) FROM PUBLIC;

@@ -31,7 +31,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._stability_index(float8[], float8[]) IS
     'internal: the population stability index of two samples';
-REVOKE ALL ON FUNCTION risk_alert_internal._stability_index(float8[], float8[]) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.compare_models(stream text, from_time timestamptz DEFAULT NULL,
                                           to_time timestamptz DEFAULT NULL, label text DEFAULT NULL,

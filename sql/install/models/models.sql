@@ -9,14 +9,12 @@ CREATE FUNCTION risk_alert_internal._check_input(stream_id int, input text, sear
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_check_input';
 COMMENT ON FUNCTION risk_alert_internal._check_input(int, text, text, oid) IS
     'internal: the canonical text of an input of a model; an error if it cannot be one';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_input(int, text, text, oid) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._check_input_types(stream_id int, inputs text[], content text, owner oid,
                                                        digest text) RETURNS void
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_check_input_types';
 COMMENT ON FUNCTION risk_alert_internal._check_input_types(int, text[], text, oid, text) IS
     'internal: an error if an input is text where the model''s file needs a number, or the reverse';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_input_types(int, text[], text, oid, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._model_uses(m risk_alert.model, feature name) RETURNS bool
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
@@ -28,7 +26,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._model_uses(risk_alert.model, name) IS
     'internal: does an input of the model use the feature?';
-REVOKE ALL ON FUNCTION risk_alert_internal._model_uses(risk_alert.model, name) FROM PUBLIC;
 
 -- Within a change of a stream.  The version that had the status is retired.  Who has written the inputs
 -- stays their owner, so that nobody's functions get the rights of who makes a version active.
@@ -103,8 +100,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._put_model(risk_alert.stream, name, int, text, text[], text, text, regrole) IS
     'internal: puts a version of a model into use';
-REVOKE ALL ON FUNCTION risk_alert_internal._put_model(risk_alert.stream, name, int, text, text[], text, text, regrole)
-    FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._model_has(s risk_alert.stream, id name, its_status text) RETURNS bool
     LANGUAGE sql STABLE PARALLEL SAFE
@@ -114,7 +109,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._model_has(risk_alert.stream, name, text) IS
     'internal: has the model a version of that status?';
-REVOKE ALL ON FUNCTION risk_alert_internal._model_has(risk_alert.stream, name, text) FROM PUBLIC;
 
 -- After _put_model().  The rule is shadow until there is an active version, and a challenger leaves it alone.
 CREATE FUNCTION risk_alert_internal._put_model_rule(s risk_alert.stream, id name, its_points int, its_status text,
@@ -166,8 +160,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._put_model_rule(risk_alert.stream, name, int, text, bool, regrole) IS
     'internal: makes or changes the rule that has a model''s points';
-REVOKE ALL ON FUNCTION risk_alert_internal._put_model_rule(risk_alert.stream, name, int, text, bool, regrole)
-    FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._load_model(stream_name text, model_name text, definition bytea, its_format text,
                                                 its_inputs text[], its_points int, its_status text, calibration jsonb,
@@ -223,8 +215,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._load_model(text, text, bytea, text, text[], int, text, jsonb, text, bigint) IS
     'internal: see load_model()';
-REVOKE ALL ON FUNCTION risk_alert_internal._load_model(text, text, bytea, text, text[], int, text, jsonb, text, bigint)
-    FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.load_model(stream text, name text, definition bytea, format text DEFAULT NULL,
                                       inputs text[] DEFAULT NULL, points int DEFAULT NULL, status text DEFAULT 'active',
@@ -292,7 +282,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._find_model(risk_alert.stream, text, int) IS
     'internal: that version of a model; NULL: any';
-REVOKE ALL ON FUNCTION risk_alert_internal._find_model(risk_alert.stream, text, int) FROM PUBLIC;
 
 -- Before a version goes out of use, or all do (NULL).  The model's own rule goes with the last one.
 CREATE FUNCTION risk_alert_internal._release_model(s risk_alert.stream, id name, its_status text) RETURNS void
@@ -325,7 +314,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._release_model(risk_alert.stream, name, text) IS
     'internal: refuses to take a model out of use that rules need';
-REVOKE ALL ON FUNCTION risk_alert_internal._release_model(risk_alert.stream, name, text) FROM PUBLIC;
 
 -- Stored inputs are read under the settings that they were written with
 CREATE FUNCTION risk_alert_internal._alter_model(stream_name text, model_name text, its_version int, its_status text,
@@ -366,7 +354,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._alter_model(text, text, int, text, bigint) IS 'internal: see alter_model()';
-REVOKE ALL ON FUNCTION risk_alert_internal._alter_model(text, text, int, text, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.alter_model(stream text, name text, version int, status text) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
@@ -397,7 +384,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._drop_model(text, text, int, bigint) IS 'internal: see drop_model()';
-REVOKE ALL ON FUNCTION risk_alert_internal._drop_model(text, text, int, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.drop_model(stream text, name text, version int DEFAULT NULL) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE

@@ -18,7 +18,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._pack_search_path(regclass) IS
     'internal: the search_path for a pack''s expressions, with the operators of the table''s types';
-REVOKE ALL ON FUNCTION risk_alert_internal._pack_search_path(regclass) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._add_pack_reference(s risk_alert.stream, given jsonb, caller regrole) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -54,7 +53,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._add_pack_reference(risk_alert.stream, jsonb, regrole) IS
     'internal: creates a reference of a pack, unless the stream has it';
-REVOKE ALL ON FUNCTION risk_alert_internal._add_pack_reference(risk_alert.stream, jsonb, regrole) FROM PUBLIC;
 
 -- Tries name, name_2, name_3 and so on, until one is free or belongs to an equal feature.
 CREATE FUNCTION risk_alert_internal._add_pack_feature(s risk_alert.stream, wanted_name text, given jsonb,
@@ -98,7 +96,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._add_pack_feature(risk_alert.stream, text, jsonb, regrole) IS
     'internal: creates a feature of a pack, unless the stream has it, and returns its name';
-REVOKE ALL ON FUNCTION risk_alert_internal._add_pack_feature(risk_alert.stream, text, jsonb, regrole) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._add_pack_rule(s risk_alert.stream, rule_name text, given jsonb, caller regrole)
     RETURNS void
@@ -121,7 +118,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._add_pack_rule(risk_alert.stream, text, jsonb, regrole) IS
     'internal: creates a rule of a pack as a shadow rule';
-REVOKE ALL ON FUNCTION risk_alert_internal._add_pack_rule(risk_alert.stream, text, jsonb, regrole) FROM PUBLIC;
 
 -- One message for each index, however many features need it.  An index on expressions is not recognised.
 CREATE FUNCTION risk_alert_internal._warn_of_pack_indexes(s risk_alert.stream, features text[]) RETURNS void
@@ -157,7 +153,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._warn_of_pack_indexes(risk_alert.stream, text[]) IS
     'internal: names the indexes that the features of a pack need';
-REVOKE ALL ON FUNCTION risk_alert_internal._warn_of_pack_indexes(risk_alert.stream, text[]) FROM PUBLIC;
 
 -- A rule's entity and reason may use only code that superusers own.  Returns the pack's columns that the needed rules
 -- would use there, but that are mapped to other code.
@@ -192,7 +187,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._hidden_pack_columns(risk_alert.stream, jsonb, jsonb, jsonb, regrole) IS
     'internal: the columns of a pack that entities and reasons cannot use';
-REVOKE ALL ON FUNCTION risk_alert_internal._hidden_pack_columns(risk_alert.stream, jsonb, jsonb, jsonb, regrole) FROM PUBLIC;
 
 -- "needed" has the pack's objects to add, as [{"kind": ..., "name": ...}].  The settings are those of export_rules().
 CREATE FUNCTION risk_alert_internal._add_pack_objects(stream_name text, pack jsonb, needed jsonb, mapping jsonb,
@@ -256,7 +250,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._add_pack_objects(text, jsonb, jsonb, jsonb, text, regrole) IS
     'internal: adds references, features and rules of a pack to a stream, as one new version';
-REVOKE ALL ON FUNCTION risk_alert_internal._add_pack_objects(text, jsonb, jsonb, jsonb, text, regrole) FROM PUBLIC;
 
 -- "needs" has the rows of _pack_needs().  "there" is the status of the stream's rule of that name, if it has one.
 CREATE FUNCTION risk_alert_internal._pack_plan(s risk_alert.stream, pack jsonb, needs jsonb, mapping jsonb, prefix text)
@@ -300,7 +293,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._pack_plan(risk_alert.stream, jsonb, jsonb, jsonb, text) IS
     'internal: for each rule of a pack, whether a stream has it, gets it, or lacks something for it';
-REVOKE ALL ON FUNCTION risk_alert_internal._pack_plan(risk_alert.stream, jsonb, jsonb, jsonb, text) FROM PUBLIC;
 
 -- A feature's "unless" names an optional column.  If that is mapped, the feature leaves out the rows for which it is true.
 CREATE FUNCTION risk_alert_internal._pack_with_exclusions(pack jsonb, mapping jsonb) RETURNS jsonb
@@ -315,7 +307,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._pack_with_exclusions(jsonb, jsonb) IS
     'internal: a pack whose features have their "unless" in their filters';
-REVOKE ALL ON FUNCTION risk_alert_internal._pack_with_exclusions(jsonb, jsonb) FROM PUBLIC;
 
 -- Returns the rows of install_pack() as JSON, without the figures of the backtest
 CREATE FUNCTION risk_alert_internal._add_pack(stream_name text, name_or_text text, columns jsonb, prefix text,
@@ -373,4 +364,3 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._add_pack(text, text, jsonb, text, text, bigint) IS
     'internal: the part of install_pack() that changes the stream';
-REVOKE ALL ON FUNCTION risk_alert_internal._add_pack(text, text, jsonb, text, text, bigint) FROM PUBLIC;

@@ -25,7 +25,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._note_integer_amount(text, text, jsonb) IS
     'internal: says how an amount of an integer type is understood';
-REVOKE ALL ON FUNCTION risk_alert_internal._note_integer_amount(text, text, jsonb) FROM PUBLIC;
 
 -- The expression is checked as a value that a feature aggregates: it is immutable, and the caller may use it.
 -- "declared" is the pack's entry for the column.  Hints repeat "columns", the argument of install_pack().
@@ -86,8 +85,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_mapping(risk_alert.stream, text, jsonb, text, jsonb, text, regrole) IS
     'internal: checks the expression that a pack''s column is mapped to; returns it with qualified names, and its type';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_mapping(risk_alert.stream, text, jsonb, text, jsonb, text, regrole)
-    FROM PUBLIC;
 
 -- "used" has the columns that the pack's rules read, since a plain export declares none.  The result lacks the columns
 -- that the table has nothing for.
@@ -176,8 +173,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._pack_mapping(risk_alert.stream, jsonb, text[], jsonb, text, regrole) IS
     'internal: the expression over a stream''s table for each column of a pack';
-REVOKE ALL ON FUNCTION risk_alert_internal._pack_mapping(risk_alert.stream, jsonb, text[], jsonb, text, regrole)
-    FROM PUBLIC;
 
 -- A backtest sees the final value of a "late" column, while the worker scores the row as it was inserted.
 CREATE FUNCTION risk_alert_internal._note_late_columns(s risk_alert.stream, pack jsonb, mapping jsonb) RETURNS void
@@ -205,4 +200,3 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._note_late_columns(risk_alert.stream, jsonb, jsonb) IS
     'internal: names the columns that may need the stream''s option rescore';
-REVOKE ALL ON FUNCTION risk_alert_internal._note_late_columns(risk_alert.stream, jsonb, jsonb) FROM PUBLIC;

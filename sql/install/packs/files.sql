@@ -7,7 +7,6 @@ CREATE FUNCTION risk_alert_internal._exported_json(statement text) RETURNS text
     LANGUAGE c STABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_exported_json';
 COMMENT ON FUNCTION risk_alert_internal._exported_json(text) IS
     'internal: the JSON in a statement that export_rules() has written';
-REVOKE ALL ON FUNCTION risk_alert_internal._exported_json(text) FROM PUBLIC;
 
 -- The expressions are checked when the pack is installed.  Thresholds and other options of the stream are ignored.
 CREATE FUNCTION risk_alert_internal._parse_pack(content text) RETURNS jsonb
@@ -66,7 +65,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._parse_pack(text) IS 'internal: reads the text of a pack, and checks its form';
-REVOKE ALL ON FUNCTION risk_alert_internal._parse_pack(text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._pack_files() RETURNS TABLE (pack text, path text)
     LANGUAGE sql VOLATILE PARALLEL SAFE ROWS 3
@@ -78,7 +76,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._pack_files() IS
     'internal: the packs in the server''s folder, with their paths';
-REVOKE ALL ON FUNCTION risk_alert_internal._pack_files() FROM PUBLIC;
 
 -- A damaged file must not hide the other packs
 CREATE FUNCTION risk_alert_internal._available_packs() RETURNS TABLE (pack text, content jsonb)
@@ -100,7 +97,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._available_packs() IS 'internal: see views packs and pack_columns';
-REVOKE ALL ON FUNCTION risk_alert_internal._available_packs() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._find_pack(name_or_text text) RETURNS jsonb
     LANGUAGE plpgsql VOLATILE STRICT PARALLEL SAFE
@@ -123,7 +119,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._find_pack(text) IS 'internal: the pack that has this name, or this text';
-REVOKE ALL ON FUNCTION risk_alert_internal._find_pack(text) FROM PUBLIC;
 
 CREATE VIEW risk_alert.packs AS
     SELECT p.pack,

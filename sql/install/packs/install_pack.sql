@@ -5,7 +5,6 @@ CREATE FUNCTION risk_alert_internal._alert_volume(stream text, from_time timesta
     LANGUAGE c STABLE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_alert_volume';
 COMMENT ON FUNCTION risk_alert_internal._alert_volume(text, timestamptz, timestamptz) IS
     'internal: for each rule, the past events that it fires for and the alerts that it alone would have raised';
-REVOKE ALL ON FUNCTION risk_alert_internal._alert_volume(text, timestamptz, timestamptz) FROM PUBLIC;
 
 -- The period ends with the latest event that is not in the future, so a copy of old data can be tested too.  A shorter
 -- history counts as at least a day: a few minutes of it say nothing about the rest of the day.
@@ -54,7 +53,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._daily_volume(text, interval) IS
     'internal: the events and alerts per day of each rule, in the last period of a stream''s history';
-REVOKE ALL ON FUNCTION risk_alert_internal._daily_volume(text, interval) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._install_pack(stream_name text, pack text, columns jsonb, backtest interval,
                                                   prefix text, search_path text)
@@ -113,7 +111,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._install_pack(text, text, jsonb, interval, text, text) IS
     'internal: see install_pack()';
-REVOKE ALL ON FUNCTION risk_alert_internal._install_pack(text, text, jsonb, interval, text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.install_pack(stream text, pack text, columns jsonb DEFAULT '{}',
                                         backtest interval DEFAULT '7 days', prefix text DEFAULT NULL)

@@ -17,13 +17,11 @@ CREATE FUNCTION risk_alert_internal._split_expression(expressions text)
     LANGUAGE c STABLE STRICT PARALLEL SAFE ROWS 5 AS 'MODULE_PATHNAME', 'ra_split_expression';
 COMMENT ON FUNCTION risk_alert_internal._split_expression(text) IS
     'internal: the names in a list of expressions, each with the text before it';
-REVOKE ALL ON FUNCTION risk_alert_internal._split_expression(text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._has_several_values(expressions text) RETURNS bool
     LANGUAGE c STABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_has_several_values';
 COMMENT ON FUNCTION risk_alert_internal._has_several_values(text) IS
     'internal: whether a text is a list of expressions or a row, and not a single value';
-REVOKE ALL ON FUNCTION risk_alert_internal._has_several_values(text) FROM PUBLIC;
 
 -- Reads names as src/rules/parse/reason.c writes them.  In {a.b}, a is a qualifier only if it is "event" or a
 -- reference.  {(...)} is split as an expression, so its names are written without braces.
@@ -63,7 +61,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._split_reason(text, jsonb) IS
     'internal: the names in a reason, each with the text before it';
-REVOKE ALL ON FUNCTION risk_alert_internal._split_reason(text, jsonb) FROM PUBLIC;
 
 -- {"rule": {name: definition, ...}, "feature": ..., "reference": ..., "model": ...}
 CREATE FUNCTION risk_alert_internal._pack_objects(pack jsonb) RETURNS jsonb
@@ -80,7 +77,6 @@ AS $$
       FROM unnest('{rule,feature,reference,model}'::text[]) kind
 $$;
 COMMENT ON FUNCTION risk_alert_internal._pack_objects(jsonb) IS 'internal: the objects of a pack, by kind and name';
-REVOKE ALL ON FUNCTION risk_alert_internal._pack_objects(jsonb) FROM PUBLIC;
 
 -- A row for each name in the texts of one object, in order.  "used_kind" is NULL for text that is no name of the pack.
 -- Of a feature with a source, only the lookup is about the pack's table.
@@ -126,7 +122,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._pack_pieces(jsonb, text, jsonb) IS
     'internal: the names in the texts of a pack''s rule, feature or reference, and what they stand for';
-REVOKE ALL ON FUNCTION risk_alert_internal._pack_pieces(jsonb, text, jsonb) FROM PUBLIC;
 
 -- Kinds are: column, feature, reference, model, stream (the source of a feature) and table (of a reference).  Two flags
 -- limit what a column can be mapped to:
@@ -163,7 +158,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._pack_needs(jsonb) IS
     'internal: all that each rule of a pack uses, directly or through features and references';
-REVOKE ALL ON FUNCTION risk_alert_internal._pack_needs(jsonb) FROM PUBLIC;
 
 -- Columns are qualified, so that a feature of the stream with the same name cannot take their place.  A rule's
 -- entity cannot have a constant.
@@ -191,7 +185,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._mapped_column(text, text, bool, regclass) IS
     'internal: what replaces a pack''s column in a text, given the expression that it is mapped to';
-REVOKE ALL ON FUNCTION risk_alert_internal._mapped_column(text, text, bool, regclass) FROM PUBLIC;
 
 -- "columns" has the expression for each of the pack's columns, and "features" the stream's name for each feature.
 -- A rule loses its entity if a part of it is a constant or among the "hidden" columns, for which a reason has a "?".
@@ -216,4 +209,3 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._mapped_object(jsonb, text, jsonb, jsonb, jsonb, text[], regclass) IS
     'internal: a pack''s rule, feature or reference with the names of a stream';
-REVOKE ALL ON FUNCTION risk_alert_internal._mapped_object(jsonb, text, jsonb, jsonb, jsonb, text[], regclass) FROM PUBLIC;

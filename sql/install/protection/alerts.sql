@@ -31,7 +31,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._judged_streams() IS 'internal: the streams that are not being restored';
-REVOKE ALL ON FUNCTION risk_alert_internal._judged_streams() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._report_lapses(of_stream int, due timestamptz) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -83,7 +82,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._report_lapses(int, timestamptz) IS
     'internal: raises or escalates the alert about a stream''s problems that began before this time';
-REVOKE ALL ON FUNCTION risk_alert_internal._report_lapses(int, timestamptz) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._resolve_lapse(wanted bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -98,7 +96,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._resolve_lapse(bigint) IS
     'internal: resolves an alert about protection, unless an analyst has locked it';
-REVOKE ALL ON FUNCTION risk_alert_internal._resolve_lapse(bigint) FROM PUBLIC;
 
 -- Returns when the next problem will have lasted for the delay, or NULL.
 CREATE FUNCTION risk_alert_internal._judge_protection() RETURNS timestamptz
@@ -175,13 +172,11 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._judge_protection() IS
     'internal: one round of checks; records problems, and raises and resolves their alerts';
-REVOKE ALL ON FUNCTION risk_alert_internal._judge_protection() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._protection_overdue() RETURNS bool
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_protection_overdue_fn';
 COMMENT ON FUNCTION risk_alert_internal._protection_overdue() IS
     'internal: has the worker missed its rounds of checks, so that this session should run one?';
-REVOKE ALL ON FUNCTION risk_alert_internal._protection_overdue() FROM PUBLIC;
 
 -- Senders call this, since they are there even if the server can start no background process.  An error must not
 -- hold up deliveries.
@@ -201,4 +196,3 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._stand_in_for_worker() IS
     'internal: runs a round of checks if the worker has missed its own';
-REVOKE ALL ON FUNCTION risk_alert_internal._stand_in_for_worker() FROM PUBLIC;

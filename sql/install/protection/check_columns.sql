@@ -45,7 +45,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._needed_expressions(text) IS
     'internal: the expressions that contain a text, and that active rules depend on';
-REVOKE ALL ON FUNCTION risk_alert_internal._needed_expressions(text) FROM PUBLIC;
 
 CREATE VIEW risk_alert_internal._taken_columns AS
     SELECT DISTINCT c.*
@@ -116,4 +115,3 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._column_problems(name) IS
     'internal: columns that active rules depend on, and whose name another column has taken';
-REVOKE ALL ON FUNCTION risk_alert_internal._column_problems(name) FROM PUBLIC;

@@ -25,7 +25,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._no_rule_problems() IS 'internal: streams that had active rules and have none';
-REVOKE ALL ON FUNCTION risk_alert_internal._no_rule_problems() FROM PUBLIC;
 
 -- A list is not empty if the DELETE left an entry that was live then.  ORDER BY makes the search use the index.
 CREATE FUNCTION risk_alert_internal._list_problems() RETURNS SETOF risk_alert_internal._problem
@@ -52,4 +51,3 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._list_problems() IS 'internal: lists that active rules use and a DELETE has emptied';
-REVOKE ALL ON FUNCTION risk_alert_internal._list_problems() FROM PUBLIC;

@@ -37,7 +37,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._referenced_problems() IS
     'internal: referenced tables that were replaced or dropped, or whose trigger is disabled or gone';
-REVOKE ALL ON FUNCTION risk_alert_internal._referenced_problems() FROM PUBLIC;
 
 -- Many references rarely find a row, such as a list of sanctions.  So a run of misses counts only if most lookups
 -- used to find one, and if chance would give so long a run less than once in a billion times.
@@ -98,7 +97,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._row_problems() IS 'internal: references that lack rows';
-REVOKE ALL ON FUNCTION risk_alert_internal._row_problems() FROM PUBLIC;
 
 -- The trigger of the table reports an UPDATE that raises valid_from, and the worker finds rows that were deleted and
 -- inserted with a later one (src/worker/protection/versions.c).  A unique key can tell before that happens: if the
@@ -135,4 +133,3 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._history_problems() IS
     'internal: references with valid_from whose table does not keep former versions';
-REVOKE ALL ON FUNCTION risk_alert_internal._history_problems() FROM PUBLIC;

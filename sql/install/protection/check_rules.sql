@@ -5,7 +5,6 @@ CREATE FUNCTION risk_alert_internal._unusable_rules(stream_id int, OUT rule text
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE ROWS 1 AS 'MODULE_PATHNAME', 'ra_unusable_rules';
 COMMENT ON FUNCTION risk_alert_internal._unusable_rules(int) IS
     'internal: the active rules of a stream that cannot be loaded; see src/worker/protection/unusable.c';
-REVOKE ALL ON FUNCTION risk_alert_internal._unusable_rules(int) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._unusable_problems(reader name) RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -41,7 +40,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._unusable_problems(name) IS
     'internal: streams and active rules that cannot be loaded';
-REVOKE ALL ON FUNCTION risk_alert_internal._unusable_problems(name) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._suspended_problems(reader name) RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -67,7 +65,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._suspended_problems(name) IS
     'internal: active rules that errors or a circuit breaker have taken out of use';
-REVOKE ALL ON FUNCTION risk_alert_internal._suspended_problems(name) FROM PUBLIC;
 
 -- A failure counts for a minute, that of a rule also until its next success.  A change of the rule set ends it.
 CREATE FUNCTION risk_alert_internal._failure_problems(reader name) RETURNS SETOF risk_alert_internal._problem
@@ -114,12 +111,10 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._failure_problems(name) IS
     'internal: active rules and their features that have failed lately, in the worker or in a screen';
-REVOKE ALL ON FUNCTION risk_alert_internal._failure_problems(name) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._screening_now(OUT stream_id int, OUT since timestamptz) RETURNS SETOF record
     LANGUAGE c VOLATILE PARALLEL RESTRICTED ROWS 10 AS 'MODULE_PATHNAME', 'ra_screening_now';
 COMMENT ON FUNCTION risk_alert_internal._screening_now() IS 'internal: the rows that sessions are screening right now';
-REVOKE ALL ON FUNCTION risk_alert_internal._screening_now() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._stall_problems() RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -136,7 +131,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._stall_problems() IS 'internal: screens that hold up a row';
-REVOKE ALL ON FUNCTION risk_alert_internal._stall_problems() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._challenge_problems() RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -183,7 +177,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._challenge_problems() IS
     'internal: challenges that do not reach the application';
-REVOKE ALL ON FUNCTION risk_alert_internal._challenge_problems() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._wait_problems(reader name) RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -205,4 +198,3 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._wait_problems(name) IS
     'internal: rules whose wait had ended when each of the latest 20 events arrived';
-REVOKE ALL ON FUNCTION risk_alert_internal._wait_problems(name) FROM PUBLIC;

@@ -33,7 +33,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._release_source(risk_alert.stream) IS
     'internal: what to do before a stream can be unwatched; NULL unless it is a source';
-REVOKE ALL ON FUNCTION risk_alert_internal._release_source(risk_alert.stream) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._table_problems() RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -71,7 +70,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._table_problems() IS 'internal: watched tables that are gone, or have lost their name';
-REVOKE ALL ON FUNCTION risk_alert_internal._table_problems() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._capture_problems() RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -122,7 +120,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._capture_problems() IS 'internal: capture triggers that are disabled or gone';
-REVOKE ALL ON FUNCTION risk_alert_internal._capture_problems() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._screen_problems() RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -153,7 +150,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._screen_problems() IS
     'internal: screens that are disabled, or were dropped without drop_screen()';
-REVOKE ALL ON FUNCTION risk_alert_internal._screen_problems() FROM PUBLIC;
 
 -- Rows get past enabled triggers under session_replication_role = replica, and in inheritance children.  The setting
 -- can be intended for a role, of which check_setup() warns.  The server's value is read from its files, since our
@@ -212,4 +208,3 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._bypass_problems() IS 'internal: ways in which rows get past enabled triggers';
-REVOKE ALL ON FUNCTION risk_alert_internal._bypass_problems() FROM PUBLIC;

@@ -6,13 +6,11 @@ CREATE FUNCTION risk_alert_internal._worker_progress(OUT stream_group int, OUT p
     LANGUAGE c VOLATILE PARALLEL RESTRICTED ROWS 64 AS 'MODULE_PATHNAME', 'ra_worker_progress';
 COMMENT ON FUNCTION risk_alert_internal._worker_progress() IS
     'internal: for each stream_id modulo 64, when its worker was last seen working, and last had nothing to do';
-REVOKE ALL ON FUNCTION risk_alert_internal._worker_progress() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._protection_delay() RETURNS interval
     LANGUAGE sql STABLE PARALLEL SAFE
     RETURN COALESCE(pg_catalog.current_setting('risk_alert.protection_delay', true), '5s')::interval;
 COMMENT ON FUNCTION risk_alert_internal._protection_delay() IS 'internal: setting risk_alert.protection_delay';
-REVOKE ALL ON FUNCTION risk_alert_internal._protection_delay() FROM PUBLIC;
 
 -- The queue is not read, since that takes longest when the worker is behind.  A batch that rebuilds windows may be long.
 CREATE FUNCTION risk_alert_internal._worker_problems(reader name) RETURNS SETOF risk_alert_internal._problem
@@ -60,7 +58,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._worker_problems(name) IS
     'internal: streams whose worker is absent, stuck or far behind';
-REVOKE ALL ON FUNCTION risk_alert_internal._worker_problems(name) FROM PUBLIC;
 
 -- While the watched table itself is locked, as by a migration, no new row can pass unscored.
 CREATE FUNCTION risk_alert_internal._held_problems(reader name) RETURNS SETOF risk_alert_internal._problem
@@ -93,7 +90,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._held_problems(name) IS
     'internal: streams whose events the worker has set aside';
-REVOKE ALL ON FUNCTION risk_alert_internal._held_problems(name) FROM PUBLIC;
 
 -- No skip is ordinary: a row without an event time is not scored later either.  The detail has no values for any
 -- reader, so that an accepted reason is the same for all.
@@ -114,4 +110,3 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._skip_problems() IS
     'internal: streams of which the worker could not score an event in the last minute';
-REVOKE ALL ON FUNCTION risk_alert_internal._skip_problems() FROM PUBLIC;

@@ -41,13 +41,11 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._checks(name) IS 'internal: runs all checks of view protection';
-REVOKE ALL ON FUNCTION risk_alert_internal._checks(name) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._cause(description text, object text, detail text) RETURNS text
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
     RETURN description || COALESCE(' (' || NULLIF(object, '') || ')', '') || COALESCE(': ' || detail, '');
 COMMENT ON FUNCTION risk_alert_internal._cause(text, text, text) IS 'internal: a problem as one text';
-REVOKE ALL ON FUNCTION risk_alert_internal._cause(text, text, text) FROM PUBLIC;
 
 -- A source that is off degrades the streams whose active rules read it.  That is decided here, since it depends on the
 -- results of the checks and on what is accepted.  Each stream reports its worker itself, and a source needs no rules.
@@ -99,7 +97,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._problems(name) IS 'internal: the present problems of all streams, worst first';
-REVOKE ALL ON FUNCTION risk_alert_internal._problems(name) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._protection(ticket bigint)
     RETURNS TABLE (stream_id int, name text, object text, state text, cause text, since timestamptz, remedy text,
@@ -117,7 +114,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._protection(bigint) IS 'internal: see view protection_causes';
-REVOKE ALL ON FUNCTION risk_alert_internal._protection(bigint) FROM PUBLIC;
 
 CREATE VIEW risk_alert.protection_causes AS
     SELECT s.name AS stream, p.name, p.object, p.state, p.cause, p.since, p.remedy, p.accepted_by
@@ -193,7 +189,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._accept_cause(text, text, text, bool, bigint) IS 'internal: see accept_cause()';
-REVOKE ALL ON FUNCTION risk_alert_internal._accept_cause(text, text, text, bool, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.accept_cause(stream text, name text, object text DEFAULT NULL, accepted bool DEFAULT true)
     RETURNS void

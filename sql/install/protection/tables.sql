@@ -137,19 +137,16 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._count_input(int, int, int, bigint, bigint, bigint, bool, bool) IS
     'internal: adds counts of the worker to input_stat';
-REVOKE ALL ON FUNCTION risk_alert_internal._count_input(int, int, int, bigint, bigint, bigint, bool, bool) FROM PUBLIC;
 
 -- A join with pg_class may scan all of it, which is slow with thousands of partitions.  This is a lookup in the cache.
 CREATE FUNCTION risk_alert_internal._table_exists(relation regclass) RETURNS bool
     LANGUAGE sql STABLE PARALLEL SAFE
     RETURN pg_catalog.pg_table_is_visible(relation) IS NOT NULL;
 COMMENT ON FUNCTION risk_alert_internal._table_exists(regclass) IS 'internal: false if the table was dropped';
-REVOKE ALL ON FUNCTION risk_alert_internal._table_exists(regclass) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._has_rows(relation regclass) RETURNS bool
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_has_rows';
 COMMENT ON FUNCTION risk_alert_internal._has_rows(regclass) IS 'internal: has the table a row?  NULL if it is locked';
-REVOKE ALL ON FUNCTION risk_alert_internal._has_rows(regclass) FROM PUBLIC;
 
 -- Brings known_table up to date.  It is called after each change of a stream, and in each round of checks.  It writes
 -- only what has changed, and skips rows that somebody else has changed since the statement began.
@@ -212,7 +209,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._note_tables(int[]) IS
     'internal: records the names, rows and screens of the tables that these streams read';
-REVOKE ALL ON FUNCTION risk_alert_internal._note_tables(int[]) FROM PUBLIC;
 
 -- for an upgrade
 DO $$

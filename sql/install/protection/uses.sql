@@ -22,7 +22,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._rules_read(int, name) IS
     'internal: does an active rule read the feature or model, directly or through others?';
-REVOKE ALL ON FUNCTION risk_alert_internal._rules_read(int, name) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._reference_features(r risk_alert.reference) RETURNS SETOF risk_alert.feature
     LANGUAGE plpgsql STABLE PARALLEL SAFE
@@ -38,7 +37,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._reference_features(risk_alert.reference) IS
     'internal: the features through which active rules read a reference';
-REVOKE ALL ON FUNCTION risk_alert_internal._reference_features(risk_alert.reference) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._reference_matters(r risk_alert.reference) RETURNS bool
     LANGUAGE plpgsql STABLE PARALLEL SAFE
@@ -62,7 +60,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._reference_matters(risk_alert.reference) IS
     'internal: does an active rule depend on the reference?';
-REVOKE ALL ON FUNCTION risk_alert_internal._reference_matters(risk_alert.reference) FROM PUBLIC;
 
 -- That is so if a rule or its feature multiplies or divides by a column of the reference, as in sum(amount * fx.usd),
 -- and neither tests the column with IS NULL nor puts a COALESCE around it or the product.  With "wanted", only that
@@ -94,7 +91,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._converts_amounts(risk_alert.reference, name) IS
     'internal: does a missing row of the reference, or NULL in this column, hide an amount from an active rule?';
-REVOKE ALL ON FUNCTION risk_alert_internal._converts_amounts(risk_alert.reference, name) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._lost_references() RETURNS SETOF risk_alert.reference
     LANGUAGE plpgsql STABLE PARALLEL SAFE
@@ -108,7 +104,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._lost_references() IS
     'internal: the references that active rules depend on, and whose table was dropped';
-REVOKE ALL ON FUNCTION risk_alert_internal._lost_references() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._repoint_call(r risk_alert.reference) RETURNS text
     LANGUAGE sql STABLE PARALLEL SAFE
@@ -125,7 +120,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._repoint_call(risk_alert.reference) IS
     'internal: the statement that points a reference whose table was dropped at a new table of that name';
-REVOKE ALL ON FUNCTION risk_alert_internal._repoint_call(risk_alert.reference) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._screen_statement(table_name text, trigger name, arguments text[]) RETURNS text
     LANGUAGE sql STABLE STRICT PARALLEL SAFE
@@ -138,7 +132,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._screen_statement(text, name, text[]) IS
     'internal: the statement that creates a screen with these arguments';
-REVOKE ALL ON FUNCTION risk_alert_internal._screen_statement(text, name, text[]) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._accept_call(stream text, name text, object text) RETURNS text
     LANGUAGE sql STABLE PARALLEL SAFE
@@ -147,4 +140,3 @@ AS $$
     SELECT format('SELECT risk_alert.accept_cause(%L, %L%s)', stream, name, ', ' || quote_literal(object))
 $$;
 COMMENT ON FUNCTION risk_alert_internal._accept_call(text, text, text) IS 'internal: the statement that accepts a cause';
-REVOKE ALL ON FUNCTION risk_alert_internal._accept_call(text, text, text) FROM PUBLIC;

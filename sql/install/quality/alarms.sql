@@ -39,7 +39,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._set_alarm(risk_alert.alarm, text) IS
     'internal: replaces the alarm of a rule, a column or a list; without any limit it is taken off';
-REVOKE ALL ON FUNCTION risk_alert_internal._set_alarm(risk_alert.alarm, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.set_rule_alarm(stream text, rule text, factor float8 DEFAULT NULL, at_least bigint DEFAULT NULL,
                                           at_most bigint DEFAULT NULL, within interval DEFAULT '1 day')
@@ -226,7 +225,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._judge_rule(risk_alert.alarm, timestamptz, risk_alert.alarm_state) IS
     'internal: does a rule fire as often as it should?';
-REVOKE ALL ON FUNCTION risk_alert_internal._judge_rule(risk_alert.alarm, timestamptz, risk_alert.alarm_state) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._judge_column(a risk_alert.alarm, this_moment timestamptz,
                                                   INOUT st risk_alert.alarm_state, OUT breached bool, OUT explanation text)
@@ -255,7 +253,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._judge_column(risk_alert.alarm, timestamptz, risk_alert.alarm_state) IS
     'internal: is a column NULL too often?';
-REVOKE ALL ON FUNCTION risk_alert_internal._judge_column(risk_alert.alarm, timestamptz, risk_alert.alarm_state) FROM PUBLIC;
 
 -- A long list is read only if list_change does not tell: at first, and after it was emptied
 CREATE FUNCTION risk_alert_internal._judge_list(a risk_alert.alarm, this_moment timestamptz,
@@ -291,7 +288,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._judge_list(risk_alert.alarm, timestamptz, risk_alert.alarm_state) IS
     'internal: has a list not changed for too long?';
-REVOKE ALL ON FUNCTION risk_alert_internal._judge_list(risk_alert.alarm, timestamptz, risk_alert.alarm_state) FROM PUBLIC;
 
 -- The worker calls this after a change of the configuration, before it writes the rules' counters.
 -- The periodic checks would only start to count when they first meet a breaker or an alarm.
@@ -339,7 +335,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._start_counting(int) IS
     'internal: starts the counts of a stream''s new breakers and alarms';
-REVOKE ALL ON FUNCTION risk_alert_internal._start_counting(int) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._judge_alarms() RETURNS bool
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -399,7 +394,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._judge_alarms() IS
     'internal: sees whether rules, columns and lists are as expected; is there any alarm?';
-REVOKE ALL ON FUNCTION risk_alert_internal._judge_alarms() FROM PUBLIC;
 
 CREATE VIEW risk_alert.alarms AS
     SELECT s.name AS stream, a.rule, a.column_name, a.list, a.factor, a.at_least, a.at_most, a.within, a.null_share,

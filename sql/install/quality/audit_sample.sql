@@ -17,7 +17,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_audit_share(float8) IS 'internal: checks the share of an audit sample';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_audit_share(float8) FROM PUBLIC;
 
 -- Within a change of a stream
 CREATE FUNCTION risk_alert_internal._change_audit_sample(of_stream int, new_share float8) RETURNS void
@@ -31,7 +30,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._change_audit_sample(int, float8) IS
     'internal: which share of the events that pass goes to review; NULL or 0: none';
-REVOKE ALL ON FUNCTION risk_alert_internal._change_audit_sample(int, float8) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._set_audit_sample(stream_name text, share float8, ticket bigint)
     RETURNS void
@@ -50,7 +48,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._set_audit_sample(text, float8, bigint) IS 'internal: see set_audit_sample()';
-REVOKE ALL ON FUNCTION risk_alert_internal._set_audit_sample(text, float8, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.set_audit_sample(stream text, share float8) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE

@@ -76,7 +76,6 @@ CREATE FUNCTION risk_alert_internal._backtest_status(OUT pid int, OUT stream_id 
     RETURNS SETOF record
     LANGUAGE c VOLATILE PARALLEL RESTRICTED ROWS 1 AS 'MODULE_PATHNAME', 'ra_backtest_status';
 COMMENT ON FUNCTION risk_alert_internal._backtest_status() IS 'internal: see view stat_progress';
-REVOKE ALL ON FUNCTION risk_alert_internal._backtest_status() FROM PUBLIC;
 
 CREATE VIEW risk_alert.stat_progress AS
     SELECT b.pid,
@@ -166,7 +165,6 @@ CREATE FUNCTION risk_alert_internal._note_commit() RETURNS void
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_note_commit';
 COMMENT ON FUNCTION risk_alert_internal._note_commit() IS
     'internal: gives this transaction a position in the order of commits';
-REVOKE ALL ON FUNCTION risk_alert_internal._note_commit() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._delete_row_changes() RETURNS trigger
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -180,7 +178,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._delete_row_changes() IS
     'internal: trigger function that deletes a stream''s rows of row_change and row_move';
-REVOKE ALL ON FUNCTION risk_alert_internal._delete_row_changes() FROM PUBLIC;
 
 CREATE TRIGGER delete_row_changes AFTER DELETE ON risk_alert.stream
     FOR EACH ROW EXECUTE FUNCTION risk_alert_internal._delete_row_changes();
@@ -211,7 +208,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._note_list_transaction() IS
     'internal: trigger function that records a transaction in list_transaction';
-REVOKE ALL ON FUNCTION risk_alert_internal._note_list_transaction() FROM PUBLIC;
 
 CREATE TRIGGER note_transaction AFTER INSERT ON risk_alert.list_change
     FOR EACH STATEMENT EXECUTE FUNCTION risk_alert_internal._note_list_transaction();

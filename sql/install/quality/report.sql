@@ -21,21 +21,18 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._html(text) IS 'internal: text as it is written in HTML, in elements and in attributes';
-REVOKE ALL ON FUNCTION risk_alert_internal._html(text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._html_number(value bigint) RETURNS text
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$ SELECT regexp_replace(value::text, E'(\\d)(?=(\\d\\d\\d)+$)', E'\\1,', 'g') $$;
 COMMENT ON FUNCTION risk_alert_internal._html_number(bigint) IS 'internal: 12,345';
-REVOKE ALL ON FUNCTION risk_alert_internal._html_number(bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._html_share(part numeric, digits int DEFAULT 0) RETURNS text
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$ SELECT COALESCE(round(100 * part, digits) || ' %', '&ndash;') $$;
 COMMENT ON FUNCTION risk_alert_internal._html_share(numeric, int) IS 'internal: 0.25 as 25 %';
-REVOKE ALL ON FUNCTION risk_alert_internal._html_share(numeric, int) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._html_span(seconds float8) RETURNS text
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
@@ -52,7 +49,6 @@ AS $$
            END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._html_span(float8) IS 'internal: a length of time, as people say it';
-REVOKE ALL ON FUNCTION risk_alert_internal._html_span(float8) FROM PUBLIC;
 
 -- bars: [{"label": "3 Mar", "title": "Tuesday", "parts": [1, 0, 7]}]; classes: of the parts, from below
 CREATE FUNCTION risk_alert_internal._html_bars(caption text, classes text[], bars jsonb) RETURNS text
@@ -113,7 +109,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._html_bars(text, text[], jsonb) IS 'internal: a bar chart as SVG';
-REVOKE ALL ON FUNCTION risk_alert_internal._html_bars(text, text[], jsonb) FROM PUBLIC;
 
 -- cells are HTML; align: a letter for each column, r for numbers
 CREATE FUNCTION risk_alert_internal._html_table(header text[], align text, rows text[]) RETURNS text
@@ -128,7 +123,6 @@ AS $$
            END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._html_table(text[], text, text[]) IS 'internal: a table with a header';
-REVOKE ALL ON FUNCTION risk_alert_internal._html_table(text[], text, text[]) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._html_row(align text, VARIADIC cells text[]) RETURNS text
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
@@ -139,7 +133,6 @@ AS $$
       FROM unnest(cells) WITH ORDINALITY c (cell)
 $$;
 COMMENT ON FUNCTION risk_alert_internal._html_row(text, text[]) IS 'internal: a row of _html_table()';
-REVOKE ALL ON FUNCTION risk_alert_internal._html_row(text, text[]) FROM PUBLIC;
 
 -- Median of the seconds from the COMMIT of an event to that of its alert, for the latest 1,000 alerts.  NULL:
 -- the server does not note when transactions commit (track_commit_timestamp), or the caller may not
@@ -173,7 +166,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._report_delay(text, timestamptz, timestamptz) IS
     'internal: how long it takes from the COMMIT of an event to its alert, or NULL';
-REVOKE ALL ON FUNCTION risk_alert_internal._report_delay(text, timestamptz, timestamptz) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._report_figures(stream text, from_time timestamptz, to_time timestamptz) RETURNS text
     LANGUAGE sql STABLE PARALLEL UNSAFE
@@ -199,7 +191,6 @@ AS $$
      GROUP BY d.seconds
 $$;
 COMMENT ON FUNCTION risk_alert_internal._report_figures(text, timestamptz, timestamptz) IS 'internal: the figures at the top of report()';
-REVOKE ALL ON FUNCTION risk_alert_internal._report_figures(text, timestamptz, timestamptz) FROM PUBLIC;
 
 -- By the hour, day, week, month or year, of the session's time zone: 62 bars at most, but for years
 CREATE FUNCTION risk_alert_internal._report_times(stream text, from_time timestamptz, to_time timestamptz) RETURNS text
@@ -241,7 +232,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._report_times(text, timestamptz, timestamptz) IS 'internal: alerts over time, for report()';
-REVOKE ALL ON FUNCTION risk_alert_internal._report_times(text, timestamptz, timestamptz) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._report_scores(stream text, from_time timestamptz, to_time timestamptz) RETURNS text
     LANGUAGE sql STABLE PARALLEL SAFE
@@ -263,7 +253,6 @@ AS $$
       LEFT JOIN scored s USING (ten)
 $$;
 COMMENT ON FUNCTION risk_alert_internal._report_scores(text, timestamptz, timestamptz) IS 'internal: the scores of alerts, for report()';
-REVOKE ALL ON FUNCTION risk_alert_internal._report_scores(text, timestamptz, timestamptz) FROM PUBLIC;
 
 -- With a label, also how many of the events that it marks each rule has found
 CREATE FUNCTION risk_alert_internal._report_rules(stream text, from_time timestamptz, to_time timestamptz, label text,
@@ -301,7 +290,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._report_rules(text, timestamptz, timestamptz, text, interval) IS 'internal: the rules and what they found, for report()';
-REVOKE ALL ON FUNCTION risk_alert_internal._report_rules(text, timestamptz, timestamptz, text, interval) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._report_entities(stream text, from_time timestamptz, to_time timestamptz) RETURNS text
     LANGUAGE sql STABLE PARALLEL SAFE
@@ -321,7 +309,6 @@ AS $$
          LIMIT 10))
 $$;
 COMMENT ON FUNCTION risk_alert_internal._report_entities(text, timestamptz, timestamptz) IS 'internal: those with most alerts, for report()';
-REVOKE ALL ON FUNCTION risk_alert_internal._report_entities(text, timestamptz, timestamptz) FROM PUBLIC;
 
 -- What each version of the rule set has changed.  Short values are shown, others are only named:
 -- conditions are long.
@@ -339,7 +326,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._report_change(jsonb, jsonb) IS
     'internal: the fields of an object that have changed, in words';
-REVOKE ALL ON FUNCTION risk_alert_internal._report_change(jsonb, jsonb) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._report_changes(stream text, from_time timestamptz,
                                                     to_time timestamptz)
@@ -394,7 +380,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._report_changes(text, timestamptz, timestamptz) IS
     'internal: the latest changes of the rule set, for report()';
-REVOKE ALL ON FUNCTION risk_alert_internal._report_changes(text, timestamptz, timestamptz) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.report(stream text, from_time timestamptz DEFAULT now() - interval '7 days',
                                   to_time timestamptz DEFAULT now(), label text DEFAULT NULL,

@@ -8,7 +8,6 @@ AS $$
                 ELSE regexp_replace(round(value, 2)::text, E'(\\d)(?=(\\d\\d\\d)+[.])', E'\\1,', 'g') END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._html_amount(numeric) IS 'internal: 12,345.60';
-REVOKE ALL ON FUNCTION risk_alert_internal._html_amount(numeric) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._has_label(stream text, label text) RETURNS bool
     LANGUAGE sql STABLE PARALLEL SAFE
@@ -21,7 +20,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._has_label(text, text) IS
     'internal: is a label given, or does the stream have one that the caller can use?';
-REVOKE ALL ON FUNCTION risk_alert_internal._has_label(text, text) FROM PUBLIC;
 
 -- The figures of one period as HTML, in the order of _report_periods(); NULL where they do not apply
 CREATE FUNCTION risk_alert_internal._period_figures(stream text, from_time timestamptz, to_time timestamptz, label text)
@@ -51,7 +49,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._period_figures(text, timestamptz, timestamptz, text) IS
     'internal: alerts, frauds and money of a period, for report()';
-REVOKE ALL ON FUNCTION risk_alert_internal._period_figures(text, timestamptz, timestamptz, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._report_periods(stream text, from_time timestamptz, to_time timestamptz, label text)
     RETURNS text
@@ -75,7 +72,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._report_periods(text, timestamptz, timestamptz, text) IS
     'internal: the period beside an equally long one before it, for report()';
-REVOKE ALL ON FUNCTION risk_alert_internal._report_periods(text, timestamptz, timestamptz, text) FROM PUBLIC;
 
 -- report() has warned already if other nodes are left out
 CREATE FUNCTION risk_alert_internal._report_sample(stream text, from_time timestamptz, to_time timestamptz) RETURNS text
@@ -102,4 +98,3 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._report_sample(text, timestamptz, timestamptz) IS
     'internal: what reviews of the audit sample have found, for report()';
-REVOKE ALL ON FUNCTION risk_alert_internal._report_sample(text, timestamptz, timestamptz) FROM PUBLIC;

@@ -55,7 +55,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._rule_quality(text, timestamptz, timestamptz) IS
     'internal: rule_quality() without the warning about other nodes';
-REVOKE ALL ON FUNCTION risk_alert_internal._rule_quality(text, timestamptz, timestamptz) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.rule_quality(stream text, from_time timestamptz DEFAULT NULL,
                                         to_time timestamptz DEFAULT NULL)

@@ -49,7 +49,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._daily_alerts(text, timestamptz, timestamptz, text) IS
     'internal: this node''s part of daily_alerts()';
-REVOKE ALL ON FUNCTION risk_alert_internal._daily_alerts(text, timestamptz, timestamptz, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.daily_alerts(stream text, from_time timestamptz DEFAULT NULL, to_time timestamptz DEFAULT NULL)
     RETURNS TABLE (day date, alerts bigint, unresolved bigint, true_positives bigint, false_positives bigint,
@@ -81,7 +80,6 @@ CREATE FUNCTION risk_alert_internal._list_frauds(stream text, from_time timestam
     LANGUAGE c STABLE PARALLEL UNSAFE SET risk_alert.backtest_by_time = on AS 'MODULE_PATHNAME', 'ra_list_frauds';
 COMMENT ON FUNCTION risk_alert_internal._list_frauds(text, timestamptz, timestamptz, text, interval, text) IS
     'internal: a row for each fraud of a period, and rows without a key that count the other events';
-REVOKE ALL ON FUNCTION risk_alert_internal._list_frauds(text, timestamptz, timestamptz, text, interval, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._alerted(of_stream text, events jsonb, OUT event_key text, OUT event_time timestamptz)
     RETURNS SETOF record
@@ -98,7 +96,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._alerted(text, jsonb) IS
     'internal: those of the events that are part of an alert on this node';
-REVOKE ALL ON FUNCTION risk_alert_internal._alerted(text, jsonb) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._daily_frauds(stream text, from_time timestamptz, to_time timestamptz, label text,
                                                   amount text, caller_path text)
@@ -142,7 +139,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._daily_frauds(text, timestamptz, timestamptz, text, text, text) IS
     'internal: daily_frauds(), which reads the label under the given search_path';
-REVOKE ALL ON FUNCTION risk_alert_internal._daily_frauds(text, timestamptz, timestamptz, text, text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.daily_frauds(stream text, from_time timestamptz DEFAULT NULL, to_time timestamptz DEFAULT NULL,
                                         label text DEFAULT NULL, amount text DEFAULT NULL)
@@ -179,7 +175,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._resolutions(text, timestamptz, timestamptz) IS
     'internal: this node''s part of analyst_activity()';
-REVOKE ALL ON FUNCTION risk_alert_internal._resolutions(text, timestamptz, timestamptz) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.analyst_activity(stream text, from_time timestamptz DEFAULT NULL, to_time timestamptz DEFAULT NULL)
     RETURNS TABLE (analyst name, resolved bigint, true_positives bigint, false_positives bigint, median_time interval)

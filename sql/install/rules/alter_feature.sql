@@ -10,7 +10,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._interval_text(interval) IS
     'internal: an interval as definitions have it';
-REVOKE ALL ON FUNCTION risk_alert_internal._interval_text(interval) FROM PUBLIC;
 
 -- What is given is read with the caller's search_path, and the rest is as it was stored
 CREATE FUNCTION risk_alert_internal._alter_feature(
@@ -100,9 +99,6 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._alter_feature(text, text, text, text, interval, text, bool,
                                                        text, text, text, interval, text, int, text, bigint) IS
     'internal: see alter_feature()';
-REVOKE ALL ON FUNCTION risk_alert_internal._alter_feature(text, text, text, text, interval, text,
-                                                          bool, text, text, text, interval, text, int, text, bigint)
-    FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.alter_feature(
         stream text, name text, entity text DEFAULT NULL, aggregate text DEFAULT NULL,

@@ -6,7 +6,6 @@ CREATE FUNCTION risk_alert_internal._retype_reader(stream_id int, caller regrole
 COMMENT ON FUNCTION risk_alert_internal._retype_reader(int, regrole, text[]) IS
     'internal: adapts a stream to a changed reference of its source, and fails if one of its features or rules would '
     'break. "known" lists those that were broken before, as "stream_id kind name"';
-REVOKE ALL ON FUNCTION risk_alert_internal._retype_reader(int, regrole, text[]) FROM PUBLIC;
 
 -- The given expressions are read with the caller's search_path; the stored ones have qualified names
 CREATE FUNCTION risk_alert_internal._alter_reference(stream_name text, reference_name text, table_name regclass,
@@ -53,8 +52,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._alter_reference(text, text, regclass, text, text, text, text, bigint) IS
     'internal: see alter_reference()';
-REVOKE ALL ON FUNCTION risk_alert_internal._alter_reference(text, text, regclass, text, text, text, text, bigint)
-    FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.alter_reference(stream text, name text, table_name regclass DEFAULT NULL, match text DEFAULT NULL,
                                            order_by text DEFAULT NULL, valid_from text DEFAULT NULL) RETURNS void

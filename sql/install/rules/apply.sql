@@ -12,7 +12,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._is_refusal(text) IS
     'internal: is an error of this SQLSTATE that of a definition?';
-REVOKE ALL ON FUNCTION risk_alert_internal._is_refusal(text) FROM PUBLIC;
 
 -- Such an error again, which says what it is about: there may be hundreds of rules
 CREATE FUNCTION risk_alert_internal._refuse(stream_name text, what text, state text, message text,
@@ -31,7 +30,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._refuse(text, text, text, text, text, text) IS
     'internal: raises an error again, and names the rule or feature that it is about';
-REVOKE ALL ON FUNCTION risk_alert_internal._refuse(text, text, text, text, text, text) FROM PUBLIC;
 
 -- Gives a rule the former condition that a definition has for it, or none.  "before" is the rule as it was, or
 -- NULL.  A condition that the rule had keeps its owner; any other becomes the caller's.
@@ -67,8 +65,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._put_former(risk_alert.stream, text, risk_alert.rule, text, int, regrole) IS
     'internal: sets or removes the former condition of a rule';
-REVOKE ALL ON FUNCTION risk_alert_internal._put_former(risk_alert.stream, text, risk_alert.rule, text, int, regrole)
-    FROM PUBLIC;
 
 -- Options that stay as they are need no privileges.  A label is checked again if references have changed.
 CREATE FUNCTION risk_alert_internal._apply_options(s risk_alert.stream, here jsonb, wanted jsonb, caller regrole)
@@ -91,7 +87,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._apply_options(risk_alert.stream, jsonb, jsonb, regrole) IS
     'internal: makes a stream''s entity, amount and label those of a definition';
-REVOKE ALL ON FUNCTION risk_alert_internal._apply_options(risk_alert.stream, jsonb, jsonb, regrole) FROM PUBLIC;
 
 -- Deletes the features and retires the models that differ in the wanted definition, and returns whether there
 -- were any.  "here" and "former" are the definition and the features before the change.
@@ -319,5 +314,3 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._apply_definition(risk_alert.stream, jsonb, regrole) IS
     'internal: makes a stream''s thresholds, features and rules those of a definition';
-REVOKE ALL ON FUNCTION risk_alert_internal._apply_definition(risk_alert.stream, jsonb, regrole)
-    FROM PUBLIC;

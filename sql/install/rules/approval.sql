@@ -85,7 +85,6 @@ AS $$
                'features', COALESCE((SELECT jsonb_agg(f ORDER BY f ->> 'name') FROM features), '[]'))
 $$;
 COMMENT ON FUNCTION risk_alert_internal._live_part(jsonb) IS 'internal: what of a definition has an effect on decisions';
-REVOKE ALL ON FUNCTION risk_alert_internal._live_part(jsonb) FROM PUBLIC;
 
 -- Features of other streams read these references through a source.  A reference can use the earlier ones, so those
 -- count too.
@@ -102,7 +101,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._shared_references(int, jsonb) IS
     'internal: the references of a stream''s definition that other streams depend on';
-REVOKE ALL ON FUNCTION risk_alert_internal._shared_references(int, jsonb) FROM PUBLIC;
 
 -- At commit.  Who has begun the version is noted there, and others may have gone on with it: a superuser
 -- whose proposal is approved, or whose function is called, frees nobody else.  So the login counts, too.
@@ -147,7 +145,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_approval(int, bigint) IS 'internal: refuses a version of a rule set that needs an approval and has none';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_approval(int, bigint) FROM PUBLIC;
 
 -- Before the version is written down, which may be at once: see _renew_definition()
 CREATE FUNCTION risk_alert_internal._approve_itself(s risk_alert.stream, definition jsonb, reason text) RETURNS void
@@ -165,7 +162,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._approve_itself(risk_alert.stream, jsonb, text) IS
     'internal: notes that the version that a transaction makes needs nobody''s approval';
-REVOKE ALL ON FUNCTION risk_alert_internal._approve_itself(risk_alert.stream, jsonb, text) FROM PUBLIC;
 
 -- For a version that needs no further approval; but for what the transaction has changed until then
 CREATE FUNCTION risk_alert_internal._begin_approved(stream_name text, caller regrole) RETURNS risk_alert.stream
@@ -183,7 +179,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._begin_approved(text, regrole) IS
     'internal: begins a version of a rule set that is approved already, if nothing else has changed';
-REVOKE ALL ON FUNCTION risk_alert_internal._begin_approved(text, regrole) FROM PUBLIC;
 
 -- src/rules/ddl/rename.c puts new names of columns and functions into rules, which mean the same as before.
 CREATE FUNCTION risk_alert_internal._end_renaming(of_stream int) RETURNS void
@@ -197,7 +192,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._end_renaming(int) IS 'internal: ends such a version, which is approved by itself';
-REVOKE ALL ON FUNCTION risk_alert_internal._end_renaming(int) FROM PUBLIC;
 
 -- Screens are triggers, not part of a rule set.  So dropping one leaves a row here, which is checked and deleted at commit.
 CREATE TABLE risk_alert.dropped_screen (
@@ -223,7 +217,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._screen_list(risk_alert.stream) IS
     'internal: the arguments of a stream''s screens; "other" describes a trigger that add_screen() would not make';
-REVOKE ALL ON FUNCTION risk_alert_internal._screen_list(risk_alert.stream) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._note_dropped_screen(s risk_alert.stream, screens jsonb, caller regrole) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -241,7 +234,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._note_dropped_screen(risk_alert.stream, jsonb, regrole) IS
     'internal: after screens were dropped, has the commit check that they are back, if approval is required';
-REVOKE ALL ON FUNCTION risk_alert_internal._note_dropped_screen(risk_alert.stream, jsonb, regrole) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._check_dropped_screen() RETURNS trigger
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -264,7 +256,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_dropped_screen() IS
     'internal: trigger function that refuses to commit the removal of a screen without approval';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_dropped_screen() FROM PUBLIC;
 
 CREATE CONSTRAINT TRIGGER check_dropped_screen AFTER INSERT ON risk_alert.dropped_screen
     DEFERRABLE INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION risk_alert_internal._check_dropped_screen();

@@ -24,7 +24,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_breaker(float8) IS 'internal: checks the factor of a breaker';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_breaker(float8) FROM PUBLIC;
 
 -- Within a change of a stream
 CREATE FUNCTION risk_alert_internal._change_breaker(of_rule int, factor float8) RETURNS void
@@ -39,7 +38,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._change_breaker(int, float8) IS
     'internal: gives a rule a breaker, or takes it off';
-REVOKE ALL ON FUNCTION risk_alert_internal._change_breaker(int, float8) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._set_breaker(
         stream_name text, rule_name text, factor float8, ticket bigint)
@@ -63,7 +61,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._set_breaker(text, text, float8, bigint) IS
     'internal: see set_breaker()';
-REVOKE ALL ON FUNCTION risk_alert_internal._set_breaker(text, text, float8, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.set_breaker(stream text, name text, factor float8) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
@@ -84,7 +81,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._notify_eventless(bigint, text, text, int, text) IS
     'internal: notifies listeners of an alert that has no event';
-REVOKE ALL ON FUNCTION risk_alert_internal._notify_eventless(bigint, text, text, int, text) FROM PUBLIC;
 
 -- An alert that no event has raised
 CREATE FUNCTION risk_alert_internal._raise_alert(s risk_alert.stream, lead_rule text, rules text[],
@@ -111,8 +107,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._raise_alert(risk_alert.stream, text, text[], int, text) IS
     'internal: raises an alert about a rule, a column or a list';
-REVOKE ALL ON FUNCTION risk_alert_internal._raise_alert(risk_alert.stream, text, text[], int, text)
-    FROM PUBLIC;
 
 -- Makes the rule shadow, as alter_rule() would, and raises an alert.  Nobody is waited for: false, if
 -- somebody is changing the stream.
@@ -155,7 +149,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._trip_breaker(int, timestamptz, text) IS
     'internal: makes a rule shadow that fires too often';
-REVOKE ALL ON FUNCTION risk_alert_internal._trip_breaker(int, timestamptz, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._judge_rules() RETURNS bool
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -207,4 +200,3 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._judge_rules() IS
     'internal: sees whether rules fire too often; has any rule a breaker?';
-REVOKE ALL ON FUNCTION risk_alert_internal._judge_rules() FROM PUBLIC;

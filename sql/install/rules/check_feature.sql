@@ -45,7 +45,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._feature_check(int) IS
     'internal: the query that a feature''s window is compared with; NULL: there is none';
-REVOKE ALL ON FUNCTION risk_alert_internal._feature_check(int) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.check_feature(stream text, feature text, sample int DEFAULT 100,
                                          all_compared bool DEFAULT false)

@@ -14,7 +14,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._event_value(risk_alert.stream, text) IS
     'internal: an expression of a feature, for the event at hand';
-REVOKE ALL ON FUNCTION risk_alert_internal._event_value(risk_alert.stream, text) FROM PUBLIC;
 
 -- What is computed from the rows that count
 CREATE FUNCTION risk_alert_internal._feature_value(s risk_alert.stream, f risk_alert.feature) RETURNS text
@@ -33,7 +32,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._feature_value(risk_alert.stream, risk_alert.feature) IS
     'internal: what a feature computes from the rows that count';
-REVOKE ALL ON FUNCTION risk_alert_internal._feature_value(risk_alert.stream, risk_alert.feature) FROM PUBLIC;
 
 -- Rows of the entity that the event looks up
 CREATE FUNCTION risk_alert_internal._entity_conditions(f risk_alert.feature) RETURNS text
@@ -45,7 +43,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._entity_conditions(risk_alert.feature) IS
     'internal: which rows are those of the entity that an event looks up';
-REVOKE ALL ON FUNCTION risk_alert_internal._entity_conditions(risk_alert.feature) FROM PUBLIC;
 
 -- The columns by which events are sorted: the time, then the key.  See src/features/key_order.c.
 CREATE FUNCTION risk_alert_internal._event_order(s risk_alert.stream, direction text) RETURNS text[]
@@ -60,7 +57,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._event_order(risk_alert.stream, text) IS
     'internal: the items of an ORDER BY clause that sorts a stream''s events';
-REVOKE ALL ON FUNCTION risk_alert_internal._event_order(risk_alert.stream, text) FROM PUBLIC;
 
 -- The times after which and up to which rows count, for the row called "event"
 CREATE FUNCTION risk_alert_internal._window_bounds(s risk_alert.stream, f risk_alert.feature, OUT since text, OUT until text)
@@ -108,7 +104,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._window_bounds(risk_alert.stream, risk_alert.feature) IS
     'internal: SQL for the two ends of a feature''s window';
-REVOKE ALL ON FUNCTION risk_alert_internal._window_bounds(risk_alert.stream, risk_alert.feature) FROM PUBLIC;
 
 -- Of the rows of the event's entity, those that count.  Inside, "event" is the event at hand.
 -- any_path: values are compared by their type's equality even if the search_path lacks its schema.
@@ -146,7 +141,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._feature_conditions(risk_alert.stream, risk_alert.feature, bool) IS
     'internal: which rows of an entity a feature counts';
-REVOKE ALL ON FUNCTION risk_alert_internal._feature_conditions(risk_alert.stream, risk_alert.feature, bool) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.feature_sql(stream text, feature text) RETURNS text
     LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER

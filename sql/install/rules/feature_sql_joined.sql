@@ -11,7 +11,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._is_joined(risk_alert.feature) IS
     'internal: does the feature need more than a plain subquery over its stream''s table?';
-REVOKE ALL ON FUNCTION risk_alert_internal._is_joined(risk_alert.feature) FROM PUBLIC;
 
 -- A column as a time that can be compared with that of another stream's events, in any time zone
 CREATE FUNCTION risk_alert_internal._comparable_time(relation regclass, alias text, col name, s risk_alert.stream)
@@ -27,7 +26,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._comparable_time(regclass, text, name, risk_alert.stream) IS
     'internal: SQL for a time column that is compared with a stream''s event time';
-REVOKE ALL ON FUNCTION risk_alert_internal._comparable_time(regclass, text, name, risk_alert.stream) FROM PUBLIC;
 
 -- A subquery that computes "items" for the row called "alias", with the references that they need.
 -- The row's columns are in the innermost FROM, so that those of references do not make them
@@ -68,7 +66,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._with_references(risk_alert.stream, text, text, text) IS
     'internal: a subquery that evaluates expressions for one row and its references';
-REVOKE ALL ON FUNCTION risk_alert_internal._with_references(risk_alert.stream, text, text, text) FROM PUBLIC;
 
 -- A feature with hops() as a subquery for the row called "event".  It has no budget.
 CREATE FUNCTION risk_alert_internal._hops_feature(s risk_alert.stream, f risk_alert.feature) RETURNS text
@@ -98,7 +95,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._hops_feature(risk_alert.stream, risk_alert.feature) IS
     'internal: a recursive subquery that computes a feature with hops() for one event';
-REVOKE ALL ON FUNCTION risk_alert_internal._hops_feature(risk_alert.stream, risk_alert.feature) FROM PUBLIC;
 
 -- The feature as a subquery, as of the time of the row called "event".  The lookup is that of the
 -- row called "subject": the event, or for a second hop a row of another feature's window.
@@ -169,4 +165,3 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._joined_feature(risk_alert.stream, risk_alert.feature, text) IS
     'internal: a subquery that computes a feature of any kind for one event';
-REVOKE ALL ON FUNCTION risk_alert_internal._joined_feature(risk_alert.stream, risk_alert.feature, text) FROM PUBLIC;

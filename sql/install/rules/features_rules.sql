@@ -8,7 +8,6 @@ AS $$
     SELECT ('1 ' || (pg_catalog.regexp_match(since, E'^\\s*(day|week|month|year)\\s+in\\s+[^\\s()'']+\\s*$', 'i'))[1])::interval
 $$;
 COMMENT ON FUNCTION risk_alert_internal._calendar_length(text) IS 'internal: how long the window of a day, week, month or year in a time zone is';
-REVOKE ALL ON FUNCTION risk_alert_internal._calendar_length(text) FROM PUBLIC;
 
 -- How the beginning of a feature's window is stored: ERROR if it can't be one
 CREATE FUNCTION risk_alert_internal._check_since(s risk_alert.stream, entity_columns text, aggregate text, window_length interval,
@@ -46,7 +45,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_since(risk_alert.stream, text, text, interval, text, text, regrole) IS
     'internal: refuses what a window can''t begin with, and says how the rest is stored';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_since(risk_alert.stream, text, text, interval, text, text, regrole) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._check_delay(delay interval, function text, since text) RETURNS void
     LANGUAGE plpgsql IMMUTABLE PARALLEL SAFE
@@ -67,7 +65,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_delay(interval, text, text) IS
     'internal: refuses a delay that a feature cannot have';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_delay(interval, text, text) FROM PUBLIC;
 
 -- "given" has the arguments of create_feature() by name.  The result is the row to be stored.
 CREATE FUNCTION risk_alert_internal._checked_feature(s risk_alert.stream, given jsonb, search_path text, caller regrole)
@@ -126,7 +123,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._checked_feature(risk_alert.stream, jsonb, text, regrole) IS
     'internal: checks the arguments of a feature, and returns it as it is stored';
-REVOKE ALL ON FUNCTION risk_alert_internal._checked_feature(risk_alert.stream, jsonb, text, regrole) FROM PUBLIC;
 
 -- Within a change of a stream.  "given" is as for _checked_feature().
 CREATE FUNCTION risk_alert_internal._add_feature(s risk_alert.stream, given jsonb, search_path text, caller regrole)
@@ -180,7 +176,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._add_feature(risk_alert.stream, jsonb, text, regrole) IS 'internal: makes a feature';
-REVOKE ALL ON FUNCTION risk_alert_internal._add_feature(risk_alert.stream, jsonb, text, regrole) FROM PUBLIC;
 
 -- An index on a computed entity is not recognised, so none is asked for
 CREATE FUNCTION risk_alert_internal._missing_index(f risk_alert.feature, OUT relation regclass, OUT columns name[])
@@ -193,7 +188,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._missing_index(risk_alert.feature) IS
     'internal: the index that a feature''s windows lack, or NULLs';
-REVOKE ALL ON FUNCTION risk_alert_internal._missing_index(risk_alert.feature) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._warn_of_index(s risk_alert.stream, feature_name name) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -215,7 +209,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._warn_of_index(risk_alert.stream, name) IS
     'internal: warns if the table has no index for a feature''s windows';
-REVOKE ALL ON FUNCTION risk_alert_internal._warn_of_index(risk_alert.stream, name) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._create_feature(stream_name text, feature_name text, entity_columns text, aggregate text,
                                            window_length interval, filter_text text, current_too bool,
@@ -258,7 +251,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._create_feature(text, text, text, text, interval, text, bool, text, text, text, interval, text, int, text, bigint) IS
     'internal: see create_feature()';
-REVOKE ALL ON FUNCTION risk_alert_internal._create_feature(text, text, text, text, interval, text, bool, text, text, text, interval, text, int, text, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.create_feature(stream text, name text, entity text, aggregate text, within interval DEFAULT NULL,
                                           filter text DEFAULT NULL, include_current bool DEFAULT true,
@@ -298,7 +290,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._find_feature(risk_alert.stream, text) IS 'internal: the feature of that name';
-REVOKE ALL ON FUNCTION risk_alert_internal._find_feature(risk_alert.stream, text) FROM PUBLIC;
 
 -- Only a feature with "last" can use another one, which has none
 CREATE FUNCTION risk_alert_internal._feature_uses_feature(f risk_alert.feature, other risk_alert.feature) RETURNS bool
@@ -312,7 +303,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._feature_uses_feature(risk_alert.feature, risk_alert.feature) IS
     'internal: does a feature aggregate the values of another one?';
-REVOKE ALL ON FUNCTION risk_alert_internal._feature_uses_feature(risk_alert.feature, risk_alert.feature) FROM PUBLIC;
 
 -- Features with "last" are created in order of their names, so the parser may not know the other yet
 CREATE FUNCTION risk_alert_internal._check_nested(feature_name text, features jsonb) RETURNS void
@@ -342,7 +332,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_nested(text, jsonb) IS
     'internal: refuses a feature of a definition that uses one with "last"';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_nested(text, jsonb) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._rule_uses_feature(r risk_alert.rule, feature name, in_reason bool DEFAULT true)
     RETURNS bool
@@ -355,7 +344,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._rule_uses_feature(risk_alert.rule, name, bool) IS
     'internal: does a rule use a feature or model in its condition, its former condition or its reason?';
-REVOKE ALL ON FUNCTION risk_alert_internal._rule_uses_feature(risk_alert.rule, name, bool) FROM PUBLIC;
 
 -- Which rules use a feature is the parser's to say, while the feature is there:
 -- once it is gone, a column that has been given its name would stand in for it.
@@ -406,7 +394,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._drop_feature(text, text, bigint) IS 'internal: see drop_feature()';
-REVOKE ALL ON FUNCTION risk_alert_internal._drop_feature(text, text, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.drop_feature(stream text, name text) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
@@ -445,7 +432,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_rule_settings(text, int, text, text, int) IS 'internal: checks points, severity, status and rollout of a rule';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_rule_settings(text, int, text, text, int) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._find_rule(s risk_alert.stream, rule_name text) RETURNS risk_alert.rule
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -464,7 +450,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._find_rule(risk_alert.stream, text) IS 'internal: the rule of that name';
-REVOKE ALL ON FUNCTION risk_alert_internal._find_rule(risk_alert.stream, text) FROM PUBLIC;
 
 -- Within a change of a stream
 -- The rule that has a model's name has its points times the probability, but only if it uses the model
@@ -487,7 +472,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_model_rule(risk_alert.stream, text, text, regrole) IS
     'internal: refuses a condition without the model for a model''s own rule';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_model_rule(risk_alert.stream, text, text, regrole) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._add_rule(s risk_alert.stream, rule_name text, condition_text text, rule_points int,
                                      rule_severity text, reason_text text, rule_status text, rule_rollout int,
@@ -519,7 +503,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._add_rule(risk_alert.stream, text, text, int, text, text, text, int, text, regrole) IS
     'internal: makes a rule';
-REVOKE ALL ON FUNCTION risk_alert_internal._add_rule(risk_alert.stream, text, text, int, text, text, text, int, text, regrole) FROM PUBLIC;
 
 -- After a rule has begun to wait: has the worker create timers for the stored events whose wait is still running.  They
 -- have them already if another rule has the same wait.  See src/worker/timers.c.
@@ -538,7 +521,6 @@ AS $$
         ON CONFLICT DO NOTHING
 $$;
 COMMENT ON FUNCTION risk_alert_internal._cover_wait(int) IS 'internal: applies the wait of a rule to stored events';
-REVOKE ALL ON FUNCTION risk_alert_internal._cover_wait(int) FROM PUBLIC;
 
 -- Within a change of a stream.  NULL keeps what the rule has; an empty decision and a wait of 0 remove it.
 CREATE FUNCTION risk_alert_internal._change_effect(s risk_alert.stream, rule_name text, new_decision text,
@@ -582,7 +564,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._change_effect(risk_alert.stream, text, text, int, interval) IS
     'internal: changes the decision, priority and wait of a rule';
-REVOKE ALL ON FUNCTION risk_alert_internal._change_effect(risk_alert.stream, text, text, int, interval) FROM PUBLIC;
 
 -- Within a change of a stream.  NULL keeps the rule's entity, and an empty list removes it.
 CREATE FUNCTION risk_alert_internal._change_entity(s risk_alert.stream, rule_name text, list text, search_path text,
@@ -608,7 +589,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._change_entity(risk_alert.stream, text, text, text, regrole) IS
     'internal: changes what a rule''s alerts are about';
-REVOKE ALL ON FUNCTION risk_alert_internal._change_entity(risk_alert.stream, text, text, text, regrole) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._create_rule(stream_name text, rule_name text, condition_text text, rule_points int,
                                         rule_severity text, reason_text text, rule_status text, rule_rollout int,
@@ -647,7 +627,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._create_rule(text, text, text, int, text, text, text, int, text, int, interval, text, text, bigint) IS 'internal: see create_rule()';
-REVOKE ALL ON FUNCTION risk_alert_internal._create_rule(text, text, text, int, text, text, text, int, text, int, interval, text, text, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.create_rule(stream text, name text, condition text, points int DEFAULT NULL,
                                        severity text DEFAULT 'medium', reason text DEFAULT NULL,
@@ -723,7 +702,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._change_rule(risk_alert.stream, text, text, int, text, text, text, int, text, regrole) IS
     'internal: changes what is given of a rule';
-REVOKE ALL ON FUNCTION risk_alert_internal._change_rule(risk_alert.stream, text, text, int, text, text, text, int, text, regrole) FROM PUBLIC;
 
 -- After alter_rule() has changed the rule that was "before".  If the change is to be rolled out, the
 -- other entities keep what was in force for all of them.  A further change replaces only what is on
@@ -760,7 +738,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._keep_former(risk_alert.rule, bool) IS
     'internal: keeps a changed rule''s condition and points for the entities outside its rollout';
-REVOKE ALL ON FUNCTION risk_alert_internal._keep_former(risk_alert.rule, bool) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._alter_rule(stream_name text, rule_name text, condition_text text, rule_points int,
                                        rule_severity text, reason_text text, rule_status text, rule_rollout int,
@@ -789,7 +766,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._alter_rule(text, text, text, int, text, text, text, int, text, int, interval, text, text, bigint) IS 'internal: see alter_rule()';
-REVOKE ALL ON FUNCTION risk_alert_internal._alter_rule(text, text, text, int, text, text, text, int, text, int, interval, text, text, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.alter_rule(stream text, name text, condition text DEFAULT NULL, points int DEFAULT NULL,
                                       severity text DEFAULT NULL, reason text DEFAULT NULL,
@@ -825,7 +801,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._drop_rule(text, text, bigint) IS 'internal: see drop_rule()';
-REVOKE ALL ON FUNCTION risk_alert_internal._drop_rule(text, text, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.drop_rule(stream text, name text) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE

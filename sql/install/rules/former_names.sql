@@ -38,13 +38,11 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._record_former_name(regtype, text, text) IS
     'internal: records a renamed enum label, or a renamed column of a table that is or was referenced';
-REVOKE ALL ON FUNCTION risk_alert_internal._record_former_name(regtype, text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._translate_expression(expression text, columns jsonb, labels jsonb) RETURNS text
     LANGUAGE c STABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_translate_expression';
 COMMENT ON FUNCTION risk_alert_internal._translate_expression(text, jsonb, jsonb) IS
     'internal: replaces column references and enum labels in a canonical expression';
-REVOKE ALL ON FUNCTION risk_alert_internal._translate_expression(text, jsonb, jsonb) FROM PUBLIC;
 
 -- If a name was used twice, its first holder counts
 CREATE FUNCTION risk_alert_internal._renamed_members(since timestamptz) RETURNS jsonb
@@ -57,7 +55,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._renamed_members(timestamptz) IS
     'internal: for each enum type and referenced table, the latest names of what was renamed since a time';
-REVOKE ALL ON FUNCTION risk_alert_internal._renamed_members(timestamptz) FROM PUBLIC;
 
 -- "refs" are the references of a definition.  Their tables may have been renamed too.
 CREATE FUNCTION risk_alert_internal._renamed_columns(s risk_alert.stream, refs jsonb, since timestamptz)
@@ -80,7 +77,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._renamed_columns(risk_alert.stream, jsonb, timestamptz) IS
     'internal: the columns of a stream''s table and of its references that were renamed since a time';
-REVOKE ALL ON FUNCTION risk_alert_internal._renamed_columns(risk_alert.stream, jsonb, timestamptz) FROM PUBLIC;
 
 -- A feature hides the column of its name, which must then be written as event.column.  Where that means something else,
 -- as in a feature with "last", pass may_qualify = false: the expression then fails instead of changing its meaning.
@@ -101,7 +97,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._column_map(risk_alert.stream, jsonb, timestamptz, text[], bool) IS
     'internal: the present text for each way in which an expression names a renamed column';
-REVOKE ALL ON FUNCTION risk_alert_internal._column_map(risk_alert.stream, jsonb, timestamptz, text[], bool) FROM PUBLIC;
 
 -- Reads a reason as src/rules/parse/reason.c writes it.  {(...)} is an expression, whose strings may contain braces.
 -- Anything else in braces is a name, which is quoted only if it has to be.
@@ -120,7 +115,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._translate_reason(text, jsonb, jsonb) IS
     'internal: replaces the names of columns in a reason';
-REVOKE ALL ON FUNCTION risk_alert_internal._translate_reason(text, jsonb, jsonb) FROM PUBLIC;
 
 -- An attribute is an expression, an array of column names, or as the special cases say
 CREATE FUNCTION risk_alert_internal._translate_attributes(object jsonb, attributes text[], columns jsonb, labels jsonb)
@@ -143,7 +137,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._translate_attributes(jsonb, text[], jsonb, jsonb) IS
     'internal: replaces the names of columns and labels in some attributes of a definition''s object';
-REVOKE ALL ON FUNCTION risk_alert_internal._translate_attributes(jsonb, text[], jsonb, jsonb) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._translate_version(v risk_alert.rule_set) RETURNS jsonb
     LANGUAGE plpgsql STABLE PARALLEL SAFE
@@ -190,7 +183,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._translate_version(risk_alert.rule_set) IS
     'internal: the definition of a version, with the present names of columns and enum labels';
-REVOKE ALL ON FUNCTION risk_alert_internal._translate_version(risk_alert.rule_set) FROM PUBLIC;
 
 -- With a source, only the lookup names columns of the feature's own stream
 CREATE FUNCTION risk_alert_internal._translate_feature(feature jsonb, s risk_alert.stream, refs jsonb, since timestamptz,
@@ -216,8 +208,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._translate_feature(jsonb, risk_alert.stream, jsonb, timestamptz, text[], jsonb) IS
     'internal: a feature of a definition, with the present names of columns and enum labels';
-REVOKE ALL ON FUNCTION risk_alert_internal._translate_feature(jsonb, risk_alert.stream, jsonb, timestamptz, text[], jsonb)
-    FROM PUBLIC;
 
 -- An alert shows the columns of references among its features, as reference.column without quotes.  The type of a value
 -- is that of the present feature or column.
@@ -247,4 +237,3 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._translate_alert(bigint, jsonb) IS
     'internal: the rule set of an alert and the features that it shows, with the present names of columns and enum labels';
-REVOKE ALL ON FUNCTION risk_alert_internal._translate_alert(bigint, jsonb) FROM PUBLIC;

@@ -13,7 +13,6 @@ AS $$
            OR strpos(expressions, quote_ident(name)) > 0 AND quote_ident(name) <> name
 $$;
 COMMENT ON FUNCTION risk_alert_internal._mentions(text, text) IS 'internal: does a text have this name as a whole word?';
-REVOKE ALL ON FUNCTION risk_alert_internal._mentions(text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._objects(definition jsonb)
     RETURNS TABLE (kind text, name text, status text, place bigint, object jsonb, content jsonb)
@@ -30,7 +29,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._objects(jsonb) IS
     'internal: the objects of a definition; "content" is an object without its owners';
-REVOKE ALL ON FUNCTION risk_alert_internal._objects(jsonb) FROM PUBLIC;
 
 -- The owners that a proposal names are not trusted.  An expression keeps its present owner, or else is the proposer's.
 CREATE FUNCTION risk_alert_internal._with_owners(proposed jsonb, present jsonb, proposer name) RETURNS jsonb
@@ -46,7 +44,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._with_owners(jsonb, jsonb, name) IS
     'internal: a changed object of a proposal, with the owners that it would get';
-REVOKE ALL ON FUNCTION risk_alert_internal._with_owners(jsonb, jsonb, name) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._merge(base jsonb, proposed jsonb, present jsonb, proposer name,
                                            OUT definition jsonb, OUT conflict text)
@@ -84,4 +81,3 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._merge(jsonb, jsonb, jsonb, name) IS
     'internal: the present definition with the changes from base to proposed, and the objects that conflict';
-REVOKE ALL ON FUNCTION risk_alert_internal._merge(jsonb, jsonb, jsonb, name) FROM PUBLIC;

@@ -4,7 +4,6 @@ CREATE FUNCTION risk_alert_internal._rules_run_as_this_role(stream_id int) RETUR
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_repin_roles';
 COMMENT ON FUNCTION risk_alert_internal._rules_run_as_this_role(int) IS
     'internal: pg_shdepend ties the roles that rules run as to this function; calling it renews that for a stream';
-REVOKE ALL ON FUNCTION risk_alert_internal._rules_run_as_this_role(int) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._release_roles() RETURNS trigger
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -16,7 +15,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._release_roles() IS 'internal: releases the roles that a deleted stream needed';
-REVOKE ALL ON FUNCTION risk_alert_internal._release_roles() FROM PUBLIC;
 
 CREATE TRIGGER release_roles AFTER DELETE ON risk_alert.stream
     FOR EACH ROW EXECUTE FUNCTION risk_alert_internal._release_roles();
@@ -46,7 +44,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_roles_unused(oid[]) IS 'internal: refuses to drop roles that rules run as';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_roles_unused(oid[]) FROM PUBLIC;
 
 -- Like a rename, this makes a new version without approval, since no expression changes.
 CREATE FUNCTION risk_alert_internal._reassign_owned(old_roles oid[], new_role oid, caller regrole) RETURNS void
@@ -93,14 +90,12 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._reassign_owned(oid[], oid, regrole) IS 'internal: our part of REASSIGN OWNED';
-REVOKE ALL ON FUNCTION risk_alert_internal._reassign_owned(oid[], oid, regrole) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._load_problems(stream_id int)
     RETURNS TABLE (kind text, name text, code text, message text, hint text)
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_load_problems';
 COMMENT ON FUNCTION risk_alert_internal._load_problems(int) IS
     'internal: the references, features, models and rules of a stream that cannot be loaded, and why';
-REVOKE ALL ON FUNCTION risk_alert_internal._load_problems(int) FROM PUBLIC;
 
 -- for an upgrade
 DO $$

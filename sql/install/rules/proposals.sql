@@ -15,7 +15,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._renamed_since(risk_alert.proposal) IS
     'internal: the columns that a proposal''s changes name and that have been renamed since';
-REVOKE ALL ON FUNCTION risk_alert_internal._renamed_since(risk_alert.proposal) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._merge_proposal(p risk_alert.proposal, OUT definition jsonb, OUT conflict text)
     LANGUAGE plpgsql STABLE PARALLEL SAFE
@@ -42,7 +41,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._merge_proposal(risk_alert.proposal) IS
     'internal: the definition that approving a proposal would now give, or what prevents that';
-REVOKE ALL ON FUNCTION risk_alert_internal._merge_proposal(risk_alert.proposal) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._proposal_conflict(id bigint) RETURNS text
     LANGUAGE sql STABLE PARALLEL SAFE SECURITY DEFINER
@@ -51,7 +49,6 @@ AS $$
     SELECT m.conflict FROM risk_alert.proposal p, risk_alert_internal._merge_proposal(p) m WHERE p.proposal_id = id
 $$;
 COMMENT ON FUNCTION risk_alert_internal._proposal_conflict(bigint) IS 'internal: see view proposals';
-REVOKE ALL ON FUNCTION risk_alert_internal._proposal_conflict(bigint) FROM PUBLIC;
 
 CREATE VIEW risk_alert.proposals AS
     SELECT p.proposal_id, p.stream, p.change, p.note, pg_catalog.pg_get_userbyid(p.proposed_by) AS proposed_by, p.proposed_at,
@@ -113,7 +110,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._store_proposal(text, text, text, jsonb, regrole) IS
     'internal: stores the result of a trial as a proposal';
-REVOKE ALL ON FUNCTION risk_alert_internal._store_proposal(text, text, text, jsonb, regrole) FROM PUBLIC;
 
 -- The result of the trial does not pass through the analyst's hands, so it cannot be forged.
 CREATE FUNCTION risk_alert_internal._propose_for_analyst(stream_name text, change text, note text, path text, ticket bigint)
@@ -130,7 +126,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._propose_for_analyst(text, text, text, text, bigint) IS
     'internal: propose_changes() for a role that may not change rules';
-REVOKE ALL ON FUNCTION risk_alert_internal._propose_for_analyst(text, text, text, text, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._propose_changes(stream_name text, change text, note text, result jsonb, ticket bigint)
     RETURNS bigint
@@ -140,7 +135,6 @@ AS $$
     SELECT risk_alert_internal._store_proposal(stream_name, change, note, result, risk_alert_internal._caller(ticket))
 $$;
 COMMENT ON FUNCTION risk_alert_internal._propose_changes(text, text, text, jsonb, bigint) IS 'internal: see propose_changes()';
-REVOKE ALL ON FUNCTION risk_alert_internal._propose_changes(text, text, text, jsonb, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._try_changes(stream text, change text, note text, path text) RETURNS bigint
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -158,7 +152,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._try_changes(text, text, text, text) IS 'internal: see propose_changes()';
-REVOKE ALL ON FUNCTION risk_alert_internal._try_changes(text, text, text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.propose_changes(stream text, change text, note text DEFAULT NULL) RETURNS bigint
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
@@ -177,7 +170,6 @@ AS $$
       FROM jsonb_array_elements(screens) c
 $$;
 COMMENT ON FUNCTION risk_alert_internal._screen_text(jsonb) IS 'internal: the result of _screen_list(), for people';
-REVOKE ALL ON FUNCTION risk_alert_internal._screen_text(jsonb) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.proposal_diff(proposal_id bigint)
     RETURNS TABLE (kind text, name text, attribute text, old text, new text)
@@ -218,7 +210,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_open(bigint, risk_alert.proposal) IS
     'internal: refuses a proposal that was not found, or is decided';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_open(bigint, risk_alert.proposal) FROM PUBLIC;
 
 -- A proposal is applied with its proposer's privileges, and no other role may stand in.
 CREATE FUNCTION risk_alert_internal._check_proposer(p risk_alert.proposal) RETURNS void
@@ -237,7 +228,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_proposer(risk_alert.proposal) IS
     'internal: refuses a proposal whose proposer no longer exists';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_proposer(risk_alert.proposal) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._proposed_rule_set(id bigint, OUT stream text, OUT definition jsonb)
     LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER
@@ -261,7 +251,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._proposed_rule_set(bigint) IS
     'internal: the definition that approving an open proposal would now give';
-REVOKE ALL ON FUNCTION risk_alert_internal._proposed_rule_set(bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._approve_changes(id bigint, ticket bigint) RETURNS bigint
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -306,7 +295,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._approve_changes(bigint, bigint) IS 'internal: see approve_changes()';
-REVOKE ALL ON FUNCTION risk_alert_internal._approve_changes(bigint, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.approve_changes(proposal_id bigint) RETURNS bigint
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
@@ -342,7 +330,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._reject_changes(bigint, text, bigint) IS 'internal: see reject_changes()';
-REVOKE ALL ON FUNCTION risk_alert_internal._reject_changes(bigint, text, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.reject_changes(proposal_id bigint, reason text DEFAULT NULL) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE

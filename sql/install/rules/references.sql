@@ -12,7 +12,6 @@ CREATE FUNCTION risk_alert_internal._check_reference(
     LANGUAGE c VOLATILE CALLED ON NULL INPUT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_check_reference';
 COMMENT ON FUNCTION risk_alert_internal._check_reference(int, name, oid, text, text, text, text, oid) IS
     'internal: checks a reference''s definition, and returns the form in which it is stored';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_reference(int, name, oid, text, text, text, text, oid) FROM PUBLIC;
 
 -- Canonical text has a column of a reference as name.column.  Outside of string literals, only
 -- functions, types and collations have a qualified name too.
@@ -30,7 +29,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._mentions_reference(name, text[]) IS
     'internal: does one of the canonical expressions use the reference?';
-REVOKE ALL ON FUNCTION risk_alert_internal._mentions_reference(name, text[]) FROM PUBLIC;
 
 -- With a source, only the lookup speaks of the feature's own stream
 CREATE FUNCTION risk_alert_internal._feature_uses_reference(f risk_alert.feature, r risk_alert.reference)
@@ -44,8 +42,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._feature_uses_reference(risk_alert.feature, risk_alert.reference) IS
     'internal: does the feature use the reference?';
-REVOKE ALL ON FUNCTION risk_alert_internal._feature_uses_reference(risk_alert.feature, risk_alert.reference)
-    FROM PUBLIC;
 
 -- With "elsewhere", only features of other streams count
 CREATE FUNCTION risk_alert_internal._check_reference_unused(s risk_alert.stream, r risk_alert.reference,
@@ -90,8 +86,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_reference_unused(risk_alert.stream, risk_alert.reference, bool) IS
     'internal: refuses to drop a reference that is in use';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_reference_unused(risk_alert.stream, risk_alert.reference, bool)
-    FROM PUBLIC;
 
 -- The trigger also fires for logical replication, which is how such tables often reach a node
 CREATE FUNCTION risk_alert_internal._follow(relation regclass) RETURNS void
@@ -125,7 +119,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._follow(regclass) IS
     'internal: attaches the trigger to a referenced table, or drops it from one that no reference reads';
-REVOKE ALL ON FUNCTION risk_alert_internal._follow(regclass) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._check_referable(s risk_alert.stream, table_name regclass) RETURNS void
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE
@@ -153,7 +146,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_referable(risk_alert.stream, regclass) IS
     'internal: refuses a table that the stream cannot have a reference to';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_referable(risk_alert.stream, regclass) FROM PUBLIC;
 
 -- Within a change of a stream
 CREATE FUNCTION risk_alert_internal._add_reference(s risk_alert.stream, id name, table_name regclass, match text,
@@ -203,8 +195,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._add_reference(risk_alert.stream, name, regclass, text, text, text, text,
                                                        regrole) IS 'internal: creates a reference';
-REVOKE ALL ON FUNCTION risk_alert_internal._add_reference(risk_alert.stream, name, regclass, text, text, text, text,
-                                                          regrole) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._reference_definition(r risk_alert.reference) RETURNS jsonb
     LANGUAGE sql STABLE PARALLEL SAFE
@@ -216,7 +206,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._reference_definition(risk_alert.reference) IS
     'internal: a reference as definitions have it';
-REVOKE ALL ON FUNCTION risk_alert_internal._reference_definition(risk_alert.reference) FROM PUBLIC;
 
 -- Part of _apply_definition().  A reference is kept if it is unchanged, uses none that has
 -- changed, and stays in its place: new ones can only be appended.  One that only keeps its name and
@@ -296,7 +285,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._apply_references(risk_alert.stream, jsonb, regrole) IS
     'internal: makes a stream''s references those of a definition';
-REVOKE ALL ON FUNCTION risk_alert_internal._apply_references(risk_alert.stream, jsonb, regrole) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._create_reference(stream_name text, reference_name text, table_name regclass,
                                                       match text, order_by text, valid_from text, search_path text,
@@ -332,8 +320,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._create_reference(text, text, regclass, text, text, text, text, bigint) IS
     'internal: see create_reference()';
-REVOKE ALL ON FUNCTION risk_alert_internal._create_reference(text, text, regclass, text, text, text, text, bigint)
-    FROM PUBLIC;
 
 -- The new reference takes the number of the former one, so that later references can still use it
 CREATE FUNCTION risk_alert_internal._replace_reference(s risk_alert.stream, id name) RETURNS void
@@ -354,7 +340,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._replace_reference(risk_alert.stream, name) IS
     'internal: puts a new reference in the place of the one that had its name';
-REVOKE ALL ON FUNCTION risk_alert_internal._replace_reference(risk_alert.stream, name) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.create_reference(stream text, name text, table_name regclass, match text,
                                             order_by text DEFAULT NULL, valid_from text DEFAULT NULL) RETURNS void
@@ -387,7 +372,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._find_reference(risk_alert.stream, text) IS
     'internal: the stream''s reference of that name, or an error';
-REVOKE ALL ON FUNCTION risk_alert_internal._find_reference(risk_alert.stream, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._drop_reference(stream_name text, reference_name text, ticket bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -408,7 +392,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._drop_reference(text, text, bigint) IS 'internal: see drop_reference()';
-REVOKE ALL ON FUNCTION risk_alert_internal._drop_reference(text, text, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.drop_reference(stream text, name text) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE

@@ -17,7 +17,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._portable_feature(jsonb) IS
     'internal: a feature of a definition, as arguments of create_feature()';
-REVOKE ALL ON FUNCTION risk_alert_internal._portable_feature(jsonb) FROM PUBLIC;
 
 -- A definition as import_rules() takes it: attributes are called like arguments of the functions
 -- that make features and rules, and what those would assume is left out of features.  Owners are
@@ -48,7 +47,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._portable(jsonb) IS
     'internal: a stream''s thresholds, features and rules without owners, for other databases';
-REVOKE ALL ON FUNCTION risk_alert_internal._portable(jsonb) FROM PUBLIC;
 
 -- The scope is not portable, and a definition without one leaves it as it is.
 CREATE FUNCTION risk_alert_internal._differs_from(definition jsonb, base jsonb) RETURNS bool
@@ -61,7 +59,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._differs_from(jsonb, jsonb) IS
     'internal: would applying a definition change more of the base than its owners?';
-REVOKE ALL ON FUNCTION risk_alert_internal._differs_from(jsonb, jsonb) FROM PUBLIC;
 
 -- Makes a stream's configuration that of a definition, as one new version, if it isn't that
 -- already; returns the version
@@ -85,7 +82,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._put_definition(text, jsonb, regrole) IS
     'internal: makes a stream''s configuration that of a definition, and returns its version';
-REVOKE ALL ON FUNCTION risk_alert_internal._put_definition(text, jsonb, regrole) FROM PUBLIC;
 
 -- Locks a stream's configuration, which is to be read and then changed
 CREATE FUNCTION risk_alert_internal._lock_stream(stream_name text) RETURNS risk_alert.stream
@@ -100,7 +96,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._lock_stream(text) IS
     'internal: the stream of that name, locked against changes by others';
-REVOKE ALL ON FUNCTION risk_alert_internal._lock_stream(text) FROM PUBLIC;
 
 -- As text
 
@@ -170,7 +165,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_attributes(text, jsonb, jsonb) IS
     'internal: checks which attributes an imported object has';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_attributes(text, jsonb, jsonb) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._check_names(kind text, names text[], most int) RETURNS void
     LANGUAGE plpgsql STABLE PARALLEL SAFE
@@ -188,7 +182,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_names(text, text[], int) IS
     'internal: refuses imported objects that have the same name, or are too many';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_names(text, text[], int) FROM PUBLIC;
 
 -- What is imported as a definition.  A feature that is there already in the same words isn't
 -- checked: it may be another role's.
@@ -303,7 +296,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._imported(risk_alert.stream, jsonb, regrole) IS
     'internal: the definition that an imported text means';
-REVOKE ALL ON FUNCTION risk_alert_internal._imported(risk_alert.stream, jsonb, regrole) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._import_rules(stream_name text, rules jsonb, ticket bigint)
     RETURNS bigint
@@ -323,7 +315,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._import_rules(text, jsonb, bigint) IS
     'internal: see import_rules()';
-REVOKE ALL ON FUNCTION risk_alert_internal._import_rules(text, jsonb, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.import_rules(stream text, rules jsonb) RETURNS bigint
     LANGUAGE sql VOLATILE PARALLEL UNSAFE

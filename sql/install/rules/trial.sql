@@ -40,19 +40,16 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._outside_state(risk_alert.stream) IS
     'internal: fingerprints of what a proposal for a stream cannot change, by their descriptions';
-REVOKE ALL ON FUNCTION risk_alert_internal._outside_state(risk_alert.stream) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._run_literal_calls(change text, analyst oid, search_path text) RETURNS void
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_run_literal_calls';
 COMMENT ON FUNCTION risk_alert_internal._run_literal_calls(text, oid, text) IS
     'internal: calls configuration functions with literal arguments in the name of an analyst';
-REVOKE ALL ON FUNCTION risk_alert_internal._run_literal_calls(text, oid, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._check_proposed_statements(change text) RETURNS void
     LANGUAGE c STABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_check_proposed_statements';
 COMMENT ON FUNCTION risk_alert_internal._check_proposed_statements(text) IS
     'internal: refuses commands that a proposal cannot hold, such as TRUNCATE and GRANT';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_proposed_statements(text) FROM PUBLIC;
 
 -- The lock keeps others from changing the rule set under the statements.  It ends with the trial.
 CREATE FUNCTION risk_alert_internal._begin_trial(stream_name text) RETURNS jsonb
@@ -67,7 +64,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._begin_trial(text) IS 'internal: the state before statements are tried';
-REVOKE ALL ON FUNCTION risk_alert_internal._begin_trial(text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._end_trial(stream_name text, before jsonb) RETURNS jsonb
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -92,7 +88,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._end_trial(text, jsonb) IS
     'internal: the base, definition and screens after statements were tried; refuses changes of anything else';
-REVOKE ALL ON FUNCTION risk_alert_internal._end_trial(text, jsonb) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._try_literal_calls(stream_name text, change text, path text, analyst regrole) RETURNS jsonb
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -112,7 +107,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._try_literal_calls(text, text, text, regrole) IS
     'internal: the result of _end_trial() for an analyst''s statements';
-REVOKE ALL ON FUNCTION risk_alert_internal._try_literal_calls(text, text, text, regrole) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._try_for_analyst(stream_name text, change text, path text, ticket bigint) RETURNS jsonb
     LANGUAGE sql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -122,7 +116,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._try_for_analyst(text, text, text, bigint) IS
     'internal: _try_statements() for a role that may not change rules';
-REVOKE ALL ON FUNCTION risk_alert_internal._try_for_analyst(text, text, text, bigint) FROM PUBLIC;
 
 -- An administrator's statements run like any that the administrator types.  Their effects and the search_path end with
 -- the block.
@@ -151,7 +144,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._try_statements(text, text, text) IS
     'internal: the result of _end_trial() for these statements';
-REVOKE ALL ON FUNCTION risk_alert_internal._try_statements(text, text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._changed_rule_set(INOUT stream text, change text, path text, OUT definition jsonb)
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -162,4 +154,3 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._changed_rule_set(text, text, text) IS 'internal: see backtest_changes()';
-REVOKE ALL ON FUNCTION risk_alert_internal._changed_rule_set(text, text, text) FROM PUBLIC;

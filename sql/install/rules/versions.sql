@@ -23,7 +23,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._version(text, bigint) IS
     'internal: the definition of a version';
-REVOKE ALL ON FUNCTION risk_alert_internal._version(text, bigint) FROM PUBLIC;
 
 -- The attributes of all that a definition has, one a row
 CREATE FUNCTION risk_alert_internal._attributes(definition jsonb)
@@ -52,7 +51,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._attributes(jsonb) IS
     'internal: what a definition says, one attribute a row';
-REVOKE ALL ON FUNCTION risk_alert_internal._attributes(jsonb) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.rule_set_diff(stream text, from_version bigint, to_version bigint)
     RETURNS TABLE (kind text, name text, attribute text, old text, new text)
@@ -121,7 +119,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._restore_rule_set(text, bigint, bigint) IS
     'internal: see restore_rule_set()';
-REVOKE ALL ON FUNCTION risk_alert_internal._restore_rule_set(text, bigint, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.restore_rule_set(stream text, version bigint) RETURNS bigint
     LANGUAGE sql VOLATILE PARALLEL UNSAFE

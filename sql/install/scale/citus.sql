@@ -19,7 +19,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._is_citus_copy(regclass) IS
     'internal: is this a worker node of Citus, where the table''s triggers come from the coordinator?';
-REVOKE ALL ON FUNCTION risk_alert_internal._is_citus_copy(regclass) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._citus_problem(relation regclass, OUT reason text, OUT hint text) RETURNS record
     LANGUAGE plpgsql STABLE PARALLEL SAFE
@@ -47,7 +46,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._citus_problem(regclass) IS
     'internal: why a table of Citus cannot be watched, or NULL';
-REVOKE ALL ON FUNCTION risk_alert_internal._citus_problem(regclass) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._citus_triggers(OUT relation regclass, OUT trigger oid) RETURNS SETOF record
     LANGUAGE plpgsql STABLE PARALLEL SAFE
@@ -65,7 +63,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._citus_triggers() IS
     'internal: the distributed tables with a capture trigger';
-REVOKE ALL ON FUNCTION risk_alert_internal._citus_triggers() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._citus_node_changes(OUT groupid int, OUT host text, OUT port int, OUT server name)
     RETURNS SETOF record
@@ -86,7 +83,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._citus_node_changes() IS
     'internal: nodes of Citus whose foreign server is missing or has another address, and servers without a node';
-REVOKE ALL ON FUNCTION risk_alert_internal._citus_node_changes() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._add_citus_server(groupid int, host text, port int) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -118,7 +114,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._add_citus_server(int, text, int) IS
     'internal: asks a node of Citus for its name, and creates its foreign server';
-REVOKE ALL ON FUNCTION risk_alert_internal._add_citus_server(int, text, int) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._sync_citus_nodes(tolerant bool) RETURNS bool
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -158,7 +153,6 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._sync_citus_nodes(bool) IS
     'internal: keeps a foreign server for each node of Citus, if a distributed table is watched; if tolerant, returns '
     'false instead of failing for a node';
-REVOKE ALL ON FUNCTION risk_alert_internal._sync_citus_nodes(bool) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._move_stream(of_stream int, new_table regclass) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -174,7 +168,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._move_stream(int, regclass) IS
     'internal: gives a stream the table that has replaced its own';
-REVOKE ALL ON FUNCTION risk_alert_internal._move_stream(int, regclass) FROM PUBLIC;
 
 -- A dropped table counts only if this transaction has dropped it, which has rewritten the row that refers to it
 -- ("written"), or if the new one comes from the coordinator or a superuser.  Otherwise anybody could take over an old
@@ -200,7 +193,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._was_replaced(regclass, text, xid, regclass) IS
     'internal: has a table taken the name of one that was dropped, or that Citus has turned into a shard?';
-REVOKE ALL ON FUNCTION risk_alert_internal._was_replaced(regclass, text, xid, regclass) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._adopt_table(new_table regclass) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -257,7 +249,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._adopt_table(regclass) IS
     'internal: moves streams and references to a table with which Citus has replaced theirs';
-REVOKE ALL ON FUNCTION risk_alert_internal._adopt_table(regclass) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._ensure_citus_stream(setup jsonb, ticket bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -298,7 +289,6 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._ensure_citus_stream(jsonb, bigint) IS
     'internal: creates the coordinator''s stream on a worker node, without rules; created_at tells it from earlier '
     'streams';
-REVOKE ALL ON FUNCTION risk_alert_internal._ensure_citus_stream(jsonb, bigint) FROM PUBLIC;
 
 -- A table that had rules when it was distributed keeps them on all nodes, as epoch 0, until the first publication.
 CREATE FUNCTION risk_alert_internal._rule_set_for_workers(s risk_alert.stream, OUT epoch bigint, OUT definition jsonb,
@@ -323,7 +313,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._rule_set_for_workers(risk_alert.stream) IS
     'internal: the rule set that worker nodes fetch, the lists that it uses, and the role that installs it';
-REVOKE ALL ON FUNCTION risk_alert_internal._rule_set_for_workers(risk_alert.stream) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._citus_streams() RETURNS jsonb
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -353,7 +342,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._citus_streams() IS
     'internal: the streams of distributed tables, with what was published of them';
-REVOKE ALL ON FUNCTION risk_alert_internal._citus_streams() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._install_fetched(fetched jsonb) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -388,7 +376,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._install_fetched(jsonb) IS
     'internal: installs the publication in an element of _citus_streams()';
-REVOKE ALL ON FUNCTION risk_alert_internal._install_fetched(jsonb) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._try_to_install(streams jsonb) RETURNS bool
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -417,7 +404,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._try_to_install(jsonb) IS
     'internal: installs all of these elements of _citus_streams(), or none';
-REVOKE ALL ON FUNCTION risk_alert_internal._try_to_install(jsonb) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._fetch_citus_streams() RETURNS bool
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -468,7 +454,6 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._fetch_citus_streams() IS
     'internal: on a worker node of Citus, fetches or drops streams whose triggers have come or gone; false if '
     'something is left to do';
-REVOKE ALL ON FUNCTION risk_alert_internal._fetch_citus_streams() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._check_citus_publication(stream_name text) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -492,4 +477,3 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_citus_publication(text) IS
     'internal: refuses a publication that would wait for its own transaction';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_citus_publication(text) FROM PUBLIC;

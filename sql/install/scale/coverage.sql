@@ -12,7 +12,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._spans_nodes(text) IS
     'internal: does a call for this stream concern other nodes? A forwarded call does not';
-REVOKE ALL ON FUNCTION risk_alert_internal._spans_nodes(text) FROM PUBLIC;
 
 -- "arguments" are those after the stream.  Unless a hint is given, it is a query that repeats the call on every node.
 CREATE FUNCTION risk_alert_internal._warn_one_node(action text, stream text, arguments text[], hint text DEFAULT NULL)
@@ -38,7 +37,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._warn_one_node(text, text, text[], text) IS
     'internal: warns that a function leaves out the other nodes of a stream, if there are any';
-REVOKE ALL ON FUNCTION risk_alert_internal._warn_one_node(text, text, text[], text) FROM PUBLIC;
 
 -- Other nodes are not asked under row-level security: a policy may depend on settings that only this session has.
 CREATE FUNCTION risk_alert_internal._rows_of_other_nodes(action text, stream_name text, arguments text[])
@@ -82,4 +80,3 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._rows_of_other_nodes(text, text, text[]) IS
     'internal: what a function returns to the caller on the other nodes of a stream, if there are any';
-REVOKE ALL ON FUNCTION risk_alert_internal._rows_of_other_nodes(text, text, text[]) FROM PUBLIC;

@@ -10,7 +10,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._is_spread(risk_alert.stream) IS
     'internal: do several nodes have rows of the stream?';
-REVOKE ALL ON FUNCTION risk_alert_internal._is_spread(risk_alert.stream) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._distribution_column(relation regclass) RETURNS name
     LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER
@@ -27,7 +26,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._distribution_column(regclass) IS
     'internal: the column that decides which node has a row, or NULL';
-REVOKE ALL ON FUNCTION risk_alert_internal._distribution_column(regclass) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._shared_features(s risk_alert.stream) RETURNS SETOF risk_alert.feature
     LANGUAGE sql STABLE PARALLEL SAFE
@@ -41,7 +39,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._shared_features(risk_alert.stream) IS
     'internal: the features whose windows have rows of several nodes, as in src/rules/load/spread.c';
-REVOKE ALL ON FUNCTION risk_alert_internal._shared_features(risk_alert.stream) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._trigger_arguments(relation regclass, trigger name) RETURNS text[]
     LANGUAGE sql STABLE PARALLEL SAFE
@@ -57,7 +54,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._trigger_arguments(regclass, name) IS
     'internal: the arguments of a trigger';
-REVOKE ALL ON FUNCTION risk_alert_internal._trigger_arguments(regclass, name) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._spread_problem(
         s risk_alert.stream, OUT message text, OUT detail text, OUT hint text)
@@ -101,7 +97,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._spread_problem(risk_alert.stream) IS
     'internal: why the features or screens of a stream cannot work over several nodes; NULL if they can';
-REVOKE ALL ON FUNCTION risk_alert_internal._spread_problem(risk_alert.stream) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._check_spread(of_stream int) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -121,7 +116,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_spread(int) IS
     'internal: raises the error that _spread_problem() finds';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_spread(int) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._change_scope(s risk_alert.stream, new_scope text, routed_by text) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -168,4 +162,3 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._change_scope(risk_alert.stream, text, text) IS
     'internal: sets the scope within a change of a stream; NULL keeps a setting, and an empty routed_by clears it';
-REVOKE ALL ON FUNCTION risk_alert_internal._change_scope(risk_alert.stream, text, text) FROM PUBLIC;

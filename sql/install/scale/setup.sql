@@ -10,7 +10,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._collated_type(oid, int, oid) IS
     'internal: the type of a column as in CREATE TABLE, with its collation unless that is the default';
-REVOKE ALL ON FUNCTION risk_alert_internal._collated_type(oid, int, oid) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._stream_setup(stream_name text) RETURNS jsonb
     LANGUAGE sql STABLE PARALLEL SAFE SECURITY DEFINER
@@ -37,7 +36,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._stream_setup(text) IS
     'internal: what another node needs to create the same stream';
-REVOKE ALL ON FUNCTION risk_alert_internal._stream_setup(text) FROM PUBLIC;
 
 -- In a copy of a node's database, add_node() and remove_node() would change the original's cluster.
 CREATE FUNCTION risk_alert_internal._own_node_problem(OUT message text, OUT detail text, OUT hint text) RETURNS record
@@ -74,7 +72,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._own_node_problem() IS
     'internal: why this database is not one of the plain nodes that it knows; NULL if it is';
-REVOKE ALL ON FUNCTION risk_alert_internal._own_node_problem() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._check_same_types(here jsonb, setup jsonb) RETURNS void
     LANGUAGE plpgsql STABLE PARALLEL SAFE
@@ -103,7 +100,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_same_types(jsonb, jsonb) IS
     'internal: refuses a column that has another type here than in the publisher''s _stream_setup()';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_same_types(jsonb, jsonb) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._store_owners(stream_name text, nodes name[]) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -121,7 +117,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._store_owners(text, name[]) IS
     'internal: this node''s part of set_owners()';
-REVOKE ALL ON FUNCTION risk_alert_internal._store_owners(text, name[]) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._prepare_stream(setup jsonb, wait bool) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -174,7 +169,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._prepare_stream(jsonb, bool) IS
     'internal: locks a stream for a publication, after creating it and its screens with the caller''s privileges';
-REVOKE ALL ON FUNCTION risk_alert_internal._prepare_stream(jsonb, bool) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._state_for(
         setup jsonb, lists text[], OUT epoch bigint, OUT missing text[], OUT numbered bool)
@@ -191,7 +185,6 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._state_for(jsonb, text[]) IS
     'internal: like _publish_state(), for a stream that the publication may be creating; also tells whether '
     'the node has a range of alert ids';
-REVOKE ALL ON FUNCTION risk_alert_internal._state_for(jsonb, text[]) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.set_owners(stream text, nodes text[]) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -240,4 +233,3 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._remind_of_screens(risk_alert.stream) IS
     'internal: says that a change of screens on plain nodes has to be published';
-REVOKE ALL ON FUNCTION risk_alert_internal._remind_of_screens(risk_alert.stream) FROM PUBLIC;

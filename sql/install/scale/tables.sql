@@ -21,7 +21,6 @@ CREATE FUNCTION risk_alert_internal._citus_kind(relation regclass) RETURNS text
     LANGUAGE c STABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_citus_kind';
 COMMENT ON FUNCTION risk_alert_internal._citus_kind(regclass) IS
     'internal: local, reference or distributed; NULL if Citus does not manage the table';
-REVOKE ALL ON FUNCTION risk_alert_internal._citus_kind(regclass) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._read_rows(
         query text, relation regclass, types text[], args text[], by_index bool, lock_timeout int)
@@ -29,13 +28,11 @@ CREATE FUNCTION risk_alert_internal._read_rows(
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_read_rows';
 COMMENT ON FUNCTION risk_alert_internal._read_rows(text, regclass, text[], text[], bool, int) IS
     'internal: runs another node''s query of a watched table';
-REVOKE ALL ON FUNCTION risk_alert_internal._read_rows(text, regclass, text[], text[], bool, int) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._send_changes(stream text, signature bigint, await_prepared bool) RETURNS bigint
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_send_changes';
 COMMENT ON FUNCTION risk_alert_internal._send_changes(text, bigint, bool) IS
     'internal: sends this node''s changes to the owners of shared entities, and returns a token';
-REVOKE ALL ON FUNCTION risk_alert_internal._send_changes(text, bigint, bool) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._take_changes(
         stream text, signature bigint, origin text, requests text, deadline bigint)
@@ -43,7 +40,6 @@ CREATE FUNCTION risk_alert_internal._take_changes(
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_take_changes';
 COMMENT ON FUNCTION risk_alert_internal._take_changes(text, bigint, text, text, bigint) IS
     'internal: applies another node''s changes to the windows that this node owns';
-REVOKE ALL ON FUNCTION risk_alert_internal._take_changes(text, bigint, text, text, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._answer_requests(
         stream text, signature bigint, origin text, requests text, stamp bigint, load bool)
@@ -51,4 +47,3 @@ CREATE FUNCTION risk_alert_internal._answer_requests(
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_answer_requests';
 COMMENT ON FUNCTION risk_alert_internal._answer_requests(text, bigint, text, text, bigint, bool) IS
     'internal: computes features from the windows that this node owns';
-REVOKE ALL ON FUNCTION risk_alert_internal._answer_requests(text, bigint, text, text, bigint, bool) FROM PUBLIC;

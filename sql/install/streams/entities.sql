@@ -23,7 +23,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._fixed_input(text, anyelement) IS
     'internal: converts a text to the type of the example, whatever the session''s settings';
-REVOKE ALL ON FUNCTION risk_alert_internal._fixed_input(text, anyelement) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._fixed_output(key anyelement, at anycompatible, columns record,
                                                   OUT event_key text, OUT event_time timestamptz,
@@ -46,8 +45,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._fixed_output(anyelement, anycompatible, record) IS
     'internal: formats an event, whatever the session''s settings';
-REVOKE ALL ON FUNCTION risk_alert_internal._fixed_output(anyelement, anycompatible, record)
-    FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._column_base_type(relation regclass, column_name name)
     RETURNS regtype
@@ -63,7 +60,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._column_base_type(regclass, name) IS
     'internal: the type of a column, or the base type of its domain';
-REVOKE ALL ON FUNCTION risk_alert_internal._column_base_type(regclass, name) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._equals_text(relation regclass, column_name name, value text)
     RETURNS text
@@ -78,7 +74,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._equals_text(regclass, name, text) IS
     'internal: SQL that compares a column of t with a text expression, under any settings';
-REVOKE ALL ON FUNCTION risk_alert_internal._equals_text(regclass, name, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._compares_time(relation regclass, column_name name,
                                                    operator text, value text)
@@ -93,7 +88,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._compares_time(regclass, name, text, text) IS
     'internal: SQL that compares the event time of t with a timestamptz, under any settings';
-REVOKE ALL ON FUNCTION risk_alert_internal._compares_time(regclass, name, text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._entity_events(stream text, entity_column text, value text,
                                                    since timestamptz, caller_path text, max_rows int)
@@ -189,8 +183,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._entity_events(text, text, text, timestamptz, text, int) IS
     'internal: entity_events(), which reads the table under the given search_path';
-REVOKE ALL ON FUNCTION risk_alert_internal._entity_events(text, text, text, timestamptz, text, int)
-    FROM PUBLIC;
 
 -- On Citus every node returns all events, but only its own alerts.  The copies without an alert are removed.
 CREATE FUNCTION risk_alert_internal._entity_events_of_nodes(stream_name text, entity_column text, value text,
@@ -221,7 +213,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._entity_events_of_nodes(text, text, text, timestamptz, text, int) IS
     'internal: entity_events() for a stream over several nodes';
-REVOKE ALL ON FUNCTION risk_alert_internal._entity_events_of_nodes(text, text, text, timestamptz, text, int) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.entity_events(stream text, entity_column text, value text,
                                          since timestamptz DEFAULT '-infinity', max_rows int DEFAULT NULL)
@@ -286,4 +277,3 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._entity_labels(text) IS
     'internal: the names that alerts give the parts of an entity';
-REVOKE ALL ON FUNCTION risk_alert_internal._entity_labels(text) FROM PUBLIC;

@@ -315,8 +315,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._forget(text, name, text[], text[], timestamptz[], text[],
                                                 text[], bigint) IS 'internal: see forget()';
-REVOKE ALL ON FUNCTION risk_alert_internal._forget(text, name, text[], text[], timestamptz[],
-                                                   text[], text[], bigint) FROM PUBLIC;
 
 -- The next two functions write values as alerts have them: the settings are those of
 -- src/features/eval/identity.c.  format() writes a value as its type does, which a cast does not
@@ -335,7 +333,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._stored_text(anyelement) IS
     'internal: a value as alerts show it, whatever the session''s settings';
-REVOKE ALL ON FUNCTION risk_alert_internal._stored_text(anyelement) FROM PUBLIC;
 
 -- Looks up the rows that have the value, with the caller's privileges, and calls _forget().
 -- "comparison" comes from _equals(), "usual" from _stored_text(); "given" is the caller's spelling.
@@ -399,8 +396,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._forget_rows(text, text, text, text, text, text[]) IS
     'internal: see forget()';
-REVOKE ALL ON FUNCTION risk_alert_internal._forget_rows(text, text, text, text, text, text[])
-    FROM PUBLIC;
 
 -- The value is read with the session's settings, as the DELETE that follows will read it
 CREATE FUNCTION risk_alert.forget(stream text, entity_column text, value text, lists text[] DEFAULT NULL)

@@ -13,7 +13,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._all_entries(text) IS
     'internal: the values that a list has or had';
-REVOKE ALL ON FUNCTION risk_alert_internal._all_entries(text) FROM PUBLIC;
 
 -- Returns the entries that are to be removed, and those that may be the person's.  "argument" is the
 -- expression that a rule looks up.  "lists" is the argument of forget().

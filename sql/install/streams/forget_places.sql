@@ -65,7 +65,6 @@ CREATE FUNCTION risk_alert_internal._equal_texts(texts text[], value text, type 
     LANGUAGE c STABLE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_equal_texts';
 COMMENT ON FUNCTION risk_alert_internal._equal_texts(text[], text, oid, oid) IS
     'internal: the texts that are spellings of a value of a type';
-REVOKE ALL ON FUNCTION risk_alert_internal._equal_texts(text[], text, oid, oid) FROM PUBLIC;
 
 -- columns: all that the expression reads; inputs: those outside the conditions of CASE and NULLIF
 -- formula: the expression with the name "input" in place of each column
@@ -422,4 +421,3 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._key_part(text, name[], name) IS
     'internal: the value of a column in the key of an event';
-REVOKE ALL ON FUNCTION risk_alert_internal._key_part(text, name[], name) FROM PUBLIC;

@@ -166,7 +166,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._text_without(text, text, text) IS
     'internal: a text without a forgotten word';
-REVOKE ALL ON FUNCTION risk_alert_internal._text_without(text, text, text) FROM PUBLIC;
 
 -- Blanks the value in a note on an entity or on a list entry, but not within their own values
 CREATE FUNCTION risk_alert_internal._note_without(note text, entity text, entry text, who risk_alert_internal._subject)

@@ -5,7 +5,6 @@ CREATE FUNCTION risk_alert_internal._regexp_quote(string text) RETURNS text
     RETURN pg_catalog.regexp_replace(string, E'[][\\\\^$.|?*+(){}]', E'\\\\\\&', 'g');
 COMMENT ON FUNCTION risk_alert_internal._regexp_quote(text) IS
     'internal: a regular expression that matches the string';
-REVOKE ALL ON FUNCTION risk_alert_internal._regexp_quote(text) FROM PUBLIC;
 
 -- Unlike the flag (?i), this leaves the rest of a regular expression case-sensitive
 CREATE FUNCTION risk_alert_internal._regexp_any_case(string text) RETURNS text
@@ -22,7 +21,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._regexp_any_case(text) IS
     'internal: a regular expression that matches the string in upper and lower case';
-REVOKE ALL ON FUNCTION risk_alert_internal._regexp_any_case(text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._escaped(string text) RETURNS SETOF text
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
@@ -36,7 +34,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._escaped(text) IS
     'internal: a string as it is written inside arrays, rows, SQL literals and JSON';
-REVOKE ALL ON FUNCTION risk_alert_internal._escaped(text) FROM PUBLIC;
 
 -- Restricts a pattern to words of their own: ann is not found in joanna, ann_2 or ann@example.com.
 -- A word may follow an escaped line break, as in the text of a JSON value.  An apostrophe joins the
@@ -60,7 +57,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._as_word(text, bool) IS
     'internal: a regular expression that finds another one as a word of its own';
-REVOKE ALL ON FUNCTION risk_alert_internal._as_word(text, bool) FROM PUBLIC;
 
 -- The same for a number, a date or a code.  Punctuation may join it to a word, as in card-4711, but
 -- not to further digits, as in 4711-2 or 4711.5.  Thai and Lao letters may adjoin it too.
@@ -73,7 +69,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._as_number(text) IS
     'internal: a regular expression that finds another one as a number of its own';
-REVOKE ALL ON FUNCTION risk_alert_internal._as_number(text) FROM PUBLIC;
 
 -- Matches an IPv6 address, given as its 32 hexadecimal digits: with or without leading zeros, with
 -- "::" for any run of zero groups, and with the pattern "dotted" in place of the last two groups.
@@ -99,7 +94,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._ipv6_pattern(text, text) IS
     'internal: a regular expression that matches every notation of an IPv6 address';
-REVOKE ALL ON FUNCTION risk_alert_internal._ipv6_pattern(text, text) FROM PUBLIC;
 
 -- People copy UUIDs, MAC addresses and IP addresses into notes in many notations.  "anywhere"
 -- matches any notation of the value; "word" does too, but not in a longer identifier.  Both are NULL
@@ -157,7 +151,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._identifier_pattern(text, text) IS
     'internal: regular expressions that find a UUID, MAC address or IP address in any notation';
-REVOKE ALL ON FUNCTION risk_alert_internal._identifier_pattern(text, text) FROM PUBLIC;
 
 -- Matches a card, account or phone number whose digits may be written in groups.  NULL for other
 -- values, and for those whose own separators may be significant.
@@ -180,18 +173,15 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._grouped_pattern(text) IS
     'internal: a regular expression that matches a long number in groups of digits';
-REVOKE ALL ON FUNCTION risk_alert_internal._grouped_pattern(text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._equal_phrases(string text, value text, collation_id oid)
     RETURNS text[]
     LANGUAGE c STABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_equal_phrases';
 COMMENT ON FUNCTION risk_alert_internal._equal_phrases(text, text, oid) IS
     'internal: the parts of a text that equal a value under a collation';
-REVOKE ALL ON FUNCTION risk_alert_internal._equal_phrases(text, text, oid) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._typed_phrases(string text, value text, type oid,
                                                    collation_id oid) RETURNS text[]
     LANGUAGE c STABLE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_typed_phrases';
 COMMENT ON FUNCTION risk_alert_internal._typed_phrases(text, text, oid, oid) IS
     'internal: the parts of a text that a type reads as a value';
-REVOKE ALL ON FUNCTION risk_alert_internal._typed_phrases(text, text, oid, oid) FROM PUBLIC;

@@ -16,7 +16,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._screens(regclass) IS
     'internal: the triggers of a table that screen its rows';
-REVOKE ALL ON FUNCTION risk_alert_internal._screens(regclass) FROM PUBLIC;
 
 -- A decision column that was made for approve, review and deny would fail every challenged row
 CREATE FUNCTION risk_alert_internal._check_challenge(s risk_alert.stream) RETURNS void
@@ -46,7 +45,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_challenge(risk_alert.stream) IS
     'internal: refuses the decision challenge if a screen''s column cannot hold it';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_challenge(risk_alert.stream) FROM PUBLIC;
 
 -- Not dumped, since OIDs change.  src/screen/stored/detached.c relies on the order of the columns.
 CREATE TABLE risk_alert.detached_partition (
@@ -73,7 +71,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._note_detached(int, regclass) IS
     'internal: records a partition that was detached from a screened table';
-REVOKE ALL ON FUNCTION risk_alert_internal._note_detached(int, regclass) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._is_entity(of_stream int, columns name[]) RETURNS bool
     LANGUAGE sql STABLE STRICT PARALLEL SAFE
@@ -84,7 +81,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._is_entity(int, name[]) IS
     'internal: has the stream a feature over these columns, in whatever order?';
-REVOKE ALL ON FUNCTION risk_alert_internal._is_entity(int, name[]) FROM PUBLIC;
 
 -- Where there is no stream, a trigger that was made by hand could only get in the way, too
 CREATE FUNCTION risk_alert_internal._drop_screens(relation regclass) RETURNS bool
@@ -118,13 +114,11 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._drop_screens(regclass) IS
     'internal: drops the triggers that screen a table; false: there is none';
-REVOKE ALL ON FUNCTION risk_alert_internal._drop_screens(regclass) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._check_screen(relation regclass, arguments text[]) RETURNS void
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_check_screen';
 COMMENT ON FUNCTION risk_alert_internal._check_screen(regclass, text[]) IS
     'internal: refuses arguments with which screen() could not screen the table';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_screen(regclass, text[]) FROM PUBLIC;
 
 -- Entities as options of screen(); each must be that of a feature
 CREATE FUNCTION risk_alert_internal._screened_entities(s risk_alert.stream, entities text[])
@@ -163,8 +157,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._screened_entities(risk_alert.stream, text[]) IS
     'internal: entities whose payments wait for each other, as options of screen()';
-REVOKE ALL ON FUNCTION risk_alert_internal._screened_entities(risk_alert.stream, text[])
-    FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._create_screen(s risk_alert.stream, arguments text[]) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -189,7 +181,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._create_screen(risk_alert.stream, text[]) IS
     'internal: creates the screening trigger with these arguments';
-REVOKE ALL ON FUNCTION risk_alert_internal._create_screen(risk_alert.stream, text[]) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._add_screen(
         stream_name text, score_column text, decision_column text, on_deny text, concurrency text,
@@ -238,9 +229,6 @@ $$;
 COMMENT ON FUNCTION
     risk_alert_internal._add_screen(text, text, text, text, text, interval, text, text[], text, bigint)
     IS 'internal: see add_screen()';
-REVOKE ALL ON FUNCTION
-    risk_alert_internal._add_screen(text, text, text, text, text, interval, text, text[], text, bigint)
-    FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.add_screen(
         stream text, score_column text DEFAULT NULL, decision_column text DEFAULT NULL,
@@ -283,7 +271,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._drop_screen(text, bigint) IS 'internal: see drop_screen()';
-REVOKE ALL ON FUNCTION risk_alert_internal._drop_screen(text, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.drop_screen(stream text) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE

@@ -11,7 +11,6 @@ AS $$
      WHERE i.indexrelid = index
 $$;
 COMMENT ON FUNCTION risk_alert_internal._index_columns(oid) IS 'internal: the columns that an index is made of, in its order';
-REVOKE ALL ON FUNCTION risk_alert_internal._index_columns(oid) FROM PUBLIC;
 
 -- A unique index other than the one asked for, to be named in hints
 CREATE FUNCTION risk_alert_internal._other_key(relation regclass) RETURNS name[]
@@ -26,7 +25,6 @@ AS $$
      LIMIT 1
 $$;
 COMMENT ON FUNCTION risk_alert_internal._other_key(regclass) IS 'internal: columns that a unique index makes a key of the table';
-REVOKE ALL ON FUNCTION risk_alert_internal._other_key(regclass) FROM PUBLIC;
 
 -- The call of watch() that hints name; other_arguments as in _watch()
 CREATE FUNCTION risk_alert_internal._watch_call(relation regclass, event_time text, key text, other_arguments text) RETURNS text
@@ -37,7 +35,6 @@ AS $$
                              ', key => ' || pg_catalog.quote_literal(key), other_arguments, ')')
 $$;
 COMMENT ON FUNCTION risk_alert_internal._watch_call(regclass, text, text, text) IS 'internal: the statement that watches a table';
-REVOKE ALL ON FUNCTION risk_alert_internal._watch_call(regclass, text, text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._free_column(relation regclass, wanted text) RETURNS name
     LANGUAGE sql STABLE STRICT PARALLEL SAFE
@@ -50,7 +47,6 @@ AS $$
      ORDER BY n LIMIT 1
 $$;
 COMMENT ON FUNCTION risk_alert_internal._free_column(regclass, text) IS 'internal: a name like the wanted one that no column of the table has';
-REVOKE ALL ON FUNCTION risk_alert_internal._free_column(regclass, text) FROM PUBLIC;
 
 -- Does a table belong to the extension of that name?  Without the extension, anybody may have made one of
 -- the same name: a view, whose functions would run with the rights of whoever reads it.
@@ -64,7 +60,6 @@ AS $$
                       AND d.deptype = 'e' AND e.extname = extension)
 $$;
 COMMENT ON FUNCTION risk_alert_internal._table_of_extension(text, name) IS 'internal: is there such a table, and does it belong to the extension?';
-REVOKE ALL ON FUNCTION risk_alert_internal._table_of_extension(text, name) FROM PUBLIC;
 
 -- Extensions that keep the rows of some tables elsewhere, so that a trigger on the table itself never
 -- fires.  The catalogs are theirs, and not there without them.
@@ -88,7 +83,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._held_elsewhere(regclass) IS 'internal: why triggers of a table would never fire, or NULL';
-REVOKE ALL ON FUNCTION risk_alert_internal._held_elsewhere(regclass) FROM PUBLIC;
 
 -- Partitions that live on other servers
 CREATE FUNCTION risk_alert_internal._detach_foreign(relation regclass) RETURNS text
@@ -101,7 +95,6 @@ AS $$
      WHERE c.relkind = 'f'
 $$;
 COMMENT ON FUNCTION risk_alert_internal._detach_foreign(regclass) IS 'internal: statements that detach foreign partitions, or NULL';
-REVOKE ALL ON FUNCTION risk_alert_internal._detach_foreign(regclass) FROM PUBLIC;
 
 -- Can the table be watched at all?
 CREATE FUNCTION risk_alert_internal._check_relation(relation regclass, event_time text, key text, other_arguments text) RETURNS void
@@ -178,7 +171,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_relation(regclass, text, text, text) IS 'internal: refuses tables that cannot be watched';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_relation(regclass, text, text, text) FROM PUBLIC;
 
 -- How to get an event time from a column that is none: a statement, and the column that holds the time then.
 -- Some rows tell in which unit numbers count, whether strings are times, and which kind of uuid it is.
@@ -242,7 +234,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._make_event_time(regclass, name, regtype) IS
     'internal: the statement that makes an event time for a table out of a column of another type';
-REVOKE ALL ON FUNCTION risk_alert_internal._make_event_time(regclass, name, regtype) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._check_event_time(relation regclass, event_time text, key text, other_arguments text) RETURNS name
     LANGUAGE plpgsql STABLE PARALLEL SAFE
@@ -280,7 +271,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_event_time(regclass, text, text, text) IS 'internal: the column that holds the event time';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_event_time(regclass, text, text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._check_key(relation regclass, key text, event_time text, other_arguments text) RETURNS name[]
     LANGUAGE plpgsql STABLE PARALLEL SAFE
@@ -357,7 +347,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_key(regclass, text, text, text) IS 'internal: the columns that tell a table''s rows apart';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_key(regclass, text, text, text) FROM PUBLIC;
 
 -- A stream that is not made by watch() comes from a dump.  The layout it had
 -- there means nothing here, and could be taken for another one.
@@ -371,7 +360,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._restore_stream() IS 'internal: trigger function that marks a new stream as one to be refreshed';
-REVOKE ALL ON FUNCTION risk_alert_internal._restore_stream() FROM PUBLIC;
 CREATE TRIGGER restore_stream
     BEFORE INSERT ON risk_alert.stream
     FOR EACH ROW EXECUTE FUNCTION risk_alert_internal._restore_stream();
@@ -393,7 +381,6 @@ AS $$
                      AND t.tgqual IS NULL AND pg_catalog.cardinality(t.tgattr::int2[]) = 0 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._captured_events(regclass, bool) IS 'internal: which events of a table''s rows are captured';
-REVOKE ALL ON FUNCTION risk_alert_internal._captured_events(regclass, bool) FROM PUBLIC;
 
 -- (Both are called for each stream: PL/pgSQL keeps the plans of its queries, SQL does not.
 -- OFFSET 0 makes the planner look up a table's triggers by index, not read those of all tables.)
@@ -419,7 +406,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._wrong_triggers(regclass) IS 'internal: triggers that make the statements of a table fail';
-REVOKE ALL ON FUNCTION risk_alert_internal._wrong_triggers(regclass) FROM PUBLIC;
 
 -- Triggers, on a table or its partitions, that leave all they fire for to another
 -- one: as is_responsible() in src/capture/capture.c has it.
@@ -449,7 +435,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._idle_triggers(regclass) IS 'internal: triggers that capture nothing, since others do';
-REVOKE ALL ON FUNCTION risk_alert_internal._idle_triggers(regclass) FROM PUBLIC;
 
 -- Attach the triggers that are missing.  Row triggers of a partitioned table
 -- reach its partitions, present and future; triggers on TRUNCATE do not, but
@@ -498,7 +483,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._attach(regclass) IS 'internal: attaches the missing triggers to a watched table';
-REVOKE ALL ON FUNCTION risk_alert_internal._attach(regclass) FROM PUBLIC;
 
 -- Drop the triggers that _attach() made
 CREATE FUNCTION risk_alert_internal._detach(relation regclass) RETURNS void
@@ -539,7 +523,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._detach(regclass) IS 'internal: drops the triggers that were attached to a watched table';
-REVOKE ALL ON FUNCTION risk_alert_internal._detach(regclass) FROM PUBLIC;
 
 -- Analysts will see the amounts, so the caller must be allowed to read them
 CREATE FUNCTION risk_alert_internal._check_amount(relation regclass, amount text, caller regrole) RETURNS name
@@ -571,7 +554,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_amount(regclass, text, regrole) IS 'internal: the column that holds the amount';
-REVOKE ALL ON FUNCTION risk_alert_internal._check_amount(regclass, text, regrole) FROM PUBLIC;
 
 -- Within a change of a stream.  NULL keeps an option; an empty text and a delay of 0 remove it.
 CREATE FUNCTION risk_alert_internal._change_options(s risk_alert.stream, entity text, amount text, label text,
@@ -627,8 +609,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._change_options(risk_alert.stream, text, text, text, interval, text, regrole) IS
     'internal: changes the entity, amount, label and label delay of a stream';
-REVOKE ALL ON FUNCTION risk_alert_internal._change_options(risk_alert.stream, text, text, text, interval, text, regrole)
-    FROM PUBLIC;
 
 -- Deletes the rows that unwatch() leaves behind so that it need not wait for the worker
 CREATE FUNCTION risk_alert_internal._delete_unwatched()
@@ -768,8 +748,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._watch(regclass, text, text, int, int, interval, text, text, text,
     text, text, text, interval, text, bigint) IS 'internal: see watch()';
-REVOKE ALL ON FUNCTION risk_alert_internal._watch(regclass, text, text, int, int, interval, text, text, text,
-    text, text, text, interval, text, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.watch(table_name regclass, event_time text, key text DEFAULT NULL,
                                  review_at int DEFAULT 50, deny_at int DEFAULT 80,
@@ -838,7 +816,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._unwatch(text, bigint) IS 'internal: see unwatch()';
-REVOKE ALL ON FUNCTION risk_alert_internal._unwatch(text, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.unwatch(stream text) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
@@ -865,7 +842,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._change_rescore(risk_alert.stream, text) IS
     'internal: sets the columns whose UPDATE has a row scored again';
-REVOKE ALL ON FUNCTION risk_alert_internal._change_rescore(risk_alert.stream, text) FROM PUBLIC;
 
 -- Without settings to change it makes no version, but puts right what a
 -- restored dump or a new partition lacks.
@@ -915,8 +891,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._alter_stream(text, int, int, interval, text, text, text,
     text, text, text, interval, text, bigint) IS 'internal: see alter_stream()';
-REVOKE ALL ON FUNCTION risk_alert_internal._alter_stream(text, int, int, interval, text, text, text,
-    text, text, text, interval, text, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.alter_stream(stream text, review_at int DEFAULT NULL, deny_at int DEFAULT NULL,
                                         suppress interval DEFAULT NULL, rescore text DEFAULT NULL,
