@@ -342,6 +342,8 @@ check_usable(int32 stream_id, const char *action, const List *known)
 {
 	RaRuleSet  *rs = load_all(stream_id);
 
+	if (rs == NULL)
+		return;
 	for (int i = 0; i < rs->nproblems; i++)
 	{
 		const RaProblem *problem = &rs->problems[i];
