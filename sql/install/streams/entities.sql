@@ -23,7 +23,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._fixed_input(text, anyelement) IS
     'internal: converts a text to the type of the example, whatever the session''s settings';
-REVOKE ALL ON FUNCTION risk_alert_internal._fixed_input(text, anyelement) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._fixed_output(key anyelement, at anycompatible, columns record,
                                                   OUT event_key text, OUT event_time timestamptz,
@@ -46,8 +45,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._fixed_output(anyelement, anycompatible, record) IS
     'internal: formats an event, whatever the session''s settings';
-REVOKE ALL ON FUNCTION risk_alert_internal._fixed_output(anyelement, anycompatible, record)
-    FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._column_base_type(relation regclass, column_name name)
     RETURNS regtype
@@ -63,7 +60,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._column_base_type(regclass, name) IS
     'internal: the type of a column, or the base type of its domain';
-REVOKE ALL ON FUNCTION risk_alert_internal._column_base_type(regclass, name) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._equals_text(relation regclass, column_name name, value text)
     RETURNS text
@@ -78,7 +74,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._equals_text(regclass, name, text) IS
     'internal: SQL that compares a column of t with a text expression, under any settings';
-REVOKE ALL ON FUNCTION risk_alert_internal._equals_text(regclass, name, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._compares_time(relation regclass, column_name name,
                                                    operator text, value text)
@@ -93,7 +88,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._compares_time(regclass, name, text, text) IS
     'internal: SQL that compares the event time of t with a timestamptz, under any settings';
-REVOKE ALL ON FUNCTION risk_alert_internal._compares_time(regclass, name, text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._entity_events(stream text, entity_column text, value text,
                                                    since timestamptz, caller_path text, max_rows int)
@@ -189,8 +183,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._entity_events(text, text, text, timestamptz, text, int) IS
     'internal: entity_events(), which reads the table under the given search_path';
-REVOKE ALL ON FUNCTION risk_alert_internal._entity_events(text, text, text, timestamptz, text, int)
-    FROM PUBLIC;
 
 -- On Citus every node returns all events, but only its own alerts.  The copies without an alert are removed.
 CREATE FUNCTION risk_alert_internal._entity_events_of_nodes(stream_name text, entity_column text, value text,
@@ -221,7 +213,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._entity_events_of_nodes(text, text, text, timestamptz, text, int) IS
     'internal: entity_events() for a stream over several nodes';
-REVOKE ALL ON FUNCTION risk_alert_internal._entity_events_of_nodes(text, text, text, timestamptz, text, int) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.entity_events(stream text, entity_column text, value text,
                                          since timestamptz DEFAULT '-infinity', max_rows int DEFAULT NULL)
@@ -261,3 +252,28 @@ END;
 COMMENT ON FUNCTION risk_alert.entity_alerts(text, text, text) IS
     'returns the alerts of all events that have the given value in a column, whichever entity the alerts are about';
 REVOKE ALL ON FUNCTION risk_alert.entity_alerts(text, text, text) FROM PUBLIC;
+
+-- The names of an entity's parts in alerts, given its stored list of columns and expressions.  They are
+-- those of ra_entity_label() in src/rules/parse/entity.c.
+CREATE FUNCTION risk_alert_internal._entity_labels(list text) RETURNS text[]
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    WITH token AS (
+        -- a comma outside parentheses and brackets separates two parts
+        SELECT m.n, t.token,
+               t.token = ',' AND sum((t.token IN ('(', '['))::int - (t.token IN (')', ']'))::int)
+                                     OVER (ORDER BY m.n) = 0 AS separates
+          FROM regexp_matches(list, '''[^'']*''|"[^"]*"|.', 'g') WITH ORDINALITY m (found, n),
+               unnest(m.found) t (token)
+    ), part AS (
+        SELECT t.place, btrim(string_agg(t.token, '' ORDER BY t.n)) AS written
+          FROM (SELECT *, sum(separates::int) OVER (ORDER BY n) AS place FROM token) t
+         WHERE NOT t.separates GROUP BY 1
+    )
+    SELECT ARRAY(SELECT CASE WHEN p.written ~ '^(?:(?:"[^"]*")+|[a-z0-9_]+)$' THEN (parse_ident(p.written))[1]
+                             ELSE translate(p.written, E',=\n', ';~ ')::name::text COLLATE "default" END
+                   FROM part p ORDER BY p.place)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._entity_labels(text) IS
+    'internal: the names that alerts give the parts of an entity';
