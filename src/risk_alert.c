@@ -494,7 +494,7 @@ define_settings(void)
 							NULL, NULL, NULL);
 
 	DefineCustomIntVariable("risk_alert.queue_rotate_size",
-							"Sets the size at which the queue switches to its next table.",
+							"Sets the size at which the event queue switches to its next table.",
 							"The previous table is truncated later. Larger values use more disk "
 							"space; smaller values cause more frequent truncation.",
 							&ra_queue_rotate_size,

@@ -82,6 +82,14 @@ DELETE FROM fs WHERE id = 2000;
 SELECT erase('memo', 'ida@fs.test');
 SELECT reason FROM risk_alert.open_alerts WHERE stream = 'fs' AND entity = 'mail=leo';
 
+-- claim: so does one that joins the value to letters
+SELECT FROM risk_alert.alter_rule('fs', 'any', reason => 'card{card}x');
+INSERT INTO fs (id, mail, card) VALUES (2001, 'max', 4000123412341234);
+SELECT risk_alert.drain();
+DELETE FROM fs WHERE id = 2001;
+SELECT erase('card', '4000123412341234');
+SELECT reason FROM risk_alert.open_alerts WHERE stream = 'fs' AND entity = 'mail=max';
+
 -- claim: a note stays and is reported if it has a short value, or the value in another case
 SELECT FROM risk_alert.open_alerts, risk_alert.add_note(alert_id, 'paid 4711 to LOU@fs.test')
  WHERE stream = 'fs' AND entity = 'mail=1';

@@ -328,9 +328,9 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert.alert_queue(text, text, text, text, text, text, int, bool) IS
-    'returns a page of the queue open, mine, unassigned, overdue or resolved, from all nodes. `rule` is the lead rule, '
+    'returns a page of the alert queue open, mine, unassigned, overdue or resolved, from all nodes. `rule` is the lead rule, '
     'and `search` an alert id, event key or entity. Pass the last row''s `cursor` as `after` for the next page. See '
-    'doc/queue.md';
+    'doc/exact/alerts.md';
 REVOKE ALL ON FUNCTION risk_alert.alert_queue(text, text, text, text, text, text, int, bool) FROM PUBLIC;
 
 -- Assigned alerts are few, and are counted by their own index, so that the scan of a group does little for each alert.

@@ -141,7 +141,7 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._not_null(text, text[]) IS 'internal: refuses NULL arguments, by name';
 
--- Limits of what users write.  doc/semantics.md names them all.  They are for users' calls, which ask
+-- Limits of what users write.  doc/exact/features.md names them all.  They are for users' calls, which ask
 -- before they do anything with a text.  What is there already goes on working, is restored from a dump
 -- and published to other nodes, even if it exceeds them.
 CREATE FUNCTION risk_alert_internal._check_length(what text, given text) RETURNS void

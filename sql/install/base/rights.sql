@@ -1,4 +1,4 @@
--- Who may do what: the table of roles in doc/roles.md, and what follows from it for helpers.
+-- Who may do what: the table of roles in doc/exact/servers.md, and what follows from it for helpers.
 --
 -- Each line has roles, and what they may call, read or use: functions as name(), with whatever
 -- arguments, or as name(type,type); all else by its name.  Views that a role may also change stand as

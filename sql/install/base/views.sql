@@ -667,9 +667,9 @@ COMMENT ON COLUMN risk_alert.stat_streams.stream IS 'name of the stream';
 COMMENT ON COLUMN risk_alert.stat_streams.last_event_time IS 'latest event time seen';
 COMMENT ON COLUMN risk_alert.stat_streams.last_processed_at IS 'when events were last processed';
 COMMENT ON COLUMN risk_alert.stat_streams.version IS 'latest version of the rule set';
-COMMENT ON COLUMN risk_alert.stat_streams.queued IS 'number of committed events waiting in the queue';
+COMMENT ON COLUMN risk_alert.stat_streams.queued IS 'number of committed events waiting in the event queue';
 COMMENT ON COLUMN risk_alert.stat_streams.processed IS
-    'number of events taken from the queue: inserts, updates and deletes';
+    'number of events taken from the event queue: inserts, updates and deletes';
 COMMENT ON COLUMN risk_alert.stat_streams.scored IS 'number of events for which rules were evaluated';
 COMMENT ON COLUMN risk_alert.stat_streams.alerts IS 'number of alerts raised';
 COMMENT ON COLUMN risk_alert.stat_streams.folded IS 'number of events deduplicated into an open alert';

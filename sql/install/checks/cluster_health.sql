@@ -160,7 +160,7 @@ SELECT pg_catalog.jsonb_build_object(
         -- who knows whom
         SELECT a.node, 2, 3, 'servers'::text, 'info'::text, a.node, 'the node has no server for others'::text,
                format('There is none for %s.', string_agg(format('%I', n.name), ', ' ORDER BY n.name)),
-               'Make one there with CREATE SERVER, as doc/cluster.md shows.'::text
+               'Make one there with CREATE SERVER, as doc/exact/clusters.md shows.'::text
           FROM answer a JOIN node n ON n.name <> a.node AND NOT COALESCE(a.said -> 'servers' ? n.name, false)
          GROUP BY a.node
          UNION ALL

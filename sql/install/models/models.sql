@@ -228,7 +228,7 @@ COMMENT ON FUNCTION risk_alert.load_model(text, text, bytea, text, text[], int, 
     'loads a model, or a new version of one, and returns the version. `definition` is the content of the model''s '
     'file; `format` is xgboost, lightgbm, logistic or trees, and is detected if omitted; `inputs` lists columns, '
     'features or expressions in the model''s order; `calibration` corrects the probability. See doc/models.md and '
-    'doc/model-files.md';
+    'doc/exact/models.md';
 REVOKE ALL ON FUNCTION risk_alert.load_model(text, text, bytea, text, text[], int, text, jsonb) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.load_model(stream text, name text, definition text, format text DEFAULT NULL,
@@ -243,7 +243,7 @@ COMMENT ON FUNCTION risk_alert.load_model(text, text, text, text, text[], int, t
     'loads a model, or a new version of one, and returns the version. `definition` is the content of the model''s '
     'file; `format` is xgboost, lightgbm, logistic or trees, and is detected if omitted; `inputs` lists columns, '
     'features or expressions in the model''s order; `calibration` corrects the probability. See doc/models.md and '
-    'doc/model-files.md';
+    'doc/exact/models.md';
 REVOKE ALL ON FUNCTION risk_alert.load_model(text, text, text, text, text[], int, text, jsonb) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.load_model(stream text, name text, definition jsonb, format text DEFAULT NULL,
@@ -258,7 +258,7 @@ COMMENT ON FUNCTION risk_alert.load_model(text, text, jsonb, text, text[], int, 
     'loads a model, or a new version of one, and returns the version. `definition` is the content of the model''s '
     'file; `format` is xgboost, lightgbm, logistic or trees, and is detected if omitted; `inputs` lists columns, '
     'features or expressions in the model''s order; `calibration` corrects the probability. See doc/models.md and '
-    'doc/model-files.md';
+    'doc/exact/models.md';
 REVOKE ALL ON FUNCTION risk_alert.load_model(text, text, jsonb, text, text[], int, text, jsonb) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._find_model(s risk_alert.stream, model_name text, its_version int)
@@ -429,7 +429,7 @@ COMMENT ON COLUMN risk_alert.models.inputs IS 'columns, features or expressions,
 COMMENT ON COLUMN risk_alert.models.trees IS 'number of trees that are used';
 COMMENT ON COLUMN risk_alert.models.bytes IS 'size of the model''s file';
 COMMENT ON COLUMN risk_alert.models.digest IS
-    'SHA-256 of the model''s file in UTF-8, as it is stored: see doc/model-files.md';
+    'SHA-256 of the model''s file in UTF-8, as it is stored: see doc/exact/models.md';
 COMMENT ON COLUMN risk_alert.models.owner IS 'role whose privileges are used to evaluate the inputs';
 COMMENT ON COLUMN risk_alert.models.loaded_at IS 'when the version was loaded on this node';
 COMMENT ON COLUMN risk_alert.models.calibration IS 'the calibration that was passed to load_model(), or NULL';

@@ -1,6 +1,6 @@
 -- Rule packs: reading and checking their files, and the views of those that are installed with the extension.
 --
--- A pack is the output of export_rules(), with optional attributes that describe it (doc/packs.md).  It is parsed as
+-- A pack is the output of export_rules(), with optional attributes that describe it (doc/exact/rules.md).  It is parsed as
 -- data and never executed.
 
 CREATE FUNCTION risk_alert_internal._exported_json(statement text) RETURNS text

@@ -1,4 +1,4 @@
--- References: at most one row of another table for each event.  See doc/references.md.
+-- References: at most one row of another table for each event.  See doc/other-tables.md.
 
 CREATE FUNCTION risk_alert.follow_reference() RETURNS trigger
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_follow_reference';
@@ -350,7 +350,7 @@ CREATE FUNCTION risk_alert.create_reference(stream text, name text, table_name r
 COMMENT ON FUNCTION risk_alert.create_reference(text, text, regclass, text, text, text) IS
     'creates a reference: at most one row of another table for each event, whose columns rules, features and models '
     'can use as name.column. `match` is the condition that the row must meet, and `order_by` chooses among several. '
-    '`valid_from` names a column with the time from which a row applies. See doc/references.md';
+    '`valid_from` names a column with the time from which a row applies. See doc/other-tables.md';
 REVOKE ALL ON FUNCTION risk_alert.create_reference(text, text, regclass, text, text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._find_reference(s risk_alert.stream, reference_name text) RETURNS risk_alert.reference

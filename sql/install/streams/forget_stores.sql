@@ -71,6 +71,22 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._stores() IS 'internal: the tables that can mention a person';
 
+-- A reason such as 'card{card_id}' makes the value a part of another word, which the indexes cannot find
+CREATE FUNCTION risk_alert_internal._is_joined_in_reasons(who risk_alert_internal._subject) RETURNS bool
+    LANGUAGE sql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT EXISTS (
+        SELECT FROM risk_alert.rule_set v, jsonb_path_query(v.definition, '$.rules[*].reason') reason,
+                    regexp_matches(reason #>> '{}', '(?<=[A-Za-z0-9}])[{]([^{}]*)[}]|[{]([^{}]*)[}](?=[A-Za-z0-9{])', 'g') m,
+                    COALESCE(m[1], m[2]) placeholder
+         WHERE v.stream_id = ANY (who.ids || who.readers)
+           AND (placeholder !~ '^[a-z0-9_]+$'       -- an expression may show it too
+                OR (risk_alert_internal._row_scope(v.stream_id, v.version, who)).scope ? placeholder))
+$$;
+COMMENT ON FUNCTION risk_alert_internal._is_joined_in_reasons(risk_alert_internal._subject) IS
+    'internal: does a reason show the value right beside letters or digits?';
+
 -- Returns arrays of search keys, as texts.  A row that mentions the value has all keys of one array.
 CREATE FUNCTION risk_alert_internal._search_queries(who risk_alert_internal._subject) RETURNS text[]
     LANGUAGE sql STABLE PARALLEL UNSAFE
@@ -103,7 +119,7 @@ AS $$
         -- The collation may ignore accents.  Key 0 finds all texts that are not ASCII, and no key all rows.
         UNION SELECT CASE WHEN l.is_ascii THEN '{0}' ELSE '{}' END FROM lenient l
         -- dates, times and truth values can be written with quite different words
-        UNION SELECT '{}' WHERE who.category IN ('D', 'T', 'B'))
+        UNION SELECT '{}' WHERE who.category IN ('D', 'T', 'B') OR risk_alert_internal._is_joined_in_reasons(who))
 $$;
 COMMENT ON FUNCTION risk_alert_internal._search_queries(risk_alert_internal._subject) IS
     'internal: the search keys of the rows that may mention a value';
