@@ -82,7 +82,20 @@ DELETE FROM fs WHERE id = 2000;
 SELECT erase('memo', 'ida@fs.test');
 SELECT reason FROM risk_alert.open_alerts WHERE stream = 'fs' AND entity = 'mail=leo';
 
--- claim: so does one that joins the value to letters
+-- claim: a number with an exponent is found in a feature, which has all its digits
+ALTER TABLE fs ADD wide float8;
+SELECT FROM risk_alert.create_feature('fs', 'prior_wide', 'shop', 'lag(wide)', '1 day');
+INSERT INTO fs (id, mail, shop, wide) VALUES (2002, 'ned', 9999, 1.5e20), (2003, 'oda', 9999, 5);
+SELECT risk_alert.drain();
+SELECT FROM risk_alert.open_alerts, risk_alert.resolve(alert_id, 'false_positive') WHERE entity = 'mail=ned';
+SELECT erase('wide', '1.5e20');
+SELECT features -> 'prior_wide' FROM risk_alert.open_alerts WHERE stream = 'fs' AND entity = 'mail=oda';
+
+-- claim: a reason that joins another column to letters does not make it read all alerts
+SELECT FROM risk_alert.alter_rule('fs', 'any', reason => '{amount / 1000}k');
+SELECT reads BETWEEN 1 AND :few_reads + 100 FROM cost('user12@fs.test');
+
+-- claim: a reason loses a value that it joins to letters
 SELECT FROM risk_alert.alter_rule('fs', 'any', reason => 'card{card}x');
 INSERT INTO fs (id, mail, card) VALUES (2001, 'max', 4000123412341234);
 SELECT risk_alert.drain();

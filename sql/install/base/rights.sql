@@ -214,11 +214,12 @@ DECLARE
     o record;
     r record;
 BEGIN
-    -- Internal functions have no REVOKE of their own.  This takes the default right from the new ones.
+    -- Internal functions have no REVOKE of their own.  Even one that changes nothing records the rights
+    -- in pg_init_privs, without which pg_dump would write them out.
     FOR o IN
         SELECT p.oid::regprocedure AS function
           FROM pg_proc p JOIN pg_depend d ON d.classid = 'pg_proc'::regclass AND d.objid = p.oid AND d.deptype = 'e'
-         WHERE p.pronamespace = 'risk_alert_internal'::regnamespace AND p.proacl IS NULL
+         WHERE p.pronamespace = 'risk_alert_internal'::regnamespace
     LOOP
         EXECUTE format('REVOKE ALL ON FUNCTION %s FROM PUBLIC', o.function);
     END LOOP;

@@ -7,7 +7,7 @@
 -- value itself is blanked.  What may be the person's, but also somebody else's, is reported as "kept:".
 --
 -- Tables that grow with the alerts are read only through indexes, so that the cost does not depend on
--- other people's alerts.
+-- other people's alerts.  _search_queries() has the exceptions.
 --
 -- test/sql/forget_columns.sql lists the columns that are cleaned here, and those that are exempt.
 

@@ -203,7 +203,7 @@ AS $$
             ('SELECT m FROM risk_alert.rule LEFT JOIN risk_alert.rule_stat USING (rule_id),'
              '              unnest(ARRAY[last_error, suspended_for]) m'
              ' WHERE stream_id = ANY (($1).ids) AND (m ~ ($1).in_error OR m ~ ($1).word)'),
-            ('SELECT last_skip FROM risk_alert.stream_stat WHERE stream_id = ANY (($1).ids) AND last_skip ~ ($1).in_error'),
+            ('SELECT last_skip FROM risk_alert.stream_stat WHERE stream_id = ANY (($1).ids) AND last_skip ~ ($1).spelled'),
             -- a new rule may show the value, or look it up in another list
             ('SELECT version FROM risk_alert.stream WHERE stream_id = ANY (($1).ids)')) c (q)
 $$;

@@ -29,7 +29,8 @@ COMMENT ON COLUMN risk_alert.renamed_column.column_name IS 'its latest name';
 COMMENT ON COLUMN risk_alert.renamed_column.renamed_at IS 'when it lost the former name';
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.renamed_column', '');
 
--- The value to be erased, and all that is needed to recognize it.  _find_subject() fills it in.
+-- The value to be erased, and all that is needed to recognize it.  The first step of _forget() fills it in;
+-- each function there needs the members of those before it.
 CREATE TYPE risk_alert_internal._subject AS (
     stream      risk_alert.stream,
     ids         int[],      -- of the stream, also from before it was unwatched and watched again

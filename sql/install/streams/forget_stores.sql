@@ -79,10 +79,12 @@ AS $$
     SELECT EXISTS (
         SELECT FROM risk_alert.rule_set v, jsonb_path_query(v.definition, '$.rules[*].reason') reason,
                     regexp_matches(reason #>> '{}', '(?<=[A-Za-z0-9}])[{]([^{}]*)[}]|[{]([^{}]*)[}](?=[A-Za-z0-9{])', 'g') m,
-                    COALESCE(m[1], m[2]) placeholder
+                    COALESCE(m[1], m[2]) placeholder, risk_alert_internal._row_scope(v.stream_id, v.version, who) r
          WHERE v.stream_id = ANY (who.ids || who.readers)
-           AND (placeholder !~ '^[a-z0-9_]+$'       -- an expression may show it too
-                OR (risk_alert_internal._row_scope(v.stream_id, v.version, who)).scope ? placeholder))
+           AND (r.scope ? placeholder
+                OR CASE WHEN placeholder ~ '^[(][^''"]*[)]$'
+                        THEN risk_alert_internal._form_of(placeholder, r.scope, who) IS NOT NULL
+                        ELSE placeholder !~ '^[a-z0-9_]+$' END))    -- one with quotes is not parsed, and may show it
 $$;
 COMMENT ON FUNCTION risk_alert_internal._is_joined_in_reasons(risk_alert_internal._subject) IS
     'internal: does a reason show the value right beside letters or digits?';
@@ -105,6 +107,9 @@ AS $$
     ), written (spelling) AS (
         -- a number's fraction may have more zeros, and has no key in a feature
         SELECT regexp_replace(k.spelling, '^([-+]?[0-9]+)[.][0-9]+$', E'\\1') FROM known k
+        -- a feature has no exponent
+        UNION SELECT trunc(k.spelling::numeric)::text FROM known k
+               WHERE k.spelling ~ '^[-+]?[0-9]+([.][0-9]+)?[eE][-+]?[0-9]{1,3}$'
         UNION SELECT i.compact FROM identifier i
         UNION SELECT regexp_replace(i.compact, '(.{4})', E'\\1 ', 'g') FROM identifier i
         UNION SELECT regexp_replace(who.value, '^::ffff:', '') FROM address
@@ -116,7 +121,7 @@ AS $$
     SELECT ARRAY(
         SELECT risk_alert_internal._word_keys(w.spelling)::text FROM written w
         UNION SELECT ARRAY[k]::text FROM identifier i, risk_alert_internal._ending_key(i.compact) k WHERE k IS NOT NULL
-        -- The collation may ignore accents.  Key 0 finds all texts that are not ASCII, and no key all rows.
+        -- The collation may ignore accents.  '{0}' finds all texts that are not ASCII; '{}' finds all rows.
         UNION SELECT CASE WHEN l.is_ascii THEN '{0}' ELSE '{}' END FROM lenient l
         -- dates, times and truth values can be written with quite different words
         UNION SELECT '{}' WHERE who.category IN ('D', 'T', 'B') OR risk_alert_internal._is_joined_in_reasons(who))
