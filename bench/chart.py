@@ -4,7 +4,7 @@ Usage:
     bench/run peers cold latency | tee figures.txt
     python3 bench/chart.py figures.txt doc/images/figures.svg
 
-The chart needs all its figures, so the run must have included Flink, DuckDB and version 0.1.
+The chart needs all its figures, so the run must have included Flink and DuckDB.
 """
 
 import argparse
@@ -91,10 +91,10 @@ def read_panels(output: str) -> list[Panel]:
     for commits in 1000, 5000:
         table = find(output, rf"^  {commits} commits a second .*(\n.+)+")[0]
         latency += [
-            Bar(f"{commits:,} commits/s, this version",
+            Bar(f"{commits:,} commits/s, risk_alert",
                 read_row(table, "risk_alert: COMMIT to alert"), ours=True),
-            Bar(f"{commits:,} commits/s, version 0.1",
-                read_row(table, r"version 0\.1: COMMIT to alert")),
+            Bar(f"{commits:,} commits/s, one durable INSERT",
+                read_row(table, " *floor in the same run")),
         ]
     return panels + [Panel("From COMMIT to the alert", "median in ms, less is better", 2, latency)]
 
@@ -134,7 +134,7 @@ def draw(panels: list[Panel], caption: str) -> str:
     return "\n".join([
         f'<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" height="{height}"'
         f' viewBox="0 0 {WIDTH} {height}" role="img">',
-        "<title>Speed of risk_alert beside Flink SQL, DuckDB, plain SQL and version 0.1</title>",
+        "<title>Speed of risk_alert beside Flink SQL, DuckDB and plain SQL</title>",
         f"<style>{STYLE}</style>",
         f'<rect x="0.5" y="0.5" width="{WIDTH - 1}" height="{height - 1}" rx="6" class="page"/>',
         *shapes,
