@@ -53,12 +53,12 @@ like($err, qr/lacks a figure.*Flink/, '  and the message says so');
 
 # Fill in the rows of the absent peers
 $out =~ s/^  (Flink SQL|DuckDB) +-$/  $1 9.9    12345    1.00/mg;
-$out =~ s/^(  risk_alert: COMMIT to alert .*)$/$1\n  version 0.1: COMMIT to alert  77.7  88.8  99.9/mg;
+$out =~ s/^( +floor in the same run) .*$/$1  77.7  88.8  99.9/mg;
 ($succeeded, undef, $err) = run_chart($out);
 ok($succeeded, 'a complete output gives a chart') or diag($err);
 my $chart = slurp_file("$home/chart.svg");
 like($chart, qr/>\Q$_\E 9\.9\b.*\n.*\n.*>12,300</, "  with the rate of $_")
   foreach 'Flink SQL', 'DuckDB';
-is(scalar(() = $chart =~ />77\.70</g), 2, '  and the median latency of version 0.1 at both rates');
+is(scalar(() = $chart =~ />77\.70</g), 2, '  and the median latency of a durable INSERT at both rates');
 
 done_testing();
