@@ -160,6 +160,14 @@ SELECT risk_alert.drain();
 SELECT state, cause FROM risk_alert.protection_causes WHERE stream = 'ur_pay' AND name = 'feature';
 SELECT features -> '_unknown_rules' AS later FROM risk_alert.risk_assess('ur_pay', '{"card": 1, "amount": 5000}');
 
+-- claim: so it does for a rule that reads the sum through a model, but not for one whose rollout leaves the card out
+BEGIN;
+SELECT FROM risk_alert.alter_rule('ur_pay', 'limit', rollout => 0);
+SELECT FROM risk_alert.load_model('ur_pay', 'model', '{"features": ["spent"], "coef": {"spent": 1}, "intercept": -50}',
+                                  points => 100);
+SELECT features -> '_unknown_rules' AS later FROM risk_alert.risk_assess('ur_pay', '{"card": 1, "amount": 5000}');
+ROLLBACK;
+
 -- claim: slow filters of other features do not lift a limit on the same entity, and do not hold up the stored row
 SELECT FROM risk_alert.add_screen('ur_pay', decision_column => 'decision', skipped_column => 'skipped', timeout => '1s');
 INSERT INTO ur_pay (card, amount) VALUES (2, 600) RETURNING decision, skipped;

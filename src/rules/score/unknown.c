@@ -51,6 +51,7 @@ static void collect_failure(const RaFeatureSet *fs, RaExpression *expr, const Ra
 static bool is_caused_by_values(int errcode);
 static bool is_event_stored(const RaFeatureSet *fs);
 static bool note_infinite_sums(const RaRuleSet *rs, RaScore *score);
+static bool reads_feature(const RaRuleSet *rs, const RaRule *rule, int feature);
 static bool is_minus_infinity(Datum value, Oid type);
 static bool spoils_rule(const RaRuleSet *rs, const RaRule *rule, const Failure *failure);
 static bool spoils_any(const RaFeatureSet *fs, const Bitmapset *features, const Failure *failure);
@@ -206,12 +207,25 @@ note_infinite_sums(const RaRuleSet *rs, RaScore *score)
 		found = true;
 		for (int r = 0; r < rs->nrules; r++)
 		{
-			if (bms_is_member(f, rs->rules[r].features) && is_in_doubt(rs, score, r))
+			if (is_in_doubt(rs, score, r) && reads_feature(rs, &rs->rules[r], f) &&
+				ra_rollout_includes(rs, &rs->rules[r]))
 				ra_note_unknown(rs, score, r, ERRCODE_NUMERIC_VALUE_OUT_OF_RANGE,
 								psprintf("feature \"%s\" is -Infinity", feature->name));
 		}
 	}
 	return found;
+}
+
+/* Does the rule read the feature, directly or through a model? */
+static bool
+reads_feature(const RaRuleSet *rs, const RaRule *rule, int feature)
+{
+	for (int m = -1; (m = bms_next_member(rule->models, m)) >= 0;)
+	{
+		if (bms_is_member(feature, rs->models[m].features))
+			return true;
+	}
+	return bms_is_member(feature, rule->features);
 }
 
 /* Is this number, of any type that a sum can have, -Infinity? */
