@@ -5,7 +5,7 @@
  * GIN indexes store the keys of each row (sql/install/streams/forget_stores.sql).  A row that
  * mentions a value has all keys of one of the value's spellings.  There are three kinds of keys:
  *
- * 1. Each word, which is a run of ASCII letters and digits, in lower case and without leading zeros.
+ * 1. Each word (a run of ASCII letters and digits), in lower case and without leading zeros.
  * 2. The ending of a number that is written in groups, so that a card number or a UUID is found
  *	  however it is grouped.
  * 3. One key for all texts with other than ASCII characters.  Their case depends on the locale, on
@@ -217,7 +217,8 @@ extend_ending(Ending *ending, char c)
 		ending->length = 0;
 	else
 	{
-		ending->digits = ending->digits << 4 | (uint64) (lower <= '9' ? lower - '0' : lower - 'a' + 10);
+		ending->digits = ending->digits << 4 |
+			(uint64) (lower <= '9' ? lower - '0' : lower - 'a' + 10);
 		ending->length++;
 	}
 }

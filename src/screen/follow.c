@@ -7,8 +7,8 @@
  * dropped.  Therefore RENAME COLUMN also rewrites the arguments, and DROP COLUMN is refused.  A
  * catalog dependency would prevent the drop too, but would also forbid changing the column's type.
  *
- * A stream's rule set depends on its screens, so it is invalidated when a partition gains or loses a
- * trigger.  DETACH PARTITION is passed on to detached.c.
+ * A stream's rule set depends on its screens, so it is invalidated when a partition gains or loses
+ * a trigger.  DETACH PARTITION is passed on to detached.c.
  */
 #include "postgres.h"
 

@@ -1,4 +1,4 @@
--- Who may do what: the table of roles in doc/exact/servers.md, and what follows from it for helpers.
+-- Grants the privileges that doc/exact/servers.md lists for each role, and those on the internal objects that they need.
 --
 -- Each line has roles, and what they may call, read or use: functions as name(), with whatever
 -- arguments, or as name(type,type); all else by its name.  Views that a role may also change stand as

@@ -20,8 +20,8 @@
  *
  * A function can catch a cancellation.  To do so it must roll back a subtransaction, and then the
  * cancellation is raised again (ra_budget_subxact()).  PL/pgSQL notices that before the handler's
- * first statement.  A function in another language can hold up the worker, which the view protection
- * then reports.
+ * first statement.  A function in another language can hold up the worker, which the view
+ * protection then reports.
  */
 #include "postgres.h"
 

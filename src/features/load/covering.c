@@ -19,8 +19,8 @@
  *
  * Two parts depend on the server's internals: reading the state of scan nodes, and misleading the
  * planner (ra_open_index_only()).  Without the first, a backlog must select xmin.  Without the
- * second, the planner can prefer a plain index that exists beside the covering one.  Losing either one
- * makes a cold event 40 % slower if the table is in memory, and three times as slow on disk.
+ * second, the planner can prefer a plain index that exists beside the covering one.  Losing either
+ * one makes a cold event 40 % slower if the table is in memory, and three times as slow on disk.
  * risk_alert.use_server_internals turns both off, and 134_server_internals.pl tests them.
  */
 #include "postgres.h"

@@ -5,8 +5,8 @@
  * An index scan waits for one heap page after the other, although storage can serve many requests
  * at once.  So before the query runs, we look up its entities through the index access method, and
  * prefetch the heap pages that the entries point to.  The query's plan only tells us which indexes
- * of which partitions it uses.  Nothing here can change its result, or modifies the executor's state,
- * so risk_alert.use_server_internals does not turn it off.
+ * of which partitions it uses.  Nothing here can change its result, or modifies the executor's
+ * state, so risk_alert.use_server_internals does not turn it off.
  */
 #include "postgres.h"
 

@@ -406,8 +406,8 @@ report_replaced(Use *use, TupleTableSlot *row, TupleTableSlot *updated)
 }
 
 /*
- * Tell the worker that a table with valid_from has changed, so that it looks for lost versions.  The
- * notice is that of report_replaced(), but with the greatest time.
+ * Tell the worker that a table with valid_from has changed, so that it looks for lost versions.
+ * The notice is that of report_replaced(), but with the greatest time.
  */
 static void
 report_changed(Use *use)

@@ -7,9 +7,9 @@
  * it.  So the row is scored again, rule by rule, and each rule computes only what it reads.
  *
  * This second attempt can run out of time too.  So it leaves out what the first one was busy with,
- * does not wait for locks, and begins with the rules that are most likely to be quick.  If the first
- * attempt was busy with a feature's value or filter, each rule evaluates only the measures that it
- * needs, because other features of the same entity may be just as slow.
+ * does not wait for locks, and begins with the rules that are most likely to be quick.  If the
+ * first attempt was busy with a feature's value or filter, each rule evaluates only the measures
+ * that it needs, because other features of the same entity may be just as slow.
  *
  * Features are computed as of the row's own time.  Whether the row also fits beside concurrent and
  * later ones remains unknown.

@@ -157,7 +157,7 @@ ra_session_lookup(RaRuleSet *rs, RaRow *row, const RaNewRow *options, RaReading 
 		if (ra_measure_row(fs, entity, new.measures[e]))
 			look.measures[e] = new.measures[e];
 
-		/* this can record the statement's earlier rows for other sessions, which need all measures */
+		/* this can record earlier rows for other sessions, which need all measures */
 		entity->left_out = 0;
 		choose_sources(fs, &look, &new);
 

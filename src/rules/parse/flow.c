@@ -2,8 +2,8 @@
  * flow.c
  *	  Tells which columns can reach the result of a stored expression, and how.  For forget().
  *
- * The expression may be from an earlier version of a rule set, whose columns and functions no longer
- * exist.  So only its raw parse tree is used, and no name is looked up.
+ * The expression may be from an earlier version of a rule set, whose columns and functions no
+ * longer exist.  So only its raw parse tree is used, and no name is looked up.
  */
 #include "postgres.h"
 
@@ -40,10 +40,12 @@ static const char *const respelling[] = {
 	"btrim", "host", "ltrim", "regexp_replace", "replace", "rtrim", "translate", NULL
 };
 static const char *const cutting[] = {
-	"abs", "encode", "left", "length", "md5", "right", "sha256", "split_part", "substr", "substring", NULL
+	"abs", "encode", "left", "length", "md5", "right", "sha256", "split_part", "substr",
+	"substring", NULL
 };
 static const char *const types[] = {
-	"bpchar", "bytea", "date", "float4", "float8", "inet", "int2", "int4", "int8", "numeric", "text",
+	"bpchar", "bytea", "date", "float4", "float8", "inet", "int2", "int4", "int8", "numeric",
+	"text",
 	"uuid", "varchar", NULL
 };
 
@@ -111,7 +113,8 @@ ra_expression_list(PG_FUNCTION_ARGS)
 
 		while (end > start && strchr(", \n", source[end - 1]) != NULL)
 			end--;
-		accumArrayResult(parts, PointerGetDatum(cstring_to_text_with_len(source + start, end - start)),
+		accumArrayResult(parts,
+						 PointerGetDatum(cstring_to_text_with_len(source + start, end - start)),
 						 false, TEXTOID, CurrentMemoryContext);
 	}
 	return makeArrayResult(parts, CurrentMemoryContext);
@@ -148,7 +151,8 @@ follow(Node *node, void *context)
 
 				/* a regular expression with a wildcard cuts off a part */
 				if (flow->in_result && !constant->isnull && IsA(&constant->val, String) &&
-					(strstr(constant->val.sval.sval, ".*") || strstr(constant->val.sval.sval, ".+")))
+					(strstr(constant->val.sval.sval, ".*") ||
+					 strstr(constant->val.sval.sval, ".+")))
 					flow->cuts = true;
 				return false;
 			}
@@ -193,7 +197,8 @@ follow(Node *node, void *context)
 					follow_condition(operation->rexpr, flow);
 					return follow(operation->lexpr, flow);
 				}
-				note_step(flow, operation->kind == AEXPR_OP && list_length(operation->name) == 1, true);
+				note_step(flow, operation->kind == AEXPR_OP && list_length(operation->name) == 1,
+						  true);
 				break;
 			}
 		case T_BoolExpr:
@@ -262,7 +267,9 @@ is_built_in(List *name, const char *const *names)
 	return false;
 }
 
-/* Return the expression with "input" in place of each column.  It is not computable if one is left. */
+/*
+ * Return the expression with "input" in place of each column.  It is not computable if one is left.
+ */
 static char *
 make_formula(const char *source, Flow *flow)
 {
@@ -276,7 +283,8 @@ make_formula(const char *source, Flow *flow)
 		ColumnRef  *column = lfirst_node(ColumnRef, cell);
 		char	   *written = quoted_name(column->fields);
 
-		if (column->location < done || strncmp(source + column->location, written, strlen(written)) != 0)
+		if (column->location < done ||
+			strncmp(source + column->location, written, strlen(written)) != 0)
 		{
 			flow->computable = false;
 			continue;
@@ -318,7 +326,8 @@ column_names(List *columns)
 	ListCell   *cell;
 
 	foreach(cell, columns)
-		accumArrayResult(names, CStringGetTextDatum(NameListToString(lfirst_node(ColumnRef, cell)->fields)),
+		accumArrayResult(names,
+						 CStringGetTextDatum(NameListToString(lfirst_node(ColumnRef, cell)->fields)),
 						 false, TEXTOID, CurrentMemoryContext);
 	return makeArrayResult(names, CurrentMemoryContext);
 }
