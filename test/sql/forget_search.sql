@@ -93,7 +93,9 @@ SELECT features -> 'prior_wide' FROM risk_alert.open_alerts WHERE stream = 'fs' 
 
 -- claim: a reason that joins another column to letters does not make it read all alerts
 SELECT FROM risk_alert.alter_rule('fs', 'any', reason => '{amount / 1000}k');
-SELECT reads BETWEEN 1 AND :few_reads + 100 FROM cost('user12@fs.test');
+SELECT name, '{}' = ANY (risk_alert_internal._search_queries(risk_alert_internal._with_places(jsonb_populate_record(
+                 risk_alert_internal._find_subject('fs', name, '{4711}'), jsonb_build_object('names', ARRAY[name]))))) AS reads_all
+  FROM unnest('{mail,amount}'::text[]) name;
 
 -- claim: a reason loses a value that it joins to letters
 SELECT FROM risk_alert.alter_rule('fs', 'any', reason => 'card{card}x');
