@@ -16,8 +16,10 @@ extern int	ra_batch_size;		/* events per batch at most */
 extern int	ra_queue_rotate_size;	/* kB of a queue table that start a rotation */
 extern bool ra_allow_superuser_rules;
 extern bool ra_backtest_by_time;
+extern int	ra_backtest_memory;	/* kB for each process of a backtest */
 extern bool ra_backtest_present_lists;
 extern int	ra_catch_up_timeout;	/* s, 0: no limit */
+extern int	ra_commit_order_retention;	/* minutes; 0: no records, -1: forever */
 extern int	ra_commit_register;	/* RaRegisterKind */
 extern int	ra_commit_timeout;	/* ms */
 extern char *ra_coordination_password_file;	/* empty: none */

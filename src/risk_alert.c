@@ -60,11 +60,13 @@ PG_MODULE_MAGIC;
 static bool require_approval = false;	/* SQL asks for it */
 bool		ra_allow_superuser_rules = false;
 bool		ra_backtest_by_time = false;
+int			ra_backtest_memory = 1024 * 1024;
 bool		ra_backtest_present_lists = false;
 int			ra_batch_size = 10000;
 int			ra_debug_fold_events = 0;
 int			ra_catch_up_timeout = 300;
 char	   *ra_cluster_name = "risk_alert";
+int			ra_commit_order_retention = 90 * 24 * 60;
 int			ra_commit_register = RA_REGISTER_LOCAL;
 int			ra_commit_timeout = 30000;
 char	   *ra_coordination_password_file = "";
@@ -229,6 +231,15 @@ define_settings(void)
 							 PGC_USERSET, 0,
 							 NULL, NULL, NULL);
 
+	DefineCustomIntVariable("risk_alert.backtest_memory",
+							"Sets the most memory that each process of a backtest may use for "
+							"windows and rows.",
+							"A backtest that needs more ends with an error.",
+							&ra_backtest_memory,
+							1024 * 1024, 1024, MAX_KILOBYTES,
+							PGC_USERSET, GUC_UNIT_KB,
+							NULL, NULL, NULL);
+
 	DefineCustomBoolVariable("risk_alert.backtest_present_lists",
 							 "Makes backtests use the current contents of lists.",
 							 "When off, a value counts as listed only from the time when it was "
@@ -266,6 +277,15 @@ define_settings(void)
 							   "risk_alert",
 							   PGC_POSTMASTER, 0,
 							   check_cluster_name, NULL, NULL);
+
+	DefineCustomIntVariable("risk_alert.commit_order_retention",
+							"Sets how long the order of concurrent commits is kept for backtests.",
+							"Backtests of earlier rows order them by transaction ID, and warn. 0 "
+							"records nothing, and -1 keeps the records forever.",
+							&ra_commit_order_retention,
+							90 * 24 * 60, -1, 100 * 366 * 24 * 60,
+							PGC_SIGHUP, GUC_UNIT_MIN,
+							NULL, NULL, NULL);
 
 	DefineCustomEnumVariable("risk_alert.commit_register",
 							 "Sets where the commit decision of a global transaction is stored.",

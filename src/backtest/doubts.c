@@ -451,6 +451,12 @@ report_order(RaDoubts *doubts)
 					 errdetail("They count as having arrived in the order of event time and key, "
 							   "but nothing confirms that order.")));
 	}
+	if (doubts->arrivals->pruned)
+		warn_of(doubts,
+				(errmsg("the order of arrival is no longer known for rows of concurrent "
+						"transactions"),
+				 errdetail("They count as having arrived in the order of their transaction IDs."),
+				 errhint("risk_alert.commit_order_retention sets how long the order is kept.")));
 	if (doubts->overlapping != NULL)
 		warn_of(doubts,
 				(errmsg("the order of arrival is not known for rows of overlapping transactions"),

@@ -42,6 +42,7 @@
 
 #include "backtest/order/as_of.h"
 #include "backtest/doubts.h"
+#include "backtest/memory_limit.h"
 #include "backtest/needed.h"
 #include "backtest/parallel.h"
 #include "backtest/progress.h"
@@ -232,7 +233,8 @@ try_parallel(const RaHistory *history, Recipient *recipient)
 		int			code;
 		const char *message;
 
-		if (!recipient->resumable)
+		/* a single process would need even more memory */
+		if (!recipient->resumable || geterrcode() == ERRCODE_CONFIGURATION_LIMIT_EXCEEDED)
 			ra_trial_abandon(&trial);
 		message = ra_trial_caught(&trial, &code);
 		ereport(DEBUG1,
@@ -368,7 +370,10 @@ replay_rows(Replay *replay)
 		const RaStoredRow *rows = ra_stored_rows_next(replay->rows, &n);
 
 		for (Size i = 0; i < n; i += PORTION)
+		{
 			score_portion(replay, rows + i, Min(n - i, PORTION), row_cxt);
+			ra_check_backtest_memory(CurrentMemoryContext, replay->fs->name);
+		}
 	} while (n > 0);
 	ra_stored_rows_close(replay->rows);
 }

@@ -6,7 +6,8 @@
  *	- a transaction with a higher ID has committed first,
  *	- one transaction has inserted rows under several IDs, as after savepoints, or
  *	- the transaction was prepared, and committed at an unknown later time.
- * Only such transactions write a record to table commit_order.
+ * Only such transactions write a record to table commit_order.  The worker replaces old records by
+ * one without a position, which tells backtests that their order is lost (_prune_commit_order()).
  *
  * Each transaction that inserts into a watched table, changes a list or logs refused rows gets a
  * position just before it commits.  Positions increase strictly.  A transaction's position is
@@ -37,6 +38,7 @@
 #include "capture/change_log.h"
 #include "capture/commit_order.h"
 #include "extension.h"
+#include "guc.h"
 
 /* Table commit_order has the fields of RaCommitRecord, and then the time */
 #define Anum_last_xid		2
@@ -147,7 +149,8 @@ ra_commit_order_xact(XactEvent event)
 	while (!pg_atomic_compare_exchange_u64(&positions->committed, &record.preceding,
 										   record.position));
 
-	if (record.prepared || record.position != ra_commit_position(xids[0]))
+	if (ra_commit_order_retention != 0 &&
+		(record.prepared || record.position != ra_commit_position(xids[0])))
 		write_records(&record, xids, n);
 }
 

@@ -15,7 +15,7 @@ typedef struct RaCommitRecord
 	uint64		first_xid;		/* a run of its IDs and those of its subtransactions */
 	uint64		last_xid;
 	uint64		began;			/* position of its first insert */
-	uint64		position;		/* position of its commit or PREPARE */
+	uint64		position;		/* position of its commit or PREPARE; 0 if it was pruned */
 	uint64		preceding;		/* position of the commit before it */
 	uint64		taken;			/* last position that a worker had taken from the queue by then */
 	bool		in_order;		/* no row has a lower xmin than one inserted before it */

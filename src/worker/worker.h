@@ -35,6 +35,9 @@ extern void ra_breaker_tick(void);
 /* And whether rules, columns and lists that have an alarm are as expected */
 extern void ra_alarm_tick(void);
 
+/* Between batches: delete expired records of table commit_order */
+extern void ra_prune_tick(void);
+
 /* The worker has nothing to do: may it check a window? */
 extern void ra_window_check(void);
 

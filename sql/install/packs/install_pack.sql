@@ -49,6 +49,11 @@ BEGIN
     RETURN QUERY
         SELECT v.rule, round(v.fired / days, 2), round(v.alerts / days, 2)
           FROM risk_alert_internal._alert_volume(stream_name, latest - period + tick, latest + tick) v;
+EXCEPTION WHEN configuration_limit_exceeded THEN
+    RAISE WARNING USING
+        MESSAGE = 'the rules are installed, but their alerts per day are not known',
+        DETAIL = format('The reason is that %s.', SQLERRM),
+        HINT = 'Watch the shadow rules in risk_alert.stat_rules, or raise that setting and call install_pack() again.';
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._daily_volume(text, interval) IS

@@ -151,7 +151,8 @@ COMMENT ON COLUMN risk_alert.commit_order.first_xid IS
 COMMENT ON COLUMN risk_alert.commit_order.last_xid IS 'last ID of that run';
 COMMENT ON COLUMN risk_alert.commit_order.began IS
     'position of the first insert in the order of commits';
-COMMENT ON COLUMN risk_alert.commit_order.ended IS 'position of the commit or PREPARE';
+COMMENT ON COLUMN risk_alert.commit_order.ended IS
+    'position of the commit or PREPARE; 0 if the row stands for the deleted or omitted records of these IDs';
 COMMENT ON COLUMN risk_alert.commit_order.preceding IS 'position of the commit before it';
 COMMENT ON COLUMN risk_alert.commit_order.taken IS
     'last position that a worker had taken from the queue by then';
@@ -160,6 +161,44 @@ COMMENT ON COLUMN risk_alert.commit_order.in_order IS
 COMMENT ON COLUMN risk_alert.commit_order.prepared IS 'the transaction was prepared';
 COMMENT ON COLUMN risk_alert.commit_order.started_at IS 'when the transaction started';
 COMMENT ON INDEX risk_alert.commit_order_xid IS 'finds the record of a row''s xmin';
+
+-- One row with ended = 0 covers the IDs whose records are gone.  While nothing is recorded, it covers all future IDs.
+CREATE FUNCTION risk_alert_internal._prune_commit_order() RETURNS bool
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    portion CONSTANT int := 2000;
+    forever CONSTANT xid8 := '18446744073709551615';
+    minutes CONSTANT int := (SELECT setting FROM pg_settings WHERE name = 'risk_alert.commit_order_retention');
+    expired int := 0;
+    upto xid8;
+BEGIN
+    LOCK risk_alert.commit_order IN ROW EXCLUSIVE MODE NOWAIT;
+    IF EXISTS (SELECT FROM risk_alert.commit_order c WHERE c.last_xid = forever) THEN
+        upto := CASE WHEN minutes <> 0 THEN pg_current_xact_id() END;
+    ELSIF minutes >= 0 THEN
+        SELECT count(*), max(c.last_xid) INTO expired, upto
+          FROM (SELECT *, bool_and(ended = 0 OR minutes = 0 OR started_at < now() - make_interval(mins => minutes))
+                              OVER (ORDER BY last_xid) AS all_expired
+                  FROM (SELECT * FROM risk_alert.commit_order ORDER BY last_xid LIMIT portion + 1) oldest) c
+         WHERE c.all_expired AND c.ended <> 0;
+        IF minutes = 0 AND expired < portion THEN
+            upto := forever;
+        END IF;
+    END IF;
+    IF upto IS NOT NULL THEN
+        DELETE FROM risk_alert.commit_order c WHERE c.last_xid = forever;
+        EXECUTE 'DELETE FROM risk_alert.commit_order WHERE last_xid <= $1' USING upto;
+        INSERT INTO risk_alert.commit_order VALUES ('0', upto, 0, 0, 0, 0, true, false, 'infinity');
+    END IF;
+    RETURN expired >= portion;
+EXCEPTION WHEN lock_not_available THEN
+    RETURN false;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._prune_commit_order() IS
+    'internal: deletes a portion of the expired records; returns true if there may be more';
 
 CREATE FUNCTION risk_alert_internal._note_commit() RETURNS void
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_note_commit';

@@ -214,7 +214,10 @@ describe_inserter(RaArrivals *arrivals, uint64 xid, bool timed, RaInserter *inse
 	*inserter = (RaInserter) {.id = ra_commit_position(xid)};
 	inserter->opened = screened ? inserter->id : 0;
 	if (record == NULL)
+	{
+		arrivals->pruned |= xid >= arrivals->record.first_xid;
 		return inserter->id;
+	}
 	inserter->id = record->position;
 	inserter->step = record->in_order ? xid : 0;
 	inserter->prepared = record->prepared && (screened || !timed);
@@ -249,7 +252,7 @@ find_record(RaArrivals *arrivals, uint64 xid)
 			record->first_xid = record->last_xid = PG_UINT64_MAX;
 		arrivals->record_from = xid;
 	}
-	return xid >= record->first_xid ? record : NULL;
+	return xid >= record->first_xid && record->position != 0 ? record : NULL;
 }
 
 /* An attempt counts from when the worker has written it to refused_event */

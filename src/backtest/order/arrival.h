@@ -108,6 +108,7 @@ typedef struct RaArrivals
 	/* the first record of table commit_order from transaction record_from on */
 	uint64		record_from;
 	RaCommitRecord record;
+	bool		pruned;			/* a row is older than the records that are kept */
 
 	/* the last lookup of a transaction in a table */
 	Oid			relid;

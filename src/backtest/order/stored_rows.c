@@ -21,6 +21,7 @@
 #include "utils/lsyscache.h"
 #include "utils/typcache.h"
 
+#include "backtest/memory_limit.h"
 #include "backtest/order/stored_rows.h"
 #include "features/last.h"
 #include "features/load/equality.h"
@@ -343,6 +344,10 @@ fetch_portion(RaStoredRows *rows)
 	bool	   *nulls;
 
 	CHECK_FOR_INTERRUPTS();
+
+	/* all rows of one event time are held at once, which is many if times are dates */
+	if (list_length(rows->tables) > 2)
+		ra_check_backtest_memory(GetMemoryChunkContext(rows), rows->fs->name);
 	ra_owner_become(rows->owner, &caller);
 	SPI_cursor_fetch(rows->portal, true, PORTION);
 	ra_unbecome(&caller);

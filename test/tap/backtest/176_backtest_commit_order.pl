@@ -184,6 +184,51 @@ sql("SELECT risk_alert.list_add('cards', '$day')");
 step($open, pay(1, 10));
 reproduces('1L', '  and one that changed before its transaction');
 
+# Records are pruned by age, in portions, and can be switched off
+sub retain
+{
+	my ($retention) = @_;
+
+	sql("ALTER SYSTEM SET risk_alert.commit_order_retention = '$retention'");
+	$node->reload;
+	return wait_until($node, "SELECT current_setting('risk_alert.commit_order_retention') = '$retention'");
+}
+
+sub pay_with_savepoints
+{
+	$day++;
+	sql('BEGIN; SAVEPOINT a;' . pay(1, 10) . 'SAVEPOINT b;' . pay(2, 11) . 'COMMIT');
+	return drain($node);
+}
+
+my $records = 'SELECT count(*) FROM risk_alert.commit_order WHERE ended <> 0';
+my $lost = 'the order of arrival is no longer known for rows of concurrent transactions';
+
+pay_with_savepoints();
+sql(q{UPDATE risk_alert.commit_order SET started_at = now() - interval '3 days';
+	INSERT INTO risk_alert.commit_order SELECT '3', '3', 1, 1, 1, 1, true, false, '2020-01-01' FROM generate_series(1, 5000)});
+pay_with_savepoints();
+retain('2d');
+wait_until($node, "SELECT ($records AND started_at < now() - interval '2 days') = 0");
+cmp_ok(sql($records), '>', 0, 'only expired records are deleted');
+reproduces('1 2', '  later rows keep their order');
+$day--;
+is((outcome())[2], $lost, '  and a backtest of earlier ones warns');
+$day++;
+
+retain('0');
+wait_until($node, "SELECT ($records) = 0");
+pay_with_savepoints();
+is(sql($records), 0, 'with a retention of 0, nothing is recorded');
+is((outcome())[2], $lost, '  and backtests warn');
+
+retain('-1');
+wait_until($node, 'SELECT max(last_xid) < pg_current_xact_id() FROM risk_alert.commit_order');
+is((outcome())[2], $lost, '  also after recording has begun again');
+$day += 2;
+pay_with_savepoints();
+reproduces('1 2', '  but not of later rows');
+
 $open->quit;
 $node->stop;
 done_testing();

@@ -1,11 +1,11 @@
 /*
- * breaker.c
- *	  Runs the periodic checks of circuit breakers and alarms.
+ * periodic.c
+ *	  Runs the worker's periodic jobs: circuit breakers, alarms, and pruning table commit_order.
  *
- * The checks are written in SQL (sql/install/rules/breakers.sql and quality/alarms.sql), and run in
- * a separate transaction between two batches.  Circuit breakers are checked whenever rule counters
- * have been written.  Alarms are checked once a minute, because events may have stopped altogether.
- * An error does not hold up events; the check is retried later.
+ * The jobs are written in SQL (sql/install/rules/breakers.sql, quality/alarms.sql and
+ * quality/backtest.sql), and run in a separate transaction between two batches.  Circuit breakers
+ * are checked whenever rule counters have been written.  Alarms are checked once a minute, because
+ * events may have stopped altogether.  An error does not hold up events; the job is retried later.
  */
 #include "postgres.h"
 
@@ -15,6 +15,7 @@
 #include "utils/snapmgr.h"
 #include "utils/timestamp.h"
 
+#include "guc.h"
 #include "rules/load/ruleset.h"
 #include "worker/stats/statistics.h"
 #include "worker/worker.h"
@@ -24,8 +25,12 @@
 
 #define ALARMS_MS 60000
 
+/* Between two looks for expired records, and between two portions of them */
+#define PRUNE_MS 60000
+#define PRUNE_AGAIN_MS 100
+
 static bool is_due(TimestampTz *next, int pause);
-static bool run_check(const char *sql);
+static bool run_job(const char *sql);
 
 
 void
@@ -40,7 +45,7 @@ ra_breaker_tick(void)
 	if (judged == written || without == generation || !is_due(&next, RETRY_MS))
 		return;
 	judged = written;
-	if (!run_check("SELECT risk_alert_internal._judge_rules()"))
+	if (!run_job("SELECT risk_alert_internal._judge_rules()"))
 		without = generation;
 	next = 0;
 }
@@ -51,7 +56,20 @@ ra_alarm_tick(void)
 	static TimestampTz next = 0;
 
 	if (is_due(&next, ALARMS_MS))
-		(void) run_check("SELECT risk_alert_internal._judge_alarms()");
+		(void) run_job("SELECT risk_alert_internal._judge_alarms()");
+}
+
+void
+ra_prune_tick(void)
+{
+	static TimestampTz next = 0;
+	static int	retention = 0;
+
+	if (retention != ra_commit_order_retention)
+		next = 0;
+	retention = ra_commit_order_retention;
+	if (is_due(&next, PRUNE_MS) && run_job("SELECT risk_alert_internal._prune_commit_order()"))
+		next = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), PRUNE_AGAIN_MS);
 }
 
 /*
@@ -69,9 +87,9 @@ is_due(TimestampTz *next, int pause)
 	return true;
 }
 
-/* Run a check in its own transaction.  Returns false if there was nothing to check. */
+/* Run a job in its own transaction, and return its result: false if it has nothing left to do */
 static bool
-run_check(const char *sql)
+run_job(const char *sql)
 {
 	bool		any = true;
 

@@ -1,0 +1,46 @@
+--
+-- The memory limit of backtests
+--
+SET client_min_messages = warning;
+CREATE TABLE bm_pay (id int PRIMARY KEY, card int, amount numeric, at timestamptz, day date DEFAULT '2026-01-01');
+INSERT INTO bm_pay SELECT n, n, 1, timestamptz '2026-01-01Z' + n * interval '1 second' FROM generate_series(1, 30000) n;
+CREATE INDEX ON bm_pay (card, at);
+ANALYZE bm_pay;
+SELECT risk_alert.watch('bm_pay', 'at');
+SELECT risk_alert.create_feature('bm_pay', 'spent', 'card', 'sum(amount)', '1 day');
+SELECT risk_alert.create_rule('bm_pay', 'spends', 'spent > 0');
+
+-- claim: a backtest whose windows exceed the limit ends with an error, also with a parallel worker
+SET risk_alert.backtest_memory = '4MB';
+SELECT events, fired FROM risk_alert.backtest('bm_pay') WHERE rule IS NULL;
+\echo :LAST_ERROR_SQLSTATE
+\set SHOW_CONTEXT never
+SET parallel_setup_cost = 0;
+SELECT events, fired FROM risk_alert.backtest('bm_pay') WHERE rule IS NULL;
+RESET parallel_setup_cost;
+
+-- claim: the limit is on what is held at one time, not on the length of the history
+SELECT events, fired FROM risk_alert.backtest('bm_pay', to_time => '2026-01-01 00:10Z') WHERE rule IS NULL;
+
+-- claim: install_pack() keeps its rules if their backtest is too large
+SET client_min_messages = error;
+SELECT count(*) FILTER (WHERE added) > 0 AS added, count(alerts_per_day) AS figures
+  FROM risk_alert.install_pack('bm_pay', 'card_payments');
+SELECT count(*) > 1 AS kept FROM risk_alert.rules WHERE stream = 'bm_pay';
+SET client_min_messages = warning;
+
+-- claim: with the default limit it runs
+RESET risk_alert.backtest_memory;
+SELECT events, fired FROM risk_alert.backtest('bm_pay') WHERE rule = 'spends';
+
+-- claim: rows of one event time count too, since they are held at once
+SELECT risk_alert.unwatch('bm_pay');
+SELECT risk_alert.watch('bm_pay', 'day');
+SELECT risk_alert.create_feature('bm_pay', 'n', 'amount', 'count(*)', '1 day');
+SELECT risk_alert.create_rule('bm_pay', 'pays', 'n > 0');
+SET risk_alert.backtest_memory = '2MB';
+SELECT events, fired FROM risk_alert.backtest('bm_pay') WHERE rule IS NULL;
+RESET risk_alert.backtest_memory;
+
+SELECT risk_alert.unwatch('bm_pay');
+DROP TABLE bm_pay;
