@@ -14,7 +14,9 @@
  * them in portions, in order of time, and advances the request.  Meanwhile it evaluates none of the
  * stream's timers, since an event whose timer is gone would get another one.
  *
- * The worker remembers when each stream's next timer is due, and reads the table only then.
+ * The worker remembers when each stream's next timer is due, and reads the table only then.  It
+ * also remembers that timer's key, and starts its index scans there.  While an old snapshot is open,
+ * as during pg_dump, they would otherwise pass all timers that were deleted since.
  */
 #include "postgres.h"
 
@@ -47,6 +49,15 @@
 /* Pause before due timers are tried again, if their stream was held up or had an error */
 #define RETRY_MS 200
 
+/* The remembered keys are looked up again after this time, in case a restore has added timers */
+#define RELIST_MS 60000
+
+/* The parameter of run(), and the timers of its stage from the remembered key on */
+#define PARAMETER "unnest($1) AS d (stream_id int, waited bigint, first timestamptz, first_id text," \
+	" until timestamptz)"
+#define REMAINING "risk_alert.timer t WHERE t.stream_id = d.stream_id AND t.waited = d.waited" \
+	" AND (t.event_time, t.event_id) >= (d.first, d.first_id)"
+
 /* The distinct values of timer.waited for a stream, found by one index lookup each */
 #define STAGES(stream) \
 	"WITH RECURSIVE stage (waited) AS (" \
@@ -59,13 +70,16 @@ typedef struct Waiting
 	int32		stream_id;		/* hash key */
 	TimestampTz due;			/* no timer is due earlier */
 	uint64		offered_in;		/* the transaction in which ra_timers_next() returned it */
+	TimestampTz listed_at;		/* when "stages" was read from the table; 0: it is not valid */
+	List	   *stages;
 } Waiting;
 
 /* The timers of a stream that have been evaluated for the same waits */
 typedef struct Stage
 {
 	int64		waited;
-	TimestampTz due;			/* of the first one */
+	TimestampTz first;			/* none has a lower event time ... */
+	char	   *first_id;		/* ... or, at that time, a lower event_id; NULL if unknown */
 } Stage;
 
 /* A request for timers for stored events */
@@ -75,6 +89,7 @@ typedef struct Request
 	TimestampTz after;			/* later events may lack a timer */
 } Request;
 
+static MemoryContext timers_cxt;
 static HTAB *waiting;
 static uint64 known_generation; /* of the configuration for which "waiting" is complete */
 static TimestampTz not_before;	/* after an error */
@@ -84,16 +99,20 @@ static uint64 left_in;
 static Waiting *note_due(int32 stream_id, TimestampTz due);
 static Datum key_texts(const RaFeatureSet *fs, const RaRow *row);
 static void find_streams(void);
-static List *read_stages(const RaStream *stream);
-static void note_remaining(const RaStream *stream, TimestampTz horizon);
-static SPITupleTable *run(SPIPlanPtr *plan, const char *sql, int32 stream_id, int64 waited,
+static void note_timer(int32 stream_id, int64 waited, TimestampTz time);
+static void list_stages(Waiting *entry);
+static void forget_stages(Waiting *entry);
+static void advance_stage(int32 stream_id, Stage *stage);
+static TimestampTz stage_due(const RaRuleSet *rs, const Stage *stage);
+static void note_remaining(const RaStream *stream, Waiting *entry, TimestampTz horizon);
+static SPITupleTable *run(SPIPlanPtr *plan, const char *sql, int32 stream_id, const Stage *stage,
 						  TimestampTz until);
 static void cover_portion(RaRuleSet *rs, TimestampTz horizon, Snapshot snapshot);
 static List *take_requests(int32 stream_id);
 static int	cover_portion_size(const RaFeatureSet *fs);
 static int64 wait_passed(const RaRuleSet *rs, List *requests, int64 time, TimestampTz horizon);
 static void insert_missing_timers(const RaRows *rows);
-static int	fire_stage(RaStream *stream, int64 waited, TimestampTz horizon, Snapshot snapshot);
+static int	fire_stage(RaStream *stream, Stage *stage, TimestampTz horizon, Snapshot snapshot);
 static bool read_row(RaFeatureSet *fs, Datum key, Snapshot snapshot, RaRow *row);
 static void add_timer(RaRows *rows, const RaFeatureSet *fs, const RaRow *row, int64 waited);
 static void begin_timers(RaRows *rows, int room);
@@ -105,6 +124,7 @@ ra_timers_init(MemoryContext cxt)
 {
 	HASHCTL		ctl = {.keysize = sizeof(int32), .entrysize = sizeof(Waiting), .hcxt = cxt};
 
+	timers_cxt = cxt;
 	waiting = hash_create("risk_alert streams with timers", 16, &ctl,
 						  HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
 	known_generation = ra_config_generation - 1;
@@ -122,6 +142,37 @@ note_due(int32 stream_id, TimestampTz due)
 		*entry = (Waiting) {stream_id, due, 0};
 	entry->due = Min(entry->due, due);
 	return entry;
+}
+
+/* Note that the stream has a new timer, which may precede the first one of its stage */
+static void
+note_timer(int32 stream_id, int64 waited, TimestampTz time)
+{
+	Waiting    *entry = note_due(stream_id, DT_NOEND);
+	MemoryContext caller;
+	Stage	   *stage;
+	int			i;
+
+	for (i = 0; i < list_length(entry->stages); i++)
+	{
+		stage = list_nth(entry->stages, i);
+		if (stage->waited > waited)
+			break;
+		if (stage->waited < waited)
+			continue;
+		if (time <= stage->first)
+		{
+			if (stage->first_id != NULL)
+				pfree(stage->first_id);
+			*stage = (Stage) {waited, time};
+		}
+		return;
+	}
+	caller = MemoryContextSwitchTo(timers_cxt);
+	stage = palloc(sizeof(Stage));
+	*stage = (Stage) {waited, time};
+	entry->stages = list_insert_nth(entry->stages, i, stage);
+	MemoryContextSwitchTo(caller);
 }
 
 /* An event time plus a wait, without overflow */
@@ -178,7 +229,7 @@ ra_timers_set(RaStream *stream)
 						 " INSERT INTO risk_alert.timer SELECT d.stream_id, g.waited, d.new_time,"
 						 " risk_alert_internal._event_id(d.new_key::text), d.new_key"
 						 " FROM d, gone g ON CONFLICT DO NOTHING", SPI_OK_INSERT);
-		note_due(fs->stream_id, due_at(event->row.time, stream->rs->stages[0]));
+		note_due(fs->stream_id, due_at(event->row.time, stream->rs->stages[0]))->listed_at = 0;
 		written_in = ra_batch_number;
 	}
 	SPI_finish();
@@ -216,6 +267,7 @@ add_timer(RaRows *rows, const RaFeatureSet *fs, const RaRow *row, int64 waited)
 {
 	ra_rows_add(rows, (Datum[]) {Int32GetDatum(fs->stream_id), Int64GetDatum(waited),
 				TimestampTzGetDatum(row->time), key_texts(fs, row)});
+	note_timer(fs->stream_id, waited, row->time);
 }
 
 static void
@@ -274,7 +326,7 @@ find_streams(void)
 															SPI_tuptable->tupdesc, 1, &isnull));
 
 		if (ra_share_is_mine(stream_id))
-			note_due(stream_id, DT_NOBEGIN);
+			note_due(stream_id, DT_NOBEGIN)->listed_at = 0;
 	}
 	SPI_finish();
 	known_generation = generation;
@@ -283,91 +335,146 @@ find_streams(void)
 int
 ra_timers_fire(RaStream *stream, TimestampTz horizon, Snapshot snapshot)
 {
+	Waiting    *entry = note_due(stream->stream_id, DT_NOEND);
+	TimestampTz unfinished = DT_NOEND;	/* the first time that the previous stage has left */
 	int			alerts = 0;
 	ListCell   *lc;
 
-	(void) hash_search(waiting, &stream->stream_id, HASH_REMOVE, NULL);
+	entry->due = DT_NOEND;
 
 	/* without a layout, the stream is still being restored, and its rows may be missing */
 	if (stream->rs == NULL || stream->rs->broken != NULL || stream->rs->layout_id == 0)
+	{
+		forget_stages(entry);
+		(void) hash_search(waiting, &stream->stream_id, HASH_REMOVE, NULL);
 		return 0;
+	}
 	if (ra_restore_holds_timers())
 	{
-		note_due(stream->stream_id, TimestampTzPlusMilliseconds(GetCurrentTimestamp(), RETRY_MS));
+		entry->due = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), RETRY_MS);
+		entry->listed_at = 0;
 		return 0;
 	}
 
 	SPI_connect();
-	foreach(lc, read_stages(stream))
+	if (TimestampDifferenceExceeds(entry->listed_at, horizon, RELIST_MS))
+		list_stages(entry);
+
+	/* a copy, since firing a stage can add the next one */
+	foreach(lc, list_copy(entry->stages))
 	{
-		const Stage *stage = lfirst(lc);
+		Stage	   *stage = lfirst(lc);
 
 		/* requests come first */
 		if (stage->waited < 0)
 		{
 			cover_portion(stream->rs, horizon, snapshot);
+			list_stages(entry);
 			break;
 		}
-		if (stage->due <= horizon)
-			alerts += fire_stage(stream, stage->waited, horizon, snapshot);
+
+		/* while timers of its first time still arrive, each would reset the stage's key */
+		if (stage_due(stream->rs, stage) > horizon || stage->first == unfinished)
+			continue;
+		alerts += fire_stage(stream, stage, horizon, snapshot);
+		advance_stage(stream->stream_id, stage);
+		unfinished = stage->first;
 	}
-	note_remaining(stream, horizon);
+	note_remaining(stream, entry, horizon);
 	SPI_finish();
 	return alerts;
 }
 
-/* Return a Stage for each value of "waited" among the stream's timers, in ascending order */
-static List *
-read_stages(const RaStream *stream)
+/* Read the stream's stages from the table: one for each value of "waited", in ascending order */
+static void
+list_stages(Waiting *entry)
 {
 	static SPIPlanPtr plan = NULL;
 	static const char sql[] =
 		"SELECT s.waited, (SELECT min(t.event_time) FROM risk_alert.timer t"
-		" WHERE t.stream_id = d.stream_id AND t.waited = s.waited)"
-		" FROM unnest($1) AS d (stream_id int, waited bigint, until timestamptz),"
+		" WHERE t.stream_id = d.stream_id AND t.waited = s.waited) FROM " PARAMETER ","
 		" LATERAL (" STAGES("d.stream_id") " SELECT waited FROM stage WHERE waited IS NOT NULL) s";
-	SPITupleTable *rows = run(&plan, sql, stream->stream_id, 0, 0);
-	List	   *stages = NIL;
+	SPITupleTable *rows = run(&plan, sql, entry->stream_id, &(Stage) {0}, 0);
+	bool		isnull;
 
+	forget_stages(entry);
 	for (uint64 i = 0; i < rows->numvals; i++)
-	{
-		bool		isnull;
-		int64		waited = DatumGetInt64(SPI_getbinval(rows->vals[i], rows->tupdesc, 1, &isnull));
-		int64		first = DatumGetInt64(SPI_getbinval(rows->vals[i], rows->tupdesc, 2, &isnull));
-		int64		wait = ra_next_wait(stream->rs, waited);
-		Stage	   *stage = palloc(sizeof(Stage));
+		note_timer(entry->stream_id,
+				   DatumGetInt64(SPI_getbinval(rows->vals[i], rows->tupdesc, 1, &isnull)),
+				   DatumGetTimestampTz(SPI_getbinval(rows->vals[i], rows->tupdesc, 2, &isnull)));
+	entry->listed_at = GetCurrentTimestamp();
+}
 
-		*stage = (Stage) {waited, waited >= 0 && wait > 0 ? due_at(first, wait) : DT_NOBEGIN};
-		stages = lappend(stages, stage);
+/* Free the stream's stages */
+static void
+forget_stages(Waiting *entry)
+{
+	ListCell   *lc;
+
+	foreach(lc, entry->stages)
+	{
+		if (((Stage *) lfirst(lc))->first_id != NULL)
+			pfree(((Stage *) lfirst(lc))->first_id);
 	}
-	return stages;
+	list_free_deep(entry->stages);
+	entry->stages = NIL;
+}
+
+/* Find the first timer that a stage has left.  If there is none, its time becomes DT_NOEND. */
+static void
+advance_stage(int32 stream_id, Stage *stage)
+{
+	static SPIPlanPtr plan = NULL;
+	static const char sql[] =
+		"SELECT t.* FROM " PARAMETER ", LATERAL (SELECT t.event_time, t.event_id FROM " REMAINING
+		" ORDER BY t.event_time, t.event_id LIMIT 1) t";
+	SPITupleTable *rows = run(&plan, sql, stream_id, stage, 0);
+	bool		isnull;
+
+	if (stage->first_id != NULL)
+		pfree(stage->first_id);
+	*stage = (Stage) {stage->waited, DT_NOEND};
+	if (rows->numvals == 0)
+		return;
+	stage->first = DatumGetTimestampTz(SPI_getbinval(rows->vals[0], rows->tupdesc, 1, &isnull));
+	stage->first_id = MemoryContextStrdup(timers_cxt, SPI_getvalue(rows->vals[0], rows->tupdesc, 2));
+}
+
+/* Return when a stage has work to do.  Requests, and timers that no rule waits for, are due now. */
+static TimestampTz
+stage_due(const RaRuleSet *rs, const Stage *stage)
+{
+	int64		wait = ra_next_wait(rs, stage->waited);
+
+	if (stage->first == DT_NOEND)
+		return DT_NOEND;
+	return stage->waited >= 0 && wait > 0 ? due_at(stage->first, wait) : DT_NOBEGIN;
 }
 
 /* Note when the stream's remaining timers are due.  This transaction will not evaluate them. */
 static void
-note_remaining(const RaStream *stream, TimestampTz horizon)
+note_remaining(const RaStream *stream, Waiting *entry, TimestampTz horizon)
 {
 	ListCell   *lc;
 
-	foreach(lc, read_stages(stream))
-	{
-		const Stage *stage = lfirst(lc);
-
-		note_due(stream->stream_id, stage->due)->offered_in = ra_batch_number;
-		if (stage->due <= horizon)
-			left_in = ra_batch_number;
-	}
+	foreach(lc, entry->stages)
+		entry->due = Min(entry->due, stage_due(stream->rs, lfirst(lc)));
+	if (entry->due <= horizon)
+		left_in = ra_batch_number;
 }
 
-/* Run a query whose parameter is one row of these three values */
+/* Run a query whose parameter is one row, as PARAMETER describes it */
 static SPITupleTable *
-run(SPIPlanPtr *plan, const char *sql, int32 stream_id, int64 waited, TimestampTz until)
+run(SPIPlanPtr *plan, const char *sql, int32 stream_id, const Stage *stage, TimestampTz until)
 {
 	static TupleDesc columns = NULL;
 	RaRows		rows;
 
-	ra_rows_begin(&rows, &columns, 1, 3, (Oid[]) {INT4OID, INT8OID, TIMESTAMPTZOID});
-	ra_rows_add(&rows, (Datum[]) {Int32GetDatum(stream_id), Int64GetDatum(waited),
+	ra_rows_begin(&rows, &columns, 1, 5,
+				  (Oid[]) {INT4OID, INT8OID, TIMESTAMPTZOID, TEXTOID, TIMESTAMPTZOID});
+	ra_rows_add(&rows, (Datum[]) {Int32GetDatum(stream_id), Int64GetDatum(stage->waited),
+				TimestampTzGetDatum(stage->first),
+				CStringGetTextDatum(stage->first_id != NULL ? stage->first_id : ""),
 				TimestampTzGetDatum(until)});
 	ra_rows_by_index(&rows, plan, sql, SPI_OK_SELECT);
 	return SPI_tuptable;
@@ -426,13 +533,12 @@ take_requests(int32 stream_id)
 	static SPIPlanPtr plan = NULL;
 	static const char sql[] =
 		"WITH gone AS (DELETE FROM risk_alert.timer t WHERE t.waited < 0 AND t.stream_id ="
-		" (SELECT d.stream_id"
-		" FROM unnest($1) AS d (stream_id int, waited bigint, until timestamptz))"
+		" (SELECT d.stream_id FROM " PARAMETER ")"
 		" RETURNING t.stream_id, -t.waited AS wait, t.event_time)"
 		" SELECT g.wait, g.event_time FROM gone g WHERE EXISTS (SELECT FROM risk_alert.rule r"
 		" WHERE r.stream_id = g.stream_id AND r.status <> 'retired'"
 		" AND extract(epoch FROM r.wait) * 1000000 = g.wait)";
-	SPITupleTable *rows = run(&plan, sql, stream_id, 0, 0);
+	SPITupleTable *rows = run(&plan, sql, stream_id, &(Stage) {0}, 0);
 	List	   *requests = NIL;
 
 	for (uint64 i = 0; i < rows->numvals; i++)
@@ -504,22 +610,22 @@ insert_missing_timers(const RaRows *rows)
 					 " ON CONFLICT DO NOTHING", SPI_OK_INSERT);
 }
 
-/* Evaluate the due timers with this value of "waited".  If no rule waits longer, delete them. */
+/* Evaluate a portion of a stage's due timers.  If no rule waits longer, delete them. */
 static int
-fire_stage(RaStream *stream, int64 waited, TimestampTz horizon, Snapshot snapshot)
+fire_stage(RaStream *stream, Stage *stage, TimestampTz horizon, Snapshot snapshot)
 {
 	static SPIPlanPtr plan = NULL;
 	RaRuleSet  *rs = stream->rs;
+	int64		waited = stage->waited;
 	int64		wait = ra_next_wait(rs, waited);
 	SPITupleTable *due = run(&plan,
 							 "WITH gone AS (DELETE FROM risk_alert.timer WHERE ctid = ANY (ARRAY("
-							 "SELECT t.ctid FROM unnest($1) AS d (stream_id int, waited bigint,"
-							 " until timestamptz), LATERAL (SELECT t.ctid FROM risk_alert.timer t"
-							 " WHERE t.stream_id = d.stream_id AND t.waited = d.waited"
-							 " AND t.event_time <= d.until ORDER BY t.event_time"
+							 "SELECT t.ctid FROM " PARAMETER ", LATERAL (SELECT t.ctid FROM "
+							 REMAINING " AND t.event_time <= d.until"
+							 " ORDER BY t.event_time, t.event_id"
 							 " LIMIT " CppAsString2(PORTION) ") t)) RETURNING key, event_time)"
 							 " SELECT key, event_time FROM gone ORDER BY event_time, key",
-							 stream->stream_id, waited, wait > 0 ? horizon - wait : DT_NOEND);
+							 stream->stream_id, stage, wait > 0 ? horizon - wait : DT_NOEND);
 	RaWaited	how = {snapshot, stream->feed.instances, ra_source_windows(),
 	ra_private_windows(RA_PRIVATE_BYTES)};
 	RaScore		score = {.fired = palloc(Max(rs->nrules, 1) * sizeof(int))};
