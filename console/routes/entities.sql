@@ -5,8 +5,8 @@ SELECT * FROM risk_alert.entity_events($1, $2, $3, max_rows => $4);
 
 -- route: read entity_alerts(stream, entity_column, value)
 SELECT alert_id, severity, entity, alert_amount AS amount, reason, status, assignee, outcome, raised_at
-FROM risk_alert.entity_alerts($1, $2, $3)
-ORDER BY raised_at DESC, alert_id DESC LIMIT 50;
+FROM risk_alert.entity_alerts($1, $2, $3, max_rows => 50)
+ORDER BY raised_at DESC, alert_id DESC;
 
 -- hops() is about a pair of accounts, so it has no value for one of them.
 -- route: read entity_features(stream, entity_column, value)

@@ -82,7 +82,7 @@ DECLARE
      'alerts_export _cell() entity_events() entity_alerts() _equals()
       recheck() _score_again() _alert_xid() _event_of_alert() _widen_xid() _written_since()
       _lists_used() _recheck() _require_recheckable() _recheck_features() _recheck_cause()
-      _entity_events() _fixed_input() _fixed_output()
+      _entity_events() _entity_alert_ids() _fixed_input() _fixed_output()
       _column_base_type() _equals_text() _compares_time()
       _spans_nodes() _is_forwarded() _warn_one_node() _rows_of_other_nodes() _entity_events_of_nodes()'],
 

@@ -90,7 +90,8 @@ COMMENT ON FUNCTION risk_alert_internal._compares_time(regclass, name, text, tex
     'internal: SQL that compares the event time of t with a timestamptz, under any settings';
 
 CREATE FUNCTION risk_alert_internal._entity_events(stream text, entity_column text, value text,
-                                                   since timestamptz, caller_path text, max_rows int)
+                                                   since timestamptz, caller_path text, max_rows int,
+                                                   times text DEFAULT NULL)
     RETURNS TABLE (event_key text, event_time timestamptz, score int, decision text,
                    alert_id bigint, rules text[], outcome text, event jsonb)
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE
@@ -147,6 +148,11 @@ BEGIN
     source := pg_catalog.format('SELECT %s FROM %s t WHERE %s AND %s', readable, relation,
                                 risk_alert_internal._equals_text(relation, column_name, '$1'),
                                 risk_alert_internal._compares_time(relation, s.event_time, '>=', '$2'));
+    IF times IS NOT NULL THEN
+        source := pg_catalog.format('%s AND t.%I OPERATOR(pg_catalog.=) ANY ($4::pg_catalog.%s[])', source, s.event_time,
+                                    CASE risk_alert_internal._column_base_type(relation, s.event_time)
+                                        WHEN 'timestamptz'::regtype THEN 'timestamptz' ELSE 'timestamp' END);
+    END IF;
     IF max_rows IS NOT NULL THEN
         source := pg_catalog.format('%s ORDER BY t.%I DESC FETCH FIRST %s ROWS WITH TIES', source, s.event_time, max_rows);
     END IF;
@@ -168,11 +174,11 @@ BEGIN
         'ORDER BY o.event_time DESC, o.event_key DESC LIMIT ' || max_rows);
     PERFORM pg_catalog.set_config('search_path', caller_path, true);
     IF risk_alert_internal._citus_kind(relation) IS NULL THEN
-        RETURN QUERY EXECUTE query USING value, COALESCE(since, '-infinity'), s.stream;
+        RETURN QUERY EXECUTE query USING value, COALESCE(since, '-infinity'), s.stream, times;
         RETURN;
     END IF;
     BEGIN
-        RETURN QUERY EXECUTE query USING value, COALESCE(since, '-infinity'), s.stream;
+        RETURN QUERY EXECUTE query USING value, COALESCE(since, '-infinity'), s.stream, times;
     EXCEPTION WHEN connection_exception THEN
         RAISE connection_failure USING
             MESSAGE = pg_catalog.format('cannot read the events of stream "%s" while a node does not answer', s.stream),
@@ -181,8 +187,8 @@ BEGIN
     END;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._entity_events(text, text, text, timestamptz, text, int) IS
-    'internal: entity_events(), which reads the table under the given search_path';
+COMMENT ON FUNCTION risk_alert_internal._entity_events(text, text, text, timestamptz, text, int, text) IS
+    'internal: entity_events(), which reads the table under the given search_path; only at the given times, if any';
 
 -- On Citus every node returns all events, but only its own alerts.  The copies without an alert are removed.
 CREATE FUNCTION risk_alert_internal._entity_events_of_nodes(stream_name text, entity_column text, value text,
@@ -233,25 +239,70 @@ COMMENT ON FUNCTION risk_alert.entity_events(text, text, text, timestamptz, int)
     '`max_rows`, only that many of the latest';
 REVOKE ALL ON FUNCTION risk_alert.entity_events(text, text, text, timestamptz, int) FROM PUBLIC;
 
--- An alert names one entity only: that of its lead rule
-CREATE FUNCTION risk_alert.entity_alerts(stream text, entity_column text, value text)
+-- An alert names one entity only, that of its lead rule, so alerts are found through the entity's events.  A large
+-- merchant has too many of those.  So its latest events are read in growing portions, until they have enough alerts or
+-- outnumber the alerted events of the whole stream.  In that case only the events at those times are read.
+CREATE FUNCTION risk_alert_internal._entity_alert_ids(stream_name text, entity_column text, value text,
+                                                      caller_path text, max_rows int)
+    RETURNS SETOF bigint
+    LANGUAGE plpgsql STABLE PARALLEL UNSAFE ROWS 10
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    portion int := 1000;
+    times jsonb;
+    events bigint;
+    ids bigint[];
+BEGIN
+    IF max_rows < 0 THEN
+        RAISE invalid_parameter_value USING
+            MESSAGE = 'max_rows must not be negative',
+            DETAIL = format('It is %s.', max_rows),
+            HINT = 'Leave it out to get all alerts.';
+    END IF;
+    LOOP
+        SELECT sum(a.n), array_agg(a.alert_id ORDER BY a.latest DESC, a.alert_id DESC) FILTER (WHERE a.alert_id IS NOT NULL)
+          INTO events, ids
+          FROM (SELECT e.alert_id, count(*) AS n, max(e.event_time) AS latest
+                  FROM risk_alert_internal._entity_events(stream_name, entity_column, value, NULL, caller_path,
+                           CASE WHEN times IS NULL THEN portion END, translate(times::text, '[]', '{}')) e
+                 GROUP BY 1) a;
+        EXIT WHEN times IS NOT NULL OR coalesce(events, 0) < portion OR cardinality(ids) >= max_rows;
+        portion := 4 * portion;
+
+        -- JSON has times in ISO format.  In UTC they are right for columns with and without a time zone.
+        SELECT CASE WHEN count(*) < portion THEN coalesce(jsonb_agg(DISTINCT a.utc), '[]') END INTO times
+          FROM (SELECT (to_jsonb(e.event_time AT TIME ZONE 'UTC') #>> '{}') || 'Z' AS utc
+                  FROM risk_alert.alert_events e WHERE e.stream = stream_name LIMIT portion) a;
+    END LOOP;
+    RETURN QUERY SELECT unnest(ids) LIMIT max_rows;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._entity_alert_ids(text, text, text, text, int) IS
+    'internal: the alerts of an entity''s events on this node, those of the latest events first';
+
+CREATE FUNCTION risk_alert.entity_alerts(stream text, entity_column text, value text, max_rows int DEFAULT NULL)
     RETURNS SETOF risk_alert.alerts
     LANGUAGE sql STABLE PARALLEL UNSAFE
 BEGIN ATOMIC
-    SELECT u.alert
-      FROM (SELECT a FROM risk_alert.alerts a
-             WHERE a.alert_id IN (SELECT e.alert_id
-                                    FROM risk_alert_internal._entity_events(entity_alerts.stream, entity_column, value,
-                                             NULL, pg_catalog.current_setting('search_path'), NULL) e)
-             UNION ALL
-            SELECT pg_catalog.jsonb_populate_record(NULL::risk_alert.alerts, j)
-              FROM risk_alert_internal._rows_of_other_nodes('entity_alerts', stream, ARRAY[entity_column, value]) j
-           ) u (alert)
-     ORDER BY (u.alert).alert_id;
+    SELECT l.alert
+      FROM (SELECT u.alert
+              FROM (SELECT a FROM risk_alert.alerts a
+                     WHERE a.alert_id = ANY (ARRAY(
+                               SELECT risk_alert_internal._entity_alert_ids(entity_alerts.stream, entity_column, value,
+                                          pg_catalog.current_setting('search_path'), max_rows)))
+                     UNION ALL
+                    SELECT pg_catalog.jsonb_populate_record(NULL::risk_alert.alerts, j)
+                      FROM risk_alert_internal._rows_of_other_nodes('entity_alerts', stream,
+                               ARRAY[entity_column, value] || pg_catalog.array_remove(ARRAY[max_rows::text], NULL)) j
+                   ) u (alert)
+             ORDER BY (u.alert).last_event_time DESC LIMIT pg_catalog.abs(max_rows)) l
+     ORDER BY (l.alert).alert_id;
 END;
-COMMENT ON FUNCTION risk_alert.entity_alerts(text, text, text) IS
-    'returns the alerts of all events that have the given value in a column, whichever entity the alerts are about';
-REVOKE ALL ON FUNCTION risk_alert.entity_alerts(text, text, text) FROM PUBLIC;
+COMMENT ON FUNCTION risk_alert.entity_alerts(text, text, text, int) IS
+    'returns the alerts of all events that have the given value in a column, whichever entity the alerts are about; '
+    'with `max_rows`, only that many, those of the latest events';
+REVOKE ALL ON FUNCTION risk_alert.entity_alerts(text, text, text, int) FROM PUBLIC;
 
 -- The names of an entity's parts in alerts, given its stored list of columns and expressions.  They are
 -- those of ra_entity_label() in src/rules/parse/entity.c.
