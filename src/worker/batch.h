@@ -40,6 +40,8 @@ typedef struct RaStream
 	uint64		locked_in;		/* the batch for which we have locked its table ... */
 	uint64		ready_in;		/* ... and for which nothing else holds its events up */
 	uint64		remembered_in;	/* the transaction before which its rules' counters were saved */
+	int			preloaded;		/* progress of ra_preload() ... */
+	uint64		preloaded_in;	/* ... in this generation of the configuration */
 
 	/* counted since statistics were last written ... */
 	RaStreamCounters total;
@@ -138,7 +140,7 @@ extern void ra_events_settle(RaStream *stream);
  */
 extern void ra_note_prepared(RaQueueReader *reader);
 
-/* Large windows from their stored summaries: resume.c */
+/* Loading large windows ahead of their events: resume.c */
 
 /* Prepare this process; what is kept goes into the given context */
 extern void ra_resume_init(MemoryContext cxt);

@@ -1,19 +1,22 @@
 /*
  * resume.c
- *	  Restores large windows from their checkpoints after the worker starts.
+ *	  Loads large windows after the worker has started, and after the rules have changed.
  *
  * The worker does not wait for a window's next event, because sessions that screen rows need the
- * window earlier.  Afterwards it verifies the windows against the table
- * (features/checkpoint/summary.c).  Both steps run at the end of a batch of the main lane, with
- * that batch's snapshot, for a few milliseconds at a time.
+ * window earlier.  It first loads the largest windows of screened streams
+ * (features/update/preload.c), and then the others that have a checkpoint.  Afterwards it verifies
+ * the restored windows against the table (features/checkpoint/summary.c).  All steps run at the end
+ * of a batch of the main lane, with that batch's snapshot, for a short time each.
  */
 #include "postgres.h"
 
+#include "executor/spi.h"
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
 #include "features/checkpoint/summary.h"
 #include "features/checkpoint/summary_table.h"
+#include "features/update/preload.h"
 #include "worker/batch.h"
 #include "worker/share.h"
 #include "worker/stats/failure.h"
@@ -23,6 +26,9 @@
 #define TURN_MS			10
 #define PAUSE_FACTOR	9
 
+/* Payments wait for preloading, so its turns are longer and have no pause */
+#define PRELOAD_MS		50
+
 /* If a turn fails, or can't be taken */
 #define RETRY_MS		1000
 
@@ -30,16 +36,22 @@
 
 static MemoryContext resume_cxt;
 static List *untended;			/* ids of streams; the first one is next */
+static List *unloaded;			/* those of them that ra_preload() has not finished with */
 static bool listed;				/* those are among them that had summaries at our start */
 static TimestampTz next_turn;
+static uint64 known_generation; /* of the configuration whose large streams were noted */
+
+static void note_large_streams(void);
+
 
 void
 ra_resume_init(MemoryContext cxt)
 {
 	resume_cxt = cxt;
-	untended = NIL;
+	untended = unloaded = NIL;
 	listed = false;
 	next_turn = 0;
+	known_generation = ra_config_generation - 1;
 }
 
 void
@@ -73,6 +85,8 @@ ra_resume_next(void)
 		}
 		listed = true;
 	}
+	if (known_generation != ra_config_generation)
+		note_large_streams();
 	if (untended == NIL)
 		return 0;
 
@@ -87,13 +101,54 @@ ra_resume_next(void)
 	return stream_id;
 }
 
+/*
+ * Have the streams with large tables preloaded if they have a screen.  The others get a turn too,
+ * which loads their rule sets: adding a screen then changes the configuration's generation.
+ */
+static void
+note_large_streams(void)
+{
+	uint64		generation = ra_config_generation;
+
+	ra_ruleset_listen();
+	SPI_connect();
+	if (SPI_execute("SELECT s.stream_id, EXISTS (SELECT FROM pg_trigger t WHERE t.tgrelid = c.oid"
+					" AND t.tgfoid = 'risk_alert.screen()'::regprocedure)"
+					" FROM risk_alert.stream s JOIN pg_class c ON c.oid = s.relation"
+					" WHERE c.reltuples > 10000 OR c.relkind = 'p'", true, 0) != SPI_OK_SELECT)
+		elog(ERROR, "could not find the streams with large tables");
+	for (uint64 i = 0; i < SPI_processed; i++)
+	{
+		HeapTuple	row = SPI_tuptable->vals[i];
+		bool		isnull;
+		int32		stream_id = DatumGetInt32(SPI_getbinval(row, SPI_tuptable->tupdesc, 1, &isnull));
+		MemoryContext caller;
+
+		if (!ra_share_is_mine(stream_id))
+			continue;
+		ra_resume_note(stream_id);
+		if (!DatumGetBool(SPI_getbinval(row, SPI_tuptable->tupdesc, 2, &isnull)))
+			continue;
+		caller = MemoryContextSwitchTo(resume_cxt);
+		unloaded = list_append_unique_int(unloaded, stream_id);
+		MemoryContextSwitchTo(caller);
+		next_turn = 0;
+	}
+	SPI_finish();
+	known_generation = generation;
+}
+
 void
 ra_resume(RaStream *stream, Snapshot snapshot, bool any_event)
 {
 	TimestampTz began = GetCurrentTimestamp();
 	RaFeed	   *feed = &stream->feed;
+	bool		preloading = false;
 	bool		more = false;
 
+	if (stream->preloaded_in != known_generation)
+		stream->preloaded = 0;
+	stream->preloaded_in = known_generation;
 	if (stream->rs != NULL && !stream->rs->broken)
 	{
 		/* what has failed in the batch is yet to be written */
@@ -106,11 +161,17 @@ ra_resume(RaStream *stream, Snapshot snapshot, bool any_event)
 			ra_apply(feed, snapshot, ra_tick_skip(ra_main_lane, stream->stream_id));
 		else
 			feed->skip = ra_tick_skip(ra_main_lane, stream->stream_id);
-		more = ra_summaries_tend(feed, TimestampTzPlusMilliseconds(began, TURN_MS));
+		if (list_member_int(unloaded, stream->stream_id))
+			preloading = ra_preload(feed, &stream->preloaded,
+									TimestampTzPlusMilliseconds(began, PRELOAD_MS));
+		more = ra_summaries_tend(feed, TimestampTzPlusMilliseconds(began, TURN_MS)) || preloading;
 		ra_scoring_end();
 	}
+	if (!preloading)
+		unloaded = list_delete_int(unloaded, stream->stream_id);
 	if (!more)
 		untended = list_delete_int(untended, stream->stream_id);
 	next_turn = GetCurrentTimestamp();
-	next_turn += (next_turn - began) * PAUSE_FACTOR;
+	if (unloaded == NIL)
+		next_turn += (next_turn - began) * PAUSE_FACTOR;
 }

@@ -54,6 +54,7 @@ typedef struct Summary
 	bool		wrong;			/* it has to go */
 	bool		listed;			/* among those that the batch's end looks at */
 	StringInfo	changes;		/* of the batch, for its journal; or NULL */
+	Datum	   *read_by;		/* the entity's values, if the batch has read its window */
 	uint64		reread;			/* rows that its window has had to read again since */
 	bool		wanted;			/* its window is to be put into the cache */
 	Datum	   *values;			/* not NULL: of the entity, whose window is to be compared ... */
@@ -156,7 +157,11 @@ ra_summaries_begin(RaFeed *feed)
 
 	/* what is left here is of a batch that has failed, and comes again */
 	foreach(lc, summaries->listed)
-		((Summary *) lfirst(lc))->changes = NULL;
+	{
+		summary = lfirst(lc);
+		summary->changes = NULL;
+		summary->read_by = NULL;
+	}
 	for (int i = 0; i < feed->nentities; i++)
 		layouts += feed->layout_hashes[i];
 	if (summaries->until != PG_INT64_MIN &&
@@ -405,6 +410,17 @@ ra_summary_consider(RaFeed *feed, int entity, RaEntityHash hash, uint32 rows)
 }
 
 void
+ra_summary_consider_read(RaFeed *feed, int entity, RaEntityHash hash, const RaRebuild *rebuild)
+{
+	Summary    *summary;
+
+	ra_summary_consider(feed, entity, hash, rebuild->resumed ? 0 : PG_UINT32_MAX);
+	summary = find_summary(feed->summaries, feed->layout_hashes[entity], hash, false);
+	if (summary != NULL)
+		summary->read_by = rebuild->values;
+}
+
+void
 ra_summaries_store(RaFeed *feed)
 {
 	RaSummaries *summaries = feed->summaries;
@@ -424,6 +440,7 @@ ra_summaries_store(RaFeed *feed)
 		if (summary->changes != NULL && summary->changes->len > 0)
 			ra_summary_append(feed->stream_id, &summary->row, summary->changes);
 		summary->changes = NULL;
+		summary->read_by = NULL;
 		if (summary->marked)
 			ra_summary_update(feed->stream_id, &summary->row);
 		summary->marked = summary->listed = false;
@@ -454,7 +471,9 @@ store_summary(RaFeed *feed, Summary *summary)
 	if (size > 0 && !is_due(summary, window, size))
 		size = 0;
 	ra_cache_unlock(feed->instances[n], row.key.hash);
-	values = size > 0 && size < MaxAllocSize / 2 ? values_in_batch(feed, n, row.key.hash) : NULL;
+	if (size == 0 || size >= MaxAllocSize / 2)
+		return false;
+	values = summary->read_by != NULL ? summary->read_by : values_in_batch(feed, n, row.key.hash);
 	if (values == NULL)
 		return false;
 

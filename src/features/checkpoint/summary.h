@@ -29,6 +29,10 @@ extern void ra_summary_change(RaFeed *feed, int entity, RaEntityId id, const RaP
 /* Consider a cached window for a checkpoint; "rows" is how many rows it had to read again */
 extern void ra_summary_consider(RaFeed *feed, int entity, RaEntityHash hash, uint32 rows);
 
+/* The same for a window that was just read, whose entity need not occur in the batch's events */
+extern void ra_summary_consider_read(RaFeed *feed, int entity, RaEntityHash hash,
+									 const RaRebuild *rebuild);
+
 /* At the end of a batch, write the recorded changes and the checkpoints that are due */
 extern void ra_summaries_store(RaFeed *feed);
 

@@ -281,8 +281,7 @@ adopt_window(RaFeed *feed, Window *window, RaRebuild *rebuild, bool cache)
 		ra_cache_put(feed->instances[entity], window->key.hash, rebuild->window, rebuild->wide))
 	{
 		if (rebuild->window->past != 0)
-			ra_summary_consider(feed, entity, window->key.hash,
-								rebuild->resumed ? 0 : PG_UINT32_MAX);
+			ra_summary_consider_read(feed, entity, window->key.hash, rebuild);
 		pfree(rebuild->window);
 		return;
 	}

@@ -1,0 +1,162 @@
+/*
+ * preload.c
+ *	  Loads a stream's large windows before a payment needs them.
+ *
+ * A payment whose window is not cached reads it from the table.  For a card that takes less than a
+ * millisecond, but for a large merchant it can exceed a screen's timeout.  So the worker loads such
+ * windows when it starts and when the rules change.
+ *
+ * It finds them in a sample of the table's latest rows, which needs neither statistics nor an
+ * index.  A window's size is estimated from its entity's share of the sample and from the time that
+ * the sample covers.  Computed entities are left to their first event.
+ */
+#include "postgres.h"
+
+#include "utils/timestamp.h"
+
+#include "features/load/latest.h"
+#include "features/overlay/unapplied.h"
+#include "features/update/missing.h"
+#include "features/update/preload.h"
+
+#define SAMPLE_ROWS		2000
+
+/* An entity must occur this often in the sample, since once or twice says nothing of its rate */
+#define MIN_OCCURRENCES 4
+
+/* A window with fewer events is read within a few milliseconds */
+#define MIN_EVENTS		5000
+
+/* A window that occurs in the sample */
+typedef struct Candidate
+{
+	RaWindowKey key;
+	const RaRow *row;			/* one of its rows */
+	int			occurrences;
+	double		events;			/* estimated size of the window */
+} Candidate;
+
+static List *read_sample(const RaFeed *feed, int64 *oldest, int64 *newest);
+static List *find_large_windows(const RaFeed *feed, const List *sample, double period);
+static int	compare_sizes(const ListCell *a, const ListCell *b);
+static bool is_cached(const RaFeed *feed, const Candidate *candidate);
+
+
+bool
+ra_preload(RaFeed *feed, int *done, TimestampTz until)
+{
+	int64		oldest;
+	int64		newest;
+	List	   *sample = read_sample(feed, &oldest, &newest);
+	List	   *large = NIL;
+
+	if (list_length(sample) == SAMPLE_ROWS)
+		large = find_large_windows(feed, sample, (double) newest - (double) oldest + 1);
+	while (*done < list_length(large))
+	{
+		/* counted first, so that a window that fails to load is not tried again */
+		const Candidate *next = list_nth(large, (*done)++);
+		int			entity = (int) next->key.entity;
+
+		/* an instance's first reader cannot use it yet, so that should not be a payment */
+		(void) ra_recent_suffices(feed->instances[entity]);
+		if (is_cached(feed, next))
+			continue;
+		feed->missing = NULL;
+		ra_missing_note(feed, entity, next->key.hash, &feed->fs->entities[entity].columns,
+						next->row, Min(newest, GetCurrentTimestamp()));
+		ra_missing_read(feed);
+		if (GetCurrentTimestamp() >= until)
+			break;
+	}
+	return *done < list_length(large);
+}
+
+/* Return up to SAMPLE_ROWS of the latest rows, and the range of their event times */
+static List *
+read_sample(const RaFeed *feed, int64 *oldest, int64 *newest)
+{
+	RaLatestRows *latest = ra_latest_begin(feed->fs, feed->snapshot);
+	List	   *sample = NIL;
+	RaRow		row;
+
+	*oldest = PG_INT64_MAX;
+	*newest = PG_INT64_MIN;
+	for (int n = 0; n < 2 * SAMPLE_ROWS && list_length(sample) < SAMPLE_ROWS; n++)
+	{
+		if (!ra_latest_next(latest, &row))
+			break;
+		if (!row.timed)
+			continue;
+		*oldest = Min(*oldest, row.time);
+		*newest = Max(*newest, row.time);
+		sample = lappend(sample, memcpy(palloc(sizeof(RaRow)), &row, sizeof(RaRow)));
+	}
+	ra_latest_end(latest);
+	return sample;
+}
+
+/* Return a Candidate for each large window, largest first.  The sample covers "period". */
+static List *
+find_large_windows(const RaFeed *feed, const List *sample, double period)
+{
+	HTAB	   *candidates = ra_feed_table(feed, sizeof(Candidate));
+	List	   *large = NIL;
+	HASH_SEQ_STATUS seq;
+	Candidate  *candidate;
+	ListCell   *lc;
+
+	for (int n = 0; n < feed->nentities; n++)
+	{
+		const RaEntity *entity = &feed->fs->entities[n];
+
+		if (!ra_entity_has_windows(entity) || entity->apart || entity->shared ||
+			entity->columns.computed || entity->counts == RA_COUNTS_REFUSED ||
+			entity->spec.earliest > 0 || !entity->has_index || feed->instances[n].serial == 0)
+			continue;
+		foreach(lc, sample)
+		{
+			RaEntityId	id = ra_entity_id(feed->fs, &entity->columns, lfirst(lc));
+			RaWindowKey key = {id.hash, n};
+			bool		found;
+
+			if (!id.present)
+				continue;
+			candidate = hash_search(candidates, &key, HASH_ENTER, &found);
+			if (!found)
+				*candidate = (Candidate) {key, lfirst(lc)};
+			candidate->occurrences++;
+			candidate->events += (double) entity->max_span / period;
+		}
+	}
+	hash_seq_init(&seq, candidates);
+	while ((candidate = hash_seq_search(&seq)) != NULL)
+	{
+		if (candidate->occurrences >= MIN_OCCURRENCES && candidate->events >= MIN_EVENTS)
+			large = lappend(large, candidate);
+	}
+	list_sort(large, compare_sizes);
+	return large;
+}
+
+/* list_sort() comparator: larger windows first */
+static int
+compare_sizes(const ListCell *a, const ListCell *b)
+{
+	double		x = ((const Candidate *) lfirst(a))->events;
+	double		y = ((const Candidate *) lfirst(b))->events;
+
+	return (x < y) - (x > y);
+}
+
+/* Does the cache have the candidate's window? */
+static bool
+is_cached(const RaFeed *feed, const Candidate *candidate)
+{
+	RaInstance	instance = feed->instances[candidate->key.entity];
+	bool		wide;
+	bool		cached = ra_cache_lock(instance, candidate->key.hash, RA_CACHE_PEEK, &wide) != NULL;
+
+	ra_cache_unlock(instance, candidate->key.hash);
+	return cached;
+}
