@@ -17,12 +17,13 @@ BENCH_CFLAGS = -std=c11 -ffp-contract=off -I../../src -Wall -Wextra -Werror -O2 
 
 # The slowest come first, so that "make -j" keeps all cores busy
 tests = test_window_values test_window_past test_window_large test_window_random test_paxos_schedules \
-	test_window test_name test_trees test_model test_decimal test_gid test_paxos test_rendezvous
+	test_window test_name test_trees test_model test_decimal test_gid test_paxos test_rendezvous test_heap
 benches = core_window
 
 test_decimal_srcs = $(srcdir)/decimal.c
 test_paxos_srcs = $(srcdir)/paxos.c
 test_paxos_schedules_srcs = $(srcdir)/paxos.c
+test_heap_srcs = $(srcdir)/heap.c
 test_gid_srcs = $(srcdir)/gid.c
 test_rendezvous_srcs = $(srcdir)/rendezvous.c
 test_window_srcs = $(wildcard $(srcdir)/window/*.c $(srcdir)/bucket/*.c)

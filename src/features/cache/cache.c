@@ -2,9 +2,9 @@
  * cache.c
  *	  The shared feature cache: windows of recently active entities.
  *
- * A fixed piece of shared memory (risk_alert.feature_memory) holds a DSA area
- * that never grows, and an array of hash chains.  An entry is one allocation:
- * a header, then the entity's window (core/window/window.h), which has no pointers.
+ * A fixed piece of shared memory (risk_alert.feature_memory) holds two heaps (core/heap.h), called
+ * zones, and an array of hash chains.  An entry is one allocation: a header, then the entity's
+ * window (core/window/window.h), which has no pointers.
  *
  * Chains.  Which chain an entity is in is told by the low bits of its position,
  * by as many as its partition uses: with half as many entries as chains, a partition
@@ -19,14 +19,17 @@
  * finding an entry and leaving the partition nothing throws or allocates.  Only one
  * process writes windows of an instance: the worker that its stream belongs to.  So a worker may
  * leave the lock, allocate, and come back without anybody having
- * changed the window meanwhile; but any worker may evict any window, so a
- * pointer never outlives the lock.
+ * changed the window meanwhile; but any process may evict or move any window, so a
+ * pointer never outlives the lock.  Each zone has a lock, which is taken before a partition's.
  *
- * Eviction is CLOCK over the chains: a sweep clears "referenced", the next one
- * frees what is still unreferenced.  The sweeper takes partition locks
- * conditionally while it holds none, so it can neither deadlock nor wait.  When
- * no room can be made, the window is simply not cached: it will be rebuilt from the table
- * when needed again.
+ * Eviction.  When no free block is large enough, the zone's hand goes over the entries in order of
+ * address.  It evicts those that are least worth keeping, see should_evict(), and slides the others
+ * down, so that the freed pieces become one.  A large window thus evicts about its own size.  When
+ * no room can be made, the window is not cached, and is read from the table when needed again.
+ *
+ * Zones.  The memory of ra_cache_alloc() cannot be moved.  Scattered over the whole cache, it would
+ * leave no room for a large window, so it is confined to the mixed zone.  Windows leave a reserve
+ * there, so that a payment seldom has to evict anything.
  *
  * Windows belong to instances (instances.c), and end with them.
  */
@@ -40,7 +43,6 @@
 #include "port/atomics.h"
 #include "storage/lwlock.h"
 #include "storage/shmem.h"
-#include "utils/dsa.h"
 #include "utils/memutils.h"
 
 #include "features/cache/cache_shared.h"
@@ -53,6 +55,15 @@
 #define BYTES_PER_CHAIN		256 /* of feature memory: sizes the chain array */
 #define CHAINS_AT_FIRST		1024	/* a multiple of CACHE_PARTITIONS */
 
+#define MIXED_SHARE			3	/* the mixed zone is this part of the memory ... */
+#define RESERVE_SHARE		32	/* ... and windows leave this part of it free */
+#define SPARE_SHARE			16	/* with this part of a zone free, sliding should make room */
+#define VICTIM_SHARE		8	/* one in this many windows that the hand passes is evicted */
+#define THRESHOLD_STEP		(1.0 / 256) /* how fast Zone.threshold adapts to that */
+#define QUERY_EVENTS		8	/* reading a window costs as much as this many more events */
+#define HISTORY_EVENTS		32768	/* and its bucketed history counts as this many */
+#define EXPIRED_FACTOR		64	/* a window without current events ages this much faster */
+
 typedef struct CacheEntry
 {
 	dsa_pointer next;
@@ -60,8 +71,7 @@ typedef struct CacheEntry
 	uint32		serial;
 	uint16		slot;
 	bool		wide;
-	bool		referenced;		/* set by readers without exclusive lock */
-	uint32		size;			/* of the whole allocation */
+	uint32		used;			/* the clock at its latest use; set also under a shared lock */
 	uint32		change;			/* number of its latest change, see Partition */
 	/* the window follows, MAXALIGNed */
 } CacheEntry;
@@ -73,8 +83,6 @@ int64		ra_cache_past_until = PG_INT64_MIN;
 
 static CacheShared *cache = NULL;
 static dsa_pointer *chains = NULL;
-static void *dsa_place = NULL;
-static dsa_area *area = NULL;
 
 static uint32 position_of(uint32 serial, uint64 h);
 static uint32 chain_of(uint32 position);
@@ -84,10 +92,19 @@ static void partition_double(uint32 partition);
 static CacheEntry *entry_find(uint32 chain, RaInstance instance, RaEntityHash hash,
 							  dsa_pointer *self, dsa_pointer *prev);
 static void entry_unlink(uint32 chain, CacheEntry *entry, dsa_pointer self, dsa_pointer prev);
-static dsa_pointer entry_alloc(Size size);
 static dsa_pointer entry_make(RaInstance instance, RaEntityHash hash, Size window_size, bool wide);
 static void entry_link(RaInstance instance, dsa_pointer made);
-static Size evict_some(Size want);
+static dsa_pointer entry_alloc(Size size, RaEntityHash hash);
+static dsa_pointer zone_alloc(Zone *zone, Size size, bool pinned, bool evict);
+static bool sweep_entry(Zone *zone, CacheEntry *entry, bool may_evict, bool may_slide);
+static bool should_evict(Zone *zone, const CacheEntry *entry);
+
+/* Return the entry at an offset from the start of the cache */
+static inline CacheEntry *
+entry_at(dsa_pointer p)
+{
+	return (CacheEntry *) ((char *) cache + p);
+}
 
 static uint32
 chain_count(void)
@@ -112,19 +129,13 @@ shared_size(void)
 	return MAXALIGN(offsetof(CacheShared, instances) + instance_count() * sizeof(InstanceSlot));
 }
 
-static Size
-area_size(void)
-{
-	return Max((Size) ra_feature_memory * 1024, dsa_minimum_size() + (Size) 64 * 1024);
-}
-
 Size
 ra_cache_shmem_size(void)
 {
 	Size		size = shared_size();
 
 	size = add_size(size, MAXALIGN(mul_size(chain_count(), sizeof(dsa_pointer))));
-	return add_size(size, area_size());
+	return add_size(size, (Size) ra_feature_memory * 1024);
 }
 
 /* Called with AddinShmemInitLock held */
@@ -137,18 +148,17 @@ ra_cache_shmem_startup(void)
 	cache = ShmemInitStruct("risk_alert feature cache", ra_cache_shmem_size(), &found);
 	ra_cache_shared = cache;
 	chains = (dsa_pointer *) ((char *) cache + shared_size());
-	dsa_place = (char *) chains + chains_size;
-	area = NULL;
 
 	if (!found)
 	{
+		char	   *place = (char *) chains + chains_size;
+		Size		mixed = MAXALIGN((Size) ra_feature_memory * 1024 / MIXED_SHARE);
 		int			i;
-		dsa_area   *made;
 
 		memset(cache, 0, shared_size());
 		cache->ninstances = instance_count();
 		cache->tranche = LWLockNewTrancheId();
-		cache->dsa_tranche = LWLockNewTrancheId();
+		cache->zone_tranche = LWLockNewTrancheId();
 		LWLockInitialize(&cache->instance_lock, cache->tranche);
 		for (i = 0; i < CACHE_PARTITIONS; i++)
 		{
@@ -162,8 +172,8 @@ ra_cache_shmem_startup(void)
 			cache->seed[i] = hash_bytes_extended((unsigned char *) GetMockAuthenticationNonce(),
 												 MOCK_AUTH_NONCE_LEN, i + 1);
 		cache->nchains = chain_count();
-		cache->dsa_size = area_size();
-		pg_atomic_init_u64(&cache->hand, 0);
+		cache->size = (Size) ra_feature_memory * 1024;
+		pg_atomic_init_u32(&cache->clock, 0);
 		pg_atomic_init_u32(&cache->next_serial, 1);
 		for (i = 0; i < cache->ninstances; i++)
 		{
@@ -171,6 +181,7 @@ ra_cache_shmem_startup(void)
 
 			pg_atomic_init_u32(&slot->serial, 0);
 			pg_atomic_init_u64(&slot->followed, 0);
+			pg_atomic_init_u64(&slot->horizon, 0);
 			pg_atomic_init_u64(&slot->entities, 0);
 			pg_atomic_init_u64(&slot->wide, 0);
 			pg_atomic_init_u64(&slot->bytes, 0);
@@ -188,14 +199,15 @@ ra_cache_shmem_startup(void)
 		for (i = 0; i < (int) cache->nchains; i++)
 			chains[i] = InvalidDsaPointer;
 
-		/* pinned, and bounded by the memory it lives in: it never makes segments */
-		made = dsa_create_in_place(dsa_place, cache->dsa_size, cache->dsa_tranche, NULL);
-		dsa_pin(made);
-		dsa_set_size_limit(made, cache->dsa_size);
-		dsa_detach(made);
+		cache->main.heap = ra_heap_init(place, cache->size - mixed);
+		cache->mixed.heap = ra_heap_init(place + cache->size - mixed, mixed);
+		cache->mixed.reserve = mixed / RESERVE_SHARE;
+		cache->main.threshold = cache->mixed.threshold = PG_UINT32_MAX;
+		LWLockInitialize(&cache->main.lock, cache->zone_tranche);
+		LWLockInitialize(&cache->mixed.lock, cache->zone_tranche);
 	}
 	LWLockRegisterTranche(cache->tranche, "risk_alert_features");
-	LWLockRegisterTranche(cache->dsa_tranche, "risk_alert_features_dsa");
+	LWLockRegisterTranche(cache->zone_tranche, "risk_alert_features_dsa");
 }
 
 uint64
@@ -213,7 +225,6 @@ ra_cache_lock(RaInstance instance, RaEntityHash hash, RaCacheUse use, bool *wide
 	*wide = false;
 	if (instance.serial == 0)
 		return NULL;
-	ra_cache_attach();
 	chain = chain_acquire(instance, hash,
 						  use == RA_CACHE_READ || use == RA_CACHE_PEEK ? LW_SHARED : LW_EXCLUSIVE);
 
@@ -226,7 +237,7 @@ ra_cache_lock(RaInstance instance, RaEntityHash hash, RaCacheUse use, bool *wide
 	*wide = entry->wide;
 	if (use == RA_CACHE_PEEK)
 		return ENTRY_WINDOW(entry);
-	entry->referenced = true;
+	entry->used = pg_atomic_read_u32(&cache->clock);
 	if (use != RA_CACHE_WRITE)
 		pg_atomic_fetch_add_u64(&cache->instances[instance.slot].hits, 1);
 	else
@@ -249,7 +260,6 @@ ra_cache_copy(RaInstance instance, RaEntityHash hash, uint32 *change)
 
 	if (instance.serial == 0)
 		return NULL;
-	ra_cache_attach();
 	for (;;)
 	{
 		uint32		chain = chain_acquire(instance, hash, LW_SHARED);
@@ -280,7 +290,6 @@ ra_cache_unchanged(RaInstance instance, RaEntityHash hash, uint32 change)
 	CacheEntry *entry;
 	bool		unchanged;
 
-	ra_cache_attach();
 	chain = chain_acquire(instance, hash, LW_SHARED);
 	entry = entry_find(chain, instance, hash, NULL, NULL);
 	unchanged = entry != NULL && entry->change == change && ra_cache_instance_live(instance);
@@ -300,13 +309,13 @@ ra_cache_prefetch_chain(RaInstance instance, RaEntityHash hash)
 	__builtin_prefetch(chain_lock(position), 1);
 }
 
-/* p may point to an entry that was freed: nothing is read there, and the area is one segment */
+/* p may point to an entry that was freed: nothing is read there */
 static inline void
 prefetch_entry(dsa_pointer p)
 {
-	if (DsaPointerIsValid(p) && p < cache->dsa_size)
+	if (DsaPointerIsValid(p))
 	{
-		char	   *entry = dsa_get_address(area, p);
+		char	   *entry = ra_cache_address(p);
 
 		__builtin_prefetch(entry);
 		__builtin_prefetch(entry + 64);
@@ -319,7 +328,6 @@ ra_cache_prefetch_entry(RaInstance instance, RaEntityHash hash)
 {
 	if (instance.serial == 0)
 		return;
-	ra_cache_attach();
 
 	/* without the lock: whatever it points to by now, a prefetch can't fault */
 	prefetch_entry(chains[chain_of(position_of(instance.serial, hash.h[0]))]);
@@ -334,7 +342,6 @@ ra_cache_prefetch_window(RaInstance instance, RaEntityHash hash, const RaWindowS
 
 	if (instance.serial == 0)
 		return;
-	ra_cache_attach();
 
 	/*
 	 * This needs the lock, since it reads the window at offsets that it computes from the window's
@@ -347,7 +354,7 @@ ra_cache_prefetch_window(RaInstance instance, RaEntityHash hash, const RaWindowS
 	p = chains[chain_of(position)];
 	if (DsaPointerIsValid(p))
 	{
-		CacheEntry *entry = dsa_get_address(area, p);
+		CacheEntry *entry = entry_at(p);
 
 		if (entry->h[0] != hash.h[0] || entry->serial != instance.serial)
 			prefetch_entry(entry->next);
@@ -369,6 +376,8 @@ ra_cache_put(RaInstance instance, RaEntityHash hash, const RaWindow *window, boo
 
 		pg_atomic_fetch_add_u64(&slot->rebuilds, 1);
 		addHyperLogLog(&seen, murmurhash32((uint32) hash.h[1]));
+		if (!wide)
+			pg_atomic_write_u64(&slot->horizon, (uint64) ra_past_from(window));
 	}
 	return ra_cache_replace(instance, hash, window, wide);
 }
@@ -380,14 +389,13 @@ ra_cache_replace(RaInstance instance, RaEntityHash hash, const RaWindow *window,
 
 	if (instance.serial == 0)
 		return false;
-	ra_cache_attach();
 	made = entry_make(instance, hash, window->size, wide);
 	if (!DsaPointerIsValid(made))
 	{
 		ra_cache_drop(instance, hash);
 		return false;
 	}
-	memcpy(ENTRY_WINDOW(dsa_get_address(area, made)), window, window->size);
+	memcpy(ENTRY_WINDOW(entry_at(made)), window, window->size);
 	entry_link(instance, made);
 	return true;
 }
@@ -402,17 +410,16 @@ entry_make(RaInstance instance, RaEntityHash hash, Size window_size, bool wide)
 
 	if (size > ra_cache_max_window())
 		return InvalidDsaPointer;
-	made = entry_alloc(size);
+	made = entry_alloc(size, hash);
 	if (!DsaPointerIsValid(made))
 		return made;
-	entry = dsa_get_address(area, made);
+	entry = entry_at(made);
 	entry->h[0] = hash.h[0];
 	entry->h[1] = hash.h[1];
 	entry->serial = instance.serial;
 	entry->slot = instance.slot;
 	entry->wide = wide;
-	entry->referenced = true;
-	entry->size = size;
+	entry->used = pg_atomic_add_fetch_u32(&cache->clock, 1);
 	return made;
 }
 
@@ -420,7 +427,7 @@ entry_make(RaInstance instance, RaEntityHash hash, Size window_size, bool wide)
 static void
 entry_link(RaInstance instance, dsa_pointer made)
 {
-	CacheEntry *entry = dsa_get_address(area, made);
+	CacheEntry *entry = entry_at(made);
 	RaEntityHash hash = {{entry->h[0], entry->h[1]}};
 	InstanceSlot *slot = &cache->instances[instance.slot];
 	dsa_pointer self,
@@ -449,10 +456,10 @@ entry_link(RaInstance instance, dsa_pointer made)
 	partition->entries++;
 	pg_atomic_fetch_add_u64(&slot->entities, 1);
 	pg_atomic_fetch_add_u64(&slot->wide, entry->wide);
-	pg_atomic_fetch_add_u64(&slot->bytes, entry->size);
+	pg_atomic_fetch_add_u64(&slot->bytes, ra_heap_size(entry));
 	LWLockRelease(chain_lock(chain));
 	if (present)
-		dsa_free(area, self);
+		ra_cache_free(self);
 }
 
 bool
@@ -480,6 +487,7 @@ ra_cache_grow(RaInstance instance, RaEntityHash hash, const RaWindowSpec *spec,
 		return false;
 	}
 	window = ENTRY_WINDOW(entry);
+	pg_atomic_write_u64(&cache->instances[instance.slot].horizon, (uint64) horizon);
 	ra_window_trim(window, spec, horizon);
 	(void) ra_past_grow(window, spec, folding, event, 8, forget, &growth);
 	LWLockRelease(chain_lock(chain));
@@ -494,7 +502,7 @@ ra_cache_grow(RaInstance instance, RaEntityHash hash, const RaWindowSpec *spec,
 			chain = chain_acquire(instance, hash, LW_SHARED);
 			entry = entry_find(chain, instance, hash, NULL, NULL);
 			if (entry)
-				ra_past_move(ENTRY_WINDOW(dsa_get_address(area, made)), ENTRY_WINDOW(entry), spec,
+				ra_past_move(ENTRY_WINDOW(entry_at(made)), ENTRY_WINDOW(entry), spec,
 							 &growth);
 			LWLockRelease(chain_lock(chain));
 			if (entry)
@@ -502,7 +510,7 @@ ra_cache_grow(RaInstance instance, RaEntityHash hash, const RaWindowSpec *spec,
 				entry_link(instance, made);
 				return true;
 			}
-			dsa_free(area, made);
+			ra_cache_free(made);
 			return false;
 		}
 	}
@@ -516,7 +524,7 @@ ra_cache_grow(RaInstance instance, RaEntityHash hash, const RaWindowSpec *spec,
 	}
 	LWLockRelease(chain_lock(chain));
 	if (entry)
-		dsa_free(area, self);
+		ra_cache_free(self);
 	return false;
 }
 
@@ -548,13 +556,13 @@ ra_cache_learn(RaInstance instance, RaEntityHash hash, const RaWindowSpec *spec,
 	chain = chain_acquire(instance, hash, LW_SHARED);
 	entry = entry_find(chain, instance, hash, NULL, NULL);
 	if (entry != NULL)
-		window = ra_past_keep(ENTRY_WINDOW(dsa_get_address(area, made)), ENTRY_WINDOW(entry), spec,
+		window = ra_past_keep(ENTRY_WINDOW(entry_at(made)), ENTRY_WINDOW(entry), spec,
 							  events, lack);
 	LWLockRelease(chain_lock(chain));
 	if (window != NULL)
 		entry_link(instance, made);
 	else
-		dsa_free(area, made);
+		ra_cache_free(made);
 	return window != NULL;
 }
 
@@ -568,41 +576,42 @@ ra_cache_drop(RaInstance instance, RaEntityHash hash)
 
 	if (instance.serial == 0)
 		return;
-	ra_cache_attach();
 	chain = chain_acquire(instance, hash, LW_EXCLUSIVE);
 	entry = entry_find(chain, instance, hash, &self, &prev);
 	if (entry)
 		entry_unlink(chain, entry, self, prev);
 	LWLockRelease(chain_lock(chain));
 	if (entry)
-		dsa_free(area, self);
+		ra_cache_free(self);
 }
 
 Size
 ra_cache_max_window(void)
 {
-	return cache ? cache->dsa_size / 8 : 0;
+	return cache ? cache->size / 8 : 0;
 }
 
 dsa_pointer
 ra_cache_alloc(Size size)
 {
-	if (cache == NULL)
-		return InvalidDsaPointer;
-	ra_cache_attach();
-	return entry_alloc(size);
+	return cache != NULL ? zone_alloc(&cache->mixed, size, true, true) : InvalidDsaPointer;
 }
 
 void
 ra_cache_free(dsa_pointer p)
 {
-	dsa_free(area, p);
+	char	   *address = ra_cache_address(p);
+	Zone	   *zone = address > (char *) cache->mixed.heap ? &cache->mixed : &cache->main;
+
+	LWLockAcquire(&zone->lock, LW_EXCLUSIVE);
+	ra_heap_free(zone->heap, address);
+	LWLockRelease(&zone->lock);
 }
 
 void *
 ra_cache_address(dsa_pointer p)
 {
-	return dsa_get_address(area, p);
+	return entry_at(p);
 }
 
 /* Where an entity belongs.  Its lowest bits tell the partition. */
@@ -661,7 +670,7 @@ partition_double(uint32 partition)
 		while (DsaPointerIsValid(*stay))
 		{
 			dsa_pointer p = *stay;
-			CacheEntry *entry = dsa_get_address(area, p);
+			CacheEntry *entry = entry_at(p);
 
 			if (chain_of(position_of(entry->serial, entry->h[0])) == chain)
 				stay = &entry->next;
@@ -683,7 +692,7 @@ entry_find(uint32 chain, RaInstance instance, RaEntityHash hash, dsa_pointer *se
 
 	while (DsaPointerIsValid(p))
 	{
-		CacheEntry *entry = dsa_get_address(area, p);
+		CacheEntry *entry = entry_at(p);
 
 		if (entry->h[0] == hash.h[0] && entry->h[1] == hash.h[1] && entry->serial == instance.serial)
 		{
@@ -705,15 +714,15 @@ entry_unlink(uint32 chain, CacheEntry *entry, dsa_pointer self, dsa_pointer prev
 {
 	InstanceSlot *slot = &cache->instances[entry->slot];
 
-	Assert(dsa_get_address(area, self) == entry);
+	Assert(entry_at(self) == entry);
 	if (DsaPointerIsValid(prev))
-		((CacheEntry *) dsa_get_address(area, prev))->next = entry->next;
+		entry_at(prev)->next = entry->next;
 	else
 		chains[chain] = entry->next;
 	cache->partitions[chain % CACHE_PARTITIONS].entries--;
 	pg_atomic_fetch_sub_u64(&slot->entities, 1);
 	pg_atomic_fetch_sub_u64(&slot->wide, entry->wide);
-	pg_atomic_fetch_sub_u64(&slot->bytes, entry->size);
+	pg_atomic_fetch_sub_u64(&slot->bytes, ra_heap_size(entry));
 }
 
 /*
@@ -725,7 +734,6 @@ ra_cache_reclaim(void)
 {
 	uint32		chain;
 
-	ra_cache_attach();
 	for (chain = 0; chain < pg_atomic_read_u32(&cache->chains_used); chain++)
 	{
 		dsa_pointer victims = InvalidDsaPointer;
@@ -740,7 +748,7 @@ ra_cache_reclaim(void)
 		p = chains[chain];
 		while (DsaPointerIsValid(p))
 		{
-			CacheEntry *entry = dsa_get_address(area, p);
+			CacheEntry *entry = entry_at(p);
 			dsa_pointer next = entry->next;
 
 			if (pg_atomic_read_u32(&cache->instances[entry->slot].serial) == entry->serial)
@@ -757,96 +765,141 @@ ra_cache_reclaim(void)
 		while (DsaPointerIsValid(victims))
 		{
 			p = victims;
-			victims = ((CacheEntry *) dsa_get_address(area, p))->next;
-			dsa_free(area, p);
+			victims = entry_at(p)->next;
+			ra_cache_free(p);
 		}
 	}
 }
 
-/* Memory for an entry, evicting others if need be; invalid if there is none */
+/* Return memory for an entry, evicting others if need be; invalid if there is none */
 static dsa_pointer
-entry_alloc(Size size)
+entry_alloc(Size size, RaEntityHash hash)
 {
-	int			attempt;
-	int			flags = DSA_ALLOC_NO_OOM | (size > MaxAllocSize ? DSA_ALLOC_HUGE : 0);
+	const RaHeap *mixed = cache->mixed.heap;
+	dsa_pointer p = zone_alloc(&cache->main, size, false, false);
 
-	for (attempt = 0; attempt < 8; attempt++)
+	/*
+	 * Each zone gets its share of the evictions, unless the mixed one has so many pinned blocks
+	 * that there may be no room between them.  Their number is read without the lock, as a hint.
+	 */
+	if (!DsaPointerIsValid(p))
+		p = zone_alloc(&cache->mixed, size, false,
+					   hash.h[1] % MIXED_SHARE == 0 && mixed->pinned * size < mixed->size / 8);
+	return DsaPointerIsValid(p) ? p : zone_alloc(&cache->main, size, false, true);
+}
+
+/* Allocate in a zone; with "evict", make room if necessary.  The caller holds no cache lock. */
+static dsa_pointer
+zone_alloc(Zone *zone, Size size, bool pinned, bool evict)
+{
+	RaHeap	   *heap = zone->heap;
+	uint64		needed = size + (pinned ? 0 : zone->reserve);
+	uint64		passed = 0;		/* bytes of the entries that were kept ... */
+	uint64		evicted = 0;	/* ... and of the others */
+	int			idle_rounds = 0;
+	char	   *p = NULL;
+
+	LWLockAcquire(&zone->lock, LW_EXCLUSIVE);
+	while ((heap->free < needed || (p = ra_heap_alloc(heap, size, pinned)) == NULL) && evict)
 	{
-		dsa_pointer p = dsa_allocate_extended(area, size, flags);
+		CacheEntry *entry = ra_heap_next(heap);
+		uint64		free_before = heap->free;
+		Size		bytes;
+		bool		spare;
 
-		if (DsaPointerIsValid(p))
-			return p;
-		/* free more each time: the pieces may lie apart */
-		if (evict_some(Max(size, 8192) << (attempt + 1)) == 0)
+		/* give up when a whole round has met no window that could still be evicted */
+		if (entry == NULL && ++idle_rounds > 1)
 			break;
+		if (entry == NULL)
+			continue;
+		bytes = ra_heap_size(entry);
+
+		/* sliding must be in proportion to what it saves */
+		spare = heap->free >= needed + heap->size / SPARE_SHARE &&
+			passed < Min((uint64) size * 4 * SPARE_SHARE, heap->size);
+		if (sweep_entry(zone, entry, !spare, bytes / VICTIM_SHARE <= size + evicted))
+		{
+			passed += bytes;
+			idle_rounds = 0;
+		}
+		evicted += heap->free - free_before;
 	}
-	return InvalidDsaPointer;
+	LWLockRelease(&zone->lock);
+	return p != NULL ? (dsa_pointer) (p - (char *) cache) : InvalidDsaPointer;
 }
 
 /*
- * Free at least want bytes, unless two rounds over all chains yield less.
- * Returns how much was freed.  The caller holds no lock of the cache.
+ * Evict, slide or skip the allocation at a zone's hand.  Returns true if it is a cached window and
+ * was kept.  The caller holds the zone's lock.
  */
-static Size
-evict_some(Size want)
+static bool
+sweep_entry(Zone *zone, CacheEntry *entry, bool may_evict, bool may_slide)
 {
-	Size		freed = 0;
-	uint32		used = pg_atomic_read_u32(&cache->chains_used);
-	uint64		steps = (uint64) used * 2;
+	RaInstance	instance;
+	RaEntityHash hash;
+	dsa_pointer self,
+				prev;
+	uint32		chain;
+	bool		kept = false;
 
-	while (freed < want && steps-- > 0)
+	if (ra_heap_is_pinned(entry))
 	{
-		uint32		chain = (uint32) pg_atomic_fetch_add_u64(&cache->hand, 1) & (used - 1);
-		dsa_pointer victims[16];
-		int			nvictims = 0;
-		dsa_pointer p,
-					prev;
-
-		/* a peek without the lock; a wrong answer only costs a turn */
-		if (!DsaPointerIsValid(chains[chain]))
-			continue;
-		if (!LWLockConditionalAcquire(chain_lock(chain), LW_EXCLUSIVE))
-			continue;
-		prev = InvalidDsaPointer;
-		p = chains[chain];
-		while (DsaPointerIsValid(p) && nvictims < (int) lengthof(victims))
-		{
-			CacheEntry *entry = dsa_get_address(area, p);
-			dsa_pointer next = entry->next;
-			InstanceSlot *slot = &cache->instances[entry->slot];
-			bool		live = pg_atomic_read_u32(&slot->serial) == entry->serial;
-
-			if (entry->referenced && live)
-			{
-				entry->referenced = false;
-				prev = p;
-			}
-			else
-			{
-				freed += entry->size;
-				if (live)
-					pg_atomic_fetch_add_u64(&slot->evictions, 1);
-				entry_unlink(chain, entry, p, prev);
-				victims[nvictims++] = p;
-			}
-			p = next;
-		}
-		LWLockRelease(chain_lock(chain));
-		while (nvictims > 0)
-			dsa_free(area, victims[--nvictims]);
+		ra_heap_skip(zone->heap);
+		return false;
 	}
-	return freed;
+
+	/* an entry that is being made or freed may have any header, but is in no chain */
+	instance = (RaInstance) {entry->slot, entry->serial};
+	hash = (RaEntityHash) {{entry->h[0], entry->h[1]}};
+	chain = chain_acquire(instance, hash, LW_EXCLUSIVE);
+	if (entry_find(chain, instance, hash, &self, &prev) != entry)
+		ra_heap_skip(zone->heap);
+	else if (may_evict && should_evict(zone, entry))
+	{
+		entry_unlink(chain, entry, self, prev);
+		ra_heap_free(zone->heap, entry);
+	}
+	else
+	{
+		if (may_slide)
+			*(DsaPointerIsValid(prev) ? &entry_at(prev)->next : &chains[chain]) =
+				(dsa_pointer) ((char *) ra_heap_slide(zone->heap) - (char *) cache);
+		else
+			ra_heap_skip(zone->heap);
+		kept = true;
+	}
+	LWLockRelease(chain_lock(chain));
+	return kept;
 }
 
-void
-ra_cache_attach(void)
+/*
+ * Decide whether to evict an entry, and count the eviction.  The time since its latest use is
+ * divided by the cost of reading it again, so that many small windows do not displace a large one.
+ * The result is compared with a threshold that follows the highest results of the zone.
+ */
+static bool
+should_evict(Zone *zone, const CacheEntry *entry)
 {
-	if (area == NULL)
-	{
-		MemoryContext old = MemoryContextSwitchTo(TopMemoryContext);
+	InstanceSlot *slot = &cache->instances[entry->slot];
+	const RaWindow *window = ENTRY_WINDOW(entry);
+	uint32		events = window->count + (window->past != 0 ? HISTORY_EVENTS : 0);
+	double		idle = 1.0 + (uint32) (pg_atomic_read_u32(&cache->clock) - entry->used);
 
-		area = dsa_attach_in_place(dsa_place, NULL);
-		dsa_pin_mapping(area);
-		MemoryContextSwitchTo(old);
+	if (pg_atomic_read_u32(&slot->serial) != entry->serial)
+		return true;
+	if (!entry->wide && window->past == 0 &&
+		(events == 0 ||
+		 ra_window_time(window, events - 1) <= (int64) pg_atomic_read_u64(&slot->horizon)))
+		idle *= EXPIRED_FACTOR;
+	else
+		idle /= 1.0 + (double) events / QUERY_EVENTS;
+
+	if (idle < zone->threshold)
+	{
+		zone->threshold *= 1 - THRESHOLD_STEP;
+		return false;
 	}
+	zone->threshold *= 1 + (VICTIM_SHARE - 1) * THRESHOLD_STEP;
+	pg_atomic_fetch_add_u64(&slot->evictions, 1);
+	return true;
 }

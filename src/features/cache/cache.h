@@ -151,12 +151,12 @@ extern Size ra_cache_max_window(void);
 
 /*
  * Memory of the cache for other things that are shared, at the cost of windows; invalid: there is
- * none.  The caller of alloc and free holds no lock of the cache.  Before addresses are asked for
- * under another lock, the cache must be attached.
+ * none.  It can be up to a third of the cache.  The caller of alloc and free holds no lock of the
+ * cache.  A dsa_pointer is an offset from the start of the cache.
  */
 extern dsa_pointer ra_cache_alloc(Size size);
 extern void ra_cache_free(dsa_pointer p);
-extern void ra_cache_attach(void);
+#define ra_cache_attach() ((void) 0)	/* addresses are the same in all processes */
 extern void *ra_cache_address(dsa_pointer p);
 
 /*

@@ -10,6 +10,7 @@
 
 #include "storage/lwlock.h"
 
+#include "core/heap.h"
 #include "features/cache/cache.h"
 
 #define CACHE_PARTITIONS	128
@@ -30,6 +31,7 @@ typedef struct InstanceSlot
 	/* Keeps the read-mostly fields above and the counters below in different cache lines */
 	char		label[NAMEDATALEN * 2];
 
+	pg_atomic_uint64 horizon;	/* events up to this time have expired; a hint for eviction */
 	pg_atomic_uint64 entities;
 	pg_atomic_uint64 bytes;
 	pg_atomic_uint64 hits;
@@ -53,23 +55,34 @@ typedef struct Partition
 	uint32		changes;		/* source of change numbers for its windows */
 } pg_attribute_aligned(64) Partition;
 
+/* A part of the cache's memory; see cache.c */
+typedef struct Zone
+{
+	LWLock		lock;			/* protects the heap and the threshold */
+	RaHeap	   *heap;
+	Size		reserve;		/* bytes that windows leave free */
+	double		threshold;		/* see should_evict() */
+} pg_attribute_aligned(64) Zone;
+
 typedef struct CacheShared
 {
 	int			tranche;
-	int			dsa_tranche;
+	int			zone_tranche;
 	LWLock		instance_lock;
-	pg_atomic_uint64 hand;		/* clock sweep position; kept away from what lookups read */
+	pg_atomic_uint32 clock;		/* counts the entries made; wraps around */
+	Zone		main;			/* has only windows */
+	Zone		mixed;			/* also has the memory of ra_cache_alloc() */
 	Partition	partitions[CACHE_PARTITIONS];
 	uint32		masks[CACHE_PARTITIONS];	/* bits of a position that give its chain; protected
 											 * by the partition's lock, rarely written */
 	pg_atomic_uint32 chains_used;	/* no partition uses a chain from here on */
 	uint64		seed[2];		/* secret seed of entity hashes */
 	uint32		nchains;		/* power of two */
-	Size		dsa_size;
+	Size		size;			/* of both zones */
 	pg_atomic_uint32 next_serial;
 	int			ninstances;
 	InstanceSlot instances[FLEXIBLE_ARRAY_MEMBER];
-	/* the chain array and the DSA area follow */
+	/* the chain array and the zones' heaps follow */
 } CacheShared;
 
 /* NULL: the library was not preloaded */
