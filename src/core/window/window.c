@@ -720,7 +720,7 @@ int_insert(Window *w, const RaWindowSpec *spec, int m, uint32_t p, const RaValue
 		sums_set(sums, end, sums_get(sums, p) + (uint64_t) i);
 	else
 		ra_window_sums_insert(sums, p, end, i);
-	if (spec->measures[m].sumsq)
+	if (has_squares(w, &spec->measures[m]))
 	{
 		uint64_t   *squares = int_squares(w, spec, m);
 
@@ -755,7 +755,7 @@ int_change(Window *w, const RaWindowSpec *spec, int m, uint32_t p, const RaValue
 		return;
 	head->magnitude += magnitude(i) - magnitude(before);
 	ra_window_sums_change(sums, p, end, (int64_t) ((uint64_t) i - (uint64_t) before));
-	if (spec->measures[m].sumsq)
+	if (has_squares(w, &spec->measures[m]))
 	{
 		uint64_t   *squares = int_squares(w, spec, m);
 		ra_uint128	more = square(i) - square(before);
@@ -776,7 +776,7 @@ int_delete(Window *w, const RaWindowSpec *spec, int m, uint32_t p)
 	if (dscales)
 		column_close(dscales, sizeof(uint8_t), p, end);
 	ra_window_sums_delete(sums, p, end);
-	if (spec->measures[m].sumsq)
+	if (has_squares(w, &spec->measures[m]))
 	{
 		uint64_t   *squares = int_squares(w, spec, m);
 

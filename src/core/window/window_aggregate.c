@@ -132,7 +132,11 @@ aggregate_int(const Window *w, const RaWindowSpec *spec, int m, uint32_t p, uint
 	{
 		const uint64_t *squares = int_squares(w, spec, m);
 
-		result->sumsq = load128(squares + 2 * (size_t) q) - load128(squares + 2 * (size_t) p);
+		if (has_squares(w, &spec->measures[m]))
+			result->sumsq = load128(squares + 2 * (size_t) q) - load128(squares + 2 * (size_t) p);
+		else
+			for (uint32_t k = p; k < q; k++)
+				result->sumsq += square(int_value(sums, k));
 		if (self)
 			result->sumsq += square(i);
 	}

@@ -12,8 +12,8 @@
  * Bits, and goes on with what its kind needs:
  *
  *	INT		what is held, see IntHead; remembered extrema, see Extremum; prefix
- *			sums, see Sums; if wanted, prefix sums of the squares; extrema per
- *			block; if decimals are displayed differently, how each one is.
+ *			sums, see Sums; if wanted and the window is hinted, prefix sums of the squares;
+ *			extrema per block; if decimals are displayed differently, how each one is.
  *	FLOAT	the doubles; extrema per block; if wanted and the window isn't small, what
  *			is held, see DoublesHead, and sums up to each block.
  *	HASH	remembered counts, see Distinct; the hashes, and for each event the
@@ -405,6 +405,20 @@ int_sums(const Window *w, const RaWindowSpec *spec, int m)
 	return sums;
 }
 
+/* Are there prefix sums of the squares?  A small window adds the squares up when it is read. */
+static inline bool
+has_squares(const Window *w, const RaMeasureSpec *measure)
+{
+	return measure->sumsq && hinted(w->head.capacity);
+}
+
+/* Words that these take.  A small window has one unused entry, as stored checkpoints do. */
+static inline uint64_t
+squares_words(const RaMeasureSpec *measure, uint32_t capacity)
+{
+	return !measure->sumsq ? 0 : hinted(capacity) ? 2 * ((uint64_t) capacity + 1) : 2;
+}
+
 /* Squares take two words each, the lower one first */
 static inline uint64_t *
 int_squares(const Window *w, const RaWindowSpec *spec, int m)
@@ -416,11 +430,8 @@ int_squares(const Window *w, const RaWindowSpec *spec, int m)
 static inline IntBlock *
 int_blocks(const Window *w, const RaWindowSpec *spec, int m)
 {
-	uint64_t   *squares = int_squares(w, spec, m);
-
-	if (spec->measures[m].sumsq)
-		squares += 2 * ((size_t) w->head.capacity + 1);
-	return (IntBlock *) squares;
+	return (IntBlock *) (int_squares(w, spec, m) +
+						 squares_words(&spec->measures[m], w->head.capacity));
 }
 
 /* Decimals to display of each finite value, 0 of others; NULL: all like IntHead says */

@@ -204,22 +204,14 @@ ra_window_int_move(Window *to, const Window *from, const RaWindowSpec *spec, int
 
 	*to_head = head;
 	if (scale == head.scale)
-	{
 		ra_window_sums_move(to_sums, sums, start, end);
-		if (measure->sumsq)
-			memmove(to_squares, int_squares(from, spec, m) + 2 * (size_t) start,
-					((size_t) n + 1) * 2 * sizeof(uint64_t));
-	}
 	else
 	{
 		uint64_t	sum = 0;
-		ra_uint128	sumsq = 0;
 
 		to_head->scale = (int8_t) scale;
 		to_head->magnitude = 0;
 		sums_set(to_sums, 0, 0);
-		if (measure->sumsq)
-			store128(to_squares, 0);
 		for (uint32_t p = 0; p < n; p++)
 		{
 			int64_t		i = int_value(sums, start + p);
@@ -229,14 +221,19 @@ ra_window_int_move(Window *to, const Window *from, const RaWindowSpec *spec, int
 			to_head->magnitude += magnitude(i);
 			sum += (uint64_t) i;
 			sums_set(to_sums, p + 1, sum);
-			if (measure->sumsq)
-			{
-				sumsq += square(i);
-				store128(to_squares + 2 * (size_t) (p + 1), sumsq);
-			}
 		}
 		for (int k = 0; k < NEXTREMA && measure->minmax && hinted(to->head.capacity); k++)
 			int_extrema(to, spec, m)[k].to = 0;
+	}
+
+	if (has_squares(to, measure) && has_squares(from, measure) && scale == head.scale)
+		memmove(to_squares, int_squares(from, spec, m) + 2 * (size_t) start,
+				((size_t) n + 1) * 2 * sizeof(uint64_t));
+	else if (has_squares(to, measure))
+	{
+		store128(to_squares, 0);
+		for (uint32_t p = 0; p < n; p++, to_squares += 2)
+			store128(to_squares + 2, load128(to_squares) + square(int_value(to_sums, p)));
 	}
 
 	if (dscales && to_dscales)

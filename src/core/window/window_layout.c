@@ -68,8 +68,7 @@ group_size(const RaMeasureSpec *measure, uint32_t flags, uint64_t capacity)
 				size += capacity;
 			if (measure->minmax && hinted((uint32_t) capacity))
 				size += NEXTREMA * sizeof(Extremum);
-			if (measure->sumsq)
-				size += 16 * (capacity + 1);
+			size += squares_words(measure, (uint32_t) capacity) * sizeof(uint64_t);
 			break;
 		case RA_MEASURE_FLOAT:
 			size += 8 * capacity + nblocks * sizeof(FloatBlock);

@@ -197,7 +197,10 @@ append(RaWindow *window, const RaWindowSpec *spec, const RaEvent *event, const R
 		default:
 			return window;
 	}
-	if (ra_past_grow(window, spec, folding, event, 2, PG_INT64_MIN, &growth) == 0)
+
+	/* a window for the cache grows by an eighth, since its unused room is cached with it */
+	if (ra_past_grow(window, spec, folding, event, folding != NULL && window->past == 0 ? 8 : 2,
+					 PG_INT64_MIN, &growth) == 0)
 		return NULL;
 	next = ra_past_move(palloc_extended(growth.size, MCXT_ALLOC_HUGE), window, spec, &growth);
 	result = ra_window_add(next, spec, event);
