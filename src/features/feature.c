@@ -503,10 +503,13 @@ ra_features_arrange(RaFeatureSet *fs)
 static bool
 measure_evaluate(RaFeatureSet *fs, RaMeasure *measure, Datum *value, bool *isnull)
 {
+	static const RaNature without_settings = {.may_fail = true};
 	RaIdentity	save;
 	bool		counts = true;
 
-	ra_become_to_evaluate(measure->owner, &fs->nature, &save);
+	/* undoing SET costs more than most filters, so only those pay for it that can need it */
+	ra_become_to_evaluate(measure->owner, measure->no_settings ? &without_settings : &fs->nature,
+						  &save);
 	if (measure->filter)
 	{
 		bool		filter_null;

@@ -73,6 +73,8 @@ typedef struct RaMeasure
 	AttrNumber	attno;			/* if > 0, the value is simply this column */
 	ExprState  *value;			/* otherwise this expression; NULL for count(*) */
 	ExprState  *filter;			/* NULL: every event counts */
+	Bitmapset  *columns;		/* that value and filter read, also through references */
+	bool		no_settings;	/* they are known to neither read nor change a setting */
 	bool		is_packed;		/* instead, the value is the row as features/last.c packs it ... */
 	Bitmapset  *packs;			/* ... with these columns */
 	FmgrInfo	hash;			/* HASH: extended hash function */

@@ -121,7 +121,8 @@ find_plan(const char *sql, int nargs, Oid *types, Oid relid)
 			return kept[i].plan;
 	}
 	made.plan = SPI_prepare_cursor(sql, nargs, types,
-								   ra_partitions_plan_options(&(RaFeatureSet) {.relid = relid}));
+								   ra_partitions_plan(&(RaFeatureSet) {.relid = relid},
+													  PG_INT64_MIN, false).options);
 	if (made.plan == NULL || SPI_keepplan(made.plan) != 0)
 		elog(ERROR, "could not prepare the query of another node");
 	made.key = MemoryContextStrdup(TopMemoryContext, key->data);

@@ -18,7 +18,7 @@
  * 3. Once the worker has processed all lower IDs, such a row cannot belong to a later batch.
  *
  * Two parts depend on the server's internals: reading the state of scan nodes, and misleading the
- * planner (ra_open_index_only()).  Without the first, a backlog must select xmin.  Without the
+ * planner (ra_open_by_index()).  Without the first, a backlog must select xmin.  Without the
  * second, the planner can prefer a plain index that exists beside the covering one.  Losing either
  * one makes a cold event 40 % slower if the table is in memory, and three times as slow on disk.
  * risk_alert.use_server_internals turns both off, and 134_server_internals.pl tests them.
@@ -31,13 +31,12 @@
 #include "access/visibilitymap.h"
 #include "access/xlog.h"
 #include "lib/binaryheap.h"
-#include "optimizer/optimizer.h"
 #include "optimizer/plancat.h"
 #include "storage/bufmgr.h"
+#include "utils/lsyscache.h"
 #include "utils/rel.h"
 
 #include "features/load/covering.h"
-#include "features/reference/reference.h"
 #include "guc.h"
 
 /* Rows that were written before this WAL position have transaction IDs below next_xid */
@@ -52,9 +51,10 @@ static Mark ahead;				/* the mark that it has yet to pass */
 static uint64 processed_before; /* see ra_note_processed_before() */
 
 static get_relation_info_hook_type other_relation_info_hook;
+static const RaIndexUse *index_use; /* of the query that is being opened */
 
-static bool add_columns(Bitmapset **columns, const ExprState *expr);
-static void assume_all_visible(PlannerInfo *root, Oid relid, bool inherited, RelOptInfo *rel);
+static void guide_planner(PlannerInfo *root, Oid relid, bool inherited, RelOptInfo *rel);
+static bool is_suitable(Oid relid, const IndexOptInfo *index);
 static PlanState *skip_to_scans(PlanState *node);
 static RaRowVersion index_only_version(IndexOnlyScanState *scan);
 static RaRowVersion slot_version(TupleTableSlot *slot);
@@ -69,12 +69,8 @@ ra_window_columns(const RaFeatureSet *fs, const RaEntity *entity)
 		columns = bms_add_member(columns, fs->key.attnos[i]);
 	for (int m = 0; m < entity->spec.nmeasures; m++)
 	{
-		const RaMeasure *measure = &entity->measures[m];
-
-		if (measure->attno > 0)
-			columns = bms_add_member(columns, measure->attno);
-		known = known && !measure->is_packed && add_columns(&columns, measure->value) &&
-			add_columns(&columns, measure->filter);
+		columns = bms_add_members(columns, entity->measures[m].columns);
+		known &= !entity->measures[m].is_packed;
 	}
 	for (int i = 0; i < fs->ncaptured && !known; i++)
 		columns = bms_add_member(columns, fs->captured[i]);
@@ -82,43 +78,28 @@ ra_window_columns(const RaFeatureSet *fs, const RaEntity *entity)
 }
 
 /*
- * Add the columns that an expression, which may be NULL, names.  Returns false if it may read
- * others as well, through a reference or the whole row.
- */
-static bool
-add_columns(Bitmapset **columns, const ExprState *expr)
-{
-	Bitmapset  *used = NULL;
-
-	if (expr == NULL)
-		return true;
-	pull_varattnos((Node *) expr->expr, 1, &used);
-	for (int i = -1; (i = bms_next_member(used, i)) >= 0;)
-	{
-		if (i + FirstLowInvalidHeapAttributeNumber <= 0)
-			return false;
-		*columns = bms_add_member(*columns, i + FirstLowInvalidHeapAttributeNumber);
-	}
-	return ra_reference_params((Node *) expr->expr, NIL) == NIL;
-}
-
-/*
- * The planner expects one row in a time range that it does not know, and rounds the heap pages of
- * an index-only scan up to one unless the whole table is all-visible.  It would then see no
- * advantage in a covering index, and often choose a smaller one.  So while this query is planned,
- * a hook reports the table as all-visible.
+ * A kept plan outlives the statistics that it was made with.  On a small or unanalyzed table, any
+ * index looks as good as the right one, even one that reads all rows of the time range.  So while
+ * the query is planned, a hook hides the other indexes.
+ *
+ * The planner also expects one row in a time range that it does not know, and rounds the heap pages
+ * of an index-only scan up to one unless the whole table is all-visible.  It would then see no
+ * advantage in a covering index, and often choose a smaller one.  So the hook can report the table
+ * as all-visible.
  */
 Portal
-ra_open_index_only(SPIPlanPtr plan, Datum *args)
+ra_open_by_index(SPIPlanPtr plan, Datum *args, const RaIndexUse *use)
 {
 	get_relation_info_hook_type before = get_relation_info_hook;
+	const RaIndexUse *outer = index_use;
 	Portal		portal;
 
 	if (!ra_use_server_internals)
 		return SPI_cursor_open(NULL, plan, args, NULL, true);
-	if (before != assume_all_visible)
+	if (before != guide_planner)
 		other_relation_info_hook = before;
-	get_relation_info_hook = assume_all_visible;
+	get_relation_info_hook = guide_planner;
+	index_use = use;
 	PG_TRY();
 	{
 		portal = SPI_cursor_open(NULL, plan, args, NULL, true);
@@ -126,18 +107,52 @@ ra_open_index_only(SPIPlanPtr plan, Datum *args)
 	PG_FINALLY();
 	{
 		get_relation_info_hook = before;
+		index_use = outer;
 	}
 	PG_END_TRY();
 	return portal;
 }
 
-/* A get_relation_info_hook */
+/* The get_relation_info_hook of ra_open_by_index() */
 static void
-assume_all_visible(PlannerInfo *root, Oid relid, bool inherited, RelOptInfo *rel)
+guide_planner(PlannerInfo *root, Oid relid, bool inherited, RelOptInfo *rel)
 {
+	List	   *suitable = NIL;
+	ListCell   *lc;
+
 	if (other_relation_info_hook != NULL)
 		other_relation_info_hook(root, relid, inherited, rel);
-	rel->allvisfrac = 1;
+	if (index_use->index_only)
+		rel->allvisfrac = 1;
+	foreach(lc, rel->indexlist)
+	{
+		if (is_suitable(relid, lfirst(lc)))
+			suitable = lappend(suitable, lfirst(lc));
+	}
+	if (suitable != NIL)
+		rel->indexlist = suitable;
+}
+
+/* Does the index start with the columns of index_use?  A partition has other column numbers. */
+static bool
+is_suitable(Oid relid, const IndexOptInfo *index)
+{
+	const RaColumns *columns = index_use->columns;
+
+	if (index->indpred != NIL || index->nkeycolumns < columns->n + (index_use->time != NULL))
+		return false;
+	for (int i = 0; i < columns->n; i++)
+	{
+		AttrNumber	attno = get_attnum(relid, columns->names[i]);
+		int			k = 0;
+
+		while (k < columns->n && index->indexkeys[k] != attno)
+			k++;
+		if (k == columns->n)
+			return false;
+	}
+	return index_use->time == NULL ||
+		index->indexkeys[columns->n] == get_attnum(relid, index_use->time);
 }
 
 bool

@@ -14,8 +14,16 @@
 /* Return the numbers of the columns that an entity's windows are built from; all are captured */
 extern Bitmapset *ra_window_columns(const RaFeatureSet *fs, const RaEntity *entity);
 
-/* Open a read-only cursor.  If the query must be planned, index-only scans are preferred. */
-extern Portal ra_open_index_only(SPIPlanPtr plan, Datum *args);
+/* Which index a query should use */
+typedef struct RaIndexUse
+{
+	const RaColumns *columns;	/* it starts with these, in any order ... */
+	const char *time;			/* ... and then this one, unless NULL */
+	bool		index_only;		/* prefer one that has all selected columns */
+} RaIndexUse;
+
+/* Open a read-only cursor, without NULL arguments.  If the query must be planned, "use" applies. */
+extern Portal ra_open_by_index(SPIPlanPtr plan, Datum *args, const RaIndexUse *use);
 
 /* Does ra_current_version() work for this plan of a query of entities? */
 extern bool ra_can_find_version(PlanState *plan);

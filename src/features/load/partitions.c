@@ -3,7 +3,8 @@
  *	  Reads tables with many partitions without locking all of them.
  *
  * A query locks each partition that it touches, and its indexes, until the transaction ends.  The
- * server's lock table has a limited size and is shared by all sessions.
+ * server's lock table has a limited size and is shared by all sessions.  And a payment must not
+ * wait for the maintenance of a partition that is older than its windows.
  */
 #include "postgres.h"
 
@@ -21,57 +22,74 @@
 #include "features/feature.h"
 #include "features/load/partitions.h"
 
-/* Of a table with more partitions, only those that a window needs are touched */
+/* A query that may read more partitions is planned each time */
 #define FEW_PARTITIONS	16
 
-static bool has_many_partitions(Relation rel);
+static bool is_by_time(const RaFeatureSet *fs, Relation rel, PartitionBoundInfo bounds);
 
 /*
- * A generic plan avoids repeated planning, but locks all partitions.  A custom plan knows the time
- * range, and locks only the partitions that it reads.
+ * A custom plan knows the time range, and locks only the partitions that it reads.  A generic plan
+ * avoids repeated planning, but locks all partitions that its constant conditions leave.  So it
+ * gets the start of the first partition that is needed as a constant.
  */
-int
-ra_partitions_plan_options(const RaFeatureSet *fs)
+RaPartitionPlan
+ra_partitions_plan(const RaFeatureSet *fs, int64 from, bool lock)
 {
 	Relation	rel = table_open(fs->relid, AccessShareLock);
-	bool		many = rel->rd_rel->relkind == RELKIND_PARTITIONED_TABLE && has_many_partitions(rel);
+	RaPartitionPlan plan = {CURSOR_OPT_GENERIC_PLAN, PG_INT64_MIN};
+	PartitionDesc partitions = rel->rd_rel->relkind == RELKIND_PARTITIONED_TABLE ?
+		RelationGetPartitionDesc(rel, true) : NULL;
+	PartitionBoundInfo bounds = partitions != NULL ? partitions->boundinfo : NULL;
+	List	   *needed = NIL;
+	ListCell   *lc;
 
-	table_close(rel, AccessShareLock);
-	return many ? CURSOR_OPT_CUSTOM_PLAN : CURSOR_OPT_GENERIC_PLAN;
-}
-
-void
-ra_partitions_lock_nowait(const RaFeatureSet *fs)
-{
-	Relation	rel = table_open(fs->relid, AccessShareLock);
-
-	if (rel->rd_rel->relkind == RELKIND_PARTITIONED_TABLE && !has_many_partitions(rel))
+	if (is_by_time(fs, rel, bounds))
 	{
-		PartitionDesc partitions = RelationGetPartitionDesc(rel, true);
-
-		/* the descriptor stays valid while the table is open, even if a lock invalidates it */
-		for (int i = 0; i < partitions->nparts; i++)
+		/* indexes[i + 1] is the partition that starts at bound i, or -1 */
+		for (int i = bounds->ndatums - 1; i >= 0 && plan.floor == PG_INT64_MIN; i--)
 		{
-			if (!ConditionalLockRelationOid(partitions->oids[i], AccessShareLock))
-				ereport(ERROR,
-						(errcode(ERRCODE_LOCK_NOT_AVAILABLE),
-						 errmsg("could not obtain lock on a partition of table \"%s\"",
-								RelationGetRelationName(rel))));
+			int64		start;
+
+			if (bounds->indexes[i + 1] >= 0)
+				needed = lappend_int(needed, bounds->indexes[i + 1]);
+			if (bounds->kind[i][0] == PARTITION_RANGE_DATUM_VALUE &&
+				ra_time_value(fs, bounds->datums[i][0], &start) && start <= from)
+				plan.floor = start;
 		}
+		if (bounds->default_index >= 0)
+			needed = lappend_int(needed, bounds->default_index);
 	}
+	else
+	{
+		for (int i = 0; bounds != NULL && i < partitions->nparts; i++)
+			needed = lappend_int(needed, i);
+	}
+	foreach(lc, needed)
+	{
+		if (list_length(needed) > FEW_PARTITIONS || !partitions->is_leaf[lfirst_int(lc)])
+			plan = (RaPartitionPlan) {CURSOR_OPT_CUSTOM_PLAN, PG_INT64_MIN};
+	}
+
+	/* the descriptor stays valid while the table is open, even if a lock invalidates it */
+	foreach(lc, lock && plan.options == CURSOR_OPT_GENERIC_PLAN ? needed : NIL)
+	{
+		if (!ConditionalLockRelationOid(partitions->oids[lfirst_int(lc)], AccessShareLock))
+			ereport(ERROR,
+					(errcode(ERRCODE_LOCK_NOT_AVAILABLE),
+					 errmsg("could not obtain lock on a partition of table \"%s\"",
+							RelationGetRelationName(rel))));
+	}
+	list_free(needed);
 	table_close(rel, AccessShareLock);
+	return plan;
 }
 
-/* Does the partitioned table have more than a few partitions, or more than one level of them? */
+/* Is the table partitioned by ranges of the event time?  "bounds" is NULL without partitions. */
 static bool
-has_many_partitions(Relation rel)
+is_by_time(const RaFeatureSet *fs, Relation rel, PartitionBoundInfo bounds)
 {
-	PartitionDesc partitions = RelationGetPartitionDesc(rel, true);
-	bool		many = partitions->nparts > FEW_PARTITIONS;
-
-	for (int i = 0; i < partitions->nparts && !many; i++)
-		many = !partitions->is_leaf[i];
-	return many;
+	return bounds != NULL && bounds->strategy == PARTITION_STRATEGY_RANGE && fs->time_attno != 0 &&
+		RelationGetPartitionKey(rel)->partattrs[0] == fs->time_attno;
 }
 
 /*
@@ -87,15 +105,13 @@ ra_partitions_horizon(const RaFeatureSet *fs)
 
 	if (rel->rd_rel->relkind == RELKIND_PARTITIONED_TABLE)
 	{
-		PartitionKey key = RelationGetPartitionKey(rel);
 		PartitionBoundInfo bounds = RelationGetPartitionDesc(rel, true)->boundinfo;
 
 		/* a partition takes a lock, and each of its indexes; most of the room is left to others */
 		int64		most = (int64) max_locks_per_xact * (MaxBackends + max_prepared_xacts) / 3 /
 			(1 + list_length(RelationGetIndexList(rel)));
 
-		if (bounds != NULL && bounds->strategy == PARTITION_STRATEGY_RANGE &&
-			key->partattrs[0] == fs->time_attno && bounds->ndatums > most)
+		if (is_by_time(fs, rel, bounds) && bounds->ndatums > most)
 		{
 			int			i = bounds->ndatums - 1 - (int) most;
 

@@ -7,14 +7,18 @@
 
 #include "features/featureset.h"
 
-/* Return the CURSOR_OPT_* flags for planning a query that reads windows */
-extern int	ra_partitions_plan_options(const RaFeatureSet *fs);
+/* How to plan a query that is kept */
+typedef struct RaPartitionPlan
+{
+	int			options;		/* CURSOR_OPT_* */
+	int64		floor;			/* unless PG_INT64_MIN, add the condition "time >= floor" */
+} RaPartitionPlan;
 
 /*
- * Lock the partitions that a generic plan would lock, and raise "lock not available" instead of
- * waiting for one.  Does nothing for a table that is read with custom plans.
+ * Return how to plan a query that reads no rows before "from".  With "lock", also lock the
+ * partitions of a generic plan, and raise "lock not available" instead of waiting for one.
  */
-extern void ra_partitions_lock_nowait(const RaFeatureSet *fs);
+extern RaPartitionPlan ra_partitions_plan(const RaFeatureSet *fs, int64 from, bool lock);
 
 /*
  * Return the earliest time from which a window may be read to the table's end without touching too

@@ -34,6 +34,7 @@
 #include "utils/date.h"
 #include "utils/datum.h"
 #include "utils/guc.h"
+#include "utils/json.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
@@ -76,12 +77,19 @@
 #define MANY_CTID 3
 #define MANY_CAPTURED 4
 
+/* A prepared query for the partitions from some time on */
+typedef struct KeptPlan
+{
+	RaPartitionPlan how;
+	SPIPlanPtr	plan;			/* NULL until it is prepared */
+} KeptPlan;
+
 /* Prepared queries of one rule set, found again by its context */
 typedef struct RebuildPlans
 {
 	MemoryContext cxt;			/* of the rule set they belong to */
 	int			n;
-	SPIPlanPtr *kept;			/* see kept_plan() */
+	List	  **kept;			/* of KeptPlans, in that context; see kept_plan() */
 	Oid			owner;			/* whom to run as */
 	bool	   *on_disk;		/* by entity: its latest query had to wait for storage */
 	MemoryContextCallback callback;
@@ -148,13 +156,16 @@ static bool is_queued(const RaFeatureSet *fs, const RaRow *row, HeapTuple tuple,
 static void begin_reading(const RaFeatureSet *fs, const RebuildPlans *plans, Reader *reader);
 static void end_reading(const Reader *reader);
 static void explain_denial(void *arg);
-static SPIPlanPtr *kept_plan(RaFeatureSet *fs, int entity, int shard, bool narrow);
-static SPIPlanPtr prepare_query(RaFeatureSet *fs, const RaTableQuery *query, bool keep);
+static KeptPlan *kept_plan(RaFeatureSet *fs, int entity, int shard, bool narrow, int64 from);
+static SPIPlanPtr prepare_query(RaFeatureSet *fs, const RaTableQuery *query, int options,
+								bool keep);
 static RaTableQuery entities_query(RaFeatureSet *fs, int entity, int shard, Datum *args,
-								   bool narrow);
+								   bool narrow, int64 floor);
+static void append_floor(StringInfo sql, const RaFeatureSet *fs, int64 floor);
 static void append_selected(StringInfo sql, RaFeatureSet *fs, const RaEntity *entity, bool narrow);
 static void find_positions(RaTableRows *rows);
-static Portal open_cursor(RaTableRows *rows, int shard, Datum *args);
+static Portal open_cursor(RaTableRows *rows, int shard, Datum *args, int64 lower);
+static void set_planner(int *level, const char *name, bool present, bool wanted);
 static bool reread(RaFeatureSet *fs, RaRow *row, bool by_time, Snapshot snapshot);
 static HeapTuple reread_elsewhere(RaFeatureSet *fs, const RaTableQuery *query, TupleDesc desc);
 static RaTableQuery key_query(RaFeatureSet *fs, int shard, Datum *args, const char *nulls);
@@ -356,8 +367,9 @@ reread(RaFeatureSet *fs, RaRow *row, bool by_time, Snapshot snapshot)
 	Reader		reader;
 	HeapTuple	tuple = NULL;
 	TupleDesc	desc;
-	SPIPlanPtr *kept;
+	KeptPlan   *kept;
 	SPIPlanPtr	plan;
+	int64		from = by_time ? row->time : PG_INT64_MIN;
 	RaTableQuery query;
 	int			shard = RA_ANY_SHARD;
 	int			level;
@@ -369,27 +381,33 @@ reread(RaFeatureSet *fs, RaRow *row, bool by_time, Snapshot snapshot)
 
 		args[i] = ra_row_value(fs, row, fs->key.attnos[i], &isnull);
 		nulls[i] = isnull ? 'n' : ' ';
+		if (fs->key.attnos[i] == fs->time_attno && (isnull || !ra_time_value(fs, args[i], &from)))
+			from = PG_INT64_MIN;
 	}
 	args[fs->key.n] = by_time ? ra_time_datum(fs, row->time) : (Datum) 0;
 	nulls[fs->key.n] = ' ';
 	if (memchr(nulls, 'n', fs->key.n) == NULL)
 		shard = ra_shard_of(fs, &fs->key, args);
-	kept = kept_plan(fs, BY_KEY, shard, false);
+	kept = kept_plan(fs, BY_KEY, shard, false, from);
 
 	/* a table that is small now may grow before it is planned anew */
 	level = ra_plan_settings(true);
 	SPI_connect();
 	begin_reading(fs, plans, &reader);
-	plan = *kept;
+	plan = kept->plan;
 	if (by_time || plan == NULL)
 	{
 		query = key_query(fs, shard, args, by_time ? nulls : NULL);
-		plan = prepare_query(fs, &query, !by_time);
+		append_floor(&query.sql, fs, kept->how.floor);
+		plan = prepare_query(fs, &query, kept->how.options, !by_time);
 	}
 	if (!by_time)
-		*kept = plan;
+		kept->plan = plan;
 	PushActiveSnapshot(snapshot);
-	portal = SPI_cursor_open(NULL, plan, args, nulls, true);
+	if (memchr(nulls, 'n', fs->key.n) != NULL)
+		portal = SPI_cursor_open(NULL, plan, args, nulls, true);
+	else
+		portal = ra_open_by_index(plan, args, &(RaIndexUse) {&fs->key});
 	PopActiveSnapshot();
 	ra_scan_unlocked(portal->queryDesc);
 	SPI_cursor_fetch(portal, true, 1);
@@ -826,7 +844,7 @@ plans_get(RaFeatureSet *fs)
 	plans->cxt = fs->cxt;
 	plans->owner = owner;
 	plans->n = 2 * (fs->nentities + 1) * (ra_shard_count(fs) + 1);
-	plans->kept = palloc0(plans->n * sizeof(SPIPlanPtr));
+	plans->kept = (List **) palloc0(plans->n * sizeof(List *));
 	plans->on_disk = palloc0(fs->nentities * sizeof(bool));
 	plan_cache = lcons(plans, plan_cache);
 	MemoryContextSwitchTo(old);
@@ -837,21 +855,40 @@ plans_get(RaFeatureSet *fs)
 	return plans;
 }
 
-/* Where the plan is kept that reads an entity, or a row BY_KEY, from a shard or RA_ANY_SHARD */
-static SPIPlanPtr *
-kept_plan(RaFeatureSet *fs, int entity, int shard, bool narrow)
+/*
+ * Return the entry for the query that reads an entity, or a row BY_KEY, from a shard or
+ * RA_ANY_SHARD, and no rows before "from".  The worker also locks its partitions.
+ */
+static KeptPlan *
+kept_plan(RaFeatureSet *fs, int entity, int shard, bool narrow, int64 from)
 {
 	int			query = 2 * (entity + 1) + narrow;
+	List	  **list = &plans_get(fs)->kept[query * (ra_shard_count(fs) + 1) + shard + 1];
+	RaPartitionPlan how = ra_partitions_plan(fs, from, ra_budget_in_worker());
+	MemoryContext caller;
+	KeptPlan   *kept;
+	ListCell   *lc;
 
-	return &plans_get(fs)->kept[query * (ra_shard_count(fs) + 1) + shard + 1];
+	foreach(lc, *list)
+	{
+		kept = lfirst(lc);
+		if (kept->how.floor == how.floor && kept->how.options == how.options)
+			return kept;
+	}
+	caller = MemoryContextSwitchTo(fs->cxt);
+	kept = palloc(sizeof(KeptPlan));
+	*kept = (KeptPlan) {how, NULL};
+	*list = lcons(kept, *list);
+	MemoryContextSwitchTo(caller);
+	return kept;
 }
 
 /* Prepare a query for this node's rows */
 static SPIPlanPtr
-prepare_query(RaFeatureSet *fs, const RaTableQuery *query, bool keep)
+prepare_query(RaFeatureSet *fs, const RaTableQuery *query, int options, bool keep)
 {
 	SPIPlanPtr	plan = SPI_prepare_cursor(ra_query_sql(fs, query, RA_OWN_GROUP), query->nargs,
-										  query->types, ra_partitions_plan_options(fs));
+										  query->types, options);
 
 	if (plan == NULL)
 		elog(ERROR, "could not prepare a query of stream \"%s\": %s", fs->name,
@@ -869,10 +906,15 @@ plans_forget(void *arg)
 	plan_cache = list_delete_ptr(plan_cache, plans);
 	for (int i = 0; i < plans->n; i++)
 	{
-		if (plans->kept[i] != NULL)
-			SPI_freeplan(plans->kept[i]);
+		ListCell   *lc;
+
+		foreach(lc, plans->kept[i])
+		{
+			if (((KeptPlan *) lfirst(lc))->plan != NULL)
+				SPI_freeplan(((KeptPlan *) lfirst(lc))->plan);
+		}
 	}
-	pfree(plans->kept);
+	pfree((void *) plans->kept);
 	pfree(plans->on_disk);
 	pfree(plans);
 }
@@ -882,14 +924,12 @@ plans_forget(void *arg)
  *
  * A session that waits for the worker must not find a deadlock, so the worker avoids waiting for
  * locks; the stream can catch up later (worker/batch.c).  It takes those that are known in advance
- * without waiting.  The server takes the others, on indexes and on partitions that the planner
- * selects, with the shortest possible lock_timeout.
+ * without waiting (kept_plan()).  The server takes the others, on indexes and on partitions that
+ * the planner selects, with the shortest possible lock_timeout.
  */
 static void
 begin_reading(const RaFeatureSet *fs, const RebuildPlans *plans, Reader *reader)
 {
-	if (ra_budget_in_worker())
-		ra_partitions_lock_nowait(fs);
 	reader->context.callback = explain_denial;
 	reader->context.arg = (void *) fs;
 	reader->context.previous = error_context_stack;
@@ -923,7 +963,7 @@ explain_denial(void *arg)
  * ordinal and time.
  */
 static RaTableQuery
-entities_query(RaFeatureSet *fs, int entity_no, int shard, Datum *args, bool narrow)
+entities_query(RaFeatureSet *fs, int entity_no, int shard, Datum *args, bool narrow, int64 floor)
 {
 	RaEntity   *entity = &fs->entities[entity_no];
 	StringInfoData sql;
@@ -984,6 +1024,7 @@ entities_query(RaFeatureSet *fs, int entity_no, int shard, Datum *args, bool nar
 						 ra_equality_operator(entity->columns.types[i]), i + 1);
 	appendStringInfo(&sql, "t.%s > $%d AND t.%s <= $%d", time, entity->columns.n + 1,
 					 time, entity->columns.n + 2);
+	append_floor(&sql, fs, floor);
 
 	/* the common bounds remain, since they exclude partitions before the scan begins */
 	if (entity->hops != NULL)
@@ -996,6 +1037,19 @@ entities_query(RaFeatureSet *fs, int entity_no, int shard, Datum *args, bool nar
 	else
 		appendStringInfo(&sql, " ORDER BY e.ordinality, t.%s", time);
 	return (RaTableQuery) {sql, table_at, nargs, types, args, shard, .by_index = entity->has_index};
+}
+
+/* Append the condition of RaPartitionPlan.floor.  The constant does not depend on any setting. */
+static void
+append_floor(StringInfo sql, const RaFeatureSet *fs, int64 floor)
+{
+	int			utc = 0;
+
+	if (floor != PG_INT64_MIN)
+		appendStringInfo(sql, " AND t.%s OPERATOR(pg_catalog.>=) '%s'::%s",
+						 quote_identifier(get_attname(fs->relid, fs->time_attno, false)),
+						 JsonEncodeDateTime(NULL, ra_time_datum(fs, floor), fs->time_type, &utc),
+						 format_type_be_qualified(fs->time_type));
 }
 
 /* Append the columns that a query of entities selects from the table */
@@ -1152,23 +1206,23 @@ open_entities(RaTableRows *rows, int n, const RaRebuild *rebuilds, int64 lower, 
 	 * The index has the rows in order, and those of a bitmap scan would have to be sorted.  In a
 	 * session, a bitmap scan would also take predicate locks.
 	 */
-	if ((entity->has_index || !ra_budget_in_worker()) && enable_bitmapscan)
+	if (entity->has_index || !ra_budget_in_worker())
+		set_planner(&level, "enable_bitmapscan", enable_bitmapscan, false);
+	if (entity->has_index)
 	{
-		if (level < 0)
-			level = NewGUCNestLevel();
-		(void) set_config_option("enable_bitmapscan", "off", PGC_USERSET, PGC_S_SESSION,
-								 GUC_ACTION_SAVE, true, 0, false);
+		set_planner(&level, "enable_indexscan", enable_indexscan, true);
+		set_planner(&level, "enable_sort", enable_sort, false);
 	}
 
 	/* other nodes' rows need their system columns, and must be of the same type as ours */
 	rows->narrow &= !elsewhere;
 	begin_reading(fs, plans, &reader);
-	portal = open_cursor(rows, shard, args);
+	portal = open_cursor(rows, shard, args, lower);
 	if (rows->narrow && rows->skips && !ra_can_find_version(portal->queryDesc->planstate))
 	{
 		SPI_cursor_close(portal);
 		rows->narrow = false;
-		portal = open_cursor(rows, shard, args);
+		portal = open_cursor(rows, shard, args, lower);
 	}
 	if (plans->on_disk[entity_no] && entity->has_index && entity->spec.earliest == 0 &&
 		entity->hops == NULL && !IsolationIsSerializable())
@@ -1187,7 +1241,7 @@ open_entities(RaTableRows *rows, int n, const RaRebuild *rebuilds, int64 lower, 
 		AtEOXact_GUC(false, level);
 	if (elsewhere)
 	{
-		query = entities_query(fs, entity_no, shard, args, false);
+		query = entities_query(fs, entity_no, shard, args, false, PG_INT64_MIN);
 		gather(rows, &query, portal);
 	}
 	return portal;
@@ -1210,22 +1264,25 @@ bounds_array(const RaFeatureSet *fs, int n, const RaRebuild *rebuilds, bool uppe
 
 /* Open the query of entities on this node, and prepare it first if necessary */
 static Portal
-open_cursor(RaTableRows *rows, int shard, Datum *args)
+open_cursor(RaTableRows *rows, int shard, Datum *args, int64 lower)
 {
 	RaFeatureSet *fs = rows->fs;
 	int			entity_no = (int) (rows->entity - fs->entities);
-	SPIPlanPtr *plan = kept_plan(fs, entity_no, shard, rows->narrow);
+	KeptPlan   *kept = kept_plan(fs, entity_no, shard, rows->narrow, lower);
+	RaIndexUse	use = {&rows->entity->columns, get_attname(fs->relid, fs->time_attno, false),
+	rows->narrow};
 	Portal		portal;
 
-	if (*plan == NULL)
+	if (kept->plan == NULL)
 	{
-		RaTableQuery query = entities_query(fs, entity_no, shard, args, rows->narrow);
+		RaTableQuery query = entities_query(fs, entity_no, shard, args, rows->narrow,
+											kept->how.floor);
 
-		*plan = prepare_query(fs, &query, true);
+		kept->plan = prepare_query(fs, &query, kept->how.options, true);
 	}
 	PushActiveSnapshot(rows->snapshot);
-	portal = rows->narrow ? ra_open_index_only(*plan, args) :
-		SPI_cursor_open(NULL, *plan, args, NULL, true);
+	portal = rows->entity->has_index ? ra_open_by_index(kept->plan, args, &use) :
+		SPI_cursor_open(NULL, kept->plan, args, NULL, true);
 	PopActiveSnapshot();
 	return portal;
 }
@@ -1260,8 +1317,7 @@ open_computed(RaTableRows *rows, int n, const RaRebuild *rebuilds, int64 lower, 
 					 filter->sql.data, time);
 
 	ra_owner_check(fs);
-	(void) set_config_option("enable_bitmapscan", "off", PGC_USERSET, PGC_S_SESSION,
-							 GUC_ACTION_SAVE, true, 0, false);
+	set_planner(&level, "enable_bitmapscan", enable_bitmapscan, false);
 	begin_reading(fs, plans_get(fs), &reader);
 	PushActiveSnapshot(rows->snapshot);
 	portal = SPI_cursor_open_with_args(NULL, ra_query_sql(fs, &query, RA_OWN_GROUP), query.nargs,
@@ -1278,20 +1334,23 @@ open_computed(RaTableRows *rows, int n, const RaRebuild *rebuilds, int64 lower, 
 int
 ra_plan_settings(bool has_index)
 {
-	const char *value = has_index ? "off" : "on";
-	int			level;
+	int			level = -1;
 
-	if (enable_hashjoin == !has_index && enable_mergejoin == !has_index &&
-		enable_seqscan == !has_index && enable_material == !has_index)
-		return -1;
-	level = NewGUCNestLevel();
-	(void) set_config_option("enable_seqscan", value, PGC_USERSET, PGC_S_SESSION,
-							 GUC_ACTION_SAVE, true, 0, false);
-	(void) set_config_option("enable_hashjoin", value, PGC_USERSET, PGC_S_SESSION,
-							 GUC_ACTION_SAVE, true, 0, false);
-	(void) set_config_option("enable_mergejoin", value, PGC_USERSET, PGC_S_SESSION,
-							 GUC_ACTION_SAVE, true, 0, false);
-	(void) set_config_option("enable_material", value, PGC_USERSET, PGC_S_SESSION,
-							 GUC_ACTION_SAVE, true, 0, false);
+	set_planner(&level, "enable_seqscan", enable_seqscan, !has_index);
+	set_planner(&level, "enable_hashjoin", enable_hashjoin, !has_index);
+	set_planner(&level, "enable_mergejoin", enable_mergejoin, !has_index);
+	set_planner(&level, "enable_material", enable_material, !has_index);
 	return level;
+}
+
+/* Change a setting of the planner if it differs, in a new GUC nest level if *level is -1 */
+static void
+set_planner(int *level, const char *name, bool present, bool wanted)
+{
+	if (present == wanted)
+		return;
+	if (*level < 0)
+		*level = NewGUCNestLevel();
+	(void) set_config_option(name, wanted ? "on" : "off", PGC_USERSET, PGC_S_SESSION,
+							 GUC_ACTION_SAVE, true, 0, false);
 }

@@ -60,7 +60,7 @@ ra_load_hops(RaLoader *loader, RaFeatureDraft *draft, List *entity, List *lookup
 	feature->lookup = fs->nlookups;
 	fs->entities[fs->nentities++] = e;
 	fs->lookups[fs->nlookups++] = l;
-	fs->nature.may_fail = fs->nature.by_settings = true;
+	fs->nature.may_fail = true;
 }
 
 /* _spread_problem() refuses such a definition, but a table can be distributed afterwards */

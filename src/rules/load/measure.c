@@ -101,8 +101,10 @@ ra_find_measure(RaLoader *loader, int entity, const RaFeatureRow *row,
 	RaMeasure  *m;
 	RaMeasure	new;
 	RaMeasureSpec new_spec;
+	RaNature	nature = {0};
 	StringInfoData key;
 	int			index = -1;
+	MemoryContext old;
 	ListCell   *lc;
 
 	memset(&new, 0, sizeof(new));
@@ -195,9 +197,15 @@ ra_find_measure(RaLoader *loader, int entity, const RaFeatureRow *row,
 		if (new.value_class == RA_CLASS_HASH)
 			ra_hash_lookup(new.type, &new.hash, rs->fs.cxt);
 		if (value != NULL && new.attno == 0)
-			new.value = ra_compile(loader, value, &rs->fs.nature);
+			new.value = ra_compile(loader, value, &nature);
 		if (filter != NULL)
-			new.filter = ra_compile(loader, filter, &rs->fs.nature);
+			new.filter = ra_compile(loader, filter, &nature);
+		rs->fs.nature.may_fail |= nature.may_fail;
+		rs->fs.nature.by_settings |= nature.by_settings;
+		new.no_settings = !nature.by_settings;
+		old = MemoryContextSwitchTo(rs->fs.cxt);
+		new.columns = ra_columns_behind(&rs->fs, (Node *) list_make2(value, filter), NULL);
+		MemoryContextSwitchTo(old);
 		new.expr.is_feature = true;
 		new.expr.id = row->feature_id;
 		new.expr.name = MemoryContextStrdup(rs->fs.cxt, row->name);
