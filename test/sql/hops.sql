@@ -9,9 +9,9 @@ CREATE FUNCTION chain(name text, aggregate text, filter text DEFAULT NULL) RETUR
 
 -- It asks for the index of its entity
 SELECT chain('cycle', 'hops(payee, event.payer, 3)');
-SELECT count(*) FROM risk_alert.check_setup() c WHERE c::text ~ 'CREATE INDEX.*wires.*payer, day';
+SELECT count(*) FROM risk_alert.check_setup() c WHERE name = 'index' AND c::text ~ 'CREATE INDEX.*wires.*payer, day';
 CREATE INDEX ON wires (payer, day);
-SELECT count(*) FROM risk_alert.check_setup() c WHERE c::text ~ 'CREATE INDEX.*wires.*payer, day';
+SELECT count(*) FROM risk_alert.check_setup() c WHERE name = 'index' AND c::text ~ 'CREATE INDEX.*wires.*payer, day';
 
 -- What is refused
 SELECT chain('bad', 'hops(payee)');

@@ -1,12 +1,67 @@
 -- check_setup(), the window cache: are many windows read from the table, and what would help?
 
 CREATE FUNCTION risk_alert_internal._window_columns(stream_id int,
-        OUT entity text, OUT entity_attnums int2[], OUT attnum int2)
+        OUT entity text, OUT entity_attnums int2[], OUT attnum int2, OUT seconds float8, OUT most_events int,
+        OUT window_bytes float8, OUT event_bytes float8)
     RETURNS SETOF record
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE ROWS 10
     AS 'MODULE_PATHNAME', 'ra_list_window_columns';
 COMMENT ON FUNCTION risk_alert_internal._window_columns(int) IS
-    'internal: the columns that a stream''s indexed windows are built from';
+    'internal: the columns that a stream''s windows are built from, and their length and size';
+
+-- Only the statistics of ANALYZE are used, so this is fast on any table.  Autovacuum analyzes partitions, but not their
+-- parent.  The events are those of the busiest period as long as the window, by the histograms of the event time.  They
+-- are assumed to fall on the entities at random.
+CREATE FUNCTION risk_alert_internal._expected_windows(s risk_alert.stream)
+    RETURNS TABLE (entity text, seconds float8, entities float8, events float8, bytes float8)
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET datestyle = 'ISO'
+AS $$
+    WITH stats AS MATERIALIZED (
+        SELECT p.isleaf, c.oid, c.reltuples::float8 AS tuples, x.*
+          FROM risk_alert_internal._partitions(s.relation) p
+          JOIN pg_class c ON c.oid = p.relid AND c.reltuples > 0
+          JOIN pg_namespace n ON n.oid = c.relnamespace,
+               LATERAL (SELECT t.attname, t.null_frac, t.n_distinct, t.most_common_freqs AS shares,
+                               CASE WHEN t.attname = s.event_time THEN t.most_common_vals::text END AS common,
+                               CASE WHEN t.attname = s.event_time THEN t.histogram_bounds::text END AS bounds
+                          FROM pg_stats t
+                         WHERE t.schemaname = n.nspname AND t.tablename = c.relname AND t.inherited <> p.isleaf
+                        OFFSET 0) x),
+    bucket AS MATERIALIZED (
+        SELECT date_part('epoch', b.at) AS ends, date_part('epoch', b.at) - date_part('epoch', b.begins) AS width,
+               t.tuples * b.share AS events
+          FROM stats t,
+               LATERAL (SELECT h.at, lag(h.at) OVER (ORDER BY h.at) AS begins,
+                               (1 - t.null_frac - COALESCE((SELECT sum(f) FROM unnest(t.shares) f), 0))
+                               / NULLIF(count(*) OVER () - 1, 0) AS share
+                          FROM unnest(t.bounds::timestamptz[]) h (at)
+                         UNION ALL
+                        SELECT v.at, v.at, v.share FROM unnest(t.common::timestamptz[], t.shares) v (at, share)) b
+         WHERE t.isleaf AND isfinite(b.at) AND isfinite(b.begins))
+    SELECT w.entity, w.seconds, entities, e.events,
+           entities * w.window_bytes + LEAST(e.events, entities * w.most_events) * w.event_bytes
+      FROM (SELECT DISTINCT c.entity, c.entity_attnums, c.seconds, c.most_events, c.window_bytes, c.event_bytes
+              FROM risk_alert_internal._window_columns(s.stream_id) c) w,
+           LATERAL (SELECT COALESCE(exp(sum(ln(GREATEST(c.different, 1)))), 1) AS different,
+                           COALESCE(min(c.present), 1) AS present
+                      FROM (SELECT max(CASE WHEN t.n_distinct < 0 THEN -t.n_distinct * t.tuples ELSE t.n_distinct END)
+                                       AS different, max(1 - t.null_frac) AS present
+                              FROM pg_attribute a JOIN stats t USING (attname)
+                             WHERE a.attrelid = s.relation AND a.attnum = ANY (w.entity_attnums)
+                             GROUP BY a.attnum) c) d,
+           LATERAL (SELECT d.present * max(p.events) AS events
+                      FROM (SELECT sum(b.events * w.seconds / GREATEST(b.width, w.seconds))
+                                       OVER (ORDER BY b.ends RANGE w.seconds PRECEDING) AS events
+                              FROM bucket b) p) e,
+           -- a computed entity has no statistics, so only its events count
+           LEAST(d.different, 1e6 * e.events) possible,
+           float8(possible * (1 - exp(-LEAST(e.events / NULLIF(possible, 0), 50)))) entities
+     WHERE e.events > 0
+$$;
+COMMENT ON FUNCTION risk_alert_internal._expected_windows(risk_alert.stream) IS
+    'internal: for each entity of stat_features, estimates of the windows that have events; none without statistics';
 
 -- Covering indexes for the given entities of stat_features.  All windows with the same entity
 -- columns share one index.
@@ -22,11 +77,12 @@ AS $$
                       ORDER BY e.n) AS entity,
                array_agg(DISTINCT w.attnum) AS attnums
           FROM risk_alert_internal._window_columns(s.stream_id) w
+         WHERE w.entity_attnums IS NOT NULL
          GROUP BY w.entity_attnums HAVING bool_or(w.entity = ANY (entities)))
     SELECT 'index', 'info', s.name,
            'a covering index would speed up entities that are not in memory',
-           format('Most windows by %s are read from the table. With this index, rows that VACUUM '
-                  'has seen come from the index alone. It can replace the index on (%s).',
+           format('Windows by %s that are not in memory are read from the table. With this index, rows that '
+                  'VACUUM has seen come from the index alone. It can replace the index on (%s).',
                   risk_alert_internal._column_list(n.entity),
                   risk_alert_internal._column_list(n.entity || s.event_time))
            || COALESCE(' Rows with more than about 2,700 bytes in '
@@ -49,7 +105,7 @@ AS $$
        -- the index could not be built if a value is long, and such a value is in a TOAST table
        AND (c.unbounded IS NULL OR NOT EXISTS (
                 SELECT FROM pg_class
-                 WHERE oid IN (SELECT s.relation UNION SELECT relid FROM pg_partition_tree(s.relation))
+                 WHERE oid IN (SELECT s.relation UNION SELECT relid FROM risk_alert_internal._partitions(s.relation))
                    AND pg_relation_size(reltoastrelid) > 0))
        AND NOT EXISTS (SELECT FROM pg_index i, risk_alert_internal._index_columns(i.indexrelid) key
                         WHERE i.indrelid = s.relation AND i.indisvalid AND i.indpred IS NULL
@@ -103,10 +159,14 @@ BEGIN
             missed := missed || r.entity;
         END IF;
     END LOOP;
-    IF missed IS NOT NULL THEN
+
+    -- Rows of the last day or two are seldom vacuumed, and a few rows are read fast anyway
+    missed := missed || ARRAY(SELECT e.entity FROM risk_alert_internal._expected_windows(s) e
+                               WHERE e.seconds > 86400 * 2 AND e.events >= GREATEST(100000, 4 * e.entities));
+    IF missed <> '{}' THEN
         RETURN QUERY SELECT * FROM risk_alert_internal._check_covering(s, missed);
     END IF;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_cache(risk_alert.stream) IS
-    'internal: findings about windows that are often read from the table';
+    'internal: findings about windows that are read from the table';

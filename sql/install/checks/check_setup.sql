@@ -142,7 +142,7 @@ DECLARE
     protection CONSTANT numeric := 2.5;     -- its part: after the server and the cluster, before the streams
 BEGIN
     RETURN QUERY
-        WITH finding AS MATERIALIZED (
+        WITH checked AS MATERIALIZED (
                 SELECT 1 AS part, a.*
                   FROM risk_alert_internal._check_server(reader) WITH ORDINALITY a
                  UNION ALL
@@ -163,7 +163,13 @@ BEGIN
                  UNION ALL
                 SELECT 4, o.* FROM risk_alert_internal._check_deliveries() WITH ORDINALITY o
                  UNION ALL
-                SELECT 5, d.* FROM risk_alert_internal._check_elsewhere() WITH ORDINALITY d)
+                SELECT 5, d.* FROM risk_alert_internal._check_elsewhere() WITH ORDINALITY d),
+             finding AS MATERIALIZED (
+                SELECT * FROM checked
+                 UNION ALL
+                SELECT 6, t.* FROM risk_alert_internal._check_tuning(ARRAY(
+                                   SELECT ROW(c.name, c.level, c.object, c.description, c.detail,
+                                              c.remediation)::risk_alert_internal._finding FROM checked c)) WITH ORDINALITY t)
         SELECT f.name, f.level, f.object, f.description, f.detail, f.remediation
           FROM finding f
          WHERE f.name NOT IN ('worker', 'rule', 'rules', 'columns', 'table_owner', 'skipped')

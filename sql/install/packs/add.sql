@@ -119,8 +119,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._add_pack_rule(risk_alert.stream, text, jsonb, regrole) IS
     'internal: creates a rule of a pack as a shadow rule';
 
--- One message for each index, however many features need it.  An index on expressions is not recognised.
-CREATE FUNCTION risk_alert_internal._warn_of_pack_indexes(s risk_alert.stream, features text[]) RETURNS void
+-- Shows the script of check_setup(), including the indexes that other streams need as well.  An index on expressions is
+-- not recognised.
+CREATE FUNCTION risk_alert_internal._warn_of_pack_indexes(s risk_alert.stream, features text[], caller regrole) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
@@ -128,16 +129,14 @@ DECLARE
     i record;
 BEGIN
     FOR i IN
-        SELECT m.relation, m.columns, string_agg(f.name, ', ' ORDER BY f.name) AS features
-          FROM risk_alert.feature f, risk_alert_internal._missing_index(f) m
-         WHERE f.stream_id = s.stream_id AND f.name = ANY (features) AND m.relation IS NOT NULL
-         GROUP BY m.relation, m.columns ORDER BY m.columns
+        SELECT t.* FROM risk_alert_internal._check_tuning(ARRAY(
+                            SELECT f FROM risk_alert_internal._check_streams(pg_get_userbyid(caller)) f
+                             WHERE f.name IN ('key', 'feature_memory') OR starts_with(f.object, s.name || '.'))) t
+         WHERE t.object = s.name
     LOOP
         RAISE WARNING USING
-            MESSAGE = format('table %s has no index on (%s)', risk_alert_internal._qualified(i.relation),
-                             risk_alert_internal._column_list(i.columns)),
-            DETAIL = format('Without it, these features read the table by sequential scans: %s.', i.features),
-            HINT = risk_alert_internal._create_index(i.relation, i.columns, false);
+            MESSAGE = format('stream "%s" needs the indexes or the memory of the script below', s.name),
+            DETAIL = i.detail, HINT = i.remediation;
     END LOOP;
     FOR i IN
         SELECT DISTINCT t.relation, t.event_time, f.entity_sql COLLATE "C"
@@ -151,8 +150,8 @@ BEGIN
     END LOOP;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._warn_of_pack_indexes(risk_alert.stream, text[]) IS
-    'internal: names the indexes that the features of a pack need';
+COMMENT ON FUNCTION risk_alert_internal._warn_of_pack_indexes(risk_alert.stream, text[], regrole) IS
+    'internal: names the indexes and the memory that the features of a pack need';
 
 -- A rule's entity and reason may use only code that superusers own.  Returns the pack's columns that the needed rules
 -- would use there, but that are mapped to other code.
@@ -239,7 +238,7 @@ BEGIN
     END IF;
     PERFORM risk_alert_internal._end_change(s.stream_id);
     PERFORM risk_alert_internal._warn_of_owner(s.stream_id);
-    PERFORM risk_alert_internal._warn_of_pack_indexes(s, ARRAY(SELECT f.value FROM jsonb_each_text(features) f));
+    PERFORM risk_alert_internal._warn_of_pack_indexes(s, ARRAY(SELECT f.value FROM jsonb_each_text(features) f), caller);
 EXCEPTION WHEN OTHERS THEN
     IF what IS NULL OR NOT risk_alert_internal._is_refusal(SQLSTATE) THEN
         RAISE;

@@ -1,5 +1,6 @@
 # Windows that are read by index-only scans, or after prefetching, give the values that SQL computes.
 # check_setup() suggests a covering index and enough feature_memory when most events miss the cache.
+# A full cache evicts the windows that are cheapest to lose, and only as many as it must.
 
 use strict;
 use warnings FATAL => 'all';
@@ -245,6 +246,49 @@ $node->restart;
 take_turns();
 is(sql('SELECT sum(entities), sum(evictions) FROM risk_alert.stat_features'),
 	'36000|0', 'the suggested size also holds the cards of streams that had none in memory');
+
+# Eviction.  A shop with 6,000 payments takes a tenth of the cache.
+sql("SELECT risk_alert.unwatch('$_')") foreach qw(pay second third);
+$node->safe_psql('postgres', "ALTER SYSTEM SET risk_alert.feature_memory = '1MB'");
+$node->restart;
+sql(q{CREATE TABLE sales (id serial PRIMARY KEY, shop int, ip int, card int, at timestamptz);
+CREATE INDEX ON sales (shop, at); CREATE INDEX ON sales (ip, at); CREATE INDEX ON sales (card, at);
+INSERT INTO sales (shop, at) SELECT i % 3, timestamptz '2026-01-01' + i * interval '1 s' FROM generate_series(1, 18000) i;
+SELECT risk_alert.watch('sales', 'at');
+SELECT risk_alert.create_feature('sales', 'of_shop', 'shop', 'count(*)', '30 days');
+SELECT risk_alert.create_feature('sales', 'of_card', 'card', 'count(*)', '30 days');
+SELECT risk_alert.create_feature('sales', 'of_ip', 'ip', 'count(*)', '1 min');
+SELECT risk_alert.create_rule('sales', 'r', 'of_shop + of_card + of_ip < 0', points => 1)});
+
+# Inserts one sale for each value of a column, a minute apart
+sub sell
+{
+	my ($column, $from, $to) = @_;
+	sql(qq{INSERT INTO sales ($column, at)
+SELECT i, timestamptz '2026-01-02' + i * interval '1 min' FROM generate_series($from, $to) i});
+	return drain($node);
+}
+
+# Returns an expression over the row of stat_features for an entity, or over all rows
+sub cached
+{
+	my ($what, $entity) = @_;
+	return sql("SELECT $what FROM risk_alert.stat_features" . ($entity ? " WHERE entity = '$entity'" : ''));
+}
+
+sell('shop', 0, 0);
+sell('card', 1, 2000);
+sell('ip', 1, 15000);
+cmp_ok(cached('evictions', 'ip'), '>', 5000, 'addresses that are seen once fill the cache');
+cmp_ok(cached('entities', 'card'), '>', 1500, '  and expired windows go before older ones that have current events');
+sell('card', 2001, 22000);
+is(cached('entities, evictions', 'shop'), '1|0', 'small windows do not evict a large one, even if it is not used');
+cmp_ok(cached('sum(memory)'), '>', 0.9 * 2**20, 'the cache stays full');
+
+my $before = cached('sum(memory)');
+sell('shop', 1, 2);
+is(cached('entities', 'shop'), 3, 'large windows find room among small ones');
+cmp_ok(cached('sum(memory)'), '>', $before - 0.05 * 2**20, '  and evict no more than they need');
 
 $node->stop;
 done_testing();
