@@ -20,7 +20,7 @@ PG_FUNCTION_INFO_V1(ra_list_window_columns);
 /* For estimates of memory */
 #define ENTRY_BYTES		48		/* what the cache adds to a window */
 #define SPARE_EVENTS	4		/* unused room of a small window */
-#define MOST_EVENTS		50000	/* a window with buckets takes about as much as this many events */
+#define MOST_EVENTS		50000	/* a window with buckets is about as large as this many */
 #define VALUE_BYTES		24		/* a value of variable length */
 
 static double window_bytes(const RaWindowSpec *spec, uint32 events);
