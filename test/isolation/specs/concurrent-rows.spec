@@ -9,8 +9,8 @@ setup
 	SELECT risk_alert.create_feature('iso', 'total', entity => 'card', aggregate => 'sum(amount)', within => '1 day');
 	SELECT risk_alert.create_rule('iso', 'each', 'n > 0', points => 50);
 	INSERT INTO pay VALUES (1, 7, 10, '2026-01-01 10:00Z');
-	SELECT risk_alert.drain();
 }
+setup		{ SELECT risk_alert.drain(); }
 teardown
 {
 	SELECT risk_alert.unwatch('iso');
