@@ -104,6 +104,7 @@ char	   *(*ra_screened_changed_hook) (int32 stream_id, Relation rel, char op,
 char	   *(*ra_screened_unchanged_hook) (int32 stream_id, Relation rel, TupleTableSlot *row,
 										   Size *verdict_len) = NULL;
 void		(*ra_unscreened_hook) (int32 stream_id) = NULL;
+void		(*ra_source_changed_hook) (Oid root, const TriggerData *call) = NULL;
 
 static HTAB *targets = NULL;
 
@@ -131,7 +132,6 @@ static void capture(CaptureTarget *target, Relation rel, char op, TupleTableSlot
 					TupleTableSlot *new_row);
 static void append(CaptureTarget *target, char op, TupleTableSlot *first, TupleTableSlot *second,
 				   const char *verdict, Size verdict_len);
-static bool superseded(TupleTableSlot *slot);
 static Size image_measure(CaptureTarget *target, TupleTableSlot *slot, Datum *values, bool *nulls,
 						  uint8 *flags, Size *data_len);
 static Size column_place(const CaptureColumn *column, Datum value, Size offset, Size *len);
@@ -196,6 +196,8 @@ ra_capture(PG_FUNCTION_ARGS)
 	}
 
 	ra_change_log_row(target->stream_id, target->screened, trigdata);
+	if (ra_source_changed_hook)
+		ra_source_changed_hook(target->root, trigdata);
 	if (TRIGGER_FIRED_BY_INSERT(trigdata->tg_event))
 		capture(target, trigdata->tg_relation, RA_OP_INSERT, trigdata->tg_trigslot, NULL);
 	else if (TRIGGER_FIRED_BY_DELETE(trigdata->tg_event))
@@ -247,6 +249,8 @@ ra_capture_notice(Oid root_relid, char op, const char *data, Size length)
 	ra_queue_append(&row, target->stream_id, 0, op);
 	wake_at_commit = WAKE_NOW;
 	wake_streams |= RA_STREAM_BIT(target->stream_id);
+	if (op == RA_OP_FORGET && ra_source_changed_hook)
+		ra_source_changed_hook(root_relid, NULL);
 	if (target->screened && ra_screened_changed_hook)
 		(void) ra_screened_changed_hook(target->stream_id, NULL, RA_OP_FORGET, NULL, NULL, NULL);
 }
@@ -627,7 +631,7 @@ append(CaptureTarget *target, char op, TupleTableSlot *first, TupleTableSlot *se
 	}
 
 	/* of a DELETE, or the old row of an UPDATE, that is no news */
-	if (op != RA_OP_DELETE && superseded(second ? second : first))
+	if (op != RA_OP_DELETE && ra_capture_superseded(second ? second : first))
 		flags[second ? 1 : 0] |= IMAGE_SUPERSEDED;
 
 	ra_queue_make_row(&row, target->layout->len + size + verdict_len);
@@ -648,13 +652,8 @@ append(CaptureTarget *target, char op, TupleTableSlot *first, TupleTableSlot *se
 	wake_streams |= RA_STREAM_BIT(target->stream_id);
 }
 
-/*
- * Has our transaction updated or deleted this row since the statement that the
- * trigger fires for?  Only a trigger can have done that; what it did is captured
- * already.
- */
-static bool
-superseded(TupleTableSlot *slot)
+bool
+ra_capture_superseded(TupleTableSlot *slot)
 {
 	HeapTupleHeader tuple;
 

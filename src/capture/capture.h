@@ -8,6 +8,7 @@
 #include "postgres.h"
 
 #include "access/xact.h"
+#include "commands/trigger.h"
 #include "executor/tuptable.h"
 #include "utils/relcache.h"
 
@@ -45,6 +46,18 @@ extern char *(*ra_screened_changed_hook) (int32 stream_id, Relation rel, char op
 extern char *(*ra_screened_unchanged_hook) (int32 stream_id, Relation rel, TupleTableSlot *row,
 											Size *verdict_len);
 extern void (*ra_unscreened_hook) (int32 stream_id);
+
+/*
+ * Called for every change of a watched table, whose rows other streams may read as a source.
+ * "call" is NULL if any row may have changed.
+ */
+extern void (*ra_source_changed_hook) (Oid root, const TriggerData *call);
+
+/*
+ * Has our transaction updated or deleted this row since the statement that the trigger fires for?
+ * Only a trigger can have done that; what it did is captured already.
+ */
+extern bool ra_capture_superseded(TupleTableSlot *slot);
 
 /*
  * The stream that watches the table, or 0.  *screened: it has such a trigger; of a partition, only

@@ -14,6 +14,7 @@
 #include "catalog/pg_inherits.h"
 #include "utils/syscache.h"
 
+#include "capture/capture.h"
 #include "capture/change_log.h"
 #include "capture/rewrites.h"
 #include "capture/stream.h"
@@ -40,8 +41,13 @@ ra_rewrites_command(RaCommand *command)
 
 	ra_command_run(command);
 
-	if (stream_id != 0 && !equal(files, files_of(relid)))
-		ra_change_log_rewritten(stream_id, converted);
+	if (stream_id == 0 || equal(files, files_of(relid)))
+		return;
+	ra_change_log_rewritten(stream_id, converted);
+
+	/* unlike those of the stream's own windows, a source's columns can be converted in place */
+	if (converted != NIL && ra_source_changed_hook)
+		ra_source_changed_hook(relid, NULL);
 }
 
 /* Can the command rewrite rows?  Adds the names of the columns that it converts to *converted. */

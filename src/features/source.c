@@ -7,22 +7,33 @@
  * supplies the values that select a window of the source.
  *
  * That window is read from the source's table with the caller's snapshot.  So every committed row
- * counts, however far the source's worker has come, and the source's writers do no extra work.  The
- * worker and backtests keep the windows for as long as they use one snapshot.
+ * counts, however far the source's worker has come.  The worker and backtests keep the windows for
+ * as long as they use one snapshot.
+ *
+ * After a batch, the worker caches the large ones, mostly as buckets.  A reader then takes from the
+ * table only the latest rows and the buckets that have changed (overlay/source_changes.c).
  */
 #include "postgres.h"
 
+#include "access/transam.h"
 #include "utils/datum.h"
 #include "utils/memutils.h"
 
 #include "features/eval/identity.h"
 #include "features/load/rewritten.h"
 #include "features/load/table_rows.h"
+#include "features/overlay/source_changes.h"
 #include "features/overlay/xact_cache.h"
 #include "features/source.h"
+#include "features/spread/placement.h"
+#include "features/update/apply.h"
+#include "guc.h"
 
 /* Windows are prefetched only if the events' times lie within this many window lengths */
 #define PREFETCH_SPANS 16
+
+/* A window with this many events is cached, and from twice as many on it gets buckets */
+#define CACHED_EVENTS 128
 
 /*
  * No row up to this event time has a higher arrival number.  In a backtest, the notes of a kept
@@ -39,17 +50,29 @@ typedef struct Reading
 {
 	const RaWindowAccess *outer;
 	RaFeatureSet *source;
-	RaPrivateWindow *filling;	/* the window being read in full */
+	const RaEntity *own;		/* the entity that stands for the source's ... */
+	int			own_no;			/* ... and its index */
+	RaPrivateWindow *kept;		/* the entry of the window, if it is kept */
 } Reading;
 
 static void prefetch_lookup(const RaFeatureSet *fs, const RaLookup *lookup,
 							RaSourceWindows *windows, List *rows, int64 first, int64 last,
 							Snapshot snapshot);
+static int64 place_of(const RaSourceWindows *windows, int own_no);
+static bool is_cached(const RaSourceWindows *windows, int own_no, RaEntityHash hash);
+static bool can_cache(const RaEntity *own);
+static RaWindow *compact(const RaFeed *feed, const RaEntity *own, RaWindow *window);
 static Snapshot outer_snapshot(const RaWindowAccess *look);
 static RaWindow *load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
 							 int64 needed);
-static RaWindow *read_window(const RaWindowAccess *look, int lookup, int64 lower, int64 upper,
-							 RaRowFilter filter);
+static RaWindow *complete_window(const RaWindowAccess *look, int lookup, int64 needed,
+								 RaRebuild rebuild, int64 upper);
+static RaWindow *load_range(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, RaLack *lack,
+							bool borrow);
+static void note_moved(const RaWindowAccess *look, int lookup, const RaWindow *window,
+					   RaWindow *next);
+static RaWindow *read_window(const RaWindowAccess *look, int lookup, RaRebuild rebuild,
+							 int64 upper);
 static bool note_arrival(const RaTableRows *rows, const RaRow *row, void *arg);
 static bool had_arrived(const RaTableRows *rows, const RaRow *row, void *arg);
 static const RaRow *visible_row(const RaWindowAccess *look, const RaTableRows *rows,
@@ -58,6 +81,8 @@ static uint64 latest_arrival(const RaPrivateWindow *kept, int64 time);
 
 static const RaWindowMethods methods = {
 	.load = load_window,
+	.load_range = load_range,
+	.moved = note_moved,
 	.visible = visible_row,
 	.snapshot = outer_snapshot
 };
@@ -111,12 +136,14 @@ prefetch_lookup(const RaFeatureSet *fs, const RaLookup *lookup, RaSourceWindows 
 		return;
 	foreach(lc, rows)
 	{
+		RaEntityHash hash;
+
 		rebuilds[n].values = ra_lookup_values(fs, &lookup->columns, lfirst(lc));
 		if (rebuilds[n].values == NULL)
 			continue;
-		kept[n] = ra_private_find(set, entity,
-								  ra_entity_id_of(&entity->columns, rebuilds[n].values).hash, 0);
-		if (kept[n]->lower != PG_INT64_MAX)
+		hash = ra_entity_id_of(&entity->columns, rebuilds[n].values).hash;
+		kept[n] = ra_private_find(set, entity, hash, place_of(windows, lookup->entity));
+		if (kept[n]->lower != PG_INT64_MAX || is_cached(windows, lookup->entity, hash))
 			continue;
 		kept[n]->lower = rebuilds[n].lower = lower;
 		n++;
@@ -138,6 +165,99 @@ prefetch_lookup(const RaFeatureSet *fs, const RaLookup *lookup, RaSourceWindows 
 	MemoryContextSwitchTo(caller);
 }
 
+/* Tells apart the kept windows of entities that are cached apart, like a payer's and a payee's */
+static int64
+place_of(const RaSourceWindows *windows, int own_no)
+{
+	return windows->instances != NULL ? own_no : 0;
+}
+
+/* Does the cache have this window? */
+static bool
+is_cached(const RaSourceWindows *windows, int own_no, RaEntityHash hash)
+{
+	RaInstance	instance = windows->instances ? windows->instances[own_no] : (RaInstance) {0};
+	bool		wide;
+	bool		found = ra_cache_lock(instance, hash, RA_CACHE_PEEK, &wide) != NULL;
+
+	ra_cache_unlock(instance, hash);
+	return found;
+}
+
+void
+ra_source_store(RaFeed *feed)
+{
+	uint32		least = ra_debug_fold_events > 0 ? 1 : CACHED_EVENTS;
+	HASH_SEQ_STATUS seq;
+	RaPrivateWindow *kept;
+
+	if (feed->sources == NULL || feed->sources->kept->table == NULL)
+		return;
+	hash_seq_init(&seq, feed->sources->kept->table);
+	while ((kept = hash_seq_search(&seq)) != NULL)
+	{
+		int			n = (int) kept->key.ahead;
+		const RaEntity *own = &feed->fs->entities[n];
+
+		if (kept->window == NULL || (kept->window->past == 0 && kept->window->count < least) ||
+			!can_cache(own))
+			continue;
+		if (ra_source_is_spoiled(feed->instances[n]))
+			ra_apply_renew(feed, n);
+		if (ra_source_follow(feed->stream_id, own, feed->instances[n], feed->snapshot))
+			(void) ra_cache_replace(feed->instances[n], kept->key.hash,
+									compact(feed, own, kept->window), false);
+	}
+}
+
+/* Can writers of the source tell which windows they change, without running anybody's code? */
+static bool
+can_cache(const RaEntity *own)
+{
+	const RaEntity *entity = ra_source_entity(own);
+	RaNature	nature = {0};
+
+	for (int i = 0; i < entity->columns.n; i++)
+		ra_type_nature(entity->columns.types[i], &nature);
+	return !nature.may_fail && (entity->columns.n == 0 || !entity->columns.computed) &&
+		entity->references == 0 && entity->has_index && entity->spec.earliest == 0 &&
+		!ra_is_spread(own->source);
+}
+
+/*
+ * Return the window without expired events, and with the older ones in buckets, so that it is quick
+ * to copy and a late row outdates little of it.  Features that need every event prevent buckets.
+ */
+static RaWindow *
+compact(const RaFeed *feed, const RaEntity *own, RaWindow *window)
+{
+	const RaLookup *lookup = &own->source->lookups[own->source_lookup];
+	const RaEntity *entity = ra_source_entity(own);
+	RaFolding	folding;
+	int64		horizon = ra_feed_horizon(feed, entity, feed->oldest_scored, &folding);
+	RaValue		values[RA_MAX_MEASURES];
+	RaEvent		last;
+	RaGrowth	growth;
+
+	if (window->past == 0)
+		(void) ra_window_trim(window, &entity->spec, horizon);
+	for (int i = 0; i < lookup->nfeatures; i++)
+	{
+		const RaFeature *feature = &own->source->features[lookup->features[i]];
+
+		if (feature->needs_values || feature->last != NULL)
+			return window;
+	}
+	folding.events = Min(folding.events, 2 * CACHED_EVENTS);
+	if (window->count < folding.events || window->count == 0)
+		return window;
+	last = ra_window_event(window, &entity->spec, window->count - 1, values);
+	if (ra_past_grow(window, &entity->spec, &folding, &last, 2, horizon, &growth) == 0)
+		return window;
+	return ra_past_move(palloc_extended(growth.size, MCXT_ALLOC_HUGE), window, &entity->spec,
+						&growth);
+}
+
 void
 ra_source_compute(RaFeatureSet *fs, const RaWindowAccess *outer, int lookup_no, const RaRow *row)
 {
@@ -145,7 +265,7 @@ ra_source_compute(RaFeatureSet *fs, const RaWindowAccess *outer, int lookup_no, 
 	RaFeatureSet *source = fs->entities[lookup->entity].source;
 	int			l = fs->entities[lookup->entity].source_lookup;
 	RaEntityId *lookups = palloc0(source->nlookups * sizeof(RaEntityId));
-	Reading		reading = {outer, source};
+	Reading		reading = {outer, source, &fs->entities[lookup->entity], lookup->entity};
 	RaRow		moment = {
 		.values = palloc0(source->ncaptured * sizeof(Datum)),
 		.nulls = memset(palloc(source->ncaptured), true, source->ncaptured),
@@ -196,39 +316,85 @@ load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 need
 	RaPrivateWindow *kept;
 
 	if (windows == NULL)
-		return read_window(look, lookup, needed, time, NULL);
-	kept = ra_private_find(windows->kept, entity, look->lookups[lookup].hash, 0);
+		return complete_window(look, lookup, needed, (RaRebuild) {.lower = needed}, time);
+	kept = ra_private_find(windows->kept, entity, look->lookups[lookup].hash,
+						   place_of(windows, reading->own_no));
+	reading->kept = kept;
 	if (kept->lower > needed || kept->upper < time)
 	{
 		MemoryContext caller;
 
-		kept = ra_private_renew(windows->kept, kept);
+		reading->kept = kept = ra_private_renew(windows->kept, kept);
 
 		/* the margins serve the following events, and those that are a little late */
 		kept->lower = ra_time_before(needed, entity->max_span / 4);
 		time += Min(entity->max_span, PG_INT64_MAX - 1 - Max(time, 0));
-		reading->filling = kept;
 		caller = MemoryContextSwitchTo(windows->kept->cxt);
-		kept->window = read_window(look, lookup, kept->lower, time,
-								   windows->arrival_of != NULL ? note_arrival : NULL);
+		kept->window = complete_window(look, lookup, needed, (RaRebuild) {.lower = kept->lower,
+		.filter = windows->arrival_of != NULL ? note_arrival : NULL}, time);
 		MemoryContextSwitchTo(caller);
+		if (kept->window != NULL)
+			kept->lower = ra_past_from(kept->window);
 		kept->upper = time;
 	}
 	if (windows->arrival != 0 && latest_arrival(kept, look->row->time) > windows->arrival)
-		return read_window(look, lookup, needed, look->row->time, had_arrived);
+		return read_window(look, lookup, (RaRebuild) {.lower = needed, .filter = had_arrived},
+						   look->row->time);
 	return kept->window;
 }
 
-/* Returns NULL if the numbers do not fit a window */
+/* Like read_window(), but start from the cached window if that is complete from "needed" on */
 static RaWindow *
-read_window(const RaWindowAccess *look, int lookup, int64 lower, int64 upper, RaRowFilter filter)
+complete_window(const RaWindowAccess *look, int lookup, int64 needed, RaRebuild rebuild,
+				int64 upper)
+{
+	const Reading *reading = look->arg;
+	const RaSourceWindows *windows = reading->outer->sources;
+	const RaInstance *instances = windows != NULL ? windows->instances : reading->outer->instances;
+	RaWindow   *cached = NULL;
+	int64		last;
+
+	(void) outer_snapshot(look);
+	if (instances != NULL && instances[reading->own_no].serial != 0)
+		cached = ra_source_cached(reading->own, instances[reading->own_no],
+								  look->lookups[lookup].hash);
+	if (cached == NULL)
+		return read_window(look, lookup, rebuild, upper);
+	last = cached->count > 0 ? ra_window_time(cached, cached->count - 1) : cached->complete_from;
+	if (ra_past_from(cached) <= needed && last >= needed)
+		rebuild = (RaRebuild) {.lower = last, .window = cached};
+	return rebuild.lower < upper || rebuild.window == NULL ?
+		read_window(look, lookup, rebuild, upper) : cached;
+}
+
+/* Read the events of a bucket */
+static RaWindow *
+load_range(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, RaLack *lack, bool borrow)
+{
+	return read_window(look, lookup, (RaRebuild) {.lower = lack->from}, lack->to);
+}
+
+/* Follow a kept window that was reallocated to take in a bucket's events */
+static void
+note_moved(const RaWindowAccess *look, int lookup, const RaWindow *window, RaWindow *next)
+{
+	RaPrivateWindow *kept = ((const Reading *) look->arg)->kept;
+
+	if (kept != NULL && kept->window == window)
+		kept->window = next;
+}
+
+/* Read rows of the source up to "upper".  Returns NULL if the numbers do not fit a window. */
+static RaWindow *
+read_window(const RaWindowAccess *look, int lookup, RaRebuild rebuild, int64 upper)
 {
 	RaFeatureSet *source = ((Reading *) look->arg)->source;
 	Snapshot	snapshot = outer_snapshot(look);	/* may begin a trial, which comes first */
 	int			level = ra_settings_enter();
-	RaRebuild	rebuild = {.lower = lower, .filter = filter, .arg = look->arg};
-	RaWindow   *window = ra_look_read(source, look, lookup, &rebuild, upper, snapshot, NULL);
+	RaWindow   *window;
 
+	rebuild.arg = look->arg;
+	window = ra_look_read(source, look, lookup, &rebuild, upper, snapshot, NULL);
 	ra_settings_leave(level);
 	return window;
 }
@@ -239,7 +405,7 @@ note_arrival(const RaTableRows *rows, const RaRow *row, void *arg)
 {
 	Reading    *reading = arg;
 	RaSourceWindows *windows = reading->outer->sources;
-	List	  **latest = &reading->filling->notes;
+	List	  **latest = &reading->kept->notes;
 	Latest		next = {row->time, windows->arrival_of(windows, reading->source, rows)};
 
 	if (next.arrival > (*latest != NIL ? ((Latest *) llast(*latest))->arrival : 0))

@@ -9,6 +9,7 @@
 
 #include "features/load/private_windows.h"
 #include "features/look.h"
+#include "features/update/feed.h"
 
 struct RaTableRows;
 
@@ -16,6 +17,7 @@ struct RaTableRows;
 typedef struct RaSourceWindows
 {
 	RaPrivateWindows *kept;
+	const RaInstance *instances;	/* by entity of the reading stream; NULL bypasses the cache */
 
 	/*
 	 * Only backtests set these.  arrival_of() numbers the current row of a source, and rows whose
@@ -33,6 +35,9 @@ extern RaSourceWindows *ra_source_windows(void);
 /* Read the windows that these rows will look up, with few queries */
 extern void ra_source_prefetch(RaFeatureSet *fs, RaSourceWindows *windows, List *rows,
 							   Snapshot snapshot);
+
+/* In the worker: cache the large windows that the batch has read */
+extern void ra_source_store(RaFeed *feed);
 
 /*
  * Compute the features of a lookup whose entity has a source into fs->values, as of the time of

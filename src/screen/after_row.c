@@ -14,9 +14,12 @@
  */
 #include "postgres.h"
 
+#include "access/htup_details.h"
+#include "access/relation.h"
 #include "access/xact.h"
 #include "executor/tuptable.h"
 #include "miscadmin.h"
+#include "storage/lmgr.h"
 
 #include "alerts/alert.h"
 #include "capture/capture.h"
@@ -25,6 +28,7 @@
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
 #include "features/load/owner.h"
+#include "features/overlay/source_changes.h"
 #include "features/overlay/statement_rows.h"
 #include "features/overlay/unapplied.h"
 #include "rules/api/assess.h"
@@ -77,6 +81,8 @@ static int	limit_ms;
 static char *record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row,
 						   TupleTableSlot *new_row, Size *verdict_len);
 static bool record_rows(Change *change, char op, void **decided);
+static bool is_own_version(TupleTableSlot *slot);
+static bool is_changing(const RaFeatureSet *source);
 static char *judge_unchanged(int32 stream_id, Relation rel, TupleTableSlot *row, Size *verdict_len);
 static char *judge_update(Change *change, Size *len);
 static RaDecided *adopt_decision(Change *change);
@@ -97,6 +103,8 @@ ra_screen_note_init(void)
 	ra_screened_changed_hook = record_change;
 	ra_screened_unchanged_hook = judge_unchanged;
 	ra_unscreened_hook = ra_cache_unfollow;
+	ra_source_changed_hook = ra_source_changed;
+	ra_source_changing_hook = is_changing;
 }
 
 void
@@ -144,6 +152,7 @@ record_rows(Change *change, char op, void **decided)
 	bool		proposed = false;
 	bool		noted = false;
 	RaWriter	writer = ra_writer_self();
+	RaMeasured versions[2];
 
 	/* our transaction may have changed the features, so other sessions must read the table */
 	if (ra_stream_invalidated())
@@ -153,8 +162,13 @@ record_rows(Change *change, char op, void **decided)
 		ra_recent_lose(U64FromFullTransactionId(GetTopFullTransactionId()), op == RA_OP_INSERT);
 		return false;
 	}
+	for (int s = 0; s <= stored; s++)
+		versions[s] = (RaMeasured) {&change->rows[s], change->ids[s], change->measures[s],
+			op != RA_OP_INSERT && s == 0 ? !is_own_version(change->slots[s]) :
+		ra_capture_superseded(change->slots[s])};
 	if (op != RA_OP_INSERT)
-		ra_recent_removed(&change->rs->fs, change->ids[0]);
+		ra_recent_note(&change->rs->fs, &versions[0], op == RA_OP_UPDATE ? &versions[1] : NULL,
+					   op == RA_OP_UPDATE, &writer);
 	if (op == RA_OP_DELETE)
 		ra_deleted_remember(change->rel, change->slots[0], &change->rs->fs, &change->rows[0]);
 
@@ -166,10 +180,31 @@ record_rows(Change *change, char op, void **decided)
 		proposed = ra_proposed_stored(&change->rs->fs, &change->rows[0], decided, &noted);
 	if (op == RA_OP_INSERT && !proposed && change->rows[0].timed)
 		*decided = adopt_decision(change);
-	if (op != RA_OP_DELETE && change->rows[stored].timed && !noted)
-		ra_recent_written(&change->rs->fs, &change->rows[stored], change->ids[stored],
-						  change->measures[stored], op == RA_OP_UPDATE, &writer);
+	if (op == RA_OP_INSERT && !noted)
+		ra_recent_note(&change->rs->fs, NULL, &versions[0], false, &writer);
 	return proposed;
+}
+
+/* Is this version of a row known to be written by our transaction? */
+static bool
+is_own_version(TupleTableSlot *slot)
+{
+	HeapTuple	tuple = TTS_IS_BUFFERTUPLE(slot) ? ((HeapTupleTableSlot *) slot)->tuple : NULL;
+
+	return tuple != NULL &&
+		TransactionIdIsCurrentTransactionId(HeapTupleHeaderGetXmin(tuple->t_data));
+}
+
+/* May our transaction have changed rows of a source that the capture trigger has yet to see? */
+static bool
+is_changing(const RaFeatureSet *source)
+{
+	Relation	rel = relation_open(source->relid, AccessShareLock);
+	bool		pending = CheckRelationLockedByMe(rel, RowExclusiveLock, false) &&
+		AfterTriggerPendingOnRel(source->relid);
+
+	relation_close(rel, NoLock);
+	return pending || ra_statements_change(source->stream_id, true, NULL, 0);
 }
 
 /* Return the decision of a row whose key or time a later trigger has changed, or NULL */

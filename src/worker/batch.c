@@ -111,6 +111,8 @@ uint64		ra_batch_number = 0;
 int32		ra_at_stream = 0;
 
 static TimestampTz tick_began;	/* the main lane's tick has all that was committed by then */
+static RaXidSet *tick_ended;	/* what had ended when it began; NULL before the first tick */
+static MemoryContext tick_cxt;	/* holds that */
 static bool sides_turn;			/* side lanes and the main lane take turns */
 static uint64 drained;			/* drain() calls that the main lane has answered */
 static bool had_side_lanes;		/* when drain() was last to be answered */
@@ -167,6 +169,8 @@ ra_batch_init(void)
 	worker_cxt = AllocSetContextCreate(TopMemoryContext, "risk_alert worker",
 									   ALLOCSET_DEFAULT_SIZES);
 	batch_cxt = AllocSetContextCreate(worker_cxt, "risk_alert batch", ALLOCSET_DEFAULT_SIZES);
+	tick_cxt = AllocSetContextCreate(worker_cxt, "risk_alert ended", ALLOCSET_SMALL_SIZES);
+	tick_ended = NULL;
 	reader = ra_queue_reader(worker_cxt);
 
 	ra_streams_init(worker_cxt);
@@ -358,6 +362,9 @@ step_main(Step *step)
 	{
 		ra_tick_begin(lane, reader, step->snapshot, step->drain);
 		tick_began = step->began;
+		tick_ended = NULL;
+		MemoryContextReset(tick_cxt);
+		tick_ended = ra_xidset_copy(lane->tick.now, tick_cxt);
 	}
 	take_batch(step);
 	resume_windows(step->events > 0, step->snapshot);
@@ -597,7 +604,8 @@ finish_step(const Step *step)
 {
 	if (step->gone)
 		ra_lane_remove(step->lane);
-	ra_recent_forget(ra_main_lane->low, waits);
+	if (tick_ended != NULL)
+		ra_recent_forget(ra_main_lane->low, tick_ended, waits);
 	answer_drain(step->db);
 	return is_more(step->db);
 }
@@ -914,9 +922,12 @@ process_batch(RaLane *lane, Snapshot snapshot)
 		if (stream == NULL)
 			continue;
 
-		/* one by one, events don't move the position: aggregates would take them again */
-		stream->feed.settled |= lane->effects != NULL ||
-			(lane->kind != RA_LANE_LARGE && tick->end < tick->sorted);
+		/* an event that does not move the position may come again, which aggregates cannot tell */
+		if (lane->effects != NULL)
+			stream->feed.settled |= ra_net_effects_any(lane->effects) ||
+				queued.arrived > ra_tick_through(lane);
+		else
+			stream->feed.settled |= lane->kind != RA_LANE_LARGE && tick->end < tick->sorted;
 		if (lane->skip != 0 && queued.arrived == lane->skip)
 		{
 			stream->batch.processed++;

@@ -113,7 +113,7 @@ note_event(const RaQueueEvent *event)
 	ra_measure_entities_wide(fs, &row, &ids, &measures);
 	ra_trial_end(&trial);
 	ra_failure_hook = hook;
-	ra_recent_written(fs, &row, ids, measures, !inserted,
-					  &(RaWriter) {(TransactionId) event->xid, event->xid, 0});
+	ra_recent_note(fs, NULL, &(RaMeasured) {&row, ids, measures}, !inserted,
+				   &(RaWriter) {(TransactionId) event->xid, event->xid, 0});
 	return inserted;
 }

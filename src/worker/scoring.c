@@ -22,6 +22,7 @@
 #include "utils/memutils.h"
 
 #include "capture/capture.h"
+#include "features/source.h"
 #include "features/update/batch_look.h"
 #include "features/checkpoint/summary.h"
 #include "features/eval/identity.h"
@@ -150,6 +151,7 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 		score_group(stream, &group, &score);
 	ra_trial_end(&trial);
 	ra_guard_settle(rs);
+	ra_source_store(&stream->feed);
 	ra_summaries_store(&stream->feed);
 	if (ra_summaries_untended(&stream->feed))
 		ra_resume_note(stream->stream_id);

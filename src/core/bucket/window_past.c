@@ -172,6 +172,8 @@ build_past(RaWindow *to, const RaWindow *from, const RaWindowSpec *spec, const R
 	past->span_size = (uint32_t) size;
 	past->from = from->complete_from;
 	past->read_before = old != NULL ? old->read_before : growth->as_of.next;
+	if (old != NULL)
+		past->adjusted = old->adjusted;
 	memset(numbers, 0xff, sizeof(numbers));		/* RA_SEEN_GONE */
 	if (old != NULL && old->nspans > 0)
 		append_old(past, from, spec, growth, numbers);

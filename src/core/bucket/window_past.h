@@ -171,6 +171,7 @@ typedef struct RaPastChange
 	uint64_t	told;			/* as in RaFolding, including this change */
 	const RaValue *before;		/* one per measure; NULL for an insertion */
 	const RaValue *after;		/* likewise; NULL for a deletion */
+	int64_t		arrived;		/* grows with the changes of a transaction; 0 if unknown */
 } RaPastChange;
 
 /*
@@ -178,6 +179,13 @@ typedef struct RaPastChange
  * idempotent: the same change must not be applied again unless ra_past_doubt() is called first.
  */
 extern bool ra_past_change(RaWindow *w, const RaWindowSpec *spec, const RaPastChange *change);
+
+/*
+ * Apply changes to a private copy of a history that may include any of them already.  A bucket is
+ * marked stale if that cannot be told.  change->arrived must be earlier than in the call of
+ * ra_past_change() for the same change, and later than in those for the changes before it.
+ */
+extern void ra_past_replay(RaWindow *w, const RaWindowSpec *spec, const RaPastChange *change);
 
 /*
  * Move an existing event after all other events with the same time.  Does nothing unless its bucket

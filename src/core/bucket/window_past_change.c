@@ -107,6 +107,12 @@ ra_past_change(RaWindow *w, const RaWindowSpec *spec, const RaPastChange *change
 		if (change->xid != 0 && change->xid >= span->as_of.next &&
 			change_values(past_of(w), spec, span, change))
 		{
+			Adjusted   *adjusted = &past_of(w)->adjusted;
+
+			if (change->xid >= adjusted->next)
+				adjusted->next = change->xid + 1;
+			adjusted->xid = change->arrived != 0 ? change->xid : 0;
+			adjusted->arrived = change->arrived;
 			forget_memos(past_of(w));
 			return true;
 		}
@@ -120,6 +126,29 @@ ra_past_change(RaWindow *w, const RaWindowSpec *spec, const RaPastChange *change
 	}
 	finish_piece_change(past_of(w), spec, span, piece, change->xid, change->told);
 	return false;
+}
+
+void
+ra_past_replay(RaWindow *w, const RaWindowSpec *spec, const RaPastChange *change)
+{
+	const Span *span = span_around(w, change->time);
+	RaPastChange known = *change;
+	Adjusted	adjusted;
+
+	if (span == NULL)
+		return;
+	adjusted = past_of(w)->adjusted;
+	if (span->piece == 0 && change->xid >= span->as_of.next && change->xid < adjusted.next)
+	{
+		if (change->xid != adjusted.xid || change->arrived == 0)
+			known.xid = 0;
+		else if (change->arrived < adjusted.arrived)
+			return;
+	}
+	(void) ra_past_change(w, spec, &known);
+
+	/* the other changes must be judged by what the copy included at first */
+	past_of(w)->adjusted = adjusted;
 }
 
 /* Apply a change to the events of a loaded bucket.  Returns false if out of space. */

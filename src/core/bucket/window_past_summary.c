@@ -73,6 +73,7 @@ void
 ra_past_resume(RaWindow *w, uint64_t next_xid)
 {
 	past_of(w)->read_before = next_xid;
+	past_of(w)->adjusted = (Adjusted) {.next = next_xid};
 }
 
 uint32_t

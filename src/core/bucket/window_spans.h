@@ -31,7 +31,7 @@ _Static_assert(MAX_SPANS < RA_SEEN_SPANS, "spans have numbers in window_seen.h")
 
 #define NBEGINS 4
 #define NMEMOS 16
-#define NCOUNTED 16
+#define NCOUNTED 15
 
 typedef struct Span
 {
@@ -94,6 +94,15 @@ typedef struct Counted
 	bool		in_piece;		/* the slot is in a loaded bucket, not the main window */
 } Counted;
 
+/* Which changes the aggregates of buckets were adjusted for, in addition to Span.as_of */
+typedef struct Adjusted
+{
+	uint64_t	next;			/* none of this or a later transaction */
+	uint64_t	xid;			/* all of this transaction, unless it is 0, ... */
+	int64_t		arrived;		/* ... up to this arrival, and none of its later ones */
+	uint64_t	reserved[2];	/* keeps the format of checkpoints */
+} Adjusted;
+
 /* Header of the history */
 typedef struct Past
 {
@@ -113,6 +122,7 @@ typedef struct Past
 	bool		any_stale;		/* if false, no bucket is stale */
 	Memo		memos[NMEMOS];
 	Counted		counted[NCOUNTED];
+	Adjusted	adjusted;
 } Past;
 
 /* The buckets [first, last) that a range overlaps */

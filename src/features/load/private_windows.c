@@ -2,9 +2,9 @@
  * private_windows.c
  *	  Keeps windows that were read under one snapshot, so that they serve further events.
  *
- * Reading a window for each event would take quadratic time.  Yet the cache does not have the
- * windows of a source (source.c), those that reach to the end of a wait or leave the event out
- * (rules/score/waited.c), or the single events of a bucketed history (update/batch_look.c).  The
+ * Reading a window for each event would take quadratic time.  Yet the cache lacks the latest rows
+ * of a source (source.c), windows that reach to the end of a wait or leave the event out
+ * (rules/score/waited.c), and the single events of a bucketed history (update/batch_look.c).  The
  * table does not change under one snapshot, so such a window can be kept or discarded at will.
  *
  * If events come in order of time, a window can slide along with them.  It starts as a copy of the

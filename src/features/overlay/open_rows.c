@@ -44,7 +44,7 @@ void
 ra_open_rows_prepare(const RaFeatureSet *fs, const RaEntity *entity, RaOpenPolicy policy,
 					 RaRecent *recent)
 {
-	RaEvent    *events = ra_recent_open(recent);
+	RaEvent    *events = recent->open;
 	int			n = 0;
 
 	recent->has_open = true;
@@ -71,11 +71,10 @@ ra_open_rows_prepare(const RaFeatureSet *fs, const RaEntity *entity, RaOpenPolic
 			n++;
 		events[n - 1] = events[i];
 	}
-	recent->n -= recent->nopen - n;
 	recent->nopen = n;
 
-	/* the cached window is used only if all are new rows, and takes the events as they are */
-	for (int i = 0; i < n && !recent->unknown; i++)
+	/* if all are new rows, replay.c takes the events as they are */
+	for (int i = 0; i < n && !recent->unknown && !recent->open_stored; i++)
 		ra_open_row_values(entity, recent, &events[i], NULL,
 						   unconstify(RaValue *, events[i].values));
 }
@@ -120,7 +119,7 @@ may_restart(const RaRecent *recent)
 		for (int i = 0; i < recent->nopen; i++)
 		{
 			if (recent->open_updates ||
-				ra_value_counts(&ra_recent_open(recent)[i].values[pg_rightmost_one_pos64(rest)]))
+				ra_value_counts(&recent->open[i].values[pg_rightmost_one_pos64(rest)]))
 				return true;
 		}
 	}
@@ -258,7 +257,7 @@ ra_open_rows_add(RaWindow *window, const RaEntity *entity, const RaRecent *recen
 
 	for (int i = 0; i < recent->nopen && window != NULL; i++)
 	{
-		const RaEvent *event = &ra_recent_open(recent)[i];
+		const RaEvent *event = &recent->open[i];
 		int64		at = ra_window_find(window, event->time, event->key);
 		RaValue		stored[RA_MAX_MEASURES];
 		RaValue		values[RA_MAX_MEASURES];

@@ -35,8 +35,8 @@ extern List *ra_open_row_alternatives(const RaEntity *entity, const RaRecent *re
 									  const RaEvent *event, const RaValue *stored, int m);
 
 /*
- * Add the prepared events to a window that was read from the table.  Returns the window, which may
- * have moved, or NULL if the numbers do not fit or a row has alternative values.
+ * Add the prepared events to a private window with the committed rows.  Returns the window, which
+ * may have moved, or NULL if the numbers do not fit or a row has alternative values.
  */
 extern RaWindow *ra_open_rows_add(RaWindow *window, const RaEntity *entity, const RaRecent *recent);
 

@@ -366,7 +366,7 @@ look_up(RaFeatureSet *fs, Proposed *one)
 	if (!found || !row.timed)
 		return found;
 	ra_measure_entities_wide(fs, &row, &ids, &measures);
-	ra_recent_written(fs, &row, ids, measures, false, &one->writer);
+	ra_recent_note(fs, NULL, &(RaMeasured) {&row, ids, measures}, false, &one->writer);
 	one->noted = true;
 	return true;
 }

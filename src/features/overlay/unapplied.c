@@ -4,8 +4,8 @@
  *
  * The worker lags behind the queue by milliseconds or minutes, but a decision about a payment must
  * count everything committed before it.  So the rows of a table with a screen() trigger are
- * recorded here, in shared memory, as soon as they are stored: once per entity, with the values
- * that the entity's window will hold.  A reader adds them to the cached window.
+ * recorded here, in shared memory, as soon as they are stored, updated or deleted: once for each
+ * window that changes, with the values that it will hold.  A reader replays them (replay.c).
  *
  * Nothing happens at COMMIT.  Each change carries the ID of the (sub)transaction that made it, and
  * a reader checks that transaction's status.  So ROLLBACK TO SAVEPOINT, PREPARE TRANSACTION and
@@ -15,8 +15,11 @@
  * window first and removes the change afterwards.  So a reader finds a change in at least one
  * place, and recognizes it by its key if it is in both.
  *
- * After an UPDATE or DELETE, the entity is read from the table until the worker has processed the
- * change.  The same holds for all entities if there is no room for a change.
+ * Of several changes of one row, the latest recorded one counts.  So none is removed before the
+ * earlier ones, although the worker may process them in another order.
+ *
+ * If there is no room for a change, all entities are read from the table until the worker has
+ * processed it.
  *
  * With concurrency=pending, a row is also recorded before it is stored, as a reservation.  Only
  * other transactions count that, and only while the row may still be committed.
@@ -40,6 +43,7 @@
 #include "utils/wait_event.h"
 
 #include "compat.h"
+#include "features/overlay/source_changes.h"
 #include "features/overlay/unapplied.h"
 #include "features/overlay/xact_cache.h"
 #include "guc.h"
@@ -64,10 +68,7 @@
 /* How many transactions with unrecorded inserts can be tracked individually */
 #define MAX_UNSEEN		64
 
-/* A transaction that writes more rows than this for one entity caches its window (xact_cache.h) */
-#define MANY_OWN		8
-
-/* If others have open changes of the entity, they must first stay idle for this many rows */
+/* For ra_recent_stays_quiet(): so many rows without changes by others */
 #define MANY_QUIET		64
 
 /* A reader that finds this many rolled-back changes of an entity removes them */
@@ -77,13 +78,17 @@
 typedef struct Change
 {
 	dsa_pointer next;
-	Size		size;			/* including the values */
+	uint32		size;			/* including the values */
 	Oid			dboid;
 	int32		stream_id;
-	uint64		top;			/* the top-level transaction */
 	TransactionId xid;			/* the (sub)transaction that made the change */
-	int			nvalues;		/* -1: unknown */
+	uint64		top;			/* the top-level transaction */
+	int16		nvalues;		/* of the new version; -1: the row is removed */
+	int16		nbefore;		/* of the old version; -1: the window had none */
 	bool		replaces;		/* an UPDATE wrote the row */
+	bool		first;			/* see RaMeasured */
+	bool		touch;			/* see ra_recent_touch(); "key" has the instance */
+	bool		absorbed;		/* the cached window has been told of that */
 	bool		wide;			/* a value does not fit a window */
 	bool		reserved;		/* the row is not stored yet */
 	RaStatementId statement;	/* with whose end the reservation expires, or 0 */
@@ -92,8 +97,12 @@ typedef struct Change
 	RaEntityHash entity;
 	int64		time;
 	uint64		key;
-	/* the values follow, then the bytes that they point to by their offsets from here */
+	int64		arrived;		/* as in RaPastChange */
+	/* the new and old values follow, then the bytes that they point to by offsets from here */
 } Change;
+
+/* How many changes of sources are passed on per turn of a chain's lock */
+#define ABSORBED		128
 
 #define CHANGE_VALUES(change) ((RaValue *) ((char *) (change) + MAXALIGN(sizeof(Change))))
 
@@ -128,11 +137,14 @@ static uint32 own_losses = 0;
 
 static Size recent_limit(void);
 static bool is_addition(const Change *change);
-static bool has_room(const Change *change, uint64 top);
+static bool has_room(const Change *change);
 static bool has_bytes(const RaEntity *entity, int m, const RaValue *value);
+static bool is_in(const RaMeasured *version, int entity);
+static bool same_values(const RaEntity *entity, const RaValue *a, const RaValue *b);
 static Change *change_make(const RaFeatureSet *fs, const RaEntity *entity, RaEntityHash hash,
-						   const RaRow *row, const RaValue *values);
+						   const RaRow *row, const RaValue *values, const RaValue *before);
 static void change_add(Change *change, const RaWriter *writer);
+static bool change_share(Change *change, const RaWriter *writer);
 static void lose(uint64 xid, bool inserted);
 static void raise_to(pg_atomic_uint64 *latest, uint64 xid);
 static void note_unseen(uint64 xid);
@@ -141,22 +153,24 @@ static uint32 chain_of(uint64 identity, RaEntityHash hash);
 static LWLock *chain_lock(uint32 chain);
 static bool change_is_of(const Change *change, const RaEntity *entity, RaEntityHash hash);
 static Size copy_changes(const RaEntity *entity, RaEntityHash hash, char *copy, Size room);
-static ChangeState change_state(const Change *change, uint64 next);
+static ChangeState change_state(const Change *change, Snapshot snapshot, uint64 next);
+static int	compare_changes(const void *a, const void *b);
+static int	find_latest(const RaEntity *entity, Change **changes, int n, RaUnappliedRow **rows,
+						bool *unknown);
 static void note_open(RaRecent *recent, Change *change);
-static RaEvent change_event(const RaEntity *entity, Change *change);
-static bool stays_quiet(const RaEntity *entity, RaEntityHash hash, uint64 others);
+static RaValue *change_values(const RaEntity *entity, Change *change);
 static bool have_ended(uint64 latest);
 static bool is_any_prepared(void);
-static void forget_if(bool (*gone) (const Change *change, void *arg), void *arg);
+static void absorb_in_chain(uint32 chain, void *processed);
 static void forget_in_chain(uint32 chain, bool (*gone) (const Change *change, void *arg),
-							void *arg);
+							bool (*holds) (const Change *change, void *arg), void *arg);
 static bool is_aborted(const Change *change, void *arg);
 
 
 Size
 ra_recent_shmem_size(void)
 {
-	return MAXALIGN(sizeof(RecentShared)) + ra_running_shmem_size();
+	return MAXALIGN(sizeof(RecentShared)) + ra_running_shmem_size() + ra_source_shmem_size();
 }
 
 /* Called with AddinShmemInitLock held */
@@ -186,6 +200,7 @@ ra_recent_shmem_startup(void)
 	}
 	LWLockRegisterTranche(recent_shared->tranche, "risk_alert_recent");
 	ra_running_shmem_startup();
+	ra_source_shmem_startup();
 }
 
 /* The memory that changes may use; they take it from the windows' budget */
@@ -201,26 +216,63 @@ recent_limit(void)
  */
 
 void
-ra_recent_written(const RaFeatureSet *fs, const RaRow *row, const RaEntityId *ids,
-				  RaValue *const *measures, bool replaces, const RaWriter *writer)
+ra_recent_note(const RaFeatureSet *fs, const RaMeasured *old, const RaMeasured *new,
+			   bool update, const RaWriter *writer)
 {
 	for (int i = 0; i < fs->nentities && recent_shared != NULL; i++)
 	{
 		const RaEntity *entity = &fs->entities[i];
-		RaEvent		event = {row->time, row->key, measures[i]};
+		bool		in_place = is_in(old, i) && is_in(new, i) && old->row->time == new->row->time &&
+			old->row->key == new->row->key && ra_same_entity(old->ids[i].hash, new->ids[i].hash);
 		Change	   *change;
 
-		if (!ids[i].present)
+		if (in_place && same_values(entity, old->measures[i], new->measures[i]))
 			continue;
-		change = change_make(fs, entity, ids[i].hash, row, measures[i]);
-		change->replaces = replaces;
-		change_add(change, writer);
-		if (writer->level > 0 && (replaces || change->wide))
-			ra_kept_drop(entity, ids[i].hash);
+		if (is_in(old, i) && !in_place)
+		{
+			change = change_make(fs, entity, old->ids[i].hash, old->row, NULL, old->measures[i]);
+			change->first = old->first;
+			change->arrived = new == NULL ? ra_arrival() : 0;
+			change_add(change, writer);
+			ra_kept_drop(entity, old->ids[i].hash);
+		}
+		if (!is_in(new, i))
+			continue;
+		change = change_make(fs, entity, new->ids[i].hash, new->row, new->measures[i],
+							 in_place ? old->measures[i] : NULL);
+		change->replaces = update;
+		change->first = new->first || (in_place && old->first);
+		change->arrived = in_place ? ra_arrival() : 0;
+		if (writer->level > 0 && (new->first || change->wide))
+			ra_kept_drop(entity, new->ids[i].hash);
 		else if (writer->level > 0)
-			ra_kept_add(entity, ids[i].hash, &event, writer->level);
-		pfree(change);
+			ra_kept_add(entity, new->ids[i].hash,
+						&(RaEvent) {new->row->time, new->row->key, new->measures[i]}, update,
+						writer->level);
+		change_add(change, writer);
 	}
+}
+
+/* Is this version of a row, which may be NULL, in a window of the entity? */
+static bool
+is_in(const RaMeasured *version, int entity)
+{
+	return version != NULL && version->row->timed && version->ids[entity].present;
+}
+
+/* Would a window hold exactly the same for two versions of a row? */
+static bool
+same_values(const RaEntity *entity, const RaValue *a, const RaValue *b)
+{
+	for (int m = 0; m < entity->spec.nmeasures; m++)
+	{
+		if (a[m].state != b[m].state || a[m].scale != b[m].scale || a[m].dscale != b[m].dscale ||
+			a[m].len != b[m].len ||
+			(has_bytes(entity, m, &a[m]) ? memcmp(a[m].v.p, b[m].v.p, a[m].len) != 0 :
+			 a[m].v.h != b[m].v.h))
+			return false;
+	}
+	return true;
 }
 
 void
@@ -228,31 +280,25 @@ ra_recent_reserve(const RaFeatureSet *fs, const RaEntity *entity, RaEntityHash h
 				  const RaRow *row, const RaValue *values, bool replaces, RaStatementId statement)
 {
 	RaWriter	writer = ra_writer_self();
-	Change	   *change = change_make(fs, entity, hash, row, values);
+	Change	   *change = change_make(fs, entity, hash, row, values, NULL);
 
 	change->replaces = replaces;
 	change->reserved = true;
 	change->statement = statement;
 	change_add(change, &writer);
-	pfree(change);
 }
 
-void
-ra_recent_removed(const RaFeatureSet *fs, const RaEntityId *ids)
+bool
+ra_recent_touch(int32 stream_id, RaInstance instance, uint64 identity, uint64 layout,
+				RaEntityHash hash, int64 time)
 {
 	RaWriter	writer = ra_writer_self();
+	Change		change = {.size = MAXALIGN(sizeof(Change)), .dboid = MyDatabaseId,
+		.stream_id = stream_id, .nvalues = -1, .nbefore = -1, .touch = true, .identity = identity,
+	.layout = layout, .entity = hash, .time = time};
 
-	for (int i = 0; i < fs->nentities && recent_shared != NULL; i++)
-	{
-		Change	   *change;
-
-		if (!ids[i].present)
-			continue;
-		change = change_make(fs, &fs->entities[i], ids[i].hash, NULL, NULL);
-		change_add(change, &writer);
-		pfree(change);
-		ra_kept_drop(&fs->entities[i], ids[i].hash);
-	}
+	change.key = (uint64) instance.slot << 32 | instance.serial;
+	return change_share(&change, &writer);
 }
 
 RaWriter
@@ -325,39 +371,36 @@ is_open(uint64 xid)
 		TransactionIdIsInProgress((TransactionId) xid);
 }
 
-/* Build a change in local memory; without values it only says that the table must be read */
+/* Build a change in local memory, with the new and the old values.  Either may be NULL. */
 static Change *
 change_make(const RaFeatureSet *fs, const RaEntity *entity, RaEntityHash hash, const RaRow *row,
-			const RaValue *values)
+			const RaValue *values, const RaValue *before)
 {
-	int			n = values ? entity->spec.nmeasures : 0;
-	Size		size = MAXALIGN(sizeof(Change)) + n * sizeof(RaValue);
+	int			n = entity->spec.nmeasures;
+	int			total = (values != NULL ? n : 0) + (before != NULL ? n : 0);
+	const RaValue *first = values != NULL ? values : before;
+	Size		size = MAXALIGN(sizeof(Change)) + total * sizeof(RaValue);
 	Size		used = size;
 	Change	   *change;
 
-	for (int m = 0; m < n; m++)
-		if (has_bytes(entity, m, &values[m]))
-			size += MAXALIGN(values[m].len);
-	change = palloc(size);
-	change->next = InvalidDsaPointer;
-	change->size = size;
-	change->dboid = MyDatabaseId;
-	change->stream_id = fs->stream_id;
-	change->nvalues = values ? n : -1;
-	change->replaces = change->reserved = false;
-	change->wide = values != NULL && !ra_values_fit(entity, values);
-	change->statement = 0;
-	change->identity = entity->identity_hash;
-	change->layout = entity->layout_hash;
-	change->entity = hash;
-	change->time = row ? row->time : 0;
-	change->key = row ? row->key : 0;
-	for (int m = 0; m < n; m++)
+	for (int i = 0; i < total; i++)
 	{
-		RaValue    *value = &CHANGE_VALUES(change)[m];
+		const RaValue *value = i < n ? &first[i] : &before[i - n];
 
-		*value = values[m];
-		if (!has_bytes(entity, m, value))
+		if (has_bytes(entity, i % n, value))
+			size += MAXALIGN(value->len);
+	}
+	change = palloc(size);
+	*change = (Change) {.size = size, .dboid = MyDatabaseId, .stream_id = fs->stream_id,
+		.nvalues = values != NULL ? n : -1, .nbefore = before != NULL ? n : -1,
+		.wide = values != NULL && !ra_values_fit(entity, values), .identity = entity->identity_hash,
+	.layout = entity->layout_hash, .entity = hash, .time = row->time, .key = row->key};
+	for (int i = 0; i < total; i++)
+	{
+		RaValue    *value = &CHANGE_VALUES(change)[i];
+
+		*value = i < n ? first[i] : before[i - n];
+		if (!has_bytes(entity, i % n, value))
 			continue;
 		memcpy((char *) change + used, value->v.p, value->len);
 		value->v.h = used;
@@ -385,26 +428,28 @@ is_addition(const Change *change)
 }
 
 /*
- * Is there memory for the change?  A transaction's updates and deletions get only a quarter, so
- * that a backfill leaves room for the payments beside it.
+ * Is there memory for the change?  Updates, deletions and changes of sources leave a quarter free,
+ * so that a backfill leaves room for the payments beside it.
  */
 static bool
-has_room(const Change *change, uint64 top)
+has_room(const Change *change)
 {
-	static uint64 transaction = 0;
-	static Size used;
-
-	if (transaction != top)
-		used = 0;
-	transaction = top;
-	if (!is_addition(change) && (used += change->size) > recent_limit() / 4)
-		return false;
-	return pg_atomic_read_u64(&recent_shared->bytes) + change->size <= recent_limit();
+	return pg_atomic_read_u64(&recent_shared->bytes) + change->size <=
+		(is_addition(change) ? recent_limit() : recent_limit() / 4 * 3);
 }
 
-/* Copy the change to shared memory, or report it as lost if there is no room */
+/* Move the change to shared memory, or report it as lost if there is no room */
 static void
 change_add(Change *change, const RaWriter *writer)
+{
+	if (!change_share(change, writer))
+		lose(writer->top, is_addition(change));
+	pfree(change);
+}
+
+/* Copy the change to shared memory; false if there is no room */
+static bool
+change_share(Change *change, const RaWriter *writer)
 {
 	uint32		chain = chain_of(change->identity, change->entity);
 	dsa_pointer p = InvalidDsaPointer;
@@ -412,13 +457,10 @@ change_add(Change *change, const RaWriter *writer)
 
 	change->xid = writer->xid;
 	change->top = writer->top;
-	if (has_room(change, writer->top))
+	if (has_room(change))
 		p = ra_cache_alloc(change->size);
 	if (!DsaPointerIsValid(p))
-	{
-		lose(change->top, is_addition(change));
-		return;
-	}
+		return false;
 	shared = ra_cache_address(p);
 	memcpy(shared, change, change->size);
 	pg_atomic_fetch_add_u64(&recent_shared->bytes, change->size);
@@ -428,6 +470,7 @@ change_add(Change *change, const RaWriter *writer)
 	pg_atomic_fetch_add_u32(&recent_shared->additions[chain], 1);
 	LWLockRelease(chain_lock(chain));
 	own_additions[chain]++;
+	return true;
 }
 
 static uint32
@@ -486,10 +529,14 @@ ra_recent_collect(const RaEntity *entity, RaEntityHash hash, bool open_too,
 	Size		room = 0;
 	Size		used = 0;
 	Size		most;
+	Snapshot	snapshot;
 	uint64		next;
 	Change	   *change;
-	RaEvent    *open;
-	bool		open_replayable = true;
+	Change	  **counting;
+	int			ncounting = 0;
+	ChangeState state = CHANGE_ABORTED;
+	const Change *previous = NULL;
+	bool		unused = false;
 	const Change *aborted[MANY_ABORTED];
 	int			naborted = 0;
 
@@ -500,6 +547,18 @@ ra_recent_collect(const RaEntity *entity, RaEntityHash hash, bool open_too,
 	/* needed only by a transaction that has changes of its own */
 	if (TransactionIdIsValid(GetTopTransactionIdIfAny()))
 		recent->others = ra_recent_others(entity, hash);
+
+	/*
+	 * Most chains are empty, which is tested without the lock.  The pointer is read in one piece
+	 * and not followed.  A writer that committed before us has released locks since, so its change
+	 * is visible; a change that the worker has removed is in the window, which is read under a
+	 * lock.
+	 */
+	if (!DsaPointerIsValid(recent_shared->chains[chain_of(entity->identity_hash, hash)]))
+		return;
+
+	/* taken first, so that we copy all changes of the transactions that count as committed */
+	snapshot = GetLatestSnapshot();
 	for (;;)
 	{
 		used = copy_changes(entity, hash, copy, room);
@@ -513,16 +572,17 @@ ra_recent_collect(const RaEntity *entity, RaEntityHash hash, bool open_too,
 
 	next = U64FromFullTransactionId(ReadNextFullTransactionId());
 	most = used / sizeof(Change);
-	recent->events = palloc(most * sizeof(RaEvent));
+	counting = (Change **) palloc(most * sizeof(Change *));
 	recent->writers = palloc(most * sizeof(TransactionId));
-	open = palloc(most * sizeof(RaEvent));
+	recent->open = open_too ? palloc(most * sizeof(RaEvent)) : NULL;
 	for (Size at = 0; at < used; at += change->size)
 	{
-		ChangeState state;
-		bool		replayable;
+		RaValue    *values;
 
 		change = (Change *) (copy + at);
-		state = change_state(change, next);
+		if (previous == NULL || change->xid != previous->xid || change->top != previous->top)
+			state = change_state(change, snapshot, next);
+		previous = change;
 
 		/*
 		 * The values of a change that was recorded for other features cannot be read.  Once it has
@@ -535,50 +595,97 @@ ra_recent_collect(const RaEntity *entity, RaEntityHash hash, bool open_too,
 				note_open(recent, change);
 			continue;
 		}
-		replayable = change->nvalues >= 0 && !change->replaces && !change->wide;
+		values = change_values(entity, change);
 		if (state == CHANGE_ABORTED && naborted < MANY_ABORTED)
 			aborted[naborted++] = change;
 		if (state == CHANGE_OPEN)
 		{
 			if (open_too || !change->reserved)
 				note_open(recent, change);
-			open_replayable &= replayable;
 			recent->open_updates |= change->replaces;
-			if (open_too && change->nvalues >= 0 && !list_member_oid(rolled_back, change->xid))
-				open[recent->nopen++] = change_event(entity, change);
+			recent->open_stored |= change->replaces || change->nvalues < 0;
+			if (!open_too || change->nvalues < 0 || list_member_oid(rolled_back, change->xid))
+				continue;
+			recent->unknown |= change->wide;
+			recent->open[recent->nopen++] = (RaEvent) {change->time, change->key, values};
+			counting[most - recent->nopen] = change;	/* these fill it from the end */
 		}
-		else if (change->reserved)
-		{
-			/* the row may have been stored and committed since we copied the changes */
-			recent->unknown |= open_too && state == CHANGE_COMMITTED;
-		}
-		else if (state != CHANGE_ABORTED)
+		else if (!change->reserved && state != CHANGE_ABORTED)
 		{
 			recent->own += state == CHANGE_OWN;
-			if (replayable && state != CHANGE_FORGOTTEN)
-				recent->events[recent->n++] = change_event(entity, change);
-			else
-				recent->unknown = true;
+			recent->unknown |= state == CHANGE_FORGOTTEN;
+			counting[ncounting++] = change;
 		}
 	}
-	memcpy(&recent->events[recent->n], open, recent->nopen * sizeof(RaEvent));
-	recent->n += recent->nopen;
+	recent->nrows = find_latest(entity, counting, ncounting, &recent->rows, &recent->unknown);
+	if (recent->open_stored && rolled_back == NIL)
+		recent->nupdated = find_latest(entity, counting + most - recent->nopen, recent->nopen,
+									   &recent->updated, &unused);
 
 	/* the worker would remove them only after their top-level transaction has ended */
 	if (naborted == MANY_ABORTED)
-		forget_in_chain(chain_of(entity->identity_hash, hash), is_aborted, aborted);
-
-	/* an open DELETE matters only if the row is inserted again */
-	if (recent->nopen > 0 && !open_replayable)
-		recent->unknown = true;
-	if (recent->own > MANY_OWN &&
-		(recent->nwriters == 0 || stays_quiet(entity, hash, recent->others)))
-		recent->unknown = true;
+		forget_in_chain(chain_of(entity->identity_hash, hash), is_aborted, NULL, aborted);
 }
 
-static ChangeState
-change_state(const Change *change, uint64 next)
+/*
+ * Set *rows to the latest of these changes for each row, and return their number.  Sets *unknown if
+ * they cannot be replayed.
+ */
+static int
+find_latest(const RaEntity *entity, Change **changes, int n, RaUnappliedRow **rows, bool *unknown)
 {
+	int			nrows = 0;
+
+	qsort((void *) changes, n, sizeof(Change *), compare_changes);
+	*rows = palloc(n * sizeof(RaUnappliedRow));
+	for (int i = 0; i < n; i++)
+	{
+		Change	   *change = changes[i];
+		const Change *earlier = i > 0 ? changes[i - 1] : NULL;
+		bool		only = earlier == NULL || earlier->time != change->time ||
+			earlier->key != change->key;
+		RaValue    *values = CHANGE_VALUES(change);
+		RaValue    *before = change->nbefore >= 0 ? values + Max(change->nvalues, 0) : NULL;
+
+		/* a reference may have had another row when the window got the old version */
+		bool		exact = only && entity->references == 0 &&
+			(before == NULL || ra_values_fit(entity, before));
+
+		/* the order in which they were recorded is not the order in which they happened */
+		if (!only && earlier->top == change->top &&
+			(change->first || (earlier->nvalues >= 0 && change->nvalues >= 0 && before == NULL)))
+			*unknown = true;
+		*unknown |= change->wide;
+		nrows += only;
+		(*rows)[nrows - 1] = (RaUnappliedRow) {
+			{.time = change->time, .key = change->key, .xid = exact ? change->top : 0,
+			.before = before, .after = change->nvalues >= 0 ? values : NULL,
+			.arrived = change->arrived},
+			.inserted = only && before == NULL
+		};
+	}
+	return nrows;
+}
+
+/* Order by time and key; the changes of one row, which were copied latest first, by age */
+static int
+compare_changes(const void *a, const void *b)
+{
+	const Change *x = *(Change *const *) a;
+	const Change *y = *(Change *const *) b;
+
+	if (x->time != y->time)
+		return x->time < y->time ? -1 : 1;
+	if (x->key != y->key)
+		return x->key < y->key ? -1 : 1;
+	return (x < y) - (x > y);
+}
+
+/* Find out what has become of a change.  If it committed after the snapshot, it is still open. */
+static ChangeState
+change_state(const Change *change, Snapshot snapshot, uint64 next)
+{
+	bool		running;
 	ChangeState state = CHANGE_FORGOTTEN;
 
 	if (next - change->top >= ANCIENT)
@@ -587,7 +694,8 @@ change_state(const Change *change, uint64 next)
 	/* in this order, or a transaction that commits meanwhile is missed */
 	if (TransactionIdIsCurrentTransactionId(change->xid))
 		return CHANGE_OWN;
-	if (TransactionIdIsInProgress(change->xid))
+	running = XidInMVCCSnapshot((TransactionId) change->top, snapshot);
+	if (running && TransactionIdIsInProgress(change->xid))
 		return CHANGE_OPEN;
 
 	/* while no worker runs, a change can outlive its entry in pg_xact */
@@ -595,7 +703,7 @@ change_state(const Change *change, uint64 next)
 	if (!TransactionIdPrecedes((TransactionId) change->top, ra_oldest_clog_xid()))
 		state = TransactionIdDidCommit(change->xid) ? CHANGE_COMMITTED : CHANGE_ABORTED;
 	LWLockRelease(XactTruncationLock);
-	return state;
+	return running && state == CHANGE_COMMITTED ? CHANGE_OPEN : state;
 }
 
 /* Remember the transaction of an uncommitted change, and the statement of a reservation */
@@ -610,26 +718,22 @@ note_open(RaRecent *recent, Change *change)
 		recent->statements = lappend(recent->statements, &change->statement);
 }
 
-/* Return the event of a change in local memory, turning the offsets of its values into pointers */
-static RaEvent
-change_event(const RaEntity *entity, Change *change)
+/* Return the values of a change in local memory, turning their offsets into pointers */
+static RaValue *
+change_values(const RaEntity *entity, Change *change)
 {
 	RaValue    *values = CHANGE_VALUES(change);
 
-	for (int m = 0; m < change->nvalues; m++)
+	for (int i = 0; i < Max(change->nvalues, 0) + Max(change->nbefore, 0); i++)
 	{
-		if (has_bytes(entity, m, &values[m]))
-			values[m].v.p = (char *) change + values[m].v.h;
+		if (has_bytes(entity, i % entity->spec.nmeasures, &values[i]))
+			values[i].v.p = (char *) change + values[i].v.h;
 	}
-	return (RaEvent) {change->time, change->key, values};
+	return values;
 }
 
-/*
- * Have other sessions left the entity alone during our last MANY_QUIET rows?  If not, a window that
- * we kept would soon be outdated.
- */
-static bool
-stays_quiet(const RaEntity *entity, RaEntityHash hash, uint64 others)
+bool
+ra_recent_stays_quiet(const RaEntity *entity, RaEntityHash hash, uint64 others)
 {
 	static uint32 seen[CHAINS];
 	static uint8 rows[CHAINS];
@@ -647,14 +751,6 @@ copy_changes(const RaEntity *entity, RaEntityHash hash, char *copy, Size room)
 	uint32		chain = chain_of(entity->identity_hash, hash);
 	Size		used = 0;
 
-	/*
-	 * Most chains are empty, which is tested without the lock.  The pointer is read in one piece
-	 * and not followed.  A writer that committed before us has released locks since, so its change
-	 * is visible; a change that the worker has removed is in the window, which is read under a
-	 * lock.
-	 */
-	if (!DsaPointerIsValid(recent_shared->chains[chain]))
-		return 0;
 	ra_cache_attach();
 	LWLockAcquire(chain_lock(chain), LW_SHARED);
 	for (dsa_pointer p = recent_shared->chains[chain]; DsaPointerIsValid(p);)
@@ -803,6 +899,7 @@ ra_recent_require_prepared(void)
 typedef struct Processed
 {
 	const RaXidSet *xids;
+	const RaXidSet *ended;
 	bool		(*waits) (int32 stream_id);
 } Processed;
 
@@ -814,12 +911,64 @@ is_processed(const Change *change, void *arg)
 	return ra_xidset_ended(processed->xids, change->top) && !processed->waits(change->stream_id);
 }
 
-void
-ra_recent_forget(const RaXidSet *processed, bool (*waits) (int32 stream_id))
+/* May the change be an earlier one of a row whose later change has been processed? */
+static bool
+is_overtaken(const Change *change, void *arg)
 {
-	Processed	arg = {processed, waits};
+	const Processed *processed = arg;
 
-	forget_if(is_processed, &arg);
+	return !ra_xidset_ended(processed->xids, change->top) &&
+		ra_xidset_ended(processed->ended, change->top) && !processed->waits(change->stream_id);
+}
+
+void
+ra_recent_forget(const RaXidSet *processed, const RaXidSet *ended, bool (*waits) (int32 stream_id))
+{
+	Processed	arg = {processed, ended, waits};
+
+	if (recent_shared == NULL || pg_atomic_read_u64(&recent_shared->bytes) == 0)
+		return;
+	ra_cache_attach();
+	for (uint32 chain = 0; chain < CHAINS; chain++)
+	{
+		/* tested without the lock: a change that is being added would stay anyway */
+		if (!DsaPointerIsValid(recent_shared->chains[chain]))
+			continue;
+		if (ra_source_any_followed())
+			absorb_in_chain(chain, &arg);
+		forget_in_chain(chain, is_processed, is_overtaken, &arg);
+	}
+}
+
+/* Tell the cached windows of sources about the changes that are going to be removed */
+static void
+absorb_in_chain(uint32 chain, void *processed)
+{
+	Change		touches[ABSORBED];
+	int			n;
+
+	do
+	{
+		n = 0;
+		LWLockAcquire(chain_lock(chain), LW_SHARED);
+		for (dsa_pointer p = recent_shared->chains[chain]; DsaPointerIsValid(p) && n < ABSORBED;)
+		{
+			Change	   *change = ra_cache_address(p);
+
+			/* only the stream's worker uses this flag */
+			if (change->touch && change->dboid == MyDatabaseId && is_processed(change, processed) &&
+				!change->absorbed)
+			{
+				change->absorbed = true;
+				touches[n++] = *change;
+			}
+			p = change->next;
+		}
+		LWLockRelease(chain_lock(chain));
+		for (const Change *touch = touches; touch < touches + n; touch++)
+			ra_source_absorb((RaInstance) {(int) (touch->key >> 32), (uint32) touch->key},
+							 touch->entity, touch->time);
+	} while (n == ABSORBED);
 }
 
 /* Is the change of the same subtransaction as one of the MANY_ABORTED changes in arg? */
@@ -895,35 +1044,31 @@ ra_recent_forget_ended(void)
 			ended.xids[ended.n++] = ended.xids[i];
 	}
 	qsort(ended.xids, ended.n, sizeof(uint64), compare_xids);
-	forget_if(is_among, &ended);
+	for (uint32 chain = 0; chain < CHAINS; chain++)
+		forget_in_chain(chain, is_among, NULL, &ended);
 	pfree(ended.xids);
 }
 
 /*
- * Remove the changes for which gone() is true.  It runs under a lock, so it must not throw or do
- * I/O.
+ * Remove a chain's changes for which gone() is true, except those that are later than one for which
+ * holds() is, if that is not NULL.  Both run under a lock, so they must not throw or do I/O.
  */
 static void
-forget_if(bool (*gone) (const Change *change, void *arg), void *arg)
-{
-	if (recent_shared == NULL || pg_atomic_read_u64(&recent_shared->bytes) == 0)
-		return;
-	ra_cache_attach();
-	for (uint32 chain = 0; chain < CHAINS; chain++)
-		forget_in_chain(chain, gone, arg);
-}
-
-/* The same for one chain */
-static void
-forget_in_chain(uint32 chain, bool (*gone) (const Change *change, void *arg), void *arg)
+forget_in_chain(uint32 chain, bool (*gone) (const Change *change, void *arg),
+				bool (*holds) (const Change *change, void *arg), void *arg)
 {
 	dsa_pointer freed = InvalidDsaPointer;
 	dsa_pointer *place = &recent_shared->chains[chain];
 
-	/* tested without the lock: a change that is being added would stay anyway */
-	if (!DsaPointerIsValid(*place))
-		return;
 	LWLockAcquire(chain_lock(chain), LW_EXCLUSIVE);
+	for (dsa_pointer p = *place; holds != NULL && DsaPointerIsValid(p);)
+	{
+		Change	   *change = ra_cache_address(p);
+
+		if (change->dboid == MyDatabaseId && holds(change, arg))
+			place = &change->next;
+		p = change->next;
+	}
 	while (DsaPointerIsValid(*place))
 	{
 		dsa_pointer p = *place;

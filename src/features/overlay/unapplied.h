@@ -30,19 +30,31 @@ typedef struct RaOpenPolicy
 	uint64		rolled_back;	/* ... except for the transactions that have this hash */
 } RaOpenPolicy;
 
-/* The changes that a cached window lacks */
+/*
+ * What has become of the row with one time and key.  In "change", xid is 0 unless that is the row's
+ * only change and "before" can be relied on.
+ */
+typedef struct RaUnappliedRow
+{
+	RaPastChange change;
+	bool		inserted;		/* nothing but an insertion: a window that has the row is right */
+} RaUnappliedRow;
+
+/* The changes that a cached window may lack */
 typedef struct RaRecent
 {
-	bool		unknown;		/* read the table instead: a change cannot be replayed, or
-								 * this transaction has made enough changes to keep its own
-								 * copy of the window */
+	bool		unknown;		/* read the table instead */
 	int			own;			/* number of changes by our own transaction */
 	uint64		others;			/* ra_recent_others() before collecting, if we have an xid */
-	int			n;
-	RaEvent    *events;			/* committed and own ones, the latest first; then open ones */
+	int			nrows;
+	RaUnappliedRow *rows;			/* committed and own changes, sorted by time */
 	bool		open_too;		/* as passed to ra_recent_collect() */
-	int			nopen;			/* how many are those of other open transactions */
-	bool		open_updates;	/* some of these replace a stored row */
+	int			nopen;
+	RaEvent    *open;			/* the rows of other open transactions, the latest first */
+	int			nupdated;
+	RaUnappliedRow *updated;	/* the same in the form of "rows", if open_stored */
+	bool		open_updates;	/* some of these were written by an UPDATE */
+	bool		open_stored;	/* a window may hold an earlier version of one of them */
 	bool		unreadable;		/* an open row is left out: it was recorded for other features */
 	int			nwriters;
 	TransactionId *writers;		/* other open (sub)transactions that have changes */
@@ -59,12 +71,6 @@ typedef struct RaRecent
 	List	   *versions;		/* RaEvents: earlier versions of open rows that differ in these */
 } RaRecent;
 
-static inline RaEvent *
-ra_recent_open(const RaRecent *recent)
-{
-	return recent->events + (recent->n - recent->nopen);
-}
-
 /*
  * Collect the entity's changes that are committed or were made by our own transaction and, if
  * open_too, those of other open transactions that are not in the OID list "rolled_back".  The
@@ -72,6 +78,12 @@ ra_recent_open(const RaRecent *recent)
  */
 extern void ra_recent_collect(const RaEntity *entity, RaEntityHash hash, bool open_too,
 							  const List *rolled_back, RaRecent *recent);
+
+/*
+ * Have other sessions left the entity alone during our latest rows?  If not, a window that our
+ * transaction kept would soon be outdated.  Call once per row.
+ */
+extern bool ra_recent_stays_quiet(const RaEntity *entity, RaEntityHash hash, uint64 others);
 
 /* Prefetch the memory that collecting and adding changes of the entity will touch */
 extern void ra_recent_prefetch(const RaEntity *entity, RaEntityHash hash);
@@ -100,13 +112,34 @@ typedef struct RaWriter
 /* The current (sub)transaction; assigns an xid if it has none */
 extern RaWriter ra_writer_self(void);
 
+/* A version of a row; ids and measures come from ra_measure_entities_wide() */
+typedef struct RaMeasured
+{
+	const RaRow *row;
+	const RaEntityId *ids;
+	RaValue    *const *measures;
+
+	/*
+	 * AFTER triggers can report the changes of one time and key out of order.  This is set for a
+	 * version that cannot follow another change of its transaction: a new one that is no longer
+	 * current, or an old one that the transaction has not written.
+	 */
+	bool		first;
+} RaMeasured;
+
 /*
- * Record an inserted row or, if "replaces", the new version of an updated one.  ids and measures
- * come from ra_measure_entities_wide().
+ * Record a change for the windows that it affects.  "old" is NULL for an INSERT, and "new" for a
+ * DELETE.  "update" says that an UPDATE has written the new version.
  */
-extern void ra_recent_written(const RaFeatureSet *fs, const RaRow *row, const RaEntityId *ids,
-							  RaValue *const *measures, bool replaces,
-							  const RaWriter *writer);
+extern void ra_recent_note(const RaFeatureSet *fs, const RaMeasured *old, const RaMeasured *new,
+						   bool update, const RaWriter *writer);
+
+/*
+ * Record that the current transaction has changed a row of a source at this time, for the windows
+ * of an instance (source_changes.h).  Returns false if there is no room.
+ */
+extern bool ra_recent_touch(int32 stream_id, RaInstance instance, uint64 identity, uint64 layout,
+							RaEntityHash hash, int64 time);
 
 /*
  * Reserve room for a row that the current transaction is about to store, in one of its entities.
@@ -116,9 +149,6 @@ extern void ra_recent_written(const RaFeatureSet *fs, const RaRow *row, const Ra
 extern void ra_recent_reserve(const RaFeatureSet *fs, const RaEntity *entity, RaEntityHash hash,
 							  const RaRow *row, const RaValue *values, bool replaces,
 							  RaStatementId statement);
-
-/* Record that the current transaction has deleted or updated a row of these entities */
-extern void ra_recent_removed(const RaFeatureSet *fs, const RaEntityId *ids);
 
 /*
  * Report that a transaction has made changes that are not recorded.  "inserted" says that they
@@ -133,10 +163,12 @@ extern void ra_recent_require_prepared(void);
 extern bool ra_recent_has_open(void);
 
 /*
- * In the worker: remove the changes of these transactions, which are now in the windows, except for
- * streams for which waits() is true
+ * In the worker: remove the changes of the processed transactions, which are now in the windows,
+ * except for streams for which waits() is true.  "ended" has the transactions that had ended before
+ * any of the processed ones did.
  */
-extern void ra_recent_forget(const RaXidSet *processed, bool (*waits) (int32 stream_id));
+extern void ra_recent_forget(const RaXidSet *processed, const RaXidSet *ended,
+							 bool (*waits) (int32 stream_id));
 
 /*
  * In a worker that no longer maintains any windows: remove its streams' changes of ended

@@ -15,7 +15,7 @@
  * windows, one for each policy.
  *
  * Batches often use a savepoint per row.  When one is rolled back, the rows that it has appended
- * are removed again, and only the windows that were read inside it are dropped.
+ * are removed again, and only the windows that were read or updated inside it are dropped.
  */
 #include "postgres.h"
 
@@ -170,7 +170,8 @@ ra_kept_keep(const RaEntity *entity, RaEntityHash hash, const RaRecent *recent,
 }
 
 void
-ra_kept_add(const RaEntity *entity, RaEntityHash hash, const RaEvent *event, int level)
+ra_kept_add(const RaEntity *entity, RaEntityHash hash, const RaEvent *event, bool updated,
+			int level)
 {
 	KeptEntry  *entry;
 
@@ -179,12 +180,12 @@ ra_kept_add(const RaEntity *entity, RaEntityHash hash, const RaEvent *event, int
 	entry = search_kept(entity, hash, HASH_FIND);
 	if (entry == NULL)
 		return;
-	log_undo(entry->key, event, level);
+	log_undo(entry->key, updated ? NULL : event, level);
 	for (Kept *one = entry->first; one != NULL; one = one->next)
 	{
 		MemoryContext caller;
 
-		if (ra_window_find(one->window, event->time, event->key) >= 0)
+		if (!updated && ra_window_find(one->window, event->time, event->key) >= 0)
 			continue;
 		kept_bytes -= one->window->size;
 		caller = MemoryContextSwitchTo(kept_cxt);
@@ -258,7 +259,7 @@ remove_entry(KeptEntry *entry)
 	(void) hash_search(kept, &entry->key, HASH_REMOVE, NULL);
 }
 
-/* Record that the subtransaction at this level appends an event or, if NULL, has read a window */
+/* Record that the subtransaction at this level appends an event; if NULL, the windows must go */
 static void
 log_undo(KeptKey windows, const RaEvent *event, int level)
 {

@@ -41,8 +41,9 @@ extern RaWindow *ra_kept_window(const RaEntity *entity, RaEntityHash hash, bool 
 extern void ra_kept_keep(const RaEntity *entity, RaEntityHash hash, const RaRecent *recent,
 						 const RaWindow *window, int level);
 
-/* Add a row that our transaction has inserted at this nesting level, if the window is kept */
-extern void ra_kept_add(const RaEntity *entity, RaEntityHash hash, const RaEvent *event, int level);
+/* Put a row that our transaction has inserted or updated at this nesting level into its window */
+extern void ra_kept_add(const RaEntity *entity, RaEntityHash hash, const RaEvent *event,
+						bool updated, int level);
 
 /* Drop the window of one entity, or all windows, after a change that cannot be added to them */
 extern void ra_kept_drop(const RaEntity *entity, RaEntityHash hash);

@@ -46,7 +46,6 @@ typedef enum Purpose
 } Purpose;
 
 static bool was_followed(const RaFeed *feed, int entity);
-static void renew_instance(RaFeed *feed, int entity);
 static const char *describe_rows(const RaEntity *entity);
 static void begin_batch(RaFeed *feed, Snapshot snapshot, RaSkipEvent skip);
 static bool is_update(const RaBatchEvent *event);
@@ -156,7 +155,7 @@ ra_apply_forget(RaFeed *feed)
 	ra_cache_end_owned(feed->stream_id);
 	ra_summaries_forget(feed);
 	for (int i = 0; i < feed->nentities; i++)
-		renew_instance(feed, i);
+		ra_apply_renew(feed, i);
 }
 
 void
@@ -166,13 +165,12 @@ ra_apply_forget_referencing(RaFeed *feed, uint32 references)
 	for (int i = 0; i < feed->nentities; i++)
 	{
 		if ((feed->fs->entities[i].references & references) != 0)
-			renew_instance(feed, i);
+			ra_apply_renew(feed, i);
 	}
 }
 
-/* Replace the instance of an entity by one without windows */
-static void
-renew_instance(RaFeed *feed, int entity)
+void
+ra_apply_renew(RaFeed *feed, int entity)
 {
 	uint64		noted_elsewhere = ra_cache_noted_elsewhere(feed->instances[entity]);
 

@@ -18,6 +18,9 @@ extern const char *ra_instance_label(const RaEntity *entity);
 /* Invalidate all windows of the stream */
 extern void ra_apply_forget(RaFeed *feed);
 
+/* Replace the instance of an entity by one without windows */
+extern void ra_apply_renew(RaFeed *feed, int entity);
+
 /* Invalidate the windows that depend on one of the references in a bitmap */
 extern void ra_apply_forget_referencing(RaFeed *feed, uint32 references);
 

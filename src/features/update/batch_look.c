@@ -101,6 +101,7 @@ ra_batch_read_sources(RaFeed *feed)
 			rows = lappend(rows, &feed->events[e].row);
 	}
 	feed->sources = ra_source_windows();
+	feed->sources->instances = feed->instances;
 	ra_source_prefetch(feed->fs, feed->sources, rows, feed->snapshot);
 }
 

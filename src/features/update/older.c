@@ -109,7 +109,8 @@ change_past(RaFeed *feed, int n, RaEntityId id, const RaBatchEvent *event, const
 {
 	RaEntity   *entity = &feed->fs->entities[n];
 	const RaRow *row = after != NULL ? after : before;
-	RaPastChange change = {.time = row->time, .key = row->key, .told = feed->told};
+	RaPastChange change = {.time = row->time, .key = row->key, .told = feed->told,
+	.arrived = event->came};
 
 	/* a reference may have had another row when the window got the event */
 	bool		known = !feed->settled && event->scored_row == NULL && !event->again &&

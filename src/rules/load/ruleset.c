@@ -43,6 +43,7 @@
 #include "features/eval/identity.h"
 #include "features/hash.h"
 #include "features/last.h"
+#include "features/overlay/source_changes.h"
 #include "features/reference/by_name.h"
 #include "features/spread/placement.h"
 #include "rules/parse/entity.h"
@@ -237,6 +238,8 @@ choose_objects(RaLoader *loader, RaVersion *config)
 
 	/* the check of a change counts all measures of an entity together, since a screen may go */
 	loader->separate = ra_find_screens(loader->names.rel, &rs->on_failure) && loader->uses == NULL;
+	if (config->reader != NULL)
+		loader->separate = config->reader->separate;
 	ra_mark_screened(config);
 	foreach(lc, config->models)
 		rs->screens_less |= !((RaModelRow *) lfirst(lc))->screened;
@@ -841,16 +844,17 @@ finish_entities(RaLoader *loader)
 		if (e->hops != NULL)
 			appendStringInfo(&buf, " hops %d", i);
 		if (e->source != NULL)
-			appendStringInfo(&buf, " of stream %d lookup %d", e->source->stream_id, e->source_lookup);
+			appendStringInfo(&buf, " of source " UINT64_FORMAT, ra_source_entity(e)->layout_hash);
 		for (int j = 0; j < e->columns.n; j++)
 		{
 			const RaComputed *computed = ra_computed(&rs->fs, e->columns.attnos[j]);
 
 			ra_type_nature(e->columns.types[j], &rs->fs.nature);
-			if (computed != NULL && e->source == NULL)
+			if (computed != NULL)
 			{
 				appendStringInfo(&buf, " (%s) %u", computed->identity, e->columns.types[j]);
-				e->references |= ra_windows_use_references(&rs->fs, computed->state, true);
+				if (e->source == NULL)
+					e->references |= ra_windows_use_references(&rs->fs, computed->state, true);
 				continue;
 			}
 			appendStringInfo(&buf, " %d %u %u", e->columns.attnos[j], e->columns.types[j],

@@ -51,7 +51,8 @@ ra_load_sources(RaLoader *loader, List *rows)
 static RaRuleSet *
 load_source(RaLoader *loader, int32 stream_id, List *rows)
 {
-	RaVersion	version = {.references = ra_read_references(stream_id, loader->snapshot)};
+	RaVersion	version = {.references = ra_read_references(stream_id, loader->snapshot),
+	.reader = loader};
 	RaUses		uses = {0};
 	RaRuleSet  *source;
 	ListCell   *lc;

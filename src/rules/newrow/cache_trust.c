@@ -15,10 +15,10 @@
  *	3. Changes from before recording began, or that were	table (*)
  *	   lost for lack of room, may not be applied yet
  *	4. The recorded changes include one that cannot be		table
- *	   replayed, or are too many (RaRecent.unknown)
+ *	   replayed, or too many of our own (RaRecent.unknown)
  *	5. otherwise											cache plus recorded changes
  *
- * (*) Windows of refused rows skip this line: changes of the table do not affect them.
+ * (*) Windows of refused rows and of sources skip this line: this table does not affect them.
  *
  * A window that is not in the cache, or does not reach back far enough, is always read from the
  * table (LOOK_CACHE_MISS in features/look.c).
@@ -32,13 +32,21 @@
 #include "features/overlay/xact_cache.h"
 #include "rules/newrow/cache_trust.h"
 
+/* A transaction with more changes of an entity than this may keep its window (xact_cache.h) */
+#define MANY_OWN		8
+
+/* What a window with a bucketed history is assumed to hold */
+#define MANY_EVENTS		1000000
+
 static void add_uncertainty(const RaFeatureSet *fs, const RaNewRow *new, int entity,
 							const RaRecent *recent, RaCacheTrust *trust);
 static RaOpenPolicy policy_for(const RaNewRow *new, int entity);
 static RaWindow *usable_kept(const RaFeatureSet *fs, const RaRow *row, const RaNewRow *new,
 							 int lookup, RaEntityId id, RaRecent *recent);
 static void collect(const RaFeatureSet *fs, RaNewRow *new, int lookup, RaEntityId id,
-					RaRecent *recent);
+					RaInstance instance, RaRecent *recent);
+static bool is_worth_keeping(const RaEntity *entity, RaEntityHash hash, RaInstance instance,
+							 const RaRecent *recent);
 static bool own_changes_recorded(RaFeatureSet *fs, const RaNewRow *new, const RaEntityId *lookups);
 
 
@@ -68,7 +76,7 @@ ra_cache_trust(RaFeatureSet *fs, const RaRow *row, RaNewRow *new,
 	/* line 3 */
 	for (int i = 0; i < fs->nentities; i++)
 	{
-		if (fs->entities[i].counts == RA_COUNTS_REFUSED ||
+		if (fs->entities[i].counts == RA_COUNTS_REFUSED || fs->entities[i].source != NULL ||
 			(recorded && ra_recent_suffices(instances[i])))
 			trusted[i] = instances[i];
 		any_uncached |= trusted[i].serial == 0;
@@ -88,7 +96,7 @@ ra_cache_trust(RaFeatureSet *fs, const RaRow *row, RaNewRow *new,
 		if (trust.kept != NULL && trust.kept[l] != NULL)
 			recent[l].unknown = true;	/* bypass the shared cache */
 		else if (trusted[entity].serial != 0 || new->open_too || trust.all_noted)
-			collect(fs, new, l, lookups[l], &recent[l]);
+			collect(fs, new, l, lookups[l], trusted[entity], &recent[l]);
 
 		if (recent[l].has_open)
 			add_uncertainty(fs, new, entity, &recent[l], &trust);
@@ -140,14 +148,39 @@ usable_kept(const RaFeatureSet *fs, const RaRow *row, const RaNewRow *new, int l
 
 /* Collect the changes that the cached window of a lookup lacks */
 static void
-collect(const RaFeatureSet *fs, RaNewRow *new, int lookup, RaEntityId id, RaRecent *recent)
+collect(const RaFeatureSet *fs, RaNewRow *new, int lookup, RaEntityId id, RaInstance instance,
+		RaRecent *recent)
 {
 	int			i = fs->lookups[lookup].entity;
 
 	ra_recent_collect(&fs->entities[i], id.hash, new->open_too, new->rolled_back, recent);
+
+	/* a transaction may have lost changes and committed since line 3 was checked */
+	if (instance.serial != 0 && fs->entities[i].counts != RA_COUNTS_REFUSED &&
+		!ra_recent_suffices(instance))
+		recent->unknown = true;
+	if (recent->own > MANY_OWN && is_worth_keeping(&fs->entities[i], id.hash, instance, recent))
+		recent->unknown = true;
 	if (recent->nopen > 0 || (new->rolled_back != NIL && recent->nwriters > 0))
 		ra_open_rows_prepare(fs, &fs->entities[i], policy_for(new, i), recent);
 	new->statements = list_concat(new->statements, recent->statements);
+}
+
+/*
+ * Should the transaction read the window from the table and keep it?  Replaying its own changes for
+ * each row takes quadratic time, so that pays once it has cost as much as reading would.
+ */
+static bool
+is_worth_keeping(const RaEntity *entity, RaEntityHash hash, RaInstance instance,
+				 const RaRecent *recent)
+{
+	bool		wide;
+	const RaWindow *window = ra_cache_lock(instance, hash, RA_CACHE_PEEK, &wide);
+	int64		events = window == NULL ? 0 : window->past != 0 ? MANY_EVENTS : window->count;
+
+	ra_cache_unlock(instance, hash);
+	return (recent->nwriters == 0 || ra_recent_stays_quiet(entity, hash, recent->others)) &&
+		(int64) recent->own * recent->own > events;
 }
 
 /*

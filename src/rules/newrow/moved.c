@@ -91,7 +91,7 @@ meets_rows(RaRuleSet *rs, const RaWindowAccess *look, const RaNewRow *new, int l
 	ra_recent_collect(entity, look->lookups[l].hash, new->open_too, NIL, &recent);
 	for (int i = 0; i < recent.nopen; i++)
 	{
-		if (meets_event(rs, l, old->time, to, ra_recent_open(&recent)[i].time))
+		if (meets_event(rs, l, old->time, to, recent.open[i].time))
 			return true;
 	}
 

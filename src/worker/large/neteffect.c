@@ -111,6 +111,7 @@ struct RaNetEffects
 	Spill	   *files;
 	int			loaded;			/* whose effects these are, or -1 */
 	Effect	   *effects;
+	bool		any;			/* there is at least one, in any file */
 };
 
 static void read_page(RaNetEffects *e, RaQueueReader *reader, Snapshot snapshot);
@@ -295,6 +296,13 @@ add_effect(RaNetEffects *e, int64 arrived, RaNetVerdict verdict, int64 place)
 	Effect		effect = {arrived, place, verdict};
 
 	spill_write(e, &e->files[find_file(e, arrived)], &effect, sizeof(effect));
+	e->any = true;
+}
+
+bool
+ra_net_effects_any(const RaNetEffects *effects)
+{
+	return effects->any;
 }
 
 static void

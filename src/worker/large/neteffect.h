@@ -34,6 +34,10 @@ extern bool ra_net_effects_build(RaNetEffects *effects, RaQueueReader *reader, S
  * event that has the row's final values.  Fast if events are asked for in order of arrival.
  */
 extern RaNetVerdict ra_net_effect(RaNetEffects *effects, int64 arrived, RaQueueItem *image);
+
+/* Is any verdict other than RA_NET_KEEP? */
+extern bool ra_net_effects_any(const RaNetEffects *effects);
+
 extern void ra_net_effects_end(RaNetEffects *effects);
 
 #endif							/* RA_NETEFFECT_H */

@@ -17,7 +17,7 @@ use RiskAlert;
 use Test::More;
 use Time::HiRes ();
 
-my $node = new_node('joined', conf => "risk_alert.workers = 2\nrisk_alert.batch_size = 20\njit = off");
+my $node = new_node('joined', conf => "risk_alert.workers = 2\nrisk_alert.batch_size = 20\nrisk_alert.debug_fold_events = 8\njit = off");
 
 # Another seed makes other rows: RISK_ALERT_SEED=17
 seed();

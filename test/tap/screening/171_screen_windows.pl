@@ -3,9 +3,6 @@
 #
 # Each payment carries its expected features, computed by SQL just before; a rule refuses the
 # payment if one differs.  Sessions lock their cards, so that nothing changes in between.
-#
-# Each payment brings along what its features must be, computed by SQL just before; a rule refuses
-# it if one of them differs.  Sessions lock their cards, so that nothing happens in between.
 
 use strict;
 use warnings FATAL => 'all';
@@ -16,39 +13,53 @@ use PostgreSQL::Test::Utils;
 use RiskAlert;
 use Test::More;
 
-my $node = new_node('windows');
+my $node = new_node('windows', conf => 'risk_alert.debug_fold_events = 32');
 
 $node->safe_psql('postgres', q{
 CREATE TABLE payments (
 	id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, card int, shop text, amount numeric(12,2),
 	at timestamptz NOT NULL DEFAULT clock_timestamp(),
 	n int, total numeric, largest numeric, shops int, latest numeric,
-	middle float8, same int, fresh bool, known timestamptz);
+	middle float8, same int, fresh bool, known timestamptz, earlier numeric, refunded numeric, reasons int);
+CREATE TABLE refunds (id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, card int, reason int, amount numeric(12,2),
+	at timestamptz NOT NULL DEFAULT clock_timestamp());
+CREATE INDEX ON refunds (card, at);
+SELECT risk_alert.watch('refunds', event_time => 'at');
 CREATE INDEX ON payments (card, at);
 SELECT risk_alert.watch('payments', event_time => 'at');
 SELECT risk_alert.create_feature('payments', name, entity => 'card', aggregate => aggregate, within => '1 day')
 FROM (VALUES ('f_n', 'count(*)'), ('f_total', 'sum(amount)'), ('f_largest', 'max(amount)'),
 	('f_shops', 'count(DISTINCT shop)'), ('f_latest', 'lag(amount)'), ('f_middle', 'median(amount)'),
 	('f_same', 'count_same(shop)'), ('f_fresh', 'is_new(shop)'), ('f_known', 'first_seen()')) f (name, aggregate);
+SELECT risk_alert.create_feature('payments', 'f_earlier', 'card', 'sum(amount)', '1 day', delay => '0.2 s');
+SELECT risk_alert.create_feature('payments', name, 'card', aggregate, '1 day', source => 'refunds')
+FROM (VALUES ('f_refunded', 'sum(amount)'), ('f_reasons', 'count(DISTINCT reason)')) f (name, aggregate);
 SELECT risk_alert.create_rule('payments', 'wrong', $$f_n <> n OR f_total <> total OR f_largest <> largest
 	OR f_shops <> shops OR f_latest IS DISTINCT FROM latest
-	OR f_middle <> middle OR f_same <> same OR f_fresh <> fresh OR f_known <> known$$, points => 100,
+	OR f_middle <> middle OR f_same <> same OR f_fresh <> fresh OR f_known <> known
+	OR coalesce(f_earlier, 0) <> earlier OR coalesce(f_refunded, 0) <> refunded OR f_reasons <> reasons$$, points => 100,
 	reason => 'n {f_n} and not {n}; total {f_total}, {total}; largest {f_largest}, {largest}; shops {f_shops}, {shops}; latest {f_latest}, {latest}; '
-		'middle {f_middle}, {middle}; same {f_same}, {same}; fresh {f_fresh}, {fresh}; known {f_known}, {known}');
+		'middle {f_middle}, {middle}; same {f_same}, {same}; fresh {f_fresh}, {fresh}; known {f_known}, {known}; '
+		'earlier {f_earlier}, {earlier}; refunded {f_refunded}, {refunded}; reasons {f_reasons}, {reasons}');
 CREATE TRIGGER screen BEFORE INSERT ON payments FOR EACH ROW EXECUTE FUNCTION risk_alert.screen('', '', 'on_deny=error');
 
 CREATE PROCEDURE pay(c int) LANGUAGE plpgsql AS $$
 DECLARE
 	a numeric := (random() * 1000)::numeric(12,2);
 	s text := 'shop ' || (random() * 20)::int;
+	t timestamptz := clock_timestamp();
 BEGIN
-	INSERT INTO payments (card, shop, amount, n, total, largest, shops, latest, middle, same, fresh, known)
+	INSERT INTO payments (card, shop, amount, n, total, largest, shops, latest, middle, same, fresh, known,
+		at, earlier, refunded, reasons)
 	SELECT c, s, a, count(*) + 1, coalesce(sum(amount), 0) + a, greatest(max(amount), a),
 		count(DISTINCT shop) FILTER (WHERE shop <> s) + 1,
 		(SELECT amount FROM payments WHERE card = c ORDER BY at DESC, id DESC LIMIT 1),
 		(SELECT percentile_cont(0.5) WITHIN GROUP (ORDER BY x)
 			FROM (SELECT amount FROM payments WHERE card = c UNION ALL SELECT a) u (x)),
-		count(*) FILTER (WHERE shop = s) + 1, count(*) FILTER (WHERE shop = s) = 0, min(at)
+		count(*) FILTER (WHERE shop = s) + 1, count(*) FILTER (WHERE shop = s) = 0, min(at),
+		t, coalesce(sum(amount) FILTER (WHERE at <= t - interval '0.2 s'), 0),
+		(SELECT coalesce(sum(amount), 0) FROM refunds WHERE card = c),
+		(SELECT count(DISTINCT reason) FROM refunds WHERE card = c)
 	FROM payments WHERE card = c;
 END $$;
 
@@ -67,9 +78,30 @@ BEGIN
 	WINDOW w AS (PARTITION BY new.card ORDER BY i) ORDER BY i;
 END $$;
 
--- a payment of that card, at random
+-- a payment of that card, at random: often the latest, which the worker may not have seen
 CREATE FUNCTION one_of(c int) RETURNS bigint LANGUAGE sql AS $$
-	SELECT id FROM payments WHERE card = c ORDER BY random() LIMIT 1 $$;
+	SELECT id FROM payments WHERE card = c ORDER BY CASE WHEN (SELECT random() < 0.5) THEN -id ELSE random() END LIMIT 1 $$;
+
+-- one change of a payment or refund of card c, which may move it to card d
+CREATE PROCEDURE change(c int, d int) LANGUAGE plpgsql AS $$
+DECLARE
+	payment bigint := one_of(c);
+	refund bigint := (SELECT id FROM refunds WHERE card = c ORDER BY random() LIMIT 1);
+BEGIN
+	CASE (random() * 11)::int
+	WHEN 0 THEN DELETE FROM payments WHERE id = payment;
+	WHEN 1 THEN UPDATE payments SET card = d WHERE id = payment;
+	WHEN 2 THEN UPDATE payments SET at = at - random() * interval '1 s' WHERE id = payment;
+	WHEN 3 THEN UPDATE payments SET shop = 'shop ' || (random() * 30)::int WHERE id = payment;
+	WHEN 4, 5 THEN UPDATE payments SET amount = (random() * 1100)::numeric(12,2) WHERE id = payment;
+	WHEN 6 THEN DELETE FROM refunds WHERE id = refund;
+	WHEN 7 THEN UPDATE refunds SET card = d, at = at - random() * interval '1 s' WHERE id = refund;
+	WHEN 8 THEN UPDATE refunds SET amount = amount + 1, reason = random() * 200 WHERE id = refund;
+	ELSE
+		INSERT INTO refunds (card, reason, amount, at)
+		SELECT c, random() * 200, random() * 100, clock_timestamp() - random() ^ 4 * interval '1 s' FROM generate_series(1, 5);
+	END CASE;
+END $$;
 
 CREATE PROCEDURE anything() LANGUAGE plpgsql AS $$
 DECLARE
@@ -77,16 +109,21 @@ DECLARE
 	d int := c + 1 + (random() * 3)::int;
 BEGIN
 	PERFORM pg_advisory_xact_lock(c), pg_advisory_xact_lock(d);
-	CASE (random() * 19)::int
+	CASE (random() * 23)::int
 	WHEN 0 THEN
 		CALL pay(c); CALL pay(d); CALL pay(c);
-	WHEN 1 THEN
-		DELETE FROM payments WHERE id = (SELECT one_of(c));
-	WHEN 2 THEN
-		UPDATE payments SET amount = amount + 1 WHERE id = (SELECT one_of(c));
-		CALL pay(c);
+	WHEN 1, 8, 9, 10 THEN
+		CALL change(c, d);
+	WHEN 2, 11 THEN
+		CALL change(c, d); CALL pay(c); CALL change(c, d); CALL change(c, d); CALL pay(d);
 	WHEN 3 THEN
-		UPDATE payments SET card = d WHERE id = (SELECT one_of(c));
+		CALL change(c, d);
+		BEGIN
+			CALL change(c, d); CALL pay(c); CALL change(c, d);
+			RAISE division_by_zero;
+		EXCEPTION WHEN division_by_zero THEN
+			CALL pay(c);
+		END;
 	WHEN 4 THEN
 		CALL pay(c);
 		BEGIN
@@ -96,7 +133,7 @@ BEGIN
 			CALL pay(d);
 		END;
 	WHEN 5 THEN
-		CALL pay(c); CALL pay(d);
+		CALL pay(c); CALL change(c, d); CALL pay(d);
 		ROLLBACK;
 	WHEN 6 THEN
 		CALL pay_many(c, d, 30);
@@ -111,10 +148,8 @@ BEGIN
 				EXCEPTION WHEN division_by_zero THEN
 					NULL;
 				END;
-			ELSIF random() < 0.05 THEN
-				DELETE FROM payments WHERE id = (SELECT one_of(c));
-			ELSIF random() < 0.05 THEN
-				UPDATE payments SET amount = amount + 1 WHERE id = (SELECT one_of(d));
+			ELSIF random() < 0.2 THEN
+				CALL change(c, d);
 			END IF;
 		END LOOP;
 	ELSE
@@ -142,12 +177,20 @@ sub payments
 	return join('', map { ${ $_->{err} } } @clients);
 }
 
-is(payments(500), '', 'the worker follows');
-my $worker = stop_worker($node);
-is(payments(300), '', 'the worker stands still');
-kill('CONT', $worker);
-is(payments(300), '', 'the worker catches up');
-is(payments(500, sub {
+my $worker;
+foreach my $mode ('serial', 'pending', 'committed')
+{
+	$node->safe_psql('postgres', qq{
+TRUNCATE payments, refunds;
+CREATE OR REPLACE TRIGGER screen BEFORE INSERT ON payments FOR EACH ROW
+	EXECUTE FUNCTION risk_alert.screen('', '', 'on_deny=error', 'concurrency=$mode')});
+	is(payments(120), '', "$mode: the worker follows");
+	$worker = stop_worker($node);
+	is(payments(80), '', "$mode: the worker stands still");
+	kill('CONT', $worker);
+	is(payments(60), '', "$mode: the worker catches up");
+}
+is(payments(150, sub {
 	for (1 .. 5)
 	{
 		my $pid = wait_for_worker($node);

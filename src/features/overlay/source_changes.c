@@ -1,0 +1,234 @@
+/*
+ * source_changes.c
+ *	  Keeps the cached windows of sources valid while their tables change.
+ *
+ * The worker of a stream caches the large windows that its features read of another stream
+ * (source.c).  Such a window is complete up to its last event, and readers take the later rows from
+ * the table.  So it needs to know only where earlier rows have changed.
+ *
+ * The worker publishes the columns of these entities.  Writers of the source then record the entity
+ * and time of each changed row (unapplied.c), for which they need no rule set and evaluate no
+ * expression.  A reader cuts its copy of the window off before that time, or marks the bucket
+ * stale.  The worker does the same to the cached window before it removes the record.  The source's
+ * own worker plays no part.
+ *
+ * An entry belongs to the owner of the instance with its slot number, and is valid while that
+ * instance lives.  Its serial is written last, so no lock is needed.
+ */
+#include "postgres.h"
+
+#include "access/transam.h"
+#include "access/xact.h"
+#include "executor/tuptable.h"
+#include "miscadmin.h"
+#include "port/atomics.h"
+#include "storage/shmem.h"
+#include "utils/lsyscache.h"
+#include "utils/memutils.h"
+#include "utils/rel.h"
+
+#include "features/load/rebuild.h"
+#include "features/overlay/source_changes.h"
+#include "features/overlay/unapplied.h"
+
+/* Instances with a higher slot number, and entities with more columns, are not cached */
+#define MAX_FOLLOWED	1024
+#define MAX_COLUMNS		8
+
+/* An entity of a source whose windows an instance holds */
+typedef struct Followed
+{
+	uint32		serial;			/* of the instance */
+	bool		spoiled;		/* any process may set this */
+	Oid			dboid;
+	Oid			relid;			/* the source's root table */
+	int32		stream_id;		/* the stream that reads it */
+	int			ncolumns;
+	AttrNumber	attnos[MAX_COLUMNS + 1];	/* the entity's columns, then the event time */
+	Oid			types[MAX_COLUMNS + 1];
+	uint64		identity;		/* of the entity that stands for it in that stream */
+	uint64		layout;
+	uint64		since;			/* earlier transactions may not have seen this entry */
+} Followed;
+
+typedef struct SourcesShared
+{
+	pg_atomic_uint32 used;		/* no later entry has ever been */
+	Followed	entries[MAX_FOLLOWED];
+} SourcesShared;
+
+bool		(*ra_source_changing_hook) (const RaFeatureSet *source) = NULL;
+
+static SourcesShared *sources = NULL;
+
+/* In a worker, by slot: the layouts of the windows, since changes also come without a batch */
+static RaWindowSpec **specs = NULL;
+
+static bool note_row(const Followed *followed, RaInstance instance, Relation rel,
+					 TupleTableSlot *slot);
+static void invalidate(RaWindow *window, const RaWindowSpec *spec, int64 time);
+
+
+Size
+ra_source_shmem_size(void)
+{
+	return MAXALIGN(sizeof(SourcesShared));
+}
+
+/* Called with AddinShmemInitLock held */
+void
+ra_source_shmem_startup(void)
+{
+	bool		found;
+
+	sources = ShmemInitStruct("risk_alert followed sources", sizeof(SourcesShared), &found);
+	if (found)
+		return;
+	memset(sources, 0, sizeof(SourcesShared));
+	pg_atomic_init_u32(&sources->used, 0);
+}
+
+bool
+ra_source_follow(int32 stream_id, const RaEntity *own, RaInstance instance, Snapshot snapshot)
+{
+	const RaEntity *entity = ra_source_entity(own);
+	Followed   *entry;
+	uint32		used;
+
+	if (instance.serial == 0 || instance.slot >= MAX_FOLLOWED || entity->columns.n > MAX_COLUMNS)
+		return false;
+	entry = &sources->entries[instance.slot];
+	if (entry->serial == instance.serial)
+		return ra_as_of(snapshot).settled >= entry->since;
+
+	if (specs == NULL)
+		specs = (RaWindowSpec **) MemoryContextAllocZero(TopMemoryContext,
+														 MAX_FOLLOWED * sizeof(RaWindowSpec *));
+	if (specs[instance.slot] == NULL)
+		specs[instance.slot] = MemoryContextAlloc(TopMemoryContext, sizeof(RaWindowSpec));
+	*specs[instance.slot] = entity->spec;
+	*entry = (Followed) {.dboid = MyDatabaseId, .relid = own->source->relid, .stream_id = stream_id,
+	.ncolumns = entity->columns.n, .identity = own->identity_hash, .layout = own->layout_hash};
+	memcpy(entry->attnos, entity->columns.attnos, entry->ncolumns * sizeof(AttrNumber));
+	memcpy(entry->types, entity->columns.types, entry->ncolumns * sizeof(Oid));
+	entry->attnos[entry->ncolumns] = own->source->time_attno;
+	entry->types[entry->ncolumns] = own->source->time_type;
+	pg_write_barrier();
+	entry->serial = instance.serial;
+	used = pg_atomic_read_u32(&sources->used);
+	while (used <= (uint32) instance.slot &&
+		   !pg_atomic_compare_exchange_u32(&sources->used, &used, instance.slot + 1))
+		;
+
+	/* a transaction that gets its ID after this sees the entry */
+	entry->since = U64FromFullTransactionId(ReadNextFullTransactionId());
+	return ra_as_of(snapshot).settled >= entry->since;
+}
+
+bool
+ra_source_any_followed(void)
+{
+	return specs != NULL;
+}
+
+bool
+ra_source_is_spoiled(RaInstance instance)
+{
+	return instance.serial != 0 && instance.slot < MAX_FOLLOWED &&
+		sources->entries[instance.slot].serial == instance.serial &&
+		sources->entries[instance.slot].spoiled;
+}
+
+void
+ra_source_changed(Oid root, const TriggerData *call)
+{
+	int			used = sources != NULL ? (int) pg_atomic_read_u32(&sources->used) : 0;
+
+	for (int slot = 0; slot < used; slot++)
+	{
+		Followed   *entry = &sources->entries[slot];
+		RaInstance	instance = {slot, entry->serial};
+		Followed	followed;
+
+		pg_read_barrier();
+		if (entry->relid != root || entry->dboid != MyDatabaseId || entry->spoiled)
+			continue;
+		followed = *entry;
+		pg_read_barrier();
+		if (ra_cache_instance_live(instance) &&
+			(call == NULL || !note_row(&followed, instance, call->tg_relation, call->tg_trigslot) ||
+			 (TRIGGER_FIRED_BY_UPDATE(call->tg_event) &&
+			  !note_row(&followed, instance, call->tg_relation, call->tg_newslot))))
+			entry->spoiled = true;
+	}
+}
+
+/* Record the entity and time of a row of the table, or of a partition.  False if that fails. */
+static bool
+note_row(const Followed *followed, RaInstance instance, Relation rel, TupleTableSlot *slot)
+{
+	int			n = followed->ncolumns;
+	RaColumns	columns = ra_columns_allocate(n);
+	Datum		values[MAX_COLUMNS + 1];
+	Oid			type = InvalidOid;
+	int64		time;
+
+	for (int i = 0; i <= n; i++)
+	{
+		const char *name = get_attname(followed->relid, followed->attnos[i], true);
+		AttrNumber	attno = name != NULL ? get_attnum(RelationGetRelid(rel), name) : 0;
+		bool		isnull;
+
+		/* the worker may not have noticed yet that a column has changed */
+		type = attno > 0 ? getBaseType(get_atttype(RelationGetRelid(rel), attno)) : InvalidOid;
+		if (type != followed->types[i])
+			return false;
+		values[i] = slot_getattr(slot, attno, &isnull);
+		if (isnull)
+			return true;
+		if (i < n)
+			ra_columns_set_column(&columns, i, rel, attno);
+	}
+	return !ra_time_value(&(RaFeatureSet) {.time_type = type}, values[n], &time) ||
+		ra_recent_touch(followed->stream_id, instance, followed->identity, followed->layout,
+						ra_entity_id_of(&columns, values).hash, time);
+}
+
+void
+ra_source_absorb(RaInstance instance, RaEntityHash hash, int64 time)
+{
+	bool		wide;
+	RaWindow   *window = ra_cache_lock(instance, hash, RA_CACHE_WRITE, &wide);
+
+	if (window != NULL)
+		invalidate(window, specs[instance.slot], time);
+	ra_cache_unlock(instance, hash);
+}
+
+/* Remove from a window what a change at this time may have outdated */
+static void
+invalidate(RaWindow *window, const RaWindowSpec *spec, int64 time)
+{
+	if (time <= window->complete_from)
+		ra_past_doubt(window, time);
+	else
+		ra_window_cut(window, spec, ra_window_bound(window, time - 1));
+}
+
+RaWindow *
+ra_source_cached(const RaEntity *own, RaInstance instance, RaEntityHash hash)
+{
+	RaRecent	recent;
+	RaWindow   *window;
+	uint32		unused;
+
+	/* the records come first: one that is gone by now has been absorbed */
+	ra_recent_collect(own, hash, false, NIL, &recent);
+	window = recent.unknown ? NULL : ra_cache_copy(instance, hash, &unused);
+	if (window == NULL || ra_source_is_spoiled(instance) || !ra_cache_instance_live(instance) ||
+		(TransactionIdIsValid(GetTopTransactionIdIfAny()) && ra_source_changing_hook(own->source)))
+		return NULL;
+	for (int i = 0; i < recent.nrows; i++)
+		invalidate(window, &ra_source_entity(own)->spec, recent.rows[i].change.time);
+	return window;
+}
