@@ -134,6 +134,8 @@ typedef struct RaLaterEvents
 	uint64	   *resets;			/* bitmap of the "since" measures for which a peer restarts a wanted
 								 * feature */
 	RaWindow  **windows;		/* a loaded window, which serves the same or a later time again */
+	struct RaExactRows **exact; /* likewise, rows that do not fit a window; the array is NULL
+								 * until the row is moved to later times */
 } RaLaterEvents;
 
 /*

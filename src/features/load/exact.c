@@ -5,11 +5,16 @@
  * Sums use numeric arithmetic, which is slow but has no limit on digits.  The events are those that
  * a window would hold: the table's rows, then the current row and, for a screened row, the
  * uncommitted rows of other transactions.
+ *
+ * A late row needs its features as of many later times (rules/newrow/later_windows.c).  Then the
+ * rows are read once and kept, and sums and counts come from a segment tree over them.
  */
 #include "postgres.h"
 
 #include "executor/executor.h"
 #include "miscadmin.h"
+#include "utils/datum.h"
+#include "utils/fmgrprotos.h"
 #include "utils/memutils.h"
 
 #include "features/equal_times.h"
@@ -18,6 +23,33 @@
 #include "features/load/exact.h"
 #include "features/load/table_rows.h"
 #include "features/overlay/open_rows.h"
+#include "features/overlay/xact_cache.h"
+
+/* An event that is kept, with the arguments of add_event() */
+typedef struct Kept
+{
+	int64		time;
+	List	  **alternatives;	/* NULL if it has none */
+	RaValue		values[FLEXIBLE_ARRAY_MEMBER];
+} Kept;
+
+/* What a range of events adds to a sum or count; as in RaExactState */
+typedef struct Total
+{
+	int64		n;
+	Datum		sum;
+	Datum		sumsq;
+	int			restart;		/* index after its last event that restarts the window, or 0 */
+} Total;
+
+/* The events of a window after "lower", up to "upper" */
+typedef struct RaExactRows
+{
+	int64		lower;
+	int64		upper;
+	List	   *events;			/* Kepts, in order */
+	Total	  **trees;			/* by feature: node i covers 2i and 2i + 1; NULL until needed */
+} RaExactRows;
 
 typedef struct Exact
 {
@@ -33,13 +65,23 @@ typedef struct Exact
 	bool	   *merged;			/* by uncommitted row: added with its committed version */
 	List	   *alternatives[RA_MAX_MEASURES];	/* further values of the row being added */
 	int64		later;			/* time of the first event after the row's */
+	RaExactRows *keeping;		/* unless NULL, events are only collected here */
+	MemoryContext cxt;			/* the caller's */
+	bool	   *totalled;		/* by feature, or NULL: it has the events before the row's time */
 
 	/* for RA_BEFORE_EVENT and RA_BEFORE_EVENT_SWAPPED */
 	RaValue    *held;			/* by feature: see add_peer() */
 	bool	   *complete;		/* by feature: the event that it is computed for was reached */
 } Exact;
 
+static void read_rows(Exact *exact, int64 lower, int64 upper);
 static void add_table_rows(Exact *exact, RaTableRows *rows);
+static void keep_event(Exact *exact, int64 time, const RaValue *values);
+static void add_kept(Exact *exact, int64 lower);
+static int	first_after(const RaExactRows *rows, int64 time);
+static bool add_total(Exact *exact, RaExactRows *rows, int f, int end);
+static Total total_of(const Total *tree, int n, int lo, int hi);
+static Total join_totals(Total a, Total b);
 static void merge_open(Exact *exact, const RaRow *other, RaValue *values);
 static int	compare_events(const void *a, const void *b, void *arg);
 static void add_open_before(Exact *exact, const RaEvent *next);
@@ -55,11 +97,10 @@ ra_exact_features(RaFeatureSet *fs, const RaWindowAccess *look, int lookup_no, c
 	const RaLookup *lookup = &fs->lookups[lookup_no];
 	const RaRow *row = look->row;
 	Exact		exact = {fs, look, lookup_no, &fs->entities[lookup->entity], lower,
-		.states = palloc0(fs->nfeatures * sizeof(RaExactState)), .later = PG_INT64_MAX};
-	RaRebuild	rebuild = {.lower = PG_INT64_MAX, .values = ra_look_values(fs, look, lookup_no)};
-	MemoryContext caller = CurrentMemoryContext;
+		.states = palloc0(fs->nfeatures * sizeof(RaExactState)), .later = PG_INT64_MAX,
+	.cxt = CurrentMemoryContext};
+	int64		least = PG_INT64_MAX;
 	RaValue		own[RA_MAX_MEASURES] = {0};
-	RaTableRows *rows;
 
 	if (look->order >= RA_BEFORE_EVENT)
 	{
@@ -68,23 +109,13 @@ ra_exact_features(RaFeatureSet *fs, const RaWindowAccess *look, int lookup_no, c
 		for (int f = 0; f < fs->nfeatures; f++)
 			exact.held[f].state = RA_VALUE_NONE;
 	}
-	if (look->recent != NULL && look->recent[lookup_no].nopen > 0)
-	{
-		Size		size = look->recent[lookup_no].nopen * sizeof(RaEvent);
-
-		exact.recent = &look->recent[lookup_no];
-		exact.open = memcpy(palloc(size), ra_recent_open(exact.recent), size);
-		qsort_arg(exact.open, exact.recent->nopen, sizeof(RaEvent), compare_events, &exact);
-		exact.merged = palloc0(exact.recent->nopen * sizeof(bool));
-	}
 	for (int i = 0; i < lookup->nfeatures; i++)
 	{
 		if (ra_look_wants(look, lookup->features[i]))
-			rebuild.lower = Min(rebuild.lower, lower[lookup->features[i]]);
+			least = Min(least, lower[lookup->features[i]]);
 	}
 
-	rows = ra_table_rows_open(fs, lookup->entity, 1, &rebuild, ra_look_upper(look, exact.entity),
-							  ra_look_snapshot(look));
+	(void) ra_look_snapshot(look);	/* may begin a trial, which measuring needs */
 	ra_row_store(fs, row);
 	if (!look->foreign)
 		(void) ra_measure_row(fs, exact.entity, own);
@@ -92,15 +123,16 @@ ra_exact_features(RaFeatureSet *fs, const RaWindowAccess *look, int lookup_no, c
 	{
 		int			f = lookup->features[i];
 
-		exact.states[f].cxt = caller;
+		exact.states[f].cxt = exact.cxt;
 		exact.states[f].fraction = fs->features[f].fraction;
 		exact.states[f].same = own[fs->features[f].measure];
 	}
-	add_table_rows(&exact, rows);
-	add_open_before(&exact, NULL);
+	if (look->later != NULL && look->later->exact != NULL)
+		add_kept(&exact, least);
+	else
+		read_rows(&exact, least, ra_look_upper(look, exact.entity));
 	if (ra_look_is_own(fs, look, lookup_no))
 		add_event(&exact, row->time, own, true);
-	ra_table_rows_close(rows);
 
 	ra_row_store(fs, row);
 	if (look->later != NULL)
@@ -120,6 +152,30 @@ ra_exact_features(RaFeatureSet *fs, const RaWindowAccess *look, int lookup_no, c
 													   &exact.states[f],
 													   &fs->values->tts_isnull[f]);
 	}
+}
+
+/* Add the table's rows and the uncommitted ones */
+static void
+read_rows(Exact *exact, int64 lower, int64 upper)
+{
+	const RaWindowAccess *look = exact->look;
+	RaRebuild	rebuild = {ra_look_values(exact->fs, look, exact->lookup), .lower = lower};
+	RaTableRows *rows;
+
+	if (look->recent != NULL && look->recent[exact->lookup].nopen > 0)
+	{
+		Size		size = look->recent[exact->lookup].nopen * sizeof(RaEvent);
+
+		exact->recent = &look->recent[exact->lookup];
+		exact->open = memcpy(palloc(size), exact->recent->open, size);
+		qsort_arg(exact->open, exact->recent->nopen, sizeof(RaEvent), compare_events, exact);
+		exact->merged = palloc0(exact->recent->nopen * sizeof(bool));
+	}
+	rows = ra_table_rows_open(exact->fs, exact->fs->lookups[exact->lookup].entity, 1, &rebuild,
+							  upper, ra_look_snapshot(look));
+	add_table_rows(exact, rows);
+	add_open_before(exact, NULL);
+	ra_table_rows_close(rows);
 }
 
 /* Add the table's rows, up to the first one that is later than the current row */
@@ -226,8 +282,173 @@ take_open(Exact *exact, const RaEvent *event, const RaValue *stored, RaValue *va
 static void
 add_event(Exact *exact, int64 time, const RaValue *values, bool is_self)
 {
-	add_to_features(exact, time, values, is_self);
+	if (exact->keeping != NULL)
+		keep_event(exact, time, values);
+	else
+		add_to_features(exact, time, values, is_self);
 	memset(exact->alternatives, 0, exact->entity->spec.nmeasures * sizeof(List *));
+}
+
+/* Append a copy of an event and its alternatives to exact->keeping */
+static void
+keep_event(Exact *exact, int64 time, const RaValue *values)
+{
+	int			n = exact->entity->spec.nmeasures;
+	MemoryContext caller = MemoryContextSwitchTo(exact->cxt);
+	Kept	   *kept = palloc0(offsetof(Kept, values) + n * sizeof(RaValue));
+	ListCell   *lc;
+
+	kept->time = time;
+	for (int m = 0; m < n; m++)
+	{
+		kept->values[m] = values[m];
+		if (ra_value_is_wide(&values[m]) ||
+			(exact->entity->spec.measures[m].kind == RA_MEASURE_BYTES && values[m].len > 0))
+			kept->values[m].v.p = memcpy(palloc(values[m].len), values[m].v.p, values[m].len);
+		foreach(lc, exact->alternatives[m])
+		{
+			if (kept->alternatives == NULL)
+				kept->alternatives = (List **) palloc0(n * sizeof(List *));
+			kept->alternatives[m] = lappend(kept->alternatives[m],
+											memcpy(palloc(sizeof(RaValue)), lfirst(lc),
+												   sizeof(RaValue)));
+		}
+	}
+	exact->keeping->events = lappend(exact->keeping->events, kept);
+	MemoryContextSwitchTo(caller);
+}
+
+/* Do what read_rows() does, with the events that were kept for an earlier time if they suffice */
+static void
+add_kept(Exact *exact, int64 lower)
+{
+	const RaWindowAccess *look = exact->look;
+	const RaLookup *lookup = &exact->fs->lookups[exact->lookup];
+	RaExactRows *rows = look->later->exact[exact->lookup];
+	int			begin;
+
+	if (rows == NULL || rows->lower > lower || rows->upper < look->row->time)
+	{
+		rows = exact->keeping = palloc0(sizeof(RaExactRows));
+		rows->lower = Min(lower, ra_time_before(look->row->time, exact->entity->max_span));
+		rows->upper = ra_look_upper(look, exact->entity);
+		rows->trees = (Total **) palloc0(exact->fs->nfeatures * sizeof(Total *));
+		read_rows(exact, rows->lower, rows->upper);
+		look->later->exact[exact->lookup] = rows;
+		exact->keeping = NULL;
+	}
+
+	/* events are added one by one from the row's time on, or from where a feature needs that */
+	begin = first_after(rows, ra_time_before(look->row->time, Max(exact->entity->delay, 1)));
+	exact->totalled = palloc0(exact->fs->nfeatures * sizeof(bool));
+	for (int i = 0, end = begin; i < lookup->nfeatures; i++)
+	{
+		int			f = lookup->features[i];
+
+		if (ra_look_wants(look, f) && !(exact->totalled[f] = add_total(exact, rows, f, end)))
+			begin = Min(begin, first_after(rows, exact->lower[f]));
+	}
+	for (int i = begin; i < list_length(rows->events) && exact->later == PG_INT64_MAX; i++)
+	{
+		const Kept *kept = list_nth(rows->events, i);
+
+		if (kept->alternatives != NULL)
+			memcpy((void *) exact->alternatives, (void *) kept->alternatives,
+				   exact->entity->spec.nmeasures * sizeof(List *));
+		add_event(exact, kept->time, kept->values, false);
+	}
+}
+
+/* Return the index of the first event that is later than the time */
+static int
+first_after(const RaExactRows *rows, int64 time)
+{
+	int			lo = 0;
+	int			hi = list_length(rows->events);
+
+	while (lo < hi)
+	{
+		int			middle = lo + (hi - lo) / 2;
+
+		if (((const Kept *) list_nth(rows->events, middle))->time <= time)
+			lo = middle + 1;
+		else
+			hi = middle;
+	}
+	return lo;
+}
+
+/* Add the events of a feature's window before index "end" at once.  False if its kind cannot. */
+static bool
+add_total(Exact *exact, RaExactRows *rows, int f, int end)
+{
+	const RaFeature *feature = &exact->fs->features[f];
+	const RaMeasure *measure = &exact->entity->measures[feature->measure];
+	const RaAggregateKind *kind = &ra_aggregates[feature->function];
+	int			n = list_length(rows->events);
+	Total	   *tree = rows->trees[f];
+	Total		total;
+
+	if (kind->look != RA_READ_SUMMARY || (kind->want & (RA_WANT_MIN | RA_WANT_MAX)) != 0 ||
+		measure->value_class == RA_CLASS_FLOAT8)
+		return false;
+	if (tree == NULL)
+	{
+		tree = palloc_extended(sizeof(Total) * 2 * n, MCXT_ALLOC_HUGE);
+		for (int i = 0; i < n; i++)
+		{
+			const RaValue *values = ((const Kept *) list_nth(rows->events, i))->values;
+			RaExactState one = {.cxt = exact->cxt};
+
+			if (ra_value_counts(&values[feature->measure]))
+				ra_exact_add(feature->function, measure, &one, &values[feature->measure]);
+			tree[n + i] = (Total) {one.n, one.sum, one.sumsq,
+			feature->since >= 0 && ra_value_counts(&values[feature->since]) ? i + 1 : 0};
+		}
+		for (int i = n - 1; i > 0; i--)
+			tree[i] = join_totals(tree[(Size) 2 * i], tree[2 * i + 1]);
+		rows->trees[f] = tree;
+	}
+	total = total_of(tree, n, first_after(rows, exact->lower[f]), end);
+	if (total.restart > 0)
+		total = total_of(tree, n, total.restart, end);
+
+	/* the state frees what it replaces */
+	exact->states[f].n = total.n;
+	exact->states[f].sum = total.sum != 0 ? datumCopy(total.sum, false, -1) : 0;
+	exact->states[f].sumsq = total.sumsq != 0 ? datumCopy(total.sumsq, false, -1) : 0;
+	return true;
+}
+
+/* Return the total of the events [lo, hi), from a tree over n events */
+static Total
+total_of(const Total *tree, int n, int lo, int hi)
+{
+	Total		total = {0};
+
+	for (lo += n, hi += n; lo < hi; lo /= 2, hi /= 2)
+	{
+		if (lo % 2 == 1)
+			total = join_totals(total, tree[lo++]);
+		if (hi % 2 == 1)
+			total = join_totals(total, tree[--hi]);
+	}
+	return total;
+}
+
+/* Add two totals, in any order */
+static Total
+join_totals(Total a, Total b)
+{
+	Total		total = a.n > 0 ? a : b;
+
+	if (a.sum != 0 && b.sum != 0)
+		total.sum = DirectFunctionCall2(numeric_add, a.sum, b.sum);
+	if (a.sumsq != 0 && b.sumsq != 0)
+		total.sumsq = DirectFunctionCall2(numeric_add, a.sumsq, b.sumsq);
+	total.n = a.n + b.n;
+	total.restart = Max(a.restart, b.restart);
+	return total;
 }
 
 /* Add an event to the features whose windows contain it */
@@ -247,7 +468,8 @@ add_to_features(Exact *exact, int64 time, const RaValue *values, bool is_self)
 		const RaFeature *feature = &exact->fs->features[f];
 		bool		restarts;
 
-		if (!ra_look_wants(exact->look, f) || time <= exact->lower[f])
+		if (!ra_look_wants(exact->look, f) || time <= exact->lower[f] ||
+			(exact->totalled != NULL && exact->totalled[f] && time < exact->look->row->time))
 			continue;
 		restarts = !is_self && feature->since >= 0 && ra_value_counts(&values[feature->since]);
 		if (restarts && exact->look->later != NULL && is_peer)

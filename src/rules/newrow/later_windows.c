@@ -147,7 +147,11 @@ ra_score_later_windows(RaRuleSet *rs, const RaWindowAccess *look, RaNewRow *new,
 		ra_highest_note(&highest, rs, score);
 	combine_rules(&walk, rs);
 	if (fs->sources != NIL)
+	{
 		walk.sources = ra_source_windows();
+		walk.sources->instances = look->instances;
+	}
+	look->later->exact = (struct RaExactRows **) palloc0(fs->nlookups * sizeof(void *));
 
 	while (advance(&walk))
 	{
