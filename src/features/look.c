@@ -30,6 +30,7 @@
 #include "features/last.h"
 #include "features/load/exact.h"
 #include "features/look.h"
+#include "features/overlay/replay.h"
 #include "features/source.h"
 #include "features/spread/placement.h"
 
@@ -42,7 +43,7 @@ typedef enum LookResult
 	LOOK_DONE,
 	LOOK_CACHE_MISS,			/* the cache has no usable window that reaches back far enough */
 	LOOK_AMONG_PEERS,			/* all peers count, but the row is not the last of them */
-	LOOK_NO_ROOM,				/* unapplied changes do not fit into the cached window */
+	LOOK_NO_ROOM,				/* unapplied changes must be replayed on a copy */
 	LOOK_LACKING,				/* needed events exist only as aggregates: see Lacking */
 	LOOK_SINGLE,				/* the buckets cannot answer; every event is needed */
 	LOOK_TOO_LARGE				/* the row's and the window's numbers overflow together */
@@ -74,11 +75,8 @@ static LookResult look_in_cache(const RaFeatureSet *fs, const RaWindowAccess *lo
 								RaFeatureResult *results, Lacking *lacking);
 static RaWindow *extend_history(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
 								RaWindow *made, const RaWindow *events, const RaLack *lack);
-static bool add_unapplied(RaWindow *window, const RaWindowSpec *spec, const RaRecent *recent,
-						  uint64 *lent);
-static void remove_unapplied(RaWindow *window, const RaWindowSpec *spec, const RaRecent *recent,
-							 uint64 lent);
-static RaWindow *copy_window(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup);
+static RaWindow *copy_window(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
+							 int64 needed);
 static RaWindow *copy_without_row(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
 								  int64 needed);
 static LookResult look_at(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
@@ -465,7 +463,7 @@ look_up(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, const int64 *l
 				continue;
 			}
 			if (made == NULL)
-				made = copy_window(fs, look, lookup);
+				made = copy_window(fs, look, lookup, needed);
 
 			/* making room for the events may have evicted the window itself */
 			made = made != NULL ? extend_history(fs, look, lookup, made, events, &lacking.lack)
@@ -475,7 +473,7 @@ look_up(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, const int64 *l
 				return false;
 		}
 		if (result == LOOK_NO_ROOM)
-			made = copy_window(fs, look, lookup);
+			made = copy_window(fs, look, lookup, needed);
 		if (result == LOOK_AMONG_PEERS)
 			made = made == NULL ? copy_without_row(fs, look, lookup, needed) : NULL;
 		if (result == LOOK_CACHE_MISS ||
@@ -509,19 +507,19 @@ look_in_cache(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, in
 	int			entity = fs->lookups[lookup].entity;
 	RaInstance	instance = ra_look_instance(look, entity);
 	RaEntityHash hash = look->lookups[lookup].hash;
-	const RaWindowSpec *spec = &fs->entities[entity].spec;
 	const RaRecent *recent = look->recent ? &look->recent[lookup] : NULL;
-	bool		lacks = recent != NULL && recent->n > 0;
+	RaLoan	   *loan = NULL;
 	bool		note = look->hints;
 	LookResult	result = LOOK_CACHE_MISS;
 	RaCacheUse	use = RA_CACHE_READ;
-	uint64		lent = 0;
 	RaWindow   *window;
 	bool		wide;
 
 	if (recent != NULL && recent->unknown)
 		return LOOK_CACHE_MISS;
-	if (lacks)
+	if (recent != NULL)
+		loan = ra_overlay_loan(&fs->entities[entity], recent, look->row->time);
+	if (loan != NULL)
 		use = RA_CACHE_WRITE;
 	else if (note)
 		use = RA_CACHE_READ_NOTE;
@@ -536,98 +534,33 @@ look_in_cache(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, in
 		result = LOOK_TOO_LARGE;
 	else if (window != NULL && ra_past_from(window) <= needed)
 	{
-		if (lacks && !add_unapplied(window, spec, recent, &lent))
+		if (loan != NULL && !ra_overlay_lend(window, loan))
 			result = LOOK_NO_ROOM;
 		else
 			result = look_at(fs, look, lookup, window, note, self, lower, results, lacking);
-		if (lent != 0)
-			remove_unapplied(window, spec, recent, lent);
+		if (loan != NULL)
+			ra_overlay_take_back(window, loan);
 	}
 	ra_cache_unlock(instance, hash);
 	return result;
 }
 
 /*
- * Temporarily add the unapplied events that the window does not contain yet, and set a bit in *lent
- * for each.  Returns false if one does not fit.  remove_unapplied() undoes this.
- */
-static bool
-add_unapplied(RaWindow *window, const RaWindowSpec *spec, const RaRecent *recent, uint64 *lent)
-{
-	if (recent->n > 64)
-		return false;
-	for (int i = 0; i < recent->n; i++)
-	{
-		const RaEvent *event = &recent->events[i];
-
-		/* the event would go into a bucket, from which it could not be removed */
-		if (event->time <= window->complete_from && event->time > ra_past_from(window))
-			return false;
-		if (ra_window_find(window, event->time, event->key) >= 0)
-			continue;
-		switch (ra_window_add(window, spec, event))
-		{
-			case RA_WINDOW_OK:
-			case RA_WINDOW_REPLACED:
-				*lent |= UINT64CONST(1) << i;
-				break;
-			case RA_WINDOW_OLD:
-				break;
-			case RA_WINDOW_FULL:
-			case RA_WINDOW_RANGE:
-				return false;
-		}
-	}
-	return true;
-}
-
-static void
-remove_unapplied(RaWindow *window, const RaWindowSpec *spec, const RaRecent *recent, uint64 lent)
-{
-	for (int i = recent->n - 1; i >= 0; i--)
-		if (i < 64 && (lent & (UINT64CONST(1) << i)) != 0)
-			ra_window_remove(window, spec, recent->events[i].time, recent->events[i].key);
-}
-
-/*
- * Return a private copy of the cached window with the unapplied events added.  Returns NULL if the
- * window is no longer cached or cannot take the events.
+ * Return a private copy of the cached window with the unapplied changes replayed.  Returns NULL if
+ * the window is no longer cached, cannot take the changes, or is not complete from "needed" on.
  */
 static RaWindow *
-copy_window(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup)
+copy_window(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 needed)
 {
 	int			entity = fs->lookups[lookup].entity;
-	const RaRecent *recent = look->recent != NULL ? &look->recent[lookup] : NULL;
-	RaInstance	instance = ra_look_instance(look, entity);
-	RaEntityHash hash = look->lookups[lookup].hash;
-	RaWindow   *copy = NULL;
-	Size		room = 0;
+	uint32		unused;
+	RaWindow   *copy = ra_cache_copy(ra_look_instance(look, entity), look->lookups[lookup].hash,
+									 &unused);
 
-	for (;;)
-	{
-		bool		wide;
-		const RaWindow *window = ra_cache_lock(instance, hash, RA_CACHE_READ, &wide);
-		Size		size = window != NULL && !wide ? window->size : 0;
-
-		if (size > 0 && size <= room)
-			memcpy(copy, window, size);
-		ra_cache_unlock(instance, hash);
-		if (size == 0)
-			return NULL;
-		if (size <= room)
-			break;
-		room = size;
-		copy = palloc_extended(room, MCXT_ALLOC_HUGE);
-	}
-	for (int i = 0; recent != NULL && i < recent->n && copy != NULL; i++)
-	{
-		if (recent->events[i].time <= copy->complete_from &&
-			recent->events[i].time > ra_past_from(copy))
-			return NULL;
-		if (ra_window_find(copy, recent->events[i].time, recent->events[i].key) < 0)
-			copy = ra_window_append(copy, &fs->entities[entity].spec, &recent->events[i]);
-	}
-	return copy;
+	if (copy != NULL && look->recent != NULL)
+		copy = ra_overlay_replay(copy, &fs->entities[entity], &look->recent[lookup],
+								 look->row->time);
+	return copy != NULL && ra_past_from(copy) <= needed ? copy : NULL;
 }
 
 /*
@@ -637,9 +570,9 @@ copy_window(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup)
 static RaWindow *
 copy_without_row(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 needed)
 {
-	RaWindow   *copy = look->recent == NULL ? copy_window(fs, look, lookup) : NULL;
+	RaWindow   *copy = look->recent == NULL ? copy_window(fs, look, lookup, needed) : NULL;
 
-	if (copy == NULL || copy->past != 0 || copy->complete_from > needed)
+	if (copy == NULL || copy->past != 0)
 		return NULL;
 	(void) ra_remove_own_row(fs, look, lookup, copy);
 	return copy;
@@ -663,6 +596,8 @@ extend_history(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, R
 		ra_past_refresh(made, spec, events, lack);
 		return made;
 	}
+	if (ra_past_exchange(made, spec, events, lack))
+		return made;
 	size = ra_past_make_room(made, spec, events, lack);
 	if (size == 0)
 		return NULL;

@@ -134,7 +134,7 @@ ra_reference_uses_store(const RaFeatureSet *fs)
 	SPI_finish();
 }
 
-/* Windows of a source are never cached, so only the stream's own references need notices */
+/* A source's windows are not cached if they use a reference, so only our own ones need notices */
 static void
 store_use(const RaFeatureSet *fs, const RaReference *reference, bool own)
 {

@@ -596,11 +596,19 @@ read_window(const RaWindowAccess *look, int lookup, int64 lower, int64 upper)
 	return window;
 }
 
-/* Read events that a window holds only as aggregates */
+/* Read events that a window holds only as aggregates, with the uncommitted rows among them */
 static RaWindow *
 load_range(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, RaLack *lack, bool borrow)
 {
-	return read_window(look, lookup, lack->from, lack->to);
+	RaWindow   *events = read_window(look, lookup, lack->from, lack->to);
+	RaRecent	among = look->recent != NULL ? look->recent[lookup] : (RaRecent) {0};
+
+	for (; among.nopen > 0 && among.open->time <= lack->from; among.nopen--)
+		among.open++;
+	while (among.nopen > 0 && among.open[among.nopen - 1].time > lack->to)
+		among.nopen--;
+	return events == NULL ? NULL :
+		ra_open_rows_add(events, &fs->entities[fs->lookups[lookup].entity], &among);
 }
 
 void
