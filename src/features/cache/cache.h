@@ -156,7 +156,6 @@ extern Size ra_cache_max_window(void);
  */
 extern dsa_pointer ra_cache_alloc(Size size);
 extern void ra_cache_free(dsa_pointer p);
-#define ra_cache_attach() ((void) 0)	/* addresses are the same in all processes */
 extern void *ra_cache_address(dsa_pointer p);
 
 /*

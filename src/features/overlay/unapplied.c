@@ -751,7 +751,6 @@ copy_changes(const RaEntity *entity, RaEntityHash hash, char *copy, Size room)
 	uint32		chain = chain_of(entity->identity_hash, hash);
 	Size		used = 0;
 
-	ra_cache_attach();
 	LWLockAcquire(chain_lock(chain), LW_SHARED);
 	for (dsa_pointer p = recent_shared->chains[chain]; DsaPointerIsValid(p);)
 	{
@@ -928,7 +927,6 @@ ra_recent_forget(const RaXidSet *processed, const RaXidSet *ended, bool (*waits)
 
 	if (recent_shared == NULL || pg_atomic_read_u64(&recent_shared->bytes) == 0)
 		return;
-	ra_cache_attach();
 	for (uint32 chain = 0; chain < CHAINS; chain++)
 	{
 		/* tested without the lock: a change that is being added would stay anyway */
@@ -1020,7 +1018,6 @@ ra_recent_forget_ended(void)
 
 	if (recent_shared == NULL || pg_atomic_read_u64(&recent_shared->bytes) == 0)
 		return;
-	ra_cache_attach();
 	room = pg_atomic_read_u64(&recent_shared->bytes) / sizeof(Change);
 	ended.xids = palloc_extended((room + 1) * sizeof(uint64), MCXT_ALLOC_HUGE);
 	for (uint32 chain = 0; chain < CHAINS; chain++)
