@@ -23,8 +23,9 @@
  * and what the own transaction has done, whatever its isolation level; and by
  * scans that ask for nobody's rights, so that a rule's owner needs none on the tables.
  *
- * Reading a long list can take longer than a screen's timeout.  So an interrupted read keeps what
- * it has, and the next look-up continues it.  Changes are applied to a partial list as to others.
+ * No look-up reads more than RA_LIST_BATCH entries, and the next one continues.  Until all are
+ * read, values are looked up in the table's index.  Changes are applied to a partial list as to
+ * others.
  *
  * A list that is too long to be kept by every process is looked up in the
  * table's index for each value; and so is one that was too long, until all lists are read anew.
@@ -33,6 +34,7 @@
 
 #include "access/genam.h"
 #include "access/htup_details.h"
+#include "access/relscan.h"
 #include "access/skey.h"
 #include "access/table.h"
 #include "access/xact.h"
@@ -381,7 +383,7 @@ site_list(CallSite *site, text *name)
 	const char *data = VARDATA_ANY(name);
 	int			len = VARSIZE_ANY_EXHDR(name);
 
-	if (site->generation != generation ||
+	if (site->generation != generation || !site->list->progress.done ||
 		strncmp(site->list->name, data, len) != 0 || site->list->name[len] != '\0')
 	{
 		site->generation = 0;
@@ -762,7 +764,7 @@ list_create(const char *name, int len)
 	return list;
 }
 
-/* Read the list's entries, or the rest of them if an earlier call was interrupted */
+/* Read the list's next entries */
 static void
 list_load(RaList *list)
 {
@@ -770,6 +772,7 @@ list_load(RaList *list)
 	SysScanDesc scan;
 	HeapTuple	tuple;
 	bool		fits = true;
+	bool		more = false;
 
 	if (TransactionIdIsValid(GetTopTransactionIdIfAny()))
 	{
@@ -780,11 +783,12 @@ list_load(RaList *list)
 	}
 
 	rel = table_open(entry_relid, AccessShareLock);
-	scan = ra_list_scan_begin(rel, list->list_id, &list->progress);
-	for (int n = 1; fits && HeapTupleIsValid(tuple = systable_getnext(scan)); n++)
+	scan = ra_list_scan_begin(rel, "list_entry_pkey", list->list_id, &list->progress);
+	for (int n = 1; fits && !more && HeapTupleIsValid(tuple = systable_getnext(scan)); n++)
 	{
 		fits = list_put(list, tuple, RelationGetDescr(rel));
-		if (fits && n % RA_LIST_BATCH == 0)
+		more = fits && n == RA_LIST_BATCH && scan->irel != NULL;
+		if (more)
 			ra_list_scan_save(scan, tuple, &list->progress, list->cxt);
 	}
 	systable_endscan(scan);
@@ -795,7 +799,7 @@ list_load(RaList *list)
 		list->entries = NULL;
 		MemoryContextDelete(list->entries_cxt);
 	}
-	list->progress.done = true;
+	list->progress.done = !more;
 }
 
 /* Put a row of list_entry into the list; false: the list is too long for that */
@@ -883,7 +887,7 @@ list_contains(const RaList *list, const char *value, int len)
 {
 	ListEntry  *entry;
 
-	if (list->entries == NULL)
+	if (list->entries == NULL || !list->progress.done)
 	{
 		volatile bool result = false;
 

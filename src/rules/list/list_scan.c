@@ -1,9 +1,8 @@
 /*
  * list_scan.c
- *	  A scan of a list's entries that can be continued after an error.
+ *	  A scan of a list's entries that can be continued later.
  *
- * Entries are read in the order of the table's primary key, so the last value that was read is
- * enough to continue.
+ * Entries are read in the order of an index, so the last value that was read is enough to continue.
  */
 #include "postgres.h"
 
@@ -21,9 +20,10 @@
 #define Anum_entry_value	2
 
 SysScanDesc
-ra_list_scan_begin(Relation rel, int32 list_id, const RaListProgress *progress)
+ra_list_scan_begin(Relation rel, const char *index_name, int32 list_id,
+				   const RaListProgress *progress)
 {
-	Oid			index = ra_extension_relid("list_entry_pkey");
+	Oid			index = ra_extension_relid(index_name);
 	ScanKeyData keys[2];
 
 	ScanKeyInit(&keys[0], Anum_entry_list, BTEqualStrategyNumber, F_INT4EQ, Int32GetDatum(list_id));

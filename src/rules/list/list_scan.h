@@ -17,8 +17,12 @@ typedef struct RaListProgress
 	bool		done;			/* set by the caller */
 } RaListProgress;
 
-/* Begin a scan of the entries that remain to be read.  rel is risk_alert.list_entry. */
-extern SysScanDesc ra_list_scan_begin(Relation rel, int32 list_id, const RaListProgress *progress);
+/*
+ * Begin a scan of the entries that remain to be read.  rel is risk_alert.list_entry, and index_name
+ * one of its indexes on (list_id, value).
+ */
+extern SysScanDesc ra_list_scan_begin(Relation rel, const char *index_name, int32 list_id,
+									  const RaListProgress *progress);
 
 /* Record that the entries up to this tuple have been read.  Its value is copied into cxt. */
 extern void ra_list_scan_save(SysScanDesc scan, HeapTuple tuple, RaListProgress *progress,

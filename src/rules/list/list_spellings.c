@@ -11,6 +11,11 @@
  * The index of a clean list of integers, UUIDs or addresses is therefore empty, whatever its
  * length.  For other types, such as citext and numeric, the index has every entry.
  *
+ * Most entries of long lists are plain: integers, UUIDs, IPv4 addresses and e-mail addresses in
+ * their usual, lower-case form.  For the common types, a lookup can tell which plain entry would
+ * equal its value.  So only the other entries are read, through the partial index
+ * list_entry_unusual, whose predicate defines what is plain.
+ *
  * Networks are hashed by their prefix.  A lookup probes once for each prefix length in the list.
  */
 #include "postgres.h"
@@ -21,10 +26,14 @@
 #include "access/htup_details.h"
 #include "access/table.h"
 #include "access/xact.h"
+#include "catalog/pg_collation.h"
+#include "catalog/pg_type.h"
 #include "common/hashfn.h"
 #include "miscadmin.h"
+#include "utils/builtins.h"
 #include "utils/fmgroids.h"
 #include "utils/inet.h"
+#include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
@@ -67,6 +76,8 @@ struct RaSpellings
 {
 	MemoryContext cxt;			/* holds the whole index */
 	RaListType	type;
+	bool		is_citext;
+	bool		skips_plain;	/* plain entries need not be read */
 	buckets_hash *buckets;
 	Bitmapset  *prefixes[2];	/* prefix lengths of the IPv4 and of the IPv6 entries */
 	List	   *pending;		/* entries that are not indexed yet, as C strings */
@@ -89,6 +100,7 @@ static void add_pending(RaSpellings *index);
 static void add_entry(RaSpellings *index, const char *entry, Datum value);
 static void keep_index(List **indexes, MemoryContext cxt, RaSpellings *index);
 static void forget_history(void *arg);
+static List *plain_spelling(const RaSpellings *index, Datum value);
 static List *find_address(RaSpellings *index, Datum value, bool networks, List *found);
 static uint32 hash_prefix(inet *address, int bits);
 
@@ -192,6 +204,10 @@ create_index(const RaListType *type)
 	index->cxt = cxt;
 	ra_list_type_init(&index->type, type->oid, type->collation, cxt);
 	index->buckets = buckets_create(cxt, 16, NULL);
+	index->is_citext = type->by_value && strcmp(get_func_name(type->input.fn_oid), "citextin") == 0;
+	index->skips_plain = index->is_citext || type->oid == NUMERICOID ||
+		(type->by_text && type->oid != CIDROID && type->oid != MACADDROID &&
+		 type->oid != MACADDR8OID);
 	return index;
 }
 
@@ -204,7 +220,8 @@ read_entries(RaSpellings *index, int32 list_id)
 	HeapTuple	tuple;
 
 	add_pending(index);
-	scan = ra_list_scan_begin(rel, list_id, &index->progress);
+	scan = ra_list_scan_begin(rel, index->skips_plain ? "list_entry_unusual" : "list_entry_pkey",
+							  list_id, &index->progress);
 	while (HeapTupleIsValid(tuple = systable_getnext(scan)))
 	{
 		if (add_row(index, rel, tuple))
@@ -382,14 +399,40 @@ ra_spellings_find(RaSpellings *index, Datum value, bool networks)
 								 list_make1(OutputFunctionCall(&type->output, unmapped)));
 		return find_address(index, value, networks, found);
 	}
+	found = plain_spelling(index, value);
 	if (index->buckets->members == 0)
-		return NIL;
+		return found;
 	for (Spelling *s = first_spelling(index, ra_list_type_hash(type, value)); s; s = s->next)
 	{
 		if (ra_list_type_equal(type, ra_list_type_parse(type, s->entry), value))
 			found = lappend(found, s->entry);
 	}
 	return found;
+}
+
+/* Return a list of the plain entry that would equal the value, unless it is the usual spelling */
+static List *
+plain_spelling(const RaSpellings *index, Datum value)
+{
+	Oid			type = index->type.oid;
+	int64		n = type == INT8OID ? DatumGetInt64(value) :
+		type == INT4OID ? DatumGetInt32(value) : 0;
+
+	if (index->is_citext)
+		return list_make1(TextDatumGetCString(DirectFunctionCall1Coll(lower, DEFAULT_COLLATION_OID,
+																	  value)));
+	if (type == NUMERICOID)
+	{
+		value = DirectFunctionCall1(numeric_trim_scale, value);
+		return list_make1(DatumGetCString(DirectFunctionCall1(numeric_out, value)));
+	}
+
+	/* 1.234.567.890 has the form of an address */
+	if (n >= 1000000000 && n < INT64CONST(1000000000000))
+		return list_make1(psprintf("%d.%03d.%03d.%03d", (int) (n / 1000000000),
+								   (int) (n / 1000000 % 1000), (int) (n / 1000 % 1000),
+								   (int) (n % 1000)));
+	return NIL;
 }
 
 /* Append the entries that equal the address or, with "networks", contain it */
