@@ -148,6 +148,9 @@ release_callback(ResourceReleasePhase phase, bool is_commit, bool is_top_level, 
 	{
 		pg_atomic_write_u32(announced, InvalidTransactionId);
 		announced = NULL;
+
+		/* it builds what the new configuration needs (worker/ahead.c) */
+		ra_wake_first_worker();
 	}
 }
 

@@ -61,6 +61,7 @@
 #include "features/load/refused_rows.h"
 #include "features/load/table_rows.h"
 #include "features/look.h"
+#include "features/reference/query.h"
 #include "features/spread/placement.h"
 #include "guc.h"
 #include "rules/list/list.h"
@@ -252,6 +253,7 @@ run_replay(const RaHistory *history, Recipient *recipient, bool parallel)
 
 	ra_lists_forget_past();
 	SPI_connect();
+	ra_references_begin_replay();
 	begin_replay(&replay, history);
 	begin_scoring(&replay);
 	open_rows(&replay, replay.screened != NULL ? ra_screened_end(replay.screened) : history->to);

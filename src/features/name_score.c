@@ -29,7 +29,6 @@ typedef struct Argument
 } Argument;
 
 volatile sig_atomic_t ra_names_preparing = false;
-volatile sig_atomic_t ra_names_prepared = false;
 
 /* Kept for the life of the process, since opening a transliterator takes 20 ms */
 static RaNameReader reader;
@@ -215,10 +214,12 @@ ra_name_score_version(PG_FUNCTION_ARGS)
 }
 
 RaNameIndex *
-ra_name_index_begin(MemoryContext parent)
+ra_name_index_begin(MemoryContext parent, char *stored)
 {
-	return ra_name_index_create(resize_block, AllocSetContextCreate(parent, "risk_alert name index",
-																	ALLOCSET_SMALL_SIZES));
+	MemoryContext cxt = AllocSetContextCreate(parent, "risk_alert names", ALLOCSET_SMALL_SIZES);
+
+	return stored != NULL ? ra_name_index_open(stored, resize_block, cxt) :
+		ra_name_index_create(resize_block, cxt);
 }
 
 static void *
@@ -244,7 +245,7 @@ ra_match_names(PG_FUNCTION_ARGS)
 	int			nnames = non_null_elements(PG_GETARG_ARRAYTYPE_P(0), &names);
 	int			nlisted = non_null_elements(PG_GETARG_ARRAYTYPE_P(1), &listed);
 	RaName	   *pair = palloc(2 * sizeof(RaName));
-	RaNameIndex *index = ra_name_index_begin(CurrentMemoryContext);
+	RaNameIndex *index = ra_name_index_begin(CurrentMemoryContext, NULL);
 	MemoryContext name_cxt = AllocSetContextCreate(CurrentMemoryContext, "risk_alert name",
 												   ALLOCSET_SMALL_SIZES);
 	MemoryContext old;

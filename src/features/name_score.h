@@ -11,13 +11,8 @@
 
 #include "core/name/name.h"
 
-/*
- * For a screen's timer, which does not count work that is needed once for many rows: building an
- * index of names, and ICU's first use of a script.  The first flag is set during such work, and the
- * second from the end of a build until the timer clears it.
- */
+/* Set while ICU may be using a script for the first time, which a screen's timer does not count */
 extern volatile sig_atomic_t ra_names_preparing;
-extern volatile sig_atomic_t ra_names_prepared;
 
 /* Read a value of type text.  If it is too long, return false or raise an error. */
 extern bool ra_name_of_datum(Datum value, RaName *name, bool raise);
@@ -25,7 +20,7 @@ extern bool ra_name_of_datum(Datum value, RaName *name, bool raise);
 /* Return which words of two names match, as explain_name_score() does, and set *score */
 extern char *ra_name_explain(Datum a, Datum b, double *score);
 
-/* Start an index in a new child of the given memory context */
-extern RaNameIndex *ra_name_index_begin(MemoryContext parent);
+/* Start an index in a new child of the given memory context, or open a stored one if given */
+extern RaNameIndex *ra_name_index_begin(MemoryContext parent, char *stored);
 
 #endif							/* RA_NAME_SCORE_H */

@@ -9,7 +9,8 @@
  * The lock protects the table of slots ("places"), and is never held while compiling or attaching.
  * A process that does not find a model claims a slot, so that hundreds of sessions do not all
  * compile the same file.  The others wait, but only for CLAIM_MS, because the claimant may be
- * stopped.
+ * stopped.  Normally the worker is first (worker/ahead.c).  It does not wait for a session, whose
+ * timeout may be too short to ever finish.
  *
  * A rule set is freed before its next version is loaded.  A process therefore keeps unused models
  * until it needs one that it does not have.
@@ -28,6 +29,7 @@
 #include "utils/timestamp.h"
 #include "utils/wait_event.h"
 
+#include "features/eval/budget.h"
 #include "models/file.h"
 #include "models/shared.h"
 
@@ -160,6 +162,8 @@ obtain_model(Held *held, char *(*content) (void *arg), void *arg)
 			attach(held, place, state.handle);
 		if (held->model != NULL)
 			return;
+		if (state.users == 0 && ra_budget_in_worker())
+			break;
 		(void) WaitLatch(MyLatch, WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, 1, PG_WAIT_EXTENSION);
 		CHECK_FOR_INTERRUPTS();
 	}

@@ -14,16 +14,22 @@
 
 #include "access/table.h"
 #include "utils/array.h"
+#include "utils/guc.h"
 #include "utils/lsyscache.h"
 
 #include "features/load/table_rows.h"
 #include "features/reference/changes.h"
 #include "features/reference/query.h"
+#include "features/reference/table_index.h"
 #include "features/update/apply.h"
+#include "guc.h"
 #include "worker/referenced.h"
 
-/* Most rows that are computed again for one reference in a batch */
-#define MANY_ROWS 100000
+/*
+ * Most rows that are computed again for one reference in a batch.  Each takes about 512 bytes
+ * meanwhile, and invalidating the windows costs the more, the larger the cache is.
+ */
+#define MANY_ROWS ((int) Min(Max(2 * (int64) ra_feature_memory, 100000), 4000000))
 
 /* State of skip_new_row() */
 static HTAB *new_keys;
@@ -123,6 +129,7 @@ mend_reference(RaFeed *feed, const RaReference *reference, Snapshot snapshot, Ra
 	Datum		first_keys = (Datum) 0;
 	int64		from = PG_INT64_MAX;
 	bool		too_many;
+	int			level = -1;
 	List	   *rows;
 	ListCell   *lc;
 
@@ -147,8 +154,14 @@ mend_reference(RaFeed *feed, const RaReference *reference, Snapshot snapshot, Ra
 	if (by_key)
 		first_keys = ra_reference_first_keys(fs, reference,
 											 makeArrayResult(keys, CurrentMemoryContext), snapshot);
+
+	/* statistics know nothing of today's rows, and with a LIMIT a scan looks cheap */
+	if (from == PG_INT64_MIN || ra_has_time_index(fs, reference))
+		level = ra_plan_settings(true);
 	rows = ra_read_matching_rows(fs, by_key ? first : NULL, first_keys, from, MANY_ROWS, snapshot,
 								 skip_new_row, &too_many);
+	if (level >= 0)
+		AtEOXact_GUC(false, level);
 
 	/* the former entity of a row cannot be computed any more */
 	if (too_many || (reference->in_entity && rows != NIL))

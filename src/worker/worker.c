@@ -69,6 +69,7 @@
 #include "extension.h"
 #include "invalidate.h"
 #include "alerts/alert.h"
+#include "worker/ahead.h"
 #include "worker/batch.h"
 #include "features/eval/budget.h"
 #include "guc.h"
@@ -234,6 +235,8 @@ ra_worker_main(Datum main_arg)
 		events = ra_batch_events - events;
 		if (ra_my_share == 0)
 			tend = ra_shares_tend(my_slot);
+		if (ra_my_share == 0 && initialized && !extension_stale)
+			(void) look_after(&(RaWorkerDuties) {.tick = ra_ahead_tick});
 		if (events > 0)
 			busy_at = now;
 		if ((more || extension_stale) && error_pause == 0)

@@ -1,4 +1,4 @@
--- check_setup(): can a stream's references be read, and are their tables' changes reported?
+-- check_setup(): can a stream's references be read, have they their indexes, and are their tables' changes reported?
 
 -- "problems" comes from _check_rules()
 CREATE FUNCTION risk_alert_internal._check_references(s risk_alert.stream, problems jsonb)
@@ -34,6 +34,11 @@ BEGIN
                 format('SELECT risk_alert.alter_stream(%L)', s.name))::risk_alert_internal._finding;
         END IF;
     END LOOP;
+    RETURN QUERY
+        SELECT (ROW('index', 'warning', format('%s.%s', s.name, m.reference), m.message, m.detail,
+                    m.remedy)::risk_alert_internal._finding).*
+          FROM risk_alert_internal._missing_reference_indexes(s, true) m
+         WHERE m.state <> 'small' AND EXISTS (SELECT FROM risk_alert.reference t WHERE t.stream_id = s.stream_id);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_references(risk_alert.stream, jsonb) IS

@@ -48,6 +48,7 @@ BEGIN
                          ORDER BY e.n)
           FROM jsonb_array_elements(wanted -> 'references') WITH ORDINALITY e (x, n)));
     PERFORM risk_alert_internal._put_definition(stream_name, wanted, caller);
+    PERFORM risk_alert_internal._warn_of_reference(s, r.name, false);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._alter_reference(text, text, regclass, text, text, text, text, bigint) IS

@@ -205,6 +205,10 @@ BEGIN
             DETAIL = 'Each entity that is not in memory is read from the table, by a sequential scan.',
             HINT = risk_alert_internal._create_index(missing.relation, missing.columns, false);
     END IF;
+    PERFORM risk_alert_internal._warn_of_reference(s, r.name, true)
+       FROM risk_alert.reference r JOIN risk_alert.feature f USING (stream_id)
+      WHERE r.stream_id = s.stream_id AND f.name = feature_name AND r.valid_from IS NOT NULL
+        AND risk_alert_internal._feature_uses_reference(f, r);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._warn_of_index(risk_alert.stream, name) IS

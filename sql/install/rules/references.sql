@@ -6,6 +6,69 @@ COMMENT ON FUNCTION risk_alert.follow_reference() IS
     'trigger function that reports changes of a referenced table; create_reference() attaches it';
 REVOKE ALL ON FUNCTION risk_alert.follow_reference() FROM PUBLIC;
 
+CREATE FUNCTION risk_alert.reference_span(low "any", high "any") RETURNS int8range
+    LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_reference_span';
+COMMENT ON FUNCTION risk_alert.reference_span("any", "any") IS
+    'maps two bounds to a range of integers. A GiST index on it serves a reference that is matched by BETWEEN';
+REVOKE ALL ON FUNCTION risk_alert.reference_span("any", "any") FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._reference_indexes(stream_id int, build bool, OUT reference text, OUT state text,
+                                                       OUT definition text, OUT lacks_time_index bool)
+    RETURNS SETOF record
+    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_reference_indexes';
+COMMENT ON FUNCTION risk_alert_internal._reference_indexes(int, bool) IS
+    'internal: how each reference finds its row, and the index that would serve it';
+
+-- With "build", the indexes in memory are requested too, which shows whether they can be built
+CREATE FUNCTION risk_alert_internal._missing_reference_indexes(s risk_alert.stream, build bool)
+    RETURNS TABLE (reference name, state text, message text, detail text, remedy text)
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT r.name, m.*
+      FROM risk_alert.reference r
+      JOIN risk_alert_internal._reference_indexes(s.stream_id, build) i ON i.reference = r.name,
+           LATERAL (SELECT i.state, 'a reference has no index',
+                           CASE i.state WHEN 'small' THEN 'That matters once its table is larger than 512 kB.'
+                                WHEN 'large' THEN 'Events may have to scan its table, or wait until it has been read.'
+                                ELSE 'Each event scans its table, because no index could be built in memory.' END,
+                           COALESCE(replace(risk_alert_internal._create_index(r.relation, '{-}', false), '("-")', i.definition),
+                                    CASE i.state WHEN 'failed' THEN 'See the server log, and check '
+                                         'risk_alert.reference_memory, max_worker_processes and the size of /dev/shm.'
+                                    ELSE 'Create an index that the match can use. Compare text bounds with COLLATE "C".' END)
+                     WHERE i.state IN ('large', 'failed') OR (i.state = 'small' AND i.definition IS NOT NULL)
+                    UNION ALL
+                    SELECT 'time', 'the stream has no index on the event time',
+                           'Features use a reference with valid_from, so each new row of it makes the worker scan the stream.',
+                           risk_alert_internal._create_index(s.relation, ARRAY[s.event_time], false)
+                     WHERE i.lacks_time_index) m
+     WHERE r.stream_id = s.stream_id
+     ORDER BY r.name
+$$;
+COMMENT ON FUNCTION risk_alert_internal._missing_reference_indexes(risk_alert.stream, bool) IS
+    'internal: the indexes that a stream''s references lack';
+
+-- A feature can cause only the need for an index on the event time
+CREATE FUNCTION risk_alert_internal._warn_of_reference(s risk_alert.stream, id name, for_feature bool) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    m record;
+BEGIN
+    FOR m IN SELECT * FROM risk_alert_internal._missing_reference_indexes(s, false) i
+              WHERE i.reference = id AND (i.state = 'time' OR NOT for_feature) LOOP
+        IF m.state = 'small' THEN
+            RAISE NOTICE 'reference "%" lacks an index', id USING DETAIL = m.detail, HINT = m.remedy;
+        ELSE
+            RAISE WARNING 'reference "%" lacks an index', id USING DETAIL = m.detail, HINT = m.remedy;
+        END IF;
+    END LOOP;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._warn_of_reference(risk_alert.stream, name, bool) IS
+    'internal: names the indexes that a reference lacks';
+
 CREATE FUNCTION risk_alert_internal._check_reference(
         stream_id int, name name, relation oid, match text, order_by text, valid_from text,
         search_path text, owner oid, OUT match_text text, OUT order_text text, OUT time_column name)
@@ -316,6 +379,7 @@ BEGIN
             HINT = format('To leave it out, add %1$I.%2$I < event.%2$I to the match.', id, s.event_time);
     END IF;
     PERFORM risk_alert_internal._end_change(s.stream_id);
+    PERFORM risk_alert_internal._warn_of_reference(s, id, false);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._create_reference(text, text, regclass, text, text, text, text, bigint) IS

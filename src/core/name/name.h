@@ -111,6 +111,14 @@ extern void ra_name_index_add(RaNameIndex *index, const RaName *name);
 extern void ra_name_index_finish(RaNameIndex *index);
 
 /*
+ * Copy a finished index into one piece of memory, unless "to" is NULL, and return the size of that.
+ * The copy can be at any address that is a multiple of 8.  Any number of processes can open and
+ * search it, since they only read it.
+ */
+extern size_t ra_name_index_store(const RaNameIndex *index, char *to);
+extern RaNameIndex *ra_name_index_open(char *stored, RaNameResize resize, void *arg);
+
+/*
  * Find candidates, among which is every name whose score is above 0 and at least "threshold".
  * Returns their count.  *found is valid until the next search, and is in no particular order.
  */

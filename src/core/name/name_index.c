@@ -24,6 +24,8 @@
 
 #define ALPHABET 26
 
+#define FIRST_SLOTS 1024
+
 typedef struct Posting
 {
 	uint32_t	hash;
@@ -45,11 +47,17 @@ typedef struct Shelf
 typedef struct Listed
 {
 	uint64_t	ordinary;		/* its ordinary words, without numbers */
-	uint64_t	covered;		/* during a search: its words that the query could pair */
-	uint64_t	covering;		/* ... and those words of the query */
 	int			ninitials;
 	bool		has_last;		/* it has more than RA_WORDS_BEFORE_LAST ordinary words */
 } Listed;
+
+/* A name that the current search has met */
+typedef struct Hit
+{
+	uint32_t	name;
+	uint64_t	covered;		/* its words that the query could pair */
+	uint64_t	covering;		/* ... and those words of the query */
+} Hit;
 
 struct RaNameIndex
 {
@@ -68,9 +76,20 @@ struct RaNameIndex
 
 	Shelf		shelves[RA_LONGEST_WORD + 1][ALPHABET];
 
-	uint32_t	nfound;
-	uint32_t   *found;
+	/* the current search; its memory does not depend on the length of the list */
+	uint32_t	nhits;
+	Hit		   *hits;
+	size_t		nslots;			/* a power of 2, and at least twice nhits */
+	uint32_t   *slots;			/* hash table of the hits, numbered from 1; then the result */
 };
+
+/* Where the arrays of a stored index are */
+typedef struct Layout
+{
+	char	   *start;			/* NULL if only the size is wanted */
+	bool		copy;			/* the arrays are yet to be copied there */
+	size_t		size;
+} Layout;
 
 typedef enum Term
 {
@@ -101,11 +120,15 @@ static void add_term(RaNameIndex *index, const RaLetter *term, int length, Posti
 static void *make_room(RaNameIndex *index, void *array, size_t n, size_t *room, size_t size);
 static void sort_postings(RaNameIndex *index);
 static void finish_shelf(RaNameIndex *index, Shelf *shelf, int length);
+static void move_arrays(RaNameIndex *index, Layout *layout);
+static void *move_array(Layout *layout, const void *array, size_t size);
 static void search_term(RaNameIndex *index, const RaLetter *term, int length, Posting words,
 						Term kind);
 static void search_shelf(RaNameIndex *index, const Shelf *shelf, int length, const Sought *sought,
 						 int edits);
 static void cover(RaNameIndex *index, uint32_t hash, uint64_t words);
+static uint32_t *find_slot(const RaNameIndex *index, uint32_t name);
+static void set_slots(RaNameIndex *index, size_t nslots);
 
 static inline uint64_t
 words_of(const Posting *posting)
@@ -165,7 +188,32 @@ ra_name_index_finish(RaNameIndex *index)
 	for (int length = 1; length <= RA_LONGEST_WORD; length++)
 		for (int letter = 0; letter < ALPHABET; letter++)
 			finish_shelf(index, &index->shelves[length][letter], length);
-	index->found = index->resize(NULL, (index->nnames + 1) * sizeof(uint32_t), index->arg);
+}
+
+size_t
+ra_name_index_store(const RaNameIndex *index, char *to)
+{
+	RaNameIndex moved = *index;
+	Layout		layout = {to, to != NULL};
+
+	(void) move_array(&layout, index, sizeof(RaNameIndex));
+	move_arrays(&moved, &layout);
+	return layout.size;
+}
+
+RaNameIndex *
+ra_name_index_open(char *stored, RaNameResize resize, void *arg)
+{
+	Layout		layout = {stored, false};
+	RaNameIndex *index = resize(NULL, sizeof(RaNameIndex), arg);
+
+	memcpy(index, move_array(&layout, NULL, sizeof(RaNameIndex)), sizeof(RaNameIndex));
+	move_arrays(index, &layout);
+	index->resize = resize;
+	index->arg = arg;
+	index->hits = NULL;
+	index->slots = NULL;
+	return index;
 }
 
 uint32_t
@@ -177,21 +225,21 @@ ra_name_index_search(RaNameIndex *index, const RaName *name, double threshold,
 	bool		has_last = ra_count_words(ra_ordinary_words(name)) > RA_WORDS_BEFORE_LAST;
 	uint32_t	kept = 0;
 
-	index->nfound = 0;
+	index->nhits = 0;
+	set_slots(index, FIRST_SLOTS);
 	visit_terms(index, name, search_term);
-	for (uint32_t i = 0; i < index->nfound; i++)
+	for (const Hit *hit = index->hits; hit < index->hits + index->nhits; hit++)
 	{
-		Listed	   *listed = &index->names[index->found[i]];
-		int			own = ra_count_words(ordinary & ~listed->covering);
-		int			other = ra_count_words(listed->ordinary & ~listed->covered);
+		const Listed *listed = &index->names[hit->name];
+		int			own = ra_count_words(ordinary & ~hit->covering);
+		int			other = ra_count_words(listed->ordinary & ~hit->covered);
 
 		/* each initial can still be paired with an uncovered word, and so can a last word */
 		if (threshold <= RA_CONFLICT_FACTOR || own <= listed->ninitials || other <= ninitials ||
 			(own == 1 && other == 1 && has_last && listed->has_last))
-			index->found[kept++] = index->found[i];
-		listed->covered = listed->covering = 0;
+			index->slots[kept++] = hit->name;
 	}
-	*found = index->found;
+	*found = index->slots;
 	return kept;
 }
 
@@ -339,6 +387,37 @@ finish_shelf(RaNameIndex *index, Shelf *shelf, int length)
 		shelf->bitmaps[i] = i < n ? letter_bitmap(shelf->terms + i * length, length) : 0;
 }
 
+/* Point the arrays of a finished index to their places in a layout */
+static void
+move_arrays(RaNameIndex *index, Layout *layout)
+{
+	index->names = move_array(layout, index->names, index->nnames * sizeof(Listed));
+	index->postings = move_array(layout, index->postings, index->npostings * sizeof(Posting));
+	index->buckets = move_array(layout, index->buckets, (index->nbuckets + 1) * sizeof(size_t));
+	for (int length = 1; length <= RA_LONGEST_WORD; length++)
+	{
+		for (Shelf *s = index->shelves[length]; s < index->shelves[length] + ALPHABET; s++)
+		{
+			if (s->n == 0)
+				continue;
+			s->terms = move_array(layout, s->terms, s->n * length * sizeof(RaLetter));
+			s->bitmaps = move_array(layout, s->bitmaps, (s->n + BLOCK) * sizeof(uint32_t));
+		}
+	}
+}
+
+/* Return the next place in a layout for an array of this many bytes */
+static void *
+move_array(Layout *layout, const void *array, size_t size)
+{
+	char	   *place = layout->start != NULL ? layout->start + layout->size : NULL;
+
+	if (layout->copy && place != NULL && array != NULL)
+		memcpy(place, array, size);
+	layout->size += (size + 7) / 8 * 8;
+	return place;
+}
+
 
 /*
  * Searching
@@ -416,13 +495,42 @@ cover(RaNameIndex *index, uint32_t hash, uint64_t words)
 
 	for (const Posting *p = index->postings + bucket[0]; p < index->postings + bucket[1]; p++)
 	{
-		Listed	   *listed = &index->names[p->name];
+		uint32_t   *slot;
 
 		if (p->hash != hash)
 			continue;
-		if (listed->covering == 0)
-			index->found[index->nfound++] = p->name;
-		listed->covering |= words;
-		listed->covered |= words_of(p);
+		if (index->nhits == index->nslots / 2)
+			set_slots(index, 4 * index->nslots);
+		slot = find_slot(index, p->name);
+		if (*slot == 0)
+		{
+			index->hits[index->nhits++] = (Hit) {p->name};
+			*slot = index->nhits;
+		}
+		index->hits[*slot - 1].covering |= words;
+		index->hits[*slot - 1].covered |= words_of(p);
 	}
+}
+
+/* Return the slot of a name's hit, or the empty one where it belongs */
+static uint32_t *
+find_slot(const RaNameIndex *index, uint32_t name)
+{
+	size_t		slot = (name * UINT64_C(0x9E3779B97F4A7C15)) >> 32 & (index->nslots - 1);
+
+	while (index->slots[slot] != 0 && index->hits[index->slots[slot] - 1].name != name)
+		slot = (slot + 1) & (index->nslots - 1);
+	return &index->slots[slot];
+}
+
+/* Give the hash table of hits another size */
+static void
+set_slots(RaNameIndex *index, size_t nslots)
+{
+	index->hits = index->resize(index->hits, nslots / 2 * sizeof(Hit), index->arg);
+	index->slots = index->resize(index->slots, nslots * sizeof(uint32_t), index->arg);
+	index->nslots = nslots;
+	memset(index->slots, 0, nslots * sizeof(uint32_t));
+	for (uint32_t i = 0; i < index->nhits; i++)
+		*find_slot(index, index->hits[i].name) = i + 1;
 }

@@ -2,14 +2,13 @@
  * by_name.c
  *	  References whose match compares names.
  *
- * If a match demands a least name_score() between the event and the row, a copy of the table is
- * searched through an index of its names (copy.c), and reasons show the words that have matched.
+ * If a match demands a least name_score() between the event and the row, an index of the table's
+ * names finds the candidates (row_index.c), and reasons show the words that have matched.
  */
 #include "postgres.h"
 
 #include "catalog/namespace.h"
 #include "executor/executor.h"
-#include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
@@ -55,16 +54,6 @@ ra_name_condition_find(Node *match, int index, RaNameCondition *condition)
 }
 
 bool
-ra_is_name_score_of(const Expr *expr, const RaNameCondition *condition)
-{
-	const Node *call = (const Node *) expr;
-
-	return is_name_score(call) &&
-		((equal(argument(call, 0), condition->event) && equal(argument(call, 1), condition->row)) ||
-		 (equal(argument(call, 1), condition->event) && equal(argument(call, 0), condition->row)));
-}
-
-bool
 ra_contains_name_score(Node *expr)
 {
 	return contains_walker(expr, NULL);
@@ -94,49 +83,6 @@ argument(const Node *call, int n)
 	Expr	   *arg = list_nth(((const FuncExpr *) call)->args, n);
 
 	return IsA(arg, NamedArgExpr) ? ((NamedArgExpr *) arg)->arg : arg;
-}
-
-bool
-ra_reference_search_names(RaFeatureSet *fs, RaReference *reference, RaNameIndex *index,
-						  const RaReferenceRow *const *rows, const RaReferenceRow **best)
-{
-	RaShape    *shape = &reference->shape;
-	bool		nulls[2];
-	Datum		name = ExecEvalExpr(shape->event_name, fs->econtext, &nulls[0]);
-	Datum		threshold = ExecEvalExpr(shape->threshold, fs->econtext, &nulls[1]);
-	double		best_score = -1;
-	const uint32_t *found;
-	RaName		names[2];
-
-	*best = NULL;
-	if (nulls[0] || nulls[1])
-		return true;
-	if (DatumGetFloat8(threshold) <= 0 || !ra_name_of_datum(name, &names[0], false))
-		return false;
-	for (uint32 n = ra_name_index_search(index, &names[0], DatumGetFloat8(threshold), &found);
-		 n-- > 0;)
-	{
-		const RaReferenceRow *row = rows[found[n]];
-		double		score = 0;
-		RaNameMatch match;
-
-		CHECK_FOR_INTERRUPTS();
-		if (!ra_reference_matches(fs, reference, row))
-			continue;
-		if (shape->best_name_first)
-		{
-			(void) ra_name_of_datum(ExecEvalExpr(shape->row_name, fs->econtext, &nulls[0]),
-									&names[1], true);
-			score = ra_name_score(&names[0], &names[1], &match);
-		}
-		if (*best == NULL || score > best_score ||
-			(score == best_score && row->rank < (*best)->rank))
-		{
-			*best = row;
-			best_score = score;
-		}
-	}
-	return true;
 }
 
 char *

@@ -6,6 +6,7 @@
  * latest transaction that has written a row whose table and key hash to it.  It is set before that
  * transaction commits and never cleared, so commits, rollbacks and prepared transactions need no
  * further work: a copy is right for a key as long as its mark is older than the copy.
+ * Indexes in memory are told the place of each new row version (shared_index.c).
  *
  * Windows whose values come from the table learn of changes through the queue of their stream, in
  * the writer's transaction.  The worker then computes the rows again that the change concerns
@@ -28,7 +29,6 @@
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
-#include "utils/snapmgr.h"
 #include "utils/timestamp.h"
 #include "utils/typcache.h"
 
@@ -38,6 +38,7 @@
 #include "compat.h"
 #include "features/reference/changes.h"
 #include "features/reference/reference.h"
+#include "features/reference/shared_index.h"
 #include "features/reference/uses.h"
 
 #define MARKS 65536
@@ -77,7 +78,6 @@ static Marks *marks = NULL;
 
 PG_FUNCTION_INFO_V1(ra_follow_reference);
 
-static uint64 count_running(const RaXidSet *ended, uint64 last);
 static Statement *begin_statement(Relation rel);
 static List *primary_key(Oid root, Relation rel);
 static AttrNumber local_attno(Oid root, Relation rel, AttrNumber attno);
@@ -154,22 +154,6 @@ ra_reference_unreported(const RaReference *reference)
 }
 
 bool
-ra_reference_written(const RaReference *reference)
-{
-	ListCell   *lc;
-
-	foreach(lc, reference->relids)
-	{
-		LOCKTAG		tag;
-
-		SET_LOCKTAG_RELATION(tag, MyDatabaseId, lfirst_oid(lc));
-		if (ra_lock_held_by_me(&tag, RowExclusiveLock))
-			return true;
-	}
-	return false;
-}
-
-bool
 ra_references_unreported(const RaFeatureSet *fs)
 {
 	for (int i = 0; i < fs->nreferences; i++)
@@ -191,50 +175,6 @@ ra_reference_changes_since(void)
 	(void) pg_atomic_compare_exchange_u64(&marks->since, &none,
 										  U64FromFullTransactionId(ReadNextFullTransactionId()));
 	return pg_atomic_read_u64(&marks->since);
-}
-
-RaXidSet *
-ra_reference_writers(Snapshot snapshot, MemoryContext cxt)
-{
-	RaXidSet   *set = ra_xidset_from_snapshot(snapshot, cxt);
-	FullTransactionId own = GetTopFullTransactionIdIfAny();
-
-	if (FullTransactionIdIsValid(own))
-		ra_xidset_exclude(set, U64FromFullTransactionId(own), cxt);
-	return set;
-}
-
-/*
- * Of two snapshots, the later one sees all that the earlier one does.  So they see the same writers
- * if equally many transactions are running, up to the latest that may have written.  A writer sets
- * its mark before it commits, so the mark must be read after the snapshot is taken.
- */
-bool
-ra_reference_same_writers(const RaReference *reference, uint32 key_hash, const RaXidSet *seen)
-{
-	Snapshot	snapshot = ra_references_read_latest() ? GetLatestSnapshot() :
-		ActiveSnapshotSet() ? GetActiveSnapshot() : GetTransactionSnapshot();
-	uint64		marked = ra_reference_changed(reference, key_hash);
-	uint64		unmarked = ra_reference_changes_since() - 1;
-	uint64		latest = Max(marked, unmarked);
-	RaXidSet   *now = ra_reference_writers(snapshot, CurrentMemoryContext);
-	bool		same = count_running(now, latest) == count_running(seen, latest);
-
-	if (now->running != NULL)
-		pfree(now->running);
-	pfree(now);
-	return same;
-}
-
-/* Count the transaction IDs up to "last" that are not in the set */
-static uint64
-count_running(const RaXidSet *ended, uint64 last)
-{
-	uint64		n = last >= ended->xmax ? last - ended->xmax + 1 : 0;
-
-	for (int i = 0; i < ended->n; i++)
-		n += ended->running[i] <= last;
-	return n;
 }
 
 /* risk_alert.follow_reference(): AFTER INSERT OR UPDATE OR DELETE FOR EACH ROW */
@@ -265,6 +205,8 @@ ra_follow_reference(PG_FUNCTION_ARGS)
 
 	if (marks != NULL)
 		set_mark(mark_of(statement->root, 0, 0));
+	if (!TRIGGER_FIRED_BY_DELETE(trigger->tg_event))
+		ra_shared_indexes_note(statement->root, &(updated != NULL ? updated : row)->tts_tid);
 	for (Use *use = statement->uses; use < statement->uses + statement->nuses; use++)
 	{
 		mark_row(statement->root, use, row);

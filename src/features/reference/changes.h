@@ -7,8 +7,6 @@
 
 #include "postgres.h"
 
-#include "capture/xidset.h"
-
 struct RaFeatureSet;
 struct RaReference;
 
@@ -28,18 +26,8 @@ extern bool ra_reference_unreported(const struct RaReference *reference);
 /* The same for any reference that windows depend on */
 extern bool ra_references_unreported(const struct RaFeatureSet *fs);
 
-/* May our own transaction have changed the table? */
-extern bool ra_reference_written(const struct RaReference *reference);
-
 /* Changes of transactions before this one may be unknown. */
 extern uint64 ra_reference_changes_since(void);
-
-/* Return the transactions whose changes a snapshot sees, without our own */
-extern RaXidSet *ra_reference_writers(Snapshot snapshot, MemoryContext cxt);
-
-/* Would a lookup of this key now see the changes of the same writers as are in that set? */
-extern bool ra_reference_same_writers(const struct RaReference *reference, uint32 key_hash,
-									  const RaXidSet *seen);
 
 /* What the worker is told about a version of a row that windows may depend on */
 typedef struct RaReferenceChange

@@ -16,9 +16,6 @@
 extern bool ra_reference_copy_find(RaFeatureSet *fs, RaReference *reference,
 								   const RaReferenceRow **row);
 
-/* Report how long a query has taken, so that slow ones lead to a copy sooner */
-extern void ra_reference_copy_charge(RaReference *reference, double microseconds);
-
 /* Drop the copy, because the reference's columns have changed */
 extern void ra_reference_copy_forget(RaReference *reference);
 

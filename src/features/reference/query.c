@@ -5,36 +5,65 @@
  * The query for one event has the reference's match and order as they are stored.  The event and
  * earlier references are subqueries of parameters, which the planner pulls up, so any index that
  * fits the match is used.  Results go to our own DestReceiver, and no tuple is formed.
+ *
+ * The planner's estimates cannot be relied on: a table may have been swapped in without statistics,
+ * or may grow after it was planned for.  So several forms of the query are planned with scans
+ * disabled, and the first one is taken whose plan probes an index (table_index.c).  If there is
+ * none, an index in memory gives the candidates (shared_index.c), or else the table is scanned.
  */
 #include "postgres.h"
 
+#include "access/detoast.h"
 #include "access/xact.h"
+#include "access/xlog.h"
 #include "catalog/pg_class.h"
+#include "catalog/pg_type.h"
 #include "executor/executor.h"
 #include "executor/spi.h"
+#include "nodes/nodeFuncs.h"
 #include "optimizer/cost.h"
 #include "storage/lmgr.h"
+#include "storage/proc.h"
 #include "tcop/pquery.h"
+#include "utils/acl.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
-#include "utils/guc.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/ruleutils.h"
 #include "utils/snapmgr.h"
 
 #include "citus.h"
+#include "features/eval/budget.h"
 #include "features/load/owner.h"
 #include "features/load/equality.h"
 #include "features/load/rewritten.h"
 #include "features/load/unlocked.h"
+#include "features/reference/changes.h"
 #include "features/reference/query.h"
+#include "features/reference/shared_index.h"
+#include "features/reference/table_index.h"
+
+/* The prefixes of a text with more bytes than this are not listed */
+#define LONGEST_PREFIXED 1000
+
+/* Forms of a lookup's query.  The first three are tried in this order. */
+typedef enum Form
+{
+	AIDED,						/* with ra_index_condition() */
+	ORDERED,					/* an index gives the rows in the reference's order */
+	SORTED,						/* an index gives the matching rows, which are then sorted */
+	BY_PLACE,					/* the candidates' ctids are a parameter */
+	AS_WRITTEN					/* the planner is free to scan the table */
+} Form;
 
 typedef struct RaReferenceQuery
 {
-	SPIPlanPtr	plan;			/* NULL until it is needed */
+	bool		chosen;			/* "form" is set */
+	Form		form;			/* AS_WRITTEN if no index of the table serves */
+	SPIPlanPtr	plans[AS_WRITTEN + 1];	/* NULL until they are needed */
 	MemoryContext row_cxt;		/* holds the latest result */
-	MemoryContextCallback ended;	/* frees the plan with the feature set */
+	MemoryContextCallback ended;	/* frees the plans with the feature set */
 } RaReferenceQuery;
 
 /* Passes the rows of a query to a function */
@@ -53,18 +82,58 @@ typedef struct Taking
 	const RaReferenceRow *row;
 } Taking;
 
-static RaReferenceQuery *create_query(RaFeatureSet *fs);
-static void free_plan(void *arg);
-static SPIPlanPtr plan_lookup(const RaFeatureSet *fs, const RaReference *reference);
+/* State of examine() */
+typedef struct Examining
+{
+	RaFeatureSet *fs;
+	RaReference *reference;
+	bool		build;
+	RaIndexing	result;
+} Examining;
+
+/* The planner's settings that a form changes */
+typedef struct Planning
+{
+	bool		seqscan;
+	bool		sort;
+	bool		incremental_sort;
+	bool		bitmapscan;
+	bool		indexonlyscan;
+} Planning;
+
+/* An index that a backtest has built for itself, because no shared one was to be had */
+typedef struct PrivateIndex
+{
+	uint64		definition_hash;
+	RaRowIndex *index;			/* NULL if it could not be built */
+} PrivateIndex;
+
+MemoryContext ra_replay_context = NULL;
+static List *private_indexes = NIL;
+
+static Form complete_params(RaFeatureSet *fs, RaReference *reference, ParamExternData *param,
+							bool *nothing);
+static bool wants_row_index(const RaReference *reference);
+static bool search_indexes(RaFeatureSet *fs, RaReference *reference, const RaSought *sought,
+						   ArrayBuildState *tids);
+static void end_replay(void *unused);
+static void examine(void *arg);
+static void choose_form(RaFeatureSet *fs, RaReference *reference);
+static bool is_served(const RaFeatureSet *fs, const RaReference *reference, Form form);
+static void free_plans(void *arg);
+static Planning plan_as(Form form);
+static void set_planning(Planning planning);
+static SPIPlanPtr prepare_lookup(const RaFeatureSet *fs, const RaReference *reference, Form form);
 static void append_inputs(StringInfo sql, const RaFeatureSet *fs, const RaReference *reference,
 						  int index);
 static void append_select(StringInfo sql, const RaReference *reference);
 static char *table_sql(const RaReference *reference);
 static bool take_row(TupleTableSlot *slot, void *arg);
 static bool take_key(TupleTableSlot *slot, void *arg);
-static SPIPlanPtr prepare(const char *sql, int nargs, Oid *types);
+static SPIPlanPtr prepare(const char *sql, int nargs, Oid *types, int options);
 static void push_snapshot(const RaReference *reference);
-static void run(SPIPlanPtr plan, ParamListInfo params, RaReferenceReceiver receive, void *arg);
+static void run(SPIPlanPtr plan, Form form, ParamListInfo params, RaReferenceReceiver receive,
+				void *arg);
 static bool receive_slot(TupleTableSlot *slot, DestReceiver *self);
 static void begin_receiving(DestReceiver *self, int operation, TupleDesc desc);
 static void end_receiving(DestReceiver *self);
@@ -73,9 +142,11 @@ static void end_receiving(DestReceiver *self);
 const RaReferenceRow *
 ra_reference_query_row(RaFeatureSet *fs, RaReference *reference)
 {
-	ParamListInfo params = makeParamList(list_length(reference->inputs));
+	ParamListInfo params = makeParamList(list_length(reference->inputs) + 1);
 	Taking		taking = {reference, NULL};
 	int			level = ra_settings_enter();
+	bool		nothing = false;
+	Form		form;
 	ListCell   *lc;
 
 	foreach(lc, reference->inputs)
@@ -97,14 +168,13 @@ ra_reference_query_row(RaFeatureSet *fs, RaReference *reference)
 		param->pflags = PARAM_FLAG_CONST;
 	}
 
-	if (reference->query == NULL)
-		reference->query = create_query(fs);
-	MemoryContextReset(reference->query->row_cxt);
 	push_snapshot(reference);
 	SPI_connect();
-	if (reference->query->plan == NULL)
-		reference->query->plan = plan_lookup(fs, reference);
-	run(reference->query->plan, params, take_row, &taking);
+	choose_form(fs, reference);
+	MemoryContextReset(reference->query->row_cxt);
+	form = complete_params(fs, reference, &params->params[params->numParams - 1], &nothing);
+	if (!nothing)
+		run(prepare_lookup(fs, reference, form), form, params, take_row, &taking);
 	SPI_finish();
 	PopActiveSnapshot();
 	ra_settings_leave(level);
@@ -121,61 +191,285 @@ take_row(TupleTableSlot *slot, void *arg)
 	return true;
 }
 
-static RaReferenceQuery *
-create_query(RaFeatureSet *fs)
+/*
+ * Return the form of the query for the event at hand, and set its last parameter.  Sets *nothing if
+ * it is known that no row matches.
+ */
+static Form
+complete_params(RaFeatureSet *fs, RaReference *reference, ParamExternData *param, bool *nothing)
 {
-	RaReferenceQuery *query = MemoryContextAllocZero(fs->cxt, sizeof(RaReferenceQuery));
+	RaShape    *shape = &reference->shape;
+	ArrayBuildState *tids;
+	RaSought	sought;
 
-	query->row_cxt = AllocSetContextCreate(fs->cxt, "risk_alert referenced row",
-										   ALLOCSET_SMALL_SIZES);
-	query->ended.func = free_plan;
-	query->ended.arg = query;
-	MemoryContextRegisterResetCallback(fs->cxt, &query->ended);
-	return query;
+	*param = (ParamExternData) {(Datum) 0, true, PARAM_FLAG_CONST, TIDARRAYOID};
+	if (reference->query->form == AIDED)
+	{
+		Datum		value = ExecEvalExpr(shape->value, fs->econtext, nothing);
+
+		if (*nothing ||
+			(shape->span == RA_SPAN_PREFIX && toast_raw_datum_size(value) > LONGEST_PREFIXED))
+			return AS_WRITTEN;
+		*param = (ParamExternData) {value, false, PARAM_FLAG_CONST, shape->value_type};
+	}
+	if (!wants_row_index(reference) || ra_reference_unreported(reference) ||
+		!ra_row_index_seek(fs, reference, &sought))
+		return reference->query->form;
+
+	tids = initArrayResult(TIDOID, CurrentMemoryContext, false);
+	if (!sought.nothing && !search_indexes(fs, reference, &sought, tids))
+		return AS_WRITTEN;
+	*nothing = tids->nelems == 0;
+	param->value = makeArrayResult(tids, CurrentMemoryContext);
+	param->isnull = false;
+	return BY_PLACE;
+}
+
+/* Should and can an index in memory take the place of one of the table? */
+static bool
+wants_row_index(const RaReference *reference)
+{
+	const RaShape *shape = &reference->shape;
+
+	return reference->query->form == AS_WRITTEN && reference->followed &&
+		(shape->row_name != NULL || ((shape->nkeys > 0 || ra_shape_encloses(shape)) &&
+									 ra_reference_pages(reference) > RA_SMALL_TABLE_PAGES)) &&
+		pg_class_aclcheck(reference->relid, reference->owner, ACL_SELECT) == ACLCHECK_OK;
+}
+
+/*
+ * Append the candidates from the shared index.  A backtest builds its own if there is none, as for
+ * a reference that is not committed or belongs to an earlier version.  That needs no log of changes,
+ * since the backtest has one snapshot.  Returns false if there is no index.
+ */
+static bool
+search_indexes(RaFeatureSet *fs, RaReference *reference, const RaSought *sought,
+			   ArrayBuildState *tids)
+{
+	PrivateIndex *own = NULL;
+	ListCell   *lc;
+
+	foreach(lc, private_indexes)
+	{
+		if (((PrivateIndex *) lfirst(lc))->definition_hash == reference->definition_hash)
+			own = lfirst(lc);
+	}
+	if (own == NULL && ra_shared_index_search(fs, reference, sought, tids))
+		return true;
+	if (own == NULL && ra_replay_context != NULL)
+	{
+		MemoryContext old = MemoryContextSwitchTo(ra_replay_context);
+
+		own = palloc0(sizeof(PrivateIndex));
+		own->definition_hash = reference->definition_hash;
+		private_indexes = lappend(private_indexes, own);
+		own->index = ra_row_index_build(fs, reference);
+		MemoryContextSwitchTo(old);
+	}
+	if (own == NULL || own->index == NULL)
+		return false;
+	ra_row_index_search(own->index, sought, tids);
+	return true;
+}
+
+void
+ra_references_begin_replay(void)
+{
+	MemoryContextCallback *callback = palloc(sizeof(MemoryContextCallback));
+
+	*callback = (MemoryContextCallback) {end_replay};
+	MemoryContextRegisterResetCallback(CurrentMemoryContext, callback);
+	ra_replay_context = CurrentMemoryContext;
+}
+
+/* Note that the backtest has ended, perhaps with an error */
+static void
+end_replay(void *unused)
+{
+	ra_replay_context = NULL;
+	private_indexes = NIL;
+}
+
+RaIndexing
+ra_reference_indexing(RaFeatureSet *fs, RaReference *reference, bool build)
+{
+	Examining	examining = {fs, reference, build, RA_BY_TABLE_INDEX};
+	int			lock_timeout = ra_budget_wait_briefly();
+
+	if (reference->error == NULL)
+		(void) ra_attempt(reference->owner, examine, &examining);
+	LockTimeout = lock_timeout;
+	return examining.result;
+}
+
+/* Do the work of ra_reference_indexing(); a step of ra_attempt() */
+static void
+examine(void *arg)
+{
+	Examining  *examining = arg;
+	RaReference *reference = examining->reference;
+	RaIdentity	caller;
+
+	ra_owner_become(reference->owner, &caller);
+	SPI_connect();
+	choose_form(examining->fs, reference);
+	SPI_finish();
+	ra_unbecome(&caller);
+
+	/* SORTED reads all versions of a key, which grow with time */
+	if (reference->compares_names)
+		examining->result = RA_BY_NAME_INDEX;
+	else if (reference->query->form == AS_WRITTEN ||
+			 (reference->query->form == SORTED && reference->shape.latest_first))
+		examining->result = ra_reference_pages(reference) > RA_SMALL_TABLE_PAGES ?
+			RA_LACKS_INDEX : RA_LACKS_INDEX_SMALL;
+	if (examining->build && wants_row_index(reference) &&
+		!ra_shared_index_request(examining->fs, reference) && !RecoveryInProgress())
+		examining->result = RA_INDEX_FAILED;
+}
+
+/* Set reference->query and its form, unless that is done.  The caller is connected to SPI. */
+static void
+choose_form(RaFeatureSet *fs, RaReference *reference)
+{
+	RaReferenceQuery *query = reference->query;
+
+	if (query == NULL)
+	{
+		query = MemoryContextAllocZero(fs->cxt, sizeof(RaReferenceQuery));
+		query->row_cxt = AllocSetContextCreate(fs->cxt, "risk_alert referenced row",
+											   ALLOCSET_SMALL_SIZES);
+		query->ended = (MemoryContextCallback) {free_plans, query};
+		MemoryContextRegisterResetCallback(fs->cxt, &query->ended);
+		reference->query = query;
+	}
+	if (query->chosen)
+		return;
+	query->form = is_served(fs, reference, AIDED) ? AIDED :
+		is_served(fs, reference, ORDERED) ? ORDERED :
+		is_served(fs, reference, SORTED) ? SORTED : AS_WRITTEN;
+	query->chosen = true;
+}
+
+/* Does the plan of the query in this form probe an index? */
+static bool
+is_served(const RaFeatureSet *fs, const RaReference *reference, Form form)
+{
+	SPIPlanPtr	plan = prepare_lookup(fs, reference, form);
+	volatile bool served = false;
+	Planning	before;
+
+	if (plan == NULL)
+		return false;
+	before = plan_as(form);
+	PG_TRY();
+	{
+		CachedPlan *cached = SPI_plan_get_cached_plan(plan);
+
+		served = ra_plan_probes(reference, linitial_node(PlannedStmt, cached->stmt_list)->planTree,
+								form == ORDERED);
+		ReleaseCachedPlan(cached, CurrentResourceOwner);
+	}
+	PG_FINALLY();
+	{
+		set_planning(before);
+	}
+	PG_END_TRY();
+	return served;
 }
 
 void
 ra_reference_query_forget(RaReference *reference)
 {
 	if (reference->query != NULL)
-		free_plan(reference->query);
+		free_plans(reference->query);
 }
 
+/* Free the plans of an RaReferenceQuery */
 static void
-free_plan(void *arg)
+free_plans(void *arg)
 {
 	RaReferenceQuery *query = arg;
 
-	if (query->plan != NULL)
-		SPI_freeplan(query->plan);
-	query->plan = NULL;
+	for (int form = 0; form <= AS_WRITTEN; form++)
+	{
+		if (query->plans[form] != NULL)
+			SPI_freeplan(query->plans[form]);
+		query->plans[form] = NULL;
+	}
 }
 
-/* SELECT fx.usd FROM rates AS fx, (SELECT $1 AS currency) AS event WHERE ... LIMIT 1 */
-static SPIPlanPtr
-plan_lookup(const RaFeatureSet *fs, const RaReference *reference)
+/*
+ * Set the planner up for a form, and return the former settings.  Any execution may plan again, and
+ * set_config_option() would cost more than the query.  Without incremental sorts, the planner
+ * cannot walk through a whole index to get the order.  load/unlocked.c needs plain scans.
+ */
+static Planning
+plan_as(Form form)
 {
-	Oid		   *types = palloc((list_length(reference->inputs) + 1) * sizeof(Oid));
+	Planning	before = {enable_seqscan, enable_sort, enable_incremental_sort, enable_bitmapscan,
+	enable_indexonlyscan};
+	bool		any_scan = !IsolationIsSerializable();
+
+	set_planning((Planning) {form == AS_WRITTEN, form != ORDERED,
+				 form == ORDERED || form == AS_WRITTEN, any_scan, any_scan});
+	return before;
+}
+
+/* Assign the planner's settings */
+static void
+set_planning(Planning planning)
+{
+	enable_seqscan = planning.seqscan;
+	enable_sort = planning.sort;
+	enable_incremental_sort = planning.incremental_sort;
+	enable_bitmapscan = planning.bitmapscan;
+	enable_indexonlyscan = planning.indexonlyscan;
+}
+
+/*
+ * Return the query in a form, or NULL if the match has no such form:
+ * SELECT fx.usd FROM rates AS fx, (SELECT $1 AS currency) AS event WHERE ... LIMIT 1
+ */
+static SPIPlanPtr
+prepare_lookup(const RaFeatureSet *fs, const RaReference *reference, Form form)
+{
+	const RaShape *shape = &reference->shape;
+	SPIPlanPtr *plan = &reference->query->plans[form];
+	int			n = list_length(reference->inputs) + 1;
+	const char *condition = "true";
+	Oid		   *types;
 	StringInfoData sql;
-	SPIPlanPtr	plan;
 	ListCell   *lc;
 
-	foreach(lc, reference->inputs)
-	{
-		const Node *input = lfirst(lc);
+	if (*plan != NULL)
+		return *plan;
+	if (form == BY_PLACE)
+		condition = psprintf("%s.ctid = ANY ($%d)", quote_identifier(reference->name), n);
+	else if (form == AIDED)
+		condition = ra_index_condition(reference, n);
 
-		types[foreach_current_index(lc)] = IsA(input, Var) ? ((const Var *) input)->vartype :
-			((const Param *) input)->paramtype;
-	}
+	/* no index has the order of the primary key's row value */
+	if (condition == NULL || (form == ORDERED && strncmp(reference->order_sql, "ROW(", 4) == 0))
+		return NULL;
+
+	types = palloc(n * sizeof(Oid));
+	foreach(lc, reference->inputs)
+		types[foreach_current_index(lc)] = exprType(lfirst(lc));
+	types[n - 1] = form == AIDED ? shape->value_type : TIDARRAYOID;
 	initStringInfo(&sql);
 	append_select(&sql, reference);
 	for (int index = -1; index < reference - fs->references; index++)
 		append_inputs(&sql, fs, reference, index);
-	appendStringInfo(&sql, " WHERE %s ORDER BY %s LIMIT 1", reference->where_sql,
+
+	/* IS TRUE keeps the planner from using another index, such as a B-tree on the bounds */
+	appendStringInfo(&sql, " WHERE %s AND (%s)%s ORDER BY %s LIMIT 1", condition,
+					 reference->where_sql,
+					 form == BY_PLACE || (form == AIDED && shape->high != NULL) ? " IS TRUE" : "",
 					 reference->order_sql);
-	plan = prepare(sql.data, list_length(reference->inputs), types);
-	SPI_keepplan(plan);
-	return plan;
+	*plan = prepare(sql.data, n, types, form == AS_WRITTEN ? 0 : CURSOR_OPT_GENERIC_PLAN);
+	SPI_keepplan(*plan);
+	return *plan;
 }
 
 /* Append a subquery with the inputs from an earlier reference, or from the event if index is -1 */
@@ -254,7 +548,7 @@ ra_reference_scan(RaReference *reference, RaReferenceReceiver receive, void *arg
 	initStringInfo(&sql);
 	append_select(&sql, reference);
 	appendStringInfo(&sql, " ORDER BY %s", reference->rank_sql);
-	run(prepare(sql.data, 0, NULL), NULL, receive, arg);
+	run(prepare(sql.data, 0, NULL, 0), AS_WRITTEN, NULL, receive, arg);
 	SPI_finish();
 	PopActiveSnapshot();
 	ra_settings_leave(level);
@@ -280,7 +574,7 @@ ra_reference_keys(const RaReference *reference, AttrNumber attno, Datum values, 
 	PushActiveSnapshot(ra_snapshot_for_table(reference->relid, snapshot));
 	SPI_connect();
 	ra_owner_become(reference->owner, &caller);
-	run(prepare(sql, 1, &type), params, take_key, keys);
+	run(prepare(sql, 1, &type, 0), SORTED, params, take_key, keys);
 	ra_unbecome(&caller);
 	SPI_finish();
 	PopActiveSnapshot();
@@ -323,9 +617,9 @@ take_key(TupleTableSlot *slot, void *arg)
 }
 
 static SPIPlanPtr
-prepare(const char *sql, int nargs, Oid *types)
+prepare(const char *sql, int nargs, Oid *types, int options)
 {
-	SPIPlanPtr	plan = SPI_prepare(sql, nargs, types);
+	SPIPlanPtr	plan = SPI_prepare_cursor(sql, nargs, types, options);
 
 	if (plan == NULL)
 		elog(ERROR, "could not prepare the query of a reference: %s",
@@ -350,36 +644,34 @@ push_snapshot(const RaReference *reference)
 
 /* Run a query with the active snapshot, and without predicate locks (load/unlocked.c) */
 static void
-run(SPIPlanPtr plan, ParamListInfo params, RaReferenceReceiver receive, void *arg)
+run(SPIPlanPtr plan, Form form, ParamListInfo params, RaReferenceReceiver receive, void *arg)
 {
 	Receiver	receiver = {
 		{receive_slot, begin_receiving, end_receiving, end_receiving, DestTuplestore},
 		receive, arg,
 		AllocSetContextCreate(CurrentMemoryContext, "risk_alert reference", ALLOCSET_SMALL_SIZES)
 	};
+	SPIExecuteOptions options = {.params = params, .read_only = true, .dest = &receiver.dest};
+	Planning	before = plan_as(form);
 
-	if (IsolationIsSerializable())
+	PG_TRY();
 	{
-		int			level = NewGUCNestLevel();
-		Portal		portal;
+		if (IsolationIsSerializable())
+		{
+			Portal		portal = SPI_cursor_open_with_paramlist(NULL, plan, params, true);
 
-		(void) set_config_option("enable_bitmapscan", "off", PGC_USERSET, PGC_S_SESSION,
-								 GUC_ACTION_SAVE, true, 0, false);
-		(void) set_config_option("enable_indexonlyscan", "off", PGC_USERSET, PGC_S_SESSION,
-								 GUC_ACTION_SAVE, true, 0, false);
-		portal = SPI_cursor_open_with_paramlist(NULL, plan, params, true);
-		AtEOXact_GUC(true, level);
-		ra_scan_unlocked(portal->queryDesc);
-		(void) PortalRunFetch(portal, FETCH_FORWARD, FETCH_ALL, &receiver.dest);
-		SPI_cursor_close(portal);
-	}
-	else
-	{
-		SPIExecuteOptions options = {.params = params, .read_only = true, .dest = &receiver.dest};
-
-		if (SPI_execute_plan_extended(plan, &options) < 0)
+			ra_scan_unlocked(portal->queryDesc);
+			(void) PortalRunFetch(portal, FETCH_FORWARD, FETCH_ALL, &receiver.dest);
+			SPI_cursor_close(portal);
+		}
+		else if (SPI_execute_plan_extended(plan, &options) < 0)
 			elog(ERROR, "could not run the query of a reference");
 	}
+	PG_FINALLY();
+	{
+		set_planning(before);
+	}
+	PG_END_TRY();
 }
 
 static bool

@@ -14,6 +14,26 @@
 /* Return the row for the event in fs->row, or NULL.  It is valid until the next call. */
 extern const RaReferenceRow *ra_reference_query_row(RaFeatureSet *fs, RaReference *reference);
 
+/* How lookups find their row */
+typedef enum RaIndexing
+{
+	RA_BY_TABLE_INDEX,			/* or this is not known, because planning fails */
+	RA_LACKS_INDEX_SMALL,		/* the table lacks an index, but is small so far */
+	RA_LACKS_INDEX,
+	RA_BY_NAME_INDEX,
+	RA_INDEX_FAILED				/* the index in memory cannot be built */
+} RaIndexing;
+
+/* Find that out.  With "build", request the index in memory if one is needed.  Takes any role. */
+extern RaIndexing ra_reference_indexing(RaFeatureSet *fs, RaReference *reference, bool build);
+
+/*
+ * Announce a backtest, which lasts until the current memory context is deleted.  Unlike a payment,
+ * it may read whole tables.  ra_replay_context is that context, or NULL outside of a backtest.
+ */
+extern void ra_references_begin_replay(void);
+extern MemoryContext ra_replay_context;
+
 /* Receives a row of a scan in a short-lived memory context; false ends the scan */
 typedef bool (*RaReferenceReceiver) (TupleTableSlot *slot, void *arg);
 

@@ -13,15 +13,20 @@
  */
 #include "postgres.h"
 
+#include "access/table.h"
 #include "access/xact.h"
+#include "catalog/pg_inherits.h"
 #include "executor/executor.h"
 #include "nodes/nodeFuncs.h"
+#include "storage/bufmgr.h"
+#include "storage/lmgr.h"
 #include "utils/builtins.h"
 #include "utils/datum.h"
 #include "utils/fmgrprotos.h"
 #include "utils/lsyscache.h"
-#include "utils/timestamp.h"
+#include "utils/rel.h"
 
+#include "citus.h"
 #include "features/load/owner.h"
 #include "features/eval/trial.h"
 #include "features/reference/copy.h"
@@ -34,7 +39,6 @@ static bool params_walker(Node *node, List **params);
 static void look_up(RaFeatureSet *fs, RaReference *reference);
 static const RaReferenceRow *find_row(RaFeatureSet *fs, RaReference *reference);
 static const RaReferenceRow *find_by_name(RaFeatureSet *fs, RaReference *reference);
-static const RaReferenceRow *query_row(RaFeatureSet *fs, RaReference *reference);
 
 
 void
@@ -119,7 +123,7 @@ ra_reference_value(RaFeatureSet *fs, int paramid, bool *isnull)
 			look_up(fs, reference);
 		row = reference->row;
 	}
-	*isnull = row == NULL || ((const bool *) (row->values + reference->ncolumns))[place];
+	*isnull = row == NULL || ((const bool *) (row->values + row->n))[place];
 	return *isnull ? (Datum) 0 : row->values[place];
 }
 
@@ -169,7 +173,8 @@ find_row(RaFeatureSet *fs, RaReference *reference)
 {
 	const RaReferenceRow *row;
 
-	return ra_reference_copy_find(fs, reference, &row) ? row : query_row(fs, reference);
+	return ra_reference_copy_find(fs, reference, &row) ? row :
+		ra_reference_query_row(fs, reference);
 }
 
 /* Comparing many names takes longer than a rule may, and a timeout would let a listed name pass */
@@ -186,25 +191,6 @@ find_by_name(RaFeatureSet *fs, RaReference *reference)
 	PG_FINALLY();
 	{
 		ra_budget_restore();
-	}
-	PG_END_TRY();
-	return row;
-}
-
-/* Ask the table, and report the time, also that of a query that is cancelled for taking too long */
-static const RaReferenceRow *
-query_row(RaFeatureSet *fs, RaReference *reference)
-{
-	TimestampTz began = GetCurrentTimestamp();
-	const RaReferenceRow *volatile row = NULL;
-
-	PG_TRY();
-	{
-		row = ra_reference_query_row(fs, reference);
-	}
-	PG_FINALLY();
-	{
-		ra_reference_copy_charge(reference, (double) (GetCurrentTimestamp() - began));
 	}
 	PG_END_TRY();
 	return row;
@@ -257,7 +243,7 @@ ra_reference_row(const RaReference *reference, TupleTableSlot *slot, MemoryConte
 
 	/* one piece, so that a lookup touches few cache lines */
 	row = MemoryContextAlloc(cxt, size);
-	row->rank = 0;
+	row->n = n;
 	next = (char *) row + fixed;
 	for (int i = 0; i < n; i++)
 	{
@@ -272,6 +258,40 @@ ra_reference_row(const RaReference *reference, TupleTableSlot *slot, MemoryConte
 		next += MAXALIGN(size);
 	}
 	return row;
+}
+
+List *
+ra_reference_tables(const RaReference *reference)
+{
+	Oid			storage = ra_table_storage(reference->relid);
+	List	   *tables = NIL;
+	ListCell   *lc;
+
+	LockRelationOid(storage, AccessShareLock);
+	if (get_rel_relkind(storage) == RELKIND_RELATION)
+		return list_make1_oid(storage);
+	foreach(lc, find_all_inheritors(storage, AccessShareLock, NULL))
+	{
+		if (get_rel_relkind(lfirst_oid(lc)) == RELKIND_RELATION)
+			tables = lappend_oid(tables, lfirst_oid(lc));
+	}
+	return tables;
+}
+
+double
+ra_reference_pages(const RaReference *reference)
+{
+	double		pages = 0;
+	ListCell   *lc;
+
+	foreach(lc, ra_reference_tables(reference))
+	{
+		Relation	rel = table_open(lfirst_oid(lc), NoLock);
+
+		pages += RelationGetNumberOfBlocks(rel);
+		table_close(rel, NoLock);
+	}
+	return pages;
 }
 
 bool

@@ -16,6 +16,9 @@
 
 #define RA_MAX_REFERENCES 32
 
+/* A payment may read a table of this many pages as a whole */
+#define RA_SMALL_TABLE_PAGES (512 * 1024 / BLCKSZ)
+
 /*
  * In expressions, a column of a reference is an external Param whose ID holds the reference's index
  * and the column's number.  In the reference's own compiled match, RA_MAX_REFERENCES is added to
@@ -52,7 +55,7 @@ ra_paramid_attno(int paramid)
 /* A row of a referenced table: one value for each of RaReference.columns, then their null flags */
 typedef struct RaReferenceRow
 {
-	uint32		rank;			/* in a copy: its place in the reference's order */
+	int			n;
 	Datum		values[FLEXIBLE_ARRAY_MEMBER];
 } RaReferenceRow;
 
@@ -73,12 +76,13 @@ typedef struct RaReference
 	Bitmapset  *deciding;		/* its own columns that decide which row it is */
 	char	   *where_sql;		/* match, and the condition on valid_from */
 	char	   *order_sql;		/* items of ORDER BY, with the primary key last */
-	char	   *rank_sql;		/* the same without the first if RaShape.best_name_first */
+	char	   *rank_sql;		/* the same in a form that sorts faster, for reading all rows */
 	ExprState  *match;			/* where_sql for the row that is being tested */
 	AttrNumber	time_attno;		/* valid_from, or 0 */
 	bool		compares_names; /* match or order call name_score() */
 	RaShape		shape;
 	char	   *identity;		/* changes if windows that used the reference become invalid */
+	uint64		definition_hash;	/* the same without the table's files; see shared_index.c */
 	List	   *relids;			/* the table and its partitions */
 	bool		followed;		/* their triggers report all changes (changes.c) */
 
@@ -126,6 +130,12 @@ extern RaReferenceRow *ra_reference_row(const RaReference *reference, TupleTable
 /* Does the candidate row meet the reference's match?  The caller has become its owner. */
 extern bool ra_reference_matches(RaFeatureSet *fs, RaReference *reference,
 								 const RaReferenceRow *candidate);
+
+/* Lock the tables that hold the reference's rows now, and return their OIDs */
+extern List *ra_reference_tables(const RaReference *reference);
+
+/* Return their size */
+extern double ra_reference_pages(const RaReference *reference);
 
 /* Do lookups see the latest committed rows, as in triggers, or those of the active snapshot? */
 extern bool ra_references_read_latest(void);

@@ -1,11 +1,12 @@
 /*
  * shape.c
- *	  The parts of a reference's match by which a copy of its table can be searched.
+ *	  The parts of a reference's match by which its table can be searched.
  *
  * The match is taken apart at AND.  Hashable equalities between the row and the event are keys.  One
  * further part may be a span: an interval, range, network or prefix of the row that must contain a
  * value of the event.  Keys and span only select candidates, which are then tested with the whole
  * match.  So they may select too many, and all spans can be reduced to intervals of 64-bit integers.
+ * Users' indexes store these integers through reference_span(), so the mapping must never change.
  */
 #include "postgres.h"
 
@@ -51,6 +52,8 @@ typedef struct Part
 	Expr	   *event;
 	bool		row_first;
 } Part;
+
+PG_FUNCTION_INFO_V1(ra_reference_span);
 
 static bool read_part(Node *node, int index, Part *part);
 static void add_key(RaShape *shape, const Part *part, TupleDesc desc);
@@ -427,6 +430,35 @@ ra_shape_value(RaShape *shape, ExprContext *econtext, uint64 *value)
 	if (!isnull)
 		*value = ordinal(datum, shape->value_type, false);
 	return !isnull;
+}
+
+/* risk_alert.reference_span(low "any", high "any") returns int8range */
+Datum
+ra_reference_span(PG_FUNCTION_ARGS)
+{
+	LOCAL_FCINFO(call, 2);
+	int64		bounds[2];
+
+	for (int i = 0; i < 2; i++)
+	{
+		Oid			type = get_fn_expr_argtype(fcinfo->flinfo, i);
+
+		type = getBaseType(type) == VARCHAROID ? TEXTOID : getBaseType(type);
+		if (scale_of(type) == SCALE_NONE)
+			ereport(ERROR,
+					(errcode(ERRCODE_DATATYPE_MISMATCH),
+					 errmsg("reference_span() cannot take type %s", format_type_be(type)),
+					 errhint("Pass numbers, dates, timestamps, addresses or text.")));
+
+		/* 63 bits, which leaves room for the exclusive upper bound */
+		bounds[i] = (int64) (ordinal(PG_GETARG_DATUM(i), type, i == 1) >> 1) + PG_INT64_MIN / 2;
+	}
+
+	/* the constructor needs to know its result type, which is ours too */
+	InitFunctionCallInfoData(*call, fcinfo->flinfo, 2, InvalidOid, NULL, NULL);
+	call->args[0] = (NullableDatum) {Int64GetDatum(bounds[0])};
+	call->args[1] = (NullableDatum) {Int64GetDatum(Max(bounds[0], bounds[1] + 1))};
+	return range_constructor2(call);
 }
 
 /* The integer of a value.  "upper" asks for that of a network's or a prefix's last value. */

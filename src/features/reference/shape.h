@@ -1,6 +1,6 @@
 /*
  * shape.h
- *	  The parts of a reference's match by which a copy of its table can be searched.
+ *	  The parts of a reference's match by which its table can be searched.
  */
 #ifndef RA_REFERENCE_SHAPE_H
 #define RA_REFERENCE_SHAPE_H
@@ -48,9 +48,8 @@ typedef struct RaShape
 	ExprState  *event_name;
 	ExprState  *row_name;
 	ExprState  *threshold;
-	bool		best_name_first;	/* the order begins with that score, descending */
 
-	bool		ranked;			/* apart from that, the order does not depend on the event */
+	bool		ranked;			/* the order does not depend on the event */
 	bool		latest_first;	/* they are ordered by "low", descending */
 
 	/* A column of the table that keys[0] compares, and whose changes are marked; or 0 */
@@ -63,6 +62,13 @@ typedef struct RaShape
 	/* Or else the Param ID of an earlier reference's column of the same type that equals it; or 0 */
 	int			earlier_paramid;
 } RaShape;
+
+/* Does the span have two ends? */
+static inline bool
+ra_shape_encloses(const RaShape *shape)
+{
+	return shape->span > RA_SPAN_BOUNDS || shape->high != NULL;
+}
 
 /*
  * Find the keys and the span in a planned match, in the current memory context.  The row's columns

@@ -14,6 +14,7 @@
 #include "catalog/pg_inherits.h"
 #include "catalog/pg_trigger.h"
 #include "commands/trigger.h"
+#include "common/hashfn.h"
 #include "executor/executor.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
@@ -48,15 +49,16 @@ typedef struct Draft
 static void load_reference(void *arg);
 static Oid	choose_reader(const Draft *draft, const RaReference *reference, Node *exprs);
 static bool may_read_table(Oid relid, Oid role);
-static char *order_sql(Draft *draft, RaReference *reference, const char *order_by);
+static char *order_sql(Draft *draft, RaReference *reference, bool as_row);
 static void take_inputs(Draft *draft, Node *expr);
 static void compile_match(Draft *draft, Node *match);
-static List *compile_names(Draft *draft, Node *match, List *order);
+static void compile_names(Draft *draft, Node *match);
 static ExprState *compile_operand(Draft *draft, Expr *operand);
 static Node *candidate_mutator(Node *node, const int *index);
 static bool reads_only(Node *expr, int index);
 static void find_identity(Draft *draft, Node *exprs);
-static bool append_storage(StringInfo identity, Oid relid);
+static void hash_operand(uint64 *hash, const ExprState *operand);
+static bool append_storage(StringInfo identity, uint64 *hash, Oid relid);
 static bool may_read(const RaFeatureSet *fs, Node *expr, Oid role);
 static bool may_read_column(Oid relid, AttrNumber attno, Oid role);
 static void mark_in_windows(RaFeatureSet *fs, int paramid, bool entity);
@@ -110,7 +112,6 @@ load_reference(void *arg)
 	const char *where = row->match;
 	Node	   *match;
 	Node	   *order = NULL;
-	Node	   *rank;
 	RaIdentity	caller;
 
 	ra_loading_begin();
@@ -133,17 +134,15 @@ load_reference(void *arg)
 				 errmsg("reference \"%s\" does not use a column of its table", row->name),
 				 errhint("Write a match such as %s.id = event.id.", quote_identifier(row->name))));
 	reference->where_sql = MemoryContextStrdup(fs->cxt, where);
-	reference->order_sql = MemoryContextStrdup(fs->cxt, order_sql(draft, reference, row->order_by));
+	reference->order_sql = MemoryContextStrdup(fs->cxt, order_sql(draft, reference, true));
+	reference->rank_sql = MemoryContextStrdup(fs->cxt, order_sql(draft, reference, false));
 	reference->owner = choose_reader(draft, reference, (Node *) list_make2(match, order));
 	ra_become(ra_stored_role(&loader->stored), &caller);
 	compile_match(draft, match);
 	reference->compares_names = ra_contains_name_score((Node *) list_make2(match, order));
-	rank = (Node *) compile_names(draft, match, (List *) order);
+	compile_names(draft, match);
 	ra_unbecome(&caller);
-	reference->rank_sql = rank == order ? reference->order_sql :
-		MemoryContextStrdup(fs->cxt, order_sql(draft, reference, rank == NULL ? NULL :
-											   ra_expr_print(&names, rank, RA_EXPR_ORDER)));
-	reference->shape.ranked = reads_only(rank, draft->index);
+	reference->shape.ranked = reads_only(order, draft->index);
 	reference->shape.latest_first = order == NULL && reference->shape.span == RA_SPAN_BOUNDS &&
 		ra_is_reference_param((Node *) reference->shape.low->expr) &&
 		ra_paramid_attno(((Param *) reference->shape.low->expr)->paramid) == reference->time_attno;
@@ -201,7 +200,7 @@ may_read_table(Oid relid, Oid role)
  * in the table.  As a row value, the key cannot tempt the planner to walk through its index.
  */
 static char *
-order_sql(Draft *draft, RaReference *reference, const char *order_by)
+order_sql(Draft *draft, RaReference *reference, bool as_row)
 {
 	const RaReferenceDefinition *row = draft->row;
 	RaFeatureSet *fs = &draft->loader->rs->fs;
@@ -213,10 +212,11 @@ order_sql(Draft *draft, RaReference *reference, const char *order_by)
 	list_free(RelationGetIndexList(rel));	/* sets rd_pkindex */
 	key = rel->rd_pkindex;
 	initStringInfo(&sql);
-	if (order_by != NULL)
-		appendStringInfo(&sql, "%s, ", order_by);
+	if (row->order_by != NULL)
+		appendStringInfo(&sql, "%s, ", row->order_by);
 	if (row->valid_from != NULL)
 		appendStringInfo(&sql, "%s.%s DESC, ", alias, quote_identifier(row->valid_from));
+	appendStringInfoString(&sql, as_row ? "ROW(" : "");
 	if (OidIsValid(key))
 	{
 		HeapTuple	tuple = SearchSysCache1(INDEXRELID, ObjectIdGetDatum(key));
@@ -232,14 +232,14 @@ order_sql(Draft *draft, RaReference *reference, const char *order_by)
 
 			reference->deciding = bms_add_member(reference->deciding, index->indkey.values[i]);
 			MemoryContextSwitchTo(old);
-			appendStringInfo(&sql, "%s%s", i == 0 ? "ROW(" : ", ",
+			appendStringInfo(&sql, "%s%s", i == 0 ? "" : ", ",
 							 ra_reference_column_name(fs->references, paramid));
 		}
-		appendStringInfoChar(&sql, ')');
 		ReleaseSysCache(tuple);
 	}
 	else
-		appendStringInfo(&sql, "ROW(%s.tableoid, %s.ctid)", alias, alias);
+		appendStringInfo(&sql, "%s.tableoid, %s.ctid", alias, alias);
+	appendStringInfoString(&sql, as_row ? ")" : "");
 	table_close(rel, NoLock);
 	return sql.data;
 }
@@ -283,7 +283,7 @@ take_inputs(Draft *draft, Node *expr)
 	MemoryContextSwitchTo(old);
 }
 
-/* Compile the match for testing candidate rows, and find how a copy of the table is searched */
+/* Compile the match for testing candidate rows, and find how the table is searched */
 static void
 compile_match(Draft *draft, Node *match)
 {
@@ -302,20 +302,18 @@ compile_match(Draft *draft, Node *match)
 	MemoryContextSwitchTo(old);
 }
 
-/* If the match compares names, compile its operands.  Returns the order without their score. */
-static List *
-compile_names(Draft *draft, Node *match, List *order)
+/* If the match compares names, compile its operands */
+static void
+compile_names(Draft *draft, Node *match)
 {
 	RaShape    *shape = &draft->loader->rs->fs.references[draft->index].shape;
 	RaNameCondition condition;
 
 	if (!ra_name_condition_find(match, draft->index, &condition))
-		return order;
+		return;
 	shape->event_name = compile_operand(draft, condition.event);
 	shape->row_name = compile_operand(draft, condition.row);
 	shape->threshold = compile_operand(draft, condition.threshold);
-	shape->best_name_first = ra_order_begins_with_score(order, &condition);
-	return shape->best_name_first ? list_copy_tail(order, 1) : order;
 }
 
 /* Compile a part of the match, whose dependencies compile_match() has noted */
@@ -360,7 +358,7 @@ reads_only(Node *expr, int index)
 	return !contain_var_clause(expr);
 }
 
-/* Set the reference's identity, relids and followed */
+/* Set the reference's identity, definition_hash, relids and followed */
 static void
 find_identity(Draft *draft, Node *exprs)
 {
@@ -369,6 +367,7 @@ find_identity(Draft *draft, Node *exprs)
 	Oid			storage = ra_table_storage(reference->relid);
 	List	   *relids = get_rel_relkind(storage) == RELKIND_RELATION ?
 		list_make1_oid(storage) : find_all_inheritors(storage, NoLock, NULL);
+	uint64	   *hash = &reference->definition_hash;
 	StringInfoData identity;
 	MemoryContext old;
 	ListCell   *lc;
@@ -377,6 +376,10 @@ find_identity(Draft *draft, Node *exprs)
 	appendStringInfo(&identity, "reference %d of %u where %s order by %s", reference->id,
 					 draft->row->owner, reference->where_sql, reference->order_sql);
 	ra_append_function_versions(&identity, exprs);
+	*hash = hash_bytes_extended((unsigned char *) identity.data, identity.len, 0);
+	for (int i = 0; i < reference->shape.nkeys; i++)
+		hash_operand(hash, reference->shape.keys[i].row);
+	hash_operand(hash, reference->shape.low);
 
 	/* an earlier version, or a match whose function was replaced, may have another key */
 	reference->followed = reference->shape.key_attno == 0;
@@ -384,7 +387,7 @@ find_identity(Draft *draft, Node *exprs)
 		reference->followed |=
 			((RaReferenceUse *) lfirst(lc))->key_attno == reference->shape.key_attno;
 	foreach(lc, relids)
-		reference->followed &= append_storage(&identity, lfirst_oid(lc));
+		reference->followed &= append_storage(&identity, hash, lfirst_oid(lc));
 
 	/* a node that has no copy of a reference table yet reads it through Citus */
 	reference->followed &= ra_citus_table(storage) == NULL;
@@ -395,12 +398,22 @@ find_identity(Draft *draft, Node *exprs)
 	MemoryContextSwitchTo(old);
 }
 
+/* Mix in the type and collation of an operand, if any, which a column's new type can change */
+static void
+hash_operand(uint64 *hash, const ExprState *operand)
+{
+	const Node *expr = operand != NULL ? (const Node *) operand->expr : NULL;
+
+	*hash = hash_bytes_uint32_extended(hash_combine(exprType(expr), exprCollation(expr)), *hash);
+}
+
 /*
  * Append what changes when a table's rows change without firing our trigger: its file, and the
- * version of the trigger.  Returns false if the trigger does not fire for all writers.
+ * version of the trigger.  The latter is also mixed into *hash.  Returns false if the trigger does
+ * not fire for all writers.
  */
 static bool
-append_storage(StringInfo identity, Oid relid)
+append_storage(StringInfo identity, uint64 *hash, Oid relid)
 {
 	HeapTuple	tuple = SearchSysCache1(RELOID, ObjectIdGetDatum(relid));
 	Relation	triggers;
@@ -431,6 +444,7 @@ append_storage(StringInfo identity, Oid relid)
 	{
 		fires = ((Form_pg_trigger) GETSTRUCT(tuple))->tgenabled == TRIGGER_FIRES_ALWAYS;
 		appendStringInfo(identity, "/%u", HeapTupleHeaderGetRawXmin(tuple->t_data));
+		*hash = hash_bytes_uint32_extended(HeapTupleHeaderGetRawXmin(tuple->t_data), *hash);
 	}
 	systable_endscan(scan);
 	table_close(triggers, AccessShareLock);

@@ -30,8 +30,7 @@ PG_FUNCTION_INFO_V1(ra_check_reference);
 static void describe(RaReference *reference, const RaReferenceDefinition *row);
 static void check_rights(Oid relid, AttrNumber attno, Oid role);
 static Datum check_text(RaNames *names, text *source, RaExprKind kind, Oid owner);
-static void check_name_match(const RaNames *names, int index, Datum match_text, Datum order_text,
-							 Oid owner);
+static void check_name_match(const RaNames *names, int index, Datum match_text, Oid owner);
 static void check_threshold(Node *threshold);
 static Datum check_valid_from(const RaNames *names, const char *column, Oid owner);
 
@@ -202,8 +201,7 @@ ra_check_reference(PG_FUNCTION_ARGS)
 	values[0] = check_text(&check.names, PG_GETARG_TEXT_PP(3), RA_EXPR_MATCH, row.owner);
 	if (!nulls[1])
 		values[1] = check_text(&check.names, PG_GETARG_TEXT_PP(4), RA_EXPR_ORDER, row.owner);
-	check_name_match(&check.names, ra_reference_by_name(&check.names, row.name), values[0],
-					 values[1], row.owner);
+	check_name_match(&check.names, ra_reference_by_name(&check.names, row.name), values[0], row.owner);
 	if (!nulls[2])
 		values[2] = check_valid_from(&check.names, text_to_cstring(PG_GETARG_TEXT_PP(5)), row.owner);
 	ra_check_end(&check);
@@ -243,31 +241,21 @@ check_valid_from(const RaNames *names, const char *column, Oid owner)
 	return NameGetDatum(&att->attname);
 }
 
-bool
-ra_order_begins_with_score(const List *order, const RaNameCondition *condition)
-{
-	const TargetEntry *first = order != NIL ? linitial(order) : NULL;
-
-	return first != NULL && (first->resno & RA_ORDER_DESCENDING) != 0 &&
-		ra_is_name_score_of(first->expr, condition);
-}
-
 /* Check a match that compares names.  Warns if neither their index nor an equality narrows it. */
 static void
-check_name_match(const RaNames *names, int index, Datum match_text, Datum order_text, Oid owner)
+check_name_match(const RaNames *names, int index, Datum match_text, Oid owner)
 {
 	Node	   *match = ra_expr_parse(names, TextDatumGetCString(match_text), RA_EXPR_MATCH, owner);
-	List	   *order = order_text == 0 ? NIL :
-		(List *) ra_expr_parse(names, TextDatumGetCString(order_text), RA_EXPR_ORDER, owner);
 	RaNameCondition condition;
-	bool		indexed;
 	ListCell   *lc;
 
 	if (!ra_contains_name_score(match))
 		return;
-	indexed = ra_name_condition_find(match, index, &condition);
-	if (indexed)
+	if (ra_name_condition_find(match, index, &condition))
+	{
 		check_threshold((Node *) condition.threshold);
+		return;
+	}
 	foreach(lc, make_ands_implicit((Expr *) match))
 	{
 		if (IsA(lfirst(lc), OpExpr) && !ra_contains_name_score(lfirst(lc)) &&
@@ -275,19 +263,11 @@ check_name_match(const RaNames *names, int index, Datum match_text, Datum order_
 			contain_var_clause(lfirst(lc)))
 			return;
 	}
-	if (indexed)
-	{
-		if (ra_order_begins_with_score(order, &condition))
-			order = list_copy_tail(order, 1);
-		if (order == NIL || ra_reads_only_row((Node *) order, index))
-			return;
-	}
 	ereport(WARNING,
 			(errmsg("reference \"%s\" compares each event with every name in its table",
 					names->references[index].name),
 			 errdetail("The index of names needs a match such as name_score(event.name, %s.name) "
-					   ">= 0.7, perhaps with further conditions after AND. Of order_by, only the "
-					   "first item may use the event: the same score, with DESC.",
+					   ">= 0.7, perhaps with further conditions after AND.",
 					   quote_identifier(names->references[index].name)),
 			 errhint("For several names of an event, create one reference for each.")));
 }

@@ -31,7 +31,4 @@ extern void ra_check_reference_rights(const RaNames *names, int paramid, Oid rol
 /* The names that the match and order of a reference may use: it is the last one among them */
 extern RaNames ra_names_of_reference(const RaNames *names, int index);
 
-/* Is the first item of a parsed order the score of this condition, descending? */
-extern bool ra_order_begins_with_score(const List *order, const RaNameCondition *condition);
-
 #endif							/* RA_PARSE_REFERENCES_H */

@@ -147,31 +147,49 @@ is(pay('Quentin Zollhaus'), 'approve t', '... and so does a change by a transact
 my $insert = q{INSERT INTO transfers (name) VALUES ('Quentin Zollhaus') RETURNING decision};
 is(answer($payer, "BEGIN; INSERT INTO sanctions (name) VALUES ('Quentin Zollhaus'); $insert; ROLLBACK; $insert"),
 	"deny\napprove", 'a screen sees the changes of its own transaction');
-like(
-	answer(session($node), qq{
-SET risk_alert.reference_memory = '1MB'; INSERT INTO transfers (name) SELECT 'Anna' FROM generate_series(1, 200)}),
-	qr/the names of reference "hit" do not fit in memory/, 'a list that is too large gets a warning');
 
-# Reading the slow name takes twice the screen's timeout, whether for the index or for a scan
+# More rows than the log of changes takes from one transaction; the listed name is the last
+my $builders = q{SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'risk_alert index builder'};
+answer($newer, q{BEGIN; INSERT INTO sanctions (name) SELECT md5(i::text) FROM generate_series(1, 3000) i;
+                 INSERT INTO sanctions (name) VALUES ('Ottokar Wendelgast')});
+is(pay('Ottokar Wendelgast'), 'approve t', 'the index is used during a large load');
+answer($newer, 'COMMIT');
+is(pay('Ottokar Wendelgast'), 'deny t', '... and all its names count once it is committed');
+
+# Building the index takes as long as somebody holds an advisory lock, and so would a scan
+answer($older, 'SELECT pg_advisory_lock(1)');
 query(qq{
-CREATE FUNCTION slowly(name text) RETURNS text IMMUTABLE LANGUAGE plpgsql
-    AS \$\$BEGIN PERFORM pg_sleep(2) WHERE name = 'Slow Name'; RETURN name; END\$\$;
+CREATE FUNCTION slowly(name text) RETURNS text IMMUTABLE LANGUAGE plpgsql AS \$\$
+BEGIN
+    WHILE name = 'Slow Name' AND NOT pg_try_advisory_xact_lock_shared(1) LOOP PERFORM pg_sleep(0.01); END LOOP;
+    RETURN name;
+END\$\$;
 INSERT INTO sanctions (name) VALUES ('Slow Name');
 CREATE TABLE timed (LIKE transfers INCLUDING ALL);
 SELECT watch('timed', 'at');
 SELECT create_reference('timed', 'hit', 'sanctions', 'name_score(event.name, slowly(hit.name)) >= 0.7');
 SELECT create_rule('timed', 'listed', 'hit.id IS NOT NULL', decision => 'deny');
+SELECT create_rule('timed', 'unnamed', 'name IS NULL', decision => 'deny');
 SELECT add_screen('timed', 'score', 'decision', timeout => '1 s', on_failure => 'closed')});
-like(answer($payer, q{BEGIN; SET LOCAL statement_timeout = '100ms'; INSERT INTO timed (name) VALUES ('Anna'); ROLLBACK}),
-	qr/statement timeout/, 'a statement_timeout cancels the building of the index');
-begin($payer, q{BEGIN; INSERT INTO timed (name) VALUES ('Anna Berg') RETURNING decision; ROLLBACK});
-wait_until($node, q{SELECT count(*) > 0 FROM pg_stat_activity WHERE wait_event = 'PgSleep'});
-query(q{INSERT INTO sanctions (name) VALUES ('Another Name')});
-like(outcome($payer), qr/^approve$/m, "... but a screen's timeout does not, even if the list changes meanwhile");
+wait_until($node, "SELECT ($builders AND wait_event = 'PgSleep') = 1");
+like(answer($payer, q{INSERT INTO timed (name) VALUES ('Anna Berg')}), qr/scored only in part.*took longer than/s,
+	'the index is begun without a payment, and one that cannot wait for it does not pass');
+query(q{INSERT INTO sanctions (name) VALUES ('Berta Hinterwimmer')});
+answer($older, 'SELECT pg_advisory_unlock(1)');
+wait_until($node, "SELECT ($builders) = 0");
+is( answer($payer, q{BEGIN; INSERT INTO timed (name) VALUES ('Anna Berg'), ('Berta Hinterwimmer') RETURNING decision; ROLLBACK}),
+	"approve\ndeny", 'the index serves once it is built, also for a name that was added meanwhile');
 answer($older, 'BEGIN; LOCK sanctions');
 like(answer(session($node), q{INSERT INTO timed (name) VALUES ('Anna Berg')}), qr/scored only in part.*took longer than/s,
 	'the timeout ends the wait for a locked list');
 
 $_->quit foreach $payer, $older, $newer, $idle;
+
+query(q{ALTER SYSTEM SET risk_alert.reference_memory = '100kB'});
+$node->restart;
+is(query(q{INSERT INTO transfers (name) VALUES ('Ottokar Wendelgast') RETURNING decision}),
+	'deny', 'a list that is too large for an index is scanned');
+like(query(q{SELECT remediation FROM check_setup() WHERE object = 'transfers.hit' AND level = 'warning'}),
+	qr/reference_memory/, '... and check_setup() warns of it');
 $node->stop;
 done_testing();

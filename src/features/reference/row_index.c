@@ -1,0 +1,212 @@
+/*
+ * row_index.c
+ *	  An index in memory that finds the places of the rows that may match an event.
+ *
+ * It serves matches for which the table has no index: always those by name, and others until
+ * somebody creates one.  It holds no rows, only their ctids.  A query then fetches the candidates
+ * and applies the whole match and order, so the index may find too much.  In particular it has
+ * every row version that some snapshot can see or may come to see, and need not learn of deletions,
+ * commits or rollbacks.  Nor does it depend on the columns that rules read.
+ *
+ * Candidates are fetched from each partition, since a ctid does not name one.
+ */
+#include "postgres.h"
+
+#include "access/table.h"
+#include "access/tableam.h"
+#include "catalog/pg_type.h"
+#include "executor/executor.h"
+#include "miscadmin.h"
+#include "utils/lsyscache.h"
+#include "utils/memutils.h"
+#include "utils/snapmgr.h"
+
+#include "features/name_score.h"
+#include "features/reference/row_index.h"
+#include "features/reference/spans.h"
+#include "guc.h"
+
+/* A stored index consists of this struct, the spans' entries, and the index of names */
+struct RaRowIndex
+{
+	RaSpans		spans;			/* RaSpan.row is a ctid */
+	RaNameIndex *names;			/* or NULL; it numbers the entries, which are then not sorted */
+};
+
+static bool add_table(RaRowIndex *index, RaFeatureSet *fs, RaReference *reference, Oid relid);
+static void add_candidate(RaRowIndex *index, RaShape *shape, ExprContext *econtext,
+						  ItemPointer tid);
+static void append_place(ArrayBuildState *tids, const RaSpan *span);
+
+
+bool
+ra_row_index_seek(RaFeatureSet *fs, RaReference *reference, RaSought *sought)
+{
+	RaShape    *shape = &reference->shape;
+	uint32		key_hash;
+	bool		nulls[2];
+	Datum		name;
+	Datum		threshold;
+
+	sought->nothing = !ra_shape_hash(shape, fs->econtext, false, &sought->hash, &key_hash) ||
+		!ra_shape_value(shape, fs->econtext, &sought->value);
+	if (sought->nothing || shape->row_name == NULL)
+		return true;
+	name = ExecEvalExpr(shape->event_name, fs->econtext, &nulls[0]);
+	threshold = ExecEvalExpr(shape->threshold, fs->econtext, &nulls[1]);
+	sought->nothing = nulls[0] || nulls[1];
+	if (sought->nothing)
+		return true;
+
+	/* with a threshold of 0 every row matches, and a name that is too long must raise its error */
+	sought->threshold = DatumGetFloat8(threshold);
+	return sought->threshold > 0 && ra_name_of_datum(name, &sought->name, false);
+}
+
+RaRowIndex *
+ra_row_index_build(RaFeatureSet *fs, RaReference *reference)
+{
+	MemoryContext cxt = AllocSetContextCreate(CurrentMemoryContext, "risk_alert row index",
+											  ALLOCSET_DEFAULT_SIZES);
+	RaRowIndex *index = MemoryContextAllocZero(cxt, sizeof(RaRowIndex));
+	ListCell   *lc;
+
+	if (reference->shape.row_name != NULL)
+		index->names = ra_name_index_begin(cxt, NULL);
+	foreach(lc, ra_reference_tables(reference))
+	{
+		if (add_table(index, fs, reference, lfirst_oid(lc)))
+			continue;
+		MemoryContextDelete(cxt);
+		return NULL;
+	}
+	if (index->names != NULL)
+		ra_name_index_finish(index->names);
+	else
+		ra_spans_sort(&index->spans);
+	return index;
+}
+
+/* Add the row versions of a table or partition.  Returns false if the index has grown too large. */
+static bool
+add_table(RaRowIndex *index, RaFeatureSet *fs, RaReference *reference, Oid relid)
+{
+	Relation	rel = table_open(relid, NoLock);
+	TupleTableSlot *slot = table_slot_create(rel, NULL);
+	int			n = reference->ncolumns;
+	RaReferenceRow *row = palloc(offsetof(RaReferenceRow, values) + n * (sizeof(Datum) + 1));
+	bool	   *nulls = memset(row->values + n, true, n * sizeof(bool));
+	AttrNumber *attnos = palloc0(n * sizeof(AttrNumber));
+	MemoryContext row_cxt = AllocSetContextCreate(CurrentMemoryContext, "risk_alert indexed row",
+												  ALLOCSET_DEFAULT_SIZES);
+	bool		fits = true;
+	SnapshotData not_dead;
+	TableScanDesc scan;
+	MemoryContext old;
+
+	row->n = n;
+	for (int attno = -1; (attno = bms_next_member(reference->columns, attno)) >= 0;)
+	{
+		Form_pg_attribute att = TupleDescAttr(reference->desc, attno - 1);
+
+		if (!bms_is_member(attno, reference->deciding))
+			continue;
+		if (att->attgenerated == 'v')
+			elog(ERROR, "virtual column \"%s\" cannot be indexed", NameStr(att->attname));
+		attnos[reference->place[attno]] = get_attnum(relid, NameStr(att->attname));
+	}
+	InitNonVacuumableSnapshot(not_dead, GlobalVisTestFor(rel));
+	scan = table_beginscan_strat(rel, &not_dead, 0, NULL, true, false);
+	while (fits && table_scan_getnextslot(scan, ForwardScanDirection, slot))
+	{
+		for (int i = 0; i < n; i++)
+			row->values[i] = attnos[i] != 0 ? slot_getattr(slot, attnos[i], &nulls[i]) : 0;
+		reference->candidate = row;
+		old = MemoryContextSwitchTo(row_cxt);
+		add_candidate(index, &reference->shape, fs->econtext, &slot->tts_tid);
+		MemoryContextSwitchTo(old);
+		MemoryContextReset(row_cxt);
+		fits = MemoryContextMemAllocated(GetMemoryChunkContext(index), true) / 1024 <=
+			(Size) ra_reference_memory;
+		CHECK_FOR_INTERRUPTS();
+	}
+	table_endscan(scan);
+	ExecDropSingleTupleTableSlot(slot);
+	table_close(rel, NoLock);
+	MemoryContextDelete(row_cxt);
+	return fits;
+}
+
+/* Add the reference's candidate row, unless it can match no event */
+static void
+add_candidate(RaRowIndex *index, RaShape *shape, ExprContext *econtext, ItemPointer tid)
+{
+	uint64		place = (uint64) ItemPointerGetBlockNumber(tid) << 16 | tid->ip_posid;
+	bool		isnull = false;
+	Datum		value = index->names != NULL ? ExecEvalExpr(shape->row_name, econtext, &isnull) : 0;
+	RaName		name;
+
+	if (isnull ||
+		!ra_spans_add(&index->spans, shape, econtext, place, GetMemoryChunkContext(index)) ||
+		index->names == NULL)
+		return;
+	(void) ra_name_of_datum(value, &name, true);
+	ra_name_index_add(index->names, &name);
+}
+
+Size
+ra_row_index_store(const RaRowIndex *index, char *to)
+{
+	Size		header = MAXALIGN(sizeof(RaRowIndex));
+	Size		size = header + index->spans.n * sizeof(RaSpan);
+
+	if (to != NULL)
+		memcpy(to, index, sizeof(RaRowIndex));
+	if (to != NULL && index->spans.n > 0)
+		memcpy(to + header, index->spans.entries, size - header);
+	if (index->names != NULL)
+		size += ra_name_index_store(index->names, to != NULL ? to + size : NULL);
+	return size;
+}
+
+RaRowIndex *
+ra_row_index_open(char *stored, MemoryContext cxt)
+{
+	RaRowIndex *index = memcpy(MemoryContextAlloc(cxt, sizeof(RaRowIndex)), stored,
+							   sizeof(RaRowIndex));
+
+	index->spans.entries = (RaSpan *) (stored + MAXALIGN(sizeof(RaRowIndex)));
+	if (index->names != NULL)
+		index->names = ra_name_index_begin(cxt, (char *) (index->spans.entries + index->spans.n));
+	return index;
+}
+
+void
+ra_row_index_search(RaRowIndex *index, const RaSought *sought, ArrayBuildState *tids)
+{
+	const RaSpan *span = NULL;
+	const uint32_t *found;
+
+	if (index->names == NULL)
+	{
+		while ((span = ra_spans_next(&index->spans, sought->hash, sought->value, span)) != NULL)
+			append_place(tids, span);
+		return;
+	}
+	for (uint32 n = ra_name_index_search(index->names, &sought->name, sought->threshold, &found);
+		 n-- > 0;)
+	{
+		if (index->spans.entries[found[n]].hash == sought->hash)
+			append_place(tids, &index->spans.entries[found[n]]);
+	}
+}
+
+/* Append an entry's ctid to an array */
+static void
+append_place(ArrayBuildState *tids, const RaSpan *span)
+{
+	ItemPointerData tid;
+
+	ItemPointerSet(&tid, (BlockNumber) (span->row >> 16), (OffsetNumber) span->row);
+	(void) accumArrayResult(tids, PointerGetDatum(&tid), false, TIDOID, tids->mcontext);
+}

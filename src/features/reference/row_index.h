@@ -1,0 +1,45 @@
+/*
+ * row_index.h
+ *	  An index in memory that finds the places of the rows that may match an event.
+ */
+#ifndef RA_REFERENCE_ROW_INDEX_H
+#define RA_REFERENCE_ROW_INDEX_H
+
+#include "postgres.h"
+
+#include "utils/array.h"
+
+#include "core/name/name.h"
+#include "features/reference/reference.h"
+
+typedef struct RaRowIndex RaRowIndex;
+
+/* What an event is looked up by */
+typedef struct RaSought
+{
+	bool		nothing;		/* an operand is NULL, so no row matches */
+	uint32		hash;
+	uint64		value;
+	double		threshold;		/* these two only if the match compares names */
+	RaName		name;
+} RaSought;
+
+/* Evaluate the operands of the event in fs->row.  Returns false if the index cannot be used. */
+extern bool ra_row_index_seek(RaFeatureSet *fs, RaReference *reference, RaSought *sought);
+
+/*
+ * Build an index in a new child of the current memory context.  Returns NULL if it does not fit in
+ * risk_alert.reference_memory.  The caller has become the reference's owner.
+ */
+extern RaRowIndex *ra_row_index_build(RaFeatureSet *fs, RaReference *reference);
+
+/* Copy an index into one piece of memory, unless "to" is NULL, and return the size of that */
+extern Size ra_row_index_store(const RaRowIndex *index, char *to);
+
+/* Return an index, allocated in cxt, that searches a stored one without changing it */
+extern RaRowIndex *ra_row_index_open(char *stored, MemoryContext cxt);
+
+/* Append the places of the candidates to an array of type tid */
+extern void ra_row_index_search(RaRowIndex *index, const RaSought *sought, ArrayBuildState *tids);
+
+#endif							/* RA_REFERENCE_ROW_INDEX_H */

@@ -1,0 +1,470 @@
+/*
+ * shared_index.c
+ *	  Keeps one index in memory (row_index.c) of a referenced table for all server processes.
+ *
+ * A short-lived background process, the builder, reads the table and leaves the index in a DSM
+ * segment.  The worker requests it ahead of time (worker/ahead.c).  A lookup that finds no usable
+ * index starts a builder too, and waits for it.  If the builder fails, lookups scan the table.
+ *
+ * An index is never updated.  Instead the table's trigger appends each new row version to a log,
+ * and all entries since the builder was started are candidates of every lookup.  A version is
+ * stored before its trigger fires, so the builder has seen those that were logged earlier.  The
+ * trigger fires before the commit, so a lookup that reads the log after taking its snapshot misses
+ * no visible row.  When the log gets long, a new index is built while the old one still serves.
+ *
+ * Of a transaction that writes many rows, only the first are logged, and then an entry that stands
+ * for all others.  It makes the index unusable for the snapshots that see this transaction.
+ *
+ * One lock protects all slots.  Nothing is allocated, attached or freed while it is held.
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "catalog/pg_type.h"
+#include "common/hashfn.h"
+#include "miscadmin.h"
+#include "postmaster/bgworker.h"
+#include "storage/dsm.h"
+#include "storage/ipc.h"
+#include "storage/latch.h"
+#include "storage/lwlock.h"
+#include "storage/shmem.h"
+#include "utils/memutils.h"
+#include "utils/rel.h"
+#include "utils/snapmgr.h"
+#include "utils/timestamp.h"
+#include "utils/wait_event.h"
+
+#include "capture/xidset.h"
+#include "features/eval/budget.h"
+#include "features/load/owner.h"
+#include "features/reference/shared_index.h"
+
+#define TRANCHE "risk_alert_reference_indexes"
+#define SLOTS 32
+
+#define LOG_SIZE 2048
+#define LONG_LOG 64				/* more entries than this call for a new index */
+#define LONGEST_RUN 1000		/* most rows of one transaction that are logged in a row */
+
+#define START_MS 5000			/* a builder that is not there by then has not been started */
+#define RETRY_MS 100			/* least pause between builders, unless a lookup needs one */
+#define PAUSE_FACTOR 10			/* the pause is also this multiple of the builder's time */
+#define UNUSED_MS 300000
+
+typedef struct Change
+{
+	uint64		xid;
+	ItemPointerData tid;
+	uint16		run;			/* earlier entries in a row by this transaction; see LONGEST_RUN */
+} Change;
+
+typedef struct State
+{
+	Oid			relid;			/* InvalidOid if the slot is free */
+	Oid			dboid;
+	int32		stream_id;
+	int32		reference_id;
+	uint64		key;			/* see index_key() */
+	TimestampTz used_at;
+
+	dsm_handle	handle;			/* of the index, or DSM_HANDLE_INVALID */
+	uint64		indexed;		/* it has the rows before this position of the log */
+	uint64		logged;			/* position of the next entry */
+
+	/* the latest builder */
+	uint32		builds;			/* number of builders so far */
+	uint64		began;			/* position of the log when it was started */
+	TimestampTz started_at;		/* 0 if it has ended */
+	bool		accepted;		/* it is running */
+	bool		fruitless;		/* it has left no index ... */
+	bool		failed;			/* ... and the next one will probably fail too */
+	TimestampTz pause_until;
+} State;
+
+typedef struct Shared
+{
+	LWLock	   *lock;
+	State		slots[SLOTS];
+	Change		logs[SLOTS][LOG_SIZE];
+} Shared;
+
+/* A copy of a slot, with the entries that its index lacks unless there are too many */
+typedef struct View
+{
+	int			slot;
+	State		state;
+	Change		log[LOG_SIZE];
+} View;
+
+/* An index that this process has mapped */
+typedef struct Attached
+{
+	dsm_segment *segment;
+	MemoryContext cxt;
+	RaRowIndex *index;
+} Attached;
+
+static Shared *shared = NULL;
+static Attached attached[SLOTS];
+static State *my_slot = NULL;	/* in a builder */
+
+static uint64 index_key(const RaReference *reference);
+static bool look(const RaFeatureSet *fs, const RaReference *reference, View *view);
+static bool is_usable(const View *view);
+static bool start_builder(View *view, bool usable);
+static RaRowIndex *attach(const View *view);
+static void free_slots(const State *replacement);
+static void end_build(int code, Datum slot);
+
+static inline bool
+is_building(const State *state, TimestampTz now)
+{
+	return state->accepted || llabs(now - state->started_at) / 1000 < START_MS;
+}
+
+
+void
+ra_shared_index_shmem_request(void)
+{
+	RequestAddinShmemSpace(MAXALIGN(sizeof(Shared)));
+	RequestNamedLWLockTranche(TRANCHE, 1);
+}
+
+void
+ra_shared_index_shmem_startup(void)
+{
+	bool		found;
+
+	shared = ShmemInitStruct("risk_alert reference indexes", sizeof(Shared), &found);
+	if (found)
+		return;
+	memset(shared, 0, offsetof(Shared, logs));
+	shared->lock = &GetNamedLWLockTranche(TRANCHE)->lock;
+}
+
+bool
+ra_shared_index_search(RaFeatureSet *fs, RaReference *reference, const RaSought *sought,
+					   ArrayBuildState *tids)
+{
+	static View view;
+	RaRowIndex *index = NULL;
+
+	for (uint32 first = 0; index == NULL && look(fs, reference, &view);)
+	{
+		bool		usable = is_usable(&view);
+
+		/* do not wait for one builder after another, if changes outrun them */
+		first = first != 0 ? first : view.state.builds + 1;
+		if (!usable && view.state.builds > first + 1)
+			break;
+		if (!start_builder(&view, usable) && !usable)
+			break;
+		if (usable && (index = attach(&view)) != NULL)
+			break;
+		ra_budget_pause();
+		(void) WaitLatch(MyLatch, WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, 2, PG_WAIT_EXTENSION);
+		ra_budget_resume();
+		CHECK_FOR_INTERRUPTS();
+	}
+	if (index == NULL)
+		return false;
+	ra_row_index_search(index, sought, tids);
+	for (uint64 i = 0; i < view.state.logged - view.state.indexed; i++)
+		(void) accumArrayResult(tids, PointerGetDatum(&view.log[i].tid), false, TIDOID,
+								tids->mcontext);
+	return true;
+}
+
+bool
+ra_shared_index_request(const RaFeatureSet *fs, const RaReference *reference)
+{
+	View	   *view = palloc(sizeof(View));
+
+	if (!look(fs, reference, view))
+		return false;
+	(void) start_builder(view, is_usable(view));
+	return !view->state.failed;
+}
+
+/*
+ * Return a hash of all that an index depends on.  The files are those of now: the table may have
+ * been rewritten while we waited for its lock, and our rule set does not know yet.
+ */
+static uint64
+index_key(const RaReference *reference)
+{
+	uint64		key = reference->definition_hash;
+	ListCell   *lc;
+
+	foreach(lc, ra_reference_tables(reference))
+	{
+		Relation	rel = RelationIdGetRelation(lfirst_oid(lc));
+
+		key = hash_bytes_uint32_extended(rel->rd_rel->relfilenode, key);
+		RelationClose(rel);
+	}
+	return key;
+}
+
+/* Find the reference's slot or take a free one, and copy it.  Returns false if there is none. */
+static bool
+look(const RaFeatureSet *fs, const RaReference *reference, View *view)
+{
+	uint64		key = index_key(reference);
+	TimestampTz now = GetCurrentTimestamp();
+	State	   *state = NULL;
+
+	/* no trigger fires on a standby */
+	if (shared == NULL || RecoveryInProgress())
+		return false;
+	LWLockAcquire(shared->lock, LW_EXCLUSIVE);
+	for (State *slot = shared->slots; slot < shared->slots + SLOTS; slot++)
+	{
+		if (slot->relid == reference->relid && slot->dboid == MyDatabaseId && slot->key == key)
+			state = slot;
+		else if (state == NULL && !OidIsValid(slot->relid))
+			state = slot;
+	}
+	if (state != NULL)
+	{
+		if (!OidIsValid(state->relid))
+			*state = (State) {reference->relid, MyDatabaseId, fs->stream_id, reference->id, key};
+		state->used_at = now;
+		view->slot = (int) (state - shared->slots);
+		view->state = *state;
+		for (uint64 i = 0; i < Min(state->logged - state->indexed, LOG_SIZE); i++)
+			view->log[i] = shared->logs[view->slot][(state->indexed + i) % LOG_SIZE];
+	}
+	LWLockRelease(shared->lock);
+	return state != NULL;
+}
+
+/* Do the index and the log have all rows that the active snapshot sees? */
+static bool
+is_usable(const View *view)
+{
+	uint64		own = U64FromFullTransactionId(GetTopFullTransactionIdIfAny());
+	uint64		n = view->state.logged - view->state.indexed;
+
+	if (view->state.handle == DSM_HANDLE_INVALID || n > LOG_SIZE)
+		return false;
+	for (const Change *change = view->log; change < view->log + n; change++)
+	{
+		if (change->run == LONGEST_RUN &&
+			(change->xid == own ||
+			 ra_xidset_ended(ra_xidset_from_snapshot(GetActiveSnapshot(), CurrentMemoryContext),
+							 change->xid)))
+			return false;
+	}
+	return true;
+}
+
+/* Start a builder if one is due.  Returns false if none is at work and the slot is as viewed. */
+static bool
+start_builder(View *view, bool usable)
+{
+	State	   *state = &shared->slots[view->slot];
+	TimestampTz now = GetCurrentTimestamp();
+	bool		unchanged;
+	BackgroundWorker builder = {
+		.bgw_name = "risk_alert index builder",
+		.bgw_type = "risk_alert index builder",
+		.bgw_flags = BGWORKER_SHMEM_ACCESS | BGWORKER_BACKEND_DATABASE_CONNECTION,
+		.bgw_start_time = BgWorkerStart_RecoveryFinished,
+		.bgw_restart_time = BGW_NEVER_RESTART,
+		.bgw_library_name = "risk_alert",
+		.bgw_function_name = "ra_index_builder_main",
+		.bgw_main_arg = ObjectIdGetDatum(MyDatabaseId)
+	};
+
+	if (is_building(&view->state, now))
+		return true;
+	if ((usable && view->state.logged - view->state.indexed <= LONG_LOG) ||
+		((usable || view->state.fruitless) && now < view->state.pause_until))
+		return false;
+
+	LWLockAcquire(shared->lock, LW_EXCLUSIVE);
+	unchanged = OidIsValid(state->relid) && state->key == view->state.key &&
+		state->builds == view->state.builds && !state->accepted;
+	if (unchanged)
+	{
+		state->builds++;
+		state->began = state->logged;
+		state->started_at = now;
+	}
+	LWLockRelease(shared->lock);
+	memcpy(builder.bgw_extra, &view->state.key, sizeof(uint64));
+	if (!unchanged || RegisterDynamicBackgroundWorker(&builder, NULL))
+		return true;
+	state->fruitless = state->failed = view->state.failed = true;
+	end_build(0, PointerGetDatum(state));
+	return false;
+}
+
+/* Map a slot's index, and unmap those that were replaced.  Returns NULL if it is gone by now. */
+static RaRowIndex *
+attach(const View *view)
+{
+	Attached   *mine = &attached[view->slot];
+
+	for (Attached *a = attached; a < attached + SLOTS; a++)
+	{
+		dsm_handle	handle = a == mine ? view->state.handle : shared->slots[a - attached].handle;
+
+		if (a->segment == NULL || dsm_segment_handle(a->segment) == handle)
+			continue;
+		dsm_detach(a->segment);
+		a->segment = NULL;
+		a->index = NULL;
+		MemoryContextReset(a->cxt);
+	}
+	if (mine->cxt == NULL)
+		mine->cxt = AllocSetContextCreate(TopMemoryContext, "risk_alert shared index",
+										  ALLOCSET_SMALL_SIZES);
+	if (mine->segment == NULL && (mine->segment = dsm_attach(view->state.handle)) != NULL)
+		dsm_pin_mapping(mine->segment);
+	if (mine->segment != NULL && mine->index == NULL)
+		mine->index = ra_row_index_open(dsm_segment_address(mine->segment), mine->cxt);
+	return mine->index;
+}
+
+void
+ra_shared_indexes_expire(void)
+{
+	free_slots(NULL);
+}
+
+/* Free the unused slots, and those with an earlier definition or file of "replacement", if given */
+static void
+free_slots(const State *replacement)
+{
+	TimestampTz now = GetCurrentTimestamp();
+
+	for (State *state = shared->slots; state < shared->slots + SLOTS; state++)
+	{
+		dsm_handle	handle = DSM_HANDLE_INVALID;
+
+		LWLockAcquire(shared->lock, LW_EXCLUSIVE);
+		if (!is_building(state, now) &&
+			(TimestampDifferenceExceeds(state->used_at, now, UNUSED_MS) ||
+			 (replacement != NULL && state->dboid == MyDatabaseId &&
+			  state->reference_id == replacement->reference_id)))
+		{
+			handle = state->handle;
+			*state = (State) {0};
+		}
+		LWLockRelease(shared->lock);
+		if (handle != DSM_HANDLE_INVALID)
+			dsm_unpin_segment(handle);
+	}
+}
+
+void
+ra_shared_indexes_note(Oid relid, ItemPointer tid)
+{
+	for (int i = 0; shared != NULL && i < SLOTS; i++)
+	{
+		State	   *state = &shared->slots[i];
+		Change		change;
+		const Change *last;
+
+		/* without the lock: the builder of a slot that is taken later will see the row */
+		if (state->relid != relid || state->dboid != MyDatabaseId)
+			continue;
+		change = (Change) {U64FromFullTransactionId(GetTopFullTransactionId()), *tid};
+		LWLockAcquire(shared->lock, LW_EXCLUSIVE);
+		last = &shared->logs[i][(state->logged - 1) % LOG_SIZE];
+		if (state->logged > 0 && last->xid == change.xid)
+			change.run = Min(last->run + 1, LONGEST_RUN);
+
+		/* the entry for all further rows is repeated for each builder that may have missed some */
+		if (change.run < LONGEST_RUN || last->run < LONGEST_RUN || state->logged == state->began)
+			shared->logs[i][state->logged++ % LOG_SIZE] = change;
+		LWLockRelease(shared->lock);
+	}
+}
+
+
+/*
+ * The builder
+ */
+
+int32
+ra_shared_index_accept(void)
+{
+	TimestampTz now = GetCurrentTimestamp();
+	uint64		key;
+
+	memcpy(&key, MyBgworkerEntry->bgw_extra, sizeof(key));
+	LWLockAcquire(shared->lock, LW_EXCLUSIVE);
+	for (State *state = shared->slots; state < shared->slots + SLOTS && my_slot == NULL; state++)
+	{
+		if (state->dboid != DatumGetObjectId(MyBgworkerEntry->bgw_main_arg) || state->key != key ||
+			state->accepted || !is_building(state, now))
+			continue;
+		state->accepted = state->fruitless = true;
+		my_slot = state;
+	}
+	LWLockRelease(shared->lock);
+	if (my_slot == NULL)
+		return 0;
+	on_shmem_exit(end_build, PointerGetDatum(my_slot));
+	return my_slot->stream_id;
+}
+
+void
+ra_shared_index_build(RaFeatureSet *fs)
+{
+	RaReference *reference = fs->references;
+	RaIdentity	caller;
+	RaRowIndex *index;
+	dsm_segment *segment;
+	dsm_handle	former;
+
+	/* the request may come from an earlier version of the rule set, or from an uncommitted one */
+	while (reference < fs->references + fs->nreferences && reference->id != my_slot->reference_id)
+		reference++;
+	if (reference == fs->references + fs->nreferences || reference->error != NULL ||
+		index_key(reference) != my_slot->key)
+		return;
+	free_slots(my_slot);
+
+	ra_owner_become(reference->owner, &caller);
+	index = ra_row_index_build(fs, reference);
+	ra_unbecome(&caller);
+	if (index == NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
+				 errmsg("the index of reference \"%s\" does not fit in memory", reference->name),
+				 errhint("Increase \"risk_alert.reference_memory\".")));
+	segment = dsm_create(ra_row_index_store(index, NULL), 0);
+	(void) ra_row_index_store(index, dsm_segment_address(segment));
+	dsm_pin_segment(segment);
+
+	LWLockAcquire(shared->lock, LW_EXCLUSIVE);
+	former = my_slot->handle;
+	my_slot->handle = dsm_segment_handle(segment);
+	my_slot->indexed = my_slot->began;
+	my_slot->fruitless = my_slot->failed = false;
+	LWLockRelease(shared->lock);
+	dsm_detach(segment);
+	if (former != DSM_HANDLE_INVALID)
+		dsm_unpin_segment(former);
+}
+
+/* Record that a slot's builder has ended with this exit code, or could not be started */
+static void
+end_build(int code, Datum slot)
+{
+	State	   *state = (State *) DatumGetPointer(slot);
+	TimestampTz now = GetCurrentTimestamp();
+
+	LWLockAcquire(shared->lock, LW_EXCLUSIVE);
+	state->failed |= code != 0;
+	state->pause_until = TimestampTzPlusMilliseconds(now, RETRY_MS) +
+		PAUSE_FACTOR * (now - state->started_at);
+	state->started_at = 0;
+	state->accepted = false;
+	LWLockRelease(shared->lock);
+}

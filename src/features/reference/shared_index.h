@@ -1,0 +1,40 @@
+/*
+ * shared_index.h
+ *	  Keeps one index in memory (row_index.c) of a referenced table for all server processes.
+ */
+#ifndef RA_REFERENCE_SHARED_INDEX_H
+#define RA_REFERENCE_SHARED_INDEX_H
+
+#include "postgres.h"
+
+#include "storage/itemptr.h"
+
+#include "features/reference/row_index.h"
+
+extern void ra_shared_index_shmem_request(void);
+extern void ra_shared_index_shmem_startup(void);
+
+/*
+ * Append the places of all rows that the active snapshot sees and that may match.  Waits if the
+ * index is being built.  Returns false if the table must be scanned instead.
+ */
+extern bool ra_shared_index_search(RaFeatureSet *fs, RaReference *reference, const RaSought *sought,
+								   ArrayBuildState *tids);
+
+/* Have the index built if necessary, without waiting.  Returns false if the last attempt failed. */
+extern bool ra_shared_index_request(const RaFeatureSet *fs, const RaReference *reference);
+
+/* Free the indexes that nobody has searched or requested for some minutes */
+extern void ra_shared_indexes_expire(void);
+
+/* Note a new row version of a table, given by its root */
+extern void ra_shared_indexes_note(Oid relid, ItemPointer tid);
+
+/*
+ * In a builder: take over the request that has started this process, and return the stream's ID, or
+ * 0 if there is nothing to do.  Then build the index from the stream's current feature set.
+ */
+extern int32 ra_shared_index_accept(void);
+extern void ra_shared_index_build(RaFeatureSet *fs);
+
+#endif							/* RA_REFERENCE_SHARED_INDEX_H */
