@@ -18,8 +18,8 @@ BEGIN
 END
 $$;
 SELECT * FROM look_up('1');
--- each lookup reads a further part of the lists
-SELECT count(look_up(i::text)) FROM generate_series(1, 10) i;
+-- the lists are read in parts, over many lookups
+SELECT count(look_up(i::text)) FROM generate_series(1, 700) i;
 
 \echo '-- a value that is added, in the same transaction and after it'
 BEGIN;

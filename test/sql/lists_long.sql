@@ -36,6 +36,7 @@ END $$;
 SELECT * FROM ll_cost('ll_short', 1000);
 SELECT * FROM ll_cost('ll_short', 100000);
 SELECT * FROM ll_cost('ll_most', 1000);
+SELECT hits FROM ll_cost('ll_most', 12000);
 SELECT * FROM ll_cost('ll_most', 200000);
 -- claim: nor is any look-up a walk along the values: that would be a hundred billion steps, and take minutes
 SET statement_timeout = '30s';
@@ -43,10 +44,10 @@ SELECT count(*) FILTER (WHERE risk_alert.in_list('ll_most', g)) FROM generate_se
 RESET statement_timeout;
 
 -- claim: of one that is too long each reads the row that it looks for
-SELECT hits, seq_scans FROM ll_cost('ll_long', 200);
+SELECT hits, seq_scans FROM ll_cost('ll_long', 13000);
 SELECT * FROM ll_cost('ll_long', 1000);
 SELECT * FROM ll_cost('ll_long', 100);
-SELECT hits, seq_scans FROM ll_cost('ll_wide', 40, 1000);
+SELECT hits, seq_scans FROM ll_cost('ll_wide', 2200, 1000);
 SELECT * FROM ll_cost('ll_wide', 100, 1000);
 SELECT list, risk_alert.in_list(list, 'x') AS x, risk_alert.in_list(list, 7) AS "7", risk_alert.in_list(list, 100001) AS "100001", risk_alert.in_list(list, '') AS empty, risk_alert.in_list(list, NULL) AS "null"
 FROM unnest('{ll_most,ll_long,ll_wide}'::text[]) list;
@@ -56,7 +57,7 @@ SELECT risk_alert.list_add('ll_most', 'x'), risk_alert.list_add('ll_long', 'x');
 SELECT hits FROM ll_cost('ll_most', 200);
 SELECT risk_alert.in_list('ll_most', 'x'), risk_alert.in_list('ll_long', 'x');
 SELECT risk_alert.list_remove('ll_long', v) FROM unnest('{x,1}'::text[]) v;
-SELECT hits FROM ll_cost('ll_long', 200);
+SELECT hits FROM ll_cost('ll_long', 13000);
 -- the removed value's index entry is read for as long as any snapshot can see it
 SELECT hits, seq_scans, index_scans, row_reads IN (99, 100) AS one_each FROM ll_cost('ll_long', 100);
 SELECT risk_alert.in_list('ll_long', 'x');

@@ -9,10 +9,12 @@ CREATE TRIGGER list_changed
     FOR EACH STATEMENT EXECUTE FUNCTION risk_alert_internal._config_changed();
 COMMENT ON TRIGGER list_changed ON risk_alert.list_entry IS 'makes all processes look at the lists again';
 
--- All but plain integers, UUIDs, IPv4 addresses and e-mail addresses; see src/rules/list/list_spellings.c
+-- All but plain positive integers, UUIDs, IPv4 addresses and e-mail addresses; see src/rules/list/list_spellings.c
 CREATE INDEX list_entry_unusual ON risk_alert.list_entry (list_id, value)
-    WHERE value COLLATE "C" !~ ('^(0|-?[1-9][0-9]{0,18}|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|'
-                                '(0|[1-9][0-9]{0,2})([.](0|[1-9][0-9]{0,2})){3}|[a-z0-9._+-]+@[a-z0-9.-]+)$');
+    WHERE NOT ((value COLLATE "C" ~ '^[1-9][0-9]*$' AND length(value) < 20)
+               OR (value LIKE '________-____-____-____-____________' AND value COLLATE "C" ~ '^[0-9a-f-]+$')
+               OR value COLLATE "C" ~ '^(0|[1-9][0-9]*)([.](0|[1-9][0-9]*)){3}$'
+               OR value COLLATE "C" ~ '^[a-z0-9._+-]+@[a-z0-9.-]+$');
 COMMENT ON INDEX risk_alert.list_entry_unusual IS 'the entries that a process must parse to know what they equal';
 
 -- What they find then.  More than a hundred values at a time are cheaper to read with their list.

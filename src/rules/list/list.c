@@ -23,9 +23,8 @@
  * and what the own transaction has done, whatever its isolation level; and by
  * scans that ask for nobody's rights, so that a rule's owner needs none on the tables.
  *
- * No look-up reads more than RA_LIST_BATCH entries, and the next one continues.  Until all are
- * read, values are looked up in the table's index.  Changes are applied to a partial list as to
- * others.
+ * No look-up reads more than RA_LIST_BATCH entries, and a later one continues.  Until all are read,
+ * values are looked up in the table's index.  Changes are applied to a partial list as to others.
  *
  * A list that is too long to be kept by every process is looked up in the
  * table's index for each value; and so is one that was too long, until all lists are read anew.
@@ -68,6 +67,9 @@
 /* longer lists are not kept in memory */
 #define LIST_MAX_ENTRIES	100000
 #define LIST_MAX_BYTES		((Size) 16 * 1024 * 1024)
+
+/* So many look-ups in the index cost about as much as reading RA_LIST_BATCH entries */
+#define LOOKUPS_PER_BATCH	64
 
 /* columns of risk_alert.list and risk_alert.list_entry */
 #define Anum_list_id		1
@@ -132,6 +134,7 @@ typedef struct RaList
 	entries_hash *entries;		/* NULL: too long, see the table */
 	MemoryContext entries_cxt;	/* holds entries and their long values */
 	RaListProgress progress;	/* of reading them */
+	uint32		lookups;		/* while they are not all read */
 	Size		bytes;			/* of its values */
 	bool		ours;			/* read while our transaction had changed lists */
 	List	   *spellings;		/* an RaSpellings for each type that needs one */
@@ -446,7 +449,7 @@ list_get(const char *name, int len)
 		 * Should an invalidation arrive while we load, the number has changed at the
 		 * next call, and what has changed is looked up again.
 		 */
-		if (!list->progress.done)
+		if (!list->progress.done && list->lookups++ % LOOKUPS_PER_BATCH == 0)
 			list_load(list);
 	}
 	PG_FINALLY();
