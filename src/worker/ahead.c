@@ -85,7 +85,7 @@ ra_ahead_tick(void)
 	rest_ms = Min(10 * TimestampDifferenceMilliseconds(now, GetCurrentTimestamp()), RETRY_MS);
 }
 
-/* Load a stream's rule set into cxt and request its indexes.  Returns false if a table is locked. */
+/* Load a stream's rule set into cxt and request its indexes.  Returns false if it is locked. */
 static bool
 prepare_stream(const RaStreamRow *stream, MemoryContext cxt)
 {

@@ -85,6 +85,17 @@ SELECT * FROM rs_compare();
 SELECT rs_read('^rs_range_reference_span') > 0;
 COMMIT;
 
+-- claim: the worker finds the payments of a new rate by their time, although a scan would look cheaper
+SELECT FROM drain();
+INSERT INTO rs_rate VALUES (1, '2026-02-01Z', 0);
+DO $$ BEGIN
+    FOR attempt IN 1 .. 6000 LOOP
+        EXIT WHEN pg_stat_get_numscans('rs_pay_at_idx'::regclass) > 0;
+        PERFORM pg_sleep(0.01), pg_stat_clear_snapshot();
+    END LOOP;
+END $$;
+SELECT pg_stat_get_numscans('rs_pay_at_idx'::regclass) > 0;
+
 -- claim: a new session reads only the beginning of a long list, whatever the type of the value
 SELECT FROM create_list('rs_list');
 SELECT added FROM replace_list('rs_list', ARRAY(SELECT generate_series(1, 20000)::text));

@@ -24,7 +24,8 @@
 
 #define ALPHABET 26
 
-#define FIRST_SLOTS 1024
+/* Size of the hash table of hits when a search begins; growing it costs more than clearing it */
+#define USUAL_SLOTS 16384
 
 typedef struct Posting
 {
@@ -226,7 +227,7 @@ ra_name_index_search(RaNameIndex *index, const RaName *name, double threshold,
 	uint32_t	kept = 0;
 
 	index->nhits = 0;
-	set_slots(index, FIRST_SLOTS);
+	set_slots(index, USUAL_SLOTS);
 	visit_terms(index, name, search_term);
 	for (const Hit *hit = index->hits; hit < index->hits + index->nhits; hit++)
 	{

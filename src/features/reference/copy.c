@@ -35,7 +35,7 @@
 #define MIN_QUERIES 8
 
 /* Pages of the largest table that the worker copies */
-#define WORKER_PAGES (16 * RA_SMALL_TABLE_PAGES)
+#define WORKER_PAGES (INT64CONST(16) * RA_SMALL_TABLE_PAGES)
 
 /* A session may use this fraction of risk_alert.reference_memory, since sessions are many */
 #define SESSION_SHARE 16
@@ -152,12 +152,12 @@ static bool
 is_due(const RaReference *reference)
 {
 	RaReferenceCopy *copy = reference->copy;
-	double		pages;
+	int64		pages;
 
 	if (++copy->queries < Max(copy->due, MIN_QUERIES))
 		return false;
 	pages = ra_reference_pages(reference);
-	copy->due = MIN_QUERIES + pages * QUERIES_PER_PAGE;
+	copy->due = MIN_QUERIES + (double) pages * QUERIES_PER_PAGE;
 	if (copy->queries < copy->due)
 		return false;
 	copy->queries = 0;
@@ -179,7 +179,7 @@ try_load(RaFeatureSet *fs, RaReference *reference)
 	RaExpression *culprit = ra_culprit;
 	RaTrial		trial;
 
-	copy->due = ++copy->failures * 4 * copy->due;
+	copy->due *= 4 * ++copy->failures;
 	ra_reference_copy_forget(reference);
 	ra_budget_pause();
 	ra_trial_begin(&trial);

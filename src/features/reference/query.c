@@ -239,8 +239,8 @@ wants_row_index(const RaReference *reference)
 
 /*
  * Append the candidates from the shared index.  A backtest builds its own if there is none, as for
- * a reference that is not committed or belongs to an earlier version.  That needs no log of changes,
- * since the backtest has one snapshot.  Returns false if there is no index.
+ * a reference that is not committed or belongs to an earlier version.  That needs no log of
+ * changes, since the backtest has one snapshot.  Returns false if there is no index.
  */
 static bool
 search_indexes(RaFeatureSet *fs, RaReference *reference, const RaSought *sought,

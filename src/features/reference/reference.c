@@ -278,10 +278,10 @@ ra_reference_tables(const RaReference *reference)
 	return tables;
 }
 
-double
+int64
 ra_reference_pages(const RaReference *reference)
 {
-	double		pages = 0;
+	int64		pages = 0;
 	ListCell   *lc;
 
 	foreach(lc, ra_reference_tables(reference))

@@ -134,8 +134,8 @@ extern bool ra_reference_matches(RaFeatureSet *fs, RaReference *reference,
 /* Lock the tables that hold the reference's rows now, and return their OIDs */
 extern List *ra_reference_tables(const RaReference *reference);
 
-/* Return their size */
-extern double ra_reference_pages(const RaReference *reference);
+/* Return their size in pages */
+extern int64 ra_reference_pages(const RaReference *reference);
 
 /* Do lookups see the latest committed rows, as in triggers, or those of the active snapshot? */
 extern bool ra_references_read_latest(void);

@@ -20,6 +20,7 @@
 #include "postgres.h"
 
 #include "access/xact.h"
+#include "access/xlog.h"
 #include "catalog/pg_type.h"
 #include "common/hashfn.h"
 #include "miscadmin.h"
@@ -107,6 +108,7 @@ typedef struct Attached
 
 static Shared *shared = NULL;
 static Attached attached[SLOTS];
+static uint64 missed_key = 0;	/* of the latest index that this process has waited for in vain */
 static State *my_slot = NULL;	/* in a builder */
 
 static uint64 index_key(const RaReference *reference);
@@ -168,7 +170,10 @@ ra_shared_index_search(RaFeatureSet *fs, RaReference *reference, const RaSought 
 		CHECK_FOR_INTERRUPTS();
 	}
 	if (index == NULL)
+	{
+		missed_key = view.state.key;
 		return false;
+	}
 	ra_row_index_search(index, sought, tids);
 	for (uint64 i = 0; i < view.state.logged - view.state.indexed; i++)
 		(void) accumArrayResult(tids, PointerGetDatum(&view.log[i].tid), false, TIDOID,
@@ -222,8 +227,11 @@ look(const RaFeatureSet *fs, const RaReference *reference, View *view)
 	for (State *slot = shared->slots; slot < shared->slots + SLOTS; slot++)
 	{
 		if (slot->relid == reference->relid && slot->dboid == MyDatabaseId && slot->key == key)
+		{
 			state = slot;
-		else if (state == NULL && !OidIsValid(slot->relid))
+			break;
+		}
+		if (!OidIsValid(slot->relid))
 			state = slot;
 	}
 	if (state != NULL)
@@ -280,8 +288,12 @@ start_builder(View *view, bool usable)
 
 	if (is_building(&view->state, now))
 		return true;
-	if ((usable && view->state.logged - view->state.indexed <= LONG_LOG) ||
-		((usable || view->state.fruitless) && now < view->state.pause_until))
+	if (usable && view->state.logged - view->state.indexed <= LONG_LOG)
+		return false;
+
+	/* a builder that has merely met a lock is worth another try at once */
+	if (now < view->state.pause_until &&
+		(usable || view->state.failed || (view->state.fruitless && view->state.key == missed_key)))
 		return false;
 
 	LWLockAcquire(shared->lock, LW_EXCLUSIVE);

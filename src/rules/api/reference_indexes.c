@@ -32,13 +32,15 @@ ra_reference_indexes(PG_FUNCTION_ARGS)
 	{
 		RaReference *reference = &rs->fs.references[i];
 		const char *definition;
+		RaIndexing	indexing;
 
 		if (reference->error != NULL)
 			continue;
 		definition = ra_index_definition(reference);
+		indexing = ra_reference_indexing(&rs->fs, reference, PG_GETARG_BOOL(1));
 		tuplestore_putvalues(result->setResult, result->setDesc, (Datum[]) {
 			CStringGetTextDatum(reference->name),
-			CStringGetTextDatum(states[ra_reference_indexing(&rs->fs, reference, PG_GETARG_BOOL(1))]),
+			CStringGetTextDatum(states[indexing]),
 			CStringGetTextDatum(definition != NULL ? definition : ""),
 			BoolGetDatum(reference->time_attno != 0 && reference->in_windows != NULL &&
 						 !ra_has_time_index(&rs->fs, reference))

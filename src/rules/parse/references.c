@@ -201,7 +201,8 @@ ra_check_reference(PG_FUNCTION_ARGS)
 	values[0] = check_text(&check.names, PG_GETARG_TEXT_PP(3), RA_EXPR_MATCH, row.owner);
 	if (!nulls[1])
 		values[1] = check_text(&check.names, PG_GETARG_TEXT_PP(4), RA_EXPR_ORDER, row.owner);
-	check_name_match(&check.names, ra_reference_by_name(&check.names, row.name), values[0], row.owner);
+	check_name_match(&check.names, ra_reference_by_name(&check.names, row.name), values[0],
+					 row.owner);
 	if (!nulls[2])
 		values[2] = check_valid_from(&check.names, text_to_cstring(PG_GETARG_TEXT_PP(5)), row.owner);
 	ra_check_end(&check);

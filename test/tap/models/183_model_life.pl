@@ -48,6 +48,9 @@ ok($clients->finish, 'payments go on while a version is loaded') or diag($output
 sql("$load[2]; $pay");
 $node->stop('immediate');
 $node->start;
+wait_until($node, q{
+SELECT count(*) = 1 FROM pg_ls_dir('pg_dynshmem') f WHERE (pg_stat_file('pg_dynshmem/' || f, true)).size > 5000000});
+is(copies(), 1, 'the worker compiles the model before a payment needs it');
 sql($pay);
 drain($node);
 is( sql(q{

@@ -24,7 +24,7 @@ CREATE TABLE login (LIKE pay INCLUDING ALL);
 INSERT INTO login VALUES (1, 1, '2026-01-01Z');
 CREATE TABLE cards AS SELECT 1 AS id, 0 AS risk;
 CREATE TABLE rebuilt AS SELECT 1 AS id, 1 AS risk;
-ALTER TABLE rebuilt OWNER TO dba;
+ALTER TABLE rebuilt ADD PRIMARY KEY (id), OWNER TO dba;
 GRANT ALL ON pay, login, cards, rebuilt TO maker;
 SELECT risk_alert.watch('pay', 'at'), risk_alert.watch('login', 'at');
 SELECT risk_alert.create_reference(s, 'c', 'cards', 'c.id = event.card') FROM unnest('{pay,login}'::text[]) s;
