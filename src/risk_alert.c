@@ -35,6 +35,7 @@
 #include "features/cache/cache.h"
 #include "features/overlay/unapplied.h"
 #include "features/reference/changes.h"
+#include "features/reference/shared_index.h"
 #include "guc.h"
 #include "hooks.h"
 #include "invalidate.h"
@@ -531,9 +532,9 @@ define_settings(void)
 							NULL, NULL, NULL);
 
 	DefineCustomIntVariable("risk_alert.reference_memory",
-							"Sets the maximum memory for a worker's copy of a referenced table.",
-							"A session uses a sixteenth of it, or a quarter for a list of names. A "
-							"table that does not fit is read by queries, which is slower.",
+							"Sets the maximum memory for an index or a copy of a referenced table.",
+							"It limits each index that the server keeps in memory, such as that "
+							"of a list of names. A backtest's copy may use a sixteenth of it.",
 							&ra_reference_memory,
 							256 * 1024, 0, MAX_KILOBYTES,
 							PGC_SUSET, GUC_UNIT_KB,
@@ -673,6 +674,7 @@ shmem_request(void)
 	ra_refused_shmem_request();
 	RequestAddinShmemSpace(ra_recent_shmem_size());
 	RequestAddinShmemSpace(ra_reference_shmem_size());
+	ra_shared_index_shmem_request();
 	RequestAddinShmemSpace(ra_exchange_shmem_size());
 	ra_locktable_shmem_request();
 	ra_nodestat_shmem_request();
@@ -696,6 +698,7 @@ shmem_startup(void)
 	ra_refused_shmem_startup();
 	ra_recent_shmem_startup();
 	ra_reference_shmem_startup();
+	ra_shared_index_shmem_startup();
 	ra_exchange_shmem_startup();
 	ra_locktable_shmem_startup();
 	ra_nodestat_shmem_startup();

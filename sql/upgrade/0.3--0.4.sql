@@ -11,7 +11,8 @@ BEGIN
     LOOP
         BEGIN
             PERFORM pg_catalog.set_config('lock_timeout', '20ms', true);
-            LOCK TABLE risk_alert.stream, risk_alert.list_change, risk_alert.rule_set, risk_alert.refused_event
+            LOCK TABLE risk_alert.stream, risk_alert.list_change, risk_alert.rule_set, risk_alert.refused_event,
+                       risk_alert.list_entry
                 IN SHARE ROW EXCLUSIVE MODE;
 
             -- this changes nothing; LOCK TABLE would also lock the tables below the view
