@@ -89,6 +89,12 @@ uniform(Client *client)
 	return erand48(client->seed);
 }
 
+/* A notice processor.  The log has what the warnings would say. */
+static void
+ignore_notice(void *arg, const char *message)
+{
+}
+
 /* Replace the client's connection, waiting for the server if it is down */
 static void
 reconnect(Client *client)
@@ -106,6 +112,7 @@ reconnect(Client *client)
 		}
 		pause_for(0.02);
 	}
+	(void) PQsetNoticeProcessor(client->conn, ignore_notice, NULL);
 	(void) clock_getcpuclockid(PQbackendPID(client->conn), &client->cpu_clock);
 	memset(client->prepared, 0, sizeof(client->prepared));
 }

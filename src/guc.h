@@ -42,6 +42,7 @@ extern char *ra_redis_hosts;
 extern int	ra_decision_retention;	/* s */
 extern int	ra_register_retention;	/* s */
 extern int	ra_session_timeout; /* ms */
+extern int	ra_startup_wait;	/* ms */
 extern bool ra_use_server_internals;
 extern int	ra_window_check_interval;	/* ms, 0: never */
 extern int	ra_workers;			/* processes that share a database's streams, at most */

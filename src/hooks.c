@@ -48,6 +48,7 @@
 #include "screen/follow.h"
 #include "screen/reserve.h"
 #include "utility.h"
+#include "warm_start.h"
 
 static void process_utility(PlannedStmt *pstmt, const char *query, bool read_only_tree,
 							ProcessUtilityContext context, ParamListInfo params,
@@ -143,6 +144,7 @@ xact_callback(XactEvent event, void *arg)
 	ra_untriggered_xact(event);
 	ra_change_log_xact(event);
 	ra_commit_order_xact(event);
+	ra_warm_start_xact(event);
 	ra_part_xact(event);
 	ra_change_notice_xact(event);
 

@@ -52,6 +52,7 @@
 #include "screen/stalls.h"
 #include "screen/stored/statements.h"
 #include "shmem.h"
+#include "warm_start.h"
 #include "worker/attempts.h"
 #include "worker/protection/inspector.h"
 
@@ -97,6 +98,7 @@ int			ra_register_retention = 86400;
 int			ra_rule_error_limit = 100;
 int			ra_rule_timeout = 100;
 int			ra_session_timeout = 10000;
+int			ra_startup_wait = 10000;
 bool		ra_use_server_internals = true;
 int			ra_window_check_interval = 10000;
 int			ra_workers = 2;
@@ -597,6 +599,16 @@ define_settings(void)
 							PGC_SIGHUP, GUC_UNIT_MS,
 							NULL, NULL, NULL);
 
+	DefineCustomIntVariable("risk_alert.startup_wait",
+							"Sets how long after the server's start new connections may wait for "
+							"large windows to be loaded.",
+							"It applies only to databases whose screens have such windows. With 0, "
+							"the first payments read them from the table, and may time out.",
+							&ra_startup_wait,
+							10000, 0, 50000,
+							PGC_SIGHUP, GUC_UNIT_MS,
+							NULL, NULL, NULL);
+
 	DefineCustomBoolVariable("risk_alert.use_server_internals",
 							 "Enables the code that depends on internals of PostgreSQL.",
 							 "Turn it off only to diagnose a fault. Results stay the same, but "
@@ -724,5 +736,6 @@ shmem_startup(void)
 	ra_nodestat_shmem_startup();
 	ra_global_shmem_startup();
 	ra_known_names_shmem_startup();
+	ra_warm_start_shmem_startup();
 	LWLockRelease(AddinShmemInitLock);
 }

@@ -205,6 +205,23 @@ write_records(RaCommitRecord *record, const uint64 *xids, int n)
 	table_close(rel, NoLock);
 }
 
+/*
+ * The row that says so is the first one, unless transactions were running when it was written and
+ * have added theirs before it.  Those are fewer than the server's processes.
+ */
+uint64
+ra_commit_order_pruned_until(void)
+{
+	RaCommitRecord record = {0};
+
+	for (int i = 0; i <= MaxBackends && ra_commit_order_next(record.last_xid + 1, &record); i++)
+	{
+		if (record.position == 0)
+			return record.last_xid;
+	}
+	return 0;
+}
+
 /* SnapshotSelf takes no predicate locks, so a serializable reader makes no writer fail */
 bool
 ra_commit_order_next(uint64 xid, RaCommitRecord *record)

@@ -42,6 +42,9 @@ extern void ra_commit_order_taken(void);
 /* Give the transaction its position before it commits or is prepared, and record it if necessary */
 extern void ra_commit_order_xact(XactEvent event);
 
+/* Return the last transaction whose record may have been pruned or omitted, or 0 */
+extern uint64 ra_commit_order_pruned_until(void);
+
 /* Find the first record with last_xid >= xid.  Returns false if there is none. */
 extern bool ra_commit_order_next(uint64 xid, RaCommitRecord *record);
 

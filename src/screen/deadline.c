@@ -43,6 +43,9 @@ static volatile sig_atomic_t was_preparing = false;	/* at the timer's previous t
 /* The expression that was being evaluated when time ran out */
 static const RaExpression *volatile interrupted = NULL;
 
+static TimeoutId timer;
+static int	limit_ms;			/* of the running step */
+
 static void (*server_handler) (int signo);
 
 /* SIGINT handler.  lock_timeout sends the signal too, but fails only the wait for the lock. */
@@ -95,6 +98,14 @@ ra_deadline_subxact(SubXactEvent event)
 		InterruptPending = QueryCancelPending = true;
 }
 
+void
+ra_deadline_restart(void)
+{
+	if (running && !late)
+		enable_timeout_every(timer, TimestampTzPlusMilliseconds(GetCurrentTimestamp(), limit_ms),
+							 limit_ms);
+}
+
 const RaExpression *
 ra_interrupted_expression(void)
 {
@@ -105,7 +116,6 @@ bool
 ra_within_time(int ms, void (*step) (void *arg), void *arg)
 {
 	static bool registered = false;
-	static TimeoutId timer;
 	MemoryContext cxt = CurrentMemoryContext;
 	ResourceOwner owner = CurrentResourceOwner;
 	volatile bool finished = false;
@@ -126,6 +136,7 @@ ra_within_time(int ms, void (*step) (void *arg), void *arg)
 	BeginInternalSubTransaction(NULL);
 	MemoryContextSwitchTo(cxt);
 	late = cancelled = false;
+	limit_ms = ms;
 	was_preparing = false;
 	excusable = MAX_PREPARING_MS / Max(ms, 1);
 	if (QueryCancelPending)

@@ -345,8 +345,14 @@ read_row(void *arg)
 	RaRuleSet  *rs = screen->rs;
 
 	if (rs == NULL)
+	{
+		const RaRuleSet *known = ra_ruleset_known(screen->stream_id, RA_FOR_SCREENS);
+
 		rs = screen->rs = ra_assess_ruleset(screen->stream_id, RA_FOR_SCREENS,
 											RelationGetRelationName(screen->rel));
+		if (rs != known)
+			ra_deadline_restart();
+	}
 	ra_screen_row(screen->rel, rs, ra_mark_reset(screen), false, &screen->row);
 	if (screen->replaced != NULL)
 	{

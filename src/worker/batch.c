@@ -716,7 +716,7 @@ is_more(RaDatabase *db)
 {
 	ListCell   *lc;
 
-	if (ra_main_lane->tick.state == RA_TICK_OPEN ||
+	if (ra_main_lane->tick.state == RA_TICK_OPEN || ra_resume_is_urgent() ||
 		pg_atomic_read_u64(&db->drain_requested) > drained)
 		return true;
 	foreach(lc, ra_side_lanes)

@@ -40,8 +40,6 @@ typedef struct RaStream
 	uint64		locked_in;		/* the batch for which we have locked its table ... */
 	uint64		ready_in;		/* ... and for which nothing else holds its events up */
 	uint64		remembered_in;	/* the transaction before which its rules' counters were saved */
-	int			preloaded;		/* progress of ra_preload() ... */
-	uint64		preloaded_in;	/* ... in this generation of the configuration */
 
 	/* counted since statistics were last written ... */
 	RaStreamCounters total;
@@ -148,6 +146,9 @@ extern void ra_resume_init(MemoryContext cxt);
 /* The stream has such work (features/checkpoint/summary.h); has any? */
 extern void ra_resume_note(int32 stream_id);
 extern bool ra_resume_waiting(void);
+
+/* Is such work due that payments depend on? */
+extern bool ra_resume_is_urgent(void);
 
 /* After a batch of the main lane: whose turn is it?  0: nobody's.  If none of its events waits: */
 extern int32 ra_resume_next(void);

@@ -17,6 +17,7 @@
 #include "features/checkpoint/summary.h"
 #include "features/checkpoint/summary_table.h"
 #include "features/update/preload.h"
+#include "warm_start.h"
 #include "worker/batch.h"
 #include "worker/share.h"
 #include "worker/stats/failure.h"
@@ -26,8 +27,8 @@
 #define TURN_MS			10
 #define PAUSE_FACTOR	9
 
-/* Payments wait for preloading, so its turns are longer and have no pause */
-#define PRELOAD_MS		50
+/* Payments are slow until preloading ends, so its turns are longer and have no pause */
+#define PRELOAD_MS		100
 
 /* If a turn fails, or can't be taken */
 #define RETRY_MS		1000
@@ -37,6 +38,7 @@
 static MemoryContext resume_cxt;
 static List *untended;			/* ids of streams; the first one is next */
 static List *unloaded;			/* those of them that ra_preload() has not finished with */
+static bool any_large;			/* ra_preload() has found a large window */
 static bool listed;				/* those are among them that had summaries at our start */
 static TimestampTz next_turn;
 static uint64 known_generation; /* of the configuration whose large streams were noted */
@@ -69,6 +71,12 @@ ra_resume_waiting(void)
 	return untended != NIL;
 }
 
+bool
+ra_resume_is_urgent(void)
+{
+	return unloaded != NIL && next_turn <= GetCurrentTimestamp();
+}
+
 int32
 ra_resume_next(void)
 {
@@ -87,6 +95,7 @@ ra_resume_next(void)
 	}
 	if (known_generation != ra_config_generation)
 		note_large_streams();
+	ra_warm_start_report(ra_my_share, any_large, unloaded == NIL);
 	if (untended == NIL)
 		return 0;
 
@@ -94,7 +103,7 @@ ra_resume_next(void)
 	now = GetCurrentTimestamp();
 	if (now < next_turn && next_turn < TimestampTzPlusMilliseconds(now, LONGEST_PAUSE_MS))
 		return 0;
-	next_turn = TimestampTzPlusMilliseconds(now, RETRY_MS);
+	next_turn = TimestampTzPlusMilliseconds(now, unloaded != NIL ? PRELOAD_MS : RETRY_MS);
 	stream_id = linitial_int(untended);
 	untended = list_delete_first(untended);
 	ra_resume_note(stream_id);
@@ -146,9 +155,6 @@ ra_resume(RaStream *stream, Snapshot snapshot, bool any_event)
 	bool		preloading = false;
 	bool		more = false;
 
-	if (stream->preloaded_in != known_generation)
-		stream->preloaded = 0;
-	stream->preloaded_in = known_generation;
 	if (stream->rs != NULL && !stream->rs->broken)
 	{
 		/* what has failed in the batch is yet to be written */
@@ -161,9 +167,11 @@ ra_resume(RaStream *stream, Snapshot snapshot, bool any_event)
 			ra_apply(feed, snapshot, ra_tick_skip(ra_main_lane, stream->stream_id));
 		else
 			feed->skip = ra_tick_skip(ra_main_lane, stream->stream_id);
+
+		/* a window must not be restored from a checkpoint that a rollback may take away */
 		if (list_member_int(unloaded, stream->stream_id))
-			preloading = ra_preload(feed, &stream->preloaded,
-									TimestampTzPlusMilliseconds(began, PRELOAD_MS));
+			preloading = ra_summary_written() ||
+				ra_preload(feed, TimestampTzPlusMilliseconds(began, PRELOAD_MS), &any_large);
 		more = ra_summaries_tend(feed, TimestampTzPlusMilliseconds(began, TURN_MS)) || preloading;
 		ra_scoring_end();
 	}
@@ -171,6 +179,7 @@ ra_resume(RaStream *stream, Snapshot snapshot, bool any_event)
 		unloaded = list_delete_int(unloaded, stream->stream_id);
 	if (!more)
 		untended = list_delete_int(untended, stream->stream_id);
+	ra_warm_start_report(ra_my_share, any_large, unloaded == NIL);
 	next_turn = GetCurrentTimestamp();
 	if (unloaded == NIL)
 		next_turn += (next_turn - began) * PAUSE_FACTOR;

@@ -49,7 +49,7 @@
 /* Pause before due timers are tried again, if their stream was held up or had an error */
 #define RETRY_MS 200
 
-/* The remembered keys are looked up again after this time, in case a restore has added timers */
+/* When timers are due, stages that were listed longer ago than this are read again */
 #define RELIST_MS 60000
 
 /* The parameter of run(), and the timers of its stage from the remembered key on */
@@ -373,7 +373,7 @@ ra_timers_fire(RaStream *stream, TimestampTz horizon, Snapshot snapshot)
 			break;
 		}
 
-		/* while timers of its first time still arrive, each would reset the stage's key */
+		/* wait for timers of the same time from the previous stage: each would reset the key */
 		if (stage_due(stream->rs, stage) > horizon || stage->first == unfinished)
 			continue;
 		alerts += fire_stage(stream, stage, horizon, snapshot);

@@ -23,6 +23,7 @@ COMMENT ON FUNCTION risk_alert_internal._index_script(text, text[]) IS
 -- A finding belongs to the stream that its object is named after.  An index that several streams need is in one script
 -- only, so that all scripts can be run in turn.  The memory is for all streams together, and is set by the scripts of
 -- those that need most.  It is limited to half of effective_cache_size, which stands for the machine's memory.
+-- With far fewer shared_buffers than that, payments would wait for the disk to write the pages that their reads evict.
 CREATE FUNCTION risk_alert_internal._check_tuning(findings risk_alert_internal._finding[])
     RETURNS SETOF risk_alert_internal._finding
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
@@ -62,10 +63,12 @@ AS $$
                   FROM found f WHERE f.name = 'feature_memory' AND f.stream = s.name) AS observed
           FROM risk_alert.stream s WHERE s.name IN (SELECT f.stream FROM found f WHERE f.name = 'key')),
     memory AS (
-        SELECT n.stream, t.needed, advised
+        SELECT n.stream, t.needed, advised,
+               CASE WHEN buffers * 1048576 > 2 * pg_size_bytes(current_setting('shared_buffers')) THEN buffers END AS buffers
           FROM need n,
                (SELECT ceil(GREATEST(1.2 * sum(estimated), max(observed))) AS needed, avg(estimated) AS mean FROM need) t,
-               LEAST(t.needed, pg_size_bytes(current_setting('effective_cache_size')) / 2 / 1048576) advised
+               LEAST(t.needed, pg_size_bytes(current_setting('effective_cache_size')) / 2 / 1048576) advised,
+               LEAST(t.needed, pg_size_bytes(current_setting('effective_cache_size')) / 4 / 1048576) buffers
          WHERE (n.estimated >= t.mean / 2 OR n.observed IS NOT NULL) AND t.needed IS NOT NULL
            AND advised * 1048576 > pg_size_bytes(current_setting('risk_alert.feature_memory', true)))
     SELECT 'tuning', 'info', stream, 'a script has the indexes and the memory that the stream needs',
@@ -73,7 +76,8 @@ AS $$
                      'The windows of this database need about ' || m.needed || ' MB'
                      || CASE WHEN m.advised < m.needed THEN ', which is more than half of effective_cache_size.' ELSE '.' END),
            concat_ws(E'\n', i.script, 'ALTER SYSTEM SET risk_alert.feature_memory = ''' || m.advised
-                                      || 'MB''; -- if the machine can spare it; then restart the server')
+                                      || 'MB''; -- if the machine can spare it; then restart the server',
+                     'ALTER SYSTEM SET shared_buffers = ''' || m.buffers || 'MB''; -- likewise')
       FROM indexes i FULL JOIN memory m USING (stream)
      ORDER BY stream
 $$;

@@ -126,6 +126,7 @@ ra_arrivals(int32 stream_id, Oid root, uint64 watched)
 		arrivals->ready = first_layout(stream_id, arrivals->next);
 	arrivals->scorer = ra_scorer_of(root);
 	arrivals->record_from = PG_UINT64_MAX;
+	arrivals->pruned_until = ra_commit_order_pruned_until();
 	(void) find_table(arrivals, root);
 	return arrivals;
 }
@@ -213,11 +214,9 @@ describe_inserter(RaArrivals *arrivals, uint64 xid, bool timed, RaInserter *inse
 
 	*inserter = (RaInserter) {.id = ra_commit_position(xid)};
 	inserter->opened = screened ? inserter->id : 0;
+	arrivals->pruned |= !timed && xid <= arrivals->pruned_until;
 	if (record == NULL)
-	{
-		arrivals->pruned |= xid >= arrivals->record.first_xid;
 		return inserter->id;
-	}
 	inserter->id = record->position;
 	inserter->step = record->in_order ? xid : 0;
 	inserter->prepared = record->prepared && (screened || !timed);

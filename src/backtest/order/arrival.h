@@ -108,7 +108,8 @@ typedef struct RaArrivals
 	/* the first record of table commit_order from transaction record_from on */
 	uint64		record_from;
 	RaCommitRecord record;
-	bool		pruned;			/* a row is older than the records that are kept */
+	uint64		pruned_until;	/* transactions up to this one have lost their records ... */
+	bool		pruned;			/* ... and a row was inserted by one of them */
 
 	/* the last lookup of a transaction in a table */
 	Oid			relid;

@@ -8,18 +8,22 @@
  *
  * It finds them in a sample of the table's latest rows, which needs neither statistics nor an
  * index.  A window's size is estimated from its entity's share of the sample and from the time that
- * the sample covers.  Computed entities are left to their first event.
+ * the sample covers.  Computed entities are left to their first event.  The windows of sources are
+ * read for the latest rows, as a batch would read them.
  */
 #include "postgres.h"
 
+#include "utils/memutils.h"
 #include "utils/timestamp.h"
 
 #include "features/load/latest.h"
 #include "features/overlay/unapplied.h"
+#include "features/source.h"
 #include "features/update/missing.h"
 #include "features/update/preload.h"
 
 #define SAMPLE_ROWS		2000
+#define SOURCE_ROWS		500
 
 /* An entity must occur this often in the sample, since once or twice says nothing of its rate */
 #define MIN_OCCURRENCES 4
@@ -36,6 +40,13 @@ typedef struct Candidate
 	double		events;			/* estimated size of the window */
 } Candidate;
 
+/* Hashes of what was tried.  A window that fails to load, or does not fit, is not read again. */
+static List *tried = NIL;
+
+#define MAX_TRIED		5000
+
+static void load_sources(RaFeed *feed, List *sample);
+static bool try_once(RaInstance instance, uint64 hash);
 static List *read_sample(const RaFeed *feed, int64 *oldest, int64 *newest);
 static List *find_large_windows(const RaFeed *feed, const List *sample, double period);
 static int	compare_sizes(const ListCell *a, const ListCell *b);
@@ -43,33 +54,75 @@ static bool is_cached(const RaFeed *feed, const Candidate *candidate);
 
 
 bool
-ra_preload(RaFeed *feed, int *done, TimestampTz until)
+ra_preload(RaFeed *feed, TimestampTz until, bool *found)
 {
 	int64		oldest;
 	int64		newest;
 	List	   *sample = read_sample(feed, &oldest, &newest);
-	List	   *large = NIL;
+	ListCell   *lc;
 
-	if (list_length(sample) == SAMPLE_ROWS)
-		large = find_large_windows(feed, sample, (double) newest - (double) oldest + 1);
-	while (*done < list_length(large))
+	if (list_length(sample) < SAMPLE_ROWS)
+		return false;
+
+	/* the first call for an instance returns false; make it here, so that no payment does */
+	for (int n = 0; n < feed->nentities; n++)
 	{
-		/* counted first, so that a window that fails to load is not tried again */
-		const Candidate *next = list_nth(large, (*done)++);
+		if (ra_entity_has_windows(&feed->fs->entities[n]) && !feed->fs->entities[n].apart)
+			(void) ra_recent_suffices(feed->instances[n]);
+	}
+	foreach(lc, find_large_windows(feed, sample, (double) newest - (double) oldest + 1))
+	{
+		const Candidate *next = lfirst(lc);
 		int			entity = (int) next->key.entity;
 
-		/* an instance's first reader cannot use it yet, so that should not be a payment */
-		(void) ra_recent_suffices(feed->instances[entity]);
-		if (is_cached(feed, next))
+		*found = true;
+		if (is_cached(feed, next) || !try_once(feed->instances[entity], next->key.hash.h[0]))
 			continue;
 		feed->missing = NULL;
 		ra_missing_note(feed, entity, next->key.hash, &feed->fs->entities[entity].columns,
 						next->row, Min(newest, GetCurrentTimestamp()));
 		ra_missing_read(feed);
 		if (GetCurrentTimestamp() >= until)
-			break;
+			return true;
 	}
-	return *done < list_length(large);
+	load_sources(feed, sample);
+	return false;
+}
+
+/* Cache the large windows of sources that the latest rows look up */
+static void
+load_sources(RaFeed *feed, List *sample)
+{
+	bool		any = false;
+
+	for (int n = 0; n < feed->nentities; n++)
+	{
+		if (feed->fs->entities[n].source != NULL && !feed->fs->entities[n].apart)
+			any |= try_once(feed->instances[n], 0);
+	}
+	if (!any)
+		return;
+	feed->sources = ra_source_windows();
+	feed->sources->instances = feed->instances;
+	ra_source_prefetch(feed->fs, feed->sources, list_truncate(sample, SOURCE_ROWS), feed->snapshot);
+	ra_source_store(feed);
+}
+
+/* Return true the first time that it is called for a window of an instance */
+static bool
+try_once(RaInstance instance, uint64 hash)
+{
+	Oid			key = (Oid) (hash ^ instance.serial);
+	MemoryContext caller;
+
+	if (list_member_oid(tried, key))
+		return false;
+	caller = MemoryContextSwitchTo(TopMemoryContext);
+	if (list_length(tried) == MAX_TRIED)
+		tried = list_delete_first(tried);
+	tried = lappend_oid(tried, key);
+	MemoryContextSwitchTo(caller);
+	return true;
 }
 
 /* Return up to SAMPLE_ROWS of the latest rows, and the range of their event times */

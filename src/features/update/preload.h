@@ -11,9 +11,8 @@
 
 /*
  * Load the large windows that screens read, largest first, and stop at the time "until".  Call
- * after ra_apply().  *done counts the windows of earlier calls, and starts at 0.  Returns true if
- * more remain.
+ * after ra_apply().  Sets *found if there are any.  Returns true if more remain.
  */
-extern bool ra_preload(RaFeed *feed, int *done, TimestampTz until);
+extern bool ra_preload(RaFeed *feed, TimestampTz until, bool *found);
 
 #endif							/* RA_PRELOAD_H */

@@ -46,6 +46,7 @@ typedef struct Making
 	RaReading  *reading;
 	bool	   *wide;			/* by lookup: the numbers did not fit a window; or NULL */
 	bool		charged;		/* the last score counts */
+	int64		recent;			/* the latest time as of which delayed features are computed */
 	RaCacheTrust trust;			/* zero unless the row is about to be stored */
 } Making;
 
@@ -386,6 +387,7 @@ score_once(RaRuleSet *rs, RaWindowAccess look, RaNewRow *new, RaScore *score)
 	int64		recent = recent_until(fs, look.row->time, new->zone);
 	RaLaterEvents later = {.until = new->later_too ? PG_INT64_MAX - 1 : recent};
 
+	making->recent = recent;
 	choose_sources(fs, &look, new);
 	new->open_missing |= new->open_too && lacks_open_rows(rs, making->trust.recent);
 	new->may_excuse = new->as_committed || list_length(making->trust.writers) <= RA_MAX_WRITERS;
@@ -554,6 +556,7 @@ load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 need
 	bool		keep = recent != NULL && recent->own > 0 && recent->statements == NIL &&
 		!recent->unreadable && replaced == NULL && entity->left_out == 0 &&
 		(look->instances[fs->lookups[lookup].entity].serial != 0 || making->trust.all_noted);
+	int64		upper = ra_look_upper(look, entity);
 	RaWindow   *window;
 
 	if (kept != NULL)
@@ -564,8 +567,9 @@ load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 need
 	/* cover a wider range, since the next row may have an earlier or later time */
 	if (keep)
 		needed = ra_time_before(ra_time_before(row->time, entity->max_span), entity->max_span);
-	window = read_window(look, lookup, needed,
-						 keep ? PG_INT64_MAX - 1 : ra_look_upper(look, entity));
+	else if (entity->delay > 0)
+		upper = Min(upper, ra_time_before(Max(row->time, making->recent), entity->delay));
+	window = read_window(look, lookup, needed, keep ? PG_INT64_MAX - 1 : upper);
 	if (window != NULL && recent != NULL)
 		window = ra_open_rows_add(window, entity, recent);
 	if (window == NULL)

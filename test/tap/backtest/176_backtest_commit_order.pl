@@ -184,6 +184,10 @@ sql("SELECT risk_alert.list_add('cards', '$day')");
 step($open, pay(1, 10));
 reproduces('1L', '  and one that changed before its transaction');
 
+$open->quit;
+$node->append_conf('postgresql.conf', 'track_commit_timestamp = off');
+$node->restart;
+
 # Records are pruned by age, in portions, and can be switched off
 sub retain
 {
@@ -229,6 +233,5 @@ $day += 2;
 pay_with_savepoints();
 reproduces('1 2', '  but not of later rows');
 
-$open->quit;
 $node->stop;
 done_testing();

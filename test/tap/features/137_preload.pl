@@ -7,7 +7,7 @@ use warnings FATAL => 'all';
 use RiskAlert;
 use Test::More;
 
-my $node = new_node('preload', conf => "autovacuum = off\nrisk_alert.window_check_interval = 0");
+my $node = new_node('preload', conf => "autovacuum = off\nrisk_alert.window_check_interval = 0\nrisk_alert.startup_wait = 50000");
 my $id = 100_000;
 
 # Shops 1 and 2 have 20,000 and 10,000 rows, and each of the other shops has one
@@ -46,8 +46,16 @@ SELECT risk_alert.create_feature('pay', 'total', 'shop', 'sum(amount)', '1 day',
 SELECT risk_alert.create_rule('pay', 'exact', 'total = 20000', 2)});
 is_preloaded(2, 3, 'so does the first one after a rule with a new feature');
 
+# No drain() and no waiting here: the connection itself waits
 $node->restart;
-is_preloaded(2, 3, 'and the first one after a restart');
+is($node->safe_psql('postgres', 'SELECT sum(entities) FROM risk_alert.stat_features'), 2,
+	'after a restart, the first connection finds the windows loaded');
+is_preloaded(2, 3, '  and so does its payment');
+
+$node->append_conf('postgresql.conf', "max_worker_processes = 0\nrisk_alert.startup_wait = '2s'");
+$node->restart;
+is($node->safe_psql('postgres', 'SELECT count(*) FROM risk_alert.stat_features'), 0,
+	'without a worker, connections are let in after risk_alert.startup_wait');
 
 $node->stop;
 done_testing();

@@ -1,0 +1,114 @@
+/*
+ * warm_start.c
+ *	  Delays new connections after a restart until the workers have loaded their large windows.
+ *
+ * After a restart all clients come back at once.  Each payment of a large merchant would read the
+ * same weeks of rows, take CPU time from the worker that is loading them, and exceed the screen's
+ * timeout.  A connection that begins a second later costs the application less than that.
+ *
+ * Connections arrive before any worker runs, so the need to wait must be known from the previous
+ * start.  A worker that has large windows therefore keeps an empty file in the data directory, and
+ * sets its modification time when it has loaded them.  A connection waits while such a file of its
+ * database is older than the server's start, but only until risk_alert.startup_wait has passed
+ * since then.  It waits at the end of the transaction that sets up its session.
+ *
+ * Nothing but speed depends on these files, so errors in handling them are ignored.
+ */
+#include "postgres.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "access/xlog.h"
+#include "common/file_perm.h"
+#include "miscadmin.h"
+#include "storage/latch.h"
+#include "utils/timestamp.h"
+#include "utils/wait_event.h"
+
+#include "guc.h"
+#include "shmem.h"
+#include "warm_start.h"
+
+#define POLL_MS 10
+
+static TimestampTz started_at;	/* inherited from the postmaster */
+
+static bool is_loading(const char *path);
+static char *file_name(int share);
+
+
+void
+ra_warm_start_shmem_startup(void)
+{
+	started_at = GetCurrentTimestamp();
+}
+
+void
+ra_warm_start_report(int share, bool large, bool done)
+{
+	static int	reported = -1;
+	int			state = 2 * large + done;
+	char	   *path;
+	int			fd;
+
+	if (state <= reported || state == 0)
+		return;
+	reported = state;
+	path = file_name(share);
+	if (!large)
+		(void) unlink(path);
+	else if ((fd = open(path, O_WRONLY | O_CREAT | PG_BINARY, pg_file_create_mode)) >= 0)
+	{
+		if (done)
+			(void) futimens(fd, NULL);
+		(void) close(fd);
+	}
+}
+
+void
+ra_warm_start_xact(XactEvent event)
+{
+	TimestampTz until = TimestampTzPlusMilliseconds(started_at, ra_startup_wait);
+	TimestampTz now;
+
+	if (!IsInitProcessingMode() || MyBackendType != B_BACKEND || event != XACT_EVENT_PRE_COMMIT)
+		return;
+	now = GetCurrentTimestamp();
+	if (now < started_at || now >= until || RecoveryInProgress())
+		return;
+	for (int share = 0; share < RA_MAX_WORKERS; share++)
+	{
+		char	   *path = file_name(share);
+
+		while (is_loading(path) && GetCurrentTimestamp() < until)
+		{
+			(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, POLL_MS,
+							 PG_WAIT_EXTENSION);
+			ResetLatch(MyLatch);
+			CHECK_FOR_INTERRUPTS();
+		}
+
+		/* its worker may be gone for good; if not, it creates the file again */
+		if (is_loading(path))
+			(void) unlink(path);
+	}
+}
+
+/* Does the file exist, and is it older than the server's start? */
+static bool
+is_loading(const char *path)
+{
+	struct stat file;
+
+	return stat(path, &file) == 0 &&
+		time_t_to_timestamptz(file.st_mtim.tv_sec) + file.st_mtim.tv_nsec / 1000 < started_at;
+}
+
+/* Return the path of a worker's file, relative to the data directory */
+static char *
+file_name(int share)
+{
+	return psprintf("risk_alert.preload.%u.%d", MyDatabaseId, share);
+}
