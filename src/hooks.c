@@ -27,6 +27,7 @@
 #include "features/eval/budget.h"
 #include "features/overlay/statement_rows.h"
 #include "features/overlay/xact_cache.h"
+#include "features/reference/shared_index.h"
 #include "features/update/disorder.h"
 #include "features/update/older.h"
 #include "hooks.h"
@@ -76,6 +77,7 @@ static const RaCommandHandler command_handlers[] = {
 	ra_restore_command,			/* refresh a stream when a restore creates its trigger */
 	ra_former_names_command,	/* record renamed enum labels and referenced columns */
 	ra_rename_command,			/* rewrite rules and features after a rename or type change */
+	ra_shared_indexes_command,	/* free the indexes of a dropped database or extension */
 	ra_utility_command,			/* start, stop and wake workers */
 	execute_command,
 };
@@ -136,6 +138,7 @@ xact_callback(XactEvent event, void *arg)
 	ra_summary_xact(event);
 	ra_assess_xact(event);
 	ra_capture_xact(event);
+	ra_shared_indexes_xact(event);
 	ra_ruleset_xact(event);
 
 	/* Work before commit, which may write or fail */

@@ -29,6 +29,7 @@ typedef struct Argument
 } Argument;
 
 volatile sig_atomic_t ra_names_preparing = false;
+volatile sig_atomic_t ra_names_prepared = false;
 
 /* Kept for the life of the process, since opening a transliterator takes 20 ms */
 static RaNameReader reader;

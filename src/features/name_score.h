@@ -11,8 +11,13 @@
 
 #include "core/name/name.h"
 
-/* Set while ICU may be using a script for the first time, which a screen's timer does not count */
+/*
+ * For a screen's timer, which does not count work that is needed once for many rows: the wait for
+ * an index in memory, and ICU's first use of a script.  The first flag is set during such work, and
+ * the second from the end of a wait until the timer clears it.
+ */
 extern volatile sig_atomic_t ra_names_preparing;
+extern volatile sig_atomic_t ra_names_prepared;
 
 /* Read a value of type text.  If it is too long, return false or raise an error. */
 extern bool ra_name_of_datum(Datum value, RaName *name, bool raise);

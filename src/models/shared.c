@@ -177,6 +177,10 @@ obtain_model(Held *held, char *(*content) (void *arg), void *arg)
 		ra_model_compile(content(arg), &file);
 		if (place != NULL)
 			publish(held, place, file.model);
+
+		/* another process may have published it first; join_place() checks these values */
+		if (held->model == NULL && place != NULL && place->users > 0)
+			attach(held, place, place->handle);
 		if (held->model == NULL)
 			held->model = memcpy(MemoryContextAllocHuge(TopMemoryContext, file.model->size),
 								 file.model, file.model->size);

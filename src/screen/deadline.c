@@ -38,7 +38,6 @@ static volatile sig_atomic_t cancelled = false; /* by somebody else, during the 
 /* How long ra_names_preparing excuses a step, and how many timer periods of that are left */
 #define MAX_PREPARING_MS 10000
 static volatile sig_atomic_t excusable = 0;
-static volatile sig_atomic_t was_preparing = false;	/* at the timer's previous tick */
 
 /* The expression that was being evaluated when time ran out */
 static const RaExpression *volatile interrupted = NULL;
@@ -73,11 +72,11 @@ static void
 time_is_up(void)
 {
 	bool		preparing = ra_names_preparing && MyProc->waitLock == NULL && excusable > 0;
-	bool		excused = preparing || (was_preparing && !ra_names_preparing);
+	bool		excused = preparing || (ra_names_prepared && !ra_names_preparing);
 
 	/* after such work, the row gets one more full period */
 	excusable -= preparing;
-	was_preparing = preparing;
+	ra_names_prepared = preparing;
 	if (!running || excused)
 		return;
 	if (!late)
@@ -126,7 +125,7 @@ ra_within_time(int ms, void (*step) (void *arg), void *arg)
 	BeginInternalSubTransaction(NULL);
 	MemoryContextSwitchTo(cxt);
 	late = cancelled = false;
-	was_preparing = false;
+	ra_names_prepared = false;
 	excusable = MAX_PREPARING_MS / Max(ms, 1);
 	if (QueryCancelPending)
 		cancelled = true;

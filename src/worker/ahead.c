@@ -107,14 +107,15 @@ void
 ra_index_builder_main(Datum main_arg)
 {
 	int32		stream_id;
+	Oid			relid;
 	Oid			extension;
 	char	   *version = NULL;
-	RaRuleSet  *rs;
+	RaRuleSet  *rs = NULL;
 
 	pqsignal(SIGTERM, die);
-	stream_id = ra_shared_index_accept();
+	stream_id = ra_shared_index_accept(&relid);
 	if (stream_id == 0)
-		proc_exit(0);			/* builders are never restarted; 0 means that none has failed */
+		proc_exit(0);			/* the request has expired, or another builder has taken it */
 	BackgroundWorkerUnblockSignals();
 	BackgroundWorkerInitializeConnectionByOid(DatumGetObjectId(main_arg), InvalidOid, 0);
 	ra_process_settings("risk_alert index builder");
@@ -127,8 +128,16 @@ ra_index_builder_main(Datum main_arg)
 		proc_exit(0);
 	LockDatabaseObject(ExtensionRelationId, extension, 0, AccessShareLock);
 	PushActiveSnapshot(GetTransactionSnapshot());
+	if (!ConditionalLockRelationOid(relid, AccessShareLock))
+		proc_exit(0);
+
+	/* the rollback unlocks the other tables, where DDL would queue up and block payments */
+	BeginInternalSubTransaction(NULL);
 	if (ConditionalLockRelationOid(ra_stream_relation(stream_id), AccessShareLock) &&
-		(rs = ra_ruleset_load(stream_id, CurrentMemoryContext)) != NULL)
+		ra_referenced_lock(stream_id, NULL))
+		rs = ra_ruleset_load(stream_id, TopTransactionContext);
+	RollbackAndReleaseCurrentSubTransaction();
+	if (rs != NULL)
 		ra_shared_index_build(&rs->fs);
 	PopActiveSnapshot();
 	CommitTransactionCommand();

@@ -96,6 +96,68 @@ DO $$ BEGIN
 END $$;
 SELECT pg_stat_get_numscans('rs_pay_at_idx'::regclass) > 0;
 
+-- claim: a text that is too long for listing its prefixes causes no scan
+BEGIN;
+SELECT rs_read('^rs_area') AS before \gset
+INSERT INTO rs_pay (phone) VALUES (repeat('7', 1500));
+SELECT rs_read('^rs_area') - :before < 30, features ->> 'a.n' FROM alerts
+ WHERE stream = 'rs_pay' AND event_key = currval('rs_pay_id_seq')::text;
+COMMIT;
+
+CREATE TABLE rs_bin (status text, code text, other text, n int) WITH (autovacuum_enabled = off);
+INSERT INTO rs_bin SELECT 'active', i, i + 1, i FROM generate_series(1, 20000) i;
+CREATE INDEX ON rs_bin (status);
+
+-- Screens a payment.  Returns its row of rs_bin, and whether it has read few rows.
+CREATE FUNCTION rs_bin_of(code int, OUT n text, OUT few bool) LANGUAGE plpgsql AS $$
+DECLARE
+    before numeric := rs_read('^rs_bin');
+BEGIN
+    INSERT INTO rs_pay (k) VALUES (code);
+    few := rs_read('^rs_bin') - before < 30;
+    SELECT max(features ->> 'b.n') INTO n FROM alerts WHERE stream = 'rs_pay' AND event_key = currval('rs_pay_id_seq')::text;
+END $$;
+
+-- claim: an index that serves only a constant is not enough; a lookup in memory takes no predicate locks
+SELECT create_reference('rs_pay', 'b', 'rs_bin', $$b.status = 'active' AND b.code::int = event.k AND b.other <> ''$$);
+SELECT create_rule('rs_pay', 'bin', 'b.n > 0');
+BEGIN ISOLATION LEVEL SERIALIZABLE;
+SELECT * FROM rs_bin_of(7);
+SELECT count(*) FROM pg_locks WHERE mode = 'SIReadLock' AND relation = 'rs_bin'::regclass;
+COMMIT;
+
+-- claim: the index follows two columns that swap their names
+BEGIN;
+ALTER TABLE rs_bin RENAME code TO swapped;
+ALTER TABLE rs_bin RENAME other TO code;
+ALTER TABLE rs_bin RENAME swapped TO other;
+SELECT alter_reference('rs_pay', 'b', match => $$b.status = 'active' AND b.code::int = event.k AND b.other <> ''$$);
+COMMIT;
+SELECT * FROM rs_bin_of(7);
+
+-- claim: a deleted row for which the match fails does not prevent the index
+BEGIN;
+INSERT INTO rs_bin (code, n) VALUES ('wrong', 0);
+DELETE FROM rs_bin WHERE n = 0;
+UPDATE rs_bin SET n = n + 100000 WHERE n <= 1100;
+SELECT * FROM rs_bin_of(7);
+
+-- claim: after that rebuild, further writes of the transaction do not need one each
+SELECT pg_stat_get_numscans('rs_bin'::regclass) AS before \gset
+DO $$ BEGIN
+    FOR i IN 30001 .. 30020 LOOP
+        INSERT INTO rs_bin (status, code, other, n) VALUES ('active', i, 'x', i);
+        ASSERT rs_bin_of(i) = (i::text, true);
+    END LOOP;
+END $$;
+SELECT FROM pg_stat_clear_snapshot();
+SELECT pg_stat_get_numscans('rs_bin'::regclass) - :before < 10;
+ROLLBACK;
+
+-- claim: the constant's column may precede the key in an index
+CREATE INDEX ON rs_bin (status, (code::int));
+SELECT count(*) FROM check_setup() WHERE name = 'index' AND object = 'rs_pay.b';
+
 -- claim: a new session reads only the beginning of a long list, whatever the type of the value
 SELECT FROM create_list('rs_list');
 SELECT added FROM replace_list('rs_list', ARRAY(SELECT generate_series(1, 20000)::text));
@@ -113,5 +175,5 @@ DELETE FROM list_past WHERE list = 'rs_list';
 SELECT FROM drain();
 SELECT FROM unwatch('rs_pay');
 DELETE FROM alert WHERE stream = 'rs_pay';
-DROP FUNCTION rs_compare, rs_read;
-DROP TABLE rs_pay, rs_key, rs_rate, rs_range, rs_net, rs_area, rs_part;
+DROP FUNCTION rs_bin_of, rs_compare, rs_read;
+DROP TABLE rs_pay, rs_key, rs_rate, rs_range, rs_net, rs_area, rs_part, rs_bin;

@@ -35,7 +35,9 @@ AS $$
                            COALESCE(replace(risk_alert_internal._create_index(r.relation, '{-}', false), '("-")', i.definition),
                                     CASE i.state WHEN 'failed' THEN 'See the server log, and check '
                                          'risk_alert.reference_memory, max_worker_processes and the size of /dev/shm.'
-                                    ELSE 'Create an index that the match can use. Compare text bounds with COLLATE "C".' END)
+                                    ELSE 'Create an index that the match can use.' ||
+                                         CASE WHEN r.match ~* ' ([<>]=?|between) '
+                                              THEN ' Compare text bounds with COLLATE "C".' ELSE '' END END)
                      WHERE i.state IN ('large', 'failed') OR (i.state = 'small' AND i.definition IS NOT NULL)
                     UNION ALL
                     SELECT 'time', 'the stream has no index on the event time',

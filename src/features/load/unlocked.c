@@ -86,8 +86,9 @@ wrap_scans(PlanState *node, void *arg)
 
 	if (IsA(node, SeqScanState) && TTS_IS_BUFFERTUPLE(((ScanState *) node)->ss_ScanTupleSlot))
 		ExecSetExecProcNode(node, scan_table);
-	else if (IsA(node, IndexScanState) && !merging &&
-			 ((IndexScanState *) node)->iss_NumOrderByKeys == 0 &&
+	else if ((IsA(node, TidScanState) ||
+			  (IsA(node, IndexScanState) && !merging &&
+			   ((IndexScanState *) node)->iss_NumOrderByKeys == 0)) &&
 			 TTS_IS_BUFFERTUPLE(((ScanState *) node)->ss_ScanTupleSlot))
 	{
 		int			id = node->plan->plan_node_id;
@@ -113,13 +114,13 @@ scan_table(PlanState *node)
 	return ExecScan((ScanState *) node, next_in_table, recheck_row);
 }
 
-/* Execute an index scan.  Its keys are computed first, under the query's own snapshot. */
+/* Execute a scan by index or ctid.  An index's keys are computed under the query's own snapshot. */
 static TupleTableSlot *
 scan_index(PlanState *node)
 {
 	const IndexScanState *scan = (IndexScanState *) node;
 
-	if (scan->iss_NumRuntimeKeys != 0 && !scan->iss_RuntimeKeysReady)
+	if (IsA(node, IndexScanState) && scan->iss_NumRuntimeKeys != 0 && !scan->iss_RuntimeKeysReady)
 		ExecReScan(node);
 	return ExecScan((ScanState *) node, next_in_index, recheck_row);
 }
@@ -140,23 +141,25 @@ next_in_table(ScanState *scan)
 }
 
 /*
- * Return the next visible row that matches the index's keys, or an empty slot.  The server's own
+ * Return the next visible row that matches the keys or ctids, or an empty slot.  The server's own
  * function fetches the rows, while the node has no expressions.  After an error the executor's
  * state is only freed, so nothing needs to be put back then.
  */
 static TupleTableSlot *
 next_in_index(ScanState *scan)
 {
-	IndexScanState *index = (IndexScanState *) scan;
+	IndexScanState *index = IsA(scan, IndexScanState) ? (IndexScanState *) scan : NULL;
 	PlanState  *node = &scan->ps;
 	ExecProcNodeMtd next = original_function(node);
 	Snapshot	snapshot = node->state->es_snapshot;
 	ExprState  *qual = node->qual;
-	ExprState  *index_qual = index->indexqualorig;
+	ExprState  *index_qual = index != NULL ? index->indexqualorig : NULL;
 	ProjectionInfo *projection = node->ps_ProjInfo;
 	TupleTableSlot *slot;
 
-	node->qual = index->indexqualorig = NULL;
+	if (index != NULL)
+		index->indexqualorig = NULL;
+	node->qual = NULL;
 	node->ps_ProjInfo = NULL;
 	do
 	{
@@ -166,15 +169,16 @@ next_in_index(ScanState *scan)
 		node->ps_ExprContext->ecxt_scantuple = slot;
 	} while (!TupIsNull(slot) &&
 			 (!is_visible(scan) ||
-			  (index->iss_ScanDesc->xs_recheck &&
+			  (index != NULL && index->iss_ScanDesc->xs_recheck &&
 			   !ExecQualAndReset(index_qual, node->ps_ExprContext))));
 	node->qual = qual;
 	node->ps_ProjInfo = projection;
-	index->indexqualorig = index_qual;
+	if (index != NULL)
+		index->indexqualorig = index_qual;
 	return slot;
 }
 
-/* Return the function that executed an index scan before it was wrapped */
+/* Return the function that executed a scan before it was wrapped */
 static ExecProcNodeMtd
 original_function(const PlanState *node)
 {

@@ -44,7 +44,7 @@
 #include "features/reference/shared_index.h"
 #include "features/reference/table_index.h"
 
-/* The prefixes of a text with more bytes than this are not listed */
+/* The prefixes of a text with more bytes than this are not listed; an index in memory serves */
 #define LONGEST_PREFIXED 1000
 
 /* Forms of a lookup's query.  The first three are tried in this order. */
@@ -113,7 +113,7 @@ static List *private_indexes = NIL;
 
 static Form complete_params(RaFeatureSet *fs, RaReference *reference, ParamExternData *param,
 							bool *nothing);
-static bool wants_row_index(const RaReference *reference);
+static bool wants_row_index(const RaReference *reference, Form form);
 static bool search_indexes(RaFeatureSet *fs, RaReference *reference, const RaSought *sought,
 						   ArrayBuildState *tids);
 static void end_replay(void *unused);
@@ -199,22 +199,25 @@ static Form
 complete_params(RaFeatureSet *fs, RaReference *reference, ParamExternData *param, bool *nothing)
 {
 	RaShape    *shape = &reference->shape;
+	Form		form = reference->query->form;
 	ArrayBuildState *tids;
 	RaSought	sought;
 
 	*param = (ParamExternData) {(Datum) 0, true, PARAM_FLAG_CONST, TIDARRAYOID};
-	if (reference->query->form == AIDED)
+	if (form == AIDED)
 	{
 		Datum		value = ExecEvalExpr(shape->value, fs->econtext, nothing);
 
-		if (*nothing ||
-			(shape->span == RA_SPAN_PREFIX && toast_raw_datum_size(value) > LONGEST_PREFIXED))
+		if (*nothing)
 			return AS_WRITTEN;
-		*param = (ParamExternData) {value, false, PARAM_FLAG_CONST, shape->value_type};
+		if (shape->span == RA_SPAN_PREFIX && toast_raw_datum_size(value) > LONGEST_PREFIXED)
+			form = AS_WRITTEN;
+		else
+			*param = (ParamExternData) {value, false, PARAM_FLAG_CONST, shape->value_type};
 	}
-	if (!wants_row_index(reference) || ra_reference_unreported(reference) ||
+	if (!wants_row_index(reference, form) || ra_reference_unreported(reference) ||
 		!ra_row_index_seek(fs, reference, &sought))
-		return reference->query->form;
+		return form;
 
 	tids = initArrayResult(TIDOID, CurrentMemoryContext, false);
 	if (!sought.nothing && !search_indexes(fs, reference, &sought, tids))
@@ -227,11 +230,11 @@ complete_params(RaFeatureSet *fs, RaReference *reference, ParamExternData *param
 
 /* Should and can an index in memory take the place of one of the table? */
 static bool
-wants_row_index(const RaReference *reference)
+wants_row_index(const RaReference *reference, Form form)
 {
 	const RaShape *shape = &reference->shape;
 
-	return reference->query->form == AS_WRITTEN && reference->followed &&
+	return form == AS_WRITTEN && reference->followed &&
 		(shape->row_name != NULL || ((shape->nkeys > 0 || ra_shape_encloses(shape)) &&
 									 ra_reference_pages(reference) > RA_SMALL_TABLE_PAGES)) &&
 		pg_class_aclcheck(reference->relid, reference->owner, ACL_SELECT) == ACLCHECK_OK;
@@ -293,7 +296,7 @@ end_replay(void *unused)
 RaIndexing
 ra_reference_indexing(RaFeatureSet *fs, RaReference *reference, bool build)
 {
-	Examining	examining = {fs, reference, build, RA_BY_TABLE_INDEX};
+	Examining	examining = {fs, reference, build, RA_INDEXED};
 	int			lock_timeout = ra_budget_wait_briefly();
 
 	if (reference->error == NULL)
@@ -317,13 +320,12 @@ examine(void *arg)
 	ra_unbecome(&caller);
 
 	/* SORTED reads all versions of a key, which grow with time */
-	if (reference->compares_names)
-		examining->result = RA_BY_NAME_INDEX;
-	else if (reference->query->form == AS_WRITTEN ||
-			 (reference->query->form == SORTED && reference->shape.latest_first))
+	if (!reference->compares_names &&
+		(reference->query->form == AS_WRITTEN ||
+		 (reference->query->form == SORTED && reference->shape.latest_first)))
 		examining->result = ra_reference_pages(reference) > RA_SMALL_TABLE_PAGES ?
 			RA_LACKS_INDEX : RA_LACKS_INDEX_SMALL;
-	if (examining->build && wants_row_index(reference) &&
+	if (examining->build && wants_row_index(reference, reference->query->form) &&
 		!ra_shared_index_request(examining->fs, reference) && !RecoveryInProgress())
 		examining->result = RA_INDEX_FAILED;
 }

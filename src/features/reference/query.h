@@ -17,14 +17,16 @@ extern const RaReferenceRow *ra_reference_query_row(RaFeatureSet *fs, RaReferenc
 /* How lookups find their row */
 typedef enum RaIndexing
 {
-	RA_BY_TABLE_INDEX,			/* or this is not known, because planning fails */
+	RA_INDEXED,					/* no index is missing, or planning has failed */
 	RA_LACKS_INDEX_SMALL,		/* the table lacks an index, but is small so far */
 	RA_LACKS_INDEX,
-	RA_BY_NAME_INDEX,
 	RA_INDEX_FAILED				/* the index in memory cannot be built */
 } RaIndexing;
 
-/* Find that out.  With "build", request the index in memory if one is needed.  Takes any role. */
+/*
+ * Return whether a reference's lookups lack an index.  With "build", also request the index in
+ * memory if one is needed.  Unlike the other functions, this one becomes the owner itself.
+ */
 extern RaIndexing ra_reference_indexing(RaFeatureSet *fs, RaReference *reference, bool build);
 
 /*

@@ -21,19 +21,26 @@
 #include "utils/memutils.h"
 #include "utils/snapmgr.h"
 
+#include "features/eval/trial.h"
 #include "features/name_score.h"
 #include "features/reference/row_index.h"
 #include "features/reference/spans.h"
 #include "guc.h"
+
+#define MAX_UNREADABLE 1000
 
 /* A stored index consists of this struct, the spans' entries, and the index of names */
 struct RaRowIndex
 {
 	RaSpans		spans;			/* RaSpan.row is a ctid */
 	RaNameIndex *names;			/* or NULL; it numbers the entries, which are then not sorted */
+	int			nunreadable;
+	ItemPointerData unreadable[MAX_UNREADABLE]; /* see add_invisible() */
 };
 
 static bool add_table(RaRowIndex *index, RaFeatureSet *fs, RaReference *reference, Oid relid);
+static void add_invisible(RaRowIndex *index, RaShape *shape, ExprContext *econtext,
+						  ItemPointer tid);
 static void add_candidate(RaRowIndex *index, RaShape *shape, ExprContext *econtext,
 						  ItemPointer tid);
 static void append_place(ArrayBuildState *tids, const RaSpan *span);
@@ -109,11 +116,8 @@ add_table(RaRowIndex *index, RaFeatureSet *fs, RaReference *reference, Oid relid
 	{
 		Form_pg_attribute att = TupleDescAttr(reference->desc, attno - 1);
 
-		if (!bms_is_member(attno, reference->deciding))
-			continue;
-		if (att->attgenerated == 'v')
-			elog(ERROR, "virtual column \"%s\" cannot be indexed", NameStr(att->attname));
-		attnos[reference->place[attno]] = get_attnum(relid, NameStr(att->attname));
+		if (bms_is_member(attno, reference->deciding))
+			attnos[reference->place[attno]] = get_attnum(relid, NameStr(att->attname));
 	}
 	InitNonVacuumableSnapshot(not_dead, GlobalVisTestFor(rel));
 	scan = table_beginscan_strat(rel, &not_dead, 0, NULL, true, false);
@@ -123,7 +127,10 @@ add_table(RaRowIndex *index, RaFeatureSet *fs, RaReference *reference, Oid relid
 			row->values[i] = attnos[i] != 0 ? slot_getattr(slot, attnos[i], &nulls[i]) : 0;
 		reference->candidate = row;
 		old = MemoryContextSwitchTo(row_cxt);
-		add_candidate(index, &reference->shape, fs->econtext, &slot->tts_tid);
+		if (table_tuple_satisfies_snapshot(rel, slot, GetActiveSnapshot()))
+			add_candidate(index, &reference->shape, fs->econtext, &slot->tts_tid);
+		else
+			add_invisible(index, &reference->shape, fs->econtext, &slot->tts_tid);
 		MemoryContextSwitchTo(old);
 		MemoryContextReset(row_cxt);
 		fits = MemoryContextMemAllocated(GetMemoryChunkContext(index), true) / 1024 <=
@@ -135,6 +142,37 @@ add_table(RaRowIndex *index, RaFeatureSet *fs, RaReference *reference, Oid relid
 	table_close(rel, NoLock);
 	MemoryContextDelete(row_cxt);
 	return fits;
+}
+
+/*
+ * Add a row that is deleted or not committed.  If an expression fails for it, it becomes a
+ * candidate of every lookup.  Then only the lookups that see the row can fail.
+ */
+static void
+add_invisible(RaRowIndex *index, RaShape *shape, ExprContext *econtext, ItemPointer tid)
+{
+	RaExpression *culprit = ra_culprit;
+	int			n = index->spans.n;
+	RaTrial		trial;
+
+	ra_trial_begin(&trial);
+	PG_TRY();
+	{
+		add_candidate(index, shape, econtext, tid);
+		ra_trial_end(&trial);
+	}
+	PG_CATCH();
+	{
+		int			errcode;
+
+		if (index->nunreadable == MAX_UNREADABLE)
+			ra_trial_abandon(&trial);
+		(void) ra_trial_caught(&trial, &errcode);
+		ra_culprit = culprit;
+		index->spans.n = n;
+		index->unreadable[index->nunreadable++] = *tid;
+	}
+	PG_END_TRY();
 }
 
 /* Add the reference's candidate row, unless it can match no event */
@@ -187,6 +225,9 @@ ra_row_index_search(RaRowIndex *index, const RaSought *sought, ArrayBuildState *
 	const RaSpan *span = NULL;
 	const uint32_t *found;
 
+	for (int i = 0; i < index->nunreadable; i++)
+		(void) accumArrayResult(tids, PointerGetDatum(&index->unreadable[i]), false, TIDOID,
+								tids->mcontext);
 	if (index->names == NULL)
 	{
 		while ((span = ra_spans_next(&index->spans, sought->hash, sought->value, span)) != NULL)

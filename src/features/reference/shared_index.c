@@ -12,8 +12,9 @@
  * trigger fires before the commit, so a lookup that reads the log after taking its snapshot misses
  * no visible row.  When the log gets long, a new index is built while the old one still serves.
  *
- * Of a transaction that writes many rows, only the first are logged, and then an entry that stands
- * for all others.  It makes the index unusable for the snapshots that see this transaction.
+ * So that a bulk load does not fill the log, a transaction logs only LONGEST_RUN rows in a row, and
+ * then one overflow entry instead of the rest.  A snapshot that sees this transaction cannot use
+ * the index, and needs a new one.  Other snapshots still can.
  *
  * One lock protects all slots.  Nothing is allocated, attached or freed while it is held.
  */
@@ -22,6 +23,7 @@
 #include "access/xact.h"
 #include "access/xlog.h"
 #include "catalog/pg_type.h"
+#include "commands/dbcommands.h"
 #include "common/hashfn.h"
 #include "miscadmin.h"
 #include "postmaster/bgworker.h"
@@ -37,8 +39,10 @@
 #include "utils/wait_event.h"
 
 #include "capture/xidset.h"
+#include "extension.h"
 #include "features/eval/budget.h"
 #include "features/load/owner.h"
+#include "features/name_score.h"
 #include "features/reference/shared_index.h"
 
 #define TRANCHE "risk_alert_reference_indexes"
@@ -49,6 +53,7 @@
 #define LONGEST_RUN 1000		/* most rows of one transaction that are logged in a row */
 
 #define START_MS 5000			/* a builder that is not there by then has not been started */
+#define WAIT_MS 60000			/* nobody waits for a builder that has run longer */
 #define RETRY_MS 100			/* least pause between builders, unless a lookup needs one */
 #define PAUSE_FACTOR 10			/* the pause is also this multiple of the builder's time */
 #define UNUSED_MS 300000
@@ -109,20 +114,31 @@ typedef struct Attached
 static Shared *shared = NULL;
 static Attached attached[SLOTS];
 static uint64 missed_key = 0;	/* of the latest index that this process has waited for in vain */
+static uint32 overflowed = 0;	/* bitmap of the slots with an overflow entry of this transaction */
 static State *my_slot = NULL;	/* in a builder */
 
+static RaRowIndex *await_index(const RaFeatureSet *fs, const RaReference *reference, View *view);
 static uint64 index_key(const RaReference *reference);
 static bool look(const RaFeatureSet *fs, const RaReference *reference, View *view);
 static bool is_usable(const View *view);
 static bool start_builder(View *view, bool usable);
 static RaRowIndex *attach(const View *view);
-static void free_slots(const State *replacement);
+static void detach_unless(Attached *mapped, dsm_handle handle);
+static void free_slots(Oid dboid, int32 reference_id);
 static void end_build(int code, Datum slot);
 
 static inline bool
 is_building(const State *state, TimestampTz now)
 {
 	return state->accepted || llabs(now - state->started_at) / 1000 < START_MS;
+}
+
+/* Does the builder seem to hang? */
+static inline bool
+is_overdue(const State *state)
+{
+	return state->accepted &&
+		TimestampDifferenceExceeds(state->started_at, GetCurrentTimestamp(), WAIT_MS);
 }
 
 
@@ -150,25 +166,18 @@ ra_shared_index_search(RaFeatureSet *fs, RaReference *reference, const RaSought 
 					   ArrayBuildState *tids)
 {
 	static View view;
-	RaRowIndex *index = NULL;
+	RaRowIndex *volatile index = NULL;
 
-	for (uint32 first = 0; index == NULL && look(fs, reference, &view);)
+	PG_TRY();
 	{
-		bool		usable = is_usable(&view);
-
-		/* do not wait for one builder after another, if changes outrun them */
-		first = first != 0 ? first : view.state.builds + 1;
-		if (!usable && view.state.builds > first + 1)
-			break;
-		if (!start_builder(&view, usable) && !usable)
-			break;
-		if (usable && (index = attach(&view)) != NULL)
-			break;
-		ra_budget_pause();
-		(void) WaitLatch(MyLatch, WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, 2, PG_WAIT_EXTENSION);
-		ra_budget_resume();
-		CHECK_FOR_INTERRUPTS();
+		index = await_index(fs, reference, &view);
 	}
+	PG_FINALLY();
+	{
+		ra_names_prepared |= ra_names_preparing;
+		ra_names_preparing = false;
+	}
+	PG_END_TRY();
 	if (index == NULL)
 	{
 		missed_key = view.state.key;
@@ -181,6 +190,33 @@ ra_shared_index_search(RaFeatureSet *fs, RaReference *reference, const RaSought 
 	return true;
 }
 
+/* Return a usable index, or NULL.  If that takes a wait, ra_names_preparing is left set. */
+static RaRowIndex *
+await_index(const RaFeatureSet *fs, const RaReference *reference, View *view)
+{
+	RaRowIndex *index = NULL;
+
+	for (uint32 first = 0; look(fs, reference, view);)
+	{
+		bool		usable = is_usable(view);
+
+		/* do not wait for one builder after another, if changes outrun them */
+		first = first != 0 ? first : view->state.builds + 1;
+		if (!usable && (view->state.builds > first + 1 || is_overdue(&view->state)))
+			break;
+		if (!start_builder(view, usable) && !usable)
+			break;
+		if (usable && (index = attach(view)) != NULL)
+			break;
+		ra_names_preparing = true;
+		ra_budget_pause();
+		(void) WaitLatch(MyLatch, WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, 2, PG_WAIT_EXTENSION);
+		ra_budget_resume();
+		CHECK_FOR_INTERRUPTS();
+	}
+	return index;
+}
+
 bool
 ra_shared_index_request(const RaFeatureSet *fs, const RaReference *reference)
 {
@@ -189,7 +225,7 @@ ra_shared_index_request(const RaFeatureSet *fs, const RaReference *reference)
 	if (!look(fs, reference, view))
 		return false;
 	(void) start_builder(view, is_usable(view));
-	return !view->state.failed;
+	return !view->state.failed && !is_overdue(&view->state);
 }
 
 /*
@@ -238,6 +274,13 @@ look(const RaFeatureSet *fs, const RaReference *reference, View *view)
 	{
 		if (!OidIsValid(state->relid))
 			*state = (State) {reference->relid, MyDatabaseId, fs->stream_id, reference->id, key};
+		if (state->started_at != 0 && !is_building(state, now))
+		{
+			/* the postmaster has not started the builder */
+			state->fruitless = state->failed = true;
+			state->pause_until = TimestampTzPlusMilliseconds(now, (int64) PAUSE_FACTOR * START_MS);
+			state->started_at = 0;
+		}
 		state->used_at = now;
 		view->slot = (int) (state - shared->slots);
 		view->state = *state;
@@ -268,12 +311,16 @@ is_usable(const View *view)
 	return true;
 }
 
-/* Start a builder if one is due.  Returns false if none is at work and the slot is as viewed. */
+/*
+ * Start a builder if one is due.  Returns true if it is worth looking at the slot again, because a
+ * builder is at work or the slot has changed since the view was taken.
+ */
 static bool
 start_builder(View *view, bool usable)
 {
 	State	   *state = &shared->slots[view->slot];
 	TimestampTz now = GetCurrentTimestamp();
+	uint64		pending = view->state.logged - view->state.indexed;
 	bool		unchanged;
 	BackgroundWorker builder = {
 		.bgw_name = "risk_alert index builder",
@@ -288,12 +335,16 @@ start_builder(View *view, bool usable)
 
 	if (is_building(&view->state, now))
 		return true;
-	if (usable && view->state.logged - view->state.indexed <= LONG_LOG)
+	if (usable && pending <= LONG_LOG)
 		return false;
 
-	/* a builder that has merely met a lock is worth another try at once */
+	/*
+	 * Skip the pause if the log is half full or a lookup needs the index.  In the second case, a
+	 * builder that has merely met a lock is worth another try at once.
+	 */
 	if (now < view->state.pause_until &&
-		(usable || view->state.failed || (view->state.fruitless && view->state.key == missed_key)))
+		(usable ? pending <= LOG_SIZE / 2 || view->state.fruitless :
+		 view->state.failed || (view->state.fruitless && view->state.key == missed_key)))
 		return false;
 
 	LWLockAcquire(shared->lock, LW_EXCLUSIVE);
@@ -314,23 +365,13 @@ start_builder(View *view, bool usable)
 	return false;
 }
 
-/* Map a slot's index, and unmap those that were replaced.  Returns NULL if it is gone by now. */
+/* Map a slot's index.  Returns NULL if it is gone by now. */
 static RaRowIndex *
 attach(const View *view)
 {
 	Attached   *mine = &attached[view->slot];
 
-	for (Attached *a = attached; a < attached + SLOTS; a++)
-	{
-		dsm_handle	handle = a == mine ? view->state.handle : shared->slots[a - attached].handle;
-
-		if (a->segment == NULL || dsm_segment_handle(a->segment) == handle)
-			continue;
-		dsm_detach(a->segment);
-		a->segment = NULL;
-		a->index = NULL;
-		MemoryContextReset(a->cxt);
-	}
+	detach_unless(mine, view->state.handle);
 	if (mine->cxt == NULL)
 		mine->cxt = AllocSetContextCreate(TopMemoryContext, "risk_alert shared index",
 										  ALLOCSET_SMALL_SIZES);
@@ -341,15 +382,66 @@ attach(const View *view)
 	return mine->index;
 }
 
+/* Unmap an index, if there is one and it has another handle than this */
+static void
+detach_unless(Attached *mapped, dsm_handle handle)
+{
+	if (mapped->segment == NULL || dsm_segment_handle(mapped->segment) == handle)
+		return;
+	dsm_detach(mapped->segment);
+	mapped->segment = NULL;
+	mapped->index = NULL;
+	MemoryContextReset(mapped->cxt);
+}
+
+void
+ra_shared_indexes_xact(XactEvent event)
+{
+	View		view;
+
+	if (shared == NULL ||
+		(event != XACT_EVENT_COMMIT && event != XACT_EVENT_PREPARE && event != XACT_EVENT_ABORT))
+		return;
+	for (view.slot = 0; view.slot < SLOTS; view.slot++)
+	{
+		if (attached[view.slot].segment != NULL)
+			detach_unless(&attached[view.slot], shared->slots[view.slot].handle);
+		if (event == XACT_EVENT_ABORT || (overflowed & 1U << view.slot) == 0)
+			continue;
+		LWLockAcquire(shared->lock, LW_SHARED);
+		view.state = shared->slots[view.slot];
+		LWLockRelease(shared->lock);
+		if (view.state.dboid == MyDatabaseId && view.state.logged > view.state.indexed)
+			(void) start_builder(&view, false);
+	}
+	overflowed = 0;
+}
+
 void
 ra_shared_indexes_expire(void)
 {
-	free_slots(NULL);
+	free_slots(InvalidOid, 0);
 }
 
-/* Free the unused slots, and those with an earlier definition or file of "replacement", if given */
+void
+ra_shared_indexes_command(RaCommand *command)
+{
+	const Node *stmt = command->pstmt->utilityStmt;
+	Oid			dboid = IsA(stmt, DropdbStmt) ?
+		get_database_oid(((const DropdbStmt *) stmt)->dbname, true) : InvalidOid;
+	bool		extension = IsA(stmt, DropOwnedStmt) ||
+		(IsA(stmt, DropStmt) && ((const DropStmt *) stmt)->removeType == OBJECT_EXTENSION);
+
+	ra_command_run(command);
+	if (extension && !OidIsValid(ra_extension_oid(NULL)))
+		dboid = MyDatabaseId;
+	if (OidIsValid(dboid))
+		free_slots(dboid, 0);
+}
+
+/* Free the unused slots and those of one reference (0: all) of a database, except during a build */
 static void
-free_slots(const State *replacement)
+free_slots(Oid dboid, int32 reference_id)
 {
 	TimestampTz now = GetCurrentTimestamp();
 
@@ -360,8 +452,7 @@ free_slots(const State *replacement)
 		LWLockAcquire(shared->lock, LW_EXCLUSIVE);
 		if (!is_building(state, now) &&
 			(TimestampDifferenceExceeds(state->used_at, now, UNUSED_MS) ||
-			 (replacement != NULL && state->dboid == MyDatabaseId &&
-			  state->reference_id == replacement->reference_id)))
+			 (state->dboid == dboid && (reference_id == 0 || state->reference_id == reference_id))))
 		{
 			handle = state->handle;
 			*state = (State) {0};
@@ -387,10 +478,15 @@ ra_shared_indexes_note(Oid relid, ItemPointer tid)
 		change = (Change) {U64FromFullTransactionId(GetTopFullTransactionId()), *tid};
 		LWLockAcquire(shared->lock, LW_EXCLUSIVE);
 		last = &shared->logs[i][(state->logged - 1) % LOG_SIZE];
-		if (state->logged > 0 && last->xid == change.xid)
+		if (state->logged > state->indexed && last->xid == change.xid)
 			change.run = Min(last->run + 1, LONGEST_RUN);
+		if (change.run == LONGEST_RUN)
+			overflowed |= 1U << i;
 
-		/* the entry for all further rows is repeated for each builder that may have missed some */
+		/*
+		 * One overflow entry is enough, unless a builder was started right after it.  That index
+		 * will replace the entry but may lack this row, so another entry is needed.
+		 */
 		if (change.run < LONGEST_RUN || last->run < LONGEST_RUN || state->logged == state->began)
 			shared->logs[i][state->logged++ % LOG_SIZE] = change;
 		LWLockRelease(shared->lock);
@@ -403,7 +499,7 @@ ra_shared_indexes_note(Oid relid, ItemPointer tid)
  */
 
 int32
-ra_shared_index_accept(void)
+ra_shared_index_accept(Oid *relid)
 {
 	TimestampTz now = GetCurrentTimestamp();
 	uint64		key;
@@ -422,6 +518,7 @@ ra_shared_index_accept(void)
 	if (my_slot == NULL)
 		return 0;
 	on_shmem_exit(end_build, PointerGetDatum(my_slot));
+	*relid = my_slot->relid;
 	return my_slot->stream_id;
 }
 
@@ -440,7 +537,7 @@ ra_shared_index_build(RaFeatureSet *fs)
 	if (reference == fs->references + fs->nreferences || reference->error != NULL ||
 		index_key(reference) != my_slot->key)
 		return;
-	free_slots(my_slot);
+	free_slots(MyDatabaseId, reference->id);	/* its earlier definitions and files */
 
 	ra_owner_become(reference->owner, &caller);
 	index = ra_row_index_build(fs, reference);

@@ -7,8 +7,10 @@
 
 #include "postgres.h"
 
+#include "access/xact.h"
 #include "storage/itemptr.h"
 
+#include "command.h"
 #include "features/reference/row_index.h"
 
 extern void ra_shared_index_shmem_request(void);
@@ -27,14 +29,21 @@ extern bool ra_shared_index_request(const RaFeatureSet *fs, const RaReference *r
 /* Free the indexes that nobody has searched or requested for some minutes */
 extern void ra_shared_indexes_expire(void);
 
+/* Free a database's indexes when it or its extension is dropped */
+extern void ra_shared_indexes_command(RaCommand *command);
+
+/* After a transaction: unmap replaced indexes, and request those that its writes have outdated */
+extern void ra_shared_indexes_xact(XactEvent event);
+
 /* Note a new row version of a table, given by its root */
 extern void ra_shared_indexes_note(Oid relid, ItemPointer tid);
 
 /*
  * In a builder: take over the request that has started this process, and return the stream's ID, or
- * 0 if there is nothing to do.  Then build the index from the stream's current feature set.
+ * 0 if there is nothing to do.  *relid is set to the referenced table.  Then build the index from
+ * the stream's current feature set.
  */
-extern int32 ra_shared_index_accept(void);
+extern int32 ra_shared_index_accept(Oid *relid);
 extern void ra_shared_index_build(RaFeatureSet *fs);
 
 #endif							/* RA_REFERENCE_SHARED_INDEX_H */

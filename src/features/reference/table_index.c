@@ -63,6 +63,7 @@ ra_index_condition(const RaReference *reference, int param)
 bool
 ra_plan_probes(const RaReference *reference, const Plan *plan, bool ordered)
 {
+	bool		one_suffices = IsA(plan, BitmapAnd);
 	const List *children;
 	ListCell   *lc;
 
@@ -99,40 +100,48 @@ ra_plan_probes(const RaReference *reference, const Plan *plan, bool ordered)
 	}
 	foreach(lc, children)
 	{
-		if (!ra_plan_probes(reference, lfirst(lc), ordered))
-			return false;
+		if (ra_plan_probes(reference, lfirst(lc), ordered) == one_suffices)
+			return one_suffices;
 	}
-	return true;
+	return !one_suffices;
 }
 
 /*
  * Do these conditions narrow the scan of an index?  A B-tree needs an equality or two bounds on its
  * first column.  One bound is enough if the scan ends with the first row that it finds.
+ *
+ * A condition such as status = 'active' selects the same rows for every event, so it does not
+ * count, unless the lookup ignores the event.  In a B-tree, the next column then acts as the first.
  */
 static bool
 index_probes(const RaReference *reference, Oid index, const List *quals, bool ordered)
 {
 	Relation	rel = index_open(index, AccessShareLock);
 	Oid			method = rel->rd_rel->relam;
-	Oid			family = rel->rd_opfamily[0];
 	const RaShape *shape = &reference->shape;
 	int			bounds = ordered && shape->nkeys == 0 && !ra_shape_encloses(shape);
+	int			first = 0;
 	ListCell   *lc;
 
-	index_close(rel, NoLock);
-	if (method != BTREE_AM_OID)
-		return method != BRIN_AM_OID && quals != NIL;
 	foreach(lc, quals)
 	{
 		const OpExpr *qual = lfirst(lc);
+		const List *args = IsA(qual, OpExpr) ? qual->args :
+			IsA(qual, ScalarArrayOpExpr) ? ((const ScalarArrayOpExpr *) qual)->args : NIL;
+		bool		equality;
 
-		if (IsA(qual, ScalarArrayOpExpr) &&
-			((Var *) uncast(linitial(((const ScalarArrayOpExpr *) qual)->args)))->varattno == 1)
-			return true;
-		if (IsA(qual, OpExpr) && ((Var *) uncast(linitial(qual->args)))->varattno == 1)
-			bounds += get_op_opfamily_strategy(qual->opno, family) == BTEqualStrategyNumber ? 2 : 1;
+		if (args == NIL ||
+			(method == BTREE_AM_OID && ((Var *) uncast(linitial(args)))->varattno != first + 1))
+			continue;
+		equality = method != BTREE_AM_OID || !IsA(qual, OpExpr) ||
+			get_op_opfamily_strategy(qual->opno, rel->rd_opfamily[first]) == BTEqualStrategyNumber;
+		if (IsA(uncast(lsecond(args)), Const) && reference->inputs != NIL)
+			first += equality;
+		else
+			bounds += equality ? 2 : 1;
 	}
-	return bounds >= 2;
+	index_close(rel, NoLock);
+	return method != BRIN_AM_OID && bounds >= 2;
 }
 
 char *

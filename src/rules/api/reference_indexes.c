@@ -22,7 +22,7 @@ PG_FUNCTION_INFO_V1(ra_reference_indexes);
 Datum
 ra_reference_indexes(PG_FUNCTION_ARGS)
 {
-	static const char *const states[] = {"indexed", "small", "large", "names", "failed"};
+	static const char *const states[] = {"indexed", "small", "large", "failed"};
 	ReturnSetInfo *result = (ReturnSetInfo *) fcinfo->resultinfo;
 	int			level = ra_settings_enter();
 	RaRuleSet  *rs = ra_ruleset_load(PG_GETARG_INT32(0), CurrentMemoryContext);

@@ -9,12 +9,13 @@
  *
  * If equal values of the type are printed alike, entries that are spelled that way are left out.
  * The index of a clean list of integers, UUIDs or addresses is therefore empty, whatever its
- * length.  For other types, such as citext and numeric, the index has every entry.
+ * length.
  *
  * Most entries of long lists are plain: integers, UUIDs, IPv4 addresses and e-mail addresses in
- * their usual, lower-case form.  For the common types, a lookup can tell which plain entry would
- * equal its value.  So only the other entries are read, through the partial index
- * list_entry_unusual, whose predicate defines what is plain.
+ * their usual, lower-case form.  For the common types, including citext and numeric, a lookup can
+ * tell which plain entry would equal its value.  So only the other entries are read, through the
+ * partial index list_entry_unusual, whose predicate defines what is plain.  For the remaining
+ * types, every entry is read.
  *
  * Networks are hashed by their prefix.  A lookup probes once for each prefix length in the list.
  */

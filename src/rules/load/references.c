@@ -381,6 +381,14 @@ find_identity(Draft *draft, Node *exprs)
 		hash_operand(hash, reference->shape.keys[i].row);
 	hash_operand(hash, reference->shape.low);
 
+	/* after columns have swapped their names, the same text reads other values */
+	for (int attno = -1; (attno = bms_next_member(reference->deciding, attno)) >= 0;)
+	{
+		const char *name = get_attname(reference->relid, (AttrNumber) attno, false);
+
+		*hash = hash_bytes_extended((const unsigned char *) name, strlen(name), *hash + attno);
+	}
+
 	/* an earlier version, or a match whose function was replaced, may have another key */
 	reference->followed = reference->shape.key_attno == 0;
 	foreach(lc, ra_reference_uses(reference->relid))

@@ -172,10 +172,15 @@ SELECT create_rule('timed', 'listed', 'hit.id IS NOT NULL', decision => 'deny');
 SELECT create_rule('timed', 'unnamed', 'name IS NULL', decision => 'deny');
 SELECT add_screen('timed', 'score', 'decision', timeout => '1 s', on_failure => 'closed')});
 wait_until($node, "SELECT ($builders AND wait_event = 'PgSleep') = 1");
-like(answer($payer, q{INSERT INTO timed (name) VALUES ('Anna Berg')}), qr/scored only in part.*took longer than/s,
-	'the index is begun without a payment, and one that cannot wait for it does not pass');
+is(query(q{SELECT count(*) FROM pg_locks JOIN pg_stat_activity USING (pid)
+            WHERE backend_type = 'risk_alert index builder' AND relation = 'timed'::regclass}),
+	0, 'the index is begun without a payment, and the watched table is not locked meanwhile');
+begin($payer, q{BEGIN; INSERT INTO timed (name) VALUES ('Anna Berg') RETURNING decision; ROLLBACK});
+wait_until($node, q{SELECT count(*) > 0 FROM pg_stat_activity
+                     WHERE query ~ '^INSERT INTO timed' AND state = 'active' AND query_start < now() - interval '1.2 s'});
 query(q{INSERT INTO sanctions (name) VALUES ('Berta Hinterwimmer')});
 answer($older, 'SELECT pg_advisory_unlock(1)');
+like(outcome($payer), qr/^approve$/m, "a screen's timeout does not count the wait for the index");
 wait_until($node, "SELECT ($builders) = 0");
 is( answer($payer, q{BEGIN; INSERT INTO timed (name) VALUES ('Anna Berg'), ('Berta Hinterwimmer') RETURNING decision; ROLLBACK}),
 	"approve\ndeny", 'the index serves once it is built, also for a name that was added meanwhile');
