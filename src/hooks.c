@@ -47,6 +47,7 @@
 #include "screen/entities.h"
 #include "screen/follow.h"
 #include "screen/reserve.h"
+#include "screen/stored/statements.h"
 #include "utility.h"
 
 static void process_utility(PlannedStmt *pstmt, const char *query, bool read_only_tree,
@@ -76,6 +77,7 @@ static const RaCommandHandler command_handlers[] = {
 	ra_restore_command,			/* refresh a stream when a restore creates its trigger */
 	ra_former_names_command,	/* record renamed enum labels and referenced columns */
 	ra_rename_command,			/* rewrite rules and features after a rename or type change */
+	ra_statements_command,		/* note which tables COPY is writing */
 	ra_utility_command,			/* start, stop and wake workers */
 	execute_command,
 };

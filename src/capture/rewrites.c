@@ -45,7 +45,7 @@ ra_rewrites_command(RaCommand *command)
 		return;
 	ra_change_log_rewritten(stream_id, converted);
 
-	/* unlike those of the stream's own windows, a source's columns can be converted in place */
+	/* the conversion may have changed values in windows that other streams cache of this table */
 	if (converted != NIL && ra_source_changed_hook)
 		ra_source_changed_hook(relid, NULL);
 }

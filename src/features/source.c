@@ -16,8 +16,11 @@
 #include "postgres.h"
 
 #include "access/transam.h"
+#include "catalog/pg_type.h"
+#include "executor/spi.h"
 #include "utils/datum.h"
 #include "utils/memutils.h"
+#include "utils/timestamp.h"
 
 #include "features/eval/identity.h"
 #include "features/load/rewritten.h"
@@ -34,6 +37,9 @@
 
 /* A window with this many events is cached, and from twice as many on it gets buckets */
 #define CACHED_EVENTS 128
+
+/* How often the worker checks that a source's changes are captured */
+#define CAPTURE_CHECK_MS 1000
 
 /*
  * No row up to this event time has a higher arrival number.  In a backtest, the notes of a kept
@@ -61,6 +67,7 @@ static void prefetch_lookup(const RaFeatureSet *fs, const RaLookup *lookup,
 static int64 place_of(const RaSourceWindows *windows, int own_no);
 static bool is_cached(const RaSourceWindows *windows, int own_no, RaEntityHash hash);
 static bool can_cache(const RaEntity *own);
+static bool is_captured(Oid relid);
 static RaWindow *compact(const RaFeed *feed, const RaEntity *own, RaWindow *window);
 static Snapshot outer_snapshot(const RaWindowAccess *look);
 static RaWindow *load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
@@ -191,6 +198,13 @@ ra_source_store(RaFeed *feed)
 	HASH_SEQ_STATUS seq;
 	RaPrivateWindow *kept;
 
+	ra_source_end_spoiled();
+	for (int n = 0; n < feed->nentities; n++)
+	{
+		if (feed->fs->entities[n].source != NULL && feed->instances[n].serial != 0 &&
+			!ra_cache_instance_live(feed->instances[n]))
+			ra_apply_renew(feed, n);
+	}
 	if (feed->sources == NULL || feed->sources->kept->table == NULL)
 		return;
 	hash_seq_init(&seq, feed->sources->kept->table);
@@ -202,8 +216,6 @@ ra_source_store(RaFeed *feed)
 		if (kept->window == NULL || (kept->window->past == 0 && kept->window->count < least) ||
 			!can_cache(own))
 			continue;
-		if (ra_source_is_spoiled(feed->instances[n]))
-			ra_apply_renew(feed, n);
 		if (ra_source_follow(feed->stream_id, own, feed->instances[n], feed->snapshot))
 			(void) ra_cache_replace(feed->instances[n], kept->key.hash,
 									compact(feed, own, kept->window), false);
@@ -221,7 +233,45 @@ can_cache(const RaEntity *own)
 		ra_type_nature(entity->columns.types[i], &nature);
 	return !nature.may_fail && (entity->columns.n == 0 || !entity->columns.computed) &&
 		entity->references == 0 && entity->has_index && entity->spec.earliest == 0 &&
-		!ra_is_spread(own->source);
+		!ra_is_spread(own->source) && is_captured(own->source->relid);
+}
+
+/*
+ * Does the capture trigger report every change of the table by the end of its statement?  If not,
+ * spoil the windows that are already cached.  A subscription may write without firing it.
+ */
+static bool
+is_captured(Oid relid)
+{
+	static struct
+	{
+		Oid			relid;
+		TimestampTz at;
+		bool		captured;
+	}			checks[31], *check;
+	TimestampTz now = GetCurrentTimestamp();
+
+	check = &checks[relid % lengthof(checks)];
+	if (check->relid == relid && !TimestampDifferenceExceeds(check->at, now, CAPTURE_CHECK_MS))
+		return check->captured;
+	SPI_connect();
+	if (SPI_execute_with_args("SELECT FROM risk_alert_internal._subscribed WHERE relation = $1"
+							  " UNION ALL SELECT FROM risk_alert_internal._captures"
+							  " WHERE relation = $1 AND problem IS NOT NULL"
+							  " UNION ALL SELECT FROM pg_catalog.pg_trigger"
+							  " WHERE tgfoid = 'risk_alert.capture()'::regprocedure"
+							  " AND tgtype & 1 = 1 AND (tgenabled IN ('D', 'R') OR tgdeferrable)"
+							  " AND $1 IN (tgrelid, pg_catalog.pg_partition_root(tgrelid))",
+							  1, (Oid[]) {OIDOID}, (Datum[]) {ObjectIdGetDatum(relid)}, NULL, true,
+							  1) != SPI_OK_SELECT)
+		elog(ERROR, "could not check the triggers of table %u", relid);
+	check->relid = relid;
+	check->at = now;
+	check->captured = SPI_processed == 0;
+	SPI_finish();
+	if (!check->captured)
+		ra_source_changed(relid, NULL);
+	return check->captured;
 }
 
 /*

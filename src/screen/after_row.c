@@ -15,11 +15,9 @@
 #include "postgres.h"
 
 #include "access/htup_details.h"
-#include "access/relation.h"
 #include "access/xact.h"
 #include "executor/tuptable.h"
 #include "miscadmin.h"
-#include "storage/lmgr.h"
 
 #include "alerts/alert.h"
 #include "capture/capture.h"
@@ -78,10 +76,13 @@ typedef struct Alert
 static int32 limited_stream = 0;
 static int	limit_ms;
 
+/* The latest command of this transaction whose new rows have been reported */
+static CommandId latest_command = FirstCommandId;
+
 static char *record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row,
 						   TupleTableSlot *new_row, Size *verdict_len);
 static bool record_rows(Change *change, char op, void **decided);
-static bool is_own_version(TupleTableSlot *slot);
+static bool must_be_first(TupleTableSlot *slot, bool old);
 static bool is_changing(const RaFeatureSet *source);
 static char *judge_unchanged(int32 stream_id, Relation rel, TupleTableSlot *row, Size *verdict_len);
 static char *judge_update(Change *change, Size *len);
@@ -118,7 +119,10 @@ void
 ra_after_row_xact(XactEvent event)
 {
 	if (event == XACT_EVENT_COMMIT || event == XACT_EVENT_ABORT || event == XACT_EVENT_PREPARE)
+	{
 		limited_stream = 0;
+		latest_command = FirstCommandId;
+	}
 }
 
 /* Record a stored change, and return the verdict for its event in the queue, or NULL */
@@ -164,8 +168,7 @@ record_rows(Change *change, char op, void **decided)
 	}
 	for (int s = 0; s <= stored; s++)
 		versions[s] = (RaMeasured) {&change->rows[s], change->ids[s], change->measures[s],
-			op != RA_OP_INSERT && s == 0 ? !is_own_version(change->slots[s]) :
-		ra_capture_superseded(change->slots[s])};
+		must_be_first(change->slots[s], op != RA_OP_INSERT && s == 0)};
 	if (op != RA_OP_INSERT)
 		ra_recent_note(&change->rs->fs, &versions[0], op == RA_OP_UPDATE ? &versions[1] : NULL,
 					   op == RA_OP_UPDATE, &writer);
@@ -185,26 +188,28 @@ record_rows(Change *change, char op, void **decided)
 	return proposed;
 }
 
-/* Is this version of a row known to be written by our transaction? */
+/* Return RaMeasured.first for the old or new version of a row, and maintain latest_command */
 static bool
-is_own_version(TupleTableSlot *slot)
+must_be_first(TupleTableSlot *slot, bool old)
 {
 	HeapTuple	tuple = TTS_IS_BUFFERTUPLE(slot) ? ((HeapTupleTableSlot *) slot)->tuple : NULL;
+	bool		superseded = ra_capture_superseded(slot);
 
-	return tuple != NULL &&
-		TransactionIdIsCurrentTransactionId(HeapTupleHeaderGetXmin(tuple->t_data));
+	if (tuple == NULL ||
+		!TransactionIdIsCurrentTransactionId(HeapTupleHeaderGetXmin(tuple->t_data)))
+		return old || superseded;
+	if (old)
+		return superseded && HeapTupleHeaderGetCmax(tuple->t_data) < latest_command;
+	latest_command = Max(latest_command, HeapTupleHeaderGetCmin(tuple->t_data));
+	return superseded;
 }
 
 /* May our transaction have changed rows of a source that the capture trigger has yet to see? */
 static bool
 is_changing(const RaFeatureSet *source)
 {
-	Relation	rel = relation_open(source->relid, AccessShareLock);
-	bool		pending = CheckRelationLockedByMe(rel, RowExclusiveLock, false) &&
-		AfterTriggerPendingOnRel(source->relid);
-
-	relation_close(rel, NoLock);
-	return pending || ra_statements_change(source->stream_id, true, NULL, 0);
+	return ra_statements_copying(source->stream_id) ||
+		ra_statements_change(source->stream_id, true, NULL, 0);
 }
 
 /* Return the decision of a row whose key or time a later trigger has changed, or NULL */

@@ -43,6 +43,7 @@
 #include "features/checkpoint/summary_table.h"
 #include "features/eval/trial.h"
 #include "features/load/owner.h"
+#include "features/overlay/source_changes.h"
 #include "features/overlay/unapplied.h"
 #include "features/spread/shared.h"
 #include "guc.h"
@@ -364,7 +365,9 @@ step_main(Step *step)
 		tick_began = step->began;
 		tick_ended = NULL;
 		MemoryContextReset(tick_cxt);
-		tick_ended = ra_xidset_copy(lane->tick.now, tick_cxt);
+
+		/* unlike tick.now, this includes the large transactions that side lanes process */
+		tick_ended = ra_xidset_from_snapshot(step->snapshot, tick_cxt);
 	}
 	take_batch(step);
 	resume_windows(step->events > 0, step->snapshot);
@@ -606,6 +609,7 @@ finish_step(const Step *step)
 		ra_lane_remove(step->lane);
 	if (tick_ended != NULL)
 		ra_recent_forget(ra_main_lane->low, tick_ended, waits);
+	ra_source_end_spoiled();
 	answer_drain(step->db);
 	return is_more(step->db);
 }
@@ -922,7 +926,10 @@ process_batch(RaLane *lane, Snapshot snapshot)
 		if (stream == NULL)
 			continue;
 
-		/* an event that does not move the position may come again, which aggregates cannot tell */
+		/*
+		 * An event beyond the position that this batch stores may be processed again.  Buckets
+		 * would count it twice, so they must be marked stale instead of being adjusted.
+		 */
 		if (lane->effects != NULL)
 			stream->feed.settled |= ra_net_effects_any(lane->effects) ||
 				queued.arrived > ra_tick_through(lane);

@@ -39,6 +39,17 @@ SET LOCAL effective_cache_size = '300MB';
 SELECT detail, substring(remediation, 'ALTER.*') FROM tu_advice;
 ROLLBACK;
 
+-- claim: a partition's index that the table's index could not attach does not count
+BEGIN;
+CREATE INDEX ON tu_pay_1 (card, at) WHERE amount > 5;
+CREATE INDEX ON tu_pay_1 USING brin (card, at);
+CREATE INDEX ON tu_pay_1 (card, at, abs(ip));
+CREATE INDEX ON tu_pay_1 (card, at) INCLUDE (ip);
+CREATE INDEX ON tu_pay_2 (card, at) INCLUDE (amount);
+SELECT line FROM tu_statements LIMIT 1;
+SELECT risk_alert_internal._index_script('', ARRAY[NULL, 'public.tu_pay', 'card, at', ' INCLUDE (ip)']);
+ROLLBACK;
+
 -- claim: a script that was interrupted goes on where it stopped, and in the end nothing is left to do
 SELECT line FROM tu_statements LIMIT 1 \gexec
 SELECT line FROM tu_statements \gexec

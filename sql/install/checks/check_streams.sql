@@ -863,7 +863,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._check_screens(risk_alert.stream) IS
     'internal: findings about triggers that screen a stream';
 
-CREATE FUNCTION risk_alert_internal._check_streams(reader name)
+CREATE FUNCTION risk_alert_internal._check_streams(reader name, only_id int DEFAULT NULL)
     RETURNS SETOF risk_alert_internal._finding
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -883,6 +883,7 @@ BEGIN
     FOR r IN
         SELECT t AS stream, v AS activity
           FROM risk_alert.stream t JOIN risk_alert.stat_streams v ON v.stream = t.name
+         WHERE only_id IS NULL OR t.stream_id = only_id
          ORDER BY t.name
     LOOP
         s := r.stream;
@@ -917,6 +918,9 @@ BEGIN
             END IF;
         END IF;
     END LOOP;
+    IF only_id IS NOT NULL THEN
+        RETURN;
+    END IF;
     RETURN QUERY SELECT * FROM risk_alert_internal._check_numbers(reader);
 
     FOR r IN
@@ -938,5 +942,5 @@ BEGIN
     END LOOP;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._check_streams(name) IS
-    'internal: findings about all streams';
+COMMENT ON FUNCTION risk_alert_internal._check_streams(name, int) IS
+    'internal: findings about all streams, or about one';

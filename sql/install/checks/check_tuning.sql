@@ -13,8 +13,7 @@ AS $$
      WHERE p.isleaf AND p.parentrelid IS NOT NULL
        AND NOT EXISTS (SELECT FROM pg_index i
                         WHERE i.indrelid = p.relid AND i.indisvalid AND i.indisunique = (part[1] IS NOT NULL)
-                          AND (i.indnatts > i.indnkeyatts) = (part[4] IS NOT NULL)
-                          AND risk_alert_internal._column_list(risk_alert_internal._index_columns(i.indexrelid)) = part[3]
+                          AND substring(pg_get_indexdef(i.indexrelid), ' USING .*') = format(' USING btree (%s)%s', part[3], part[4])
                           AND NOT EXISTS (SELECT FROM pg_inherits h WHERE h.inhrelid = i.indexrelid))
 $$;
 COMMENT ON FUNCTION risk_alert_internal._index_script(text, text[]) IS

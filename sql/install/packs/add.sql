@@ -119,8 +119,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._add_pack_rule(risk_alert.stream, text, jsonb, regrole) IS
     'internal: creates a rule of a pack as a shadow rule';
 
--- Shows the script of check_setup(), including the indexes that other streams need as well.  An index on expressions is
--- not recognised.
+-- Shows the script of check_setup() as if this were the only stream, so that no other is locked or can fail.  An index on
+-- expressions is not recognised.
 CREATE FUNCTION risk_alert_internal._warn_of_pack_indexes(s risk_alert.stream, features text[], caller regrole) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -130,8 +130,7 @@ DECLARE
 BEGIN
     FOR i IN
         SELECT t.* FROM risk_alert_internal._check_tuning(ARRAY(
-                            SELECT f FROM risk_alert_internal._check_streams(pg_get_userbyid(caller)) f
-                             WHERE f.name IN ('key', 'feature_memory') OR starts_with(f.object, s.name || '.'))) t
+                            SELECT f FROM risk_alert_internal._check_streams(pg_get_userbyid(caller), s.stream_id) f)) t
          WHERE t.object = s.name
     LOOP
         RAISE WARNING USING

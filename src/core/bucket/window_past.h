@@ -181,9 +181,9 @@ typedef struct RaPastChange
 extern bool ra_past_change(RaWindow *w, const RaWindowSpec *spec, const RaPastChange *change);
 
 /*
- * Apply changes to a private copy of a history that may include any of them already.  A bucket is
- * marked stale if that cannot be told.  change->arrived must be earlier than in the call of
- * ra_past_change() for the same change, and later than in those for the changes before it.
+ * Apply a change to a private copy of a history, unless the history includes it already.  If that
+ * is unknown, the bucket is marked stale.  change->arrived must be less than the value that
+ * ra_past_change() gets for this change, and greater than those for the transaction's earlier ones.
  */
 extern void ra_past_replay(RaWindow *w, const RaWindowSpec *spec, const RaPastChange *change);
 

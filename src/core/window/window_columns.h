@@ -412,7 +412,10 @@ has_squares(const Window *w, const RaMeasureSpec *measure)
 	return measure->sumsq && hinted(w->head.capacity);
 }
 
-/* Words that these take.  A small window has one unused entry, as stored checkpoints do. */
+/*
+ * Return the size of the prefix sums of squares, in words.  A small window keeps one unused entry,
+ * so that its layout matches that of stored checkpoints.
+ */
 static inline uint64_t
 squares_words(const RaMeasureSpec *measure, uint32_t capacity)
 {

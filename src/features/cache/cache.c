@@ -60,13 +60,15 @@
 #define SPARE_SHARE			16	/* with this part of a zone free, sliding should make room */
 #define VICTIM_SHARE		8	/* one in this many windows that the hand passes is evicted */
 #define THRESHOLD_STEP		(1.0 / 256) /* how fast Zone.threshold adapts to that */
+#define THRESHOLD_DROP		16	/* it is divided by this after a round without an eviction */
+#define MAX_MIXED_EVICTING	65536	/* a larger window evicts nothing in the mixed zone */
 #define QUERY_EVENTS		8	/* reading a window costs as much as this many more events */
 #define HISTORY_EVENTS		32768	/* and its bucketed history counts as this many */
 #define EXPIRED_FACTOR		64	/* a window without current events ages this much faster */
 
 typedef struct CacheEntry
 {
-	dsa_pointer next;
+	RaOffset	next;
 	uint64		h[2];
 	uint32		serial;
 	uint16		slot;
@@ -82,7 +84,7 @@ CacheShared *ra_cache_shared = NULL;
 int64		ra_cache_past_until = PG_INT64_MIN;
 
 static CacheShared *cache = NULL;
-static dsa_pointer *chains = NULL;
+static RaOffset *chains = NULL;
 
 static uint32 position_of(uint32 serial, uint64 h);
 static uint32 chain_of(uint32 position);
@@ -90,18 +92,18 @@ static LWLock *chain_lock(uint32 position);
 static uint32 chain_acquire(RaInstance instance, RaEntityHash hash, LWLockMode mode);
 static void partition_double(uint32 partition);
 static CacheEntry *entry_find(uint32 chain, RaInstance instance, RaEntityHash hash,
-							  dsa_pointer *self, dsa_pointer *prev);
-static void entry_unlink(uint32 chain, CacheEntry *entry, dsa_pointer self, dsa_pointer prev);
-static dsa_pointer entry_make(RaInstance instance, RaEntityHash hash, Size window_size, bool wide);
-static void entry_link(RaInstance instance, dsa_pointer made);
-static dsa_pointer entry_alloc(Size size, RaEntityHash hash);
-static dsa_pointer zone_alloc(Zone *zone, Size size, bool pinned, bool evict);
+							  RaOffset *self, RaOffset *prev);
+static void entry_unlink(uint32 chain, CacheEntry *entry, RaOffset self, RaOffset prev);
+static RaOffset entry_make(RaInstance instance, RaEntityHash hash, Size window_size, bool wide);
+static void entry_link(RaInstance instance, RaOffset made);
+static RaOffset entry_alloc(Size size, RaEntityHash hash);
+static RaOffset zone_alloc(Zone *zone, Size size, bool pinned, bool evict);
 static bool sweep_entry(Zone *zone, CacheEntry *entry, bool may_evict, bool may_slide);
 static bool should_evict(Zone *zone, const CacheEntry *entry);
 
 /* Return the entry at an offset from the start of the cache */
 static inline CacheEntry *
-entry_at(dsa_pointer p)
+entry_at(RaOffset p)
 {
 	return (CacheEntry *) ((char *) cache + p);
 }
@@ -134,7 +136,7 @@ ra_cache_shmem_size(void)
 {
 	Size		size = shared_size();
 
-	size = add_size(size, MAXALIGN(mul_size(chain_count(), sizeof(dsa_pointer))));
+	size = add_size(size, MAXALIGN(mul_size(chain_count(), sizeof(RaOffset))));
 	return add_size(size, (Size) ra_feature_memory * 1024);
 }
 
@@ -143,11 +145,11 @@ void
 ra_cache_shmem_startup(void)
 {
 	bool		found;
-	Size		chains_size = MAXALIGN((Size) chain_count() * sizeof(dsa_pointer));
+	Size		chains_size = MAXALIGN((Size) chain_count() * sizeof(RaOffset));
 
 	cache = ShmemInitStruct("risk_alert feature cache", ra_cache_shmem_size(), &found);
 	ra_cache_shared = cache;
-	chains = (dsa_pointer *) ((char *) cache + shared_size());
+	chains = (RaOffset *) ((char *) cache + shared_size());
 
 	if (!found)
 	{
@@ -197,7 +199,7 @@ ra_cache_shmem_startup(void)
 			}
 		}
 		for (i = 0; i < (int) cache->nchains; i++)
-			chains[i] = InvalidDsaPointer;
+			chains[i] = 0;
 
 		cache->main.heap = ra_heap_init(place, cache->size - mixed);
 		cache->mixed.heap = ra_heap_init(place + cache->size - mixed, mixed);
@@ -207,7 +209,7 @@ ra_cache_shmem_startup(void)
 		LWLockInitialize(&cache->mixed.lock, cache->zone_tranche);
 	}
 	LWLockRegisterTranche(cache->tranche, "risk_alert_features");
-	LWLockRegisterTranche(cache->zone_tranche, "risk_alert_features_dsa");
+	LWLockRegisterTranche(cache->zone_tranche, "risk_alert_features_memory");
 }
 
 uint64
@@ -311,9 +313,9 @@ ra_cache_prefetch_chain(RaInstance instance, RaEntityHash hash)
 
 /* p may point to an entry that was freed: nothing is read there */
 static inline void
-prefetch_entry(dsa_pointer p)
+prefetch_entry(RaOffset p)
 {
-	if (DsaPointerIsValid(p))
+	if (p != 0)
 	{
 		char	   *entry = ra_cache_address(p);
 
@@ -338,7 +340,7 @@ ra_cache_prefetch_window(RaInstance instance, RaEntityHash hash, const RaWindowS
 						 const RaWindowReads *reads)
 {
 	uint32		position;
-	dsa_pointer p;
+	RaOffset	p;
 
 	if (instance.serial == 0)
 		return;
@@ -352,7 +354,7 @@ ra_cache_prefetch_window(RaInstance instance, RaEntityHash hash, const RaWindowS
 	if (!LWLockConditionalAcquire(chain_lock(position), LW_SHARED))
 		return;
 	p = chains[chain_of(position)];
-	if (DsaPointerIsValid(p))
+	if (p != 0)
 	{
 		CacheEntry *entry = entry_at(p);
 
@@ -385,12 +387,12 @@ ra_cache_put(RaInstance instance, RaEntityHash hash, const RaWindow *window, boo
 bool
 ra_cache_replace(RaInstance instance, RaEntityHash hash, const RaWindow *window, bool wide)
 {
-	dsa_pointer made;
+	RaOffset	made;
 
 	if (instance.serial == 0)
 		return false;
 	made = entry_make(instance, hash, window->size, wide);
-	if (!DsaPointerIsValid(made))
+	if (made == 0)
 	{
 		ra_cache_drop(instance, hash);
 		return false;
@@ -400,18 +402,18 @@ ra_cache_replace(RaInstance instance, RaEntityHash hash, const RaWindow *window,
 	return true;
 }
 
-/* An entry for a window of that size, which nobody finds yet; invalid: no room */
-static dsa_pointer
+/* An entry for a window of that size, which nobody finds yet; 0 if there is no room */
+static RaOffset
 entry_make(RaInstance instance, RaEntityHash hash, Size window_size, bool wide)
 {
 	Size		size = MAXALIGN(sizeof(CacheEntry)) + window_size;
-	dsa_pointer made;
+	RaOffset	made;
 	CacheEntry *entry;
 
 	if (size > ra_cache_max_window())
-		return InvalidDsaPointer;
+		return 0;
 	made = entry_alloc(size, hash);
-	if (!DsaPointerIsValid(made))
+	if (made == 0)
 		return made;
 	entry = entry_at(made);
 	entry->h[0] = hash.h[0];
@@ -425,12 +427,12 @@ entry_make(RaInstance instance, RaEntityHash hash, Size window_size, bool wide)
 
 /* Put the entry in the place of the entity's present one, if any */
 static void
-entry_link(RaInstance instance, dsa_pointer made)
+entry_link(RaInstance instance, RaOffset made)
 {
 	CacheEntry *entry = entry_at(made);
 	RaEntityHash hash = {{entry->h[0], entry->h[1]}};
 	InstanceSlot *slot = &cache->instances[instance.slot];
-	dsa_pointer self,
+	RaOffset	self,
 				prev;
 	CacheEntry *present;
 	Partition  *partition;
@@ -467,11 +469,12 @@ ra_cache_grow(RaInstance instance, RaEntityHash hash, const RaWindowSpec *spec,
 			  const RaEvent *event, int64 horizon, int64 forget, const RaFolding *folding)
 {
 	uint32		chain;
-	dsa_pointer self,
+	RaOffset	self,
 				prev;
 	CacheEntry *entry;
 	RaWindow   *window;
 	RaGrowth	growth;
+	int64		complete_from;
 
 	/*
 	 * Make an entry with more room, copy the window there while others may read
@@ -490,17 +493,20 @@ ra_cache_grow(RaInstance instance, RaEntityHash hash, const RaWindowSpec *spec,
 	pg_atomic_write_u64(&cache->instances[instance.slot].horizon, (uint64) horizon);
 	ra_window_trim(window, spec, horizon);
 	(void) ra_past_grow(window, spec, folding, event, 8, forget, &growth);
+	complete_from = window->complete_from;
 	LWLockRelease(chain_lock(chain));
 
 	if (growth.size > 0)
 	{
-		dsa_pointer made = entry_make(instance, hash, growth.size, false);
+		RaOffset	made = entry_make(instance, hash, growth.size, false);
 
-		if (DsaPointerIsValid(made))
+		if (made != 0)
 		{
-			/* to make room for it may have evicted the window itself */
+			/* meanwhile the window may have been evicted, or emptied by ra_overlay_take_back() */
 			chain = chain_acquire(instance, hash, LW_SHARED);
 			entry = entry_find(chain, instance, hash, NULL, NULL);
+			if (entry && ENTRY_WINDOW(entry)->complete_from != complete_from)
+				entry = NULL;
 			if (entry)
 				ra_past_move(ENTRY_WINDOW(entry_at(made)), ENTRY_WINDOW(entry), spec,
 							 &growth);
@@ -511,7 +517,6 @@ ra_cache_grow(RaInstance instance, RaEntityHash hash, const RaWindowSpec *spec,
 				return true;
 			}
 			ra_cache_free(made);
-			return false;
 		}
 	}
 
@@ -536,7 +541,7 @@ ra_cache_learn(RaInstance instance, RaEntityHash hash, const RaWindowSpec *spec,
 	CacheEntry *entry = entry_find(chain, instance, hash, NULL, NULL);
 	bool		done = entry != NULL;
 	Size		size = 0;
-	dsa_pointer made;
+	RaOffset	made;
 	RaWindow   *window = NULL;
 
 	if (entry != NULL && !lack->keep)
@@ -551,7 +556,7 @@ ra_cache_learn(RaInstance instance, RaEntityHash hash, const RaWindowSpec *spec,
 		return done;
 
 	made = entry_make(instance, hash, size, false);
-	if (!DsaPointerIsValid(made))
+	if (made == 0)
 		return false;
 	chain = chain_acquire(instance, hash, LW_SHARED);
 	entry = entry_find(chain, instance, hash, NULL, NULL);
@@ -570,7 +575,7 @@ void
 ra_cache_drop(RaInstance instance, RaEntityHash hash)
 {
 	uint32		chain;
-	dsa_pointer self,
+	RaOffset	self,
 				prev;
 	CacheEntry *entry;
 
@@ -591,14 +596,14 @@ ra_cache_max_window(void)
 	return cache ? cache->size / 8 : 0;
 }
 
-dsa_pointer
+RaOffset
 ra_cache_alloc(Size size)
 {
-	return cache != NULL ? zone_alloc(&cache->mixed, size, true, true) : InvalidDsaPointer;
+	return cache != NULL ? zone_alloc(&cache->mixed, size, true, true) : 0;
 }
 
 void
-ra_cache_free(dsa_pointer p)
+ra_cache_free(RaOffset p)
 {
 	char	   *address = ra_cache_address(p);
 	Zone	   *zone = address > (char *) cache->mixed.heap ? &cache->mixed : &cache->main;
@@ -609,7 +614,7 @@ ra_cache_free(dsa_pointer p)
 }
 
 void *
-ra_cache_address(dsa_pointer p)
+ra_cache_address(RaOffset p)
 {
 	return entry_at(p);
 }
@@ -663,13 +668,13 @@ partition_double(uint32 partition)
 	cache->masks[partition] = 2 * mask + 1;
 	for (chain = partition; chain <= mask; chain += CACHE_PARTITIONS)
 	{
-		dsa_pointer *stay = &chains[chain];
-		dsa_pointer *leave = &chains[chain + mask + 1];
+		RaOffset   *stay = &chains[chain];
+		RaOffset   *leave = &chains[chain + mask + 1];
 
-		Assert(!DsaPointerIsValid(*leave));
-		while (DsaPointerIsValid(*stay))
+		Assert(*leave == 0);
+		while (*stay != 0)
 		{
-			dsa_pointer p = *stay;
+			RaOffset	p = *stay;
 			CacheEntry *entry = entry_at(p);
 
 			if (chain_of(position_of(entry->serial, entry->h[0])) == chain)
@@ -685,12 +690,12 @@ partition_double(uint32 partition)
 }
 
 static CacheEntry *
-entry_find(uint32 chain, RaInstance instance, RaEntityHash hash, dsa_pointer *self, dsa_pointer *prev)
+entry_find(uint32 chain, RaInstance instance, RaEntityHash hash, RaOffset *self, RaOffset *prev)
 {
-	dsa_pointer p = chains[chain];
-	dsa_pointer before = InvalidDsaPointer;
+	RaOffset	p = chains[chain];
+	RaOffset	before = 0;
 
-	while (DsaPointerIsValid(p))
+	while (p != 0)
 	{
 		CacheEntry *entry = entry_at(p);
 
@@ -710,12 +715,12 @@ entry_find(uint32 chain, RaInstance instance, RaEntityHash hash, dsa_pointer *se
 
 /* Caller holds the chain's lock exclusively and frees self afterwards */
 static void
-entry_unlink(uint32 chain, CacheEntry *entry, dsa_pointer self, dsa_pointer prev)
+entry_unlink(uint32 chain, CacheEntry *entry, RaOffset self, RaOffset prev)
 {
 	InstanceSlot *slot = &cache->instances[entry->slot];
 
 	Assert(entry_at(self) == entry);
-	if (DsaPointerIsValid(prev))
+	if (prev != 0)
 		entry_at(prev)->next = entry->next;
 	else
 		chains[chain] = entry->next;
@@ -736,20 +741,20 @@ ra_cache_reclaim(void)
 
 	for (chain = 0; chain < pg_atomic_read_u32(&cache->chains_used); chain++)
 	{
-		dsa_pointer victims = InvalidDsaPointer;
-		dsa_pointer p,
+		RaOffset	victims = 0;
+		RaOffset	p,
 					prev;
 
 		/* a peek without the lock: nobody adds to an ended instance */
-		if (!DsaPointerIsValid(chains[chain]))
+		if (chains[chain] == 0)
 			continue;
 		LWLockAcquire(chain_lock(chain), LW_EXCLUSIVE);
-		prev = InvalidDsaPointer;
+		prev = 0;
 		p = chains[chain];
-		while (DsaPointerIsValid(p))
+		while (p != 0)
 		{
 			CacheEntry *entry = entry_at(p);
-			dsa_pointer next = entry->next;
+			RaOffset	next = entry->next;
 
 			if (pg_atomic_read_u32(&cache->instances[entry->slot].serial) == entry->serial)
 				prev = p;
@@ -762,7 +767,7 @@ ra_cache_reclaim(void)
 			p = next;
 		}
 		LWLockRelease(chain_lock(chain));
-		while (DsaPointerIsValid(victims))
+		while (victims != 0)
 		{
 			p = victims;
 			victims = entry_at(p)->next;
@@ -771,31 +776,34 @@ ra_cache_reclaim(void)
 	}
 }
 
-/* Return memory for an entry, evicting others if need be; invalid if there is none */
-static dsa_pointer
+/* Return memory for an entry, evicting others if need be; 0 if there is none */
+static RaOffset
 entry_alloc(Size size, RaEntityHash hash)
 {
 	const RaHeap *mixed = cache->mixed.heap;
-	dsa_pointer p = zone_alloc(&cache->main, size, false, false);
+	RaOffset	p = zone_alloc(&cache->main, size, false, false);
 
 	/*
 	 * Each zone gets its share of the evictions, unless the mixed one has so many pinned blocks
 	 * that there may be no room between them.  Their number is read without the lock, as a hint.
+	 * Making room for a large window there would hold up the payments that record changes.
 	 */
-	if (!DsaPointerIsValid(p))
+	if (p == 0)
 		p = zone_alloc(&cache->mixed, size, false,
-					   hash.h[1] % MIXED_SHARE == 0 && mixed->pinned * size < mixed->size / 8);
-	return DsaPointerIsValid(p) ? p : zone_alloc(&cache->main, size, false, true);
+					   hash.h[1] % MIXED_SHARE == 0 && size <= MAX_MIXED_EVICTING &&
+					   mixed->pinned * size < mixed->size / 8);
+	return p != 0 ? p : zone_alloc(&cache->main, size, false, true);
 }
 
 /* Allocate in a zone; with "evict", make room if necessary.  The caller holds no cache lock. */
-static dsa_pointer
+static RaOffset
 zone_alloc(Zone *zone, Size size, bool pinned, bool evict)
 {
 	RaHeap	   *heap = zone->heap;
 	uint64		needed = size + (pinned ? 0 : zone->reserve);
 	uint64		passed = 0;		/* bytes of the entries that were kept ... */
 	uint64		evicted = 0;	/* ... and of the others */
+	uint64		evicted_before = PG_UINT64_MAX; /* "evicted" when the hand last started over */
 	int			idle_rounds = 0;
 	char	   *p = NULL;
 
@@ -811,10 +819,16 @@ zone_alloc(Zone *zone, Size size, bool pinned, bool evict)
 		if (entry == NULL && ++idle_rounds > 1)
 			break;
 		if (entry == NULL)
+		{
+			/* with few windows among many pinned blocks, small steps would take many rounds */
+			if (evicted == evicted_before)
+				zone->threshold /= THRESHOLD_DROP;
+			evicted_before = evicted;
 			continue;
+		}
 		bytes = ra_heap_size(entry);
 
-		/* sliding must be in proportion to what it saves */
+		/* with enough free space, only slide, until the bytes passed far exceed the request */
 		spare = heap->free >= needed + heap->size / SPARE_SHARE &&
 			passed < Min((uint64) size * 4 * SPARE_SHARE, heap->size);
 		if (sweep_entry(zone, entry, !spare, bytes / VICTIM_SHARE <= size + evicted))
@@ -825,7 +839,7 @@ zone_alloc(Zone *zone, Size size, bool pinned, bool evict)
 		evicted += heap->free - free_before;
 	}
 	LWLockRelease(&zone->lock);
-	return p != NULL ? (dsa_pointer) (p - (char *) cache) : InvalidDsaPointer;
+	return p != NULL ? (RaOffset) (p - (char *) cache) : 0;
 }
 
 /*
@@ -837,7 +851,7 @@ sweep_entry(Zone *zone, CacheEntry *entry, bool may_evict, bool may_slide)
 {
 	RaInstance	instance;
 	RaEntityHash hash;
-	dsa_pointer self,
+	RaOffset	self,
 				prev;
 	uint32		chain;
 	bool		kept = false;
@@ -862,8 +876,8 @@ sweep_entry(Zone *zone, CacheEntry *entry, bool may_evict, bool may_slide)
 	else
 	{
 		if (may_slide)
-			*(DsaPointerIsValid(prev) ? &entry_at(prev)->next : &chains[chain]) =
-				(dsa_pointer) ((char *) ra_heap_slide(zone->heap) - (char *) cache);
+			*(prev != 0 ? &entry_at(prev)->next : &chains[chain]) =
+				(RaOffset) ((char *) ra_heap_slide(zone->heap) - (char *) cache);
 		else
 			ra_heap_skip(zone->heap);
 		kept = true;

@@ -8,7 +8,6 @@
 #include "postgres.h"
 
 #include "port/atomics.h"
-#include "utils/dsa.h"
 
 #include "core/bucket/window_past.h"
 #include "core/window/window.h"
@@ -149,14 +148,16 @@ extern void ra_cache_usage(RaInstance instance, uint64 *windows, uint64 *bytes);
 /* Windows larger than this are not cached (bytes) */
 extern Size ra_cache_max_window(void);
 
+/* An allocation's offset from the start of the cache; 0 stands for none */
+typedef Size RaOffset;
+
 /*
- * Memory of the cache for other things that are shared, at the cost of windows; invalid: there is
- * none.  It can be up to a third of the cache.  The caller of alloc and free holds no lock of the
- * cache.  A dsa_pointer is an offset from the start of the cache.
+ * Allocate memory of the cache for other shared data, at the cost of windows; 0 if there is none.
+ * It can be up to a third of the cache.  The caller of alloc and free holds no lock of the cache.
  */
-extern dsa_pointer ra_cache_alloc(Size size);
-extern void ra_cache_free(dsa_pointer p);
-extern void *ra_cache_address(dsa_pointer p);
+extern RaOffset ra_cache_alloc(Size size);
+extern void ra_cache_free(RaOffset p);
+extern void *ra_cache_address(RaOffset p);
 
 /*
  * What unapplied.c knows of an instance: 0 in a new one, and after ra_cache_unfollow(), which

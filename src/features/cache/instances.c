@@ -65,6 +65,7 @@ ra_cache_begin_instance(uint64 layout_hash, int32 stream_id, const char *label,
 		pg_atomic_write_u64(&slot->followed, 0);
 		slot->noted_elsewhere = noted_elsewhere;
 		slot->stamp = 0;
+		pg_atomic_write_u64(&slot->horizon, 0);
 		pg_atomic_write_u64(&slot->hits, 0);
 		pg_atomic_write_u64(&slot->rebuilds, 0);
 		pg_atomic_write_u64(&slot->evictions, 0);

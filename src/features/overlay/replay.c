@@ -7,7 +7,7 @@
  *
  * Copying a large window takes longer than scoring a payment.  So a few changes are lent to the
  * shared window: they are made under its lock, and taken back before anybody else sees them.  That
- * is done only for changes that can be taken back without a trace.
+ * is done only for changes whose undoing restores the same events in the same order.
  */
 #include "postgres.h"
 

@@ -30,10 +30,14 @@
 #include "features/load/rebuild.h"
 #include "features/overlay/source_changes.h"
 #include "features/overlay/unapplied.h"
+#include "shmem.h"
 
 /* Instances with a higher slot number, and entities with more columns, are not cached */
 #define MAX_FOLLOWED	1024
 #define MAX_COLUMNS		8
+
+/* A transaction that needs more records spoils the instance, to leave memory for other changes */
+#define MAX_TOUCHES		10000
 
 /* An entity of a source whose windows an instance holds */
 typedef struct Followed
@@ -53,7 +57,7 @@ typedef struct Followed
 
 typedef struct SourcesShared
 {
-	pg_atomic_uint32 used;		/* no later entry has ever been */
+	pg_atomic_uint32 used;		/* entries from this index on have never been used */
 	Followed	entries[MAX_FOLLOWED];
 } SourcesShared;
 
@@ -61,9 +65,10 @@ bool		(*ra_source_changing_hook) (const RaFeatureSet *source) = NULL;
 
 static SourcesShared *sources = NULL;
 
-/* In a worker, by slot: the layouts of the windows, since changes also come without a batch */
+/* In a worker: the window layout of each slot, for ra_source_absorb(), which has no rule set */
 static RaWindowSpec **specs = NULL;
 
+static bool is_spoiled(RaInstance instance);
 static bool note_row(const Followed *followed, RaInstance instance, Relation rel,
 					 TupleTableSlot *slot);
 static void invalidate(RaWindow *window, const RaWindowSpec *spec, int64 time);
@@ -131,8 +136,24 @@ ra_source_any_followed(void)
 	return specs != NULL;
 }
 
-bool
-ra_source_is_spoiled(RaInstance instance)
+void
+ra_source_end_spoiled(void)
+{
+	for (int slot = 0; specs != NULL && slot < (int) pg_atomic_read_u32(&sources->used); slot++)
+	{
+		const Followed *entry = &sources->entries[slot];
+		RaInstance	instance = {slot, entry->serial};
+
+		pg_read_barrier();
+		if (entry->spoiled && entry->dboid == MyDatabaseId && ra_share_is_mine(entry->stream_id) &&
+			ra_cache_instance_live(instance))
+			ra_cache_end_instance(instance);
+	}
+}
+
+/* Has a change gone unrecorded?  The instance's windows are then useless. */
+static bool
+is_spoiled(RaInstance instance)
 {
 	return instance.serial != 0 && instance.slot < MAX_FOLLOWED &&
 		sources->entries[instance.slot].serial == instance.serial &&
@@ -155,7 +176,9 @@ ra_source_changed(Oid root, const TriggerData *call)
 			continue;
 		followed = *entry;
 		pg_read_barrier();
-		if (ra_cache_instance_live(instance) &&
+
+		/* no window is cached until the transactions before "since" have ended */
+		if (ra_cache_instance_live(instance) && ra_writer_self().top >= followed.since &&
 			(call == NULL || !note_row(&followed, instance, call->tg_relation, call->tg_trigslot) ||
 			 (TRIGGER_FIRED_BY_UPDATE(call->tg_event) &&
 			  !note_row(&followed, instance, call->tg_relation, call->tg_newslot))))
@@ -167,12 +190,20 @@ ra_source_changed(Oid root, const TriggerData *call)
 static bool
 note_row(const Followed *followed, RaInstance instance, Relation rel, TupleTableSlot *slot)
 {
+	static uint64 transaction = 0;
+	static int	touches;
 	int			n = followed->ncolumns;
 	RaColumns	columns = ra_columns_allocate(n);
 	Datum		values[MAX_COLUMNS + 1];
 	Oid			type = InvalidOid;
 	int64		time;
 
+	if (transaction != ra_writer_self().top)
+		touches = 0;
+	transaction = ra_writer_self().top;
+	if (touches == MAX_TOUCHES)
+		return false;
+	touches++;
 	for (int i = 0; i <= n; i++)
 	{
 		const char *name = get_attname(followed->relid, followed->attnos[i], true);
@@ -225,7 +256,7 @@ ra_source_cached(const RaEntity *own, RaInstance instance, RaEntityHash hash)
 	/* the records come first: one that is gone by now has been absorbed */
 	ra_recent_collect(own, hash, false, NIL, &recent);
 	window = recent.unknown ? NULL : ra_cache_copy(instance, hash, &unused);
-	if (window == NULL || ra_source_is_spoiled(instance) || !ra_cache_instance_live(instance) ||
+	if (window == NULL || is_spoiled(instance) || !ra_cache_instance_live(instance) ||
 		(TransactionIdIsValid(GetTopTransactionIdIfAny()) && ra_source_changing_hook(own->source)))
 		return NULL;
 	for (int i = 0; i < recent.nrows; i++)

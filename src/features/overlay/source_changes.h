@@ -32,11 +32,11 @@ extern void ra_source_shmem_startup(void);
 extern bool ra_source_follow(int32 stream_id, const RaEntity *own, RaInstance instance,
 							 Snapshot snapshot);
 
-/* Has this process ever called that? */
+/* Has this process ever had changes recorded by ra_source_follow()? */
 extern bool ra_source_any_followed(void);
 
-/* Has a change gone unrecorded?  The instance's windows are then useless. */
-extern bool ra_source_is_spoiled(RaInstance instance);
+/* In the worker: end its instances that have missed a change, which frees their windows */
+extern void ra_source_end_spoiled(void);
 
 /* Record the change of a row of a watched table.  If "call" is NULL, any row may have changed. */
 extern void ra_source_changed(Oid root, const TriggerData *call);

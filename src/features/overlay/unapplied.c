@@ -77,7 +77,7 @@
 /* What a row has changed for one entity */
 typedef struct Change
 {
-	dsa_pointer next;
+	RaOffset	next;
 	uint32		size;			/* including the values */
 	Oid			dboid;
 	int32		stream_id;
@@ -88,7 +88,7 @@ typedef struct Change
 	bool		replaces;		/* an UPDATE wrote the row */
 	bool		first;			/* see RaMeasured */
 	bool		touch;			/* see ra_recent_touch(); "key" has the instance */
-	bool		absorbed;		/* the cached window has been told of that */
+	bool		absorbed;		/* ra_source_absorb() has applied this touch */
 	bool		wide;			/* a value does not fit a window */
 	bool		reserved;		/* the row is not stored yet */
 	RaStatementId statement;	/* with whose end the reservation expires, or 0 */
@@ -126,7 +126,7 @@ typedef struct RecentShared
 	pg_atomic_uint64 more_unseen;	/* the latest one that did not fit there */
 	pg_atomic_uint32 additions[CHAINS]; /* how many changes were added to each */
 	LWLockPadded locks[PARTITIONS];
-	dsa_pointer chains[CHAINS];
+	RaOffset	chains[CHAINS];
 } RecentShared;
 
 static RecentShared *recent_shared = NULL;
@@ -195,7 +195,7 @@ ra_recent_shmem_startup(void)
 		for (int i = 0; i < CHAINS; i++)
 		{
 			pg_atomic_init_u32(&recent_shared->additions[i], 0);
-			recent_shared->chains[i] = InvalidDsaPointer;
+			recent_shared->chains[i] = 0;
 		}
 	}
 	LWLockRegisterTranche(recent_shared->tranche, "risk_alert_recent");
@@ -452,14 +452,14 @@ static bool
 change_share(Change *change, const RaWriter *writer)
 {
 	uint32		chain = chain_of(change->identity, change->entity);
-	dsa_pointer p = InvalidDsaPointer;
+	RaOffset	p = 0;
 	Change	   *shared;
 
 	change->xid = writer->xid;
 	change->top = writer->top;
 	if (has_room(change))
 		p = ra_cache_alloc(change->size);
-	if (!DsaPointerIsValid(p))
+	if (p == 0)
 		return false;
 	shared = ra_cache_address(p);
 	memcpy(shared, change, change->size);
@@ -554,7 +554,7 @@ ra_recent_collect(const RaEntity *entity, RaEntityHash hash, bool open_too,
 	 * is visible; a change that the worker has removed is in the window, which is read under a
 	 * lock.
 	 */
-	if (!DsaPointerIsValid(recent_shared->chains[chain_of(entity->identity_hash, hash)]))
+	if (recent_shared->chains[chain_of(entity->identity_hash, hash)] == 0)
 		return;
 
 	/* taken first, so that we copy all changes of the transactions that count as committed */
@@ -752,7 +752,7 @@ copy_changes(const RaEntity *entity, RaEntityHash hash, char *copy, Size room)
 	Size		used = 0;
 
 	LWLockAcquire(chain_lock(chain), LW_SHARED);
-	for (dsa_pointer p = recent_shared->chains[chain]; DsaPointerIsValid(p);)
+	for (RaOffset p = recent_shared->chains[chain]; p != 0;)
 	{
 		const Change *change = ra_cache_address(p);
 
@@ -930,7 +930,7 @@ ra_recent_forget(const RaXidSet *processed, const RaXidSet *ended, bool (*waits)
 	for (uint32 chain = 0; chain < CHAINS; chain++)
 	{
 		/* tested without the lock: a change that is being added would stay anyway */
-		if (!DsaPointerIsValid(recent_shared->chains[chain]))
+		if (recent_shared->chains[chain] == 0)
 			continue;
 		if (ra_source_any_followed())
 			absorb_in_chain(chain, &arg);
@@ -949,7 +949,7 @@ absorb_in_chain(uint32 chain, void *processed)
 	{
 		n = 0;
 		LWLockAcquire(chain_lock(chain), LW_SHARED);
-		for (dsa_pointer p = recent_shared->chains[chain]; DsaPointerIsValid(p) && n < ABSORBED;)
+		for (RaOffset p = recent_shared->chains[chain]; p != 0 && n < ABSORBED;)
 		{
 			Change	   *change = ra_cache_address(p);
 
@@ -1022,10 +1022,10 @@ ra_recent_forget_ended(void)
 	ended.xids = palloc_extended((room + 1) * sizeof(uint64), MCXT_ALLOC_HUGE);
 	for (uint32 chain = 0; chain < CHAINS; chain++)
 	{
-		if (!DsaPointerIsValid(recent_shared->chains[chain]))
+		if (recent_shared->chains[chain] == 0)
 			continue;
 		LWLockAcquire(chain_lock(chain), LW_SHARED);
-		for (dsa_pointer p = recent_shared->chains[chain]; DsaPointerIsValid(p) && found < room;)
+		for (RaOffset p = recent_shared->chains[chain]; p != 0 && found < room;)
 		{
 			const Change *change = ra_cache_address(p);
 
@@ -1054,11 +1054,11 @@ static void
 forget_in_chain(uint32 chain, bool (*gone) (const Change *change, void *arg),
 				bool (*holds) (const Change *change, void *arg), void *arg)
 {
-	dsa_pointer freed = InvalidDsaPointer;
-	dsa_pointer *place = &recent_shared->chains[chain];
+	RaOffset	freed = 0;
+	RaOffset   *place = &recent_shared->chains[chain];
 
 	LWLockAcquire(chain_lock(chain), LW_EXCLUSIVE);
-	for (dsa_pointer p = *place; holds != NULL && DsaPointerIsValid(p);)
+	for (RaOffset p = *place; holds != NULL && p != 0;)
 	{
 		Change	   *change = ra_cache_address(p);
 
@@ -1066,9 +1066,9 @@ forget_in_chain(uint32 chain, bool (*gone) (const Change *change, void *arg),
 			place = &change->next;
 		p = change->next;
 	}
-	while (DsaPointerIsValid(*place))
+	while (*place != 0)
 	{
-		dsa_pointer p = *place;
+		RaOffset	p = *place;
 		Change	   *change = ra_cache_address(p);
 
 		if (change->dboid != MyDatabaseId || !gone(change, arg))
@@ -1081,9 +1081,9 @@ forget_in_chain(uint32 chain, bool (*gone) (const Change *change, void *arg),
 		freed = p;
 	}
 	LWLockRelease(chain_lock(chain));
-	while (DsaPointerIsValid(freed))
+	while (freed != 0)
 	{
-		dsa_pointer p = freed;
+		RaOffset	p = freed;
 		Change	   *change = ra_cache_address(p);
 
 		freed = change->next;

@@ -50,7 +50,7 @@ typedef struct RaRecent
 	RaUnappliedRow *rows;			/* committed and own changes, sorted by time */
 	bool		open_too;		/* as passed to ra_recent_collect() */
 	int			nopen;
-	RaEvent    *open;			/* the rows of other open transactions, the latest first */
+	RaEvent    *open;			/* the rows of other open transactions, sorted by time */
 	int			nupdated;
 	RaUnappliedRow *updated;	/* the same in the form of "rows", if open_stored */
 	bool		open_updates;	/* some of these were written by an UPDATE */
@@ -120,9 +120,10 @@ typedef struct RaMeasured
 	RaValue    *const *measures;
 
 	/*
-	 * AFTER triggers can report the changes of one time and key out of order.  This is set for a
-	 * version that cannot follow another change of its transaction: a new one that is no longer
-	 * current, or an old one that the transaction has not written.
+	 * AFTER triggers can report the changes of one row out of order.  If this is set and the
+	 * transaction has already recorded a change of the row, the order cannot be trusted.  It is set
+	 * for a new version that has been replaced or deleted since, and for an old version that
+	 * another transaction wrote or whose removal is reported after a later command's rows.
 	 */
 	bool		first;
 } RaMeasured;

@@ -145,6 +145,10 @@ was_followed(const RaFeed *feed, int entity)
 		}
 	}
 
+	/* the features of a source's entity have no measures here */
+	if (fs->entities[entity].source != NULL)
+		return kept != 0;
+
 	/* the key's columns are always in use */
 	return pg_popcount64(kept) + spec->ordered == spec->nmeasures;
 }
@@ -419,6 +423,9 @@ prefetch_values(RaFeed *feed, const RaBatchEvent *event, int n)
 static void
 apply_event(RaFeed *feed, int n, const RaBatchEvent *event)
 {
+	/* screens must not see an outdated version while its correction waits at the batch's end */
+	if (event->op == RA_OP_UPDATE && event->gone && ra_is_replaced(event, n))
+		return;
 	if (event->op == RA_OP_UPDATE || event->row.time <= ra_cache_past_until)
 		ra_older_apply(feed, n, event);
 	else if (event->row.timed)

@@ -844,7 +844,8 @@ finish_entities(RaLoader *loader)
 		if (e->hops != NULL)
 			appendStringInfo(&buf, " hops %d", i);
 		if (e->source != NULL)
-			appendStringInfo(&buf, " of source " UINT64_FORMAT, ra_source_entity(e)->layout_hash);
+			appendStringInfo(&buf, " of source %d " UINT64_FORMAT, e->source->stream_id,
+							 ra_source_entity(e)->layout_hash);
 		for (int j = 0; j < e->columns.n; j++)
 		{
 			const RaComputed *computed = ra_computed(&rs->fs, e->columns.attnos[j]);

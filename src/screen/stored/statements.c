@@ -15,6 +15,7 @@
 #include "postgres.h"
 
 #include "access/table.h"
+#include "catalog/namespace.h"
 #include "catalog/pg_trigger.h"
 #include "executor/executor.h"
 #include "lib/ilist.h"
@@ -58,6 +59,9 @@ static dlist_head counted = DLIST_STATIC_INIT(counted);
 /* OIDs of the tables that DELETE or MERGE had as targets; in the transaction's memory */
 static List *delete_targets = NIL;
 
+/* OIDs of the tables that running COPY commands write */
+static List *copy_targets = NIL;
+
 static ExecutorStart_hook_type prev_executor_start = NULL;
 
 static void executor_start(QueryDesc *query, int eflags);
@@ -80,6 +84,43 @@ ra_statements_init(void)
 {
 	prev_executor_start = ExecutorStart_hook;
 	ExecutorStart_hook = executor_start;
+}
+
+void
+ra_statements_command(RaCommand *command)
+{
+	const CopyStmt *copy = (const CopyStmt *) command->pstmt->utilityStmt;
+	List	   *outer = copy_targets;
+
+	if (!IsA(copy, CopyStmt) || !copy->is_from)
+	{
+		ra_command_run(command);
+		return;
+	}
+	copy_targets = lappend_oid(list_copy(outer), RangeVarGetRelid(copy->relation, NoLock, true));
+	PG_TRY();
+	{
+		ra_command_run(command);
+	}
+	PG_FINALLY();
+	{
+		copy_targets = outer;
+	}
+	PG_END_TRY();
+}
+
+bool
+ra_statements_copying(int32 stream_id)
+{
+	bool		screened;
+	ListCell   *lc;
+
+	foreach(lc, copy_targets)
+	{
+		if (OidIsValid(lfirst_oid(lc)) && ra_capture_stream(lfirst_oid(lc), &screened) == stream_id)
+			return true;
+	}
+	return false;
 }
 
 static void

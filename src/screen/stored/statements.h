@@ -10,6 +10,8 @@
 #include "commands/trigger.h"
 #include "nodes/execnodes.h"
 
+#include "command.h"
+
 /* The part of a statement that writes a table; both are NULL for COPY */
 typedef struct RaStatementTarget
 {
@@ -19,6 +21,12 @@ typedef struct RaStatementTarget
 
 /* Install the executor hook, when the library is loaded */
 extern void ra_statements_init(void);
+
+/* Track COPY FROM, which does not go through the executor */
+extern void ra_statements_command(RaCommand *command);
+
+/* Is a COPY into a table of the stream running? */
+extern bool ra_statements_copying(int32 stream_id);
 
 /*
  * May a running statement have updated or deleted rows of the stream?  AFTER triggers report such

@@ -10,7 +10,7 @@ use RiskAlert;
 use Session;
 use Test::More;
 
-my $node = new_node('changes', conf => "risk_alert.debug_fold_events = 1024\nrisk_alert.batch_size = 50\nrisk_alert.workers = 2");
+my $node = new_node('changes', conf => "risk_alert.debug_fold_events = 1024\nrisk_alert.batch_size = 50\nrisk_alert.workers = 2\nrisk_alert.feature_memory = 32MB");
 my $other = session($node);
 my $payer = session($node);
 
@@ -112,6 +112,8 @@ foreach my $mode ('committed', 'serial', 'pending')
 	}
 	$payer->query_safe("DELETE FROM pay WHERE id = $latest");
 	reads(0, "$mode: and a deletion");
+	$payer->query_safe("DELETE FROM pay WHERE id = $latest");
+	reads(0, "$mode: also of a row that it has only inserted");
 	$payer->query_safe('COMMIT');
 
 	$other->query_safe('UPDATE pay SET amount = amount + 1, fraud = true WHERE id = 2000') for 1 .. 2;
@@ -152,6 +154,19 @@ reads(0, 'until the worker has read them');
 like(answer($payer, 'WITH u AS (UPDATE refund SET amount = 50 WHERE id = 1000 RETURNING 1) SELECT pay() FROM u'), qr/^\d+$/,
 	'a change of the source by the running statement counts');
 
+warm();
+$other->query_safe(q{CREATE FUNCTION pay_too() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pay(); RETURN NULL; END';
+	CREATE TRIGGER a_pay AFTER INSERT ON refund FOR EACH ROW EXECUTE FUNCTION pay_too()});
+is(($node->psql('postgres', "COPY refund (merchant, amount, at) FROM STDIN CSV;\n1,7,2020-01-02Z\n\\.\n"))[2], '',
+	'and so does a row of the running COPY');
+$other->query_safe('DROP TRIGGER a_pay ON refund');
+
+warm();
+$other->query_safe('BEGIN; INSERT INTO refund (merchant, amount, at) SELECT 2, 1, at(i) FROM generate_series(1, 35000) i');
+$payer->query_safe("UPDATE pay SET amount = 12 WHERE id = $latest");
+reads(5000, 'a bulk write to the source leaves room to record an update');
+$other->query_safe('ROLLBACK');
+
 # Changes that AFTER triggers report in another order than they happened
 $node->safe_psql('postgres', q{
 CREATE FUNCTION meddle() RETURNS trigger LANGUAGE plpgsql AS $$
@@ -165,7 +180,8 @@ BEGIN
 END $$;
 CREATE TRIGGER a_put_back AFTER DELETE ON pay FOR EACH ROW EXECUTE FUNCTION meddle();
 CREATE TRIGGER a_correct AFTER UPDATE ON pay FOR EACH ROW WHEN (NEW.amount = 77) EXECUTE FUNCTION meddle()});
-foreach my $change ("UPDATE pay SET amount = 77 WHERE id = $latest", "DELETE FROM pay WHERE id = $latest")
+foreach my $change ("UPDATE pay SET amount = 77 WHERE id = $latest", "DELETE FROM pay WHERE id = $latest",
+	"UPDATE pay SET id = id WHERE id = $latest; DELETE FROM pay WHERE id = $latest")
 {
 	warm();
 	$payer->query_safe("BEGIN; $change");
@@ -187,6 +203,21 @@ wait_until($node, q{SELECT count(*) > 0 FROM pg_locks WHERE relation = 'risk_ale
 reads(10, 'its deletion counts although it was processed first');
 $other->query_safe('ROLLBACK');
 
+# A large transaction is processed for one stream, and waits for another
+$node->safe_psql('postgres', q{CREATE TABLE bulk (id int PRIMARY KEY, at timestamptz);
+SELECT risk_alert.watch('bulk', 'at'); SELECT risk_alert.create_feature('bulk', 'n', 'id', 'count(*)', '1 day')});
+warm();
+$worker = stop_worker($node);
+$other->query_safe("BEGIN; UPDATE pay SET amount = 21 WHERE id = $latest;
+	INSERT INTO bulk SELECT i, at(i) FROM generate_series(1, 600) i; COMMIT; BEGIN; LOCK bulk");
+kill('CONT', $worker);
+my $processed = q{SELECT queued = 0 FROM risk_alert.stat_streams WHERE stream = 'pay'};
+wait_until($node, $processed);
+$payer->query_safe("UPDATE pay SET amount = 22 WHERE id = $latest");
+wait_until($node, $processed);
+reads(10, 'a later change of its row counts');
+$other->query_safe('ROLLBACK');
+
 # Changes of the source that no row trigger reports
 foreach my $change (
 	'ALTER TABLE refund ALTER amount TYPE numeric(12,2) USING amount * 2',
@@ -200,6 +231,21 @@ foreach my $change (
 	$other->query_safe("SET client_min_messages = error; $change");
 	reads(100_000, "after $change");
 }
+
+# The source is filled while it is not watched
+$other->query_safe('INSERT INTO refund (merchant, amount, at) SELECT 1, 1, at(i) FROM generate_series(1, 4800) i');
+warm();
+reads(0, 'the source is cached again');
+$node->safe_psql('postgres', q{BEGIN;
+CREATE TEMP TABLE saved AS SELECT condition, reason FROM risk_alert.rule WHERE name = 'wrong';
+SELECT risk_alert.alter_rule('pay', 'wrong', condition => 'false', reason => 'none');
+SELECT risk_alert.drop_feature('pay', 'refunded'), risk_alert.drop_feature('pay', 'refunds'), risk_alert.unwatch('refund');
+UPDATE refund SET amount = 2;
+SELECT risk_alert.watch('refund', 'at');
+SELECT risk_alert.create_feature('pay', 'refunded', 'merchant', 'sum(amount)', '30 days', source => 'refund');
+SELECT risk_alert.alter_rule('pay', 'wrong', condition => condition, reason => reason) FROM saved;
+COMMIT});
+reads(100_000, 'its earlier windows are not used'), drain($node) for 1 .. 2;
 
 $_->quit for $other, $payer;
 $node->stop;
