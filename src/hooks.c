@@ -48,6 +48,7 @@
 #include "screen/entities.h"
 #include "screen/follow.h"
 #include "screen/reserve.h"
+#include "screen/stored/statements.h"
 #include "utility.h"
 #include "warm_start.h"
 
@@ -79,6 +80,7 @@ static const RaCommandHandler command_handlers[] = {
 	ra_former_names_command,	/* record renamed enum labels and referenced columns */
 	ra_rename_command,			/* rewrite rules and features after a rename or type change */
 	ra_shared_indexes_command,	/* free the indexes of a dropped database or extension */
+	ra_statements_command,		/* note which tables COPY is writing */
 	ra_utility_command,			/* start, stop and wake workers */
 	execute_command,
 };

@@ -13,8 +13,7 @@ AS $$
      WHERE p.isleaf AND p.parentrelid IS NOT NULL
        AND NOT EXISTS (SELECT FROM pg_index i
                         WHERE i.indrelid = p.relid AND i.indisvalid AND i.indisunique = (part[1] IS NOT NULL)
-                          AND (i.indnatts > i.indnkeyatts) = (part[4] IS NOT NULL)
-                          AND risk_alert_internal._column_list(risk_alert_internal._index_columns(i.indexrelid)) = part[3]
+                          AND substring(pg_get_indexdef(i.indexrelid), ' USING .*') = format(' USING btree (%s)%s', part[3], part[4])
                           AND NOT EXISTS (SELECT FROM pg_inherits h WHERE h.inhrelid = i.indexrelid))
 $$;
 COMMENT ON FUNCTION risk_alert_internal._index_script(text, text[]) IS
@@ -73,7 +72,7 @@ AS $$
            AND advised * 1048576 > pg_size_bytes(current_setting('risk_alert.feature_memory', true)))
     SELECT 'tuning', 'info', stream, 'a script has the indexes and the memory that the stream needs',
            concat_ws(' ', 'Paste it into psql, outside a transaction.', i.caveats,
-                     'The windows of this database need about ' || m.needed || ' MB'
+                     'The windows need about ' || m.needed || ' MB'
                      || CASE WHEN m.advised < m.needed THEN ', which is more than half of effective_cache_size.' ELSE '.' END),
            concat_ws(E'\n', i.script, 'ALTER SYSTEM SET risk_alert.feature_memory = ''' || m.advised
                                       || 'MB''; -- if the machine can spare it; then restart the server',
