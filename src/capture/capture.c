@@ -252,7 +252,7 @@ ra_capture_notice(Oid root_relid, char op, const char *data, Size length)
 	if (op == RA_OP_FORGET && ra_source_changed_hook)
 		ra_source_changed_hook(root_relid, NULL);
 	if (target->screened && ra_screened_changed_hook)
-		(void) ra_screened_changed_hook(target->stream_id, NULL, RA_OP_FORGET, NULL, NULL, NULL);
+		(void) ra_screened_changed_hook(target->stream_id, NULL, op, NULL, NULL, NULL);
 }
 
 int32

@@ -133,6 +133,11 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 	Change		change = {stream_id, rel, {row, new_row}};
 	void	   *decided = NULL;
 
+	if (op == RA_OP_REFERENCE)
+	{
+		ra_recent_lose_referenced(U64FromFullTransactionId(GetTopFullTransactionId()));
+		return NULL;
+	}
 	if (!record_rows(&change, op, &decided) && op == RA_OP_INSERT)
 		ra_retry_check_stored(stream_id, rel);
 	if (decided != NULL)

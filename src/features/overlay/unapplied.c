@@ -122,6 +122,8 @@ typedef struct RecentShared
 	pg_atomic_uint64 bytes;
 	pg_atomic_uint64 losses;	/* how often changes went unrecorded */
 	pg_atomic_uint64 lost;		/* the latest transaction with such changes */
+	pg_atomic_uint64 row_losses;	/* the same two without changes of referenced tables */
+	pg_atomic_uint64 row_lost;
 	pg_atomic_uint64 unseen[MAX_UNSEEN];	/* transactions with unrecorded inserts */
 	pg_atomic_uint64 more_unseen;	/* the latest one that did not fit there */
 	pg_atomic_uint32 additions[CHAINS]; /* how many changes were added to each */
@@ -146,6 +148,7 @@ static Change *change_make(const RaFeatureSet *fs, const RaEntity *entity, RaEnt
 static void change_add(Change *change, const RaWriter *writer);
 static bool change_share(Change *change, const RaWriter *writer);
 static void lose(uint64 xid, bool inserted);
+static void count_loss(uint64 xid);
 static void raise_to(pg_atomic_uint64 *latest, uint64 xid);
 static void note_unseen(uint64 xid);
 static bool is_open(uint64 xid);
@@ -185,6 +188,8 @@ ra_recent_shmem_startup(void)
 		memset(recent_shared, 0, sizeof(RecentShared));
 		recent_shared->tranche = LWLockNewTrancheId();
 		pg_atomic_init_u64(&recent_shared->bytes, 0);
+		pg_atomic_init_u64(&recent_shared->row_losses, 0);
+		pg_atomic_init_u64(&recent_shared->row_lost, 0);
 		pg_atomic_init_u64(&recent_shared->losses, 0);
 		pg_atomic_init_u64(&recent_shared->lost, 0);
 		pg_atomic_init_u64(&recent_shared->more_unseen, 0);
@@ -329,6 +334,28 @@ lose(uint64 xid, bool inserted)
 		return;
 	if (inserted)
 		note_unseen(xid);
+	if (latest == xid)
+		return;
+	latest = xid;
+	raise_to(&recent_shared->row_lost, xid);
+	pg_atomic_fetch_add_u64(&recent_shared->row_losses, 1);
+	count_loss(xid);
+}
+
+void
+ra_recent_lose_referenced(uint64 xid)
+{
+	ra_kept_drop_all();
+	if (recent_shared != NULL)
+		count_loss(xid);
+}
+
+/* Count a loss of either kind, once for a transaction */
+static void
+count_loss(uint64 xid)
+{
+	static uint64 latest = 0;
+
 	if (latest == xid)
 		return;
 	latest = xid;
@@ -783,8 +810,9 @@ change_is_of(const Change *change, const RaEntity *entity, RaEntityHash hash)
  * recorded here.  After a change is lost, a new ticket is needed.
  */
 bool
-ra_recent_suffices(RaInstance instance)
+ra_recent_suffices(const RaEntity *entity, RaInstance instance)
 {
+	bool		rows_only = entity->references == 0;
 	pg_atomic_uint64 *followed = ra_cache_followed(instance);
 	RaDatabase *db = ra_my_database();
 	uint64		losses;
@@ -792,7 +820,8 @@ ra_recent_suffices(RaInstance instance)
 
 	if (recent_shared == NULL || followed == NULL || db == NULL)
 		return false;
-	losses = pg_atomic_read_u64(&recent_shared->losses) << TICKET_BITS;
+	losses = pg_atomic_read_u64(rows_only ? &recent_shared->row_losses : &recent_shared->losses)
+		<< TICKET_BITS;
 	state = pg_atomic_read_u64(followed);
 	if (state != 0 && (state & ~TICKET_MASK) == losses)
 	{
@@ -805,7 +834,8 @@ ra_recent_suffices(RaInstance instance)
 	pg_read_barrier();
 
 	/* wait for transactions whose changes were lost, or recorded for other features */
-	if (!have_ended(Max(pg_atomic_read_u64(&recent_shared->lost),
+	if (!have_ended(Max(pg_atomic_read_u64(rows_only ? &recent_shared->row_lost :
+										   &recent_shared->lost),
 						ra_cache_noted_elsewhere(instance))))
 		return false;
 	ra_cache_follow(instance, losses | (pg_atomic_fetch_add_u64(&db->drain_requested, 1) + 1));

@@ -99,7 +99,7 @@ extern uint64 ra_recent_others(const RaEntity *entity, RaEntityHash hash);
  * not until the worker has applied the changes that were lost or made before recording began.  This
  * function asks the worker to report when it has.
  */
-extern bool ra_recent_suffices(RaInstance instance);
+extern bool ra_recent_suffices(const RaEntity *entity, RaInstance instance);
 
 /* The transaction that has written a row */
 typedef struct RaWriter
@@ -156,6 +156,9 @@ extern void ra_recent_reserve(const RaFeatureSet *fs, const RaEntity *entity, Ra
  * include new rows, which other sessions may have to count.
  */
 extern void ra_recent_lose(uint64 xid, bool inserted);
+
+/* The same for a change of a referenced table, which concerns only windows that use references */
+extern void ra_recent_lose_referenced(uint64 xid);
 
 /* Raise an error unless the rows of prepared transactions have been recorded since the restart */
 extern void ra_recent_require_prepared(void);

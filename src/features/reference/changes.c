@@ -43,7 +43,7 @@
 
 #define MARKS 65536
 
-/* A statement that changes more rows than this invalidates all windows of the stream instead */
+/* A statement that changes more rows than this invalidates all windows that use the reference */
 #define MANY_CHANGES 10000
 
 typedef struct Marks
@@ -386,7 +386,7 @@ queue_change(Use *use, TupleTableSlot *row)
 	if (use->nchanges++ >= MANY_CHANGES)
 	{
 		if (use->nchanges == MANY_CHANGES + 1)
-			ra_capture_truncate(use->stream_relid);
+			send_change(use, &change, byval, length);	/* of any key and time */
 		return;
 	}
 	if (use->time_attno != 0)

@@ -77,7 +77,7 @@ ra_cache_trust(RaFeatureSet *fs, const RaRow *row, RaNewRow *new,
 	for (int i = 0; i < fs->nentities; i++)
 	{
 		if (fs->entities[i].counts == RA_COUNTS_REFUSED || fs->entities[i].source != NULL ||
-			(recorded && ra_recent_suffices(instances[i])))
+			(recorded && ra_recent_suffices(&fs->entities[i], instances[i])))
 			trusted[i] = instances[i];
 		any_uncached |= trusted[i].serial == 0;
 	}
@@ -157,7 +157,7 @@ collect(const RaFeatureSet *fs, RaNewRow *new, int lookup, RaEntityId id, RaInst
 
 	/* a transaction may have lost changes and committed since line 3 was checked */
 	if (instance.serial != 0 && fs->entities[i].counts != RA_COUNTS_REFUSED &&
-		!ra_recent_suffices(instance))
+		!ra_recent_suffices(&fs->entities[i], instance))
 		recent->unknown = true;
 	if (recent->own > MANY_OWN && is_worth_keeping(&fs->entities[i], id.hash, instance, recent))
 		recent->unknown = true;

@@ -28,7 +28,7 @@ sub is_preloaded
 
 	local $Test::Builder::Level = $Test::Builder::Level + 1;
 	drain($node);
-	wait_until($node, "SELECT sum(entities) = $windows FROM risk_alert.stat_features");
+	wait_until($node, "SELECT entities = $windows FROM risk_alert.stat_features WHERE entity = 'shop'");
 	drain($node);
 	$id++;
 	return is($node->safe_psql('postgres', qq{
@@ -46,9 +46,26 @@ SELECT risk_alert.create_feature('pay', 'total', 'shop', 'sum(amount)', '1 day',
 SELECT risk_alert.create_rule('pay', 'exact', 'total = 20000', 2)});
 is_preloaded(2, 3, 'so does the first one after a rule with a new feature');
 
+# Only the windows that use a reference are in doubt while the worker has not seen its change
+$node->safe_psql('postgres', q{
+CREATE TABLE rates (since timestamptz PRIMARY KEY, eur int);
+INSERT INTO rates VALUES ('2000-01-01', 1);
+CREATE INDEX ON pay (at);
+SELECT risk_alert.create_reference('pay', 'fx', 'rates', 'true', valid_from => 'since');
+SELECT risk_alert.create_feature('pay', 'converted', 'amount', 'sum(amount * fx.eur)', '1 minute');
+SELECT risk_alert.create_rule('pay', 'dear', 'converted = 70', 4);
+INSERT INTO pay VALUES (-1, -1, 7)});
+is_preloaded(3, 3, 'a feature of another entity leaves the large windows alone');
+is($node->safe_psql('postgres', q{
+	BEGIN;
+	INSERT INTO rates VALUES (now() - interval '1 minute', 5);
+	INSERT INTO pay VALUES (-2, 1, 7) RETURNING score;
+	SELECT pg_stat_get_xact_tuples_returned('pay_shop'::regclass) < 1000;
+	ROLLBACK}), "7\nt", 'a new rate counts at once, and the large window is not read for it');
+
 # No drain() and no waiting here: the connection itself waits
 $node->restart;
-is($node->safe_psql('postgres', 'SELECT sum(entities) FROM risk_alert.stat_features'), 2,
+is($node->safe_psql('postgres', q{SELECT entities FROM risk_alert.stat_features WHERE entity = 'shop'}), 2,
 	'after a restart, the first connection finds the windows loaded');
 is_preloaded(2, 3, '  and so does its payment');
 
