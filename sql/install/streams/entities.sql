@@ -91,7 +91,7 @@ COMMENT ON FUNCTION risk_alert_internal._compares_time(regclass, name, text, tex
 
 CREATE FUNCTION risk_alert_internal._entity_events(stream text, entity_column text, value text,
                                                    since timestamptz, caller_path text, max_rows int,
-                                                   times text DEFAULT NULL)
+                                                   times text)
     RETURNS TABLE (event_key text, event_time timestamptz, score int, decision text,
                    alert_id bigint, rules text[], outcome text, event jsonb)
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE
@@ -199,7 +199,7 @@ CREATE FUNCTION risk_alert_internal._entity_events_of_nodes(stream_name text, en
     SET search_path = pg_catalog, pg_temp
 AS $$
     WITH found AS (
-        SELECT * FROM risk_alert_internal._entity_events(stream_name, entity_column, value, since, caller_path, max_rows)
+        SELECT * FROM risk_alert_internal._entity_events(stream_name, entity_column, value, since, caller_path, max_rows, NULL)
          UNION ALL
         SELECT t.* FROM risk_alert_internal._rows_of_other_nodes('entity_events', stream_name,
                             ARRAY[entity_column, value, to_jsonb(since) #>> '{}']
@@ -227,7 +227,7 @@ CREATE FUNCTION risk_alert.entity_events(stream text, entity_column text, value 
     LANGUAGE sql STABLE PARALLEL UNSAFE
 BEGIN ATOMIC
     SELECT * FROM risk_alert_internal._entity_events(stream, entity_column, value, since,
-                                                     pg_catalog.current_setting('search_path'), max_rows)
+                                                     pg_catalog.current_setting('search_path'), max_rows, NULL)
      WHERE NOT risk_alert_internal._spans_nodes(stream)
      UNION ALL
     SELECT * FROM risk_alert_internal._entity_events_of_nodes(stream, entity_column, value, since,

@@ -32,7 +32,7 @@ is(join(' ', sort $printed =~ /^### (.*)$/mg), join(' ', sort @names), '  and ha
 
 my %exists = map { s/^risk_alert\.//r => 1 } @names, split(/\n/, $node->safe_psql('postgres',
 	q{SELECT relname FROM pg_class WHERE relnamespace = 'risk_alert'::regnamespace}));
-$exists{$_} = 1 foreach qw(generation place);	# files in the data directory
+$exists{$_} = 1 foreach qw(generation place preload);	# files in the data directory
 my @unknown;
 foreach my $page (@pages)
 {
