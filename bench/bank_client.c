@@ -44,7 +44,8 @@ static const char *const statements[STATEMENTS] = {
 	[LOG_IN] = "INSERT INTO logins (customer, ok) VALUES ($1, $2), ($1, $3), ($1, $4)",
 	[REFUND] = "INSERT INTO refunds (merchant, amount) VALUES ($1, $2)",
 	[PROMOTE] = "UPDATE customers SET tier = tier + 1 WHERE id = $1",
-	[BLOCK] = "UPDATE customers SET blocked = true, blocked_at = now() WHERE id = $1 AND NOT blocked"
+	[BLOCK] = "UPDATE customers SET blocked = true, blocked_at = now()"
+	" WHERE id = $1 AND NOT blocked"
 };
 
 typedef struct Client
@@ -308,7 +309,8 @@ main(int argc, char **argv)
 	cards = numbers[2];
 	atomic_store(&next_id, numbers[3]);
 	for (int i = 0; i < CLIENTS; i++)
-		clients[i] = (Client) {i, {54, (unsigned short) (numbers[3] / 1000), (unsigned short) (i * 7919)}};
+		clients[i] = (Client) {i, {54, (unsigned short) (numbers[3] / 1000),
+		(unsigned short) (i * 7919)}};
 
 	if (load)
 	{

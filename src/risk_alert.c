@@ -600,7 +600,7 @@ define_settings(void)
 							NULL, NULL, NULL);
 
 	DefineCustomIntVariable("risk_alert.startup_wait",
-							"Sets how long after the server's start new connections may wait for "
+							"Sets how long the first connections after a restart may wait for "
 							"large windows to be loaded.",
 							"It applies only to databases whose screens have such windows. With 0, "
 							"the first payments read them from the table, and may time out.",
@@ -702,6 +702,7 @@ shmem_request(void)
 	ra_stalls_shmem_request();
 	ra_progress_shmem_request();
 	ra_commit_order_shmem_request();
+	ra_warm_start_shmem_request();
 	ra_model_shmem_request();
 	ra_refused_shmem_request();
 	RequestAddinShmemSpace(ra_recent_shmem_size());

@@ -9,8 +9,9 @@
  * Connections arrive before any worker runs, so the need to wait must be known from the previous
  * start.  A worker that has large windows therefore keeps an empty file in the data directory, and
  * sets its modification time when it has loaded them.  A connection waits while such a file of its
- * database is older than the server's start, but only until risk_alert.startup_wait has passed
- * since then.  It waits at the end of the transaction that sets up its session.
+ * database is older than the server's start, at the end of the transaction that sets up its
+ * session.  All waiting ends risk_alert.startup_wait after the first connection, so that a long
+ * recovery does not use up that time.
  *
  * Nothing but speed depends on these files, so errors in handling them are ignored.
  */
@@ -23,7 +24,10 @@
 #include "access/xlog.h"
 #include "common/file_perm.h"
 #include "miscadmin.h"
+#include "port/atomics.h"
+#include "storage/ipc.h"
 #include "storage/latch.h"
+#include "storage/shmem.h"
 #include "utils/timestamp.h"
 #include "utils/wait_event.h"
 
@@ -34,14 +38,25 @@
 #define POLL_MS 10
 
 static TimestampTz started_at;	/* inherited from the postmaster */
+static pg_atomic_uint64 *first_connection = NULL;	/* its time, or 0; in shared memory */
 
 static bool is_loading(const char *path);
 static char *file_name(int share);
 
 
 void
+ra_warm_start_shmem_request(void)
+{
+	RequestAddinShmemSpace(sizeof(pg_atomic_uint64));
+}
+
+void
 ra_warm_start_shmem_startup(void)
 {
+	bool		found;
+
+	first_connection = ShmemInitStruct("risk_alert warm start", sizeof(pg_atomic_uint64), &found);
+	pg_atomic_init_u64(first_connection, 0);
 	started_at = GetCurrentTimestamp();
 }
 
@@ -70,13 +85,20 @@ ra_warm_start_report(int share, bool large, bool done)
 void
 ra_warm_start_xact(XactEvent event)
 {
-	TimestampTz until = TimestampTzPlusMilliseconds(started_at, ra_startup_wait);
+	uint64		first = 0;
+	TimestampTz until;
 	TimestampTz now;
 
-	if (!IsInitProcessingMode() || MyBackendType != B_BACKEND || event != XACT_EVENT_PRE_COMMIT)
+	if (!IsInitProcessingMode() || MyBackendType != B_BACKEND || event != XACT_EVENT_PRE_COMMIT ||
+		first_connection == NULL || RecoveryInProgress())
 		return;
 	now = GetCurrentTimestamp();
-	if (now < started_at || now >= until || RecoveryInProgress())
+	if (pg_atomic_compare_exchange_u64(first_connection, &first, now))
+		first = now;
+	until = TimestampTzPlusMilliseconds((TimestampTz) first, ra_startup_wait);
+
+	/* the second condition means that the clock was set back */
+	if (now >= until || now < started_at)
 		return;
 	for (int share = 0; share < RA_MAX_WORKERS; share++)
 	{

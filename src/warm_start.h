@@ -9,7 +9,8 @@
 
 #include "access/xact.h"
 
-/* Note the time whenever shared memory is created, which includes a restart after a crash */
+/* Called whenever shared memory is created, which includes a restart after a crash */
+extern void ra_warm_start_shmem_request(void);
 extern void ra_warm_start_shmem_startup(void);
 
 /* Wait, if this is a client's first transaction and the workers of its database are loading */

@@ -129,14 +129,15 @@ note_large_streams(void)
 	for (uint64 i = 0; i < SPI_processed; i++)
 	{
 		HeapTuple	row = SPI_tuptable->vals[i];
+		TupleDesc	desc = SPI_tuptable->tupdesc;
 		bool		isnull;
-		int32		stream_id = DatumGetInt32(SPI_getbinval(row, SPI_tuptable->tupdesc, 1, &isnull));
+		int32		stream_id = DatumGetInt32(SPI_getbinval(row, desc, 1, &isnull));
 		MemoryContext caller;
 
 		if (!ra_share_is_mine(stream_id))
 			continue;
 		ra_resume_note(stream_id);
-		if (!DatumGetBool(SPI_getbinval(row, SPI_tuptable->tupdesc, 2, &isnull)))
+		if (!DatumGetBool(SPI_getbinval(row, desc, 2, &isnull)))
 			continue;
 		caller = MemoryContextSwitchTo(resume_cxt);
 		unloaded = list_append_unique_int(unloaded, stream_id);

@@ -15,8 +15,8 @@
  * stream's timers, since an event whose timer is gone would get another one.
  *
  * The worker remembers when each stream's next timer is due, and reads the table only then.  It
- * also remembers that timer's key, and starts its index scans there.  While an old snapshot is open,
- * as during pg_dump, they would otherwise pass all timers that were deleted since.
+ * also remembers that timer's key, and starts its index scans there.  While an old snapshot is
+ * open, as during pg_dump, they would otherwise pass all timers that were deleted since.
  */
 #include "postgres.h"
 
@@ -53,8 +53,8 @@
 #define RELIST_MS 60000
 
 /* The parameter of run(), and the timers of its stage from the remembered key on */
-#define PARAMETER "unnest($1) AS d (stream_id int, waited bigint, first timestamptz, first_id text," \
-	" until timestamptz)"
+#define PARAMETER "unnest($1) AS d (stream_id int, waited bigint, first timestamptz," \
+	" first_id text, until timestamptz)"
 #define REMAINING "risk_alert.timer t WHERE t.stream_id = d.stream_id AND t.waited = d.waited" \
 	" AND (t.event_time, t.event_id) >= (d.first, d.first_id)"
 
@@ -437,7 +437,8 @@ advance_stage(int32 stream_id, Stage *stage)
 	if (rows->numvals == 0)
 		return;
 	stage->first = DatumGetTimestampTz(SPI_getbinval(rows->vals[0], rows->tupdesc, 1, &isnull));
-	stage->first_id = MemoryContextStrdup(timers_cxt, SPI_getvalue(rows->vals[0], rows->tupdesc, 2));
+	stage->first_id = MemoryContextStrdup(timers_cxt,
+										  SPI_getvalue(rows->vals[0], rows->tupdesc, 2));
 }
 
 /* Return when a stage has work to do.  Requests, and timers that no rule waits for, are due now. */

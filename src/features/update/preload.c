@@ -47,7 +47,8 @@ static List *tried = NIL;
 
 static void load_sources(RaFeed *feed, List *sample);
 static bool try_once(RaInstance instance, uint64 hash);
-static List *read_sample(const RaFeed *feed, int64 *oldest, int64 *newest);
+static List *read_sample(const RaFeed *feed);
+static int	compare_times(const ListCell *a, const ListCell *b);
 static List *find_large_windows(const RaFeed *feed, const List *sample, double period);
 static int	compare_sizes(const ListCell *a, const ListCell *b);
 static bool is_cached(const RaFeed *feed, const Candidate *candidate);
@@ -56,13 +57,17 @@ static bool is_cached(const RaFeed *feed, const Candidate *candidate);
 bool
 ra_preload(RaFeed *feed, TimestampTz until, bool *found)
 {
-	int64		oldest;
-	int64		newest;
-	List	   *sample = read_sample(feed, &oldest, &newest);
+	List	   *sample = read_sample(feed);
+	const RaRow *newer;
+	const RaRow *older;
 	ListCell   *lc;
 
 	if (list_length(sample) < SAMPLE_ROWS)
 		return false;
+
+	/* go by the middle half, since old rows that were updated are also at the table's end */
+	newer = list_nth(sample, SAMPLE_ROWS / 4);
+	older = list_nth(sample, SAMPLE_ROWS * 3 / 4);
 
 	/* the first call for an instance returns false; make it here, so that no payment does */
 	for (int n = 0; n < feed->nentities; n++)
@@ -70,7 +75,8 @@ ra_preload(RaFeed *feed, TimestampTz until, bool *found)
 		if (ra_entity_has_windows(&feed->fs->entities[n]) && !feed->fs->entities[n].apart)
 			(void) ra_recent_suffices(&feed->fs->entities[n], feed->instances[n]);
 	}
-	foreach(lc, find_large_windows(feed, sample, (double) newest - (double) oldest + 1))
+	foreach(lc, find_large_windows(feed, sample,
+								   2 * ((double) newer->time - (double) older->time + 1)))
 	{
 		const Candidate *next = lfirst(lc);
 		int			entity = (int) next->key.entity;
@@ -80,7 +86,7 @@ ra_preload(RaFeed *feed, TimestampTz until, bool *found)
 			continue;
 		feed->missing = NULL;
 		ra_missing_note(feed, entity, next->key.hash, &feed->fs->entities[entity].columns,
-						next->row, Min(newest, GetCurrentTimestamp()));
+						next->row, Min(newer->time, GetCurrentTimestamp()));
 		ra_missing_read(feed);
 		if (GetCurrentTimestamp() >= until)
 			return true;
@@ -125,28 +131,34 @@ try_once(RaInstance instance, uint64 hash)
 	return true;
 }
 
-/* Return up to SAMPLE_ROWS of the latest rows, and the range of their event times */
+/* Return up to SAMPLE_ROWS of the latest rows, in descending order of event time */
 static List *
-read_sample(const RaFeed *feed, int64 *oldest, int64 *newest)
+read_sample(const RaFeed *feed)
 {
 	RaLatestRows *latest = ra_latest_begin(feed->fs, feed->snapshot);
 	List	   *sample = NIL;
 	RaRow		row;
 
-	*oldest = PG_INT64_MAX;
-	*newest = PG_INT64_MIN;
 	for (int n = 0; n < 2 * SAMPLE_ROWS && list_length(sample) < SAMPLE_ROWS; n++)
 	{
 		if (!ra_latest_next(latest, &row))
 			break;
-		if (!row.timed)
-			continue;
-		*oldest = Min(*oldest, row.time);
-		*newest = Max(*newest, row.time);
-		sample = lappend(sample, memcpy(palloc(sizeof(RaRow)), &row, sizeof(RaRow)));
+		if (row.timed)
+			sample = lappend(sample, memcpy(palloc(sizeof(RaRow)), &row, sizeof(RaRow)));
 	}
 	ra_latest_end(latest);
+	list_sort(sample, compare_times);
 	return sample;
+}
+
+/* list_sort() comparator: later rows first */
+static int
+compare_times(const ListCell *a, const ListCell *b)
+{
+	int64		x = ((const RaRow *) lfirst(a))->time;
+	int64		y = ((const RaRow *) lfirst(b))->time;
+
+	return (x < y) - (x > y);
 }
 
 /* Return a Candidate for each large window, largest first.  The sample covers "period". */

@@ -10,11 +10,13 @@ use Test::More;
 my $node = new_node('preload', conf => "autovacuum = off\nrisk_alert.window_check_interval = 0\nrisk_alert.startup_wait = 50000");
 my $id = 100_000;
 
-# Shops 1 and 2 have 20,000 and 10,000 rows, and each of the other shops has one
+# Shops 1 and 2 have 20,000 and 10,000 rows, and each of the other shops has one.  The UPDATE
+# moves old rows to the end of the table.
 $node->safe_psql('postgres', q{
 CREATE TABLE pay (id int PRIMARY KEY, shop int, amount int, at timestamptz DEFAULT now(), score int);
 INSERT INTO pay SELECT n, CASE WHEN n % 2 = 0 THEN 1 WHEN n % 4 = 1 THEN 2 ELSE n END, 1,
 	now() - interval '12 hours' + n * interval '1 second' FROM generate_series(1, 40000) n;
+UPDATE pay SET amount = 1 WHERE id <= 20;
 CREATE INDEX pay_shop ON pay (shop, at);
 ANALYZE pay;
 SELECT risk_alert.watch('pay', 'at');
