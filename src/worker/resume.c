@@ -121,10 +121,12 @@ note_large_streams(void)
 
 	ra_ruleset_listen();
 	SPI_connect();
-	if (SPI_execute("SELECT s.stream_id, EXISTS (SELECT FROM pg_trigger t WHERE t.tgrelid = c.oid"
-					" AND t.tgfoid = 'risk_alert.screen()'::regprocedure)"
-					" FROM risk_alert.stream s JOIN pg_class c ON c.oid = s.relation"
-					" WHERE c.reltuples > 10000 OR c.relkind = 'p'", true, 0) != SPI_OK_SELECT)
+	if (SPI_execute("SELECT s.stream_id, screened"
+					" FROM risk_alert.stream s JOIN pg_class c ON c.oid = s.relation,"
+					" LATERAL (SELECT EXISTS (SELECT FROM pg_trigger t WHERE t.tgrelid = c.oid"
+					" AND t.tgfoid = 'risk_alert.screen()'::regprocedure)) x (screened)"
+					" WHERE c.reltuples > 10000 OR (c.relkind = 'p' AND screened)",
+					true, 0) != SPI_OK_SELECT)
 		elog(ERROR, "could not find the streams with large tables");
 	for (uint64 i = 0; i < SPI_processed; i++)
 	{

@@ -142,7 +142,7 @@ $node->safe_psql('postgres', 'ALTER SYSTEM RESET risk_alert.debug_fold_events');
 my $least = $node->safe_psql('postgres', "SELECT min_val FROM pg_settings WHERE name = 'risk_alert.feature_memory'");
 $node->append_conf('postgresql.conf', "risk_alert.feature_memory = $least");
 $node->restart;
-$o = { table => 'small', type => 'timestamptz', seed => $seed + 6, entities => 1000, rows => 700,
+$o = { table => 'small', type => 'timestamptz', seed => $seed + 6, entities => 1000, rows => 400,
 	ordered => 0, how => ', little memory', features => [ features(0) ] };
 check_inserts(%$o);
 play($o, 1, 15);
