@@ -195,7 +195,7 @@ size_t
 ra_name_index_store(const RaNameIndex *index, char *to)
 {
 	RaNameIndex moved = *index;
-	Layout		layout = {to, to != NULL};
+	Layout		layout = {to, to != NULL, 0};
 
 	(void) move_array(&layout, index, sizeof(RaNameIndex));
 	move_arrays(&moved, &layout);
@@ -205,7 +205,7 @@ ra_name_index_store(const RaNameIndex *index, char *to)
 RaNameIndex *
 ra_name_index_open(char *stored, RaNameResize resize, void *arg)
 {
-	Layout		layout = {stored, false};
+	Layout		layout = {stored, false, 0};
 	RaNameIndex *index = resize(NULL, sizeof(RaNameIndex), arg);
 
 	memcpy(index, move_array(&layout, NULL, sizeof(RaNameIndex)), sizeof(RaNameIndex));
@@ -505,7 +505,7 @@ cover(RaNameIndex *index, uint32_t hash, uint64_t words)
 		slot = find_slot(index, p->name);
 		if (*slot == 0)
 		{
-			index->hits[index->nhits++] = (Hit) {p->name};
+			index->hits[index->nhits++] = (Hit) {.name = p->name};
 			*slot = index->nhits;
 		}
 		index->hits[*slot - 1].covering |= words;
