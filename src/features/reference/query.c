@@ -99,6 +99,8 @@ typedef struct Planning
 	bool		incremental_sort;
 	bool		bitmapscan;
 	bool		indexonlyscan;
+	bool		indexscan;
+	bool		tidscan;
 } Planning;
 
 /* An index that a backtest has built for itself, because no shared one was to be had */
@@ -410,11 +412,11 @@ static Planning
 plan_as(Form form)
 {
 	Planning	before = {enable_seqscan, enable_sort, enable_incremental_sort, enable_bitmapscan,
-	enable_indexonlyscan};
+	enable_indexonlyscan, enable_indexscan, enable_tidscan};
 	bool		any_scan = !IsolationIsSerializable();
 
 	set_planning((Planning) {form == AS_WRITTEN, form != ORDERED,
-				 form == ORDERED || form == AS_WRITTEN, any_scan, any_scan});
+				 form == ORDERED || form == AS_WRITTEN, any_scan, any_scan, true, true});
 	return before;
 }
 
@@ -427,6 +429,8 @@ set_planning(Planning planning)
 	enable_incremental_sort = planning.incremental_sort;
 	enable_bitmapscan = planning.bitmapscan;
 	enable_indexonlyscan = planning.indexonlyscan;
+	enable_indexscan = planning.indexscan;
+	enable_tidscan = planning.tidscan;
 }
 
 /*
