@@ -199,7 +199,7 @@ static void
 change(Table *t, const Row *before, const Row *after)
 {
 	RaPastChange change = {after ? after->time : before->time, after ? after->key : before->key,
-		t->xid + 1, t->xid + 2, before ? before->values : NULL, after ? after->values : NULL};
+		t->xid + 1, t->xid + 2, before ? before->values : NULL, after ? after->values : NULL, 0};
 
 	t->xid++;
 	if (change.time > t->window->complete_from)
