@@ -73,7 +73,7 @@ seconds(clockid_t clock)
 	return (double) t.tv_sec + (double) t.tv_nsec / 1e9;
 }
 
-/* Sleep for so many seconds, if that is more than none */
+/* Sleep for "length" seconds; return at once if that is not positive */
 static void
 pause_for(double length)
 {

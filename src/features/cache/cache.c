@@ -784,8 +784,8 @@ entry_alloc(Size size, RaEntityHash hash)
 	RaOffset	p = zone_alloc(&cache->main, size, false, false);
 
 	/*
-	 * Each zone gets its share of the evictions, unless the mixed one has so many pinned blocks
-	 * that there may be no room between them.  Their number is read without the lock, as a hint.
+	 * Each zone gets its share of the evictions, but the mixed zone is skipped if its pinned blocks
+	 * may leave no room between them.  Their number is read without the lock, as a hint.
 	 * Making room for a large window there would hold up the payments that record changes.
 	 */
 	if (p == 0)

@@ -23,8 +23,8 @@ struct RaLoan
 {
 	const RaEntity *entity;
 	const RaRecent *recent;
-	int			nrows;			/* so many of the committed changes matter ... */
-	int			nopen;			/* ... and of the uncommitted rows */
+	int			nrows;			/* number of committed changes that matter */
+	int			nopen;			/* number of uncommitted rows that matter */
 	RaValue    *room;			/* for the values of "held" */
 	int			nlent;
 	RaEvent		held[MAX_LENT]; /* what the window had for each lent row; without values if none */

@@ -68,7 +68,7 @@
 /* How many transactions with unrecorded inserts can be tracked individually */
 #define MAX_UNSEEN		64
 
-/* For ra_recent_stays_quiet(): so many rows without changes by others */
+/* Rows without changes by other sessions that ra_recent_stays_quiet() requires */
 #define MANY_QUIET		64
 
 /* A reader that finds this many rolled-back changes of an entity removes them */

@@ -28,7 +28,7 @@
 #include "features/reference/spans.h"
 #include "guc.h"
 
-/* Reading a page into a copy takes about as long as so many queries */
+/* Cost of reading one page into a copy, in queries */
 #define QUERIES_PER_PAGE 8
 
 /* Fewest queries before a table is read */

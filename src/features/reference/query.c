@@ -194,7 +194,7 @@ take_row(TupleTableSlot *slot, void *arg)
 }
 
 /*
- * Return the form of the query for the event at hand, and set its last parameter.  Sets *nothing if
+ * Return the form of the query for the current event, and set its last parameter.  Sets *nothing if
  * it is known that no row matches.
  */
 static Form
