@@ -18,11 +18,12 @@ DO $$ BEGIN
 END $$;
 
 -- Each customer gets an alert with notes and a snooze, and a refused row.  Two customers share a shop.
+-- No id equals a part of the time of day, or the search for it would find the keys of all events.
 CREATE PROCEDURE add_customers(first int, last int) LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO fs (id, mail, shop, amount)
-    SELECT 2 * n + a, format('user%s@fs.test', n), n / 2, a FROM generate_series(first, last) n, generate_series(1, 2) a
-     ORDER BY 1;
+    SELECT 5000 + 2 * n + a, format('user%s@fs.test', n), n / 2, a
+      FROM generate_series(first, last) n, generate_series(1, 2) a ORDER BY 1;
     COMMIT;
     PERFORM risk_alert.drain();
     PERFORM risk_alert.resolve(alert_id, 'false_positive', 'called ' || entity, snooze => '1 day')
