@@ -519,16 +519,23 @@ ra_shape_time(Datum value, Oid type)
 	return day >= PG_INT64_MAX / USECS_PER_DAY ? PG_INT64_MAX - 1 : day * USECS_PER_DAY;
 }
 
-/* One bit for the family, and the first 63 bits of the network's first or last address */
+/*
+ * The integer of a network's first or last address.  IPv4 comes first.  Then come the IPv6 addresses
+ * that begin with 80 zeros, such as ::ffff:192.0.2.1, and then the first 63 bits of the others.
+ */
 static uint64
 address_ordinal(Datum value, bool upper)
 {
 	const inet *address = DatumGetInetPP(value);
-	uint64		bits = bytes_ordinal((const char *) ip_addr(address), ip_addrsize(address), false);
-	uint64		host = ip_bits(address) >= 64 ? 0 : PG_UINT64_MAX >> ip_bits(address);
+	uint128		bits = 0;
+	uint128		host = ip_bits(address) == 128 ? 0 : ~(uint128) 0 >> ip_bits(address);
 
+	for (int i = 0; i < 16; i++)
+		bits = bits << 8 | (i < ip_addrsize(address) ? ip_addr(address)[i] : 0);
 	bits = upper ? bits | host : bits & ~host;
-	return (ip_family(address) == PGSQL_AF_INET ? 0 : SIGN_BIT) | bits >> 1;
+	if (ip_family(address) == PGSQL_AF_INET)
+		return (uint64) (bits >> 66);
+	return bits >> 48 == 0 ? SIGN_BIT >> 1 | (uint64) bits << 1 : SIGN_BIT | (uint64) (bits >> 65);
 }
 
 /* The first eight bytes, filled up with the lowest or the highest byte */
