@@ -93,3 +93,20 @@ ra_keep_freed_memory(int bytes)
 	(void) mallopt(M_TRIM_THRESHOLD, bytes);
 #endif
 }
+
+BackgroundWorker
+ra_describe_process(const char *name, const char *function, Oid dboid)
+{
+	BackgroundWorker worker = {
+		.bgw_flags = BGWORKER_SHMEM_ACCESS | BGWORKER_BACKEND_DATABASE_CONNECTION,
+		.bgw_start_time = BgWorkerStart_RecoveryFinished,
+		.bgw_restart_time = BGW_NEVER_RESTART,
+		.bgw_library_name = "risk_alert",
+		.bgw_main_arg = ObjectIdGetDatum(dboid)
+	};
+
+	strlcpy(worker.bgw_name, name, BGW_MAXLEN);
+	strlcpy(worker.bgw_type, name, BGW_MAXLEN);
+	strlcpy(worker.bgw_function_name, function, BGW_MAXLEN);
+	return worker;
+}

@@ -7,7 +7,12 @@
 
 #include "postgres.h"
 
+#include "postmaster/bgworker.h"
+
 #include "shmem.h"
+
+/* Describe a process that connects to this database, and is not restarted when it ends */
+extern BackgroundWorker ra_describe_process(const char *name, const char *function, Oid dboid);
 
 /* Apply the fixed settings of these processes.  Call after connecting to the database. */
 extern void ra_process_settings(const char *application_name);

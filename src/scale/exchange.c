@@ -231,16 +231,8 @@ start_process(void)
 {
 	static bool complained = false;
 	BackgroundWorkerHandle *handle;
-	BackgroundWorker worker = {
-		.bgw_name = "risk_alert exchange",
-		.bgw_type = "risk_alert exchange",
-		.bgw_flags = BGWORKER_SHMEM_ACCESS | BGWORKER_BACKEND_DATABASE_CONNECTION,
-		.bgw_start_time = BgWorkerStart_RecoveryFinished,
-		.bgw_restart_time = BGW_NEVER_RESTART,
-		.bgw_library_name = "risk_alert",
-		.bgw_function_name = "ra_exchange_main",
-		.bgw_main_arg = ObjectIdGetDatum(MyDatabaseId)
-	};
+	BackgroundWorker worker =
+		ra_describe_process("risk_alert exchange", "ra_exchange_main", MyDatabaseId);
 
 	if (RegisterDynamicBackgroundWorker(&worker, &handle))
 		return handle;

@@ -44,6 +44,7 @@
 #include "features/load/owner.h"
 #include "features/name_score.h"
 #include "features/reference/shared_index.h"
+#include "process.h"
 
 #define TRANCHE "risk_alert_reference_indexes"
 #define SLOTS 32
@@ -322,16 +323,8 @@ start_builder(View *view, bool usable)
 	TimestampTz now = GetCurrentTimestamp();
 	uint64		pending = view->state.logged - view->state.indexed;
 	bool		unchanged;
-	BackgroundWorker builder = {
-		.bgw_name = "risk_alert index builder",
-		.bgw_type = "risk_alert index builder",
-		.bgw_flags = BGWORKER_SHMEM_ACCESS | BGWORKER_BACKEND_DATABASE_CONNECTION,
-		.bgw_start_time = BgWorkerStart_RecoveryFinished,
-		.bgw_restart_time = BGW_NEVER_RESTART,
-		.bgw_library_name = "risk_alert",
-		.bgw_function_name = "ra_index_builder_main",
-		.bgw_main_arg = ObjectIdGetDatum(MyDatabaseId)
-	};
+	BackgroundWorker builder =
+		ra_describe_process("risk_alert index builder", "ra_index_builder_main", MyDatabaseId);
 
 	if (is_building(&view->state, now))
 		return true;

@@ -117,16 +117,8 @@ needs_inspector(RaDatabase *db, TimestampTz now)
 static bool
 start_inspector(Oid dboid)
 {
-	BackgroundWorker worker = {
-		.bgw_name = "risk_alert inspector",
-		.bgw_type = "risk_alert inspector",
-		.bgw_flags = BGWORKER_SHMEM_ACCESS | BGWORKER_BACKEND_DATABASE_CONNECTION,
-		.bgw_start_time = BgWorkerStart_RecoveryFinished,
-		.bgw_restart_time = BGW_NEVER_RESTART,
-		.bgw_library_name = "risk_alert",
-		.bgw_function_name = "ra_inspector_main",
-		.bgw_main_arg = ObjectIdGetDatum(dboid)
-	};
+	BackgroundWorker worker =
+		ra_describe_process("risk_alert inspector", "ra_inspector_main", dboid);
 
 	return RegisterDynamicBackgroundWorker(&worker, NULL);
 }
