@@ -25,6 +25,7 @@
 #include "command.h"
 #include "features/checkpoint/summary_table.h"
 #include "features/eval/budget.h"
+#include "features/overlay/outdated.h"
 #include "features/overlay/statement_rows.h"
 #include "features/overlay/xact_cache.h"
 #include "features/reference/shared_index.h"
@@ -152,6 +153,7 @@ xact_callback(XactEvent event, void *arg)
 	ra_warm_start_xact(event);
 	ra_part_xact(event);
 	ra_change_notice_xact(event);
+	ra_outdated_xact(event);
 
 	/* Tell the launcher and the workers what has been committed */
 	ra_utility_xact(event);

@@ -112,7 +112,7 @@ ra_warm_start_xact(XactEvent event)
 			CHECK_FOR_INTERRUPTS();
 		}
 
-		/* its worker may be gone for good; if not, it creates the file again */
+		/* its worker may be gone for good; if it is only slow, it creates the file again */
 		if (is_loading(path))
 			(void) unlink(path);
 	}

@@ -251,7 +251,7 @@ ra_capture_notice(Oid root_relid, char op, const char *data, Size length)
 	wake_streams |= RA_STREAM_BIT(target->stream_id);
 	if (op == RA_OP_FORGET && ra_source_changed_hook)
 		ra_source_changed_hook(root_relid, NULL);
-	if (target->screened && ra_screened_changed_hook)
+	if (op == RA_OP_FORGET && target->screened && ra_screened_changed_hook)
 		(void) ra_screened_changed_hook(target->stream_id, NULL, op, NULL, NULL, NULL);
 }
 

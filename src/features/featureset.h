@@ -126,6 +126,8 @@ typedef struct RaEntity
 	bool		shared;			/* events read windows that have rows of other nodes */
 	bool		apart;			/* kept apart from what screens read (rules/load/screened.c) ... */
 	bool		unscreened;		/* ... which has another entity with the same columns */
+	bool		is_short;		/* see rules/load/short_windows.c */
+	uint64		sibling_layout; /* of the other, short or long, entity with this identity; or 0 */
 	uint32		references;		/* bitmap of the references that its windows depend on */
 	char	   *label;			/* 'card_id' or 'device, country' */
 

@@ -4,7 +4,7 @@
  *
  * The capture trigger reports each change here after it has happened.  The change is recorded in
  * shared memory, so that the next row to be scored counts it (features/overlay/unapplied.c).  A
- * change that cannot be recorded is reported as lost, and scoring then reads the table for a while.
+ * change that cannot be recorded makes screens read the table for a while (overlay/outdated.c).
  * Only the guard of retry.c raises an error here.
  *
  * If the screen's decision calls for an alert, the alert is written here, in the same transaction,
@@ -18,6 +18,8 @@
 #include "access/xact.h"
 #include "executor/tuptable.h"
 #include "miscadmin.h"
+#include "utils/lsyscache.h"
+#include "utils/rel.h"
 
 #include "alerts/alert.h"
 #include "capture/capture.h"
@@ -26,9 +28,11 @@
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
 #include "features/load/owner.h"
+#include "features/overlay/outdated.h"
 #include "features/overlay/source_changes.h"
 #include "features/overlay/statement_rows.h"
 #include "features/overlay/unapplied.h"
+#include "features/overlay/xact_cache.h"
 #include "rules/api/assess.h"
 #include "rules/ddl/depend.h"
 #include "rules/load/locks.h"
@@ -82,6 +86,7 @@ static CommandId latest_command = FirstCommandId;
 static char *record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row,
 						   TupleTableSlot *new_row, Size *verdict_len);
 static bool record_rows(Change *change, char op, void **decided);
+static void skip_recording(int32 stream_id, const Change *deleted);
 static bool must_be_first(TupleTableSlot *slot, bool old);
 static bool is_changing(const RaFeatureSet *source);
 static char *judge_unchanged(int32 stream_id, Relation rel, TupleTableSlot *row, Size *verdict_len);
@@ -133,11 +138,6 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 	Change		change = {stream_id, rel, {row, new_row}};
 	void	   *decided = NULL;
 
-	if (op == RA_OP_REFERENCE)
-	{
-		ra_recent_lose_referenced(U64FromFullTransactionId(GetTopFullTransactionId()));
-		return NULL;
-	}
 	if (!record_rows(&change, op, &decided) && op == RA_OP_INSERT)
 		ra_retry_check_stored(stream_id, rel);
 	if (decided != NULL)
@@ -163,12 +163,19 @@ record_rows(Change *change, char op, void **decided)
 	RaWriter	writer = ra_writer_self();
 	RaMeasured versions[2];
 
-	/* our transaction may have changed the features, so other sessions must read the table */
+	/* our transaction may have changed the features, so its records may be of no use to others */
 	if (ra_stream_invalidated())
-		ra_recent_lose(U64FromFullTransactionId(GetTopFullTransactionId()), false);
-	if (op == RA_OP_FORGET || (op == RA_OP_DELETE && are_many_deleted()) || !measure(change))
+		skip_recording(change->stream_id, NULL);
+	if (op == RA_OP_DELETE && are_many_deleted())
 	{
-		ra_recent_lose(U64FromFullTransactionId(GetTopFullTransactionId()), op == RA_OP_INSERT);
+		skip_recording(change->stream_id, change);
+		return false;
+	}
+	if (op == RA_OP_FORGET || !measure(change))
+	{
+		if (op == RA_OP_INSERT)
+			ra_recent_note_unseen(writer.top);
+		skip_recording(change->stream_id, NULL);
 		return false;
 	}
 	for (int s = 0; s <= stored; s++)
@@ -191,6 +198,28 @@ record_rows(Change *change, char op, void **decided)
 	if (op == RA_OP_INSERT && !noted)
 		ra_recent_note(&change->rs->fs, NULL, &versions[0], false, &writer);
 	return proposed;
+}
+
+/* Report the time of a deleted row as outdated; all times if it is NULL or has none */
+static void
+skip_recording(int32 stream_id, const Change *deleted)
+{
+	const RaRuleSet *rs = deleted != NULL ? ra_assess_ruleset_ready(stream_id) : NULL;
+	RaOutdated	range = {stream_id, 0, PG_INT64_MIN, PG_INT64_MAX};
+
+	if (rs != NULL)
+	{
+		AttrNumber	attno = get_attnum(RelationGetRelid(deleted->rel),
+									   get_attname(rs->fs.relid, rs->fs.time_attno, false));
+		bool		isnull;
+		Datum		value = slot_getattr(deleted->slots[0], attno, &isnull);
+		int64		time;
+
+		if (!isnull && ra_time_value(&rs->fs, value, &time))
+			range.from = range.to = time;
+	}
+	ra_kept_drop_all();
+	ra_outdate(range);
 }
 
 /* Return RaMeasured.first for the old or new version of a row, and maintain latest_command */

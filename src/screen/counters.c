@@ -6,12 +6,13 @@
  * takes a slot when it is first screened.  If none is free, the least recently screened stream is
  * evicted, and its counters restart from zero when it returns.
  *
- * The lock protects the ownership of slots and the error fields.  Sessions count without the lock,
- * and each remembers the slot that it used last.  A session whose stream has just been evicted may
- * thus add to the next owner's counters, which is harmless.
+ * The lock protects the ownership of slots, the error and the large reads.  Sessions count without
+ * the lock, and each remembers the slot that it used last.  A session whose stream has just been
+ * evicted may thus add to the next owner's counters, which is harmless.
  */
 #include "postgres.h"
 
+#include "access/xact.h"
 #include "fmgr.h"
 #include "funcapi.h"
 #include "mb/pg_wchar.h"
@@ -23,12 +24,16 @@
 #include "utils/builtins.h"
 #include "utils/timestamp.h"
 
+#include "features/load/large_reads.h"
 #include "readers.h"
 #include "screen/counters.h"
 
 #define TRANCHE "risk_alert_screen"
 #define PLACES 1024
 #define STATUS_COLUMNS (RA_SCREEN_COUNTS + 6)
+
+/* A series of large reads ends after a pause of this length */
+#define SERIES_MS 60000
 
 typedef struct Place
 {
@@ -42,6 +47,13 @@ typedef struct Place
 	TimestampTz error_at;		/* 0: there was none */
 	int			errcode;
 	char		error[256];
+
+	/* the latest series of large reads, all for one object and one version of the rule set */
+	int64		large_version;
+	int64		large_reads;	/* number of statements */
+	TimestampTz large_statement;	/* start of the latest one */
+	TimestampTz large_read_at;
+	char		large_read[RA_LARGE_READ_NAME];
 } Place;
 
 typedef struct Places
@@ -53,6 +65,7 @@ typedef struct Places
 static Places *shared = NULL;
 
 PG_FUNCTION_INFO_V1(ra_screen_status);
+PG_FUNCTION_INFO_V1(ra_list_large_reads);
 
 static Place *find_place(int32 stream_id);
 
@@ -137,6 +150,36 @@ ra_screen_error(int32 stream_id, const char *error, int sqlerrcode)
 	LWLockRelease(shared->lock);
 }
 
+void
+ra_screen_large_read(int32 stream_id, int64 version, const char *object)
+{
+	TimestampTz statement = GetCurrentStatementStartTimestamp();
+	Place	   *place = find_place(stream_id);
+	TimestampTz now = GetCurrentTimestamp();
+
+	if (place == NULL)
+		return;
+	LWLockAcquire(shared->lock, LW_EXCLUSIVE);
+	if (place->dboid == MyDatabaseId && place->stream_id == stream_id)
+	{
+		if (TimestampDifferenceExceeds(place->large_read_at, now, SERIES_MS) ||
+			place->large_version != version)
+		{
+			place->large_version = version;
+			strlcpy(place->large_read, object, sizeof(place->large_read));
+			place->large_reads = 0;
+		}
+		if (strcmp(place->large_read, object) == 0)
+		{
+			/* a bulk load counts once, since it reads each of its large windows only once */
+			place->large_reads += place->large_statement != statement;
+			place->large_statement = statement;
+			place->large_read_at = now;
+		}
+	}
+	LWLockRelease(shared->lock);
+}
+
 /* Find or allocate the stream's slot; NULL if there is no shared memory */
 static Place *
 find_place(int32 stream_id)
@@ -167,7 +210,7 @@ find_place(int32 stream_id)
 		latest->dboid = MyDatabaseId;
 		latest->stream_id = stream_id;
 		latest->last_at = GetCurrentTimestamp();
-		latest->error_at = 0;
+		latest->error_at = latest->large_read_at = 0;
 		for (int c = 0; c < RA_SCREEN_COUNTS; c++)
 			pg_atomic_write_u64(&latest->counts[c], 0);
 		pg_atomic_write_u64(&latest->time, 0);
@@ -214,6 +257,39 @@ ra_screen_status(PG_FUNCTION_ARGS)
 		values[n++] = CStringGetTextDatum(place->error);
 		values[n++] = CStringGetTextDatum(ra_plain_error(place->errcode));
 		tuplestore_putvalues(rsinfo->setResult, rsinfo->setDesc, values, nulls);
+	}
+	PG_RETURN_NULL();
+}
+
+/*
+ * risk_alert_internal._large_reads(): the series of large reads that go on in this database
+ */
+Datum
+ra_list_large_reads(PG_FUNCTION_ARGS)
+{
+	ReturnSetInfo *rsinfo = (ReturnSetInfo *) fcinfo->resultinfo;
+	TimestampTz now = GetCurrentTimestamp();
+
+	InitMaterializedSRF(fcinfo, 0);
+	for (int i = 0; shared != NULL && i < PLACES; i++)
+	{
+		Place		place;
+
+		if (shared->places[i].dboid != MyDatabaseId)
+			continue;
+		LWLockAcquire(shared->lock, LW_SHARED);
+		memcpy(&place, &shared->places[i], sizeof(Place));
+		LWLockRelease(shared->lock);
+		if (place.dboid == MyDatabaseId &&
+			!TimestampDifferenceExceeds(place.large_read_at, now, SERIES_MS))
+		{
+			Datum		values[] = {Int32GetDatum(place.stream_id),
+				CStringGetTextDatum(place.large_read), Int64GetDatum(place.large_reads),
+			Int64GetDatum(place.large_version)};
+			bool		nulls[lengthof(values)] = {false};
+
+			tuplestore_putvalues(rsinfo->setResult, rsinfo->setDesc, values, nulls);
+		}
 	}
 	PG_RETURN_NULL();
 }

@@ -20,6 +20,7 @@
 #include "citus.h"
 #include "extension.h"
 #include "features/eval/identity.h"
+#include "features/load/large_reads.h"
 #include "features/overlay/running.h"
 #include "features/overlay/statement_rows.h"
 #include "features/reference/changes.h"
@@ -49,6 +50,7 @@ static void read_without_waiting(void *arg);
 static void try_reading(void *arg);
 static void assess_current(void *arg);
 static void assess(void *arg);
+static bool has_unreported_rows(const RaScreen *screen);
 static void assess_as(RaScreen *screen, RaDecision decision, int score);
 static void read_marked(void *arg);
 static void read_and_lock(void *arg);
@@ -67,7 +69,10 @@ ra_screen_read(RaScreen *screen)
 void
 ra_screen_decide(RaScreen *screen)
 {
+	ra_large_read[0] = '\0';
 	ra_run_watched(screen->stream_id, decide, screen);
+	if (ra_large_read[0] != '\0' && screen->rs != NULL)
+		ra_screen_large_read(screen->stream_id, screen->rs->fs.version, ra_large_read);
 }
 
 /* Score the row.  If running statements may have caused a refusal, wait for them and try again. */
@@ -234,11 +239,10 @@ assess(void *arg)
 	read_and_lock(screen);
 	if (screen->failure != NULL)
 		return;
-	new->noted = screen->noted && screen->replaced == NULL &&
-		!ra_statements_change(screen->stream_id, screen->partial, screen->cxt,
-							  screen->rows->unchanged) &&
-		!ra_stream_invalidated() && !ra_references_unreported(&screen->rs->fs);
-	new->stored = screen->partial ? ra_statement_stored(screen->rows) : 0;
+	new->noted = screen->noted && !has_unreported_rows(screen) && !ra_stream_invalidated() &&
+		!ra_references_unreported(&screen->rs->fs);
+	new->stored = screen->partial && screen->replaced == NULL ?
+		ra_statement_stored(screen->rows) : 0;
 	new->found = &screen->rows->found;
 	new->all_features = screen->unguarded;
 	new->open_missing = false;
@@ -262,6 +266,20 @@ assess(void *arg)
 	/* the higher result counts, and the rule set must be left with its values */
 	if (screen->failure == NULL && ra_score_rank(&screen->score) < rank)
 		assess_as(screen, RA_APPROVE, 0);
+}
+
+/*
+ * May running statements have changed rows that capture has yet to report?  For a new row, the
+ * earlier rows of its own INSERT are no obstacle, since statement_rows.c records them.
+ */
+static bool
+has_unreported_rows(const RaScreen *screen)
+{
+	if (screen->replaced != NULL)
+		return ra_statements_copying(screen->stream_id) ||
+			ra_statements_change(screen->stream_id, true, NULL, 0);
+	return ra_statements_change(screen->stream_id, screen->partial, screen->cxt,
+								screen->rows->unchanged);
 }
 
 /* Score the row, assuming that it is going to be stored with this decision and score */

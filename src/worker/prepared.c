@@ -72,8 +72,11 @@ note_transaction(RaQueueReader *reader, uint64 xid)
 			RaQueueEvent event;
 
 			ra_queue_fetch(reader, &items[i], &event);
-			if (!note_event(&event))
-				ra_recent_lose(xid, event.op == RA_OP_INSERT);
+			if (note_event(&event))
+				continue;
+			if (event.op == RA_OP_INSERT)
+				ra_recent_note_unseen(xid);
+			ra_recent_lose(xid);
 		}
 	}
 }

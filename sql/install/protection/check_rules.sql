@@ -116,6 +116,13 @@ CREATE FUNCTION risk_alert_internal._screening_now(OUT stream_id int, OUT since 
     LANGUAGE c VOLATILE PARALLEL RESTRICTED ROWS 10 AS 'MODULE_PATHNAME', 'ra_screening_now';
 COMMENT ON FUNCTION risk_alert_internal._screening_now() IS 'internal: the rows that sessions are screening right now';
 
+CREATE FUNCTION risk_alert_internal._large_reads(OUT stream_id int, OUT object text, OUT statements bigint,
+                                                 OUT version bigint)
+    RETURNS SETOF record
+    LANGUAGE c VOLATILE PARALLEL RESTRICTED ROWS 1 AS 'MODULE_PATHNAME', 'ra_list_large_reads';
+COMMENT ON FUNCTION risk_alert_internal._large_reads() IS
+    'internal: what screens have lately read much of a table for; see src/features/load/large_reads.c';
+
 CREATE FUNCTION risk_alert_internal._stall_problems() RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -128,9 +135,55 @@ BEGIN
                'WHERE state = ''active'' ORDER BY query_start -- and give the screen a short timeout'
           FROM risk_alert_internal._screening_now() n
          WHERE n.since < clock_timestamp() - interval '2 seconds';
+
+    RETURN QUERY
+        SELECT s.stream_id, 'large_reads', r.object, 'degraded', 'warning', 'the screen keeps reading much of a table',
+               'An index is missing or leaves too many rows, or a large window is not in memory.',
+               'SELECT object, detail, remediation FROM risk_alert.check_setup() '
+               'WHERE name IN (''index'', ''reference'', ''tuning'') AND level <> ''ok'''
+          FROM risk_alert_internal._large_reads() r JOIN risk_alert.stream s USING (stream_id, version)
+         WHERE r.statements >= 10;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._stall_problems() IS 'internal: screens that hold up a row';
+COMMENT ON FUNCTION risk_alert_internal._stall_problems() IS 'internal: screens that hold up rows';
+
+-- A screen for only some updates shows that updates are meant to obey the limits.  A trigger depends on the columns of its
+-- condition and column list, and column 0 in a condition is the whole row.
+CREATE FUNCTION risk_alert_internal._update_problems() RETURNS SETOF risk_alert_internal._problem
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    RETURN QUERY
+        WITH watched AS MATERIALIZED (
+            SELECT s.*, w.attnums
+              FROM risk_alert.stream s,
+                   LATERAL (SELECT array_remove(array_agg(d.refobjsubid), NULL) AS attnums,
+                                   bool_and(g.tgattr::text <> '' OR COALESCE(g.tgqual::text !~ ':varattno 0 ', false)) AS selective
+                              FROM pg_trigger g
+                              LEFT JOIN pg_depend d
+                                     ON d.classid = 'pg_trigger'::regclass AND d.objid = g.oid AND d.refobjsubid > 0
+                                    -- with both, a column must be in the list and in the condition
+                                    AND (g.tgattr::text = '' OR d.refobjsubid = ANY (g.tgattr))
+                                    AND (g.tgqual::text ~ format(':varattno (0|%s) ', d.refobjsubid)) IS NOT FALSE
+                             WHERE g.tgrelid = s.relation AND g.tgfoid = 'risk_alert.screen()'::regprocedure
+                               AND g.tgtype & 16 <> 0) w
+             WHERE w.selective)
+        SELECT DISTINCT s.stream_id, 'unscreened_update', a.attname::text, 'degraded', 'warning',
+               'an UPDATE of a column can exceed a limit',
+               'A sum or count of a denying rule reads it, but the screen of updates does not fire for it.',
+               risk_alert_internal._accept_call(s.name, 'unscreened_update', a.attname)
+                   || ' -- if it never changes; or else add it to the condition of the trigger'
+          FROM watched s JOIN risk_alert.rule u USING (stream_id) JOIN risk_alert.feature f USING (stream_id)
+          JOIN pg_attribute a ON a.attrelid = s.relation AND a.attnum <> ALL (s.attnums) AND a.attnum > 0
+         WHERE u.status = 'active' AND u.wait IS NULL AND (u.points >= s.deny_at OR u.decision = 'deny')
+           AND f.source_id IS NULL AND f.counts <> 'refused' AND f.function IN ('sum', 'count', 'count_distinct', 'count_same')
+           AND a.attname <> s.event_time
+           AND quote_ident(f.name) = ANY (risk_alert_internal._expression_tokens(u.condition))
+           AND quote_ident(a.attname) = ANY (risk_alert_internal._expression_tokens(concat_ws(' ', f.value, f.filter, f.since)));
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._update_problems() IS 'internal: columns of limits that a screen of updates ignores';
 
 CREATE FUNCTION risk_alert_internal._challenge_problems() RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE

@@ -36,6 +36,7 @@ BEGIN
     RETURN QUERY SELECT * FROM risk_alert_internal._row_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._list_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._history_problems();
+    RETURN QUERY SELECT * FROM risk_alert_internal._update_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._challenge_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._wait_problems(reader);
 END
@@ -158,8 +159,8 @@ CREATE FUNCTION risk_alert_internal._accept_cause(stream_name text, wanted text,
 AS $$
 DECLARE
     acceptable CONSTANT text[] :=
-        '{column_name,empty_list,hidden_challenge,inheritance,missing_rows,rules,skipped,table_name,unread_challenge,'
-        'valid_from,wait}';
+        '{column_name,empty_list,hidden_challenge,inheritance,large_reads,missing_rows,rules,skipped,table_name,'
+        'unread_challenge,unscreened_update,valid_from,wait}';
     caller regrole := risk_alert_internal._caller(ticket);
     s risk_alert.stream;
 BEGIN

@@ -48,6 +48,7 @@
 #include "features/load/covering.h"
 #include "features/load/entity_filter.h"
 #include "features/load/equality.h"
+#include "features/load/large_reads.h"
 #include "features/load/owner.h"
 #include "features/load/partitions.h"
 #include "features/load/prefetch.h"
@@ -119,6 +120,8 @@ struct RaTableRows
 	bool		skips;			/* see ra_table_rows_open_narrow() */
 	int		   *positions;		/* of the captured columns in the query's result; 0: not there */
 	int64		pages_before;	/* ra_pages_from_storage() at the start */
+	int64		received;		/* number of rows so far ... */
+	int64		accessed;		/* ... and of the pages that the executor has needed for them */
 	RaEntityFilter *filter;		/* for a computed entity; else NULL */
 	bool		several;		/* rows come in no order, so all are read at once and sorted */
 	Portal		portal;			/* NULL: the last portion is there */
@@ -225,7 +228,7 @@ open_rows(RaFeatureSet *fs, int entity_no, int n, const RaRebuild *rebuilds, int
 
 	SPI_connect();
 	rows = palloc0(sizeof(RaTableRows));
-	rows->receiver = (DestReceiver) {receive_row, begin_receiving, end_receiving, end_receiving,
+	rows->receiver = (DestReceiver) {receive_row, begin_receiving, end_receiving, NULL,
 		DestTuplestore};
 	rows->fs = fs;
 	rows->entity = entity;
@@ -708,9 +711,11 @@ compare_entities(const void *a, const void *b)
 	return (x->row.time > y->row.time) - (x->row.time < y->row.time);
 }
 
+/* Called before each portion, and after planning, whose pages must not count */
 static void
 begin_receiving(DestReceiver *self, int operation, TupleDesc desc)
 {
+	((RaTableRows *) self)->accessed -= ra_pages_accessed();
 }
 
 static bool
@@ -724,6 +729,7 @@ receive_row(TupleTableSlot *slot, DestReceiver *self)
 		rows->room *= 2;
 		rows->stored = repalloc_huge(rows->stored, rows->room * sizeof(StoredRow));
 	}
+	rows->received++;
 	stored = &rows->stored[rows->nstored++];
 	slot_getallattrs(slot);
 	stored->entity = (int) DatumGetInt64(slot->tts_values[MANY_ORDINALITY]) - 1;
@@ -745,9 +751,17 @@ receive_row(TupleTableSlot *slot, DestReceiver *self)
 	return true;
 }
 
+/* Called after each portion */
 static void
 end_receiving(DestReceiver *self)
 {
+	RaTableRows *rows = (RaTableRows *) self;
+
+	rows->accessed += ra_pages_accessed();
+
+	/* hops() has a budget of its own */
+	if (rows->entity->hops == NULL)
+		ra_check_read("windows by ", rows->entity->label, rows->received, rows->accessed);
 }
 
 /* Give the row a copy of the captured columns.  For "positions", if given, see RaTableRows. */

@@ -7,7 +7,7 @@
  * recorded here, in shared memory, as soon as they are stored, updated or deleted: once for each
  * window that changes, with the values that it will hold.  A reader replays them (replay.c).
  *
- * Nothing happens at COMMIT.  Each change carries the ID of the (sub)transaction that made it, and
+ * A recorded change needs no work at COMMIT.  It carries the ID of its (sub)transaction, and
  * a reader checks that transaction's status.  So ROLLBACK TO SAVEPOINT, PREPARE TRANSACTION and
  * COMMIT PREPARED in another session need no special handling.
  *
@@ -18,8 +18,8 @@
  * Of several changes of one row, the latest recorded one counts.  So none is removed before the
  * earlier ones, although the worker may process them in another order.
  *
- * If there is no room for a change, all entities are read from the table until the worker has
- * processed it.
+ * If there is no room for a change, only its event time is noted (outdated.c).  If there is no room
+ * for that either, all entities are read from the table until the worker has processed it.
  *
  * With concurrency=pending, a row is also recorded before it is stored, as a reservation.  Only
  * other transactions count that, and only while the row may still be committed.
@@ -43,6 +43,7 @@
 #include "utils/wait_event.h"
 
 #include "compat.h"
+#include "features/overlay/outdated.h"
 #include "features/overlay/source_changes.h"
 #include "features/overlay/unapplied.h"
 #include "features/overlay/xact_cache.h"
@@ -82,6 +83,7 @@ typedef struct Change
 	Oid			dboid;
 	int32		stream_id;
 	TransactionId xid;			/* the (sub)transaction that made the change */
+	uint32		stamp;			/* ra_outdated_stamp() when its values were computed */
 	uint64		top;			/* the top-level transaction */
 	int16		nvalues;		/* of the new version; -1: the row is removed */
 	int16		nbefore;		/* of the old version; -1: the window had none */
@@ -94,6 +96,7 @@ typedef struct Change
 	RaStatementId statement;	/* with whose end the reservation expires, or 0 */
 	uint64		identity;		/* the kind of entity */
 	uint64		layout;			/* of the entity's windows, and so of the values */
+	uint64		sibling_layout; /* the writer has recorded the row for this one too */
 	RaEntityHash entity;
 	int64		time;
 	uint64		key;
@@ -120,10 +123,8 @@ typedef struct RecentShared
 {
 	int			tranche;
 	pg_atomic_uint64 bytes;
-	pg_atomic_uint64 losses;	/* how often changes went unrecorded */
+	pg_atomic_uint64 losses;	/* how often changes were lost */
 	pg_atomic_uint64 lost;		/* the latest transaction with such changes */
-	pg_atomic_uint64 row_losses;	/* the same two without changes of referenced tables */
-	pg_atomic_uint64 row_lost;
 	pg_atomic_uint64 unseen[MAX_UNSEEN];	/* transactions with unrecorded inserts */
 	pg_atomic_uint64 more_unseen;	/* the latest one that did not fit there */
 	pg_atomic_uint32 additions[CHAINS]; /* how many changes were added to each */
@@ -133,9 +134,8 @@ typedef struct RecentShared
 
 static RecentShared *recent_shared = NULL;
 
-/* This process's share of "additions" and "losses" */
+/* This process's share of "additions" */
 static uint32 own_additions[CHAINS];
-static uint32 own_losses = 0;
 
 static Size recent_limit(void);
 static bool is_addition(const Change *change);
@@ -147,10 +147,7 @@ static Change *change_make(const RaFeatureSet *fs, const RaEntity *entity, RaEnt
 						   const RaRow *row, const RaValue *values, const RaValue *before);
 static void change_add(Change *change, const RaWriter *writer);
 static bool change_share(Change *change, const RaWriter *writer);
-static void lose(uint64 xid, bool inserted);
-static void count_loss(uint64 xid);
 static void raise_to(pg_atomic_uint64 *latest, uint64 xid);
-static void note_unseen(uint64 xid);
 static bool is_open(uint64 xid);
 static uint32 chain_of(uint64 identity, RaEntityHash hash);
 static LWLock *chain_lock(uint32 chain);
@@ -173,7 +170,8 @@ static bool is_aborted(const Change *change, void *arg);
 Size
 ra_recent_shmem_size(void)
 {
-	return MAXALIGN(sizeof(RecentShared)) + ra_running_shmem_size() + ra_source_shmem_size();
+	return MAXALIGN(sizeof(RecentShared)) + ra_running_shmem_size() + ra_source_shmem_size() +
+		ra_outdated_shmem_size();
 }
 
 /* Called with AddinShmemInitLock held */
@@ -188,8 +186,6 @@ ra_recent_shmem_startup(void)
 		memset(recent_shared, 0, sizeof(RecentShared));
 		recent_shared->tranche = LWLockNewTrancheId();
 		pg_atomic_init_u64(&recent_shared->bytes, 0);
-		pg_atomic_init_u64(&recent_shared->row_losses, 0);
-		pg_atomic_init_u64(&recent_shared->row_lost, 0);
 		pg_atomic_init_u64(&recent_shared->losses, 0);
 		pg_atomic_init_u64(&recent_shared->lost, 0);
 		pg_atomic_init_u64(&recent_shared->more_unseen, 0);
@@ -206,6 +202,7 @@ ra_recent_shmem_startup(void)
 	LWLockRegisterTranche(recent_shared->tranche, "risk_alert_recent");
 	ra_running_shmem_startup();
 	ra_source_shmem_startup();
+	ra_outdated_shmem_startup(recent_shared->tranche);
 }
 
 /* The memory that changes may use; they take it from the windows' budget */
@@ -314,54 +311,17 @@ ra_writer_self(void)
 					   GetCurrentTransactionNestLevel()};
 }
 
+/* No instance is trusted again before the transaction has ended, so once is enough */
 void
-ra_recent_lose(uint64 xid, bool inserted)
-{
-	ra_kept_drop_all();
-	lose(xid, inserted);
-}
-
-/*
- * Report unrecorded changes.  Once per transaction is enough, because no instance is trusted again
- * before that transaction has ended.
- */
-static void
-lose(uint64 xid, bool inserted)
+ra_recent_lose(uint64 xid)
 {
 	static uint64 latest = 0;
 
-	if (recent_shared == NULL)
-		return;
-	if (inserted)
-		note_unseen(xid);
-	if (latest == xid)
-		return;
-	latest = xid;
-	raise_to(&recent_shared->row_lost, xid);
-	pg_atomic_fetch_add_u64(&recent_shared->row_losses, 1);
-	count_loss(xid);
-}
-
-void
-ra_recent_lose_referenced(uint64 xid)
-{
-	ra_kept_drop_all();
-	if (recent_shared != NULL)
-		count_loss(xid);
-}
-
-/* Count a loss of either kind, once for a transaction */
-static void
-count_loss(uint64 xid)
-{
-	static uint64 latest = 0;
-
-	if (latest == xid)
+	if (recent_shared == NULL || latest == xid)
 		return;
 	latest = xid;
 	raise_to(&recent_shared->lost, xid);
 	pg_atomic_fetch_add_u64(&recent_shared->losses, 1);
-	own_losses++;
 }
 
 static void
@@ -373,10 +333,11 @@ raise_to(pg_atomic_uint64 *latest, uint64 xid)
 		;
 }
 
-/* Remember a transaction that has inserted unrecorded rows */
-static void
-note_unseen(uint64 xid)
+void
+ra_recent_note_unseen(uint64 xid)
 {
+	if (recent_shared == NULL)
+		return;
 	for (int i = 0; i < MAX_UNSEEN; i++)
 		if (pg_atomic_read_u64(&recent_shared->unseen[i]) == xid)
 			return;
@@ -421,7 +382,8 @@ change_make(const RaFeatureSet *fs, const RaEntity *entity, RaEntityHash hash, c
 	*change = (Change) {.size = size, .dboid = MyDatabaseId, .stream_id = fs->stream_id,
 		.nvalues = values != NULL ? n : -1, .nbefore = before != NULL ? n : -1,
 		.wide = values != NULL && !ra_values_fit(entity, values), .identity = entity->identity_hash,
-	.layout = entity->layout_hash, .entity = hash, .time = row->time, .key = row->key};
+		.layout = entity->layout_hash, .sibling_layout = entity->sibling_layout, .entity = hash,
+	.time = row->time, .key = row->key, .stamp = ra_outdated_stamp(fs->stream_id)};
 	for (int i = 0; i < total; i++)
 	{
 		RaValue    *value = &CHANGE_VALUES(change)[i];
@@ -455,22 +417,37 @@ is_addition(const Change *change)
 }
 
 /*
- * Is there memory for the change?  Updates, deletions and changes of sources leave a quarter free,
- * so that a backfill leaves room for the payments beside it.
+ * Is there memory for the change?  Updates, deletions and changes of sources leave a quarter free
+ * for new payments.  Those of one transaction leave half, so that other payments can be updated
+ * beside a backfill.
  */
 static bool
 has_room(const Change *change)
 {
-	return pg_atomic_read_u64(&recent_shared->bytes) + change->size <=
-		(is_addition(change) ? recent_limit() : recent_limit() / 4 * 3);
+	static uint64 transaction = 0;
+	static Size own_bytes;
+	Size		needed = pg_atomic_read_u64(&recent_shared->bytes) + change->size;
+
+	if (is_addition(change))
+		return needed <= recent_limit();
+	own_bytes = (transaction == change->top ? own_bytes : 0) + change->size;
+	transaction = change->top;
+	return needed <= recent_limit() / 4 * 3 && own_bytes <= recent_limit() / 2;
 }
 
-/* Move the change to shared memory, or report it as lost if there is no room */
+/* Move the change to shared memory, or report it as unrecorded if there is no room */
 static void
 change_add(Change *change, const RaWriter *writer)
 {
 	if (!change_share(change, writer))
-		lose(writer->top, is_addition(change));
+	{
+		if (is_addition(change))
+			ra_recent_note_unseen(writer->top);
+		if (writer->level > 0)
+			ra_outdate((RaOutdated) {change->stream_id, 0, change->time, change->time});
+		else
+			ra_recent_lose(writer->top);
+	}
 	pfree(change);
 }
 
@@ -539,7 +516,7 @@ ra_recent_others(const RaEntity *entity, RaEntityHash hash)
 
 	if (recent_shared == NULL || db == NULL)
 		return 0;
-	others = (uint64) ((uint32) pg_atomic_read_u64(&recent_shared->losses) - own_losses) << 32 |
+	others = (pg_atomic_read_u64(&recent_shared->losses) + ra_outdated_count()) << 32 |
 		(pg_atomic_read_u32(&recent_shared->additions[chain]) - own_additions[chain]);
 
 	/* whatever was refused may have been this entity's */
@@ -567,7 +544,7 @@ ra_recent_collect(const RaEntity *entity, RaEntityHash hash, bool open_too,
 	const Change *aborted[MANY_ABORTED];
 	int			naborted = 0;
 
-	*recent = (RaRecent) {.open_too = open_too};
+	*recent = (RaRecent) {.open_too = open_too, .outdated_from = PG_INT64_MAX};
 	if (recent_shared == NULL)
 		return;
 
@@ -607,6 +584,10 @@ ra_recent_collect(const RaEntity *entity, RaEntityHash hash, bool open_too,
 		RaValue    *values;
 
 		change = (Change *) (copy + at);
+
+		/* a short and a long window share their chain, and each has a change of its own */
+		if (change->sibling_layout == entity->layout_hash)
+			continue;
 		if (previous == NULL || change->xid != previous->xid || change->top != previous->top)
 			state = change_state(change, snapshot, next);
 		previous = change;
@@ -641,6 +622,8 @@ ra_recent_collect(const RaEntity *entity, RaEntityHash hash, bool open_too,
 		{
 			recent->own += state == CHANGE_OWN;
 			recent->unknown |= state == CHANGE_FORGOTTEN;
+			if (entity->references != 0 && change->stamp != ra_outdated_stamp(change->stream_id))
+				recent->outdated_from = Min(recent->outdated_from, change->time);
 			counting[ncounting++] = change;
 		}
 	}
@@ -652,6 +635,25 @@ ra_recent_collect(const RaEntity *entity, RaEntityHash hash, bool open_too,
 	/* the worker would remove them only after their top-level transaction has ended */
 	if (naborted == MANY_ABORTED)
 		forget_in_chain(chain_of(entity->identity_hash, hash), is_aborted, NULL, aborted);
+}
+
+void
+ra_recent_remove(RaRecent *recent, const RaRow *row)
+{
+	RaUnappliedRow *rows = palloc((recent->nrows + 1) * sizeof(RaUnappliedRow));
+	int			n = 0;
+	int			i = 0;
+
+	for (; i < recent->nrows && recent->rows[i].change.time <= row->time; i++)
+	{
+		if (recent->rows[i].change.time != row->time || recent->rows[i].change.key != row->key)
+			rows[n++] = recent->rows[i];
+	}
+	rows[n++] = (RaUnappliedRow) {{.time = row->time, .key = row->key}};
+	while (i < recent->nrows)
+		rows[n++] = recent->rows[i++];
+	recent->rows = rows;
+	recent->nrows = n;
 }
 
 /*
@@ -810,9 +812,8 @@ change_is_of(const Change *change, const RaEntity *entity, RaEntityHash hash)
  * recorded here.  After a change is lost, a new ticket is needed.
  */
 bool
-ra_recent_suffices(const RaEntity *entity, RaInstance instance)
+ra_recent_suffices(RaInstance instance)
 {
-	bool		rows_only = entity->references == 0;
 	pg_atomic_uint64 *followed = ra_cache_followed(instance);
 	RaDatabase *db = ra_my_database();
 	uint64		losses;
@@ -820,8 +821,7 @@ ra_recent_suffices(const RaEntity *entity, RaInstance instance)
 
 	if (recent_shared == NULL || followed == NULL || db == NULL)
 		return false;
-	losses = pg_atomic_read_u64(rows_only ? &recent_shared->row_losses : &recent_shared->losses)
-		<< TICKET_BITS;
+	losses = pg_atomic_read_u64(&recent_shared->losses) << TICKET_BITS;
 	state = pg_atomic_read_u64(followed);
 	if (state != 0 && (state & ~TICKET_MASK) == losses)
 	{
@@ -830,12 +830,11 @@ ra_recent_suffices(const RaEntity *entity, RaInstance instance)
 		return pg_atomic_read_u64(&share->drain_done) >= (state & TICKET_MASK);
 	}
 
-	/* lose() writes "lost" before "losses", so they must be read in the opposite order */
+	/* "lost" is written before "losses", so they must be read in the opposite order */
 	pg_read_barrier();
 
 	/* wait for transactions whose changes were lost, or recorded for other features */
-	if (!have_ended(Max(pg_atomic_read_u64(rows_only ? &recent_shared->row_lost :
-										   &recent_shared->lost),
+	if (!have_ended(Max(pg_atomic_read_u64(&recent_shared->lost),
 						ra_cache_noted_elsewhere(instance))))
 		return false;
 	ra_cache_follow(instance, losses | (pg_atomic_fetch_add_u64(&db->drain_requested, 1) + 1));
@@ -930,6 +929,7 @@ typedef struct Processed
 	const RaXidSet *xids;
 	const RaXidSet *ended;
 	bool		(*waits) (int32 stream_id);
+	bool		overtaken;		/* is_overtaken() has found a change */
 } Processed;
 
 static bool
@@ -944,20 +944,35 @@ is_processed(const Change *change, void *arg)
 static bool
 is_overtaken(const Change *change, void *arg)
 {
+	Processed  *processed = arg;
+
+	if (ra_xidset_ended(processed->xids, change->top) ||
+		!ra_xidset_ended(processed->ended, change->top) || processed->waits(change->stream_id))
+		return false;
+	processed->overtaken = true;
+	return true;
+}
+
+/* Has the worker processed an outdated range, and all transactions that ended before it? */
+static bool
+is_range_processed(int32 stream_id, uint64 xid, void *arg)
+{
 	const Processed *processed = arg;
 
-	return !ra_xidset_ended(processed->xids, change->top) &&
-		ra_xidset_ended(processed->ended, change->top) && !processed->waits(change->stream_id);
+	return ra_xidset_ended(processed->xids, xid) && !processed->waits(stream_id) &&
+		!processed->overtaken;
 }
 
 void
 ra_recent_forget(const RaXidSet *processed, const RaXidSet *ended, bool (*waits) (int32 stream_id))
 {
 	Processed	arg = {processed, ended, waits};
+	uint32		chains;
 
-	if (recent_shared == NULL || pg_atomic_read_u64(&recent_shared->bytes) == 0)
+	if (recent_shared == NULL)
 		return;
-	for (uint32 chain = 0; chain < CHAINS; chain++)
+	chains = pg_atomic_read_u64(&recent_shared->bytes) > 0 ? CHAINS : 0;
+	for (uint32 chain = 0; chain < chains; chain++)
 	{
 		/* tested without the lock: a change that is being added would stay anyway */
 		if (recent_shared->chains[chain] == 0)
@@ -966,6 +981,7 @@ ra_recent_forget(const RaXidSet *processed, const RaXidSet *ended, bool (*waits)
 			absorb_in_chain(chain, &arg);
 		forget_in_chain(chain, is_processed, is_overtaken, &arg);
 	}
+	ra_outdated_forget(is_range_processed, &arg);
 }
 
 /* Tell the cached windows of sources about the changes that are going to be removed */
@@ -1038,6 +1054,13 @@ is_among(const Change *change, void *arg)
 		bsearch(&change->top, ended->xids, ended->n, sizeof(uint64), compare_xids) != NULL;
 }
 
+/* Is an outdated range of one of this worker's streams, and has its transaction ended? */
+static bool
+is_range_ended(int32 stream_id, uint64 xid, void *arg)
+{
+	return ra_share_is_mine(stream_id) && !is_open(xid);
+}
+
 /* Whether a transaction has ended may have to be read from disk, so no lock is held meanwhile */
 void
 ra_recent_forget_ended(void)
@@ -1046,6 +1069,7 @@ ra_recent_forget_ended(void)
 	Size		room;
 	Size		found = 0;
 
+	ra_outdated_forget(is_range_ended, NULL);
 	if (recent_shared == NULL || pg_atomic_read_u64(&recent_shared->bytes) == 0)
 		return;
 	room = pg_atomic_read_u64(&recent_shared->bytes) / sizeof(Change);

@@ -3,7 +3,7 @@
  *	  Changes that the worker has not applied to the cached windows yet.
  *
  * Identifiers call these changes "recent".  To "note" a change is to record it here; a change that
- * could not be recorded is "lost".
+ * is neither recorded nor covered by an outdated range (outdated.h) is "lost".
  */
 #ifndef RA_UNAPPLIED_H
 #define RA_UNAPPLIED_H
@@ -43,7 +43,10 @@ typedef struct RaUnappliedRow
 /* The changes that a cached window may lack */
 typedef struct RaRecent
 {
-	bool		unknown;		/* read the table instead */
+	bool		unknown;		/* read the table instead ... */
+	bool		partly_valid;	/* ... but only for the events ... */
+	int64		outdated_from;	/* ... from this time on; PG_INT64_MAX if none is outdated */
+	bool		others_outdate; /* see ra_outdated_from() */
 	int			own;			/* number of changes by our own transaction */
 	uint64		others;			/* ra_recent_others() before collecting, if we have an xid */
 	int			nrows;
@@ -79,6 +82,9 @@ typedef struct RaRecent
 extern void ra_recent_collect(const RaEntity *entity, RaEntityHash hash, bool open_too,
 							  const List *rolled_back, RaRecent *recent);
 
+/* Add the removal of a row to the collected changes */
+extern void ra_recent_remove(RaRecent *recent, const RaRow *row);
+
 /*
  * Have other sessions left the entity alone during our latest rows?  If not, a window that our
  * transaction kept would soon be outdated.  Call once per row.
@@ -88,7 +94,7 @@ extern bool ra_recent_stays_quiet(const RaEntity *entity, RaEntityHash hash, uin
 /* Prefetch the memory that collecting and adding changes of the entity will touch */
 extern void ra_recent_prefetch(const RaEntity *entity, RaEntityHash hash);
 
-/* Are all changes of open transactions recorded? */
+/* Have all transactions with lost changes ended? */
 extern bool ra_recent_all_noted(void);
 
 /* A value that changes whenever another session may have changed the entity's rows */
@@ -99,7 +105,7 @@ extern uint64 ra_recent_others(const RaEntity *entity, RaEntityHash hash);
  * not until the worker has applied the changes that were lost or made before recording began.  This
  * function asks the worker to report when it has.
  */
-extern bool ra_recent_suffices(const RaEntity *entity, RaInstance instance);
+extern bool ra_recent_suffices(RaInstance instance);
 
 /* The transaction that has written a row */
 typedef struct RaWriter
@@ -151,14 +157,11 @@ extern void ra_recent_reserve(const RaFeatureSet *fs, const RaEntity *entity, Ra
 							  const RaRow *row, const RaValue *values, bool replaces,
 							  RaStatementId statement);
 
-/*
- * Report that a transaction has made changes that are not recorded.  "inserted" says that they
- * include new rows, which other sessions may have to count.
- */
-extern void ra_recent_lose(uint64 xid, bool inserted);
+/* Report that a transaction has unrecorded changes, of which not even the range is known */
+extern void ra_recent_lose(uint64 xid);
 
-/* The same for a change of a referenced table, which concerns only windows that use references */
-extern void ra_recent_lose_referenced(uint64 xid);
+/* Report that it has inserted unrecorded rows, which other sessions may have to count */
+extern void ra_recent_note_unseen(uint64 xid);
 
 /* Raise an error unless the rows of prepared transactions have been recorded since the restart */
 extern void ra_recent_require_prepared(void);

@@ -10,7 +10,7 @@
  *
  * Windows whose values come from the table learn of changes through the queue of their stream, in
  * the writer's transaction.  The worker then computes the rows again that the change concerns
- * (worker/referenced.c).
+ * (worker/referenced.c).  Until it has, screens read those rows from the table (overlay/outdated.c).
  *
  * TRUNCATE and changes of partitions need no trigger: they invalidate the rule set, and change
  * RaReference.identity.
@@ -36,6 +36,8 @@
 #include "capture/stream.h"
 #include "citus.h"
 #include "compat.h"
+#include "features/overlay/outdated.h"
+#include "features/overlay/xact_cache.h"
 #include "features/reference/changes.h"
 #include "features/reference/reference.h"
 #include "features/reference/shared_index.h"
@@ -88,6 +90,8 @@ static void report_replaced(Use *use, TupleTableSlot *row, TupleTableSlot *updat
 static void report_changed(Use *use);
 static int64 valid_from(const Use *use, TupleTableSlot *row);
 static void queue_change(Use *use, TupleTableSlot *row);
+static void report_to_windows(const Use *use, const RaReferenceChange *change, bool byval,
+							  int length);
 static void send_change(const Use *use, const RaReferenceChange *change, bool byval, int length);
 
 /* The mark of a key's hash in a column; that of column 0 is set by every change of the table */
@@ -386,7 +390,7 @@ queue_change(Use *use, TupleTableSlot *row)
 	if (use->nchanges++ >= MANY_CHANGES)
 	{
 		if (use->nchanges == MANY_CHANGES + 1)
-			send_change(use, &change, byval, length);	/* of any key and time */
+			report_to_windows(use, &change, byval, length); /* of any key and time */
 		return;
 	}
 	if (use->time_attno != 0)
@@ -408,7 +412,24 @@ queue_change(Use *use, TupleTableSlot *row)
 		if (length == -1)
 			change.key = PointerGetDatum(PG_DETOAST_DATUM(change.key));
 	}
-	send_change(use, &change, byval, length);
+	report_to_windows(use, &change, byval, length);
+}
+
+/* Send a change to the worker, and have screens distrust the windows until it is applied */
+static void
+report_to_windows(const Use *use, const RaReferenceChange *change, bool byval, int length)
+{
+	bool		screened;
+	int32		stream_id = ra_capture_stream(use->stream_relid, &screened);
+
+	send_change(use, change, byval, length);
+
+	/* a partition can have a screen of its own */
+	if (stream_id == 0 ||
+		(!screened && get_rel_relkind(use->stream_relid) != RELKIND_PARTITIONED_TABLE))
+		return;
+	ra_kept_drop_all();
+	ra_outdate((RaOutdated) {stream_id, change->reference_id, change->from, PG_INT64_MAX});
 }
 
 /* Append a change to the stream's queue; "byval" and "length" describe the type of its key */

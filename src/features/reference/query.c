@@ -37,6 +37,7 @@
 #include "features/eval/budget.h"
 #include "features/load/owner.h"
 #include "features/load/equality.h"
+#include "features/load/large_reads.h"
 #include "features/load/rewritten.h"
 #include "features/load/unlocked.h"
 #include "features/reference/changes.h"
@@ -46,6 +47,9 @@
 
 /* The prefixes of a text with more bytes than this are not listed; an index in memory serves */
 #define LONGEST_PREFIXED 1000
+
+/* Comparing the names on a page takes so many times as long as reading it */
+#define NAME_COST 10
 
 /* Forms of a lookup's query.  The first three are tried in this order. */
 typedef enum Form
@@ -73,6 +77,7 @@ typedef struct Receiver
 	RaReferenceReceiver receive;
 	void	   *arg;
 	MemoryContext cxt;			/* reset after each row */
+	int64		pages;			/* that the executor has accessed, without planning */
 } Receiver;
 
 /* State of take_row() */
@@ -134,8 +139,8 @@ static bool take_row(TupleTableSlot *slot, void *arg);
 static bool take_key(TupleTableSlot *slot, void *arg);
 static SPIPlanPtr prepare(const char *sql, int nargs, Oid *types, int options);
 static void push_snapshot(const RaReference *reference);
-static void run(SPIPlanPtr plan, Form form, ParamListInfo params, RaReferenceReceiver receive,
-				void *arg);
+static int64 run(SPIPlanPtr plan, Form form, ParamListInfo params, RaReferenceReceiver receive,
+				 void *arg);
 static bool receive_slot(TupleTableSlot *slot, DestReceiver *self);
 static void begin_receiving(DestReceiver *self, int operation, TupleDesc desc);
 static void end_receiving(DestReceiver *self);
@@ -176,7 +181,13 @@ ra_reference_query_row(RaFeatureSet *fs, RaReference *reference)
 	MemoryContextReset(reference->query->row_cxt);
 	form = complete_params(fs, reference, &params->params[params->numParams - 1], &nothing);
 	if (!nothing)
-		run(prepare_lookup(fs, reference, form), form, params, take_row, &taking);
+	{
+		int64		pages = run(prepare_lookup(fs, reference, form), form, params, take_row, &taking);
+
+		if (reference->compares_names && form == AS_WRITTEN)
+			pages *= NAME_COST;
+		ra_check_read("reference ", reference->name, 0, pages);
+	}
 	SPI_finish();
 	PopActiveSnapshot();
 	ra_settings_leave(level);
@@ -554,7 +565,7 @@ ra_reference_scan(RaReference *reference, RaReferenceReceiver receive, void *arg
 	initStringInfo(&sql);
 	append_select(&sql, reference);
 	appendStringInfo(&sql, " ORDER BY %s", reference->rank_sql);
-	run(prepare(sql.data, 0, NULL, 0), AS_WRITTEN, NULL, receive, arg);
+	(void) run(prepare(sql.data, 0, NULL, 0), AS_WRITTEN, NULL, receive, arg);
 	SPI_finish();
 	PopActiveSnapshot();
 	ra_settings_leave(level);
@@ -580,7 +591,8 @@ ra_reference_keys(const RaReference *reference, AttrNumber attno, Datum values, 
 	PushActiveSnapshot(ra_snapshot_for_table(reference->relid, snapshot));
 	SPI_connect();
 	ra_owner_become(reference->owner, &caller);
-	run(prepare(sql, 1, &type, 0), SORTED, params, take_key, keys);
+	ra_check_read("reference ", reference->name, 0,
+				  run(prepare(sql, 1, &type, 0), SORTED, params, take_key, keys));
 	ra_unbecome(&caller);
 	SPI_finish();
 	PopActiveSnapshot();
@@ -648,12 +660,15 @@ push_snapshot(const RaReference *reference)
 												 GetActiveSnapshot() : GetTransactionSnapshot()));
 }
 
-/* Run a query with the active snapshot, and without predicate locks (load/unlocked.c) */
-static void
+/*
+ * Run a query with the active snapshot, and without predicate locks (load/unlocked.c).  Returns the
+ * number of pages that it has accessed.
+ */
+static int64
 run(SPIPlanPtr plan, Form form, ParamListInfo params, RaReferenceReceiver receive, void *arg)
 {
 	Receiver	receiver = {
-		{receive_slot, begin_receiving, end_receiving, end_receiving, DestTuplestore},
+		{receive_slot, begin_receiving, end_receiving, NULL, DestTuplestore},
 		receive, arg,
 		AllocSetContextCreate(CurrentMemoryContext, "risk_alert reference", ALLOCSET_SMALL_SIZES)
 	};
@@ -678,6 +693,7 @@ run(SPIPlanPtr plan, Form form, ParamListInfo params, RaReferenceReceiver receiv
 		set_planning(before);
 	}
 	PG_END_TRY();
+	return receiver.pages;
 }
 
 static bool
@@ -695,9 +711,11 @@ receive_slot(TupleTableSlot *slot, DestReceiver *self)
 static void
 begin_receiving(DestReceiver *self, int operation, TupleDesc desc)
 {
+	((Receiver *) self)->pages -= ra_pages_accessed();
 }
 
 static void
 end_receiving(DestReceiver *self)
 {
+	((Receiver *) self)->pages += ra_pages_accessed();
 }

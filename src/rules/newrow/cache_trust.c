@@ -4,7 +4,7 @@
  *
  * Cached windows lag behind the table by whatever the worker has not processed yet.  Writers record
  * those changes in shared memory (features/overlay/unapplied.h), so a cached window plus its
- * recorded changes equals the table, provided that no change went unrecorded.
+ * recorded changes equals the table, outside the ranges of time in which changes went unrecorded.
  *
  * For each window, the first line that applies decides:
  *
@@ -16,7 +16,8 @@
  *	   lost for lack of room, may not be applied yet
  *	4. The recorded changes include one that cannot be		table
  *	   replayed, or too many of our own (RaRecent.unknown)
- *	5. otherwise											cache plus recorded changes
+ *	5. A range of time is outdated (overlay/outdated.c)		cache before it, then the table
+ *	6. otherwise											cache plus recorded changes
  *
  * (*) Windows of refused rows and of sources skip this line: this table does not affect them.
  *
@@ -28,6 +29,7 @@
 #include "common/hashfn.h"
 
 #include "features/overlay/open_rows.h"
+#include "features/overlay/outdated.h"
 #include "features/overlay/statement_rows.h"
 #include "features/overlay/xact_cache.h"
 #include "rules/newrow/cache_trust.h"
@@ -43,7 +45,7 @@ static void add_uncertainty(const RaFeatureSet *fs, const RaNewRow *new, int ent
 static RaOpenPolicy policy_for(const RaNewRow *new, int entity);
 static RaWindow *usable_kept(const RaFeatureSet *fs, const RaRow *row, const RaNewRow *new,
 							 int lookup, RaEntityId id, RaRecent *recent);
-static void collect(const RaFeatureSet *fs, RaNewRow *new, int lookup, RaEntityId id,
+static void collect(const RaFeatureSet *fs, RaNewRow *new, int64 time, int lookup, RaEntityId id,
 					RaInstance instance, RaRecent *recent);
 static bool is_worth_keeping(const RaEntity *entity, RaEntityHash hash, RaInstance instance,
 							 const RaRecent *recent);
@@ -62,8 +64,8 @@ ra_cache_trust(RaFeatureSet *fs, const RaRow *row, RaNewRow *new,
 
 	ra_row_store(fs, row);
 
-	/* line 2 */
-	if (recorded)
+	/* line 2; a kept window would include the row that is being replaced */
+	if (recorded && new->replaced == NULL)
 	{
 		trust.kept = palloc0(Max(fs->nlookups, 1) * sizeof(RaWindow *));
 		for (int l = 0; l < fs->nlookups; l++)
@@ -77,14 +79,14 @@ ra_cache_trust(RaFeatureSet *fs, const RaRow *row, RaNewRow *new,
 	for (int i = 0; i < fs->nentities; i++)
 	{
 		if (fs->entities[i].counts == RA_COUNTS_REFUSED || fs->entities[i].source != NULL ||
-			(recorded && ra_recent_suffices(&fs->entities[i], instances[i])))
+			(recorded && ra_recent_suffices(instances[i])))
 			trusted[i] = instances[i];
 		any_uncached |= trusted[i].serial == 0;
 	}
 	trust.all_noted = recorded && any_uncached && ra_recent_all_noted();
 
 	/*
-	 * Lines 4 and 5.  A window that is read from the table needs the recorded changes too, if
+	 * Lines 4 to 6.  A window that is read from the table needs the recorded changes too, if
 	 * uncommitted rows count or if the transaction may keep it for later rows.
 	 */
 	for (int l = 0; l < fs->nlookups; l++)
@@ -96,7 +98,7 @@ ra_cache_trust(RaFeatureSet *fs, const RaRow *row, RaNewRow *new,
 		if (trust.kept != NULL && trust.kept[l] != NULL)
 			recent[l].unknown = true;	/* bypass the shared cache */
 		else if (trusted[entity].serial != 0 || new->open_too || trust.all_noted)
-			collect(fs, new, l, lookups[l], trusted[entity], &recent[l]);
+			collect(fs, new, row->time, l, lookups[l], trusted[entity], &recent[l]);
 
 		if (recent[l].has_open)
 			add_uncertainty(fs, new, entity, &recent[l], &trust);
@@ -146,23 +148,35 @@ usable_kept(const RaFeatureSet *fs, const RaRow *row, const RaNewRow *new, int l
 	return kept;
 }
 
-/* Collect the changes that the cached window of a lookup lacks */
+/* Collect the changes that the cached window of a lookup lacks, for a row of this time */
 static void
-collect(const RaFeatureSet *fs, RaNewRow *new, int lookup, RaEntityId id, RaInstance instance,
-		RaRecent *recent)
+collect(const RaFeatureSet *fs, RaNewRow *new, int64 time, int lookup, RaEntityId id,
+		RaInstance instance, RaRecent *recent)
 {
 	int			i = fs->lookups[lookup].entity;
+	const RaEntity *entity = &fs->entities[i];
+	bool		by_others = false;
+	int64		outdated;
 
-	ra_recent_collect(&fs->entities[i], id.hash, new->open_too, new->rolled_back, recent);
+	/* a range that is removed meanwhile may cover a change that we collect */
+	outdated = ra_outdated_from(fs, entity, time, &by_others);
+	ra_recent_collect(entity, id.hash, new->open_too, new->rolled_back, recent);
+	outdated = Min(outdated, ra_outdated_from(fs, entity, time, &by_others));
+	recent->outdated_from = Min(recent->outdated_from, outdated);
+	recent->others_outdate = by_others;
 
 	/* a transaction may have lost changes and committed since line 3 was checked */
-	if (instance.serial != 0 && fs->entities[i].counts != RA_COUNTS_REFUSED &&
-		!ra_recent_suffices(&fs->entities[i], instance))
+	if (instance.serial != 0 && entity->counts != RA_COUNTS_REFUSED && !ra_recent_suffices(instance))
 		recent->unknown = true;
-	if (recent->own > MANY_OWN && is_worth_keeping(&fs->entities[i], id.hash, instance, recent))
+	if (new->replaced != NULL && new->replaced->timed && entity->counts != RA_COUNTS_REFUSED)
+		ra_recent_remove(recent, new->replaced);
+	else if (recent->own > MANY_OWN && !by_others &&
+			 is_worth_keeping(entity, id.hash, instance, recent))
 		recent->unknown = true;
+	if (!recent->unknown && recent->outdated_from != PG_INT64_MAX)
+		recent->unknown = recent->partly_valid = true;
 	if (recent->nopen > 0 || (new->rolled_back != NIL && recent->nwriters > 0))
-		ra_open_rows_prepare(fs, &fs->entities[i], policy_for(new, i), recent);
+		ra_open_rows_prepare(fs, entity, policy_for(new, i), recent);
 	new->statements = list_concat(new->statements, recent->statements);
 }
 

@@ -28,6 +28,7 @@
 #include "features/eval/identity.h"
 #include "features/look.h"
 #include "features/overlay/open_rows.h"
+#include "features/overlay/outdated.h"
 #include "features/overlay/unapplied.h"
 #include "features/overlay/xact_cache.h"
 #include "features/spread/shared.h"
@@ -74,7 +75,8 @@ static int64 event_time(const RaFeatureSet *fs, TimestampTz time, pg_tz *zone);
 static Snapshot latest_snapshot(const RaWindowAccess *look);
 static RaWindow *load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
 							 int64 needed);
-static RaWindow *read_window(const RaWindowAccess *look, int lookup, int64 lower, int64 upper);
+static RaRebuild start_from_cache(const RaWindowAccess *look, int lookup, int64 needed);
+static RaWindow *read_window(const RaWindowAccess *look, int lookup, RaRebuild rebuild, int64 upper);
 static RaWindow *load_range(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, RaLack *lack,
 							bool borrow);
 static const RaInstance *find_instances(RaRuleSet *rs);
@@ -552,9 +554,9 @@ load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 need
 	RaWindow   *kept = making->trust.kept != NULL ? making->trust.kept[lookup] : NULL;
 	RaEntity   *entity = &fs->entities[fs->lookups[lookup].entity];
 	const RaRow *row = look->row;
-	const RaRow *replaced = look->replaced;
 	bool		keep = recent != NULL && recent->own > 0 && recent->statements == NIL &&
-		!recent->unreadable && replaced == NULL && entity->left_out == 0 &&
+		!recent->unreadable && !recent->others_outdate && !recent->partly_valid &&
+		look->replaced == NULL && entity->left_out == 0 &&
 		(look->instances[fs->lookups[lookup].entity].serial != 0 || making->trust.all_noted);
 	int64		upper = ra_look_upper(look, entity);
 	RaWindow   *window;
@@ -569,7 +571,8 @@ load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 need
 		needed = ra_time_before(ra_time_before(row->time, entity->max_span), entity->max_span);
 	else if (entity->delay > 0)
 		upper = Min(upper, ra_time_before(Max(row->time, making->recent), entity->delay));
-	window = read_window(look, lookup, needed, keep ? PG_INT64_MAX - 1 : upper);
+	window = read_window(look, lookup, start_from_cache(look, lookup, needed),
+						 keep ? PG_INT64_MAX - 1 : upper);
 	if (window != NULL && recent != NULL)
 		window = ra_open_rows_add(window, entity, recent);
 	if (window == NULL)
@@ -578,25 +581,54 @@ load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 need
 			making->wide[lookup] = true;
 		return NULL;
 	}
-	if (!ra_remove_own_row(fs, look, lookup, window) && keep && ra_missing_nodes(fs) == NULL)
-		ra_kept_keep(entity, look->lookups[lookup].hash, recent, window, making->reading->level);
-	if (replaced != NULL && replaced->timed)
-		ra_window_remove(window, &entity->spec, replaced->time, replaced->key);
+	if (ra_remove_own_row(fs, look, lookup, window) || !keep || ra_missing_nodes(fs) != NULL)
+		return window;
+	ra_kept_keep(entity, look->lookups[lookup].hash, recent, window, making->reading->level);
+
+	/* it also serves the later times at which this row is scored */
+	if (making->trust.kept != NULL)
+		making->trust.kept[lookup] = window;
 	return window;
 }
 
-/* Read a window from the table.  Returns NULL if the numbers do not fit a window. */
+/* Return what has to be read for a window: all from "needed" on, or the rest of the cached one */
+static RaRebuild
+start_from_cache(const RaWindowAccess *look, int lookup, int64 needed)
+{
+	const Making *making = look->arg;
+	int			e = making->fs->lookups[lookup].entity;
+	const RaEntity *entity = &making->fs->entities[e];
+	RaRebuild	rest = {0};
+
+	if (look->recent != NULL && look->recent[lookup].partly_valid)
+		rest.window = ra_outdated_valid_part(entity, look->instances[e], look->lookups[lookup].hash,
+											 &look->recent[lookup], needed, &rest.lower);
+
+	/* a late row that falls into a bucket needs single events; see look_at() */
+	if (rest.window == NULL ||
+		(rest.window->past != 0 && entity->delay == 0 &&
+		 look->row->time <= rest.window->complete_from))
+		return (RaRebuild) {.lower = needed};
+	return rest;
+}
+
+/*
+ * Read a window from the table, without the row that is being replaced.  Returns NULL if the numbers
+ * do not fit a window.
+ */
 static RaWindow *
-read_window(const RaWindowAccess *look, int lookup, int64 lower, int64 upper)
+read_window(const RaWindowAccess *look, int lookup, RaRebuild rebuild, int64 upper)
 {
 	RaFeatureSet *fs = ((const Making *) look->arg)->fs;
 	Snapshot	snapshot = latest_snapshot(look);	/* begins the trial, which must enclose the
 													 * settings */
 	int			level = ra_settings_enter();
-	RaRebuild	rebuild = {.lower = lower};
 	RaWindow   *window = ra_look_read(fs, look, lookup, &rebuild, upper, snapshot, NULL);
 
 	ra_settings_leave(level);
+	if (window != NULL && look->replaced != NULL && look->replaced->timed)
+		(void) ra_window_remove(window, &fs->entities[fs->lookups[lookup].entity].spec,
+								look->replaced->time, look->replaced->key);
 	return window;
 }
 
@@ -604,7 +636,7 @@ read_window(const RaWindowAccess *look, int lookup, int64 lower, int64 upper)
 static RaWindow *
 load_range(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, RaLack *lack, bool borrow)
 {
-	RaWindow   *events = read_window(look, lookup, lack->from, lack->to);
+	RaWindow   *events = read_window(look, lookup, (RaRebuild) {.lower = lack->from}, lack->to);
 	RaRecent	among = look->recent != NULL ? look->recent[lookup] : (RaRecent) {0};
 
 	for (; among.nopen > 0 && among.open->time <= lack->from; among.nopen--)

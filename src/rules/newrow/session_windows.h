@@ -31,8 +31,8 @@ typedef struct RaNewRow
 
 	/*
 	 * All changes to the table are recorded in unapplied.c.  False if capture does not record
-	 * them, the row replaces another, a running statement may change the table in another way,
-	 * or this transaction has invalidated the stream's windows.
+	 * them, a running statement may have changed the table in another way, or this transaction has
+	 * invalidated the stream's windows.
 	 */
 	bool		noted;
 	bool		open_too;		/* also count other transactions' uncommitted rows */

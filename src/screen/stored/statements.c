@@ -35,6 +35,7 @@ typedef struct Running
 	const PlannedStmt *plan;
 	const EState *estate;
 	List	   *nodes;			/* its ModifyTableStates */
+	uint64		updated;		/* rows that the transaction had updated in its tables before */
 	bool		is_cascade;
 	List	   *cascaded;		/* OIDs of the tables that its cascades have changed */
 	MemoryContextCallback ended;
@@ -71,6 +72,7 @@ static void forget_counted(void *arg);
 static int64 count_inserted(Relation rel);
 static bool changes(const Running *statement, const Plan *plan, int32 stream_id, bool inserted,
 					uint64 unchanged);
+static uint64 count_updated(const List *relations);
 static bool any_changed(const List *relations, uint64 *unchanged);
 static bool can_delete(const ModifyTableState *node);
 static void note_delete_targets(const ModifyTableState *node);
@@ -151,6 +153,7 @@ executor_start(QueryDesc *query, int eflags)
 		if (can_delete(lfirst(lc)))
 			note_delete_targets(lfirst(lc));
 	}
+	statement->updated = count_updated(query->estate->es_opened_result_relations);
 	statement->is_cascade = (eflags & EXEC_FLAG_SKIP_TRIGGERS) != 0;
 	statement->cascaded = NIL;
 	if (statement->is_cascade)
@@ -239,6 +242,7 @@ changes(const Running *statement, const Plan *plan, int32 stream_id, bool insert
 	if (modify->operation == CMD_INSERT && modify->onConflictAction != ONCONFLICT_UPDATE &&
 		!inserted)
 		return false;
+	unchanged += statement->updated;
 	if (!any_changed(statement->estate->es_opened_result_relations, &unchanged) &&
 		!any_changed(statement->estate->es_tuple_routing_result_relations, &unchanged) &&
 		(!inserted || (modify->canSetTag && statement->estate->es_processed == 0)))
@@ -246,6 +250,24 @@ changes(const Running *statement, const Plan *plan, int32 stream_id, bool insert
 	table = modify->rootRelation > 0 ? modify->rootRelation : linitial_int(modify->resultRelations);
 	return ra_capture_stream(rt_fetch(table, statement->plan->rtable)->relid,
 							 &screened) == stream_id;
+}
+
+/* Count the rows that the transaction has updated in these ResultRelInfos' tables */
+static uint64
+count_updated(const List *relations)
+{
+	uint64		updated = 0;
+	ListCell   *lc;
+
+	foreach(lc, relations)
+	{
+		const Relation rel = ((const ResultRelInfo *) lfirst(lc))->ri_RelationDesc;
+		const PgStat_TableXactStatus *counts = rel->pgstat_info ? rel->pgstat_info->trans : NULL;
+
+		for (; counts != NULL; counts = counts->upper)
+			updated += counts->tuples_updated;
+	}
+	return updated;
 }
 
 /*

@@ -1,0 +1,57 @@
+/*
+ * outdated.h
+ *	  Ranges of event time in which cached windows may differ from the table.
+ */
+#ifndef RA_OUTDATED_H
+#define RA_OUTDATED_H
+
+#include "postgres.h"
+
+#include "access/xact.h"
+
+#include "features/overlay/unapplied.h"
+
+/* Rows of a stream that have changed without being recorded */
+typedef struct RaOutdated
+{
+	int32		stream_id;
+	int32		reference_id;	/* the reference whose table has changed; 0: the rows themselves */
+	int64		from;			/* their event times, both inclusive */
+	int64		to;
+} RaOutdated;
+
+/* Set up shared memory */
+extern Size ra_outdated_shmem_size(void);
+extern void ra_outdated_shmem_startup(int tranche);
+
+/* Report such changes of the current transaction */
+extern void ra_outdate(RaOutdated range);
+
+/* Publish the transaction's ranges before it commits, and forget them when it has ended */
+extern void ra_outdated_xact(XactEvent event);
+
+/*
+ * Return the time from which an entity's cached windows are outdated for an event at "time", or
+ * PG_INT64_MAX.  Sets *by_others if another transaction has a range, whichever times it covers.
+ */
+extern int64 ra_outdated_from(const RaFeatureSet *fs, const RaEntity *entity, int64 time,
+							  bool *by_others);
+
+/*
+ * Return a copy of a cached window without the events from RaRecent.outdated_from on, and set *until
+ * to the time up to which it is complete.  Returns NULL if it is of no use from "needed" on.
+ */
+extern RaWindow *ra_outdated_valid_part(const RaEntity *entity, RaInstance instance,
+										RaEntityHash hash, const RaRecent *recent, int64 needed,
+										int64 *until);
+
+/* A number that changes whenever a range is published */
+extern uint32 ra_outdated_count(void);
+
+/* A number that changes whenever the worker has applied a change of a stream's references */
+extern uint32 ra_outdated_stamp(int32 stream_id);
+
+/* In the worker: remove this database's ranges for which gone() is true.  It runs under a lock. */
+extern void ra_outdated_forget(bool (*gone) (int32 stream_id, uint64 xid, void *arg), void *arg);
+
+#endif							/* RA_OUTDATED_H */
