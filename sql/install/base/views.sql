@@ -841,7 +841,8 @@ COMMENT ON COLUMN risk_alert.stat_features.stream IS 'name of the stream';
 COMMENT ON COLUMN risk_alert.stat_features.entity IS
     'entity columns; features with the same columns share their windows. Separate windows are marked (refused) if '
     'they hold only refused rows, (all) if they hold stored and refused rows, (first) if they hold only first '
-    'events, and (unscreened) if they are for features that no screen reads';
+    'events, (short) if they are for short features beside long ones, '
+    'and (unscreened) if they are for features that no screen reads';
 COMMENT ON COLUMN risk_alert.stat_features.entities IS 'number of entities in memory';
 COMMENT ON COLUMN risk_alert.stat_features.memory IS 'bytes of risk_alert.feature_memory that their windows use';
 COMMENT ON COLUMN risk_alert.stat_features.hits IS 'number of times an entity was found in memory';

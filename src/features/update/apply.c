@@ -210,8 +210,8 @@ describe_rows(const RaEntity *entity)
 const char *
 ra_instance_label(const RaEntity *entity)
 {
-	return entity->unscreened ? psprintf("%s (unscreened)", describe_rows(entity)) :
-		describe_rows(entity);
+	return psprintf("%s%s%s", describe_rows(entity), entity->is_short ? " (short)" : "",
+					entity->unscreened ? " (unscreened)" : "");
 }
 
 void

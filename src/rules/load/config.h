@@ -79,6 +79,7 @@ typedef struct RaFeatureRow
 	char	   *lookup_sql;		/* likewise */
 	bool		proposed;		/* part of a rule set that nobody has approved */
 	bool		screened;		/* screens need it */
+	bool		is_short;		/* see short_windows.c */
 } RaFeatureRow;
 
 typedef struct RaRuleRow

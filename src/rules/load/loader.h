@@ -51,6 +51,9 @@ extern char *ra_load_object(RaLoader *loader, Oid owner, bool in_use, void (*ste
 extern int	ra_find_measure(RaLoader *loader, int entity, const RaFeatureRow *row,
 							RaAggregateFunction function, Node *value, Node *filter);
 
+/* Set is_short of RaFeatureRows; with by_screened, separately for screened and other features */
+extern void ra_mark_short(List *rows, bool by_screened);
+
 /*
  * Compile an expression for evaluation over the rule set's slots, and add its properties to
  * *nature.  This is done as the role that evaluates it, because planning evaluates constant

@@ -85,7 +85,7 @@ static void add_wait(MemoryContext cxt, int64 **waits, int *n, int64 wait);
 static void load_rescored(RaLoader *loader, List *names);
 static void load_null_alarms(RaRuleSet *rs, List *rows);
 static int	find_entity(RaLoader *loader, int n, const AttrNumber *entity, RaCounts counts,
-						uint32 earliest, int64 delay, bool screened, AttrNumber *lookup);
+						uint32 earliest, const RaFeatureRow *row, AttrNumber *lookup);
 static int	find_lookup(RaLoader *loader, int entity, int n, const AttrNumber *attnos);
 static void finish_entities(RaLoader *loader);
 
@@ -241,6 +241,10 @@ choose_objects(RaLoader *loader, RaVersion *config)
 	if (config->reader != NULL)
 		loader->separate = config->reader->separate;
 	ra_mark_screened(config);
+
+	/* screens and other nodes must make the same choice, and know only the screened features */
+	if (loader->uses == NULL && config->reader == NULL)
+		ra_mark_short(config->features, loader->separate || rs->fs.placement != NULL);
 	foreach(lc, config->models)
 		rs->screens_less |= !((RaModelRow *) lfirst(lc))->screened;
 	foreach(lc, config->features)
@@ -634,8 +638,7 @@ load_feature(void *arg)
 	lookup = ra_load_parts(loader, row, lookup_parts);
 	entity_index = find_entity(loader, list_length(entity_parts),
 							   ra_load_parts(loader, row, entity_parts), counts,
-							   feature->function == RA_AGG_FIRST_SEEN ? RA_EARLIEST : 0,
-							   row->delay.day * USECS_PER_DAY + row->delay.time, row->screened,
+							   feature->function == RA_AGG_FIRST_SEEN ? RA_EARLIEST : 0, row,
 							   lookup);
 	if (row->last > 0 || (feature->function == RA_AGG_LAG && feature->fraction > 1))
 		ra_load_last(loader, draft, entity_index, value, filter);
@@ -689,15 +692,16 @@ note_uses(RaFeatureDraft *draft, List *exprs)
  */
 static int
 find_entity(RaLoader *loader, int n, const AttrNumber *entity, RaCounts counts, uint32 earliest,
-			int64 delay, bool screened, AttrNumber *lookup)
+			const RaFeatureRow *row, AttrNumber *lookup)
 {
 	RaRuleSet  *rs = loader->rs;
+	int64		delay = row->delay.day * USECS_PER_DAY + row->delay.time;
 	AttrNumber *reordered = palloc(n * sizeof(AttrNumber));
 	bool		shared = ra_entity_is_shared(&rs->fs, n, entity, lookup);
 
 	/* nodes must agree on shared windows, whichever of them have a screen */
-	bool		apart = !screened && (loader->separate || (shared && loader->uses == NULL));
-	RaEntity   *twin = NULL;
+	bool		apart = !row->screened && (loader->separate || (shared && loader->uses == NULL));
+	bool		has_twin = false;
 	RaEntity   *e;
 	StringInfoData label;
 	MemoryContext old;
@@ -722,9 +726,14 @@ find_entity(RaLoader *loader, int n, const AttrNumber *entity, RaCounts counts, 
 				}
 			}
 		}
+
+		/* only twins need different names, so adding a screen leaves other windows valid */
 		if (matched == n && e->apart != apart)
-			twin = e;
-		else if (matched == n)
+		{
+			e->unscreened = e->apart;
+			has_twin = true;
+		}
+		else if (matched == n && e->is_short == row->is_short)
 		{
 			memcpy(lookup, reordered, n * sizeof(AttrNumber));
 			return i;
@@ -739,10 +748,8 @@ find_entity(RaLoader *loader, int n, const AttrNumber *entity, RaCounts counts, 
 	e->delay = delay;
 	e->shared = shared;
 	e->apart = apart;
-
-	/* only twins need different names, so adding a screen leaves other windows valid */
-	if (twin != NULL)
-		(apart ? e : twin)->unscreened = true;
+	e->unscreened = apart && has_twin;
+	e->is_short = row->is_short;
 	e->spec.earliest = earliest;
 	e->measures = palloc0(RA_MAX_MEASURES * sizeof(RaMeasure));
 	initStringInfo(&label);
@@ -886,11 +893,20 @@ finish_entities(RaLoader *loader)
 			if ((e->references & (1U << r)) != 0)
 				appendStringInfo(&buf, "; %s", rs->fs.references[r].identity);
 		}
+		if (e->is_short)
+			appendStringInfoString(&buf, "; short");
 		if (e->spec.ordered)
 			appendStringInfoString(&buf, "; ordered by key");
 		foreach(lc, ra_shard_count(&rs->fs) > 0 ? ra_local_tables(&rs->fs) : NIL)
 			appendStringInfo(&buf, "; shard %u", lfirst_oid(lc));
 		e->layout_hash = hash_bytes_extended((unsigned char *) buf.data, buf.len, 0);
+		for (RaEntity *other = rs->fs.entities; other < e; other++)
+		{
+			if (other->identity_hash != e->identity_hash || other->is_short == e->is_short)
+				continue;
+			other->sibling_layout = e->layout_hash;
+			e->sibling_layout = other->layout_hash;
+		}
 	}
 }
 

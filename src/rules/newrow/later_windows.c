@@ -102,6 +102,7 @@ static RaEffect effect_on(const Walk *walk, int lookup);
 static bool is_changed(const Walk *walk, const RaFeature *feature);
 static Choice choice_for(const Walk *walk, const RaFeature *feature);
 static void combine_rules(Walk *walk, RaRuleSet *rs);
+static int	first_alike(const RaFeatureSet *fs, int lookup);
 static void combine_features(Walk *walk, const Bitmapset *features);
 static bool can_combine(const Walk *walk, const RaFeature *feature);
 static bool advance(Walk *walk);
@@ -382,13 +383,30 @@ combine_rules(Walk *walk, RaRuleSet *rs)
 			continue;
 		for (int f = -1; (f = bms_next_member(rule->features, f)) >= 0;)
 		{
-			int			l = walk->fs->features[f].lookup;
+			int			l = first_alike(walk->fs, walk->fs->features[f].lookup);
 
 			jointly[l] = bms_add_member(jointly[l], f);
 		}
 	}
 	for (int l = 0; l < walk->fs->nlookups; l++)
 		combine_features(walk, jointly[l]);
+}
+
+/* Return one lookup that stands for both the short and the long window of an entity */
+static int
+first_alike(const RaFeatureSet *fs, int lookup)
+{
+	const RaLookup *own = &fs->lookups[lookup];
+
+	for (int l = 0; l < lookup; l++)
+	{
+		if (fs->entities[fs->lookups[l].entity].sibling_layout ==
+			fs->entities[own->entity].layout_hash &&
+			memcmp(fs->lookups[l].columns.attnos, own->columns.attnos,
+				   own->columns.n * sizeof(AttrNumber)) == 0)
+			return l;
+	}
+	return lookup;
 }
 
 /* If there are several sums or counts, and the row changes one of them, choose EACH for all */

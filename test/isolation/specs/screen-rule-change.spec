@@ -32,6 +32,9 @@ step other		{ INSERT INTO rc_pay (card, at) VALUES (2, '2026-01-01 10:01') RETUR
 step alter		{ DO $$ BEGIN PERFORM risk_alert.alter_feature('rc_pay', 'spent', aggregate => 'sum(abs(amount))'); END $$; }
 step unused		{ DO $$ BEGIN PERFORM risk_alert.create_feature('rc_pay', 'unused', 'amount', 'max(id)', '1 day'); END $$; }
 step alter_unused { DO $$ BEGIN PERFORM risk_alert.alter_feature('rc_pay', 'unused', aggregate => 'sum(card)'); END $$; }
+step longer		{ DO $$ BEGIN PERFORM risk_alert.create_feature('rc_pay', 'month', 'card', 'max(id)', '30 days'), risk_alert.create_rule('rc_pay', 'month', 'month < 0', -1); END $$; }
+step counting	{ DO $$ BEGIN PERFORM risk_alert.alter_feature('rc_pay', 'spent', aggregate => 'count(*)', within => '30 days'); END $$; }
+step daily		{ DO $$ BEGIN PERFORM risk_alert.create_feature('rc_pay', 'daily', 'card', 'sum(amount)', '1 day'), risk_alert.alter_rule('rc_pay', 'limit', condition => 'daily > 1000 AND spent > 0'); END $$; }
 step committed	{ DO $$ BEGIN PERFORM risk_alert.drop_screen('rc_pay'), risk_alert.add_screen('rc_pay', decision_column => 'decision', concurrency => 'committed'); END $$; }
 step small		{ BEGIN; INSERT INTO rc_pay (amount, at) SELECT 1, '2026-01-01 10:01' FROM generate_series(1, 12); }
 step end		{ COMMIT; }
@@ -45,6 +48,13 @@ permutation rule early later commit
 # A row that was recorded for other features cannot be counted, so on_failure applies to its card.
 permutation feature early later other commit
 permutation begin early alter later other commit
+
+# That holds if the limit's feature has moved to a short window.  Rows that begin afterwards count.
+permutation begin early longer later other commit
+permutation longer begin early later other commit
+
+# It also holds for a new short window beside a long one that stays as it is.
+permutation counting begin early daily later other commit
 
 # The feature of a shadow rule makes no difference.
 permutation shadow early later other commit
