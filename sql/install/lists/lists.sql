@@ -9,12 +9,20 @@ CREATE TRIGGER list_changed
     FOR EACH STATEMENT EXECUTE FUNCTION risk_alert_internal._config_changed();
 COMMENT ON TRIGGER list_changed ON risk_alert.list_entry IS 'makes all processes look at the lists again';
 
--- All but plain positive integers, UUIDs, IPv4 addresses and e-mail addresses; see src/rules/list/list_spellings.c
+CREATE FUNCTION risk_alert_internal._network_size(entry text) RETURNS int
+    LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_network_size';
+COMMENT ON FUNCTION risk_alert_internal._network_size(text) IS 'internal: see src/rules/list/list_networks.c';
+CREATE INDEX list_entry_networks ON risk_alert.list_entry (list_id, risk_alert_internal._network_size(value))
+    WHERE risk_alert_internal._network_size(value) IS NOT NULL;
+COMMENT ON INDEX risk_alert.list_entry_networks IS 'finds the sizes of the networks that a list has';
+
+-- All but plain positive integers, UUIDs, IPv4 and e-mail addresses, and networks; see src/rules/list/list_spellings.c
 CREATE INDEX list_entry_unusual ON risk_alert.list_entry (list_id, value)
     WHERE NOT ((value COLLATE "C" ~ '^[1-9][0-9]*$' AND length(value) < 20)
                OR (value LIKE '________-____-____-____-____________' AND value COLLATE "C" ~ '^[0-9a-f-]+$')
                OR value COLLATE "C" ~ '^(0|[1-9][0-9]*)([.](0|[1-9][0-9]*)){3}$'
-               OR value COLLATE "C" ~ '^[a-z0-9._+-]+@[a-z0-9.-]+$');
+               OR value COLLATE "C" ~ '^[a-z0-9._+-]+@[a-z0-9.-]+$'
+               OR risk_alert_internal._network_size(value) IS NOT NULL);
 COMMENT ON INDEX risk_alert.list_entry_unusual IS 'the entries that a process must parse to know what they equal';
 
 -- What they find then.  More than a hundred values at a time are cheaper to read with their list.

@@ -17,7 +17,8 @@
  * partial index list_entry_unusual, whose predicate defines what is plain.  For the remaining
  * types, every entry is read.
  *
- * Networks are hashed by their prefix.  A lookup probes once for each prefix length in the list.
+ * Networks in their usual form are plain too (list_networks.c).  Others are hashed by their prefix,
+ * and a lookup probes once for each prefix length in the list.
  */
 #include "postgres.h"
 
@@ -41,7 +42,9 @@
 #include "compat.h"
 #include "extension.h"
 #include "features/eval/budget.h"
+#include "features/load/large_reads.h"
 #include "rules/list/list.h"
+#include "rules/list/list_networks.h"
 #include "rules/list/list_scan.h"
 #include "rules/list/list_spellings.h"
 
@@ -81,6 +84,7 @@ struct RaSpellings
 	bool		skips_plain;	/* plain entries need not be read */
 	buckets_hash *buckets;
 	Bitmapset  *prefixes[2];	/* prefix lengths of the IPv4 and of the IPv6 entries */
+	Bitmapset  *plain_sizes;	/* sizes of the plain networks, which are not read */
 	List	   *pending;		/* entries that are not indexed yet, as C strings */
 	RaListProgress progress;	/* of reading list_entry */
 	char	   *name;			/* of the list, if the index includes its history */
@@ -221,12 +225,21 @@ read_entries(RaSpellings *index, int32 list_id)
 	HeapTuple	tuple;
 
 	add_pending(index);
+	if (index->skips_plain && ra_list_type_is_network(&index->type))
+	{
+		MemoryContext old = MemoryContextSwitchTo(index->cxt);
+
+		index->plain_sizes = ra_network_sizes(list_id);
+		MemoryContextSwitchTo(old);
+	}
 	scan = ra_list_scan_begin(rel, index->skips_plain ? "list_entry_unusual" : "list_entry_pkey",
 							  list_id, &index->progress);
-	while (HeapTupleIsValid(tuple = systable_getnext(scan)))
+	for (int64 n = 1; HeapTupleIsValid(tuple = systable_getnext(scan)); n++)
 	{
-		if (add_row(index, rel, tuple))
-			ra_list_scan_save(scan, tuple, &index->progress, index->cxt);
+		if (!add_row(index, rel, tuple))
+			continue;
+		ra_list_scan_save(scan, tuple, &index->progress, index->cxt);
+		ra_check_read("lists", "", n, 0);
 	}
 	systable_endscan(scan);
 	table_close(rel, AccessShareLock);
@@ -455,7 +468,7 @@ find_address(RaSpellings *index, Datum value, bool networks, List *found)
 				found = lappend(found, s->entry);
 		}
 	}
-	return found;
+	return networks ? ra_networks_around(value, index->plain_sizes, found) : found;
 }
 
 /* Hash the first bits of an address, together with their number */
