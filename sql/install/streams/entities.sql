@@ -144,7 +144,8 @@ BEGIN
        AND (pg_catalog.has_column_privilege(relation, a.attnum, 'SELECT') OR a.attname = ANY (s.key || s.event_time));
 
     -- An index on the column and the time ends the scan after max_rows events.  Events of one time are
-    -- ordered by the text of their keys, which no index has, so all that tie with the last one are read.
+    -- ordered by the text of their keys, which no index has, so all that tie with the last one are read.  The subquery
+    -- makes the planner prefer a plan that starts fast, since it would expect few rows of a large entity too.
     source := pg_catalog.format('SELECT %s FROM %s t WHERE %s AND %s', readable, relation,
                                 risk_alert_internal._equals_text(relation, column_name, '$1'),
                                 risk_alert_internal._compares_time(relation, s.event_time, '>=', '$2'));
@@ -154,7 +155,8 @@ BEGIN
                                         WHEN 'timestamptz'::regtype THEN 'timestamptz' ELSE 'timestamp' END);
     END IF;
     IF max_rows IS NOT NULL THEN
-        source := pg_catalog.format('%s ORDER BY t.%I DESC FETCH FIRST %s ROWS WITH TIES', source, s.event_time, max_rows);
+        source := pg_catalog.format('%s ORDER BY t.%I DESC FETCH FIRST (SELECT %s) ROWS WITH TIES',
+                                    source, s.event_time, max_rows);
     END IF;
 
     query := pg_catalog.format(
