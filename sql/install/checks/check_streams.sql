@@ -255,13 +255,15 @@ AS $$
 DECLARE
     r record;
     problem jsonb;
+    missing text;
 BEGIN
     FOR r IN
-        SELECT f.*, t.relation, t.event_time
+        SELECT f.*, f AS feature, t.relation, t.event_time
           FROM risk_alert.feature f LEFT JOIN risk_alert.stream t ON t.stream_id = COALESCE(f.source_id, f.stream_id)
          WHERE f.stream_id = s.stream_id ORDER BY f.name
     LOOP
         problem := problems -> ('feature ' || r.name);
+        missing := CASE WHEN problem IS NULL THEN (risk_alert_internal._index_to_create(r.feature)).statement END;
         RETURN QUERY
             SELECT 'feature', 'warning', format('%s.%s', s.name, r.name), 'a feature can miss refused attempts',
                    format('Refused rows keep at most 1,000 bytes of column %I. A longer value counts as NULL.', a.attname),
@@ -282,11 +284,7 @@ BEGIN
         ELSIF r.counts = 'refused' THEN
             RETURN NEXT ROW('index', 'ok', pg_catalog.format('%s.%s', s.name, r.name), 'an index finds the entity''s events',
                 'risk_alert.refused_event', NULL)::risk_alert_internal._finding;
-        ELSIF r.entity_sql IS NOT NULL THEN
-            RETURN NEXT ROW('index', 'info', pg_catalog.format('%s.%s', s.name, r.name), 'a feature has a computed entity',
-                'It needs an index on its expressions and the event time, or on the column that its reference is matched by.',
-                NULL)::risk_alert_internal._finding;
-        ELSIF NOT risk_alert_internal._entity_index(r.relation, r.entity, r.event_time) THEN
+        ELSIF missing IS NOT NULL THEN
             RETURN NEXT ROW('index', 'warning', pg_catalog.format('%s.%s', s.name, r.name), 'a feature has no index',
                 'Each entity that is not in memory is read from the table, by a sequential scan.'
                 || CASE WHEN EXISTS (SELECT FROM pg_catalog.pg_index i
@@ -296,7 +294,11 @@ BEGIN
                         THEN ' An index on these columns does not count if it is partial or '
                              'invalid, or has another column order, collation or operator class.'
                         ELSE '' END,
-                risk_alert_internal._create_index(r.relation, r.entity || r.event_time, false))::risk_alert_internal._finding;
+                missing)::risk_alert_internal._finding;
+        ELSIF r.entity_sql IS NOT NULL THEN
+            RETURN NEXT ROW('index', 'info', pg_catalog.format('%s.%s', s.name, r.name), 'a feature has a computed entity',
+                'It needs an index on its expressions and the event time, or on the column that its reference is matched by.',
+                NULL)::risk_alert_internal._finding;
         ELSE
             RETURN NEXT ROW('index', 'ok', pg_catalog.format('%s.%s', s.name, r.name), 'an index finds the entity''s events',
                 risk_alert_internal._column_list(r.entity || r.event_time), NULL)::risk_alert_internal._finding;

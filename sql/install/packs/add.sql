@@ -140,7 +140,9 @@ BEGIN
     FOR i IN
         SELECT DISTINCT t.relation, t.event_time, f.entity_sql COLLATE "C"
           FROM risk_alert.feature f JOIN risk_alert.stream t ON t.stream_id = COALESCE(f.source_id, f.stream_id)
-         WHERE f.stream_id = s.stream_id AND f.name = ANY (features) AND f.entity_sql IS NOT NULL ORDER BY 3
+         WHERE f.stream_id = s.stream_id AND f.name = ANY (features) AND f.entity_sql IS NOT NULL
+           AND (risk_alert_internal._index_to_create(f)).statement IS NULL
+         ORDER BY 3
     LOOP
         RAISE NOTICE USING
             MESSAGE = format('features of the pack have the computed entity %s', i.entity_sql),

@@ -177,17 +177,26 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._add_feature(risk_alert.stream, jsonb, text, regrole) IS 'internal: makes a feature';
 
--- An index on a computed entity is not recognised, so none is asked for
-CREATE FUNCTION risk_alert_internal._missing_index(f risk_alert.feature, OUT relation regclass, OUT columns name[])
-    LANGUAGE sql STABLE PARALLEL SAFE
+CREATE FUNCTION risk_alert_internal._computed_index(stream_id int, feature name) RETURNS text
+    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_computed_index';
+COMMENT ON FUNCTION risk_alert_internal._computed_index(int, name) IS
+    'internal: the column list of the index that a feature''s computed entity lacks, or NULL';
+
+CREATE FUNCTION risk_alert_internal._index_to_create(f risk_alert.feature, OUT relation regclass, OUT statement text)
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT s.relation, f.entity || s.event_time FROM risk_alert.stream s
+    SELECT s.relation,
+           CASE WHEN f.entity_sql IS NOT NULL
+                THEN left(risk_alert_internal._create_index(s.relation, '{a}', false), -length('(a)'))
+                     || risk_alert_internal._computed_index(f.stream_id, f.name)
+                WHEN NOT risk_alert_internal._entity_index(s.relation, f.entity, s.event_time)
+                THEN risk_alert_internal._create_index(s.relation, f.entity || s.event_time, false) END
+      FROM risk_alert.stream s
      WHERE s.stream_id = COALESCE(f.source_id, f.stream_id) AND f.counts <> 'refused'
-       AND CASE WHEN f.entity_sql IS NULL THEN NOT risk_alert_internal._entity_index(s.relation, f.entity, s.event_time) END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._missing_index(risk_alert.feature) IS
-    'internal: the index that a feature''s windows lack, or NULLs';
+COMMENT ON FUNCTION risk_alert_internal._index_to_create(risk_alert.feature) IS
+    'internal: the statement that creates the index that a feature''s windows lack, or NULL';
 
 CREATE FUNCTION risk_alert_internal._warn_of_index(s risk_alert.stream, feature_name name) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -196,14 +205,14 @@ AS $$
 DECLARE
     missing record;
 BEGIN
-    SELECT i.* INTO missing FROM risk_alert.feature f, risk_alert_internal._missing_index(f) i
+    SELECT i.* INTO missing FROM risk_alert.feature f, risk_alert_internal._index_to_create(f) i
      WHERE f.stream_id = s.stream_id AND f.name = feature_name;
-    IF missing.relation IS NOT NULL THEN
+    IF missing.statement IS NOT NULL THEN
         RAISE WARNING USING
             MESSAGE = pg_catalog.format('table %s has no index for feature "%s"',
                                         risk_alert_internal._qualified(missing.relation), feature_name),
             DETAIL = 'Each entity that is not in memory is read from the table, by a sequential scan.',
-            HINT = risk_alert_internal._create_index(missing.relation, missing.columns, false);
+            HINT = missing.statement;
     END IF;
     PERFORM risk_alert_internal._warn_of_reference(s, r.name, true)
        FROM risk_alert.reference r JOIN risk_alert.feature f USING (stream_id)

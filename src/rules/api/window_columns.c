@@ -1,21 +1,32 @@
 /*
  * window_columns.c
- *	  Tells check_setup() which columns a covering index must have, and how large windows are.
+ *	  Tells check_setup() which columns an index for windows must have, and how large windows are.
  */
 #include "postgres.h"
 
+#include "access/table.h"
+#include "access/transam.h"
 #include "catalog/pg_type.h"
 #include "fmgr.h"
 #include "funcapi.h"
+#include "nodes/nodeFuncs.h"
+#include "optimizer/optimizer.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
+#include "utils/fmgroids.h"
+#include "utils/lsyscache.h"
+#include "utils/ruleutils.h"
 
 #include "compat.h"
+#include "features/computed.h"
 #include "features/load/covering.h"
+#include "features/overlay/source_changes.h"
+#include "features/reference/query.h"
 #include "features/update/apply.h"
 #include "rules/load/ruleset.h"
 
 PG_FUNCTION_INFO_V1(ra_list_window_columns);
+PG_FUNCTION_INFO_V1(ra_computed_index);
 
 /* For estimates of memory */
 #define ENTRY_BYTES		48		/* what the cache adds to a window */
@@ -25,6 +36,9 @@ PG_FUNCTION_INFO_V1(ra_list_window_columns);
 
 static double window_bytes(const RaWindowSpec *spec, uint32 events);
 static Datum make_attnum_array(int n, const AttrNumber *attnos);
+static char *missing_index(const RaFeatureSet *fs, const RaEntity *entity);
+static bool is_risky(Node *node, void *unused);
+static AttrNumber narrowing_column(const RaFeatureSet *fs, AttrNumber part);
 
 /*
  * _window_columns(stream_id): a row for each kind of window of stored rows, and for each column
@@ -86,4 +100,101 @@ make_attnum_array(int n, const AttrNumber *attnos)
 		elements[i] = Int16GetDatum(attnos[i]);
 	return PointerGetDatum(construct_array(elements, n, INT2OID, sizeof(int16), true,
 										   TYPALIGN_SHORT));
+}
+
+/*
+ * _computed_index(stream_id, feature): the columns and expressions of the index that a feature's
+ * computed entity lacks, in parentheses.  NULL if it lacks none, or if none can be recommended.
+ */
+Datum
+ra_computed_index(PG_FUNCTION_ARGS)
+{
+	const RaRuleSet *rs = ra_ruleset_get(PG_GETARG_INT32(0), RA_COMPLETE);
+	char	   *index = NULL;
+
+	for (int f = 0; rs != NULL && f < rs->fs.nfeatures; f++)
+	{
+		const RaEntity *entity = &rs->fs.entities[rs->fs.lookups[rs->fs.features[f].lookup].entity];
+
+		if (strcmp(rs->fs.features[f].name, NameStr(*PG_GETARG_NAME(1))) == 0)
+			index = entity->source == NULL ? missing_index(&rs->fs, entity) :
+				missing_index(entity->source, ra_source_entity(entity));
+	}
+	if (index == NULL)
+		PG_RETURN_NULL();
+	PG_RETURN_TEXT_P(cstring_to_text(index));
+}
+
+/*
+ * Return the index on the parts by which features/load/entity_filter.c can find an entity's rows,
+ * or NULL if one of them has an index
+ */
+static char *
+missing_index(const RaFeatureSet *fs, const RaEntity *entity)
+{
+	Relation	rel = table_open(fs->relid, AccessShareLock);
+	bool		served = false;
+	StringInfoData parts;
+
+	initStringInfo(&parts);
+	for (int i = 0; i < entity->columns.n; i++)
+	{
+		const RaComputed *computed = ra_computed(fs, entity->columns.attnos[i]);
+		AttrNumber	attno = narrowing_column(fs, entity->columns.attnos[i]);
+
+		if (attno != 0)
+		{
+			served |= ra_entity_has_index(rel, 1, &attno, 0);
+			appendStringInfo(&parts, "%s, ", quote_identifier(get_attname(fs->relid, attno, false)));
+		}
+		else if (computed->index_sql != NULL)
+			served = true;
+		else if (!is_risky(computed->parsed, NULL))
+			appendStringInfo(&parts, "(%s), ",
+							 deparse_expression(computed->parsed,
+												deparse_context_for("t", fs->relid), false, false));
+	}
+	table_close(rel, AccessShareLock);
+	return served || parts.len == 0 ? NULL :
+		psprintf("(%s%s)", parts.data,
+				 quote_identifier(get_attname(fs->relid, fs->time_attno, false)));
+}
+
+/*
+ * Must the table's owner vet an expression before indexing it?  One that fails would fail the INSERT,
+ * and a user's function would run with the owner's rights.
+ */
+static bool
+is_risky(Node *node, void *unused)
+{
+	static const Oid harmless[] = {F_LOWER_TEXT, F_UPPER_TEXT, F_BTRIM_TEXT, F_LEFT, F_RIGHT};
+	bool		known;
+
+	if (node == NULL)
+		return false;
+	known = IsA(node, List) || IsA(node, Var) || IsA(node, Const) || IsA(node, RelabelType) ||
+		IsA(node, CoalesceExpr) ||
+		(IsA(node, NullIfExpr) && ((NullIfExpr *) node)->opno < FirstNormalObjectId &&
+		 !contain_mutable_functions(node));
+	for (int i = 0; i < lengthof(harmless) && IsA(node, FuncExpr); i++)
+		known |= ((FuncExpr *) node)->funcid == harmless[i];
+	return !known || expression_tree_walker(node, is_risky, unused);
+}
+
+/* Return the column that a part of an entity is, or by which its reference is matched; else 0 */
+static AttrNumber
+narrowing_column(const RaFeatureSet *fs, AttrNumber part)
+{
+	const RaComputed *computed = ra_computed(fs, part);
+	const RaReference *first = NULL;
+
+	if (computed == NULL)
+		return part;
+	if (ra_is_reference_param(computed->parsed))
+	{
+		int			index = ra_paramid_reference(((const Param *) computed->parsed)->paramid);
+
+		first = ra_reference_first(fs, &fs->references[index]);
+	}
+	return first != NULL ? first->shape.event_attno : 0;
 }
