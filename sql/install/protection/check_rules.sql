@@ -159,13 +159,16 @@ BEGIN
             SELECT s.*, w.attnums
               FROM risk_alert.stream s,
                    LATERAL (SELECT array_remove(array_agg(d.refobjsubid), NULL) AS attnums,
-                                   bool_and(g.tgattr::text <> '' OR COALESCE(g.tgqual::text !~ ':varattno 0 ', false)) AS selective
+                                   bool_and(g.tgattr::text <> ''
+                                            OR COALESCE(g.tgqual::text ~ ':varattno [1-9]' AND g.tgqual::text !~ ':varattno 0 ', false))
+                                       AS selective
                               FROM pg_trigger g
                               LEFT JOIN pg_depend d
                                      ON d.classid = 'pg_trigger'::regclass AND d.objid = g.oid AND d.refobjsubid > 0
                                     -- with both, a column must be in the list and in the condition
                                     AND (g.tgattr::text = '' OR d.refobjsubid = ANY (g.tgattr))
-                                    AND (g.tgqual::text ~ format(':varattno (0|%s) ', d.refobjsubid)) IS NOT FALSE
+                                    AND (g.tgqual::text ~ format(':varattno (0|%s) ', d.refobjsubid)
+                                         OR g.tgqual::text !~ ':varattno ') IS NOT FALSE
                              WHERE g.tgrelid = s.relation AND g.tgfoid = 'risk_alert.screen()'::regprocedure
                                AND g.tgtype & 16 <> 0) w
              WHERE w.selective)
@@ -180,7 +183,12 @@ BEGIN
            AND f.source_id IS NULL AND f.counts <> 'refused' AND f.function IN ('sum', 'count', 'count_distinct', 'count_same')
            AND a.attname <> s.event_time
            AND quote_ident(f.name) = ANY (risk_alert_internal._expression_tokens(u.condition))
-           AND quote_ident(a.attname) = ANY (risk_alert_internal._expression_tokens(concat_ws(' ', f.value, f.filter, f.since)));
+           AND (a.attname = ANY (f.entity)
+                OR ARRAY[quote_ident(a.attname), 'event.' || quote_ident(a.attname)] && risk_alert_internal._expression_tokens(
+                       concat_ws(' ', f.value, f.filter, f.since, f.entity_sql,
+                                 (SELECT string_agg(q.match, ' ') FROM risk_alert.reference r JOIN risk_alert.reference q USING (stream_id)
+                                   WHERE r.stream_id = s.stream_id AND risk_alert_internal._feature_uses_reference(f, r)
+                                     AND (q.name = r.name OR risk_alert_internal._mentions_reference(q.name, r.match))))));
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._update_problems() IS 'internal: columns of limits that a screen of updates ignores';
