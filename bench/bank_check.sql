@@ -77,7 +77,7 @@ AS $$
            (SELECT sum(amount * eur) FROM card WHERE age < '24 hours' AND declined IS NOT TRUE),
            (SELECT count(*) FROM logins
              WHERE customer = p.customer AND at > p.at - interval '1 hour' AND at <= p.at AND NOT ok),
-           (SELECT coalesce(sum(amount), 0) FROM refunds
+           (SELECT sum(amount) FROM refunds
              WHERE merchant = p.merchant AND at > p.at - interval '30 days'
                AND at <= CASE WHEN certain THEN sent - interval '2 seconds' ELSE p.at END),
            (SELECT max(amount) FROM card WHERE age < '7 days')
@@ -111,11 +111,12 @@ BEGIN
 END
 $$;
 
--- Is a recorded value one of two expected ones, or a number between them?
+-- Is a recorded value one of two expected ones, or a number between them?  A sum of no rows is null.
 CREATE FUNCTION bank.agrees(recorded jsonb, low jsonb, high jsonb) RETURNS bool LANGUAGE sql IMMUTABLE
     RETURN recorded IN (low, high) OR
-           CASE WHEN jsonb_typeof(recorded) = 'number' AND jsonb_typeof(low) = 'number'
-                THEN recorded::numeric BETWEEN low::numeric - 0.0001 AND high::numeric + 0.0001 ELSE false END;
+           CASE WHEN jsonb_typeof(recorded) = 'number' AND jsonb_typeof(high) = 'number'
+                THEN recorded::numeric BETWEEN coalesce((low #>> '{}')::numeric, 0) - 0.0001 AND high::numeric + 0.0001
+                ELSE false END;
 
 -- Compares up to n stored and n refused payments of each phase.  Only refused ones have recorded their features.
 CREATE FUNCTION bank.compare(n int) RETURNS TABLE (phase text, id bigint, differences text)
