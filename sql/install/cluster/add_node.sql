@@ -268,6 +268,35 @@ COMMENT ON FUNCTION risk_alert.add_node_user(text, text) IS
     'exist on all nodes';
 REVOKE ALL ON FUNCTION risk_alert.add_node_user(text, text) FROM PUBLIC;
 
+-- The query runs on the node that leaves, which may have an earlier version, so it uses no internal function.
+CREATE FUNCTION risk_alert_internal._warn_of_removal(node text) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    s record;
+BEGIN
+    FOR s IN
+        SELECT * FROM jsonb_to_recordset(risk_alert_internal._node_step(node, $q$
+            SELECT pg_catalog.jsonb_agg(t ORDER BY t.name)
+              FROM (SELECT s.name,
+                           (SELECT pg_catalog.count(*) FROM risk_alert.alert a
+                             WHERE a.stream_id = s.stream_id AND a.status <> 'resolved') AS alerts,
+                           (SELECT pg_catalog.count(*) FROM risk_alert.timer w WHERE w.stream_id = s.stream_id) AS waits
+                      FROM risk_alert.stream s JOIN risk_alert.streams v ON v.stream = s.name
+                     WHERE v.scope = 'cluster') t$q$)::jsonb) t (name text, alerts bigint, waits bigint)
+    LOOP
+        RAISE WARNING 'stream "%" loses the rows and alerts of node "%"', s.name, node USING
+            DETAIL = format('Features no longer count its rows. Open alerts that stay there: %s. Running waits: %s.',
+                            s.alerts, s.waits),
+            HINT = format('SELECT * FROM risk_alert.open_alerts WHERE stream = %L -- on that node; '
+                          'keep it running until its waits have ended', s.name);
+    END LOOP;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._warn_of_removal(text) IS
+    'internal: names what the streams over several nodes lose when a node is removed';
+
 CREATE FUNCTION risk_alert.remove_node(name text, force bool DEFAULT false) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -287,6 +316,9 @@ BEGIN
         RAISE undefined_object USING MESSAGE = format('node "%s" has not been added', name),
             DETAIL = 'A node that was defined with CREATE SERVER is removed with DROP SERVER.',
             HINT = 'SELECT * FROM risk_alert.nodes';
+    END IF;
+    IF states ? name THEN
+        PERFORM risk_alert_internal._warn_of_removal(name);
     END IF;
     PERFORM risk_alert_internal._node_step(n, step, jsonb_build_array(name))
        FROM jsonb_object_keys(states - own) n;

@@ -69,4 +69,14 @@ is( run($node_a, q{SELECT r.* FROM risk_alert.alerts a, risk_alert.recheck(a.ale
 	'feature of_shop|2|4|f|the alert was raised without the rows of node_b',
 	'recheck() names the outage as the cause');
 
+run($node_a, q{SELECT risk_alert.create_rule('p', 'later', 'of_card > 9', wait => '1 day');
+SELECT risk_alert.publish_cluster('p')});
+run($node_b, 'INSERT INTO p VALUES (4, 4, 1)');
+drain($node_b);
+my ($open, $waits) = split /\|/, run($node_b, 'SELECT count(*), (SELECT count(*) FROM risk_alert.timer) FROM risk_alert.open_alerts');
+run($node_a, sprintf q{SELECT risk_alert.add_node('%s', 'host=%s port=%d')}, $_->name, $_->host, $_->port) foreach @nodes;
+like(errors($node_a, q{SELECT risk_alert.remove_node('node_b')}),
+	qr/WARNING.*stream "p" loses .* node "node_b".*stay there: (?=[1-9])$open\. Running waits: (?=[1-9])$waits\./s,
+	'remove_node() names what stays on the node');
+
 done_testing();
