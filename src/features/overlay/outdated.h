@@ -38,8 +38,8 @@ extern int64 ra_outdated_from(const RaFeatureSet *fs, const RaEntity *entity, in
 							  bool *by_others);
 
 /*
- * Return a copy of a cached window without the events from RaRecent.outdated_from on, and set *until
- * to the time up to which it is complete.  Returns NULL if it is of no use from "needed" on.
+ * Return a copy of a cached window without the events from RaRecent.outdated_from on, and set
+ * *until to the time up to which it is complete.  Returns NULL if it is of no use from "needed" on.
  */
 extern RaWindow *ra_outdated_valid_part(const RaEntity *entity, RaInstance instance,
 										RaEntityHash hash, const RaRecent *recent, int64 needed,

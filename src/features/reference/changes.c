@@ -10,7 +10,7 @@
  *
  * Windows whose values come from the table learn of changes through the queue of their stream, in
  * the writer's transaction.  The worker then computes the rows again that the change concerns
- * (worker/referenced.c).  Until it has, screens read those rows from the table (overlay/outdated.c).
+ * (worker/referenced.c).  Until then, screens read those rows from the table (overlay/outdated.c).
  *
  * TRUNCATE and changes of partitions need no trigger: they invalidate the rule set, and change
  * RaReference.identity.

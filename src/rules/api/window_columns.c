@@ -161,8 +161,8 @@ missing_index(const RaFeatureSet *fs, const RaEntity *entity)
 }
 
 /*
- * Must the table's owner vet an expression before indexing it?  One that fails would fail the INSERT,
- * and a user's function would run with the owner's rights.
+ * Must the table's owner vet an expression before indexing it?  One that fails would fail the
+ * INSERT, and a user's function would run with the owner's rights.
  */
 static bool
 is_risky(Node *node, void *unused)

@@ -3,8 +3,8 @@
  *	  Chooses the features that get short windows of their own.
  *
  * A window keeps every measure of an event for as long as its longest feature needs any of them.
- * Beside a feature over 30 days, the position of a card's previous payment would be kept for 30 days
- * too.  So an entity that has long features gets a second window for its short ones.
+ * Beside a feature over 30 days, the position of a card's previous payment would be kept for 30
+ * days too.  So an entity that has long features gets a second window for its short ones.
  *
  * That window costs a lookup and a few hundred bytes, so it is made only if it takes a value out of
  * the long one.  Moving a count saves little, and moving what a long feature needs too, nothing.

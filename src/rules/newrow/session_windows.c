@@ -613,8 +613,8 @@ start_from_cache(const RaWindowAccess *look, int lookup, int64 needed)
 }
 
 /*
- * Read a window from the table, without the row that is being replaced.  Returns NULL if the numbers
- * do not fit a window.
+ * Read a window from the table, without the row that is being replaced.  Returns NULL if the
+ * numbers do not fit a window.
  */
 static RaWindow *
 read_window(const RaWindowAccess *look, int lookup, RaRebuild rebuild, int64 upper)
