@@ -161,7 +161,8 @@ record_rows(Change *change, char op, void **decided)
 	bool		proposed = false;
 	bool		noted = false;
 	RaWriter	writer = ra_writer_self();
-	RaMeasured versions[2];
+	uint32		stamp = ra_outdated_stamp(change->stream_id);
+	RaMeasured	versions[2];
 
 	/* our transaction may have changed the features, so its records may be of no use to others */
 	if (ra_stream_invalidated())
@@ -179,7 +180,7 @@ record_rows(Change *change, char op, void **decided)
 		return false;
 	}
 	for (int s = 0; s <= stored; s++)
-		versions[s] = (RaMeasured) {&change->rows[s], change->ids[s], change->measures[s],
+		versions[s] = (RaMeasured) {&change->rows[s], change->ids[s], change->measures[s], stamp,
 		must_be_first(change->slots[s], op != RA_OP_INSERT && s == 0)};
 	if (op != RA_OP_INSERT)
 		ra_recent_note(&change->rs->fs, &versions[0], op == RA_OP_UPDATE ? &versions[1] : NULL,

@@ -17,6 +17,7 @@
 #include "features/checkpoint/summary.h"
 #include "features/load/owner.h"
 #include "features/load/table_rows.h"
+#include "features/overlay/outdated.h"
 #include "features/reference/changes.h"
 #include "worker/batch.h"
 #include "worker/stats/inputs.h"
@@ -473,7 +474,10 @@ take_reference_change(RaStream *stream, const RaQueueEvent *queued)
 		ra_batch_rules_counted();
 	}
 	else
+	{
 		feed->reference_changes = lappend(feed->reference_changes, change);
+		ra_outdated_advance_stamp(stream->stream_id);
+	}
 	stream->batch.processed--;
 }
 

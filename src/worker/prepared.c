@@ -18,6 +18,7 @@
 
 #include "capture/capture.h"
 #include "features/eval/trial.h"
+#include "features/overlay/outdated.h"
 #include "features/overlay/unapplied.h"
 #include "worker/batch.h"
 
@@ -97,6 +98,7 @@ note_event(const RaQueueEvent *event)
 	RaRow		row;
 	bool		screened;
 	bool		inserted = event->op == RA_OP_INSERT;
+	uint32		stamp = ra_outdated_stamp(event->stream_id);
 
 	if (fs != NULL && ra_capture_stream(fs->relid, &screened) == 0)
 		return true;
@@ -116,7 +118,7 @@ note_event(const RaQueueEvent *event)
 	ra_measure_entities_wide(fs, &row, &ids, &measures);
 	ra_trial_end(&trial);
 	ra_failure_hook = hook;
-	ra_recent_note(fs, NULL, &(RaMeasured) {&row, ids, measures}, !inserted,
+	ra_recent_note(fs, NULL, &(RaMeasured) {&row, ids, measures, stamp}, !inserted,
 				   &(RaWriter) {(TransactionId) event->xid, event->xid, 0});
 	return inserted;
 }

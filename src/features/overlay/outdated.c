@@ -16,7 +16,7 @@
  * - If it was committed earlier, the worker removes it before the range.  A reader therefore looks
  *   at the ranges before it collects the changes.
  * - If its transaction was still open, it may hold a value from a reference's former row.  So each
- *   change carries its stream's stamp, which the worker advances before it removes such a range.
+ *   change carries its stream's stamp, which the worker advances when it gets a reference's change.
  */
 #include "postgres.h"
 
@@ -43,7 +43,7 @@ typedef struct Slot
 {
 	RaOutdated	range;
 	Oid			dboid;
-	uint64		xid;			/* the last to end of the transactions that it stands for */
+	uint64		xid;			/* the latest of the transactions that it stands for */
 } Slot;
 
 typedef struct OutdatedShared
@@ -148,7 +148,7 @@ ra_outdated_xact(XactEvent event)
 
 /*
  * Put a range of the current transaction into a slot.  It can take over the slot of a transaction
- * that has ended, because the worker will have processed that one by the time it removes ours.
+ * that has a lower ID and has ended, because the worker processes such a one before ours.
  */
 static void
 publish(const RaOutdated *range)
@@ -166,7 +166,8 @@ publish(const RaOutdated *range)
 		if (slot->dboid != MyDatabaseId || !same_cause(&slot->range, range))
 			continue;
 		alike++;
-		if (ra_xidset_ended(ended, slot->xid) && (latest == NULL || slot->xid > latest->xid))
+		if (slot->xid < xid && ra_xidset_ended(ended, slot->xid) &&
+			(latest == NULL || slot->xid > latest->xid))
 			latest = slot;
 	}
 	if (latest != NULL && (alike >= MANY_RANGES || used == SLOTS))
@@ -198,11 +199,8 @@ ra_outdated_forget(bool (*gone) (int32 stream_id, uint64 xid, void *arg), void *
 	{
 		Slot	   *slot = &shared->slots[i];
 
-		if (slot->dboid != MyDatabaseId || !gone(slot->range.stream_id, slot->xid, arg))
-			continue;
-		if (slot->range.reference_id != 0)
-			pg_atomic_fetch_add_u32(stamp_of(slot->range.stream_id), 1);
-		*slot = shared->slots[--used];
+		if (slot->dboid == MyDatabaseId && gone(slot->range.stream_id, slot->xid, arg))
+			*slot = shared->slots[--used];
 	}
 	(void) pg_atomic_exchange_u32(&shared->used, used);
 	LWLockRelease(&shared->lock);
@@ -217,7 +215,13 @@ ra_outdated_count(void)
 uint32
 ra_outdated_stamp(int32 stream_id)
 {
-	return pg_atomic_read_u32(stamp_of(stream_id));
+	return shared != NULL ? pg_atomic_read_u32(stamp_of(stream_id)) : 0;
+}
+
+void
+ra_outdated_advance_stamp(int32 stream_id)
+{
+	pg_atomic_fetch_add_u32(stamp_of(stream_id), 1);
 }
 
 int64

@@ -48,8 +48,9 @@ extern RaWindow *ra_outdated_valid_part(const RaEntity *entity, RaInstance insta
 /* A number that changes whenever a range is published */
 extern uint32 ra_outdated_count(void);
 
-/* A number that changes whenever the worker has applied a change of a stream's references */
+/* A number that the worker advances for each committed change of a stream's references */
 extern uint32 ra_outdated_stamp(int32 stream_id);
+extern void ra_outdated_advance_stamp(int32 stream_id);
 
 /* In the worker: remove this database's ranges for which gone() is true.  It runs under a lock. */
 extern void ra_outdated_forget(bool (*gone) (int32 stream_id, uint64 xid, void *arg), void *arg);

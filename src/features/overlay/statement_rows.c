@@ -17,6 +17,7 @@
 
 #include "features/load/rebuild.h"
 #include "features/load/table_rows.h"
+#include "features/overlay/outdated.h"
 #include "features/overlay/statement_rows.h"
 #include "features/overlay/unapplied.h"
 
@@ -356,6 +357,7 @@ look_up(RaFeatureSet *fs, Proposed *one)
 {
 	RaRow		row = one->fs == fs ? *one->row :
 		*copy_key(one->fs, one->row, fs, CurrentMemoryContext);
+	uint32		stamp = ra_outdated_stamp(fs->stream_id);
 	Snapshot	snapshot = RegisterSnapshot(GetLatestSnapshot());
 	bool		found = ra_reread_row(fs, &row, snapshot);
 	RaEntityId *ids;
@@ -366,7 +368,7 @@ look_up(RaFeatureSet *fs, Proposed *one)
 	if (!found || !row.timed)
 		return found;
 	ra_measure_entities_wide(fs, &row, &ids, &measures);
-	ra_recent_note(fs, NULL, &(RaMeasured) {&row, ids, measures}, false, &one->writer);
+	ra_recent_note(fs, NULL, &(RaMeasured) {&row, ids, measures, stamp}, false, &one->writer);
 	one->noted = true;
 	return true;
 }

@@ -83,7 +83,7 @@ typedef struct Change
 	Oid			dboid;
 	int32		stream_id;
 	TransactionId xid;			/* the (sub)transaction that made the change */
-	uint32		stamp;			/* ra_outdated_stamp() when its values were computed */
+	uint32		stamp;			/* see RaMeasured */
 	uint64		top;			/* the top-level transaction */
 	int16		nvalues;		/* of the new version; -1: the row is removed */
 	int16		nbefore;		/* of the old version; -1: the window had none */
@@ -233,6 +233,7 @@ ra_recent_note(const RaFeatureSet *fs, const RaMeasured *old, const RaMeasured *
 		if (is_in(old, i) && !in_place)
 		{
 			change = change_make(fs, entity, old->ids[i].hash, old->row, NULL, old->measures[i]);
+			change->stamp = old->stamp;
 			change->first = old->first;
 			change->arrived = new == NULL ? ra_arrival() : 0;
 			change_add(change, writer);
@@ -242,6 +243,7 @@ ra_recent_note(const RaFeatureSet *fs, const RaMeasured *old, const RaMeasured *
 			continue;
 		change = change_make(fs, entity, new->ids[i].hash, new->row, new->measures[i],
 							 in_place ? old->measures[i] : NULL);
+		change->stamp = new->stamp;
 		change->replaces = update;
 		change->first = new->first || (in_place && old->first);
 		change->arrived = in_place ? ra_arrival() : 0;
@@ -383,7 +385,7 @@ change_make(const RaFeatureSet *fs, const RaEntity *entity, RaEntityHash hash, c
 		.nvalues = values != NULL ? n : -1, .nbefore = before != NULL ? n : -1,
 		.wide = values != NULL && !ra_values_fit(entity, values), .identity = entity->identity_hash,
 		.layout = entity->layout_hash, .sibling_layout = entity->sibling_layout, .entity = hash,
-	.time = row->time, .key = row->key, .stamp = ra_outdated_stamp(fs->stream_id)};
+	.time = row->time, .key = row->key};
 	for (int i = 0; i < total; i++)
 	{
 		RaValue    *value = &CHANGE_VALUES(change)[i];
@@ -953,7 +955,7 @@ is_overtaken(const Change *change, void *arg)
 	return true;
 }
 
-/* Has the worker processed an outdated range, and all transactions that ended before it? */
+/* Has the worker processed an outdated range, and all changes that were committed before it? */
 static bool
 is_range_processed(int32 stream_id, uint64 xid, void *arg)
 {

@@ -124,6 +124,7 @@ typedef struct RaMeasured
 	const RaRow *row;
 	const RaEntityId *ids;
 	RaValue    *const *measures;
+	uint32		stamp;			/* ra_outdated_stamp() before they were computed */
 
 	/*
 	 * AFTER triggers can report the changes of one row out of order.  If this is set and the

@@ -415,7 +415,10 @@ queue_change(Use *use, TupleTableSlot *row)
 	report_to_windows(use, &change, byval, length);
 }
 
-/* Send a change to the worker, and have screens distrust the windows until it is applied */
+/*
+ * Send a change to the worker, and have screens distrust the windows until it is applied.  A stream
+ * without a screen may get one before we commit.
+ */
 static void
 report_to_windows(const Use *use, const RaReferenceChange *change, bool byval, int length)
 {
@@ -423,10 +426,7 @@ report_to_windows(const Use *use, const RaReferenceChange *change, bool byval, i
 	int32		stream_id = ra_capture_stream(use->stream_relid, &screened);
 
 	send_change(use, change, byval, length);
-
-	/* a partition can have a screen of its own */
-	if (stream_id == 0 ||
-		(!screened && get_rel_relkind(use->stream_relid) != RELKIND_PARTITIONED_TABLE))
+	if (stream_id == 0)
 		return;
 	ra_kept_drop_all();
 	ra_outdate((RaOutdated) {stream_id, change->reference_id, change->from, PG_INT64_MAX});

@@ -158,7 +158,10 @@ collect(const RaFeatureSet *fs, RaNewRow *new, int64 time, int lookup, RaEntityI
 	bool		by_others = false;
 	int64		outdated;
 
-	/* a range that is removed meanwhile may cover a change that we collect */
+	/*
+	 * Look at the ranges twice.  One that is removed meanwhile may cover a change that we collect.
+	 * One that is published meanwhile is counted in recent->others, so a kept window would miss it.
+	 */
 	outdated = ra_outdated_from(fs, entity, time, &by_others);
 	ra_recent_collect(entity, id.hash, new->open_too, new->rolled_back, recent);
 	outdated = Min(outdated, ra_outdated_from(fs, entity, time, &by_others));
@@ -167,7 +170,7 @@ collect(const RaFeatureSet *fs, RaNewRow *new, int64 time, int lookup, RaEntityI
 
 	/* a transaction may have lost changes and committed since line 3 was checked */
 	if (instance.serial != 0 && entity->counts != RA_COUNTS_REFUSED && !ra_recent_suffices(instance))
-		recent->unknown = true;
+		recent->unknown = recent->others_outdate = true;
 	if (new->replaced != NULL && new->replaced->timed && entity->counts != RA_COUNTS_REFUSED)
 		ra_recent_remove(recent, new->replaced);
 	else if (recent->own > MANY_OWN && !by_others &&

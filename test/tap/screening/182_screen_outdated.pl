@@ -170,6 +170,27 @@ while_stopped(sub {
 	}
 });
 
+$node->safe_psql('postgres', "SELECT risk_alert.drop_screen('pay')");
+$other->query_safe("BEGIN; INSERT INTO fx VALUES (at($latest - 3.3), 11)");
+$node->safe_psql('postgres', "SELECT risk_alert.add_screen('pay', on_deny => 'error', concurrency => 'pending')");
+while_stopped(sub {
+	$other->query_safe('COMMIT');
+	reads($few, 'a screen follows a rate that was inserted before the screen was added');
+});
+
+$other->query_safe("BEGIN; INSERT INTO fx VALUES (at($latest - 0.3), 12); PREPARE TRANSACTION 'rate'");
 $_->quit for $other, $payer;
+$node->restart;
+$payer = session($node);
+$payer->query_safe('SELECT pay()');
+drain($node);
+$payer->query_safe('BEGIN; SELECT pay()');
+$node->safe_psql('postgres', "COMMIT PREPARED 'rate'");
+
+# Payments at another merchant let screens trust the cache again
+$node->safe_psql('postgres', "INSERT INTO pay VALUES (-30000 - $_, 2, 0, 1, at(0))"), drain($node) for 1 .. 3;
+reads($few, 'an open transaction follows a rate that was prepared before a restart');
+
+$payer->quit;
 $node->stop;
 done_testing();
