@@ -138,7 +138,8 @@ unlike(slurp_file($node->logfile), qr/stored summary/, 'none differs from the ta
 $node->safe_psql('postgres', 'ALTER SYSTEM RESET risk_alert.debug_fold_events');
 
 # With the least memory, and many more entities than fit, windows are
-# evicted again and again; values stay right
+# evicted again and again; values stay right.  The earlier streams would take all slots of so small a cache.
+$node->safe_psql('postgres', 'SELECT risk_alert.unwatch(stream) FROM risk_alert.stat_streams');
 my $least = $node->safe_psql('postgres', "SELECT min_val FROM pg_settings WHERE name = 'risk_alert.feature_memory'");
 $node->append_conf('postgresql.conf', "risk_alert.feature_memory = $least");
 $node->restart;

@@ -75,9 +75,9 @@ WHERE (p.features <@ x.features) IS NOT TRUE ORDER BY 1 LIMIT 5}),
 $node->safe_psql('postgres', q{
 INSERT INTO pay SELECT 1000000 + g, '2026-01-30'::timestamptz + g * interval '1 min', 1, g % 1000, g, 1.5 FROM generate_series(1, 50) g});
 compare_alerts('BETWEEN 1000001 AND 1000050', 'new payments');
-cmp_ok($node->safe_psql('postgres', 'SELECT memory FROM risk_alert.stat_features'), '<', 4 * 1024 * 1024,
-	'the window takes less than 4 MB');
-is($node->safe_psql('postgres', 'SELECT entities, uncached FROM risk_alert.stat_features'), '1|0', 'and is there');
+cmp_ok($node->safe_psql('postgres', 'SELECT sum(memory) FROM risk_alert.stat_features'), '<', 4 * 1024 * 1024,
+	'the long and the short window take less than 4 MB');
+is($node->safe_psql('postgres', 'SELECT entities, uncached FROM risk_alert.stat_features'), "1|0\n1|0", 'and are there');
 
 $node->safe_psql('postgres', q{
 INSERT INTO pay SELECT 2000000 + g, '2026-01-03'::timestamptz + g * interval '7 hours', 1, 3, -1000 + g, 0.00001 FROM generate_series(1, 40) g});
@@ -97,7 +97,7 @@ compare_alerts('BETWEEN 3000001 AND 3000020', 'after changes of old payments');
 compare_session('IN (3000020, 2000007, 60000, 99000)', 'in a session, also for old payments');
 
 # So many late rows among the latest ones are merged with them at once, and the window is not read anew
-my $rebuilds = $node->safe_psql('postgres', 'SELECT rebuilds FROM risk_alert.stat_features');
+my $rebuilds = $node->safe_psql('postgres', 'SELECT sum(rebuilds) FROM risk_alert.stat_features');
 $node->safe_psql('postgres', q{
 BEGIN;
 INSERT INTO pay SELECT 500000 + g, '2026-01-30'::timestamptz - (g * 7919 % 5000) * interval '1 min' - interval '0.5 s', 1, g % 1000, g, 2.5
@@ -107,7 +107,7 @@ DELETE FROM pay WHERE id BETWEEN 95000 AND 95100 OR id BETWEEN 500100 AND 500200
 INSERT INTO pay SELECT 3500000 + g, '2026-01-30 01:30'::timestamptz - g * interval '9 h 1 s', 1, 3, g, 1.5 FROM generate_series(0, 9) g;
 COMMIT});
 compare_alerts('BETWEEN 3500000 AND 3500009', 'thousands of late rows at the end of a large window');
-is($node->safe_psql('postgres', 'SELECT rebuilds FROM risk_alert.stat_features'), $rebuilds, 'without reading it');
+is($node->safe_psql('postgres', 'SELECT sum(rebuilds) FROM risk_alert.stat_features'), $rebuilds, 'without reading it');
 
 $node->stop('immediate');
 $node->start;
