@@ -155,7 +155,8 @@ xact_callback(XactEvent event, void *arg)
 	ra_change_notice_xact(event);
 	ra_outdated_xact(event);
 
-	/* Tell the launcher and the workers what has been committed */
+	/* Tell the background processes what has been committed */
+	ra_reservations_xact(event);
 	ra_utility_xact(event);
 }
 
@@ -163,6 +164,7 @@ static void
 subxact_callback(SubXactEvent event, SubTransactionId subid, SubTransactionId parent, void *arg)
 {
 	ra_screen_entities_subxact(event);
+	ra_reservations_subxact(event, subid);
 	ra_kept_subxact(event);
 	ra_change_notice_subxact(event, subid);
 	ra_budget_subxact(event);

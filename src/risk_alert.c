@@ -44,6 +44,7 @@
 #include "process.h"
 #include "replication.h"
 #include "rules/load/ruleset.h"
+#include "scale/area.h"
 #include "scale/exchange.h"
 #include "scale/scale.h"
 #include "screen/after_row.h"
@@ -164,6 +165,8 @@ _PG_init(void)
 	ra_gather_hook = ra_gather;
 	ra_ask_owners_hook = ra_ask_owners;
 	ra_send_changes_hook = ra_exchange_release;
+	ra_reserve_prepared_hook = ra_reserve_prepared;
+	ra_owner_hooks = &ra_consult_hooks;
 	if (!process_shared_preload_libraries_in_progress)
 		return;
 
@@ -708,6 +711,7 @@ shmem_request(void)
 	RequestAddinShmemSpace(ra_recent_shmem_size());
 	RequestAddinShmemSpace(ra_reference_shmem_size());
 	ra_shared_index_shmem_request();
+	RequestAddinShmemSpace(ra_area_shmem_size());
 	RequestAddinShmemSpace(ra_exchange_shmem_size());
 	ra_locktable_shmem_request();
 	ra_nodestat_shmem_request();
@@ -732,6 +736,7 @@ shmem_startup(void)
 	ra_recent_shmem_startup();
 	ra_reference_shmem_startup();
 	ra_shared_index_shmem_startup();
+	ra_area_shmem_startup();
 	ra_exchange_shmem_startup();
 	ra_locktable_shmem_startup();
 	ra_nodestat_shmem_startup();

@@ -122,6 +122,7 @@ ra_shmem_startup(void)
 			for (int k = 0; k < RA_MAX_WORKERS; k++)
 				share_init(&db->shares[k], k == 0);
 			share_init(&db->exchange, false);
+			share_init(&db->relay, false);
 			ConditionVariableInit(&db->drain_cv);
 			ConditionVariableInit(&db->worker_cv);
 		}
@@ -226,7 +227,7 @@ ra_slot_free(RaDatabase *db)
 bool
 ra_slot_in_use(const RaDatabase *db)
 {
-	bool		in_use = db->worker_pid != 0 || db->exchange.pid != 0;
+	bool		in_use = db->worker_pid != 0 || db->exchange.pid != 0 || db->relay.pid != 0;
 
 	for (int k = 0; k < RA_MAX_WORKERS; k++)
 		in_use = in_use || db->shares[k].pid != 0;
@@ -243,15 +244,20 @@ ra_slot_kill(const RaDatabase *db, int signal)
 	}
 	if (db->exchange.pid != 0)
 		kill(db->exchange.pid, signal);
+	if (db->relay.pid != 0)
+		kill(db->relay.pid, signal);
 }
 
 void
 ra_slot_wake(const RaDatabase *db)
 {
 	Latch	   *exchange = db->exchange.latch;
+	Latch	   *relay = db->relay.latch;
 
 	if (exchange)
 		SetLatch(exchange);
+	if (relay)
+		SetLatch(relay);
 	for (int k = 0; k < RA_MAX_WORKERS; k++)
 	{
 		Latch	   *latch = db->shares[k].latch;

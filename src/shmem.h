@@ -119,6 +119,7 @@ typedef struct RaDatabase
 	RaShare		shares[RA_MAX_WORKERS];
 
 	RaShare		exchange;		/* pid, latch and notes of scale/exchange.c, a further reader */
+	RaShare		relay;			/* pid and latch of scale/relay.c */
 } RaDatabase;
 
 typedef struct RaShared

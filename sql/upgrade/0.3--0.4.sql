@@ -26,7 +26,7 @@ BEGIN
             END LOOP;
             LOCK TABLE risk_alert.queue_lane, risk_alert.feature, risk_alert.rule, risk_alert.alert,
                        risk_alert.alert_event, risk_alert.alert_change, risk_alert.proposal, risk_alert.snooze,
-                       risk_alert.stream_stat;
+                       risk_alert.stream_stat, risk_alert.cluster_stream;
             EXIT;
         EXCEPTION WHEN lock_not_available THEN
             PERFORM pg_catalog.pg_sleep(0.2);
@@ -37,6 +37,7 @@ END
 $locks$;
 
 ALTER TABLE risk_alert.rule ADD COLUMN entity_sql text;
+ALTER TABLE risk_alert.cluster_stream ADD COLUMN members name[];
 ALTER TABLE risk_alert.stream_stat ADD COLUMN skipped_at timestamptz;
 
 -- A denial sorts before a review

@@ -13,8 +13,9 @@
 
 #define VERDICT_FORMAT 1
 
-/* Flag in VerdictHead.alert */
+/* Flags in VerdictHead.alert */
 #define VERDICT_RESCORE 0x80
+#define VERDICT_RESERVED 0x40
 
 typedef struct VerdictHead
 {
@@ -30,7 +31,8 @@ ra_verdict_pack(const RaVerdict *verdict, Size *len)
 {
 	VerdictHead head = {
 		.format = VERDICT_FORMAT,
-		.alert = (uint8) verdict->alert | (verdict->rescore ? VERDICT_RESCORE : 0),
+		.alert = (uint8) verdict->alert | (verdict->rescore ? VERDICT_RESCORE : 0) |
+		(verdict->reserved ? VERDICT_RESERVED : 0),
 		.notification = verdict->notification ? (uint16) (strlen(verdict->notification) + 1) : 0,
 		.nfired = verdict->nfired
 	};
@@ -55,7 +57,7 @@ ra_verdict_tells(const char *data)
 	VerdictHead head;
 
 	memcpy(&head, data, sizeof(head));
-	return head.notification > 0 || head.alert == RA_VERDICT_DEFERRED ||
+	return head.notification > 0 || (head.alert & ~VERDICT_RESERVED) == RA_VERDICT_DEFERRED ||
 		(head.alert & VERDICT_RESCORE) != 0;
 }
 
@@ -80,7 +82,8 @@ ra_verdict_unpack(const char *data, Size len)
 	fired = palloc(Max(rules, 1));
 	memcpy(fired, data + sizeof(head), rules);
 	verdict = palloc(sizeof(RaVerdict));
-	verdict->alert = (RaVerdictAlert) (head.alert & ~VERDICT_RESCORE);
+	verdict->alert = (RaVerdictAlert) (head.alert & ~(VERDICT_RESCORE | VERDICT_RESERVED));
+	verdict->reserved = (head.alert & VERDICT_RESERVED) != 0;
 	verdict->rescore = (head.alert & VERDICT_RESCORE) != 0;
 	verdict->draft = data + fixed;
 	verdict->draft_len = len - fixed;

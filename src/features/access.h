@@ -31,7 +31,7 @@
  *		sees those of them that had arrived before the event.
  * A shared entity (spread/shared.c)
  *		sees the committed rows of all nodes, except new rows of the event's time that follow it in
- *		the same list of requests.
+ *		the same list of requests.  For a screen, its owner sees what screen() does (scale/steps.c).
  * A backtest (backtest/replay.c)
  *		sees the rows that had arrived before the event, without labels that were not known yet.
  * explain_event() (backtest/order/ties.c)
@@ -90,7 +90,7 @@ typedef struct RaWindowMethods
 
 	/*
 	 * Called when such a merge has reallocated "window", which load() may have returned, as "next".
-	 * Only the worker has this method, and only a caller that has it may merge into cached windows.
+	 * Only a caller that has this method merges into cached windows: the worker, or an owner.
 	 */
 	void		(*moved) (const RaWindowAccess *look, int lookup, const RaWindow *window,
 						  RaWindow *next);
@@ -124,6 +124,13 @@ typedef struct RaKnownFeatures
 {
 	bool	   *lookups;		/* by lookup: are its features known? */
 	NullableDatum *values;		/* by feature */
+
+	/*
+	 * For a new row, which is scored for several times and outcomes, this replaces "values".  It
+	 * stores the wanted features of a lookup in fs->values, or returns false if it cannot.
+	 */
+	bool		(*fetch) (RaFeatureSet *fs, const RaWindowAccess *look, int lookup);
+	const RaRecent *open;		/* then by lookup: says whether others' open rows count */
 } RaKnownFeatures;
 
 /* What reading a window finds out about the events after a new row.  Arrays are by lookup. */

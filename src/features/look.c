@@ -161,12 +161,29 @@ ra_lookup_compute(RaFeatureSet *fs, const RaWindowAccess *look, int l, RaFeature
 	fs->busy_lookup = -1;
 }
 
+bool
+ra_lookup_from_windows(RaFeatureSet *fs, const RaWindowAccess *look, int l,
+					   RaFeatureResult *results)
+{
+	int64	   *lower = palloc(fs->nfeatures * sizeof(int64));
+	int64		needed;
+
+	ra_look_check(look);
+	(void) features_bounds(fs, look, l, lower, &needed);
+	if (!look_up(fs, look, l, lower, needed, results))
+		return false;
+	store_values(fs, look, l, results);
+	return true;
+}
+
 /* Store the features of a lookup if they were computed beforehand */
 static inline bool
 take_known(RaFeatureSet *fs, const RaWindowAccess *look, int lookup)
 {
 	if (look->known == NULL || !look->known->lookups[lookup])
 		return false;
+	if (look->known->fetch != NULL)
+		return look->known->fetch(fs, look, lookup);
 	for (int i = 0; i < fs->lookups[lookup].nfeatures; i++)
 	{
 		int			f = fs->lookups[lookup].features[i];

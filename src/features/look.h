@@ -43,6 +43,10 @@ extern bool ra_features_cached(RaFeatureSet *fs, const RaWindowAccess *look, con
 extern void ra_lookup_compute(RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
 							  RaFeatureResult *results);
 
+/* The same, but return false instead of computing them from the table row by row */
+extern bool ra_lookup_from_windows(RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
+								   RaFeatureResult *results);
+
 /*
  * Return a feature as of the event's time, for the window that another row looks up.  The result is
  * in the current memory context.

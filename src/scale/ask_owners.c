@@ -1,122 +1,389 @@
 /*
  * ask_owners.c
- *	  Gets the features of shared entities from their owners, in two round trips.
+ *	  Sends requests to the owners of shared entities, until they are answered or cannot be.
  *
- * 1. The barrier.  Every node sends its committed changes to the owners, and returns a token.  The
- *	  token changes whenever the owners may have missed a change of that node.
- * 2. The questions go to the owners, with a stamp made of all tokens.  An owner that sees a new
- *	  stamp discards its windows first.
+ * An answer must count all committed rows.  Either each of them was reserved at the owner before
+ * its commit, or the asker first passes a barrier: every node sends its changes to the owners.
  *
- * So an answer counts all that was committed on any node before the barrier.  Whatever fails here,
- * the requests just stay unanswered, and the caller reads the windows from the tables.
+ * Usually one round is enough.  Further ones follow if an owner must load a window, or has lost
+ * track of an origin.  Requests that no owner answers are left to the caller, who reads the tables.
  */
 #include "postgres.h"
 
 #include "access/xact.h"
 #include "access/xlog.h"
-#include "common/hashfn.h"
-#include "utils/builtins.h"
 
 #include "cluster/lock/locktable.h"
 #include "cluster/node/try.h"
-#include "guc.h"
-#include "scale/calls.h"
+#include "features/load/owner.h"
+#include "scale/ask_owners.h"
 #include "scale/message.h"
+#include "scale/origin.h"
 #include "scale/scale.h"
 #include "shmem.h"
 
-/* An owner's reply */
-typedef struct Reply
+/* The requests of one round that go to the same owner, on the same channel */
+typedef struct Parcel
 {
-	const RaFeatureSet *fs;
+	int			owner;
+	RaChannel	channel;
+	List	   *requests;
+	RaCall	   *call;			/* NULL if the owner is known not to be in sync */
+} Parcel;
+
+/* The state of ra_inquire() */
+typedef struct Asking
+{
+	RaInquiry  *inquiry;
+	RaRouting  *routing;
+	TimestampTz began;
+	bool		verified;		/* a barrier has brought the owners in sync, if that can be done */
+
+	/* what has to be done before the next round */
+	bool		verify;
+	bool		pause;
+	List	   *behind;			/* names of nodes that must pass a barrier */
+} Asking;
+
+/* The arguments of read_features() */
+typedef struct Answered
+{
 	const RaRouting *routing;
 	List	   *requests;
-	const char *answers;
-} Reply;
+} Answered;
 
-static void read_reply(void *arg);
-static int64 pass_barrier(const RaFeatureSet *fs, const RaRouting *routing);
+static List *make_parcels(Asking *asking, List *requests);
+static RaChannel channel_for(const RaInquiry *inquiry, const RaRequest *request);
+static void send_parcels(Asking *asking, List *parcels);
+static void take_reply(Asking *asking, const Parcel *parcel);
+static void take_results(Asking *asking, const Parcel *parcel, RaMessage *reply);
+static bool may_try_again(Asking *asking, const Parcel *parcel);
+static void end_requests(List *requests, RaRequestStatus status);
+static void note_missing(RaInquiry *inquiry, const char *node, const char *reason);
+static void read_features(void *arg);
+
+/* Has the request yet to get its final status? */
+static inline bool
+is_open(const RaRequest *request)
+{
+	return request->status == RA_REQUEST_OPEN || request->status == RA_REQUEST_LOAD ||
+		request->status == RA_REQUEST_LARGE || request->status == RA_REQUEST_WAIT;
+}
 
 void
-ra_ask_owners(RaFeatureSet *fs, List *requests, bool load)
+ra_ask_owners(RaFeatureSet *fs, List *requests, RaAsking how)
 {
-	RaRouting  *routing;
-	List	  **by_owner;
-	List	   *calls = NIL;
-	int64		stamp;
-	int			next = 0;
+	bool		batch = how != RA_ASK_ON_DEMAND;
+	RaInquiry	inquiry = {fs, .barrier = how != RA_ASK_FOR_RESERVED, .load = batch, .batch = batch,
+	.careful = how == RA_ASK_FOR_RESERVED};
 
-	if (ra_shared == NULL || IsInParallelMode() || RecoveryInProgress() || ra_cluster->passive)
-		return;
-	routing = ra_routing(fs);
-	stamp = pass_barrier(fs, routing);
-	if (stamp == 0)
-		return;
-	fs->placement->asked = true;
-
-	by_owner = ra_requests_by_owner(fs, routing, requests);
-	for (int o = 0; o < routing->nowners; o++)
-	{
-		List	   *params;
-
-		if (by_owner[o] == NIL)
-			continue;
-		params = list_make5(fs->name, ra_int8_text(routing->signature), ra_node_name,
-							ra_write_requests(fs, routing, by_owner[o]), ra_int8_text(stamp));
-		calls = lappend(calls, ra_call(routing->owners[o].name,
-									   lappend(params, load ? "true" : "false")));
-	}
-	ra_calls_run(calls, "SELECT risk_alert_internal._answer_requests($1, $2, $3, $4, $5, $6)",
-				 ra_node_timeout);
-	for (int o = 0; o < routing->nowners; o++)
-	{
-		const char *answers = by_owner[o] != NIL ? ra_call_value(list_nth(calls, next++)) : NULL;
-
-		if (answers != NULL)
-			(void) ra_try(read_reply, &(Reply) {fs, routing, by_owner[o], answers});
-	}
-	ra_calls_end(calls);
+	ra_inquire(&inquiry, requests);
+	(void) ra_decode(fs, read_features, &(Answered) {ra_routing(fs), requests});
 }
 
-/* Fails if a value is not valid on this node yet, such as a new label of an enum */
+bool
+ra_decode(const RaFeatureSet *fs, void (*step) (void *arg), void *arg)
+{
+	RaIdentity	caller;
+	bool		decoded;
+
+	ra_become(ra_owner_of(fs->relid), &caller);
+	decoded = ra_try(step, arg) == NULL;
+	ra_unbecome(&caller);
+	return decoded;
+}
+
+/* A step for ra_decode(): store the features of the requests that are answered */
 static void
-read_reply(void *arg)
+read_features(void *arg)
 {
-	const Reply *reply = arg;
+	const Answered *answered = arg;
+	ListCell   *lc;
+	ListCell   *f;
 
-	ra_read_answers(reply->fs, reply->routing, reply->requests, reply->answers);
+	foreach(lc, answered->requests)
+	{
+		const RaRequest *request = lfirst(lc);
+		List	   *features = answered->routing->features[request->lookup];
+
+		if (request->status != RA_REQUEST_DONE)
+			continue;
+		ra_message_require(list_length(request->reply) == list_length(features));
+		foreach(f, features)
+		{
+			NullableDatum *value = &request->known->values[lfirst_int(f)];
+
+			value->value = ra_codec_read(&answered->routing->feature_codecs[lfirst_int(f)],
+										 list_nth(request->reply, foreach_current_index(f)),
+										 &value->isnull);
+		}
+		request->known->lookups[request->lookup] = true;
+	}
 }
 
-/* Return the stamp, or 0 if a node has not sent its changes */
-static int64
-pass_barrier(const RaFeatureSet *fs, const RaRouting *routing)
+void
+ra_inquire(RaInquiry *inquiry, List *requests)
 {
-	List	   *params = list_make3(fs->name, ra_int8_text(routing->signature),
-									ra_budget_in_worker() ? "true" : "false");
+	Asking		asking = {inquiry, NULL, GetCurrentTimestamp()};
+	int			flags = inquiry->batch ? RA_BARRIER_PREPARED : 0;
+	int			pause = 0;
+	List	   *parcels;
+	ListCell   *lc;
+
+	if (ra_shared == NULL || IsInParallelMode() || RecoveryInProgress() || ra_cluster->passive ||
+		!ra_relay_runs())
+	{
+		if (inquiry->reservation != 0)
+			note_missing(inquiry, ra_node_name, "the relay process cannot be started");
+		end_requests(requests, RA_REQUEST_FAILED);
+		return;
+	}
+	asking.routing = ra_routing(inquiry->fs);
+	inquiry->fs->placement->asked = true;
+	if (inquiry->barrier)
+		ra_pass_barrier(inquiry, NIL, flags);
+	inquiry->barrier = false;
+
+	while ((parcels = make_parcels(&asking, requests)) != NIL)
+	{
+		send_parcels(&asking, parcels);
+		foreach(lc, parcels)
+			take_reply(&asking, lfirst(lc));
+		if (asking.pause)
+			ra_back_off(&pause);
+		if (asking.verify || asking.behind != NIL)
+		{
+			ra_pass_barrier(inquiry, asking.verify ? NIL : asking.behind,
+							flags | (asking.verify ? RA_BARRIER_VERIFY : 0));
+			inquiry->careful = false;
+		}
+		asking.verified |= asking.verify;
+		asking.verify = asking.pause = false;
+		asking.behind = NIL;
+	}
+}
+
+/* A reserved row needs no barrier for its answer, so a node that fails to pass one is ignored */
+void
+ra_pass_barrier(RaInquiry *inquiry, List *nodes, int flags)
+{
+	const RaRouting *routing = ra_routing(inquiry->fs);
 	List	   *calls = NIL;
-	uint64		stamp = 0;
-	bool		complete = true;
 	ListCell   *lc;
 
 	foreach(lc, routing->peers)
 	{
 		const RaPeer *peer = lfirst(lc);
+		StringInfo	message;
 
-		/* the barrier cannot be passed, and the other nodes may be waiting for that one too */
-		if (ra_node_is_silent(peer->name))
-			return 0;
-		calls = lappend(calls, ra_call(peer->name, params));
+		if (nodes != NIL && !ra_has_name(nodes, peer->name))
+			continue;
+		message = ra_message_begin(RA_MESSAGE_BARRIER, inquiry->fs, routing, 0);
+		ra_message_add_number(message, flags);
+		calls = lappend(calls, ra_message_call(message, peer->name, RA_CHANNEL_BARRIER));
 	}
-	ra_calls_run(calls, "SELECT risk_alert_internal._send_changes($1, $2, $3)", ra_node_timeout);
-	foreach(lc, calls)
+	ra_calls_run(calls);
+	inquiry->lagging = NIL;
+	foreach(lc, inquiry->reservation == 0 ? calls : NIL)
 	{
-		RaAsked    *call = lfirst(lc);
-		const char *token = ra_call_value(call);
+		const RaCall *call = lfirst(lc);
+		RaMessage	reply = ra_reply_open(call);
 
-		if (token != NULL)
-			stamp = hash_bytes_extended((const unsigned char *) token, (int) strlen(token), stamp);
-		complete &= token != NULL;
+		if (reply.kind == RA_REPLY_OK)
+			inquiry->lagging = list_concat(inquiry->lagging, ra_message_names(&reply));
+		else if (ra_node_is_down(call->node) ||
+				 (call->errcode == RA_ERRCODE_LATE && ra_nodes_patience > 0))
+			note_missing(inquiry, call->node, call->error);
+		else
+			inquiry->all_lagging = true;
 	}
-	ra_calls_end(calls);
-	return complete ? (int64) (stamp | 1) : 0;
+}
+
+/* Divide the open requests into Parcels.  Those that no owner can take get their final status. */
+static List *
+make_parcels(Asking *asking, List *requests)
+{
+	RaInquiry  *inquiry = asking->inquiry;
+	RaRouting  *routing = asking->routing;
+	Parcel	   *all = palloc0(routing->nowners * RA_CHANNELS * sizeof(Parcel));
+	List	   *parcels = NIL;
+	ListCell   *lc;
+
+	foreach(lc, requests)
+	{
+		RaRequest  *request = lfirst(lc);
+		RaChannel	channel = channel_for(inquiry, request);
+		int			first = is_open(request) ? ra_first_owner(inquiry->fs, routing, request) : -1;
+		int			owner = first >= 0 ? ra_live_owner(inquiry->fs, routing, request) : -1;
+		Parcel	   *parcel;
+
+		request->substitute = owner != first;
+		if (request->substitute && inquiry->reservation != 0)
+			note_missing(inquiry, routing->owners[first].name, NULL);
+		if (owner < 0 || (request->substitute && request->kind == RA_RESERVE_ROW) ||
+			(channel != RA_CHANNEL_QUICK && !inquiry->load) || inquiry->all_lagging ||
+			ra_has_name(inquiry->lagging, routing->owners[owner].name))
+		{
+			end_requests(list_make1(request), RA_REQUEST_FAILED);
+			continue;
+		}
+		parcel = &all[owner * RA_CHANNELS + channel];
+		if (parcel->requests == NIL)
+			parcels = lappend(parcels, parcel);
+		*parcel = (Parcel) {owner, channel, lappend(parcel->requests, request)};
+	}
+	return parcels;
+}
+
+/* Return the channel for a request's next round.  A batch is too large for the quick one. */
+static RaChannel
+channel_for(const RaInquiry *inquiry, const RaRequest *request)
+{
+	if (request->status == RA_REQUEST_LARGE)
+		return RA_CHANNEL_LARGE;
+	return request->status == RA_REQUEST_LOAD || inquiry->batch ? RA_CHANNEL_LOAD : RA_CHANNEL_QUICK;
+}
+
+/* Make the calls of a round, and run them */
+static void
+send_parcels(Asking *asking, List *parcels)
+{
+	const RaInquiry *inquiry = asking->inquiry;
+	bool		ticketed = inquiry->reservation != 0 || inquiry->careful;
+	List	   *calls = NIL;
+	ListCell   *lc;
+
+	foreach(lc, parcels)
+	{
+		Parcel	   *parcel = lfirst(lc);
+		uint64		ticket = !ticketed ? 0 :
+			ra_origin_ticket(ra_origin(inquiry->fs->stream_id), asking->routing, parcel->owner,
+							 inquiry->reservation);
+		StringInfo	message;
+
+		if (ticketed && ticket == 0)
+			continue;
+		message = ra_message_begin(RA_MESSAGE_QUESTIONS, inquiry->fs, asking->routing, ticket);
+		ra_message_add_number(message, parcel->channel);
+		ra_message_add_number(message, inquiry->careful);
+		ra_write_requests(message, asking->routing, parcel->requests);
+		parcel->call = ra_message_call(message, asking->routing->owners[parcel->owner].name,
+									   parcel->channel);
+		calls = lappend(calls, parcel->call);
+	}
+	ra_calls_run(calls);
+}
+
+/* Act on an owner's reply, or on the lack of one */
+static void
+take_reply(Asking *asking, const Parcel *parcel)
+{
+	RaInquiry  *inquiry = asking->inquiry;
+	char	   *owner = unconstify(char *, asking->routing->owners[parcel->owner].name);
+	RaMessage	reply = parcel->call != NULL ? ra_reply_open(parcel->call) : (RaMessage) {0};
+	ListCell   *lc;
+
+	if (reply.kind == RA_REPLY_OK)
+		take_results(asking, parcel, &reply);
+	else if (reply.kind == RA_REPLY_BEHIND)
+		asking->behind = list_concat(asking->behind, ra_message_names(&reply));
+	else if (ra_nodes_out_of_time() ||
+			 (parcel->call != NULL && parcel->call->errcode == RA_ERRCODE_LATE))
+	{
+		note_missing(inquiry, owner, NULL);
+		end_requests(parcel->requests, RA_REQUEST_LATE);
+	}
+	else if (ra_node_is_down(owner))
+		return;					/* the next round goes to a substitute */
+	else if (may_try_again(asking, parcel))
+	{
+		asking->pause |= asking->verified;
+		asking->verify = true;
+	}
+	else
+	{
+		/* the tables have the committed rows, but a limit cannot be held without the owner */
+		foreach(lc, inquiry->reservation == 0 ? NIL :
+				reply.kind == RA_REPLY_NOT_READY ? ra_message_names(&reply) : list_make1(owner))
+			note_missing(inquiry, lfirst(lc), NULL);
+		end_requests(parcel->requests, RA_REQUEST_FAILED);
+	}
+}
+
+/* Take the results of a parcel's requests from the reply */
+static void
+take_results(Asking *asking, const Parcel *parcel, RaMessage *reply)
+{
+	RaInquiry  *inquiry = asking->inquiry;
+	List	   *down = ra_message_names(reply);
+	ListCell   *lc;
+	ListCell   *node;
+
+	foreach(lc, ra_message_names(reply))
+		inquiry->reserving = ra_add_name(inquiry->reserving, lfirst(lc));
+	ra_read_results(reply, parcel->requests);
+	if (inquiry->reservation != 0)
+		(void) ra_origin_trouble(ra_origin(inquiry->fs->stream_id), asking->routing, parcel->owner,
+								 false);
+	foreach(lc, parcel->requests)
+	{
+		RaRequest  *request = lfirst(lc);
+
+		if (request->status == RA_REQUEST_OPEN)
+			request->status = RA_REQUEST_FAILED;	/* the owner finds no entity in the row */
+		asking->pause |= request->status == RA_REQUEST_WAIT;
+		if (is_open(request) &&
+			(ra_nodes_out_of_time() ||
+			 GetCurrentTimestamp() > TimestampTzPlusMilliseconds(asking->began, RA_LONGEST_MS)))
+		{
+			note_missing(inquiry, asking->routing->owners[parcel->owner].name, NULL);
+			request->status = RA_REQUEST_LATE;
+		}
+		foreach(node, request->partial && !is_open(request) ? down : NIL)
+			note_missing(inquiry, lfirst(node), NULL);
+	}
+}
+
+/*
+ * Should an owner that has not taken a parcel be brought in sync and asked again?  That is tried
+ * once.  Reserved rows go on trying, since nodes disagree for a moment whenever features are
+ * published.  But if that lasts, only the payments of its first RA_DOWN_MS wait.
+ */
+static bool
+may_try_again(Asking *asking, const Parcel *parcel)
+{
+	const RaInquiry *inquiry = asking->inquiry;
+
+	if (inquiry->reservation == 0)
+		return !asking->verified;
+	if (ra_origin_trouble(ra_origin(inquiry->fs->stream_id), asking->routing, parcel->owner,
+						  true) < RA_DOWN_MS &&
+		!TimestampDifferenceExceeds(asking->began, GetCurrentTimestamp(), RA_DOWN_MS))
+		return true;
+	return !asking->verified;
+}
+
+/* Give the requests that are still open a final status */
+static void
+end_requests(List *requests, RaRequestStatus status)
+{
+	ListCell   *lc;
+
+	foreach(lc, requests)
+	{
+		RaRequest  *request = lfirst(lc);
+
+		if (is_open(request))
+			request->status = status;
+	}
+}
+
+/* Note that an answer lacks a node's rows.  The worker may wait for the node instead. */
+static void
+note_missing(RaInquiry *inquiry, const char *node, const char *reason)
+{
+	char	   *known = "it did not answer in time";
+
+	(void) ra_node_outage(node, &known);
+	ra_node_is_missing(inquiry->fs, node, reason != NULL ? reason : known, false);
 }

@@ -2,45 +2,53 @@
  * calls.c
  *	  Statements that the server itself runs on the nodes of a stream.
  *
- * A node that refuses connections costs little, and is tried every time.  A node that hangs costs a
- * whole timeout, during which the worker serves no other stream.  So after that has happened once,
- * the node is skipped until it answers a short probe.  Probes take at most a tenth of the time.
+ * Callers put their calls into shared memory, and the relay (relay.c) runs them over its
+ * connections.  A standby has no relay, and neither has a server that is out of background workers.
+ * There a session queries the nodes over connections of its own.
  */
 #include "postgres.h"
 
-#include "utils/hsearch.h"
-#include "utils/timestamp.h"
+#include "access/xlog.h"
+#include "miscadmin.h"
+#include "storage/ipc.h"
+#include "utils/wait_event.h"
 
+#include "cluster/node/ask_all.h"
+#include "cluster/node/try.h"
+#include "compat.h"
 #include "extension.h"
 #include "features/load/owner.h"
-#include "scale/calls.h"
+#include "features/spread/placement.h"
+#include "scale/relay.h"
 
-/* The pause between two probes of a silent node doubles within these limits */
-#define MIN_PAUSE_MS 1000
-#define MAX_PAUSE_MS 8000
+/* How often a waiting caller checks that the relay is still there */
+#define CHECK_MS 100
 
-typedef struct Silence
+/* The longest sleep of ra_back_off() */
+#define MOST_BACK_OFF_MS 20
+
+static bool wake_relay(void);
+static void submit(RaCall *call, TimestampTz now);
+static TimestampTz deadline_of(const RaCall *call, TimestampTz now);
+static void await_calls(List *calls);
+static void abandon_calls(int code, Datum calls);
+static void run_directly(List *calls);
+static void unpack(RaCall *call, const RaPackedResult *packed);
+static void fail(RaCall *call, const char *error);
+
+RaCall *
+ra_call(const char *node, RaChannel channel, const char *sql, List *params)
 {
-	char		node[NAMEDATALEN];	/* hash key */
-	int			pause;			/* milliseconds between probes; 0 if the node answers */
-	TimestampTz probed_at;
-} Silence;
+	RaCall	   *call = palloc(sizeof(RaCall));
 
-static void ask(RaAsked **asked, int n, const char *sql, int timeout);
-static void note_silence(const char *node);
-static Silence *silence_of(const char *node);
-
-RaAsked *
-ra_call(const char *node, List *params)
-{
-	RaAsked    *call = palloc0(sizeof(RaAsked));
-	ListCell   *lc;
-
-	call->node = node;
-	call->params = (const char **) palloc(list_length(params) * sizeof(char *));
-	foreach(lc, params)
-		call->params[call->nparams++] = lfirst(lc);
+	*call = (RaCall) {node, channel, sql, params};
 	return call;
+}
+
+char *
+ra_call_value(const RaCall *call)
+{
+	return call->errcode == 0 && call->nrows == 1 && call->ncolumns == 1 ? call->values[0] : NULL;
 }
 
 Oid
@@ -55,137 +63,348 @@ ra_become_extension_owner(RaIdentity *save)
 	ra_become(ra_extension_owner(), save);
 }
 
-void
-ra_calls_run(List *calls, const char *sql, int timeout)
+bool
+ra_relay_runs(void)
 {
-	RaAsked   **asked = (RaAsked **) palloc(list_length(calls) * sizeof(RaAsked *));
-	int			n = 0;
+	RaDatabase *db = ra_my_database();
+
+	return db != NULL && (db->relay.latch != NULL || wake_relay());
+}
+
+/* Wake or start the relay; false if that is not possible */
+static bool
+wake_relay(void)
+{
+	return ra_process_wake(&ra_my_database()->relay, "risk_alert relay", "ra_relay_main");
+}
+
+uint32
+ra_node_outage(const char *node, char **reason)
+{
+	RaNodeState *state = ra_node_state(node);
+	uint32		changes = *(volatile uint32 *) &state->changes;
+
+	if (!*(volatile bool *) &state->wanted)
+	{
+		state->wanted = true;
+		pg_memory_barrier();
+		(void) wake_relay();
+	}
+	if (changes % 2 == 0)
+		return 0;
+	if (reason != NULL)
+	{
+		*reason = palloc(sizeof(state->reason));
+		LWLockAcquire(ra_area_lock(), LW_SHARED);
+		memcpy(*reason, state->reason, sizeof(state->reason));
+		LWLockRelease(ra_area_lock());
+	}
+	return changes;
+}
+
+void
+ra_calls_run(List *calls)
+{
+	TimestampTz now = GetCurrentTimestamp();
 	ListCell   *lc;
 
-	ra_conn_keep_open(list_length(calls) + 1);
-	foreach(lc, calls)
+	if (calls == NIL)
+		return;
+	if (!ra_relay_runs())
 	{
-		RaAsked    *call = lfirst(lc);
-
-		if (ra_node_is_silent(call->node))
-			call->why.message = pstrdup("it did not answer in time");
-		else
-			asked[n++] = call;
+		run_directly(calls);
+		return;
 	}
-	ask(asked, n, sql, timeout);
+	PG_ENSURE_ERROR_CLEANUP(abandon_calls, PointerGetDatum(calls));
+	{
+		foreach(lc, calls)
+			submit(lfirst(lc), now);
+		await_calls(calls);
+	}
+	PG_END_ENSURE_ERROR_CLEANUP(abandon_calls, PointerGetDatum(calls));
+}
+
+/* Put a call into the relay's inbox, unless it is bound to fail */
+static void
+submit(RaCall *call, TimestampTz now)
+{
+	RaInbox    *inbox = ra_inbox();
+	List	   *texts = lcons(unconstify(char *, call->node),
+							  lcons(call->sql != NULL ? unconstify(char *, call->sql) : "",
+									list_copy(call->params)));
+	Size		size = offsetof(RaRelayed, texts);
+	char	   *reason;
+	dsa_pointer pointer;
+	RaRelayed  *relayed;
+	char	   *next;
+	ListCell   *lc;
+
+	call->deadline = deadline_of(call, now);
+	if (ra_node_outage(call->node, &reason) != 0)
+	{
+		fail(call, reason);
+		return;
+	}
+	if (call->deadline <= now)
+	{
+		fail(call, NULL);
+		return;
+	}
+	foreach(lc, texts)
+		size += strlen(lfirst(lc)) + 1;
+	pointer = dsa_allocate(ra_area(), size);
+	relayed = dsa_get_address(ra_area(), pointer);
+	*relayed = (RaRelayed) {.self = pointer, .latch = MyLatch, .channel = call->channel,
+	.nparams = list_length(call->params)};
+	pg_atomic_init_u32(&relayed->state, RA_RELAYED_WAITING);
+	next = relayed->texts;
+	foreach(lc, texts)
+		next = stpcpy(next, lfirst(lc)) + 1;
+
+	LWLockAcquire(ra_area_lock(), LW_EXCLUSIVE);
+	relayed->next = inbox->calls;
+	inbox->calls = pointer;
+	LWLockRelease(ra_area_lock());
+	call->relayed = relayed;
 }
 
 /*
- * Run calls as the extension's owner, and note which nodes hang.  If the caller is interrupted, for
- * example by a screen's timeout, their connections are closed at once: the rollback would wait
- * several seconds for their statements to be cancelled.
+ * Return when a call fails for lack of time.  A screen's patience counts from when the node began
+ * to owe an answer.  Otherwise payments that queue for a card's lock would each wait in turn for a
+ * node that has just begun to hang, and the later ones would time out without the lock.
  */
-static void
-ask(RaAsked **asked, int n, const char *sql, int timeout)
+static TimestampTz
+deadline_of(const RaCall *call, TimestampTz now)
 {
-	RaIdentity	caller;
+	const RaNodeState *state = ra_node_state(call->node);
+	int64		ms = call->channel == RA_CHANNEL_LARGE ? RA_LONGEST_MS : ra_node_timeout;
+	TimestampTz deadline = Min(TimestampTzPlusMilliseconds(now, ms), ra_nodes_deadline());
+	RaChannel	channels[] = {RA_CHANNEL_QUICK, call->channel};
 
-	ra_become_extension_owner(&caller);
-	PG_TRY();
+	if (ra_nodes_patience == 0)
+		return deadline;
+	LWLockAcquire(ra_area_lock(), LW_SHARED);
+	for (int i = 0; i < lengthof(channels); i++)
 	{
-		ra_ask_all(asked, n, sql, timeout, timeout);
+		TimestampTz since = state->busy_since[channels[i]];
+
+		/* a large window must be requested even if nobody can wait for it */
+		if (since != 0 && channels[i] != RA_CHANNEL_LARGE)
+			deadline = Min(deadline, TimestampTzPlusMilliseconds(since, ra_nodes_patience));
 	}
-	PG_FINALLY();
+	LWLockRelease(ra_area_lock());
+	return deadline;
+}
+
+/* Wait until each call has a result or has reached its deadline */
+static void
+await_calls(List *calls)
+{
+	static uint32 wait_event = 0;
+	bool		runs = wake_relay();
+
+	for (;;)
 	{
-		for (int i = 0; i < n; i++)
+		TimestampTz now = GetCurrentTimestamp();
+		TimestampTz next = PG_INT64_MAX;
+		ListCell   *lc;
+
+		foreach(lc, calls)
 		{
-			RaAsked    *call = asked[i];
+			RaCall	   *call = lfirst(lc);
 
-			if (call->conn != NULL && (ra_conn_silent(call->conn) || ra_conn_busy(call->conn)))
+			if (call->relayed == NULL)
+				continue;
+			if (pg_atomic_read_u32(&call->relayed->state) == RA_RELAYED_DONE)
 			{
-				call->silent = true;
-				ra_conn_abandon_all(&call->conn, 1, 0);
-				call->conn = NULL;
+				pg_read_barrier();
+				unpack(call, dsa_get_address(ra_area(), call->relayed->result));
 			}
-			if (call->silent)
-				note_silence(call->node);
+			else if (runs && now < call->deadline)
+			{
+				next = Min(next, call->deadline);
+				continue;
+			}
+			else
+				fail(call, runs ? NULL : "the relay process cannot be started");
+			(void) ra_relayed_leave(call->relayed, RA_RELAYED_ABANDONED);
+			call->relayed = NULL;
 		}
+		if (next == PG_INT64_MAX)
+			return;
+		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH,
+						 Min(TimestampDifferenceMilliseconds(now, next), CHECK_MS),
+						 ra_wait_event(&wait_event, "RiskAlertNode"));
+		ResetLatch(MyLatch);
+		CHECK_FOR_INTERRUPTS();
+		runs = ra_relay_runs();
 	}
-	PG_END_TRY();
-	ra_unbecome(&caller);
 }
 
+/* After an error, leave the calls that are still under way to the relay */
 static void
-note_silence(const char *node)
-{
-	Silence    *silence = silence_of(node);
-
-	/* it may only have been slow, so the first probe is due at once */
-	silence->probed_at = silence->pause == 0 ? 0 : GetCurrentTimestamp();
-	silence->pause = silence->pause == 0 ? MIN_PAUSE_MS : Min(2 * silence->pause, MAX_PAUSE_MS);
-}
-
-bool
-ra_node_is_silent(const char *node)
-{
-	Silence    *silence = silence_of(node);
-	TimestampTz now;
-	RaAsked    *probe;
-
-	if (silence->pause == 0)
-		return false;
-	now = GetCurrentTimestamp();
-	if (now >= silence->probed_at &&
-		!TimestampDifferenceExceeds(silence->probed_at, now, silence->pause))
-		return true;
-	probe = ra_call(node, NIL);
-	ask(&probe, 1, "SELECT", silence->pause / 10);
-	ra_calls_end(list_make1(probe));
-	if (!probe->silent)
-		silence->pause = 0;
-	return probe->silent;
-}
-
-void
-ra_calls_end(List *calls)
+abandon_calls(int code, Datum calls)
 {
 	ListCell   *lc;
 
-	foreach(lc, calls)
+	foreach(lc, (List *) DatumGetPointer(calls))
 	{
-		RaAsked    *call = lfirst(lc);
+		RaCall	   *call = lfirst(lc);
 
-		if (call->conn != NULL)
-			ra_conn_abandon_all(&call->conn, 1, 0);
-		call->conn = NULL;
+		if (call->relayed != NULL)
+			(void) ra_relayed_leave(call->relayed, RA_RELAYED_ABANDONED);
+		call->relayed = NULL;
 	}
 }
 
-PGresult *
-ra_call_rows(RaAsked *call)
+bool
+ra_relayed_leave(RaRelayed *call, RaRelayedState state)
 {
-	if (call->conn != NULL && !ra_conn_failed(call->conn, &call->why))
-		return ra_conn_result(call->conn);
-	elog(DEBUG1, "call of node \"%s\" failed: %s", call->node, call->why.message);
-	return NULL;
+	if (pg_atomic_exchange_u32(&call->state, state) == RA_RELAYED_WAITING)
+		return true;
+	if (DsaPointerIsValid(call->result))
+		dsa_free(ra_area(), call->result);
+	dsa_free(ra_area(), call->self);
+	return false;
 }
 
-char *
-ra_call_value(RaAsked *call)
+/* Run calls over this session's connections.  They must be of one query, on different nodes. */
+static void
+run_directly(List *calls)
 {
-	const PGresult *rows = ra_call_rows(call);
+	const char *sql = ((RaCall *) linitial(calls))->sql;
+	int			n = list_length(calls);
+	RaAsked   **asked = (RaAsked **) palloc(n * sizeof(RaAsked *));
+	int			timeout = ra_nodes_patience > 0 ? ra_nodes_patience / 2 : ra_node_timeout;
+	RaIdentity	caller;
 
-	return rows != NULL && PQntuples(rows) == 1 && !PQgetisnull(rows, 0, 0) ?
-		PQgetvalue(rows, 0, 0) : NULL;
+	for (int i = 0; i < n; i++)
+	{
+		RaCall	   *call = list_nth(calls, i);
+		ListCell   *lc;
+
+		fail(call, "the relay process cannot be started");
+		asked[i] = palloc0(sizeof(RaAsked));
+		asked[i]->node = call->node;
+		asked[i]->params = (const char **) palloc(list_length(call->params) * sizeof(char *));
+		foreach(lc, call->params)
+			asked[i]->params[asked[i]->nparams++] = lfirst(lc);
+	}
+	if (sql == NULL)
+		return;
+	ra_conn_keep_open(n + 1);
+	ra_become_extension_owner(&caller);
+	ra_ask_all(asked, n, sql, timeout, timeout);
+	ra_unbecome(&caller);
+	for (int i = 0; i < n; i++)
+	{
+		RaCall	   *call = list_nth(calls, i);
+		const PGresult *result = asked[i]->conn != NULL ? ra_conn_result(asked[i]->conn) : NULL;
+
+		if (result == NULL)
+		{
+			fail(call, ra_error_reason(asked[i]->why.message, asked[i]->why.detail));
+			continue;
+		}
+		unpack(call, PQresultStatus(result) == PGRES_TUPLES_OK ?
+			   ra_pack_rows(result, 0, PQntuples(result)) : ra_pack_failure(result));
+		ra_conn_abandon_all(&asked[i]->conn, 1, 0);
+	}
 }
 
-static Silence *
-silence_of(const char *node)
+RaPackedResult *
+ra_pack_rows(const PGresult *rows, int first, int n)
 {
-	static HTAB *nodes = NULL;
-	HASHCTL		ctl = {.keysize = NAMEDATALEN, .entrysize = sizeof(Silence)};
-	Silence    *silence;
-	bool		found;
+	Size		size = offsetof(RaPackedResult, data);
+	int			ncolumns = PQnfields(rows);
+	RaPackedResult *packed;
+	char	   *next;
 
-	if (nodes == NULL)
-		nodes = hash_create("risk_alert silent nodes", 16, &ctl, HASH_ELEM | HASH_STRINGS);
-	silence = hash_search(nodes, node, HASH_ENTER, &found);
-	if (!found)
-		silence->pause = 0;
-	return silence;
+	for (int r = first; r < first + n; r++)
+	{
+		for (int c = 0; c < ncolumns; c++)
+			size += PQgetlength(rows, r, c) + 2;
+	}
+	packed = palloc_extended(size, MCXT_ALLOC_HUGE);
+	*packed = (RaPackedResult) {size, 0, n, ncolumns};
+	next = packed->data;
+	for (int r = first; r < first + n; r++)
+	{
+		for (int c = 0; c < ncolumns; c++)
+		{
+			*next++ = PQgetisnull(rows, r, c) ? 'n' : 'v';
+			next = stpcpy(next, PQgetvalue(rows, r, c)) + 1;
+		}
+	}
+	return packed;
+}
+
+RaPackedResult *
+ra_pack_error(int errcode, const char *message)
+{
+	Size		size = offsetof(RaPackedResult, data) + strlen(message) + 1;
+	RaPackedResult *packed = palloc(size);
+
+	*packed = (RaPackedResult) {size, errcode};
+	memcpy(packed->data, message, strlen(message) + 1);
+	return packed;
+}
+
+RaPackedResult *
+ra_pack_failure(const PGresult *result)
+{
+	const char *state = PQresultErrorField(result, PG_DIAG_SQLSTATE);
+	const char *message = PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY);
+
+	if (state == NULL || strlen(state) != 5 || message == NULL)
+		return ra_pack_error(ERRCODE_CONNECTION_FAILURE, "the connection was lost");
+	return ra_pack_error(MAKE_SQLSTATE(state[0], state[1], state[2], state[3], state[4]),
+						 ra_error_reason(message,
+										 PQresultErrorField(result, PG_DIAG_MESSAGE_DETAIL)));
+}
+
+/* Give a call a copy of its result.  That is NULL if the relay had no memory for it. */
+static void
+unpack(RaCall *call, const RaPackedResult *packed)
+{
+	RaPackedResult *copy;
+	Size		n;
+	char	   *next;
+
+	if (packed == NULL)
+	{
+		fail(call, "there is not enough shared memory for its answer");
+		return;
+	}
+	copy = memcpy(palloc_extended(packed->size, MCXT_ALLOC_HUGE), packed, packed->size);
+	n = (Size) copy->nrows * copy->ncolumns;
+	call->errcode = copy->errcode;
+	call->error = copy->errcode != 0 ? copy->data : NULL;
+	call->nrows = copy->nrows;
+	call->ncolumns = copy->ncolumns;
+	call->values = (char **) palloc_extended(n * sizeof(char *), MCXT_ALLOC_HUGE);
+	next = copy->data;
+	for (Size i = 0; i < n; i++, next += strlen(next) + 1)
+		call->values[i] = next[0] == 'v' ? next + 1 : NULL;
+}
+
+/* Let a call fail.  Without an error message, it has failed for lack of time. */
+static void
+fail(RaCall *call, const char *error)
+{
+	call->errcode = error != NULL ? ERRCODE_CONNECTION_FAILURE : RA_ERRCODE_LATE;
+	call->error = error != NULL ? error : "it did not answer in time";
+}
+
+void
+ra_back_off(int *ms)
+{
+	long		left = ra_nodes_patience == 0 ? MOST_BACK_OFF_MS :
+		TimestampDifferenceMilliseconds(GetCurrentTimestamp(), ra_nodes_deadline());
+
+	if (*ms > 0)
+		(void) WaitLatch(MyLatch, WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, Min(*ms, left),
+						 PG_WAIT_EXTENSION);
+	CHECK_FOR_INTERRUPTS();
+	*ms = Min(Max(2 * *ms, 1), MOST_BACK_OFF_MS);
 }

@@ -7,37 +7,82 @@
 
 #include "postgres.h"
 
-#include "cluster/node/ask_all.h"
 #include "features/eval/identity.h"
-
-/* Make a call of a node with a list of parameters as texts */
-extern RaAsked *ra_call(const char *node, List *params);
+#include "guc.h"
 
 /*
- * Run a statement for each of a list of calls, in parallel and within "timeout" milliseconds.  End
- * them with ra_calls_end() before making further ones.
+ * The relay has one connection to each node for each channel, so that slow calls do not delay quick
+ * ones.  A call may wait only for calls of a channel that comes earlier in this list.
  */
-extern void ra_calls_run(List *calls, const char *sql, int timeout);
-extern void ra_calls_end(List *calls);
-
-/* Return the call's rows, or NULL if it has failed; call->why then has the reason */
-extern PGresult *ra_call_rows(RaAsked *call);
-
-/* Return its only value, or NULL if that is null or the call has failed */
-extern char *ra_call_value(RaAsked *call);
-
-/* A parameter of type bigint */
-static inline char *
-ra_int8_text(uint64 value)
+typedef enum RaChannel
 {
-	return psprintf(INT64_FORMAT, (int64) value);
+	RA_CHANNEL_QUICK,			/* changes, and screens' questions about cached windows */
+	RA_CHANNEL_READ,			/* queries of a table */
+	RA_CHANNEL_BARRIER,
+	RA_CHANNEL_LOAD,			/* questions for which the owner may load small windows */
+	RA_CHANNEL_LARGE			/* those for which it may load any window */
+} RaChannel;
+
+#define RA_CHANNELS (RA_CHANNEL_LARGE + 1)
+
+/* A node is down if it owes an answer on the quick channel for this many milliseconds */
+#define RA_DOWN_MS (ra_node_timeout / 5)
+
+/* The longest wait for a large window, or for a round of the exchange process */
+#define RA_LONGEST_MS (12 * (int64) ra_node_timeout)
+
+/* RaCall.errcode of a call that has run out of time */
+#define RA_ERRCODE_LATE ERRCODE_QUERY_CANCELED
+
+typedef struct RaCall
+{
+	const char *node;
+	RaChannel	channel;
+	const char *sql;			/* NULL if the only parameter is a message for _serve() */
+	List	   *params;			/* as texts */
+
+	int			errcode;		/* out: 0 if the call has succeeded */
+	const char *error;
+	int			nrows;
+	int			ncolumns;
+	char	  **values;			/* row by row; NULL for a null value */
+
+	struct RaRelayed *relayed;	/* private */
+	TimestampTz deadline;
+} RaCall;
+
+extern RaCall *ra_call(const char *node, RaChannel channel, const char *sql, List *params);
+
+/*
+ * Run a list of calls in parallel.  Those of a node that is down fail at once.  The others fail
+ * after risk_alert.node_timeout, or earlier within a screen's timeout (ra_nodes_deadline()).
+ */
+extern void ra_calls_run(List *calls);
+
+/* Return a call's only value, or NULL if that is null or the call has failed */
+extern char *ra_call_value(const RaCall *call);
+
+/* Make sure that the relay runs.  Without it, only queries work, over the session's connections. */
+extern bool ra_relay_runs(void);
+
+/*
+ * Return 0 unless the node is known to be down, and otherwise a number that identifies this outage.
+ * Also has the relay watch the node.  *reason is set if it is given and the node is down.
+ */
+extern uint32 ra_node_outage(const char *node, char **reason);
+
+static inline bool
+ra_node_is_down(const char *node)
+{
+	return ra_node_outage(node, NULL) != 0;
 }
+
+/* Sleep, but not beyond ra_nodes_deadline().  Each call doubles *ms, which starts at 0. */
+extern void ra_back_off(int *ms);
+
+extern Oid	ra_extension_owner(void);
 
 /* Become the extension's owner, whose user mappings these calls use */
 extern void ra_become_extension_owner(RaIdentity *save);
-extern Oid	ra_extension_owner(void);
-
-/* Is the node known to hang?  Probes it if that is due. */
-extern bool ra_node_is_silent(const char *node);
 
 #endif							/* RA_CALLS_H */

@@ -1,14 +1,14 @@
 /*
  * exchange.c
- *	  The process that sends a database's changes to their owners, and loads the windows it owns.
+ *	  The process that sends a database's changes to their owners.
  *
  * It is a second reader of the queue, so it does not depend on how far the worker has come.  It
  * works in rounds, and only on request: a session increments "requested", and waits until "done"
  * has caught up.  One round serves all requests that were made before it began.
  *
- * Nothing is retried or stored.  If changes cannot be delivered, the stream's gap mark changes,
- * and owners discard their windows before they answer again (ask_owners.c).  A new process starts
- * with new marks, which covers crashes and restarts.
+ * If changes cannot be read or delivered, there is a gap, and the owners are brought in sync anew
+ * (send.c).  A new process begins with a gap, which covers crashes and restarts.  While an owner is
+ * out of sync or reservations are open, there is also a round every second.
  *
  * Whoever needs the process starts it.  It exits when it has been idle for long, or after an error
  * that does not concern a single stream.
@@ -17,16 +17,10 @@
 
 #include "access/xact.h"
 #include "access/xlog.h"
-#include "common/pg_prng.h"
 #include "miscadmin.h"
 #include "pgstat.h"
-#include "postmaster/bgworker.h"
-#include "postmaster/interrupt.h"
-#include "storage/dsm.h"
 #include "storage/ipc.h"
 #include "storage/shmem.h"
-#include "tcop/tcopprot.h"
-#include "utils/guc.h"
 #include "utils/memutils.h"
 #include "utils/snapmgr.h"
 #include "utils/timeout.h"
@@ -38,25 +32,19 @@
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
 #include "guc.h"
-#include "process.h"
 #include "rules/load/locks.h"
 #include "rules/load/ruleset.h"
+#include "scale/area.h"
+#include "scale/calls.h"
 #include "scale/exchange.h"
-#include "scale/message.h"
-#include "scale/owner.h"
 #include "scale/send.h"
 #include "shmem.h"
 
 /* With more waiting changes than this, owners read their windows from the tables instead */
 #define MOST_CHANGES 100000
 
-/* Number of sessions that can wait for windows at the same time */
-#define LOAD_SLOTS 64
-
 #define IDLE_MS (3600L * 1000)
-
-/* A round is cancelled after this many times risk_alert.node_timeout: an expression may not end */
-#define ROUND_TIMEOUTS 12
+#define RETRY_MS 1000
 
 /* How often a waiting session checks that the process is still there */
 #define CHECK_MS 100
@@ -71,24 +59,16 @@ typedef struct Exchange
 	ConditionVariable progress; /* "done" has grown */
 	pg_atomic_uint64 wanted;	/* the streams that were ever asked for */
 	pg_atomic_uint64 discarded; /* those whose unsent events the queue may have discarded */
-	pg_atomic_uint64 gaps[RA_STREAM_GROUPS];	/* random numbers; see ra_exchange_gaps() */
-	pg_atomic_uint32 loads[LOAD_SLOTS]; /* handles of segments with a Load, or 0 */
 } Exchange;
 
-typedef struct Load
-{
-	int32		stream_id;
-	uint64		signature;
-	char		message[FLEXIBLE_ARRAY_MEMBER];
-} Load;
-
-/* The work for one stream: either to load windows, or to send changes */
+/* A round's work for one stream */
 typedef struct Task
 {
 	int32		stream_id;
-	const Load *load;
 	List	   *events;			/* RaQueueEvents */
-	bool		sent;
+	RaNews		news;
+	bool		sent;			/* the owners have got everything, or have lost their tickets */
+	bool		in_sync;		/* all of them have a ticket */
 } Task;
 
 static Exchange *exchanges = NULL;
@@ -99,13 +79,11 @@ static RaQueueReader *reader = NULL;
 static RaXidSet *position = NULL;	/* the transactions that earlier rounds have covered */
 
 static bool await_round(RaDatabase *db);
-static BackgroundWorkerHandle *start_process(void);
-static bool attach(Oid dboid);
-static void detach(int code, Datum arg);
-static void run_round(Exchange *exchange);
+static bool wake_process(RaDatabase *db);
+static bool run_round(Exchange *exchange);
 static List *read_queue(Exchange *exchange);
 static Task *task_for(List **tasks, int32 stream_id);
-static void note_gaps(Exchange *exchange, uint64 streams);
+static void note_gaps(uint64 streams);
 static void try_task(Task *task);
 static void run_task(void *arg);
 
@@ -136,22 +114,25 @@ ra_exchange_shmem_startup(void)
 		ConditionVariableInit(&exchange->progress);
 		pg_atomic_init_u64(&exchange->wanted, 0);
 		pg_atomic_init_u64(&exchange->discarded, 0);
-		for (int g = 0; g < RA_STREAM_GROUPS; g++)
-			pg_atomic_init_u64(&exchange->gaps[g], 0);
-		for (int i = 0; i < LOAD_SLOTS; i++)
-			pg_atomic_init_u32(&exchange->loads[i], 0);
 	}
 }
 
 bool
-ra_exchange_send(int32 stream_id)
+ra_exchange_send(int32 stream_id, bool verify)
 {
 	RaDatabase *db = ra_my_database();
 
 	if (db == NULL)
 		return false;
-	pg_atomic_fetch_or_u64(&exchange_of(db)->wanted, RA_STREAM_BIT(stream_id));
+	ra_exchange_request(stream_id, verify);
 	return await_round(db);
+}
+
+void
+ra_exchange_request(int32 stream_id, bool verify)
+{
+	pg_atomic_fetch_or_u64(&exchange_of(ra_my_database())->wanted, RA_STREAM_BIT(stream_id));
+	ra_origin_request(ra_origin(stream_id), verify);
 }
 
 void
@@ -161,34 +142,45 @@ ra_exchange_release(int32 stream_id)
 
 	/* if the bit is still set, the next round records a gap, which covers these events too */
 	if ((pg_atomic_read_u64(&exchange->discarded) & RA_STREAM_BIT(stream_id)) == 0 &&
-		!ra_exchange_send(stream_id))
+		!ra_exchange_send(stream_id, false))
 		pg_atomic_fetch_or_u64(&exchange->discarded, RA_STREAM_BIT(stream_id));
 }
 
-bool
-ra_exchange_load(int32 stream_id, uint64 signature, const char *message)
+void
+ra_exchange_wake(void)
 {
 	RaDatabase *db = ra_my_database();
-	dsm_segment *segment = dsm_create(offsetof(Load, message) + strlen(message) + 1, 0);
-	Load	   *load = dsm_segment_address(segment);
-	bool		queued = false;
-	bool		done;
+	Latch	   *latch = db->exchange.latch;
 
-	load->stream_id = stream_id;
-	load->signature = signature;
-	memcpy(load->message, message, strlen(message) + 1);
-	for (int i = 0; db != NULL && i < LOAD_SLOTS && !queued; i++)
-		queued = pg_atomic_compare_exchange_u32(&exchange_of(db)->loads[i], &(uint32) {0},
-												dsm_segment_handle(segment));
-	done = queued && await_round(db);
-	dsm_detach(segment);
-	return done;
+	pg_atomic_add_fetch_u64(&exchange_of(db)->requested, 1);
+	if (latch != NULL)
+		SetLatch(latch);
 }
 
-uint64
-ra_exchange_gaps(int32 stream_id)
+bool
+ra_exchange_runs(void)
 {
-	return pg_atomic_read_u64(&exchange_of(ra_my_database())->gaps[RA_STREAM_GROUP(stream_id)]);
+	RaDatabase *db = ra_my_database();
+
+	return db != NULL && (db->exchange.latch != NULL || wake_process(db));
+}
+
+/* Wake or start the process; false if that is not possible */
+static bool
+wake_process(RaDatabase *db)
+{
+	static bool complained = false;
+
+	if (ra_process_wake(&db->exchange, "risk_alert exchange", "ra_exchange_main"))
+		return true;
+	if (!complained && *(volatile int *) &db->holds == 0)
+		ereport(WARNING,
+				(errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
+				 errmsg("no background worker is left to exchange changes with other nodes"),
+				 errdetail("Shared entities are read from the tables of all nodes, which is slow."),
+				 errhint("Increase max_worker_processes.")));
+	complained = true;
+	return false;
 }
 
 /* Request a round and wait for it, but not so long that the node that asks gives up on us */
@@ -198,153 +190,84 @@ await_round(RaDatabase *db)
 	Exchange   *exchange = exchange_of(db);
 	uint64		round = pg_atomic_add_fetch_u64(&exchange->requested, 1);
 	TimestampTz start = GetCurrentTimestamp();
-	BackgroundWorkerHandle *started = NULL;
-	Latch	   *latch = db->exchange.latch;
-	pid_t		pid;
+	bool		runs;
 
 	if (RecoveryInProgress() || ra_cluster->passive)
 		return false;
 	ConditionVariablePrepareToSleep(&exchange->progress);
-	if (latch != NULL)
-		SetLatch(latch);
-	while (pg_atomic_read_u64(&exchange->done) < round &&
+	runs = wake_process(db);
+	while (runs && pg_atomic_read_u64(&exchange->done) < round &&
 		   !TimestampDifferenceExceeds(start, GetCurrentTimestamp(), ra_node_timeout / 2))
 	{
-		if (db->exchange.latch == NULL)
-		{
-			if (started == NULL)
-				started = start_process();
-			if (started == NULL || (GetBackgroundWorkerPid(started, &pid) == BGWH_STOPPED &&
-									db->exchange.latch == NULL))
-				break;
-		}
 		(void) ConditionVariableTimedSleep(&exchange->progress, CHECK_MS, PG_WAIT_EXTENSION);
+		runs = ra_exchange_runs();
 	}
 	ConditionVariableCancelSleep();
 	pg_memory_barrier();
 	return pg_atomic_read_u64(&exchange->done) >= round;
 }
 
-/* Returns NULL if there is no room for the process */
-static BackgroundWorkerHandle *
-start_process(void)
-{
-	static bool complained = false;
-	BackgroundWorkerHandle *handle;
-	BackgroundWorker worker =
-		ra_describe_process("risk_alert exchange", "ra_exchange_main", MyDatabaseId);
-
-	if (RegisterDynamicBackgroundWorker(&worker, &handle))
-		return handle;
-	if (!complained)
-		ereport(WARNING,
-				(errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
-				 errmsg("no background worker is left to exchange changes with other nodes"),
-				 errdetail("Shared entities are read from the tables of all nodes, which is slow."),
-				 errhint("Increase max_worker_processes.")));
-	complained = true;
-	return NULL;
-}
-
 void
 ra_exchange_main(Datum main_arg)
 {
 	Exchange   *exchange;
+	bool		again = false;
+	bool		due = false;
 
-	pqsignal(SIGHUP, SignalHandlerForConfigReload);
-	pqsignal(SIGTERM, die);
-	BackgroundWorkerUnblockSignals();
-	if (!attach(DatumGetObjectId(main_arg)))
-		proc_exit(0);			/* there is one already, or the database is about to go */
-	BackgroundWorkerInitializeConnectionByOid(DatumGetObjectId(main_arg), InvalidOid, 0);
-	ra_process_settings("risk_alert exchange");
+	my_slot = ra_process_attach(DatumGetObjectId(main_arg), offsetof(RaDatabase, exchange),
+								"risk_alert exchange");
 	exchange = exchange_of(my_slot);
 	reader = ra_queue_reader(TopMemoryContext);
-
-	do
+	while (ra_process_may_stay(my_slot))
 	{
+		if (due || pg_atomic_read_u64(&exchange->requested) > pg_atomic_read_u64(&exchange->done))
+		{
+			again = run_round(exchange);
+			due = false;
+			continue;			/* waiting for nodes may have reset the latch */
+		}
+		due = (WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH,
+						 again ? RETRY_MS : IDLE_MS, PG_WAIT_EXTENSION) & WL_LATCH_SET) == 0;
 		ResetLatch(MyLatch);
-		CHECK_FOR_INTERRUPTS();
-		if (ConfigReloadPending)
-		{
-			ConfigReloadPending = false;
-			ProcessConfigFile(PGC_SIGHUP);
-		}
-		if (pg_atomic_read_u64(&exchange->requested) > pg_atomic_read_u64(&exchange->done))
-		{
-			run_round(exchange);
-			SetLatch(MyLatch);	/* waiting for nodes may have reset it */
-		}
-	} while (*(volatile int *) &my_slot->holds == 0 &&
-			 (WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, IDLE_MS,
-						PG_WAIT_EXTENSION) & WL_LATCH_SET) != 0);
+		if (due && !again)
+			break;
+	}
 	proc_exit(0);
 }
 
-/* Enter this process into the database's slot, as a worker does */
+/* Send the changes that are committed by now.  Returns whether another round must follow soon. */
 static bool
-attach(Oid dboid)
-{
-	RaDatabase *db;
-
-	LWLockAcquire(ra_shared->lock, LW_EXCLUSIVE);
-	db = ra_slot_find(dboid);
-	if (db != NULL && db->holds == 0 && db->exchange.pid == 0)
-	{
-		my_slot = db;
-		db->exchange.pid = MyProcPid;
-		db->exchange.latch = MyLatch;
-		on_shmem_exit(detach, (Datum) 0);
-	}
-	LWLockRelease(ra_shared->lock);
-	return my_slot != NULL;
-}
-
-static void
-detach(int code, Datum arg)
-{
-	LWLockAcquire(ra_shared->lock, LW_EXCLUSIVE);
-	my_slot->exchange.latch = NULL;
-	my_slot->exchange.pid = 0;
-	LWLockRelease(ra_shared->lock);
-	ConditionVariableBroadcast(&my_slot->worker_cv);
-}
-
-/* Send the changes that are committed by now, and load the windows that sessions wait for */
-static void
 run_round(Exchange *exchange)
 {
 	uint64		round = pg_atomic_read_u64(&exchange->requested);
+	bool		again = false;
+	List	   *tasks;
 	ListCell   *lc;
 
 	SetCurrentStatementStartTimestamp();
 	StartTransactionCommand();
-	enable_timeout_after(STATEMENT_TIMEOUT, ROUND_TIMEOUTS * ra_node_timeout);
+	enable_timeout_after(STATEMENT_TIMEOUT, (int) Min(RA_LONGEST_MS, INT_MAX));
 	PushActiveSnapshot(GetTransactionSnapshot());
-	foreach(lc, read_queue(exchange))
+	tasks = read_queue(exchange);
+	foreach(lc, ra_area_records(RA_RECORD_ORIGIN))
 	{
-		Task	   *task = lfirst(lc);
+		Task	   *task = task_for(&tasks, ra_record_stream(lfirst(lc)));
 
-		try_task(task);
-		if (!task->sent)
-			note_gaps(exchange, RA_STREAM_BIT(task->stream_id));
-	}
-	for (int i = 0; i < LOAD_SLOTS; i++)
-	{
-		dsm_handle	handle = pg_atomic_exchange_u32(&exchange->loads[i], 0);
-		dsm_segment *segment = handle != 0 ? dsm_attach(handle) : NULL;
-		const Load *load = segment != NULL ? dsm_segment_address(segment) : NULL;
-
-		if (load == NULL)
+		task->news = ra_origin_news(lfirst(lc), position);
+		again |= task->news.open;
+		if (task->events == NIL && task->news.settled == NIL && !task->news.due)
 			continue;
-		try_task(&(Task) {load->stream_id, load});
-		dsm_detach(segment);
+		try_task(task);
+		if (!task->sent && (task->events != NIL || task->news.settled != NIL))
+			ra_origin_gap(lfirst(lc));
+		again |= !task->in_sync;
 	}
 	PopActiveSnapshot();
 	disable_timeout(STATEMENT_TIMEOUT, false);
 	CommitTransactionCommand();
 	pg_atomic_exchange_u64(&exchange->done, round);
 	ConditionVariableBroadcast(&exchange->progress);
+	return again;
 }
 
 /* Return a Task for each stream with new events.  Events that are left out count as a gap. */
@@ -367,7 +290,7 @@ read_queue(Exchange *exchange)
 	skipped = pg_atomic_exchange_u64(&exchange->discarded, 0);
 	if (position == NULL || range.cut != PG_UINT64_MAX || range.nlarge > 0)
 		skipped = PG_UINT64_MAX;
-	note_gaps(exchange, skipped);
+	note_gaps(skipped);
 
 	ra_queue_sort(items, nitems);
 	for (uint64 i = 0; i < nitems && skipped != PG_UINT64_MAX; i++)
@@ -390,6 +313,7 @@ read_queue(Exchange *exchange)
 	return tasks;
 }
 
+/* Return a stream's task, adding it to the list if necessary */
 static Task *
 task_for(List **tasks, int32 stream_id)
 {
@@ -407,13 +331,16 @@ task_for(List **tasks, int32 stream_id)
 	return task;
 }
 
+/* Drop the tickets of the streams that have these RA_STREAM_BITs */
 static void
-note_gaps(Exchange *exchange, uint64 streams)
+note_gaps(uint64 streams)
 {
-	for (int g = 0; g < RA_STREAM_GROUPS; g++)
+	ListCell   *lc;
+
+	foreach(lc, streams != 0 ? ra_area_records(RA_RECORD_ORIGIN) : NIL)
 	{
-		if ((streams & RA_STREAM_BIT(g)) != 0)
-			pg_atomic_write_u64(&exchange->gaps[g], pg_prng_uint64(&pg_global_prng_state));
+		if ((streams & RA_STREAM_BIT(ra_record_stream(lfirst(lc)))) != 0)
+			ra_origin_gap(lfirst(lc));
 	}
 }
 
@@ -432,35 +359,30 @@ try_task(Task *task)
 						error->message)));
 }
 
+/* Send a stream's changes and news, unless it is locked or cannot be loaded */
 static void
 run_task(void *arg)
 {
 	Task	   *task = arg;
-	RaRuleSet  *rs = ra_lock_stream_nowait(task->stream_id) ?
-		ra_ruleset_get(task->stream_id, RA_COMPLETE) : NULL;
-	RaFeatureSet *volatile fs = rs != NULL && rs->broken == NULL ? &rs->fs : NULL;
-	RaRouting  *routing;
+	bool		locked = ra_lock_stream_nowait(task->stream_id);
+	RaRuleSet  *rs = locked ? ra_ruleset_get(task->stream_id, RA_COMPLETE) : NULL;
 	RaTrial		trial;
 	int			level;
 
-	/* a stream without shared entities may have the same RA_STREAM_BIT as one with them */
-	task->sent = fs != NULL && !ra_has_shared(fs) && rs->nproblems == 0;
-	if (fs == NULL || !ra_has_shared(fs))
+	if (!locked)
 		return;
-	if (task->load == NULL)
-		routing = ra_routing(fs);
-	else if ((fs = ra_agreed_features(task->stream_id, task->load->signature, &routing)) == NULL)
+	if (rs == NULL || rs->broken != NULL || !ra_has_shared(&rs->fs))
+	{
+		ra_origin_reset(ra_origin(task->stream_id), NULL, 0);
+		task->in_sync = true;
 		return;
+	}
 	level = ra_settings_enter_scoring();
 	ra_trial_begin(&trial);
 	PG_TRY();
 	{
-		if (task->load == NULL)
-			task->sent = ra_send_events(fs, routing, task->events);
-		else
-			ra_owned_load(fs, ra_requests_by_window(fs, ra_read_requests(fs, routing, ra_node_name,
-																		 task->load->message,
-																		true)));
+		task->in_sync = ra_send_events(&rs->fs, task->events, &task->news);
+		task->sent = true;
 	}
 	PG_CATCH();
 	{

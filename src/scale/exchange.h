@@ -1,6 +1,6 @@
 /*
  * exchange.h
- *	  The process that sends a database's changes to their owners, and loads the windows it owns.
+ *	  The process that sends a database's changes to their owners.
  */
 #ifndef RA_EXCHANGE_H
 #define RA_EXCHANGE_H
@@ -9,19 +9,23 @@
 
 #include "fmgr.h"
 
-/* These two wait for a limited time, and return false if the work was not done by then. */
-
-/* Have all changes of the stream sent that are committed by now */
-extern bool ra_exchange_send(int32 stream_id);
-
-/* Have the windows loaded that a message with questions needs (message.h) */
-extern bool ra_exchange_load(int32 stream_id, uint64 signature, const char *message);
+/*
+ * Have all changes of the stream sent that are committed by now; for "verify", see RA_BARRIER_VERIFY.
+ * Waits for a limited time, and returns false if the round has not ended by then.
+ */
+extern bool ra_exchange_send(int32 stream_id, bool verify);
 
 /* For ra_send_changes_hook: like ra_exchange_send(), but a failure is recorded as a gap */
 extern void ra_exchange_release(int32 stream_id);
 
-/* A number that changes whenever changes of the stream have not reached their owner */
-extern uint64 ra_exchange_gaps(int32 stream_id);
+/* Have the next round look at the stream */
+extern void ra_exchange_request(int32 stream_id, bool verify);
+
+/* Request a round without waiting for it.  Does not throw. */
+extern void ra_exchange_wake(void);
+
+/* Make sure that the process runs; false if it cannot be started */
+extern bool ra_exchange_runs(void);
 
 extern Size ra_exchange_shmem_size(void);
 extern void ra_exchange_shmem_startup(void);

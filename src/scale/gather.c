@@ -18,16 +18,16 @@
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
+#include "cluster/net/connection.h"
 #include "cluster/node/try.h"
 #include "features/load/owner.h"
 #include "guc.h"
-#include "scale/calls.h"
 #include "scale/message.h"
 #include "scale/scale.h"
 #include "shmem.h"
 
-/* How long another node may wait for a lock on behalf of the worker, which has other streams */
-#define WORKER_LOCK_MS 10
+/* How long another node may wait for a lock on a connection that other queries need too */
+#define LOCK_MS 10
 
 /* Columns of an RaTableQuery, from 0 on */
 #define COLUMN_XMIN 1
@@ -43,7 +43,8 @@ typedef struct Gathering
 	MemoryContext row_cxt;
 	char	   *sql;			/* calls _read_rows() */
 	List	   *calls;
-	const PGresult *rows;		/* that are being taken ... */
+	int			nrows;			/* the rows that are being taken ... */
+	char	  **texts;
 	NullableDatum *values;		/* ... and their values, row by row, in row_cxt */
 } Gathering;
 
@@ -53,7 +54,7 @@ static void check_own_lock(const RaFeatureSet *fs);
 static void read_at_once(Gathering *gathering);
 static void decode_rows(void *arg);
 static void pass_rows(Gathering *gathering, const char *node);
-static void hold_or_report(const Gathering *gathering, RaAsked *call);
+static void take_rows(Gathering *gathering, const RaCall *call);
 
 void
 ra_gather(RaFeatureSet *fs, const RaTableQuery *query, TupleDesc desc, DestReceiver *dest)
@@ -121,9 +122,9 @@ make_calls(Gathering *gathering, int lock_timeout)
 		if (!peer->self && (query->shard == RA_ANY_SHARD ||
 							fs->placement->citus->shards[query->shard].group == peer->group))
 			gathering->calls = lappend(gathering->calls,
-									   ra_call(peer->name, lcons(ra_query_sql(fs, query,
-																			  peer->group),
-																 list_copy(params))));
+									   ra_call(peer->name, RA_CHANNEL_READ, gathering->sql,
+											   lcons(ra_query_sql(fs, query, peer->group),
+													 list_copy(params))));
 	}
 }
 
@@ -131,25 +132,37 @@ make_calls(Gathering *gathering, int lock_timeout)
 static void
 read_in_turn(Gathering *gathering)
 {
+	int			natts = gathering->slot->tts_tupleDescriptor->natts;
 	ListCell   *lc;
 
 	make_calls(gathering, 0);
 	if (gathering->calls != NIL && gathering->fs->placement->citus != NULL)
 		check_own_lock(gathering->fs);
+	gathering->texts = (char **) palloc(natts * sizeof(char *));
+	gathering->nrows = 1;
 	foreach(lc, gathering->calls)
 	{
-		const RaAsked *call = lfirst(lc);
+		const RaCall *call = lfirst(lc);
+		const char **params = (const char **) palloc(list_length(call->params) * sizeof(char *));
+		const PGresult *rows;
 		RaIdentity	caller;
 		RaConn	   *conn;
 
+		for (int i = 0; i < list_length(call->params); i++)
+			params[i] = list_nth(call->params, i);
 		ra_become_extension_owner(&caller);
 		conn = ra_conn_get(call->node, RA_CONN_QUERY);
 		ra_unbecome(&caller);
-		ra_conn_send(conn, gathering->sql, call->nparams, call->params, true);
-		while ((gathering->rows = ra_conn_next(conn)) != NULL)
+		ra_conn_send(conn, gathering->sql, list_length(call->params), params, true);
+		while ((rows = ra_conn_next(conn)) != NULL)
 		{
-			decode_rows(gathering);
-			pass_rows(gathering, call->node);
+			for (int r = 0; r < PQntuples(rows); r++)
+			{
+				for (int c = 0; c < natts; c++)
+					gathering->texts[c] = PQgetisnull(rows, r, c) ? NULL : PQgetvalue(rows, r, c);
+				decode_rows(gathering);
+				pass_rows(gathering, call->node);
+			}
 		}
 		ra_conn_release(conn);
 	}
@@ -171,60 +184,83 @@ check_own_lock(const RaFeatureSet *fs)
 	table_close(rel, AccessShareLock);
 }
 
-/* Read from all nodes in parallel, and go on without those that fail */
+/*
+ * Read from all nodes in parallel, and go on without those that fail.  A session tries a node whose
+ * table is locked again, for half of risk_alert.node_timeout.
+ */
 static void
 read_at_once(Gathering *gathering)
 {
+	TimestampTz until = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), ra_node_timeout / 2);
+	int			pause = 0;
 	ListCell   *lc;
 
-	make_calls(gathering, ra_budget_in_worker() ? WORKER_LOCK_MS : ra_node_timeout / 2);
-	ra_calls_run(gathering->calls, gathering->sql, ra_node_timeout);
-	foreach(lc, gathering->calls)
-	{
-		RaAsked    *call = lfirst(lc);
-
-		gathering->rows = ra_call_rows(call);
-		if (gathering->rows != NULL)
-		{
-			/* during a migration, a node may have values that are not valid here yet */
-			const ErrorData *error = ra_try(decode_rows, gathering);
-
-			if (error == NULL)
-			{
-				pass_rows(gathering, call->node);
-				continue;
-			}
-			call->why.message = error->message;
-		}
-		ra_note_missing_node(gathering->fs, call->node);
-		if (ra_budget_in_worker())
-			hold_or_report(gathering, call);
-	}
-	ra_calls_end(gathering->calls);
 	gathering->fs->placement->asked = true;
+	make_calls(gathering, LOCK_MS);
+	while (gathering->calls != NIL)
+	{
+		ra_back_off(&pause);
+		ra_calls_run(gathering->calls);
+		foreach(lc, gathering->calls)
+		{
+			if (((RaCall *) lfirst(lc))->errcode == ERRCODE_LOCK_NOT_AVAILABLE &&
+				!ra_budget_in_worker() && GetCurrentTimestamp() < until)
+				continue;
+			take_rows(gathering, lfirst(lc));
+			gathering->calls = foreach_delete_current(gathering->calls, lc);
+		}
+	}
 }
 
-/* Convert the texts in gathering->rows to gathering->values */
+/* Pass on the rows of a call, or note that its node is missing */
+static void
+take_rows(Gathering *gathering, const RaCall *call)
+{
+	const RaTableQuery *query = gathering->query;
+	const ErrorData *error = NULL;
+	int64		last;
+
+	gathering->nrows = call->nrows;
+	gathering->texts = call->values;
+
+	/* during a migration, a node may have values that are not valid here yet */
+	if (call->errcode != 0 || (error = ra_try(decode_rows, gathering)) != NULL)
+	{
+		gathering->fs->placement->shard_missing |= query->shard != RA_ANY_SHARD;
+		ra_node_is_missing(gathering->fs, call->node, error != NULL ? error->message : call->error,
+						   query->complete || call->errcode == ERRCODE_LOCK_NOT_AVAILABLE);
+		return;
+	}
+	if (query->portion > 0 && call->nrows == query->portion)
+	{
+		if (!ra_time_value(gathering->fs,
+						   gathering->values[(Size) (call->nrows - 1) * call->ncolumns +
+											 query->time_column].value, &last))
+			last = PG_INT64_MAX - 1;
+		*query->cut = Min(*query->cut, last);
+	}
+	pass_rows(gathering, call->node);
+}
+
+/* Convert gathering->texts to gathering->values */
 static void
 decode_rows(void *arg)
 {
 	Gathering  *gathering = arg;
-	const PGresult *rows = gathering->rows;
 	int			natts = gathering->slot->tts_tupleDescriptor->natts;
+	Size		n = (Size) natts * gathering->nrows;
 	MemoryContext caller = MemoryContextSwitchTo(gathering->row_cxt);
-	NullableDatum *value;
+	NullableDatum *values;
 	RaIdentity	identity;
 
 	MemoryContextReset(gathering->row_cxt);
-	value = palloc_extended(sizeof(NullableDatum) * natts * PQntuples(rows), MCXT_ALLOC_HUGE);
-	gathering->values = value;
+	values = gathering->values = palloc_extended(n * sizeof(NullableDatum), MCXT_ALLOC_HUGE);
 	ra_become(ra_owner_of(gathering->fs->relid), &identity);
-	for (int r = 0; r < PQntuples(rows); r++)
+	for (Size i = 0; i < n; i++)
 	{
 		CHECK_FOR_INTERRUPTS();
-		for (int c = 0; c < natts; c++, value++)
-			value->value = ra_codec_read(&gathering->codecs[c], PQgetisnull(rows, r, c) ?
-										 NULL : PQgetvalue(rows, r, c), &value->isnull);
+		values[i].value = ra_codec_read(&gathering->codecs[i % natts], gathering->texts[i],
+										&values[i].isnull);
 	}
 	ra_unbecome(&identity);
 	MemoryContextSwitchTo(caller);
@@ -239,7 +275,7 @@ pass_rows(Gathering *gathering, const char *node)
 	const NullableDatum *value = gathering->values;
 	MemoryContext caller = MemoryContextSwitchTo(gathering->row_cxt);
 
-	for (int r = 0; r < PQntuples(gathering->rows); r++)
+	for (int r = 0; r < gathering->nrows; r++)
 	{
 		CHECK_FOR_INTERRUPTS();
 		ExecClearTuple(slot);
@@ -256,32 +292,29 @@ pass_rows(Gathering *gathering, const char *node)
 }
 
 /*
- * The worker cannot read a node's rows.  The stream waits while that node's table is locked, and
- * otherwise for risk_alert.node_timeout, in case the node is only restarting.  The error gives the
- * stream a lane of its own, as a local lock does.
+ * The worker's stream waits for risk_alert.node_timeout, in case the node is only restarting.  The
+ * error gives the stream a lane of its own, as a local lock does.
  */
-static void
-hold_or_report(const Gathering *gathering, RaAsked *call)
+void
+ra_node_is_missing(RaFeatureSet *fs, const char *node, const char *reason, bool needed)
 {
-	RaPlacement *placement = gathering->fs->placement;
+	RaPlacement *placement = fs->placement;
 	TimestampTz now = GetCurrentTimestamp();
-	const char *reason = ra_error_reason(call->why.message, call->why.detail);
-	const char *state = call->conn == NULL ? NULL :
-		PQresultErrorField(ra_conn_result(call->conn), PG_DIAG_SQLSTATE);
 
+	ra_note_missing_node(fs, node);
+	if (!ra_budget_in_worker())
+		return;
 	if (placement->waiting_since == 0 || placement->waiting_since > now)
 		placement->waiting_since = now;
-	if (gathering->query->complete ||
-		(state != NULL && strcmp(state, unpack_sql_state(ERRCODE_LOCK_NOT_AVAILABLE)) == 0) ||
-		!TimestampDifferenceExceeds(placement->waiting_since, now, ra_node_timeout))
+	if (needed || !TimestampDifferenceExceeds(placement->waiting_since, now, ra_node_timeout))
 		ereport(ERROR,
 				(errcode(ERRCODE_LOCK_NOT_AVAILABLE),
-				 errmsg("cannot read the rows of node \"%s\": %s", call->node, reason)));
+				 errmsg("cannot read the rows of node \"%s\": %s", node, reason)));
 	if (!placement->reported)
 		ereport(WARNING,
 				(errcode(ERRCODE_CONNECTION_FAILURE),
 				 errmsg("events of stream \"%s\" are scored without the rows of node \"%s\"",
-						gathering->fs->name, call->node),
+						fs->name, node),
 				 errdetail_internal("%s", reason),
 				 errhint("SELECT * FROM risk_alert.cluster_health")));
 	placement->reported = true;

@@ -3,9 +3,8 @@
  *	  Rows and features as they travel between nodes.
  *
  * A message is a literal of type text[], so that it does not depend on OIDs or server versions.  A
- * request is a tag (the kind's letter and the lookup's position in RaRouting.lookups), followed by
- * the row's columns.  An answer is an empty text followed by the features, or NULL if there is
- * none.
+ * request is a tag (the kind's letter, whether it is for a substitute, and the lookup's position in
+ * RaRouting.lookups), its note, the row's columns, the number of its parts, and these parts.
  *
  * Reading a composite or an array can run the constraints of a domain inside it.  So values are
  * read as the table's owner, like the table itself.
@@ -21,19 +20,9 @@
 #include "features/load/owner.h"
 #include "scale/message.h"
 
-typedef struct Reader
-{
-	char	  **texts;
-	int			n;
-	int			next;
-	RaIdentity	caller;
-} Reader;
-
-static Reader begin_reading(const RaFeatureSet *fs, const char *message);
-static char *next_text(Reader *reader);
-static void require(bool valid);
-static RaCodec *column_codecs(const RaFeatureSet *fs, const RaRouting *routing);
-static RaCodec *feature_codec(const RaFeatureSet *fs, RaCodec *codecs, int feature);
+static char *next_text(RaMessage *message);
+static RaRequest *read_request(RaMessage *message, const RaFeatureSet *fs, const RaRouting *routing,
+							   Oid salt);
 
 void
 ra_codec_init(RaCodec *codec, Oid type)
@@ -75,167 +64,235 @@ ra_message_finish(StringInfo message)
 }
 
 char *
-ra_write_requests(const RaFeatureSet *fs, const RaRouting *routing, List *requests)
+ra_number_text(int64 number)
 {
-	RaCodec    *codecs = column_codecs(fs, routing);
-	StringInfo	message = makeStringInfo();
-	ListCell   *lc;
-	ListCell   *column;
+	char	   *text = palloc(MAXINT8LEN + 1);
 
-	foreach(lc, requests)
-	{
-		const RaRequest *request = lfirst(lc);
-		char		tag[16] = {(char) request->kind};
-		int			position = 0;
-
-		while (list_nth_int(routing->lookups, position) != request->lookup)
-			position++;
-		pg_ltoa(position, tag + 1);
-		ra_message_add(message, tag);
-		foreach(column, routing->columns)
-		{
-			int			c = lfirst_int(column);
-
-			ra_message_add(message, ra_codec_write(&codecs[c], request->row->values[c],
-												   request->row->nulls[c]));
-		}
-	}
-	return ra_message_finish(message);
-}
-
-List *
-ra_read_requests(const RaFeatureSet *fs, const RaRouting *routing, const char *origin,
-				 const char *message, bool questions)
-{
-	RaCodec    *codecs = column_codecs(fs, routing);
-	Oid			salt = ra_node_salt(fs, origin);
-	Reader		reader = begin_reading(fs, message);
-	List	   *requests = NIL;
-	ListCell   *lc;
-
-	while (reader.next < reader.n)
-	{
-		const char *tag = next_text(&reader);
-		RaRow	   *row = palloc(sizeof(RaRow));
-		int			position;
-
-		require(tag != NULL && tag[0] != '\0');
-		position = pg_strtoint32(tag + 1);
-		require(position >= 0 && position < list_length(routing->lookups));
-		require(questions == (tag[0] == RA_SCORE_NEW || tag[0] == RA_SCORE_OTHER));
-		row->values = palloc0(fs->ncaptured * sizeof(Datum));
-		row->nulls = memset(palloc(fs->ncaptured), true, fs->ncaptured);
-		foreach(lc, routing->columns)
-			row->values[lfirst_int(lc)] = ra_codec_read(&codecs[lfirst_int(lc)], next_text(&reader),
-														&row->nulls[lfirst_int(lc)]);
-		ra_row_identify(fs, row);
-		row->key = ra_salted_key(row->key, InvalidTransactionId, salt);
-		requests = lappend(requests, ra_make_request((RaRequestKind) tag[0], row,
-													 list_nth_int(routing->lookups, position),
-													 questions ? ra_known_features(fs) : NULL));
-	}
-	ra_unbecome(&reader.caller);
-	return requests;
-}
-
-char *
-ra_write_answers(const RaFeatureSet *fs, const RaRouting *routing, List *requests)
-{
-	RaCodec    *codecs = palloc0(fs->nfeatures * sizeof(RaCodec));
-	StringInfo	message = makeStringInfo();
-	ListCell   *lc;
-	ListCell   *f;
-
-	foreach(lc, requests)
-	{
-		const RaRequest *request = lfirst(lc);
-		bool		answered = request->known->lookups[request->lookup];
-
-		ra_message_add(message, answered ? "" : NULL);
-		foreach(f, answered ? routing->features[request->lookup] : NIL)
-		{
-			NullableDatum value = request->known->values[lfirst_int(f)];
-
-			ra_message_add(message, ra_codec_write(feature_codec(fs, codecs, lfirst_int(f)),
-												   value.value, value.isnull));
-		}
-	}
-	return ra_message_finish(message);
+	(void) pg_lltoa(number, text);
+	return text;
 }
 
 void
-ra_read_answers(const RaFeatureSet *fs, const RaRouting *routing, List *requests,
-				const char *message)
+ra_message_add_number(StringInfo message, int64 number)
 {
-	RaCodec    *codecs = palloc0(fs->nfeatures * sizeof(RaCodec));
-	Reader		reader = begin_reading(fs, message);
+	char		text[MAXINT8LEN + 1];
+
+	(void) pg_lltoa(number, text);
+	ra_message_add(message, text);
+}
+
+void
+ra_message_add_names(StringInfo message, const List *names)
+{
 	ListCell   *lc;
-	ListCell   *f;
 
-	foreach(lc, requests)
-	{
-		const RaRequest *request = lfirst(lc);
-
-		if (next_text(&reader) == NULL)
-			continue;
-		foreach(f, routing->features[request->lookup])
-		{
-			NullableDatum *value = &request->known->values[lfirst_int(f)];
-
-			value->value = ra_codec_read(feature_codec(fs, codecs, lfirst_int(f)),
-										 next_text(&reader), &value->isnull);
-		}
-		request->known->lookups[request->lookup] = true;
-	}
-	ra_unbecome(&reader.caller);
+	ra_message_add_number(message, list_length(names));
+	foreach(lc, names)
+		ra_message_add(message, lfirst(lc));
 }
 
-/* Split a message into its texts, and become the table's owner */
-static Reader
-begin_reading(const RaFeatureSet *fs, const char *message)
+StringInfo
+ra_reply_begin(RaReplyKind kind)
 {
-	Datum		array = OidInputFunctionCall(F_ARRAY_IN, unconstify(char *, message), TEXTOID, -1);
-	Reader		reader = {0};
+	StringInfo	message = makeStringInfo();
 
-	reader.texts = ra_texts(DatumGetArrayTypeP(array), NULL, &reader.n);
-	ra_become(ra_owner_of(fs->relid), &reader.caller);
-	return reader;
+	ra_message_add(message, (char[]) {(char) kind, '\0'});
+	return message;
 }
 
+StringInfo
+ra_message_begin(RaMessageKind kind, const RaFeatureSet *fs, const RaRouting *routing,
+				 uint64 ticket)
+{
+	StringInfo	message = makeStringInfo();
+
+	ra_message_add(message, (char[]) {(char) kind, '\0'});
+	ra_message_add(message, fs->name);
+	ra_message_add_number(message, (int64) routing->signature);
+	ra_message_add(message, ra_node_name);
+	ra_message_add_number(message, (int64) ticket);
+	return message;
+}
+
+RaCall *
+ra_message_call(StringInfo message, const char *node, RaChannel channel)
+{
+	return ra_call(node, channel, NULL, list_make1(ra_message_finish(message)));
+}
+
+RaMessage
+ra_message_open(const char *text)
+{
+	Datum		array = OidInputFunctionCall(F_ARRAY_IN, unconstify(char *, text), TEXTOID, -1);
+	RaMessage	message = {0};
+
+	message.texts = ra_texts(DatumGetArrayTypeP(array), NULL, &message.n);
+	message.kind = ra_message_text(&message)[0];
+	return message;
+}
+
+RaMessage
+ra_reply_open(const RaCall *call)
+{
+	StringInfo	failed;
+
+	if (ra_call_value(call) != NULL)
+		return ra_message_open(ra_call_value(call));
+	failed = ra_reply_begin(RA_REPLY_DECLINED);
+	ra_message_add(failed, call->error != NULL ? call->error : "it gave no answer");
+	return ra_message_open(ra_message_finish(failed));
+}
+
+/* Return the next text, which may be NULL */
 static char *
-next_text(Reader *reader)
+next_text(RaMessage *message)
 {
-	require(reader->next < reader->n);
-	return reader->texts[reader->next++];
+	ra_message_require(message->next < message->n);
+	return message->texts[message->next++];
 }
 
-static void
-require(bool valid)
+char *
+ra_message_text(RaMessage *message)
+{
+	char	   *text = next_text(message);
+
+	ra_message_require(text != NULL);
+	return text;
+}
+
+int64
+ra_message_number(RaMessage *message)
+{
+	return pg_strtoint64(ra_message_text(message));
+}
+
+List *
+ra_message_names(RaMessage *message)
+{
+	List	   *names = NIL;
+
+	for (int64 n = ra_message_number(message); n > 0; n--)
+		names = lappend(names, ra_message_text(message));
+	return names;
+}
+
+void
+ra_message_require(bool valid)
 {
 	if (!valid)
 		ereport(ERROR,
 				(errcode(ERRCODE_PROTOCOL_VIOLATION), errmsg("malformed message between nodes")));
 }
 
-/* Return codecs for the columns that owners get, indexed like the captured columns */
-static RaCodec *
-column_codecs(const RaFeatureSet *fs, const RaRouting *routing)
+void
+ra_write_requests(StringInfo message, const RaRouting *routing, List *requests)
 {
-	RaCodec    *codecs = palloc(fs->ncaptured * sizeof(RaCodec));
 	ListCell   *lc;
+	ListCell   *column;
 
-	foreach(lc, routing->columns)
-		ra_codec_init(&codecs[lfirst_int(lc)],
-					  TupleDescAttr(fs->row->tts_tupleDescriptor,
-									fs->captured[lfirst_int(lc)] - 1)->atttypid);
-	return codecs;
+	foreach(lc, requests)
+	{
+		const RaRequest *request = lfirst(lc);
+		char		tag[16] = {(char) request->kind, request->substitute ? '*' : '.'};
+		int			position = 0;
+
+		while (list_nth_int(routing->lookups, position) != request->lookup)
+			position++;
+		pg_ltoa(position, tag + 2);
+		ra_message_add(message, tag);
+		ra_message_add(message, request->note != NULL ? request->note : "");
+		foreach(column, routing->columns)
+		{
+			int			c = lfirst_int(column);
+
+			ra_message_add(message, ra_codec_write(&routing->column_codecs[c],
+												   request->row->values[c], request->row->nulls[c]));
+		}
+		ra_message_add_number(message, list_length(request->parts));
+		ra_write_requests(message, routing, request->parts);
+	}
 }
 
-/* Return a feature's element of an array of codecs, which is zeroed at first */
-static RaCodec *
-feature_codec(const RaFeatureSet *fs, RaCodec *codecs, int feature)
+List *
+ra_read_requests(RaMessage *message, const RaFeatureSet *fs, const RaRouting *routing,
+				 const char *origin)
 {
-	if (!OidIsValid(codecs[feature].input.fn_oid))
-		ra_codec_init(&codecs[feature], fs->features[feature].result_type);
-	return &codecs[feature];
+	Oid			salt = ra_node_salt(fs, origin);
+	List	   *requests = NIL;
+	RaIdentity	caller;
+
+	ra_become(ra_owner_of(fs->relid), &caller);
+	while (message->next < message->n)
+	{
+		RaRequest  *request = read_request(message, fs, routing, salt);
+
+		for (int64 n = ra_message_number(message); n > 0; n--)
+		{
+			request->parts = lappend(request->parts, read_request(message, fs, routing, salt));
+			ra_message_require(ra_message_number(message) == 0);
+		}
+		if (ra_is_question(request))
+			request->known = ra_known_features(fs);
+		requests = lappend(requests, request);
+	}
+	ra_unbecome(&caller);
+	return requests;
+}
+
+/* Read a request up to the number of its parts */
+static RaRequest *
+read_request(RaMessage *message, const RaFeatureSet *fs, const RaRouting *routing, Oid salt)
+{
+	const char *tag = ra_message_text(message);
+	RaRow	   *row = palloc(sizeof(RaRow));
+	int			position = strlen(tag) > 2 ? pg_strtoint32(tag + 2) : -1;
+	RaRequest  *request;
+	ListCell   *lc;
+
+	ra_message_require(position >= 0 && position < list_length(routing->lookups));
+	request = ra_make_request((RaRequestKind) tag[0], row, list_nth_int(routing->lookups, position),
+							  NULL);
+	request->substitute = tag[1] == '*';
+	request->note = ra_message_text(message);
+	row->values = palloc0(fs->ncaptured * sizeof(Datum));
+	row->nulls = memset(palloc(fs->ncaptured), true, fs->ncaptured);
+	foreach(lc, routing->columns)
+		row->values[lfirst_int(lc)] = ra_codec_read(&routing->column_codecs[lfirst_int(lc)],
+													next_text(message), &row->nulls[lfirst_int(lc)]);
+	ra_row_identify(fs, row);
+	row->key = ra_salted_key(row->key, InvalidTransactionId, salt);
+	return request;
+}
+
+void
+ra_write_results(StringInfo reply, List *requests)
+{
+	ListCell   *lc;
+
+	foreach(lc, requests)
+	{
+		const RaRequest *request = lfirst(lc);
+
+		ra_message_add(reply, (char[]) {(char) request->status, request->partial ? '*' : '.', '\0'});
+		ra_message_add_names(reply, request->reply);
+	}
+}
+
+void
+ra_read_results(RaMessage *reply, List *requests)
+{
+	ListCell   *lc;
+
+	foreach(lc, requests)
+	{
+		RaRequest  *request = lfirst(lc);
+		const char *tag = ra_message_text(reply);
+
+		ra_message_require(strlen(tag) == 2);
+		request->status = (RaRequestStatus) tag[0];
+		request->partial = tag[1] == '*';
+		request->reply = NIL;
+		for (int64 n = ra_message_number(reply); n > 0; n--)
+			request->reply = lappend(request->reply, next_text(reply));
+	}
 }

@@ -9,6 +9,7 @@
 
 #include "postgres.h"
 
+#include "scale/calls.h"
 #include "scale/routing.h"
 
 /* Converts values of a type to text and back.  A domain's constraints are not checked. */
@@ -35,18 +36,67 @@ ra_codec_read(RaCodec *codec, char *text, bool *isnull)
 	return *isnull ? (Datum) 0 : InputFunctionCall(&codec->input, text, codec->ioparam, -1);
 }
 
+/* A message begins with one of these letters, then the stream, signature, sender and ticket */
+typedef enum RaMessageKind
+{
+	RA_MESSAGE_BARRIER = 'b',	/* then RA_BARRIER flags; the reply names owners that lack changes */
+	RA_MESSAGE_CHANGES = 'c',	/* then the origin's news, and requests */
+	RA_MESSAGE_SYNC = 's',		/* then all open reservations, as requests */
+	RA_MESSAGE_QUESTIONS = 'q'	/* then the channel, whether reservations stop it, and requests */
+} RaMessageKind;
+
+#define RA_BARRIER_PREPARED 1	/* wait for transactions that are committing on several nodes */
+#define RA_BARRIER_VERIFY 2		/* call every owner, to find out if it has restarted */
+
+/* A reply begins with one of these letters.  That to questions goes on with two lists of names. */
+typedef enum RaReplyKind
+{
+	RA_REPLY_OK = 'k',			/* the names are the nodes that are down, and those that reserve */
+	RA_REPLY_DECLINED = 'x',	/* then the reason */
+	RA_REPLY_OFFER = 't',		/* the sender is out of sync; then a ticket */
+	RA_REPLY_NOT_READY = 'n',	/* then the names of nodes that are out of sync */
+	RA_REPLY_BEHIND = 'b'		/* then those whose reserved rows may have been committed */
+} RaReplyKind;
+
 /* Build a literal of type text[]: add texts or NULLs to an empty StringInfo, then finish it */
 extern void ra_message_add(StringInfo message, const char *text);
+extern void ra_message_add_number(StringInfo message, int64 number);
+extern void ra_message_add_names(StringInfo message, const List *names);
 extern char *ra_message_finish(StringInfo message);
+extern char *ra_number_text(int64 number);
 
-/* Requests for an owner: all questions, or all changes.  "origin" is the node that has the rows. */
-extern char *ra_write_requests(const RaFeatureSet *fs, const RaRouting *routing, List *requests);
-extern List *ra_read_requests(const RaFeatureSet *fs, const RaRouting *routing, const char *origin,
-							  const char *message, bool questions);
+extern StringInfo ra_message_begin(RaMessageKind kind, const RaFeatureSet *fs,
+								   const RaRouting *routing, uint64 ticket);
+extern StringInfo ra_reply_begin(RaReplyKind kind);
 
-/* The features that the owner has computed for some of these requests */
-extern char *ra_write_answers(const RaFeatureSet *fs, const RaRouting *routing, List *requests);
-extern void ra_read_answers(const RaFeatureSet *fs, const RaRouting *routing, List *requests,
-							const char *message);
+/* Finish a message, and make the call that sends it */
+extern RaCall *ra_message_call(StringInfo message, const char *node, RaChannel channel);
+
+/* A message or reply that is being read.  Reading past its end is an error. */
+typedef struct RaMessage
+{
+	char		kind;
+	char	  **texts;
+	int			n;
+	int			next;
+} RaMessage;
+
+extern RaMessage ra_message_open(const char *text);
+extern char *ra_message_text(RaMessage *message);	/* never NULL */
+extern int64 ra_message_number(RaMessage *message);
+extern List *ra_message_names(RaMessage *message);
+extern void ra_message_require(bool valid);
+
+/* Open the reply to a call.  If the call has failed, it is RA_REPLY_DECLINED with that reason. */
+extern RaMessage ra_reply_open(const RaCall *call);
+
+/* Requests end a message.  "origin" is the node that has the rows. */
+extern void ra_write_requests(StringInfo message, const RaRouting *routing, List *requests);
+extern List *ra_read_requests(RaMessage *message, const RaFeatureSet *fs, const RaRouting *routing,
+							  const char *origin);
+
+/* The results of requests end a reply: RaRequest.status, partial and reply */
+extern void ra_write_results(StringInfo reply, List *requests);
+extern void ra_read_results(RaMessage *reply, List *requests);
 
 #endif							/* RA_MESSAGE_H */

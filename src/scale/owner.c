@@ -3,21 +3,24 @@
  *	  The windows of shared entities that this node owns.
  *
  * They are a cache of all nodes' tables, in the same shared memory as the worker's windows but in
- * instances of their own.  Nothing is stored on disk.  They keep every event, without buckets,
- * because buckets rely on this server's transaction IDs.
+ * instances of their own.  Nothing is stored on disk.  A lock on the stream's windows makes one
+ * process at a time their writer.  It is never held while rows are read.
  *
- * A change is ignored if its window is not cached, and applying it twice does no harm.  That is
- * right as long as no change slips in between reading a window and caching it.  So all functions
- * here hold a lock on the stream's windows, which also makes them the cache's only writer.  Reading
- * rows on other nodes takes no such lock, so nodes cannot deadlock.
+ * A change is ignored if its window is not cached, and applying it twice does no harm.  While a
+ * window or one of its buckets is read, its changes are logged, and then replayed on the result.
+ * Transaction IDs cannot tell whether a bucket has a change of another node, so such a change just
+ * marks the bucket to be read again.
+ *
+ * Windows that are read while a node is down lack its rows.  They are kept in separate instances,
+ * which end with the outage.
  */
 #include "postgres.h"
 
+#include "common/hashfn.h"
 #include "executor/executor.h"
 #include "miscadmin.h"
 #include "storage/lock.h"
 #include "utils/snapmgr.h"
-#include "utils/timestamp.h"
 
 #include "features/update/apply.h"
 #include "scale/owner.h"
@@ -28,105 +31,221 @@
 /* Reading an event from another node takes about as long as moving this many within a window */
 #define MOVES_PER_READ 400
 
-static RaInstance *lock_windows(const RaFeatureSet *fs);
-static void unlock_windows(const RaFeatureSet *fs);
-static void renew_instances(const RaFeatureSet *fs, RaInstance *instances, uint64 stamp);
-static void change_window(RaFeatureSet *fs, const RaRequestGroup *group, RaInstance instance);
+/* What the cache has for a group of questions */
+typedef enum Presence
+{
+	ABSENT, PRESENT, TOO_WIDE
+} Presence;
+
+/* A running ra_owned_load() */
+typedef struct Loading
+{
+	RaOwned    *owned;
+	uint64		outage;			/* when it began */
+	List	   *down;
+} Loading;
+
+static void set_lock(const RaOwned *owned, bool locked);
+static RaInstance writable_instance(RaOwned *owned, int entity);
+static RaEvent measure_request(RaOwned *owned, const RaRequest *request);
+static bool is_worth_changing(const RaRequestGroup *group, RaInstance instance);
 static bool change_event(const RaEntity *entity, const RaRequestGroup *group, RaInstance instance,
 						 const RaEvent *event);
-static bool is_missing(const RaFeatureSet *fs, const RaRequestGroup *group,
-					   const RaInstance *instances);
+static Presence presence(const RaOwned *owned, const RaRequestGroup *group,
+						 const RaInstance *instances);
+static Loading begin_reading(RaOwned *owned, Snapshot *snapshot);
+static RaRequestStatus end_reading(Loading *loading, const RaRequestGroup *group, RaWindow **window,
+								   int64 upper);
 static void cache_window(RaFeatureSet *fs, const RaRequestGroup *group, const RaRebuild *result,
-						 void *instances);
+						 void *arg);
+static RaWindow *read_bucket(RaWindowSource *source, const RaLack *lack);
+static void make_partial(RaOwned *owned, const RaRequestGroup *group);
+
+/* The index of a group's entity */
+static inline int
+entity_of(const RaOwned *owned, const RaRequestGroup *group)
+{
+	return owned->fs->lookups[group->lookup].entity;
+}
+
+/* Identify a group's window for the ledger */
+static inline RaWindowId
+id_of(const RaOwned *owned, const RaRequestGroup *group)
+{
+	return (RaWindowId) {owned->fs->entities[entity_of(owned, group)].layout_hash, group->hash};
+}
 
 /* The worker has an instance with the plain layout hash, which stays empty */
 static inline uint64
-owned_layout(const RaEntity *entity)
+owned_layout(const RaEntity *entity, bool partial)
 {
-	return ~entity->layout_hash;
+	return ~entity->layout_hash ^ partial;
 }
 
-static inline LOCKTAG
-windows_lock(const RaFeatureSet *fs)
+/* Take or release the lock.  It is the top transaction's, since a failure rolls back the trial. */
+static void
+set_lock(const RaOwned *owned, bool locked)
 {
+	ResourceOwner owner = CurrentResourceOwner;
 	LOCKTAG		tag;
 
-	SET_LOCKTAG_ADVISORY(tag, MyDatabaseId, fs->stream_id, 0, WINDOWS_LOCK_KIND);
-	return tag;
-}
-
-/*
- * Lock the stream's windows, and return their instances by entity.  The lock belongs to the top
- * transaction, since a failing expression rolls back the trial.
- */
-static RaInstance *
-lock_windows(const RaFeatureSet *fs)
-{
-	RaInstance *instances = palloc0(fs->nentities * sizeof(RaInstance));
-	ResourceOwner owner = CurrentResourceOwner;
-	LOCKTAG		tag = windows_lock(fs);
-
+	SET_LOCKTAG_ADVISORY(tag, MyDatabaseId, owned->fs->stream_id, 0, WINDOWS_LOCK_KIND);
 	CurrentResourceOwner = TopTransactionResourceOwner;
-	(void) LockAcquire(&tag, ExclusiveLock, false, false);
-	CurrentResourceOwner = owner;
-	for (int e = 0; e < fs->nentities; e++)
-	{
-		if (fs->entities[e].shared)
-			instances[e] = ra_cache_find_instance(owned_layout(&fs->entities[e]));
-	}
-	return instances;
-}
-
-static void
-unlock_windows(const RaFeatureSet *fs)
-{
-	ResourceOwner owner = CurrentResourceOwner;
-	LOCKTAG		tag = windows_lock(fs);
-
-	CurrentResourceOwner = TopTransactionResourceOwner;
-	(void) LockRelease(&tag, ExclusiveLock, false);
+	if (locked)
+		(void) LockAcquire(&tag, ExclusiveLock, false, false);
+	else
+		(void) LockRelease(&tag, ExclusiveLock, false);
 	CurrentResourceOwner = owner;
 }
 
 void
-ra_owned_change(RaFeatureSet *fs, List *groups, TimestampTz deadline)
+ra_owned_lock(RaOwned *owned)
 {
-	RaInstance *instances = lock_windows(fs);
-	bool		late = GetCurrentTimestamp() >= deadline;
+	const RaFeatureSet *fs = owned->fs;
+	ListCell   *lc;
+
+	set_lock(owned, true);
+	owned->locked = true;
+	owned->down = NIL;
+	owned->outage = 0;
+	foreach(lc, owned->routing->peers)
+	{
+		char	   *name = ((RaPeer *) lfirst(lc))->name;
+		uint32		outage = ra_node_outage(name, NULL);
+
+		if (outage == 0)
+			continue;
+		owned->down = lappend(owned->down, name);
+		owned->outage = hash_combine64(hash_combine64(owned->outage, outage),
+									   foreach_current_index(lc)) | 1;
+	}
+	for (int e = 0; e < fs->nentities; e++)
+	{
+		if (!fs->entities[e].shared)
+			continue;
+		owned->whole[e] = ra_cache_find_instance(owned_layout(&fs->entities[e], false));
+		owned->partial[e] = ra_cache_find_instance(owned_layout(&fs->entities[e], true));
+		if (owned->partial[e].serial != 0 && ra_cache_stamp(owned->partial[e]) != owned->outage)
+		{
+			ra_cache_end_instance(owned->partial[e]);
+			owned->partial[e].serial = 0;
+		}
+	}
+}
+
+void
+ra_owned_unlock(RaOwned *owned)
+{
+	if (owned->locked)
+		set_lock(owned, false);
+	owned->locked = false;
+}
+
+/* Return the instance for windows of an entity that are read now, beginning it if necessary */
+static RaInstance
+writable_instance(RaOwned *owned, int entity)
+{
+	const RaEntity *it = &owned->fs->entities[entity];
+	bool		partial = owned->outage != 0;
+	RaInstance *instance = partial ? &owned->partial[entity] : &owned->whole[entity];
+
+	if (instance->serial == 0)
+	{
+		*instance = ra_cache_begin_instance(owned_layout(it, partial), owned->fs->stream_id,
+											psprintf("%s (owned%s)", ra_instance_label(it),
+													 partial ? ", partial" : ""), 0);
+		ra_cache_set_stamp(*instance, partial ? owned->outage : 1);
+	}
+	return *instance;
+}
+
+/* Return the event of a request's row.  It has no values for a removal, or if they do not fit. */
+static RaEvent
+measure_request(RaOwned *owned, const RaRequest *request)
+{
+	RaFeatureSet *fs = owned->fs;
+	RaEntity   *entity = &fs->entities[fs->lookups[request->lookup].entity];
+	RaValue    *values = palloc(entity->spec.nmeasures * sizeof(RaValue));
+
+	CHECK_FOR_INTERRUPTS();
+	ResetExprContext(fs->econtext);
+	ra_row_store(fs, request->row);
+	return (RaEvent) {request->row->time, request->row->key,
+	request->kind != RA_REMOVE_ROW && ra_measure_row(fs, entity, values) ? values : NULL};
+}
+
+void
+ra_owned_reserve(RaOwned *owned, List *groups, bool inherited)
+{
+	ListCell   *lc;
+	ListCell   *cell;
+
+	foreach(lc, groups)
+	{
+		const RaRequestGroup *group = lfirst(lc);
+
+		foreach(cell, group->requests)
+		{
+			RaRequest  *request = lfirst(cell);
+			RaEvent		event = measure_request(owned, request);
+			RaReservation reservation = ra_reservation_from_note(request->note, NULL);
+
+			ra_ledger_reserve(owned->ledger, owned->origin, &reservation, inherited,
+							  id_of(owned, group), &owned->fs->entities[entity_of(owned, group)],
+							  &event);
+			request->status = RA_REQUEST_DONE;
+		}
+	}
+}
+
+void
+ra_owned_change(RaOwned *owned, List *groups)
+{
 	ListCell   *lc;
 
 	foreach(lc, groups)
 	{
 		const RaRequestGroup *group = lfirst(lc);
-		RaInstance	instance = instances[fs->lookups[group->lookup].entity];
+		int			e = entity_of(owned, group);
+		const RaEntity *entity = &owned->fs->entities[e];
+		RaInstance	instances[] = {owned->whole[e], owned->partial[e]};
+		bool		cached[] = {is_worth_changing(group, instances[0]),
+		is_worth_changing(group, instances[1])};
+		bool		logged = ra_ledger_touch(owned->ledger, id_of(owned, group));
 
-		/*
-		 * A late message could undo changes that were sent after it.  Without an instance, any
-		 * windows are of another layout, and would miss these changes.
-		 */
-		if (late || instance.serial == 0)
+		for (int r = 0; r < list_length(group->requests) && (cached[0] || cached[1] || logged); r++)
 		{
-			ra_cache_end_owned(fs->stream_id);
-			break;
+			const RaRequest *request = list_nth(group->requests, r);
+			RaEvent		event = measure_request(owned, request);
+			bool		fits = event.values != NULL || request->kind == RA_REMOVE_ROW;
+
+			if (logged && fits)
+				ra_ledger_log(owned->ledger, id_of(owned, group), entity, &event);
+			else if (logged)
+				ra_ledger_spoil(owned->ledger, id_of(owned, group));
+			for (int i = 0; i < lengthof(instances); i++)
+			{
+				if (!cached[i] || (fits && change_event(entity, group, instances[i], &event)))
+					continue;
+				ra_cache_drop(instances[i], group->hash);
+				cached[i] = false;
+			}
 		}
-		change_window(fs, group, instance);
 	}
-	unlock_windows(fs);
 }
 
-/* Apply a group's changes, or drop the window if reading it again is cheaper or necessary */
-static void
-change_window(RaFeatureSet *fs, const RaRequestGroup *group, RaInstance instance)
+/* Does the instance have a window to change?  It is dropped if reading it again is cheaper. */
+static bool
+is_worth_changing(const RaRequestGroup *group, RaInstance instance)
 {
-	RaEntity   *entity = &fs->entities[fs->lookups[group->lookup].entity];
 	bool		wide;
-	RaWindow   *window = ra_cache_lock(instance, group->hash, RA_CACHE_PEEK, &wide);
-	uint64		count = window != NULL ? window->count : 0;
+	const RaWindow *window = ra_cache_lock(instance, group->hash, RA_CACHE_PEEK, &wide);
+	bool		cached = window != NULL && !wide;
+	uint64		count = cached ? window->count : 0;
 	uint64		moves = 0;
-	bool		kept;
 	ListCell   *lc;
 
-	foreach(lc, window != NULL ? group->requests : NIL)
+	foreach(lc, cached && window->past == 0 ? group->requests : NIL)
 	{
 		const RaRequest *request = lfirst(lc);
 		int64		time = request->row->time;
@@ -135,24 +254,10 @@ change_window(RaFeatureSet *fs, const RaRequestGroup *group, RaInstance instance
 			moves += count - ra_window_bound(window, time - (request->kind == RA_REMOVE_ROW));
 	}
 	ra_cache_unlock(instance, group->hash);
-	if (window == NULL || wide)
-		return;
-	kept = moves <= MOVES_PER_READ * (count + list_length(group->requests));
-	for (int i = 0; kept && i < list_length(group->requests); i++)
-	{
-		const RaRequest *request = list_nth(group->requests, i);
-		RaValue		values[RA_MAX_MEASURES];
-		RaEvent		event = {request->row->time, request->row->key,
-		request->kind == RA_ADD_ROW ? values : NULL};
-
-		CHECK_FOR_INTERRUPTS();
-		ResetExprContext(fs->econtext);
-		ra_row_store(fs, request->row);
-		kept = (event.values == NULL || ra_measure_row(fs, entity, values)) &&
-			change_event(entity, group, instance, &event);
-	}
-	if (!kept)
-		ra_cache_drop(instance, group->hash);
+	if (moves <= MOVES_PER_READ * (count + list_length(group->requests)))
+		return cached;
+	ra_cache_drop(instance, group->hash);
+	return false;
 }
 
 /* Add an event, or remove it if it has no values.  Returns false if the window cannot take it. */
@@ -160,130 +265,225 @@ static bool
 change_event(const RaEntity *entity, const RaRequestGroup *group, RaInstance instance,
 			 const RaEvent *event)
 {
-	int64		horizon = ra_kept_from(entity, group->first);
-
 	for (int attempt = 0; attempt < 2; attempt++)
 	{
 		bool		wide;
 		RaWindow   *window = ra_cache_lock(instance, group->hash, RA_CACHE_WRITE, &wide);
 		RaWindowResult result = RA_WINDOW_OK;
+		int64		newest;
+		RaFolding	folding;
 
-		if (window != NULL && event->values != NULL)
+		if (window != NULL && window->past != 0 && event->time <= window->complete_from)
+			ra_past_doubt(window, event->time);
+		else if (window != NULL && event->values != NULL)
 			result = ra_window_add(window, &entity->spec, event);
 		else if (window != NULL)
 			(void) ra_window_remove(window, &entity->spec, event->time, event->key);
 		ra_cache_unlock(instance, group->hash);
 		if (result != RA_WINDOW_FULL)
 			return result != RA_WINDOW_RANGE;
-		if (!ra_cache_grow(instance, group->hash, &entity->spec, event, horizon, PG_INT64_MIN,
-						   NULL))
+
+		/* an event dated in the future must not expire what is current */
+		newest = Min(group->first, GetCurrentTimestamp());
+		folding = ra_folding(entity, newest, ra_kept_from(entity, newest),
+							 (RaAsOf) {0, PG_UINT64_MAX});
+		if (!ra_cache_grow(instance, group->hash, &entity->spec, event, folding.kept_from,
+						   folding.kept_from, &folding))
 			break;
 	}
 	return false;
 }
 
-bool
-ra_owned_answer(RaFeatureSet *fs, List *groups, uint64 stamp)
-{
-	RaInstance *instances = lock_windows(fs);
-	bool		complete = true;
-	ListCell   *lc;
-
-	for (int e = 0; e < fs->nentities; e++)
-	{
-		if (fs->entities[e].shared && ra_cache_stamp(instances[e]) != stamp)
-		{
-			renew_instances(fs, instances, stamp);
-			break;
-		}
-	}
-	foreach(lc, groups)
-	{
-		if (is_missing(fs, lfirst(lc), instances))
-			complete = false;
-		else
-			ra_shared_from_cache(fs, lfirst(lc), instances);
-	}
-	unlock_windows(fs);
-	return complete;
-}
-
-/* Replace the stream's instances with empty ones */
-static void
-renew_instances(const RaFeatureSet *fs, RaInstance *instances, uint64 stamp)
-{
-	ra_cache_end_owned(fs->stream_id);
-	for (int e = 0; e < fs->nentities; e++)
-	{
-		const RaEntity *entity = &fs->entities[e];
-
-		if (!entity->shared)
-			continue;
-		instances[e] = ra_cache_begin_instance(owned_layout(entity), fs->stream_id,
-											   psprintf("%s (owned)", ra_instance_label(entity)),
-											0);
-		ra_cache_set_stamp(instances[e], stamp);
-	}
-}
-
 /*
- * Should the group's window be read?  A "wide" entry only records, in complete_from, a time at
- * which the window did not fit.  It is tried again when that time has left the window.
+ * What does an instance have of the group's window?  A "wide" entry only records, in complete_from,
+ * a time at which the window did not fit.  It is tried again when that time has left the window.
  */
-static bool
-is_missing(const RaFeatureSet *fs, const RaRequestGroup *group, const RaInstance *instances)
+static Presence
+presence(const RaOwned *owned, const RaRequestGroup *group, const RaInstance *instances)
 {
-	int			e = fs->lookups[group->lookup].entity;
-	int64		needed = ra_needed_from(&fs->entities[e], group->first);
+	int			e = entity_of(owned, group);
+	int64		needed = ra_needed_from(&owned->fs->entities[e], group->first);
 	bool		wide;
 	const RaWindow *window = ra_cache_lock(instances[e], group->hash, RA_CACHE_PEEK, &wide);
-	bool		missing = window == NULL ||
-		(wide ? window->complete_from <= needed : window->complete_from > needed);
+	Presence	result = ABSENT;
 
+	if (window != NULL && wide && window->complete_from > needed)
+		result = TOO_WIDE;
+	else if (window != NULL && !wide && ra_past_from(window) <= needed)
+		result = PRESENT;
 	ra_cache_unlock(instances[e], group->hash);
-	return missing && instances[e].serial != 0;
+	return result;
+}
+
+RaOwnedWindow
+ra_owned_window(RaOwned *owned, const RaRequestGroup *group)
+{
+	RaOwnedWindow window = {{owned->fs, owned->whole, .read_bucket = read_bucket}, owned, group,
+	id_of(owned, group), RA_REQUEST_DONE};
+	Presence	found = presence(owned, group, owned->whole);
+
+	if (found == ABSENT && owned->outage != 0)
+	{
+		window.source.instances = owned->partial;
+		found = presence(owned, group, owned->partial);
+	}
+
+	/* a substitute gets changes only while the other nodes agree that the owner is down */
+	if (found == TOO_WIDE ||
+		(owned->outage == 0 && ((RaRequest *) linitial(group->requests))->substitute))
+		window.status = RA_REQUEST_UNABLE;
+	else if (found == ABSENT)
+		window.status = ra_ledger_need(owned->ledger, window.id);
+	return window;
 }
 
 void
-ra_owned_load(RaFeatureSet *fs, List *groups)
+ra_set_status(const RaRequestGroup *group, RaRequestStatus status)
 {
-	RaInstance *instances = lock_windows(fs);
-	List	   *volatile missing = NIL;
 	ListCell   *lc;
 
-	/* taken under the lock, so it sees every change that was ignored before */
-	Snapshot	snapshot = RegisterSnapshotOnOwner(GetLatestSnapshot(),
-												   TopTransactionResourceOwner);
-
-	foreach(lc, groups)
-	{
-		if (is_missing(fs, lfirst(lc), instances))
-			missing = lappend(missing, lfirst(lc));
-	}
-	ra_placement_begin(fs, RA_FOR_ANY_ROW);
-	PG_TRY();
-	{
-		ra_shared_gather(fs, missing, true, snapshot, cache_window, instances);
-	}
-	PG_FINALLY();
-	{
-		UnregisterSnapshotFromOwner(snapshot, TopTransactionResourceOwner);
-		unlock_windows(fs);
-	}
-	PG_END_TRY();
+	foreach(lc, group->requests)
+		((RaRequest *) lfirst(lc))->status = status;
 }
 
-/* Cache a window that has the rows of all nodes, or a note that it is too large */
-static void
-cache_window(RaFeatureSet *fs, const RaRequestGroup *group, const RaRebuild *result,
-			 void *instances)
+void
+ra_owned_load(RaOwned *owned, List *groups)
 {
-	int			e = fs->lookups[group->lookup].entity;
-	bool		too_large = result->window->size > ra_cache_max_window();
+	List	   *missing = NIL;
+	Loading		loading;
+	Snapshot	snapshot;
+	ListCell   *lc;
 
-	if (fs->placement->missing == NIL)
-		(void) ra_cache_put(((RaInstance *) instances)[e], group->hash, !too_large ?
-			result->window :
-							ra_window_empty(&fs->entities[e].spec, group->last),
-							result->wide || too_large);
+	foreach(lc, owned->channel >= RA_CHANNEL_LOAD ? groups : NIL)
+	{
+		RaOwnedWindow window = ra_owned_window(owned, lfirst(lc));
+
+		/* two lookups can read one window, which is then loaded for the later of them */
+		if ((window.status == RA_REQUEST_LOAD ||
+			 (window.status == RA_REQUEST_LARGE && owned->channel == RA_CHANNEL_LARGE)) &&
+			ra_ledger_begin_load(owned->ledger, window.id))
+			missing = lappend(missing, lfirst(lc));
+	}
+	if (missing == NIL)
+		return;
+	loading = begin_reading(owned, &snapshot);
+	owned->fs->placement->only_small = owned->channel != RA_CHANNEL_LARGE;
+	ra_shared_gather(owned->fs, missing, true, snapshot, cache_window, &loading);
+	UnregisterSnapshotFromOwner(snapshot, TopTransactionResourceOwner);
+	ra_owned_lock(owned);
+	ra_ledger_end_loads(owned->ledger);
+}
+
+/* Release the lock for reading rows.  The snapshot sees every change that was ignored before. */
+static Loading
+begin_reading(RaOwned *owned, Snapshot *snapshot)
+{
+	*snapshot = RegisterSnapshotOnOwner(GetLatestSnapshot(), TopTransactionResourceOwner);
+	ra_placement_begin(owned->fs, RA_FOR_ANY_ROW);
+	ra_owned_unlock(owned);
+	return (Loading) {owned, owned->outage, owned->down};
+}
+
+/*
+ * Take the lock again, and replay the logged changes up to a time on what has been read.  Returns
+ * RA_REQUEST_DONE if the result may be cached.
+ */
+static RaRequestStatus
+end_reading(Loading *loading, const RaRequestGroup *group, RaWindow **window, int64 upper)
+{
+	RaOwned    *owned = loading->owned;
+	const RaEntity *entity = &owned->fs->entities[entity_of(owned, group)];
+	List	   *logged;
+	ListCell   *lc;
+
+	ra_owned_lock(owned);
+	if (owned->outage != loading->outage ||
+		!ra_ledger_logged(owned->ledger, id_of(owned, group), entity, &logged))
+		return RA_REQUEST_WAIT;
+	foreach(lc, owned->fs->placement->missing)
+	{
+		if (!ra_has_name(loading->down, lfirst(lc)))
+			return RA_REQUEST_UNABLE;
+	}
+	foreach(lc, *window != NULL ? logged : NIL)
+	{
+		const RaEvent *event = lfirst(lc);
+		RaWindow   *next = *window;
+
+		if (event->time > upper)
+			continue;
+		if (next->past != 0 && event->time <= next->complete_from)
+			ra_past_doubt(next, event->time);
+		else if (event->values == NULL)
+			(void) ra_window_remove(next, &entity->spec, event->time, event->key);
+		else if ((next = ra_window_append(next, &entity->spec, event)) == NULL)
+			return RA_REQUEST_UNABLE;
+		*window = next;
+	}
+	return RA_REQUEST_DONE;
+}
+
+/* Cache a window that has been read, or a note that it does not fit */
+static void
+cache_window(RaFeatureSet *fs, const RaRequestGroup *group, const RaRebuild *result, void *arg)
+{
+	RaOwned    *owned = ((Loading *) arg)->owned;
+	RaWindow  **window = &unconstify(RaRebuild *, result)->window;
+	RaWindow   *none = NULL;
+	RaRequestStatus status = end_reading(arg, group, result->wide ? &none : window, PG_INT64_MAX);
+	int			e = entity_of(owned, group);
+	bool		too_large = (*window)->size > ra_cache_max_window();
+
+	if (status == RA_REQUEST_DONE && result->unread)
+		ra_ledger_note_large(owned->ledger, id_of(owned, group));
+	else if (status == RA_REQUEST_DONE &&
+			 !ra_cache_put(writable_instance(owned, e), group->hash,
+						   too_large ? ra_window_empty(&fs->entities[e].spec, group->last) : *window,
+						   result->wide || too_large))
+		status = RA_REQUEST_UNABLE;
+	if (status != RA_REQUEST_DONE)
+		ra_set_status(group, status);
+	ra_owned_unlock(owned);
+}
+
+/* See RaWindowSource.read_bucket.  If that fails, the RaOwnedWindow's status says why. */
+static RaWindow *
+read_bucket(RaWindowSource *source, const RaLack *lack)
+{
+	RaOwnedWindow *window = (RaOwnedWindow *) source;
+	RaOwned    *owned = window->owned;
+	RaRebuild	rebuild = {window->group->values, lack->from, .events = lack->events};
+	Loading		loading;
+	Snapshot	snapshot;
+
+	window->status = RA_REQUEST_LOAD;
+	if (owned->channel < RA_CHANNEL_LOAD)
+		return NULL;
+	window->status = RA_REQUEST_WAIT;
+	if (owned->outage != 0 && presence(owned, window->group, owned->whole) == PRESENT)
+	{
+		make_partial(owned, window->group);
+		return NULL;
+	}
+	if (!ra_ledger_begin_load(owned->ledger, window->id))
+		return NULL;
+	loading = begin_reading(owned, &snapshot);
+	ra_rebuild(owned->fs, entity_of(owned, window->group), &rebuild, lack->to, snapshot, NULL);
+	UnregisterSnapshotFromOwner(snapshot, TopTransactionResourceOwner);
+	window->status = end_reading(&loading, window->group, &rebuild.window, lack->to);
+	ra_ledger_end_loads(owned->ledger);
+	return window->status == RA_REQUEST_DONE && !rebuild.wide ? rebuild.window : NULL;
+}
+
+/* Move a whole window to the partial ones, since a bucket of it must be read during an outage */
+static void
+make_partial(RaOwned *owned, const RaRequestGroup *group)
+{
+	int			e = entity_of(owned, group);
+	uint32		change;
+	RaWindow   *copy = ra_cache_copy(owned->whole[e], group->hash, &change);
+
+	ra_cache_drop(owned->whole[e], group->hash);
+	if (copy != NULL)
+		(void) ra_cache_replace(writable_instance(owned, e), group->hash, copy, false);
 }

@@ -2,25 +2,64 @@
  * owner.h
  *	  The windows of shared entities that this node owns.
  *
- * All functions take lists of RaRequestGroups, and must be called in a trial.
+ * All functions must be called in a trial, and between ra_owned_lock() and ra_owned_unlock().
  */
 #ifndef RA_SCALE_OWNER_H
 #define RA_SCALE_OWNER_H
 
 #include "postgres.h"
 
-#include "features/spread/shared.h"
+#include "scale/calls.h"
+#include "scale/ledger.h"
 
-/* Apply changes to the windows that are cached.  Their sender waits until the deadline. */
-extern void ra_owned_change(RaFeatureSet *fs, List *groups, TimestampTz deadline);
+/* The state of serving one message */
+typedef struct RaOwned
+{
+	RaFeatureSet *fs;
+	RaRouting  *routing;
+	RaLedger   *ledger;
+	int			origin;			/* the sender's position among the peers, or -1 */
+	RaChannel	channel;		/* says which windows may be loaded */
+
+	/* set by ra_owned_lock() */
+	bool		locked;
+	List	   *down;			/* names of the peers that are down */
+	uint64		outage;			/* identifies that state; 0 if there are none */
+	RaInstance *whole;			/* by entity: the windows that have all rows ... */
+	RaInstance *partial;		/* ... and those that were read during the outage */
+
+	Bitmapset  *reserving;		/* out: the origins whose reservations matter to the answers */
+} RaOwned;
+
+/* The window of a group of questions */
+typedef struct RaOwnedWindow
+{
+	RaWindowSource source;		/* must come first */
+	RaOwned    *owned;
+	const RaRequestGroup *group;
+	RaWindowId	id;
+	RaRequestStatus status;		/* RA_REQUEST_DONE, until the window turns out to lack something */
+} RaOwnedWindow;
+
+extern void ra_owned_lock(RaOwned *owned);
+
+/* Does nothing unless it is locked, so it can be called after an error */
+extern void ra_owned_unlock(RaOwned *owned);
+
+/* Apply lists of RaRequestGroups: changes, to the windows that are cached; and reservations */
+extern void ra_owned_change(RaOwned *owned, List *groups);
+extern void ra_owned_reserve(RaOwned *owned, List *groups, bool inherited);
 
 /*
- * Answer questions from the cache, after discarding it if it has another stamp.  Returns false if
- * ra_owned_load() would make more answers possible.
+ * Load the windows that are missing for RaRequestGroups of questions, as far as the channel allows.
+ * The lock is released meanwhile.  Requests that need not try again here get their status.
  */
-extern bool ra_owned_answer(RaFeatureSet *fs, List *groups, uint64 stamp);
+extern void ra_owned_load(RaOwned *owned, List *groups);
 
-/* Read the windows that the cache lacks for these questions from all nodes */
-extern void ra_owned_load(RaFeatureSet *fs, List *groups);
+/* Find the cached window of a group.  Reading it can release the lock, to load a bucket. */
+extern RaOwnedWindow ra_owned_window(RaOwned *owned, const RaRequestGroup *group);
+
+/* Give all requests of a group a status */
+extern void ra_set_status(const RaRequestGroup *group, RaRequestStatus status);
 
 #endif							/* RA_SCALE_OWNER_H */

@@ -24,7 +24,7 @@
 #include "guc.h"
 #include "invalidate.h"
 #include "rules/load/ruleset.h"
-#include "scale/routing.h"
+#include "scale/message.h"
 #include "shmem.h"
 
 /* A session waits this long for the worker to make the foreign server of a new node of Citus */
@@ -50,6 +50,8 @@ static void choose_owners(const RaFeatureSet *fs, RaRouting *routing);
 static void list_columns(const RaFeatureSet *fs, RaRouting *routing);
 static void list_lookups(const RaFeatureSet *fs, RaRouting *routing);
 static uint64 portable_columns(const RaColumns *columns);
+static int	slot_of(const RaFeatureSet *fs, const RaRouting *routing, const RaRequest *request);
+static int	pick_owner(const RaRendezvousNode *owners, int n, int slot);
 static List *add_named(List *list, const char *name, int index);
 static List *sorted_indexes(List *named);
 static int	compare_names(const ListCell *a, const ListCell *b);
@@ -77,11 +79,11 @@ ra_routing(RaFeatureSet *fs)
 	caller = MemoryContextSwitchTo(fs->cxt);
 	routing = palloc0(sizeof(RaRouting));
 	routing->generation = generation;
-	routing->signature = fs->placement->definition;
 	routing->peers = ra_shard_count(fs) > 0 ?
-		citus_peers(fs, &routing->signature) : plain_peers(fs);
+		citus_peers(fs, &routing->topology) : plain_peers(fs);
 	list_sort(routing->peers, compare_names);
 	choose_owners(fs, routing);
+	routing->signature = hash_combine64(routing->topology, fs->placement->definition);
 	list_columns(fs, routing);
 	list_lookups(fs, routing);
 	MemoryContextSwitchTo(caller);
@@ -119,7 +121,10 @@ is_unset_or(const ForeignServer *server, const char *option, const char *value)
 	return given == NULL || strcmp(given, value) == 0;
 }
 
-/* This node and its foreign servers, except for second names of a node and other clusters' nodes */
+/*
+ * This node and the stream's other members.  Second names of a node and other clusters' nodes are
+ * left out.  A node that was added after the last publication is no member yet.
+ */
 static List *
 plain_peers(const RaFeatureSet *fs)
 {
@@ -131,6 +136,8 @@ plain_peers(const RaFeatureSet *fs)
 		const ForeignServer *server = ra_node_server(lfirst(lc), true);
 
 		if (server != NULL && strcmp(server->servername, ra_node_name) != 0 &&
+			(fs->placement->members == NIL ||
+			 ra_has_name(fs->placement->members, server->servername)) &&
 			is_unset_or(server, "node_name", server->servername) &&
 			is_unset_or(server, "cluster_name", ra_cluster_name))
 			peers = lappend(peers, make_peer(fs, server->servername, 0, false));
@@ -214,7 +221,7 @@ choose_owners(const RaFeatureSet *fs, RaRouting *routing)
 	{
 		RaPeer	   *peer = lfirst(lc);
 
-		routing->signature = hash_name(routing->signature, peer->name);
+		routing->topology = hash_name(routing->topology, peer->name);
 		foreach(wanted, fs->placement->owners)
 		{
 			if (strcmp(lfirst(wanted), peer->name) == 0)
@@ -226,7 +233,7 @@ choose_owners(const RaFeatureSet *fs, RaRouting *routing)
 	{
 		const char *name = ((RaPeer *) lfirst(lc))->name;
 
-		routing->signature = hash_name(routing->signature, name);
+		routing->topology = hash_name(routing->topology, name);
 		routing->owners[routing->nowners++] = (RaRendezvousNode) {name, strlen(name), 1};
 	}
 	memset(routing->slots, -1, sizeof(routing->slots));
@@ -237,6 +244,7 @@ list_columns(const RaFeatureSet *fs, RaRouting *routing)
 {
 	List	   *columns = NIL;
 
+	routing->column_codecs = palloc(fs->ncaptured * sizeof(RaCodec));
 	for (int i = 0; i < fs->ncaptured; i++)
 	{
 		Form_pg_attribute att = TupleDescAttr(fs->row->tts_tupleDescriptor, fs->captured[i] - 1);
@@ -244,6 +252,7 @@ list_columns(const RaFeatureSet *fs, RaRouting *routing)
 		if (!bms_is_member(fs->captured[i], fs->placement->shared_columns))
 			continue;
 		columns = add_named(columns, NameStr(att->attname), i);
+		ra_codec_init(&routing->column_codecs[i], att->atttypid);
 		routing->signature += hash_name(hash_name(0, NameStr(att->attname)),
 										format_type_be_qualified(att->atttypid));
 	}
@@ -259,6 +268,7 @@ list_lookups(const RaFeatureSet *fs, RaRouting *routing)
 	ListCell   *lc;
 
 	routing->features = (List **) palloc0(fs->nlookups * sizeof(List *));
+	routing->feature_codecs = palloc(fs->nfeatures * sizeof(RaCodec));
 	routing->portable = palloc0(fs->nentities * sizeof(uint64));
 	for (int l = 0; l < fs->nlookups; l++)
 	{
@@ -269,7 +279,10 @@ list_lookups(const RaFeatureSet *fs, RaRouting *routing)
 			ra_lookup_has_nested(fs, lookup))
 			continue;
 		for (const int *f = lookup->features; f < lookup->features + lookup->nfeatures; f++)
+		{
 			features = add_named(features, fs->features[*f].name, *f);
+			ra_codec_init(&routing->feature_codecs[*f], fs->features[*f].result_type);
+		}
 		routing->features[l] = sorted_indexes(features);
 		lookups = add_named(lookups, fs->features[linitial_int(routing->features[l])].name, l);
 	}
@@ -311,43 +324,80 @@ portable_columns(const RaColumns *columns)
 	return portable;
 }
 
-List	  **
-ra_requests_by_owner(const RaFeatureSet *fs, RaRouting *routing, List *requests)
+/* Return the slot of a request's window, or -1 if it has none that an owner keeps */
+static int
+slot_of(const RaFeatureSet *fs, const RaRouting *routing, const RaRequest *request)
 {
-	List	  **by_owner = (List **) palloc0(routing->nowners * sizeof(List *));
+	int			entity = fs->lookups[request->lookup].entity;
+	const RaColumns *columns = &fs->entities[entity].columns;
+	const Datum *values;
+	uint64		slot = 0;
+
+	if (routing->features[request->lookup] == NIL || !request->row->timed ||
+		(values = ra_lookup_values(fs, ra_request_columns(fs, request), request->row)) == NULL)
+		return -1;
+
+	/* a sum does not depend on the order of the columns */
+	for (int i = 0; i < Min(columns->n, 64); i++)
+	{
+		if ((routing->portable[entity] >> i & 1) != 0)
+			slot += DatumGetUInt64(FunctionCall2Coll(&columns->hash[i], columns->collations[i],
+													 values[i], Int64GetDatum(0)));
+	}
+	return (int) (slot % RA_OWNER_SLOTS);
+}
+
+/* Return which of n owners gets a slot */
+static int
+pick_owner(const RaRendezvousNode *owners, int n, int slot)
+{
+	char		key[12];
+
+	return (int) ra_rendezvous_pick(owners, n, key, pg_ltoa(slot, key));
+}
+
+int
+ra_first_owner(const RaFeatureSet *fs, RaRouting *routing, const RaRequest *request)
+{
+	int			slot = slot_of(fs, routing, request);
+
+	if (slot >= 0 && routing->slots[slot] < 0)
+		routing->slots[slot] = (int16) pick_owner(routing->owners, routing->nowners, slot);
+	return slot >= 0 ? routing->slots[slot] : -1;
+}
+
+int
+ra_live_owner(const RaFeatureSet *fs, RaRouting *routing, const RaRequest *request)
+{
+	int			owner = ra_first_owner(fs, routing, request);
+	RaRendezvousNode *live;
+	List	   *indexes = NIL;
+
+	if (owner < 0 || !ra_node_is_down(routing->owners[owner].name))
+		return owner;
+	live = palloc(routing->nowners * sizeof(RaRendezvousNode));
+	for (int o = 0; o < routing->nowners; o++)
+	{
+		if (ra_node_is_down(routing->owners[o].name))
+			continue;
+		live[list_length(indexes)] = routing->owners[o];
+		indexes = lappend_int(indexes, o);
+	}
+	return indexes == NIL ? -1 :
+		list_nth_int(indexes, pick_owner(live, list_length(indexes), slot_of(fs, routing, request)));
+}
+
+int
+ra_peer_position(const RaRouting *routing, const char *node)
+{
 	ListCell   *lc;
 
-	foreach(lc, requests)
+	foreach(lc, routing->peers)
 	{
-		RaRequest  *request = lfirst(lc);
-		int			entity = fs->lookups[request->lookup].entity;
-		const RaColumns *columns = &fs->entities[entity].columns;
-		const Datum *values;
-		uint64		slot = 0;
-
-		if (routing->features[request->lookup] == NIL || !request->row->timed ||
-			(values = ra_lookup_values(fs, ra_request_columns(fs, request), request->row)) == NULL)
-			continue;
-
-		/* a sum does not depend on the order of the columns */
-		for (int i = 0; i < Min(columns->n, 64); i++)
-		{
-			if ((routing->portable[entity] >> i & 1) != 0)
-				slot += DatumGetUInt64(FunctionCall2Coll(&columns->hash[i], columns->collations[i],
-														 values[i], Int64GetDatum(0)));
-		}
-		slot %= RA_OWNER_SLOTS;
-		if (routing->slots[slot] < 0)
-		{
-			char	   *key = psprintf("%d", (int) slot);
-
-			routing->slots[slot] = (int16) ra_rendezvous_pick(routing->owners, routing->nowners,
-															  key,
-															  strlen(key));
-		}
-		by_owner[routing->slots[slot]] = lappend(by_owner[routing->slots[slot]], request);
+		if (strcmp(((RaPeer *) lfirst(lc))->name, node) == 0)
+			return foreach_current_index(lc);
 	}
-	return by_owner;
+	return -1;
 }
 
 uint64

@@ -27,12 +27,15 @@ typedef struct RaRouting
 {
 	uint64		generation;		/* of the foreign servers that it was made from */
 	List	   *peers;			/* RaPeers */
+	uint64		topology;		/* a hash of the peers, the owners and the shards */
 	uint64		signature;		/* equal on nodes that agree on all of this and on the features */
 
 	List	   *columns;		/* indexes of the captured columns that owners get */
 	List	   *lookups;		/* the lookups that owners answer ... */
 	List	   *entity_lookups; /* ... and one of these for each entity */
 	List	  **features;		/* by lookup: its features */
+	struct RaCodec *column_codecs;	/* by captured column; only for those above */
+	struct RaCodec *feature_codecs; /* by feature; likewise */
 
 	int			nowners;
 	RaRendezvousNode *owners;
@@ -49,8 +52,14 @@ extern RaRouting *ra_routing(RaFeatureSet *fs);
  */
 extern RaFeatureSet *ra_agreed_features(int32 stream_id, uint64 signature, RaRouting **routing);
 
-/* Divide requests among the owners: a list for each.  Those that no owner can take are left out. */
-extern List **ra_requests_by_owner(const RaFeatureSet *fs, RaRouting *routing, List *requests);
+/* Return the index of a request's owner, or -1 if it has no window that an owner keeps */
+extern int	ra_first_owner(const RaFeatureSet *fs, RaRouting *routing, const RaRequest *request);
+
+/* The same among the owners that are not down; also -1 if all are */
+extern int	ra_live_owner(const RaFeatureSet *fs, RaRouting *routing, const RaRequest *request);
+
+/* Return a node's position among the peers, or -1 */
+extern int	ra_peer_position(const RaRouting *routing, const char *node);
 
 /* The salt for the keys of a node's rows; 0 for this node, and on Citus */
 extern Oid	ra_node_salt(const RaFeatureSet *fs, const char *node);

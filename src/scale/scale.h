@@ -9,13 +9,28 @@
 
 #include "command.h"
 #include "features/spread/shared.h"
+#include "rules/newrow/owners.h"
 
 /* gather.c: see ra_gather_hook */
 extern void ra_gather(RaFeatureSet *fs, const RaTableQuery *query, TupleDesc desc,
 					  DestReceiver *dest);
 
+/*
+ * Note that features lack a node's rows.  In the worker, this may raise an error that makes the
+ * stream wait for the node: always if it is "needed", and otherwise for a while.
+ */
+extern void ra_node_is_missing(RaFeatureSet *fs, const char *node, const char *reason, bool needed);
+
 /* ask_owners.c: see ra_ask_owners_hook */
-extern void ra_ask_owners(RaFeatureSet *fs, List *requests, bool load);
+extern void ra_ask_owners(RaFeatureSet *fs, List *requests, RaAsking how);
+
+/* consult.c: see ra_owner_hooks */
+extern const RaOwnerHooks ra_consult_hooks;
+
+/* reservations.c: see ra_reserve_prepared_hook, and the callbacks in hooks.c */
+extern void ra_reserve_prepared(const RaFeatureSet *fs, const RaRow *row, uint64 xid, bool replaces);
+extern void ra_reservations_xact(XactEvent event);
+extern void ra_reservations_subxact(SubXactEvent event, SubTransactionId subid);
 
 /* citus_sync.c: a duty of the worker, and a handler of commands */
 extern void ra_citus_tick(void);

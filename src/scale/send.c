@@ -6,11 +6,15 @@
  * all inserted rows are added.  Then every version that an UPDATE or DELETE has replaced is
  * removed.  Finally the rows that these have touched are read from the table, and added as they are
  * now.
+ *
+ * Nothing is retried or stored.  An owner that may have missed a change loses its ticket, and is
+ * brought in sync: it discards its windows, and gets this node's open reservations.  That takes two
+ * messages.  The first asks the owner for a new ticket, so that a delayed copy of the second, with
+ * outdated reservations, cannot be accepted later.
  */
 #include "postgres.h"
 
 #include "miscadmin.h"
-#include "utils/hsearch.h"
 #include "utils/snapmgr.h"
 #include "utils/timestamp.h"
 
@@ -18,9 +22,23 @@
 #include "capture/reader.h"
 #include "features/load/table_rows.h"
 #include "guc.h"
-#include "scale/calls.h"
 #include "scale/message.h"
 #include "scale/send.h"
+
+/* A message has about this many changes, since payments' questions wait behind it */
+#define CHUNK 500
+
+/* What a round sends to one owner */
+typedef struct Delivery
+{
+	uint64		ticket;			/* 0 once the owner is out of sync */
+	uint64		offered;		/* a new ticket that it has offered, or 0 */
+	List	   *requests;
+	int			nsent;
+	List	   *settled;		/* RaReservations */
+	bool		due;			/* a further message must be sent */
+	RaCall	   *call;
+} Delivery;
 
 typedef struct Changes
 {
@@ -34,14 +52,6 @@ typedef struct Changes
 	List	   *touched;
 } Changes;
 
-/* The ra_shared_state() under which a stream was sent last */
-typedef struct LastState
-{
-	int32		stream_id;		/* hash key */
-	uint64		state;
-} LastState;
-
-static bool has_same_state(const RaFeatureSet *fs, const RaRouting *routing);
 static bool take_event(Changes *changes, const RaQueueEvent *event);
 static bool uses_references(const RaFeatureSet *fs);
 static bool use_layout(Changes *changes, int32 layout_id);
@@ -49,48 +59,74 @@ static RaRow *unpack_row(const Changes *changes, const char **data, const char *
 static bool rows_differ(const Changes *changes, const RaRow *a, const RaRow *b);
 static List *reread_rows(RaFeatureSet *fs, List *rows);
 static List *add_requests(List *requests, const RaRouting *routing, RaRequestKind kind, List *rows);
-static bool deliver(const RaFeatureSet *fs, RaRouting *routing, List *requests);
+static List *requests_for(RaFeatureSet *fs, RaRouting *routing, List *events, bool *exact);
+static int	compare_keys(const ListCell *a, const ListCell *b);
+static Delivery *plan_deliveries(const RaFeatureSet *fs, RaRouting *routing, List *requests,
+								 const RaNews *news);
+static bool send_chunks(const RaFeatureSet *fs, const RaRouting *routing, Delivery *deliveries,
+						const RaNews *news);
+static StringInfo next_chunk(const RaFeatureSet *fs, const RaRouting *routing, Delivery *delivery,
+							 const RaNews *news);
+static void bring_in_sync(const RaFeatureSet *fs, RaRouting *routing, Delivery *deliveries);
 
 bool
-ra_send_events(RaFeatureSet *fs, RaRouting *routing, List *events)
+ra_send_events(RaFeatureSet *fs, List *events, const RaNews *news)
+{
+	RaRouting  *routing = ra_routing(fs);
+	RaOrigin   *origin = ra_origin(fs->stream_id);
+	uint64		state = ra_shared_state(fs, routing);
+	bool		exact = ra_origin_has_state(origin, state);
+	bool		in_sync = true;
+	List	   *requests;
+	Delivery   *deliveries;
+
+	/* under another state, events may be of shards that have left, and undo their new node's */
+	if (!exact)
+		ra_origin_reset(origin, routing, state);
+	requests = exact ? requests_for(fs, routing, events, &exact) : NIL;
+	if (!exact)
+		ra_origin_gap(origin);
+	deliveries = plan_deliveries(fs, routing, requests, news);
+	while (send_chunks(fs, routing, deliveries, news))
+		CHECK_FOR_INTERRUPTS();
+	bring_in_sync(fs, routing, deliveries);
+	for (int o = 0; o < routing->nowners; o++)
+		in_sync &= deliveries[o].ticket != 0;
+	return in_sync;
+}
+
+/* Turn events into requests.  Clears *exact if they do not say what has changed. */
+static List *
+requests_for(RaFeatureSet *fs, RaRouting *routing, List *events, bool *exact)
 {
 	Changes		changes = {fs, routing, .places = palloc(fs->ncaptured * sizeof(int))};
-	List	   *requests;
+	List	   *corrections;
 	ListCell   *lc;
 
-	if (!has_same_state(fs, routing))
-		return false;
 	foreach(lc, events)
 	{
 		CHECK_FOR_INTERRUPTS();
-		if (!take_event(&changes, lfirst(lc)))
-			return false;
+		if (!(*exact = take_event(&changes, lfirst(lc))))
+			return NIL;
 	}
-	requests = add_requests(NIL, routing, RA_ADD_ROW, changes.inserted);
-	requests = add_requests(requests, routing, RA_REMOVE_ROW, changes.replaced);
-	requests = add_requests(requests, routing, RA_ADD_ROW, reread_rows(fs, changes.touched));
-	return deliver(fs, routing, requests);
+
+	/* an updated row must be removed and added in one message, or a payment could miss it */
+	corrections = add_requests(NIL, routing, RA_REMOVE_ROW, changes.replaced);
+	corrections = add_requests(corrections, routing, RA_ADD_ROW, reread_rows(fs, changes.touched));
+	list_sort(corrections, compare_keys);
+	return list_concat(add_requests(NIL, routing, RA_ADD_ROW, changes.inserted), corrections);
 }
 
-/*
- * Are the features, owners and shards as they were the last time?  Otherwise the events may be of
- * shards that have left, and would undo what their new node has sent since.
- */
-static bool
-has_same_state(const RaFeatureSet *fs, const RaRouting *routing)
+/* Order requests by the keys of their rows, and removals first */
+static int
+compare_keys(const ListCell *a, const ListCell *b)
 {
-	static HTAB *states = NULL;
-	HASHCTL		ctl = {.keysize = sizeof(int32), .entrysize = sizeof(LastState)};
-	uint64		state = ra_shared_state(fs, routing);
-	LastState  *last;
-	bool		same;
+	const RaRequest *x = lfirst(a);
+	const RaRequest *y = lfirst(b);
 
-	if (states == NULL)
-		states = hash_create("risk_alert sent streams", 16, &ctl, HASH_ELEM | HASH_BLOBS);
-	last = hash_search(states, &fs->stream_id, HASH_ENTER, &same);
-	same = same && last->state == state;
-	last->state = state;
-	return same;
+	if (x->row->key != y->row->key)
+		return x->row->key < y->row->key ? -1 : 1;
+	return (x->kind == RA_ADD_ROW) - (y->kind == RA_ADD_ROW);
 }
 
 /* Note the rows of an event.  Returns false if it does not say exactly what has changed. */
@@ -246,29 +282,152 @@ add_requests(List *requests, const RaRouting *routing, RaRequestKind kind, List 
 	return requests;
 }
 
-/* Send each owner its changes in one message.  Returns true if all have taken them. */
-static bool
-deliver(const RaFeatureSet *fs, RaRouting *routing, List *requests)
+/* Return a Delivery for each owner.  The changes for one that is down go to its substitutes. */
+static Delivery *
+plan_deliveries(const RaFeatureSet *fs, RaRouting *routing, List *requests, const RaNews *news)
 {
-	List	  **by_owner = ra_requests_by_owner(fs, routing, requests);
-	TimestampTz deadline = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), ra_node_timeout);
-	List	   *calls = NIL;
-	bool		taken = true;
+	RaOrigin   *origin = ra_origin(fs->stream_id);
+	Delivery   *deliveries = palloc0(routing->nowners * sizeof(Delivery));
 	ListCell   *lc;
+
+	foreach(lc, requests)
+	{
+		int			first = ra_first_owner(fs, routing, lfirst(lc));
+		int			live = ra_live_owner(fs, routing, lfirst(lc));
+
+		if (live != first)
+			ra_origin_set_ticket(origin, first, 0);
+		if (live >= 0)
+			deliveries[live].requests = lappend(deliveries[live].requests, lfirst(lc));
+	}
+	for (int o = 0; o < routing->nowners; o++)
+	{
+		Delivery   *delivery = &deliveries[o];
+
+		delivery->ticket = ra_origin_ticket(origin, routing, o, 0);
+		foreach(lc, delivery->ticket != 0 ? news->settled : NIL)
+		{
+			if ((((RaReservation *) lfirst(lc))->owners & RA_OWNER_BIT(o)) != 0)
+				delivery->settled = lappend(delivery->settled, lfirst(lc));
+		}
+		if (delivery->ticket == 0)
+			delivery->requests = NIL;
+		delivery->due = delivery->ticket == 0 || delivery->requests != NIL ||
+			delivery->settled != NIL || (news->verify && !ra_node_is_down(routing->owners[o].name));
+	}
+	return deliveries;
+}
+
+/* Send the next message to each owner that is due one.  Returns false if there was none. */
+static bool
+send_chunks(const RaFeatureSet *fs, const RaRouting *routing, Delivery *deliveries,
+			const RaNews *news)
+{
+	List	   *calls = NIL;
 
 	for (int o = 0; o < routing->nowners; o++)
 	{
-		if (by_owner[o] != NIL)
-			calls = lappend(calls, ra_call(routing->owners[o].name,
-										   list_make5(fs->name, ra_int8_text(routing->signature),
-													  ra_node_name,
-													  ra_write_requests(fs, routing, by_owner[o]),
-													  ra_int8_text(deadline))));
+		deliveries[o].call = !deliveries[o].due ? NULL :
+			ra_message_call(next_chunk(fs, routing, &deliveries[o], news), routing->owners[o].name,
+							RA_CHANNEL_QUICK);
+		calls = deliveries[o].call != NULL ? lappend(calls, deliveries[o].call) : calls;
 	}
-	ra_calls_run(calls, "SELECT risk_alert_internal._take_changes($1, $2, $3, $4, $5)",
-				 ra_node_timeout);
-	foreach(lc, calls)
-		taken &= ra_call_value(lfirst(lc)) != NULL;
-	ra_calls_end(calls);
-	return taken;
+	ra_calls_run(calls);
+	for (int o = 0; o < routing->nowners; o++)
+	{
+		Delivery   *delivery = &deliveries[o];
+		RaMessage	reply;
+
+		if (delivery->call == NULL || (reply = ra_reply_open(delivery->call)).kind == RA_REPLY_OK)
+			continue;
+		ra_origin_set_ticket(ra_origin(fs->stream_id), o, 0);
+		delivery->ticket = 0;
+		delivery->due = false;
+		if (reply.kind == RA_REPLY_OFFER)
+			delivery->offered = (uint64) ra_message_number(&reply);
+		else
+			ra_origin_note_refusal(ra_origin(fs->stream_id), o, ra_message_text(&reply));
+	}
+	return calls != NIL;
+}
+
+/* Make an owner's next message.  The last one ends reservations, by their negated ids. */
+static StringInfo
+next_chunk(const RaFeatureSet *fs, const RaRouting *routing, Delivery *delivery, const RaNews *news)
+{
+	StringInfo	message = ra_message_begin(RA_MESSAGE_CHANGES, fs, routing, delivery->ticket);
+	List	   *chunk = NIL;
+	ListCell   *lc;
+
+	for (; delivery->nsent < list_length(delivery->requests); delivery->nsent++)
+	{
+		RaRequest  *request = list_nth(delivery->requests, delivery->nsent);
+
+		if (list_length(chunk) >= CHUNK && ((RaRequest *) llast(chunk))->row->key != request->row->key)
+			break;
+		chunk = lappend(chunk, request);
+	}
+	delivery->due = delivery->nsent < list_length(delivery->requests);
+	ra_message_add_number(message, delivery->due ? 0 : (int64) news->oldest);
+	ra_message_add_number(message, delivery->due ? 0 : list_length(delivery->settled));
+	foreach(lc, delivery->due ? NIL : delivery->settled)
+	{
+		const RaReservation *reservation = lfirst(lc);
+
+		ra_message_add_number(message, (int64) reservation->id * (reservation->ended ? -1 : 1));
+	}
+	ra_write_requests(message, routing, chunk);
+	return message;
+}
+
+/* Send the owners that have offered a ticket their share of the open reservations */
+static void
+bring_in_sync(const RaFeatureSet *fs, RaRouting *routing, Delivery *deliveries)
+{
+	RaOrigin   *origin = ra_origin(fs->stream_id);
+	bool		any = false;
+	List	   *calls = NIL;
+	ListCell   *lc;
+	ListCell   *cell;
+
+	for (int o = 0; o < routing->nowners; o++)
+	{
+		any |= deliveries[o].offered != 0;
+		deliveries[o].requests = NIL;
+	}
+	if (!any)
+		return;
+	ra_recent_require_prepared();
+	foreach(lc, ra_origin_open(origin, fs))
+	{
+		RaReservation *reservation = lfirst(lc);
+
+		foreach(cell, add_requests(NIL, routing, RA_RESERVE_ROW, list_make1(reservation->row)))
+		{
+			int			owner = ra_first_owner(fs, routing, lfirst(cell));
+
+			((RaRequest *) lfirst(cell))->note = ra_reservation_note(reservation);
+			if (owner >= 0)
+				deliveries[owner].requests = lappend(deliveries[owner].requests, lfirst(cell));
+		}
+	}
+	for (int o = 0; o < routing->nowners; o++)
+	{
+		StringInfo	message;
+
+		if (deliveries[o].offered == 0)
+			continue;
+		message = ra_message_begin(RA_MESSAGE_SYNC, fs, routing, deliveries[o].offered);
+		ra_write_requests(message, routing, deliveries[o].requests);
+		deliveries[o].call = ra_message_call(message, routing->owners[o].name, RA_CHANNEL_QUICK);
+		calls = lappend(calls, deliveries[o].call);
+	}
+	ra_calls_run(calls);
+	for (int o = 0; o < routing->nowners; o++)
+	{
+		if (deliveries[o].offered == 0 || ra_reply_open(deliveries[o].call).kind != RA_REPLY_OK)
+			continue;
+		deliveries[o].ticket = deliveries[o].offered;
+		ra_origin_set_ticket(origin, o, deliveries[o].ticket);
+	}
 }

@@ -7,12 +7,13 @@
 
 #include "postgres.h"
 
-#include "scale/routing.h"
+#include "scale/origin.h"
 
 /*
- * Send a list of RaQueueEvents: all of the stream that the active snapshot sees and that were not
- * sent before.  Returns false if the owners' windows may be wrong afterwards.  Call in a trial.
+ * Send the news of reservations, and a list of RaQueueEvents: all of the stream that the active
+ * snapshot sees and that were not sent before.  Owners that may lack something are brought in sync.
+ * Returns false if that has failed for some.  Call in a trial.
  */
-extern bool ra_send_events(RaFeatureSet *fs, RaRouting *routing, List *events);
+extern bool ra_send_events(RaFeatureSet *fs, List *events, const RaNews *news);
 
 #endif							/* RA_SEND_H */

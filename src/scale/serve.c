@@ -1,76 +1,242 @@
 /*
  * serve.c
- *	  The SQL functions by which nodes ask each other about shared entities.
+ *	  The SQL function that serves other nodes' messages about shared entities (message.h).
  *
- * Each takes the stream's name and the caller's signature (routing.c), and returns NULL if this
- * node disagrees or cannot serve the stream right now.  They leave connecting to other nodes to the
- * exchange process: a caller has a backend on each of n nodes, and each of these would need n more.
+ * A message is declined if this node has another signature (routing.c), or cannot serve the stream
+ * right now.  The failure of one message does not affect the others of its statement.
  */
 #include "postgres.h"
 
 #include "access/twophase.h"
+#include "access/xlog.h"
 #include "catalog/pg_type.h"
 #include "executor/spi.h"
+#include "funcapi.h"
 #include "miscadmin.h"
 #include "storage/latch.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
+#include "utils/memutils.h"
 #include "utils/rls.h"
-#include "utils/timestamp.h"
 #include "utils/wait_event.h"
 
+#include "arguments.h"
 #include "capture/stream.h"
-#include "features/eval/identity.h"
+#include "cluster/lock/locktable.h"
+#include "cluster/node/try.h"
 #include "features/eval/trial.h"
 #include "features/load/owner.h"
-#include "guc.h"
 #include "kept_plan.h"
 #include "rules/api/assess.h"
 #include "rules/load/locks.h"
 #include "scale/exchange.h"
 #include "scale/message.h"
-#include "scale/owner.h"
+#include "scale/steps.h"
 #include "shmem.h"
 
-/* The arguments that the functions have in common */
-enum
+/* A message that is being served */
+typedef struct Serving
 {
-	ARG_STREAM, ARG_SIGNATURE, ARG_ORIGIN, ARG_REQUESTS
-};
+	const char *text;
+	RaMessage	message;
+	const char *sender;
+	uint64		ticket;
+	RaFeatureSet *complete;		/* all of the stream's features; owned.fs may have fewer */
+	RaOwned		owned;
+	StringInfo	reply;
+} Serving;
 
-typedef char *(*Service) (RaFeatureSet *fs, RaRouting *routing, List *requests,
-						  FunctionCallInfo fcinfo);
+PG_FUNCTION_INFO_V1(ra_serve);
 
+/* The scripts of version 0.3 name these.  A node of that version then reads the tables. */
 PG_FUNCTION_INFO_V1(ra_send_changes);
 PG_FUNCTION_INFO_V1(ra_take_changes);
 PG_FUNCTION_INFO_V1(ra_answer_requests);
 
-static RaFeatureSet *agreed_stream(FunctionCallInfo fcinfo, RaRouting **routing);
+static void serve_message(void *arg);
+static void agree(Serving *serving);
+static bool has_same_windows(const RaFeatureSet *some, const RaFeatureSet *all);
+static void require_trigger_privilege(const RaFeatureSet *fs);
+static void pass_barrier(Serving *serving);
 static void await_prepared(void);
-static Datum serve(FunctionCallInfo fcinfo, Service service, bool questions);
-static char *take_changes(RaFeatureSet *fs, RaRouting *routing, List *requests,
-						  FunctionCallInfo fcinfo);
-static char *answer_requests(RaFeatureSet *fs, RaRouting *routing, List *requests,
-							 FunctionCallInfo fcinfo);
+static void serve_as_owner(Serving *serving);
+static void take_changes(Serving *serving);
+static void take_sync(Serving *serving);
+static void answer_questions(Serving *serving);
+static bool is_ready(Serving *serving, bool *lacking);
+static bool is_behind(Serving *serving, List *groups);
+static void answer_group(RaOwned *owned, RaRequestGroup *group, bool lacking);
+static void write_features(const RaRouting *routing, RaRequest *request);
+static List *requests_of_kind(List *requests, const char *kinds);
+static List *peer_names(const RaRouting *routing, const Bitmapset *peers);
 
-/* _send_changes(stream, signature, await_prepared): this node's part of the barrier */
 Datum
 ra_send_changes(PG_FUNCTION_ARGS)
 {
-	RaRouting  *routing;
+	PG_RETURN_NULL();
+}
+
+Datum
+ra_take_changes(PG_FUNCTION_ARGS)
+{
+	PG_RETURN_NULL();
+}
+
+Datum
+ra_answer_requests(PG_FUNCTION_ARGS)
+{
+	PG_RETURN_NULL();
+}
+
+/* _serve(VARIADIC messages): a reply to each */
+Datum
+ra_serve(PG_FUNCTION_ARGS)
+{
+	ReturnSetInfo *result = (ReturnSetInfo *) fcinfo->resultinfo;
+	int			n;
+	char	  **messages = ra_texts(PG_GETARG_ARRAYTYPE_P(0), "messages", &n);
+	MemoryContext cxt = AllocSetContextCreate(CurrentMemoryContext, "risk_alert message",
+											  ALLOCSET_DEFAULT_SIZES);
+	Datum		reply = 0;
+	int			level;
+
+	ra_require_preload();
+	InitMaterializedSRF(fcinfo, MAT_SRF_USE_EXPECTED_DESC);
+	level = ra_settings_enter_scoring();
+	for (int i = 0; i < n; i++)
+	{
+		/* one barrier serves all payments that have asked for it meanwhile */
+		if (i == 0 || strcmp(messages[i], messages[i - 1]) != 0)
+		{
+			MemoryContext caller = MemoryContextSwitchTo(cxt);
+			Serving		serving = {messages[i]};
+			const ErrorData *error;
+
+			MemoryContextReset(cxt);
+			error = ra_try(serve_message, &serving);
+			ra_owned_unlock(&serving.owned);
+			if (error != NULL)
+			{
+				ra_culprit = NULL;
+				serving.reply = ra_reply_begin(RA_REPLY_DECLINED);
+				ra_message_add(serving.reply, error->message);
+			}
+			reply = CStringGetTextDatum(ra_message_finish(serving.reply));
+			MemoryContextSwitchTo(caller);
+		}
+		tuplestore_putvalues(result->setResult, result->setDesc, &reply, &(bool) {false});
+	}
+	ra_settings_leave(level);
+	PG_RETURN_NULL();
+}
+
+/* Serve a message, or raise the reason why it is declined */
+static void
+serve_message(void *arg)
+{
+	Serving    *serving = arg;
+	RaTrial		trial;
+
+	serving->message = ra_message_open(serving->text);
+	agree(serving);
+	if (serving->message.kind == RA_MESSAGE_BARRIER)
+	{
+		pass_barrier(serving);
+		return;
+	}
+	ra_trial_begin(&trial);
+	PG_TRY();
+	{
+		serve_as_owner(serving);
+	}
+	PG_CATCH();
+	{
+		ra_trial_abandon(&trial);
+	}
+	PG_END_TRY();
+	ra_trial_end(&trial);
+}
+
+/* Read the message's header.  Find the features that have its signature, if the caller may. */
+static void
+agree(Serving *serving)
+{
+	char	   *name = ra_message_text(&serving->message);
+	uint64		signature = (uint64) ra_message_number(&serving->message);
+	int32		stream_id = ra_stream_by_name(name);
+	RaOwned    *owned = &serving->owned;
 	RaFeatureSet *fs;
 
-	if (PG_GETARG_BOOL(2))
-		await_prepared();
-	fs = agreed_stream(fcinfo, &routing);
-	if (fs == NULL || !ra_exchange_send(fs->stream_id))
-		PG_RETURN_NULL();
+	serving->sender = ra_message_text(&serving->message);
+	serving->ticket = (uint64) ra_message_number(&serving->message);
+	if (stream_id == 0 || RecoveryInProgress() || ra_cluster->passive ||
+		!ra_lock_stream_nowait(stream_id))
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg(stream_id == 0 ? "it has no stream \"%s\"" :
+						"it is a standby, or the table of stream \"%s\" is locked", name)));
+	fs = serving->complete = &ra_assess_ruleset(stream_id, RA_COMPLETE, name)->fs;
+	if (GetUserId() != ra_owner_of(fs->relid) &&
+		(pg_class_aclcheck(fs->relid, GetUserId(), ACL_SELECT) != ACLCHECK_OK ||
+		 check_enable_rls(fs->relid, InvalidOid, true) == RLS_ENABLED))
+		aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_TABLE, get_rel_name(fs->relid));
+	owned->fs = ra_agreed_features(stream_id, signature, &owned->routing);
+	if (owned->fs == NULL || !has_same_windows(owned->fs, fs))
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("it has other features or nodes for stream \"%s\"", name)));
+	owned->origin = ra_peer_position(owned->routing, serving->sender);
+}
 
-	/* screens and workers must get the same token, or each would discard the other's windows */
-	fs = &ra_ruleset_known(fs->stream_id, RA_COMPLETE)->fs;
-	PG_RETURN_INT64((int64) (ra_shared_state(fs, ra_routing(fs)) +
-							 ra_exchange_gaps(fs->stream_id)));
+/* Do changes, which are applied with all features, reach the windows that some of them read? */
+static bool
+has_same_windows(const RaFeatureSet *some, const RaFeatureSet *all)
+{
+	for (int e = 0; e < some->nentities; e++)
+	{
+		bool		found = !some->entities[e].shared;
+
+		for (int other = 0; other < all->nentities; other++)
+			found |= all->entities[other].layout_hash == some->entities[e].layout_hash;
+		if (!found)
+			return false;
+	}
+	return true;
+}
+
+/* False changes would defeat a screen, so they take the privilege that can drop one */
+static void
+require_trigger_privilege(const RaFeatureSet *fs)
+{
+	if (pg_class_aclcheck(fs->relid, GetUserId(), ACL_TRIGGER) != ACLCHECK_OK)
+		aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_TABLE, get_rel_name(fs->relid));
+}
+
+/* Have this node's changes sent, and name the owners that may lack some */
+static void
+pass_barrier(Serving *serving)
+{
+	int64		flags = ra_message_number(&serving->message);
+	RaFeatureSet *fs = serving->complete;
+	RaOrigin   *origin = ra_origin(fs->stream_id);
+	List	   *lacking = NIL;
+	const RaRouting *routing;
+
+	if ((flags & RA_BARRIER_PREPARED) != 0)
+		await_prepared();
+	if (!ra_exchange_send(fs->stream_id, (flags & RA_BARRIER_VERIFY) != 0) ||
+		!ra_origin_has_state(origin, ra_shared_state(fs, routing = ra_routing(fs))))
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("its exchange process has not sent the changes of stream \"%s\"", fs->name)));
+	for (int o = 0; o < routing->nowners; o++)
+	{
+		if (ra_origin_ticket(origin, routing, o, 0) == 0)
+			lacking = lappend(lacking, unconstify(char *, routing->owners[o].name));
+	}
+	serving->reply = ra_reply_begin(RA_REPLY_OK);
+	ra_message_add_names(serving->reply, lacking);
 }
 
 /*
@@ -106,98 +272,253 @@ await_prepared(void)
 	SPI_finish();
 }
 
-/* _take_changes(stream, signature, origin, requests, deadline) */
-Datum
-ra_take_changes(PG_FUNCTION_ARGS)
+/* Serve changes or questions, under the lock on the stream's windows */
+static void
+serve_as_owner(Serving *serving)
 {
-	return serve(fcinfo, take_changes, false);
-}
+	RaOwned    *owned = &serving->owned;
+	RaFeatureSet *fs = owned->fs;
+	uint64		state = ra_shared_state(serving->complete, ra_routing(serving->complete));
 
-static char *
-take_changes(RaFeatureSet *fs, RaRouting *routing, List *requests, FunctionCallInfo fcinfo)
-{
-	/* false changes would defeat a screen, so this takes the privilege that can drop one */
-	if (pg_class_aclcheck(fs->relid, GetUserId(), ACL_TRIGGER) != ACLCHECK_OK)
-		aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_TABLE, get_rel_name(fs->relid));
-	ra_owned_change(fs, ra_requests_by_window(fs, requests), PG_GETARG_INT64(4));
-	return "";
-}
-
-/* _answer_requests(stream, signature, origin, requests, stamp, load) */
-Datum
-ra_answer_requests(PG_FUNCTION_ARGS)
-{
-	return serve(fcinfo, answer_requests, true);
-}
-
-static char *
-answer_requests(RaFeatureSet *fs, RaRouting *routing, List *requests, FunctionCallInfo fcinfo)
-{
-	uint64		stamp = (uint64) PG_GETARG_INT64(4) | 1;
-
-	if (!ra_owned_answer(fs, ra_requests_by_window(fs, requests), stamp) && PG_GETARG_BOOL(5))
+	owned->ledger = ra_ledger(fs->stream_id);
+	owned->whole = palloc0(fs->nentities * sizeof(RaInstance));
+	owned->partial = palloc0(fs->nentities * sizeof(RaInstance));
+	ra_owned_lock(owned);
+	if (ra_ledger_adopt(owned->ledger, state, list_length(owned->routing->peers)))
+		ra_cache_end_owned(fs->stream_id);
+	if (serving->message.kind == RA_MESSAGE_QUESTIONS)
 	{
-		List	   *groups = ra_requests_by_window(fs, requests);
-		List	   *earliest = NIL;
-		ListCell   *lc;
-
-		foreach(lc, groups)
-			earliest = lappend(earliest, linitial(((RaRequestGroup *) lfirst(lc))->requests));
-		if (ra_exchange_load(fs->stream_id, routing->signature,
-							 ra_write_requests(fs, routing, earliest)))
-			(void) ra_owned_answer(fs, groups, stamp);
+		answer_questions(serving);
+		return;
 	}
-	return ra_write_answers(fs, routing, requests);
+	require_trigger_privilege(fs);
+	ra_message_require(owned->origin >= 0 && fs == serving->complete);
+	serving->reply = ra_reply_begin(RA_REPLY_OK);
+	if (serving->message.kind == RA_MESSAGE_SYNC &&
+		ra_ledger_redeem(owned->ledger, owned->origin, serving->ticket))
+		take_sync(serving);
+	else if (serving->message.kind == RA_MESSAGE_CHANGES && serving->ticket != 0 &&
+			 ra_ledger_in_sync(owned->ledger, owned->origin, serving->ticket))
+		take_changes(serving);
+	else
+	{
+		serving->reply = ra_reply_begin(RA_REPLY_OFFER);
+		ra_message_add_number(serving->reply, (int64) ra_ledger_offer(owned->ledger, owned->origin));
+	}
 }
 
-/* Read the requests, which must be questions or else changes, and run a service in a trial */
-static Datum
-serve(FunctionCallInfo fcinfo, Service service, bool questions)
+/* Apply an origin's changes, and then end the reservations that they replace */
+static void
+take_changes(Serving *serving)
 {
-	RaRouting  *routing;
-	RaFeatureSet *fs = agreed_stream(fcinfo, &routing);
-	char	   *volatile result = NULL;
+	RaOwned    *owned = &serving->owned;
+	uint64		oldest = (uint64) ra_message_number(&serving->message);
+	List	   *settled = NIL;
 	List	   *requests;
-	RaTrial		trial;
-	int			level;
 
-	if (fs == NULL)
-		PG_RETURN_NULL();
-	level = ra_settings_enter_scoring();
-	requests = ra_read_requests(fs, routing, text_to_cstring(PG_GETARG_TEXT_PP(ARG_ORIGIN)),
-								text_to_cstring(PG_GETARG_TEXT_PP(ARG_REQUESTS)), questions);
-	ra_trial_begin(&trial);
-	PG_TRY();
+	for (int64 n = ra_message_number(&serving->message); n > 0; n--)
 	{
-		result = service(fs, routing, requests, fcinfo);
+		int64		id = ra_message_number(&serving->message);
+		RaReservation *reservation = palloc0(sizeof(RaReservation));
+
+		reservation->id = id < 0 ? -(uint64) id : id;
+		reservation->ended = id < 0;
+		settled = lappend(settled, reservation);
 	}
-	PG_CATCH();
-	{
-		ra_trial_abandon(&trial);
-	}
-	PG_END_TRY();
-	ra_trial_end(&trial);
-	ra_settings_leave(level);
-	PG_RETURN_TEXT_P(cstring_to_text(result));
+	requests = ra_read_requests(&serving->message, owned->fs, owned->routing, serving->sender);
+	ra_owned_change(owned, ra_requests_by_window(owned->fs, requests_of_kind(requests, "+-")));
+	ra_ledger_settle(owned->ledger, owned->origin, settled, oldest);
 }
 
-/* Return the named stream if it has the caller's signature, and the caller may read all its rows */
-static RaFeatureSet *
-agreed_stream(FunctionCallInfo fcinfo, RaRouting **routing)
+/* Bring an origin in sync: discard the windows, which may lack its rows, and take its reservations */
+static void
+take_sync(Serving *serving)
 {
-	char	   *name = text_to_cstring(PG_GETARG_TEXT_PP(ARG_STREAM));
-	int32		stream_id = ra_stream_by_name(name);
-	RaFeatureSet *fs;
+	RaOwned    *owned = &serving->owned;
+	List	   *requests = ra_read_requests(&serving->message, owned->fs, owned->routing,
+											serving->sender);
 
-	ra_require_preload();
-	if (stream_id == 0 || !ra_lock_stream_nowait(stream_id))
-		return NULL;
-	fs = &ra_assess_ruleset(stream_id, RA_COMPLETE, name)->fs;
-	if (!ra_has_shared(fs))
-		return NULL;
-	if (GetUserId() != ra_owner_of(fs->relid) &&
-		(pg_class_aclcheck(fs->relid, GetUserId(), ACL_SELECT) != ACLCHECK_OK ||
-		 check_enable_rls(fs->relid, InvalidOid, true) == RLS_ENABLED))
-		aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_TABLE, get_rel_name(fs->relid));
-	return ra_agreed_features(stream_id, (uint64) PG_GETARG_INT64(ARG_SIGNATURE), routing);
+	ra_cache_end_owned(owned->fs->stream_id);
+	ra_owned_reserve(owned, ra_requests_by_window(owned->fs, requests_of_kind(requests, "r")), true);
+	ra_ledger_synced(owned->ledger, owned->origin);
+}
+
+/* Take the reservations among the requests, and answer the questions */
+static void
+answer_questions(Serving *serving)
+{
+	RaOwned    *owned = &serving->owned;
+	RaFeatureSet *fs = owned->fs;
+	RaChannel	channel = (RaChannel) ra_message_number(&serving->message);
+	bool		careful = ra_message_number(&serving->message) != 0;
+	List	   *requests = ra_read_requests(&serving->message, fs, owned->routing, serving->sender);
+	List	   *reservations = requests_of_kind(requests, "r");
+	List	   *groups = ra_requests_by_window(fs, requests_of_kind(requests, "nos"));
+	bool		lacking;
+	ListCell   *lc;
+
+	owned->channel = channel;
+	if (!is_ready(serving, &lacking) || (careful && is_behind(serving, groups)))
+		return;
+	if (reservations != NIL)
+	{
+		require_trigger_privilege(fs);
+		ra_message_require(serving->ticket != 0);
+		ra_owned_reserve(owned, ra_requests_by_window(fs, reservations), false);
+	}
+	ra_owned_load(owned, groups);
+	foreach(lc, groups)
+	{
+		/* let other messages in between those of a batch; they may put an origin out of sync */
+		if (channel != RA_CHANNEL_QUICK)
+		{
+			ra_owned_unlock(owned);
+			ra_owned_lock(owned);
+			if (!is_ready(serving, &lacking))
+				return;
+		}
+		if (((RaRequest *) linitial(((RaRequestGroup *) lfirst(lc))->requests))->status !=
+			RA_REQUEST_WAIT)
+			answer_group(owned, lfirst(lc), lacking);
+	}
+	serving->reply = ra_reply_begin(RA_REPLY_OK);
+	ra_message_add_names(serving->reply, owned->down);
+	ra_message_add_names(serving->reply, peer_names(owned->routing, owned->reserving));
+	ra_write_results(serving->reply, requests);
+}
+
+/*
+ * Are all origins in sync that are not down, and the sender under its ticket?  If not, make that the
+ * reply.  *lacking is set if one that is down is out of sync.
+ */
+static bool
+is_ready(Serving *serving, bool *lacking)
+{
+	const RaOwned *owned = &serving->owned;
+	List	   *awaited = NIL;
+	ListCell   *lc;
+
+	*lacking = false;
+	ra_message_require(serving->ticket == 0 || owned->origin >= 0);
+	foreach(lc, owned->routing->peers)
+	{
+		char	   *name = ((RaPeer *) lfirst(lc))->name;
+		int			origin = foreach_current_index(lc);
+
+		if (ra_ledger_in_sync(owned->ledger, origin, origin == owned->origin ? serving->ticket : 0))
+			continue;
+		if (origin != owned->origin && ra_has_name(owned->down, name))
+			*lacking = true;
+		else
+			awaited = lappend(awaited, name);
+	}
+	if (awaited == NIL)
+		return true;
+	serving->reply = ra_reply_begin(RA_REPLY_NOT_READY);
+	ra_message_add_names(serving->reply, awaited);
+	return false;
+}
+
+/* Do other origins have reserved rows that would count if committed?  If so, that is the reply. */
+static bool
+is_behind(Serving *serving, List *groups)
+{
+	RaOwned    *owned = &serving->owned;
+	Bitmapset  *origins = NULL;
+	ListCell   *lc;
+	ListCell   *cell;
+
+	foreach(lc, groups)
+	{
+		const RaRequestGroup *group = lfirst(lc);
+		const RaEntity *entity = &owned->fs->entities[owned->fs->lookups[group->lookup].entity];
+
+		foreach(cell, ra_ledger_open_rows(owned->ledger, (RaWindowId) {entity->layout_hash, group->hash},
+										  entity, -1, &(RaReservation) {0}))
+		{
+			const RaOpenRow *row = lfirst(cell);
+
+			if (row->origin != owned->origin && row->event.time <= group->last)
+				origins = bms_add_member(origins, row->origin);
+		}
+	}
+	if (origins == NULL)
+		return false;
+	serving->reply = ra_reply_begin(RA_REPLY_BEHIND);
+	ra_message_add_names(serving->reply, peer_names(owned->routing, origins));
+	return true;
+}
+
+/* Answer the questions about one window, and set their status */
+static void
+answer_group(RaOwned *owned, RaRequestGroup *group, bool lacking)
+{
+	RaRequest  *first = linitial(group->requests);
+	RaOwnedWindow window = ra_owned_window(owned, group);
+	ListCell   *lc;
+
+	/* a window that could not be loaded, or was evicted at once, would be requested forever */
+	if (first->status == RA_REQUEST_UNABLE ||
+		(window.status == RA_REQUEST_LOAD && owned->channel >= RA_CHANNEL_LOAD))
+		window.status = RA_REQUEST_UNABLE;
+	if (first->kind == RA_SCORE_SCREENED)
+		ra_answer_screened(&window, first);
+	else if (window.status == RA_REQUEST_DONE)
+		ra_shared_from_cache(&window.source, group);
+	ra_set_status(group, window.status);
+	foreach(lc, group->requests)
+	{
+		RaRequest  *request = lfirst(lc);
+
+		request->partial = lacking || window.source.instances == owned->partial;
+		if (request->kind != RA_SCORE_SCREENED && request->status == RA_REQUEST_DONE)
+			write_features(owned->routing, request);
+	}
+}
+
+/* Put a request's features into its reply, if they have been computed */
+static void
+write_features(const RaRouting *routing, RaRequest *request)
+{
+	ListCell   *lc;
+
+	if (!request->known->lookups[request->lookup])
+	{
+		request->status = RA_REQUEST_UNABLE;
+		return;
+	}
+	foreach(lc, routing->features[request->lookup])
+	{
+		NullableDatum value = request->known->values[lfirst_int(lc)];
+
+		request->reply = lappend(request->reply,
+								 ra_codec_write(&routing->feature_codecs[lfirst_int(lc)],
+												value.value, value.isnull));
+	}
+}
+
+/* Return the requests whose RaRequestKind is one of these letters */
+static List *
+requests_of_kind(List *requests, const char *kinds)
+{
+	List	   *chosen = NIL;
+	ListCell   *lc;
+
+	foreach(lc, requests)
+	{
+		if (strchr(kinds, ((RaRequest *) lfirst(lc))->kind) != NULL)
+			chosen = lappend(chosen, lfirst(lc));
+	}
+	return chosen;
+}
+
+/* Return the names of the peers at these positions */
+static List *
+peer_names(const RaRouting *routing, const Bitmapset *peers)
+{
+	List	   *names = NIL;
+
+	for (int i = -1; (i = bms_next_member(peers, i)) >= 0;)
+		names = lappend(names, ((RaPeer *) list_nth(routing->peers, i))->name);
+	return names;
 }

@@ -33,6 +33,7 @@
 #include "features/overlay/statement_rows.h"
 #include "features/overlay/unapplied.h"
 #include "features/overlay/xact_cache.h"
+#include "features/spread/own_rows.h"
 #include "rules/api/assess.h"
 #include "rules/ddl/depend.h"
 #include "rules/load/locks.h"
@@ -220,6 +221,7 @@ skip_recording(int32 stream_id, const Change *deleted)
 			range.from = range.to = time;
 	}
 	ra_kept_drop_all();
+	ra_own_rows_lose(stream_id, false);
 	ra_outdate(range);
 }
 
@@ -399,6 +401,7 @@ judge_insert(const Change *change, const RaDecided *decided, Size *len)
 		alert.verdict.draft = ra_alert_pack(decided->draft, &alert.verdict.draft_len);
 	alert.verdict.rescore =
 		decided->fingerprint != ra_screen_fingerprint(&change->rs->fs, &change->rows[0]);
+	alert.verdict.reserved = decided->reserved;
 	alert.verdict.nfired = decided->nfired;
 	alert.verdict.fired = decided->fired;
 	return ra_verdict_pack(&alert.verdict, len);

@@ -28,6 +28,7 @@
 #include "utils/timestamp.h"
 
 #include "features/name_score.h"
+#include "features/spread/placement.h"
 #include "guc.h"
 #include "screen/deadline.h"
 
@@ -97,12 +98,20 @@ ra_deadline_subxact(SubXactEvent event)
 		InterruptPending = QueryCancelPending = true;
 }
 
+/* Start the step's time.  Other nodes get half of it, and the rest is for deciding without them. */
+static void
+start_timer(void)
+{
+	enable_timeout_every(timer, TimestampTzPlusMilliseconds(GetCurrentTimestamp(), limit_ms),
+						 limit_ms);
+	ra_nodes_limit((limit_ms + 1) / 2);
+}
+
 void
 ra_deadline_restart(void)
 {
 	if (running && !late)
-		enable_timeout_every(timer, TimestampTzPlusMilliseconds(GetCurrentTimestamp(), limit_ms),
-							 limit_ms);
+		start_timer();
 }
 
 const RaExpression *
@@ -143,8 +152,9 @@ ra_within_time(int ms, void (*step) (void *arg), void *arg)
 	PG_TRY();
 	{
 		running = true;
-		enable_timeout_every(timer, TimestampTzPlusMilliseconds(GetCurrentTimestamp(), ms), ms);
+		start_timer();
 		step(arg);
+		ra_nodes_limit(0);
 		finished = true;
 		running = false;
 		if (late)
@@ -161,6 +171,7 @@ ra_within_time(int ms, void (*step) (void *arg), void *arg)
 		ErrorData  *error;
 
 		running = false;
+		ra_nodes_limit(0);
 		disable_timeout(timer, false);
 		MemoryContextSwitchTo(cxt);
 		error = CopyErrorData();

@@ -24,9 +24,11 @@
 #include "features/overlay/running.h"
 #include "features/overlay/statement_rows.h"
 #include "features/reference/changes.h"
+#include "features/spread/placement.h"
 #include "no_wait.h"
 #include "rules/api/assess.h"
 #include "rules/ddl/depend.h"
+#include "rules/newrow/owners.h"
 #include "rules/newrow/salvage.h"
 #include "rules/score/unknown.h"
 #include "screen/after_row.h"
@@ -42,6 +44,8 @@
 #define MAX_RETRIES 3
 
 static void decide(void *arg);
+static bool awaits_other_nodes(const RaScreen *screen, bool first);
+static void let_nodes_catch_up(RaScreen *screen, int *pause);
 static void lock_in_time(void *arg);
 static void score_once(RaScreen *screen);
 static bool run_in_time(const RaScreen *screen, void (*step) (void *arg), void *arg);
@@ -81,14 +85,54 @@ decide(void *arg)
 {
 	RaScreen   *screen = arg;
 	int			locks = ra_screen_locks();
+	int			pause = 0;
 
 	score_once(screen);
+	while (awaits_other_nodes(screen, pause == 0))
+	{
+		ra_screen_unlock(locks);
+		let_nodes_catch_up(screen, &pause);
+		score_once(screen);
+	}
 	if (!ra_screen_refuses(screen) || screen->new.statements == NIL || *screen->patience <= 0)
 		return;
 	ra_screen_unlock(locks);
 	ra_running_wait(screen->new.statements, screen->patience);
 	screen->new.statements = NIL;
 	score_once(screen);
+}
+
+/*
+ * Should the row be scored again because of rows that the owners of shared entities have reserved?
+ * These may have been rolled back a moment ago, or be about to be refused themselves.
+ */
+static bool
+awaits_other_nodes(const RaScreen *screen, bool first)
+{
+	const RaSharedRow *shared = &screen->new.shared;
+
+	return ra_screen_is_complete(screen) && *screen->patience > 0 &&
+		(shared->blocked ||
+		 (shared->decisive && ra_screen_refuses(screen) && (first || shared->undecided)));
+}
+
+/* Have the owners told what has become of those rows, and use up that much of our patience */
+static void
+let_nodes_catch_up(RaScreen *screen, int *pause)
+{
+	TimestampTz start = GetCurrentTimestamp();
+
+	ra_nodes_limit(*screen->patience);
+	PG_TRY();
+	{
+		ra_owner_hooks->catch_up(&screen->rs->fs, screen->new.shared.reserving, pause);
+	}
+	PG_FINALLY();
+	{
+		ra_nodes_limit(0);
+	}
+	PG_END_TRY();
+	*screen->patience -= (int) Max(TimestampDifferenceMilliseconds(start, GetCurrentTimestamp()), 1);
 }
 
 /* Score the row within the time limit */
@@ -207,8 +251,9 @@ ra_screen_refuses(const RaScreen *screen)
 }
 
 /*
- * Call assess().  Citus may meanwhile have moved and dropped a shard that the rule set names.  So
- * if rows could not be read and the rule set has changed, try again with the new one.
+ * Call assess().  Citus may meanwhile have moved and dropped a shard that the rule set names, or the
+ * owners may have got new features.  So if rows could not be read and the rule set has changed, try
+ * again with the new one.
  */
 static void
 assess_current(void *arg)
@@ -219,7 +264,7 @@ assess_current(void *arg)
 	for (int retries = 0; retries < MAX_RETRIES; retries++)
 	{
 		if ((screen->failure == NULL && screen->new.missing_nodes == NULL) || screen->rs == NULL ||
-			!ra_citus_installed())
+			(!ra_citus_installed() && screen->new.missing_nodes == NULL))
 			return;
 		AcceptInvalidationMessages();
 		if (!screen->rs->stale)
@@ -248,6 +293,7 @@ assess(void *arg)
 	new->open_missing = false;
 	new->open_too = screen->options.concurrency == RA_CONCURRENCY_PENDING && !screen->baseline;
 	new->as_new = screen->baseline;
+	new->shared = (RaSharedRow) {new->open_too && screen->entities.reserved, screen->subxact};
 
 	/* a deleted row that comes back must also fit beside the rows that have taken its place */
 	new->later_too = screen->options.concurrency != RA_CONCURRENCY_COMMITTED ||
@@ -384,7 +430,8 @@ read_row(void *arg)
 	screen->readable = true;
 	rs->fs.busy_lookup = -1;
 	if (screen->options.concurrency != RA_CONCURRENCY_COMMITTED)
-		ra_screen_entities(rs, &screen->row, screen->options.entities, &screen->entities);
+		ra_screen_entities(rs, &screen->row, screen->options.entities,
+						   screen->options.concurrency == RA_CONCURRENCY_PENDING, &screen->entities);
 }
 
 RaDecided *
@@ -403,6 +450,7 @@ ra_screen_decided(RaScreen *screen)
 								 offsetof(RaDecided, fired) + n * sizeof(int32));
 	decided->draft = screen->draft;
 	decided->fingerprint = ra_screen_fingerprint(&screen->rs->fs, &screen->row);
+	decided->reserved = screen->new.shared.reserved;
 	decided->nfired = n;
 	for (int i = 0; i < n; i++)
 		decided->fired[i] = ra_score_fired(screen->rs, score, i)->expr.id;

@@ -65,7 +65,8 @@ static int	taken_before(const HeldLocks *held, int level);
  * lock, because storing a row does not change them, and neither do those of other streams.
  */
 void
-ra_screen_entities(RaRuleSet *rs, const RaRow *row, const List *chosen, RaScreenEntities *entities)
+ra_screen_entities(RaRuleSet *rs, const RaRow *row, const List *chosen, bool pending,
+				   RaScreenEntities *entities)
 {
 	int			least = chosen != NIL ? 1 : ra_deny_points(rs);
 	Bitmapset  *lookups = NULL;
@@ -78,6 +79,9 @@ ra_screen_entities(RaRuleSet *rs, const RaRow *row, const List *chosen, RaScreen
 		if (ra_rule_weight(rule) >= least)
 			lookups = bms_add_members(lookups, rule->lookups);
 	}
+	entities->reserved = false;
+	for (int e = 0; e < rs->fs.nentities && pending; e++)
+		entities->reserved |= rs->fs.entities[e].shared && is_chosen(&rs->fs.entities[e], chosen);
 	entities->n = 0;
 	entities->keys = palloc(Max(2 * rs->fs.nlookups, 1) * sizeof(uint64));
 	while ((l = bms_next_member(lookups, l)) >= 0)
@@ -86,7 +90,7 @@ ra_screen_entities(RaRuleSet *rs, const RaRow *row, const List *chosen, RaScreen
 		const RaEntity *entity = &rs->fs.entities[lookup->entity];
 
 		if (entity->counts == RA_COUNTS_REFUSED || !ra_entity_has_windows(entity) ||
-			!is_chosen(entity, chosen))
+			!is_chosen(entity, chosen) || (entity->shared && pending))
 			continue;
 		add_key(entities, &rs->fs, entity, &lookup->columns, row);
 		if (!lookup->own)

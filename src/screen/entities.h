@@ -17,13 +17,15 @@ typedef struct RaScreenEntities
 {
 	int			n;
 	uint64	   *keys;			/* ascending */
+	bool		reserved;		/* the owners of shared entities order their rows instead */
 } RaScreenEntities;
 
 /*
  * Compute the row's lock keys.  "chosen" limits them to these entities, each a list of column
- * names; NIL means the entities of all rules that can deny.
+ * names; NIL means the entities of all rules that can deny.  If "pending" is set, shared entities
+ * get no key.
  */
-extern void ra_screen_entities(RaRuleSet *rs, const RaRow *row, const List *chosen,
+extern void ra_screen_entities(RaRuleSet *rs, const RaRow *row, const List *chosen, bool pending,
 							   RaScreenEntities *entities);
 
 /*

@@ -16,6 +16,7 @@
 #include "citus.h"
 #include "extension.h"
 #include "features/eval/identity.h"
+#include "features/spread/own_rows.h"
 #include "screen/counters.h"
 #include "screen/decide.h"
 #include "screen/mark.h"
@@ -57,7 +58,9 @@ ra_screen_report_failure(RaScreen *screen, bool *told_once)
 	{
 		bool		missing = screen->new.open_missing;
 
-		screen->failure = missing ?
+		screen->failure = screen->new.shared.unguarded ?
+			psprintf("a transaction can hold %d rows of one shared entity to a limit",
+					 RA_MOST_OWN_ROWS) : missing ?
 			"an open transaction has rows that cannot be counted" :
 			psprintf("a transaction can lock " INT64_FORMAT " entities", ra_screen_most_locks());
 		screen->errcode = ERRCODE_PROGRAM_LIMIT_EXCEEDED;
@@ -69,7 +72,8 @@ ra_screen_report_failure(RaScreen *screen, bool *told_once)
 							"further rows of table \"%s\" are scored without waiting for others",
 							table_name(screen)),
 					 errdetail("Option on_failure applies to them, since %s.", screen->failure),
-					 errhint("%s", missing ?
+					 errhint("%s", screen->new.shared.unguarded ? "Insert fewer rows at a time." :
+							 missing ?
 							 "This lasts until that transaction ends. It uses different features, "
 							 "or risk_alert.feature_memory is too small for its rows." :
 							 "Insert fewer rows at a time, or raise max_locks_per_transaction.")));

@@ -35,6 +35,7 @@
 #include "extension.h"
 #include "features/overlay/running.h"
 #include "features/overlay/statement_rows.h"
+#include "rules/newrow/owners.h"
 #include "screen/counters.h"
 #include "screen/decide.h"
 #include "screen/mark.h"
@@ -100,6 +101,8 @@ ra_screen(PG_FUNCTION_ARGS)
 	Datum		result = screen_row(fcinfo);
 
 	ra_screen_unlock(locks);
+	if (ra_owner_hooks != NULL)
+		ra_owner_hooks->settle(DatumGetPointer(result) != NULL);
 	return result;
 }
 
@@ -292,6 +295,8 @@ score_insert(RaScreen *screen, Statement *statement, RaRetry *retry)
 		 * score counts a row that never was, so the row is scored again in any case.
 		 */
 		ra_screen_unlock(locks);
+		if (screen->new.shared.reserves)
+			ra_owner_hooks->settle(false);
 		ra_retry_wait(retry);
 		start_over(screen, statement);
 	}
@@ -579,6 +584,7 @@ begin_statement(FunctionCallInfo fcinfo)
 	statement = MemoryContextAllocZero(fcinfo->flinfo->fn_mcxt, sizeof(Statement));
 	statement->screen.rel = call->tg_relation;
 	statement->screen.cxt = fcinfo->flinfo->fn_mcxt;
+	statement->screen.subxact = GetCurrentSubTransactionId();
 	old = MemoryContextSwitchTo(fcinfo->flinfo->fn_mcxt);
 	ra_screen_options(call->tg_relation, call->tg_trigger->tgnargs, call->tg_trigger->tgargs,
 						&statement->screen.options);

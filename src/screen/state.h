@@ -24,6 +24,7 @@ typedef struct RaScreen
 
 	/* the statement */
 	MemoryContext cxt;
+	SubTransactionId subxact;
 	int		   *patience;		/* ms that its refusals may still wait for reservations */
 	bool		partial;		/* it may store rows that we don't see, or that change later */
 	RaStatementRows *rows;

@@ -20,6 +20,7 @@
 #include "features/eval/trial.h"
 #include "features/overlay/outdated.h"
 #include "features/overlay/unapplied.h"
+#include "features/spread/shared.h"
 #include "worker/batch.h"
 
 static void note_transaction(RaQueueReader *reader, uint64 xid);
@@ -120,5 +121,7 @@ note_event(const RaQueueEvent *event)
 	ra_failure_hook = hook;
 	ra_recent_note(fs, NULL, &(RaMeasured) {&row, ids, measures, stamp}, !inserted,
 				   &(RaWriter) {(TransactionId) event->xid, event->xid, 0});
+	if (ra_has_shared(fs))
+		ra_reserve_prepared_hook(fs, &row, event->xid, !inserted);
 	return inserted;
 }

@@ -168,12 +168,12 @@ DECLARE
       _adopt_rule_set() _set_list_as() _adopt_list()
       _equal_entries() publish_list() _share_list() _freeze_list() _is_unpublished() _list_status() _status_on()
       _losing_nodes() _warn_of_losses()
-      set_owners() _stream_setup() _store_owners() _prepare_stream() _state_for() _check_screen()
+      set_owners() _stream_setup() _store_owners() _store_members() _prepare_stream() _state_for() _check_screen()
       _own_node_problem() _check_same_types() _collated_type()
       _sync_citus_nodes() _ensure_citus_stream() _check_citus_publication()'],
 
     -- nodes ask each other for rows and features, which also takes SELECT on the table
-    ['risk_alert_admin', '_read_rows() _send_changes() _take_changes() _answer_requests()'],
+    ['risk_alert_admin', '_read_rows() _serve()'],
 
     -- ranges of alert ids, and alerts of other nodes
     ['risk_alert_admin', '_number_nodes() _store_alert_ranges()'],

@@ -24,6 +24,7 @@ BEGIN
     RETURN QUERY SELECT * FROM risk_alert_internal._screen_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._bypass_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._worker_problems(reader);
+    RETURN QUERY SELECT * FROM risk_alert_internal._node_problems(reader);
     RETURN QUERY SELECT * FROM risk_alert_internal._held_problems(reader);
     RETURN QUERY SELECT * FROM risk_alert_internal._referenced_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._column_problems(reader);

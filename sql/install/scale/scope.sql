@@ -64,6 +64,7 @@ AS $$
 DECLARE
     distribution text := quote_ident(risk_alert_internal._distribution_column(s.relation));
     feature name;
+    serial bool;
 BEGIN
     SELECT f.name INTO feature FROM risk_alert.feature f WHERE f.stream_id = s.stream_id AND f.counts <> 'stored';
     IF FOUND THEN
@@ -79,18 +80,22 @@ BEGIN
         hint := 'Define the feature on a stream over such a table.';
         RETURN;
     END IF;
-    SELECT f.name INTO feature
+    SELECT f.name, a.arguments && '{concurrency=serial}' INTO feature, serial
       FROM risk_alert_internal._screens(s.relation) c
      CROSS JOIN risk_alert_internal._trigger_arguments(c.on_table, c.trigger) a (arguments)
      CROSS JOIN risk_alert_internal._shared_features(s) f
-     WHERE a.arguments && '{concurrency=pending,concurrency=serial}'
+     WHERE (a.arguments && '{concurrency=serial}'
+            OR (a.arguments && '{concurrency=pending}'
+                AND EXISTS (SELECT FROM risk_alert.feature o
+                             WHERE o.stream_id = s.stream_id AND risk_alert_internal._feature_uses_feature(f, o))))
        AND (SELECT bool_or(f.entity <@ n.columns AND f.entity @> n.columns) IS NOT FALSE
               FROM (SELECT risk_alert_internal._columns(s.relation, substr(o, length('entity=') + 1))
                       FROM unnest(a.arguments) o WHERE starts_with(o, 'entity=')) n (columns));
     IF FOUND THEN
         message := format('a screen cannot enforce a strict limit on feature "%s"', feature);
-        detail := 'Concurrency pending and serial work within one node, but the feature has rows of several.';
-        hint := 'Add the screen with concurrency => ''committed'''
+        detail := CASE WHEN serial THEN 'Concurrency serial works within one node, but the feature has rows of several.'
+                       ELSE 'It has rows of several nodes and aggregates another feature, so no one node computes it.' END;
+        hint := format('Add the screen with concurrency => %L', CASE WHEN serial THEN 'pending' ELSE 'committed' END)
                 || COALESCE(', or with entities => ARRAY[' || quote_literal(distribution) || ']', '') || '.';
     END IF;
 END

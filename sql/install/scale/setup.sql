@@ -118,6 +118,25 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._store_owners(text, name[]) IS
     'internal: this node''s part of set_owners()';
 
+-- Between add_node() and the next publication, the new node cannot serve the stream.  So it is no member until then.
+CREATE FUNCTION risk_alert_internal._store_members(stream_name text) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    id int := (risk_alert_internal._find_stream(stream_name)).stream_id;
+    nodes name[] := ARRAY(SELECT n.name FROM risk_alert.nodes n ORDER BY n.name COLLATE "C");
+BEGIN
+    IF nodes IS DISTINCT FROM (SELECT c.members FROM risk_alert.cluster_stream c WHERE c.stream_id = id) THEN
+        INSERT INTO risk_alert.cluster_stream (stream_id, members) VALUES (id, nodes)
+            ON CONFLICT (stream_id) DO UPDATE SET members = excluded.members;
+        PERFORM risk_alert_internal._invalidate_stream(id);
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._store_members(text) IS
+    'internal: makes the nodes that are known here the members of a stream';
+
 CREATE FUNCTION risk_alert_internal._prepare_stream(setup jsonb, wait bool) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -149,6 +168,9 @@ BEGIN
         PERFORM risk_alert_internal._check_same_types(here, setup);
     END IF;
     PERFORM risk_alert_internal._store_owners(stream_name, (setup ->> 'owners')::name[]);
+    IF (setup -> 'spread')::bool AND NOT (setup -> 'citus')::bool THEN
+        PERFORM risk_alert_internal._store_members(stream_name);
+    END IF;
 
     -- Citus copies triggers itself.  Nodes with streams of their own may screen them differently, or have a publisher
     -- that cannot create triggers; cluster_health reports that.

@@ -1,12 +1,13 @@
 -- Streams whose rows are on several nodes: their table, and the functions that nodes call on each other (src/scale).
 
--- src/rules/load/config.c depends on the order of the first four columns.
+-- src/rules/load/config.c depends on the order of the columns.
 CREATE TABLE risk_alert.cluster_stream (
     stream_id       int PRIMARY KEY,
     scope           text,
     distributed_by  name,
     owners          name[],
-    capture_trigger oid
+    capture_trigger oid,
+    members         name[]
 );
 COMMENT ON TABLE risk_alert.cluster_stream IS 'settings of streams over several nodes; see view streams';
 COMMENT ON COLUMN risk_alert.cluster_stream.stream_id IS 'the stream';
@@ -15,6 +16,7 @@ COMMENT ON COLUMN risk_alert.cluster_stream.distributed_by IS 'column by which t
 COMMENT ON COLUMN risk_alert.cluster_stream.owners IS 'nodes that keep the windows of shared entities; NULL for all';
 COMMENT ON COLUMN risk_alert.cluster_stream.capture_trigger IS
     'on a worker node of Citus, the trigger for which the stream was fetched';
+COMMENT ON COLUMN risk_alert.cluster_stream.members IS 'plain nodes that had the stream at its last publication; NULL for all';
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.cluster_stream', '');
 
 CREATE FUNCTION risk_alert_internal._citus_kind(relation regclass) RETURNS text
@@ -29,21 +31,13 @@ CREATE FUNCTION risk_alert_internal._read_rows(
 COMMENT ON FUNCTION risk_alert_internal._read_rows(text, regclass, text[], text[], bool, int) IS
     'internal: runs another node''s query of a watched table';
 
-CREATE FUNCTION risk_alert_internal._send_changes(stream text, signature bigint, await_prepared bool) RETURNS bigint
-    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_send_changes';
-COMMENT ON FUNCTION risk_alert_internal._send_changes(text, bigint, bool) IS
-    'internal: sends this node''s changes to the owners of shared entities, and returns a token';
+CREATE FUNCTION risk_alert_internal._serve(VARIADIC messages text[]) RETURNS SETOF text
+    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_serve';
+COMMENT ON FUNCTION risk_alert_internal._serve(text[]) IS
+    'internal: replies to another node''s messages about shared entities';
 
-CREATE FUNCTION risk_alert_internal._take_changes(
-        stream text, signature bigint, origin text, requests text, deadline bigint)
-    RETURNS text
-    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_take_changes';
-COMMENT ON FUNCTION risk_alert_internal._take_changes(text, bigint, text, text, bigint) IS
-    'internal: applies another node''s changes to the windows that this node owns';
-
-CREATE FUNCTION risk_alert_internal._answer_requests(
-        stream text, signature bigint, origin text, requests text, stamp bigint, load bool)
-    RETURNS text
-    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_answer_requests';
-COMMENT ON FUNCTION risk_alert_internal._answer_requests(text, bigint, text, text, bigint, bool) IS
-    'internal: computes features from the windows that this node owns';
+CREATE FUNCTION risk_alert_internal._node_troubles(stream_id int, OUT kind text, OUT node text, OUT reason text)
+    RETURNS SETOF record
+    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_node_troubles';
+COMMENT ON FUNCTION risk_alert_internal._node_troubles(int) IS
+    'internal: the nodes of a stream that are down or do not serve as owners, as far as this node knows';

@@ -29,7 +29,6 @@
 
 #define DEFAULT_CONNECT_TIMEOUT 10	/* seconds */
 
-static void go_on(RaConnecting *c);
 static void check_mapping(UserMapping *mapping, const char *node);
 
 void
@@ -73,14 +72,16 @@ ra_connect_start(RaConnecting *c, ForeignServer *server, UserMapping *mapping, b
 				 errhint("Raise max_files_per_process or \"ulimit -n\".")));
 	c->seconds = timeout ? atoi(timeout) : DEFAULT_CONNECT_TIMEOUT;
 	INSTR_TIME_SET_CURRENT(c->start);
-	go_on(c);
+	c->ended = false;
+	(void) ra_connect_poll(c);
 }
 
-static void
-go_on(RaConnecting *c)
+bool
+ra_connect_poll(RaConnecting *c)
 {
-	c->status = ra_dial_poll(c->dial);
-	c->ended = c->status != PGRES_POLLING_READING;
+	if (!c->ended)
+		c->status = ra_dial_poll(c->dial);
+	return c->ended |= c->status != PGRES_POLLING_READING;
 }
 
 static void
@@ -153,7 +154,7 @@ ra_connect_wait(RaConnecting **all, int n, int timeout)
 			CHECK_FOR_INTERRUPTS();
 		}
 		else if (happened > 0)
-			go_on(event.user_data);
+			(void) ra_connect_poll(event.user_data);
 	}
 }
 

@@ -42,6 +42,9 @@ extern void ra_connect_start(RaConnecting *c, ForeignServer *server, UserMapping
  */
 extern bool ra_connect_wait(RaConnecting **all, int n, int timeout);
 
+/* For a caller that waits for ra_dial_socket() itself: go on, and return whether it has ended */
+extern bool ra_connect_poll(RaConnecting *c);
+
 /* ERROR unless there is a connection that may be used */
 extern PGconn *ra_connect_finish(RaConnecting *c, const char *node);
 

@@ -118,17 +118,11 @@ ra_conn_begin(const char *node)
 	return take(node, RA_CONN_QUERY, &again);
 }
 
-/* From the pool, or one that has begun to connect.  again: it was taken before. */
-static RaConn *
-take(const char *node, RaConnPurpose purpose, bool *again)
+ForeignServer *
+ra_conn_credentials(const char *node, UserMapping **mapping, bool *trusted)
 {
 	Oid			userid = GetUserId();
 	ForeignServer *server;
-	UserMapping *mapping;
-	bool		trusted;
-	RaConn	   *conn;
-
-	initialize();
 
 	if (!SearchSysCacheExists1(AUTHOID, ObjectIdGetDatum(userid)))
 		ereport(ERROR,
@@ -143,10 +137,23 @@ take(const char *node, RaConnPurpose purpose, bool *again)
 				 errhint("GRANT USAGE ON FOREIGN SERVER %s TO %s",
 						 quote_identifier(server->servername),
 						 quote_identifier(GetUserNameFromId(userid, false)))));
-	mapping = find_mapping(server, userid);
-	trusted = superuser_arg(userid) ||
-		!ra_option_bool(mapping->options, "password_required", true);
+	*mapping = find_mapping(server, userid);
+	*trusted = superuser_arg(userid) ||
+		!ra_option_bool((*mapping)->options, "password_required", true);
+	return server;
+}
 
+/* From the pool, or one that has begun to connect.  again: it was taken before. */
+static RaConn *
+take(const char *node, RaConnPurpose purpose, bool *again)
+{
+	ForeignServer *server;
+	UserMapping *mapping;
+	bool		trusted;
+	RaConn	   *conn;
+
+	initialize();
+	server = ra_conn_credentials(node, &mapping, &trusted);
 	conn = find_connection(mapping, trusted, purpose);
 	*again = conn && conn->taken;
 	if (*again)

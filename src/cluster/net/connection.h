@@ -26,6 +26,7 @@
 #include "postgres.h"
 
 #include "access/xact.h"
+#include "foreign/foreign.h"
 #include "libpq-fe.h"
 
 #include "cluster/net/prepared.h"
@@ -54,6 +55,9 @@ extern RaConn *ra_conn_get(const char *node, RaConnPurpose purpose);
 extern RaConn *ra_conn_begin(const char *node);
 extern bool ra_conn_connect_all(RaConn **conns, int n, int timeout);
 extern void ra_conn_connected(RaConn *conn);
+
+/* For a caller that connects by itself (connect.h): the same checks, and what it needs for that */
+extern ForeignServer *ra_conn_credentials(const char *node, UserMapping **mapping, bool *trusted);
 
 /* From now on, keep at least n connections in the pool */
 extern void ra_conn_keep_open(int n);

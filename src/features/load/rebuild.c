@@ -105,6 +105,8 @@ ra_rebuild_some(RaFeatureSet *fs, int entity_no, int n, RaRebuild *rebuilds, int
 			add_row(fs, entity, &rebuilds[k], row, as_of, caller);
 	}
 	ExecClearTuple(fs->row);
+	for (int k = 0; k < n; k++)
+		rebuilds[k].unread = ra_table_rows_unread(rows, k);
 	ra_table_rows_close(rows);
 
 	for (; begun < n; begun++)

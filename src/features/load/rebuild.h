@@ -32,6 +32,7 @@ typedef struct RaRebuild
 	RaWindow   *window;			/* out: in the caller's context.  In: NULL, or one that is
 								 * complete up to "lower", and gets the later events */
 	bool		wide;			/* out: more than a window can hold */
+	bool		unread;			/* out: see RaPlacement.only_small; the window is empty */
 	bool		distant;		/* out: that is since it reaches over too many partitions */
 } RaRebuild;
 

@@ -62,6 +62,9 @@
 /* So many rows are read at a time */
 #define PORTION 1000
 
+/* The same from each node, if there are several; a multiple of PORTION */
+#define NODE_PORTION 4000
+
 /* Rows that are read for a window of the first events; some may have to be left out */
 #define EARLIEST_ROWS "10"
 
@@ -105,6 +108,23 @@ typedef struct StoredRow
 	RaValue		order;			/* sortable key; valid only within order_ties() */
 } StoredRow;
 
+/*
+ * Rows of several nodes must be sorted, and travel over connections that others need too.  So they
+ * are read by a series of small queries: for a few entities, or for a part of one entity's times.
+ */
+typedef struct Series
+{
+	RaRebuild  *rebuilds;		/* NULL if there is only one query */
+	int64		lower;
+	int64		upper;
+	int			first;			/* the next query begins with this entity ... */
+	int64		from;			/* ... after this time ... */
+	int			together;		/* ... and has at most this many */
+	int			portion;		/* the most rows from each node */
+	int64		cut;			/* the current query may lack rows from this time on */
+	Bitmapset  *unread;			/* see ra_table_rows_unread() */
+} Series;
+
 struct RaTableRows
 {
 	DestReceiver receiver;		/* first: the executor passes it to receive_row() */
@@ -132,6 +152,7 @@ struct RaTableRows
 	Size		nstored;
 	Size		nready;			/* more rows may come that have the entity and time of the others */
 	Size		next;
+	Series		series;
 
 	RaRefusedReader *reader;	/* of refused rows; or NULL */
 	const RaRow *refused;		/* the next one; NULL: there is none */
@@ -174,13 +195,17 @@ static HeapTuple reread_elsewhere(RaFeatureSet *fs, const RaTableQuery *query, T
 static RaTableQuery key_query(RaFeatureSet *fs, int shard, Datum *args, const char *nulls);
 static int	common_shard(const RaFeatureSet *fs, const RaEntity *entity, int n,
 						 const RaRebuild *rebuilds);
-static void gather(RaTableRows *rows, const RaTableQuery *query, Portal local);
+static void gather(RaTableRows *rows, RaTableQuery *query, Portal local);
 static void identify_rows(RaTableRows *rows, Size first);
 static Portal open_entities(RaTableRows *rows, int n, const RaRebuild *rebuilds, int64 lower,
 							int64 upper);
 static Datum bounds_array(const RaFeatureSet *fs, int n, const RaRebuild *rebuilds, bool upper);
 static Portal open_computed(RaTableRows *rows, int n, const RaRebuild *rebuilds, int64 lower,
 							int64 upper);
+static Portal open_query(RaTableRows *rows, int n, const RaRebuild *rebuilds, int64 lower,
+						 int64 upper);
+static void read_series(RaTableRows *rows);
+static void read_next_query(RaTableRows *rows, int n);
 static void read_portion(RaTableRows *rows);
 static void keep_wanted(RaTableRows *rows, Size first);
 static int	compare_entities(const void *a, const void *b);
@@ -251,9 +276,20 @@ open_rows(RaFeatureSet *fs, int entity_no, int n, const RaRebuild *rebuilds, int
 		rows->pages_before = ra_pages_from_storage();
 		rows->room = 64;
 		rows->stored = palloc(rows->room * sizeof(StoredRow));
-		rows->portal = entity->columns.computed ? open_computed(rows, n, rebuilds, lower, upper) :
-			open_entities(rows, n, rebuilds, lower, upper);
-		read_portion(rows);
+
+		if (ra_is_spread(fs) && fs->placement->purpose != RA_FOR_HISTORY &&
+			ra_is_elsewhere(fs, entity, common_shard(fs, entity, n, rebuilds)))
+		{
+			rows->series = (Series) {memcpy(palloc(n * sizeof(RaRebuild)), rebuilds,
+											n * sizeof(RaRebuild)),
+			lower, upper, 0, lower, n, NODE_PORTION};
+			read_series(rows);
+		}
+		else
+		{
+			rows->portal = open_query(rows, n, rebuilds, lower, upper);
+			read_portion(rows);
+		}
 	}
 	if (lower != PG_INT64_MAX && entity->counts != RA_COUNTS_STORED)
 	{
@@ -292,11 +328,16 @@ ra_table_rows_next(RaTableRows *rows, int *entity)
 	if (rows->refused_taken)
 		rows->refused = ra_refused_rows_next(rows->reader, &rows->refused_entity);
 	rows->refused_taken = false;
-	if (rows->next == rows->nready && rows->portal != NULL)
+	if (rows->next == rows->nready &&
+		(rows->portal != NULL ||
+		 (rows->series.rebuilds != NULL && rows->series.first < rows->nentities)))
 	{
 		/* what an expression's error undoes must not be a part of reading */
 		ra_trial_end(&rows->trial);
-		read_portion(rows);
+		if (rows->portal != NULL)
+			read_portion(rows);
+		else
+			read_series(rows);
 		ra_trial_begin(&rows->trial);
 	}
 	if (rows->next < rows->nready)
@@ -315,6 +356,12 @@ ra_table_rows_next(RaTableRows *rows, int *entity)
 	rows->refused_taken = rows->refused != NULL;
 	*entity = rows->refused_entity;
 	return rows->refused;
+}
+
+bool
+ra_table_rows_unread(const RaTableRows *rows, int entity)
+{
+	return bms_is_member(entity, rows->series.unread);
 }
 
 RaRowVersion
@@ -588,6 +635,104 @@ is_tie(const StoredRow *a, const StoredRow *b)
 	return a->entity == b->entity && a->row.time == b->row.time;
 }
 
+/* Open the query of some entities, and receive the rows that other nodes have for it */
+static Portal
+open_query(RaTableRows *rows, int n, const RaRebuild *rebuilds, int64 lower, int64 upper)
+{
+	return rows->entity->columns.computed ? open_computed(rows, n, rebuilds, lower, upper) :
+		open_entities(rows, n, rebuilds, lower, upper);
+}
+
+/* Run the next queries of a series, until some rows are ready or none are left */
+static void
+read_series(RaTableRows *rows)
+{
+	Series	   *series = &rows->series;
+	MemoryContext caller = CurrentMemoryContext;
+
+	rows->next = rows->nready = 0;
+	while (rows->nready == 0 && series->first < rows->nentities)
+	{
+		int			n = Min(series->together, rows->nentities - series->first);
+
+		read_next_query(rows, n);
+		MemoryContextSwitchTo(GetMemoryChunkContext(rows));
+		if (series->cut == PG_INT64_MAX)
+		{
+			rows->nready = rows->nstored;
+			series->first += n;
+			series->from = series->lower;
+			series->together = 2 * n;
+		}
+		else if (n > 1)
+			series->together = Max(n / 4, 1);
+		else if (rows->fs->placement->only_small)
+			series->unread = bms_add_member(series->unread, series->first++);
+		else if (ra_nodes_out_of_time())
+		{
+			ra_note_missing_node(rows->fs, ra_node_name);
+			series->first = rows->nentities;
+		}
+		else
+		{
+			while (rows->nready < rows->nstored && rows->stored[rows->nready].row.time < series->cut)
+				rows->nready++;
+
+			/*
+			 * A node may have more rows of one time than a portion holds.  Without an index, each
+			 * query may read the whole table, so there must be few.
+			 */
+			if (series->cut - 1 <= series->from ||
+				(!rows->entity->has_index && series->portion < 64 * NODE_PORTION))
+				series->portion *= 2;
+			series->from = series->cut - 1;
+			series->together = 1;
+			if (series->cut == PG_INT64_MAX - 1)
+			{
+				/* only rows with an infinite time are left */
+				series->first++;
+				series->from = series->lower;
+			}
+		}
+	}
+	order_ties(rows);
+	MemoryContextSwitchTo(caller);
+}
+
+/* Replace the stored rows with a portion of each node's rows of the series' next n entities */
+static void
+read_next_query(RaTableRows *rows, int n)
+{
+	Series	   *series = &rows->series;
+	Size		before;
+	Reader		reader;
+
+	MemoryContextReset(rows->portion_cxt);
+	MemoryContextSwitchTo(rows->portion_cxt);
+	rows->nstored = 0;
+	series->cut = PG_INT64_MAX;
+	rows->portal = open_query(rows, n, series->rebuilds + series->first, series->from,
+							  series->upper);
+	before = rows->nstored;
+	begin_reading(rows->fs, plans_get(rows->fs), &reader);
+	(void) PortalRunFetch(rows->portal, FETCH_FORWARD, series->portion, &rows->receiver);
+	SPI_cursor_close(rows->portal);
+	rows->portal = NULL;
+	end_reading(&reader);
+	if (rows->nstored - before == (Size) series->portion)
+	{
+		RaRow		last = rows->stored[rows->nstored - 1].row;
+
+		ra_row_identify(rows->fs, &last);
+		series->cut = Min(series->cut, last.timed ? last.time : PG_INT64_MAX - 1);
+	}
+	identify_rows(rows, before);
+	for (Size i = 0; i < rows->nstored; i++)
+		rows->stored[i].entity += series->first;
+	qsort(rows->stored, rows->nstored, sizeof(StoredRow), compare_entities);
+	rows->nready = 0;
+}
+
 /* Discard the previous portion, and read until some rows are ready or none are left */
 static void
 read_portion(RaTableRows *rows)
@@ -655,8 +800,11 @@ identify_rows(RaTableRows *rows, Size first)
 
 /* Receive the rows that other nodes have for a query, before those of the local portal */
 static void
-gather(RaTableRows *rows, const RaTableQuery *query, Portal local)
+gather(RaTableRows *rows, RaTableQuery *query, Portal local)
 {
+	query->portion = rows->series.portion;
+	query->time_column = MANY_CAPTURED + ra_captured_index(rows->fs, rows->fs->time_attno);
+	query->cut = &rows->series.cut;
 	rows->several = true;
 	ra_gather_hook(rows->fs, query, local->tupDesc, &rows->receiver);
 	identify_rows(rows, 0);
@@ -1229,7 +1377,7 @@ open_entities(RaTableRows *rows, int n, const RaRebuild *rebuilds, int64 lower, 
 	}
 
 	/* other nodes' rows need their system columns, and must be of the same type as ours */
-	rows->narrow &= !elsewhere;
+	rows->narrow &= !elsewhere && rows->series.rebuilds == NULL;
 	begin_reading(fs, plans, &reader);
 	portal = open_cursor(rows, shard, args, lower);
 	if (rows->narrow && rows->skips && !ra_can_find_version(portal->queryDesc->planstate))

@@ -50,6 +50,9 @@ typedef struct RaRowVersion
 } RaRowVersion;
 extern RaRowVersion ra_table_rows_version(const RaTableRows *rows);
 
+/* Were the rows of one of the entities left out because of RaPlacement.only_small? */
+extern bool ra_table_rows_unread(const RaTableRows *rows, int entity);
+
 /* Should the current row be left out according to "skip", which may be NULL? */
 extern bool ra_table_rows_skipped(const RaTableRows *rows, RaSkipEvent skip);
 

@@ -47,6 +47,8 @@
 #include "features/overlay/source_changes.h"
 #include "features/overlay/unapplied.h"
 #include "features/overlay/xact_cache.h"
+#include "features/spread/own_rows.h"
+#include "features/spread/placement.h"
 #include "guc.h"
 #include "shmem.h"
 
@@ -221,6 +223,8 @@ void
 ra_recent_note(const RaFeatureSet *fs, const RaMeasured *old, const RaMeasured *new,
 			   bool update, const RaWriter *writer)
 {
+	if (ra_has_shared(fs) && writer->level > 0)
+		ra_own_rows_note(fs, old, new, writer->xid);
 	for (int i = 0; i < fs->nentities && recent_shared != NULL; i++)
 	{
 		const RaEntity *entity = &fs->entities[i];

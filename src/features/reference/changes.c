@@ -42,6 +42,7 @@
 #include "features/reference/reference.h"
 #include "features/reference/shared_index.h"
 #include "features/reference/uses.h"
+#include "features/spread/own_rows.h"
 
 #define MARKS 65536
 
@@ -429,6 +430,7 @@ report_to_windows(const Use *use, const RaReferenceChange *change, bool byval, i
 	if (stream_id == 0)
 		return;
 	ra_kept_drop_all();
+	ra_own_rows_lose(stream_id, true);
 	ra_outdate((RaOutdated) {stream_id, change->reference_id, change->from, PG_INT64_MAX});
 }
 

@@ -18,6 +18,10 @@
 void		(*ra_gather_hook) (RaFeatureSet *fs, const RaTableQuery *query, TupleDesc desc,
 							   DestReceiver *dest) = NULL;
 
+int			ra_nodes_patience = 0;
+static TimestampTz nodes_deadline;
+static bool nodes_asked;		/* since ra_nodes_limit() */
+
 static char *union_sql(const RaFeatureSet *fs, const char *table, const char *only, List *shards);
 
 int
@@ -124,8 +128,9 @@ union_sql(const RaFeatureSet *fs, const char *table, const char *only, List *sha
 char *
 ra_query_sql(const RaFeatureSet *fs, const RaTableQuery *query, int32 group)
 {
-	return psprintf("%.*s%s%s", query->table_at, query->sql.data,
-					ra_table_sql(fs, group, query->shard), query->sql.data + query->table_at);
+	return psprintf("%.*s%s%s%s", query->table_at, query->sql.data,
+					ra_table_sql(fs, group, query->shard), query->sql.data + query->table_at,
+					query->portion > 0 ? psprintf(" LIMIT %d", query->portion) : "");
 }
 
 Tuplestorestate *
@@ -157,13 +162,13 @@ ra_placement_begin(RaFeatureSet *fs, RaPurpose purpose)
 		fs->placement->reported = false;
 	}
 	fs->placement->purpose = purpose;
-	fs->placement->asked = false;
+	fs->placement->only_small = fs->placement->asked = fs->placement->shard_missing = false;
 	list_free_deep(fs->placement->missing);
 	fs->placement->missing = NIL;
 }
 
-static bool
-has_name(const List *names, const char *name)
+bool
+ra_has_name(const List *names, const char *name)
 {
 	ListCell   *lc;
 
@@ -175,14 +180,45 @@ has_name(const List *names, const char *name)
 	return false;
 }
 
+List *
+ra_add_name(List *names, const char *name)
+{
+	return ra_has_name(names, name) ? names : lappend(names, pstrdup(name));
+}
+
 void
 ra_note_missing_node(RaFeatureSet *fs, const char *node)
 {
 	MemoryContext caller = MemoryContextSwitchTo(fs->cxt);
 
-	if (!has_name(fs->placement->missing, node))
-		fs->placement->missing = lappend(fs->placement->missing, pstrdup(node));
+	fs->placement->missing = ra_add_name(fs->placement->missing, node);
 	MemoryContextSwitchTo(caller);
+}
+
+void
+ra_nodes_limit(int ms)
+{
+	ra_nodes_patience = ms;
+	nodes_asked = false;
+	if (ms > 0)
+		nodes_deadline = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), ms);
+}
+
+TimestampTz
+ra_nodes_deadline(void)
+{
+	if (ra_nodes_patience == 0)
+		return PG_INT64_MAX;
+
+	/* a row that has used up the time waiting for a lock still gets a little */
+	if (!nodes_asked)
+	{
+		TimestampTz least = GetCurrentTimestamp() + (int64) ra_nodes_patience * 250;
+
+		nodes_deadline = Max(nodes_deadline, least);
+	}
+	nodes_asked = true;
+	return nodes_deadline;
 }
 
 char *
@@ -200,7 +236,7 @@ ra_missing_nodes(const RaFeatureSet *fs)
 		{
 			char	   *node = lfirst(lc);
 
-			if (!has_name(seen, node))
+			if (!ra_has_name(seen, node))
 				text = text == NULL ? pstrdup(node) : psprintf("%s, %s", text, node);
 			seen = lappend(seen, node);
 		}

@@ -11,9 +11,9 @@
 #include "postgres.h"
 
 #include "access/transam.h"
-#include "datatype/timestamp.h"
 #include "lib/stringinfo.h"
 #include "tcop/dest.h"
+#include "utils/timestamp.h"
 
 #include "citus.h"
 #include "features/featureset.h"
@@ -35,6 +35,7 @@ typedef struct RaPlacement
 	RaCitusTable *citus;		/* NULL on plain nodes */
 	AttrNumber	attno;			/* rows with equal values in it are on one node; or 0 */
 	FmgrInfo	hash;			/* on Citus, that column's hash function */
+	List	   *members;		/* on plain nodes, names of those that have the stream; NIL for all */
 	List	   *owners;			/* names of the nodes that keep shared windows; NIL for all */
 	uint32		stamp;			/* changes with the scope, even if that is changed back */
 
@@ -49,7 +50,9 @@ typedef struct RaPlacement
 
 	/* since ra_placement_begin() */
 	RaPurpose	purpose;
+	bool		only_small;		/* leave windows unread that have more rows than a portion */
 	bool		asked;			/* other nodes were needed */
+	bool		shard_missing;	/* a node that has all rows of some entity did not answer */
 	List	   *missing;		/* names of the nodes that did not answer */
 } RaPlacement;
 
@@ -67,6 +70,11 @@ typedef struct RaTableQuery
 	int			shard;			/* the only one with such rows, or RA_ANY_SHARD */
 	bool		by_index;		/* an index must be used, whatever the planner expects */
 	bool		complete;		/* a node that does not answer is an error for any purpose */
+
+	/* A query that is in order of time can be limited to a portion of each node's rows */
+	int			portion;		/* 0 for all rows */
+	int			time_column;
+	int64	   *cut;			/* lowered to the last time of a node that has a whole portion */
 } RaTableQuery;
 
 /*
@@ -129,6 +137,25 @@ extern void ra_placement_begin(RaFeatureSet *fs, RaPurpose purpose);
 
 /* Note that a node's rows are missing from features */
 extern void ra_note_missing_node(RaFeatureSet *fs, const char *node);
+
+/* Add a name to a list unless it is there already */
+extern List *ra_add_name(List *names, const char *name);
+extern bool ra_has_name(const List *names, const char *name);
+
+/*
+ * A screen waits for other nodes for only a part of its timeout, so that it can still decide by its
+ * local entities.  ra_nodes_limit() starts these milliseconds, or lifts the limit if given 0.
+ * ra_nodes_deadline() returns their end, or PG_INT64_MAX.
+ */
+extern int	ra_nodes_patience;
+extern void ra_nodes_limit(int ms);
+extern TimestampTz ra_nodes_deadline(void);
+
+static inline bool
+ra_nodes_out_of_time(void)
+{
+	return ra_nodes_patience > 0 && GetCurrentTimestamp() >= ra_nodes_deadline();
+}
 
 /* Return the missing nodes of the stream and its sources, separated by commas; NULL if none */
 extern char *ra_missing_nodes(const RaFeatureSet *fs);

@@ -25,33 +25,34 @@
 /* Gathered windows are used and freed as soon as they take this much memory */
 #define GATHERED_BYTES ((Size) 64 << 20)
 
-/* Where the window of a group comes from */
-typedef struct Source
-{
-	RaFeatureSet *fs;
-	const RaInstance *instances;	/* of the cache; or NULL, and then ... */
-	RaWindow   *window;			/* ... this is the window; NULL if the numbers do not fit one */
-	Snapshot	snapshot;		/* NULL if tables must not be read */
-} Source;
-
-void		(*ra_ask_owners_hook) (RaFeatureSet *fs, List *requests, bool load) = NULL;
+void		(*ra_ask_owners_hook) (RaFeatureSet *fs, List *requests, RaAsking how) = NULL;
+void		(*ra_reserve_prepared_hook) (const RaFeatureSet *fs, const RaRow *row, uint64 xid,
+										 bool replaces) = NULL;
 void		(*ra_send_changes_hook) (int32 stream_id) = NULL;
 
 static int	compare_requests(const ListCell *a, const ListCell *b);
 static void answer_gathered(RaFeatureSet *fs, const RaRequestGroup *group, const RaRebuild *result,
 							void *snapshot);
 static bool has_ties(const RaRequestGroup *group, const RaWindow *window);
-static void answer_each(Source *source, const RaRequestGroup *group);
-static void answer_ties(RaFeatureSet *fs, const RaRequestGroup *group, const RaWindow *whole,
-						Snapshot snapshot);
-static void put_back(Source *source, const RaWindowSpec *spec, const RaWindow *whole, uint32 index);
-static void answer(Source *source, const RaRequest *request);
-static void measure_row(RaFeatureSet *fs, const RaLookup *lookup, RaWindowAccess *look);
+static void answer_each(RaWindowSource *source, const RaRequestGroup *group);
+static void answer_ties(RaWindowSource *source, const RaRequestGroup *group, const RaWindow *whole);
+static void put_back(RaWindowSource *source, const RaWindowSpec *spec, const RaWindow *whole,
+					 uint32 index);
+static void answer(RaWindowSource *source, const RaRequest *request);
 static RaWindow *source_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
 							   int64 needed);
+static RaWindow *source_range(RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
+							  RaLack *lack, bool borrow);
+static void source_moved(const RaWindowAccess *look, int lookup, const RaWindow *window,
+						 RaWindow *next);
 static Snapshot refuse_snapshot(const RaWindowAccess *look);
 
-static const RaWindowMethods methods = {.load = source_window, .snapshot = refuse_snapshot};
+static const RaWindowMethods methods = {
+	.load = source_window,
+	.load_range = source_range,
+	.moved = source_moved,
+	.snapshot = refuse_snapshot
+};
 
 static inline RaWindow *
 copy_window(const RaWindow *window)
@@ -62,7 +63,7 @@ copy_window(const RaWindow *window)
 RaKnownFeatures *
 ra_known_features(const RaFeatureSet *fs)
 {
-	RaKnownFeatures *known = palloc(sizeof(RaKnownFeatures));
+	RaKnownFeatures *known = palloc0(sizeof(RaKnownFeatures));
 
 	known->lookups = palloc0(fs->nlookups * sizeof(bool));
 	known->values = palloc(fs->nfeatures * sizeof(NullableDatum));
@@ -74,7 +75,7 @@ ra_make_request(RaRequestKind kind, const RaRow *row, int lookup, RaKnownFeature
 {
 	RaRequest  *request = palloc(sizeof(RaRequest));
 
-	*request = (RaRequest) {kind, row, lookup, known};
+	*request = (RaRequest) {kind, row, lookup, known, .status = RA_REQUEST_OPEN};
 	return request;
 }
 
@@ -83,7 +84,7 @@ ra_request_columns(const RaFeatureSet *fs, const RaRequest *request)
 {
 	const RaLookup *lookup = &fs->lookups[request->lookup];
 
-	return request->known != NULL ? &lookup->columns : &fs->entities[lookup->entity].columns;
+	return ra_is_question(request) ? &lookup->columns : &fs->entities[lookup->entity].columns;
 }
 
 List *
@@ -161,7 +162,8 @@ ra_shared_gather(RaFeatureSet *fs, List *groups, bool to_keep, Snapshot snapshot
 			if (group->lookup != l)
 				continue;
 			rebuilds[list_length(chosen)] = (RaRebuild) {.values = group->values,
-			.lower = (to_keep ? ra_kept_from : ra_needed_from) (entity, group->first)};
+			.lower = (to_keep ? ra_kept_from : ra_needed_from) (entity, group->first),
+			.fold = to_keep};
 			upper = Max(upper, group->last);
 			chosen = lappend(chosen, group);
 		}
@@ -182,13 +184,13 @@ ra_shared_gather(RaFeatureSet *fs, List *groups, bool to_keep, Snapshot snapshot
 }
 
 void
-ra_shared_compute(RaFeatureSet *fs, List *requests)
+ra_shared_compute(RaFeatureSet *fs, List *requests, RaAsking how)
 {
 	Snapshot	snapshot;
 	RaTrial		trial;
 
 	ra_trial_begin(&trial);
-	ra_ask_owners_hook(fs, requests, true);
+	ra_ask_owners_hook(fs, requests, how);
 	ra_trial_end(&trial);
 
 	/* asking has waited for transactions that were committing on several nodes */
@@ -204,31 +206,30 @@ static void
 answer_gathered(RaFeatureSet *fs, const RaRequestGroup *group, const RaRebuild *result,
 				void *snapshot)
 {
-	Source		source = {fs, NULL, result->wide ? NULL : result->window, snapshot};
+	RaWindowSource source = {fs, NULL, result->wide ? NULL : result->window, snapshot};
 
 	if (source.window != NULL && has_ties(group, source.window))
-		answer_ties(fs, group, source.window, snapshot);
+		answer_ties(&source, group, source.window);
 	else
 		answer_each(&source, group);
 }
 
 void
-ra_shared_from_cache(RaFeatureSet *fs, const RaRequestGroup *group, const RaInstance *instances)
+ra_shared_from_cache(RaWindowSource *cache, const RaRequestGroup *group)
 {
-	int			entity = fs->lookups[group->lookup].entity;
-	int64		needed = ra_needed_from(&fs->entities[entity], group->first);
+	RaInstance	instance = cache->instances[cache->fs->lookups[group->lookup].entity];
 	bool		wide;
-	RaWindow   *window = ra_cache_lock(instances[entity], group->hash, RA_CACHE_PEEK, &wide);
-	bool		usable = window != NULL && !wide && window->complete_from <= needed;
-	bool		tied = usable && has_ties(group, window);
+	RaWindow   *window = ra_cache_lock(instance, group->hash, RA_CACHE_PEEK, &wide);
+	bool		tied = window != NULL && has_ties(group, window);
+	bool		single = window != NULL && window->complete_from < group->first;
 	uint32		change;
 
-	ra_cache_unlock(instances[entity], group->hash);
-	if (usable && !tied)
-		answer_each(&(Source) {fs, instances}, group);
-	else if (usable && (window = ra_cache_copy(instances[entity], group->hash, &change)) != NULL)
+	ra_cache_unlock(instance, group->hash);
+	if (!tied)
+		answer_each(cache, group);
+	else if (single && (window = ra_cache_copy(instance, group->hash, &change)) != NULL)
 	{
-		answer_ties(fs, group, window, NULL);
+		answer_ties(cache, group, window);
 		pfree(window);
 	}
 }
@@ -249,8 +250,9 @@ has_ties(const RaRequestGroup *group, const RaWindow *window)
 	return false;
 }
 
+/* Answer the requests of a group one by one */
 static void
-answer_each(Source *source, const RaRequestGroup *group)
+answer_each(RaWindowSource *source, const RaRequestGroup *group)
 {
 	ListCell   *lc;
 
@@ -263,10 +265,11 @@ answer_each(Source *source, const RaRequestGroup *group)
  * put back as time advances, and each new row after it has been answered.
  */
 static void
-answer_ties(RaFeatureSet *fs, const RaRequestGroup *group, const RaWindow *whole, Snapshot snapshot)
+answer_ties(RaWindowSource *source, const RaRequestGroup *group, const RaWindow *whole)
 {
+	const RaFeatureSet *fs = source->fs;
 	const RaWindowSpec *spec = &fs->entities[fs->lookups[group->lookup].entity].spec;
-	Source		source = {fs, NULL, copy_window(whole), snapshot};
+	RaWindowSource before = *source;
 	int64	   *indexes = palloc(list_length(group->requests) * sizeof(int64));
 	Bitmapset  *is_new = NULL;
 	uint32		next;
@@ -283,7 +286,9 @@ answer_ties(RaFeatureSet *fs, const RaRequestGroup *group, const RaWindow *whole
 			is_new = bms_add_member(is_new, (int) index);
 	}
 	next = bms_next_member(is_new, -1);
-	ra_window_cut(source.window, spec, next);
+	source->instances = NULL;
+	source->window = copy_window(whole);
+	ra_window_cut(source->window, spec, next);
 	foreach(lc, group->requests)
 	{
 		const RaRequest *request = lfirst(lc);
@@ -291,20 +296,21 @@ answer_ties(RaFeatureSet *fs, const RaRequestGroup *group, const RaWindow *whole
 		for (uint32 end = ra_window_bound(whole, request->row->time); next < end; next++)
 		{
 			if (!bms_is_member((int) next, is_new))
-				put_back(&source, spec, whole, next);
+				put_back(source, spec, whole, next);
 		}
-		answer(&source, request);
+		answer(source, request);
 		if (indexes[foreach_current_index(lc)] >= 0)
-			put_back(&source, spec, whole, (uint32) indexes[foreach_current_index(lc)]);
+			put_back(source, spec, whole, (uint32) indexes[foreach_current_index(lc)]);
 	}
-	if (source.window != NULL)
-		pfree(source.window);
+	if (source->window != NULL)
+		pfree(source->window);
+	*source = before;
 	bms_free(is_new);
 }
 
 /* Add an event of the whole window to the source's copy */
 static void
-put_back(Source *source, const RaWindowSpec *spec, const RaWindow *whole, uint32 index)
+put_back(RaWindowSource *source, const RaWindowSpec *spec, const RaWindow *whole, uint32 index)
 {
 	RaValue		values[RA_MAX_MEASURES];
 	RaEvent		event = ra_window_event(whole, spec, index, values);
@@ -313,26 +319,26 @@ put_back(Source *source, const RaWindowSpec *spec, const RaWindow *whole, uint32
 		source->window = ra_window_append(source->window, spec, &event);
 }
 
-/* Compute the features of one request */
+/* Compute the features of one request.  An owner may be unable to. */
 static void
-answer(Source *source, const RaRequest *request)
+answer(RaWindowSource *source, const RaRequest *request)
 {
 	RaFeatureSet *fs = source->fs;
 	const RaLookup *lookup = &fs->lookups[request->lookup];
 	MemoryContext caller = CurrentMemoryContext;
 	MemoryContext scratch = AllocSetContextCreate(caller, "risk_alert row", ALLOCSET_DEFAULT_SIZES);
-	RaWindowAccess look = {.methods = &methods, .arg = source, .row = request->row,
-	.snapshot = source->snapshot, .instances = source->instances, .hints = true};
-	RaEntityId *lookups;
+	RaWindowAccess look;
+	bool		computed = true;
 
 	CHECK_FOR_INTERRUPTS();
 	MemoryContextSwitchTo(scratch);
-	measure_row(fs, lookup, &look);
-	look.lookups = lookups = palloc0(fs->nlookups * sizeof(RaEntityId));
-	lookups[request->lookup] = ra_look_lookup_id(fs, &look, request->lookup);
-	ra_lookup_compute(fs, &look, request->lookup, ra_feature_results(fs));
+	look = ra_shared_look(source, request->row, request->lookup);
+	if (source->snapshot != NULL)
+		ra_lookup_compute(fs, &look, request->lookup, ra_feature_results(fs));
+	else
+		computed = ra_lookup_from_windows(fs, &look, request->lookup, ra_feature_results(fs));
 	MemoryContextSwitchTo(caller);
-	for (int i = 0; i < lookup->nfeatures; i++)
+	for (int i = 0; i < lookup->nfeatures && computed; i++)
 	{
 		int			f = lookup->features[i];
 		NullableDatum *value = &request->known->values[f];
@@ -342,38 +348,42 @@ answer(Source *source, const RaRequest *request)
 			datumCopy(fs->values->tts_values[f], fs->features[f].result_typbyval,
 					  fs->features[f].result_typlen);
 	}
-	request->known->lookups[request->lookup] = true;
+	request->known->lookups[request->lookup] = computed;
 	MemoryContextDelete(scratch);
 }
 
-/* Store the row, and fill in look->ids and look->measures for the entities that a lookup reads */
-static void
-measure_row(RaFeatureSet *fs, const RaLookup *lookup, RaWindowAccess *look)
+RaWindowAccess
+ra_shared_look(RaWindowSource *source, const RaRow *row, int lookup)
 {
+	RaFeatureSet *fs = source->fs;
 	RaEntityId *ids = palloc0(fs->nentities * sizeof(RaEntityId));
-	bool		all = ra_lookup_has_nested(fs, lookup);
+	RaEntityId *lookups = palloc0(fs->nlookups * sizeof(RaEntityId));
+	RaWindowAccess look = {.methods = &methods, .arg = source, .row = row, .ids = ids,
+		.lookups = lookups, .measures = (RaValue **) palloc0(fs->nentities * sizeof(RaValue *)),
+	.snapshot = source->snapshot, .instances = source->instances, .hints = true};
+	bool		all = ra_lookup_has_nested(fs, &fs->lookups[lookup]);
 
-	look->ids = ids;
-	look->measures = (RaValue **) palloc0(fs->nentities * sizeof(RaValue *));
 	ResetExprContext(fs->econtext);
-	ra_row_store(fs, look->row);
+	ra_row_store(fs, row);
 	for (int e = 0; e < fs->nentities; e++)
 	{
 		RaValue    *values;
 
-		if (!all && e != lookup->entity)
+		if (!all && e != fs->lookups[lookup].entity)
 			continue;
-		ids[e] = ra_own_id(fs, &fs->entities[e], look->row, false);
+		ids[e] = ra_own_id(fs, &fs->entities[e], row, false);
 		values = palloc(fs->entities[e].spec.nmeasures * sizeof(RaValue));
-		look->measures[e] = ra_measure_row(fs, &fs->entities[e], values) ? values : NULL;
+		look.measures[e] = ra_measure_row(fs, &fs->entities[e], values) ? values : NULL;
 	}
+	lookups[lookup] = ra_look_lookup_id(fs, &look, lookup);
+	return look;
 }
 
 /* Return the source's window; if the row lies among others of its time, a copy without the row */
 static RaWindow *
 source_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 needed)
 {
-	RaWindow   *window = ((const Source *) look->arg)->window;
+	RaWindow   *window = ((const RaWindowSource *) look->arg)->window;
 
 	if (window == NULL || !ra_is_among_peers(window, look->row))
 		return window;
@@ -383,11 +393,32 @@ source_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 ne
 	return window;
 }
 
+/* Read a bucket of a cached window.  A feature that needs all events is left to the asking node. */
+static RaWindow *
+source_range(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, RaLack *lack, bool borrow)
+{
+	RaWindowSource *source = look->arg;
+	RaWindow   *events = borrow ? NULL : source->read_bucket(source, lack);
+
+	ra_row_store(fs, look->row);
+	return events;
+}
+
+/* Follow the source's window when a bucket has been added to it */
+static void
+source_moved(const RaWindowAccess *look, int lookup, const RaWindow *window, RaWindow *next)
+{
+	RaWindowSource *source = look->arg;
+
+	if (source->window == window)
+		source->window = next;
+}
+
 /* An owner that would have to read tables gives up, and the asking node reads them itself */
 static Snapshot
 refuse_snapshot(const RaWindowAccess *look)
 {
-	const Source *source = look->arg;
+	const RaWindowSource *source = look->arg;
 
 	ereport(ERROR,
 			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),

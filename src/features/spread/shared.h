@@ -15,18 +15,51 @@ typedef enum RaRequestKind
 {
 	RA_SCORE_NEW = 'n',			/* the features of a row that has just arrived */
 	RA_SCORE_OTHER = 'o',		/* those of any other row */
+	RA_SCORE_SCREENED = 's',	/* those of a row that is about to be stored (scale/steps.c) */
+	RA_RESERVE_ROW = 'r',		/* count such a row as uncommitted */
 	RA_ADD_ROW = '+',
-	RA_REMOVE_ROW = '-'
+	RA_REMOVE_ROW = '-',
+
+	/* only as parts of RA_SCORE_SCREENED: see RaNewRow */
+	RA_MARKED_ROW = 'm',
+	RA_REPLACED_ROW = 'x'
 } RaRequestKind;
+
+/* What has become of a request.  These letters are sent too. */
+typedef enum RaRequestStatus
+{
+	RA_REQUEST_OPEN = '?',
+	RA_REQUEST_DONE = 'd',
+	RA_REQUEST_LOAD = 'l',		/* the owner would have to read rows */
+	RA_REQUEST_LARGE = 'L',		/* it would have to read many */
+	RA_REQUEST_WAIT = 'w',		/* it is reading them for somebody else */
+	RA_REQUEST_UNABLE = 'u',	/* its windows cannot answer, so the asker must read the tables */
+	RA_REQUEST_FAILED = 'f',	/* no owner has taken it; the asker must read the tables too */
+	RA_REQUEST_LATE = 't'		/* there is no time left for an answer */
+} RaRequestStatus;
 
 typedef struct RaRequest
 {
 	RaRequestKind kind;
 	const RaRow *row;
-	int			lookup;			/* for a change, any lookup of the entity */
+	int			lookup;			/* for a change or reservation, any lookup of the entity */
 	RaKnownFeatures *known;		/* receives the features; one for all requests of the row */
+	char	   *note;			/* further arguments, or NULL */
+	List	   *parts;			/* RaRequests with further rows */
+	bool		substitute;		/* it goes to the next owner, since the right one is down */
 	int			position;		/* set by ra_requests_by_window() */
+
+	RaRequestStatus status;
+	bool		partial;		/* the answer lacks the rows of nodes that are down */
+	List	   *reply;			/* texts, which may be NULL */
 } RaRequest;
+
+static inline bool
+ra_is_question(const RaRequest *request)
+{
+	return request->kind == RA_SCORE_NEW || request->kind == RA_SCORE_OTHER ||
+		request->kind == RA_SCORE_SCREENED;
+}
 
 /* The requests for one window */
 typedef struct RaRequestGroup
@@ -39,8 +72,20 @@ typedef struct RaRequestGroup
 	int64		last;
 } RaRequestGroup;
 
-/* Have the windows' owners answer as many requests as they can, loading windows if "load" is set */
-extern void (*ra_ask_owners_hook) (RaFeatureSet *fs, List *requests, bool load);
+/* Who asks the owners about rows that are not being screened */
+typedef enum RaAsking
+{
+	RA_ASK_ON_DEMAND,			/* a session; owners load no window for it */
+	RA_ASK_FOR_BATCH,			/* the worker */
+	RA_ASK_FOR_RESERVED			/* the worker, about rows that a screen had reserved */
+} RaAsking;
+
+/* Have the windows' owners answer as many requests as they can */
+extern void (*ra_ask_owners_hook) (RaFeatureSet *fs, List *requests, RaAsking how);
+
+/* After a restart, reserve a row again that a prepared transaction has written */
+extern void (*ra_reserve_prepared_hook) (const RaFeatureSet *fs, const RaRow *row, uint64 xid,
+										 bool replaces);
 
 /* Wait until the stream's events are sent to the owners, so that the queue may discard them */
 extern void (*ra_send_changes_hook) (int32 stream_id);
@@ -59,7 +104,7 @@ extern List *ra_requests_by_window(const RaFeatureSet *fs, List *requests);
 
 /*
  * Read the windows of groups from all nodes, and call back for each.  With "to_keep", they reach a
- * little further back and up to the latest row.
+ * little further back and up to the latest row, and large ones have buckets.
  */
 typedef void (*RaGatheredCallback) (RaFeatureSet *fs, const RaRequestGroup *group,
 									const RaRebuild *result, void *arg);
@@ -67,10 +112,24 @@ extern void ra_shared_gather(RaFeatureSet *fs, List *groups, bool to_keep, Snaps
 							 RaGatheredCallback callback, void *arg);
 
 /* Answer all requests: by the owners, or else from the tables of all nodes */
-extern void ra_shared_compute(RaFeatureSet *fs, List *requests);
+extern void ra_shared_compute(RaFeatureSet *fs, List *requests, RaAsking how);
 
-/* Answer a group's requests from the cache, if it has a suitable window.  Call in a trial. */
-extern void ra_shared_from_cache(RaFeatureSet *fs, const RaRequestGroup *group,
-								 const RaInstance *instances);
+/* Where the window of a shared entity comes from */
+typedef struct RaWindowSource
+{
+	RaFeatureSet *fs;
+	const RaInstance *instances;	/* of the cache; or NULL, and then ... */
+	RaWindow   *window;			/* ... this is the window; NULL if the numbers do not fit one */
+	Snapshot	snapshot;		/* NULL in an owner, which does not read tables row by row */
+
+	/* In an owner: return the events of a bucket, or NULL if they cannot be read now */
+	RaWindow   *(*read_bucket) (struct RaWindowSource *source, const RaLack *lack);
+} RaWindowSource;
+
+/* Store a row, and set up its access to the window of a lookup.  Call in a trial. */
+extern RaWindowAccess ra_shared_look(RaWindowSource *source, const RaRow *row, int lookup);
+
+/* Answer a group's requests from the cache, as far as that is possible.  Call in a trial. */
+extern void ra_shared_from_cache(RaWindowSource *cache, const RaRequestGroup *group);
 
 #endif							/* RA_SHARED_H */

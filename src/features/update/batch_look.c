@@ -110,6 +110,7 @@ ra_batch_compute_shared(RaFeed *feed)
 {
 	RaFeatureSet *fs = feed->fs;
 	List	   *requests = NIL;
+	bool		reserved = true;
 
 	for (int e = 0; e < feed->nevents && ra_has_shared(fs); e++)
 	{
@@ -118,14 +119,18 @@ ra_batch_compute_shared(RaFeed *feed)
 		event->shared = event->score ? ra_known_features(fs) : NULL;
 		for (int l = 0; l < fs->nlookups && event->score; l++)
 		{
-			if (fs->entities[fs->lookups[l].entity].shared && event->lookups[l].present)
-				requests = lappend(requests,
-								   ra_make_request(event->arrived ? RA_SCORE_NEW : RA_SCORE_OTHER,
-												   &event->row, l, event->shared));
+			const RaEntity *entity = &fs->entities[fs->lookups[l].entity];
+
+			if (!entity->shared || !event->lookups[l].present)
+				continue;
+			reserved &= event->verdict != NULL && event->verdict->reserved && !entity->apart;
+			requests = lappend(requests,
+							   ra_make_request(event->arrived ? RA_SCORE_NEW : RA_SCORE_OTHER,
+											   &event->row, l, event->shared));
 		}
 	}
 	if (requests != NIL)
-		ra_shared_compute(fs, requests);
+		ra_shared_compute(fs, requests, reserved ? RA_ASK_FOR_RESERVED : RA_ASK_FOR_BATCH);
 }
 
 void

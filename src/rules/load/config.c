@@ -87,8 +87,9 @@ enum
 
 enum
 {
-	SCOPE_STREAM_ID = 1, SCOPE_NAME, SCOPE_DISTRIBUTED_BY, SCOPE_OWNERS,
-	SCOPE_COLUMNS = SCOPE_OWNERS
+	SCOPE_STREAM_ID = 1, SCOPE_NAME, SCOPE_DISTRIBUTED_BY, SCOPE_OWNERS, SCOPE_TRIGGER,
+	SCOPE_MEMBERS,
+	SCOPE_COLUMNS = SCOPE_MEMBERS
 };
 
 enum
@@ -435,6 +436,7 @@ read_scope_row(const Datum *values, const bool *nulls)
 	row->distributed_by = nulls[SCOPE_DISTRIBUTED_BY - 1] ? NULL :
 		name_value(values, SCOPE_DISTRIBUTED_BY);
 	row->owners = nulls[SCOPE_OWNERS - 1] ? NIL : names_value(values, SCOPE_OWNERS);
+	row->members = nulls[SCOPE_MEMBERS - 1] ? NIL : names_value(values, SCOPE_MEMBERS);
 	return row;
 }
 

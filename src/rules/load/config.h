@@ -34,6 +34,7 @@ typedef struct RaScopeRow
 	bool		cluster;		/* its scope is cluster */
 	char	   *distributed_by; /* name of a column, or NULL */
 	List	   *owners;			/* names of nodes; NIL for all */
+	List	   *members;		/* likewise */
 } RaScopeRow;
 
 /* A row of table stream_option.  Each field may be NIL or NULL. */

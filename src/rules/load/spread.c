@@ -37,6 +37,7 @@ ra_load_placement(RaLoader *loader)
 		placement->spread = citus == NULL || citus->kind == RA_CITUS_DISTRIBUTED;
 		placement->stamp = scope != NULL ? scope->xmin : 0;
 		placement->owners = scope != NULL ? scope->owners : NIL;
+		placement->members = scope != NULL ? scope->members : NIL;
 		if (citus == NULL && scope->distributed_by != NULL)
 			placement->attno = get_attnum(fs->relid, scope->distributed_by);
 		else if (citus != NULL && (placement->attno = citus->attno) != 0)

@@ -40,8 +40,6 @@
 /* What a window with a bucketed history is assumed to hold */
 #define MANY_EVENTS		1000000
 
-static void add_uncertainty(const RaFeatureSet *fs, const RaNewRow *new, int entity,
-							const RaRecent *recent, RaCacheTrust *trust);
 static RaOpenPolicy policy_for(const RaNewRow *new, int entity);
 static RaWindow *usable_kept(const RaFeatureSet *fs, const RaRow *row, const RaNewRow *new,
 							 int lookup, RaEntityId id, RaRecent *recent);
@@ -83,6 +81,7 @@ ra_cache_trust(RaFeatureSet *fs, const RaRow *row, RaNewRow *new,
 			trusted[i] = instances[i];
 		any_uncached |= trusted[i].serial == 0;
 	}
+	trust.recorded = recorded;
 	trust.all_noted = recorded && any_uncached && ra_recent_all_noted();
 
 	/*
@@ -101,15 +100,14 @@ ra_cache_trust(RaFeatureSet *fs, const RaRow *row, RaNewRow *new,
 			collect(fs, new, row->time, l, lookups[l], trusted[entity], &recent[l]);
 
 		if (recent[l].has_open)
-			add_uncertainty(fs, new, entity, &recent[l], &trust);
+			ra_add_uncertainty(fs, new, entity, &recent[l], &trust);
 	}
 	return trust;
 }
 
-/* Add to "trust" what depends on the outcome of a window's uncommitted rows */
-static void
-add_uncertainty(const RaFeatureSet *fs, const RaNewRow *new, int entity, const RaRecent *recent,
-				RaCacheTrust *trust)
+void
+ra_add_uncertainty(const RaFeatureSet *fs, const RaNewRow *new, int entity, const RaRecent *recent,
+				   RaCacheTrust *trust)
 {
 	if (trust->uncertain == NULL)
 		trust->uncertain = palloc0(fs->nentities * sizeof(uint64));

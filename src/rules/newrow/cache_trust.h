@@ -20,6 +20,7 @@ typedef struct RaCacheTrust
 	RaWindow  **kept;			/* by lookup: the transaction's own window, or NULL; the array
 								 * itself is NULL if none may be used */
 	const RaRecent *recent;		/* by lookup: changes that the cached window lacks */
+	bool		recorded;		/* all changes of our own running statement are known */
 	bool		all_noted;		/* changes are also known for entities without an instance */
 	uint64	   *uncertain;		/* by entity: the measures that RaNewRow.least affects; NULL if
 								 * no window has uncommitted rows */
@@ -34,5 +35,9 @@ typedef struct RaCacheTrust
  */
 extern RaCacheTrust ra_cache_trust(RaFeatureSet *fs, const RaRow *row, RaNewRow *new,
 								   const RaInstance *instances, const RaEntityId *lookups);
+
+/* Add to "trust" what depends on the outcome of a window's uncommitted rows */
+extern void ra_add_uncertainty(const RaFeatureSet *fs, const RaNewRow *new, int entity,
+							   const RaRecent *recent, RaCacheTrust *trust);
 
 #endif							/* RA_CACHE_TRUST_H */

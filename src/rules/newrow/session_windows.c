@@ -38,6 +38,7 @@
 #include "rules/newrow/lazy.h"
 #include "rules/newrow/moved.h"
 #include "rules/newrow/outcomes.h"
+#include "rules/newrow/owners.h"
 #include "rules/newrow/session_windows.h"
 
 /* Private data of the RaWindowMethods */
@@ -49,7 +50,11 @@ typedef struct Making
 	bool		charged;		/* the last score counts */
 	int64		recent;			/* the latest time as of which delayed features are computed */
 	RaCacheTrust trust;			/* zero unless the row is about to be stored */
+	const RaKnownFeatures *shared;	/* for such a row, from the owners; NULL until asked */
+	const RaSharedRow *shared_row;
 } Making;
+
+const RaOwnerHooks *ra_owner_hooks = NULL;
 
 /* The instances of the rule set used last */
 static RaRuleSet *known_rs = NULL;
@@ -65,8 +70,9 @@ static void score_combinations(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *ne
 static void score_outcome(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaHighest *highest,
 						  RaScore *score);
 static void score_once(RaRuleSet *rs, RaWindowAccess look, RaNewRow *new, RaScore *score);
-static const RaKnownFeatures *ask_owners(const RaWindowAccess *look, const RaNewRow *new);
-static bool may_have_own_rows(const Making *making, const RaNewRow *new, int lookup);
+static bool is_denied_anyway(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaScore *score);
+static const RaKnownFeatures *ask_owners(const RaWindowAccess *look);
+static void consult_owners(RaFeatureSet *fs, RaWindowAccess *look, RaNewRow *new);
 static bool lacks_open_rows(const RaRuleSet *rs, const RaRecent *recent);
 static void measure_new(RaFeatureSet *fs, RaWindowAccess *look, RaNewRow *new);
 static void prefetch(const RaFeatureSet *fs, const RaWindowAccess *look);
@@ -119,10 +125,14 @@ ra_session_score(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaReading *reading, R
 
 	score->fired = palloc(Max(rs->nrules, 1) * sizeof(int));
 	if (new != NULL)
+	{
 		score_new(rs, &look, new, score);
+		new->shared.decisive = new->shared.reserving != NIL && score->decision == RA_DENY &&
+			!is_denied_anyway(rs, &look, new, score);
+	}
 	else
 	{
-		look.known = ask_owners(&look, NULL);
+		look.known = ask_owners(&look);
 		ra_features_compute(fs, &look, ra_feature_results(fs));
 		ra_score_rules(rs, score);
 	}
@@ -194,7 +204,7 @@ ra_session_refused(RaRuleSet *rs, RaRow *row, RaReading *reading)
 	look.ids = ids;
 	for (int l = 0; l < fs->nlookups; l++)
 		lookups[l] = ra_entity_id(fs, &fs->lookups[l].columns, row);
-	look.known = ask_owners(&look, NULL);
+	look.known = ask_owners(&look);
 	ra_features_compute(fs, &look, ra_feature_results(fs));
 }
 
@@ -215,7 +225,7 @@ begin_look(RaRuleSet *rs, const RaRow *row, const RaEntityId *lookups, Making *m
  * Get the features of shared entities from their owners.  The rest are read from all nodes later.
  */
 static const RaKnownFeatures *
-ask_owners(const RaWindowAccess *look, const RaNewRow *new)
+ask_owners(const RaWindowAccess *look)
 {
 	const Making *making = look->arg;
 	RaFeatureSet *fs = making->fs;
@@ -227,35 +237,42 @@ ask_owners(const RaWindowAccess *look, const RaNewRow *new)
 	known = ra_known_features(fs);
 	for (int l = 0; l < fs->nlookups; l++)
 	{
-		if (fs->entities[fs->lookups[l].entity].shared && look->lookups[l].present &&
-			!may_have_own_rows(making, new, l))
+		if (fs->entities[fs->lookups[l].entity].shared && look->lookups[l].present)
 			requests = lappend(requests, ra_make_request(RA_SCORE_OTHER, look->row, l, known));
 	}
 	if (requests != NIL)
 	{
 		fs->busy_lookup = ((RaRequest *) linitial(requests))->lookup;
-		ra_ask_owners_hook(fs, requests, new != NULL);
+		ra_ask_owners_hook(fs, requests, RA_ASK_ON_DEMAND);
 		fs->busy_lookup = -1;
 	}
 	ra_row_store(fs, look->row);
 	return known;
 }
 
-/*
- * May this transaction have changed a window?  Its owner would not know that yet.  That includes
- * the row that an UPDATE is about to replace.
- */
-static bool
-may_have_own_rows(const Making *making, const RaNewRow *new, int lookup)
+/* The same for a new row.  The owners are asked once, for all outcomes. */
+static void
+consult_owners(RaFeatureSet *fs, RaWindowAccess *look, RaNewRow *new)
 {
-	const RaCacheTrust *trust = &making->trust;
+	Making	   *making = look->arg;
+	int			busy = fs->busy_lookup;
 
-	if (new == NULL || !TransactionIdIsValid(GetTopTransactionIdIfAny()))
-		return false;
-	if (new->replaced != NULL ||
-		(trust->instances[making->fs->lookups[lookup].entity].serial == 0 && !trust->all_noted))
-		return true;			/* its changes were not recorded */
-	return trust->recent[lookup].unknown || trust->recent[lookup].own > 0;
+	if (making->shared == NULL)
+	{
+		for (int l = 0; l < fs->nlookups; l++)
+			fs->busy_lookup = fs->entities[fs->lookups[l].entity].shared ? l : fs->busy_lookup;
+		making->shared = ra_owner_hooks->consult(fs, look, new, &making->trust);
+		making->shared_row = &new->shared;
+		fs->busy_lookup = busy;
+		ra_row_store(fs, look->row);
+	}
+	look->known = making->shared;
+	for (int l = 0; l < fs->nlookups && new->open_too; l++)
+	{
+		if (making->shared->open[l].has_open)
+			ra_add_uncertainty(fs, new, fs->lookups[l].entity, &making->shared->open[l],
+							   &making->trust);
+	}
 }
 
 /*
@@ -348,6 +365,22 @@ score_outcome(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaHighest *hig
 		ra_highest_note(highest, rs, score);
 }
 
+/* Is a denied row also denied if all open transactions roll back?  Its score stays as it is. */
+static bool
+is_denied_anyway(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaScore *score)
+{
+	RaHighest	denial = {0};
+	bool		denied;
+
+	ra_highest_note(&denial, rs, score);
+	new->open_too = new->as_committed = false;
+	score_once(rs, *look, new, score);
+	new->open_too = true;
+	denied = score->decision == RA_DENY;
+	ra_highest_restore(&denial, rs, score);
+	return denied;
+}
+
 /* May the decision depend on uncommitted rows that cannot be counted?  "recent" is by lookup. */
 static bool
 lacks_open_rows(const RaRuleSet *rs, const RaRecent *recent)
@@ -376,7 +409,8 @@ choose_sources(RaFeatureSet *fs, RaWindowAccess *look, RaNewRow *new)
 	look->instances = making->trust.instances;
 	look->recent = making->trust.recent;
 	look->replaced = new->replaced;
-	look->known = ask_owners(look, new);
+	if (ra_has_shared(fs))
+		consult_owners(fs, look, new);
 }
 
 /* Choose the sources of the windows, and score the row as of its own time and of later ones */
@@ -390,9 +424,6 @@ score_once(RaRuleSet *rs, RaWindowAccess look, RaNewRow *new, RaScore *score)
 	RaLaterEvents later = {.until = new->later_too ? PG_INT64_MAX - 1 : recent};
 
 	making->recent = recent;
-	choose_sources(fs, &look, new);
-	new->open_missing |= new->open_too && lacks_open_rows(rs, making->trust.recent);
-	new->may_excuse = new->as_committed || list_length(making->trust.writers) <= RA_MAX_WRITERS;
 	if (later.until > look.row->time)
 	{
 		later.windows = palloc0(n * sizeof(RaWindow *));
@@ -402,6 +433,9 @@ score_once(RaRuleSet *rs, RaWindowAccess look, RaNewRow *new, RaScore *score)
 			later.next[l] = PG_INT64_MAX;
 		look.later = &later;
 	}
+	choose_sources(fs, &look, new);
+	new->open_missing |= new->open_too && lacks_open_rows(rs, making->trust.recent);
+	new->may_excuse = new->as_committed || list_length(making->trust.writers) <= RA_MAX_WRITERS;
 
 	if (!new->all_features && !new->open_missing)
 		ra_score_lazily(rs, &look, score);
@@ -561,7 +595,11 @@ load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 need
 	int64		upper = ra_look_upper(look, entity);
 	RaWindow   *window;
 
-	if (kept != NULL)
+	/* a kept window misses other nodes' new rows, so it cannot hold a limit on a shared entity */
+	if (entity->shared && making->shared_row != NULL && making->shared_row->reserves &&
+		!making->shared_row->unguarded)
+		keep = false;
+	else if (kept != NULL)
 		return kept;
 	if (making->wide != NULL && making->wide[lookup])
 		return NULL;

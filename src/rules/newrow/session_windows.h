@@ -15,6 +15,21 @@
 #include "rules/score/score.h"
 #include "utils/snapshot.h"
 
+/* The part of RaNewRow that concerns shared entities */
+typedef struct RaSharedRow
+{
+	bool		reserves;		/* their owners must reserve the row, and count open rows */
+	SubTransactionId subxact;	/* that is going to store the row */
+
+	bool		reserved;		/* out: they have */
+	List	   *reserving;		/* out: names of the nodes whose open rows they have counted ... */
+	bool		undecided;		/* out: ... of which a screen may yet refuse some */
+	bool		decisive;		/* out: the row is denied, but would not be without open rows */
+	bool		blocked;		/* out: open_missing is set, but only until those rows are gone */
+	bool		unguarded;		/* out: it is set because the transaction has too many rows */
+	bool		drifted;		/* out: a window has changed between two answers of its owner */
+} RaSharedRow;
+
 /* Options and results for scoring a row that is about to be stored */
 typedef struct RaNewRow
 {
@@ -49,6 +64,7 @@ typedef struct RaNewRow
 								 * unseen; read the table if fewer are found */
 	const uint64 *found;		/* rows found again; see ra_proposed_add() */
 	pg_tz *zone;			/* the session's time zone, before settings were switched */
+	RaSharedRow shared;
 
 	/* out, indexed like RaFeatureSet.entities: the row's entities, and what it adds to them */
 	RaEntityId *ids;

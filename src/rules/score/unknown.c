@@ -321,12 +321,13 @@ ra_note_missing_nodes(const RaRuleSet *rs, RaScore *score)
 	const RaFeatureSet *fs = &rs->fs;
 	Bitmapset  *lookups = NULL;
 
-	/* on Citus, any entity's shard may be on another node */
+	/* on Citus, the shard of a local entity may be on another node too */
 	for (int l = 0; l < fs->nlookups; l++)
 	{
 		const RaEntity *entity = &fs->entities[fs->lookups[l].entity];
 
-		if (entity->shared || !ra_entity_has_windows(entity) || ra_shard_count(fs) > 0)
+		if (entity->shared || !ra_entity_has_windows(entity) ||
+			(fs->placement != NULL && fs->placement->shard_missing))
 			lookups = bms_add_member(lookups, l);
 	}
 	note_lacking(rs, score, lookups);

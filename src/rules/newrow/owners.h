@@ -1,0 +1,36 @@
+/*
+ * owners.h
+ *	  What a screen needs from the owners of shared entities.
+ *
+ * The module scale provides these functions, and risk_alert.c registers them.
+ */
+#ifndef RA_NEWROW_OWNERS_H
+#define RA_NEWROW_OWNERS_H
+
+#include "postgres.h"
+
+#include "features/access.h"
+#include "rules/newrow/cache_trust.h"
+
+typedef struct RaOwnerHooks
+{
+	/*
+	 * Ask the owners about a new row, and reserve it there if new->shared.reserves is set.  The
+	 * result serves all outcomes and times for which the row is scored.
+	 */
+	const RaKnownFeatures *(*consult) (RaFeatureSet *fs, const RaWindowAccess *look, RaNewRow *new,
+									   const RaCacheTrust *trust);
+
+	/* The row that was reserved last goes on to be stored, or does not */
+	void		(*settle) (bool accepted);
+
+	/*
+	 * Have these nodes tell the owners what has become of their reservations.  Before that, sleep
+	 * for *pause milliseconds, and lengthen it for the next call.
+	 */
+	void		(*catch_up) (RaFeatureSet *fs, List *nodes, int *pause);
+} RaOwnerHooks;
+
+extern const RaOwnerHooks *ra_owner_hooks;
+
+#endif							/* RA_NEWROW_OWNERS_H */

@@ -1,0 +1,398 @@
+/*
+ * consult.c
+ *	  The screen's side of shared entities: reserves a new row, and gets its features step by step.
+ *
+ * The code that scores a new row (rules/newrow) computes a lookup's features for several times and
+ * outcomes.  For a shared entity, each such computation is a step that the owner takes (steps.c).
+ * The first reply has the steps that are likely to be needed, and any other costs a round trip.
+ *
+ * If the owner cannot answer, the tables are read as usual.  They have all committed rows, so that
+ * is exact if the owner has reserved the row and had no earlier reservation for its window.
+ */
+#include "postgres.h"
+
+#include "utils/builtins.h"
+
+#include "features/last.h"
+#include "features/overlay/open_rows.h"
+#include "features/spread/own_rows.h"
+#include "scale/ask_owners.h"
+#include "scale/message.h"
+#include "scale/reservations.h"
+#include "scale/scale.h"
+#include "scale/steps.h"
+
+/* Without reservations, a transaction that has more rows in a window keeps it (xact_cache.h) */
+#define MOST_OWN_UNRESERVED 64
+
+/* The result of a step; arrays are in the order of RaRouting.features */
+typedef struct Taken
+{
+	const char *step;			/* as text */
+	int64		next;
+	NullableDatum *values;
+	int64	   *extras;			/* see RA_STEP_EXTRA() */
+} Taken;
+
+/* What is known of one lookup */
+typedef struct Consulted
+{
+	RaRequest  *request;		/* NULL if the row has no such entity, or it is not shared */
+	const RaRouting *routing;
+	bool		has_open;		/* the first reply had open rows */
+	int64		version;		/* see ra_ledger_version(); -1 before the first reply */
+	List	   *taken;
+} Consulted;
+
+typedef struct Consultation
+{
+	RaKnownFeatures known;		/* must come first */
+	MemoryContext cxt;
+	const RaRow *row;
+	RaNewRow   *new;
+	RaInquiry	inquiry;
+	RaScreened	screened;		/* without a step */
+	Consulted  *lookups;
+	RaRecent   *open;			/* by lookup: see RaKnownFeatures */
+} Consultation;
+
+static const RaKnownFeatures *consult(RaFeatureSet *fs, const RaWindowAccess *look, RaNewRow *new,
+									  const RaCacheTrust *trust);
+static List *reserve(Consultation *consultation, const RaWindowAccess *look);
+static RaRequest *make_question(Consultation *consultation, const RaWindowAccess *look,
+								const RaCacheTrust *trust, int lookup);
+static void set_step(const Consultation *consultation, RaRequest *request, const RaStep *step);
+static void take_answer(Consultation *consultation, int lookup);
+static void take_open_rows(Consultation *consultation, int lookup);
+static void read_steps(void *arg);
+static bool fetch(RaFeatureSet *fs, const RaWindowAccess *look, int lookup);
+static RaStep step_for(const Consultation *consultation, const RaWindowAccess *look, int feature);
+static const Taken *find_step(Consultation *consultation, int lookup, const RaStep *step);
+static void catch_up(RaFeatureSet *fs, List *nodes, int *pause);
+
+const RaOwnerHooks ra_consult_hooks = {consult, ra_reservations_settle, catch_up};
+
+/* Return a number of a request's reply */
+static inline int64
+reply_number(const RaRequest *request, int index)
+{
+	const char *text;
+
+	ra_message_require(index < list_length(request->reply));
+	text = list_nth(request->reply, index);
+	return text != NULL ? pg_strtoint64(text) : 0;
+}
+
+/* See RaOwnerHooks.consult */
+static const RaKnownFeatures *
+consult(RaFeatureSet *fs, const RaWindowAccess *look, RaNewRow *new, const RaCacheTrust *trust)
+{
+	Consultation *consultation = palloc(sizeof(Consultation));
+	RaRecent   *open = palloc0(fs->nlookups * sizeof(RaRecent));
+	List	   *reservations;
+	List	   *questions = NIL;
+	bool		all_own = true;
+
+	*consultation = (Consultation) {
+		{palloc0(fs->nlookups * sizeof(bool)), NULL, fetch, open}, CurrentMemoryContext, look->row,
+		new, {fs, .barrier = true, .load = true},
+		{.until = look->later != NULL ? look->later->until : look->row->time,
+		.later_too = new->later_too},
+		palloc0(fs->nlookups * sizeof(Consulted)), open
+	};
+	reservations = new->shared.reserves ? reserve(consultation, look) : NIL;
+	for (int l = 0; l < fs->nlookups; l++)
+	{
+		RaRequest  *request = make_question(consultation, look, trust, l);
+
+		consultation->lookups[l] = (Consulted) {request, ra_routing(fs), false, -1};
+		questions = request != NULL ? lappend(questions, request) : questions;
+		all_own &= request == NULL || ra_look_is_own(fs, look, l);
+	}
+
+	/* two rows that read each other's windows must not both miss the other's reservation */
+	if (!all_own && reservations != NIL)
+		ra_inquire(&consultation->inquiry, reservations);
+	if (questions != NIL || reservations != NIL)
+		ra_inquire(&consultation->inquiry, list_concat(reservations, questions));
+	for (int l = 0; l < fs->nlookups; l++)
+	{
+		if (consultation->lookups[l].request != NULL)
+			take_answer(consultation, l);
+	}
+	new->shared.reserved = consultation->inquiry.reservation != 0 && ra_missing_nodes(fs) == NULL;
+	return &consultation->known;
+}
+
+/* Register the row's reservation, and return the requests that make it at the owners */
+static List *
+reserve(Consultation *consultation, const RaWindowAccess *look)
+{
+	RaFeatureSet *fs = consultation->inquiry.fs;
+	RaNewRow   *new = consultation->new;
+	RaRow	   *row = memcpy(palloc(sizeof(RaRow)), look->row, sizeof(RaRow));
+	const RaReservation *reservation;
+	List	   *requests = NIL;
+	ListCell   *lc;
+
+	if (new->marked != NULL)
+		*row = (RaRow) {new->marked->values, new->marked->nulls, row->timed, row->time, row->key};
+	reservation = ra_reserve_screened(fs, row, new->replaced != NULL, new->shared.subxact);
+	if (reservation == NULL)
+	{
+		new->open_missing = true;
+		return NIL;
+	}
+	consultation->screened.reservation = *reservation;
+	consultation->inquiry.reservation = reservation->id;
+	consultation->inquiry.barrier = false;
+	foreach(lc, ra_routing(fs)->entity_lookups)
+	{
+		if (!look->ids[fs->lookups[lfirst_int(lc)].entity].present)
+			continue;
+		requests = lappend(requests, ra_make_request(RA_RESERVE_ROW, row, lfirst_int(lc), NULL));
+		((RaRequest *) llast(requests))->note = ra_reservation_note(reservation);
+	}
+	return requests;
+}
+
+/* Return the first request for a lookup, or NULL if its owner is not to be asked */
+static RaRequest *
+make_question(Consultation *consultation, const RaWindowAccess *look, const RaCacheTrust *trust,
+			  int lookup)
+{
+	RaFeatureSet *fs = consultation->inquiry.fs;
+	RaNewRow   *new = consultation->new;
+	bool		reserved = consultation->inquiry.reservation != 0;
+	RaStep		first = {reserved ? RA_OUTCOME_MOST : RA_OUTCOME_NONE, RA_SCORE_SCREENED,
+	look->row->time, RA_AFTER_ALL_PEERS, .counts = true};
+	RaRequest  *request;
+	RaOwnRows	own;
+
+	if (!fs->entities[fs->lookups[lookup].entity].shared || !look->lookups[lookup].present ||
+		fs->lookups[lookup].nfeatures == 0)
+		return NULL;
+	request = ra_make_request(RA_SCORE_SCREENED, look->row, lookup, NULL);
+	own = ra_own_rows(fs, lookup, look->lookups[lookup].hash, &request->parts);
+	if (!reserved && list_length(request->parts) > MOST_OWN_UNRESERVED)
+		own = RA_OWN_TOO_MANY;
+	if (own == RA_OWN_TOO_MANY || ra_routing(fs)->features[lookup] == NIL)
+	{
+		new->shared.unguarded |= reserved;
+		new->open_missing |= reserved;
+		return NULL;
+	}
+	if (own == RA_OWN_UNKNOWN || !trust->recorded)
+	{
+		request->parts = NIL;
+		set_step(consultation, request, NULL);
+		return reserved ? request : NULL;
+	}
+	if (new->marked != NULL)
+		request->parts = lappend(request->parts,
+								 ra_make_request(RA_MARKED_ROW, new->marked, lookup, NULL));
+	if (new->replaced != NULL)
+		request->parts = lappend(request->parts,
+								 ra_make_request(RA_REPLACED_ROW, new->replaced, lookup, NULL));
+	set_step(consultation, request, &first);
+	return request;
+}
+
+/* Make a request ask for a step */
+static void
+set_step(const Consultation *consultation, RaRequest *request, const RaStep *step)
+{
+	RaScreened	screened = consultation->screened;
+
+	screened.step = step;
+	request->note = ra_screened_note(&screened);
+	request->status = RA_REQUEST_OPEN;
+	request->reply = NIL;
+}
+
+/* Take the result of a lookup's latest request.  If that has none, the tables are read from now on. */
+static void
+take_answer(Consultation *consultation, int lookup)
+{
+	Consulted  *consulted = &consultation->lookups[lookup];
+	RaRequest  *request = consulted->request;
+	RaNewRow   *new = consultation->new;
+
+	if (request->status == RA_REQUEST_DONE &&
+		!ra_decode(consultation->inquiry.fs, read_steps, consulted))
+		request->status = RA_REQUEST_UNABLE;
+	if (request->status == RA_REQUEST_DONE || request->status == RA_REQUEST_UNABLE)
+		take_open_rows(consultation, lookup);
+	if (request->status == RA_REQUEST_UNABLE && reply_number(request, RA_REPLY_OPEN) > 0)
+		new->open_missing = new->shared.blocked = true;
+	consultation->known.lookups[lookup] =
+		request->status == RA_REQUEST_DONE || request->status == RA_REQUEST_LATE;
+	new->shared.reserving = consultation->inquiry.reserving;
+}
+
+/* Take what a reply says of other transactions' open rows */
+static void
+take_open_rows(Consultation *consultation, int lookup)
+{
+	const RaFeatureSet *fs = consultation->inquiry.fs;
+	Consulted  *consulted = &consultation->lookups[lookup];
+	const RaRequest *request = consulted->request;
+	RaRecent   *open = &consultation->open[lookup];
+	RaSharedRow *shared = &consultation->new->shared;
+
+	if (consulted->version >= 0)
+	{
+		shared->drifted |= consulted->version != reply_number(request, RA_REPLY_VERSION);
+		return;
+	}
+	consulted->version = reply_number(request, RA_REPLY_VERSION);
+	consulted->has_open = reply_number(request, RA_REPLY_OPEN) > 0;
+	if (!consulted->has_open)
+		return;
+	shared->undecided |= reply_number(request, RA_REPLY_UNDECIDED) != 0;
+	open->open = palloc(sizeof(RaEvent));
+	ra_open_rows_prepare(fs, &fs->entities[fs->lookups[lookup].entity], (RaOpenPolicy) {0}, open);
+	open->may_restart = reply_number(request, RA_REPLY_MAY_RESTART) != 0;
+	open->nwriters = (int) reply_number(request, RA_REPLY_WRITERS);
+	open->writers = palloc(open->nwriters * sizeof(TransactionId));
+	for (int i = 0; i < open->nwriters; i++)
+		open->writers[i] = (TransactionId) reply_number(request, RA_REPLY_FIELDS + i);
+}
+
+/* A step for ra_decode(): add the steps of a lookup's latest reply to those that are known */
+static void
+read_steps(void *arg)
+{
+	Consulted  *consulted = arg;
+	const RaRequest *request = consulted->request;
+	List	   *features = consulted->routing->features[request->lookup];
+	int			n = list_length(features);
+	int			at = RA_REPLY_FIELDS + (int) reply_number(request, RA_REPLY_WRITERS);
+
+	for (; at + 2 + 2 * n <= list_length(request->reply); at += 2 + 2 * n)
+	{
+		Taken	   *taken = palloc(sizeof(Taken));
+
+		*taken = (Taken) {list_nth(request->reply, at), reply_number(request, at + 1),
+		palloc(n * sizeof(NullableDatum)), palloc(n * sizeof(int64))};
+		ra_message_require(taken->step != NULL);
+		for (int i = 0; i < n; i++)
+		{
+			taken->values[i].value =
+				ra_codec_read(&consulted->routing->feature_codecs[list_nth_int(features, i)],
+							  list_nth(request->reply, at + 2 + 2 * i), &taken->values[i].isnull);
+			taken->extras[i] = reply_number(request, at + 3 + 2 * i);
+		}
+		consulted->taken = lappend(consulted->taken, taken);
+	}
+}
+
+/* See RaKnownFeatures.fetch.  Features for which there was no time are NULL. */
+static bool
+fetch(RaFeatureSet *fs, const RaWindowAccess *look, int lookup)
+{
+	Consultation *consultation = (Consultation *) unconstify(RaKnownFeatures *, look->known);
+	const Taken *taken = NULL;
+	RaOutcome	outcome = 0;
+	ListCell   *lc;
+
+	foreach(lc, consultation->lookups[lookup].routing->features[lookup])
+	{
+		int			f = lfirst_int(lc);
+		int			i = foreach_current_index(lc);
+		const RaFeature *feature = &fs->features[f];
+		RaStep		step = step_for(consultation, look, f);
+
+		if (!ra_look_wants(look, f))
+			continue;
+		if (step.outcome != outcome)
+			taken = find_step(consultation, lookup, &step);
+		outcome = step.outcome;
+		if (!consultation->known.lookups[lookup])
+			return false;
+		fs->values->tts_values[f] = taken != NULL ? taken->values[i].value : (Datum) 0;
+		fs->values->tts_isnull[f] = taken == NULL || taken->values[i].isnull;
+		if (feature->last != NULL)
+			feature->last->taken = taken != NULL ? (int) (taken->extras[i] / 2) : 0;
+		if (look->later == NULL)
+			continue;
+		look->later->next[lookup] = taken != NULL ? taken->next : PG_INT64_MAX;
+		if (taken != NULL && feature->since >= 0 && taken->extras[i] % 2 == 1)
+			look->later->resets[lookup] |= RA_MEASURE_BIT(feature->since);
+	}
+	return true;
+}
+
+/* Return the step that computes a feature for this access, in the outcome that is being scored */
+static RaStep
+step_for(const Consultation *consultation, const RaWindowAccess *look, int feature)
+{
+	const RaFeatureSet *fs = consultation->inquiry.fs;
+	const RaFeature *it = &fs->features[feature];
+	const RaNewRow *new = consultation->new;
+	RaStep		step = {RA_OUTCOME_MOST, RA_SCORE_SCREENED, look->row->time, look->order,
+	look->row != consultation->row, look->restart != NULL, look->ids != NULL};
+
+	if (new->marked != NULL && look->row->values == new->marked->values)
+		step.version = RA_MARKED_ROW;
+	else if (new->replaced != NULL && look->row->values == new->replaced->values)
+		step.version = RA_REPLACED_ROW;
+
+	/* without open rows, all outcomes are the same */
+	if (consultation->inquiry.reservation == 0)
+		step.outcome = RA_OUTCOME_NONE;
+	else if (!consultation->lookups[it->lookup].has_open)
+		step.outcome = RA_OUTCOME_MOST;
+	else if (!new->open_too)
+		step.outcome = RA_OUTCOME_NONE;
+	else if (new->as_committed)
+	{
+		step.outcome = RA_OUTCOME_COMMITTED;
+		step.rolled_back = new->rolled_back;
+	}
+	else if (new->least != NULL &&
+			 (new->least[fs->lookups[it->lookup].entity] & RA_MEASURE_BIT(it->measure)) != 0)
+		step.outcome = RA_OUTCOME_LEAST;
+	return step;
+}
+
+/* Return the result of a step, asking the owner if necessary.  NULL if it cannot be had. */
+static const Taken *
+find_step(Consultation *consultation, int lookup, const RaStep *step)
+{
+	Consulted  *consulted = &consultation->lookups[lookup];
+	const char *text = ra_step_text(step);
+
+	for (bool asked = false;; asked = true)
+	{
+		MemoryContext caller;
+
+		/* the step is most likely in the latest reply */
+		for (int i = list_length(consulted->taken) - 1; i >= 0; i--)
+		{
+			const Taken *taken = list_nth(consulted->taken, i);
+
+			if (strcmp(taken->step, text) == 0)
+				return taken;
+		}
+		if (consulted->request->status != RA_REQUEST_DONE)
+			return NULL;
+		ra_message_require(!asked);
+		caller = MemoryContextSwitchTo(consultation->cxt);
+		set_step(consultation, consulted->request, step);
+		ra_inquire(&consultation->inquiry, list_make1(consulted->request));
+		take_answer(consultation, lookup);
+		ra_row_store(consultation->inquiry.fs, consultation->row);
+		MemoryContextSwitchTo(caller);
+	}
+}
+
+/* See RaOwnerHooks.catch_up */
+static void
+catch_up(RaFeatureSet *fs, List *nodes, int *pause)
+{
+	RaInquiry	inquiry = {fs, .reservation = PG_UINT64_MAX};
+
+	ra_back_off(pause);
+	ra_pass_barrier(&inquiry, nodes, 0);
+}

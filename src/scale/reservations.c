@@ -1,0 +1,114 @@
+/*
+ * reservations.c
+ *	  The rows that the current transaction has reserved at owners.
+ *
+ * The exchange process finds out by itself when a transaction has ended, and is only woken for
+ * that.  What it cannot see is recorded here: whether a row is refused, and savepoints.
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "utils/memutils.h"
+
+#include "scale/exchange.h"
+#include "scale/reservations.h"
+#include "scale/scale.h"
+
+typedef struct Made
+{
+	RaOrigin   *origin;
+	RaReservation reservation;
+	SubTransactionId subxact;
+	StringInfo	row;			/* packed; NULL once it is accepted */
+} Made;
+
+/* In TopTransactionContext, in order.  Only those of the current row are not accepted yet. */
+static List *made = NIL;
+
+static void end_last(void);
+
+const RaReservation *
+ra_reserve_screened(const RaFeatureSet *fs, const RaRow *row, bool replaces,
+					SubTransactionId subxact)
+{
+	uint64		xid = U64FromFullTransactionId(GetTopFullTransactionId());
+	RaOrigin   *origin = ra_origin(fs->stream_id);
+	MemoryContext caller = MemoryContextSwitchTo(TopTransactionContext);
+	StringInfo	packed = ra_pack_row(fs, row);
+	Made	   *one = NULL;
+
+	for (int i = list_length(made) - 1; i >= 0 && one == NULL; i--)
+	{
+		Made	   *other = list_nth(made, i);
+
+		if (other->row == NULL)
+			break;
+		if (other->origin == origin && other->row->len == packed->len &&
+			memcmp(other->row->data, packed->data, packed->len) == 0)
+			one = other;
+	}
+	if (one == NULL)
+	{
+		one = palloc(sizeof(Made));
+		*one = (Made) {origin, {.xid = xid, .replaces = replaces}, subxact, packed};
+		made = lappend(made, one);
+		(void) ra_origin_reserve(origin, &one->reservation, packed);
+	}
+	MemoryContextSwitchTo(caller);
+	return one->reservation.id != 0 ? &one->reservation : NULL;
+}
+
+void
+ra_reservations_settle(bool accepted)
+{
+	for (int i = list_length(made) - 1; i >= 0; i--)
+	{
+		Made	   *one = list_nth(made, i);
+
+		if (one->row == NULL)
+			break;
+		pfree(one->row->data);
+		one->row = NULL;
+		if (accepted)
+			ra_origin_settle(one->origin, one->reservation.id, true);
+		else
+			end_last();
+	}
+}
+
+/* End the latest reservation, and have its owners told */
+static void
+end_last(void)
+{
+	Made	   *one = llast(made);
+
+	made = list_delete_last(made);
+	ra_origin_settle(one->origin, one->reservation.id, false);
+	ra_exchange_wake();
+}
+
+void
+ra_reserve_prepared(const RaFeatureSet *fs, const RaRow *row, uint64 xid, bool replaces)
+{
+	(void) ra_origin_reserve(ra_origin(fs->stream_id),
+							 &(RaReservation) {.xid = xid, .replaces = replaces, .accepted = true},
+							 ra_pack_row(fs, row));
+}
+
+void
+ra_reservations_xact(XactEvent event)
+{
+	if (made == NIL ||
+		(event != XACT_EVENT_COMMIT && event != XACT_EVENT_ABORT && event != XACT_EVENT_PREPARE))
+		return;
+	made = NIL;
+	ra_exchange_wake();
+}
+
+void
+ra_reservations_subxact(SubXactEvent event, SubTransactionId subid)
+{
+	while (event == SUBXACT_EVENT_ABORT_SUB && made != NIL &&
+		   ((Made *) llast(made))->subxact >= subid)
+		end_last();
+}

@@ -1,0 +1,69 @@
+/*
+ * steps.h
+ *	  The owner's side of screening a row: computes its features for several times and outcomes.
+ */
+#ifndef RA_STEPS_H
+#define RA_STEPS_H
+
+#include "postgres.h"
+
+#include "scale/owner.h"
+
+/* How the rows of other open transactions count; see RaOpenPolicy */
+typedef enum RaOutcome
+{
+	RA_OUTCOME_MOST = 'm',
+	RA_OUTCOME_LEAST = 'l',
+	RA_OUTCOME_NONE = 'n',
+	RA_OUTCOME_COMMITTED = 'c'	/* as if committed, except for the writers that are rolled back */
+} RaOutcome;
+
+/* One computation of a lookup's features: the parts of an RaWindowAccess that a screen varies */
+typedef struct RaStep
+{
+	RaOutcome	outcome;
+	RaRequestKind version;		/* RA_SCORE_SCREENED for the row itself, or the kind of a part */
+	int64		time;
+	RaPeerOrder order;
+	bool		moved;			/* it is a step of later_windows.c */
+	bool		restarts;		/* the windows begin after the row's own time */
+	bool		counts;			/* the row is in the window */
+	List	   *rolled_back;	/* writers, as OIDs */
+} RaStep;
+
+/* Return a step as text.  Equal steps have equal texts. */
+extern char *ra_step_text(const RaStep *step);
+
+/* What a request RA_SCORE_SCREENED asks for */
+typedef struct RaScreened
+{
+	RaReservation reservation;	/* zeros if the row is not reserved; then no open row counts */
+	int64		until;			/* see RaLaterEvents */
+	bool		later_too;		/* see RaNewRow */
+	const RaStep *step;			/* NULL to learn only whether there are open rows */
+} RaScreened;
+
+extern char *ra_screened_note(const RaScreened *screened);
+
+/*
+ * The reply begins with these numbers.  The writers follow, and then the steps: the one that was
+ * asked for, and those that are likely to be needed next.  Each step has its text, the time of the
+ * next event, and two texts for each feature: the value and RA_STEP_EXTRA().
+ */
+typedef enum RaReplyField
+{
+	RA_REPLY_OPEN,				/* how many open rows count */
+	RA_REPLY_UNDECIDED,			/* does a screen still have to decide on one of them? */
+	RA_REPLY_MAY_RESTART,		/* see RaRecent */
+	RA_REPLY_VERSION,			/* see ra_ledger_version() */
+	RA_REPLY_WRITERS,			/* how many of these follow */
+	RA_REPLY_FIELDS
+} RaReplyField;
+
+/* RaLast.taken, and whether the feature's bit is set in RaLaterEvents.resets; NULL stands for 0 */
+#define RA_STEP_EXTRA(taken, resets) (2 * (int64) (taken) + (resets))
+
+/* Answer a request RA_SCORE_SCREENED.  Without a usable window, it gets only the reply's numbers. */
+extern void ra_answer_screened(RaOwnedWindow *window, RaRequest *request);
+
+#endif							/* RA_STEPS_H */
