@@ -277,7 +277,7 @@ ra_citus_credentials(int32 group, const char *role)
 	return add_conninfo(options, authinfo);
 }
 
-/* Append the options of a connection string, which may be NULL, except for its host */
+/* Append the options of a connection string, which may be NULL */
 static List *
 add_conninfo(List *options, const char *conninfo)
 {
@@ -285,7 +285,7 @@ add_conninfo(List *options, const char *conninfo)
 
 	for (const PQconninfoOption *option = parsed; option && option->keyword; option++)
 	{
-		if (option->val != NULL && strcmp(option->keyword, "host") != 0)
+		if (option->val != NULL)
 			options = lappend(options, makeDefElem(pstrdup(option->keyword),
 												   (Node *) makeString(pstrdup(option->val)), -1));
 	}

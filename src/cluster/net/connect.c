@@ -39,7 +39,7 @@ ra_connect_start(RaConnecting *c, ForeignServer *server, UserMapping *mapping, b
 	List	   *citus = group == NULL || !trusted ? NIL :
 		ra_citus_credentials(atoi(group), GetUserNameFromId(GetUserId(), false));
 	int			max = list_length(citus) + list_length(server->options) +
-		list_length(mapping->options) + 5;
+		list_length(mapping->options) + 7;
 	const char **keywords = palloc(max * sizeof(char *));
 	const char **values = palloc(max * sizeof(char *));
 	const char *timeout = ra_option(server->options, "connect_timeout");
@@ -59,6 +59,15 @@ ra_connect_start(RaConnecting *c, ForeignServer *server, UserMapping *mapping, b
 	n = ra_libpq_options(citus, keywords, values, n);
 	n = ra_libpq_options(server->options, keywords, values, n);
 	n = ra_libpq_options(mapping->options, keywords, values, n);
+
+	/* a host in citus.node_conninfo is the name to verify, and pg_dist_node then has addresses */
+	if (ra_option(citus, "host") != NULL)
+	{
+		keywords[n] = "hostaddr";
+		values[n++] = ra_option(server->options, "host");
+		keywords[n] = "host";
+		values[n++] = ra_option(citus, "host");
+	}
 	keywords[n] = "client_encoding";
 	values[n++] = GetDatabaseEncodingName();
 	keywords[n] = values[n] = NULL;
