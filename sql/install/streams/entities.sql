@@ -146,6 +146,7 @@ BEGIN
     -- An index on the column and the time ends the scan after max_rows events.  Events of one time are
     -- ordered by the text of their keys, which no index has, so all that tie with the last one are read.  The subquery
     -- makes the planner prefer a plan that starts fast, since it would expect few rows of a large entity too.
+    -- Citus accepts only a constant there.
     source := pg_catalog.format('SELECT %s FROM %s t WHERE %s AND %s', readable, relation,
                                 risk_alert_internal._equals_text(relation, column_name, '$1'),
                                 risk_alert_internal._compares_time(relation, s.event_time, '>=', '$2'));
@@ -155,8 +156,9 @@ BEGIN
                                         WHEN 'timestamptz'::regtype THEN 'timestamptz' ELSE 'timestamp' END);
     END IF;
     IF max_rows IS NOT NULL THEN
-        source := pg_catalog.format('%s ORDER BY t.%I DESC FETCH FIRST (SELECT %s) ROWS WITH TIES',
-                                    source, s.event_time, max_rows);
+        source := pg_catalog.format('%s ORDER BY t.%I DESC FETCH FIRST (%s %s) ROWS WITH TIES', source, s.event_time,
+                                    CASE WHEN risk_alert_internal._citus_kind(relation) IS NULL THEN 'SELECT' END,
+                                    max_rows);
     END IF;
 
     query := pg_catalog.format(
