@@ -74,7 +74,7 @@ DECLARE
     ['risk_alert_analyst risk_alert_reader', 'list_entries'],
 
     -- erase what is stored of somebody, which also takes SELECT on the table
-    ['risk_alert_admin', 'forget() _forget() _forget_rows() _stored_text() _check_snapshot()'],
+    ['risk_alert_admin', 'forget() _forget() _forget_rows() _forget_elsewhere() _stored_text() _check_snapshot()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'erasures'],
 
     -- look at alerts in other ways

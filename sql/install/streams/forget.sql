@@ -397,6 +397,49 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._forget_rows(text, text, text, text, text, text[]) IS
     'internal: see forget()';
 
+-- Each node commits its part at once.  The query uses only what 0.3 has.  It applies the caller's settings before the
+-- value is read, and marks the call as forwarded.  No node would detect a deadlock between two callers that forget the
+-- same value, hence the lock_timeout.
+CREATE FUNCTION risk_alert_internal._forget_elsewhere(stream text, column_name text, value text, lists text[],
+                                                      OUT kind text, OUT removed bigint)
+    RETURNS SETOF record
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    settings jsonb;
+    node text;
+    detail text;
+BEGIN
+    IF NOT risk_alert_internal._spans_nodes(stream) THEN
+        RETURN;
+    END IF;
+    SELECT jsonb_object_agg(s, current_setting(s)) || jsonb_build_object('risk_alert_asked.by', 'analyst',
+               'lock_timeout', COALESCE(NULLIF(current_setting('lock_timeout'), '0'), '10s'))
+      INTO settings FROM unnest('{datestyle,timezone,intervalstyle}'::text[]) s;
+    FOR node IN SELECT n.name FROM risk_alert.nodes n WHERE n.name <> risk_alert_internal._this_node() ORDER BY 1 LOOP
+        BEGIN
+            RETURN QUERY
+                SELECT t.kind || CASE WHEN starts_with(t.kind, 'kept:') THEN format(', on node "%s"', node) ELSE '' END,
+                       t.removed
+                  FROM risk_alert.on_node(node, $q$
+                           SELECT f.kind, f.removed FROM risk_alert.forget($1, $2, (
+                               SELECT $3::text FROM pg_catalog.jsonb_each_text($5) s
+                               HAVING pg_catalog.count(pg_catalog.set_config(s.key, s.value, true)) > 0), $4) f$q$,
+                           ARRAY[stream, column_name, value, lists::text, settings::text]) t (kind text, removed bigint);
+        EXCEPTION WHEN connection_exception OR insufficient_privilege OR undefined_object THEN
+            GET STACKED DIAGNOSTICS detail = PG_EXCEPTION_DETAIL;
+            RAISE WARNING 'forget() did not reach node "%": %', node, SQLERRM USING ERRCODE = SQLSTATE,
+                DETAIL = concat_ws(' ', 'The value may still be stored there.', NULLIF(detail, '')),
+                HINT = format('SELECT * FROM risk_alert.check_node(%L) -- then repeat the call', node);
+            RETURN QUERY SELECT format('kept: everything on node "%s", which was not reached', node), 0::bigint;
+        END;
+    END LOOP;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._forget_elsewhere(text, text, text, text[]) IS
+    'internal: calls forget() on the other nodes of a stream, if there are any';
+
 -- The value is read with the session's settings, as the DELETE that follows will read it
 CREATE FUNCTION risk_alert.forget(stream text, entity_column text, value text, lists text[] DEFAULT NULL)
     RETURNS TABLE (kind text, removed bigint)
@@ -462,19 +505,20 @@ BEGIN
             HINT = 'SELECT * FROM risk_alert.check_setup()';
     END IF;
 
+    -- This node comes first, since an error undoes only its part
     RETURN QUERY
-        SELECT f.kind, f.removed
-          FROM risk_alert_internal._forget_rows(forget.stream, column_name, comparison, usual,
-                                                forget.value, forget.lists) f;
-
-    -- Warnings reach the server log, so the hint must not have the value
-    PERFORM risk_alert_internal._warn_one_node('forget', forget.stream, NULL, format(
-        'SELECT n.name, t.* FROM risk_alert.nodes n, risk_alert.on_node(n.name, %L, ARRAY[:''value'']) '
-        'AS t (kind text, removed bigint) -- fill in the value',
-        format('SELECT * FROM risk_alert.forget(%L, %L, $1, %L)', forget.stream, column_name, forget.lists)));
+        SELECT f.kind, sum(f.removed)::bigint
+          FROM (SELECT 1 AS part, h.*
+                  FROM risk_alert_internal._forget_rows(forget.stream, column_name, comparison, usual,
+                                                        forget.value, forget.lists) WITH ORDINALITY h
+                 UNION ALL
+                SELECT 2, e.*
+                  FROM risk_alert_internal._forget_elsewhere(forget.stream, column_name, forget.value,
+                                                             forget.lists) WITH ORDINALITY e) f
+         GROUP BY f.kind ORDER BY min(ARRAY[f.part, f.ordinality]);
 END
 $$;
 COMMENT ON FUNCTION risk_alert.forget(text, text, text, text[]) IS
-    'erases what risk_alert has stored about the entity with the given value in a column; call it before you delete '
-    'the entity''s rows';
+    'erases what risk_alert has stored about the entity with the given value in a column, on all nodes of the '
+    'stream; call it before you delete the entity''s rows';
 REVOKE ALL ON FUNCTION risk_alert.forget(text, text, text, text[]) FROM PUBLIC;

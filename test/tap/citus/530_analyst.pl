@@ -40,9 +40,10 @@ like(errors($nodes[1], q{SELECT risk_alert.check_feature('p', 'of_card')}),
 
 as_analyst(q{SELECT risk_alert.resolve(alert_id, 'false_positive')
 	FROM risk_alert.entity_alerts('p', 'card', '1')});
-my ($hint) = errors($coordinator, q{SELECT risk_alert.forget('p', 'card', '1')}) =~ /^HINT:  (.*)/m;
-like(run($coordinator, "\n\\set value 1\n$hint"),
-	qr/alerts made anonymous\|1/, 'the hint of forget() erases on the other nodes');
+like(run($coordinator, q{SELECT * FROM risk_alert.forget('p', 'card', '1')}),
+	qr/alerts made anonymous\|1/, 'forget() erases on the other nodes');
+is(total(\@nodes, q{SELECT count(*) FROM risk_alert.alerts WHERE entity = 'card=1' OR event_key = '(1,1)'}), 0,
+	'  so no alert names the card');
 
 run($coordinator, q{
 SELECT risk_alert.create_feature('p', 'of_shop', 'shop', 'count(*)', within => '1 hour');

@@ -36,14 +36,13 @@ like(errors($node_a, "SET ROLE ann; $events"), qr/WARNING.*lacks the rows of nod
 like(errors($node_a, "BEGIN; ALTER TABLE p ENABLE ROW LEVEL SECURITY; SET ROLE ann; $events"),
 	qr/covers only node "node_a"/, 'no node is asked under row-level security');
 
-foreach my $call (q{forget('p', 'card', '987654')}, q{rule_quality('p', '2020-01-13')},
+foreach my $call (q{rule_quality('p', '2020-01-13')},
 	map { "$_('p')" } qw(rule_overlap missed_estimate report))
 {
 	my @hints = errors($node_a, "SELECT risk_alert.$call") =~ /^HINT:  (.*)/mg;
 
 	is(scalar @hints, 1, "$call warns once");
-	unlike($hints[0], qr/987654/, 'the erased value stays out of the log') if $call =~ /forget/;
-	my (undef, $rows, $messages) = $node_a->psql('postgres', "\\set value 987654\n$hints[0]");
+	my (undef, $rows, $messages) = $node_a->psql('postgres', $hints[0]);
 	like($rows, qr/^node_b\|/m, 'its hint reaches the other node');
 	is($messages, '', 'and does not warn again');
 }

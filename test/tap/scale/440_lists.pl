@@ -125,8 +125,9 @@ like(answer($other, q{SELECT risk_alert.list_add('blocked', '8', cluster => true
 answer($_, 'ROLLBACK') foreach $other, $session;
 
 run($node_b, q{SELECT risk_alert.forget('payments', 'card_id', '8', '{blocked}')});
-is(run($node_a, "SELECT node, object $findings"), 'node_b|blocked', 'forget() counts as a change on one node');
-run($node_b, $publish_list);
+is(run($node_a, "SELECT node, object $findings"), "node_a|blocked\nnode_b|blocked",
+	'forget() counts as a change on each node');
+is(errors($node_b, $publish_list), '', '  which can be published without a loss');
 
 run($node_a, q{SELECT risk_alert.create_list('other', cluster => true); SELECT risk_alert.list_add('other', 'x')});
 is(run($node_b, "SELECT node, object $findings"), 'node_a|other', 'lists that no shared stream uses are compared too');
