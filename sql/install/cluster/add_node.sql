@@ -154,6 +154,8 @@ DECLARE
     nodes text[];
     definitions jsonb;
     users jsonb;
+    originals text[] := '{}';
+    copied record;
     other text;
     problem text;
 BEGIN
@@ -206,6 +208,10 @@ BEGIN
             DETAIL = format('It knows node "%s", and this node does not.', problem),
             HINT = format('To join that cluster, call add_node() on node "%s".', other);
     END IF;
+    FOR copied IN SELECT * FROM risk_alert_internal._copied_streams(name, array_remove(nodes, name)) WHERE is_new LOOP
+        PERFORM risk_alert_internal._check_copied_rows(name, copied.original, copied.stream);
+        originals := array_remove(originals, copied.original) || copied.original;
+    END LOOP;
     SELECT jsonb_object_agg(s.srvname, jsonb_build_object('server', risk_alert_internal._options(s.srvoptions),
                                                           'owner', risk_alert_internal._options(m.umoptions)))
       INTO definitions
@@ -216,13 +222,14 @@ BEGIN
                                                jsonb_build_array(definitions, users));
     END LOOP;
     PERFORM risk_alert_internal._number_nodes();
+    PERFORM risk_alert_internal._drop_copies(name, o, '_drop_copied_alerts') FROM unnest(originals) o;
     PERFORM risk_alert_internal._give_votes(nodes);
 END
 $$;
 COMMENT ON FUNCTION risk_alert.add_node(text, text) IS
     'adds a node to the cluster, or changes its connection string: creates foreign servers, user mappings for the '
     'extension''s owner and Paxos votes on all nodes. Call it on one node for every node, including that one; '
-    '`conninfo` must name a superuser';
+    '`conninfo` must name a superuser. If the node is a copy of another, it drops the alerts that both have';
 REVOKE ALL ON FUNCTION risk_alert.add_node(text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.add_node_user(role_name text, password text) RETURNS void
@@ -278,24 +285,45 @@ DECLARE
 BEGIN
     FOR s IN
         SELECT * FROM jsonb_to_recordset(risk_alert_internal._node_step(node, $q$
-            SELECT pg_catalog.jsonb_agg(t ORDER BY t.name)
-              FROM (SELECT s.name,
-                           (SELECT pg_catalog.count(*) FROM risk_alert.alert a
-                             WHERE a.stream_id = s.stream_id AND a.status <> 'resolved') AS alerts,
-                           (SELECT pg_catalog.count(*) FROM risk_alert.timer w WHERE w.stream_id = s.stream_id) AS waits
-                      FROM risk_alert.stream s JOIN risk_alert.streams v ON v.stream = s.name
-                     WHERE v.scope = 'cluster') t$q$)::jsonb) t (name text, alerts bigint, waits bigint)
+            SELECT pg_catalog.jsonb_agg(t ORDER BY t.stream)
+              FROM (SELECT stream, a.alerts, a.ids, q.queued,
+                           v.scope = 'cluster' AND risk_alert_internal._citus_kind(s.relation) IS NULL AS takes_rows,
+                           (SELECT pg_catalog.count(*) FROM risk_alert.timer w
+                             WHERE w.stream_id = s.stream_id AND w.waited >= 0) AS waits
+                      FROM risk_alert.streams v JOIN risk_alert.stream s ON s.name = v.stream
+                      LEFT JOIN risk_alert.stat_streams q USING (stream)
+                      FULL JOIN (SELECT stream, pg_catalog.count(*) AS alerts,
+                                        (pg_catalog.array_agg(alert_id ORDER BY alert_id))[:10] AS ids
+                                   FROM risk_alert.alert WHERE status <> 'resolved' GROUP BY stream) a USING (stream)) t
+            $q$)::jsonb) t (stream text, takes_rows bool, alerts bigint, ids bigint[], waits bigint, queued bigint)
+         WHERE t.takes_rows OR GREATEST(t.alerts, t.waits, t.queued) > 0
     LOOP
-        RAISE WARNING 'stream "%" loses the rows and alerts of node "%"', s.name, node USING
-            DETAIL = format('Features no longer count its rows. Open alerts that stay there: %s. Running waits: %s.',
-                            s.alerts, s.waits),
-            HINT = format('SELECT * FROM risk_alert.open_alerts WHERE stream = %L -- on that node; '
-                          'keep it running until its waits have ended', s.name);
+        RAISE WARNING 'stream "%" loses the % of node "%"', s.stream,
+                      CASE WHEN s.takes_rows THEN 'rows and alerts' ELSE 'alerts' END, node USING
+            DETAIL = concat_ws(' ', CASE WHEN s.takes_rows THEN 'Features no longer count its rows.' END,
+                               format('Open alerts that stay there: %s. Running waits: %s. Queued events: %s.',
+                                      COALESCE(s.alerts, 0), s.waits, COALESCE(s.queued, 0)),
+                               'The oldest open alerts are ' || array_to_string(s.ids, ', ') || '.'),
+            HINT = format('SELECT * FROM risk_alert.open_alerts WHERE stream = %L -- on that node%s', s.stream,
+                          CASE WHEN s.waits > 0 THEN '; keep it running until its waits have ended' END);
     END LOOP;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._warn_of_removal(text) IS
-    'internal: names what the streams over several nodes lose when a node is removed';
+    'internal: names what the streams lose when a node is removed';
+
+CREATE FUNCTION risk_alert_internal._warn_of_unknown_losses(node text, cause text) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    RAISE WARNING 'node "%" leaves the cluster with any open alerts and running waits that it has', node USING
+        DETAIL = format('They could not be listed: %s.', rtrim(cause, '.')),
+        HINT = 'SELECT * FROM risk_alert.open_alerts -- on that node, or in a backup of it';
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._warn_of_unknown_losses(text, text) IS
+    'internal: warns of a node that leaves and cannot be asked';
 
 CREATE FUNCTION risk_alert.remove_node(name text, force bool DEFAULT false) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -319,6 +347,8 @@ BEGIN
     END IF;
     IF states ? name THEN
         PERFORM risk_alert_internal._warn_of_removal(name);
+    ELSE
+        PERFORM risk_alert_internal._warn_of_unknown_losses(name, 'the node does not answer');
     END IF;
     PERFORM risk_alert_internal._node_step(n, step, jsonb_build_array(name))
        FROM jsonb_object_keys(states - own) n;
