@@ -131,6 +131,9 @@ execute_command(RaCommand *command)
 static void
 xact_callback(XactEvent event, void *arg)
 {
+	/* This runs queries, so it must precede what cleans up after them */
+	ra_citus_xact(event);
+
 	/* State of this process.  Rule sets are freed last, since the rest may refer to them. */
 	ra_screen_entities_xact(event);
 	ra_after_row_xact(event);

@@ -4,21 +4,24 @@
  *
  * Citus brings the extension, the tables and their triggers to every node, but not our
  * configuration.  So the worker watches Citus' catalog, and fetches what is missing.  The work is
- * done in sql/install/scale/citus.sql.
+ * done in sql/install/scale/citus.sql and citus_nodes.sql.
  */
 #include "postgres.h"
 
 #include "access/xact.h"
 #include "access/xlog.h"
 #include "catalog/namespace.h"
+#include "catalog/pg_namespace.h"
 #include "common/hashfn.h"
 #include "executor/spi.h"
 #include "miscadmin.h"
 #include "utils/builtins.h"
 #include "utils/guc.h"
+#include "utils/lsyscache.h"
 #include "utils/snapmgr.h"
 #include "utils/timestamp.h"
 
+#include "compat.h"
 #include "extension.h"
 #include "invalidate.h"
 #include "scale/calls.h"
@@ -40,7 +43,11 @@ static bool run_as_owner(const char *sql);
 static inline bool
 is_citus_loaded(void)
 {
-	return GetConfigOption("citus.version", true, false) != NULL;
+	static int	loaded = -1;	/* Citus can only be preloaded, and only first */
+
+	if (loaded < 0)
+		loaded = GetConfigOption("citus.version", true, false) != NULL;
+	return loaded;
 }
 
 /*
@@ -76,7 +83,8 @@ ra_citus_tick(void)
 	changed = false;
 	pause = Min(2 * pause, MAX_PAUSE_MS);	/* stays so after a failure */
 	complete = run_step("SELECT WHERE risk_alert_internal._sync_citus_nodes(true)");
-	if (run_step("SELECT WHERE risk_alert_internal._fetch_citus_streams()") && complete)
+	complete = run_step("SELECT WHERE risk_alert_internal._fetch_citus_streams()") && complete;
+	if (run_step("SELECT WHERE risk_alert_internal._compare_new_citus_nodes()") && complete)
 		pause = MIN_PAUSE_MS;
 }
 
@@ -120,6 +128,30 @@ ra_citus_command(RaCommand *command)
 	if (table != NULL)
 		run_as_owner(psprintf("SELECT risk_alert_internal._adopt_table('%u')",
 							  RangeVarGetRelid(table, NoLock, false)));
+}
+
+/*
+ * Before the coordinator commits the removal of a node, rescue or name what that node still has.
+ * Citus fires no trigger for a removal, but it holds an exclusive lock on pg_dist_node.
+ */
+void
+ra_citus_xact(XactEvent event)
+{
+	LOCKTAG		tag;
+
+	if (event != XACT_EVENT_PRE_COMMIT || !TransactionIdIsValid(GetTopTransactionIdIfAny()) ||
+		!OidIsValid(MyDatabaseId) || !is_citus_loaded())
+		return;
+	SET_LOCKTAG_RELATION(tag, MyDatabaseId, get_relname_relid("pg_dist_node", PG_CATALOG_NAMESPACE));
+	if (!ra_lock_held_by_me(&tag, ExclusiveLock) || !ra_extension_concerned() || ra_citus_own_group() != 0)
+		return;
+
+	/* the function is missing until the extension has been updated */
+	PushActiveSnapshot(GetTransactionSnapshot());
+	if (run_as_owner("SELECT WHERE pg_catalog.to_regproc('risk_alert_internal._release_citus_nodes')"
+					 " IS NOT NULL"))
+		run_as_owner("SELECT risk_alert_internal._release_citus_nodes()");
+	PopActiveSnapshot();
 }
 
 /* Run a query as the extension's owner, and return whether it has a row */

@@ -159,6 +159,8 @@ BEGIN
                  UNION ALL
                 SELECT 3, y.* FROM risk_alert_internal._check_citus() WITH ORDINALITY y
                  UNION ALL
+                SELECT 3, z.* FROM risk_alert_internal._check_citus_nodes() WITH ORDINALITY z
+                 UNION ALL
                 SELECT 4, l.* FROM risk_alert_internal._check_lists(reader) WITH ORDINALITY l
                  UNION ALL
                 SELECT 4, o.* FROM risk_alert_internal._check_deliveries() WITH ORDINALITY o

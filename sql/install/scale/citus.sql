@@ -124,6 +124,7 @@ AS $$
 DECLARE
     n record;
     complete bool := true;
+    has_nodes bool := EXISTS (SELECT FROM risk_alert_internal._citus_servers());
 BEGIN
     IF NOT EXISTS (SELECT FROM risk_alert_internal._citus_triggers()) THEN
         RETURN true;
@@ -139,6 +140,12 @@ BEGIN
                 EXECUTE format('DROP SERVER %I CASCADE', n.server);
             END IF;
             PERFORM risk_alert_internal._add_citus_server(n.groupid, n.host, n.port) WHERE n.groupid IS NOT NULL;
+
+            -- it may be a clone; see _compare_new_citus_nodes()
+            IF has_nodes AND n.groupid > 0 AND (SELECT g.groupid = 0 FROM pg_dist_local_group g) THEN
+                EXECUTE (SELECT format('ALTER SERVER %I VERSION ''new''', s.name)
+                           FROM risk_alert_internal._citus_servers() s WHERE s.groupid = n.groupid);
+            END IF;
         EXCEPTION WHEN connection_exception OR duplicate_object THEN
             IF NOT tolerant THEN
                 RAISE;
