@@ -7,6 +7,8 @@
 
 #include "postgres.h"
 
+#include "access/xact.h"
+
 #include "command.h"
 #include "features/spread/shared.h"
 #include "rules/newrow/owners.h"
@@ -32,9 +34,10 @@ extern void ra_reserve_prepared(const RaFeatureSet *fs, const RaRow *row, uint64
 extern void ra_reservations_xact(XactEvent event);
 extern void ra_reservations_subxact(SubXactEvent event, SubTransactionId subid);
 
-/* citus_sync.c: a duty of the worker, and a handler of commands */
+/* citus_sync.c: a duty of the worker, and handlers of commands and of transactions */
 extern void ra_citus_tick(void);
 extern void ra_citus_command(RaCommand *command);
+extern void ra_citus_xact(XactEvent event);
 
 /* The default of risk_alert.node_name: empty, unless Citus is preloaded */
 extern char *ra_default_node_name(void);
