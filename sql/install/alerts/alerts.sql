@@ -88,8 +88,8 @@ COMMENT ON FUNCTION risk_alert_internal._acknowledge(bigint, bigint) IS 'interna
 
 CREATE FUNCTION risk_alert.acknowledge(alert_id bigint) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN CASE WHEN risk_alert_internal._is_elsewhere(alert_id)
-                THEN risk_alert_internal._forward('acknowledge', alert_id, ROW())
+    RETURN CASE WHEN risk_alert_internal._involves_nodes(alert_id)
+                THEN risk_alert_internal._act_on_item('acknowledge', alert_id, ROW())
                 ELSE risk_alert_internal._acknowledge(alert_id, risk_alert_internal._ticket()) END;
 COMMENT ON FUNCTION risk_alert.acknowledge(bigint) IS
     'marks an open alert as seen';
@@ -153,8 +153,8 @@ COMMENT ON FUNCTION risk_alert_internal._assign(bigint, text, bigint) IS 'intern
 
 CREATE FUNCTION risk_alert.assign(alert_id bigint, assignee text) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN CASE WHEN risk_alert_internal._is_elsewhere(alert_id)
-                THEN risk_alert_internal._forward('assign', alert_id, ROW(assignee))
+    RETURN CASE WHEN risk_alert_internal._involves_nodes(alert_id)
+                THEN risk_alert_internal._act_on_item('assign', alert_id, ROW(assignee))
                 ELSE risk_alert_internal._assign(alert_id, assignee, risk_alert_internal._ticket()) END;
 COMMENT ON FUNCTION risk_alert.assign(bigint, text) IS
     'assigns an alert to a member of risk_alert_analyst for investigation';
@@ -184,8 +184,8 @@ COMMENT ON FUNCTION risk_alert_internal._unassign(bigint, bigint) IS 'internal: 
 
 CREATE FUNCTION risk_alert.unassign(alert_id bigint) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN CASE WHEN risk_alert_internal._is_elsewhere(alert_id)
-                THEN risk_alert_internal._forward('unassign', alert_id, ROW())
+    RETURN CASE WHEN risk_alert_internal._involves_nodes(alert_id)
+                THEN risk_alert_internal._act_on_item('unassign', alert_id, ROW())
                 ELSE risk_alert_internal._unassign(alert_id, risk_alert_internal._ticket()) END;
 COMMENT ON FUNCTION risk_alert.unassign(bigint) IS
     'removes an alert''s assignee; the alert is open again, so others can work on it';
@@ -215,8 +215,8 @@ COMMENT ON FUNCTION risk_alert_internal._add_note(bigint, text, bigint) IS 'inte
 
 CREATE FUNCTION risk_alert.add_note(alert_id bigint, note text) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN CASE WHEN risk_alert_internal._is_elsewhere(alert_id)
-                THEN risk_alert_internal._forward('add_note', alert_id, ROW(note))
+    RETURN CASE WHEN risk_alert_internal._involves_nodes(alert_id)
+                THEN risk_alert_internal._act_on_item('add_note', alert_id, ROW(note))
                 ELSE risk_alert_internal._add_note(alert_id, note, risk_alert_internal._ticket()) END;
 COMMENT ON FUNCTION risk_alert.add_note(bigint, text) IS 'adds a note to an alert''s history';
 REVOKE ALL ON FUNCTION risk_alert.add_note(bigint, text) FROM PUBLIC;
@@ -324,33 +324,38 @@ COMMENT ON FUNCTION risk_alert_internal._check_outcome(text) IS
     'internal: refuses what is no outcome of an alert';
 
 -- Without take_over there is only a warning, because programs written for 0.2 resolve any alert.
-CREATE FUNCTION risk_alert_internal._check_assignees(alert_ids bigint[], take_over bool, caller regrole) RETURNS void
+CREATE FUNCTION risk_alert_internal._report_assignee(alert_id bigint, assignee name, alerts bigint, take_over bool)
+    RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
-    SET plan_cache_mode = force_generic_plan
 AS $$
 DECLARE
-    other record;
-    message text;
-    detail text;
+    message text := format('alert %s is assigned to "%s"', alert_id, assignee);
+    detail text := CASE WHEN alerts > 1 THEN format('%s of these alerts are assigned to others.', alerts)
+                        ELSE 'That analyst may be working on it.' END;
 BEGIN
-    SELECT a.alert_id, r.rolname, count(*) OVER () AS alerts INTO other
-      FROM risk_alert.alert a JOIN pg_roles r ON r.oid = a.assignee
-     WHERE take_over IS NOT TRUE AND a.alert_id = ANY (alert_ids) AND r.oid <> caller
-       AND (r.rolcanlogin OR NOT pg_has_role(caller, r.oid, 'MEMBER'))      -- a group's alert is that of its members
-     ORDER BY a.alert_id LIMIT 1;
-    IF NOT FOUND THEN
-        RETURN;
-    END IF;
-    message := format('alert %s is assigned to "%s"', other.alert_id, other.rolname);
-    detail := CASE WHEN other.alerts > 1 THEN format('%s of these alerts are assigned to others.', other.alerts)
-                   ELSE 'That analyst may be working on it.' END;
     IF NOT take_over THEN
         RAISE object_in_use USING MESSAGE = message, DETAIL = detail,
             HINT = 'To resolve it anyway, pass take_over => true.';
     END IF;
     RAISE WARNING object_in_use USING MESSAGE = message, DETAIL = detail,
         HINT = 'It is resolved anyway. To have this refused, pass take_over => false.';
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._report_assignee(bigint, name, bigint, bool) IS
+    'internal: the error or warning for resolving the alerts of other analysts';
+
+CREATE FUNCTION risk_alert_internal._check_assignees(alert_ids bigint[], take_over bool, caller regrole) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET plan_cache_mode = force_generic_plan
+AS $$
+BEGIN
+    PERFORM risk_alert_internal._report_assignee(a.alert_id, r.rolname, count(*) OVER (), take_over)
+       FROM risk_alert.alert a JOIN pg_roles r ON r.oid = a.assignee
+      WHERE take_over IS NOT TRUE AND a.alert_id = ANY (alert_ids) AND r.oid <> caller
+        AND (r.rolcanlogin OR NOT pg_has_role(caller, r.oid, 'MEMBER'))     -- a group's alert is that of its members
+      ORDER BY a.alert_id LIMIT 1;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_assignees(bigint[], bool, regrole) IS
@@ -412,8 +417,8 @@ CREATE FUNCTION risk_alert.resolve(alert_id bigint, outcome text, note text DEFA
                                    take_over bool DEFAULT NULL)
     RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN CASE WHEN risk_alert_internal._is_elsewhere(alert_id)
-                THEN risk_alert_internal._resolve_elsewhere(alert_id, outcome, note, snooze, take_over)
+    RETURN CASE WHEN risk_alert_internal._involves_nodes(alert_id)
+                THEN risk_alert_internal._act_on_item('resolve', alert_id, ROW(outcome, note, snooze, take_over))
                 ELSE risk_alert_internal._resolve(alert_id, outcome, note, snooze, take_over,
                                                   risk_alert_internal._ticket()) END;
 COMMENT ON FUNCTION risk_alert.resolve(bigint, text, text, interval, bool) IS
@@ -458,7 +463,7 @@ CREATE FUNCTION risk_alert.resolve_alerts(alert_ids bigint[], outcome text, note
                                           take_over bool DEFAULT NULL)
     RETURNS bigint
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN CASE WHEN EXISTS (SELECT FROM unnest(alert_ids) i WHERE risk_alert_internal._is_elsewhere(i))
+    RETURN CASE WHEN EXISTS (SELECT FROM unnest(alert_ids) i WHERE risk_alert_internal._involves_nodes(i))
                 THEN risk_alert_internal._resolve_on_nodes(alert_ids, outcome, note, take_over)
                 ELSE risk_alert_internal._resolve_alerts(alert_ids, outcome, note, take_over,
                                                          risk_alert_internal._ticket()) END;
@@ -492,8 +497,8 @@ COMMENT ON FUNCTION risk_alert_internal._reopen(bigint, text, bigint) IS 'intern
 
 CREATE FUNCTION risk_alert.reopen(alert_id bigint, note text DEFAULT NULL) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN CASE WHEN risk_alert_internal._is_elsewhere(alert_id)
-                THEN risk_alert_internal._forward('reopen', alert_id, ROW(note))
+    RETURN CASE WHEN risk_alert_internal._involves_nodes(alert_id)
+                THEN risk_alert_internal._act_on_item('reopen', alert_id, ROW(note))
                 ELSE risk_alert_internal._reopen(alert_id, note, risk_alert_internal._ticket()) END;
 COMMENT ON FUNCTION risk_alert.reopen(bigint, text) IS
     'reopens a resolved alert, and clears its outcome and assignee';

@@ -46,10 +46,17 @@ AS $$
 DECLARE
     a risk_alert.alerts;
     context record;
+    details jsonb;
 BEGIN
     IF risk_alert_internal._is_elsewhere(alert_id) THEN
-        RETURN risk_alert_internal._call_as_analyst(risk_alert_internal._node_of_alert(alert_id), 'alert_details',
-                                                    ARRAY[alert_id::text]);
+        details := risk_alert_internal._call_as_analyst(risk_alert_internal._node_of_alert(alert_id), 'alert_details',
+                                                        ARRAY[alert_id::text]);
+        -- unsnooze() needs the id of this node's copy
+        RETURN details || jsonb_build_object('snoozes', ARRAY(
+            SELECT z || COALESCE((SELECT jsonb_build_object('snooze_id', c.snooze_id::text) FROM risk_alert.snoozes c
+                                   WHERE c.alert_id = (z ->> 'alert_id')::bigint
+                                     AND c.snoozed_at = (z ->> 'snoozed_at')::timestamptz), '{}')
+              FROM jsonb_array_elements(details -> 'snoozes') z));
     END IF;
     a := risk_alert_internal._shown_alert(alert_id);
     context := risk_alert_internal._alert_context(alert_id);

@@ -130,10 +130,70 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._next_alert_of_nodes(text, bool) IS
     'internal: next_alert() over this node and others';
 
+-- Returns the analyst who has the alert already, if there is one.
+CREATE FUNCTION risk_alert_internal._claim_alert(wanted bigint, waits bool, ticket bigint) RETURNS name
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    caller regrole := risk_alert_internal._caller(ticket);
+    a risk_alert.alert;
+BEGIN
+    PERFORM FROM risk_alert.alert t WHERE t.alert_id = wanted AND waits FOR NO KEY UPDATE;
+    SELECT * INTO a FROM risk_alert.alert t WHERE t.alert_id = wanted AND t.status <> 'resolved'
+       FOR NO KEY UPDATE SKIP LOCKED;
+    IF risk_alert_internal._role_exists(a.assignee) THEN
+        RETURN pg_get_userbyid(a.assignee);
+    ELSIF FOUND THEN
+        PERFORM risk_alert_internal._give_alert(a, risk_alert_internal._find_analyst(pg_get_userbyid(caller)), caller);
+    END IF;
+    RETURN NULL;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._claim_alert(bigint, bool, bigint) IS
+    'internal: assigns an alert to the caller unless somebody has it; a locked one is skipped or waited for';
+
+-- Analysts can take different alerts of one item at the same time, and an alert can join an item that is assigned.  So an
+-- item belongs to the analyst who has its first alert, and the others pass theirs on and try again.  Only that alert is
+-- waited for: the winner must not wait for an alert that a loser has locked.
+CREATE FUNCTION risk_alert_internal._next_item(stream_name text, cluster bool) RETURNS SETOF risk_alert.alerts
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE ROWS 1
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    failure CONSTANT text := 'next_alert() has not assigned an alert of node "%s"';
+    taken risk_alert.alerts;
+    alerts risk_alert_internal._item_alert[];
+    holder text;
+BEGIN
+    LOOP
+        SELECT * INTO taken FROM risk_alert_internal._next_alert_of_nodes(stream_name, cluster);
+        EXIT WHEN NOT FOUND;
+        alerts := CASE WHEN risk_alert_internal._involves_nodes(taken.alert_id)
+                        AND risk_alert_internal._other_nodes(cluster) <> '{}'
+                       THEN risk_alert_internal._items_of(ARRAY[taken.alert_id]) END;
+        holder := (SELECT risk_alert_internal._act_on_nodes(ARRAY[a.node], '_claim_alert', ARRAY[a.alert_id::text, 'true'],
+                                                            failure, NULL) #>> '{}'
+                     FROM unnest(alerts[:1]) a WHERE a.alert_id <> taken.alert_id);
+        IF holder IS NULL THEN
+            PERFORM risk_alert_internal._act_on_nodes(ARRAY[a.node], '_claim_alert', ARRAY[a.alert_id::text, 'false'],
+                                                      failure, NULL)
+               FROM unnest(alerts[2:]) a WHERE a.assignee IS NULL;
+            RETURN NEXT taken;
+            EXIT;
+        END IF;
+        PERFORM risk_alert_internal._act_on_nodes(ARRAY[a.node], '_assign', ARRAY[a.alert_id::text, holder], failure, NULL)
+           FROM unnest(alerts) a WHERE a.alert_id = taken.alert_id;
+    END LOOP;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._next_item(text, bool) IS
+    'internal: next_alert(), which takes all alerts of an item';
+
 CREATE FUNCTION risk_alert.next_alert(stream text DEFAULT NULL, cluster bool DEFAULT NULL)
     RETURNS SETOF risk_alert.alerts
     LANGUAGE sql VOLATILE PARALLEL UNSAFE ROWS 1
-    RETURN risk_alert_internal._next_alert_of_nodes(stream, cluster);
+    RETURN risk_alert_internal._next_item(stream, cluster);
 COMMENT ON FUNCTION risk_alert.next_alert(text, bool) IS
     'assigns an unassigned alert to the caller and returns it: an overdue one first, otherwise the worst; returns no '
     'row if there is none. It considers all nodes if `cluster` is true, only this one if false, and by default all '

@@ -53,6 +53,20 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._node_of_alert(bigint) IS 'internal: the other node that has an alert';
 
+CREATE FUNCTION risk_alert_internal._literals(arguments text[]) RETURNS text
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    RETURN (SELECT string_agg(quote_nullable(a), ', ') FROM unnest(arguments) a);
+COMMENT ON FUNCTION risk_alert_internal._literals(text[]) IS 'internal: values as the arguments of a call';
+
+CREATE FUNCTION risk_alert_internal._call_text(action text, arguments text[]) RETURNS text
+    LANGUAGE sql STABLE PARALLEL SAFE
+    RETURN format(CASE WHEN starts_with(action, '_')
+                       THEN 'SELECT to_jsonb(r) FROM risk_alert_internal.%I(%s, risk_alert_internal._ticket()) r'
+                       ELSE 'SELECT to_jsonb(r) FROM risk_alert.%I(%s) r' END,
+                  action, risk_alert_internal._literals(arguments));
+COMMENT ON FUNCTION risk_alert_internal._call_text(text, text[]) IS
+    'internal: the query that calls a public function, or an internal one that takes a ticket';
+
 -- Runs on the alert's node.  PostgreSQL decides whether the role of the user mapping may become the analyst.
 CREATE FUNCTION risk_alert_internal._answer_analyst(analyst text, action text, arguments text[]) RETURNS SETOF jsonb
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -73,8 +87,7 @@ BEGIN
                 HINT = 'Call the function there.';
         END IF;
     END IF;
-    RETURN QUERY EXECUTE format('SELECT to_jsonb(r) FROM risk_alert.%I(%s) r', action,
-                                (SELECT string_agg(quote_nullable(a), ', ') FROM unnest(arguments) a));
+    RETURN QUERY EXECUTE risk_alert_internal._call_text(action, arguments);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._answer_analyst(text, text, text[]) IS
@@ -97,20 +110,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._call_as_analyst(text, text, text[]) IS
     'internal: calls a function on another node under the caller''s name, and returns its rows';
-
--- The arguments come as a row, so that they become text here, whatever the caller's formats are.
-CREATE FUNCTION risk_alert_internal._forward(action text, alert_id bigint, arguments record) RETURNS void
-    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
-    SET search_path = pg_catalog, pg_temp
-    SET intervalstyle = 'iso_8601'
-AS $$
-BEGIN
-    PERFORM risk_alert_internal._call_as_analyst(risk_alert_internal._node_of_alert(alert_id), action,
-                alert_id::text || ARRAY(SELECT a.value FROM json_each_text(to_json(arguments)) a));
-END
-$$;
-COMMENT ON FUNCTION risk_alert_internal._forward(text, bigint, record) IS
-    'internal: calls a function on the node that has the alert';
 
 -- Warnings of other nodes do not reach the caller.  So a call without take_over is first made with false, and if that
 -- is refused, the warning is raised here.
@@ -135,20 +134,6 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._resolve_on(text, text, text[], bool) IS
     'internal: calls resolve() or resolve_alerts() on another node';
 
-CREATE FUNCTION risk_alert_internal._resolve_elsewhere(alert_id bigint, result text, remark text, silence interval,
-                                                       take_over bool) RETURNS void
-    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
-    SET search_path = pg_catalog, pg_temp
-    SET intervalstyle = 'iso_8601'
-AS $$
-BEGIN
-    PERFORM risk_alert_internal._resolve_on(risk_alert_internal._node_of_alert(alert_id), 'resolve',
-                                            ARRAY[alert_id::text, result, remark, silence::text], take_over);
-END
-$$;
-COMMENT ON FUNCTION risk_alert_internal._resolve_elsewhere(bigint, text, text, interval, bool) IS
-    'internal: resolve() for an alert of another node';
-
 -- Local alerts come first, so that invalid arguments are refused before another node commits anything.
 CREATE FUNCTION risk_alert_internal._resolve_on_nodes(alert_ids bigint[], result text, remark text, take_over bool)
     RETURNS bigint
@@ -156,11 +141,17 @@ CREATE FUNCTION risk_alert_internal._resolve_on_nodes(alert_ids bigint[], result
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
-    closed bigint := risk_alert.resolve_alerts(
-        ARRAY(SELECT i FROM unnest(alert_ids) i WHERE NOT risk_alert_internal._is_elsewhere(i)), result, remark,
-        take_over);
+    alerts risk_alert_internal._item_alert[] := risk_alert_internal._items_of(alert_ids);
+    closed bigint;
     part record;
 BEGIN
+    IF EXISTS (SELECT FROM unnest(alerts) a WHERE a.item <> a.alert_id) THEN
+        take_over := risk_alert_internal._check_item_assignees(alerts, take_over);
+        alert_ids := alert_ids || ARRAY(SELECT a.alert_id FROM unnest(alerts) a);
+    END IF;
+    closed := risk_alert_internal._resolve_alerts(
+        ARRAY(SELECT i FROM unnest(alert_ids) i WHERE NOT risk_alert_internal._is_elsewhere(i)), result, remark,
+        take_over, risk_alert_internal._ticket());
     FOR part IN SELECT risk_alert_internal._node_of_alert(min(i)) AS node, array_agg(i) AS ids
                   FROM unnest(alert_ids) i WHERE risk_alert_internal._is_elsewhere(i)
                  GROUP BY risk_alert_internal._range_of(i) ORDER BY 1
@@ -172,7 +163,7 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._resolve_on_nodes(bigint[], text, text, bool) IS
-    'internal: resolve_alerts() for alerts of several nodes';
+    'internal: resolve_alerts() for alerts of several nodes, and the other alerts of their items';
 
 -- Servers from CREATE SERVER count only on request: programs written for 0.2 have such servers, and expect local alerts.
 CREATE FUNCTION risk_alert_internal._other_nodes(cluster bool) RETURNS text[]
@@ -190,33 +181,56 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._other_nodes(bool) IS
     'internal: the other nodes whose alerts a function covers, by its argument "cluster"';
 
-CREATE FUNCTION risk_alert_internal._rows_of_nodes(cluster bool, query text, OUT node text, OUT result jsonb)
+-- A node that fails has no row.  "warning" says what that means, with %s for the node; with NULL nothing is reported.
+CREATE FUNCTION risk_alert_internal._query_nodes(nodes text[], query text, warning text, hint text DEFAULT NULL,
+                                                 OUT node text, OUT result jsonb)
     RETURNS SETOF record
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE ROWS 10
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
-    others text[] := ARRAY(
-        SELECT unnest(risk_alert_internal._other_nodes(cluster))
-        UNION
-        -- by default also those from CREATE SERVER, if the caller may use them
-        SELECT s.srvname::text FROM pg_foreign_server s
-         WHERE cluster IS NULL AND has_server_privilege(s.oid, 'USAGE')
-           AND s.srvname = ANY (risk_alert_internal._other_nodes(true)));
     a record;
 BEGIN
-    IF others = '{}' THEN
+    IF nodes = '{}' THEN
         RETURN;
     END IF;
-    FOR a IN SELECT * FROM risk_alert_internal._ask_nodes(others, format('SELECT pg_catalog.jsonb_agg(r) FROM (%s) r', query))
+    FOR a IN SELECT * FROM risk_alert_internal._ask_nodes(nodes, format('SELECT pg_catalog.jsonb_agg(r) FROM (%s) r', query))
     LOOP
-        IF a.error IS NOT NULL THEN
-            RAISE WARNING 'alerts of node "%" are missing: %', a.node, a.error
-                USING HINT = COALESCE(a.hint, format('SELECT * FROM risk_alert.check_node(%L)', a.node));
+        IF a.error IS NULL THEN
+            RETURN QUERY SELECT a.node, a.answer::jsonb;
+        ELSIF warning IS NOT NULL THEN
+            RAISE WARNING '%: %', format(warning, a.node), a.error
+                USING HINT = COALESCE(hint, a.hint, format('SELECT * FROM risk_alert.check_node(%L)', a.node));
         END IF;
-        RETURN QUERY SELECT a.node, jsonb_array_elements(a.answer::jsonb);
     END LOOP;
 END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._query_nodes(text[], text, text, text) IS
+    'internal: runs a query on other nodes at once, and returns the rows of each as an array';
+
+CREATE FUNCTION risk_alert_internal._readable_nodes(cluster bool) RETURNS text[]
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    RETURN ARRAY(SELECT unnest(risk_alert_internal._other_nodes(cluster))
+                 UNION
+                 SELECT s.srvname::text FROM pg_foreign_server s
+                  WHERE cluster IS NULL AND has_server_privilege(s.oid, 'USAGE')
+                    AND s.srvname = ANY (risk_alert_internal._other_nodes(true)));
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._readable_nodes(bool) IS
+    'internal: _other_nodes(), and by default also those from CREATE SERVER that the caller may use';
+
+CREATE FUNCTION risk_alert_internal._rows_of_nodes(cluster bool, query text, OUT node text, OUT result jsonb)
+    RETURNS SETOF record
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE ROWS 10
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT n.node, jsonb_array_elements(n.result)
+      FROM risk_alert_internal._query_nodes(risk_alert_internal._readable_nodes(cluster), query,
+                                            'alerts of node "%s" are missing') n
 $$;
 COMMENT ON FUNCTION risk_alert_internal._rows_of_nodes(bool, text) IS
     'internal: runs a query on the other nodes at once, and warns of those that do not answer';

@@ -5,6 +5,8 @@
 --
 -- Each row has a sort key, an array of integers that nodes can compare.  Its text is the cursor.  Decision and
 -- score make one integer, the urgency, so that the keys of nodes with version 0.3 have the same form.
+--
+-- Each node pages and counts its own alerts.  The node that asks then takes out those that repeat an item (items.sql).
 
 CREATE INDEX alert_group ON risk_alert.alert (
         stream, lead_rule, severity,
@@ -26,6 +28,13 @@ CREATE FUNCTION risk_alert_internal._severity_rank(severity text) RETURNS int
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     RETURN array_position('{critical,high,medium,low}'::text[], severity);
 COMMENT ON FUNCTION risk_alert_internal._severity_rank(text) IS 'internal: 1 for critical, up to 4 for low';
+
+CREATE FUNCTION risk_alert_internal._worst_key(a risk_alert.alert) RETURNS bigint[]
+    LANGUAGE sql STABLE PARALLEL SAFE
+    RETURN ARRAY[risk_alert_internal._severity_rank(a.severity),
+                 -(a.score + CASE a.decision WHEN 'deny' THEN 200 WHEN 'review' THEN 0 ELSE -200 END),
+                 -a.magnitude, risk_alert_internal._microseconds(a.raised_at), a.alert_id];
+COMMENT ON FUNCTION risk_alert_internal._worst_key(risk_alert.alert) IS 'internal: the sort key for worst first';
 
 -- Skips through the index from group to group
 CREATE FUNCTION risk_alert_internal._alert_groups(OUT stream text, OUT lead_rule text, OUT severity text)
@@ -235,10 +244,7 @@ BEGIN
                            WHEN 'resolved' THEN ARRAY[(SELECT -risk_alert_internal._microseconds(r.resolved_at)
                                                          FROM risk_alert.alerts r WHERE r.alert_id = a.alert_id),
                                                       -a.alert_id]
-                           ELSE ARRAY[risk_alert_internal._severity_rank(a.severity),
-                                      -(a.score + CASE a.decision WHEN 'deny' THEN 200 WHEN 'review' THEN 0 ELSE -200 END),
-                                      -a.magnitude, risk_alert_internal._microseconds(a.raised_at),
-                                      a.alert_id] END OFFSET 0) k (sort_key)
+                           ELSE risk_alert_internal._worst_key(a) END OFFSET 0) k (sort_key)
                  WHERE a.alert_id = ANY (candidates) AND a.alert_id + 0 >= first_id
                    AND (a.status = 'resolved') = (queue = 'resolved')
                    AND (a.stream = of_stream AND a.severity = of_severity AND a.lead_rule = of_rule
@@ -291,7 +297,13 @@ AS $$
 #variable_conflict use_variable
 DECLARE
     analyst text COLLATE "default" := current_user;     -- the collation of a name would rule out indexes
+    others text[] := risk_alert_internal._readable_nodes(cluster);
     key bigint[];
+    answers jsonb;
+    page risk_alert_internal._queue_row[];
+    alerts risk_alert_internal._item_alert[];
+    missing int := COALESCE(max_rows, 50);
+    added int;
 BEGIN
     queue := COALESCE(queue, 'open');
     search := NULLIF(btrim(search), '');
@@ -306,31 +318,52 @@ BEGIN
             DETAIL = format('It is "%s".', left(after, 100)),
             HINT = 'Take it from the last row of the page before; NULL gives the first page.';
     END IF;
-    key := string_to_array(after, ',');
-    RETURN QUERY
-        SELECT p.node, p.alert_id, p.stream, p.severity, p.score, p.decision, p.entity, p.amount, p.reason, p.lead_rule,
-               p.events, p.status, p.assignee, p.outcome, p.event_time, p.raised_at, p.due_at,
-               array_to_string(p.sort_key, ',')
-          FROM (SELECT NULLIF(current_setting('risk_alert.node_name', true), '') AS node, l.*
-                  FROM risk_alert_internal._queue_page(queue, stream, severity, rule, search, key, max_rows,
-                                                       analyst, false) l
-                UNION ALL
-                SELECT n.node, r.*
-                  FROM risk_alert_internal._rows_of_nodes(cluster, format(
-                           'SELECT * FROM risk_alert_internal._queue_page(%L, %L, %L, %L, %L, %L, %L, %L, true)',
-                           queue, stream, severity, rule, search, key, max_rows, analyst)) n,
-                       jsonb_to_record(n.result) r (
-                           alert_id bigint, stream text, severity text, score int, decision text, entity text,
-                           amount numeric, reason text, lead_rule text, events bigint, status text, assignee name,
-                           outcome text, event_time timestamptz, raised_at timestamptz, due_at timestamptz,
-                           sort_key bigint[])) p
-         ORDER BY p.sort_key LIMIT max_rows;
+    LOOP
+        key := string_to_array(after, ',');
+        SELECT jsonb_object_agg(n.node, COALESCE(n.result, '[]')), COALESCE(array_agg(n.node), '{}') INTO answers, others
+          FROM risk_alert_internal._query_nodes(others, format(
+                   'SELECT * FROM risk_alert_internal._queue_page(%L, %L, %L, %L, %L, %L, %L, %L, true)',
+                   queue, stream, severity, rule, search, key, max_rows, analyst), 'alerts of node "%s" are missing') n;
+        page := ARRAY(
+            SELECT ROW(p.node, p.alert_id, p.stream, p.severity, p.score, p.decision, p.entity, p.amount, p.reason,
+                       p.lead_rule, p.events, p.status, p.assignee, p.outcome, p.event_time, p.raised_at, p.due_at,
+                       array_to_string(p.sort_key, ','))::risk_alert_internal._queue_row
+              FROM (SELECT NULLIF(current_setting('risk_alert.node_name', true), '') AS node, l.*
+                      FROM risk_alert_internal._queue_page(queue, stream, severity, rule, search, key, max_rows,
+                                                           analyst, false) l
+                    UNION ALL
+                    SELECT n.key, r.*
+                      FROM jsonb_each(answers) n, jsonb_to_recordset(n.value) r (
+                               alert_id bigint, stream text, severity text, score int, decision text, entity text,
+                               amount numeric, reason text, lead_rule text, events bigint, status text, assignee name,
+                               outcome text, event_time timestamptz, raised_at timestamptz, due_at timestamptz,
+                               sort_key bigint[])) p
+             ORDER BY p.sort_key LIMIT max_rows);
+        alerts := ARRAY(SELECT risk_alert_internal._find_items(
+                            ARRAY(SELECT p.alert_id FROM unnest(page) p),
+                            ARRAY(SELECT unnest(others) INTERSECT SELECT p.node FROM unnest(page) p), others, NULL, search));
+        RETURN QUERY
+            SELECT p.node, p.alert_id, p.stream, p.severity, p.score, p.decision, p.entity, COALESCE(i.amount, p.amount),
+                   p.reason, p.lead_rule, COALESCE(i.events, p.events), p.status, COALESCE(p.assignee, i.assignee),
+                   p.outcome, p.event_time, p.raised_at, p.due_at, p.cursor
+              FROM unnest(page) WITH ORDINALITY p
+              LEFT JOIN (SELECT a.alert_id, sum(a.amount) OVER w AS amount, (sum(a.events) OVER w)::bigint AS events,
+                                (min(a.assignee::text) OVER w)::name AS assignee
+                           FROM unnest(alerts) a WINDOW w AS (PARTITION BY a.item)) i USING (alert_id)
+             WHERE p.alert_id NOT IN (SELECT r.alert_id FROM risk_alert_internal._repeated_alerts(alerts) r
+                                       WHERE r.queue = queue)
+             ORDER BY p.ordinality LIMIT missing;
+        GET DIAGNOSTICS added = ROW_COUNT;
+        missing := missing - added;
+        EXIT WHEN missing = 0 OR cardinality(page) < max_rows;
+        after := (page[max_rows]).cursor;
+    END LOOP;
 END
 $$;
 COMMENT ON FUNCTION risk_alert.alert_queue(text, text, text, text, text, text, int, bool) IS
-    'returns a page of the alert queue open, mine, unassigned, overdue or resolved, from all nodes. `rule` is the lead rule, '
-    'and `search` an alert id, event key or entity. Pass the last row''s `cursor` as `after` for the next page. See '
-    'doc/exact/alerts.md';
+    'returns a page of the alert queue open, mine, unassigned, overdue or resolved, from all nodes; the alerts of '
+    'one burst at a shared entity are one row. `rule` is the lead rule, and `search` an alert id, event key or entity. '
+    'Pass the last row''s `cursor` as `after` for the next page. See doc/exact/alerts.md';
 REVOKE ALL ON FUNCTION risk_alert.alert_queue(text, text, text, text, text, text, int, bool) FROM PUBLIC;
 
 -- Assigned alerts are few, and are counted by their own index, so that the scan of a group does little for each alert.
@@ -396,13 +429,19 @@ BEGIN
     search := NULLIF(btrim(search), '');
     PERFORM risk_alert_internal._check_queue(queue, severity, search);
     RETURN QUERY
+        WITH answer AS (
+            SELECT * FROM risk_alert_internal._query_nodes(risk_alert_internal._readable_nodes(cluster),
+                              format('SELECT * FROM risk_alert_internal._group_counts(%L, %L, true)', search, analyst),
+                              'alerts of node "%s" are missing'))
         SELECT f.facet, f.value, sum(c.alerts)::bigint
           FROM (SELECT * FROM risk_alert_internal._group_counts(search, analyst, false)
                 UNION ALL
-                SELECT r.*
-                  FROM risk_alert_internal._rows_of_nodes(cluster, format(
-                           'SELECT * FROM risk_alert_internal._group_counts(%L, %L, true)', search, analyst)) n,
-                       jsonb_to_record(n.result) r (stream text, rule text, severity text, queue text, alerts bigint)
+                SELECT r.* FROM answer n,
+                       jsonb_to_recordset(n.result) r (stream text, rule text, severity text, queue text, alerts bigint)
+                UNION ALL
+                SELECT r.stream, r.rule, r.severity, r.queue, -1 FROM risk_alert_internal._repeated_alerts(ARRAY(
+                           SELECT risk_alert_internal._find_items(NULL, NULL, ARRAY(SELECT n.node FROM answer n), NULL,
+                                                                  search))) r
                 UNION ALL
                 SELECT NULL, NULL, NULL, unnest('{open,mine,unassigned,overdue}'::text[]), 0) c,
                LATERAL (VALUES ('queue', c.queue), ('stream', c.stream), ('severity', c.severity),
@@ -410,10 +449,10 @@ BEGIN
          WHERE f.value IS NOT NULL
            AND ((f.facet = 'queue' OR c.queue = queue) AND (f.facet = 'stream' OR c.stream = stream)
                 AND (f.facet = 'severity' OR c.severity = severity) AND (f.facet = 'rule' OR c.rule = rule)) IS NOT FALSE
-         GROUP BY 1, 2 ORDER BY 1, 3 DESC, 2;
+         GROUP BY 1, 2 HAVING f.facet = 'queue' OR sum(c.alerts) > 0 ORDER BY 1, 3 DESC, 2;
 END
 $$;
 COMMENT ON FUNCTION risk_alert.alert_counts(text, text, text, text, text, bool) IS
-    'counts the unresolved alerts of all nodes by queue, stream, severity and lead rule. The filters are those of '
-    'alert_queue(), and each facet applies all of them but its own';
+    'counts the unresolved alerts of all nodes by queue, stream, severity and lead rule, as the rows of '
+    'alert_queue(). The filters are the same, and each facet applies all of them but its own';
 REVOKE ALL ON FUNCTION risk_alert.alert_counts(text, text, text, text, text, bool) FROM PUBLIC;

@@ -1,5 +1,8 @@
 -- Snoozes: an analyst silences rules for one entity, and src/alerts/snooze.c suppresses their
 -- alerts.  Scores and decisions do not change, so a snooze never lets a refused payment through.
+--
+-- For a stream over several nodes, every node gets a copy.  Each node numbers its snoozes, so copies are recognized by
+-- their alert and the time at which they were made.
 
 -- (src/alerts/snooze.c counts on the order of the columns.)
 CREATE TABLE risk_alert.snooze (
@@ -127,10 +130,57 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._snooze(bigint, timestamptz, text, bigint) IS 'internal: see snooze()';
 
+CREATE FUNCTION risk_alert_internal._latest_snooze(wanted bigint) RETURNS SETOF risk_alert.snooze
+    LANGUAGE sql STABLE PARALLEL SAFE SECURITY DEFINER ROWS 1
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT z.* FROM risk_alert.alert a JOIN risk_alert_internal._spread_streams() USING (stream_id)
+      JOIN risk_alert.snooze z ON hashtextextended(z.entity, 0) = hashtextextended(a.entity, 0) AND z.alert_id = a.alert_id
+     WHERE a.alert_id = wanted ORDER BY z.snooze_id DESC LIMIT 1
+$$;
+COMMENT ON FUNCTION risk_alert_internal._latest_snooze(bigint) IS
+    'internal: the latest snooze of an alert of this node, if its stream spans several nodes';
+
+CREATE FUNCTION risk_alert_internal._copy_snooze(original jsonb, ticket bigint) RETURNS void
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    DELETE FROM risk_alert.snooze z WHERE z.until <= now();
+    INSERT INTO risk_alert.snooze (stream_id, stream, entity, rules, until, reason, alert_id, snoozed_by, snoozed_at,
+                                   entity_hash)
+        SELECT s.stream_id, s.name, z.entity, z.rules, z.until, z.reason, z.alert_id,
+               pg_get_userbyid(risk_alert_internal._caller(ticket)), z.snoozed_at, z.entity_hash
+          FROM jsonb_populate_record(NULL::risk_alert.snooze, original) z, risk_alert_internal._find_stream(z.stream) s
+         WHERE risk_alert_internal._is_spread(s);
+$$;
+COMMENT ON FUNCTION risk_alert_internal._copy_snooze(jsonb, bigint) IS 'internal: stores a snooze of another node';
+
+CREATE FUNCTION risk_alert_internal._spread_snooze(wanted bigint, holder text) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    z jsonb := (SELECT to_jsonb(l) FROM risk_alert_internal._latest_snooze(wanted) l);
+BEGIN
+    IF z IS NULL AND holder <> risk_alert_internal._this_node() AND EXISTS (SELECT FROM risk_alert_internal._spread_streams()) THEN
+        SELECT n.result -> 0 INTO z
+          FROM risk_alert_internal._query_nodes(ARRAY[holder], format('SELECT * FROM risk_alert_internal._latest_snooze(%s)', wanted),
+                                                'the snooze holds only on node "%s"') n;
+        PERFORM risk_alert_internal._copy_snooze(z, risk_alert_internal._ticket()) WHERE z IS NOT NULL;
+    END IF;
+    PERFORM risk_alert_internal._act_on_nodes(array_remove(risk_alert_internal._other_nodes(true), holder), '_copy_snooze',
+                ARRAY[z::text], 'the snooze does not hold on node "%s"',
+                format('SELECT risk_alert.snooze(%s, %L, %L) -- once that node answers', wanted, z ->> 'until', z ->> 'reason'))
+      WHERE z IS NOT NULL;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._spread_snooze(bigint, text) IS
+    'internal: copies the snooze that was just made from the node of its alert to the stream''s other nodes';
+
 CREATE FUNCTION risk_alert.snooze(alert_id bigint, until timestamptz, reason text) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN CASE WHEN risk_alert_internal._is_elsewhere(alert_id)
-                THEN risk_alert_internal._forward('snooze', alert_id, ROW(until, reason))
+    RETURN CASE WHEN risk_alert_internal._involves_nodes(alert_id)
+                THEN risk_alert_internal._act_on_item('snooze', alert_id, ROW(until, reason))
                 ELSE risk_alert_internal._snooze(alert_id, until, reason, risk_alert_internal._ticket()) END;
 COMMENT ON FUNCTION risk_alert.snooze(bigint, timestamptz, text) IS
     'stops the alert''s rules from raising alerts for its entity until the given time; scores and decisions are not '
@@ -162,9 +212,32 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._unsnooze(bigint, bigint) IS 'internal: see unsnooze()';
 
+CREATE FUNCTION risk_alert_internal._end_snooze_copy(of_alert bigint, made_at timestamptz, ticket bigint) RETURNS void
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT risk_alert_internal._unsnooze(z.snooze_id, ticket) FROM risk_alert.snooze z
+     WHERE z.alert_id = of_alert AND z.snoozed_at = made_at
+$$;
+COMMENT ON FUNCTION risk_alert_internal._end_snooze_copy(bigint, timestamptz, bigint) IS
+    'internal: ends this node''s copy of a snooze, if it has one';
+
 CREATE FUNCTION risk_alert.unsnooze(snooze_id bigint) RETURNS void
-    LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN risk_alert_internal._unsnooze(snooze_id, risk_alert_internal._ticket());
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    z risk_alert.snoozes := (SELECT s FROM risk_alert.snoozes s WHERE s.snooze_id = unsnooze.snooze_id);
+BEGIN
+    PERFORM risk_alert_internal._unsnooze(snooze_id, risk_alert_internal._ticket());
+    IF risk_alert_internal._range_of(z.alert_id) >= 0 AND risk_alert_internal._spans_nodes(z.stream) THEN
+        PERFORM risk_alert_internal._act_on_nodes(risk_alert_internal._other_nodes(true), '_end_snooze_copy',
+                    ARRAY[z.alert_id::text, to_jsonb(z.snoozed_at) #>> '{}'], 'the snooze remains on node "%s"',
+                    format('SELECT risk_alert.unsnooze(snooze_id) FROM risk_alert.snoozes WHERE alert_id = %s -- on that node',
+                           z.alert_id));
+    END IF;
+END
+$$;
 COMMENT ON FUNCTION risk_alert.unsnooze(bigint) IS
-    'ends a snooze, so that its rules raise alerts again';
+    'ends a snooze, and its copies on other nodes, so that its rules raise alerts again';
 REVOKE ALL ON FUNCTION risk_alert.unsnooze(bigint) FROM PUBLIC;

@@ -89,6 +89,8 @@ DECLARE
     -- the queue, and one alert in detail
     ['risk_alert_admin risk_alert_analyst risk_alert_reader',
      'alert_queue() alert_counts() _queue_page() _group_counts() _check_queue() _other_nodes() _rows_of_nodes()
+      _query_nodes() _readable_nodes()
+      alert_item() _spread_streams() _shared_alerts() _find_items() _items_of() _repeated_alerts()
       alert_details() alert_row() explain_alert() _shown_alert() _alert_context() _table_of_alert() _key_values()
       _alert_row() _explain_alert() _explain_as_of() _translate_alert() _mentions() _fixed_text()'],
 
@@ -179,9 +181,11 @@ DECLARE
     ['risk_alert_admin', '_number_nodes() _store_alert_ranges()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader',
      '_alert_ranges() _this_node() _range_of() _node_of_alert() _call_as_analyst() _answer_analyst()
-      _is_elsewhere()'],
-    ['risk_alert_analyst', '_forward() _resolve_on() _resolve_elsewhere() _resolve_on_nodes()
-                            _next_alert_of_nodes() _next_alert_rank()'],
+      _is_elsewhere() _call_text() _literals()'],
+    ['risk_alert_analyst',
+     '_involves_nodes() _act_on_item() _act_on_nodes() _resolve_on() _resolve_on_nodes()
+      _check_item_assignees() _report_assignee() _next_alert_of_nodes() _next_alert_rank() _next_item() _claim_alert()
+      _latest_snooze() _copy_snooze() _spread_snooze() _end_snooze_copy()'],
 
     -- the Paxos register: nodes ask each other as a member of risk_alert_admin.  What gives an
     -- acceptor its vote is left to the owner of the extension.
