@@ -32,6 +32,7 @@ typedef struct Setting
 #define SETTING(member, parse, allowed, required) {#member, offsetof(DlSection, member), parse, allowed, required}
 
 static const Setting settings[] = {
+	SETTING(all_nodes, dl_parse_bool, DATABASE, 0),
 	SETTING(allow_unencrypted, dl_parse_bool, DESTINATION, 0),
 	SETTING(authorization, dl_parse_text, WEBHOOK, 0),
 	SETTING(ca_file, dl_parse_file, DESTINATION, 0),
@@ -104,6 +105,10 @@ dl_config_read(DlConfig *config, const char *path)
 	}
 	end_section(&reader);
 	check_references(&reader);
+
+	/* Several sections may be the nodes of one cluster, each of which would then be served several times. */
+	if (config->databases != NULL && config->databases->next == NULL && !config->databases->has_all_nodes)
+		config->databases->all_nodes = true;
 	dl_ini_close(&reader.ini);
 	return reader.ini.mistakes == 0;
 }
@@ -265,6 +270,7 @@ end_section(Reader *reader)
 
 	if (section == NULL)
 		return;
+	section->has_all_nodes = reader->given[find_setting("all_nodes")] != 0;
 	for (size_t i = 0; i < lengthof(settings); i++)
 		if ((settings[i].required & (1U << section->kind)) != 0 && reader->given[i] == 0)
 			dl_ini_mistake(&reader->ini, section->line, "[%s %s] lacks the setting %s",

@@ -43,6 +43,8 @@ typedef struct DlSection
 	/* databases */
 	char	   *connection;
 	char	   *console_url;
+	bool		all_nodes;
+	bool		has_all_nodes;	/* whether that setting was given */
 
 	/* how a destination is reached */
 	char	   *url;

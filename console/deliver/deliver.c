@@ -5,7 +5,7 @@
  * doc/delivery.md is its manual.  The files of this folder:
  *
  *	 ini.c, values.c, config.c	the operator's file
- *	 sender.c					a thread for each database and destination
+ *	 sender.c					a thread for each database, node and destination
  *	 outbox.c					its SQL calls, which sql/install/alerts/delivery.sql defines
  *	 message.c, transfer.c		formats and signatures; HTTP and SMTP
  */
@@ -35,6 +35,7 @@ static const char usage[] =
 "  --help              show this text\n";
 
 static int	check_databases(const DlConfig *config);
+static bool check_outbox(const DlSection *database, const DlSection *destination, const DlNode *node);
 static int	send_test(const DlConfig *config, const char *name);
 
 int
@@ -98,19 +99,32 @@ check_databases(const DlConfig *config)
 
 	for (const DlSection *database = config->databases; database != NULL; database = database->next)
 		for (const DlSection *destination = config->destinations; destination != NULL; destination = destination->next)
-		{
-			DlOutbox	outbox;
-
-			if (!dl_serves(destination, database))
-				continue;
-			dl_outbox_init(&outbox, database, destination);
-			if (dl_outbox_open(&outbox, true))
-				printf("%s: ok\n", outbox.label);
-			else
+			if (dl_serves(destination, database) && !check_outbox(database, destination, NULL))
 				status = EXIT_FAILURE;
-			dl_outbox_free(&outbox);
-		}
 	return status;
+}
+
+/* Checks one node.  Without a node, checks the section's own database, and then the other nodes of its cluster. */
+static bool
+check_outbox(const DlSection *database, const DlSection *destination, const DlNode *node)
+{
+	const char *unserved = node != NULL ? dl_why_unserved(database, node) : NULL;
+	DlOutbox	outbox;
+	DlNode	   *nodes = NULL;
+	int			count = 0;
+	bool		ok;
+
+	dl_outbox_init(&outbox, database, destination, node);
+	ok = unserved != NULL || dl_outbox_open(&outbox, true);
+	if (ok && node == NULL)
+		ok = (count = dl_outbox_nodes(&outbox, &nodes)) >= 0;
+	if (ok)
+		printf("%s: %s\n", outbox.label, unserved != NULL ? unserved : "ok");
+	for (int i = 0; i < count; i++)
+		ok &= check_outbox(database, destination, &nodes[i]);
+	free(nodes);
+	dl_outbox_free(&outbox);
+	return ok;
 }
 
 /* Sends one message that is about no alert.  It needs no database. */

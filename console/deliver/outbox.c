@@ -28,22 +28,27 @@ enum
 };
 
 static bool connect_database(DlOutbox *outbox);
-static char *declaration(const DlSection *destination);
+static bool check_node_name(DlOutbox *outbox);
+static char *declaration(const DlSection *destination, const char *since);
 static void put_list(Text *out, const char *key, const DlList *list);
 static int	read_message(const PGresult *rows, int first, DlMessage *message);
 static void begin_call(Text *sql, const DlOutbox *outbox, const char *function);
 static void put_literal(Text *out, const DlOutbox *outbox, const char *text);
 static PGresult *run(DlOutbox *outbox, Text *sql);
 static bool fail(DlOutbox *outbox, const PGresult *result);
+static bool give_up(DlOutbox *outbox, char *error);
 static const char *hint_for(const char *sqlstate);
 static void log_notice(void *argument, const PGresult *notice);
 
+/* "node" is NULL for the database that the section connects to. */
 void
-dl_outbox_init(DlOutbox *outbox, const DlSection *database, const DlSection *destination)
+dl_outbox_init(DlOutbox *outbox, const DlSection *database, const DlSection *destination, const DlNode *node)
 {
 	*outbox = (DlOutbox) {.database = database, .destination = destination};
-	snprintf(outbox->label, sizeof(outbox->label), "%s %s, database %s",
-			 dl_kind_name(destination->kind), destination->name, database->name);
+	if (node != NULL)
+		outbox->node = *node;
+	snprintf(outbox->label, sizeof(outbox->label), "%s %s, database %s%s%s", dl_kind_name(destination->kind),
+			 destination->name, database->name, node != NULL ? ", node " : "", node != NULL ? node->name : "");
 }
 
 /* Connects and declares the destination.  A dry run rolls the declaration back. */
@@ -56,15 +61,71 @@ dl_outbox_open(DlOutbox *outbox, bool dry_run)
 
 	if (!connect_database(outbox))
 		return fail(outbox, NULL);
+	if (outbox->node.name[0] != '\0' && !check_node_name(outbox))
+		return false;
 
-	json = declaration(outbox->destination);
+	json = declaration(outbox->destination, outbox->node.since);
 	text_append(&sql, "BEGIN ISOLATION LEVEL READ COMMITTED; SELECT risk_alert.declare_destinations(");
 	put_literal(&sql, outbox, json);
 	text_append(&sql, dry_run ? "); ROLLBACK" : "); COMMIT");
 	free(json);
 	result = run(outbox, &sql);
 	PQclear(result);
+
+	/* If the destination is dropped later, declaring it again must not send the old alerts again. */
+	if (outbox->connection != NULL)
+		outbox->node.since[0] = '\0';
 	return outbox->connection != NULL;
+}
+
+/* Returns the number of the cluster's other nodes, or -1 after an error.  The caller frees *nodes. */
+int
+dl_outbox_nodes(DlOutbox *outbox, DlNode **nodes)
+{
+	Text		sql = {0};
+	PGresult   *rows;
+	int			count;
+
+	/* Version 0.3 lacks the function, and its own alerts must be delivered all the same. */
+	*nodes = NULL;
+	text_append(&sql, "SELECT WHERE pg_catalog.to_regproc('risk_alert.delivery_nodes') IS NOT NULL");
+	rows = run(outbox, &sql);
+	if (PQntuples(rows) > 0)
+	{
+		PQclear(rows);
+		begin_call(&sql, outbox, "delivery_nodes");
+		text_append(&sql, ")");
+		rows = run(outbox, &sql);
+	}
+	if (rows == NULL)
+		return -1;
+
+	count = PQntuples(rows);
+	*nodes = text_allocated(calloc((size_t) count + 1, sizeof(DlNode)));
+	for (int i = 0; i < count; i++)
+	{
+		DlNode	   *node = &(*nodes)[i];
+
+		snprintf(node->name, sizeof(node->name), "%s", PQgetvalue(rows, i, 0));
+		snprintf(node->host, sizeof(node->host), "%s", PQgetvalue(rows, i, 1));
+		snprintf(node->hostaddr, sizeof(node->hostaddr), "%s", PQgetvalue(rows, i, 2));
+		snprintf(node->port, sizeof(node->port), "%s", PQgetvalue(rows, i, 3));
+		snprintf(node->dbname, sizeof(node->dbname), "%s", PQgetvalue(rows, i, 4));
+		snprintf(node->since, sizeof(node->since), "%s", PQgetvalue(rows, i, 5));
+	}
+	PQclear(rows);
+	return count;
+}
+
+/* Returns why a section does not serve another node of its cluster, or NULL if it does. */
+const char *
+dl_why_unserved(const DlSection *database, const DlNode *node)
+{
+	if (node->host[0] == '\0' && node->hostaddr[0] == '\0')
+		return "not served by this section, since add_node() has not defined it; it needs a section of its own";
+	if (!database->all_nodes)
+		return "not served by this section; it needs a section of its own, or all_nodes = yes";
+	return NULL;
 }
 
 /* Moves new events into the outbox.  Sets *more if the next call would probably move more. */
@@ -159,18 +220,20 @@ dl_outbox_free(DlOutbox *outbox)
 
 /*
  * Connects to the database.  The defaults here detect a dead server within a minute, and choose the primary among
- * several hosts.  The operator's connection string overrides those that come before "dbname".
+ * several hosts.  The operator's connection string overrides those that come before "dbname".  Another node's address
+ * overrides the string in turn; libpq ignores empty values.
  */
 static bool
 connect_database(DlOutbox *outbox)
 {
 	const char *const keys[] = {
 		"connect_timeout", "keepalives_idle", "keepalives_interval", "tcp_user_timeout", "target_session_attrs",
-		"fallback_application_name", "dbname", "client_encoding", NULL
+		"fallback_application_name", "dbname", "client_encoding", "host", "hostaddr", "port", "dbname", NULL
 	};
 	const char *const values[] = {
 		"10", "30", "10", "60000", "read-write",
-		"risk-alert-console deliver", outbox->database->connection, "UTF8", NULL
+		"risk-alert-console deliver", outbox->database->connection, "UTF8",
+		outbox->node.host, outbox->node.hostaddr, outbox->node.port, outbox->node.dbname, NULL
 	};
 	const char *encoding;
 
@@ -185,9 +248,25 @@ connect_database(DlOutbox *outbox)
 		PQsetClientEncoding(outbox->connection, "SQL_ASCII") == 0;
 }
 
+/* Checks that the expected node has answered.  A "hostaddr" in the operator's string leads every host to one server. */
+static bool
+check_node_name(DlOutbox *outbox)
+{
+	Text		sql = {0};
+	PGresult   *result;
+
+	text_append(&sql, "SELECT pg_catalog.current_setting('risk_alert.node_name', true)");
+	result = run(outbox, &sql);
+	if (result != NULL && strcmp(PQgetvalue(result, 0, 0), outbox->node.name) != 0)
+		give_up(outbox, text_format("node \"%s\" has answered instead; check the address, and use host and not "
+									"hostaddr in the connection", PQgetvalue(result, 0, 0)));
+	PQclear(result);
+	return outbox->connection != NULL;
+}
+
 /* Returns the argument of declare_destinations(): the route and the timing, but no address and no secret. */
 static char *
-declaration(const DlSection *destination)
+declaration(const DlSection *destination, const char *since)
 {
 	Text		json = {0};
 
@@ -197,6 +276,11 @@ declaration(const DlSection *destination)
 	{
 		text_append(&json, ",\"former_name\":");
 		text_append_json(&json, destination->former_name);
+	}
+	if (*since != '\0')
+	{
+		text_append(&json, ",\"since\":");
+		text_append_json(&json, since);
 	}
 	put_list(&json, "streams", &destination->streams);
 	put_list(&json, "rules", &destination->rules);
@@ -286,14 +370,20 @@ run(DlOutbox *outbox, Text *sql)
 	return NULL;
 }
 
-/* Logs the error, unless it repeats the last one, and closes the connection. */
+/* Gives up with the error of a result, or else of the connection. */
 static bool
 fail(DlOutbox *outbox, const PGresult *result)
 {
 	const char *message = PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY);
-	char	   *error = text_format("%s%s", message != NULL ? message : PQerrorMessage(outbox->connection),
-									hint_for(PQresultErrorField(result, PG_DIAG_SQLSTATE)));
 
+	return give_up(outbox, text_format("%s%s", message != NULL ? message : PQerrorMessage(outbox->connection),
+									   hint_for(PQresultErrorField(result, PG_DIAG_SQLSTATE))));
+}
+
+/* Logs the error, unless it repeats the last one, and closes the connection.  The outbox keeps the string. */
+static bool
+give_up(DlOutbox *outbox, char *error)
+{
 	if (outbox->logged_error == NULL || strcmp(outbox->logged_error, error) != 0)
 		log_line("%s: %s", outbox->label, error);
 	free(outbox->logged_error);

@@ -7,6 +7,9 @@
  * delays no other.  One multi handle for all would not do: libcurl blocks while it waits for a mail server to confirm
  * a message, and while it abandons a name lookup.
  *
+ * In a cluster, that thread also looks for the other nodes every few seconds, and starts and stops a thread for each.
+ * These go on while its own database is away.
+ *
  * A thread repeats:
  *	 1. record the results of transfers that have ended; if the database is away, keep them until it is back
  *	 2. move new events into the outbox
@@ -31,6 +34,7 @@
 
 /* Times in milliseconds */
 #define POLL_INTERVAL		500
+#define NODES_INTERVAL		5000
 #define MAX_RECONNECT_WAIT	4000
 #define FAILURE_LOG_INTERVAL 60000
 #define TRANSFER_GRACE		2000	/* how long transfers may go on after a request to stop */
@@ -50,6 +54,13 @@ typedef struct Sender
 	DlOutbox	outbox;
 	CURLM	   *multi;
 
+	/* Other nodes.  A thread shares only the last three members with the one that has started it. */
+	struct Sender *nodes;		/* their senders, linked by "next" */
+	int64_t		next_search;
+	DlNode		node;			/* this one's node, if it is one of those */
+	atomic_bool stop;
+	atomic_bool ended;
+
 	/* A message counts against the destination's concurrency from its lease until its result is recorded. */
 	Slot		slots[DL_MAX_CONCURRENCY];
 	int			sending;
@@ -65,10 +76,13 @@ typedef struct Sender
 static atomic_bool stop_requested;
 static atomic_int running_threads;
 
-static Sender *start_sender(const DlSection *database, const DlSection *destination);
+static void start_sender(Sender **list, const DlSection *database, const DlSection *destination, const DlNode *node);
+static void join_senders(Sender **list, bool wait);
 static void *run_sender(void *argument);
 static void serve_outbox(Sender *sender);
 static bool exchange(Sender *sender);
+static bool follow_nodes(Sender *sender);
+static bool is_same_node(const DlNode *a, const DlNode *b);
 static void start_transfer(void *argument, const char *lease, const DlMessage *message);
 static void run_transfers(Sender *sender, int64_t until);
 static void end_transfer(Sender *sender, Slot *slot, DlResult result);
@@ -95,12 +109,7 @@ dl_run_senders(const DlConfig *config)
 	for (const DlSection *database = config->databases; database != NULL; database = database->next)
 		for (const DlSection *destination = config->destinations; destination != NULL; destination = destination->next)
 			if (dl_serves(destination, database))
-			{
-				Sender	   *sender = start_sender(database, destination);
-
-				sender->next = senders;
-				senders = sender;
-			}
+				start_sender(&senders, database, destination, NULL);
 
 	while (sigwait(&signals, &received) == 0 && received == SIGHUP)
 		log_line("SIGHUP is ignored; restart the sender to read its file again");
@@ -111,22 +120,20 @@ dl_run_senders(const DlConfig *config)
 	for (deadline = clock_ms() + THREAD_GRACE; running_threads > 0; usleep(10000))
 		if (clock_ms() > deadline)
 			_exit(0);
-	while (senders != NULL)
-	{
-		Sender	   *sender = senders;
-
-		pthread_join(sender->thread, NULL);
-		senders = sender->next;
-		free(sender);
-	}
+	join_senders(&senders, true);
 }
 
-static Sender *
-start_sender(const DlSection *database, const DlSection *destination)
+/* Adds a sender to the list, and starts its thread. */
+static void
+start_sender(Sender **list, const DlSection *database, const DlSection *destination, const DlNode *node)
 {
 	Sender	   *sender = text_allocated(calloc(1, sizeof(Sender)));
 
-	dl_outbox_init(&sender->outbox, database, destination);
+	sender->next = *list;
+	*list = sender;
+	if (node != NULL)
+		sender->node = *node;
+	dl_outbox_init(&sender->outbox, database, destination, node);
 	sender->multi = text_allocated(curl_multi_init());
 
 	/* Keep a connection for each slot.  By default, libcurl closes idle ones whenever few transfers run. */
@@ -137,15 +144,37 @@ start_sender(const DlSection *database, const DlSection *destination)
 		log_line("%s: could not start a thread", sender->outbox.label);
 		_exit(1);
 	}
-	return sender;
 }
 
+/* Frees the senders that were stopped and have ended, or waits for all of them. */
+static void
+join_senders(Sender **list, bool wait)
+{
+	while (*list != NULL)
+	{
+		Sender	   *sender = *list;
+
+		if (wait || (sender->stop && sender->ended))
+		{
+			pthread_join(sender->thread, NULL);
+			*list = sender->next;
+			free(sender);
+		}
+		else
+			list = &sender->next;
+	}
+}
+
+/* The main function of a thread.  That of a node which is not served only says so. */
 static void *
 run_sender(void *argument)
 {
 	Sender	   *sender = argument;
+	const char *unserved = sender->node.name[0] != '\0' ? dl_why_unserved(sender->outbox.database, &sender->node) : NULL;
 
-	while (!stop_requested)
+	if (unserved != NULL)
+		log_line("%s: %s", sender->outbox.label, unserved);
+	while (!stop_requested && !sender->stop && unserved == NULL)
 	{
 		serve_outbox(sender);
 		run_transfers(sender, sender->next_poll);
@@ -153,6 +182,8 @@ run_sender(void *argument)
 	wind_down(sender);
 	curl_multi_cleanup(sender->multi);
 	dl_outbox_free(&sender->outbox);
+	join_senders(&sender->nodes, true);
+	sender->ended = true;
 	running_threads--;
 	return NULL;
 }
@@ -194,6 +225,8 @@ exchange(Sender *sender)
 		return false;
 	sender->report_count = 0;
 
+	if (sender->node.name[0] == '\0' && clock_ms() >= sender->next_search && !follow_nodes(sender))
+		return false;
 	if (poll_is_due)
 	{
 		if (!dl_outbox_queue(outbox, &more))
@@ -201,6 +234,42 @@ exchange(Sender *sender)
 		sender->next_poll = clock_ms() + (more ? 0 : POLL_INTERVAL);
 	}
 	return room == 0 || !(poll_is_due || has_reports) || dl_outbox_lease(outbox, room, start_transfer, sender);
+}
+
+/* Starts senders for new nodes, and stops those whose nodes have left or moved.  Returns false after an error. */
+static bool
+follow_nodes(Sender *sender)
+{
+	DlNode	   *nodes;
+	int			count = dl_outbox_nodes(&sender->outbox, &nodes);
+
+	if (count < 0)
+		return false;
+	for (Sender *other = sender->nodes; other != NULL; other = other->next)
+	{
+		int			i = 0;
+
+		while (i < count && !is_same_node(&nodes[i], &other->node))
+			i++;
+		if (i < count && !other->stop)
+			nodes[i].name[0] = '\0';	/* it needs no new sender */
+		else if (!atomic_exchange(&other->stop, true))
+			log_line("%s: node %s has left or moved", sender->outbox.label, other->node.name);
+	}
+	join_senders(&sender->nodes, false);
+	for (int i = 0; i < count; i++)
+		if (nodes[i].name[0] != '\0')
+			start_sender(&sender->nodes, sender->outbox.database, sender->outbox.destination, &nodes[i]);
+	free(nodes);
+	sender->next_search = clock_ms() + NODES_INTERVAL;
+	return true;
+}
+
+/* Compares name and address.  The strings are padded with zeros. */
+static bool
+is_same_node(const DlNode *a, const DlNode *b)
+{
+	return memcmp(a, b, offsetof(DlNode, since)) == 0;
 }
 
 /* Starts to send a leased message.  exchange() has leased no more than there are free slots. */

@@ -26,7 +26,7 @@ BEGIN
             END LOOP;
             LOCK TABLE risk_alert.queue_lane, risk_alert.feature, risk_alert.rule, risk_alert.alert,
                        risk_alert.alert_event, risk_alert.alert_change, risk_alert.proposal, risk_alert.snooze,
-                       risk_alert.stream_stat;
+                       risk_alert.stream_stat, risk_alert.destination, risk_alert.delivery;
             EXIT;
         EXCEPTION WHEN lock_not_available THEN
             PERFORM pg_catalog.pg_sleep(0.2);
@@ -38,6 +38,8 @@ $locks$;
 
 ALTER TABLE risk_alert.rule ADD COLUMN entity_sql text;
 ALTER TABLE risk_alert.stream_stat ADD COLUMN skipped_at timestamptz;
+ALTER TABLE risk_alert.destination ADD COLUMN created_at timestamptz NOT NULL DEFAULT pg_catalog.now();
+ALTER TABLE risk_alert.delivery ADD COLUMN compare_at timestamptz;
 
 -- A denial sorts before a review
 DROP INDEX risk_alert.alert_worst, risk_alert.alert_group;

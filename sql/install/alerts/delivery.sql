@@ -14,6 +14,9 @@
 -- The database has neither addresses nor secrets, and the outbox has no values of customers: messages are built from
 -- the alert when they are sent.  So forget() need not know these tables.
 --
+-- In a cluster, each node has the outbox for its own alerts, and the sender connects to all that delivery_nodes() names.
+-- Deliveries that may repeat an item (items.sql) are held back until _drop_repeats() has compared them with the others.
+--
 -- Locking: a function that waits for rows of the outbox locks their destination first.  lease_deliveries() skips
 -- whatever is locked.  So any number of senders can serve a destination without a deadlock.
 
@@ -39,7 +42,8 @@ CREATE TABLE risk_alert.destination (
     delivered       bigint NOT NULL DEFAULT 0,
     last_success_at timestamptz,
     last_error      text,
-    last_error_at   timestamptz
+    last_error_at   timestamptz,
+    created_at      timestamptz NOT NULL DEFAULT pg_catalog.now()
 );
 COMMENT ON TABLE risk_alert.destination IS 'destinations that senders have declared; see view stat_deliveries';
 COMMENT ON COLUMN risk_alert.destination.destination_id IS 'random, so that ids of messages differ between databases';
@@ -64,6 +68,7 @@ COMMENT ON COLUMN risk_alert.destination.delivered IS 'deliveries that have succ
 COMMENT ON COLUMN risk_alert.destination.last_success_at IS 'when a message last succeeded';
 COMMENT ON COLUMN risk_alert.destination.last_error IS 'why a message last failed';
 COMMENT ON COLUMN risk_alert.destination.last_error_at IS 'when that was';
+COMMENT ON COLUMN risk_alert.destination.created_at IS 'when it was first declared';
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.destination', '');
 
 CREATE TABLE risk_alert.delivery (
@@ -85,11 +90,14 @@ CREATE TABLE risk_alert.delivery (
     leased_until    timestamptz,
     first_failed_at timestamptz,
     finished_at     timestamptz,
-    last_error      text
+    last_error      text,
+    compare_at      timestamptz
 );
 CREATE INDEX delivery_due ON risk_alert.delivery (destination_id, urgent, next_attempt_at) WHERE status = 'pending';
 CREATE INDEX delivery_lease ON risk_alert.delivery (lease) WHERE lease IS NOT NULL;
 CREATE INDEX delivery_finished ON risk_alert.delivery (destination_id, status, finished_at) WHERE status <> 'pending';
+CREATE INDEX delivery_held ON risk_alert.delivery (destination_id, compare_at) WHERE compare_at IS NOT NULL;
+CREATE INDEX delivery_alert ON risk_alert.delivery (alert_id);
 COMMENT ON TABLE risk_alert.delivery IS
     'the outbox: one row for each event of an alert and destination; see view deliveries';
 COMMENT ON COLUMN risk_alert.delivery.delivery_id IS 'number of the delivery';
@@ -111,6 +119,9 @@ COMMENT ON COLUMN risk_alert.delivery.leased_until IS 'when that message counts 
 COMMENT ON COLUMN risk_alert.delivery.first_failed_at IS 'when its first attempt failed';
 COMMENT ON COLUMN risk_alert.delivery.finished_at IS 'when it was delivered or given up';
 COMMENT ON COLUMN risk_alert.delivery.last_error IS 'why its last attempt failed';
+COMMENT ON COLUMN risk_alert.delivery.compare_at IS 'when to compare it with other nodes; NULL: it can be sent';
+COMMENT ON INDEX risk_alert.delivery_held IS 'finds the deliveries to compare with other nodes';
+COMMENT ON INDEX risk_alert.delivery_alert IS 'finds the deliveries of an item';
 COMMENT ON INDEX risk_alert.delivery_due IS 'finds what to send next';
 COMMENT ON INDEX risk_alert.delivery_lease IS 'finds the deliveries of a message';
 COMMENT ON INDEX risk_alert.delivery_finished IS 'finds failed deliveries, and those to prune';
@@ -149,7 +160,7 @@ COMMENT ON COLUMN risk_alert.stat_deliveries.sender_seen_at IS 'when a sender la
 CREATE VIEW risk_alert.deliveries AS
     SELECT o.delivery_id, d.name AS destination, o.alert_id, o.event, o.status, o.attempts, o.created_at,
            CASE WHEN o.status = 'pending' AND NOT d.disabled
-                THEN GREATEST(o.next_attempt_at, o.leased_until, d.paused_until,
+                THEN GREATEST(o.next_attempt_at, o.leased_until, o.compare_at, d.paused_until,
                               CASE WHEN NOT o.urgent THEN d.last_message_at + d.group_interval END)
            END AS next_attempt_at,
            o.last_error
@@ -192,7 +203,8 @@ COMMENT ON FUNCTION risk_alert_internal._find_destination(text, bool) IS
     'internal: the destination of a name, or an error';
 
 -- A destination that is not named stays as it is: another sender may serve it, and a mistake in a file must not
--- discard alerts.  A new one starts at the present, so that a first start does not send the alerts of years.
+-- discard alerts.  A new one starts at the present, so that a first start does not send the alerts of years.  But a
+-- node may raise alerts before the sender finds it, so there the sender passes "since" from delivery_nodes().
 CREATE FUNCTION risk_alert.declare_destinations(destinations jsonb) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -200,22 +212,29 @@ AS $$
 DECLARE
     n record;
     unknown record;
+    start text;
 BEGIN
     PERFORM risk_alert_internal._not_null('destinations', destinations::text);
     FOR n IN
         SELECT * FROM jsonb_to_recordset(destinations) j (
             name text, former_name text, kind text, streams text[], rules text[], severities text[], events text[],
-            urgent text[], group_wait interval, group_interval interval, retry_wait interval, retry_for interval)
+            urgent text[], group_wait interval, group_interval interval, retry_wait interval, retry_for interval,
+            since timestamptz)
          ORDER BY j.name
     LOOP
         UPDATE risk_alert.destination d SET name = n.name
          WHERE d.name = n.former_name AND NOT EXISTS (SELECT FROM risk_alert.destination t WHERE t.name = n.name);
 
+        start := (SELECT LEAST(min(a.feed_position),
+                               (SELECT min(p) FROM risk_alert_internal._open_positions() o, unnest(o.positions) p))
+                    FROM risk_alert.alert a
+                   WHERE a.raised_at >= n.since AND NOT EXISTS (SELECT FROM risk_alert.destination t WHERE t.name = n.name)
+                  HAVING count(*) > 0);
         INSERT INTO risk_alert.destination (name, kind, streams, rules, severities, events, urgent, group_wait,
                                             group_interval, retry_wait, retry_for, feed_cursor)
         VALUES (n.name, n.kind, n.streams, n.rules, n.severities, n.events, COALESCE(n.urgent, '{critical}'),
                 COALESCE(n.group_wait, '0'), COALESCE(n.group_interval, '0'), COALESCE(n.retry_wait, '5 seconds'),
-                COALESCE(n.retry_for, '3 days'), risk_alert.alerts_cursor())
+                COALESCE(n.retry_for, '3 days'), COALESCE(start, risk_alert.alerts_cursor()))
         ON CONFLICT (name) DO UPDATE
            SET kind = excluded.kind, streams = excluded.streams, rules = excluded.rules,
                severities = excluded.severities, events = excluded.events, urgent = excluded.urgent,
@@ -240,6 +259,100 @@ $$;
 COMMENT ON FUNCTION risk_alert.declare_destinations(jsonb) IS
     'for `risk-alert-console deliver`: creates or updates destinations and their routes';
 REVOKE ALL ON FUNCTION risk_alert.declare_destinations(jsonb) FROM PUBLIC;
+
+-- The sender logs in at these addresses with its own password.  Any administrator can create a server, so only those of
+-- add_node() and Citus have one here, which belong to a superuser.
+CREATE FUNCTION risk_alert.delivery_nodes(destination text)
+    RETURNS TABLE (node text, host text, hostaddr text, port text, dbname text, since text)
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE SECURITY DEFINER ROWS 10
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT n.name, a.options ->> 'host', a.options ->> 'hostaddr', COALESCE(a.options ->> 'port', '5432'),
+           COALESCE(a.options ->> 'dbname', current_database()),
+           (SELECT to_jsonb(GREATEST(d.created_at, now() - d.retry_for)) #>> '{}' FROM risk_alert.destination d
+             WHERE d.name = destination)
+      FROM unnest(risk_alert_internal._other_nodes(true)) n (name)
+      LEFT JOIN (SELECT s.srvname, risk_alert_internal._options(s.srvoptions) AS options
+                   FROM pg_foreign_server s JOIN pg_roles r ON r.oid = s.srvowner AND r.rolsuper
+                  WHERE s.srvname = ANY (risk_alert_internal._other_nodes(NULL))) a ON a.srvname = n.name
+     ORDER BY 1
+$$;
+COMMENT ON FUNCTION risk_alert.delivery_nodes(text) IS
+    'for `risk-alert-console deliver`: returns the other nodes, the addresses of those from add_node() or Citus, and '
+    'the time from which a destination gets their alerts';
+REVOKE ALL ON FUNCTION risk_alert.delivery_nodes(text) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._deliveries_of(destination text, alert_ids bigint[])
+    RETURNS SETOF risk_alert.delivery
+    LANGUAGE sql STABLE PARALLEL SAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT o.* FROM risk_alert.delivery o JOIN risk_alert.destination d USING (destination_id)
+     WHERE d.name = destination AND o.alert_id = ANY (alert_ids)
+       AND (o.status = 'delivered'
+            OR (o.status = 'pending' AND NOT d.disabled AND d.sender_seen_at > now() - interval '1 minute'))
+$$;
+COMMENT ON FUNCTION risk_alert_internal._deliveries_of(text, bigint[]) IS
+    'internal: the deliveries of these alerts that have succeeded, or that a sender is working on';
+
+-- Decides about held deliveries.  One is dropped only if another node has delivered as much about the same item.  It
+-- stays held while another node is about to; of two held ones, the one that was queued first goes.  So if a node does not
+-- answer, the receiver gets a duplicate.  A resolution is always sent if the receiver has heard of that very alert, or
+-- may have before the outbox was pruned.
+--
+-- No lock is held while the other nodes are asked.
+CREATE FUNCTION risk_alert_internal._drop_repeats(d risk_alert.destination) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    held risk_alert.delivery[] := ARRAY(SELECT o FROM risk_alert.delivery o
+                                         WHERE o.destination_id = d.destination_id AND o.compare_at <= now()
+                                         ORDER BY o.compare_at LIMIT 1000);
+    alerts risk_alert_internal._item_alert[];
+    theirs jsonb;
+BEGIN
+    IF cardinality(held) = 0 THEN
+        RETURN;
+    END IF;
+    alerts := ARRAY(SELECT risk_alert_internal._find_items(ARRAY(SELECT h.alert_id FROM unnest(held) h), '{}',
+                                                           risk_alert_internal._other_nodes(true), NULL));
+    SELECT jsonb_agg(r) INTO theirs
+      FROM risk_alert_internal._query_nodes(
+               ARRAY(SELECT a.node FROM unnest(alerts) a EXCEPT SELECT risk_alert_internal._this_node()),
+               format('SELECT * FROM risk_alert_internal._deliveries_of(%L, %L)', d.name,
+                      ARRAY(SELECT a.alert_id FROM unnest(alerts) a)), NULL) n, jsonb_array_elements(n.result) r;
+
+    PERFORM risk_alert_internal._find_destination(d.name, lock_row => true);
+    WITH covered AS (
+        SELECT h.delivery_id, bool_or(t.status = 'delivered') AS is_sent
+          FROM unnest(held) h JOIN unnest(alerts) own USING (alert_id) JOIN unnest(alerts) other USING (item)
+          JOIN jsonb_populate_recordset(NULL::risk_alert.delivery, theirs) t ON t.alert_id = other.alert_id
+         WHERE (t.compare_at IS NULL OR (t.created_at, t.alert_id) < (h.created_at, h.alert_id))
+           AND CASE WHEN h.event = 'resolved' THEN h.raised_at > now() - interval '7 days'
+                    ELSE t.event <> 'resolved' AND t.score >= h.score AND h.decision IN ('review', t.decision)
+                         AND risk_alert_internal._severity_rank(t.severity) <= risk_alert_internal._severity_rank(h.severity)
+               END
+         GROUP BY 1
+    ), verdict AS MATERIALIZED (
+        SELECT h.delivery_id,
+               CASE WHEN e.is_announced THEN 'send' WHEN NOT e.is_announced OR NOT c.is_sent THEN 'hold'
+                    WHEN c.is_sent THEN 'drop' ELSE 'send' END AS action
+          FROM unnest(held) h LEFT JOIN covered c USING (delivery_id),
+               LATERAL (SELECT bool_or(o.compare_at IS NULL) FROM risk_alert.delivery o
+                         WHERE h.event = 'resolved' AND o.alert_id = h.alert_id AND o.destination_id = h.destination_id
+                           AND (o.event <> 'resolved' OR o.delivery_id < h.delivery_id)) e (is_announced)
+    ), dropped AS (
+        DELETE FROM risk_alert.delivery o USING verdict v
+         WHERE o.delivery_id = v.delivery_id AND v.action = 'drop' AND o.compare_at IS NOT NULL
+    )
+    UPDATE risk_alert.delivery o
+       SET compare_at = CASE v.action WHEN 'hold' THEN now() + LEAST(now() - o.created_at, '10 seconds') END
+      FROM verdict v WHERE o.delivery_id = v.delivery_id AND v.action <> 'drop' AND o.compare_at IS NOT NULL;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._drop_repeats(risk_alert.destination) IS
+    'internal: drops held deliveries that repeat those of other nodes, and releases the others';
 
 -- The feed also has the analysts' actions on audit samples, whose decision is "approve".  These are not delivered.
 CREATE FUNCTION risk_alert_internal._destination_feed(d risk_alert.destination, max_rows int)
@@ -279,21 +392,26 @@ DECLARE
     new_cursor text;
 BEGIN
     PERFORM risk_alert_internal._stand_in_for_worker();
+    PERFORM risk_alert_internal._drop_repeats(d);
     IF d.sender_seen_at > clock_timestamp() - interval '30 seconds'
        AND NOT EXISTS (SELECT FROM risk_alert.alerts_since(d.feed_cursor, 1, changes => true)) THEN
         RETURN false;
     END IF;
 
-    -- Read the cursor again under the lock: another sender may have moved it.
+    -- Read the cursor again under the lock: another sender may have moved it.  Held deliveries wait a moment, so that
+    -- nodes which queue theirs at the same time see each other's.
     d := risk_alert_internal._find_destination(destination, lock_row => true);
     WITH feed AS MATERIALIZED (
         SELECT f.*, f.event <> 'resolved' AND f.severity = ANY (d.urgent) AS urgent
           FROM risk_alert_internal._destination_feed(d, batch) f
     ), queued AS (
         INSERT INTO risk_alert.delivery (destination_id, alert_id, raised_at, happened_at, event, severity, decision,
-                                         score, urgent, next_attempt_at)
+                                         score, urgent, next_attempt_at, compare_at)
         SELECT d.destination_id, f.alert_id, f.raised_at, f.happened_at, f.event, f.severity, f.decision, f.score,
-               f.urgent, clock_timestamp() + CASE WHEN f.urgent THEN interval '0' ELSE d.group_wait END
+               f.urgent, clock_timestamp() + CASE WHEN f.urgent THEN interval '0' ELSE d.group_wait END,
+               CASE WHEN f.alert_id IN (SELECT s.alert_id FROM risk_alert_internal._shared_alerts(
+                                            ARRAY(SELECT r.alert_id FROM feed r WHERE r.is_routed), NULL, NULL, NULL) s)
+                    THEN clock_timestamp() + interval '400 ms' END
           FROM feed f WHERE f.is_routed
     )
     SELECT count(*), min(f.next_cursor) INTO rows_read, new_cursor FROM feed f;
@@ -336,7 +454,7 @@ BEGIN
                has_orphans OR count(a.alert_id) < count(*)
           INTO locked, has_orphans
           FROM (SELECT t.delivery_id, t.alert_id, t.raised_at FROM risk_alert.delivery t
-                 WHERE t.destination_id = wanted AND t.status = 'pending' AND t.urgent = is_urgent
+                 WHERE t.destination_id = wanted AND t.status = 'pending' AND t.urgent = is_urgent AND t.compare_at IS NULL
                    AND t.next_attempt_at <= due_by AND (t.leased_until IS NULL OR t.leased_until <= now())
                  ORDER BY t.next_attempt_at LIMIT max_rows - cardinality(locked) FOR UPDATE SKIP LOCKED) o
           LEFT JOIN LATERAL (SELECT t.alert_id FROM risk_alert.alert t
@@ -457,7 +575,7 @@ BEGIN
                             (false, d.group_interval)) g (urgent, gap)
          CROSS JOIN LATERAL (
                SELECT FROM risk_alert.delivery o
-                WHERE o.destination_id = d.destination_id AND o.status = 'pending' AND o.urgent = g.urgent
+                WHERE o.destination_id = d.destination_id AND o.status = 'pending' AND o.urgent = g.urgent AND o.compare_at IS NULL
                   AND o.next_attempt_at <= now() AND (o.leased_until IS NULL OR o.leased_until <= now())
                 LIMIT 1) due
          WHERE d.last_message_at IS NULL OR d.last_message_at + g.gap <= now());

@@ -119,8 +119,8 @@ DECLARE
 
     -- deliver alerts
     ['risk_alert_delivery',
-     'declare_destinations() queue_deliveries() lease_deliveries() finish_deliveries()'],
-    ['risk_alert_admin', 'retry_deliveries() drop_destination()'],
+     'declare_destinations() queue_deliveries() lease_deliveries() finish_deliveries() delivery_nodes()'],
+    ['risk_alert_admin', 'retry_deliveries() drop_destination() _deliveries_of()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_delivery', 'deliveries'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_monitor risk_alert_delivery',
      'stat_deliveries'],

@@ -2,8 +2,8 @@
 --
 -- Each node gets one query and answers in JSON.  The query uses only objects that exist in 0.1;
 -- whatever an older node omits produces no rows here.  Intervals are sent as seconds, since their
--- text form depends on settings.  Nodes that answer get a second query, about lists, which fails
--- on older versions.
+-- text form depends on settings.  Nodes that answer get further queries, about lists and
+-- destinations, which fail on older versions.
 --
 -- A queried node must not query others in turn, or the recursion would never end.  So the query
 -- names the asking node in a transaction-local setting, which check_setup() respects
@@ -79,6 +79,12 @@ SELECT pg_catalog.jsonb_build_object(
         SELECT a.node, l.list, COALESCE(l.epoch, 0) AS epoch, l.modified, l.shared, l.checksum
           FROM list_answer a,
                jsonb_to_recordset(a.lists) l (list text, epoch bigint, modified bool, shared bool, checksum numeric)
+    ), sender_answer AS MATERIALIZED (
+        SELECT a.node, a.answer::text[] AS served
+          FROM risk_alert_internal._ask_nodes((SELECT array_agg(w.node) FROM answer w), $question$
+SELECT ARRAY(SELECT d.destination FROM risk_alert.stat_deliveries d
+              WHERE pg_catalog.age(pg_catalog.now(), d.sender_seen_at) OPERATOR(pg_catalog.<) '2 minutes')$question$) a
+         WHERE a.answer IS NOT NULL
     ), finding (node, part, number, name, level, object, description, detail, remediation) AS (
         -- who does not answer
         SELECT a.node, 1, 1, 'connection', CASE WHEN a.denied IS NULL THEN 'error' ELSE 'warning' END, a.node,
@@ -212,6 +218,15 @@ SELECT pg_catalog.jsonb_build_object(
                       ORDER BY o.list, o.epoch DESC, o.modified, o.node) n
           LEFT JOIN list l ON l.node = a.node AND l.list = n.list
          WHERE l.list IS NULL OR l.epoch < n.epoch OR CASE WHEN l.modified THEN NOT l.shared ELSE l.checksum <> n.checksum END
+         UNION ALL
+        -- destinations that get the alerts of some nodes only
+        SELECT a.node, 3, 5, 'unserved'::text,
+               CASE WHEN EXISTS (SELECT FROM epoch e WHERE e.scope = 'cluster' OR e.epoch > 0) THEN 'warning' ELSE 'info' END,
+               d.name, 'no sender delivers the alerts of this node to a destination'::text,
+               format('It gets those of node %s.', min(o.node)),
+               'Run "risk-alert-console deliver" with --check, which says why it does not serve the node.'::text
+          FROM sender_answer a, sender_answer o, unnest(o.served) d (name)
+         WHERE d.name <> ALL (a.served) GROUP BY a.node, d.name
          UNION ALL
         -- what the node finds itself
         SELECT a.node, 4, c.ordinality, c.finding ->> 'name', c.finding ->> 'level', c.finding ->> 'object',
