@@ -10,6 +10,9 @@ SELECT * FROM risk_alert.alert_counts(queue => $1, stream => $2, severity => $3,
 -- route: read alert(alert_id)
 SELECT risk_alert.alert_details($1) AS alert;
 
+-- route: read alert_item(alert_id)
+SELECT * FROM risk_alert.alert_item($1);
+
 -- route: read alert_row(alert_id)
 SELECT * FROM risk_alert.alert_row($1);
 
@@ -45,8 +48,8 @@ SELECT risk_alert.add_note($1, $2);
 -- route: write snooze(alert_id, duration, reason)
 SELECT risk_alert.snooze($1, now() + $2::interval, $3);
 
--- Each node numbers its snoozes, and unsnooze() is local.  With the alert's id, which is unique in a
--- cluster, the id of another node's snooze matches no row.
+-- Each node numbers its snoozes, and unsnooze() takes this node's number.  With the alert's id, which is unique in a
+-- cluster, the id of a snooze that this node has no copy of matches no row.
 -- route: write unsnooze(snooze_id, alert_id)
 SELECT risk_alert.unsnooze(snooze_id) FROM risk_alert.snoozes
 WHERE snooze_id = $1 AND alert_id IS NOT DISTINCT FROM $2;

@@ -17,5 +17,16 @@ GROUP BY 1, ROLLUP (2) ORDER BY 1, 2;
 -- route: read analyst_activity(stream, from_time, to_time)
 SELECT * FROM risk_alert.analyst_activity($1, $2, $3) ORDER BY resolved DESC, analyst;
 
+-- The sum of all nodes, with Wilson's interval as in missed_estimate()
 -- route: read missed_estimate(stream, from_time, to_time)
-SELECT * FROM risk_alert.missed_estimate($1, $2, $3);
+SELECT sampled, resolved, missed, round(missed / n, 6) AS share,
+       round((missed + z * z / 2 - half) / (n + z * z), 6) AS at_least,
+       round((missed + z * z / 2 + half) / (n + z * z), 6) AS at_most
+FROM (SELECT sum(sampled) AS sampled, sum(resolved) AS resolved, sum(missed) AS missed,
+             NULLIF(sum(resolved), 0) AS n, 1.959963984540054 AS z
+      FROM risk_alert.on_all_nodes(format(
+               'SELECT m.* FROM risk_alert.streams s, risk_alert.missed_estimate(s.stream, %L, %L) m
+                WHERE s.stream = %L',
+               to_jsonb($2::timestamptz) #>> '{}', to_jsonb($3::timestamptz) #>> '{}', $1::text)),
+           jsonb_to_record(result) m (sampled bigint, resolved bigint, missed bigint)) t,
+     LATERAL (SELECT z * sqrt(missed * (n - missed) / n + z * z / 4) AS half) h;

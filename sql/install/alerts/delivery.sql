@@ -14,7 +14,7 @@
 -- The database has neither addresses nor secrets, and the outbox has no values of customers: messages are built from
 -- the alert when they are sent.  So forget() need not know these tables.
 --
--- In a cluster, each node has the outbox for its own alerts, and the sender connects to all that delivery_nodes() names.
+-- In a cluster, each node has the outbox for its own alerts, and the sender finds them by delivery_nodes().
 -- Deliveries that may repeat an item (items.sql) are held back until _drop_repeats() has compared them with the others.
 --
 -- Locking: a function that waits for rows of the outbox locks their destination first.  lease_deliveries() skips
@@ -228,7 +228,8 @@ BEGIN
         start := (SELECT LEAST(min(a.feed_position),
                                (SELECT min(p) FROM risk_alert_internal._open_positions() o, unnest(o.positions) p))
                     FROM risk_alert.alert a
-                   WHERE a.raised_at >= n.since AND NOT EXISTS (SELECT FROM risk_alert.destination t WHERE t.name = n.name)
+                   WHERE a.raised_at >= n.since
+                     AND NOT EXISTS (SELECT FROM risk_alert.destination t WHERE t.name = n.name)
                   HAVING count(*) > 0);
         INSERT INTO risk_alert.destination (name, kind, streams, rules, severities, events, urgent, group_wait,
                                             group_interval, retry_wait, retry_for, feed_cursor)
@@ -296,9 +297,9 @@ COMMENT ON FUNCTION risk_alert_internal._deliveries_of(text, bigint[]) IS
     'internal: the deliveries of these alerts that have succeeded, or that a sender is working on';
 
 -- Decides about held deliveries.  One is dropped only if another node has delivered as much about the same item.  It
--- stays held while another node is about to; of two held ones, the one that was queued first goes.  So if a node does not
--- answer, the receiver gets a duplicate.  A resolution is always sent if the receiver has heard of that very alert, or
--- may have before the outbox was pruned.
+-- stays held while another node is about to; of two held ones, the one that was queued first goes.  So if a node does
+-- not answer, the receiver gets a duplicate.  A resolution is always sent if the receiver has heard of that very alert,
+-- or may have before the outbox was pruned.
 --
 -- No lock is held while the other nodes are asked.
 CREATE FUNCTION risk_alert_internal._drop_repeats(d risk_alert.destination) RETURNS void
@@ -331,7 +332,8 @@ BEGIN
          WHERE (t.compare_at IS NULL OR (t.created_at, t.alert_id) < (h.created_at, h.alert_id))
            AND CASE WHEN h.event = 'resolved' THEN h.raised_at > now() - interval '7 days'
                     ELSE t.event <> 'resolved' AND t.score >= h.score AND h.decision IN ('review', t.decision)
-                         AND risk_alert_internal._severity_rank(t.severity) <= risk_alert_internal._severity_rank(h.severity)
+                         AND risk_alert_internal._severity_rank(t.severity)
+                             <= risk_alert_internal._severity_rank(h.severity)
                END
          GROUP BY 1
     ), verdict AS MATERIALIZED (
@@ -454,7 +456,8 @@ BEGIN
                has_orphans OR count(a.alert_id) < count(*)
           INTO locked, has_orphans
           FROM (SELECT t.delivery_id, t.alert_id, t.raised_at FROM risk_alert.delivery t
-                 WHERE t.destination_id = wanted AND t.status = 'pending' AND t.urgent = is_urgent AND t.compare_at IS NULL
+                 WHERE t.destination_id = wanted AND t.status = 'pending' AND t.urgent = is_urgent
+                   AND t.compare_at IS NULL
                    AND t.next_attempt_at <= due_by AND (t.leased_until IS NULL OR t.leased_until <= now())
                  ORDER BY t.next_attempt_at LIMIT max_rows - cardinality(locked) FOR UPDATE SKIP LOCKED) o
           LEFT JOIN LATERAL (SELECT t.alert_id FROM risk_alert.alert t
@@ -575,7 +578,8 @@ BEGIN
                             (false, d.group_interval)) g (urgent, gap)
          CROSS JOIN LATERAL (
                SELECT FROM risk_alert.delivery o
-                WHERE o.destination_id = d.destination_id AND o.status = 'pending' AND o.urgent = g.urgent AND o.compare_at IS NULL
+                WHERE o.destination_id = d.destination_id AND o.status = 'pending' AND o.urgent = g.urgent
+                  AND o.compare_at IS NULL
                   AND o.next_attempt_at <= now() AND (o.leased_until IS NULL OR o.leased_until <= now())
                 LIMIT 1) due
          WHERE d.last_message_at IS NULL OR d.last_message_at + g.gap <= now());

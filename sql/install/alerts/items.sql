@@ -7,7 +7,7 @@
 -- Items are not stored.  They are computed from the nodes that answer, so an alert is only ever represented by another
 -- one that the caller has just seen.  The alerts of a node with version 0.3 are items of their own.
 
--- Entities with the distribution column have their alerts on one node, unless a feature looks them up by another column.
+-- An entity with the distribution column has its alerts on one node, unless a feature looks it up by another column.
 CREATE FUNCTION risk_alert_internal._spread_streams(OUT stream_id int, OUT suppress interval, OUT local_labels text[])
     RETURNS SETOF record
     LANGUAGE sql STABLE PARALLEL SAFE SECURITY DEFINER ROWS 3
@@ -17,7 +17,8 @@ AS $$
            ARRAY(SELECT unnest(ARRAY[d.name::text, quote_ident(d.name)])
                    FROM risk_alert_internal._distribution_column(s.relation) d (name)
                   WHERE d.name IS NOT NULL
-                    AND NOT EXISTS (SELECT FROM risk_alert_internal._shared_features(s) f WHERE d.name = ANY (f.entity)))
+                    AND NOT EXISTS (SELECT FROM risk_alert_internal._shared_features(s) f
+                                     WHERE d.name = ANY (f.entity)))
       FROM risk_alert.stream s WHERE risk_alert_internal._is_spread(s)
 $$;
 COMMENT ON FUNCTION risk_alert_internal._spread_streams() IS
@@ -40,9 +41,10 @@ COMMENT ON FUNCTION risk_alert_internal._involves_nodes(bigint) IS
 
 -- "item" is the id of the item's first alert.  Event times are in seconds, so that adding "suppress" cannot overflow.
 CREATE TYPE risk_alert_internal._item_alert AS (
-    item bigint, node text, alert_id bigint, stream text, lead_rule text, entity text, entity_hash bigint, severity text,
-    score int, status text, outcome text, assignee name, events bigint, amount numeric, starts numeric, ends numeric,
-    raised_at timestamptz, resolved_at timestamptz, due_at timestamptz, worst_key bigint[], is_mine bool, is_found bool);
+    item bigint, node text, alert_id bigint, stream text, lead_rule text, entity text, entity_hash bigint,
+    severity text, score int, status text, outcome text, assignee name, events bigint, amount numeric,
+    starts numeric, ends numeric, raised_at timestamptz, resolved_at timestamptz, due_at timestamptz,
+    worst_key bigint[], is_mine bool, is_found bool);
 COMMENT ON TYPE risk_alert_internal._item_alert IS 'internal: an alert that can be part of an item';
 
 -- Returns the given alerts, or those with the stream, entity and lead rule of the "seeds", or else those among the
@@ -61,7 +63,8 @@ BEGIN
     IF seeds IS NOT NULL THEN
         alert_ids := ARRAY(
             SELECT f.alert_id
-              FROM jsonb_to_recordset(seeds) k (stream text, lead_rule text, entity text, entity_hash bigint, outcome text)
+              FROM jsonb_to_recordset(seeds)
+                   k (stream text, lead_rule text, entity text, entity_hash bigint, outcome text)
               JOIN risk_alert.stream s ON s.name = k.stream,
                    LATERAL (SELECT a.alert_id FROM risk_alert.alert a
                              WHERE k.outcome IS NULL AND a.status <> 'resolved' AND a.stream_id = s.stream_id
@@ -113,18 +116,22 @@ BEGIN
                   FROM risk_alert_internal._shared_alerts(alert_ids, NULL, NULL, analyst) s
                 UNION
                 SELECT s.stream, s.lead_rule, s.entity, s.entity_hash, s.outcome
-                  FROM risk_alert_internal._query_nodes(holders, format(question, alert_ids, NULL, NULL, analyst), NULL) n,
+                  FROM risk_alert_internal._query_nodes(
+                           holders, format(question, alert_ids, NULL, NULL, analyst), NULL) n,
                        jsonb_populate_recordset(NULL::risk_alert_internal._item_alert, n.result) s) k;
         IF seeds IS NULL THEN
             RETURN;
         END IF;
     END IF;
-    FOR a IN SELECT * FROM (SELECT * FROM risk_alert_internal._shared_alerts(NULL, seeds, search, analyst)
-                            UNION ALL
-                            SELECT s.* FROM risk_alert_internal._query_nodes(
-                                                others, format(question, NULL, seeds, search, analyst), warning) n,
-                                            jsonb_populate_recordset(NULL::risk_alert_internal._item_alert, n.result) s) u
-              ORDER BY u.stream, u.lead_rule, COALESCE(u.entity_hash::text, u.entity), u.outcome, u.starts, u.alert_id
+    FOR a IN
+        WITH u AS (
+            SELECT * FROM risk_alert_internal._shared_alerts(NULL, seeds, search, analyst)
+            UNION ALL
+            SELECT s.*
+              FROM risk_alert_internal._query_nodes(others, format(question, NULL, seeds, search, analyst), warning) n,
+                   jsonb_populate_recordset(NULL::risk_alert_internal._item_alert, n.result) s)
+        SELECT * FROM u
+         ORDER BY u.stream, u.lead_rule, COALESCE(u.entity_hash::text, u.entity), u.outcome, u.starts, u.alert_id
     LOOP
         IF (a.stream, a.lead_rule, COALESCE(a.entity_hash::text, a.entity), a.outcome) IS DISTINCT FROM
            (first.stream, first.lead_rule, COALESCE(first.entity_hash::text, first.entity), first.outcome)
@@ -148,8 +155,9 @@ DECLARE
                              WHERE risk_alert_internal._is_elsewhere(i) GROUP BY risk_alert_internal._range_of(i));
 BEGIN
     RETURN ARRAY(
-        WITH a AS (SELECT * FROM risk_alert_internal._find_items(alert_ids, holders, risk_alert_internal._other_nodes(true),
-                                                                 'alerts that node "%s" has for this entity are left out'))
+        WITH a AS (SELECT * FROM risk_alert_internal._find_items(
+                                     alert_ids, holders, risk_alert_internal._other_nodes(true),
+                                     'alerts that node "%s" has for this entity are left out'))
         SELECT ROW(a.*)::risk_alert_internal._item_alert FROM a
          WHERE a.item IN (SELECT n.item FROM a n WHERE n.alert_id = ANY (alert_ids)) ORDER BY a.raised_at, a.alert_id);
 END
@@ -180,8 +188,8 @@ COMMENT ON FUNCTION risk_alert_internal._repeated_alerts(risk_alert_internal._it
     'internal: the alerts that each queue leaves out, because another alert stands for their item';
 
 CREATE FUNCTION risk_alert.alert_item(alert_id bigint)
-    RETURNS TABLE (node text, item_alert_id bigint, severity text, score int, events bigint, amount numeric, status text,
-                   assignee name, outcome text, raised_at timestamptz)
+    RETURNS TABLE (node text, item_alert_id bigint, severity text, score int, events bigint, amount numeric,
+                   status text, assignee name, outcome text, raised_at timestamptz)
     LANGUAGE sql VOLATILE STRICT PARALLEL UNSAFE ROWS 3
     SET search_path = pg_catalog, pg_temp
 AS $$
@@ -207,8 +215,9 @@ BEGIN
         EXECUTE risk_alert_internal._call_text(action, arguments) INTO result;
         RETURN result;
     END IF;
-    RETURN (SELECT jsonb_agg(n.result) #> '{0,0,r}' FROM risk_alert_internal._query_nodes(nodes,
-                format('SELECT risk_alert_internal._answer_analyst(%L, %L, %L) AS r', current_user, action, arguments),
+    RETURN (SELECT jsonb_agg(n.result) #> '{0,0,value}' FROM risk_alert_internal._query_nodes(nodes,
+                format('SELECT risk_alert_internal._answer_analyst(%L, %L, %L) AS value',
+                       current_user, action, arguments),
                 warning, hint) n);
 END
 $$;
@@ -266,7 +275,8 @@ BEGIN
     END IF;
     PERFORM risk_alert_internal._act_on_nodes(ARRAY[a.node], '_' || action, a.alert_id::text || arguments,
                 format('%s() has not changed alert %s of node "%%s"', action, a.alert_id),
-                format('SELECT risk_alert.%s(%s)', action, risk_alert_internal._literals(a.alert_id::text || arguments)))
+                format('SELECT risk_alert.%s(%s)', action,
+                       risk_alert_internal._literals(a.alert_id::text || arguments)))
        FROM unnest(alerts[2:]) a;
     IF snoozes THEN
         PERFORM risk_alert_internal._spread_snooze(first, COALESCE(node, risk_alert_internal._this_node()));

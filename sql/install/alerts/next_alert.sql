@@ -153,9 +153,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._claim_alert(bigint, bool, bigint) IS
     'internal: assigns an alert to the caller unless somebody has it; a locked one is skipped or waited for';
 
--- Analysts can take different alerts of one item at the same time, and an alert can join an item that is assigned.  So an
--- item belongs to the analyst who has its first alert, and the others pass theirs on and try again.  Only that alert is
--- waited for: the winner must not wait for an alert that a loser has locked.
+-- Analysts can take different alerts of one item at the same time, and an alert can join an item that is assigned.  So
+-- an item belongs to the analyst who has its first alert, and the others pass theirs on and try again.  Only that alert
+-- is waited for: the winner must not wait for an alert that a loser has locked.
 CREATE FUNCTION risk_alert_internal._next_item(stream_name text, cluster bool) RETURNS SETOF risk_alert.alerts
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE ROWS 1
     SET search_path = pg_catalog, pg_temp
@@ -172,8 +172,8 @@ BEGIN
         alerts := CASE WHEN risk_alert_internal._involves_nodes(taken.alert_id)
                         AND risk_alert_internal._other_nodes(cluster) <> '{}'
                        THEN risk_alert_internal._items_of(ARRAY[taken.alert_id]) END;
-        holder := (SELECT risk_alert_internal._act_on_nodes(ARRAY[a.node], '_claim_alert', ARRAY[a.alert_id::text, 'true'],
-                                                            failure, NULL) #>> '{}'
+        holder := (SELECT risk_alert_internal._act_on_nodes(
+                              ARRAY[a.node], '_claim_alert', ARRAY[a.alert_id::text, 'true'], failure, NULL) #>> '{}'
                      FROM unnest(alerts[:1]) a WHERE a.alert_id <> taken.alert_id);
         IF holder IS NULL THEN
             PERFORM risk_alert_internal._act_on_nodes(ARRAY[a.node], '_claim_alert', ARRAY[a.alert_id::text, 'false'],
@@ -182,7 +182,8 @@ BEGIN
             RETURN NEXT taken;
             EXIT;
         END IF;
-        PERFORM risk_alert_internal._act_on_nodes(ARRAY[a.node], '_assign', ARRAY[a.alert_id::text, holder], failure, NULL)
+        PERFORM risk_alert_internal._act_on_nodes(ARRAY[a.node], '_assign', ARRAY[a.alert_id::text, holder],
+                                                  failure, NULL)
            FROM unnest(alerts) a WHERE a.alert_id = taken.alert_id;
     END LOOP;
 END

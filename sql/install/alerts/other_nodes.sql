@@ -194,7 +194,8 @@ BEGIN
     IF nodes = '{}' THEN
         RETURN;
     END IF;
-    FOR a IN SELECT * FROM risk_alert_internal._ask_nodes(nodes, format('SELECT pg_catalog.jsonb_agg(r) FROM (%s) r', query))
+    FOR a IN SELECT * FROM risk_alert_internal._ask_nodes(
+                               nodes, format('SELECT pg_catalog.jsonb_agg(r.*) FROM (%s) r', query))
     LOOP
         IF a.error IS NULL THEN
             RETURN QUERY SELECT a.node, a.answer::jsonb;

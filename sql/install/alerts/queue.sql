@@ -320,7 +320,8 @@ BEGIN
     END IF;
     LOOP
         key := string_to_array(after, ',');
-        SELECT jsonb_object_agg(n.node, COALESCE(n.result, '[]')), COALESCE(array_agg(n.node), '{}') INTO answers, others
+        SELECT jsonb_object_agg(n.node, COALESCE(n.result, '[]')), COALESCE(array_agg(n.node), '{}')
+          INTO answers, others
           FROM risk_alert_internal._query_nodes(others, format(
                    'SELECT * FROM risk_alert_internal._queue_page(%L, %L, %L, %L, %L, %L, %L, %L, true)',
                    queue, stream, severity, rule, search, key, max_rows, analyst), 'alerts of node "%s" are missing') n;
@@ -341,11 +342,12 @@ BEGIN
              ORDER BY p.sort_key LIMIT max_rows);
         alerts := ARRAY(SELECT risk_alert_internal._find_items(
                             ARRAY(SELECT p.alert_id FROM unnest(page) p),
-                            ARRAY(SELECT unnest(others) INTERSECT SELECT p.node FROM unnest(page) p), others, NULL, search));
+                            ARRAY(SELECT unnest(others) INTERSECT SELECT p.node FROM unnest(page) p),
+                            others, NULL, search));
         RETURN QUERY
-            SELECT p.node, p.alert_id, p.stream, p.severity, p.score, p.decision, p.entity, COALESCE(i.amount, p.amount),
-                   p.reason, p.lead_rule, COALESCE(i.events, p.events), p.status, COALESCE(p.assignee, i.assignee),
-                   p.outcome, p.event_time, p.raised_at, p.due_at, p.cursor
+            SELECT p.node, p.alert_id, p.stream, p.severity, p.score, p.decision, p.entity,
+                   COALESCE(i.amount, p.amount), p.reason, p.lead_rule, COALESCE(i.events, p.events), p.status,
+                   COALESCE(p.assignee, i.assignee), p.outcome, p.event_time, p.raised_at, p.due_at, p.cursor
               FROM unnest(page) WITH ORDINALITY p
               LEFT JOIN (SELECT a.alert_id, sum(a.amount) OVER w AS amount, (sum(a.events) OVER w)::bigint AS events,
                                 (min(a.assignee::text) OVER w)::name AS assignee

@@ -135,8 +135,8 @@ CREATE FUNCTION risk_alert_internal._latest_snooze(wanted bigint) RETURNS SETOF 
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT z.* FROM risk_alert.alert a JOIN risk_alert_internal._spread_streams() USING (stream_id)
-      JOIN risk_alert.snooze z ON hashtextextended(z.entity, 0) = hashtextextended(a.entity, 0) AND z.alert_id = a.alert_id
-     WHERE a.alert_id = wanted ORDER BY z.snooze_id DESC LIMIT 1
+      JOIN risk_alert.snooze z ON hashtextextended(z.entity, 0) = hashtextextended(a.entity, 0)
+     WHERE a.alert_id = wanted AND z.alert_id = wanted ORDER BY z.snooze_id DESC LIMIT 1
 $$;
 COMMENT ON FUNCTION risk_alert_internal._latest_snooze(bigint) IS
     'internal: the latest snooze of an alert of this node, if its stream spans several nodes';
@@ -162,15 +162,18 @@ AS $$
 DECLARE
     z jsonb := (SELECT to_jsonb(l) FROM risk_alert_internal._latest_snooze(wanted) l);
 BEGIN
-    IF z IS NULL AND holder <> risk_alert_internal._this_node() AND EXISTS (SELECT FROM risk_alert_internal._spread_streams()) THEN
+    IF holder <> risk_alert_internal._this_node() AND EXISTS (SELECT FROM risk_alert_internal._spread_streams()) THEN
         SELECT n.result -> 0 INTO z
-          FROM risk_alert_internal._query_nodes(ARRAY[holder], format('SELECT * FROM risk_alert_internal._latest_snooze(%s)', wanted),
-                                                'the snooze holds only on node "%s"') n;
+          FROM risk_alert_internal._query_nodes(
+                   ARRAY[holder], format('SELECT * FROM risk_alert_internal._latest_snooze(%s)', wanted),
+                   'the snooze holds only on node "%s"') n;
         PERFORM risk_alert_internal._copy_snooze(z, risk_alert_internal._ticket()) WHERE z IS NOT NULL;
     END IF;
-    PERFORM risk_alert_internal._act_on_nodes(array_remove(risk_alert_internal._other_nodes(true), holder), '_copy_snooze',
-                ARRAY[z::text], 'the snooze does not hold on node "%s"',
-                format('SELECT risk_alert.snooze(%s, %L, %L) -- once that node answers', wanted, z ->> 'until', z ->> 'reason'))
+    PERFORM risk_alert_internal._act_on_nodes(
+                array_remove(risk_alert_internal._other_nodes(true), holder), '_copy_snooze', ARRAY[z::text],
+                'the snooze does not hold on node "%s"',
+                format('SELECT risk_alert.snooze(%s, %L, %L) -- once that node answers',
+                       wanted, z ->> 'until', z ->> 'reason'))
       WHERE z IS NOT NULL;
 END
 $$;
@@ -233,8 +236,8 @@ BEGIN
     IF risk_alert_internal._range_of(z.alert_id) >= 0 AND risk_alert_internal._spans_nodes(z.stream) THEN
         PERFORM risk_alert_internal._act_on_nodes(risk_alert_internal._other_nodes(true), '_end_snooze_copy',
                     ARRAY[z.alert_id::text, to_jsonb(z.snoozed_at) #>> '{}'], 'the snooze remains on node "%s"',
-                    format('SELECT risk_alert.unsnooze(snooze_id) FROM risk_alert.snoozes WHERE alert_id = %s -- on that node',
-                           z.alert_id));
+                    format('SELECT risk_alert.unsnooze(snooze_id) FROM risk_alert.snoozes WHERE alert_id = %s '
+                           '-- on that node', z.alert_id));
     END IF;
 END
 $$;

@@ -138,7 +138,7 @@ DECLARE
 
     -- ask nodes, which takes USAGE of the foreign server, too, and a user mapping; and about them
     ['risk_alert_admin risk_alert_analyst risk_alert_reader',
-     'on_node() pick_node() check_node() _check_node() _look_at_node() _library_version()
+     'on_node() on_all_nodes() pick_node() check_node() _check_node() _look_at_node() _library_version()
       _check_node_versions() _check_node_identity() _check_node_transactions() _check_node_clock()
       _check_node_access()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_locker', 'is_leader()'],

@@ -221,7 +221,8 @@ SELECT ARRAY(SELECT d.destination FROM risk_alert.stat_deliveries d
          UNION ALL
         -- destinations that get the alerts of some nodes only
         SELECT a.node, 3, 5, 'unserved'::text,
-               CASE WHEN EXISTS (SELECT FROM epoch e WHERE e.scope = 'cluster' OR e.epoch > 0) THEN 'warning' ELSE 'info' END,
+               CASE WHEN EXISTS (SELECT FROM epoch e WHERE e.scope = 'cluster' OR e.epoch > 0)
+                    THEN 'warning' ELSE 'info' END,
                d.name, 'no sender delivers the alerts of this node to a destination'::text,
                format('It gets those of node %s.', min(o.node)),
                'Run "risk-alert-console deliver" with --check, which says why it does not serve the node.'::text

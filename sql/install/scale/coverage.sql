@@ -80,3 +80,25 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._rows_of_other_nodes(text, text, text[]) IS
     'internal: what a function returns to the caller on the other nodes of a stream, if there are any';
+
+-- The query counts as forwarded on this node, so that functions do not warn that they cover only one.
+CREATE FUNCTION risk_alert.on_all_nodes(sql text) RETURNS TABLE (node text, result jsonb)
+    LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE ROWS 100
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    asked_by text := current_setting('risk_alert_asked.by', true);
+BEGIN
+    PERFORM set_config('risk_alert_asked.by', 'analyst', true);
+    RETURN QUERY EXECUTE format('SELECT $1, to_jsonb(r.*) FROM (%s) r', sql)
+        USING NULLIF(current_setting('risk_alert.node_name', true), '');
+    PERFORM set_config('risk_alert_asked.by', COALESCE(asked_by, ''), true);
+    RETURN QUERY SELECT n.node, jsonb_array_elements(n.result)
+                   FROM risk_alert_internal._query_nodes(risk_alert_internal._readable_nodes(NULL), sql,
+                                                         'node "%s" is left out') n;
+END
+$$;
+COMMENT ON FUNCTION risk_alert.on_all_nodes(text) IS
+    'runs a query on this node and then on all others at once, and returns each row as JSON; a node that fails or '
+    'takes more than 5 seconds is left out with a WARNING. Qualify names with their schema';
+REVOKE ALL ON FUNCTION risk_alert.on_all_nodes(text) FROM PUBLIC;

@@ -51,7 +51,13 @@ export async function refresh(routes: Route[]): Promise<void> {
 }
 
 export const QUEUE_ROUTES: Route[] = ['queue', 'queue_counts', 'alert', 'related_alerts'];
-export const ALERT_ROUTES: Route[] = [...QUEUE_ROUTES, 'entity_alerts', 'entity_events', 'entity_snoozes'];
+export const ALERT_ROUTES: Route[] = [
+  ...QUEUE_ROUTES,
+  'alert_item',
+  'entity_alerts',
+  'entity_events',
+  'entity_snoozes',
+];
 export const RULE_ROUTES: Route[] = [
   'streams',
   'rules',

@@ -306,6 +306,7 @@ export interface Rows {
   queue: QueueRow;
   queue_counts: { facet: string; value: string | null; alerts: Num };
   alert: { alert: Alert | null };
+  alert_item: { node: string; item_alert_id: Num; score: number; events: Num; amount: Num | null };
   alert_row: Cell;
   explain_alert: Part;
   related_alerts: QueueRow;
@@ -385,6 +386,7 @@ export interface Rows {
   protection_causes: { stream: string; name: string; object: string | null; state: 'degraded' | 'off'; cause: string };
   cluster_health: Finding;
   stream_status: {
+    node: string | null;
     stream: string;
     state: string;
     problem: string | null;
@@ -405,6 +407,7 @@ export interface Rows {
     last_seen: string | null;
   };
   destinations: {
+    node: string | null;
     destination: string;
     kind: string;
     state: string;

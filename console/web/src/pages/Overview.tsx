@@ -2,7 +2,7 @@
 
 import { useRoute, useSlowRoute } from '../api/queries';
 import type { AlertDay, Day, FraudDay, Num, Stream } from '../api/rows';
-import { cannotRead, useViewer } from '../api/viewer';
+import { cannotRead } from '../api/viewer';
 import {
   addDays,
   count,
@@ -87,7 +87,6 @@ function Totals<Row extends Day>({ rows, measures }: { rows: Row[]; measures: Me
 }
 
 function Overview({ stream }: { stream: Stream }) {
-  const { cluster } = useViewer();
   const days = daysUntil(stream.today, useDays());
   const first = addDays(stream.today, 1 - days.length);
   const period = { stream: stream.stream, from_time: first, to_time: addDays(stream.today, 1) };
@@ -225,7 +224,7 @@ function Overview({ stream }: { stream: Stream }) {
             )}
           </Rows>
         </Panel>
-        <Panel title="Audit sample" note={cluster && 'on this node'} sql={[audit]}>
+        <Panel title="Audit sample" sql={[audit]}>
           <Rows of={audit}>
             {([row]) =>
               row?.share == null ? (

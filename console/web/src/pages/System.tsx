@@ -76,10 +76,11 @@ function Health() {
 }
 
 function Streams() {
+  const { cluster } = useViewer();
   const streams = useRoute('stream_status', {}, POLL);
 
   return (
-    <Panel title="Streams" note={useViewer().cluster && 'on this node'} sql={[streams]}>
+    <Panel title="Streams" sql={[streams]}>
       <Rows
         of={streams}
         empty={
@@ -98,7 +99,7 @@ function Streams() {
                 kind: 'wide',
                 cell: (row) => (
                   <>
-                    <strong>{row.stream}</strong>
+                    <strong>{row.stream}</strong> {cluster && <Badge>{row.node}</Badge>}
                     <p className="late">{row.problem}</p>
                   </>
                 ),
@@ -151,7 +152,8 @@ function Nodes() {
 }
 
 function Deliveries() {
-  const denied = cannotConfigure(useViewer());
+  const viewer = useViewer();
+  const denied = cannotConfigure(viewer);
   const destinations = useRoute('destinations', {}, POLL);
   const failing = destinations.data?.rows.some((row) => row.state !== 'ok' || row.failed !== '0');
   const failures = useRoute('failed_deliveries', failing ? {} : null, { poll: 15_000 });
@@ -184,7 +186,8 @@ function Deliveries() {
                   kind: 'wide',
                   cell: (row) => (
                     <>
-                      <strong>{row.destination}</strong> <span className="muted">{row.kind}</span>
+                      <strong>{row.destination}</strong> <span className="muted">{row.kind}</span>{' '}
+                      {viewer.cluster && <Badge>{row.node}</Badge>}
                       {row.state !== 'ok' && <p className="late">{row.last_error}</p>}
                     </>
                   ),

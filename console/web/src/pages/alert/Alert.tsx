@@ -167,6 +167,34 @@ function Activity({ alert, stream, subjects }: { alert: Alert; stream: Stream; s
   );
 }
 
+/** The alerts that other nodes have raised for the same burst.  The buttons act on these too. */
+function SameItem({ alert }: { alert: Alert }) {
+  const others = useRoute('alert_item', { alert_id: alert.alert_id });
+
+  return (
+    others.data &&
+    others.data.rows.length + others.data.notices.length > 0 && (
+      <Panel title="Also in this item" note="handled together with this alert" sql={[others]}>
+        <Rows of={others} empty="No other node that answers has an alert for it.">
+          {(rows) => (
+            <Table
+              label="Alerts of this item"
+              rows={rows}
+              columns={[
+                { title: 'Alert', cell: (row) => <Link to={alertUrl(row.item_alert_id)}>{row.item_alert_id}</Link> },
+                { title: 'Node', kind: 'wide', cell: (row) => row.node },
+                { title: 'Score', kind: 'number', cell: (row) => row.score },
+                { title: 'Events', kind: 'number', cell: (row) => count(row.events) },
+                { title: 'Amount', kind: 'number', cell: (row) => money(row.amount) },
+              ]}
+            />
+          )}
+        </Rows>
+      </Panel>
+    )
+  );
+}
+
 function Related({ alert, entity }: { alert: Alert; entity: string }) {
   const related = useRoute('related_alerts', { stream: alert.stream, search: entity });
 
@@ -184,6 +212,7 @@ function Related({ alert, entity }: { alert: Alert; entity: string }) {
 }
 
 function Details({ alert, source, hasSelection, onResolved, onUndone }: { alert: Alert; source: Query } & FromQueue) {
+  const { cluster } = useViewer();
   const stream = useStream(alert.stream);
   const row = useRoute('alert_row', alert.event_key && stream?.readable ? shownEvent(alert) : null);
   const subjects = subjectsOf(alert, stream, row.data?.rows);
@@ -211,6 +240,7 @@ function Details({ alert, source, hasSelection, onResolved, onUndone }: { alert:
         <div className="columns">
           <div className="stack">
             <Why alert={alert} />
+            {cluster && <SameItem alert={alert} />}
             <History alert={alert} source={source} note={note} setNote={setNote} />
           </div>
           <div className="stack">

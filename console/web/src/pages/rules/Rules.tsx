@@ -68,7 +68,6 @@ function describeAlarm({ rule, column_name, list, factor, at_least, at_most, wit
 }
 
 function RuleList({ stream }: { stream: Stream }) {
-  const { cluster } = useViewer();
   const days = daysUntil(stream.today, useDays());
   const params = { stream: stream.stream, days: days.length };
   const rules = useRoute('rules', { stream: stream.stream });
@@ -95,11 +94,7 @@ function RuleList({ stream }: { stream: Stream }) {
           </div>
         </Callout>
       )}
-      <Panel
-        title="Rules"
-        sql={[rules, quality, firings]}
-        note={`precision is by the analysts' outcomes${cluster ? ', on this node' : ''}`}
-      >
+      <Panel title="Rules" sql={[rules, quality, firings]} note="precision is by the analysts' outcomes">
         {!quality.isPending && <Rows of={quality}>{() => null}</Rows>}
         <Rows of={rules} empty="This stream has no rules yet. Write the first one with “New rule”.">
           {(rows) => (
