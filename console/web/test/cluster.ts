@@ -36,9 +36,26 @@ await run({
     assert.equal(sql('SELECT reason FROM risk_alert.snoozes'), 'local');
   },
 
+  'a burst on both nodes is one row, which names the other alert and resolves it too': async () => {
+    const visit = "INSERT INTO public.visits (id, shop) VALUES (1, 555) RETURNING 'done'";
+
+    sql(visit);
+    onWest(visit);
+    sql('SELECT risk_alert.drain()');
+    onWest('SELECT risk_alert.drain()::text');
+    await ann.goto(new URL('/?search=555', ann.url()).href);
+    await panel(ann, 'Also in this item').getByRole('link').waitFor();
+    assert.equal(await ann.locator('[data-alert]').count(), 1);
+    await button(ann, 'Fraud').click();
+    await ann.getByText('is resolved as').waitFor();
+    for (const on of [sql, onWest])
+      assert.equal(on("SELECT outcome FROM risk_alert.alerts WHERE entity = 'shop=555'"), 'true_positive');
+  },
+
   'the system page lists the nodes': async () => {
     await ann.getByRole('link', { name: 'System' }).click();
     await panel(ann, 'Nodes').getByText('west').waitFor();
+    await panel(ann, 'Streams').getByText('west').first().waitFor();
     await panel(ann, 'Health').locator('.finding').first().waitFor({ state: 'attached' });
   },
 
