@@ -305,30 +305,34 @@ COMMENT ON FUNCTION risk_alert_internal._deliveries_of(text, bigint[]) IS
 CREATE FUNCTION risk_alert_internal._drop_repeats(d risk_alert.destination) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
+    SET plan_cache_mode = force_custom_plan
 AS $$
 DECLARE
     held risk_alert.delivery[] := ARRAY(SELECT o FROM risk_alert.delivery o
                                          WHERE o.destination_id = d.destination_id AND o.compare_at <= now()
                                          ORDER BY o.compare_at LIMIT 1000);
     alerts risk_alert_internal._item_alert[];
-    theirs jsonb;
+    theirs risk_alert.delivery[];
 BEGIN
     IF cardinality(held) = 0 THEN
         RETURN;
     END IF;
     alerts := ARRAY(SELECT risk_alert_internal._find_items(ARRAY(SELECT h.alert_id FROM unnest(held) h), '{}',
                                                            risk_alert_internal._other_nodes(true), NULL));
-    SELECT jsonb_agg(r) INTO theirs
+    SELECT array_agg(r) INTO theirs
       FROM risk_alert_internal._query_nodes(
                ARRAY(SELECT a.node FROM unnest(alerts) a EXCEPT SELECT risk_alert_internal._this_node()),
                format('SELECT * FROM risk_alert_internal._deliveries_of(%L, %L)', d.name,
-                      ARRAY(SELECT a.alert_id FROM unnest(alerts) a)), NULL) n, jsonb_array_elements(n.result) r;
+                      ARRAY(SELECT a.alert_id FROM unnest(alerts) a)), NULL) n,
+           jsonb_populate_recordset(NULL::risk_alert.delivery, n.result) r;
 
     PERFORM risk_alert_internal._find_destination(d.name, lock_row => true);
-    WITH covered AS (
-        SELECT h.delivery_id, bool_or(t.status = 'delivered') AS is_sent
-          FROM unnest(held) h JOIN unnest(alerts) own USING (alert_id) JOIN unnest(alerts) other USING (item)
-          JOIN jsonb_populate_recordset(NULL::risk_alert.delivery, theirs) t ON t.alert_id = other.alert_id
+    WITH other AS MATERIALIZED (
+        SELECT a.item, t.* FROM unnest(theirs) t JOIN unnest(alerts) a USING (alert_id)
+    ), own AS MATERIALIZED (
+        SELECT a.item, h.* FROM unnest(held) h JOIN unnest(alerts) a USING (alert_id)
+    ), covered AS (
+        SELECT h.delivery_id, bool_or(t.status = 'delivered') AS is_sent FROM own h JOIN other t USING (item)
          WHERE (t.compare_at IS NULL OR (t.created_at, t.alert_id) < (h.created_at, h.alert_id))
            AND CASE WHEN h.event = 'resolved' THEN h.raised_at > now() - interval '7 days'
                     ELSE t.event <> 'resolved' AND t.score >= h.score AND h.decision IN ('review', t.decision)

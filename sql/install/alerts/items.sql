@@ -54,6 +54,7 @@ CREATE FUNCTION risk_alert_internal._shared_alerts(alert_ids bigint[], seeds jso
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
     SET enable_seqscan = off
+    SET enable_bitmapscan = on
     SET jit = off
 AS $$
 DECLARE
@@ -68,8 +69,12 @@ BEGIN
               JOIN risk_alert.stream s ON s.name = k.stream,
                    LATERAL (SELECT a.alert_id FROM risk_alert.alert a
                              WHERE k.outcome IS NULL AND a.status <> 'resolved' AND a.stream_id = s.stream_id
-                               AND (hashtextextended(a.entity, 0) = hashtextextended(k.entity, 0)
-                                    OR a.entity_hash = k.entity_hash) AND a.lead_rule || '' = k.lead_rule
+                               AND hashtextextended(a.entity, 0) = hashtextextended(k.entity, 0)
+                               AND a.lead_rule || '' = k.lead_rule
+                            UNION ALL
+                            SELECT a.alert_id FROM risk_alert.alert a
+                             WHERE a.status <> 'resolved' AND a.stream_id = s.stream_id
+                               AND a.entity_hash = k.entity_hash AND a.lead_rule || '' = k.lead_rule
                             UNION ALL
                             SELECT a.alert_id FROM risk_alert.alert a
                              WHERE k.outcome IS NOT NULL AND a.entity = k.entity

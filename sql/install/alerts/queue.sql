@@ -345,16 +345,19 @@ BEGIN
                             ARRAY(SELECT unnest(others) INTERSECT SELECT p.node FROM unnest(page) p),
                             others, NULL, search));
         RETURN QUERY
+            WITH shown AS MATERIALIZED (        -- else the LIMIT leads to a nested loop
+                SELECT p.*, i.* FROM unnest(page) WITH ORDINALITY p
+                  LEFT JOIN (SELECT a.alert_id, sum(a.amount) OVER w, (sum(a.events) OVER w)::bigint,
+                                    (min(a.assignee::text) OVER w)::name
+                               FROM unnest(alerts) a WINDOW w AS (PARTITION BY a.item)
+                            ) i (id, item_amount, item_events, item_assignee) ON i.id = p.alert_id
+                 WHERE p.alert_id NOT IN (SELECT r.alert_id FROM risk_alert_internal._repeated_alerts(alerts) r
+                                           WHERE r.queue = queue))
             SELECT p.node, p.alert_id, p.stream, p.severity, p.score, p.decision, p.entity,
-                   COALESCE(i.amount, p.amount), p.reason, p.lead_rule, COALESCE(i.events, p.events), p.status,
-                   COALESCE(p.assignee, i.assignee), p.outcome, p.event_time, p.raised_at, p.due_at, p.cursor
-              FROM unnest(page) WITH ORDINALITY p
-              LEFT JOIN (SELECT a.alert_id, sum(a.amount) OVER w AS amount, (sum(a.events) OVER w)::bigint AS events,
-                                (min(a.assignee::text) OVER w)::name AS assignee
-                           FROM unnest(alerts) a WINDOW w AS (PARTITION BY a.item)) i USING (alert_id)
-             WHERE p.alert_id NOT IN (SELECT r.alert_id FROM risk_alert_internal._repeated_alerts(alerts) r
-                                       WHERE r.queue = queue)
-             ORDER BY p.ordinality LIMIT missing;
+                   COALESCE(p.item_amount, p.amount), p.reason, p.lead_rule, COALESCE(p.item_events, p.events),
+                   p.status, COALESCE(p.assignee, p.item_assignee), p.outcome, p.event_time, p.raised_at, p.due_at,
+                   p.cursor
+              FROM shown p ORDER BY p.ordinality LIMIT missing;
         GET DIAGNOSTICS added = ROW_COUNT;
         missing := missing - added;
         EXIT WHEN missing = 0 OR cardinality(page) < max_rows;
