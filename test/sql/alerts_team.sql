@@ -9,7 +9,7 @@ CREATE ROLE ra_team_gone IN ROLE risk_alert_analyst;
 CREATE ROLE ra_team_eve;
 GRANT USAGE ON SCHEMA risk_alert, risk_alert_internal TO ra_team_eve;
 GRANT EXECUTE ON FUNCTION risk_alert.next_alert(text, bool), risk_alert_internal._next_alert(text, bigint),
-    risk_alert_internal._next_alert_of_nodes(text, bool) TO ra_team_eve;
+    risk_alert_internal._next_alert_of_nodes(text, bool), risk_alert_internal._next_item(text, bool) TO ra_team_eve;
 GRANT risk_alert_admin TO ra_team_eve;
 CREATE TABLE tm_pay (id int PRIMARY KEY, card int, amount int, at timestamptz);
 CREATE INDEX ON tm_pay (card, at);
@@ -148,5 +148,5 @@ DELETE FROM risk_alert.alert WHERE stream IN ('tm_pay', 'tm_wire');
 DROP TABLE tm_pay, tm_wire;
 REVOKE ALL ON SCHEMA risk_alert, risk_alert_internal FROM ra_team_eve;
 REVOKE ALL ON FUNCTION risk_alert.next_alert(text, bool), risk_alert_internal._next_alert(text, bigint),
-    risk_alert_internal._next_alert_of_nodes(text, bool) FROM ra_team_eve;
+    risk_alert_internal._next_alert_of_nodes(text, bool), risk_alert_internal._next_item(text, bool) FROM ra_team_eve;
 DROP ROLE ra_team_ann, ra_team_bob, ra_team_eve;
