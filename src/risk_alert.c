@@ -461,7 +461,7 @@ define_settings(void)
 	DefineCustomIntVariable("risk_alert.node_timeout",
 							"Sets how long scoring waits for the rows of another node.",
 							"After this time, features are computed without that node's rows, "
-							"and are marked as incomplete.",
+							"and are marked as incomplete. Screens wait for a fifth of it.",
 							&ra_node_timeout,
 							5000, 100, 3600000,
 							PGC_SIGHUP, GUC_UNIT_MS,

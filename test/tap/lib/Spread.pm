@@ -14,7 +14,7 @@ use RiskAlert;
 use Test::More;
 
 our @EXPORT = qw(run errors total payments_table define_features payments_query insert_payments differences
-  features_match);
+  features_match await_nodes);
 
 sub run { my ($node, $sql) = @_; return $node->safe_psql('postgres', "SET client_min_messages = warning; $sql"); }
 sub errors { my ($node, $sql) = @_; return ($node->psql('postgres', "\\set VERBOSITY verbose\n$sql"))[2]; }
@@ -27,6 +27,17 @@ sub total
 
 	$sum += run($_, $sql) || 0 foreach @$nodes;
 	return $sum;
+}
+
+# Waits until each of these nodes sees the named nodes as down, and no others
+sub await_nodes
+{
+	my ($nodes, @down) = @_;
+
+	wait_until($_, q{SELECT string_agg(DISTINCT t.node, ' ' ORDER BY t.node)
+		FROM risk_alert.stream s, risk_alert_internal._node_troubles(s.stream_id) t WHERE t.kind = 'down'}, "@down")
+	  foreach @$nodes;
+	return;
 }
 
 my $columns = 'n, card_id, merchant, payee, amount, country, created_at';

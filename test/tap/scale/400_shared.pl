@@ -133,8 +133,11 @@ drain($node_a);
 run($node_b, q{INSERT INTO taps (card, at) SELECT 2, '2026-01-01' FROM generate_series(1, 3)});
 is(counts(2), '4 5', 'rows of equal time count in the order of their statement');
 
-like(errors($node_a, qq{SELECT risk_alert.add_screen('taps', concurrency => '$_')}), qr/0A000.*strict limit/,
-	"concurrency $_ is refused") foreach qw(pending serial);
+like(errors($node_a, q{SELECT risk_alert.add_screen('taps', concurrency => 'serial')}),
+	qr/0A000.*strict limit.*concurrency => 'pending'/s, 'concurrency serial is refused');
+like(errors($node_a, q{BEGIN; SELECT risk_alert.create_feature('taps', 'nested', 'shop', 'max(taps)', '1 hour', last => 2);
+	SELECT risk_alert.add_screen('taps', concurrency => 'pending')}), qr/0A000.*strict limit on feature "nested"/,
+	'and so is pending with a nested feature');
 like(errors($node_a, q{SELECT risk_alert.create_feature('taps', 'r', 'card', 'count(*)', '1 hour', counts => 'all')}),
 	qr/0A000.*refused rows/, 'and so are refused rows');
 run($node_a, q{SELECT risk_alert.add_screen('taps', decision_column => 'decision')});

@@ -48,7 +48,7 @@ sub process
 	$condition;
 }
 my $exchange = q{backend_type = 'risk_alert exchange'};
-sub running { my ($function) = @_; return "state = 'active' AND query ~ '$function'"; }
+my $serving = q{state = 'active' AND query ~ '_serve'};
 
 # Kills a process, which makes its server go through crash recovery
 sub crash
@@ -59,6 +59,7 @@ sub crash
 	kill 'KILL', $pid;
 	$node->wait_for_log(qr/all server processes terminated/, $offset);
 	wait_for_restart($node);
+	await_nodes(\@nodes);
 	return;
 }
 
@@ -76,26 +77,26 @@ wait_until($node_b, 'SHOW log_statement', 'all');
 my $log_offset = -s $node_b->logfile;
 my $deleted = pay($node_a);
 drain($node_a);
-my ($message, $deadline) =
-  slurp_file($node_b->logfile, $log_offset) =~ /_take_changes\(.*\n.*parameters: (.*), \$5 = '(\d+)'$/mi
+my ($message) = slurp_file($node_b->logfile, $log_offset) =~ /parameters: \$1 = ('\{"c",.*"\+\.0".*?\}')(?:, \$2|$)/mi
   or die 'the owner has logged no changes';
 run($node_b, 'ALTER SYSTEM RESET log_statement; SELECT pg_reload_conf()');
 run($node_a, "DELETE FROM payments WHERE $deleted");
 features_match('deleted rows leave the windows', @all, pay($node_a));
 cmp_ok(run($node_b, q{SELECT sum(entities) FROM risk_alert.stat_features WHERE entity = 'merchant (owned)'}),
 	'>', 0, '  which the owner keeps');
-my $now = q{(extract(epoch FROM now() - '2000-01-01 00:00Z') * 1e6)::bigint};
-is(run($node_b, "SELECT $deadline <= $now + 100e6"), 't', 'a message expires when its sender stops waiting');
-is(run($node_b, 'SELECT risk_alert_internal._take_changes(' . $message =~ s/\$\d = //gr . ", $now) IS NOT NULL"),
-	't', 'the owner gets a message that has expired');
+run($node_a, "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE $exchange");
+features_match('the exchange process is ended', @all, pay($node_a));
+like(run($node_b, "SELECT risk_alert_internal._serve($message)"), qr/^\{"t",/,
+	'the owner rejects a message with an outdated ticket');
 features_match('  and its rows do not return', @all, pay($node_a));
 
 # node_a is the origin, and node_b the owner.  A stopped process holds the exchange at a step; then a node crashes.
 my %steps = (
 	'before sending' => [ $node_a, $exchange, $node_a, q{backend_type = 'risk_alert worker' AND state = 'active'} ],
-	'while sending' => [ $node_b, q{query ~ '_take_changes'}, $node_a, "$exchange AND xact_start IS NOT NULL" ],
-	'at the barrier' => [ $node_b, $exchange, $node_b, running('_send_changes') ],
-	'while the owner loads' => [ $node_c, q{query ~ '_read_rows'}, $node_b, running('_answer_requests') ]);
+	'while sending' =>
+	  [ $node_b, q{application_name = 'risk_alert node_a'}, $node_a, "$exchange AND xact_start IS NOT NULL" ],
+	'at the barrier' => [ $node_b, $exchange, $node_b, $serving ],
+	'while the owner loads' => [ $node_c, q{query ~ '_read_rows'}, $node_b, $serving ]);
 foreach my $step (sort keys %steps)
 {
 	foreach my $victim ($node_a, $node_b)
@@ -103,7 +104,7 @@ foreach my $step (sort keys %steps)
 		my ($held_node, $held, $waiting_node, $waiting) = @{ $steps{$step} };
 		my $first = $next;
 
-		# the first round after a crash sends nothing
+		# after a crash, it takes a round to get the nodes in sync
 		foreach (1 .. 2) { pay($node_a); drain($node_a); }
 		run($node_a, q{SELECT risk_alert.alter_stream('payments')}) if $step =~ /loads/;
 		drain($node_a);
@@ -129,8 +130,8 @@ features_match('rows count although their own worker is stopped', \@nodes, [$nod
 kill 'CONT', $worker;
 features_match('and are scored later', @all, $waiting);
 
-run($node_c, "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE $exchange");
-features_match('the exchange process is ended', @all, pay($node_c, $node_a));
+run($node_c, q{SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE backend_type = 'risk_alert relay'});
+features_match('the relay is ended', @all, pay($node_c, $node_a));
 
 my $locker = session($node_c);
 answer($locker, 'BEGIN; LOCK payments');
@@ -162,7 +163,10 @@ like(errors($node_a, $screened->('closed')), qr/is refused.*No answer came from 
 like(run($node_a, qq{BEGIN; SELECT FROM risk_alert.create_rule('payments', 'busy', 'merchant_count > 0', points => 70);
 	SELECT (risk_alert.risk_assess(p)).reasons -> 0 ->> 'text' FROM payments p LIMIT 1}),
 	qr/\(without the rows of node_b/, 'reasons say what is missing');
+like(run($node_a, q{SELECT cause FROM risk_alert.protection WHERE stream = 'payments'}),
+	qr/a node does not answer \(node_b\): These features may lack its rows: .*merchant_sum/, 'protection says so');
 $node_b->start;
+await_nodes(\@nodes);
 like(differences(@all, $marked), qr/\A(without node_b.*\n?)+\z/, 'the alerts of that time name the missing node');
 
 # The owner hangs, keeps its windows, and misses changes
@@ -179,14 +183,16 @@ drain($node_a);
 is(run($node_a, q{SELECT count(*) FROM risk_alert.alerts WHERE stream = 'logins'}), 2, 'other streams go on');
 run($node_a, "DELETE FROM payments WHERE $marked AND n % 2 = 0");
 drain($node_a);
+await_nodes([$node_a], 'node_b');
 set_timeout($node_a, '100s');
 my $payment = insert_payments($next, $next) =~ s/;$/ RETURNING skipped;/r;
 like(answer($payer, qq{BEGIN; SET LOCAL client_min_messages = error; $busy
 	SELECT FROM risk_alert.add_screen('payments', on_deny => 'error', skipped_column => 'skipped', timeout => '2s');
-	SAVEPOINT s; } . "$payment ROLLBACK TO s;" x 3 . 'ROLLBACK'), qr/^busy\n.*\(nodes\)/ms,
-	'after a screen has timed out, its session skips the node');
+	SAVEPOINT s; } . "$payment ROLLBACK TO s;" x 3 . 'ROLLBACK'), qr/^\(nodes\)\n\(nodes\)\n\(nodes\)/m,
+	'screens skip the node');
 $payer->quit;
 kill 'CONT', @frozen;
+await_nodes(\@nodes);
 like(differences(@all, $marked), qr/\A(without node_b.*\n?)+\z/, 'alerts name a node that hangs');
 features_match('features are exact when it is back', @all, pay(reverse @nodes));
 is(total(\@nodes, q{SELECT sum(errors) FROM risk_alert.stat_rules}), 0, 'no rule has failed');

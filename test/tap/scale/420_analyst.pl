@@ -63,6 +63,7 @@ INSERT INTO p VALUES (3, 3, 1)});
 drain($node_a);
 run($node_a, 'ALTER SYSTEM RESET risk_alert.node_timeout; SELECT pg_reload_conf()');
 $node_b->start;
+await_nodes([$node_a]);
 is( run($node_a, q{SELECT r.* FROM risk_alert.alerts a, risk_alert.recheck(a.alert_id) r
 		WHERE a.event_key = '3' AND NOT r.same}),
 	'feature of_shop|2|4|f|the alert was raised without the rows of node_b',

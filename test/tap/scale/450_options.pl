@@ -48,7 +48,9 @@ is( run($node_b, q{SELECT num_nonnulls(s.entity, s.amount, s.label, s.label_dela
 		FROM risk_alert.streams s JOIN risk_alert.rules r USING (stream) WHERE r.rule = 'large'}),
 	0, 'a publication also removes options, and ends a rollout');
 
-# Only the payer's open transaction sees the server's new option, so its connections can be told from the worker's
+# The payer's transaction stays open, so the worker has nothing to ask
+run($node_b, q{ALTER SYSTEM SET log_statement = 'all'; SELECT pg_reload_conf()});
+wait_until($node_b, 'SHOW log_statement', 'all');
 run($node_a, q{CREATE INDEX ON p (shop, at);
 SELECT risk_alert.create_feature('p', 'shop_count', 'shop', 'count(*)', '1 day');
 SELECT risk_alert.create_rule('p', 'busy', 'shop_count > 6', points => 100, status => 'shadow');
@@ -60,11 +62,12 @@ foreach my $case ([ 'shadow', '8', 'f', 'asks no other node' ], [ 'active', '', 
 	my $payer = session($node_a);
 
 	run($node_a, qq{SELECT risk_alert.alter_rule('p', 'busy', status => '$status'), risk_alert.publish_cluster('p')});
-	answer($payer, q{BEGIN; ALTER SERVER node_b OPTIONS (application_name 'payer')});
+	drain($node_a);
+	my $offset = -s $node_b->logfile;
+	answer($payer, 'BEGIN');
 	is(answer($payer, q{INSERT INTO p (id, card, shop, amount, at) VALUES (8, 2, 1, 1, '2026-01-01 10:08Z') RETURNING id}),
 		$stored, "the shop's seventh payment, if the rule is $status");
-	is(run($node_b, q{SELECT count(*) > 0 FROM pg_stat_activity WHERE application_name = 'payer'}),
-		$asked, "  the screen $name");
+	is(slurp_file($node_b->logfile, $offset) =~ /'\{"[bq]","p"/ ? 't' : 'f', $asked, "  the screen $name");
 	$payer->quit;
 }
 

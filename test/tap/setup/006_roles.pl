@@ -21,7 +21,7 @@ my %helpers = (
 		  _local_outcome _part_committed _parts_with _paxos_accept _paxos_decided _paxos_forget
 		  _paxos_learn _paxos_promise _paxos_votes _publications _published
 		  _node_answers _number_nodes _parts_missing _votes_to_commit
-		  _answer_requests _read_rows _send_changes _take_changes _changed_rule_set), @backtest ],
+		  _read_rows _serve _changed_rule_set), @backtest ],
 	risk_alert_analyst => [ '_changed_rule_set', @backtest ],
 	risk_alert_reader => [ @backtest ],
 	# Views and check_setup() call them, which users may have granted to others; see base/rights.sql.

@@ -1,0 +1,141 @@
+# Limits on shared entities with concurrency => 'pending'.  Three sessions take seeded turns on three nodes, and three
+# others do the same on one server that has all rows.  Both must store and refuse the same payments.
+
+use strict;
+use warnings FATAL => 'all';
+
+use PostgreSQL::Test::Cluster;
+use PostgreSQL::Test::Utils;
+use RiskAlert;
+use Session;
+use Spread;
+use Test::More;
+
+my $seed = $ENV{RISK_ALERT_SEED} // 55;
+my $turns = 120;
+my ($node_a, $node_b, $node_c) = my @nodes =
+  new_cluster([qw(node_a node_b node_c)], conf => "risk_alert.node_timeout = '100s'\ndeadlock_timeout = '100s'");
+
+note "seed $seed";
+srand $seed;
+
+# Each scenario: the arguments of its features, and the condition of its limit
+my $within = q{within => '100 s'};
+my $sum = "'shop', 'sum(amount)', $within";
+my %scenarios = (
+	count => [ { n => "'shop', 'count(*)', $within" }, 'n > 5' ],
+	sum => [ { s => $sum, a => "'shop', 'avg(amount)', $within" }, 's > 200 AND a > -99' ],
+	without_row => [ { s => "$sum, include_current => false" }, 'COALESCE(s, 0) + amount > 200' ],
+	distinct => [ { d => "'shop', 'count(DISTINCT payee)', $within" }, 'd > 2' ],
+	since => [ { s => "$sum, since => 'amount < -25'" }, 's > 150' ],
+	last => [ { s => "$sum, last => 3" }, 's > 130' ],
+	marked => [ { s => "$sum, filter => \$\$decision = 'approve'\$\$" }, 's + amount > 200' ],
+	balance => [
+		{ paid => $sum, got => "'payee', 'sum(amount)', $within, lookup => 'shop'" },
+		'paid > COALESCE(got, 0) + 100'
+	]);
+
+# Creates a screened table on some nodes
+sub create_stream
+{
+	my ($table, $scope, $scenario, @where) = @_;
+	my ($features, $condition) = @{ $scenarios{$scenario} };
+
+	run($_, qq{CREATE TABLE $table (id int PRIMARY KEY, shop int, payee int, amount int, at timestamptz, decision text);
+		CREATE INDEX ON $table (shop, at); CREATE INDEX ON $table (payee, at)}) foreach @where;
+	run($node_a, join "\n", "SELECT risk_alert.watch('$table', 'at', scope => '$scope');",
+		(map { "SELECT risk_alert.create_feature('$table', '$_', $features->{$_});" } sort keys %$features),
+		"SELECT risk_alert.create_rule('$table', 'limit', '$condition', decision => 'deny');",
+		"SELECT risk_alert.add_screen('$table', on_deny => 'skip', decision_column => 'decision',
+			concurrency => 'pending', on_failure => 'closed', updates => true);",
+		$scope eq 'cluster' ? "SELECT risk_alert.publish_cluster('$table');" : ());
+	return;
+}
+
+my @spread = map { session($_) } @nodes;
+my @single = map { session($node_a) } @nodes;
+
+# Returns the next statement of a session, with TABLE for the table's name
+sub next_statement
+{
+	my ($state, $id) = @_;
+	my $dice = rand;
+	my $amount = int(rand 130) - 30;
+	my $time = 4 * $id - (rand() < 0.3 ? int rand 60 : 0) + $id / 1000;
+
+	return $state->{open} ? 'SAVEPOINT s' : 'BEGIN' if $dice < 0.15;
+	return 'ROLLBACK TO s' if $dice < 0.25 && $state->{savepoint};
+	return rand() < 0.6 ? 'COMMIT' : 'ROLLBACK' if $dice < 0.4 && $state->{open};
+	return "UPDATE TABLE SET amount = $amount WHERE id = $state->{ids}[-1 - int rand 2] RETURNING id"
+	  if $dice < 0.5 && @{ $state->{ids} } >= 2;
+	push @{ $state->{ids} }, $id;
+	return "INSERT INTO TABLE VALUES ($id, @{[ 1 + int rand 2 ]}, @{[ 1 + int rand 4 ]}, $amount, "
+	  . "timestamptz '2026-01-01' + interval '$time s') RETURNING id";
+}
+
+foreach my $scenario (sort keys %scenarios)
+{
+	my @states = map { { ids => [] } } @nodes;
+	my (@history, $difference);
+	my ($stored, $refused) = (0, 0);
+
+	create_stream("spread_$scenario", 'cluster', $scenario, @nodes);
+	create_stream("single_$scenario", 'node', $scenario, $node_a);
+	foreach my $id (1 .. $turns)
+	{
+		my $n = int rand @nodes;
+		my $sql = next_statement($states[$n], $id);
+		my $got = answer($spread[$n], $sql =~ s/TABLE/spread_$scenario/r);
+		my $expected = answer($single[$n], $sql =~ s/TABLE/single_$scenario/r);
+
+		push @history, "$n: $sql -> $expected";
+		$states[$n]{open} = $sql eq 'BEGIN' if $sql =~ /^(BEGIN|COMMIT|ROLLBACK)$/;
+		$states[$n]{savepoint} = $sql =~ /SAVEPOINT/ if $sql =~ /^(SAVEPOINT s|COMMIT|ROLLBACK)$/;
+		($expected eq '' ? $refused : $stored)++ if $sql =~ /^INSERT/;
+		next if $got eq $expected;
+		$difference = join "\n", @history, "but on three nodes -> $got";
+		last;
+	}
+	foreach my $n (grep { $states[$_]{open} } 0 .. $#nodes)
+	{
+		answer($_, 'COMMIT') foreach $spread[$n], $single[$n];
+	}
+	is($difference, undef, "$scenario: three nodes decide like one server");
+	ok($stored > 10 && $refused > 0, "  which stores $stored payments and refuses $refused");
+}
+
+my @more = map { session($node_a) } 1 .. 8;
+answer($more[$_], "INSERT INTO spread_count VALUES (1000 + $_, 10 + $_, 1, 1, now())") foreach 0 .. $#more;
+cmp_ok(run($node_b, q{SELECT count(*) FROM pg_stat_activity WHERE application_name = 'risk_alert node_a'}),
+	'<=', 6, 'connections do not grow with sessions');
+$_->quit foreach @more, @single, @spread[ 1, 2 ];
+
+sub payment
+{
+	my ($id, $shop, $amount) = @_;
+
+	return "INSERT INTO spread_sum VALUES ($id, $shop, 1, $amount, '2026-02-01') RETURNING id";
+}
+
+# A prepared transaction keeps its room through a restart of its node, and of the owner
+run($node_a, q{SELECT risk_alert.set_owners('spread_sum', '{node_c}')});
+run($node_b, 'BEGIN; ' . payment(2000, 7, 150) . q{; PREPARE TRANSACTION 'payment'});
+foreach my $node ($node_b, $node_c)
+{
+	$node->stop('immediate');
+	$node->start;
+	await_nodes(\@nodes);
+	is(answer($spread[0], payment(2001, 7, 150)), '', 'a prepared payment counts after a restart of ' . $node->name);
+}
+run($node_b, q{ROLLBACK PREPARED 'payment'});
+is(answer($spread[0], payment(2001, 7, 150)), '2001', 'until it is rolled back');
+
+# A node that owns nothing is down
+$node_b->stop;
+await_nodes([ $node_a, $node_c ], 'node_b');
+is(answer($spread[0], payment(2002, 7, 50)), '2002', 'a window in memory stays in use while another node is down');
+is(answer($spread[0], payment(2003, 7, 1)), '', '  and its limit holds');
+like(answer($spread[0], payment(2004, 8, 1)), qr/no answer came from node_b/, 'a window that must be read is incomplete');
+$spread[0]->quit;
+
+done_testing();

@@ -1,0 +1,59 @@
+# Large windows of shared entities: their owners keep buckets, and read them in portions.
+
+use strict;
+use warnings FATAL => 'all';
+
+use PostgreSQL::Test::Cluster;
+use PostgreSQL::Test::Utils;
+use RiskAlert;
+use Spread;
+use Test::More;
+
+my ($node_a, $node_b, $node_c) = my @nodes = new_cluster([qw(node_a node_b node_c)],
+	conf => "risk_alert.node_timeout = '100s'\nrisk_alert.debug_fold_events = 8");
+my @all = (\@nodes, \@nodes);
+
+# Every aggregate, in windows that are folded after 8 events
+run($_, payments_table('id')) foreach @nodes;
+run($node_a, q{SELECT risk_alert.watch('payments', 'created_at', suppress => '0', scope => 'cluster')});
+define_features($node_a);
+foreach my $turn (0 .. 29)
+{
+	run($nodes[ $turn % 3 ], insert_payments(30 * $turn + 1, 30 * $turn + 30));
+	drain($nodes[ $turn % 3 ]);
+}
+features_match('windows with buckets', @all, 'true');
+run($node_b, 'UPDATE payments SET amount = amount + 1 WHERE n > 700 AND n % 3 = 0');
+run($node_c, 'DELETE FROM payments WHERE n > 700 AND n % 5 = 0');
+run($node_a, insert_payments(901, 930));
+features_match('after changes of rows in buckets', @all, 'n > 900');
+
+# More rows than a portion on each node, many of them with the same time
+run($_, q{CREATE TABLE sales (id serial PRIMARY KEY, shop int, amount int, at timestamptz);
+	CREATE INDEX ON sales (shop, at); ALTER SYSTEM SET risk_alert.debug_fold_events = 0; SELECT pg_reload_conf();
+	INSERT INTO sales (shop, amount, at)
+	SELECT 1, i % 100, timestamptz '2026-01-01' + CASE WHEN i < 9000 THEN 0 ELSE i END * interval '1 s'
+	  FROM generate_series(1, 30000) i}) foreach @nodes;
+run($node_a, q{SELECT risk_alert.watch('sales', 'at', scope => 'cluster', suppress => '0');
+	SELECT risk_alert.create_feature('sales', 'total', 'shop', 'sum(amount)', '1 day');
+	SELECT risk_alert.create_feature('sales', 'by_expression', 'shop + 1', 'count(*)', '1 day');
+	SELECT risk_alert.create_rule('sales', 'each', 'total > 0 AND by_expression > 0', points => 60);
+	SELECT risk_alert.add_screen('sales', concurrency => 'pending', on_failure => 'closed');
+	SELECT risk_alert.publish_cluster('sales')});
+
+my $turn = 0;
+foreach my $time ('2026-01-01 12:00', '2026-01-02 03:00', '2026-01-02 04:30', '2026-01-02 07:00')
+{
+	my $node = $nodes[ $turn++ % 3 ];
+	my $id = run($node, "INSERT INTO sales (shop, amount, at) VALUES (1, 5, '$time') RETURNING id");
+	my $window = "FROM sales WHERE at > timestamptz '$time' - interval '1 day' AND at <= '$time'";
+
+	is( run($node, qq{SELECT features ->> 'total', features ->> 'by_expression', features ? '_missing_nodes'
+			FROM risk_alert.alerts WHERE stream = 'sales' AND event_key = '$id'}),
+		total(\@nodes, "SELECT sum(amount) $window") . '|' . total(\@nodes, "SELECT count(*) $window") . '|f',
+		"a large window at $time");
+}
+is(total(\@nodes, q{SELECT sum(entities) FROM risk_alert.stat_features WHERE stream = 'sales' AND entity ~ 'owned'}),
+	2, 'the owners keep both windows');
+
+done_testing();
