@@ -31,7 +31,7 @@ CREATE VIEW bench.counters AS
          (SELECT coalesce(sum(calls), 0) AS messages, coalesce(sum(calls) FILTER (WHERE query ~ '_read_rows'), 0) AS reads
           FROM pg_stat_statements JOIN pg_database d ON d.oid = dbid
           WHERE datname = current_database()
-            AND query ~ '^SELECT .*risk_alert_internal\._(send_changes|take_changes|answer_requests|read_rows)\(') m,
+            AND query ~ '^SELECT .*risk_alert_internal\._(serve|read_rows)\(') m,
          (SELECT string_agg(pid::text, ' ') AS pids FROM pg_stat_activity
           WHERE datname = current_database() AND application_name NOT IN ('psql', 'pgbench')
-            AND backend_type ~ '^(client backend|risk_alert (worker|exchange))') p;
+            AND backend_type ~ '^(client backend|risk_alert (worker|exchange|relay))') p;

@@ -263,20 +263,23 @@ recent_for(const Answering *answering, const RaStep *step)
 	RaRecent	recent = answering->own;
 	Size		size = answering->entity->spec.nmeasures * sizeof(RaValue);
 	uint64		least = step->outcome == RA_OUTCOME_LEAST ? PG_UINT64_MAX : 0;
-	ListCell   *lc;
+	char	   *values;
 
 	if (answering->open == NIL || step->outcome == RA_OUTCOME_NONE)
 		return recent;
 	recent.open = palloc(list_length(answering->open) * sizeof(RaEvent));
-	foreach(lc, answering->open)
+	values = palloc(list_length(answering->open) * size);
+
+	/* open_rows.c tells the versions of a row apart by their addresses, the latest first */
+	for (int i = list_length(answering->open) - 1; i >= 0; i--, values += size)
 	{
-		const RaOpenRow *row = lfirst(lc);
+		const RaOpenRow *row = list_nth(answering->open, i);
 
 		if (row->event.values == NULL ||
 			list_member_oid(step->rolled_back, writer_of(answering, row)))
 			continue;
 		recent.open[recent.nopen++] = (RaEvent) {row->event.time, row->event.key,
-		memcpy(palloc(size), row->event.values, size)};
+		memcpy(values, row->event.values, size)};
 		recent.open_updates = recent.open_stored |= row->reservation.replaces;
 	}
 	ra_open_rows_prepare(answering->fs, answering->entity,

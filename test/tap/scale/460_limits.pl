@@ -46,8 +46,8 @@ sub create_stream
 	run($node_a, join "\n", "SELECT risk_alert.watch('$table', 'at', scope => '$scope');",
 		(map { "SELECT risk_alert.create_feature('$table', '$_', $features->{$_});" } sort keys %$features),
 		"SELECT risk_alert.create_rule('$table', 'limit', '$condition', decision => 'deny');",
-		"SELECT risk_alert.add_screen('$table', on_deny => 'skip', decision_column => 'decision',
-			concurrency => 'pending', on_failure => 'closed', updates => true);",
+		"CREATE TRIGGER screen BEFORE INSERT OR UPDATE ON $table FOR EACH ROW EXECUTE FUNCTION
+			risk_alert.screen('', 'decision', 'on_deny=skip', 'concurrency=pending', 'on_failure=closed');",
 		$scope eq 'cluster' ? "SELECT risk_alert.publish_cluster('$table');" : ());
 	return;
 }
