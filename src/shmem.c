@@ -148,6 +148,7 @@ share_init(RaShare *share, bool first)
 	pg_atomic_init_u64(&share->refused_written, 0);
 	pg_atomic_init_u64(&share->wakes_at, 0);
 	pg_atomic_init_u32(&share->look_soon, 0);
+	pg_atomic_init_u32(&share->soon_ms, RA_SOON_MS);
 	pg_atomic_init_u64(&share->alive_at, 0);
 	pg_atomic_init_u64(&share->caught_up_at, 0);
 }
@@ -386,7 +387,7 @@ wake_share_soon(RaShare *share)
 		pg_atomic_write_u32(&share->look_soon, 1);
 	pg_memory_barrier();
 	wakes_at = (TimestampTz) pg_atomic_read_u64(&share->wakes_at);
-	if (wakes_at > GetCurrentTimestamp() + RA_SOON_MS * INT64CONST(1000))
+	if (wakes_at > GetCurrentTimestamp() + pg_atomic_read_u32(&share->soon_ms) * INT64CONST(1000))
 		wake_share(share);
 }
 

@@ -69,6 +69,7 @@ typedef struct RaShare
 	pg_atomic_uint64 refused_written;	/* so many of them are in the table */
 	pg_atomic_uint64 wakes_at;	/* TimestampTz when it wakes by itself; 0: it does not sleep */
 	pg_atomic_uint32 look_soon; /* 1: it must not sleep for long */
+	pg_atomic_uint32 soon_ms;	/* what that means: RA_SOON_MS or RA_SOON_SPREAD_MS */
 	pg_atomic_uint64 alive_at;	/* TimestampTz when it last woke up or began a batch */
 	pg_atomic_uint64 caught_up_at;	/* TimestampTz when it last had nothing left to do */
 } RaShare;
@@ -151,8 +152,12 @@ extern void ra_wake_first_worker(void);
 #define RA_STREAM_BIT(stream_id) (UINT64CONST(1) << RA_STREAM_GROUP(stream_id))
 extern void ra_wake_workers_of(uint64 streams);
 
-/* The same for what can wait so many milliseconds */
+/*
+ * The same for what can wait so many milliseconds.  A worker that has called the owners of shared
+ * entities waits longer from then on, since a call costs about the same for one event as for many.
+ */
 #define RA_SOON_MS 5
+#define RA_SOON_SPREAD_MS 100
 extern void ra_wake_workers_soon(uint64 streams);
 
 /* The stream's share, which one worker processes */

@@ -77,6 +77,8 @@ ra_ask_owners(RaFeatureSet *fs, List *requests, RaAsking how)
 	RaInquiry	inquiry = {fs, .barrier = how != RA_ASK_FOR_RESERVED, .load = batch, .batch = batch,
 	.careful = how == RA_ASK_FOR_RESERVED};
 
+	if (batch)
+		pg_atomic_write_u32(&ra_my_database()->shares[ra_my_share].soon_ms, RA_SOON_SPREAD_MS);
 	ra_inquire(&inquiry, requests);
 	(void) ra_decode(fs, read_features, &(Answered) {ra_routing(fs), requests});
 }

@@ -12,7 +12,7 @@
  * marks the bucket to be read again.
  *
  * Windows that are read while a node is down lack its rows.  They are kept in separate instances,
- * which end with the outage.
+ * which serve only for that outage.
  */
 #include "postgres.h"
 
@@ -124,7 +124,8 @@ ra_owned_lock(RaOwned *owned)
 		if (!fs->entities[e].shared)
 			continue;
 		owned->whole[e] = ra_cache_find_instance(owned_layout(&fs->entities[e], false));
-		owned->partial[e] = ra_cache_find_instance(owned_layout(&fs->entities[e], true));
+		owned->partial[e] = owned->outage == 0 ? (RaInstance) {0} :
+			ra_cache_find_instance(owned_layout(&fs->entities[e], true));
 		if (owned->partial[e].serial != 0 && ra_cache_stamp(owned->partial[e]) != owned->outage)
 		{
 			ra_cache_end_instance(owned->partial[e]);

@@ -250,7 +250,8 @@ ra_worker_main(Datum main_arg)
 			ra_window_check();
 
 			/* who has not woken us since has left a note in the queue, or there is nothing new */
-			if (events > 0 && (wait_for_work(RA_SOON_MS) || ra_my_queue_unsettled()))
+			if (events > 0 &&
+				(wait_for_work(pg_atomic_read_u32(&my_share->soon_ms)) || ra_my_queue_unsettled()))
 				continue;
 			wait_for_work(ra_timers_pause(Min(ra_batch_waiting() ? BUSY_POLL_MS :
 											  lazy ? LAZY_POLL_MS : POLL_MS,
@@ -729,7 +730,7 @@ wait_for_work(long ms)
 	pg_memory_barrier();
 	if (pg_atomic_exchange_u32(&my_share->look_soon, 0) != 0)
 	{
-		ms = Min(ms, RA_SOON_MS);
+		ms = Min(ms, pg_atomic_read_u32(&my_share->soon_ms));
 		pg_atomic_write_u64(&my_share->wakes_at, TimestampTzPlusMilliseconds(now, ms));
 	}
 	woken = (WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, ms,
