@@ -17,6 +17,7 @@
 #include "cluster/node/try.h"
 #include "features/load/owner.h"
 #include "scale/ask_owners.h"
+#include "scale/exchange.h"
 #include "scale/message.h"
 #include "scale/origin.h"
 #include "scale/scale.h"
@@ -52,6 +53,7 @@ typedef struct Answered
 	List	   *requests;
 } Answered;
 
+static void pass_barrier(RaInquiry *inquiry, List *nodes, int flags);
 static List *make_parcels(Asking *asking, List *requests);
 static RaChannel channel_for(const RaInquiry *inquiry, const RaRequest *request);
 static void send_parcels(Asking *asking, List *parcels);
@@ -74,8 +76,8 @@ void
 ra_ask_owners(RaFeatureSet *fs, List *requests, RaAsking how)
 {
 	bool		batch = how != RA_ASK_ON_DEMAND;
-	RaInquiry	inquiry = {fs, .barrier = how != RA_ASK_FOR_RESERVED, .load = batch, .batch = batch,
-	.careful = how == RA_ASK_FOR_RESERVED};
+	bool		careful = how == RA_ASK_FOR_RESERVED && ra_exchange_released(fs->stream_id);
+	RaInquiry	inquiry = {fs, .barrier = !careful, .load = batch, .batch = batch, .careful = careful};
 
 	if (batch)
 		pg_atomic_write_u32(&ra_my_database()->shares[ra_my_share].soon_ms, RA_SOON_SPREAD_MS);
@@ -143,7 +145,7 @@ ra_inquire(RaInquiry *inquiry, List *requests)
 	asking.routing = ra_routing(inquiry->fs);
 	inquiry->fs->placement->asked = true;
 	if (inquiry->barrier)
-		ra_pass_barrier(inquiry, NIL, flags);
+		pass_barrier(inquiry, NIL, flags);
 	inquiry->barrier = false;
 
 	while ((parcels = make_parcels(&asking, requests)) != NIL)
@@ -155,8 +157,8 @@ ra_inquire(RaInquiry *inquiry, List *requests)
 			ra_back_off(&pause);
 		if (asking.verify || asking.behind != NIL)
 		{
-			ra_pass_barrier(inquiry, asking.verify ? NIL : asking.behind,
-							flags | (asking.verify ? RA_BARRIER_VERIFY : 0));
+			pass_barrier(inquiry, asking.verify ? NIL : asking.behind,
+						 flags | (asking.verify ? RA_BARRIER_VERIFY : 0));
 			inquiry->careful = false;
 		}
 		asking.verified |= asking.verify;
@@ -165,11 +167,11 @@ ra_inquire(RaInquiry *inquiry, List *requests)
 	}
 }
 
-/* A reserved row needs no barrier for its answer, so a node that fails to pass one is ignored */
-void
-ra_pass_barrier(RaInquiry *inquiry, List *nodes, int flags)
+List *
+ra_call_barrier(RaFeatureSet *fs, List *nodes, int flags)
 {
-	const RaRouting *routing = ra_routing(inquiry->fs);
+	const RaRouting *routing = ra_routing(fs);
+	RaChannel	channel = (flags & RA_BARRIER_PREPARED) != 0 ? RA_CHANNEL_BATCH : RA_CHANNEL_BARRIER;
 	List	   *calls = NIL;
 	ListCell   *lc;
 
@@ -180,11 +182,21 @@ ra_pass_barrier(RaInquiry *inquiry, List *nodes, int flags)
 
 		if (nodes != NIL && !ra_has_name(nodes, peer->name))
 			continue;
-		message = ra_message_begin(RA_MESSAGE_BARRIER, inquiry->fs, routing, 0);
+		message = ra_message_begin(RA_MESSAGE_BARRIER, fs, routing, 0);
 		ra_message_add_number(message, flags);
-		calls = lappend(calls, ra_message_call(message, peer->name, RA_CHANNEL_BARRIER));
+		calls = lappend(calls, ra_message_call(message, peer->name, channel));
 	}
 	ra_calls_run(calls);
+	return calls;
+}
+
+/* Pass a barrier, and note what it has not achieved.  That does not matter for a reserved row. */
+static void
+pass_barrier(RaInquiry *inquiry, List *nodes, int flags)
+{
+	List	   *calls = ra_call_barrier(inquiry->fs, nodes, flags);
+	ListCell   *lc;
+
 	inquiry->lagging = NIL;
 	foreach(lc, inquiry->reservation == 0 ? calls : NIL)
 	{
@@ -237,13 +249,15 @@ make_parcels(Asking *asking, List *requests)
 	return parcels;
 }
 
-/* Return the channel for a request's next round.  A batch is too large for the quick one. */
+/* Return the channel for a request's next round */
 static RaChannel
 channel_for(const RaInquiry *inquiry, const RaRequest *request)
 {
 	if (request->status == RA_REQUEST_LARGE)
 		return RA_CHANNEL_LARGE;
-	return request->status == RA_REQUEST_LOAD || inquiry->batch ? RA_CHANNEL_LOAD : RA_CHANNEL_QUICK;
+	if (inquiry->batch)
+		return RA_CHANNEL_BATCH;
+	return request->status == RA_REQUEST_LOAD ? RA_CHANNEL_LOAD : RA_CHANNEL_QUICK;
 }
 
 /* Make the calls of a round, and run them */

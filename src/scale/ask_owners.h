@@ -30,8 +30,8 @@ typedef struct RaInquiry
  */
 extern void ra_inquire(RaInquiry *inquiry, List *requests);
 
-/* Pass a barrier with RA_BARRIER flags, at the nodes that have these names or else at all */
-extern void ra_pass_barrier(RaInquiry *inquiry, List *nodes, int flags);
+/* Run the calls of a barrier with RA_BARRIER flags, at the named nodes or else at all */
+extern List *ra_call_barrier(RaFeatureSet *fs, List *nodes, int flags);
 
 /*
  * Run a step that converts texts of a reply to values, as the table's owner.  Returns false if a

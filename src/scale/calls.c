@@ -177,7 +177,7 @@ static TimestampTz
 deadline_of(const RaCall *call, TimestampTz now)
 {
 	const RaNodeState *state = ra_node_state(call->node);
-	int64		ms = call->channel == RA_CHANNEL_LARGE ? RA_LONGEST_MS : ra_node_timeout;
+	int64		ms = ra_channel_ms(call->channel);
 	TimestampTz deadline = Min(TimestampTzPlusMilliseconds(now, ms), ra_nodes_deadline());
 	RaChannel	channels[] = {RA_CHANNEL_QUICK, call->channel};
 

@@ -20,7 +20,8 @@ typedef enum RaChannel
 	RA_CHANNEL_READ,			/* queries of a table */
 	RA_CHANNEL_BARRIER,
 	RA_CHANNEL_LOAD,			/* questions for which the owner may load small windows */
-	RA_CHANNEL_LARGE			/* those for which it may load any window */
+	RA_CHANNEL_BATCH,			/* the same from the worker, and its barriers */
+	RA_CHANNEL_LARGE			/* questions for which it may load any window */
 } RaChannel;
 
 #define RA_CHANNELS (RA_CHANNEL_LARGE + 1)
@@ -30,6 +31,13 @@ typedef enum RaChannel
 
 /* The longest wait for a large window, or for a round of the exchange process */
 #define RA_LONGEST_MS (12 * (int64) ra_node_timeout)
+
+/* How many milliseconds a call on a channel may take */
+static inline int64
+ra_channel_ms(RaChannel channel)
+{
+	return channel == RA_CHANNEL_LARGE ? RA_LONGEST_MS : ra_node_timeout;
+}
 
 /* RaCall.errcode of a call that has run out of time */
 #define RA_ERRCODE_LATE ERRCODE_QUERY_CANCELED

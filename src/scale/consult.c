@@ -22,7 +22,7 @@
 #include "scale/scale.h"
 #include "scale/steps.h"
 
-/* Without reservations, a transaction that has more rows in a window keeps it (xact_cache.h) */
+/* With concurrency=committed, a transaction sends this many own rows, and then reads the tables */
 #define MOST_OWN_UNRESERVED 64
 
 /* The result of a step; arrays are in the order of RaRouting.features */
@@ -391,8 +391,6 @@ find_step(Consultation *consultation, int lookup, const RaStep *step)
 static void
 catch_up(RaFeatureSet *fs, List *nodes, int *pause)
 {
-	RaInquiry	inquiry = {fs, .reservation = PG_UINT64_MAX};
-
 	ra_back_off(pause);
-	ra_pass_barrier(&inquiry, nodes, 0);
+	(void) ra_call_barrier(fs, nodes, 0);
 }

@@ -57,8 +57,7 @@ typedef struct Exchange
 	pg_atomic_uint64 requested;
 	pg_atomic_uint64 done;
 	ConditionVariable progress; /* "done" has grown */
-	pg_atomic_uint64 wanted;	/* the streams that were ever asked for */
-	pg_atomic_uint64 discarded; /* those whose unsent events the queue may have discarded */
+	pg_atomic_uint64 discarded; /* streams whose unsent events the queue may have discarded */
 } Exchange;
 
 /* A round's work for one stream */
@@ -73,6 +72,9 @@ typedef struct Task
 
 static Exchange *exchanges = NULL;
 
+/* In a worker: the streams for which ra_exchange_release() has failed the last time */
+static uint64 unreleased = 0;
+
 /* The state of the process itself */
 static RaDatabase *my_slot = NULL;
 static RaQueueReader *reader = NULL;
@@ -81,7 +83,7 @@ static RaXidSet *position = NULL;	/* the transactions that earlier rounds have c
 static bool await_round(RaDatabase *db);
 static bool wake_process(RaDatabase *db);
 static bool run_round(Exchange *exchange);
-static List *read_queue(Exchange *exchange);
+static List *read_queue(Exchange *exchange, List *origins);
 static Task *task_for(List **tasks, int32 stream_id);
 static void note_gaps(uint64 streams);
 static void try_task(Task *task);
@@ -112,7 +114,6 @@ ra_exchange_shmem_startup(void)
 		pg_atomic_init_u64(&exchange->requested, 0);
 		pg_atomic_init_u64(&exchange->done, 0);
 		ConditionVariableInit(&exchange->progress);
-		pg_atomic_init_u64(&exchange->wanted, 0);
 		pg_atomic_init_u64(&exchange->discarded, 0);
 	}
 }
@@ -124,15 +125,8 @@ ra_exchange_send(int32 stream_id, bool verify)
 
 	if (db == NULL)
 		return false;
-	ra_exchange_request(stream_id, verify);
-	return await_round(db);
-}
-
-void
-ra_exchange_request(int32 stream_id, bool verify)
-{
-	pg_atomic_fetch_or_u64(&exchange_of(ra_my_database())->wanted, RA_STREAM_BIT(stream_id));
 	ra_origin_request(ra_origin(stream_id), verify);
+	return await_round(db);
 }
 
 void
@@ -142,8 +136,19 @@ ra_exchange_release(int32 stream_id)
 
 	/* if the bit is still set, the next round records a gap, which covers these events too */
 	if ((pg_atomic_read_u64(&exchange->discarded) & RA_STREAM_BIT(stream_id)) == 0 &&
-		!ra_exchange_send(stream_id, false))
-		pg_atomic_fetch_or_u64(&exchange->discarded, RA_STREAM_BIT(stream_id));
+		ra_exchange_send(stream_id, false))
+	{
+		unreleased &= ~RA_STREAM_BIT(stream_id);
+		return;
+	}
+	unreleased |= RA_STREAM_BIT(stream_id);
+	pg_atomic_fetch_or_u64(&exchange->discarded, RA_STREAM_BIT(stream_id));
+}
+
+bool
+ra_exchange_released(int32 stream_id)
+{
+	return (unreleased & RA_STREAM_BIT(stream_id)) == 0;
 }
 
 void
@@ -241,6 +246,7 @@ run_round(Exchange *exchange)
 {
 	uint64		round = pg_atomic_read_u64(&exchange->requested);
 	bool		again = false;
+	List	   *origins;
 	List	   *tasks;
 	ListCell   *lc;
 
@@ -248,8 +254,9 @@ run_round(Exchange *exchange)
 	StartTransactionCommand();
 	enable_timeout_after(STATEMENT_TIMEOUT, (int) Min(RA_LONGEST_MS, INT_MAX));
 	PushActiveSnapshot(GetTransactionSnapshot());
-	tasks = read_queue(exchange);
-	foreach(lc, ra_area_records(RA_RECORD_ORIGIN))
+	origins = ra_area_records(RA_RECORD_ORIGIN);
+	tasks = read_queue(exchange, origins);
+	foreach(lc, origins)
 	{
 		Task	   *task = task_for(&tasks, ra_record_stream(lfirst(lc)));
 
@@ -272,17 +279,19 @@ run_round(Exchange *exchange)
 
 /* Return a Task for each stream with new events.  Events that are left out count as a gap. */
 static List *
-read_queue(Exchange *exchange)
+read_queue(Exchange *exchange, List *origins)
 {
 	RaXidSet   *now = ra_xidset_from_snapshot(GetActiveSnapshot(), TopMemoryContext);
 	RaQueueRange range = {.low = position, .now = ra_xidset_copy(now, CurrentMemoryContext),
-		.exchanged = pg_atomic_read_u64(&exchange->wanted), .most = MOST_CHANGES,
-	.large = MOST_CHANGES};
+	.most = MOST_CHANGES, .large = MOST_CHANGES};
 	RaQueueItem *items = NULL;
 	uint64		nitems = 0;
 	uint64		skipped;
 	List	   *tasks = NIL;
+	ListCell   *lc;
 
+	foreach(lc, origins)
+		range.exchanged |= RA_STREAM_BIT(ra_record_stream(lfirst(lc)));
 	if (position != NULL && range.exchanged != 0)
 		items = ra_queue_collect(reader, GetActiveSnapshot(), &range, &nitems);
 

@@ -18,8 +18,8 @@ extern bool ra_exchange_send(int32 stream_id, bool verify);
 /* For ra_send_changes_hook: like ra_exchange_send(), but a failure is recorded as a gap */
 extern void ra_exchange_release(int32 stream_id);
 
-/* Have the next round look at the stream */
-extern void ra_exchange_request(int32 stream_id, bool verify);
+/* Did the latest ra_exchange_release() of the stream in this process succeed? */
+extern bool ra_exchange_released(int32 stream_id);
 
 /* Request a round without waiting for it.  Does not throw. */
 extern void ra_exchange_wake(void);

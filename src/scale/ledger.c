@@ -2,8 +2,8 @@
  * ledger.c
  *	  What an owner keeps about a stream besides windows: origins, reservations and running loads.
  *
- * Reservations last for milliseconds, so there are few, and they are searched in an array.  Their
- * order of arrival here is the order in which payments are held to a limit.
+ * Most reservations last for milliseconds, so they are simply searched in an array; own_rows.c limits
+ * those of a bulk load.  Their order of arrival is the order in which payments are held to a limit.
  */
 #include "postgres.h"
 
@@ -34,7 +34,7 @@ typedef struct Entry
 	int			who;			/* the origin; or the loading process, 0 to mark a large window */
 	bool		gone;			/* sweep() is to remove it */
 	RaReservation reservation;
-	uint64		counts_from;	/* it counts for reservations that are asked about later */
+	uint64		counts_from;	/* it counts for those whose asked_at is greater */
 	uint64		asked_at;		/* by the ledger's clock; 0 if not yet */
 	int64		time;
 	uint64		key;

@@ -89,7 +89,7 @@ extern void ra_ledger_spoil(RaLedger *ledger, RaWindowId window);
 extern bool ra_ledger_logged(RaLedger *ledger, RaWindowId window, const RaEntity *entity,
 							 List **events);
 
-/* Remember until its next load that a window is large, and find that out */
+/* Remember until its next load that a window is large */
 extern void ra_ledger_note_large(RaLedger *ledger, RaWindowId window);
 
 /* Return RA_REQUEST_WAIT, RA_REQUEST_LARGE or RA_REQUEST_LOAD for a window that needs rows */

@@ -42,7 +42,7 @@ typedef enum RaMessageKind
 	RA_MESSAGE_BARRIER = 'b',	/* then RA_BARRIER flags; the reply names owners that lack changes */
 	RA_MESSAGE_CHANGES = 'c',	/* then the origin's news, and requests */
 	RA_MESSAGE_SYNC = 's',		/* then all open reservations, as requests */
-	RA_MESSAGE_QUESTIONS = 'q'	/* then the channel, whether reservations stop it, and requests */
+	RA_MESSAGE_QUESTIONS = 'q'	/* then the channel, RaInquiry.careful, and requests */
 } RaMessageKind;
 
 #define RA_BARRIER_PREPARED 1	/* wait for transactions that are committing on several nodes */

@@ -14,7 +14,7 @@ typedef struct RaOrigin RaOrigin;
 
 extern RaOrigin *ra_origin(int32 stream_id);
 
-/* A reserved row as the exchange process gets it */
+/* A reserved row */
 typedef struct RaReservation
 {
 	uint64		id;				/* grows with each reservation of the stream on this node */

@@ -53,7 +53,7 @@ static bool change_event(const RaEntity *entity, const RaRequestGroup *group, Ra
 						 const RaEvent *event);
 static Presence presence(const RaOwned *owned, const RaRequestGroup *group,
 						 const RaInstance *instances);
-static Loading begin_reading(RaOwned *owned, Snapshot *snapshot);
+static Loading begin_reading(RaOwned *owned);
 static RaRequestStatus end_reading(Loading *loading, const RaRequestGroup *group, RaWindow **window,
 								   int64 upper);
 static void cache_window(RaFeatureSet *fs, const RaRequestGroup *group, const RaRebuild *result,
@@ -137,9 +137,17 @@ ra_owned_lock(RaOwned *owned)
 void
 ra_owned_unlock(RaOwned *owned)
 {
-	if (owned->locked)
-		set_lock(owned, false);
 	owned->locked = false;
+	set_lock(owned, false);
+}
+
+void
+ra_owned_end(RaOwned *owned)
+{
+	if (owned->locked)
+		ra_owned_unlock(owned);
+	UnregisterSnapshotFromOwner(owned->snapshot, TopTransactionResourceOwner);
+	owned->snapshot = NULL;
 }
 
 /* Return the instance for windows of an entity that are read now, beginning it if necessary */
@@ -329,7 +337,7 @@ ra_owned_window(RaOwned *owned, const RaRequestGroup *group)
 		found = presence(owned, group, owned->partial);
 	}
 
-	/* a substitute gets changes only while the other nodes agree that the owner is down */
+	/* unless we too see the owner as down, other nodes may not be sending us its changes */
 	if (found == TOO_WIDE ||
 		(owned->outage == 0 && ((RaRequest *) linitial(group->requests))->substitute))
 		window.status = RA_REQUEST_UNABLE;
@@ -352,14 +360,12 @@ ra_owned_load(RaOwned *owned, List *groups)
 {
 	List	   *missing = NIL;
 	Loading		loading;
-	Snapshot	snapshot;
 	ListCell   *lc;
 
 	foreach(lc, owned->channel >= RA_CHANNEL_LOAD ? groups : NIL)
 	{
 		RaOwnedWindow window = ra_owned_window(owned, lfirst(lc));
 
-		/* two lookups can read one window, which is then loaded for the later of them */
 		if ((window.status == RA_REQUEST_LOAD ||
 			 (window.status == RA_REQUEST_LARGE && owned->channel == RA_CHANNEL_LARGE)) &&
 			ra_ledger_begin_load(owned->ledger, window.id))
@@ -367,21 +373,20 @@ ra_owned_load(RaOwned *owned, List *groups)
 	}
 	if (missing == NIL)
 		return;
-	loading = begin_reading(owned, &snapshot);
+	loading = begin_reading(owned);
 	owned->fs->placement->only_small = owned->channel != RA_CHANNEL_LARGE;
-	ra_shared_gather(owned->fs, missing, true, snapshot, cache_window, &loading);
-	UnregisterSnapshotFromOwner(snapshot, TopTransactionResourceOwner);
+	ra_shared_gather(owned->fs, missing, true, owned->snapshot, cache_window, &loading);
 	ra_owned_lock(owned);
 	ra_ledger_end_loads(owned->ledger);
 }
 
 /* Release the lock for reading rows.  The snapshot sees every change that was ignored before. */
 static Loading
-begin_reading(RaOwned *owned, Snapshot *snapshot)
+begin_reading(RaOwned *owned)
 {
-	*snapshot = RegisterSnapshotOnOwner(GetLatestSnapshot(), TopTransactionResourceOwner);
+	ra_owned_end(owned);
+	owned->snapshot = RegisterSnapshotOnOwner(GetLatestSnapshot(), TopTransactionResourceOwner);
 	ra_placement_begin(owned->fs, RA_FOR_ANY_ROW);
-	ra_owned_unlock(owned);
 	return (Loading) {owned, owned->outage, owned->down};
 }
 
@@ -455,7 +460,6 @@ read_bucket(RaWindowSource *source, const RaLack *lack)
 	RaOwned    *owned = window->owned;
 	RaRebuild	rebuild = {window->group->values, lack->from, .events = lack->events};
 	Loading		loading;
-	Snapshot	snapshot;
 
 	window->status = RA_REQUEST_LOAD;
 	if (owned->channel < RA_CHANNEL_LOAD)
@@ -468,9 +472,9 @@ read_bucket(RaWindowSource *source, const RaLack *lack)
 	}
 	if (!ra_ledger_begin_load(owned->ledger, window->id))
 		return NULL;
-	loading = begin_reading(owned, &snapshot);
-	ra_rebuild(owned->fs, entity_of(owned, window->group), &rebuild, lack->to, snapshot, NULL);
-	UnregisterSnapshotFromOwner(snapshot, TopTransactionResourceOwner);
+	loading = begin_reading(owned);
+	ra_rebuild(owned->fs, entity_of(owned, window->group), &rebuild, lack->to, owned->snapshot,
+			   NULL);
 	window->status = end_reading(&loading, window->group, &rebuild.window, lack->to);
 	ra_ledger_end_loads(owned->ledger);
 	return window->status == RA_REQUEST_DONE && !rebuild.wide ? rebuild.window : NULL;

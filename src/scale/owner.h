@@ -28,6 +28,7 @@ typedef struct RaOwned
 	RaInstance *whole;			/* by entity: the windows that have all rows ... */
 	RaInstance *partial;		/* ... and those that were read during the outage */
 
+	Snapshot	snapshot;		/* while rows are read */
 	Bitmapset  *reserving;		/* out: the origins whose reservations matter to the answers */
 } RaOwned;
 
@@ -42,9 +43,10 @@ typedef struct RaOwnedWindow
 } RaOwnedWindow;
 
 extern void ra_owned_lock(RaOwned *owned);
-
-/* Does nothing unless it is locked, so it can be called after an error */
 extern void ra_owned_unlock(RaOwned *owned);
+
+/* Release the lock and the snapshot if they are held.  Also call this after an error. */
+extern void ra_owned_end(RaOwned *owned);
 
 /* Apply lists of RaRequestGroups: changes, to the windows that are cached; and reservations */
 extern void ra_owned_change(RaOwned *owned, List *groups);

@@ -228,8 +228,9 @@ tend_node(Peer *node)
 		if (is_down(node) && !dlist_is_empty(&link->waiting))
 			fail_calls(&link->waiting,
 					   ra_pack_error(ERRCODE_CONNECTION_FAILURE, node->state->reason));
-		if (link->busy_since != 0 && (link->channel != RA_CHANNEL_LARGE || is_down(node)) &&
-			TimestampDifferenceExceeds(link->busy_since, now, ra_node_timeout))
+		if (link->busy_since != 0 &&
+			now >= TimestampTzPlusMilliseconds(link->busy_since, is_down(node) ? ra_node_timeout :
+											   ra_channel_ms(link->channel)))
 			close_link(link, "it did not answer in time");
 		if (link->busy_since == 0 &&
 			(!dlist_is_empty(&link->waiting) || (link == quick && next_probe(node) <= now)))

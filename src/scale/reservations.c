@@ -10,6 +10,7 @@
 #include "access/xact.h"
 #include "utils/memutils.h"
 
+#include "features/spread/own_rows.h"
 #include "scale/exchange.h"
 #include "scale/reservations.h"
 #include "scale/scale.h"
@@ -98,11 +99,13 @@ ra_reserve_prepared(const RaFeatureSet *fs, const RaRow *row, uint64 xid, bool r
 void
 ra_reservations_xact(XactEvent event)
 {
-	if (made == NIL ||
-		(event != XACT_EVENT_COMMIT && event != XACT_EVENT_ABORT && event != XACT_EVENT_PREPARE))
+	if (event != XACT_EVENT_COMMIT && event != XACT_EVENT_ABORT && event != XACT_EVENT_PREPARE)
 		return;
+
+	/* changes without a reservation count only once they are sent, so they must not wait either */
+	if (made != NIL || (event == XACT_EVENT_COMMIT && ra_own_rows_exist()))
+		ra_exchange_wake();
 	made = NIL;
-	ra_exchange_wake();
 }
 
 void

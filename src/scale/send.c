@@ -80,7 +80,7 @@ ra_send_events(RaFeatureSet *fs, List *events, const RaNews *news)
 	List	   *requests;
 	Delivery   *deliveries;
 
-	/* under another state, events may be of shards that have left, and undo their new node's */
+	/* after a change of state, old events of a moved shard could undo what its new node has sent */
 	if (!exact)
 		ra_origin_reset(origin, routing, state);
 	requests = exact ? requests_for(fs, routing, events, &exact) : NIL;

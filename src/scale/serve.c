@@ -115,7 +115,6 @@ ra_serve(PG_FUNCTION_ARGS)
 
 			MemoryContextReset(cxt);
 			error = ra_try(serve_message, &serving);
-			ra_owned_unlock(&serving.owned);
 			if (error != NULL)
 			{
 				ra_culprit = NULL;
@@ -152,9 +151,11 @@ serve_message(void *arg)
 	}
 	PG_CATCH();
 	{
+		ra_owned_end(&serving->owned);
 		ra_trial_abandon(&trial);
 	}
 	PG_END_TRY();
+	ra_owned_end(&serving->owned);
 	ra_trial_end(&trial);
 }
 

@@ -14,6 +14,7 @@
 #include "features/last.h"
 #include "features/overlay/open_rows.h"
 #include "features/overlay/xact_cache.h"
+#include "features/update/feed.h"
 #include "rules/newrow/cache_trust.h"
 #include "scale/message.h"
 #include "scale/steps.h"
@@ -108,10 +109,17 @@ ra_answer_screened(RaOwnedWindow *window, RaRequest *request)
 	&fs->entities[fs->lookups[request->lookup].entity]};
 	const RaStep *step = answering.asked.step;
 	bool		able;
+	ListCell   *lc;
 
 	if (answering.asked.reservation.xid != 0)
 		answering.open = ra_ledger_open_rows(owned->ledger, window->id, answering.entity,
 											 owned->origin, &answering.asked.reservation);
+	foreach(lc, answering.open)
+	{
+		if (((RaOpenRow *) lfirst(lc))->event.time <=
+			ra_needed_from(answering.entity, request->row->time))
+			answering.open = foreach_delete_current(answering.open, lc);
+	}
 	describe_open(&answering);
 	if (step == NULL)
 		window->status = RA_REQUEST_UNABLE;
@@ -151,11 +159,16 @@ describe_open(Answering *answering)
 	foreach(lc, answering->open)
 	{
 		const RaOpenRow *row = lfirst(lc);
+		const RaPeer *origin = list_nth(owned->routing->peers, row->origin);
 
-		undecided |= !row->reservation.accepted;
-		owned->reserving = bms_add_member(owned->reserving, row->origin);
 		if (list_length(writers) <= RA_MAX_WRITERS)
 			writers = list_append_unique_oid(writers, writer_of(answering, row));
+
+		/* it is no use waiting for a node that is down */
+		if (ra_has_name(owned->down, origin->name))
+			continue;
+		undecided |= !row->reservation.accepted;
+		owned->reserving = bms_add_member(owned->reserving, row->origin);
 	}
 	reply_number(request, list_length(answering->open));
 	reply_number(request, undecided);
@@ -234,7 +247,10 @@ measure(Answering *answering, const RaRow *row)
 	return ra_measure_row(answering->fs, answering->entity, values) ? values : NULL;
 }
 
-/* Is an uncommitted row so old that it belongs into a bucket?  These hold only committed rows. */
+/*
+ * Does one of the asker's own changes fall into a bucket?  When a bucket is read, only open rows are
+ * added to it (source_range() in spread/shared.c), and only if the window has no delay.
+ */
 static bool
 is_in_buckets(const Answering *answering)
 {
@@ -246,7 +262,7 @@ is_in_buckets(const Answering *answering)
 	bool		wide;
 	ListCell   *lc;
 
-	foreach(lc, answering->open)
+	foreach(lc, answering->entity->delay > 0 ? answering->open : NIL)
 		oldest = Min(oldest, ((RaOpenRow *) lfirst(lc))->event.time);
 	if (oldest == PG_INT64_MAX)
 		return false;

@@ -51,7 +51,7 @@ ra_node_troubles(PG_FUNCTION_ARGS)
 	/* the exchange process keeps the list of nodes current, so no rule set has to be loaded here */
 	origin = ra_origin(stream_id);
 	names = ra_origin_peers(origin);
-	ra_exchange_request(stream_id, false);
+	ra_origin_request(origin, false);
 	ra_exchange_wake();
 	foreach(lc, names)
 	{

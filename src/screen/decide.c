@@ -111,7 +111,7 @@ awaits_other_nodes(const RaScreen *screen, bool first)
 {
 	const RaSharedRow *shared = &screen->new.shared;
 
-	return ra_screen_is_complete(screen) && *screen->patience > 0 &&
+	return ra_screen_is_complete(screen) && *screen->patience > 0 && shared->reserving != NIL &&
 		(shared->blocked ||
 		 (shared->decisive && ra_screen_refuses(screen) && (first || shared->undecided)));
 }

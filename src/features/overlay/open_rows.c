@@ -281,6 +281,19 @@ ra_open_rows_add(RaWindow *window, const RaEntity *entity, const RaRecent *recen
 	return window;
 }
 
+RaWindow *
+ra_open_rows_add_range(RaWindow *events, const RaEntity *entity, const RaRecent *recent,
+					   const RaLack *lack)
+{
+	RaRecent	among = *recent;
+
+	for (; among.nopen > 0 && among.open->time <= lack->from; among.nopen--)
+		among.open++;
+	while (among.nopen > 0 && among.open[among.nopen - 1].time > lack->to)
+		among.nopen--;
+	return ra_open_rows_add(events, entity, &among);
+}
+
 /* Make values that point into a window independent of it */
 static void
 copy_bytes(const RaEntity *entity, RaValue *values)

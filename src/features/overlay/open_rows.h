@@ -40,4 +40,8 @@ extern List *ra_open_row_alternatives(const RaEntity *entity, const RaRecent *re
  */
 extern RaWindow *ra_open_rows_add(RaWindow *window, const RaEntity *entity, const RaRecent *recent);
 
+/* The same for the events of a range that has been read for a bucketed history */
+extern RaWindow *ra_open_rows_add_range(RaWindow *events, const RaEntity *entity,
+										const RaRecent *recent, const RaLack *lack);
+
 #endif							/* RA_OPEN_ROWS_H */

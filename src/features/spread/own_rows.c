@@ -44,7 +44,7 @@ static int	ncopies;
 static Changed *find_changed(int32 stream_id, const RaEntity *entity, RaEntityHash hash);
 static void forget_changes(void *arg);
 static void note_version(const RaFeatureSet *fs, const RaMeasured *version, RaRequestKind kind,
-						 bool first, TransactionId xid);
+						 TransactionId xid);
 static RaRow *copy_row(const RaFeatureSet *fs, const RaRow *row);
 
 void
@@ -63,9 +63,9 @@ ra_own_rows_note(const RaFeatureSet *fs, const RaMeasured *old, const RaMeasured
 	stream->version = fs->version;
 	caller = MemoryContextSwitchTo(TopTransactionContext);
 	if (old != NULL)
-		note_version(fs, old, RA_REMOVE_ROW, old->first, xid);
+		note_version(fs, old, RA_REMOVE_ROW, xid);
 	if (new != NULL)
-		note_version(fs, new, RA_ADD_ROW, new->first, xid);
+		note_version(fs, new, RA_ADD_ROW, xid);
 	MemoryContextSwitchTo(caller);
 }
 
@@ -77,6 +77,12 @@ ra_own_rows_lose(int32 stream_id, bool referenced)
 	stream->referenced |= referenced;
 	if (!referenced && stream->state == RA_OWN_LISTED)
 		stream->state = RA_OWN_UNKNOWN;
+}
+
+bool
+ra_own_rows_exist(void)
+{
+	return changed != NULL && ncopies > 0;
 }
 
 RaOwnRows
@@ -139,9 +145,9 @@ forget_changes(void *arg)
 	changed = NULL;
 }
 
-/* Add a version of a row to the changes of its shared windows.  For "first", see RaMeasured. */
+/* Add a version of a row to the changes of its shared windows. */
 static void
-note_version(const RaFeatureSet *fs, const RaMeasured *version, RaRequestKind kind, bool first,
+note_version(const RaFeatureSet *fs, const RaMeasured *version, RaRequestKind kind,
 			 TransactionId xid)
 {
 	Change	   *change = NULL;
@@ -158,7 +164,7 @@ note_version(const RaFeatureSet *fs, const RaMeasured *version, RaRequestKind ki
 			window->state = RA_OWN_TOO_MANY;
 		if (window->state != RA_OWN_LISTED)
 			continue;
-		foreach(lc, first ? window->changes : NIL)
+		foreach(lc, version->first ? window->changes : NIL)
 		{
 			if (ra_is_version_of(((Change *) lfirst(lc))->row, version->row))
 				window->state = RA_OWN_UNKNOWN;

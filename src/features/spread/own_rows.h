@@ -19,6 +19,9 @@ extern void ra_own_rows_note(const RaFeatureSet *fs, const RaMeasured *old, cons
 /* Report changes that cannot be listed: of the stream's table, or else of a referenced one */
 extern void ra_own_rows_lose(int32 stream_id, bool referenced);
 
+/* Has the transaction changed a shared entity of a screened table? */
+extern bool ra_own_rows_exist(void);
+
 typedef enum RaOwnRows
 {
 	RA_OWN_LISTED,

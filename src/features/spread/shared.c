@@ -19,6 +19,7 @@
 #include "features/equal_times.h"
 #include "features/eval/trial.h"
 #include "features/last.h"
+#include "features/overlay/open_rows.h"
 #include "features/spread/shared.h"
 #include "features/update/feed.h"
 
@@ -393,7 +394,10 @@ source_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 ne
 	return window;
 }
 
-/* Read a bucket of a cached window.  A feature that needs all events is left to the asking node. */
+/*
+ * Read a bucket of a cached window.  If open rows fall into it, look.c is working on a private copy.
+ * A feature that needs all events is left to the asking node.
+ */
 static RaWindow *
 source_range(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, RaLack *lack, bool borrow)
 {
@@ -401,7 +405,9 @@ source_range(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, RaLack *l
 	RaWindow   *events = borrow ? NULL : source->read_bucket(source, lack);
 
 	ra_row_store(fs, look->row);
-	return events;
+	return events == NULL || look->recent == NULL ? events :
+		ra_open_rows_add_range(events, &fs->entities[fs->lookups[lookup].entity],
+							   &look->recent[lookup], lack);
 }
 
 /* Follow the source's window when a bucket has been added to it */

@@ -675,14 +675,10 @@ static RaWindow *
 load_range(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, RaLack *lack, bool borrow)
 {
 	RaWindow   *events = read_window(look, lookup, (RaRebuild) {.lower = lack->from}, lack->to);
-	RaRecent	among = look->recent != NULL ? look->recent[lookup] : (RaRecent) {0};
 
-	for (; among.nopen > 0 && among.open->time <= lack->from; among.nopen--)
-		among.open++;
-	while (among.nopen > 0 && among.open[among.nopen - 1].time > lack->to)
-		among.nopen--;
-	return events == NULL ? NULL :
-		ra_open_rows_add(events, &fs->entities[fs->lookups[lookup].entity], &among);
+	return events == NULL || look->recent == NULL ? events :
+		ra_open_rows_add_range(events, &fs->entities[fs->lookups[lookup].entity],
+							   &look->recent[lookup], lack);
 }
 
 void

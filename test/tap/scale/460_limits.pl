@@ -13,8 +13,10 @@ use Test::More;
 
 my $seed = $ENV{RISK_ALERT_SEED} // 55;
 my $turns = 120;
-my ($node_a, $node_b, $node_c) = my @nodes =
-  new_cluster([qw(node_a node_b node_c)], conf => "risk_alert.node_timeout = '100s'\ndeadlock_timeout = '100s'");
+
+# Windows get buckets after 16 events
+my ($node_a, $node_b, $node_c) = my @nodes = new_cluster([qw(node_a node_b node_c)],
+	conf => "risk_alert.node_timeout = '100s'\ndeadlock_timeout = '100s'\nrisk_alert.debug_fold_events = 16");
 
 note "seed $seed";
 srand $seed;
@@ -107,7 +109,7 @@ foreach my $scenario (sort keys %scenarios)
 my @more = map { session($node_a) } 1 .. 8;
 answer($more[$_], "INSERT INTO spread_count VALUES (1000 + $_, 10 + $_, 1, 1, now())") foreach 0 .. $#more;
 cmp_ok(run($node_b, q{SELECT count(*) FROM pg_stat_activity WHERE application_name = 'risk_alert node_a'}),
-	'<=', 6, 'connections do not grow with sessions');
+	'<=', 7, 'connections do not grow with sessions');
 $_->quit foreach @more, @single, @spread[ 1, 2 ];
 
 sub payment

@@ -6,6 +6,7 @@ use warnings FATAL => 'all';
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use RiskAlert;
+use Session;
 use Spread;
 use Test::More;
 
@@ -55,5 +56,17 @@ foreach my $time ('2026-01-01 12:00', '2026-01-02 03:00', '2026-01-02 04:30', '2
 }
 is(total(\@nodes, q{SELECT sum(entities) FROM risk_alert.stat_features WHERE stream = 'sales' AND entity ~ 'owned'}),
 	2, 'the owners keep both windows');
+
+# A payment stays open while so many follow that it belongs into a bucket
+my $payer = session($node_b);
+my $sale = sub { return "INSERT INTO sales (shop, amount, at) VALUES (2, $_[0], '2026-03-01 $_[1]') RETURNING id" };
+run($_, 'ALTER SYSTEM SET risk_alert.debug_fold_events = 8; SELECT pg_reload_conf()') foreach @nodes;
+answer($payer, 'BEGIN; ' . $sale->(1000, '00:00'));
+run($node_c, join ';', map { $sale->(1, "01:$_") } 10 .. 59);
+drain($node_c);
+my $id = run($node_a, $sale->(1, '02:00'));
+is(run($node_a, qq{SELECT features ->> 'total' FROM risk_alert.alerts WHERE stream = 'sales' AND event_key = '$id'}),
+	1051, 'an open payment counts in its bucket');
+$payer->quit;
 
 done_testing();
