@@ -87,7 +87,8 @@ BEGIN
                CASE WHEN a.outcome IS NULL THEN a.entity_hash END, a.severity, a.score, a.status, a.outcome, r.rolname,
                a.events, a.amount, extract(epoch FROM a.event_time),
                extract(epoch FROM a.event_time) + extract(epoch FROM s.suppress), a.raised_at, v.resolved_at, v.due_at,
-               risk_alert_internal._worst_key(a), r.oid = ANY (me), search IS NULL OR a.alert_id = ANY (matches)
+               risk_alert_internal._worst_key(a.severity, a.score, a.decision, a.magnitude, a.raised_at, a.alert_id),
+               r.oid = ANY (me), search IS NULL OR a.alert_id = ANY (matches)
           FROM risk_alert.alert a JOIN risk_alert_internal._spread_streams() s USING (stream_id)
           JOIN risk_alert.alerts v USING (alert_id) LEFT JOIN pg_roles r ON r.oid = a.assignee
          WHERE a.alert_id = ANY (alert_ids) AND risk_alert_internal._range_of(a.alert_id) >= 0 AND s.suppress > '0'

@@ -29,12 +29,15 @@ CREATE FUNCTION risk_alert_internal._severity_rank(severity text) RETURNS int
     RETURN array_position('{critical,high,medium,low}'::text[], severity);
 COMMENT ON FUNCTION risk_alert_internal._severity_rank(text) IS 'internal: 1 for critical, up to 4 for low';
 
-CREATE FUNCTION risk_alert_internal._worst_key(a risk_alert.alert) RETURNS bigint[]
+CREATE FUNCTION risk_alert_internal._worst_key(
+        severity text, score int, decision text, magnitude int, raised_at timestamptz, alert_id bigint)
+    RETURNS bigint[]
     LANGUAGE sql STABLE PARALLEL SAFE
-    RETURN ARRAY[risk_alert_internal._severity_rank(a.severity),
-                 -(a.score + CASE a.decision WHEN 'deny' THEN 200 WHEN 'review' THEN 0 ELSE -200 END),
-                 -a.magnitude, risk_alert_internal._microseconds(a.raised_at), a.alert_id];
-COMMENT ON FUNCTION risk_alert_internal._worst_key(risk_alert.alert) IS 'internal: the sort key for worst first';
+    RETURN ARRAY[risk_alert_internal._severity_rank(severity),
+                 -(score + CASE decision WHEN 'deny' THEN 200 WHEN 'review' THEN 0 ELSE -200 END),
+                 -magnitude, risk_alert_internal._microseconds(raised_at), alert_id];
+COMMENT ON FUNCTION risk_alert_internal._worst_key(text, int, text, int, timestamptz, bigint) IS
+    'internal: the sort key for worst first';
 
 -- Skips through the index from group to group
 CREATE FUNCTION risk_alert_internal._alert_groups(OUT stream text, OUT lead_rule text, OUT severity text)
@@ -244,7 +247,8 @@ BEGIN
                            WHEN 'resolved' THEN ARRAY[(SELECT -risk_alert_internal._microseconds(r.resolved_at)
                                                          FROM risk_alert.alerts r WHERE r.alert_id = a.alert_id),
                                                       -a.alert_id]
-                           ELSE risk_alert_internal._worst_key(a) END OFFSET 0) k (sort_key)
+                           ELSE risk_alert_internal._worst_key(a.severity, a.score, a.decision, a.magnitude,
+                                                               a.raised_at, a.alert_id) END OFFSET 0) k (sort_key)
                  WHERE a.alert_id = ANY (candidates) AND a.alert_id + 0 >= first_id
                    AND (a.status = 'resolved') = (queue = 'resolved')
                    AND (a.stream = of_stream AND a.severity = of_severity AND a.lead_rule = of_rule
