@@ -37,6 +37,7 @@ typedef struct Asking
 {
 	RaInquiry  *inquiry;
 	RaRouting  *routing;
+	RaOrigin   *origin;
 	TimestampTz began;
 	bool		verified;		/* a barrier has brought the owners in sync, if that can be done */
 
@@ -76,13 +77,29 @@ void
 ra_ask_owners(RaFeatureSet *fs, List *requests, RaAsking how)
 {
 	bool		batch = how != RA_ASK_ON_DEMAND;
-	bool		careful = how == RA_ASK_FOR_RESERVED && ra_exchange_released(fs->stream_id);
-	RaInquiry	inquiry = {fs, .barrier = !careful, .load = batch, .batch = batch, .careful = careful};
 
 	if (batch)
 		pg_atomic_write_u32(&ra_my_database()->shares[ra_my_share].soon_ms, RA_SOON_SPREAD_MS);
-	ra_inquire(&inquiry, requests);
-	(void) ra_decode(fs, read_features, &(Answered) {ra_routing(fs), requests});
+	for (int apart = 0; apart < 2; apart++)
+	{
+		bool		careful = how == RA_ASK_FOR_RESERVED && !apart &&
+			ra_exchange_released(fs->stream_id);
+		RaInquiry	inquiry = {fs, apart, .barrier = !careful, .load = batch, .batch = batch,
+		.careful = careful};
+		const RaRouting *routing = ra_routing(fs, apart);
+		List	   *routed = NIL;
+		ListCell   *lc;
+
+		foreach(lc, requests)
+		{
+			if (routing->features[((RaRequest *) lfirst(lc))->lookup] != NIL)
+				routed = lappend(routed, lfirst(lc));
+		}
+		if (routed == NIL)
+			continue;
+		ra_inquire(&inquiry, routed);
+		(void) ra_decode(fs, read_features, &(Answered) {routing, routed});
+	}
 }
 
 bool
@@ -128,7 +145,7 @@ read_features(void *arg)
 void
 ra_inquire(RaInquiry *inquiry, List *requests)
 {
-	Asking		asking = {inquiry, NULL, GetCurrentTimestamp()};
+	Asking		asking = {inquiry, .began = GetCurrentTimestamp()};
 	int			flags = inquiry->batch ? RA_BARRIER_PREPARED : 0;
 	int			pause = 0;
 	List	   *parcels;
@@ -142,7 +159,8 @@ ra_inquire(RaInquiry *inquiry, List *requests)
 		end_requests(requests, RA_REQUEST_FAILED);
 		return;
 	}
-	asking.routing = ra_routing(inquiry->fs);
+	asking.routing = ra_routing(inquiry->fs, inquiry->apart);
+	asking.origin = ra_origin(inquiry->fs->stream_id, inquiry->apart);
 	inquiry->fs->placement->asked = true;
 	if (inquiry->barrier)
 		pass_barrier(inquiry, NIL, flags);
@@ -168,9 +186,8 @@ ra_inquire(RaInquiry *inquiry, List *requests)
 }
 
 List *
-ra_call_barrier(RaFeatureSet *fs, List *nodes, int flags)
+ra_call_barrier(const RaFeatureSet *fs, const RaRouting *routing, List *nodes, int flags)
 {
-	const RaRouting *routing = ra_routing(fs);
 	RaChannel	channel = (flags & RA_BARRIER_PREPARED) != 0 ? RA_CHANNEL_BATCH : RA_CHANNEL_BARRIER;
 	List	   *calls = NIL;
 	ListCell   *lc;
@@ -194,7 +211,8 @@ ra_call_barrier(RaFeatureSet *fs, List *nodes, int flags)
 static void
 pass_barrier(RaInquiry *inquiry, List *nodes, int flags)
 {
-	List	   *calls = ra_call_barrier(inquiry->fs, nodes, flags);
+	List	   *calls = ra_call_barrier(inquiry->fs, ra_routing(inquiry->fs, inquiry->apart), nodes,
+										flags);
 	ListCell   *lc;
 
 	inquiry->lagging = NIL;
@@ -273,8 +291,7 @@ send_parcels(Asking *asking, List *parcels)
 	{
 		Parcel	   *parcel = lfirst(lc);
 		uint64		ticket = !ticketed ? 0 :
-			ra_origin_ticket(ra_origin(inquiry->fs->stream_id), asking->routing, parcel->owner,
-							 inquiry->reservation);
+			ra_origin_ticket(asking->origin, asking->routing, parcel->owner, inquiry->reservation);
 		StringInfo	message;
 
 		if (ticketed && ticket == 0)
@@ -339,8 +356,7 @@ take_results(Asking *asking, const Parcel *parcel, RaMessage *reply)
 		inquiry->reserving = ra_add_name(inquiry->reserving, lfirst(lc));
 	ra_read_results(reply, parcel->requests);
 	if (inquiry->reservation != 0)
-		(void) ra_origin_trouble(ra_origin(inquiry->fs->stream_id), asking->routing, parcel->owner,
-								 false);
+		(void) ra_origin_trouble(asking->origin, asking->routing, parcel->owner, false);
 	foreach(lc, parcel->requests)
 	{
 		RaRequest  *request = lfirst(lc);
@@ -372,8 +388,7 @@ may_try_again(Asking *asking, const Parcel *parcel)
 
 	if (inquiry->reservation == 0)
 		return !asking->verified;
-	if (ra_origin_trouble(ra_origin(inquiry->fs->stream_id), asking->routing, parcel->owner,
-						  true) < RA_DOWN_MS &&
+	if (ra_origin_trouble(asking->origin, asking->routing, parcel->owner, true) < RA_DOWN_MS &&
 		!TimestampDifferenceExceeds(asking->began, GetCurrentTimestamp(), RA_DOWN_MS))
 		return true;
 	return !asking->verified;

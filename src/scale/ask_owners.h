@@ -13,6 +13,7 @@
 typedef struct RaInquiry
 {
 	RaFeatureSet *fs;
+	bool		apart;			/* the RaSharedGroup of the requests */
 	bool		barrier;		/* first have all nodes send their changes; cleared once done */
 	bool		load;			/* owners may load windows */
 	bool		batch;			/* the worker asks ... */
@@ -31,7 +32,8 @@ typedef struct RaInquiry
 extern void ra_inquire(RaInquiry *inquiry, List *requests);
 
 /* Run the calls of a barrier with RA_BARRIER flags, at the named nodes or else at all */
-extern List *ra_call_barrier(RaFeatureSet *fs, List *nodes, int flags);
+extern List *ra_call_barrier(const RaFeatureSet *fs, const RaRouting *routing, List *nodes,
+							 int flags);
 
 /*
  * Run a step that converts texts of a reply to values, as the table's owner.  Returns false if a

@@ -105,7 +105,7 @@ consult(RaFeatureSet *fs, const RaWindowAccess *look, RaNewRow *new, const RaCac
 	{
 		RaRequest  *request = make_question(consultation, look, trust, l);
 
-		consultation->lookups[l] = (Consulted) {request, ra_routing(fs), false, -1};
+		consultation->lookups[l] = (Consulted) {request, ra_routing(fs, false), false, -1};
 		questions = request != NULL ? lappend(questions, request) : questions;
 		all_own &= request == NULL || ra_look_is_own(fs, look, l);
 	}
@@ -146,7 +146,7 @@ reserve(Consultation *consultation, const RaWindowAccess *look)
 	consultation->screened.reservation = *reservation;
 	consultation->inquiry.reservation = reservation->id;
 	consultation->inquiry.barrier = false;
-	foreach(lc, ra_routing(fs)->entity_lookups)
+	foreach(lc, ra_routing(fs, false)->entity_lookups)
 	{
 		if (!look->ids[fs->lookups[lfirst_int(lc)].entity].present)
 			continue;
@@ -176,7 +176,7 @@ make_question(Consultation *consultation, const RaWindowAccess *look, const RaCa
 	own = ra_own_rows(fs, lookup, look->lookups[lookup].hash, &request->parts);
 	if (!reserved && list_length(request->parts) > MOST_OWN_UNRESERVED)
 		own = RA_OWN_TOO_MANY;
-	if (own == RA_OWN_TOO_MANY || ra_routing(fs)->features[lookup] == NIL)
+	if (own == RA_OWN_TOO_MANY || ra_routing(fs, false)->features[lookup] == NIL)
 	{
 		new->shared.unguarded |= reserved;
 		new->open_missing |= reserved;
@@ -392,5 +392,5 @@ static void
 catch_up(RaFeatureSet *fs, List *nodes, int *pause)
 {
 	ra_back_off(pause);
-	(void) ra_call_barrier(fs, nodes, 0);
+	(void) ra_call_barrier(fs, ra_routing(fs, false), nodes, 0);
 }

@@ -57,14 +57,16 @@ typedef struct Exchange
 	pg_atomic_uint64 requested;
 	pg_atomic_uint64 done;
 	ConditionVariable progress; /* "done" has grown */
+	volatile bool reserving;	/* this node has seen a reservation */
 	pg_atomic_uint64 discarded; /* streams whose unsent events the queue may have discarded */
 } Exchange;
 
-/* A round's work for one stream */
+/* A round's work for one stream, and for each of its RaOrigins in turn */
 typedef struct Task
 {
 	int32		stream_id;
 	List	   *events;			/* RaQueueEvents */
+	RaOrigin   *origin;
 	RaNews		news;
 	bool		sent;			/* the owners have got everything, or have lost their tickets */
 	bool		in_sync;		/* all of them have a ticket */
@@ -80,7 +82,7 @@ static RaDatabase *my_slot = NULL;
 static RaQueueReader *reader = NULL;
 static RaXidSet *position = NULL;	/* the transactions that earlier rounds have covered */
 
-static bool await_round(RaDatabase *db);
+static bool await_round(RaDatabase *db, int ms);
 static bool wake_process(RaDatabase *db);
 static bool run_round(Exchange *exchange);
 static List *read_queue(Exchange *exchange, List *origins);
@@ -115,18 +117,21 @@ ra_exchange_shmem_startup(void)
 		pg_atomic_init_u64(&exchange->done, 0);
 		ConditionVariableInit(&exchange->progress);
 		pg_atomic_init_u64(&exchange->discarded, 0);
+		exchange->reserving = false;
 	}
 }
 
 bool
-ra_exchange_send(int32 stream_id, bool verify)
+ra_exchange_send(RaOrigin *origin, bool verify)
 {
 	RaDatabase *db = ra_my_database();
 
 	if (db == NULL)
 		return false;
-	ra_origin_request(ra_origin(stream_id), verify);
-	return await_round(db);
+	ra_origin_request(origin, verify);
+
+	/* the node that asks must not give up on us meanwhile */
+	return await_round(db, ra_node_timeout / 2);
 }
 
 void
@@ -136,7 +141,7 @@ ra_exchange_release(int32 stream_id)
 
 	/* if the bit is still set, the next round records a gap, which covers these events too */
 	if ((pg_atomic_read_u64(&exchange->discarded) & RA_STREAM_BIT(stream_id)) == 0 &&
-		ra_exchange_send(stream_id, false))
+		ra_exchange_send(ra_origin(stream_id, false), false))
 	{
 		unreleased &= ~RA_STREAM_BIT(stream_id);
 		return;
@@ -160,6 +165,21 @@ ra_exchange_wake(void)
 	pg_atomic_add_fetch_u64(&exchange_of(db)->requested, 1);
 	if (latch != NULL)
 		SetLatch(latch);
+}
+
+void
+ra_exchange_note_reserving(void)
+{
+	exchange_of(ra_my_database())->reserving = true;
+}
+
+void
+ra_exchange_after_commit(void)
+{
+	RaDatabase *db = ra_my_database();
+
+	if (db != NULL && db->exchange.latch != NULL && exchange_of(db)->reserving)
+		(void) await_round(db, RA_DOWN_MS);
 }
 
 bool
@@ -188,9 +208,9 @@ wake_process(RaDatabase *db)
 	return false;
 }
 
-/* Request a round and wait for it, but not so long that the node that asks gives up on us */
+/* Request a round, and wait for it for at most so many milliseconds */
 static bool
-await_round(RaDatabase *db)
+await_round(RaDatabase *db, int ms)
 {
 	Exchange   *exchange = exchange_of(db);
 	uint64		round = pg_atomic_add_fetch_u64(&exchange->requested, 1);
@@ -202,7 +222,7 @@ await_round(RaDatabase *db)
 	ConditionVariablePrepareToSleep(&exchange->progress);
 	runs = wake_process(db);
 	while (runs && pg_atomic_read_u64(&exchange->done) < round &&
-		   !TimestampDifferenceExceeds(start, GetCurrentTimestamp(), ra_node_timeout / 2))
+		   !TimestampDifferenceExceeds(start, GetCurrentTimestamp(), ms))
 	{
 		(void) ConditionVariableTimedSleep(&exchange->progress, CHECK_MS, PG_WAIT_EXTENSION);
 		runs = ra_exchange_runs();
@@ -260,13 +280,14 @@ run_round(Exchange *exchange)
 	{
 		Task	   *task = task_for(&tasks, ra_record_stream(lfirst(lc)));
 
-		task->news = ra_origin_news(lfirst(lc), position);
+		*task = (Task) {task->stream_id, task->events, lfirst(lc),
+		ra_origin_news(lfirst(lc), position)};
 		again |= task->news.open;
 		if (task->events == NIL && task->news.settled == NIL && !task->news.due)
 			continue;
 		try_task(task);
 		if (!task->sent && (task->events != NIL || task->news.settled != NIL))
-			ra_origin_gap(lfirst(lc));
+			ra_origin_gap(task->origin);
 		again |= !task->in_sync;
 	}
 	PopActiveSnapshot();
@@ -375,14 +396,16 @@ run_task(void *arg)
 	Task	   *task = arg;
 	bool		locked = ra_lock_stream_nowait(task->stream_id);
 	RaRuleSet  *rs = locked ? ra_ruleset_get(task->stream_id, RA_COMPLETE) : NULL;
+	bool		apart = ra_origin_is_apart(task->origin);
 	RaTrial		trial;
 	int			level;
 
 	if (!locked)
 		return;
-	if (rs == NULL || rs->broken != NULL || !ra_has_shared(&rs->fs))
+	if (rs == NULL || rs->broken != NULL || !ra_has_shared(&rs->fs) ||
+		rs->fs.placement->groups[apart].columns == NULL)
 	{
-		ra_origin_reset(ra_origin(task->stream_id), NULL, 0);
+		ra_origin_reset(task->origin, NULL, 0);
 		task->in_sync = true;
 		return;
 	}
@@ -390,7 +413,8 @@ run_task(void *arg)
 	ra_trial_begin(&trial);
 	PG_TRY();
 	{
-		task->in_sync = ra_send_events(&rs->fs, task->events, &task->news);
+		task->in_sync = ra_send_events(&rs->fs, ra_routing(&rs->fs, apart), task->events,
+									   &task->news);
 		task->sent = true;
 	}
 	PG_CATCH();

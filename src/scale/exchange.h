@@ -9,11 +9,13 @@
 
 #include "fmgr.h"
 
+#include "scale/origin.h"
+
 /*
  * Have all changes of the stream sent that are committed by now; for "verify", see RA_BARRIER_VERIFY.
  * Waits for a limited time, and returns false if the round has not ended by then.
  */
-extern bool ra_exchange_send(int32 stream_id, bool verify);
+extern bool ra_exchange_send(RaOrigin *origin, bool verify);
 
 /* For ra_send_changes_hook: like ra_exchange_send(), but a failure is recorded as a gap */
 extern void ra_exchange_release(int32 stream_id);
@@ -23,6 +25,13 @@ extern bool ra_exchange_released(int32 stream_id);
 
 /* Request a round without waiting for it.  Does not throw. */
 extern void ra_exchange_wake(void);
+
+/*
+ * A screen that reserves rows passes no barrier.  So where there are such screens, a transaction
+ * with changes that were not reserved, such as a DELETE, waits briefly until they are sent.
+ */
+extern void ra_exchange_note_reserving(void);
+extern void ra_exchange_after_commit(void);
 
 /* Make sure that the process runs; false if it cannot be started */
 extern bool ra_exchange_runs(void);

@@ -22,16 +22,24 @@
 #include "cluster/node/try.h"
 #include "features/load/owner.h"
 #include "guc.h"
+#include "scale/area.h"
 #include "scale/message.h"
 #include "scale/scale.h"
 #include "shmem.h"
 
 /* How long another node may wait for a lock on a connection that other queries need too */
-#define LOCK_MS 10
+#define LOCK_MS 1
 
 /* Columns of an RaTableQuery, from 0 on */
 #define COLUMN_XMIN 1
 #define COLUMN_TABLE 2
+
+/* The record of a lock that keeps a node from reading a stream's table */
+typedef struct Locked
+{
+	TimestampTz since;
+	TimestampTz seen_at;		/* 0 if the latest query has succeeded */
+} Locked;
 
 typedef struct Gathering
 {
@@ -54,6 +62,7 @@ static void check_own_lock(const RaFeatureSet *fs);
 static void read_at_once(Gathering *gathering);
 static void decode_rows(void *arg);
 static void pass_rows(Gathering *gathering, const char *node);
+static bool awaits_lock(const RaFeatureSet *fs, const RaCall *call);
 static void take_rows(Gathering *gathering, const RaCall *call);
 
 void
@@ -115,7 +124,7 @@ make_calls(Gathering *gathering, int lock_timeout)
 												   get_rel_name(fs->relid)),
 						ra_message_finish(types), ra_message_finish(args),
 						query->by_index ? "true" : "false", psprintf("%d", lock_timeout));
-	foreach(lc, ra_routing(fs)->peers)
+	foreach(lc, ra_routing(fs, false)->peers)
 	{
 		const RaPeer *peer = lfirst(lc);
 
@@ -184,14 +193,10 @@ check_own_lock(const RaFeatureSet *fs)
 	table_close(rel, AccessShareLock);
 }
 
-/*
- * Read from all nodes in parallel, and go on without those that fail.  A session tries a node whose
- * table is locked again, for half of risk_alert.node_timeout.
- */
+/* Read from all nodes in parallel, and go on without those that fail */
 static void
 read_at_once(Gathering *gathering)
 {
-	TimestampTz until = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), ra_node_timeout / 2);
 	int			pause = 0;
 	ListCell   *lc;
 
@@ -203,13 +208,33 @@ read_at_once(Gathering *gathering)
 		ra_calls_run(gathering->calls);
 		foreach(lc, gathering->calls)
 		{
-			if (((RaCall *) lfirst(lc))->errcode == ERRCODE_LOCK_NOT_AVAILABLE &&
-				!ra_budget_in_worker() && GetCurrentTimestamp() < until)
+			if (awaits_lock(gathering->fs, lfirst(lc)))
 				continue;
 			take_rows(gathering, lfirst(lc));
 			gathering->calls = foreach_delete_current(gathering->calls, lc);
 		}
 	}
+}
+
+/*
+ * Should a call be repeated because the node's table is locked?  Sessions wait for a lock as they do
+ * for a node that hangs: all of them together, for RA_DOWN_MS.
+ */
+static bool
+awaits_lock(const RaFeatureSet *fs, const RaCall *call)
+{
+	Locked	   *locked = ra_area_record(RA_RECORD_LOCKED, fs->stream_id, call->node, sizeof(Locked));
+	TimestampTz now = GetCurrentTimestamp();
+	bool		awaits = call->errcode == ERRCODE_LOCK_NOT_AVAILABLE;
+
+	LWLockAcquire(ra_area_lock(), LW_EXCLUSIVE);
+	if (awaits && now > TimestampTzPlusMilliseconds(locked->seen_at, ra_node_timeout))
+		locked->since = now;
+	if (awaits || call->errcode == 0)
+		locked->seen_at = awaits ? now : 0;
+	awaits &= now >= locked->since && now < TimestampTzPlusMilliseconds(locked->since, RA_DOWN_MS);
+	LWLockRelease(ra_area_lock());
+	return awaits && !ra_budget_in_worker();
 }
 
 /* Pass on the rows of a call, or note that its node is missing */

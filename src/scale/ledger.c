@@ -88,9 +88,9 @@ has_bytes(const RaEntity *entity, int m, const RaValue *values)
 }
 
 RaLedger *
-ra_ledger(int32 stream_id)
+ra_ledger(int32 stream_id, bool apart)
 {
-	return ra_area_record(RA_RECORD_LEDGER, stream_id, "", sizeof(RaLedger));
+	return ra_area_record(RA_RECORD_LEDGER, stream_id, apart ? "apart" : "", sizeof(RaLedger));
 }
 
 bool

@@ -14,7 +14,8 @@
 
 typedef struct RaLedger RaLedger;
 
-extern RaLedger *ra_ledger(int32 stream_id);
+/* There is one for each RaSharedGroup */
+extern RaLedger *ra_ledger(int32 stream_id, bool apart);
 
 /* Identifies a window of the stream */
 typedef struct RaWindowId

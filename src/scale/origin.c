@@ -57,9 +57,15 @@ static OwnerState *owner_state(RaOrigin *origin, const RaRouting *routing, int o
 static RaRow *unpack_row(const RaFeatureSet *fs, char *data, Size size);
 
 RaOrigin *
-ra_origin(int32 stream_id)
+ra_origin(int32 stream_id, bool apart)
 {
-	return ra_area_record(RA_RECORD_ORIGIN, stream_id, "", sizeof(RaOrigin));
+	return ra_area_record(RA_RECORD_ORIGIN, stream_id, apart ? "apart" : "", sizeof(RaOrigin));
+}
+
+bool
+ra_origin_is_apart(const RaOrigin *origin)
+{
+	return ra_record_name(origin)[0] != '\0';
 }
 
 char *
@@ -93,7 +99,7 @@ ra_pack_row(const RaFeatureSet *fs, const RaRow *row)
 		Form_pg_attribute att = TupleDescAttr(fs->row->tts_tupleDescriptor, fs->captured[i] - 1);
 		char	   *next;
 
-		if (row->nulls[i] || !bms_is_member(fs->captured[i], fs->placement->shared_columns))
+		if (row->nulls[i] || !bms_is_member(fs->captured[i], fs->placement->groups[false].columns))
 			continue;
 		appendBinaryStringInfo(packed, (const char *) &fs->captured[i], sizeof(AttrNumber));
 		enlargeStringInfo(packed,
@@ -122,7 +128,7 @@ unpack_row(const RaFeatureSet *fs, char *data, Size size)
 		memcpy(&attno, data, sizeof(AttrNumber));
 		data += sizeof(AttrNumber);
 		value = datumRestore(&data, &isnull);
-		if (!bms_is_member(attno, fs->placement->shared_columns))
+		if (!bms_is_member(attno, fs->placement->groups[false].columns))
 			continue;
 		row->values[ra_captured_index(fs, attno)] = value;
 		row->nulls[ra_captured_index(fs, attno)] = false;
@@ -284,10 +290,12 @@ ra_origin_news(RaOrigin *origin, const RaXidSet *ended)
 void
 ra_origin_reset(RaOrigin *origin, const RaRouting *routing, uint64 state)
 {
+	bool		has_rows = routing != NULL && ra_peer_position(routing, ra_node_name) >= 0;
+
 	LWLockAcquire(ra_area_lock(), LW_EXCLUSIVE);
 	origin->state = origin->topology = 0;
 	ra_vector_truncate(&origin->owners, 0);
-	for (int o = 0; routing != NULL && o < routing->nowners; o++)
+	for (int o = 0; has_rows && o < routing->nowners; o++)
 		namestrcpy(&((OwnerState *) ra_vector_append(&origin->owners, sizeof(OwnerState)))->name,
 				   routing->owners[o].name);
 	ra_vector_truncate(&origin->peers, 0);

@@ -12,7 +12,9 @@
 
 typedef struct RaOrigin RaOrigin;
 
-extern RaOrigin *ra_origin(int32 stream_id);
+/* There is one for each RaSharedGroup.  Only that of screens has reservations. */
+extern RaOrigin *ra_origin(int32 stream_id, bool apart);
+extern bool ra_origin_is_apart(const RaOrigin *origin);
 
 /* A reserved row */
 typedef struct RaReservation

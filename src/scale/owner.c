@@ -31,6 +31,9 @@
 /* Reading an event from another node takes about as long as moving this many within a window */
 #define MOVES_PER_READ 400
 
+/* In the stamp of an instance: it is of the RaSharedGroup that is kept apart */
+#define APART_BIT 2
+
 /* What the cache has for a group of questions */
 typedef enum Presence
 {
@@ -82,6 +85,13 @@ owned_layout(const RaEntity *entity, bool partial)
 	return ~entity->layout_hash ^ partial;
 }
 
+/* The stamp of the instances that begin now: the outage, the group's bit, and a bit that is set */
+static inline uint64
+stamp_of(const RaOwned *owned)
+{
+	return owned->outage << 2 | (owned->routing->apart ? APART_BIT : 0) | 1;
+}
+
 /* Take or release the lock.  It is the top transaction's, since a failure rolls back the trial. */
 static void
 set_lock(const RaOwned *owned, bool locked)
@@ -121,12 +131,12 @@ ra_owned_lock(RaOwned *owned)
 	}
 	for (int e = 0; e < fs->nentities; e++)
 	{
-		if (!fs->entities[e].shared)
+		if (!ra_is_routed(owned->routing, &fs->entities[e]))
 			continue;
 		owned->whole[e] = ra_cache_find_instance(owned_layout(&fs->entities[e], false));
 		owned->partial[e] = owned->outage == 0 ? (RaInstance) {0} :
 			ra_cache_find_instance(owned_layout(&fs->entities[e], true));
-		if (owned->partial[e].serial != 0 && ra_cache_stamp(owned->partial[e]) != owned->outage)
+		if (owned->partial[e].serial != 0 && ra_cache_stamp(owned->partial[e]) != stamp_of(owned))
 		{
 			ra_cache_end_instance(owned->partial[e]);
 			owned->partial[e].serial = 0;
@@ -150,6 +160,12 @@ ra_owned_end(RaOwned *owned)
 	owned->snapshot = NULL;
 }
 
+void
+ra_owned_discard(const RaOwned *owned)
+{
+	ra_cache_end_stamped(owned->fs->stream_id, APART_BIT, stamp_of(owned));
+}
+
 /* Return the instance for windows of an entity that are read now, beginning it if necessary */
 static RaInstance
 writable_instance(RaOwned *owned, int entity)
@@ -163,7 +179,7 @@ writable_instance(RaOwned *owned, int entity)
 		*instance = ra_cache_begin_instance(owned_layout(it, partial), owned->fs->stream_id,
 											psprintf("%s (owned%s)", ra_instance_label(it),
 													 partial ? ", partial" : ""), 0);
-		ra_cache_set_stamp(*instance, partial ? owned->outage : 1);
+		ra_cache_set_stamp(*instance, stamp_of(owned));
 	}
 	return *instance;
 }

@@ -48,6 +48,9 @@ extern void ra_owned_unlock(RaOwned *owned);
 /* Release the lock and the snapshot if they are held.  Also call this after an error. */
 extern void ra_owned_end(RaOwned *owned);
 
+/* Discard the windows of the routing's group */
+extern void ra_owned_discard(const RaOwned *owned);
+
 /* Apply lists of RaRequestGroups: changes, to the windows that are cached; and reservations */
 extern void ra_owned_change(RaOwned *owned, List *groups);
 extern void ra_owned_reserve(RaOwned *owned, List *groups, bool inherited);

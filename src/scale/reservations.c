@@ -33,7 +33,7 @@ ra_reserve_screened(const RaFeatureSet *fs, const RaRow *row, bool replaces,
 					SubTransactionId subxact)
 {
 	uint64		xid = U64FromFullTransactionId(GetTopFullTransactionId());
-	RaOrigin   *origin = ra_origin(fs->stream_id);
+	RaOrigin   *origin = ra_origin(fs->stream_id, false);
 	MemoryContext caller = MemoryContextSwitchTo(TopTransactionContext);
 	StringInfo	packed = ra_pack_row(fs, row);
 	Made	   *one = NULL;
@@ -53,6 +53,7 @@ ra_reserve_screened(const RaFeatureSet *fs, const RaRow *row, bool replaces,
 		one = palloc(sizeof(Made));
 		*one = (Made) {origin, {.xid = xid, .replaces = replaces}, subxact, packed};
 		made = lappend(made, one);
+		ra_exchange_note_reserving();
 		(void) ra_origin_reserve(origin, &one->reservation, packed);
 	}
 	MemoryContextSwitchTo(caller);
@@ -91,7 +92,7 @@ end_last(void)
 void
 ra_reserve_prepared(const RaFeatureSet *fs, const RaRow *row, uint64 xid, bool replaces)
 {
-	(void) ra_origin_reserve(ra_origin(fs->stream_id),
+	(void) ra_origin_reserve(ra_origin(fs->stream_id, false),
 							 &(RaReservation) {.xid = xid, .replaces = replaces, .accepted = true},
 							 ra_pack_row(fs, row));
 }
@@ -102,8 +103,9 @@ ra_reservations_xact(XactEvent event)
 	if (event != XACT_EVENT_COMMIT && event != XACT_EVENT_ABORT && event != XACT_EVENT_PREPARE)
 		return;
 
-	/* changes without a reservation count only once they are sent, so they must not wait either */
-	if (made != NIL || (event == XACT_EVENT_COMMIT && ra_own_rows_exist()))
+	if (event == XACT_EVENT_COMMIT && ra_own_rows_count() > list_length(made))
+		ra_exchange_after_commit();
+	else if (made != NIL)
 		ra_exchange_wake();
 	made = NIL;
 }

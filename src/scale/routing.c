@@ -23,7 +23,6 @@
 #include "features/last.h"
 #include "guc.h"
 #include "invalidate.h"
-#include "rules/load/ruleset.h"
 #include "scale/message.h"
 #include "shmem.h"
 
@@ -63,9 +62,10 @@ hash_name(uint64 seed, const char *name)
 }
 
 RaRouting *
-ra_routing(RaFeatureSet *fs)
+ra_routing(RaFeatureSet *fs, bool apart)
 {
-	RaRouting  *routing = fs->placement->routing;
+	RaSharedGroup *group = &fs->placement->groups[apart];
+	RaRouting  *routing = group->routing;
 	MemoryContext caller;
 
 	if (generation == 0)
@@ -79,32 +79,17 @@ ra_routing(RaFeatureSet *fs)
 	caller = MemoryContextSwitchTo(fs->cxt);
 	routing = palloc0(sizeof(RaRouting));
 	routing->generation = generation;
+	routing->apart = apart;
 	routing->peers = ra_shard_count(fs) > 0 ?
 		citus_peers(fs, &routing->topology) : plain_peers(fs);
 	list_sort(routing->peers, compare_names);
 	choose_owners(fs, routing);
-	routing->signature = hash_combine64(routing->topology, fs->placement->definition);
+	routing->signature = hash_combine64(routing->topology, group->definition);
 	list_columns(fs, routing);
 	list_lookups(fs, routing);
 	MemoryContextSwitchTo(caller);
-	fs->placement->routing = routing;
+	group->routing = routing;
 	return routing;
-}
-
-RaFeatureSet *
-ra_agreed_features(int32 stream_id, uint64 signature, RaRouting **routing)
-{
-	for (RaRuleSetKind kind = RA_COMPLETE; kind <= RA_FOR_SCREENS; kind++)
-	{
-		RaRuleSet  *rs = ra_ruleset_get(stream_id, kind);
-
-		if (rs == NULL || rs->broken != NULL || !ra_has_shared(&rs->fs))
-			return NULL;
-		*routing = ra_routing(&rs->fs);
-		if ((*routing)->signature == signature)
-			return &rs->fs;
-	}
-	return NULL;
 }
 
 static void
@@ -249,7 +234,7 @@ list_columns(const RaFeatureSet *fs, RaRouting *routing)
 	{
 		Form_pg_attribute att = TupleDescAttr(fs->row->tts_tupleDescriptor, fs->captured[i] - 1);
 
-		if (!bms_is_member(fs->captured[i], fs->placement->shared_columns))
+		if (!bms_is_member(fs->captured[i], fs->placement->groups[routing->apart].columns))
 			continue;
 		columns = add_named(columns, NameStr(att->attname), i);
 		ra_codec_init(&routing->column_codecs[i], att->atttypid);
@@ -275,7 +260,7 @@ list_lookups(const RaFeatureSet *fs, RaRouting *routing)
 		const RaLookup *lookup = &fs->lookups[l];
 		List	   *features = NIL;
 
-		if (!fs->entities[lookup->entity].shared || lookup->nfeatures == 0 ||
+		if (!ra_is_routed(routing, &fs->entities[lookup->entity]) || lookup->nfeatures == 0 ||
 			ra_lookup_has_nested(fs, lookup))
 			continue;
 		for (const int *f = lookup->features; f < lookup->features + lookup->nfeatures; f++)
@@ -409,7 +394,7 @@ ra_shared_state(const RaFeatureSet *fs, const RaRouting *routing)
 	{
 		const RaEntity *entity = &fs->entities[fs->lookups[feature->lookup].entity];
 
-		if (entity->shared)
+		if (ra_is_routed(routing, entity))
 			state = hash_combine64(hash_combine64(state, feature->stamp), entity->layout_hash);
 	}
 	return state;

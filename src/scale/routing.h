@@ -26,6 +26,7 @@ typedef struct RaPeer
 typedef struct RaRouting
 {
 	uint64		generation;		/* of the foreign servers that it was made from */
+	bool		apart;			/* the RaSharedGroup that it is for */
 	List	   *peers;			/* RaPeers */
 	uint64		topology;		/* a hash of the peers, the owners and the shards */
 	uint64		signature;		/* equal on nodes that agree on all of this and on the features */
@@ -43,14 +44,15 @@ typedef struct RaRouting
 	uint64	   *portable;		/* by entity: the columns whose hash is equal on all nodes */
 } RaRouting;
 
-/* Return the routing of a spread stream.  It lives as long as the feature set. */
-extern RaRouting *ra_routing(RaFeatureSet *fs);
+/* Return the routing of a spread stream for an RaSharedGroup.  It lives as long as the feature set. */
+extern RaRouting *ra_routing(RaFeatureSet *fs, bool apart);
 
-/*
- * Return the features that another node means by a signature: all of the stream's, or those that
- * screens need.  NULL if this node has other ones.
- */
-extern RaFeatureSet *ra_agreed_features(int32 stream_id, uint64 signature, RaRouting **routing);
+/* Does an entity belong to the routing's group? */
+static inline bool
+ra_is_routed(const RaRouting *routing, const RaEntity *entity)
+{
+	return entity->shared && entity->apart == routing->apart;
+}
 
 /* Return the index of a request's owner, or -1 if it has no window that an owner keeps */
 extern int	ra_first_owner(const RaFeatureSet *fs, RaRouting *routing, const RaRequest *request);

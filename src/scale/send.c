@@ -53,7 +53,7 @@ typedef struct Changes
 } Changes;
 
 static bool take_event(Changes *changes, const RaQueueEvent *event);
-static bool uses_references(const RaFeatureSet *fs);
+static bool uses_references(const RaFeatureSet *fs, const RaRouting *routing);
 static bool use_layout(Changes *changes, int32 layout_id);
 static RaRow *unpack_row(const Changes *changes, const char **data, const char *end);
 static bool rows_differ(const Changes *changes, const RaRow *a, const RaRow *b);
@@ -70,10 +70,9 @@ static StringInfo next_chunk(const RaFeatureSet *fs, const RaRouting *routing, D
 static void bring_in_sync(const RaFeatureSet *fs, RaRouting *routing, Delivery *deliveries);
 
 bool
-ra_send_events(RaFeatureSet *fs, List *events, const RaNews *news)
+ra_send_events(RaFeatureSet *fs, RaRouting *routing, List *events, const RaNews *news)
 {
-	RaRouting  *routing = ra_routing(fs);
-	RaOrigin   *origin = ra_origin(fs->stream_id);
+	RaOrigin   *origin = ra_origin(fs->stream_id, routing->apart);
 	uint64		state = ra_shared_state(fs, routing);
 	bool		exact = ra_origin_has_state(origin, state);
 	bool		in_sync = true;
@@ -83,6 +82,8 @@ ra_send_events(RaFeatureSet *fs, List *events, const RaNews *news)
 	/* after a change of state, old events of a moved shard could undo what its new node has sent */
 	if (!exact)
 		ra_origin_reset(origin, routing, state);
+	if (ra_peer_position(routing, ra_node_name) < 0)
+		return true;			/* a node of Citus without shards */
 	requests = exact ? requests_for(fs, routing, events, &exact) : NIL;
 	if (!exact)
 		ra_origin_gap(origin);
@@ -138,7 +139,7 @@ take_event(Changes *changes, const RaQueueEvent *event)
 	RaRow	   *updated;
 
 	if (event->op == RA_OP_REFERENCE)
-		return !uses_references(changes->fs);
+		return !uses_references(changes->fs, changes->routing);
 	if (event->op == RA_OP_FORGET || !use_layout(changes, event->layout_id) ||
 		(row = unpack_row(changes, &data, event->data + event->len)) == NULL)
 		return false;
@@ -163,11 +164,11 @@ take_event(Changes *changes, const RaQueueEvent *event)
 
 /* Do shared windows have values that come from referenced tables? */
 static bool
-uses_references(const RaFeatureSet *fs)
+uses_references(const RaFeatureSet *fs, const RaRouting *routing)
 {
 	for (int e = 0; e < fs->nentities; e++)
 	{
-		if (fs->entities[e].shared && fs->entities[e].references != 0)
+		if (ra_is_routed(routing, &fs->entities[e]) && fs->entities[e].references != 0)
 			return true;
 	}
 	return false;
@@ -286,7 +287,7 @@ add_requests(List *requests, const RaRouting *routing, RaRequestKind kind, List 
 static Delivery *
 plan_deliveries(const RaFeatureSet *fs, RaRouting *routing, List *requests, const RaNews *news)
 {
-	RaOrigin   *origin = ra_origin(fs->stream_id);
+	RaOrigin   *origin = ra_origin(fs->stream_id, routing->apart);
 	Delivery   *deliveries = palloc0(routing->nowners * sizeof(Delivery));
 	ListCell   *lc;
 
@@ -323,6 +324,7 @@ static bool
 send_chunks(const RaFeatureSet *fs, const RaRouting *routing, Delivery *deliveries,
 			const RaNews *news)
 {
+	RaOrigin   *origin = ra_origin(fs->stream_id, routing->apart);
 	List	   *calls = NIL;
 
 	for (int o = 0; o < routing->nowners; o++)
@@ -340,13 +342,13 @@ send_chunks(const RaFeatureSet *fs, const RaRouting *routing, Delivery *deliveri
 
 		if (delivery->call == NULL || (reply = ra_reply_open(delivery->call)).kind == RA_REPLY_OK)
 			continue;
-		ra_origin_set_ticket(ra_origin(fs->stream_id), o, 0);
+		ra_origin_set_ticket(origin, o, 0);
 		delivery->ticket = 0;
 		delivery->due = false;
 		if (reply.kind == RA_REPLY_OFFER)
 			delivery->offered = (uint64) ra_message_number(&reply);
 		else
-			ra_origin_note_refusal(ra_origin(fs->stream_id), o, ra_message_text(&reply));
+			ra_origin_note_refusal(origin, o, ra_message_text(&reply));
 	}
 	return calls != NIL;
 }
@@ -384,7 +386,7 @@ next_chunk(const RaFeatureSet *fs, const RaRouting *routing, Delivery *delivery,
 static void
 bring_in_sync(const RaFeatureSet *fs, RaRouting *routing, Delivery *deliveries)
 {
-	RaOrigin   *origin = ra_origin(fs->stream_id);
+	RaOrigin   *origin = ra_origin(fs->stream_id, routing->apart);
 	bool		any = false;
 	List	   *calls = NIL;
 	ListCell   *lc;

@@ -14,6 +14,6 @@
  * snapshot sees and that were not sent before.  Owners that may lack something are brought in sync.
  * Returns false if that has failed for some.  Call in a trial.
  */
-extern bool ra_send_events(RaFeatureSet *fs, List *events, const RaNews *news);
+extern bool ra_send_events(RaFeatureSet *fs, RaRouting *routing, List *events, const RaNews *news);
 
 #endif							/* RA_SEND_H */

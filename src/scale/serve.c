@@ -42,7 +42,6 @@ typedef struct Serving
 	RaMessage	message;
 	const char *sender;
 	uint64		ticket;
-	RaFeatureSet *complete;		/* all of the stream's features; owned.fs may have fewer */
 	RaOwned		owned;
 	StringInfo	reply;
 } Serving;
@@ -56,7 +55,6 @@ PG_FUNCTION_INFO_V1(ra_answer_requests);
 
 static void serve_message(void *arg);
 static void agree(Serving *serving);
-static bool has_same_windows(const RaFeatureSet *some, const RaFeatureSet *all);
 static void require_trigger_privilege(const RaFeatureSet *fs);
 static void pass_barrier(Serving *serving);
 static void await_prepared(void);
@@ -159,7 +157,7 @@ serve_message(void *arg)
 	ra_trial_end(&trial);
 }
 
-/* Read the message's header.  Find the features that have its signature, if the caller may. */
+/* Read the message's header.  Find the routing that has its signature, if the caller may. */
 static void
 agree(Serving *serving)
 {
@@ -177,33 +175,22 @@ agree(Serving *serving)
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg(stream_id == 0 ? "it has no stream \"%s\"" :
 						"it is a standby, or the table of stream \"%s\" is locked", name)));
-	fs = serving->complete = &ra_assess_ruleset(stream_id, RA_COMPLETE, name)->fs;
+	fs = owned->fs = &ra_assess_ruleset(stream_id, RA_COMPLETE, name)->fs;
 	if (GetUserId() != ra_owner_of(fs->relid) &&
 		(pg_class_aclcheck(fs->relid, GetUserId(), ACL_SELECT) != ACLCHECK_OK ||
 		 check_enable_rls(fs->relid, InvalidOid, true) == RLS_ENABLED))
 		aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_TABLE, get_rel_name(fs->relid));
-	owned->fs = ra_agreed_features(stream_id, signature, &owned->routing);
-	if (owned->fs == NULL || !has_same_windows(owned->fs, fs))
+	for (int apart = 0; apart < 2 && ra_has_shared(fs); apart++)
+	{
+		if (fs->placement->groups[apart].columns != NULL &&
+			ra_routing(fs, apart)->signature == signature)
+			owned->routing = ra_routing(fs, apart);
+	}
+	if (owned->routing == NULL)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("it has other features or nodes for stream \"%s\"", name)));
+				 errmsg("it has other features, column types or nodes for stream \"%s\"", name)));
 	owned->origin = ra_peer_position(owned->routing, serving->sender);
-}
-
-/* Do changes, which are applied with all features, reach the windows that some of them read? */
-static bool
-has_same_windows(const RaFeatureSet *some, const RaFeatureSet *all)
-{
-	for (int e = 0; e < some->nentities; e++)
-	{
-		bool		found = !some->entities[e].shared;
-
-		for (int other = 0; other < all->nentities; other++)
-			found |= all->entities[other].layout_hash == some->entities[e].layout_hash;
-		if (!found)
-			return false;
-	}
-	return true;
 }
 
 /* False changes would defeat a screen, so they take the privilege that can drop one */
@@ -219,15 +206,15 @@ static void
 pass_barrier(Serving *serving)
 {
 	int64		flags = ra_message_number(&serving->message);
-	RaFeatureSet *fs = serving->complete;
-	RaOrigin   *origin = ra_origin(fs->stream_id);
+	const RaFeatureSet *fs = serving->owned.fs;
+	const RaRouting *routing = serving->owned.routing;
+	RaOrigin   *origin = ra_origin(fs->stream_id, routing->apart);
 	List	   *lacking = NIL;
-	const RaRouting *routing;
 
 	if ((flags & RA_BARRIER_PREPARED) != 0)
 		await_prepared();
-	if (!ra_exchange_send(fs->stream_id, (flags & RA_BARRIER_VERIFY) != 0) ||
-		!ra_origin_has_state(origin, ra_shared_state(fs, routing = ra_routing(fs))))
+	if (!ra_exchange_send(origin, (flags & RA_BARRIER_VERIFY) != 0) ||
+		!ra_origin_has_state(origin, ra_shared_state(fs, routing)))
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("its exchange process has not sent the changes of stream \"%s\"", fs->name)));
@@ -279,21 +266,21 @@ serve_as_owner(Serving *serving)
 {
 	RaOwned    *owned = &serving->owned;
 	RaFeatureSet *fs = owned->fs;
-	uint64		state = ra_shared_state(serving->complete, ra_routing(serving->complete));
+	uint64		state = ra_shared_state(fs, owned->routing);
 
-	owned->ledger = ra_ledger(fs->stream_id);
+	owned->ledger = ra_ledger(fs->stream_id, owned->routing->apart);
 	owned->whole = palloc0(fs->nentities * sizeof(RaInstance));
 	owned->partial = palloc0(fs->nentities * sizeof(RaInstance));
 	ra_owned_lock(owned);
 	if (ra_ledger_adopt(owned->ledger, state, list_length(owned->routing->peers)))
-		ra_cache_end_owned(fs->stream_id);
+		ra_owned_discard(owned);
 	if (serving->message.kind == RA_MESSAGE_QUESTIONS)
 	{
 		answer_questions(serving);
 		return;
 	}
 	require_trigger_privilege(fs);
-	ra_message_require(owned->origin >= 0 && fs == serving->complete);
+	ra_message_require(owned->origin >= 0);
 	serving->reply = ra_reply_begin(RA_REPLY_OK);
 	if (serving->message.kind == RA_MESSAGE_SYNC &&
 		ra_ledger_redeem(owned->ledger, owned->origin, serving->ticket))
@@ -339,7 +326,7 @@ take_sync(Serving *serving)
 	List	   *requests = ra_read_requests(&serving->message, owned->fs, owned->routing,
 											serving->sender);
 
-	ra_cache_end_owned(owned->fs->stream_id);
+	ra_owned_discard(owned);
 	ra_owned_reserve(owned, ra_requests_by_window(owned->fs, requests_of_kind(requests, "r")), true);
 	ra_ledger_synced(owned->ledger, owned->origin);
 }
@@ -365,6 +352,7 @@ answer_questions(Serving *serving)
 	{
 		require_trigger_privilege(fs);
 		ra_message_require(serving->ticket != 0);
+		ra_exchange_note_reserving();
 		ra_owned_reserve(owned, ra_requests_by_window(fs, reservations), false);
 	}
 	ra_owned_load(owned, groups);

@@ -49,8 +49,12 @@ ra_node_troubles(PG_FUNCTION_ARGS)
 	}
 
 	/* the exchange process keeps the list of nodes current, so no rule set has to be loaded here */
-	origin = ra_origin(stream_id);
-	names = ra_origin_peers(origin);
+	origin = ra_origin(stream_id, false);
+	if ((names = ra_origin_peers(origin)) == NIL)
+	{
+		names = ra_origin_peers(ra_origin(stream_id, true));
+		ra_origin_request(ra_origin(stream_id, true), false);
+	}
 	ra_origin_request(origin, false);
 	ra_exchange_wake();
 	foreach(lc, names)
@@ -59,7 +63,7 @@ ra_node_troubles(PG_FUNCTION_ARGS)
 
 		if (ra_node_outage(lfirst(lc), &reason) != 0)
 			add_trouble(fcinfo, "down", lfirst(lc), reason);
-		else if ((reason = ra_origin_refusal(origin, lfirst(lc), ra_node_timeout)) != NULL)
+		else if ((reason = ra_origin_refusal(origin, lfirst(lc), RA_DOWN_MS)) != NULL)
 			add_trouble(fcinfo, "owner", lfirst(lc), reason);
 	}
 	PG_RETURN_NULL();

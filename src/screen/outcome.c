@@ -212,7 +212,9 @@ write_reasons(void *arg)
 	if (score->partial)
 		appendStringInfoString(&lines, "\nIt could be scored only in part.");
 	else if (screen->unguarded)
-		appendStringInfoString(&lines, screen->new.open_missing ?
+		appendStringInfoString(&lines, screen->new.shared.unguarded ?
+							   "\nIts transaction has too many rows of a shared entity." :
+							   screen->new.open_missing ?
 							   "\nRows of an open transaction are not known." :
 							   "\nIts transaction has too many entities.");
 	if (screen->new.missing_nodes != NULL)

@@ -59,6 +59,9 @@ extern void ra_cache_set_stamp(RaInstance instance, uint64 stamp);
 extern uint64 ra_cache_stamp(RaInstance instance);
 extern void ra_cache_end_owned(int32 stream_id);
 
+/* End only those whose stamp has the bits of "like" that are in the mask */
+extern void ra_cache_end_stamped(int32 stream_id, uint64 mask, uint64 like);
+
 /* End all instances of this database's streams that are this worker's */
 extern void ra_cache_end_all(void);
 

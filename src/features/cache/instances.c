@@ -127,6 +127,12 @@ ra_cache_stamp(RaInstance instance)
 void
 ra_cache_end_owned(int32 stream_id)
 {
+	ra_cache_end_stamped(stream_id, 0, 0);
+}
+
+void
+ra_cache_end_stamped(int32 stream_id, uint64 mask, uint64 like)
+{
 	CacheShared *shared = ra_cache_shared;
 	bool		any = false;
 
@@ -136,7 +142,8 @@ ra_cache_end_owned(int32 stream_id)
 	for (InstanceSlot *slot = shared->instances; slot < shared->instances + shared->ninstances;
 		 slot++)
 	{
-		if (slot->dboid == MyDatabaseId && slot->stream_id == stream_id && slot->stamp != 0)
+		if (slot->dboid == MyDatabaseId && slot->stream_id == stream_id && slot->stamp != 0 &&
+			((slot->stamp ^ like) & mask) == 0)
 			any |= pg_atomic_exchange_u32(&slot->serial, 0) != 0;
 	}
 	LWLockRelease(&shared->instance_lock);

@@ -40,6 +40,7 @@ typedef struct Change
 /* In TopTransactionContext; NULL until the first change */
 static HTAB *changed = NULL;
 static int	ncopies;
+static bool unlisted;			/* there are changes of shared entities without a copy */
 
 static Changed *find_changed(int32 stream_id, const RaEntity *entity, RaEntityHash hash);
 static void forget_changes(void *arg);
@@ -58,6 +59,7 @@ ra_own_rows_note(const RaFeatureSet *fs, const RaMeasured *old, const RaMeasured
 		stream->state = RA_OWN_TOO_MANY;
 	else if (stream->version != 0 && stream->version != fs->version)
 		stream->state = RA_OWN_UNKNOWN;
+	unlisted |= stream->state != RA_OWN_LISTED;
 	if (stream->state != RA_OWN_LISTED)
 		return;
 	stream->version = fs->version;
@@ -79,10 +81,10 @@ ra_own_rows_lose(int32 stream_id, bool referenced)
 		stream->state = RA_OWN_UNKNOWN;
 }
 
-bool
-ra_own_rows_exist(void)
+int
+ra_own_rows_count(void)
 {
-	return changed != NULL && ncopies > 0;
+	return changed == NULL ? 0 : unlisted ? INT_MAX : ncopies;
 }
 
 RaOwnRows
@@ -130,6 +132,7 @@ find_changed(int32 stream_id, const RaEntity *entity, RaEntityHash hash)
 		changed = hash_create("risk_alert own rows", 8, &ctl,
 							  HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
 		ncopies = 0;
+		unlisted = false;
 		MemoryContextRegisterResetCallback(TopTransactionContext, &ended);
 	}
 	entry = hash_search(changed, &key, HASH_ENTER, &found);
@@ -162,6 +165,7 @@ note_version(const RaFeatureSet *fs, const RaMeasured *version, RaRequestKind ki
 		window = find_changed(fs->stream_id, &fs->entities[e], version->ids[e].hash);
 		if (list_length(window->changes) >= RA_MOST_OWN_ROWS)
 			window->state = RA_OWN_TOO_MANY;
+		unlisted |= window->state != RA_OWN_LISTED;
 		if (window->state != RA_OWN_LISTED)
 			continue;
 		foreach(lc, version->first ? window->changes : NIL)
@@ -192,7 +196,7 @@ copy_row(const RaFeatureSet *fs, const RaRow *row)
 		Form_pg_attribute att = TupleDescAttr(fs->row->tts_tupleDescriptor, fs->captured[i] - 1);
 
 		copy->nulls[i] = row->nulls[i] ||
-			!bms_is_member(fs->captured[i], fs->placement->shared_columns);
+			!bms_is_member(fs->captured[i], fs->placement->groups[false].columns);
 		if (!copy->nulls[i])
 			copy->values[i] = datumCopy(row->values[i], att->attbyval, att->attlen);
 	}

@@ -29,6 +29,17 @@ typedef enum RaPurpose
 	RA_FOR_OWN_ROW				/* likewise, and the scored row belongs on this node */
 } RaPurpose;
 
+/*
+ * The shared entities that screens read are one group, and those kept apart (RaEntity.apart) are
+ * another.  Nodes agree on each by itself, so a draft feature on one node cannot disturb payments.
+ */
+typedef struct RaSharedGroup
+{
+	Bitmapset  *columns;		/* that its features read, with key and time; NULL if it is empty */
+	uint64		definition;		/* a hash that is equal on nodes with the same features */
+	struct RaRouting *routing;	/* scale/routing.c; NULL until needed */
+} RaSharedGroup;
+
 typedef struct RaPlacement
 {
 	bool		spread;
@@ -39,10 +50,7 @@ typedef struct RaPlacement
 	List	   *owners;			/* names of the nodes that keep shared windows; NIL for all */
 	uint32		stamp;			/* changes with the scope, even if that is changed back */
 
-	/* of the features over shared entities (RaEntity.shared) */
-	Bitmapset  *shared_columns; /* the columns that they read, with key and time; NULL if none */
-	uint64		definition;		/* a hash that is equal on nodes with the same features */
-	struct RaRouting *routing;	/* scale/routing.c; NULL until needed */
+	RaSharedGroup groups[2];	/* by RaEntity.apart */
 
 	/* in the worker; see scale/gather.c */
 	TimestampTz waiting_since;	/* when a node first failed, or 0 if the last batch had all */
@@ -103,7 +111,8 @@ ra_is_spread(const RaFeatureSet *fs)
 static inline bool
 ra_has_shared(const RaFeatureSet *fs)
 {
-	return fs->placement != NULL && fs->placement->shared_columns != NULL;
+	return fs->placement != NULL &&
+		(fs->placement->groups[false].columns != NULL || fs->placement->groups[true].columns != NULL);
 }
 
 static inline int

@@ -12,6 +12,7 @@
 #include "features/spread/placement.h"
 #include "rules/load/loader.h"
 
+static void describe_group(RaLoader *loader, int nfeatures, List *references, bool apart);
 static uint64 hash_feature(const RaFeatureDraft *draft);
 
 static inline uint64
@@ -64,8 +65,18 @@ ra_entity_is_shared(const RaFeatureSet *fs, int n, const AttrNumber *entity,
 void
 ra_describe_shared(RaLoader *loader, int nfeatures, List *references)
 {
+	if (loader->rs->fs.placement == NULL)
+		return;
+	describe_group(loader, nfeatures, references, false);
+	describe_group(loader, nfeatures, references, true);
+}
+
+/* Fill in an RaSharedGroup.  That of screens comes out the same in their rule set. */
+static void
+describe_group(RaLoader *loader, int nfeatures, List *references, bool apart)
+{
 	RaFeatureSet *fs = &loader->rs->fs;
-	RaPlacement *placement = fs->placement;
+	RaSharedGroup *group = &fs->placement->groups[apart];
 	Bitmapset  *columns = NULL;
 	MemoryContext caller;
 	ListCell   *lc;
@@ -73,10 +84,13 @@ ra_describe_shared(RaLoader *loader, int nfeatures, List *references)
 	/* hashes are added up, since nodes may have the features in different orders */
 	for (const RaFeatureDraft *draft = loader->drafts; draft < loader->drafts + nfeatures; draft++)
 	{
-		if (draft->error != NULL || !fs->entities[fs->lookups[draft->feature.lookup].entity].shared)
+		const RaEntity *entity = draft->error != NULL ? NULL :
+			&fs->entities[fs->lookups[draft->feature.lookup].entity];
+
+		if (entity == NULL || !entity->shared || entity->apart != apart)
 			continue;
 		columns = bms_add_member(bms_add_members(columns, draft->columns), fs->time_attno);
-		placement->definition += hash_feature(draft);
+		group->definition += hash_feature(draft);
 	}
 	if (columns == NULL)
 		return;
@@ -85,18 +99,19 @@ ra_describe_shared(RaLoader *loader, int nfeatures, List *references)
 		const RaReferenceDefinition *row = lfirst(lc);
 		uint64		hash = add_text(add_text(0, row->name), get_rel_name(row->relid));
 
-		placement->definition += add_text(add_text(add_text(hash, row->match), row->order_by),
+		if (apart || row->screened)
+			group->definition += add_text(add_text(add_text(hash, row->match), row->order_by),
 										  row->valid_from);
 	}
 	for (int k = 0; k < fs->key.n; k++)
 	{
 		columns = bms_add_member(columns, fs->key.attnos[k]);
-		placement->definition = add_text(placement->definition, fs->key.names[k]);
+		group->definition = add_text(group->definition, fs->key.names[k]);
 	}
-	placement->definition = add_text(placement->definition, loader->stream->event_time);
+	group->definition = add_text(group->definition, loader->stream->event_time);
 
 	caller = MemoryContextSwitchTo(fs->cxt);
-	placement->shared_columns = bms_copy(columns);
+	group->columns = bms_copy(columns);
 	MemoryContextSwitchTo(caller);
 	fs->nature.may_fail = fs->nature.by_settings = true;
 }

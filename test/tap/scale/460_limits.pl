@@ -119,6 +119,16 @@ sub payment
 	return "INSERT INTO spread_sum VALUES ($id, $shop, 1, $amount, '2026-02-01') RETURNING id";
 }
 
+# Changes that are not published, and changes that pass no screen
+run($node_b, q{SELECT risk_alert.create_feature('spread_sum', 'draft', 'payee', 'max(amount)', '1 hour')});
+is(answer($spread[0], payment(1500, 6, 150)), 1500, 'a draft feature on one node does not concern screens');
+is(one_line(run($node_a, join ';', map { ("DELETE FROM spread_sum WHERE id = $_", payment($_ + 1, 6, 150)) } 1500 .. 1519)),
+	join(' ', 1501 .. 1520), 'a DELETE counts as soon as it is committed');
+run($node_a, q{BEGIN; SELECT risk_alert.create_feature('spread_sum', 'n', 'shop', 'count(*)', '1 hour');
+	SELECT risk_alert.create_rule('spread_sum', 'many', 'n > 100', decision => 'deny');
+	SELECT risk_alert.publish_cluster('spread_sum'); COMMIT});
+is(answer($spread[0], payment(1600, 6, 50)), 1600, 'a rule is created and published in one transaction');
+
 # A prepared transaction keeps its room through a restart of its node, and of the owner
 run($node_a, q{SELECT risk_alert.set_owners('spread_sum', '{node_c}')});
 run($node_b, 'BEGIN; ' . payment(2000, 7, 150) . q{; PREPARE TRANSACTION 'payment'});
