@@ -12,6 +12,9 @@
  * "insert" makes one ordinary payment for each of COUNT cards, one after the other, at MERCHANT or
  * else (0) at any.  "settle" also sets each outcome.
  *
+ * CONNINFO may be several connection strings, separated by semicolons.  Then client i of "load",
+ * which has the cards with card % 8 = i, uses number i modulo their count.
+ *
  * The output is the content of table bank.log.  CPU times are those of the server process, which
  * therefore has to run on this machine.
  */
@@ -57,7 +60,8 @@ typedef struct Client
 	bool		prepared[STATEMENTS];
 } Client;
 
-static const char *conninfo;
+static const char *conninfos[CLIENTS];
+static int	nodes;
 static long cards;
 static double rate;
 static atomic_long next_id;
@@ -103,7 +107,7 @@ reconnect(Client *client)
 	for (int tries = 0;; tries++)
 	{
 		PQfinish(client->conn);
-		client->conn = PQconnectdb(conninfo);
+		client->conn = PQconnectdb(conninfos[client->number % nodes]);
 		if (PQstatus(client->conn) == CONNECTION_OK)
 			break;
 		if (tries == 6000)
@@ -152,7 +156,8 @@ run(Client *client, Statement statement, const char *format, ...)
 		reconnect(client);
 	}
 	else if (state != NULL && strcmp(state, "RA001") == 0)
-		result = strstr(PQresultErrorMessage(res), " be scored") ? "unscored" : "refused";
+		result = strstr(PQresultErrorMessage(res), " be scored") ||
+			strstr(PQresultErrorMessage(res), "No answer came") ? "unscored" : "refused";
 	else if (PQresultStatus(res) != PGRES_COMMAND_OK)
 	{
 		fprintf(stderr, "bank_client: %s", PQresultErrorMessage(res));
@@ -305,7 +310,8 @@ main(int argc, char **argv)
 	}
 	for (int i = 2; i < argc; i++)
 		numbers[i] = strtol(argv[i], NULL, 10);
-	conninfo = argv[1];
+	while (nodes < CLIENTS && argv[1] != NULL)
+		conninfos[nodes++] = strsep(&argv[1], ";");
 	cards = numbers[2];
 	atomic_store(&next_id, numbers[3]);
 	for (int i = 0; i < CLIENTS; i++)
