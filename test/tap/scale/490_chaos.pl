@@ -25,7 +25,7 @@ use Test::More;
 my $rounds = $ENV{RISK_ALERT_ROUNDS} // 2;
 my ($most_payments, $most_amount, $merchant_window) = (5, 500, '5 seconds');
 my $dir = PostgreSQL::Test::Utils::tempdir;
-my (@members, %clients, @frozen);
+my (@members, %clients, @frozen, %filled);
 
 my @spare = map {
 	new_node("node_$_", start => 0, conf => qq{
@@ -62,6 +62,7 @@ my $prepare = "\\set gid random(1, 1000000000000)\nBEGIN; $pay PREPARE TRANSACTI
 my %scripts = (
 	single => [ 10, $pay ],
 	held => [ 2, "BEGIN; $pay $hold COMMIT;" ],
+	outlasting_faults => [ 1, "BEGIN; $pay $pay $pay \n\\sleep 1500 ms\nCOMMIT;" ],
 	overtaken => [ 2, "BEGIN; $hold $pay $pay COMMIT;" ],
 	rolled_back => [ 2, "BEGIN; $pay $hold ROLLBACK;" ],
 	savepoints => [ 2, "BEGIN;\nSAVEPOINT a; $pay RELEASE a;\nSAVEPOINT b; $pay ROLLBACK TO b; $pay $hold COMMIT;" ],
@@ -80,7 +81,7 @@ sub start_clients
 	local $ENV{PGOPTIONS} = '-c client_min_messages=error';
 
 	$clients{ $node->name } = IPC::Run::start(
-		[ 'sh', '-c', $loop, "$dir/stop_" . $node->name, qw(-c 4 -R 35 -T 3), @script_options, $node->connstr('postgres') ],
+		[ 'sh', '-c', $loop, "$dir/stop_" . $node->name, qw(-c 6 -R 30 -T 3), @script_options, $node->connstr('postgres') ],
 		'<', \undef, '>>', $log, '2>>', $log);
 	return;
 }
@@ -266,10 +267,15 @@ sub phase
 	commit_prepared($healed);
 	limits_hold($node->name . " $fault: the limits hold");
 
-	my ($meanwhile, $stored, $full) = split /\|/, ask_all_rows(qq{
+	my ($meanwhile, $stored, $cards, $merchants) = split /\|/, ask_all_rows(qq{
 SELECT count(*) FILTER (WHERE at < '$healed'), count(*),
-	   (SELECT count(*) FROM windows WHERE at > '$began' AND value > 0.9 * most)
+	   (SELECT count(*) FROM windows WHERE at > '$began' AND value > 0.9 * most AND entity ~ 'card'),
+	   (SELECT count(*) FROM windows WHERE at > '$began' AND value > 0.9 * most AND entity ~ 'merchant')
   FROM every_row WHERE at > '$began'});
+	my $full = $cards + $merchants;
+
+	$filled{card} += $cards;
+	$filled{merchant} += $merchants;
 	ok($stored >= 30 && $full > 0, "  $stored payments are stored, $meanwhile during the fault; $full fill a window");
 	return;
 }
@@ -301,11 +307,10 @@ limits_hold('the limits hold in the end');
 
 foreach my $entity (qw(card merchant))
 {
-	my $full = ask_all_rows("SELECT count(*) FROM windows WHERE entity ~ '$entity' AND value > 0.9 * most");
 	my $refused = total(\@members,
 		"SELECT count(*) FROM risk_alert.refused_events WHERE error IS NULL AND reasons::text ~ '${entity}_limit'");
 
-	cmp_ok($full, '>=', 20 * $rounds, "$full payments have filled the window of a $entity");
+	cmp_ok($filled{$entity}, '>=', 20 * $rounds, "$filled{$entity} payments have filled the window of a $entity");
 	cmp_ok($refused, '>=', 50 * $rounds, "  and the limit has refused $refused");
 }
 
