@@ -98,13 +98,13 @@ ra_deadline_subxact(SubXactEvent event)
 		InterruptPending = QueryCancelPending = true;
 }
 
-/* Start the step's time.  Other nodes get half of it, and the rest is for deciding without them. */
+/* Start the step's time.  Its last quarter is kept for deciding without other nodes. */
 static void
 start_timer(void)
 {
 	enable_timeout_every(timer, TimestampTzPlusMilliseconds(GetCurrentTimestamp(), limit_ms),
 						 limit_ms);
-	ra_nodes_limit((limit_ms + 1) / 2);
+	ra_nodes_limit(limit_ms - limit_ms / 4);
 }
 
 void
