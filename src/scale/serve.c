@@ -421,9 +421,9 @@ is_behind(Serving *serving, List *groups)
 	{
 		const RaRequestGroup *group = lfirst(lc);
 		const RaEntity *entity = &owned->fs->entities[owned->fs->lookups[group->lookup].entity];
+		RaWindowId	window = {entity->layout_hash, group->hash};
 
-		foreach(cell, ra_ledger_open_rows(owned->ledger, (RaWindowId) {entity->layout_hash, group->hash},
-										  entity, -1, &(RaReservation) {0}))
+		foreach(cell, ra_ledger_open_rows(owned->ledger, window, entity, -1, &(RaReservation) {0}))
 		{
 			const RaOpenRow *row = lfirst(cell);
 

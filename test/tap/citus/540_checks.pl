@@ -34,11 +34,23 @@ is(finding('description', 'activity'), 'this node has scored no row', 'the coord
 is(run($one, q{SELECT substring(detail, 'same (\w+)') FROM risk_alert.check_setup() WHERE name = 'event_order'}),
 	'card_id', 'late events are reported for local entities only');
 
+# The coordinator has no shards, so it sends the owners nothing, and must not report them
+run($coordinator, q{SELECT risk_alert.create_rule('payments', 'busy', 'by_merchant > 3', decision => 'deny');
+SELECT risk_alert.add_screen('payments', on_deny => 'skip', concurrency => 'pending', on_failure => 'closed');
+SELECT risk_alert.publish_cluster('payments')});
+run($coordinator, q{INSERT INTO payments (card_id, merchant, created_at) SELECT i, 'b', now() FROM generate_series(11, 20) i});
+is(run($coordinator, q{SELECT count(*) FROM payments WHERE merchant = 'b'}), 3, 'a limit holds across shards');
+
+my $problems = q{SELECT string_agg(DISTINCT description, ', ') FROM risk_alert.check_setup() WHERE name = 'node'};
 $one->stop;
+ok(wait_until($coordinator, $problems, 'a node does not answer'), 'a node that is down is reported');
 is(finding('description', 'other_node'), 'another node cannot be asked', 'check_setup works while a node is down');
 is(run($coordinator, q{SELECT node, level FROM risk_alert.cluster_health WHERE name = 'connection'}),
 	"one|error\ncoordinator|ok", 'and so does cluster_health');
 $one->start;
+ok(wait_until($coordinator, $problems, ''), 'and is no longer reported when it is back');
+run($coordinator, q{SELECT risk_alert.drop_screen('payments'); SELECT risk_alert.drop_rule('payments', 'busy');
+SELECT risk_alert.publish_cluster('payments')});
 
 run($coordinator, q{SELECT risk_alert.create_list('b')});
 my $add = q{SELECT risk_alert.list_add('b', '1', cluster => true)};
