@@ -22,7 +22,7 @@
 #include "scale/area.h"
 
 /* The part of the area that is in the main shared memory */
-#define FIRST_SEGMENT (256 * 1024)
+#define FIRST_SEGMENT ((Size) 256 * 1024)
 
 /* An empty vector keeps the room for this many items */
 #define KEPT_ROOM 1024

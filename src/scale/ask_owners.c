@@ -237,7 +237,7 @@ make_parcels(Asking *asking, List *requests)
 {
 	RaInquiry  *inquiry = asking->inquiry;
 	RaRouting  *routing = asking->routing;
-	Parcel	   *all = palloc0(routing->nowners * RA_CHANNELS * sizeof(Parcel));
+	Parcel	   *all = palloc0(sizeof(Parcel) * routing->nowners * RA_CHANNELS);
 	List	   *parcels = NIL;
 	ListCell   *lc;
 

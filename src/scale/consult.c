@@ -338,12 +338,10 @@ step_for(const Consultation *consultation, const RaWindowAccess *look, int featu
 	else if (new->replaced != NULL && look->row->values == new->replaced->values)
 		step.version = RA_REPLACED_ROW;
 
-	/* without open rows, all outcomes are the same */
-	if (consultation->inquiry.reservation == 0)
-		step.outcome = RA_OUTCOME_NONE;
-	else if (!consultation->lookups[it->lookup].has_open)
-		step.outcome = RA_OUTCOME_MOST;
-	else if (!new->open_too)
+	/* without open rows, all outcomes are the same as the one that was asked for first */
+	if (consultation->inquiry.reservation != 0 && !consultation->lookups[it->lookup].has_open)
+		return step;
+	if (consultation->inquiry.reservation == 0 || !new->open_too)
 		step.outcome = RA_OUTCOME_NONE;
 	else if (new->as_committed)
 	{

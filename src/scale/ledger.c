@@ -61,10 +61,9 @@ static Entry *find_load(RaLedger *ledger, RaWindowId window);
 static void drop_loads(RaLedger *ledger, int pid, const RaWindowId *window);
 static bool lock_loader(const RaLedger *ledger, int pid, LOCKMODE mode, bool keep);
 
-/* Loop over a vector of Entries, which must not grow meanwhile */
-#define foreach_entry(entry, vector) \
-	for (Entry *entry = ra_vector_items(vector), *entry##_end = entry + (vector)->n; \
-		 entry < entry##_end; entry++)
+/* Loop over a vector of Entries, which must not grow meanwhile, with the variable "entry" */
+#define foreach_entry(vector) \
+	for (Entry *entry = ra_vector_items(vector), *end = entry + (vector)->n; entry < end; entry++)
 
 /* Is an entry of this window? */
 static inline bool
@@ -193,7 +192,7 @@ sweep(RaVector *entries, bool all)
 	Entry	   *kept = ra_vector_items(entries);
 	int			n = 0;
 
-	foreach_entry(entry, entries)
+	foreach_entry(entries)
 	{
 		if (!all && !entry->gone)
 			kept[n++] = *entry;
@@ -211,7 +210,7 @@ ra_ledger_reserve(RaLedger *ledger, int origin, const RaReservation *reservation
 
 	if (!inherited)
 	{
-		foreach_entry(entry, &ledger->reserved)
+		foreach_entry(&ledger->reserved)
 		{
 			if (entry->reservation.id == reservation->id && entry->who == origin &&
 				is_of(entry, window))
@@ -227,7 +226,7 @@ ra_ledger_reserve(RaLedger *ledger, int origin, const RaReservation *reservation
 void
 ra_ledger_settle(RaLedger *ledger, int origin, List *settled, uint64 oldest)
 {
-	foreach_entry(entry, &ledger->reserved)
+	foreach_entry(&ledger->reserved)
 	{
 		const ListCell *news;
 
@@ -262,7 +261,7 @@ ra_ledger_open_rows(RaLedger *ledger, RaWindowId window, const RaEntity *entity,
 	List	   *rows = NIL;
 	ListCell   *lc;
 
-	foreach_entry(entry, &ledger->reserved)
+	foreach_entry(&ledger->reserved)
 	{
 		if (!is_of(entry, window))
 			continue;
@@ -299,7 +298,7 @@ ra_ledger_version(const RaLedger *ledger, RaWindowId window)
 static Entry *
 find_load(RaLedger *ledger, RaWindowId window)
 {
-	foreach_entry(entry, &ledger->loading)
+	foreach_entry(&ledger->loading)
 	{
 		if (!is_of(entry, window))
 			continue;
@@ -322,7 +321,7 @@ drop_loads(RaLedger *ledger, int pid, const RaWindowId *window)
 
 	for (int v = 0; v < lengthof(vectors); v++)
 	{
-		foreach_entry(entry, vectors[v])
+		foreach_entry(vectors[v])
 			entry->gone = window != NULL ? is_of(entry, *window) : entry->who == pid;
 		sweep(vectors[v], false);
 	}
@@ -395,7 +394,7 @@ ra_ledger_logged(RaLedger *ledger, RaWindowId window, const RaEntity *entity, Li
 	const Entry *load = find_load(ledger, window);
 
 	*events = NIL;
-	foreach_entry(entry, &ledger->logged)
+	foreach_entry(&ledger->logged)
 	{
 		RaEvent    *event;
 

@@ -37,7 +37,7 @@
 #define MAX_PAUSE_MS 500
 
 /* A node that nobody has used for this long is left alone.  Without nodes, the process exits. */
-#define UNUSED_MS (600 * 1000)
+#define UNUSED_MS 600000
 
 /* A channel's connection to a node */
 typedef struct Link

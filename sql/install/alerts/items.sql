@@ -255,9 +255,10 @@ CREATE FUNCTION risk_alert_internal._act_on_item(action text, wanted bigint, arg
 AS $$
 DECLARE
     arguments text[] := ARRAY(SELECT a.value FROM json_each_text(to_json(argument_row)) a);
+    whole risk_alert_internal._item_alert[] := CASE WHEN action NOT IN ('add_note', 'snooze')
+                                                    THEN risk_alert_internal._items_of(ARRAY[wanted]) END;
     alerts risk_alert_internal._item_alert[] := ARRAY(
-        SELECT a FROM unnest(CASE WHEN action NOT IN ('add_note', 'snooze')
-                                  THEN risk_alert_internal._items_of(ARRAY[wanted]) END) a
+        SELECT a FROM unnest(whole) a
          WHERE CASE action WHEN 'acknowledge' THEN a.status = 'open' WHEN 'unassign' THEN a.assignee IS NOT NULL
                            ELSE true END
          ORDER BY a.alert_id <> wanted);
@@ -265,6 +266,13 @@ DECLARE
     node text := CASE WHEN risk_alert_internal._is_elsewhere(first) THEN risk_alert_internal._node_of_alert(first) END;
     snoozes bool := action = 'snooze' OR (action = 'resolve' AND arguments[3] IS NOT NULL);
 BEGIN
+    -- a program may go through an item's alerts one by one, although the first call has changed them all
+    IF cardinality(whole) > 1 AND (
+        SELECT bool_and(CASE action WHEN 'resolve' THEN a.outcome = arguments[1] WHEN 'reopen' THEN a.outcome IS NULL
+                                    WHEN 'acknowledge' THEN a.status = 'acknowledged' END IS TRUE)
+          FROM unnest(whole) a) THEN
+        RETURN;
+    END IF;
     IF action = 'resolve' AND cardinality(alerts) > 1 THEN
         arguments[4] := risk_alert_internal._check_item_assignees(alerts, arguments[4]::bool);
     END IF;

@@ -52,6 +52,7 @@ my %values = (
 	'regtype' => [ q{'integer'}, 0, '4294967295' ],
 	'risk_alert_internal._finding[]' => [ q{'{"(index,warning,payments,x,x,CREATE INDEX ON x)"}'}, q{'{}'},
 		q{array_fill('(key,ok,payments,x,x,x)'::risk_alert_internal._finding, ARRAY[10000])} ],
+	'risk_alert_internal._item_alert[]' => [ q{'{}'}, q{'{}'}, q{'{NULL}'} ],
 	'risk_alert_internal._role' => [ q{'postgres'}, q{'-'}, q{'postgres'} ],
 	'risk_alert_internal._subject' => [ q{risk_alert_internal._find_subject('payments', 'card_id', '{1}')},
 		q{jsonb_populate_record(NULL::risk_alert_internal._subject, '{}')},

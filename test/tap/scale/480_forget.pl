@@ -16,7 +16,7 @@ CREATE TABLE own (LIKE p INCLUDING ALL);
 SELECT risk_alert.watch('own', 'at', entity => 'card');
 SELECT risk_alert.create_rule('own', 'each', 'id > 0', points => 60);
 CREATE ROLE lone IN ROLE risk_alert_admin; GRANT SELECT ON p TO operator, remote, lone}) foreach @nodes;
-run($node_a, q{SELECT risk_alert.watch('p', 'at', scope => 'cluster', entity => 'card');
+run($node_a, q{SELECT risk_alert.watch('p', 'at', scope => 'cluster', entity => 'card', suppress => '0');
 SELECT risk_alert.create_rule('p', 'each', 'id > 0', points => 60, reason => 'born {born}');
 SELECT risk_alert.publish_cluster('p')});
 run($_, q{INSERT INTO p SELECT n, 987654320 + n, date '1990-03-01' + n FROM generate_series(1, 5) n;
