@@ -75,7 +75,9 @@ ra_relay_runs(void)
 static bool
 wake_relay(void)
 {
-	return ra_process_wake(&ra_my_database()->relay, "risk_alert relay", "ra_relay_main");
+	RaDatabase *db = ra_my_database();
+
+	return db != NULL && ra_process_wake(&db->relay, "risk_alert relay", "ra_relay_main");
 }
 
 uint32

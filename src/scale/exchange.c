@@ -160,9 +160,12 @@ void
 ra_exchange_wake(void)
 {
 	RaDatabase *db = ra_my_database();
-	Latch	   *latch = db->exchange.latch;
+	Latch	   *latch;
 
+	if (db == NULL)
+		return;
 	pg_atomic_add_fetch_u64(&exchange_of(db)->requested, 1);
+	latch = db->exchange.latch;
 	if (latch != NULL)
 		SetLatch(latch);
 }
@@ -170,7 +173,10 @@ ra_exchange_wake(void)
 void
 ra_exchange_note_reserving(void)
 {
-	exchange_of(ra_my_database())->reserving = true;
+	RaDatabase *db = ra_my_database();
+
+	if (db != NULL)
+		exchange_of(db)->reserving = true;
 }
 
 void
