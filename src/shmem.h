@@ -153,8 +153,8 @@ extern void ra_wake_first_worker(void);
 extern void ra_wake_workers_of(uint64 streams);
 
 /*
- * The same for what can wait so many milliseconds.  A worker that has called the owners of shared
- * entities waits longer from then on, since a call costs about the same for one event as for many.
+ * The same for events that can wait RA_SOON_MS.  Once a worker has called the owners of shared
+ * entities, it waits RA_SOON_SPREAD_MS instead, since larger batches need fewer calls.
  */
 #define RA_SOON_MS 5
 #define RA_SOON_SPREAD_MS 100

@@ -188,7 +188,8 @@ ra_inquire(RaInquiry *inquiry, List *requests)
 List *
 ra_call_barrier(const RaFeatureSet *fs, const RaRouting *routing, List *nodes, int flags)
 {
-	RaChannel	channel = (flags & RA_BARRIER_PREPARED) != 0 ? RA_CHANNEL_BATCH : RA_CHANNEL_BARRIER;
+	RaChannel	channel = (flags & RA_BARRIER_PREPARED) != 0 ?
+		RA_CHANNEL_BATCH : RA_CHANNEL_BARRIER;
 	List	   *calls = NIL;
 	ListCell   *lc;
 

@@ -17,7 +17,7 @@ typedef struct RaInquiry
 	bool		barrier;		/* first have all nodes send their changes; cleared once done */
 	bool		load;			/* owners may load windows */
 	bool		batch;			/* the worker asks ... */
-	bool		careful;		/* ... and needs the barrier only at nodes that have reserved rows */
+	bool		careful;		/* ... and needs the barrier only at nodes with reserved rows */
 	uint64		reservation;	/* the id of the row's, or 0 */
 
 	List	   *reserving;		/* out: names of nodes whose reserved rows count for an answer */

@@ -142,8 +142,10 @@ ra_citus_xact(XactEvent event)
 	if (event != XACT_EVENT_PRE_COMMIT || !TransactionIdIsValid(GetTopTransactionIdIfAny()) ||
 		!OidIsValid(MyDatabaseId) || !is_citus_loaded())
 		return;
-	SET_LOCKTAG_RELATION(tag, MyDatabaseId, get_relname_relid("pg_dist_node", PG_CATALOG_NAMESPACE));
-	if (!ra_lock_held_by_me(&tag, ExclusiveLock) || !ra_extension_concerned() || ra_citus_own_group() != 0)
+	SET_LOCKTAG_RELATION(tag, MyDatabaseId,
+						 get_relname_relid("pg_dist_node", PG_CATALOG_NAMESPACE));
+	if (!ra_lock_held_by_me(&tag, ExclusiveLock) || !ra_extension_concerned() ||
+		ra_citus_own_group() != 0)
 		return;
 
 	/* the function is missing until the extension has been updated */

@@ -210,7 +210,7 @@ set_step(const Consultation *consultation, RaRequest *request, const RaStep *ste
 	request->reply = NIL;
 }
 
-/* Take the result of a lookup's latest request.  If that has none, the tables are read from now on. */
+/* Take the result of a lookup's latest request.  Without one, the tables are read from now on. */
 static void
 take_answer(Consultation *consultation, int lookup)
 {

@@ -6,7 +6,7 @@
  * works in rounds, and only on request: a session increments "requested", and waits until "done"
  * has caught up.  One round serves all requests that were made before it began.
  *
- * If changes cannot be read or delivered, there is a gap, and the owners are brought in sync anew
+ * If changes cannot be read or delivered, there is a gap, and the owners are brought in sync again
  * (send.c).  A new process begins with a gap, which covers crashes and restarts.  While an owner is
  * out of sync or reservations are open, there is also a round every second.
  *
@@ -214,7 +214,7 @@ wake_process(RaDatabase *db)
 	return false;
 }
 
-/* Request a round, and wait for it for at most so many milliseconds */
+/* Request a round, and wait up to "ms" milliseconds for it */
 static bool
 await_round(RaDatabase *db, int ms)
 {

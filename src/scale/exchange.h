@@ -12,7 +12,7 @@
 #include "scale/origin.h"
 
 /*
- * Have all changes of the stream sent that are committed by now; for "verify", see RA_BARRIER_VERIFY.
+ * Have the changes sent that are committed by now; for "verify", see RA_BARRIER_VERIFY.
  * Waits for a limited time, and returns false if the round has not ended by then.
  */
 extern bool ra_exchange_send(RaOrigin *origin, bool verify);

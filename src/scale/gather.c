@@ -217,13 +217,14 @@ read_at_once(Gathering *gathering)
 }
 
 /*
- * Should a call be repeated because the node's table is locked?  Sessions wait for a lock as they do
+ * Should a call be repeated because the node's table is locked?  Sessions wait for a lock as
  * for a node that hangs: all of them together, for RA_DOWN_MS.
  */
 static bool
 awaits_lock(const RaFeatureSet *fs, const RaCall *call)
 {
-	Locked	   *locked = ra_area_record(RA_RECORD_LOCKED, fs->stream_id, call->node, sizeof(Locked));
+	Locked	   *locked = ra_area_record(RA_RECORD_LOCKED, fs->stream_id, call->node,
+										sizeof(Locked));
 	TimestampTz now = GetCurrentTimestamp();
 	bool		awaits = call->errcode == ERRCODE_LOCK_NOT_AVAILABLE;
 

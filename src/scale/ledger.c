@@ -2,8 +2,8 @@
  * ledger.c
  *	  What an owner keeps about a stream besides windows: origins, reservations and running loads.
  *
- * Most reservations last for milliseconds, so they are simply searched in an array; own_rows.c limits
- * those of a bulk load.  Their order of arrival is the order in which payments are held to a limit.
+ * Most reservations last for milliseconds, so they are simply searched in an array.  Those of a
+ * bulk load are limited (origin.c).  Payments are held to a limit in the order of their arrival.
  */
 #include "postgres.h"
 

@@ -39,7 +39,7 @@ ra_codec_read(RaCodec *codec, char *text, bool *isnull)
 /* A message begins with one of these letters, then the stream, signature, sender and ticket */
 typedef enum RaMessageKind
 {
-	RA_MESSAGE_BARRIER = 'b',	/* then RA_BARRIER flags; the reply names owners that lack changes */
+	RA_MESSAGE_BARRIER = 'b',	/* then RA_BARRIER flags; the reply names owners out of sync */
 	RA_MESSAGE_CHANGES = 'c',	/* then the origin's news, and requests */
 	RA_MESSAGE_SYNC = 's',		/* then all open reservations, as requests */
 	RA_MESSAGE_QUESTIONS = 'q'	/* then the channel, RaInquiry.careful, and requests */

@@ -40,7 +40,8 @@ extern RaReservation ra_reservation_from_note(const char *note, char **end);
 extern StringInfo ra_pack_row(const RaFeatureSet *fs, const RaRow *row);
 
 /* Register a reservation, and set its id.  Returns false if there is no room. */
-extern bool ra_origin_reserve(RaOrigin *origin, RaReservation *reservation, const StringInfoData *row);
+extern bool ra_origin_reserve(RaOrigin *origin, RaReservation *reservation,
+							  const StringInfoData *row);
 
 /* Record that a reservation is accepted, or else that it has ended */
 extern void ra_origin_settle(RaOrigin *origin, uint64 id, bool accepted);

@@ -623,7 +623,7 @@ forget_events(void)
 	events = NULL;
 }
 
-/* Syscache listener: connect anew, and try nodes that are down at once */
+/* Syscache listener: reconnect, and retry nodes that are down without delay */
 static void
 server_changed(int cacheid, uint32 hash)
 {

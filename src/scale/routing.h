@@ -44,7 +44,7 @@ typedef struct RaRouting
 	uint64	   *portable;		/* by entity: the columns whose hash is equal on all nodes */
 } RaRouting;
 
-/* Return the routing of a spread stream for an RaSharedGroup.  It lives as long as the feature set. */
+/* Return the routing of an RaSharedGroup.  It lives as long as the feature set. */
 extern RaRouting *ra_routing(RaFeatureSet *fs, bool apart);
 
 /* Does an entity belong to the routing's group? */

@@ -30,7 +30,8 @@ extern void ra_ask_owners(RaFeatureSet *fs, List *requests, RaAsking how);
 extern const RaOwnerHooks ra_consult_hooks;
 
 /* reservations.c: see ra_reserve_prepared_hook, and the callbacks in hooks.c */
-extern void ra_reserve_prepared(const RaFeatureSet *fs, const RaRow *row, uint64 xid, bool replaces);
+extern void ra_reserve_prepared(const RaFeatureSet *fs, const RaRow *row, uint64 xid,
+								bool replaces);
 extern void ra_reservations_xact(XactEvent event);
 extern void ra_reservations_subxact(SubXactEvent event, SubTransactionId subid);
 

@@ -365,7 +365,8 @@ next_chunk(const RaFeatureSet *fs, const RaRouting *routing, Delivery *delivery,
 	{
 		RaRequest  *request = list_nth(delivery->requests, delivery->nsent);
 
-		if (list_length(chunk) >= CHUNK && ((RaRequest *) llast(chunk))->row->key != request->row->key)
+		if (list_length(chunk) >= CHUNK &&
+			((RaRequest *) llast(chunk))->row->key != request->row->key)
 			break;
 		chunk = lappend(chunk, request);
 	}

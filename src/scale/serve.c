@@ -291,7 +291,8 @@ serve_as_owner(Serving *serving)
 	else
 	{
 		serving->reply = ra_reply_begin(RA_REPLY_OFFER);
-		ra_message_add_number(serving->reply, (int64) ra_ledger_offer(owned->ledger, owned->origin));
+		ra_message_add_number(serving->reply,
+							  (int64) ra_ledger_offer(owned->ledger, owned->origin));
 	}
 }
 
@@ -318,7 +319,7 @@ take_changes(Serving *serving)
 	ra_ledger_settle(owned->ledger, owned->origin, settled, oldest);
 }
 
-/* Bring an origin in sync: discard the windows, which may lack its rows, and take its reservations */
+/* Discard the windows, which may lack an origin's rows, and take its reservations */
 static void
 take_sync(Serving *serving)
 {
@@ -327,7 +328,8 @@ take_sync(Serving *serving)
 											serving->sender);
 
 	ra_owned_discard(owned);
-	ra_owned_reserve(owned, ra_requests_by_window(owned->fs, requests_of_kind(requests, "r")), true);
+	ra_owned_reserve(owned, ra_requests_by_window(owned->fs, requests_of_kind(requests, "r")),
+					 true);
 	ra_ledger_synced(owned->ledger, owned->origin);
 }
 
@@ -377,7 +379,7 @@ answer_questions(Serving *serving)
 }
 
 /*
- * Are all origins in sync that are not down, and the sender under its ticket?  If not, make that the
+ * Are all origins in sync that are not down, and the sender under its ticket?  If not, that is the
  * reply.  *lacking is set if one that is down is out of sync.
  */
 static bool

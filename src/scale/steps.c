@@ -248,15 +248,16 @@ measure(Answering *answering, const RaRow *row)
 }
 
 /*
- * Does one of the asker's own changes fall into a bucket?  When a bucket is read, only open rows are
- * added to it (source_range() in spread/shared.c), and only if the window has no delay.
+ * Does one of the asker's own changes fall into a bucket?  When a bucket is read, only open rows
+ * are added to it (source_range() in spread/shared.c), and only if the window has no delay.
  */
 static bool
 is_in_buckets(const Answering *answering)
 {
 	const RaOwnedWindow *owned = answering->window;
 	RaInstance	instance = owned->source.instances[answering->entity - answering->fs->entities];
-	int64		oldest = answering->own.nrows > 0 ? answering->own.rows[0].change.time : PG_INT64_MAX;
+	int64		oldest = answering->own.nrows > 0 ?
+		answering->own.rows[0].change.time : PG_INT64_MAX;
 	const RaWindow *window;
 	bool		found;
 	bool		wide;
@@ -358,7 +359,8 @@ steps_at_events(const Answering *answering, const RaStep *first)
 		const RaFeature *feature = &answering->fs->features[lookup->features[i]];
 		const RaValue *own = answering->look.measures[lookup->entity];
 
-		only_limits &= ra_is_limit(feature) && own != NULL && ra_value_counts(&own[feature->measure]);
+		only_limits &= ra_is_limit(feature) && own != NULL &&
+			ra_value_counts(&own[feature->measure]);
 	}
 	return only_limits ? list_make1(limits) : list_make2(limits, others);
 }

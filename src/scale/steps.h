@@ -63,7 +63,7 @@ typedef enum RaReplyField
 /* RaLast.taken, and whether the feature's bit is set in RaLaterEvents.resets; NULL stands for 0 */
 #define RA_STEP_EXTRA(taken, resets) (2 * (int64) (taken) + (resets))
 
-/* Answer a request RA_SCORE_SCREENED.  Without a usable window, it gets only the reply's numbers. */
+/* Answer a request RA_SCORE_SCREENED.  Without a usable window, the reply has no steps. */
 extern void ra_answer_screened(RaOwnedWindow *window, RaRequest *request);
 
 #endif							/* RA_STEPS_H */

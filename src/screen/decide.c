@@ -251,8 +251,8 @@ ra_screen_refuses(const RaScreen *screen)
 }
 
 /*
- * Call assess().  Citus may meanwhile have moved and dropped a shard that the rule set names, or the
- * owners may have got new features.  So if rows could not be read and the rule set has changed, try
+ * Call assess().  Citus may meanwhile have moved and dropped a shard that the rule set names, or
+ * the owners may have new features.  So if rows could not be read and the rule set has changed, try
  * again with the new one.
  */
 static void
@@ -431,7 +431,8 @@ read_row(void *arg)
 	rs->fs.busy_lookup = -1;
 	if (screen->options.concurrency != RA_CONCURRENCY_COMMITTED)
 		ra_screen_entities(rs, &screen->row, screen->options.entities,
-						   screen->options.concurrency == RA_CONCURRENCY_PENDING, &screen->entities);
+						   screen->options.concurrency == RA_CONCURRENCY_PENDING,
+						   &screen->entities);
 }
 
 RaDecided *

@@ -675,7 +675,8 @@ read_series(RaTableRows *rows)
 		}
 		else
 		{
-			while (rows->nready < rows->nstored && rows->stored[rows->nready].row.time < series->cut)
+			while (rows->nready < rows->nstored &&
+				   rows->stored[rows->nready].row.time < series->cut)
 				rows->nready++;
 
 			/*

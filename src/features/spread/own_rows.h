@@ -19,7 +19,7 @@ extern void ra_own_rows_note(const RaFeatureSet *fs, const RaMeasured *old, cons
 /* Report changes that cannot be listed: of the stream's table, or else of a referenced one */
 extern void ra_own_rows_lose(int32 stream_id, bool referenced);
 
-/* Count the row versions that the transaction has added or removed; INT_MAX if some are not listed */
+/* Count the row versions added or removed by the transaction; INT_MAX if some are not listed */
 extern int	ra_own_rows_count(void);
 
 typedef enum RaOwnRows

@@ -46,7 +46,7 @@ typedef struct RaPlacement
 	RaCitusTable *citus;		/* NULL on plain nodes */
 	AttrNumber	attno;			/* rows with equal values in it are on one node; or 0 */
 	FmgrInfo	hash;			/* on Citus, that column's hash function */
-	List	   *members;		/* on plain nodes, names of those that have the stream; NIL for all */
+	List	   *members;		/* names of the plain nodes that have the stream; NIL for all */
 	List	   *owners;			/* names of the nodes that keep shared windows; NIL for all */
 	uint32		stamp;			/* changes with the scope, even if that is changed back */
 
@@ -112,7 +112,8 @@ static inline bool
 ra_has_shared(const RaFeatureSet *fs)
 {
 	return fs->placement != NULL &&
-		(fs->placement->groups[false].columns != NULL || fs->placement->groups[true].columns != NULL);
+		(fs->placement->groups[false].columns != NULL ||
+		 fs->placement->groups[true].columns != NULL);
 }
 
 static inline int

@@ -395,7 +395,7 @@ source_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 ne
 }
 
 /*
- * Read a bucket of a cached window.  If open rows fall into it, look.c is working on a private copy.
+ * Read a bucket of a cached window.  If open rows fall into it, the window is a private copy.
  * A feature that needs all events is left to the asking node.
  */
 static RaWindow *

@@ -72,7 +72,7 @@ typedef struct RaRequestGroup
 	int64		last;
 } RaRequestGroup;
 
-/* Who asks the owners about rows that are not being screened */
+/* The kind of caller that asks owners about rows, other than a screen */
 typedef enum RaAsking
 {
 	RA_ASK_ON_DEMAND,			/* a session; owners load no window for it */

@@ -673,7 +673,8 @@ is_blameless(Walk *walk, RaRuleSet *rs, const RaFeatureValues *with, RaScore *sc
 			influences[f] = RA_INFLUENCE_NONE;
 	}
 	ra_row_store(fs, walk->look->row);
-	return !walk->new->shared.drifted && ra_is_blameless(rs, with, &without, influences, own, score);
+	return !walk->new->shared.drifted &&
+		ra_is_blameless(rs, with, &without, influences, own, score);
 }
 
 /* Zero as a value of a sum's type */
