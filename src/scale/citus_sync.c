@@ -150,7 +150,8 @@ ra_citus_xact(XactEvent event)
 
 	/* the function is missing until the extension has been updated */
 	PushActiveSnapshot(GetTransactionSnapshot());
-	if (run_as_owner("SELECT WHERE pg_catalog.to_regproc('risk_alert_internal._release_citus_nodes')"
+	if (run_as_owner("SELECT WHERE "
+					 "pg_catalog.to_regproc('risk_alert_internal._release_citus_nodes')"
 					 " IS NOT NULL"))
 		run_as_owner("SELECT risk_alert_internal._release_citus_nodes()");
 	PopActiveSnapshot();

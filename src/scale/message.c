@@ -206,7 +206,8 @@ ra_write_requests(StringInfo message, const RaRouting *routing, List *requests)
 			int			c = lfirst_int(column);
 
 			ra_message_add(message, ra_codec_write(&routing->column_codecs[c],
-												   request->row->values[c], request->row->nulls[c]));
+												   request->row->values[c],
+												   request->row->nulls[c]));
 		}
 		ra_message_add_number(message, list_length(request->parts));
 		ra_write_requests(message, routing, request->parts);
@@ -258,7 +259,8 @@ read_request(RaMessage *message, const RaFeatureSet *fs, const RaRouting *routin
 	row->nulls = memset(palloc(fs->ncaptured), true, fs->ncaptured);
 	foreach(lc, routing->columns)
 		row->values[lfirst_int(lc)] = ra_codec_read(&routing->column_codecs[lfirst_int(lc)],
-													next_text(message), &row->nulls[lfirst_int(lc)]);
+													next_text(message),
+													&row->nulls[lfirst_int(lc)]);
 	ra_row_identify(fs, row);
 	row->key = ra_salted_key(row->key, InvalidTransactionId, salt);
 	return request;
@@ -273,7 +275,8 @@ ra_write_results(StringInfo reply, List *requests)
 	{
 		const RaRequest *request = lfirst(lc);
 
-		ra_message_add(reply, (char[]) {(char) request->status, request->partial ? '*' : '.', '\0'});
+		ra_message_add(reply,
+					   (char[]) {(char) request->status, request->partial ? '*' : '.', '\0'});
 		ra_message_add_names(reply, request->reply);
 	}
 }

@@ -103,7 +103,8 @@ ra_pack_row(const RaFeatureSet *fs, const RaRow *row)
 			continue;
 		appendBinaryStringInfo(packed, (const char *) &fs->captured[i], sizeof(AttrNumber));
 		enlargeStringInfo(packed,
-						  (int) datumEstimateSpace(row->values[i], false, att->attbyval, att->attlen));
+						  (int) datumEstimateSpace(row->values[i], false, att->attbyval,
+												   att->attlen));
 		next = packed->data + packed->len;
 		datumSerialize(row->values[i], false, att->attbyval, att->attlen, &next);
 		packed->len = (int) (next - packed->data);
@@ -356,7 +357,8 @@ ra_origin_refusal(RaOrigin *origin, const char *node, int ms)
 		if (strcmp(NameStr(state->name), node) == 0 && state->failing_since != 0 &&
 			TimestampDifferenceExceeds(state->failing_since, GetCurrentTimestamp(), ms))
 			reason = pstrdup(state->reason[0] != '\0' ? state->reason :
-							 "it does not hear from all nodes, or has other features than this one");
+							 "it does not hear from all nodes, or has other features "
+							 "than this one");
 	}
 	LWLockRelease(ra_area_lock());
 	return reason;

@@ -460,7 +460,8 @@ cache_window(RaFeatureSet *fs, const RaRequestGroup *group, const RaRebuild *res
 		ra_ledger_note_large(owned->ledger, id_of(owned, group));
 	else if (status == RA_REQUEST_DONE &&
 			 !ra_cache_put(writable_instance(owned, e), group->hash,
-						   too_large ? ra_window_empty(&fs->entities[e].spec, group->last) : *window,
+						   too_large ? ra_window_empty(&fs->entities[e].spec, group->last) :
+						   *window,
 						   result->wide || too_large))
 		status = RA_REQUEST_UNABLE;
 	if (status != RA_REQUEST_DONE)

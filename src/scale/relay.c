@@ -434,7 +434,8 @@ wait_for_events(TimestampTz until)
 			{
 				if (link->pg != NULL || link->connecting.dial != NULL)
 					AddWaitEventToSet(events,
-									  WL_SOCKET_READABLE | (link->writing ? WL_SOCKET_WRITEABLE : 0),
+									  WL_SOCKET_READABLE |
+									  (link->writing ? WL_SOCKET_WRITEABLE : 0),
 									  link->pg != NULL ? PQsocket(link->pg) :
 									  ra_dial_socket(link->connecting.dial), NULL, link);
 			}

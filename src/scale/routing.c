@@ -369,7 +369,8 @@ ra_live_owner(const RaFeatureSet *fs, RaRouting *routing, const RaRequest *reque
 		indexes = lappend_int(indexes, o);
 	}
 	return indexes == NIL ? -1 :
-		list_nth_int(indexes, pick_owner(live, list_length(indexes), slot_of(fs, routing, request)));
+		list_nth_int(indexes,
+					 pick_owner(live, list_length(indexes), slot_of(fs, routing, request)));
 }
 
 int

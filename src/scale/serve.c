@@ -217,7 +217,8 @@ pass_barrier(Serving *serving)
 		!ra_origin_has_state(origin, ra_shared_state(fs, routing)))
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("its exchange process has not sent the changes of stream \"%s\"", fs->name)));
+				 errmsg("its exchange process has not sent the changes of stream \"%s\"",
+						fs->name)));
 	for (int o = 0; o < routing->nowners; o++)
 	{
 		if (ra_origin_ticket(origin, routing, o, 0) == 0)

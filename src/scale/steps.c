@@ -89,7 +89,8 @@ read_note(const char *note)
 	screened.later_too = strtol(next, &next, 10) != 0;
 	if (strlen(next) < 8)
 		return screened;
-	*step = (RaStep) {(RaOutcome) next[1], (RaRequestKind) next[2], 0, (RaPeerOrder) (next[3] - '0'),
+	*step = (RaStep) {(RaOutcome) next[1], (RaRequestKind) next[2], 0,
+					  (RaPeerOrder) (next[3] - '0'),
 	next[4] == '1', next[5] == '1', next[6] == '1'};
 	ra_message_require(step->order == RA_AFTER_ALL_PEERS || step->order == RA_BEFORE_EVENT ||
 					   step->order == RA_BEFORE_EVENT_SWAPPED);
@@ -413,7 +414,8 @@ answer_step(Answering *answering, RaWindowAccess look, const RaStep *step)
 
 		request->reply = lappend(request->reply,
 								 ra_codec_write(&routing->feature_codecs[f],
-												fs->values->tts_values[f], fs->values->tts_isnull[f]));
+												fs->values->tts_values[f],
+												fs->values->tts_isnull[f]));
 		request->reply = lappend(request->reply, extra != 0 ? ra_number_text(extra) : NULL);
 	}
 	return true;

@@ -132,7 +132,8 @@ let_nodes_catch_up(RaScreen *screen, int *pause)
 		ra_nodes_limit(0);
 	}
 	PG_END_TRY();
-	*screen->patience -= (int) Max(TimestampDifferenceMilliseconds(start, GetCurrentTimestamp()), 1);
+	*screen->patience -=
+		(int) Max(TimestampDifferenceMilliseconds(start, GetCurrentTimestamp()), 1);
 }
 
 /* Score the row within the time limit */
