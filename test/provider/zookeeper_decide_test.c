@@ -8,15 +8,6 @@
 
 #define SECONDS			INT64_C(1000000000)
 
-const char *__lsan_default_suppressions(void);
-
-/* The library loses completions when a handle is closed (ZOOKEEPER-2894) */
-const char *
-__lsan_default_suppressions(void)
-{
-	return "leak:libzookeeper_mt\n";
-}
-
 static Node *
 open_through(Proxy *proxy, const char *name)
 {

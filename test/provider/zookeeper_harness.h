@@ -17,6 +17,15 @@
 #include "harness.h"
 #include "zookeeper.h"
 
+const char *__lsan_default_suppressions(void);
+
+/* The library loses completions when a handle is closed (ZOOKEEPER-2894) */
+const char *
+__lsan_default_suppressions(void)
+{
+	return "leak:libzookeeper_mt\n";
+}
+
 static void
 server(const char *command)
 {
