@@ -301,6 +301,8 @@ pass_rows(Gathering *gathering, const char *node)
 	const NullableDatum *value = gathering->values;
 	MemoryContext caller = MemoryContextSwitchTo(gathering->row_cxt);
 
+	if (gathering->query->salt != NULL)
+		*gathering->query->salt = salt;
 	for (int r = 0; r < gathering->nrows; r++)
 	{
 		CHECK_FOR_INTERRUPTS();
@@ -310,8 +312,11 @@ pass_rows(Gathering *gathering, const char *node)
 			slot->tts_values[c] = value->value;
 			slot->tts_isnull[c] = value->isnull;
 		}
-		slot->tts_values[COLUMN_XMIN] = TransactionIdGetDatum(InvalidTransactionId);
-		slot->tts_values[COLUMN_TABLE] = ObjectIdGetDatum(salt);
+		if (gathering->query->salt == NULL)
+		{
+			slot->tts_values[COLUMN_XMIN] = TransactionIdGetDatum(InvalidTransactionId);
+			slot->tts_values[COLUMN_TABLE] = ObjectIdGetDatum(salt);
+		}
 		(void) gathering->dest->receiveSlot(ExecStoreVirtualTuple(slot), gathering->dest);
 	}
 	MemoryContextSwitchTo(caller);

@@ -19,8 +19,9 @@
 #include "scale/message.h"
 #include "scale/steps.h"
 
-/* The most later events for which steps are computed ahead */
-#define STEPS_AHEAD 32
+/* The most later events for which steps are computed ahead: in the first reply, and in others */
+#define FIRST_STEPS 32
+#define FURTHER_STEPS 512
 
 /* A request that is being answered */
 typedef struct Answering
@@ -318,6 +319,7 @@ answer_outcome(Answering *answering, RaStep first)
 		palloc(fs->nlookups * sizeof(uint64)),
 	(RaWindow **) palloc0(fs->nlookups * sizeof(RaWindow *))};
 	RaWindowAccess look = answering->look;
+	int			ahead = first.moved ? FURTHER_STEPS : FIRST_STEPS;
 	ListCell   *lc;
 
 	recent[l] = recent_for(answering, &first);
@@ -325,7 +327,7 @@ answer_outcome(Answering *answering, RaStep first)
 	look.later = later.until > time || first.moved ? &later : NULL;
 	if (!answer_step(answering, look, &first))
 		return false;
-	for (int i = 0; i < STEPS_AHEAD && look.later != NULL && answering->entity->delay == 0; i++)
+	for (int i = 0; i < ahead && look.later != NULL && answering->entity->delay == 0; i++)
 	{
 		int64		next = later.next[l];
 

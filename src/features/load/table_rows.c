@@ -139,6 +139,7 @@ struct RaTableRows
 	bool		narrow;			/* use the narrow query; open_entities() may clear this */
 	bool		skips;			/* see ra_table_rows_open_narrow() */
 	int		   *positions;		/* of the captured columns in the query's result; 0: not there */
+	Oid			salt;			/* see RaTableQuery; 0 while this node's rows are received */
 	int64		pages_before;	/* ra_pages_from_storage() at the start */
 	int64		received;		/* number of rows so far ... */
 	int64		accessed;		/* ... and of the pages that the executor has needed for them */
@@ -598,6 +599,30 @@ ra_read_keys_after(RaFeatureSet *fs, int64 after, int limit, Snapshot snapshot)
 	return rows;
 }
 
+int64
+ra_read_latest_time(RaFeatureSet *fs)
+{
+	const char *time = quote_identifier(get_attname(fs->relid, fs->time_attno, false));
+	char	   *sql = psprintf("SELECT t.%s FROM %s WHERE t.%s < 'infinity'"
+							   " ORDER BY 1 DESC LIMIT 1",
+							   time, ra_table_sql(fs, RA_OWN_GROUP, RA_ANY_SHARD), time);
+	int64		latest;
+	bool		isnull;
+	Reader		reader;
+
+	SPI_connect();
+	begin_reading(fs, plans_get(fs), &reader);
+	if (SPI_execute(sql, true, 1) != SPI_OK_SELECT)
+		elog(ERROR, "could not read events of stream \"%s\"", fs->name);
+	end_reading(&reader);
+	if (SPI_processed == 0 ||
+		!ra_time_value(fs, SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1, &isnull),
+					   &latest))
+		latest = PG_INT64_MIN;
+	SPI_finish();
+	return latest;
+}
+
 /* Copy row r of a result, which has the captured columns from its second column on */
 static RaRow *
 copy_result_row(RaFeatureSet *fs, const SPITupleTable *table, uint64 r)
@@ -803,11 +828,15 @@ identify_rows(RaTableRows *rows, Size first)
 static void
 gather(RaTableRows *rows, RaTableQuery *query, Portal local)
 {
+	int			time = ra_captured_index(rows->fs, rows->fs->time_attno);
+
 	query->portion = rows->series.portion;
-	query->time_column = MANY_CAPTURED + ra_captured_index(rows->fs, rows->fs->time_attno);
+	query->time_column = rows->narrow ? rows->positions[time] : MANY_CAPTURED + time;
+	query->salt = rows->narrow ? &rows->salt : NULL;
 	query->cut = &rows->series.cut;
 	rows->several = true;
 	ra_gather_hook(rows->fs, query, local->tupDesc, &rows->receiver);
+	rows->salt = 0;
 	identify_rows(rows, 0);
 }
 
@@ -885,7 +914,8 @@ receive_row(TupleTableSlot *slot, DestReceiver *self)
 	if (rows->narrow)
 	{
 		stored->version = rows->skips ? ra_current_version(rows->portal->queryDesc->planstate) :
-			(RaRowVersion) {FrozenTransactionId};
+			(RaRowVersion) {.xmin = rows->salt != 0 ? InvalidTransactionId : FrozenTransactionId,
+		.table = rows->salt};
 		copy_values(rows, &stored->row, slot->tts_values, slot->tts_isnull, rows->positions,
 					rows->portion_cxt);
 		return true;
@@ -1377,8 +1407,8 @@ open_entities(RaTableRows *rows, int n, const RaRebuild *rebuilds, int64 lower, 
 		set_planner(&level, "enable_sort", enable_sort, false);
 	}
 
-	/* other nodes' rows need their system columns, and must be of the same type as ours */
-	rows->narrow &= !elsewhere && rows->series.rebuilds == NULL;
+	/* only this node's executor knows the versions of a narrow query's rows */
+	rows->narrow &= !rows->skips || (!elsewhere && rows->series.rebuilds == NULL);
 	begin_reading(fs, plans, &reader);
 	portal = open_cursor(rows, shard, args, lower);
 	if (rows->narrow && rows->skips && !ra_can_find_version(portal->queryDesc->planstate))
@@ -1404,7 +1434,7 @@ open_entities(RaTableRows *rows, int n, const RaRebuild *rebuilds, int64 lower, 
 		AtEOXact_GUC(false, level);
 	if (elsewhere)
 	{
-		query = entities_query(fs, entity_no, shard, args, false, PG_INT64_MIN);
+		query = entities_query(fs, entity_no, shard, args, rows->narrow, PG_INT64_MIN);
 		gather(rows, &query, portal);
 	}
 	return portal;

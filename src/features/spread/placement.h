@@ -64,10 +64,7 @@ typedef struct RaPlacement
 	List	   *missing;		/* names of the nodes that did not answer */
 } RaPlacement;
 
-/*
- * A query of a stream's table that any node can run.  Its second and third columns must be xmin and
- * tableoid.
- */
+/* A query of a stream's table that any node can run */
 typedef struct RaTableQuery
 {
 	StringInfoData sql;			/* without the table ... */
@@ -79,6 +76,12 @@ typedef struct RaTableQuery
 	bool		by_index;		/* an index must be used, whatever the planner expects */
 	bool		complete;		/* a node that does not answer is an error for any purpose */
 
+	/*
+	 * Receives the salt of the node whose rows are being passed.  If it is NULL, the second and
+	 * third columns must be xmin and tableoid.  They are then set to an invalid ID and the salt.
+	 */
+	Oid		   *salt;
+
 	/* A query that is in order of time can be limited to a portion of each node's rows */
 	int			portion;		/* 0 for all rows */
 	int			time_column;
@@ -87,7 +90,7 @@ typedef struct RaTableQuery
 
 /*
  * Run a query on the other nodes that may have such rows, and pass the rows to "dest" with the
- * types in "desc".  Their xmin is invalid, and their tableoid holds the salt for ra_salted_key().
+ * types in "desc".
  */
 extern void (*ra_gather_hook) (RaFeatureSet *fs, const RaTableQuery *query, TupleDesc desc,
 							   DestReceiver *dest);
