@@ -42,6 +42,7 @@ typedef struct Consulted
 	bool		has_open;		/* the first reply had open rows */
 	int64		version;		/* see ra_ledger_version(); -1 before the first reply */
 	List	   *taken;
+	int			cursor;			/* the index in "taken" from which the next search starts */
 } Consulted;
 
 typedef struct Consultation
@@ -59,6 +60,8 @@ typedef struct Consultation
 static const RaKnownFeatures *consult(RaFeatureSet *fs, const RaWindowAccess *look, RaNewRow *new,
 									  const RaCacheTrust *trust);
 static List *reserve(Consultation *consultation, const RaWindowAccess *look);
+static List *reserving_requests(RaFeatureSet *fs, const RaRow *row, const RaEntityId *ids,
+								const RaReservation *reservation);
 static RaRequest *make_question(Consultation *consultation, const RaWindowAccess *look,
 								const RaCacheTrust *trust, int lookup);
 static void set_step(const Consultation *consultation, RaRequest *request, const RaStep *step);
@@ -68,9 +71,11 @@ static void read_steps(void *arg);
 static bool fetch(RaFeatureSet *fs, const RaWindowAccess *look, int lookup);
 static RaStep step_for(const Consultation *consultation, const RaWindowAccess *look, int feature);
 static const Taken *find_step(Consultation *consultation, int lookup, const RaStep *step);
+static void announce(RaFeatureSet *fs, const RaRow *row, const RaEntityId *ids, bool replaces,
+					 SubTransactionId subxact);
 static void catch_up(RaFeatureSet *fs, List *nodes, int *pause);
 
-const RaOwnerHooks ra_consult_hooks = {consult, ra_reservations_settle, catch_up};
+const RaOwnerHooks ra_consult_hooks = {consult, ra_reservations_settle, announce, catch_up};
 
 /* Return a number of a request's reply */
 static inline int64
@@ -91,7 +96,7 @@ consult(RaFeatureSet *fs, const RaWindowAccess *look, RaNewRow *new, const RaCac
 	RaRecent   *open = palloc0(fs->nlookups * sizeof(RaRecent));
 	List	   *reservations;
 	List	   *questions = NIL;
-	bool		all_own = true;
+	bool		reserve_first = new->shared.combined;
 
 	*consultation = (Consultation) {
 		{palloc0(fs->nlookups * sizeof(bool)), NULL, fetch, open}, CurrentMemoryContext, look->row,
@@ -107,11 +112,11 @@ consult(RaFeatureSet *fs, const RaWindowAccess *look, RaNewRow *new, const RaCac
 
 		consultation->lookups[l] = (Consulted) {request, ra_routing(fs, false), false, -1};
 		questions = request != NULL ? lappend(questions, request) : questions;
-		all_own &= request == NULL || ra_look_is_own(fs, look, l);
+		reserve_first |= request != NULL && !ra_look_is_own(fs, look, l);
 	}
 
 	/* two rows that read each other's windows must not both miss the other's reservation */
-	if (!all_own && reservations != NIL)
+	if (reserve_first && reservations != NIL)
 		ra_inquire(&consultation->inquiry, reservations);
 	if (questions != NIL || reservations != NIL)
 		ra_inquire(&consultation->inquiry, list_concat(reservations, questions));
@@ -132,8 +137,6 @@ reserve(Consultation *consultation, const RaWindowAccess *look)
 	RaNewRow   *new = consultation->new;
 	RaRow	   *row = memcpy(palloc(sizeof(RaRow)), look->row, sizeof(RaRow));
 	const RaReservation *reservation;
-	List	   *requests = NIL;
-	ListCell   *lc;
 
 	if (new->marked != NULL)
 		*row = (RaRow) {new->marked->values, new->marked->nulls, row->timed, row->time, row->key};
@@ -143,12 +146,29 @@ reserve(Consultation *consultation, const RaWindowAccess *look)
 		new->open_missing = true;
 		return NIL;
 	}
-	consultation->screened.reservation = *reservation;
+
+	/*
+	 * Each owner has its own order of reservations.  So for a limit on several entities, the row
+	 * counts the later ones too.  Of two rows, at least one then counts the other everywhere.
+	 */
+	consultation->screened.reservation = new->shared.combined ?
+		(RaReservation) {.xid = reservation->xid} : *reservation;
 	consultation->inquiry.reservation = reservation->id;
 	consultation->inquiry.barrier = false;
+	return reserving_requests(fs, row, look->ids, reservation);
+}
+
+/* Return a request for each shared entity of a reserved row.  "ids" is by entity. */
+static List *
+reserving_requests(RaFeatureSet *fs, const RaRow *row, const RaEntityId *ids,
+				   const RaReservation *reservation)
+{
+	List	   *requests = NIL;
+	ListCell   *lc;
+
 	foreach(lc, ra_routing(fs, false)->entity_lookups)
 	{
-		if (!look->ids[fs->lookups[lfirst_int(lc)].entity].present)
+		if (!ids[fs->lookups[lfirst_int(lc)].entity].present)
 			continue;
 		requests = lappend(requests, ra_make_request(RA_RESERVE_ROW, row, lfirst_int(lc), NULL));
 		((RaRequest *) llast(requests))->note = ra_reservation_note(reservation);
@@ -268,6 +288,7 @@ read_steps(void *arg)
 	List	   *features = consulted->routing->features[request->lookup];
 	int			n = list_length(features);
 	int			at = RA_REPLY_FIELDS + (int) reply_number(request, RA_REPLY_WRITERS);
+	int			first = list_length(consulted->taken);
 
 	for (; at + 2 + 2 * n <= list_length(request->reply); at += 2 + 2 * n)
 	{
@@ -284,6 +305,7 @@ read_steps(void *arg)
 			taken->extras[i] = reply_number(request, at + 3 + 2 * i);
 		}
 		consulted->taken = lappend(consulted->taken, taken);
+		consulted->cursor = first;
 	}
 }
 
@@ -365,13 +387,14 @@ find_step(Consultation *consultation, int lookup, const RaStep *step)
 	{
 		MemoryContext caller;
 
-		/* the step is most likely in the latest reply */
-		for (int i = list_length(consulted->taken) - 1; i >= 0; i--)
+		/* steps are mostly needed in the order of the replies */
+		for (int n = list_length(consulted->taken), i = 0; i < n; i++)
 		{
-			const Taken *taken = list_nth(consulted->taken, i);
+			const Taken *taken = list_nth(consulted->taken, consulted->cursor);
 
 			if (strcmp(taken->step, text) == 0)
 				return taken;
+			consulted->cursor = (consulted->cursor + 1) % n;
 		}
 		if (consulted->request->status != RA_REQUEST_DONE)
 			return NULL;
@@ -383,6 +406,18 @@ find_step(Consultation *consultation, int lookup, const RaStep *step)
 		ra_row_store(consultation->inquiry.fs, consultation->row);
 		MemoryContextSwitchTo(caller);
 	}
+}
+
+/* See RaOwnerHooks.announce.  An owner that does not answer gets the row when it is back in sync. */
+static void
+announce(RaFeatureSet *fs, const RaRow *row, const RaEntityId *ids, bool replaces,
+		 SubTransactionId subxact)
+{
+	const RaReservation *reservation = ra_reserve_stored(fs, row, replaces, subxact);
+
+	if (reservation != NULL)
+		ra_inquire(&(RaInquiry) {fs, .reservation = reservation->id},
+				   reserving_requests(fs, row, ids, reservation));
 }
 
 /* See RaOwnerHooks.catch_up */

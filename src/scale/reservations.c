@@ -15,6 +15,9 @@
 #include "scale/reservations.h"
 #include "scale/scale.h"
 
+/* A transaction with this many reservations makes no more for rows that pass no screen */
+#define MOST_UNSCREENED 100
+
 typedef struct Made
 {
 	RaOrigin   *origin;
@@ -58,6 +61,19 @@ ra_reserve_screened(const RaFeatureSet *fs, const RaRow *row, bool replaces,
 	}
 	MemoryContextSwitchTo(caller);
 	return one->reservation.id != 0 ? &one->reservation : NULL;
+}
+
+const RaReservation *
+ra_reserve_stored(const RaFeatureSet *fs, const RaRow *row, bool replaces,
+				  SubTransactionId subxact)
+{
+	const RaReservation *reservation;
+
+	if (list_length(made) >= MOST_UNSCREENED)
+		return NULL;
+	reservation = ra_reserve_screened(fs, row, replaces, subxact);
+	ra_reservations_settle(true);
+	return reservation;
 }
 
 void

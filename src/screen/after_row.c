@@ -34,9 +34,11 @@
 #include "features/overlay/unapplied.h"
 #include "features/overlay/xact_cache.h"
 #include "features/spread/own_rows.h"
+#include "features/spread/placement.h"
 #include "rules/api/assess.h"
 #include "rules/ddl/depend.h"
 #include "rules/load/locks.h"
+#include "rules/newrow/owners.h"
 #include "screen/after_row.h"
 #include "screen/deadline.h"
 #include "screen/row.h"
@@ -68,6 +70,8 @@ typedef struct Change
 	RaValue   **measures[2];
 	bool		measured;		/* the result of attempt_measuring() */
 	RaAlertDraft *draft;		/* for identify_alert() */
+	RaEntityId *announced;		/* these two are for announce() */
+	SubTransactionId subxact;
 } Change;
 
 /* An alert that is to be written */
@@ -87,6 +91,8 @@ static CommandId latest_command = FirstCommandId;
 static char *record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row,
 						   TupleTableSlot *new_row, Size *verdict_len);
 static bool record_rows(Change *change, char op, void **decided);
+static void announce_unscreened(Change *change);
+static void announce(void *arg);
 static void skip_recording(int32 stream_id, const Change *deleted);
 static bool must_be_first(TupleTableSlot *slot, bool old);
 static bool is_changing(const RaFeatureSet *source);
@@ -199,7 +205,55 @@ record_rows(Change *change, char op, void **decided)
 		*decided = adopt_decision(change);
 	if (op == RA_OP_INSERT && !noted)
 		ra_recent_note(&change->rs->fs, NULL, &versions[0], false, &writer);
+	if (op != RA_OP_DELETE && !proposed && *decided == NULL && !ra_updates_waiting())
+		announce_unscreened(change);
 	return proposed;
+}
+
+/*
+ * With concurrency=pending, every uncommitted row counts for other payments.  So reserve one that
+ * has passed no screen at the owners of the shared entities whose windows it changes.
+ */
+static void
+announce_unscreened(Change *change)
+{
+	const RaFeatureSet *fs = &change->rs->fs;
+	const RaRow *rows = change->rows;
+	int			s = change->slots[1] != NULL ? 1 : 0;
+	bool		any = false;
+
+	if (!change->rs->pending || !ra_has_shared(fs) || !rows[s].timed || ra_stream_invalidated())
+		return;
+	change->announced = palloc0(fs->nentities * sizeof(RaEntityId));
+	for (int e = 0; e < fs->nentities; e++)
+	{
+		const RaEntityId *id = &change->ids[s][e];
+		bool		in_place = s == 1 && rows[0].timed && rows[0].time == rows[1].time &&
+			change->ids[0][e].present && ra_same_entity(change->ids[0][e].hash, id->hash);
+
+		if (!fs->entities[e].shared || !id->present ||
+			ra_effect(&fs->entities[e], change->measures[s][e],
+					  in_place ? change->measures[0][e] : NULL).changed == 0)
+			continue;
+		change->announced[e] = *id;
+		any = true;
+	}
+	change->subxact = GetCurrentSubTransactionId();
+	if (any)
+		(void) ra_attempt(GetUserId(), announce, change);
+}
+
+/* The step of announce_unscreened() */
+static void
+announce(void *arg)
+{
+	Change	   *change = arg;
+	bool		replaces = change->slots[1] != NULL;
+	int			level = ra_settings_enter_scoring();
+
+	ra_owner_hooks->announce(&change->rs->fs, &change->rows[replaces], change->announced, replaces,
+							 change->subxact);
+	ra_settings_leave(level);
 }
 
 /* Report the time of a deleted row as outdated; all times if it is NULL or has none */

@@ -13,6 +13,7 @@
  */
 #include "postgres.h"
 
+#include "common/pg_prng.h"
 #include "miscadmin.h"
 #include "utils/inval.h"
 #include "utils/rel.h"
@@ -122,6 +123,12 @@ let_nodes_catch_up(RaScreen *screen, int *pause)
 {
 	TimestampTz start = GetCurrentTimestamp();
 
+	/* at another owner, their screens may be waiting for this row, so it steps back for a while */
+	if (screen->new.shared.undecided && !screen->new.shared.blocked)
+	{
+		ra_owner_hooks->settle(false);
+		*pause = (int) pg_prng_uint64_range(&pg_global_prng_state, 1, *pause + 2);
+	}
 	ra_nodes_limit(*screen->patience);
 	PG_TRY();
 	{
@@ -294,7 +301,8 @@ assess(void *arg)
 	new->open_missing = false;
 	new->open_too = screen->options.concurrency == RA_CONCURRENCY_PENDING && !screen->baseline;
 	new->as_new = screen->baseline;
-	new->shared = (RaSharedRow) {new->open_too && screen->entities.reserved, screen->subxact};
+	new->shared = (RaSharedRow) {new->open_too && screen->entities.reserved, screen->subxact,
+	screen->entities.combined};
 
 	/* a deleted row that comes back must also fit beside the rows that have taken its place */
 	new->later_too = screen->options.concurrency != RA_CONCURRENCY_COMMITTED ||

@@ -22,6 +22,7 @@
 #include "utils/memutils.h"
 
 #include "compat.h"
+#include "features/spread/placement.h"
 #include "rules/newrow/deny.h"
 #include "rules/score/score.h"
 #include "screen/entities.h"
@@ -46,6 +47,7 @@ typedef struct HeldLocks
 static HeldLocks of_rows;
 static HeldLocks of_transaction;	/* the server releases them at the end */
 
+static bool reads_several_shared(const RaFeatureSet *fs, const RaRule *rule);
 static bool is_chosen(const RaEntity *entity, const List *chosen);
 static bool is_entity(const RaEntity *entity, const List *names);
 static void warn_of_unknown(const RaRuleSet *rs, const List *chosen);
@@ -72,12 +74,15 @@ ra_screen_entities(RaRuleSet *rs, const RaRow *row, const List *chosen, bool pen
 	Bitmapset  *lookups = NULL;
 	int			l = -1;
 
+	entities->combined = false;
 	for (int r = 0; r < rs->nrules; r++)
 	{
 		const RaRule *rule = &rs->rules[r];
 
 		if (ra_rule_weight(rule) >= least)
 			lookups = bms_add_members(lookups, rule->lookups);
+		if (pending && ra_has_shared(&rs->fs) && ra_rule_weight(rule) >= Max(rs->deny_at, 1))
+			entities->combined |= reads_several_shared(&rs->fs, rule);
 	}
 	entities->reserved = false;
 	for (int e = 0; e < rs->fs.nentities && pending; e++)
@@ -100,6 +105,23 @@ ra_screen_entities(RaRuleSet *rs, const RaRow *row, const List *chosen, bool pen
 	qsort(entities->keys, entities->n, sizeof(uint64), compare_keys);
 	if (chosen != NIL)
 		warn_of_unknown(rs, chosen);
+}
+
+/* Does a rule read shared entities that may have different owners? */
+static bool
+reads_several_shared(const RaFeatureSet *fs, const RaRule *rule)
+{
+	const char *label = NULL;
+
+	for (int l = -1; (l = bms_next_member(rule->lookups, l)) >= 0;)
+	{
+		const RaEntity *entity = &fs->entities[fs->lookups[l].entity];
+
+		if (entity->shared && label != NULL && strcmp(label, entity->label) != 0)
+			return true;
+		label = entity->shared ? entity->label : label;
+	}
+	return false;
 }
 
 static bool

@@ -237,7 +237,7 @@ choose_objects(RaLoader *loader, RaVersion *config)
 	ListCell   *lc;
 
 	/* the check of a change counts all measures of an entity together, since a screen may go */
-	loader->separate = ra_find_screens(loader->names.rel, &rs->on_failure) && loader->uses == NULL;
+	loader->separate = ra_find_screens(loader->names.rel, rs) && loader->uses == NULL;
 	if (config->reader != NULL)
 		loader->separate = config->reader->separate;
 	ra_mark_screened(config);

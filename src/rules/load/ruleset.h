@@ -167,6 +167,7 @@ typedef struct RaRuleSet
 	Bitmapset **feature_columns;	/* for each feature, the columns that it reads */
 	RaRuleSetKind kind;
 	RaDecision	on_failure;		/* the strictest option among the table's screens */
+	bool		pending;		/* one of them has concurrency=pending */
 	bool		active_only;	/* for the present event, other rules are not evaluated */
 	bool		screens_less;	/* screens leave out some of its features or models */
 	List	   *feature_entities;	/* for screens: the column names of all features' entities */

@@ -37,7 +37,7 @@ static void mark_name(RaVersion *config, const char *name);
 static void mark_model(RaVersion *config, RaModelRow *model);
 static void mark_feature(RaVersion *config, RaFeatureRow *feature);
 static void mark_reference(RaVersion *config, RaReferenceDefinition *reference);
-static RaDecision read_on_failure(HeapTuple trigger, TupleDesc desc);
+static bool has_option(HeapTuple trigger, TupleDesc desc, const char *option);
 
 static inline bool
 is_word_char(char c)
@@ -225,7 +225,7 @@ ra_keep_screened(RaVersion *config)
 }
 
 bool
-ra_find_screens(Relation rel, RaDecision *on_failure)
+ra_find_screens(Relation rel, RaRuleSet *rs)
 {
 	bool		partitioned = rel->rd_rel->relkind == RELKIND_PARTITIONED_TABLE;
 	Relation	triggers = table_open(TriggerRelationId, AccessShareLock);
@@ -240,7 +240,7 @@ ra_find_screens(Relation rel, RaDecision *on_failure)
 				ObjectIdGetDatum(RelationGetRelid(rel)));
 	scan = systable_beginscan(triggers, TriggerRelidNameIndexId, !partitioned, NULL,
 							  partitioned ? 0 : 1, &key);
-	*on_failure = RA_APPROVE;
+	rs->on_failure = RA_APPROVE;
 	while (HeapTupleIsValid(tuple = systable_getnext(scan)))
 	{
 		Form_pg_trigger trigger = (Form_pg_trigger) GETSTRUCT(tuple);
@@ -251,16 +251,20 @@ ra_find_screens(Relation rel, RaDecision *on_failure)
 			  ra_root_table(trigger->tgrelid) != RelationGetRelid(rel))))
 			continue;
 		found = true;
-		*on_failure = Max(*on_failure, read_on_failure(tuple, RelationGetDescr(triggers)));
+		if (has_option(tuple, RelationGetDescr(triggers), "on_failure=closed"))
+			rs->on_failure = RA_DENY;
+		if (has_option(tuple, RelationGetDescr(triggers), "on_failure=review"))
+			rs->on_failure = Max(rs->on_failure, RA_REVIEW);
+		rs->pending |= has_option(tuple, RelationGetDescr(triggers), "concurrency=pending");
 	}
 	systable_endscan(scan);
 	table_close(triggers, AccessShareLock);
 	return found;
 }
 
-/* Return the decision that a screen's option on_failure stands for */
-static RaDecision
-read_on_failure(HeapTuple trigger, TupleDesc desc)
+/* Does a screen have this argument after the names of its two columns? */
+static bool
+has_option(HeapTuple trigger, TupleDesc desc, const char *option)
 {
 	bool		isnull;
 	Datum		arguments = heap_getattr(trigger, Anum_pg_trigger_tgargs, desc, &isnull);
@@ -268,13 +272,11 @@ read_on_failure(HeapTuple trigger, TupleDesc desc)
 
 	for (int a = 0; a < ((Form_pg_trigger) GETSTRUCT(trigger))->tgnargs; a++)
 	{
-		if (a >= 2 && strcmp(argument, "on_failure=closed") == 0)
-			return RA_DENY;
-		if (a >= 2 && strcmp(argument, "on_failure=review") == 0)
-			return RA_REVIEW;
+		if (a >= 2 && strcmp(argument, option) == 0)
+			return true;
 		argument += strlen(argument) + 1;
 	}
-	return RA_APPROVE;
+	return false;
 }
 
 Bitmapset *

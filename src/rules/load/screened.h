@@ -8,6 +8,7 @@
 #include "postgres.h"
 
 #include "rules/load/load.h"
+#include "rules/load/ruleset.h"
 
 static inline bool
 ra_rule_row_is_screened(const RaRuleRow *rule)
@@ -24,8 +25,8 @@ extern void ra_mark_screened(RaVersion *config);
 /* After ra_mark_screened(), remove all rows that screens do not need */
 extern void ra_keep_screened(RaVersion *config);
 
-/* Has the table, or a partition of it, a screen?  *on_failure is the strictest of their options. */
-extern bool ra_find_screens(Relation rel, RaDecision *on_failure);
+/* Does the table, or a partition of it, have a screen?  Sets rs->on_failure and rs->pending. */
+extern bool ra_find_screens(Relation rel, RaRuleSet *rs);
 
 /* Add the columns that the stream's events carry, as far as the table still has them */
 extern Bitmapset *ra_add_layout_columns(Bitmapset *columns, Relation rel, int32 layout_id);

@@ -24,6 +24,10 @@ typedef struct RaOwnerHooks
 	/* The row that was reserved last goes on to be stored, or does not */
 	void		(*settle) (bool accepted);
 
+	/* Reserve a row that was stored without a screen, for the entities that are present in "ids" */
+	void		(*announce) (RaFeatureSet *fs, const RaRow *row, const RaEntityId *ids,
+							 bool replaces, SubTransactionId subxact);
+
 	/*
 	 * Have these nodes tell the owners what has become of their reservations.  Before that, sleep
 	 * for *pause milliseconds, and lengthen it for the next call.

@@ -365,18 +365,27 @@ score_outcome(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaHighest *hig
 		ra_highest_note(highest, rs, score);
 }
 
-/* Is a denied row also denied if all open transactions roll back?  Its score stays as it is. */
+/*
+ * Is a denied row also denied if all open transactions roll back, and if they make as much room as
+ * they can?  Its score stays as it is.
+ */
 static bool
 is_denied_anyway(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaScore *score)
 {
+	Size		size = rs->fs.nentities * sizeof(uint64);
 	RaHighest	denial = {0};
-	bool		denied;
+	bool		denied = true;
 
 	ra_highest_note(&denial, rs, score);
-	new->open_too = new->as_committed = false;
-	score_once(rs, *look, new, score);
+	new->as_committed = false;
+	new->least = memset(palloc(size), 0xFF, size);
+	for (int open_too = 0; open_too < 2 && denied; open_too++)
+	{
+		new->open_too = open_too;
+		score_once(rs, *look, new, score);
+		denied = score->decision == RA_DENY;
+	}
 	new->open_too = true;
-	denied = score->decision == RA_DENY;
 	ra_highest_restore(&denial, rs, score);
 	return denied;
 }

@@ -20,11 +20,12 @@ typedef struct RaSharedRow
 {
 	bool		reserves;		/* their owners must reserve the row, and count open rows */
 	SubTransactionId subxact;	/* that is going to store the row */
+	bool		combined;		/* a rule that can deny it alone reads several of them */
 
 	bool		reserved;		/* out: they have */
 	List	   *reserving;		/* out: names of the nodes whose open rows they have counted ... */
 	bool		undecided;		/* out: ... of which a screen may yet refuse some */
-	bool		decisive;		/* out: the row is denied, but would not be without open rows */
+	bool		decisive;		/* out: the row is denied, but may pass once open rows have ended */
 	bool		blocked;		/* out: open_missing is set, but only until those rows are gone */
 	bool		unguarded;		/* out: it is set because the transaction has too many rows */
 	bool		drifted;		/* out: a window has changed between two answers of its owner */
