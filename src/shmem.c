@@ -100,6 +100,7 @@ ra_shmem_startup(void)
 				pg_atomic_init_u64(&db->prepared[t], 0);
 			}
 			pg_atomic_init_u64(&db->drain_requested, 0);
+			pg_atomic_init_u32(&db->syncs, 0);
 			pg_atomic_init_u64(&db->refused_changes, 0);
 			pg_atomic_init_u64(&db->rules_written, 0);
 			pg_atomic_init_u64(&db->caught_up, 0);

@@ -99,6 +99,7 @@ typedef struct RaDatabase
 	pg_atomic_uint64 members_asked; /* a hash of who was a member when they were asked last */
 	pg_atomic_uint64 catching_up;	/* TimestampTz since which events wait for that, 0: they don't */
 	pg_atomic_uint32 rebuilding;	/* 1: the worker reads windows from a table */
+	pg_atomic_uint32 syncs;		/* how often owners have discarded their windows for this node */
 	pg_atomic_uint32 prepared_noted;	/* RaPreparedNoted */
 	pg_atomic_uint32 misfit;	/* 1: it waits, since the extension has not the library's version */
 	pg_atomic_uint64 batches;	/* statistics since server start */

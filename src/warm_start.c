@@ -28,6 +28,7 @@
 #include "storage/ipc.h"
 #include "storage/latch.h"
 #include "storage/shmem.h"
+#include "utils/guc.h"
 #include "utils/timestamp.h"
 #include "utils/wait_event.h"
 
@@ -36,6 +37,9 @@
 #include "warm_start.h"
 
 #define POLL_MS 10
+
+/* How the application_name of a node's connection begins (cluster/net/connect.c) */
+#define NODE_APPLICATION "risk_alert "
 
 static TimestampTz started_at;	/* inherited from the postmaster */
 static pg_atomic_uint64 *first_connection = NULL;	/* its time, or 0; in shared memory */
@@ -91,6 +95,10 @@ ra_warm_start_xact(XactEvent event)
 
 	if (!IsInitProcessingMode() || MyBackendType != B_BACKEND || event != XACT_EVENT_PRE_COMMIT ||
 		first_connection == NULL || RecoveryInProgress())
+		return;
+
+	/* shared windows are loaded over the connections of the cluster's nodes */
+	if (strncmp(application_name, NODE_APPLICATION, strlen(NODE_APPLICATION)) == 0)
 		return;
 	now = GetCurrentTimestamp();
 	if (pg_atomic_compare_exchange_u64(first_connection, &first, now))

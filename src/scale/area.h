@@ -27,8 +27,9 @@ typedef enum RaRecordKind
 	RA_RECORD_INBOX,			/* relay.h */
 	RA_RECORD_NODE,				/* relay.h; by name */
 	RA_RECORD_LOCKED,			/* gather.c; by stream and node */
-	RA_RECORD_ORIGIN,			/* origin.c; by stream */
-	RA_RECORD_LEDGER			/* ledger.c; by stream */
+	RA_RECORD_ORIGIN,			/* origin.c; by stream and group */
+	RA_RECORD_LEDGER,			/* ledger.c; likewise */
+	RA_RECORD_ACTIVITY			/* activity.c; likewise */
 } RaRecordKind;
 
 /*

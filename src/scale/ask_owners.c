@@ -76,7 +76,7 @@ is_open(const RaRequest *request)
 void
 ra_ask_owners(RaFeatureSet *fs, List *requests, RaAsking how)
 {
-	bool		batch = how != RA_ASK_ON_DEMAND;
+	bool		batch = how == RA_ASK_FOR_BATCH || how == RA_ASK_FOR_RESERVED;
 
 	if (batch)
 		pg_atomic_write_u32(&ra_my_database()->shares[ra_my_share].soon_ms, RA_SOON_SPREAD_MS);
@@ -84,8 +84,8 @@ ra_ask_owners(RaFeatureSet *fs, List *requests, RaAsking how)
 	{
 		bool		careful = how == RA_ASK_FOR_RESERVED && !apart &&
 			ra_exchange_released(fs->stream_id);
-		RaInquiry	inquiry = {fs, apart, .barrier = !careful, .load = batch, .batch = batch,
-		.careful = careful};
+		RaInquiry	inquiry = {fs, apart, .barrier = !careful, .load = how != RA_ASK_ON_DEMAND,
+		.batch = batch, .careful = careful, .ahead = how == RA_ASK_AHEAD};
 		const RaRouting *routing = ra_routing(fs, apart);
 		List	   *routed = NIL;
 		ListCell   *lc;
@@ -416,6 +416,8 @@ note_missing(RaInquiry *inquiry, const char *node, const char *reason)
 {
 	char	   *known = "it did not answer in time";
 
+	if (inquiry->ahead)
+		return;
 	(void) ra_node_outage(node, &known);
 	ra_node_is_missing(inquiry->fs, node, reason != NULL ? reason : known, false);
 }

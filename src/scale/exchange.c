@@ -400,9 +400,9 @@ static void
 run_task(void *arg)
 {
 	Task	   *task = arg;
-	bool		locked = ra_lock_stream_nowait(task->stream_id);
-	RaRuleSet  *rs = locked ? ra_ruleset_get(task->stream_id, RA_COMPLETE) : NULL;
 	bool		apart = ra_origin_is_apart(task->origin);
+	bool		locked = ra_lock_stream_nowait(task->stream_id, ra_group_ruleset(apart));
+	RaRuleSet  *rs = locked ? ra_ruleset_get(task->stream_id, ra_group_ruleset(apart)) : NULL;
 	RaTrial		trial;
 	int			level;
 

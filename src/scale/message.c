@@ -108,6 +108,7 @@ ra_message_begin(RaMessageKind kind, const RaFeatureSet *fs, const RaRouting *ro
 
 	ra_message_add(message, (char[]) {(char) kind, '\0'});
 	ra_message_add(message, fs->name);
+	ra_message_add_number(message, routing->apart);
 	ra_message_add_number(message, (int64) routing->signature);
 	ra_message_add(message, ra_node_name);
 	ra_message_add_number(message, (int64) ticket);

@@ -36,12 +36,12 @@ ra_codec_read(RaCodec *codec, char *text, bool *isnull)
 	return *isnull ? (Datum) 0 : InputFunctionCall(&codec->input, text, codec->ioparam, -1);
 }
 
-/* A message begins with one of these letters, then the stream, signature, sender and ticket */
+/* A message has one of these letters, then the stream, group, signature, sender and ticket */
 typedef enum RaMessageKind
 {
 	RA_MESSAGE_BARRIER = 'b',	/* then RA_BARRIER flags; the reply names owners out of sync */
 	RA_MESSAGE_CHANGES = 'c',	/* then the origin's news, and requests */
-	RA_MESSAGE_SYNC = 's',		/* then all open reservations, as requests */
+	RA_MESSAGE_SYNC = 's',		/* then ra_activity_bound(), and all open reservations */
 	RA_MESSAGE_QUESTIONS = 'q'	/* then the channel, RaInquiry.careful, and requests */
 } RaMessageKind;
 

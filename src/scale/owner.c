@@ -56,6 +56,7 @@ static bool change_event(const RaEntity *entity, const RaRequestGroup *group, Ra
 						 const RaEvent *event);
 static Presence presence(const RaOwned *owned, const RaRequestGroup *group,
 						 const RaInstance *instances);
+static bool cache_if_empty(RaOwned *owned, const RaRequestGroup *group);
 static Loading begin_reading(RaOwned *owned);
 static RaRequestStatus end_reading(Loading *loading, const RaRequestGroup *group, RaWindow **window,
 								   int64 upper);
@@ -238,6 +239,7 @@ ra_owned_change(RaOwned *owned, List *groups)
 		is_worth_changing(group, instances[1])};
 		bool		logged = ra_ledger_touch(owned->ledger, id_of(owned, group));
 
+		ra_activity_note(owned->activity, id_of(owned, group), group->last);
 		for (int r = 0; r < list_length(group->requests) && (cached[0] || cached[1] || logged); r++)
 		{
 			const RaRequest *request = list_nth(group->requests, r);
@@ -359,7 +361,23 @@ ra_owned_window(RaOwned *owned, const RaRequestGroup *group)
 		window.status = RA_REQUEST_UNABLE;
 	else if (found == ABSENT)
 		window.status = ra_ledger_need(owned->ledger, window.id);
+	if (window.status == RA_REQUEST_LOAD && owned->outage == 0 && cache_if_empty(owned, group))
+		window.status = RA_REQUEST_DONE;
 	return window;
+}
+
+/* Cache an empty window for a group, if its entity is known to have no rows in that time */
+static bool
+cache_if_empty(RaOwned *owned, const RaRequestGroup *group)
+{
+	int			e = entity_of(owned, group);
+	const RaEntity *entity = &owned->fs->entities[e];
+	int64		latest = ra_activity_latest(owned->activity, id_of(owned, group));
+
+	return latest <= ra_needed_from(entity, group->first) &&
+		ra_cache_put(writable_instance(owned, e), group->hash,
+					 ra_window_empty(&entity->spec,
+									 Max(latest, ra_kept_from(entity, group->first))), false);
 }
 
 void

@@ -9,8 +9,8 @@
 
 #include "postgres.h"
 
+#include "scale/activity.h"
 #include "scale/calls.h"
-#include "scale/ledger.h"
 
 /* The state of serving one message */
 typedef struct RaOwned
@@ -18,6 +18,7 @@ typedef struct RaOwned
 	RaFeatureSet *fs;
 	RaRouting  *routing;
 	RaLedger   *ledger;
+	RaActivity *activity;
 	int			origin;			/* the sender's position among the peers, or -1 */
 	RaChannel	channel;		/* says which windows may be loaded */
 
@@ -61,7 +62,10 @@ extern void ra_owned_reserve(RaOwned *owned, List *groups, bool inherited);
  */
 extern void ra_owned_load(RaOwned *owned, List *groups);
 
-/* Find the cached window of a group.  Reading it can release the lock, to load a bucket. */
+/*
+ * Find the cached window of a group, or make it if it is known to be empty.  All origins that are
+ * not down must be in sync.  Reading the window can release the lock, to load a bucket.
+ */
 extern RaOwnedWindow ra_owned_window(RaOwned *owned, const RaRequestGroup *group);
 
 /* Give all requests of a group a status */

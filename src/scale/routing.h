@@ -9,6 +9,7 @@
 
 #include "core/rendezvous.h"
 #include "features/spread/shared.h"
+#include "rules/load/ruleset.h"
 
 /* Entities hash to this many slots, each of which has an owner */
 #define RA_OWNER_SLOTS 1024
@@ -46,6 +47,13 @@ typedef struct RaRouting
 
 /* Return the routing of an RaSharedGroup.  It lives as long as the feature set. */
 extern RaRouting *ra_routing(RaFeatureSet *fs, bool apart);
+
+/* Return the rule set to use for a group.  That of screens is free of draft and shadow rules. */
+static inline RaRuleSetKind
+ra_group_ruleset(bool apart)
+{
+	return apart ? RA_COMPLETE : RA_FOR_SCREENS;
+}
 
 /* Does an entity belong to the routing's group? */
 static inline bool

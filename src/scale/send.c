@@ -22,8 +22,10 @@
 #include "capture/reader.h"
 #include "features/load/table_rows.h"
 #include "guc.h"
+#include "scale/activity.h"
 #include "scale/message.h"
 #include "scale/send.h"
+#include "shmem.h"
 
 /* A message has about this many changes, since payments' questions wait behind it */
 #define CHUNK 500
@@ -67,7 +69,7 @@ static bool send_chunks(const RaFeatureSet *fs, const RaRouting *routing, Delive
 						const RaNews *news);
 static StringInfo next_chunk(const RaFeatureSet *fs, const RaRouting *routing, Delivery *delivery,
 							 const RaNews *news);
-static void bring_in_sync(const RaFeatureSet *fs, RaRouting *routing, Delivery *deliveries);
+static void bring_in_sync(RaFeatureSet *fs, RaRouting *routing, Delivery *deliveries);
 
 bool
 ra_send_events(RaFeatureSet *fs, RaRouting *routing, List *events, const RaNews *news)
@@ -385,10 +387,11 @@ next_chunk(const RaFeatureSet *fs, const RaRouting *routing, Delivery *delivery,
 
 /* Send the owners that have offered a ticket their share of the open reservations */
 static void
-bring_in_sync(const RaFeatureSet *fs, RaRouting *routing, Delivery *deliveries)
+bring_in_sync(RaFeatureSet *fs, RaRouting *routing, Delivery *deliveries)
 {
 	RaOrigin   *origin = ra_origin(fs->stream_id, routing->apart);
 	bool		any = false;
+	int64		latest;
 	List	   *calls = NIL;
 	ListCell   *lc;
 	ListCell   *cell;
@@ -400,6 +403,7 @@ bring_in_sync(const RaFeatureSet *fs, RaRouting *routing, Delivery *deliveries)
 	}
 	if (!any)
 		return;
+	latest = ra_activity_bound(fs);
 	ra_recent_require_prepared();
 	foreach(lc, ra_origin_open(origin, fs))
 	{
@@ -421,6 +425,7 @@ bring_in_sync(const RaFeatureSet *fs, RaRouting *routing, Delivery *deliveries)
 		if (deliveries[o].offered == 0)
 			continue;
 		message = ra_message_begin(RA_MESSAGE_SYNC, fs, routing, deliveries[o].offered);
+		ra_message_add_number(message, latest);
 		ra_write_requests(message, routing, deliveries[o].requests);
 		deliveries[o].call = ra_message_call(message, routing->owners[o].name, RA_CHANNEL_QUICK);
 		calls = lappend(calls, deliveries[o].call);
@@ -432,5 +437,11 @@ bring_in_sync(const RaFeatureSet *fs, RaRouting *routing, Delivery *deliveries)
 			continue;
 		deliveries[o].ticket = deliveries[o].offered;
 		ra_origin_set_ticket(origin, o, deliveries[o].ticket);
+		if (routing->apart)
+			continue;
+
+		/* the owner has discarded its windows, so have the large ones loaded again */
+		pg_atomic_fetch_add_u32(&ra_my_database()->syncs, 1);
+		ra_wake_workers_of(RA_STREAM_BIT(fs->stream_id));
 	}
 }

@@ -157,11 +157,12 @@ serve_message(void *arg)
 	ra_trial_end(&trial);
 }
 
-/* Read the message's header.  Find the routing that has its signature, if the caller may. */
+/* Read the message's header.  Check the caller's privileges, and that the nodes agree. */
 static void
 agree(Serving *serving)
 {
 	char	   *name = ra_message_text(&serving->message);
+	bool		apart = ra_message_number(&serving->message) != 0;
 	uint64		signature = (uint64) ra_message_number(&serving->message);
 	int32		stream_id = ra_stream_by_name(name);
 	RaOwned    *owned = &serving->owned;
@@ -170,23 +171,19 @@ agree(Serving *serving)
 	serving->sender = ra_message_text(&serving->message);
 	serving->ticket = (uint64) ra_message_number(&serving->message);
 	if (stream_id == 0 || RecoveryInProgress() || ra_cluster->passive ||
-		!ra_lock_stream_nowait(stream_id))
+		!ra_lock_stream_nowait(stream_id, ra_group_ruleset(apart)))
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg(stream_id == 0 ? "it has no stream \"%s\"" :
 						"it is a standby, or the table of stream \"%s\" is locked", name)));
-	fs = owned->fs = &ra_assess_ruleset(stream_id, RA_COMPLETE, name)->fs;
+	fs = owned->fs = &ra_assess_ruleset(stream_id, ra_group_ruleset(apart), name)->fs;
 	if (GetUserId() != ra_owner_of(fs->relid) &&
 		(pg_class_aclcheck(fs->relid, GetUserId(), ACL_SELECT) != ACLCHECK_OK ||
 		 check_enable_rls(fs->relid, InvalidOid, true) == RLS_ENABLED))
 		aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_TABLE, get_rel_name(fs->relid));
-	for (int apart = 0; apart < 2 && ra_has_shared(fs); apart++)
-	{
-		if (fs->placement->groups[apart].columns != NULL &&
-			ra_routing(fs, apart)->signature == signature)
-			owned->routing = ra_routing(fs, apart);
-	}
-	if (owned->routing == NULL)
+	if (ra_has_shared(fs) && fs->placement->groups[apart].columns != NULL)
+		owned->routing = ra_routing(fs, apart);
+	if (owned->routing == NULL || owned->routing->signature != signature)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("it has other features, column types or nodes for stream \"%s\"", name)));
@@ -270,11 +267,15 @@ serve_as_owner(Serving *serving)
 	uint64		state = ra_shared_state(fs, owned->routing);
 
 	owned->ledger = ra_ledger(fs->stream_id, owned->routing->apart);
+	owned->activity = ra_activity(fs->stream_id, owned->routing->apart);
 	owned->whole = palloc0(fs->nentities * sizeof(RaInstance));
 	owned->partial = palloc0(fs->nentities * sizeof(RaInstance));
 	ra_owned_lock(owned);
 	if (ra_ledger_adopt(owned->ledger, state, list_length(owned->routing->peers)))
+	{
 		ra_owned_discard(owned);
+		ra_activity_reset(owned->activity);
+	}
 	if (serving->message.kind == RA_MESSAGE_QUESTIONS)
 	{
 		answer_questions(serving);
@@ -325,10 +326,12 @@ static void
 take_sync(Serving *serving)
 {
 	RaOwned    *owned = &serving->owned;
+	int64		latest = ra_message_number(&serving->message);
 	List	   *requests = ra_read_requests(&serving->message, owned->fs, owned->routing,
 											serving->sender);
 
 	ra_owned_discard(owned);
+	ra_activity_note_all(owned->activity, latest);
 	ra_owned_reserve(owned, ra_requests_by_window(owned->fs, requests_of_kind(requests, "r")),
 					 true);
 	ra_ledger_synced(owned->ledger, owned->origin);

@@ -10,13 +10,16 @@
  */
 #include "postgres.h"
 
+#include "catalog/pg_type.h"
 #include "executor/spi.h"
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
+#include "citus.h"
 #include "features/checkpoint/summary.h"
 #include "features/checkpoint/summary_table.h"
 #include "features/update/preload.h"
+#include "shmem.h"
 #include "warm_start.h"
 #include "worker/batch.h"
 #include "worker/share.h"
@@ -42,6 +45,7 @@ static bool any_large;			/* ra_preload() has found a large window */
 static bool listed;				/* those are among them that had summaries at our start */
 static TimestampTz next_turn;
 static uint64 known_generation; /* of the configuration whose large streams were noted */
+static uint32 known_syncs;		/* RaDatabase.syncs at that time */
 
 static void note_large_streams(void);
 
@@ -93,7 +97,8 @@ ra_resume_next(void)
 		}
 		listed = true;
 	}
-	if (known_generation != ra_config_generation)
+	if (known_generation != ra_config_generation ||
+		known_syncs != pg_atomic_read_u32(&ra_my_database()->syncs))
 		note_large_streams();
 	ra_warm_start_report(ra_my_share, any_large, unloaded == NIL);
 	if (untended == NIL)
@@ -118,15 +123,20 @@ static void
 note_large_streams(void)
 {
 	uint64		generation = ra_config_generation;
+	uint32		syncs = pg_atomic_read_u32(&ra_my_database()->syncs);
 
 	ra_ruleset_listen();
 	SPI_connect();
-	if (SPI_execute("SELECT s.stream_id, screened"
-					" FROM risk_alert.stream s JOIN pg_class c ON c.oid = s.relation,"
-					" LATERAL (SELECT EXISTS (SELECT FROM pg_trigger t WHERE t.tgrelid = c.oid"
-					" AND t.tgfoid = 'risk_alert.screen()'::regprocedure)) x (screened)"
-					" WHERE c.reltuples > 10000 OR (c.relkind = 'p' AND screened)",
-					true, 0) != SPI_OK_SELECT)
+
+	/* a partitioned or distributed table has no rows of its own */
+	if (SPI_execute_with_args("SELECT s.stream_id, screened"
+							  " FROM risk_alert.stream s JOIN pg_class c ON c.oid = s.relation,"
+							  " LATERAL (SELECT EXISTS (SELECT FROM pg_trigger t"
+							  " WHERE t.tgrelid = c.oid"
+							  " AND t.tgfoid = 'risk_alert.screen()'::regprocedure)) x (screened)"
+							  " WHERE c.reltuples > 10000 OR (screened AND (c.relkind = 'p' OR $1))",
+							  1, (Oid[]) {BOOLOID}, (Datum[]) {BoolGetDatum(ra_citus_installed())},
+							  NULL, true, 0) != SPI_OK_SELECT)
 		elog(ERROR, "could not find the streams with large tables");
 	for (uint64 i = 0; i < SPI_processed; i++)
 	{
@@ -148,6 +158,7 @@ note_large_streams(void)
 	}
 	SPI_finish();
 	known_generation = generation;
+	known_syncs = syncs;
 }
 
 void

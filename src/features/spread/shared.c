@@ -185,14 +185,22 @@ ra_shared_gather(RaFeatureSet *fs, List *groups, bool to_keep, Snapshot snapshot
 }
 
 void
-ra_shared_compute(RaFeatureSet *fs, List *requests, RaAsking how)
+ra_shared_ask(RaFeatureSet *fs, List *requests, RaAsking how)
 {
-	Snapshot	snapshot;
 	RaTrial		trial;
 
 	ra_trial_begin(&trial);
 	ra_ask_owners_hook(fs, requests, how);
 	ra_trial_end(&trial);
+}
+
+void
+ra_shared_compute(RaFeatureSet *fs, List *requests, RaAsking how)
+{
+	Snapshot	snapshot;
+	RaTrial		trial;
+
+	ra_shared_ask(fs, requests, how);
 
 	/* asking has waited for transactions that were committing on several nodes */
 	snapshot = RegisterSnapshot(GetLatestSnapshot());

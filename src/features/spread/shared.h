@@ -76,6 +76,7 @@ typedef struct RaRequestGroup
 typedef enum RaAsking
 {
 	RA_ASK_ON_DEMAND,			/* a session; owners load no window for it */
+	RA_ASK_AHEAD,				/* the worker, only to have windows loaded; it waits for no node */
 	RA_ASK_FOR_BATCH,			/* the worker */
 	RA_ASK_FOR_RESERVED			/* the worker, about rows that a screen had reserved */
 } RaAsking;
@@ -110,6 +111,9 @@ typedef void (*RaGatheredCallback) (RaFeatureSet *fs, const RaRequestGroup *grou
 									const RaRebuild *result, void *arg);
 extern void ra_shared_gather(RaFeatureSet *fs, List *groups, bool to_keep, Snapshot snapshot,
 							 RaGatheredCallback callback, void *arg);
+
+/* Call ra_ask_owners_hook in a trial */
+extern void ra_shared_ask(RaFeatureSet *fs, List *requests, RaAsking how);
 
 /* Answer all requests: by the owners, or else from the tables of all nodes */
 extern void ra_shared_compute(RaFeatureSet *fs, List *requests, RaAsking how);

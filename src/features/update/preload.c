@@ -10,17 +10,23 @@
  * index.  A window's size is estimated from its entity's share of the sample and from the time that
  * the sample covers.  Computed entities are left to their first event.  The windows of sources are
  * read for the latest rows, as a batch would read them.
+ *
+ * A shared window is loaded by asking its owner for the features of a row.  That is repeated
+ * whenever owners have discarded their windows.
  */
 #include "postgres.h"
 
+#include "common/hashfn.h"
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
 #include "features/load/latest.h"
 #include "features/overlay/unapplied.h"
 #include "features/source.h"
+#include "features/spread/shared.h"
 #include "features/update/missing.h"
 #include "features/update/preload.h"
+#include "shmem.h"
 
 #define SAMPLE_ROWS		2000
 #define SOURCE_ROWS		500
@@ -30,6 +36,12 @@
 
 /* A window with fewer events is read within a few milliseconds */
 #define MIN_EVENTS		5000
+
+/* The same for a shared window, in the sample of one node or shard.  Its rows also cost more. */
+#define MIN_SHARED_EVENTS 300
+
+/* Owners are asked about so many of the latest rows, which opens the connections to them */
+#define WARM_UP_ROWS	20
 
 /* A window that occurs in the sample */
 typedef struct Candidate
@@ -45,6 +57,7 @@ static List *tried = NIL;
 
 #define MAX_TRIED		5000
 
+static void ask_owners(const RaFeed *feed, int entity, List *rows, uint64 hash);
 static void load_sources(RaFeed *feed, List *sample);
 static bool try_once(RaInstance instance, uint64 hash);
 static List *read_sample(const RaFeed *feed);
@@ -82,17 +95,45 @@ ra_preload(RaFeed *feed, TimestampTz until, bool *found)
 		int			entity = (int) next->key.entity;
 
 		*found = true;
-		if (is_cached(feed, next) || !try_once(feed->instances[entity], next->key.hash.h[0]))
-			continue;
-		feed->missing = NULL;
-		ra_missing_note(feed, entity, next->key.hash, &feed->fs->entities[entity].columns,
-						next->row, Min(newer->time, GetCurrentTimestamp()));
-		ra_missing_read(feed);
+		if (feed->fs->entities[entity].shared)
+			ask_owners(feed, entity, list_make1((RaRow *) next->row), next->key.hash.h[0]);
+		else if (!is_cached(feed, next) && try_once(feed->instances[entity], next->key.hash.h[0]))
+		{
+			feed->missing = NULL;
+			ra_missing_note(feed, entity, next->key.hash, &feed->fs->entities[entity].columns,
+							next->row, Min(newer->time, GetCurrentTimestamp()));
+			ra_missing_read(feed);
+		}
 		if (GetCurrentTimestamp() >= until)
 			return true;
 	}
+	for (int n = 0; n < feed->nentities; n++)
+	{
+		if (feed->fs->entities[n].shared && !feed->fs->entities[n].apart)
+			ask_owners(feed, n, list_truncate(list_copy(sample), WARM_UP_ROWS), 0);
+	}
 	load_sources(feed, sample);
 	return false;
+}
+
+/* Have the owners load the windows of an entity for these rows.  "hash" is for try_once(). */
+static void
+ask_owners(const RaFeed *feed, int entity, List *rows, uint64 hash)
+{
+	RaFeatureSet *fs = feed->fs;
+	List	   *requests = NIL;
+	ListCell   *lc;
+
+	if (!try_once(feed->instances[entity],
+				  hash + murmurhash32(pg_atomic_read_u32(&ra_my_database()->syncs))))
+		return;
+	for (int l = 0; l < fs->nlookups; l++)
+	{
+		foreach(lc, fs->lookups[l].entity == entity ? rows : NIL)
+			requests = lappend(requests,
+							   ra_make_request(RA_SCORE_OTHER, lfirst(lc), l, ra_known_features(fs)));
+	}
+	ra_shared_ask(fs, requests, RA_ASK_AHEAD);
 }
 
 /* Cache the large windows of sources that the latest rows look up */
@@ -175,7 +216,7 @@ find_large_windows(const RaFeed *feed, const List *sample, double period)
 	{
 		const RaEntity *entity = &feed->fs->entities[n];
 
-		if (!ra_entity_has_windows(entity) || entity->apart || entity->shared ||
+		if (!ra_entity_has_windows(entity) || entity->apart ||
 			entity->columns.computed || entity->counts == RA_COUNTS_REFUSED ||
 			entity->spec.earliest > 0 || !entity->has_index || feed->instances[n].serial == 0)
 			continue;
@@ -197,7 +238,10 @@ find_large_windows(const RaFeed *feed, const List *sample, double period)
 	hash_seq_init(&seq, candidates);
 	while ((candidate = hash_seq_search(&seq)) != NULL)
 	{
-		if (candidate->occurrences >= MIN_OCCURRENCES && candidate->events >= MIN_EVENTS)
+		bool		shared = feed->fs->entities[candidate->key.entity].shared;
+
+		if (candidate->occurrences >= MIN_OCCURRENCES &&
+			candidate->events >= (shared ? MIN_SHARED_EVENTS : MIN_EVENTS))
 			large = lappend(large, candidate);
 	}
 	list_sort(large, compare_sizes);

@@ -20,13 +20,19 @@ static bool lock_table(Oid relid);
 
 
 bool
-ra_lock_stream_nowait(int32 stream_id)
+ra_lock_stream_nowait(int32 stream_id, RaRuleSetKind kind)
 {
-	const RaRuleSet *rs = ra_ruleset_current(stream_id, RA_COMPLETE);
+	const RaRuleSet *rs = ra_ruleset_current(stream_id, kind);
 	Oid			relid = rs != NULL ? rs->fs.relid : ra_stream_relation(stream_id);
 
-	return OidIsValid(relid) && ConditionalLockRelationOid(relid, AccessShareLock) &&
-		(ra_ruleset_current(stream_id, RA_COMPLETE) != NULL || ra_referenced_lock(stream_id, NULL));
+	if (!OidIsValid(relid) || !ConditionalLockRelationOid(relid, AccessShareLock))
+		return false;
+
+	/* taking the lock may have made the rule set stale */
+	if (ra_ruleset_current(stream_id, kind) != NULL)
+		return true;
+	return kind == RA_FOR_SCREENS ? ra_referenced_lock_screened(stream_id) :
+		ra_referenced_lock(stream_id, NULL);
 }
 
 bool

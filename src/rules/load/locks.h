@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "features/featureset.h"
+#include "rules/load/ruleset.h"
 
 /*
  * Lock the tables of a stream's references and sources without waiting.  Returns false if that is
@@ -20,7 +20,7 @@ extern bool ra_referenced_lock(int32 stream_id, const RaFeatureSet *fs);
 extern bool ra_referenced_lock_measured(const RaFeatureSet *fs);
 
 /* Lock a stream's table, and what loading its rule set needs.  Returns false instead of waiting. */
-extern bool ra_lock_stream_nowait(int32 stream_id);
+extern bool ra_lock_stream_nowait(int32 stream_id, RaRuleSetKind kind);
 
 /* Like ra_referenced_lock() before the rule set is loaded, but only what screens need */
 extern bool ra_referenced_lock_screened(int32 stream_id);

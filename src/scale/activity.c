@@ -1,0 +1,138 @@
+/*
+ * activity.c
+ *	  Lets an owner know without a query that an entity has no rows in a window.
+ *
+ * Many payments come from a new address or device.  Reading their empty windows would make every
+ * node work for them.  But an owner gets all changes of its entities, so it can keep an upper bound
+ * of each one's latest event time.  If that lies before the window, the window is empty.
+ *
+ * The bounds are kept in an array of fixed size, as in a count-min sketch: a window raises two
+ * slots, and the lower of them is its bound.  A collision only causes an unnecessary query.
+ *
+ * For the rows that the owner has not been sent, there is one common bound.  Each origin raises it
+ * when it gets in sync.  So the shortcut begins to work one window length after that.
+ */
+#include "postgres.h"
+
+#include "access/table.h"
+#include "common/hashfn.h"
+#include "utils/memutils.h"
+#include "utils/timestamp.h"
+
+#include "cluster/node/try.h"
+#include "features/load/table_rows.h"
+#include "guc.h"
+#include "scale/activity.h"
+#include "scale/area.h"
+
+/* The array has this share of risk_alert.feature_memory, in addition to that */
+#define MEMORY_SHARE 32
+
+/* A slot counts seconds from 1970 on.  The highest number stands for any time. */
+#define FIRST_TIME ((UNIX_EPOCH_JDATE - POSTGRES_EPOCH_JDATE) * USECS_PER_DAY)
+#define LAST_TIME (FIRST_TIME + (int64) (PG_UINT32_MAX - 1) * USECS_PER_SEC)
+
+struct RaActivity
+{
+	int64		common;			/* the bound of all windows */
+	uint32		nslots;			/* 0 while "common" is all that is kept */
+	dsa_pointer slots;
+};
+
+/* The argument and result of read_bound() */
+typedef struct Bounding
+{
+	RaFeatureSet *fs;
+	int64		latest;
+} Bounding;
+
+static void read_bound(void *arg);
+
+/* Return the first or the second slot of a window */
+static inline uint32 *
+slot_of(const RaActivity *activity, RaWindowId window, int which)
+{
+	uint64		hash = hash_combine64(window.layout, window.hash.h[0]);
+
+	return (uint32 *) dsa_get_address(ra_area(), activity->slots) +
+		(uint32) (hash >> (32 * which)) % activity->nslots;
+}
+
+RaActivity *
+ra_activity(int32 stream_id, bool apart)
+{
+	return ra_area_record(RA_RECORD_ACTIVITY, stream_id, apart ? "apart" : "", sizeof(RaActivity));
+}
+
+void
+ra_activity_reset(RaActivity *activity)
+{
+	RaActivity	before = *activity;
+
+	*activity = (RaActivity) {PG_INT64_MIN};
+	if (before.nslots > 0)
+		dsa_free(ra_area(), before.slots);
+}
+
+int64
+ra_activity_bound(RaFeatureSet *fs)
+{
+	Bounding	bounding = {fs, PG_INT64_MAX};
+
+	/* going by the present too leaves room for history that is loaded without triggers */
+	return ra_try(read_bound, &bounding) != NULL ? PG_INT64_MAX :
+		Max(bounding.latest, GetCurrentTimestamp());
+}
+
+/* A step for ra_try(): read the latest event time, if the table has an index on it */
+static void
+read_bound(void *arg)
+{
+	Bounding   *bounding = arg;
+	Relation	rel = table_open(bounding->fs->relid, AccessShareLock);
+	bool		indexed = ra_entity_has_index(rel, 0, NULL, bounding->fs->time_attno);
+
+	table_close(rel, NoLock);
+	if (indexed)
+		bounding->latest = ra_read_latest_time(bounding->fs);
+}
+
+void
+ra_activity_note_all(RaActivity *activity, int64 time)
+{
+	activity->common = Max(activity->common, time);
+}
+
+void
+ra_activity_note(RaActivity *activity, RaWindowId window, int64 time)
+{
+	uint32		seconds = time > LAST_TIME ? PG_UINT32_MAX :
+		(uint32) ((Max(time, FIRST_TIME) - FIRST_TIME + USECS_PER_SEC - 1) / USECS_PER_SEC);
+
+	if (time <= activity->common)
+		return;
+	if (activity->nslots == 0)
+	{
+		Size		size = Min((Size) ra_feature_memory * 1024 / MEMORY_SHARE, MaxAllocSize / 8);
+
+		activity->slots = dsa_allocate_extended(ra_area(), size, DSA_ALLOC_ZERO | DSA_ALLOC_NO_OOM);
+		if (!DsaPointerIsValid(activity->slots))
+		{
+			activity->common = PG_INT64_MAX;
+			return;
+		}
+		activity->nslots = (uint32) (size / sizeof(uint32));
+	}
+	for (int which = 0; which < 2; which++)
+		*slot_of(activity, window, which) = Max(*slot_of(activity, window, which), seconds);
+}
+
+int64
+ra_activity_latest(const RaActivity *activity, RaWindowId window)
+{
+	uint32		seconds = activity->nslots == 0 ? 0 :
+		Min(*slot_of(activity, window, 0), *slot_of(activity, window, 1));
+
+	return seconds == PG_UINT32_MAX ? PG_INT64_MAX :
+		Max(activity->common, FIRST_TIME + seconds * USECS_PER_SEC);
+}
