@@ -57,6 +57,14 @@ foreach my $time ('2026-01-01 12:00', '2026-01-02 03:00', '2026-01-02 04:30', '2
 is(total(\@nodes, q{SELECT sum(entities) FROM risk_alert.stat_features WHERE stream = 'sales' AND entity ~ 'owned'}),
 	2, 'the owners keep both windows');
 
+# An owner that has restarted gets its large window back before a payment needs it
+run($_, 'ANALYZE sales') foreach @nodes;
+$_->restart foreach @nodes;
+my $owned = q{SELECT sum(entities) FROM risk_alert.stat_features WHERE entity = 'shop (owned)'};
+wait_for { total(\@nodes, $owned) > 0 } 'an owner has a window';
+is(total(\@nodes, $owned), 1, 'a large window is loaded ahead');
+await_nodes(\@nodes);
+
 # A payment stays open while so many follow that it belongs into a bucket
 my $payer = session($node_b);
 my $sale = sub { return "INSERT INTO sales (shop, amount, at) VALUES (2, $_[0], '2026-03-01 $_[1]') RETURNING id" };

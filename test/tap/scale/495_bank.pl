@@ -1,10 +1,10 @@
-# The small bank of bench/bank on three nodes.  No payment should be unscored, but that is not reached yet.
+# The small bank of bench/bank on three nodes.  No payment may be unscored.
 #
 # A card's payments and logins are on one node.  Merchants, addresses, devices and customers are shared entities.  The
 # disturbances are those of bench/bank except the restart, since on_failure => 'closed' refuses payments that need a
 # missing node.  The screen has a timeout, so this file needs the machine for itself.
 #
-# BANK_RATE (50) is the number of payments a second.
+# BANK_RATE (20) is the number of payments a second.  It is a tenth of bench/bank's, since one machine runs all nodes.
 
 use strict;
 use warnings FATAL => 'all';
@@ -16,8 +16,8 @@ use RiskAlert;
 use Spread qw(run total);
 use Test::More;
 
-my ($cards, $rate) = (20_000, $ENV{BANK_RATE} // 50);
-my $per_phase = 5 * $rate;
+my ($cards, $rate) = (20_000, $ENV{BANK_RATE} // 20);
+my $per_phase = 10 * $rate;
 my $dir = PostgreSQL::Test::Utils::tempdir;
 my $pg_config = $ENV{PG_CONFIG} // 'pg_config';
 my ($include, $lib) = split /\n/, (run_command([ $pg_config, '--includedir', '--libdir' ]))[0];
@@ -116,8 +116,6 @@ drain($_) foreach @nodes;
 
 # ---- the results
 
-my $not_yet = 'sources are read from all nodes for each payment, and owners do not load large windows ahead';
-
 run($first, "COPY bank.log FROM STDIN;\n" . slurp_file("$dir/log") . "\\.\n");
 foreach my $line (split /\n/, run($first, q{
 SELECT phase, count(*), count(*) FILTER (WHERE result = 'refused'), count(*) FILTER (WHERE unscored),
@@ -126,14 +124,12 @@ SELECT phase, count(*), count(*) FILTER (WHERE result = 'refused'), count(*) FIL
 {
 	my ($phase, $payments, $refused, $unscored, $median, $most) = split /\|/, $line;
 
-	local $TODO = $not_yet;
 	is($unscored, 0, "$phase: none of $payments payments is unscored");
 	note("$refused are refused by rules; the median is $median ms, and the maximum $most ms");
 }
 cmp_ok(run($first, q{SELECT count(*) FROM bank.log WHERE result = 'refused'}), '>', 0, 'rules have refused payments');
 foreach my $node (@nodes)
 {
-	local $TODO = $not_yet;
 	is(run($node, q{SELECT failed, last_error FROM risk_alert.stat_screen WHERE stream = 'payments'}), '0|',
 		$node->name . ' has evaluated every rule for every payment');
 }
