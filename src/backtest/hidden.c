@@ -234,21 +234,15 @@ trigger_arguments(Relation triggers, HeapTuple tuple)
 	return arguments;
 }
 
-/* Add the root table's columns that a trigger's arguments name: score, decision, skipped rules */
+/* Add the root table's columns that a screen with these arguments fills in */
 static Bitmapset *
 add_outputs(Bitmapset *columns, Oid root, const List *arguments)
 {
-	size_t		prefix = strlen(RA_SCREEN_SKIPPED_COLUMN);
-
 	for (int i = 0; i < list_length(arguments); i++)
 	{
-		const char *arg = strVal(list_nth(arguments, i));
-		AttrNumber	attno = InvalidAttrNumber;
+		const char *name = ra_screen_output(i, strVal(list_nth(arguments, i)));
+		AttrNumber	attno = name != NULL ? get_attnum(root, name) : InvalidAttrNumber;
 
-		if (i < 2)
-			attno = get_attnum(root, arg);
-		else if (strncmp(arg, RA_SCREEN_SKIPPED_COLUMN, prefix) == 0)
-			attno = get_attnum(root, arg + prefix);
 		if (attno > 0)
 			columns = bms_add_member(columns, attno);
 	}

@@ -22,19 +22,11 @@
 #include "features/load/owner.h"
 #include "features/load/partitions.h"
 #include "features/load/table_rows.h"
+#include "kept_plan.h"
 #include "scale/message.h"
-
-/* Number of plans that a session keeps */
-#define KEPT_PLANS 64
 
 /* Number of rows fetched at a time */
 #define PORTION 1000
-
-typedef struct KeptPlan
-{
-	char	   *key;			/* the query and its parameters' types */
-	SPIPlanPtr	plan;
-} KeptPlan;
 
 PG_FUNCTION_INFO_V1(ra_read_rows);
 
@@ -103,37 +95,13 @@ ra_read_rows(PG_FUNCTION_ARGS)
 	PG_RETURN_NULL();
 }
 
-/* Return the kept plan of a query.  A new one replaces the oldest. */
+/* Return the kept plan of a query of a table */
 static SPIPlanPtr
 find_plan(const char *sql, int nargs, Oid *types, Oid relid)
 {
-	static KeptPlan kept[KEPT_PLANS];
-	static int	oldest = 0;
-	StringInfo	key = makeStringInfo();
-	KeptPlan	made;
-
-	for (int i = 0; i < nargs; i++)
-		appendStringInfo(key, "%u ", types[i]);
-	appendStringInfo(key, ": %s", sql);
-	for (int i = 0; i < KEPT_PLANS && kept[i].key != NULL; i++)
-	{
-		if (strcmp(kept[i].key, key->data) == 0)
-			return kept[i].plan;
-	}
-	made.plan = SPI_prepare_cursor(sql, nargs, types,
-								   ra_partitions_plan(&(RaFeatureSet) {.relid = relid},
-													  PG_INT64_MIN, false).options);
-	if (made.plan == NULL || SPI_keepplan(made.plan) != 0)
-		elog(ERROR, "could not prepare the query of another node");
-	made.key = MemoryContextStrdup(TopMemoryContext, key->data);
-	if (kept[oldest].key != NULL)
-	{
-		SPI_freeplan(kept[oldest].plan);
-		pfree(kept[oldest].key);
-	}
-	kept[oldest] = made;
-	oldest = (oldest + 1) % KEPT_PLANS;
-	return made.plan;
+	return ra_plan_of_text(sql, nargs, types,
+						   ra_partitions_plan(&(RaFeatureSet) {.relid = relid}, PG_INT64_MIN,
+											  false).options);
 }
 
 /* Put the portal's rows into the function's result, and close the portal */

@@ -37,6 +37,7 @@
 #include "screen/deadline.h"
 #include "screen/decide.h"
 #include "screen/mark.h"
+#include "screen/result.h"
 #include "screen/row.h"
 #include "screen/stalls.h"
 #include "screen/stored/statements.h"
@@ -297,7 +298,7 @@ assess(void *arg)
 	new->stored = screen->partial && screen->replaced == NULL ?
 		ra_statement_stored(screen->rows) : 0;
 	new->found = &screen->rows->found;
-	new->all_features = screen->unguarded;
+	new->all_features = screen->unguarded || ra_result_is_wanted(screen);
 	new->open_missing = false;
 	new->open_too = screen->options.concurrency == RA_CONCURRENCY_PENDING && !screen->baseline;
 	new->as_new = screen->baseline;

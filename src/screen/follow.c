@@ -190,14 +190,13 @@ new_arguments(bytea *old, int n, Change *change)
 	for (int i = 0; i < n; i++)
 	{
 		const char *text = argument;
+		const char *column = ra_screen_output(i, argument);
 
-		if (i < 2)
-			text = new_column(argument, change);
+		if (column != NULL)
+			text = psprintf("%.*s%s", (int) (column - argument), argument,
+							new_column(column, change));
 		else if (strncmp(argument, RA_SCREEN_ENTITY, strlen(RA_SCREEN_ENTITY)) == 0)
 			text = new_entity(argument, change);
-		else if (strncmp(argument, RA_SCREEN_SKIPPED_COLUMN, strlen(RA_SCREEN_SKIPPED_COLUMN)) == 0)
-			text = psprintf(RA_SCREEN_SKIPPED_COLUMN "%s",
-							new_column(argument + strlen(RA_SCREEN_SKIPPED_COLUMN), change));
 		appendBinaryStringInfo(&new, text, strlen(text) + 1);
 		argument += strlen(argument) + 1;
 	}

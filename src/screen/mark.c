@@ -11,10 +11,13 @@
 
 #include "rules/score/unknown.h"
 #include "screen/mark.h"
+#include "screen/result.h"
+
+/* Score, decision, skipped rules and result */
+#define MOST_COLUMNS 4
 
 static char *column_text(const RaScreen *screen, AttrNumber attno);
 static bool is_adverse(const char *text);
-static char *skipped(const RaScreen *screen);
 static void set_column(const RaScreen *screen, AttrNumber attno, char *text, int *n, int *attnos,
 					   Datum *values, bool *nulls);
 
@@ -22,9 +25,9 @@ HeapTuple
 ra_mark(const RaScreen *screen)
 {
 	int			n = 0;
-	int			attnos[3];
-	Datum		values[3];
-	bool		nulls[3];
+	int			attnos[MOST_COLUMNS];
+	Datum		values[MOST_COLUMNS];
+	bool		nulls[MOST_COLUMNS];
 
 	if (screen->options.score_attno != InvalidAttrNumber)
 		set_column(screen, screen->options.score_attno,
@@ -35,8 +38,12 @@ ra_mark(const RaScreen *screen)
 				   screen->scored || screen->decision != RA_APPROVE ?
 				   pstrdup(ra_decision_names[screen->decision]) : NULL, &n, attnos, values, nulls);
 	if (screen->options.skipped_attno != InvalidAttrNumber)
-		set_column(screen, screen->options.skipped_attno, skipped(screen), &n, attnos, values,
-				   nulls);
+		set_column(screen, screen->options.skipped_attno, ra_screen_skipped(screen), &n, attnos,
+				   values, nulls);
+	if (screen->options.result_attno != InvalidAttrNumber)
+		set_column(screen, screen->options.result_attno,
+				   screen->result != NULL ? screen->result : ra_result_assumed(screen), &n, attnos,
+				   values, nulls);
 	return n == 0 ? screen->tuple : heap_modify_tuple_by_cols(screen->tuple,
 															  RelationGetDescr(screen->rel), n,
 															  attnos, values, nulls);
@@ -66,9 +73,9 @@ ra_mark_as_stored(const RaScreen *screen, TupleTableSlot *stored)
 	TupleDesc	desc = RelationGetDescr(screen->rel);
 	Bitmapset  *columns = ra_marked_columns(screen);
 	int			n = 0;
-	int			attnos[3];
-	Datum		values[3];
-	bool		nulls[3];
+	int			attnos[MOST_COLUMNS];
+	Datum		values[MOST_COLUMNS];
+	bool		nulls[MOST_COLUMNS];
 
 	for (int attno = -1; (attno = bms_next_member(columns, attno)) >= 0; n++)
 	{
@@ -86,9 +93,9 @@ ra_mark_reset(const RaScreen *screen)
 {
 	const RaScreenOptions *options = &screen->options;
 	int			n = 0;
-	int			attnos[3];
-	Datum		values[3];
-	bool		nulls[3];
+	int			attnos[MOST_COLUMNS];
+	Datum		values[MOST_COLUMNS];
+	bool		nulls[MOST_COLUMNS];
 	const char *decision = column_text(screen, options->decision_attno);
 	const char *score = column_text(screen, options->score_attno);
 
@@ -99,6 +106,10 @@ ra_mark_reset(const RaScreen *screen)
 		set_column(screen, options->score_attno, pstrdup("0"), &n, attnos, values, nulls);
 	if (column_text(screen, options->skipped_attno) != NULL)
 		set_column(screen, options->skipped_attno, NULL, &n, attnos, values, nulls);
+	if (column_text(screen, options->result_attno) != NULL)
+		set_column(screen, options->result_attno,
+				   ra_result_assumed(&(RaScreen) {.decision = RA_APPROVE}), &n, attnos, values,
+				   nulls);
 	if (n == 0)
 		return screen->slot;
 	return ra_screen_slot(screen->rel,
@@ -148,15 +159,13 @@ ra_marked_columns(const RaScreen *screen)
 
 	columns = bms_add_member(columns, screen->options.decision_attno);
 	columns = bms_add_member(columns, screen->options.skipped_attno);
+	columns = bms_add_member(columns, screen->options.result_attno);
 	return bms_del_member(columns, InvalidAttrNumber);
 }
 
-/*
- * The value for the column of skipped rules.  It has only the names of the unknown ones, since an
- * error message may contain values that the row's readers must not see.
- */
-static char *
-skipped(const RaScreen *screen)
+/* An error message is left out, since it may contain values that the row's readers must not see */
+char *
+ra_screen_skipped(const RaScreen *screen)
 {
 	const RaScore *score = &screen->score;
 	StringInfoData text;

@@ -9,7 +9,7 @@
 
 #include "screen/state.h"
 
-/* Return the row with its score, decision and skipped rules filled in */
+/* Return the row with the screen's columns filled in */
 extern HeapTuple ra_mark(const RaScreen *screen);
 
 /*
@@ -36,6 +36,9 @@ extern HeapTuple ra_mark_as_stored(const RaScreen *screen, TupleTableSlot *store
  * leave out this one, and let it pass.
  */
 extern TupleTableSlot *ra_mark_reset(const RaScreen *screen);
+
+/* Return what was skipped in scoring the row, as for skipped_column; NULL if nothing was */
+extern char *ra_screen_skipped(const RaScreen *screen);
 
 /* The columns that the screen fills in */
 extern Bitmapset *ra_marked_columns(const RaScreen *screen);

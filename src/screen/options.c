@@ -9,6 +9,7 @@
 #include "postgres.h"
 
 #include "access/table.h"
+#include "catalog/pg_type.h"
 #include "fmgr.h"
 #include "utils/builtins.h"
 #include "utils/guc.h"
@@ -84,6 +85,15 @@ ra_screen_options(Relation rel, int n, char **given, RaScreenOptions *found)
 				(errcode(ERRCODE_DUPLICATE_COLUMN),
 				 errmsg("skipped_column must be another column than those of score and decision"),
 				 errhint("%s", add_column(rel, "risk_skipped", "text"))));
+	if (found->result_attno != InvalidAttrNumber &&
+		(found->result_attno == found->score_attno || found->result_attno == found->skipped_attno ||
+		 found->result_attno == found->decision_attno ||
+		 getBaseType(TupleDescAttr(RelationGetDescr(rel), found->result_attno - 1)->atttypid) !=
+		 JSONBOID))
+		ereport(ERROR,
+				(errcode(ERRCODE_DATATYPE_MISMATCH),
+				 errmsg("result_column must be a column of its own, of type jsonb"),
+				 errhint("%s", add_column(rel, "risk", "jsonb"))));
 	if (found->entities != NIL && found->concurrency == RA_CONCURRENCY_COMMITTED)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
@@ -145,6 +155,12 @@ read_option(Relation rel, const char *argument, RaScreenOptions *found)
 		return;
 	}
 
+	if (strncmp(argument, RA_SCREEN_RESULT_COLUMN, strlen(RA_SCREEN_RESULT_COLUMN)) == 0)
+	{
+		found->result_attno = find_column(rel, equals + 1, "jsonb");
+		return;
+	}
+
 	for (int o = 0; equals != NULL && o < lengthof(options); o++)
 	{
 		const Option *option = &options[o];
@@ -158,8 +174,8 @@ read_option(Relation rel, const char *argument, RaScreenOptions *found)
 			(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 			 errmsg("risk_alert.screen() has no option \"%s\"", argument),
 			 errhint("There are on_deny=mark|skip|error, concurrency=committed|pending|serial, "
-					 "entity=card_id, timeout=50ms, on_failure=open|review|closed and "
-					 "skipped_column=risk_skipped.")));
+					 "entity=card_id, timeout=50ms, on_failure=open|review|closed, "
+					 "skipped_column=risk_skipped and result_column=risk.")));
 }
 
 /* Columns are written as in create_feature() */
@@ -228,6 +244,7 @@ ra_check_screen(PG_FUNCTION_ARGS)
 {
 	static const char *const scores[] = {"0", "100", NULL};
 	static const char *const decisions[] = {"approve", "review", "deny", NULL};
+	static const char *const results[] = {"{\"decision\": \"approve\", \"score\": 0}", NULL};
 	Relation	rel = try_table_open(PG_GETARG_OID(0), AccessShareLock);
 	char		long_text[RA_SCREEN_SKIPPED_MAX + 1] = "";
 	const char *const skipped[] = {memset(long_text, 'x', RA_SCREEN_SKIPPED_MAX), NULL};
@@ -246,6 +263,8 @@ ra_check_screen(PG_FUNCTION_ARGS)
 				 found.on_failure == 0 ? "cannot be scored" : NULL);
 	check_column(rel, found.skipped_attno, add_column(rel, "risk_skipped", "text"), skipped,
 				 "are scored in full");
+	check_column(rel, found.result_attno, add_column(rel, "risk", "jsonb"), results,
+				 "have not passed the screen");
 	table_close(rel, NoLock);
 	PG_RETURN_VOID();
 }

@@ -25,6 +25,7 @@ typedef struct RaScreenOptions
 	AttrNumber	score_attno;	/* 0: none */
 	AttrNumber	decision_attno;
 	AttrNumber	skipped_attno;
+	AttrNumber	result_attno;
 	int			on_deny;		/* RaOnDeny */
 	int			concurrency;	/* RaConcurrency */
 	List	   *entities;		/* whose payments wait: lists of column names; NIL: all */
@@ -38,6 +39,20 @@ typedef struct RaScreenOptions
 /* Likewise, with the name of the column that tells what was skipped */
 #define RA_SCREEN_SKIPPED_COLUMN "skipped_column="
 #define RA_SCREEN_SKIPPED_MAX 200	/* bytes of its value */
+
+/* Likewise, with the name of the column for the whole result */
+#define RA_SCREEN_RESULT_COLUMN "result_column="
+
+/* If a trigger's argument number n names a column that the screen fills in, return that name */
+static inline const char *
+ra_screen_output(int n, const char *argument)
+{
+	if (n < 2)
+		return argument;
+	return strncmp(argument, RA_SCREEN_SKIPPED_COLUMN, strlen(RA_SCREEN_SKIPPED_COLUMN)) == 0 ||
+		strncmp(argument, RA_SCREEN_RESULT_COLUMN, strlen(RA_SCREEN_RESULT_COLUMN)) == 0 ?
+		strchr(argument, '=') + 1 : NULL;
+}
 
 /* ERROR if one is wrong.  found has memory in the current context. */
 extern void ra_screen_options(Relation rel, int n, char **given, RaScreenOptions *found);

@@ -41,6 +41,7 @@
 #include "screen/mark.h"
 #include "screen/outcome.h"
 #include "screen/reserve.h"
+#include "screen/result.h"
 #include "screen/stored/detached.h"
 #include "screen/stored/reinsert.h"
 #include "screen/stored/retry.h"
@@ -180,6 +181,7 @@ screen_row(FunctionCallInfo fcinfo)
 		ra_screen_refuse(&screen);
 		return PointerGetDatum(NULL);
 	}
+	ra_result_record(&screen);
 	if (ra_screen_is_complete(&screen) && screen.options.concurrency == RA_CONCURRENCY_PENDING)
 		ra_reserve(&screen.rs->fs, &screen.row, &screen.new, screen.noted);
 	if (ra_screen_is_complete(&screen) && sources != NIL)
@@ -424,7 +426,8 @@ is_as_strict(const RaScreenOptions *a, const RaScreenOptions *b)
 		 (a->concurrency == b->concurrency && same_entities(a->entities, b->entities))) &&
 		(b->score_attno == 0 || a->score_attno == b->score_attno) &&
 		(b->decision_attno == 0 || a->decision_attno == b->decision_attno) &&
-		(b->skipped_attno == 0 || a->skipped_attno == b->skipped_attno);
+		(b->skipped_attno == 0 || a->skipped_attno == b->skipped_attno) &&
+		(b->result_attno == 0 || a->result_attno == b->result_attno);
 }
 
 /* Do two lists of entities, each a list of column names, have the same elements in order? */

@@ -57,6 +57,7 @@ typedef struct RaScreen
 	bool		scored;			/* "score" is valid, but may be partial */
 	RaDecision	decision;
 	char	   *reasons;
+	char	   *result;			/* as JSON, once the decision is final; see result.c */
 } RaScreen;
 
 /* Has the row been scored in the normal way, so that all of RaScreen.new is filled in? */

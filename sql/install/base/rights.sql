@@ -49,6 +49,9 @@ DECLARE
       list_add() list_remove() replace_list() file_lines() _list_add() _list_remove() _replace_list()
       _publish_entries() _publish_granted() _publish_replacement() _clean_values() _not_emptied()'],
 
+    -- store events, which also takes privileges on the table
+    ['risk_alert_admin risk_alert_scorer', 'decide() ingest() update_event()'],
+
     -- score; conditions call in_list() and the like with the rights of their owner
     ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_scorer', 'risk_score() risk_assess()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'in_list() backtest() backtest_events() rule_impact() explain_event()

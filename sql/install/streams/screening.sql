@@ -184,7 +184,8 @@ COMMENT ON FUNCTION risk_alert_internal._create_screen(risk_alert.stream, text[]
 
 CREATE FUNCTION risk_alert_internal._add_screen(
         stream_name text, score_column text, decision_column text, on_deny text, concurrency text,
-        time_limit interval, on_failure text, entities text[], skipped_column text, ticket bigint)
+        time_limit interval, on_failure text, entities text[], skipped_column text, result_column text,
+        ticket bigint)
     RETURNS text
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -220,33 +221,35 @@ BEGIN
         || risk_alert_internal._screened_entities(s, entities)
         || ('timeout=' || pg_catalog.ceil(EXTRACT(epoch FROM time_limit) * 1000) || 'ms')
         || CASE WHEN on_failure <> 'open' THEN 'on_failure=' || on_failure END
-        || ('skipped_column=' || (pg_catalog.parse_ident(skipped_column))[1]);
+        || ('skipped_column=' || (pg_catalog.parse_ident(skipped_column))[1])
+        || ('result_column=' || (pg_catalog.parse_ident(result_column))[1]);
     arguments := pg_catalog.array_remove(arguments, NULL);
     PERFORM risk_alert_internal._create_screen(s, arguments);
     RETURN (SELECT c.definition FROM risk_alert_internal._screens(s.relation) c);
 END
 $$;
 COMMENT ON FUNCTION
-    risk_alert_internal._add_screen(text, text, text, text, text, interval, text, text[], text, bigint)
+    risk_alert_internal._add_screen(text, text, text, text, text, interval, text, text[], text, text, bigint)
     IS 'internal: see add_screen()';
 
 CREATE FUNCTION risk_alert.add_screen(
         stream text, score_column text DEFAULT NULL, decision_column text DEFAULT NULL,
         on_deny text DEFAULT 'mark', concurrency text DEFAULT 'committed',
         timeout interval DEFAULT NULL, on_failure text DEFAULT 'open',
-        entities text[] DEFAULT NULL, skipped_column text DEFAULT NULL)
+        entities text[] DEFAULT NULL, skipped_column text DEFAULT NULL, result_column text DEFAULT NULL)
     RETURNS text
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN risk_alert_internal._add_screen(stream, score_column, decision_column, on_deny,
                                            concurrency, timeout, on_failure, entities,
-                                           skipped_column, risk_alert_internal._ticket());
-COMMENT ON FUNCTION risk_alert.add_screen(text, text, text, text, text, interval, text, text[], text) IS
+                                           skipped_column, result_column, risk_alert_internal._ticket());
+COMMENT ON FUNCTION risk_alert.add_screen(text, text, text, text, text, interval, text, text[], text, text) IS
     'attaches a trigger that scores a stream''s rows before they are stored, and returns its definition. '
     '`score_column` and `decision_column` receive the result. `on_deny` is mark, skip or error. `concurrency` is '
     'committed, pending or serial, and `entities` says whose transactions wait for each other. `timeout` limits the '
     'time per row. `on_failure` is open, review or closed, for rows that cannot be scored, and `skipped_column` '
-    'receives what was skipped. See doc/screening.md';
-REVOKE ALL ON FUNCTION risk_alert.add_screen(text, text, text, text, text, interval, text, text[], text)
+    'receives what was skipped. `result_column` receives the decision with its reasons and the version of the rules, '
+    'as jsonb. See doc/screening.md';
+REVOKE ALL ON FUNCTION risk_alert.add_screen(text, text, text, text, text, interval, text, text[], text, text)
     FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._drop_screen(stream_name text, ticket bigint) RETURNS void

@@ -7,26 +7,36 @@
  * ambiguous match is an error, because a wrong guess would give a wrong score.  Other fields are
  * ignored, with a warning if one looks like a misspelling of a column that is in use and has no
  * value.
+ *
+ * An event that is going to be stored is read more strictly: every field must have a column, and
+ * that column must hold its value without loss.
  */
 #include "postgres.h"
 
 #include "access/htup_details.h"
 #include "access/xact.h"
 #include "catalog/pg_type.h"
+#include "funcapi.h"
+#include "mb/pg_wchar.h"
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
+#include "parser/parse_coerce.h"
+#include "utils/builtins.h"
 #include "utils/date.h"
 #include "utils/fmgroids.h"
 #include "utils/fmgrprotos.h"
 #include "utils/json.h"
 #include "utils/lsyscache.h"
+#include "utils/rel.h"
 #include "utils/timestamp.h"
 #include "utils/typcache.h"
 #include "utils/varlena.h"
 
 #include "features/eval/identity.h"
+#include "features/json.h"
 #include "rules/api/event.h"
 #include "rules/api/generated.h"
+#include "rules/parse/expr.h"
 
 typedef struct Field
 {
@@ -46,26 +56,30 @@ typedef struct Column
 
 typedef struct Names
 {
-	const RaFeatureSet *fs;
+	const char *stream;
 	int			nfields;
 	Field	   *fields;
 	int			ncolumns;
 	Column	   *columns;		/* by attribute number - 1 */
 } Names;
 
+static void refuse_field(const Names *names, Relation rel, const Field *field);
+static void name_field(void *name);
 static Jsonb *name_columns(const RaFeatureSet *fs, Jsonb *event);
 static bool has_column_names(Jsonb *event, TupleDesc desc);
 static void read_names(Jsonb *event, TupleDesc desc, Names *names);
 static char *plain_name(const char *name, int len);
 static bool find_column(const Names *names, Field *field);
-static void warn_of_typos(const Names *names);
+static void warn_of_typos(const Names *names, const RaFeatureSet *fs);
 static bool is_typo(const char *field, const char *column);
 static Jsonb *make_event(const Names *names);
+static Datum read_value(Form_pg_attribute att, JsonbValue value, bool *isnull);
+static Datum populate_value(Oid type, int32 typmod, JsonbValue *value, bool *isnull);
 static void default_to_now(const RaFeatureSet *fs, Datum *time, bool *isnull);
 static Jsonb *times_in_utc(Jsonb *event, TupleDesc desc);
 static bool convert_to_utc(JsonbValue *value, Oid type);
 static HeapTupleHeader populate_row_as_owner(Oid relid, Jsonb *event);
-static HeapTupleHeader populate_row(Oid type, Jsonb *event);
+static HeapTupleHeader populate_row(Oid type, HeapTuple base, Jsonb *event);
 
 void
 ra_event_row(const RaFeatureSet *fs, Jsonb *event, RaRow *row)
@@ -100,10 +114,71 @@ ra_event_row(const RaFeatureSet *fs, Jsonb *event, RaRow *row)
 	}
 }
 
+List *
+ra_event_fields(const char *stream, Relation rel, Jsonb *event)
+{
+	TupleDesc	desc = RelationGetDescr(rel);
+	Names		names = {stream};
+	List	   *fields = NIL;
+
+	if (!JB_ROOT_IS_OBJECT(event))
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("an event must be a JSON object with the columns of stream \"%s\"", stream)));
+	read_names(event, desc, &names);
+	for (Field *field = names.fields; field < names.fields + names.nfields; field++)
+	{
+		if (!field->exact && !find_column(&names, field))
+			refuse_field(&names, rel, field);
+	}
+	for (int i = 0; i < desc->natts; i++)
+	{
+		ErrorContextCallback context = {error_context_stack, name_field};
+		const Field *field = names.columns[i].field;
+		RaEventField *read;
+
+		if (field == NULL)
+			continue;
+		read = palloc(sizeof(RaEventField));
+		read->attno = (AttrNumber) (i + 1);
+		context.arg = pnstrdup(field->name.val.string.val, field->name.val.string.len);
+		error_context_stack = &context;
+		read->value = read_value(TupleDescAttr(desc, i), field->value, &read->isnull);
+		error_context_stack = context.previous;
+		fields = lappend(fields, read);
+	}
+	return fields;
+}
+
 
 /*
  * Names
  */
+
+/* Raise the error for a field that has no column, or whose column another field has */
+static void
+refuse_field(const Names *names, Relation rel, const Field *field)
+{
+	char	   *name = pnstrdup(field->name.val.string.val,
+								pg_mbcliplen(field->name.val.string.val, field->name.val.string.len,
+											 2 * NAMEDATALEN));
+	char	   *hint = ra_similar_names(&(RaNames) {rel}, name, false);
+
+	ereport(ERROR,
+			(errcode(ERRCODE_UNDEFINED_COLUMN),
+			 field->known ? errmsg("field \"%s\" repeats another field of the event", name) :
+			 errmsg("stream \"%s\" has no column for field \"%s\"", names->stream, name),
+			 hint != NULL ? errhint("%s", hint) : 0,
+			 err_generic_string(PG_DIAG_COLUMN_NAME, name)));
+}
+
+/* Error context callback: name the field that is being read */
+static void
+name_field(void *name)
+{
+	errcontext("field \"%s\" of the event", (const char *) name);
+	err_generic_string(PG_DIAG_COLUMN_NAME, name);
+}
 
 /* Return the event with its fields renamed to column names.  Most events need no change. */
 static Jsonb *
@@ -113,14 +188,14 @@ name_columns(const RaFeatureSet *fs, Jsonb *event)
 
 	if (!has_column_names(event, desc))
 	{
-		Names		names = {fs};
+		Names		names = {fs->name};
 		bool		renamed = false;
 
 		read_names(event, desc, &names);
 		for (int f = 0; f < names.nfields; f++)
 			if (!names.fields[f].exact)
 				renamed |= find_column(&names, &names.fields[f]);
-		warn_of_typos(&names);
+		warn_of_typos(&names, fs);
 		if (renamed)
 			event = make_event(&names);
 	}
@@ -229,7 +304,7 @@ find_column(const Names *names, Field *field)
 				 errmsg("field \"%s\" of an event is ambiguous",
 						pnstrdup(field->name.val.string.val, field->name.val.string.len)),
 				 errdetail("It could mean column \"%s\" or \"%s\" of stream \"%s\".",
-						   another->name, found->name, names->fs->name),
+						   another->name, found->name, names->stream),
 				 errhint("Give it the column's exact name.")));
 	if (found->field != NULL)
 		ereport(ERROR,
@@ -238,18 +313,18 @@ find_column(const Names *names, Field *field)
 						pnstrdup(found->field->name.val.string.val,
 								 found->field->name.val.string.len),
 						pnstrdup(field->name.val.string.val, field->name.val.string.len)),
-				 errdetail("It is column \"%s\" of stream \"%s\".", found->name, names->fs->name),
+				 errdetail("It is column \"%s\" of stream \"%s\".", found->name, names->stream),
 				 errhint("Leave one out, or give it the column's exact name.")));
 	found->field = field;
 	return true;
 }
 
 static void
-warn_of_typos(const Names *names)
+warn_of_typos(const Names *names, const RaFeatureSet *fs)
 {
-	for (int i = 0; i < names->fs->ncaptured; i++)
+	for (int i = 0; i < fs->ncaptured; i++)
 	{
-		const Column *column = &names->columns[names->fs->captured[i] - 1];
+		const Column *column = &names->columns[fs->captured[i] - 1];
 
 		for (int f = 0; f < names->nfields && column->field == NULL; f++)
 		{
@@ -259,7 +334,7 @@ warn_of_typos(const Names *names)
 				ereport(WARNING,
 						(errmsg("event of stream \"%s\" has a field \"%s\", but none for column "
 								"\"%s\"",
-								names->fs->name,
+								names->stream,
 								pnstrdup(field->name.val.string.val, field->name.val.string.len),
 								column->name),
 						 errhint("If they are the same, correct the field's name. If not, pass null for "
@@ -320,6 +395,60 @@ make_event(const Names *names)
 /*
  * Values
  */
+
+/* Convert a JSON value for a column, as jsonb_populate_record() does, but without guessing */
+static Datum
+read_value(Form_pg_attribute att, JsonbValue value, bool *isnull)
+{
+	Oid			type = getBaseType(att->atttypid);
+	char		category = TypeCategory(type);
+	bool		is_json = type == JSONOID || type == JSONBOID;
+	Datum		datum;
+
+	/* as a time, 20260101 could be a date or a number of seconds */
+	if ((value.type == jbvNumeric &&
+		 (category == TYPCATEGORY_DATETIME || category == TYPCATEGORY_TIMESPAN)) ||
+		(value.type == jbvBinary && !is_json && category != TYPCATEGORY_ARRAY &&
+		 category != TYPCATEGORY_COMPOSITE))
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_TEXT_REPRESENTATION),
+				 errmsg("column \"%s\" of type %s cannot take %s", NameStr(att->attname),
+						format_type_be(att->atttypid),
+						value.type == jbvNumeric ? "a number" : "an object or array"),
+				 errhint("Pass a string.")));
+	if (value.type == jbvString && (type == TIMESTAMPOID || type == DATEOID))
+		(void) convert_to_utc(&value, type);
+	datum = populate_value(att->atttypid, att->atttypmod, &value, isnull);
+	if (type == NUMERICOID && !*isnull &&
+		!DatumGetBool(DirectFunctionCall2(numeric_eq, datum,
+										  populate_value(NUMERICOID, -1, &value, isnull))))
+		ereport(ERROR,
+				(errcode(ERRCODE_NUMERIC_VALUE_OUT_OF_RANGE),
+				 errmsg("the value has more decimal places than column \"%s\" of type %s",
+						NameStr(att->attname),
+						format_type_with_typemod(att->atttypid, att->atttypmod)),
+				 errhint("Round the value before you send it.")));
+	return datum;
+}
+
+/* Convert a JSON value to a type, by way of a record with one column */
+static Datum
+populate_value(Oid type, int32 typmod, JsonbValue *value, bool *isnull)
+{
+	TupleDesc	desc = CreateTemplateTupleDesc(1);
+	JsonbParseState *state = NULL;
+	HeapTupleData tuple = {0};
+
+	TupleDescInitEntry(desc, 1, "value", type, typmod, 0);
+	pushJsonbValue(&state, WJB_BEGIN_OBJECT, NULL);
+	ra_json_string(&state, WJB_KEY, "value");
+	pushJsonbValue(&state, WJB_VALUE, value);
+	tuple.t_data = populate_row(RECORDOID,
+								heap_form_tuple(BlessTupleDesc(desc), &(Datum) {0}, &(bool) {true}),
+								JsonbValueToJsonb(pushJsonbValue(&state, WJB_END_OBJECT, NULL)));
+	tuple.t_len = HeapTupleHeaderGetDatumLength(tuple.t_data);
+	return heap_getattr(&tuple, 1, desc, isnull);
+}
 
 /* Replace a missing event time with the start of the transaction */
 static void
@@ -411,20 +540,21 @@ populate_row_as_owner(Oid relid, Jsonb *event)
 	RaIdentity	save;
 
 	if (role == GetUserId())
-		return populate_row(get_rel_type_id(relid), event);
+		return populate_row(get_rel_type_id(relid), NULL, event);
 	ra_become(role, &save);
-	row = populate_row(get_rel_type_id(relid), event);
+	row = populate_row(get_rel_type_id(relid), NULL, event);
 	ra_unbecome(&save);
 	return row;
 }
 
 /*
- * Call jsonb_populate_record(NULL::type, event).  That function takes the type from its call
- * expression, so we construct one.  Its cached type information is discarded after each call: it
- * would not notice changes of the type, and a domain constraint may call us recursively.
+ * Call jsonb_populate_record(base::type, event), where base may be NULL.  That function takes the
+ * type from its call expression, so we construct one.  Its cached type information is discarded
+ * after each call: it would not notice changes of the type, and a domain constraint may call us
+ * recursively.
  */
 static HeapTupleHeader
-populate_row(Oid type, Jsonb *event)
+populate_row(Oid type, HeapTuple base, Jsonb *event)
 {
 	FmgrInfo	flinfo;
 	LOCAL_FCINFO(fcinfo, 2);
@@ -437,8 +567,8 @@ populate_row(Oid type, Jsonb *event)
 											 InvalidOid, InvalidOid, COERCE_EXPLICIT_CALL),
 					   &flinfo);
 	InitFunctionCallInfoData(*fcinfo, &flinfo, 2, InvalidOid, NULL, NULL);
-	fcinfo->args[0].value = (Datum) 0;
-	fcinfo->args[0].isnull = true;
+	fcinfo->args[0].value = base != NULL ? HeapTupleGetDatum(base) : (Datum) 0;
+	fcinfo->args[0].isnull = base == NULL;
 	fcinfo->args[1].value = JsonbPGetDatum(event);
 	fcinfo->args[1].isnull = false;
 	record = FunctionCallInvoke(fcinfo);

@@ -16,4 +16,18 @@
  */
 extern void ra_event_row(const RaFeatureSet *fs, Jsonb *event, RaRow *row);
 
+/* A field of an event, as a value of its column */
+typedef struct RaEventField
+{
+	AttrNumber	attno;
+	Datum		value;
+	bool		isnull;
+} RaEventField;
+
+/*
+ * Return the RaEventFields of an event that is going to be stored, in the order of the columns.  An
+ * error has the field's name as its column name.  Call under ra_settings_enter().
+ */
+extern List *ra_event_fields(const char *stream, Relation rel, Jsonb *event);
+
 #endif							/* RA_EVENT_H */

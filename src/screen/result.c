@@ -1,0 +1,107 @@
+/*
+ * result.c
+ *	  The result of screening a row as JSON, for result_column and for decide().
+ *
+ * It is an object with decision, score, reasons and the version of the rule set.  If some rules
+ * could not be evaluated, "skipped" says which.
+ */
+#include "postgres.h"
+
+#include "miscadmin.h"
+#include "utils/json.h"
+
+#include "features/eval/identity.h"
+#include "screen/decide.h"
+#include "screen/mark.h"
+#include "screen/result.h"
+
+/* The argument and result of write_reasons() */
+typedef struct Describing
+{
+	const RaScreen *screen;
+	Jsonb	   *reasons;
+} Describing;
+
+RaAwaitedResult *ra_awaited_result = NULL;
+
+static char *reasons_text(const RaScreen *screen);
+static void describe_reasons(void *arg);
+static void write_reasons(void *arg);
+
+/* Is somebody waiting for this row's result? */
+static inline bool
+is_awaited(const RaScreen *screen)
+{
+	return ra_awaited_result != NULL && ra_awaited_result->stream_id == screen->stream_id &&
+		ra_awaited_result->result == NULL && screen->replaced == NULL;
+}
+
+bool
+ra_result_is_wanted(const RaScreen *screen)
+{
+	return screen->options.result_attno != InvalidAttrNumber || is_awaited(screen);
+}
+
+void
+ra_result_record(RaScreen *screen)
+{
+	StringInfoData json;
+	const char *skipped;
+
+	if (!ra_result_is_wanted(screen))
+		return;
+	initStringInfo(&json);
+	appendStringInfo(&json, "{\"decision\": \"%s\", \"score\": %s, \"reasons\": %s, \"version\": %s",
+					 ra_decision_names[screen->decision],
+					 screen->scored ? psprintf("%d", screen->score.score) : "null",
+					 reasons_text(screen),
+					 screen->rs != NULL ? psprintf(INT64_FORMAT, screen->rs->fs.version) : "null");
+	if ((skipped = ra_screen_skipped(screen)) != NULL)
+	{
+		appendStringInfoString(&json, ", \"skipped\": ");
+		escape_json(&json, skipped);
+	}
+	appendStringInfoChar(&json, '}');
+	screen->result = json.data;
+	if (is_awaited(screen))
+		ra_awaited_result->result = MemoryContextStrdup(ra_awaited_result->cxt, json.data);
+}
+
+char *
+ra_result_assumed(const RaScreen *screen)
+{
+	return psprintf("{\"decision\": \"%s\", \"score\": %d}", ra_decision_names[screen->decision],
+					screen->score.score);
+}
+
+/* Return the reasons as JSON.  They lack their values if one of these cannot be written. */
+static char *
+reasons_text(const RaScreen *screen)
+{
+	Describing	describing = {screen};
+
+	if (!screen->scored || screen->score.nfired == 0)
+		return "[]";
+	if (ra_attempt(GetUserId(), describe_reasons, &describing) != NULL)
+		describing.reasons = ra_score_reasons(screen->rs, &screen->score, true);
+	return JsonbToCString(NULL, &describing.reasons->root, (int) VARSIZE(describing.reasons));
+}
+
+/* A step of ra_attempt(): call write_reasons() without waiting for locks */
+static void
+describe_reasons(void *arg)
+{
+	ra_screen_describe(((Describing *) arg)->screen, write_reasons, arg);
+}
+
+/* Build the reasons under the fixed settings */
+static void
+write_reasons(void *arg)
+{
+	Describing *describing = arg;
+	int			level = ra_settings_enter_scoring();
+
+	describing->reasons = ra_score_reasons(describing->screen->rs, &describing->screen->score,
+										   false);
+	ra_settings_leave(level);
+}

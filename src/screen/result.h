@@ -1,0 +1,31 @@
+/*
+ * result.h
+ *	  The result of screening a row as JSON, for result_column and for decide().
+ */
+#ifndef RA_SCREEN_RESULT_H
+#define RA_SCREEN_RESULT_H
+
+#include "postgres.h"
+
+#include "screen/state.h"
+
+/* A caller that wants the result of the next row of a stream, whether or not a column gets it */
+typedef struct RaAwaitedResult
+{
+	int32		stream_id;
+	MemoryContext cxt;
+	char	   *result;			/* out: allocated in cxt */
+} RaAwaitedResult;
+
+extern RaAwaitedResult *ra_awaited_result;
+
+/* Will the row's reasons be needed even if it is approved? */
+extern bool ra_result_is_wanted(const RaScreen *screen);
+
+/* Set screen->result if it is wanted, once the decision is final */
+extern void ra_result_record(RaScreen *screen);
+
+/* Return a result with only the decision and score, for filters that read these */
+extern char *ra_result_assumed(const RaScreen *screen);
+
+#endif							/* RA_SCREEN_RESULT_H */

@@ -1,0 +1,652 @@
+/*
+ * store.c
+ *	  decide(), ingest() and update_event(): write events that are given as JSON to a stream's table.
+ *
+ * Each runs ordinary statements with the caller's rights, so defaults, triggers, constraints and
+ * row-level security apply.  The stream's key makes a repeated call harmless: ON CONFLICT leaves the
+ * stored row alone, and waits for a transaction that is still inserting it.
+ */
+#include "postgres.h"
+
+#include "access/table.h"
+#include "catalog/pg_trigger.h"
+#include "catalog/pg_type.h"
+#include "commands/trigger.h"
+#include "funcapi.h"
+#include "miscadmin.h"
+#include "utils/builtins.h"
+#include "utils/fmgroids.h"
+#include "utils/lsyscache.h"
+#include "utils/memutils.h"
+#include "utils/rel.h"
+#include "utils/typcache.h"
+
+#include "arguments.h"
+#include "capture/capture.h"
+#include "capture/stream.h"
+#include "extension.h"
+#include "features/eval/identity.h"
+#include "features/load/equality.h"
+#include "kept_plan.h"
+#include "rules/api/event.h"
+#include "rules/load/config.h"
+#include "screen/mark.h"
+#include "screen/result.h"
+
+/* How often decide() tries to insert a row whose duplicate it then cannot find */
+#define ATTEMPTS 3
+
+/* The columns of decide() */
+enum
+{
+	OUT_KEY, OUT_DECISION, OUT_SCORE, OUT_REASONS, OUT_VERSION, OUT_DUPLICATE, OUT_COLUMNS
+};
+
+/* What its statements return before the key's columns */
+enum
+{
+	STORED_RESULT = 1, STORED_DECISION, STORED_SCORE, STORED_KEY
+};
+
+/* The stream that is being written */
+typedef struct Target
+{
+	int32		stream_id;
+	char	   *name;
+	Relation	rel;
+	char	   *table;			/* quoted and qualified */
+	List	   *key;			/* attribute numbers */
+	Bitmapset  *marked;			/* the columns that screens fill in */
+	RaScreenOptions screen;		/* of the last screen for INSERT that records its decision */
+	bool		screened;		/* the table has a screen of any kind */
+	bool		refuses;		/* a screen for INSERT skips denied rows or raises an error */
+} Target;
+
+/* A statement that is being built */
+typedef struct Statement
+{
+	StringInfoData sql;
+	List	   *args;			/* RaEventFields */
+} Statement;
+
+PG_FUNCTION_INFO_V1(ra_decide_event);
+PG_FUNCTION_INFO_V1(ra_ingest);
+PG_FUNCTION_INFO_V1(ra_update_event);
+
+static Target open_target(FunctionCallInfo fcinfo);
+static void find_screens(Target *target);
+static void require_marking_screen(const Target *target);
+static List *read_fields(const Target *target, Jsonb *event);
+static List *key_of(const Target *target, List *fields);
+static void refuse_column(const Target *target, AttrNumber attno, int code, const char *problem);
+static Statement insert_statement(const Target *target, List *fields);
+static void append_answer(const Target *target, Statement *statement);
+static void append_key_condition(const Target *target, Statement *statement, List *key);
+static uint64 run(const Target *target, const Statement *statement);
+static bool find_stored(const Target *target, List *fields);
+static bool is_same_value(Form_pg_attribute att, Datum a, Datum b);
+static HeapTuple make_answer(const Target *target, TupleDesc desc, const char *result,
+							 bool duplicate);
+static char *result_field(Datum result, const char *name);
+static TupleDesc key_desc(const Target *target);
+static char *key_text(const Target *target);
+static List *key_from_text(const Target *target, char *text);
+static void name_event(void *number);
+
+/* Return a column of the table */
+static inline Form_pg_attribute
+column(const Target *target, int attno)
+{
+	return TupleDescAttr(RelationGetDescr(target->rel), attno - 1);
+}
+
+/* Return a column's name for a statement, or NULL's if there is no such column */
+static inline const char *
+quoted(const Target *target, int attno)
+{
+	return attno != 0 ? quote_identifier(NameStr(column(target, attno)->attname)) : "NULL";
+}
+
+/* Add a field to a statement's arguments, and return its number */
+static inline int
+add_argument(Statement *statement, RaEventField *field)
+{
+	statement->args = lappend(statement->args, field);
+	return list_length(statement->args);
+}
+
+/* decide(stream, event) */
+Datum
+ra_decide_event(PG_FUNCTION_ARGS)
+{
+	Target		target = open_target(fcinfo);
+	RaAwaitedResult awaited = {target.stream_id, CurrentMemoryContext};
+	RaAwaitedResult *outer = ra_awaited_result;
+	List	   *fields;
+	Statement	insert;
+	TupleDesc	desc;
+	HeapTuple	answer = NULL;
+
+	ra_refuse_null(fcinfo, 1, "event");
+	require_marking_screen(&target);
+	(void) get_call_result_type(fcinfo, NULL, &desc);
+	fields = read_fields(&target, PG_GETARG_JSONB_P(1));
+	insert = insert_statement(&target, fields);
+	appendStringInfoString(&insert.sql, " RETURNING ");
+	append_answer(&target, &insert);
+
+	SPI_connect();
+	for (int attempt = 0; attempt < ATTEMPTS && answer == NULL; attempt++)
+	{
+		volatile bool inserted = false;
+
+		awaited.result = NULL;
+		ra_awaited_result = &awaited;
+		PG_TRY();
+		{
+			inserted = run(&target, &insert) > 0;
+		}
+		PG_FINALLY();
+		{
+			ra_awaited_result = outer;
+		}
+		PG_END_TRY();
+		if (inserted || find_stored(&target, fields))
+			answer = SPI_copytuple(make_answer(&target, desc, inserted ? awaited.result : NULL,
+											   !inserted));
+	}
+	SPI_finish();
+	if (answer == NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_UNIQUE_VIOLATION),
+				 errmsg("the event was not stored in stream \"%s\"", target.name),
+				 errdetail("A trigger has skipped it, or its key belongs to a row that you cannot "
+						   "see.")));
+	table_close(target.rel, NoLock);
+	PG_RETURN_DATUM(HeapTupleGetDatum(answer));
+}
+
+/* ingest(stream, events): the number of rows stored */
+Datum
+ra_ingest(PG_FUNCTION_ARGS)
+{
+	Target		target = open_target(fcinfo);
+	Jsonb	   *events;
+	uint32		number = 0;
+	ErrorContextCallback context = {error_context_stack, name_event, &number};
+	uint64		stored = 0;
+	MemoryContext cxt;
+
+	ra_refuse_null(fcinfo, 1, "events");
+	events = PG_GETARG_JSONB_P(1);
+	if (!JB_ROOT_IS_ARRAY(events) || JB_ROOT_IS_SCALAR(events))
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("events must be a JSON array of objects"),
+				 errhint("Put a single event in brackets too.")));
+	SPI_connect();
+	cxt = AllocSetContextCreate(CurrentMemoryContext, "risk_alert event", ALLOCSET_DEFAULT_SIZES);
+	error_context_stack = &context;
+	for (; number < JB_ROOT_COUNT(events); number++)
+	{
+		Statement	insert;
+
+		CHECK_FOR_INTERRUPTS();
+		MemoryContextReset(cxt);
+		MemoryContextSwitchTo(cxt);
+		insert = insert_statement(&target, read_fields(&target, JsonbValueToJsonb(
+			getIthJsonbValueFromContainer(&events->root, number))));
+		stored += run(&target, &insert);
+	}
+	error_context_stack = context.previous;
+	SPI_finish();
+	table_close(target.rel, NoLock);
+	PG_RETURN_INT64((int64) stored);
+}
+
+/* update_event(stream, event_key, changes): was there such a row? */
+Datum
+ra_update_event(PG_FUNCTION_ARGS)
+{
+	Target		target = open_target(fcinfo);
+	Statement	update = {0};
+	bool		found;
+	ListCell   *lc;
+
+	ra_refuse_null(fcinfo, 1, "event_key");
+	ra_refuse_null(fcinfo, 2, "changes");
+	initStringInfo(&update.sql);
+	appendStringInfo(&update.sql, "UPDATE %s SET ", target.table);
+	foreach(lc, read_fields(&target, PG_GETARG_JSONB_P(2)))
+	{
+		RaEventField *field = lfirst(lc);
+
+		if (list_member_int(target.key, field->attno))
+			refuse_column(&target, field->attno, ERRCODE_INVALID_PARAMETER_VALUE,
+						  "It belongs to the stream's key, which does not change.");
+		appendStringInfoString(&update.sql, update.args != NIL ? ", " : "");
+		appendStringInfo(&update.sql, "%s = $%d", quoted(&target, field->attno),
+						 add_argument(&update, field));
+	}
+	if (update.args == NIL)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("changes must have at least one field")));
+	append_key_condition(&target, &update,
+						 key_from_text(&target, text_to_cstring(PG_GETARG_TEXT_PP(1))));
+	SPI_connect();
+	found = run(&target, &update) > 0;
+	SPI_finish();
+	table_close(target.rel, NoLock);
+	PG_RETURN_BOOL(found);
+}
+
+/* Find the stream that the first argument names, and lock its table */
+static Target
+open_target(FunctionCallInfo fcinfo)
+{
+	Target		target = {0};
+	RaStreamRow *stream;
+	ListCell   *lc;
+
+	ra_refuse_null(fcinfo, 0, "stream");
+	ra_check_version();
+	target.name = text_to_cstring(PG_GETARG_TEXT_PP(0));
+	target.stream_id = ra_stream_by_name(target.name);
+	if (target.stream_id != 0)
+		target.rel = try_table_open(ra_stream_relation(target.stream_id), AccessShareLock);
+
+	/* only with the lock are the key's names those of the table */
+	stream = target.rel != NULL ? ra_read_stream(target.stream_id, NULL) : NULL;
+	if (stream == NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_UNDEFINED_OBJECT),
+				 errmsg("stream \"%s\" does not exist", target.name),
+				 errhint("The view risk_alert.streams lists the streams.")));
+	target.table = quote_qualified_identifier(get_namespace_name(RelationGetNamespace(target.rel)),
+											  RelationGetRelationName(target.rel));
+	foreach(lc, stream->key)
+	{
+		target.key = lappend_int(target.key, get_attnum(stream->relid, lfirst(lc)));
+		if (llast_int(target.key) <= 0)
+			ereport(ERROR,
+					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					 errmsg("key column \"%s\" of stream \"%s\" no longer exists",
+							(char *) lfirst(lc), target.name),
+					 errhint("SELECT * FROM risk_alert.check_setup()")));
+	}
+	find_screens(&target);
+	return target;
+}
+
+/* Fill in what the target says of the table's screens */
+static void
+find_screens(Target *target)
+{
+	const TriggerDesc *triggers = CopyTriggerDesc(target->rel->trigdesc);
+	char		idle = SessionReplicationRole == SESSION_REPLICATION_ROLE_REPLICA ?
+		TRIGGER_FIRES_ON_ORIGIN : TRIGGER_FIRES_ON_REPLICA;
+
+	for (int i = 0; triggers != NULL && i < triggers->numtriggers; i++)
+	{
+		const Trigger *trigger = &triggers->triggers[i];
+		RaScreenOptions options;
+
+		if (trigger->tgfoid != ra_screen_function())
+			continue;
+		ra_screen_options(target->rel, trigger->tgnargs, trigger->tgargs, &options);
+		target->screened = true;
+		target->marked = bms_join(target->marked,
+								  ra_marked_columns(&(RaScreen) {.options = options}));
+		if (!TRIGGER_FOR_INSERT(trigger->tgtype) || trigger->tgenabled == TRIGGER_DISABLED ||
+			trigger->tgenabled == idle)
+			continue;
+		target->refuses |= options.on_deny != RA_DENY_MARK;
+		if (options.decision_attno != 0 || options.result_attno != 0)
+			target->screen = options;
+	}
+}
+
+/* A retry can get the first answer only if every row is stored, with its decision */
+static void
+require_marking_screen(const Target *target)
+{
+	bool		has_column = get_attnum(RelationGetRelid(target->rel), "risk") != 0;
+
+	if (!target->refuses && (target->screen.decision_attno != 0 || target->screen.result_attno != 0))
+		return;
+
+	/* an existing screen gets no statement, since applications may rely on its refusals */
+	ereport(ERROR,
+			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			 errmsg("stream \"%s\" has no screen that marks its rows", target->name),
+			 errdetail("decide() needs an enabled screen with on_deny => 'mark', and with a "
+					   "result_column or a decision_column."),
+			 target->screened ? errhint("Replace its screen with drop_screen() and add_screen().") :
+			 errhint("%sSELECT risk_alert.add_screen(%s, result_column => 'risk', "
+					 "concurrency => 'serial')",
+					 has_column ? "" :
+					 psprintf("ALTER TABLE %s ADD COLUMN risk jsonb; ", target->table),
+					 quote_literal_cstr(target->name))));
+}
+
+/* Return an event's RaEventFields.  A caller must not be able to forge a decision. */
+static List *
+read_fields(const Target *target, Jsonb *event)
+{
+	int			level = ra_settings_enter();
+	List	   *fields = ra_event_fields(target->name, target->rel, event);
+	ListCell   *lc;
+
+	ra_settings_leave(level);
+	foreach(lc, fields)
+	{
+		AttrNumber	attno = ((RaEventField *) lfirst(lc))->attno;
+
+		if (bms_is_member(attno, target->marked))
+			refuse_column(target, attno, ERRCODE_INVALID_PARAMETER_VALUE, "The screen fills it in.");
+		if (column(target, attno)->attgenerated ||
+			column(target, attno)->attidentity == ATTRIBUTE_IDENTITY_ALWAYS)
+			refuse_column(target, attno, ERRCODE_INVALID_PARAMETER_VALUE, "It is generated.");
+	}
+	return fields;
+}
+
+/* Return the fields of the key, in its order; NIL if the table is to generate all of them */
+static List *
+key_of(const Target *target, List *fields)
+{
+	List	   *key = NIL;
+	AttrNumber	missing = 0;
+	ListCell   *k;
+	ListCell   *lc;
+
+	foreach(k, target->key)
+	{
+		RaEventField *found = NULL;
+
+		foreach(lc, fields)
+			found = ((RaEventField *) lfirst(lc))->attno == lfirst_int(k) ? lfirst(lc) : found;
+		if (found != NULL)
+			key = lappend(key, found);
+		if (found == NULL || found->isnull)
+			missing = (AttrNumber) lfirst_int(k);
+	}
+	if (key != NIL && missing != 0)
+		refuse_column(target, missing, ERRCODE_NOT_NULL_VIOLATION,
+					  "It belongs to the stream's key, so a retry cannot be recognized without it.");
+	return key;
+}
+
+/* Raise an error about the field of a column */
+static void
+refuse_column(const Target *target, AttrNumber attno, int code, const char *problem)
+{
+	ereport(ERROR,
+			(errcode(code),
+			 errmsg(code == ERRCODE_NOT_NULL_VIOLATION ? "field \"%s\" must have a value" :
+					"field \"%s\" must be left out", NameStr(column(target, attno)->attname)),
+			 errdetail("%s", problem),
+			 errtablecol(target->rel, attno)));
+}
+
+/* Build the INSERT of an event, which does nothing if its key is known */
+static Statement
+insert_statement(const Target *target, List *fields)
+{
+	Statement	insert = {.args = fields};
+	List	   *key = key_of(target, fields);
+	ListCell   *lc;
+
+	initStringInfo(&insert.sql);
+	appendStringInfo(&insert.sql, "INSERT INTO %s ", target->table);
+	foreach(lc, fields)
+		appendStringInfo(&insert.sql, "%s%s", foreach_current_index(lc) == 0 ? "(" : ", ",
+						 quoted(target, ((RaEventField *) lfirst(lc))->attno));
+	for (int i = 1; i <= list_length(fields); i++)
+		appendStringInfo(&insert.sql, i == 1 ? ") VALUES ($%d" : ", $%d", i);
+	appendStringInfoString(&insert.sql, fields != NIL ? ")" : "DEFAULT VALUES");
+	foreach(lc, key != NIL ? target->key : NIL)
+		appendStringInfo(&insert.sql, "%s%s", foreach_current_index(lc) == 0 ? " ON CONFLICT (" : ", ",
+						 quoted(target, lfirst_int(lc)));
+	appendStringInfoString(&insert.sql, key != NIL ? ") DO NOTHING" : "");
+	return insert;
+}
+
+/* Append the columns from STORED_RESULT on */
+static void
+append_answer(const Target *target, Statement *statement)
+{
+	ListCell   *lc;
+
+	appendStringInfo(&statement->sql,
+					 "%s::pg_catalog.jsonb, %s::pg_catalog.text,"
+					 " %s::pg_catalog.text::pg_catalog.numeric::pg_catalog.int4",
+					 quoted(target, target->screen.result_attno),
+					 quoted(target, target->screen.decision_attno),
+					 quoted(target, target->screen.score_attno));
+	foreach(lc, target->key)
+		appendStringInfo(&statement->sql, ", %s", quoted(target, lfirst_int(lc)));
+}
+
+/* Append the WHERE clause for the row with these key fields */
+static void
+append_key_condition(const Target *target, Statement *statement, List *key)
+{
+	ListCell   *lc;
+
+	foreach(lc, key)
+	{
+		RaEventField *field = lfirst(lc);
+
+		appendStringInfo(&statement->sql, " %s %s %s $%d",
+						 foreach_current_index(lc) == 0 ? "WHERE" : "AND",
+						 quoted(target, field->attno),
+						 ra_equality_operator(column(target, field->attno)->atttypid),
+						 add_argument(statement, field));
+	}
+}
+
+/* Run a statement, and return the number of its rows */
+static uint64
+run(const Target *target, const Statement *statement)
+{
+	static bool running = false;
+	bool		nested = running;
+	int			n = list_length(statement->args);
+	Oid		   *types = palloc(n * sizeof(Oid));
+	Datum	   *values = palloc(n * sizeof(Datum));
+	char	   *nulls = palloc(n);
+
+	for (int i = 0; i < n; i++)
+	{
+		const RaEventField *field = list_nth(statement->args, i);
+
+		types[i] = column(target, field->attno)->atttypid;
+		values[i] = field->value;
+		nulls[i] = field->isnull ? 'n' : ' ';
+	}
+	running = true;
+	PG_TRY();
+	{
+		/* a call from a trigger must not replace the kept plan that is running */
+		if ((nested ?
+			 SPI_execute_with_args(statement->sql.data, n, types, values, nulls, false, 0) :
+			 SPI_execute_plan(ra_plan_of_text(statement->sql.data, n, types, 0), values, nulls,
+							  false, 0)) < 0)
+			elog(ERROR, "could not write an event of stream \"%s\"", target->name);
+	}
+	PG_FINALLY();
+	{
+		running = nested;
+	}
+	PG_END_TRY();
+	return SPI_processed;
+}
+
+/*
+ * Select the stored row that has the event's key.  Returns false if there is none, and raises an
+ * error if it has other values.
+ */
+static bool
+find_stored(const Target *target, List *fields)
+{
+	Statement	select = {0};
+	List	   *key = key_of(target, fields);
+	int			at = STORED_KEY + list_length(target->key);
+	ListCell   *lc;
+
+	initStringInfo(&select.sql);
+	appendStringInfoString(&select.sql, "SELECT ");
+	append_answer(target, &select);
+	foreach(lc, fields)
+		appendStringInfo(&select.sql, ", %s", quoted(target, ((RaEventField *) lfirst(lc))->attno));
+	appendStringInfo(&select.sql, " FROM %s", target->table);
+	append_key_condition(target, &select, key);
+	if (key == NIL || run(target, &select) == 0)
+		return false;
+	foreach(lc, fields)
+	{
+		const RaEventField *field = lfirst(lc);
+		Form_pg_attribute att = column(target, field->attno);
+		bool		isnull;
+		Datum		stored = SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, at++,
+										   &isnull);
+
+		if (isnull != field->isnull || (!isnull && !is_same_value(att, stored, field->value)))
+			ereport(ERROR,
+					(errcode(ERRCODE_UNIQUE_VIOLATION),
+					 errmsg("stream \"%s\" already has another event with the key %s", target->name,
+							key_text(target)),
+					 errdetail("Field \"%s\" has a different value there.", NameStr(att->attname)),
+					 errhint("Repeat a request unchanged, and give a new one a new key."),
+					 errtablecol(target->rel, field->attno)));
+	}
+	return true;
+}
+
+/* Compare two values of a column by its type's equality, or else as texts */
+static bool
+is_same_value(Form_pg_attribute att, Datum a, Datum b)
+{
+	TypeCacheEntry *type = lookup_type_cache(getBaseType(att->atttypid), TYPECACHE_EQ_OPR_FINFO);
+	Oid			output;
+	bool		varlena;
+
+	if (OidIsValid(type->eq_opr))
+		return DatumGetBool(FunctionCall2Coll(&type->eq_opr_finfo, att->attcollation, a, b));
+	getTypeOutputInfo(att->atttypid, &output, &varlena);
+	return strcmp(OidOutputFunctionCall(output, a), OidOutputFunctionCall(output, b)) == 0;
+}
+
+/*
+ * Build the row of decide() from that of the latest statement.  "result" is the screen's, or NULL;
+ * it serves if the table has no result_column.
+ */
+static HeapTuple
+make_answer(const Target *target, TupleDesc desc, const char *result, bool duplicate)
+{
+	HeapTuple	row = SPI_tuptable->vals[0];
+	TupleDesc	row_desc = SPI_tuptable->tupdesc;
+	bool		isnull;
+	Datum		json = SPI_getbinval(row, row_desc, STORED_RESULT, &isnull);
+	char	   *texts[OUT_COLUMNS] = {
+		[OUT_DECISION] = SPI_getvalue(row, row_desc, STORED_DECISION),
+		[OUT_SCORE] = SPI_getvalue(row, row_desc, STORED_SCORE),
+		[OUT_DUPLICATE] = duplicate ? "true" : "false"
+	};
+
+	if (isnull && result != NULL)
+		json = DirectFunctionCall1(jsonb_in, CStringGetDatum(result));
+	if (!isnull || result != NULL)
+	{
+		texts[OUT_DECISION] = result_field(json, "decision");
+		texts[OUT_SCORE] = result_field(json, "score");
+		texts[OUT_REASONS] = result_field(json, "reasons");
+		texts[OUT_VERSION] = result_field(json, "version");
+	}
+
+	/* the row was stored without being scored */
+	if (texts[OUT_DECISION] == NULL)
+		texts[OUT_DECISION] = "approve";
+	texts[OUT_KEY] = key_text(target);
+	return BuildTupleFromCStrings(TupleDescGetAttInMetadata(desc), texts);
+}
+
+/* Return a field of a screen's result as text, or NULL */
+static char *
+result_field(Datum result, const char *name)
+{
+	bool		isnull;
+	Datum		path = CStringGetTextDatum(name);
+	Datum		value = jsonb_get_element(DatumGetJsonbP(result), &path, 1, &isnull, true);
+
+	return isnull ? NULL : TextDatumGetCString(value);
+}
+
+/* Describe the key as a record */
+static TupleDesc
+key_desc(const Target *target)
+{
+	TupleDesc	desc = CreateTemplateTupleDesc(list_length(target->key));
+
+	for (int k = 0; k < desc->natts; k++)
+	{
+		Form_pg_attribute att = column(target, list_nth_int(target->key, k));
+
+		/* without the type's modifier, which could round or cut a key to that of another row */
+		TupleDescInitEntry(desc, (AttrNumber) (k + 1), NameStr(att->attname),
+						   getBaseType(att->atttypid), -1, 0);
+	}
+	return BlessTupleDesc(desc);
+}
+
+/* Return the key of the latest statement's row as alerts show it */
+static char *
+key_text(const Target *target)
+{
+	TupleDesc	desc = SPI_tuptable->tupdesc;
+	Datum	   *values = palloc(desc->natts * sizeof(Datum));
+	bool	   *nulls = palloc(desc->natts * sizeof(bool));
+	int			level = ra_settings_enter();
+	char	   *text;
+
+	heap_deform_tuple(SPI_tuptable->vals[0], desc, values, nulls);
+	text = list_length(target->key) == 1 ? SPI_getvalue(SPI_tuptable->vals[0], desc, STORED_KEY) :
+		OidOutputFunctionCall(F_RECORD_OUT,
+							  HeapTupleGetDatum(heap_form_tuple(key_desc(target),
+																values + STORED_KEY - 1,
+																nulls + STORED_KEY - 1)));
+	ra_settings_leave(level);
+	return text;
+}
+
+/* The reverse of key_text(): return the key's RaEventFields */
+static List *
+key_from_text(const Target *target, char *text)
+{
+	TupleDesc	desc = key_desc(target);
+	int			level = ra_settings_enter();
+	HeapTupleHeader record = desc->natts == 1 ?
+		BuildTupleFromCStrings(TupleDescGetAttInMetadata(desc), &text)->t_data :
+		DatumGetHeapTupleHeader(OidInputFunctionCall(F_RECORD_IN, text, RECORDOID, desc->tdtypmod));
+	List	   *key = NIL;
+
+	ra_settings_leave(level);
+	for (int k = 0; k < desc->natts; k++)
+	{
+		RaEventField *field = palloc(sizeof(RaEventField));
+
+		field->attno = (AttrNumber) list_nth_int(target->key, k);
+		field->value = GetAttributeByNum(record, (AttrNumber) (k + 1), &field->isnull);
+		key = lappend(key, field);
+	}
+	return key;
+}
+
+/* Error context callback: name the event of ingest() by its index */
+static void
+name_event(void *number)
+{
+	errcontext("event at index %u of the array", *(uint32 *) number);
+}
