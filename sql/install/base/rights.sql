@@ -38,6 +38,9 @@ DECLARE
       _check_proposed_statements() _begin_trial() _end_trial() _propose_changes()
       approve_changes() _approve_changes() list_entries=arwd'],
 
+    -- raise the alerts of stored rows
+    ['risk_alert_admin', 'rescan()'],
+
     -- rule packs
     ['risk_alert_admin', 'install_pack() _install_pack() _add_pack() _daily_volume() _alert_volume()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'packs pack_columns _available_packs()'],

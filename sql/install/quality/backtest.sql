@@ -87,7 +87,7 @@ CREATE VIEW risk_alert.stat_progress AS
                * (GREATEST(b.events, b.events_read)::float8 / NULLIF(b.events_read, 0)) AS ends_at
       FROM risk_alert_internal._backtest_status() b
       JOIN risk_alert.stream s USING (stream_id);
-COMMENT ON VIEW risk_alert.stat_progress IS 'progress of running backtests';
+COMMENT ON VIEW risk_alert.stat_progress IS 'progress of running backtests and of rescan()';
 COMMENT ON COLUMN risk_alert.stat_progress.pid IS
     'process ID of the session; pg_cancel_backend(pid) stops the backtest';
 COMMENT ON COLUMN risk_alert.stat_progress.stream IS 'name of the stream';

@@ -38,6 +38,7 @@ typedef struct RaVersion
 	List	   *rules;			/* RaRuleRows */
 	List	   *entity;			/* names of the stream's entity columns, or NIL */
 	const struct RaLoader *reader;	/* loads the stream that has this one as a source; or NULL */
+	char	   *amount;			/* the column of alerts' amounts, or NULL */
 } RaVersion;
 
 /* ra_ruleset_load() of that version */

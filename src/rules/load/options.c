@@ -22,7 +22,7 @@ void
 ra_load_options(RaLoader *loader, const RaVersion *version)
 {
 	if (version != NULL)
-		loader->options.entity = version->entity;
+		loader->options = (RaOptionsRow) {.entity = version->entity, .amount = version->amount};
 	else
 		loader->options = ra_read_options(loader->stream->stream_id, loader->snapshot);
 

@@ -8,6 +8,9 @@
  *
  * A window that is as long as the wait begins exactly at the event.  It includes the other rows of
  * that time, since a follow-up in the event's transaction has it, but never the event itself.
+ *
+ * If no rule has the wait, it is the age of a row that rescan() reviews.  Then the rules without a
+ * wait are evaluated as of that time.
  */
 #include "postgres.h"
 
@@ -62,7 +65,8 @@ ra_score_waited(RaRuleSet *rs, const RaRow *row, int64 wait, const RaWaited *how
 	RaFeatureSet *fs = &rs->fs;
 	Size		n = fs->nfeatures + 1;
 	RaEntityId *lookups = palloc(n * sizeof(RaEntityId));
-	bool	   *wanted = wanted_features(rs, wait, how->all_features);
+	int64		rules_wait = ra_next_wait(rs, wait - 1) == wait ? wait : 0;
+	bool	   *wanted = wanted_features(rs, rules_wait, how->all_features);
 	Looking		looking = {fs, how, row, wait};
 	RaEntityId *ids;
 	RaRow		later = *row;
@@ -83,7 +87,8 @@ ra_score_waited(RaRuleSet *rs, const RaRow *row, int64 wait, const RaWaited *how
 
 	ExecStoreAllNullTuple(fs->values);
 	compute_features(fs, &look, wanted);
-	ra_score_wait(rs, wait, score);
+	ra_score_wait(rs, rules_wait, score);
+	score->wait = wait;
 	if (!ra_is_alert(score->decision))
 		return;
 

@@ -1,0 +1,416 @@
+/*
+ * rescan.c
+ *	  rescan(): scores stored rows, and raises the alerts that are due.
+ *
+ * As of their own times, the rows are scored by a backtest's replay.  As of a given time, each is
+ * scored like an event whose wait ends then.  Either way the table alert_event recognizes a row that
+ * has had its alert, so a repeated call raises nothing.
+ *
+ * The alerts are drafted into a tuplestore, and written in batches at the end.  Until the commit,
+ * they lock open alerts that the worker may want to add to, so that time must be short.
+ */
+#include "postgres.h"
+
+#include "catalog/pg_type.h"
+#include "common/hashfn.h"
+#include "common/int.h"
+#include "executor/spi.h"
+#include "funcapi.h"
+#include "miscadmin.h"
+#include "storage/lock.h"
+#include "tcop/utility.h"
+#include "utils/builtins.h"
+#include "utils/lsyscache.h"
+#include "utils/memutils.h"
+#include "utils/timestamp.h"
+
+#include "alerts/draft.h"
+#include "arguments.h"
+#include "backtest/progress.h"
+#include "backtest/request.h"
+#include "extension.h"
+#include "features/eval/identity.h"
+#include "features/load/owner.h"
+#include "features/load/table_rows.h"
+#include "features/spread/placement.h"
+#include "rules/api/visible.h"
+#include "rules/load/version.h"
+#include "rules/score/waited.h"
+
+/* Field 4 of the advisory lock that lets one rescan of a stream run at a time */
+#define RESCAN_LOCK_KIND 0x7273
+
+/* Rows that are fetched, and alerts that are written, at a time */
+#define BATCH 1000
+
+typedef struct Rescan
+{
+	RaHistory	history;
+	const char *filter;			/* may be NULL */
+	bool		reviews;		/* rows are scored as of ... */
+	TimestampTz as_of;			/* ... this time */
+	HTAB	   *chosen;			/* row_hash() of the rows for a replay; NULL for all rows */
+	Tuplestorestate *drafts;	/* each has a wait and a packed RaAlertDraft */
+	TupleDesc	draft_desc;
+	RaStreamCounters counters;
+	int64		failed;			/* rows for which a rule has failed */
+} Rescan;
+
+typedef void (*RowCallback) (Rescan *rescan, RaRow *row);
+
+PG_FUNCTION_INFO_V1(ra_rescan);
+
+static RaRuleSet *load_rules(const RaRuleSet *present, ArrayType *names, bool reviews);
+static List *choose_rules(const RaRuleSet *present, ArrayType *names, bool reviews);
+static void await_worker(const RaRuleSet *rs);
+static void read_rows(Rescan *rescan, RowCallback callback);
+static void choose_row(Rescan *rescan, RaRow *row);
+static void review_row(Rescan *rescan, RaRow *row);
+static void take_replayed(const RaRow *row, const RaScore *score, void *arg);
+static void take_score(Rescan *rescan, const RaRow *row, const RaScore *score);
+static void write_alerts(Rescan *rescan);
+
+/* Identify a row by its key and time */
+static inline uint64
+row_hash(RaFeatureSet *fs, RaRow row)
+{
+	ra_row_identify(fs, &row);
+	return hash_combine64(row.key, (uint64) row.time);
+}
+
+/* rescan(stream, filter, as_of, rules) */
+Datum
+ra_rescan(PG_FUNCTION_ARGS)
+{
+	RaRuleSet  *present = ra_backtest_rules(ra_backtest_stream(fcinfo));
+	Rescan		rescan = {
+		.history = {.from = PG_INT64_MIN, .to = PG_INT64_MAX, .all_features = true},
+		.filter = PG_ARGISNULL(1) ? NULL : text_to_cstring(PG_GETARG_TEXT_PP(1)),
+		.reviews = !PG_ARGISNULL(2),
+		.as_of = PG_ARGISNULL(2) ? 0 : PG_GETARG_TIMESTAMPTZ(2),
+		.drafts = tuplestore_begin_heap(false, false, work_mem),
+		.draft_desc = CreateTemplateTupleDesc(2)
+	};
+	const RaStreamCounters *counters = &rescan.counters;
+	RaRuleSet  *rs;
+	TupleDesc	desc;
+	LOCKTAG		tag;
+	ListCell   *lc;
+
+	PreventCommandIfReadOnly("rescan()");
+	if (TIMESTAMP_NOT_FINITE(rescan.as_of))
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE), errmsg("as_of must be finite")));
+	SET_LOCKTAG_ADVISORY(tag, MyDatabaseId, present->fs.stream_id, 0, RESCAN_LOCK_KIND);
+	rs = rescan.history.rs = load_rules(present, PG_ARGISNULL(3) ? NULL : PG_GETARG_ARRAYTYPE_P(3),
+										rescan.reviews);
+	foreach(lc, lcons_oid(rs->fs.relid, ra_joined_tables(&rs->fs)))
+		ra_check_row_security(lfirst_oid(lc));
+	(void) LockAcquire(&tag, ExclusiveLock, false, false);
+	TupleDescInitEntry(rescan.draft_desc, 1, "wait", INT8OID, -1, 0);
+	TupleDescInitEntry(rescan.draft_desc, 2, "draft", BYTEAOID, -1, 0);
+
+	if (rescan.reviews)
+		read_rows(&rescan, review_row);
+	else
+	{
+		await_worker(rs);
+
+		/* a replay has the rows of all nodes, but alerts belong on the node of their row */
+		if (rescan.filter != NULL || ra_is_spread(&rs->fs))
+		{
+			rescan.chosen = hash_create("risk_alert rows to rescan", BATCH,
+										&(HASHCTL) {.keysize = sizeof(uint64),
+											.entrysize = sizeof(uint64),
+										.hcxt = CurrentMemoryContext},
+										HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
+			rescan.history.from = PG_INT64_MAX;
+			rescan.history.to = PG_INT64_MIN;
+			read_rows(&rescan, choose_row);
+		}
+		rescan.history.inputs = ra_inputs_of_rules(&rescan.history.rs, true);
+		rescan.history.inputs.parallel_unsafe = true;
+		rescan.history.waited = take_replayed;
+		if (rescan.history.from < rescan.history.to)
+			ra_replay(&rescan.history, NULL, take_replayed, &rescan);
+	}
+	write_alerts(&rescan);
+
+	if (rescan.failed > 0)
+		ereport(WARNING,
+				(errmsg("a rule has failed for " INT64_FORMAT " rows, and has not fired for them",
+						rescan.failed)));
+	if (ra_is_spread(&rs->fs))
+		ereport(WARNING,
+				(errmsg("only this node's rows of stream \"%s\" were rescanned", rs->fs.name),
+				 errhint("Call rescan() on every node.")));
+	(void) get_call_result_type(fcinfo, NULL, &desc);
+	PG_RETURN_DATUM(HeapTupleGetDatum(heap_form_tuple(BlessTupleDesc(desc), (Datum[]) {
+		Int64GetDatum(counters->scored), Int64GetDatum(counters->alerts),
+		Int64GetDatum(counters->folded), Int64GetDatum(counters->repeated),
+		Int64GetDatum(counters->snoozed)
+	}, (bool[5]) {false})));
+}
+
+/* Load a private rule set in which just the chosen rules are active */
+static RaRuleSet *
+load_rules(const RaRuleSet *present, ArrayType *names, bool reviews)
+{
+	int32		stream_id = present->fs.stream_id;
+	RaOptionsRow options = ra_read_options(stream_id, NULL);
+	int64		epoch = present->epoch;
+	RaVersion	version = {
+		.number = present->fs.version,
+		.review_at = present->review_at,
+		.deny_at = present->deny_at,
+		.references = ra_read_references(stream_id, NULL),
+		.features = ra_read_features(stream_id, NULL),
+		.models = ra_read_models(stream_id, NULL, false),
+		.rules = choose_rules(present, names, reviews),
+		.entity = options.entity,
+		.amount = options.amount
+	};
+	RaRuleSet  *rs = ra_ruleset_load_version(stream_id, CurrentMemoryContext, &version);
+
+	if (rs == NULL || rs->broken != NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("the stream has been dropped or changed meanwhile")));
+	for (const RaProblem *problem = rs->problems; problem < rs->problems + rs->nproblems; problem++)
+	{
+		if (strcmp(problem->kind, "rule") == 0)
+			ereport(ERROR,
+					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					 errmsg("rule \"%s\" cannot be used", problem->name),
+					 errdetail("%s", problem->error),
+					 errhint("SELECT * FROM risk_alert.check_setup()")));
+	}
+	rs->epoch = epoch;
+	return rs;
+}
+
+/* Return the RaRuleRows that are named, or else the active ones.  A review knows no waits. */
+static List *
+choose_rules(const RaRuleSet *present, ArrayType *names, bool reviews)
+{
+	List	   *all = ra_read_rules(present->fs.stream_id, NULL);
+	int			n = 0;
+	char	  **wanted = names != NULL ? ra_texts(names, "rules", &n) : NULL;
+	List	   *chosen = NIL;
+	ListCell   *lc;
+
+	foreach(lc, all)
+	{
+		RaRuleRow  *rule = lfirst(lc);
+		bool		named = false;
+
+		for (int i = 0; i < n && strcmp(rule->status, "retired") != 0; i++)
+		{
+			if (wanted[i] == NULL || strcmp(wanted[i], rule->name) != 0)
+				continue;
+			named = true;
+			wanted[i] = NULL;
+		}
+		if (names != NULL ? !named : strcmp(rule->status, "active") != 0 ||
+			(reviews && (rule->wait.day != 0 || rule->wait.time != 0)))
+			continue;
+		rule->status = "active";
+		rule->suspended &= !named;
+		if (reviews)
+			rule->wait = (Interval) {0};
+		chosen = lappend(chosen, rule);
+	}
+	for (int i = 0; i < n; i++)
+	{
+		if (wanted[i] != NULL)
+			ereport(ERROR,
+					(errcode(ERRCODE_UNDEFINED_OBJECT),
+					 errmsg("stream \"%s\" has no rule \"%s\", or it is retired", present->fs.name,
+							wanted[i]),
+					 errhint("SELECT rule, status FROM risk_alert.rules WHERE stream = %s",
+							 quote_literal_cstr(present->fs.name))));
+	}
+	return chosen;
+}
+
+/* The worker must not be about to raise the same alerts, or it would wait for our commit */
+static void
+await_worker(const RaRuleSet *rs)
+{
+	bool		isnull;
+
+	SPI_connect();
+	if (SPI_execute("SELECT risk_alert.drain()", false, 1) != SPI_OK_SELECT ||
+		!DatumGetBool(SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1, &isnull)))
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("cannot rescan stream \"%s\" while the worker is behind", rs->fs.name),
+				 errdetail("It may still raise the alerts of these rows itself."),
+				 errhint("SELECT * FROM risk_alert.stat_streams")));
+	SPI_finish();
+}
+
+/* Call back for this node's rows that pass the filter.  They are read with the caller's rights. */
+static void
+read_rows(Rescan *rescan, RowCallback callback)
+{
+	RaFeatureSet *fs = &rescan->history.rs->fs;
+	MemoryContext cxt = AllocSetContextCreate(CurrentMemoryContext, "risk_alert row",
+											  ALLOCSET_DEFAULT_SIZES);
+	Datum	   *values = palloc((fs->ncaptured + 1) * sizeof(Datum));
+	bool	   *nulls = palloc(fs->ncaptured + 1);
+	StringInfo	sql = makeStringInfo();
+	pg_atomic_uint64 *progress;
+	Portal		portal;
+
+	appendStringInfoString(sql, "SELECT 1");
+	ra_append_columns(sql, fs);
+	appendStringInfoString(sql, " FROM ");
+	ra_append_table(sql, fs);
+	if (rescan->filter != NULL)
+		appendStringInfo(sql, " WHERE (%s\n)", rescan->filter);
+	SPI_connect();
+	portal = SPI_cursor_open_with_args(NULL, sql->data, 0, NULL, NULL, NULL, true,
+									   CURSOR_OPT_NO_SCROLL);
+
+	/* a filter can close its parenthesis, and add a UNION with rows of other types */
+	for (int c = 0; c < fs->ncaptured; c++)
+	{
+		if (getBaseType(TupleDescAttr(portal->tupDesc, c + 1)->atttypid) !=
+			getBaseType(TupleDescAttr(fs->row->tts_tupleDescriptor, fs->captured[c] - 1)->atttypid))
+			ereport(ERROR, (errcode(ERRCODE_SYNTAX_ERROR), errmsg("filter must be a condition")));
+	}
+	progress = ra_progress_begin(fs->stream_id, portal->queryDesc->plannedstmt->planTree->plan_rows);
+	PG_TRY();
+	{
+		for (uint64 n = BATCH; n == BATCH;)
+		{
+			SPITupleTable *table;
+
+			SPI_cursor_fetch(portal, true, BATCH);
+			table = SPI_tuptable;
+			for (n = 0; n < table->numvals; n++)
+			{
+				MemoryContext spi = MemoryContextSwitchTo(cxt);
+				RaRow		row = {values + 1, nulls + 1};
+
+				CHECK_FOR_INTERRUPTS();
+				heap_deform_tuple(table->vals[n], table->tupdesc, values, nulls);
+				ra_row_identify(fs, &row);
+				if (row.timed)
+					callback(rescan, &row);
+				pg_atomic_fetch_add_u64(progress, 1);
+				MemoryContextSwitchTo(spi);
+				MemoryContextReset(cxt);
+			}
+			SPI_freetuptable(table);
+		}
+	}
+	PG_FINALLY();
+	{
+		ra_progress_end(progress);
+	}
+	PG_END_TRY();
+	SPI_cursor_close(portal);
+	SPI_finish();
+}
+
+/* Have the replay score a row */
+static void
+choose_row(Rescan *rescan, RaRow *row)
+{
+	uint64		hash = row_hash(&rescan->history.rs->fs, *row);
+
+	(void) hash_search(rescan->chosen, &hash, HASH_ENTER, NULL);
+	rescan->history.from = Min(rescan->history.from, row->time);
+	rescan->history.to = Max(rescan->history.to, row->time + 1);
+}
+
+/* Score a row as of the time of the review, unless it is later than that */
+static void
+review_row(Rescan *rescan, RaRow *row)
+{
+	RaScore		score = {0};
+	int64		age;
+	int			level;
+
+	if (pg_sub_s64_overflow(rescan->as_of, row->time, &age) || age < 0)
+		return;
+	ra_assess_waited(rescan->history.rs, row, age, &score);
+	level = ra_settings_enter_scoring();
+	rescan->counters.scored++;
+	take_score(rescan, row, &score);
+	ra_settings_leave(level);
+}
+
+/* An RaReplayed */
+static void
+take_replayed(const RaRow *row, const RaScore *score, void *arg)
+{
+	Rescan	   *rescan = arg;
+	uint64		hash = row_hash(&rescan->history.rs->fs, *row);
+
+	if (rescan->chosen != NULL && hash_search(rescan->chosen, &hash, HASH_FIND, NULL) == NULL)
+		return;
+	rescan->counters.scored += score->wait == 0;
+	take_score(rescan, row, score);
+}
+
+/* Keep the draft of an alert, if the score calls for one */
+static void
+take_score(Rescan *rescan, const RaRow *row, const RaScore *score)
+{
+	RaAlertDraft *draft;
+	char	   *packed;
+	Size		len;
+
+	rescan->failed += score->nfailed > 0;
+	if (!ra_is_alert(score->decision) || score->lead < 0)
+		return;
+	draft = ra_alert_draft(CurrentMemoryContext, rescan->history.rs, &rescan->counters, row, score,
+						   false);
+	if (ra_alert_snoozed(draft))
+	{
+		rescan->counters.snoozed++;
+		return;
+	}
+	packed = ra_alert_pack(draft, &len);
+	tuplestore_putvalues(rescan->drafts, rescan->draft_desc,
+						 (Datum[]) {Int64GetDatum(score->wait),
+						 PointerGetDatum(cstring_to_text_with_len(packed, (int) len))},
+						 (bool[2]) {false});
+}
+
+/* Raise the drafted alerts, or add their rows to open ones */
+static void
+write_alerts(Rescan *rescan)
+{
+	TupleTableSlot *slot = MakeSingleTupleTableSlot(rescan->draft_desc, &TTSOpsMinimalTuple);
+	int			level = ra_settings_enter();
+	RaIdentity	caller;
+
+	ra_become(ra_owner_of(ra_extension_relid("alert")), &caller);
+	for (int n = BATCH; n == BATCH;)
+	{
+		ra_alert_begin();
+		for (n = 0; n < BATCH && tuplestore_gettupleslot(rescan->drafts, true, false, slot); n++)
+		{
+			const bytea *packed;
+			RaAlertDraft *draft;
+
+			slot_getallattrs(slot);
+			packed = DatumGetByteaPP(slot->tts_values[1]);
+			draft = ra_alert_unpack(VARDATA_ANY(packed), VARSIZE_ANY_EXHDR(packed),
+									&rescan->counters);
+			draft->wait = DatumGetInt64(slot->tts_values[0]);
+			if (draft->wait == 0)
+				ra_alert_may_escalate(draft);
+			ra_alert_add(draft);
+		}
+		(void) ra_alert_write(true);
+	}
+	ra_unbecome(&caller);
+	ra_settings_leave(level);
+	ExecDropSingleTupleTableSlot(slot);
+	tuplestore_end(rescan->drafts);
+}

@@ -1,0 +1,95 @@
+--
+-- rescan(): alerts for stored rows
+--
+\set SHOW_CONTEXT never
+\pset format unaligned
+SET client_min_messages = error;
+SET TimeZone = 'UTC';
+SET DateStyle = ISO;
+
+-- The same payments go to a stream whose worker sees them, and to one that is watched only afterwards
+CREATE TABLE rs_live (id int PRIMARY KEY, card int, amount numeric, at timestamptz);
+CREATE INDEX ON rs_live (card, at);
+CREATE TABLE rs_missed (LIKE rs_live INCLUDING ALL);
+INSERT INTO rs_missed SELECT n, abs(hashint4(n)) % 40, abs(hashint4(-n)) % 100, timestamptz '2020-01-01' + n * interval '1 min'
+  FROM generate_series(1, 6000) n;
+SELECT FROM unnest('{rs_live,rs_missed}'::text[]) s,
+       LATERAL (SELECT risk_alert.watch(s::regclass, 'at', suppress => '1 hour', amount => 'amount') OFFSET 0) w;
+SELECT count(risk_alert.create_feature(s, 'n', 'card', 'count(*)', '1 hour')) FROM unnest('{rs_live,rs_missed}'::text[]) s;
+SELECT count(risk_alert.create_rule(s, 'many', 'n >= 3', points => 60, reason => '{n} in an hour')),
+       count(risk_alert.create_rule(s, 'large', 'amount > 97', points => 30)),
+       count(risk_alert.create_rule(s, 'lonely', 'amount = 0 AND n = 0', points => 60, wait => '61 min'))
+  FROM unnest('{rs_live,rs_missed}'::text[]) s;
+SELECT risk_alert.drain();
+SELECT count(*) AS before FROM risk_alert.alerts WHERE stream = 'rs_missed';
+INSERT INTO rs_live SELECT * FROM rs_missed ORDER BY id;
+SELECT risk_alert.drain();
+
+SELECT * FROM risk_alert.rescan('rs_missed', filter => 'id <= 3000');
+SELECT * FROM risk_alert.rescan('rs_missed');
+CREATE VIEW rs_alerts AS
+SELECT stream, event_key, entity, score, decision, reason, events, alert_amount AS amount, features
+  FROM risk_alert.alerts WHERE stream IN ('rs_live', 'rs_missed');
+SELECT count(*) > 500 AS many, count(*) FILTER (WHERE streams <> 2) AS differences
+  FROM (SELECT count(DISTINCT stream) AS streams FROM rs_alerts
+         GROUP BY event_key, entity, score, decision, reason, events, amount, features) a;
+
+-- Each once, also after the alerts are resolved
+SELECT count(risk_alert.resolve(alert_id, 'false_positive')) > 0 AS resolved FROM risk_alert.alerts WHERE stream = 'rs_live';
+SELECT raised, added, known = (SELECT count(*) FROM risk_alert.alert_events WHERE stream = 'rs_live') AS all_known
+  FROM risk_alert.rescan('rs_live');
+
+-- A new rule, which need not be active
+SELECT FROM risk_alert.create_rule('rs_live', 'exact', 'amount = 42 AND n = 1', points => 70, status => 'draft');
+SELECT * FROM risk_alert.rescan('rs_live', rules => '{exact}');
+SELECT count(*) FROM rs_live p
+ WHERE amount = 42 AND NOT EXISTS (SELECT FROM rs_live q WHERE q.card = p.card AND q.at < p.at AND q.at > p.at - interval '1 hour');
+
+-- A review of customers: who has made no payment for a day?
+CREATE TABLE rs_customers (card int PRIMARY KEY, since timestamptz, risk_class text);
+INSERT INTO rs_customers SELECT n, '2019-01-01', CASE WHEN n % 2 = 0 THEN 'high' END FROM generate_series(38, 45) n;
+INSERT INTO rs_customers VALUES (46, '2021-01-01', 'high');
+SELECT FROM risk_alert.watch('rs_customers', 'since');
+SELECT FROM risk_alert.create_feature('rs_customers', 'payments_1d', 'card', 'count(*)', '1 day', source => 'rs_live');
+SELECT FROM risk_alert.create_rule('rs_customers', 'dormant', 'payments_1d = 0', points => 60, status => 'draft',
+                                   reason => '{payments_1d} payments in a day');
+PREPARE review (timestamptz) AS
+    SELECT * FROM risk_alert.rescan('rs_customers', filter => $$risk_class = 'high'$$, as_of => $1, rules => '{dormant}');
+EXECUTE review('2020-01-03');
+SELECT event_key, entity, reason, events FROM risk_alert.alerts WHERE stream = 'rs_customers' ORDER BY 1;
+EXECUTE review('2020-01-03');
+
+-- A later review adds to the open alerts, and respects snoozes
+SELECT FROM risk_alert.alerts, risk_alert.resolve(alert_id, 'false_positive', snooze => '1 day')
+ WHERE stream = 'rs_customers' AND event_key = '40';
+EXECUTE review('2020-02-01');
+SELECT event_key, status, events FROM risk_alert.alerts WHERE stream = 'rs_customers' ORDER BY 1;
+
+-- The alert of an active rule can be checked again, as of the review
+SELECT FROM risk_alert.create_rule('rs_customers', 'busy', 'payments_1d > 5', points => 60);
+SELECT raised FROM risk_alert.rescan('rs_customers', as_of => '2020-01-03');
+SELECT DISTINCT r.item, r.same FROM risk_alert.alerts a, risk_alert.recheck(a.alert_id) r
+ WHERE stream = 'rs_customers' AND 'busy' = ANY (a.rules) ORDER BY 1;
+
+-- Mistakes and privileges
+SELECT risk_alert.rescan('rs_live', rules => '{exact,exakt}');
+\set VERBOSITY sqlstate
+SELECT risk_alert.rescan('rs_live', filter => 'amuont > 1');
+SELECT risk_alert.rescan('rs_live', filter => 'true) UNION SELECT 1, 1, 1.5, 1, (now()');
+\set VERBOSITY default
+SELECT risk_alert.rescan('rs_live', as_of => 'infinity');
+SELECT * FROM risk_alert.rescan('rs_live', filter => 'false -- none');
+CREATE ROLE regress_rs_admin IN ROLE risk_alert_admin;
+SET ROLE regress_rs_admin;
+SELECT risk_alert.rescan('rs_live', as_of => now());
+RESET ROLE;
+GRANT SELECT ON rs_missed TO regress_rs_admin;
+SET ROLE regress_rs_admin;
+SELECT raised FROM risk_alert.rescan('rs_missed');
+RESET ROLE;
+
+DROP VIEW rs_alerts;
+SELECT FROM risk_alert.unwatch('rs_customers');
+SELECT count(risk_alert.unwatch(s)) FROM unnest('{rs_live,rs_missed}'::text[]) s;
+DROP TABLE rs_live, rs_missed, rs_customers;
+DROP ROLE regress_rs_admin;
