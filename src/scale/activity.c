@@ -9,8 +9,8 @@
  * The bounds are kept in an array of fixed size, as in a count-min sketch: a window raises two
  * slots, and the lower of them is its bound.  A collision only causes an unnecessary query.
  *
- * For the rows that the owner has not been sent, there is one common bound.  Each origin raises it
- * when it gets in sync.  So the shortcut begins to work one window length after that.
+ * For the rows that the owner has not been sent, each origin reports a bound when it gets in sync.
+ * So the shortcut begins to work one window length after that.
  */
 #include "postgres.h"
 
@@ -22,6 +22,7 @@
 #include "cluster/node/try.h"
 #include "features/load/table_rows.h"
 #include "guc.h"
+#include "no_wait.h"
 #include "scale/activity.h"
 #include "scale/area.h"
 
@@ -34,8 +35,10 @@
 
 struct RaActivity
 {
-	int64		common;			/* the bound of all windows */
-	uint32		nslots;			/* 0 while "common" is all that is kept */
+	int64		reported;		/* the highest bound of an origin */
+	int64		unlisted;		/* the latest time of a change that has raised no slot */
+	bool		allocated;		/* that has been tried, and has succeeded unless nslots is 0 */
+	uint32		nslots;
 	dsa_pointer slots;
 };
 
@@ -46,7 +49,9 @@ typedef struct Bounding
 	int64		latest;
 } Bounding;
 
+static void read_without_waiting(void *arg);
 static void read_bound(void *arg);
+static void allocate_slots(RaActivity *activity);
 
 /* Return the first or the second slot of a window */
 static inline uint32 *
@@ -69,7 +74,7 @@ ra_activity_reset(RaActivity *activity)
 {
 	RaActivity	before = *activity;
 
-	*activity = (RaActivity) {PG_INT64_MIN};
+	*activity = (RaActivity) {PG_INT64_MAX, PG_INT64_MIN};
 	if (before.nslots > 0)
 		dsa_free(ra_area(), before.slots);
 }
@@ -79,12 +84,19 @@ ra_activity_bound(RaFeatureSet *fs)
 {
 	Bounding	bounding = {fs, PG_INT64_MAX};
 
-	/* going by the present too leaves room for history that is loaded without triggers */
-	return ra_try(read_bound, &bounding) != NULL ? PG_INT64_MAX :
+	/* use at least the current time, which covers past rows that are loaded without triggers */
+	return ra_try(read_without_waiting, &bounding) != NULL ? PG_INT64_MAX :
 		Max(bounding.latest, GetCurrentTimestamp());
 }
 
-/* A step for ra_try(): read the latest event time, if the table has an index on it */
+/* A step for ra_try().  All streams' changes would wait while a partition or index is locked. */
+static void
+read_without_waiting(void *arg)
+{
+	ra_without_waiting(read_bound, arg);
+}
+
+/* Read the latest event time, if the table has an index on it */
 static void
 read_bound(void *arg)
 {
@@ -98,9 +110,21 @@ read_bound(void *arg)
 }
 
 void
-ra_activity_note_all(RaActivity *activity, int64 time)
+ra_activity_set_reported(RaActivity *activity, int64 time)
 {
-	activity->common = Max(activity->common, time);
+	activity->reported = time;
+}
+
+/* Allocate the array, but never try again after a failure */
+static void
+allocate_slots(RaActivity *activity)
+{
+	Size		size = Min((Size) ra_feature_memory * 1024 / MEMORY_SHARE, MaxAllocSize / 8);
+
+	activity->allocated = true;
+	activity->slots = dsa_allocate_extended(ra_area(), size, DSA_ALLOC_ZERO | DSA_ALLOC_NO_OOM);
+	if (DsaPointerIsValid(activity->slots))
+		activity->nslots = (uint32) (size / sizeof(uint32));
 }
 
 void
@@ -109,19 +133,12 @@ ra_activity_note(RaActivity *activity, RaWindowId window, int64 time)
 	uint32		seconds = time > LAST_TIME ? PG_UINT32_MAX :
 		(uint32) ((Max(time, FIRST_TIME) - FIRST_TIME + USECS_PER_SEC - 1) / USECS_PER_SEC);
 
-	if (time <= activity->common)
-		return;
+	if (!activity->allocated && time > activity->reported)
+		allocate_slots(activity);
 	if (activity->nslots == 0)
 	{
-		Size		size = Min((Size) ra_feature_memory * 1024 / MEMORY_SHARE, MaxAllocSize / 8);
-
-		activity->slots = dsa_allocate_extended(ra_area(), size, DSA_ALLOC_ZERO | DSA_ALLOC_NO_OOM);
-		if (!DsaPointerIsValid(activity->slots))
-		{
-			activity->common = PG_INT64_MAX;
-			return;
-		}
-		activity->nslots = (uint32) (size / sizeof(uint32));
+		activity->unlisted = Max(activity->unlisted, time);
+		return;
 	}
 	for (int which = 0; which < 2; which++)
 		*slot_of(activity, window, which) = Max(*slot_of(activity, window, which), seconds);
@@ -134,5 +151,5 @@ ra_activity_latest(const RaActivity *activity, RaWindowId window)
 		Min(*slot_of(activity, window, 0), *slot_of(activity, window, 1));
 
 	return seconds == PG_UINT32_MAX ? PG_INT64_MAX :
-		Max(activity->common, FIRST_TIME + seconds * USECS_PER_SEC);
+		Max(Max(activity->reported, activity->unlisted), FIRST_TIME + seconds * USECS_PER_SEC);
 }

@@ -22,8 +22,8 @@ extern void ra_activity_reset(RaActivity *activity);
 /* In an origin: return a time that none of its rows exceeds, or PG_INT64_MAX if that is costly */
 extern int64 ra_activity_bound(RaFeatureSet *fs);
 
-/* Record that an origin may have rows of any entity up to this time */
-extern void ra_activity_note_all(RaActivity *activity, int64 time);
+/* Set the highest of the bounds that the origins have reported */
+extern void ra_activity_set_reported(RaActivity *activity, int64 time);
 
 /* Record that a window may have a row of this time */
 extern void ra_activity_note(RaActivity *activity, RaWindowId window, int64 time);

@@ -84,8 +84,9 @@ ra_ask_owners(RaFeatureSet *fs, List *requests, RaAsking how)
 	{
 		bool		careful = how == RA_ASK_FOR_RESERVED && !apart &&
 			ra_exchange_released(fs->stream_id);
-		RaInquiry	inquiry = {fs, apart, .barrier = !careful, .load = how != RA_ASK_ON_DEMAND,
-		.batch = batch, .careful = careful, .ahead = how == RA_ASK_AHEAD};
+		RaInquiry	inquiry = {fs, apart, .barrier = !careful && how != RA_ASK_AHEAD,
+			.load = how != RA_ASK_ON_DEMAND, .batch = batch, .careful = careful,
+		.ahead = how == RA_ASK_AHEAD};
 		const RaRouting *routing = ra_routing(fs, apart);
 		List	   *routed = NIL;
 		ListCell   *lc;

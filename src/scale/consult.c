@@ -11,6 +11,7 @@
  */
 #include "postgres.h"
 
+#include "access/xact.h"
 #include "utils/builtins.h"
 
 #include "features/last.h"
@@ -73,7 +74,7 @@ static RaStep step_for(const Consultation *consultation, const RaWindowAccess *l
 static const Taken *find_step(Consultation *consultation, int lookup, const RaStep *step);
 static void announce(RaFeatureSet *fs, const RaRow *row, const RaEntityId *ids, bool replaces,
 					 SubTransactionId subxact);
-static void catch_up(RaFeatureSet *fs, List *nodes, int *pause);
+static void catch_up(RaFeatureSet *fs, List *nodes, int pause);
 
 const RaOwnerHooks ra_consult_hooks = {consult, ra_reservations_settle, announce, catch_up};
 
@@ -408,22 +409,32 @@ find_step(Consultation *consultation, int lookup, const RaStep *step)
 	}
 }
 
-/* See RaOwnerHooks.announce.  An owner that does not answer gets the row when it is back in sync. */
+/* See RaOwnerHooks.announce.  A transaction does not try again once an owner has failed it. */
 static void
 announce(RaFeatureSet *fs, const RaRow *row, const RaEntityId *ids, bool replaces,
 		 SubTransactionId subxact)
 {
-	const RaReservation *reservation = ra_reserve_stored(fs, row, replaces, subxact);
+	static TransactionId failed_in = InvalidTransactionId;
+	const RaReservation *reservation;
+	List	   *requests;
+	ListCell   *lc;
 
-	if (reservation != NULL)
-		ra_inquire(&(RaInquiry) {fs, .reservation = reservation->id},
-				   reserving_requests(fs, row, ids, reservation));
+	if (failed_in == GetTopTransactionId() ||
+		(reservation = ra_reserve_stored(fs, row, replaces, subxact)) == NULL)
+		return;
+	requests = reserving_requests(fs, row, ids, reservation);
+	ra_inquire(&(RaInquiry) {fs, .reservation = reservation->id}, requests);
+	foreach(lc, requests)
+	{
+		if (((RaRequest *) lfirst(lc))->status != RA_REQUEST_DONE)
+			failed_in = GetTopTransactionId();
+	}
 }
 
 /* See RaOwnerHooks.catch_up */
 static void
-catch_up(RaFeatureSet *fs, List *nodes, int *pause)
+catch_up(RaFeatureSet *fs, List *nodes, int pause)
 {
-	ra_back_off(pause);
+	ra_back_off(&pause);
 	(void) ra_call_barrier(fs, ra_routing(fs, false), nodes, 0);
 }

@@ -25,6 +25,7 @@ typedef struct Origin
 {
 	uint64		ticket;
 	bool		in_sync;		/* else the ticket is on offer, or 0 */
+	int64		bound;			/* its ra_activity_bound() when it got in sync */
 } Origin;
 
 /* A reservation, a window that is being loaded, or a logged change of one */
@@ -117,7 +118,8 @@ ra_ledger_in_sync(const RaLedger *ledger, int origin, uint64 ticket)
 uint64
 ra_ledger_offer(RaLedger *ledger, int origin)
 {
-	*origin_of(ledger, origin) = (Origin) {pg_prng_uint64(&pg_global_prng_state) | 1, false};
+	origin_of(ledger, origin)->ticket = pg_prng_uint64(&pg_global_prng_state) | 1;
+	origin_of(ledger, origin)->in_sync = false;
 	return origin_of(ledger, origin)->ticket;
 }
 
@@ -133,10 +135,14 @@ ra_ledger_redeem(RaLedger *ledger, int origin, uint64 ticket)
 	return true;
 }
 
-void
-ra_ledger_synced(RaLedger *ledger, int origin)
+int64
+ra_ledger_synced(RaLedger *ledger, int origin, int64 bound)
 {
 	origin_of(ledger, origin)->in_sync = true;
+	origin_of(ledger, origin)->bound = bound;
+	for (int other = 0; other < ledger->origins.n; other++)
+		bound = Max(bound, origin_of(ledger, other)->bound);
+	return bound;
 }
 
 /* Append an entry, with a copy of the event if there is one */

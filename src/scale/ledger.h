@@ -38,7 +38,9 @@ extern uint64 ra_ledger_offer(RaLedger *ledger, int origin);
  * true.  The origin is in sync after ra_ledger_synced().
  */
 extern bool ra_ledger_redeem(RaLedger *ledger, int origin, uint64 ticket);
-extern void ra_ledger_synced(RaLedger *ledger, int origin);
+
+/* Takes the origin's ra_activity_bound(), and returns the highest one of all origins */
+extern int64 ra_ledger_synced(RaLedger *ledger, int origin, int64 bound);
 
 /*
  * Add a reservation, unless it is there already.  event->values is NULL if they do not fit a

@@ -8,6 +8,7 @@
 #include "postgres.h"
 
 #include "access/xact.h"
+#include "common/hashfn.h"
 #include "utils/memutils.h"
 
 #include "features/spread/own_rows.h"
@@ -24,12 +25,22 @@ typedef struct Made
 	RaReservation reservation;
 	SubTransactionId subxact;
 	StringInfo	row;			/* packed; NULL once it is accepted */
+	uint64		hash;			/* of the packed row */
+	bool		screened;
 } Made;
 
 /* In TopTransactionContext, in order.  Only those of the current row are not accepted yet. */
 static List *made = NIL;
 
 static void end_last(void);
+static int	count_screened(void);
+
+/* Identify a packed row */
+static inline uint64
+hash_row(const StringInfoData *packed)
+{
+	return hash_bytes_extended((const unsigned char *) packed->data, packed->len, 0);
+}
 
 const RaReservation *
 ra_reserve_screened(const RaFeatureSet *fs, const RaRow *row, bool replaces,
@@ -54,7 +65,8 @@ ra_reserve_screened(const RaFeatureSet *fs, const RaRow *row, bool replaces,
 	if (one == NULL)
 	{
 		one = palloc(sizeof(Made));
-		*one = (Made) {origin, {.xid = xid, .replaces = replaces}, subxact, packed};
+		*one = (Made) {origin, {.xid = xid, .replaces = replaces}, subxact, packed,
+		hash_row(packed), true};
 		made = lappend(made, one);
 		ra_exchange_note_reserving();
 		(void) ra_origin_reserve(origin, &one->reservation, packed);
@@ -68,10 +80,21 @@ ra_reserve_stored(const RaFeatureSet *fs, const RaRow *row, bool replaces,
 				  SubTransactionId subxact)
 {
 	const RaReservation *reservation;
+	uint64		hash;
+	ListCell   *lc;
 
 	if (list_length(made) >= MOST_UNSCREENED)
 		return NULL;
+	hash = hash_row(ra_pack_row(fs, row));
+	foreach(lc, made)
+	{
+		const Made *one = lfirst(lc);
+
+		if (one->hash == hash && one->origin == ra_origin(fs->stream_id, false))
+			return NULL;
+	}
 	reservation = ra_reserve_screened(fs, row, replaces, subxact);
+	((Made *) llast(made))->screened = false;
 	ra_reservations_settle(true);
 	return reservation;
 }
@@ -105,6 +128,18 @@ end_last(void)
 	ra_exchange_wake();
 }
 
+/* Count the rows that screens have reserved.  The owners may not have heard of any others. */
+static int
+count_screened(void)
+{
+	int			n = 0;
+	ListCell   *lc;
+
+	foreach(lc, made)
+		n += ((Made *) lfirst(lc))->screened;
+	return n;
+}
+
 void
 ra_reserve_prepared(const RaFeatureSet *fs, const RaRow *row, uint64 xid, bool replaces)
 {
@@ -119,7 +154,7 @@ ra_reservations_xact(XactEvent event)
 	if (event != XACT_EVENT_COMMIT && event != XACT_EVENT_ABORT && event != XACT_EVENT_PREPARE)
 		return;
 
-	if (event == XACT_EVENT_COMMIT && ra_own_rows_count() > list_length(made))
+	if (event == XACT_EVENT_COMMIT && ra_own_rows_count() > count_screened())
 		ra_exchange_after_commit();
 	else if (made != NIL)
 		ra_exchange_wake();

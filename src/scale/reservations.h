@@ -19,7 +19,7 @@ extern const RaReservation *ra_reserve_screened(const RaFeatureSet *fs, const Ra
 /* See RaOwnerHooks.settle */
 extern void ra_reservations_settle(bool accepted);
 
-/* Register a reservation for a row that is stored already.  Returns NULL during a bulk change. */
+/* Register a row that is stored.  Returns NULL if it is reserved already, or in a bulk change. */
 extern const RaReservation *ra_reserve_stored(const RaFeatureSet *fs, const RaRow *row,
 											  bool replaces, SubTransactionId subxact);
 

@@ -331,10 +331,10 @@ take_sync(Serving *serving)
 											serving->sender);
 
 	ra_owned_discard(owned);
-	ra_activity_note_all(owned->activity, latest);
 	ra_owned_reserve(owned, ra_requests_by_window(owned->fs, requests_of_kind(requests, "r")),
 					 true);
-	ra_ledger_synced(owned->ledger, owned->origin);
+	ra_activity_set_reported(owned->activity,
+							 ra_ledger_synced(owned->ledger, owned->origin, latest));
 }
 
 /* Take the reservations among the requests, and answer the questions */

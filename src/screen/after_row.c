@@ -205,7 +205,7 @@ record_rows(Change *change, char op, void **decided)
 		*decided = adopt_decision(change);
 	if (op == RA_OP_INSERT && !noted)
 		ra_recent_note(&change->rs->fs, NULL, &versions[0], false, &writer);
-	if (op != RA_OP_DELETE && !proposed && *decided == NULL && !ra_updates_waiting())
+	if (op != RA_OP_DELETE && !proposed && *decided == NULL)
 		announce_unscreened(change);
 	return proposed;
 }
@@ -239,8 +239,18 @@ announce_unscreened(Change *change)
 		any = true;
 	}
 	change->subxact = GetCurrentSubTransactionId();
-	if (any)
+	if (!any)
+		return;
+	ra_nodes_limit(change->stream_id == limited_stream ? limit_ms : 0);
+	PG_TRY();
+	{
 		(void) ra_attempt(GetUserId(), announce, change);
+	}
+	PG_FINALLY();
+	{
+		ra_nodes_limit(0);
+	}
+	PG_END_TRY();
 }
 
 /* The step of announce_unscreened() */

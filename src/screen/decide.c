@@ -44,9 +44,12 @@
 /* How often a row is scored again because shards have moved */
 #define MAX_RETRIES 3
 
+/* A row that waits for reserved ones pauses for up to 1 ms at first, and this often twice as long */
+#define MOST_DOUBLINGS 6
+
 static void decide(void *arg);
 static bool awaits_other_nodes(const RaScreen *screen, bool first);
-static void let_nodes_catch_up(RaScreen *screen, int *pause);
+static void let_nodes_catch_up(RaScreen *screen, int waits);
 static void lock_in_time(void *arg);
 static void score_once(RaScreen *screen);
 static bool run_in_time(const RaScreen *screen, void (*step) (void *arg), void *arg);
@@ -86,13 +89,12 @@ decide(void *arg)
 {
 	RaScreen   *screen = arg;
 	int			locks = ra_screen_locks();
-	int			pause = 0;
 
 	score_once(screen);
-	while (awaits_other_nodes(screen, pause == 0))
+	for (int waits = 0; awaits_other_nodes(screen, waits == 0); waits++)
 	{
 		ra_screen_unlock(locks);
-		let_nodes_catch_up(screen, &pause);
+		let_nodes_catch_up(screen, waits);
 		score_once(screen);
 	}
 	if (!ra_screen_refuses(screen) || screen->new.statements == NIL || *screen->patience <= 0)
@@ -113,26 +115,28 @@ awaits_other_nodes(const RaScreen *screen, bool first)
 	const RaSharedRow *shared = &screen->new.shared;
 
 	return ra_screen_is_complete(screen) && *screen->patience > 0 && shared->reserving != NIL &&
-		(shared->blocked ||
-		 (shared->decisive && ra_screen_refuses(screen) && (first || shared->undecided)));
+		(shared->blocked || (shared->decisive && (first || shared->undecided)));
 }
 
 /* Have the owners told what has become of those rows, and use up that much of our patience */
 static void
-let_nodes_catch_up(RaScreen *screen, int *pause)
+let_nodes_catch_up(RaScreen *screen, int waits)
 {
+	const RaSharedRow *shared = &screen->new.shared;
 	TimestampTz start = GetCurrentTimestamp();
+	int			most = 1 << Min(waits, MOST_DOUBLINGS);
+	int			pause = most / 4;
 
-	/* at another owner, their screens may be waiting for this row, so it steps back for a while */
-	if (screen->new.shared.undecided && !screen->new.shared.blocked)
+	/* those rows may be waiting for this one at another owner, so withdraw its reservation */
+	if (shared->undecided && (!shared->blocked || shared->combined))
 	{
 		ra_owner_hooks->settle(false);
-		*pause = (int) pg_prng_uint64_range(&pg_global_prng_state, 1, *pause + 2);
+		pause = (int) pg_prng_uint64_range(&pg_global_prng_state, 0, most);
 	}
 	ra_nodes_limit(*screen->patience);
 	PG_TRY();
 	{
-		ra_owner_hooks->catch_up(&screen->rs->fs, screen->new.shared.reserving, pause);
+		ra_owner_hooks->catch_up(&screen->rs->fs, shared->reserving, pause);
 	}
 	PG_FINALLY();
 	{

@@ -606,19 +606,21 @@ ra_read_latest_time(RaFeatureSet *fs)
 	char	   *sql = psprintf("SELECT t.%s FROM %s WHERE t.%s < 'infinity'"
 							   " ORDER BY 1 DESC LIMIT 1",
 							   time, ra_table_sql(fs, RA_OWN_GROUP, RA_ANY_SHARD), time);
-	int64		latest;
+	int64		latest = PG_INT64_MIN;
 	bool		isnull;
 	Reader		reader;
 
 	SPI_connect();
 	begin_reading(fs, plans_get(fs), &reader);
+	PushActiveSnapshot(GetLatestSnapshot());
 	if (SPI_execute(sql, true, 1) != SPI_OK_SELECT)
 		elog(ERROR, "could not read events of stream \"%s\"", fs->name);
+	PopActiveSnapshot();
 	end_reading(&reader);
-	if (SPI_processed == 0 ||
+	if (SPI_processed > 0 &&
 		!ra_time_value(fs, SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1, &isnull),
 					   &latest))
-		latest = PG_INT64_MIN;
+		latest = PG_INT64_MAX;
 	SPI_finish();
 	return latest;
 }

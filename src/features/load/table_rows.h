@@ -95,7 +95,7 @@ extern List *ra_read_matching_rows(RaFeatureSet *fs, const struct RaReference *r
  */
 extern List *ra_read_keys_after(RaFeatureSet *fs, int64 after, int limit, Snapshot snapshot);
 
-/* Return the latest event time of this node's rows in the active snapshot, or PG_INT64_MIN */
+/* Return the latest event time of this node's committed rows, or PG_INT64_MIN */
 extern int64 ra_read_latest_time(RaFeatureSet *fs);
 
 #endif							/* RA_TABLE_ROWS_H */

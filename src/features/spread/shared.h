@@ -76,7 +76,7 @@ typedef struct RaRequestGroup
 typedef enum RaAsking
 {
 	RA_ASK_ON_DEMAND,			/* a session; owners load no window for it */
-	RA_ASK_AHEAD,				/* the worker, only to have windows loaded; it waits for no node */
+	RA_ASK_AHEAD,				/* the worker, to have windows loaded; a missing node is no error */
 	RA_ASK_FOR_BATCH,			/* the worker */
 	RA_ASK_FOR_RESERVED			/* the worker, about rows that a screen had reserved */
 } RaAsking;

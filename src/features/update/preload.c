@@ -12,7 +12,7 @@
  * read for the latest rows, as a batch would read them.
  *
  * A shared window is loaded by asking its owner for the features of a row.  That is repeated
- * whenever owners have discarded their windows.
+ * whenever this node has got in sync with an owner, which then discards its windows.
  */
 #include "postgres.h"
 
@@ -47,7 +47,7 @@
 typedef struct Candidate
 {
 	RaWindowKey key;
-	const RaRow *row;			/* one of its rows */
+	const RaRow *row;			/* its latest row that is not dated in the future, if any */
 	int			occurrences;
 	double		events;			/* estimated size of the window */
 } Candidate;
@@ -57,7 +57,7 @@ static List *tried = NIL;
 
 #define MAX_TRIED		5000
 
-static void ask_owners(const RaFeed *feed, int entity, List *rows, uint64 hash);
+static bool ask_owners(const RaFeed *feed, int entity, List *rows, uint64 hash);
 static void load_sources(RaFeed *feed, List *sample);
 static bool try_once(RaInstance instance, uint64 hash);
 static List *read_sample(const RaFeed *feed);
@@ -96,9 +96,14 @@ ra_preload(RaFeed *feed, TimestampTz until, bool *found)
 
 		*found = true;
 		if (feed->fs->entities[entity].shared)
-			ask_owners(feed, entity, list_make1((RaRow *) next->row), next->key.hash.h[0]);
-		else if (!is_cached(feed, next) && try_once(feed->instances[entity], next->key.hash.h[0]))
 		{
+			if (!ask_owners(feed, entity, list_make1((RaRow *) next->row), next->key.hash.h[0]))
+				continue;
+		}
+		else
+		{
+			if (is_cached(feed, next) || !try_once(feed->instances[entity], next->key.hash.h[0]))
+				continue;
 			feed->missing = NULL;
 			ra_missing_note(feed, entity, next->key.hash, &feed->fs->entities[entity].columns,
 							next->row, Min(newer->time, GetCurrentTimestamp()));
@@ -110,14 +115,17 @@ ra_preload(RaFeed *feed, TimestampTz until, bool *found)
 	for (int n = 0; n < feed->nentities; n++)
 	{
 		if (feed->fs->entities[n].shared && !feed->fs->entities[n].apart)
-			ask_owners(feed, n, list_truncate(list_copy(sample), WARM_UP_ROWS), 0);
+			(void) ask_owners(feed, n, list_truncate(list_copy(sample), WARM_UP_ROWS), 0);
 	}
 	load_sources(feed, sample);
 	return false;
 }
 
-/* Have the owners load the windows of an entity for these rows.  "hash" is for try_once(). */
-static void
+/*
+ * Have the owners load the windows of an entity for these rows.  Returns false if that has been done
+ * for this hash since they last discarded their windows.
+ */
+static bool
 ask_owners(const RaFeed *feed, int entity, List *rows, uint64 hash)
 {
 	RaFeatureSet *fs = feed->fs;
@@ -126,7 +134,7 @@ ask_owners(const RaFeed *feed, int entity, List *rows, uint64 hash)
 
 	if (!try_once(feed->instances[entity],
 				  hash + murmurhash32(pg_atomic_read_u32(&ra_my_database()->syncs))))
-		return;
+		return false;
 	for (int l = 0; l < fs->nlookups; l++)
 	{
 		foreach(lc, fs->lookups[l].entity == entity ? rows : NIL)
@@ -134,6 +142,7 @@ ask_owners(const RaFeed *feed, int entity, List *rows, uint64 hash)
 							   ra_make_request(RA_SCORE_OTHER, lfirst(lc), l, ra_known_features(fs)));
 	}
 	ra_shared_ask(fs, requests, RA_ASK_AHEAD);
+	return true;
 }
 
 /* Cache the large windows of sources that the latest rows look up */
@@ -208,6 +217,7 @@ find_large_windows(const RaFeed *feed, const List *sample, double period)
 {
 	HTAB	   *candidates = ra_feed_table(feed, sizeof(Candidate));
 	List	   *large = NIL;
+	TimestampTz now = GetCurrentTimestamp();
 	HASH_SEQ_STATUS seq;
 	Candidate  *candidate;
 	ListCell   *lc;
@@ -231,6 +241,8 @@ find_large_windows(const RaFeed *feed, const List *sample, double period)
 			candidate = hash_search(candidates, &key, HASH_ENTER, &found);
 			if (!found)
 				*candidate = (Candidate) {key, lfirst(lc)};
+			if (candidate->row->time > now)
+				candidate->row = lfirst(lc);
 			candidate->occurrences++;
 			candidate->events += (double) entity->max_span / period;
 		}

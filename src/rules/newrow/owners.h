@@ -24,15 +24,12 @@ typedef struct RaOwnerHooks
 	/* The row that was reserved last goes on to be stored, or does not */
 	void		(*settle) (bool accepted);
 
-	/* Reserve a row that was stored without a screen, for the entities that are present in "ids" */
+	/* Reserve a stored row for the entities that are present in "ids", unless a screen has done so */
 	void		(*announce) (RaFeatureSet *fs, const RaRow *row, const RaEntityId *ids,
 							 bool replaces, SubTransactionId subxact);
 
-	/*
-	 * Have these nodes tell the owners what has become of their reservations.  Before that, sleep
-	 * for *pause milliseconds, and lengthen it for the next call.
-	 */
-	void		(*catch_up) (RaFeatureSet *fs, List *nodes, int *pause);
+	/* Sleep for "pause" ms, then have these nodes tell the owners the state of their reservations */
+	void		(*catch_up) (RaFeatureSet *fs, List *nodes, int pause);
 } RaOwnerHooks;
 
 extern const RaOwnerHooks *ra_owner_hooks;

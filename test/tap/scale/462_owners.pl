@@ -42,30 +42,55 @@ sub payment
 # ---- limits on two entities, whose owners can get simultaneous payments in different orders
 
 my $pairs = 200;
-my @payers = map { session($_) } @nodes;
-foreach my $operator (qw(and or))
-{
-	create_stream("pairs_$operator", "of_shop > 1 $operator of_payee > 1",
-		of_shop => q{'shop', 'count(*)', '1 day'}, of_payee => q{'payee', 'count(*)', '1 day'});
 
-	# Again and again, all nodes make a payment of the same new shop and payee at the same moment
+# Again and again, all nodes make a payment of the same new shop and payee at the same moment
+sub pay_at_once
+{
+	my ($table) = @_;
+	my @payers = map { session($_) } @nodes;
 	my $start = run($node_a, q{SELECT now() + interval '1 s'});
+
 	begin($_, qq{DO \$\$ BEGIN FOR i IN 1 .. $pairs LOOP
 		PERFORM pg_sleep_until(timestamptz '$start' + i * interval '40 ms');
-		INSERT INTO pairs_$operator (shop, payee, at) VALUES (i, 1000 + i, '2026-01-01');
+		INSERT INTO $table (shop, payee, at) VALUES (i, 1000 + i, '2026-01-01');
 		COMMIT;
 	END LOOP; END \$\$}) foreach @payers;
-	is(join('', map { outcome($_) } @payers), '', "two conditions joined by '$operator': no payments wait for each other");
-	my %stored;
-	$stored{$_}++ foreach map { split /\n/, run($_, "SELECT shop FROM pairs_$operator") } @nodes;
-	is(join(' ', grep { ($stored{$_} // 0) != 1 } 1 .. $pairs), '', '  and one of each three is stored');
+	is(join('', map { outcome($_) } @payers), '', "$table: no payments wait for each other");
+	$_->quit foreach @payers;
+	return;
 }
+
+# The shops that do not have exactly one of these rows on all nodes together
+sub not_once
+{
+	my ($rows) = @_;
+	my %count;
+
+	$count{$_}++ foreach map { split /\n/, run($_, "SELECT shop FROM $rows") } @nodes;
+	return join ' ', grep { ($count{$_} // 0) != 1 } 1 .. $pairs;
+}
+
+my %counts = map { ("of_$_" => "'$_', 'count(*)', '1 day'") } qw(shop payee);
+foreach my $operator (qw(and or))
+{
+	create_stream("pairs_$operator", "of_shop > 1 $operator of_payee > 1", %counts);
+	pay_at_once("pairs_$operator");
+	is(not_once("pairs_$operator"), '', '  and one of each three is stored');
+}
+
+create_stream('marked', 'of_shop > 1 AND of_payee > 1', %counts);
+run($_, q{ALTER TABLE marked ADD decision text}) foreach @nodes;
+run($node_a, q{SELECT risk_alert.drop_screen('marked');
+	SELECT risk_alert.add_screen('marked', decision_column => 'decision', concurrency => 'pending');
+	SELECT risk_alert.publish_cluster('marked')});
+pay_at_once('marked');
+is(not_once(q{marked WHERE decision = 'approve'}), '', '  and a screen that marks approves one of each three');
 
 # ---- uncommitted changes that pass no screen
 
 create_stream('sales', 'total > 1000', total => q{'shop', 'sum(amount)', '1 hour'});
 run($node_a, q{SELECT risk_alert.set_owners('sales', '{node_c}')});
-my ($on_a, $on_b, $on_c) = @payers;
+my ($on_a, $on_b, $on_c) = map { session($_) } @nodes;
 
 run($node_b, payment(1, 100));
 answer($on_b, 'BEGIN; UPDATE sales SET amount = 900 WHERE shop = 1');
@@ -117,6 +142,11 @@ await_nodes(\@nodes);
 is(answer($on_a, payment(13, 900, '1 day 59 min')), '', 'a row dated in the future counts for an owner that has restarted');
 is(without_node_b(14, 5, '1 day 61 min'), 5, '  which needs no query for later times');
 
+run($_, 'DROP INDEX sales_at_idx; ' . q{SELECT risk_alert.alter_stream('sales')}) foreach @nodes;
+like(without_node_b(16, 5, '2 days'), qr/statement timeout/, 'without an index on the event time, all nodes are read');
+run($_, 'CREATE INDEX ON sales (at); ' . q{SELECT risk_alert.alter_stream('sales')}) foreach @nodes;
+is(without_node_b(17, 5, '3 days'), 5, '  until it is added');
+
 # ---- locks on tables that screens do not read
 
 run($_, 'CREATE TABLE shops (id int PRIMARY KEY, risky bool)') foreach @nodes;
@@ -131,6 +161,8 @@ answer($on_c, 'ROLLBACK');
 
 # ---- many reservations for an owner that restarts
 
+$_->quit foreach $on_a, $on_b;
+($on_a, $on_b) = map { session($_) } $node_a, $node_b;
 answer($on_b, q{BEGIN; INSERT INTO sales (shop, payee, amount, at)
 	SELECT 1000 + i / 10, 0, 90, '2200-01-01' FROM generate_series(0, 49999) i});
 $_->append_conf('postgresql.conf', "risk_alert.node_timeout = '5s'") foreach @nodes;
