@@ -82,6 +82,7 @@ static const RaCommandHandler command_handlers[] = {
 	ra_rename_command,			/* rewrite rules and features after a rename or type change */
 	ra_shared_indexes_command,	/* free the indexes of a dropped database or extension */
 	ra_statements_command,		/* note which tables COPY is writing */
+	ra_exchange_command,		/* have owners told of a prepared transaction's changes */
 	ra_utility_command,			/* start, stop and wake workers */
 	execute_command,
 };

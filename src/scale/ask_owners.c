@@ -209,7 +209,7 @@ ra_call_barrier(const RaFeatureSet *fs, const RaRouting *routing, List *nodes, i
 	return calls;
 }
 
-/* Pass a barrier, and note what it has not achieved.  That does not matter for a reserved row. */
+/* Pass a barrier, and note what it has not achieved.  A reserved row still tries its owners. */
 static void
 pass_barrier(RaInquiry *inquiry, List *nodes, int flags)
 {
@@ -217,14 +217,17 @@ pass_barrier(RaInquiry *inquiry, List *nodes, int flags)
 										flags);
 	ListCell   *lc;
 
-	inquiry->lagging = NIL;
-	foreach(lc, inquiry->reservation == 0 ? calls : NIL)
+	inquiry->confirmed = nodes == NIL || inquiry->confirmed;
+	inquiry->unconfirmed = nodes == NIL ? NIL : inquiry->unconfirmed;
+	foreach(lc, calls)
 	{
 		const RaCall *call = lfirst(lc);
 		RaMessage	reply = ra_reply_open(call);
 
 		if (reply.kind == RA_REPLY_OK)
-			inquiry->lagging = list_concat(inquiry->lagging, ra_message_names(&reply));
+			inquiry->unconfirmed = list_concat(inquiry->unconfirmed, ra_message_names(&reply));
+		else if (inquiry->reservation != 0)
+			inquiry->confirmed &= ra_node_is_down(call->node);
 		else if (ra_node_is_down(call->node) ||
 				 (call->errcode == RA_ERRCODE_LATE && ra_nodes_patience > 0))
 			note_missing(inquiry, call->node, call->error);
@@ -256,7 +259,8 @@ make_parcels(Asking *asking, List *requests)
 			note_missing(inquiry, routing->owners[first].name, NULL);
 		if (owner < 0 || (request->substitute && request->kind == RA_RESERVE_ROW) ||
 			(channel != RA_CHANNEL_QUICK && !inquiry->load) || inquiry->all_lagging ||
-			ra_has_name(inquiry->lagging, routing->owners[owner].name))
+			(inquiry->reservation == 0 &&
+			 ra_has_name(inquiry->unconfirmed, routing->owners[owner].name)))
 		{
 			end_requests(list_make1(request), RA_REQUEST_FAILED);
 			continue;
@@ -292,6 +296,7 @@ send_parcels(Asking *asking, List *parcels)
 	foreach(lc, parcels)
 	{
 		Parcel	   *parcel = lfirst(lc);
+		const char *owner = asking->routing->owners[parcel->owner].name;
 		uint64		ticket = !ticketed ? 0 :
 			ra_origin_ticket(asking->origin, asking->routing, parcel->owner, inquiry->reservation);
 		StringInfo	message;
@@ -301,9 +306,10 @@ send_parcels(Asking *asking, List *parcels)
 		message = ra_message_begin(RA_MESSAGE_QUESTIONS, inquiry->fs, asking->routing, ticket);
 		ra_message_add_number(message, parcel->channel);
 		ra_message_add_number(message, inquiry->careful);
+		ra_message_add_number(message,
+							  inquiry->confirmed && !ra_has_name(inquiry->unconfirmed, owner));
 		ra_write_requests(message, asking->routing, parcel->requests);
-		parcel->call = ra_message_call(message, asking->routing->owners[parcel->owner].name,
-									   parcel->channel);
+		parcel->call = ra_message_call(message, owner, parcel->channel);
 		calls = lappend(calls, parcel->call);
 	}
 	ra_calls_run(calls);

@@ -22,8 +22,9 @@ typedef struct RaInquiry
 	uint64		reservation;	/* the id of the row's, or 0 */
 
 	List	   *reserving;		/* out: names of nodes whose reserved rows count for an answer */
-	List	   *lagging;		/* out: names of owners that the barrier has not reached ... */
-	bool		all_lagging;	/* ... or all of them */
+	bool		confirmed;		/* out: a barrier has found the owners in sync with all nodes ... */
+	List	   *unconfirmed;	/* ... except for these */
+	bool		all_lagging;	/* out: a node has failed the barrier, so no owner is asked */
 } RaInquiry;
 
 /*

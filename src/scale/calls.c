@@ -24,6 +24,9 @@
 /* How often a waiting caller checks that the relay is still there */
 #define CHECK_MS 100
 
+/* Other nodes notice within this time that we answer again: their probes and retries come sooner */
+#define RECOVERY_MS 3000
+
 /* The longest sleep of ra_back_off() */
 #define MOST_BACK_OFF_MS 20
 
@@ -102,6 +105,20 @@ ra_node_outage(const char *node, char **reason)
 		LWLockRelease(ra_area_lock());
 	}
 	return changes;
+}
+
+bool
+ra_just_recovered(void)
+{
+	RaInbox    *inbox = ra_inbox();
+	TimestampTz now = GetCurrentTimestamp();
+	bool		just;
+
+	LWLockAcquire(ra_area_lock(), LW_SHARED);
+	just = TimestampDifferenceExceeds(inbox->awake_at, now, RA_HANG_MS) ||
+		!TimestampDifferenceExceeds(inbox->recovered_at, now, RECOVERY_MS);
+	LWLockRelease(ra_area_lock());
+	return just;
 }
 
 void

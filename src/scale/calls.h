@@ -85,6 +85,12 @@ ra_node_is_down(const char *node)
 	return ra_node_outage(node, NULL) != 0;
 }
 
+/*
+ * Has this node just been hanging, or just seen another one come back?  Then others may have taken
+ * it for down, and may not have told it yet that it has missed changes.
+ */
+extern bool ra_just_recovered(void);
+
 /* Sleep, but not beyond ra_nodes_deadline().  Each call doubles *ms, which starts at 0. */
 extern void ra_back_off(int *ms);
 

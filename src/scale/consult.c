@@ -40,7 +40,7 @@ typedef struct Consulted
 {
 	RaRequest  *request;		/* NULL if the row has no such entity, or it is not shared */
 	const RaRouting *routing;
-	bool		has_open;		/* the first reply had open rows */
+	int64		nopen;			/* open rows in the first reply */
 	int64		version;		/* see ra_ledger_version(); -1 before the first reply */
 	List	   *taken;
 	int			cursor;			/* the index in "taken" from which the next search starts */
@@ -111,7 +111,7 @@ consult(RaFeatureSet *fs, const RaWindowAccess *look, RaNewRow *new, const RaCac
 	{
 		RaRequest  *request = make_question(consultation, look, trust, l);
 
-		consultation->lookups[l] = (Consulted) {request, ra_routing(fs, false), false, -1};
+		consultation->lookups[l] = (Consulted) {request, ra_routing(fs, false), 0, -1};
 		questions = request != NULL ? lappend(questions, request) : questions;
 		reserve_first |= request != NULL && !ra_look_is_own(fs, look, l);
 	}
@@ -261,16 +261,18 @@ take_open_rows(Consultation *consultation, int lookup)
 	RaRecent   *open = &consultation->open[lookup];
 	RaSharedRow *shared = &consultation->new->shared;
 
+	shared->undecided |= reply_number(request, RA_REPLY_UNDECIDED) != 0;
 	if (consulted->version >= 0)
 	{
-		shared->drifted |= consulted->version != reply_number(request, RA_REPLY_VERSION);
+		/* a row that counts later reservations too can see their number grow */
+		shared->drifted |= consulted->version != reply_number(request, RA_REPLY_VERSION) ||
+			consulted->nopen != reply_number(request, RA_REPLY_OPEN);
 		return;
 	}
 	consulted->version = reply_number(request, RA_REPLY_VERSION);
-	consulted->has_open = reply_number(request, RA_REPLY_OPEN) > 0;
-	if (!consulted->has_open)
+	consulted->nopen = reply_number(request, RA_REPLY_OPEN);
+	if (consulted->nopen == 0)
 		return;
-	shared->undecided |= reply_number(request, RA_REPLY_UNDECIDED) != 0;
 	open->open = palloc(sizeof(RaEvent));
 	ra_open_rows_prepare(fs, &fs->entities[fs->lookups[lookup].entity], (RaOpenPolicy) {0}, open);
 	open->may_restart = reply_number(request, RA_REPLY_MAY_RESTART) != 0;
@@ -362,7 +364,7 @@ step_for(const Consultation *consultation, const RaWindowAccess *look, int featu
 		step.version = RA_REPLACED_ROW;
 
 	/* without open rows, all outcomes are the same as the one that was asked for first */
-	if (consultation->inquiry.reservation != 0 && !consultation->lookups[it->lookup].has_open)
+	if (consultation->inquiry.reservation != 0 && consultation->lookups[it->lookup].nopen == 0)
 		return step;
 	if (consultation->inquiry.reservation == 0 || !new->open_too)
 		step.outcome = RA_OUTCOME_NONE;

@@ -20,6 +20,7 @@
 #include "miscadmin.h"
 #include "pgstat.h"
 #include "storage/ipc.h"
+#include "storage/procarray.h"
 #include "storage/shmem.h"
 #include "utils/memutils.h"
 #include "utils/snapmgr.h"
@@ -37,6 +38,7 @@
 #include "scale/area.h"
 #include "scale/calls.h"
 #include "scale/exchange.h"
+#include "scale/scale.h"
 #include "scale/send.h"
 #include "shmem.h"
 
@@ -49,6 +51,9 @@
 /* How often a waiting session checks that the process is still there */
 #define CHECK_MS 100
 
+/* If two prepared transactions fall into one slot, the earlier one does not wait for the owners */
+#define PREPARED_SLOTS 64
+
 /*
  * In shared memory, for each element of RaShared.databases.  Sets of streams have RA_STREAM_BITs.
  */
@@ -59,6 +64,9 @@ typedef struct Exchange
 	ConditionVariable progress; /* "done" has grown */
 	volatile bool reserving;	/* this node has seen a reservation */
 	pg_atomic_uint64 discarded; /* streams whose unsent events the queue may have discarded */
+
+	/* Prepared transactions with changes that are not reserved: twice the ID, plus 1 if "bulk" */
+	pg_atomic_uint64 prepared[PREPARED_SLOTS];
 } Exchange;
 
 /* A round's work for one stream, and for each of its RaOrigins in turn */
@@ -118,6 +126,8 @@ ra_exchange_shmem_startup(void)
 		ConditionVariableInit(&exchange->progress);
 		pg_atomic_init_u64(&exchange->discarded, 0);
 		exchange->reserving = false;
+		for (int i = 0; i < PREPARED_SLOTS; i++)
+			pg_atomic_init_u64(&exchange->prepared[i], 0);
 	}
 }
 
@@ -179,13 +189,64 @@ ra_exchange_note_reserving(void)
 		exchange_of(db)->reserving = true;
 }
 
-void
-ra_exchange_after_commit(void)
+/* Return the database's Exchange if commits have to wait for it, or else NULL */
+static Exchange *
+reserving_exchange(void)
 {
 	RaDatabase *db = ra_my_database();
 
-	if (db != NULL && db->exchange.latch != NULL && exchange_of(db)->reserving)
-		(void) await_round(db, RA_DOWN_MS);
+	return db != NULL && db->exchange.latch != NULL && exchange_of(db)->reserving ?
+		exchange_of(db) : NULL;
+}
+
+void
+ra_exchange_after_commit(bool bulk)
+{
+	if (reserving_exchange() != NULL)
+		(void) await_round(ra_my_database(), (int) Min(bulk ? RA_LONGEST_MS : RA_DOWN_MS, INT_MAX));
+}
+
+bool
+ra_exchange_before_prepare(bool bulk)
+{
+	Exchange   *exchange = reserving_exchange();
+	TransactionId xid = GetTopTransactionId();
+
+	if (exchange != NULL)
+		pg_atomic_write_u64(&exchange->prepared[xid % PREPARED_SLOTS], 2 * (uint64) xid + bulk);
+	return exchange != NULL;
+}
+
+/* COMMIT PREPARED does not tell the transaction's ID, so see which one has ended during it */
+void
+ra_exchange_command(RaCommand *command)
+{
+	const TransactionStmt *statement = (TransactionStmt *) command->pstmt->utilityStmt;
+	Exchange   *exchange = IsA(statement, TransactionStmt) &&
+		statement->kind == TRANS_STMT_COMMIT_PREPARED ? reserving_exchange() : NULL;
+	uint64		open[PREPARED_SLOTS];
+	int			n = 0;
+
+	for (int i = 0; exchange != NULL && i < PREPARED_SLOTS; i++)
+	{
+		uint64		entry = pg_atomic_read_u64(&exchange->prepared[i]);
+
+		if (entry != 0 && TransactionIdIsInProgress((TransactionId) (entry / 2)))
+			open[n++] = entry;
+		else if (entry != 0)
+			(void) pg_atomic_compare_exchange_u64(&exchange->prepared[i], &entry, 0);
+	}
+	ra_command_run(command);
+	while (n-- > 0)
+	{
+		if (TransactionIdIsInProgress((TransactionId) (open[n] / 2)))
+			continue;
+
+		/* the transaction is committed, so a cancel must not report an error */
+		HOLD_INTERRUPTS();
+		ra_exchange_after_commit(open[n] % 2 == 1);
+		RESUME_INTERRUPTS();
+	}
 }
 
 bool

@@ -28,10 +28,13 @@ extern void ra_exchange_wake(void);
 
 /*
  * A screen that reserves rows passes no barrier.  So where there are such screens, a transaction
- * with changes that were not reserved, such as a DELETE, waits briefly until they are sent.
+ * with changes that were not reserved, such as a DELETE, waits until they are sent: briefly, unless
+ * it is a bulk change.  If it is prepared, COMMIT PREPARED waits; the last function returns whether
+ * it will.
  */
 extern void ra_exchange_note_reserving(void);
-extern void ra_exchange_after_commit(void);
+extern void ra_exchange_after_commit(bool bulk);
+extern bool ra_exchange_before_prepare(bool bulk);
 
 /* Make sure that the process runs; false if it cannot be started */
 extern bool ra_exchange_runs(void);

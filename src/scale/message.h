@@ -42,7 +42,8 @@ typedef enum RaMessageKind
 	RA_MESSAGE_BARRIER = 'b',	/* then RA_BARRIER flags; the reply names owners out of sync */
 	RA_MESSAGE_CHANGES = 'c',	/* then the origin's news, and requests */
 	RA_MESSAGE_SYNC = 's',		/* then ra_activity_bound(), and all open reservations */
-	RA_MESSAGE_QUESTIONS = 'q'	/* then the channel, RaInquiry.careful, and requests */
+	RA_MESSAGE_QUESTIONS = 'q'	/* then the channel, RaInquiry.careful, whether a barrier has just
+								 * found the owner in sync, and requests */
 } RaMessageKind;
 
 #define RA_BARRIER_PREPARED 1	/* wait for transactions that are committing on several nodes */

@@ -70,6 +70,7 @@ static MemoryContext loop_cxt;
 static TimestampTz now;
 static WaitEventSet *events = NULL; /* of all open sockets; NULL after a change of these */
 
+static void read_clock(void);
 static void take_calls(void);
 static Peer *find_node(RaNodeState *state);
 static TimestampTz tend_node(Peer *node);
@@ -119,7 +120,7 @@ ra_relay_main(Datum main_arg)
 	ra_on_syscache(FOREIGNSERVEROID, server_changed);
 	ra_on_syscache(USERMAPPINGOID, server_changed);
 	before_shmem_exit(leave, (Datum) 0);
-	now = GetCurrentTimestamp();
+	read_clock();
 	take_calls();
 	while (ra_process_may_stay(db))
 	{
@@ -135,9 +136,23 @@ ra_relay_main(Datum main_arg)
 		if (until == PG_INT64_MAX && TimestampDifferenceExceeds(MyStartTimestamp, now, UNUSED_MS))
 			break;
 		MemoryContextReset(loop_cxt);
-		wait_for_events(Min(until, TimestampTzPlusMilliseconds(now, UNUSED_MS)));
+		wait_for_events(Min(until, TimestampTzPlusMilliseconds(now, RA_TICK_MS)));
 	}
 	proc_exit(0);
+}
+
+/* Set "now", and record whether this process has been kept from running */
+static void
+read_clock(void)
+{
+	RaInbox    *inbox = ra_inbox();
+
+	now = GetCurrentTimestamp();
+	LWLockAcquire(ra_area_lock(), LW_EXCLUSIVE);
+	if (inbox->awake_at != 0 && TimestampDifferenceExceeds(inbox->awake_at, now, RA_HANG_MS))
+		inbox->recovered_at = now;
+	inbox->awake_at = now;
+	LWLockRelease(ra_area_lock());
 }
 
 /* Notice new nodes and changes of the catalog, and move the inbox's calls to their links */
@@ -265,6 +280,7 @@ static void
 set_down(Peer *node, const char *reason)
 {
 	RaNodeState *state = node->state;
+	RaInbox    *inbox = ra_inbox();
 
 	if (reason == NULL && !is_down(node))
 		return;
@@ -277,7 +293,9 @@ set_down(Peer *node, const char *reason)
 	node->pause = is_down(node) ? Min(2 * node->pause, MAX_PAUSE_MS) : MIN_PAUSE_MS;
 	LWLockAcquire(ra_area_lock(), LW_EXCLUSIVE);
 	state->changes += (reason != NULL) != is_down(node);
-	if (reason != NULL)
+	if (reason == NULL)
+		inbox->recovered_at = now;
+	else
 		strlcpy(state->reason, reason,
 				pg_mbcliplen(reason, (int) strlen(reason), sizeof(state->reason) - 1) + 1);
 	LWLockRelease(ra_area_lock());
@@ -451,7 +469,7 @@ wait_for_events(TimestampTz until)
 		take_calls();
 		n = WaitEventSetWait(events, 0, happened, lengthof(happened), PG_WAIT_EXTENSION);
 	}
-	now = GetCurrentTimestamp();
+	read_clock();
 	for (int i = 0; i < n; i++)
 	{
 		if (happened[i].user_data != NULL)

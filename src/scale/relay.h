@@ -23,10 +23,16 @@ typedef struct RaNodeState
 	TimestampTz busy_since[RA_CHANNELS];	/* since when it owes an answer, or 0 */
 } RaNodeState;
 
-/* The record of the calls that the relay has not taken yet, latest first */
+/* The relay looks at the clock at least this often, and takes a longer gap for a hang */
+#define RA_TICK_MS (RA_DOWN_MS / 4)
+#define RA_HANG_MS (RA_DOWN_MS - RA_TICK_MS)
+
+/* The relay's own record */
 typedef struct RaInbox
 {
-	dsa_pointer calls;
+	dsa_pointer calls;			/* those that it has not taken yet, latest first */
+	TimestampTz awake_at;		/* when it last looked at the clock */
+	TimestampTz recovered_at;	/* when a hang of this node, or an outage of another, last ended */
 } RaInbox;
 
 /* Of caller and relay, the one that is done with a call last frees it */

@@ -16,7 +16,7 @@
 #include "scale/reservations.h"
 #include "scale/scale.h"
 
-/* A transaction with this many reservations makes no more for rows that pass no screen */
+/* A transaction reserves at most this many rows that pass no screen */
 #define MOST_UNSCREENED 100
 
 typedef struct Made
@@ -31,6 +31,9 @@ typedef struct Made
 
 /* In TopTransactionContext, in order.  Only those of the current row are not accepted yet. */
 static List *made = NIL;
+
+/* How many unscreened rows the transaction has offered to ra_reserve_stored() */
+static int	unscreened = 0;
 
 static void end_last(void);
 static int	count_screened(void);
@@ -79,20 +82,26 @@ const RaReservation *
 ra_reserve_stored(const RaFeatureSet *fs, const RaRow *row, bool replaces,
 				  SubTransactionId subxact)
 {
+	static int	next = 0;
 	const RaReservation *reservation;
 	uint64		hash;
-	ListCell   *lc;
 
-	if (list_length(made) >= MOST_UNSCREENED)
+	if (unscreened > MOST_UNSCREENED)
 		return NULL;
 	hash = hash_row(ra_pack_row(fs, row));
-	foreach(lc, made)
-	{
-		const Made *one = lfirst(lc);
 
-		if (one->hash == hash && one->origin == ra_origin(fs->stream_id, false))
-			return NULL;
+	/* a statement's rows arrive here in the order in which they were screened */
+	for (int i = 0; i < list_length(made); i++)
+	{
+		const Made *one = list_nth(made, (next + i) % list_length(made));
+
+		if (one->hash != hash || one->origin != ra_origin(fs->stream_id, false))
+			continue;
+		next = (next + i) % list_length(made);
+		return NULL;
 	}
+	if (++unscreened > MOST_UNSCREENED)
+		return NULL;
 	reservation = ra_reserve_screened(fs, row, replaces, subxact);
 	((Made *) llast(made))->screened = false;
 	ra_reservations_settle(true);
@@ -151,14 +160,28 @@ ra_reserve_prepared(const RaFeatureSet *fs, const RaRow *row, uint64 xid, bool r
 void
 ra_reservations_xact(XactEvent event)
 {
+	int			unreserved = event == XACT_EVENT_COMMIT || event == XACT_EVENT_PRE_PREPARE ?
+		ra_own_rows_count() - count_screened() : 0;
+
+	/* an updated row counts twice */
+	bool		bulk = unreserved > 2 * MOST_UNSCREENED;
+
+	if (event == XACT_EVENT_PRE_PREPARE && unreserved > 0 && ra_exchange_before_prepare(bulk) &&
+		unscreened > MOST_UNSCREENED)
+		ereport(WARNING,
+				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+				 errmsg("screens on other nodes have counted only %d of this transaction's "
+						"unscreened changes", MOST_UNSCREENED),
+				 errdetail("If it has also made payments there, these may exceed a limit."),
+				 errhint("Make bulk changes and payments in separate transactions.")));
 	if (event != XACT_EVENT_COMMIT && event != XACT_EVENT_ABORT && event != XACT_EVENT_PREPARE)
 		return;
-
-	if (event == XACT_EVENT_COMMIT && ra_own_rows_count() > count_screened())
-		ra_exchange_after_commit();
+	if (unreserved > 0)
+		ra_exchange_after_commit(bulk);
 	else if (made != NIL)
 		ra_exchange_wake();
 	made = NIL;
+	unscreened = 0;
 }
 
 void

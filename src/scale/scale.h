@@ -35,6 +35,9 @@ extern void ra_reserve_prepared(const RaFeatureSet *fs, const RaRow *row, uint64
 extern void ra_reservations_xact(XactEvent event);
 extern void ra_reservations_subxact(SubXactEvent event, SubTransactionId subid);
 
+/* exchange.c: a handler of commands */
+extern void ra_exchange_command(RaCommand *command);
+
 /* citus_sync.c: a duty of the worker, and handlers of commands and of transactions */
 extern void ra_citus_tick(void);
 extern void ra_citus_command(RaCommand *command);

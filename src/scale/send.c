@@ -20,7 +20,7 @@
 
 #include "capture/capture.h"
 #include "capture/reader.h"
-#include "features/load/table_rows.h"
+#include "features/load/covering.h"
 #include "guc.h"
 #include "scale/activity.h"
 #include "scale/message.h"
@@ -49,18 +49,27 @@ typedef struct Changes
 	int32		layout_id;		/* of the latest event */
 	RaLayout   *layout;
 	int		   *places;			/* by captured column that owners get: its place in the layout */
-	List	   *inserted;		/* these three are lists of RaRows */
-	List	   *replaced;
-	List	   *touched;
+	Bitmapset **read;			/* by entity: the columns that its windows depend on */
+	List	   *inserted;		/* RaRows */
+	List	   *corrections;	/* RaRequests */
+	List	   *touched;		/* Touched */
 } Changes;
+
+/* A row that has been updated or deleted */
+typedef struct Touched
+{
+	RaRow	   *row;
+	List	   *lookups;		/* those of RaRouting.entity_lookups whose windows that changes */
+} Touched;
 
 static bool take_event(Changes *changes, const RaQueueEvent *event);
 static bool uses_references(const RaFeatureSet *fs, const RaRouting *routing);
 static bool use_layout(Changes *changes, int32 layout_id);
 static RaRow *unpack_row(const Changes *changes, const char **data, const char *end);
-static bool rows_differ(const Changes *changes, const RaRow *a, const RaRow *b);
-static List *reread_rows(RaFeatureSet *fs, List *rows);
-static List *add_requests(List *requests, const RaRouting *routing, RaRequestKind kind, List *rows);
+static List *changed_lookups(const Changes *changes, const RaRow *a, const RaRow *b);
+static void touch(Changes *changes, RaRow *row, List *lookups);
+static void add_touched(Changes *changes);
+static List *add_requests(List *requests, List *lookups, RaRequestKind kind, List *rows);
 static List *requests_for(RaFeatureSet *fs, RaRouting *routing, List *events, bool *exact);
 static int	compare_keys(const ListCell *a, const ListCell *b);
 static Delivery *plan_deliveries(const RaFeatureSet *fs, RaRouting *routing, List *requests,
@@ -102,10 +111,19 @@ ra_send_events(RaFeatureSet *fs, RaRouting *routing, List *events, const RaNews 
 static List *
 requests_for(RaFeatureSet *fs, RaRouting *routing, List *events, bool *exact)
 {
-	Changes		changes = {fs, routing, .places = palloc(fs->ncaptured * sizeof(int))};
-	List	   *corrections;
+	Changes		changes = {fs, routing, .places = palloc(fs->ncaptured * sizeof(int)),
+	.read = (Bitmapset **) palloc0(fs->nentities * sizeof(Bitmapset *))};
 	ListCell   *lc;
 
+	foreach(lc, events != NIL ? routing->entity_lookups : NIL)
+	{
+		int			e = fs->lookups[lfirst_int(lc)].entity;
+		const RaColumns *columns = &fs->entities[e].columns;
+
+		changes.read[e] = ra_window_columns(fs, &fs->entities[e]);
+		for (int c = 0; c < columns->n && !columns->computed; c++)
+			changes.read[e] = bms_add_member(changes.read[e], columns->attnos[c]);
+	}
 	foreach(lc, events)
 	{
 		CHECK_FOR_INTERRUPTS();
@@ -114,10 +132,10 @@ requests_for(RaFeatureSet *fs, RaRouting *routing, List *events, bool *exact)
 	}
 
 	/* an updated row must be removed and added in one message, or a payment could miss it */
-	corrections = add_requests(NIL, routing, RA_REMOVE_ROW, changes.replaced);
-	corrections = add_requests(corrections, routing, RA_ADD_ROW, reread_rows(fs, changes.touched));
-	list_sort(corrections, compare_keys);
-	return list_concat(add_requests(NIL, routing, RA_ADD_ROW, changes.inserted), corrections);
+	add_touched(&changes);
+	list_sort(changes.corrections, compare_keys);
+	return list_concat(add_requests(NIL, routing->entity_lookups, RA_ADD_ROW, changes.inserted),
+					   changes.corrections);
 }
 
 /* Order requests by the keys of their rows, and removals first */
@@ -139,6 +157,7 @@ take_event(Changes *changes, const RaQueueEvent *event)
 	const char *data = event->data;
 	RaRow	   *row;
 	RaRow	   *updated;
+	List	   *lookups = changes->routing->entity_lookups;
 
 	if (event->op == RA_OP_REFERENCE)
 		return !uses_references(changes->fs, changes->routing);
@@ -154,14 +173,25 @@ take_event(Changes *changes, const RaQueueEvent *event)
 	{
 		if ((updated = unpack_row(changes, &data, event->data + event->len)) == NULL)
 			return false;
-		if (!rows_differ(changes, row, updated))
+		if ((lookups = changed_lookups(changes, row, updated)) == NIL)
 			return true;
 		if (updated->key != row->key || updated->time != row->time)
-			changes->touched = lappend(changes->touched, updated);
+			touch(changes, updated, lookups);
 	}
-	changes->replaced = lappend(changes->replaced, row);
-	changes->touched = lappend(changes->touched, row);
+	changes->corrections = add_requests(changes->corrections, lookups, RA_REMOVE_ROW,
+										list_make1(row));
+	touch(changes, row, lookups);
 	return true;
+}
+
+/* Note that a row is to be read again */
+static void
+touch(Changes *changes, RaRow *row, List *lookups)
+{
+	Touched    *touched = palloc(sizeof(Touched));
+
+	*touched = (Touched) {row, lookups};
+	changes->touched = lappend(changes->touched, touched);
 }
 
 /* Do shared windows have values that come from referenced tables? */
@@ -235,50 +265,58 @@ unpack_row(const Changes *changes, const char **data, const char *end)
 	return row;
 }
 
-/* Do two versions of a row differ in a column that owners get? */
-static bool
-rows_differ(const Changes *changes, const RaRow *a, const RaRow *b)
+/* Return those of RaRouting.entity_lookups for which two versions of a row differ */
+static List *
+changed_lookups(const Changes *changes, const RaRow *a, const RaRow *b)
 {
+	const RaFeatureSet *fs = changes->fs;
+	Bitmapset  *differing = NULL;
+	List	   *lookups = NIL;
 	ListCell   *lc;
 
 	foreach(lc, changes->routing->columns)
 	{
-		if (ra_rows_differ(changes->fs, a, b, changes->fs->captured[lfirst_int(lc)]))
-			return true;
+		if (ra_rows_differ(fs, a, b, fs->captured[lfirst_int(lc)]))
+			differing = bms_add_member(differing, fs->captured[lfirst_int(lc)]);
 	}
-	return false;
+	foreach(lc, changes->routing->entity_lookups)
+	{
+		if (bms_overlap(differing, changes->read[fs->lookups[lfirst_int(lc)].entity]))
+			lookups = lappend_int(lookups, lfirst_int(lc));
+	}
+	return lookups;
 }
 
-/* Return the stored rows that have the keys of these */
-static List *
-reread_rows(RaFeatureSet *fs, List *rows)
+/* Add the touched rows to the corrections, as they are stored now */
+static void
+add_touched(Changes *changes)
 {
-	Size		n = fs->ncaptured;
-	List	   *found = NIL;
+	Size		n = changes->fs->ncaptured;
 	ListCell   *lc;
 
-	foreach(lc, rows)
+	foreach(lc, changes->touched)
 	{
-		RaRow	   *row = memcpy(palloc(sizeof(RaRow)), lfirst(lc), sizeof(RaRow));
+		const Touched *touched = lfirst(lc);
+		RaRow	   *row = memcpy(palloc(sizeof(RaRow)), touched->row, sizeof(RaRow));
 
 		row->values = memcpy(palloc(n * sizeof(Datum)), row->values, n * sizeof(Datum));
 		row->nulls = memcpy(palloc(n), row->nulls, n);
-		if (ra_reread_event(fs, row, GetActiveSnapshot()))
-			found = lappend(found, row);
+		if (ra_reread_event(changes->fs, row, GetActiveSnapshot()))
+			changes->corrections = add_requests(changes->corrections, touched->lookups, RA_ADD_ROW,
+												list_make1(row));
 	}
-	return found;
 }
 
-/* Append a request for each row and shared entity */
+/* Append a request for each row and lookup */
 static List *
-add_requests(List *requests, const RaRouting *routing, RaRequestKind kind, List *rows)
+add_requests(List *requests, List *lookups, RaRequestKind kind, List *rows)
 {
 	ListCell   *row;
 	ListCell   *lookup;
 
 	foreach(row, rows)
 	{
-		foreach(lookup, routing->entity_lookups)
+		foreach(lookup, lookups)
 			requests = lappend(requests, ra_make_request(kind, lfirst(row), lfirst_int(lookup),
 														 NULL));
 	}
@@ -409,7 +447,8 @@ bring_in_sync(RaFeatureSet *fs, RaRouting *routing, Delivery *deliveries)
 	{
 		RaReservation *reservation = lfirst(lc);
 
-		foreach(cell, add_requests(NIL, routing, RA_RESERVE_ROW, list_make1(reservation->row)))
+		foreach(cell, add_requests(NIL, routing->entity_lookups, RA_RESERVE_ROW,
+								   list_make1(reservation->row)))
 		{
 			int			owner = ra_first_owner(fs, routing, lfirst(cell));
 

@@ -42,6 +42,7 @@ typedef struct Serving
 	RaMessage	message;
 	const char *sender;
 	uint64		ticket;
+	bool		in_doubt;		/* origins that seem to be in sync may not be */
 	RaOwned		owned;
 	StringInfo	reply;
 } Serving;
@@ -345,6 +346,7 @@ answer_questions(Serving *serving)
 	RaFeatureSet *fs = owned->fs;
 	RaChannel	channel = (RaChannel) ra_message_number(&serving->message);
 	bool		careful = ra_message_number(&serving->message) != 0;
+	bool		confirmed = ra_message_number(&serving->message) != 0;
 	List	   *requests = ra_read_requests(&serving->message, fs, owned->routing, serving->sender);
 	List	   *reservations = requests_of_kind(requests, "r");
 	List	   *groups = ra_requests_by_window(fs, requests_of_kind(requests, "nos"));
@@ -352,6 +354,7 @@ answer_questions(Serving *serving)
 	ListCell   *lc;
 
 	owned->channel = channel;
+	serving->in_doubt = !confirmed && groups != NIL && ra_just_recovered();
 	if (!is_ready(serving, &lacking) || (careful && is_behind(serving, groups)))
 		return;
 	if (reservations != NIL)
@@ -400,7 +403,9 @@ is_ready(Serving *serving, bool *lacking)
 		char	   *name = ((RaPeer *) lfirst(lc))->name;
 		int			origin = foreach_current_index(lc);
 
-		if (ra_ledger_in_sync(owned->ledger, origin, origin == owned->origin ? serving->ticket : 0))
+		if (ra_ledger_in_sync(owned->ledger, origin,
+							  origin == owned->origin ? serving->ticket : 0) &&
+			(!serving->in_doubt || ra_has_name(owned->down, name)))
 			continue;
 		if (origin != owned->origin && ra_has_name(owned->down, name))
 			*lacking = true;

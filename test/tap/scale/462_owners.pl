@@ -18,7 +18,8 @@ sub create_stream
 {
 	my ($table, $condition, %features) = @_;
 
-	run($_, qq{CREATE TABLE $table (id serial PRIMARY KEY, shop int, payee int, amount int, at timestamptz);
+	run($_, qq{CREATE TABLE $table (id serial PRIMARY KEY, shop int, payee int, amount int, at timestamptz,
+			decision text);
 		CREATE INDEX ON $table (shop, at); CREATE INDEX ON $table (payee, at); CREATE INDEX ON $table (at)})
 	  foreach @nodes;
 	run($node_a, join "\n", "SELECT risk_alert.watch('$table', 'at', scope => 'cluster');",
@@ -41,18 +42,18 @@ sub payment
 
 # ---- limits on two entities, whose owners can get simultaneous payments in different orders
 
-my $pairs = 200;
+my $pairs = 120;
 
-# Again and again, all nodes make a payment of the same new shop and payee at the same moment
+# Again and again, all nodes make two payments of the same new shop and payee at the same moment
 sub pay_at_once
 {
 	my ($table) = @_;
-	my @payers = map { session($_) } @nodes;
+	my @payers = map { session($_) } @nodes, @nodes;
 	my $start = run($node_a, q{SELECT now() + interval '1 s'});
 
 	begin($_, qq{DO \$\$ BEGIN FOR i IN 1 .. $pairs LOOP
-		PERFORM pg_sleep_until(timestamptz '$start' + i * interval '40 ms');
-		INSERT INTO $table (shop, payee, at) VALUES (i, 1000 + i, '2026-01-01');
+		PERFORM pg_sleep_until(timestamptz '$start' + i * interval '60 ms');
+		INSERT INTO $table (shop, payee, at) VALUES (i, 1000 + i, clock_timestamp());
 		COMMIT;
 	END LOOP; END \$\$}) foreach @payers;
 	is(join('', map { outcome($_) } @payers), '', "$table: no payments wait for each other");
@@ -60,31 +61,31 @@ sub pay_at_once
 	return;
 }
 
-# The shops that do not have exactly one of these rows on all nodes together
-sub not_once
+# The shops that do not have exactly two of these rows on all nodes together
+sub not_twice
 {
 	my ($rows) = @_;
 	my %count;
 
 	$count{$_}++ foreach map { split /\n/, run($_, "SELECT shop FROM $rows") } @nodes;
-	return join ' ', grep { ($count{$_} // 0) != 1 } 1 .. $pairs;
+	return join ' ', grep { ($count{$_} // 0) != 2 } 1 .. $pairs;
 }
 
 my %counts = map { ("of_$_" => "'$_', 'count(*)', '1 day'") } qw(shop payee);
 foreach my $operator (qw(and or))
 {
-	create_stream("pairs_$operator", "of_shop > 1 $operator of_payee > 1", %counts);
+	create_stream("pairs_$operator", "of_shop > 2 $operator of_payee > 2", %counts);
 	pay_at_once("pairs_$operator");
-	is(not_once("pairs_$operator"), '', '  and one of each three is stored');
+	is(not_twice("pairs_$operator"), '', '  and two of each six are stored');
 }
 
-create_stream('marked', 'of_shop > 1 AND of_payee > 1', %counts);
-run($_, q{ALTER TABLE marked ADD decision text}) foreach @nodes;
+create_stream('marked', 'of_shop > 2 AND of_payee > 2',
+	map { ($_ => qq{$counts{$_}, filter => \$\$decision IS DISTINCT FROM 'deny'\$\$}) } keys %counts);
 run($node_a, q{SELECT risk_alert.drop_screen('marked');
 	SELECT risk_alert.add_screen('marked', decision_column => 'decision', concurrency => 'pending');
 	SELECT risk_alert.publish_cluster('marked')});
 pay_at_once('marked');
-is(not_once(q{marked WHERE decision = 'approve'}), '', '  and a screen that marks approves one of each three');
+is(not_twice(q{marked WHERE decision = 'approve'}), '', '  and a screen that marks approves two of each six');
 
 # ---- uncommitted changes that pass no screen
 
@@ -112,6 +113,20 @@ is(total(\@nodes, 'SELECT sum(amount) FROM sales WHERE shop = 3'), 900, "and so 
 run($node_b, payment(4, 1000));
 is(run($node_b, join(';', map { (payment(4, -10), payment(4, 10)) } 1 .. 100)), join("\n", (-10, 10) x 100),
 	'a refund makes room for the very next payment');
+
+# A bulk change counts as soon as COMMIT or COMMIT PREPARED has returned
+run($node_b, q{INSERT INTO sales (shop, payee, amount, at)
+	SELECT 100 + i / 10, -1, 1, '2100-01-01' FROM generate_series(0, 19999) i});
+my $shop = 2099;
+foreach my $commit ('COMMIT', q{PREPARE TRANSACTION 'bulk'; COMMIT PREPARED 'bulk'})
+{
+	answer($on_a, payment(--$shop, 1));
+	my $said = answer($on_b, qq{BEGIN; UPDATE sales SET amount = 3 - amount WHERE payee = -1 AND amount < 3;
+		UPDATE sales SET amount = 90 WHERE shop = $shop; $commit});
+	is(answer($on_a, payment($shop, 500)), '', "a bulk UPDATE counts after $commit");
+	like($said, $commit eq 'COMMIT' ? qr/^$/ : qr/WARNING.*counted only 100/,
+		'  and only a transaction on several nodes is warned');
+}
 
 # ---- entities without rows in the window
 
@@ -164,13 +179,13 @@ answer($on_c, 'ROLLBACK');
 $_->quit foreach $on_a, $on_b;
 ($on_a, $on_b) = map { session($_) } $node_a, $node_b;
 answer($on_b, q{BEGIN; INSERT INTO sales (shop, payee, amount, at)
-	SELECT 1000 + i / 10, 0, 90, '2200-01-01' FROM generate_series(0, 49999) i});
+	SELECT 10000 + i / 10, 0, 90, '2200-01-01' FROM generate_series(0, 49999) i});
 $_->append_conf('postgresql.conf', "risk_alert.node_timeout = '5s'") foreach @nodes;
 $_->reload foreach @nodes;
 $on_c->quit;
 $node_c->restart;
-wait_for { answer($on_a, payment(5999, 50, '100 years')) eq '50' } 'the owner is in sync again';
-is(answer($on_a, payment(5999, 51, '100 years')), '', 'an owner that has restarted gets 50,000 reservations');
+wait_for { answer($on_a, payment(14999, 50, '100 years')) eq '50' } 'the owner is in sync again';
+is(answer($on_a, payment(14999, 51, '100 years')), '', 'an owner that has restarted gets 50,000 reservations');
 answer($on_b, 'ROLLBACK');
 
 # ---- a table that stays locked on another node
@@ -180,6 +195,22 @@ like(answer($on_a, payment(20, 5)), qr/no answer came from node_b/, 'a payment g
 like(answer($on_a, "SET statement_timeout = '10s'; DO \$\$ DECLARE n int; BEGIN FOR i IN 1 .. 30 LOOP "
 		  . payment('20 + i', 5) . ' INTO n; END LOOP; RAISE NOTICE $n$done$n$; END $$'),
 	qr/NOTICE.*done/, '  and the following ones do not wait a second each');
-$_->quit foreach $on_a, $on_b;
+answer($on_b, 'ROLLBACK');
+
+# ---- an owner that returns from a hang has missed what was committed meanwhile
+
+$on_c = session($node_c);
+answer($on_b, payment($_, 10)) foreach 60 .. 69;
+answer($on_c, payment($_, 10)) foreach 60 .. 69;
+my @frozen = ((split /\n/, slurp_file($node_c->data_dir . '/postmaster.pid'))[0],
+	split /\n/, run($node_c, 'SELECT pid FROM pg_stat_activity WHERE pid <> pg_backend_pid()'));
+END { kill 'CONT', @frozen; }
+kill 'STOP', @frozen;
+await_nodes([ $node_a, $node_b ], 'node_c');
+answer($on_b, 'UPDATE sales SET amount = 900 WHERE shop BETWEEN 60 AND 69');
+kill 'CONT', splice @frozen;
+answer($on_c, join ';', map { payment($_, 600) } 60 .. 69);
+is(run($node_c, 'SELECT count(*) FROM sales WHERE amount = 600'), 0, 'an owner does not trust its windows after a hang');
+$_->quit foreach $on_a, $on_b, $on_c;
 
 done_testing();
