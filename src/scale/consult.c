@@ -11,6 +11,7 @@
  */
 #include "postgres.h"
 
+#include "access/xact.h"
 #include "utils/builtins.h"
 
 #include "features/last.h"
@@ -39,7 +40,7 @@ typedef struct Consulted
 {
 	RaRequest  *request;		/* NULL if the row has no such entity, or it is not shared */
 	const RaRouting *routing;
-	bool		has_open;		/* the first reply had open rows */
+	int64		nopen;			/* open rows in the first reply */
 	int64		version;		/* see ra_ledger_version(); -1 before the first reply */
 	List	   *taken;
 	int			cursor;			/* the index in "taken" from which the next search starts */
@@ -73,7 +74,7 @@ static RaStep step_for(const Consultation *consultation, const RaWindowAccess *l
 static const Taken *find_step(Consultation *consultation, int lookup, const RaStep *step);
 static void announce(RaFeatureSet *fs, const RaRow *row, const RaEntityId *ids, bool replaces,
 					 SubTransactionId subxact);
-static void catch_up(RaFeatureSet *fs, List *nodes, int *pause);
+static void catch_up(RaFeatureSet *fs, List *nodes, int pause);
 
 const RaOwnerHooks ra_consult_hooks = {consult, ra_reservations_settle, announce, catch_up};
 
@@ -110,7 +111,7 @@ consult(RaFeatureSet *fs, const RaWindowAccess *look, RaNewRow *new, const RaCac
 	{
 		RaRequest  *request = make_question(consultation, look, trust, l);
 
-		consultation->lookups[l] = (Consulted) {request, ra_routing(fs, false), false, -1};
+		consultation->lookups[l] = (Consulted) {request, ra_routing(fs, false), 0, -1};
 		questions = request != NULL ? lappend(questions, request) : questions;
 		reserve_first |= request != NULL && !ra_look_is_own(fs, look, l);
 	}
@@ -260,16 +261,18 @@ take_open_rows(Consultation *consultation, int lookup)
 	RaRecent   *open = &consultation->open[lookup];
 	RaSharedRow *shared = &consultation->new->shared;
 
+	shared->undecided |= reply_number(request, RA_REPLY_UNDECIDED) != 0;
 	if (consulted->version >= 0)
 	{
-		shared->drifted |= consulted->version != reply_number(request, RA_REPLY_VERSION);
+		/* a row that counts later reservations too can see their number grow */
+		shared->drifted |= consulted->version != reply_number(request, RA_REPLY_VERSION) ||
+			consulted->nopen != reply_number(request, RA_REPLY_OPEN);
 		return;
 	}
 	consulted->version = reply_number(request, RA_REPLY_VERSION);
-	consulted->has_open = reply_number(request, RA_REPLY_OPEN) > 0;
-	if (!consulted->has_open)
+	consulted->nopen = reply_number(request, RA_REPLY_OPEN);
+	if (consulted->nopen == 0)
 		return;
-	shared->undecided |= reply_number(request, RA_REPLY_UNDECIDED) != 0;
 	open->open = palloc(sizeof(RaEvent));
 	ra_open_rows_prepare(fs, &fs->entities[fs->lookups[lookup].entity], (RaOpenPolicy) {0}, open);
 	open->may_restart = reply_number(request, RA_REPLY_MAY_RESTART) != 0;
@@ -361,7 +364,7 @@ step_for(const Consultation *consultation, const RaWindowAccess *look, int featu
 		step.version = RA_REPLACED_ROW;
 
 	/* without open rows, all outcomes are the same as the one that was asked for first */
-	if (consultation->inquiry.reservation != 0 && !consultation->lookups[it->lookup].has_open)
+	if (consultation->inquiry.reservation != 0 && consultation->lookups[it->lookup].nopen == 0)
 		return step;
 	if (consultation->inquiry.reservation == 0 || !new->open_too)
 		step.outcome = RA_OUTCOME_NONE;
@@ -408,22 +411,32 @@ find_step(Consultation *consultation, int lookup, const RaStep *step)
 	}
 }
 
-/* See RaOwnerHooks.announce.  An owner that does not answer gets the row when it is back in sync. */
+/* See RaOwnerHooks.announce.  A transaction does not try again once an owner has failed it. */
 static void
 announce(RaFeatureSet *fs, const RaRow *row, const RaEntityId *ids, bool replaces,
 		 SubTransactionId subxact)
 {
-	const RaReservation *reservation = ra_reserve_stored(fs, row, replaces, subxact);
+	static TransactionId failed_in = InvalidTransactionId;
+	const RaReservation *reservation;
+	List	   *requests;
+	ListCell   *lc;
 
-	if (reservation != NULL)
-		ra_inquire(&(RaInquiry) {fs, .reservation = reservation->id},
-				   reserving_requests(fs, row, ids, reservation));
+	if (failed_in == GetTopTransactionId() ||
+		(reservation = ra_reserve_stored(fs, row, replaces, subxact)) == NULL)
+		return;
+	requests = reserving_requests(fs, row, ids, reservation);
+	ra_inquire(&(RaInquiry) {fs, .reservation = reservation->id}, requests);
+	foreach(lc, requests)
+	{
+		if (((RaRequest *) lfirst(lc))->status != RA_REQUEST_DONE)
+			failed_in = GetTopTransactionId();
+	}
 }
 
 /* See RaOwnerHooks.catch_up */
 static void
-catch_up(RaFeatureSet *fs, List *nodes, int *pause)
+catch_up(RaFeatureSet *fs, List *nodes, int pause)
 {
-	ra_back_off(pause);
+	ra_back_off(&pause);
 	(void) ra_call_barrier(fs, ra_routing(fs, false), nodes, 0);
 }

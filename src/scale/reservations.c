@@ -8,6 +8,7 @@
 #include "postgres.h"
 
 #include "access/xact.h"
+#include "common/hashfn.h"
 #include "utils/memutils.h"
 
 #include "features/spread/own_rows.h"
@@ -15,7 +16,7 @@
 #include "scale/reservations.h"
 #include "scale/scale.h"
 
-/* A transaction with this many reservations makes no more for rows that pass no screen */
+/* A transaction reserves at most this many rows that pass no screen */
 #define MOST_UNSCREENED 100
 
 typedef struct Made
@@ -24,12 +25,25 @@ typedef struct Made
 	RaReservation reservation;
 	SubTransactionId subxact;
 	StringInfo	row;			/* packed; NULL once it is accepted */
+	uint64		hash;			/* of the packed row */
+	bool		screened;
 } Made;
 
 /* In TopTransactionContext, in order.  Only those of the current row are not accepted yet. */
 static List *made = NIL;
 
+/* How many unscreened rows the transaction has offered to ra_reserve_stored() */
+static int	unscreened = 0;
+
 static void end_last(void);
+static int	count_screened(void);
+
+/* Identify a packed row */
+static inline uint64
+hash_row(const StringInfoData *packed)
+{
+	return hash_bytes_extended((const unsigned char *) packed->data, packed->len, 0);
+}
 
 const RaReservation *
 ra_reserve_screened(const RaFeatureSet *fs, const RaRow *row, bool replaces,
@@ -54,7 +68,8 @@ ra_reserve_screened(const RaFeatureSet *fs, const RaRow *row, bool replaces,
 	if (one == NULL)
 	{
 		one = palloc(sizeof(Made));
-		*one = (Made) {origin, {.xid = xid, .replaces = replaces}, subxact, packed};
+		*one = (Made) {origin, {.xid = xid, .replaces = replaces}, subxact, packed,
+		hash_row(packed), true};
 		made = lappend(made, one);
 		ra_exchange_note_reserving();
 		(void) ra_origin_reserve(origin, &one->reservation, packed);
@@ -67,11 +82,28 @@ const RaReservation *
 ra_reserve_stored(const RaFeatureSet *fs, const RaRow *row, bool replaces,
 				  SubTransactionId subxact)
 {
+	static int	next = 0;
 	const RaReservation *reservation;
+	uint64		hash;
 
-	if (list_length(made) >= MOST_UNSCREENED)
+	if (unscreened > MOST_UNSCREENED)
+		return NULL;
+	hash = hash_row(ra_pack_row(fs, row));
+
+	/* a statement's rows arrive here in the order in which they were screened */
+	for (int i = 0; i < list_length(made); i++)
+	{
+		const Made *one = list_nth(made, (next + i) % list_length(made));
+
+		if (one->hash != hash || one->origin != ra_origin(fs->stream_id, false))
+			continue;
+		next = (next + i) % list_length(made);
+		return NULL;
+	}
+	if (++unscreened > MOST_UNSCREENED)
 		return NULL;
 	reservation = ra_reserve_screened(fs, row, replaces, subxact);
+	((Made *) llast(made))->screened = false;
 	ra_reservations_settle(true);
 	return reservation;
 }
@@ -105,6 +137,18 @@ end_last(void)
 	ra_exchange_wake();
 }
 
+/* Count the rows that screens have reserved.  The owners may not have heard of any others. */
+static int
+count_screened(void)
+{
+	int			n = 0;
+	ListCell   *lc;
+
+	foreach(lc, made)
+		n += ((Made *) lfirst(lc))->screened;
+	return n;
+}
+
 void
 ra_reserve_prepared(const RaFeatureSet *fs, const RaRow *row, uint64 xid, bool replaces)
 {
@@ -116,14 +160,28 @@ ra_reserve_prepared(const RaFeatureSet *fs, const RaRow *row, uint64 xid, bool r
 void
 ra_reservations_xact(XactEvent event)
 {
+	int			unreserved = event == XACT_EVENT_COMMIT || event == XACT_EVENT_PRE_PREPARE ?
+		ra_own_rows_count() - count_screened() : 0;
+
+	/* an updated row counts twice */
+	bool		bulk = unreserved > 2 * MOST_UNSCREENED;
+
+	if (event == XACT_EVENT_PRE_PREPARE && unreserved > 0 && ra_exchange_before_prepare(bulk) &&
+		unscreened > MOST_UNSCREENED)
+		ereport(WARNING,
+				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+				 errmsg("screens on other nodes have counted only %d of this transaction's "
+						"unscreened changes", MOST_UNSCREENED),
+				 errdetail("If it has also made payments there, these may exceed a limit."),
+				 errhint("Make bulk changes and payments in separate transactions.")));
 	if (event != XACT_EVENT_COMMIT && event != XACT_EVENT_ABORT && event != XACT_EVENT_PREPARE)
 		return;
-
-	if (event == XACT_EVENT_COMMIT && ra_own_rows_count() > list_length(made))
-		ra_exchange_after_commit();
+	if (unreserved > 0)
+		ra_exchange_after_commit(bulk);
 	else if (made != NIL)
 		ra_exchange_wake();
 	made = NIL;
+	unscreened = 0;
 }
 
 void
