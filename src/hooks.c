@@ -14,6 +14,7 @@
 #include "access/xact.h"
 
 #include "alerts/change_notice.h"
+#include "api_key.h"
 #include "capture/capture.h"
 #include "capture/change_log.h"
 #include "capture/commit_order.h"
@@ -161,6 +162,8 @@ xact_callback(XactEvent event, void *arg)
 	/* Tell the background processes what has been committed */
 	ra_reservations_xact(event);
 	ra_utility_xact(event);
+
+	ra_api_key_xact(event);
 }
 
 static void

@@ -126,6 +126,12 @@ DECLARE
      'stat_deliveries'],
     ['pg_database_owner', 'destination delivery delivery_delivery_id_seq'],
 
+    -- the HTTP API
+    ['risk_alert_admin', 'create_api_key() revoke_api_key() _create_api_key() _revoke_api_key() api_keys'],
+    ['risk_alert_api', 'begin_api_request() end_api_request()'],
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_scorer', 'stream_fields'],
+    ['pg_database_owner', 'api_key'],
+
     -- statistics
     ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_monitor',
      'streams stat_streams stat_workers stat_alerts stat_rules stat_features stat_screen stat_progress

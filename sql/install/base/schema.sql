@@ -35,6 +35,7 @@ BEGIN
     FOR role, purpose IN
         VALUES ('risk_alert_admin', 'configures risk_alert: streams, features, rules, lists and nodes; runs global transactions'),
                ('risk_alert_analyst', 'works the alerts of risk_alert'),
+               ('risk_alert_api', 'serves the HTTP API of risk_alert; can only act for a valid API key'),
                ('risk_alert_delivery', 'delivers the alerts of risk_alert to webhooks, Slack and e-mail'),
                ('risk_alert_locker', 'uses the advisory locks of a risk_alert cluster'),
                ('risk_alert_monitor', 'reads the statistics of risk_alert'),

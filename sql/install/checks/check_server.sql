@@ -291,7 +291,7 @@ BEGIN
 
     FOR r IN
         SELECT u.role FROM pg_catalog.unnest('{risk_alert_admin,risk_alert_analyst,risk_alert_monitor,risk_alert_locker,risk_alert_scorer,risk_alert_transactor,'
-                                             'risk_alert_reader,risk_alert_delivery}'::name[]) u (role)
+                                             'risk_alert_reader,risk_alert_delivery,risk_alert_api}'::name[]) u (role)
          WHERE NOT EXISTS (SELECT FROM pg_catalog.pg_roles p WHERE p.rolname = u.role)
     LOOP
         RETURN NEXT ROW('roles', 'error', r.role, 'a role of risk_alert is missing',

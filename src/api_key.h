@@ -1,0 +1,15 @@
+/*
+ * api_key.h
+ *	  Runs a transaction as the role of an API key.
+ */
+#ifndef RA_API_KEY_H
+#define RA_API_KEY_H
+
+#include "postgres.h"
+
+#include "access/xact.h"
+
+/* Return to the login's role when the transaction of a request has ended */
+extern void ra_api_key_xact(XactEvent event);
+
+#endif							/* RA_API_KEY_H */
