@@ -20,7 +20,7 @@ $(error PAGES must be yes, built or no, not "$(PAGES)")
 endif
 
 version := $(shell sed -n "s/^default_version = '\(.*\)'/\1/p" ../risk_alert.control)
-sources := $(sort $(wildcard *.c serve/*.c deliver/*.c))
+sources := $(sort $(wildcard *.c api/*.c serve/*.c deliver/*.c))
 objects := $(sources:%.c=$(BUILD)/%.o) $(BUILD)/embedded.o
 
 override CPPFLAGS += -I. -isystem $(shell $(PG_CONFIG) --includedir) -D_GNU_SOURCE -DRA_CONSOLE_VERSION='"$(version)"'
@@ -42,7 +42,7 @@ $(BUILD)/embedded.o: $(BUILD)/embedded.c serve/embedded.h
 
 # Checked in every run, since a file may have been removed or PAGES changed
 $(BUILD)/embedded.c: $(if $(filter yes,$(PAGES)),web/dist/index.html) FORCE
-	@serve/embed '$(BUILD)' routes $(if $(filter no,$(PAGES)),,web/dist)
+	@serve/embed '$(BUILD)' routes api $(if $(filter no,$(PAGES)),,web/dist)
 
 pages: web/dist/index.html
 

@@ -7,6 +7,7 @@
 #define RA_CONSOLE_COMMANDS_H
 
 extern int	serve_main(int argc, char **argv);
+extern int	api_main(int argc, char **argv);
 extern int	deliver_main(int argc, char **argv);
 
 #endif							/* RA_CONSOLE_COMMANDS_H */

@@ -12,6 +12,7 @@ static const char usage[] =
 	"\n"
 	"Usage:\n"
 	"  risk-alert-console serve [OPTION]...    serve the console to browsers\n"
+	"  risk-alert-console api [OPTION]...      serve the HTTP API to applications\n"
 	"  risk-alert-console deliver [OPTION]...  send alerts to webhooks, Slack and e-mail\n"
 	"  risk-alert-console --version\n"
 	"\n"
@@ -24,6 +25,8 @@ main(int argc, char **argv)
 
 	if (strcmp(command, "serve") == 0)
 		return serve_main(argc - 1, argv + 1);
+	if (strcmp(command, "api") == 0)
+		return api_main(argc - 1, argv + 1);
 	if (strcmp(command, "deliver") == 0)
 		return deliver_main(argc - 1, argv + 1);
 	if (strcmp(command, "--version") == 0 || strcmp(command, "-V") == 0)

@@ -12,7 +12,9 @@
  */
 #include "postgres.h"
 
+#include "access/htup_details.h"
 #include "catalog/namespace.h"
+#include "catalog/pg_auth_members.h"
 #include "catalog/pg_authid.h"
 #include "catalog/pg_type.h"
 #include "commands/async.h"
@@ -87,7 +89,7 @@ check_login(void)
 	Oid			user;
 	int			context;
 	CatCList   *memberships;
-	int			nroles;
+	bool		has_rights = superuser();
 
 	/* the end of a subtransaction or of a SECURITY DEFINER function would undo the change */
 	GetUserIdAndSecContext(&user, &context);
@@ -98,9 +100,11 @@ check_login(void)
 						"or a subtransaction")));
 
 	memberships = SearchSysCacheList1(AUTHMEMMEMROLE, ObjectIdGetDatum(user));
-	nroles = memberships->n_members;
+	for (int i = 0; i < memberships->n_members; i++)
+		has_rights |= ((Form_pg_auth_members) GETSTRUCT(&memberships->members[i]->tuple))->roleid !=
+			get_role_oid("risk_alert_api", true);
 	ReleaseSysCacheList(memberships);
-	if (superuser() || nroles > 1)
+	if (has_rights)
 		ereport(ERROR,
 				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				 errmsg("role \"%s\" has too many rights to serve the API",

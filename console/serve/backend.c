@@ -28,6 +28,7 @@ static Parameters configured;
 static PQconninfoOption *volatile given;
 
 static void parse_database_option(void);
+static void configure_api(void);
 static void require_verified_tls(void);
 static bool names_remote_host(const char *hosts);
 static const char *get_parameter(const char *keyword, const char *variable);
@@ -40,7 +41,10 @@ backend_configure(void)
 {
 	parse_database_option();
 
-	if (get_parameter("user", NULL) != NULL || get_parameter("password", NULL) != NULL)
+	if (serve_options.api && get_parameter("password", NULL) != NULL)
+		serve_refuse_start("Put it into the variable PGPASSWORD, or into a file that passfile= names.",
+						   "--database must not contain a password, since other users can see it");
+	if ((!serve_options.api && get_parameter("user", NULL) != NULL) || get_parameter("password", NULL) != NULL)
 		serve_refuse_start("Remove them: each person logs in with their own role.",
 						   "--database must not name a user or a password");
 	/* A service file could name a remote host without our knowing */
@@ -51,13 +55,15 @@ backend_configure(void)
 		serve_refuse_start("Name the database that has the extension, such as --database 'dbname=payments'.",
 						   "no database is given");
 
-	/* On the Unix socket, libpq's own default, servers usually ask for no password */
-	if (get_parameter("hostaddr", "PGHOSTADDR") == NULL)
+	/* On the Unix socket, libpq's own default, servers usually ask people for no password */
+	if (!serve_options.api && get_parameter("hostaddr", "PGHOSTADDR") == NULL)
 		set_default("host", "PGHOST", "localhost");
 	if (names_remote_host(get_parameter("host", "PGHOST")) ||
 		names_remote_host(get_parameter("hostaddr", "PGHOSTADDR")))
 		require_verified_tls();
 
+	if (serve_options.api)
+		configure_api();
 	set_default("application_name", "PGAPPNAME", "risk-alert-console");
 	set_default("connect_timeout", "PGCONNECT_TIMEOUT", "10");
 	set_default("keepalives_idle", NULL, "60");
@@ -75,14 +81,17 @@ backend_warn_if_unreachable(void)
 	log_line("hint: Check that it runs, and the host and port in --database.");
 }
 
-/* Never returns NULL, but the connection may have failed */
+/* Never returns NULL, but the connection may have failed.  The API passes no credentials. */
 PGconn *
 backend_connect(const Credentials *credentials)
 {
 	Parameters	parameters = configured;
 
-	set_parameter(&parameters, "user", credentials->user);
-	set_parameter(&parameters, "password", credentials->password);
+	if (credentials != NULL)
+	{
+		set_parameter(&parameters, "user", credentials->user);
+		set_parameter(&parameters, "password", credentials->password);
+	}
 	return text_allocated(PQconnectdbParams(parameters.keywords, parameters.values, 0));
 }
 
@@ -105,6 +114,24 @@ parse_database_option(void)
 	for (const PQconninfoOption *parameter = given; parameter->keyword != NULL; parameter++)
 		if (parameter->val != NULL)
 			set_parameter(&configured, parameter->keyword, parameter->val);
+}
+
+/*
+ * Add the API's parameters.  Its settings are start-up options, because the reset after each request
+ * returns to these.  With the date order YMD, an ambiguous date such as 01/02/2024 is an error.
+ */
+static void
+configure_api(void)
+{
+	const char *options = get_parameter("options", "PGOPTIONS");
+
+	set_parameter(&configured, "options",
+				  text_format("-c statement_timeout=%ds -c client_connection_check_interval=1s -c timezone=UTC -c jit=off "
+							  "-c datestyle=ISO,YMD -c default_transaction_isolation=read\\ committed %s",
+							  serve_options.statement_timeout, options != NULL ? options : ""));
+	set_default("application_name", "PGAPPNAME", "risk-alert-api");
+	set_default("connect_timeout", "PGCONNECT_TIMEOUT", "3");
+	set_default("target_session_attrs", "PGTARGETSESSIONATTRS", "read-write");
 }
 
 /* Anything less than verify-full would give the passwords to whoever can pose as the server */

@@ -17,6 +17,7 @@ typedef struct EmbeddedFile
 } EmbeddedFile;
 
 extern const EmbeddedFile embedded_routes[];
+extern const EmbeddedFile embedded_api_routes[];
 extern const EmbeddedFile embedded_pages[];
 
 /* Define an array with the contents of a file.  The assembler does that much faster than the compiler. */

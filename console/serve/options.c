@@ -1,6 +1,6 @@
 /*
  * options.c
- *	  The command line of "serve", and which combinations of options are safe.
+ *	  The command lines of "serve" and "api", and which combinations of options are safe.
  */
 #include <arpa/inet.h>
 #include <getopt.h>
@@ -10,7 +10,8 @@
 
 #include "serve/serve.h"
 
-#define TRY_HELP "Try \"risk-alert-console serve --help\"."
+#define TRY_HELP \
+	(serve_options.api ? "Try \"risk-alert-console api --help\"." : "Try \"risk-alert-console serve --help\".")
 #define MAX_SECONDS (7 * 24 * 3600)
 
 ServeOptions serve_options = {
@@ -48,7 +49,36 @@ static const char usage[] =
 	"  --pages DIR               serve the pages from a directory\n"
 	"  --routes DIR              read the routes from a directory\n";
 
-static const struct option long_options[] = {
+static const char api_usage[] =
+	"Serves the HTTP API of risk_alert.  Each request runs as the role of its API key.\n"
+	"\n"
+	"Usage:\n"
+	"  risk-alert-console api --database CONNINFO [OPTION]...\n"
+	"\n"
+	"  --database CONNINFO       connection string, whose user is a member of risk_alert_api; a password\n"
+	"                            comes from PGPASSWORD or a password file\n"
+	"  --listen ADDRESS:PORT     where to listen (default 127.0.0.1:8721)\n"
+	"  --tls-cert FILE           certificate chain, in PEM format\n"
+	"  --tls-key FILE            its private key\n"
+	"  --behind-proxy            a reverse proxy provides TLS\n"
+	"  --pool N                  database connections (default 8)\n"
+	"  --statement-timeout SECS  cancel a request (default 10)\n"
+	"  --check                   check the options and exit, without listening or connecting\n";
+
+static const struct option api_options[] = {
+	{"behind-proxy", no_argument, NULL, 'x'},
+	{"check", no_argument, NULL, 'C'},
+	{"database", required_argument, NULL, 'd'},
+	{"help", no_argument, NULL, 'h'},
+	{"listen", required_argument, NULL, 'l'},
+	{"pool", required_argument, NULL, 'P'},
+	{"statement-timeout", required_argument, NULL, 'T'},
+	{"tls-cert", required_argument, NULL, 'c'},
+	{"tls-key", required_argument, NULL, 'k'},
+	{0}
+};
+
+static const struct option console_options[] = {
 	{"backtest-timeout", required_argument, NULL, 'B'},
 	{"behind-proxy", no_argument, NULL, 'x'},
 	{"check", no_argument, NULL, 'C'},
@@ -77,6 +107,7 @@ static void check_transport(void);
 void
 serve_parse_options(int argc, char **argv)
 {
+	const struct option *long_options = serve_options.api ? api_options : console_options;
 	int			code;
 	int			index = 0;
 
@@ -112,6 +143,9 @@ set_option(int code, const char *name, const char *value)
 		case 'I':
 			options->idle_timeout = parse_number(name, value, MAX_SECONDS);
 			break;
+		case 'P':
+			options->pool = parse_number(name, value, 1000);
+			break;
 		case 'S':
 			options->session_timeout = parse_number(name, value, MAX_SECONDS);
 			break;
@@ -146,7 +180,7 @@ set_option(int code, const char *name, const char *value)
 			options->behind_proxy = true;
 			break;
 		default:
-			fputs(usage, stdout);
+			fputs(options->api ? api_usage : usage, stdout);
 			exit(0);
 	}
 }
@@ -200,7 +234,7 @@ parse_url(const char *url)
 		serve_options.url.port = 443;
 }
 
-/* Passwords must not cross a network in clear text */
+/* Passwords and keys must not cross a network in clear text */
 static void
 check_transport(void)
 {
@@ -215,7 +249,7 @@ check_transport(void)
 	if (!options->https && (!loopback || has_url))
 		serve_refuse_start("Give --tls-cert and --tls-key, or --behind-proxy if a reverse proxy provides TLS.",
 						   "serving \"%s\" needs TLS", has_url ? options->url.host : options->listen.host);
-	if (!has_url && (!loopback || options->behind_proxy))
+	if (!options->api && !has_url && (!loopback || options->behind_proxy))
 		serve_refuse_start("Give the address that browsers use, such as --url https://fraud.example.com.",
 						   "--url is needed to check the Host header of requests");
 }

@@ -9,62 +9,47 @@
  */
 #include <arpa/inet.h>
 #include <ctype.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
+#include "serve/json.h"
 #include "serve/request.h"
 
 #define DIGITS "0123456789"
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ" DIGITS "._-"
 
-/* The unread part of a body */
-typedef struct Input
-{
-	const unsigned char *next;
-	const unsigned char *end;
-} Input;
-
-static bool take_token(Input *input, char token);
-static void skip_space(Input *input);
-static bool take_string(Input *input, char *string, size_t size);
-static int32_t take_escape(Input *input);
-static int32_t take_hex(Input *input);
-static int32_t take_utf8(Input *input);
-static size_t encode_utf8(int32_t code, char *bytes);
-
 /* Parse a JSON object that has no other members than the strings "user" and "password" */
 bool
 request_parse_credentials(const char *body, size_t length, Credentials *credentials)
 {
-	Input		input = {(const unsigned char *) body, (const unsigned char *) body + length};
+	JsonInput	input = {(const unsigned char *) body, (const unsigned char *) body + length};
 
 	memset(credentials, 0, sizeof(*credentials));
-	if (!take_token(&input, '{'))
+	if (!json_take_token(&input, '{'))
 		return false;
 	do
 	{
 		char		key[sizeof("password")];
 		bool		taken = false;
 
-		if (!take_string(&input, key, sizeof(key)) || !take_token(&input, ':'))
+		if (!json_take_string(&input, key, sizeof(key)) || !json_take_token(&input, ':'))
 			return false;
 		if (strcmp(key, "user") == 0)
-			taken = take_string(&input, credentials->user, sizeof(credentials->user));
+			taken = json_take_string(&input, credentials->user, sizeof(credentials->user));
 		else if (strcmp(key, "password") == 0)
-			taken = take_string(&input, credentials->password, sizeof(credentials->password));
+			taken = json_take_string(&input, credentials->password, sizeof(credentials->password));
 		if (!taken)
 			return false;
-	} while (take_token(&input, ','));
-	if (!take_token(&input, '}'))
+	} while (json_take_token(&input, ','));
+	if (!json_take_token(&input, '}'))
 		return false;
 
 	/* The name is written to the log */
 	for (const char *c = credentials->user; *c != '\0'; c++)
 		if (iscntrl((unsigned char) *c))
 			return false;
-	skip_space(&input);
+	json_skip_space(&input);
 	return input.next == input.end;
 }
 
@@ -160,123 +145,4 @@ request_forwarded_address(const char *forwarded_for, char *address, size_t size)
 	if (inet_pton(AF_INET6, last, &binary) == 1)
 		return inet_ntop(AF_INET6, &binary, address, (socklen_t) size) != NULL;
 	return false;
-}
-
-/* Consume white space, and then this character if it is next */
-static bool
-take_token(Input *input, char token)
-{
-	skip_space(input);
-	if (input->next == input->end || *input->next != (unsigned char) token)
-		return false;
-	input->next++;
-	return true;
-}
-
-static void
-skip_space(Input *input)
-{
-	while (input->next < input->end && *input->next != '\0' && strchr(" \t\r\n", *input->next) != NULL)
-		input->next++;
-}
-
-/* Decode a JSON string.  Fails if it does not fit, or contains a zero or anything but Unicode. */
-static bool
-take_string(Input *input, char *string, size_t size)
-{
-	size_t		length = 0;
-
-	if (!take_token(input, '"'))
-		return false;
-	while (input->next < input->end && *input->next >= ' ' && *input->next != '"')
-	{
-		int32_t		code = *input->next == '\\' ? take_escape(input) : take_utf8(input);
-		char		bytes[4];
-		size_t		count;
-
-		if (code <= 0 || code > 0x10FFFF || (code >= 0xD800 && code <= 0xDFFF))
-			return false;
-		count = encode_utf8(code, bytes);
-		if (length + count >= size)
-			return false;
-		memcpy(string + length, bytes, count);
-		length += count;
-	}
-	string[length] = '\0';
-	return input->next < input->end && *input->next++ == '"';
-}
-
-/* The code point of the escape sequence or surrogate pair that is next, or -1 */
-static int32_t
-take_escape(Input *input)
-{
-	static const char letters[] = "\"\\/bfnrt";
-	static const char meanings[] = "\"\\/\b\f\n\r\t";
-	const char *letter;
-	int32_t		high;
-	int32_t		low;
-
-	if (input->end - input->next < 2)
-		return -1;
-	letter = strchr(letters, input->next[1]);
-	if (letter != NULL && *letter != '\0')
-	{
-		input->next += 2;
-		return (unsigned char) meanings[letter - letters];
-	}
-	high = take_hex(input);
-	if (high < 0xD800 || high > 0xDBFF)
-		return high;
-	low = take_hex(input);
-	if (low < 0xDC00 || low > 0xDFFF)
-		return -1;
-	return 0x10000 + ((high - 0xD800) << 10) + (low - 0xDC00);
-}
-
-/* The value of the \uXXXX that is next, or -1 */
-static int32_t
-take_hex(Input *input)
-{
-	char		digits[5] = "";
-
-	if (input->end - input->next < 6 || input->next[0] != '\\' || input->next[1] != 'u')
-		return -1;
-	memcpy(digits, input->next + 2, 4);
-	input->next += 6;
-	return strspn(digits, DIGITS "abcdefABCDEF") == 4 ? (int32_t) strtol(digits, NULL, 16) : -1;
-}
-
-/* The code point of the UTF-8 sequence that is next, or -1 if it is malformed or longer than necessary */
-static int32_t
-take_utf8(Input *input)
-{
-	static const int32_t smallest[] = {0, 0x80, 0x800, 0x10000};
-	int32_t		code = *input->next++;
-	int			following = (code >= 0xC0) + (code >= 0xE0) + (code >= 0xF0);
-
-	if (code < 0x80)
-		return code;
-	if (following == 0 || code >= 0xF8)
-		return -1;
-	code &= 0x3F >> following;
-	for (int i = 0; i < following; i++)
-	{
-		if (input->next == input->end || (*input->next & 0xC0) != 0x80)
-			return -1;
-		code = code << 6 | (*input->next++ & 0x3F);
-	}
-	return code >= smallest[following] ? code : -1;
-}
-
-/* Write up to four bytes, and return their number */
-static size_t
-encode_utf8(int32_t code, char *bytes)
-{
-	static const int32_t lead[] = {0, 0xC0, 0xE0, 0xF0};
-	int			following = (code >= 0x80) + (code >= 0x800) + (code >= 0x10000);
-
-	bytes[0] = (char) (lead[following] | code >> 6 * following);
-	for (int i = 1; i <= following; i++)
-		bytes[i] = (char) (0x80 | (code >> 6 * (following - i) & 0x3F));
-	return (size_t) following + 1;
 }

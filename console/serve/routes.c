@@ -39,10 +39,12 @@ static long parameter_number(const char *token);
 void
 routes_load(void)
 {
+	const EmbeddedFile *file = serve_options.api ? embedded_api_routes : embedded_routes;
+
 	if (serve_options.routes != NULL)
 		load_directory(serve_options.routes);
 	else
-		for (const EmbeddedFile *file = embedded_routes; file->path != NULL; file++)
+		for (; file->path != NULL; file++)
 			load_file(file->path + 1, file->data);
 }
 

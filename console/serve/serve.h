@@ -14,6 +14,7 @@
 /* Set before the first thread starts, and constant from then on.  Times are in seconds. */
 typedef struct ServeOptions
 {
+	bool		api;			/* the command is "api", not "serve" */
 	Authority	listen;
 	Authority	url;			/* of --url; the host is "" without that option */
 	bool		https;			/* browsers use TLS, to the console or to a proxy */
@@ -23,6 +24,7 @@ typedef struct ServeOptions
 	const char *database;
 	const char *pages;			/* directories to read instead of the embedded files */
 	const char *routes;
+	int			pool;			/* database connections of the API */
 	int			max_sessions;
 	int			idle_timeout;
 	int			session_timeout;

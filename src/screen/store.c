@@ -69,6 +69,7 @@ typedef struct Statement
 	List	   *args;			/* RaEventFields */
 } Statement;
 
+PG_FUNCTION_INFO_V1(ra_check_events);
 PG_FUNCTION_INFO_V1(ra_decide_event);
 PG_FUNCTION_INFO_V1(ra_ingest);
 PG_FUNCTION_INFO_V1(ra_update_event);
@@ -239,6 +240,32 @@ ra_update_event(PG_FUNCTION_ARGS)
 	SPI_finish();
 	table_close(target.rel, NoLock);
 	PG_RETURN_BOOL(found);
+}
+
+/* check_events(stream, events, for_retries): the events, unchanged */
+Datum
+ra_check_events(PG_FUNCTION_ARGS)
+{
+	Target		target = open_target(fcinfo);
+	Jsonb	   *events = PG_GETARG_JSONB_P(1);
+	bool		for_retries = PG_GETARG_BOOL(2);
+	Form_pg_attribute key = column(&target, linitial_int(target.key));
+	uint32		count = JB_ROOT_IS_ARRAY(events) ? JB_ROOT_COUNT(events) : 1;
+
+	/* if the table cannot generate the key, storing the events makes the same checks */
+	if (for_retries && !key->atthasdef && !key->attidentity)
+		count = 0;
+	for (uint32 i = 0; i < count; i++)
+	{
+		List	   *fields = read_fields(&target, !JB_ROOT_IS_ARRAY(events) ? events :
+										 JsonbValueToJsonb(getIthJsonbValueFromContainer(&events->root, i)));
+
+		if (for_retries && key_of(&target, fields) == NIL)
+			refuse_column(&target, key->attnum, ERRCODE_NOT_NULL_VIOLATION,
+						  "With a generated key, a retry would be stored as another event.");
+	}
+	table_close(target.rel, NoLock);
+	PG_RETURN_JSONB_P(events);
 }
 
 /* Find the stream that the first argument names, and lock its table */

@@ -132,7 +132,7 @@ DECLARE
     -- the HTTP API
     ['risk_alert_admin', 'create_api_key() revoke_api_key() _create_api_key() _revoke_api_key() api_keys'],
     ['risk_alert_api', 'begin_api_request() end_api_request()'],
-    ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_scorer', 'stream_fields'],
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_scorer', 'check_events() stream_fields'],
     ['pg_database_owner', 'api_key'],
 
     -- statistics

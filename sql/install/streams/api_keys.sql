@@ -136,24 +136,3 @@ CREATE FUNCTION risk_alert.end_api_request() RETURNS void
 COMMENT ON FUNCTION risk_alert.end_api_request() IS
     'for the API server, after the transaction of a request: resets the session as DISCARD ALL does, but keeps plans';
 REVOKE ALL ON FUNCTION risk_alert.end_api_request() FROM PUBLIC;
-
--- It shows what the catalog shows to everybody, so it needs no security barrier
-CREATE VIEW risk_alert.stream_fields AS
-    SELECT s.name AS stream, a.attname AS field, a.atttypid::regtype AS type, a.attname = ANY (s.key) AS is_key,
-           a.attnotnull AS not_null, a.atthasdef OR a.attidentity <> '' AS has_default,
-           a.attgenerated = '' AND a.attidentity <> 'a'
-               AND pg_catalog.has_column_privilege(a.attrelid, a.attnum, 'INSERT') AS may_insert,
-           a.attgenerated = '' AND a.attidentity <> 'a'
-               AND pg_catalog.has_column_privilege(a.attrelid, a.attnum, 'UPDATE') AS may_update
-      FROM risk_alert.stream s JOIN pg_catalog.pg_attribute a ON a.attrelid = s.relation
-     WHERE a.attnum > 0 AND NOT a.attisdropped;
-COMMENT ON VIEW risk_alert.stream_fields IS
-    'the fields of the events of each stream, from which the HTTP API builds its OpenAPI description';
-COMMENT ON COLUMN risk_alert.stream_fields.stream IS 'name of the stream';
-COMMENT ON COLUMN risk_alert.stream_fields.field IS 'name of the column';
-COMMENT ON COLUMN risk_alert.stream_fields.type IS 'its type';
-COMMENT ON COLUMN risk_alert.stream_fields.is_key IS 'whether it is part of the stream''s key';
-COMMENT ON COLUMN risk_alert.stream_fields.not_null IS 'whether it is NOT NULL';
-COMMENT ON COLUMN risk_alert.stream_fields.has_default IS 'whether it gets a value if an event has none';
-COMMENT ON COLUMN risk_alert.stream_fields.may_insert IS 'whether the current role can set it in a new event';
-COMMENT ON COLUMN risk_alert.stream_fields.may_update IS 'whether the current role can change it';

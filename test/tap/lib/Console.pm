@@ -26,7 +26,8 @@ use POSIX ();
 use PostgreSQL::Test::Utils;
 use RiskAlert;
 
-our @EXPORT = qw(console_program console_node console_conninfo create_login password_of start_console console_at);
+our @EXPORT = qw(console_program console_node console_conninfo create_login password_of start_console console_at
+  start_api);
 
 my $json = JSON::PP->new->utf8->canonical;
 my $consoles = 0;
@@ -79,6 +80,21 @@ sub create_login
 sub start_console
 {
 	my ($node, @options) = @_;
+	return start_server($node, 'serve', '--database', console_conninfo($node), @options);
+}
+
+# start_api(node, options...): the same for "risk-alert-console api", which logs in as api_server
+sub start_api
+{
+	my ($node, @options) = @_;
+
+	local $ENV{PGPASSWORD} = password_of('api_server');
+	return start_server($node, 'api', '--database', console_conninfo($node) . ' user=api_server', @options);
+}
+
+sub start_server
+{
+	my ($node, $command, @options) = @_;
 	my $log = $node->logfile =~ s/\.log$/_console_@{[ ++$consoles ]}.log/r;
 	my $pid;
 
@@ -87,8 +103,7 @@ sub start_console
 	if ($pid == 0)
 	{
 		POSIX::dup2(POSIX::open($log, POSIX::O_WRONLY | POSIX::O_APPEND), $_) foreach 1, 2;
-		exec(console_program(), 'serve', '--listen', '127.0.0.1:0', '--database', console_conninfo($node), @options)
-		  or POSIX::_exit(127);
+		exec(console_program(), $command, '--listen', '127.0.0.1:0', @options) or POSIX::_exit(127);
 	}
 	$running{$pid} = $$;
 
@@ -160,6 +175,13 @@ sub call
 	return $self->start_call($route, $arguments)->reply;
 }
 
+# request(method, path [, body]): the reply, as call() returns it
+sub request
+{
+	my ($self, $method, $path, $body) = @_;
+	return $self->start_request($method, $path, ref $body ? $json->encode($body) : $body)->reply;
+}
+
 sub get
 {
 	my ($self, $path) = @_;
@@ -213,7 +235,7 @@ sub reply
 	my ($head, $content) = split(/\r\n\r\n/, $self->{received}, 2);
 	my ($status) = ($head // '') =~ m{^HTTP/1\.\d (\d+)} or Carp::croak('the console closed the connection');
 	my %header = map { /^([^:]+): (.*)/ ? (lc $1, $2) : () } split(/\r\n/, $head);
-	my $is_json = ($header{'content-type'} // '') eq 'application/json';
+	my $is_json = ($header{'content-type'} // '') =~ m{^application/(problem\+)?json$};
 	my $members = $is_json && $content ne '' ? $json->decode($content) : {};
 
 	return { %$members, status => $status, headers => \%header, content => $content };

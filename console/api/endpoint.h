@@ -1,0 +1,26 @@
+/*
+ * endpoint.h
+ *	  The API's paths, and how a request becomes the parameters of a route.
+ */
+#ifndef RA_CONSOLE_API_ENDPOINT_H
+#define RA_CONSOLE_API_ENDPOINT_H
+
+#include <microhttpd.h>
+
+#include "serve/reply.h"
+
+typedef struct Endpoint
+{
+	const char *method;
+	const char *path;			/* each * is a segment, and the route's next parameter */
+	const char *route;
+	char		body;			/* '{' or '[' for JSON of that type, 0 for none */
+	bool		has_events;		/* the body is the last parameter; else each of its fields is one */
+	const char *flag;			/* the field that is a boolean; the others are strings */
+} Endpoint;
+
+extern const Endpoint *endpoint_find(const char *path);
+extern void endpoint_call(const Endpoint *endpoint, struct MHD_Connection *connection, const char *path,
+						  const Text *data, const char *key, Reply *reply);
+
+#endif							/* RA_CONSOLE_API_ENDPOINT_H */

@@ -1,0 +1,309 @@
+/*
+ * pool.c
+ *	  Runs the API's statements on a pool of database connections.
+ *
+ * A request is one round trip, a pipeline of two transactions:
+ *
+ * 1. begin_api_request() checks the key and switches to its role, and the route's statement runs.
+ *    Its result is the reply, but only once the transaction has committed.
+ * 2. end_api_request() removes whatever triggers have left in the session.  If it does not
+ *    succeed, the connection is closed.
+ *
+ * Nothing is prepared by name, since a trigger could replace such a statement.
+ *
+ * Locking: the semaphore counts the connections that may still be taken or opened, and the mutex
+ * protects the stack of idle ones.  A connection that is taken belongs to its thread.
+ */
+#include <errno.h>
+#include <poll.h>
+#include <pthread.h>
+#include <semaphore.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <openssl/sha.h>
+
+#include "api/pool.h"
+#include "api/problem.h"
+#include "serve/backend.h"
+
+#define END_REQUEST "SELECT risk_alert.end_api_request()"
+#define MAX_WARNING_BYTES 8192
+
+typedef struct Call
+{
+	const Route *route;
+	Reply	   *reply;			/* has a status as soon as something has failed */
+	PGconn	   *conn;
+	int64_t		deadline;
+	Text		warnings;		/* elements of a JSON array */
+} Call;
+
+static const Refusal busy = {503, "53300", "all database connections are busy", NULL,
+	"Send the same request again. If this is frequent, raise --pool."};
+static const Refusal not_found = {404, "02000", "there is no such event"};
+
+static sem_t available;
+static pthread_mutex_t idle_lock = PTHREAD_MUTEX_INITIALIZER;
+static PGconn **idle;
+static int	nidle;
+static atomic_bool failing;		/* the log has said that the database is unavailable */
+
+static bool wait_for_turn(void);
+static PGconn *take_connection(void);
+static bool send_pipeline(Call *call, const char *const *values, const char *key);
+static bool send_statement(PGconn *conn, const char *sql, int nvalues, const char *const *values);
+static bool read_request(Call *call);
+static bool read_reset(Call *call);
+static PGresult *await_result(Call *call);
+static const char *find_bad_parameter(const Route *route, const PGresult *error);
+static void note_warning(void *argument, const PGresult *notice);
+static void note_unavailable(const char *why);
+
+void
+pool_init(void)
+{
+	sem_init(&available, 0, (unsigned int) serve_options.pool);
+	idle = text_allocated(calloc((size_t) serve_options.pool, sizeof(PGconn *)));
+}
+
+/* No request may be running */
+void
+pool_close(void)
+{
+	while (nidle > 0)
+		PQfinish(idle[--nidle]);
+}
+
+void
+pool_call(const Route *route, const char *const *values, const char *key, Reply *reply)
+{
+	Call		call = {route, reply};
+	bool		finished;
+
+	if (!wait_for_turn())
+	{
+		problem_reply(reply, &busy, NULL);
+		return;
+	}
+	call.conn = take_connection();
+	call.deadline = serve_now_ms() + seconds_to_ms(serve_options.statement_timeout + POOL_GRACE_SECONDS);
+	PQsetNoticeReceiver(call.conn, note_warning, &call);
+
+	finished = send_pipeline(&call, values, key) && read_request(&call);
+	if (!finished)
+	{
+		note_unavailable(PQstatus(call.conn) == CONNECTION_OK ? "it does not answer" : PQerrorMessage(call.conn));
+		problem_reply(reply, &problem_unavailable, NULL);
+	}
+	else if (reply->status == 0)
+	{
+		reply->status = 200;
+		if (call.warnings.length > 0)
+		{
+			reply->body.length--;
+			text_appendf(&reply->body, ", \"warnings\": [%s]}", call.warnings.data);
+		}
+		if (failing && atomic_exchange(&failing, false))
+			log_line("the database is available again");
+	}
+
+	if (finished && read_reset(&call))
+	{
+		PQsetNoticeReceiver(call.conn, note_warning, NULL);
+		pthread_mutex_lock(&idle_lock);
+		idle[nidle++] = call.conn;
+		pthread_mutex_unlock(&idle_lock);
+	}
+	else
+		PQfinish(call.conn);
+	sem_post(&available);
+	text_free(&call.warnings);
+}
+
+/* Wait until a connection may be taken.  Returns false after the statement timeout. */
+static bool
+wait_for_turn(void)
+{
+	struct timespec until;
+
+	clock_gettime(CLOCK_MONOTONIC, &until);
+	until.tv_sec += serve_options.statement_timeout;
+	while (sem_clockwait(&available, CLOCK_MONOTONIC, &until) != 0)
+		if (errno != EINTR)
+			return false;
+	return true;
+}
+
+/*
+ * Return the connection that was used last, whose caches are warmest, or else a new one, which may
+ * have failed.  An idle connection that has something to read has been closed by the server.
+ */
+static PGconn *
+take_connection(void)
+{
+	for (;;)
+	{
+		PGconn	   *conn;
+
+		pthread_mutex_lock(&idle_lock);
+		conn = nidle > 0 ? idle[--nidle] : NULL;
+		pthread_mutex_unlock(&idle_lock);
+		if (conn == NULL)
+		{
+			conn = backend_connect(NULL);
+			PQsetnonblocking(conn, 1);
+			PQenterPipelineMode(conn);
+			return conn;
+		}
+		if (poll(&(struct pollfd) {.fd = PQsocket(conn),.events = POLLIN}, 1, 0) == 0)
+			return conn;
+		PQfinish(conn);
+	}
+}
+
+/* Queue both transactions.  Without a key, end_api_request() comes first too, since it checks the login. */
+static bool
+send_pipeline(Call *call, const char *const *values, const char *key)
+{
+	const Route *route = call->route;
+	const char *begin = route->kind == ROUTE_WRITE ? "SELECT risk_alert.begin_api_request($1)" :
+		"SELECT risk_alert.begin_api_request($1), pg_catalog.set_config('transaction_read_only', 'on', true)";
+	unsigned char digest[SHA256_DIGEST_LENGTH];
+	bool		sent;
+
+	if (PQstatus(call->conn) != CONNECTION_OK)
+		return false;
+	if (key == NULL)
+		sent = send_statement(call->conn, END_REQUEST, 0, NULL);
+	else
+	{
+		SHA256((const unsigned char *) key, strlen(key), digest);
+		sent = PQsendQueryParams(call->conn, begin, 1, NULL, (const char *[]) {(const char *) digest},
+								 (int[]) {sizeof(digest)}, (int[]) {1}, 0);
+	}
+	return sent && send_statement(call->conn, route->statement, route->nparameters, values) &&
+		PQpipelineSync(call->conn) && send_statement(call->conn, END_REQUEST, 0, NULL) && PQpipelineSync(call->conn);
+}
+
+/* Queue a statement whose parameters are texts */
+static bool
+send_statement(PGconn *conn, const char *sql, int nvalues, const char *const *values)
+{
+	return PQsendQueryParams(conn, sql, nvalues, NULL, values, NULL, NULL, 0);
+}
+
+/*
+ * Read the results of the first transaction into the reply.  Returns whether it has ended.  An error
+ * of the commit arrives as a third result, and replaces the reply.
+ */
+static bool
+read_request(Call *call)
+{
+	PGresult   *result;
+
+	for (int n = 0; (result = await_result(call)) != NULL; n++)
+	{
+		ExecStatusType status = PQresultStatus(result);
+		const char *sqlstate = PQresultErrorField(result, PG_DIAG_SQLSTATE);
+
+		if (status == PGRES_FATAL_ERROR && n == 0 && (sqlstate == NULL || strcmp(sqlstate, "28000") != 0))
+		{
+			/* Not the caller's fault: the extension is missing or outdated, or the login is wrong */
+			note_unavailable(PQresultErrorMessage(result));
+			problem_reply(call->reply, &problem_unavailable, NULL);
+		}
+		else if (status == PGRES_FATAL_ERROR)
+			problem_reply_database(call->reply, result, find_bad_parameter(call->route, result));
+		else if (status == PGRES_TUPLES_OK && n == 1 && PQntuples(result) == 0)
+			problem_reply(call->reply, &not_found, NULL);
+		else if (status == PGRES_TUPLES_OK && n == 1)
+			text_append(&call->reply->body, PQgetvalue(result, 0, 0));
+		PQclear(result);
+		if (status == PGRES_PIPELINE_SYNC)
+			return true;
+	}
+	return false;
+}
+
+/* Read the results of the second transaction, and return whether the connection can be used again */
+static bool
+read_reset(Call *call)
+{
+	PGresult   *reset = await_result(call);
+	PGresult   *sync = await_result(call);
+	bool		clean = PQresultStatus(reset) == PGRES_TUPLES_OK && PQresultStatus(sync) == PGRES_PIPELINE_SYNC;
+
+	PQclear(reset);
+	PQclear(sync);
+
+	/* A trigger may have listened for a moment */
+	for (PGnotify *notify; (notify = PQnotifies(call->conn)) != NULL;)
+		PQfreemem(notify);
+	return clean;
+}
+
+/* Return the pipeline's next result, or NULL if the connection breaks or the deadline passes */
+static PGresult *
+await_result(Call *call)
+{
+	/* libpq returns one NULL after the results of each statement */
+	for (int nulls = 0; nulls < 2; nulls++)
+	{
+		PGresult   *result;
+
+		while (PQisBusy(call->conn))
+		{
+			int			unsent = PQflush(call->conn);
+			int64_t		left = call->deadline - serve_now_ms();
+			struct pollfd watched = {.fd = PQsocket(call->conn),.events = unsent ? POLLIN | POLLOUT : POLLIN};
+
+			/* PQflush() may have read the result */
+			if (!PQisBusy(call->conn))
+				break;
+			if (unsent < 0 || left <= 0 || (poll(&watched, 1, (int) left) > 0 && !PQconsumeInput(call->conn)))
+				return NULL;
+		}
+		result = PQgetResult(call->conn);
+		if (result != NULL)
+			return result;
+	}
+	return NULL;
+}
+
+/* If a parameter's text is not valid for its type, return its name.  Only the error's context tells. */
+static const char *
+find_bad_parameter(const Route *route, const PGresult *error)
+{
+	static const char prefix[] = "unnamed portal parameter $";
+	const char *context = PQresultErrorField(error, PG_DIAG_CONTEXT);
+	long		number;
+
+	if (context == NULL || strncmp(context, prefix, strlen(prefix)) != 0)
+		return NULL;
+	number = strtol(context + strlen(prefix), NULL, 10);
+	return number >= 1 && number <= route->nparameters ? route->parameters[number - 1] : NULL;
+}
+
+/* Keep the server's warnings for the reply, and drop its other notices */
+static void
+note_warning(void *argument, const PGresult *notice)
+{
+	Call	   *call = argument;
+	const char *severity = PQresultErrorField(notice, PG_DIAG_SEVERITY_NONLOCALIZED);
+
+	if (call == NULL || severity == NULL || strcmp(severity, "WARNING") != 0 ||
+		call->warnings.length > MAX_WARNING_BYTES)
+		return;
+	text_append(&call->warnings, call->warnings.length > 0 ? ", " : "");
+	text_append_json(&call->warnings, PQresultErrorField(notice, PG_DIAG_MESSAGE_PRIMARY));
+}
+
+/* Log the first failure of an outage */
+static void
+note_unavailable(const char *why)
+{
+	if (!atomic_exchange(&failing, true))
+		log_line("the database is not available: %s", why);
+}

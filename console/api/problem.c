@@ -1,0 +1,89 @@
+/*
+ * problem.c
+ *	  The API's errors, in the format of RFC 9457, and the HTTP status of an SQLSTATE.
+ */
+#include <string.h>
+
+#include <microhttpd.h>
+
+#include "api/problem.h"
+
+const Refusal problem_unavailable = {503, "08006", "the database is not available",
+	"The request may or may not have taken effect.", "Send the same request again."};
+
+/* The first entry whose prefix matches gives the status.  503 means that a retry can succeed. */
+static const struct
+{
+	const char *prefix;
+	unsigned int status;
+}			statuses[] =
+{
+	{"28000", 401},				/* the key is not valid */
+	{"42501", 403},				/* insufficient privilege */
+	{"42704", 404},				/* no such stream, list or alert */
+	{"23505", 409},				/* the same key with other values */
+	{"4270", 422},				/* unknown or ambiguous field */
+	{"428C9", 422},				/* value for a generated column */
+	{"22", 422},				/* invalid value */
+	{"23", 422},				/* constraint violation */
+	{"P0001", 422},				/* RAISE in a trigger */
+	{"RA001", 422},				/* refused by a screen */
+	{"54", 413},				/* limit exceeded */
+	{"55P03", 503},				/* lock not available */
+	{"55", 409},				/* object not in prerequisite state */
+	{"25006", 503},				/* the server has become read-only */
+	{"08", 503},				/* connection to another node */
+	{"40", 503},				/* deadlock or serialization failure */
+	{"53", 503},				/* insufficient resources */
+	{"57", 503},				/* timeout or shutdown */
+	{"", 500},
+};
+
+static void append_member(Text *body, const char *name, const char *value);
+
+void
+problem_reply(Reply *reply, const Refusal *refusal, const char *field)
+{
+	reply->status = refusal->status;
+	reply->content_type = "application/problem+json";
+	text_free(&reply->body);
+	text_appendf(&reply->body, "{\"status\":%u", refusal->status);
+	append_member(&reply->body, "title", MHD_get_reason_phrase_for(refusal->status));
+	append_member(&reply->body, "detail", refusal->message);
+	append_member(&reply->body, "field", field);
+	append_member(&reply->body, "explanation", refusal->detail);
+	append_member(&reply->body, "hint", refusal->hint);
+	append_member(&reply->body, "sqlstate", refusal->sqlstate);
+	text_append(&reply->body, "}");
+}
+
+/* An error without an SQLSTATE is libpq's own, and means that the connection is lost */
+void
+problem_reply_database(Reply *reply, const PGresult *error, const char *field)
+{
+	Refusal		refusal = {
+		.sqlstate = PQresultErrorField(error, PG_DIAG_SQLSTATE),
+		.message = PQresultErrorField(error, PG_DIAG_MESSAGE_PRIMARY),
+		.detail = PQresultErrorField(error, PG_DIAG_MESSAGE_DETAIL),
+		.hint = PQresultErrorField(error, PG_DIAG_MESSAGE_HINT),
+	};
+
+	if (refusal.sqlstate == NULL)
+		refusal = problem_unavailable;
+	for (size_t i = 0; refusal.status == 0; i++)
+		if (strncmp(refusal.sqlstate, statuses[i].prefix, strlen(statuses[i].prefix)) == 0)
+			refusal.status = statuses[i].status;
+	if (refusal.status == 500)
+		log_line("a request has failed with SQLSTATE %s; see PostgreSQL's log", refusal.sqlstate);
+	problem_reply(reply, &refusal, field != NULL ? field : PQresultErrorField(error, PG_DIAG_COLUMN_NAME));
+}
+
+/* Append a member to a JSON object that has one already, unless the value is NULL */
+static void
+append_member(Text *body, const char *name, const char *value)
+{
+	if (value == NULL)
+		return;
+	text_appendf(body, ",\"%s\":", name);
+	text_append_json(body, value);
+}

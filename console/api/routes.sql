@@ -1,0 +1,38 @@
+-- The statements of the HTTP API.  Each returns its reply as one JSON object, or no row for status 404.
+-- endpoint.c has their paths, and openapi.sql their description.  This interface is released.
+
+-- route: write decide(stream, body)
+SELECT to_json(d) FROM risk_alert.decide($1, risk_alert.check_events($1, $2, true)) d;
+
+-- route: read assess(stream, body)
+SELECT json_build_object('decision', decision, 'score', score, 'reasons', reasons, 'features', features,
+                         'version', rule_set_version)
+FROM risk_alert.risk_assess($1, risk_alert.check_events($1, $2, false));
+
+-- route: write ingest(stream, body)
+SELECT json_build_object('stored', risk_alert.ingest($1, risk_alert.check_events($1, $2, true)));
+
+-- route: write update_event(stream, key, body)
+SELECT '{"updated": true}' WHERE risk_alert.update_event($1, $2, $3);
+
+-- Ids are strings, since those of a cluster can exceed what JavaScript's numbers hold
+-- route: read alerts(cursor, limit, changes)
+SELECT json_build_object(
+           'alerts', COALESCE(json_agg(json_build_object(
+               'alert_id', alert_id::text, 'event', event, 'event_key', event_key, 'stream', stream, 'entity', entity,
+               'score', score, 'decision', decision, 'severity', severity, 'happened_at', happened_at)
+               ORDER BY ordinality), '[]'),
+           'next_cursor', COALESCE(min(next_cursor), $1, ''))
+FROM risk_alert.alerts_since(NULLIF($1, ''), LEAST($2, 1000), COALESCE($3, false)) WITH ORDINALITY;
+
+-- route: write resolve(alert_id, outcome, note, snooze, take_over)
+SELECT '{"resolved": true}' FROM risk_alert.resolve($1::bigint, $2, $3, $4, COALESCE($5, false));
+
+-- route: write list_add(list, value, expires, note, cluster)
+SELECT json_build_object('added', risk_alert.list_add($1, $2, $3, $4, COALESCE($5, false)));
+
+-- route: write list_remove(list, value, cluster)
+SELECT json_build_object('removed', risk_alert.list_remove($1, $2, COALESCE($3, false)));
+
+-- route: read health()
+SELECT '{"status": "ok"}';

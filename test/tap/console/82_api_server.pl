@@ -1,0 +1,101 @@
+# The API server answers 503 while the database is away or slow, stops cleanly, and serves TLS.
+
+use strict;
+use warnings FATAL => 'all';
+
+use Api;
+use Console;
+use PostgreSQL::Test::Utils;
+use RiskAlert;
+use Session;
+use Test::More;
+use Tls;
+
+my $node = api_node('server');
+my $key = new_key($node, 'shop');
+my $api = start_api($node, '--pool', 2, '--statement-timeout', 600);
+my $shop = with_key($api, $key);
+
+sub sql { my ($sql) = @_; return $node->safe_psql('postgres', $sql); }
+sub payment { my ($id) = @_; return qq({"id": "$id", "card": 1, "amount": 1}); }
+sub status_of { my ($client, $id) = @_; return $client->request('POST', $DECISIONS, payment($id))->{status}; }
+
+# Starts a payment, and returns it once it waits for the session that is also returned
+sub blocked_payment
+{
+	my ($id) = @_;
+	my $blocker = session($node);
+
+	answer($blocker, 'BEGIN; LOCK payments');
+	my $request = $shop->start_request('POST', $DECISIONS, payment($id));
+	wait_until($node, q{SELECT count(*) = 1 FROM pg_stat_activity WHERE usename = 'api_server' AND wait_event_type = 'Lock'});
+	return ($request, $blocker);
+}
+
+# ---- restarts ----
+
+is(status_of($shop, 'before'), 200, 'a payment is decided');
+$node->restart;
+is(status_of($shop, 'after'), 200, 'a restart between two requests goes unnoticed');
+
+foreach my $mode (qw(fast immediate))
+{
+	my ($request, $blocker) = blocked_payment($mode);
+
+	$node->stop($mode);
+	my $reply = $request->reply;
+	is("$reply->{status} $reply->{headers}{'retry-after'}", '503 1', "a $mode shutdown gives a running request 503");
+	is(status_of($shop, $mode) . ' ' . $api->get('/healthz')->{status}, '503 503', '  and also new ones and the health check');
+	$blocker->{run}->kill_kill;
+	$node->start;
+	is(join(' ', status_of($shop, $mode), status_of($shop, $mode), sql("SELECT count(*) FROM payments WHERE id = '$mode'")),
+		'200 200 1', '  and retries count once');
+}
+is(scalar(() = $api->logged =~ /database is not available/g), 2, 'the log has one line for each outage');
+
+# ---- shutdown ----
+
+my ($request, $blocker) = blocked_payment('last');
+kill('TERM', $api->{pid});
+wait_for { $api->logged =~ /shutting down/ } 'the shutdown to begin';
+ok(!IO::Socket::INET->new('127.0.0.1:' . $api->port), 'after SIGTERM, connections are refused');
+answer($blocker, 'COMMIT');
+is($request->reply->{status}, 200, '  but a running request is answered');
+ok($api->stop, '  and the server ends cleanly');
+
+# ---- time limits ----
+
+$api = start_api($node, '--pool', 1, '--statement-timeout', 1);
+$shop = with_key($api, $key);
+answer($blocker, 'BEGIN; LOCK payments');
+is("@{ $shop->request('POST', $DECISIONS, payment('slow')) }{qw(status sqlstate)}", '503 57014', 'a slow request is cancelled');
+$blocker->quit;
+
+my $backend = sql(q{SELECT pid FROM pg_stat_activity WHERE usename = 'api_server' ORDER BY backend_start DESC LIMIT 1});
+kill('STOP', $backend);
+my @requests = map { $shop->start_request('POST', $DECISIONS, payment('frozen')) } 1, 2;
+is(join(' ', sort map { "@{ $_->reply }{qw(status sqlstate)}" } @requests), '503 08006 503 53300',
+	'neither a frozen database nor a full pool keeps a request waiting');
+kill('CONT', $backend);
+is(status_of($shop, 'frozen'), 200, '  and the retry succeeds');
+$api->stop;
+
+# ---- TLS and options ----
+
+my $dir = PostgreSQL::Test::Utils::tempdir;
+my $certificate = Tls->new($dir)->certificate('server', 'subjectAltName=IP:127.0.0.1');
+$api = start_api($node, '--tls-cert', $certificate->{cert}, '--tls-key', $certificate->{key});
+command_like([ 'curl', '-sS', '--noproxy', '*', '--cacert', "$dir/ca.crt", '-H', "Authorization: Bearer $key", '-H',
+		'Content-Type: application/json', '-H', 'Transfer-Encoding: chunked', '-d', payment('tls'), $api->url . $DECISIONS ],
+	qr/"decision":"approve"/, 'a payment over TLS');
+$api->stop;
+
+foreach my $case ([ '--listen', '0.0.0.0:8721', 'needs TLS' ], [ '--database', 'dbname=d password=x', 'must not contain' ],
+	[ '--pool', '0', 'must be a number' ], [ '--pages', $dir, 'unknown option' ])
+{
+	command_checks_all([ console_program(), 'api', '--check', '--database', 'd', @$case[ 0, 1 ] ], 2, [], [qr/$case->[2]/],
+		"$case->[0] $case->[1]");
+}
+
+$node->stop;
+done_testing();
