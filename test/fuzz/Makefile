@@ -10,25 +10,27 @@ srcdir := ../../src/core
 out := build
 
 FUZZ_CC = $(if $(filter command% environment%,$(origin CC)),$(CC),clang)
-FUZZ_CFLAGS = -std=c11 -ffp-contract=off -I../../src -I../../console -D_DEFAULT_SOURCE \
-	-Wall -Wextra -Werror -fsanitize=fuzzer,address,undefined \
+FUZZ_CFLAGS = -std=c11 -ffp-contract=off -I../../src -I../../console -D_GNU_SOURCE \
+	-Wall -Wextra -Wno-missing-field-initializers -Werror -fsanitize=fuzzer,address,undefined \
 	-fno-sanitize-recover=all -g -O1
 
-targets = fuzz_decimal fuzz_window fuzz_model fuzz_name fuzz_request
+targets = fuzz_decimal fuzz_window fuzz_model fuzz_name fuzz_request fuzz_api
 
 fuzz_decimal_srcs = $(srcdir)/decimal.c
 fuzz_window_srcs = $(wildcard $(srcdir)/window/*.c $(srcdir)/bucket/*.c)
 fuzz_model_srcs = $(wildcard $(srcdir)/model/model*.c $(srcdir)/model/trees*.c) $(srcdir)/model/json.c
 fuzz_name_srcs = $(wildcard $(srcdir)/name/*.c)
 fuzz_name_libs = -licui18n -licuuc
-fuzz_request_srcs = ../../console/serve/request.c
+fuzz_request_srcs = $(addprefix ../../console/,serve/request.c serve/json.c)
+fuzz_api_srcs = $(addprefix ../../console/,api/body.c serve/json.c text.c utf8.c log.c)
+fuzz_api_libs = -ljansson
 
 # At most so many runs, and seconds, of each
 RUNS = 200000
 SECONDS = 12
 RISK_ALERT_SEED ?= 1
 
-headers = $(wildcard ../unit/*.h $(srcdir)/*.h $(srcdir)/*/*.h) ../../console/serve/request.h
+headers = $(wildcard ../unit/*.h $(srcdir)/*.h $(srcdir)/*/*.h ../../console/serve/*.h ../../console/api/*.h)
 
 check: $(targets:%=$(out)/%)
 	@set -e; for target in $(targets); do \
