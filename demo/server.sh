@@ -121,3 +121,27 @@ server_remove()
 	fi
 	server_dir=
 }
+
+# api_start PROGRAM OPTION ...: "risk-alert-console api" for $PGDATABASE; sets api (its pid) and api_url
+api_start()
+{
+	psql_ -c "CREATE ROLE api_server LOGIN PASSWORD 'api$server_password' IN ROLE risk_alert_api"
+	: > "$server_dir/api.log"
+	PGPASSWORD=api$server_password "$1" api "${@:2}" 2>> "$server_dir/api.log" \
+		--database "host=127.0.0.1 port=$server_port dbname=${PGDATABASE:-postgres} user=api_server" &
+	api=$!
+	until api_url=$(grep -o 'http://.*[0-9]$' "$server_dir/api.log")
+	do
+		kill -0 "$api" 2>/dev/null || { cat "$server_dir/api.log" >&2; return 1; }
+		sleep 0.1
+	done
+}
+
+# Stop that server; harmless if there is none
+api_stop()
+{
+	local pid=${api:-}
+
+	api=
+	[ -z "$pid" ] || ! kill "$pid" 2>/dev/null || wait "$pid"
+}
