@@ -43,6 +43,8 @@ static const Refusal unknown_name = {422, "42703", "the request has an unknown f
 static const Refusal bad_parameter = {400, "22023", "a query parameter must be given once, and with a value"};
 static const Refusal not_string = {422, "22023", "the field must be a string"};
 static const Refusal not_boolean = {422, "22023", "the field must be true or false"};
+static const Refusal ambiguous_time = {422, "22007", "a date or time must begin with the year", NULL,
+	"Write it as in 2026-03-04T10:20:30Z."};
 static const Refusal not_object = {422, "22023", "the body must be a JSON object"};
 static const Refusal not_array = {422, "22023", "the body must be a JSON array of events"};
 
@@ -159,6 +161,8 @@ read_field(Arguments *arguments, const BodyMember *member)
 		problem_reply(arguments->reply, &unknown_name, member->name);
 	else if (strchr(is_flag ? "tfn" : "\"n", member->type) == NULL)
 		problem_reply(arguments->reply, is_flag ? &not_boolean : &not_string, member->name);
+	else if (member->value != NULL && strcmp(member->name, "expires") == 0 && strspn(member->value, "0123456789") < 4)
+		problem_reply(arguments->reply, &ambiguous_time, member->name);
 	else if (member->value != NULL)
 		*parameter = text_copy(member->value);
 }

@@ -9,7 +9,7 @@ WITH RECURSIVE base_type (stream, field, type) AS (
 ), field AS (
     SELECT f.*, jsonb_strip_nulls(jsonb_build_object(
                'description', f.type::text,
-               'type', to_jsonb(j.types || CASE WHEN NOT f.not_null AND NOT f.is_key THEN '{null}'::text[] END),
+               'type', to_jsonb(j.types || CASE WHEN NOT f.not_null AND NOT f.is_key THEN ARRAY['null'] END),
                'format', CASE t.typname WHEN 'timestamptz' THEN 'date-time' WHEN 'date' THEN 'date'
                                         WHEN 'uuid' THEN 'uuid' WHEN 'int8' THEN 'int64' END)) AS schema
     FROM risk_alert.stream_fields f JOIN base_type b USING (stream, field)
@@ -75,8 +75,10 @@ WITH RECURSIVE base_type (stream, field, type) AS (
     SELECT path, jsonb_build_object(method, jsonb_strip_nulls(jsonb_build_object(
                'operationId', id, 'summary', summary, 'parameters', parameters,
                'security', CASE WHEN function IS NULL THEN '[]'::jsonb END,
-               'requestBody', ('{"required": true, "content": {"application/json": {"schema": ' || body::text || '}}}')::jsonb,
-               'responses', format('{"default": {"$ref": "#/components/responses/Problem"}, "200": {"description": "Done",
+               'requestBody',
+               ('{"required": true, "content": {"application/json": {"schema": ' || body::text || '}}}')::jsonb,
+               'responses', format('{"default": {"$ref": "#/components/responses/Problem"},
+                   "200": {"description": "Done",
                    "content": {"application/json": {"schema": {"$ref": "#/components/schemas/%s"}}}}}', reply)::jsonb)))
            AS item
     FROM operation
@@ -103,7 +105,8 @@ SELECT json_build_object(
         "decision": {"type": ["string", "null"], "description": "null if it is not known"},
         "score": {"type": ["integer", "null"]}, "version": {"type": ["integer", "null"]},
         "reasons": {"type": ["array", "null"], "items": {"$ref": "#/components/schemas/Reason"}}}},
-    "Assessment": {"type": "object", "required": ["decision", "score", "reasons", "features", "version"], "properties": {
+    "Assessment": {"type": "object", "required": ["decision", "score", "reasons", "features", "version"],
+        "properties": {
         "decision": {"type": "string"}, "score": {"type": "integer"}, "version": {"type": "integer"},
         "reasons": {"type": "array", "items": {"$ref": "#/components/schemas/Reason"}},
         "features": {"type": "object", "additionalProperties": true}}},

@@ -118,7 +118,7 @@ parse_database_option(void)
 
 /*
  * Add the API's parameters.  Its settings are start-up options, because the reset after each request
- * returns to these.  With the date order YMD, an ambiguous date such as 01/02/2024 is an error.
+ * returns to these.
  */
 static void
 configure_api(void)
@@ -126,8 +126,8 @@ configure_api(void)
 	const char *options = get_parameter("options", "PGOPTIONS");
 
 	set_parameter(&configured, "options",
-				  text_format("-c statement_timeout=%ds -c client_connection_check_interval=1s -c timezone=UTC -c jit=off "
-							  "-c datestyle=ISO,YMD -c default_transaction_isolation=read\\ committed %s",
+				  text_format("-c statement_timeout=%ds -c client_connection_check_interval=1s -c timezone=UTC "
+							  "-c jit=off -c default_transaction_isolation=read\\ committed %s",
 							  serve_options.statement_timeout, options != NULL ? options : ""));
 	set_default("application_name", "PGAPPNAME", "risk-alert-api");
 	set_default("connect_timeout", "PGCONNECT_TIMEOUT", "3");

@@ -10,7 +10,7 @@ async function main(baseUrl: string, key: string) {
     baseApiParams: { secure: true, format: "json" },
     securityWorker: () => ({ headers: { Authorization: `Bearer ${key}` } }),
   });
-  const payment = { id: "p1", card: "9007199254740993", amount: "600.10", extra: { tags: ["a"] } };
+  const payment = { id: "p1", card: "9007199254740993", amount: "600.10", note: null, extra: { tags: ["a"] } };
 
   for (let attempt = 0; attempt < 2; attempt++) {
     const { data } = await v1.decidePayments(payment);

@@ -19,7 +19,7 @@ CREATE VIEW risk_alert.stream_fields AS
            pg_catalog.convert_to(a.attname, pg_catalog.getdatabaseencoding()) bytes
      WHERE a.attnum > 0 AND NOT a.attisdropped AND a.attgenerated = '' AND a.attidentity <> 'a'
        AND NOT EXISTS (SELECT FROM pg_catalog.pg_trigger t
-                        WHERE t.tgrelid = a.attrelid AND t.tgfoid = 'risk_alert.screen'::regproc
+                        WHERE t.tgrelid = a.attrelid AND t.tgfoid = pg_catalog.to_regproc('risk_alert.screen')
                           AND (position(zero || bytes || zero IN zero || t.tgargs) > 0
                                OR position('_column=' || bytes || zero IN t.tgargs) > 0));
 COMMENT ON VIEW risk_alert.stream_fields IS

@@ -14,6 +14,7 @@ CREATE TABLE risk_alert.api_key (
     revoked_at  timestamptz
 );
 CREATE UNIQUE INDEX api_key_name ON risk_alert.api_key (name) WHERE revoked_at IS NULL;
+COMMENT ON INDEX risk_alert.api_key_name IS 'the name of a revoked key can be used again';
 COMMENT ON TABLE risk_alert.api_key IS 'keys of the HTTP API; see view api_keys';
 COMMENT ON COLUMN risk_alert.api_key.hash IS 'SHA-256 of the SHA-256 of the key';
 COMMENT ON COLUMN risk_alert.api_key.name IS 'unique among the keys that are not revoked';

@@ -74,6 +74,7 @@ static void warn_of_typos(const Names *names, const RaFeatureSet *fs);
 static bool is_typo(const char *field, const char *column);
 static Jsonb *make_event(const Names *names);
 static Datum read_value(Form_pg_attribute att, JsonbValue value, bool *isnull);
+static void require_year_first(const char *time);
 static Datum populate_value(Oid type, int32 typmod, JsonbValue *value, bool *isnull);
 static void default_to_now(const RaFeatureSet *fs, Datum *time, bool *isnull);
 static Jsonb *times_in_utc(Jsonb *event, TupleDesc desc);
@@ -416,6 +417,8 @@ read_value(Form_pg_attribute att, JsonbValue value, bool *isnull)
 						format_type_be(att->atttypid),
 						value.type == jbvNumeric ? "a number" : "an object or array"),
 				 errhint("Pass a string.")));
+	if (value.type == jbvString && (type == TIMESTAMPTZOID || type == TIMESTAMPOID || type == DATEOID))
+		require_year_first(pnstrdup(value.val.string.val, value.val.string.len));
 	if (value.type == jbvString && (type == TIMESTAMPOID || type == DATEOID))
 		(void) convert_to_utc(&value, type);
 	datum = populate_value(att->atttypid, att->atttypmod, &value, isnull);
@@ -429,6 +432,17 @@ read_value(Form_pg_attribute att, JsonbValue value, bool *isnull)
 						format_type_with_typemod(att->atttypid, att->atttypmod)),
 				 errhint("Round the value before you send it.")));
 	return datum;
+}
+
+/* Refuse a date such as 03/04/2026, which is in March or in April depending on the sender */
+static void
+require_year_first(const char *time)
+{
+	if (strspn(time, "0123456789") < 4 && strcmp(time + (time[0] == '-'), "infinity") != 0)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_DATETIME_FORMAT),
+				 errmsg("a date or time must begin with the year"),
+				 errhint("Write it as in 2026-03-04T10:20:30Z.")));
 }
 
 /* Convert a JSON value to a type, by way of a record with one column */

@@ -92,7 +92,7 @@ is(sql('SELECT expires FROM risk_alert.list_entries'), '2998-12-31 22:00:00+00',
 is(pay($shop, id => 'p3', card => 11, amount => 1)->{decision}, 'deny', '  and blocked');
 is(join(' ', map { $desk->request('DELETE', "$entries/11")->{removed} } 1, 2), '1 0', '  and removed');
 refused($desk->request('POST', $entries, { value => '11', $_->[0] => $_->[1] }), "422 $_->[0]", "entry with @$_")
-  foreach [ expire => '2999-01-01' ], [ expires => '01/02/2999' ];
+  foreach [ expire => '2999-01-01' ], [ expires => '01/02/29' ], [ expires => '2999-13-01' ];
 
 # ---- bad requests ----
 
@@ -111,6 +111,7 @@ foreach my $case (
 	[ '"amount": 1e100000', '413 amount' ],
 	[ '"amount": 1, "extra": ' . '[' x 32 . ']' x 32, '413 extra' ],
 	[ '"amount": "1,50"', '422 amount' ],
+	[ '"amount": 1, "at": "03/04/2026"', '422 at' ],
 	[ '"amount": null', '422 amount' ],
 	[ '"amount": 1, "risk": {}', '422 risk' ],
 	[ '"amuont": 1', '422 amuont' ])
@@ -139,6 +140,8 @@ is_deeply([ grep { /payments/ } sort keys %{ $of_shop->{paths} } ],
 ok($of_shop->{paths}{'/v1/streams/log%20ins%2f%c3%bc/events'}, '  and escapes names');
 is_deeply([ map { [ sort keys %{ $of_shop->{components}{schemas}{"payments_$_"}{properties} } ] } qw(event changes) ],
 	[ [qw(amount at card chargeback extra id note)], ['chargeback'] ], '  with the columns that the role may set');
+is_deeply([ map { $_->{type} } @{ $of_shop->{components}{schemas}{payments_event}{properties} }{qw(id amount note)} ],
+	[ ['string'], [qw(number string)], [qw(string null)] ], '  and their types');
 ok($of_desk->{paths}{'/v1/alerts'} && !$of_desk->{paths}{$DECISIONS} && !$of_shop->{paths}{'/v1/alerts'},
 	'  and only the paths that it may use');
 

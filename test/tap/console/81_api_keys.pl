@@ -64,6 +64,8 @@ foreach my $case (
 # ---- the login ----
 
 my $begin = "SELECT risk_alert.begin_api_request(sha256('$key{shop}'))";
+is(sql(q{SELECT string_agg(proname, ' ' ORDER BY proname) FROM pg_proc, aclexplode(proacl)
+	WHERE grantee = 'risk_alert_api'::regrole}), 'begin_api_request end_api_request', 'risk_alert_api has two functions');
 like(as_role('api_server', $_), qr/permission denied/, "the login cannot run $_")
   foreach 'TABLE payments', 'TABLE risk_alert.api_keys', 'SET ROLE shop';
 is(as_role('api_server', "BEGIN; $begin; SELECT current_user; $_; SELECT current_user"), "\nshop\napi_server",
