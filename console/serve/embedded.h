@@ -24,6 +24,6 @@ extern const EmbeddedFile embedded_pages[];
 #define EMBED(symbol, file) \
 	__asm__(".pushsection .rodata\n.globl " #symbol "\n.hidden " #symbol "\n" #symbol ":\n" \
 			".incbin \"" file "\"\n.byte 0\n.popsection"); \
-	extern const char symbol[] __attribute__((visibility("hidden")))
+	extern const char symbol[] __attribute__((visibility("hidden"))) /* NOLINT(bugprone-macro-parentheses) */
 
 #endif							/* RA_CONSOLE_EMBEDDED_H */
