@@ -61,6 +61,13 @@ foreach my $case (
 		"401 the API key is $state $state", "after $change, it is $state");
 }
 
+my $dump = $node->basedir . '/keys.sql';
+$node->command_ok([ 'pg_dump', '--file', $dump, 'postgres' ], 'keys are dumped');
+sql('CREATE DATABASE restored');
+$node->safe_psql('restored', slurp_file($dump));
+is($node->safe_psql('restored', 'TABLE risk_alert.api_keys ORDER BY name'), sql('TABLE risk_alert.api_keys ORDER BY name'),
+	'  and restored');
+
 # ---- the login ----
 
 my $begin = "SELECT risk_alert.begin_api_request(sha256('$key{shop}'))";
