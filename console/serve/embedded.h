@@ -17,12 +17,13 @@ typedef struct EmbeddedFile
 } EmbeddedFile;
 
 extern const EmbeddedFile embedded_routes[];
+extern const EmbeddedFile embedded_api_routes[];
 extern const EmbeddedFile embedded_pages[];
 
 /* Define an array with the contents of a file.  The assembler does that much faster than the compiler. */
 #define EMBED(symbol, file) \
 	__asm__(".pushsection .rodata\n.globl " #symbol "\n.hidden " #symbol "\n" #symbol ":\n" \
 			".incbin \"" file "\"\n.byte 0\n.popsection"); \
-	extern const char symbol[] __attribute__((visibility("hidden")))
+	extern const char symbol[] __attribute__((visibility("hidden"))) /* NOLINT(bugprone-macro-parentheses) */
 
 #endif							/* RA_CONSOLE_EMBEDDED_H */
