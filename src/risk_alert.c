@@ -56,6 +56,7 @@
 #include "warm_start.h"
 #include "worker/attempts.h"
 #include "worker/protection/inspector.h"
+#include "worker/subscriptions.h"
 
 PG_MODULE_MAGIC;
 
@@ -709,6 +710,7 @@ shmem_request(void)
 	ra_model_shmem_request();
 	ra_refused_shmem_request();
 	RequestAddinShmemSpace(ra_recent_shmem_size());
+	RequestAddinShmemSpace(ra_subscriptions_shmem_size());
 	RequestAddinShmemSpace(ra_reference_shmem_size());
 	ra_shared_index_shmem_request();
 	RequestAddinShmemSpace(ra_area_shmem_size());
@@ -734,6 +736,7 @@ shmem_startup(void)
 	ra_model_shmem_startup();
 	ra_refused_shmem_startup();
 	ra_recent_shmem_startup();
+	ra_subscriptions_shmem_startup();
 	ra_reference_shmem_startup();
 	ra_shared_index_shmem_startup();
 	ra_area_shmem_startup();

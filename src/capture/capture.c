@@ -54,6 +54,7 @@
 #include "capture/capture.h"
 #include "capture/change_log.h"
 #include "capture/queue.h"
+#include "capture/replicated.h"
 #include "capture/restoring.h"
 #include "capture/stream.h"
 #include "capture/verdict.h"
@@ -183,7 +184,8 @@ ra_capture(PG_FUNCTION_ARGS)
 	if (target->stream_id == 0)
 		return PointerGetDatum(NULL);
 
-	if (ra_restoring(target->relid) && TRIGGER_FIRED_BY_INSERT(trigdata->tg_event))
+	if (TRIGGER_FIRED_BY_INSERT(trigdata->tg_event) &&
+		(ra_restoring(target->relid) || ra_replicated_is_history(target->root, trigdata->tg_trigslot)))
 	{
 		/* once per statement and partition, drop the cached windows, which lack these rows */
 		if (fcinfo->flinfo->fn_extra == NULL)
@@ -226,6 +228,8 @@ capture(CaptureTarget *target, Relation rel, char op, TupleTableSlot *row, Tuple
 
 	if (target->screened && ra_screened_changed_hook)
 		verdict = ra_screened_changed_hook(target->stream_id, rel, op, row, new_row, &len);
+	if (verdict == NULL && op == RA_OP_UPDATE && ra_replicated_confirms(target->relid))
+		verdict = ra_verdict_pack(&(RaVerdict) {.confirms = true}, &len);
 	append(target, op, row, new_row, verdict, len);
 }
 

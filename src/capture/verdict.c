@@ -16,6 +16,7 @@
 /* Flags in VerdictHead.alert */
 #define VERDICT_RESCORE 0x80
 #define VERDICT_RESERVED 0x40
+#define VERDICT_CONFIRMS 0x20
 
 typedef struct VerdictHead
 {
@@ -32,7 +33,7 @@ ra_verdict_pack(const RaVerdict *verdict, Size *len)
 	VerdictHead head = {
 		.format = VERDICT_FORMAT,
 		.alert = (uint8) verdict->alert | (verdict->rescore ? VERDICT_RESCORE : 0) |
-		(verdict->reserved ? VERDICT_RESERVED : 0),
+		(verdict->reserved ? VERDICT_RESERVED : 0) | (verdict->confirms ? VERDICT_CONFIRMS : 0),
 		.notification = verdict->notification ? (uint16) (strlen(verdict->notification) + 1) : 0,
 		.nfired = verdict->nfired
 	};
@@ -82,7 +83,9 @@ ra_verdict_unpack(const char *data, Size len)
 	fired = palloc(Max(rules, 1));
 	memcpy(fired, data + sizeof(head), rules);
 	verdict = palloc(sizeof(RaVerdict));
-	verdict->alert = (RaVerdictAlert) (head.alert & ~(VERDICT_RESCORE | VERDICT_RESERVED));
+	verdict->alert = (RaVerdictAlert)
+		(head.alert & ~(VERDICT_RESCORE | VERDICT_RESERVED | VERDICT_CONFIRMS));
+	verdict->confirms = (head.alert & VERDICT_CONFIRMS) != 0;
 	verdict->reserved = (head.alert & VERDICT_RESERVED) != 0;
 	verdict->rescore = (head.alert & VERDICT_RESCORE) != 0;
 	verdict->draft = data + fixed;

@@ -22,6 +22,7 @@ typedef struct RaVerdict
 	RaVerdictAlert alert;
 	bool		rescore;		/* the row is not the one that was scored, or no longer */
 	bool		reserved;		/* the owners of its shared entities had reserved it */
+	bool		confirms;		/* a replicated row replaces its reservation */
 	int			nfired;			/* number of fired rules, including shadow rules */
 	const int32 *fired;			/* their rule_ids */
 	const char *notification;	/* payload for NOTIFY, or NULL */

@@ -9,7 +9,9 @@
  */
 #include "postgres.h"
 
+#include "catalog/pg_type.h"
 #include "executor/executor.h"
+#include "utils/fmgrprotos.h"
 #include "utils/hsearch.h"
 #include "utils/memutils.h"
 
@@ -39,6 +41,7 @@ static MemoryContext kept_cxt;	/* lives as long as the worker */
 static HTAB *layouts;
 
 static bool changes_rescored(const RaRuleSet *rs, const RaRow *old, const RaRow *row);
+static bool differs_from_reservation(const RaFeatureSet *fs, const RaRow *old, const RaRow *row);
 static void outdate_verdict(RaBatchEvent *event);
 static LayoutMap *layout_get(int32 layout_id, RaRuleSet *rs);
 static void forget_windows(RaStream *stream);
@@ -194,6 +197,9 @@ ra_events_take(RaStream *stream, const RaQueueEvent *queued, Snapshot snapshot)
 	image = unpack_row(stream, map, &data, end, &event->row);
 	if (data < end)
 		event->verdict = ra_verdict_unpack(data, end - data);
+	if (event->verdict != NULL && event->verdict->confirms)
+		event->verdict->rescore = !old_known || image != RA_IMAGE_COMPLETE ||
+			differs_from_reservation(&rs->fs, &event->old, &event->row);
 	event->rescores = queued->op == RA_OP_UPDATE && rs->rescored != NIL &&
 		(!old_known || image != RA_IMAGE_COMPLETE || changes_rescored(rs, &event->old, &event->row));
 	event->score |= ra_needs_rescoring(event) || event->rescores;
@@ -229,6 +235,24 @@ changes_rescored(const RaRuleSet *rs, const RaRow *old, const RaRow *row)
 	foreach(lc, rs->rescored)
 	{
 		if (ra_rows_differ(&rs->fs, old, row, (AttrNumber) lfirst_int(lc)))
+			return true;
+	}
+	return false;
+}
+
+/* Is a payment another one than was decided?  Its time may differ, and so may 250 and 250.00. */
+static bool
+differs_from_reservation(const RaFeatureSet *fs, const RaRow *old, const RaRow *row)
+{
+	for (int i = 0; i < fs->ncaptured; i++)
+	{
+		AttrNumber	attno = fs->captured[i];
+
+		if (attno == fs->time_attno || !ra_rows_differ(fs, old, row, attno))
+			continue;
+		if (old->nulls[i] || row->nulls[i] ||
+			TupleDescAttr(fs->row->tts_tupleDescriptor, attno - 1)->atttypid != NUMERICOID ||
+			!DatumGetBool(DirectFunctionCall2(numeric_eq, old->values[i], row->values[i])))
 			return true;
 	}
 	return false;

@@ -1,6 +1,6 @@
 /*
  * periodic.c
- *	  Runs the worker's periodic jobs: circuit breakers, alarms, and pruning table commit_order.
+ *	  Runs the worker's periodic jobs: circuit breakers, alarms, pruning, and voiding reservations.
  *
  * The jobs are written in SQL (sql/install/rules/breakers.sql, quality/alarms.sql and
  * quality/backtest.sql), and run in a separate transaction between two batches.  Circuit breakers
@@ -18,6 +18,7 @@
 #include "guc.h"
 #include "rules/load/ruleset.h"
 #include "worker/stats/statistics.h"
+#include "worker/subscriptions.h"
 #include "worker/worker.h"
 
 /* After an error */
@@ -29,8 +30,12 @@
 #define PRUNE_MS 60000
 #define PRUNE_AGAIN_MS 100
 
+/* Between two looks at the subscriptions, and if there are none */
+#define FEEDS_MS 1000
+#define NO_FEEDS_MS 5000
+
 static bool is_due(TimestampTz *next, int pause);
-static bool run_job(const char *sql);
+static bool run_job(const char *sql, void (*then) (void));
 
 
 void
@@ -45,7 +50,7 @@ ra_breaker_tick(void)
 	if (judged == written || without == generation || !is_due(&next, RETRY_MS))
 		return;
 	judged = written;
-	if (!run_job("SELECT risk_alert_internal._judge_rules()"))
+	if (!run_job("SELECT risk_alert_internal._judge_rules()", NULL))
 		without = generation;
 	next = 0;
 }
@@ -56,7 +61,7 @@ ra_alarm_tick(void)
 	static TimestampTz next = 0;
 
 	if (is_due(&next, ALARMS_MS))
-		(void) run_job("SELECT risk_alert_internal._judge_alarms()");
+		(void) run_job("SELECT risk_alert_internal._judge_alarms()", NULL);
 }
 
 void
@@ -68,8 +73,19 @@ ra_prune_tick(void)
 	if (retention != ra_commit_order_retention)
 		next = 0;
 	retention = ra_commit_order_retention;
-	if (is_due(&next, PRUNE_MS) && run_job("SELECT risk_alert_internal._prune_commit_order()"))
+	if (is_due(&next, PRUNE_MS) &&
+		run_job("SELECT risk_alert_internal._prune_commit_order()", NULL))
 		next = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), PRUNE_AGAIN_MS);
+}
+
+void
+ra_feeds_tick(void)
+{
+	static TimestampTz next = 0;
+
+	if (is_due(&next, NO_FEEDS_MS) &&
+		run_job("SELECT count(*) > 0 FROM risk_alert_internal._feeds()", ra_subscriptions_void))
+		next = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), FEEDS_MS);
 }
 
 /*
@@ -87,9 +103,12 @@ is_due(TimestampTz *next, int pause)
 	return true;
 }
 
-/* Run a job in its own transaction, and return its result: false if it has nothing left to do */
+/*
+ * Run a job in its own transaction, and return its result: false if it has nothing left to do.
+ * Otherwise "then" is called too, if given.
+ */
 static bool
-run_job(const char *sql)
+run_job(const char *sql, void (*then) (void))
 {
 	bool		any = true;
 
@@ -104,6 +123,8 @@ run_job(const char *sql)
 		if (SPI_execute(sql, false, 1) != SPI_OK_SELECT || SPI_processed != 1)
 			elog(ERROR, "could not execute %s", sql);
 		any = DatumGetBool(SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1, &isnull));
+		if (any && then != NULL)
+			then();
 		SPI_finish();
 	}
 	PopActiveSnapshot();

@@ -14,6 +14,8 @@
  * them in portions, in order of time, and advances the request.  Meanwhile it evaluates none of the
  * stream's timers, since an event whose timer is gone would get another one.
  *
+ * If subscriptions feed the stream, a wait ends only when they have brought all rows until then.
+ *
  * The worker remembers when each stream's next timer is due, and reads the table only then.  It
  * also remembers that timer's key, and starts its index scans there.  While an old snapshot is
  * open, as during pg_dump, they would otherwise pass all timers that were deleted since.
@@ -37,6 +39,7 @@
 #include "rules/score/waited.h"
 #include "worker/share.h"
 #include "worker/stats/failure.h"
+#include "worker/subscriptions.h"
 #include "worker/timers.h"
 
 /* Most timers that a transaction evaluates for a stream */
@@ -72,6 +75,8 @@ typedef struct Waiting
 	uint64		offered_in;		/* the transaction in which ra_timers_next() returned it */
 	TimestampTz listed_at;		/* when "stages" was read from the table; 0: it is not valid */
 	List	   *stages;
+	TimestampTz fed_until;		/* see ra_subscriptions_complete() ... */
+	TimestampTz fed_seen_at;	/* ... as of this time; 0: not known */
 } Waiting;
 
 /* The timers of a stream that have been evaluated for the same waits */
@@ -100,6 +105,7 @@ static Waiting *note_due(int32 stream_id, TimestampTz due);
 static Datum key_texts(const RaFeatureSet *fs, const RaRow *row);
 static void find_streams(void);
 static void note_timer(int32 stream_id, int64 waited, TimestampTz time);
+static TimestampTz limit_to_feeds(Waiting *entry, TimestampTz horizon);
 static void list_stages(Waiting *entry);
 static void forget_stages(Waiting *entry);
 static void advance_stage(int32 stream_id, Stage *stage);
@@ -337,6 +343,7 @@ ra_timers_fire(RaStream *stream, TimestampTz horizon, Snapshot snapshot)
 {
 	Waiting    *entry = note_due(stream->stream_id, DT_NOEND);
 	TimestampTz unfinished = DT_NOEND;	/* the first time that the previous stage has left */
+	TimestampTz fed;
 	int			alerts = 0;
 	ListCell   *lc;
 
@@ -359,6 +366,7 @@ ra_timers_fire(RaStream *stream, TimestampTz horizon, Snapshot snapshot)
 	SPI_connect();
 	if (TimestampDifferenceExceeds(entry->listed_at, horizon, RELIST_MS))
 		list_stages(entry);
+	fed = limit_to_feeds(entry, horizon);
 
 	/* a copy, since firing a stage can add the next one */
 	foreach(lc, list_copy(entry->stages))
@@ -374,15 +382,33 @@ ra_timers_fire(RaStream *stream, TimestampTz horizon, Snapshot snapshot)
 		}
 
 		/* wait for timers of the same time from the previous stage: each would reset the key */
-		if (stage_due(stream->rs, stage) > horizon || stage->first == unfinished)
+		if (stage_due(stream->rs, stage) > fed || stage->first == unfinished)
 			continue;
-		alerts += fire_stage(stream, stage, horizon, snapshot);
+		alerts += fire_stage(stream, stage, fed, snapshot);
 		advance_stage(stream->stream_id, stage);
 		unfinished = stage->first;
 	}
-	note_remaining(stream, entry, horizon);
+	note_remaining(stream, entry, fed);
+	if (entry->due > fed && entry->due <= horizon)
+		entry->due = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), RETRY_MS);
 	SPI_finish();
 	return alerts;
+}
+
+/*
+ * Return the horizon, or the earlier time until which the stream's subscriptions have delivered.
+ * What they have applied since the horizon is not in the tick's snapshot, so the answer of the
+ * previous call counts.
+ */
+static TimestampTz
+limit_to_feeds(Waiting *entry, TimestampTz horizon)
+{
+	TimestampTz known = entry->fed_seen_at != 0 && entry->fed_seen_at < horizon ?
+		entry->fed_until : DT_NOBEGIN;
+
+	entry->fed_until = ra_subscriptions_complete(entry->stream_id);
+	entry->fed_seen_at = entry->fed_until == DT_NOEND ? 0 : GetCurrentTimestamp();
+	return entry->fed_until == DT_NOEND ? horizon : Min(horizon, Min(known, entry->fed_until));
 }
 
 /* Read the stream's stages from the table: one for each value of "waited", in ascending order */

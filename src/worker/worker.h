@@ -38,6 +38,9 @@ extern void ra_alarm_tick(void);
 /* Between batches: delete expired records of table commit_order */
 extern void ra_prune_tick(void);
 
+/* Between batches: observe the subscriptions, and void expired reservations */
+extern void ra_feeds_tick(void);
+
 /* The worker has nothing to do: may it check a window? */
 extern void ra_window_check(void);
 

@@ -12,6 +12,7 @@ DECLARE
     rights CONSTANT text[] := ARRAY[
     -- Table owners write the trigger by hand.
     ['PUBLIC', 'risk_alert capture() follow_reference()'],
+    ['risk_alert_admin', 'confirm()'],
 
     -- these only compute, and a reference may call them as the owner of its table
     ['PUBLIC', 'distance_km() speed_kmh() name_score() reference_span()'],
@@ -103,7 +104,7 @@ DECLARE
     ['risk_alert_admin', 'accept_cause() _accept_cause()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_monitor',
      'protection protection_causes _protection()'],
-    ['pg_database_owner', 'accepted_cause known_table list_deletion'],
+    ['pg_database_owner', 'accepted_cause followed known_table list_deletion'],
 
     -- alarms
     ['risk_alert_admin', 'set_rule_alarm() set_null_alarm() set_list_alarm()'],

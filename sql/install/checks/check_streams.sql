@@ -157,12 +157,11 @@ BEGIN
 
     -- rows that a subscription brings, at first by copying the table
     SELECT pg_catalog.string_agg(pg_catalog.format('ALTER TABLE %s ENABLE TRIGGER %I', fullname, g.tgname), '; ' ORDER BY g.tgname)
-               FILTER (WHERE g.tgenabled IN ('A', 'R')) AS not_always,
-           pg_catalog.string_agg(pg_catalog.format('ALTER TABLE %s ENABLE ALWAYS TRIGGER %I', fullname, g.tgname), '; ' ORDER BY g.tgname)
-               FILTER (WHERE g.tgenabled = 'O') AS always
+               FILTER (WHERE g.tgenabled IN ('A', 'R')) AS not_always
       INTO r
       FROM pg_catalog.pg_trigger g
      WHERE g.tgrelid = s.relation AND g.tgfoid = 'risk_alert.capture()'::regprocedure AND g.tgtype & 1 = 1;
+    copying := copying AND s.relation NOT IN (SELECT f.relation FROM risk_alert.followed f);
     IF copying AND r.not_always IS NOT NULL THEN
         RETURN NEXT ROW('subscription', 'warning', s.name, 'rows that a subscription copies are scored as new events',
             'The trigger is enabled ALWAYS or REPLICA, and the initial copy is not finished.', r.not_always)::risk_alert_internal._finding;
@@ -170,9 +169,6 @@ BEGIN
         RETURN NEXT ROW('subscription', 'info', s.name, 'a subscription has yet to copy the table',
             'The copied rows will be history, and not scored. With a trigger that is enabled ALWAYS they would be new events.',
             'Call check_setup() again when the table is copied.')::risk_alert_internal._finding;
-    ELSIF NOT copying AND r.not_always IS NULL AND r.always IS NOT NULL THEN
-        RETURN NEXT ROW('subscription', 'warning', s.name, 'rows that arrive by logical replication are not captured',
-            'A trigger fires for them only if it is enabled ALWAYS.', r.always)::risk_alert_internal._finding;
     END IF;
 
     IF NOT EXISTS (SELECT FROM risk_alert.capture_layout l

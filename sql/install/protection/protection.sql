@@ -23,6 +23,7 @@ BEGIN
     RETURN QUERY SELECT * FROM risk_alert_internal._capture_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._screen_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._bypass_problems();
+    RETURN QUERY SELECT * FROM risk_alert_internal._feed_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._worker_problems(reader);
     RETURN QUERY SELECT * FROM risk_alert_internal._node_problems(reader);
     RETURN QUERY SELECT * FROM risk_alert_internal._held_problems(reader);
@@ -160,8 +161,8 @@ CREATE FUNCTION risk_alert_internal._accept_cause(stream_name text, wanted text,
 AS $$
 DECLARE
     acceptable CONSTANT text[] :=
-        '{column_name,empty_list,hidden_challenge,inheritance,large_reads,missing_rows,rules,skipped,table_name,'
-        'unread_challenge,unscreened_update,valid_from,wait}';
+        '{column_name,empty_list,feed_partition,feed_screen,hidden_challenge,inheritance,large_reads,missing_rows,rules,'
+        'skipped,subscription,table_name,unread_challenge,unscreened_update,valid_from,wait}';
     caller regrole := risk_alert_internal._caller(ticket);
     s risk_alert.stream;
 BEGIN

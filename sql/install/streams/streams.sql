@@ -449,8 +449,14 @@ DECLARE
     ours int := risk_alert_internal._captured_events(relation, true);
     t record;
 BEGIN
-    SELECT n.nspname, c.relname, EXISTS (SELECT FROM pg_catalog.pg_trigger g
-                                          WHERE g.tgrelid = relation AND g.tgname = 'risk_alert_capture' AND g.tgenabled = 'A') AS always
+    -- a trigger that was dropped, as for a change of a column's type, may have captured replicated rows
+    SELECT n.nspname, c.relname,
+           COALESCE((SELECT g.tgenabled = 'A' FROM pg_catalog.pg_trigger g
+                      WHERE g.tgrelid = relation AND g.tgname = 'risk_alert_capture'),
+                    EXISTS (SELECT FROM risk_alert.stream s JOIN risk_alert_internal._feeds() f USING (stream_id)
+                             WHERE s.relation = c.oid AND f.relation = c.oid AND s.layout_id IS NOT NULL
+                               AND (s.stream_id, 'subscription') NOT IN (SELECT a.stream_id, a.name
+                                                                           FROM risk_alert.accepted_cause a))) AS always
       INTO t
       FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
      WHERE c.oid = relation;

@@ -1,0 +1,69 @@
+-- Checks of view protection: do the subscriptions bring the rows, and do the triggers see them?
+
+CREATE FUNCTION risk_alert_internal._feed_problems() RETURNS SETOF risk_alert_internal._problem
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    f record;
+BEGIN
+    -- a table can have several subscriptions; the worst one is shown
+    FOR f IN
+        SELECT DISTINCT ON (e.stream_id, e.relation)
+               e.*, s.name AS stream, s.relation = e.relation AS own, risk_alert_internal._qualified(e.relation) AS fullname
+          FROM risk_alert_internal._feeds() e JOIN risk_alert.stream s USING (stream_id)
+         ORDER BY e.stream_id, e.relation, e.problem IS NULL, e.problem IN ('copying', 'behind'), e.subscription
+    LOOP
+        -- subscriptions run on the primary, and its last round is replicated
+        RETURN QUERY
+            SELECT f.stream_id, 'feed', f.fullname,
+                   CASE WHEN pg_is_in_recovery() THEN NULL WHEN f.own AND v.stopped THEN 'off' ELSE 'degraded' END,
+                   CASE WHEN v.stopped THEN 'error' ELSE 'warning' END, v.description,
+                   'Subscription "' || f.subscription || '".', format(v.remedy, f.subscription)
+              FROM (VALUES
+                    ('gone', true, 'no subscription feeds a followed table',
+                     'Run risk-alert-console follow again; or with --drop, to stop following.'),
+                    ('disabled', true, 'the subscription that feeds a table is disabled', 'ALTER SUBSCRIPTION %I ENABLE'),
+                    ('failing', true, 'the subscription that feeds a table fails or cannot connect',
+                     'Look for its error in the server log. If a column or table is missing, add it, or run '
+                     'risk-alert-console follow again.'),
+                    ('copying', false, 'a subscription has not finished copying a table',
+                     'SELECT * FROM pg_stat_progress_copy -- if that does not advance, the server log says why'),
+                    ('behind', false, 'the subscription that feeds a table is far behind',
+                     'SELECT s.latest_end_time, a.wait_event, pg_blocking_pids(pid) FROM pg_stat_subscription s '
+                     'JOIN pg_stat_activity a USING (pid) WHERE s.subname = %L -- and compare the clocks of both servers')
+                   ) v (problem, stopped, description, remedy)
+             WHERE v.problem = f.problem;
+
+        RETURN QUERY
+            SELECT f.stream_id, 'feed_partition', part, 'degraded', 'error', 'no subscription feeds a partition',
+                   'Other partitions of the table are subscribed.',
+                   format('ALTER SUBSCRIPTION %I REFRESH PUBLICATION -- or, if the source has no such partition: %s',
+                          f.subscription, risk_alert_internal._accept_call(f.stream, 'feed_partition', part))
+              FROM unnest(f.missing) m, risk_alert_internal._qualified(m) part;
+
+        CONTINUE WHEN NOT f.own OR f.problem IN ('gone', 'copying');
+        RETURN QUERY
+            WITH triggers AS (
+                SELECT g.tgname, g.tgenabled IN ('A', 'R') AS fires, p.proname
+                  FROM pg_trigger g JOIN pg_proc p ON p.oid = g.tgfoid AND p.pronamespace = 'risk_alert'::regnamespace
+                 WHERE g.tgrelid = f.relation AND g.tgtype & 5 = 5 AND g.tgenabled <> 'D')
+            SELECT f.stream_id, 'subscription', NULL, 'off', 'warning',
+                   'rows that arrive by logical replication are not captured',
+                   'A trigger fires for them only if it is enabled ALWAYS.',
+                   format('ALTER TABLE %s ENABLE ALWAYS TRIGGER %I -- or, if the source scores them: %s', f.fullname,
+                          min(t.tgname), risk_alert_internal._accept_call(f.stream, 'subscription', NULL))
+              FROM triggers t WHERE t.proname = 'capture' HAVING NOT bool_or(t.fires)
+             UNION ALL
+            SELECT f.stream_id, 'feed_screen', NULL, 'degraded', 'warning', 'the screen does not decide replicated rows',
+                   'The source has committed them before they arrive.',
+                   format('SELECT risk_alert.drop_screen(%L) -- or decide before paying, see risk-alert-console follow '
+                          '--reserve; or, if the screen is for local rows: %s', f.stream,
+                          risk_alert_internal._accept_call(f.stream, 'feed_screen', NULL))
+              FROM triggers t WHERE t.proname IN ('screen', 'confirm')
+            HAVING bool_or(t.proname = 'screen') AND NOT bool_or(t.fires);
+    END LOOP;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._feed_problems() IS
+    'internal: subscriptions that do not deliver, and triggers that do not fire for their rows';

@@ -1,0 +1,123 @@
+-- Feeds: subscriptions that fill watched and referenced tables.  See doc/managed.md.
+
+CREATE TABLE risk_alert.followed (
+    relation    regclass PRIMARY KEY,
+    since       timestamptz NOT NULL
+);
+COMMENT ON TABLE risk_alert.followed IS 'tables that risk-alert-console follow has subscribed to';
+COMMENT ON COLUMN risk_alert.followed.relation IS 'the table, which may be gone';
+COMMENT ON COLUMN risk_alert.followed.since IS 'rows of the initial copy with an earlier event time are history';
+SELECT pg_catalog.pg_extension_config_dump('risk_alert.followed', '');
+
+CREATE FUNCTION risk_alert.confirm() RETURNS trigger
+    LANGUAGE c AS 'MODULE_PATHNAME', 'ra_confirm';
+COMMENT ON FUNCTION risk_alert.confirm() IS
+    'trigger function (BEFORE INSERT, FOR EACH ROW, ENABLE REPLICA) with which a replicated row replaces the '
+    'reservation that has its primary key; see doc/exact/feeds.md';
+REVOKE ALL ON FUNCTION risk_alert.confirm() FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._subscription_progress(
+        subscription oid, pid int, message_at timestamptz, keepalive_at timestamptz, keepalive_lsn pg_lsn, errors bigint,
+        OUT complete_at timestamptz, OUT first_seen timestamptz, OUT failing bool)
+    RETURNS record
+    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_subscription_progress';
+COMMENT ON FUNCTION risk_alert_internal._subscription_progress(oid, int, timestamptz, timestamptz, pg_lsn, bigint) IS
+    'internal: takes an observation of a running subscription, and returns until when it has applied everything';
+
+-- An idle source confirms within wal_receiver_timeout that nothing is missing, so only a longer gap is "behind".
+CREATE FUNCTION risk_alert_internal._feeds()
+    RETURNS TABLE (stream_id int, relation regclass, subscription name, problem text, missing regclass[],
+                   complete_at timestamptz)
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE ROWS 10
+    SET search_path = pg_catalog, pg_temp
+    SET plan_cache_mode = force_generic_plan
+    SET jit = off
+AS $$
+DECLARE
+    far interval := COALESCE(NULLIF(current_setting('wal_receiver_timeout')::interval, '0'), '1 minute') + '10 seconds';
+BEGIN
+    IF NOT EXISTS (SELECT FROM pg_subscription_rel) AND NOT EXISTS (SELECT FROM risk_alert.followed) THEN
+        RETURN;
+    END IF;
+    RETURN QUERY
+        WITH subscribed AS MATERIALIZED (
+            SELECT COALESCE(pg_partition_root(b.srrelid), b.srrelid::regclass) AS relation, b.srsubid, b.srrelid,
+                   b.srsubstate NOT IN ('s', 'r') AS copying
+              FROM pg_subscription_rel b
+        ), fed AS (
+            SELECT b.relation, b.srsubid, bool_or(b.copying) AS copying, bool_or(b.srrelid = b.relation) AS whole
+              FROM subscribed b GROUP BY 1, 2
+             UNION ALL
+            SELECT f.relation, NULL, false, true FROM risk_alert.followed f
+             WHERE f.relation NOT IN (SELECT b.relation FROM subscribed b)
+        )
+        SELECT u.stream_id, f.relation, s.subname,
+               CASE WHEN s.oid IS NULL THEN 'gone'
+                    WHEN NOT s.subenabled THEN 'disabled'
+                    WHEN w.pid IS NULL OR p.failing THEN 'failing'
+                    WHEN f.copying THEN 'copying'
+                    WHEN GREATEST(p.complete_at, p.first_seen) < clock_timestamp() - far THEN 'behind' END,
+               CASE WHEN NOT f.whole THEN ARRAY(
+                    SELECT t.relid FROM risk_alert_internal._partitions(f.relation) t
+                     WHERE t.isleaf AND t.relid NOT IN (
+                            SELECT l.relid FROM subscribed b, risk_alert_internal._partitions(b.srrelid) l
+                             WHERE b.relation = f.relation)) END,
+               CASE WHEN f.copying OR p.complete_at IS NULL THEN '-infinity' ELSE p.complete_at END
+          FROM fed f
+          JOIN (SELECT t.stream_id, t.relation FROM risk_alert.stream t
+                 UNION SELECT r.stream_id, r.relation FROM risk_alert.reference r) u USING (relation)
+          LEFT JOIN pg_subscription s ON s.oid = f.srsubid
+          LEFT JOIN LATERAL (SELECT * FROM pg_stat_get_subscription(s.oid) g WHERE g.subid = s.oid AND g.relid IS NULL
+                              ORDER BY g.latest_end_time DESC NULLS LAST LIMIT 1) w ON true
+          LEFT JOIN LATERAL risk_alert_internal._subscription_progress(
+                        s.oid, w.pid, w.last_msg_send_time, w.latest_end_time, COALESCE(w.latest_end_lsn, '0/0'),
+                        (pg_stat_get_subscription_stats(s.oid)).apply_error_count) p ON true
+         WHERE risk_alert_internal._table_exists(f.relation);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._feeds() IS
+    'internal: the subscriptions of the tables that each stream reads, and what is wrong with them';
+
+CREATE FUNCTION risk_alert_internal._fed_until(of_stream int) RETURNS timestamptz
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET plan_cache_mode = force_generic_plan
+    SET jit = off
+AS $$
+BEGIN
+    RETURN (SELECT COALESCE(min(CASE WHEN EXISTS (
+                        SELECT f.stream_id, 'feed_partition', risk_alert_internal._qualified(m) FROM unnest(f.missing) m
+                        EXCEPT SELECT a.stream_id, a.name, a.object FROM risk_alert.accepted_cause a)
+                   THEN '-infinity' ELSE f.complete_at END), 'infinity')
+              FROM risk_alert_internal._feeds() f
+             WHERE f.stream_id = of_stream
+                OR f.stream_id IN (SELECT e.source_id FROM risk_alert.feature e WHERE e.stream_id = of_stream));
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._fed_until(int) IS
+    'internal: the time before which all rows that a stream reads have arrived; infinity if no subscription feeds it';
+
+-- A denied row stays, as it does behind any screen that marks: no payment is expected for it.  The condition is repeated
+-- because partitions have the same TIDs.
+CREATE FUNCTION risk_alert_internal._voidings(OUT owner oid, OUT statement text) RETURNS SETOF record
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET jit = off
+AS $$
+BEGIN
+    RETURN QUERY
+        SELECT c.relowner,
+               format('DELETE FROM %1$s WHERE %2$s AND ctid = ANY (ARRAY('
+                      'SELECT ctid FROM %1$s WHERE %2$s ORDER BY %3$I LIMIT 1000 FOR UPDATE SKIP LOCKED))',
+                      risk_alert_internal._qualified(c.oid),
+                      format('%I < %L AND %I IS DISTINCT FROM %L', a[1],
+                             LEAST(risk_alert_internal._fed_until(s.stream_id), now()), a[2], 'deny'), a[1])
+          FROM risk_alert.stream s JOIN pg_class c ON c.oid = s.relation
+          JOIN pg_trigger g ON g.tgrelid = c.oid AND g.tgfoid = 'risk_alert.confirm()'::regprocedure
+         CROSS JOIN risk_alert_internal._trigger_arguments(c.oid, g.tgname) a
+         WHERE g.tgenabled IN ('R', 'A') AND g.tgnargs >= 2
+           AND s.relation IN (SELECT f.relation FROM risk_alert_internal._feeds() f);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._voidings() IS
+    'internal: the statements that delete reservations which no payment has confirmed in time';

@@ -1,0 +1,209 @@
+/*
+ * subscriptions.c
+ *	  Up to which time the subscriptions that feed streams have applied everything.
+ *
+ * Rules that wait and the voiding of reservations conclude something from a row's absence, so they
+ * must not get ahead of the feed.  A subscriber is not told how much WAL its source has left to
+ * send.  We infer it from the keepalive messages that pg_stat_subscription shows:
+ *
+ * - A walsender sends a keepalive when it has reached the end of WAL that it knew, and then looks
+ *	 for the new end.  So a keepalive proves that all before the previous one is applied.  The first
+ *	 of a connection proves nothing.
+ * - It also sends one to a subscriber that is too busy to answer.  Data follows at once then, so we
+ *	 count only keepalives that we find to be the latest message.
+ * - It also answers the ping of a subscriber that has heard nothing for half of
+ *	 wal_receiver_timeout.  The source is idle then, or the walsender is decoding the changes of
+ *	 other tables.  It is idle if its position has not moved.
+ *
+ * Times are those of the source's clock.  Whoever reads _feeds() contributes an observation, and the
+ * worker does so every second.  RaShared.lock protects the entries.
+ */
+#include "postgres.h"
+
+#include "access/htup_details.h"
+#include "catalog/pg_type.h"
+#include "executor/spi.h"
+#include "funcapi.h"
+#include "replication/walreceiver.h"
+#include "storage/shmem.h"
+#include "utils/guc.h"
+#include "utils/pg_lsn.h"
+#include "utils/timestamp.h"
+
+#include "features/eval/identity.h"
+#include "shmem.h"
+#include "worker/subscriptions.h"
+
+/* Beyond this many running subscriptions, the one that was observed least recently is forgotten */
+#define MAX_SUBSCRIPTIONS 256
+
+/* A subscription's row of pg_stat_subscription */
+typedef struct Observation
+{
+	int32		pid;
+	TimestampTz message_at;		/* when the latest message was sent */
+	TimestampTz keepalive_at;	/* likewise; 0 if there was none that counts */
+	XLogRecPtr	keepalive_lsn;
+	int64		errors;
+} Observation;
+
+typedef struct Progress
+{
+	Oid			subscription;
+	TimestampTz first_seen;
+	TimestampTz last_seen;
+	TimestampTz complete_at;
+	Observation known;			/* its errors are those until complete_at was set */
+} Progress;
+
+static Progress *entries = NULL;
+
+PG_FUNCTION_INFO_V1(ra_subscription_progress);
+
+static Progress *find_entry(Oid subscription, TimestampTz now, int64 errors);
+static void observe(Progress *entry, const Observation *seen);
+static void run_deletion(void *sql);
+
+
+Size
+ra_subscriptions_shmem_size(void)
+{
+	return MAX_SUBSCRIPTIONS * sizeof(Progress);
+}
+
+void
+ra_subscriptions_shmem_startup(void)
+{
+	bool		found;
+
+	entries = ShmemInitStruct("risk_alert subscriptions", ra_subscriptions_shmem_size(), &found);
+	if (!found)
+		memset(entries, 0, ra_subscriptions_shmem_size());
+}
+
+/*
+ * _subscription_progress(subscription, pid, message_at, keepalive_at, keepalive_lsn, errors):
+ * complete_at, first_seen, failing
+ */
+Datum
+ra_subscription_progress(PG_FUNCTION_ARGS)
+{
+	Observation seen = {PG_GETARG_INT32(1), PG_GETARG_TIMESTAMPTZ(2), PG_GETARG_TIMESTAMPTZ(3),
+	PG_GETARG_LSN(4), PG_GETARG_INT64(5)};
+	TimestampTz now = GetCurrentTimestamp();
+	TupleDesc	desc;
+	Progress   *entry;
+	Datum		values[3];
+
+	if (entries == NULL || get_call_result_type(fcinfo, NULL, &desc) != TYPEFUNC_COMPOSITE)
+		PG_RETURN_NULL();
+	LWLockAcquire(ra_shared->lock, LW_EXCLUSIVE);
+	entry = find_entry(PG_GETARG_OID(0), now, seen.errors);
+	observe(entry, &seen);
+	values[0] = TimestampTzGetDatum(entry->complete_at);
+	values[1] = TimestampTzGetDatum(entry->first_seen);
+	values[2] = BoolGetDatum(seen.errors > entry->known.errors);
+	LWLockRelease(ra_shared->lock);
+	PG_RETURN_DATUM(HeapTupleGetDatum(heap_form_tuple(desc, values, (bool[3]) {false})));
+}
+
+/* Return a subscription's entry, which may be new */
+static Progress *
+find_entry(Oid subscription, TimestampTz now, int64 errors)
+{
+	Progress   *entry = &entries[0];
+
+	for (int i = 1; i < MAX_SUBSCRIPTIONS && entry->subscription != subscription; i++)
+	{
+		if (entries[i].subscription == subscription || entries[i].last_seen < entry->last_seen)
+			entry = &entries[i];
+	}
+	if (entry->subscription != subscription)
+		*entry = (Progress) {subscription, now, now, DT_NOBEGIN, {.errors = errors}};
+	entry->last_seen = now;
+	return entry;
+}
+
+/* Advance complete_at as far as the observation proves */
+static void
+observe(Progress *entry, const Observation *seen)
+{
+	Observation *known = &entry->known;
+
+	if (seen->pid != known->pid)
+		*known = (Observation) {.pid = seen->pid, .errors = known->errors};
+	known->errors = Min(known->errors, seen->errors);	/* statistics can be reset */
+	if (!XLogRecPtrIsInvalid(seen->keepalive_lsn) && seen->keepalive_at == seen->message_at &&
+		seen->keepalive_at > known->keepalive_at)
+	{
+		bool		idle = seen->keepalive_lsn == known->keepalive_lsn;
+		bool		answer = wal_receiver_timeout > 0 &&
+			TimestampDifferenceExceeds(known->message_at, seen->keepalive_at,
+									   wal_receiver_timeout / 2);
+
+		if (known->keepalive_at != 0 && (idle || !answer))
+		{
+			entry->complete_at = idle ? seen->keepalive_at : known->keepalive_at;
+			known->errors = seen->errors;
+		}
+		known->keepalive_at = seen->keepalive_at;
+		known->keepalive_lsn = seen->keepalive_lsn;
+	}
+	known->message_at = Max(known->message_at, seen->message_at);
+}
+
+TimestampTz
+ra_subscriptions_complete(int32 stream_id)
+{
+	static SPIPlanPtr plan = NULL;
+	bool		isnull;
+
+	if (plan == NULL)
+	{
+		SPIPlanPtr	made = SPI_prepare("SELECT risk_alert_internal._fed_until($1)", 1,
+									   (Oid[]) {INT4OID});
+
+		if (made == NULL || SPI_keepplan(made) != 0)
+			elog(ERROR, "could not prepare the query about subscriptions");
+		plan = made;
+	}
+	if (SPI_execute_plan(plan, (Datum[]) {Int32GetDatum(stream_id)}, NULL, true, 1) != SPI_OK_SELECT)
+		elog(ERROR, "could not check the subscriptions of stream %d", stream_id);
+	return DatumGetTimestampTz(SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1,
+											 &isnull));
+}
+
+void
+ra_subscriptions_void(void)
+{
+	SPITupleTable *deletions;
+
+	if (SPI_execute("SELECT * FROM risk_alert_internal._voidings()", false, 0) != SPI_OK_SELECT)
+		elog(ERROR, "could not find the tables with reservations");
+	deletions = SPI_tuptable;
+	for (uint64 i = 0; i < deletions->numvals; i++)
+	{
+		bool		isnull;
+		Datum		owner = SPI_getbinval(deletions->vals[i], deletions->tupdesc, 1, &isnull);
+		char	   *sql = SPI_getvalue(deletions->vals[i], deletions->tupdesc, 2);
+		char	   *failure = ra_attempt(DatumGetObjectId(owner), run_deletion, sql);
+
+		if (failure != NULL && ra_attempt_errcode() != ERRCODE_LOCK_NOT_AVAILABLE)
+			ereport(WARNING,
+					(errcode(ra_attempt_errcode()),
+					 errmsg("could not void reservations: %s", failure),
+					 errdetail("The statement was: %s", sql)));
+	}
+}
+
+/* Run a DELETE on a user's table, without holding up events for a lock */
+static void
+run_deletion(void *sql)
+{
+	(void) set_config_option("lock_timeout", "1ms", PGC_USERSET, PGC_S_SESSION, GUC_ACTION_SAVE,
+							 true, 0, false);
+	SPI_connect();
+	if (SPI_execute(sql, false, 0) != SPI_OK_DELETE)
+		elog(ERROR, "could not execute %s", (char *) sql);
+	SPI_finish();
+}

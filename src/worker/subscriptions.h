@@ -1,0 +1,25 @@
+/*
+ * subscriptions.h
+ *	  Up to which time the subscriptions that feed streams have applied everything.
+ */
+#ifndef RA_SUBSCRIPTIONS_H
+#define RA_SUBSCRIPTIONS_H
+
+#include "postgres.h"
+
+#include "datatype/timestamp.h"
+
+/* Set up shared memory */
+extern Size ra_subscriptions_shmem_size(void);
+extern void ra_subscriptions_shmem_startup(void);
+
+/*
+ * Return the time before which all that sources have committed for the stream is here: DT_NOEND if
+ * no subscription feeds it, DT_NOBEGIN if that is not known.  Needs an SPI connection.
+ */
+extern TimestampTz ra_subscriptions_complete(int32 stream_id);
+
+/* Delete the reservations that no payment has confirmed in time.  Needs an SPI connection. */
+extern void ra_subscriptions_void(void);
+
+#endif							/* RA_SUBSCRIPTIONS_H */
