@@ -8,5 +8,6 @@
 
 extern int	serve_main(int argc, char **argv);
 extern int	deliver_main(int argc, char **argv);
+extern int	follow_main(int argc, char **argv);
 
 #endif							/* RA_CONSOLE_COMMANDS_H */

@@ -13,6 +13,7 @@ static const char usage[] =
 	"Usage:\n"
 	"  risk-alert-console serve [OPTION]...    serve the console to browsers\n"
 	"  risk-alert-console deliver [OPTION]...  send alerts to webhooks, Slack and e-mail\n"
+	"  risk-alert-console follow [OPTION]...   watch tables of a database without risk_alert\n"
 	"  risk-alert-console --version\n"
 	"\n"
 	"Each command lists its options with --help.\n";
@@ -26,6 +27,8 @@ main(int argc, char **argv)
 		return serve_main(argc - 1, argv + 1);
 	if (strcmp(command, "deliver") == 0)
 		return deliver_main(argc - 1, argv + 1);
+	if (strcmp(command, "follow") == 0)
+		return follow_main(argc - 1, argv + 1);
 	if (strcmp(command, "--version") == 0 || strcmp(command, "-V") == 0)
 	{
 		puts("risk-alert-console " RA_CONSOLE_VERSION);

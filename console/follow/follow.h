@@ -1,0 +1,83 @@
+/*
+ * follow.h
+ *	  What the files of "risk-alert-console follow" share.
+ */
+#ifndef RA_CONSOLE_FOLLOW_H
+#define RA_CONSOLE_FOLLOW_H
+
+#include <libpq-fe.h>
+#include <stdbool.h>
+
+/* A table to follow */
+typedef struct FoTable
+{
+	/* from the command line; all but the first may be NULL */
+	const char *given;
+	const char *event_time;		/* NULL: a referenced table, not a stream */
+	const char *key;
+	const char *reserve;
+
+	/* from fo_check_table(); names are quoted */
+	const char *schema;
+	const char *name;			/* with its schema */
+	const char *time_column;
+	const char *key_columns;
+	const PGresult *columns;	/* see FO_COLUMN_... */
+	bool		listed;			/* it is published with a column list */
+} FoTable;
+
+enum
+{
+	FO_COLUMN_NAME, FO_COLUMN_TYPE, FO_COLUMN_ARRAY, FO_COLUMN_EXTENSION
+};
+
+typedef struct Follow
+{
+	PGconn	   *source;
+	PGconn	   *target;			/* the risk server */
+	const char *name;			/* of the publication, the slot and the subscription */
+	bool		dry_run;
+	bool		subscribed;		/* the subscription exists */
+	int			obstacles;		/* how many fo_obstacle() has reported */
+	FoTable    *tables;
+	int			ntables;
+} Follow;
+
+extern Follow follow;
+
+/*
+ * sql.c.  An error ends the program.  Results and strings are valid until it ends, and are not freed
+ * by the caller.  Queries take their parameters as a list that ends with NULL.
+ */
+extern PGconn *fo_connect(const char *conninfo, const char *what);
+extern PGresult *fo_query(PGconn *conn, const char *sql,...) __attribute__((sentinel));
+extern const char *fo_format(const char *format,...) __attribute__((format(printf, 1, 2)));
+extern const char *fo_identifier(const char *name);
+extern const char *fo_literal(const char *value);
+
+/* Does the query return a row? */
+#define fo_exists(...) (PQntuples(fo_query(__VA_ARGS__, NULL)) > 0)
+
+/* Run a statement that changes something; in a dry run, print it instead */
+extern void fo_change(PGconn *conn, const char *format,...) __attribute__((format(printf, 2, 3)));
+
+/* Report why the tables cannot be followed, and what to do */
+extern void fo_obstacle(const char *problem, const char *remedy);
+
+/* The source's connection string for the subscription */
+extern const char *fo_conninfo(const char *given, bool with_password);
+
+/* source.c */
+extern void fo_check_source(const char *conninfo);
+extern void fo_check_table(FoTable *table);
+extern void fo_publish(const FoTable *table);
+extern void fo_drop_at_source(void);
+
+/* target.c */
+extern void fo_check_target(void);
+extern void fo_create_table(const FoTable *table);
+extern void fo_subscribe(const char *conninfo);
+extern void fo_await_copy(void);
+extern void fo_unsubscribe(void);
+
+#endif							/* RA_CONSOLE_FOLLOW_H */

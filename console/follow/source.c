@@ -1,0 +1,194 @@
+/*
+ * source.c
+ *	  Checks the source and its tables, and publishes them.
+ *
+ * The role needs to own the tables, to create a publication, and to replicate; no superuser.
+ *
+ * Publishing a table makes its UPDATEs and DELETEs fail if it has no replica identity, or if a column
+ * list does not cover the identity, which no list does for FULL.  That goes for future partitions
+ * too, which get only the primary key.  So such tables are refused, or published without a list.
+ */
+#include "follow.h"
+#include "log.h"
+
+/* What is wrong with the server, and the remedy.  $1 is our name, $2 whether we are subscribed. */
+static const char server_problems[] =
+"SELECT problem, remedy FROM (SELECT) x LEFT JOIN pg_replication_slots s ON s.slot_name = $1::text, LATERAL (VALUES"
+" (pg_is_in_recovery(), 'the source is a standby', 'Name the primary.'),"
+" (current_setting('wal_level') <> 'logical', 'wal_level is not logical at the source',"
+"  'Set wal_level = logical, and restart it. RDS and Aurora: rds.logical_replication = 1."
+" Cloud SQL: cloudsql.logical_decoding = on.'),"
+" (current_setting('synchronous_standby_names') ~ '[*]', 'commits at the source could wait for the risk server',"
+"  'Name the standbys in synchronous_standby_names, instead of *.'),"
+" (NOT $2 AND s IS NULL AND (SELECT count(*) + 2 FROM pg_replication_slots)"
+"                           > current_setting('max_replication_slots')::int,"
+"  'the source has fewer than two free replication slots', 'Raise max_replication_slots, and restart it.'),"
+" (NOT $2 AND s.slot_name IS NOT NULL, format('the source has a slot \"%s\" already', $1),"
+"  'If another risk server uses it, choose another --name. If it is left over, run this command with --drop.'),"
+" ($2 AND (s.database IS DISTINCT FROM current_database() OR s.wal_status = 'lost'),"
+"  format('subscription \"%s\" exists, but this source has no usable slot for it', $1),"
+"  'For a second source, choose another --name. If the slot is lost, run this command with --drop, and begin again.'),"
+" (NOT has_database_privilege(current_database(), 'CREATE') AND $1 NOT IN (SELECT pubname FROM pg_publication),"
+"  'the role may not create a publication', format('GRANT CREATE ON DATABASE %I TO %I', current_database(), user))"
+") v (holds, problem, remedy) WHERE holds";
+
+/* Table $1, with its replica identity or else its primary key, and whether a partition has FULL */
+#define TABLE_FACTS \
+"WITH t AS (SELECT c.*, n.nspname, format('%I.%I', n.nspname, c.relname) AS name," \
+"  ARRAY(SELECT a.attname::text FROM pg_index i, unnest(i.indkey) WITH ORDINALITY k (attnum, n), pg_attribute a" \
+"         WHERE i.indrelid = c.oid AND i.indimmediate AND i.indisvalid AND k.n <= i.indnkeyatts" \
+"           AND CASE c.relreplident WHEN 'i' THEN i.indisreplident ELSE i.indisprimary END" \
+"           AND (a.attrelid, a.attnum) = (c.oid, k.attnum) ORDER BY k.n) AS identity," \
+"  ARRAY(SELECT attname::text FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped" \
+"           AND attgenerated = '') AS columns," \
+"  ARRAY(SELECT attname::text FROM pg_attribute WHERE attrelid = c.oid AND attgenerated <> '') AS generated," \
+"  ARRAY(SELECT (parse_ident(k))[1] FROM unnest(string_to_array($2, ',')) k) AS key," \
+"  (parse_ident(NULLIF($3, '')))[1] AS event_time," \
+"  c.relreplident = 'f' OR EXISTS (SELECT FROM pg_partition_tree(c.oid) p JOIN pg_class l ON l.oid = p.relid" \
+"                                   WHERE l.relreplident = 'f') AS is_full" \
+" FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = $1::regclass) "
+
+/* What is wrong with table $1, whose key may be $2 and whose event time may be $3 */
+static const char table_problems[] = TABLE_FACTS
+"SELECT format(problem, name), remedy FROM t, LATERAL (VALUES"
+" (relkind NOT IN ('r', 'p') OR relpersistence <> 'p' OR relispartition"
+"  OR relkind = 'r' AND t.oid IN (SELECT inhparent FROM pg_inherits),"
+"  '%s cannot be followed', 'Name a logged table without inheritance, or the root of a partitioned table.'),"
+" (NOT pg_has_role(relowner, 'USAGE'), 'only the owner of %s may publish it',"
+"  format('GRANT %s TO %I', relowner::regrole, user)),"
+" (row_security_active(t.oid), 'row-level security would hide rows of %s from the copy',"
+"  format('ALTER ROLE %I BYPASSRLS', user)),"
+" (identity = '{}' AND (relreplident <> 'f' OR key = '{}' OR relkind = 'p'),"
+"  '%s has no primary key that is not deferrable', 'Add one. Without it, publishing would make UPDATE and DELETE fail.'),"
+" (identity && generated OR is_full AND generated <> '{}' AND current_setting('server_version_num')::int >= 180000,"
+"  'the replica identity of %s has a generated column', 'Choose another one with ALTER TABLE ... REPLICA IDENTITY.'),"
+" (NOT key <@ CASE relreplident WHEN 'f' THEN columns ELSE identity END,"
+"  '--key is not a part of the key of %s', 'Choose among: ' || array_to_string(identity, ', ')),"
+" (event_time <> ALL (columns), '--event-time names no replicated column of %s',"
+"  'Choose among: ' || array_to_string(columns, ', '))"
+") v (holds, problem, remedy) WHERE holds"
+" UNION ALL SELECT format('with its replica identity, publishing %s could make UPDATE and DELETE fail', l.oid::regclass),"
+"                  format('ALTER TABLE %s REPLICA IDENTITY DEFAULT', l.oid::regclass)"
+" FROM t JOIN pg_class l ON l.oid = t.oid OR l.oid IN (SELECT relid FROM pg_partition_tree(t.oid))"
+" WHERE t.relkind IN ('r', 'p') AND (l.relreplident = 'n' OR l.relreplident = 'i' AND t.relkind = 'p')";
+
+/*
+ * The columns of table $1 with types that accept whatever the source's may come to hold: without a
+ * length or precision, the base type for a domain, and text for an enum or another type of the user's
+ */
+static const char column_types[] =
+"WITH RECURSIVE t (attnum, attname, type, is_array, depth) AS ("
+" SELECT attnum, attname, atttypid, false, 0 FROM pg_attribute"
+"  WHERE attrelid = $1::regclass AND attnum > 0 AND NOT attisdropped AND attgenerated = ''"
+" UNION ALL SELECT attnum, attname, CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END,"
+"                  is_array OR typtype <> 'd', depth + 1"
+"  FROM t JOIN pg_type y ON y.oid = t.type WHERE typtype = 'd' OR typinput = 'array_in'::regproc)"
+" SELECT DISTINCT ON (attnum) attname,"
+"  CASE WHEN e.oid IS NOT NULL OR typnamespace = 'pg_catalog'::regnamespace AND typname !~ '^reg'"
+"       THEN typname ELSE 'text' END, CASE WHEN is_array THEN '[]' END, e.extname"
+" FROM t JOIN pg_type y ON y.oid = t.type"
+" LEFT JOIN pg_depend d ON (d.classid, d.objid, d.deptype) = ('pg_type'::regclass, y.oid, 'e') AND y.typtype = 'b'"
+" LEFT JOIN pg_extension e ON e.oid = d.refobjid ORDER BY attnum, depth DESC";
+
+static int	report(const PGresult *problems);
+static const char *join_identifiers(const PGresult *rows, int column);
+
+void
+fo_check_source(const char *conninfo)
+{
+	PGconn	   *probe;
+
+	if (PQserverVersion(follow.source) < 130000)
+	{
+		fo_obstacle("the source is older than PostgreSQL 13", "Upgrade it, or make the subscription by hand.");
+		return;
+	}
+	(void) report(fo_query(follow.source, server_problems, follow.name, follow.subscribed ? "t" : "f", NULL));
+
+	/* each service grants this in its own way, so try it */
+	probe = PQconnectdbParams((const char *[]) {"connect_timeout", "dbname", "replication", NULL},
+							  (const char *[]) {"30", conninfo, "database", NULL}, 1);
+	if (PQstatus(probe) != CONNECTION_OK)
+		fo_obstacle(fo_format("could not connect to the source for replication: %s", PQerrorMessage(probe)),
+					fo_format(fo_exists(follow.source, "SELECT FROM pg_roles WHERE rolname = 'rds_replication'") ?
+							  "GRANT rds_replication TO %s" : "ALTER ROLE %s REPLICATION",
+							  fo_identifier(PQuser(follow.source))));
+	PQfinish(probe);
+	if (fo_exists(follow.source, "SELECT WHERE current_setting('max_slot_wal_keep_size') = '-1'"))
+		log_line("warning: while the risk server is away, the source keeps WAL until its disk is full;"
+				 " set max_slot_wal_keep_size there");
+}
+
+void
+fo_check_table(FoTable *table)
+{
+	const char *key = table->key != NULL ? table->key : "";
+	const char *event_time = table->event_time != NULL ? table->event_time : "";
+	PGresult   *facts;
+
+	if (report(fo_query(follow.source, table_problems, table->given, key, event_time, NULL)) > 0)
+		return;
+	facts = fo_query(follow.source, TABLE_FACTS "SELECT nspname, relname, event_time, is_full,"
+					 " array_to_string(generated, ', '), unnest(COALESCE(NULLIF(key, '{}'), identity)) FROM t",
+					 table->given, key, event_time, NULL);
+	table->schema = fo_identifier(PQgetvalue(facts, 0, 0));
+	table->name = fo_format("%s.%s", table->schema, fo_identifier(PQgetvalue(facts, 0, 1)));
+	table->time_column = fo_identifier(PQgetvalue(facts, 0, 2));
+	table->listed = PQgetvalue(facts, 0, 3)[0] == 'f' && PQserverVersion(follow.source) >= 150000;
+	table->key_columns = join_identifiers(facts, 5);
+	table->columns = fo_query(follow.source, column_types, table->given, NULL);
+	if (!table->listed)
+		log_line("warning: a new column of %s will stop the feed until this command is run again;"
+				 " to avoid that takes PostgreSQL 15, and a replica identity other than FULL", table->name);
+	if (PQgetlength(facts, 0, 4) > 0)
+		log_line("warning: generated columns of %s are left out: %s", table->name, PQgetvalue(facts, 0, 4));
+}
+
+void
+fo_publish(const FoTable *table)
+{
+	static bool exists = false;
+	const char *drop = "";
+
+	if (!exists && !fo_exists(follow.source, "SELECT FROM pg_publication WHERE pubname = $1", follow.name))
+		fo_change(follow.source, "CREATE PUBLICATION \"%s\" WITH (publish_via_partition_root)", follow.name);
+	exists = true;
+
+	/* in one transaction, so that no change of the table is left out */
+	if (fo_exists(follow.source, "SELECT FROM pg_publication_rel r JOIN pg_publication p ON p.oid = r.prpubid"
+				  " WHERE p.pubname = $1 AND r.prrelid = $2::regclass", follow.name, table->name))
+		drop = fo_format("ALTER PUBLICATION \"%s\" DROP TABLE ONLY %s; ", follow.name, table->name);
+	else if (fo_exists(follow.target, "SELECT FROM pg_subscription_rel WHERE srrelid = to_regclass($1)", table->name))
+		log_line("warning: %s was removed from the publication, and its changes since then are missing", table->name);
+	fo_change(follow.source, "BEGIN; %sALTER PUBLICATION \"%s\" ADD TABLE ONLY %s%s; COMMIT", drop, follow.name,
+			  table->name, table->listed ? fo_format(" (%s)", join_identifiers(table->columns, FO_COLUMN_NAME)) : "");
+}
+
+void
+fo_drop_at_source(void)
+{
+	/* this fails while somebody uses the slot, and then the publication stays too */
+	fo_change(follow.source, "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots"
+			  " WHERE slot_name = '%s' AND database = current_database()", follow.name);
+	fo_change(follow.source, "DROP PUBLICATION IF EXISTS \"%s\"", follow.name);
+}
+
+/* Report each row of a problem and its remedy, and return their number */
+static int
+report(const PGresult *problems)
+{
+	for (int i = 0; i < PQntuples(problems); i++)
+		fo_obstacle(PQgetvalue(problems, i, 0), PQgetvalue(problems, i, 1));
+	return PQntuples(problems);
+}
+
+/* Return a column of a result as a list of quoted names */
+static const char *
+join_identifiers(const PGresult *rows, int column)
+{
+	const char *list = "";
+
+	for (int i = 0; i < PQntuples(rows); i++)
+		list = fo_format("%s%s%s", list, i > 0 ? ", " : "", fo_identifier(PQgetvalue(rows, i, column)));
+	return list;
+}
