@@ -42,7 +42,7 @@ BEGIN
                           f.subscription, risk_alert_internal._accept_call(f.stream, 'feed_partition', part))
               FROM unnest(f.missing) m, risk_alert_internal._qualified(m) part;
 
-        CONTINUE WHEN NOT f.own OR f.problem IN ('gone', 'copying');
+        CONTINUE WHEN NOT f.own OR f.problem = 'gone' OR f.copying;
         RETURN QUERY
             WITH triggers AS (
                 SELECT g.tgname, g.tgenabled IN ('A', 'R') AS fires, p.proname

@@ -26,7 +26,7 @@ COMMENT ON FUNCTION risk_alert_internal._subscription_progress(oid, int, timesta
 
 -- An idle source confirms within wal_receiver_timeout that nothing is missing, so only a longer gap is "behind".
 CREATE FUNCTION risk_alert_internal._feeds()
-    RETURNS TABLE (stream_id int, relation regclass, subscription name, problem text, missing regclass[],
+    RETURNS TABLE (stream_id int, relation regclass, subscription name, problem text, copying bool, missing regclass[],
                    complete_at timestamptz)
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE ROWS 10
     SET search_path = pg_catalog, pg_temp
@@ -57,6 +57,7 @@ BEGIN
                     WHEN w.pid IS NULL OR p.failing THEN 'failing'
                     WHEN f.copying THEN 'copying'
                     WHEN GREATEST(p.complete_at, p.first_seen) < clock_timestamp() - far THEN 'behind' END,
+               f.copying,
                CASE WHEN NOT f.whole THEN ARRAY(
                     SELECT t.relid FROM risk_alert_internal._partitions(f.relation) t
                      WHERE t.isleaf AND t.relid NOT IN (

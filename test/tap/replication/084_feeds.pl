@@ -1,0 +1,100 @@
+# A subscription that was made by hand shows in view protection when it does not deliver, and rules
+# that wait do not take the missing rows for rows that never came.
+
+use strict;
+use warnings FATAL => 'all';
+
+use Feed;
+use RiskAlert;
+use Session;
+use Test::More;
+
+my ($source, $risk) = feed_nodes();
+my $table = q{
+CREATE TABLE pay (card int, step text, at timestamptz DEFAULT now(), PRIMARY KEY (card, step)) PARTITION BY LIST (step);
+CREATE TABLE opened PARTITION OF pay FOR VALUES IN ('open');
+CREATE TABLE closed PARTITION OF pay FOR VALUES IN ('close');};
+my $causes = q{SELECT string_agg(concat_ws(' ', name, state, substring(cause FROM '^[a-z ]*[a-z]')), '; ') FROM risk_alert.protection_causes};
+my $cards = 0;
+
+sub at_source { my ($sql) = @_; return $source->safe_psql('postgres', $sql); }
+sub sql { my ($sql) = @_; return $risk->safe_psql('postgres', $sql); }
+sub remedy { return sql(sql('SELECT remedy FROM risk_alert.protection')); }
+
+# Ten cards open, and nine close in time, while the feed is broken.
+sub survives
+{
+	my ($what, $break, $cause, $repair, $step) = @_;
+	my ($first, $last) = ($cards + 1, $cards += 10);
+	my $alerted = "SELECT string_agg(entity, ' ') FROM risk_alert.alerts WHERE substr(entity, 6)::int >= $first";
+
+	# no wait may end before the feed breaks, however slow this test is
+	my $worker = stop_worker($risk);
+	at_source("INSERT INTO pay SELECT n, 'open' FROM generate_series($first, $last) n");
+	wait_until($risk, "SELECT count(*) FROM pay WHERE card >= $first", 10);
+	$break->($first);
+	at_source("INSERT INTO pay SELECT card, '@{[ $step // 'close' ]}', at + '1 s' FROM pay WHERE card >= $first AND card < $last")
+	  if $source->{_pid};
+	kill 'CONT', $worker;
+	wait_until($risk, $causes, $cause);
+	wait_until($risk, "SELECT now() > max(at) + '4 s' FROM pay");
+	drain($risk) foreach 1 .. 3;
+	is(sql($alerted), '', "$what: it is a cause, and the rule that waits does not fire");
+	$repair->($first, $last);
+	wait_until($risk, "SELECT count(*) FROM risk_alert.timer", 0);
+	is(sql($alerted), "card=$last", '  afterwards it fires only for the card that did not close');
+	wait_until($risk, $causes, '');
+	return;
+}
+
+at_source("$table CREATE PUBLICATION pay FOR TABLE pay");
+sql(qq{$table
+CREATE EXTENSION risk_alert;
+CREATE INDEX ON pay (card, at);
+SELECT risk_alert.watch('pay', event_time => 'at', entity => 'card');
+SELECT risk_alert.create_feature('pay', 'closes', 'card', 'count(*)', '1 hour', filter => \$\$step <> 'open'\$\$);
+SELECT risk_alert.create_rule('pay', 'left_open', \$\$step = 'open' AND closes = 0\$\$, 60, wait => '3 s');
+CREATE SUBSCRIPTION pay CONNECTION '@{[ $source->connstr ]} dbname=postgres' PUBLICATION pay});
+
+ok(wait_until($risk, $causes, 'subscription off rows that arrive by logical replication are not captured'),
+	'a trigger that does not fire for replicated rows is a cause');
+remedy();
+is(sql($causes), '', '  which its remedy ends');
+
+sql(q{BEGIN; DROP TRIGGER risk_alert_capture ON pay; SELECT risk_alert.alter_stream('pay'); COMMIT});
+is(sql(q{SELECT DISTINCT tgenabled FROM pg_trigger WHERE tgname = 'risk_alert_capture'}), 'A',
+	'alter_stream() recreates the trigger for replicated rows too');
+
+sql(q{SELECT risk_alert.add_screen('pay')});
+is(sql($causes), 'feed_screen degraded the screen does not decide replicated rows', 'a screen that cannot fire is a cause');
+remedy();
+
+my $failing = 'feed off the subscription that feeds a table fails or cannot connect';
+survives('disabled', sub { sql('ALTER SUBSCRIPTION pay DISABLE'); wait_until($risk, 'SELECT count(pid) FROM pg_stat_subscription', 0) },
+	'feed off the subscription that feeds a table is disabled', \&remedy);
+survives('a new column', sub { at_source('ALTER TABLE pay ADD channel text') }, $failing,
+	sub { sql('ALTER TABLE pay ADD channel text') });
+
+# the closing rows are committed before the source goes down
+survives('the source is down', sub { sql('ALTER SUBSCRIPTION pay DISABLE');
+		wait_until($risk, 'SELECT count(pid) FROM pg_stat_subscription', 0);
+		at_source("INSERT INTO pay SELECT card, 'close', at + '1 s' FROM pay WHERE card BETWEEN $_[0] AND $_[0] + 8");
+		$source->stop; sql('ALTER SUBSCRIPTION pay ENABLE') },
+	$failing, sub { $source->start });
+
+my $blocker = session($risk);
+survives('far behind', sub { answer($blocker, "BEGIN; INSERT INTO pay VALUES ($_[0], 'close')") },
+	'feed degraded the subscription that feeds a table is far behind', sub { answer($blocker, 'ROLLBACK') });
+$blocker->quit;
+
+survives('a new partition', sub { $_->(q{CREATE TABLE voided PARTITION OF pay FOR VALUES IN ('void')}) foreach \&sql, \&at_source },
+	'feed_partition degraded no subscription feeds a partition', \&remedy, 'void');
+
+sql(q{CREATE TABLE local PARTITION OF pay DEFAULT; SELECT risk_alert.accept_cause('pay', 'feed_partition', 'public.local')});
+at_source(q{INSERT INTO pay VALUES (1000, 'open')});
+ok(wait_until($risk, q{SELECT count(*) FROM risk_alert.alerts WHERE entity = 'card=1000'}, 1),
+	'a partition that is local on purpose holds no rule back');
+
+sql('DROP SUBSCRIPTION pay');
+$_->stop foreach $risk, $source;
+done_testing();
