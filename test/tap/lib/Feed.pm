@@ -18,12 +18,14 @@ our @EXPORT = qw(feed_nodes follow_command follow caught_up);
 our $PASSWORD = q{it's \a secret};
 
 # Role "app" of the source is what a managed service gives: no superuser.  Reconnects and pings are quick.
+# $conf has further settings of the risk server.
 sub feed_nodes
 {
+	my ($conf) = @_;
 	my $source = new_node('source', init => { allows_streaming => 'logical' }, extension => 0,
 		conf => "shared_preload_libraries = ''\nmax_slot_wal_keep_size = 1GB");
 	my $risk = new_node('risk', extension => 0, conf => "wal_receiver_timeout = 4s\nwal_retrieve_retry_interval = 200ms\n"
-		  . "max_worker_processes = 16");
+		  . "max_worker_processes = 16\n" . ($conf // ''));
 
 	$source->safe_psql('postgres', qq{
 CREATE ROLE app LOGIN REPLICATION PASSWORD \$\$$PASSWORD\$\$;
