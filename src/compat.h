@@ -26,6 +26,7 @@
 #if PG_VERSION_NUM >= 180000
 #include "rewrite/rewriteHandler.h"
 #endif
+#include "replication/walreceiver.h"
 #include "storage/latch.h"
 #include "storage/lock.h"
 #include "utils/acl.h"
@@ -68,6 +69,19 @@ ra_owns_database(Oid dboid, Oid roleid)
 	return object_ownercheck(DatabaseRelationId, dboid, roleid);
 #else
 	return pg_database_ownercheck(dboid, roleid);
+#endif
+}
+
+/* Connect to a database for logical replication; NULL and *failure if that fails */
+static inline WalReceiverConn *
+ra_walrcv_connect(const char *conninfo, const char *application, char **failure)
+{
+#if PG_VERSION_NUM >= 170000
+	return walrcv_connect(conninfo, true, true, false, application, failure);
+#elif PG_VERSION_NUM >= 160000
+	return walrcv_connect(conninfo, true, false, application, failure);
+#else
+	return walrcv_connect(conninfo, true, application, failure);
 #endif
 }
 

@@ -50,7 +50,7 @@ static bool drop;
 static bool prepare;
 
 static int	read_options(int argc, char **argv);
-static void start_feed(bool streams);
+static void start_feed(bool new_streams);
 
 int
 follow_main(int argc, char **argv)
@@ -155,15 +155,18 @@ read_options(int argc, char **argv)
 	return -1;
 }
 
-/* Publish either the streams or the other tables, and wait until they are copied */
+/*
+ * Publish either the new streams or all other tables, and wait until they are copied.  Subscribed
+ * streams come first, since a refresh would drop one that has left the publication.
+ */
 static void
-start_feed(bool streams)
+start_feed(bool new_streams)
 {
 	bool		any = false;
 
 	for (int i = 0; i < follow.ntables; i++)
 	{
-		if ((follow.tables[i].event_time != NULL) != streams)
+		if ((follow.tables[i].event_time != NULL && !follow.tables[i].subscribed) != new_streams)
 			continue;
 		fo_publish(&follow.tables[i]);
 		any = true;

@@ -24,6 +24,9 @@ typedef struct FoTable
 	const char *key_columns;
 	const PGresult *columns;	/* see FO_COLUMN_... */
 	bool		listed;			/* it is published with a column list */
+
+	/* from fo_create_table() */
+	bool		subscribed;		/* an earlier run has subscribed to it */
 } FoTable;
 
 enum
@@ -75,7 +78,7 @@ extern void fo_drop_at_source(void);
 
 /* target.c */
 extern void fo_check_target(void);
-extern void fo_create_table(const FoTable *table);
+extern void fo_create_table(FoTable *table);
 extern void fo_subscribe(const char *conninfo);
 extern void fo_await_copy(void);
 extern void fo_unsubscribe(void);

@@ -158,7 +158,7 @@ fo_publish(const FoTable *table)
 	if (fo_exists(follow.source, "SELECT FROM pg_publication_rel r JOIN pg_publication p ON p.oid = r.prpubid"
 				  " WHERE p.pubname = $1 AND r.prrelid = $2::regclass", follow.name, table->name))
 		drop = fo_format("ALTER PUBLICATION \"%s\" DROP TABLE ONLY %s; ", follow.name, table->name);
-	else if (fo_exists(follow.target, "SELECT FROM pg_subscription_rel WHERE srrelid = to_regclass($1)", table->name))
+	else if (table->subscribed)
 		log_line("warning: %s was removed from the publication, and its changes since then are missing", table->name);
 	fo_change(follow.source, "BEGIN; %sALTER PUBLICATION \"%s\" ADD TABLE ONLY %s%s; COMMIT", drop, follow.name,
 			  table->name, table->listed ? fo_format(" (%s)", join_identifiers(table->columns, FO_COLUMN_NAME)) : "");

@@ -22,6 +22,8 @@
 /* The copy has failed if no process has worked on it for this long */
 #define PATIENCE_SECONDS 60
 
+#define HAS_COLUMN "SELECT FROM pg_attribute WHERE attrelid = $1::regclass AND attname = $2"
+
 #define HAS_TRIGGER \
 "SELECT FROM pg_trigger WHERE tgrelid = to_regclass($1) AND tgtype & 1 = 1 AND tgfoid = to_regproc('risk_alert.' || $2)"
 
@@ -30,6 +32,7 @@
 " WHERE subname = $1 AND subdbid = (SELECT oid FROM pg_database WHERE datname = current_database())"
 
 static void add_columns(const FoTable *table, bool exists);
+static void check_renamed(const FoTable *table, const char *added);
 static void add_reservations(const FoTable *table);
 
 void
@@ -51,14 +54,13 @@ fo_check_target(void)
 }
 
 void
-fo_create_table(const FoTable *table)
+fo_create_table(FoTable *table)
 {
 	bool		exists = fo_exists(follow.target, "SELECT WHERE to_regclass($1) IS NOT NULL", table->name);
 
-	if (exists &&
-		!fo_exists(follow.target, "SELECT FROM pg_subscription_rel WHERE srrelid = $2::regclass"
-				   " AND srsubid = (" HAS_SUBSCRIPTION ")", follow.name, table->name) &&
-		fo_exists(follow.target, fo_format("SELECT FROM %s LIMIT 1", table->name)))
+	table->subscribed = fo_exists(follow.target, "SELECT FROM pg_subscription_rel WHERE srrelid = to_regclass($2)"
+								  " AND srsubid = (" HAS_SUBSCRIPTION ")", follow.name, table->name);
+	if (exists && !table->subscribed && fo_exists(follow.target, fo_format("SELECT FROM %s LIMIT 1", table->name)))
 	{
 		fo_obstacle(fo_format("%s has rows on the risk server, with which the copy could collide", table->name),
 					fo_format("TRUNCATE %s -- there, after saving what you need", table->name));
@@ -91,8 +93,7 @@ add_columns(const FoTable *table, bool exists)
 		const char *extension = PQgetvalue(table->columns, i, FO_COLUMN_EXTENSION);
 		const char *column;
 
-		if (exists && fo_exists(follow.target, "SELECT FROM pg_attribute WHERE attrelid = $1::regclass"
-								" AND attname = $2", table->name, name))
+		if (exists && fo_exists(follow.target, HAS_COLUMN, table->name, name))
 			continue;
 		if (fo_exists(follow.target, "SELECT FROM pg_available_extensions WHERE name = $1", extension))
 			fo_change(follow.target, "CREATE EXTENSION IF NOT EXISTS %s CASCADE", fo_identifier(extension));
@@ -105,12 +106,35 @@ add_columns(const FoTable *table, bool exists)
 			list = fo_format("%s%s, ", list, column);
 			continue;
 		}
+		check_renamed(table, name);
 		fo_change(follow.target, "ALTER TABLE %s ADD COLUMN %s", table->name, column);
 		log_line("warning: new column %s of %s is NULL in the rows that are here already", fo_identifier(name),
 				 table->name);
 	}
 	if (!exists)
 		fo_change(follow.target, "CREATE TABLE %s (%sPRIMARY KEY (%s))", table->name, list, table->key_columns);
+}
+
+/* If the source lacks a column that rules use, the new one may be that: they would read NULL from now on */
+static void
+check_renamed(const FoTable *table, const char *added)
+{
+	PGresult   *used = fo_query(follow.target,
+		"SELECT attname FROM pg_attribute WHERE attrelid = $1::regclass AND attgenerated = '' AND attname !~ '^risk_'"
+		" AND ('pg_trigger'::regclass, attrelid, attnum) IN (SELECT classid, refobjid, refobjsubid FROM pg_depend)",
+		table->name, NULL);
+
+	for (int i = 0; i < PQntuples(used); i++)
+	{
+		const char *name = PQgetvalue(used, i, 0);
+
+		if (fo_exists(follow.source, HAS_COLUMN, table->name, name))
+			continue;
+		fo_obstacle(fo_format("rules use column %s, which %s lacks at the source", fo_identifier(name), table->name),
+					fo_format("ALTER TABLE %s RENAME %s TO %s -- on the risk server; or add that column there yourself",
+							  table->name, fo_identifier(name), fo_identifier(added)));
+		exit(EXIT_FAILURE);
+	}
 }
 
 /* Let decide() store a row before the payment, which replaces it when it arrives */

@@ -12,11 +12,13 @@
 #include "access/xact.h"
 #include "executor/spi.h"
 #include "miscadmin.h"
+#include "replication/walreceiver.h"
 #include "utils/snapmgr.h"
 #include "utils/timestamp.h"
 
 #include "guc.h"
 #include "rules/load/ruleset.h"
+#include "worker/publications.h"
 #include "worker/stats/statistics.h"
 #include "worker/subscriptions.h"
 #include "worker/worker.h"
@@ -33,6 +35,9 @@
 /* Between two looks at the subscriptions, and if there are none */
 #define FEEDS_MS 1000
 #define NO_FEEDS_MS 5000
+
+/* Between two checks of their publications, if wal_receiver_timeout is off */
+#define PUBLICATIONS_MS 30000
 
 static bool is_due(TimestampTz *next, int pause);
 static bool run_job(const char *sql, void (*then) (void));
@@ -82,10 +87,16 @@ void
 ra_feeds_tick(void)
 {
 	static TimestampTz next = 0;
+	static TimestampTz next_check = 0;
 
-	if (is_due(&next, NO_FEEDS_MS) &&
-		run_job("SELECT count(*) > 0 FROM risk_alert_internal._feeds()", ra_subscriptions_void))
-		next = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), FEEDS_MS);
+	if (!is_due(&next, NO_FEEDS_MS) ||
+		!run_job("SELECT count(*) > 0 FROM risk_alert_internal._feeds()", ra_subscriptions_void))
+		return;
+	next = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), FEEDS_MS);
+
+	/* as often as an idle subscription pings its source */
+	if (is_due(&next_check, wal_receiver_timeout > 0 ? wal_receiver_timeout / 2 : PUBLICATIONS_MS))
+		ra_publications_start();
 }
 
 /*

@@ -27,6 +27,9 @@ BEGIN
                     ('failing', true, 'the subscription that feeds a table fails or cannot connect',
                      'Look for its error in the server log. If a column or table is missing, add it, or run '
                      'risk-alert-console follow again.'),
+                    ('unpublished', true, 'the source no longer publishes a table',
+                     'Add it to the publication again, or run risk-alert-console follow again. Its changes in between '
+                     'are missing.'),
                     ('copying', false, 'a subscription has not finished copying a table',
                      'SELECT * FROM pg_stat_progress_copy -- if that does not advance, the server log says why'),
                     ('behind', false, 'the subscription that feeds a table is far behind',

@@ -9,6 +9,16 @@ COMMENT ON COLUMN risk_alert.followed.relation IS 'the table, which may be gone'
 COMMENT ON COLUMN risk_alert.followed.since IS 'rows of the initial copy with an earlier event time are history';
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.followed', '');
 
+-- Not dumped, since OIDs change; src/worker/publications.c fills it
+CREATE TABLE risk_alert.unpublished (
+    subscription oid,
+    relation     oid,
+    PRIMARY KEY (subscription, relation)
+);
+COMMENT ON TABLE risk_alert.unpublished IS 'subscribed tables that their source no longer publishes';
+COMMENT ON COLUMN risk_alert.unpublished.subscription IS 'the subscription, which may be gone';
+COMMENT ON COLUMN risk_alert.unpublished.relation IS 'the table or partition';
+
 CREATE FUNCTION risk_alert.confirm() RETURNS trigger
     LANGUAGE c AS 'MODULE_PATHNAME', 'ra_confirm';
 COMMENT ON FUNCTION risk_alert.confirm() IS
@@ -25,6 +35,7 @@ COMMENT ON FUNCTION risk_alert_internal._subscription_progress(oid, int, timesta
     'internal: takes an observation of a running subscription, and returns until when it has applied everything';
 
 -- An idle source confirms within wal_receiver_timeout that nothing is missing, so only a longer gap is "behind".
+-- Single partitions that are no longer published are no problem: the source drops old ones.
 CREATE FUNCTION risk_alert_internal._feeds()
     RETURNS TABLE (stream_id int, relation regclass, subscription name, problem text, copying bool, missing regclass[],
                    complete_at timestamptz)
@@ -42,19 +53,22 @@ BEGIN
     RETURN QUERY
         WITH subscribed AS MATERIALIZED (
             SELECT COALESCE(pg_partition_root(b.srrelid), b.srrelid::regclass) AS relation, b.srsubid, b.srrelid,
-                   b.srsubstate NOT IN ('s', 'r') AS copying
+                   b.srsubstate NOT IN ('s', 'r') AS copying,
+                   (b.srsubid, b.srrelid) IN (SELECT x.subscription, x.relation FROM risk_alert.unpublished x) AS unpublished
               FROM pg_subscription_rel b
         ), fed AS (
-            SELECT b.relation, b.srsubid, bool_or(b.copying) AS copying, bool_or(b.srrelid = b.relation) AS whole
+            SELECT b.relation, b.srsubid, bool_or(b.copying) AS copying, bool_or(b.srrelid = b.relation) AS whole,
+                   bool_or(b.unpublished AND b.srrelid = b.relation) OR bool_and(b.unpublished) AS unpublished
               FROM subscribed b GROUP BY 1, 2
              UNION ALL
-            SELECT f.relation, NULL, false, true FROM risk_alert.followed f
+            SELECT f.relation, NULL, false, true, false FROM risk_alert.followed f
              WHERE f.relation NOT IN (SELECT b.relation FROM subscribed b)
         )
         SELECT u.stream_id, f.relation, s.subname,
                CASE WHEN s.oid IS NULL THEN 'gone'
                     WHEN NOT s.subenabled THEN 'disabled'
                     WHEN w.pid IS NULL OR p.failing THEN 'failing'
+                    WHEN f.unpublished THEN 'unpublished'
                     WHEN f.copying THEN 'copying'
                     WHEN GREATEST(p.complete_at, p.first_seen) < clock_timestamp() - far THEN 'behind' END,
                f.copying,
@@ -63,7 +77,7 @@ BEGIN
                      WHERE t.isleaf AND t.relid NOT IN (
                             SELECT l.relid FROM subscribed b, risk_alert_internal._partitions(b.srrelid) l
                              WHERE b.relation = f.relation)) END,
-               CASE WHEN f.copying OR p.complete_at IS NULL THEN '-infinity' ELSE p.complete_at END
+               CASE WHEN f.copying OR f.unpublished OR p.complete_at IS NULL THEN '-infinity' ELSE p.complete_at END
           FROM fed f
           JOIN (SELECT t.stream_id, t.relation FROM risk_alert.stream t
                  UNION SELECT r.stream_id, r.relation FROM risk_alert.reference r) u USING (relation)
@@ -122,3 +136,23 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._voidings() IS
     'internal: the statements that delete reservations which no payment has confirmed in time';
+
+-- Only running subscriptions are asked about, so their connection strings have passed the server's checks.
+CREATE FUNCTION risk_alert_internal._publication_queries(OUT subid oid, OUT subname name, OUT conninfo text, OUT query text)
+    RETURNS SETOF record
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT s.oid, s.subname, s.subconninfo,
+           format('SELECT ARRAY(SELECT t.id::pg_catalog.oid FROM (VALUES %s) t (id, nspname, relname) '
+                  'WHERE (t.nspname, t.relname) NOT IN (SELECT schemaname::pg_catalog.text, tablename::pg_catalog.text '
+                  'FROM pg_catalog.pg_publication_tables WHERE pubname = ANY (%L)))',
+                  string_agg(format('(%s, %L, %L)', c.oid, n.nspname, c.relname), ', '), s.subpublications)
+      FROM pg_subscription s JOIN pg_subscription_rel b ON b.srsubid = s.oid
+      JOIN pg_class c ON c.oid = b.srrelid JOIN pg_namespace n ON n.oid = c.relnamespace
+     WHERE s.subname IN (SELECT f.subscription FROM risk_alert_internal._feeds() f
+                          WHERE COALESCE(f.problem, '') NOT IN ('disabled', 'failing'))
+     GROUP BY s.oid, s.subname, s.subconninfo, s.subpublications
+$$;
+COMMENT ON FUNCTION risk_alert_internal._publication_queries() IS
+    'internal: for each subscription that feeds a stream, the query that asks its source for unpublished tables';

@@ -6,6 +6,7 @@ use warnings FATAL => 'all';
 
 use Feed;
 use IPC::Run;
+use Readme;
 use RiskAlert;
 use Session;
 use Test::More;
@@ -131,6 +132,10 @@ pay('web', 3, 1);
 caught_up($source, $risk);
 is(sql(q{SELECT channel FROM payments WHERE id = 'web'}), 'web', '  which is replicated from then on');
 
+at_source('ALTER TABLE payments RENAME amount TO total');
+like(run_follow(@tables), qr/^1 .*RENAME "amount" TO "total"/s, 'a renamed column that rules use is not taken for a new one');
+at_source('ALTER TABLE payments RENAME total TO amount');
+
 # ---- decision first ----
 
 sql(q{SELECT risk_alert.alter_rule('payments', 'large', condition => 'amount > 500'); SELECT risk_alert.drop_reference('payments', 's')});
@@ -162,7 +167,27 @@ ok(wait_until($risk, q{SELECT string_agg(id || ' ' || risk_decision, ', ' ORDER 
 		'p2 deny, p5 approve'), 'afterwards only the reservation that was not paid is; a denied row stays');
 is(decide('p6', 7, 400), 'approve|f', '  which frees its part of the limit');
 
+# ---- the guide's trigger for an application that cannot change ----
+
+my ($guide) = grep { $_->{text} =~ /CREATE FOREIGN TABLE/ } readme_blocks('doc/managed.md');
+sql('CREATE ROLE checkout LOGIN IN ROLE risk_alert_scorer; GRANT SELECT, INSERT ON payments TO checkout');
+$source->safe_psql('postgres', $guide->{text} =~ s/host '.*?'/host '@{[ $risk->host ]}', port '@{[ $risk->port ]}'/r
+	  =~ s/dbname 'risk'/dbname 'postgres'/r =~ s/sslmode 'require'/sslmode 'disable'/r
+	  =~ s/password '.*?'/password_required 'false'/r);
+pay('f1', 20, 400);
+like(eval { pay('f2', 20, 601) } // $@, qr/payment denied/, 'through postgres_fdw, the source refuses a payment');
+pay('f3', 20, 600);
+caught_up($source, $risk);
+is(sql(q{SELECT string_agg(concat_ws(' ', id, risk_decision, risk_reserved_until), ', ' ORDER BY id) FROM payments WHERE card = 20}),
+	'f1 approve, f3 review', '  and the others count once');
+
 # ---- the end ----
+
+at_source('ALTER TABLE payments DROP channel CASCADE');
+ok(wait_until($risk, q{SELECT state, cause ~ 'no longer publishes' FROM risk_alert.protection}, 'off|t'),
+	'a table that a migration has removed from the publication is a cause');
+like(run_follow(@tables), qr/^0 .*changes since then are missing/s, '  and running it again says what was lost');
+ok(wait_until($risk, 'SELECT state FROM risk_alert.protection', 'protecting'), '  and mends the rest');
 
 sql('CREATE DATABASE second');
 like(run_follow(@tables, '--database' => $risk->connstr('second')), qr/^1 .*another --name/s, 'a second risk server needs another name');
