@@ -32,7 +32,7 @@ fo_connect(const char *conninfo, const char *what)
 	}
 
 	/* never keep others waiting in a lock's queue for long; but creating a slot takes its time */
-	(void) fo_query(conn, "SET client_min_messages = warning; SET lock_timeout = '10s';"
+	(void) fo_query(conn, "SET client_min_messages = warning; SET lock_timeout = '3s';"
 					" SET statement_timeout = 0; SET DateStyle = ISO", NULL);
 	return conn;
 }

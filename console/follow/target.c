@@ -159,8 +159,10 @@ add_reservations(const FoTable *table)
 				  " risk_alert.confirm('risk_reserved_until', 'risk_decision', 'risk_score', 'risk_result')", name);
 		fo_change(follow.target, "ALTER TABLE %s ENABLE REPLICA TRIGGER risk_alert_confirm", name);
 	}
-	fo_change(follow.target, "ALTER TABLE %s ALTER risk_reserved_until SET DEFAULT clock_timestamp() + interval %s",
-			  name, fo_literal(table->reserve));
+	if (!fo_exists(follow.target, "SELECT FROM pg_attrdef WHERE adrelid = to_regclass($1) AND pg_get_expr(adbin, adrelid)"
+				   " = format('(clock_timestamp() + %L::interval)', $2::interval)", name, table->reserve))
+		fo_change(follow.target, "ALTER TABLE %s ALTER risk_reserved_until SET DEFAULT clock_timestamp() + interval %s",
+				  name, fo_literal(table->reserve));
 	if (!fo_exists(follow.target, HAS_TRIGGER, name, "screen"))
 		fo_change(follow.target, "SELECT risk_alert.add_screen(name, 'risk_score', 'risk_decision',"
 				  " concurrency => 'serial', result_column => 'risk_result')"
@@ -192,7 +194,7 @@ fo_subscribe(const char *conninfo)
 		puts("creating the slot, which waits for the source's open transactions");
 	fo_change(follow.source, "SET lock_timeout = 0");
 	fo_change(follow.source, "SELECT pg_create_logical_replication_slot('%s', 'pgoutput')", follow.name);
-	fo_change(follow.source, "SET lock_timeout = '10s'");
+	fo_change(follow.source, "SET lock_timeout = '3s'");
 	fo_change(follow.target, "ALTER SUBSCRIPTION \"%s\" ENABLE", follow.name);
 	follow.subscribed = true;
 }
