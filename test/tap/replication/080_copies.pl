@@ -42,7 +42,8 @@ my $alerted = q{SELECT string_agg(event_key, ' ' ORDER BY event_key::int) FROM r
 SELECT features->>'card_n' FROM risk_alert.risk_assess('payments', '{"payment_id": 0, "card_id": 1, "amount": 1, "created_at": "2026-01-05 00:31Z"}')}), 3,
 		'but they are history for the subscriber\'s own');
 
-	my $finding = q{SELECT level, object, description, remediation FROM risk_alert.check_setup() WHERE name = 'subscription'};
+	my $finding = q{SELECT level, object, description, split_part(remediation, ' --', 1)
+		FROM risk_alert.check_setup() WHERE name = 'subscription'};
 	is($subscriber->safe_psql('postgres', $finding),
 		'warning|payments|rows that arrive by logical replication are not captured|ALTER TABLE public.payments ENABLE ALWAYS TRIGGER risk_alert_capture',
 		'check_setup() tells, and how to have them scored');
