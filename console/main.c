@@ -14,6 +14,7 @@ static const char usage[] =
 	"  risk-alert-console serve [OPTION]...    serve the console to browsers\n"
 	"  risk-alert-console api [OPTION]...      serve the HTTP API to applications\n"
 	"  risk-alert-console deliver [OPTION]...  send alerts to webhooks, Slack and e-mail\n"
+	"  risk-alert-console follow [OPTION]...   watch tables of a database without risk_alert\n"
 	"  risk-alert-console --version\n"
 	"\n"
 	"Each command lists its options with --help.\n";
@@ -29,6 +30,8 @@ main(int argc, char **argv)
 		return api_main(argc - 1, argv + 1);
 	if (strcmp(command, "deliver") == 0)
 		return deliver_main(argc - 1, argv + 1);
+	if (strcmp(command, "follow") == 0)
+		return follow_main(argc - 1, argv + 1);
 	if (strcmp(command, "--version") == 0 || strcmp(command, "-V") == 0)
 	{
 		puts("risk-alert-console " RA_CONSOLE_VERSION);
