@@ -32,14 +32,14 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
         proposal: stream; refused_event: stream rules role; renamed_column: stream; rule: name;
         rule_hour: stream rule; rule_set: stream; snooze: stream rules; stream: name;
         renamed_member: object former_name latest_name; accepted_cause: object; known_table: names screen;
-        lapse: object'),
+        lapse: object; api_key: name'),
     ('exempt: keywords and digests', 'delivery: event severity decision status;
         destination: kind severities events urgent feed_cursor; alarm_state: about; alert: decision severity status outcome;
         alert_change: action old_status new_status outcome old_decision new_decision old_severity
         new_severity; alert_deadline: severity; failed_evaluation: sqlstate;
         feature: function counts; fence: key_type; model: status digest; model_file: digest format;
         rule: severity status decision; alert_event: decision; cluster_stream: scope;
-        accepted_cause: name; lapse: name state level reported'),
+        accepted_cause: name; lapse: name state level reported; api_key: hash'),
     ('exempt: nodes and their transactions', 'alert_range: node;
         global_by_hand: gid node decision decided_by register told;
         global_commit: gid participants parts; global_comparison: node;
