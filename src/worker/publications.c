@@ -1,10 +1,11 @@
 /*
  * publications.c
- *	  A short-lived process that asks sources whether they still publish the subscribed tables.
+ *	  A short-lived process that asks sources what is wrong with their publications.
  *
- * A table leaves its publication if it is rebuilt, or if a column of its column list is dropped with
- * CASCADE, as some migration tools do.  The subscription then looks healthy, and only the source
- * knows.  The worker must not wait for a network, so it leaves the question to this process.
+ * A table leaves its publication if it is rebuilt, or if a column of its column list is dropped
+ * with CASCADE, as some migration tools do.  REPLICA IDENTITY FULL makes its UPDATEs fail.  The
+ * subscription then looks healthy, and only the source knows.  The worker must not wait for a
+ * network, so it leaves the question to this process.
  */
 #include "postgres.h"
 
@@ -103,7 +104,7 @@ ask_source(HeapTuple question, TupleDesc desc)
 
 	if (conn != NULL)
 	{
-		result = walrcv_exec(conn, SPI_getvalue(question, desc, 4), 1, (Oid[]) {OIDARRAYOID});
+		result = walrcv_exec(conn, SPI_getvalue(question, desc, 4), 1, (Oid[]) {JSONBOID});
 		walrcv_disconnect(conn);
 	}
 	if (result == NULL || result->status != WALRCV_OK_TUPLES)
@@ -118,11 +119,8 @@ ask_source(HeapTuple question, TupleDesc desc)
 	if (!tuplestore_gettupleslot(result->tuplestore, true, false, slot))
 		return;
 	arguments[1] = slot_getattr(slot, 1, &isnull);
-	if (SPI_execute_with_args("WITH d AS (DELETE FROM risk_alert.unpublished"
-							  " WHERE subscription = $1 AND relation <> ALL ($2)"
-							  " OR subscription NOT IN (SELECT oid FROM pg_subscription))"
-							  " INSERT INTO risk_alert.unpublished SELECT $1, unnest($2)"
-							  " ON CONFLICT DO NOTHING", 2, (Oid[]) {OIDOID, OIDARRAYOID}, arguments,
-							  isnull ? " n" : NULL, false, 0) != SPI_OK_INSERT)
-		elog(ERROR, "could not record the tables that are not published");
+	if (SPI_execute_with_args("SELECT risk_alert_internal._record_publication_faults($1, $2)", 2,
+							  (Oid[]) {OIDOID, JSONBOID}, arguments, isnull ? " n" : NULL, false,
+							  0) != SPI_OK_SELECT)
+		elog(ERROR, "could not record the faults of publications");
 }

@@ -30,6 +30,9 @@ BEGIN
                     ('unpublished', true, 'the source no longer publishes a table',
                      'Add it to the publication again, or run risk-alert-console follow again. Its changes in between '
                      'are missing.'),
+                    ('blocks_updates', false,
+                     'UPDATE and DELETE fail at the source, where a table has both a column list and REPLICA IDENTITY FULL',
+                     'Run risk-alert-console follow again, or remove the column list with ALTER PUBLICATION at the source.'),
                     ('copying', false, 'a subscription has not finished copying a table',
                      'SELECT * FROM pg_stat_progress_copy -- if that does not advance, the server log says why'),
                     ('behind', false, 'the subscription that feeds a table is far behind',

@@ -10,14 +10,19 @@ COMMENT ON COLUMN risk_alert.followed.since IS 'rows of the initial copy with an
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.followed', '');
 
 -- Not dumped, since OIDs change; src/worker/publications.c fills it
-CREATE TABLE risk_alert.unpublished (
-    subscription oid,
-    relation     oid,
+CREATE TABLE risk_alert.publication_fault (
+    subscription   oid,
+    relation       oid,
+    unpublished    bool NOT NULL,
+    blocks_updates bool NOT NULL,
     PRIMARY KEY (subscription, relation)
 );
-COMMENT ON TABLE risk_alert.unpublished IS 'subscribed tables that their source no longer publishes';
-COMMENT ON COLUMN risk_alert.unpublished.subscription IS 'the subscription, which may be gone';
-COMMENT ON COLUMN risk_alert.unpublished.relation IS 'the table or partition';
+COMMENT ON TABLE risk_alert.publication_fault IS 'subscribed tables with a fault that only their source can see';
+COMMENT ON COLUMN risk_alert.publication_fault.subscription IS 'the subscription, which may be gone';
+COMMENT ON COLUMN risk_alert.publication_fault.relation IS 'the table or partition';
+COMMENT ON COLUMN risk_alert.publication_fault.unpublished IS 'the source no longer publishes it';
+COMMENT ON COLUMN risk_alert.publication_fault.blocks_updates IS
+    'it has both a column list and REPLICA IDENTITY FULL, so UPDATE and DELETE fail at the source';
 
 CREATE FUNCTION risk_alert.confirm() RETURNS trigger
     LANGUAGE c AS 'MODULE_PATHNAME', 'ra_confirm';
@@ -54,14 +59,16 @@ BEGIN
         WITH subscribed AS MATERIALIZED (
             SELECT COALESCE(pg_partition_root(b.srrelid), b.srrelid::regclass) AS relation, b.srsubid, b.srrelid,
                    b.srsubstate NOT IN ('s', 'r') AS copying,
-                   (b.srsubid, b.srrelid) IN (SELECT x.subscription, x.relation FROM risk_alert.unpublished x) AS unpublished
+                   x.unpublished IS TRUE AS unpublished, x.blocks_updates
               FROM pg_subscription_rel b
+              LEFT JOIN risk_alert.publication_fault x ON (x.subscription, x.relation) = (b.srsubid, b.srrelid)
         ), fed AS (
             SELECT b.relation, b.srsubid, bool_or(b.copying) AS copying, bool_or(b.srrelid = b.relation) AS whole,
-                   bool_or(b.unpublished AND b.srrelid = b.relation) OR bool_and(b.unpublished) AS unpublished
+                   bool_or(b.unpublished AND b.srrelid = b.relation) OR bool_and(b.unpublished) AS unpublished,
+                   bool_or(b.blocks_updates) AS blocks_updates
               FROM subscribed b GROUP BY 1, 2
              UNION ALL
-            SELECT f.relation, NULL, false, true, false FROM risk_alert.followed f
+            SELECT f.relation, NULL, false, true, false, false FROM risk_alert.followed f
              WHERE f.relation NOT IN (SELECT b.relation FROM subscribed b)
         )
         SELECT u.stream_id, f.relation, s.subname,
@@ -69,6 +76,7 @@ BEGIN
                     WHEN NOT s.subenabled THEN 'disabled'
                     WHEN w.pid IS NULL OR p.failing THEN 'failing'
                     WHEN f.unpublished THEN 'unpublished'
+                    WHEN f.blocks_updates THEN 'blocks_updates'
                     WHEN f.copying THEN 'copying'
                     WHEN GREATEST(p.complete_at, p.first_seen) < clock_timestamp() - far THEN 'behind' END,
                f.copying,
@@ -144,9 +152,25 @@ CREATE FUNCTION risk_alert_internal._publication_queries(OUT subid oid, OUT subn
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT s.oid, s.subname, s.subconninfo,
-           format('SELECT ARRAY(SELECT t.id::pg_catalog.oid FROM (VALUES %s) t (id, nspname, relname) '
-                  'WHERE (t.nspname, t.relname) NOT IN (SELECT schemaname::pg_catalog.text, tablename::pg_catalog.text '
-                  'FROM pg_catalog.pg_publication_tables WHERE pubname = ANY (%L)))',
+           -- to_jsonb(), since a source before version 15 has no column prattrs
+           format($query$
+               SELECT COALESCE(pg_catalog.jsonb_agg(f), '[]') FROM (
+                   SELECT t.relation,
+                          (t.nspname, t.relname) NOT IN (
+                              SELECT schemaname::pg_catalog.text, tablename::pg_catalog.text
+                                FROM pg_catalog.pg_publication_tables WHERE pubname = ANY (%2$L)) AS unpublished,
+                          (t.nspname, t.relname) IN (
+                              SELECT n.nspname::pg_catalog.text, c.relname::pg_catalog.text
+                                FROM pg_catalog.pg_publication p
+                                JOIN pg_catalog.pg_publication_rel r ON r.prpubid = p.oid
+                                JOIN pg_catalog.pg_class c ON c.oid = r.prrelid
+                                JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
+                                LEFT JOIN pg_catalog.pg_partition_tree(c.oid) part ON part.isleaf
+                                JOIN pg_catalog.pg_class leaf ON leaf.oid = COALESCE(part.relid, c.oid)
+                               WHERE p.pubname = ANY (%2$L) AND (p.pubupdate OR p.pubdelete) AND leaf.relreplident = 'f'
+                                 AND pg_catalog.to_jsonb(r) ->> 'prattrs' IS NOT NULL) AS blocks_updates
+                     FROM (VALUES %1$s) t (relation, nspname, relname)) f
+                WHERE f.unpublished OR f.blocks_updates$query$,
                   string_agg(format('(%s, %L, %L)', c.oid, n.nspname, c.relname), ', '), s.subpublications)
       FROM pg_subscription s JOIN pg_subscription_rel b ON b.srsubid = s.oid
       JOIN pg_class c ON c.oid = b.srrelid JOIN pg_namespace n ON n.oid = c.relnamespace
@@ -155,4 +179,16 @@ AS $$
      GROUP BY s.oid, s.subname, s.subconninfo, s.subpublications
 $$;
 COMMENT ON FUNCTION risk_alert_internal._publication_queries() IS
-    'internal: for each subscription that feeds a stream, the query that asks its source for unpublished tables';
+    'internal: for each subscription that feeds a stream, the query that asks its source for faults';
+
+CREATE FUNCTION risk_alert_internal._record_publication_faults(subid oid, faults jsonb) RETURNS void
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    DELETE FROM risk_alert.publication_fault
+     WHERE subscription = subid OR subscription NOT IN (SELECT oid FROM pg_subscription);
+    INSERT INTO risk_alert.publication_fault
+    SELECT subid, f.* FROM jsonb_to_recordset(faults) f (relation oid, unpublished bool, blocks_updates bool);
+$$;
+COMMENT ON FUNCTION risk_alert_internal._record_publication_faults(oid, jsonb) IS
+    'internal: stores a source''s answer to a query of _publication_queries()';

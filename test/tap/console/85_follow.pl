@@ -183,6 +183,15 @@ is(sql(q{SELECT string_agg(concat_ws(' ', id, risk_decision, risk_reserved_until
 
 # ---- the end ----
 
+at_source('ALTER TABLE payments_now REPLICA IDENTITY FULL');
+ok(wait_until($risk, q{SELECT state, cause ~ 'UPDATE and DELETE fail at the source' FROM risk_alert.protection}, 'degraded|t'),
+	'a replica identity that does not go with the column list is a cause');
+run_follow(@tables);
+is(at_source(q{UPDATE payments SET shop = 1 WHERE id = 'old1' RETURNING id}), 'old1',
+	'  and running it again lets the source write');
+at_source('ALTER TABLE payments_now REPLICA IDENTITY DEFAULT');
+run_follow(@tables);
+
 at_source('ALTER TABLE payments DROP channel CASCADE');
 ok(wait_until($risk, q{SELECT state, cause ~ 'no longer publishes' FROM risk_alert.protection}, 'off|t'),
 	'a table that a migration has removed from the publication is a cause');
