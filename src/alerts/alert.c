@@ -21,7 +21,8 @@
  * is a row of a stream with "rescore".  A stricter decision, or a higher score with the same one,
  * then revises the event's alert, or raises a new one if that alert is resolved.  So does a further
  * rule with the same decision and score, since scores end at 100.  For "rescore", a new alert
- * requires a stricter decision.
+ * requires a stricter decision.  rescan() can score an event with only some of the rules, so there
+ * any further rule counts, and the event keeps its earlier ones.
  *
  * The worker must not wait for an analyst who keeps an alert locked: such an alert is passed
  * over (SKIP LOCKED), and the event raises one of its own.
@@ -236,6 +237,13 @@ ra_alert_may_escalate(Draft *draft)
 {
 	ra_alert_may_revise(draft);
 	draft->stays = true;
+}
+
+void
+ra_alert_may_add_rules(Draft *draft)
+{
+	ra_alert_may_escalate(draft);
+	draft->partial = true;
 }
 
 void
@@ -537,9 +545,9 @@ take_back_revised(void)
 	RaRows		rows;
 	RaRows		left;
 
-	ra_rows_begin(&rows, &columns, ndrafts, 8,
+	ra_rows_begin(&rows, &columns, ndrafts, 10,
 				  (Oid[]) {INT4OID, INT4OID, TEXTOID, TIMESTAMPTZOID, INT4OID, BOOLOID,
-				  TEXTARRAYOID, BOOLOID});
+				  TEXTARRAYOID, BOOLOID, BOOLOID, INT8OID});
 	for (int i = 0; i < ndrafts; i++)
 	{
 		if (drafts[i]->known && drafts[i]->revises)
@@ -550,7 +558,9 @@ take_back_revised(void)
 						Int32GetDatum(drafts[i]->level.score),
 						BoolGetDatum(drafts[i]->level.decision == RA_DENY),
 						drafts[i]->rules,
-						BoolGetDatum(drafts[i]->stays)});
+						BoolGetDatum(drafts[i]->stays),
+						BoolGetDatum(drafts[i]->partial),
+						Int64GetDatum(drafts[i]->wait)});
 	}
 	if (rows.n == 0)
 		return;
@@ -558,17 +568,22 @@ take_back_revised(void)
 	ra_rows_begin(&left, &left_columns, ndrafts, 2, (Oid[]) {INT8OID, NUMERICOID});
 	ra_rows_by_index(&rows, &plan, "WITH gone AS (DELETE FROM risk_alert.alert_event e"
 					 " USING unnest($1) AS d (n int, stream_id int, event_id text,"
-					 " event_time timestamptz, score int, denied bool, rules text[], stays bool)"
+					 " event_time timestamptz, score int, denied bool, rules text[], stays bool,"
+					 " partial bool, wait bigint)"
 					 " WHERE e.stream_id = d.stream_id AND e.event_id = d.event_id"
-					 " AND e.event_time = d.event_time AND e.wait = 0"
-					 " AND (COALESCE(e.decision = 'deny', d.denied), e.decision IS DISTINCT FROM"
+					 " AND e.event_time = d.event_time AND e.wait = d.wait"
+					 " AND (d.partial AND NOT d.rules <@ e.rules"
+					 " OR (COALESCE(e.decision = 'deny', d.denied), e.decision IS DISTINCT FROM"
 					 " 'approve', e.score, d.rules <@ e.rules) < (d.denied, true, d.score, true)"
 					 " AND (NOT d.stays OR e.decision = 'approve'"
 					 " OR (d.denied AND e.decision = 'review')"
 					 " OR EXISTS (SELECT FROM risk_alert.alert a WHERE a.alert_id = e.alert_id"
-					 " AND a.status <> 'resolved' FOR NO KEY UPDATE SKIP LOCKED))"
-					 " RETURNING d.n, e.alert_id, d.rules, e.rules AS former, e.amount)"
-					 " SELECT g.n, a.*, g.alert_id, g.amount"
+					 " AND a.status <> 'resolved' FOR NO KEY UPDATE SKIP LOCKED)))"
+					 " RETURNING d.n, e.alert_id, d.rules, e.rules AS former, e.amount, e.score,"
+					 " e.decision)"
+					 " SELECT g.n, a.*, g.alert_id, g.amount, g.former || ARRAY(SELECT r"
+					 " FROM unnest(g.rules) r WHERE r <> ALL (g.former)), g.score,"
+					 " g.decision = 'deny'"
 					 " FROM gone g LEFT JOIN LATERAL (SELECT a.alert_id,"
 					 " a.event_time, a.score, a.decision, a.severity, a.status,"
 					 " (a.rules <@ g.rules OR a.rules = g.former) AND NOT g.rules <@ a.rules"
@@ -586,6 +601,12 @@ take_back_revised(void)
 
 		if (isnull)
 			amount = (Datum) 0;
+		if (draft->partial)
+		{
+			draft->all_rules = SPI_getbinval(tuple, desc, 11, &isnull);
+			draft->former_score = DatumGetInt32(SPI_getbinval(tuple, desc, 12, &isnull));
+			draft->was_denied = DatumGetBool(SPI_getbinval(tuple, desc, 13, &isnull)) && !isnull;
+		}
 		(void) SPI_getbinval(tuple, desc, 2, &isnull);
 		draft->known = false;
 		draft->counted = !isnull;
@@ -836,11 +857,12 @@ insert_events(void)
 					draft->key,
 					Int64GetDatum(draft->target->alert_id),
 					TimestampTzGetDatum(draft->time),
-					Int32GetDatum(draft->level.score),
-					draft->rules,
+					Int32GetDatum(Max(draft->level.score, draft->former_score)),
+					draft->all_rules != (Datum) 0 ? draft->all_rules : draft->rules,
 					replica_id(draft),
 					Int64GetDatum(draft->wait),
-					CStringGetTextDatum(ra_decision_names[draft->level.decision]),
+					CStringGetTextDatum(ra_decision_names[draft->was_denied ? RA_DENY :
+														  draft->level.decision]),
 					draft->amount});
 	}
 	if (begun)

@@ -45,6 +45,9 @@ extern void ra_alert_may_revise(RaAlertDraft *draft);
 /* The same, but only a stricter decision takes the event out of a resolved or locked alert */
 extern void ra_alert_may_escalate(RaAlertDraft *draft);
 
+/* The same for the result of only some rules, which also counts if it has a further rule */
+extern void ra_alert_may_add_rules(RaAlertDraft *draft);
+
 /* Let the draft stand for the event with this row's key and time.  Call in a trial. */
 extern void ra_alert_identify(RaAlertDraft *draft, const RaRuleSet *rs, const RaRow *row);
 

@@ -53,6 +53,7 @@ struct RaAlertDraft
 	bool		snoozed;		/* suppressed by a snooze */
 	bool		revises;		/* see ra_alert_may_revise() */
 	bool		stays;			/* only a stricter decision takes it out of a resolved alert */
+	bool		partial;		/* see ra_alert_may_add_rules() */
 	Datum		key;			/* these Datums are text unless noted */
 	Datum		id;
 	Datum		entity;			/* 0: there is none */
@@ -69,6 +70,10 @@ struct RaAlertDraft
 	Datum		counted_amount; /* if so: the amount that the event had then */
 	bool		extends;		/* and: it fires a further rule, and either all that the alert
 								 * shows or the alert shows its former rules */
+	Datum		all_rules;		/* if it is partial and revises the event: its rules and the event's
+								 * (text[], valid until SPI_finish()) ... */
+	int			former_score;	/* ... and the event's result so far */
+	bool		was_denied;
 	int64		open_id;		/* latest alert that can absorb the event, or 0 */
 	TimestampTz open_time;
 	RaAlertLevel open_level;

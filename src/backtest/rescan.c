@@ -11,6 +11,7 @@
  */
 #include "postgres.h"
 
+#include "access/table.h"
 #include "catalog/pg_type.h"
 #include "common/hashfn.h"
 #include "common/int.h"
@@ -22,17 +23,20 @@
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
+#include "utils/rel.h"
 #include "utils/timestamp.h"
 
 #include "alerts/draft.h"
 #include "arguments.h"
 #include "backtest/progress.h"
 #include "backtest/request.h"
+#include "capture/replicated.h"
 #include "extension.h"
 #include "features/eval/identity.h"
 #include "features/load/owner.h"
 #include "features/load/table_rows.h"
 #include "features/spread/placement.h"
+#include "kept_plan.h"
 #include "rules/api/visible.h"
 #include "rules/load/version.h"
 #include "rules/score/waited.h"
@@ -43,16 +47,22 @@
 /* Rows that are fetched, and alerts that are written, at a time */
 #define BATCH 1000
 
+/* A review accepts a subscription that is this far behind, since an idle one seems to be */
+#define FEED_SLACK (5 * USECS_PER_MINUTE)
+
 typedef struct Rescan
 {
 	RaHistory	history;
 	const char *filter;			/* may be NULL */
 	bool		reviews;		/* rows are scored as of ... */
 	TimestampTz as_of;			/* ... this time */
+	bool		named;			/* only some rules are evaluated */
+	TimestampTz complete;		/* subscriptions have brought all rows until this time */
 	HTAB	   *chosen;			/* row_hash() of the rows for a replay; NULL for all rows */
 	Tuplestorestate *drafts;	/* each has a wait and a packed RaAlertDraft */
 	TupleDesc	draft_desc;
 	RaStreamCounters counters;
+	int64		written;		/* rows that have raised an alert or were added to one */
 	int64		failed;			/* rows for which a rule has failed */
 } Rescan;
 
@@ -62,6 +72,7 @@ PG_FUNCTION_INFO_V1(ra_rescan);
 
 static RaRuleSet *load_rules(const RaRuleSet *present, ArrayType *names, bool reviews);
 static List *choose_rules(const RaRuleSet *present, ArrayType *names, bool reviews);
+static void check_feeds(Rescan *rescan);
 static void await_worker(const RaRuleSet *rs);
 static void read_rows(Rescan *rescan, RowCallback callback);
 static void choose_row(Rescan *rescan, RaRow *row);
@@ -69,6 +80,8 @@ static void review_row(Rescan *rescan, RaRow *row);
 static void take_replayed(const RaRow *row, const RaScore *score, void *arg);
 static void take_score(Rescan *rescan, const RaRow *row, const RaScore *score);
 static void write_alerts(Rescan *rescan);
+static bool has_reservations(Oid relid);
+static void take_reserved_time(RaAlertDraft *draft);
 
 /* Identify a row by its key and time */
 static inline uint64
@@ -88,6 +101,7 @@ ra_rescan(PG_FUNCTION_ARGS)
 		.filter = PG_ARGISNULL(1) ? NULL : text_to_cstring(PG_GETARG_TEXT_PP(1)),
 		.reviews = !PG_ARGISNULL(2),
 		.as_of = PG_ARGISNULL(2) ? 0 : PG_GETARG_TIMESTAMPTZ(2),
+		.named = !PG_ARGISNULL(3),
 		.drafts = tuplestore_begin_heap(false, false, work_mem),
 		.draft_desc = CreateTemplateTupleDesc(2)
 	};
@@ -110,6 +124,7 @@ ra_rescan(PG_FUNCTION_ARGS)
 	TupleDescInitEntry(rescan.draft_desc, 1, "wait", INT8OID, -1, 0);
 	TupleDescInitEntry(rescan.draft_desc, 2, "draft", BYTEAOID, -1, 0);
 
+	check_feeds(&rescan);
 	if (rescan.reviews)
 		read_rows(&rescan, review_row);
 	else
@@ -147,7 +162,7 @@ ra_rescan(PG_FUNCTION_ARGS)
 	(void) get_call_result_type(fcinfo, NULL, &desc);
 	PG_RETURN_DATUM(HeapTupleGetDatum(heap_form_tuple(BlessTupleDesc(desc), (Datum[]) {
 		Int64GetDatum(counters->scored), Int64GetDatum(counters->alerts),
-		Int64GetDatum(counters->folded), Int64GetDatum(counters->repeated),
+		Int64GetDatum(rescan.written - counters->alerts), Int64GetDatum(counters->repeated),
 		Int64GetDatum(counters->snoozed)
 	}, (bool[5]) {false})));
 }
@@ -189,7 +204,7 @@ load_rules(const RaRuleSet *present, ArrayType *names, bool reviews)
 	return rs;
 }
 
-/* Return the RaRuleRows that are named, or else the active ones.  A review knows no waits. */
+/* Return the RaRuleRows that are named, or else the active ones.  A review ignores waits. */
 static List *
 choose_rules(const RaRuleSet *present, ArrayType *names, bool reviews)
 {
@@ -231,6 +246,32 @@ choose_rules(const RaRuleSet *present, ArrayType *names, bool reviews)
 							 quote_literal_cstr(present->fs.name))));
 	}
 	return chosen;
+}
+
+/* Set rescan->complete.  A review must not take missing rows for rows that never came. */
+static void
+check_feeds(Rescan *rescan)
+{
+	const RaFeatureSet *fs = &rescan->history.rs->fs;
+	RaIdentity	caller;
+	bool		isnull;
+
+	ra_become(ra_owner_of(ra_extension_relid("alert")), &caller);
+	SPI_connect();
+	if (SPI_execute(psprintf("SELECT risk_alert_internal._fed_until(%d)", fs->stream_id), false,
+					1) != SPI_OK_SELECT)
+		elog(ERROR, "could not check the subscriptions");
+	rescan->complete = DatumGetTimestampTz(SPI_getbinval(SPI_tuptable->vals[0],
+														 SPI_tuptable->tupdesc, 1, &isnull));
+	SPI_finish();
+	ra_unbecome(&caller);
+	if (rescan->reviews &&
+		rescan->complete < Min(rescan->as_of, GetCurrentTimestamp() - FEED_SLACK))
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("cannot review stream \"%s\" while a subscription is behind", fs->name),
+				 errdetail("Rows until the time of the review may be missing."),
+				 errhint("SELECT * FROM risk_alert.protection")));
 }
 
 /* The worker must not be about to raise the same alerts, or it would wait for our commit */
@@ -343,7 +384,7 @@ review_row(Rescan *rescan, RaRow *row)
 	ra_settings_leave(level);
 }
 
-/* An RaReplayed */
+/* Take the replay's score of a row, if the row is chosen and its wait has surely passed */
 static void
 take_replayed(const RaRow *row, const RaScore *score, void *arg)
 {
@@ -351,6 +392,8 @@ take_replayed(const RaRow *row, const RaScore *score, void *arg)
 	uint64		hash = row_hash(&rescan->history.rs->fs, *row);
 
 	if (rescan->chosen != NULL && hash_search(rescan->chosen, &hash, HASH_FIND, NULL) == NULL)
+		return;
+	if (score->wait > 0 && row->time + score->wait > rescan->complete)
 		return;
 	rescan->counters.scored += score->wait == 0;
 	take_score(rescan, row, score);
@@ -386,6 +429,7 @@ static void
 write_alerts(Rescan *rescan)
 {
 	TupleTableSlot *slot = MakeSingleTupleTableSlot(rescan->draft_desc, &TTSOpsMinimalTuple);
+	bool		reserves = !rescan->reviews && has_reservations(rescan->history.rs->fs.relid);
 	int			level = ra_settings_enter();
 	RaIdentity	caller;
 
@@ -403,14 +447,52 @@ write_alerts(Rescan *rescan)
 			draft = ra_alert_unpack(VARDATA_ANY(packed), VARSIZE_ANY_EXHDR(packed),
 									&rescan->counters);
 			draft->wait = DatumGetInt64(slot->tts_values[0]);
-			if (draft->wait == 0)
+			if (reserves)
+				take_reserved_time(draft);
+			if (rescan->named || rescan->reviews)
+				ra_alert_may_add_rules(draft);
+			else if (draft->wait == 0)
 				ra_alert_may_escalate(draft);
 			ra_alert_add(draft);
 		}
-		(void) ra_alert_write(true);
+		rescan->written += ra_alert_write(true);
 	}
 	ra_unbecome(&caller);
 	ra_settings_leave(level);
 	ExecDropSingleTupleTableSlot(slot);
 	tuplestore_end(rescan->drafts);
+}
+
+/* Do replicated rows replace reservations in this table? */
+static bool
+has_reservations(Oid relid)
+{
+	Relation	rel = table_open(relid, AccessShareLock);
+	bool		found = false;
+
+	for (int i = 0; rel->trigdesc != NULL && i < rel->trigdesc->numtriggers; i++)
+		found |= ra_replicated_is_confirm(rel->trigdesc->triggers[i].tgfoid);
+	table_close(rel, NoLock);
+	return found;
+}
+
+/* A payment has another event time than its reservation, under which its alert is known */
+static void
+take_reserved_time(RaAlertDraft *draft)
+{
+	static SPIPlanPtr plan = NULL;
+	bool		isnull;
+
+	SPI_connect();
+	if (SPI_execute_plan(ra_kept_plan(&plan, "SELECT event_time FROM risk_alert.alert_event"
+									  " WHERE stream_id = $1 AND event_id = $2 AND wait = $3"
+									  " ORDER BY event_time DESC", 3,
+									  (Oid[]) {INT4OID, TEXTOID, INT8OID}),
+						 (Datum[]) {Int32GetDatum(draft->stream_id), draft->id,
+						 Int64GetDatum(draft->wait)}, NULL, false, 1) != SPI_OK_SELECT)
+		elog(ERROR, "could not look for the alert of a reservation");
+	if (SPI_processed > 0)
+		draft->time = DatumGetTimestampTz(SPI_getbinval(SPI_tuptable->vals[0],
+														SPI_tuptable->tupdesc, 1, &isnull));
+	SPI_finish();
 }

@@ -17,6 +17,7 @@
 #include "postgres.h"
 
 #include "access/htup_details.h"
+#include "catalog/namespace.h"
 #include "catalog/pg_authid.h"
 #include "catalog/pg_subscription_rel.h"
 #include "catalog/pg_type.h"
@@ -35,14 +36,7 @@
 
 #include "capture/replicated.h"
 #include "extension.h"
-
-/* The plan of confirm() for a table */
-typedef struct KeptUpdate
-{
-	Oid			relid;			/* hash key */
-	char	   *sql;			/* NULL: no plan yet */
-	SPIPlanPtr	plan;
-} KeptUpdate;
+#include "kept_plan.h"
 
 /* The table in which confirm() is running its UPDATE, if any */
 static Oid	confirming = InvalidOid;
@@ -51,7 +45,6 @@ PG_FUNCTION_INFO_V1(ra_confirm);
 
 static char *read_followed(Oid root, TimestampTz *since);
 static char *write_update(Relation rel, const Trigger *trigger);
-static SPIPlanPtr find_plan(Relation rel, const char *sql);
 
 
 bool
@@ -122,6 +115,13 @@ ra_replicated_confirms(Oid relid)
 	return relid == confirming;
 }
 
+bool
+ra_replicated_is_confirm(Oid function)
+{
+	return get_func_namespace(function) == get_namespace_oid("risk_alert", false) &&
+		strcmp(get_func_name(function), "confirm") == 0;
+}
+
 /* risk_alert.confirm(reserved_until column, decision column, further columns to keep ...) */
 Datum
 ra_confirm(PG_FUNCTION_ARGS)
@@ -151,8 +151,8 @@ ra_confirm(PG_FUNCTION_ARGS)
 	confirming = RelationGetRelid(call->tg_relation);
 	PG_TRY();
 	{
-		if (SPI_execute_plan(find_plan(call->tg_relation,
-									   write_update(call->tg_relation, call->tg_trigger)),
+		if (SPI_execute_plan(ra_plan_of_text(write_update(call->tg_relation, call->tg_trigger), 1,
+											 &call->tg_relation->rd_rel->reltype, 0),
 							 &row, NULL, false, 0) != SPI_OK_UPDATE)
 			elog(ERROR, "could not replace a reservation");
 	}
@@ -172,12 +172,17 @@ ra_confirm(PG_FUNCTION_ARGS)
 													 (Datum[]) {0}, (bool[]) {true}));
 }
 
-/* Return the statement that replaces a reservation by the row $1, except for the named columns */
+/*
+ * Return the statement that replaces a reservation by the row $1, except for the named columns.  A
+ * NULL replaces nothing, since the source may not have the column.  A denial is erased: the payment
+ * was made anyway, and limits must count it.
+ */
 static char *
 write_update(Relation rel, const Trigger *trigger)
 {
 	Bitmapset  *key = RelationGetIndexAttrBitmap(rel, INDEX_ATTR_BITMAP_PRIMARY_KEY);
 	const char *reserved = quote_identifier(trigger->tgargs[0]);
+	const char *decision = quote_identifier(trigger->tgargs[1]);
 	const char *table = quote_qualified_identifier(get_namespace_name(RelationGetNamespace(rel)),
 												   RelationGetRelationName(rel));
 	StringInfo	changes = makeStringInfo();
@@ -205,36 +210,9 @@ write_update(Relation rel, const Trigger *trigger)
 									 psprintf("($1).%s", name), att->atttypid);
 		}
 		else if (!kept)
-			appendStringInfo(changes, ", %s = ($1).%s", name, name);
+			appendStringInfo(changes, ", %s = COALESCE(($1).%s, %s)", name, name, name);
 	}
-	return psprintf("UPDATE ONLY %s SET %s = NULL%s WHERE %s IS NOT NULL%s",
-					table, reserved, changes->data, reserved, match->data);
-}
-
-/* Return the kept plan of a table's statement, which changes with the table's columns */
-static SPIPlanPtr
-find_plan(Relation rel, const char *sql)
-{
-	static HTAB *plans = NULL;
-	KeptUpdate *kept;
-	bool		found;
-
-	if (plans == NULL)
-		plans = hash_create("risk_alert plans of confirm()", 16,
-							&(HASHCTL) {.keysize = sizeof(Oid), .entrysize = sizeof(KeptUpdate)},
-							HASH_ELEM | HASH_BLOBS);
-	kept = hash_search(plans, &RelationGetRelid(rel), HASH_ENTER, &found);
-	if (found && kept->sql != NULL)
-	{
-		if (strcmp(kept->sql, sql) == 0)
-			return kept->plan;
-		SPI_freeplan(kept->plan);
-		pfree(kept->sql);
-	}
-	kept->sql = NULL;
-	kept->plan = SPI_prepare(sql, 1, &rel->rd_rel->reltype);
-	if (kept->plan == NULL || SPI_keepplan(kept->plan) != 0)
-		elog(ERROR, "could not prepare %s", sql);
-	kept->sql = MemoryContextStrdup(TopMemoryContext, sql);
-	return kept->plan;
+	return psprintf("UPDATE ONLY %s SET %s = NULL, %s = CASE WHEN %s::pg_catalog.text"
+					" OPERATOR(pg_catalog.<>) 'deny' THEN %s END%s WHERE true%s",
+					table, reserved, decision, decision, decision, changes->data, match->data);
 }

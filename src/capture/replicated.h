@@ -15,4 +15,7 @@ extern bool ra_replicated_is_history(Oid root, TupleTableSlot *row);
 /* Is confirm() replacing a reservation in this table? */
 extern bool ra_replicated_confirms(Oid relid);
 
+/* Is this the trigger function risk_alert.confirm()? */
+extern bool ra_replicated_is_confirm(Oid function);
+
 #endif							/* RA_REPLICATED_H */

@@ -59,6 +59,17 @@ EXECUTE review('2020-01-03');
 SELECT event_key, entity, reason, events FROM risk_alert.alerts WHERE stream = 'rs_customers' ORDER BY 1;
 EXECUTE review('2020-01-03');
 
+-- Another rule at the same time escalates open alerts, and raises resolved ones again, once
+BEGIN;
+SELECT FROM risk_alert.create_rule('rs_customers', 'barred', 'card >= 42', decision => 'deny', status => 'draft');
+SELECT FROM risk_alert.alerts, risk_alert.resolve(alert_id, 'false_positive') WHERE stream = 'rs_customers' AND event_key = '42';
+SELECT * FROM risk_alert.rescan('rs_customers', filter => $$risk_class = 'high'$$, as_of => '2020-01-03', rules => '{barred}');
+SELECT event_key, status, decision, rules FROM risk_alert.alerts WHERE stream = 'rs_customers' ORDER BY 1, 2;
+SELECT count(risk_alert.resolve(alert_id, 'false_positive')) FROM risk_alert.open_alerts WHERE stream = 'rs_customers';
+EXECUTE review('2020-01-03');
+SELECT * FROM risk_alert.rescan('rs_customers', filter => $$risk_class = 'high'$$, as_of => '2020-01-03', rules => '{barred}');
+ROLLBACK;
+
 -- A later review adds to the open alerts, and respects snoozes
 SELECT FROM risk_alert.alerts, risk_alert.resolve(alert_id, 'false_positive', snooze => '1 day')
  WHERE stream = 'rs_customers' AND event_key = '40';
