@@ -240,7 +240,7 @@ changes_rescored(const RaRuleSet *rs, const RaRow *old, const RaRow *row)
 	return false;
 }
 
-/* Is a payment another one than was decided?  Its time may differ, and so may 250 and 250.00. */
+/* Does the payment differ from its reservation?  The time does not count, and 250 is 250.00. */
 static bool
 differs_from_reservation(const RaFeatureSet *fs, const RaRow *old, const RaRow *row)
 {

@@ -3,8 +3,8 @@
  *	  A short-lived process that asks sources what is wrong with their publications.
  *
  * A table leaves its publication if it is rebuilt, or if a column of its column list is dropped
- * with CASCADE, as some migration tools do.  REPLICA IDENTITY FULL makes its UPDATEs fail.  The
- * subscription then looks healthy, and only the source knows.  The worker must not wait for a
+ * with CASCADE, as some migration tools do.  A new replica identity can make its UPDATEs fail.
+ * The subscription then looks healthy, and only the source knows.  The worker must not wait for a
  * network, so it leaves the question to this process.
  */
 #include "postgres.h"

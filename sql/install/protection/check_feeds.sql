@@ -14,16 +14,18 @@ BEGIN
           FROM risk_alert_internal._feeds() e JOIN risk_alert.stream s USING (stream_id)
          ORDER BY e.stream_id, e.relation, e.problem IS NULL, e.problem IN ('copying', 'behind'), e.subscription
     LOOP
-        -- subscriptions run on the primary, and its last round is replicated
+        -- a standby runs no subscription, so its NULL state leaves the verdict to the primary's last check
         RETURN QUERY
             SELECT f.stream_id, 'feed', f.fullname,
                    CASE WHEN pg_is_in_recovery() THEN NULL WHEN f.own AND v.stopped THEN 'off' ELSE 'degraded' END,
                    CASE WHEN v.stopped THEN 'error' ELSE 'warning' END, v.description,
-                   'Subscription "' || f.subscription || '".', format(v.remedy, f.subscription)
+                   'Subscription "' || f.subscription || '".', format(v.remedy, f.subscription, f.fullname)
               FROM (VALUES
                     ('gone', true, 'no subscription feeds a followed table',
-                     'Run risk-alert-console follow again; or with --drop, to stop following.'),
-                    ('disabled', true, 'the subscription that feeds a table is disabled', 'ALTER SUBSCRIPTION %I ENABLE'),
+                     'Run risk-alert-console follow. Or, to stop following: DELETE FROM risk_alert.followed '
+                     'WHERE relation = %2$L::regclass'),
+                    ('disabled', true, 'the subscription that feeds a table is disabled',
+                     'ALTER SUBSCRIPTION %1$I ENABLE -- or, if it is left over: DROP SUBSCRIPTION %1$I'),
                     ('failing', true, 'the subscription that feeds a table fails or cannot connect',
                      'Look for its error in the server log. If a column or table is missing, add it, or run '
                      'risk-alert-console follow again.'),
@@ -31,7 +33,7 @@ BEGIN
                      'Add it to the publication again, or run risk-alert-console follow again. Its changes in between '
                      'are missing.'),
                     ('blocks_updates', false,
-                     'UPDATE and DELETE fail at the source, where a table has both a column list and REPLICA IDENTITY FULL',
+                     'UPDATE and DELETE fail at the source, since a table''s column list does not cover its replica identity',
                      'Run risk-alert-console follow again, or remove the column list with ALTER PUBLICATION at the source.'),
                     ('copying', false, 'a subscription has not finished copying a table',
                      'SELECT * FROM pg_stat_progress_copy -- if that does not advance, the server log says why'),

@@ -20,9 +20,9 @@ CREATE TABLE risk_alert.publication_fault (
 COMMENT ON TABLE risk_alert.publication_fault IS 'subscribed tables with a fault that only their source can see';
 COMMENT ON COLUMN risk_alert.publication_fault.subscription IS 'the subscription, which may be gone';
 COMMENT ON COLUMN risk_alert.publication_fault.relation IS 'the table or partition';
-COMMENT ON COLUMN risk_alert.publication_fault.unpublished IS 'the source no longer publishes it';
+COMMENT ON COLUMN risk_alert.publication_fault.unpublished IS 'the source no longer publishes its INSERTs';
 COMMENT ON COLUMN risk_alert.publication_fault.blocks_updates IS
-    'it has both a column list and REPLICA IDENTITY FULL, so UPDATE and DELETE fail at the source';
+    'its column list does not cover its replica identity, so UPDATE and DELETE fail at the source';
 
 CREATE FUNCTION risk_alert.confirm() RETURNS trigger
     LANGUAGE c AS 'MODULE_PATHNAME', 'ra_confirm';
@@ -158,7 +158,8 @@ AS $$
                    SELECT t.relation,
                           (t.nspname, t.relname) NOT IN (
                               SELECT schemaname::pg_catalog.text, tablename::pg_catalog.text
-                                FROM pg_catalog.pg_publication_tables WHERE pubname = ANY (%2$L)) AS unpublished,
+                                FROM pg_catalog.pg_publication_tables JOIN pg_catalog.pg_publication USING (pubname)
+                               WHERE pubname = ANY (%2$L) AND pubinsert) AS unpublished,
                           (t.nspname, t.relname) IN (
                               SELECT n.nspname::pg_catalog.text, c.relname::pg_catalog.text
                                 FROM pg_catalog.pg_publication p
@@ -167,8 +168,16 @@ AS $$
                                 JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
                                 LEFT JOIN pg_catalog.pg_partition_tree(c.oid) part ON part.isleaf
                                 JOIN pg_catalog.pg_class leaf ON leaf.oid = COALESCE(part.relid, c.oid)
-                               WHERE p.pubname = ANY (%2$L) AND (p.pubupdate OR p.pubdelete) AND leaf.relreplident = 'f'
-                                 AND pg_catalog.to_jsonb(r) ->> 'prattrs' IS NOT NULL) AS blocks_updates
+                               WHERE p.pubname = ANY (%2$L) AND (p.pubupdate OR p.pubdelete)
+                                 AND pg_catalog.to_jsonb(r) ->> 'prattrs' IS NOT NULL
+                                 AND (leaf.relreplident = 'f' OR EXISTS (
+                                      SELECT FROM pg_catalog.pg_index i
+                                        JOIN pg_catalog.pg_attribute k ON k.attrelid = leaf.oid
+                                        JOIN pg_catalog.pg_attribute a ON (a.attrelid, a.attname) = (c.oid, k.attname)
+                                       WHERE i.indrelid = leaf.oid AND k.attnum = ANY (i.indkey[0:i.indnkeyatts - 1])
+                                         AND (i.indisreplident OR i.indisprimary AND leaf.relreplident = 'd')
+                                         AND NOT pg_catalog.to_jsonb(r) -> 'prattrs' @> pg_catalog.to_jsonb(a.attnum)))
+                          ) AS blocks_updates
                      FROM (VALUES %1$s) t (relation, nspname, relname)) f
                 WHERE f.unpublished OR f.blocks_updates$query$,
                   string_agg(format('(%s, %L, %L)', c.oid, n.nspname, c.relname), ', '), s.subpublications)

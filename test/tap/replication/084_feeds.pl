@@ -39,7 +39,8 @@ sub survives
 	wait_until($risk, $causes, $cause);
 	wait_until($risk, "SELECT now() > max(at) + '4 s' FROM pay");
 	drain($risk) foreach 1 .. 3;
-	is(sql($alerted), '', "$what: it is a cause, and the rule that waits does not fire");
+	sql(q{SELECT risk_alert.rescan('pay')});
+	is(sql($alerted), '', "$what: it is a cause, and the rule that waits does not fire, nor in a rescan");
 	$repair->($first, $last);
 	wait_until($risk, "SELECT count(*) FROM risk_alert.timer", 0);
 	is(sql($alerted), "card=$last", '  afterwards it fires only for the card that did not close');
@@ -90,10 +91,26 @@ $blocker->quit;
 survives('a new partition', sub { $_->(q{CREATE TABLE voided PARTITION OF pay FOR VALUES IN ('void')}) foreach \&sql, \&at_source },
 	'feed_partition degraded no subscription feeds a partition', \&remedy, 'void');
 
-sql(q{CREATE TABLE local PARTITION OF pay DEFAULT; SELECT risk_alert.accept_cause('pay', 'feed_partition', 'public.local')});
+sql('CREATE TABLE local PARTITION OF pay DEFAULT');
+like(($risk->psql('postgres', q{SELECT risk_alert.rescan('pay', as_of => now())}))[2], qr/while a subscription is behind/,
+	'a review is refused while rows may be missing');
+sql(q{SELECT risk_alert.accept_cause('pay', 'feed_partition', 'public.local')});
 at_source(q{INSERT INTO pay VALUES (1000, 'open')});
 ok(wait_until($risk, q{SELECT count(*) FROM risk_alert.alerts WHERE entity = 'card=1000'}, 1),
 	'a partition that is local on purpose holds no rule back');
+
+at_source(q{ALTER PUBLICATION pay SET (publish = 'update')});
+ok(wait_until($risk, $causes, 'feed off the source no longer publishes a table'), 'a publication without INSERTs is a cause');
+
+# the root's key has moved to a column that its list lacks
+sql('ALTER SUBSCRIPTION pay DISABLE; DROP TABLE opened, closed, voided; TRUNCATE pay');
+at_source(q{ALTER PUBLICATION pay SET (publish = 'insert, update', publish_via_partition_root);
+	ALTER PUBLICATION pay SET TABLE pay (card, step, at)});
+sql('ALTER SUBSCRIPTION pay ENABLE; ALTER SUBSCRIPTION pay REFRESH PUBLICATION WITH (copy_data = false)');
+wait_until($risk, $causes, '');
+at_source('ALTER TABLE pay DROP CONSTRAINT pay_pkey, ADD id serial, ADD PRIMARY KEY (id, step)');
+ok(wait_until($risk, "SELECT ($causes) ~ '^feed degraded' AND cause ~ 'UPDATE and DELETE fail' FROM risk_alert.protection"),
+	'so is a key outside the column list');
 
 sql('DROP SUBSCRIPTION pay');
 $_->stop foreach $risk, $source;
