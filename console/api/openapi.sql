@@ -102,7 +102,8 @@ SELECT json_build_object(
         "rule": {"type": "string"}, "points": {"type": "integer"}, "text": {"type": ["string", "null"]}}},
     "Decision": {"type": "object", "required": ["event_key", "decision", "duplicate"], "properties": {
         "event_key": {"type": "string"}, "duplicate": {"type": "boolean"},
-        "decision": {"type": ["string", "null"], "description": "null if it is not known"},
+        "decision": {"type": "string"},
+        "skipped": {"type": ["string", "null"], "description": "what could not be evaluated"},
         "score": {"type": ["integer", "null"]}, "version": {"type": ["integer", "null"]},
         "reasons": {"type": ["array", "null"], "items": {"$ref": "#/components/schemas/Reason"}}}},
     "Assessment": {"type": "object", "required": ["decision", "score", "reasons", "features", "version"],
@@ -134,5 +135,5 @@ SELECT json_build_object(
     "Problem": {"type": "object", "required": ["status", "title", "detail", "sqlstate"], "properties": {
         "status": {"type": "integer"}, "title": {"type": "string"}, "detail": {"type": "string"},
         "field": {"type": "string"}, "explanation": {"type": "string"}, "hint": {"type": "string"},
-        "sqlstate": {"type": "string"}}}
+        "sqlstate": {"type": "string"}, "index": {"type": "integer", "description": "of the event in a batch"}}}
 }'));

@@ -2,11 +2,15 @@
  * problem.c
  *	  The API's errors, in the format of RFC 9457, and the HTTP status of an SQLSTATE.
  */
+#include <stdlib.h>
 #include <string.h>
 
 #include <microhttpd.h>
 
 #include "api/problem.h"
+
+/* See name_event() in src/screen/store.c */
+#define EVENT_CONTEXT "event at index "
 
 const Refusal problem_unavailable = {503, "08006", "the database is not available",
 	"The request may or may not have taken effect.", "Send the same request again."};
@@ -67,6 +71,7 @@ problem_reply_database(Reply *reply, const PGresult *error, const char *field)
 		.detail = PQresultErrorField(error, PG_DIAG_MESSAGE_DETAIL),
 		.hint = PQresultErrorField(error, PG_DIAG_MESSAGE_HINT),
 	};
+	const char *context = PQresultErrorField(error, PG_DIAG_CONTEXT);
 
 	if (refusal.sqlstate == NULL)
 		refusal = problem_unavailable;
@@ -76,6 +81,15 @@ problem_reply_database(Reply *reply, const PGresult *error, const char *field)
 	if (refusal.status == 500)
 		log_line("a request has failed with SQLSTATE %s; see PostgreSQL's log", refusal.sqlstate);
 	problem_reply(reply, &refusal, field != NULL ? field : PQresultErrorField(error, PG_DIAG_COLUMN_NAME));
+
+	/* the outermost line of the context comes last, and says which event of a batch it was */
+	if (context != NULL && strrchr(context, '\n') != NULL)
+		context = strrchr(context, '\n') + 1;
+	if (context != NULL && strncmp(context, EVENT_CONTEXT, strlen(EVENT_CONTEXT)) == 0)
+	{
+		reply->body.length--;	/* the closing brace */
+		text_appendf(&reply->body, ",\"index\":%lu}", strtoul(context + strlen(EVENT_CONTEXT), NULL, 10));
+	}
 }
 
 /* Append a member to a JSON object that has one already, unless the value is NULL */

@@ -14,7 +14,11 @@
 #include "commands/trigger.h"
 #include "funcapi.h"
 #include "miscadmin.h"
+#include "optimizer/optimizer.h"
+#include "storage/lock.h"
 #include "utils/builtins.h"
+#include "utils/date.h"
+#include "utils/datetime.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
@@ -23,6 +27,7 @@
 
 #include "arguments.h"
 #include "capture/capture.h"
+#include "capture/replicated.h"
 #include "capture/stream.h"
 #include "extension.h"
 #include "features/eval/identity.h"
@@ -36,10 +41,14 @@
 /* How often decide() tries to insert a row whose duplicate it then cannot find */
 #define ATTEMPTS 3
 
+/* Field 4 of the advisory lock that lets one batch of a stream be stored at a time */
+#define INGEST_LOCK_KIND 0x696e
+
 /* The columns of decide() */
 enum
 {
-	OUT_KEY, OUT_DECISION, OUT_SCORE, OUT_REASONS, OUT_VERSION, OUT_DUPLICATE, OUT_COLUMNS
+	OUT_KEY, OUT_DECISION, OUT_SCORE, OUT_REASONS, OUT_VERSION, OUT_DUPLICATE, OUT_SKIPPED,
+	OUT_COLUMNS
 };
 
 /* What its statements return before the key's columns */
@@ -56,9 +65,11 @@ typedef struct Target
 	Relation	rel;
 	char	   *table;			/* quoted and qualified */
 	List	   *key;			/* attribute numbers */
-	Bitmapset  *marked;			/* the columns that screens fill in */
+	AttrNumber	time;			/* the event time */
+	Bitmapset  *marked;			/* the columns that screens and reservations fill in */
 	RaScreenOptions screen;		/* of the last screen for INSERT that records its decision */
 	bool		screened;		/* the table has a screen of any kind */
+	bool		locks;			/* a screen for INSERT locks entities until the commit */
 	bool		refuses;		/* a screen for INSERT skips denied rows or raises an error */
 } Target;
 
@@ -78,12 +89,14 @@ static Target open_target(FunctionCallInfo fcinfo);
 static void find_screens(Target *target);
 static void require_marking_screen(const Target *target);
 static List *read_fields(const Target *target, Jsonb *event);
+static bool is_real_time(Form_pg_attribute att, const RaEventField *field);
 static List *key_of(const Target *target, List *fields);
 static void refuse_column(const Target *target, AttrNumber attno, int code, const char *problem);
 static Statement insert_statement(const Target *target, List *fields);
 static void append_answer(const Target *target, Statement *statement);
 static void append_key_condition(const Target *target, Statement *statement, List *key);
 static uint64 run(const Target *target, const Statement *statement);
+static void rethrow_with_column(const Target *target);
 static bool find_stored(const Target *target, List *fields);
 static bool is_same_value(Form_pg_attribute att, Datum a, Datum b);
 static HeapTuple make_answer(const Target *target, TupleDesc desc, const char *result,
@@ -101,7 +114,7 @@ column(const Target *target, int attno)
 	return TupleDescAttr(RelationGetDescr(target->rel), attno - 1);
 }
 
-/* Return a column's name for a statement, or NULL's if there is no such column */
+/* Return a column's name for a statement, or the text "NULL" if attno is 0 */
 static inline const char *
 quoted(const Target *target, int attno)
 {
@@ -177,6 +190,7 @@ ra_ingest(PG_FUNCTION_ARGS)
 	ErrorContextCallback context = {error_context_stack, name_event, &number};
 	uint64		stored = 0;
 	MemoryContext cxt;
+	LOCKTAG		tag;
 
 	ra_refuse_null(fcinfo, 1, "events");
 	events = PG_GETARG_JSONB_P(1);
@@ -185,6 +199,11 @@ ra_ingest(PG_FUNCTION_ARGS)
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("events must be a JSON array of objects"),
 				 errhint("Put a single event in brackets too.")));
+
+	/* two batches would lock entities in different orders, and wait for each other until denied */
+	SET_LOCKTAG_ADVISORY(tag, MyDatabaseId, target.stream_id, 0, INGEST_LOCK_KIND);
+	if (target.locks && JB_ROOT_COUNT(events) > 1)
+		(void) LockAcquire(&tag, ExclusiveLock, false, false);
 	SPI_connect();
 	cxt = AllocSetContextCreate(CurrentMemoryContext, "risk_alert event", ALLOCSET_DEFAULT_SIZES);
 	error_context_stack = &context;
@@ -242,28 +261,36 @@ ra_update_event(PG_FUNCTION_ARGS)
 	PG_RETURN_BOOL(found);
 }
 
-/* check_events(stream, events, for_retries): the events, unchanged */
+/* check_events(stream, events, need_keys): the events, unchanged */
 Datum
 ra_check_events(PG_FUNCTION_ARGS)
 {
 	Target		target = open_target(fcinfo);
 	Jsonb	   *events = PG_GETARG_JSONB_P(1);
-	bool		for_retries = PG_GETARG_BOOL(2);
+	bool		need_keys = PG_GETARG_BOOL(2);
+	bool		many = JB_ROOT_IS_ARRAY(events) && !JB_ROOT_IS_SCALAR(events);
 	Form_pg_attribute key = column(&target, linitial_int(target.key));
-	uint32		count = JB_ROOT_IS_ARRAY(events) ? JB_ROOT_COUNT(events) : 1;
+	uint32		i = 0;
+	ErrorContextCallback context = {error_context_stack, name_event, &i};
 
-	/* if the table cannot generate the key, storing the events makes the same checks */
-	if (for_retries && !key->atthasdef && !key->attidentity)
-		count = 0;
-	for (uint32 i = 0; i < count; i++)
+	if (need_keys && key->attidentity == ATTRIBUTE_IDENTITY_ALWAYS)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("the key of stream \"%s\" is always generated", target.name),
+				 errdetail("To recognize a retry, the caller must choose the key."),
+				 errhint("ALTER TABLE %s ALTER %s SET GENERATED BY DEFAULT", target.table,
+						 quoted(&target, key->attnum))));
+	error_context_stack = many ? &context : error_context_stack;
+	for (; i < (many ? JB_ROOT_COUNT(events) : 1); i++)
 	{
-		List	   *fields = read_fields(&target, !JB_ROOT_IS_ARRAY(events) ? events :
-										 JsonbValueToJsonb(getIthJsonbValueFromContainer(&events->root, i)));
+		List	   *fields = read_fields(&target, !many ? events : JsonbValueToJsonb(
+			getIthJsonbValueFromContainer(&events->root, i)));
 
-		if (for_retries && key_of(&target, fields) == NIL)
+		if (need_keys && key_of(&target, fields) == NIL)
 			refuse_column(&target, key->attnum, ERRCODE_NOT_NULL_VIOLATION,
-						  "With a generated key, a retry would be stored as another event.");
+						  "Without its key, a retry would be stored as another event.");
 	}
+	error_context_stack = context.previous;
 	table_close(target.rel, NoLock);
 	PG_RETURN_JSONB_P(events);
 }
@@ -302,6 +329,7 @@ open_target(FunctionCallInfo fcinfo)
 							(char *) lfirst(lc), target.name),
 					 errhint("SELECT * FROM risk_alert.check_setup()")));
 	}
+	target.time = get_attnum(stream->relid, stream->event_time);
 	find_screens(&target);
 	return target;
 }
@@ -319,6 +347,9 @@ find_screens(Target *target)
 		const Trigger *trigger = &triggers->triggers[i];
 		RaScreenOptions options;
 
+		if (trigger->tgnargs > 0 && ra_replicated_is_confirm(trigger->tgfoid))
+			target->marked = bms_add_member(target->marked, Max(0, get_attnum(
+				RelationGetRelid(target->rel), trigger->tgargs[0])));
 		if (trigger->tgfoid != ra_screen_function())
 			continue;
 		ra_screen_options(target->rel, trigger->tgnargs, trigger->tgargs, &options);
@@ -328,6 +359,7 @@ find_screens(Target *target)
 		if (!TRIGGER_FOR_INSERT(trigger->tgtype) || trigger->tgenabled == TRIGGER_DISABLED ||
 			trigger->tgenabled == idle)
 			continue;
+		target->locks |= options.concurrency == RA_CONCURRENCY_SERIAL;
 		target->refuses |= options.on_deny != RA_DENY_MARK;
 		if (options.decision_attno != 0 || options.result_attno != 0)
 			target->screen = options;
@@ -343,7 +375,7 @@ require_marking_screen(const Target *target)
 	if (!target->refuses && (target->screen.decision_attno != 0 || target->screen.result_attno != 0))
 		return;
 
-	/* an existing screen gets no statement, since applications may rely on its refusals */
+	/* the hint has no SQL to replace a screen, since applications may rely on its refusals */
 	ereport(ERROR,
 			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 			 errmsg("stream \"%s\" has no screen that marks its rows", target->name),
@@ -368,15 +400,34 @@ read_fields(const Target *target, Jsonb *event)
 	ra_settings_leave(level);
 	foreach(lc, fields)
 	{
-		AttrNumber	attno = ((RaEventField *) lfirst(lc))->attno;
+		const RaEventField *field = lfirst(lc);
+		AttrNumber	attno = field->attno;
 
+		if (attno == target->time && !is_real_time(column(target, attno), field))
+			refuse_column(target, attno, ERRCODE_DATETIME_VALUE_OUT_OF_RANGE,
+						  "An event time cannot be null, infinite, the year 1 or 1970-01-01T00:00Z.");
 		if (bms_is_member(attno, target->marked))
-			refuse_column(target, attno, ERRCODE_INVALID_PARAMETER_VALUE, "The screen fills it in.");
+			refuse_column(target, attno, ERRCODE_INVALID_PARAMETER_VALUE, "risk_alert fills it in.");
 		if (column(target, attno)->attgenerated ||
 			column(target, attno)->attidentity == ATTRIBUTE_IDENTITY_ALWAYS)
 			refuse_column(target, attno, ERRCODE_INVALID_PARAMETER_VALUE, "It is generated.");
 	}
 	return fields;
+}
+
+/* Clients send null or their language's zero for a time that is not set; no limit would count it */
+static bool
+is_real_time(Form_pg_attribute att, const RaEventField *field)
+{
+	Timestamp	time;
+	int			overflow;
+
+	if (field->isnull)
+		return false;
+	time = att->attlen != sizeof(DateADT) ? DatumGetTimestamp(field->value) :
+		date2timestamp_opt_overflow(DatumGetDateADT(field->value), &overflow);
+	return !TIMESTAMP_NOT_FINITE(time) && time != SetEpochTimestamp() &&
+		time >= (date2j(2, 1, 1) - POSTGRES_EPOCH_JDATE) * USECS_PER_DAY;
 }
 
 /* Return the fields of the key, in its order; NIL if the table is to generate all of them */
@@ -412,6 +463,7 @@ refuse_column(const Target *target, AttrNumber attno, int code, const char *prob
 	ereport(ERROR,
 			(errcode(code),
 			 errmsg(code == ERRCODE_NOT_NULL_VIOLATION ? "field \"%s\" must have a value" :
+					code == ERRCODE_DATETIME_VALUE_OUT_OF_RANGE ? "field \"%s\" has no real time" :
 					"field \"%s\" must be left out", NameStr(column(target, attno)->attname)),
 			 errdetail("%s", problem),
 			 errtablecol(target->rel, attno)));
@@ -423,8 +475,14 @@ insert_statement(const Target *target, List *fields)
 {
 	Statement	insert = {.args = fields};
 	List	   *key = key_of(target, fields);
+	bool		timed = target->time <= 0 || column(target, target->time)->atthasdef;
 	ListCell   *lc;
 
+	foreach(lc, fields)
+		timed |= ((RaEventField *) lfirst(lc))->attno == target->time;
+	if (!timed && !column(target, target->time)->attnotnull)
+		refuse_column(target, target->time, ERRCODE_NOT_NULL_VIOLATION,
+					  "It is the event time, and has no default.");
 	initStringInfo(&insert.sql);
 	appendStringInfo(&insert.sql, "INSERT INTO %s ", target->table);
 	foreach(lc, fields)
@@ -480,6 +538,7 @@ run(const Target *target, const Statement *statement)
 {
 	static bool running = false;
 	bool		nested = running;
+	MemoryContext cxt = CurrentMemoryContext;
 	int			n = list_length(statement->args);
 	Oid		   *types = palloc(n * sizeof(Oid));
 	Datum	   *values = palloc(n * sizeof(Datum));
@@ -503,12 +562,41 @@ run(const Target *target, const Statement *statement)
 							  false, 0)) < 0)
 			elog(ERROR, "could not write an event of stream \"%s\"", target->name);
 	}
-	PG_FINALLY();
+	PG_CATCH();
 	{
 		running = nested;
+		if (geterrcode() != ERRCODE_CHECK_VIOLATION)
+			PG_RE_THROW();
+		MemoryContextSwitchTo(cxt);
+		rethrow_with_column(target);
 	}
 	PG_END_TRY();
+	running = nested;
 	return SPI_processed;
+}
+
+/* Throw the current error again, with the column's name if it is of a CHECK on only one column */
+static void
+rethrow_with_column(const Target *target)
+{
+	const TupleConstr *constraints = RelationGetDescr(target->rel)->constr;
+	ErrorData  *error = CopyErrorData();
+
+	FlushErrorState();
+	for (int i = 0; constraints != NULL && i < constraints->num_check; i++)
+	{
+		Bitmapset  *columns = NULL;
+		int			member;
+
+		if (error->constraint_name == NULL ||
+			strcmp(error->constraint_name, constraints->check[i].ccname) != 0)
+			continue;
+		pull_varattnos(stringToNode(constraints->check[i].ccbin), 1, &columns);
+		if (bms_get_singleton_member(columns, &member) &&
+			(member += FirstLowInvalidHeapAttributeNumber) > 0)
+			error->column_name = NameStr(column(target, member)->attname);
+	}
+	ReThrowError(error);
 }
 
 /*
@@ -546,7 +634,8 @@ find_stored(const Target *target, List *fields)
 					 errmsg("stream \"%s\" already has another event with the key %s", target->name,
 							key_text(target)),
 					 errdetail("Field \"%s\" has a different value there.", NameStr(att->attname)),
-					 errhint("Repeat a request unchanged, and give a new one a new key."),
+					 errhint("If this is a retry, its first request has been stored already. "
+							 "Only another event needs a new key."),
 					 errtablecol(target->rel, field->attno)));
 	}
 	return true;
@@ -591,12 +680,22 @@ make_answer(const Target *target, TupleDesc desc, const char *result, bool dupli
 		texts[OUT_SCORE] = result_field(json, "score");
 		texts[OUT_REASONS] = result_field(json, "reasons");
 		texts[OUT_VERSION] = result_field(json, "version");
+		texts[OUT_SKIPPED] = result_field(json, "skipped");
 	}
-
-	/* the row was stored without being scored */
-	if (texts[OUT_DECISION] == NULL)
-		texts[OUT_DECISION] = "approve";
 	texts[OUT_KEY] = key_text(target);
+
+	/* a screen that fails open leaves its decision column NULL; any other NULL is no approval */
+	if (texts[OUT_DECISION] == NULL && target->screen.result_attno == 0 &&
+		target->screen.on_failure == 0)
+		texts[OUT_DECISION] = "approve";
+	if (texts[OUT_DECISION] == NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("no screen has decided the event with the key %s", texts[OUT_KEY]),
+				 duplicate ? errdetail("It was stored before, by replication or without a screen.") :
+				 errdetail("The screen is disabled on its partition, or has a WHEN condition."),
+				 duplicate ? errhint("Ask for the decision before you make the payment.") :
+				 errhint("SELECT * FROM risk_alert.protection")));
 	return BuildTupleFromCStrings(TupleDescGetAttInMetadata(desc), texts);
 }
 

@@ -72,7 +72,8 @@ SELECT event, dc_error(format('SELECT risk_alert.decide(%L, %L)', 'dc', event))
   FROM unnest(ARRAY['[]', '7', '{"amuont": 1}', '{"card_id": 1, "cardId": 2}', '{"amount": "many"}', '{"amount": 1.005}',
                     '{"amount": 1e20}', '{"card_id": 1.5}', '{"at": 20260101}', '{"id": {"a": 1}}', '{"tags": 7}',
                     '{"id": null}', '{"risk": {"decision": "approve"}}', '{"cents": 1}', '{"id": "p9"}',
-                    '{"id": "p9", "card_id": 1, "amount": -1}', NULL]) event;
+                    '{"id": "p9", "card_id": 1, "amount": -1}', '{"amount": "NaN"}', '{"at": null}', '{"at": "infinity"}',
+                    '{"at": "0001-01-01T00:00:00Z"}', '{"at": "1970-01-01T00:00:00Z"}', NULL]) event;
 SELECT dc_error($$SELECT risk_alert.decide('nothing', '{}')$$), count(*) FROM dc;
 
 -- ingest() leaves out known keys, and stores all events or none
@@ -109,8 +110,20 @@ RESET ROLE;
 -- A rule that fails is on record, and the column can be renamed
 SELECT FROM risk_alert.create_rule('dc', 'faulty', '1 / (card_id - 5) > 1', points => 60);
 ALTER TABLE dc RENAME risk TO outcome;
-SELECT decision FROM risk_alert.decide('dc', '{"id": "f1", "card_id": 5, "amount": 5}');
+SELECT decision, skipped FROM risk_alert.decide('dc', '{"id": "f1", "card_id": 5, "amount": 5}');
 SELECT outcome - 'version' FROM dc WHERE id = 'f1';
+
+-- A row that no screen has seen is not approved
+ALTER TABLE dc DISABLE TRIGGER risk_alert_screen;
+INSERT INTO dc (id, card_id, amount) VALUES ('u1', 1, 5000);
+ALTER TABLE dc ENABLE TRIGGER risk_alert_screen;
+SELECT risk_alert.decide('dc', '{"id": "u1", "card_id": 1, "amount": 5000}');
+
+-- The end of a reservation is not the caller's to choose
+ALTER TABLE dc ADD until timestamptz;
+CREATE TRIGGER confirm BEFORE INSERT ON dc FOR EACH ROW EXECUTE FUNCTION risk_alert.confirm('until', 'outcome');
+SELECT dc_error($$SELECT risk_alert.decide('dc', '{"id": "u2", "card_id": 1, "until": null}')$$);
+SELECT string_agg(field, ' ' ORDER BY field) FROM risk_alert.stream_fields WHERE stream = 'dc';
 
 -- A key of several columns on a partitioned table, and a screen without result_column
 CREATE TABLE dc_parts (shop text, day date, amount int, score smallint, decision varchar(9), PRIMARY KEY (shop, day))
@@ -129,6 +142,11 @@ CREATE TABLE dc_plain (id serial PRIMARY KEY, at timestamptz DEFAULT now(), risk
 SELECT FROM risk_alert.watch('dc_plain', 'at');
 SELECT FROM risk_alert.add_screen('dc_plain', result_column => 'risk');
 SELECT event_key, decision, score, reasons, duplicate FROM risk_alert.decide('dc_plain', '{}');
+ALTER TABLE dc_plain ALTER id DROP DEFAULT, ALTER at DROP DEFAULT;
+SELECT dc_error($$SELECT risk_alert.decide('dc_plain', '{"id": 5}')$$);
+SELECT dc_error($$SELECT risk_alert.check_events('dc_plain', '[{"id": 5}, {}]', true)$$);
+ALTER TABLE dc_plain ALTER id ADD GENERATED ALWAYS AS IDENTITY;
+SELECT risk_alert.check_events('dc_plain', '{}', true);
 
 SELECT FROM risk_alert.unwatch('dc'), risk_alert.unwatch('dc_parts') p, risk_alert.unwatch('dc_plain') q;
 DROP TABLE dc, dc_parts, dc_plain;

@@ -1,17 +1,18 @@
 -- What the HTTP API needs to know about the fields of events.
 
-CREATE FUNCTION risk_alert.check_events(stream text, events jsonb, for_retries bool) RETURNS jsonb
+CREATE FUNCTION risk_alert.check_events(stream text, events jsonb, need_keys bool) RETURNS jsonb
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_check_events';
 COMMENT ON FUNCTION risk_alert.check_events(text, jsonb, bool) IS
     'for the API server: returns an event or an array of events unchanged, or raises the error that `decide()` would '
-    'for an unknown field or a bad value. With `for_retries`, it only makes sure that the table generates no key';
+    'for an unknown field or a bad value. With `need_keys`, each event must have its key';
 REVOKE ALL ON FUNCTION risk_alert.check_events(text, jsonb, bool) FROM PUBLIC;
 
--- A screen's first two arguments name the columns for score and decision, and options name the others.  The arguments
--- are compared as bytes, each followed by a zero.
+-- A screen's first two arguments name the columns for score and decision, and options name the others.  Those of
+-- confirm() are all names.  The arguments are compared as bytes, each followed by a zero.
 CREATE VIEW risk_alert.stream_fields AS
     SELECT s.name AS stream, a.attname AS field, a.atttypid::regtype AS type, a.attname = ANY (s.key) AS is_key,
-           a.attnotnull AS not_null, a.atthasdef OR a.attidentity <> '' AS has_default,
+           a.attnotnull OR a.attname = s.event_time AS not_null,
+           a.atthasdef OR a.attidentity <> '' AS has_default,
            pg_catalog.has_column_privilege(a.attrelid, a.attnum, 'INSERT') AS may_insert,
            pg_catalog.has_column_privilege(a.attrelid, a.attnum, 'UPDATE') AS may_update
       FROM risk_alert.stream s JOIN pg_catalog.pg_attribute a ON a.attrelid = s.relation,
@@ -19,7 +20,8 @@ CREATE VIEW risk_alert.stream_fields AS
            pg_catalog.convert_to(a.attname, pg_catalog.getdatabaseencoding()) bytes
      WHERE a.attnum > 0 AND NOT a.attisdropped AND a.attgenerated = '' AND a.attidentity <> 'a'
        AND NOT EXISTS (SELECT FROM pg_catalog.pg_trigger t
-                        WHERE t.tgrelid = a.attrelid AND t.tgfoid = pg_catalog.to_regproc('risk_alert.screen')
+                        WHERE t.tgrelid = a.attrelid AND t.tgfoid IN (pg_catalog.to_regproc('risk_alert.screen'),
+                                                                    pg_catalog.to_regproc('risk_alert.confirm'))
                           AND (position(zero || bytes || zero IN zero || t.tgargs) > 0
                                OR position('_column=' || bytes || zero IN t.tgargs) > 0));
 COMMENT ON VIEW risk_alert.stream_fields IS
@@ -28,7 +30,7 @@ COMMENT ON COLUMN risk_alert.stream_fields.stream IS 'name of the stream';
 COMMENT ON COLUMN risk_alert.stream_fields.field IS 'name of the column';
 COMMENT ON COLUMN risk_alert.stream_fields.type IS 'its type';
 COMMENT ON COLUMN risk_alert.stream_fields.is_key IS 'whether it is part of the stream''s key';
-COMMENT ON COLUMN risk_alert.stream_fields.not_null IS 'whether it is NOT NULL';
+COMMENT ON COLUMN risk_alert.stream_fields.not_null IS 'whether null is refused';
 COMMENT ON COLUMN risk_alert.stream_fields.has_default IS 'whether it gets a value if an event has none';
 COMMENT ON COLUMN risk_alert.stream_fields.may_insert IS 'whether the current role can set it in a new event';
 COMMENT ON COLUMN risk_alert.stream_fields.may_update IS 'whether the current role can change it';

@@ -1,12 +1,13 @@
 -- Writing events that are given as JSON, with the caller's rights.  See src/screen/store.c.
 
 CREATE FUNCTION risk_alert.decide(stream text, event jsonb,
-        OUT event_key text, OUT decision text, OUT score int, OUT reasons jsonb, OUT version bigint, OUT duplicate bool)
+        OUT event_key text, OUT decision text, OUT score int, OUT reasons jsonb, OUT version bigint, OUT duplicate bool,
+        OUT skipped text)
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_decide_event';
 COMMENT ON FUNCTION risk_alert.decide(text, jsonb) IS
     'stores an event, given as a JSON object, and returns the decision of the stream''s screen with its reasons and the '
     'version of the rules. A retry with the same key gets the first answer, and `duplicate` is then true. '
-    'See doc/decisions.md';
+    '`skipped` says what could not be evaluated, so that `on_failure` may have decided. See doc/decisions.md';
 REVOKE ALL ON FUNCTION risk_alert.decide(text, jsonb) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.ingest(stream text, events jsonb) RETURNS bigint

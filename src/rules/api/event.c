@@ -13,6 +13,8 @@
  */
 #include "postgres.h"
 
+#include <math.h>
+
 #include "access/htup_details.h"
 #include "access/xact.h"
 #include "catalog/pg_type.h"
@@ -27,6 +29,7 @@
 #include "utils/fmgrprotos.h"
 #include "utils/json.h"
 #include "utils/lsyscache.h"
+#include "utils/numeric.h"
 #include "utils/rel.h"
 #include "utils/timestamp.h"
 #include "utils/typcache.h"
@@ -422,6 +425,14 @@ read_value(Form_pg_attribute att, JsonbValue value, bool *isnull)
 	if (value.type == jbvString && (type == TIMESTAMPOID || type == DATEOID))
 		(void) convert_to_utc(&value, type);
 	datum = populate_value(att->atttypid, att->atttypmod, &value, isnull);
+	if (!*isnull && ((type == NUMERICOID && (numeric_is_nan(DatumGetNumeric(datum)) ||
+											 numeric_is_inf(DatumGetNumeric(datum)))) ||
+					 (type == FLOAT8OID && !isfinite(DatumGetFloat8(datum))) ||
+					 (type == FLOAT4OID && !isfinite(DatumGetFloat4(datum)))))
+		ereport(ERROR,
+				(errcode(ERRCODE_NUMERIC_VALUE_OUT_OF_RANGE),
+				 errmsg("column \"%s\" needs a finite number", NameStr(att->attname)),
+				 errdetail("NaN or Infinity would spoil the sums of later events.")));
 	if (type == NUMERICOID && !*isnull &&
 		!DatumGetBool(DirectFunctionCall2(numeric_eq, datum,
 										  populate_value(NUMERICOID, -1, &value, isnull))))

@@ -113,6 +113,8 @@ foreach my $case (
 	[ '"amount": "1,50"', '422 amount' ],
 	[ '"amount": 1, "at": "03/04/2026"', '422 at' ],
 	[ '"amount": null', '422 amount' ],
+	[ '"amount": "NaN"', '422 amount' ],
+	[ '"amount": 1, "at": null', '422 at' ],
 	[ '"amount": 1, "risk": {}', '422 risk' ],
 	[ '"amuont": 1', '422 amuont' ])
 {
@@ -120,6 +122,8 @@ foreach my $case (
 }
 refused($shop->request('POST', $DECISIONS, $_->[0]), $_->[1], "body '$_->[0]'") foreach [ '', 400 ], [ '[]', 422 ];
 refused($shop->request('POST', $events, [ map { { id => "b$_", card => $_, amount => 1 } } 1 .. 1001 ]), 413, '1,001 events');
+is("@{ $shop->request('POST', $events, [ { id => 'c', card => 1, amount => 1 }, { id => 'd', amount => 1, %$_ } ]) }{qw(index field)}",
+	'1 card', 'the error of a batch names the event') foreach {}, { card => 'x' };
 refused($shop->request('POST', $DECISIONS, ' ' x (2**20 - 1) . '{}'), 413, 'a byte above 1 MB');
 refused($shop->client('Content-Length' => 2**40)->request('POST', $DECISIONS, '{'), 413, 'a terabyte, before it is sent');
 refused($shop->client('Content-Type' => 'text/plain')->request('POST', $DECISIONS, '{}'), 415, 'another content type');
