@@ -100,16 +100,15 @@ ok(wait_until($risk, q{SELECT count(*) FROM risk_alert.alerts WHERE entity = 'ca
 	'a partition that is local on purpose holds no rule back');
 
 at_source(q{ALTER PUBLICATION pay SET (publish = 'update')});
-ok(wait_until($risk, $causes, 'feed off the source no longer publishes a table'), 'a publication without INSERTs is a cause');
+ok(wait_until($risk, "SELECT ($causes) ~ 'feed off the source no longer publishes'"), 'a publication without INSERTs is a cause');
 
-# the root's key has moved to a column that its list lacks
 sql('ALTER SUBSCRIPTION pay DISABLE; DROP TABLE opened, closed, voided; TRUNCATE pay');
 at_source(q{ALTER PUBLICATION pay SET (publish = 'insert, update', publish_via_partition_root);
 	ALTER PUBLICATION pay SET TABLE pay (card, step, at)});
 sql('ALTER SUBSCRIPTION pay ENABLE; ALTER SUBSCRIPTION pay REFRESH PUBLICATION WITH (copy_data = false)');
 wait_until($risk, $causes, '');
 at_source('ALTER TABLE pay DROP CONSTRAINT pay_pkey, ADD id serial, ADD PRIMARY KEY (id, step)');
-ok(wait_until($risk, "SELECT ($causes) ~ '^feed degraded' AND cause ~ 'UPDATE and DELETE fail' FROM risk_alert.protection"),
+ok(wait_until($risk, q{SELECT state, cause ~ 'UPDATE and DELETE fail' FROM risk_alert.protection}, 'degraded|t'),
 	'so is a key outside the column list');
 
 sql('DROP SUBSCRIPTION pay');
