@@ -6,8 +6,8 @@
  * doc/managed.md is its manual.  It sets things up and ends; PostgreSQL's replication does the rest.
  *
  * 1. Check both servers (source.c, target.c).  Nothing is changed if there is an obstacle.
- * 2. Create the tables and streams, in one transaction.
- * 3. Note the source's time.  Copied rows from then on are events (src/capture/replicated.c).
+ * 2. Note the source's time.  Copied rows from then on are events (src/capture/replicated.c).
+ * 3. Create the tables and streams, in one transaction.
  * 4. Publish and copy the referenced tables, and then the streams, whose events look them up.
  */
 #include <getopt.h>
@@ -56,7 +56,6 @@ int
 follow_main(int argc, char **argv)
 {
 	int			status = read_options(argc, argv);
-	const char *now;
 
 	if (status >= 0)
 	{
@@ -84,16 +83,16 @@ follow_main(int argc, char **argv)
 	if (follow.obstacles > 0)
 		return EXIT_FAILURE;
 
-	now = fo_literal(PQgetvalue(fo_query(follow.source, "SELECT now()", NULL), 0, 0));
+	for (int i = 0; i < follow.ntables; i++)
+		fo_find_table(&follow.tables[i]);
+	if (follow.obstacles > 0)
+		return EXIT_FAILURE;
+
+	fo_find_boundaries();
 	fo_change(follow.target, "BEGIN");
 	fo_change(follow.target, "CREATE EXTENSION IF NOT EXISTS risk_alert");
 	for (int i = 0; i < follow.ntables; i++)
-	{
 		fo_create_table(&follow.tables[i]);
-		if (!prepare)
-			fo_change(follow.target, "INSERT INTO risk_alert.followed VALUES (%s, %s) ON CONFLICT DO NOTHING",
-					  fo_literal(follow.tables[i].name), now);
-	}
 	fo_change(follow.target, "COMMIT");
 	if (!prepare)
 	{

@@ -8,6 +8,9 @@
 #include <libpq-fe.h>
 #include <stdbool.h>
 
+#define FO_HAS_TABLE "SELECT WHERE to_regclass($1) IS NOT NULL"
+#define FO_UTC_NOW "(now() AT TIME ZONE 'UTC')"
+
 /* A table to follow */
 typedef struct FoTable
 {
@@ -24,8 +27,11 @@ typedef struct FoTable
 	const char *key_columns;
 	const PGresult *columns;	/* see FO_COLUMN_... */
 	bool		listed;			/* it is published with a column list */
+	bool		zoneless;		/* its event time is a timestamp or a date */
+	bool		local_time;		/* and has a default that is not in UTC */
+	const char *since;			/* a literal, from fo_find_boundaries() */
 
-	/* from fo_create_table() */
+	/* from fo_find_table() */
 	bool		subscribed;		/* an earlier run has subscribed to it */
 } FoTable;
 
@@ -73,12 +79,14 @@ extern const char *fo_conninfo(const char *given, bool with_password);
 /* source.c */
 extern void fo_check_source(const char *conninfo);
 extern void fo_check_table(FoTable *table);
+extern void fo_find_boundaries(void);
 extern void fo_publish(const FoTable *table);
 extern void fo_drop_at_source(void);
 
 /* target.c */
 extern void fo_check_target(void);
-extern void fo_create_table(FoTable *table);
+extern void fo_find_table(FoTable *table);
+extern void fo_create_table(const FoTable *table);
 extern void fo_subscribe(const char *conninfo);
 extern void fo_await_copy(void);
 extern void fo_unsubscribe(void);

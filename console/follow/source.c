@@ -8,6 +8,8 @@
  * list does not cover the identity, which no list does for FULL.  That goes for future partitions
  * too, which get only the primary key.  So such tables are refused, or published without a list.
  */
+#include <string.h>
+
 #include "follow.h"
 #include "log.h"
 
@@ -90,6 +92,26 @@ static const char column_types[] =
 " LEFT JOIN pg_depend d ON (d.classid, d.objid, d.deptype) = ('pg_type'::regclass, y.oid, 'e') AND y.typtype = 'b'"
 " LEFT JOIN pg_extension e ON e.oid = d.refobjid ORDER BY attnum, depth DESC";
 
+/* Is the default of column $2 of table $1 a local time? */
+static const char local_default[] =
+"SELECT e !~* 'utc|gmt' AND (e ~ 'AT TIME ZONE|timezone[(]' OR EXISTS ("
+"        SELECT FROM generate_series(now(), now() + '1 year', '3 months') t WHERE extract(timezone FROM t) <> 0))"
+"  FROM pg_attribute LEFT JOIN pg_attrdef ON (adrelid, adnum) = (attrelid, attnum), pg_get_expr(adbin, adrelid) e"
+" WHERE attrelid = $1::regclass AND attname = $2";
+
+/*
+ * When the oldest open transaction began, and whether that is a guess.  Other roles' times are hidden,
+ * but their locks are not.
+ */
+static const char oldest_transaction[] =
+"SELECT LEAST(now(), min(COALESCE(began, known - interval '1 hour'))), bool_or(began IS NULL) FROM ("
+" SELECT xact_start, now() FROM pg_stat_activity WHERE datname = current_database() AND usesysid IS NOT NULL"
+"    AND pid NOT IN (SELECT pid FROM pg_stat_replication)"
+"    AND (xact_start IS NOT NULL OR COALESCE(state, 'disabled') = 'disabled'"
+"                                   AND pid IN (SELECT pid FROM pg_locks WHERE locktype = 'virtualxid'))"
+" UNION ALL SELECT NULL, prepared FROM pg_prepared_xacts WHERE database = current_database()) t (began, known)";
+
+static void check_time_zone(FoTable *table, const char *column);
 static int	report(const PGresult *problems);
 static const char *join_identifiers(const PGresult *rows, int column);
 
@@ -137,11 +159,71 @@ fo_check_table(FoTable *table)
 	table->listed = PQgetvalue(facts, 0, 3)[0] == 'f' && PQserverVersion(follow.source) >= 150000;
 	table->key_columns = join_identifiers(facts, 5);
 	table->columns = fo_query(follow.source, column_types, table->given, NULL);
+	check_time_zone(table, PQgetvalue(facts, 0, 2));
 	if (!table->listed)
 		log_line("warning: a new column of %s will stop the feed until this command is run again;"
 				 " to avoid that takes PostgreSQL 15, and a replica identity other than FULL", table->name);
 	if (PQgetlength(facts, 0, 4) > 0)
 		log_line("warning: generated columns of %s are left out: %s", table->name, PQgetvalue(facts, 0, 4));
+}
+
+/* An event time without a zone is read as UTC.  If it is not, reservations and payments are hours apart. */
+static void
+check_time_zone(FoTable *table, const char *column)
+{
+	const char *time = table->time_column;
+
+	for (int i = 0; i < PQntuples(table->columns); i++)
+	{
+		const char *type = PQgetvalue(table->columns, i, FO_COLUMN_TYPE);
+
+		if (strcmp(PQgetvalue(table->columns, i, FO_COLUMN_NAME), column) == 0)
+			table->zoneless = strcmp(type, "timestamp") == 0 || strcmp(type, "date") == 0;
+	}
+	if (!table->zoneless)
+		return;
+	table->local_time = PQgetvalue(fo_query(follow.source, local_default, table->name, column, NULL), 0, 0)[0] == 't';
+	if (table->reserve != NULL &&
+		(table->local_time ||
+		 fo_exists(follow.source, fo_format("SELECT FROM %s WHERE %s BETWEEN " FO_UTC_NOW " + '10 minutes' AND "
+											FO_UTC_NOW " + '14 hours' LIMIT 1", table->name, time))))
+		fo_obstacle(fo_format("--reserve needs UTC, but %s of %s seems to hold local time: its default does, or rows"
+							  " lie in the future", time, table->name),
+					fo_format("Name a timestamptz column in --event-time. If there is none, add one at the source:"
+							  " ALTER TABLE %s ADD event_time timestamptz; ALTER TABLE %s ALTER event_time SET DEFAULT"
+							  " now(); and fill it in the rows that features need.", table->name, table->name));
+}
+
+/*
+ * Find the event time from which copied rows are scored.  An open transaction stores the time at which
+ * it began.  A time without a zone may be hours behind UTC, but not behind the table's newest row.
+ */
+void
+fo_find_boundaries(void)
+{
+	PGresult   *oldest;
+	bool		guessed = false;
+
+	(void) fo_query(follow.source, "BEGIN ISOLATION LEVEL REPEATABLE READ", NULL);
+	oldest = fo_query(follow.source, oldest_transaction, NULL);
+	for (FoTable *table = follow.tables; table < follow.tables + follow.ntables; table++)
+	{
+		const PGresult *since = oldest;
+
+		if (table->subscribed)
+			continue;
+		if (table->zoneless)
+			since = fo_query(follow.source, fo_format(
+				"SELECT COALESCE((max(%s) + interval '1 microsecond') AT TIME ZONE 'UTC', now() - interval '1 day')"
+				" - (now() - $1::timestamptz) FROM %s WHERE %s < LEAST(" FO_UTC_NOW ", %s)", table->time_column, table->name,
+				table->time_column, table->local_time ? "localtimestamp" : "NULL"), PQgetvalue(oldest, 0, 0), NULL);
+		table->since = fo_literal(PQgetvalue(since, 0, 0));
+		guessed |= table->event_time != NULL && PQgetvalue(oldest, 0, 1)[0] == 't';
+	}
+	(void) fo_query(follow.source, "COMMIT", NULL);
+	if (guessed)
+		log_line("warning: the age of an open transaction is hidden, so the last hour's rows are scored too;"
+				 " a member of pg_read_all_stats sees it");
 }
 
 void

@@ -54,21 +54,31 @@ fo_check_target(void)
 }
 
 void
-fo_create_table(FoTable *table)
+fo_find_table(FoTable *table)
 {
-	bool		exists = fo_exists(follow.target, "SELECT WHERE to_regclass($1) IS NOT NULL", table->name);
-
 	table->subscribed = fo_exists(follow.target, "SELECT FROM pg_subscription_rel WHERE srrelid = to_regclass($2)"
 								  " AND srsubid = (" HAS_SUBSCRIPTION ")", follow.name, table->name);
-	if (exists && !table->subscribed && fo_exists(follow.target, fo_format("SELECT FROM %s LIMIT 1", table->name)))
-	{
+
+	/* the copy replaces reservations, so decide() can go on */
+	if (!table->subscribed && fo_exists(follow.target, FO_HAS_TABLE, table->name) &&
+		fo_exists(follow.target, fo_format("SELECT FROM %s %s LIMIT 1", table->name,
+										   fo_exists(follow.target, HAS_TRIGGER, table->name, "confirm") ?
+										   "WHERE risk_reserved_until IS NULL" : "")))
 		fo_obstacle(fo_format("%s has rows on the risk server, with which the copy could collide", table->name),
 					fo_format("TRUNCATE %s -- there, after saving what you need", table->name));
-		exit(EXIT_FAILURE);
-	}
+}
+
+void
+fo_create_table(const FoTable *table)
+{
 	if (!fo_exists(follow.target, "SELECT WHERE to_regnamespace($1) IS NOT NULL", table->schema))
 		fo_change(follow.target, "CREATE SCHEMA IF NOT EXISTS %s", table->schema);
-	add_columns(table, exists);
+	add_columns(table, fo_exists(follow.target, FO_HAS_TABLE, table->name));
+
+	/* while the table has this row and no subscription, protection says so, and waits are held */
+	if (!table->subscribed)
+		fo_change(follow.target, "INSERT INTO risk_alert.followed VALUES (%s, %s)"
+				  " ON CONFLICT (relation) DO UPDATE SET since = excluded.since", fo_literal(table->name), table->since);
 	if (table->event_time == NULL)
 		return;
 	if (!fo_exists(follow.target, HAS_TRIGGER, table->name, "capture"))
@@ -152,7 +162,8 @@ add_reservations(const FoTable *table)
 	{
 		fo_change(follow.target, "ALTER TABLE %s ADD COLUMN IF NOT EXISTS risk_score int,"
 				  " ADD COLUMN IF NOT EXISTS risk_decision text, ADD COLUMN IF NOT EXISTS risk_result jsonb,"
-				  " ADD COLUMN risk_reserved_until timestamptz, ALTER %s SET DEFAULT now()", name, table->time_column);
+				  " ADD COLUMN risk_reserved_until timestamptz, ALTER %s SET DEFAULT %s", name, table->time_column,
+				  table->zoneless ? FO_UTC_NOW : "now()");
 		fo_change(follow.target, "CREATE INDEX ON %s (risk_reserved_until)"
 				  " WHERE risk_reserved_until IS NOT NULL AND risk_decision IS DISTINCT FROM 'deny'", name);
 		fo_change(follow.target, "CREATE TRIGGER risk_alert_confirm BEFORE INSERT ON %s FOR EACH ROW EXECUTE FUNCTION"
@@ -241,7 +252,4 @@ fo_unsubscribe(void)
 		fo_change(follow.target, "ALTER SUBSCRIPTION \"%s\" SET (slot_name = NONE)", follow.name);
 	}
 	fo_change(follow.target, "DROP SUBSCRIPTION IF EXISTS \"%s\"", follow.name);
-	if (fo_exists(follow.target, "SELECT WHERE to_regclass('risk_alert.followed') IS NOT NULL"))
-		fo_change(follow.target,
-				  "DELETE FROM risk_alert.followed WHERE relation NOT IN (SELECT srrelid FROM pg_subscription_rel)");
 }
