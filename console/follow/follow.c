@@ -93,6 +93,8 @@ follow_main(int argc, char **argv)
 	fo_change(follow.target, "CREATE EXTENSION IF NOT EXISTS risk_alert");
 	for (int i = 0; i < follow.ntables; i++)
 		fo_create_table(&follow.tables[i]);
+	if (follow.obstacles > 0)
+		return EXIT_FAILURE;
 	fo_change(follow.target, "COMMIT");
 	if (!prepare)
 	{

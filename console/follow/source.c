@@ -44,8 +44,10 @@ static const char server_problems[] =
 "  ARRAY(SELECT attname::text FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped" \
 "           AND attgenerated = '') AS columns," \
 "  ARRAY(SELECT attname::text FROM pg_attribute WHERE attrelid = c.oid AND attgenerated <> '') AS generated," \
-"  ARRAY(SELECT (parse_ident(k))[1] FROM unnest(string_to_array($2, ',')) k) AS key," \
-"  (parse_ident(NULLIF($3, '')))[1] AS event_time," \
+"  ARRAY(SELECT COALESCE((SELECT k FROM pg_attribute WHERE attrelid = c.oid AND attname = k), (parse_ident(k))[1])" \
+"          FROM unnest(string_to_array($2, ',')) k) AS key," \
+"  COALESCE((SELECT attname::text FROM pg_attribute WHERE attrelid = c.oid AND attname = $3::text)," \
+"           (parse_ident(NULLIF($3, '')))[1]) AS event_time," \
 "  c.relreplident = 'f' OR EXISTS (SELECT FROM pg_partition_tree(c.oid) p JOIN pg_class l ON l.oid = p.relid" \
 "                                   WHERE l.relreplident = 'f') AS is_full" \
 " FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = $1::regclass) "

@@ -153,11 +153,14 @@ add_reservations(const FoTable *table)
 {
 	const char *name = table->name;
 
-	if (!fo_exists(follow.target, "SELECT WHERE $1::interval >= '1 second'", table->reserve))
-	{
-		fo_obstacle("--reserve is shorter than a second", "Give a time such as '10 minutes'.");
-		exit(EXIT_FAILURE);
-	}
+	if (!fo_exists(follow.target, "SELECT WHERE $1::text ~* '[a-z:]' AND $1::interval >= '1 second'", table->reserve))
+		fo_obstacle("--reserve has no unit, or is shorter than a second", "Give a time such as '10 minutes'.");
+	if (fo_exists(follow.target, HAS_TRIGGER, name, "screen") &&
+		!fo_exists(follow.target, HAS_TRIGGER " AND (risk_alert_internal._trigger_arguments(tgrelid, tgname))[2]"
+				   " = 'risk_decision'", name, "screen"))
+		fo_obstacle(fo_format("the screen of %s does not fill risk_decision, which reservations need", name),
+					fo_format("SELECT risk_alert.drop_screen(name) FROM risk_alert.stream WHERE relation = %s::regclass"
+							  " -- on the risk server; this command then adds one", fo_literal(name)));
 	if (!fo_exists(follow.target, HAS_TRIGGER, name, "confirm"))
 	{
 		fo_change(follow.target, "ALTER TABLE %s ADD COLUMN IF NOT EXISTS risk_score int,"
@@ -176,7 +179,7 @@ add_reservations(const FoTable *table)
 				  name, fo_literal(table->reserve));
 	if (!fo_exists(follow.target, HAS_TRIGGER, name, "screen"))
 		fo_change(follow.target, "SELECT risk_alert.add_screen(name, 'risk_score', 'risk_decision',"
-				  " concurrency => 'serial', result_column => 'risk_result')"
+				  " concurrency => 'serial', timeout => '1s', on_failure => 'closed', result_column => 'risk_result')"
 				  " FROM risk_alert.stream WHERE relation = %s::regclass", fo_literal(name));
 }
 
