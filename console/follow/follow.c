@@ -9,6 +9,7 @@
  * 2. Note the source's time.  Copied rows from then on are events (src/capture/replicated.c).
  * 3. Create the tables and streams, in one transaction.
  * 4. Publish and copy the referenced tables, and then the streams, whose events look them up.
+ * 5. Wait until the feed has caught up, which shows that it works, and fill new columns.
  */
 #include <getopt.h>
 #include <stdio.h>
@@ -50,6 +51,7 @@ static bool drop;
 static bool prepare;
 
 static int	read_options(int argc, char **argv);
+static void create_tables(void);
 static void start_feed(bool new_streams);
 
 int
@@ -83,23 +85,17 @@ follow_main(int argc, char **argv)
 	if (follow.obstacles > 0)
 		return EXIT_FAILURE;
 
-	for (int i = 0; i < follow.ntables; i++)
-		fo_find_table(&follow.tables[i]);
+	create_tables();
 	if (follow.obstacles > 0)
 		return EXIT_FAILURE;
-
-	fo_find_boundaries();
-	fo_change(follow.target, "BEGIN");
-	fo_change(follow.target, "CREATE EXTENSION IF NOT EXISTS risk_alert");
-	for (int i = 0; i < follow.ntables; i++)
-		fo_create_table(&follow.tables[i]);
-	if (follow.obstacles > 0)
-		return EXIT_FAILURE;
-	fo_change(follow.target, "COMMIT");
 	if (!prepare)
 	{
+		fo_mend_publication();
 		start_feed(false);
 		start_feed(true);
+		fo_await_changes();
+		for (int i = 0; i < follow.ntables; i++)
+			fo_fill_columns(&follow.tables[i]);
 	}
 	for (int i = 0; i < follow.ntables && !follow.dry_run; i++)
 		printf("%s %s\n", prepare ? "prepared" : "following", follow.tables[i].given);
@@ -154,6 +150,34 @@ read_options(int argc, char **argv)
 		(!drop && (target_conninfo == NULL || table == NULL)))
 		return EXIT_MISTAKE;
 	return -1;
+}
+
+/* Create or extend the tables on the risk server, unless there is an obstacle */
+static void
+create_tables(void)
+{
+	for (int i = 0; i < follow.ntables; i++)
+	{
+		fo_find_table(&follow.tables[i]);
+
+		/* the source's writes must not wait until an obstacle here is removed */
+		if (follow.tables[i].blocked)
+			fo_publish(&follow.tables[i]);
+	}
+	if (follow.obstacles > 0)
+		return;
+	fo_find_boundaries();
+	fo_change(follow.target, "BEGIN");
+	fo_change(follow.target, "CREATE EXTENSION IF NOT EXISTS risk_alert");
+	for (int i = 0; i < follow.ntables; i++)
+		fo_create_table(&follow.tables[i]);
+	if (follow.obstacles > 0)
+		return;
+	fo_change(follow.target, "COMMIT");
+
+	/* only now, since the remedy needs the new key's columns */
+	for (int i = 0; i < follow.ntables; i++)
+		fo_check_key(&follow.tables[i]);
 }
 
 /*

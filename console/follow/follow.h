@@ -25,8 +25,10 @@ typedef struct FoTable
 	const char *name;			/* with its schema */
 	const char *time_column;
 	const char *key_columns;
+	const char *identity;		/* the columns by which changes name a row, as an array */
 	const PGresult *columns;	/* see FO_COLUMN_... */
 	bool		listed;			/* it is published with a column list */
+	bool		blocked;		/* its present list makes UPDATE and DELETE fail */
 	bool		zoneless;		/* its event time is a timestamp or a date */
 	bool		local_time;		/* and has a default that is not in UTC */
 	const char *since;			/* a literal, from fo_find_boundaries() */
@@ -70,6 +72,9 @@ extern const char *fo_literal(const char *value);
 /* Run a statement that changes something; in a dry run, print it instead */
 extern void fo_change(PGconn *conn, const char *format,...) __attribute__((format(printf, 2, 3)));
 
+/* Send the rows of a query at the source into a table of the risk server */
+extern void fo_copy(const char *query, const char *table);
+
 /* Report why the tables cannot be followed, and what to do */
 extern void fo_obstacle(const char *problem, const char *remedy);
 
@@ -81,7 +86,13 @@ extern void fo_check_source(const char *conninfo);
 extern void fo_check_table(FoTable *table);
 extern void fo_find_boundaries(void);
 extern void fo_publish(const FoTable *table);
+extern void fo_mend_publication(void);
 extern void fo_drop_at_source(void);
+
+/* columns.c */
+extern void fo_add_columns(const FoTable *table);
+extern void fo_check_key(const FoTable *table);
+extern void fo_fill_columns(const FoTable *table);
 
 /* target.c */
 extern void fo_check_target(void);
@@ -89,6 +100,7 @@ extern void fo_find_table(FoTable *table);
 extern void fo_create_table(const FoTable *table);
 extern void fo_subscribe(const char *conninfo);
 extern void fo_await_copy(void);
+extern void fo_await_changes(void);
 extern void fo_unsubscribe(void);
 
 #endif							/* RA_CONSOLE_FOLLOW_H */

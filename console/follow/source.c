@@ -153,13 +153,20 @@ fo_check_table(FoTable *table)
 	if (report(fo_query(follow.source, table_problems, table->given, key, event_time, NULL)) > 0)
 		return;
 	facts = fo_query(follow.source, TABLE_FACTS "SELECT nspname, relname, event_time, is_full,"
-					 " array_to_string(generated, ', '), unnest(COALESCE(NULLIF(key, '{}'), identity)) FROM t",
+					 " array_to_string(generated, ', '), unnest(COALESCE(NULLIF(key, '{}'), identity)),"
+					 " CASE relreplident WHEN 'f' THEN columns ELSE identity END FROM t",
 					 table->given, key, event_time, NULL);
 	table->schema = fo_identifier(PQgetvalue(facts, 0, 0));
 	table->name = fo_format("%s.%s", table->schema, fo_identifier(PQgetvalue(facts, 0, 1)));
 	table->time_column = fo_identifier(PQgetvalue(facts, 0, 2));
 	table->listed = PQgetvalue(facts, 0, 3)[0] == 'f' && PQserverVersion(follow.source) >= 150000;
 	table->key_columns = join_identifiers(facts, 5);
+	table->identity = PQgetvalue(facts, 0, 6);
+	table->blocked = PQserverVersion(follow.source) >= 150000 &&
+		fo_exists(follow.source, "SELECT FROM pg_publication_rel JOIN pg_publication p ON p.oid = prpubid"
+				  " JOIN pg_attribute ON attrelid = prrelid AND attname = ANY ($3::name[])"
+				  " WHERE pubname = $1 AND prrelid = $2::regclass AND prattrs IS NOT NULL"
+				  " AND ($4 OR attnum <> ALL (prattrs))", follow.name, table->name, table->identity, PQgetvalue(facts, 0, 3));
 	table->columns = fo_query(follow.source, column_types, table->given, NULL);
 	check_time_zone(table, PQgetvalue(facts, 0, 2));
 	if (!table->listed)
@@ -246,6 +253,30 @@ fo_publish(const FoTable *table)
 		log_line("warning: %s was removed from the publication, and its changes since then are missing", table->name);
 	fo_change(follow.source, "BEGIN; %sALTER PUBLICATION \"%s\" ADD TABLE ONLY %s%s; COMMIT", drop, follow.name,
 			  table->name, table->listed ? fo_format(" (%s)", join_identifiers(table->columns, FO_COLUMN_NAME)) : "");
+}
+
+/* Undo what others have done to the publication.  A table keeps its place in it when it is renamed. */
+void
+fo_mend_publication(void)
+{
+	PGresult   *published = fo_query(follow.source, "SELECT format('%I.%I', schemaname, tablename)"
+									 " FROM pg_publication_tables WHERE pubname = $1", follow.name, NULL);
+
+	for (int i = 0; i < PQntuples(published); i++)
+	{
+		const char *name = PQgetvalue(published, i, 0);
+
+		if (fo_exists(follow.target, FO_HAS_TABLE, name))
+			continue;
+		log_line("warning: %s leaves the publication, since the risk server has no such table", name);
+		fo_change(follow.source, "ALTER PUBLICATION \"%s\" DROP TABLE ONLY %s", follow.name, name);
+	}
+	if (fo_exists(follow.source, "SELECT FROM pg_publication WHERE pubname = $1"
+				  " AND NOT (pubinsert AND pubupdate AND pubdelete AND pubtruncate)", follow.name))
+	{
+		log_line("warning: the publication left out some kinds of changes, and those are missing");
+		fo_change(follow.source, "ALTER PUBLICATION \"%s\" SET (publish = 'insert, update, delete, truncate')", follow.name);
+	}
 }
 
 void

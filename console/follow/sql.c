@@ -33,7 +33,8 @@ fo_connect(const char *conninfo, const char *what)
 
 	/* never keep others waiting in a lock's queue for long; but creating a slot takes its time */
 	(void) fo_query(conn, "SET client_min_messages = warning; SET lock_timeout = '3s';"
-					" SET statement_timeout = 0; SET DateStyle = ISO", NULL);
+					" SET statement_timeout = 0; SET DateStyle = ISO; SET IntervalStyle = postgres;"
+					" SET extra_float_digits = 3", NULL);
 	return conn;
 }
 
@@ -76,6 +77,28 @@ fo_change(PGconn *conn, const char *format,...)
 	else
 		printf("\n-- on the %s\n%s;\n", conn == follow.source ? "source" : "risk server", sql.data);
 	previous = conn;
+}
+
+void
+fo_copy(const char *query, const char *table)
+{
+	char	   *row;
+	int			length;
+
+	if (PQresultStatus(keep(PQexec(follow.source, fo_format("COPY (%s) TO STDOUT", query)))) != PGRES_COPY_OUT)
+		fail(follow.source);
+	if (PQresultStatus(keep(PQexec(follow.target, fo_format("COPY %s FROM STDIN", table)))) != PGRES_COPY_IN)
+		fail(follow.target);
+	while ((length = PQgetCopyData(follow.source, &row, 0)) > 0)
+	{
+		if (PQputCopyData(follow.target, row, length) != 1)
+			fail(follow.target);
+		PQfreemem(row);
+	}
+	if (PQresultStatus(keep(PQgetResult(follow.source))) != PGRES_COMMAND_OK)
+		fail(follow.source);
+	if (PQputCopyEnd(follow.target, NULL) != 1 || PQresultStatus(keep(PQgetResult(follow.target))) != PGRES_COMMAND_OK)
+		fail(follow.target);
 }
 
 const char *

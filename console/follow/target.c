@@ -22,8 +22,6 @@
 /* The copy has failed if no process has worked on it for this long */
 #define PATIENCE_SECONDS 60
 
-#define HAS_COLUMN "SELECT FROM pg_attribute WHERE attrelid = $1::regclass AND attname = $2"
-
 #define HAS_TRIGGER \
 "SELECT FROM pg_trigger WHERE tgrelid = to_regclass($1) AND tgtype & 1 = 1 AND tgfoid = to_regproc('risk_alert.' || $2)"
 
@@ -31,13 +29,13 @@
 "SELECT oid FROM pg_subscription" \
 " WHERE subname = $1 AND subdbid = (SELECT oid FROM pg_database WHERE datname = current_database())"
 
-static void add_columns(const FoTable *table, bool exists);
-static void check_renamed(const FoTable *table, const char *added);
 static void add_reservations(const FoTable *table);
 
 void
 fo_check_target(void)
 {
+	/* a superuser must not run what others have put into the database's search path */
+	(void) fo_query(follow.target, "SET search_path = pg_catalog, pg_temp", NULL);
 	if (!fo_exists(follow.target, "SELECT WHERE current_setting('is_superuser')::bool"))
 	{
 		fo_obstacle("the role on the risk server is no superuser", "Name another user in --database.");
@@ -73,7 +71,7 @@ fo_create_table(const FoTable *table)
 {
 	if (!fo_exists(follow.target, "SELECT WHERE to_regnamespace($1) IS NOT NULL", table->schema))
 		fo_change(follow.target, "CREATE SCHEMA IF NOT EXISTS %s", table->schema);
-	add_columns(table, fo_exists(follow.target, FO_HAS_TABLE, table->name));
+	fo_add_columns(table);
 
 	/* while the table has this row and no subscription, protection says so, and waits are held */
 	if (!table->subscribed)
@@ -88,63 +86,6 @@ fo_create_table(const FoTable *table)
 		fo_change(follow.target, "ALTER TABLE %s ENABLE ALWAYS TRIGGER risk_alert_capture", table->name);
 	if (table->reserve != NULL)
 		add_reservations(table);
-}
-
-/* Create the table, or add the columns that it lacks */
-static void
-add_columns(const FoTable *table, bool exists)
-{
-	const char *list = "";
-
-	for (int i = 0; i < PQntuples(table->columns); i++)
-	{
-		const char *name = PQgetvalue(table->columns, i, FO_COLUMN_NAME);
-		const char *type = PQgetvalue(table->columns, i, FO_COLUMN_TYPE);
-		const char *extension = PQgetvalue(table->columns, i, FO_COLUMN_EXTENSION);
-		const char *column;
-
-		if (exists && fo_exists(follow.target, HAS_COLUMN, table->name, name))
-			continue;
-		if (fo_exists(follow.target, "SELECT FROM pg_available_extensions WHERE name = $1", extension))
-			fo_change(follow.target, "CREATE EXTENSION IF NOT EXISTS %s CASCADE", fo_identifier(extension));
-		else if (extension[0] != '\0')
-			type = "text";
-		column = fo_format("%s %s%s", fo_identifier(name), fo_identifier(type),
-						   PQgetvalue(table->columns, i, FO_COLUMN_ARRAY));
-		if (!exists)
-		{
-			list = fo_format("%s%s, ", list, column);
-			continue;
-		}
-		check_renamed(table, name);
-		fo_change(follow.target, "ALTER TABLE %s ADD COLUMN %s", table->name, column);
-		log_line("warning: new column %s of %s is NULL in the rows that are here already", fo_identifier(name),
-				 table->name);
-	}
-	if (!exists)
-		fo_change(follow.target, "CREATE TABLE %s (%sPRIMARY KEY (%s))", table->name, list, table->key_columns);
-}
-
-/* If the source lacks a column that rules use, the new one may be that: they would read NULL from now on */
-static void
-check_renamed(const FoTable *table, const char *added)
-{
-	PGresult   *used = fo_query(follow.target,
-		"SELECT attname FROM pg_attribute WHERE attrelid = $1::regclass AND attgenerated = '' AND attname !~ '^risk_'"
-		" AND ('pg_trigger'::regclass, attrelid, attnum) IN (SELECT classid, refobjid, refobjsubid FROM pg_depend)",
-		table->name, NULL);
-
-	for (int i = 0; i < PQntuples(used); i++)
-	{
-		const char *name = PQgetvalue(used, i, 0);
-
-		if (fo_exists(follow.source, HAS_COLUMN, table->name, name))
-			continue;
-		fo_obstacle(fo_format("rules use column %s, which %s lacks at the source", fo_identifier(name), table->name),
-					fo_format("ALTER TABLE %s RENAME %s TO %s -- on the risk server; or add that column there yourself",
-							  table->name, fo_identifier(name), fo_identifier(added)));
-		exit(EXIT_FAILURE);
-	}
 }
 
 /* Let decide() store a row before the payment, which replaces it when it arrives */
@@ -241,6 +182,37 @@ fo_await_copy(void)
 		}
 		if (polls % (REPORT_SECONDS * POLLS_PER_SECOND) == 0)
 			printf("copying %s\n", PQgetvalue(state, 0, 0));
+		usleep(1000000 / POLLS_PER_SECOND);
+	}
+}
+
+/* One error may be from before this run has mended its cause */
+void
+fo_await_changes(void)
+{
+	const char *end = PQgetvalue(fo_query(follow.source, "SELECT pg_current_wal_flush_lsn()", NULL), 0, 0);
+	const char *errors = NULL;
+	int			idle = 0;
+
+	for (int polls = 1; !follow.dry_run; polls++)
+	{
+		PGresult   *state = fo_query(follow.target,
+			"SELECT w.latest_end_lsn >= $2, t.apply_error_count, t.apply_error_count > $3::bigint + 1, w.pid"
+			"  FROM pg_stat_subscription w JOIN pg_stat_subscription_stats t USING (subid)"
+			" WHERE subid = (" HAS_SUBSCRIPTION ") AND w.relid IS NULL", follow.name, end, errors != NULL ? errors : "0", NULL);
+
+		if (PQntuples(state) == 0 || PQgetvalue(state, 0, 0)[0] == 't')
+			return;
+		idle = PQgetisnull(state, 0, 3) ? idle + 1 : 0;
+		if ((errors != NULL && PQgetvalue(state, 0, 2)[0] == 't') || idle > PATIENCE_SECONDS * POLLS_PER_SECOND)
+		{
+			fo_obstacle("the feed fails, and the source keeps WAL while the risk server tries again",
+						"Mend the error in the risk server's log. Or run this command with --drop, and begin again.");
+			exit(EXIT_FAILURE);
+		}
+		errors = errors != NULL ? errors : PQgetvalue(state, 0, 1);
+		if (polls % (REPORT_SECONDS * POLLS_PER_SECOND) == 0)
+			puts("waiting for the feed to catch up");
 		usleep(1000000 / POLLS_PER_SECOND);
 	}
 }
