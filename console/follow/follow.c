@@ -71,6 +71,8 @@ follow_main(int argc, char **argv)
 		follow.target = fo_connect(target_conninfo, "the risk server");
 		fo_check_target();
 	}
+	if (!fo_check_publication(drop))
+		return EXIT_FAILURE;
 	if (drop)
 	{
 		if (follow.target != NULL)

@@ -8,6 +8,7 @@
 #include <libpq-fe.h>
 #include <stdbool.h>
 
+#define FO_HAS_SLOT "SELECT FROM pg_replication_slots WHERE slot_name = $1 AND database = current_database()"
 #define FO_HAS_TABLE "SELECT WHERE to_regclass($1) IS NOT NULL"
 #define FO_UTC_NOW "(now() AT TIME ZONE 'UTC')"
 
@@ -49,6 +50,8 @@ typedef struct Follow
 	const char *name;			/* of the publication, the slot and the subscription */
 	bool		dry_run;
 	bool		subscribed;		/* the subscription exists */
+	bool		unstarted;		/* and has not begun to copy any table */
+	const char *mark;			/* the comment that pairs it with its publication */
 	int			obstacles;		/* how many fo_obstacle() has reported */
 	FoTable    *tables;
 	int			ntables;
@@ -82,6 +85,7 @@ extern void fo_obstacle(const char *problem, const char *remedy);
 extern const char *fo_conninfo(const char *given, bool with_password);
 
 /* source.c */
+extern bool fo_check_publication(bool dropping);
 extern void fo_check_source(const char *conninfo);
 extern void fo_check_table(FoTable *table);
 extern void fo_find_boundaries(void);

@@ -13,7 +13,12 @@
 #include "follow.h"
 #include "log.h"
 
-/* What is wrong with the server, and the remedy.  $1 is our name, $2 whether we are subscribed. */
+/* How the comment of our publications and subscriptions begins; a random part follows */
+#define MARK "made by risk-alert-console follow, "
+
+#define HAS_PUBLICATION "SELECT obj_description(oid, 'pg_publication') FROM pg_publication WHERE pubname = $1"
+
+/* What is wrong with the server, and the remedy.  $1 is our name, $2 follow.subscribed, $3 follow.unstarted. */
 static const char server_problems[] =
 "SELECT problem, remedy FROM (SELECT) x LEFT JOIN pg_replication_slots s ON s.slot_name = $1::text, LATERAL (VALUES"
 " (pg_is_in_recovery(), 'the source is a standby', 'Name the primary.'),"
@@ -26,10 +31,11 @@ static const char server_problems[] =
 "                           > current_setting('max_replication_slots')::int,"
 "  'the source has fewer than two free replication slots', 'Raise max_replication_slots, and restart it.'),"
 " (NOT $2 AND s.slot_name IS NOT NULL, format('the source has a slot \"%s\" already', $1),"
-"  'If another risk server uses it, choose another --name. If it is left over, run this command with --drop.'),"
-" ($2 AND (s.database IS DISTINCT FROM current_database() OR s.wal_status = 'lost'),"
+"  'If another risk server uses it, choose another --name. If it is left over, run this command with --drop"
+" and without --database.'),"
+" ($2 AND NOT ($3 AND s.slot_name IS NULL) AND (s.database IS DISTINCT FROM current_database() OR s.wal_status = 'lost'),"
 "  format('subscription \"%s\" exists, but this source has no usable slot for it', $1),"
-"  'For a second source, choose another --name. If the slot is lost, run this command with --drop, and begin again.'),"
+"  'If the slot is lost, run this command with --drop, and begin again.'),"
 " (NOT has_database_privilege(current_database(), 'CREATE') AND $1 NOT IN (SELECT pubname FROM pg_publication),"
 "  'the role may not create a publication', format('GRANT CREATE ON DATABASE %I TO %I', current_database(), user))"
 ") v (holds, problem, remedy) WHERE holds";
@@ -117,6 +123,32 @@ static void check_time_zone(FoTable *table, const char *column);
 static int	report(const PGresult *problems);
 static const char *join_identifiers(const PGresult *rows, int column);
 
+/* Is the publication ours?  Names are alike everywhere, and addresses change in a failover; comments stay. */
+bool
+fo_check_publication(bool dropping)
+{
+	const char *name = follow.name;
+	PGresult   *found = fo_query(follow.source, HAS_PUBLICATION, name, NULL);
+	const char *mark = PQntuples(found) > 0 ? PQgetvalue(found, 0, 0) : "";
+	bool		marked = strncmp(mark, MARK, strlen(MARK)) == 0;
+
+	if (follow.subscribed && (!marked || strcmp(mark, follow.mark) != 0))
+		fo_obstacle(fo_format("this command has not made subscription \"%s\" for this source", name),
+					!dropping ? "Correct --source. For a second source, choose another --name." :
+					fo_format("Correct --source. If that is gone: ALTER SUBSCRIPTION \"%s\" DISABLE; ALTER SUBSCRIPTION"
+							  " \"%s\" SET (slot_name = NONE); DROP SUBSCRIPTION \"%s\"", name, name, name));
+	else if (PQntuples(found) > 0 && !marked)
+		fo_obstacle(fo_format("the source has a publication \"%s\" that this command has not made", name),
+					dropping ? "Correct --name, or drop it yourself." : "Choose another --name.");
+	else
+	{
+		follow.mark = marked ? mark :
+			PQgetvalue(fo_query(follow.source, "SELECT '" MARK "' || now() || ', ' || random()", NULL), 0, 0);
+		return true;
+	}
+	return false;
+}
+
 void
 fo_check_source(const char *conninfo)
 {
@@ -127,7 +159,8 @@ fo_check_source(const char *conninfo)
 		fo_obstacle("the source is older than PostgreSQL 13", "Upgrade it, or make the subscription by hand.");
 		return;
 	}
-	(void) report(fo_query(follow.source, server_problems, follow.name, follow.subscribed ? "t" : "f", NULL));
+	(void) report(fo_query(follow.source, server_problems, follow.name, follow.subscribed ? "t" : "f",
+						   follow.unstarted ? "t" : "f", NULL));
 
 	/* each service grants this in its own way, so try it */
 	probe = PQconnectdbParams((const char *[]) {"connect_timeout", "dbname", "replication", NULL},
@@ -241,8 +274,9 @@ fo_publish(const FoTable *table)
 	static bool exists = false;
 	const char *drop = "";
 
-	if (!exists && !fo_exists(follow.source, "SELECT FROM pg_publication WHERE pubname = $1", follow.name))
-		fo_change(follow.source, "CREATE PUBLICATION \"%s\" WITH (publish_via_partition_root)", follow.name);
+	if (!exists && !fo_exists(follow.source, HAS_PUBLICATION, follow.name))
+		fo_change(follow.source, "CREATE PUBLICATION \"%s\" WITH (publish_via_partition_root);"
+				  " COMMENT ON PUBLICATION \"%s\" IS %s", follow.name, follow.name, fo_literal(follow.mark));
 	exists = true;
 
 	/* in one transaction, so that no change of the table is left out */

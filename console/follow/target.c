@@ -45,6 +45,10 @@ fo_check_target(void)
 		fo_obstacle("the risk server has not loaded risk_alert",
 					"Add risk_alert to shared_preload_libraries, and restart it.");
 	follow.subscribed = fo_exists(follow.target, HAS_SUBSCRIPTION, follow.name);
+	follow.unstarted = fo_exists(follow.target, HAS_SUBSCRIPTION " AND NOT subenabled AND oid NOT IN"
+								 " (SELECT srsubid FROM pg_subscription_rel WHERE srsubstate <> 'i')", follow.name);
+	follow.mark = PQgetvalue(fo_query(follow.target, "SELECT obj_description((" HAS_SUBSCRIPTION "), 'pg_subscription')",
+									  follow.name, NULL), 0, 0);
 
 	/* the subscription's statement has the source's password */
 	(void) fo_query(follow.target, "SET log_statement = none; SET log_min_error_statement = panic;"
@@ -128,30 +132,32 @@ void
 fo_subscribe(const char *conninfo)
 {
 	const char *connection = fo_literal(fo_conninfo(conninfo, !follow.dry_run));
-
-	if (follow.subscribed)
-	{
-		if (!fo_exists(follow.target, HAS_SUBSCRIPTION " AND subconninfo = $2", follow.name,
-					   fo_conninfo(conninfo, true)) && !follow.dry_run)
-			fo_change(follow.target, "ALTER SUBSCRIPTION \"%s\" CONNECTION %s", follow.name, connection);
-		fo_change(follow.target, "ALTER SUBSCRIPTION \"%s\" ENABLE", follow.name);
-		fo_change(follow.target, "ALTER SUBSCRIPTION \"%s\" REFRESH PUBLICATION", follow.name);
-		return;
-	}
+	bool		refresh = follow.subscribed;
 
 	/*
 	 * The slot comes last, so that a failure leaves none that nobody reads.  CREATE SUBSCRIPTION
 	 * cannot make it if both databases are on one server.
 	 */
-	fo_change(follow.target, "CREATE SUBSCRIPTION \"%s\" CONNECTION %s PUBLICATION \"%s\""
-			  " WITH (create_slot = false, enabled = false)", follow.name, connection, follow.name);
-	if (!follow.dry_run)
-		puts("creating the slot, which waits for the source's open transactions");
-	fo_change(follow.source, "SET lock_timeout = 0");
-	fo_change(follow.source, "SELECT pg_create_logical_replication_slot('%s', 'pgoutput')", follow.name);
-	fo_change(follow.source, "SET lock_timeout = '3s'");
+	if (!follow.subscribed)
+		fo_change(follow.target, "CREATE SUBSCRIPTION \"%s\" CONNECTION %s PUBLICATION \"%s\""
+				  " WITH (create_slot = false, enabled = false); COMMENT ON SUBSCRIPTION \"%s\" IS %s",
+				  follow.name, connection, follow.name, follow.name, fo_literal(follow.mark));
+	else if (!fo_exists(follow.target, HAS_SUBSCRIPTION " AND subconninfo = $2", follow.name,
+						fo_conninfo(conninfo, true)) && !follow.dry_run)
+		fo_change(follow.target, "ALTER SUBSCRIPTION \"%s\" CONNECTION %s", follow.name, connection);
+	if (!follow.subscribed || (follow.unstarted && !fo_exists(follow.source, FO_HAS_SLOT, follow.name)))
+	{
+		if (!follow.dry_run)
+			puts("creating the slot, which waits for the source's open transactions");
+		fo_change(follow.source, "SET lock_timeout = 0");
+		fo_change(follow.source, "SELECT pg_create_logical_replication_slot('%s', 'pgoutput')", follow.name);
+		fo_change(follow.source, "SET lock_timeout = '3s'");
+	}
 	fo_change(follow.target, "ALTER SUBSCRIPTION \"%s\" ENABLE", follow.name);
+	if (refresh)
+		fo_change(follow.target, "ALTER SUBSCRIPTION \"%s\" REFRESH PUBLICATION", follow.name);
 	follow.subscribed = true;
+	follow.unstarted = false;
 }
 
 void
@@ -220,8 +226,21 @@ fo_await_changes(void)
 void
 fo_unsubscribe(void)
 {
-	if (follow.subscribed &&
-		!fo_exists(follow.source, "SELECT FROM pg_replication_slots WHERE slot_name = $1", follow.name))
+	bool		has_slot = fo_exists(follow.source, FO_HAS_SLOT, follow.name);
+	int			before = follow.obstacles;
+
+	if (has_slot && !follow.subscribed)
+		fo_obstacle(fo_format("this risk server has no subscription \"%s\", so the slot may be another one's", follow.name),
+					"Name that one in --database. If it is gone, leave out --database.");
+
+	/* a clone of the source has the publication too */
+	if (!has_slot && fo_exists(follow.target, "SELECT FROM pg_stat_subscription WHERE subid = (" HAS_SUBSCRIPTION ")"
+							   " AND received_lsn IS NOT NULL", follow.name))
+		fo_obstacle(fo_format("subscription \"%s\" is running, but not from this source", follow.name),
+					"Name its source in --source.");
+	if (follow.obstacles > before)
+		exit(EXIT_FAILURE);
+	if (follow.subscribed && !has_slot)
 	{
 		fo_change(follow.target, "ALTER SUBSCRIPTION \"%s\" DISABLE", follow.name);
 		fo_change(follow.target, "ALTER SUBSCRIPTION \"%s\" SET (slot_name = NONE)", follow.name);
