@@ -23,6 +23,7 @@ static const char too_narrow[] =
 "   AND NOT EXISTS (SELECT FROM pg_cast WHERE castsource = s AND casttarget IN (t.oid, typelem) AND castcontext = 'i')";
 
 static const char *find_type(const FoTable *table, int column);
+static void report_type(const FoTable *table, const char *name, const char *type);
 static void check_gone(const FoTable *table, const char *added);
 
 /* Create the table, or add the columns that it lacks */
@@ -53,9 +54,7 @@ fo_add_columns(const FoTable *table)
 						 column, table->name);
 		}
 		else if (fo_exists(follow.target, too_narrow, table->name, name, element))
-			fo_obstacle(fo_format("column %s of %s has a wider or another type at the source", column, table->name),
-						fo_format("ALTER TABLE %s ALTER %s TYPE %s USING %s::%s -- on the risk server",
-								  table->name, column, type, column, type));
+			report_type(table, name, type);
 	}
 	if (exists)
 		check_gone(table, added);
@@ -82,6 +81,24 @@ find_type(const FoTable *table, int column)
 		fo_change(follow.target, "CREATE EXTENSION IF NOT EXISTS %s SCHEMA %s CASCADE", fo_identifier(extension),
 				  PQgetvalue(found, 0, 0));
 	return fo_format("%s.%s", PQgetvalue(found, 0, 0), type);
+}
+
+/* Name the statements that change a column's type.  If rules use it, a capture trigger is in the way. */
+static void
+report_type(const FoTable *table, const char *name, const char *type)
+{
+	const char *column = fo_identifier(name);
+	PGresult   *around = fo_query(follow.target,
+		"SELECT string_agg(format('DROP TRIGGER %I ON %s; ', tgname, tgrelid::regclass), ''),"
+		"       string_agg(format('SELECT risk_alert.alter_stream(name) FROM risk_alert.stream WHERE relation = %1$L::regclass;"
+		" ALTER TABLE %1$s ENABLE ALWAYS TRIGGER %2$I; ', tgrelid::regclass, tgname), '')"
+		"  FROM pg_trigger WHERE tgname = 'risk_alert_capture' AND oid IN ("
+		"       SELECT objid FROM pg_depend JOIN pg_attribute ON (attrelid, attnum) = (refobjid, refobjsubid)"
+		"        WHERE classid = 'pg_trigger'::regclass AND attrelid = $1::regclass AND attname = $2)", table->name, name, NULL);
+
+	fo_obstacle(fo_format("column %s of %s has a wider or another type at the source", column, table->name),
+				fo_format("BEGIN; %sALTER TABLE %s ALTER %s TYPE %s USING %s::%s; %sCOMMIT -- on the risk server",
+						  PQgetvalue(around, 0, 0), table->name, column, type, column, type, PQgetvalue(around, 0, 1)));
 }
 
 /* Report columns that the source lacks.  If one is being added, that may be the same under a new name. */
