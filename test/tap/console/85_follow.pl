@@ -74,9 +74,18 @@ like($script, qr/^0 .*CREATE TABLE .*CREATE PUBLICATION .*CREATE SUBSCRIPTION/s,
 unlike($script, qr/secret/, '  without the password');
 is(at_source($made) . sql(q{SELECT to_regclass('payments')}), '0', 'nothing has been changed so far');
 
+like(run_follow('--table' => 'payments', '--event-time' => 'at', '--reserve' => '10'), qr/^1 .*no unit/s, 'a time needs a unit');
+at_source('CREATE PUBLICATION theirs');
+like(run_follow(@$_, '--name' => 'theirs'), qr/^1 .*has not made/s, "another's publication is left alone") foreach \@tables, ['--drop'];
+at_source('DROP PUBLICATION theirs');
+
 # ---- the copy ----
 
-like(run_follow(@tables, '--prepare'), qr/^0 .*prepared payments/s, 'tables and streams can be prepared');
+sql(q{CREATE FUNCTION public.format(text, interval) RETURNS text LANGUAGE plpgsql AS $$BEGIN RAISE 'called'; END$$});
+like(run_follow(@tables, '--prepare'), qr/^0 .*prepared payments/s, 'tables and streams can be prepared, whatever is in the search path');
+like(sql('SELECT state, cause FROM risk_alert.protection'), qr/^off\|no subscription feeds/, '  and are not protected yet');
+like(sql(q{SELECT pg_get_triggerdef(oid) FROM pg_trigger WHERE tgname = 'risk_alert_screen'}), qr/timeout=1000ms.*on_failure=closed/,
+	'  and the screen fails closed');
 sql(q{
 CREATE INDEX ON payments (card, at);
 SELECT risk_alert.create_reference('payments', 's', '"The shop"."it''s"', 's.shop = event.shop');
@@ -94,8 +103,13 @@ ALTER TABLE "The shop"."it's" ENABLE REPLICA TRIGGER hold;
 ALTER TABLE payments ENABLE REPLICA TRIGGER hold});
 my $holder = session($risk);
 answer($holder, 'SELECT pg_advisory_lock(1), pg_advisory_lock(2)');
+my $open = session($source);
+answer($open, q{SET ROLE app; BEGIN; INSERT INTO payments (id, card, amount) VALUES ('before', 4, 600)});
+$source->safe_psql('postgres', 'GRANT pg_read_all_stats TO app');
 my $output = '';
 my $running = do { local $ENV{PGPASSWORD} = $Feed::PASSWORD; IPC::Run::start(follow_command($source, $risk, @tables), '>&', \$output) };
+wait_until($source, 'SELECT count(*) FROM pg_replication_slots', 1);
+answer($open, 'COMMIT');
 foreach my $n (1, 2)
 {
 	wait_until($risk, "SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND objid = $n AND NOT granted", 1);
@@ -105,14 +119,14 @@ foreach my $n (1, 2)
 }
 $holder->quit;
 ok($running->finish, 'the command succeeds') or diag($output);
-like($output, qr/copying payments.*following payments/s, '  and has shown the copy');
+like($output, qr/copying public.payments.*following payments/s, '  and has shown the copy');
 caught_up($source, $risk);
-is(sql($alerted), 'during1 during2', 'history raises no alert, and payments during the copy do');
-is(sql('SELECT count(*), count(risk_reserved_until) FROM payments'), '3002|0', 'all rows are here, and none is a reservation');
+is(sql($alerted), 'before during1 during2', 'history raises no alert; an open transaction and payments during the copy do');
+is(sql('SELECT count(*), count(risk_reserved_until) FROM payments'), '3003|0', 'all rows are here, and none is a reservation');
 is(sql('SELECT state, cause FROM risk_alert.protection'), 'protecting|', 'the stream is protecting');
 pay('more', 1001, 401);
 caught_up($source, $risk);
-is(sql($alerted), 'during1 during2 more', 'history counts for features');
+is(sql($alerted), 'before during1 during2 more', 'history counts for features');
 
 # ---- changes at the source ----
 
@@ -135,6 +149,19 @@ is(sql(q{SELECT channel FROM payments WHERE id = 'web'}), 'web', '  which is rep
 at_source('ALTER TABLE payments RENAME amount TO total');
 like(run_follow(@tables), qr/^1 .*RENAME "amount" TO "total"/s, 'a renamed column that rules use is not taken for a new one');
 at_source('ALTER TABLE payments RENAME total TO amount');
+at_source(q{ALTER TABLE "The shop"."it's" RENAME "a ""name""" TO label});
+like(run_follow(@tables), qr/^1 .*RENAME "a ""name""" TO "label"/s, '  nor is one of a referenced table');
+sql(q{ALTER TABLE "The shop"."it's" RENAME "a ""name""" TO label; ALTER TABLE "The shop"."it's" ADD note text;
+	COMMENT ON COLUMN "The shop"."it's".note IS 'local'});
+at_source(q{ALTER TABLE "The shop"."it's" ADD frozen bool DEFAULT true; INSERT INTO "The shop"."it's" VALUES (2, 'two', false)});
+is((follow($source, $risk, @tables))[0] . sql(q{SELECT string_agg(label || frozen, ' ' ORDER BY shop) FROM "The shop"."it's"}),
+	'0unotrue twofalse', 'a new column of a referenced table is filled');
+
+at_source(q{ALTER PUBLICATION risk_alert SET TABLE payments, "The shop"."it's"; ALTER TABLE payments ALTER card TYPE bigint;
+	ALTER TABLE "The shop"."it's" ALTER shop TYPE bigint});
+sql($_) foreach run_follow(@tables) =~ /hint: (BEGIN.*"int8".*)/g;
+like(run_follow(@tables), qr/^0 /, 'widened columns are refused with the statements that repair them');
+is(sql(q{SELECT pg_typeof(card), pg_typeof(s.shop) FROM payments, "The shop"."it's" s LIMIT 1}), 'bigint|bigint', '  in both kinds of table');
 
 # ---- decision first ----
 
@@ -176,10 +203,12 @@ $source->safe_psql('postgres', $guide->{text} =~ s/host '.*?'/host '@{[ $risk->h
 	  =~ s/password '.*?'/password_required 'false'/r);
 pay('f1', 20, 400);
 like(eval { pay('f2', 20, 601) } // $@, qr/payment denied/, 'through postgres_fdw, the source refuses a payment');
-pay('f3', 20, 600);
+sql(q{INSERT INTO payments (id, card, amount) VALUES ('f3', 20, 600)});    # as a failed COMMIT leaves it
+like(eval { pay('f3', 20, 700) } // $@, qr/duplicate key/, '  and one that differs from its reservation');
+at_source(q{SET search_path = ''; INSERT INTO public.payments (id, card, amount) VALUES ('f3', 20, 600)});
 caught_up($source, $risk);
 is(sql(q{SELECT string_agg(concat_ws(' ', id, risk_decision, risk_reserved_until), ', ' ORDER BY id) FROM payments WHERE card = 20}),
-	'f1 approve, f3 review', '  and the others count once');
+	'f1 approve, f3 review', '  and the others count once, also a retry');
 
 # ---- the end ----
 
@@ -200,15 +229,85 @@ ok(wait_until($risk, 'SELECT state FROM risk_alert.protection', 'protecting'), '
 
 sql('CREATE DATABASE second');
 like(run_follow(@tables, '--database' => $risk->connstr('second')), qr/^1 .*another --name/s, 'a second risk server needs another name');
+like(run_follow('--drop', '--database' => $risk->connstr('second')), qr/^1 .*leave out --database/s, '  and cannot drop the slot');
+like(run_follow('--drop', '--source' => $source->connstr('template1')), qr/^1 .*Correct --source/s, 'a wrong source drops nothing');
+is(at_source($made) . sql('SELECT count(*) FROM pg_subscription'), '21', '  so all is still there');
 sql('DROP SUBSCRIPTION risk_alert');
 like(sql('SELECT state, cause FROM risk_alert.protection'), qr/^off\|no subscription feeds/, 'a dropped subscription is a cause');
 like(run_follow(@tables), qr/^1 .*TRUNCATE/s, 'a table that has rows is not copied into');
 like(run_follow('--drop'), qr/^0 $/, 'following can be ended');
-is(at_source($made) . sql('SELECT state FROM risk_alert.protection'), '0protecting', '  and leaves nothing at the source');
+is(at_source($made) . sql('SELECT state FROM risk_alert.protection'), '0off', '  which leaves nothing at the source, and is a cause');
 
-at_source('ALTER TABLE nameless_1 REPLICA IDENTITY DEFAULT');
-is(join(' ', map { (follow($source, $risk, '--table' => 'nameless', @$_))[0], at_source($made) } [], ['--drop']), '0 2 0 0',
-	'--drop removes the slot of a running subscription');
+sql(q{TRUNCATE payments, "The shop"."it's"});
+at_source(q{DROP TRIGGER ask_risk ON payments; DELETE FROM payments WHERE id ~ '^old' OR id = 'later'});
+my $all_scored = sql('SELECT count(*) FROM risk_alert.alert_events');
+decide('again', 30, 1);
+pay('again', 30, 1);
+like(run_follow(@tables), qr/^0 /, 'beginning again works while decide() is called');
+caught_up($source, $risk);
+is(sql(q{SELECT risk_decision, risk_reserved_until, (SELECT count(*) FROM risk_alert.alert_events) FROM payments WHERE id = 'again'}),
+	"approve||$all_scored", '  and scores no earlier payment again');
+is(run_follow('--drop') . at_source($made), '0 0', '--drop removes the slot of a running subscription');
+
+# ---- times without a zone, and an interrupted start ----
+
+my @local = ('--table' => 'orders', '--event-time' => 'madeAt');
+at_source(q{
+RESET ROLE;
+REVOKE pg_read_all_stats FROM app;
+ALTER ROLE app SET TimeZone = 'America/New_York';
+SET TimeZone = 'America/New_York';
+SET ROLE app;
+CREATE TABLE orders (id int PRIMARY KEY, "madeAt" timestamp DEFAULT now());
+INSERT INTO orders VALUES (1, now() - interval '5 hours'), (2, now() - interval '2 hours')});
+like(run_follow(@local, '--reserve' => '1 hour'), qr/^1 .*seems to hold local time/s, 'reservations are refused beside local times');
+run_follow(@local, '--prepare');
+sql(q{SELECT risk_alert.create_rule('orders', 'any', 'id <> 2', 60); SELECT risk_alert.add_screen('orders')});
+
+answer($open, q{SET TimeZone = 'America/New_York'; BEGIN; INSERT INTO orders VALUES (3)});
+$running = do { local $ENV{PGPASSWORD} = $Feed::PASSWORD; IPC::Run::start(follow_command($source, $risk, @local), '>&', \$output) };
+wait_until($source, 'SELECT count(pg_cancel_backend(active_pid)) FROM pg_replication_slots', 1);
+$running->finish;
+like($output, qr/age of an open transaction is hidden/, "another role's transaction gets a margin");
+answer($open, 'COMMIT');
+$open->quit;
+like(run_follow(@local), qr/^0 .*creating the slot/s, 'a run that ended without a slot is continued');
+caught_up($source, $risk);
+is(sql(q{SELECT string_agg(event_key, ' ') FROM risk_alert.alert_events WHERE event_key ~ '^\d'}), 3,
+	'  and scores a payment whose local time is behind UTC');
+
+at_source(q{ALTER TABLE orders ALTER "madeAt" SET DEFAULT now() AT TIME ZONE 'UTC'});
+push @local, '--reserve' => '1 hour';
+like(run_follow(@local), qr/^1 .*does not fill risk_decision/s, 'reservations are refused beside another screen');
+sql(q{SELECT risk_alert.drop_screen('orders')});
+run_follow(@local);
+is(sql(q{SET TimeZone = 'Asia/Tokyo'; INSERT INTO orders (id) VALUES (4) RETURNING "madeAt" = now() AT TIME ZONE 'UTC'}), 't',
+	'the time of a reservation is UTC');
+
+# ---- a rebuilt table, and another key ----
+
+at_source(q{
+ALTER PUBLICATION risk_alert SET (publish = 'update');
+ALTER TABLE orders RENAME TO orders_old;
+CREATE TABLE orders (LIKE orders_old INCLUDING ALL)});
+like(run_follow(@local), qr/^0 .*orders_old leaves the publication.*left out some kinds/s, 'a rebuilt table replaces the old one');
+at_source('INSERT INTO orders VALUES (5)');
+ok(wait_until($risk, 'SELECT count(*) FROM orders WHERE id = 5', 1), '  and its inserts are published again');
+
+at_source('ALTER TABLE orders ADD id2 bigserial, DROP CONSTRAINT orders_pkey1, ADD PRIMARY KEY (id2)');
+my ($rekey) = run_follow(@local) =~ /^1 .*another key.*(TRUNCATE [^\n]*)/s;
+is(at_source('UPDATE orders SET id = 6 RETURNING id'), 6, 'another key is refused, but the source can write');
+run_follow('--drop');
+sql($rekey);
+like(run_follow(@local), qr/^0 /, '  and the remedy works');
+at_source('UPDATE orders SET id = 7; INSERT INTO orders VALUES (8)');
+caught_up($source, $risk);
+is(sql(q{SELECT string_agg(id::text, ' ' ORDER BY id), (SELECT state FROM risk_alert.protection WHERE stream = 'orders') FROM orders}),
+	'7 8|protecting', '  so that changes arrive');
+
+sql('ALTER TABLE orders ADD CHECK (id < 9)');
+at_source('INSERT INTO orders VALUES (9)');
+like(run_follow(@local), qr/^1 .*the feed fails/s, 'the command does not succeed while the feed fails');
 
 $_->stop foreach $risk, $source;
 done_testing();
