@@ -128,20 +128,22 @@ check_gone(const FoTable *table, const char *added)
 	}
 }
 
-/* A change can be applied only if it names the row by all columns of our primary key */
+/* A change can be applied only if it names the row by all columns of our primary key.  A stream keeps its key. */
 void
 fo_check_key(const FoTable *table)
 {
 	PGresult   *key = fo_query(follow.target,
-		"SELECT conname FROM pg_constraint JOIN pg_attribute ON attrelid = conrelid AND attnum = ANY (conkey)"
+		"SELECT conname, regexp_replace(pg_get_constraintdef(c.oid), '^PRIMARY KEY', ', ADD UNIQUE')"
+		"  FROM pg_constraint c JOIN pg_attribute ON attrelid = conrelid AND attnum = ANY (conkey)"
 		" WHERE conrelid = to_regclass($1) AND contype = 'p' AND attname <> ALL ($2::name[])",
 		table->name, table->identity, NULL);
 
 	if (PQntuples(key) > 0)
 		fo_obstacle(fo_format("%s has another key at the source, so its UPDATEs and DELETEs stop the feed", table->name),
 					fo_format("Run this command with --drop, and begin again after this on the risk server: TRUNCATE %s;"
-							  " ALTER TABLE %s DROP CONSTRAINT %s, ADD PRIMARY KEY (%s)", table->name, table->name,
-							  fo_identifier(PQgetvalue(key, 0, 0)), table->key_columns));
+							  " ALTER TABLE %s DROP CONSTRAINT %s, ADD PRIMARY KEY (%s)%s", table->name, table->name,
+							  fo_identifier(PQgetvalue(key, 0, 0)), table->key_columns,
+							  table->event_time != NULL ? PQgetvalue(key, 0, 1) : ""));
 }
 
 /*

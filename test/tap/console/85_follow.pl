@@ -304,6 +304,7 @@ at_source('UPDATE orders SET id = 7; INSERT INTO orders VALUES (8)');
 caught_up($source, $risk);
 is(sql(q{SELECT string_agg(id::text, ' ' ORDER BY id), (SELECT state FROM risk_alert.protection WHERE stream = 'orders') FROM orders}),
 	'7 8|protecting', '  so that changes arrive');
+is(sql(q{SELECT duplicate FROM risk_alert.decide('orders', '{"id": 0, "id2": 0}')}), 'f', '  and decide() goes on');
 
 sql('ALTER TABLE orders ADD CHECK (id < 9)');
 at_source('INSERT INTO orders VALUES (9)');
