@@ -25,6 +25,7 @@ typedef struct FoTable
 	const char *schema;
 	const char *name;			/* with its schema */
 	const char *time_column;
+	const char *time_name;		/* the same, not quoted */
 	const char *key_columns;
 	const char *identity;		/* the columns by which changes name a row, as an array */
 	const PGresult *columns;	/* see FO_COLUMN_... */

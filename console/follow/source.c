@@ -119,7 +119,7 @@ static const char oldest_transaction[] =
 "                                   AND pid IN (SELECT pid FROM pg_locks WHERE locktype = 'virtualxid'))"
 " UNION ALL SELECT NULL, prepared FROM pg_prepared_xacts WHERE database = current_database()) t (began, known)";
 
-static void check_time_zone(FoTable *table, const char *column);
+static void check_time_zone(FoTable *table);
 static int	report(const PGresult *problems);
 static const char *join_identifiers(const PGresult *rows, int column);
 
@@ -191,7 +191,8 @@ fo_check_table(FoTable *table)
 					 table->given, key, event_time, NULL);
 	table->schema = fo_identifier(PQgetvalue(facts, 0, 0));
 	table->name = fo_format("%s.%s", table->schema, fo_identifier(PQgetvalue(facts, 0, 1)));
-	table->time_column = fo_identifier(PQgetvalue(facts, 0, 2));
+	table->time_name = PQgetvalue(facts, 0, 2);
+	table->time_column = fo_identifier(table->time_name);
 	table->listed = PQgetvalue(facts, 0, 3)[0] == 'f' && PQserverVersion(follow.source) >= 150000;
 	table->key_columns = join_identifiers(facts, 5);
 	table->identity = PQgetvalue(facts, 0, 6);
@@ -201,7 +202,7 @@ fo_check_table(FoTable *table)
 				  " WHERE pubname = $1 AND prrelid = $2::regclass AND prattrs IS NOT NULL"
 				  " AND ($4 OR attnum <> ALL (prattrs))", follow.name, table->name, table->identity, PQgetvalue(facts, 0, 3));
 	table->columns = fo_query(follow.source, column_types, table->given, NULL);
-	check_time_zone(table, PQgetvalue(facts, 0, 2));
+	check_time_zone(table);
 	if (!table->listed)
 		log_line("warning: a new column of %s will stop the feed until this command is run again;"
 				 " to avoid that takes PostgreSQL 15, and a replica identity other than FULL", table->name);
@@ -211,8 +212,9 @@ fo_check_table(FoTable *table)
 
 /* An event time without a zone is read as UTC.  If it is not, reservations and payments are hours apart. */
 static void
-check_time_zone(FoTable *table, const char *column)
+check_time_zone(FoTable *table)
 {
+	const char *column = table->time_name;
 	const char *time = table->time_column;
 
 	for (int i = 0; i < PQntuples(table->columns); i++)

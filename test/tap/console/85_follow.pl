@@ -283,6 +283,9 @@ sql(q{SELECT risk_alert.drop_screen('orders')});
 run_follow(@local);
 is(sql(q{SET TimeZone = 'Asia/Tokyo'; INSERT INTO orders (id) VALUES (4) RETURNING "madeAt" = now() AT TIME ZONE 'UTC'}), 't',
 	'the time of a reservation is UTC');
+at_source(q{INSERT INTO orders VALUES (4, '2001-01-01')});
+caught_up($source, $risk);
+is(sql(q{SELECT "madeAt" > '2002-01-01', risk_reserved_until FROM orders WHERE id = 4}), 't|', '  and the payment keeps it');
 
 # ---- a rebuilt table, and another key ----
 
