@@ -8,6 +8,10 @@
 #include <libpq-fe.h>
 #include <stdbool.h>
 
+#define FO_HAS_SLOT "SELECT FROM pg_replication_slots WHERE slot_name = $1 AND database = current_database()"
+#define FO_HAS_TABLE "SELECT WHERE to_regclass($1) IS NOT NULL"
+#define FO_UTC_NOW "(now() AT TIME ZONE 'UTC')"
+
 /* A table to follow */
 typedef struct FoTable
 {
@@ -21,11 +25,17 @@ typedef struct FoTable
 	const char *schema;
 	const char *name;			/* with its schema */
 	const char *time_column;
+	const char *time_name;		/* the same, not quoted */
 	const char *key_columns;
+	const char *identity;		/* the columns by which changes name a row, as an array */
 	const PGresult *columns;	/* see FO_COLUMN_... */
 	bool		listed;			/* it is published with a column list */
+	bool		blocked;		/* its present list makes UPDATE and DELETE fail */
+	bool		zoneless;		/* its event time is a timestamp or a date */
+	bool		local_time;		/* and has a default that is not in UTC */
+	const char *since;			/* a literal, from fo_find_boundaries() */
 
-	/* from fo_create_table() */
+	/* from fo_find_table() */
 	bool		subscribed;		/* an earlier run has subscribed to it */
 } FoTable;
 
@@ -41,6 +51,8 @@ typedef struct Follow
 	const char *name;			/* of the publication, the slot and the subscription */
 	bool		dry_run;
 	bool		subscribed;		/* the subscription exists */
+	bool		unstarted;		/* and has not begun to copy any table */
+	const char *mark;			/* the comment that pairs it with its publication */
 	int			obstacles;		/* how many fo_obstacle() has reported */
 	FoTable    *tables;
 	int			ntables;
@@ -64,6 +76,9 @@ extern const char *fo_literal(const char *value);
 /* Run a statement that changes something; in a dry run, print it instead */
 extern void fo_change(PGconn *conn, const char *format,...) __attribute__((format(printf, 2, 3)));
 
+/* Send the rows of a query at the source into a table of the risk server */
+extern void fo_copy(const char *query, const char *table);
+
 /* Report why the tables cannot be followed, and what to do */
 extern void fo_obstacle(const char *problem, const char *remedy);
 
@@ -71,16 +86,26 @@ extern void fo_obstacle(const char *problem, const char *remedy);
 extern const char *fo_conninfo(const char *given, bool with_password);
 
 /* source.c */
+extern bool fo_check_publication(bool dropping);
 extern void fo_check_source(const char *conninfo);
 extern void fo_check_table(FoTable *table);
+extern void fo_find_boundaries(void);
 extern void fo_publish(const FoTable *table);
+extern void fo_mend_publication(void);
 extern void fo_drop_at_source(void);
+
+/* columns.c */
+extern void fo_add_columns(const FoTable *table);
+extern void fo_check_key(const FoTable *table);
+extern void fo_fill_columns(const FoTable *table);
 
 /* target.c */
 extern void fo_check_target(void);
-extern void fo_create_table(FoTable *table);
+extern void fo_find_table(FoTable *table);
+extern void fo_create_table(const FoTable *table);
 extern void fo_subscribe(const char *conninfo);
 extern void fo_await_copy(void);
+extern void fo_await_changes(void);
 extern void fo_unsubscribe(void);
 
 #endif							/* RA_CONSOLE_FOLLOW_H */

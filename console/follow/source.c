@@ -8,10 +8,17 @@
  * list does not cover the identity, which no list does for FULL.  That goes for future partitions
  * too, which get only the primary key.  So such tables are refused, or published without a list.
  */
+#include <string.h>
+
 #include "follow.h"
 #include "log.h"
 
-/* What is wrong with the server, and the remedy.  $1 is our name, $2 whether we are subscribed. */
+/* How the comment of our publications and subscriptions begins; a random part follows */
+#define MARK "made by risk-alert-console follow, "
+
+#define HAS_PUBLICATION "SELECT obj_description(oid, 'pg_publication') FROM pg_publication WHERE pubname = $1"
+
+/* What is wrong with the server, and the remedy.  $1 is our name, $2 follow.subscribed, $3 follow.unstarted. */
 static const char server_problems[] =
 "SELECT problem, remedy FROM (SELECT) x LEFT JOIN pg_replication_slots s ON s.slot_name = $1::text, LATERAL (VALUES"
 " (pg_is_in_recovery(), 'the source is a standby', 'Name the primary.'),"
@@ -24,10 +31,11 @@ static const char server_problems[] =
 "                           > current_setting('max_replication_slots')::int,"
 "  'the source has fewer than two free replication slots', 'Raise max_replication_slots, and restart it.'),"
 " (NOT $2 AND s.slot_name IS NOT NULL, format('the source has a slot \"%s\" already', $1),"
-"  'If another risk server uses it, choose another --name. If it is left over, run this command with --drop.'),"
-" ($2 AND (s.database IS DISTINCT FROM current_database() OR s.wal_status = 'lost'),"
+"  'If another risk server uses it, choose another --name. If it is left over, run this command with --drop"
+" and without --database.'),"
+" ($2 AND NOT ($3 AND s.slot_name IS NULL) AND (s.database IS DISTINCT FROM current_database() OR s.wal_status = 'lost'),"
 "  format('subscription \"%s\" exists, but this source has no usable slot for it', $1),"
-"  'For a second source, choose another --name. If the slot is lost, run this command with --drop, and begin again.'),"
+"  'If the slot is lost, run this command with --drop, and begin again.'),"
 " (NOT has_database_privilege(current_database(), 'CREATE') AND $1 NOT IN (SELECT pubname FROM pg_publication),"
 "  'the role may not create a publication', format('GRANT CREATE ON DATABASE %I TO %I', current_database(), user))"
 ") v (holds, problem, remedy) WHERE holds";
@@ -42,8 +50,10 @@ static const char server_problems[] =
 "  ARRAY(SELECT attname::text FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped" \
 "           AND attgenerated = '') AS columns," \
 "  ARRAY(SELECT attname::text FROM pg_attribute WHERE attrelid = c.oid AND attgenerated <> '') AS generated," \
-"  ARRAY(SELECT (parse_ident(k))[1] FROM unnest(string_to_array($2, ',')) k) AS key," \
-"  (parse_ident(NULLIF($3, '')))[1] AS event_time," \
+"  ARRAY(SELECT COALESCE((SELECT k FROM pg_attribute WHERE attrelid = c.oid AND attname = k), (parse_ident(k))[1])" \
+"          FROM unnest(string_to_array($2, ',')) k) AS key," \
+"  COALESCE((SELECT attname::text FROM pg_attribute WHERE attrelid = c.oid AND attname = $3::text)," \
+"           (parse_ident(NULLIF($3, '')))[1]) AS event_time," \
 "  c.relreplident = 'f' OR EXISTS (SELECT FROM pg_partition_tree(c.oid) p JOIN pg_class l ON l.oid = p.relid" \
 "                                   WHERE l.relreplident = 'f') AS is_full" \
 " FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = $1::regclass) "
@@ -90,8 +100,54 @@ static const char column_types[] =
 " LEFT JOIN pg_depend d ON (d.classid, d.objid, d.deptype) = ('pg_type'::regclass, y.oid, 'e') AND y.typtype = 'b'"
 " LEFT JOIN pg_extension e ON e.oid = d.refobjid ORDER BY attnum, depth DESC";
 
+/* Is the default of column $2 of table $1 a local time? */
+static const char local_default[] =
+"SELECT e !~* 'utc|gmt' AND (e ~ 'AT TIME ZONE|timezone[(]' OR EXISTS ("
+"        SELECT FROM generate_series(now(), now() + '1 year', '3 months') t WHERE extract(timezone FROM t) <> 0))"
+"  FROM pg_attribute LEFT JOIN pg_attrdef ON (adrelid, adnum) = (attrelid, attnum), pg_get_expr(adbin, adrelid) e"
+" WHERE attrelid = $1::regclass AND attname = $2";
+
+/*
+ * When the oldest open transaction began, and whether that is a guess.  Other roles' times are hidden,
+ * but their locks are not.
+ */
+static const char oldest_transaction[] =
+"SELECT LEAST(now(), min(COALESCE(began, known - interval '1 hour'))), bool_or(began IS NULL) FROM ("
+" SELECT xact_start, now() FROM pg_stat_activity WHERE datname = current_database() AND usesysid IS NOT NULL"
+"    AND pid NOT IN (SELECT pid FROM pg_stat_replication)"
+"    AND (xact_start IS NOT NULL OR COALESCE(state, 'disabled') = 'disabled'"
+"                                   AND pid IN (SELECT pid FROM pg_locks WHERE locktype = 'virtualxid'))"
+" UNION ALL SELECT NULL, prepared FROM pg_prepared_xacts WHERE database = current_database()) t (began, known)";
+
+static void check_time_zone(FoTable *table);
 static int	report(const PGresult *problems);
 static const char *join_identifiers(const PGresult *rows, int column);
+
+/* Is the publication ours?  Names are alike everywhere, and addresses change in a failover; comments stay. */
+bool
+fo_check_publication(bool dropping)
+{
+	const char *name = follow.name;
+	PGresult   *found = fo_query(follow.source, HAS_PUBLICATION, name, NULL);
+	const char *mark = PQntuples(found) > 0 ? PQgetvalue(found, 0, 0) : "";
+	bool		marked = strncmp(mark, MARK, strlen(MARK)) == 0;
+
+	if (follow.subscribed && (!marked || strcmp(mark, follow.mark) != 0))
+		fo_obstacle(fo_format("this command has not made subscription \"%s\" for this source", name),
+					!dropping ? "Correct --source. For a second source, choose another --name." :
+					fo_format("Correct --source. If that is gone: ALTER SUBSCRIPTION \"%s\" DISABLE; ALTER SUBSCRIPTION"
+							  " \"%s\" SET (slot_name = NONE); DROP SUBSCRIPTION \"%s\"", name, name, name));
+	else if (PQntuples(found) > 0 && !marked)
+		fo_obstacle(fo_format("the source has a publication \"%s\" that this command has not made", name),
+					dropping ? "Correct --name, or drop it yourself." : "Choose another --name.");
+	else
+	{
+		follow.mark = marked ? mark :
+			PQgetvalue(fo_query(follow.source, "SELECT '" MARK "' || now() || ', ' || random()", NULL), 0, 0);
+		return true;
+	}
+	return false;
+}
 
 void
 fo_check_source(const char *conninfo)
@@ -103,7 +159,8 @@ fo_check_source(const char *conninfo)
 		fo_obstacle("the source is older than PostgreSQL 13", "Upgrade it, or make the subscription by hand.");
 		return;
 	}
-	(void) report(fo_query(follow.source, server_problems, follow.name, follow.subscribed ? "t" : "f", NULL));
+	(void) report(fo_query(follow.source, server_problems, follow.name, follow.subscribed ? "t" : "f",
+						   follow.unstarted ? "t" : "f", NULL));
 
 	/* each service grants this in its own way, so try it */
 	probe = PQconnectdbParams((const char *[]) {"connect_timeout", "dbname", "replication", NULL},
@@ -129,19 +186,88 @@ fo_check_table(FoTable *table)
 	if (report(fo_query(follow.source, table_problems, table->given, key, event_time, NULL)) > 0)
 		return;
 	facts = fo_query(follow.source, TABLE_FACTS "SELECT nspname, relname, event_time, is_full,"
-					 " array_to_string(generated, ', '), unnest(COALESCE(NULLIF(key, '{}'), identity)) FROM t",
+					 " array_to_string(generated, ', '), unnest(COALESCE(NULLIF(key, '{}'), identity)),"
+					 " CASE relreplident WHEN 'f' THEN columns ELSE identity END FROM t",
 					 table->given, key, event_time, NULL);
 	table->schema = fo_identifier(PQgetvalue(facts, 0, 0));
 	table->name = fo_format("%s.%s", table->schema, fo_identifier(PQgetvalue(facts, 0, 1)));
-	table->time_column = fo_identifier(PQgetvalue(facts, 0, 2));
+	table->time_name = PQgetvalue(facts, 0, 2);
+	table->time_column = fo_identifier(table->time_name);
 	table->listed = PQgetvalue(facts, 0, 3)[0] == 'f' && PQserverVersion(follow.source) >= 150000;
 	table->key_columns = join_identifiers(facts, 5);
+	table->identity = PQgetvalue(facts, 0, 6);
+	table->blocked = PQserverVersion(follow.source) >= 150000 &&
+		fo_exists(follow.source, "SELECT FROM pg_publication_rel JOIN pg_publication p ON p.oid = prpubid"
+				  " JOIN pg_attribute ON attrelid = prrelid AND attname = ANY ($3::name[])"
+				  " WHERE pubname = $1 AND prrelid = $2::regclass AND prattrs IS NOT NULL"
+				  " AND ($4 OR attnum <> ALL (prattrs))", follow.name, table->name, table->identity, PQgetvalue(facts, 0, 3));
 	table->columns = fo_query(follow.source, column_types, table->given, NULL);
+	check_time_zone(table);
 	if (!table->listed)
 		log_line("warning: a new column of %s will stop the feed until this command is run again;"
 				 " to avoid that takes PostgreSQL 15, and a replica identity other than FULL", table->name);
 	if (PQgetlength(facts, 0, 4) > 0)
 		log_line("warning: generated columns of %s are left out: %s", table->name, PQgetvalue(facts, 0, 4));
+}
+
+/* An event time without a zone is read as UTC.  If it is not, reservations and payments are hours apart. */
+static void
+check_time_zone(FoTable *table)
+{
+	const char *column = table->time_name;
+	const char *time = table->time_column;
+
+	for (int i = 0; i < PQntuples(table->columns); i++)
+	{
+		const char *type = PQgetvalue(table->columns, i, FO_COLUMN_TYPE);
+
+		if (strcmp(PQgetvalue(table->columns, i, FO_COLUMN_NAME), column) == 0)
+			table->zoneless = strcmp(type, "timestamp") == 0 || strcmp(type, "date") == 0;
+	}
+	if (!table->zoneless)
+		return;
+	table->local_time = PQgetvalue(fo_query(follow.source, local_default, table->name, column, NULL), 0, 0)[0] == 't';
+	if (table->reserve != NULL &&
+		(table->local_time ||
+		 fo_exists(follow.source, fo_format("SELECT FROM %s WHERE %s BETWEEN " FO_UTC_NOW " + '10 minutes' AND "
+											FO_UTC_NOW " + '14 hours' LIMIT 1", table->name, time))))
+		fo_obstacle(fo_format("--reserve needs UTC, but %s of %s seems to hold local time: its default does, or rows"
+							  " lie in the future", time, table->name),
+					fo_format("Name a timestamptz column in --event-time. If there is none, add one at the source:"
+							  " ALTER TABLE %s ADD event_time timestamptz; ALTER TABLE %s ALTER event_time SET DEFAULT"
+							  " now(); and fill it in the rows that features need.", table->name, table->name));
+}
+
+/*
+ * Find the event time from which copied rows are scored.  An open transaction stores the time at which
+ * it began.  A time without a zone may be hours behind UTC, but not behind the table's newest row.
+ */
+void
+fo_find_boundaries(void)
+{
+	PGresult   *oldest;
+	bool		guessed = false;
+
+	(void) fo_query(follow.source, "BEGIN ISOLATION LEVEL REPEATABLE READ", NULL);
+	oldest = fo_query(follow.source, oldest_transaction, NULL);
+	for (FoTable *table = follow.tables; table < follow.tables + follow.ntables; table++)
+	{
+		const PGresult *since = oldest;
+
+		if (table->subscribed)
+			continue;
+		if (table->zoneless)
+			since = fo_query(follow.source, fo_format(
+				"SELECT COALESCE((max(%s) + interval '1 microsecond') AT TIME ZONE 'UTC', now() - interval '1 day')"
+				" - (now() - $1::timestamptz) FROM %s WHERE %s < LEAST(" FO_UTC_NOW ", %s)", table->time_column, table->name,
+				table->time_column, table->local_time ? "localtimestamp" : "NULL"), PQgetvalue(oldest, 0, 0), NULL);
+		table->since = fo_literal(PQgetvalue(since, 0, 0));
+		guessed |= table->event_time != NULL && PQgetvalue(oldest, 0, 1)[0] == 't';
+	}
+	(void) fo_query(follow.source, "COMMIT", NULL);
+	if (guessed)
+		log_line("warning: the age of an open transaction is hidden, so the last hour's rows are scored too;"
+				 " a member of pg_read_all_stats sees it");
 }
 
 void
@@ -150,8 +276,9 @@ fo_publish(const FoTable *table)
 	static bool exists = false;
 	const char *drop = "";
 
-	if (!exists && !fo_exists(follow.source, "SELECT FROM pg_publication WHERE pubname = $1", follow.name))
-		fo_change(follow.source, "CREATE PUBLICATION \"%s\" WITH (publish_via_partition_root)", follow.name);
+	if (!exists && !fo_exists(follow.source, HAS_PUBLICATION, follow.name))
+		fo_change(follow.source, "CREATE PUBLICATION \"%s\" WITH (publish_via_partition_root);"
+				  " COMMENT ON PUBLICATION \"%s\" IS %s", follow.name, follow.name, fo_literal(follow.mark));
 	exists = true;
 
 	/* in one transaction, so that no change of the table is left out */
@@ -162,6 +289,30 @@ fo_publish(const FoTable *table)
 		log_line("warning: %s was removed from the publication, and its changes since then are missing", table->name);
 	fo_change(follow.source, "BEGIN; %sALTER PUBLICATION \"%s\" ADD TABLE ONLY %s%s; COMMIT", drop, follow.name,
 			  table->name, table->listed ? fo_format(" (%s)", join_identifiers(table->columns, FO_COLUMN_NAME)) : "");
+}
+
+/* Undo what others have done to the publication.  A table keeps its place in it when it is renamed. */
+void
+fo_mend_publication(void)
+{
+	PGresult   *published = fo_query(follow.source, "SELECT format('%I.%I', schemaname, tablename)"
+									 " FROM pg_publication_tables WHERE pubname = $1", follow.name, NULL);
+
+	for (int i = 0; i < PQntuples(published); i++)
+	{
+		const char *name = PQgetvalue(published, i, 0);
+
+		if (fo_exists(follow.target, FO_HAS_TABLE, name))
+			continue;
+		log_line("warning: %s leaves the publication, since the risk server has no such table", name);
+		fo_change(follow.source, "ALTER PUBLICATION \"%s\" DROP TABLE ONLY %s", follow.name, name);
+	}
+	if (fo_exists(follow.source, "SELECT FROM pg_publication WHERE pubname = $1"
+				  " AND NOT (pubinsert AND pubupdate AND pubdelete AND pubtruncate)", follow.name))
+	{
+		log_line("warning: the publication left out some kinds of changes, and those are missing");
+		fo_change(follow.source, "ALTER PUBLICATION \"%s\" SET (publish = 'insert, update, delete, truncate')", follow.name);
+	}
 }
 
 void
