@@ -7,8 +7,8 @@ COMMENT ON FUNCTION risk_alert.check_events(text, jsonb, bool) IS
     'for an unknown field or a bad value. With `need_keys`, each event must have its key';
 REVOKE ALL ON FUNCTION risk_alert.check_events(text, jsonb, bool) FROM PUBLIC;
 
--- A screen's first two arguments name the columns for score and decision, and options name the others.  Those of
--- confirm() are all names.  The arguments are compared as bytes, each followed by a zero.
+-- A screen's first two arguments name the columns for score and decision, and options name the others.  The first of
+-- confirm() names the end of a reservation.  The arguments are compared as bytes, each followed by a zero.
 CREATE VIEW risk_alert.stream_fields AS
     SELECT s.name AS stream, a.attname AS field, a.atttypid::regtype AS type, a.attname = ANY (s.key) AS is_key,
            a.attnotnull OR a.attname = s.event_time AS not_null,
@@ -20,12 +20,14 @@ CREATE VIEW risk_alert.stream_fields AS
            pg_catalog.convert_to(a.attname, pg_catalog.getdatabaseencoding()) bytes
      WHERE a.attnum > 0 AND NOT a.attisdropped AND a.attgenerated = '' AND a.attidentity <> 'a'
        AND NOT EXISTS (SELECT FROM pg_catalog.pg_trigger t
-                        WHERE t.tgrelid = a.attrelid AND t.tgfoid IN (pg_catalog.to_regproc('risk_alert.screen'),
-                                                                    pg_catalog.to_regproc('risk_alert.confirm'))
-                          AND (position(zero || bytes || zero IN zero || t.tgargs) > 0
-                               OR position('_column=' || bytes || zero IN t.tgargs) > 0));
+                        WHERE t.tgrelid = a.attrelid
+                          AND (t.tgfoid = pg_catalog.to_regproc('risk_alert.screen')
+                               AND (position(zero || bytes || zero IN zero || t.tgargs) > 0
+                                    OR position('_column=' || bytes || zero IN t.tgargs) > 0)
+                               OR t.tgfoid = pg_catalog.to_regproc('risk_alert.confirm')
+                               AND position(bytes || zero IN t.tgargs) = 1));
 COMMENT ON VIEW risk_alert.stream_fields IS
-    'the fields that an event can have: the columns of its table that are neither generated nor filled in by a screen';
+    'the fields that an event can have: the columns of its table that are neither generated nor filled in by risk_alert';
 COMMENT ON COLUMN risk_alert.stream_fields.stream IS 'name of the stream';
 COMMENT ON COLUMN risk_alert.stream_fields.field IS 'name of the column';
 COMMENT ON COLUMN risk_alert.stream_fields.type IS 'its type';

@@ -194,6 +194,15 @@ ok(wait_until($risk, q{SELECT string_agg(id || ' ' || risk_decision, ', ' ORDER 
 		'p2 deny, p5 approve'), 'afterwards only the reservation that was not paid is; a denied row stays');
 is(decide('p6', 7, 400), 'approve|f', '  which frees its part of the limit');
 
+sql(q{ALTER TABLE payments ADD device text; COMMENT ON COLUMN payments.device IS 'local';
+	SELECT risk_alert.decide('payments', '{"id": "q1", "card": 30, "amount": 1001, "device": "d"}')});
+pay('q1', 30, 1001);
+caught_up($source, $risk);
+is(sql(q{SELECT device FROM payments WHERE id = 'q1'}), 'd', 'a payment leaves a column alone that the source lacks');
+is(decide('q1', 30, 1001) . ' ' . decide('q2', 30, 1), 'deny|t deny|f', 'a denied payment that is made anyway counts');
+is(sql(q{SELECT raised, added, known FROM risk_alert.rescan('payments', filter => $$id = 'p1'$$)}), '0|0|1',
+	'a rescan knows a payment by the alert of its reservation');
+
 # ---- the guide's trigger for an application that cannot change ----
 
 my ($guide) = grep { $_->{text} =~ /CREATE FOREIGN TABLE/ } readme_blocks('doc/managed.md');

@@ -43,7 +43,7 @@ my @windows = $out =~ /^  (?:10 minutes|365 days).* (\d+)$/mg;
 is(scalar(grep { $_ > 0 } @windows), 6, '  rates with six kinds of windows');
 my @global = $out =~ /^  (?:risk_alert|by hand): .* (\d+) +[\d.]+ +[\d.]+ +\d+ +[\d.]+$/mg;
 is(scalar(grep { $_ > 0 } @global), 2 * 19, '  rates of global transactions, with 1 client and with 8');
-my @messages = $out =~ /^  (?:batches|single) +shared +[36] nodes .* ([\d.]+) +[\d.]+$/mg;
+my @messages = $out =~ /^  (?:batches|single) +shared +[38] nodes .* ([\d.]+) +[\d.]+$/mg;
 is(scalar(grep { $_ > 0 } @messages), 4, '  messages between nodes for a shared entity');
 
 is(join(' ', grep { !/^pg_config$/ } map { s{.*/}{}r } glob("$home/*")), '', 'it leaves nothing behind');
