@@ -113,6 +113,7 @@ ra_shmem_startup(void)
 			pg_atomic_init_u64(&db->events, 0);
 			pg_atomic_init_u64(&db->wakeups, 0);
 			pg_atomic_init_u64(&db->last_batch_at, 0);
+			pg_atomic_init_u64(&db->reloaded_at, 0);
 			pg_atomic_init_u64(&db->next_round, 0);
 			pg_atomic_init_u64(&db->next_inspector, 0);
 			pg_atomic_init_u32(&db->nshares, 0);

@@ -106,6 +106,7 @@ typedef struct RaDatabase
 	pg_atomic_uint64 events;
 	pg_atomic_uint64 wakeups;
 	pg_atomic_uint64 last_batch_at; /* TimestampTz */
+	pg_atomic_uint64 reloaded_at;	/* TimestampTz at which a session last loaded rules again */
 	pg_atomic_uint64 next_round;	/* TimestampTz, see worker/protection/rounds.c */
 	pg_atomic_uint64 next_inspector;	/* TimestampTz, see worker/protection/inspector.c */
 	ConditionVariable drain_cv;		/* a share's drain_done has grown */

@@ -98,20 +98,21 @@ ra_deadline_subxact(SubXactEvent event)
 		InterruptPending = QueryCancelPending = true;
 }
 
-/* Start the step's time.  Its last quarter is kept for deciding without other nodes. */
+/* Give the step its time "periods" times.  A quarter is kept for deciding without other nodes. */
 static void
-start_timer(void)
+start_timer(int periods)
 {
-	enable_timeout_every(timer, TimestampTzPlusMilliseconds(GetCurrentTimestamp(), limit_ms),
-						 limit_ms);
-	ra_nodes_limit(limit_ms - limit_ms / 4);
+	int			ms = (int) Min((int64) limit_ms * periods, INT_MAX);
+
+	enable_timeout_every(timer, TimestampTzPlusMilliseconds(GetCurrentTimestamp(), ms), limit_ms);
+	ra_nodes_limit(ms - limit_ms / 4);
 }
 
 void
-ra_deadline_restart(void)
+ra_deadline_restart(int periods)
 {
 	if (running && !late)
-		start_timer();
+		start_timer(periods);
 }
 
 const RaExpression *
@@ -152,7 +153,7 @@ ra_within_time(int ms, void (*step) (void *arg), void *arg)
 	PG_TRY();
 	{
 		running = true;
-		start_timer();
+		start_timer(1);
 		step(arg);
 		ra_nodes_limit(0);
 		finished = true;

@@ -41,9 +41,14 @@
 #include "screen/row.h"
 #include "screen/stalls.h"
 #include "screen/stored/statements.h"
+#include "shmem.h"
 
 /* How often a row is scored again because shards have moved */
 #define MAX_RETRIES 3
+
+/* For this long after a change of rules, a row with shared entities gets several timeouts */
+#define LOADING_MS 1000
+#define LOADING_PERIODS 3
 
 /* A row that waits for reserved ones pauses for up to 1 ms at first, and this often twice as long */
 #define MOST_DOUBLINGS 6
@@ -415,6 +420,17 @@ attempt(RaScreen *screen, void (*step) (void *arg))
 	return failure;
 }
 
+/* Have the rules just changed?  Then the owners of shared entities have to load them too. */
+static bool
+owners_may_be_loading(void)
+{
+	RaDatabase *db = ra_my_database();
+
+	return db != NULL &&
+		!TimestampDifferenceExceeds((TimestampTz) pg_atomic_read_u64(&db->reloaded_at),
+									GetCurrentTimestamp(), LOADING_MS);
+}
+
 /* Load the rules, extract the columns that they need, and compute the row's lock keys */
 static void
 read_row(void *arg)
@@ -429,8 +445,10 @@ read_row(void *arg)
 		rs = screen->rs = ra_assess_ruleset(screen->stream_id, RA_FOR_SCREENS,
 											RelationGetRelationName(screen->rel));
 		if (rs != known)
-			ra_deadline_restart();
+			ra_deadline_restart(1);
 	}
+	if (ra_has_shared(&rs->fs) && owners_may_be_loading())
+		ra_deadline_restart(LOADING_PERIODS);
 	ra_screen_row(screen->rel, rs, ra_mark_reset(screen), false, &screen->row);
 	if (screen->replaced != NULL)
 	{

@@ -41,6 +41,7 @@
 #include "rules/newrow/session_windows.h"
 #include "rules/score/score.h"
 #include "rules/score/unknown.h"
+#include "shmem.h"
 
 PG_FUNCTION_INFO_V1(ra_risk_score_row);
 PG_FUNCTION_INFO_V1(ra_risk_score_json);
@@ -222,6 +223,7 @@ ra_assess_ruleset_ready(int32 stream_id)
 RaRuleSet *
 ra_assess_ruleset(int32 stream_id, RaRuleSetKind kind, const char *name)
 {
+	const RaRuleSet *known;
 	RaRuleSet  *rs;
 
 	/*
@@ -246,7 +248,10 @@ ra_assess_ruleset(int32 stream_id, RaRuleSetKind kind, const char *name)
 				 errhint("Remove the call of risk_score() or risk_assess() from what rules, features and tables' columns call.")));
 	has_assessed = true;
 	ra_check_version();
+	known = ra_ruleset_known(stream_id, kind);
 	rs = ra_ruleset_get(stream_id, kind);
+	if (known != NULL && rs != known && ra_my_database() != NULL)
+		pg_atomic_write_u64(&ra_my_database()->reloaded_at, (uint64) GetCurrentTimestamp());
 	if (rs == NULL)
 		ereport(ERROR,
 				(errcode(ERRCODE_UNDEFINED_OBJECT),
