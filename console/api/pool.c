@@ -12,7 +12,8 @@
  * Nothing is prepared by name, since a trigger could replace such a statement.
  *
  * Locking: the semaphore counts the connections that may still be taken or opened, and the mutex
- * protects the stack of idle ones.  A connection that is taken belongs to its thread.
+ * protects the stack of idle ones.  A connection that is taken belongs to its thread.  Batches
+ * can be slow, so a second semaphore limits them to half of the connections.
  */
 #include <errno.h>
 #include <poll.h>
@@ -45,12 +46,14 @@ static const Refusal busy = {503, "53300", "all database connections are busy", 
 static const Refusal not_found = {404, "02000", "there is no such event"};
 
 static sem_t available;
+static sem_t available_to_batches;
 static pthread_mutex_t idle_lock = PTHREAD_MUTEX_INITIALIZER;
 static PGconn **idle;
 static int	nidle;
 static atomic_bool failing;		/* the log has said that the database is unavailable */
 
-static bool wait_for_turn(void);
+static bool wait_for_turn(bool batch);
+static bool wait_until(sem_t *semaphore, const struct timespec *until);
 static PGconn *take_connection(void);
 static bool send_pipeline(Call *call, const char *const *values, const char *key);
 static bool send_statement(PGconn *conn, const char *sql, int nvalues, const char *const *values);
@@ -65,6 +68,7 @@ void
 pool_init(void)
 {
 	sem_init(&available, 0, (unsigned int) serve_options.pool);
+	sem_init(&available_to_batches, 0, (unsigned int) (serve_options.pool + 1) / 2);
 	idle = text_allocated(calloc((size_t) serve_options.pool, sizeof(PGconn *)));
 }
 
@@ -80,9 +84,10 @@ void
 pool_call(const Route *route, const char *const *values, const char *key, Reply *reply)
 {
 	Call		call = {route, reply};
+	bool		batch = route == routes_find("ingest");
 	bool		finished;
 
-	if (!wait_for_turn())
+	if (!wait_for_turn(batch))
 	{
 		problem_reply(reply, &busy, NULL);
 		return;
@@ -119,18 +124,33 @@ pool_call(const Route *route, const char *const *values, const char *key, Reply 
 	else
 		PQfinish(call.conn);
 	sem_post(&available);
+	if (batch)
+		sem_post(&available_to_batches);
 	text_free(&call.warnings);
 }
 
 /* Wait until a connection may be taken.  Returns false after the statement timeout. */
 static bool
-wait_for_turn(void)
+wait_for_turn(bool batch)
 {
 	struct timespec until;
 
 	clock_gettime(CLOCK_MONOTONIC, &until);
 	until.tv_sec += serve_options.statement_timeout;
-	while (sem_clockwait(&available, CLOCK_MONOTONIC, &until) != 0)
+	if (batch && !wait_until(&available_to_batches, &until))
+		return false;
+	if (wait_until(&available, &until))
+		return true;
+	if (batch)
+		sem_post(&available_to_batches);
+	return false;
+}
+
+/* Take one from a semaphore.  Returns false if the time passes first. */
+static bool
+wait_until(sem_t *semaphore, const struct timespec *until)
+{
+	while (sem_clockwait(semaphore, CLOCK_MONOTONIC, until) != 0)
 		if (errno != EINTR)
 			return false;
 	return true;

@@ -53,6 +53,17 @@ foreach my $mode (qw(fast immediate))
 }
 is(scalar(() = $api->logged =~ /database is not available/g), 2, 'the log has one line for each outage');
 
+# ---- batches ----
+
+my $holder = session($node);
+answer($holder, q{BEGIN; INSERT INTO payments (id, card, amount) VALUES ('held', 2, 1)});
+my @batches = map { $shop->start_request('POST', '/v1/streams/payments/events', '[{"id": "held", "card": 2, "amount": 1}]') } 1 .. 3;
+wait_until($node, q{SELECT count(*) > 0 FROM pg_stat_activity WHERE usename = 'api_server' AND wait_event_type = 'Lock'});
+is(status_of($shop, 'beside'), 200, 'batches that wait leave a connection for decisions');
+answer($holder, 'ROLLBACK');
+$holder->quit;
+is(join(' ', sort map { $_->reply->{stored} } @batches), '0 0 1', '  and are all answered');
+
 # ---- shutdown ----
 
 my ($request, $blocker) = blocked_payment('last');
