@@ -20,34 +20,35 @@ sub sql { my ($sql) = @_; return $node->safe_psql('postgres', $sql); }
 sub payment { my ($id) = @_; return qq({"id": "$id", "card": 1, "amount": 1}); }
 sub status_of { my ($client, $id) = @_; return $client->request('POST', $DECISIONS, payment($id))->{status}; }
 
-# Starts a payment, and returns it once it waits for the session that is also returned
+# Starts a payment, and returns it once it waits for the prepared transaction 'blocker'.  A session
+# would not do: a shutdown can end it first, and the payment would succeed.
 sub blocked_payment
 {
 	my ($id) = @_;
-	my $blocker = session($node);
 
-	answer($blocker, 'BEGIN; LOCK payments');
+	sql("BEGIN; INSERT INTO payments (id, card, amount) VALUES ('$id', 2, 1); PREPARE TRANSACTION 'blocker'");
 	my $request = $shop->start_request('POST', $DECISIONS, payment($id));
 	wait_until($node, q{SELECT count(*) = 1 FROM pg_stat_activity WHERE usename = 'api_server' AND wait_event_type = 'Lock'});
-	return ($request, $blocker);
+	return $request;
 }
 
 # ---- restarts ----
 
 is(status_of($shop, 'before'), 200, 'a payment is decided');
+$node->append_conf('postgresql.conf', 'max_prepared_transactions = 1');
 $node->restart;
 is(status_of($shop, 'after'), 200, 'a restart between two requests goes unnoticed');
 
 foreach my $mode (qw(fast immediate))
 {
-	my ($request, $blocker) = blocked_payment($mode);
+	my $request = blocked_payment($mode);
 
 	$node->stop($mode);
 	my $reply = $request->reply;
 	is("$reply->{status} $reply->{headers}{'retry-after'}", '503 1', "a $mode shutdown gives a running request 503");
 	is(status_of($shop, $mode) . ' ' . $api->get('/healthz')->{status}, '503 503', '  and also new ones and the health check');
-	$blocker->{run}->kill_kill;
 	$node->start;
+	sql(q{ROLLBACK PREPARED 'blocker'});
 	is(join(' ', status_of($shop, $mode), status_of($shop, $mode), sql("SELECT count(*) FROM payments WHERE id = '$mode'")),
 		'200 200 1', '  and retries count once');
 }
@@ -66,11 +67,11 @@ is(join(' ', sort map { $_->reply->{stored} } @batches), '0 0 1', '  and are all
 
 # ---- shutdown ----
 
-my ($request, $blocker) = blocked_payment('last');
+my $request = blocked_payment('last');
 kill('TERM', $api->{pid});
 wait_for { $api->logged =~ /shutting down/ } 'the shutdown to begin';
 ok(!IO::Socket::INET->new('127.0.0.1:' . $api->port), 'after SIGTERM, connections are refused');
-answer($blocker, 'COMMIT');
+sql(q{ROLLBACK PREPARED 'blocker'});
 is($request->reply->{status}, 200, '  but a running request is answered');
 ok($api->stop, '  and the server ends cleanly');
 
@@ -78,6 +79,7 @@ ok($api->stop, '  and the server ends cleanly');
 
 $api = start_api($node, '--pool', 1, '--statement-timeout', 1);
 $shop = with_key($api, $key);
+my $blocker = session($node);
 answer($blocker, 'BEGIN; LOCK payments');
 is("@{ $shop->request('POST', $DECISIONS, payment('slow')) }{qw(status sqlstate)}", '503 57014', 'a slow request is cancelled');
 $blocker->quit;

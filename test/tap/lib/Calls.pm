@@ -43,6 +43,7 @@ my %values = (
 	'timestamp with time zone[]' => [ q{'{2026-01-01}'}, q{'{}'}, q{array_fill('infinity'::timestamptz, ARRAY[100000])} ],
 	'xid' => [ q{'3'}, q{'0'}, q{'4294967295'} ],
 	'oid[]' => [ q{'{10}'}, q{'{}'}, q{'{NULL,4294967295}'} ],
+	'pg_lsn' => [ q{'0/1000000'}, q{'0/0'}, q{'FFFFFFFF/FFFFFFFF'} ],
 	'oid' => [ q{'postgres'::regrole}, 0, '4294967295' ],
 	'regclass' => [ q{'payments'}, 0, '4294967295' ],
 	'regrole' => [ q{'postgres'}, 0, '4294967295' ],
