@@ -226,7 +226,7 @@ take_number(Parser *parser)
 	return true;
 }
 
-/* Consume at most so many of these characters, and return their number */
+/* Consume up to "most" characters that are in the given set, and return their number */
 static size_t
 take_any(JsonInput *input, const char *characters, size_t most)
 {

@@ -185,7 +185,8 @@ ra_capture(PG_FUNCTION_ARGS)
 		return PointerGetDatum(NULL);
 
 	if (TRIGGER_FIRED_BY_INSERT(trigdata->tg_event) &&
-		(ra_restoring(target->relid) || ra_replicated_is_history(target->root, trigdata->tg_trigslot)))
+		(ra_restoring(target->relid) ||
+		 ra_replicated_is_history(target->root, trigdata->tg_trigslot)))
 	{
 		/* once per statement and partition, drop the cached windows, which lack these rows */
 		if (fcinfo->flinfo->fn_extra == NULL)

@@ -492,7 +492,8 @@ insert_statement(const Target *target, List *fields)
 		appendStringInfo(&insert.sql, i == 1 ? ") VALUES ($%d" : ", $%d", i);
 	appendStringInfoString(&insert.sql, fields != NIL ? ")" : "DEFAULT VALUES");
 	foreach(lc, key != NIL ? target->key : NIL)
-		appendStringInfo(&insert.sql, "%s%s", foreach_current_index(lc) == 0 ? " ON CONFLICT (" : ", ",
+		appendStringInfo(&insert.sql, "%s%s",
+						 foreach_current_index(lc) == 0 ? " ON CONFLICT (" : ", ",
 						 quoted(target, lfirst_int(lc)));
 	appendStringInfoString(&insert.sql, key != NIL ? ") DO NOTHING" : "");
 	return insert;

@@ -40,7 +40,7 @@
 /* The same for a shared window, in the sample of one node or shard.  Its rows also cost more. */
 #define MIN_SHARED_EVENTS 300
 
-/* Owners are asked about so many of the latest rows, which opens the connections to them */
+/* Number of recent rows that are sent to owners at start-up, to open the connections */
 #define WARM_UP_ROWS	20
 
 /* A window that occurs in the sample */

@@ -420,7 +420,8 @@ read_value(Form_pg_attribute att, JsonbValue value, bool *isnull)
 						format_type_be(att->atttypid),
 						value.type == jbvNumeric ? "a number" : "an object or array"),
 				 errhint("Pass a string.")));
-	if (value.type == jbvString && (type == TIMESTAMPTZOID || type == TIMESTAMPOID || type == DATEOID))
+	if (value.type == jbvString &&
+		(type == TIMESTAMPTZOID || type == TIMESTAMPOID || type == DATEOID))
 		require_year_first(pnstrdup(value.val.string.val, value.val.string.len));
 	if (value.type == jbvString && (type == TIMESTAMPOID || type == DATEOID))
 		(void) convert_to_utc(&value, type);

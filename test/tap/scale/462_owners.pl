@@ -44,7 +44,8 @@ sub payment
 
 my $pairs = 120;
 
-# Again and again, all nodes make two payments of the same new shop and payee at the same moment
+# Again and again, all nodes make two payments of the same new shop and payee at the same moment.
+# The clock lines them up, since a lock would release them one after another.
 sub pay_at_once
 {
 	my ($table) = @_;
