@@ -368,6 +368,14 @@ assess_as(RaScreen *screen, RaDecision decision, int score)
 	screen->failure = ra_assess_new(screen->rs, &screen->row, &screen->new, &screen->score,
 									&screen->errcode);
 	screen->unguarded |= screen->new.open_missing;
+
+	/* a simultaneous row may have come first at one owner and second at another */
+	if (screen->failure == NULL && screen->new.shared.reserved && !screen->new.shared.combined &&
+		screen->score.decision != RA_DENY && ra_screen_sums_owners(screen->rs, &screen->score))
+	{
+		screen->new.shared.combined = true;
+		assess_as(screen, decision, score);
+	}
 }
 
 /* Fill in the row's columns and extract it; a domain or a generated column can fail */

@@ -47,7 +47,7 @@ typedef struct HeldLocks
 static HeldLocks of_rows;
 static HeldLocks of_transaction;	/* the server releases them at the end */
 
-static bool reads_several_shared(const RaFeatureSet *fs, const RaRule *rule);
+static bool has_several_shared(const RaFeatureSet *fs, const Bitmapset *lookups);
 static bool is_chosen(const RaEntity *entity, const List *chosen);
 static bool is_entity(const RaEntity *entity, const List *names);
 static void warn_of_unknown(const RaRuleSet *rs, const List *chosen);
@@ -81,8 +81,8 @@ ra_screen_entities(RaRuleSet *rs, const RaRow *row, const List *chosen, bool pen
 
 		if (ra_rule_weight(rule) >= least)
 			lookups = bms_add_members(lookups, rule->lookups);
-		if (pending && ra_has_shared(&rs->fs) && ra_rule_weight(rule) >= Max(rs->deny_at, 1))
-			entities->combined |= reads_several_shared(&rs->fs, rule);
+		if (pending && ra_has_shared(&rs->fs) && ra_rule_weight(rule) >= ra_deny_points(rs))
+			entities->combined |= has_several_shared(&rs->fs, rule->lookups);
 	}
 	entities->reserved = false;
 	for (int e = 0; e < rs->fs.nentities && pending; e++)
@@ -107,13 +107,46 @@ ra_screen_entities(RaRuleSet *rs, const RaRow *row, const List *chosen, bool pen
 		warn_of_unknown(rs, chosen);
 }
 
-/* Does a rule read shared entities that may have different owners? */
+/*
+ * The row that reaches an owner last gets the points of that owner's rules.  So only a row that has
+ * such points, or may have lost a bonus, can be one that a single server would deny.
+ */
+bool
+ra_screen_sums_owners(RaRuleSet *rs, const RaScore *score)
+{
+	Bitmapset  *summed = NULL;
+	Bitmapset  *against = NULL;
+
+	for (int i = 0; i < score->nfired; i++)
+	{
+		const RaRule *rule = &rs->rules[score->fired[i]];
+
+		if (ra_rule_weight(rule) >= ra_deny_points(rs))
+			against = bms_add_members(against, rule->lookups);
+	}
+	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
+	{
+		if (ra_rule_weight(rule) < ra_deny_points(rs))
+			continue;
+		summed = bms_add_members(summed, rule->lookups);
+		if (rule->points < 0)
+			against = bms_add_members(against, rule->lookups);
+	}
+	for (int l = -1; (l = bms_next_member(against, l)) >= 0;)
+	{
+		if (rs->fs.entities[rs->fs.lookups[l].entity].shared)
+			return has_several_shared(&rs->fs, summed);
+	}
+	return false;
+}
+
+/* Do the lookups read shared entities that may have different owners? */
 static bool
-reads_several_shared(const RaFeatureSet *fs, const RaRule *rule)
+has_several_shared(const RaFeatureSet *fs, const Bitmapset *lookups)
 {
 	const char *label = NULL;
 
-	for (int l = -1; (l = bms_next_member(rule->lookups, l)) >= 0;)
+	for (int l = -1; (l = bms_next_member(lookups, l)) >= 0;)
 	{
 		const RaEntity *entity = &fs->entities[fs->lookups[l].entity];
 

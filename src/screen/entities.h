@@ -9,8 +9,8 @@
 
 #include "access/xact.h"
 
-#include "rules/load/ruleset.h"
 #include "features/feature.h"
+#include "rules/score/score.h"
 
 /* The lock keys of the entities that a row must lock */
 typedef struct RaScreenEntities
@@ -28,6 +28,9 @@ typedef struct RaScreenEntities
  */
 extern void ra_screen_entities(RaRuleSet *rs, const RaRow *row, const List *chosen, bool pending,
 							   RaScreenEntities *entities);
+
+/* May this score have missed a denial, because it adds points that different owners have found? */
+extern bool ra_screen_sums_owners(RaRuleSet *rs, const RaScore *score);
 
 /*
  * Lock the entities until the end of the transaction (until_commit), or until ra_screen_unlock().

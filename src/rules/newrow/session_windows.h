@@ -20,7 +20,7 @@ typedef struct RaSharedRow
 {
 	bool		reserves;		/* their owners must reserve the row, and count open rows */
 	SubTransactionId subxact;	/* that is going to store the row */
-	bool		combined;		/* a deny rule reads several shared entities */
+	bool		combined;		/* a denial can depend on several owners */
 
 	bool		reserved;		/* out: they have */
 	List	   *reserving;		/* out: names of the nodes whose open rows they have counted ... */

@@ -80,6 +80,18 @@ foreach my $operator (qw(and or))
 	is(not_twice("pairs_$operator"), '', '  and two of each six are stored');
 }
 
+# Only the sum of two rules denies.  One of them may also read both entities, beside a rule that always fires.
+my %halves = (added => [ 'of_shop > 2', 'of_payee > 2' ], half => [ 'of_shop > 2 AND of_payee > 2', 'shop > 0' ]);
+foreach my $table (sort keys %halves)
+{
+	create_stream($table, 'false', %counts);
+	run($node_a, qq{SELECT risk_alert.create_rule('$table', 'first', '$halves{$table}[0]', points => 45);
+		SELECT risk_alert.create_rule('$table', 'second', '$halves{$table}[1]', points => 45);
+		SELECT risk_alert.publish_cluster('$table')});
+	pay_at_once($table);
+	is(not_twice($table), '', '  and two of each six are stored');
+}
+
 create_stream('marked', 'of_shop > 2 AND of_payee > 2',
 	map { ($_ => qq{$counts{$_}, filter => \$\$decision IS DISTINCT FROM 'deny'\$\$}) } keys %counts);
 run($node_a, q{SELECT risk_alert.drop_screen('marked');
