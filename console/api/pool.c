@@ -11,15 +11,20 @@
  *
  * Nothing is prepared by name, since a trigger could replace such a statement.
  *
- * Locking: the semaphore counts the connections that may still be taken or opened, and the mutex
+ * A request that waits for a lock is cancelled if others wait for its connection; see give_way().
+ * lock_timeout would not do: a screen takes it for a failure, and may then let the payment pass.
+ *
+ * Locking: a quota counts the connections that may still be taken or opened, and the mutex
  * protects the stack of idle ones.  A connection that is taken belongs to its thread.  Batches
- * can be slow, so a second semaphore limits them to half of the connections.
+ * can be slow, so a second quota limits them to half of the connections.  A third allows one
+ * connection beyond --pool, for cancelling.
  */
 #include <errno.h>
 #include <poll.h>
 #include <pthread.h>
 #include <semaphore.h>
 #include <stdatomic.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -32,34 +37,61 @@
 #define END_REQUEST "SELECT risk_alert.end_api_request()"
 #define MAX_WARNING_BYTES 8192
 
+/* Cancels backend $1, and returns a row, if it has waited for a lock for $2 */
+#define CANCEL_IF_BLOCKED "SELECT pg_catalog.pg_cancel_backend(pid) FROM pg_catalog.pg_locks " \
+	"WHERE pid = $1 AND NOT granted AND waitstart < pg_catalog.now() - $2::interval"
+
+/*
+ * How often a running request checks whether it must give way.  After one had to, many queued ones
+ * may be about to wait for the same lock, so the checks are more frequent for HURRY_MS.
+ */
+#define CHECK_MS 200
+#define HURRIED_CHECK_MS 10
+#define HURRY_MS 2000
+
+typedef struct Quota
+{
+	sem_t		available;
+	atomic_int	queued;			/* threads that wait for the semaphore */
+} Quota;
+
 typedef struct Call
 {
-	const Route *route;
+	const Route *route;			/* NULL for give_way()'s own statement */
 	Reply	   *reply;			/* has a status as soon as something has failed */
 	PGconn	   *conn;
 	int64_t		deadline;
 	Text		warnings;		/* elements of a JSON array */
+	bool		batch;
+	bool		gave_way;
 } Call;
 
 static const Refusal busy = {503, "53300", "all database connections are busy", NULL,
 	"Send the same request again. If this is frequent, raise --pool."};
+static const Refusal blocked = {503, "55P03", "the request has waited for a lock while others needed its connection",
+	"An open transaction may have a row with the same key or entity.", "Send the same request again."};
 static const Refusal not_found = {404, "02000", "there is no such event"};
 
-static sem_t available;
-static sem_t available_to_batches;
+static Quota for_requests;
+static Quota for_batches;
+static Quota for_cancelling;
+static _Atomic int64_t hurry_until;
 static pthread_mutex_t idle_lock = PTHREAD_MUTEX_INITIALIZER;
 static PGconn **idle;
 static int	nidle;
 static atomic_bool failing;		/* the log has said that the database is unavailable */
 
 static bool wait_for_turn(bool batch);
-static bool wait_until(sem_t *semaphore, const struct timespec *until);
+static struct timespec time_after(int64_t ms);
+static bool wait_until(Quota *quota, struct timespec until);
 static PGconn *take_connection(void);
+static void release_connection(PGconn *conn, bool reusable);
 static bool send_pipeline(Call *call, const char *const *values, const char *key);
 static bool send_statement(PGconn *conn, const char *sql, int nvalues, const char *const *values);
 static bool read_request(Call *call);
 static bool read_reset(Call *call);
 static PGresult *await_result(Call *call);
+static void give_way(Call *call, int check_ms);
 static const char *find_bad_parameter(const Route *route, const PGresult *error);
 static void note_warning(void *argument, const PGresult *notice);
 static void note_unavailable(const char *why);
@@ -67,9 +99,10 @@ static void note_unavailable(const char *why);
 void
 pool_init(void)
 {
-	sem_init(&available, 0, (unsigned int) serve_options.pool);
-	sem_init(&available_to_batches, 0, (unsigned int) (serve_options.pool + 1) / 2);
-	idle = text_allocated(calloc((size_t) serve_options.pool, sizeof(PGconn *)));
+	sem_init(&for_requests.available, 0, (unsigned int) serve_options.pool);
+	sem_init(&for_batches.available, 0, (unsigned int) (serve_options.pool + 1) / 2);
+	sem_init(&for_cancelling.available, 0, 1);
+	idle = text_allocated(calloc((size_t) serve_options.pool + 1, sizeof(PGconn *)));
 }
 
 /* No request may be running */
@@ -83,11 +116,10 @@ pool_close(void)
 void
 pool_call(const Route *route, const char *const *values, const char *key, Reply *reply)
 {
-	Call		call = {route, reply};
-	bool		batch = route == routes_find("ingest");
+	Call		call = {route, reply,.batch = route == routes_find("ingest")};
 	bool		finished;
 
-	if (!wait_for_turn(batch))
+	if (!wait_for_turn(call.batch))
 	{
 		problem_reply(reply, &busy, NULL);
 		return;
@@ -102,6 +134,8 @@ pool_call(const Route *route, const char *const *values, const char *key, Reply 
 		note_unavailable(PQstatus(call.conn) == CONNECTION_OK ? "it does not answer" : PQerrorMessage(call.conn));
 		problem_reply(reply, &problem_unavailable, NULL);
 	}
+	else if (call.gave_way && reply->status == blocked.status)
+		problem_reply(reply, &blocked, NULL);
 	else if (reply->status == 0)
 	{
 		reply->status = 200;
@@ -114,18 +148,10 @@ pool_call(const Route *route, const char *const *values, const char *key, Reply 
 			log_line("the database is available again");
 	}
 
-	if (finished && read_reset(&call))
-	{
-		PQsetNoticeReceiver(call.conn, note_warning, NULL);
-		pthread_mutex_lock(&idle_lock);
-		idle[nidle++] = call.conn;
-		pthread_mutex_unlock(&idle_lock);
-	}
-	else
-		PQfinish(call.conn);
-	sem_post(&available);
-	if (batch)
-		sem_post(&available_to_batches);
+	release_connection(call.conn, finished && read_reset(&call));
+	sem_post(&for_requests.available);
+	if (call.batch)
+		sem_post(&for_batches.available);
 	text_free(&call.warnings);
 }
 
@@ -133,27 +159,42 @@ pool_call(const Route *route, const char *const *values, const char *key, Reply 
 static bool
 wait_for_turn(bool batch)
 {
-	struct timespec until;
+	struct timespec until = time_after(seconds_to_ms(serve_options.statement_timeout));
 
-	clock_gettime(CLOCK_MONOTONIC, &until);
-	until.tv_sec += serve_options.statement_timeout;
-	if (batch && !wait_until(&available_to_batches, &until))
+	if (batch && !wait_until(&for_batches, until))
 		return false;
-	if (wait_until(&available, &until))
+	if (wait_until(&for_requests, until))
 		return true;
 	if (batch)
-		sem_post(&available_to_batches);
+		sem_post(&for_batches.available);
 	return false;
 }
 
-/* Take one from a semaphore.  Returns false if the time passes first. */
-static bool
-wait_until(sem_t *semaphore, const struct timespec *until)
+/* Return a time for wait_until() */
+static struct timespec
+time_after(int64_t ms)
 {
-	while (sem_clockwait(semaphore, CLOCK_MONOTONIC, until) != 0)
-		if (errno != EINTR)
-			return false;
-	return true;
+	struct timespec now;
+
+	clock_gettime(CLOCK_MONOTONIC, &now);
+	ms += now.tv_nsec / 1000000;
+	return (struct timespec) {now.tv_sec + ms / 1000, ms % 1000 * 1000000};
+}
+
+/* Take one from a quota.  Returns false if the time passes first. */
+static bool
+wait_until(Quota *quota, struct timespec until)
+{
+	bool		taken;
+
+	if (sem_trywait(&quota->available) == 0)
+		return true;
+	quota->queued++;
+	do
+		taken = sem_clockwait(&quota->available, CLOCK_MONOTONIC, &until) == 0;
+	while (!taken && errno == EINTR);
+	quota->queued--;
+	return taken;
 }
 
 /*
@@ -181,6 +222,21 @@ take_connection(void)
 			return conn;
 		PQfinish(conn);
 	}
+}
+
+/* Make a connection idle, or close it */
+static void
+release_connection(PGconn *conn, bool reusable)
+{
+	if (!reusable)
+	{
+		PQfinish(conn);
+		return;
+	}
+	PQsetNoticeReceiver(conn, note_warning, NULL);
+	pthread_mutex_lock(&idle_lock);
+	idle[nidle++] = conn;
+	pthread_mutex_unlock(&idle_lock);
 }
 
 /* Queue both transactions.  Without a key, end_api_request() comes first too, since it checks the login. */
@@ -276,20 +332,70 @@ await_result(Call *call)
 		while (PQisBusy(call->conn))
 		{
 			int			unsent = PQflush(call->conn);
-			int64_t		left = call->deadline - serve_now_ms();
+			int64_t		now = serve_now_ms();
+			int			check_ms = now < hurry_until ? HURRIED_CHECK_MS : CHECK_MS;
+			int			ready;
 			struct pollfd watched = {.fd = PQsocket(call->conn),.events = unsent ? POLLIN | POLLOUT : POLLIN};
 
 			/* PQflush() may have read the result */
 			if (!PQisBusy(call->conn))
 				break;
-			if (unsent < 0 || left <= 0 || (poll(&watched, 1, (int) left) > 0 && !PQconsumeInput(call->conn)))
+			if (unsent < 0 || now >= call->deadline)
 				return NULL;
+			ready = poll(&watched, 1, check_ms);
+			if (ready > 0 && !PQconsumeInput(call->conn))
+				return NULL;
+			if (ready == 0 && call->route != NULL)
+				give_way(call, check_ms);
 		}
 		result = PQgetResult(call->conn);
 		if (result != NULL)
 			return result;
 	}
 	return NULL;
+}
+
+/*
+ * Cancel a request if others wait for its connection, and it has waited for a lock for half the
+ * time between checks.  The signal is sent while this thread still has the connection, so it cannot
+ * hit another request.  If it comes too late, the request just succeeds.
+ */
+static void
+give_way(Call *call, int check_ms)
+{
+	static atomic_bool logged;
+	Call		cancel = {.deadline = call->deadline};
+	char		pid[16];
+	char		waited[16];
+	PGresult   *result = NULL;
+	PGresult   *sync = NULL;
+
+	if ((for_requests.queued == 0 && (!call->batch || for_batches.queued == 0)) ||
+		!wait_until(&for_cancelling, time_after(check_ms)))
+		return;
+	snprintf(pid, sizeof(pid), "%d", PQbackendPID(call->conn));
+	snprintf(waited, sizeof(waited), "%d ms", check_ms / 2);
+	cancel.conn = take_connection();
+	if (send_statement(cancel.conn, CANCEL_IF_BLOCKED, 2, (const char *[]) {pid, waited}) &&
+		PQpipelineSync(cancel.conn))
+	{
+		result = await_result(&cancel);
+		sync = await_result(&cancel);
+	}
+	if (PQresultStatus(result) != PGRES_TUPLES_OK && !atomic_exchange(&logged, true))
+		log_line("could not cancel requests that wait for locks: %s", PQerrorMessage(cancel.conn));
+	if (PQntuples(result) > 0)
+	{
+		call->gave_way = true;
+
+		/* Only a long wait shows that a lock is stuck; a busy card has short ones all the time */
+		if (check_ms == CHECK_MS)
+			hurry_until = serve_now_ms() + HURRY_MS;
+	}
+	release_connection(cancel.conn, PQresultStatus(sync) == PGRES_PIPELINE_SYNC);
+	sem_post(&for_cancelling.available);
+	PQclear(result);
+	PQclear(sync);
 }
 
 /* If a parameter's text is not valid for its type, return its name.  Only the error's context tells. */

@@ -54,14 +54,44 @@ foreach my $mode (qw(fast immediate))
 }
 is(scalar(() = $api->logged =~ /database is not available/g), 2, 'the log has one line for each outage');
 
+# ---- locks ----
+
+# Each case is more requests than connections, which all wait for the open transaction
+my $holder = session($node);
+my $events = '/v1/streams/payments/events';
+answer($holder, q{BEGIN; INSERT INTO payments (id, card, amount) VALUES ('held', 2, 1000)});
+my @blocked;
+foreach my $case ([ 'retries of its key', $DECISIONS, '{"id": "held", "card": 3, "amount": 1}' ],
+	[ 'payments of its card', $DECISIONS, '{"id": "cardNUMBER", "card": 2, "amount": 1}' ],
+	[ 'batches', $events, '[{"id": "held", "card": 2, "amount": 1000}]' ])
+{
+	my ($what, $path, $body) = @$case;
+	my $other = payment("beside $what");
+
+	push @blocked, map { $shop->start_request('POST', $path, $body =~ s/NUMBER/$_/r) } 1 .. 20;
+	wait_until($node, q{SELECT count(*) > 0 FROM pg_stat_activity WHERE usename = 'api_server' AND wait_event_type = 'Lock'});
+	is($shop->request('POST', $path, $path eq $events ? "[$other]" : $other)->{status},
+		200, "an open transaction and $what do not stall other cards");
+}
+answer($holder, 'COMMIT');
+my %replies = map { join(' ', grep { defined } @$_{qw(status sqlstate decision)}, $_->{headers}{'retry-after'}) => 1 }
+  map { $_->reply } @blocked;
+ok(delete $replies{'503 55P03 1'}, '  since requests that wait for a lock are told to retry');
+is_deeply([ grep { !/^(200|200 deny|409 23505)$/ } keys %replies ], [], '  and none passes the limit');
+
 # ---- batches ----
 
-my $holder = session($node);
-answer($holder, q{BEGIN; INSERT INTO payments (id, card, amount) VALUES ('held', 2, 1)});
-my @batches = map { $shop->start_request('POST', '/v1/streams/payments/events', '[{"id": "held", "card": 2, "amount": 1}]') } 1 .. 3;
-wait_until($node, q{SELECT count(*) > 0 FROM pg_stat_activity WHERE usename = 'api_server' AND wait_event_type = 'Lock'});
-is(status_of($shop, 'beside'), 200, 'batches that wait leave a connection for decisions');
-answer($holder, 'ROLLBACK');
+# The batches are slow without waiting for a lock
+sql(q{CREATE FUNCTION linger() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+	WHILE NOT pg_try_advisory_xact_lock_shared(1) LOOP PERFORM pg_sleep(0.01); END LOOP;
+	RETURN NEW;
+END $$;
+CREATE TRIGGER linger BEFORE INSERT ON payments FOR EACH ROW WHEN (NEW.id = 'batch') EXECUTE FUNCTION linger()});
+answer($holder, 'SELECT pg_advisory_lock(1)');
+my @batches = map { $shop->start_request('POST', $events, '[{"id": "batch", "card": 4, "amount": 1}]') } 1 .. 3;
+wait_until($node, q{SELECT count(*) > 0 FROM pg_stat_activity WHERE usename = 'api_server' AND wait_event = 'PgSleep'});
+is(status_of($shop, 'beside'), 200, 'slow batches leave a connection for decisions');
 $holder->quit;
 is(join(' ', sort map { $_->reply->{stored} } @batches), '0 0 1', '  and are all answered');
 
