@@ -30,17 +30,32 @@ static const struct
 	{"428C9", 422},				/* value for a generated column */
 	{"22", 422},				/* invalid value */
 	{"23", 422},				/* constraint violation */
-	{"P0001", 422},				/* RAISE in a trigger */
-	{"RA001", 422},				/* refused by a screen */
 	{"54", 413},				/* limit exceeded */
 	{"55P03", 503},				/* lock not available */
 	{"55", 409},				/* object not in prerequisite state */
 	{"25006", 503},				/* the server has become read-only */
-	{"08", 503},				/* connection to another node */
-	{"40", 503},				/* deadlock or serialization failure */
-	{"53", 503},				/* insufficient resources */
-	{"57", 503},				/* timeout or shutdown */
-	{"", 500},
+	{"0800", 503},				/* connection to another node */
+	{"08P01", 503},
+	{"4000", 503},				/* serialization failure */
+	{"40P01", 503},				/* deadlock */
+	{"53000", 503},				/* insufficient resources */
+	{"53100", 503},
+	{"53200", 503},
+	{"53300", 503},
+	{"53400", 503},
+	{"57000", 503},				/* timeout or shutdown */
+	{"57014", 503},
+	{"57P0", 503},
+	{"0", 500},					/* PostgreSQL's classes for faults of code or server */
+	{"2", 500},
+	{"3", 500},
+	{"42", 500},
+	{"58", 500},
+	{"72", 500},
+	{"F0", 500},
+	{"HV", 500},
+	{"XX", 500},
+	{"", 422},					/* refused by a screen or trigger, maybe with a code of its own */
 };
 
 static void append_member(Text *body, const char *name, const char *value);
@@ -72,12 +87,18 @@ problem_reply_database(Reply *reply, const PGresult *error, const char *field)
 		.hint = PQresultErrorField(error, PG_DIAG_MESSAGE_HINT),
 	};
 	const char *context = PQresultErrorField(error, PG_DIAG_CONTEXT);
+	const char *source = PQresultErrorField(error, PG_DIAG_SOURCE_FUNCTION);
 
 	if (refusal.sqlstate == NULL)
 		refusal = problem_unavailable;
 	for (size_t i = 0; refusal.status == 0; i++)
 		if (strncmp(refusal.sqlstate, statuses[i].prefix, strlen(statuses[i].prefix)) == 0)
 			refusal.status = statuses[i].status;
+
+	/* RAISE in PL/pgSQL is deliberate, whichever class its code is in */
+	if (refusal.status == 500 && source != NULL && strcmp(source, "exec_stmt_raise") == 0 &&
+		strcmp(refusal.sqlstate, "XX000") != 0)
+		refusal.status = 422;
 	if (refusal.status == 500)
 		log_line("a request has failed with SQLSTATE %s; see PostgreSQL's log", refusal.sqlstate);
 	problem_reply(reply, &refusal, field != NULL ? field : PQresultErrorField(error, PG_DIAG_COLUMN_NAME));

@@ -136,6 +136,25 @@ is($shop->request('POST', $events, [ map { { id => "b$_", card => $_, amount => 
 is($shop->request('POST', $DECISIONS, '{"id": "deep", "card": 1, "amount": 1, "extra": ' . '[' x 31 . ']' x 31 . '}')->{status},
 	200, '  and so are 32 levels');
 
+# ---- errors of users' triggers ----
+
+sql(q{CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+	ASSERT NEW.note <> 'P0004';
+	IF NEW.note = '42P01' THEN PERFORM FROM no_such_table; END IF;
+	RAISE 'card is closed' USING ERRCODE = NEW.note;
+END $$;
+CREATE TRIGGER at_once BEFORE INSERT ON payments FOR EACH ROW WHEN (NEW.id = 'at once') EXECUTE FUNCTION refuse();
+CREATE CONSTRAINT TRIGGER at_commit AFTER INSERT ON payments INITIALLY DEFERRED FOR EACH ROW WHEN (NEW.id = 'at commit')
+	EXECUTE FUNCTION refuse()});
+my %status = ((map { $_ => 422 } qw(P0001 P0002 P0004 U0001 45000 20001 0A000 40100 53001 57001 99999)),
+	40001 => 503, '42P01' => 500, XX000 => 500);
+foreach my $id ('at once', 'at commit')
+{
+	is_deeply({ map { @{ pay($shop, id => $id, card => 9, amount => 1, note => $_) }{qw(sqlstate status)} } keys %status },
+		\%status, "a trigger's refusal $id gives 422 with its SQLSTATE, and a defect 500");
+}
+
 # ---- OpenAPI ----
 
 my ($of_shop, $of_desk) = map { $_->get('/v1/openapi.json') } $shop, $desk;
