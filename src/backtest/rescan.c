@@ -20,6 +20,7 @@
 #include "miscadmin.h"
 #include "storage/lock.h"
 #include "tcop/utility.h"
+#include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
@@ -36,6 +37,7 @@
 #include "features/load/owner.h"
 #include "features/load/table_rows.h"
 #include "features/spread/placement.h"
+#include "guc.h"
 #include "kept_plan.h"
 #include "rules/api/visible.h"
 #include "rules/load/version.h"
@@ -59,6 +61,7 @@ typedef struct Rescan
 	bool		named;			/* only some rules are evaluated */
 	TimestampTz complete;		/* subscriptions have brought all rows until this time */
 	HTAB	   *chosen;			/* row_hash() of the rows for a replay; NULL for all rows */
+	TimestampTz earliest;		/* event time of the first row that a replay has scored */
 	Tuplestorestate *drafts;	/* each has a wait and a packed RaAlertDraft */
 	TupleDesc	draft_desc;
 	RaStreamCounters counters;
@@ -79,6 +82,7 @@ static void choose_row(Rescan *rescan, RaRow *row);
 static void review_row(Rescan *rescan, RaRow *row);
 static void take_replayed(const RaRow *row, const RaScore *score, void *arg);
 static void take_score(Rescan *rescan, const RaRow *row, const RaScore *score);
+static void warn_of_changed_lists(const Rescan *rescan);
 static void write_alerts(Rescan *rescan);
 static bool has_reservations(Oid relid);
 static void take_reserved_time(RaAlertDraft *draft);
@@ -102,6 +106,7 @@ ra_rescan(PG_FUNCTION_ARGS)
 		.reviews = !PG_ARGISNULL(2),
 		.as_of = PG_ARGISNULL(2) ? 0 : PG_GETARG_TIMESTAMPTZ(2),
 		.named = !PG_ARGISNULL(3),
+		.earliest = DT_NOEND,
 		.drafts = tuplestore_begin_heap(false, false, work_mem),
 		.draft_desc = CreateTemplateTupleDesc(2)
 	};
@@ -148,6 +153,8 @@ ra_rescan(PG_FUNCTION_ARGS)
 		rescan.history.waited = take_replayed;
 		if (rescan.history.from < rescan.history.to)
 			ra_replay(&rescan.history, NULL, take_replayed, &rescan);
+		if (rescan.earliest != DT_NOEND && !ra_backtest_present_lists)
+			warn_of_changed_lists(&rescan);
 	}
 	write_alerts(&rescan);
 
@@ -396,6 +403,7 @@ take_replayed(const RaRow *row, const RaScore *score, void *arg)
 	if (score->wait > 0 && row->time + score->wait > rescan->complete)
 		return;
 	rescan->counters.scored += score->wait == 0;
+	rescan->earliest = Min(rescan->earliest, row->time);
 	take_score(rescan, row, score);
 }
 
@@ -422,6 +430,44 @@ take_score(Rescan *rescan, const RaRow *row, const RaScore *score)
 						 (Datum[]) {Int64GetDatum(score->wait),
 						 PointerGetDatum(cstring_to_text_with_len(packed, (int) len))},
 						 (bool[2]) {false});
+}
+
+/* A replay uses lists as they were, but the caller may be looking for what was listed since */
+static void
+warn_of_changed_lists(const Rescan *rescan)
+{
+	const RaRuleSet *rs = rescan->history.rs;
+	Datum	   *ids = palloc(rs->nrules * sizeof(Datum));
+	bool		uses_models = false;
+	int			level = ra_settings_enter();
+	RaIdentity	caller;
+
+	for (int r = 0; r < rs->nrules; r++)
+	{
+		ids[r] = Int32GetDatum(rs->rules[r].expr.id);
+		uses_models |= rs->rules[r].models != NULL;
+	}
+	ra_become(ra_owner_of(ra_extension_relid("alert")), &caller);
+	SPI_connect();
+	if (SPI_execute_with_args("SELECT risk_alert_internal._changed_lists($1, $2, $3, $4)", 4,
+							  (Oid[]) {INT4OID, INT4ARRAYOID, BOOLOID, TIMESTAMPTZOID},
+							  (Datum[]) {Int32GetDatum(rs->fs.stream_id),
+							  PointerGetDatum(construct_array(ids, rs->nrules, INT4OID, 4, true,
+															  TYPALIGN_INT)),
+							  BoolGetDatum(uses_models), TimestampTzGetDatum(rescan->earliest)},
+							  NULL, false, 0) != SPI_OK_SELECT)
+		elog(ERROR, "could not look for changed lists");
+	for (uint64 i = 0; i < SPI_processed; i++)
+		ereport(WARNING,
+				(errmsg("list \"%s\" has changed since the first of the rescanned rows",
+						SPI_getvalue(SPI_tuptable->vals[i], SPI_tuptable->tupdesc, 1)),
+				 errdetail("Each row was checked against the list as it was when the row arrived, "
+						   "so later entries have raised no alert."),
+				 errhint("To use the present lists, call rescan() again after: "
+						 "SET risk_alert.backtest_present_lists = on")));
+	SPI_finish();
+	ra_unbecome(&caller);
+	ra_settings_leave(level);
 }
 
 /* Raise the drafted alerts, or add their rows to open ones */

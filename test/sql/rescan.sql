@@ -82,6 +82,30 @@ SELECT raised FROM risk_alert.rescan('rs_customers', as_of => '2020-01-03');
 SELECT DISTINCT r.item, r.same FROM risk_alert.alerts a, risk_alert.recheck(a.alert_id) r
  WHERE stream = 'rs_customers' AND 'busy' = ANY (a.rules) ORDER BY 1;
 
+-- A value that is listed after its rows counts only on request, and a warning says how
+CREATE TABLE rs_sales (id int PRIMARY KEY, shop text, at timestamptz DEFAULT now());
+SELECT FROM risk_alert.watch('rs_sales', 'at');
+SELECT FROM risk_alert.create_list('rs_shops');
+SELECT FROM risk_alert.create_rule('rs_sales', 'listed', $$risk_alert.in_list('rs_shops', shop)$$, points => 60);
+SELECT FROM risk_alert.create_rule('rs_sales', 'computed', $$risk_alert.in_list(CASE WHEN id > 0 THEN 'rs_shops' END, shop)$$, status => 'draft');
+SELECT FROM risk_alert.create_rule('rs_sales', 'plain', 'id < 0', status => 'draft');
+INSERT INTO rs_sales VALUES (1, 'shop');
+SET client_min_messages = warning;
+SELECT raised AS before_listing FROM risk_alert.rescan('rs_sales');
+SELECT FROM risk_alert.list_add('rs_shops', 'shop');
+INSERT INTO rs_sales VALUES (2, 'other');
+SELECT raised AS warned FROM risk_alert.rescan('rs_sales');
+SELECT raised AS warned FROM risk_alert.rescan('rs_sales', rules => '{computed}');
+SELECT raised AS without_list FROM risk_alert.rescan('rs_sales', rules => '{plain}');
+SELECT raised AS later_rows FROM risk_alert.rescan('rs_sales', filter => 'id = 2');
+SET risk_alert.backtest_present_lists = on;
+SELECT raised AS with_hint FROM risk_alert.rescan('rs_sales');
+RESET risk_alert.backtest_present_lists;
+SET client_min_messages = error;
+SELECT FROM risk_alert.unwatch('rs_sales');
+SELECT FROM risk_alert.drop_list('rs_shops');
+DROP TABLE rs_sales;
+
 -- Mistakes and privileges
 SELECT risk_alert.rescan('rs_live', rules => '{exact,exakt}');
 \set VERBOSITY sqlstate

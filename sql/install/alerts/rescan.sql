@@ -10,3 +10,28 @@ COMMENT ON FUNCTION risk_alert.rescan(text, text, timestamptz, text[]) IS
     'were scored, and how many raised an alert, were added to an open one, had theirs already, or were snoozed. '
     'See doc/rescan.md';
 REVOKE ALL ON FUNCTION risk_alert.rescan(text, text, timestamptz, text[]) FROM PUBLIC;
+
+-- An expression that computes the name of its list may use any list
+CREATE FUNCTION risk_alert_internal._changed_lists(stream int, rule_ids int[], with_models bool, since timestamptz)
+    RETURNS SETOF text
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    used jsonb := jsonb_build_object(
+        'rules', (SELECT jsonb_agg(r) FROM risk_alert.rule r WHERE r.rule_id = ANY (rule_ids)),
+        'models', CASE WHEN with_models THEN risk_alert_internal._definition(stream) -> 'models' END);
+    names text[] := risk_alert_internal._lists_of(used);
+    computes bool := used::text ~ 'risk_alert[.]in_list[(][^'']';
+BEGIN
+    RETURN QUERY
+        SELECT l.name::text FROM risk_alert.list l
+         WHERE CASE WHEN computes OR l.name = ANY (names)
+                    THEN EXISTS (SELECT FROM risk_alert_internal._list_versions(l.name, since) v
+                                  WHERE v.listed_from > since OR v.listed_until <= now()) END
+         ORDER BY 1;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._changed_lists(int, int[], bool, timestamptz) IS
+    'internal: the lists that some rules of a stream use, and whose values have changed since a time';
+REVOKE ALL ON FUNCTION risk_alert_internal._changed_lists(int, int[], bool, timestamptz) FROM PUBLIC;
