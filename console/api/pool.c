@@ -68,8 +68,10 @@ typedef struct Call
 
 static const Refusal busy = {503, "53300", "all database connections are busy", NULL,
 	"Send the same request again. If this is frequent, raise --pool."};
-static const Refusal blocked = {503, "55P03", "the request has waited for a lock while others needed its connection",
-	"An open transaction may have a row with the same key or entity.", "Send the same request again."};
+static const Refusal blocked = {503, "55P03",
+	"the request has waited for a lock while others needed its connection",
+	"An open transaction may have a row with the same key or entity.",
+	"Send the same request again."};
 static const Refusal not_found = {404, "02000", "there is no such event"};
 
 static Quota for_requests;
