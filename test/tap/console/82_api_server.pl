@@ -140,5 +140,17 @@ foreach my $case ([ '--listen', '0.0.0.0:8721', 'needs TLS' ], [ '--database', '
 		"$case->[0] $case->[1]");
 }
 
+# ---- the Debian package's unit ----
+
+# The shell splits words as systemd does, once ${NAME} is quoted
+my $unit = slurp_file('debian/risk-alert-console.risk-alert-api.service');
+my $settings = slurp_file('debian/api.conf');
+my $start = ($unit =~ m{^ExecStart=/usr/bin/risk-alert-console (.*)}m)[0] =~ s/(\$\{\w+\})/"$1"/gr;
+my ($final_status) = $unit =~ /^RestartPreventExitStatus=(\d+)/m;
+command_checks_all([ 'sh', '-c', qq{unset PGDATABASE\n$settings"\$0" $start --check}, console_program() ],
+	$final_status, [], [qr/no database is given/], 'without settings, the unit ends and is not restarted');
+command_ok([ 'sh', '-c', ($settings =~ s/^#DATABASE/DATABASE/mr) . qq{"\$0" $start --check}, console_program() ],
+	'  and its example of DATABASE is accepted');
+
 $node->stop;
 done_testing();
