@@ -6,9 +6,12 @@
  * with CASCADE, as some migration tools do.  A new replica identity can make its UPDATEs fail.
  * The subscription then looks healthy, and only the source knows.  The worker must not wait for a
  * network, so it leaves the question to this process.
+ *
+ * Each source has its own transaction and timeout, so one that hangs hides no other's answer.
  */
 #include "postgres.h"
 
+#include "access/htup_details.h"
 #include "access/xact.h"
 #include "catalog/pg_extension.h"
 #include "catalog/pg_type.h"
@@ -29,10 +32,14 @@
 
 #define NAME "risk_alert publication check"
 
-/* For all sources together */
-#define TIMEOUT_MS 20000
+/* For each source */
+#define TIMEOUT_MS 10000
 
+static void begin_transaction(void);
+static void end_transaction(void);
+static void try_source(HeapTuple question, TupleDesc desc);
 static void ask_source(HeapTuple question, TupleDesc desc);
+static void report_failure(HeapTuple question, TupleDesc desc, const char *failure);
 
 
 void
@@ -60,15 +67,36 @@ ra_publications_start(void)
 void
 ra_publications_main(Datum main_arg)
 {
-	SPITupleTable *questions;
-	Oid			extension;
-	char	   *version = NULL;
+	List	   *questions = NIL;
+	ListCell   *lc;
+	TupleDesc	desc;
 
 	pqsignal(SIGTERM, die);
 	BackgroundWorkerUnblockSignals();
 	BackgroundWorkerInitializeConnectionByOid(DatumGetObjectId(main_arg), InvalidOid, 0);
 	ra_process_settings(NAME);
 	load_file("libpqwalreceiver", false);
+
+	begin_transaction();
+	if (SPI_execute("SELECT * FROM risk_alert_internal._publication_queries()", false, 0) !=
+		SPI_OK_SELECT)
+		elog(ERROR, "could not list the subscriptions");
+	MemoryContextSwitchTo(TopMemoryContext);
+	desc = CreateTupleDescCopy(SPI_tuptable->tupdesc);
+	for (uint64 i = 0; i < SPI_processed; i++)
+		questions = lappend(questions, heap_copytuple(SPI_tuptable->vals[i]));
+	end_transaction();
+	foreach(lc, questions)
+		try_source(lfirst(lc), desc);
+	proc_exit(0);
+}
+
+/* Start a transaction with SPI and the timeout.  Ends the process if the extension is gone. */
+static void
+begin_transaction(void)
+{
+	Oid			extension;
+	char	   *version = NULL;
 
 	SetCurrentStatementStartTimestamp();
 	StartTransactionCommand();
@@ -79,16 +107,40 @@ ra_publications_main(Datum main_arg)
 	LockDatabaseObject(ExtensionRelationId, extension, 0, AccessShareLock);
 	PushActiveSnapshot(GetTransactionSnapshot());
 	SPI_connect();
-	if (SPI_execute("SELECT * FROM risk_alert_internal._publication_queries()", false, 0) !=
-		SPI_OK_SELECT)
-		elog(ERROR, "could not list the subscriptions");
-	questions = SPI_tuptable;
-	for (uint64 i = 0; i < questions->numvals; i++)
-		ask_source(questions->vals[i], questions->tupdesc);
+}
+
+/* Commit what begin_transaction() has started */
+static void
+end_transaction(void)
+{
+	disable_timeout(STATEMENT_TIMEOUT, false);
 	SPI_finish();
 	PopActiveSnapshot();
 	CommitTransactionCommand();
-	proc_exit(0);
+}
+
+/* Call ask_source() in a transaction.  After an error, its connection ends with the process. */
+static void
+try_source(HeapTuple question, TupleDesc desc)
+{
+	PG_TRY();
+	{
+		begin_transaction();
+		ask_source(question, desc);
+		end_transaction();
+	}
+	PG_CATCH();
+	{
+		char	   *failure;
+
+		disable_timeout(STATEMENT_TIMEOUT, false);
+		MemoryContextSwitchTo(TopMemoryContext);
+		failure = CopyErrorData()->message;
+		FlushErrorState();
+		AbortCurrentTransaction();
+		report_failure(question, desc, failure);
+	}
+	PG_END_TRY();
 }
 
 /* Run a row of _publication_queries() at its source, and record the answer */
@@ -109,10 +161,7 @@ ask_source(HeapTuple question, TupleDesc desc)
 	}
 	if (result == NULL || result->status != WALRCV_OK_TUPLES)
 	{
-		ereport(WARNING,
-				(errcode(ERRCODE_CONNECTION_FAILURE),
-				 errmsg("could not check the publications of subscription \"%s\": %s",
-						SPI_getvalue(question, desc, 2), result != NULL ? result->err : failure)));
+		report_failure(question, desc, result != NULL ? result->err : failure);
 		return;
 	}
 	slot = MakeSingleTupleTableSlot(result->tupledesc, &TTSOpsMinimalTuple);
@@ -123,4 +172,16 @@ ask_source(HeapTuple question, TupleDesc desc)
 							  (Oid[]) {OIDOID, JSONBOID}, arguments, isnull ? " n" : NULL, false,
 							  0) != SPI_OK_SELECT)
 		elog(ERROR, "could not record the faults of publications");
+}
+
+/* Warn that a source has given no answer.  This needs no transaction. */
+static void
+report_failure(HeapTuple question, TupleDesc desc, const char *failure)
+{
+	bool		isnull;
+
+	ereport(WARNING,
+			(errcode(ERRCODE_CONNECTION_FAILURE),
+			 errmsg("could not check the publications of subscription \"%s\": %s",
+					NameStr(*DatumGetName(SPI_getbinval(question, desc, 2, &isnull))), failure)));
 }
