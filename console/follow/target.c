@@ -116,8 +116,9 @@ add_reservations(const FoTable *table)
 				  " WHERE risk_reserved_until IS NOT NULL AND risk_decision IS DISTINCT FROM 'deny'", name);
 
 		/* any session at the source may store its local time, so such a payment keeps its reservation's */
-		fo_change(follow.target, "CREATE TRIGGER risk_alert_confirm BEFORE INSERT ON %s FOR EACH ROW EXECUTE FUNCTION"
-				  " risk_alert.confirm('risk_reserved_until', 'risk_decision', 'risk_score', 'risk_result'%s)", name,
+		fo_change(follow.target, "CREATE TRIGGER risk_alert_confirm BEFORE INSERT%s ON %s FOR EACH ROW EXECUTE FUNCTION"
+				  " risk_alert.confirm('risk_reserved_until', 'risk_decision', 'risk_score', 'risk_result'%s)",
+				  table->zoneless ? " OR UPDATE" : "", name,
 				  table->zoneless ? fo_format(", %s", fo_literal(table->time_name)) : "");
 		fo_change(follow.target, "ALTER TABLE %s ENABLE REPLICA TRIGGER risk_alert_confirm", name);
 	}

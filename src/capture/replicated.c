@@ -11,6 +11,9 @@
  * times, and keeps its decision and its alert.  The worker scores it again only if the payment
  * differs from what was decided (worker/events.c).
  *
+ * An event time without a zone stays as decide() stored it, since any session at the source may
+ * write its local time.  A replicated UPDATE brings all columns, so confirm() fires for that too.
+ *
  * If the reservation is not committed yet, the UPDATE does not find it, and the INSERT fails with a
  * duplicate key.  The subscription then repeats the transaction.
  */
@@ -44,6 +47,7 @@ static Oid	confirming = InvalidOid;
 PG_FUNCTION_INFO_V1(ra_confirm);
 
 static char *read_followed(Oid root, TimestampTz *since);
+static HeapTuple keep_times(const TriggerData *call);
 static char *write_update(Relation rel, const Trigger *trigger);
 
 
@@ -134,12 +138,15 @@ ra_confirm(PG_FUNCTION_ARGS)
 	bool		replaced;
 
 	if (!CALLED_AS_TRIGGER(fcinfo) || !TRIGGER_FIRED_BEFORE(call->tg_event) ||
-		!TRIGGER_FIRED_FOR_ROW(call->tg_event) || !TRIGGER_FIRED_BY_INSERT(call->tg_event) ||
+		!TRIGGER_FIRED_FOR_ROW(call->tg_event) || TRIGGER_FIRED_BY_DELETE(call->tg_event) ||
 		call->tg_trigger->tgnargs < 2)
 		ereport(ERROR,
 				(errcode(ERRCODE_E_R_I_E_TRIGGER_PROTOCOL_VIOLATED),
-				 errmsg("risk_alert.confirm() must be called by a trigger BEFORE INSERT ... FOR EACH "
-						"ROW, with the names of at least two columns")));
+				 errmsg("risk_alert.confirm() must be called by a trigger BEFORE INSERT [OR UPDATE] "
+						"... FOR EACH ROW, with the names of at least two columns")));
+
+	if (TRIGGER_FIRED_BY_UPDATE(call->tg_event))
+		return PointerGetDatum(IsLogicalWorker() ? keep_times(call) : call->tg_newtuple);
 
 	/* only a payment confirms, never a retry of decide() */
 	if (!IsLogicalWorker())
@@ -170,6 +177,38 @@ ra_confirm(PG_FUNCTION_ARGS)
 	attno = SPI_fnumber(desc, call->tg_trigger->tgargs[0]);
 	return PointerGetDatum(heap_modify_tuple_by_cols(call->tg_trigtuple, desc, 1, &attno,
 													 (Datum[]) {0}, (bool[]) {true}));
+}
+
+/*
+ * Return the new row of an UPDATE.  If the row was reserved, the named times without a zone keep
+ * their values, except in the primary key, by which later changes find the row.  A row was reserved
+ * if another named column has a value.
+ */
+static HeapTuple
+keep_times(const TriggerData *call)
+{
+	TupleDesc	desc = RelationGetDescr(call->tg_relation);
+	Bitmapset  *key = RelationGetIndexAttrBitmap(call->tg_relation, INDEX_ATTR_BITMAP_PRIMARY_KEY);
+	HeapTuple	kept = call->tg_newtuple;
+	bool		reserved = false;
+
+	for (int a = 0; a < call->tg_trigger->tgnargs; a++)
+	{
+		int			attno = SPI_fnumber(desc, call->tg_trigger->tgargs[a]);
+		bool		isnull;
+		Datum		old;
+		Oid			type;
+
+		if (attno <= 0)
+			continue;
+		old = heap_getattr(call->tg_trigtuple, attno, desc, &isnull);
+		type = getBaseType(SPI_gettypeid(desc, attno));
+		if (type != TIMESTAMPOID && type != DATEOID)
+			reserved |= !isnull;
+		else if (!isnull && !bms_is_member(attno - FirstLowInvalidHeapAttributeNumber, key))
+			kept = heap_modify_tuple_by_cols(kept, desc, 1, &attno, &old, &isnull);
+	}
+	return reserved ? kept : call->tg_newtuple;
 }
 
 /*
