@@ -90,7 +90,7 @@ ra_feeds_tick(void)
 	static TimestampTz next_check = 0;
 
 	if (!is_due(&next, NO_FEEDS_MS) ||
-		!run_job("SELECT count(*) > 0 FROM risk_alert_internal._feeds()", ra_subscriptions_void))
+		!run_job("SELECT risk_alert_internal._note_feeds()", ra_subscriptions_void))
 		return;
 	next = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), FEEDS_MS);
 

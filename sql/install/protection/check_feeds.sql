@@ -7,10 +7,19 @@ AS $$
 DECLARE
     f record;
 BEGIN
+    RETURN QUERY
+        SELECT d.stream_id, 'feed_dropped', fullname, CASE WHEN d.relation = s.relation THEN 'off' ELSE 'degraded' END,
+               'error', 'a subscription no longer feeds a table', 'It was dropped, or the table was removed from it.',
+               risk_alert_internal._accept_call(s.name, 'feed_dropped', fullname)
+               || ' -- if that was meant; otherwise subscribe to the table again'
+          FROM risk_alert_internal._dropped_feeds() d JOIN risk_alert.stream s USING (stream_id),
+               risk_alert_internal._qualified(d.relation) fullname;
+
     -- a table can have several subscriptions; the worst one is shown
     FOR f IN
         SELECT DISTINCT ON (e.stream_id, e.relation)
-               e.*, s.name AS stream, s.relation = e.relation AS own, risk_alert_internal._qualified(e.relation) AS fullname
+               e.*, s.name AS stream, s.event_time, s.relation = e.relation AS own,
+               risk_alert_internal._qualified(e.relation) AS fullname
           FROM risk_alert_internal._feeds() e JOIN risk_alert.stream s USING (stream_id)
          ORDER BY e.stream_id, e.relation, e.problem IS NULL, e.problem IN ('copying', 'behind'), e.subscription
     LOOP
@@ -26,6 +35,8 @@ BEGIN
                      'WHERE relation = %2$L::regclass'),
                     ('disabled', true, 'the subscription that feeds a table is disabled',
                      'ALTER SUBSCRIPTION %1$I ENABLE -- or, if it is left over: DROP SUBSCRIPTION %1$I'),
+                    ('starting', true, 'the subscription that feeds a table has not started yet',
+                     'Wait for wal_retrieve_retry_interval. If it has not started then, the server log says why.'),
                     ('failing', true, 'the subscription that feeds a table fails or cannot connect',
                      'Look for its error in the server log. If a column or table is missing, add it, or run '
                      'risk-alert-console follow again.'),
@@ -70,6 +81,22 @@ BEGIN
                           risk_alert_internal._accept_call(f.stream, 'feed_screen', NULL))
               FROM triggers t WHERE t.proname IN ('screen', 'confirm')
             HAVING bool_or(t.proname = 'screen') AND NOT bool_or(t.fires);
+
+        RETURN QUERY
+            SELECT f.stream_id, 'feed_time', NULL, 'degraded', 'warning',
+                   'the source can overwrite the event time of a reservation',
+                   'The column has no time zone, so a local time would move the payment out of its limits.',
+                   format('BEGIN; DROP TRIGGER %1$I ON %2$s; CREATE TRIGGER %1$I BEFORE INSERT OR UPDATE ON %2$s FOR EACH ROW '
+                          'EXECUTE FUNCTION risk_alert.confirm(%3$s); ALTER TABLE %2$s ENABLE REPLICA TRIGGER %1$I; COMMIT '
+                          '-- or, if the source stores only UTC: %4$s', g.tgname, f.fullname,
+                          (SELECT string_agg(quote_literal(n), ', ')
+                             FROM unnest(array_remove(named, a.attname::text) || a.attname::text) n),
+                          risk_alert_internal._accept_call(f.stream, 'feed_time', NULL))
+              FROM pg_trigger g JOIN pg_attribute a ON (a.attrelid, a.attname) = (g.tgrelid, f.event_time)
+             CROSS JOIN risk_alert_internal._trigger_arguments(g.tgrelid, g.tgname) named
+             WHERE g.tgrelid = f.relation AND g.tgfoid = 'risk_alert.confirm()'::regprocedure AND g.tgenabled IN ('A', 'R')
+               AND (SELECT y.typoutput FROM pg_type y WHERE y.oid = a.atttypid) IN ('timestamp_out'::regproc, 'date_out'::regproc)
+               AND (g.tgtype & 16 = 0 OR a.attname <> ALL (named));
     END LOOP;
 END
 $$;

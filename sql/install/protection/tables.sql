@@ -62,6 +62,8 @@ CREATE TABLE risk_alert.known_table (
     names       text[] NOT NULL,
     had_rows    bool NOT NULL DEFAULT false,
     screen      text[],
+    subscriptions int NOT NULL DEFAULT 0,
+    dropped_at  timestamptz,
     PRIMARY KEY (stream_id, relation)
 );
 COMMENT ON TABLE risk_alert.known_table IS 'what watched and referenced tables have been like; see view protection';
@@ -70,6 +72,9 @@ COMMENT ON COLUMN risk_alert.known_table.relation IS 'the table';
 COMMENT ON COLUMN risk_alert.known_table.names IS 'the qualified names that it has had since';
 COMMENT ON COLUMN risk_alert.known_table.had_rows IS 'true if it is referenced and was seen with rows';
 COMMENT ON COLUMN risk_alert.known_table.screen IS 'arguments of its screen, until drop_screen() is called';
+COMMENT ON COLUMN risk_alert.known_table.subscriptions IS
+    'the most subscriptions made by hand that have fed it at once, since the cause feed_dropped was last accepted';
+COMMENT ON COLUMN risk_alert.known_table.dropped_at IS 'when it was first seen with fewer; NULL if it has as many';
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.known_table', '');
 
 -- A reload of a list begins with a DELETE on view list_entries, so only that can leave it empty by accident.  The next
@@ -189,7 +194,9 @@ BEGIN
                          OR COALESCE(c.screen, c.known_screen) IS DISTINCT FROM c.known_screen END
     LOOP
         IF t.names IS NULL THEN
-            INSERT INTO risk_alert.known_table VALUES (t.stream_id, t.relation, ARRAY[t.name], t.has_rows, t.screen)
+            INSERT INTO risk_alert.known_table
+                VALUES (t.stream_id, t.relation, ARRAY[t.name], t.has_rows, t.screen,
+                        risk_alert_internal._count_subscriptions(t.relation))
                 ON CONFLICT DO NOTHING;
             CONTINUE;
         END IF;

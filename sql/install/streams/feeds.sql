@@ -27,8 +27,8 @@ COMMENT ON COLUMN risk_alert.publication_fault.blocks_updates IS
 CREATE FUNCTION risk_alert.confirm() RETURNS trigger
     LANGUAGE c AS 'MODULE_PATHNAME', 'ra_confirm';
 COMMENT ON FUNCTION risk_alert.confirm() IS
-    'trigger function (BEFORE INSERT, FOR EACH ROW, ENABLE REPLICA) with which a replicated row replaces the '
-    'reservation that has its primary key; see doc/exact/feeds.md';
+    'trigger function (BEFORE INSERT [OR UPDATE], FOR EACH ROW, ENABLE REPLICA) with which a replicated row replaces '
+    'the reservation that has its primary key; see doc/exact/feeds.md';
 REVOKE ALL ON FUNCTION risk_alert.confirm() FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._subscription_progress(
@@ -58,22 +58,23 @@ BEGIN
     RETURN QUERY
         WITH subscribed AS MATERIALIZED (
             SELECT COALESCE(pg_partition_root(b.srrelid), b.srrelid::regclass) AS relation, b.srsubid, b.srrelid,
-                   b.srsubstate NOT IN ('s', 'r') AS copying,
+                   b.srsubstate NOT IN ('s', 'r') AS copying, b.srsubstate = 'i' AS unstarted,
                    x.unpublished IS TRUE AS unpublished, x.blocks_updates
               FROM pg_subscription_rel b
               LEFT JOIN risk_alert.publication_fault x ON (x.subscription, x.relation) = (b.srsubid, b.srrelid)
         ), fed AS (
             SELECT b.relation, b.srsubid, bool_or(b.copying) AS copying, bool_or(b.srrelid = b.relation) AS whole,
                    bool_or(b.unpublished AND b.srrelid = b.relation) OR bool_and(b.unpublished) AS unpublished,
-                   bool_or(b.blocks_updates) AS blocks_updates
+                   bool_or(b.blocks_updates) AS blocks_updates, bool_and(b.unstarted) AS unstarted
               FROM subscribed b GROUP BY 1, 2
              UNION ALL
-            SELECT f.relation, NULL, false, true, false, false FROM risk_alert.followed f
+            SELECT f.relation, NULL, false, true, false, false, false FROM risk_alert.followed f
              WHERE f.relation NOT IN (SELECT b.relation FROM subscribed b)
         )
         SELECT u.stream_id, f.relation, s.subname,
                CASE WHEN s.oid IS NULL THEN 'gone'
                     WHEN NOT s.subenabled THEN 'disabled'
+                    WHEN w.pid IS NULL AND f.unstarted AND e.apply_error_count + e.sync_error_count = 0 THEN 'starting'
                     WHEN w.pid IS NULL OR p.failing THEN 'failing'
                     WHEN f.unpublished THEN 'unpublished'
                     WHEN f.blocks_updates THEN 'blocks_updates'
@@ -92,15 +93,69 @@ BEGIN
           LEFT JOIN pg_subscription s ON s.oid = f.srsubid
           LEFT JOIN LATERAL (SELECT * FROM pg_stat_get_subscription(s.oid) g WHERE g.subid = s.oid AND g.relid IS NULL
                               ORDER BY g.latest_end_time DESC NULLS LAST LIMIT 1) w ON true
+          LEFT JOIN LATERAL pg_stat_get_subscription_stats(s.oid) e ON true
           LEFT JOIN LATERAL risk_alert_internal._subscription_progress(
                         s.oid, w.pid, w.last_msg_send_time, w.latest_end_time, COALESCE(w.latest_end_lsn, '0/0'),
-                        (pg_stat_get_subscription_stats(s.oid)).apply_error_count) p ON true
+                        e.apply_error_count) p ON true
          WHERE risk_alert_internal._table_exists(f.relation);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._feeds() IS
     'internal: the subscriptions of the tables that each stream reads, and what is wrong with them';
 
+-- The subscription of a followed table is not counted, since _feeds() reports its absence.
+CREATE FUNCTION risk_alert_internal._count_subscriptions(of_table regclass) RETURNS int
+    LANGUAGE plpgsql STABLE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    RETURN (SELECT count(DISTINCT b.srsubid) - count(DISTINCT f.relation)
+              FROM pg_subscription_rel b LEFT JOIN risk_alert.followed f ON f.relation = of_table
+             WHERE COALESCE(pg_partition_root(b.srrelid), b.srrelid::regclass) = of_table);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._count_subscriptions(regclass) IS 'internal: how many subscriptions made by hand feed a table';
+
+CREATE FUNCTION risk_alert_internal._dropped_feeds() RETURNS TABLE (stream_id int, relation regclass, dropped_at timestamptz)
+    LANGUAGE plpgsql STABLE PARALLEL UNSAFE ROWS 1
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    RETURN QUERY
+        SELECT k.stream_id, k.relation, COALESCE(k.dropped_at, now()) FROM risk_alert.known_table k
+         WHERE CASE WHEN k.subscriptions > 0 AND risk_alert_internal._table_exists(k.relation)
+                    THEN k.subscriptions > risk_alert_internal._count_subscriptions(k.relation) END;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._dropped_feeds() IS 'internal: the tables that have lost a subscription made by hand';
+
+-- The worker calls this also if the rounds of checks are turned off.  It writes only what has changed, and waits for no row.
+CREATE FUNCTION risk_alert_internal._note_feeds() RETURNS bool
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET jit = off
+AS $$
+DECLARE
+    fed regclass[] := ARRAY(SELECT f.relation FROM risk_alert_internal._feeds() f);
+    t record;
+BEGIN
+    FOR t IN
+        SELECT k.stream_id, k.relation, n FROM risk_alert.known_table k, risk_alert_internal._count_subscriptions(k.relation) n
+         WHERE (k.subscriptions > 0 OR k.relation = ANY (fed))
+           AND (n > k.subscriptions OR (n < k.subscriptions) = (k.dropped_at IS NULL))
+    LOOP
+        UPDATE risk_alert.known_table k
+           SET subscriptions = GREATEST(k.subscriptions, t.n), dropped_at = CASE WHEN t.n < k.subscriptions THEN now() END
+         WHERE k.ctid = (SELECT x.ctid FROM risk_alert.known_table x
+                          WHERE (x.stream_id, x.relation) = (t.stream_id, t.relation) FOR UPDATE SKIP LOCKED);
+    END LOOP;
+    RETURN fed <> '{}';
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._note_feeds() IS
+    'internal: records in known_table how many subscriptions feed each table; false if there is no feed';
+
+-- A dropped subscription counts for an hour only, since the table may be written in another way now.
 CREATE FUNCTION risk_alert_internal._fed_until(of_stream int) RETURNS timestamptz
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -108,6 +163,12 @@ CREATE FUNCTION risk_alert_internal._fed_until(of_stream int) RETURNS timestampt
     SET jit = off
 AS $$
 BEGIN
+    IF EXISTS (SELECT FROM risk_alert_internal._dropped_feeds() d
+                WHERE d.dropped_at > now() - interval '1 hour'
+                  AND (d.stream_id = of_stream
+                       OR d.stream_id IN (SELECT e.source_id FROM risk_alert.feature e WHERE e.stream_id = of_stream))) THEN
+        RETURN '-infinity';
+    END IF;
     RETURN (SELECT COALESCE(min(CASE WHEN EXISTS (
                         SELECT f.stream_id, 'feed_partition', risk_alert_internal._qualified(m) FROM unnest(f.missing) m
                         EXCEPT SELECT a.stream_id, a.name, a.object FROM risk_alert.accepted_cause a)
@@ -139,7 +200,8 @@ BEGIN
           JOIN pg_trigger g ON g.tgrelid = c.oid AND g.tgfoid = 'risk_alert.confirm()'::regprocedure
          CROSS JOIN risk_alert_internal._trigger_arguments(c.oid, g.tgname) a
          WHERE g.tgenabled IN ('R', 'A') AND g.tgnargs >= 2
-           AND s.relation IN (SELECT f.relation FROM risk_alert_internal._feeds() f);
+           AND s.relation IN (SELECT f.relation FROM risk_alert_internal._feeds() f
+                              EXCEPT SELECT d.relation FROM risk_alert_internal._dropped_feeds() d);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._voidings() IS
@@ -184,7 +246,7 @@ AS $$
       FROM pg_subscription s JOIN pg_subscription_rel b ON b.srsubid = s.oid
       JOIN pg_class c ON c.oid = b.srrelid JOIN pg_namespace n ON n.oid = c.relnamespace
      WHERE s.subname IN (SELECT f.subscription FROM risk_alert_internal._feeds() f
-                          WHERE COALESCE(f.problem, '') NOT IN ('disabled', 'failing'))
+                          WHERE COALESCE(f.problem, '') NOT IN ('disabled', 'starting', 'failing'))
      GROUP BY s.oid, s.subname, s.subconninfo, s.subpublications
 $$;
 COMMENT ON FUNCTION risk_alert_internal._publication_queries() IS

@@ -267,7 +267,7 @@ REVOKE pg_read_all_stats FROM app;
 ALTER ROLE app SET TimeZone = 'America/New_York';
 SET TimeZone = 'America/New_York';
 SET ROLE app;
-CREATE TABLE orders (id int PRIMARY KEY, "madeAt" timestamp DEFAULT now());
+CREATE TABLE orders (id int PRIMARY KEY, "madeAt" timestamp DEFAULT now(), card int, note text);
 INSERT INTO orders VALUES (1, now() - interval '5 hours'), (2, now() - interval '2 hours')});
 like(run_follow(@local, '--reserve' => '1 hour'), qr/^1 .*seems to hold local time/s, 'reservations are refused beside local times');
 run_follow(@local, '--prepare');
@@ -295,6 +295,27 @@ is(sql(q{SET TimeZone = 'Asia/Tokyo'; INSERT INTO orders (id) VALUES (4) RETURNI
 at_source(q{INSERT INTO orders VALUES (4, '2001-01-01')});
 caught_up($source, $risk);
 is(sql(q{SELECT "madeAt" > '2002-01-01', risk_reserved_until FROM orders WHERE id = 4}), 't|', '  and the payment keeps it');
+
+sql(q{
+CREATE INDEX ON orders (card, "madeAt");
+SELECT risk_alert.create_feature('orders', 'recent', 'card', 'count(*)', '1 hour');
+SELECT risk_alert.create_rule('orders', 'one_an_hour', 'recent > 1', 100);
+SELECT risk_alert.decide('orders', '{"id": -1, "card": 1}')});
+at_source(q{INSERT INTO orders VALUES (-1, now() AT TIME ZONE 'America/New_York', 1);
+	UPDATE orders SET note = 'shipped' WHERE id = -1; UPDATE orders SET "madeAt" = '2001-01-01' WHERE id = 1});
+caught_up($source, $risk);
+is(sql(q{SELECT decision, note FROM risk_alert.decide('orders', '{"id": -2, "card": 1}'), orders WHERE id = -1}), 'deny|shipped',
+	'  also through an UPDATE, so a local time lifts no limit');
+is(sql(q{SELECT "madeAt" = '2001-01-01' FROM orders WHERE id = 1}), 't', '  whereas a row without a reservation takes any time');
+
+my $trigger = q{SELECT pg_get_triggerdef(oid), tgenabled FROM pg_trigger WHERE tgname = 'risk_alert_confirm' AND tgrelid = 'orders'::regclass};
+my $keeping = sql($trigger);
+foreach my $part (' OR UPDATE', ", 'madeAt'")
+{
+	sql($keeping =~ s/CREATE/CREATE OR REPLACE/r =~ s/$part//r =~ s/\|R$/; ALTER TABLE orders ENABLE REPLICA TRIGGER risk_alert_confirm/r);
+	sql(sql(q{SELECT remedy FROM risk_alert.protection_causes WHERE name = 'feed_time'}));
+	is(sql($trigger), $keeping, "a trigger without \"$part\" is a cause, whose remedy works");
+}
 
 # ---- a rebuilt table, and another key ----
 

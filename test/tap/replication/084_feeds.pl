@@ -111,6 +111,64 @@ at_source('ALTER TABLE pay DROP CONSTRAINT pay_pkey, ADD id serial, ADD PRIMARY 
 ok(wait_until($risk, q{SELECT state, cause ~ 'UPDATE and DELETE fail' FROM risk_alert.protection}, 'degraded|t'),
 	'so is a key outside the column list');
 
+# ---- a second source ----
+
+at_source('CREATE DATABASE other');
+$source->safe_psql('other', "$table CREATE PUBLICATION pay FOR TABLE pay WITH (publish_via_partition_root)");
+my $other = "CONNECTION '@{[ $source->connstr ]} dbname=other'";
+sql("CREATE SUBSCRIPTION other $other PUBLICATION pay WITH (enabled = false)");
+sql("ALTER SUBSCRIPTION other @{[ $other =~ s/=other/=none/r ]}; ALTER SUBSCRIPTION other ENABLE");
+ok(wait_until($risk, $causes, 'feed off the subscription that feeds a table has not started yet'),
+	'a subscription that has yet to start is not said to fail');
+sql("ALTER SUBSCRIPTION other $other");
+wait_until($risk, q{SELECT bool_and(srsubstate = 'r') FROM pg_subscription_rel});
+
+my $hanging = session($source, undef, 'other');
+answer($hanging, 'BEGIN; LOCK pg_publication');
+wait_until($source, q{SELECT count(*) > 0 FROM pg_stat_activity WHERE application_name ~ 'publication check' AND wait_event = 'relation'});
+at_source('ALTER PUBLICATION pay SET TABLE pay; ALTER TABLE pay DROP CONSTRAINT pay_pkey, DROP id, ADD PRIMARY KEY (card, step)');
+ok(wait_until($risk, $causes, ''), 'a source that hangs does not keep another from being checked');
+$hanging->quit;
+
+# ---- subscriptions that are gone ----
+
+my $dropped = 'feed_dropped off a subscription no longer feeds a table';
+my $open_alerts = q{SELECT count(*) FROM risk_alert.alerts WHERE entity IN ('card=2000', 'card=2001')};
+
+sub is_held
+{
+	my ($card, $name) = @_;
+
+	sql("INSERT INTO pay VALUES ($card, 'open', now() - interval '2 s')");
+	wait_until($risk, "SELECT now() > max(at) + '4 s' FROM pay");
+	drain($risk) foreach 1 .. 3;
+	return is(sql("SELECT count(*) FROM risk_alert.alerts WHERE entity = 'card=$card'"), 0, $name);
+}
+
+wait_until($risk, 'SELECT subscriptions FROM risk_alert.known_table', 2);
+sql('DROP SUBSCRIPTION other');
+is(sql($causes), $dropped, 'dropping one of two subscriptions is a cause');
+remedy();
+is(sql($causes), '', '  until its remedy says that this was meant');
+
+at_source('ALTER PUBLICATION pay DROP TABLE pay');
+sql('ALTER SUBSCRIPTION pay REFRESH PUBLICATION');
+is(sql($causes), $dropped, 'so is removing the table from its subscription');
+at_source('ALTER PUBLICATION pay ADD TABLE pay');
+sql('ALTER SUBSCRIPTION pay REFRESH PUBLICATION WITH (copy_data = false)');
+ok(wait_until($risk, $causes, ''), '  until it is subscribed again');
+
 sql('DROP SUBSCRIPTION pay');
+is(sql($causes), $dropped, 'and so is dropping the last subscription');
+is_held(2000, '  which holds the rule that waits');
+wait_until($risk, 'SELECT dropped_at IS NOT NULL FROM risk_alert.known_table');
+sql(q{UPDATE risk_alert.known_table SET dropped_at = dropped_at - interval '1 hour'});
+ok(wait_until($risk, $open_alerts, 1), '  for an hour');
+is(sql($causes), $dropped, '  while the cause stays');
+sql(q{UPDATE risk_alert.known_table SET dropped_at = now()});
+is_held(2001, '  within that hour');
+remedy();
+ok(wait_until($risk, "SELECT ($open_alerts), state FROM risk_alert.protection", '2|protecting'), '  the remedy ends both');
+
 $_->stop foreach $risk, $source;
 done_testing();
