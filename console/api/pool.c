@@ -12,6 +12,7 @@
  * Nothing is prepared by name, since a trigger could replace such a statement.
  *
  * A request that waits for a lock is cancelled if others wait for its connection; see give_way().
+ * So is a batch on a quiet server, since it has locked the entities of its earlier events.
  * lock_timeout would not do: a screen takes it for a failure, and may then let the payment pass.
  *
  * Locking: a quota counts the connections that may still be taken or opened, and the mutex
@@ -37,9 +38,13 @@
 #define END_REQUEST "SELECT risk_alert.end_api_request()"
 #define MAX_WARNING_BYTES 8192
 
-/* Cancels backend $1, and returns a row, if it has waited for a lock for $2 */
+/*
+ * Cancels backend $1, and returns a row, if it has waited for a lock for $2.  Unless $3, a wait for
+ * a table or for the turn to ingest (INGEST_LOCK_KIND in src/screen/store.c) does not count.
+ */
 #define CANCEL_IF_BLOCKED "SELECT pg_catalog.pg_cancel_backend(pid) FROM pg_catalog.pg_locks " \
-	"WHERE pid = $1 AND NOT granted AND waitstart < pg_catalog.now() - $2::interval"
+	"WHERE pid = $1 AND NOT granted AND waitstart < pg_catalog.now() - $2::interval " \
+	"AND ($3 OR locktype <> 'relation' AND (locktype <> 'advisory' OR objsubid <> x'696e'::int))"
 
 /*
  * How often a running request checks whether it must give way.  After one had to, many queued ones
@@ -69,7 +74,7 @@ typedef struct Call
 static const Refusal busy = {503, "53300", "all database connections are busy", NULL,
 	"Send the same request again. If this is frequent, raise --pool."};
 static const Refusal blocked = {503, "55P03",
-	"the request has waited for a lock while others needed its connection",
+	"the request has waited for a lock and has held up others",
 	"An open transaction may have a row with the same key or entity.",
 	"Send the same request again."};
 static const Refusal not_found = {404, "02000", "there is no such event"};
@@ -358,27 +363,28 @@ await_result(Call *call)
 }
 
 /*
- * Cancel a request if others wait for its connection, and it has waited for a lock for half the
- * time between checks.  The signal is sent while this thread still has the connection, so it cannot
- * hit another request.  If it comes too late, the request just succeeds.
+ * Cancel a request that has waited for a lock for half the time between checks, if it is a batch or
+ * others wait for its connection.  The signal is sent while this thread still has the connection,
+ * so it cannot hit another request.  If it comes too late, the request just succeeds.
  */
 static void
 give_way(Call *call, int check_ms)
 {
 	static atomic_bool logged;
 	Call		cancel = {.deadline = call->deadline};
+	bool		needed = for_requests.queued > 0 || (call->batch && for_batches.queued > 0);
 	char		pid[16];
 	char		waited[16];
 	PGresult   *result = NULL;
 	PGresult   *sync = NULL;
 
-	if ((for_requests.queued == 0 && (!call->batch || for_batches.queued == 0)) ||
-		!wait_until(&for_cancelling, time_after(check_ms)))
+	if ((!needed && !call->batch) || !wait_until(&for_cancelling, time_after(check_ms)))
 		return;
 	snprintf(pid, sizeof(pid), "%d", PQbackendPID(call->conn));
-	snprintf(waited, sizeof(waited), "%d ms", check_ms / 2);
+	snprintf(waited, sizeof(waited), "%d ms", (needed ? check_ms : CHECK_MS) / 2);
 	cancel.conn = take_connection();
-	if (send_statement(cancel.conn, CANCEL_IF_BLOCKED, 2, (const char *[]) {pid, waited}) &&
+	if (send_statement(cancel.conn, CANCEL_IF_BLOCKED, 3,
+					   (const char *[]) {pid, waited, needed ? "t" : "f"}) &&
 		PQpipelineSync(cancel.conn))
 	{
 		result = await_result(&cancel);
@@ -391,7 +397,7 @@ give_way(Call *call, int check_ms)
 		call->gave_way = true;
 
 		/* Only a long wait shows that a lock is stuck; a busy card has short ones all the time */
-		if (check_ms == CHECK_MS)
+		if (needed && check_ms == CHECK_MS)
 			hurry_until = serve_now_ms() + HURRY_MS;
 	}
 	release_connection(cancel.conn, PQresultStatus(sync) == PGRES_PIPELINE_SYNC);

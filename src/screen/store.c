@@ -41,7 +41,10 @@
 /* How often decide() tries to insert a row whose duplicate it then cannot find */
 #define ATTEMPTS 3
 
-/* Field 4 of the advisory lock that lets one batch of a stream be stored at a time */
+/*
+ * Field 4 of the advisory lock that lets one batch of a stream be stored at a time.
+ * console/api/pool.c has this number too.
+ */
 #define INGEST_LOCK_KIND 0x696e
 
 /* The columns of decide() */

@@ -81,6 +81,17 @@ is_deeply([ grep { !/^(200|200 deny|409 23505)$/ } keys %replies ], [], '  and n
 
 # ---- batches ----
 
+answer($holder, q{BEGIN; INSERT INTO payments (id, card, amount) VALUES ('open', 5, 1)});
+my $stuck = $shop->request('POST', $events, '[{"id": "first", "card": 1, "amount": 1}, {"id": "open", "card": 6, "amount": 1}]');
+is("@$stuck{qw(status sqlstate)}", '503 55P03', 'a batch that waits for a key is cancelled on a quiet server too');
+is($shop->request('POST', $DECISIONS, payment('first'))->{decision}, 'approve', '  which frees its other cards');
+answer($holder, q{ROLLBACK; BEGIN; SELECT risk_alert.ingest('payments',
+	'[{"id": "a", "card": 5, "amount": 1}, {"id": "b", "card": 5, "amount": 1}]')});
+my $next = $shop->start_request('POST', $events, '[{"id": "c", "card": 6, "amount": 1}, {"id": "d", "card": 6, "amount": 1}]');
+wait_until($node, q{SELECT count(*) FROM pg_locks WHERE waitstart < now() - interval '0.6 s'}, 1);
+answer($holder, 'COMMIT');
+is($next->reply->{stored}, 2, '  but one that has locked nothing waits for its turn');
+
 # The batches are slow without waiting for a lock
 sql(q{CREATE FUNCTION linger() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
