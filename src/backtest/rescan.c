@@ -442,6 +442,11 @@ warn_of_changed_lists(const Rescan *rescan)
 	int			level = ra_settings_enter();
 	RaIdentity	caller;
 
+	/* without named rules, a resolved alert with the same decision would hide the row */
+	const char *argument = rescan->named ? "" :
+		psprintf(" with \"rules => ARRAY(SELECT rule FROM risk_alert.rules WHERE stream = %s AND "
+				 "status = 'active')\"", quote_literal_cstr(rs->fs.name));
+
 	for (int r = 0; r < rs->nrules; r++)
 	{
 		ids[r] = Int32GetDatum(rs->rules[r].expr.id);
@@ -463,8 +468,8 @@ warn_of_changed_lists(const Rescan *rescan)
 						SPI_getvalue(SPI_tuptable->vals[i], SPI_tuptable->tupdesc, 1)),
 				 errdetail("Each row was checked against the list as it was when the row arrived, "
 						   "so later entries have raised no alert."),
-				 errhint("To use the present lists, call rescan() again after: "
-						 "SET risk_alert.backtest_present_lists = on")));
+				 errhint("To use the present lists, call rescan() again%s after: "
+						 "SET risk_alert.backtest_present_lists = on", argument)));
 	SPI_finish();
 	ra_unbecome(&caller);
 	ra_settings_leave(level);

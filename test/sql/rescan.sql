@@ -101,6 +101,20 @@ SELECT raised AS later_rows FROM risk_alert.rescan('rs_sales', filter => 'id = 2
 SET risk_alert.backtest_present_lists = on;
 SELECT raised AS with_hint FROM risk_alert.rescan('rs_sales');
 RESET risk_alert.backtest_present_lists;
+
+-- The hint's argument also finds a row whose alert for another rule is resolved; the row moves to the new alert
+SELECT FROM risk_alert.create_rule('rs_sales', 'third', 'id = 3', points => 60);
+SELECT FROM risk_alert.alter_rule('rs_sales', 'listed', points => 5);
+INSERT INTO rs_sales VALUES (3, 'late');
+SELECT risk_alert.drain();
+SELECT count(risk_alert.resolve(alert_id, 'false_positive')) FROM risk_alert.alerts WHERE stream = 'rs_sales' AND event_key = '3';
+SELECT FROM risk_alert.list_add('rs_shops', 'late');
+SET risk_alert.backtest_present_lists = on;
+SELECT raised, known FROM risk_alert.rescan('rs_sales', filter => 'id = 3');
+SELECT raised, known FROM risk_alert.rescan('rs_sales', filter => 'id = 3',
+    rules => ARRAY(SELECT rule FROM risk_alert.rules WHERE stream = 'rs_sales' AND status = 'active'));
+SELECT status, rules, events FROM risk_alert.alerts WHERE stream = 'rs_sales' AND event_key = '3' ORDER BY alert_id;
+RESET risk_alert.backtest_present_lists;
 SET client_min_messages = error;
 SELECT FROM risk_alert.unwatch('rs_sales');
 SELECT FROM risk_alert.drop_list('rs_shops');

@@ -327,7 +327,7 @@ COMMENT ON COLUMN risk_alert.alerts.status IS 'open, acknowledged, investigating
 COMMENT ON COLUMN risk_alert.alerts.outcome IS
     'true_positive, false_positive or inconclusive; NULL until the alert is resolved';
 COMMENT ON COLUMN risk_alert.alerts.events IS
-    'number of events in the alert: the first one and those deduplicated into it';
+    'number of events in the alert: the first one and those deduplicated into it, less those that moved to a later alert';
 COMMENT ON COLUMN risk_alert.alerts.lead_rule IS
     'the rule that decided, or else the fired rule with the most points; alerts are deduplicated by it';
 COMMENT ON COLUMN risk_alert.alerts.rule_set_version IS
