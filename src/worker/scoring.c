@@ -179,6 +179,7 @@ note_scored(RaStream *stream, const RaBatchEvent *event)
 	stream->has_event_time = true;
 	ra_inputs_count_lookups(&rs->fs, event, false);
 	ra_inputs_count_arrival(rs, event);
+	ra_inputs_note_time(&rs->fs, event);
 
 	rs->null_events++;
 	for (int i = 0; i < rs->nnull_alarms; i++)

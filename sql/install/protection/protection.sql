@@ -40,6 +40,7 @@ BEGIN
     RETURN QUERY SELECT * FROM risk_alert_internal._history_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._update_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._challenge_problems();
+    RETURN QUERY SELECT * FROM risk_alert_internal._local_time_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._wait_problems(reader);
 END
 $$;
@@ -162,7 +163,8 @@ AS $$
 DECLARE
     acceptable CONSTANT text[] :=
         '{column_name,empty_list,feed_dropped,feed_partition,feed_screen,feed_time,hidden_challenge,inheritance,'
-        'large_reads,missing_rows,rules,skipped,subscription,table_name,unread_challenge,unscreened_update,valid_from,wait}';
+        'large_reads,local_time,missing_rows,rules,skipped,subscription,table_name,unread_challenge,unscreened_update,'
+        'valid_from,wait}';
     caller regrole := risk_alert_internal._caller(ticket);
     s risk_alert.stream;
 BEGIN

@@ -24,6 +24,7 @@
 #include "kept_plan.h"
 #include "worker/lane.h"
 #include "worker/protection/has_rows.h"
+#include "worker/protection/local_time.h"
 #include "worker/protection/versions.h"
 #include "worker/stats/inputs.h"
 
@@ -31,6 +32,7 @@
 #define WHOLE_ROW 0
 #define REPLACED_VERSION (-1)
 #define EMPTY_TABLE (-2)
+#define LOCAL_TIME (-3)
 
 typedef struct InputKey
 {
@@ -45,6 +47,7 @@ typedef struct Input
 	bool		had_nulls;		/* of WHOLE_ROW: a column has an entry of its own */
 	TimestampTz next_look;		/* of WHOLE_ROW: see note_if_empty() */
 	RaVersions	versions;		/* of WHOLE_ROW: what a table with valid_from has held */
+	RaLocalTimes local_times;	/* of LOCAL_TIME */
 
 	/* since the last write */
 	int64		hits;
@@ -139,6 +142,24 @@ ra_inputs_count_arrival(const RaRuleSet *rs, const RaBatchEvent *event)
 	}
 	if (shortest != PG_INT64_MAX)
 		count_outcome(find_input(rs->fs.stream_id, 0, WHOLE_ROW), event->row.time > event->came - shortest);
+}
+
+void
+ra_inputs_note_time(const RaFeatureSet *fs, const RaBatchEvent *event)
+{
+	Input	   *input;
+	int			verdict;
+
+	if (fs->time_type != TIMESTAMPOID || !event->arrived)
+		return;
+	input = find_input(fs->stream_id, 0, LOCAL_TIME);
+	verdict = ra_local_times_judge(&input->local_times, event);
+	if (verdict > 0 || (verdict < 0 && input->missing))
+	{
+		input->missing = input->missed_again = verdict > 0;
+		input->supplied = verdict < 0;
+		input->changed = true;
+	}
 }
 
 void

@@ -25,6 +25,9 @@ extern void ra_inputs_note_changed(const RaFeatureSet *fs, int32 reference_id);
 /* Count whether a scored event has arrived before the shortest wait of the active rules ended */
 extern void ra_inputs_count_arrival(const RaRuleSet *rs, const RaBatchEvent *event);
 
+/* Note whether a new event shows that an event time without a zone holds local times */
+extern void ra_inputs_note_time(const RaFeatureSet *fs, const RaBatchEvent *event);
+
 /* Add the counts to table input_stat */
 extern void ra_inputs_write(void);
 

@@ -1,0 +1,57 @@
+/*
+ * local_time.c
+ *	  Recognizes local times in an event time without a zone.
+ *
+ * Such a column is read as UTC.  A local time differs from the event's arrival by a zone's offset,
+ * which is a multiple of 15 minutes.  Loaded history, or a feed that catches up, passes through
+ * these offsets too, but quickly, and most of its events lie between them.  So a zone must be seen
+ * several times, and events that fit a zone must outnumber those that are off by other times.
+ * Events near the clock do not count, since only some sessions may write local times.
+ */
+#include "postgres.h"
+
+#include <math.h>
+
+#include "datatype/timestamp.h"
+
+#include "worker/protection/local_time.h"
+
+#define QUARTER (15 * USECS_PER_MINUTE)
+#define TOLERANCE (30 * USECS_PER_SEC)
+#define SIGHTINGS 3
+
+int
+ra_local_times_judge(RaLocalTimes *times, const RaBatchEvent *event)
+{
+	double		offset = (double) event->row.time - (double) event->came;
+	double		zone = rint(offset / QUARTER);
+	int64		minute = event->came / USECS_PER_MINUTE;
+	int		   *sightings;
+
+	if (fabs(zone) < 3)			/* near the clock */
+		return 0;
+
+	/* an earlier load must not hide local times for long */
+	for (; times->balance < 0 && times->minute < minute; times->minute++)
+		times->balance /= 2;
+	times->minute = minute;
+
+	if (fabs(zone) < 4 || fabs(zone) > RA_ZONE_QUARTERS ||
+		fabs(offset - zone * QUARTER) > TOLERANCE)
+	{
+		if (--times->balance >= 0)
+			return 0;
+		memset(times->sightings, 0, sizeof(times->sightings));
+		return -1;
+	}
+
+	/* times in the past may be history, so a transaction or a second is only one sighting */
+	if (++times->balance <= 0 ||
+		(zone < 0 && (event->xid == times->xid || event->came < times->seen_at + USECS_PER_SEC)))
+		return 0;
+	times->xid = event->xid;
+	times->seen_at = event->came;
+	sightings = &times->sightings[(int) zone + RA_ZONE_QUARTERS];
+	*sightings = Min(*sightings + 1, SIGHTINGS);
+	return *sightings == SIGHTINGS;
+}
