@@ -115,11 +115,10 @@ add_reservations(const FoTable *table)
 		fo_change(follow.target, "CREATE INDEX ON %s (risk_reserved_until)"
 				  " WHERE risk_reserved_until IS NOT NULL AND risk_decision IS DISTINCT FROM 'deny'", name);
 
-		/* any session at the source may store its local time, so such a payment keeps its reservation's */
-		fo_change(follow.target, "CREATE TRIGGER risk_alert_confirm BEFORE INSERT%s ON %s FOR EACH ROW EXECUTE FUNCTION"
-				  " risk_alert.confirm('risk_reserved_until', 'risk_decision', 'risk_score', 'risk_result'%s)",
-				  table->zoneless ? " OR UPDATE" : "", name,
-				  table->zoneless ? fo_format(", %s", fo_literal(table->time_name)) : "");
+		/* the event time is named, since the source's may be an earlier or a local one */
+		fo_change(follow.target, "CREATE TRIGGER risk_alert_confirm BEFORE INSERT OR UPDATE ON %s FOR EACH ROW EXECUTE FUNCTION"
+				  " risk_alert.confirm('risk_reserved_until', 'risk_decision', 'risk_score', 'risk_result', %s)",
+				  name, fo_literal(table->time_name));
 		fo_change(follow.target, "ALTER TABLE %s ENABLE REPLICA TRIGGER risk_alert_confirm", name);
 	}
 	if (!fo_exists(follow.target, "SELECT FROM pg_attrdef WHERE adrelid = to_regclass($1) AND pg_get_expr(adbin, adrelid)"

@@ -11,8 +11,11 @@
  * times, and keeps its decision and its alert.  The worker scores it again only if the payment
  * differs from what was decided (worker/events.c).
  *
- * An event time without a zone stays as decide() stored it, since any session at the source may
- * write its local time.  A replicated UPDATE brings all columns, so confirm() fires for that too.
+ * The source's event time may be an order's or a local one, and must not move the payment out of
+ * its windows.  So the time can only advance, and at most to the present; without a zone it stays.
+ * A value that the payment leaves NULL stays too.  A replicated UPDATE brings all columns, so
+ * confirm() also fires for that.  It cannot see the source's old row.  To tell a value that the
+ * source never had from one that it erases, the row's result lists the former under "kept".
  *
  * If the reservation is not committed yet, the UPDATE does not find it, and the INSERT fails with a
  * duplicate key.  The subscription then repeats the transaction.
@@ -31,6 +34,8 @@
 #include "replication/worker_internal.h"
 #include "utils/builtins.h"
 #include "utils/date.h"
+#include "utils/fmgrprotos.h"
+#include "utils/jsonb.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
@@ -47,7 +52,9 @@ static Oid	confirming = InvalidOid;
 PG_FUNCTION_INFO_V1(ra_confirm);
 
 static char *read_followed(Oid root, TimestampTz *since);
-static HeapTuple keep_times(const TriggerData *call);
+static HeapTuple keep_decided(const TriggerData *call);
+static int	find_result(TupleDesc desc, const Trigger *trigger);
+static bool lists_column(Datum result, const char *name);
 static char *write_update(Relation rel, const Trigger *trigger);
 
 
@@ -146,7 +153,8 @@ ra_confirm(PG_FUNCTION_ARGS)
 						"... FOR EACH ROW, with the names of at least two columns")));
 
 	if (TRIGGER_FIRED_BY_UPDATE(call->tg_event))
-		return PointerGetDatum(IsLogicalWorker() ? keep_times(call) : call->tg_newtuple);
+		return PointerGetDatum(IsLogicalWorker() && confirming != call->tg_relation->rd_id ?
+							   keep_decided(call) : call->tg_newtuple);
 
 	/* only a payment confirms, never a retry of decide() */
 	if (!IsLogicalWorker())
@@ -180,41 +188,87 @@ ra_confirm(PG_FUNCTION_ARGS)
 }
 
 /*
- * Return the new row of an UPDATE.  If the row was reserved, the named times without a zone keep
- * their values, except in the primary key, by which later changes find the row.  A row was reserved
- * if another named column has a value.
+ * Return the new row of a replicated UPDATE.  If the row was reserved, the named times are
+ * protected, except in the primary key, by which later changes find the row.  So are the values
+ * that the result lists.  A row was reserved if a named column that is no time has a value.
  */
 static HeapTuple
-keep_times(const TriggerData *call)
+keep_decided(const TriggerData *call)
 {
 	TupleDesc	desc = RelationGetDescr(call->tg_relation);
 	Bitmapset  *key = RelationGetIndexAttrBitmap(call->tg_relation, INDEX_ATTR_BITMAP_PRIMARY_KEY);
+	Bitmapset  *times = NULL;
 	HeapTuple	kept = call->tg_newtuple;
+	int			result_attno = find_result(desc, call->tg_trigger);
+	Datum		result = (Datum) 0;
+	TimestampTz now = GetCurrentTimestamp();
 	bool		reserved = false;
+	bool		isnull;
 
 	for (int a = 0; a < call->tg_trigger->tgnargs; a++)
 	{
 		int			attno = SPI_fnumber(desc, call->tg_trigger->tgargs[a]);
-		bool		isnull;
-		Datum		old;
 		Oid			type;
 
-		if (attno <= 0)
+		if (attno <= 0 || heap_attisnull(call->tg_trigtuple, attno, desc))
 			continue;
-		old = heap_getattr(call->tg_trigtuple, attno, desc, &isnull);
 		type = getBaseType(SPI_gettypeid(desc, attno));
-		if (type != TIMESTAMPOID && type != DATEOID)
-			reserved |= !isnull;
-		else if (!isnull && !bms_is_member(attno - FirstLowInvalidHeapAttributeNumber, key))
-			kept = heap_modify_tuple_by_cols(kept, desc, 1, &attno, &old, &isnull);
+		if (type != TIMESTAMPTZOID && type != TIMESTAMPOID && type != DATEOID)
+			reserved = true;
+		else if (!bms_is_member(attno - FirstLowInvalidHeapAttributeNumber, key))
+			times = bms_add_member(times, attno);
+		if (attno == result_attno)
+			result = heap_getattr(call->tg_trigtuple, attno, desc, &isnull);
 	}
-	return reserved ? kept : call->tg_newtuple;
+	for (int attno = 1; reserved && attno <= desc->natts; attno++)
+	{
+		bool		erased;
+		Datum		new = heap_getattr(kept, attno, desc, &erased);
+		Datum		value = heap_getattr(call->tg_trigtuple, attno, desc, &isnull);
+
+		if (bms_is_member(attno, times) && !erased &&
+			getBaseType(SPI_gettypeid(desc, attno)) == TIMESTAMPTZOID)
+			value = TimestampTzGetDatum(Max(DatumGetTimestampTz(value),
+											Min(DatumGetTimestampTz(new), now)));
+		if (bms_is_member(attno, times) ||
+			(!isnull && erased &&
+			 (result == (Datum) 0 || lists_column(result, SPI_fname(desc, attno)))))
+			kept = heap_modify_tuple_by_cols(kept, desc, 1, &attno, &value, &isnull);
+	}
+	return kept;
+}
+
+/* Return the first named column of type jsonb, which has the screen's result, or 0 */
+static int
+find_result(TupleDesc desc, const Trigger *trigger)
+{
+	for (int a = 0; a < trigger->tgnargs; a++)
+	{
+		int			attno = SPI_fnumber(desc, trigger->tgargs[a]);
+
+		if (attno > 0 && SPI_gettypeid(desc, attno) == JSONBOID)
+			return attno;
+	}
+	return 0;
+}
+
+/* Has a row's result this column under "kept"?  True if it has no such list. */
+static bool
+lists_column(Datum result, const char *name)
+{
+	Jsonb	   *object = DatumGetJsonbP(result);
+	JsonbValue *list = !JB_ROOT_IS_OBJECT(object) ? NULL :
+		getKeyJsonValueFromContainer(&object->root, "kept", strlen("kept"), NULL);
+
+	return list == NULL ||
+		DatumGetBool(DirectFunctionCall2(jsonb_exists, JsonbPGetDatum(JsonbValueToJsonb(list)),
+										 CStringGetTextDatum(name)));
 }
 
 /*
- * Return the statement that replaces a reservation by the row $1, except for the named columns.  A
- * NULL replaces nothing, since the source may not have the column.  A denial is erased: the payment
- * was made anyway, and limits must count it.
+ * Return the statement that replaces a reservation by the row $1, except for the named columns, of
+ * which only a time with a zone can advance.  A NULL replaces nothing, since the source may not
+ * have the column.  A denial is erased: the payment was made anyway, and limits must count it.
  */
 static char *
 write_update(Relation rel, const Trigger *trigger)
@@ -226,6 +280,8 @@ write_update(Relation rel, const Trigger *trigger)
 												   RelationGetRelationName(rel));
 	StringInfo	changes = makeStringInfo();
 	StringInfo	match = makeStringInfo();
+	StringInfo	lacking = makeStringInfo();
+	int			result_attno = find_result(RelationGetDescr(rel), trigger);
 
 	if (key == NULL)
 		ereport(ERROR,
@@ -237,9 +293,10 @@ write_update(Relation rel, const Trigger *trigger)
 		const char *name = quote_identifier(NameStr(att->attname));
 		bool		kept = att->attisdropped || att->attgenerated ||
 			att->attidentity == ATTRIBUTE_IDENTITY_ALWAYS;
+		int			named = -1;
 
 		for (int a = 0; a < trigger->tgnargs; a++)
-			kept |= strcmp(trigger->tgargs[a], NameStr(att->attname)) == 0;
+			named = strcmp(trigger->tgargs[a], NameStr(att->attname)) == 0 ? a : named;
 		if (bms_is_member(att->attnum - FirstLowInvalidHeapAttributeNumber, key))
 		{
 			/* the search path is empty, and the operator may be an extension's */
@@ -248,8 +305,24 @@ write_update(Relation rel, const Trigger *trigger)
 									 lookup_type_cache(att->atttypid, TYPECACHE_EQ_OPR)->eq_opr,
 									 psprintf("($1).%s", name), att->atttypid);
 		}
-		else if (!kept)
+		else if (!kept && named > 0 && getBaseType(att->atttypid) == TIMESTAMPTZOID)
+			appendStringInfo(changes, ", %s = GREATEST(%s, LEAST(($1).%s,"
+							 " pg_catalog.clock_timestamp()))", name, name, name);
+		else if (!kept && named < 0)
+		{
 			appendStringInfo(changes, ", %s = COALESCE(($1).%s, %s)", name, name, name);
+			appendStringInfo(lacking, ", CASE WHEN ($1).%s IS NULL AND %s IS NOT NULL THEN %s END",
+							 name, name, quote_literal_cstr(NameStr(att->attname)));
+		}
+	}
+	if (result_attno != 0)
+	{
+		const char *result = quote_identifier(SPI_fname(RelationGetDescr(rel), result_attno));
+
+		appendStringInfo(changes, ", %s = CASE WHEN %s OPERATOR(pg_catalog.?) 'decision' THEN"
+						 " %s OPERATOR(pg_catalog.||) pg_catalog.jsonb_build_object('kept',"
+						 " pg_catalog.array_remove(ARRAY[NULL::pg_catalog.text%s], NULL))"
+						 " ELSE %s END", result, result, result, lacking->data, result);
 	}
 	return psprintf("UPDATE ONLY %s SET %s = NULL, %s = CASE WHEN %s::pg_catalog.text"
 					" OPERATOR(pg_catalog.<>) 'deny' THEN %s END%s WHERE true%s",

@@ -85,17 +85,16 @@ BEGIN
         RETURN QUERY
             SELECT f.stream_id, 'feed_time', NULL, 'degraded', 'warning',
                    'the source can overwrite the event time of a reservation',
-                   'The column has no time zone, so a local time would move the payment out of its limits.',
+                   'An earlier, later or local time would move the payment out of its limits.',
                    format('BEGIN; DROP TRIGGER %1$I ON %2$s; CREATE TRIGGER %1$I BEFORE INSERT OR UPDATE ON %2$s FOR EACH ROW '
                           'EXECUTE FUNCTION risk_alert.confirm(%3$s); ALTER TABLE %2$s ENABLE REPLICA TRIGGER %1$I; COMMIT '
-                          '-- or, if the source stores only UTC: %4$s', g.tgname, f.fullname,
+                          '-- or, if this is intended: %4$s', g.tgname, f.fullname,
                           (SELECT string_agg(quote_literal(n), ', ')
                              FROM unnest(array_remove(named, a.attname::text) || a.attname::text) n),
                           risk_alert_internal._accept_call(f.stream, 'feed_time', NULL))
               FROM pg_trigger g JOIN pg_attribute a ON (a.attrelid, a.attname) = (g.tgrelid, f.event_time)
              CROSS JOIN risk_alert_internal._trigger_arguments(g.tgrelid, g.tgname) named
              WHERE g.tgrelid = f.relation AND g.tgfoid = 'risk_alert.confirm()'::regprocedure AND g.tgenabled IN ('A', 'R')
-               AND (SELECT y.typoutput FROM pg_type y WHERE y.oid = a.atttypid) IN ('timestamp_out'::regproc, 'date_out'::regproc)
                AND (g.tgtype & 16 = 0 OR a.attname <> ALL (named));
     END LOOP;
 END

@@ -203,6 +203,40 @@ is(decide('q1', 30, 1001) . ' ' . decide('q2', 30, 1), 'deny|t deny|f', 'a denie
 is(sql(q{SELECT raised, added, known FROM risk_alert.rescan('payments', filter => $$id = 'p1'$$)}), '0|0|1',
 	'a rescan knows a payment by the alert of its reservation');
 
+sql(q{SELECT risk_alert.decide('payments', '{"id": "k1", "card": 40, "amount": 600, "channel": "app", "shop": 2}')});
+my $kept = q{SELECT channel, shop, amount, risk_result -> 'kept' FROM payments WHERE id = 'k1'};
+at_source(q{INSERT INTO payments (id, at, card, amount, channel) VALUES ('k1', now() - interval '2 days', 40, 600, NULL)});
+caught_up($source, $risk);
+is(decide('k2', 40, 401), 'deny|f', "a payment's earlier time does not lift a limit");
+at_source(q{UPDATE payments SET shop = NULL WHERE id = 'k1'});
+caught_up($source, $risk);
+is(decide('k3', 40, 401), 'deny|f', '  nor does an UPDATE bring that time');
+is(sql($kept), 'app||600.00|["channel"]', '  which keeps a value that only the reservation had, and erases one of the source');
+is(sql(q{SELECT duplicate FROM risk_alert.decide('payments', '{"id": "k1", "card": 40, "amount": 600, "channel": "app"}')}), 't',
+	'  so a retry is recognized');
+at_source(q{UPDATE payments SET at = now() + interval '2 days', channel = 'shop' WHERE id = 'k1'});
+caught_up($source, $risk);
+is(decide('k4', 40, 401) . ' ' . sql($kept), 'deny|f shop||600.00|["channel"]', 'a time in the future lifts no limit; other values arrive');
+sql(q{INSERT INTO payments (id, at, card, amount) VALUES ('k5', now() - interval '2 days', 41, 1001)});
+pay('k5', 41, 1001);
+caught_up($source, $risk);
+is(decide('k6', 41, 1), 'deny|f', 'a payment long after its denial counts from when it is made');
+
+# ---- the guide's screen that locks only cards ----
+
+my ($narrow) = grep { $_->{text} =~ /entities =>/ } readme_blocks('doc/managed.md');
+sql(q{CREATE INDEX ON payments (shop, at);
+	SELECT risk_alert.create_feature('payments', 'sold', 'shop', 'count(*)', '1 day');
+	SELECT risk_alert.create_rule('payments', 'shop_limit', 'sold > 1000000', 100)});
+sql($narrow->{text});
+like(run_follow(@tables), qr/^0 /, "the command accepts the guide's screen");
+my $slow = session($risk);
+answer($slow, q{BEGIN; SELECT risk_alert.decide('payments', '{"id": "s1", "card": 50, "amount": 1, "shop": 3}')});
+is(sql(q{SELECT decision FROM risk_alert.decide('payments', '{"id": "s2", "card": 51, "amount": 1, "shop": 3}')}), 'approve',
+	'  and keeps it, so an open transaction gets no other card of its shop denied');
+$slow->quit;
+sql(q{SELECT risk_alert.drop_rule('payments', 'shop_limit'); SELECT risk_alert.drop_feature('payments', 'sold')});
+
 # ---- the guide's trigger for an application that cannot change ----
 
 my ($guide) = grep { $_->{text} =~ /CREATE FOREIGN TABLE/ } readme_blocks('doc/managed.md');
@@ -248,7 +282,7 @@ like(run_follow('--drop'), qr/^0 $/, 'following can be ended');
 is(at_source($made) . sql('SELECT state FROM risk_alert.protection'), '0off', '  which leaves nothing at the source, and is a cause');
 
 sql(q{TRUNCATE payments, "The shop"."it's"});
-at_source(q{DROP TRIGGER ask_risk ON payments; DELETE FROM payments WHERE id ~ '^old' OR id = 'later'});
+at_source(q{DROP TRIGGER ask_risk ON payments; DELETE FROM payments WHERE id ~ '^old' OR id IN ('later', 'k1')});
 my $all_scored = sql('SELECT count(*) FROM risk_alert.alert_events');
 decide('again', 30, 1);
 pay('again', 30, 1);
@@ -307,6 +341,29 @@ caught_up($source, $risk);
 is(sql(q{SELECT decision, note FROM risk_alert.decide('orders', '{"id": -2, "card": 1}'), orders WHERE id = -1}), 'deny|shipped',
 	'  also through an UPDATE, so a local time lifts no limit');
 is(sql(q{SELECT "madeAt" = '2001-01-01' FROM orders WHERE id = 1}), 't', '  whereas a row without a reservation takes any time');
+
+my $local_time = q{SELECT count(*) FROM risk_alert.protection_causes WHERE name = 'local_time'};
+my $id = 100;
+my $order = sub {
+	my ($time) = @_;
+	at_source('INSERT INTO orders VALUES (' . $id++ . ", $time)");
+	return;
+};
+at_source(q{INSERT INTO orders SELECT n, now() AT TIME ZONE 'UTC' - interval '2 hours' FROM generate_series(50, 99) n});
+$order->("now() AT TIME ZONE 'UTC' - interval '$_ hours'") foreach 3 .. 6;
+caught_up($source, $risk);
+is(sql($local_time), 0, 'history at whole hours is not taken for local times');
+$order->(q{now() AT TIME ZONE 'Asia/Kathmandu'}) foreach 1 .. 3;
+ok(wait_until($risk, $local_time, 1), 'local times east of UTC without a reservation are a cause');
+at_source(q{INSERT INTO orders SELECT 1000 + n, now() AT TIME ZONE 'UTC' - n * interval '10 s' FROM generate_series(1, 1000) n});
+ok(wait_until($risk, $local_time, 0), '  whereas history refutes them');
+
+# A new worker has forgotten that load, as the old one would after some minutes
+$risk->restart;
+wait_for { $order->("now() AT TIME ZONE '$_'") foreach 'UTC', 'America/Los_Angeles'; sql($local_time) } 'the cause local_time';
+like(sql(q{SELECT remedy FROM risk_alert.protection_causes WHERE name = 'local_time'}), qr/accept_cause/,
+	'so are those west of UTC among correct ones');
+sql(q{SELECT risk_alert.accept_cause('orders', 'local_time')});
 
 my $trigger = q{SELECT pg_get_triggerdef(oid), tgenabled FROM pg_trigger WHERE tgname = 'risk_alert_confirm' AND tgrelid = 'orders'::regclass};
 my $keeping = sql($trigger);
