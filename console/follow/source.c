@@ -275,6 +275,8 @@ fo_publish(const FoTable *table)
 {
 	static bool exists = false;
 	const char *drop = "";
+	const char *filter = "";
+	PGresult   *published;
 
 	if (!exists && !fo_exists(follow.source, HAS_PUBLICATION, follow.name))
 		fo_change(follow.source, "CREATE PUBLICATION \"%s\" WITH (publish_via_partition_root);"
@@ -282,13 +284,22 @@ fo_publish(const FoTable *table)
 	exists = true;
 
 	/* in one transaction, so that no change of the table is left out */
-	if (fo_exists(follow.source, "SELECT FROM pg_publication_rel r JOIN pg_publication p ON p.oid = r.prpubid"
-				  " WHERE p.pubname = $1 AND r.prrelid = $2::regclass", follow.name, table->name))
+	published = fo_query(follow.source, fo_format(
+		"SELECT %s FROM pg_publication_rel r JOIN pg_publication p ON p.oid = r.prpubid"
+		" WHERE p.pubname = $1 AND r.prrelid = $2::regclass",
+		PQserverVersion(follow.source) >= 150000 ? "pg_get_expr(prqual, prrelid)" : "NULL"), follow.name, table->name, NULL);
+	if (PQntuples(published) > 0)
 		drop = fo_format("ALTER PUBLICATION \"%s\" DROP TABLE ONLY %s; ", follow.name, table->name);
 	else if (table->subscribed)
 		log_line("warning: %s was removed from the publication, and its changes since then are missing", table->name);
-	fo_change(follow.source, "BEGIN; %sALTER PUBLICATION \"%s\" ADD TABLE ONLY %s%s; COMMIT", drop, follow.name,
-			  table->name, table->listed ? fo_format(" (%s)", join_identifiers(table->columns, FO_COLUMN_NAME)) : "");
+	if (PQntuples(published) > 0 && !PQgetisnull(published, 0, 0))
+	{
+		filter = fo_format(" WHERE (%s)", PQgetvalue(published, 0, 0));
+		log_line("warning: %s keeps its row filter, so other rows are missing:%s", table->name, filter);
+	}
+	fo_change(follow.source, "BEGIN; %sALTER PUBLICATION \"%s\" ADD TABLE ONLY %s%s%s; COMMIT", drop, follow.name,
+			  table->name, table->listed ? fo_format(" (%s)", join_identifiers(table->columns, FO_COLUMN_NAME)) : "",
+			  filter);
 }
 
 /* Undo what others have done to the publication.  A table keeps its place in it when it is renamed. */

@@ -29,6 +29,7 @@
 "SELECT oid FROM pg_subscription" \
 " WHERE subname = $1 AND subdbid = (SELECT oid FROM pg_database WHERE datname = current_database())"
 
+static void mend_triggers(const FoTable *table);
 static void add_reservations(const FoTable *table);
 
 void
@@ -76,6 +77,7 @@ fo_create_table(const FoTable *table)
 	if (!fo_exists(follow.target, "SELECT WHERE to_regnamespace($1) IS NOT NULL", table->schema))
 		fo_change(follow.target, "CREATE SCHEMA IF NOT EXISTS %s", table->schema);
 	fo_add_columns(table);
+	mend_triggers(table);
 
 	/* while the table has this row and no subscription, protection says so, and waits are held */
 	if (!table->subscribed)
@@ -84,12 +86,29 @@ fo_create_table(const FoTable *table)
 	if (table->event_time == NULL)
 		return;
 	if (!fo_exists(follow.target, HAS_TRIGGER, table->name, "capture"))
+	{
 		fo_change(follow.target, "SELECT risk_alert.watch(%s, event_time => %s)", fo_literal(table->name),
 				  fo_literal(table->time_column));
-	if (!fo_exists(follow.target, HAS_TRIGGER " AND tgenabled = 'A'", table->name, "capture"))
 		fo_change(follow.target, "ALTER TABLE %s ENABLE ALWAYS TRIGGER risk_alert_capture", table->name);
+	}
 	if (table->reserve != NULL)
 		add_reservations(table);
+}
+
+/* Let our triggers fire for replicated rows again, which ENABLE TRIGGER ALL ends */
+static void
+mend_triggers(const FoTable *table)
+{
+	PGresult   *found = fo_query(follow.target,
+		"SELECT tgrelid::regclass, CASE tgname WHEN 'risk_alert_confirm' THEN 'REPLICA' ELSE 'ALWAYS' END, tgname"
+		"  FROM pg_trigger WHERE COALESCE(pg_partition_root(tgrelid), tgrelid::regclass) = to_regclass($1)"
+		"   AND (tgname IN ('risk_alert_confirm', 'risk_alert_reference') OR tgname = 'risk_alert_capture' AND $2)"
+		"   AND tgenabled <> 'A' AND (tgname, tgenabled) <> ('risk_alert_confirm', 'R')",
+		table->name, table->event_time != NULL ? "t" : "f", NULL);
+
+	for (int i = 0; i < PQntuples(found); i++)
+		fo_change(follow.target, "ALTER TABLE %s ENABLE %s TRIGGER %s", PQgetvalue(found, i, 0),
+				  PQgetvalue(found, i, 1), PQgetvalue(found, i, 2));
 }
 
 /* Let decide() store a row before the payment, which replaces it when it arrives */

@@ -4,8 +4,9 @@
  *
  * A table leaves its publication if it is rebuilt, or if a column of its column list is dropped
  * with CASCADE, as some migration tools do.  A new replica identity can make its UPDATEs fail.
- * The subscription then looks healthy, and only the source knows.  The worker must not wait for a
- * network, so it leaves the question to this process.
+ * A publication can leave out changes, columns or rows.  The subscription then looks healthy, and
+ * only the source knows, as it does of a lost slot.  The worker must not wait for a network, so it
+ * leaves the question to this process.
  *
  * Each source has its own transaction and timeout, so one that hangs hides no other's answer.
  */

@@ -1,4 +1,4 @@
--- check_setup(): can a stream's references be read, have they their indexes, and are their tables' changes reported?
+-- check_setup(): can a stream's references be read, and have they their indexes?
 
 -- "problems" comes from _check_rules()
 CREATE FUNCTION risk_alert_internal._check_references(s risk_alert.stream, problems jsonb)
@@ -25,13 +25,6 @@ BEGIN
                                  fullname, r.match, r.order_by, quote_ident(r.valid_from))
                      ELSE COALESCE(problem ->> 'remedy', 'Repair what it uses, or drop it and create it again.') END
                 )::risk_alert_internal._finding;
-        ELSIF EXISTS (SELECT FROM pg_trigger g
-                       WHERE g.tgrelid = r.relation AND g.tgname = 'risk_alert_reference' AND g.tgenabled = 'O') THEN
-            -- only replicated changes are missed; _referenced_problems() reports a trigger that misses all
-            RETURN NEXT ROW('reference', 'error', format('%s.%s', s.name, r.name),
-                'changes of a referenced table are not reported',
-                format('Trigger "risk_alert_reference" on table %s is missing or not always enabled.', fullname),
-                format('SELECT risk_alert.alter_stream(%L)', s.name))::risk_alert_internal._finding;
         END IF;
     END LOOP;
     RETURN QUERY

@@ -5,15 +5,21 @@ CREATE FUNCTION risk_alert_internal._feed_problems() RETURNS SETOF risk_alert_in
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
+    held CONSTANT text := 'Rules that wait are held for an hour, and no reservation is deleted.';
     f record;
 BEGIN
     RETURN QUERY
-        SELECT d.stream_id, 'feed_dropped', fullname, CASE WHEN d.relation = s.relation THEN 'off' ELSE 'degraded' END,
-               'error', 'a subscription no longer feeds a table', 'It was dropped, or the table was removed from it.',
+        SELECT d.stream_id, 'feed_dropped', fullname,
+               CASE WHEN d.relation = s.relation AND NOT d.fed THEN 'off' ELSE 'degraded' END, 'error',
+               CASE WHEN d.fed THEN 'one of the subscriptions of a table no longer feeds it'
+                    ELSE 'a subscription no longer feeds a table' END,
+               'It was dropped, or the table was removed from it. ' || held,
                risk_alert_internal._accept_call(s.name, 'feed_dropped', fullname)
-               || ' -- if that was meant; otherwise subscribe to the table again'
-          FROM risk_alert_internal._dropped_feeds() d JOIN risk_alert.stream s USING (stream_id),
-               risk_alert_internal._qualified(d.relation) fullname;
+               || CASE WHEN d.fed THEN ' -- if another one has taken over without a gap, or its rows are no longer needed'
+                       ELSE ' -- if that was meant; otherwise subscribe to the table again' END
+          FROM risk_alert_internal._interrupted_feeds() d JOIN risk_alert.stream s USING (stream_id),
+               risk_alert_internal._qualified(d.relation) fullname
+         WHERE d.dropped;
 
     -- a table can have several subscriptions; the worst one is shown
     FOR f IN
@@ -37,6 +43,9 @@ BEGIN
                      'ALTER SUBSCRIPTION %1$I ENABLE -- or, if it is left over: DROP SUBSCRIPTION %1$I'),
                     ('starting', true, 'the subscription that feeds a table has not started yet',
                      'Wait for wal_retrieve_retry_interval. If it has not started then, the server log says why.'),
+                    ('slot_lost', true, 'the source has lost the slot of the subscription that feeds a table',
+                     'Drop the subscription, empty its tables, and copy them again: see "Beginning again" in '
+                     'doc/exact/feeds.md. A new slot alone would leave out the changes in between.'),
                     ('failing', true, 'the subscription that feeds a table fails or cannot connect',
                      'Look for its error in the server log. If a column or table is missing, add it, or run '
                      'risk-alert-console follow again.'),
@@ -61,12 +70,39 @@ BEGIN
                           f.subscription, risk_alert_internal._accept_call(f.stream, 'feed_partition', part))
               FROM unnest(f.missing) m, risk_alert_internal._qualified(m) part;
 
-        CONTINUE WHEN NOT f.own OR f.problem = 'gone' OR f.copying;
+        RETURN QUERY
+            SELECT f.stream_id, 'feed_gap', f.fullname, 'degraded', 'error', 'rows or changes of a table may be missing',
+                   'Its feed had lost its slot, its subscription or a part of its publication, and no new copy has followed. '
+                   || held,
+                   risk_alert_internal._accept_call(f.stream, 'feed_gap', f.fullname)
+                   || ' -- if nothing that matters is missing; otherwise see "Beginning again" in doc/exact/feeds.md'
+              FROM risk_alert_internal._interrupted_feeds() d
+             WHERE (d.stream_id, d.relation) = (f.stream_id, f.relation) AND NOT d.dropped
+               AND COALESCE(f.problem, '') NOT IN ('slot_lost', 'unpublished');
+
+        CONTINUE WHEN NOT f.own OR f.problem = 'gone';
+        -- DISABLE TRIGGER ALL and ENABLE TRIGGER ALL leave ordinary triggers, on the table or on one partition
+        RETURN QUERY
+            SELECT f.stream_id, 'feed_trigger', part, 'degraded', 'error',
+                   CASE WHEN confirms THEN 'replicated payments do not replace their reservations'
+                        ELSE 'replicated rows of a partition are not captured' END,
+                   format('Trigger "%s" does not fire for them.', g.tgname),
+                   format('ALTER TABLE %s ENABLE %s TRIGGER %I', part, CASE WHEN confirms THEN 'REPLICA' ELSE 'ALWAYS' END, g.tgname)
+              FROM pg_trigger r
+              JOIN pg_trigger g ON (g.tgname, g.tgfoid) = (r.tgname, r.tgfoid) AND g.tgenabled IN ('O', 'D'),
+                   LATERAL (SELECT r.tgfoid = 'risk_alert.confirm()'::regprocedure) c (confirms),
+                   risk_alert_internal._qualified(g.tgrelid) part
+             WHERE r.tgrelid = f.relation
+               AND (confirms OR r.tgfoid = 'risk_alert.capture()'::regprocedure AND r.tgtype & 1 = 1 AND g.tgenabled = 'O')
+               AND CASE WHEN r.tgenabled IN ('A', 'R') THEN pg_partition_root(g.tgrelid) = f.relation
+                        ELSE confirms AND g.oid = r.oid END;
+
+        CONTINUE WHEN f.copying;
         RETURN QUERY
             WITH triggers AS (
                 SELECT g.tgname, g.tgenabled IN ('A', 'R') AS fires, p.proname
                   FROM pg_trigger g JOIN pg_proc p ON p.oid = g.tgfoid AND p.pronamespace = 'risk_alert'::regnamespace
-                 WHERE g.tgrelid = f.relation AND g.tgtype & 5 = 5 AND g.tgenabled <> 'D')
+                 WHERE g.tgrelid = f.relation AND g.tgtype & 5 = 5 AND (g.tgenabled <> 'D' OR p.proname = 'confirm'))
             SELECT f.stream_id, 'subscription', NULL, 'off', 'warning',
                    'rows that arrive by logical replication are not captured',
                    'A trigger fires for them only if it is enabled ALWAYS.',
@@ -80,7 +116,7 @@ BEGIN
                           '--reserve; or, if the screen is for local rows: %s', f.stream,
                           risk_alert_internal._accept_call(f.stream, 'feed_screen', NULL))
               FROM triggers t WHERE t.proname IN ('screen', 'confirm')
-            HAVING bool_or(t.proname = 'screen') AND NOT bool_or(t.fires);
+            HAVING bool_or(t.proname = 'screen') AND NOT bool_or(t.fires OR t.proname = 'confirm');
 
         RETURN QUERY
             SELECT f.stream_id, 'feed_time', NULL, 'degraded', 'warning',
@@ -98,6 +134,14 @@ BEGIN
                AND (SELECT y.typoutput FROM pg_type y WHERE y.oid = a.atttypid) IN ('timestamp_out'::regproc, 'date_out'::regproc)
                AND (g.tgtype & 16 = 0 OR a.attname <> ALL (named));
     END LOOP;
+
+    RETURN QUERY
+        SELECT d.stream_id, 'feed_filter', fullname, 'degraded', 'warning', 'the source publishes only a part of a table', d.detail,
+               risk_alert_internal._accept_call(s.name, 'feed_filter', fullname)
+               || ' -- if that is meant; otherwise use ALTER PUBLICATION at the source. Until then, rules that wait are held, '
+                  'and no reservation is deleted'
+          FROM risk_alert_internal._filtered_feeds() d JOIN risk_alert.stream s USING (stream_id),
+               risk_alert_internal._qualified(d.relation) fullname;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._feed_problems() IS

@@ -10,15 +10,18 @@ CREATE VIEW risk_alert_internal._taken_names AS
 COMMENT ON VIEW risk_alert_internal._taken_names IS
     'internal: former names of watched and referenced tables that other tables have now';
 
--- The row triggers of ours that do not fire in ordinary sessions, except a partition's copy of such a trigger
+-- The row triggers of ours that do not fire in ordinary sessions, except a partition's copy of such a trigger.  That of
+-- a referenced table must fire for replicated rows too.
 CREATE VIEW risk_alert_internal._disabled_triggers AS
     SELECT COALESCE(pg_catalog.pg_partition_root(g.tgrelid), g.tgrelid::regclass) AS relation,
            g.tgrelid::regclass AS on_table, g.tgname, g.tgfoid, g.tgenabled
       FROM pg_catalog.pg_trigger g
-     WHERE g.tgenabled IN ('D', 'R') AND g.tgtype & 1 = 1
+     WHERE (g.tgenabled IN ('D', 'R') OR g.tgenabled = 'O' AND g.tgfoid = 'risk_alert.follow_reference()'::regprocedure)
+       AND g.tgtype & 1 = 1
        AND g.tgfoid IN ('risk_alert.capture()'::regprocedure, 'risk_alert.screen()'::regprocedure,
                         'risk_alert.follow_reference()'::regprocedure)
-       AND NOT EXISTS (SELECT FROM pg_catalog.pg_trigger p WHERE p.oid = g.tgparentid AND p.tgenabled IN ('D', 'R'));
+       AND NOT EXISTS (SELECT FROM pg_catalog.pg_trigger p
+                        WHERE p.oid = g.tgparentid AND p.tgenabled IN ('D', 'R', g.tgenabled));
 COMMENT ON VIEW risk_alert_internal._disabled_triggers IS 'internal: our triggers that are disabled, by root table';
 
 -- unwatch() refuses a source, so a remedy that calls it must wait until the features of other streams are dropped.

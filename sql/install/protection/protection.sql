@@ -161,8 +161,9 @@ CREATE FUNCTION risk_alert_internal._accept_cause(stream_name text, wanted text,
 AS $$
 DECLARE
     acceptable CONSTANT text[] :=
-        '{column_name,empty_list,feed_dropped,feed_partition,feed_screen,feed_time,hidden_challenge,inheritance,'
-        'large_reads,missing_rows,rules,skipped,subscription,table_name,unread_challenge,unscreened_update,valid_from,wait}';
+        '{column_name,empty_list,feed_dropped,feed_filter,feed_gap,feed_partition,feed_screen,feed_time,hidden_challenge,'
+        'inheritance,large_reads,missing_rows,rules,skipped,subscription,table_name,unread_challenge,unscreened_update,'
+        'valid_from,wait}';
     caller regrole := risk_alert_internal._caller(ticket);
     s risk_alert.stream;
 BEGIN
@@ -188,10 +189,12 @@ BEGIN
         RAISE undefined_object USING
             MESSAGE = format('stream "%s" has no cause "%s"%s', s.name, wanted, ' for "' || of_object || '"'),
             HINT = format('SELECT name, object FROM risk_alert.protection_causes WHERE stream = %L', s.name);
-    ELSIF wanted = 'feed_dropped' THEN
-        -- the subscription is forgotten instead, so that the loss of another one is a cause again
+    ELSIF wanted IN ('feed_dropped', 'feed_gap') THEN
+        -- the interruption is forgotten instead, so that the next one is a cause again
         DELETE FROM risk_alert.accepted_cause a WHERE (a.stream_id, a.name) = (s.stream_id, wanted);
-        UPDATE risk_alert.known_table k SET subscriptions = risk_alert_internal._count_subscriptions(k.relation), dropped_at = NULL
+        UPDATE risk_alert.known_table k
+           SET subscriptions = risk_alert_internal._count_subscriptions(k.relation), dropped_at = NULL, gap = NULL,
+               fed_by = (risk_alert_internal._subscriptions_of(k.relation)).subids
          WHERE k.stream_id = s.stream_id AND risk_alert_internal._qualified(k.relation) = of_object;
     END IF;
 END

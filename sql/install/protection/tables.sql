@@ -64,6 +64,8 @@ CREATE TABLE risk_alert.known_table (
     screen      text[],
     subscriptions int NOT NULL DEFAULT 0,
     dropped_at  timestamptz,
+    fed_by      oid[] NOT NULL DEFAULT '{}',
+    gap         oid[],
     PRIMARY KEY (stream_id, relation)
 );
 COMMENT ON TABLE risk_alert.known_table IS 'what watched and referenced tables have been like; see view protection';
@@ -74,7 +76,10 @@ COMMENT ON COLUMN risk_alert.known_table.had_rows IS 'true if it is referenced a
 COMMENT ON COLUMN risk_alert.known_table.screen IS 'arguments of its screen, until drop_screen() is called';
 COMMENT ON COLUMN risk_alert.known_table.subscriptions IS
     'the most subscriptions made by hand that have fed it at once, since the cause feed_dropped was last accepted';
-COMMENT ON COLUMN risk_alert.known_table.dropped_at IS 'when it was first seen with fewer; NULL if it has as many';
+COMMENT ON COLUMN risk_alert.known_table.dropped_at IS 'since when it has fewer, or is fed again after a gap; otherwise NULL';
+COMMENT ON COLUMN risk_alert.known_table.fed_by IS 'the subscriptions that were last seen to feed it';
+COMMENT ON COLUMN risk_alert.known_table.gap IS
+    'NULL unless it may have missed changes; then the subscriptions whose copy is older than that';
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.known_table', '');
 
 -- A reload of a list begins with a DELETE on view list_entries, so only that can leave it empty by accident.  The next

@@ -15,6 +15,9 @@ CREATE TABLE risk_alert.publication_fault (
     relation       oid,
     unpublished    bool NOT NULL,
     blocks_updates bool NOT NULL,
+    slot_lost      bool NOT NULL,
+    omitted        text[] NOT NULL,
+    unlisted       name[] NOT NULL,
     PRIMARY KEY (subscription, relation)
 );
 COMMENT ON TABLE risk_alert.publication_fault IS 'subscribed tables with a fault that only their source can see';
@@ -23,6 +26,9 @@ COMMENT ON COLUMN risk_alert.publication_fault.relation IS 'the table or partiti
 COMMENT ON COLUMN risk_alert.publication_fault.unpublished IS 'the source no longer publishes its INSERTs';
 COMMENT ON COLUMN risk_alert.publication_fault.blocks_updates IS
     'its column list does not cover its replica identity, so UPDATE and DELETE fail at the source';
+COMMENT ON COLUMN risk_alert.publication_fault.slot_lost IS 'the subscription''s slot is missing, or has lost WAL';
+COMMENT ON COLUMN risk_alert.publication_fault.omitted IS 'what is not published: UPDATE, DELETE, or rows outside a filter';
+COMMENT ON COLUMN risk_alert.publication_fault.unlisted IS 'the source''s columns that its column list leaves out';
 
 CREATE FUNCTION risk_alert.confirm() RETURNS trigger
     LANGUAGE c AS 'MODULE_PATHNAME', 'ra_confirm';
@@ -59,22 +65,24 @@ BEGIN
         WITH subscribed AS MATERIALIZED (
             SELECT COALESCE(pg_partition_root(b.srrelid), b.srrelid::regclass) AS relation, b.srsubid, b.srrelid,
                    b.srsubstate NOT IN ('s', 'r') AS copying, b.srsubstate = 'i' AS unstarted,
-                   x.unpublished IS TRUE AS unpublished, x.blocks_updates
+                   x.unpublished IS TRUE AS unpublished, x.blocks_updates, x.slot_lost
               FROM pg_subscription_rel b
               LEFT JOIN risk_alert.publication_fault x ON (x.subscription, x.relation) = (b.srsubid, b.srrelid)
         ), fed AS (
             SELECT b.relation, b.srsubid, bool_or(b.copying) AS copying, bool_or(b.srrelid = b.relation) AS whole,
                    bool_or(b.unpublished AND b.srrelid = b.relation) OR bool_and(b.unpublished) AS unpublished,
-                   bool_or(b.blocks_updates) AS blocks_updates, bool_and(b.unstarted) AS unstarted
+                   bool_or(b.blocks_updates) AS blocks_updates, bool_and(b.unstarted) AS unstarted,
+                   bool_or(b.slot_lost) AS slot_lost
               FROM subscribed b GROUP BY 1, 2
              UNION ALL
-            SELECT f.relation, NULL, false, true, false, false, false FROM risk_alert.followed f
+            SELECT f.relation, NULL, false, true, false, false, false, false FROM risk_alert.followed f
              WHERE f.relation NOT IN (SELECT b.relation FROM subscribed b)
         )
         SELECT u.stream_id, f.relation, s.subname,
                CASE WHEN s.oid IS NULL THEN 'gone'
                     WHEN NOT s.subenabled THEN 'disabled'
                     WHEN w.pid IS NULL AND f.unstarted AND e.apply_error_count + e.sync_error_count = 0 THEN 'starting'
+                    WHEN f.slot_lost THEN 'slot_lost'
                     WHEN w.pid IS NULL OR p.failing THEN 'failing'
                     WHEN f.unpublished THEN 'unpublished'
                     WHEN f.blocks_updates THEN 'blocks_updates'
@@ -86,7 +94,8 @@ BEGIN
                      WHERE t.isleaf AND t.relid NOT IN (
                             SELECT l.relid FROM subscribed b, risk_alert_internal._partitions(b.srrelid) l
                              WHERE b.relation = f.relation)) END,
-               CASE WHEN f.copying OR f.unpublished OR p.complete_at IS NULL THEN '-infinity' ELSE p.complete_at END
+               CASE WHEN f.copying OR f.unpublished OR f.slot_lost OR p.complete_at IS NULL THEN '-infinity'
+                    ELSE p.complete_at END
           FROM fed f
           JOIN (SELECT t.stream_id, t.relation FROM risk_alert.stream t
                  UNION SELECT r.stream_id, r.relation FROM risk_alert.reference r) u USING (relation)
@@ -116,18 +125,36 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._count_subscriptions(regclass) IS 'internal: how many subscriptions made by hand feed a table';
 
-CREATE FUNCTION risk_alert_internal._dropped_feeds() RETURNS TABLE (stream_id int, relation regclass, dropped_at timestamptz)
+-- A table that was subscribed with copy_data = false is ready without an LSN.
+CREATE FUNCTION risk_alert_internal._subscriptions_of(of_table regclass, OUT subids oid[], OUT copied bool)
+    LANGUAGE plpgsql STABLE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    SELECT COALESCE(array_agg(DISTINCT b.srsubid), '{}'), bool_and(b.srsubstate <> 'r' OR b.srsublsn IS NOT NULL) IS TRUE
+      INTO subids, copied
+      FROM pg_subscription_rel b WHERE COALESCE(pg_partition_root(b.srrelid), b.srrelid::regclass) = of_table;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._subscriptions_of(regclass) IS
+    'internal: the subscriptions that feed a table, and whether all of them began with a copy';
+
+CREATE FUNCTION risk_alert_internal._interrupted_feeds()
+    RETURNS TABLE (stream_id int, relation regclass, dropped bool, fed bool, since timestamptz)
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE ROWS 1
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
     RETURN QUERY
-        SELECT k.stream_id, k.relation, COALESCE(k.dropped_at, now()) FROM risk_alert.known_table k
-         WHERE CASE WHEN k.subscriptions > 0 AND risk_alert_internal._table_exists(k.relation)
-                    THEN k.subscriptions > risk_alert_internal._count_subscriptions(k.relation) END;
+        SELECT k.stream_id, k.relation, k.subscriptions > n, s.subids <> '{}', COALESCE(k.dropped_at, now())
+          FROM (SELECT * FROM risk_alert.known_table x
+                 WHERE (x.subscriptions > 0 OR x.gap IS NOT NULL) AND risk_alert_internal._table_exists(x.relation) OFFSET 0) k,
+               risk_alert_internal._count_subscriptions(k.relation) n, risk_alert_internal._subscriptions_of(k.relation) s
+         WHERE k.subscriptions > n OR (k.gap IS NOT NULL AND s.subids <> '{}' AND (k.gap && s.subids OR NOT s.copied));
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._dropped_feeds() IS 'internal: the tables that have lost a subscription made by hand';
+COMMENT ON FUNCTION risk_alert_internal._interrupted_feeds() IS
+    'internal: the tables that have lost a subscription made by hand, or have missed changes and were not copied since';
 
 -- The worker calls this also if the rounds of checks are turned off.  It writes only what has changed, and waits for no row.
 CREATE FUNCTION risk_alert_internal._note_feeds() RETURNS bool
@@ -136,26 +163,76 @@ CREATE FUNCTION risk_alert_internal._note_feeds() RETURNS bool
     SET jit = off
 AS $$
 DECLARE
-    fed regclass[] := ARRAY(SELECT f.relation FROM risk_alert_internal._feeds() f);
+    fed regclass[];
+    losing regclass[];
     t record;
 BEGIN
+    SELECT array_agg(f.relation), array_agg(f.relation) FILTER (WHERE f.problem IN ('slot_lost', 'unpublished'))
+      INTO fed, losing FROM risk_alert_internal._feeds() f;
     FOR t IN
-        SELECT k.stream_id, k.relation, n FROM risk_alert.known_table k, risk_alert_internal._count_subscriptions(k.relation) n
-         WHERE (k.subscriptions > 0 OR k.relation = ANY (fed))
-           AND (n > k.subscriptions OR (n < k.subscriptions) = (k.dropped_at IS NULL))
+        SELECT k.stream_id, k.relation, k.version, s.subids, g.gap, d.dropped_at, GREATEST(k.subscriptions, n) AS most
+          FROM (SELECT x.xmin AS version, x.*, x.relation = ANY (losing) AS loses FROM risk_alert.known_table x
+                 WHERE x.subscriptions > 0 OR x.fed_by <> '{}' OR x.relation = ANY (fed) OFFSET 0) k,
+               risk_alert_internal._count_subscriptions(k.relation) n, risk_alert_internal._subscriptions_of(k.relation) s,
+               LATERAL (SELECT CASE WHEN NOT k.fed_by <@ s.subids
+                                    THEN ARRAY(SELECT o FROM unnest(k.fed_by) o WHERE o = ANY (s.subids))
+                                    WHEN k.gap && s.subids OR NOT s.copied THEN k.gap END) g (gap),
+               LATERAL (SELECT CASE WHEN n < k.subscriptions OR (g.gap IS NOT NULL AND s.subids <> '{}' AND k.loses IS NOT TRUE)
+                                    THEN COALESCE(k.dropped_at, now()) END) d (dropped_at)
+         WHERE n > k.subscriptions OR (s.subids, g.gap, d.dropped_at) IS DISTINCT FROM (k.fed_by, k.gap, k.dropped_at)
     LOOP
-        UPDATE risk_alert.known_table k
-           SET subscriptions = GREATEST(k.subscriptions, t.n), dropped_at = CASE WHEN t.n < k.subscriptions THEN now() END
+        UPDATE risk_alert.known_table k SET subscriptions = t.most, dropped_at = t.dropped_at, fed_by = t.subids, gap = t.gap
          WHERE k.ctid = (SELECT x.ctid FROM risk_alert.known_table x
-                          WHERE (x.stream_id, x.relation) = (t.stream_id, t.relation) FOR UPDATE SKIP LOCKED);
+                          WHERE (x.stream_id, x.relation) = (t.stream_id, t.relation) AND x.xmin = t.version
+                            FOR UPDATE SKIP LOCKED);
     END LOOP;
-    RETURN fed <> '{}';
+    RETURN fed IS NOT NULL;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._note_feeds() IS
-    'internal: records in known_table how many subscriptions feed each table; false if there is no feed';
+    'internal: records in known_table which subscriptions feed each table, and its gaps; false if there is no feed';
 
--- A dropped subscription counts for an hour only, since the table may be written in another way now.
+-- "detail" ends the text of the cause feed_filter, so accepting that covers no further omission.
+CREATE FUNCTION risk_alert_internal._filtered_feeds()
+    RETURNS TABLE (stream_id int, relation regclass, omitted text[], detail text, accepted bool)
+    LANGUAGE plpgsql STABLE PARALLEL UNSAFE ROWS 1
+    SET search_path = pg_catalog, pg_temp
+    SET plan_cache_mode = force_generic_plan
+    SET jit = off
+AS $$
+BEGIN
+    RETURN QUERY
+        WITH faults AS MATERIALIZED (
+            SELECT DISTINCT COALESCE(pg_partition_root(b.srrelid), b.srrelid::regclass) AS relation, x.omitted, x.unlisted
+              FROM risk_alert.publication_fault x
+              JOIN pg_subscription_rel b ON (x.subscription, x.relation) = (b.srsubid, b.srrelid)
+        ), omissions AS (
+            SELECT k.stream_id, k.relation, array_agg(DISTINCT o.what COLLATE "C") AS omitted
+              FROM faults f JOIN risk_alert.known_table k USING (relation) JOIN risk_alert.stream s USING (stream_id),
+                   LATERAL (SELECT unnest(f.omitted)
+                             UNION ALL
+                            SELECT format('column %I', a.attname) FROM pg_attribute a
+                             WHERE a.attrelid = k.relation AND a.attname = ANY (f.unlisted) AND a.attgenerated = ''
+                               AND a.attnum IN (
+                                    SELECT unnest(l.attnums) FROM risk_alert.capture_layout l
+                                     WHERE l.layout_id = s.layout_id AND s.relation = k.relation
+                                     UNION ALL
+                                    SELECT unnest(u.attnums) FROM risk_alert.reference_use u
+                                     WHERE u.relation = k.relation AND (u.stream_id = s.stream_id OR s.relation = k.relation))
+                           ) o (what)
+             GROUP BY 1, 2
+        )
+        SELECT o.stream_id, o.relation, o.omitted COLLATE "default", d COLLATE "default",
+               EXISTS (SELECT FROM risk_alert.accepted_cause a
+                        WHERE (a.stream_id, a.name, a.object) = (o.stream_id, 'feed_filter', risk_alert_internal._qualified(o.relation))
+                          AND right(a.cause, length(d)) = d COLLATE "default")
+          FROM omissions o, format('Left out: %s.', array_to_string(o.omitted, ', ')) d;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._filtered_feeds() IS
+    'internal: the tables whose publications leave out changes, rows, or columns that a stream reads';
+
+-- An interruption counts for an hour only, since the missing rows may never come.
 CREATE FUNCTION risk_alert_internal._fed_until(of_stream int) RETURNS timestamptz
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -163,10 +240,12 @@ CREATE FUNCTION risk_alert_internal._fed_until(of_stream int) RETURNS timestampt
     SET jit = off
 AS $$
 BEGIN
-    IF EXISTS (SELECT FROM risk_alert_internal._dropped_feeds() d
-                WHERE d.dropped_at > now() - interval '1 hour'
-                  AND (d.stream_id = of_stream
-                       OR d.stream_id IN (SELECT e.source_id FROM risk_alert.feature e WHERE e.stream_id = of_stream))) THEN
+    IF EXISTS (SELECT FROM (SELECT i.stream_id FROM risk_alert_internal._interrupted_feeds() i
+                             WHERE i.since > now() - interval '1 hour'
+                             UNION ALL
+                            SELECT f.stream_id FROM risk_alert_internal._filtered_feeds() f WHERE NOT f.accepted) d
+                WHERE d.stream_id = of_stream
+                   OR d.stream_id IN (SELECT e.source_id FROM risk_alert.feature e WHERE e.stream_id = of_stream)) THEN
         RETURN '-infinity';
     END IF;
     RETURN (SELECT COALESCE(min(CASE WHEN EXISTS (
@@ -182,12 +261,14 @@ COMMENT ON FUNCTION risk_alert_internal._fed_until(int) IS
     'internal: the time before which all rows that a stream reads have arrived; infinity if no subscription feeds it';
 
 -- A denied row stays, as it does behind any screen that marks: no payment is expected for it.  The condition is repeated
--- because partitions have the same TIDs.
+-- because partitions have the same TIDs.  The margin leaves time for a check to find that the payment was not published.
 CREATE FUNCTION risk_alert_internal._voidings(OUT owner oid, OUT statement text) RETURNS SETOF record
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
     SET jit = off
 AS $$
+DECLARE
+    margin interval := COALESCE(NULLIF(current_setting('wal_receiver_timeout')::interval, '0'), '1 minute');
 BEGIN
     RETURN QUERY
         SELECT c.relowner,
@@ -195,33 +276,41 @@ BEGIN
                       'SELECT ctid FROM %1$s WHERE %2$s ORDER BY %3$I LIMIT 1000 FOR UPDATE SKIP LOCKED))',
                       risk_alert_internal._qualified(c.oid),
                       format('%I < %L AND %I IS DISTINCT FROM %L', a[1],
-                             LEAST(risk_alert_internal._fed_until(s.stream_id), now()), a[2], 'deny'), a[1])
+                             LEAST(risk_alert_internal._fed_until(s.stream_id), now() - margin), a[2], 'deny'), a[1])
           FROM risk_alert.stream s JOIN pg_class c ON c.oid = s.relation
           JOIN pg_trigger g ON g.tgrelid = c.oid AND g.tgfoid = 'risk_alert.confirm()'::regprocedure
          CROSS JOIN risk_alert_internal._trigger_arguments(c.oid, g.tgname) a
          WHERE g.tgenabled IN ('R', 'A') AND g.tgnargs >= 2
            AND s.relation IN (SELECT f.relation FROM risk_alert_internal._feeds() f
-                              EXCEPT SELECT d.relation FROM risk_alert_internal._dropped_feeds() d);
+                              EXCEPT SELECT d.relation FROM risk_alert_internal._interrupted_feeds() d);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._voidings() IS
     'internal: the statements that delete reservations which no payment has confirmed in time';
 
--- Only running subscriptions are asked about, so their connection strings have passed the server's checks.
+-- The connection string of a running subscription has passed the server's checks.  That of a failing one may not have,
+-- so it is used only if a superuser owns it.
 CREATE FUNCTION risk_alert_internal._publication_queries(OUT subid oid, OUT subname name, OUT conninfo text, OUT query text)
     RETURNS SETOF record
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT s.oid, s.subname, s.subconninfo,
-           -- to_jsonb(), since a source before version 15 has no column prattrs
+           -- to_jsonb(), since older sources lack some of the columns
            format($query$
+               WITH published AS (
+                   SELECT schemaname::pg_catalog.text AS nspname, tablename::pg_catalog.text AS relname,
+                          min(j ->> 'attnames')::pg_catalog.jsonb AS listed,
+                          ARRAY[CASE WHEN NOT bool_or(pubupdate) THEN 'UPDATE' END,
+                                CASE WHEN NOT bool_or(pubdelete) THEN 'DELETE' END,
+                                CASE WHEN bit_or(kinds) IS DISTINCT FROM bit_or(kinds) FILTER (WHERE j ->> 'rowfilter' IS NULL)
+                                     THEN 'rows outside filter ' || to_hex(sum(hashtext(j ->> 'rowfilter'))) END
+                               ] AS omitted
+                     FROM pg_catalog.pg_publication_tables t JOIN pg_catalog.pg_publication USING (pubname),
+                          pg_catalog.to_jsonb(t) j, LATERAL (SELECT pubinsert::int + 2 * pubupdate::int + 4 * pubdelete::int) k (kinds)
+                    WHERE pubname = ANY (%2$L) GROUP BY 1, 2 HAVING bool_or(pubinsert))
                SELECT COALESCE(pg_catalog.jsonb_agg(f), '[]') FROM (
-                   SELECT t.relation,
-                          (t.nspname, t.relname) NOT IN (
-                              SELECT schemaname::pg_catalog.text, tablename::pg_catalog.text
-                                FROM pg_catalog.pg_publication_tables JOIN pg_catalog.pg_publication USING (pubname)
-                               WHERE pubname = ANY (%2$L) AND pubinsert) AS unpublished,
+                   SELECT t.relation, u.relname IS NULL AS unpublished,
                           (t.nspname, t.relname) IN (
                               SELECT n.nspname::pg_catalog.text, c.relname::pg_catalog.text
                                 FROM pg_catalog.pg_publication p
@@ -239,27 +328,53 @@ AS $$
                                        WHERE i.indrelid = leaf.oid AND k.attnum = ANY (i.indkey[0:i.indnkeyatts - 1])
                                          AND (i.indisreplident OR i.indisprimary AND leaf.relreplident = 'd')
                                          AND NOT pg_catalog.to_jsonb(r) -> 'prattrs' @> pg_catalog.to_jsonb(a.attnum)))
-                          ) AS blocks_updates
-                     FROM (VALUES %1$s) t (relation, nspname, relname)) f
-                WHERE f.unpublished OR f.blocks_updates$query$,
-                  string_agg(format('(%s, %L, %L)', c.oid, n.nspname, c.relname), ', '), s.subpublications)
+                          ) AS blocks_updates,
+                          NOT EXISTS (SELECT FROM pg_catalog.pg_replication_slots s
+                                       WHERE s.slot_name = %3$L AND s.database = pg_catalog.current_database()
+                                         AND pg_catalog.to_jsonb(s) ->> 'wal_status' IS DISTINCT FROM 'lost') AS slot_lost,
+                          COALESCE(array_remove(u.omitted, NULL), '{}') AS omitted,
+                          ARRAY(SELECT a.attname FROM pg_catalog.pg_attribute a
+                                  JOIN pg_catalog.pg_class c ON c.oid = a.attrelid
+                                  JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
+                                 WHERE (n.nspname, c.relname) = (t.nspname::name, t.relname::name) AND a.attnum > 0
+                                   AND NOT a.attisdropped AND NOT u.listed ? a.attname ORDER BY a.attnum) AS unlisted
+                     FROM (VALUES %1$s) t (relation, nspname, relname) LEFT JOIN published u USING (nspname, relname)) f
+                WHERE f.unpublished OR f.blocks_updates OR f.slot_lost OR f.omitted <> '{}' OR f.unlisted <> '{}'$query$,
+                  string_agg(format('(%s, %L, %L)', c.oid, n.nspname, c.relname), ', '), s.subpublications, s.subslotname)
       FROM pg_subscription s JOIN pg_subscription_rel b ON b.srsubid = s.oid
       JOIN pg_class c ON c.oid = b.srrelid JOIN pg_namespace n ON n.oid = c.relnamespace
-     WHERE s.subname IN (SELECT f.subscription FROM risk_alert_internal._feeds() f
-                          WHERE COALESCE(f.problem, '') NOT IN ('disabled', 'starting', 'failing'))
-     GROUP BY s.oid, s.subname, s.subconninfo, s.subpublications
+     WHERE s.oid IN (SELECT o.oid FROM risk_alert_internal._feeds() f
+                       JOIN pg_subscription o ON o.subname = f.subscription JOIN pg_roles r ON r.oid = o.subowner
+                      WHERE COALESCE(f.problem, '') NOT IN ('disabled', 'starting')
+                        AND (r.rolsuper OR COALESCE(f.problem, '') NOT IN ('failing', 'slot_lost')))
+     GROUP BY s.oid, s.subname, s.subconninfo, s.subpublications, s.subslotname
 $$;
 COMMENT ON FUNCTION risk_alert_internal._publication_queries() IS
     'internal: for each subscription that feeds a stream, the query that asks its source for faults';
 
+-- A lost slot and an unpublished table leave a gap, and so does an omission that ends without having been accepted.  The
+-- same answer as before writes nothing.
 CREATE FUNCTION risk_alert_internal._record_publication_faults(subid oid, faults jsonb) RETURNS void
-    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    DELETE FROM risk_alert.publication_fault
-     WHERE subscription = subid OR subscription NOT IN (SELECT oid FROM pg_subscription);
-    INSERT INTO risk_alert.publication_fault
-    SELECT subid, f.* FROM jsonb_to_recordset(faults) f (relation oid, unpublished bool, blocks_updates bool);
+DECLARE
+    before jsonb := (SELECT jsonb_agg(f) FROM risk_alert_internal._filtered_feeds() f WHERE NOT f.accepted);
+    answer risk_alert.publication_fault[] := ARRAY(
+        SELECT jsonb_populate_record(NULL::risk_alert.publication_fault, f || jsonb_build_object('subscription', subid))
+          FROM jsonb_array_elements(faults) f);
+BEGIN
+    DELETE FROM risk_alert.publication_fault x
+     WHERE (x.subscription = subid AND x <> ALL (answer)) OR x.subscription NOT IN (SELECT oid FROM pg_subscription);
+    INSERT INTO risk_alert.publication_fault SELECT * FROM unnest(answer) ON CONFLICT DO NOTHING;
+    UPDATE risk_alert.known_table k SET gap = s.subids
+      FROM (SELECT f.stream_id, f.relation FROM risk_alert_internal._feeds() f WHERE f.problem IN ('slot_lost', 'unpublished')
+             UNION
+            SELECT stream_id, relation FROM jsonb_to_recordset(before) b (stream_id int, relation regclass, omitted text[])
+              LEFT JOIN risk_alert_internal._filtered_feeds() f USING (stream_id, relation)
+             WHERE NOT b.omitted <@ COALESCE(f.omitted, '{}')) g, risk_alert_internal._subscriptions_of(g.relation) s
+     WHERE (k.stream_id, k.relation) = (g.stream_id, g.relation) AND k.gap IS DISTINCT FROM s.subids;
+END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._record_publication_faults(oid, jsonb) IS
     'internal: stores a source''s answer to a query of _publication_queries()';

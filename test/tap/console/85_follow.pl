@@ -163,6 +163,17 @@ sql($_) foreach run_follow(@tables) =~ /hint: (BEGIN.*"int8".*)/g;
 like(run_follow(@tables), qr/^0 /, 'widened columns are refused with the statements that repair them');
 is(sql(q{SELECT pg_typeof(card), pg_typeof(s.shop) FROM payments, "The shop"."it's" s LIMIT 1}), 'bigint|bigint', '  in both kinds of table');
 
+# ---- triggers that were turned off and on ----
+
+my $names = q{SELECT string_agg(name, ' ' ORDER BY name) FROM risk_alert.protection_causes};
+my $toggle = 'ALTER TABLE %1$s DISABLE TRIGGER ALL; ALTER TABLE %1$s ENABLE TRIGGER ALL;';
+sql('DROP TRIGGER hold ON payments; DROP TRIGGER hold ON "The shop"."it\'s";' . join '', map { sprintf $toggle, $_ } 'payments', '"The shop"."it\'s"');
+ok(wait_until($risk, $names, 'feed_trigger reference subscription'), 'triggers that have become ordinary are causes');
+is(sql(q{SELECT remedy FROM risk_alert.protection_causes WHERE name = 'feed_trigger'}),
+	'ALTER TABLE public.payments ENABLE REPLICA TRIGGER risk_alert_confirm', '  whose remedy keeps the screen');
+run_follow(@tables);
+ok(wait_until($risk, $names, ''), '  and running it again mends them');
+
 # ---- decision first ----
 
 sql(q{SELECT risk_alert.alter_rule('payments', 'large', condition => 'amount > 500'); SELECT risk_alert.drop_reference('payments', 's')});
@@ -203,6 +214,21 @@ is(decide('q1', 30, 1001) . ' ' . decide('q2', 30, 1), 'deny|t deny|f', 'a denie
 is(sql(q{SELECT raised, added, known FROM risk_alert.rescan('payments', filter => $$id = 'p1'$$)}), '0|0|1',
 	'a rescan knows a payment by the alert of its reservation');
 
+at_source(q{ALTER PUBLICATION risk_alert SET TABLE payments WHERE (at IS NULL), "The shop"."it's"});
+decide('filtered', 40, 1);
+pay('filtered', 40, 1);
+sql(q{UPDATE payments SET risk_reserved_until = now() WHERE id = 'filtered'});
+wait_until($risk, $names, 'feed_filter');
+like(sql('SELECT statement FROM risk_alert_internal._voidings()') . sql(q{SELECT id FROM payments WHERE card = 40}), qr/-infinity.*filtered$/,
+	'a reservation is not voided behind a row filter');
+like(run_follow(@tables) . at_source('SELECT count(rowfilter) FROM pg_publication_tables'), qr/^0 .*keeps its row filter.*1$/s,
+	'  which the command keeps, with a warning');
+at_source(q{ALTER PUBLICATION risk_alert SET TABLE payments, "The shop"."it's"});
+wait_until($risk, $names, 'feed_gap');
+is(sql('SELECT count(*) FROM risk_alert_internal._voidings()'), 0, '  nor after the filter is gone');
+sql(sql('SELECT remedy FROM risk_alert.protection'));
+run_follow(@tables);
+
 # ---- the guide's trigger for an application that cannot change ----
 
 my ($guide) = grep { $_->{text} =~ /CREATE FOREIGN TABLE/ } readme_blocks('doc/managed.md');
@@ -234,7 +260,7 @@ at_source('ALTER TABLE payments DROP channel CASCADE');
 ok(wait_until($risk, q{SELECT state, cause ~ 'no longer publishes' FROM risk_alert.protection}, 'off|t'),
 	'a table that a migration has removed from the publication is a cause');
 like(run_follow(@tables), qr/^0 .*changes since then are missing/s, '  and running it again says what was lost');
-ok(wait_until($risk, 'SELECT state FROM risk_alert.protection', 'protecting'), '  and mends the rest');
+ok(wait_until($risk, $names, 'feed_gap'), '  and only that remains a cause');
 
 sql('CREATE DATABASE second');
 like(run_follow(@tables, '--database' => $risk->connstr('second')), qr/^1 .*another --name/s, 'a second risk server needs another name');
@@ -256,6 +282,7 @@ like(run_follow(@tables), qr/^0 /, 'beginning again works while decide() is call
 caught_up($source, $risk);
 is(sql(q{SELECT risk_decision, risk_reserved_until, (SELECT count(*) FROM risk_alert.alert_events) FROM payments WHERE id = 'again'}),
 	"approve||$all_scored", '  and scores no earlier payment again');
+ok(wait_until($risk, $names, ''), '  and closes the gap');
 is(run_follow('--drop') . at_source($made), '0 0', '--drop removes the slot of a running subscription');
 
 # ---- times without a zone, and an interrupted start ----

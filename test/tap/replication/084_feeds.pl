@@ -15,10 +15,12 @@ CREATE TABLE pay (card int, step text, at timestamptz DEFAULT now(), PRIMARY KEY
 CREATE TABLE opened PARTITION OF pay FOR VALUES IN ('open');
 CREATE TABLE closed PARTITION OF pay FOR VALUES IN ('close');};
 my $causes = q{SELECT string_agg(concat_ws(' ', name, state, substring(cause FROM '^[a-z ]*[a-z]')), '; ') FROM risk_alert.protection_causes};
+my $gap = 'feed_gap degraded rows or changes of a table may be missing';
 my $cards = 0;
 
 sub at_source { my ($sql) = @_; return $source->safe_psql('postgres', $sql); }
 sub sql { my ($sql) = @_; return $risk->safe_psql('postgres', $sql); }
+sub accept_all { return sql('SELECT risk_alert.accept_cause(stream, name, object) FROM risk_alert.protection_causes'); }
 sub remedy { return sql(sql('SELECT remedy FROM risk_alert.protection')); }
 
 # Ten cards open, and nine close in time, while the feed is broken.
@@ -66,6 +68,10 @@ sql(q{BEGIN; DROP TRIGGER risk_alert_capture ON pay; SELECT risk_alert.alter_str
 is(sql(q{SELECT DISTINCT tgenabled FROM pg_trigger WHERE tgname = 'risk_alert_capture'}), 'A',
 	'alter_stream() recreates the trigger for replicated rows too');
 
+sql('ALTER TABLE closed DISABLE TRIGGER ALL; ALTER TABLE closed ENABLE TRIGGER ALL');
+is(sql($causes), 'feed_trigger degraded replicated rows of a partition are not captured', "so is a partition's ordinary trigger");
+remedy();
+
 sql(q{SELECT risk_alert.add_screen('pay')});
 is(sql($causes), 'feed_screen degraded the screen does not decide replicated rows', 'a screen that cannot fire is a cause');
 remedy();
@@ -103,11 +109,66 @@ at_source(q{ALTER PUBLICATION pay SET (publish = 'update')});
 ok(wait_until($risk, "SELECT ($causes) ~ 'feed off the source no longer publishes'"), 'a publication without INSERTs is a cause');
 
 sql('ALTER SUBSCRIPTION pay DISABLE; DROP TABLE opened, closed, voided; TRUNCATE pay');
-at_source(q{ALTER PUBLICATION pay SET (publish = 'insert, update', publish_via_partition_root);
+at_source(q{ALTER PUBLICATION pay SET (publish = 'insert, update, delete', publish_via_partition_root);
 	ALTER PUBLICATION pay SET TABLE pay (card, step, at)});
 sql('ALTER SUBSCRIPTION pay ENABLE; ALTER SUBSCRIPTION pay REFRESH PUBLICATION WITH (copy_data = false)');
-wait_until($risk, $causes, '');
-at_source('ALTER TABLE pay DROP CONSTRAINT pay_pkey, ADD id serial, ADD PRIMARY KEY (id, step)');
+ok(wait_until($risk, $causes, $gap), '  and leaves a gap');
+remedy();
+is(sql($causes), '', '  until that is accepted');
+
+# ---- a publication that leaves something out ----
+
+my $left_out = q{SELECT string_agg(object || substring(cause FROM 'Left out(.*)'), ' ' ORDER BY object)
+	FROM risk_alert.protection_causes WHERE accepted_by IS NULL AND name = 'feed_filter'};
+my $held = q{SELECT risk_alert_internal._fed_until(stream_id) = '-infinity' FROM risk_alert.stream};
+my $holders = 'CREATE TABLE holders (card int PRIMARY KEY, blocked bool, note text); ALTER TABLE pay ADD amount int;';
+
+sql(qq{$holders SELECT risk_alert.create_reference('pay', 'h', 'holders', 'h.card = event.card');
+	SELECT risk_alert.create_rule('pay', 'blocked', 'h.blocked', 60)});
+at_source("$holders ALTER PUBLICATION pay ADD TABLE holders (card)");
+sql('ALTER SUBSCRIPTION pay REFRESH PUBLICATION');
+ok(wait_until($risk, $left_out, 'public.holders: column blocked.'), 'an unpublished column is a cause if a rule reads it');
+sql(q{SELECT risk_alert.create_rule('pay', 'large', 'amount > 100', 60)});
+ok(wait_until($risk, $left_out, 'public.holders: column blocked. public.pay: column amount.'), '  also in the watched table');
+at_source('ALTER PUBLICATION pay SET TABLE pay (card, step, at, amount), holders');
+ok(wait_until($risk, $causes, "$gap; $gap"), '  and leaves a gap when it is published');
+accept_all();
+
+sql('ALTER TABLE holders DISABLE TRIGGER ALL; ALTER TABLE holders ENABLE TRIGGER ALL');
+is(sql($causes), 'reference degraded changes of a referenced table are not reported', 'ENABLE TRIGGER ALL on a referenced table is a cause');
+remedy();
+is(sql($causes), '', '  which its remedy ends');
+
+at_source(q{ALTER PUBLICATION pay SET (publish = 'insert')});
+ok(wait_until($risk, $left_out, 'public.holders: DELETE, UPDATE. public.pay: DELETE, UPDATE.'), 'a publication of only INSERTs is a cause');
+is(sql($held), 't', '  which holds rules that wait');
+accept_all();
+ok(wait_until($risk, "SELECT state, ($held) FROM risk_alert.protection", 'protecting|f'), '  until it is accepted');
+foreach my $least (0, 1)
+{
+	at_source("ALTER PUBLICATION pay SET TABLE pay (card, step, at, amount) WHERE (card > $least), holders");
+	ok(wait_until($risk, "SELECT ($left_out) ~ '^public.pay: DELETE, UPDATE, rows outside filter'"), 'each new row filter is a cause');
+	accept_all();
+}
+at_source(q{CREATE PUBLICATION whole FOR TABLE pay (card, step, at, amount), holders WITH (publish_via_partition_root)});
+sql('ALTER SUBSCRIPTION pay ADD PUBLICATION whole');
+ok(wait_until($risk, $causes, ''), 'a second publication can make up for the first, and what was accepted leaves no gap');
+at_source(q{ALTER PUBLICATION pay SET (publish = 'insert, update, delete'); ALTER PUBLICATION pay SET TABLE pay (card, step, at, amount), holders});
+sql(q{SELECT risk_alert.drop_rule('pay', 'blocked'); SELECT risk_alert.drop_reference('pay', 'h');
+	ALTER SUBSCRIPTION pay DROP PUBLICATION whole WITH (refresh = false)});
+
+# ---- a lost slot ----
+
+sql('ALTER SUBSCRIPTION pay DISABLE');
+wait_until($source, 'SELECT count(active_pid) FROM pg_replication_slots', 0);
+at_source(q{SELECT pg_drop_replication_slot('pay')});
+sql('ALTER SUBSCRIPTION pay ENABLE');
+ok(wait_until($risk, $causes, 'feed off the source has lost the slot of the subscription that feeds a table'), 'a lost slot is named');
+at_source(q{SELECT pg_create_logical_replication_slot('pay', 'pgoutput')});
+ok(wait_until($risk, "SELECT ($causes), ($held)", "$gap|t"), '  and a new one leaves a gap, which holds rules that wait');
+remedy();
+
+at_source('DROP PUBLICATION whole; ALTER TABLE pay DROP CONSTRAINT pay_pkey, ADD id serial, ADD PRIMARY KEY (id, step)');
 ok(wait_until($risk, q{SELECT state, cause ~ 'UPDATE and DELETE fail' FROM risk_alert.protection}, 'degraded|t'),
 	'so is a key outside the column list');
 
@@ -147,16 +208,28 @@ sub is_held
 
 wait_until($risk, 'SELECT subscriptions FROM risk_alert.known_table', 2);
 sql('DROP SUBSCRIPTION other');
-is(sql($causes), $dropped, 'dropping one of two subscriptions is a cause');
+is(sql($causes), 'feed_dropped degraded one of the subscriptions of a table no longer feeds it', 'dropping one of two subscriptions is a cause');
+like(sql('SELECT cause, remedy FROM risk_alert.protection'), qr/wait are held.*another one has taken over/, '  whose words fit a cut-over');
 remedy();
 is(sql($causes), '', '  until its remedy says that this was meant');
 
 at_source('ALTER PUBLICATION pay DROP TABLE pay');
 sql('ALTER SUBSCRIPTION pay REFRESH PUBLICATION');
 is(sql($causes), $dropped, 'so is removing the table from its subscription');
+wait_until($risk, q{SELECT gap IS NOT NULL FROM risk_alert.known_table});
 at_source('ALTER PUBLICATION pay ADD TABLE pay');
 sql('ALTER SUBSCRIPTION pay REFRESH PUBLICATION WITH (copy_data = false)');
-ok(wait_until($risk, $causes, ''), '  until it is subscribed again');
+ok(wait_until($risk, $causes, $gap), '  and subscribing without a copy leaves a gap');
+
+my $subscribe = "DROP SUBSCRIPTION pay; CREATE SUBSCRIPTION pay CONNECTION '@{[ $source->connstr ]} dbname=postgres' PUBLICATION pay";
+at_source('TRUNCATE pay');
+sql("TRUNCATE pay; $subscribe");
+ok(wait_until($risk, "SELECT ($causes), gap FROM risk_alert.known_table", '|'), '  which a new copy ends');
+my $worker = stop_worker($risk);
+sql("$subscribe WITH (copy_data = false)");
+kill 'CONT', $worker;
+ok(wait_until($risk, $causes, $gap), 'a subscription that is replaced at once leaves a gap too');
+remedy();
 
 sql('DROP SUBSCRIPTION pay');
 is(sql($causes), $dropped, 'and so is dropping the last subscription');
