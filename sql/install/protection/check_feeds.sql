@@ -1,5 +1,72 @@
 -- Checks of view protection: do the subscriptions bring the rows, and do the triggers see them?
 
+CREATE FUNCTION risk_alert_internal._feed_trigger_problems(s risk_alert.stream, copying bool)
+    RETURNS SETOF risk_alert_internal._problem
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    fullname text := risk_alert_internal._qualified(s.relation);
+BEGIN
+    -- DISABLE TRIGGER ALL and ENABLE TRIGGER ALL leave ordinary triggers, on the table or on one partition
+    RETURN QUERY
+        SELECT s.stream_id, 'feed_trigger', part, 'degraded', 'error',
+               CASE WHEN confirms THEN 'replicated payments do not replace their reservations'
+                    ELSE 'replicated rows of a partition are not captured' END,
+               format('Trigger "%s" does not fire for them.', g.tgname),
+               format('ALTER TABLE %s ENABLE %s TRIGGER %I', part, CASE WHEN confirms THEN 'REPLICA' ELSE 'ALWAYS' END, g.tgname)
+          FROM pg_trigger r
+          JOIN pg_trigger g ON (g.tgname, g.tgfoid) = (r.tgname, r.tgfoid) AND g.tgenabled IN ('O', 'D'),
+               LATERAL (SELECT r.tgfoid = 'risk_alert.confirm()'::regprocedure) c (confirms),
+               risk_alert_internal._qualified(g.tgrelid) part
+         WHERE r.tgrelid = s.relation
+           AND (confirms OR r.tgfoid = 'risk_alert.capture()'::regprocedure AND r.tgtype & 1 = 1 AND g.tgenabled = 'O')
+           AND CASE WHEN r.tgenabled IN ('A', 'R') THEN pg_partition_root(g.tgrelid) = s.relation
+                    ELSE confirms AND g.oid = r.oid END;
+
+    IF copying THEN
+        RETURN;
+    END IF;
+    RETURN QUERY
+        WITH triggers AS (
+            SELECT g.tgname, g.tgenabled IN ('A', 'R') AS fires, p.proname
+              FROM pg_trigger g JOIN pg_proc p ON p.oid = g.tgfoid AND p.pronamespace = 'risk_alert'::regnamespace
+             WHERE g.tgrelid = s.relation AND g.tgtype & 5 = 5 AND (g.tgenabled <> 'D' OR p.proname = 'confirm'))
+        SELECT s.stream_id, 'subscription', NULL, 'off', 'warning',
+               'rows that arrive by logical replication are not captured',
+               'A trigger fires for them only if it is enabled ALWAYS.',
+               format('ALTER TABLE %s ENABLE ALWAYS TRIGGER %I -- or, if the source scores them: %s', fullname,
+                      min(t.tgname), risk_alert_internal._accept_call(s.name, 'subscription', NULL))
+          FROM triggers t WHERE t.proname = 'capture' HAVING NOT bool_or(t.fires)
+         UNION ALL
+        SELECT s.stream_id, 'feed_screen', NULL, 'degraded', 'warning', 'the screen does not decide replicated rows',
+               'The source has committed them before they arrive.',
+               format('SELECT risk_alert.drop_screen(%L) -- or decide before paying, see risk-alert-console follow '
+                      '--reserve; or, if the screen is for local rows: %s', s.name,
+                      risk_alert_internal._accept_call(s.name, 'feed_screen', NULL))
+          FROM triggers t WHERE t.proname IN ('screen', 'confirm')
+        HAVING bool_or(t.proname = 'screen') AND NOT bool_or(t.fires OR t.proname = 'confirm');
+
+    RETURN QUERY
+        SELECT s.stream_id, 'feed_time', NULL, 'degraded', 'warning',
+               'the source can overwrite the event time of a reservation',
+               'The column has no time zone, so a local time would move the payment out of its limits.',
+               format('BEGIN; DROP TRIGGER %1$I ON %2$s; CREATE TRIGGER %1$I BEFORE INSERT OR UPDATE ON %2$s FOR EACH ROW '
+                      'EXECUTE FUNCTION risk_alert.confirm(%3$s); ALTER TABLE %2$s ENABLE REPLICA TRIGGER %1$I; COMMIT '
+                      '-- or, if the source stores only UTC: %4$s', g.tgname, fullname,
+                      (SELECT string_agg(quote_literal(n), ', ')
+                         FROM unnest(array_remove(named, a.attname::text) || a.attname::text) n),
+                      risk_alert_internal._accept_call(s.name, 'feed_time', NULL))
+          FROM pg_trigger g JOIN pg_attribute a ON (a.attrelid, a.attname) = (g.tgrelid, s.event_time)
+         CROSS JOIN risk_alert_internal._trigger_arguments(g.tgrelid, g.tgname) named
+         WHERE g.tgrelid = s.relation AND g.tgfoid = 'risk_alert.confirm()'::regprocedure AND g.tgenabled IN ('A', 'R')
+           AND (SELECT y.typoutput FROM pg_type y WHERE y.oid = a.atttypid) IN ('timestamp_out'::regproc, 'date_out'::regproc)
+           AND (g.tgtype & 16 = 0 OR a.attname <> ALL (named));
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._feed_trigger_problems(risk_alert.stream, bool) IS
+    'internal: triggers of a subscribed stream that do not handle its replicated rows';
+
 CREATE FUNCTION risk_alert_internal._feed_problems() RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -24,7 +91,7 @@ BEGIN
     -- a table can have several subscriptions; the worst one is shown
     FOR f IN
         SELECT DISTINCT ON (e.stream_id, e.relation)
-               e.*, s.name AS stream, s.event_time, s.relation = e.relation AS own,
+               e.*, s.name AS stream, s.relation = e.relation AS own,
                risk_alert_internal._qualified(e.relation) AS fullname
           FROM risk_alert_internal._feeds() e JOIN risk_alert.stream s USING (stream_id)
          ORDER BY e.stream_id, e.relation, e.problem IS NULL, e.problem IN ('copying', 'behind'), e.subscription
@@ -81,58 +148,9 @@ BEGIN
                AND COALESCE(f.problem, '') NOT IN ('slot_lost', 'unpublished');
 
         CONTINUE WHEN NOT f.own OR f.problem = 'gone';
-        -- DISABLE TRIGGER ALL and ENABLE TRIGGER ALL leave ordinary triggers, on the table or on one partition
         RETURN QUERY
-            SELECT f.stream_id, 'feed_trigger', part, 'degraded', 'error',
-                   CASE WHEN confirms THEN 'replicated payments do not replace their reservations'
-                        ELSE 'replicated rows of a partition are not captured' END,
-                   format('Trigger "%s" does not fire for them.', g.tgname),
-                   format('ALTER TABLE %s ENABLE %s TRIGGER %I', part, CASE WHEN confirms THEN 'REPLICA' ELSE 'ALWAYS' END, g.tgname)
-              FROM pg_trigger r
-              JOIN pg_trigger g ON (g.tgname, g.tgfoid) = (r.tgname, r.tgfoid) AND g.tgenabled IN ('O', 'D'),
-                   LATERAL (SELECT r.tgfoid = 'risk_alert.confirm()'::regprocedure) c (confirms),
-                   risk_alert_internal._qualified(g.tgrelid) part
-             WHERE r.tgrelid = f.relation
-               AND (confirms OR r.tgfoid = 'risk_alert.capture()'::regprocedure AND r.tgtype & 1 = 1 AND g.tgenabled = 'O')
-               AND CASE WHEN r.tgenabled IN ('A', 'R') THEN pg_partition_root(g.tgrelid) = f.relation
-                        ELSE confirms AND g.oid = r.oid END;
-
-        CONTINUE WHEN f.copying;
-        RETURN QUERY
-            WITH triggers AS (
-                SELECT g.tgname, g.tgenabled IN ('A', 'R') AS fires, p.proname
-                  FROM pg_trigger g JOIN pg_proc p ON p.oid = g.tgfoid AND p.pronamespace = 'risk_alert'::regnamespace
-                 WHERE g.tgrelid = f.relation AND g.tgtype & 5 = 5 AND (g.tgenabled <> 'D' OR p.proname = 'confirm'))
-            SELECT f.stream_id, 'subscription', NULL, 'off', 'warning',
-                   'rows that arrive by logical replication are not captured',
-                   'A trigger fires for them only if it is enabled ALWAYS.',
-                   format('ALTER TABLE %s ENABLE ALWAYS TRIGGER %I -- or, if the source scores them: %s', f.fullname,
-                          min(t.tgname), risk_alert_internal._accept_call(f.stream, 'subscription', NULL))
-              FROM triggers t WHERE t.proname = 'capture' HAVING NOT bool_or(t.fires)
-             UNION ALL
-            SELECT f.stream_id, 'feed_screen', NULL, 'degraded', 'warning', 'the screen does not decide replicated rows',
-                   'The source has committed them before they arrive.',
-                   format('SELECT risk_alert.drop_screen(%L) -- or decide before paying, see risk-alert-console follow '
-                          '--reserve; or, if the screen is for local rows: %s', f.stream,
-                          risk_alert_internal._accept_call(f.stream, 'feed_screen', NULL))
-              FROM triggers t WHERE t.proname IN ('screen', 'confirm')
-            HAVING bool_or(t.proname = 'screen') AND NOT bool_or(t.fires OR t.proname = 'confirm');
-
-        RETURN QUERY
-            SELECT f.stream_id, 'feed_time', NULL, 'degraded', 'warning',
-                   'the source can overwrite the event time of a reservation',
-                   'The column has no time zone, so a local time would move the payment out of its limits.',
-                   format('BEGIN; DROP TRIGGER %1$I ON %2$s; CREATE TRIGGER %1$I BEFORE INSERT OR UPDATE ON %2$s FOR EACH ROW '
-                          'EXECUTE FUNCTION risk_alert.confirm(%3$s); ALTER TABLE %2$s ENABLE REPLICA TRIGGER %1$I; COMMIT '
-                          '-- or, if the source stores only UTC: %4$s', g.tgname, f.fullname,
-                          (SELECT string_agg(quote_literal(n), ', ')
-                             FROM unnest(array_remove(named, a.attname::text) || a.attname::text) n),
-                          risk_alert_internal._accept_call(f.stream, 'feed_time', NULL))
-              FROM pg_trigger g JOIN pg_attribute a ON (a.attrelid, a.attname) = (g.tgrelid, f.event_time)
-             CROSS JOIN risk_alert_internal._trigger_arguments(g.tgrelid, g.tgname) named
-             WHERE g.tgrelid = f.relation AND g.tgfoid = 'risk_alert.confirm()'::regprocedure AND g.tgenabled IN ('A', 'R')
-               AND (SELECT y.typoutput FROM pg_type y WHERE y.oid = a.atttypid) IN ('timestamp_out'::regproc, 'date_out'::regproc)
-               AND (g.tgtype & 16 = 0 OR a.attname <> ALL (named));
+            SELECT p.* FROM risk_alert.stream s, risk_alert_internal._feed_trigger_problems(s, f.copying) p
+             WHERE s.stream_id = f.stream_id;
     END LOOP;
 
     RETURN QUERY
