@@ -220,7 +220,6 @@ note_function(Oid function, void *context)
 	if (function == F_CURRENT_SETTING_TEXT || function == F_CURRENT_SETTING_TEXT_BOOL)
 		search->inputs->setting_readers = list_append_unique_ptr(search->inputs->setting_readers,
 																 (void *) search->caller);
-	search->inputs->parallel_unsafe |= func_parallel(function) == PROPARALLEL_UNSAFE;
 	if (function < FirstNormalObjectId || list_member_oid(search->functions, function))
 		return false;
 	search->functions = lappend_oid(search->functions, function);

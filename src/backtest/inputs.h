@@ -26,7 +26,6 @@ typedef struct RaInputs
 	List	   *calls;			/* RaStableCalls of users' functions, which may read tables */
 	uint32		references;		/* bitmap of the references that are read */
 	bool		by_time;		/* some expression is not immutable */
-	bool		parallel_unsafe;	/* something here must not be used in parallel mode */
 } RaInputs;
 
 /*

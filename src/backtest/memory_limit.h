@@ -7,14 +7,24 @@
 
 #include "postgres.h"
 
+#include <limits.h>
+
 #include "utils/guc.h"
 #include "utils/memutils.h"
 
 #include "guc.h"
 
-/* Raise an error if a backtest's context and its children exceed the limit */
+/* For ereport(): a hint to raise the limit */
+static inline int
+ra_errhint_backtest_memory(void)
+{
+	return errhint("If the server has the memory, run SET risk_alert.backtest_memory = '%dMB' "
+				   "and try again.", Min(ra_backtest_memory / 256, MAX_KILOBYTES / 1024));
+}
+
+/* Raise an error if a context and its children exceed the limit.  "detail" says what they hold. */
 static inline void
-ra_check_backtest_memory(MemoryContext cxt, const char *stream)
+ra_check_backtest_memory(MemoryContext cxt, const char *stream, const char *detail)
 {
 	if (MemoryContextMemAllocated(cxt, true) / 1024 <= (Size) ra_backtest_memory)
 		return;
@@ -22,9 +32,8 @@ ra_check_backtest_memory(MemoryContext cxt, const char *stream)
 			(errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
 			 errmsg("a backtest of stream \"%s\" needs more than risk_alert.backtest_memory (%dkB)",
 					stream, ra_backtest_memory),
-			 errdetail("It holds the windows of all entities that are active at one time."),
-			 errhint("If the server has the memory, run SET risk_alert.backtest_memory = '%dMB' "
-					 "and try again.", Min(ra_backtest_memory / 256, MAX_KILOBYTES / 1024))));
+			 errdetail_internal("%s", detail),
+			 ra_errhint_backtest_memory()));
 }
 
 #endif							/* RA_MEMORY_LIMIT_H */

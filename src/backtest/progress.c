@@ -3,49 +3,63 @@
  *	  Progress reporting for backtests (view stat_progress).
  *
  * PostgreSQL reports progress only for its own commands.  So shared memory has a fixed number of
- * slots ("places"), one for each running backtest in any database.  The lock protects slot
- * ownership.  The number of events read is an atomic counter, written without the lock.  If all
- * slots are taken, a backtest runs without being shown.
+ * slots ("places"), one for each running backtest in any database.  The lock protects all but the
+ * number of steps, which is an atomic counter.  If all slots are taken, a backtest runs without
+ * being shown.
+ *
+ * The view has one figure for the whole backtest, to which each phase contributes an equal part.
  */
 #include "postgres.h"
+
+#include <math.h>
 
 #include "fmgr.h"
 #include "funcapi.h"
 #include "miscadmin.h"
+#include "port/atomics.h"
 #include "storage/ipc.h"
 #include "storage/lwlock.h"
 #include "storage/shmem.h"
+#include "utils/builtins.h"
 #include "utils/timestamp.h"
 
 #include "backtest/progress.h"
 
 #define TRANCHE "risk_alert_backtest"
 #define PLACES 64
-#define COLUMNS 5
+#define COLUMNS 7
 
-typedef struct Place
+struct RaProgress
 {
-	pg_atomic_uint64 read;		/* events read so far; must be the first field */
 	int			pid;			/* 0: free */
 	Oid			dboid;
 	int32		stream_id;
 	TimestampTz started_at;
-	int64		events;			/* planner's estimate of the total */
-} Place;
+	double		events;			/* an estimate until the first phase has ended */
+	int			first_phase;	/* -1 until it has begun */
+
+	/* the current phase */
+	RaPhase		phase;
+	TimestampTz phase_started_at;
+	double		steps;
+	pg_atomic_uint64 done;
+};
 
 typedef struct Places
 {
 	LWLock	   *lock;
-	Place		places[PLACES];
+	RaProgress	places[PLACES];
 } Places;
 
+static const char *const phase_names[] = {"reading rows", "computing features", "evaluating rules"};
+
 static Places *shared = NULL;
-static pg_atomic_uint64 not_shown;
 static bool leaves = false;		/* is the exit callback registered? */
 
 PG_FUNCTION_INFO_V1(ra_backtest_status);
 
 static void release_places(int code, Datum arg);
+static void put_progress(ReturnSetInfo *rsinfo, const RaProgress *place, double done);
 
 
 void
@@ -66,18 +80,18 @@ ra_progress_shmem_startup(void)
 		memset(shared, 0, sizeof(Places));
 		shared->lock = &GetNamedLWLockTranche(TRANCHE)->lock;
 		for (int i = 0; i < PLACES; i++)
-			pg_atomic_init_u64(&shared->places[i].read, 0);
+			pg_atomic_init_u64(&shared->places[i].done, 0);
 	}
 }
 
-pg_atomic_uint64 *
-ra_progress_begin(int32 stream_id, double events)
+RaProgress *
+ra_progress_begin(int32 stream_id)
 {
 	TimestampTz now = GetCurrentTimestamp();
-	Place	   *place = NULL;
+	RaProgress *place = NULL;
 
 	if (shared == NULL)
-		return &not_shown;
+		return NULL;
 	if (!leaves)
 		before_shmem_exit(release_places, (Datum) 0);
 	leaves = true;
@@ -93,21 +107,49 @@ ra_progress_begin(int32 stream_id, double events)
 		place->dboid = MyDatabaseId;
 		place->stream_id = stream_id;
 		place->started_at = now;
-		place->events = (int64) events;
-		pg_atomic_write_u64(&place->read, 0);
+		place->first_phase = -1;
 	}
 	LWLockRelease(shared->lock);
-	return place != NULL ? &place->read : &not_shown;
+	return place;
 }
 
 void
-ra_progress_end(pg_atomic_uint64 *read)
+ra_progress_end(RaProgress *progress)
 {
-	if (read == &not_shown)
+	if (progress == NULL)
 		return;
 	LWLockAcquire(shared->lock, LW_EXCLUSIVE);
-	((Place *) read)->pid = 0;
+	progress->pid = 0;
 	LWLockRelease(shared->lock);
+}
+
+void
+ra_progress_phase(RaProgress *progress, RaPhase phase, double steps)
+{
+	TimestampTz now = GetCurrentTimestamp();
+
+	if (progress == NULL)
+		return;
+	LWLockAcquire(shared->lock, LW_EXCLUSIVE);
+	if (progress->first_phase < 0)
+	{
+		progress->first_phase = phase;
+		progress->events = steps;
+	}
+	else if (progress->phase == RA_PHASE_READING)
+		progress->events = (double) pg_atomic_read_u64(&progress->done);
+	progress->phase = phase;
+	progress->phase_started_at = now;
+	progress->steps = steps;
+	pg_atomic_write_u64(&progress->done, 0);
+	LWLockRelease(shared->lock);
+}
+
+void
+ra_progress_add(RaProgress *progress, uint64 steps)
+{
+	if (progress != NULL)
+		(void) pg_atomic_fetch_add_u64(&progress->done, (int64) steps);
 }
 
 /* Exit callback: free this process's slots, as a terminated process skips ra_progress_end() */
@@ -125,33 +167,46 @@ release_places(int code, Datum arg)
 
 /*
  * risk_alert_internal._backtest_status(): (pid int, stream_id int, started_at timestamptz,
- * events_read bigint, events bigint)
+ * events_read bigint, events bigint, ends_at timestamptz, phase text)
  */
 Datum
 ra_backtest_status(PG_FUNCTION_ARGS)
 {
-	ReturnSetInfo *rsinfo = (ReturnSetInfo *) fcinfo->resultinfo;
-
 	InitMaterializedSRF(fcinfo, 0);
 	for (int i = 0; shared != NULL && i < PLACES; i++)
 	{
-		Datum		values[COLUMNS];
-		bool		nulls[COLUMNS] = {false};
-		Place		place;
-		uint64		read;
+		RaProgress	place;
+		uint64		done;
 
 		LWLockAcquire(shared->lock, LW_SHARED);
 		place = shared->places[i];
-		read = pg_atomic_read_u64(&shared->places[i].read);
+		done = pg_atomic_read_u64(&shared->places[i].done);
 		LWLockRelease(shared->lock);
-		if (place.pid == 0 || place.dboid != MyDatabaseId)
-			continue;
-		values[0] = Int32GetDatum(place.pid);
-		values[1] = Int32GetDatum(place.stream_id);
-		values[2] = TimestampTzGetDatum(place.started_at);
-		values[3] = Int64GetDatum((int64) read);
-		values[4] = Int64GetDatum(place.events);
-		tuplestore_putvalues(rsinfo->setResult, rsinfo->setDesc, values, nulls);
+		if (place.pid != 0 && place.dboid == MyDatabaseId && place.first_phase >= 0)
+			put_progress((ReturnSetInfo *) fcinfo->resultinfo, &place, (double) done);
 	}
 	PG_RETURN_NULL();
+}
+
+/* Emit a row.  The end is estimated from the speed of the current phase. */
+static void
+put_progress(ReturnSetInfo *rsinfo, const RaProgress *place, double done)
+{
+	TimestampTz now = GetCurrentTimestamp();
+	double		share = done / Max(Max(place->steps, done), 1);
+	double		events = place->phase == place->first_phase ? Max(place->events, done) : place->events;
+	int			phases = RA_PHASE_SCORING + 1 - place->first_phase;
+	double		phases_done = (int) place->phase - place->first_phase + share;
+	double		left = done > 0 ?
+		(double) (now - place->phase_started_at) / share * (phases - phases_done) : 0;
+	Datum		values[COLUMNS] = {
+		Int32GetDatum(place->pid), Int32GetDatum(place->stream_id),
+		TimestampTzGetDatum(place->started_at),
+		Int64GetDatum((int64) rint(events * phases_done / phases)), Int64GetDatum((int64) events),
+		TimestampTzGetDatum(now + (int64) Min(left, 1e17)),
+		CStringGetTextDatum(phase_names[place->phase])
+	};
+	bool		nulls[COLUMNS] = {[5] = done == 0};
+
+	tuplestore_putvalues(rsinfo->setResult, rsinfo->setDesc, values, nulls);
 }

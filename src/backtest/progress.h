@@ -7,17 +7,29 @@
 
 #include "postgres.h"
 
-#include "port/atomics.h"
+/* A running backtest's entry in shared memory, which parallel workers may use too */
+typedef struct RaProgress RaProgress;
+
+typedef enum RaPhase
+{
+	RA_PHASE_READING, RA_PHASE_FEATURES, RA_PHASE_SCORING
+} RaPhase;
 
 /* Called at server start; the caller of startup holds AddinShmemInitLock (risk_alert.c) */
 extern void ra_progress_shmem_request(void);
 extern void ra_progress_shmem_startup(void);
 
 /*
- * Start reporting a backtest that will read about "events" events.  Returns the counter of events
- * read, which the caller updates and must pass to ra_progress_end(), even after an error.
+ * Start reporting a backtest.  The caller must pass the result to ra_progress_end(), even after an
+ * error.  It is NULL if there is no room; the other functions then do nothing.
  */
-extern pg_atomic_uint64 *ra_progress_begin(int32 stream_id, double events);
-extern void ra_progress_end(pg_atomic_uint64 *read);
+extern RaProgress *ra_progress_begin(int32 stream_id);
+extern void ra_progress_end(RaProgress *progress);
+
+/* Begin a phase with about this many steps.  Those of the first phase are the events. */
+extern void ra_progress_phase(RaProgress *progress, RaPhase phase, double steps);
+
+/* Count steps of the current phase */
+extern void ra_progress_add(RaProgress *progress, uint64 steps);
 
 #endif							/* RA_PROGRESS_H */

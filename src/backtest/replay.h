@@ -42,18 +42,12 @@ typedef struct RaHistory
 } RaHistory;
 
 /*
- * Score the rows of the stream's table in event-time order, each with point-in-time windows.  This
- * runs in the calling session, perhaps with a parallel worker; their memory holds the windows of
- * the entities active at the replayed time.  Warns of what could not be known.
+ * Score the rows of the stream's table in event-time order, each with point-in-time windows.  Warns
+ * of what could not be known.
  *
  * For each event, "then" (if not NULL) is called with the row as the rules saw it, and "now" with
- * the present values of the late columns.  "now" is called exactly once.  "then" may be repeated
- * for events for which no expression has failed.
+ * the present values of the late columns.  Both run in the calling session, in a trial.
  */
 extern void ra_replay(const RaHistory *history, RaReplayed then, RaReplayed now, void *arg);
-
-/* The parallel worker's part of that: compute the features of its windows, and send them */
-struct RaParallel;
-extern void ra_replay_for_leader(const RaHistory *history, struct RaParallel *leader);
 
 #endif							/* RA_REPLAY_H */

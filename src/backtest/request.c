@@ -26,7 +26,6 @@
 #include "backtest/request.h"
 #include "capture/stream.h"
 #include "features/eval/identity.h"
-#include "features/reference/reference.h"
 #include "rules/api/assess.h"
 #include "rules/load/condition.h"
 #include "rules/load/config.h"
@@ -41,7 +40,6 @@ static ExprState *compile_expression(RaBacktest *test, const char *source, RaExp
 									 Node **parsed);
 static Node *parse_expression(RaBacktest *test, const char *source, RaExprKind kind,
 							  RaNames *names);
-static bool is_plain(const ExprState *expr);
 static ExprState *compile_stream_label(RaBacktest *test, Node **parsed);
 
 
@@ -189,9 +187,6 @@ ra_backtest_prepare(RaBacktest *test)
 	if (!test->is_private)
 		test->features = ra_read_features(test->history.rs->fs.stream_id, NULL);
 	test->history.inputs = ra_inputs_of_rules(&test->history.rs, test->is_private);
-
-	/* a parallel worker can load only the current rule set */
-	test->history.inputs.parallel_unsafe |= test->is_private;
 }
 
 ExprState *
@@ -238,24 +233,7 @@ ra_backtest_compile_label(RaBacktest *test)
 		compile_expression(test, test->label_text, RA_EXPR_LABEL, &label);
 	if (test->amount_text != NULL)
 		test->amount = compile_expression(test, test->amount_text, RA_EXPR_AMOUNT, &amount);
-	if (!is_plain(test->label) || !is_plain(test->amount))
-		test->history.inputs.parallel_unsafe = true;
 	ra_label_apply(&test->history, label, test->delay);
-}
-
-/*
- * Does the expression, which may be NULL, use only the event and built-in immutable functions?  An
- * error in a label or an amount ends the backtest, so parallel mode must not be able to cause one.
- */
-static bool
-is_plain(const ExprState *expr)
-{
-	RaNature	nature = {0};
-
-	if (expr == NULL)
-		return true;
-	ra_expr_nature((Node *) expr->expr, &nature);
-	return !nature.by_settings && ra_reference_params((Node *) expr->expr, NIL) == NIL;
 }
 
 static ExprState *

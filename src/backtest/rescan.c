@@ -149,7 +149,6 @@ ra_rescan(PG_FUNCTION_ARGS)
 			read_rows(&rescan, choose_row);
 		}
 		rescan.history.inputs = ra_inputs_of_rules(&rescan.history.rs, true);
-		rescan.history.inputs.parallel_unsafe = true;
 		rescan.history.waited = take_replayed;
 		if (rescan.history.from < rescan.history.to)
 			ra_replay(&rescan.history, NULL, take_replayed, &rescan);
@@ -308,7 +307,7 @@ read_rows(Rescan *rescan, RowCallback callback)
 	Datum	   *values = palloc((fs->ncaptured + 1) * sizeof(Datum));
 	bool	   *nulls = palloc(fs->ncaptured + 1);
 	StringInfo	sql = makeStringInfo();
-	pg_atomic_uint64 *progress;
+	RaProgress *progress;
 	Portal		portal;
 
 	appendStringInfoString(sql, "SELECT 1");
@@ -328,7 +327,8 @@ read_rows(Rescan *rescan, RowCallback callback)
 			getBaseType(TupleDescAttr(fs->row->tts_tupleDescriptor, fs->captured[c] - 1)->atttypid))
 			ereport(ERROR, (errcode(ERRCODE_SYNTAX_ERROR), errmsg("filter must be a condition")));
 	}
-	progress = ra_progress_begin(fs->stream_id, portal->queryDesc->plannedstmt->planTree->plan_rows);
+	progress = ra_progress_begin(fs->stream_id);
+	ra_progress_phase(progress, RA_PHASE_SCORING, portal->queryDesc->plannedstmt->planTree->plan_rows);
 	PG_TRY();
 	{
 		for (uint64 n = BATCH; n == BATCH;)
@@ -347,7 +347,7 @@ read_rows(Rescan *rescan, RowCallback callback)
 				ra_row_identify(fs, &row);
 				if (row.timed)
 					callback(rescan, &row);
-				pg_atomic_fetch_add_u64(progress, 1);
+				ra_progress_add(progress, 1);
 				MemoryContextSwitchTo(spi);
 				MemoryContextReset(cxt);
 			}

@@ -32,7 +32,7 @@
  * A shared entity (spread/shared.c)
  *		sees the committed rows of all nodes, except new rows of the event's time that follow it in
  *		the same list of requests.  For a screen, its owner sees what screen() does (scale/steps.c).
- * A backtest (backtest/replay.c)
+ * A backtest (backtest/windows/)
  *		sees the rows that had arrived before the event, without labels that were not known yet.
  * explain_event() (backtest/order/ties.c)
  *		sees the table, except the rows with the event's time that arrived after it.
@@ -67,6 +67,9 @@ typedef enum RaPeerOrder
 	RA_BEFORE_EVENT,			/* include_current applies to that event */
 	RA_BEFORE_EVENT_SWAPPED		/* include_current applies to the row */
 } RaPeerOrder;
+
+/* Takes a row of a search of hops().  Returns false if it wants no further rows. */
+typedef bool (*RaFollowRow) (const RaRow *row, void *arg);
 
 /*
  * What differs between the kinds of callers.  Only load() is required.  A function that returns a
@@ -117,6 +120,13 @@ typedef struct RaWindowMethods
 	 * this method, load() is called only for the windows that the row itself looks up.
 	 */
 	void		(*begin_nested) (RaWindowAccess *look, int feature);
+
+	/*
+	 * For hops(): pass the visible rows of an account with lower < time <= upper to "follow", in
+	 * any order.  Returns false, for all accounts of a search, if the table must be read instead.
+	 */
+	bool		(*follow) (const RaWindowAccess *look, int entity, RaEntityHash account, int64 lower,
+						   int64 upper, RaFollowRow follow, void *arg);
 } RaWindowMethods;
 
 /* Features of an event that were computed beforehand, perhaps by another node */

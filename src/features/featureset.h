@@ -228,4 +228,15 @@ typedef struct RaFeatureSet
 	struct EState *estate;
 } RaFeatureSet;
 
+/* Return the length of the longest window, with its delay */
+static inline int64
+ra_longest_window(const RaFeatureSet *fs)
+{
+	int64		span = 0;
+
+	for (int i = 0; i < fs->nentities; i++)
+		span = Max(span, fs->entities[i].max_span);
+	return span;
+}
+
 #endif							/* RA_FEATURESET_H */

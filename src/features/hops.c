@@ -14,7 +14,8 @@
  * that fail the filter count only towards a larger limit, so that a few thousand tiny transfers
  * cannot hide a chain.
  *
- * There are no windows: rows are read from the table with the caller's snapshot.
+ * There are no windows.  Rows are read from the table with the caller's snapshot, unless the caller
+ * has them in memory, as a backtest does.
  */
 #include "postgres.h"
 
@@ -49,6 +50,7 @@ typedef struct Search
 
 	HTAB	   *accounts;
 	List	   *improved;		/* accounts whose rows the next round reads */
+	bool		is_last;		/* no round follows the current one */
 	int			read;			/* number of rows */
 	int			passed;			/* those of them that passed the filter */
 	bool		found;
@@ -56,7 +58,9 @@ typedef struct Search
 
 static int	find_chain(Search *search, Datum start, int64 lower);
 static void store_event(const RaFeatureSet *fs, const RaRow *row, TupleTableSlot *slot);
-static void run_round(Search *search, Snapshot snapshot, bool is_last);
+static void run_round(Search *search, Snapshot snapshot);
+static void follow_table(Search *search, const RaRebuild *ranges, int n, Snapshot snapshot);
+static bool follow_row(const RaRow *row, void *arg);
 static bool is_over_budget(const Search *search);
 static bool passes(Search *search, RaMeasure *test, const RaRow *row);
 static void arrive(Search *search, RaEntityHash hash, Datum value, int64 time);
@@ -123,22 +127,26 @@ find_chain(Search *search, Datum start, int64 lower)
 	HASHCTL		ctl = {.keysize = sizeof(RaEntityHash), .entrysize = sizeof(Account)};
 	int			n = 0;
 
-	search->cxt = ctl.hcxt = AllocSetContextCreate(caller, "risk_alert hops",
-												   ALLOCSET_DEFAULT_SIZES);
-	MemoryContextSwitchTo(search->cxt);
-	search->accounts = hash_create("risk_alert accounts", 32, &ctl,
-								   HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
 	if (hops->test.filter != NULL)
 		store_event(search->fs, look->row, hops->event);
 
 	/* if the event alone makes the filter fail, no row can pass it */
 	if (passes(search, &hops->event_test, look->row))
+	{
+		search->cxt = ctl.hcxt = AllocSetContextCreate(caller, "risk_alert hops",
+													   ALLOCSET_DEFAULT_SIZES);
+		MemoryContextSwitchTo(search->cxt);
+		search->accounts = hash_create("risk_alert accounts", 32, &ctl,
+									   HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
 		arrive(search, ra_entity_id_of(&search->entity->columns, &start).hash, start, lower);
-	while (search->improved != NIL && !search->found && !is_over_budget(search))
-		run_round(search, snapshot, ++n == hops->limits.hops);
-
-	MemoryContextSwitchTo(caller);
-	MemoryContextDelete(search->cxt);
+		while (search->improved != NIL && !search->found && !is_over_budget(search))
+		{
+			search->is_last = ++n == hops->limits.hops;
+			run_round(search, snapshot);
+		}
+		MemoryContextSwitchTo(caller);
+		MemoryContextDelete(search->cxt);
+	}
 	ra_settings_leave(level);
 	if (hops->test.filter != NULL)
 		ra_row_store(search->fs, look->row);
@@ -160,21 +168,19 @@ store_event(const RaFeatureSet *fs, const RaRow *row, TupleTableSlot *slot)
 
 /* Follow the unread rows of the improved accounts.  Stops early only if the budget is exceeded. */
 static void
-run_round(Search *search, Snapshot snapshot, bool is_last)
+run_round(Search *search, Snapshot snapshot)
 {
-	RaHops	   *hops = search->entity->hops;
-	int			n = list_length(search->improved);
+	const RaWindowAccess *look = search->look;
+	List	   *accounts = search->improved;
+	int			n = list_length(accounts);
 	RaRebuild  *ranges = palloc(n * sizeof(RaRebuild));
-	RaTableRows *rows;
-	const RaRow *row;
-	int			which;
-	ListCell   *lc;
+	bool		in_memory = look->methods->follow != NULL;
 
-	foreach(lc, search->improved)
+	for (int i = 0; i < n; i++)
 	{
-		Account    *account = lfirst(lc);
+		Account    *account = list_nth(accounts, i);
 
-		ranges[foreach_current_index(lc)] = (RaRebuild) {
+		ranges[i] = (RaRebuild) {
 			.values = &account->value, .lower = account->arrival, .upper = account->unread
 		};
 		account->unread = account->arrival;
@@ -182,31 +188,59 @@ run_round(Search *search, Snapshot snapshot, bool is_last)
 	}
 	search->improved = NIL;
 
-	rows = ra_table_rows_open(search->fs, search->entity_no, n, ranges, search->look->row->time - 1,
-							  snapshot);
-	while (!is_over_budget(search) && (row = ra_table_rows_next(rows, &which)) != NULL)
-	{
-		RaEntityHash hash;
-		Datum		next;
-		bool		isnull;
+	for (int i = 0; i < n && in_memory && !is_over_budget(search); i++)
+		in_memory = look->methods->follow(look, search->entity_no,
+										  ((Account *) list_nth(accounts, i))->hash,
+										  ranges[i].lower, ranges[i].upper, follow_row, search);
+	if (!in_memory)
+		follow_table(search, ranges, n, snapshot);
+}
 
+/* Follow the table's visible rows in these ranges of n accounts */
+static void
+follow_table(Search *search, const RaRebuild *ranges, int n, Snapshot snapshot)
+{
+	RaTableRows *rows = ra_table_rows_open(search->fs, search->entity_no, n, ranges,
+										   search->look->row->time - 1, snapshot);
+	const RaRow *row;
+	int			which;
+
+	while ((row = ra_table_rows_next(rows, &which)) != NULL)
+	{
 		CHECK_FOR_INTERRUPTS();
-		if ((row = ra_look_visible(search->look, rows, row)) == NULL)
-			continue;
-		search->read++;
-		if (!passes(search, &hops->test, row))
-			continue;
-		search->passed++;
-		next = ra_row_value(search->fs, row, hops->next, &isnull);
-		if (isnull)
-			continue;
-		hash = ra_entity_id_of(&search->entity->columns, &next).hash;
-		if (ra_same_entity(hash, search->target))
-			search->found = true;
-		else if (!is_last)
-			arrive(search, hash, next, row->time);
+		row = ra_look_visible(search->look, rows, row);
+		if (row != NULL && !follow_row(row, search))
+			break;
 	}
 	ra_table_rows_close(rows);
+}
+
+/* Extend the chains by a row, if it passes the filter; see RaFollowRow */
+static bool
+follow_row(const RaRow *row, void *arg)
+{
+	Search	   *search = arg;
+	RaHops	   *hops = search->entity->hops;
+	bool		isnull = true;
+	Datum		next = (Datum) 0;
+
+	CHECK_FOR_INTERRUPTS();
+	search->read++;
+	if (passes(search, &hops->test, row))
+	{
+		search->passed++;
+		next = ra_row_value(search->fs, row, hops->next, &isnull);
+	}
+	if (!isnull)
+	{
+		RaEntityHash hash = ra_entity_id_of(&search->entity->columns, &next).hash;
+
+		if (ra_same_entity(hash, search->target))
+			search->found = true;
+		else if (!search->is_last)
+			arrive(search, hash, next, row->time);
+	}
+	return !is_over_budget(search);
 }
 
 static bool

@@ -165,15 +165,22 @@ bool
 ra_lookup_from_windows(RaFeatureSet *fs, const RaWindowAccess *look, int l,
 					   RaFeatureResult *results)
 {
-	int64	   *lower = palloc(fs->nfeatures * sizeof(int64));
-	int64		needed;
-
 	ra_look_check(look);
-	(void) features_bounds(fs, look, l, lower, &needed);
-	if (!look_up(fs, look, l, lower, needed, results))
+	if (!ra_lookup_read(fs, look, l, results))
 		return false;
 	store_values(fs, look, l, results);
 	return true;
+}
+
+bool
+ra_lookup_read(RaFeatureSet *fs, const RaWindowAccess *look, int l, RaFeatureResult *results)
+{
+	int64		few[FEW_FEATURES];
+	int64	   *lower = fs->nfeatures <= FEW_FEATURES ? few : palloc(fs->nfeatures * sizeof(int64));
+	int64		needed;
+
+	(void) features_bounds(fs, look, l, lower, &needed);
+	return look_up(fs, look, l, lower, needed, results);
 }
 
 /* Store the features of a lookup if they were computed beforehand */

@@ -47,6 +47,10 @@ extern void ra_lookup_compute(RaFeatureSet *fs, const RaWindowAccess *look, int 
 extern bool ra_lookup_from_windows(RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
 								   RaFeatureResult *results);
 
+/* The same, but leave the raw results in "results" and evaluate no expression */
+extern bool ra_lookup_read(RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
+						   RaFeatureResult *results);
+
 /*
  * Return a feature as of the event's time, for the window that another row looks up.  The result is
  * in the current memory context.

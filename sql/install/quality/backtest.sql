@@ -72,7 +72,8 @@ COMMENT ON FUNCTION risk_alert.explain_event(text, text) IS
 REVOKE ALL ON FUNCTION risk_alert.explain_event(text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._backtest_status(OUT pid int, OUT stream_id int, OUT started_at timestamptz,
-                                                     OUT events_read bigint, OUT events bigint)
+                                                     OUT events_read bigint, OUT events bigint,
+                                                     OUT ends_at timestamptz, OUT phase text)
     RETURNS SETOF record
     LANGUAGE c VOLATILE PARALLEL RESTRICTED ROWS 1 AS 'MODULE_PATHNAME', 'ra_backtest_status';
 COMMENT ON FUNCTION risk_alert_internal._backtest_status() IS 'internal: see view stat_progress';
@@ -82,9 +83,9 @@ CREATE VIEW risk_alert.stat_progress AS
            s.name AS stream,
            b.started_at,
            b.events_read,
-           GREATEST(b.events, b.events_read) AS events,
-           b.started_at + (pg_catalog.clock_timestamp() - b.started_at)
-               * (GREATEST(b.events, b.events_read)::float8 / NULLIF(b.events_read, 0)) AS ends_at
+           b.events,
+           b.ends_at,
+           b.phase
       FROM risk_alert_internal._backtest_status() b
       JOIN risk_alert.stream s USING (stream_id);
 COMMENT ON VIEW risk_alert.stat_progress IS 'progress of running backtests and of rescan()';
@@ -93,10 +94,12 @@ COMMENT ON COLUMN risk_alert.stat_progress.pid IS
 COMMENT ON COLUMN risk_alert.stat_progress.stream IS 'name of the stream';
 COMMENT ON COLUMN risk_alert.stat_progress.started_at IS 'when the backtest began to read events';
 COMMENT ON COLUMN risk_alert.stat_progress.events_read IS
-    'number of events read, including those before from_time that fill the windows';
-COMMENT ON COLUMN risk_alert.stat_progress.events IS 'estimated total number of events to read';
+    'the part of the work that is done, counted in events';
+COMMENT ON COLUMN risk_alert.stat_progress.events IS
+    'estimated number of events, including those before from_time that fill the windows';
 COMMENT ON COLUMN risk_alert.stat_progress.ends_at IS
-    'estimated time of completion; NULL until the first event is read';
+    'estimated time of completion; NULL at the beginning of each phase';
+COMMENT ON COLUMN risk_alert.stat_progress.phase IS 'reading rows, computing features or evaluating rules';
 
 -- What a backtest needs to know of the past, and the watched table does not tell.  These tables are
 -- not dumped: transaction IDs and column numbers mean nothing on another server.

@@ -48,7 +48,7 @@ struct RaStoredRows
 	int			time_column;	/* index of the event time among their columns */
 	bool		at_end;
 	Tuplestorestate *gathered;	/* the rows of other nodes, or NULL */
-	SPIPlanPtr	again;			/* fetches a row by its TID */
+	MemoryContext restored_cxt; /* of the rows that were restored last, or NULL */
 
 	/* rows that have been fetched; more with the time of those from "nready" on may follow */
 	RaStoredRow *rows;
@@ -57,6 +57,17 @@ struct RaStoredRows
 	Size		room;
 	List	   *tables;			/* the SPITupleTables that hold them */
 };
+
+/* A row in a spool */
+typedef struct SavedRow
+{
+	int32		vl_len_;
+	RaArrivalKind kind;
+	uint64		number;
+	RaArrival	arrival;
+	RaInserter	inserter;
+	char		tuple[FLEXIBLE_ARRAY_MEMBER];
+} SavedRow;
 
 /* A WHERE clause and its parameters */
 typedef struct Condition
@@ -79,7 +90,7 @@ static void append_key_order(StringInfo sql, const RaFeatureSet *fs);
 static SPIPlanPtr prepare(const RaStoredRows *rows, const char *sql, int n, Oid *types);
 static void discard_returned(RaStoredRows *rows);
 static void fetch_portion(RaStoredRows *rows);
-static void add_row(RaStoredRows *rows, Datum *values, bool *nulls);
+static void add_row(RaStoredRows *rows, HeapTuple tuple, Datum *values, bool *nulls);
 static void order_ties(RaStoredRow *rows, Size n);
 static int	compare_ranks(const void *a, const void *b);
 
@@ -89,15 +100,8 @@ ra_stored_rows_open(RaFeatureSet *fs, RaArrivals *arrivals, const Bitmapset *ext
 					int64 end)
 {
 	Condition	where = time_condition(fs, first, end, 0);
-	RaStoredRows *rows = open_rows(fs, arrivals, extra, &where);
-	StringInfoData sql;
 
-	initStringInfo(&sql);
-	append_select(&sql, fs, NULL);
-	ra_append_table(&sql, fs);
-	appendStringInfoString(&sql, " WHERE t.ctid = $1 AND t.tableoid = $2");
-	rows->again = prepare(rows, sql.data, 2, (Oid[]) {TIDOID, OIDOID});
-	return rows;
+	return open_rows(fs, arrivals, extra, &where);
 }
 
 RaStoredRows *
@@ -236,6 +240,10 @@ append_gathered(StringInfo sql, RaStoredRows *rows, const Bitmapset *extra, cons
 void
 ra_stored_rows_close(RaStoredRows *rows)
 {
+	ListCell   *lc;
+
+	foreach(lc, rows->tables)
+		SPI_freetuptable(lfirst(lc));
 	SPI_cursor_close(rows->portal);
 	if (rows->gathered != NULL)
 		tuplestore_end(rows->gathered);
@@ -347,7 +355,8 @@ fetch_portion(RaStoredRows *rows)
 
 	/* all rows of one event time are held at once, which is many if times are dates */
 	if (list_length(rows->tables) > 2)
-		ra_check_backtest_memory(GetMemoryChunkContext(rows), rows->fs->name);
+		ra_check_backtest_memory(GetMemoryChunkContext(rows), rows->fs->name,
+								 "It holds all rows that have the same event time.");
 	ra_owner_become(rows->owner, &caller);
 	SPI_cursor_fetch(rows->portal, true, PORTION);
 	ra_unbecome(&caller);
@@ -364,20 +373,20 @@ fetch_portion(RaStoredRows *rows)
 	for (uint64 i = 0; i < table->numvals; i++, values += natts, nulls += natts)
 	{
 		heap_deform_tuple(table->vals[i], rows->desc, values, nulls);
-		add_row(rows, values, nulls);
+		add_row(rows, table->vals[i], values, nulls);
 	}
 }
 
 /* Append a fetched row, unless its event time is infinite */
 static void
-add_row(RaStoredRows *rows, Datum *values, bool *nulls)
+add_row(RaStoredRows *rows, HeapTuple tuple, Datum *values, bool *nulls)
 {
 	RaStoredRow *row = &rows->rows[rows->n];
 	int64		time;
 
 	if (!ra_time_value(rows->fs, values[rows->time_column], &time))
 		return;
-	*row = (RaStoredRow) {.values = values, .nulls = nulls, .kind = RA_ARRIVAL_HISTORY};
+	*row = (RaStoredRow) {values, nulls, tuple, .kind = RA_ARRIVAL_HISTORY};
 	if (rows->arrivals != NULL)
 		row->kind = ra_arrival_of(rows->arrivals, DatumGetObjectId(values[ROW_TABLE]),
 								  (ItemPointer) DatumGetPointer(values[ROW_CTID]),
@@ -448,27 +457,37 @@ ra_stored_row_extra(const RaStoredRows *rows, const RaStoredRow *row, int i, boo
 	return row->values[column];
 }
 
-RaRow
-ra_stored_row_again(RaStoredRows *rows, const RaArrival *arrival)
+void
+ra_stored_row_save(const RaStoredRow *row, uint64 number, RaSpool *spool)
 {
-	MemoryContext caller = CurrentMemoryContext;
-	ItemPointerData place = arrival->place;
-	Oid			relid = rows->arrivals->tables[arrival->table].relid;
-	Datum		args[2] = {PointerGetDatum(&place), ObjectIdGetDatum(relid)};
-	int			natts = ROW_CAPTURED + rows->fs->ncaptured;
-	RaStoredRow stored = {palloc(natts * sizeof(Datum)), palloc(natts * sizeof(bool))};
-	RaIdentity	identity;
+	SavedRow   *saved = ra_spool_append(spool, sizeof(SavedRow) + row->tuple->t_len);
 
-	SPI_connect();
-	ra_owner_become(rows->owner, &identity);
-	if (SPI_execute_plan(rows->again, args, NULL, true, 1) != SPI_OK_SELECT || SPI_processed != 1)
-		elog(ERROR, "could not read a row of stream \"%s\" again", rows->fs->name);
-	ra_unbecome(&identity);
-	MemoryContextSwitchTo(caller);
-	heap_deform_tuple(heap_copytuple(SPI_tuptable->vals[0]), SPI_tuptable->tupdesc, stored.values,
-					  stored.nulls);
-	SPI_finish();
+	*saved = (SavedRow) {saved->vl_len_, row->kind, number, row->arrival, row->inserter};
+	memcpy(saved->tuple, row->tuple->t_data, row->tuple->t_len);
+}
 
-	/* both queries begin with the same columns */
-	return ra_stored_row(rows, &stored);
+/* The rows are those of one block of the spool, and point into it */
+const RaStoredRow *
+ra_stored_rows_restore(RaStoredRows *rows, RaSpool *spool, Size *n)
+{
+	Size		natts = rows->desc->natts;
+	SavedRow   *saved;
+
+	if (rows->restored_cxt == NULL)
+		rows->restored_cxt = AllocSetContextCreate(GetMemoryChunkContext(rows),
+												   "risk_alert restored rows",
+												   ALLOCSET_DEFAULT_SIZES);
+	MemoryContextReset(rows->restored_cxt);
+	for (*n = 0; (*n == 0 || !ra_spool_block_ends(spool)) && *n < rows->room &&
+		 (saved = ra_spool_next(spool)) != NULL; (*n)++)
+	{
+		HeapTupleData tuple = {.t_len = VARSIZE(saved) - sizeof(SavedRow),
+		.t_data = (HeapTupleHeader) saved->tuple};
+		Datum	   *values = MemoryContextAlloc(rows->restored_cxt, natts * (sizeof(Datum) + 1));
+
+		rows->rows[*n] = (RaStoredRow) {values, (bool *) (values + natts), NULL, saved->number,
+		saved->arrival, saved->kind, saved->inserter};
+		heap_deform_tuple(&tuple, rows->desc, values, rows->rows[*n].nulls);
+	}
+	return rows->rows;
 }

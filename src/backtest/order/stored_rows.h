@@ -8,6 +8,7 @@
 #include "postgres.h"
 
 #include "backtest/order/arrival.h"
+#include "backtest/windows/spool.h"
 #include "features/feature.h"
 
 typedef struct RaStoredRows RaStoredRows;
@@ -16,6 +17,8 @@ typedef struct RaStoredRow
 {
 	Datum	   *values;			/* the columns of the query */
 	bool	   *nulls;
+	HeapTuple	tuple;			/* that has them; NULL in a restored row */
+	uint64		number;			/* only in a restored row: the one that it was saved with */
 	RaArrival	arrival;
 	RaArrivalKind kind;
 	RaInserter	inserter;
@@ -48,7 +51,10 @@ extern RaRow ra_stored_row(const RaStoredRows *rows, const RaStoredRow *row);
 extern Datum ra_stored_row_extra(const RaStoredRows *rows, const RaStoredRow *row, int i,
 								 bool *isnull);
 
-/* Read an earlier row again, into the current memory context */
-extern RaRow ra_stored_row_again(RaStoredRows *rows, const RaArrival *arrival);
+/* Append a row to a spool */
+extern void ra_stored_row_save(const RaStoredRow *row, uint64 number, RaSpool *spool);
+
+/* Like ra_stored_rows_next(), but read saved rows.  The reader must have been closed. */
+extern const RaStoredRow *ra_stored_rows_restore(RaStoredRows *rows, RaSpool *spool, Size *n);
 
 #endif							/* RA_STORED_ROWS_H */

@@ -64,8 +64,8 @@ struct RaRefusedReader
 	MemoryContext cxt;			/* of the latest of them */
 	RaRow		rows[PORTION];
 	int			entities[PORTION];	/* which one's each is */
-	TransactionId xmins[PORTION];	/* only if they come from the portal */
-	ItemPointerData places[PORTION];	/* likewise */
+	TransactionId xmins[PORTION];
+	ItemPointerData places[PORTION];
 	int			nrows;
 	int			next;
 };
@@ -297,8 +297,6 @@ read_portion(RaRefusedReader *reader)
 		refused[i].refused_id = DatumGetInt64(SPI_getbinval(tuple, desc, 2, &isnull));
 		refused[i].event = DatumGetJsonbP(SPI_getbinval(tuple, desc, 3, &isnull));
 		places[i] = &reader->rows[i];
-		if (reader->portal == NULL)
-			continue;
 		reader->xmins[i] = DatumGetTransactionId(SPI_getbinval(tuple, desc, 4, &isnull));
 		reader->places[i] = *(ItemPointer) DatumGetPointer(SPI_getbinval(tuple, desc, 5, &isnull));
 	}
@@ -402,7 +400,7 @@ static SPIPlanPtr
 prepare_read(void)
 {
 	static const char query[] =
-		"SELECT e.ordinality, r.refused_id, " PRESENT_EVENT
+		"SELECT e.ordinality, r.refused_id, " PRESENT_EVENT ", r.inserter, r.place"
 		" FROM pg_catalog.unnest($1) WITH ORDINALITY AS e (event, ordinality),"
 		" (SELECT lag(t, 1, '-infinity') OVER (ORDER BY t), t FROM ("
 		"SELECT renamed_at FROM renamed"
@@ -415,8 +413,8 @@ prepare_read(void)
 		" ORDER BY c.renamed_at LIMIT 1), j.key), j.value), '{}')"
 		" FROM jsonb_each(e.event) j) END OFFSET 0) AS f (event),"
 		" pg_catalog.unnest($2) AS w (week), LATERAL ("
-		"SELECT r.refused_id, r.event_time, r.refused_at, r.event"
-		" FROM risk_alert.refused_event r"
+		"SELECT r.refused_id, r.event_time, r.refused_at, r.event,"
+		" r.xmin AS inserter, r.ctid AS place FROM risk_alert.refused_event r"
 		" WHERE risk_alert_internal._refused_keys("
 		"r.stream_id, r.refused_at, r.event) OPERATOR(pg_catalog.@>)"
 		" (risk_alert_internal._refused_keys($3, w.week, f.event))[$6:]"

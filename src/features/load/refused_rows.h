@@ -57,7 +57,7 @@ extern void ra_refused_rows_close(RaRefusedReader *reader);
  */
 extern const RaRow *ra_refused_rows_next(RaRefusedReader *reader, int *entity);
 
-/* Return xmin and ctid of the current row in refused_event; only for ra_refused_rows_all() */
+/* Return xmin and ctid of the current row in refused_event */
 extern TransactionId ra_refused_rows_xmin(const RaRefusedReader *reader, ItemPointer place);
 
 #endif							/* RA_REFUSED_ROWS_H */

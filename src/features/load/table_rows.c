@@ -368,8 +368,13 @@ ra_table_rows_unread(const RaTableRows *rows, int entity)
 RaRowVersion
 ra_table_rows_version(const RaTableRows *rows)
 {
+	RaRowVersion version = {.refused = true};
+
 	Assert(!rows->narrow);
-	return rows->stored[rows->next - 1].version;
+	if (!rows->refused_taken)
+		return rows->stored[rows->next - 1].version;
+	version.xmin = ra_refused_rows_xmin(rows->reader, &version.ctid);
+	return version;
 }
 
 bool

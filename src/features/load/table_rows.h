@@ -40,13 +40,14 @@ extern RaTableRows *ra_table_rows_open_narrow(RaFeatureSet *fs, int entity, int 
  */
 extern const RaRow *ra_table_rows_next(RaTableRows *rows, int *entity);
 
-/* Where the current row is stored, and who has written it.  It must not be a refused row. */
+/* Where the current row is stored, and who has written it */
 typedef struct RaRowVersion
 {
 	TransactionId xmin;
 	Oid			table;
 	ItemPointerData ctid;
 	bool		inserted;		/* true: ra_row_inserted_by_xmin() is known to be true */
+	bool		refused;		/* it is in refused_event, and "table" is not set */
 } RaRowVersion;
 extern RaRowVersion ra_table_rows_version(const RaTableRows *rows);
 

@@ -10,7 +10,8 @@
  *	- an attempt that was recorded while the transaction was open, or
  *	- an event with a later time that arrived first (see rules/newrow/later_windows.c).
  *
- * Rows of overlapping transactions are checked in as_of.c, and changes of lists in timeline.c.
+ * Rows of overlapping transactions are checked in order_check.c, and changes of lists in
+ * timeline.c.
  */
 #include "postgres.h"
 
@@ -20,7 +21,7 @@
 #include "utils/rel.h"
 #include "utils/timestamp.h"
 
-#include "backtest/screened.h"
+#include "backtest/order/screened.h"
 #include "features/effect.h"
 
 /* Expired entries are removed when there are more than this, and twice as many as last time */
@@ -48,6 +49,7 @@ typedef struct UseKey
 typedef struct Use
 {
 	UseKey		key;
+	uint64		generation;		/* see RaScreened */
 	int64		time;			/* event time of the last use */
 	Insert		read;			/* the last inserted row that was scored with the window ... */
 	Insert		added;			/* ... and the last one that entered it */
@@ -60,54 +62,43 @@ typedef struct Use
 
 struct RaScreened
 {
-	RaDoubts   *doubts;
 	const RaFeatureSet *fs;
-	bool		checks_later;	/* a screen has concurrency pending or serial */
-	bool		has_serial;		/* the key has an integer column ... */
-	bool		has_sequence;	/* ... that the database fills in */
-	int64		live_from;		/* a row with an event time in this range may have been ... */
-	int64		live_until;		/* ... stamped during its transaction */
+	const RaScreenFacts *facts;
+	RaFindings *findings;
 	HTAB	   *uses;
 	long		forget_at;
+	uint64		generation;		/* the uses of earlier ones are no longer needed */
 };
 
 static bool is_filled_in(Oid relid, AttrNumber attno);
-static void read_window(RaScreened *screened, const RaLookup *lookup, RaEntityHash hash,
-						const RaRow *row, const Insert *insert, uint64 opened);
-static void enter_window(RaScreened *screened, int entity, RaEntityHash hash, const RaRow *row,
-						 const Insert *insert);
+static void read_window(RaScreened *screened, const RaLookup *lookup, const RaVisit *visit,
+						const Insert *insert);
+static void enter_window(RaScreened *screened, const RaVisit *visit, const Insert *insert);
+static void add_attempt(RaScreened *screened, const RaVisit *visit);
+static void note_doubt(RaScreened *screened, RaScreenDoubt doubt, const RaVisit *visit);
 static bool sees_later_events(const RaScreened *screened, const RaLookup *lookup, int64 time);
 static bool is_followed(const RaEntity *entity);
 static bool may_follow(const RaScreened *screened, const Insert *a, const Insert *b);
 static void keep_last(const RaScreened *screened, Insert *last, const Insert *insert);
-static Use *find_use(RaScreened *screened, int entity, RaEntityHash hash, uint64 transaction,
-					 int64 time);
+static Use *find_use(RaScreened *screened, const RaVisit *visit, uint64 transaction);
 static void forget_expired(RaScreened *screened, int64 time);
 
 
-RaScreened *
-ra_screened_begin(RaDoubts *doubts, AttrNumber serial)
+RaScreenFacts
+ra_screen_facts(const RaDoubts *doubts, AttrNumber serial)
 {
 	const RaFeatureSet *fs = &doubts->history->rs->fs;
-	HASHCTL		ctl = {.keysize = sizeof(UseKey), .entrysize = sizeof(Use)};
 	int64		margin = fs->time_type == TIMESTAMPOID ? RA_MAX_ZONE_OFFSET : 0;
-	RaScreened *screened;
 
 	if (doubts->arrivals == NULL || doubts->arrivals->scorer == RA_SCORER_WORKER ||
 		fs->nentities == 0)
-		return NULL;
-	screened = palloc(sizeof(RaScreened));
-	ctl.hcxt = CurrentMemoryContext;
-	*screened = (RaScreened) {
-		.doubts = doubts, .fs = fs, .checks_later = ra_screen_checks_later(fs->relid),
+		return (RaScreenFacts) {.checked = false};
+	return (RaScreenFacts) {
+		.checked = true, .checks_later = ra_screen_checks_later(fs->relid),
 		.has_serial = serial != 0, .has_sequence = serial != 0 && is_filled_in(fs->relid, serial),
 		.live_from = doubts->start.watched_at - margin,
-		.live_until = GetCurrentTimestamp() + margin,
-		.uses = hash_create("risk_alert uses of windows", MIN_FORGET, &ctl,
-							HASH_ELEM | HASH_BLOBS | HASH_CONTEXT),
-		.forget_at = MIN_FORGET
+		.live_until = GetCurrentTimestamp() + margin
 	};
-	return screened;
 }
 
 /* Is it an identity column, or one with a default? */
@@ -123,73 +114,82 @@ is_filled_in(Oid relid, AttrNumber attno)
 }
 
 int64
-ra_screened_end(const RaScreened *screened)
+ra_screened_end(const RaWindowJob *job)
 {
-	int64		to = screened->doubts->history->to;
 	int64		span = 0;
 
-	for (int i = 0; i < screened->fs->nentities; i++)
+	if (!job->screens.checked || (!job->screens.checks_later && job->to <= job->screens.live_from))
+		return job->to;
+	for (int i = 0; i < job->fs->nentities; i++)
 	{
-		if (is_followed(&screened->fs->entities[i]))
-			span = Max(span, screened->fs->entities[i].max_span);
+		if (is_followed(&job->fs->entities[i]))
+			span = Max(span, job->fs->entities[i].max_span);
 	}
-	if (!screened->checks_later && to <= screened->live_from)
-		return to;
-	return to > PG_INT64_MAX - span ? PG_INT64_MAX : to + span;
+	return job->to > PG_INT64_MAX - span ? PG_INT64_MAX : job->to + span;
+}
+
+RaScreened *
+ra_screened_begin(const RaWindowJob *job, RaFindings *findings)
+{
+	HASHCTL		ctl = {.keysize = sizeof(UseKey), .entrysize = sizeof(Use),
+	.hcxt = CurrentMemoryContext};
+	RaScreened *screened;
+
+	if (!job->screens.checked)
+		return NULL;
+	screened = palloc(sizeof(RaScreened));
+	*screened = (RaScreened) {job->fs, &job->screens, findings,
+		hash_create("risk_alert uses of windows", MIN_FORGET, &ctl,
+					HASH_ELEM | HASH_BLOBS | HASH_CONTEXT),
+	MIN_FORGET};
+	return screened;
 }
 
 void
-ra_screened_row(RaScreened *screened, const RaStoredRow *stored, const RaRow *row, int64 serial)
+ra_screened_visit(RaScreened *screened, const RaVisit *visit)
 {
-	const RaFeatureSet *fs = screened->fs;
-	const RaHistory *history = screened->doubts->history;
-	bool		scored = row->time >= history->from && row->time < history->to;
 	Insert		insert = {
-		.transaction = stored->inserter.id, .step = stored->inserter.step,
-		.arrival = stored->arrival, .serial = serial, .row = row->key, .last_time = row->time
+		.transaction = visit->inserter.id, .step = visit->inserter.step, .arrival = visit->arrival,
+		.serial = visit->serial, .row = visit->key, .last_time = visit->arrival.time
 	};
 
 	if (insert.transaction == 0)
 		return;
-	if (insert.arrival.number < screened->doubts->arrivals->tables[insert.arrival.table].clustered)
+	if ((visit->flags & RA_VISIT_CLUSTERED) != 0)
 		ItemPointerSetInvalid(&insert.arrival.place);
+	if ((visit->flags & RA_VISIT_REFUSED) != 0)
+		add_attempt(screened, visit);
+	else if ((visit->flags & RA_VISIT_OWN) != 0)
+		enter_window(screened, visit, &insert);
+	for (int i = 0; i < visit->nlookups; i++)
+		read_window(screened, &screened->fs->lookups[visit->lookups[i]], visit, &insert);
+	forget_expired(screened, visit->arrival.time);
+}
 
-	for (int i = 0; i < fs->nentities; i++)
-	{
-		RaEntityId	id = ra_own_id(fs, &fs->entities[i], row, false);
-
-		if (id.present)
-			enter_window(screened, i, id.hash, row, &insert);
-	}
-	for (int l = 0; scored && l < fs->nlookups; l++)
-	{
-		RaEntityId	id = ra_entity_id(fs, &fs->lookups[l].columns, row);
-
-		if (id.present)
-			read_window(screened, &fs->lookups[l], id.hash, row, &insert, stored->inserter.opened);
-	}
-	forget_expired(screened, row->time);
+void
+ra_screened_forget(RaScreened *screened)
+{
+	screened->generation++;
 }
 
 /* Check a scored row against the earlier events of a window that it reads */
 static void
-read_window(RaScreened *screened, const RaLookup *lookup, RaEntityHash hash, const RaRow *row,
-			const Insert *insert, uint64 opened)
+read_window(RaScreened *screened, const RaLookup *lookup, const RaVisit *visit, const Insert *insert)
 {
-	const RaEntity *entity = &screened->fs->entities[lookup->entity];
-	Use		   *all = find_use(screened, lookup->entity, hash, 0, row->time);
+	Use		   *all = find_use(screened, visit, 0);
 	const Insert *added = &all->added;
+	uint64		opened = visit->inserter.opened;
 
 	/* the positions differ only if something else may have committed during the transaction */
 	if (opened < insert->transaction && all->highest_attempt > opened &&
 		all->lowest_attempt < insert->transaction)
-		ra_doubts_screened(screened->doubts, RA_SCREEN_ATTEMPT, row);
-	if (sees_later_events(screened, lookup, row->time))
+		note_doubt(screened, RA_SCREEN_ATTEMPT, visit);
+	if (sees_later_events(screened, lookup, visit->arrival.time))
 		keep_last(screened, &all->read, insert);
 
-	if (entity->spec.earliest == 0)
+	if (screened->fs->entities[visit->entity].spec.earliest == 0)
 	{
-		Use		   *own = find_use(screened, lookup->entity, hash, insert->transaction, row->time);
+		Use		   *own = find_use(screened, visit, insert->transaction);
 
 		keep_last(screened, &own->read, insert);
 		added = &own->added;
@@ -197,55 +197,51 @@ read_window(RaScreened *screened, const RaLookup *lookup, RaEntityHash hash, con
 
 	/* if the arrival numbers differ, the backtest has the screen's order, unlike the worker */
 	if (added->transaction == insert->transaction && may_follow(screened, added, insert))
-		ra_doubts_screened(screened->doubts, added->arrival.number == insert->arrival.number ?
-						   RA_SCREEN_ORDER : RA_SCREEN_RESCORED, row);
+		note_doubt(screened, added->arrival.number == insert->arrival.number ?
+				   RA_SCREEN_ORDER : RA_SCREEN_RESCORED, visit);
 }
 
 /* Check a row against the earlier rows that read a window which it enters */
 static void
-enter_window(RaScreened *screened, int entity, RaEntityHash hash, const RaRow *row,
-			 const Insert *insert)
+enter_window(RaScreened *screened, const RaVisit *visit, const Insert *insert)
 {
-	Use		   *all = find_use(screened, entity, hash, 0, row->time);
+	Use		   *all = find_use(screened, visit, 0);
 	Use		   *own;
 
 	/* only the first row matters in a window of the earliest events */
-	if (screened->fs->entities[entity].spec.earliest != 0)
+	if (screened->fs->entities[visit->entity].spec.earliest != 0)
 	{
 		if (all->added.transaction == 0)
 			all->added = *insert;
 		return;
 	}
-	if (all->read.arrival.time < row->time && may_follow(screened, &all->read, insert))
-		ra_doubts_screened(screened->doubts, RA_SCREEN_LATER, NULL);
+	if (all->read.arrival.time < visit->arrival.time && may_follow(screened, &all->read, insert))
+		note_doubt(screened, RA_SCREEN_LATER, visit);
 
-	own = find_use(screened, entity, hash, insert->transaction, row->time);
-	if (own->read.last_time == row->time && may_follow(screened, &own->read, insert))
-		ra_doubts_screened(screened->doubts, RA_SCREEN_ORDER, row);
+	own = find_use(screened, visit, insert->transaction);
+	if (own->read.last_time == visit->arrival.time && may_follow(screened, &own->read, insert))
+		note_doubt(screened, RA_SCREEN_ORDER, visit);
 	keep_last(screened, &own->added, insert);
 }
 
-void
-ra_screened_attempt(RaScreened *screened, const RaRow *row, uint64 position)
+/* Check an attempt against the earlier rows that read its window, and remember it */
+static void
+add_attempt(RaScreened *screened, const RaVisit *visit)
 {
-	const RaFeatureSet *fs = screened->fs;
+	Use		   *all = find_use(screened, visit, 0);
+	uint64		position = visit->inserter.id;
 
-	for (int i = 0; i < fs->nentities; i++)
-	{
-		RaEntityId	id = ra_own_id(fs, &fs->entities[i], row, true);
-		Use		   *all;
+	if (all->read.transaction > position)
+		note_doubt(screened, RA_SCREEN_LATER, visit);
+	all->lowest_attempt = all->highest_attempt == 0 ? position : Min(all->lowest_attempt, position);
+	all->highest_attempt = Max(all->highest_attempt, position);
+	all->attempt_time = visit->arrival.time;
+}
 
-		if (!id.present)
-			continue;
-		all = find_use(screened, i, id.hash, 0, row->time);
-		if (all->read.transaction > position)
-			ra_doubts_screened(screened->doubts, RA_SCREEN_LATER, NULL);
-		all->lowest_attempt = all->highest_attempt == 0 ? position :
-			Min(all->lowest_attempt, position);
-		all->highest_attempt = Max(all->highest_attempt, position);
-		all->attempt_time = row->time;
-	}
-	forget_expired(screened, row->time);
+static void
+note_doubt(RaScreened *screened, RaScreenDoubt doubt, const RaVisit *visit)
+{
+	screened->findings->screened[doubt] = Min(screened->findings->screened[doubt], visit->row);
 }
 
 /* May the screen have scored a row with this event time as of the window's later events too? */
@@ -254,12 +250,12 @@ sees_later_events(const RaScreened *screened, const RaLookup *lookup, int64 time
 {
 	if (!is_followed(&screened->fs->entities[lookup->entity]))
 		return false;
-	for (int i = 0; screened->checks_later && i < lookup->nfeatures; i++)
+	for (int i = 0; screened->facts->checks_later && i < lookup->nfeatures; i++)
 	{
 		if (ra_is_limit(&screened->fs->features[lookup->features[i]]))
 			return true;
 	}
-	return time >= screened->live_from && time <= screened->live_until;
+	return time >= screened->facts->live_from && time <= screened->facts->live_until;
 }
 
 /* Does a screen ever look at the later events of these windows? */
@@ -288,10 +284,10 @@ may_follow(const RaScreened *screened, const Insert *a, const Insert *b)
 		return a->step > b->step;
 	if (placed && ItemPointerGetBlockNumberNoCheck(x) == ItemPointerGetBlockNumberNoCheck(y))
 		return x->ip_posid > y->ip_posid;
-	if (placed && !screened->has_sequence &&
+	if (placed && !screened->facts->has_sequence &&
 		ItemPointerGetBlockNumberNoCheck(x) > ItemPointerGetBlockNumberNoCheck(y))
 		return true;
-	if (screened->has_serial)
+	if (screened->facts->has_serial)
 		return a->serial > b->serial;
 	return !placed && a->row != b->row;
 }
@@ -306,18 +302,18 @@ keep_last(const RaScreened *screened, Insert *last, const Insert *insert)
 		*last = *insert;
 }
 
-/* Find or create an entry, and clear what has left the window at "time" */
+/* Find or create an entry for a visit's window, and clear what has left the window */
 static Use *
-find_use(RaScreened *screened, int entity, RaEntityHash hash, uint64 transaction, int64 time)
+find_use(RaScreened *screened, const RaVisit *visit, uint64 transaction)
 {
-	UseKey		key = {entity, hash, transaction};
-	int64		expired = time - screened->fs->entities[entity].max_span;
+	UseKey		key = {visit->entity, visit->hash, transaction};
+	int64		expired = visit->arrival.time - screened->fs->entities[visit->entity].max_span;
 	bool		found;
 	Use		   *use = hash_search(screened->uses, &key, HASH_ENTER, &found);
 
 	if (!found)
-		*use = (Use) {.key = key};
-	use->time = time;
+		*use = (Use) {key, screened->generation};
+	use->time = visit->arrival.time;
 	if (use->read.last_time <= expired)
 		use->read = (Insert) {0};
 	if (use->added.last_time <= expired)
@@ -338,7 +334,8 @@ forget_expired(RaScreened *screened, int64 time)
 	hash_seq_init(&seq, screened->uses);
 	while ((use = hash_seq_search(&seq)) != NULL)
 	{
-		if (use->time <= time - screened->fs->entities[use->key.entity].max_span)
+		if (use->generation != screened->generation ||
+			use->time <= time - screened->fs->entities[use->key.entity].max_span)
 			(void) hash_search(screened->uses, &use->key, HASH_REMOVE, NULL);
 	}
 	screened->forget_at = Max(2 * hash_get_num_entries(screened->uses), MIN_FORGET);

@@ -1,0 +1,347 @@
+/*
+ * as_of.c
+ *	  A point-in-time window: its contents at the moment an event arrived.
+ *
+ * A backtest processes events in event-time order.  But some events arrived late, so the worker had
+ * not seen them when it scored events with later times.  Each event is therefore scored against a
+ * window that holds only the events that arrived before it; ra_then_as_of() arranges that.
+ *
+ * Each window has two stacks.  "known" holds the window's events in arrival order, the last on top.
+ * "late" holds the events that arrived after the current one, the first on top; these are not in
+ * the window.  To reach another event's moment of arrival, events move from the top of one stack to
+ * the other.  An event that all following rows have seen needs to be on neither stack, so without
+ * late arrivals both stay empty.  The same goes for an event whose arrival is not certain.
+ *
+ * An event whose label was not known yet is added without it.  Its correction waits in a queue
+ * until the label delay has passed, and then replaces the event as an UPDATE would.
+ */
+#include "postgres.h"
+
+#include "backtest/windows/as_of.h"
+#include "features/equal_times.h"
+#include "features/load/rebuild.h"
+
+typedef struct PastEvent
+{
+	uint64		number;			/* of its arrival */
+	RaEvent		event;			/* its values are a chunk of their own */
+} PastEvent;
+
+typedef struct Stack
+{
+	Size		n;
+	Size		room;
+	PastEvent  *events;
+} Stack;
+
+typedef struct Correction
+{
+	struct Correction *next;
+	bool		removes;		/* otherwise it adds the event */
+	PastEvent	past;			/* its values are NULL if they do not fit a window */
+} Correction;
+
+struct RaThen
+{
+	const RaWindowJob *job;
+	const RaEntity *entity;
+	MemoryContext cxt;
+	RaWindow   *window;			/* complete only after the last value that did not fit; or NULL */
+	int64		latest;			/* time of the last event; PG_INT64_MIN before the first one */
+	uint64		first;			/* arrival number of the first event, if certain; else 0 */
+	Stack		known;
+	Stack		late;
+	Correction *corrections;	/* in order of time */
+	Correction *last_correction;
+};
+
+static void move_to(RaThen *then, uint64 number);
+static void queue_correction(RaThen *then, const RaVisit *visit);
+static void apply_correction(RaThen *then);
+static PastEvent *find_known(const RaThen *then, const PastEvent *wanted);
+static void put_event(RaThen *then, const RaEvent *event);
+static void drop_settled(RaThen *then, uint64 floor, int64 horizon);
+static void push(Stack *stack, PastEvent event);
+static void clear_stack(Stack *stack);
+static PastEvent copy_event(const RaThen *then, const RaVisit *visit);
+static void free_values(const PastEvent *past);
+static RaWindow *new_window(const RaEntity *entity, uint32 capacity, int64 complete_from);
+
+
+RaThen *
+ra_then(const RaWindowJob *job, int entity, bool keeps_events)
+{
+	RaThen	   *then = palloc(sizeof(RaThen));
+
+	*then = (RaThen) {job, &job->fs->entities[entity], CurrentMemoryContext, NULL, PG_INT64_MIN};
+	if (keeps_events)
+		then->window = new_window(then->entity, 4, PG_INT64_MIN);
+	return then;
+}
+
+void
+ra_then_free(RaThen *then)
+{
+	while (then->corrections != NULL)
+	{
+		Correction *correction = then->corrections;
+
+		then->corrections = correction->next;
+		free_values(&correction->past);
+		pfree(correction);
+	}
+	clear_stack(&then->known);
+	clear_stack(&then->late);
+	if (then->window != NULL)
+		pfree(then->window);
+	pfree(then);
+}
+
+bool
+ra_then_as_of(RaThen *then, const RaArrival *arrival)
+{
+	uint64		number = arrival->number != 0 ? arrival->number : PG_UINT64_MAX;
+	MemoryContext caller = MemoryContextSwitchTo(then->cxt);
+
+	while (then->corrections != NULL &&
+		   then->corrections->past.event.time <= arrival->time - then->job->label_delay)
+	{
+		move_to(then, PG_UINT64_MAX);
+		apply_correction(then);
+	}
+	move_to(then, number);
+	MemoryContextSwitchTo(caller);
+	return then->entity->spec.earliest == 0 || then->first <= number;
+}
+
+/* Move events between the stacks, until the window has those up to this arrival number */
+static void
+move_to(RaThen *then, uint64 number)
+{
+	Stack	   *known = &then->known;
+	Stack	   *late = &then->late;
+
+	while (late->n > 0 && late->events[late->n - 1].number <= number)
+	{
+		PastEvent	past = late->events[--late->n];
+
+		put_event(then, &past.event);
+		push(known, past);
+	}
+	while (known->n > 0 && known->events[known->n - 1].number > number)
+	{
+		PastEvent	past = known->events[--known->n];
+
+		if (ra_window_remove(then->window, &then->entity->spec, past.event.time, past.event.key))
+			push(late, past);
+		else
+			free_values(&past);
+	}
+}
+
+void
+ra_then_add(RaThen *then, const RaVisit *visit)
+{
+	const RaEntity *entity = then->entity;
+	bool		corrects = (visit->flags & RA_VISIT_CORRECTS) != 0;
+	uint64		floor = then->job->floors[visit->row / RA_FLOOR_ROWS];
+	MemoryContext caller;
+
+	if (then->latest == PG_INT64_MIN && !corrects && ra_visit_is_certain(visit))
+		then->first = visit->arrival.number;
+	then->latest = visit->arrival.time;
+	if (then->window == NULL)
+		return;
+	caller = MemoryContextSwitchTo(then->cxt);
+	if (corrects)
+		queue_correction(then, visit);
+	else
+		put_event(then, &(RaEvent) {visit->arrival.time, visit->key, visit->measures});
+
+	/* a window of the earliest events cannot give one up, and its stack would never shrink */
+	if (!corrects && visit->measures != NULL && ra_visit_is_certain(visit) &&
+		visit->arrival.number > floor && entity->spec.earliest == 0)
+	{
+		if (then->known.n == then->known.room)
+			drop_settled(then, floor, visit->arrival.time - entity->max_span);
+		push(&then->known, copy_event(then, visit));
+	}
+	MemoryContextSwitchTo(caller);
+}
+
+/* Append a visit's correction to the queue */
+static void
+queue_correction(RaThen *then, const RaVisit *visit)
+{
+	Correction *correction = palloc(sizeof(Correction));
+
+	*correction = (Correction) {NULL, visit->flags & RA_VISIT_REMOVES, copy_event(then, visit)};
+	if (then->corrections == NULL)
+		then->corrections = correction;
+	else
+		then->last_correction->next = correction;
+	then->last_correction = correction;
+}
+
+/* Apply the first correction of the queue.  No event must be on the stack "late". */
+static void
+apply_correction(RaThen *then)
+{
+	Correction *correction = then->corrections;
+	RaEvent    *event = &correction->past.event;
+	PastEvent  *known = NULL;
+
+	then->corrections = correction->next;
+	if (correction->removes)
+		(void) ra_window_remove(then->window, &then->entity->spec, event->time, event->key);
+	else
+	{
+		put_event(then, event);
+		known = find_known(then, &correction->past);
+	}
+	free_values(known != NULL ? known : &correction->past);
+	if (known != NULL)
+		known->event = *event;
+	pfree(correction);
+}
+
+/* Return the event on the stack "known" that has the same arrival, time and key, or NULL */
+static PastEvent *
+find_known(const RaThen *then, const PastEvent *wanted)
+{
+	PastEvent  *events = then->known.events;
+	Size		lo = 0;
+
+	for (Size hi = then->known.n; lo < hi;)
+	{
+		Size		mid = lo + (hi - lo) / 2;
+
+		if (events[mid].number < wanted->number ||
+			(events[mid].number == wanted->number && events[mid].event.time < wanted->event.time))
+			lo = mid + 1;
+		else
+			hi = mid;
+	}
+	for (; lo < then->known.n && events[lo].event.time == wanted->event.time; lo++)
+	{
+		if (events[lo].event.key == wanted->event.key)
+			return &events[lo];
+	}
+	return NULL;
+}
+
+/*
+ * Add an event to the window.  If the event does not fit, replace the window with an empty,
+ * incomplete one.  Features are then computed from the table.
+ */
+static void
+put_event(RaThen *then, const RaEvent *event)
+{
+	const RaEntity *entity = then->entity;
+	RaWindow   *window = NULL;
+
+	if (then->window->count == then->window->capacity)
+		ra_window_trim(then->window, &entity->spec, event->time - entity->max_span);
+	if (event->values != NULL)
+		window = ra_window_append(then->window, &entity->spec, event);
+	if (window == NULL)
+	{
+		pfree(then->window);
+		window = new_window(entity, 4, then->latest);
+		clear_stack(&then->known);
+		clear_stack(&then->late);
+	}
+	then->window = window;
+}
+
+RaWindow *
+ra_then_load(RaThen *then, const RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
+			 int64 needed)
+{
+	if (then == NULL)
+		return new_window(&fs->entities[fs->lookups[lookup].entity], 0, PG_INT64_MIN);
+
+	/* keys that contain a NULL are all equal; the latest row counts, as in the worker */
+	(void) ra_remove_own_row(fs, look, lookup, then->window);
+	return then->window->complete_from <= needed ? then->window : NULL;
+}
+
+bool
+ra_then_has_expired(const RaThen *then, int64 time)
+{
+	return then->latest <= time - then->entity->max_span;
+}
+
+/*
+ * Drop the events from the full stack "known" that arrived by "floor" or have expired by "horizon".
+ * If few do, enlarge the stack, so that this is not repeated soon.
+ */
+static void
+drop_settled(RaThen *then, uint64 floor, int64 horizon)
+{
+	Stack	   *stack = &then->known;
+	Size		n = stack->n;
+
+	stack->n = 0;
+	for (Size i = 0; i < n; i++)
+	{
+		if (stack->events[i].number > floor && stack->events[i].event.time > horizon)
+			stack->events[stack->n++] = stack->events[i];
+		else
+			free_values(&stack->events[i]);
+	}
+	if (stack->n > n - n / 4)
+	{
+		stack->room *= 2;
+		stack->events = repalloc_huge(stack->events, stack->room * sizeof(PastEvent));
+	}
+}
+
+static void
+push(Stack *stack, PastEvent event)
+{
+	if (stack->n == stack->room)
+	{
+		stack->room = Max(2 * stack->room, 4);
+		stack->events = stack->events == NULL ? palloc(stack->room * sizeof(PastEvent)) :
+			repalloc_huge(stack->events, stack->room * sizeof(PastEvent));
+	}
+	stack->events[stack->n++] = event;
+}
+
+static void
+clear_stack(Stack *stack)
+{
+	for (Size i = 0; i < stack->n; i++)
+		free_values(&stack->events[i]);
+	if (stack->events != NULL)
+		pfree(stack->events);
+	*stack = (Stack) {0};
+}
+
+/* Return the event of a visit, with a copy of its values */
+static PastEvent
+copy_event(const RaThen *then, const RaVisit *visit)
+{
+	const RaWindowSpec *spec = &then->entity->spec;
+	PastEvent	past = {visit->arrival.number, {visit->arrival.time, visit->key}};
+
+	if (visit->measures != NULL)
+		past.event.values = ra_measures_copy(palloc(ra_measures_size(spec, visit->measures)), spec,
+											 visit->measures);
+	return past;
+}
+
+static void
+free_values(const PastEvent *past)
+{
+	if (past->event.values != NULL)
+		pfree(unconstify(RaValue *, past->event.values));
+}
+
+static RaWindow *
+new_window(const RaEntity *entity, uint32 capacity, int64 complete_from)
+{
+	return ra_window_init(palloc(ra_window_size(&entity->spec, NULL, capacity, 0)), &entity->spec,
+						  NULL, capacity, 0, complete_from);
+}

@@ -1,0 +1,79 @@
+/*
+ * job.h
+ *	  What it takes to compute the features of a partition, and what that finds.
+ */
+#ifndef RA_JOB_H
+#define RA_JOB_H
+
+#include "postgres.h"
+
+#include "backtest/doubts.h"
+#include "backtest/progress.h"
+#include "backtest/windows/needed.h"
+
+/* Windows are divided among this many partitions, by their hash */
+#define RA_PARTITIONS 32
+
+/* The names of a partition's spools */
+#define RA_VISITS_SPOOL "visits"
+#define RA_RESULTS_SPOOL "results"
+
+/* RaWindowJob.floors has an element for this many rows */
+#define RA_FLOOR_ROWS 1024
+
+/* How the stream's screens work; see screened.c */
+typedef struct RaScreenFacts
+{
+	bool		checked;		/* they can cause doubts; otherwise the rest is not set */
+	bool		checks_later;	/* a screen has concurrency pending or serial */
+	bool		has_serial;		/* the key has an integer column ... */
+	bool		has_sequence;	/* ... that the database fills in */
+	int64		live_from;		/* a row with an event time in this range may have been ... */
+	int64		live_until;		/* ... stamped during its transaction */
+} RaScreenFacts;
+
+/* parallel.c copies this to its workers, and must know of every pointer that they follow */
+typedef struct RaWindowJob
+{
+	RaFeatureSet *fs;
+	RaNeeded	needed;
+	int64		from;			/* as in RaHistory */
+	int64		to;
+	int64		label_delay;
+	bool		by_arrival;		/* the order of arrival counts */
+	bool		has_sequence;	/* RaVisit.serial comes from a sequence */
+	RaScreenFacts screens;
+	RaProgress *progress;		/* in shared memory */
+
+	/*
+	 * A late row is one that arrived before some row that the replay has passed.  For each block of
+	 * rows, this has the lowest arrival number among the late rows from that block on.
+	 */
+	uint64	   *floors;
+	Size		nfloors;
+} RaWindowJob;
+
+/* Stands for no row in RaFindings */
+#define RA_NO_ROW PG_UINT64_MAX
+
+/* The causes for warnings that windows show; see RaDoubts.  Rows are given by their numbers. */
+typedef struct RaFindings
+{
+	bool		first_seen;
+	bool		unordered[RA_ARRIVAL_KINDS];
+	uint64		overlapping[2]; /* by whether a transaction was prepared */
+	uint64		screened[RA_SCREEN_DOUBTS];
+} RaFindings;
+
+/* Return findings of nothing */
+static inline RaFindings
+ra_no_findings(void)
+{
+	RaFindings	findings = {.overlapping = {RA_NO_ROW, RA_NO_ROW}};
+
+	for (int i = 0; i < RA_SCREEN_DOUBTS; i++)
+		findings.screened[i] = RA_NO_ROW;
+	return findings;
+}
+
+#endif							/* RA_JOB_H */

@@ -1,0 +1,34 @@
+/*
+ * parallel.h
+ *	  Computes the partitions of a backtest, with parallel workers if that is worth it.
+ */
+#ifndef RA_PARALLEL_H
+#define RA_PARALLEL_H
+
+#include "postgres.h"
+
+#include "storage/dsm.h"
+#include "storage/shm_toc.h"
+
+#include "backtest/windows/job.h"
+#include "backtest/windows/spool.h"
+
+/* The temporary files of a backtest.  The last process to detach from the segment deletes them. */
+typedef struct RaBacktestFiles
+{
+	dsm_segment *segment;
+	FileSet    *files;
+} RaBacktestFiles;
+
+extern RaBacktestFiles ra_backtest_files(void);
+
+/*
+ * Replace each partition's spool of visits by one of its results, ready for reading.  A spool is
+ * NULL if the partition is empty.  "rows" is the number of rows that the visits come from.
+ */
+extern RaFindings ra_compute_partitions(RaWindowJob *job, RaBacktestFiles files,
+										RaSpool *spools[RA_PARTITIONS], uint64 rows);
+
+extern PGDLLEXPORT void ra_parallel_main(dsm_segment *segment, shm_toc *toc);
+
+#endif							/* RA_PARALLEL_H */

@@ -1,0 +1,102 @@
+/*
+ * resident.c
+ *	  The windows that the session itself keeps while it scores the rows of a backtest.
+ *
+ * needed.c says which these are.  A window is kept until all its events have expired.
+ */
+#include "postgres.h"
+
+#include "miscadmin.h"
+#include "utils/hsearch.h"
+
+#include "backtest/windows/resident.h"
+
+/* Expired windows are removed when there are more than this, and twice as many as last time */
+#define MIN_FORGET 1000
+
+typedef struct Entry
+{
+	uint64		entity;			/* hash key, with "hash" */
+	RaEntityHash hash;
+	RaThen	   *then;
+} Entry;
+
+struct RaResident
+{
+	const RaWindowJob *job;
+	MemoryContext cxt;
+	RaSpool    *visits;
+	RaVisit    *next;			/* the record of the next visit, or NULL */
+	HTAB	   *windows;
+	long		forget_at;
+};
+
+static void forget_expired(RaResident *resident, int64 time);
+
+
+RaResident *
+ra_resident(const RaWindowJob *job, RaSpool *visits)
+{
+	HASHCTL		ctl = {.keysize = offsetof(Entry, then), .entrysize = sizeof(Entry),
+	.hcxt = CurrentMemoryContext};
+	RaResident *resident = palloc(sizeof(RaResident));
+
+	*resident = (RaResident) {job, CurrentMemoryContext, visits, ra_spool_next(visits),
+		hash_create("risk_alert resident windows", MIN_FORGET, &ctl,
+					HASH_ELEM | HASH_BLOBS | HASH_CONTEXT),
+	MIN_FORGET};
+	return resident;
+}
+
+void
+ra_resident_advance(RaResident *resident, uint64 row)
+{
+	MemoryContext caller = MemoryContextSwitchTo(resident->cxt);
+
+	while (resident->next != NULL && resident->next->row < row)
+	{
+		RaVisit		visit;
+		Entry	   *entry;
+		bool		found;
+
+		CHECK_FOR_INTERRUPTS();
+		ra_visit_read(resident->next, resident->job->fs, &visit);
+		forget_expired(resident, visit.arrival.time);
+		entry = hash_search(resident->windows, &(Entry) {visit.entity, visit.hash}, HASH_ENTER,
+							&found);
+		if (!found)
+			entry->then = ra_then(resident->job, visit.entity, true);
+		(void) ra_then_as_of(entry->then, &visit.arrival);
+		ra_then_add(entry->then, &visit);
+		resident->next = ra_spool_next(resident->visits);
+	}
+	MemoryContextSwitchTo(caller);
+}
+
+RaThen *
+ra_resident_find(const RaResident *resident, int entity, RaEntityHash hash)
+{
+	const Entry *entry = hash_search(resident->windows, &(Entry) {entity, hash}, HASH_FIND, NULL);
+
+	return entry != NULL ? entry->then : NULL;
+}
+
+/* Free the windows whose events have all expired, if there are many windows */
+static void
+forget_expired(RaResident *resident, int64 time)
+{
+	HASH_SEQ_STATUS seq;
+	Entry	   *entry;
+
+	if (hash_get_num_entries(resident->windows) <= resident->forget_at)
+		return;
+	hash_seq_init(&seq, resident->windows);
+	while ((entry = hash_seq_search(&seq)) != NULL)
+	{
+		if (!ra_then_has_expired(entry->then, time))
+			continue;
+		ra_then_free(entry->then);
+		(void) hash_search(resident->windows, entry, HASH_REMOVE, NULL);
+	}
+	resident->forget_at = Max(2 * hash_get_num_entries(resident->windows), MIN_FORGET);
+}

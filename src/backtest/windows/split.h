@@ -1,0 +1,34 @@
+/*
+ * split.h
+ *	  The first pass of a backtest: reads the rows, and splits their visits into partitions.
+ */
+#ifndef RA_SPLIT_H
+#define RA_SPLIT_H
+
+#include "postgres.h"
+
+#include "backtest/order/stored_rows.h"
+#include "backtest/windows/job.h"
+#include "backtest/windows/spool.h"
+
+/* What the first pass leaves.  The spools are still open for writing. */
+typedef struct RaSplit
+{
+	RaSpool    *partitions[RA_PARTITIONS];	/* of visits; NULL if there are none */
+	RaSpool    *resident;		/* the visits that change the windows of RaNeeded.resident */
+	RaSpool    *rows;			/* the rows of the period, and earlier ones for hops() */
+	RaStoredRows *reader;		/* is closed, but can restore those rows */
+	uint64		nrows;			/* the number of rows that were read ... */
+	uint64		nspooled;		/* ... and of those in "rows" */
+	uint64		nvisits;
+} RaSplit;
+
+/*
+ * Read the rows that the period of doubts->history needs, and evaluate their entities and measures.
+ * "outputs" are the columns that a screen fills in.  The caller has set fs, needed and progress in
+ * *job, and this sets the rest.  The caller must be connected to SPI.
+ */
+extern RaSplit ra_split_rows(RaWindowJob *job, RaDoubts *doubts, const RaHidden *outputs,
+							 FileSet *files);
+
+#endif							/* RA_SPLIT_H */

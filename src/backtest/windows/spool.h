@@ -1,0 +1,45 @@
+/*
+ * spool.h
+ *	  A sequence of records that is written once and then read once, perhaps by another process.
+ */
+#ifndef RA_SPOOL_H
+#define RA_SPOOL_H
+
+#include "postgres.h"
+
+#include "storage/fileset.h"
+
+typedef struct RaSpool RaSpool;
+
+/* A block size that suits many spools side by side.  A larger record gets a block of its own. */
+#define RA_SPOOL_BLOCK ((Size) 16 * 1024)
+
+/*
+ * Create a spool for writing.  Its name and number identify it among the files.  It belongs to the
+ * current memory context and resource owner, so it outlives trials that begin later.
+ */
+extern RaSpool *ra_spool_create(FileSet *files, const char *name, int number, Size block_size);
+
+/*
+ * Append a record, and return it for the caller to fill in.  A record is a varlena whose header is
+ * already set, and is aligned for any type.  It is valid until the next call.
+ */
+extern void *ra_spool_append(RaSpool *spool, Size size);
+
+/* Finish writing, and begin to read */
+extern void ra_spool_rewind(RaSpool *spool);
+
+/* Finish writing, and free the spool.  One process can then read it with ra_spool_open(). */
+extern void ra_spool_export(RaSpool *spool);
+extern RaSpool *ra_spool_open(FileSet *files, const char *name, int number);
+
+/* Return the next record, or NULL at the end.  It is valid until the next block is read. */
+extern void *ra_spool_next(RaSpool *spool);
+
+/* Was that the last record of its block? */
+extern bool ra_spool_block_ends(const RaSpool *spool);
+
+/* Free the spool, and delete its file */
+extern void ra_spool_end(RaSpool *spool);
+
+#endif							/* RA_SPOOL_H */
