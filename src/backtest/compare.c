@@ -17,7 +17,7 @@
 #include "utils/jsonb.h"
 #include "utils/timestamp.h"
 
-#include "backtest/request.h"
+#include "backtest/kept/kept.h"
 #include "compat.h"
 #include "features/eval/identity.h"
 #include "features/json.h"
@@ -60,7 +60,7 @@ PG_FUNCTION_INFO_V1(ra_backtest_proposal);
 static Datum fetch_change(const char *query, int nargs, Oid *types, FunctionCallInfo fcinfo,
 						  char **stream);
 static void compare(FunctionCallInfo fcinfo, const char *stream, Datum definition, int period);
-static void warn_of_refusals(FunctionCallInfo fcinfo, const char *stream, int period);
+static void warn_of_refusals(const char *stream, const RaHistory *history);
 static void run_pass(Comparison *comparison, RaReplayed count);
 static bool begins_to_alert(Comparison *comparison, const RaScore *score);
 static Hit describe_hit(const RaBacktest *test, const RaRow *row, const RaScore *score);
@@ -74,7 +74,7 @@ static Datum examples_json(const List *hits);
 
 /*
  * backtest_changes(stream text, change text, from_time timestamptz, to_time timestamptz,
- * label text, label_delay interval, amount text)
+ * label text, label_delay interval, amount text, kept text)
  */
 Datum
 ra_backtest_changes(PG_FUNCTION_ARGS)
@@ -146,11 +146,12 @@ compare(FunctionCallInfo fcinfo, const char *stream, Datum definition, int perio
 
 	/* load the changed rules first, so that their errors come at once */
 	ra_backtest_begin(test, fcinfo, stream, period);
+	ra_backtest_use_kept(test, fcinfo, period, period + 5);
 	ra_backtest_read_label(test, fcinfo, period + 2);
 	changed = *test;
 	ra_backtest_use_definition(&changed, definition);
 
-	warn_of_refusals(fcinfo, stream, period);
+	warn_of_refusals(stream, &test->history);
 	run_pass(&comparison, count_present);
 	*test = changed;
 	run_pass(&comparison, count_changed);
@@ -166,13 +167,10 @@ compare(FunctionCallInfo fcinfo, const char *stream, Datum definition, int perio
 
 /* Refused rows are not in the table, so a rule that refuses would seem safe to drop */
 static void
-warn_of_refusals(FunctionCallInfo fcinfo, const char *stream, int period)
+warn_of_refusals(const char *stream, const RaHistory *history)
 {
-	Datum		args[3] = {
-		CStringGetTextDatum(stream),
-		PG_ARGISNULL(period) ? TimestampTzGetDatum(DT_NOBEGIN) : PG_GETARG_DATUM(period),
-		PG_ARGISNULL(period + 1) ? TimestampTzGetDatum(DT_NOEND) : PG_GETARG_DATUM(period + 1)
-	};
+	Datum		args[3] = {CStringGetTextDatum(stream), TimestampTzGetDatum(history->from),
+	TimestampTzGetDatum(history->to)};
 	int			level = ra_settings_enter();
 
 	SPI_connect();

@@ -30,6 +30,10 @@
 		ereport(WARNING, __VA_ARGS__); \
 	} while (0)
 
+/* Convert an event's key, or NULL, to a node and back */
+#define save_key(key) ((key) != NULL ? makeString(key) : NULL)
+#define restore_key(node) ((node) != NULL ? strVal(node) : NULL)
+
 /* Why the order of arrival is not known, by RaArrivalKind */
 static const char *const order_causes[RA_ARRIVAL_KINDS] = {
 	[RA_ARRIVAL_HISTORY] = "were restored from a dump",
@@ -181,6 +185,45 @@ ra_doubts_lost_arrival(const RaDoubts *doubts, const RaArrival *arrival, RaArriv
 	if (kind == RA_ARRIVAL_HISTORY)
 		return doubts->start.restored && arrival->time >= doubts->start.watched_at;
 	return kind >= RA_ARRIVAL_UPDATED;
+}
+
+List *
+ra_doubts_save(const RaDoubts *doubts)
+{
+	List	   *flags = list_make3_int(doubts->written_days != NULL || OidIsValid(doubts->attached),
+									   doubts->first_seen,
+									   doubts->arrivals != NULL && doubts->arrivals->pruned);
+	List	   *keys = list_make2(save_key(doubts->overlapping), save_key(doubts->prepared));
+
+	for (int kind = 0; kind < RA_ARRIVAL_KINDS; kind++)
+		flags = lappend_int(flags, doubts->unordered[kind]);
+	for (int doubt = 0; doubt < RA_SCREEN_DOUBTS; doubt++)
+	{
+		flags = lappend_int(flags, doubts->screened[doubt]);
+		keys = lappend(keys, save_key(doubts->screened_key[doubt]));
+	}
+	return list_make2(flags, keys);
+}
+
+bool
+ra_doubts_restore(RaDoubts *doubts, const List *saved)
+{
+	const List *flags = linitial(saved);
+	const List *keys = lsecond(saved);
+
+	doubts->first_seen = lsecond_int(flags);
+	if (doubts->arrivals != NULL)
+		doubts->arrivals->pruned |= lthird_int(flags);
+	doubts->overlapping = restore_key(linitial(keys));
+	doubts->prepared = restore_key(lsecond(keys));
+	for (int kind = 0; kind < RA_ARRIVAL_KINDS; kind++)
+		doubts->unordered[kind] = list_nth_int(flags, 3 + kind);
+	for (int doubt = 0; doubt < RA_SCREEN_DOUBTS; doubt++)
+	{
+		doubts->screened[doubt] = list_nth_int(flags, 3 + RA_ARRIVAL_KINDS + doubt);
+		doubts->screened_key[doubt] = restore_key(list_nth(keys, 2 + doubt));
+	}
+	return linitial_int(flags);
 }
 
 bool

@@ -85,6 +85,14 @@ extern void ra_doubts_screened(RaDoubts *doubts, RaScreenDoubt doubt, const RaRo
 extern bool ra_doubts_lost_arrival(const RaDoubts *doubts, const RaArrival *arrival,
 								   RaArrivalKind kind);
 
+/*
+ * Return what computing the features has found, as a list for nodeToString(), or add such findings.
+ * ra_doubts_restore() returns false if the rows before the period need not be passed to
+ * ra_doubts_row(), since they cause no doubts.
+ */
+extern List *ra_doubts_save(const RaDoubts *doubts);
+extern bool ra_doubts_restore(RaDoubts *doubts, const List *saved);
+
 /* Warn of each reason why the result may differ from the live one.  Returns false if none. */
 extern bool ra_doubts_report(RaDoubts *doubts);
 

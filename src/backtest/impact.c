@@ -14,7 +14,7 @@
 #include "utils/array.h"
 #include "utils/builtins.h"
 
-#include "backtest/request.h"
+#include "backtest/kept/kept.h"
 #include "compat.h"
 #include "features/eval/trial.h"
 #include "rules/load/condition.h"
@@ -60,7 +60,7 @@ static void put_candidate(const Impact *impact, const Candidate *candidate, Datu
 
 /*
  * rule_impact(stream text, condition text, from_time timestamptz, to_time timestamptz, label text,
- * label_delay interval, amount text)
+ * label_delay interval, amount text, kept text)
  */
 Datum
 ra_rule_impact(PG_FUNCTION_ARGS)
@@ -101,6 +101,7 @@ run(FunctionCallInfo fcinfo, const Datum *conditions, const bool *missing, int n
 
 	InitMaterializedSRF(fcinfo, 0);
 	ra_backtest_begin(test, fcinfo, ra_backtest_stream(fcinfo), 2);
+	ra_backtest_use_kept(test, fcinfo, 2, 7);
 	ra_backtest_read_label(test, fcinfo, 4);
 	ra_backtest_prepare(test);
 	for (int i = 0; i < n; i++)

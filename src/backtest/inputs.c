@@ -47,7 +47,6 @@ typedef struct Search
 } Search;
 
 static RaInputs examine_rule_set(RaRuleSet *rs, bool replace);
-static void add_feature_columns(RaInputs *inputs, const RaFeatureSet *fs);
 static void add_columns(RaInputs *inputs, const RaFeatureSet *fs, const ExprState *expr);
 static bool examine(RaInputs *inputs, const RaRuleSet *rs, const ExprState *expr,
 					const char *description);
@@ -91,9 +90,8 @@ ra_clock_set(TimestampTz time)
 static RaInputs
 examine_rule_set(RaRuleSet *rs, bool replace)
 {
-	RaInputs	inputs = {0};
+	RaInputs	inputs = ra_inputs_of_features(&rs->fs);
 
-	add_feature_columns(&inputs, &rs->fs);
 	for (RaModel *model = rs->models; model < rs->models + rs->nmodels; model++)
 	{
 		for (int i = 0; i < (int) model->compiled->ninputs; i++)
@@ -115,53 +113,65 @@ examine_rule_set(RaRuleSet *rs, bool replace)
 	return inputs;
 }
 
-/* Features are immutable, so only their columns matter */
-static void
-add_feature_columns(RaInputs *inputs, const RaFeatureSet *fs)
+/* Features are immutable, so only their columns and references matter */
+RaInputs
+ra_inputs_of_features(const RaFeatureSet *fs)
 {
+	RaInputs	inputs = {.columns = bms_make_singleton(fs->time_attno)};
 	ListCell   *lc;
 
-	inputs->columns = bms_add_member(inputs->columns, fs->time_attno);
-	foreach(lc, fs->computed)
-		add_columns(inputs, fs, ((RaComputed *) lfirst(lc))->state);
-	for (const RaFeature *feature = fs->features; feature < fs->features + fs->nfeatures; feature++)
-	{
-		add_columns(inputs, fs, feature->last != NULL ? feature->last->value.value : NULL);
-		add_columns(inputs, fs, feature->last != NULL ? feature->last->test.filter : NULL);
-	}
+	foreach(lc, ra_feature_expressions(fs))
+		add_columns(&inputs, fs, lfirst(lc));
 	for (const RaLookup *lookup = fs->lookups; lookup < fs->lookups + fs->nlookups; lookup++)
 	{
 		const RaEntity *entity = &fs->entities[lookup->entity];
 
-		inputs->columns = ra_columns_read(fs, &entity->columns, inputs->columns);
-		inputs->columns = ra_columns_read(fs, &lookup->columns, inputs->columns);
+		inputs.columns = ra_columns_read(fs, &entity->columns, inputs.columns);
+		inputs.columns = ra_columns_read(fs, &lookup->columns, inputs.columns);
 		if (entity->hops != NULL)
 		{
-			inputs->columns = bms_add_member(inputs->columns, entity->hops->next);
-			inputs->columns = bms_add_member(inputs->columns, entity->hops->target);
-			add_columns(inputs, fs, entity->hops->test.filter);
+			inputs.columns = bms_add_member(inputs.columns, entity->hops->next);
+			inputs.columns = bms_add_member(inputs.columns, entity->hops->target);
 		}
 		for (int m = 0; m < entity->spec.nmeasures; m++)
 		{
-			const RaMeasure *measure = &entity->measures[m];
-
-			if (measure->attno > 0)
-				inputs->columns = bms_add_member(inputs->columns, measure->attno);
-			add_columns(inputs, fs, measure->value);
-			add_columns(inputs, fs, measure->filter);
+			if (entity->measures[m].attno > 0)
+				inputs.columns = bms_add_member(inputs.columns, entity->measures[m].attno);
 		}
 	}
+	return inputs;
 }
 
-/* Add the references and the columns of the event that an expression reads; it may be NULL */
+List *
+ra_feature_expressions(const RaFeatureSet *fs)
+{
+	List	   *all = NIL;
+	ListCell   *lc;
+
+	foreach(lc, fs->computed)
+		all = lappend(all, ((RaComputed *) lfirst(lc))->state);
+	for (const RaFeature *feature = fs->features; feature < fs->features + fs->nfeatures; feature++)
+	{
+		if (feature->last != NULL)
+			all = lappend(lappend(all, feature->last->value.value), feature->last->test.filter);
+	}
+	for (const RaEntity *entity = fs->entities; entity < fs->entities + fs->nentities; entity++)
+	{
+		if (entity->hops != NULL)
+			all = lappend(lappend(all, entity->hops->test.filter), entity->hops->event_test.filter);
+		for (int m = 0; m < entity->spec.nmeasures; m++)
+			all = lappend(lappend(all, entity->measures[m].value), entity->measures[m].filter);
+	}
+	return list_difference_ptr(all, list_make1(NULL));
+}
+
+/* Add the references and the columns of the event that an expression reads */
 static void
 add_columns(RaInputs *inputs, const RaFeatureSet *fs, const ExprState *expr)
 {
 	Bitmapset  *used = NULL;
 	ListCell   *lc;
 
-	if (expr == NULL)
-		return;
 	pull_varattnos((Node *) expr->expr, 1, &used);
 	pull_varattnos((Node *) expr->expr, INNER_VAR, &used);	/* event.x, see features/last.h */
 	foreach(lc, ra_reference_params((Node *) expr->expr, NIL))

@@ -38,6 +38,12 @@ extern RaInputs ra_inputs_of_rules(RaRuleSet **rs, bool is_private);
 extern ExprState *ra_inputs_add(RaInputs *inputs, RaRuleSet *rs, ExprState *expr,
 								const char *description);
 
+/* Find the inputs of the features alone */
+extern RaInputs ra_inputs_of_features(const RaFeatureSet *fs);
+
+/* Return the ExprStates of all features, without those that a source evaluates */
+extern List *ra_feature_expressions(const RaFeatureSet *fs);
+
 /* Set what now(), CURRENT_DATE and the like return in those expressions */
 extern void ra_clock_set(TimestampTz time);
 

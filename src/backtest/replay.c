@@ -17,6 +17,9 @@
  * screen() scores a row before it fills in the score and the decision.  If rules or features read
  * those columns, the row is scored without them, as it was live.  The worker then scores the stored
  * row as well, so that result is used if it raises an alert with a worse result.
+ *
+ * A replay can also keep the features instead of scoring the rows, or read features that an earlier
+ * one has kept (kept/kept.c).
  */
 #include "postgres.h"
 
@@ -26,6 +29,7 @@
 #include "utils/memutils.h"
 #include "utils/snapmgr.h"
 
+#include "backtest/kept/chunks.h"
 #include "backtest/recorded.h"
 #include "backtest/replay.h"
 #include "backtest/sources.h"
@@ -54,7 +58,9 @@ typedef struct Replay
 	RaTimeline *wait_timeline;	/* the same for rules that wait, which always need it */
 	int64		overdue;		/* events that arrived after a wait of theirs had passed */
 	int64		over_budget;	/* evaluations for which a search of hops() gave up */
-	RaPastFeatures *features;
+	RaPastFeatures *features;	/* NULL if kept features are read */
+	RaChunks   *chunks;			/* kept features that are read or written, or NULL */
+	bool		keeps;			/* they are written */
 	const RaStoredRows *rows;
 	RaSourceWindows *sources;	/* the windows of other streams */
 	RaPrivateWindows *ahead;	/* those of rules that wait */
@@ -71,9 +77,12 @@ typedef struct Replay
 
 static void begin_replay(Replay *replay);
 static void replay_rows(Replay *replay);
+static void replay_kept(Replay *replay, MemoryContext row_cxt);
 static void report_doubts(Replay *replay);
 static void score_portion(Replay *replay, const RaStoredRow *rows, Size n, MemoryContext row_cxt);
+static void pass_kept(Replay *replay);
 static void score_row(Replay *replay, const RaRow *now);
+static void keep_features(Replay *replay, const RaRow *row, const RaRow *screened);
 static void set_moment(Replay *replay);
 static void evaluate_row(Replay *replay, const RaRow *row, bool screened);
 static void store_others(Replay *replay, bool known);
@@ -105,7 +114,8 @@ ra_replay(const RaHistory *history, RaReplayed then, RaReplayed now, void *arg)
 		ra_progress_end(replay.progress);
 	}
 	PG_END_TRY();
-	report_doubts(&replay);
+	if (!replay.keeps)
+		report_doubts(&replay);
 	SPI_finish();
 	ra_lists_forget_past();
 	ra_settings_leave(level);
@@ -134,7 +144,9 @@ begin_replay(Replay *replay)
 	replay->score.fired = palloc(Max(history->rs->nrules, 1) * sizeof(int));
 	ra_doubts_begin(&replay->doubts, history, replay->arrivals, start,
 					history->from < PG_INT64_MIN + span ? PG_INT64_MIN : history->from - span);
-	replay->recorded = ra_recorded_open(history, replay->arrivals, start.restored);
+	replay->keeps = history->kept != NULL && history->kept->writing;
+	if (!replay->keeps)
+		replay->recorded = ra_recorded_open(history, replay->arrivals, start.restored);
 }
 
 /* Compute the features of all rows, and score them */
@@ -143,7 +155,15 @@ replay_rows(Replay *replay)
 {
 	MemoryContext row_cxt = AllocSetContextCreate(CurrentMemoryContext, "risk_alert replayed row",
 												  ALLOCSET_DEFAULT_SIZES);
+	RaKept	   *kept = replay->history->kept;
 
+	if (kept != NULL && (replay->keeps || ra_kept_is_fresh(kept)))
+		replay->chunks = ra_chunks_open(replay->history);
+	if (replay->chunks != NULL && !replay->keeps)
+	{
+		replay_kept(replay, row_cxt);
+		return;
+	}
 	replay->features = ra_past_features(&replay->doubts, &replay->outputs, replay->sources,
 										replay->progress, &replay->rows);
 	for (;;)
@@ -154,8 +174,41 @@ replay_rows(Replay *replay)
 		if (n == 0)
 			break;
 		score_portion(replay, rows, n, row_cxt);
+		if (replay->keeps)
+			ra_chunks_flush(replay->chunks);
 	}
 	ra_past_features_end(replay->features);
+	if (replay->keeps)
+		kept->findings = MemoryContextStrdup(kept->test->cxt,
+											 nodeToString(list_make2(ra_doubts_save(&replay->doubts),
+																	 ra_sources_changed(replay->sources))));
+}
+
+/* Score all rows with their kept features */
+static void
+replay_kept(Replay *replay, MemoryContext row_cxt)
+{
+	const RaHistory *history = replay->history;
+	const List *findings = stringToNode(history->kept->findings);
+	bool		reads_earlier = ra_doubts_restore(&replay->doubts, linitial(findings));
+	RaStoredRows *reader = ra_stored_rows_open(replay->fs, replay->arrivals, history->columns,
+											   reads_earlier ? replay->doubts.first : history->from,
+											   history->to);
+
+	replay->rows = reader;
+	ra_sources_note_changed(replay->sources, lsecond(findings));
+	ra_progress_phase(replay->progress, RA_PHASE_READING, ra_stored_rows_expected(reader));
+	for (;;)
+	{
+		Size		n;
+		const RaStoredRow *rows = ra_stored_rows_next(reader, &n);
+
+		if (n == 0)
+			break;
+		score_portion(replay, rows, n, row_cxt);
+	}
+	ra_stored_rows_close(reader);
+	ra_chunks_close(replay->chunks);
 }
 
 /* Raise the warnings */
@@ -197,7 +250,10 @@ score_portion(Replay *replay, const RaStoredRow *rows, Size n, MemoryContext row
 			replay->stored = &rows[i];
 			replay->time = now.time;
 			ra_progress_add(replay->progress, 1);
-			ra_past_features_pass(replay->features, &rows[i], &now);
+			if (replay->features != NULL)
+				ra_past_features_pass(replay->features, &rows[i], &now);
+			else
+				pass_kept(replay);
 			if (now.time >= replay->history->from)
 				score_row(replay, &now);
 		}
@@ -213,6 +269,17 @@ score_portion(Replay *replay, const RaStoredRow *rows, Size n, MemoryContext row
 	MemoryContextSwitchTo(caller);
 }
 
+/* Move on to the current row, whose features are kept unless it lies before the period */
+static void
+pass_kept(Replay *replay)
+{
+	const RaStoredRow *stored = replay->stored;
+
+	ra_doubts_row(&replay->doubts, &stored->arrival, stored->kind, ra_longest_window(replay->fs));
+	if (replay->time >= replay->history->from)
+		ra_chunks_pass(replay->chunks, stored);
+}
+
 /* Score the current row, which has the present values "now", and call the callbacks */
 static void
 score_row(Replay *replay, const RaRow *now)
@@ -224,6 +291,11 @@ score_row(Replay *replay, const RaRow *now)
 	set_moment(replay);
 	replay->sources->arrival = ra_arrival_is_certain(replay->stored->kind) ?
 		replay->stored->arrival.number : 0;
+	if (replay->keeps)
+	{
+		keep_features(replay, row, screened);
+		return;
+	}
 	evaluate_row(replay, row, false);
 	if (screened != NULL)
 	{
@@ -246,6 +318,18 @@ score_row(Replay *replay, const RaRow *now)
 	replay->now(row, &replay->score, replay->arg);
 	if (replay->history->waited != NULL)
 		score_waits(replay, now);
+}
+
+/* Keep the features of the current row, and those that it had when it was screened, if any */
+static void
+keep_features(Replay *replay, const RaRow *row, const RaRow *screened)
+{
+	ra_past_features_store(replay->features, row, false);
+	ra_chunks_add(replay->chunks, replay->stored, false);
+	if (screened == NULL)
+		return;
+	ra_past_features_store(replay->features, screened, true);
+	ra_chunks_add(replay->chunks, replay->stored, true);
 }
 
 /* Set the clock and the lists to the moment at which the current row arrived */
@@ -277,7 +361,10 @@ set_moment(Replay *replay)
 static void
 evaluate_row(Replay *replay, const RaRow *row, bool screened)
 {
-	ra_past_features_store(replay->features, row, screened);
+	if (replay->features != NULL)
+		ra_past_features_store(replay->features, row, screened);
+	else
+		ra_chunks_store(replay->chunks, row, screened);
 	store_others(replay, false);
 	ra_score_rules(replay->history->rs, &replay->score);
 }

@@ -33,6 +33,8 @@ typedef struct RaHistory
 
 	bool		all_features;	/* the callbacks read all features, not only those of "inputs" */
 
+	struct RaKept *kept;		/* features to read, or to write instead of scoring; or NULL */
+
 	/* columns of the label that are expected to be updated; the caller warns of them if need be */
 	Bitmapset  *label_columns;
 

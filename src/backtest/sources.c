@@ -80,6 +80,33 @@ arrival_of(RaSourceWindows *windows, const RaFeatureSet *fs, const RaTableRows *
 	return 0;
 }
 
+List *
+ra_sources_changed(const RaSourceWindows *windows)
+{
+	List	   *stream_ids = NIL;
+	ListCell   *lc;
+
+	foreach(lc, (List *) windows->arg)
+	{
+		if (((Source *) lfirst(lc))->written_again)
+			stream_ids = lappend_int(stream_ids, ((Source *) lfirst(lc))->fs->stream_id);
+	}
+	return stream_ids;
+}
+
+void
+ra_sources_note_changed(RaSourceWindows *windows, const List *stream_ids)
+{
+	ListCell   *lc;
+
+	foreach(lc, (List *) windows->arg)
+	{
+		Source	   *source = lfirst(lc);
+
+		source->written_again |= list_member_int(stream_ids, source->fs->stream_id);
+	}
+}
+
 bool
 ra_sources_report(const RaSourceWindows *windows, int64 from, int64 to)
 {

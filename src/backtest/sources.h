@@ -12,6 +12,10 @@
 /* Return the windows for features over other streams.  The caller must be connected to SPI. */
 extern RaSourceWindows *ra_sources_begin(const RaFeatureSet *fs);
 
+/* Return the IDs of the sources of which changed rows were read, or add to them */
+extern List *ra_sources_changed(const RaSourceWindows *windows);
+extern void ra_sources_note_changed(RaSourceWindows *windows, const List *stream_ids);
+
 /*
  * Warn of sources whose rows in the replayed time have changed since.  Returns false if there is
  * none.

@@ -19,7 +19,7 @@
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
-#include "backtest/request.h"
+#include "backtest/kept/kept.h"
 #include "compat.h"
 #include "rules/load/condition.h"
 #include "rules/load/models.h"
@@ -62,7 +62,7 @@ static void put_event(const RaRow *row, const RaScore *score, void *arg);
 
 /*
  * training_data(stream text, inputs text[], label text, label_delay interval,
- * from_time timestamptz, to_time timestamptz)
+ * from_time timestamptz, to_time timestamptz, kept text)
  */
 Datum
 ra_training_data(PG_FUNCTION_ARGS)
@@ -77,6 +77,7 @@ ra_training_data(PG_FUNCTION_ARGS)
 		ereport(ERROR,
 				(errcode(ERRCODE_NULL_VALUE_NOT_ALLOWED),
 				 errmsg("inputs must not be null")));
+	ra_backtest_use_kept(test, fcinfo, 4, 6);
 	ra_backtest_read_label_only(test, fcinfo, 2);
 	ra_backtest_prepare(test);
 	compile_inputs(&training, PG_GETARG_ARRAYTYPE_P(1));

@@ -53,6 +53,10 @@ DECLARE
       list_add() list_remove() replace_list() file_lines() _list_add() _list_remove() _replace_list()
       _publish_entries() _publish_granted() _publish_replacement() _clean_values() _not_emptied()'],
 
+    -- keep features for backtests
+    ['risk_alert_admin risk_alert_analyst', 'keep_features() drop_kept_features() _drop_kept_features()'],
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'kept_features _kept_staleness()'],
+
     -- store events, which also takes privileges on the table
     ['risk_alert_admin risk_alert_scorer', 'decide() ingest() update_event()'],
 

@@ -23,36 +23,39 @@ REVOKE ALL ON FUNCTION risk_alert.backtest_events(text, timestamptz, timestamptz
 
 CREATE FUNCTION risk_alert.rule_impact(stream text, condition text, from_time timestamptz DEFAULT NULL,
                                        to_time timestamptz DEFAULT NULL, label text DEFAULT NULL,
-                                       label_delay interval DEFAULT NULL, amount text DEFAULT NULL)
+                                       label_delay interval DEFAULT NULL, amount text DEFAULT NULL,
+                                       kept text DEFAULT NULL)
     RETURNS TABLE (events bigint, fired bigint, new_alerts bigint, true_positives bigint, false_positives bigint,
                    new_true_positives bigint, "precision" float8, recall float8, errors bigint,
                    amount_caught numeric)
     LANGUAGE c STABLE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_rule_impact';
-COMMENT ON FUNCTION risk_alert.rule_impact(text, text, timestamptz, timestamptz, text, interval, text) IS
+COMMENT ON FUNCTION risk_alert.rule_impact(text, text, timestamptz, timestamptz, text, interval, text, text) IS
     'backtests a condition that is not a rule yet: for how many past events it is true, and what it would add to the '
     'current rules';
-REVOKE ALL ON FUNCTION risk_alert.rule_impact(text, text, timestamptz, timestamptz, text, interval, text) FROM PUBLIC;
+REVOKE ALL ON FUNCTION risk_alert.rule_impact(text, text, timestamptz, timestamptz, text, interval, text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.rule_variants(stream text, conditions text[], from_time timestamptz DEFAULT NULL,
                                          to_time timestamptz DEFAULT NULL, label text DEFAULT NULL,
-                                         label_delay interval DEFAULT NULL, amount text DEFAULT NULL)
+                                         label_delay interval DEFAULT NULL, amount text DEFAULT NULL,
+                                         kept text DEFAULT NULL)
     RETURNS TABLE (condition text, events bigint, fired bigint, new_alerts bigint, true_positives bigint,
                    false_positives bigint, new_true_positives bigint, "precision" float8, recall float8,
                    errors bigint, amount_caught numeric)
     LANGUAGE c STABLE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_rule_variants';
-COMMENT ON FUNCTION risk_alert.rule_variants(text, text[], timestamptz, timestamptz, text, interval, text) IS
+COMMENT ON FUNCTION risk_alert.rule_variants(text, text[], timestamptz, timestamptz, text, interval, text, text) IS
     'returns what rule_impact() does for each of up to 200 conditions, in one pass over the events';
-REVOKE ALL ON FUNCTION risk_alert.rule_variants(text, text[], timestamptz, timestamptz, text, interval, text) FROM PUBLIC;
+REVOKE ALL ON FUNCTION risk_alert.rule_variants(text, text[], timestamptz, timestamptz, text, interval, text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.backtest_changes(stream text, change text, from_time timestamptz DEFAULT NULL,
                                             to_time timestamptz DEFAULT NULL, label text DEFAULT NULL,
-                                            label_delay interval DEFAULT NULL, amount text DEFAULT NULL)
+                                            label_delay interval DEFAULT NULL, amount text DEFAULT NULL,
+                                            kept text DEFAULT NULL)
     RETURNS TABLE (item text, events bigint, frauds bigint, legitimate bigint, fraud_amount numeric, examples jsonb)
     LANGUAGE c VOLATILE PARALLEL UNSAFE ROWS 5 AS 'MODULE_PATHNAME', 'ra_backtest_changes';
-COMMENT ON FUNCTION risk_alert.backtest_changes(text, text, timestamptz, timestamptz, text, interval, text) IS
+COMMENT ON FUNCTION risk_alert.backtest_changes(text, text, timestamptz, timestamptz, text, interval, text, text) IS
     'compares the events that alert with the current rules and after a change, given as for propose_changes(). The '
     'items are all, present, changed, gained and lost';
-REVOKE ALL ON FUNCTION risk_alert.backtest_changes(text, text, timestamptz, timestamptz, text, interval, text) FROM PUBLIC;
+REVOKE ALL ON FUNCTION risk_alert.backtest_changes(text, text, timestamptz, timestamptz, text, interval, text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.backtest_proposal(proposal_id bigint, from_time timestamptz DEFAULT NULL,
                                              to_time timestamptz DEFAULT NULL, label text DEFAULT NULL,
@@ -215,11 +218,13 @@ AS $$
 BEGIN
     DELETE FROM risk_alert.row_change c WHERE TG_OP = 'TRUNCATE' OR c.stream_id = OLD.stream_id;
     DELETE FROM risk_alert.row_move m WHERE TG_OP = 'TRUNCATE' OR m.stream_id = OLD.stream_id;
+    PERFORM risk_alert_internal._drop_kept(ARRAY(
+        SELECT k.kept_id FROM risk_alert.kept_set k WHERE TG_OP = 'TRUNCATE' OR OLD.stream_id = ANY (k.streams)));
     RETURN NULL;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._delete_row_changes() IS
-    'internal: trigger function that deletes a stream''s rows of row_change and row_move';
+    'internal: trigger function that deletes a stream''s rows of row_change and row_move, and its kept features';
 
 CREATE TRIGGER delete_row_changes AFTER DELETE ON risk_alert.stream
     FOR EACH ROW EXECUTE FUNCTION risk_alert_internal._delete_row_changes();

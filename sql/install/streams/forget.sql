@@ -254,6 +254,7 @@ DECLARE
     listed record;
     mentioned record;
     counts bigint[];
+    kept_sets bigint;
 BEGIN
     -- 1. Find the person's events, the places that can show the column, and the person's alerts
     SELECT array_agg(m.event_key) FILTER (WHERE m.is_own) AS keys, array_agg(m.event_time) FILTER (WHERE m.is_own) AS times,
@@ -291,6 +292,8 @@ BEGIN
      WHERE t.stream_id = (who.stream).stream_id AND entity_column = ANY ((who.stream).key)
        AND t.key[array_position((who.stream).key, entity_column)] = ANY (who.spellings);
     listed := risk_alert_internal._forget_entries(who, lists);
+    kept_sets := risk_alert_internal._drop_kept(ARRAY(
+        SELECT k.kept_id FROM risk_alert.kept_set k WHERE (who.stream).stream_id = ANY (k.streams)));
 
     -- 3. Blank the value everywhere else
     mentioned := risk_alert_internal._forget_mentions(who);
@@ -303,6 +306,7 @@ BEGIN
         SELECT * FROM unnest(ARRAY['alerts made anonymous', 'notes on them', 'refused rows', 'mentions elsewhere',
                                    'keys of their events', 'snoozes', 'entries of lists', 'earlier entries of lists',
                                    'errors'], counts);
+    RETURN QUERY SELECT 'sets of kept features', kept_sets WHERE kept_sets > 0;
     RETURN QUERY
         SELECT 'kept: ' || k, 0::bigint
           FROM unnest(ARRAY(SELECT risk_alert_internal._leftovers(who)) || kept || listed.kept || mentioned.kept) k;
