@@ -168,7 +168,7 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._count_erasures(int[]) IS 'internal: how often forget() was called for streams';
 
--- forget() and unwatch() do not see a set that is still being made, so this drops it afterwards
+-- This also drops the sets of dropped tables, and those that forget() or unwatch() missed because they were being made
 CREATE FUNCTION risk_alert_internal._prune_kept() RETURNS bool
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -178,7 +178,7 @@ BEGIN
     DELETE FROM risk_alert.kept_set WHERE kept_id IN (
         SELECT k.kept_id FROM risk_alert.kept_set k
          WHERE k.expires_at <= now() OR k.erasures <> risk_alert_internal._count_erasures(k.streams)
-            OR NOT k.streams <@ ARRAY(SELECT s.stream_id FROM risk_alert.stream s)
+            OR NOT k.streams <@ ARRAY(SELECT s.stream_id FROM risk_alert.stream s JOIN pg_class c ON c.oid = s.relation)
            FOR UPDATE SKIP LOCKED);
     DELETE FROM risk_alert.kept_chunk WHERE ctid = ANY (ARRAY(
         SELECT c.ctid FROM risk_alert.kept_chunk c WHERE c.kept_id NOT IN (SELECT k.kept_id FROM risk_alert.kept_set k)

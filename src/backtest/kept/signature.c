@@ -119,7 +119,11 @@ hash_code(const RaFeatureSet *fs)
 		sum += hash_text(psprintf("%d %u %u", attno, TupleDescAttr(desc, attno - 1)->atttypid,
 								  TupleDescAttr(desc, attno - 1)->attcollation));
 	for (int r = 0; r < fs->nreferences; r++)
-		sum += (inputs.references & (1U << r)) != 0 ? fs->references[r].definition_hash : 0;
+	{
+		/* the identity begins with the reference's ID, which a changed rule set does not have */
+		if ((inputs.references & (1U << r)) != 0)
+			sum += hash_text(strstr(fs->references[r].identity, " of "));
+	}
 	foreach(lc, fs->sources)
 		sum += hash_code(lfirst(lc));
 	return sum;
