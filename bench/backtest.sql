@@ -61,3 +61,18 @@ BEGIN
     END IF;
 END
 $$;
+
+-- Events per second of a first rule_impact(), including keep_features(), and of one with another threshold
+CREATE FUNCTION bench.time_kept(OUT first_run float8, OUT changed float8) LANGUAGE plpgsql AS $$
+DECLARE
+    impact text := $q$SELECT * FROM risk_alert.rule_impact('payments', 'card_sum_1d > %s', kept => %L)$q$;
+    keeping float8 := bench.rate('kept', $q$SELECT risk_alert.keep_features('payments', 'bench')$q$);
+BEGIN
+    first_run := 1 / (1 / keeping + 1 / bench.rate('first_rule', format(impact, 500, 'bench')));
+    changed := bench.rate('changed_rule', format(impact, 600, 'bench'));
+    PERFORM bench.rate('computed', format(impact, 600, NULL)), risk_alert.drop_kept_features('payments', 'bench');
+    IF EXISTS (TABLE changed_rule EXCEPT TABLE computed) THEN
+        RAISE 'a condition has another result with kept features than without';
+    END IF;
+END
+$$;

@@ -28,17 +28,31 @@ SELECT 'list', list, 'list', NULL, NULL FROM risk_alert.stat_lists;
 -- route: read check_condition(stream, condition)
 SELECT events FROM risk_alert.rule_impact($1, $2, 'infinity', 'infinity');
 
--- route: slow backtest_rule(stream, rule, is_new, fields, from_time, to_time)
+-- Each user has one set of kept features for a stream.  Its period ends shortly before the present, or else new
+-- payments would make it stale at once.
+-- route: keep keep_features(stream, from_time, to_time, anew)
+SELECT w.kept, w.to_time
+FROM (SELECT 'workbench of ' || current_user AS kept,
+             CASE WHEN (SELECT last_event_time > now() FROM risk_alert.stat_streams WHERE stream = $1::text)
+                  THEN $3::timestamptz ELSE least($3::timestamptz, now() - interval '10 s') END AS to_time) w
+WHERE CASE WHEN $4::bool IS NOT TRUE AND (SELECT k.stale IS NULL FROM risk_alert.kept_features k
+                                           WHERE (k.stream, k.name, k.from_time, k.to_time) =
+                                                 ($1::text, w.kept, $2::timestamptz, w.to_time)) THEN true
+           ELSE risk_alert.keep_features($1::text, w.kept, $2::timestamptz, w.to_time, expires => '8 hours') >= 0 END;
+
+-- route: slow backtest_rule(stream, rule, is_new, fields, from_time, to_time, kept)
 SELECT * FROM risk_alert.backtest_changes($1::text,
          format('SELECT risk_alert.%s(%L, %L%s)', CASE WHEN $3::bool THEN 'create_rule' ELSE 'alter_rule' END,
                 $1::text, $2::text,
                 (SELECT string_agg(format(', %s => %L', field, $4::jsonb ->> field), '')
                  FROM unnest('{condition,points,severity,reason,status,rollout}'::text[]) field
                  WHERE $4::jsonb ->> field IS NOT NULL)),
-         from_time => $5, to_time => $6);
+         from_time => $5, to_time => $6,
+         kept => (SELECT name FROM risk_alert.kept_features WHERE stream = $1::text AND name = $7::text));
 
--- route: slow rule_variants(stream, conditions, from_time, to_time)
-SELECT * FROM risk_alert.rule_variants($1, ARRAY(SELECT jsonb_array_elements_text($2)), $3, $4);
+-- route: slow rule_variants(stream, conditions, from_time, to_time, kept)
+SELECT * FROM risk_alert.rule_variants($1::text, ARRAY(SELECT jsonb_array_elements_text($2)), $3, $4,
+         kept => (SELECT name FROM risk_alert.kept_features WHERE stream = $1::text AND name = $5::text));
 
 -- Does a condition hold for the events of one moment?
 -- route: slow test_moment(stream, condition, event_time)

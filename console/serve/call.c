@@ -83,7 +83,7 @@ static void send_cancel(PGconn *conn);
 void
 call_route(Session *session, const Route *route, const char *arguments, int client_socket, Reply *reply)
 {
-	bool		slow = route->kind == ROUTE_SLOW;
+	bool		slow = route->kind >= ROUTE_SLOW;
 	Connection *connection = slow ? &session->slow : &session->main;
 	Text		sql = {0};
 	Call		call = {
@@ -149,7 +149,7 @@ run_transaction(Call *call, const char *arguments, Text *sql)
 		fetched = fetch_rows(call);
 		call->cancel_at = 0;
 
-		if (fetched && kind == ROUTE_WRITE && !run_command(call, "COMMIT") &&
+		if (fetched && (kind == ROUTE_WRITE || kind == ROUTE_KEEP) && !run_command(call, "COMMIT") &&
 			PQtransactionStatus(call->conn) != PQTRANS_IDLE)
 			reply_refusal(call->reply, &commit_unknown);
 	}
@@ -341,7 +341,7 @@ is_unwanted(const Call *call)
 {
 	if (call->session->ended)
 		return true;
-	return call->route->kind == ROUTE_SLOW &&
+	return call->route->kind >= ROUTE_SLOW &&
 		(call->ticket != call->session->slow_ticket || serve_client_has_left(call->client_socket));
 }
 

@@ -126,7 +126,7 @@ load_file(const char *path, const char *contents)
 
 			for (const char *c = contents; c < start; c++)
 				line += *c == '\n';
-			serve_refuse_start("Write \"" HEADER " read|write|slow name(parameter, ...)\" and one statement.",
+			serve_refuse_start("Write \"" HEADER " read|write|slow|keep name(parameter, ...)\" and one statement.",
 							   "%s:%d: %s", path, line, problem);
 		}
 		routes = text_allocated(reallocarray(routes, nroutes + 1, sizeof(Route)));
@@ -138,7 +138,7 @@ load_file(const char *path, const char *contents)
 static const char *
 parse_header(const char **cursor, Route *route)
 {
-	static const char *const kinds[] = {"read ", "write ", "slow "};	/* in the order of RouteKind */
+	static const char *const kinds[] = {"read ", "write ", "slow ", "keep "};	/* in the order of RouteKind */
 	static const char *const built_in[] = {"cancel", "events", "login", "logout", "session"};
 
 	if (!begins_with(*cursor, HEADER))
@@ -147,7 +147,7 @@ parse_header(const char **cursor, Route *route)
 	*cursor += strspn(*cursor, " ");
 
 	for (route->kind = ROUTE_READ; !begins_with(*cursor, kinds[route->kind]); route->kind++)
-		if (route->kind == ROUTE_SLOW)
+		if (route->kind == ROUTE_KEEP)
 			return "unknown kind of route";
 	*cursor += strlen(kinds[route->kind]);
 

@@ -16,6 +16,7 @@ typedef enum RouteKind
 	ROUTE_READ,					/* in a read-only transaction */
 	ROUTE_WRITE,
 	ROUTE_SLOW,					/* on the second connection; can be cancelled, and is rolled back */
+	ROUTE_KEEP,					/* like ROUTE_SLOW, but it is committed */
 } RouteKind;
 
 typedef struct Route

@@ -13,7 +13,7 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
         global_lost: note; list_change: value; list_entry: value note; list_past: value note;
         proposal: note reason; refused_event: event_key entity reasons features event error;
         rule: suspended_for; rule_stat: last_error; snooze: entity reason; stream_stat: last_skip;
-        timer: event_id key'),
+        timer: event_id key; kept_chunk: data; kept_set: name findings'),
     ('discarded afterwards', 'queue_0: data; queue_1: data; queue_2: data;
         window_journal: window_key signature changes;
         window_summary: window_key changed signature entity summary'),

@@ -77,6 +77,14 @@ await run({
     await panel(ann, 'Alert 1').getByText('No longer fires').waitFor();
   },
 
+  'the features were kept once, and the backtest has read them': async () => {
+    assert.equal(
+      sql('SELECT name, stale, (SELECT max(kept_id) FROM risk_alert.kept_set) FROM risk_alert.kept_features'),
+      'workbench of ann||1',
+    );
+    assert.equal(await ann.getByText('kept features').count(), 0);
+  },
+
   'the draft survives a reload': async () => {
     await ann.reload();
     await eventually(() => figures(ann), [expectedFor(200), expectedFor(240)]);

@@ -17,7 +17,7 @@ CREATE TABLE risk_alert.kept_set (
     signed_label bigint NOT NULL,
     signed_rows bigint NOT NULL,
     findings    text NOT NULL,
-    streams     int[] NOT NULL,         -- the stream and its sources ...
+    streams     int[] NOT NULL,         -- the stream, and those that it reads ...
     erasures    bigint NOT NULL,        -- ... and how often forget() had been called for them
     UNIQUE (stream_id, name)
 );

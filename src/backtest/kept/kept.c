@@ -25,7 +25,6 @@
 #include "backtest/kept/kept.h"
 #include "backtest/kept/signature.h"
 #include "features/eval/identity.h"
-#include "features/spread/placement.h"
 #include "guc.h"
 #include "rules/load/config.h"
 #include "rules/load/version.h"
@@ -103,10 +102,10 @@ store_set(const RaKept *kept, Datum expires)
 		CStringGetTextDatum(kept->findings), Int64GetDatum(kept->id),
 		ObjectIdGetDatum(kept->owner), Int64GetDatum(kept->events), Int64GetDatum(kept->bytes),
 		BoolGetDatum(kept->by_time), Int64GetDatum(kept->signed_features),
-		Int64GetDatum(kept->signed_label), Int64GetDatum(kept->signed_rows), (Datum) 0
+		Int64GetDatum(kept->signed_label), Int64GetDatum(kept->signed_rows), 0, 0
 	};
 	Oid			types[] = {TEXTOID, TIMESTAMPTZOID, TIMESTAMPTZOID, INTERVALOID, INTERVALOID, TEXTOID,
-	INT8OID, OIDOID, INT8OID, INT8OID, BOOLOID, INT8OID, INT8OID, INT8OID, INT8OID};
+	INT8OID, OIDOID, INT8OID, INT8OID, BOOLOID, INT8OID, INT8OID, INT8OID, INT4ARRAYOID, INT8OID};
 	char		nulls[lengthof(args)];
 	ListCell   *lc;
 
@@ -116,12 +115,14 @@ store_set(const RaKept *kept, Datum expires)
 	nulls[4] = test->history.delay > 0 ? ' ' : 'n';
 
 	/* with the snapshot of the rows, so that a later call of forget() does not count */
-	ra_kept_query(psprintf("SELECT risk_alert_internal._count_erasures('{%s}')", streams), true,
-				  0, NULL, NULL, NULL);
-	args[lengthof(args) - 1] = value_at(1);
-	ra_kept_query(psprintf("SELECT risk_alert_internal._end_keeping(ROW($7, %d, $1, $2, $3, $5, $8,"
-						   " now(), clock_timestamp() + $4, $9, $10, $11, $12, $13, $14, $6, '{%s}',"
-						   " $15))", fs->stream_id, streams), false,
+	ra_kept_query(psprintf("SELECT ids, risk_alert_internal._count_erasures(ids)"
+						   " FROM array_cat('{%s}', ARRAY(SELECT s.stream_id FROM risk_alert.stream s"
+						   " JOIN risk_alert.reference r USING (relation) WHERE r.stream_id IN (%s))) ids",
+						   streams, streams), true, 0, NULL, NULL, NULL);
+	args[lengthof(args) - 2] = value_at(1);
+	args[lengthof(args) - 1] = value_at(2);
+	ra_kept_query("SELECT risk_alert_internal._end_keeping(ROW($7, $15[1], $1, $2, $3, $5, $8, now(),"
+				  " clock_timestamp() + $4, $9, $10, $11, $12, $13, $14, $6, $15, $16))", false,
 				  lengthof(args), types, args, nulls);
 }
 

@@ -34,6 +34,7 @@ my %special = (
 	create_list => { list => 'trusted' },
 	create_rule => {
 		rule => 'new_rule', entity => 'card_id', severity => 'low', status => 'shadow', rollout => 100, priority => 0 },
+	keep_features => { to_time => "$yesterday 12:00Z" },
 	propose_version => { version => 6 },
 	reject => { proposal_id => 2 },
 	reopen => { alert_id => 1 },

@@ -58,6 +58,8 @@ my %values = (
 	'risk_alert_internal._subject' => [ q{risk_alert_internal._find_subject('payments', 'card_id', '{1}')},
 		q{jsonb_populate_record(NULL::risk_alert_internal._subject, '{}')},
 		q{jsonb_populate_record(NULL::risk_alert_internal._subject, '{"type": 4294967295, "value": "x"}')} ],
+	'risk_alert.kept_set' => [ map { "jsonb_populate_record(NULL::risk_alert.kept_set, '$_')" } '{"stream_id": 1, "name": "x"}', '{}',
+		'{"owner": 4294967295}' ],
 	'anyelement' => [ 1, q{'{}'::jsonb}, "to_jsonb($long)" ],
 	'anycompatible' => [ 1, q{''::text}, $long ],
 	'record' => [ 'ROW(1, 1, 1, now())::payments', 'ROW()', "ROW($long)" ],

@@ -340,6 +340,7 @@ export interface Rows {
 
   vocabulary: Word;
   check_condition: unknown;
+  keep_features: { kept: string; to_time: string };
   backtest_rule: Comparison;
   rule_variants: Variant;
   test_moment: { events: Num; fired: Num };

@@ -9,11 +9,11 @@ import { axis, Chart, type Colour } from '../../ui/Chart';
 import { Select } from '../../ui/controls';
 import { Empty } from '../../ui/messages';
 import { Panel, Running, SlowRows } from '../../ui/Panel';
-import type { Period } from './Backtest';
+import type { Kept } from './kept';
 
 interface Props {
   stream: Stream;
-  period: Period;
+  params: Kept['params'];
   /** The latest condition without mistakes, or what the slider has made of it */
   condition: string;
   /** The condition of the saved rule */
@@ -87,7 +87,7 @@ function Curve({
   );
 }
 
-export function Tuner({ stream, period, condition, original, outdated, waiting, onChange }: Props) {
+export function Tuner({ stream, params, condition, original, outdated, waiting, onChange }: Props) {
   const found = thresholds(condition);
   const [index, setIndex] = useState<number>();
   const at = Math.min(index ?? Infinity, found.length - 1);
@@ -107,7 +107,7 @@ export function Tuner({ stream, period, condition, original, outdated, waiting, 
   const conditions = values.map((value) => `${scale?.of.before}${value}${scale?.of.after}`);
   const curve = useSlowRoute(
     'rule_variants',
-    threshold && scale && !waiting ? { stream: stream.stream, conditions, ...period.params } : null,
+    threshold && scale && params && !waiting ? { stream: stream.stream, conditions, ...params } : null,
     stream.version,
   );
   const rows = conditions.map((text) => curve.query.data?.rows.find((row) => row.condition === text));

@@ -9,13 +9,14 @@ import { intervalText, SEVERITIES } from '../../lib/format';
 import { navigate, url, useParams } from '../../lib/router';
 import { Button, Field, Select } from '../../ui/controls';
 import { Icon } from '../../ui/Icon';
-import { Denied, Empty, Failure } from '../../ui/messages';
+import { Denied, Empty, Failure, Loading } from '../../ui/messages';
 import { Page, StreamSelect, WithStream } from '../../ui/Page';
 import { Panel, Rows, Running, SlowRows } from '../../ui/Panel';
 import { integerNames } from '../../ui/Sql';
 import { Table } from '../../ui/Table';
 import { Examples, Figures, PeriodFields, usePeriod } from './Backtest';
 import { changesOf, type Draft, meaningOf, NEW_RULE, problemOf, useCheck, useDraft } from './draft';
+import { useKept } from './kept';
 import { Origin } from './Origin';
 import { Save } from './Save';
 import { Tuner } from './Tuner';
@@ -93,7 +94,7 @@ function Bench({ stream, rules, rule, words }: { stream: Stream; rules: Rule[]; 
           },
     [rule, words],
   );
-  const { draft, settled, set, reset } = useDraft(saved);
+  const { draft, settled, set: setField, reset } = useDraft(saved);
   const { check, good } = useCheck(stream.stream, settled.condition);
   const typing = draft.condition !== settled.condition;
   const mistake = useMemo(
@@ -123,19 +124,24 @@ function Bench({ stream, rules, rule, words }: { stream: Stream; rules: Rule[]; 
   const denied =
     cannotPropose(useViewer()) && 'Trying a change of all rules needs the role risk_alert_analyst or risk_alert_admin.';
   const ready = !denied && check.isSuccess && !problemOf(settled);
+  const kept = useKept(stream, period, ready);
   const backtest = useSlowRoute(
     'backtest_rule',
-    !ready
+    !ready || !kept.params
       ? null
       : {
           stream: stream.stream,
           rule: rule?.rule ?? `new_rule_${stream.version}`,
           is_new: !rule,
           fields: { condition, points: points ?? settled.points, status, rollout },
-          ...period.params,
+          ...kept.params,
         },
     stream.version,
   );
+  const set: typeof setField = (...change) => {
+    kept.renew(backtest);
+    setField(...change);
+  };
   const outdated = draft !== settled && JSON.stringify(draft) !== JSON.stringify(settled);
   const sliding = shapeOf(draft.condition) === shapeOf(good);
 
@@ -207,7 +213,7 @@ function Bench({ stream, rules, rule, words }: { stream: Stream; rules: Rule[]; 
           </Panel>
           <Tuner
             stream={stream}
-            period={period}
+            params={kept.params}
             condition={sliding ? draft.condition : good}
             original={saved.condition}
             outdated={!sliding}
@@ -221,7 +227,7 @@ function Bench({ stream, rules, rule, words }: { stream: Stream; rules: Rule[]; 
             sql={[backtest.query]}
             tools={
               <>
-                <Running of={[backtest]} />
+                <Running of={[kept.slow, backtest]} />
                 <PeriodFields period={period} />
               </>
             }
@@ -230,6 +236,8 @@ function Bench({ stream, rules, rule, words }: { stream: Stream; rules: Rule[]; 
               <Denied reason={denied} />
             ) : !ready && problem ? (
               <Empty>{problem}</Empty>
+            ) : ready && !kept.params ? (
+              <SlowRows of={kept.slow}>{() => <Loading />}</SlowRows>
             ) : (
               <SlowRows of={backtest} outdated={outdated}>
                 {(rows) => <Figures rows={rows} stream={stream} period={period} />}
