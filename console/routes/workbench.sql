@@ -28,13 +28,14 @@ SELECT 'list', list, 'list', NULL, NULL FROM risk_alert.stat_lists;
 -- route: read check_condition(stream, condition)
 SELECT events FROM risk_alert.rule_impact($1, $2, 'infinity', 'infinity');
 
--- Each user has one set of kept features for a stream.  Its period ends shortly before the present, or else new
--- payments would make it stale at once.
+-- Each user has one set of kept features for a stream.  New payments would make it stale at once, so its period ends
+-- at the present, or on a busy stream before the payments that are still being committed.
 -- route: keep keep_features(stream, from_time, to_time, anew)
 SELECT w.kept, w.to_time
 FROM (SELECT 'workbench of ' || current_user AS kept,
-             CASE WHEN (SELECT last_event_time > now() FROM risk_alert.stat_streams WHERE stream = $1::text)
-                  THEN $3::timestamptz ELSE least($3::timestamptz, now() - interval '10 s') END AS to_time) w
+             least($3::timestamptz, (SELECT now() - CASE WHEN processed > 10000 THEN interval '10 s' ELSE '0' END
+                                     FROM risk_alert.stat_streams
+                                     WHERE stream = $1::text AND (last_event_time > now()) IS NOT TRUE)) AS to_time) w
 WHERE CASE WHEN $4::bool IS NOT TRUE AND (SELECT k.stale IS NULL FROM risk_alert.kept_features k
                                            WHERE (k.stream, k.name, k.from_time, k.to_time) =
                                                  ($1::text, w.kept, $2::timestamptz, w.to_time)) THEN true

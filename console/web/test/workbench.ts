@@ -117,6 +117,20 @@ await run({
     await eventually(() => figures(ann), [expectedFor(200), expectedFor(240)]);
   },
 
+  'stale features are reported and not used, and a refusal to keep them goes unnoticed': async () => {
+    sql('UPDATE payments SET amount = amount WHERE payment_id = 500');
+    await ann.getByLabel('Points').fill('62');
+    await panel(ann, 'Backtest').getByText('rows have changed').waitFor();
+    await eventually(() => figures(ann), [expectedFor(200), expectedFor(240)]);
+
+    sql('REVOKE EXECUTE ON FUNCTION risk_alert.keep_features FROM risk_alert_analyst');
+    await ann.reload();
+    await ann.getByLabel('Points').fill('61');
+    await eventually(() => figures(ann), [expectedFor(200), expectedFor(240)]);
+    assert.equal(await ann.getByText(/kept features|permission denied/).count(), 0);
+    sql('GRANT EXECUTE ON FUNCTION risk_alert.keep_features TO risk_alert_analyst');
+  },
+
   'the analyst proposes the change, and cannot approve it': async () => {
     const before = savedCondition();
 
