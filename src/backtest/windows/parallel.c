@@ -32,7 +32,7 @@ typedef struct Task
 	dsm_handle	files;
 	pg_atomic_uint32 next;		/* the first partition that nobody has taken */
 	bool		has_visits[RA_PARTITIONS];
-	RaFindings	findings[RA_PARTITIONS];
+	RaFindings	findings[RA_PARTITIONS];	/* of the session, then of each worker */
 	Size		job_size;
 	char		job[FLEXIBLE_ARRAY_MEMBER];
 } Task;
@@ -68,6 +68,7 @@ ra_compute_partitions(RaWindowJob *job, RaBacktestFiles files, RaSpool *spools[R
 					  uint64 rows)
 {
 	RaFindings	findings = ra_no_findings();
+	RaPartitions *state;
 	int			nworkers = -1;	/* the session takes a partition too */
 
 	for (int p = 0; p < RA_PARTITIONS; p++)
@@ -78,6 +79,7 @@ ra_compute_partitions(RaWindowJob *job, RaBacktestFiles files, RaSpool *spools[R
 		compute_in_parallel(job, files, spools, nworkers, &findings);
 		return findings;
 	}
+	state = ra_partitions_begin(job, &findings);
 	for (int p = 0; p < RA_PARTITIONS; p++)
 	{
 		RaSpool    *visits = spools[p];
@@ -86,9 +88,10 @@ ra_compute_partitions(RaWindowJob *job, RaBacktestFiles files, RaSpool *spools[R
 			continue;
 		spools[p] = ra_spool_create(files.files, RA_RESULTS_SPOOL, p, RA_SPOOL_BLOCK);
 		ra_spool_rewind(visits);
-		ra_partition_compute(job, visits, spools[p], &findings);
+		ra_partition_compute(state, visits, spools[p]);
 		ra_spool_rewind(spools[p]);
 	}
+	ra_partitions_end(state);
 	return findings;
 }
 
@@ -161,6 +164,8 @@ ra_parallel_main(dsm_segment *segment, shm_toc *toc)
 static void
 take_partitions(const RaWindowJob *job, Task *task, FileSet *files)
 {
+	RaPartitions *state = ra_partitions_begin(job, &task->findings[ParallelWorkerNumber + 1]);
+
 	for (int p; (p = (int) pg_atomic_fetch_add_u32(&task->next, 1)) < RA_PARTITIONS;)
 	{
 		RaSpool    *results;
@@ -168,10 +173,10 @@ take_partitions(const RaWindowJob *job, Task *task, FileSet *files)
 		if (!task->has_visits[p])
 			continue;
 		results = ra_spool_create(files, RA_RESULTS_SPOOL, p, RA_SPOOL_BLOCK);
-		ra_partition_compute(job, ra_spool_open(files, RA_VISITS_SPOOL, p), results,
-							 &task->findings[p]);
+		ra_partition_compute(state, ra_spool_open(files, RA_VISITS_SPOOL, p), results);
 		ra_spool_export(results);
 	}
+	ra_partitions_end(state);
 }
 
 /* Merge findings, keeping the first row of each kind */

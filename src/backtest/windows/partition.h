@@ -32,11 +32,16 @@ ra_partition_of(int entity, RaEntityHash hash)
 	return (int) ((hash.h[1] + entity) % RA_PARTITIONS);
 }
 
+typedef struct RaPartitions RaPartitions;
+
+/* Prepare this process to compute partitions, one after another, and to add to *findings */
+extern RaPartitions *ra_partitions_begin(const RaWindowJob *job, RaFindings *findings);
+extern void ra_partitions_end(RaPartitions *state);
+
 /*
  * Carry out the visits, which are in the order of their rows, and end their spool.  Appends the
- * RaResults to "results" in the same order, and adds to *findings.  No expression is evaluated.
+ * RaResults to "results" in the same order.  No expression is evaluated.
  */
-extern void ra_partition_compute(const RaWindowJob *job, RaSpool *visits, RaSpool *results,
-								 RaFindings *findings);
+extern void ra_partition_compute(RaPartitions *state, RaSpool *visits, RaSpool *results);
 
 #endif							/* RA_PARTITION_H */

@@ -2,7 +2,7 @@
  * spool.c
  *	  A sequence of records that is written once and then read once, perhaps by another process.
  *
- * Records are collected in blocks, and each block goes to a temporary file after its length.  So
+ * Records are collected in blocks, and each block goes to a temporary file after its size.  So
  * records are written and read in place, which a tuplestore does not allow.  A spool of one block
  * needs no file unless it is exported.
  */
@@ -10,9 +10,9 @@
 
 #include <fcntl.h>
 
-#include "storage/buffile.h"
-#include "utils/memutils.h"
+#include "storage/fd.h"
 #include "utils/resowner.h"
+#include "utils/wait_event.h"
 
 #include "backtest/windows/spool.h"
 
@@ -21,10 +21,11 @@ struct RaSpool
 	FileSet    *files;
 	char		name[NAMEDATALEN];
 	ResourceOwner owner;
-	BufFile    *file;			/* NULL until a block has been written */
-	char	   *block;
+	File		file;			/* 0 until a block has been written */
+	off_t		position;
+	char	   *block;			/* has room for a size before its records, and for one after them */
 	Size		room;
-	Size		used;
+	Size		used;			/* by records */
 	Size		next;			/* offset of the next record to read */
 };
 
@@ -32,6 +33,12 @@ static void make_room(RaSpool *spool, Size size);
 static void write_block(RaSpool *spool);
 static bool read_block(RaSpool *spool);
 
+/* Return the address at an offset into the block's records */
+static inline char *
+block_at(const RaSpool *spool, Size offset)
+{
+	return spool->block + sizeof(uint64) + offset;
+}
 
 RaSpool *
 ra_spool_create(FileSet *files, const char *name, int number, Size block_size)
@@ -39,7 +46,7 @@ ra_spool_create(FileSet *files, const char *name, int number, Size block_size)
 	RaSpool    *spool = palloc(sizeof(RaSpool));
 
 	*spool = (RaSpool) {.files = files, .owner = CurrentResourceOwner, .room = block_size};
-	spool->block = palloc(block_size);
+	spool->block = palloc(block_size + 2 * sizeof(uint64));
 	snprintf(spool->name, sizeof(spool->name), "%s%d", name, number);
 	return spool;
 }
@@ -56,7 +63,7 @@ ra_spool_append(RaSpool *spool, Size size)
 			write_block(spool);
 		make_room(spool, size);
 	}
-	record = spool->block + spool->used;
+	record = block_at(spool, spool->used);
 	spool->used += size;
 	SET_VARSIZE(record, size);
 	return record;
@@ -68,48 +75,52 @@ make_room(RaSpool *spool, Size size)
 {
 	if (size <= spool->room)
 		return;
-	spool->block = repalloc(spool->block, size);
+	spool->block = repalloc(spool->block, size + 2 * sizeof(uint64));
 	spool->room = size;
 }
 
-/* Write the block to the file, which is created if necessary, and empty the block */
+/* Write the block to the file, which is created if necessary.  An empty block ends the file. */
 static void
 write_block(RaSpool *spool)
 {
-	if (spool->file == NULL)
+	int			size = (int) (sizeof(uint64) + spool->used);
+
+	if (spool->file == 0)
 	{
-		MemoryContext caller = MemoryContextSwitchTo(GetMemoryChunkContext(spool));
 		ResourceOwner owner = CurrentResourceOwner;
 
 		CurrentResourceOwner = spool->owner;
-		spool->file = BufFileCreateFileSet(spool->files, spool->name);
+		spool->file = FileSetCreate(spool->files, spool->name);
 		CurrentResourceOwner = owner;
-		MemoryContextSwitchTo(caller);
 	}
-	if (spool->used == 0)
-		return;
-	BufFileWrite(spool->file, &spool->used, sizeof(spool->used));
-	BufFileWrite(spool->file, spool->block, spool->used);
+	*(uint64 *) spool->block = spool->used;
+	if (FileWrite(spool->file, spool->block, size, spool->position, WAIT_EVENT_BUFFILE_WRITE) != size)
+		ereport(ERROR,
+				(errcode_for_file_access(),
+				 errmsg("could not write to file \"%s\": %m", FilePathName(spool->file)),
+				 errhint("A backtest needs temporary files. Choose a shorter period, or set "
+						 "temp_tablespaces to a disk with more room.")));
+	spool->position += size;
 	spool->used = 0;
 }
 
 void
 ra_spool_rewind(RaSpool *spool)
 {
-	if (spool->file == NULL)
+	if (spool->file == 0)
 		return;
+	if (spool->used > 0)
+		write_block(spool);
 	write_block(spool);
-	if (BufFileSeek(spool->file, 0, 0, SEEK_SET) != 0)
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not rewind a temporary file of a backtest")));
+	spool->position = 0;
 }
 
 void
 ra_spool_export(RaSpool *spool)
 {
 	write_block(spool);
-	BufFileClose(spool->file);
+	ra_spool_rewind(spool);
+	FileClose(spool->file);
 	pfree(spool->block);
 	pfree(spool);
 }
@@ -119,7 +130,11 @@ ra_spool_open(FileSet *files, const char *name, int number)
 {
 	RaSpool    *spool = ra_spool_create(files, name, number, RA_SPOOL_BLOCK);
 
-	spool->file = BufFileOpenFileSet(files, spool->name, O_RDONLY, false);
+	spool->file = FileSetOpen(files, spool->name, O_RDONLY);
+	if (spool->file <= 0)
+		ereport(ERROR,
+				(errcode_for_file_access(),
+				 errmsg("could not open temporary file \"%s\" of a backtest: %m", spool->name)));
 	return spool;
 }
 
@@ -128,9 +143,12 @@ ra_spool_next(RaSpool *spool)
 {
 	char	   *record;
 
-	if (spool->next == spool->used && !read_block(spool))
-		return NULL;
-	record = spool->block + spool->next;
+	while (spool->next == spool->used)
+	{
+		if (!read_block(spool))
+			return NULL;
+	}
+	record = block_at(spool, spool->next);
 	spool->next += VARSIZE(record);
 	return record;
 }
@@ -141,22 +159,27 @@ ra_spool_block_ends(const RaSpool *spool)
 	return spool->next == spool->used;
 }
 
-/* Read the next block.  Returns false at the end of the spool. */
+/*
+ * Read the next block's records, and the size of the block after it.  The first call reads only a
+ * size.  Returns false at the end of the spool.
+ */
 static bool
 read_block(RaSpool *spool)
 {
-	Size		size;
-	Size		got = spool->file != NULL ? BufFileRead(spool->file, &size, sizeof(size)) : 0;
+	Size		records = spool->position > 0 ? *(uint64 *) block_at(spool, spool->used) : 0;
+	int			size = (int) (records + sizeof(uint64));
 
-	if (got == 0)
+	if (spool->file == 0 || (spool->position > 0 && records == 0))
 		return false;
-	if (got == sizeof(size))
-		make_room(spool, size);
-	if (got != sizeof(size) || BufFileRead(spool->file, spool->block, size) != size)
+	make_room(spool, records);
+	errno = EIO;				/* in case the file is too short */
+	if (FileRead(spool->file, block_at(spool, 0), size, spool->position,
+				 WAIT_EVENT_BUFFILE_READ) != size)
 		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
-				 errmsg("a temporary file of a backtest ends unexpectedly")));
-	spool->used = size;
+				(errcode_for_file_access(),
+				 errmsg("could not read file \"%s\": %m", FilePathName(spool->file))));
+	spool->position += size;
+	spool->used = records;
 	spool->next = 0;
 	return true;
 }
@@ -164,10 +187,10 @@ read_block(RaSpool *spool)
 void
 ra_spool_end(RaSpool *spool)
 {
-	if (spool->file != NULL)
+	if (spool->file != 0)
 	{
-		BufFileClose(spool->file);
-		BufFileDeleteFileSet(spool->files, spool->name, false);
+		FileClose(spool->file);
+		(void) FileSetDelete(spool->files, spool->name, true);
 	}
 	pfree(spool->block);
 	pfree(spool);

@@ -12,7 +12,7 @@
 typedef struct RaSpool RaSpool;
 
 /* A block size that suits many spools side by side.  A larger record gets a block of its own. */
-#define RA_SPOOL_BLOCK ((Size) 16 * 1024)
+#define RA_SPOOL_BLOCK ((Size) 32 * 1024)
 
 /*
  * Create a spool for writing.  Its name and number identify it among the files.  It belongs to the

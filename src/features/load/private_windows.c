@@ -14,7 +14,7 @@
  *
  * Windows that change while they are kept belong to the code that changes them: those of a batch to
  * update/missing.c, those of a transaction to overlay/xact_cache.c, and those of a backtest to
- * backtest/order/as_of.c.
+ * backtest/windows/as_of.c.
  */
 #include "postgres.h"
 

@@ -368,12 +368,14 @@ ra_table_rows_unread(const RaTableRows *rows, int entity)
 RaRowVersion
 ra_table_rows_version(const RaTableRows *rows)
 {
-	RaRowVersion version = {.refused = true};
+	RaRowVersion version = {0};
 
 	Assert(!rows->narrow);
-	if (!rows->refused_taken)
-		return rows->stored[rows->next - 1].version;
-	version.xmin = ra_refused_rows_xmin(rows->reader, &version.ctid);
+	if (rows->refused_taken)
+		version.xmin = ra_refused_rows_xmin(rows->reader, &version.ctid);
+	else
+		version = rows->stored[rows->next - 1].version;
+	version.refused = rows->refused_taken;
 	return version;
 }
 

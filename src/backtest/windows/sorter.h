@@ -1,0 +1,27 @@
+/*
+ * sorter.h
+ *	  Sorts the records of a spool by an integer, on disk if necessary.
+ */
+#ifndef RA_SORTER_H
+#define RA_SORTER_H
+
+#include "postgres.h"
+
+typedef struct RaSorter RaSorter;
+
+/*
+ * Create a sorter that uses about this much memory.  The caller may promise that records come in
+ * the order of the lowest "sorted_bits" of their keys.
+ */
+extern RaSorter *ra_sorter(int kilobytes, int sorted_bits);
+
+/* Add a copy of a record, which is a varlena.  The key must be less than 2^63. */
+extern void ra_sorter_put(RaSorter *sorter, uint64 key, const void *record);
+
+/*
+ * Return the next record in order, and its key.  It is aligned for any type, and valid until the
+ * next call.  At the end this returns NULL, and the sorter can take new records.
+ */
+extern void *ra_sorter_next(RaSorter *sorter, uint64 *key);
+
+#endif							/* RA_SORTER_H */
