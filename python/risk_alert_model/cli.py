@@ -10,7 +10,7 @@ from pathlib import Path
 import numpy as np
 import psycopg
 
-from . import quality, train
+from . import quality, suggest, train
 from .convert import read_model
 from .database import Events, Stream, connect
 from .model import Refusal
@@ -176,21 +176,25 @@ def _make_parser() -> argparse.ArgumentParser:
     common = argparse.ArgumentParser(add_help=False)
     add = common.add_argument
     add("stream", help="name of the stream")
-    add("name", help="name of the model; an existing model gets a new version")
     add("--dsn", default="", help="connection string (default: PGHOST and libpq's other variables)")
-    add("--points", type=int, help="create a rule that scores so many points times the probability")
     add("--traceback", action="store_true", help="show where an error happened")
+    loading = argparse.ArgumentParser(add_help=False, parents=[common])
+    add = loading.add_argument
+    add("name", help="name of the model; an existing model gets a new version")
+    add("--points", type=int, help="create a rule that scores so many points times the probability")
+    periods = "Times without a zone are in UTC.  A period includes its start, but not its end."
 
     parser = argparse.ArgumentParser(
-        prog="risk-alert-model", description="Trains and loads models for risk_alert."
+        prog="risk-alert-model",
+        description="Trains and loads models for risk_alert, and suggests rules.",
     )
     commands = parser.add_subparsers(dest="command", required=True)
 
     command = commands.add_parser(
         "train",
-        parents=[common],
+        parents=[loading],
         help="train a model on past events, and load it as shadow",
-        epilog="Times without a zone are in UTC.  A period includes its start, but not its end.",
+        epilog=periods,
     )
     command.set_defaults(run=_train)
     add = command.add_argument
@@ -210,7 +214,7 @@ def _make_parser() -> argparse.ArgumentParser:
 
     command = commands.add_parser(
         "load",
-        parents=[common],
+        parents=[loading],
         help="load a fitted model",
         epilog="Reading a pickle runs the code in it.  Load only pickles that you trust.",
     )
@@ -228,4 +232,19 @@ def _make_parser() -> argparse.ArgumentParser:
         help="an input that was a category of pandas; only for LightGBM",
     )
     add("--status", choices=("shadow", "active"), default="shadow", help="default: shadow")
+
+    command = commands.add_parser(
+        "suggest",
+        parents=[common],
+        help="find conditions for the frauds that the active rules miss",
+        epilog=periods,
+    )
+    command.set_defaults(run=suggest.run)
+    add = command.add_argument
+    add("--rules", type=int, choices=range(1, 21), default=5, metavar="N", help="default: 5")
+    add("--exclude", action="append", default=[], metavar="NAME", help="omit a column or feature")
+    add("--from", metavar="TIME", help="start of the period to choose on (default: the first event)")
+    add("--test-from", metavar="TIME", help="default: the last fifth of the events")
+    add("--until", metavar="TIME", help="end of the test (default: the last known label)")
+    add("--propose", action="store_true", help="file the conditions as a proposal of shadow rules")
     return parser

@@ -1,6 +1,7 @@
 """All the SQL that the package runs."""
 
 import sys
+from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any
@@ -21,6 +22,77 @@ class Events:
     times: list[datetime]
     labels: Floats
     rows: list[list[Value]]
+
+
+@dataclass
+class Column:
+    """A column of a stream's table, a feature or a model: a name that conditions can use."""
+
+    name: str
+    quoted: str
+    role: str  # "column", "key" (also the event time), "screen" (its output), "feature" or "model"
+    kind: str | None  # "number", "boolean" or "category"; None for other types
+    sql: str  # an expression for it that can be compared with a literal
+    definition: str  # the SQL that it is computed from, if any
+    delay: timedelta
+
+
+# A domain has the output function of its base type.  The numbers of entities are only names.
+COLUMNS = r"""
+WITH s AS (SELECT *, table_name::regclass AS relation FROM risk_alert.streams WHERE stream = %s),
+f AS (SELECT f.* FROM risk_alert.features f JOIN s USING (stream)),
+screens AS (
+    SELECT '\x00' || tgargs AS arguments FROM s, pg_trigger
+     WHERE tgfoid = 'risk_alert.screen()'::regprocedure
+       AND relation IN (tgrelid, pg_partition_root(tgrelid))),
+names (name, place, type, role, definition, delay) AS (
+    SELECT attname, attnum, atttypid,
+           CASE WHEN attname = ANY (key || event_time) THEN 'key'
+                WHEN EXISTS (
+                    SELECT FROM screens, unnest('{"",skipped_column=,result_column=}'::text[]) o
+                     WHERE position('\x00' || convert_to(o || attname, getdatabaseencoding())
+                                    || '\x00' IN arguments) > 0) THEN 'screen'
+                ELSE 'column' END,
+           pg_get_expr(adbin, adrelid), NULL::interval
+      FROM s JOIN pg_attribute ON attrelid = relation AND attnum > 0 AND NOT attisdropped
+      LEFT JOIN pg_attrdef ON (adrelid, adnum) = (attrelid, attnum) AND attgenerated <> ''
+    UNION ALL
+    SELECT feature, NULL, result_type, 'feature',
+           concat_ws(' ', aggregate, filter, since, entity_sql, lookup_sql,
+                     (SELECT string_agg(quote_ident(e), ' ') FROM unnest(entity || lookup) e)), delay
+      FROM f
+    UNION ALL
+    SELECT model, NULL, NULL, 'model', array_to_string(m.inputs, ' '), NULL
+      FROM risk_alert.models m JOIN s USING (stream) WHERE status = 'active')
+SELECT name, quote_ident(name), role,
+       CASE WHEN typcategory = 'B' THEN 'boolean'
+            WHEN typcategory IN ('S', 'E', 'I') OR typoutput = 'uuid_out'::regproc THEN 'category'
+            WHEN typoutput::text !~ '^(int[248]|float[48]|numeric_)out$' THEN NULL
+            WHEN name IN (SELECT unnest(entity) FROM s UNION SELECT unnest(lookup) FROM f)
+            THEN 'category' ELSE 'number' END,
+       quote_ident(name) || CASE WHEN (typtype, typcategory) = ('d', 'E') THEN '::text' ELSE '' END,
+       COALESCE(definition, ''), COALESCE(delay, '0')
+  FROM names LEFT JOIN pg_type t ON t.oid = type ORDER BY place, name COLLATE "C"
+"""
+
+# Each row has the four counts, and the inputs of one event.  Without events, there is one row.
+SAMPLE = """
+WITH events AS (
+    SELECT t.*, a.event_key IS NULL AS missed
+      FROM risk_alert.training_data(%(stream)s, %(inputs)s::text[], NULL, NULL, %(start)s, %(end)s) t
+      LEFT JOIN (SELECT DISTINCT event_key, event_time
+                   FROM risk_alert.backtest_events(%(stream)s, %(start)s, %(end)s)
+                  WHERE %(ask_rules)s AND decision IN ('review', 'deny')) a
+           USING (event_key, event_time)
+     WHERE label IS NOT NULL),
+counts AS (
+    SELECT count(*), count(*) FILTER (WHERE label), count(*) FILTER (WHERE missed AND label) AS n,
+           count(*) FILTER (WHERE missed AND NOT label) FROM events)
+SELECT counts.*, inputs, categories FROM counts LEFT JOIN LATERAL (
+    SELECT *, hashtextextended(event_key, 1) AS hash FROM events WHERE missed AND n <= %(most)s
+     ORDER BY label DESC, hash LIMIT n + %(most)s) sample ON true
+ ORDER BY label DESC, hash
+"""
 
 
 def _print_notice(notice: psycopg.errors.Diagnostic) -> None:
@@ -181,3 +253,80 @@ class Stream:
             *(self.name, model, Jsonb(rows)),
         )
         return np.array([row[0] for row in found], dtype=np.float64)
+
+    def quote_values(self, values: list[str]) -> list[str]:
+        """Returns texts as SQL literals."""
+        return [row[0] for row in self._query("SELECT quote_literal(unnest(%s::text[]))", values)]
+
+    def read_columns(self) -> list[Column]:
+        """Returns the table's columns, the features and the active models."""
+        return [Column(*row) for row in self._query(COLUMNS, self.name)]
+
+    def read_active_rules(self) -> list[tuple[str, str]]:
+        """Returns the name and condition of each active rule."""
+        return self._query(
+            "SELECT rule, condition FROM risk_alert.rules WHERE stream = %s AND status = 'active'",
+            self.name,
+        )
+
+    def find_period(
+        self, start: datetime | None, end: datetime | None, share: float
+    ) -> tuple[datetime, datetime, datetime]:
+        """Returns when known labels begin, when a share of them has passed, and when they end."""
+        first, late, last = self._query(
+            sql.SQL(
+                "SELECT min(t), percentile_disc({share}::float8) WITHIN GROUP (ORDER BY t),"
+                " LEAST(COALESCE({end}, max(t + step)), min(known))"
+                " FROM (SELECT {time}::timestamptz, now() - {delay}::interval, CASE"
+                " pg_typeof({time}) WHEN 'date'::regtype THEN interval '1 day' ELSE '1 second' END"
+                " FROM {table}) e (t, known, step) WHERE isfinite(t) AND t < LEAST({end}, known)"
+                " AND t >= COALESCE({start}, t)"
+            ).format(
+                time=sql.Identifier(self.time_column),
+                table=sql.SQL(self.table),
+                delay=self.label_delay or timedelta(0),
+                **{"start": start, "end": end, "share": share},
+            )
+        )[0]
+        if first is None:
+            raise Refusal("there are no events with a known label", "Check the period and label delay.")
+        return first, late, last
+
+    def sample_missed(
+        self, inputs: list[str], start: datetime, end: datetime, ask_rules: bool, most: int
+    ) -> Iterator[Any]:
+        """Yields events that raise no alert: first the frauds, then at most so many others.
+
+        Each begins with the counts of labelled events, of frauds, and of frauds and other events
+        without an alert.  If more frauds than "most" are missed, only the counts are yielded.
+        """
+        period = {"stream": self.name, "start": start, "end": end}
+        arguments = {**period, "inputs": inputs, "ask_rules": ask_rules, "most": most}
+        return self.connection.cursor().stream(SAMPLE, arguments, binary=True)
+
+    def backtest_conditions(
+        self, conditions: list[str], start: datetime, end: datetime
+    ) -> dict[str, list[Any]]:
+        """Returns some figures of rule_impact(), by condition."""
+        found = self._query(
+            'SELECT condition, fired, true_positives, "precision", recall, new_alerts,'
+            " new_true_positives FROM risk_alert.rule_variants(%s, %s::text[], %s, %s)",
+            *(self.name, conditions, start, end),
+        )
+        return {condition: figures for condition, *figures in found}
+
+    def name_new_rules(self, prefix: str, count: int) -> list[str]:
+        """Returns numbered names that no rule has."""
+        rules = self._query("SELECT rule FROM risk_alert.rules WHERE stream = %s", self.name)
+        names = (f"{prefix}{n + 1}" for n in range(len(rules) + count))
+        return [name for name in names if (name,) not in rules][:count]
+
+    def propose_shadow_rules(self, names: list[str], conditions: list[str], note: str) -> int:
+        """Files a proposal in the open transaction, and returns its identifier."""
+        proposal: int = self._query(
+            "SELECT risk_alert.propose_changes(%s, string_agg(format(%s, %s::text, n, c), %s), %s)"
+            " FROM unnest(%s::text[], %s::text[]) rules (n, c)",
+            *(self.name, "SELECT risk_alert.create_rule(%L, %L, %L, status => 'shadow');"),
+            *(self.name, "\n", note, names, conditions),
+        )[0][0]
+        return proposal
