@@ -1,1 +1,1 @@
-"""Trains models on the features of a risk_alert stream, and loads fitted models."""
+"""Trains models on the features of a risk_alert stream, loads them, and suggests rules."""

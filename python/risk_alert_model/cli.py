@@ -243,7 +243,7 @@ def _make_parser() -> argparse.ArgumentParser:
     add = command.add_argument
     add("--rules", type=int, choices=range(1, 21), default=5, metavar="N", help="default: 5")
     add("--exclude", action="append", default=[], metavar="NAME", help="omit a column or feature")
-    add("--from", metavar="TIME", help="start of the period to choose on (default: the first event)")
+    add("--from", metavar="TIME", help="start of the earlier period (default: the first event)")
     add("--test-from", metavar="TIME", help="default: the last fifth of the events")
     add("--until", metavar="TIME", help="end of the test (default: the last known label)")
     add("--propose", action="store_true", help="file the conditions as a proposal of shadow rules")

@@ -2,7 +2,7 @@
 
 Conditions are chosen one at a time.  Shallow decision trees are fitted on the events that no chosen
 condition covers, and the path to each of their nodes is a candidate.  The one that raises the F1 of
-all conditions together the most is taken.
+all conditions together the most is taken, unless chance could explain its frauds.
 """
 
 from collections.abc import Iterator
@@ -46,7 +46,7 @@ class Term:
         """Returns the events for which the term is true."""
         values = self.input.values
         found = values > self.threshold if self.above else values <= self.threshold
-        return found | np.isnan(values) if self.or_null else found
+        return np.asarray(found | np.isnan(values) if self.or_null else found)
 
     def __str__(self) -> str:
         name = self.input.sql
@@ -72,27 +72,38 @@ def find_conditions(inputs: list[Input], frauds: Mask, weights: Floats, count: i
     inputs = [_order_categories(x, frauds, weights) if x.kind == "category" else x for x in inputs]
     ranks = np.column_stack([_rank(x.values) for x in inputs])
     covered = np.zeros(len(frauds), dtype=bool)
+    choices = np.log(ranks.size)  # how many terms there can be, as a logarithm
 
     def fired(terms: list[Term]) -> Mask:
-        return covered | np.all([term.holds() for term in terms], axis=0) if terms else covered
+        holds = np.all([term.holds() for term in terms], axis=0) if terms else False
+        return np.asarray(covered | holds)
 
     def merit(terms: list[Term]) -> float:
         """Returns the F1 with one more condition, less a price for its length."""
         alerts = fired(terms)
-        caught = (alerts & frauds).sum()
-        if terms and caught - (covered & frauds).sum() < LEAST_FRAUDS:
+        if terms and not _beats_chance(alerts, ~covered, frauds, weights, len(terms) * choices):
             return -1
+        caught = (alerts & frauds).sum()
         return float(2 * caught / (weights @ alerts + frauds.sum()) - LEAST_GAIN * len(terms))
 
     conditions: list[str] = []
     while len(conditions) < count and frauds[~covered].any():
         paths = _grow_paths(inputs, ranks, frauds, weights, np.flatnonzero(~covered))
-        best = max([[], *(shorter for path in paths for shorter in _simplify(path))], key=merit)
-        if not best:
+        best = max((terms for path in paths for terms in _simplify(path)), key=merit, default=None)
+        if best is None or merit(best) <= merit([]):
             break
         conditions.append(" AND ".join(map(str, best)))
         covered = fired(best)
     return conditions
+
+
+def _beats_chance(fired: Mask, among: Mask, frauds: Mask, weights: Floats, choices: float) -> bool:
+    """Tells whether the best of exp(choices) random conditions would find fewer frauds."""
+    found = (fired & among & frauds).sum()
+    expected = weights @ (fired & among) * (among & frauds).sum() / (weights @ among)
+    if found < max(LEAST_FRAUDS, expected):
+        return False
+    return bool(found * np.log(found / expected) - found + expected > choices)  # Poisson's tail
 
 
 def _order_categories(x: Input, frauds: Mask, weights: Floats) -> Input:
@@ -107,8 +118,8 @@ def _order_categories(x: Input, frauds: Mask, weights: Floats) -> Input:
         if code and counts[code] >= LEAST_FRAUDS
     }
     merged = np.array([code if code in named else 0 for code in range(size)])
-    bad, total = (np.bincount(merged, counts, size) for counts in (bad, total))
-    order = sorted([0, *sorted(named)], key=lambda code: bad[code] / max(total[code], 1))
+    rates = np.bincount(merged, bad) / np.maximum(np.bincount(merged, total), 1)
+    order = sorted([0, *sorted(named)], key=lambda code: float(rates[code]))
     values = x.values.copy()
     values[known] = np.array([order.index(code) for code in merged])[codes]
     return replace(x, values=values, literals=[x.literals[code] for code in order])
@@ -142,8 +153,9 @@ def _grow_paths(
 
     odds = weights[events].sum() / frauds[events].sum()
     for balance in BALANCES:
+        balanced = np.where(frauds, odds**balance, weights)
         classifier = DecisionTreeClassifier(max_depth=DEPTH, random_state=0)
-        classifier.fit(ranks[events], frauds[events], np.where(frauds, odds**balance, weights)[events])
+        classifier.fit(ranks[events], frauds[events], balanced[events])
         yield from descend(classifier.tree_, 0, events, [])
 
 
@@ -158,5 +170,5 @@ def _simplify(path: list[Term]) -> Iterator[list[Term]]:
     for chosen in range(2 ** (len(path) - 1)):
         terms = [term for i, term in enumerate(path[:-1]) if chosen >> i & 1] + path[-1:]
         if any(term.or_null for term in terms):
-            yield [replace(term, or_null=term.threshold == -np.inf) for term in terms]
+            yield [t if t.threshold == -np.inf else replace(t, or_null=False) for t in terms]
         yield terms

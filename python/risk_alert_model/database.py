@@ -59,7 +59,8 @@ names (name, place, type, role, definition, delay) AS (
     UNION ALL
     SELECT feature, NULL, result_type, 'feature',
            concat_ws(' ', aggregate, filter, since, entity_sql, lookup_sql,
-                     (SELECT string_agg(quote_ident(e), ' ') FROM unnest(entity || lookup) e)), delay
+                     (SELECT string_agg(quote_ident(e), ' ') FROM unnest(entity || lookup) e)),
+           delay
       FROM f
     UNION ALL
     SELECT model, NULL, NULL, 'model', array_to_string(m.inputs, ' '), NULL
@@ -79,7 +80,8 @@ SELECT name, quote_ident(name), role,
 SAMPLE = """
 WITH events AS (
     SELECT t.*, a.event_key IS NULL AS missed
-      FROM risk_alert.training_data(%(stream)s, %(inputs)s::text[], NULL, NULL, %(start)s, %(end)s) t
+      FROM risk_alert.training_data(%(stream)s, %(inputs)s::text[],
+                                    from_time => %(start)s, to_time => %(end)s) t
       LEFT JOIN (SELECT DISTINCT event_key, event_time
                    FROM risk_alert.backtest_events(%(stream)s, %(start)s, %(end)s)
                   WHERE %(ask_rules)s AND decision IN ('review', 'deny')) a
@@ -285,11 +287,15 @@ class Stream:
                 time=sql.Identifier(self.time_column),
                 table=sql.SQL(self.table),
                 delay=self.label_delay or timedelta(0),
-                **{"start": start, "end": end, "share": share},
+                start=start,
+                end=end,
+                share=share,
             )
         )[0]
         if first is None:
-            raise Refusal("there are no events with a known label", "Check the period and label delay.")
+            raise Refusal(
+                "there are no events with a known label", "Check the period and label delay."
+            )
         return first, late, last
 
     def sample_missed(

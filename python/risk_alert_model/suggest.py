@@ -19,13 +19,15 @@ from .train import HELD_OUT
 MOST_EVENTS = 200_000
 MOST_VALUES = 5_000_000  # events times inputs
 MOST_CODES = 10_000  # different values of an input that are told apart
-LONGEST_CATEGORY = 100
+LONGEST_TEXT = 100  # that a condition can name
+
+TITLES = ["rule", "fired", "frauds", "precision", "recall", "alerts/day", "new/day", "new frauds"]
 
 
 def run(stream: Stream, options: argparse.Namespace) -> None:
     """Prints conditions and their quality, and proposes them if asked to."""
     if not find_spec("sklearn"):
-        raise Refusal("suggest needs the Python package scikit-learn")
+        raise Refusal("suggesting rules needs the Python package scikit-learn")
     if not stream.label:
         raise Refusal(
             f'stream "{stream.name}" has no label, or you may not read it',
@@ -70,8 +72,8 @@ def _with_readers(names: set[str], columns: list[Column]) -> set[str]:
 def _label_columns(stream: Stream, columns: list[Column]) -> set[str]:
     """Returns the columns that the label reads, also by way of a generated column."""
     stored = [c for c in columns if c.role in ("column", "screen")]
-    text = " ".join([stream.label, *(c.definition for c in stored if _mentions(stream.label, [c.name]))])
-    return {c.name for c in stored if _mentions(text, [c.name])}
+    sources = " ".join(c.definition for c in stored if _mentions(stream.label, [c.name]))
+    return {c.name for c in stored if _mentions(f"{stream.label} {sources}", [c.name])}
 
 
 def _choose_inputs(stream: Stream, columns: list[Column], excluded: list[str]) -> dict[str, str]:
@@ -82,8 +84,8 @@ def _choose_inputs(stream: Stream, columns: list[Column], excluded: list[str]) -
     telling = _with_readers(label, [c for c in columns if c.role == "column"])
 
     # The label delay hides the label from features, but not what is generated from the label
-    visible = {c.name for c in columns if c.name in telling and (c.definition or not stream.label_delay)}
-    visible |= {c.name for c in columns if c.role == "screen"}
+    hidden = {c.name for c in columns if stream.label_delay and not c.definition}
+    visible = (telling - hidden) | {c.name for c in columns if c.role == "screen"}
     barred = telling | _with_readers(visible, columns) | set(excluded)
     usable = [c for c in columns if c.role in ("column", "feature") and c.name not in barred]
     kinds = {c.sql: c.kind for c in usable if c.kind}
@@ -143,17 +145,20 @@ def _read_sample(
         events, all_frauds, missed, legitimate = counts
         for i, text in enumerate(texts or []):
             if text is not None:
-                if len(codes[i]) < MOST_CODES and len(text) <= LONGEST_CATEGORY and text.isprintable():
+                if len(codes[i]) < MOST_CODES and len(text) <= LONGEST_TEXT and text.isprintable():
                     codes[i].setdefault(text, len(codes[i]) + 1)
                 numbers[i] = codes[i].get(text, 0)
         if numbers:
             values.extend(np.nan if number is None else number for number in numbers)
-    print(f"{events:,} labelled events, {all_frauds:,} frauds, {missed:,} missed by the active rules")
+    print(f"{events:,} labelled events, {all_frauds:,} frauds, {missed:,} missed by active rules")
     longer = "Choose a longer period with --from and --test-from."
     if not all_frauds:
         raise Refusal("the period has no frauds", longer)
     if missed < LEAST_FRAUDS:
-        raise Refusal(f"the active rules miss {missed} frauds, and {LEAST_FRAUDS} are needed", longer)
+        raise Refusal(
+            f"the active rules miss {missed} frauds of the period",
+            f"Suggestions need at least {LEAST_FRAUDS}.  {longer}",
+        )
     if missed > most:
         raise Refusal(f"at most {most:,} missed frauds fit in memory", "Pass a later --from.")
 
@@ -171,7 +176,7 @@ def _measure(stream: Stream, rules: dict[str, str], start: datetime, end: dateti
     rules = {**rules, "any of them": " OR ".join(f"({x})" for x in rules.values())}
     found = stream.backtest_conditions(list(rules.values()), start, end)
     days = (end - start) / timedelta(days=1)
-    rows = [["rule", "fired", "frauds", "precision", "recall", "alerts/day", "new/day", "new frauds"]]
+    rows = [TITLES]
     for name, condition in rules.items():
         fired, frauds, precision, recall, new, new_frauds = found[condition]
         shares = ("-" if share is None else f"{share:.3f}" for share in (precision, recall))

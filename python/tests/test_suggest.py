@@ -101,12 +101,11 @@ class Suggesting(Case):
             (Input("v", "boolean", values[:3], []), "NULL, false, true"),
             (Input("v", "category", values, ["'a'", None, "'c'", "'d'"]), "NULL,'a','?','c','d'"),
         ]:
-            for term in product([x], (True, False), [-np.inf, *x.values[1:-1].tolist()], (0, 1)):
-                _, above, threshold, or_null = term
-                if threshold > -np.inf or above != or_null:
-                    made = Term(x, above, threshold, bool(or_null))
-                    found = query(f"SELECT ({made}) IS TRUE FROM unnest(ARRAY[{column}]) v")
-                    self.assertEqual([row[0] for row in found], made.holds().tolist(), made)
+            forms = product((True, False), x.values[1:-1].tolist(), (True, False))
+            for form in [*forms, (True, -np.inf, False), (False, -np.inf, True)]:
+                term = Term(x, *form)
+                found = query(f"SELECT ({term}) IS TRUE FROM unnest(ARRAY[{column}]) v")
+                self.assertEqual([row[0] for row in found], term.holds().tolist(), term)
 
     def test_nothing_that_tells_the_label_is_an_input(self) -> None:
         inputs = 'Inputs: card, amount, "Big %s", "a""b", "order", x, tier::text, '
@@ -155,7 +154,7 @@ class Suggesting(Case):
         for label, message in {
             '"Fraud" AND false': "has no frauds",
             '"Fraud" AND NULL': "has no frauds",
-            "id % 100 = 1 AND copy >= 0": "no short condition",
+            "id % 100 = 1": "no short condition",
             "": "has no label",
         }.items():
             self.alter(label, "2 days" if label else "0")

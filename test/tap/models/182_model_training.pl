@@ -1,4 +1,4 @@
-# Runs doc/models.md as printed: the two commands, and the recipe that exports history, trains in
+# Runs doc/models.md as printed: the three commands, and the recipe that exports history, trains in
 # Python, loads the model and gets an alert.  Then compares our probabilities and AUC with those of
 # XGBoost and scikit-learn.
 
@@ -15,7 +15,7 @@ use Test::More;
 my $python = debian_python();
 my $node = new_node('training');
 my @blocks = readme_blocks('doc/models.md');
-my ($train, $load) = grep { $_->{kind} eq 'sh' } @blocks;
+my ($train, $load, $suggest) = grep { $_->{kind} eq 'sh' } @blocks;
 my ($sales) = grep { $_->{kind} eq 'sql' } @blocks;    # the table, its history and its features
 my @steps = grep { $_->{section} eq 'Training by hand' } @blocks;
 is(join(' ', map { $_->{kind} } @steps), 'sql python sql', 'the recipe has three steps');
@@ -36,6 +36,9 @@ sub run_text
 }
 
 $node->safe_psql('postgres', $sales->{text});
+
+like(run_text('sh', $suggest->{text}), qr/^suggested_1: amount \/ .*^suggested_2: terminal = '13'.*^Filed as/ms,
+	'the suggested rules are about both kinds of fraud');
 
 # The reader stays in one psql session, which keeps its variables
 $steps[2]{text} = ($steps[0]{text} =~ /^(\\set .*\n)/)[0] . $steps[2]{text};

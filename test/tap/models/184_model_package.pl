@@ -10,7 +10,7 @@ use Test::More;
 my $python = debian_python();
 my $node = new_node('package');
 
-run_python_tests($node, $python, qw(test_load test_train test_advice));
+run_python_tests($node, $python, qw(test_load test_train test_advice test_suggest));
 
 $node->stop;
 done_testing();

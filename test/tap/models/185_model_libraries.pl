@@ -10,7 +10,7 @@ use Test::More;
 my $python = current_python();
 my $node = new_node('libraries');
 
-run_python_tests($node, $python, qw(test_load test_train test_advice test_more_libraries));
+run_python_tests($node, $python, qw(test_load test_train test_advice test_suggest test_more_libraries));
 
 $node->stop;
 done_testing();
