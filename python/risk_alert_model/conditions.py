@@ -18,6 +18,8 @@ DEPTH = 3  # the most comparisons in a condition
 LEAST_FRAUDS = 5  # that a condition must add, and that a category needs in order to be named
 LEAST_GAIN = 0.005  # in F1, for a condition and for each of its comparisons
 MOST_CATEGORIES = 8  # of an input, by frauds, and as many by events
+LEAST_OF_ENTITY = 0.001  # share of the events; the frauds of one card or shop rarely continue
+CATEGORIES = ("category", "entity")  # the kinds of input that are compared for equality
 BALANCES = (0, 0.25, 0.5, 0.75, 1)  # a tree for each; at 1, frauds weigh as much as all the rest
 
 Mask = NDArray[np.bool_]
@@ -28,7 +30,7 @@ class Input:
     """A column or expression with its value for each event.  NULL is NaN."""
 
     sql: str
-    kind: str  # "number", "boolean" or "category"
+    kind: str  # "number", "boolean", or one of CATEGORIES
     values: Floats
     literals: list[str | None]  # of the categories, by code; None stands for all others
 
@@ -69,7 +71,7 @@ class Term:
 
 def find_conditions(inputs: list[Input], frauds: Mask, weights: Floats, count: int) -> list[str]:
     """Returns up to so many conditions.  An event's weight is the number that it stands for."""
-    inputs = [_order_categories(x, frauds, weights) if x.kind == "category" else x for x in inputs]
+    inputs = [_order_categories(x, frauds, weights) if x.kind in CATEGORIES else x for x in inputs]
     ranks = np.column_stack([_rank(x.values) for x in inputs])
     covered = np.zeros(len(frauds), dtype=bool)
     choices = np.log(ranks.size)  # how many terms there can be, as a logarithm
@@ -111,9 +113,10 @@ def _order_categories(x: Input, frauds: Mask, weights: Floats) -> Input:
     known = ~np.isnan(x.values)
     codes, size = x.values[known].astype(int), len(x.literals)
     bad, total = (np.bincount(codes, w[known], size) for w in (frauds, weights))
+    large = total >= (LEAST_OF_ENTITY * weights.sum() if x.kind == "entity" else 0)
     named = {
         int(code)
-        for counts in (bad, total)
+        for counts in (bad * large, total * large)
         for code in np.argsort(-counts, kind="stable")[:MOST_CATEGORIES]
         if code and counts[code] >= LEAST_FRAUDS
     }

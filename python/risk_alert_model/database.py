@@ -31,13 +31,13 @@ class Column:
     name: str
     quoted: str
     role: str  # "column", "key" (also the event time), "screen" (its output), "feature" or "model"
-    kind: str | None  # "number", "boolean" or "category"; None for other types
+    kind: str | None  # "number", "boolean", "category" or "entity"; None for other types
     sql: str  # an expression for it that can be compared with a literal
     definition: str  # the SQL that it is computed from, if any
     delay: timedelta
 
 
-# A domain has the output function of its base type.  The numbers of entities are only names.
+# A domain has the output function of its base type.
 COLUMNS = r"""
 WITH s AS (SELECT *, table_name::regclass AS relation FROM risk_alert.streams WHERE stream = %s),
 f AS (SELECT f.* FROM risk_alert.features f JOIN s USING (stream)),
@@ -67,10 +67,12 @@ names (name, place, type, role, definition, delay) AS (
       FROM risk_alert.models m JOIN s USING (stream) WHERE status = 'active')
 SELECT name, quote_ident(name), role,
        CASE WHEN typcategory = 'B' THEN 'boolean'
-            WHEN typcategory IN ('S', 'E', 'I') OR typoutput = 'uuid_out'::regproc THEN 'category'
-            WHEN typoutput::text !~ '^(int[248]|float[48]|numeric_)out$' THEN NULL
+            WHEN typcategory NOT IN ('S', 'E', 'I')
+             AND typoutput::text !~ '^(int[248]|float[48]|numeric_|uuid_)out$' THEN NULL
             WHEN name IN (SELECT unnest(entity) FROM s UNION SELECT unnest(lookup) FROM f)
-            THEN 'category' ELSE 'number' END,
+            THEN 'entity'
+            WHEN typcategory = 'N' THEN 'number'
+            WHEN type IS NOT NULL THEN 'category' END,
        quote_ident(name) || CASE WHEN (typtype, typcategory) = ('d', 'E') THEN '::text' ELSE '' END,
        COALESCE(definition, ''), COALESCE(delay, '0')
   FROM names LEFT JOIN pg_type t ON t.oid = type ORDER BY place, name COLLATE "C"

@@ -10,7 +10,7 @@ from importlib.util import find_spec
 
 import numpy as np
 
-from .conditions import LEAST_FRAUDS, Input, Mask, find_conditions
+from .conditions import CATEGORIES, LEAST_FRAUDS, Input, Mask, find_conditions
 from .database import Column, Stream
 from .model import Floats, Refusal
 from .train import HELD_OUT
@@ -137,7 +137,7 @@ def _read_sample(
 ) -> tuple[list[Input], Mask, Floats]:
     """Returns the inputs, labels and weights of a sample of the events that raise no alert."""
     most = min(MOST_EVENTS, MOST_VALUES // len(kinds))
-    expressions = [f"{x}::text" if kind == "category" else x for x, kind in kinds.items()]
+    expressions = [f"{x}::text" if kind in CATEGORIES else x for x, kind in kinds.items()]
     codes: list[dict[str, int]] = [{} for _ in kinds]  # 0 stands for all other values
     values = array("d")
     events = all_frauds = missed = legitimate = 0

@@ -6,7 +6,7 @@ from unittest.mock import patch
 
 import numpy as np
 
-from risk_alert_model.conditions import Input, Term
+from risk_alert_model.conditions import Input, Term, find_conditions
 
 from .common import Case, query
 
@@ -106,6 +106,12 @@ class Suggesting(Case):
                 term = Term(x, *form)
                 found = query(f"SELECT ({term}) IS TRUE FROM unnest(ARRAY[{column}]) v")
                 self.assertEqual([row[0] for row in found], term.holds().tolist(), term)
+
+    def test_a_small_entity_is_not_learned_by_heart(self) -> None:
+        frauds = np.arange(20_000) < 10
+        for kind, expected in {"category": ["v = 'a'"], "entity": []}.items():
+            x = Input("v", kind, frauds.astype(float), [None, "'a'"])
+            self.assertEqual(find_conditions([x], frauds, np.ones(len(frauds)), 5), expected)
 
     def test_nothing_that_tells_the_label_is_an_input(self) -> None:
         inputs = 'Inputs: card, amount, "Big %s", "a""b", "order", x, tier::text, '
