@@ -34,7 +34,6 @@ class Column:
     kind: str | None  # "number", "boolean", "category" or "entity"; None for other types
     sql: str  # an expression for it that can be compared with a literal
     definition: str  # the SQL that it is computed from, if any
-    delay: timedelta
 
 
 # A domain has the output function of its base type.
@@ -45,7 +44,7 @@ screens AS (
     SELECT '\x00' || tgargs AS arguments FROM s, pg_trigger
      WHERE tgfoid = 'risk_alert.screen()'::regprocedure
        AND relation IN (tgrelid, pg_partition_root(tgrelid))),
-names (name, place, type, role, definition, delay) AS (
+names (name, place, type, role, definition) AS (
     SELECT attname, attnum, atttypid,
            CASE WHEN attname = ANY (key || event_time) THEN 'key'
                 WHEN EXISTS (
@@ -53,17 +52,16 @@ names (name, place, type, role, definition, delay) AS (
                      WHERE position('\x00' || convert_to(o || attname, getdatabaseencoding())
                                     || '\x00' IN arguments) > 0) THEN 'screen'
                 ELSE 'column' END,
-           pg_get_expr(adbin, adrelid), NULL::interval
+           pg_get_expr(adbin, adrelid)
       FROM s JOIN pg_attribute ON attrelid = relation AND attnum > 0 AND NOT attisdropped
       LEFT JOIN pg_attrdef ON (adrelid, adnum) = (attrelid, attnum) AND attgenerated <> ''
     UNION ALL
     SELECT feature, NULL, result_type, 'feature',
            concat_ws(' ', aggregate, filter, since, entity_sql, lookup_sql,
-                     (SELECT string_agg(quote_ident(e), ' ') FROM unnest(entity || lookup) e)),
-           delay
+                     (SELECT string_agg(quote_ident(e), ' ') FROM unnest(entity || lookup) e))
       FROM f
     UNION ALL
-    SELECT model, NULL, NULL, 'model', array_to_string(m.inputs, ' '), NULL
+    SELECT model, NULL, NULL, 'model', array_to_string(m.inputs, ' ')
       FROM risk_alert.models m JOIN s USING (stream) WHERE status = 'active')
 SELECT name, quote_ident(name), role,
        CASE WHEN typcategory = 'B' THEN 'boolean'
@@ -74,7 +72,7 @@ SELECT name, quote_ident(name), role,
             WHEN typcategory = 'N' THEN 'number'
             WHEN type IS NOT NULL THEN 'category' END,
        quote_ident(name) || CASE WHEN (typtype, typcategory) = ('d', 'E') THEN '::text' ELSE '' END,
-       COALESCE(definition, ''), COALESCE(delay, '0')
+       COALESCE(definition, '')
   FROM names LEFT JOIN pg_type t ON t.oid = type ORDER BY place, name COLLATE "C"
 """
 
@@ -266,12 +264,9 @@ class Stream:
         """Returns the table's columns, the features and the active models."""
         return [Column(*row) for row in self._query(COLUMNS, self.name)]
 
-    def read_active_rules(self) -> list[tuple[str, str]]:
-        """Returns the name and condition of each active rule."""
-        return self._query(
-            "SELECT rule, condition FROM risk_alert.rules WHERE stream = %s AND status = 'active'",
-            self.name,
-        )
+    def has_active_rules(self) -> bool:
+        active = "SELECT 1 FROM risk_alert.rules WHERE stream = %s AND status = 'active'"
+        return bool(self._query(active, self.name))
 
     def find_period(
         self, start: datetime | None, end: datetime | None, share: float

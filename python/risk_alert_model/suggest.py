@@ -2,7 +2,6 @@
 
 import argparse
 import re
-import sys
 from array import array
 from collections.abc import Iterable
 from datetime import datetime, timedelta
@@ -38,7 +37,7 @@ def run(stream: Stream, options: argparse.Namespace) -> None:
     start, choose_until, test_from, end = _choose_periods(stream, options)
     print(f"Inputs: {', '.join(kinds)}\n")
     print(f"Choosing from {start} until {choose_until}", flush=True)
-    sample = _read_sample(stream, kinds, start, choose_until, _may_ask_rules(stream, columns))
+    sample = _read_sample(stream, kinds, start, choose_until, stream.has_active_rules())
     stream.connection.commit()  # hold no snapshot or lock during the search
     conditions = find_conditions(*sample, options.rules)
     if not conditions:
@@ -95,22 +94,6 @@ def _choose_inputs(stream: Stream, columns: list[Column], excluded: list[str]) -
     if not kinds:
         raise Refusal("no column or feature is left for conditions", "Create features.")
     return kinds
-
-
-def _may_ask_rules(stream: Stream, columns: list[Column]) -> bool:
-    """Tells whether backtest_events() knows which events alert.  It ignores the label delay."""
-    rules = stream.read_active_rules()
-    if stream.label_delay:
-        undelayed = [c for c in columns if c.delay < stream.label_delay]
-        early = _with_readers(_label_columns(stream, columns), undelayed)
-        for rule in (rule for rule, condition in rules if _mentions(condition, early)):
-            print(
-                f'WARNING: all frauds count as missed, because rule "{rule}" reads recent labels\n'
-                "HINT: Give the features that read the label a delay as long as the label delay.",
-                file=sys.stderr,
-            )
-            return False
-    return bool(rules)
 
 
 def _choose_periods(

@@ -129,7 +129,7 @@ class Suggesting(Case):
     def test_a_rule_cannot_catch_frauds_by_labels_that_were_not_known(self) -> None:
         query("SELECT risk_alert.create_rule('odd', 'risky', 'risk > 0')")
         self.addCleanup(query, "SELECT risk_alert.drop_rule('odd', 'risky')")
-        self.assertRegex(self.suggest(), r'rule "risky" reads(.|\n)* (\d+) frauds, \2 missed')
+        self.assertRegex(self.suggest(), r" (\d+) frauds, \1 missed")
 
     def test_an_analyst_proposes_shadow_rules(self) -> None:
         report = self.suggest("--propose", "--dsn=user=ann", "--rules=3")

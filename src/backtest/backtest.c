@@ -92,8 +92,10 @@ ra_backtest_events(PG_FUNCTION_ARGS)
 
 	InitMaterializedSRF(fcinfo, 0);
 	ra_backtest_begin(&test, fcinfo, ra_backtest_stream(fcinfo), 1);
+	ra_backtest_use_label_delay(&test);
 	ra_backtest_use_version(&test, fcinfo, 3);
 	ra_backtest_prepare(&test);
+	ra_backtest_compile_label(&test);
 	test.history.waited = put_event;
 	test.history.all_features = true;
 	ra_replay(&test.history, NULL, put_event, &test);

@@ -97,6 +97,15 @@ ra_backtest_read_label_only(RaBacktest *test, FunctionCallInfo fcinfo, int label
 	use_stream_label(test);
 }
 
+void
+ra_backtest_use_label_delay(RaBacktest *test)
+{
+	use_stream_label(test);
+	test->amount_text = NULL;
+	if (test->delay == NULL)
+		test->label_text = NULL;
+}
+
 /* Fill in what the caller has omitted.  The stream's delay belongs to the stream's label. */
 static void
 use_stream_label(RaBacktest *test)

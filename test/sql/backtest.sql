@@ -93,24 +93,20 @@ DROP TABLE bt_own;
 DROP FUNCTION bt_default;
 DROP ROLE bt_owner;
 
--- claim: the same over many rows, of which no more is kept than those whose label is not known yet
+-- claim: the same over many rows; backtest_events() applies the label delay of the stream
 CREATE TABLE bt_many (id int PRIMARY KEY, card int, at timestamptz, is_fraud bool);
 CREATE INDEX ON bt_many (card, at);
 INSERT INTO bt_many SELECT n, n % 5, '2026-01-01'::timestamptz + n * interval '10 minutes', n % 7 = 0 FROM generate_series(1, 20000) n;
-CREATE FUNCTION bt_little(id int) RETURNS bool LANGUAGE plpgsql STABLE AS $$
-BEGIN
-    RETURN id = 20000 AND (SELECT sum(total_bytes) FROM pg_backend_memory_contexts WHERE name = 'risk_alert corrections') < 2000000;
-END $$;
 SELECT risk_alert.watch('bt_many', event_time => 'at');
 SELECT risk_alert.create_feature('bt_many', 'reported', entity => 'card', aggregate => 'count(*)', within => '2 days', filter => 'is_fraud');
 SELECT risk_alert.create_rule('bt_many', 'misused', 'reported >= 5', points => 60);
 SELECT fired FROM risk_alert.backtest('bt_many', label => 'is_fraud', label_delay => '1 day') WHERE rule = 'misused';
 SELECT count(*) AS fired FROM (SELECT count(*) FILTER (WHERE is_fraud) OVER (PARTITION BY card ORDER BY at
     RANGE BETWEEN interval '47:59:59.999999' PRECEDING AND interval '1 day' PRECEDING) AS reported FROM bt_many) p WHERE reported >= 5;
-SELECT fired AS little_kept FROM risk_alert.rule_impact('bt_many', 'bt_little(id)', label => 'is_fraud', label_delay => '1 day');
+SELECT risk_alert.alter_stream('bt_many', label => 'is_fraud', label_delay => '1 day');
+SELECT count(*) AS fired FROM risk_alert.backtest_events('bt_many') WHERE score > 0;
 SELECT risk_alert.unwatch('bt_many');
 DROP TABLE bt_many;
-DROP FUNCTION bt_little;
 
 -- claim: a number that is too large for a window concerns events as long as they see it; so do keys that are NULL
 CREATE TABLE bt_odd (id int UNIQUE, card int, amount numeric, at timestamptz);

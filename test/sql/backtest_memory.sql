@@ -10,28 +10,31 @@ SELECT risk_alert.watch('bm_pay', 'at');
 SELECT risk_alert.create_feature('bm_pay', 'spent', 'card', 'sum(amount)', '1 day');
 SELECT risk_alert.create_rule('bm_pay', 'spends', 'spent > 0');
 
--- claim: a backtest whose windows exceed the limit ends with an error, also with a parallel worker
+-- claim: any number of cards fits, also with parallel workers
 SET risk_alert.backtest_memory = '4MB';
-SELECT events, fired FROM risk_alert.backtest('bm_pay') WHERE rule IS NULL;
-\echo :LAST_ERROR_SQLSTATE
+SELECT events, fired FROM risk_alert.backtest('bm_pay') WHERE rule = 'spends';
 \set SHOW_CONTEXT never
 SET parallel_setup_cost = 0;
-SELECT events, fired FROM risk_alert.backtest('bm_pay') WHERE rule IS NULL;
-RESET parallel_setup_cost;
+SELECT events, fired FROM risk_alert.backtest('bm_pay') WHERE rule = 'spends';
 
--- claim: the limit is on what is held at one time, not on the length of the history
-SELECT events, fired FROM risk_alert.backtest('bm_pay', to_time => '2026-01-01 00:10Z') WHERE rule IS NULL;
+-- claim: one window that exceeds the limit ends the backtest with an error
+SELECT risk_alert.create_feature('bm_pay', 'pad', '', 'lag(repeat(id::text, 100))', '1 day');
+SELECT risk_alert.create_rule('bm_pay', 'padded', $$pad = ''$$);
+SELECT events, fired FROM risk_alert.backtest('bm_pay') WHERE rule IS NULL;
+\echo :LAST_ERROR_SQLSTATE
+RESET parallel_setup_cost;
 
 -- claim: install_pack() keeps its rules if their backtest is too large
 SET client_min_messages = error;
 SELECT count(*) FILTER (WHERE added) > 0 AS added, count(alerts_per_day) AS figures
   FROM risk_alert.install_pack('bm_pay', 'card_payments');
-SELECT count(*) > 1 AS kept FROM risk_alert.rules WHERE stream = 'bm_pay';
+SELECT count(*) > 2 AS kept FROM risk_alert.rules WHERE stream = 'bm_pay';
 SET client_min_messages = warning;
 
--- claim: with the default limit it runs
-RESET risk_alert.backtest_memory;
+-- claim: the limit is on what that window holds at one time, not on the length of the history
+SELECT risk_alert.alter_feature('bm_pay', 'pad', within => '1 minute');
 SELECT events, fired FROM risk_alert.backtest('bm_pay') WHERE rule = 'spends';
+RESET risk_alert.backtest_memory;
 
 -- claim: rows of one event time count too, since they are held at once
 SELECT risk_alert.unwatch('bm_pay');

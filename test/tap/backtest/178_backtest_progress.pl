@@ -1,5 +1,5 @@
 # View stat_progress shows running backtests.  A cancelled or terminated backtest stops at once and
-# leaves the view.  A backtest's memory does not grow with the length of the history.
+# leaves the view and no temporary files.
 
 use strict;
 use warnings FATAL => 'all';
@@ -18,6 +18,13 @@ SELECT risk_alert.watch('payments', event_time => 'at');
 CREATE FUNCTION slow(id int) RETURNS bool LANGUAGE plpgsql STABLE AS $$ BEGIN PERFORM pg_sleep(0.01); RETURN false; END $$;
 CREATE ROLE monitor IN ROLE risk_alert_monitor;});
 
+sub temporary_files
+{
+	my @files = glob($node->data_dir . '/base/pgsql_tmp/*');
+
+	return scalar @files;
+}
+
 is($node->safe_psql('postgres', 'SELECT count(*) FROM risk_alert.stat_progress'), 0, 'nothing runs');
 
 foreach my $end ('pg_cancel_backend', 'pg_terminate_backend')
@@ -27,26 +34,23 @@ foreach my $end ('pg_cancel_backend', 'pg_terminate_backend')
 
 	$session->query_until(qr/started/, qq{\\echo started\nSELECT * FROM risk_alert.rule_impact('payments', 'slow(id)');\n});
 	ok(wait_until($node, qq{
-SELECT pid = $pid AND stream = 'payments' AND events_read > 3 AND events BETWEEN 19000 AND 21000
+SELECT pid = $pid AND stream = 'payments' AND phase = 'evaluating rules'
+	AND events_read BETWEEN 13340 AND 19999 AND events = 20000
 	AND ends_at BETWEEN now() + interval '1 minute' AND now() + interval '1 day'
 FROM risk_alert.stat_progress}), 'a running backtest says how far it is');
 	is($node->safe_psql('postgres', 'SET ROLE monitor; SELECT stream FROM risk_alert.stat_progress'), 'payments', 'monitors see it');
+	ok(temporary_files() > 0, 'it has temporary files');
 	$node->safe_psql('postgres', "SELECT $end($pid)");
 	ok(wait_until($node, 'SELECT count(*) = 0 FROM risk_alert.stat_progress'), "$end() ends it");
-	is($node->safe_psql('postgres', "SELECT state FROM pg_stat_activity WHERE pid = $pid AND state = 'active'"), '', 'and its query');
+	ok(wait_until($node, "SELECT count(*) = 0 FROM pg_stat_activity WHERE pid = $pid AND state = 'active'"), 'and its query');
+	is(temporary_files(), 0, 'its files are gone');
 	eval { $session->quit };
 }
 
-# With a window of 1 hour, 60 events are to be kept.  All of them would take 600 kB.
-is($node->safe_psql('postgres', q{
-ALTER TABLE payments ADD card int NOT NULL DEFAULT 1;
-CREATE INDEX ON payments (card, at);
-CREATE FUNCTION little(id int) RETURNS bool LANGUAGE plpgsql STABLE AS $$
-BEGIN
-	RETURN id % 10000 = 0 AND (SELECT sum(total_bytes) FROM pg_backend_memory_contexts WHERE name = 'risk_alert replayed windows') < 400000;
-END $$;
-DO $$ BEGIN PERFORM risk_alert.create_feature('payments', 'n', 'card', 'count(*)', '1 hour'); END $$;
-SELECT fired FROM risk_alert.rule_impact('payments', 'little(id)')}), 2, 'windows take no more memory at the end than halfway');
+like(($node->psql('postgres', q{SET temp_file_limit = '1MB'; SELECT FROM risk_alert.backtest('payments')}))[2],
+	qr/exceeds "?temp_file_limit/, 'temp_file_limit applies');
+$node->safe_psql('postgres', q{SELECT FROM risk_alert.backtest('payments')});
+is(temporary_files(), 0, 'neither that backtest nor a complete one leaves files');
 
 $node->stop;
 done_testing();

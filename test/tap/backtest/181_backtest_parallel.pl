@@ -1,5 +1,5 @@
-# A backtest gives the same results and warnings with and without a parallel worker, and they are
-# those of window functions.  It computes only the features that the question needs.
+# A backtest gives the same results and warnings with and without parallel workers, and in little
+# memory, and they are those of window functions.  It computes only the features that the question needs.
 
 use strict;
 use warnings FATAL => 'all';
@@ -47,18 +47,17 @@ SELECT id, at, amount, fraud,
 FROM payments p WINDOW by_card AS (PARTITION BY card ORDER BY at);
 CREATE ROLE analyst IN ROLE risk_alert_analyst;});
 
-# Run SQL, and return its output with the warnings and errors, and what became of the worker
+# Run SQL, and return its output with the warnings and errors, and whether workers took part
 sub run_sql
 {
 	my ($sql) = @_;
 	my (undef, $stdout, $stderr) = $node->psql('postgres', "SET client_min_messages = debug1; $sql");
-	my $mode = $stderr =~ /starts again without a parallel worker/ ? 'restarted' :
-	  $stderr =~ /uses a parallel worker/ ? 'parallel' : 'serial';
+	my $mode = $stderr =~ /parallel workers of the backtest: [1-9]/ ? 'parallel' : 'serial';
 
 	return (join("\n", $stdout, grep { !/DEBUG:/ } split(/\n/, $stderr)), $mode);
 }
 
-# Check that SQL gives the same with a worker as without one, and return that
+# Check that SQL gives the same with workers as without, and return that
 sub same_both_ways
 {
 	my ($sql, $expected_mode, $caption) = @_;
@@ -103,17 +102,17 @@ check_variants('thresholds', (map { "spent > $_ * 40" } 1 .. 130), (map { "large
 	(map { "n = $_" } 0 .. 5), 'amount > 0.05 * spent', q{last_shop = 'shop 3' OR payee_paid > 5});
 check_variants('a feature that no rule reads', 'largest > 190');
 
-# An error ends the parallel replay after 2,999 events
+# Expressions that fail
 is( same_both_ways(q{
 SELECT events, fired, errors
 FROM risk_alert.rule_variants('payments', ARRAY['n >= 0', '1 / (id % 1000 + (id < 3000)::int) >= 0', 'id > 4000'])},
-		'restarted', 'a condition that fails'),
+		'parallel', 'a condition that fails'),
 	"5000|5000|0\n5000|4997|3\n5000|1000|0", 'each event counts once');
 same_both_ways(q{
 BEGIN;
 SELECT FROM risk_alert.create_rule('payments', 'fails', 'n / (id - 2500) >= 0', points => 60);
 SELECT * FROM risk_alert.backtest_events('payments');
-ROLLBACK}, 'restarted', 'an uncommitted rule that fails');
+ROLLBACK}, 'parallel', 'an uncommitted rule that fails');
 like(
 	same_both_ways(q{SELECT * FROM risk_alert.backtest('payments', label => '1 / (id - 2500) > 0')},
 		'parallel', 'a label that fails'),
@@ -131,7 +130,7 @@ same_both_ways(q{
 SELECT * FROM risk_alert.backtest('payments', label => 'fraud', label_delay => '1 day', amount => 'amount')},
 	'parallel', 'a label delay');
 
-# Where a worker cannot be used
+# Workers evaluate no expression, so they serve any rule set
 $node->safe_psql('postgres', q{
 CREATE FUNCTION unsafe(n bigint) RETURNS bool LANGUAGE plpgsql IMMUTABLE AS $$ BEGIN RETURN n > 3; END $$;
 CREATE FUNCTION noisy(amount numeric) RETURNS numeric LANGUAGE plpgsql IMMUTABLE AS $$
@@ -142,17 +141,17 @@ END $$;});
 same_both_ways(q{SET max_parallel_workers = 0; SELECT * FROM risk_alert.backtest('payments')}, 'serial',
 	'no worker is free');
 same_both_ways(q{RESET parallel_setup_cost; SELECT * FROM risk_alert.backtest('payments')}, 'serial', 'few rows');
-same_both_ways(q{SELECT * FROM risk_alert.rule_impact('payments', 'unsafe(n)')}, 'serial',
+same_both_ways(q{SELECT * FROM risk_alert.rule_impact('payments', 'unsafe(n)')}, 'parallel',
 	'a parallel unsafe function');
-same_both_ways(q{SELECT * FROM risk_alert.backtest('payments', label => 'unsafe(id)')}, 'serial',
+same_both_ways(q{SELECT * FROM risk_alert.backtest('payments', label => 'unsafe(id)')}, 'parallel',
 	'a function in the label');
 same_both_ways(q{SELECT * FROM risk_alert.backtest_events('payments', to_time => '2026-01-02', version => 3)},
-	'serial', 'an earlier version');
+	'parallel', 'an earlier version');
 same_both_ways(q{
 BEGIN;
 SELECT FROM risk_alert.create_feature('payments', 'frauds', 'card', 'count(*) FILTER (WHERE fraud)', '2 days');
 SELECT * FROM risk_alert.rule_impact('payments', 'frauds > 1', label => 'fraud', label_delay => '1 day');
-ROLLBACK}, 'serial', 'a feature over the delayed label');
+ROLLBACK}, 'parallel', 'a feature over the delayed label');
 
 foreach my $case ([ 'n > 0', 0 ], [ 'loud > 0', 9 ])
 {
@@ -161,7 +160,7 @@ foreach my $case ([ 'n > 0', 0 ], [ 'loud > 0', 9 ])
 BEGIN;
 SELECT FROM risk_alert.create_feature('payments', 'loud', 'shop', 'sum(noisy(amount))', '1 hour');
 SELECT * FROM risk_alert.rule_impact('payments', '$condition', to_time => '2026-01-01 00:10');
-ROLLBACK}, 'serial', "a function in a feature, $condition");
+ROLLBACK}, 'parallel', "a function in a feature, $condition");
 
 	is(scalar(() = $output =~ /NOTICE:  measured/g), $times, "$condition computes the feature $times times");
 }
@@ -182,45 +181,77 @@ drain($node);
 like(same_both_ways(q{SELECT * FROM risk_alert.backtest_events('payments', '2026-01-04')}, 'parallel', 'late rows'),
 	qr/WARNING:  the order of arrival is not known for rows that were updated/, 'late rows: there are warnings');
 
-# Only the leader knows that its transaction has inserted these rows again
 same_both_ways(q{
 BEGIN;
 CREATE TEMP TABLE saved AS SELECT * FROM payments WHERE id BETWEEN 10201 AND 10220;
 DELETE FROM payments WHERE id BETWEEN 10201 AND 10220;
 INSERT INTO payments TABLE saved;
 SELECT * FROM risk_alert.backtest_events('payments', '2026-01-04');
-ROLLBACK}, 'restarted', 'rows that the transaction has inserted again');
+ROLLBACK}, 'parallel', 'rows that the transaction has inserted again');
 
-# The queue cannot hold all features, so the worker is still there while the leader sleeps
+# Features that the session computes from windows and rows of its own, or from the table if memory is short.  The
+# oracle is plain SQL.  The note makes rows large, and the batches arrive out of order.
 $node->safe_psql('postgres', q{
-CREATE TABLE visits (id int PRIMARY KEY, at timestamptz, card int, page text);
+CREATE TABLE transfers (id int PRIMARY KEY, at timestamptz, payer int, payee int, amount int, note text, batch int);
+CREATE INDEX ON transfers (payer, at);
+CREATE INDEX ON transfers (payee, at);
+SELECT risk_alert.watch('transfers', event_time => 'at');
+SELECT risk_alert.create_feature('transfers', 'sent', 'payer', 'count(*)', '30 days');
+SELECT risk_alert.create_feature('transfers', 'today', 'payer', 'sum(amount)', '1 day', since => 'day in Asia/Tokyo');
+SELECT risk_alert.create_feature('transfers', 'noted', 'payer', 'lag(note)', '30 days');
+SELECT risk_alert.create_feature('transfers', 'latest', 'payee', 'sum(amount)', '30 days', last => 2);
+SELECT risk_alert.create_feature('transfers', 'larger', 'payee', 'count(*)', '30 days',
+	filter => 'amount > event.amount', last => 3);
+SELECT risk_alert.create_feature('transfers', 'busiest', 'payee', 'max(sent)', '30 days', last => 2);
+SELECT risk_alert.create_feature('transfers', 'back', 'payer', 'hops(payee, event.payer, 2)', '30 days',
+	lookup => 'payee');
+DO $$ BEGIN
+	FOR b IN 0..3 LOOP
+		INSERT INTO transfers
+		SELECT n, '2026-01-01'::timestamptz + n * interval '5 minutes', n * n % 97, n * 31 % 89, n * 37 % 1000,
+			repeat(md5(n::text), 50), b
+		FROM generate_series(1, 2000) n WHERE LEAST(n / 500 + (n % 10 = 0)::int * 2, 3) = b;
+		COMMIT;
+	END LOOP;
+END $$;
+CREATE FUNCTION seen(e transfers) RETURNS SETOF transfers LANGUAGE sql STABLE
+	AS 'SELECT * FROM transfers t WHERE t.at <= e.at AND t.batch <= e.batch';});
+drain($node);
+
+my $features = q{
+SELECT event_key, features->>'today', md5(features->>'noted'), features->>'latest', features->>'larger',
+	features->>'busiest', features->>'back'
+FROM risk_alert.backtest_events('transfers')};
+my $expected = $node->safe_psql('postgres', q{
+SELECT id,
+	(SELECT sum(amount) FROM seen(e) WHERE payer = e.payer AND at >= date_trunc('day', e.at, 'Asia/Tokyo')),
+	(SELECT md5(note) FROM seen(e) WHERE payer = e.payer AND id <> e.id ORDER BY at DESC LIMIT 1),
+	(SELECT sum(amount) FROM (SELECT * FROM seen(e) WHERE payee = e.payee ORDER BY at DESC LIMIT 2) l),
+	(SELECT LEAST(count(*), 3) FROM seen(e) WHERE payee = e.payee AND amount > e.amount),
+	(SELECT max((SELECT count(*) FROM seen(e) WHERE payer = l.payer))
+		FROM (SELECT * FROM seen(e) WHERE payee = e.payee ORDER BY at DESC LIMIT 2) l),
+	(SELECT min(CASE WHEN a.payee = e.payer THEN 1 WHEN EXISTS (SELECT FROM seen(e) b
+			WHERE b.payer = a.payee AND b.payee = e.payer AND b.at > a.at AND b.at < e.at) THEN 2 END)
+		FROM seen(e) a WHERE a.payer = e.payee AND a.at < e.at)
+FROM transfers e ORDER BY at});
+is_same_data(same_both_ways($features, 'parallel', 'features of the session'), $expected, '  as in SQL');
+
+my ($little) = run_sql("$parallel SET risk_alert.backtest_memory = '3MB'; $features");
+my ($rows, @notices) = split /\n[^\n]*NOTICE: /, $little;
+is_same_data($rows, $expected, 'the same in little memory');
+is(scalar(grep { /goes on more slowly/ } @notices), 2, '  with a notice for the windows and one for hops()');
+
+# Partitions that do not fit in memory are sorted on disk
+$node->safe_psql('postgres', q{
+CREATE TABLE visits (id int PRIMARY KEY, at timestamptz, card int);
 CREATE INDEX ON visits (card, at);
-INSERT INTO visits SELECT n, '2026-01-01'::timestamptz + n * interval '1 second', n % 100, repeat('x', 1000)
-FROM generate_series(1, 4000) n;
+INSERT INTO visits SELECT n, '2026-01-01'::timestamptz + n * interval '1 second', n % 3 FROM generate_series(1, 30000) n;
 SELECT risk_alert.watch('visits', event_time => 'at');
-SELECT risk_alert.create_feature('visits', 'before', 'card', 'lag(page)', '1 hour');
-CREATE FUNCTION sleeps(page text) RETURNS bool LANGUAGE plpgsql STABLE PARALLEL SAFE AS $$
-BEGIN
-	PERFORM pg_sleep(1000);		-- blocks until the test cancels it
-	RETURN true;
-END $$;});
-
-my $workers = q{FROM pg_stat_activity WHERE backend_type = 'parallel worker'};
-
-foreach my $whom ('leader_pid', 'pid')
-{
-	my $session = $node->background_psql('postgres', on_error_stop => 0);
-
-	$session->query_until(qr/started/,
-		qq{$parallel\n\\echo started\nSELECT * FROM risk_alert.rule_impact('visits', 'sleeps(before)');\n});
-	ok(wait_until($node, "SELECT count(*) = 1 $workers AND wait_event LIKE 'MessageQueueSend'"), 'the worker waits');
-	ok(wait_until($node, 'SELECT array_agg(events_read) = ARRAY[1::bigint] FROM risk_alert.stat_progress'),
-		'stat_progress shows the backtest once');
-	$node->safe_psql('postgres', "SELECT pg_cancel_backend($whom) $workers");
-	ok(wait_until($node, "SELECT NOT EXISTS (SELECT $workers) AND NOT EXISTS (TABLE risk_alert.stat_progress)"),
-		"cancelling $whom of the worker ends both processes");
-	$session->quit;
-}
+SELECT risk_alert.create_feature('visits', 'n', 'card', 'count(*)', '30 seconds');});
+is_same_data(
+	same_both_ways(q{SET risk_alert.backtest_memory = '2MB';
+SELECT fired FROM risk_alert.rule_impact('visits', 'n = LEAST((id + 2) / 3, 10)')}, 'parallel', 'large partitions'),
+	30000, '  give the right counts');
 
 $node->stop;
 done_testing();
