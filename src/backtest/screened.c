@@ -31,6 +31,7 @@ typedef struct Insert
 {
 	uint64		transaction;	/* RaInserter.id */
 	uint64		step;
+	CommandId	command;
 	RaArrival	arrival;		/* its place is invalid if CLUSTER may have moved the row */
 	int64		serial;
 	uint64		row;			/* RaRow.key */
@@ -146,6 +147,7 @@ ra_screened_row(RaScreened *screened, const RaStoredRow *stored, const RaRow *ro
 	bool		scored = row->time >= history->from && row->time < history->to;
 	Insert		insert = {
 		.transaction = stored->inserter.id, .step = stored->inserter.step,
+		.command = stored->inserter.command,
 		.arrival = stored->arrival, .serial = serial, .row = row->key, .last_time = row->time
 	};
 
@@ -286,6 +288,8 @@ may_follow(const RaScreened *screened, const Insert *a, const Insert *b)
 		return a->transaction > b->transaction;
 	if (a->step != b->step)
 		return a->step > b->step;
+	if (a->arrival.time == b->arrival.time && a->command != b->command)
+		return a->command > b->command;
 	if (placed && ItemPointerGetBlockNumberNoCheck(x) == ItemPointerGetBlockNumberNoCheck(y))
 		return x->ip_posid > y->ip_posid;
 	if (placed && !screened->has_sequence &&

@@ -24,8 +24,9 @@
 /* A whole page is read at this many consecutive requests for its rows */
 #define PAGE_REQUESTS 3
 
+static RaRowOrigin read_row(Oid relid, ItemPointerData ctid, CommandId *command);
 static void read_page(RaPageOrigins *page);
-static RaRowOrigin origin_of(HeapTupleHeader header);
+static RaRowOrigin origin_of(HeapTupleHeader header, CommandId *command);
 static bool is_xmin_ambiguous(HeapTupleHeader header);
 
 
@@ -38,16 +39,26 @@ ra_row_inserted_by_xmin(Oid relid, ItemPointerData ctid)
 RaRowOrigin
 ra_row_origin(Oid relid, ItemPointerData ctid)
 {
+	CommandId	command;
+
+	return read_row(relid, ctid, &command);
+}
+
+/* Fetch one row version, and return its origin */
+static RaRowOrigin
+read_row(Oid relid, ItemPointerData ctid, CommandId *command)
+{
 	Relation	rel = table_open(relid, AccessShareLock);
 	TupleTableSlot *slot = table_slot_create(rel, NULL);
 	RaRowOrigin origin = RA_ROW_UPDATED;
 
+	*command = InvalidCommandId;
 	if (table_tuple_fetch_row_version(rel, &ctid, SnapshotAny, slot))
 	{
 		bool		should_free;
 		HeapTuple	version = ExecFetchSlotHeapTuple(slot, false, &should_free);
 
-		origin = origin_of(version->t_data);
+		origin = origin_of(version->t_data, command);
 		if (should_free)
 			heap_freetuple(version);
 	}
@@ -57,7 +68,7 @@ ra_row_origin(Oid relid, ItemPointerData ctid)
 }
 
 RaRowOrigin
-ra_row_origin_cached(RaPageOrigins *page, Oid relid, ItemPointerData ctid)
+ra_row_origin_cached(RaPageOrigins *page, Oid relid, ItemPointerData ctid, CommandId *command)
 {
 	BlockNumber block = ItemPointerGetBlockNumber(&ctid);
 	OffsetNumber offset = ItemPointerGetOffsetNumber(&ctid);
@@ -70,7 +81,10 @@ ra_row_origin_cached(RaPageOrigins *page, Oid relid, ItemPointerData ctid)
 	}
 	if (page->asked < PAGE_REQUESTS && ++page->asked == PAGE_REQUESTS)
 		read_page(page);
-	return offset <= page->n ? page->origins[offset - 1] : ra_row_origin(relid, ctid);
+	if (offset > page->n)
+		return read_row(relid, ctid, command);
+	*command = page->commands[offset - 1];
+	return page->origins[offset - 1];
 }
 
 /* Fill in the origins of all row versions on the page, if the table is a heap */
@@ -91,7 +105,8 @@ read_page(RaPageOrigins *page)
 			ItemId		item = PageGetItemId(contents, offset);
 
 			page->origins[offset - 1] = !ItemIdIsNormal(item) ? RA_ROW_UPDATED :
-				origin_of((HeapTupleHeader) PageGetItem(contents, item));
+				origin_of((HeapTupleHeader) PageGetItem(contents, item),
+						  &page->commands[offset - 1]);
 		}
 		UnlockReleaseBuffer(buffer);
 	}
@@ -100,8 +115,13 @@ read_page(RaPageOrigins *page)
 
 /* Return what a tuple header tells about the row's origin */
 static RaRowOrigin
-origin_of(HeapTupleHeader header)
+origin_of(HeapTupleHeader header, CommandId *command)
 {
+	/* an UPDATE or DELETE overwrites the command, even if it is rolled back */
+	bool		intact = HeapTupleHeaderGetRawXmax(header) == InvalidTransactionId ||
+		HEAP_XMAX_IS_LOCKED_ONLY(header->t_infomask);
+
+	*command = intact ? HeapTupleHeaderGetRawCommandId(header) : InvalidCommandId;
 	if ((header->t_infomask & HEAP_UPDATED) != 0)
 		return RA_ROW_UPDATED;
 	return is_xmin_ambiguous(header) ? RA_ROW_FROZEN : RA_ROW_INSERTED;

@@ -35,12 +35,15 @@ typedef struct RaPageOrigins
 	int			asked;			/* requests for this page before it was read */
 	OffsetNumber n;				/* 0 until it has been read */
 	uint8		origins[MaxHeapTuplesPerPage];	/* RaRowOrigins, by offset - 1 */
+	CommandId	commands[MaxHeapTuplesPerPage];
 } RaPageOrigins;
 
 /*
  * Like ra_row_origin(), but faster for consecutive rows on one page.  All rows must be visible to a
- * snapshot that was taken before the first call.
+ * snapshot that was taken before the first call.  Sets *command to the command of its transaction
+ * that wrote the version, or to InvalidCommandId.  Recovery resets that number to 0.
  */
-extern RaRowOrigin ra_row_origin_cached(RaPageOrigins *page, Oid relid, ItemPointerData ctid);
+extern RaRowOrigin ra_row_origin_cached(RaPageOrigins *page, Oid relid, ItemPointerData ctid,
+										CommandId *command);
 
 #endif							/* RA_ROW_ORIGIN_H */

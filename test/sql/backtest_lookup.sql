@@ -14,15 +14,15 @@ CREATE FUNCTION pg_temp.fired(day date) RETURNS bigint LANGUAGE sql
 INSERT INTO bk_wire VALUES (1, 10, 11, '2025-01-01'), (3, 11, 12, '2025-01-01'), (2, 11, 13, '2025-01-01');
 SELECT pg_temp.fired('2025-01-01');
 
--- claim: a warning if the reader has the lower key, but was inserted later
+-- claim: a reader with a lower key counts a row that was inserted before it
 INSERT INTO bk_wire VALUES (12, 10, 11, '2025-02-01'), (11, 11, 12, '2025-02-01');
 SELECT pg_temp.fired('2025-02-01');
 
--- claim: a warning if the reader has the higher key, but was inserted first
+-- claim: a reader with a higher key does not count a row that was inserted after it
 INSERT INTO bk_wire VALUES (22, 11, 12, '2025-03-01'), (21, 10, 11, '2025-03-01');
 SELECT pg_temp.fired('2025-03-01');
 
--- claim: a reader that is in order does not hide one that is not
+-- claim: of two readers with lower keys, only the later one counts the row
 INSERT INTO bk_wire VALUES (32, 11, 12, '2025-04-01'), (33, 10, 11, '2025-04-01'), (31, 11, 13, '2025-04-01');
 SELECT pg_temp.fired('2025-04-01');
 

@@ -51,7 +51,7 @@ EXECUTE bw_events('2026-04-01');
 UPDATE bw_pay SET memo = 'late' WHERE id = 24;
 EXECUTE bw_events('2026-04-01');
 
--- claim: rows of one transaction and time that were not inserted in key order
+-- claim: no warning if their page shows the order of one transaction's rows
 INSERT INTO bw_pay VALUES (26, 1, 1, 'memo', '2026-05-01'), (25, 1, 1, 'memo', '2026-05-01');
 EXECUTE bw_events('2026-05-01');
 

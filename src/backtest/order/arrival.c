@@ -84,7 +84,7 @@ static int	find_table(RaArrivals *arrivals, Oid relid);
 static void read_triggers(RaArrivals *arrivals, RaArrivalTable *table);
 static TransactionId creator_of_trigger(Oid trigger);
 static void read_rewrites(const RaArrivals *arrivals, RaArrivalTable *table);
-static uint64 last_clustered(RaArrivals *arrivals, Oid relid);
+static void read_reordering(RaArrivals *arrivals, RaArrivalTable *table);
 static bool is_subscribed(Oid relid);
 static uint64 number_of_tuple(RaArrivals *arrivals, HeapTuple tuple);
 static bool commit_time(const RaArrivals *arrivals, uint64 xid, TimestampTz *time,
@@ -135,6 +135,8 @@ RaArrivalKind
 ra_arrival_of(RaArrivals *arrivals, Oid relid, ItemPointer place, TransactionId xmin,
 			  RaArrival *arrival, RaInserter *inserter)
 {
+	CommandId	command;
+
 	/*
 	 * Reuse the last result, as rows of one transaction are often adjacent.  The arrival stays
 	 * unknown for partitions whose index does not fit into 16 bits.
@@ -158,7 +160,7 @@ ra_arrival_of(RaArrivals *arrivals, Oid relid, ItemPointer place, TransactionId 
 	*inserter = (RaInserter) {0};
 	if (!ra_arrival_is_certain(arrivals->kind))
 		return arrivals->kind;
-	switch (ra_row_origin_cached(&arrivals->page, relid, *place))
+	switch (ra_row_origin_cached(&arrivals->page, relid, *place, &command))
 	{
 		case RA_ROW_UPDATED:
 			return RA_ARRIVAL_UPDATED;
@@ -166,6 +168,7 @@ ra_arrival_of(RaArrivals *arrivals, Oid relid, ItemPointer place, TransactionId 
 			return RA_ARRIVAL_FROZEN;
 		default:
 			*inserter = arrivals->inserter;
+			inserter->command = command;
 			return arrivals->kind;
 	}
 }
@@ -282,6 +285,12 @@ ra_arrival_on_earlier_page(const RaArrival *a, const RaArrival *b)
 }
 
 bool
+ra_place_confirms(const RaArrival *a, const RaArrival *b, RaTieOrder ties)
+{
+	return ties == RA_TIES_BY_PLACE && ra_arrival_inserted_before(a, b, false);
+}
+
+bool
 ra_column_has_sequence(Oid relid, AttrNumber attno)
 {
 	Relation	rel = table_open(relid, AccessShareLock);
@@ -291,6 +300,13 @@ ra_column_has_sequence(Oid relid, AttrNumber attno)
 	return value != NULL &&
 		(IsA(value, NextValueExpr) ||
 		 (IsA(value, FuncExpr) && ((FuncExpr *) value)->funcid == F_NEXTVAL));
+}
+
+bool
+ra_arrived_by(uint64 number, TimestampTz time)
+{
+	return number >= COMMITTED && number != PG_UINT64_MAX &&
+		(TimestampTz) (number - COMMITTED) <= time;
 }
 
 TimestampTz
@@ -365,7 +381,7 @@ find_table(RaArrivals *arrivals, Oid relid)
 			*watched = Max(*watched, arrivals->ready) + 1;	/* rows may share that transaction */
 	}
 	read_rewrites(arrivals, &arrivals->tables[n]);
-	arrivals->tables[n].clustered = last_clustered(arrivals, relid);
+	read_reordering(arrivals, &arrivals->tables[n]);
 	arrivals->ntables++;
 	return n;
 }
@@ -465,25 +481,26 @@ read_rewrites(const RaArrivals *arrivals, RaArrivalTable *table)
 	table_close(attributes, AccessShareLock);
 }
 
-/* Return a number no lower than that of the table's last CLUSTER, or 0 if it is not clustered */
-static uint64
-last_clustered(RaArrivals *arrivals, Oid relid)
+/* Find numbers no lower than those of the table's last CLUSTER and VACUUM FULL, if it had any */
+static void
+read_reordering(RaArrivals *arrivals, RaArrivalTable *table)
 {
-	Relation	rel = table_open(relid, AccessShareLock);
+	Relation	rel = table_open(table->relid, AccessShareLock);
 	List	   *indexes = RelationGetIndexList(rel);
-	uint64		number = 0;
+	HeapTuple	class = SearchSysCacheCopy1(RELOID, ObjectIdGetDatum(table->relid));
+	uint64		number = number_of_tuple(arrivals, class);
 	ListCell   *lc;
 
+	if (rel->rd_rel->relfilenode != table->relid)
+		table->repacked = number;
 	foreach(lc, indexes)
 	{
 		HeapTuple	index = SearchSysCacheCopy1(INDEXRELID, ObjectIdGetDatum(lfirst_oid(lc)));
 
 		if (HeapTupleIsValid(index) && ((Form_pg_index) GETSTRUCT(index))->indisclustered)
-			number = number_of_tuple(arrivals,
-									 SearchSysCacheCopy1(RELOID, ObjectIdGetDatum(relid)));
+			table->clustered = number;
 	}
 	table_close(rel, NoLock);
-	return number;
 }
 
 /* Does a subscription write to the table? */

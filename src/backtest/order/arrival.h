@@ -62,12 +62,24 @@ typedef enum RaScorer
 	RA_SCORER_SERIAL_SCREEN		/* at the insert, while others with the row's entities wait */
 } RaScorer;
 
+/* What orders the rows that one command has inserted with one event time; see insert_order.c */
+typedef enum RaTieOrder
+{
+	RA_TIES_BY_KEY,
+	RA_TIES_BY_PLACE,			/* the keys did not grow; places are certain within a page */
+	RA_TIES_BY_MOVED_PLACE		/* the same, but not even that is certain */
+} RaTieOrder;
+
 /* More about the transaction of a row whose arrival is certain.  It is all zero for other rows. */
 typedef struct RaInserter
 {
 	uint64		id;				/* position of its commit; see capture/commit_order.c */
 	uint64		opened;			/* with a screen, position of the row's xmin; else 0 */
 	uint64		step;			/* order within the transaction, by xmin; 0 if unknown */
+
+	/* among its rows with this step and event time, after ra_order_inserts() */
+	CommandId	command;		/* lower for earlier rows; the same for all if unknown */
+	RaTieOrder	ties;
 
 	/* unless 0, it is not known how it relates to transactions with positions in this range */
 	uint64		unsure_from;
@@ -86,6 +98,7 @@ typedef struct RaArrivalTable
 	uint64		watched;		/* transaction that began capturing its rows */
 	List	   *rewrites;		/* later transactions that altered its columns, as OIDs */
 	uint64		clustered;		/* CLUSTER may have reordered rows with lower numbers */
+	uint64		repacked;		/* likewise VACUUM FULL, which joins rows of different pages */
 	bool		uncaptured;		/* a subscription writes rows that are not captured */
 } RaArrivalTable;
 
@@ -166,8 +179,14 @@ extern bool ra_arrival_inserted_before(const RaArrival *a, const RaArrival *b, b
 /* Is a on an earlier page than b, with the same transaction and event time?  It is only a hint. */
 extern bool ra_arrival_on_earlier_page(const RaArrival *a, const RaArrival *b);
 
+/* For rows of one command that are not ordered by key: is it certain that a came before b? */
+extern bool ra_place_confirms(const RaArrival *a, const RaArrival *b, RaTieOrder ties);
+
 /* Is the column filled from a sequence?  That shows insertion order more reliably than TIDs. */
 extern bool ra_column_has_sequence(Oid relid, AttrNumber attno);
+
+/* Is it known from its commit timestamp that the arrival with this number was not after "time"? */
+extern bool ra_arrived_by(uint64 number, TimestampTz time);
 
 /* Return the time of an arrival of kind RA_ARRIVAL_TIMED */
 extern TimestampTz ra_arrival_time(const RaArrival *arrival);

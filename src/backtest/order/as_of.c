@@ -74,6 +74,7 @@ typedef struct Order
 	int			lost_kind;		/* ... and its kind of arrival, or -1 if there is no such row */
 	int64		last_serial;	/* of the row "last" */
 	uint64		last_step;
+	CommandId	last_command;
 } Order;
 
 /* A range of positions that includes the unsure ranges of some RaInserters */
@@ -413,6 +414,7 @@ note_reader(RaThen *past, int entity, RaEntityHash hash, const RaOrderedRow *row
 		readers->rows.order.last = before.last;
 		readers->rows.order.last_serial = before.last_serial;
 		readers->rows.order.last_step = before.last_step;
+		readers->rows.order.last_command = before.last_command;
 	}
 }
 
@@ -428,7 +430,11 @@ may_precede(const RaArrival *now, const RaOrderedRow *row, const Order *order, b
 	if (ra_arrival_inserted_before(now, last, clustered))
 		return true;
 	if (now->time != last->time || now->number != last->number ||
-		row->inserter->step != order->last_step || ra_arrival_inserted_before(last, now, false))
+		row->inserter->step != order->last_step || row->inserter->command != order->last_command)
+		return false;
+	if (row->inserter->ties != RA_TIES_BY_KEY)
+		return !ra_place_confirms(last, now, row->inserter->ties);
+	if (ra_arrival_inserted_before(last, now, false))
 		return false;
 	return row->has_sequence ? row->serial < order->last_serial :
 		ra_arrival_on_earlier_page(now, last);
@@ -493,6 +499,7 @@ check_order(const RaThen *past, Order *order, const RaOrderedRow *row, int64 exp
 	order->last = *now;
 	order->last_serial = row->serial;
 	order->last_step = row->inserter->step;
+	order->last_command = row->inserter->command;
 	if (!past->certain)
 		order->last.number = 0;
 	return blame;

@@ -3,9 +3,9 @@
  *	  Reads a stream's table in the order in which a backtest scores its rows.
  *
  * Rows are ordered by event time, and those of equal time by arrival.  The key stands in where the
- * arrival is unknown or equal, so the order does not depend on where rows lie in the table.  The
- * query sorts by time and key.  Each group of equal time is then sorted by arrival in memory, and a
- * row of unknown arrival stays behind the rows with lower keys.
+ * arrival is unknown.  The query sorts by time and key.  Each group of equal time is then sorted by
+ * arrival in memory, and a row of unknown arrival stays behind the rows with lower keys.  The rows
+ * of one transaction are left to insert_order.c.
  *
  * The rows of other nodes are copied here first, and have no known arrival.
  *
@@ -22,6 +22,7 @@
 #include "utils/typcache.h"
 
 #include "backtest/memory_limit.h"
+#include "backtest/order/insert_order.h"
 #include "backtest/order/stored_rows.h"
 #include "features/last.h"
 #include "features/load/equality.h"
@@ -46,6 +47,7 @@ struct RaStoredRows
 	Portal		portal;
 	TupleDesc	desc;			/* of its rows */
 	int			time_column;	/* index of the event time among their columns */
+	bool		has_sequence;	/* a sequence fills in a column of the key */
 	bool		at_end;
 	Tuplestorestate *gathered;	/* the rows of other nodes, or NULL */
 	SPIPlanPtr	again;			/* fetches a row by its TID */
@@ -80,7 +82,7 @@ static SPIPlanPtr prepare(const RaStoredRows *rows, const char *sql, int n, Oid 
 static void discard_returned(RaStoredRows *rows);
 static void fetch_portion(RaStoredRows *rows);
 static void add_row(RaStoredRows *rows, Datum *values, bool *nulls);
-static void order_ties(RaStoredRow *rows, Size n);
+static void order_ties(const RaStoredRows *reader, RaStoredRow *rows, Size n);
 static int	compare_ranks(const void *a, const void *b);
 
 
@@ -180,6 +182,8 @@ open_rows(RaFeatureSet *fs, RaArrivals *arrivals, const Bitmapset *extra, const 
 	rows->time_column = ROW_CAPTURED + ra_captured_index(fs, fs->time_attno);
 	rows->room = (Size) 2 * PORTION;
 	rows->rows = palloc(rows->room * sizeof(RaStoredRow));
+	for (int k = 0; k < fs->key.n; k++)
+		rows->has_sequence |= ra_column_has_sequence(fs->relid, fs->key.attnos[k]);
 
 	initStringInfo(&sql);
 	append_select(&sql, fs, extra);
@@ -313,7 +317,7 @@ ra_stored_rows_next(RaStoredRows *rows, Size *n)
 	{
 		if (i < rows->nready && rows->rows[i].arrival.time == rows->rows[first].arrival.time)
 			continue;
-		order_ties(rows->rows + first, i - first);
+		order_ties(rows, rows->rows + first, i - first);
 		first = i;
 	}
 	*n = rows->nready;
@@ -389,7 +393,7 @@ add_row(RaStoredRows *rows, Datum *values, bool *nulls)
 
 /* Sort rows of equal time, which come in key order, by arrival */
 static void
-order_ties(RaStoredRow *rows, Size n)
+order_ties(const RaStoredRows *reader, RaStoredRow *rows, Size n)
 {
 	uint64		latest = 0;
 	uint64		last_step = 0;	/* highest step among the rows with that number */
@@ -410,8 +414,17 @@ order_ties(RaStoredRow *rows, Size n)
 			latest = Max(latest, number);
 		}
 	}
-	if (n > 1)
-		qsort(rows, n, sizeof(RaStoredRow), compare_ranks);
+	if (n == 1)
+		return;
+	qsort(rows, n, sizeof(RaStoredRow), compare_ranks);
+	for (Size first = 0, i = 1; i <= n; i++)
+	{
+		if (i < n && rows[i].rank == rows[first].rank && rows[i].step == rows[first].step)
+			continue;
+		if (rows[first].rank != 0)
+			ra_order_inserts(reader->arrivals, reader->has_sequence, rows + first, i - first);
+		first = i;
+	}
 }
 
 static int

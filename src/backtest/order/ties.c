@@ -4,8 +4,7 @@
  *
  * risk_assess() counts all rows with the event's time, because it cannot tell when its argument
  * arrived.  For a stored row a backtest can.  So the rows of that time in the event's windows are
- * read in a backtest's order, except that rows of the event's transaction on its page are taken in
- * the order of insertion.  If none follows the event, the worker's cached windows will do.
+ * read in a backtest's order.  If none follows the event, the worker's cached windows will do.
  * Otherwise the windows are read from the table without those that follow.
  *
  * Under row-level security they are always read from the table.  The caller has checked for hidden
@@ -45,8 +44,6 @@ static const Ties *current = NULL;
 static void assess_image(RaRuleSet *rs, RaRow *row, bool warn, RaScore *score);
 static void find_later_rows(Ties *ties);
 static RaStoredRow find_later_stored(Ties *ties, RaArrivals *arrivals);
-static bool share_transaction(const RaStoredRow *a, const RaStoredRow *b);
-static bool page_tells_order(const RaArrivals *arrivals, const RaArrival *a, const RaArrival *b);
 static bool is_out_of_order(const RaFeatureSet *fs, const RaStoredRow *rows, Size n, Size own);
 static void find_later_refused(Ties *ties, RaArrivals *arrivals, uint64 number);
 static void score_without_later(RaRuleSet *rs, Ties *ties, RaScore *score);
@@ -141,7 +138,6 @@ find_later_stored(Ties *ties, RaArrivals *arrivals)
 	do
 	{
 		const RaStoredRow *rows = ra_stored_rows_next(reader, &n);
-		bool		guessed = false;
 		Size		place = 0;
 
 		while (place < n && ra_stored_row(reader, &rows[place]).key != ties->row->key)
@@ -150,54 +146,27 @@ find_later_stored(Ties *ties, RaArrivals *arrivals)
 			own = rows[place];
 		for (Size i = 0; i < n; i++)
 		{
-			bool		later = after;
-
 			if (i == place)
-			{
 				after = true;
-				continue;
-			}
-			if (place < n && share_transaction(&own, &rows[i]))
-			{
-				if (page_tells_order(arrivals, &own.arrival, &rows[i].arrival))
-					later = ra_arrival_inserted_before(&own.arrival, &rows[i].arrival, false);
-				else
-					guessed = true;
-			}
-			if (later)
+			else if (after)
 			{
 				uint64		key = ra_stored_row(reader, &rows[i]).key;
 
 				(void) hash_search(ties->later, &key, HASH_ENTER, NULL);
 			}
 		}
-		if (guessed && ties->warn && is_out_of_order(ties->fs, rows, n, place))
+		if (place < n && ties->warn && is_out_of_order(ties->fs, rows, n, place))
 			ereport(WARNING,
 					(errmsg("the order of arrival is not known for rows that were stored "
 							"by one transaction with equal event times"),
-					 errdetail("Rows on different pages count as having arrived in key order.")));
+					 errdetail("Their keys or places in the table were used, but nothing confirms "
+							   "that order.")));
 	} while (n > 0);
 	ra_stored_rows_close(reader);
 	return own;
 }
 
-/* Is it certain that one transaction inserted both rows? */
-static bool
-share_transaction(const RaStoredRow *a, const RaStoredRow *b)
-{
-	return ra_arrival_is_certain(a->kind) && ra_arrival_is_certain(b->kind) &&
-		a->arrival.number == b->arrival.number;
-}
-
-/* Do two rows of one transaction lie on one page, in the order in which they were inserted? */
-static bool
-page_tells_order(const RaArrivals *arrivals, const RaArrival *a, const RaArrival *b)
-{
-	return a->number > arrivals->tables[a->table].clustered &&
-		(ra_arrival_inserted_before(a, b, false) || ra_arrival_inserted_before(b, a, false));
-}
-
-/* Does the place of rows[own] suggest that its transaction inserted its rows in another order? */
+/* May the transaction of rows[own] have inserted that row at another position? */
 static bool
 is_out_of_order(const RaFeatureSet *fs, const RaStoredRow *rows, Size n, Size own)
 {
@@ -207,11 +176,15 @@ is_out_of_order(const RaFeatureSet *fs, const RaStoredRow *rows, Size n, Size ow
 	{
 		const RaArrival *first = &rows[Min(i, own)].arrival;
 		const RaArrival *second = &rows[Max(i, own)].arrival;
+		RaTieOrder	order = rows[own].inserter.ties;
 
-		if (ra_arrival_is_certain(rows[i].kind) &&
+		if (i == own || !ra_arrival_is_certain(rows[i].kind) || first->number != second->number ||
+			rows[i].step != rows[own].step ||
+			rows[i].inserter.command != rows[own].inserter.command)
+			continue;
+		if (order != RA_TIES_BY_KEY ? !ra_place_confirms(first, second, order) :
 			(ra_arrival_inserted_before(second, first, false) ||
-			 (by_pages && rows[i].step == rows[own].step &&
-			  ra_arrival_on_earlier_page(second, first))))
+			 (by_pages && ra_arrival_on_earlier_page(second, first))))
 			return true;
 	}
 	return false;
