@@ -17,6 +17,7 @@
 #include "utils/timestamp.h"
 
 #include "backtest/doubts.h"
+#include "backtest/late_references.h"
 #include "capture/change_log.h"
 #include "capture/row_origin.h"
 #include "features/eval/identity.h"
@@ -69,6 +70,7 @@ ra_doubts_begin(RaDoubts *doubts, const RaHistory *history, RaArrivals *arrivals
 		.misleading = fs->time_type == DATEOID, .earliest = PG_UINT64_MAX,
 		.watched_before = first_day_watched_before(fs), .cxt = CurrentMemoryContext
 	};
+	ra_late_references_begin(doubts);
 }
 
 /* Return the day on which an earlier stream of this name was created, or DATEVAL_NOEND */
@@ -99,6 +101,7 @@ ra_doubts_row(RaDoubts *doubts, const RaArrival *arrival, RaArrivalKind kind, in
 	bool		updated = kind == RA_ARRIVAL_UPDATED ||
 		(kind == RA_ARRIVAL_HISTORY && updated_in_earlier_stream(doubts, arrival));
 
+	ra_late_references_row(doubts, arrival, kind);
 	if (updated || kind >= RA_ARRIVAL_UPDATED || doubts->arrivals == NULL)
 	{
 		if (doubts->written_days == NULL)
@@ -229,7 +232,7 @@ report_unevaluated(const RaDoubts *doubts)
 	}
 }
 
-/* Warn of the references in the bitmap "used" that keep no history */
+/* Warn of the references in the bitmap "used" that keep no history, or got their rows late */
 static void
 report_references(RaDoubts *doubts, const RaFeatureSet *fs, uint32 used)
 {
@@ -242,6 +245,8 @@ report_references(RaDoubts *doubts, const RaFeatureSet *fs, uint32 used)
 							   get_rel_name(fs->references[r].relid)),
 					 errhint("If its rows change, keep each version with the time from which it "
 							 "holds, and name that column in valid_from.")));
+		else if ((used & (1U << r)) != 0)
+			doubts->warned |= ra_late_references_report(doubts, &fs->references[r]);
 	}
 }
 

@@ -64,6 +64,8 @@ typedef struct RaDoubts
 	int64		attached_until; /* its rows are in windows up to this event time */
 	Oid			attached;
 	List	   *attached_late;	/* partitions whose rows count for events that came before */
+
+	struct RaLateReferences *late_references;	/* NULL if they are not looked for */
 	MemoryContext cxt;
 } RaDoubts;
 

@@ -33,6 +33,7 @@
 #include "utils/typcache.h"
 
 #include "capture/capture.h"
+#include "capture/commit_order.h"
 #include "capture/stream.h"
 #include "citus.h"
 #include "compat.h"
@@ -214,6 +215,9 @@ ra_follow_reference(PG_FUNCTION_ARGS)
 		ra_shared_indexes_note(statement->root, &(updated != NULL ? updated : row)->tts_tid);
 	for (Use *use = statement->uses; use < statement->uses + statement->nuses; use++)
 	{
+		/* a backtest asks whether the row was committed before an event */
+		if (use->time_attno != 0)
+			ra_commit_order_note(GetCurrentTransactionId());
 		mark_row(statement->root, use, row);
 		if (updated != NULL)
 		{

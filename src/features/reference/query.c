@@ -532,6 +532,8 @@ append_select(StringInfo sql, const RaReference *reference)
 						 quote_qualified_identifier(reference->name, NameStr(att->attname)));
 		separator = ", ";
 	}
+	if (reference->reads_xmin)
+		appendStringInfo(sql, ", %s.xmin", quote_identifier(reference->name));
 	appendStringInfo(sql, " FROM %s", table_sql(reference));
 }
 

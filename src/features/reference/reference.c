@@ -20,6 +20,7 @@
 #include "nodes/nodeFuncs.h"
 #include "storage/bufmgr.h"
 #include "storage/lmgr.h"
+#include "utils/acl.h"
 #include "utils/builtins.h"
 #include "utils/datum.h"
 #include "utils/fmgrprotos.h"
@@ -32,6 +33,8 @@
 #include "features/reference/copy.h"
 #include "features/reference/query.h"
 #include "features/reference/reference.h"
+
+RaReferenceObserver ra_reference_observer = NULL;
 
 static ParamExternData *fetch_param(ParamListInfo params, int paramid, bool speculative,
 									ParamExternData *workspace);
@@ -160,12 +163,24 @@ look_up(RaFeatureSet *fs, RaReference *reference)
 {
 	RaIdentity	caller;
 	const RaReferenceRow *row;
+	bool		observed = ra_reference_observer != NULL && reference->time_attno != 0;
 
+	/* payments do without xmin, which rules out index-only scans and needs more privileges */
+	if (observed != reference->observed)
+	{
+		reference->reads_xmin = observed &&
+			pg_class_aclcheck(reference->relid, reference->owner, ACL_SELECT) == ACLCHECK_OK;
+		reference->observed = observed;
+		ra_reference_query_forget(reference);
+		ra_reference_copy_forget(reference);
+	}
 	ra_owner_become(reference->owner, &caller);
 	row = reference->compares_names ? find_by_name(fs, reference) : find_row(fs, reference);
 	ra_unbecome(&caller);
 	reference->row = row;
 	reference->row_serial = fs->row_serial;
+	if (observed && row != NULL)
+		ra_reference_observer(reference, row);
 }
 
 static const RaReferenceRow *
@@ -244,6 +259,8 @@ ra_reference_row(const RaReference *reference, TupleTableSlot *slot, MemoryConte
 	/* one piece, so that a lookup touches few cache lines */
 	row = MemoryContextAlloc(cxt, size);
 	row->n = n;
+	row->xmin = reference->reads_xmin ? DatumGetTransactionId(slot->tts_values[n]) :
+		InvalidTransactionId;
 	next = (char *) row + fixed;
 	for (int i = 0; i < n; i++)
 	{

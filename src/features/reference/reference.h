@@ -56,6 +56,7 @@ ra_paramid_attno(int paramid)
 typedef struct RaReferenceRow
 {
 	int			n;
+	TransactionId xmin;			/* invalid unless RaReference.reads_xmin */
 	Datum		values[FLEXIBLE_ARRAY_MEMBER];
 } RaReferenceRow;
 
@@ -98,9 +99,15 @@ typedef struct RaReference
 	uint64		row_serial;		/* RaFeatureSet.row_serial for which "row" is valid */
 	const RaReferenceRow *row;	/* NULL: no row matches */
 	const RaReferenceRow *candidate;	/* the row that is being tested */
+	bool		observed;		/* the last lookup was reported to ra_reference_observer ... */
+	bool		reads_xmin;		/* ... and the owner may read that column */
 	struct RaReferenceQuery *query; /* query.c */
 	struct RaReferenceCopy *copy;	/* copy.c */
 } RaReference;
+
+/* If set, it is told each row that a lookup finds for a reference with valid_from */
+typedef void (*RaReferenceObserver) (const RaReference *reference, const RaReferenceRow *row);
+extern RaReferenceObserver ra_reference_observer;
 
 /* Make the feature set's expression context provide the columns of its references */
 extern void ra_references_attach(RaFeatureSet *fs);

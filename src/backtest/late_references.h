@@ -1,0 +1,22 @@
+/*
+ * late_references.h
+ *	  Notices when a backtest uses a referenced row that was stored after the event.
+ */
+#ifndef RA_LATE_REFERENCES_H
+#define RA_LATE_REFERENCES_H
+
+#include "postgres.h"
+
+#include "backtest/doubts.h"
+#include "features/reference/reference.h"
+
+/* Watch the lookups of references until the current memory context is deleted */
+extern void ra_late_references_begin(RaDoubts *doubts);
+
+/* Say which stored row the following lookups are made for.  Rows come in event-time order. */
+extern void ra_late_references_row(RaDoubts *doubts, const RaArrival *arrival, RaArrivalKind kind);
+
+/* Warn if the reference gave rows that events may not have seen live.  Returns true if so. */
+extern bool ra_late_references_report(const RaDoubts *doubts, const RaReference *reference);
+
+#endif							/* RA_LATE_REFERENCES_H */
