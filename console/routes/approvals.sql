@@ -9,7 +9,9 @@ ORDER BY status <> 'open', proposal_id DESC LIMIT 200;
 SELECT count(*) AS proposals FROM risk_alert.proposals WHERE status = 'open';
 
 -- route: read proposal(proposal_id)
-SELECT * FROM risk_alert.proposals WHERE proposal_id = $1;
+SELECT *, CASE WHEN isfinite(from_time) THEN from_time::date END AS first_day,
+       CASE WHEN isfinite(to_time) THEN (to_time - interval '1 microsecond')::date END AS last_day
+FROM risk_alert.proposals WHERE proposal_id = $1;
 
 -- route: read proposal_diff(proposal_id)
 SELECT * FROM risk_alert.proposal_diff($1);

@@ -45,14 +45,14 @@ SELECT * FROM risk_alert.rule_variants($1, ARRAY(SELECT jsonb_array_elements_tex
 SELECT events, fired
 FROM risk_alert.rule_impact($1, $2, $3::timestamptz, $3::timestamptz + interval '1 microsecond');
 
--- route: write propose_rule(stream, rule, is_new, fields, note)
+-- route: write propose_rule(stream, rule, is_new, fields, note, from_time, to_time)
 SELECT risk_alert.propose_changes($1::text,
          format('SELECT risk_alert.%s(%L, %L%s)', CASE WHEN $3::bool THEN 'create_rule' ELSE 'alter_rule' END,
                 $1::text, $2::text,
                 (SELECT string_agg(format(', %s => %L', field, $4::jsonb ->> field), '')
                  FROM unnest('{condition,points,severity,reason,status,rollout}'::text[]) field
                  WHERE $4::jsonb ->> field IS NOT NULL)),
-         note => $5) AS proposal_id;
+         note => $5, from_time => $6, to_time => $7) AS proposal_id;
 
 -- route: write create_rule(stream, rule, condition, points, severity, reason, status, rollout,
 --                          decision, priority, wait, entity)

@@ -4,7 +4,7 @@
  *
  * The period is replayed twice under one snapshot.  The first pass remembers the events that alert
  * with the present rules, so memory grows with their number.  The second pass finds which of them
- * still alert, and which others do.
+ * still alert, and which others do.  Both passes count the events by decision.
  */
 #include "postgres.h"
 
@@ -22,7 +22,8 @@
 #include "features/eval/identity.h"
 #include "features/json.h"
 
-#define COLUMNS 6
+#define DECISIONS (RA_DENY + 1)
+#define COLUMNS (6 + DECISIONS)
 #define MAX_EXAMPLES 20
 
 typedef enum Line
@@ -47,10 +48,11 @@ typedef struct Hit
 typedef struct Comparison
 {
 	RaBacktest	test;			/* the current pass */
-	bool		alerted;		/* the current event has been counted as alerting */
+	RaDecision	decision;		/* the current event's worst one so far */
 	HTAB	   *hits;			/* of the present rules */
 	List	   *in_order;		/* the same Hits, by event time */
 	RaTally		tallies[ITEMS];
+	int64		decided[ITEMS][DECISIONS];	/* events, for ITEM_PRESENT and ITEM_CHANGED */
 	List	   *examples[ITEMS][2];	/* Hits that are gained or lost: frauds, and others */
 } Comparison;
 
@@ -59,10 +61,11 @@ PG_FUNCTION_INFO_V1(ra_backtest_proposal);
 
 static Datum fetch_change(const char *query, int nargs, Oid *types, FunctionCallInfo fcinfo,
 						  char **stream);
+static void use_proposed_period(FunctionCallInfo fcinfo);
 static void compare(FunctionCallInfo fcinfo, const char *stream, Datum definition, int period);
 static void warn_of_refusals(FunctionCallInfo fcinfo, const char *stream, int period);
 static void run_pass(Comparison *comparison, RaReplayed count);
-static bool begins_to_alert(Comparison *comparison, const RaScore *score);
+static bool count_decision(Comparison *comparison, Line item, const RaScore *score);
 static Hit describe_hit(const RaBacktest *test, const RaRow *row, const RaScore *score);
 static void keep_hit(const RaBacktest *test, Hit *hit);
 static void count_present(const RaRow *row, const RaScore *score, void *arg);
@@ -97,6 +100,8 @@ ra_backtest_proposal(PG_FUNCTION_ARGS)
 										  " FROM risk_alert_internal._proposed_rule_set($1)",
 										  1, (Oid[]) {INT8OID}, fcinfo, &stream);
 
+	if (PG_ARGISNULL(1) && PG_ARGISNULL(2))
+		use_proposed_period(fcinfo);
 	compare(fcinfo, stream, definition, 1);
 	PG_RETURN_NULL();
 }
@@ -128,6 +133,38 @@ fetch_change(const char *query, int nargs, Oid *types, FunctionCallInfo fcinfo, 
 								  SPI_getvalue(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1));
 	SPI_finish();
 	return definition;
+}
+
+/* Replace the period in the arguments of backtest_proposal() with the proposal's, if it has one */
+static void
+use_proposed_period(FunctionCallInfo fcinfo)
+{
+	int			level = ra_settings_enter();
+	TimestampTz bounds[2] = {DT_NOBEGIN, DT_NOEND};
+	Datum		id = PG_GETARG_DATUM(0);
+
+	SPI_connect();
+	if (SPI_execute_with_args("SELECT from_time, to_time FROM risk_alert.proposals"
+							  " WHERE proposal_id = $1",
+							  1, (Oid[]) {INT8OID}, &id, NULL, true, 0) != SPI_OK_SELECT)
+		elog(ERROR, "could not read the period of a proposal");
+	for (int i = 0; i < 2 && SPI_processed > 0; i++)
+	{
+		NullableDatum *arg = &fcinfo->args[1 + i];
+
+		arg->value = SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1 + i,
+								   &arg->isnull);
+		if (!arg->isnull)
+			bounds[i] = DatumGetTimestampTz(arg->value);
+	}
+	SPI_finish();
+	ra_settings_leave(level);
+	if (bounds[0] != DT_NOBEGIN || bounds[1] != DT_NOEND)
+		ereport(NOTICE,
+				(errmsg("the backtest covers the period that the proposer chose, from %s to %s",
+						OidOutputFunctionCall(F_TIMESTAMPTZ_OUT, TimestampTzGetDatum(bounds[0])),
+						OidOutputFunctionCall(F_TIMESTAMPTZ_OUT, TimestampTzGetDatum(bounds[1]))),
+				 errhint("For all events, pass from_time => '-infinity'.")));
 }
 
 static void
@@ -203,14 +240,23 @@ run_pass(Comparison *comparison, RaReplayed count)
 	ra_replay(&test->history, NULL, count, comparison);
 }
 
-/* Is this the event's first result that alerts?  Rules that wait give it further results. */
+/*
+ * Count an event under its worst decision; rules that wait give it further results.  Returns true
+ * if this is its first result that alerts.
+ */
 static bool
-begins_to_alert(Comparison *comparison, const RaScore *score)
+count_decision(Comparison *comparison, Line item, const RaScore *score)
 {
-	bool		before = comparison->alerted && score->wait != 0;
+	RaDecision	before = RA_APPROVE;
 
-	comparison->alerted = before || ra_is_alert(score->decision);
-	return comparison->alerted && !before;
+	if (score->wait != 0)
+	{
+		before = comparison->decision;
+		comparison->decided[item][before]--;
+	}
+	comparison->decision = Max(before, score->decision);
+	comparison->decided[item][comparison->decision]++;
+	return ra_is_alert(comparison->decision) && !ra_is_alert(before);
 }
 
 /* Describe the current event, in the memory of the row */
@@ -252,7 +298,7 @@ count_present(const RaRow *row, const RaScore *score, void *arg)
 		ra_tally_add(test, &comparison->tallies[ITEM_ALL], label,
 					 label == RA_FRAUD ? ra_backtest_amount(test) : (Datum) 0);
 	}
-	if (!begins_to_alert(comparison, score))
+	if (!count_decision(comparison, ITEM_PRESENT, score))
 		return;
 	hit = describe_hit(test, row, score);
 	ra_tally_add(test, &comparison->tallies[ITEM_PRESENT], hit.label, hit.amount);
@@ -275,7 +321,7 @@ count_changed(const RaRow *row, const RaScore *score, void *arg)
 	Hit			hit;
 	Hit		   *present;
 
-	if (!begins_to_alert(comparison, score))
+	if (!count_decision(comparison, ITEM_CHANGED, score))
 		return;
 	hit = describe_hit(&comparison->test, row, score);
 	ra_tally_add(&comparison->test, &comparison->tallies[ITEM_CHANGED], hit.label, hit.amount);
@@ -306,7 +352,10 @@ count_difference(Comparison *comparison, Line item, const Hit *hit)
 	MemoryContextSwitchTo(caller);
 }
 
-/* Emit (item, events, frauds, legitimate, fraud_amount, examples).  Frauds lead the examples. */
+/*
+ * Emit (item, events, frauds, legitimate, fraud_amount, examples, approved, challenged, review,
+ * denied).  Frauds lead the examples.
+ */
 static void
 put_item(const Comparison *comparison, Line item)
 {
@@ -324,6 +373,11 @@ put_item(const Comparison *comparison, Line item)
 	values[4] = ra_tally_amount(test, tally, &nulls[4]);
 	values[5] = examples_json(list_truncate(examples, MAX_EXAMPLES));
 	nulls[5] = item != ITEM_GAINED && item != ITEM_LOST;
+	for (int decision = 0; decision < DECISIONS; decision++)
+	{
+		values[6 + decision] = Int64GetDatum(comparison->decided[item][decision]);
+		nulls[6 + decision] = item != ITEM_PRESENT && item != ITEM_CHANGED;
+	}
 	tuplestore_putvalues(test->result->setResult, test->result->setDesc, values, nulls);
 }
 

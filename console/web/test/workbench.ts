@@ -9,15 +9,19 @@ import { button, eventually, logIn, panel, run, shownAlert, sql, submitDialog } 
 let ann: Page;
 let ada: Page;
 
+/** Not the default start of a backtest */
+const firstDay = '2001-02-03';
+
 const editor = (page: Page) => page.getByRole('textbox', { name: 'Condition' });
 const savedCondition = () => sql("SELECT condition FROM risk_alert.rules WHERE rule = 'large'");
 
-/** Events, false alerts, frauds, money, precision and recall of `amount > limit` */
+/** Events, false alerts, frauds, money, precision, recall and the four decisions of `amount > limit` */
 function expectedFor(limit: number): string[] {
   return sql(`
     SELECT count(*), count(*) FILTER (WHERE NOT is_fraud), count(*) FILTER (WHERE is_fraud),
            to_char(sum(amount) FILTER (WHERE is_fraud), 'FM999,999.00'), round(100 * avg(is_fraud::int), 1) || '%',
-           round(100.0 * sum(is_fraud::int) / (SELECT sum(is_fraud::int) FROM payments), 1) || '%'
+           round(100.0 * sum(is_fraud::int) / (SELECT sum(is_fraud::int) FROM payments), 1) || '%',
+           to_char((SELECT count(*) FROM payments) - count(*), 'FM999,999'), 0, count(*), 0
     FROM payments WHERE amount > ${limit}`).split('|');
 }
 
@@ -112,6 +116,7 @@ await run({
   'the analyst proposes the change, and cannot approve it': async () => {
     const before = savedCondition();
 
+    await ann.getByLabel('First day of the backtest').fill(firstDay);
     await button(ann, 'Propose').click();
     await submitDialog(ann, 'Propose', { Why: 'too many false alerts' });
     await ann.getByRole('heading', { name: 'too many false alerts' }).waitFor();
@@ -119,11 +124,13 @@ await run({
     assert.equal(savedCondition(), before);
   },
 
-  'an administrator sees the difference and the same figures, and approves': async () => {
+  'an administrator sees the difference and the same period and figures, and approves': async () => {
     ada = await logIn('ada', '/approvals');
 
     await ada.locator('ins', { hasText: '240' }).waitFor();
     await eventually(() => figures(ada), [expectedFor(200), expectedFor(240)]);
+    assert.equal(await ada.getByLabel('First day of the backtest').inputValue(), firstDay);
+    await panel(ada, 'Backtest').getByText('on the period that ann chose').waitFor();
     await button(ada, 'Approve').click();
     await submitDialog(ada, 'Approve');
     assert.match(savedCondition(), /^\(?amount > \(240\)::numeric\)?$/);

@@ -47,20 +47,23 @@ REVOKE ALL ON FUNCTION risk_alert.rule_variants(text, text[], timestamptz, times
 CREATE FUNCTION risk_alert.backtest_changes(stream text, change text, from_time timestamptz DEFAULT NULL,
                                             to_time timestamptz DEFAULT NULL, label text DEFAULT NULL,
                                             label_delay interval DEFAULT NULL, amount text DEFAULT NULL)
-    RETURNS TABLE (item text, events bigint, frauds bigint, legitimate bigint, fraud_amount numeric, examples jsonb)
+    RETURNS TABLE (item text, events bigint, frauds bigint, legitimate bigint, fraud_amount numeric, examples jsonb,
+                   approved bigint, challenged bigint, review bigint, denied bigint)
     LANGUAGE c VOLATILE PARALLEL UNSAFE ROWS 5 AS 'MODULE_PATHNAME', 'ra_backtest_changes';
 COMMENT ON FUNCTION risk_alert.backtest_changes(text, text, timestamptz, timestamptz, text, interval, text) IS
     'compares the events that alert with the current rules and after a change, given as for propose_changes(). The '
-    'items are all, present, changed, gained and lost';
+    'items are all, present, changed, gained and lost; present and changed also count all events by decision';
 REVOKE ALL ON FUNCTION risk_alert.backtest_changes(text, text, timestamptz, timestamptz, text, interval, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.backtest_proposal(proposal_id bigint, from_time timestamptz DEFAULT NULL,
                                              to_time timestamptz DEFAULT NULL, label text DEFAULT NULL,
                                              label_delay interval DEFAULT NULL, amount text DEFAULT NULL)
-    RETURNS TABLE (item text, events bigint, frauds bigint, legitimate bigint, fraud_amount numeric, examples jsonb)
+    RETURNS TABLE (item text, events bigint, frauds bigint, legitimate bigint, fraud_amount numeric, examples jsonb,
+                   approved bigint, challenged bigint, review bigint, denied bigint)
     LANGUAGE c STABLE PARALLEL UNSAFE ROWS 5 AS 'MODULE_PATHNAME', 'ra_backtest_proposal';
 COMMENT ON FUNCTION risk_alert.backtest_proposal(bigint, timestamptz, timestamptz, text, interval, text) IS
-    'returns what backtest_changes() does, for the rule set that approving an open proposal would now give';
+    'returns what backtest_changes() does, for the rule set that approving an open proposal would now give. '
+    'Without from_time and to_time, it covers the proposal''s period';
 REVOKE ALL ON FUNCTION risk_alert.backtest_proposal(bigint, timestamptz, timestamptz, text, interval, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.explain_event(stream text, event_key text)

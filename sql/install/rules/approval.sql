@@ -22,7 +22,9 @@ CREATE TABLE risk_alert.proposal (
     decided_at  timestamptz,
     version     bigint,
     reason      text,
-    screens     jsonb
+    screens     jsonb,
+    from_time   timestamptz,
+    to_time     timestamptz
 );
 COMMENT ON TABLE risk_alert.proposal IS 'changes of active rules that need another role''s approval; see view proposals';
 COMMENT ON COLUMN risk_alert.proposal.proposal_id IS 'numbers proposals';
@@ -41,6 +43,8 @@ COMMENT ON COLUMN risk_alert.proposal.decided_at IS 'when';
 COMMENT ON COLUMN risk_alert.proposal.version IS 'version of the rule set that has the change';
 COMMENT ON COLUMN risk_alert.proposal.reason IS 'why it was rejected';
 COMMENT ON COLUMN risk_alert.proposal.screens IS 'the screens before and after the change; NULL if they stay';
+COMMENT ON COLUMN risk_alert.proposal.from_time IS 'start of the period for its backtest, or NULL';
+COMMENT ON COLUMN risk_alert.proposal.to_time IS 'end of that period, or NULL';
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.proposal', '');
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.proposal_proposal_id_seq', '');
 

@@ -54,7 +54,8 @@ CREATE VIEW risk_alert.proposals AS
     SELECT p.proposal_id, p.stream, p.change, p.note, pg_catalog.pg_get_userbyid(p.proposed_by) AS proposed_by, p.proposed_at,
            CASE WHEN p.approved THEN 'approved' WHEN NOT p.approved THEN 'rejected' ELSE 'open' END AS status,
            p.decided_by, p.decided_at, p.version, p.reason,
-           CASE WHEN p.approved IS NULL THEN risk_alert_internal._proposal_conflict(p.proposal_id) END AS conflict
+           CASE WHEN p.approved IS NULL THEN risk_alert_internal._proposal_conflict(p.proposal_id) END AS conflict,
+           p.from_time, p.to_time
       FROM risk_alert.proposal p;
 COMMENT ON VIEW risk_alert.proposals IS
     'proposed changes of active rules that need four-eyes approval, and the decisions on them';
@@ -71,8 +72,11 @@ COMMENT ON COLUMN risk_alert.proposals.version IS 'version of the rule set that 
 COMMENT ON COLUMN risk_alert.proposals.reason IS 'why the proposal was rejected';
 COMMENT ON COLUMN risk_alert.proposals.conflict IS
     'what has changed since an open proposal was made, so that it cannot be approved; NULL if nothing has';
+COMMENT ON COLUMN risk_alert.proposals.from_time IS 'start of the period that the proposer chose for the backtest, or NULL';
+COMMENT ON COLUMN risk_alert.proposals.to_time IS 'end of that period, or NULL';
 
-CREATE FUNCTION risk_alert_internal._store_proposal(stream_name text, change text, note text, result jsonb, caller regrole)
+CREATE FUNCTION risk_alert_internal._store_proposal(stream_name text, change text, note text, result jsonb, caller regrole,
+                                                    from_time timestamptz, to_time timestamptz)
     RETURNS bigint
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -86,7 +90,9 @@ DECLARE
 BEGIN
     PERFORM risk_alert_internal._not_null('change,result', change, (base || wanted)::text);
     PERFORM risk_alert_internal._check_length('note', note);
-    IF screens IS NULL AND NOT risk_alert_internal._differs_from(wanted, base) THEN
+    IF COALESCE(from_time, '-infinity') >= COALESCE(to_time, 'infinity') THEN
+        RAISE invalid_parameter_value USING MESSAGE = 'from_time must be before to_time';
+    ELSIF screens IS NULL AND NOT risk_alert_internal._differs_from(wanted, base) THEN
         RAISE invalid_parameter_value USING
             MESSAGE = format('the statements change nothing about stream "%s"', s.name);
     ELSIF screens @? '$[*] ? (@.other != null)' OR jsonb_array_length(screens) > 1 THEN
@@ -99,20 +105,21 @@ BEGIN
     END IF;
     wanted := risk_alert_internal._take_files(s.stream_id, wanted);
     INSERT INTO risk_alert.proposal (stream_id, stream, change, note, base, definition, screens, proposed_by, proposed_login,
-                                     proposed_at)
+                                     proposed_at, from_time, to_time)
         VALUES (s.stream_id, s.name, change, note, base - 'files', wanted,
                 CASE WHEN screens IS NOT NULL
                      THEN jsonb_build_object('before', risk_alert_internal._screen_list(s), 'after', screens) END,
-                caller::oid, session_user, clock_timestamp())
+                caller::oid, session_user, clock_timestamp(), from_time, to_time)
         RETURNING proposal_id INTO id;
     RETURN id;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._store_proposal(text, text, text, jsonb, regrole) IS
+COMMENT ON FUNCTION risk_alert_internal._store_proposal(text, text, text, jsonb, regrole, timestamptz, timestamptz) IS
     'internal: stores the result of a trial as a proposal';
 
 -- The result of the trial does not pass through the analyst's hands, so it cannot be forged.
-CREATE FUNCTION risk_alert_internal._propose_for_analyst(stream_name text, change text, note text, path text, ticket bigint)
+CREATE FUNCTION risk_alert_internal._propose_for_analyst(stream_name text, change text, note text, path text,
+                                                         from_time timestamptz, to_time timestamptz, ticket bigint)
     RETURNS bigint
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -121,22 +128,26 @@ DECLARE
     caller regrole := risk_alert_internal._caller(ticket);
     result jsonb := risk_alert_internal._try_literal_calls(stream_name, change, path, caller);
 BEGIN
-    RETURN risk_alert_internal._store_proposal(stream_name, change, note, result, caller);
+    RETURN risk_alert_internal._store_proposal(stream_name, change, note, result, caller, from_time, to_time);
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._propose_for_analyst(text, text, text, text, bigint) IS
+COMMENT ON FUNCTION risk_alert_internal._propose_for_analyst(text, text, text, text, timestamptz, timestamptz, bigint) IS
     'internal: propose_changes() for a role that may not change rules';
 
-CREATE FUNCTION risk_alert_internal._propose_changes(stream_name text, change text, note text, result jsonb, ticket bigint)
+CREATE FUNCTION risk_alert_internal._propose_changes(stream_name text, change text, note text, result jsonb,
+                                                     from_time timestamptz, to_time timestamptz, ticket bigint)
     RETURNS bigint
     LANGUAGE sql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT risk_alert_internal._store_proposal(stream_name, change, note, result, risk_alert_internal._caller(ticket))
+    SELECT risk_alert_internal._store_proposal(stream_name, change, note, result, risk_alert_internal._caller(ticket),
+                                               from_time, to_time)
 $$;
-COMMENT ON FUNCTION risk_alert_internal._propose_changes(text, text, text, jsonb, bigint) IS 'internal: see propose_changes()';
+COMMENT ON FUNCTION risk_alert_internal._propose_changes(text, text, text, jsonb, timestamptz, timestamptz, bigint) IS
+    'internal: see propose_changes()';
 
-CREATE FUNCTION risk_alert_internal._try_changes(stream text, change text, note text, path text) RETURNS bigint
+CREATE FUNCTION risk_alert_internal._try_changes(stream text, change text, note text, path text,
+                                                 from_time timestamptz, to_time timestamptz) RETURNS bigint
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
@@ -144,22 +155,27 @@ DECLARE
     result jsonb;
 BEGIN
     IF NOT has_function_privilege('risk_alert.drop_rule(text, text)', 'EXECUTE') THEN
-        RETURN risk_alert_internal._propose_for_analyst(stream, change, note, path, risk_alert_internal._ticket());
+        RETURN risk_alert_internal._propose_for_analyst(stream, change, note, path, from_time, to_time,
+                                                        risk_alert_internal._ticket());
     END IF;
     result := risk_alert_internal._try_statements(stream, change, path);
     -- the statements have used up earlier tickets
-    RETURN risk_alert_internal._propose_changes(stream, change, note, result, risk_alert_internal._ticket());
+    RETURN risk_alert_internal._propose_changes(stream, change, note, result, from_time, to_time,
+                                                risk_alert_internal._ticket());
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._try_changes(text, text, text, text) IS 'internal: see propose_changes()';
+COMMENT ON FUNCTION risk_alert_internal._try_changes(text, text, text, text, timestamptz, timestamptz) IS
+    'internal: see propose_changes()';
 
-CREATE FUNCTION risk_alert.propose_changes(stream text, change text, note text DEFAULT NULL) RETURNS bigint
+CREATE FUNCTION risk_alert.propose_changes(stream text, change text, note text DEFAULT NULL,
+                                           from_time timestamptz DEFAULT NULL, to_time timestamptz DEFAULT NULL)
+    RETURNS bigint
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN risk_alert_internal._try_changes(stream, change, note, pg_catalog.current_setting('search_path'));
-COMMENT ON FUNCTION risk_alert.propose_changes(text, text, text) IS
+    RETURN risk_alert_internal._try_changes(stream, change, note, pg_catalog.current_setting('search_path'), from_time, to_time);
+COMMENT ON FUNCTION risk_alert.propose_changes(text, text, text, timestamptz, timestamptz) IS
     'submits a change of a stream''s rules or screen, given as SQL statements, for approval by another role; returns '
-    'the proposal''s identifier';
-REVOKE ALL ON FUNCTION risk_alert.propose_changes(text, text, text) FROM PUBLIC;
+    'the proposal''s identifier. from_time and to_time are the period on which the approver backtests it';
+REVOKE ALL ON FUNCTION risk_alert.propose_changes(text, text, text, timestamptz, timestamptz) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._screen_text(screens jsonb) RETURNS text
     LANGUAGE sql IMMUTABLE PARALLEL SAFE

@@ -67,6 +67,25 @@ is_same_data(
 is(as('bob', q{SET client_min_messages = warning; SELECT fired > 0, recall FROM risk_alert.backtest('pay') WHERE rule IS NULL}),
 	't|', "a role that cannot read the table gets no figures from the stream's label");
 
+my $decisions = 'SELECT approved, challenged, review, denied FROM';
+foreach my $case (
+	[ q{alter_rule('pay', 'large', reason => 'a large payment')}, q{CASE WHEN amount > 800 THEN 'review' END} ],
+	[ q{alter_rule('pay', 'large', decision => 'deny')}, q{CASE WHEN amount > 800 THEN 'deny' END} ],
+	[ q{create_rule('pay', 'half', 'amount < 500', decision => 'challenge')},
+	  q{CASE WHEN amount > 800 THEN 'review' WHEN amount < 500 THEN 'challenge' END} ],
+	[ q{create_rule('pay', 'later', 'amount > 900 OR amount < 100', 100, wait => '1 hour')},
+	  q{CASE WHEN amount > 900 OR amount < 100 THEN 'deny' WHEN amount > 800 THEN 'review' END} ])
+{
+	my ($call, $decision) = @$case;
+
+	is( as('ann', "$decisions risk_alert.backtest_changes('pay', \$\$SELECT risk_alert.$call\$\$) WHERE denied IS NOT NULL"),
+		as('ann', "SELECT count(*) FILTER (WHERE d IS NULL), count(*) FILTER (WHERE d = 'challenge'),
+			count(*) FILTER (WHERE d = 'review'), count(*) FILTER (WHERE d = 'deny')
+			FROM pay, LATERAL (VALUES (1, CASE WHEN amount > 800 THEN 'review' END), (2, $decision)) v (n, d)
+			GROUP BY n ORDER BY n"),
+		"events are counted by decision, before and after $call");
+}
+
 # ---- what analysts may propose ----
 
 foreach my $statement ('DELETE FROM pay', q{SELECT risk_alert.drop_rule('pay', current_user)}, 'SELECT pg_sleep(0)',
@@ -101,8 +120,24 @@ as('checker', "SELECT risk_alert.reject_changes($rival, 'too weak')");
 is(as('ann', q{SELECT decided_by, reason FROM risk_alert.proposals WHERE status = 'rejected' ORDER BY proposal_id}),
 	"checker|too weak\nann|", 'a proposal is rejected with a reason, or withdrawn');
 
+foreach my $role (qw(ann maker))
+{
+	my $call = q{SELECT risk_alert.propose_changes('pay', $$SELECT risk_alert.drop_rule('pay', 'often')$$, NULL, };
+	my $id = as($role, "$call '2026-03-02Z', '2026-03-04Z')");
+	my $events = "SELECT events FROM risk_alert.backtest_proposal($id%s) WHERE item = 'all'";
+
+	is( as('checker', sprintf $events, ''),
+		as('checker', "SELECT count(*) FROM pay, risk_alert.proposals WHERE proposal_id = $id AND at >= from_time AND at < to_time"),
+		"an approver backtests the period that $role chose");
+	like(errors('checker', 'SET timezone = UTC;' . sprintf $events, ''), qr/NOTICE: .* from 2026-03-02 .* to 2026-03-04 /, '  is told so');
+	is(as('checker', sprintf $events, ", from_time => '-infinity'"), 2000, '  and can choose another');
+	like(errors($role, "$call '2026-03-04Z', '2026-03-02Z')"), qr/22023: from_time must be before/, '  an empty period is refused');
+	as($role, "SELECT risk_alert.reject_changes($id)");
+}
+
 my $forge = q{SELECT risk_alert_internal._propose_changes('pay', 'x', NULL, jsonb_build_object('base', definition,
-		'definition', jsonb_set(definition, '{rules,1,condition}', '"pg_backend_pid() > 0"')), risk_alert_internal._ticket())
+		'definition', jsonb_set(definition, '{rules,1,condition}', '"pg_backend_pid() > 0"')), NULL, NULL,
+		risk_alert_internal._ticket())
 	FROM risk_alert.rule_set_history WHERE stream = 'pay' ORDER BY version DESC LIMIT 1};
 like(errors('ann', $_), qr/42501/, 'an analyst cannot forge a proposal or lock a stream')
   foreach $forge, q{SELECT risk_alert_internal._begin_trial('pay')};

@@ -202,6 +202,10 @@ export interface Comparison {
   legitimate: Num | null;
   fraud_amount: Num | null;
   examples: Example[] | null;
+  approved: Num | null;
+  challenged: Num | null;
+  review: Num | null;
+  denied: Num | null;
 }
 
 export interface Variant {
@@ -245,6 +249,10 @@ export interface Proposal extends ProposalSummary {
   version: Num | null;
   reason: string | null;
   conflict: string | null;
+  from_time: string | null;
+  to_time: string | null;
+  first_day: string | null;
+  last_day: string | null;
 }
 
 export interface List {

@@ -4,7 +4,7 @@ import { RULE_ROUTES, useRoute, useSlowRoute } from '../api/queries';
 import type { Proposal, ProposalSummary, Stream } from '../api/rows';
 import { cannotRead, useStream, useViewer } from '../api/viewer';
 import { useFirstChoice } from '../lib/hooks';
-import { Link, navigate, url, useTitle } from '../lib/router';
+import { Link, navigate, url, useParams, useTitle } from '../lib/router';
 import { Button, Field } from '../ui/controls';
 import { FormDialog, openDialog } from '../ui/Dialog';
 import { Diff } from '../ui/Diff';
@@ -14,16 +14,19 @@ import { Panel, Rows, Running, SlowRows } from '../ui/Panel';
 import { Code, ShowSql } from '../ui/Sql';
 import { perform } from '../ui/toast';
 import { Ago, Status, Time } from '../ui/values';
-import { Examples, Figures, PeriodFields, usePeriod } from './workbench/Backtest';
+import { Examples, Figures, PeriodFields, proposedPeriod, usePeriod } from './workbench/Backtest';
 
 const POLL = { poll: 15_000 };
 
-function ProposalBacktest({ id, stream }: { id: string; stream: Stream }) {
-  const period = usePeriod(stream);
+function ProposalBacktest({ proposal, stream }: { proposal: Proposal; stream: Stream }) {
+  const { from, to } = useParams();
+  const own = usePeriod(stream);
+  const proposed = from || to ? undefined : proposedPeriod(proposal, stream);
+  const period = proposed ?? own;
   const denied = cannotRead(stream);
   const backtest = useSlowRoute(
     'backtest_proposal',
-    denied ? null : { proposal_id: id, ...period.params },
+    denied ? null : { proposal_id: proposal.proposal_id, ...period.params },
     stream.version,
   );
 
@@ -31,6 +34,7 @@ function ProposalBacktest({ id, stream }: { id: string; stream: Stream }) {
     <>
       <Panel
         title="Backtest"
+        note={proposed && `on the period that ${proposal.proposed_by} chose`}
         sql={[backtest.query]}
         tools={
           <>
@@ -174,7 +178,7 @@ function Details({ proposal }: { proposal: Proposal }) {
             </p>
           </details>
         </Panel>
-        {status === 'open' && !proposal.conflict && stream && <ProposalBacktest id={proposal_id} stream={stream} />}
+        {status === 'open' && !proposal.conflict && stream && <ProposalBacktest proposal={proposal} stream={stream} />}
       </div>
     </article>
   );

@@ -1,7 +1,7 @@
 // The present rules against changed ones, for the workbench and for approvals.
 
 import type { SlowQuery } from '../../api/queries';
-import type { Comparison, Num, Stream } from '../../api/rows';
+import type { Comparison, Num, Proposal, Stream } from '../../api/rows';
 import {
   addDays,
   count,
@@ -21,10 +21,11 @@ import { Table } from '../../ui/Table';
 import { Badge, Delta, Time } from '../../ui/values';
 
 export interface Period {
+  /** Empty if the period has no start; then `days` is 0 */
   first: string;
   last: string;
   days: number;
-  params: { from_time: string; to_time: string };
+  params: { from_time: string | null; to_time: string | null };
 }
 
 /** Returns the period of the URL.  By default it is the latest 30 days whose frauds are known. */
@@ -36,6 +37,16 @@ export function usePeriod(stream: Stream): Period {
   return { first, last, days: daysBetween(first, last), params: { from_time: first, to_time: addDays(last, 1) } };
 }
 
+/** Returns the period that the proposer chose, if any. */
+export function proposedPeriod(proposal: Proposal, stream: Stream): Period | undefined {
+  const { from_time, to_time } = proposal;
+  const first = proposal.first_day ?? '';
+  const last = proposal.last_day ?? stream.today;
+
+  if (from_time === null && to_time === null) return undefined;
+  return { first, last, days: first ? Math.max(daysBetween(first, last), 0) : 0, params: { from_time, to_time } };
+}
+
 export function PeriodFields({ period }: { period: Period }) {
   const field = (name: 'from' | 'to', label: string, day: string) => (
     <input
@@ -44,7 +55,7 @@ export function PeriodFields({ period }: { period: Period }) {
       defaultValue={day}
       max={name === 'from' ? period.last : undefined}
       onChange={({ target }) => {
-        if (isDay(target.value)) setParams({ from: period.first, [name]: target.value }, true);
+        if (isDay(target.value)) setParams({ from: period.first, to: period.last, [name]: target.value }, true);
       }}
       onBlur={({ target }) => {
         target.value = day;
@@ -92,6 +103,10 @@ export function Figures({ rows, stream, period }: { rows: Comparison[]; stream: 
       better: 'more',
     },
     { name: 'Recall', of: (row) => ratio(row.frauds, all.frauds), format: percent, change: points, better: 'more' },
+    { name: 'Approved', of: (row) => row.approved, format: count },
+    { name: 'Challenged', of: (row) => row.challenged, format: count },
+    { name: 'Sent to review', of: (row) => row.review, format: count },
+    { name: 'Denied', of: (row) => row.denied, format: count },
   ];
 
   return (
@@ -115,7 +130,8 @@ export function Figures({ rows, stream, period }: { rows: Comparison[]; stream: 
         />
       </div>
       <p className="muted small inset">
-        {plural(all.events, 'event')} in {plural(period.days, 'day')}
+        {plural(all.events, 'event')}
+        {period.days > 0 && ` in ${plural(period.days, 'day')}`}
         {all.frauds !== null && `, with ${plural(all.frauds, 'fraud')}`}
         {all.fraud_amount !== null && ` worth ${money(all.fraud_amount)}`}. Events are counted before they are folded
         into alerts.

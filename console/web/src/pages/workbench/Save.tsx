@@ -7,6 +7,7 @@ import { navigate, url, useParams } from '../../lib/router';
 import { Button, Field } from '../../ui/controls';
 import { FormDialog, openDialog } from '../../ui/Dialog';
 import { perform } from '../../ui/toast';
+import { usePeriod } from './Backtest';
 import type { Draft } from './draft';
 
 /** Quotes a column's name, as it must be in a list of columns. */
@@ -25,7 +26,8 @@ interface Props {
 
 export function Save({ stream, rule, draft, fields, problem }: Props) {
   const viewer = useViewer();
-  const { alert, from, to } = useParams();
+  const { alert } = useParams();
+  const period = usePeriod(stream);
   const name = rule?.rule ?? draft.name.trim();
   const unready =
     problem ??
@@ -50,12 +52,12 @@ export function Save({ stream, rule, draft, fields, problem }: Props) {
         onSubmit={async (field) => {
           const made = await perform(
             'propose_rule',
-            { ...target, is_new: !rule, fields, note: field('note') },
+            { ...target, is_new: !rule, fields, note: field('note'), ...period.params },
             RULE_ROUTES,
             (row) => `Proposal ${row?.proposal_id} waits for approval.`,
           );
 
-          navigate(url(`/approvals/${made?.proposal_id}`, { from, to }));
+          navigate(`/approvals/${made?.proposal_id}`);
         }}
       >
         <p className="muted">Nothing changes until another administrator approves it. They see the same backtest.</p>
