@@ -39,7 +39,8 @@ typedef struct RaLateReferences
 	bool		certain;
 	bool		live;			/* it is in the period, and was scored live */
 
-	uint64		reached;		/* the last certain arrival, or that of watch() */
+	uint64		watched;		/* arrival number of watch() */
+	uint64		reached;		/* the last certain arrival, or else "watched" */
 	uint64		earliest;		/* lowest "seen" of the live events */
 	TransactionId xmin;			/* of the row that was found last ... */
 	uint64		number;			/* ... and its arrival */
@@ -68,10 +69,10 @@ ra_late_references_begin(RaDoubts *doubts)
 	late = palloc(sizeof(RaLateReferences));
 	*late = (RaLateReferences) {
 		.doubts = doubts, .arrivals = arrivals, .outer = current, .ended = {end_watching, late},
-		.earliest = PG_UINT64_MAX, .number = PG_UINT64_MAX
+		.time = PG_INT64_MAX, .earliest = PG_UINT64_MAX, .number = PG_UINT64_MAX
 	};
 	if (arrivals->tables[0].watched < arrivals->next)
-		late->reached = ra_arrival_number(arrivals, arrivals->tables[0].watched);
+		late->watched = ra_arrival_number(arrivals, arrivals->tables[0].watched);
 	MemoryContextRegisterResetCallback(CurrentMemoryContext, &late->ended);
 	doubts->late_references = current = late;
 	ra_reference_observer = observe_row;
@@ -93,6 +94,8 @@ ra_late_references_row(RaDoubts *doubts, const RaArrival *arrival, RaArrivalKind
 
 	if (late == NULL)
 		return;
+	if (arrival->time < late->time)
+		late->reached = late->watched;	/* a pass over the rows begins */
 	late->time = arrival->time;
 	late->certain = ra_arrival_is_certain(kind);
 	if (late->certain)

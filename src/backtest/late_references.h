@@ -13,7 +13,7 @@
 /* Watch the lookups of references until the current memory context is deleted */
 extern void ra_late_references_begin(RaDoubts *doubts);
 
-/* Say which stored row the following lookups are made for.  Rows come in event-time order. */
+/* Say which stored row the following lookups are made for.  A pass goes by event time. */
 extern void ra_late_references_row(RaDoubts *doubts, const RaArrival *arrival, RaArrivalKind kind);
 
 /* Warn if the reference gave rows that events may not have seen live.  Returns true if so. */

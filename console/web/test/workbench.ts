@@ -15,13 +15,14 @@ const firstDay = '2001-02-03';
 const editor = (page: Page) => page.getByRole('textbox', { name: 'Condition' });
 const savedCondition = () => sql("SELECT condition FROM risk_alert.rules WHERE rule = 'large'");
 
-/** Events, false alerts, frauds, money, precision, recall and the four decisions of `amount > limit` */
-function expectedFor(limit: number): string[] {
+/** The four decisions, events, false alerts, frauds, money, precision and recall of `amount > limit` */
+function expectedFor(limit: number, denied = 'false'): string[] {
   return sql(`
-    SELECT count(*), count(*) FILTER (WHERE NOT is_fraud), count(*) FILTER (WHERE is_fraud),
+    SELECT (SELECT count(*) FROM payments) - count(*), 0,
+           count(*) FILTER (WHERE NOT ${denied}), count(*) FILTER (WHERE ${denied}),
+           count(*), count(*) FILTER (WHERE NOT is_fraud), count(*) FILTER (WHERE is_fraud),
            to_char(sum(amount) FILTER (WHERE is_fraud), 'FM999,999.00'), round(100 * avg(is_fraud::int), 1) || '%',
-           round(100.0 * sum(is_fraud::int) / (SELECT sum(is_fraud::int) FROM payments), 1) || '%',
-           to_char((SELECT count(*) FROM payments) - count(*), 'FM999,999'), 0, count(*), 0
+           round(100.0 * sum(is_fraud::int) / (SELECT sum(is_fraud::int) FROM payments), 1) || '%'
     FROM payments WHERE amount > ${limit}`).split('|');
 }
 
@@ -65,7 +66,7 @@ await run({
   },
 
   'the slider changes the condition, and all figures equal plain SQL': async () => {
-    const [events, , , , precision, recall] = expectedFor(240);
+    const [events, , , , precision, recall] = expectedFor(240).slice(4);
     const lost = sql('SELECT count(*), sum(is_fraud::int) FROM payments WHERE amount > 200 AND amount <= 240').split(
       '|',
     );
@@ -155,7 +156,7 @@ await run({
     await ada.getByRole('textbox', { name: 'Name' }).fill('near_limit');
     await ada.getByLabel('Reason shown').fill("it's \\ '); $$ %s");
     await retype(ada, "amount > 180 AND shop <> 'o''clock'");
-    await eventually(() => figures(ada), [expectedFor(240), expectedFor(180)]);
+    await eventually(() => figures(ada), [expectedFor(240), expectedFor(180, 'amount > 240')]);
     await button(ada, 'Save as shadow').click();
     await submitDialog(ada, 'Save');
     assert.equal(

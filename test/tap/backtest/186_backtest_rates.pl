@@ -6,7 +6,7 @@ use warnings FATAL => 'all';
 use RiskAlert;
 use Test::More;
 
-my $node = new_node('rates');
+my $node = new_node('rates', conf => "risk_alert.node_name = 'node_a'");
 my $late = 'rows of reference "fx" may have been stored after the events that use them';
 
 sub sql { my ($sql) = @_; return $node->safe_psql('postgres', $sql); }
@@ -119,6 +119,16 @@ is(outcome(40), 0, 'a commit timestamp shows that the rate was stored before the
 pay(50);
 sql(rate(50, 1.1));
 is(outcome(50), "1|$late", '  and that a rate was stored after a payment');
+
+sql(sprintf q{SELECT risk_alert.add_node('node_a', 'host=%s port=%d');
+	SELECT risk_alert.alter_stream('pay', scope => 'cluster'); SELECT risk_alert.publish_cluster('pay')},
+	$node->host, $node->port);
+sql(q{INSERT INTO rate VALUES ('CHF', now(), 1)});
+sql(q{INSERT INTO pay (currency, at) VALUES ('CHF', now())});
+my $swiss = q{SELECT fired FROM risk_alert.rule_impact('pay', 'fx.usd > 1', (SELECT at FROM pay WHERE currency = 'CHF'), day(2))};
+is(join('|', ($node->psql('postgres', $swiss))[ 1, 2 ]), '0|', 'in a cluster, commit timestamps are compared with event times');
+sql(q{INSERT INTO rate SELECT 'CHF', at, 2 FROM pay WHERE currency = 'CHF'});
+like(join('|', ($node->psql('postgres', $swiss))[ 1, 2 ]), qr/^1\|.*$late/, '  and show a late rate');
 
 $node->stop;
 done_testing();

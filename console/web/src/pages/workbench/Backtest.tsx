@@ -90,6 +90,10 @@ export function Figures({ rows, stream, period }: { rows: Comparison[]; stream: 
   }
 
   const measures: Measure[] = [
+    { name: 'Approved', of: (row) => row.approved, format: count },
+    { name: 'Challenged', of: (row) => row.challenged, format: count },
+    { name: 'Sent to review', of: (row) => row.review, format: count },
+    { name: 'Denied', of: (row) => row.denied, format: count },
     { name: 'Alerting events', of: (row) => row.events, format: count },
     { name: 'Alerting events a day', of: (row) => ratio(row.events, period.days), format: decimal },
     { name: 'False alerts', of: (row) => row.legitimate, format: count, better: 'less' },
@@ -103,10 +107,6 @@ export function Figures({ rows, stream, period }: { rows: Comparison[]; stream: 
       better: 'more',
     },
     { name: 'Recall', of: (row) => ratio(row.frauds, all.frauds), format: percent, change: points, better: 'more' },
-    { name: 'Approved', of: (row) => row.approved, format: count },
-    { name: 'Challenged', of: (row) => row.challenged, format: count },
-    { name: 'Sent to review', of: (row) => row.review, format: count },
-    { name: 'Denied', of: (row) => row.denied, format: count },
   ];
 
   return (
