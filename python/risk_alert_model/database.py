@@ -324,12 +324,14 @@ class Stream:
         names = (f"{prefix}{n + 1}" for n in range(len(rules) + count))
         return [name for name in names if (name,) not in rules][:count]
 
-    def propose_shadow_rules(self, names: list[str], conditions: list[str], note: str) -> int:
+    def propose_shadow_rules(
+        self, names: list[str], conditions: list[str], note: str, period: tuple[datetime, datetime]
+    ) -> int:
         """Files a proposal in the open transaction, and returns its identifier."""
         proposal: int = self._query(
-            "SELECT risk_alert.propose_changes(%s, string_agg(format(%s, %s::text, n, c), %s), %s)"
-            " FROM unnest(%s::text[], %s::text[]) rules (n, c)",
+            "SELECT risk_alert.propose_changes(%s, string_agg(format(%s, %s::text, n, c), %s), %s,"
+            " from_time => %s, to_time => %s) FROM unnest(%s::text[], %s::text[]) rules (n, c)",
             *(self.name, "SELECT risk_alert.create_rule(%L, %L, %L, status => 'shadow');"),
-            *(self.name, "\n", note, names, conditions),
+            *(self.name, "\n", note, *period, names, conditions),
         )[0][0]
         return proposal

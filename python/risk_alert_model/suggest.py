@@ -51,7 +51,7 @@ def run(stream: Stream, options: argparse.Namespace) -> None:
     print(f"\n{table}")
     if options.propose:
         note = f"Suggested rules, tested from {test_from} until {end}:\n{table}"
-        proposal = stream.propose_shadow_rules(names, conditions, note)
+        proposal = stream.propose_shadow_rules(names, conditions, note, (test_from, end))
         stream.connection.commit()
         print(f"\nFiled as proposal {proposal}.")
 

@@ -5,6 +5,7 @@ SET client_min_messages = warning;
 CREATE TABLE bm_pay (id int PRIMARY KEY, card int, amount numeric, at timestamptz, day date DEFAULT '2026-01-01');
 INSERT INTO bm_pay SELECT n, n, 1, timestamptz '2026-01-01Z' + n * interval '1 second' FROM generate_series(1, 30000) n;
 CREATE INDEX ON bm_pay (card, at);
+CREATE INDEX ON bm_pay (at);
 ANALYZE bm_pay;
 SELECT risk_alert.watch('bm_pay', 'at');
 SELECT risk_alert.create_feature('bm_pay', 'spent', 'card', 'sum(amount)', '1 day');
@@ -24,16 +25,17 @@ SELECT events, fired FROM risk_alert.backtest('bm_pay') WHERE rule IS NULL;
 \echo :LAST_ERROR_SQLSTATE
 RESET parallel_setup_cost;
 
+-- claim: the limit is on what that window holds at one time, not on the length of the history
+SELECT risk_alert.alter_feature('bm_pay', 'pad', within => '1 minute');
+SELECT events, fired FROM risk_alert.backtest('bm_pay') WHERE rule = 'spends';
+SELECT risk_alert.alter_feature('bm_pay', 'pad', within => '1 day');
+
 -- claim: install_pack() keeps its rules if their backtest is too large
 SET client_min_messages = error;
 SELECT count(*) FILTER (WHERE added) > 0 AS added, count(alerts_per_day) AS figures
   FROM risk_alert.install_pack('bm_pay', 'card_payments');
 SELECT count(*) > 2 AS kept FROM risk_alert.rules WHERE stream = 'bm_pay';
 SET client_min_messages = warning;
-
--- claim: the limit is on what that window holds at one time, not on the length of the history
-SELECT risk_alert.alter_feature('bm_pay', 'pad', within => '1 minute');
-SELECT events, fired FROM risk_alert.backtest('bm_pay') WHERE rule = 'spends';
 RESET risk_alert.backtest_memory;
 
 -- claim: rows of one event time count too, since they are held at once

@@ -32,6 +32,7 @@ typedef struct Insert
 {
 	uint64		transaction;	/* RaInserter.id */
 	uint64		step;
+	CommandId	command;
 	RaArrival	arrival;		/* its place is invalid if CLUSTER may have moved the row */
 	int64		serial;
 	uint64		row;			/* RaRow.key */
@@ -149,8 +150,9 @@ void
 ra_screened_visit(RaScreened *screened, const RaVisit *visit)
 {
 	Insert		insert = {
-		.transaction = visit->inserter.id, .step = visit->inserter.step, .arrival = visit->arrival,
-		.serial = visit->serial, .row = visit->key, .last_time = visit->arrival.time
+		.transaction = visit->inserter.id, .step = visit->inserter.step,
+		.command = visit->inserter.command, .arrival = visit->arrival, .serial = visit->serial,
+		.row = visit->key, .last_time = visit->arrival.time
 	};
 
 	if (insert.transaction == 0)
@@ -282,6 +284,8 @@ may_follow(const RaScreened *screened, const Insert *a, const Insert *b)
 		return a->transaction > b->transaction;
 	if (a->step != b->step)
 		return a->step > b->step;
+	if (a->arrival.time == b->arrival.time && a->command != b->command)
+		return a->command > b->command;
 	if (placed && ItemPointerGetBlockNumberNoCheck(x) == ItemPointerGetBlockNumberNoCheck(y))
 		return x->ip_posid > y->ip_posid;
 	if (placed && !screened->facts->has_sequence &&
