@@ -30,6 +30,7 @@
 #include "utils/snapmgr.h"
 
 #include "backtest/kept/chunks.h"
+#include "backtest/late_references.h"
 #include "backtest/recorded.h"
 #include "backtest/replay.h"
 #include "backtest/sources.h"
@@ -289,6 +290,7 @@ score_row(Replay *replay, const RaRow *now)
 	const RaRow *screened = ra_hide(&replay->outputs, replay->fs, row);
 
 	set_moment(replay);
+	ra_late_references_row(&replay->doubts, &replay->stored->arrival, replay->stored->kind);
 	replay->sources->arrival = ra_arrival_is_certain(replay->stored->kind) ?
 		replay->stored->arrival.number : 0;
 	if (replay->keeps)
