@@ -205,7 +205,7 @@ ra_doubts_save(const RaDoubts *doubts)
 		flags = lappend_int(flags, doubts->screened[doubt]);
 		keys = lappend(keys, save_key(doubts->screened_key[doubt]));
 	}
-	return list_make2(flags, keys);
+	return list_make3(flags, keys, ra_late_references_save(doubts));
 }
 
 bool
@@ -226,6 +226,7 @@ ra_doubts_restore(RaDoubts *doubts, const List *saved)
 		doubts->screened[doubt] = list_nth_int(flags, 3 + RA_ARRIVAL_KINDS + doubt);
 		doubts->screened_key[doubt] = restore_key(list_nth(keys, 2 + doubt));
 	}
+	ra_late_references_restore(doubts, lthird(saved));
 	return linitial_int(flags);
 }
 

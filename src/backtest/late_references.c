@@ -22,7 +22,9 @@
 /* The last arrival among a reference's rows that were found too early */
 typedef struct LateRow
 {
-	const RaReference *reference;
+	Oid			relid;			/* of the reference, as is the name */
+	char	   *name;
+	bool		reads_xmin;
 	uint64		number;			/* PG_UINT64_MAX also if xmin could not be read */
 } LateRow;
 
@@ -131,8 +133,8 @@ observe_row(const RaReference *reference, const RaReferenceRow *row)
 	{
 		MemoryContext caller = MemoryContextSwitchTo(late->doubts->cxt);
 
-		found = palloc0(sizeof(LateRow));
-		found->reference = reference;
+		found = palloc(sizeof(LateRow));
+		*found = (LateRow) {reference->relid, reference->name, reference->reads_xmin};
 		late->found = lappend(late->found, found);
 		MemoryContextSwitchTo(caller);
 	}
@@ -147,10 +149,45 @@ find_late_row(const RaLateReferences *late, const RaReference *reference)
 
 	foreach(lc, late->found)
 	{
-		if (((LateRow *) lfirst(lc))->reference == reference)
-			return lfirst(lc);
+		LateRow    *found = lfirst(lc);
+
+		if (found->relid == reference->relid && strcmp(found->name, reference->name) == 0)
+			return found;
 	}
 	return NULL;
+}
+
+List *
+ra_late_references_save(const RaDoubts *doubts)
+{
+	List	   *saved = NIL;
+	ListCell   *lc;
+
+	foreach(lc, doubts->late_references != NULL ? doubts->late_references->found : NIL)
+	{
+		const LateRow *found = lfirst(lc);
+		List	   *numbers = list_make4_oid(found->relid, found->reads_xmin, found->number >> 32,
+											 (Oid) found->number);
+
+		saved = lappend(saved, list_make2(makeString(found->name), numbers));
+	}
+	return saved;
+}
+
+void
+ra_late_references_restore(RaDoubts *doubts, const List *saved)
+{
+	ListCell   *lc;
+
+	foreach(lc, saved)
+	{
+		const List *numbers = lsecond(lfirst(lc));
+		LateRow    *found = palloc(sizeof(LateRow));
+
+		*found = (LateRow) {linitial_oid(numbers), strVal(linitial(lfirst(lc))), lsecond_oid(numbers),
+		(uint64) lthird_oid(numbers) << 32 | lfourth_oid(numbers)};
+		doubts->late_references->found = lappend(doubts->late_references->found, found);
+	}
 }
 
 bool
@@ -164,7 +201,7 @@ ra_late_references_report(const RaDoubts *doubts, const RaReference *reference)
 	ereport(WARNING,
 			(errmsg("rows of reference \"%s\" may have been stored after the events that use them",
 					reference->name),
-			 reference->reads_xmin ?
+			 found->reads_xmin ?
 			 errdetail("The backtest used rows of table \"%s\" from their valid_from on. Live, "
 					   "events did not see rows that were inserted or updated later.",
 					   get_rel_name(reference->relid)) :

@@ -16,6 +16,10 @@ extern void ra_late_references_begin(RaDoubts *doubts);
 /* Say which stored row the following lookups are made for.  A pass goes by event time. */
 extern void ra_late_references_row(RaDoubts *doubts, const RaArrival *arrival, RaArrivalKind kind);
 
+/* Parts of ra_doubts_save() and ra_doubts_restore() */
+extern List *ra_late_references_save(const RaDoubts *doubts);
+extern void ra_late_references_restore(RaDoubts *doubts, const List *saved);
+
 /* Warn if the reference gave rows that events may not have seen live.  Returns true if so. */
 extern bool ra_late_references_report(const RaDoubts *doubts, const RaReference *reference);
 

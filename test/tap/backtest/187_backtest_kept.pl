@@ -68,6 +68,7 @@ SELECT risk_alert.add_screen('pay', score_column => 'score', decision_column => 
 INSERT INTO login (at, card) SELECT day(n / 30.0), n % 53 FROM generate_series(1, 300) n;
 CALL pay(1, 2400, 2);
 CALL pay(2, 2400, 2);
+INSERT INTO rate VALUES (day(5), 1.3);
 UPDATE login SET card = 1 WHERE id = 100;
 UPDATE pay SET amount = 1 WHERE id = 401;
 CREATE ROLE ann IN ROLE risk_alert_analyst;
@@ -92,7 +93,8 @@ is(sql(q{SELECT stream, name, from_time = day(2), label_delay, bytes > 0, expire
 
 my $warnings = same($training, 'training_data() gets the same values, for late and screened rows and all kinds of features');
 like($warnings, qr/$_/, "  with the warning that $_")
-  for 'rows of stream "login" have been updated', 'column "amount" was updated', 'screened before or after a refused';
+  for 'rows of stream "login" have been updated', 'column "amount" was updated', 'screened before or after a refused',
+  'rows of reference "fx" may have been stored after';
 same($impact, 'so does rule_impact()');
 like(same("SELECT * FROM risk_alert.rule_variants('pay', '{cycle > 0,score IS NULL,memo > ''memo 2'' AND n > 1}', $period, KEPT)",
 		'  and rule_variants(), also for hops() and for columns that no feature reads'), qr/exceeded its budget/, '  with its warning');
