@@ -184,8 +184,8 @@ ra_late_references_restore(RaDoubts *doubts, const List *saved)
 		const List *numbers = lsecond(lfirst(lc));
 		LateRow    *found = palloc(sizeof(LateRow));
 
-		*found = (LateRow) {linitial_oid(numbers), strVal(linitial(lfirst(lc))), lsecond_oid(numbers),
-		(uint64) lthird_oid(numbers) << 32 | lfourth_oid(numbers)};
+		*found = (LateRow) {linitial_oid(numbers), strVal(linitial(lfirst(lc))),
+		lsecond_oid(numbers), (uint64) lthird_oid(numbers) << 32 | lfourth_oid(numbers)};
 		doubts->late_references->found = lappend(doubts->late_references->found, found);
 	}
 }

@@ -180,9 +180,12 @@ replay_rows(Replay *replay)
 	}
 	ra_past_features_end(replay->features);
 	if (replay->keeps)
-		kept->findings = MemoryContextStrdup(kept->test->cxt,
-											 nodeToString(list_make2(ra_doubts_save(&replay->doubts),
-																	 ra_sources_changed(replay->sources))));
+	{
+		List	   *findings = list_make2(ra_doubts_save(&replay->doubts),
+										  ra_sources_changed(replay->sources));
+
+		kept->findings = MemoryContextStrdup(kept->test->cxt, nodeToString(findings));
+	}
 }
 
 /* Score all rows with their kept features */

@@ -62,6 +62,10 @@ ra_chunks_open(const RaHistory *history)
 	int			n = fs->nfeatures;
 	RaIdentity	caller;
 
+	if (n > MaxHeapAttributeNumber)
+		ereport(ERROR,
+				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+				 errmsg("at most %d features can be kept", MaxHeapAttributeNumber)));
 	*chunks = (RaChunks) {fs, history->kept, history->from,
 		ra_needed(fs, history->inputs.features).features, CreateTemplateTupleDesc(n),
 	palloc(n * sizeof(int)), palloc(n * sizeof(Datum)), palloc(n * sizeof(bool))};
@@ -69,8 +73,13 @@ ra_chunks_open(const RaHistory *history)
 		chunks->features[f] = f;
 	qsort_arg(chunks->features, n, sizeof(int), compare_names, fs);
 	for (int i = 0; i < n; i++)
+	{
 		TupleDescInitEntry(chunks->desc, (AttrNumber) (i + 1), NULL,
 						   fs->features[chunks->features[i]].result_type, -1, 0);
+
+		/* a value with a short header would be copied by each function that reads it */
+		TupleDescAttr(chunks->desc, i)->attstorage = TYPSTORAGE_PLAIN;
+	}
 	initStringInfo(&chunks->chunk);
 	if (history->kept->writing)
 		return chunks;

@@ -2,9 +2,9 @@
  * kept.c
  *	  The features of a period, kept under a name for later backtests.
  *
- * keep_features() replays the period with all features, and stores their values (chunks.c).  A later
- * replay reads the rows from the table as always, and takes only the features from there.  It has
- * the same results, warnings and checks of privileges as one that computes them.  So a set is a
+ * keep_features() replays the period with all features, and stores their values (chunks.c).  A
+ * later replay reads the rows from the table as always, and takes only the features from there.  It
+ * has the same results, warnings and checks of privileges as one that computes them.  So a set is a
  * cache: if it is stale (signature.c), the replay says so and computes the features.
  *
  * A set is written and checked under the snapshot with which the rows are read.  Its row in table
@@ -104,8 +104,10 @@ store_set(const RaKept *kept, Datum expires)
 		BoolGetDatum(kept->by_time), Int64GetDatum(kept->signed_features),
 		Int64GetDatum(kept->signed_label), Int64GetDatum(kept->signed_rows), 0, 0
 	};
-	Oid			types[] = {TEXTOID, TIMESTAMPTZOID, TIMESTAMPTZOID, INTERVALOID, INTERVALOID, TEXTOID,
-	INT8OID, OIDOID, INT8OID, INT8OID, BOOLOID, INT8OID, INT8OID, INT8OID, INT4ARRAYOID, INT8OID};
+	Oid			types[] = {
+		TEXTOID, TIMESTAMPTZOID, TIMESTAMPTZOID, INTERVALOID, INTERVALOID, TEXTOID, INT8OID, OIDOID,
+		INT8OID, INT8OID, BOOLOID, INT8OID, INT8OID, INT8OID, INT4ARRAYOID, INT8OID
+	};
 	char		nulls[lengthof(args)];
 	ListCell   *lc;
 
@@ -116,14 +118,15 @@ store_set(const RaKept *kept, Datum expires)
 
 	/* with the snapshot of the rows, so that a later call of forget() does not count */
 	ra_kept_query(psprintf("SELECT ids, risk_alert_internal._count_erasures(ids)"
-						   " FROM array_cat('{%s}', ARRAY(SELECT s.stream_id FROM risk_alert.stream s"
-						   " JOIN risk_alert.reference r USING (relation) WHERE r.stream_id IN (%s))) ids",
+						   " FROM array_cat('{%s}', ARRAY(SELECT s.stream_id"
+						   " FROM risk_alert.stream s JOIN risk_alert.reference r USING (relation)"
+						   " WHERE r.stream_id IN (%s))) ids",
 						   streams, streams), true, 0, NULL, NULL, NULL);
 	args[lengthof(args) - 2] = value_at(1);
 	args[lengthof(args) - 1] = value_at(2);
-	ra_kept_query("SELECT risk_alert_internal._end_keeping(ROW($7, $15[1], $1, $2, $3, $5, $8, now(),"
-				  " clock_timestamp() + $4, $9, $10, $11, $12, $13, $14, $6, $15, $16))", false,
-				  lengthof(args), types, args, nulls);
+	ra_kept_query("SELECT risk_alert_internal._end_keeping(ROW($7, $15[1], $1, $2, $3, $5, $8,"
+				  " now(), clock_timestamp() + $4, $9, $10, $11, $12, $13, $14, $6, $15, $16))",
+				  false, lengthof(args), types, args, nulls);
 }
 
 void
@@ -150,8 +153,8 @@ find_set(RaBacktest *test, const char *name)
 	SPI_connect();
 	ra_kept_query("SELECT kept_id, from_time, to_time, owner, events, bytes, by_time,"
 				  " signed_features, signed_label, signed_rows, findings FROM risk_alert.kept_set"
-				  " WHERE stream_id = $1 AND name = $2 AND expires_at > statement_timestamp()", true,
-				  2, (Oid[]) {INT4OID, TEXTOID},
+				  " WHERE stream_id = $1 AND name = $2 AND expires_at > statement_timestamp()",
+				  true, 2, (Oid[]) {INT4OID, TEXTOID},
 				  (Datum[]) {Int32GetDatum(fs->stream_id), CStringGetTextDatum(name)}, NULL);
 	if (SPI_processed == 0)
 		ereport(ERROR,
@@ -267,6 +270,8 @@ int
 ra_errhint_keep(const RaKept *kept)
 {
 	const RaBacktest *test = kept->test;
+	const char *delay = test->delay == NULL ? "NULL" :
+		quote_literal_cstr(OidOutputFunctionCall(F_INTERVAL_OUT, PointerGetDatum(test->delay)));
 
 	if (RecoveryInProgress())
 		return 0;
@@ -278,10 +283,7 @@ ra_errhint_keep(const RaKept *kept)
 				   quote_time(Min(kept->from, test->history.from)),
 				   quote_time(Max(kept->to, test->history.to)),
 				   test->label_text == NULL ? "" :
-				   psprintf(", %s, %s", quote_literal_cstr(test->label_text),
-							test->delay == NULL ? "NULL" :
-							quote_literal_cstr(OidOutputFunctionCall(F_INTERVAL_OUT,
-																	 PointerGetDatum(test->delay)))));
+				   psprintf(", %s, %s", quote_literal_cstr(test->label_text), delay));
 }
 
 /* Return a time as a literal */

@@ -22,7 +22,6 @@
 #include "utils/lsyscache.h"
 
 #include "backtest/kept/signature.h"
-#include "backtest/order/timeline.h"
 #include "citus.h"
 #include "features/load/owner.h"
 #include "features/overlay/xact_cache.h"
@@ -35,6 +34,7 @@ static uint64 hash_definition(const RaFeatureRow *row);
 static uint64 hash_code(const RaFeatureSet *fs);
 static bool unnumber_features(Node *node, void *natts);
 static uint64 hash_hidden(const RaFeatureSet *fs, const RaHidden *hidden);
+static void require_local(const RaFeatureSet *fs, bool local);
 static uint64 hash_rows(Oid reader, const char *table, const char *where, int64 from, int64 to);
 static char *in_period(Oid relid, AttrNumber time_attno);
 
@@ -58,10 +58,9 @@ ra_sign_features(const RaBacktest *test)
 				sum += hash_combine64(hash_definition(row), fs->features[f].result_type);
 		}
 	}
-	return (int64) hash_combine64(sum, hash_text(psprintf("%d %d %d %d", fs->nfeatures,
-														  ra_scorer_of(fs->relid),
-														  ra_screen_checks_later(fs->relid),
-														  track_commit_timestamp)));
+	sum += hash_text(psprintf("%d %d %d %d", fs->nfeatures, ra_scorer_of(fs->relid),
+							  ra_screen_checks_later(fs->relid), track_commit_timestamp));
+	return (int64) sum;
 }
 
 static uint64
@@ -168,32 +167,28 @@ ra_sign_rows(RaFeatureSet *fs, int64 from, int64 to)
 {
 	int64		first = ra_time_before(from, ra_longest_window(fs));
 	uint32		references = ra_inputs_of_features(fs).references;
-	bool		elsewhere = ra_is_spread(fs);
 	bool		counts_refused = false;
 	uint64		sum = 0;
 	ListCell   *lc;
 
-	for (int r = 0; r < fs->nreferences && !elsewhere; r++)
+	require_local(fs, !ra_is_spread(fs));
+	for (int r = 0; r < fs->nreferences; r++)
 	{
 		const RaReference *reference = &fs->references[r];
 		Oid			relid;
+		char	   *table;
 
 		if ((references & (1U << r)) == 0)
 			continue;
+		foreach(lc, reference->relids)
+			require_local(fs, get_rel_relkind(lfirst_oid(lc)) != RELKIND_FOREIGN_TABLE &&
+						  ra_citus_table(lfirst_oid(lc)) == NULL);
 		relid = ra_table_storage(reference->relid);
-		elsewhere = ra_citus_table(relid) != NULL;
-		if (!elsewhere)
-			sum += hash_rows(ra_owner_of(relid),
-							 psprintf("%s AS t",
-									  quote_qualified_identifier(get_namespace_name(get_rel_namespace(relid)),
-																 get_rel_name(relid))),
-							 in_period(reference->relid, reference->time_attno), PG_INT64_MIN, to);
+		table = quote_qualified_identifier(get_namespace_name(get_rel_namespace(relid)),
+										   get_rel_name(relid));
+		sum += hash_rows(ra_owner_of(relid), psprintf("%s AS t", table),
+						 in_period(reference->relid, reference->time_attno), PG_INT64_MIN, to);
 	}
-	if (elsewhere)
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("features that read stream \"%s\" cannot be kept", fs->name),
-				 errdetail("They read rows of other nodes, whose changes would go unnoticed.")));
 	sum += hash_rows(ra_owner_of(fs->relid), ra_table_sql(fs, RA_OWN_GROUP, RA_ANY_SHARD),
 					 in_period(fs->relid, fs->time_attno), first, to);
 
@@ -210,6 +205,17 @@ ra_sign_rows(RaFeatureSet *fs, int64 from, int64 to)
 	foreach(lc, fs->sources)
 		sum += (uint64) ra_sign_rows(lfirst(lc), first, to);
 	return (int64) sum;
+}
+
+/* Refuse rows that are not on this server */
+static void
+require_local(const RaFeatureSet *fs, bool local)
+{
+	if (!local)
+		ereport(ERROR,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errmsg("features that read stream \"%s\" cannot be kept", fs->name),
+				 errdetail("They read rows of other servers, whose changes would go unnoticed.")));
 }
 
 /*

@@ -96,8 +96,8 @@ like($warnings, qr/$_/, "  with the warning that $_")
   for 'rows of stream "login" have been updated', 'column "amount" was updated', 'screened before or after a refused',
   'rows of reference "fx" may have been stored after';
 same($impact, 'so does rule_impact()');
-like(same("SELECT * FROM risk_alert.rule_variants('pay', '{cycle > 0,score IS NULL,memo > ''memo 2'' AND n > 1}', $period, KEPT)",
-		'  and rule_variants(), also for hops() and for columns that no feature reads'), qr/exceeded its budget/, '  with its warning');
+like(same("SELECT * FROM risk_alert.rule_variants('pay', '{cycle > 0,1 / (n - 2) > 0,score IS NULL,memo > ''memo 2'' AND n > 1}', $period, KEPT)",
+		'  and rule_variants(), also for hops(), errors and columns that no feature reads'), qr/exceeded its budget/, '  with its warning');
 same(changes(q{alter_rule('pay', 'busy', 'n > 2 AND busiest > 3', points => 55)}), '  and backtest_changes()');
 is(outcome(($training =~ s/from_time.*day\(7\), //r) =~ s/KEPT/kept => 'days'/r), $warnings, 'the kept period is the default');
 is(sql(($training =~ s/day\(2\)/day(4.5)/r) =~ s/KEPT/kept => 'days'/r),
@@ -208,6 +208,8 @@ pruned();
 pass('  and the worker deletes that afterwards');
 
 # Features that read no label, on rows that cause no warning
+is(sql(q{SELECT risk_alert.keep_features('login', 'days', day(0), day(1)) > 0;
+	SELECT fired FROM risk_alert.rule_impact('login', 'card = 1', kept => 'days')}), "t\n1", 'a stream need not have features');
 sql(q{SELECT risk_alert.create_feature('login', 'n', 'card', 'count(*)', '3 days');
 	SELECT risk_alert.keep_features('login', 'days', day(8), day(10)); ALTER TABLE login ADD bad bool DEFAULT false});
 same(q{SELECT * FROM risk_alert.rule_impact('login', 'n > 1', day(8), day(10), 'bad', '1 day', KEPT)},
@@ -217,5 +219,19 @@ pruned();
 pass('a set ends with its table');
 is(sql(qq{SELECT risk_alert.keep_features('login', 'days'); SELECT risk_alert.unwatch('pay'); SELECT risk_alert.unwatch('login');
 	$left}) =~ s/.*\n//sr, 0, '  and with its stream');
+
+# Dates as event times, in partitions
+sql(q{CREATE TABLE ledger (id int, day date, account int, PRIMARY KEY (id, day)) PARTITION BY RANGE (day);
+	CREATE TABLE january PARTITION OF ledger FOR VALUES FROM ('2026-01-01') TO ('2026-02-01');
+	SELECT risk_alert.watch('ledger', 'day');
+	SELECT risk_alert.create_feature('ledger', 'n', 'account', 'count(*)', '2 days');
+	INSERT INTO ledger SELECT n * 7919 % 5003, date '2026-01-01' + n / 1500, n % 11 FROM generate_series(1, 5000) n;
+	SELECT risk_alert.keep_features('ledger', 'days', day(0.5), day(3.5));
+	CREATE TABLE february PARTITION OF ledger FOR VALUES FROM ('2026-02-01') TO ('2026-03-01')});
+same(q{SELECT md5(string_agg(t::text, '')) FROM risk_alert.training_data('ledger', '{n}', NULL, NULL, day(0.5), day(3.5), KEPT) t},
+	'rows with equal times keep their features, and a new partition does not matter');
+is(sql(qq{ALTER TABLE ledger DETACH PARTITION january;
+	ALTER TABLE ledger ATTACH PARTITION january FOR VALUES FROM ('2026-01-01') TO ('2026-02-01'); $stale}),
+	'rows have changed', 'one that was detached and attached again does');
 
 done_testing();

@@ -60,6 +60,8 @@ is(run($node_a, "SELECT description $findings"), '', 'equal lists are not report
 like(errors($node_b, $backtest), qr/WARNING: .*before or after a change of list "blocked"/,
 	'a backtest warns that a late row may have seen another list');
 unlike(errors($node_b, "SET risk_alert.backtest_by_time = on; $backtest"), qr/WARNING/, 'unless rows are on time');
+like(errors($node_b, q{SELECT risk_alert.keep_features('payments', 'all')}), qr/0A000.*cannot be kept/,
+	'its features cannot be kept');
 
 like(errors($node_b, q{SELECT risk_alert.list_add('blocked', '3')}), qr/on this node only/, 'a local change warns');
 is(run($node_b, 'SELECT modified FROM risk_alert.lists'), 't', 'and marks a list that a publication has copied');
