@@ -240,10 +240,15 @@ put_event(RaThen *then, const RaEvent *event)
 	const RaEntity *entity = then->entity;
 	RaWindow   *window = NULL;
 
-	if (then->window->count == then->window->capacity)
-		ra_window_trim(then->window, &entity->spec, event->time - entity->max_span);
 	if (event->values != NULL)
-		window = ra_window_append(then->window, &entity->spec, event);
+	{
+		/* expired events make room, so that the window does not grow with the history */
+		window = then->window;
+		if (window->count == window->capacity ||
+			ra_window_event_bytes(&entity->spec, event) > window->bytes_capacity - window->bytes_used)
+			ra_window_trim(window, &entity->spec, event->time - entity->max_span);
+		window = ra_window_append(window, &entity->spec, event);
+	}
 	if (window == NULL)
 	{
 		pfree(then->window);

@@ -93,9 +93,9 @@ ra_past_grow(const RaWindow *w, const RaWindowSpec *spec, const RaFolding *foldi
 	/* per-bucket value data is expensive to move, so grow in larger steps */
 	more = ra_past_has_values(w) ? 2 : more;
 	growth->capacity = held + (held / more > 4 ? held / more : 4);
-	if (bytes > 0 || w->bytes_used > 0)
-		bytes_capacity = (uint64_t) w->bytes_used +
-			(w->bytes_used / more > 64 ? w->bytes_used / more : 64) + bytes;
+	if (bytes > 0 || w->bytes_live > 0)
+		bytes_capacity = (uint64_t) w->bytes_live +
+			(w->bytes_live / more > 64 ? w->bytes_live / more : 64) + bytes;
 	ra_window_form(w, spec, event, &growth->form);
 	size = ra_window_size(spec, &growth->form, growth->capacity, bytes_capacity);
 	if (size == 0)

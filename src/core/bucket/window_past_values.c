@@ -161,7 +161,7 @@ room_for_edge(RaCountsRoom *room, const Counts *from, const RaWindow *w, const R
 		return;
 	ra_counts_need(room, from, modes, ra_keys_begin(w, spec, m, lo, w->count), 0);
 	ra_counts_spare(room, modes, capacity - (w->count - lo),
-					bytes ? bytes_capacity - w->bytes_used : 0);
+					bytes ? bytes_capacity - w->bytes_live : 0);
 }
 
 void
