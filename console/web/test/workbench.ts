@@ -122,11 +122,19 @@ await run({
     await eventually(() => figures(ann), [expectedFor(200), expectedFor(240)]);
   },
 
-  'stale features are reported and not used, and a refusal to keep them goes unnoticed': async () => {
+  'stale features are reported and kept anew, and a refusal to keep them goes unnoticed': async () => {
+    await ann.clock.install();
+    await ann.reload();
+    await eventually(() => figures(ann), [expectedFor(200), expectedFor(240)]);
     sql('UPDATE payments SET amount = amount WHERE payment_id = 500');
     await ann.getByLabel('Points').fill('62');
     await panel(ann, 'Backtest').getByText('rows have changed').waitFor();
     await eventually(() => figures(ann), [expectedFor(200), expectedFor(240)]);
+    await ann.clock.fastForward('01:01');
+    await ann.getByLabel('Points').fill('63');
+    await eventually(() => sql('SELECT stale IS NULL FROM risk_alert.kept_features'), 't');
+    await eventually(() => figures(ann), [expectedFor(200), expectedFor(240)]);
+    await eventually(() => ann.getByText('rows have changed').count(), 0);
 
     sql('REVOKE EXECUTE ON FUNCTION risk_alert.keep_features FROM risk_alert_analyst');
     await ann.reload();

@@ -199,6 +199,8 @@ pruned();
 pass('  and the worker deletes it');
 
 is(sql("$keep; " . sprintf($forget, $_) . "; $left") =~ s/.*\n//r, "1\n0", "forget() on $_ drops the set") for qw(pay login);
+is(sql("SELECT risk_alert.watch('rate', 'since'); $keep; " . sprintf($forget =~ s/card/usd/r, 'rate')) =~ s/.*\n//sr, 1,
+	'  also on a stream whose table is a reference');
 my $session = $node->background_psql('postgres');
 $session->query_safe("SET client_min_messages = error; BEGIN; $keep");
 is(sql(sprintf $forget, 'pay'), '', 'forget() does not wait for a set that is being made');
