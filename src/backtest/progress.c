@@ -194,7 +194,7 @@ put_progress(ReturnSetInfo *rsinfo, const RaProgress *place, double done)
 {
 	TimestampTz now = GetCurrentTimestamp();
 	double		share = done / Max(Max(place->steps, done), 1);
-	double		events = place->phase == place->first_phase ? Max(place->events, done) : place->events;
+	double		events = Max(place->events, place->phase == place->first_phase ? done : 0);
 	int			phases = RA_PHASE_SCORING + 1 - place->first_phase;
 	double		phases_done = (int) place->phase - place->first_phase + share;
 	double		left = done > 0 ?

@@ -314,13 +314,13 @@ static void
 score_waits(Replay *replay, const RaRow *row)
 {
 	RaRuleSet  *rs = replay->history->rs;
+	TimestampTz now = GetCurrentStatementStartTimestamp();
 	RaWaited	how = {GetActiveSnapshot(), NULL, replay->sources, replay->ahead,
 	replay->history->all_features};
 
 	replay->overdue += is_overdue(replay);
 	replay->sources->arrival = 0;
-	for (int i = 0; i < rs->nwaits && row->time <= GetCurrentStatementStartTimestamp() - rs->waits[i];
-		 i++)
+	for (int i = 0; i < rs->nwaits && row->time <= now - rs->waits[i]; i++)
 	{
 		ra_clock_set(row->time + rs->waits[i]);
 		ra_lists_at(row->time + rs->waits[i]);

@@ -3,8 +3,8 @@
  *	  rescan(): scores stored rows, and raises the alerts that are due.
  *
  * As of their own times, the rows are scored by a backtest's replay.  As of a given time, each is
- * scored like an event whose wait ends then.  Either way the table alert_event recognizes a row that
- * has had its alert, so a repeated call raises nothing.
+ * scored like an event whose wait ends then.  Either way the table alert_event recognizes a row
+ * that has had its alert, so a repeated call raises nothing.
  *
  * The alerts are drafted into a tuplestore, and written in batches at the end.  Until the commit,
  * they lock open alerts that the worker may want to add to, so that time must be short.
@@ -328,7 +328,8 @@ read_rows(Rescan *rescan, RowCallback callback)
 			ereport(ERROR, (errcode(ERRCODE_SYNTAX_ERROR), errmsg("filter must be a condition")));
 	}
 	progress = ra_progress_begin(fs->stream_id);
-	ra_progress_phase(progress, RA_PHASE_SCORING, portal->queryDesc->plannedstmt->planTree->plan_rows);
+	ra_progress_phase(progress, RA_PHASE_SCORING,
+					  portal->queryDesc->plannedstmt->planTree->plan_rows);
 	PG_TRY();
 	{
 		for (uint64 n = BATCH; n == BATCH;)

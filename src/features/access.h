@@ -125,8 +125,8 @@ typedef struct RaWindowMethods
 	 * For hops(): pass the visible rows of an account with lower < time <= upper to "follow", in
 	 * any order.  Returns false, for all accounts of a search, if the table must be read instead.
 	 */
-	bool		(*follow) (const RaWindowAccess *look, int entity, RaEntityHash account, int64 lower,
-						   int64 upper, RaFollowRow follow, void *arg);
+	bool		(*follow) (const RaWindowAccess *look, int entity, RaEntityHash account,
+						   int64 lower, int64 upper, RaFollowRow follow, void *arg);
 } RaWindowMethods;
 
 /* Features of an event that were computed beforehand, perhaps by another node */

@@ -242,10 +242,12 @@ put_event(RaThen *then, const RaEvent *event)
 
 	if (event->values != NULL)
 	{
+		uint32		bytes = ra_window_event_bytes(&entity->spec, event);
+
 		/* expired events make room, so that the window does not grow with the history */
 		window = then->window;
 		if (window->count == window->capacity ||
-			ra_window_event_bytes(&entity->spec, event) > window->bytes_capacity - window->bytes_used)
+			bytes > window->bytes_capacity - window->bytes_used)
 			ra_window_trim(window, &entity->spec, event->time - entity->max_span);
 		window = ra_window_append(window, &entity->spec, event);
 	}
@@ -328,12 +330,10 @@ clear_stack(Stack *stack)
 static PastEvent
 copy_event(const RaThen *then, const RaVisit *visit)
 {
-	const RaWindowSpec *spec = &then->entity->spec;
 	PastEvent	past = {visit->arrival.number, {visit->arrival.time, visit->key}};
 
 	if (visit->measures != NULL)
-		past.event.values = ra_measures_copy(palloc(ra_measures_size(spec, visit->measures)), spec,
-											 visit->measures);
+		past.event.values = ra_measures_copy(&then->entity->spec, visit->measures);
 	return past;
 }
 

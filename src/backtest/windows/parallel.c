@@ -74,7 +74,8 @@ ra_compute_partitions(RaWindowJob *job, RaBacktestFiles files, RaSpool *spools[R
 	for (int p = 0; p < RA_PARTITIONS; p++)
 		nworkers += spools[p] != NULL;
 	nworkers = Min(nworkers, max_parallel_workers_per_gather);
-	if (nworkers > 0 && (double) rows * cpu_tuple_cost >= parallel_setup_cost && !IsInParallelMode())
+	if (nworkers > 0 && (double) rows * cpu_tuple_cost >= parallel_setup_cost &&
+		!IsInParallelMode())
 	{
 		compute_in_parallel(job, files, spools, nworkers, &findings);
 		return findings;

@@ -80,6 +80,7 @@ struct RaPastFeatures
 
 static void compute_partitions(RaPastFeatures *past);
 static void begin_session(RaPastFeatures *past, RaSourceWindows *sources);
+static void limit_memory(RaPastFeatures *past);
 static bool drop_if_too_large(MemoryContext *cxt, const char *stream);
 static void note_findings(RaPastFeatures *past, const RaRow *row);
 static void note_peer(RaPastFeatures *past, const RaRow *row);
@@ -133,7 +134,8 @@ compute_partitions(RaPastFeatures *past)
 	RaSplit    *split = &past->split;
 
 	ra_progress_phase(past->job.progress, RA_PHASE_FEATURES, (double) split->nvisits);
-	past->findings = ra_compute_partitions(&past->job, past->files, split->partitions, split->nrows);
+	past->findings =
+		ra_compute_partitions(&past->job, past->files, split->partitions, split->nrows);
 	past->doubts->first_seen |= past->findings.first_seen;
 	memcpy(past->doubts->unordered, past->findings.unordered, sizeof(past->doubts->unordered));
 	if (past->findings.screened[RA_SCREEN_LATER] != RA_NO_ROW)
@@ -190,18 +192,27 @@ begin_session(RaPastFeatures *past, RaSourceWindows *sources)
 const RaStoredRow *
 ra_past_features_rows(RaPastFeatures *past, Size *n)
 {
+	limit_memory(past);
+	return ra_stored_rows_restore(past->split.reader, past->split.rows, n);
+}
+
+/* Drop the resident windows or the graphs if they are too large */
+static void
+limit_memory(RaPastFeatures *past)
+{
 	if (drop_if_too_large(&past->resident_cxt, past->job.fs->name))
 		past->resident = NULL;
 	if (drop_if_too_large(&past->graphs_cxt, past->job.fs->name))
 		past->graphs = NULL;
-	return ra_stored_rows_restore(past->split.reader, past->split.rows, n);
 }
 
 /* Delete a context that has more than a third of the memory limit.  Returns true if it did. */
 static bool
 drop_if_too_large(MemoryContext *cxt, const char *stream)
 {
-	if (*cxt == NULL || MemoryContextMemAllocated(*cxt, true) / 1024 <= (Size) ra_backtest_memory / 3)
+	Size		kilobytes = *cxt != NULL ? MemoryContextMemAllocated(*cxt, true) / 1024 : 0;
+
+	if (kilobytes <= (Size) ra_backtest_memory / 3)
 		return false;
 	MemoryContextDelete(*cxt);
 	*cxt = NULL;
@@ -221,8 +232,8 @@ ra_past_features_pass(RaPastFeatures *past, const RaStoredRow *stored, const RaR
 	past->stored = stored;
 	note_findings(past, now);
 	note_peer(past, now);
-	if (past->resident != NULL)
-		ra_resident_advance(past->resident, stored->number);
+	while (past->resident != NULL && !ra_resident_advance(past->resident, stored->number))
+		limit_memory(past);
 	for (int i = 0; fs->hops != NULL && past->graphs != NULL && i < fs->nentities; i++)
 	{
 		if (past->graphs[i] != NULL)
@@ -347,8 +358,7 @@ identify_windows(RaPastFeatures *past, const RaRow *row)
 		past->look.measures[i] = NULL;
 		if (past->resident != NULL && past->job.needed.resident[i] &&
 			ra_measure_row(fs, entity, values))
-			past->look.measures[i] =
-				ra_measures_copy(palloc(ra_measures_size(&entity->spec, values)), &entity->spec, values);
+			past->look.measures[i] = ra_measures_copy(&entity->spec, values);
 	}
 	for (int l = 0; l < fs->nlookups; l++)
 		past->lookups[l] = ra_look_lookup_id(fs, &past->look, l);
@@ -368,8 +378,11 @@ store_result(RaPastFeatures *past, const Results *results, int lookup)
 		if (!past->job.needed.in_partitions[f])
 			continue;
 		if (fs->features[f].last != NULL)
-			ra_last_from_result(fs, &past->look, f,
-								&(RaFeatureResult) {.distinct = rows[1], .bytes = (char *) &rows[2]});
+		{
+			RaFeatureResult raw = {.distinct = rows[1], .bytes = (char *) &rows[2]};
+
+			ra_last_from_result(fs, &past->look, f, &raw);
+		}
 		else
 		{
 			fs->values->tts_values[f] = results->values[f].value;

@@ -30,7 +30,8 @@ extern const RaStoredRow *ra_past_features_rows(RaPastFeatures *past, Size *n);
  * Move on to the next of those rows, which may lie before the period.  Its features are allocated
  * in the current memory context.
  */
-extern void ra_past_features_pass(RaPastFeatures *past, const RaStoredRow *stored, const RaRow *now);
+extern void ra_past_features_pass(RaPastFeatures *past, const RaStoredRow *stored,
+								  const RaRow *now);
 
 /*
  * Store the current row and its needed features in the slots of the feature set.  "row" lacks the

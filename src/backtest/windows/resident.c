@@ -14,6 +14,9 @@
 /* Expired windows are removed when there are more than this, and twice as many as last time */
 #define MIN_FORGET 1000
 
+/* The most visits in one call of ra_resident_advance() */
+#define PORTION 1000
+
 typedef struct Entry
 {
 	uint64		entity;			/* hash key, with "hash" */
@@ -48,12 +51,13 @@ ra_resident(const RaWindowJob *job, RaSpool *visits)
 	return resident;
 }
 
-void
+bool
 ra_resident_advance(RaResident *resident, uint64 row)
 {
 	MemoryContext caller = MemoryContextSwitchTo(resident->cxt);
+	int			n = 0;
 
-	while (resident->next != NULL && resident->next->row < row)
+	for (; resident->next != NULL && resident->next->row < row && n < PORTION; n++)
 	{
 		RaVisit		visit;
 		Entry	   *entry;
@@ -71,6 +75,7 @@ ra_resident_advance(RaResident *resident, uint64 row)
 		resident->next = ra_spool_next(resident->visits);
 	}
 	MemoryContextSwitchTo(caller);
+	return n < PORTION;
 }
 
 RaThen *

@@ -14,8 +14,11 @@ typedef struct RaResident RaResident;
 /* Begin to follow a spool of visits.  All windows are allocated in the current memory context. */
 extern RaResident *ra_resident(const RaWindowJob *job, RaSpool *visits);
 
-/* Carry out the visits of the rows before the one with this number */
-extern void ra_resident_advance(RaResident *resident, uint64 row);
+/*
+ * Carry out the visits of the rows before the one with this number.  Returns false after many of
+ * them if there are more, so that the caller can check the memory.
+ */
+extern bool ra_resident_advance(RaResident *resident, uint64 row);
 
 /* Return an entity's window, or NULL if it has no events */
 extern RaThen *ra_resident_find(const RaResident *resident, int entity, RaEntityHash hash);

@@ -113,7 +113,8 @@ begin_job(Splitter *splitter)
 	job->to = history->to;
 	job->label_delay = history->delay;
 	job->by_arrival = splitter->doubts->arrivals != NULL;
-	job->has_sequence = splitter->serial != 0 && ra_column_has_sequence(fs->relid, splitter->serial);
+	job->has_sequence =
+		splitter->serial != 0 && ra_column_has_sequence(fs->relid, splitter->serial);
 	job->screens = ra_screen_facts(splitter->doubts, splitter->serial);
 	splitter->floors_room = 1;
 	job->floors = palloc(sizeof(uint64));
@@ -283,7 +284,8 @@ split_refused(Splitter *splitter, int64 until)
 		if (arrivals != NULL)
 			visit.arrival.number = ra_arrival_of_refusal(arrivals, &visit.arrival.place, xmin);
 		if (visit.arrival.number != 0 && splitter->job->screens.checked)
-			visit.inserter.id = ra_arrival_position(arrivals, ra_widen_xid_at(xmin, arrivals->next));
+			visit.inserter.id =
+				ra_arrival_position(arrivals, ra_widen_xid_at(xmin, arrivals->next));
 		number_row(splitter, &visit);
 		visit_windows(splitter, &visit, row, false);
 		MemoryContextReset(CurrentMemoryContext);
@@ -349,7 +351,8 @@ visit_windows(Splitter *splitter, RaVisit *visit, const RaRow *row, bool reads)
 		foreach(lc, lookups)
 		{
 			int16		l = (int16) lfirst_int(lc);
-			RaEntityId	id = fs->lookups[l].own ? own : ra_entity_id(fs, &fs->lookups[l].columns, row);
+			const RaLookup *lookup = &fs->lookups[l];
+			RaEntityId	id = lookup->own ? own : ra_entity_id(fs, &lookup->columns, row);
 
 			if (id.present && own.present && ra_same_entity(id.hash, own.hash))
 				splitter->own_lookups[nown++] = l;

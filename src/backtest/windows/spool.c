@@ -94,7 +94,8 @@ write_block(RaSpool *spool)
 		CurrentResourceOwner = owner;
 	}
 	*(uint64 *) spool->block = spool->used;
-	if (FileWrite(spool->file, spool->block, size, spool->position, WAIT_EVENT_BUFFILE_WRITE) != size)
+	if (FileWrite(spool->file, spool->block, size, spool->position,
+				  WAIT_EVENT_BUFFILE_WRITE) != size)
 		ereport(ERROR,
 				(errcode_for_file_access(),
 				 errmsg("could not write to file \"%s\": %m", FilePathName(spool->file)),

@@ -13,6 +13,8 @@
 #define HEADER_SIZE offsetof(RaVisit, inserter)
 
 static int	inserter_words(const RaInserter *inserter);
+static Size measures_size(const RaWindowSpec *spec, const RaValue *measures);
+static RaValue *place_measures(void *room, const RaWindowSpec *spec, const RaValue *measures);
 
 /* Does the value point to bytes? */
 static inline bool
@@ -28,7 +30,7 @@ ra_visit_write(RaSpool *spool, const RaFeatureSet *fs, const RaVisit *visit)
 	int			words = inserter_words(&visit->inserter);
 	Size		lookups_at = HEADER_SIZE + words * sizeof(uint64);
 	Size		measures_at = lookups_at + MAXALIGN(visit->nlookups * sizeof(int16));
-	Size		size = visit->measures != NULL ? ra_measures_size(spec, visit->measures) : 0;
+	Size		size = visit->measures != NULL ? measures_size(spec, visit->measures) : 0;
 	char	   *record = ra_spool_append(spool, measures_at + size);
 
 	memcpy(record + VARHDRSZ, (const char *) visit + VARHDRSZ, lookups_at - VARHDRSZ);
@@ -37,7 +39,7 @@ ra_visit_write(RaSpool *spool, const RaFeatureSet *fs, const RaVisit *visit)
 	for (int i = 0; i < visit->nlookups; i++)
 		((int16 *) (record + lookups_at))[i] = visit->lookups[i];
 	if (visit->measures != NULL)
-		(void) ra_measures_copy(record + measures_at, spec, visit->measures);
+		(void) place_measures(record + measures_at, spec, visit->measures);
 }
 
 /* Return the number of words of an inserter that must be stored */
@@ -74,8 +76,15 @@ ra_visit_read(void *record, const RaFeatureSet *fs, RaVisit *visit)
 	}
 }
 
-Size
-ra_measures_size(const RaWindowSpec *spec, const RaValue *measures)
+RaValue *
+ra_measures_copy(const RaWindowSpec *spec, const RaValue *measures)
+{
+	return place_measures(palloc(measures_size(spec, measures)), spec, measures);
+}
+
+/* Return the size of measures with their bytes */
+static Size
+measures_size(const RaWindowSpec *spec, const RaValue *measures)
 {
 	Size		size = spec->nmeasures * sizeof(RaValue);
 
@@ -84,10 +93,11 @@ ra_measures_size(const RaWindowSpec *spec, const RaValue *measures)
 	return size;
 }
 
-RaValue *
-ra_measures_copy(void *chunk, const RaWindowSpec *spec, const RaValue *measures)
+/* Copy measures and their bytes to memory of that size */
+static RaValue *
+place_measures(void *room, const RaWindowSpec *spec, const RaValue *measures)
 {
-	RaValue    *copy = chunk;
+	RaValue    *copy = room;
 	char	   *next = (char *) (copy + spec->nmeasures);
 
 	for (int m = 0; m < spec->nmeasures; m++)

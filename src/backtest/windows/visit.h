@@ -55,8 +55,7 @@ extern void ra_visit_write(RaSpool *spool, const RaFeatureSet *fs, const RaVisit
 /* Decode such a record.  It is changed in the process, and *visit points into it. */
 extern void ra_visit_read(void *record, const RaFeatureSet *fs, RaVisit *visit);
 
-/* Copy an entity's measures, with the bytes that they point to, into one chunk of that size */
-extern Size ra_measures_size(const RaWindowSpec *spec, const RaValue *measures);
-extern RaValue *ra_measures_copy(void *chunk, const RaWindowSpec *spec, const RaValue *measures);
+/* Copy an entity's measures, with the bytes that they point to, into one new chunk */
+extern RaValue *ra_measures_copy(const RaWindowSpec *spec, const RaValue *measures);
 
 #endif							/* RA_VISIT_H */
