@@ -127,9 +127,10 @@ class Suggesting(Case):
         self.assertNotEqual(after.splitlines()[-1], before.splitlines()[-1])
 
     def test_a_rule_cannot_catch_frauds_by_labels_that_were_not_known(self) -> None:
-        query("SELECT risk_alert.create_rule('odd', 'risky', 'risk > 0')")
-        self.addCleanup(query, "SELECT risk_alert.drop_rule('odd', 'risky')")
-        self.assertRegex(self.suggest(), r" (\d+) frauds, \1 missed")
+        missed = re.findall(r"\d+ frauds, \d+ missed", self.suggest())
+        query("SELECT risk_alert.create_rule('odd', 'knowing', %s)", '"Fraud"')
+        self.addCleanup(query, "SELECT risk_alert.drop_rule('odd', 'knowing')")
+        self.assertIn(missed[0], self.suggest())
 
     def test_an_analyst_proposes_shadow_rules(self) -> None:
         report = self.suggest("--propose", "--dsn=user=ann", "--rules=3")
