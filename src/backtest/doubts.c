@@ -17,6 +17,7 @@
 #include "utils/timestamp.h"
 
 #include "backtest/doubts.h"
+#include "backtest/late_references.h"
 #include "capture/change_log.h"
 #include "capture/row_origin.h"
 #include "features/eval/identity.h"
@@ -29,6 +30,10 @@
 		(doubts)->warned = true; \
 		ereport(WARNING, __VA_ARGS__); \
 	} while (0)
+
+/* Convert an event's key, or NULL, to a node and back */
+#define save_key(key) ((key) != NULL ? makeString(key) : NULL)
+#define restore_key(node) ((node) != NULL ? strVal(node) : NULL)
 
 /* Why the order of arrival is not known, by RaArrivalKind */
 static const char *const order_causes[RA_ARRIVAL_KINDS] = {
@@ -69,6 +74,7 @@ ra_doubts_begin(RaDoubts *doubts, const RaHistory *history, RaArrivals *arrivals
 		.misleading = fs->time_type == DATEOID, .earliest = PG_UINT64_MAX,
 		.watched_before = first_day_watched_before(fs), .cxt = CurrentMemoryContext
 	};
+	ra_late_references_begin(doubts);
 }
 
 /* Return the day on which an earlier stream of this name was created, or DATEVAL_NOEND */
@@ -99,6 +105,7 @@ ra_doubts_row(RaDoubts *doubts, const RaArrival *arrival, RaArrivalKind kind, in
 	bool		updated = kind == RA_ARRIVAL_UPDATED ||
 		(kind == RA_ARRIVAL_HISTORY && updated_in_earlier_stream(doubts, arrival));
 
+	ra_late_references_row(doubts, arrival, kind);
 	if (updated || kind >= RA_ARRIVAL_UPDATED || doubts->arrivals == NULL)
 	{
 		if (doubts->written_days == NULL)
@@ -183,6 +190,46 @@ ra_doubts_lost_arrival(const RaDoubts *doubts, const RaArrival *arrival, RaArriv
 	return kind >= RA_ARRIVAL_UPDATED;
 }
 
+List *
+ra_doubts_save(const RaDoubts *doubts)
+{
+	List	   *flags = list_make3_int(doubts->written_days != NULL || OidIsValid(doubts->attached),
+									   doubts->first_seen,
+									   doubts->arrivals != NULL && doubts->arrivals->pruned);
+	List	   *keys = list_make2(save_key(doubts->overlapping), save_key(doubts->prepared));
+
+	for (int kind = 0; kind < RA_ARRIVAL_KINDS; kind++)
+		flags = lappend_int(flags, doubts->unordered[kind]);
+	for (int doubt = 0; doubt < RA_SCREEN_DOUBTS; doubt++)
+	{
+		flags = lappend_int(flags, doubts->screened[doubt]);
+		keys = lappend(keys, save_key(doubts->screened_key[doubt]));
+	}
+	return list_make3(flags, keys, ra_late_references_save(doubts));
+}
+
+bool
+ra_doubts_restore(RaDoubts *doubts, const List *saved)
+{
+	const List *flags = linitial(saved);
+	const List *keys = lsecond(saved);
+
+	doubts->first_seen = lsecond_int(flags);
+	if (doubts->arrivals != NULL)
+		doubts->arrivals->pruned |= lthird_int(flags);
+	doubts->overlapping = restore_key(linitial(keys));
+	doubts->prepared = restore_key(lsecond(keys));
+	for (int kind = 0; kind < RA_ARRIVAL_KINDS; kind++)
+		doubts->unordered[kind] = list_nth_int(flags, 3 + kind);
+	for (int doubt = 0; doubt < RA_SCREEN_DOUBTS; doubt++)
+	{
+		doubts->screened[doubt] = list_nth_int(flags, 3 + RA_ARRIVAL_KINDS + doubt);
+		doubts->screened_key[doubt] = restore_key(list_nth(keys, 2 + doubt));
+	}
+	ra_late_references_restore(doubts, lthird(saved));
+	return linitial_int(flags);
+}
+
 bool
 ra_doubts_report(RaDoubts *doubts)
 {
@@ -229,7 +276,7 @@ report_unevaluated(const RaDoubts *doubts)
 	}
 }
 
-/* Warn of the references in the bitmap "used" that keep no history */
+/* Warn of the references in the bitmap "used" that keep no history, or got their rows late */
 static void
 report_references(RaDoubts *doubts, const RaFeatureSet *fs, uint32 used)
 {
@@ -242,6 +289,8 @@ report_references(RaDoubts *doubts, const RaFeatureSet *fs, uint32 used)
 							   get_rel_name(fs->references[r].relid)),
 					 errhint("If its rows change, keep each version with the time from which it "
 							 "holds, and name that column in valid_from.")));
+		else if ((used & (1U << r)) != 0)
+			doubts->warned |= ra_late_references_report(doubts, &fs->references[r]);
 	}
 }
 

@@ -26,7 +26,6 @@ typedef struct RaInputs
 	List	   *calls;			/* RaStableCalls of users' functions, which may read tables */
 	uint32		references;		/* bitmap of the references that are read */
 	bool		by_time;		/* some expression is not immutable */
-	bool		parallel_unsafe;	/* something here must not be used in parallel mode */
 } RaInputs;
 
 /*
@@ -38,6 +37,12 @@ extern RaInputs ra_inputs_of_rules(RaRuleSet **rs, bool is_private);
 /* The same for one more expression, compiled for rs; returns the one to evaluate */
 extern ExprState *ra_inputs_add(RaInputs *inputs, RaRuleSet *rs, ExprState *expr,
 								const char *description);
+
+/* Find the inputs of the features alone */
+extern RaInputs ra_inputs_of_features(const RaFeatureSet *fs);
+
+/* Return the ExprStates of all features, without those that a source evaluates */
+extern List *ra_feature_expressions(const RaFeatureSet *fs);
 
 /* Set what now(), CURRENT_DATE and the like return in those expressions */
 extern void ra_clock_set(TimestampTz time);

@@ -33,6 +33,8 @@ typedef struct RaHistory
 
 	bool		all_features;	/* the callbacks read all features, not only those of "inputs" */
 
+	struct RaKept *kept;		/* features to read, or to write instead of scoring; or NULL */
+
 	/* columns of the label that are expected to be updated; the caller warns of them if need be */
 	Bitmapset  *label_columns;
 
@@ -42,18 +44,12 @@ typedef struct RaHistory
 } RaHistory;
 
 /*
- * Score the rows of the stream's table in event-time order, each with point-in-time windows.  This
- * runs in the calling session, perhaps with a parallel worker; their memory holds the windows of
- * the entities active at the replayed time.  Warns of what could not be known.
+ * Score the rows of the stream's table in event-time order, each with point-in-time windows.  Warns
+ * of what could not be known.
  *
  * For each event, "then" (if not NULL) is called with the row as the rules saw it, and "now" with
- * the present values of the late columns.  "now" is called exactly once.  "then" may be repeated
- * for events for which no expression has failed.
+ * the present values of the late columns.  Both run in the calling session, in a trial.
  */
 extern void ra_replay(const RaHistory *history, RaReplayed then, RaReplayed now, void *arg);
-
-/* The parallel worker's part of that: compute the features of its windows, and send them */
-struct RaParallel;
-extern void ra_replay_for_leader(const RaHistory *history, struct RaParallel *leader);
 
 #endif							/* RA_REPLAY_H */

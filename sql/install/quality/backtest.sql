@@ -23,44 +23,50 @@ REVOKE ALL ON FUNCTION risk_alert.backtest_events(text, timestamptz, timestamptz
 
 CREATE FUNCTION risk_alert.rule_impact(stream text, condition text, from_time timestamptz DEFAULT NULL,
                                        to_time timestamptz DEFAULT NULL, label text DEFAULT NULL,
-                                       label_delay interval DEFAULT NULL, amount text DEFAULT NULL)
+                                       label_delay interval DEFAULT NULL, amount text DEFAULT NULL,
+                                       kept text DEFAULT NULL)
     RETURNS TABLE (events bigint, fired bigint, new_alerts bigint, true_positives bigint, false_positives bigint,
                    new_true_positives bigint, "precision" float8, recall float8, errors bigint,
                    amount_caught numeric)
     LANGUAGE c STABLE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_rule_impact';
-COMMENT ON FUNCTION risk_alert.rule_impact(text, text, timestamptz, timestamptz, text, interval, text) IS
+COMMENT ON FUNCTION risk_alert.rule_impact(text, text, timestamptz, timestamptz, text, interval, text, text) IS
     'backtests a condition that is not a rule yet: for how many past events it is true, and what it would add to the '
     'current rules';
-REVOKE ALL ON FUNCTION risk_alert.rule_impact(text, text, timestamptz, timestamptz, text, interval, text) FROM PUBLIC;
+REVOKE ALL ON FUNCTION risk_alert.rule_impact(text, text, timestamptz, timestamptz, text, interval, text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.rule_variants(stream text, conditions text[], from_time timestamptz DEFAULT NULL,
                                          to_time timestamptz DEFAULT NULL, label text DEFAULT NULL,
-                                         label_delay interval DEFAULT NULL, amount text DEFAULT NULL)
+                                         label_delay interval DEFAULT NULL, amount text DEFAULT NULL,
+                                         kept text DEFAULT NULL)
     RETURNS TABLE (condition text, events bigint, fired bigint, new_alerts bigint, true_positives bigint,
                    false_positives bigint, new_true_positives bigint, "precision" float8, recall float8,
                    errors bigint, amount_caught numeric)
     LANGUAGE c STABLE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_rule_variants';
-COMMENT ON FUNCTION risk_alert.rule_variants(text, text[], timestamptz, timestamptz, text, interval, text) IS
+COMMENT ON FUNCTION risk_alert.rule_variants(text, text[], timestamptz, timestamptz, text, interval, text, text) IS
     'returns what rule_impact() does for each of up to 200 conditions, in one pass over the events';
-REVOKE ALL ON FUNCTION risk_alert.rule_variants(text, text[], timestamptz, timestamptz, text, interval, text) FROM PUBLIC;
+REVOKE ALL ON FUNCTION risk_alert.rule_variants(text, text[], timestamptz, timestamptz, text, interval, text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.backtest_changes(stream text, change text, from_time timestamptz DEFAULT NULL,
                                             to_time timestamptz DEFAULT NULL, label text DEFAULT NULL,
-                                            label_delay interval DEFAULT NULL, amount text DEFAULT NULL)
-    RETURNS TABLE (item text, events bigint, frauds bigint, legitimate bigint, fraud_amount numeric, examples jsonb)
+                                            label_delay interval DEFAULT NULL, amount text DEFAULT NULL,
+                                            kept text DEFAULT NULL)
+    RETURNS TABLE (item text, events bigint, frauds bigint, legitimate bigint, fraud_amount numeric, examples jsonb,
+                   approved bigint, challenged bigint, review bigint, denied bigint)
     LANGUAGE c VOLATILE PARALLEL UNSAFE ROWS 5 AS 'MODULE_PATHNAME', 'ra_backtest_changes';
-COMMENT ON FUNCTION risk_alert.backtest_changes(text, text, timestamptz, timestamptz, text, interval, text) IS
+COMMENT ON FUNCTION risk_alert.backtest_changes(text, text, timestamptz, timestamptz, text, interval, text, text) IS
     'compares the events that alert with the current rules and after a change, given as for propose_changes(). The '
-    'items are all, present, changed, gained and lost';
-REVOKE ALL ON FUNCTION risk_alert.backtest_changes(text, text, timestamptz, timestamptz, text, interval, text) FROM PUBLIC;
+    'items are all, present, changed, gained and lost; present and changed also count all events by decision';
+REVOKE ALL ON FUNCTION risk_alert.backtest_changes(text, text, timestamptz, timestamptz, text, interval, text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.backtest_proposal(proposal_id bigint, from_time timestamptz DEFAULT NULL,
                                              to_time timestamptz DEFAULT NULL, label text DEFAULT NULL,
                                              label_delay interval DEFAULT NULL, amount text DEFAULT NULL)
-    RETURNS TABLE (item text, events bigint, frauds bigint, legitimate bigint, fraud_amount numeric, examples jsonb)
+    RETURNS TABLE (item text, events bigint, frauds bigint, legitimate bigint, fraud_amount numeric, examples jsonb,
+                   approved bigint, challenged bigint, review bigint, denied bigint)
     LANGUAGE c STABLE PARALLEL UNSAFE ROWS 5 AS 'MODULE_PATHNAME', 'ra_backtest_proposal';
 COMMENT ON FUNCTION risk_alert.backtest_proposal(bigint, timestamptz, timestamptz, text, interval, text) IS
-    'returns what backtest_changes() does, for the rule set that approving an open proposal would now give';
+    'returns what backtest_changes() does, for the rule set that approving an open proposal would now give. '
+    'Without from_time and to_time, it covers the proposal''s period';
 REVOKE ALL ON FUNCTION risk_alert.backtest_proposal(bigint, timestamptz, timestamptz, text, interval, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.explain_event(stream text, event_key text)
@@ -72,7 +78,8 @@ COMMENT ON FUNCTION risk_alert.explain_event(text, text) IS
 REVOKE ALL ON FUNCTION risk_alert.explain_event(text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._backtest_status(OUT pid int, OUT stream_id int, OUT started_at timestamptz,
-                                                     OUT events_read bigint, OUT events bigint)
+                                                     OUT events_read bigint, OUT events bigint,
+                                                     OUT ends_at timestamptz, OUT phase text)
     RETURNS SETOF record
     LANGUAGE c VOLATILE PARALLEL RESTRICTED ROWS 1 AS 'MODULE_PATHNAME', 'ra_backtest_status';
 COMMENT ON FUNCTION risk_alert_internal._backtest_status() IS 'internal: see view stat_progress';
@@ -82,9 +89,9 @@ CREATE VIEW risk_alert.stat_progress AS
            s.name AS stream,
            b.started_at,
            b.events_read,
-           GREATEST(b.events, b.events_read) AS events,
-           b.started_at + (pg_catalog.clock_timestamp() - b.started_at)
-               * (GREATEST(b.events, b.events_read)::float8 / NULLIF(b.events_read, 0)) AS ends_at
+           b.events,
+           b.ends_at,
+           b.phase
       FROM risk_alert_internal._backtest_status() b
       JOIN risk_alert.stream s USING (stream_id);
 COMMENT ON VIEW risk_alert.stat_progress IS 'progress of running backtests and of rescan()';
@@ -93,10 +100,12 @@ COMMENT ON COLUMN risk_alert.stat_progress.pid IS
 COMMENT ON COLUMN risk_alert.stat_progress.stream IS 'name of the stream';
 COMMENT ON COLUMN risk_alert.stat_progress.started_at IS 'when the backtest began to read events';
 COMMENT ON COLUMN risk_alert.stat_progress.events_read IS
-    'number of events read, including those before from_time that fill the windows';
-COMMENT ON COLUMN risk_alert.stat_progress.events IS 'estimated total number of events to read';
+    'the part of the work that is done, counted in events';
+COMMENT ON COLUMN risk_alert.stat_progress.events IS
+    'estimated number of events, including those before from_time that fill the windows';
 COMMENT ON COLUMN risk_alert.stat_progress.ends_at IS
-    'estimated time of completion; NULL until the first event is read';
+    'estimated time of completion; NULL at the beginning of each phase';
+COMMENT ON COLUMN risk_alert.stat_progress.phase IS 'reading rows, computing features or evaluating rules';
 
 -- What a backtest needs to know of the past, and the watched table does not tell.  These tables are
 -- not dumped: transaction IDs and column numbers mean nothing on another server.
@@ -212,11 +221,13 @@ AS $$
 BEGIN
     DELETE FROM risk_alert.row_change c WHERE TG_OP = 'TRUNCATE' OR c.stream_id = OLD.stream_id;
     DELETE FROM risk_alert.row_move m WHERE TG_OP = 'TRUNCATE' OR m.stream_id = OLD.stream_id;
+    PERFORM risk_alert_internal._drop_kept(ARRAY(
+        SELECT k.kept_id FROM risk_alert.kept_set k WHERE TG_OP = 'TRUNCATE' OR OLD.stream_id = ANY (k.streams)));
     RETURN NULL;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._delete_row_changes() IS
-    'internal: trigger function that deletes a stream''s rows of row_change and row_move';
+    'internal: trigger function that deletes a stream''s rows of row_change and row_move, and its kept features';
 
 CREATE TRIGGER delete_row_changes AFTER DELETE ON risk_alert.stream
     FOR EACH ROW EXECUTE FUNCTION risk_alert_internal._delete_row_changes();
