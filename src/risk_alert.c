@@ -241,8 +241,8 @@ define_settings(void)
 	DefineCustomIntVariable("risk_alert.backtest_memory",
 							"Sets the most memory that each process of a backtest may use for "
 							"windows and rows.",
-							"The rest goes to temporary files. It is an error if one window does "
-							"not fit.",
+							"The rest goes to temporary files. One entity's window must fit in "
+							"half of it.",
 							&ra_backtest_memory,
 							1024 * 1024, 1024, MAX_KILOBYTES,
 							PGC_USERSET, GUC_UNIT_KB,

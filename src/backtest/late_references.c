@@ -43,6 +43,7 @@ typedef struct RaLateReferences
 
 	uint64		watched;		/* arrival number of watch() */
 	uint64		reached;		/* the last certain arrival, or else "watched" */
+	uint64		reached_before; /* what that was when the period began */
 	uint64		earliest;		/* lowest "seen" of the live events */
 	TransactionId xmin;			/* of the row that was found last ... */
 	uint64		number;			/* ... and its arrival */
@@ -71,10 +72,11 @@ ra_late_references_begin(RaDoubts *doubts)
 	late = palloc(sizeof(RaLateReferences));
 	*late = (RaLateReferences) {
 		.doubts = doubts, .arrivals = arrivals, .outer = current, .ended = {end_watching, late},
-		.time = PG_INT64_MAX, .earliest = PG_UINT64_MAX, .number = PG_UINT64_MAX
+		.earliest = PG_UINT64_MAX, .number = PG_UINT64_MAX
 	};
 	if (arrivals->tables[0].watched < arrivals->next)
 		late->watched = ra_arrival_number(arrivals, arrivals->tables[0].watched);
+	late->reached = late->reached_before = late->watched;
 	MemoryContextRegisterResetCallback(CurrentMemoryContext, &late->ended);
 	doubts->late_references = current = late;
 	ra_reference_observer = observe_row;
@@ -96,18 +98,25 @@ ra_late_references_row(RaDoubts *doubts, const RaArrival *arrival, RaArrivalKind
 
 	if (late == NULL)
 		return;
-	if (arrival->time < late->time)
-		late->reached = late->watched;	/* a pass over the rows begins */
 	late->time = arrival->time;
 	late->certain = ra_arrival_is_certain(kind);
 	if (late->certain)
 		late->reached = arrival->number;
+	if (arrival->time < doubts->history->from)
+		late->reached_before = late->reached;
 	late->seen = arrival->number != 0 ? Min(arrival->number, late->reached) : late->reached;
 	late->live = arrival->time >= doubts->history->from &&
 		(late->certain || ((arrival->number != 0 || doubts->arrivals == NULL) &&
 						   arrival->time >= doubts->start.watched_at));
 	if (late->live)
 		late->earliest = Min(late->earliest, late->seen);
+}
+
+void
+ra_late_references_rewind(RaDoubts *doubts)
+{
+	if (doubts->late_references != NULL)
+		doubts->late_references->reached = doubts->late_references->reached_before;
 }
 
 /* RaReferenceObserver callback */

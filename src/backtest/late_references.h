@@ -16,6 +16,9 @@ extern void ra_late_references_begin(RaDoubts *doubts);
 /* Say which stored row the following lookups are made for.  A pass goes by event time. */
 extern void ra_late_references_row(RaDoubts *doubts, const RaArrival *arrival, RaArrivalKind kind);
 
+/* Begin another pass, over the rows of the period */
+extern void ra_late_references_rewind(RaDoubts *doubts);
+
 /* Parts of ra_doubts_save() and ra_doubts_restore() */
 extern List *ra_late_references_save(const RaDoubts *doubts);
 extern void ra_late_references_restore(RaDoubts *doubts, const List *saved);

@@ -167,6 +167,7 @@ replay_rows(Replay *replay)
 	}
 	replay->features = ra_past_features(&replay->doubts, &replay->outputs, replay->sources,
 										replay->progress, &replay->rows);
+	ra_late_references_rewind(&replay->doubts);
 	for (;;)
 	{
 		Size		n;

@@ -117,7 +117,10 @@ read_page(RaPageOrigins *page)
 static RaRowOrigin
 origin_of(HeapTupleHeader header, CommandId *command)
 {
-	/* an UPDATE or DELETE overwrites the command, even if it is rolled back */
+	/*
+	 * An UPDATE or DELETE overwrites the command, even if it is rolled back.  That shows only until
+	 * the row is frozen or locked, so callers must still check the commands against each other.
+	 */
 	bool		intact = HeapTupleHeaderGetRawXmax(header) == InvalidTransactionId ||
 		HEAP_XMAX_IS_LOCKED_ONLY(header->t_infomask);
 

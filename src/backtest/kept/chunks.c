@@ -21,6 +21,7 @@
 
 #include "backtest/kept/chunks.h"
 #include "backtest/windows/needed.h"
+#include "compat.h"
 #include "features/eval/identity.h"
 
 typedef struct Record

@@ -75,7 +75,7 @@ ra_order_inserts(const RaArrivals *arrivals, bool has_sequence, RaStoredRow *row
 	pfree(certain);
 }
 
-/* Do places and commands agree with the keys?  That is the common case.  0 may be a reset. */
+/* Do places and commands agree with the keys?  Command 0 may come from recovery. */
 static bool
 is_in_order(const RaStoredRow *rows, Size n)
 {
@@ -113,13 +113,12 @@ read_signs(const RaArrivals *arrivals, const RaStoredRow *rows, Size n)
 		if (command >= before->inserter.command || before->inserter.command == InvalidCommandId)
 			continue;
 		zero_follows |= command == FirstCommandId;
-		if (same_page && command == FirstCommandId)
-			signs.commands_lost = true;
-		else if (same_page)
-			signs.moved = true;
+
+		/* on an undisturbed page, a command can fall only if one of the two was overwritten */
+		signs.commands_lost |= same_page && (command == FirstCommandId || !signs.moved);
 	}
 
-	/* believe such a 0 only if it begins a series of single-row commands */
+	/* believe a command 0 behind a later one only if it begins a series of single-row commands */
 	signs.commands_lost |= zero_follows && (zeros > 1 || !has_second);
 	return signs;
 }

@@ -24,6 +24,7 @@
 #include "backtest/memory_limit.h"
 #include "backtest/order/insert_order.h"
 #include "backtest/order/stored_rows.h"
+#include "compat.h"
 #include "features/last.h"
 #include "features/load/equality.h"
 #include "features/load/owner.h"

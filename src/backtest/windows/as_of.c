@@ -4,7 +4,7 @@
  *
  * A backtest processes events in event-time order.  But some events arrived late, so the worker had
  * not seen them when it scored events with later times.  Each event is therefore scored against a
- * window that holds only the events that arrived before it; ra_then_as_of() arranges that.
+ * window that holds only the events that arrived before it; ra_as_of_move() arranges that.
  *
  * Each window has two stacks.  "known" holds the window's events in arrival order, the last on top.
  * "late" holds the events that arrived after the current one, the first on top; these are not in
@@ -41,7 +41,7 @@ typedef struct Correction
 	PastEvent	past;			/* its values are NULL if they do not fit a window */
 } Correction;
 
-struct RaThen
+struct RaAsOfWindow
 {
 	const RaWindowJob *job;
 	const RaEntity *entity;
@@ -55,84 +55,85 @@ struct RaThen
 	Correction *last_correction;
 };
 
-static void move_to(RaThen *then, uint64 number);
-static void queue_correction(RaThen *then, const RaVisit *visit);
-static void apply_correction(RaThen *then);
-static PastEvent *find_known(const RaThen *then, const PastEvent *wanted);
-static void put_event(RaThen *then, const RaEvent *event);
-static void drop_settled(RaThen *then, uint64 floor, int64 horizon);
+static void move_to(RaAsOfWindow *as_of, uint64 number);
+static void queue_correction(RaAsOfWindow *as_of, const RaVisit *visit);
+static void apply_correction(RaAsOfWindow *as_of);
+static PastEvent *find_known(const RaAsOfWindow *as_of, const PastEvent *wanted);
+static void put_event(RaAsOfWindow *as_of, const RaEvent *event);
+static void drop_settled(RaAsOfWindow *as_of, uint64 floor, int64 horizon);
 static void push(Stack *stack, PastEvent event);
 static void clear_stack(Stack *stack);
-static PastEvent copy_event(const RaThen *then, const RaVisit *visit);
+static PastEvent copy_event(const RaAsOfWindow *as_of, const RaVisit *visit);
 static void free_values(const PastEvent *past);
 static RaWindow *new_window(const RaEntity *entity, uint32 capacity, int64 complete_from);
 
 
-RaThen *
-ra_then(const RaWindowJob *job, int entity, bool keeps_events)
+RaAsOfWindow *
+ra_as_of_window(const RaWindowJob *job, int entity, bool keeps_events)
 {
-	RaThen	   *then = palloc(sizeof(RaThen));
+	RaAsOfWindow *as_of = palloc(sizeof(RaAsOfWindow));
 
-	*then = (RaThen) {job, &job->fs->entities[entity], CurrentMemoryContext, NULL, PG_INT64_MIN};
+	*as_of = (RaAsOfWindow) {job, &job->fs->entities[entity], CurrentMemoryContext,
+	.latest = PG_INT64_MIN};
 	if (keeps_events)
-		then->window = new_window(then->entity, 4, PG_INT64_MIN);
-	return then;
+		as_of->window = new_window(as_of->entity, 4, PG_INT64_MIN);
+	return as_of;
 }
 
 void
-ra_then_free(RaThen *then)
+ra_as_of_free(RaAsOfWindow *as_of)
 {
-	while (then->corrections != NULL)
+	while (as_of->corrections != NULL)
 	{
-		Correction *correction = then->corrections;
+		Correction *correction = as_of->corrections;
 
-		then->corrections = correction->next;
+		as_of->corrections = correction->next;
 		free_values(&correction->past);
 		pfree(correction);
 	}
-	clear_stack(&then->known);
-	clear_stack(&then->late);
-	if (then->window != NULL)
-		pfree(then->window);
-	pfree(then);
+	clear_stack(&as_of->known);
+	clear_stack(&as_of->late);
+	if (as_of->window != NULL)
+		pfree(as_of->window);
+	pfree(as_of);
 }
 
 bool
-ra_then_as_of(RaThen *then, const RaArrival *arrival)
+ra_as_of_move(RaAsOfWindow *as_of, const RaArrival *arrival)
 {
 	uint64		number = arrival->number != 0 ? arrival->number : PG_UINT64_MAX;
-	MemoryContext caller = MemoryContextSwitchTo(then->cxt);
+	MemoryContext caller = MemoryContextSwitchTo(as_of->cxt);
 
-	while (then->corrections != NULL &&
-		   then->corrections->past.event.time <= arrival->time - then->job->label_delay)
+	while (as_of->corrections != NULL &&
+		   as_of->corrections->past.event.time <= arrival->time - as_of->job->label_delay)
 	{
-		move_to(then, PG_UINT64_MAX);
-		apply_correction(then);
+		move_to(as_of, PG_UINT64_MAX);
+		apply_correction(as_of);
 	}
-	move_to(then, number);
+	move_to(as_of, number);
 	MemoryContextSwitchTo(caller);
-	return then->entity->spec.earliest == 0 || then->first <= number;
+	return as_of->entity->spec.earliest == 0 || as_of->first <= number;
 }
 
 /* Move events between the stacks, until the window has those up to this arrival number */
 static void
-move_to(RaThen *then, uint64 number)
+move_to(RaAsOfWindow *as_of, uint64 number)
 {
-	Stack	   *known = &then->known;
-	Stack	   *late = &then->late;
+	Stack	   *known = &as_of->known;
+	Stack	   *late = &as_of->late;
 
 	while (late->n > 0 && late->events[late->n - 1].number <= number)
 	{
 		PastEvent	past = late->events[--late->n];
 
-		put_event(then, &past.event);
+		put_event(as_of, &past.event);
 		push(known, past);
 	}
 	while (known->n > 0 && known->events[known->n - 1].number > number)
 	{
 		PastEvent	past = known->events[--known->n];
 
-		if (ra_window_remove(then->window, &then->entity->spec, past.event.time, past.event.key))
+		if (ra_window_remove(as_of->window, &as_of->entity->spec, past.event.time, past.event.key))
 			push(late, past);
 		else
 			free_values(&past);
@@ -140,64 +141,64 @@ move_to(RaThen *then, uint64 number)
 }
 
 void
-ra_then_add(RaThen *then, const RaVisit *visit)
+ra_as_of_add(RaAsOfWindow *as_of, const RaVisit *visit)
 {
-	const RaEntity *entity = then->entity;
+	const RaEntity *entity = as_of->entity;
 	bool		corrects = (visit->flags & RA_VISIT_CORRECTS) != 0;
-	uint64		floor = then->job->floors[visit->row / RA_FLOOR_ROWS];
+	uint64		floor = as_of->job->floors[visit->row / RA_FLOOR_ROWS];
 	MemoryContext caller;
 
-	if (then->latest == PG_INT64_MIN && !corrects && ra_visit_is_certain(visit))
-		then->first = visit->arrival.number;
-	then->latest = visit->arrival.time;
-	if (then->window == NULL)
+	if (as_of->latest == PG_INT64_MIN && !corrects && ra_visit_is_certain(visit))
+		as_of->first = visit->arrival.number;
+	as_of->latest = visit->arrival.time;
+	if (as_of->window == NULL)
 		return;
-	caller = MemoryContextSwitchTo(then->cxt);
+	caller = MemoryContextSwitchTo(as_of->cxt);
 	if (corrects)
-		queue_correction(then, visit);
+		queue_correction(as_of, visit);
 	else
-		put_event(then, &(RaEvent) {visit->arrival.time, visit->key, visit->measures});
+		put_event(as_of, &(RaEvent) {visit->arrival.time, visit->key, visit->measures});
 
 	/* a window of the earliest events cannot give one up, and its stack would never shrink */
 	if (!corrects && visit->measures != NULL && ra_visit_is_certain(visit) &&
 		visit->arrival.number > floor && entity->spec.earliest == 0)
 	{
-		if (then->known.n == then->known.room)
-			drop_settled(then, floor, visit->arrival.time - entity->max_span);
-		push(&then->known, copy_event(then, visit));
+		if (as_of->known.n == as_of->known.room)
+			drop_settled(as_of, floor, visit->arrival.time - entity->max_span);
+		push(&as_of->known, copy_event(as_of, visit));
 	}
 	MemoryContextSwitchTo(caller);
 }
 
 /* Append a visit's correction to the queue */
 static void
-queue_correction(RaThen *then, const RaVisit *visit)
+queue_correction(RaAsOfWindow *as_of, const RaVisit *visit)
 {
 	Correction *correction = palloc(sizeof(Correction));
 
-	*correction = (Correction) {NULL, visit->flags & RA_VISIT_REMOVES, copy_event(then, visit)};
-	if (then->corrections == NULL)
-		then->corrections = correction;
+	*correction = (Correction) {NULL, visit->flags & RA_VISIT_REMOVES, copy_event(as_of, visit)};
+	if (as_of->corrections == NULL)
+		as_of->corrections = correction;
 	else
-		then->last_correction->next = correction;
-	then->last_correction = correction;
+		as_of->last_correction->next = correction;
+	as_of->last_correction = correction;
 }
 
 /* Apply the first correction of the queue.  No event must be on the stack "late". */
 static void
-apply_correction(RaThen *then)
+apply_correction(RaAsOfWindow *as_of)
 {
-	Correction *correction = then->corrections;
+	Correction *correction = as_of->corrections;
 	RaEvent    *event = &correction->past.event;
 	PastEvent  *known = NULL;
 
-	then->corrections = correction->next;
+	as_of->corrections = correction->next;
 	if (correction->removes)
-		(void) ra_window_remove(then->window, &then->entity->spec, event->time, event->key);
+		(void) ra_window_remove(as_of->window, &as_of->entity->spec, event->time, event->key);
 	else
 	{
-		put_event(then, event);
-		known = find_known(then, &correction->past);
+		put_event(as_of, event);
+		known = find_known(as_of, &correction->past);
 	}
 	free_values(known != NULL ? known : &correction->past);
 	if (known != NULL)
@@ -207,12 +208,12 @@ apply_correction(RaThen *then)
 
 /* Return the event on the stack "known" that has the same arrival, time and key, or NULL */
 static PastEvent *
-find_known(const RaThen *then, const PastEvent *wanted)
+find_known(const RaAsOfWindow *as_of, const PastEvent *wanted)
 {
-	PastEvent  *events = then->known.events;
+	PastEvent  *events = as_of->known.events;
 	Size		lo = 0;
 
-	for (Size hi = then->known.n; lo < hi;)
+	for (Size hi = as_of->known.n; lo < hi;)
 	{
 		Size		mid = lo + (hi - lo) / 2;
 
@@ -222,7 +223,7 @@ find_known(const RaThen *then, const PastEvent *wanted)
 		else
 			hi = mid;
 	}
-	for (; lo < then->known.n && events[lo].event.time == wanted->event.time; lo++)
+	for (; lo < as_of->known.n && events[lo].event.time == wanted->event.time; lo++)
 	{
 		if (events[lo].event.key == wanted->event.key)
 			return &events[lo];
@@ -235,9 +236,9 @@ find_known(const RaThen *then, const PastEvent *wanted)
  * incomplete one.  Features are then computed from the table.
  */
 static void
-put_event(RaThen *then, const RaEvent *event)
+put_event(RaAsOfWindow *as_of, const RaEvent *event)
 {
-	const RaEntity *entity = then->entity;
+	const RaEntity *entity = as_of->entity;
 	RaWindow   *window = NULL;
 
 	if (event->values != NULL)
@@ -245,7 +246,7 @@ put_event(RaThen *then, const RaEvent *event)
 		uint32		bytes = ra_window_event_bytes(&entity->spec, event);
 
 		/* expired events make room, so that the window does not grow with the history */
-		window = then->window;
+		window = as_of->window;
 		if (window->count == window->capacity ||
 			bytes > window->bytes_capacity - window->bytes_used)
 			ra_window_trim(window, &entity->spec, event->time - entity->max_span);
@@ -253,30 +254,30 @@ put_event(RaThen *then, const RaEvent *event)
 	}
 	if (window == NULL)
 	{
-		pfree(then->window);
-		window = new_window(entity, 4, then->latest);
-		clear_stack(&then->known);
-		clear_stack(&then->late);
+		pfree(as_of->window);
+		window = new_window(entity, 4, as_of->latest);
+		clear_stack(&as_of->known);
+		clear_stack(&as_of->late);
 	}
-	then->window = window;
+	as_of->window = window;
 }
 
 RaWindow *
-ra_then_load(RaThen *then, const RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
-			 int64 needed)
+ra_as_of_load(RaAsOfWindow *as_of, const RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
+			  int64 needed)
 {
-	if (then == NULL)
+	if (as_of == NULL)
 		return new_window(&fs->entities[fs->lookups[lookup].entity], 0, PG_INT64_MIN);
 
 	/* keys that contain a NULL are all equal; the latest row counts, as in the worker */
-	(void) ra_remove_own_row(fs, look, lookup, then->window);
-	return then->window->complete_from <= needed ? then->window : NULL;
+	(void) ra_remove_own_row(fs, look, lookup, as_of->window);
+	return as_of->window->complete_from <= needed ? as_of->window : NULL;
 }
 
 bool
-ra_then_has_expired(const RaThen *then, int64 time)
+ra_as_of_has_expired(const RaAsOfWindow *as_of, int64 time)
 {
-	return then->latest <= time - then->entity->max_span;
+	return as_of->latest <= time - as_of->entity->max_span;
 }
 
 /*
@@ -284,9 +285,9 @@ ra_then_has_expired(const RaThen *then, int64 time)
  * If few do, enlarge the stack, so that this is not repeated soon.
  */
 static void
-drop_settled(RaThen *then, uint64 floor, int64 horizon)
+drop_settled(RaAsOfWindow *as_of, uint64 floor, int64 horizon)
 {
-	Stack	   *stack = &then->known;
+	Stack	   *stack = &as_of->known;
 	Size		n = stack->n;
 
 	stack->n = 0;
@@ -304,6 +305,7 @@ drop_settled(RaThen *then, uint64 floor, int64 horizon)
 	}
 }
 
+/* Push an event, enlarging the stack if necessary */
 static void
 push(Stack *stack, PastEvent event)
 {
@@ -316,6 +318,7 @@ push(Stack *stack, PastEvent event)
 	stack->events[stack->n++] = event;
 }
 
+/* Free a stack's events, and leave it empty */
 static void
 clear_stack(Stack *stack)
 {
@@ -328,15 +331,16 @@ clear_stack(Stack *stack)
 
 /* Return the event of a visit, with a copy of its values */
 static PastEvent
-copy_event(const RaThen *then, const RaVisit *visit)
+copy_event(const RaAsOfWindow *as_of, const RaVisit *visit)
 {
 	PastEvent	past = {visit->arrival.number, {visit->arrival.time, visit->key}};
 
 	if (visit->measures != NULL)
-		past.event.values = ra_measures_copy(&then->entity->spec, visit->measures);
+		past.event.values = ra_measures_copy(&as_of->entity->spec, visit->measures);
 	return past;
 }
 
+/* Free the copy of an event's values, if it has one */
 static void
 free_values(const PastEvent *past)
 {
@@ -344,6 +348,7 @@ free_values(const PastEvent *past)
 		pfree(unconstify(RaValue *, past->event.values));
 }
 
+/* Allocate an empty window with room for that many events */
 static RaWindow *
 new_window(const RaEntity *entity, uint32 capacity, int64 complete_from)
 {

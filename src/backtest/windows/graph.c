@@ -130,6 +130,7 @@ append_block(RaGraph *graph, int64 horizon)
 	return block;
 }
 
+/* Remove the accounts that have no edge after "horizon" */
 static void
 forget_accounts(RaGraph *graph, int64 horizon)
 {

@@ -46,8 +46,9 @@ typedef struct RaWindowJob
 	RaProgress *progress;		/* in shared memory */
 
 	/*
-	 * A late row is one that arrived before some row that the replay has passed.  For each block of
-	 * rows, this has the lowest arrival number among the late rows from that block on.
+	 * A row overtakes if it arrived before a row that precedes it in the replay.  For each block of
+	 * rows, this has the lowest arrival number among the overtaking rows from that block on.  Every
+	 * following row has seen an event that arrived by then.
 	 */
 	uint64	   *floors;
 	Size		nfloors;

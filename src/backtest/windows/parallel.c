@@ -232,6 +232,7 @@ transfer_job(Transfer *transfer, RaWindowJob *job)
 	return job;
 }
 
+/* transfer_bytes() for a string */
 static char *
 transfer_string(Transfer *transfer, const char *string)
 {

@@ -14,11 +14,12 @@
 #include "utils/datum.h"
 
 #include "backtest/memory_limit.h"
-#include "backtest/order/order_check.h"
-#include "backtest/order/screened.h"
 #include "backtest/windows/as_of.h"
+#include "backtest/windows/order_check.h"
 #include "backtest/windows/partition.h"
+#include "backtest/windows/screened.h"
 #include "backtest/windows/sorter.h"
+#include "compat.h"
 #include "features/look.h"
 
 #define POSITION_BITS 34
@@ -35,7 +36,7 @@ typedef struct Window
 	struct Window *next;		/* in its group */
 	int			entity;
 	RaEntityHash hash;
-	RaThen	   *then;
+	RaAsOfWindow *as_of;
 	RaOrderCheck *order;
 } Window;
 
@@ -169,7 +170,7 @@ find_window(RaPartitions *state, const RaVisit *visit)
 	caller = MemoryContextSwitchTo(state->group_cxt);
 	window = palloc(sizeof(Window));
 	*window = (Window) {state->group, visit->entity, visit->hash};
-	window->then = ra_then(job, visit->entity, job->needed.partitioned[visit->entity]);
+	window->as_of = ra_as_of_window(job, visit->entity, job->needed.partitioned[visit->entity]);
 	window->order = ra_order_check(&job->fs->entities[visit->entity], job->has_sequence);
 	state->group = window;
 	MemoryContextSwitchTo(caller);
@@ -187,7 +188,7 @@ carry_out(RaPartitions *state, const RaVisit *visit)
 
 	if ((visit->flags & RA_VISIT_CORRECTS) != 0)
 	{
-		ra_then_add(window->then, visit);
+		ra_as_of_add(window->as_of, visit);
 		return;
 	}
 	if (state->screened != NULL && (visit->flags & RA_VISIT_SCREENED) == 0)
@@ -195,14 +196,14 @@ carry_out(RaPartitions *state, const RaVisit *visit)
 	if (visit->arrival.time >= job->to)
 		return;
 
-	if (!ra_then_as_of(window->then, &visit->arrival) && visit->nlookups > 0)
+	if (!ra_as_of_move(window->as_of, &visit->arrival) && visit->nlookups > 0)
 		state->findings->first_seen = true;
 	for (int i = 0; i < visit->nlookups; i++)
 		read_window(state, visit, visit->lookups[i]);
 	if ((visit->flags & RA_VISIT_SCREENED) != 0)
 		return;
 	if ((visit->flags & RA_VISIT_OWN) != 0)
-		ra_then_add(window->then, visit);
+		ra_as_of_add(window->as_of, visit);
 
 	if (!job->by_arrival || (visit->flags & RA_VISIT_REFUSED) != 0)
 		return;
@@ -212,6 +213,7 @@ carry_out(RaPartitions *state, const RaVisit *visit)
 		note_doubt(state->findings, visit, doubt);
 }
 
+/* Add a doubt about the order of a scored row to the findings */
 static void
 note_doubt(RaFindings *findings, const RaVisit *visit, RaOrderDoubt doubt)
 {
@@ -296,5 +298,5 @@ append_feature(RaPartitions *state, int f)
 static RaWindow *
 load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 needed)
 {
-	return ra_then_load(((RaPartitions *) look->arg)->window->then, fs, look, lookup, needed);
+	return ra_as_of_load(((RaPartitions *) look->arg)->window->as_of, fs, look, lookup, needed);
 }

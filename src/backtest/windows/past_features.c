@@ -19,6 +19,7 @@
 
 #include "executor/executor.h"
 #include "utils/datum.h"
+#include "utils/hsearch.h"
 #include "utils/snapmgr.h"
 
 #include "backtest/memory_limit.h"
@@ -75,6 +76,8 @@ struct RaPastFeatures
 	uint64	   *peers;
 	Size		npeers;
 	Size		peers_room;
+	HTAB	   *hashed_peers;	/* the first of them, once one is looked for; else NULL */
+	Size		nhashed;
 	int64		time;
 };
 
@@ -95,7 +98,7 @@ static bool follow_edges(const RaWindowAccess *look, int entity, RaEntityHash ac
 						 int64 upper, RaFollowRow follow, void *arg);
 static const RaRow *row_as_of(const RaWindowAccess *look, const RaTableRows *rows,
 							  const RaRow *other);
-static bool is_earlier_peer(const RaPastFeatures *past, const RaRow *other);
+static bool is_earlier_peer(RaPastFeatures *past, const RaRow *other);
 static const RaRow *as_seen(const RaPastFeatures *past, const RaRow *other, uint64 arrival);
 
 static const RaWindowMethods methods = {
@@ -273,7 +276,12 @@ static void
 note_peer(RaPastFeatures *past, const RaRow *row)
 {
 	if (row->time != past->time)
-		past->npeers = 0;
+	{
+		if (past->hashed_peers != NULL)
+			hash_destroy(past->hashed_peers);
+		past->hashed_peers = NULL;
+		past->npeers = past->nhashed = 0;
+	}
 	past->time = row->time;
 	if (past->npeers == past->peers_room)
 	{
@@ -301,6 +309,7 @@ take_result(RaPastFeatures *past, const RaResult *result)
 	}
 }
 
+/* Read a partition's next result */
 static void
 next_result(RaPastFeatures *past, int p)
 {
@@ -338,7 +347,7 @@ ra_past_features_store(RaPastFeatures *past, const RaRow *row, bool screened)
 	}
 	ExecStoreVirtualTuple(fs->values);
 
-	/* for other rows, only lookups without a window are computed here */
+	/* the next row may not identify its windows, and must then find none */
 	if (identifies)
 		memset(past->lookups, 0, fs->nlookups * sizeof(RaEntityId));
 }
@@ -415,14 +424,14 @@ load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 need
 {
 	RaPastFeatures *past = look->arg;
 	int			entity = fs->lookups[lookup].entity;
-	RaThen	   *then;
+	RaAsOfWindow *as_of;
 
 	if (past->resident == NULL || !past->job.needed.resident[entity])
 		return NULL;
-	then = ra_resident_find(past->resident, entity, look->lookups[lookup].hash);
-	if (then != NULL && !ra_then_as_of(then, &past->stored->arrival))
+	as_of = ra_resident_find(past->resident, entity, look->lookups[lookup].hash);
+	if (as_of != NULL && !ra_as_of_move(as_of, &past->stored->arrival))
 		past->doubts->first_seen = true;
-	return ra_then_load(then, fs, look, lookup, needed);
+	return ra_as_of_load(as_of, fs, look, lookup, needed);
 }
 
 /* load_window() serves the windows of nested features as it is */
@@ -456,7 +465,7 @@ follow_edges(const RaWindowAccess *look, int entity, RaEntityHash account, int64
 static const RaRow *
 row_as_of(const RaWindowAccess *look, const RaTableRows *rows, const RaRow *other)
 {
-	const RaPastFeatures *past = look->arg;
+	RaPastFeatures *past = look->arg;
 	RaArrivals *arrivals = past->doubts->arrivals;
 	RaRowVersion version = ra_table_rows_version(rows);
 	RaArrival	arrival = {0};
@@ -476,14 +485,19 @@ row_as_of(const RaWindowAccess *look, const RaTableRows *rows, const RaRow *othe
 
 /* Has a stored row with the current row's time been passed before it? */
 static bool
-is_earlier_peer(const RaPastFeatures *past, const RaRow *other)
+is_earlier_peer(RaPastFeatures *past, const RaRow *other)
 {
-	for (Size i = 0; i + 1 < past->npeers; i++)
+	if (past->hashed_peers == NULL)
 	{
-		if (past->peers[i] == other->key)
-			return true;
+		HASHCTL		ctl = {.keysize = sizeof(uint64), .entrysize = sizeof(uint64),
+		.hcxt = GetMemoryChunkContext(past)};
+
+		past->hashed_peers = hash_create("risk_alert peers", 16, &ctl,
+										 HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
 	}
-	return false;
+	for (; past->nhashed + 1 < past->npeers; past->nhashed++)
+		(void) hash_search(past->hashed_peers, &past->peers[past->nhashed], HASH_ENTER, NULL);
+	return hash_search(past->hashed_peers, &other->key, HASH_FIND, NULL) != NULL;
 }
 
 /*

@@ -21,7 +21,7 @@ typedef struct Entry
 {
 	uint64		entity;			/* hash key, with "hash" */
 	RaEntityHash hash;
-	RaThen	   *then;
+	RaAsOfWindow *as_of;
 } Entry;
 
 struct RaResident
@@ -40,7 +40,7 @@ static void forget_expired(RaResident *resident, int64 time);
 RaResident *
 ra_resident(const RaWindowJob *job, RaSpool *visits)
 {
-	HASHCTL		ctl = {.keysize = offsetof(Entry, then), .entrysize = sizeof(Entry),
+	HASHCTL		ctl = {.keysize = offsetof(Entry, as_of), .entrysize = sizeof(Entry),
 	.hcxt = CurrentMemoryContext};
 	RaResident *resident = palloc(sizeof(RaResident));
 
@@ -69,21 +69,21 @@ ra_resident_advance(RaResident *resident, uint64 row)
 		entry = hash_search(resident->windows, &(Entry) {visit.entity, visit.hash}, HASH_ENTER,
 							&found);
 		if (!found)
-			entry->then = ra_then(resident->job, visit.entity, true);
-		(void) ra_then_as_of(entry->then, &visit.arrival);
-		ra_then_add(entry->then, &visit);
+			entry->as_of = ra_as_of_window(resident->job, visit.entity, true);
+		(void) ra_as_of_move(entry->as_of, &visit.arrival);
+		ra_as_of_add(entry->as_of, &visit);
 		resident->next = ra_spool_next(resident->visits);
 	}
 	MemoryContextSwitchTo(caller);
 	return n < PORTION;
 }
 
-RaThen *
+RaAsOfWindow *
 ra_resident_find(const RaResident *resident, int entity, RaEntityHash hash)
 {
 	const Entry *entry = hash_search(resident->windows, &(Entry) {entity, hash}, HASH_FIND, NULL);
 
-	return entry != NULL ? entry->then : NULL;
+	return entry != NULL ? entry->as_of : NULL;
 }
 
 /* Free the windows whose events have all expired, if there are many windows */
@@ -98,9 +98,9 @@ forget_expired(RaResident *resident, int64 time)
 	hash_seq_init(&seq, resident->windows);
 	while ((entry = hash_seq_search(&seq)) != NULL)
 	{
-		if (!ra_then_has_expired(entry->then, time))
+		if (!ra_as_of_has_expired(entry->as_of, time))
 			continue;
-		ra_then_free(entry->then);
+		ra_as_of_free(entry->as_of);
 		(void) hash_search(resident->windows, entry, HASH_REMOVE, NULL);
 	}
 	resident->forget_at = Max(2 * hash_get_num_entries(resident->windows), MIN_FORGET);

@@ -21,6 +21,6 @@ extern RaResident *ra_resident(const RaWindowJob *job, RaSpool *visits);
 extern bool ra_resident_advance(RaResident *resident, uint64 row);
 
 /* Return an entity's window, or NULL if it has no events */
-extern RaThen *ra_resident_find(const RaResident *resident, int entity, RaEntityHash hash);
+extern RaAsOfWindow *ra_resident_find(const RaResident *resident, int entity, RaEntityHash hash);
 
 #endif							/* RA_RESIDENT_H */

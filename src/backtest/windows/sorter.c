@@ -14,6 +14,7 @@
 #include "utils/tuplesort.h"
 
 #include "backtest/windows/sorter.h"
+#include "compat.h"
 
 #define DIGIT_BITS 10
 #define DIGITS (1 << DIGIT_BITS)
@@ -67,7 +68,7 @@ ra_sorter(int kilobytes, int sorted_bits)
 	sorter->records = palloc(0);
 	sorter->entries = palloc(0);
 
-	/* a record would be misaligned by the short header of a bytea, which oidvector never gets */
+	/* oidvector has plain storage, so a record keeps its 4-byte header and its alignment */
 	TupleDescInitEntry(desc, 1, "key", INT8OID, -1, 0);
 	TupleDescInitEntry(desc, 2, "record", OIDVECTOROID, -1, 0);
 	sorter->in = MakeSingleTupleTableSlot(desc, &TTSOpsVirtual);
@@ -188,6 +189,7 @@ spill(RaSorter *sorter)
 	MemoryContextSwitchTo(caller);
 }
 
+/* Add a record to the tuplesort */
 static void
 put_spilled(const RaSorter *sorter, uint64 key, const void *record)
 {
@@ -199,6 +201,7 @@ put_spilled(const RaSorter *sorter, uint64 key, const void *record)
 	tuplesort_puttupleslot(sorter->spilled, ExecStoreVirtualTuple(slot));
 }
 
+/* ra_sorter_next() from the tuplesort */
 static void *
 next_spilled(RaSorter *sorter, uint64 *key)
 {

@@ -17,8 +17,8 @@
 #include "utils/lsyscache.h"
 #include "utils/snapmgr.h"
 
-#include "backtest/order/screened.h"
 #include "backtest/windows/partition.h"
+#include "backtest/windows/screened.h"
 #include "backtest/windows/split.h"
 #include "backtest/windows/visit.h"
 #include "capture/xidset.h"
@@ -40,6 +40,7 @@ typedef struct Splitter
 	const RaHidden *outputs;
 	FileSet    *files;
 	MemoryContext cxt;			/* of the caller */
+	MemoryContext row_cxt;
 	ResourceOwner owner;
 	int64		span;			/* length of the longest window */
 	int64		spooled_from;	/* event time from which rows are spooled */
@@ -56,12 +57,11 @@ typedef struct Splitter
 static void begin_job(Splitter *splitter);
 static AttrNumber find_serial(const RaFeatureSet *fs);
 static void open_rows(Splitter *splitter);
-static void split_portion(Splitter *splitter, const RaStoredRow *rows, Size n,
-						  MemoryContext row_cxt);
+static void split_portion(Splitter *splitter, const RaStoredRow *rows, Size n);
 static void split_row(Splitter *splitter, const RaStoredRow *stored);
 static int64 serial_of(const Splitter *splitter, const RaRow *row);
 static void split_refused(Splitter *splitter, int64 until);
-static void number_row(Splitter *splitter, RaVisit *visit);
+static void begin_row(Splitter *splitter, RaVisit *visit);
 static void visit_windows(Splitter *splitter, RaVisit *visit, const RaRow *row, bool reads);
 static void write_visit(Splitter *splitter, const RaVisit *visit);
 
@@ -71,11 +71,11 @@ ra_split_rows(RaWindowJob *job, RaDoubts *doubts, const RaHidden *outputs, FileS
 {
 	Splitter	splitter = {.job = job, .fs = job->fs, .doubts = doubts, .outputs = outputs,
 	.files = files, .cxt = CurrentMemoryContext};
-	MemoryContext row_cxt = AllocSetContextCreate(CurrentMemoryContext, "risk_alert replayed row",
-												  ALLOCSET_DEFAULT_SIZES);
 	RaSplit    *split = &splitter.split;
 	Size		n;
 
+	splitter.row_cxt = AllocSetContextCreate(splitter.cxt, "risk_alert replayed row",
+											 ALLOCSET_DEFAULT_SIZES);
 	begin_job(&splitter);
 	open_rows(&splitter);
 	ra_progress_phase(job->progress, RA_PHASE_READING, ra_stored_rows_expected(split->reader));
@@ -84,16 +84,16 @@ ra_split_rows(RaWindowJob *job, RaDoubts *doubts, const RaHidden *outputs, FileS
 		const RaStoredRow *rows = ra_stored_rows_next(split->reader, &n);
 
 		for (Size i = 0; i < n; i += PORTION)
-			split_portion(&splitter, rows + i, Min(n - i, PORTION), row_cxt);
+			split_portion(&splitter, rows + i, Min(n - i, PORTION));
 	} while (n > 0);
 
 	/* a screen may have seen the refused rows after the last stored one */
 	if (job->screens.checked)
-		split_portion(&splitter, NULL, 0, row_cxt);
+		split_portion(&splitter, NULL, 0);
 	if (splitter.reader != NULL)
 		ra_refused_rows_close(splitter.reader);
 	ra_stored_rows_close(split->reader);
-	MemoryContextDelete(row_cxt);
+	MemoryContextDelete(splitter.row_cxt);
 
 	for (Size i = job->nfloors; i > 1; i--)
 		job->floors[i - 2] = Min(job->floors[i - 2], job->floors[i - 1]);
@@ -173,19 +173,17 @@ open_rows(Splitter *splitter)
 
 /* Split n stored rows, and the refused ones before them.  If n is 0, take all refused rows. */
 static void
-split_portion(Splitter *splitter, const RaStoredRow *rows, Size n, MemoryContext row_cxt)
+split_portion(Splitter *splitter, const RaStoredRow *rows, Size n)
 {
 	RaTrial		trial;
 
 	ra_trial_begin(&trial);
 	PG_TRY();
 	{
-		MemoryContextSwitchTo(row_cxt);
 		for (Size i = 0; i < n; i++)
 		{
 			split_refused(splitter, rows[i].arrival.time);
 			split_row(splitter, &rows[i]);
-			MemoryContextReset(row_cxt);
 		}
 		if (n == 0)
 			split_refused(splitter, PG_INT64_MAX);
@@ -208,14 +206,17 @@ split_row(Splitter *splitter, const RaStoredRow *stored)
 	const RaFeatureSet *fs = splitter->fs;
 	const RaDoubts *doubts = splitter->doubts;
 	const RaHistory *history = doubts->history;
-	RaRow		now = ra_stored_row(splitter->split.reader, stored);
-	RaVisit		visit = {.key = now.key, .arrival = stored->arrival, .kind = stored->kind,
-	.serial = serial_of(splitter, &now), .inserter = stored->inserter};
-	bool		scored = now.time >= history->from;
+	RaVisit		visit = {.arrival = stored->arrival, .kind = stored->kind,
+	.inserter = stored->inserter};
+	bool		scored = stored->arrival.time >= history->from;
+	RaRow		now;
 	const RaRow *before;
 	const RaRow *screened;
 
-	number_row(splitter, &visit);
+	begin_row(splitter, &visit);
+	now = ra_stored_row(splitter->split.reader, stored);
+	visit.key = now.key;
+	visit.serial = serial_of(splitter, &now);
 	if (ra_doubts_lost_arrival(doubts, &stored->arrival, stored->kind))
 		visit.flags |= RA_VISIT_LOST;
 	if (doubts->arrivals != NULL &&
@@ -267,7 +268,7 @@ serial_of(const Splitter *splitter, const RaRow *row)
 	return DatumGetInt64(value);
 }
 
-/* Write the visits of the refused rows up to an event time.  Resets the current memory context. */
+/* Write the visits of the refused rows up to an event time. */
 static void
 split_refused(Splitter *splitter, int64 until)
 {
@@ -286,21 +287,22 @@ split_refused(Splitter *splitter, int64 until)
 		if (visit.arrival.number != 0 && splitter->job->screens.checked)
 			visit.inserter.id =
 				ra_arrival_position(arrivals, ra_widen_xid_at(xmin, arrivals->next));
-		number_row(splitter, &visit);
+		begin_row(splitter, &visit);
 		visit_windows(splitter, &visit, row, false);
-		MemoryContextReset(CurrentMemoryContext);
 		splitter->refused = ra_refused_rows_next(splitter->reader, &unused);
 	}
 }
 
-/* Give a visit the next row number, and take its arrival into the floor of its block */
+/* Switch to an empty context, number the visit's row, and take its arrival into the floors */
 static void
-number_row(Splitter *splitter, RaVisit *visit)
+begin_row(Splitter *splitter, RaVisit *visit)
 {
 	RaWindowJob *job = splitter->job;
 	uint64		arrival = visit->arrival.number;
 
 	CHECK_FOR_INTERRUPTS();
+	MemoryContextReset(splitter->row_cxt);
+	MemoryContextSwitchTo(splitter->row_cxt);
 	visit->row = splitter->number++;
 	if (visit->row % RA_FLOOR_ROWS == 0)
 	{
@@ -340,7 +342,12 @@ visit_windows(Splitter *splitter, RaVisit *visit, const RaRow *row, bool reads)
 		RaEntityId	own;
 		ListCell   *lc;
 
-		if (!ra_entity_has_windows(entity) || ((flags & RA_VISIT_CORRECTS) != 0 && !keeps_events))
+		if (!ra_entity_has_windows(entity))
+			continue;
+
+		/* a label that is known only after the event has left the window changes nothing */
+		if ((flags & RA_VISIT_CORRECTS) != 0 &&
+			(!keeps_events || job->label_delay >= entity->max_span))
 			continue;
 		own = ra_own_id(fs, entity, row, flags & RA_VISIT_REFUSED);
 		if (!own.present && lookups == NIL)

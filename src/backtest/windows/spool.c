@@ -15,6 +15,7 @@
 #include "utils/wait_event.h"
 
 #include "backtest/windows/spool.h"
+#include "compat.h"
 
 struct RaSpool
 {

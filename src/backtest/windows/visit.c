@@ -9,6 +9,7 @@
 #include "postgres.h"
 
 #include "backtest/windows/visit.h"
+#include "compat.h"
 
 #define HEADER_SIZE offsetof(RaVisit, inserter)
 

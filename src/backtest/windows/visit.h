@@ -29,7 +29,7 @@ typedef struct RaVisit
 	RaEntityHash hash;
 	uint64		row;			/* the row's number in the order of the replay */
 	uint64		key;			/* RaRow.key */
-	int64		serial;			/* grows with arrival; without such a column, it keeps falling */
+	int64		serial;			/* the key's integer column; without one, a falling counter */
 	RaArrival	arrival;
 	uint16		flags;
 	uint8		kind;			/* RaArrivalKind */

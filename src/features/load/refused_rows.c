@@ -270,7 +270,7 @@ read_portion(RaRefusedReader *reader)
 	uint64		callers_processed = SPI_processed;
 	RaRefusedEvent refused[PORTION];
 	RaRow	   *places[PORTION];
-	MemoryContext old;
+	MemoryContext old = CurrentMemoryContext;	/* SPI does not restore it */
 
 	MemoryContextReset(reader->cxt);
 	if (reader->portal != NULL)
@@ -284,7 +284,7 @@ read_portion(RaRefusedReader *reader)
 		reader->nfound = SPI_processed;
 		reader->done = 0;
 	}
-	old = MemoryContextSwitchTo(reader->cxt);
+	MemoryContextSwitchTo(reader->cxt);
 	reader->next = reader->nrows = 0;
 	while (reader->nrows < PORTION && reader->done < reader->nfound)
 	{

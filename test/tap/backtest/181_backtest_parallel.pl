@@ -243,15 +243,36 @@ is(scalar(grep { /goes on more slowly/ } @notices), 2, '  with a notice for the 
 
 # Partitions that do not fit in memory are sorted on disk
 $node->safe_psql('postgres', q{
-CREATE TABLE visits (id int PRIMARY KEY, at timestamptz, card int);
+CREATE TABLE visits (id int PRIMARY KEY, at timestamptz, card int, ok bool);
 CREATE INDEX ON visits (card, at);
-INSERT INTO visits SELECT n, '2026-01-01'::timestamptz + n * interval '1 second', n % 3 FROM generate_series(1, 30000) n;
+CREATE INDEX ON visits (at);
+INSERT INTO visits SELECT n, '2026-01-01'::timestamptz + n * interval '1 second', n % 3, true FROM generate_series(1, 30000) n;
 SELECT risk_alert.watch('visits', event_time => 'at');
 SELECT risk_alert.create_feature('visits', 'n', 'card', 'count(*)', '30 seconds');});
 is_same_data(
 	same_both_ways(q{SET risk_alert.backtest_memory = '2MB';
 SELECT fired FROM risk_alert.rule_impact('visits', 'n = LEAST((id + 2) / 3, 10)')}, 'parallel', 'large partitions'),
 	30000, '  give the right counts');
+
+# Labels that are known only after their events have left the window take no memory
+is(same_both_ways(q{SET risk_alert.backtest_memory = '2MB'; BEGIN;
+SELECT FROM risk_alert.create_feature('visits', 'known', '', 'count(*) FILTER (WHERE ok)', '1 minute');
+SELECT fired FROM risk_alert.rule_impact('visits', 'known = 0', label => 'ok', label_delay => '30 days'); ROLLBACK},
+	'parallel', 'a long label delay'), 30000, '  hides all labels');
+
+# More refused rows than are read at a time
+$node->safe_psql('postgres', q{
+CREATE TABLE tries (id int PRIMARY KEY, at timestamptz, card int);
+CREATE INDEX ON tries (card, at);
+SELECT risk_alert.watch('tries', event_time => 'at');
+SELECT risk_alert.create_feature('tries', 'refused', 'card', 'count(*)', '1 day', counts => 'refused');
+SELECT risk_alert.create_rule('tries', 'negative', 'id < 0', decision => 'deny');
+SELECT risk_alert.add_screen('tries', on_deny => 'skip');
+INSERT INTO tries SELECT -n, clock_timestamp(), n % 2 FROM generate_series(1, 600) n;});
+wait_until($node, 'SELECT count(*) = 600 FROM risk_alert.refused_events');
+$node->safe_psql('postgres', 'INSERT INTO tries VALUES (1, now(), 1)');
+is(same_both_ways(q{SELECT features FROM risk_alert.backtest_events('tries')}, 'parallel', 'many refused rows'),
+	'{"refused": 300}', '  are all counted');
 
 $node->stop;
 done_testing();

@@ -82,6 +82,12 @@ is(outcome(), '3|0', 'one page shows the order without a warning');
 sql('VACUUM FULL page');
 is(outcome(), "3|0|$doubt", '  unless VACUUM FULL may have joined several');
 
+ledger('frozen', 'int');
+sql(join ';', 'BEGIN', (map { "INSERT INTO frozen (id, account) VALUES ($_, 1)" } 1 .. 4), 'COMMIT');
+sql('BEGIN;' . 'UPDATE frozen SET account = 1 WHERE false;' x 6 . 'DELETE FROM frozen WHERE id = 2; ROLLBACK; VACUUM FREEZE frozen');
+is(sql('SELECT cmin, xmax FROM frozen WHERE id = 2'), '6|0', 'freezing hides that a number was overwritten');
+is(outcome(), '4|0', '  but the page shows it');
+
 ledger('reader', 'int');
 sql('INSERT INTO reader (id, account, payer) SELECT 1000 - g, g, CASE g WHEN 1 THEN 500 END FROM generate_series(1, 500) g');
 is(outcome(), "500|0|$doubt", 'a row on another page that only reads the window is in doubt too');

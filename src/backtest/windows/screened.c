@@ -21,7 +21,7 @@
 #include "utils/rel.h"
 #include "utils/timestamp.h"
 
-#include "backtest/order/screened.h"
+#include "backtest/windows/screened.h"
 #include "features/effect.h"
 
 /* Expired entries are removed when there are more than this, and twice as many as last time */
@@ -176,7 +176,8 @@ ra_screened_forget(RaScreened *screened)
 
 /* Check a scored row against the earlier events of a window that it reads */
 static void
-read_window(RaScreened *screened, const RaLookup *lookup, const RaVisit *visit, const Insert *insert)
+read_window(RaScreened *screened, const RaLookup *lookup, const RaVisit *visit,
+			const Insert *insert)
 {
 	Use		   *all = find_use(screened, visit, 0);
 	const Insert *added = &all->added;
@@ -240,6 +241,7 @@ add_attempt(RaScreened *screened, const RaVisit *visit)
 	all->attempt_time = visit->arrival.time;
 }
 
+/* Remember the first row for which there is this doubt */
 static void
 note_doubt(RaScreened *screened, RaScreenDoubt doubt, const RaVisit *visit)
 {

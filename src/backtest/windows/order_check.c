@@ -7,7 +7,7 @@
  */
 #include "postgres.h"
 
-#include "backtest/order/order_check.h"
+#include "backtest/windows/order_check.h"
 
 /* What check_order() remembers of stored rows */
 typedef struct Order
