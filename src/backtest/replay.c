@@ -29,6 +29,7 @@
 #include "utils/memutils.h"
 #include "utils/snapmgr.h"
 
+#include "backtest/failures.h"
 #include "backtest/kept/chunks.h"
 #include "backtest/late_references.h"
 #include "backtest/recorded.h"
@@ -69,6 +70,7 @@ typedef struct Replay
 	RaDoubts	doubts;
 	RaRecorded *recorded;		/* live results; NULL if they are not compared */
 	RaProgress *progress;
+	RaFailures *failures;
 
 	/* the current row */
 	const RaStoredRow *stored;
@@ -106,12 +108,14 @@ ra_replay(const RaHistory *history, RaReplayed then, RaReplayed now, void *arg)
 	ra_references_begin_replay();
 	begin_replay(&replay);
 	replay.progress = ra_progress_begin(replay.fs->stream_id);
+	replay.failures = ra_backtest_failures_begin();
 	PG_TRY();
 	{
 		replay_rows(&replay);
 	}
 	PG_FINALLY();
 	{
+		ra_backtest_failures_end(replay.failures);
 		ra_progress_end(replay.progress);
 	}
 	PG_END_TRY();
@@ -182,8 +186,9 @@ replay_rows(Replay *replay)
 	ra_past_features_end(replay->features);
 	if (replay->keeps)
 	{
-		List	   *findings = list_make2(ra_doubts_save(&replay->doubts),
-										  ra_sources_changed(replay->sources));
+		List	   *findings = list_make3(ra_doubts_save(&replay->doubts),
+										  ra_sources_changed(replay->sources),
+										  ra_backtest_failures_save(replay->failures));
 
 		kept->findings = MemoryContextStrdup(kept->test->cxt, nodeToString(findings));
 	}
@@ -202,6 +207,7 @@ replay_kept(Replay *replay, MemoryContext row_cxt)
 
 	replay->rows = reader;
 	ra_sources_note_changed(replay->sources, lsecond(findings));
+	ra_backtest_failures_restore(replay->failures, lthird(findings));
 	ra_progress_phase(replay->progress, RA_PHASE_READING, ra_stored_rows_expected(reader));
 	for (;;)
 	{
@@ -226,6 +232,7 @@ report_doubts(Replay *replay)
 	replay->doubts.warned |= ra_sources_report(replay->sources, history->from, history->to);
 	if (!ra_doubts_report(&replay->doubts) && replay->doubts.differs)
 		ra_recorded_report(replay->recorded, replay->outputs.columns);
+	ra_backtest_failures_report(replay->failures, history->rs);
 	if (replay->overdue > 0)
 		report_overdue(replay->overdue);
 	if (replay->over_budget > 0)

@@ -157,7 +157,8 @@ ra_rescan(PG_FUNCTION_ARGS)
 	}
 	write_alerts(&rescan);
 
-	if (rescan.failed > 0)
+	/* a replay has warned by itself */
+	if (rescan.failed > 0 && rescan.reviews)
 		ereport(WARNING,
 				(errmsg("a rule has failed for " INT64_FORMAT " rows, and has not fired for them",
 						rescan.failed)));

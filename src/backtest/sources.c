@@ -10,6 +10,9 @@
 #include "catalog/pg_authid.h"
 #include "catalog/pg_type.h"
 #include "executor/spi.h"
+#include "nodes/nodeFuncs.h"
+#include "parser/parser.h"
+#include "utils/lsyscache.h"
 
 #include "backtest/sources.h"
 #include "backtest/order/timeline.h"
@@ -28,6 +31,8 @@ typedef struct Source
 
 static uint64 arrival_of(RaSourceWindows *windows, const RaFeatureSet *fs, const RaTableRows *rows);
 static bool has_lost_rows(const RaFeatureSet *fs, int64 from, int64 to);
+static void report_label(const RaFeatureSet *fs);
+static bool find_names(Node *node, List **names);
 
 
 RaSourceWindows *
@@ -117,6 +122,7 @@ ra_sources_report(const RaSourceWindows *windows, int64 from, int64 to)
 	{
 		const Source *source = lfirst(lc);
 
+		report_label(source->fs);
 		if (!source->written_again && !has_lost_rows(source->fs, from, to))
 			continue;
 		ereport(WARNING,
@@ -148,4 +154,64 @@ has_lost_rows(const RaFeatureSet *fs, int64 from, int64 to)
 		elog(ERROR, "could not read the changes of stream \"%s\"", fs->name);
 	ra_unbecome(&caller);
 	return SPI_processed > 0;
+}
+
+/* Warn if features read a source's label before it is known, since only the stream's is hidden */
+static void
+report_label(const RaFeatureSet *fs)
+{
+	List	   *names = NIL;
+	Bitmapset  *columns = NULL;
+	RaIdentity	caller;
+	char	   *label;
+	double		delay;			/* in microseconds */
+	bool		isnull;
+	ListCell   *lc;
+
+	ra_become(BOOTSTRAP_SUPERUSERID, &caller);
+	(void) ra_settings_enter();		/* safe search_path, until ra_unbecome() */
+	if (SPI_execute_with_args("SELECT label,"
+							  " GREATEST(pg_catalog.date_part('epoch', label_delay) * 1e6, 1)"
+							  " FROM risk_alert.stream_option"
+							  " WHERE stream_id = $1 AND label IS NOT NULL",
+							  1, (Oid[]) {INT4OID}, (Datum[]) {Int32GetDatum(fs->stream_id)},
+							  NULL, true, 1) != SPI_OK_SELECT)
+		elog(ERROR, "could not read the label of stream \"%s\"", fs->name);
+	ra_unbecome(&caller);
+	if (SPI_processed == 0)
+		return;
+	label = SPI_getvalue(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1);
+	delay = DatumGetFloat8(SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 2, &isnull));
+	(void) find_names(linitial_node(RawStmt, raw_parser(label, RAW_PARSE_PLPGSQL_EXPR))->stmt,
+					  &names);
+	foreach(lc, names)
+	{
+		AttrNumber	attno = get_attnum(fs->relid, lfirst(lc));
+
+		columns = attno > 0 ? bms_add_member(columns, attno) : columns;
+	}
+	for (const RaFeature *feature = fs->features; feature < fs->features + fs->nfeatures; feature++)
+	{
+		const RaEntity *entity = &fs->entities[fs->lookups[feature->lookup].entity];
+		const RaMeasure *measure = &entity->measures[feature->measure];
+
+		if ((double) entity->delay < delay &&
+			(bms_overlap(measure->columns, columns) || bms_overlap(measure->packs, columns)))
+			ereport(WARNING,
+					(errmsg("feature \"%s\" reads the label of stream \"%s\" before it is known",
+							feature->name, fs->name),
+					 errdetail("A backtest does not hide the label of a source, so its results "
+							   "may be far too good."),
+					 errhint("Give the feature a delay that is as long as that stream's "
+							 "label_delay.")));
+	}
+}
+
+/* Collect the last names of the column references in a raw parse tree */
+static bool
+find_names(Node *node, List **names)
+{
+	if (node != NULL && IsA(node, ColumnRef) && IsA(llast(((ColumnRef *) node)->fields), String))
+		*names = lappend(*names, strVal(llast(((ColumnRef *) node)->fields)));
+	return raw_expression_tree_walker(node, find_names, (void *) names);
 }

@@ -12,6 +12,7 @@
 #include "postgres.h"
 
 #include "access/commit_ts.h"
+#include "access/transam.h"
 #include "catalog/pg_authid.h"
 #include "catalog/pg_type.h"
 #include "common/hashfn.h"
@@ -92,7 +93,9 @@ hash_definition(const RaFeatureRow *row)
 static uint64
 hash_code(const RaFeatureSet *fs)
 {
+	static const char *const catalogs[] = {"pg_proc AS t", "pg_enum AS t"};
 	RaInputs	inputs = ra_inputs_of_features(fs);
+	bool		calls_users = false;
 	TupleDesc	desc = fs->row->tts_tupleDescriptor;
 	List	   *distinct = NIL;
 	StringInfoData code;
@@ -110,10 +113,15 @@ hash_code(const RaFeatureSet *fs)
 	foreach(lc, distinct)
 	{
 		resetStringInfo(&code);
-		appendStringInfoString(&code, nodeToString(lfirst(lc)));
 		ra_append_function_versions(&code, lfirst(lc));
-		sum += hash_text(code.data);
+		calls_users |= code.len > 0;
+		sum += hash_text(psprintf("%s %s", nodeToString(lfirst(lc)), code.data));
 	}
+
+	/* nothing records which functions a user's function calls, or which enums it reads as text */
+	for (int i = 0; calls_users && i < lengthof(catalogs); i++)
+		sum += hash_rows(BOOTSTRAP_SUPERUSERID, catalogs[i],
+						 psprintf("oid >= %d", FirstNormalObjectId), 0, 0);
 	for (int attno = -1; (attno = bms_next_member(inputs.columns, attno)) >= 0;)
 		sum += hash_text(psprintf("%d %u %u", attno, TupleDescAttr(desc, attno - 1)->atttypid,
 								  TupleDescAttr(desc, attno - 1)->attcollation));

@@ -32,6 +32,17 @@ typedef struct RaFailure
 	char	   *message;
 } RaFailure;
 
+/* Is it an error that the values of one row cause, unlike a missing privilege or a lock timeout? */
+static inline bool
+ra_is_caused_by_values(int errcode)
+{
+	int			category = ERRCODE_TO_CATEGORY(errcode);
+
+	return category == ERRCODE_DATA_EXCEPTION || category == ERRCODE_PLPGSQL_ERROR ||
+		category == ERRCODE_INTEGRITY_CONSTRAINT_VIOLATION ||
+		category == ERRCODE_PROGRAM_LIMIT_EXCEEDED;
+}
+
 /*
  * Begin and end a trial, within which errors of expressions can be caught.  Nothing may be written
  * during a trial, because the next error would roll it back.
@@ -64,7 +75,7 @@ extern bool (*ra_outdated_hook) (void);
 
 /*
  * Called for a failure that will not be retried; fs->row holds the event.  The worker records
- * failures, and a session finds the rules that they make unknown.
+ * failures, a backtest counts them, and a session finds the rules that they make unknown.
  */
 extern void (*ra_failure_hook) (const RaFeatureSet *fs, RaExpression *expr,
 								const RaFailure *failure);

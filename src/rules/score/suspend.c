@@ -16,6 +16,7 @@
 #include "utils/lsyscache.h"
 
 #include "features/eval/identity.h"
+#include "features/reference/query.h"
 #include "guc.h"
 #include "rules/score/guard.h"
 #include "rules/score/suspend.h"
@@ -39,10 +40,10 @@ static void make_up_values(TupleTableSlot *slot, int n);
 void
 ra_count_rule_error(RaRuleSet *rs, RaRule *rule, const RaFailure *failure)
 {
+	if (ra_failure_hook != NULL && (ra_budget_in_worker() || ra_replay_context != NULL))
+		ra_failure_hook(&rs->fs, &rule->expr, failure);
 	if (!ra_budget_in_worker())
 		return;
-	if (ra_failure_hook != NULL)
-		ra_failure_hook(&rs->fs, &rule->expr, failure);
 
 	/* if its guard has ruled it out for an event since the last error, the series has ended */
 	if (ra_guard_passed(rs, rule))

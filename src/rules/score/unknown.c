@@ -48,7 +48,6 @@ static struct
 }			scoring;
 
 static void collect_failure(const RaFeatureSet *fs, RaExpression *expr, const RaFailure *failure);
-static bool is_caused_by_values(int errcode);
 static bool is_event_stored(const RaFeatureSet *fs);
 static bool note_infinite_sums(const RaRuleSet *rs, RaScore *score);
 static bool reads_feature(const RaRuleSet *rs, const RaRule *rule, int feature);
@@ -108,7 +107,7 @@ ra_failures_end(void)
 static void
 collect_failure(const RaFeatureSet *fs, RaExpression *expr, const RaFailure *failure)
 {
-	bool		of_event = !is_caused_by_values(failure->sqlerrcode) || is_event_stored(fs);
+	bool		of_event = !ra_is_caused_by_values(failure->sqlerrcode) || is_event_stored(fs);
 	Failure    *noted = NULL;
 	MemoryContext caller;
 	ListCell   *lc;
@@ -132,17 +131,6 @@ collect_failure(const RaFeatureSet *fs, RaExpression *expr, const RaFailure *fai
 		psprintf("feature \"%s\": %s", expr->name, is_event_stored(fs) ? failure->message :
 				 psprintf("SQLSTATE %s", unpack_sql_state(failure->sqlerrcode)))};
 	MemoryContextSwitchTo(caller);
-}
-
-/* Is this an error that the values of one row cause, unlike a missing privilege or a lock timeout? */
-static bool
-is_caused_by_values(int errcode)
-{
-	int			category = ERRCODE_TO_CATEGORY(errcode);
-
-	return category == ERRCODE_DATA_EXCEPTION || category == ERRCODE_PLPGSQL_ERROR ||
-		category == ERRCODE_INTEGRITY_CONSTRAINT_VIOLATION ||
-		category == ERRCODE_PROGRAM_LIMIT_EXCEEDED;
 }
 
 /* Does the feature set's slot hold the values of the row that is being scored? */

@@ -1,0 +1,53 @@
+--
+-- Backtests warn of rules and features that fail, and of a source's label
+--
+SET client_min_messages = warning;
+\set SHOW_CONTEXT never
+CREATE TABLE bf_pay (id int PRIMARY KEY, at timestamptz, card int, amount int, fraud bool, decision text);
+CREATE INDEX ON bf_pay (card, at);
+INSERT INTO bf_pay SELECT n, timestamptz '2026-01-01Z' + n * interval '1 hour', n % 5, n % 4, n % 5 = 0
+  FROM generate_series(1, 20) n;
+CREATE TABLE bf_transfer AS SELECT id, at, card FROM bf_pay;
+ALTER TABLE bf_transfer ADD PRIMARY KEY (id);
+CREATE FUNCTION bf_gross(amount int) RETURNS int LANGUAGE plpgsql IMMUTABLE
+    AS 'BEGIN RETURN amount + public.bf_fee(); END';
+DO $$ BEGIN
+    PERFORM risk_alert.watch('bf_pay', 'at', label => 'fraud', label_delay => '7 days');
+    PERFORM risk_alert.watch('bf_transfer', 'at');
+    PERFORM risk_alert.create_feature('bf_pay', 'earlier', 'card', 'count(*)', '1 day', include_current => false);
+    PERFORM risk_alert.add_screen('bf_pay', decision_column => 'decision', on_failure => 'closed');
+END $$;
+
+-- claim: a proposed rule that fails for the first payment of each of 5 cards names what the screen would do
+SELECT denied FROM risk_alert.backtest_changes('bf_pay',
+    $$SELECT risk_alert.create_rule('bf_pay', 'average', 'amount / earlier > 1000', decision => 'deny')$$)
+ WHERE item = 'changed';
+
+-- claim: so does a feature that fails for the 5 amounts of 0, also once it has been kept
+SELECT risk_alert.create_feature('bf_pay', 'inverse', 'card', 'max(12 / amount)', '1 minute');
+SELECT fired, errors FROM risk_alert.rule_impact('bf_pay', 'inverse > 0');
+SELECT risk_alert.keep_features('bf_pay', 'all');
+SELECT fired, errors FROM risk_alert.rule_impact('bf_pay', 'inverse > 0', kept => 'all');
+SELECT risk_alert.drop_feature('bf_pay', 'inverse');
+
+-- claim: a feature whose function is broken cannot be kept
+SELECT risk_alert.create_feature('bf_pay', 'gross', 'card', 'sum(bf_gross(amount))', '1 minute');
+SELECT risk_alert.keep_features('bf_pay', 'all');
+
+-- claim: a set is stale after a change of a function that only another function calls
+CREATE FUNCTION bf_fee() RETURNS int IMMUTABLE RETURN 1;
+SELECT risk_alert.keep_features('bf_pay', 'all');
+SELECT stale FROM risk_alert.kept_features WHERE stream = 'bf_pay';
+CREATE OR REPLACE FUNCTION bf_fee() RETURNS int IMMUTABLE RETURN 2;
+SELECT stale FROM risk_alert.kept_features WHERE stream = 'bf_pay';
+
+-- claim: a feature over a source's label causes a warning, unless its delay covers the label's
+SELECT risk_alert.create_feature('bf_transfer', 'early', 'card', 'count(*)', '9 days', filter => 'fraud', source => 'bf_pay');
+SELECT risk_alert.create_feature('bf_transfer', 'late', 'card', 'count(*)', '9 days', filter => 'fraud', source => 'bf_pay',
+                                 delay => '7 days');
+SELECT risk_alert.create_feature('bf_transfer', 'spent', 'card', 'sum(amount)', '9 days', source => 'bf_pay');
+SELECT fired FROM risk_alert.rule_impact('bf_transfer', 'early > 0');
+
+SELECT risk_alert.unwatch('bf_transfer'), risk_alert.unwatch('bf_pay');
+DROP TABLE bf_pay, bf_transfer;
+DROP FUNCTION bf_gross, bf_fee;
