@@ -124,6 +124,8 @@ class Stream:
     def __init__(self, connection: psycopg.Connection[Any], name: str) -> None:
         self.connection = connection
         self.name = name
+        self.warnings: list[str] = []  # that the server has sent
+        connection.add_notice_handler(self._keep_warning)
         found = self._query(
             "SELECT table_name, event_time, amount, label, label_delay"
             " FROM risk_alert.streams WHERE stream = %s",
@@ -136,13 +138,26 @@ class Stream:
     def _query(self, query: Any, *arguments: object) -> list[Any]:
         return self.connection.execute(query, arguments or None).fetchall()
 
-    def check_may_load(self) -> None:
-        """Fails unless the user may load models."""
+    def _keep_warning(self, notice: psycopg.errors.Diagnostic) -> None:
+        text = f"WARNING: {notice.message_primary}. {notice.message_detail or ''}".strip()
+        if notice.severity_nonlocalized == "WARNING" and text not in self.warnings:
+            self.warnings.append(text)
+
+    def _check_may_call(self, function: str, action: str, role: str) -> None:
         if not self._query(
             "SELECT bool_or(has_function_privilege(oid, 'EXECUTE')) FROM pg_proc"
-            " WHERE pronamespace = 'risk_alert'::regnamespace AND proname = 'load_model'"
+            " WHERE pronamespace = 'risk_alert'::regnamespace AND proname = %s",
+            function,
         )[0][0]:
-            raise Refusal("you may not load models", "Connect as a member of risk_alert_admin.")
+            raise Refusal(f"you may not {action}", f"Connect as a member of {role}.")
+
+    def check_may_load(self) -> None:
+        """Fails unless the user may load models."""
+        self._check_may_call("load_model", "load models", "risk_alert_admin")
+
+    def check_may_propose(self) -> None:
+        """Fails unless the user may propose changes."""
+        self._check_may_call("propose_changes", "propose changes", "risk_alert_analyst")
 
     def quote(self, names: list[str]) -> list[str]:
         """Returns names as SQL identifiers."""
@@ -310,10 +325,11 @@ class Stream:
     def backtest_conditions(
         self, conditions: list[str], start: datetime, end: datetime
     ) -> dict[str, list[Any]]:
-        """Returns some figures of rule_impact(), by condition."""
+        """Returns some figures of rule_impact(), and the unlabelled events, by condition."""
         found = self._query(
             'SELECT condition, fired, true_positives, "precision", recall, new_alerts,'
-            " new_true_positives FROM risk_alert.rule_variants(%s, %s::text[], %s, %s)",
+            " new_true_positives, fired - true_positives - false_positives"
+            " FROM risk_alert.rule_variants(%s, %s::text[], %s, %s)",
             *(self.name, conditions, start, end),
         )
         return {condition: figures for condition, *figures in found}
@@ -324,14 +340,25 @@ class Stream:
         names = (f"{prefix}{n + 1}" for n in range(len(rules) + count))
         return [name for name in names if (name,) not in rules][:count]
 
+    def find_repeated_rules(self, proposal: int) -> dict[str, str]:
+        """Returns the proposed rules whose condition a shadow or active rule has, and its name."""
+        return dict(
+            self._query(
+                "SELECT d.name, r.rule::text FROM risk_alert.proposal_diff(%s) d"
+                " JOIN risk_alert.rules r ON r.condition = d.new AND r.stream = %s"
+                " WHERE d.attribute = 'condition' AND r.status IN ('shadow', 'active') ORDER BY 1",
+                *(proposal, self.name),
+            )
+        )
+
     def propose_shadow_rules(
-        self, names: list[str], conditions: list[str], note: str, period: tuple[datetime, datetime]
+        self, rules: dict[str, str], note: str, period: tuple[datetime, datetime]
     ) -> int:
         """Files a proposal in the open transaction, and returns its identifier."""
         proposal: int = self._query(
             "SELECT risk_alert.propose_changes(%s, string_agg(format(%s, %s::text, n, c), %s), %s,"
             " from_time => %s, to_time => %s) FROM unnest(%s::text[], %s::text[]) rules (n, c)",
             *(self.name, "SELECT risk_alert.create_rule(%L, %L, %L, status => 'shadow');"),
-            *(self.name, "\n", note, *period, names, conditions),
+            *(self.name, "\n", note, *period, list(rules), list(rules.values())),
         )[0][0]
         return proposal

@@ -32,6 +32,8 @@ def run(stream: Stream, options: argparse.Namespace) -> None:
             f'stream "{stream.name}" has no label, or you may not read it',
             "Set one with risk_alert.alter_stream(), as in label => 'is_fraud'.",
         )
+    if options.propose:
+        stream.check_may_propose()
     columns = stream.read_columns()
     kinds = _choose_inputs(stream, columns, options.exclude)
     start, choose_until, test_from, end = _choose_periods(stream, options)
@@ -43,17 +45,34 @@ def run(stream: Stream, options: argparse.Namespace) -> None:
     if not conditions:
         raise Refusal("no short condition separates the missed frauds", "Create more features.")
 
-    names = stream.name_new_rules("suggested_", len(conditions))
+    rules = dict(zip(stream.name_new_rules("suggested_", len(conditions)), conditions))
     print(f"Testing from {test_from} until {end}\n", flush=True)
-    for name, condition in zip(names, conditions):
+    for name, condition in rules.items():
         print(f"{name}: {condition}")
-    table = _measure(stream, dict(zip(names, conditions)), test_from, end)
+    table = _measure(stream, rules, test_from, end)
     print(f"\n{table}")
     if options.propose:
         note = f"Suggested rules, tested from {test_from} until {end}:\n{table}"
-        proposal = stream.propose_shadow_rules(names, conditions, note, (test_from, end))
-        stream.connection.commit()
-        print(f"\nFiled as proposal {proposal}.")
+        _propose(stream, rules, "\n".join([note, *stream.warnings]), (test_from, end))
+
+
+def _propose(
+    stream: Stream, rules: dict[str, str], note: str, period: tuple[datetime, datetime]
+) -> None:
+    """Files the rules that do not exist yet."""
+    # Only a proposal shows the conditions in the form in which rules are stored
+    proposal = stream.propose_shadow_rules(rules, note, period)
+    repeated = stream.find_repeated_rules(proposal)
+    if repeated:
+        stream.connection.rollback()
+        left_out = "".join(f"\n{x} is left out: it exists as {y}." for x, y in repeated.items())
+        print(left_out)
+        rules = {name: condition for name, condition in rules.items() if name not in repeated}
+        if not rules:
+            raise Refusal("all suggested rules exist already", "See the view risk_alert.rules.")
+        proposal = stream.propose_shadow_rules(rules, note + left_out, period)
+    stream.connection.commit()
+    print(f"\nFiled as proposal {proposal}.")
 
 
 def _mentions(text: str, names: Iterable[str]) -> bool:
@@ -142,6 +161,12 @@ def _read_sample(
             f"the active rules miss {missed} frauds of the period",
             f"Suggestions need at least {LEAST_FRAUDS}.  {longer}",
         )
+    if not legitimate:
+        raise Refusal(
+            "no event without an alert is labelled genuine",
+            "The label must be false for genuine events, not NULL.  Set one with"
+            " risk_alert.alter_stream(), as in label => 'is_fraud IS TRUE'.",
+        )
     if missed > most:
         raise Refusal(f"at most {most:,} missed frauds fit in memory", "Pass a later --from.")
 
@@ -159,12 +184,14 @@ def _measure(stream: Stream, rules: dict[str, str], start: datetime, end: dateti
     rules = {**rules, "any of them": " OR ".join(f"({x})" for x in rules.values())}
     found = stream.backtest_conditions(list(rules.values()), start, end)
     days = (end - start) / timedelta(days=1)
-    rows = [TITLES]
+    rows = [[*TITLES, "unlabelled"]]
     for name, condition in rules.items():
-        fired, frauds, precision, recall, new, new_frauds = found[condition]
+        fired, frauds, precision, recall, new, new_frauds, unlabelled = found[condition]
         shares = ("-" if share is None else f"{share:.3f}" for share in (precision, recall))
         rates = (f"{count / days:.1f}" for count in (fired, new))
-        rows.append([name, str(fired), str(frauds), *shares, *rates, str(new_frauds)])
+        rows.append([name, *map(str, (fired, frauds, *shares, *rates, new_frauds, unlabelled))])
+    if rows[-1][-1] == "0":
+        rows = [row[:-1] for row in rows]
     widths = [max(map(len, column)) for column in zip(*rows)]
     lines = ([row[0].ljust(widths[0]), *map(str.rjust, row[1:], widths[1:])] for row in rows)
     return "\n".join("  ".join(cells) for cells in lines)

@@ -94,6 +94,17 @@ class Suggesting(Case):
         )
         self.assertIn("{:,} labelled events, {} frauds, {} missed".format(*counts), report)
 
+    def test_fired_events_without_a_label_are_counted(self) -> None:
+        self.alter('CASE WHEN id % 3 > 0 THEN "Fraud" END', "2 days")
+        report = self.suggest()
+        self.assertIn("new frauds  unlabelled\n", report)
+        fired = " OR ".join(read_conditions(report).values())
+        ((expected,),) = query(
+            f'SELECT count(*) FROM "Odd %s" WHERE ({fired})'
+            """ AND (id % 3 = 0 OR "Fraud" IS NULL) AND at >= '2020-02-01Z'"""
+        )
+        self.assertRegex(report, f"any of them .* {expected}\n")
+
     def test_each_form_of_term_means_the_same_in_sql(self) -> None:
         values = np.array([np.nan, 0, 1, 2, 3])
         for x, column in [
@@ -142,7 +153,30 @@ class Suggesting(Case):
         for name, condition in read_conditions(report).items():
             differs = f"({condition}) IS DISTINCT FROM ({created[name]})"
             self.assertEqual(query(f'SELECT id FROM "Odd %s" WHERE {differs}'), [])
-            query("SELECT risk_alert.drop_rule('odd', %s)", name)
+
+        again = self.suggest("--propose", "--dsn=user=ann", "--rules=3", status=1)
+        self.assertIn("all suggested rules exist already", again)
+        query("SELECT risk_alert.drop_rule('odd', 'suggested_4')")
+        again = self.suggest("--propose", "--dsn=user=ann", "--rules=3")
+        self.assertIn("suggested_4 is left out: it exists as suggested_2.", again)
+        query("SELECT risk_alert.approve_changes(%s)", re.findall(r"proposal (\d+)", again)[0])
+        self.assertEqual([row[1] for row in query(rules)], list(created.values()))
+        query(f"SELECT risk_alert.drop_rule('odd', rule) FROM ({rules}) r")
+
+    def test_the_note_of_a_proposal_has_the_warnings(self) -> None:
+        query("SELECT risk_alert.create_rule('odd', 'failing', '1 / card > 1')")
+        self.addCleanup(query, "SELECT risk_alert.drop_rule('odd', 'failing')")
+        report = self.suggest("--propose")
+        ((note,),) = query("SELECT note FROM risk_alert.proposals WHERE status = 'open'")
+        self.assertIn('WARNING: rule "failing" has failed', note)
+        for warning in re.findall("WARNING: .*", report):
+            self.assertIn(warning, note)
+
+    def test_a_reader_learns_at_once_that_it_may_not_propose(self) -> None:
+        query("SELECT; CREATE ROLE eve LOGIN IN ROLE risk_alert_reader")
+        report = self.suggest("--propose", "--dsn=user=eve", status=1)
+        self.assertIn("you may not propose changes", report)
+        self.assertNotIn("Choosing", report)
 
     def test_legitimate_events_are_sampled_and_too_many_frauds_refused(self) -> None:
         with patch("risk_alert_model.suggest.MOST_EVENTS", 1000):
@@ -161,6 +195,7 @@ class Suggesting(Case):
         for label, message in {
             '"Fraud" AND false': "has no frauds",
             '"Fraud" AND NULL': "has no frauds",
+            'NULLIF("Fraud", false)': "is labelled genuine",
             "id % 100 = 1": "no short condition",
             "": "has no label",
         }.items():
