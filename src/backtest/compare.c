@@ -4,7 +4,8 @@
  *
  * The period is replayed twice under one snapshot.  The first pass remembers the events that alert
  * with the present rules, so memory grows with their number.  The second pass finds which of them
- * still alert, and which others do.  Both passes count the events by decision.
+ * still alert, and which others do.  Both passes count the events by decision.  If a changed rule
+ * reads a list that has changed, a third pass counts the denials with the present lists.
  */
 #include "postgres.h"
 
@@ -14,13 +15,18 @@
 #include "utils/builtins.h"
 #include "utils/datum.h"
 #include "utils/fmgroids.h"
+#include "utils/guc.h"
 #include "utils/jsonb.h"
 #include "utils/timestamp.h"
 
 #include "backtest/kept/kept.h"
 #include "compat.h"
+#include "extension.h"
 #include "features/eval/identity.h"
 #include "features/json.h"
+#include "features/load/owner.h"
+#include "guc.h"
+#include "rules/score/unknown.h"
 
 #define DECISIONS (RA_DENY + 1)
 #define COLUMNS (6 + DECISIONS)
@@ -49,6 +55,8 @@ typedef struct Comparison
 {
 	RaBacktest	test;			/* the current pass */
 	RaDecision	decision;		/* the current event's worst one so far */
+	bool		alerts;			/* one of its results so far raises an alert */
+	TimestampTz earliest;		/* time of the first event */
 	HTAB	   *hits;			/* of the present rules */
 	List	   *in_order;		/* the same Hits, by event time */
 	RaTally		tallies[ITEMS];
@@ -64,6 +72,9 @@ static Datum fetch_change(const char *query, int nargs, Oid *types, FunctionCall
 static void use_proposed_period(FunctionCallInfo fcinfo);
 static void compare(FunctionCallInfo fcinfo, const char *stream, Datum definition, int period);
 static void warn_of_refusals(const char *stream, const RaHistory *history);
+static void warn_of_changed_lists(const Comparison *comparison, Datum definition);
+static int64 count_denied_with_present_lists(const RaBacktest *test);
+static void count_only(const RaRow *row, const RaScore *score, void *arg);
 static void run_pass(Comparison *comparison, RaReplayed count);
 static bool count_decision(Comparison *comparison, Line item, const RaScore *score);
 static Hit describe_hit(const RaBacktest *test, const RaRow *row, const RaScore *score);
@@ -171,7 +182,7 @@ static void
 compare(FunctionCallInfo fcinfo, const char *stream, Datum definition, int period)
 {
 	HASHCTL		ctl = {.keysize = offsetof(Hit, key_text), .entrysize = sizeof(Hit)};
-	Comparison	comparison = {0};
+	Comparison	comparison = {.earliest = DT_NOEND};
 	RaBacktest *test = &comparison.test;
 	RaBacktest	changed;
 	ListCell   *lc;
@@ -192,6 +203,8 @@ compare(FunctionCallInfo fcinfo, const char *stream, Datum definition, int perio
 	run_pass(&comparison, count_present);
 	*test = changed;
 	run_pass(&comparison, count_changed);
+	if (comparison.earliest != DT_NOEND && !ra_backtest_present_lists)
+		warn_of_changed_lists(&comparison, definition);
 
 	foreach(lc, comparison.in_order)
 	{
@@ -227,6 +240,64 @@ warn_of_refusals(const char *stream, const RaHistory *history)
 	ra_settings_leave(level);
 }
 
+/* Lists count as they were at each event, so a rule on a newly filled list would seem harmless */
+static void
+warn_of_changed_lists(const Comparison *comparison, Datum definition)
+{
+	Datum		args[3] = {Int32GetDatum(comparison->test.history.rs->fs.stream_id), definition,
+	TimestampTzGetDatum(comparison->earliest)};
+	int			level = ra_settings_enter();
+	RaIdentity	caller;
+	SPITupleTable *lists;
+	int64		denied;
+
+	SPI_connect();
+	ra_become(ra_owner_of(ra_extension_relid("alert")), &caller);
+	if (SPI_execute_with_args("SELECT risk_alert_internal._changed_lists($1, NULL, false, $3, $2)",
+							  3, (Oid[]) {INT4OID, JSONBOID, TIMESTAMPTZOID}, args, NULL, true,
+							  0) != SPI_OK_SELECT)
+		elog(ERROR, "could not look for changed lists");
+	lists = SPI_tuptable;
+	ra_unbecome(&caller);
+	ra_settings_leave(level);
+	denied = lists->numvals > 0 ? count_denied_with_present_lists(&comparison->test) : 0;
+	for (uint64 i = 0; i < lists->numvals; i++)
+		ereport(WARNING,
+				(errmsg("list \"%s\" has changed since the first of the compared events",
+						SPI_getvalue(lists->vals[i], lists->tupdesc, 1)),
+				 errdetail("Each event was checked against the list as it was then. With the "
+						   "present lists, the changed rules would deny %lld of the events instead "
+						   "of %lld.", (long long) denied,
+						   (long long) comparison->decided[ITEM_CHANGED][RA_DENY]),
+				 errhint("To use the present lists, compare again after: "
+						 "SET risk_alert.backtest_present_lists = on")));
+	SPI_finish();
+}
+
+/* Repeat a pass with the present lists, and without repeating its warnings */
+static int64
+count_denied_with_present_lists(const RaBacktest *test)
+{
+	Comparison	again = {.test = *test};
+	int			level = NewGUCNestLevel();
+
+	(void) set_config_option("risk_alert.backtest_present_lists", "on", PGC_USERSET, PGC_S_SESSION,
+							 GUC_ACTION_SAVE, true, 0, false);
+	(void) set_config_option("client_min_messages", "error", PGC_USERSET, PGC_S_SESSION,
+							 GUC_ACTION_SAVE, true, 0, false);
+	again.test.history.waited = count_only;
+	ra_replay(&again.test.history, NULL, count_only, &again);
+	AtEOXact_GUC(true, level);
+	return again.decided[ITEM_CHANGED][RA_DENY];
+}
+
+/* Count an event by its decision, and nothing else */
+static void
+count_only(const RaRow *row, const RaScore *score, void *arg)
+{
+	(void) count_decision(arg, ITEM_CHANGED, score);
+}
+
 static void
 run_pass(Comparison *comparison, RaReplayed count)
 {
@@ -240,21 +311,24 @@ run_pass(Comparison *comparison, RaReplayed count)
 
 /*
  * Count an event under its worst decision; rules that wait give it further results.  Returns true
- * if this is its first result that alerts.
+ * if this is its first result that alerts.  A decision that comes only from on_failure does not.
  */
 static bool
 count_decision(Comparison *comparison, Line item, const RaScore *score)
 {
-	RaDecision	before = RA_APPROVE;
+	const RaRuleSet *rs = comparison->test.history.rs;
+	bool		alerted = score->wait != 0 && comparison->alerts;
 
-	if (score->wait != 0)
+	if (score->wait == 0)
+		comparison->decision = ra_decision_or(rs, score, rs->on_failure);
+	else
 	{
-		before = comparison->decision;
-		comparison->decided[item][before]--;
+		comparison->decided[item][comparison->decision]--;
+		comparison->decision = Max(comparison->decision, score->decision);
 	}
-	comparison->decision = Max(before, score->decision);
 	comparison->decided[item][comparison->decision]++;
-	return ra_is_alert(comparison->decision) && !ra_is_alert(before);
+	comparison->alerts = alerted || ra_is_alert(score->decision);
+	return comparison->alerts && !alerted;
 }
 
 /* Describe the current event, in the memory of the row */
@@ -293,6 +367,7 @@ count_present(const RaRow *row, const RaScore *score, void *arg)
 	{
 		RaLabel		label = ra_backtest_label(test);
 
+		comparison->earliest = Min(comparison->earliest, row->time);
 		ra_tally_add(test, &comparison->tallies[ITEM_ALL], label,
 					 label == RA_FRAUD ? ra_backtest_amount(test) : (Datum) 0);
 	}

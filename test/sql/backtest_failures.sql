@@ -1,5 +1,5 @@
 --
--- Backtests warn of rules and features that fail, and of a source's label
+-- Backtests warn of rules and features that fail, of changed lists, and of a source's label
 --
 SET client_min_messages = warning;
 \set SHOW_CONTEXT never
@@ -18,12 +18,44 @@ DO $$ BEGIN
     PERFORM risk_alert.add_screen('bf_pay', decision_column => 'decision', on_failure => 'closed');
 END $$;
 
--- claim: a proposed rule that fails for the first payment of each of 5 cards names what the screen would do
-SELECT denied FROM risk_alert.backtest_changes('bf_pay',
-    $$SELECT risk_alert.create_rule('bf_pay', 'average', 'amount / earlier > 1000', decision => 'deny')$$)
- WHERE item = 'changed';
+-- claim: a proposed rule that fails for the first payment of each of 5 cards counts as the screen would decide
+\set change 'SELECT risk_alert.create_rule(''bf_pay'', ''average'', ''amount / earlier > 1000'', decision => ''deny'');'
+SELECT events, approved, denied FROM risk_alert.backtest_changes('bf_pay', :'change') WHERE item = 'changed';
+BEGIN;
+:change
+INSERT INTO bf_pay SELECT id + 20, at + interval '30 days', card, amount FROM bf_pay ORDER BY id;
+SELECT decision, count(*) FROM bf_pay WHERE id > 20 GROUP BY 1 ORDER BY 1;
+ROLLBACK;
 
--- claim: so does a feature that fails for the 5 amounts of 0, also once it has been kept
+-- claim: such an event still alerts by a rule that waits, and a rule that cannot change the decision denies none
+SELECT events, review, denied FROM risk_alert.backtest_changes('bf_pay', :'change' ||
+    $$SELECT risk_alert.create_rule('bf_pay', 'later', 'id <= 7', decision => 'review', wait => '1 minute')$$)
+ WHERE item = 'changed';
+SELECT denied FROM risk_alert.backtest_changes('bf_pay',
+    $$SELECT risk_alert.create_rule('bf_pay', 'average', 'amount / earlier > 1000', points => 1)$$) WHERE item = 'changed';
+
+-- claim: a comparison warns of a newly filled list, which has 2 of the 5 cards, if the change concerns a rule on it
+SELECT risk_alert.create_list('bf_cards'), risk_alert.list_add('bf_cards', '1'), risk_alert.list_add('bf_cards', '2');
+SELECT $$SELECT risk_alert.create_rule('bf_pay', 'listed', 'risk_alert.in_list(''bf_cards'', card)', decision => 'deny');$$
+    AS change \gset
+CREATE ROLE regress_bf_analyst IN ROLE risk_alert_analyst;
+GRANT SELECT ON bf_pay TO regress_bf_analyst;
+SET ROLE regress_bf_analyst;
+SELECT denied FROM risk_alert.backtest_changes('bf_pay', :'change') WHERE item = 'changed';
+SELECT current_setting('risk_alert.backtest_present_lists'), current_setting('client_min_messages');
+SET risk_alert.backtest_present_lists = on;
+SELECT denied FROM risk_alert.backtest_changes('bf_pay', :'change') WHERE item = 'changed';
+RESET risk_alert.backtest_present_lists;
+RESET ROLE;
+:change
+SELECT denied FROM risk_alert.backtest_changes('bf_pay', $$SELECT risk_alert.create_rule('bf_pay', 'large', 'amount > 9')$$)
+ WHERE item = 'changed';
+SELECT risk_alert.keep_features('bf_pay', 'all');
+SELECT denied FROM risk_alert.backtest_changes('bf_pay', $$SELECT risk_alert.alter_rule('bf_pay', 'listed', points => 5)$$,
+                                               kept => 'all') WHERE item = 'changed';
+SELECT risk_alert.drop_rule('bf_pay', 'listed'), risk_alert.drop_list('bf_cards');
+
+-- claim: a feature that fails for the 5 amounts of 0 causes a warning, also once it has been kept
 SELECT risk_alert.create_feature('bf_pay', 'inverse', 'card', 'max(12 / amount)', '1 minute');
 SELECT fired, errors FROM risk_alert.rule_impact('bf_pay', 'inverse > 0');
 SELECT risk_alert.keep_features('bf_pay', 'all');
@@ -51,3 +83,4 @@ SELECT fired FROM risk_alert.rule_impact('bf_transfer', 'early > 0');
 SELECT risk_alert.unwatch('bf_transfer'), risk_alert.unwatch('bf_pay');
 DROP TABLE bf_pay, bf_transfer;
 DROP FUNCTION bf_gross, bf_fee;
+DROP ROLE regress_bf_analyst;

@@ -11,8 +11,10 @@ COMMENT ON FUNCTION risk_alert.rescan(text, text, timestamptz, text[]) IS
     'See doc/rescan.md';
 REVOKE ALL ON FUNCTION risk_alert.rescan(text, text, timestamptz, text[]) FROM PUBLIC;
 
--- An expression that computes the name of its list may use any list
-CREATE FUNCTION risk_alert_internal._changed_lists(stream int, rule_ids int[], with_models bool, since timestamptz)
+-- The rules are those with these IDs, or those that the definition "wanted" adds or alters.  An expression that
+-- computes the name of its list may use any list.
+CREATE FUNCTION risk_alert_internal._changed_lists(stream int, rule_ids int[], with_models bool, since timestamptz,
+                                                   wanted jsonb DEFAULT NULL)
     RETURNS SETOF text
     LANGUAGE plpgsql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -21,9 +23,20 @@ DECLARE
     used jsonb := jsonb_build_object(
         'rules', (SELECT jsonb_agg(r) FROM risk_alert.rule r WHERE r.rule_id = ANY (rule_ids)),
         'models', CASE WHEN with_models THEN risk_alert_internal._definition(stream) -> 'models' END);
-    names text[] := risk_alert_internal._lists_of(used);
-    computes bool := used::text ~ 'risk_alert[.]in_list[(][^'']';
+    present jsonb;
+    names text[];
+    computes bool;
 BEGIN
+    IF wanted IS NOT NULL THEN
+        present := risk_alert_internal._definition(stream);
+        SELECT jsonb_build_object('rules', jsonb_agg(r)) INTO used FROM jsonb_array_elements(wanted -> 'rules') r
+         WHERE r NOT IN (SELECT jsonb_array_elements(present -> 'rules'));
+        SELECT used || jsonb_build_object('models', jsonb_agg(m)) INTO used
+          FROM jsonb_array_elements(wanted -> 'models') m
+         WHERE m NOT IN (SELECT jsonb_array_elements(present -> 'models')) OR strpos(used::text, m ->> 'name') > 0;
+    END IF;
+    names := risk_alert_internal._lists_of(used);
+    computes := used::text ~ 'risk_alert[.]in_list[(][^'']';
     RETURN QUERY
         SELECT l.name::text FROM risk_alert.list l
          WHERE CASE WHEN computes OR l.name = ANY (names)
@@ -32,6 +45,6 @@ BEGIN
          ORDER BY 1;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._changed_lists(int, int[], bool, timestamptz) IS
+COMMENT ON FUNCTION risk_alert_internal._changed_lists(int, int[], bool, timestamptz, jsonb) IS
     'internal: the lists that some rules of a stream use, and whose values have changed since a time';
-REVOKE ALL ON FUNCTION risk_alert_internal._changed_lists(int, int[], bool, timestamptz) FROM PUBLIC;
+REVOKE ALL ON FUNCTION risk_alert_internal._changed_lists(int, int[], bool, timestamptz, jsonb) FROM PUBLIC;
