@@ -17,10 +17,12 @@ FROM risk_alert.proposals WHERE proposal_id = $1;
 SELECT * FROM risk_alert.proposal_diff($1);
 
 -- route: slow backtest_proposal(proposal_id, from_time, to_time)
-SELECT * FROM risk_alert.backtest_proposal($1, from_time => $2, to_time => $3);
+SELECT *, (SELECT s.version FROM risk_alert.proposals p JOIN risk_alert.streams s USING (stream)
+           WHERE p.proposal_id = $1::bigint) AS version
+FROM risk_alert.backtest_proposal($1::bigint, from_time => $2, to_time => $3);
 
--- route: write approve(proposal_id)
-SELECT risk_alert.approve_changes($1) AS version;
+-- route: write approve(proposal_id, if_version)
+SELECT risk_alert.approve_changes($1, if_version => $2) AS version;
 
 -- route: write reject(proposal_id, reason)
 SELECT risk_alert.reject_changes($1, $2);

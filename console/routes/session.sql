@@ -21,8 +21,8 @@ SELECT s.stream, s.table_name, s.key, s.event_time, s.review_at, s.deny_at, s.ve
                 WHERE format('%I.%I', n.nspname, c.relname) = s.table_name
                   AND has_any_column_privilege(c.oid, 'SELECT')) AS readable,
        least((SELECT t.last_event_time FROM risk_alert.stat_streams t
-               WHERE t.stream = s.stream AND isfinite(t.last_event_time)),
-             now() - COALESCE(s.label_delay, '0'))::date AS labelled_until,
+               WHERE t.stream = s.stream AND isfinite(t.last_event_time))::date,
+             COALESCE((now() - s.label_delay)::date - 1, current_date)) AS labelled_until,
        current_date AS today
 FROM risk_alert.streams s
 ORDER BY s.rules DESC, s.stream;

@@ -29,11 +29,13 @@ SELECT 'list', list, 'list', NULL, NULL FROM risk_alert.stat_lists;
 SELECT events FROM risk_alert.rule_impact($1, $2, 'infinity', 'infinity');
 
 -- Each user has one set of kept features for a stream.  New payments would make it stale at once, so its period ends
--- at the present, or on a busy stream before the payments that are still being committed.
--- route: keep keep_features(stream, from_time, to_time, anew)
+-- at the present, or on a busy stream before the payments that are still being committed, but after the alert in view.
+-- route: keep keep_features(stream, from_time, to_time, anew, alert_id)
 SELECT w.kept, w.to_time
 FROM (SELECT 'workbench of ' || current_user AS kept,
-             least($3::timestamptz, (SELECT now() - CASE WHEN processed > 10000 THEN interval '10 s' ELSE '0' END
+             least($3::timestamptz, (SELECT greatest(now() - CASE WHEN processed > 10000 THEN interval '10 s' ELSE '0' END,
+                                                     (SELECT a.last_event_time + interval '1 microsecond'
+                                                      FROM risk_alert.alerts a WHERE a.alert_id = $5::bigint))
                                      FROM risk_alert.stat_streams
                                      WHERE stream = $1::text AND (last_event_time > now()) IS NOT TRUE)) AS to_time) w
 WHERE CASE WHEN $4::bool IS NOT TRUE AND (SELECT k.stale IS NULL FROM risk_alert.kept_features k

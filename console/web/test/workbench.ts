@@ -144,6 +144,37 @@ await run({
     sql('GRANT EXECUTE ON FUNCTION risk_alert.keep_features TO risk_alert_analyst');
   },
 
+  'a try that is repeated is computed again, with its curve, and alerts without a label are counted': async () => {
+    const readout = () => ann.locator('.readout dd').allInnerTexts();
+    const unlabelled = () => ann.getByRole('row', { name: 'without a label' }).locator('td').nth(2).innerText();
+
+    sql(`ALTER TABLE payments ALTER is_fraud DROP NOT NULL;
+         UPDATE payments SET is_fraud = NULL WHERE NOT is_fraud`);
+    for (const points of ['64', '61']) {
+      const answer = ann.waitForResponse('**/backtest_rule');
+
+      await ann.getByLabel('Points').fill(points);
+      await answer;
+      await eventually(unlabelled, sql('SELECT count(*) FROM payments WHERE amount > 240 AND is_fraud IS NULL'));
+    }
+    await eventually(async () => (await readout())[2], '100.0%');
+    sql('UPDATE payments SET is_fraud = false WHERE is_fraud IS NULL');
+  },
+
+  'a workbench that is opened anew has the newest events, and says where they end': async () => {
+    await ann.reload();
+    await eventually(() => figures(ann), [expectedFor(200), expectedFor(240)]);
+    await ann.getByRole('link', { name: 'Approvals' }).click();
+    await ann.getByText('No proposals yet').waitFor();
+    sql("INSERT INTO payments (card_id, shop, amount) VALUES (77, 'shop 1', 1); SELECT risk_alert.drain('3 minutes')");
+    await ann.goBack();
+    await eventually(() => figures(ann), [expectedFor(200), expectedFor(240)]);
+
+    const end = await panel(ann, 'Backtest').locator('header time').getAttribute('datetime');
+
+    assert.equal(sql(`SELECT '${end}' BETWEEN max(paid_at) AND now() FROM payments`), 't');
+  },
+
   'the analyst proposes the change, and cannot approve it': async () => {
     const before = savedCondition();
 
@@ -162,10 +193,34 @@ await run({
     await eventually(() => figures(ada), [expectedFor(200), expectedFor(240)]);
     assert.equal(await ada.getByLabel('First day of the backtest').inputValue(), firstDay);
     await panel(ada, 'Backtest').getByText('on the period that ann chose').waitFor();
+  },
+
+  'an approval is refused if the rules have changed since the backtest, which is then computed again': async () => {
+    const denyAt = (score: number) => {
+      const id = sql(
+        `SELECT risk_alert.propose_changes('payments', $$SELECT risk_alert.alter_stream('payments', deny_at => ${score})$$)`,
+        'ada',
+      );
+
+      sql(`SELECT risk_alert.approve_changes(${id})`);
+    };
+    const before = Number(sql('SELECT deny_at FROM risk_alert.streams'));
+    const dialog = ada.getByRole('dialog');
+
+    await button(ada, 'Approve').click();
+    denyAt(60);
+    await button(dialog, 'Approve').click();
+    await dialog.getByText('have changed since version').waitFor();
+    await button(dialog, 'Cancel').click();
+    await eventually(() => figures(ada), [expectedFor(200, 'true'), expectedFor(240, 'true')]);
     await button(ada, 'Approve').click();
     await submitDialog(ada, 'Approve');
+    denyAt(before);
     assert.match(savedCondition(), /^\(?amount > \(240\)::numeric\)?$/);
-    assert.equal(sql('SELECT proposed_by, decided_by, status FROM risk_alert.proposals'), 'ann|ada|approved');
+    assert.equal(
+      sql('SELECT proposed_by, decided_by, status FROM risk_alert.proposals WHERE proposal_id = 1'),
+      'ann|ada|approved',
+    );
   },
 
   'going back to an earlier version is proposed too, and can be rejected with a reason': async () => {
@@ -224,6 +279,40 @@ await run({
     sql('UPDATE payments SET is_fraud = true WHERE card_id <= 3 AND payment_id > 960');
     await ada.getByRole('link', { name: 'Overview' }).click();
     await eventually(async () => (await ada.locator('.totals strong').allInnerTexts()).slice(0, 4), totals);
+  },
+
+  'a failing condition is reported by the curve, the backtest and the approval': async () => {
+    const failing = sql('SELECT count(*) FROM payments WHERE card_id = 1');
+
+    await ann.goto(`/workbench?rule=large&condition=${encodeURIComponent('amount / (card_id - 1) > 20')}`);
+    await panel(ann, 'Threshold').getByText(`the condition fails for ${failing} events`).waitFor();
+    await panel(ann, 'Backtest').getByText(`has failed ${failing} times`).first().waitFor();
+    await button(ann, 'Propose').click();
+    await submitDialog(ann, 'Propose', { Why: 'divides' });
+    await ann.getByRole('article').getByText(`has failed ${failing} times`).first().waitFor();
+  },
+
+  'on a busy stream, the period includes the alert that the analyst came from': async () => {
+    sql(`INSERT INTO payments (card_id, shop, amount, paid_at)
+         SELECT 100 + n, n, 1, now() - interval '1 minute' FROM generate_series(1, 10000) n;
+         INSERT INTO payments (card_id, shop, amount) VALUES (99, 'shop 1', 333);
+         SELECT risk_alert.drain('3 minutes')`);
+    await ann.goto(`/workbench?rule=large&alert=${sql('SELECT max(alert_id) FROM risk_alert.alerts')}`);
+    await panel(ann, 'Backtest')
+      .getByText(`${sql("SELECT to_char(count(*), 'FM99,999') FROM payments")} events in`)
+      .waitFor();
+  },
+
+  'a rule that waits has no curve, and the period ends before labels are unknown': async () => {
+    sql(`SELECT risk_alert.create_rule('payments', 'alone', 'amount < 9 AND shop_count_1h = 1', wait => '10 minutes');
+         SELECT risk_alert.alter_stream('payments', label_delay => '2 days')`);
+    await ann.goto('/workbench?rule=alone');
+    await ann.getByText('no curve for a rule that waits').waitFor();
+    assert.equal(await ann.locator('.readout').count(), 0);
+    await eventually(
+      async () => (await ann.getByLabel('Last day of the backtest').inputValue()) === sql('SELECT current_date - 3'),
+      true,
+    );
   },
 
   'the readable form of a condition means what the stored form means': checkConditions,

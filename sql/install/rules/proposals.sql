@@ -268,7 +268,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._proposed_rule_set(bigint) IS
     'internal: the definition that approving an open proposal would now give';
 
-CREATE FUNCTION risk_alert_internal._approve_changes(id bigint, ticket bigint) RETURNS bigint
+CREATE FUNCTION risk_alert_internal._approve_changes(id bigint, if_version bigint, ticket bigint) RETURNS bigint
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
 AS $$
@@ -290,6 +290,13 @@ BEGIN
             MESSAGE = format('proposal %s must be approved by somebody else', id),
             DETAIL = format('%s has proposed it.', p.proposed_login);
     END IF;
+    SELECT * INTO s FROM risk_alert.stream t WHERE t.name = p.stream FOR UPDATE;
+    IF s.version <> if_version THEN
+        RAISE object_not_in_prerequisite_state USING
+            MESSAGE = format('the rules of stream "%s" have changed since version %s', p.stream, if_version),
+            DETAIL = format('Version %s is in effect. Read the proposal''s backtest again before you approve it.', s.version),
+            HINT = format('SELECT * FROM risk_alert.backtest_proposal(%s)', id);
+    END IF;
     s := risk_alert_internal._begin_approved(p.stream, proposer);
     before := risk_alert_internal._definition(s.stream_id);
     wanted := (risk_alert_internal._proposed_rule_set(id)).definition;
@@ -310,14 +317,15 @@ BEGIN
     RETURN new_version;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._approve_changes(bigint, bigint) IS 'internal: see approve_changes()';
+COMMENT ON FUNCTION risk_alert_internal._approve_changes(bigint, bigint, bigint) IS 'internal: see approve_changes()';
 
-CREATE FUNCTION risk_alert.approve_changes(proposal_id bigint) RETURNS bigint
+CREATE FUNCTION risk_alert.approve_changes(proposal_id bigint, if_version bigint DEFAULT NULL) RETURNS bigint
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN risk_alert_internal._approve_changes(proposal_id, risk_alert_internal._ticket());
-COMMENT ON FUNCTION risk_alert.approve_changes(bigint) IS
-    'approves another role''s proposal and applies its changes to the current rule set; returns the new version';
-REVOKE ALL ON FUNCTION risk_alert.approve_changes(bigint) FROM PUBLIC;
+    RETURN risk_alert_internal._approve_changes(proposal_id, if_version, risk_alert_internal._ticket());
+COMMENT ON FUNCTION risk_alert.approve_changes(bigint, bigint) IS
+    'approves another role''s proposal and applies its changes to the current rule set; returns the new version. With '
+    'if_version, it is refused unless that is the stream''s version';
+REVOKE ALL ON FUNCTION risk_alert.approve_changes(bigint, bigint) FROM PUBLIC;
 
 -- Analysts can withdraw their own proposals.
 CREATE FUNCTION risk_alert_internal._reject_changes(id bigint, why text, ticket bigint) RETURNS void

@@ -87,7 +87,7 @@ export interface SlowQuery<Row = unknown> {
 
 /**
  * Runs a slow route once for each set of parameters and each `version` of what it depends on.  The statement is
- * cancelled in the server when the parameters change or the component goes away.
+ * cancelled in the server when the parameters change or the component goes away, and its result is forgotten then.
  */
 export function useSlowRoute<R extends Route>(route: R, params: Params | null, version = ''): SlowQuery<Rows[R]> {
   const queryKey = ['slow', route, params, version];
@@ -99,6 +99,7 @@ export function useSlowRoute<R extends Route>(route: R, params: Params | null, v
     queryFn: ({ signal }) => callSlow(route, params ?? {}, signal),
     enabled: params !== null && !cancelled,
     staleTime: 60_000,
+    gcTime: 0,
     refetchOnWindowFocus: false,
     refetchOnReconnect: false,
     placeholderData: params === null ? undefined : keepPreviousData,

@@ -213,6 +213,7 @@ export interface Variant {
   fired: Num;
   precision: Num | null;
   recall: Num | null;
+  errors: Num;
 }
 
 export interface PackColumn {
@@ -365,7 +366,7 @@ export interface Rows {
   open_proposals: { proposals: Num };
   proposal: Proposal;
   proposal_diff: Difference;
-  backtest_proposal: Comparison;
+  backtest_proposal: Comparison & { version: Num };
   approve: { version: Num };
   reject: unknown;
 

@@ -1,7 +1,8 @@
 // Proposals on the left, and the chosen one with its difference and backtest on the right.
 
+import { useEffect, useState } from 'react';
 import { RULE_ROUTES, useRoute, useSlowRoute } from '../api/queries';
-import type { Proposal, ProposalSummary, Stream } from '../api/rows';
+import type { Num, Proposal, ProposalSummary, Stream } from '../api/rows';
 import { cannotRead, useStream, useViewer } from '../api/viewer';
 import { useFirstChoice } from '../lib/hooks';
 import { Link, navigate, url, useParams, useTitle } from '../lib/router';
@@ -18,7 +19,14 @@ import { Examples, Figures, PeriodFields, proposedPeriod, usePeriod } from './wo
 
 const POLL = { poll: 15_000 };
 
-function ProposalBacktest({ proposal, stream }: { proposal: Proposal; stream: Stream }) {
+interface BacktestProps {
+  proposal: Proposal;
+  stream: Stream;
+  /** Is told the version of the rules that the figures in view belong to */
+  onShow: (version?: Num) => void;
+}
+
+function ProposalBacktest({ proposal, stream, onShow }: BacktestProps) {
   const { from, to } = useParams();
   const own = usePeriod(stream);
   const proposed = from || to ? undefined : proposedPeriod(proposal, stream);
@@ -29,7 +37,9 @@ function ProposalBacktest({ proposal, stream }: { proposal: Proposal; stream: St
     denied ? null : { proposal_id: proposal.proposal_id, ...period.params },
     stream.version,
   );
+  const shown = backtest.cancelled ? undefined : backtest.query.data?.rows[0]?.version;
 
+  useEffect(() => onShow(shown), [onShow, shown]);
   return (
     <>
       <Panel
@@ -58,7 +68,7 @@ function ProposalBacktest({ proposal, stream }: { proposal: Proposal; stream: St
 const statusOf = ({ status, proposed_by, decided_by }: ProposalSummary) =>
   status === 'rejected' && decided_by === proposed_by ? 'withdrawn' : status;
 
-function Decision({ proposal }: { proposal: Proposal }) {
+function Decision({ proposal, version }: { proposal: Proposal; version?: Num }) {
   const { admin, analyst, user } = useViewer();
   const { proposal_id } = proposal;
   const own = proposal.proposed_by === user;
@@ -82,7 +92,7 @@ function Decision({ proposal }: { proposal: Proposal }) {
               onSubmit={() =>
                 perform(
                   'approve',
-                  { proposal_id },
+                  { proposal_id, if_version: version },
                   RULE_ROUTES,
                   (row) => `Approved. Version ${row?.version} is in effect.`,
                 )
@@ -130,6 +140,7 @@ function Details({ proposal }: { proposal: Proposal }) {
   const { proposal_id, version } = proposal;
   const status = statusOf(proposal);
   const stream = useStream(proposal.stream);
+  const [shown, setShown] = useState<Num>();
   const diff = useRoute('proposal_diff', { proposal_id });
   const rules = url('/rules', { stream: proposal.stream, tab: 'versions', version });
 
@@ -148,7 +159,7 @@ function Details({ proposal }: { proposal: Proposal }) {
             <Time at={proposal.proposed_at} />
           </p>
         </div>
-        {status === 'open' && <Decision proposal={proposal} />}
+        {status === 'open' && <Decision proposal={proposal} version={shown ?? stream?.version} />}
       </header>
       <div className="body stack">
         {status === 'open' && proposal.conflict && (
@@ -178,7 +189,9 @@ function Details({ proposal }: { proposal: Proposal }) {
             </p>
           </details>
         </Panel>
-        {status === 'open' && !proposal.conflict && stream && <ProposalBacktest proposal={proposal} stream={stream} />}
+        {status === 'open' && !proposal.conflict && stream && (
+          <ProposalBacktest proposal={proposal} stream={stream} onShow={setShown} />
+        )}
       </div>
     </article>
   );
@@ -189,6 +202,7 @@ export function ApprovalsPage({ id }: { id?: string }) {
 
   const chosen = useRoute('proposal', id ? { proposal_id: id } : null, POLL);
 
+  useRoute('streams', {}, POLL);
   useTitle('Approvals');
   useFirstChoice(id, proposals.data?.rows[0]?.proposal_id, (first) => navigate(`/approvals/${first}`, true));
   return (

@@ -81,6 +81,8 @@ interface Measure {
 }
 
 const points = (difference: number) => `${decimal(100 * difference)} pt`;
+const unlabelled = ({ events, frauds, legitimate }: Comparison) =>
+  frauds === null ? 0 : Number(events) - Number(frauds) - Number(legitimate);
 
 export function Figures({ rows, stream, period }: { rows: Comparison[]; stream: Stream; period: Period }) {
   const [all, present, changed] = ['all', 'present', 'changed'].map((item) => rows.find((row) => row.item === item));
@@ -97,6 +99,11 @@ export function Figures({ rows, stream, period }: { rows: Comparison[]; stream: 
     { name: 'Alerting events', of: (row) => row.events, format: count },
     { name: 'Alerting events a day', of: (row) => ratio(row.events, period.days), format: decimal },
     { name: 'False alerts', of: (row) => row.legitimate, format: count, better: 'less' },
+    {
+      name: 'Alerts without a label',
+      of: (row) => (unlabelled(present) || unlabelled(changed) ? unlabelled(row) : null),
+      format: count,
+    },
     { name: 'Frauds caught', of: (row) => row.frauds, format: count, better: 'more' },
     { name: 'Money caught', of: (row) => row.fraud_amount, format: money, better: 'more' },
     {
@@ -135,6 +142,7 @@ export function Figures({ rows, stream, period }: { rows: Comparison[]; stream: 
         {all.frauds !== null && `, with ${plural(all.frauds, 'fraud')}`}
         {all.fraud_amount !== null && ` worth ${money(all.fraud_amount)}`}. Events are counted before they are folded
         into alerts.
+        {unlabelled(all) > 0 && ` Precision and recall leave out ${plural(unlabelled(all), 'event')} without a label.`}
         {stream.label_delay && ` Frauds are known after ${intervalText(stream.label_delay)}.`}
       </p>
       {stream.label === null && (

@@ -4,10 +4,10 @@ import { useState } from 'react';
 import { useSlowRoute } from '../../api/queries';
 import type { Stream, Variant } from '../../api/rows';
 import { candidates, type Threshold, thresholds } from '../../lib/condition';
-import { compact, count, percent } from '../../lib/format';
+import { compact, count, percent, plural } from '../../lib/format';
 import { axis, Chart, type Colour } from '../../ui/Chart';
 import { Select } from '../../ui/controls';
-import { Empty } from '../../ui/messages';
+import { Callout, Empty } from '../../ui/messages';
 import { Panel, Running, SlowRows } from '../../ui/Panel';
 import type { Kept } from './kept';
 
@@ -22,6 +22,10 @@ interface Props {
   outdated: boolean;
   /** True while the first backtest runs, which the analyst wants to see before the curve */
   waiting: boolean;
+  /** Changes when the rules or the data do */
+  version: string;
+  /** True if the rule has a `wait`, which rule_variants() does not know of */
+  waits: boolean;
   onChange: (condition: string) => void;
 }
 
@@ -87,7 +91,7 @@ function Curve({
   );
 }
 
-export function Tuner({ stream, params, condition, original, outdated, waiting, onChange }: Props) {
+export function Tuner({ stream, params, condition, original, outdated, waiting, version, waits, onChange }: Props) {
   const found = thresholds(condition);
   const [index, setIndex] = useState<number>();
   const at = Math.min(index ?? Infinity, found.length - 1);
@@ -107,8 +111,8 @@ export function Tuner({ stream, params, condition, original, outdated, waiting, 
   const conditions = values.map((value) => `${scale?.of.before}${value}${scale?.of.after}`);
   const curve = useSlowRoute(
     'rule_variants',
-    threshold && scale && params && !waiting ? { stream: stream.stream, conditions, ...params } : null,
-    stream.version,
+    threshold && scale && params && !waiting && !waits ? { stream: stream.stream, conditions, ...params } : null,
+    version,
   );
   const rows = conditions.map((text) => curve.query.data?.rows.find((row) => row.condition === text));
   const position = values.indexOf(threshold?.value ?? '');
@@ -141,11 +145,18 @@ export function Tuner({ stream, params, condition, original, outdated, waiting, 
         </>
       }
     >
-      <div className="curve">
-        <SlowRows of={curve} outdated={outdated}>
-          {() => <Curve values={values} rows={rows} chosen={threshold.value} saved={saved?.value} />}
-        </SlowRows>
-      </div>
+      {chosen && chosen.errors !== '0' && (
+        <Callout tone="warning">At this value, the condition fails for {plural(chosen.errors, 'event')}.</Callout>
+      )}
+      {waits ? (
+        <Empty>There is no curve for a rule that waits. Move the slider, and read the backtest.</Empty>
+      ) : (
+        <div className="curve">
+          <SlowRows of={curve} outdated={outdated}>
+            {() => <Curve values={values} rows={rows} chosen={threshold.value} saved={saved?.value} />}
+          </SlowRows>
+        </div>
+      )}
       <div className="slider">
         <input
           type="range"
@@ -158,24 +169,26 @@ export function Tuner({ stream, params, condition, original, outdated, waiting, 
           onChange={(event) => onChange(conditions[Number(event.target.value)] ?? condition)}
         />
       </div>
-      <dl className="readout">
-        <div>
-          <dt>Value</dt>
-          <dd>{threshold.value}</dd>
-        </div>
-        <div>
-          <dt>Fires for</dt>
-          <dd>{count(chosen?.fired)}</dd>
-        </div>
-        <div>
-          <dt>Precision</dt>
-          <dd>{percent(chosen?.precision)}</dd>
-        </div>
-        <div>
-          <dt>Recall</dt>
-          <dd>{percent(chosen?.recall)}</dd>
-        </div>
-      </dl>
+      {!waits && (
+        <dl className="readout">
+          <div>
+            <dt>Value</dt>
+            <dd>{threshold.value}</dd>
+          </div>
+          <div>
+            <dt>Fires for</dt>
+            <dd>{count(chosen?.fired)}</dd>
+          </div>
+          <div>
+            <dt>Precision</dt>
+            <dd>{percent(chosen?.precision)}</dd>
+          </div>
+          <div>
+            <dt>Recall</dt>
+            <dd>{percent(chosen?.recall)}</dd>
+          </div>
+        </dl>
+      )}
     </Panel>
   );
 }

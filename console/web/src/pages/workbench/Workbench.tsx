@@ -1,7 +1,7 @@
 // Edit a rule on the left, and see on the right what that would have done to past events.
 
-import { lazy, Suspense, useMemo } from 'react';
-import { useRoute, useSlowRoute } from '../../api/queries';
+import { lazy, Suspense, useEffect, useMemo, useState } from 'react';
+import { refresh, useRoute, useSlowRoute } from '../../api/queries';
 import type { Rule, Stream, Word } from '../../api/rows';
 import { cannotPropose, cannotRead, useViewer } from '../../api/viewer';
 import { readable, thresholds } from '../../lib/condition';
@@ -14,6 +14,7 @@ import { Page, StreamSelect, WithStream } from '../../ui/Page';
 import { Panel, Rows, Running, SlowRows } from '../../ui/Panel';
 import { integerNames } from '../../ui/Sql';
 import { Table } from '../../ui/Table';
+import { Time } from '../../ui/values';
 import { Examples, Figures, PeriodFields, usePeriod } from './Backtest';
 import { changesOf, type Draft, meaningOf, NEW_RULE, problemOf, useCheck, useDraft } from './draft';
 import { useKept } from './kept';
@@ -138,6 +139,16 @@ function Bench({ stream, rules, rule, words }: { stream: Stream; rules: Rule[]; 
         },
     stream.version,
   );
+
+  // If a try finds other events, labels or present figures than the one before, the rest of the page follows.
+  const [baseline, setBaseline] = useState('');
+  const found = backtest.query.data?.rows.filter(({ item }) => item === 'all' || item === 'present');
+  const version = `${stream.version} ${baseline}`;
+
+  if (found && JSON.stringify(found) !== baseline) setBaseline(JSON.stringify(found));
+  useEffect(() => void refresh(['streams', 'rules', 'vocabulary']), [version]);
+  useRoute('streams', {}, { poll: 15_000 });
+
   const set: typeof setField = (...change) => {
     kept.renew(backtest);
     setField(...change);
@@ -218,12 +229,21 @@ function Bench({ stream, rules, rule, words }: { stream: Stream; rules: Rule[]; 
             original={saved.condition}
             outdated={!sliding}
             waiting={backtest.query.isLoading}
+            version={version}
+            waits={Boolean(rule?.wait)}
             onChange={(text) => set('condition', text)}
           />
         </div>
         <div className="stack">
           <Panel
             title="Backtest"
+            note={
+              kept.params?.kept && (
+                <>
+                  until <Time at={kept.params.to_time} />
+                </>
+              )
+            }
             sql={[backtest.query]}
             tools={
               <>

@@ -3,6 +3,7 @@
 import { useState } from 'react';
 import { type SlowQuery, useSlowRoute } from '../../api/queries';
 import type { Stream } from '../../api/rows';
+import { useParams } from '../../lib/router';
 import type { Period } from './Backtest';
 
 export interface Kept {
@@ -14,6 +15,7 @@ export interface Kept {
 }
 
 export function useKept(stream: Stream, period: Period, wanted: boolean): Kept {
+  const { alert } = useParams();
   const [renewals, setRenewals] = useState(0);
   const [started, setStarted] = useState(false);
 
@@ -22,7 +24,7 @@ export function useKept(stream: Stream, period: Period, wanted: boolean): Kept {
 
   const slow = useSlowRoute(
     'keep_features',
-    started ? { stream: stream.stream, ...period.params, anew: renewals > 0 } : null,
+    started ? { stream: stream.stream, ...period.params, anew: renewals > 0, alert_id: alert } : null,
     `${stream.version} ${renewals}`,
   );
   const { data, isError, isFetching, isPlaceholderData, isStale } = slow.query;
