@@ -13,6 +13,7 @@
  */
 #include "postgres.h"
 
+#include "nodes/value.h"
 #include "utils/lsyscache.h"
 
 #include "backtest/late_references.h"
