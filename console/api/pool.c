@@ -364,15 +364,16 @@ await_result(Call *call)
 
 /*
  * Cancel a request that has waited for a lock for half the time between checks, if it is a batch or
- * others wait for its connection.  The signal is sent while this thread still has the connection,
- * so it cannot hit another request.  If it comes too late, the request just succeeds.
+ * others wait for its connection.  Batches that wait for the connections of batches do not count,
+ * since they would only wait for the same lock.  The signal is sent while this thread still has the
+ * connection, so it cannot hit another request.  If it is late, the request succeeds or gets 503.
  */
 static void
 give_way(Call *call, int check_ms)
 {
 	static atomic_bool logged;
 	Call		cancel = {.deadline = call->deadline};
-	bool		needed = for_requests.queued > 0 || (call->batch && for_batches.queued > 0);
+	bool		needed = for_requests.queued > 0;
 	char		pid[16];
 	char		waited[16];
 	PGresult   *result = NULL;

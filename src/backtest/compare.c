@@ -108,7 +108,7 @@ ra_backtest_proposal(PG_FUNCTION_ARGS)
 {
 	char	   *stream;
 	Datum		definition = fetch_change("SELECT *"
-										  " FROM risk_alert_internal._proposed_rule_set($1)",
+										  " FROM risk_alert_internal._proposed_rule_set($1, true)",
 										  1, (Oid[]) {INT8OID}, fcinfo, &stream);
 
 	if (PG_ARGISNULL(1) && PG_ARGISNULL(2))

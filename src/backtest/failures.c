@@ -31,7 +31,8 @@ struct RaFailures
 {
 	List	   *failed;
 	RaFailures *outer;			/* of a backtest whose rule has started this one */
-	void		(*outer_hook) (const RaFeatureSet *fs, RaExpression *expr, const RaFailure *failure);
+	void		(*outer_hook) (const RaFeatureSet *fs, RaExpression *expr,
+							   const RaFailure *failure);
 };
 
 static RaFailures *current = NULL;

@@ -194,9 +194,11 @@ report_label(const RaFeatureSet *fs)
 	{
 		const RaEntity *entity = &fs->entities[fs->lookups[feature->lookup].entity];
 		const RaMeasure *measure = &entity->measures[feature->measure];
+		Bitmapset  *read = bms_union(measure->columns, measure->packs);
 
-		if ((double) entity->delay < delay &&
-			(bms_overlap(measure->columns, columns) || bms_overlap(measure->packs, columns)))
+		if (feature->since >= 0)
+			read = bms_add_members(read, entity->measures[feature->since].columns);
+		if ((double) entity->delay < delay && bms_overlap(read, columns))
 			ereport(WARNING,
 					(errmsg("feature \"%s\" reads the label of stream \"%s\" before it is known",
 							feature->name, fs->name),

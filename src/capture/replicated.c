@@ -188,9 +188,10 @@ ra_confirm(PG_FUNCTION_ARGS)
 }
 
 /*
- * Return the new row of a replicated UPDATE.  If the row was reserved, the named times are
- * protected, except in the primary key, by which later changes find the row.  So are the values
- * that the result lists.  A row was reserved if a named column that is no time has a value.
+ * Return the new row of a replicated UPDATE.  If the row was reserved, a named timestamptz can only
+ * advance, and other named times keep their value, except in the primary key, by which later
+ * changes find the row.  The values that the result lists cannot become NULL.  A row was reserved
+ * if a named column that is no time has a value.
  */
 static HeapTuple
 keep_decided(const TriggerData *call)
@@ -306,8 +307,9 @@ write_update(Relation rel, const Trigger *trigger)
 									 psprintf("($1).%s", name), att->atttypid);
 		}
 		else if (!kept && named > 0 && getBaseType(att->atttypid) == TIMESTAMPTZOID)
-			appendStringInfo(changes, ", %s = GREATEST(%s, LEAST(($1).%s,"
-							 " pg_catalog.clock_timestamp()))", name, name, name);
+			appendStringInfo(changes, ", %1$s = CASE WHEN ($1).%1$s IS NULL THEN %1$s ELSE"
+							 " GREATEST(%1$s, LEAST(($1).%1$s, pg_catalog.clock_timestamp())) END",
+							 name);
 		else if (!kept && named < 0)
 		{
 			appendStringInfo(changes, ", %s = COALESCE(($1).%s, %s)", name, name, name);

@@ -108,8 +108,9 @@ ra_screen_entities(RaRuleSet *rs, const RaRow *row, const List *chosen, bool pen
 }
 
 /*
- * The row that reaches an owner last gets the points of that owner's rules.  So only a row that has
- * such points, or may have lost a bonus, can be one that a single server would deny.
+ * Only if the rules that can deny read several shared entities, and one of those on a shared entity
+ * has fired or has negative points.  The row that reaches an owner last gets the points of that
+ * owner's rules, so of simultaneous rows, the one that a single server would deny meets this test.
  */
 bool
 ra_screen_sums_owners(RaRuleSet *rs, const RaScore *score)

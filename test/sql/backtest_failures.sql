@@ -73,14 +73,24 @@ SELECT stale FROM risk_alert.kept_features WHERE stream = 'bf_pay';
 CREATE OR REPLACE FUNCTION bf_fee() RETURNS int IMMUTABLE RETURN 2;
 SELECT stale FROM risk_alert.kept_features WHERE stream = 'bf_pay';
 
+-- claim: likewise if it is the match of a reference that calls them
+SELECT risk_alert.drop_feature('bf_pay', 'gross');
+CREATE TABLE bf_weight (gross int PRIMARY KEY, weight int);
+SELECT risk_alert.create_reference('bf_pay', 'w', 'bf_weight', 'w.gross = bf_gross(event.amount)');
+SELECT risk_alert.create_feature('bf_pay', 'weights', 'card', 'sum(w.weight)', '1 minute');
+SELECT risk_alert.keep_features('bf_pay', 'all');
+CREATE OR REPLACE FUNCTION bf_fee() RETURNS int IMMUTABLE RETURN 3;
+SELECT stale FROM risk_alert.kept_features WHERE stream = 'bf_pay';
+
 -- claim: a feature over a source's label causes a warning, unless its delay covers the label's
 SELECT risk_alert.create_feature('bf_transfer', 'early', 'card', 'count(*)', '9 days', filter => 'fraud', source => 'bf_pay');
 SELECT risk_alert.create_feature('bf_transfer', 'late', 'card', 'count(*)', '9 days', filter => 'fraud', source => 'bf_pay',
                                  delay => '7 days');
 SELECT risk_alert.create_feature('bf_transfer', 'spent', 'card', 'sum(amount)', '9 days', source => 'bf_pay');
+SELECT risk_alert.create_feature('bf_transfer', 'after', 'card', 'count(*)', '9 days', since => 'fraud', source => 'bf_pay');
 SELECT fired FROM risk_alert.rule_impact('bf_transfer', 'early > 0');
 
 SELECT risk_alert.unwatch('bf_transfer'), risk_alert.unwatch('bf_pay');
-DROP TABLE bf_pay, bf_transfer;
+DROP TABLE bf_weight, bf_pay, bf_transfer;
 DROP FUNCTION bf_gross, bf_fee;
 DROP ROLE regress_bf_analyst;

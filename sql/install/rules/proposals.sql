@@ -245,7 +245,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._check_proposer(risk_alert.proposal) IS
     'internal: refuses a proposal whose proposer no longer exists';
 
-CREATE FUNCTION risk_alert_internal._proposed_rule_set(id bigint, OUT stream text, OUT definition jsonb)
+CREATE FUNCTION risk_alert_internal._proposed_rule_set(id bigint, for_backtest bool, OUT stream text, OUT definition jsonb)
     LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
 AS $$
@@ -263,9 +263,15 @@ BEGIN
             DETAIL = format('The changes conflict in %s.', conflict),
             HINT = 'Reject it, and have its statements proposed again.';
     END IF;
+    IF for_backtest AND p.screens IS NOT NULL THEN
+        RAISE WARNING USING
+            MESSAGE = format('proposal %s changes the screen, which a backtest does not show', id),
+            DETAIL = 'Both rule sets are counted with the present screen, although another on_failure can deny more payments.',
+            HINT = format('SELECT * FROM risk_alert.proposal_diff(%s)', id);
+    END IF;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._proposed_rule_set(bigint) IS
+COMMENT ON FUNCTION risk_alert_internal._proposed_rule_set(bigint, bool) IS
     'internal: the definition that approving an open proposal would now give';
 
 CREATE FUNCTION risk_alert_internal._approve_changes(id bigint, if_version bigint, ticket bigint) RETURNS bigint
@@ -299,7 +305,7 @@ BEGIN
     END IF;
     s := risk_alert_internal._begin_approved(p.stream, proposer);
     before := risk_alert_internal._definition(s.stream_id);
-    wanted := (risk_alert_internal._proposed_rule_set(id)).definition;
+    wanted := (risk_alert_internal._proposed_rule_set(id, false)).definition;
 
     -- the version is checked when the proposal has its number, not before
     SET CONSTRAINTS risk_alert.complete_rule_set DEFERRED;

@@ -157,6 +157,8 @@ COMMENT ON FUNCTION risk_alert_internal._interrupted_feeds() IS
     'internal: the tables that have lost a subscription made by hand, or have missed changes and were not copied since';
 
 -- The worker calls this also if the rounds of checks are turned off.  It writes only what has changed, and waits for no row.
+-- known_table.gap is NULL if no rows can be missing.  Otherwise it has the subscriptions, perhaps none, whose copy of the
+-- table is older than the gap; the gap ends once only others feed the table, and they have copied it.
 CREATE FUNCTION risk_alert_internal._note_feeds() RETURNS bool
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -261,14 +263,16 @@ COMMENT ON FUNCTION risk_alert_internal._fed_until(int) IS
     'internal: the time before which all rows that a stream reads have arrived; infinity if no subscription feeds it';
 
 -- A denied row stays, as it does behind any screen that marks: no payment is expected for it.  The condition is repeated
--- because partitions have the same TIDs.  The margin leaves time for a check to find that the payment was not published.
+-- because partitions have the same TIDs.  The margin leaves time for a check to find that the payment was not published,
+-- even if each other source makes it wait for its timeout.
 CREATE FUNCTION risk_alert_internal._voidings(OUT owner oid, OUT statement text) RETURNS SETOF record
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
     SET jit = off
 AS $$
 DECLARE
-    margin interval := COALESCE(NULLIF(current_setting('wal_receiver_timeout')::interval, '0'), '1 minute');
+    margin interval := COALESCE(NULLIF(current_setting('wal_receiver_timeout')::interval, '0'), '1 minute')
+                       + interval '10 seconds' * (SELECT GREATEST(count(*) - 1, 0) FROM pg_stat_subscription WHERE relid IS NULL);
 BEGIN
     RETURN QUERY
         SELECT c.relowner,
@@ -346,7 +350,9 @@ AS $$
      WHERE s.oid IN (SELECT o.oid FROM risk_alert_internal._feeds() f
                        JOIN pg_subscription o ON o.subname = f.subscription JOIN pg_roles r ON r.oid = o.subowner
                       WHERE COALESCE(f.problem, '') NOT IN ('disabled', 'starting')
-                        AND (r.rolsuper OR COALESCE(f.problem, '') NOT IN ('failing', 'slot_lost')))
+                        AND (r.rolsuper OR COALESCE(f.problem, '') NOT IN ('failing', 'slot_lost')
+                             OR (f.problem = 'slot_lost'
+                                 AND o.oid IN (SELECT w.subid FROM pg_stat_subscription w WHERE w.received_lsn IS NOT NULL))))
      GROUP BY s.oid, s.subname, s.subconninfo, s.subpublications, s.subslotname
 $$;
 COMMENT ON FUNCTION risk_alert_internal._publication_queries() IS

@@ -117,20 +117,23 @@ hash_code(const RaFeatureSet *fs)
 		calls_users |= code.len > 0;
 		sum += hash_text(psprintf("%s %s", nodeToString(lfirst(lc)), code.data));
 	}
-
-	/* nothing records which functions a user's function calls, or which enums it reads as text */
-	for (int i = 0; calls_users && i < lengthof(catalogs); i++)
-		sum += hash_rows(BOOTSTRAP_SUPERUSERID, catalogs[i],
-						 psprintf("oid >= %d", FirstNormalObjectId), 0, 0);
 	for (int attno = -1; (attno = bms_next_member(inputs.columns, attno)) >= 0;)
 		sum += hash_text(psprintf("%d %u %u", attno, TupleDescAttr(desc, attno - 1)->atttypid,
 								  TupleDescAttr(desc, attno - 1)->attcollation));
 	for (int r = 0; r < fs->nreferences; r++)
 	{
+		if ((inputs.references & (1U << r)) == 0)
+			continue;
+
 		/* the identity begins with the reference's ID, which a changed rule set does not have */
-		if ((inputs.references & (1U << r)) != 0)
-			sum += hash_text(strstr(fs->references[r].identity, " of "));
+		sum += hash_text(strstr(fs->references[r].identity, " of "));
+		calls_users |= fs->references[r].calls_users;
 	}
+
+	/* nothing records which functions a user's function calls, or which enums it reads as text */
+	for (int i = 0; calls_users && i < lengthof(catalogs); i++)
+		sum += hash_rows(BOOTSTRAP_SUPERUSERID, catalogs[i],
+						 psprintf("oid >= %d", FirstNormalObjectId), 0, 0);
 	foreach(lc, fs->sources)
 		sum += hash_code(lfirst(lc));
 	return sum;

@@ -84,6 +84,7 @@ typedef struct RaReference
 	RaShape		shape;
 	char	   *identity;		/* changes if windows that used the reference become invalid */
 	uint64		definition_hash;	/* the same without the table's files; see shared_index.c */
+	bool		calls_users;	/* its match or order calls a user's function */
 	List	   *relids;			/* the table and its partitions */
 	bool		followed;		/* their triggers report all changes (changes.c) */
 

@@ -369,13 +369,16 @@ find_identity(Draft *draft, Node *exprs)
 		list_make1_oid(storage) : find_all_inheritors(storage, NoLock, NULL);
 	uint64	   *hash = &reference->definition_hash;
 	StringInfoData identity;
+	int			without_functions;
 	MemoryContext old;
 	ListCell   *lc;
 
 	initStringInfo(&identity);
 	appendStringInfo(&identity, "reference %d of %u where %s order by %s", reference->id,
 					 draft->row->owner, reference->where_sql, reference->order_sql);
+	without_functions = identity.len;
 	ra_append_function_versions(&identity, exprs);
+	reference->calls_users = identity.len > without_functions;
 	*hash = hash_bytes_extended((unsigned char *) identity.data, identity.len, 0);
 	for (int i = 0; i < reference->shape.nkeys; i++)
 		hash_operand(hash, reference->shape.keys[i].row);

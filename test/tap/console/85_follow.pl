@@ -427,5 +427,17 @@ sql('ALTER TABLE orders ADD CHECK (id < 9)');
 at_source('INSERT INTO orders VALUES (9)');
 like(run_follow(@local), qr/^1 .*the feed fails/s, 'the command does not succeed while the feed fails');
 
+# ---- a trigger made by hand, which names times that the payment lacks ----
+
+$source->safe_psql('postgres', 'CREATE TABLE bare (id int PRIMARY KEY, at timestamptz); CREATE PUBLICATION bare FOR TABLE bare');
+sql(qq{CREATE TABLE bare (id int PRIMARY KEY, at timestamptz, reviewed timestamptz, until timestamptz, outcome text);
+	CREATE TRIGGER confirm BEFORE INSERT ON bare FOR EACH ROW EXECUTE FUNCTION risk_alert.confirm('until', 'outcome', 'at', 'reviewed');
+	ALTER TABLE bare ENABLE REPLICA TRIGGER confirm;
+	INSERT INTO bare VALUES (1, '2020-01-01Z', NULL, 'infinity', 'approve');
+	CREATE SUBSCRIPTION bare CONNECTION \$\$@{[ $source->connstr('postgres') ]}\$\$ PUBLICATION bare WITH (copy_data = false)});
+$source->safe_psql('postgres', 'INSERT INTO bare VALUES (1, NULL)');
+wait_until($risk, 'SELECT until IS NULL FROM bare');
+is(sql(q{SELECT at = '2020-01-01Z', reviewed FROM bare}), 't|', 'NULL in a named time leaves that time as it is');
+
 $_->stop foreach $risk, $source;
 done_testing();

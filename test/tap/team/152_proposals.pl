@@ -200,6 +200,8 @@ is( errors('maker', q{BEGIN; SELECT risk_alert.drop_screen('pay'); SELECT risk_a
 my $weaker = as('maker', propose(q{SELECT risk_alert.drop_screen('pay'); SELECT risk_alert.add_screen('pay', on_deny => 'skip')}));
 is(as('checker', "SELECT kind, new FROM risk_alert.proposal_diff($weaker)"), "screen|screen('', '', 'on_deny=skip')",
 	'a proposal shows a change of the screen');
+like(errors('checker', "SELECT FROM risk_alert.backtest_proposal($weaker)"), qr/WARNING: .*changes the screen/,
+	'its backtest says that it leaves that out');
 as('checker', approve($weaker));
 is(as('postgres', $screen), "screen('', '', 'on_deny=skip')", 'and makes it');
 as('checker', approve(as('maker', $hint)));
