@@ -245,7 +245,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._check_proposer(risk_alert.proposal) IS
     'internal: refuses a proposal whose proposer no longer exists';
 
-CREATE FUNCTION risk_alert_internal._proposed_rule_set(id bigint, for_backtest bool, OUT stream text, OUT definition jsonb)
+CREATE FUNCTION risk_alert_internal._proposed_rule_set(id bigint, for_backtest bool DEFAULT false,
+                                                       OUT stream text, OUT definition jsonb)
     LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
 AS $$
@@ -305,7 +306,7 @@ BEGIN
     END IF;
     s := risk_alert_internal._begin_approved(p.stream, proposer);
     before := risk_alert_internal._definition(s.stream_id);
-    wanted := (risk_alert_internal._proposed_rule_set(id, false)).definition;
+    wanted := (risk_alert_internal._proposed_rule_set(id)).definition;
 
     -- the version is checked when the proposal has its number, not before
     SET CONSTRAINTS risk_alert.complete_rule_set DEFERRED;
