@@ -142,7 +142,7 @@ CREATE TABLE risk_alert.list_entry (list_id int, value text, expires timestamptz
 	no_errors($plain, 'named table');
 	$origin->safe_psql('postgres', 'CREATE PUBLICATION whole FOR TABLES IN SCHEMA risk_alert');
 	is($origin->safe_psql('replication', q{SELECT count(*) FROM pg_publication_tables WHERE pubname = 'whole'}, connstr => $origin->connstr('postgres') . ' replication=database'),
-		$origin->safe_psql('postgres', "SELECT count(*) FROM pg_class WHERE $ours"), 'one that names our schema has all of it');
+		$origin->safe_psql('postgres', "SELECT count(*) FROM pg_class WHERE $ours AND relpersistence = 'p'"), 'one that names our schema has all of it');
 	$plain->safe_psql('postgres', 'DROP SUBSCRIPTION entries');
 
 	# a plugin that knows nothing of our tables sends their changes, so the subscriber must know them
