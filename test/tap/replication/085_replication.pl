@@ -185,7 +185,7 @@ COMMIT});
 	$plain->safe_psql('later', 'ALTER SUBSCRIPTION later REFRESH PUBLICATION');
 	$origin->safe_psql('later', 'INSERT INTO risk_alert.own VALUES (1); INSERT INTO payments VALUES (4)');
 	ok(wait_until($plain, 'SELECT count(*) FROM risk_alert.own', 1, 'later'), '  when the extension is gone, nothing is left out any more');
-	is($plain->safe_psql('later', 'SELECT count(*) FROM payments'), 4, '  all user rows have arrived');
+	ok(wait_until($plain, 'SELECT count(*) FROM payments', 4, 'later'), '  all user rows have arrived');
 	is($plain->safe_psql('later', 'SELECT sum(apply_error_count + sync_error_count) FROM pg_stat_subscription_stats'), 1, '  and it has had no other error');
 	$plain->safe_psql('later', 'DROP SUBSCRIPTION later');
 	$plain->stop;
