@@ -30,7 +30,7 @@ SELECT events FROM risk_alert.rule_impact($1, $2, 'infinity', 'infinity');
 
 -- Each user has one set of kept features for a stream.  New payments would make it stale at once, so its period ends
 -- at the present, or on a busy stream before the payments that are still being committed, but after the alert in view.
--- route: keep keep_features(stream, from_time, to_time, anew, alert_id)
+-- route: keep keep_features(stream, from_time, to_time, renew, alert_id)
 SELECT w.kept, w.to_time
 FROM (SELECT 'workbench of ' || current_user AS kept,
              least($3::timestamptz, (SELECT greatest(now() - CASE WHEN processed > 10000 THEN interval '10 s' ELSE '0' END,

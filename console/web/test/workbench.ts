@@ -122,7 +122,7 @@ await run({
     await eventually(() => figures(ann), [expectedFor(200), expectedFor(240)]);
   },
 
-  'stale features are reported and kept anew, and a refusal to keep them goes unnoticed': async () => {
+  'stale features are reported and refreshed, and a refusal to keep them goes unnoticed': async () => {
     await ann.clock.install();
     await ann.reload();
     await eventually(() => figures(ann), [expectedFor(200), expectedFor(240)]);
@@ -161,7 +161,7 @@ await run({
     sql('UPDATE payments SET is_fraud = false WHERE is_fraud IS NULL');
   },
 
-  'a workbench that is opened anew has the newest events, and says where they end': async () => {
+  'a workbench that is reopened has the newest events, and says where they end': async () => {
     await ann.reload();
     await eventually(() => figures(ann), [expectedFor(200), expectedFor(240)]);
     await ann.getByRole('link', { name: 'Approvals' }).click();

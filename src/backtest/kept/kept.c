@@ -277,7 +277,7 @@ ra_errhint_keep(const RaKept *kept)
 		return 0;
 	if (!has_privs_of_role(GetUserId(), kept->owner) &&
 		!has_privs_of_role(GetUserId(), get_role_oid("risk_alert_admin", false)))
-		return errhint("Their owner or an administrator can keep them anew.");
+		return errhint("Their owner or an administrator can refresh them.");
 	return errhint("SELECT risk_alert.keep_features(%s, %s, %s, %s%s)",
 				   quote_literal_cstr(test->history.rs->fs.name), quote_literal_cstr(kept->name),
 				   quote_time(Min(kept->from, test->history.from)),

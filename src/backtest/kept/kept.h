@@ -41,7 +41,7 @@ extern void ra_backtest_use_kept(RaBacktest *test, FunctionCallInfo fcinfo, int 
 /* Can the replay read the set?  If not, say why.  The caller must be connected to SPI. */
 extern bool ra_kept_is_fresh(RaKept *kept);
 
-/* For ereport(): how to keep the set anew */
+/* For ereport(): how to refresh the set */
 extern int	ra_errhint_keep(const RaKept *kept);
 
 /* Run a query of the extension's tables.  The caller must be connected to SPI. */

@@ -153,7 +153,7 @@ for my $case (
 	like(sql($stale), qr/^$cause/, "$what makes the set stale");
 	sql(not_used($impact, $cause, '  and it is not used'));
 }
-same($training, 'the hint keeps it anew');
+same($training, 'the hint refreshes it');
 
 $node->backup('copy');
 my $standby = PostgreSQL::Test::Cluster->new('standby');

@@ -10,7 +10,7 @@ export interface Kept {
   slow: SlowQuery;
   /** The parameters of a backtest.  Null while the features are being kept; without `kept` if that has failed. */
   params: (Period['params'] & { kept?: string }) | null;
-  /** Keeps them anew if the backtest has found them stale, but at most once a minute */
+  /** Computes them again if the backtest has found them stale, but at most once a minute */
   renew: (backtest: SlowQuery) => void;
 }
 
@@ -24,7 +24,7 @@ export function useKept(stream: Stream, period: Period, wanted: boolean): Kept {
 
   const slow = useSlowRoute(
     'keep_features',
-    started ? { stream: stream.stream, ...period.params, anew: renewals > 0, alert_id: alert } : null,
+    started ? { stream: stream.stream, ...period.params, renew: renewals > 0, alert_id: alert } : null,
     `${stream.version} ${renewals}`,
   );
   const { data, isError, isFetching, isPlaceholderData, isStale } = slow.query;
