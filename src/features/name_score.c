@@ -18,13 +18,12 @@
 #include "features/eval/budget.h"
 #include "features/name_score.h"
 
-#define MAX_BYTES ((Size) RA_NAME_MAX_CHARACTERS * MAX_MULTIBYTE_CHAR_LEN)
-
 /* The latest value of an argument of name_score(); in a scan, one argument stays the same */
 typedef struct Argument
 {
 	int			length;			/* -1 if there is none */
-	char		bytes[MAX_BYTES];
+	RaNameMethod method;
+	char	   *bytes;
 	RaName		name;
 } Argument;
 
@@ -35,21 +34,62 @@ volatile sig_atomic_t ra_names_prepared = false;
 static RaNameReader reader;
 
 PG_FUNCTION_INFO_V1(ra_name_score_text);
+PG_FUNCTION_INFO_V1(ra_name_score_in_text);
 PG_FUNCTION_INFO_V1(ra_explain_name_score);
 PG_FUNCTION_INFO_V1(ra_name_score_version);
 PG_FUNCTION_INFO_V1(ra_match_names);
 
-static const RaName *read_argument(Argument *argument, Datum value);
-static RaNameFault read_text(const text *value, RaName *name);
+static double score_arguments(FunctionCallInfo fcinfo, RaNameMethod method);
+static const RaName *read_argument(FunctionCallInfo fcinfo, int n, RaNameMethod method);
+static RaNameFault read_text(const text *value, RaNameMethod method, RaName *name);
 static void append_words(StringInfo text, const RaName *name, uint64 words);
 static void *resize_block(void *block, size_t size, void *cxt);
-static void read_element(Datum value, RaName *name);
+static void read_element(Datum value, RaNameMethod method, RaName *name);
 static int	non_null_elements(ArrayType *array, Datum **elements);
 
+static inline Size
+most_bytes(RaNameMethod method)
+{
+	return (Size) RA_NAME_MAX_CHARACTERS * MAX_MULTIBYTE_CHAR_LEN;
+}
 
-/* risk_alert.name_score(a text, b text) returns double precision */
+/* The method of a call whose argument number n, if it has one, is the version */
+static inline RaNameMethod
+method_of_call(FunctionCallInfo fcinfo, int n)
+{
+	return PG_NARGS() > n ? ra_name_method(PG_GETARG_INT32(n)) : RA_NAME_V1;
+}
+
+
+RaNameMethod
+ra_name_method(int32 version)
+{
+	if (version != RA_NAME_V1 && version != RA_NAME_V2)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("name_score() has no version %d", version),
+				 errdetail("The versions are 1 and 2."),
+				 errhint("Use version 2, unless you depend on the scores of version 1.")));
+	return (RaNameMethod) version;
+}
+
+/* risk_alert.name_score(a text, b text [, version integer]) returns double precision */
 Datum
 ra_name_score_text(PG_FUNCTION_ARGS)
+{
+	PG_RETURN_FLOAT8(score_arguments(fcinfo, method_of_call(fcinfo, 2)));
+}
+
+/* risk_alert.name_score_in_text(free_text text, name text) returns double precision */
+Datum
+ra_name_score_in_text(PG_FUNCTION_ARGS)
+{
+	PG_RETURN_FLOAT8(score_arguments(fcinfo, RA_NAME_IN_TEXT));
+}
+
+/* Score the first two arguments of a call */
+static double
+score_arguments(FunctionCallInfo fcinfo, RaNameMethod method)
 {
 	Argument   *arguments = fcinfo->flinfo->fn_extra;
 	const RaName *a;
@@ -58,38 +98,45 @@ ra_name_score_text(PG_FUNCTION_ARGS)
 	if (arguments == NULL)
 	{
 		arguments = MemoryContextAlloc(fcinfo->flinfo->fn_mcxt, 2 * sizeof(Argument));
-		arguments[0].length = arguments[1].length = -1;
+		for (int n = 0; n < 2; n++)
+		{
+			arguments[n].length = -1;
+			arguments[n].bytes = MemoryContextAlloc(fcinfo->flinfo->fn_mcxt, most_bytes(method));
+		}
 		fcinfo->flinfo->fn_extra = arguments;
 	}
-	a = read_argument(&arguments[0], PG_GETARG_DATUM(0));
-	PG_RETURN_FLOAT8(ra_name_score(a, read_argument(&arguments[1], PG_GETARG_DATUM(1)), &match));
+	a = read_argument(fcinfo, 0, method);
+	return ra_name_score(a, read_argument(fcinfo, 1, ra_listed_method(method)), &match);
 }
 
 /* Return an argument's name, which is read only if it differs from that of the previous call */
 static const RaName *
-read_argument(Argument *argument, Datum value)
+read_argument(FunctionCallInfo fcinfo, int n, RaNameMethod method)
 {
+	Argument   *argument = (Argument *) fcinfo->flinfo->fn_extra + n;
+	Datum		value = PG_GETARG_DATUM(n);
 	const text *plain;
 
-	if (toast_raw_datum_size(value) - VARHDRSZ > MAX_BYTES)
-		(void) ra_name_of_datum(value, &argument->name, true);	/* raises the error */
+	if (toast_raw_datum_size(value) - VARHDRSZ > most_bytes(method))
+		(void) ra_name_of_datum(value, method, &argument->name, true);	/* raises the error */
 	plain = DatumGetTextPP(value);
-	if (argument->length != VARSIZE_ANY_EXHDR(plain) ||
+	if (argument->length != VARSIZE_ANY_EXHDR(plain) || argument->method != method ||
 		memcmp(argument->bytes, VARDATA_ANY(plain), argument->length) != 0)
 	{
 		argument->length = -1;
-		(void) ra_name_of_datum(PointerGetDatum(plain), &argument->name, true);
+		(void) ra_name_of_datum(PointerGetDatum(plain), method, &argument->name, true);
 		argument->length = (int) VARSIZE_ANY_EXHDR(plain);
+		argument->method = method;
 		memcpy(argument->bytes, VARDATA_ANY(plain), argument->length);
 	}
 	return &argument->name;
 }
 
 bool
-ra_name_of_datum(Datum value, RaName *name, bool raise)
+ra_name_of_datum(Datum value, RaNameMethod method, RaName *name, bool raise)
 {
-	RaNameFault fault = toast_raw_datum_size(value) - VARHDRSZ > MAX_BYTES ? RA_NAME_TOO_LONG :
-		read_text(DatumGetTextPP(value), name);
+	RaNameFault fault = toast_raw_datum_size(value) - VARHDRSZ > most_bytes(method) ?
+		RA_NAME_TOO_LONG : read_text(DatumGetTextPP(value), method, name);
 
 	if (fault == RA_NAME_ICU_FAILED)
 		ereport(ERROR,
@@ -109,7 +156,7 @@ ra_name_of_datum(Datum value, RaName *name, bool raise)
 
 /* Read text in the database's encoding, which for SQL_ASCII must be valid UTF-8 */
 static RaNameFault
-read_text(const text *value, RaName *name)
+read_text(const text *value, RaNameMethod method, RaName *name)
 {
 	const char *bytes = VARDATA_ANY(value);
 	const char *utf8 = bytes;
@@ -130,26 +177,26 @@ read_text(const text *value, RaName *name)
 	return fault;
 }
 
-/* risk_alert.explain_name_score(a text, b text) returns text */
+/* risk_alert.explain_name_score(a text, b text [, version integer]) returns text */
 Datum
 ra_explain_name_score(PG_FUNCTION_ARGS)
 {
 	double		score;
 
 	PG_RETURN_TEXT_P(cstring_to_text(ra_name_explain(PG_GETARG_DATUM(0), PG_GETARG_DATUM(1),
-													 &score)));
+													 method_of_call(fcinfo, 2), &score)));
 }
 
 char *
-ra_name_explain(Datum a, Datum b, double *score)
+ra_name_explain(Datum a, Datum b, RaNameMethod method, double *score)
 {
 	RaName	   *names = palloc(2 * sizeof(RaName));
 	const char *separator = "; unmatched: ";
 	RaNameMatch match;
 	StringInfoData text;
 
-	(void) ra_name_of_datum(a, &names[0], true);
-	(void) ra_name_of_datum(b, &names[1], true);
+	(void) ra_name_of_datum(a, method, &names[0], true);
+	(void) ra_name_of_datum(b, ra_listed_method(method), &names[1], true);
 	*score = ra_name_score(&names[0], &names[1], &match);
 
 	initStringInfo(&text);
@@ -204,14 +251,16 @@ append_words(StringInfo text, const RaName *name, uint64 words)
 	}
 }
 
-/* risk_alert.name_score_version() returns text */
+/* risk_alert.name_score_version(version integer) returns text */
 Datum
 ra_name_score_version(PG_FUNCTION_ARGS)
 {
 	char		icu[32];
 
 	ra_name_icu_version(icu);
-	PG_RETURN_TEXT_P(cstring_to_text(psprintf("%d (ICU %s)", RA_NAME_VERSION, icu)));
+	PG_RETURN_TEXT_P(cstring_to_text(psprintf("%d (transliteration %d, ICU %s)",
+											  (int) method_of_call(fcinfo, 0),
+											  RA_NAME_TRANSLITERATION, icu)));
 }
 
 RaNameIndex *
@@ -233,7 +282,7 @@ resize_block(void *block, size_t size, void *cxt)
 }
 
 /*
- * risk_alert.match_names(names text[], listed text[], threshold double precision)
+ * risk_alert.match_names(names text[], listed text[], threshold double precision, version integer)
  * returns table (name text, listed_name text, score double precision)
  */
 Datum
@@ -241,6 +290,7 @@ ra_match_names(PG_FUNCTION_ARGS)
 {
 	ReturnSetInfo *result = (ReturnSetInfo *) fcinfo->resultinfo;
 	double		threshold = PG_GETARG_FLOAT8(2);
+	RaNameMethod method = method_of_call(fcinfo, 3);
 	Datum	   *names;
 	Datum	   *listed;
 	int			nnames = non_null_elements(PG_GETARG_ARRAYTYPE_P(0), &names);
@@ -260,7 +310,7 @@ ra_match_names(PG_FUNCTION_ARGS)
 	old = MemoryContextSwitchTo(name_cxt);
 	for (int i = 0; i < nlisted; i++)
 	{
-		read_element(listed[i], &pair[1]);
+		read_element(listed[i], method, &pair[1]);
 		ra_name_index_add(index, &pair[1]);
 		MemoryContextReset(name_cxt);
 		CHECK_FOR_INTERRUPTS();
@@ -270,13 +320,13 @@ ra_match_names(PG_FUNCTION_ARGS)
 	{
 		const uint32_t *found;
 
-		read_element(names[i], &pair[0]);
+		read_element(names[i], method, &pair[0]);
 		for (uint32 n = ra_name_index_search(index, &pair[0], threshold, &found); n-- > 0;)
 		{
 			RaNameMatch match;
 			double		score;
 
-			(void) ra_name_of_datum(listed[found[n]], &pair[1], true);
+			(void) ra_name_of_datum(listed[found[n]], method, &pair[1], true);
 			score = ra_name_score(&pair[0], &pair[1], &match);
 			if (score >= threshold)
 				tuplestore_putvalues(result->setResult, result->setDesc,
@@ -293,11 +343,11 @@ ra_match_names(PG_FUNCTION_ARGS)
 
 /* Read one of many names, so that an error tells which */
 static void
-read_element(Datum value, RaName *name)
+read_element(Datum value, RaNameMethod method, RaName *name)
 {
 	const char *string;
 
-	if (ra_name_of_datum(value, name, false))
+	if (ra_name_of_datum(value, method, name, false))
 		return;
 	string = TextDatumGetCString(value);
 	ereport(ERROR,

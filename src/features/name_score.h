@@ -19,11 +19,17 @@
 extern volatile sig_atomic_t ra_names_preparing;
 extern volatile sig_atomic_t ra_names_prepared;
 
-/* Read a value of type text.  If it is too long, return false or raise an error. */
-extern bool ra_name_of_datum(Datum value, RaName *name, bool raise);
+/* Return the method for a user's argument "version", or raise an error */
+extern RaNameMethod ra_name_method(int32 version);
+
+/*
+ * Read a value of type text.  If it is too long, return false or raise an error.  Long free text
+ * continues in the current memory context.
+ */
+extern bool ra_name_of_datum(Datum value, RaNameMethod method, RaName *name, bool raise);
 
 /* Return which words of two names match, as explain_name_score() does, and set *score */
-extern char *ra_name_explain(Datum a, Datum b, double *score);
+extern char *ra_name_explain(Datum a, Datum b, RaNameMethod method, double *score);
 
 /* Start an index in a new child of the given memory context, or open a stored one if given */
 extern RaNameIndex *ra_name_index_begin(MemoryContext parent, char *stored);

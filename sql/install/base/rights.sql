@@ -15,7 +15,7 @@ DECLARE
     ['risk_alert_admin', 'confirm()'],
 
     -- these only compute, and a reference may call them as the owner of its table
-    ['PUBLIC', 'distance_km() speed_kmh() name_score() reference_span()'],
+    ['PUBLIC', 'distance_km() speed_kmh() name_score() name_score_in_text() reference_span()'],
     -- Views and check_setup() call them.  In 0.1 they did not, and roles that were given what these
     -- took then go on using them.  This alone lets nobody call them: they may not use their schema.
     ['PUBLIC', '_queued() _sees_values() _ticket() _check_setup() _citus_kind() _distribution_column()

@@ -6,21 +6,40 @@ COMMENT ON FUNCTION risk_alert.name_score(text, text) IS
     'returns how alike two names of people or organisations are, from 0 to 1; from 0.7 on, they may be the same';
 REVOKE ALL ON FUNCTION risk_alert.name_score(text, text) FROM PUBLIC;
 
+CREATE FUNCTION risk_alert.name_score(a text, b text, version integer) RETURNS double precision
+    LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE COST 100 AS 'MODULE_PATHNAME', 'ra_name_score_text';
+COMMENT ON FUNCTION risk_alert.name_score(text, text, integer) IS
+    'returns the score of version 1 or 2; version 2 also finds a name that is damaged, cut short or beside other words';
+REVOKE ALL ON FUNCTION risk_alert.name_score(text, text, integer) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert.name_score_in_text(free_text text, name text) RETURNS double precision
+    LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE COST 500 AS 'MODULE_PATHNAME', 'ra_name_score_in_text';
+COMMENT ON FUNCTION risk_alert.name_score_in_text(text, text) IS
+    'returns how well a passage of free text matches a name, from 0 to 1; from 0.7 on, the text may mention the name';
+REVOKE ALL ON FUNCTION risk_alert.name_score_in_text(text, text) FROM PUBLIC;
+
 CREATE FUNCTION risk_alert.explain_name_score(a text, b text) RETURNS text
     LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE COST 100 AS 'MODULE_PATHNAME', 'ra_explain_name_score';
 COMMENT ON FUNCTION risk_alert.explain_name_score(text, text) IS
     'returns which words of two names name_score() has paired, and which are left';
 REVOKE ALL ON FUNCTION risk_alert.explain_name_score(text, text) FROM PUBLIC;
 
-CREATE FUNCTION risk_alert.name_score_version() RETURNS text
-    LANGUAGE c STABLE PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_name_score_version';
-COMMENT ON FUNCTION risk_alert.name_score_version() IS
-    'returns the version of name_score(), and of the ICU library that transliterates for it';
-REVOKE ALL ON FUNCTION risk_alert.name_score_version() FROM PUBLIC;
+CREATE FUNCTION risk_alert.explain_name_score(a text, b text, version integer) RETURNS text
+    LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE COST 100 AS 'MODULE_PATHNAME', 'ra_explain_name_score';
+COMMENT ON FUNCTION risk_alert.explain_name_score(text, text, integer) IS
+    'returns which words of two names version 1 or 2 of name_score() has paired, and which are left';
+REVOKE ALL ON FUNCTION risk_alert.explain_name_score(text, text, integer) FROM PUBLIC;
 
-CREATE FUNCTION risk_alert.match_names(names text[], listed text[], threshold double precision DEFAULT 0.7)
+CREATE FUNCTION risk_alert.name_score_version(version integer DEFAULT 1) RETURNS text
+    LANGUAGE c STABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_name_score_version';
+COMMENT ON FUNCTION risk_alert.name_score_version(integer) IS
+    'returns a version of name_score() with those of its transliteration and of the ICU library';
+REVOKE ALL ON FUNCTION risk_alert.name_score_version(integer) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert.match_names(names text[], listed text[], threshold double precision DEFAULT 0.7,
+                                       version integer DEFAULT 1)
     RETURNS TABLE (name text, listed_name text, score double precision)
     LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_match_names';
-COMMENT ON FUNCTION risk_alert.match_names(text[], text[], double precision) IS
+COMMENT ON FUNCTION risk_alert.match_names(text[], text[], double precision, integer) IS
     'returns all pairs of a name and a listed name whose name_score() is at least the threshold, through an index';
-REVOKE ALL ON FUNCTION risk_alert.match_names(text[], text[], double precision) FROM PUBLIC;
+REVOKE ALL ON FUNCTION risk_alert.match_names(text[], text[], double precision, integer) FROM PUBLIC;

@@ -16,7 +16,23 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define RA_NAME_VERSION 1
+/* How names are read and compared.  The first two are the versions that users choose. */
+typedef enum RaNameMethod
+{
+	RA_NAME_V1 = 1,
+	RA_NAME_V2,
+	RA_NAME_IN_TEXT				/* free text, in which a name of RA_NAME_V2 is sought */
+} RaNameMethod;
+
+/* The method by which the second of two names is read, and so are those of an index */
+static inline RaNameMethod
+ra_listed_method(RaNameMethod method)
+{
+	return method == RA_NAME_IN_TEXT ? RA_NAME_V2 : method;
+}
+
+/* Counts the corrections of the transliteration, which change no score of ASCII names */
+#define RA_NAME_TRANSLITERATION 2
 
 #define RA_NAME_MAX_CHARACTERS	500
 #define RA_NAME_MAX_WORDS		64	/* a set of words fits in a uint64_t */

@@ -19,6 +19,8 @@
 #include "features/reference/by_name.h"
 
 static bool is_name_score(const Node *node);
+static bool is_call(const Node *node, const char *function);
+static bool find_method(const Node *call, RaNameMethod *method);
 static Expr *argument(const Node *call, int n);
 static bool contains_walker(Node *node, void *unused);
 static char *explain_row(RaFeatureSet *fs, RaReference *reference);
@@ -31,6 +33,7 @@ ra_name_condition_find(Node *match, int index, RaNameCondition *condition)
 	Oid			function = IsA(match, OpExpr) ? get_opcode(comparison->opno) : InvalidOid;
 	bool		score_first = function == F_FLOAT8GE || function == F_FLOAT8GT;
 	const Node *score;
+	RaNameMethod method;
 	bool		row_first;
 	ListCell   *lc;
 
@@ -42,12 +45,14 @@ ra_name_condition_find(Node *match, int index, RaNameCondition *condition)
 	if (!score_first && function != F_FLOAT8LE && function != F_FLOAT8LT)
 		return false;
 	score = list_nth(comparison->args, !score_first);
-	if (!is_name_score(score))
+	if (!is_name_score(score) || !find_method(score, &method))
 		return false;
-	row_first = ra_reads_row((Node *) argument(score, 0), index);
+
+	/* name_score() is symmetric, but free text must be the event's */
+	row_first = method != RA_NAME_IN_TEXT && ra_reads_row((Node *) argument(score, 0), index);
 	*condition = (RaNameCondition) {
 		argument(score, row_first), argument(score, !row_first),
-		list_nth(comparison->args, score_first)
+		list_nth(comparison->args, score_first), method
 	};
 	return ra_reads_only_row((Node *) condition->row, index) &&
 		!ra_reads_row((Node *) list_make2(condition->event, condition->threshold), index);
@@ -66,23 +71,53 @@ contains_walker(Node *node, void *unused)
 		(is_name_score(node) || expression_tree_walker(node, contains_walker, unused));
 }
 
+/* Is this a call of a function that scores names? */
 static bool
 is_name_score(const Node *node)
 {
-	const FuncExpr *call = (const FuncExpr *) node;
-
-	return IsA(node, FuncExpr) && list_length(call->args) == 2 &&
-		get_func_namespace(call->funcid) == get_namespace_oid("risk_alert", true) &&
-		strcmp(get_func_name(call->funcid), "name_score") == 0;
+	return is_call(node, "name_score") || is_call(node, "name_score_in_text");
 }
 
-/* Return an argument of a call as it is written; the score does not depend on their order */
+/* Is this a call of the extension's function with that name? */
+static bool
+is_call(const Node *node, const char *function)
+{
+	const FuncExpr *call = (const FuncExpr *) node;
+
+	return IsA(node, FuncExpr) && list_length(call->args) >= 2 &&
+		get_func_namespace(call->funcid) == get_namespace_oid("risk_alert", true) &&
+		strcmp(get_func_name(call->funcid), function) == 0;
+}
+
+/* Find how a call compares names.  Returns false if its version is not a constant. */
+static bool
+find_method(const Node *call, RaNameMethod *method)
+{
+	Node	   *version = (Node *) argument(call, 2);
+
+	*method = is_call(call, "name_score") ? RA_NAME_V1 : RA_NAME_IN_TEXT;
+	if (version == NULL)
+		return true;
+	if (!IsA(version, Const) || ((Const *) version)->constisnull)
+		return false;
+	*method = ra_name_method(DatumGetInt32(((Const *) version)->constvalue));
+	return true;
+}
+
+/* Return the argument for parameter number n of a call, or NULL */
 static Expr *
 argument(const Node *call, int n)
 {
-	Expr	   *arg = list_nth(((const FuncExpr *) call)->args, n);
+	ListCell   *lc;
 
-	return IsA(arg, NamedArgExpr) ? ((NamedArgExpr *) arg)->arg : arg;
+	foreach(lc, ((const FuncExpr *) call)->args)
+	{
+		NamedArgExpr *named = IsA(lfirst(lc), NamedArgExpr) ? lfirst(lc) : NULL;
+
+		if ((named != NULL ? named->argnumber : foreach_current_index(lc)) == n)
+			return named != NULL ? named->arg : lfirst(lc);
+	}
+	return NULL;
 }
 
 char *
@@ -128,6 +163,6 @@ explain_row(RaFeatureSet *fs, RaReference *reference)
 	ra_unbecome(&caller);
 	if (nulls[0] || nulls[1])
 		return NULL;
-	words = ra_name_explain(names[0], names[1], &score);
+	words = ra_name_explain(names[0], names[1], reference->shape.method, &score);
 	return psprintf("name score %.3f: %s", score, words);
 }

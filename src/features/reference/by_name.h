@@ -15,12 +15,13 @@ typedef struct RaNameCondition
 	Expr	   *event;
 	Expr	   *row;
 	Expr	   *threshold;
+	RaNameMethod method;
 } RaNameCondition;
 
 /* Find such a part in the unplanned match of reference number "index" */
 extern bool ra_name_condition_find(Node *match, int index, RaNameCondition *condition);
 
-/* Does an expression call name_score() anywhere? */
+/* Does an expression call name_score() or name_score_in_text() anywhere? */
 extern bool ra_contains_name_score(Node *expr);
 
 /*

@@ -67,7 +67,7 @@ ra_row_index_seek(RaFeatureSet *fs, RaReference *reference, RaSought *sought)
 
 	/* with a threshold of 0 every row matches, and a name that is too long must raise its error */
 	sought->threshold = DatumGetFloat8(threshold);
-	return sought->threshold > 0 && ra_name_of_datum(name, &sought->name, false);
+	return sought->threshold > 0 && ra_name_of_datum(name, shape->method, &sought->name, false);
 }
 
 RaRowIndex *
@@ -188,7 +188,7 @@ add_candidate(RaRowIndex *index, RaShape *shape, ExprContext *econtext, ItemPoin
 		!ra_spans_add(&index->spans, shape, econtext, place, GetMemoryChunkContext(index)) ||
 		index->names == NULL)
 		return;
-	(void) ra_name_of_datum(value, &name, true);
+	(void) ra_name_of_datum(value, ra_listed_method(shape->method), &name, true);
 	ra_name_index_add(index->names, &name);
 }
 

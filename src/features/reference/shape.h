@@ -10,6 +10,8 @@
 #include "fmgr.h"
 #include "nodes/execnodes.h"
 
+#include "core/name/name.h"
+
 /* A part "row's value = event's value" */
 typedef struct RaShapeKey
 {
@@ -48,6 +50,7 @@ typedef struct RaShape
 	ExprState  *event_name;
 	ExprState  *row_name;
 	ExprState  *threshold;
+	RaNameMethod method;
 
 	bool		ranked;			/* the order does not depend on the event */
 	bool		latest_first;	/* they are ordered by "low", descending */

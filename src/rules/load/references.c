@@ -314,6 +314,7 @@ compile_names(Draft *draft, Node *match)
 	shape->event_name = compile_operand(draft, condition.event);
 	shape->row_name = compile_operand(draft, condition.row);
 	shape->threshold = compile_operand(draft, condition.threshold);
+	shape->method = condition.method;
 }
 
 /* Compile a part of the match, whose dependencies compile_match() has noted */

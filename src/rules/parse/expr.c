@@ -1001,7 +1001,7 @@ check_function(Oid funcid, void *context)
 				(errcode(ERRCODE_INVALID_OBJECT_DEFINITION),
 				 errmsg("%s cannot call function %s", ra_expr_kinds[cxt->kind],
 						format_procedure(funcid)),
-				 errdetail("Of the extension's functions only in_list(), distance_km(), speed_kmh() and name_score() are meant for rules."),
+				 errdetail("Of the extension's functions only in_list(), distance_km(), speed_kmh(), name_score() and name_score_in_text() are meant for rules."),
 				 parser_errposition(cxt->pstate, cxt->location)));
 
 	/*
@@ -1054,7 +1054,8 @@ is_for_rules(Oid funcid)
 	const char *name = get_func_name(funcid);
 
 	return strcmp(name, "in_list") == 0 || strcmp(name, "distance_km") == 0 ||
-		strcmp(name, "speed_kmh") == 0 || strcmp(name, "name_score") == 0;
+		strcmp(name, "speed_kmh") == 0 || strcmp(name, "name_score") == 0 ||
+		strcmp(name, "name_score_in_text") == 0;
 }
 
 /*
