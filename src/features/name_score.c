@@ -24,6 +24,7 @@ typedef struct Argument
 	int			length;			/* -1 if there is none */
 	RaNameMethod method;
 	char	   *bytes;
+	MemoryContext windows;		/* holds the rest of free text; or NULL */
 	RaName		name;
 } Argument;
 
@@ -50,7 +51,8 @@ static int	non_null_elements(ArrayType *array, Datum **elements);
 static inline Size
 most_bytes(RaNameMethod method)
 {
-	return (Size) RA_NAME_MAX_CHARACTERS * MAX_MULTIBYTE_CHAR_LEN;
+	return (Size) (method == RA_NAME_IN_TEXT ? RA_TEXT_MAX_CHARACTERS : RA_NAME_MAX_CHARACTERS) *
+		MAX_MULTIBYTE_CHAR_LEN;
 }
 
 /* The method of a call whose argument number n, if it has one, is the version */
@@ -97,11 +99,15 @@ score_arguments(FunctionCallInfo fcinfo, RaNameMethod method)
 
 	if (arguments == NULL)
 	{
-		arguments = MemoryContextAlloc(fcinfo->flinfo->fn_mcxt, 2 * sizeof(Argument));
+		MemoryContext cxt = fcinfo->flinfo->fn_mcxt;
+
+		arguments = MemoryContextAlloc(cxt, 2 * sizeof(Argument));
 		for (int n = 0; n < 2; n++)
 		{
 			arguments[n].length = -1;
-			arguments[n].bytes = MemoryContextAlloc(fcinfo->flinfo->fn_mcxt, most_bytes(method));
+			arguments[n].bytes = MemoryContextAlloc(cxt, most_bytes(method));
+			arguments[n].windows = n > 0 || method != RA_NAME_IN_TEXT ? NULL :
+				AllocSetContextCreate(cxt, "risk_alert free text", ALLOCSET_SMALL_SIZES);
 		}
 		fcinfo->flinfo->fn_extra = arguments;
 	}
@@ -123,8 +129,16 @@ read_argument(FunctionCallInfo fcinfo, int n, RaNameMethod method)
 	if (argument->length != VARSIZE_ANY_EXHDR(plain) || argument->method != method ||
 		memcmp(argument->bytes, VARDATA_ANY(plain), argument->length) != 0)
 	{
+		MemoryContext old = CurrentMemoryContext;
+
 		argument->length = -1;
+		if (argument->windows != NULL)
+		{
+			MemoryContextReset(argument->windows);
+			MemoryContextSwitchTo(argument->windows);
+		}
 		(void) ra_name_of_datum(PointerGetDatum(plain), method, &argument->name, true);
+		MemoryContextSwitchTo(old);
 		argument->length = (int) VARSIZE_ANY_EXHDR(plain);
 		argument->method = method;
 		memcpy(argument->bytes, VARDATA_ANY(plain), argument->length);
@@ -143,6 +157,12 @@ ra_name_of_datum(Datum value, RaNameMethod method, RaName *name, bool raise)
 				(errcode(ERRCODE_EXTERNAL_ROUTINE_EXCEPTION),
 				 errmsg("could not transliterate a name"),
 				 errdetail("ICU is out of memory, or lacks its transliteration data.")));
+	if (fault != RA_NAME_OK && raise && method == RA_NAME_IN_TEXT)
+		ereport(ERROR,
+				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+				 errmsg("free text is too long"),
+				 errdetail("It can have up to %d characters.", RA_TEXT_MAX_CHARACTERS),
+				 errhint("Search each field of the message separately.")));
 	if (fault != RA_NAME_OK && raise)
 		ereport(ERROR,
 				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
@@ -150,7 +170,7 @@ ra_name_of_datum(Datum value, RaNameMethod method, RaName *name, bool raise)
 				 errmsg("name has too many words"),
 				 errdetail("A name can have up to %d characters and %d words.",
 						   RA_NAME_MAX_CHARACTERS, RA_NAME_MAX_WORDS),
-				 errhint("Pass only the name, without an address or a message.")));
+				 errhint("Pass only the name, or use name_score_in_text() for a message.")));
 	return fault == RA_NAME_OK;
 }
 
@@ -162,6 +182,8 @@ read_text(const text *value, RaNameMethod method, RaName *name)
 	const char *utf8 = bytes;
 	int			length = (int) VARSIZE_ANY_EXHDR(value);
 	bool		preparing = ra_names_preparing;
+	size_t		size;
+	size_t		start = 0;
 	RaNameFault fault;
 
 	if (GetDatabaseEncoding() != PG_UTF8)
@@ -171,7 +193,16 @@ read_text(const text *value, RaNameMethod method, RaName *name)
 	for (int i = 0; i < length && !ra_names_preparing; i++)
 		ra_names_preparing = IS_HIGHBIT_SET(bytes[i]) != 0;
 	ra_budget_relax();
-	fault = ra_name_read(&reader, utf8, utf8 == bytes ? length : strlen(utf8), name);
+	size = utf8 == bytes ? length : strlen(utf8);
+	fault = method == RA_NAME_IN_TEXT ? ra_name_read_window(&reader, utf8, size, &start, name) :
+		ra_name_read(&reader, utf8, size, method, name);
+	for (; method == RA_NAME_IN_TEXT && fault == RA_NAME_OK && start < size; name = name->next)
+	{
+		/* an error must not leave the time limits relaxed */
+		name->next = palloc_extended(sizeof(RaName), MCXT_ALLOC_NO_OOM);
+		fault = name->next == NULL ? RA_NAME_ICU_FAILED :
+			ra_name_read_window(&reader, utf8, size, &start, name->next);
+	}
 	ra_budget_restore();
 	ra_names_preparing = preparing;
 	return fault;
@@ -200,28 +231,28 @@ ra_name_explain(Datum a, Datum b, RaNameMethod method, double *score)
 	*score = ra_name_score(&names[0], &names[1], &match);
 
 	initStringInfo(&text);
-	for (int word = 0; word < names[0].nwords; word++)
+	for (int word = 0; word < match.names[0]->nwords; word++)
 	{
 		for (const RaWordPair *pair = match.pairs; pair < match.pairs + match.npairs; pair++)
 		{
 			if (pg_rightmost_one_pos64(pair->words[0]) != word)
 				continue;
 			appendStringInfoString(&text, text.len > 0 ? ", " : "");
-			append_words(&text, &names[0], pair->words[0]);
+			append_words(&text, match.names[0], pair->words[0]);
 			appendStringInfoString(&text, pair->kind == RA_PAIR_EQUAL ? " = " : " ~ ");
-			append_words(&text, &names[1], pair->words[1]);
+			append_words(&text, match.names[1], pair->words[1]);
 		}
 	}
 	if (match.npairs == 0)
 		appendStringInfoString(&text, "no word matches");
 	for (int side = 0; side < 2 && match.npairs > 0; side++)
 	{
-		for (int word = 0; word < names[side].nwords; word++)
+		for (int word = 0; word < match.names[side]->nwords; word++)
 		{
 			if ((match.unpaired[side] >> word & 1) == 0)
 				continue;
 			appendStringInfoString(&text, separator);
-			append_words(&text, &names[side], UINT64CONST(1) << word);
+			append_words(&text, match.names[side], UINT64CONST(1) << word);
 			separator = ", ";
 		}
 	}

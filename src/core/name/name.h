@@ -2,12 +2,13 @@
  * name.h
  *	  Comparing names of people and organisations, and searching a list of them.
  *
- * A name is read into words of lower-case Latin letters (name_read.c).  Two names are compared by
- * pairing their words (name_score.c).  An index finds the names of a list that can reach a score
- * (name_index.c).  doc/exact/rules.md describes the result for users.
+ * A name is written in lower-case Latin letters (name_script.c) and read into words (name_read.c),
+ * which have roles (name_roles.c).  Two names are compared by pairing their words (name_pair.c),
+ * from which the score follows (name_score.c).  An index finds the names of a list that can reach a
+ * score (name_index.c).  doc/exact/names.md describes the result for users.
  *
- * Users rely on scores staying the same.  A change of any score, also by a new entry in the tables
- * of name_minor.c or name_spelling.c, needs a new RA_NAME_VERSION and a new SQL function.
+ * Users rely on the scores of a released version staying the same for ASCII names.  A change of
+ * any, also by a new entry in the tables of name_phrases.c or name_spelling.c, needs a new version.
  */
 #ifndef RA_NAME_H
 #define RA_NAME_H
@@ -37,6 +38,7 @@ ra_listed_method(RaNameMethod method)
 #define RA_NAME_MAX_CHARACTERS	500
 #define RA_NAME_MAX_WORDS		64	/* a set of words fits in a uint64_t */
 #define RA_NAME_MAX_LETTERS		2048	/* after transliteration */
+#define RA_TEXT_MAX_CHARACTERS	10000	/* of free text */
 
 /* A UTF-16 code unit.  It is ASCII, unless ICU cannot transliterate the script. */
 typedef uint16_t RaLetter;
@@ -52,12 +54,26 @@ typedef struct RaWord
 
 typedef struct RaName
 {
+	RaNameMethod method;
 	int			nwords;
 	int			nletters;
 	bool		syllables;		/* it was in Chinese characters, so each word is a syllable */
 	uint64_t	minor;			/* the words that are titles, legal forms or particles */
-	uint64_t	initials;		/* the other words that are a single letter */
+	uint64_t	initials;		/* the other words that are a single letter, or cut off after two */
+	uint64_t	maybe_initials; /* the same, and from version 2 on the letters of "S.A." */
 	uint64_t	numbers;		/* the words whose "exact" is set */
+
+	/* From version 2 on */
+	bool		open_end;		/* it is so long that a field may have cut its last word short */
+	bool		fills_field;	/* its length is that of a common field */
+	uint64_t	forms;			/* the minor words that are clearly legal forms */
+	uint64_t	generic;		/* words such as "trading" */
+	uint64_t	places;			/* towns and countries */
+	uint64_t	optional;		/* words that are often left out, such as a middle name */
+	uint64_t	starts;			/* words but the first at which another party's name may start */
+	uint64_t	ends;			/* words but the last at which a name may end */
+	struct RaName *next;		/* the next window of free text, or NULL */
+
 	RaWord		words[RA_NAME_MAX_WORDS];
 	RaLetter	letters[RA_NAME_MAX_LETTERS];	/* the words, without separators */
 	RaLetter	keys[RA_NAME_MAX_LETTERS];	/* the words with variant spellings unified */
@@ -71,10 +87,18 @@ typedef enum RaNameFault
 	RA_NAME_ICU_FAILED
 } RaNameFault;
 
-/* Holds ICU's transliterator, which the first name that is not ASCII opens.  Zero it first. */
+#define RA_PHRASE_SLOTS 4096
+
+/* What reading prepares at its first use.  Zero it first. */
 typedef struct RaNameReader
 {
-	void	   *transliterator;
+	void	   *transliterators[2];
+	bool		has_phrases;
+	struct
+	{
+		uint16_t	list;		/* in ra_phrases, from 1 on */
+		uint16_t	offset;
+	}			phrases[RA_PHRASE_SLOTS];
 } RaNameReader;
 
 /*
@@ -82,7 +106,14 @@ typedef struct RaNameReader
  * fifth of a second, since ICU then compiles its rules.
  */
 extern RaNameFault ra_name_read(RaNameReader *reader, const char *text, size_t length,
-								RaName *name);
+								RaNameMethod method, RaName *name);
+
+/*
+ * Read the window of free text that begins at byte *start.  Sets *start to the beginning of the
+ * next, which overlaps this one by half, or to "length".  The caller links the windows.
+ */
+extern RaNameFault ra_name_read_window(RaNameReader *reader, const char *text, size_t length,
+									   size_t *start, RaName *window);
 extern void ra_name_reader_close(RaNameReader *reader);
 
 /* Write the version of the ICU library that is loaded */
@@ -105,12 +136,16 @@ typedef struct RaWordPair
 
 typedef struct RaNameMatch
 {
+	const RaName *names[2];		/* of free text, the window with the best score */
 	int			npairs;
 	RaWordPair	pairs[RA_NAME_MAX_WORDS];
 	uint64_t	unpaired[2];	/* sets of words */
 } RaNameMatch;
 
-/* Return a score from 0 to 1, with three decimals, that does not depend on the arguments' order */
+/*
+ * Return a score from 0 to 1, with three decimals.  Either "a" is free text and "b" of version 2,
+ * or both are of one version, and then their order does not matter.
+ */
 extern double ra_name_score(const RaName *a, const RaName *b, RaNameMatch *match);
 
 /*
@@ -121,7 +156,7 @@ typedef void *(*RaNameResize) (void *block, size_t size, void *arg);
 
 typedef struct RaNameIndex RaNameIndex;
 
-/* Build an index.  Names are numbered from 0 in the order in which they are added. */
+/* Build an index.  Names, all of one version, are numbered from 0 as they are added. */
 extern RaNameIndex *ra_name_index_create(RaNameResize resize, void *arg);
 extern void ra_name_index_add(RaNameIndex *index, const RaName *name);
 extern void ra_name_index_finish(RaNameIndex *index);

@@ -2,86 +2,116 @@
  * name_index.c
  *	  Finds the names of a list that can reach a score.
  *
- * A term is a word, its key, its first few letters, or the key of several words written as one.
- * The index has a posting for each term of each name, found by the term's hash.  It also has a
- * vocabulary of the distinct words and keys.  A search has two phases:
+ * A term is a word, its key, or the key of several words written as one.  The index has a posting
+ * for each term of each name, ordered by the term's hash and then by name.  It also has a
+ * vocabulary of the distinct words and keys.  A search has three phases:
  *
- * 1. Find the terms that each word of the query could be paired with.  For edits, that is a scan of
- *	  the vocabulary, in which a bitmap of the letters rules out nearly all entries at once.  The
- *	  postings of these terms tell, for each listed name, which words on both sides are covered.
- * 2. Drop the names for which uncovered words prove a conflict, if the threshold excludes those.
+ * 1. Find the terms that each word of the query could be paired with, and open a cursor on the
+ *	  postings of each.  Some kinds of edit are tried one by one.  For others, parts of the
+ *	  vocabulary are scanned, in which a bitmap of the letters rules out nearly all entries at once.
+ * 2. Merge the cursors, for one batch of names after the other, so that the memory that is needed
+ *	  does not depend on the list.  That tells which words on both sides are covered.
+ * 3. Drop the names for which uncovered words prove a conflict, if the threshold excludes those.
  *
- * Both phases may keep too much, also through hash collisions, but never lose a name: name_words.h
- * has the properties of the score that they rely on.  The caller scores the candidates.
+ * All phases may keep too much, also through hash collisions and because only five bits of a letter
+ * are stored, but never lose a name: name_words.h has the properties of the score that they rely
+ * on.  The caller scores the candidates.
  */
 #include <stdlib.h>
 #include <string.h>
 
 #include "core/name/name_words.h"
 
+#define ALPHABET 32
+
 /* Entries of the vocabulary whose bitmaps are tested together, in a loop that can be vectorized */
 #define BLOCK 16
 
-#define ALPHABET 26
+/* Names that are merged together */
+#define BATCH 8192
 
-/* Size of the hash table of hits when a search begins; growing it costs more than clearing it */
-#define USUAL_SLOTS 16384
+/* Arrays of a search with more elements than this are freed by the next search */
+#define USUAL_ROOM (2 * BATCH)
 
-typedef struct Posting
+/*
+ * A term's hash has 32 bits.  The highest choose a section of the postings, the others are stored
+ * in them, and the lowest is set if the term has only minor words.
+ */
+#define SECTIONS 256
+#define STORED_BITS 24
+#define MINOR_TERM 1
+
+/* The stored bits of the hash, 32 bits with the name's number, and the 8 bits below */
+typedef uint64_t Posting;
+
+#define COVERED		0x3F		/* one for each of the first required words; set if there is none */
+#define SUFFICES	0x40		/* this term alone may identify a name that has more words */
+#define HAS_INITIALS 0x80
+
+typedef struct Section
 {
-	uint32_t	hash;
-	uint32_t	name;
-	uint8_t		first;			/* the term is made of "count" words from here on ... */
-	uint8_t		count;
-	uint8_t		last;			/* ... and of this word */
-} Posting;
+	size_t		n;
+	size_t		room;
+	Posting    *postings;		/* sorted once the index is finished */
+	int			shift;			/* from a stored hash to its bucket */
+	uint32_t   *buckets;		/* the first posting of each bucket, and then n */
+} Section;
 
-/* The part of the vocabulary that has one length and one first letter, modulo ALPHABET */
+/* The part of the vocabulary that has one length and one first letter */
 typedef struct Shelf
 {
 	size_t		n;
 	size_t		room;
-	RaLetter   *terms;			/* one after the other */
+	uint8_t    *terms;			/* one after the other */
 	uint32_t   *bitmaps;		/* of each term's letters; padded to a multiple of BLOCK */
 } Shelf;
 
+/* Bitmaps of the first letters of a name's words */
 typedef struct Listed
 {
-	uint64_t	ordinary;		/* its ordinary words, without numbers */
-	int			ninitials;
-	bool		has_last;		/* it has more than RA_WORDS_BEFORE_LAST ordinary words */
+	uint32_t	all;
+	uint32_t	initials;
 } Listed;
 
-/* A name that the current search has met */
-typedef struct Hit
+/* The postings of one term that have yet to be merged */
+typedef struct Cursor
 {
-	uint32_t	name;
-	uint64_t	covered;		/* its words that the query could pair */
-	uint64_t	covering;		/* ... and those words of the query */
-} Hit;
+	const Posting *next;
+	const Posting *end;
+	uint64_t	words;			/* the words of the query that could be paired with the term */
+	uint32_t	name;			/* of the next posting */
+} Cursor;
+
+/* What the cursors have shown about the names of a batch.  Between batches, it is zero. */
+typedef struct Batch
+{
+	uint64_t	covering[BATCH];	/* words of the query */
+	uint8_t		bits[BATCH];	/* of the postings */
+	uint16_t	met[BATCH + 1]; /* the names for which these are set */
+} Batch;
+
+/* The memory of searches, which is private to a process */
+typedef struct Search
+{
+	Batch	   *batch;
+	size_t		ncursors;
+	size_t		cursor_room;
+	Cursor	   *cursors;
+	size_t		nfound;
+	size_t		found_room;
+	uint32_t   *found;
+} Search;
 
 struct RaNameIndex
 {
 	RaNameResize resize;
 	void	   *arg;
-
 	size_t		nnames;
 	size_t		name_room;
 	Listed	   *names;
-
-	size_t		npostings;
-	size_t		posting_room;
-	Posting    *postings;		/* once the index is finished, in the order of their buckets */
-	size_t		nbuckets;		/* a power of 2 */
-	size_t	   *buckets;		/* the first posting of each bucket, and then npostings */
-
+	Section		sections[SECTIONS];
 	Shelf		shelves[RA_LONGEST_WORD + 1][ALPHABET];
-
-	/* the current search; its memory does not depend on the length of the list */
-	uint32_t	nhits;
-	Hit		   *hits;
-	size_t		nslots;			/* a power of 2, and at least twice nhits */
-	uint32_t   *slots;			/* hash table of the hits, numbered from 1; then the result */
+	Search		search;
 };
 
 /* Where the arrays of a stored index are */
@@ -92,80 +122,104 @@ typedef struct Layout
 	size_t		size;
 } Layout;
 
-typedef enum Term
+typedef struct Term
 {
-	EXACT,						/* paired only with an equal term */
-	EDITABLE,					/* ... or with one that is a few edits away */
-	START						/* the start of a word, paired with a word that equals it */
+	const RaName *name;
+	uint64_t	words;			/* that it is made of */
+	bool		minor;			/* all of them are */
+	int			length;			/* a longer term is cut to RA_LONGEST_WORD */
+	uint8_t		letters[RA_LONGEST_WORD + 1];
 } Term;
 
-/* Changes the hash of a START, so that two words with the same start do not find each other */
-#define START_SALT 0x9E3779B9U
-
-/* A word or key of the query */
-typedef struct Sought
-{
-	const RaLetter *term;
-	int			length;
-	uint32_t	bitmap;
-	uint64_t	words;
-} Sought;
-
-/* Receives a term, and a posting that has only its words */
-typedef void (*Visit) (RaNameIndex *index, const RaLetter *term, int length, Posting words,
-					   Term kind);
+typedef void (*Visit) (RaNameIndex *index, const Term *term);
 
 static void visit_terms(RaNameIndex *index, const RaName *name, Visit visit);
-static void add_term(RaNameIndex *index, const RaLetter *term, int length, Posting words,
-					 Term kind);
+static void add_term(RaNameIndex *index, const Term *term);
 static void *make_room(RaNameIndex *index, void *array, size_t n, size_t *room, size_t size);
-static void sort_postings(RaNameIndex *index);
+static void finish_section(RaNameIndex *index, Section *section);
 static void finish_shelf(RaNameIndex *index, Shelf *shelf, int length);
 static void move_arrays(RaNameIndex *index, Layout *layout);
 static void *move_array(Layout *layout, const void *array, size_t size);
-static void search_term(RaNameIndex *index, const RaLetter *term, int length, Posting words,
-						Term kind);
-static void search_shelf(RaNameIndex *index, const Shelf *shelf, int length, const Sought *sought,
-						 int edits);
-static void cover(RaNameIndex *index, uint32_t hash, uint64_t words);
-static uint32_t *find_slot(const RaNameIndex *index, uint32_t name);
-static void set_slots(RaNameIndex *index, size_t nslots);
+static void seek_term(RaNameIndex *index, const Term *term);
+static void seek_word(RaNameIndex *index, const RaName *name, int word);
+static void seek_edited(RaNameIndex *index, const Term *term, int positions, int least_letter);
+static void seek_on_shelf(RaNameIndex *index, const Term *term, int length, int first, int edits);
+static void seek_longer(RaNameIndex *index, const Term *term);
+static void open_cursors(RaNameIndex *index, const Term *term, const uint8_t *letters, int length);
+static void merge_cursors(RaNameIndex *index, const RaName *name, bool keep_all);
+static bool may_match(const RaName *name, const Listed *listed, uint64_t covering, unsigned bits);
+static void remove_duplicates(Search *search);
 
-static inline uint64_t
-words_of(const Posting *posting)
+static inline uint32_t
+stored_hash(Posting posting)
 {
-	return ra_word_set(posting->first, posting->count) | ra_word_set(posting->last, 1);
+	return (uint32_t) (posting >> (64 - STORED_BITS));
 }
 
-/* FNV-1a, with the high bits folded into those that choose the bucket */
 static inline uint32_t
-hash_term(const RaLetter *term, int length)
+name_of(Posting posting)
 {
-	uint32_t	hash = 2166136261U;
+	return (uint32_t) (posting >> 8);
+}
+
+/* FNV-1a of 64 bits, with a final mix; MINOR_TERM is clear */
+static inline uint32_t
+hash_term(const uint8_t *letters, int length)
+{
+	uint64_t	hash = UINT64_C(0xCBF29CE484222325);
 
 	for (int i = 0; i < length; i++)
-		hash = (hash ^ term[i]) * 16777619U;
-	return hash ^ (hash >> 16);
+		hash = (hash ^ letters[i]) * UINT64_C(0x100000001B3);
+	return (uint32_t) ((hash ^ hash >> 32) * UINT64_C(0x9E3779B97F4A7C15) >> 32) & ~MINOR_TERM;
 }
 
 /* One bit for each letter that occurs */
 static inline uint32_t
-letter_bitmap(const RaLetter *term, int length)
+letter_bitmap(const uint8_t *letters, int length)
 {
 	uint32_t	bitmap = 0;
 
 	for (int i = 0; i < length; i++)
-		bitmap |= UINT32_C(1) << (term[i] % 32);
+		bitmap |= UINT32_C(1) << letters[i];
 	return bitmap;
+}
+
+/* The same for the first letters of some words */
+static inline uint32_t
+first_letters(const RaName *name, uint64_t words)
+{
+	uint32_t	bitmap = 0;
+
+	for (; words != 0; words &= words - 1)
+		bitmap |= UINT32_C(1) << name->letters[name->words[ra_first_word(words)].start] % ALPHABET;
+	return bitmap;
+}
+
+/* Of the letters that are stored like this one, the one that is allowed the most edits */
+static inline RaLetter
+letter_of(int stored)
+{
+	return (RaLetter) (stored == RA_WILDCARD % ALPHABET ? RA_WILDCARD : 'a' - 1 + stored);
+}
+
+static inline Term
+make_term(const RaName *name, uint64_t words, const RaLetter *letters, int length)
+{
+	Term		term = {name, words, (words & ~name->minor) == 0, 0, {0}};
+
+	for (; term.length < length && term.length < RA_LONGEST_WORD; term.length++)
+		term.letters[term.length] = letters[term.length] % ALPHABET;
+	return term;
 }
 
 
 RaNameIndex *
 ra_name_index_create(RaNameResize resize, void *arg)
 {
-	RaNameIndex *index = resize(NULL, sizeof(RaNameIndex), arg);
+	RaNameIndex *index = memset(resize(NULL, sizeof(RaNameIndex), arg), 0, sizeof(RaNameIndex));
 
-	*index = (RaNameIndex) {.resize = resize, .arg = arg};
+	index->resize = resize;
+	index->arg = arg;
 	return index;
 }
 
@@ -174,9 +228,7 @@ ra_name_index_add(RaNameIndex *index, const RaName *name)
 {
 	index->names = make_room(index, index->names, index->nnames, &index->name_room, sizeof(Listed));
 	index->names[index->nnames] = (Listed) {
-		.ordinary = ra_ordinary_words(name) & ~name->numbers,
-		.ninitials = ra_count_words(name->initials),
-		.has_last = ra_count_words(ra_ordinary_words(name)) > RA_WORDS_BEFORE_LAST
+		first_letters(name, ra_all_words(name)), first_letters(name, name->maybe_initials)
 	};
 	visit_terms(index, name, add_term);
 	index->nnames++;
@@ -185,7 +237,8 @@ ra_name_index_add(RaNameIndex *index, const RaName *name)
 void
 ra_name_index_finish(RaNameIndex *index)
 {
-	sort_postings(index);
+	for (int i = 0; i < SECTIONS; i++)
+		finish_section(index, &index->sections[i]);
 	for (int length = 1; length <= RA_LONGEST_WORD; length++)
 		for (int letter = 0; letter < ALPHABET; letter++)
 			finish_shelf(index, &index->shelves[length][letter], length);
@@ -212,8 +265,7 @@ ra_name_index_open(char *stored, RaNameResize resize, void *arg)
 	move_arrays(index, &layout);
 	index->resize = resize;
 	index->arg = arg;
-	index->hits = NULL;
-	index->slots = NULL;
+	index->search = (Search) {0};
 	return index;
 }
 
@@ -221,72 +273,70 @@ uint32_t
 ra_name_index_search(RaNameIndex *index, const RaName *name, double threshold,
 					 const uint32_t **found)
 {
-	uint64_t	ordinary = ra_ordinary_words(name) & ~name->numbers;
-	int			ninitials = ra_count_words(name->initials);
-	bool		has_last = ra_count_words(ra_ordinary_words(name)) > RA_WORDS_BEFORE_LAST;
-	uint32_t	kept = 0;
+	Search	   *search = &index->search;
 
-	index->nhits = 0;
-	set_slots(index, USUAL_SLOTS);
-	visit_terms(index, name, search_term);
-	for (const Hit *hit = index->hits; hit < index->hits + index->nhits; hit++)
+	if (search->batch == NULL)
+		search->batch = memset(index->resize(NULL, sizeof(Batch), index->arg), 0, sizeof(Batch));
+	if (search->found != NULL &&
+		(search->cursor_room > USUAL_ROOM || search->found_room > USUAL_ROOM))
 	{
-		const Listed *listed = &index->names[hit->name];
-		int			own = ra_count_words(ordinary & ~hit->covering);
-		int			other = ra_count_words(listed->ordinary & ~hit->covered);
-
-		/* each initial can still be paired with an uncovered word, and so can a last word */
-		if (threshold <= RA_CONFLICT_FACTOR || own <= listed->ninitials || other <= ninitials ||
-			(own == 1 && other == 1 && has_last && listed->has_last))
-			index->slots[kept++] = hit->name;
+		index->resize(search->cursors, 0, index->arg);
+		index->resize(search->found, 0, index->arg);
+		*search = (Search) {.batch = search->batch};
 	}
-	*found = index->slots;
-	return kept;
+	search->nfound = 0;
+	for (const RaName *window = name; window != NULL; window = window->next)
+	{
+		search->ncursors = 0;
+		visit_terms(index, window, seek_term);
+		for (int word = 0; word < window->nwords; word++)
+			seek_word(index, window, word);
+		merge_cursors(index, window, threshold <= RA_CONFLICT_FACTOR);
+	}
+	if (name->next != NULL && search->nfound > 0)
+		remove_duplicates(search);
+	*found = search->found;
+	return (uint32_t) search->nfound;
+}
+
+/* Call a function for a term, unless that is empty */
+static inline void
+visit_term(RaNameIndex *index, Visit visit, const RaName *name, uint64_t words,
+		   const RaLetter *letters, int length)
+{
+	Term		term;
+
+	if (length == 0)
+		return;
+	term = make_term(name, words, letters, length);
+	visit(index, &term);
 }
 
 /* Call a function for each term of a name */
 static void
 visit_terms(RaNameIndex *index, const RaName *name, Visit visit)
 {
-	RaLetter	term[RA_LONGEST_WORD];
-	int			nrotated = ra_rotated_key(name, term);
+	RaLetter	made[RA_LONGEST_WORD];
 
-	if (nrotated > 0)
-		visit(index, term, nrotated, (Posting) {.count = (uint8_t) name->nwords}, EXACT);
+	visit_term(index, visit, name, ra_all_words(name), made, ra_rotated_key(name, made));
 	for (int first = 0; first < name->nwords; first++)
 	{
 		const RaWord *word = &name->words[first];
 		const RaLetter *letters = name->letters + word->start;
 		const RaLetter *key = name->keys + word->start;
-		Posting		single = {.first = (uint8_t) first, .count = 1, .last = (uint8_t) first};
-		Posting		several = single;
-		int			nfull = ra_spell_out(name, first, term);
+		uint64_t	single = ra_word_set(first, 1);
 
-		if (nfull > 0)
-			visit(index, term, nfull, single, EDITABLE);
-		visit(index, letters, word->length, single, word->exact ? EXACT : EDITABLE);
+		visit_term(index, visit, name, single, made, ra_spell_out(name, first, made));
+		visit_term(index, visit, name, single, letters, word->length);
 		if (word->key_length != word->length ||
 			memcmp(letters, key, word->length * sizeof(RaLetter)) != 0)
-			visit(index, key, word->key_length, single, word->exact ? EXACT : EDITABLE);
-		for (int length = RA_SHORT_FORM_MIN; length <= RA_SHORT_FORM_MAX && length < word->length;
-			 length++)
-			visit(index, letters, length, single, START);
-		for (several.count = 2;
-			 several.count <= RA_MOST_JOINED && first + several.count <= name->nwords;
-			 several.count++)
-		{
-			int			length = ra_joined_key(name, first, several.count, term);
-
-			if (length > 0)
-				visit(index, term, length, several, EXACT);
-		}
-		for (several = single, several.last = 0; several.last < name->nwords; several.last++)
-		{
-			int			length = ra_reordered_key(name, first, several.last, term);
-
-			if (length > 0)
-				visit(index, term, length, several, EXACT);
-		}
+			visit_term(index, visit, name, single, key, word->key_length);
+		for (int count = 2; count <= RA_MOST_JOINED && first + count <= name->nwords; count++)
+			visit_term(index, visit, name, ra_word_set(first, count), made,
+					   ra_joined_key(name, first, count, made));
+		for (int second = 0; second < name->nwords; second++)
+			visit_term(index, visit, name, single | ra_word_set(second, 1), made,
+					   ra_reordered_key(name, first, second, made));
 	}
 }
 
@@ -297,95 +347,115 @@ visit_terms(RaNameIndex *index, const RaName *name, Visit visit)
 
 /* Add a term of the name that is being added */
 static void
-add_term(RaNameIndex *index, const RaLetter *term, int length, Posting words, Term kind)
+add_term(RaNameIndex *index, const Term *term)
 {
-	Shelf	   *shelf;
+	const RaName *name = term->name;
+	uint32_t	hash = hash_term(term->letters, term->length) | (term->minor ? MINOR_TERM : 0);
+	Section    *section = &index->sections[hash >> STORED_BITS];
+	Shelf	   *shelf = &index->shelves[term->length][*term->letters];
+	bool		joined = ra_count_words(term->words) > 1;
+	uint64_t	required = ra_required_words(name);
+	unsigned	bits = (joined || (name->starts | name->ends) != 0 ? SUFFICES : 0) |
+		(name->maybe_initials != 0 ? HAS_INITIALS : 0);
 
-	index->postings = make_room(index, index->postings, index->npostings, &index->posting_room,
-								sizeof(Posting));
-	words.hash = hash_term(term, length) ^ (kind == START ? START_SALT : 0);
-	words.name = (uint32_t) index->nnames;
-	index->postings[index->npostings++] = words;
-	if (kind != EDITABLE || length > RA_LONGEST_WORD)
+	for (unsigned bit = 1; (bit & COVERED) != 0; bit <<= 1, required &= required - 1)
+		bits |= required == 0 || ra_has_word(term->words, ra_first_word(required)) ? bit : 0;
+	section->postings = make_room(index, section->postings, section->n, &section->room,
+								  sizeof(Posting));
+	section->postings[section->n++] = (Posting) hash << (64 - STORED_BITS) |
+		(Posting) index->nnames << 8 | bits;
+	if (joined)
 		return;
-	shelf = &index->shelves[length][*term % ALPHABET];
-	shelf->terms = make_room(index, shelf->terms, shelf->n, &shelf->room,
-							 length * sizeof(RaLetter));
-	memcpy(shelf->terms + shelf->n++ * length, term, length * sizeof(RaLetter));
+	shelf->terms = make_room(index, shelf->terms, shelf->n, &shelf->room, term->length);
+	memcpy(shelf->terms + shelf->n++ * term->length, term->letters, term->length);
 }
 
-/* Return an array of n elements with room for one more */
+/* Return an array that has an element number n */
 static void *
 make_room(RaNameIndex *index, void *array, size_t n, size_t *room, size_t size)
 {
 	if (n < *room)
 		return array;
-	*room += *room / 4 + 16;
-	return index->resize(array, *room * size, index->arg);
+	array = index->resize(array, (n + n / 4 + 16) * size, index->arg);
+	*room = n + n / 4 + 16;
+	return array;
 }
 
-/* Return a zeroed array with a power of 2 that is above "least", and one element more */
-static size_t *
-make_table(RaNameIndex *index, size_t least, size_t *n)
+/* Return a zeroed array */
+static uint32_t *
+make_table(RaNameIndex *index, size_t n)
 {
-	for (*n = 1; *n <= least; *n *= 2)
-		;
-	return memset(index->resize(NULL, (*n + 1) * sizeof(size_t), index->arg), 0,
-				  (*n + 1) * sizeof(size_t));
+	return memset(index->resize(NULL, n * sizeof(uint32_t), index->arg), 0, n * sizeof(uint32_t));
 }
 
-/* Group the postings by bucket, with a counting sort */
+/* Sort the postings by hash, with a radix sort that keeps the names in order, and make buckets */
 static void
-sort_postings(RaNameIndex *index)
+finish_section(RaNameIndex *index, Section *section)
 {
-	Posting    *sorted = index->resize(NULL, (index->npostings + 1) * sizeof(Posting), index->arg);
-	size_t	   *buckets = make_table(index, index->npostings / 8, &index->nbuckets);
-	size_t		mask = index->nbuckets - 1;
+	Posting    *from = section->postings;
+	Posting    *to;
+	size_t		nbuckets = 1;
 
-	for (size_t i = 0; i < index->npostings; i++)
-		buckets[index->postings[i].hash & mask]++;
-	for (size_t bucket = 1; bucket <= index->nbuckets; bucket++)
-		buckets[bucket] += buckets[bucket - 1];
-	for (size_t i = index->npostings; i-- > 0;)
-		sorted[--buckets[index->postings[i].hash & mask]] = index->postings[i];
-	if (index->postings != NULL)
-		index->resize(index->postings, 0, index->arg);
-	index->postings = sorted;
-	index->buckets = buckets;
+	if (section->n == 0)
+		return;
+	to = index->resize(NULL, section->n * sizeof(Posting), index->arg);
+	for (int shift = 64 - STORED_BITS; shift < 64; shift += 8)
+	{
+		size_t		ends[256] = {0};
+
+		for (size_t i = 0; i < section->n; i++)
+			ends[from[i] >> shift & 255]++;
+		for (int digit = 1; digit < 256; digit++)
+			ends[digit] += ends[digit - 1];
+		for (size_t i = section->n; i-- > 0;)
+			to[--ends[from[i] >> shift & 255]] = from[i];
+		section->postings = to;
+		to = from;
+		from = section->postings;
+	}
+	index->resize(to, 0, index->arg);
+
+	for (section->shift = STORED_BITS; section->shift > 1 && nbuckets < section->n / 16;
+		 section->shift--)
+		nbuckets *= 2;
+	section->buckets = make_table(index, nbuckets + 1);
+	for (size_t i = 0; i < section->n; i++)
+		section->buckets[(stored_hash(from[i]) >> section->shift) + 1]++;
+	for (size_t bucket = 1; bucket <= nbuckets; bucket++)
+		section->buckets[bucket] += section->buckets[bucket - 1];
 }
 
 /* Remove duplicate terms, and compute the bitmaps */
 static void
 finish_shelf(RaNameIndex *index, Shelf *shelf, int length)
 {
-	size_t		size = length * sizeof(RaLetter);
+	size_t		size = length;
 	size_t		n = 0;
-	size_t		nslots;
-	size_t	   *slots;			/* hash table of the terms that are kept, numbered from 1 */
+	size_t		nslots = 2 * shelf->n + 1;
+	uint32_t   *slots;			/* hash table of the terms that are kept, numbered from 1 */
 
 	if (shelf->n == 0)
 		return;
-	slots = make_table(index, shelf->n + shelf->n / 2, &nslots);
+	slots = make_table(index, nslots);
 	for (size_t i = 0; i < shelf->n; i++)
 	{
-		const RaLetter *term = shelf->terms + i * length;
-		size_t		slot = hash_term(term, length) & (nslots - 1);
+		const uint8_t *term = shelf->terms + i * size;
+		size_t		slot = hash_term(term, length) % nslots;
 
-		while (slots[slot] != 0 &&
-			   memcmp(shelf->terms + (slots[slot] - 1) * length, term, size) != 0)
-			slot = (slot + 1) & (nslots - 1);
+		while (slots[slot] != 0 && memcmp(shelf->terms + (slots[slot] - 1) * size, term, size) != 0)
+			slot = (slot + 1) % nslots;
 		if (slots[slot] == 0)
 		{
-			memmove(shelf->terms + n * length, term, size);
-			slots[slot] = ++n;
+			memmove(shelf->terms + n * size, term, size);
+			slots[slot] = (uint32_t) ++n;
 		}
 	}
 	index->resize(slots, 0, index->arg);
 	shelf->n = n;
 	shelf->terms = index->resize(shelf->terms, n * size, index->arg);
-	shelf->bitmaps = index->resize(NULL, (n + BLOCK) * sizeof(uint32_t), index->arg);
-	for (size_t i = 0; i < n + BLOCK; i++)
-		shelf->bitmaps[i] = i < n ? letter_bitmap(shelf->terms + i * length, length) : 0;
+	shelf->bitmaps = make_table(index, n + BLOCK);
+	for (size_t i = 0; i < n; i++)
+		shelf->bitmaps[i] = letter_bitmap(shelf->terms + i * size, length);
 }
 
 /* Point the arrays of a finished index to their places in a layout */
@@ -393,15 +463,21 @@ static void
 move_arrays(RaNameIndex *index, Layout *layout)
 {
 	index->names = move_array(layout, index->names, index->nnames * sizeof(Listed));
-	index->postings = move_array(layout, index->postings, index->npostings * sizeof(Posting));
-	index->buckets = move_array(layout, index->buckets, (index->nbuckets + 1) * sizeof(size_t));
+	for (Section *s = index->sections; s < index->sections + SECTIONS; s++)
+	{
+		if (s->n == 0)
+			continue;
+		s->postings = move_array(layout, s->postings, s->n * sizeof(Posting));
+		s->buckets = move_array(layout, s->buckets,
+								((1 << (STORED_BITS - s->shift)) + 1) * sizeof(uint32_t));
+	}
 	for (int length = 1; length <= RA_LONGEST_WORD; length++)
 	{
 		for (Shelf *s = index->shelves[length]; s < index->shelves[length] + ALPHABET; s++)
 		{
 			if (s->n == 0)
 				continue;
-			s->terms = move_array(layout, s->terms, s->n * length * sizeof(RaLetter));
+			s->terms = move_array(layout, s->terms, s->n * length);
 			s->bitmaps = move_array(layout, s->bitmaps, (s->n + BLOCK) * sizeof(uint32_t));
 		}
 	}
@@ -424,26 +500,109 @@ move_array(Layout *layout, const void *array, size_t size)
  * Searching
  */
 
-/* Cover the listed words that a term of the query could be paired with */
+/* Open cursors for the terms that equal one of the query, or are a few edits away */
 static void
-search_term(RaNameIndex *index, const RaLetter *term, int length, Posting words, Term kind)
+seek_term(RaNameIndex *index, const Term *term)
 {
-	Sought		sought = {term, length, letter_bitmap(term, length), words_of(&words)};
+	RaNameMethod method = term->name->method;
+	int			first = *term->letters;
+	bool		joined = ra_count_words(term->words) > 1;
+	int			least = joined ? RA_SHORTEST_MISJOINED : 1;
 
-	cover(index, hash_term(term, length), sought.words);
-	if (kind != EDITABLE)
+	open_cursors(index, term, term->letters, term->length);
+	if ((term->words & term->name->numbers) != 0 ||
+		(joined && (method == RA_NAME_V1 || term->length + 1 < least)))
 		return;
-	if (length <= RA_SHORT_FORM_MAX)
-		cover(index, hash_term(term, length) ^ START_SALT, sought.words);
-	for (int other = length - RA_MOST_EDITS; other <= length + RA_MOST_EDITS; other++)
+	for (int length = term->length - RA_MOST_EDITS; length <= term->length + RA_MOST_EDITS; length++)
 	{
-		for (int letter = 0; letter < ALPHABET; letter++)
+		for (int letter = 0; letter < ALPHABET && length >= least && length <= RA_LONGEST_WORD;
+			 letter++)
 		{
-			int			edits = ra_allowed_edits(length, other, letter == *term % ALPHABET);
+			int			edits = joined ? 1 :
+				ra_allowed_edits(method, term->length, length, letter_of(first), letter_of(letter));
 
-			if (edits > 0 && edits >= abs(other - length))
-				search_shelf(index, &index->shelves[other][letter], other, &sought, edits);
+			/* seek_edited() tries a single edit of the first letter */
+			if (edits > (letter != first) && edits >= abs(length - term->length))
+				seek_on_shelf(index, term, length, letter, edits);
 		}
+	}
+
+	/* joined words are not in the vocabulary, and a wildcard allows an edit in a short word */
+	if (method != RA_NAME_V1 && !joined && term->length >= RA_SHORTEST_MISJOINED)
+		seek_edited(index, term, term->length + 1, 0);
+	else if (term->length > 2)
+		seek_edited(index, term, 1, 0);
+	if (method != RA_NAME_V1 && term->length / 2 == 1)
+		seek_edited(index, term, term->length + 1,
+					memchr(term->letters, RA_WILDCARD % ALPHABET, term->length) != NULL ? 0 :
+					RA_WILDCARD % ALPHABET);
+}
+
+/* Open cursors for a word's short and long forms, and for the seams of is_misjoined() */
+static void
+seek_word(RaNameIndex *index, const RaName *name, int word)
+{
+	const RaWord *w = &name->words[word];
+	const RaLetter *letters = name->letters + w->start;
+	Term		term = make_term(name, ra_word_set(word, 1), letters, w->length);
+	bool		in_text = name->method == RA_NAME_IN_TEXT;
+	int			longest = in_text ? 0 : name->method == RA_NAME_V1 ? RA_SHORT_FORM_MAX : term.length;
+	RaLetter	made[RA_LONGEST_WORD];
+	RaLetter	key[RA_LONGEST_WORD];
+
+	for (int length = RA_SHORT_FORM_MIN; length <= longest && length < term.length; length++)
+		open_cursors(index, &term, term.letters, length);
+	if (!term.minor && !w->exact && w->length >= RA_SHORT_FORM_MIN &&
+		((w->length <= RA_SHORT_FORM_MAX && !in_text) || ra_is_open(name, word)))
+		seek_longer(index, &term);
+	if (name->method == RA_NAME_V1 || w->length > RA_LONGEST_WORD)
+		return;
+	for (int at = 1; at < w->length - 1 && w->length >= RA_SHORTEST_SEAMED; at++)
+	{
+		memcpy(made, letters, at * sizeof(RaLetter));
+		memcpy(made + at, letters + at + 1, (w->length - at - 1) * sizeof(RaLetter));
+		term = make_term(name, term.words, key, ra_spelling_key(made, w->length - 1, key));
+		open_cursors(index, &term, term.letters, term.length);
+	}
+	if (word + 1 == name->nwords || w->length + w[1].length >= RA_LONGEST_WORD ||
+		w->length + w[1].length + 1 < RA_SHORTEST_SEAMED)
+		return;
+	term = make_term(name, ra_word_set(word, 2), letters, w->length + w[1].length);
+	memmove(term.letters + w->length + 1, term.letters + w->length, w[1].length);
+	for (term.letters[w->length] = 0; term.letters[w->length] < ALPHABET; term.letters[w->length]++)
+		open_cursors(index, &term, term.letters, term.length + 1);
+}
+
+/*
+ * Open cursors for the results of each edit at a term's first positions.  If least_letter is not 0,
+ * only insertions of the letters from that on, and replacements by them, are tried.
+ */
+static void
+seek_edited(RaNameIndex *index, const Term *term, int positions, int least_letter)
+{
+	uint8_t		made[RA_LONGEST_WORD + 1];
+	int			n = term->length;
+
+	for (int at = 0; at < positions; at++)
+	{
+		memcpy(made, term->letters, at);
+		for (int skipped = 0; skipped <= (at < n); skipped++)
+		{
+			memcpy(made + at + 1, term->letters + at + skipped, n - at - skipped);
+			for (made[at] = (uint8_t) least_letter; made[at] < ALPHABET; made[at]++)
+				if (skipped == 0 || made[at] != term->letters[at])
+					open_cursors(index, term, made, n + 1 - skipped);
+		}
+		if (least_letter > 0 || at == n)
+			continue;
+		memcpy(made + at, term->letters + at + 1, n - at - 1);
+		open_cursors(index, term, made, n - 1);
+		if (at + 1 == n)
+			continue;
+		memcpy(made, term->letters, n);
+		made[at] = term->letters[at + 1];
+		made[at + 1] = term->letters[at];
+		open_cursors(index, term, made, n);
 	}
 }
 
@@ -456,19 +615,54 @@ clear_bits(uint32_t bitmap, int n)
 }
 
 /*
- * Cover a shelf's terms that are at most "edits" away.  An edit removes at most one letter from a
- * term's bitmap and adds at most one.  The edits that make up for a difference in length remove
- * nothing from the shorter term.
+ * Count edits as ra_count_edits() does, with Hyyro's bit-parallel algorithm.  "places" has for each
+ * letter a bitmap of its positions in the first word, which has n letters.
+ */
+static inline int
+count_edits(const uint64_t places[ALPHABET], int n, const uint8_t *letters, int length)
+{
+	uint64_t	up = UINT64_MAX;
+	uint64_t	down = 0;
+	uint64_t	same = 0;
+	uint64_t	previous = 0;
+	int			edits = n;
+
+	for (int i = 0; i < length; i++)
+	{
+		uint64_t	equal = places[letters[i]];
+		uint64_t	more;
+		uint64_t	less;
+
+		same = ((~same & equal) << 1 & previous) | (((equal & up) + up) ^ up) | equal | down;
+		more = down | ~(same | up);
+		less = same & up;
+		edits += (int) (more >> (n - 1) & 1) - (int) (less >> (n - 1) & 1);
+		more = more << 1 | 1;
+		up = less << 1 | ~(same | more);
+		down = same & more;
+		previous = equal;
+	}
+	return edits;
+}
+
+/*
+ * Open cursors for a shelf's other terms that are at most "edits" away.  An edit removes at most
+ * one letter from a term's bitmap and adds at most one.  The edits that make up for a difference in
+ * length remove nothing from the shorter term.
  */
 static void
-search_shelf(RaNameIndex *index, const Shelf *shelf, int length, const Sought *sought, int edits)
+seek_on_shelf(RaNameIndex *index, const Term *term, int length, int first, int edits)
 {
 	static const uint32_t bits[BLOCK] = {1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024, 2048, 4096,
 	8192, 16384, 32768};
-	uint32_t	bitmap = sought->bitmap;
-	int			may_lose = edits - (length > sought->length ? length - sought->length : 0);
-	int			may_gain = edits - (length < sought->length ? sought->length - length : 0);
+	const Shelf *shelf = &index->shelves[length][first];
+	uint32_t	bitmap = letter_bitmap(term->letters, term->length);
+	int			may_lose = edits - (length > term->length ? length - term->length : 0);
+	int			may_gain = edits - (length < term->length ? term->length - length : 0);
+	uint64_t	places[ALPHABET] = {0};
 
+	for (int i = 0; i < term->length; i++)
+		places[term->letters[i]] |= UINT64_C(1) << i;
 	for (size_t start = 0; start < shelf->n; start += BLOCK)
 	{
 		const uint32_t *bitmaps = shelf->bitmaps + start;
@@ -477,61 +671,176 @@ search_shelf(RaNameIndex *index, const Shelf *shelf, int length, const Sought *s
 		for (int i = 0; i < BLOCK; i++)
 			possible |= bits[i] & -(uint32_t) ((clear_bits(bitmap & ~bitmaps[i], may_lose) |
 												clear_bits(bitmaps[i] & ~bitmap, may_gain)) == 0);
-		for (size_t i = start; possible != 0 && i < shelf->n; i++, possible >>= 1)
+		for (; possible != 0 && start + ra_first_word(possible) < shelf->n; possible &= possible - 1)
 		{
-			const RaLetter *term = shelf->terms + i * length;
+			const uint8_t *letters = shelf->terms + (start + ra_first_word(possible)) * length;
+			int			needed = count_edits(places, term->length, letters, length);
 
-			if ((possible & 1) != 0 &&
-				ra_count_edits(sought->term, sought->length, term, length, edits) <= edits)
-				cover(index, hash_term(term, length), sought->words);
+			if (needed > 0 && needed <= edits)
+				open_cursors(index, term, letters, length);
 		}
 	}
 }
 
-/* Note for each name with a term of this hash that these words of the query cover the term */
+/* Open cursors for the longer terms that begin with this one */
 static void
-cover(RaNameIndex *index, uint32_t hash, uint64_t words)
+seek_longer(RaNameIndex *index, const Term *term)
 {
-	const size_t *bucket = &index->buckets[hash & (index->nbuckets - 1)];
+	uint32_t	bitmap = letter_bitmap(term->letters, term->length);
 
-	for (const Posting *p = index->postings + bucket[0]; p < index->postings + bucket[1]; p++)
+	for (int length = term->length + 1; length <= RA_LONGEST_WORD; length++)
 	{
-		uint32_t   *slot;
+		const Shelf *shelf = &index->shelves[length][*term->letters];
 
-		if (p->hash != hash)
-			continue;
-		if (index->nhits == index->nslots / 2)
-			set_slots(index, 4 * index->nslots);
-		slot = find_slot(index, p->name);
-		if (*slot == 0)
+		for (size_t i = 0; i < shelf->n; i++)
 		{
-			index->hits[index->nhits++] = (Hit) {.name = p->name};
-			*slot = index->nhits;
+			if ((bitmap & ~shelf->bitmaps[i]) == 0 &&
+				memcmp(shelf->terms + i * length, term->letters, term->length) == 0)
+				open_cursors(index, term, shelf->terms + i * length, length);
 		}
-		index->hits[*slot - 1].covering |= words;
-		index->hits[*slot - 1].covered |= words_of(p);
 	}
 }
 
-/* Return the slot of a name's hit, or the empty one where it belongs */
-static uint32_t *
-find_slot(const RaNameIndex *index, uint32_t name)
+/* Return the first posting whose stored hash is not below this one */
+static inline const Posting *
+find_posting(const Posting *low, const Posting *high, uint32_t hash)
 {
-	size_t		slot = (name * UINT64_C(0x9E3779B97F4A7C15)) >> 32 & (index->nslots - 1);
+	while (low < high)
+	{
+		const Posting *middle = low + (high - low) / 2;
 
-	while (index->slots[slot] != 0 && index->hits[index->slots[slot] - 1].name != name)
-		slot = (slot + 1) & (index->nslots - 1);
-	return &index->slots[slot];
+		if (stored_hash(*middle) < hash)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low;
 }
 
-/* Give the hash table of hits another size */
+/* Open cursors on the postings of these letters, for the query's words in a term */
 static void
-set_slots(RaNameIndex *index, size_t nslots)
+open_cursors(RaNameIndex *index, const Term *term, const uint8_t *letters, int length)
 {
-	index->hits = index->resize(index->hits, nslots / 2 * sizeof(Hit), index->arg);
-	index->slots = index->resize(index->slots, nslots * sizeof(uint32_t), index->arg);
-	index->nslots = nslots;
-	memset(index->slots, 0, nslots * sizeof(uint32_t));
-	for (uint32_t i = 0; i < index->nhits; i++)
-		*find_slot(index, index->hits[i].name) = i + 1;
+	Search	   *search = &index->search;
+	uint32_t	hash = hash_term(letters, length);
+	const Section *section = &index->sections[hash >> STORED_BITS];
+	uint32_t	stored = hash & ((1 << STORED_BITS) - 1);
+	const uint32_t *bucket;
+	const Posting *next;
+	const Posting *end;
+
+	if (section->n == 0)
+		return;
+	bucket = &section->buckets[stored >> section->shift];
+	end = section->postings + bucket[1];
+	next = find_posting(section->postings + bucket[0], end, stored);
+
+	/* a pair of minor words counts for nothing, and those are the most frequent terms */
+	while (next < end && stored_hash(*next) <= (term->minor ? stored : stored | MINOR_TERM))
+	{
+		const Posting *first = next;
+
+		next = find_posting(first, end, stored_hash(*first) + 1);
+		search->cursors = make_room(index, search->cursors, search->ncursors, &search->cursor_room,
+									sizeof(Cursor));
+		search->cursors[search->ncursors++] = (Cursor) {first, next, term->words, name_of(*first)};
+	}
+}
+
+/* Merge the cursors, and append the candidates to the result */
+static void
+merge_cursors(RaNameIndex *index, const RaName *name, bool keep_all)
+{
+	Search	   *search = &index->search;
+	Batch	   *batch = search->batch;
+
+	for (size_t start = 0; search->ncursors > 0; start += BATCH)
+	{
+		size_t		nmet = 0;
+
+		/* an error must not leave the batch half filled */
+		search->found = make_room(index, search->found, search->nfound + BATCH, &search->found_room,
+								  sizeof(uint32_t));
+		for (size_t i = search->ncursors; i-- > 0;)
+		{
+			Cursor	   *cursor = &search->cursors[i];
+			const Posting *p = cursor->next;
+
+			if (cursor->name >= start + BATCH)
+				continue;
+			for (; p < cursor->end && name_of(*p) < start + BATCH; p++)
+			{
+				size_t		at = name_of(*p) - start;
+
+				batch->met[nmet] = (uint16_t) at;
+				nmet += batch->covering[at] == 0;
+				batch->covering[at] |= cursor->words;
+				batch->bits[at] |= (uint8_t) *p;
+			}
+			if (p == cursor->end)
+				*cursor = search->cursors[--search->ncursors];
+			else
+				cursor->next = p, cursor->name = name_of(*p);
+		}
+		while (nmet-- > 0)
+		{
+			size_t		at = batch->met[nmet];
+
+			if (keep_all ||
+				may_match(name, &index->names[start + at], batch->covering[at], batch->bits[at]))
+				search->found[search->nfound++] = (uint32_t) (start + at);
+			batch->covering[at] = batch->bits[at] = 0;
+		}
+	}
+}
+
+/* Could a listed name score above RA_CONFLICT_FACTOR, given what is covered on both sides? */
+static inline bool
+may_match(const RaName *name, const Listed *listed, uint64_t covering, unsigned bits)
+{
+	uint64_t	own = ra_required_words(name) & ~covering;
+	uint64_t	other = ~bits & COVERED;
+	bool		initial_fits = false;
+
+	/* each initial can still be paired with an uncovered word */
+	for (uint64_t rest = name->maybe_initials; rest != 0; rest &= rest - 1)
+	{
+		if ((first_letters(name, rest & -rest) & listed->all) != 0)
+			other &= other - 1, initial_fits = true;
+	}
+	if (other == 0 || name->method == RA_NAME_IN_TEXT)
+		return other == 0;
+	if (own != 0 && (bits & HAS_INITIALS) != 0 &&
+		(first_letters(name, own) & ~listed->initials) == 0)
+		return true;
+
+	/* one word is too little, unless so many minor words are paired that they make up for it */
+	if ((covering & (covering - 1)) == 0)
+		return own == 0 && ((bits & SUFFICES) != 0 || initial_fits || name->fills_field ||
+							1 + RA_MINOR_WEIGHT * (ra_count_words(name->minor) + 1) > RA_LEAST_PAIRED);
+
+	/* the last word of each name can be paired too */
+	return own == 0 ||
+		((other & (other - 1)) == 0 && ra_count_words(ra_ordinary_words(name) & ~covering) <= 1 &&
+		 ra_precede_last(name, covering));
+}
+
+static int
+compare_numbers(const void *a, const void *b)
+{
+	return (*(const uint32_t *) a > *(const uint32_t *) b) -
+		(*(const uint32_t *) a < *(const uint32_t *) b);
+}
+
+/* Keep each name of a result that is not empty once */
+static void
+remove_duplicates(Search *search)
+{
+	size_t		n = 1;
+
+	qsort(search->found, search->nfound, sizeof(uint32_t), compare_numbers);
+	for (size_t i = 1; i < search->nfound; i++)
+		if (search->found[i] != search->found[n - 1])
+			search->found[n++] = search->found[i];
+	search->nfound = n;
 }

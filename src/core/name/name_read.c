@@ -1,48 +1,64 @@
 /*
  * name_read.c
  *	  Reads a name into words of lower-case Latin letters.
- *
- * ICU folds compatibility forms and case, transliterates, and removes accents.  Its default for
- * Cyrillic writes one letter for each, which loses too much once the accents are gone, so the
- * romanization that English lists use (BGN) comes first.  ASCII text needs none of this.
  */
 #include <string.h>
 
 #include <unicode/uchar.h>
-#include <unicode/ustring.h>
-#include <unicode/utrans.h>
-#include <unicode/uversion.h>
 
 #include "core/name/name_words.h"
 
-#define TRANSLITERATION \
-	u"NFKC; [:Default_Ignorable_Code_Point:] Remove; Lower; " \
-	u"Russian-Latin/BGN; Any-Latin; Latin-ASCII; Lower"
+/* A name of this many characters may have been cut short by a field */
+#define SHORTEST_FIELD 16
 
-/* Room for the transliterated text, which still has its separators */
-#define TEXT_ROOM (2 * RA_NAME_MAX_LETTERS)
+/* A symbol with this many letters on both sides is taken to stand between two words */
+#define LETTERS_BESIDE_SYMBOL 4
+
+/* Size of a window of free text.  Transliteration can add words and letters. */
+#define WINDOW_WORDS 48
+#define WINDOW_CHARACTERS 400
 
 /* Digits after this many letters are a word of their own */
 #define LETTERS_BEFORE_NUMBER 4
 
 typedef enum Role
 {
-	LETTER, IGNORED, SEPARATOR
+	LETTER, WILDCARD, IGNORED, SEPARATOR
 } Role;
 
-static RaNameFault transliterate(RaNameReader *reader, const char *text, size_t length,
-								 UChar *result, int32_t *n, bool *syllables);
-static bool is_in_han(const UChar *text, int32_t n);
+static size_t end_window(const char *text, size_t length, int most_words, int most_characters);
+static void note_length(RaName *name, const char *text, size_t length);
+static void replace_digits(UChar *text, int32_t n);
 static RaNameFault split_words(const UChar *text, int32_t n, RaName *name);
 static bool starts_number(const UChar *text, int32_t at, int32_t n);
+static Role read_symbol(const UChar *text, int32_t at, int32_t *next, int32_t n, RaName *name);
 static Role role_of(UChar32 c, RaLetter previous);
 static void finish_word(RaName *name, RaWord *word);
 
+static inline bool
+is_continuation(char byte)
+{
+	return (byte & 0xC0) == 0x80;
+}
+
+/* Count the letters from "at" on, forwards or backwards, up to LETTERS_BESIDE_SYMBOL */
+static inline int
+count_beside(const UChar *text, int32_t at, int32_t n, int step)
+{
+	int			count = 0;
+
+	for (; at >= 0 && at < n && text[at] >= 'a' && text[at] <= 'z' && count < LETTERS_BESIDE_SYMBOL;
+		 at += step)
+		count++;
+	return count;
+}
+
 
 RaNameFault
-ra_name_read(RaNameReader *reader, const char *text, size_t length, RaName *name)
+ra_name_read(RaNameReader *reader, const char *text, size_t length, RaNameMethod method,
+			 RaName *name)
 {
-	UChar		folded[TEXT_ROOM];
+	UChar		folded[RA_TEXT_ROOM];
 	int32_t		n = 0;
 	RaNameFault fault = RA_NAME_OK;
 
@@ -50,17 +66,19 @@ ra_name_read(RaNameReader *reader, const char *text, size_t length, RaName *name
 		return RA_NAME_TOO_LONG;
 	for (; (size_t) n < length && (unsigned char) text[n] < 0x80; n++)
 		folded[n] = (UChar) (text[n] >= 'A' && text[n] <= 'Z' ? text[n] - 'A' + 'a' : text[n]);
-	name->syllables = false;
+	memset(name, 0, offsetof(RaName, words));
+	name->method = method;
 	if ((size_t) n < length)
-		fault = transliterate(reader, text, length, folded, &n, &name->syllables);
+		fault = ra_romanize(reader, text, length, folded, &n, name);
 	else if (n > RA_NAME_MAX_CHARACTERS)
 		fault = RA_NAME_TOO_LONG;
+	if (fault == RA_NAME_OK && method != RA_NAME_V1)
+		replace_digits(folded, n);
 	if (fault == RA_NAME_OK)
 		fault = split_words(folded, n, name);
 	if (fault != RA_NAME_OK)
 		return fault;
 
-	name->initials = name->numbers = 0;
 	for (int i = 0; i < name->nwords; i++)
 	{
 		finish_word(name, &name->words[i]);
@@ -69,70 +87,115 @@ ra_name_read(RaNameReader *reader, const char *text, size_t length, RaName *name
 		else if (name->words[i].length == 1)
 			name->initials |= ra_word_set(i, 1);
 	}
-
-	/* a name such as "The Company" has nothing else to be recognized by */
-	name->minor = ra_find_minor_words(name);
-	if (name->minor == ra_all_words(name))
-		name->minor = 0;
-	name->initials &= ~name->minor;
+	ra_find_roles(reader, name);
+	if (method != RA_NAME_V1 && name->nwords > 0 && !name->syllables)
+		note_length(name, text, length);
 	return RA_NAME_OK;
 }
 
-void
-ra_name_reader_close(RaNameReader *reader)
+RaNameFault
+ra_name_read_window(RaNameReader *reader, const char *text, size_t length, size_t *start,
+					RaName *window)
 {
-	if (reader->transliterator != NULL)
-		utrans_close(reader->transliterator);
-	reader->transliterator = NULL;
-}
+	const char *rest = text + *start;
+	size_t		characters = 0;
+	RaNameFault fault = RA_NAME_TOO_LONG;
 
-void
-ra_name_icu_version(char version[32])
-{
-	UVersionInfo info;
-
-	u_getVersion(info);
-	u_versionToString(info, version);
-}
-
-/* Write the text in lower-case Latin letters, and set *n to its length */
-static RaNameFault
-transliterate(RaNameReader *reader, const char *text, size_t length, UChar *result, int32_t *n,
-			  bool *syllables)
-{
-	UErrorCode	status = U_ZERO_ERROR;
-	int32_t		limit;
-
-	u_strFromUTF8WithSub(result, TEXT_ROOM, n, text, (int32_t) length, ' ', NULL, &status);
-	if (U_SUCCESS(status) && u_countChar32(result, *n) > RA_NAME_MAX_CHARACTERS)
-		return RA_NAME_TOO_LONG;
-	*syllables = U_SUCCESS(status) && is_in_han(result, *n);
-	if (reader->transliterator == NULL)
-		reader->transliterator = utrans_openU(TRANSLITERATION, -1, UTRANS_FORWARD, NULL, 0, NULL,
-											  &status);
-	limit = *n;
-	utrans_transUChars(reader->transliterator, result, n, TEXT_ROOM, 0, &limit, &status);
-	if (status == U_BUFFER_OVERFLOW_ERROR)
-		return RA_NAME_TOO_LONG;
-	return U_SUCCESS(status) ? RA_NAME_OK : RA_NAME_ICU_FAILED;
-}
-
-/* Does the text have Chinese characters, and no letter of an alphabet with cases, such as Latin? */
-static bool
-is_in_han(const UChar *text, int32_t n)
-{
-	bool		has_han = false;
-
-	for (int32_t next = 0; next < n;)
+	for (size_t i = 0; *start == 0 && i < length; i++)
+		characters += !is_continuation(text[i]);
+	if (characters > RA_TEXT_MAX_CHARACTERS)
+		return fault;
+	for (int part = 1; part < WINDOW_WORDS && fault != RA_NAME_ICU_FAILED; part *= 2)
 	{
-		UChar32		c;
+		size_t		size = end_window(rest, length - *start, WINDOW_WORDS / part,
+									  WINDOW_CHARACTERS / part);
 
-		U16_NEXT(text, next, n, c);
-		if (u_hasBinaryProperty(c, UCHAR_CASED))
-			return false;
-		has_han |= u_hasBinaryProperty(c, UCHAR_IDEOGRAPHIC);
+		fault = ra_name_read(reader, rest, size, RA_NAME_IN_TEXT, window);
+		if (fault != RA_NAME_OK)
+			continue;
+		window->open_end &= *start + size == length;
+		*start += *start + size == length ? size :
+			end_window(rest, size, (WINDOW_WORDS / part + 1) / 2, WINDOW_CHARACTERS / part / 2);
+		break;
 	}
-	return has_han;
+	return fault;
+}
+
+/*
+ * Return the number of bytes in the first words or characters of a text, of which there is at least
+ * one.  If the characters run out in a word, that is left for the next window unless it is long.
+ */
+static size_t
+end_window(const char *text, size_t length, int most_words, int most_characters)
+{
+	size_t		word_start = 0;
+	int			word_length = 0;
+
+	for (size_t at = 0; at < length; at++)
+	{
+		unsigned char c = (unsigned char) text[at];
+		bool		ideograph = c >= 0xE3;
+
+		if (is_continuation(text[at]))
+			continue;
+		if (most_characters-- == 0)
+			return word_length > 0 && word_length < RA_LONGEST_WORD && word_start > 0 ?
+				word_start : at;
+		if (c < 0x80 && role_of(c | (c >= 'A' && c <= 'Z' ? 0x20 : 0), 0) == SEPARATOR)
+			word_length = 0;
+		else if (word_length++ == 0 || ideograph)
+		{
+			word_start = at;
+			if (most_words-- == 0)
+				return at;
+		}
+	}
+	return length;
+}
+
+/* Note whether a field may have cut the name short.  A space at its end may have been trimmed. */
+static void
+note_length(RaName *name, const char *text, size_t length)
+{
+	static const size_t widths[] = {18, 22, 35, 70};
+	uint64_t	last = ra_word_set(name->nwords - 1, 1);
+	size_t		characters = 0;
+
+	for (size_t i = 0; i < length; i++)
+		characters += !is_continuation(text[i]);
+	name->open_end = length >= SHORTEST_FIELD;
+	for (size_t i = 0; i < sizeof(widths) / sizeof(*widths) && name->method == RA_NAME_V2; i++)
+	{
+		bool		full = characters == widths[i] || length == widths[i];
+
+		name->fills_field |= full || characters + 1 == widths[i];
+		if (full && name->nwords > 1 && ra_count_letters(name, last) == 2)
+		{
+			name->initials |= last & ~(name->minor | name->numbers);
+			name->maybe_initials |= last & ~name->numbers;
+		}
+	}
+}
+
+/* Replace the digits that stand for letters in "aer0" and "w3i", which the key takes for codes */
+static void
+replace_digits(UChar *text, int32_t n)
+{
+	for (int32_t at = 0; at < n; at++)
+	{
+		int			before;
+		int			after;
+
+		if (text[at] < '0' || text[at] > '5' || text[at] == '2')
+			continue;
+		before = count_beside(text, at - 1, n, -1);
+		after = count_beside(text, at + 1, n, 1);
+		if ((at > before && ra_is_digit(text[at - before - 1])) ||
+			(at + after + 1 < n && ra_is_digit(text[at + after + 1])))
+			continue;
+		if (text[at] == '0' ? before + after >= 2 : before == 1 && after == 1)
+			text[at] = (UChar) "oi eas"[text[at] - '0'];
+	}
 }
 
 /* Fill the name's letters, and the place of each word */
@@ -141,7 +204,6 @@ split_words(const UChar *text, int32_t n, RaName *name)
 {
 	RaWord	   *word = NULL;
 
-	name->nwords = name->nletters = 0;
 	for (int32_t next = 0; next < n;)
 	{
 		int32_t		at = next;
@@ -150,11 +212,13 @@ split_words(const UChar *text, int32_t n, RaName *name)
 
 		U16_NEXT(text, next, n, c);
 		role = role_of(c, word != NULL ? name->letters[name->nletters - 1] : 0);
+		if (role == SEPARATOR && c != ' ' && name->method != RA_NAME_V1)
+			role = read_symbol(text, at, &next, n, name);
 		if (role == SEPARATOR || starts_number(text, at, n))
 			word = NULL;
 		if (c == ',' && name->nwords > 0)
 			name->words[name->nwords - 1].ends_part = true;
-		if (role != LETTER)
+		if (role != LETTER && role != WILDCARD)
 			continue;
 		if (word == NULL && name->nwords == RA_NAME_MAX_WORDS)
 			return RA_NAME_TOO_MANY_WORDS;
@@ -165,8 +229,8 @@ split_words(const UChar *text, int32_t n, RaName *name)
 			word = &name->words[name->nwords++];
 			*word = (RaWord) {.start = (uint16_t) name->nletters};
 		}
-		for (; at < next; at++, word->length++)
-			name->letters[name->nletters++] = text[at];
+		for (at = role == WILDCARD ? next - 1 : at; at < next; at++, word->length++)
+			name->letters[name->nletters++] = role == WILDCARD ? RA_WILDCARD : text[at];
 	}
 	if (name->nwords > 0)
 		name->words[name->nwords - 1].ends_part = true;
@@ -190,6 +254,48 @@ starts_number(const UChar *text, int32_t at, int32_t n)
 }
 
 /*
+ * Return what a symbol means in version 2, and note it if it may stand between two names.  For a
+ * wildcard, *next moves past repetitions, since a lost letter can leave one for each of its bytes.
+ */
+static Role
+read_symbol(const UChar *text, int32_t at, int32_t *next, int32_t n, RaName *name)
+{
+	UChar		c = text[at];
+	int32_t		end = *next;
+	int			before = count_beside(text, at - 1, n, -1);
+	int			after;
+	uint64_t	word = name->nwords > 0 ? ra_word_set(name->nwords - 1, 1) : 0;
+
+	while (end < n && text[end] == c)
+		end++;
+	after = count_beside(text, end, n, 1);
+	if ((c == '?' || ((c == '@' || c == '$' || (c == '!' && after > 0)) &&
+					  before + after < 2 * LETTERS_BESIDE_SYMBOL)) &&
+		before + after > 0 && !(end < n && ra_is_digit(text[end])))
+	{
+		*next = end;
+		return WILDCARD;
+	}
+
+	/* "c/o", "M/V" and "A/S" are minor words */
+	if (c == '/' && before == 1 && after == 1)
+	{
+		name->minor |= word;
+		name->ends |= word >> 1;
+		name->starts |= word << 1;
+		return IGNORED;
+	}
+	if (c == '(' || (c == '-' && before + after == 0 && at > 0 && text[at - 1] == ' '))
+		name->ends |= word;
+	else if (c != 0 && c < 0x80 && strchr("&+/|;:\n", c) != NULL)
+	{
+		name->ends |= word;
+		name->starts |= word << 1;
+	}
+	return SEPARATOR;
+}
+
+/*
  * Apostrophes and invisible characters are ignored, so they cannot split a word.  So are accents
  * that ICU has left on a Latin letter, whereas in other scripts such marks are the vowels.
  */
@@ -201,6 +307,8 @@ role_of(UChar32 c, RaLetter previous)
 	if (c < 0x80)
 		return (c >= 'a' && c <= 'z') || ra_is_digit((RaLetter) c) ? LETTER :
 			c == '\'' || c == '`' ? IGNORED : SEPARATOR;
+	if (c == RA_LETTER_DJ)
+		return LETTER;
 	category = U_GET_GC_MASK(c);
 	if ((category & (U_GC_LM_MASK | U_GC_CF_MASK | U_GC_SK_MASK)) != 0)
 		return IGNORED;
@@ -214,9 +322,17 @@ static void
 finish_word(RaName *name, RaWord *word)
 {
 	RaLetter   *key = name->keys + word->start;
+	RaLetter   *letters = name->letters + word->start;
+	RaLetter	spoken[RA_NAME_MAX_LETTERS];
 	int			digits = 0;
 
-	word->key_length = (uint16_t) ra_spelling_key(name->letters + word->start, word->length, key);
+	/* the key of "dj" is "j" */
+	for (int i = 0; i < word->length; i++)
+	{
+		spoken[i] = letters[i] == RA_LETTER_DJ ? 'j' : letters[i];
+		letters[i] = letters[i] == RA_LETTER_DJ ? 'd' : letters[i];
+	}
+	word->key_length = (uint16_t) ra_spelling_key(spoken, word->length, key);
 	for (int i = 0; i < word->key_length; i++)
 		digits += ra_is_digit(key[i]);
 	word->exact = digits > 0;

@@ -1,116 +1,93 @@
 /*
  * name_score.c
- *	  Scores two names by pairing their words.
- *
- * Words are paired in any order, each at most once, the most certain kinds first:
- *
- * 1. equal words, other than minor words and initials;
- * 2. words of one name that the other name writes as one;
- * 3. the remaining equal words, then variant spellings, then words with one and with two edits;
- * 4. the last word of each name, with more edits, if several others are paired;
- * 5. initials and short forms, with the words that begin with them.
+ *	  Scores two names from the pairs of their words.
  *
  * The score is the product of three factors.  The first falls with the edits per paired letter, and
  * the second with the unpaired words per paired letter, so a long name tolerates more of both.  The
  * third applies if the names contradict each other, or share too little to identify anybody.
+ *
+ * Version 2 also scores each passage of one name that could be a name by itself, because an address
+ * or a second holder is next to it, and takes the best.  In free text, any few words are a passage.
+ * A passage must contain the other name, except for its optional words.
  */
 #include <math.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "core/name/name_words.h"
 
-/* Weights of words; an ordinary word has 1 */
-#define MINOR_WEIGHT	0.1
-#define INITIAL_WEIGHT	0.5
-#define DOUBTFUL_WEIGHT 0.3		/* a pair with two edits */
-
-/* A name that has more words is identified only by pairs of at least this weight */
-#define LEAST_PAIRED	1.5
-
-/* A variant spelling or a join counts as this part of an edit */
-#define VARIANT_EDITS	0.3
-
 /* The first factor is 1 - EDIT_COST * edits / letters */
 #define EDIT_COST		1.35
-
-/* An edit that leaves the consonants as they are, since romanizations differ most in vowels */
-#define VOWEL_EDIT		0.7
 
 /* The second is letters / (letters + UNPAIRED_COST * the weight of the unpaired words) */
 #define UNPAIRED_COST	1.7
 
-typedef struct Pairing
-{
-	const RaName *names[2];
-	RaNameMatch *match;
-	double		paired;			/* weight of the pairs, without those of kind RA_PAIR_SHORTENED */
-	int			abbreviated[2]; /* each name's words that are initials or short forms of others */
-	int			letters;		/* in the pairs that are not minor */
-	double		edits;			/* in the same pairs */
-} Pairing;
+/*
+ * In version 2, optional words and those before and after the paired ones weigh at most this much
+ * together, and one more for each edit.
+ */
+#define MOST_OUTSIDE	2.0
+
+/* Weight of everything outside a passage, or of what a field has cut off */
+#define REST_WEIGHT		0.2
+
+/* Paired letters with which optional words may be missing although unknown words are added */
+#define LEAST_WITHOUT_OPTIONAL 8
+
+/* In version 2, pairs of this weight outweigh different numbers, as those of sister ships */
+#define OUTWEIGHS_NUMBERS 2
+
+/* A passage has at most this many words more than the name that it is compared with */
+#define SPARE_WORDS_IN_NAME 8
+#define SPARE_WORDS_IN_TEXT 3
+
+/* Letters that a passage of one word needs: in free text, beside another holder, with an edit */
+#define LONE_IN_TEXT	5
+#define LONE_HOLDER		7
+#define LONE_EDITED		9
 
 static int	compare_names(const RaName *a, const RaName *b);
-static void pair_equal(Pairing *pairing, bool all);
-static void pair_joined(Pairing *pairing, int side);
-static int	count_joined(const Pairing *pairing, int side, int first, int whole);
-static void pair_rotated(Pairing *pairing, int side);
-static void pair_reordered(Pairing *pairing, int side);
-static void pair_similar(Pairing *pairing);
-static int	count_edits(const Pairing *pairing, int i, int j, bool last);
-static void pair_last(Pairing *pairing);
-static bool same_consonants(const Pairing *pairing, int i, int j);
-static void pair_shortened(Pairing *pairing, int side);
-static void add_pair(Pairing *pairing, RaWordPair pair, double edits);
-static double weigh(const RaName *name, uint64_t words);
-static double compute_score(const Pairing *pairing);
+static double score_names(RaNameMatch *match, bool same);
+static double score_text(const RaName *text, RaNameMatch *match);
+static void try_passage(int side, int first, int last, double *best, RaNameMatch *match);
+static double score_whole(const RaPairing *pairing);
+static double score_passage(const RaPairing *pairing, int side);
+static double similarity(const RaPairing *pairing, double unpaired);
+static double weigh_unpaired(const RaPairing *pairing);
+static bool is_contained(const RaPairing *pairing, int side);
+static bool has_rival(const RaPairing *pairing, int side, int missing);
+static bool is_cut(const RaPairing *pairing, int side);
 static void swap_sides(RaNameMatch *match);
 
-static inline bool
-is_unpaired(const Pairing *pairing, int side, int word)
+/* The words from the first to the last of a set */
+static inline uint64_t
+extent_of(uint64_t words)
 {
-	return (pairing->match->unpaired[side] & ra_word_set(word, 1)) != 0;
+	return words == 0 ? 0 :
+		ra_word_set(ra_first_word(words), ra_last_word(words) - ra_first_word(words) + 1);
 }
 
-/* Make a pair of words of one side and a word of the other side */
-static inline RaWordPair
-make_pair(RaPairKind kind, int side, int first, int count, int other)
+/* A side's unpaired words that are not minor */
+static inline uint64_t
+left_over(const RaPairing *pairing, int side)
 {
-	RaWordPair	pair = {.kind = kind};
-
-	pair.words[side] = ra_word_set(first, count);
-	pair.words[!side] = ra_word_set(other, 1);
-	return pair;
+	return pairing->match->unpaired[side] & ~pairing->match->names[side]->minor;
 }
+
 
 
 double
 ra_name_score(const RaName *a, const RaName *b, RaNameMatch *match)
 {
 	/* the pairing is greedy, so a fixed order of the names makes it symmetric */
-	int			order = compare_names(a, b);
-	Pairing		pairing = {.names = {order > 0 ? b : a, order > 0 ? a : b}, .match = match};
+	int			order = a->method == RA_NAME_IN_TEXT ? -1 : compare_names(a, b);
 	double		score;
 
-	match->npairs = 0;
-	for (int side = 0; side < 2; side++)
-		match->unpaired[side] = ra_all_words(pairing.names[side]);
-	pair_equal(&pairing, order == 0);
-	pair_joined(&pairing, 0);
-	pair_joined(&pairing, 1);
-	pair_rotated(&pairing, 0);
-	pair_rotated(&pairing, 1);
-	pair_reordered(&pairing, 0);
-	pair_reordered(&pairing, 1);
-	pair_equal(&pairing, true);
-	pair_similar(&pairing);
-	pair_last(&pairing);
-	pair_shortened(&pairing, 0);
-	pair_shortened(&pairing, 1);
-	score = compute_score(&pairing);
+	match->names[0] = order > 0 ? b : a;
+	match->names[1] = order > 0 ? a : b;
+	score = a->method == RA_NAME_IN_TEXT ? score_text(a, match) : score_names(match, order == 0);
 	if (order > 0)
 		swap_sides(match);
-	return score;
+	return floor(score * 1000 + 0.5) / 1000;
 }
 
 /* An arbitrary total order, in which names are equal if their words are */
@@ -128,359 +105,247 @@ compare_names(const RaName *a, const RaName *b)
 	return 0;
 }
 
-/* Pair equal words.  Unless "all" is set, leave those that are often parts of a joined word. */
-static void
-pair_equal(Pairing *pairing, bool all)
+/* Return the best score of match->names as a whole, and of their passages */
+static double
+score_names(RaNameMatch *match, bool same)
 {
-	const RaName *a = pairing->names[0];
-	const RaName *b = pairing->names[1];
+	uint64_t	all[2] = {ra_all_words(match->names[0]), ra_all_words(match->names[1])};
+	RaPairing	pairing = ra_pair_words(match, all, same);
+	double		best;
 
-	for (int i = 0; i < a->nwords; i++)
-	{
-		if (!all && ((a->minor | a->initials) & ra_word_set(i, 1)) != 0)
-			continue;
-		for (int j = 0; j < b->nwords && is_unpaired(pairing, 0, i); j++)
-		{
-			if (a->words[i].length == b->words[j].length && is_unpaired(pairing, 1, j) &&
-				memcmp(a->letters + a->words[i].start, b->letters + b->words[j].start,
-					   a->words[i].length * sizeof(RaLetter)) == 0)
-				add_pair(pairing, make_pair(RA_PAIR_EQUAL, 0, i, 1, j), 0);
-		}
-	}
-}
-
-/* Pair adjacent words of this side with a word of the other side */
-static void
-pair_joined(Pairing *pairing, int side)
-{
-	for (int whole = 0; whole < pairing->names[!side]->nwords; whole++)
-	{
-		for (int first = 0; first < pairing->names[side]->nwords - 1 &&
-			 is_unpaired(pairing, !side, whole); first++)
-		{
-			int			count = count_joined(pairing, side, first, whole);
-
-			if (count > 0)
-				add_pair(pairing, make_pair(RA_PAIR_JOINED, side, first, count, whole),
-						 VARIANT_EDITS);
-		}
-	}
-}
-
-/* Return how many unpaired words from "first" on make up the other side's word "whole", or 0 */
-static int
-count_joined(const Pairing *pairing, int side, int first, int whole)
-{
-	const RaName *split = pairing->names[side];
-	const RaName *other = pairing->names[!side];
-	const RaWord *word = &other->words[whole];
-	int			start = split->words[first].start;
-	int			length = split->words[first].length;
-
-	if (!is_unpaired(pairing, side, first) || length >= word->length ||
-		(split->letters[start] != other->letters[word->start] &&
-		 split->keys[start] != other->keys[word->start]))
+	if (pairing.letters == 0)
 		return 0;
-	for (int count = 2; count <= RA_MOST_JOINED && first + count <= split->nwords &&
-		 is_unpaired(pairing, side, first + count - 1); count++)
+	best = score_whole(&pairing);
+	for (int side = 0; side < 2 && !same; side++)
 	{
-		int			last = split->words[first + count - 1].length;
-		RaLetter	key[RA_LONGEST_WORD];
+		const RaName *name = match->names[side];
+		int			most = match->names[!side]->nwords + SPARE_WORDS_IN_NAME;
 
-		/* a key may shorten the words, but must not swallow the first or the last */
-		length += last;
-		if (abs(length - word->length) < last &&
-			abs(length - word->length) < split->words[first].length &&
-			ra_joined_key(split, first, count, key) == word->key_length &&
-			memcmp(key, other->keys + word->start, word->key_length * sizeof(RaLetter)) == 0)
-			return count;
-	}
-	return 0;
-}
-
-/* Pair all words of this side with one of the other: "PEREZ RUIZ, Ana" with "AnaPerezRuiz" */
-static void
-pair_rotated(Pairing *pairing, int side)
-{
-	const RaName *split = pairing->names[side];
-	const RaName *other = pairing->names[!side];
-
-	for (int whole = 0; whole < other->nwords && pairing->match->npairs == 0; whole++)
-	{
-		const RaWord *word = &other->words[whole];
-		RaLetter	key[RA_LONGEST_WORD];
-
-		if (abs(split->nletters - word->length) < 2 &&
-			ra_rotated_key(split, key) == word->key_length &&
-			memcmp(key, other->keys + word->start, word->key_length * sizeof(RaLetter)) == 0)
-			add_pair(pairing, make_pair(RA_PAIR_JOINED, side, 0, split->nwords, whole),
-					 VARIANT_EDITS);
-	}
-}
-
-/* Pair any two words of this side with a word of the other: "PETROV, Ivan" with "IvanPetrov" */
-static void
-pair_reordered(Pairing *pairing, int side)
-{
-	const RaName *split = pairing->names[side];
-	const RaName *other = pairing->names[!side];
-
-	for (int whole = 0; whole < other->nwords; whole++)
-	{
-		const RaWord *word = &other->words[whole];
-
-		for (int first = 0; first < split->nwords; first++)
+		for (uint64_t starts = name->starts | 1; starts != 0; starts &= starts - 1)
 		{
-			if (split->keys[split->words[first].start] != other->keys[word->start])
-				continue;
-			for (int second = 0; second < split->nwords && is_unpaired(pairing, side, first) &&
-				 is_unpaired(pairing, !side, whole); second++)
-			{
-				RaWordPair	pair = make_pair(RA_PAIR_JOINED, side, first, 1, whole);
-				int			length = split->words[first].length + split->words[second].length;
-				RaLetter	key[RA_LONGEST_WORD];
+			int			first = ra_first_word(starts);
 
-				pair.words[side] |= ra_word_set(second, 1);
-				if (is_unpaired(pairing, side, second) && abs(length - word->length) < 2 &&
-					ra_reordered_key(split, first, second, key) == word->key_length &&
-					memcmp(key, other->keys + word->start,
-						   word->key_length * sizeof(RaLetter)) == 0)
-					add_pair(pairing, pair, VARIANT_EDITS);
+			for (int last = first; last < name->nwords && last < first + most; last++)
+			{
+				if (last == name->nwords - 1 ? first > 0 : ra_has_word(name->ends, last))
+					try_passage(side, first, last, &best, match);
 			}
 		}
 	}
+	return best;
 }
 
-/* Pair words that differ, those with the fewest edits first */
-static void
-pair_similar(Pairing *pairing)
+/* Return the best score of any passage of free text against match->names[1] */
+static double
+score_text(const RaName *text, RaNameMatch *match)
 {
-	int			next;
+	const RaName *name = match->names[1];
+	double		best = 0;
 
-	for (int edits = 0; edits <= RA_MOST_EDITS; edits = next)
+	match->npairs = 0;
+	match->unpaired[0] = match->unpaired[1] = 0;
+	for (; text != NULL && best < 1; text = text->next)
 	{
-		next = RA_MOST_EDITS + 1;
-		for (int i = 0; i < pairing->names[0]->nwords; i++)
-		{
-			for (int j = 0; j < pairing->names[1]->nwords && is_unpaired(pairing, 0, i); j++)
-			{
-				int			needed =
-					is_unpaired(pairing, 1, j) ? count_edits(pairing, i, j, false) : next;
+		uint64_t	all[2] = {ra_all_words(text), ra_all_words(name)};
+		RaNameMatch trial;
+		double		before = best;
 
-				if (needed == edits)
-					add_pair(pairing, make_pair(RA_PAIR_SIMILAR, 0, i, 1, j),
-							 edits == 0 ? VARIANT_EDITS :
-							 same_consonants(pairing, i, j) ? VOWEL_EDIT * edits : edits);
-				else if (needed < next)
-					next = needed;
-			}
-		}
-	}
-}
-
-/*
- * Count the edits between two words, in the form in which they are closest.  Returns a number
- * above RA_MOST_EDITS if they cannot be paired.  Syllables are too short to allow any difference.
- */
-static int
-count_edits(const Pairing *pairing, int i, int j, bool last)
-{
-	const RaName *a = pairing->names[0];
-	const RaName *b = pairing->names[1];
-	const RaWord *x = &a->words[i];
-	const RaWord *y = &b->words[j];
-	RaLetter	full[2][RA_LONGEST_WORD];
-	int			nfull[2] = {ra_spell_out(a, i, full[0]), ra_spell_out(b, j, full[1])};
-
-	/* the two words as keys, as they are written, and with abbreviations spelled out */
-	const RaLetter *forms[3][2] = {
-		{a->keys + x->start, b->keys + y->start},
-		{a->letters + x->start, b->letters + y->start},
-		{nfull[0] > 0 ? full[0] : a->letters + x->start,
-		nfull[1] > 0 ? full[1] : b->letters + y->start}
-	};
-	int			lengths[3][2] = {
-		{x->key_length, y->key_length},
-		{x->length, y->length},
-		{nfull[0] > 0 ? nfull[0] : x->length, nfull[1] > 0 ? nfull[1] : y->length}
-	};
-	int			nforms = a->syllables || b->syllables ? 0 : nfull[0] + nfull[1] > 0 ? 3 : 2;
-	int			fewest = RA_MOST_EDITS + 1;
-
-	for (int f = 0; f < nforms; f++)
-	{
-		int			allowed = x->exact || y->exact ? 0 :
-			ra_allowed_edits(lengths[f][0], lengths[f][1], *forms[f][0] == *forms[f][1]);
-		int			edits;
-
-		if (last && !x->exact && !y->exact)
-			allowed = x->length > 2 && y->length > 2 ? RA_MOST_EDITS : 1;
-		edits = ra_count_edits(forms[f][0], lengths[f][0], forms[f][1], lengths[f][1], allowed);
-		fewest = edits < fewest ? edits : fewest;
-	}
-	return fewest;
-}
-
-/* If each name has one ordinary word left among several that agree, allow more edits in it */
-static void
-pair_last(Pairing *pairing)
-{
-	int			words[2] = {0, 0};
-	int			edits;
-
-	for (int side = 0; side < 2; side++)
-	{
-		uint64_t	ordinary = ra_ordinary_words(pairing->names[side]);
-		uint64_t	left = ordinary & pairing->match->unpaired[side];
-
-		if (ra_count_words(left) != 1 || ra_count_words(ordinary) <= RA_WORDS_BEFORE_LAST)
-			return;
-		words[side] = ra_count_words(left - 1);
-	}
-	edits = count_edits(pairing, words[0], words[1], true);
-	if (edits <= RA_MOST_EDITS)
-		add_pair(pairing, make_pair(RA_PAIR_SIMILAR, 0, words[0], 1, words[1]), edits);
-}
-
-static inline bool
-is_vowel(RaLetter letter)
-{
-	return letter == 'a' || letter == 'e' || letter == 'i' || letter == 'o' || letter == 'u';
-}
-
-/* Do the keys of two words differ only in their vowels? */
-static bool
-same_consonants(const Pairing *pairing, int i, int j)
-{
-	const RaLetter *a = pairing->names[0]->keys + pairing->names[0]->words[i].start;
-	const RaLetter *b = pairing->names[1]->keys + pairing->names[1]->words[j].start;
-	const RaLetter *a_end = a + pairing->names[0]->words[i].key_length;
-	const RaLetter *b_end = b + pairing->names[1]->words[j].key_length;
-
-	for (;;)
-	{
-		while (a < a_end && is_vowel(*a))
-			a++;
-		while (b < b_end && is_vowel(*b))
-			b++;
-		if (a == a_end || b == b_end)
-			return a == a_end && b == b_end;
-		if (*a++ != *b++)
-			return false;
-	}
-}
-
-/* Pair the initials and short forms of this side with the words that begin with them */
-static void
-pair_shortened(Pairing *pairing, int side)
-{
-	const RaName *own = pairing->names[side];
-	const RaName *other = pairing->names[!side];
-
-	for (int i = 0; i < own->nwords; i++)
-	{
-		const RaWord *word = &own->words[i];
-		bool		short_form = word->length >= RA_SHORT_FORM_MIN &&
-			word->length <= RA_SHORT_FORM_MAX && !own->syllables && !other->syllables;
-
-		if ((word->length > 1 && !short_form) || word->exact ||
-			(own->minor & ra_word_set(i, 1)) != 0)
+		trial.names[0] = text;
+		trial.names[1] = name;
+		if (ra_pair_words(&trial, all, false).letters == 0)
 			continue;
-		for (int j = 0; j < other->nwords && is_unpaired(pairing, side, i); j++)
+		for (int first = 0; first < text->nwords; first++)
 		{
-			if (is_unpaired(pairing, !side, j) && (other->minor & ra_word_set(j, 1)) == 0 &&
-				other->words[j].length > word->length &&
-				memcmp(own->letters + word->start, other->letters + other->words[j].start,
-					   word->length * sizeof(RaLetter)) == 0)
-			{
-				add_pair(pairing, make_pair(RA_PAIR_SHORTENED, side, i, 1, j), 0);
-				pairing->abbreviated[side]++;
-			}
+			int			end = first + name->nwords + SPARE_WORDS_IN_TEXT;
+
+			try_passage(0, first, (end < text->nwords ? end : text->nwords) - 1, &best, &trial);
 		}
+		if (best > before)
+			*match = trial;
 	}
+	return best;
 }
 
-/* Record a pair, and add it to the sums */
+/* Score some words of one side against the other name, and keep the result if it is the best */
 static void
-add_pair(Pairing *pairing, RaWordPair pair, double edits)
+try_passage(int side, int first, int last, double *best, RaNameMatch *match)
 {
-	double		weights[2];
-	int			letters = 0;
-	int			minor_sides = 0;
-
-	pairing->match->pairs[pairing->match->npairs++] = pair;
-	for (int side = 0; side < 2; side++)
-	{
-		const RaName *name = pairing->names[side];
-		uint64_t	words = pair.words[side];
-		int			length = 0;
-
-		for (int i = 0; i < name->nwords; i++)
-			length += (words & ra_word_set(i, 1)) != 0 ? name->words[i].length : 0;
-		pairing->match->unpaired[side] &= ~words;
-		weights[side] = weigh(name, words);
-		minor_sides += (words & ~name->minor) == 0;
-		letters = length > letters ? length : letters;
-	}
-	if (pair.kind == RA_PAIR_SHORTENED)
-		return;
-	if (minor_sides == 2 || (minor_sides == 1 && pair.kind != RA_PAIR_EQUAL))
-		pairing->paired += MINOR_WEIGHT;	/* also a misspelled legal form */
-	else
-	{
-		pairing->paired += edits > 1 ? DOUBTFUL_WEIGHT : fmax(weights[0], weights[1]);
-		pairing->letters += letters;
-		pairing->edits += edits;
-	}
-}
-
-/* Return the weight of a set of words */
-static double
-weigh(const RaName *name, uint64_t words)
-{
-	return ra_count_words(words & ~(name->minor | name->initials)) +
-		INITIAL_WEIGHT * ra_count_words(words & name->initials) +
-		MINOR_WEIGHT * ra_count_words(words & name->minor);
-}
-
-static double
-compute_score(const Pairing *pairing)
-{
-	int			abbreviated = pairing->abbreviated[0] + pairing->abbreviated[1];
-	double		unpaired = INITIAL_WEIGHT * abbreviated;
-	bool		more_words[2];
-	bool		more_numbers[2];
-	bool		doubtful = false;
+	uint64_t	words[2];
+	RaNameMatch trial;
+	RaPairing	pairing;
 	double		score;
 
-	if (pairing->letters == 0)
-		return 0;
+	memcpy(trial.names, match->names, sizeof(trial.names));
+	words[side] = ra_word_set(first, last - first + 1);
+	words[!side] = ra_all_words(trial.names[!side]);
+	pairing = ra_pair_words(&trial, words, false);
+	if (trial.names[side]->method == RA_NAME_IN_TEXT)
+		trial.unpaired[side] &= extent_of(pairing.firm[side]);
+	score = score_passage(&pairing, side);
+	if (score <= *best)
+		return;
+	if (trial.names[side]->method != RA_NAME_IN_TEXT)
+		trial.unpaired[side] |= ra_all_words(trial.names[side]) & ~words[side];
+	*best = score;
+	*match = trial;
+}
+
+/* Score the pairs of two whole names */
+static double
+score_whole(const RaPairing *pairing)
+{
+	const RaNameMatch *match = pairing->match;
+	bool		more_words = true;
+	bool		more_numbers = match->names[0]->method == RA_NAME_V1 ||
+		pairing->paired < OUTWEIGHS_NUMBERS;
+	bool		doubtful = false;
+
+	if (is_cut(pairing, 0) || is_cut(pairing, 1))
+		return similarity(pairing, REST_WEIGHT);
 	for (int side = 0; side < 2; side++)
 	{
-		const RaName *name = pairing->names[side];
-		uint64_t	more = pairing->match->unpaired[side] & ~name->minor;
+		const RaName *name = match->names[side];
+		uint64_t	more = left_over(pairing, side);
 
-		unpaired += weigh(name, pairing->match->unpaired[side]);
-		more_words[side] = (more & ~name->numbers) != 0;
-		more_numbers[side] = (more & name->numbers) != 0;
+		more_words &= (more & ~name->numbers) != 0 && !is_contained(pairing, side);
+		more_numbers &= (more & name->numbers) != 0;
 
 		/* Chinese characters have no middle name that a list would leave out */
 		doubtful |= more != 0 &&
 			(name->syllables ||
-			 pairing->paired + INITIAL_WEIGHT * pairing->abbreviated[!side] < LEAST_PAIRED);
+			 pairing->paired + RA_INITIAL_WEIGHT * pairing->abbreviated[!side] < RA_LEAST_PAIRED);
 	}
-	score = fmax(0, 1 - EDIT_COST * pairing->edits / pairing->letters);
-	score *= pairing->letters / (pairing->letters + UNPAIRED_COST * unpaired);
-	if (doubtful || (more_words[0] && more_words[1]) || (more_numbers[0] && more_numbers[1]))
-		score *= RA_CONFLICT_FACTOR;
-	return floor(score * 1000 + 0.5) / 1000;
+	return similarity(pairing, weigh_unpaired(pairing)) *
+		(doubtful || more_words || more_numbers ? RA_CONFLICT_FACTOR : 1);
 }
 
+/* Score the pairs of a passage of this side and the whole other name */
+static double
+score_passage(const RaPairing *pairing, int side)
+{
+	const RaNameMatch *match = pairing->match;
+	const RaName *name = match->names[side];
+	const RaName *other = match->names[!side];
+	bool		in_text = name->method == RA_NAME_IN_TEXT;
+	uint64_t	more = left_over(pairing, side);
+	uint64_t	firm = pairing->firm[!side] & ra_ordinary_words(other);
+	double		weight = pairing->paired + RA_INITIAL_WEIGHT * pairing->abbreviated[side];
+
+	if (pairing->letters == 0 || !is_contained(pairing, !side) ||
+		((more | left_over(pairing, !side)) != 0 && weight < RA_LEAST_PAIRED) ||
+		(in_text && ra_count_words(more) > (pairing->abbreviated[side] == 0)))
+		return 0;
+	if (ra_count_words(firm) < 2 && weight < RA_LEAST_PAIRED)
+	{
+		/* "Anna and Tom Berg" does not name the ship "Anna" */
+		bool		holder = (pairing->compared[side] & name->minor) == 0 &&
+			(name->starts & (pairing->compared[side] << 1 | pairing->compared[side] << 2) &
+			 ~pairing->compared[side]) != 0;
+		int			least = pairing->edits >= 0.5 ? LONE_EDITED :
+			holder ? LONE_HOLDER : in_text ? LONE_IN_TEXT : 0;
+
+		if ((firm & ~(other->generic | (in_text ? other->places : 0))) == 0 ||
+			pairing->letters < least)
+			return 0;
+	}
+	return similarity(pairing, weigh_unpaired(pairing) + (in_text ? 0 : REST_WEIGHT));
+}
+
+/* Return the product of the first two factors */
+static double
+similarity(const RaPairing *pairing, double unpaired)
+{
+	return fmax(0, 1 - EDIT_COST * pairing->edits / pairing->letters) *
+		(pairing->letters / (pairing->letters + UNPAIRED_COST * unpaired));
+}
+
+/* Return the weight of the words that are unpaired or only abbreviated */
+static double
+weigh_unpaired(const RaPairing *pairing)
+{
+	double		weight = RA_INITIAL_WEIGHT * (pairing->abbreviated[0] + pairing->abbreviated[1]);
+	double		outside = 0;
+
+	for (int side = 0; side < 2; side++)
+	{
+		const RaName *name = pairing->match->names[side];
+		uint64_t	unpaired = pairing->match->unpaired[side];
+		uint64_t	cheap = name->method == RA_NAME_V1 ? 0 :
+			name->optional | ~extent_of(pairing->firm[side]);
+
+		weight += ra_weigh(name, unpaired & ~cheap);
+		outside += ra_weigh(name, unpaired & cheap);
+	}
+	return weight + fmin(outside, MOST_OUTSIDE + pairing->edits);
+}
+
+/* Are all words of this side paired, but for optional ones in whose place the other has none? */
+static bool
+is_contained(const RaPairing *pairing, int side)
+{
+	const RaName *other = pairing->match->names[!side];
+	uint64_t	missing = left_over(pairing, side);
+	uint64_t	between = extent_of(pairing->firm[!side]);
+
+	if (missing == 0)
+		return true;
+	if ((missing & ~pairing->match->names[side]->optional) != 0 ||
+		(pairing->letters < LEAST_WITHOUT_OPTIONAL &&
+		 (left_over(pairing, !side) != 0 || other->method == RA_NAME_IN_TEXT)) ||
+		((left_over(pairing, !side) & between) != 0 && (other->starts & between & between << 1) == 0))
+		return false;
+	for (; missing != 0; missing &= missing - 1)
+		if (has_rival(pairing, side, ra_first_word(missing)))
+			return false;
+	return true;
+}
+
+/* Does an unpaired word of the other side follow the partner of the word before a missing one? */
+static bool
+has_rival(const RaPairing *pairing, int side, int missing)
+{
+	const RaNameMatch *match = pairing->match;
+	const RaName *name = match->names[side];
+	const RaName *other = match->names[!side];
+	uint64_t	before = ra_word_set(0, missing) & ~name->minor;
+
+	for (int i = 0; i < match->npairs && before != 0; i++)
+	{
+		int			partner = ra_last_word(match->pairs[i].words[!side]);
+		uint64_t	after = ra_all_words(other) & ~ra_word_set(0, partner + 1) & ~other->minor;
+		int			next;
+
+		if (!ra_has_word(match->pairs[i].words[side], ra_last_word(before)) || after == 0)
+			continue;
+		next = ra_first_word(after);
+		return ra_has_word(match->unpaired[!side], next) && !other->words[partner].ends_part &&
+			!ra_has_word(other->starts, next) &&
+			(!ra_is_patronymic(name, missing) || ra_is_patronymic(other, next));
+	}
+	return false;
+}
+
+/* Is this side the beginning of the other name, cut to the width of a field? */
+static bool
+is_cut(const RaPairing *pairing, int side)
+{
+	const RaName *name = pairing->match->names[side];
+	const RaName *other = pairing->match->names[!side];
+
+	return name->fills_field && left_over(pairing, side) == 0 && left_over(pairing, !side) != 0 &&
+		name->nletters < other->nletters &&
+		memcmp(name->letters, other->letters, name->nletters * sizeof(RaLetter)) == 0;
+}
+
+/* Exchange the two sides of a match */
 static void
 swap_sides(RaNameMatch *match)
 {
+	const RaName *name = match->names[0];
 	uint64_t	unpaired = match->unpaired[0];
 
+	match->names[0] = match->names[1];
+	match->names[1] = name;
 	match->unpaired[0] = match->unpaired[1];
 	match->unpaired[1] = unpaired;
 	for (RaWordPair *pair = match->pairs; pair < match->pairs + match->npairs; pair++)

@@ -4,11 +4,13 @@
  *
  * The index is exact because of two properties of ra_name_score():
  *
- * 1. A score above 0 needs a pair that the index finds.  It finds words whose letters, keys or
- *	  full forms are within ra_allowed_edits(), short forms, and a word that joins others.
- *	  Other pairs have an initial, or are the last words that RA_WORDS_BEFORE_LAST allows.
- * 2. If both names have an unpaired word that is neither minor nor a number, the score is below
- *	  RA_CONFLICT_FACTOR.
+ * 1. A score above 0 needs a pair that the index finds, and that has a word that is not minor.  It
+ *	  finds words whose letters, keys or full forms are within ra_allowed_edits(), short forms, and
+ *	  a word that joins others.  Other pairs have an initial, a number that is cut short, or are the
+ *	  last words that RA_WORDS_BEFORE_LAST allows.
+ * 2. A score above RA_CONFLICT_FACTOR needs a name whose ra_required_words() are all paired; free
+ *	  text does not count as one.  If the other name's are not, and it has no "starts" or "ends",
+ *	  one pair of single words does not suffice, unless the first name fills a field.
  */
 #ifndef RA_NAME_WORDS_H
 #define RA_NAME_WORDS_H
@@ -30,20 +32,97 @@
 #define RA_SHORT_FORM_MIN 3
 #define RA_SHORT_FORM_MAX 5
 
+/* In version 2, joined words may differ in the letter between two, or if long in any one edit */
+#define RA_SHORTEST_SEAMED 4
+#define RA_SHORTEST_MISJOINED 12
+
+/* A letter of version 2 that stands for a lost or disguised one */
+#define RA_WILDCARD '?'
+
+/* The Serbian letter that is written as "d" and as "dj", until its word is finished */
+#define RA_LETTER_DJ 0xE000
+
+/* Room for transliterated text, which still has its separators */
+#define RA_TEXT_ROOM (2 * RA_NAME_MAX_LETTERS)
+
 /* If this many ordinary words of each name are paired, the last word of each may differ more */
 #define RA_WORDS_BEFORE_LAST 2
 
-/* The set of "count" words from "first" on; count is at most RA_MOST_JOINED */
+/* The roles up to RA_ROLE_TITLE make a word minor */
+typedef enum RaRole
+{
+	RA_ROLE_FORM,
+	RA_ROLE_MINOR,
+	RA_ROLE_NOT_LAST,			/* minor, except at the end of the name or before a comma */
+	RA_ROLE_INSIDE,				/* ... and except at the start or after a comma */
+	RA_ROLE_TITLE,				/* minor at the start */
+	RA_ROLE_CONNECTOR,			/* stands between the names of two parties */
+	RA_ROLE_GENERIC,
+	RA_ROLE_STREET_FIRST,
+	RA_ROLE_STREET_LAST,
+	RA_ROLE_PLACE,
+	RA_NROLES
+} RaRole;
+
+typedef struct RaPhrases
+{
+	RaRole		role;
+	RaNameMethod since;
+	const char *text;			/* each phrase ends with a comma; NULL ends the array */
+} RaPhrases;
+
+extern const RaPhrases ra_phrases[];
+
+/* The pairs of the words of two names, and sums over them */
+typedef struct RaPairing
+{
+	RaNameMatch *match;
+	uint64_t	compared[2];	/* the words that take part */
+	uint64_t	firm[2];		/* those in pairs that count for "letters", and paired initials */
+	double		paired;			/* weight of the pairs, without initials and short forms */
+	int			abbreviated[2]; /* each name's words that are initials or short forms of others */
+	int			letters;		/* in the pairs that are not minor */
+	double		edits;			/* in the same pairs */
+} RaPairing;
+
+/* Weights of words; another ordinary word has 1 */
+#define RA_MINOR_WEIGHT		0.1
+#define RA_INITIAL_WEIGHT	0.5
+#define RA_GENERIC_WEIGHT	0.5 /* if it is paired */
+
+/* A name that has more words is identified only by pairs of at least this weight */
+#define RA_LEAST_PAIRED		1.5
+
+/* The set of "count" words from "first" on */
 static inline uint64_t
 ra_word_set(int first, int count)
 {
-	return ((UINT64_C(1) << count) - 1) << first;
+	return (count == RA_NAME_MAX_WORDS ? UINT64_MAX : (UINT64_C(1) << count) - 1) << first;
+}
+
+static inline bool
+ra_has_word(uint64_t set, int word)
+{
+	return (set >> word & 1) != 0;
+}
+
+/* The first and the last word of a set that is not empty */
+static inline int
+ra_first_word(uint64_t set)
+{
+	return __builtin_ctzll(set);
+}
+
+static inline int
+ra_last_word(uint64_t set)
+{
+	return 63 - __builtin_clzll(set);
 }
 
 static inline uint64_t
 ra_all_words(const RaName *name)
 {
-	return name->nwords == 0 ? 0 : UINT64_MAX >> (RA_NAME_MAX_WORDS - name->nwords);
+	return ra_word_set(0, name->nwords);
 }
 
 static inline int
@@ -54,6 +133,22 @@ ra_count_words(uint64_t set)
 	for (; set != 0; set &= set - 1)
 		n++;
 	return n;
+}
+
+static inline int
+ra_count_letters(const RaName *name, uint64_t set)
+{
+	int			n = 0;
+
+	for (; set != 0; set &= set - 1)
+		n += name->words[ra_first_word(set)].length;
+	return n;
+}
+
+static inline bool
+ra_is_vowel(RaLetter letter)
+{
+	return letter == 'a' || letter == 'e' || letter == 'i' || letter == 'o' || letter == 'u';
 }
 
 static inline bool
@@ -69,15 +164,69 @@ ra_ordinary_words(const RaName *name)
 	return ra_all_words(name) & ~(name->minor | name->initials);
 }
 
-/* By how many edits words of these lengths may differ */
+/* The ordinary words that are not generic */
+static inline uint64_t
+ra_distinctive_words(const RaName *name)
+{
+	return ra_ordinary_words(name) & ~name->generic;
+}
+
+/* Do these words suffice for RA_WORDS_BEFORE_LAST? */
+static inline bool
+ra_precede_last(const RaName *name, uint64_t words)
+{
+	return ra_count_words(words & ra_distinctive_words(name)) +
+		RA_GENERIC_WEIGHT * ra_count_words(words & name->generic) >= RA_WORDS_BEFORE_LAST;
+}
+
+static inline uint64_t
+ra_required_words(const RaName *name)
+{
+	return ra_ordinary_words(name) & ~(name->numbers | name->optional);
+}
+
+static inline double
+ra_weigh(const RaName *name, uint64_t words)
+{
+	return ra_count_words(words & ~(name->minor | name->initials)) +
+		RA_INITIAL_WEIGHT * ra_count_words(words & name->initials) +
+		RA_MINOR_WEIGHT * ra_count_words(words & name->minor);
+}
+
+/* May a word be the start of a longer one, because a field has cut it short? */
+static inline bool
+ra_is_open(const RaName *name, int word)
+{
+	return name->open_end && word == name->nwords - 1;
+}
+
 static inline int
-ra_allowed_edits(int a, int b, bool same_first_letter)
+ra_count_wildcards(const RaLetter *word, int length)
+{
+	int			n = 0;
+
+	for (int i = 0; i < length; i++)
+		n += word[i] == RA_WILDCARD;
+	return n;
+}
+
+/*
+ * By how many edits words with these lengths and first letters may differ.  In addition, a word
+ * with a wildcard is always allowed one.
+ */
+static inline int
+ra_allowed_edits(RaNameMethod method, int a, int b, RaLetter a_first, RaLetter b_first)
 {
 	int			longer = a > b ? a : b;
 
 	if (longer < 4 || longer > RA_LONGEST_WORD)
 		return 0;
-	return longer < (same_first_letter ? 5 : 8) ? 1 : RA_MOST_EDITS;
+	if (a_first == b_first ||
+		(method != RA_NAME_V1 && (a_first == RA_WILDCARD || b_first == RA_WILDCARD)))
+		return longer < 5 ? 1 : RA_MOST_EDITS;
+	if (method == RA_NAME_V1 || (ra_is_vowel(a_first) && ra_is_vowel(b_first)))
+		return longer < 8 ? 1 : RA_MOST_EDITS;
+	return 1;
 }
 
 /*
@@ -103,7 +252,15 @@ extern int	ra_rotated_key(const RaName *name, RaLetter key[RA_LONGEST_WORD]);
 /* If a word is a common abbreviation, write the full word and return its length; else return 0 */
 extern int	ra_spell_out(const RaName *name, int word, RaLetter full[RA_LONGEST_WORD]);
 
-/* Return the set of a name's minor words */
-extern uint64_t ra_find_minor_words(const RaName *name);
+/* Write text that is not ASCII in Latin letters, and set *n to their number and name->syllables */
+extern RaNameFault ra_romanize(RaNameReader *reader, const char *text, size_t length,
+							   RaLetter *result, int32_t *n, RaName *name);
+
+/* Complete a name's sets of words */
+extern void ra_find_roles(RaNameReader *reader, RaName *name);
+extern bool ra_is_patronymic(const RaName *name, int word);
+
+/* Pair some words of match->names[0] with some of match->names[1]; "same" if these are equal */
+extern RaPairing ra_pair_words(RaNameMatch *match, const uint64_t words[2], bool same);
 
 #endif							/* RA_NAME_WORDS_H */

@@ -1,0 +1,161 @@
+/*
+ * name_phrases.c
+ *	  The words and phrases that have a role in names, such as legal forms and towns.
+ *
+ * Scores depend on these lists, so those of a released version must not change.  They cannot be
+ * taken from ICU or the system for the same reason.  RA_PHRASE_SLOTS must stay well above the
+ * number of phrases.
+ */
+#include "core/name/name_words.h"
+
+const RaPhrases ra_phrases[] = {
+	{RA_ROLE_FORM, RA_NAME_V1,
+		"ab,ag,aktiebolag,aktiengesellschaft,aktsionernoe obshchestvo,aktsionernoye obshchestvo,"
+		"anonim sirketi,ao,aps,as,asa,berhad,besloten vennootschap,bhd,bv,cia,cie,cjsc,"
+		"closed joint stock company,co,compagnie,companhia,compania,company,corp,corporation,cv,"
+		"doo,fzc,fzco,fze,gesellschaft mit beschrankter haftung,gmbh,inc,incorporated,"
+		"joint stock,joint stock company,jsc,kabushiki kaisha,kft,kg,kgaa,kk,"
+		"kommanditgesellschaft,lda,limitada,limited,limited liability,limited liability company,"
+		"limited liability partnership,limited partnership,limited sirketi,llc,llp,lp,ltd,ltda,"
+		"mbh,naamloze vennootschap,nv,oao,obshchestvo s ogranichennoi otvetstvennostyu,"
+		"obshchestvo s ogranichennoy otvetstvennostyu,ohg,ojsc,ooo,open joint stock company,"
+		"otkrytoe aktsionernoe obshchestvo,otkrytoye aktsionernoye obshchestvo,oy,oyj,pao,pjsc,"
+		"plc,private limited,pt,pte,pty,public joint stock company,public limited company,"
+		"publichnoe aktsionernoe obshchestvo,publichnoye aktsionernoye obshchestvo,pvt,sa,sab,"
+		"sal,sarl,sas,sdn bhd,se,sl,sociedad anonima,sociedad de responsabilidad limitada,"
+		"sociedad limitada,sociedade anonima,societa a responsabilita limitata,"
+		"societa per azioni,societe a responsabilite limitee,societe anonyme,sp z o o,sp z oo,"
+		"spa,spolka akcyjna,spolka z ograniczona odpowiedzialnoscia,srl,sro,sti,tbk,tov,wll,"
+		"zakrytoe aktsionernoe obshchestvo,zakrytoye aktsionernoye obshchestvo,zao,zrt,"},
+	{RA_ROLE_MINOR, RA_NAME_V1,
+		"and,dr,esq,frau,herr,jr,miss,mme,mr,mrs,ms,of,prof,sr,the,und,"},
+	{RA_ROLE_NOT_LAST, RA_NAME_V1,
+		"al,ayatollah,col,de,del,della,der,dos,el,et,for,gen,haji,hajji,la,las,los,maulana,"
+		"mullah,president,shaikh,shaykh,sheikh,sir,ud,ul,von,"},
+	{RA_ROLE_INSIDE, RA_NAME_V1,
+		"ben,bin,bint,binti,da,di,du,ibn,van,y,"},
+
+	/* Legal forms */
+	{RA_ROLE_FORM, RA_NAME_V2,
+		"ad,ae,akciju sabiedriba,akciova spolecnost,aksjeselskap,aktieselskab,ano,anpartsselskab,"
+		"aozt,asbl,bsc,bt,bvba,ca,chp,cic,coltd,cong ty,cong ty co phan,cvba,dac,dd,dmcc,dwc,ead,"
+		"ebvba,eg,ehf,eireli,eirl,eood,epe,eurl,ev,fgup,free zone company,"
+		"free zone establishment,fz,fz llc,fzllc,gbr,gie,gk,godo kaisha,gufen youxian gongsi,gup,"
+		"haftungsbeschrankt,hf,ibc,ike,ip,jsb,korlatolt felelossegu tarsasag,ks,ksc,kscc,ky,lc,"
+		"limitee,lllp,ltee,mchj,nao,nyrt,obshchestvo s ogranichennoi otvetstvennostiu,"
+		"obshchestvo s ogranichennoj otvetstvennostyu,oe,ood,osakeyhtio,osoo,ou,pc,"
+		"perseroan terbatas,pjs,pllc,private joint stock,private joint stock company,prjsc,"
+		"proprietary limited,psc,public joint stock,qsc,rl,s de r l,s de rl,s en c,s r o,saa,"
+		"sabiedriba ar ierobezotu atbildibu,sac,sae,saic,saoc,saog,sapi,sarlu,sasu,sau,sc,sca,"
+		"sci,scs,sdn,sendirian berhad,shpk,sia,slu,snc,sociedad anonima cerrada,"
+		"sociedad anonima de capital variable,sociedad por acciones simplificada,"
+		"sociedade limitada,societate cu raspundere limitata,societate pe actiuni,"
+		"societatea cu raspundere limitata,societe par actions simplifiee,spc,spol,spol s r o,"
+		"spolecnost s rucenim omezenym,sprl,spzoo,ssk,tnhh,too,"
+		"tovarishchestvo s ogranichennoy otvetstvennostyu,"
+		"tovarystvo z obmezhenoyu vidpovidalnistyu,uab,ug,ulc,unipessoal,"
+		"uzdaroji akcine bendrove,vof,vzw,you xian gong si,youxian gongsi,yugen kaisha,"},
+	{RA_ROLE_MINOR, RA_NAME_V2,
+		"aka,amp,attn,care of,dba,fbo,fka,messrs,mlle,phd,sra,srta,trading as,"},
+
+	/* Titles, and what precedes the name of a ship */
+	{RA_ROLE_TITLE, RA_NAME_V2,
+		"adm,admiral,alhaji,ambassador,brig,brigadier,capt,captain,cdr,cmdr,colonel,commander,"
+		"dame,dato,datuk,deputy,dhr,dipl,director,doctor,doktor,dott,dra,eng,engineer,engr,"
+		"father,general,governor,hadji,haj,hajj,his excellency,hon,honorable,honourable,imam,ing,"
+		"judge,lady,lic,lieutenant,lord,lt,madam,madame,maj,major,marshal,maulavi,mawlawi,mevr,"
+		"minister,mister,monsieur,mufti,mx,pani,professor,qari,rev,reverend,senator,senor,senora,"
+		"sergeant,sgt,sheik,shri,sig,signor,signora,smt,ustad,"},
+	{RA_ROLE_TITLE, RA_NAME_V2,
+		"fv,lng,lpg,motor tanker,motor vessel,mt,mv,ship,ss,tanker,tug,vessel,"},
+	{RA_ROLE_CONNECTOR, RA_NAME_V2,
+		"aka,amp,and,attn,care of,dba,en,et,fbo,fka,och,oder,og,or,ou,trading as,und,y,"},
+
+	/* Words that many organisations have in their names */
+	{RA_ROLE_GENERIC, RA_NAME_V2,
+		"agencies,agency,air,airlines,airways,associates,association,auto,automotive,aviation,"
+		"banca,banco,bank,banking,banque,brothers,building,bureau,business,capital,cargo,center,"
+		"central,centre,chemical,chemicals,club,comercial,comercializadora,commerce,commercial,"
+		"committee,communications,construction,constructora,consultancy,consultants,consulting,"
+		"contracting,credit,design,development,distribuidora,distribution,electric,electrical,"
+		"electronic,electronics,energy,engineering,enterprise,enterprises,equipment,"
+		"establishment,estate,exchange,export,exports,factory,finance,financial,food,foods,"
+		"foundation,freight,fund,fundacion,gas,global,group,groupe,grupo,gruppe,handel,health,"
+		"holding,holdings,hotel,import,imports,industrial,industries,industry,inmobiliaria,"
+		"institute,insurance,internacional,international,intl,inversiones,invest,investment,"
+		"investments,leasing,line,lines,logistics,machinery,management,manufacturing,marine,"
+		"maritime,market,marketing,media,medical,metal,metals,mining,motors,national,network,"
+		"offshore,oil,organisation,organization,overseas,partners,petrochemical,petroleum,pharma,"
+		"power,production,products,properties,property,research,resources,restaurant,security,"
+		"service,services,servicios,shipping,shop,society,software,solutions,steel,store,"
+		"supplies,supply,systems,tech,technical,technologies,technology,telecom,textile,tourism,"
+		"tours,trade,traders,trading,transport,transportation,travel,trust,union,united,"
+		"university,ventures,works,worldwide,"},
+
+	/* Words for a street, which stand before its name or after it */
+	{RA_ROLE_STREET_FIRST, RA_NAME_V2,
+		"allee,apartado,apt,av,avda,avenida,bd,boulevard,building,bulvar,calle,carrera,carretera,"
+		"chemin,corso,flat,floor,jalan,jl,office,p o box,piazza,plaza,plot,po box,pob,postbus,"
+		"postfach,prospekt,room,rua,rue,shop,suite,ul,ulica,ulitsa,unit,via,viale,"},
+	{RA_ROLE_STREET_LAST, RA_NAME_V2,
+		"ave,avenue,blvd,cad,caddesi,drive,lane,mah,mahallesi,platz,rd,road,sok,sokak,square,st,"
+		"str,strasse,street,tower,utca,way,weg,"},
+
+	/* Countries, and then capitals, ports and large towns that are not common as names of people */
+	{RA_ROLE_PLACE, RA_NAME_V2,
+		"afghanistan,albania,algeria,angola,argentina,armenia,aruba,australia,austria,azerbaijan,"
+		"bahamas,bahrain,bangladesh,barbados,belarus,belgium,belize,benin,bermuda,bolivia,bosnia,"
+		"botswana,brasil,brazil,british virgin islands,bulgaria,burkina faso,burma,burundi,bvi,"
+		"cambodia,cameroon,canada,cayman islands,chile,china,colombia,congo,costa rica,crimea,"
+		"croatia,cuba,curacao,cyprus,czech republic,czechia,denmark,deutschland,djibouti,"
+		"dominican republic,dprk,ecuador,egypt,el salvador,england,eritrea,espana,estonia,"
+		"ethiopia,europe,finland,france,gabon,gambia,georgia,germany,ghana,gibraltar,"
+		"great britain,greece,guatemala,guernsey,guinea,guyana,haiti,honduras,hungary,iceland,"
+		"india,indonesia,iran,iraq,ireland,isle of man,israel,italia,italy,jamaica,japan,jersey,"
+		"jordan,kazakhstan,kenya,korea,kosovo,ksa,kuwait,kyrgyzstan,laos,latvia,lebanon,liberia,"
+		"libya,liechtenstein,lithuania,luxembourg,macau,macedonia,madagascar,malaysia,maldives,"
+		"mali,malta,marshall islands,mauritania,mauritius,mexico,moldova,monaco,mongolia,"
+		"montenegro,morocco,mozambique,myanmar,namibia,nederland,nepal,netherlands,new zealand,"
+		"nicaragua,niger,nigeria,north korea,norway,oman,osterreich,pakistan,palestine,panama,"
+		"paraguay,peru,philippines,poland,polska,portugal,qatar,romania,russia,"
+		"russian federation,rwanda,saudi arabia,schweiz,scotland,senegal,serbia,seychelles,"
+		"sierra leone,singapore,slovakia,slovenia,somalia,south africa,south korea,south sudan,"
+		"spain,sri lanka,sudan,suisse,sweden,switzerland,syria,taiwan,tajikistan,tanzania,"
+		"thailand,togo,tunisia,turkey,turkiye,turkmenistan,uae,uganda,uk,ukraine,"
+		"united arab emirates,united kingdom,united states,uruguay,usa,uzbekistan,venezuela,"
+		"vietnam,west bank,yemen,zambia,zimbabwe,"},
+	{RA_ROLE_PLACE, RA_NAME_V2,
+		"abidjan,abu dhabi,abuja,accra,addis ababa,aden,ajman,aleppo,alexandria,algiers,almaty,"
+		"amman,amsterdam,ankara,antalya,antwerp,antwerpen,ashgabat,astana,asuncion,athens,"
+		"atlanta,auckland,baghdad,baku,bamako,bandar abbas,bangalore,bangkok,barcelona,"
+		"barranquilla,basel,basra,beijing,beirut,belfast,belgrade,benghazi,beograd,berlin,bern,"
+		"bilbao,birmingham,bishkek,bogota,bologna,bonn,bordeaux,boston,brasilia,bratislava,"
+		"bremen,brisbane,bristol,brno,brussels,bruxelles,bucharest,budapest,buenos aires,busan,"
+		"cairo,calgary,cali,cancun,cape town,caracas,cartagena,casablanca,chennai,chicago,"
+		"chisinau,cologne,colombo,copenhagen,culiacan,dakar,dalian,dallas,damascus,dandong,"
+		"dar es salaam,delhi,den haag,denver,detroit,dhaka,doha,donetsk,dortmund,dresden,dubai,"
+		"dublin,duesseldorf,durban,dushanbe,dusseldorf,edinburgh,eindhoven,erbil,essen,frankfurt,"
+		"fujairah,gaza,gdansk,geneva,geneve,genoa,genova,glasgow,goteborg,gothenburg,graz,"
+		"guadalajara,guangzhou,hamburg,hannover,hanoi,harare,havana,helsinki,ho chi minh city,"
+		"hong kong,houston,isfahan,islamabad,istanbul,izmir,jakarta,jeddah,jerusalem,"
+		"johannesburg,kabul,kaliningrad,kampala,kandahar,karachi,kathmandu,kazan,kharkiv,"
+		"khartoum,kiev,kigali,kinshasa,koeln,kolkata,koln,krakow,kuala lumpur,kyiv,la paz,lagos,"
+		"lahore,larnaca,las vegas,latakia,lausanne,leeds,leipzig,lille,limassol,linz,lisboa,"
+		"lisbon,liverpool,ljubljana,london,los angeles,luanda,lugano,lviv,lyon,madrid,malaga,"
+		"malmo,managua,manama,manchester,manila,maputo,marbella,marseille,mashhad,medellin,"
+		"melbourne,miami,milan,milano,minsk,mogadishu,mombasa,monrovia,monterrey,montevideo,"
+		"montreal,moscow,moskva,mosul,muenchen,mumbai,munchen,munich,muscat,nairobi,naples,"
+		"napoli,new delhi,new york,nice,nicosia,ningbo,novosibirsk,nurnberg,odesa,odessa,osaka,"
+		"oslo,ottawa,palermo,paris,perth,peshawar,philadelphia,phnom penh,piraeus,podgorica,"
+		"porto,prague,praha,pretoria,pristina,pyongyang,qingdao,quetta,quito,rabat,ramallah,"
+		"ras al khaimah,reykjavik,riga,rio de janeiro,riyadh,road town,roma,rome,rostov,"
+		"rotterdam,saint petersburg,salzburg,san diego,san francisco,sanaa,sankt peterburg,"
+		"sao paulo,sarajevo,seattle,seoul,sevastopol,sevilla,shanghai,sharjah,shenyang,shenzhen,"
+		"shiraz,simferopol,skopje,sochi,sofia,st petersburg,stockholm,strasbourg,stuttgart,"
+		"sydney,tabriz,taipei,tallinn,tashkent,tbilisi,tegucigalpa,teheran,tehran,tel aviv,"
+		"the hague,thessaloniki,tianjin,tijuana,tirana,tokyo,torino,toronto,tortola,toulouse,"
+		"tripoli,tunis,turin,ulaanbaatar,utrecht,vaduz,valletta,vancouver,venice,vienna,"
+		"vientiane,vilnius,vladivostok,warsaw,warszawa,wien,wroclaw,yangon,yekaterinburg,yerevan,"
+		"yokohama,zagreb,zuerich,zug,zurich,"},
+	{0}
+};
