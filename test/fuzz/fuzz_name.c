@@ -30,7 +30,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 			RaNameFault fault;
 
 			free_windows(&names[method][n]);
-			fault = read_by(&reader, (const char *) data + start, length, method, &names[method][n]);
+			fault = read_by(&reader, (const char *) data + start, length, method,
+							&names[method][n]);
 			if (fault == RA_NAME_ICU_FAILED)
 				abort();
 			readable &= fault == RA_NAME_OK;

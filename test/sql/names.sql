@@ -26,6 +26,53 @@ SELECT b, name_score(a, b) FROM (VALUES
 	(U&'\738B\4F1F', 'Wang Lei'), (U&'Alexandr Petrow \674E', 'Aleksandr Petrov'),
 	(U&'\FF29\FF56\FF41\FF4E Pe\200Btr\00ADov', 'Ivan Petrov'), (U&'Sean O\2019Hara', 'Sean OHara')) v (a, b);
 
+-- claim: each language reaches the spelling of its passports, and no word is cut in two
+SELECT name_score_version() ~ '^1 \(transliteration 2, ICU ' AS one, name_score_version(2) ~ '^2 ' AS two;
+SELECT b, name_score(a, b) >= 0.8 AS one, name_score(a, b, 2) >= 0.8 AS two FROM (VALUES
+	('Общество с ограниченной ответственностью "Лазурь"', 'Lazur LLC'), ('Иван Подъячев', 'PODACHEV, Ivan'),
+	('Иван Мэйсон', 'MAYSON, Ivan'), ('Лазурэкспорт', 'LAZUREXPORTS'), ('Петър Първанов', 'Petar Parvanov'),
+	('Димитър Гълъбов', 'Dimitar Galabov'), ('Βασίλης Παπαδόπουλος', 'Vasilis Papadopoulos'),
+	('Δημήτρης Βλάχος', 'Dimitris Vlachos'), ('Ђорђе Живковић', 'Djordje Zivkovic'), ('Đorđe Živković', 'Dorde Zivkovic'),
+	('Јован Чуча', 'Jovan Cuca'), ('Rəşad Məmmədov', 'Rashad Mammadov'), ('Xalid Qasımov', 'Khalid Gasimov')) v (a, b);
+
+-- claim: Chinese syllables are not particles
+SELECT b, name_score(a, b) >= 0.7 AS one, name_score(a, b, 2) >= 0.7 AS two FROM (VALUES
+	('王大明', 'Wang Da Ming'), ('王大明', 'Wang Ben Ming'), ('王德江', 'WANG, Jiang Min'), ('张彬伟', 'ZHANG, Wei Guo'),
+	('Wang Da Ming', 'Wang Xiao Ming')) v (a, b);
+SELECT name_score('王大明', '王本明') >= 0.7 AS same;
+
+-- claim: these are the scores of version 2, which must never change; all are at least 0.7
+SELECT a, name_score(a, b, 2), explain_name_score(a, b, 2) FROM (VALUES
+	('VELDANOV, Timur Olegovich', ARRAY['General Timur Veldanov', 'Timur Veldanov Dubai', 'Veldanov Timur Oberhausen',
+		'Timur Veldanov and Maria Keller', 'Timur and Maria Veldanov', 'Timur Keller & Timur Veldanov', 'Veldanov T.O.',
+		'Timur Veldanov, 12 Mill Road, Leeds', 'Timur Olegovich Ve', 'Timur Veld@nov', 'Timur Veld.nov']),
+	('SCHRÖDINGER, Anna', ARRAY['Anna Schr?dinger', 'Anna Schr??dinger', 'Änna Schr??dinger',
+		'Anna SchrÃ¶dinger', 'ΑΝΝΑ SСНRОDINGЕR']),
+	('NORTHWIND COMPANY', ARRAY['Northwind DMCC', 'UAB Northwind', 'Northwind Comp', 'Northwind S.C.X.',
+		'Maria Keller c/o Northwind', 'Northwind Hauptstrasse 5']),
+	('NORTHWIND SHIPPING CO.', ARRAY['NorthwindShipxing', 'N0rthwind Shiping']),
+	('LAZURNAYA', ARRAY['MV Lazurnaya', 'M/T Lazurnaya', 'M.T. Lazurnaya']),
+	('LAZURPROMTRANSEXPORTSERVICE TRADING HOUSE', ARRAY['LAZURPROMTRANSEXPO', 'LAZURPROMTRANSEXPORTSE'])) v (b, names),
+	unnest(names) a;
+
+-- claim: ... and none of these is
+SELECT a, b, name_score(a, b, 2) FROM (VALUES
+	('M Trading LLC', 'MARLOWE TRADING LLC'), ('S Group', 'SILVERMOOR GROUP'), ('A & B Shipping Ltd', 'AMBER BAY SHIPPING LTD'),
+	('Star Trading', 'Starlight Trading'), ('Global Trading', 'Amber Global Trading'), ('Bank of Chad', 'Bank of China'),
+	('Timur Ivanovich Veldanov', 'VELDANOV, Timur Olegovich'), ('Boris Veldanov Dubai', 'VELDANOV, Timur'),
+	('Veldanov', 'VELDANOV, Timur'), ('Kim Jong Man', 'KIM, Jong Sik'), ('Anna and Tom Berg', 'ANNA'),
+	('Acme Fund 2007', 'Acme Fund 2008'), ('???? ??????', 'Ivan Petrov'), ('', '')) v (a, b);
+SELECT name_score('a', 'b', 3);
+
+-- claim: free text is searched for words that stand together, up to its end
+SELECT right(t, 50) AS text, name_score_in_text(t, 'VELDANOV, Timur Olegovich') FROM unnest(ARRAY[
+	'Invoice 17, consulting by Timur Veldanov, May', 'rent T. Veldanov', 'for Timur Berg via Timur Veldanow',
+	repeat('order 4711 ', 900) || 'Timur Olegovich Veldanov', 'Timur thanks you, and so does Veldanov',
+	'a gift for Veldanov', 'Timur Ivanovich Veldanov', '']) t;
+SELECT name, name_score_in_text('Lazurnaya and MV Orca to Caracas, paid by Daniel by bank in May', name)
+  FROM unnest('{LAZURNAYA, ORCA, CARACAS, DANIEL, BANK LLC, MAY}'::text[]) name;
+SELECT name_score_in_text(repeat('a', 10001), 'a');
+
 -- claim: a name past a limit is refused
 SELECT name_score(repeat('a', 500), repeat('b ', 64)), name_score(NULL, 'a');
 SELECT name_score(repeat('a', 501), 'a');
@@ -38,6 +85,7 @@ SELECT * FROM match_names('{Ivan Petrov, NULL, Anna Berg}', '{"PETROV, Ivan", NU
 SELECT * FROM match_names('{ANAPEREZRUIZ}', '{"PEREZ RUIZ, Ana"}')
 UNION ALL SELECT * FROM match_names('{"PEREZ RUIZ, Ana"}', '{ANAPEREZRUIZ}');
 SELECT count(*) FROM match_names('{}', '{}');
+SELECT v, m.* FROM generate_series(1, 2) v, match_names('{Northwind DMCC}', '{NORTHWIND LLC}', version => v) m;
 SELECT * FROM match_names('{a}', '{a}', 0);
 SELECT * FROM match_names(ARRAY['Anna', repeat('Ivan ', 65)], '{a}');
 
@@ -53,7 +101,20 @@ SELECT create_reference('named_transfer', 'r2', 'named_list', 'name_score(event.
 	'name_score(event.payer, r2.name) DESC');
 SELECT create_reference('named_transfer', 'r3', 'named_list', 'r3.id = event.id AND name_score(event.payee, r3.name) < 0.7');
 SELECT create_reference('named_transfer', 'r4', 'named_list', 'name_score(event.payee, r4.name) >= 70');
-SELECT drop_reference('named_transfer', 'r' || n) FROM generate_series(3, 1, -1) n;
+SELECT create_reference('named_transfer', 'r4', 'named_list', 'name_score(event.payee, r4.name, 3) >= 0.7');
+SELECT create_reference('named_transfer', 'r4', 'named_list', 'name_score(event.payee, r4.name, event.id) >= 0.7');
+SELECT create_reference('named_transfer', 'r5', 'named_list', 'name_score_in_text(r5.name, event.payee) >= 0.7');
+SELECT drop_reference('named_transfer', 'r' || n) FROM generate_series(5, 1, -1) n;
+
+-- claim: a reason explains the match by the algorithm that has found it
+SELECT create_reference('named_transfer', 'two', 'named_list',
+	'name_score(version => 2, b => event.payee, a => two.name) >= 0.7 AND two.id = 1');
+SELECT create_reference('named_transfer', 'said', 'named_list', 'name_score_in_text(event.payer, said.name) >= 0.7',
+	'said.id');
+SELECT create_rule('named_transfer', r, r || '.id IS NOT NULL', reason => r) FROM unnest('{two, said}'::text[]) r;
+SELECT jsonb_path_query(reasons, '$.text') AS reason FROM risk_assess('named_transfer', jsonb_build_object(
+	'payee', 'Ivan Petr?v Dubai', 'payer', repeat('order 4711 ', 90) || 'for Ivan Petrov, thanks', 'at', '2026-01-01Z'));
+SELECT drop_rule('named_transfer', r), drop_reference('named_transfer', r) FROM unnest('{two, said}'::text[]) r;
 
 -- claim: the reason shows the words of the best row, also after a rename
 SELECT create_reference('named_transfer', 'hit', 'named_list', '0.7 <= name_score(hit.name, event.payee)',

@@ -27,9 +27,9 @@ make_name(char *text)
 {
 	static const char *const stock[] = {"kim", "yong", "chol", "al", "abd", "abdul", "aziz", "a",
 		"k", "alex", "aleksandr", "youssef", "co", "company", "bin", "ii", "2", "2nd", "ab12", "s",
-		"lee", "khan", "shcherbakov", "ig0r", "first", "intl", "olegovich", "trading", "bank", "s.a.",
-		"dubai", "and", "c/o", "general", "street", "2007", "ibrahim", "wu", "dmcc", "đurić",
-	"limited liability company"};
+		"lee", "khan", "shcherbakov", "ig0r", "first", "intl", "olegovich", "trading", "bank",
+		"s.a.", "dubai", "and", "c/o", "general", "street", "2007", "ibrahim", "wu", "dmcc",
+	"đurić", "limited liability company"};
 	static const char *const separators[] = {" ", " ", " ", " ", " ", "", ", ", "-"};
 
 	text[0] = '\0';

@@ -60,13 +60,13 @@ typedef struct RaName
 	bool		syllables;		/* it was in Chinese characters, so each word is a syllable */
 	uint64_t	minor;			/* the words that are titles, legal forms or particles */
 	uint64_t	initials;		/* the other words that are a single letter, or cut off after two */
-	uint64_t	maybe_initials; /* the same, and from version 2 on the letters of "S.A." */
 	uint64_t	numbers;		/* the words whose "exact" is set */
 
 	/* From version 2 on */
 	bool		open_end;		/* it is so long that a field may have cut its last word short */
 	bool		fills_field;	/* its length is that of a common field */
 	uint64_t	forms;			/* the minor words that are clearly legal forms */
+	uint64_t	titles;			/* ... or titles, such as "MV" */
 	uint64_t	generic;		/* words such as "trading" */
 	uint64_t	places;			/* towns and countries */
 	uint64_t	optional;		/* words that are often left out, such as a middle name */

@@ -6,7 +6,8 @@
  *
  * 1. equal words, other than minor words and initials;
  * 2. words of one name that the other name writes as one;
- * 3. the remaining equal words, then variant spellings, then words with one and with two edits;
+ * 3. the remaining equal words, in version 2 joined words with an edit, then variant spellings,
+ *	  then words with one and with two edits;
  * 4. the last word of each name, with more edits, if several others are paired;
  * 5. initials and short forms, with the words that begin with them.
  */
@@ -15,9 +16,6 @@
 #include <string.h>
 
 #include "core/name/name_words.h"
-
-/* Weight of a pair with two edits */
-#define DOUBTFUL_WEIGHT 0.3
 
 /* A variant spelling or a join counts as this part of an edit */
 #define VARIANT_EDITS	0.3
@@ -164,8 +162,8 @@ pair_rotated(RaPairing *pairing, int side)
 	const RaName *split = pairing->match->names[side];
 	const RaName *other = pairing->match->names[!side];
 
-	for (int whole = 0; whole < other->nwords &&
-		 pairing->match->unpaired[side] == ra_all_words(split) && pairing->match->npairs == 0; whole++)
+	for (int whole = 0; whole < other->nwords && pairing->match->npairs == 0 &&
+		 pairing->compared[side] == ra_all_words(split); whole++)
 	{
 		const RaWord *word = &other->words[whole];
 		RaLetter	key[RA_LONGEST_WORD];
@@ -218,7 +216,7 @@ pair_misjoined(RaPairing *pairing, int side)
 	const RaName *split = pairing->match->names[side];
 	const RaName *other = pairing->match->names[!side];
 
-	for (int whole = 0; whole < other->nwords && !split->syllables; whole++)
+	for (int whole = 0; whole < other->nwords && !split->syllables && !other->syllables; whole++)
 	{
 		for (int first = 0; first < split->nwords && !other->words[whole].exact; first++)
 		{
@@ -256,7 +254,8 @@ is_misjoined(const RaName *split, int first, int count, const RaName *other, int
 		abs(excess) + 1 >= right->length || (ra_word_set(first, count) & split->numbers) != 0)
 		return false;
 	length = ra_joined_key(split, first, count, key);
-	return length > 0 && ra_count_edits(key, length, other->keys + word->start, word->key_length, 1) <= 1;
+	return length > 0 &&
+		ra_count_edits(key, length, other->keys + word->start, word->key_length, 1) <= 1;
 }
 
 /* Pair words that differ, those with the fewest edits first */
@@ -358,9 +357,10 @@ pair_last(RaPairing *pairing)
 	{
 		const RaName *name = pairing->match->names[side];
 		uint64_t	left = ra_ordinary_words(name) & pairing->match->unpaired[side];
+		uint64_t	doubtful = name->method == RA_NAME_V1 ? 0 : pairing->doubtful[side];
 
 		if (ra_count_words(left) != 1 || pairing->compared[side] != ra_all_words(name) ||
-			name->method == RA_NAME_IN_TEXT || !ra_precede_last(name, ~left))
+			name->method == RA_NAME_IN_TEXT || !ra_precede_last(name, ~(left | doubtful)))
 			return;
 		words[side] = ra_first_word(left);
 	}
@@ -412,7 +412,7 @@ pair_shortened(RaPairing *pairing, int side)
 				continue;
 			add_pair(pairing, pair, 0);
 			pairing->abbreviated[side]++;
-			pairing->firm[side] |= pair.words[side] & own->maybe_initials;
+			pairing->firm[side] |= pair.words[side] & own->initials;
 
 			/* most of what a field has left of a word is as good as a word */
 			if (ra_is_open(own, i) && !word->exact && !ra_has_word(other->minor, j) &&
@@ -434,7 +434,7 @@ may_shorten(const RaPairing *pairing, int side, int word, int whole)
 	const RaName *own = pairing->match->names[side];
 	const RaName *other = pairing->match->names[!side];
 	int			length = own->words[word].length;
-	bool		initial = ra_has_word(own->maybe_initials, word);
+	bool		initial = ra_has_word(own->initials, word);
 	bool		company = (((own->generic | own->forms) & pairing->compared[side]) |
 						   ((other->generic | other->forms) & pairing->compared[!side])) != 0;
 
@@ -448,8 +448,10 @@ may_shorten(const RaPairing *pairing, int side, int word, int whole)
 	if (ra_is_open(own, word) && other->method != RA_NAME_IN_TEXT &&
 		(own->fills_field || length > RA_SHORT_FORM_MAX))
 		return true;
-	if (length > RA_SHORT_FORM_MAX || (!initial && pairing->match->names[0]->method == RA_NAME_IN_TEXT &&
-									   !(side == 0 && ra_is_open(own, word))))
+
+	/* free text is full of short words that begin some name */
+	if (length > RA_SHORT_FORM_MAX ||
+		(!initial && pairing->match->names[0]->method == RA_NAME_IN_TEXT))
 		return false;
 	if (!initial && ra_has_word(other->generic | other->forms, whole))
 		return true;
@@ -477,6 +479,7 @@ add_pair(RaPairing *pairing, RaWordPair pair, double edits)
 		int			length = ra_count_letters(name, words);
 
 		pairing->match->unpaired[side] &= ~words;
+		pairing->doubtful[side] |= edits > 1 ? words : 0;
 		weights[side] = ra_weigh(name, words);
 		generic |= (words & ~name->generic) == 0;
 		minor_sides += (words & ~name->minor) == 0;
@@ -488,7 +491,7 @@ add_pair(RaPairing *pairing, RaWordPair pair, double edits)
 		pairing->paired += RA_MINOR_WEIGHT;	/* also a misspelled legal form */
 	else
 	{
-		pairing->paired += edits > 1 ? DOUBTFUL_WEIGHT :
+		pairing->paired += edits > 1 ? RA_DOUBTFUL_WEIGHT :
 			fmax(weights[0], weights[1]) * (generic ? RA_GENERIC_WEIGHT : 1);
 		pairing->firm[0] |= pair.words[0];
 		pairing->firm[1] |= pair.words[1];

@@ -153,7 +153,7 @@ end_window(const char *text, size_t length, int most_words, int most_characters)
 	return length;
 }
 
-/* Note whether a field may have cut the name short.  A space at its end may have been trimmed. */
+/* Note whether a field may have cut a name short, also just after a space.  It has a word. */
 static void
 note_length(RaName *name, const char *text, size_t length)
 {
@@ -161,6 +161,8 @@ note_length(RaName *name, const char *text, size_t length)
 	uint64_t	last = ra_word_set(name->nwords - 1, 1);
 	size_t		characters = 0;
 
+	while (text[length - 1] == ' ')
+		length--;
 	for (size_t i = 0; i < length; i++)
 		characters += !is_continuation(text[i]);
 	name->open_end = length >= SHORTEST_FIELD;
@@ -170,10 +172,7 @@ note_length(RaName *name, const char *text, size_t length)
 
 		name->fills_field |= full || characters + 1 == widths[i];
 		if (full && name->nwords > 1 && ra_count_letters(name, last) == 2)
-		{
 			name->initials |= last & ~(name->minor | name->numbers);
-			name->maybe_initials |= last & ~name->numbers;
-		}
 	}
 }
 

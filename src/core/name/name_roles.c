@@ -22,13 +22,17 @@
 /* A postcode or an account number has at least this many characters */
 #define LONG_NUMBER 4
 
+#define SURNAMES "ov,ova,ev,eva,in,ina,sky,skiy,skaya,enko,chuk,"
+
 static void load_phrases(RaNameReader *reader);
 static void match_phrases(const RaNameReader *reader, const RaName *name, int first, int length,
 						  int counts[RA_NROLES]);
 static int	count_dotted(const RaNameReader *reader, const RaName *name, int first);
 static int	count_minor(const RaName *name, int first, const int counts[RA_NROLES], bool syllables);
+static void note_form(RaName *name, int first, int count);
 static bool is_pinyin(const RaName *name);
 static void find_boundaries(RaName *name, int word, const int counts[RA_NROLES]);
+static bool is_abbreviation(const RaName *name, int word);
 static uint64_t find_optional(const RaName *name);
 static bool has_ending(const RaName *name, int word, const char *endings);
 
@@ -53,7 +57,6 @@ void
 ra_find_roles(RaNameReader *reader, RaName *name)
 {
 	bool		syllables = name->syllables || (name->method != RA_NAME_V1 && is_pinyin(name));
-	uint64_t	dotted_pairs = 0;
 	bool		titled = false; /* the previous word can be a title */
 	int			next = 0;		/* the first word that is not part of an earlier minor phrase */
 
@@ -68,17 +71,18 @@ ra_find_roles(RaNameReader *reader, RaName *name)
 		{
 			int			dotted = count_dotted(reader, name, i);
 
-			next = i + (dotted > 0 ? dotted : count_minor(name, i, counts, syllables));
-			name->minor |= ra_word_set(i, next - i);
-
-			/* two letters could also be initials, or inside a name a syllable */
-			if (dotted == 2)
-				dotted_pairs |= ra_word_set(i, 2);
-			else if (dotted > 2 || (counts[RA_ROLE_FORM] > 0 &&
-									(name->words[i].length > 2 || next == name->nwords)))
-				name->forms |= ra_word_set(i, next - i);
-			if (dotted > 0 || counts[RA_ROLE_FORM] > 0)
-				name->ends |= ra_word_set(next - 1, 1);
+			if (dotted == 2 && i == 0)
+				name->starts |= ra_word_set(2, 1);	/* "M.V." before a ship, or initials */
+			else if (dotted == 2 && name->method != RA_NAME_V1 && has_ending(name, i - 1, SURNAMES))
+				name->ends |= ra_word_set(i - 1, 1);	/* "Ivanov S.A." has initials */
+			else
+			{
+				next = i + (dotted > 0 ? dotted : count_minor(name, i, counts, syllables));
+				name->minor |= ra_word_set(i, next - i);
+				name->titles |= ra_word_set(i, next > i ? counts[RA_ROLE_TITLE] : 0);
+				if (dotted > 0 || counts[RA_ROLE_FORM] > 0)
+					note_form(name, i, next - i);
+			}
 		}
 
 		/* "General Motors" has no title */
@@ -95,10 +99,8 @@ ra_find_roles(RaNameReader *reader, RaName *name)
 		name->minor = 0;
 	name->initials &= ~name->minor;
 	name->generic &= ~name->minor;
-	name->maybe_initials = name->initials;
 	if (name->method == RA_NAME_V2)
 	{
-		name->maybe_initials |= name->generic == 0 ? dotted_pairs : 0;
 		name->starts &= ra_all_words(name) & ~UINT64_C(1);
 		name->ends &= ra_all_words(name) >> 1;
 		name->optional = find_optional(name);
@@ -208,6 +210,15 @@ count_minor(const RaName *name, int first, const int counts[RA_NROLES], bool syl
 	return longest;
 }
 
+/* Note a legal form.  Two letters that do not end the name could also be a syllable. */
+static void
+note_form(RaName *name, int first, int count)
+{
+	if (ra_count_letters(name, ra_word_set(first, count)) > 2 || first + count == name->nwords)
+		name->forms |= ra_word_set(first, count);
+	name->ends |= ra_word_set(first + count - 1, 1);
+}
+
 /* Does a name consist of three words that could be Chinese syllables, as "Wang Da Ming" does? */
 static bool
 is_pinyin(const RaName *name)
@@ -251,6 +262,8 @@ find_boundaries(RaName *name, int word, const int counts[RA_NROLES])
 		(number && (word + 1 < name->nwords || name->words[word].length >= LONG_NUMBER)) ||
 		has_ending(name, word, "strasse,str,gasse,platz,weg,allee,straat,laan,gracht,gatan,vej,"))
 		name->ends |= previous;
+	if (is_abbreviation(name, word))
+		name->ends |= previous;
 	if (counts[RA_ROLE_STREET_LAST] > 0)
 		name->ends |= previous >> 1;
 
@@ -258,6 +271,21 @@ find_boundaries(RaName *name, int word, const int counts[RA_NROLES])
 	for (int i = 0; i < word; i++)
 		commas |= ra_word_set(i, name->words[i].ends_part);
 	name->ends |= number ? commas : commas & (commas - 1);
+}
+
+/* Could the rest of a name be an unknown legal form: a few single letters, or a few consonants? */
+static bool
+is_abbreviation(const RaName *name, int word)
+{
+	int			start = name->words[word].start;
+	int			length = name->nletters - start;
+	bool		consonants = word == name->nwords - 1;
+
+	if (length < 3 || length > MOST_DOTTED(name->method))
+		return false;
+	for (const RaLetter *c = name->letters + start; c < name->letters + name->nletters; c++)
+		consonants &= *c >= 'a' && *c != 'y' && !ra_is_vowel(*c);
+	return consonants || length == name->nwords - word;
 }
 
 /*

@@ -40,17 +40,21 @@
 #define SPARE_WORDS_IN_NAME 8
 #define SPARE_WORDS_IN_TEXT 3
 
-/* Letters that a passage of one word needs: in free text, beside another holder, with an edit */
-#define LONE_IN_TEXT	5
-#define LONE_HOLDER		7
-#define LONE_EDITED		9
+/* Letters that a passage of one word needs in free text or beside another holder */
+#define LONE_LETTERS	7
+#define LONE_EDITED_IN_TEXT 12
+
+/* Free text has many words that resemble a name: it is allowed an edit for so many more letters */
+#define TEXT_LETTERS_PER_EDIT 5.0
 
 static int	compare_names(const RaName *a, const RaName *b);
 static double score_names(RaNameMatch *match, bool same);
 static double score_text(const RaName *text, RaNameMatch *match);
+static uint64_t with_repetitions(const RaName *text, uint64_t words);
 static void try_passage(int side, int first, int last, double *best, RaNameMatch *match);
 static double score_whole(const RaPairing *pairing);
 static double score_passage(const RaPairing *pairing, int side);
+static bool suffices_alone(const RaPairing *pairing, int side);
 static double similarity(const RaPairing *pairing, double unpaired);
 static double weigh_unpaired(const RaPairing *pairing);
 static bool is_contained(const RaPairing *pairing, int side);
@@ -149,13 +153,16 @@ score_text(const RaName *text, RaNameMatch *match)
 		uint64_t	all[2] = {ra_all_words(text), ra_all_words(name)};
 		RaNameMatch trial;
 		double		before = best;
+		uint64_t	seen;
 
 		trial.names[0] = text;
 		trial.names[1] = name;
-		if (ra_pair_words(&trial, all, false).letters == 0)
-			continue;
-		for (int first = 0; first < text->nwords; first++)
+		seen = with_repetitions(text, ra_pair_words(&trial, all, false).firm[0]);
+
+		/* a passage begins with a word that matches, or shortly before */
+		for (uint64_t starts = seen | seen >> 1 | seen >> 2; starts != 0; starts &= starts - 1)
 		{
+			int			first = ra_first_word(starts);
 			int			end = first + name->nwords + SPARE_WORDS_IN_TEXT;
 
 			try_passage(0, first, (end < text->nwords ? end : text->nwords) - 1, &best, &trial);
@@ -164,6 +171,23 @@ score_text(const RaName *text, RaNameMatch *match)
 			*match = trial;
 	}
 	return best;
+}
+
+/* Add to a set of words those that equal one of them */
+static uint64_t
+with_repetitions(const RaName *text, uint64_t words)
+{
+	for (uint64_t rest = words; rest != 0; rest &= rest - 1)
+	{
+		const RaWord *word = &text->words[ra_first_word(rest)];
+
+		for (int i = 0; i < text->nwords; i++)
+			words |= ra_word_set(i, text->words[i].length == word->length &&
+								 memcmp(text->letters + text->words[i].start,
+										text->letters + word->start,
+										word->length * sizeof(RaLetter)) == 0);
+	}
+	return words;
 }
 
 /* Score some words of one side against the other name, and keep the result if it is the best */
@@ -233,22 +257,39 @@ score_passage(const RaPairing *pairing, int side)
 
 	if (pairing->letters == 0 || !is_contained(pairing, !side) ||
 		((more | left_over(pairing, !side)) != 0 && weight < RA_LEAST_PAIRED) ||
-		(in_text && ra_count_words(more) > (pairing->abbreviated[side] == 0)))
+		(ra_count_words(firm) < 2 && weight < RA_LEAST_PAIRED && !suffices_alone(pairing, side)))
 		return 0;
-	if (ra_count_words(firm) < 2 && weight < RA_LEAST_PAIRED)
-	{
-		/* "Anna and Tom Berg" does not name the ship "Anna" */
-		bool		holder = (pairing->compared[side] & name->minor) == 0 &&
-			(name->starts & (pairing->compared[side] << 1 | pairing->compared[side] << 2) &
-			 ~pairing->compared[side]) != 0;
-		int			least = pairing->edits >= 0.5 ? LONE_EDITED :
-			holder ? LONE_HOLDER : in_text ? LONE_IN_TEXT : 0;
+	if (!in_text)
+		return similarity(pairing, weigh_unpaired(pairing) + REST_WEIGHT);
 
-		if ((firm & ~(other->generic | (in_text ? other->places : 0))) == 0 ||
-			pairing->letters < least)
-			return 0;
-	}
-	return similarity(pairing, weigh_unpaired(pairing) + (in_text ? 0 : REST_WEIGHT));
+	/* one word may stand between those of the name, but not after an initial */
+	if (ra_count_words(more) > (pairing->abbreviated[side] == 0) ||
+		pairing->edits > fmax(0, pairing->letters / TEXT_LETTERS_PER_EDIT - 1))
+		return 0;
+	return similarity(pairing, weigh_unpaired(pairing));
+}
+
+/* Does the one word that a passage shares with the other name identify that? */
+static bool
+suffices_alone(const RaPairing *pairing, int side)
+{
+	const RaName *name = pairing->match->names[side];
+	const RaName *other = pairing->match->names[!side];
+	uint64_t	word = pairing->firm[side] & ~name->initials;
+	uint64_t	passage = pairing->compared[side];
+	uint64_t	distinctive = pairing->firm[!side] & ra_distinctive_words(other);
+	int			letters = ra_count_letters(name, word);
+
+	if (distinctive == 0 || (pairing->edits >= 0.5 && letters < RA_LONE_EDITED))
+		return false;
+	if (name->method == RA_NAME_IN_TEXT)
+		return (name->titles & word >> 1) != 0 || (name->forms & (word << 1 | word >> 1)) != 0 ||
+			(letters >= (pairing->edits == 0 ? LONE_LETTERS : LONE_EDITED_IN_TEXT) &&
+			 (distinctive & ~other->places) != 0);
+
+	/* "Anna and Tom Berg" does not name the ship "Anna" */
+	return letters >= LONE_LETTERS || (passage & name->minor) != 0 ||
+		(name->starts & (passage << 1 | passage << 2) & ~passage) == 0;
 }
 
 /* Return the product of the first two factors */
@@ -286,13 +327,14 @@ is_contained(const RaPairing *pairing, int side)
 	const RaName *other = pairing->match->names[!side];
 	uint64_t	missing = left_over(pairing, side);
 	uint64_t	between = extent_of(pairing->firm[!side]);
+	bool		joint = (other->starts & between & between << 1) != 0;	/* "Anna and Tom Berg" */
 
 	if (missing == 0)
 		return true;
 	if ((missing & ~pairing->match->names[side]->optional) != 0 ||
 		(pairing->letters < LEAST_WITHOUT_OPTIONAL &&
 		 (left_over(pairing, !side) != 0 || other->method == RA_NAME_IN_TEXT)) ||
-		((left_over(pairing, !side) & between) != 0 && (other->starts & between & between << 1) == 0))
+		((left_over(pairing, !side) & between) != 0 && !joint))
 		return false;
 	for (; missing != 0; missing &= missing - 1)
 		if (has_rival(pairing, side, ra_first_word(missing)))
@@ -331,8 +373,10 @@ is_cut(const RaPairing *pairing, int side)
 {
 	const RaName *name = pairing->match->names[side];
 	const RaName *other = pairing->match->names[!side];
+	uint64_t	firm = pairing->firm[!side] & ~(pairing->doubtful[!side] | other->initials);
 
 	return name->fills_field && left_over(pairing, side) == 0 && left_over(pairing, !side) != 0 &&
+		ra_has_word(firm | other->minor, 0) &&
 		name->nletters < other->nletters &&
 		memcmp(name->letters, other->letters, name->nletters * sizeof(RaLetter)) == 0;
 }

@@ -19,12 +19,16 @@
 
 #define FOLDING u"NFKC; [:Default_Ignorable_Code_Point:] Remove; Lower"
 
-/* BGN writes a dot between some letters, and a double prime for the hard sign */
+/*
+ * BGN writes a dot between some letters, and a double prime for the hard sign.  The rules for Greek
+ * would change the punctuation of any text.
+ */
 #define ROMANIZATION \
-	u"Russian-Latin/BGN; [\\u00B7\\u02BA] Remove; Greek-Latin/UNGEGN; Any-Latin; Latin-ASCII; Lower"
+	u"Russian-Latin/BGN; [\\u00B7\\u02BA] Remove; [[:Greek:][:Mn:]] Greek-Latin/UNGEGN; " \
+	u"Any-Latin; Latin-ASCII; Lower"
 
 /* Each letter is followed by its replacement and a comma.  U+E000 is RA_LETTER_DJ. */
-#define SERBIAN u"жz,цc,чc,шs,хh,ћc,џdz,јj,љlj,њnj,"
+#define SERBIAN u"еe,жz,цc,чc,шs,хh,ћc,џdz,јj,љlj,њnj,"
 #define AZERBAIJANI u"cj,çch,ğgh,şsh,xkh,qg,јy,"
 #define BULGARIAN u"щsht,хh,еe,"
 #define ANY_LANGUAGE \
@@ -64,7 +68,7 @@ has_any(const UChar *text, int32_t n, const UChar *letters)
 	return *letters != 0;
 }
 
-/* Is this a Bulgarian vowel?  In Russian, the hard sign precedes an iotated vowel or ends a word. */
+/* Is this Bulgarian's vowel?  Russian's hard sign precedes an iotated vowel or ends a word. */
 static inline bool
 is_vowel_yer(const UChar *text, int32_t at, int32_t n)
 {
@@ -264,7 +268,8 @@ guess_language(const UChar *text, int32_t n)
 {
 	if (has_any(text, n, u"əǝҹҝ"))
 		return AZERBAIJANI;
-	if (has_any(text, n, u"ђћ") || (has_any(text, n, u"љњ") && !has_any(text, n, u"ѓќѕ")))
+	if (has_any(text, n, u"ђћ") ||
+		(has_any(text, n, u"јљњ") && !has_any(text, n, u"ѓќѕ")))
 		return SERBIAN;
 	for (int32_t at = 0; at < n; at++)
 	{

@@ -154,7 +154,8 @@ ra_spell_out(const RaName *name, int word, RaLetter full[RA_LONGEST_WORD])
 
 	for (size_t i = 0; i < lengthof(abbreviations) && length <= 4 && n == 0; i++)
 	{
-		if (prefix_length(letters, length, abbreviations[i][0]) != length)
+		if (*letters != (RaLetter) *abbreviations[i][0] ||
+			prefix_length(letters, length, abbreviations[i][0]) != length)
 			continue;
 		for (; abbreviations[i][1][n] != '\0'; n++)
 			full[n] = (RaLetter) abbreviations[i][1][n];

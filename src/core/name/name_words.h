@@ -2,15 +2,17 @@
  * name_words.h
  *	  The rules for words that reading, scoring and the index share.
  *
- * The index is exact because of two properties of ra_name_score():
+ * The index is exact because of three properties of ra_name_score():
  *
  * 1. A score above 0 needs a pair that the index finds, and that has a word that is not minor.  It
  *	  finds words whose letters, keys or full forms are within ra_allowed_edits(), short forms, and
  *	  a word that joins others.  Other pairs have an initial, a number that is cut short, or are the
  *	  last words that RA_WORDS_BEFORE_LAST allows.
  * 2. A score above RA_CONFLICT_FACTOR needs a name whose ra_required_words() are all paired; free
- *	  text does not count as one.  If the other name's are not, and it has no "starts" or "ends",
- *	  one pair of single words does not suffice, unless the first name fills a field.
+ *	  text does not count as one.
+ * 3. If a word is left that is not minor, it also needs pairs that weigh RA_LEAST_PAIRED.  The
+ *	  exceptions are a name that fills a field, and a passage that has two pairs, or one without
+ *	  edits or with RA_LONE_EDITED letters.
  */
 #ifndef RA_NAME_WORDS_H
 #define RA_NAME_WORDS_H
@@ -79,6 +81,7 @@ typedef struct RaPairing
 	RaNameMatch *match;
 	uint64_t	compared[2];	/* the words that take part */
 	uint64_t	firm[2];		/* those in pairs that count for "letters", and paired initials */
+	uint64_t	doubtful[2];	/* those in pairs with two edits that are no wildcards */
 	double		paired;			/* weight of the pairs, without initials and short forms */
 	int			abbreviated[2]; /* each name's words that are initials or short forms of others */
 	int			letters;		/* in the pairs that are not minor */
@@ -89,9 +92,13 @@ typedef struct RaPairing
 #define RA_MINOR_WEIGHT		0.1
 #define RA_INITIAL_WEIGHT	0.5
 #define RA_GENERIC_WEIGHT	0.5 /* if it is paired */
+#define RA_DOUBTFUL_WEIGHT	0.3 /* a pair with two edits, unless they are wildcards */
 
 /* A name that has more words is identified only by pairs of at least this weight */
 #define RA_LEAST_PAIRED		1.5
+
+/* A passage of one word that is not written as in the other name needs this many letters */
+#define RA_LONE_EDITED		9
 
 /* The set of "count" words from "first" on */
 static inline uint64_t
@@ -223,7 +230,7 @@ ra_allowed_edits(RaNameMethod method, int a, int b, RaLetter a_first, RaLetter b
 		return 0;
 	if (a_first == b_first ||
 		(method != RA_NAME_V1 && (a_first == RA_WILDCARD || b_first == RA_WILDCARD)))
-		return longer < 5 ? 1 : RA_MOST_EDITS;
+		return (method == RA_NAME_V1 ? longer < 5 : a + b < 10) ? 1 : RA_MOST_EDITS;
 	if (method == RA_NAME_V1 || (ra_is_vowel(a_first) && ra_is_vowel(b_first)))
 		return longer < 8 ? 1 : RA_MOST_EDITS;
 	return 1;

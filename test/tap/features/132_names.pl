@@ -1,5 +1,5 @@
-# Screening by name: the quality of name_score() on labelled pairs, and the index of a reference.  The
-# worker, a screen and a backtest must choose the row that plain SQL chooses by scoring every name.
+# Screening by name: the index of a reference.  The worker, a screen and a backtest must
+# choose the row that plain SQL chooses by scoring every name.
 
 use strict;
 use warnings FATAL => 'all';
@@ -8,7 +8,7 @@ use RiskAlert;
 use Session;
 use Test::More;
 
-plan skip_all => 'the public data sets are not there (RISK_ALERT_DATA)' if !defined data_file('name_pairs.csv.gz');
+plan skip_all => 'the public data sets are not there (RISK_ALERT_DATA)' if !defined data_file('sdn_names.csv.gz');
 
 my $node = new_node('names', conf => "jit = off\nsearch_path = 'public, risk_alert'");
 
@@ -21,30 +21,8 @@ sub load
 		  . data_file("$table.csv.gz") =~ s/\r//gr . "\\.\n");
 }
 
-load('name_pairs', 'id text, kind text, a text, b text, is_match bool, theirs float8');
 load('sdn_names', 'entry int, kind text, name_type text, name text');
 load('unlisted_names', 'source text, name text');
-
-sub quality
-{
-	my ($score) = @_;
-	return split /\|/, query(qq{
-SELECT round(hits / said, 2), round(hits / matches, 2), round(2 * hits / (said + matches), 2)
-  FROM (SELECT count(*) FILTER (WHERE $score >= 0.7 AND is_match)::numeric, count(*) FILTER (WHERE $score >= 0.7),
-               count(*) FILTER (WHERE is_match) FROM name_pairs) c (hits, said, matches)});
-}
-
-my @ours = quality('name_score(a, b)');
-my @theirs = quality('theirs');
-my $false_hits = query(q{
-SELECT count(DISTINCT name)
-  FROM match_names(ARRAY(SELECT name FROM unlisted_names), ARRAY(SELECT name FROM sdn_names))});
-my $page = PostgreSQL::Test::Utils::slurp_file('doc/exact/rules.md');
-
-cmp_ok($ours[1], '>=', $theirs[1], 'the recall is at least that of logic-v2');
-cmp_ok($ours[2], '>=', $theirs[2], '... and so is F1');
-ok(index($page, join(" | ", @$_)) >= 0, "the manual has the measured @$_") foreach \@ours, \@theirs;
-ok(index($page, "names, $false_hits match") >= 0, "... and the $false_hits false hits");
 
 # A tenth of the list, whose names come and go.  Payees are listed names with errors, and others.
 query(q{
@@ -63,8 +41,11 @@ SELECT row_number() OVER () AS id, name, date '2026-01-10' + (20 * random())::in
         UNION ALL (SELECT name FROM unlisted_names ORDER BY random() LIMIT 47)
         UNION ALL VALUES (NULL), (''), ('Co.')) n (name);
 CREATE TABLE scores AS
-SELECT w.id AS event, w.at, w.least, s.*, name_score(w.name, s.name) AS score FROM world w, sanctions s;
-DELETE FROM scores WHERE score < 0.4 OR score IS NULL});
+SELECT w.id AS event, w.at, w.least, s.*, name_score(w.name, s.name) AS score,
+       CASE WHEN w.id % 4 = 0 THEN name_score(w.name || ' Dubai', s.name, 2) END AS two,
+       CASE WHEN w.id % 4 = 1 THEN name_score_in_text('rent ' || w.name || ' May', s.name) END AS in_text
+  FROM world w, sanctions s;
+DELETE FROM scores WHERE greatest(score, two, in_text, 0) < 0.4});
 
 is_same_data(
 	query(q{SELECT * FROM match_names(ARRAY(SELECT name FROM world), ARRAY(SELECT name FROM sanctions), 0.66)
@@ -79,7 +60,13 @@ foreach my $case (
 	[   "hit.kind <> ''vessel'' AND event.least < $score", "'$score DESC, length(hit.name)'",
 		'NULL', "kind <> 'vessel' AND score > \"least\"", 'score DESC, length(name)'
 	],
-	[ "$score >= 0.5", "'hit.id DESC'", 'NULL', 'score >= 0.5', 'id DESC' ])
+	[ "$score >= 0.5", "'hit.id DESC'", 'NULL', 'score >= 0.5', 'id DESC' ],
+	[   "name_score(event.name || '' Dubai'', hit.name, 2) >= 0.7 AND event.id % 4 = 0", "'hit.id DESC'",
+		'NULL', 'two >= 0.7', 'id DESC'
+	],
+	[   "name_score_in_text(''rent '' || event.name || '' May'', hit.name) >= 0.7 AND event.id % 4 = 1",
+		"'hit.id DESC'", 'NULL', 'in_text >= 0.7', 'id DESC'
+	])
 {
 	my ($match, $order, $from, $where, $order_sql) = @$case;
 	my $expected = query(

@@ -1,4 +1,4 @@
--- Changes OFAC's names as payments do, for 134_names_recall.pl.  It reads the tables sdn_names,
+-- Changes OFAC's names as payments do, for 138_names_recall.pl.  It reads the tables sdn_names,
 -- unlisted_names and addresses, and uses the entries whose number modulo 2 is :half.  Version 2 of
 -- name_score() was tuned on half 0.  Each choice is a hash of the name, so the result is repeatable.
 
