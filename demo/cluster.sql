@@ -32,12 +32,14 @@ CREATE VIEW all_payments AS
     FROM risk_alert.nodes,
          risk_alert.on_node(name, 'TABLE public.payments') AS p (payment_id int, card_id int, paid_at timestamptz);
 
--- Unlike cluster_alerts, this waits for a slow node instead of leaving it out
+-- Unlike cluster_alerts, this waits for a slow node instead of leaving it out.  If the crash lasts long enough, the other
+-- nodes also raise an alert about it, which has no event.
 CREATE VIEW all_alerts AS
     SELECT name AS node, a.*
     FROM risk_alert.nodes,
          risk_alert.on_node(name, $$SELECT event_key::int, (features ->> 'card_tx_1h')::bigint, reason
-                                    FROM risk_alert.open_alerts$$) AS a (payment_id int, card_tx_1h bigint, reason text);
+                                    FROM risk_alert.open_alerts WHERE event_key IS NOT NULL$$)
+             AS a (payment_id int, card_tx_1h bigint, reason text);
 
 CREATE VIEW comparison AS
     WITH counted AS (

@@ -36,7 +36,7 @@ my ($status, $out) = shell('KEEP=1 demo/cluster');
 my ($stop) = $out =~ /^  (for data in .*)$/m;
 END { local $?; shell($stop) if $stop; }
 
-is($status, 0, 'the demo succeeds') or die $out;
+is($status, 0, 'the demo succeeds') or die diag($out);
 note($out);
 like($out, qr/card 9001 paid 6 times in an hour\D+2\D+2\D+2$/m, '  an alert counts two payments from each node');
 like($out, qr/killing node_c with [1-9]\d* events queued/, '  a node crashes with events in its queue');
@@ -45,6 +45,15 @@ like($out, qr/900 payments, 9 frauds by SQL, 9 alerts: 0 lost, 0 doubled/, '  th
 my ($psql) = $out =~ /^  (.*psql .*?) +# node_a$/m;
 $psql .= ' -XAtq -v ON_ERROR_STOP=1';
 is((shell($psql, $_))[0], 0, "KEEP=1: $_") foreach $out =~ /^  (SELECT .*;)$/mg;
+
+# If node_c was down during a round of checks, such an alert is there already
+my (undef, $unaffected) = shell($psql, q{
+	INSERT INTO risk_alert.alert (stream_id, stream, lead_rule, event_time, last_event_time, score, decision, severity,
+	                              rules, reasons, features, rule_set_version)
+	SELECT stream_id, stream, 'protection', event_time, event_time, score, decision, severity, rules, reasons, '{}', 1
+	  FROM risk_alert.alert LIMIT 1;
+	SELECT lost, extra FROM comparison;});
+is($unaffected, "0|0\n", 'an alert about protection is not taken for a doubled one');
 
 # One fraud disappears from the rows, and another appears that the worker has not seen
 my (undef, $compared) = shell($psql, q{
