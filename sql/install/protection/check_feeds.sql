@@ -138,8 +138,8 @@ BEGIN
 
         RETURN QUERY
             SELECT f.stream_id, 'feed_gap', f.fullname, 'degraded', 'error', 'rows or changes of a table may be missing',
-                   'Its feed had lost its slot, its subscription or a part of its publication, and no new copy has followed. '
-                   || held,
+                   'Its feed had lost its slot, its subscription or a part of its publication, or the source has attached a '
+                   'partition that had rows. No new copy has followed. ' || held,
                    risk_alert_internal._accept_call(f.stream, 'feed_gap', f.fullname)
                    || ' -- if nothing that matters is missing; otherwise see "Beginning again" in doc/exact/feeds.md'
               FROM risk_alert_internal._interrupted_feeds() d
@@ -155,8 +155,8 @@ BEGIN
     RETURN QUERY
         SELECT d.stream_id, 'feed_filter', fullname, 'degraded', 'warning', 'the source publishes only a part of a table', d.detail,
                risk_alert_internal._accept_call(s.name, 'feed_filter', fullname)
-               || ' -- if that is meant; otherwise use ALTER PUBLICATION at the source. Until then, rules that wait are held, '
-                  'and no reservation is deleted'
+               || ' -- if that is meant; otherwise use ALTER PUBLICATION at the source, or stop reading a column that it has '
+                  'dropped. Until then, rules that wait are held, and no reservation is deleted'
           FROM risk_alert_internal._filtered_feeds() d JOIN risk_alert.stream s USING (stream_id),
                risk_alert_internal._qualified(d.relation) fullname;
 END

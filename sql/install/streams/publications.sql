@@ -1,0 +1,212 @@
+-- What only the source of a feed knows: asking it, and keeping its answer.  See src/worker/publications.c.
+
+-- Not dumped, since OIDs change; src/worker/publications.c fills it
+CREATE TABLE risk_alert.publication_fault (
+    subscription   oid,
+    relation       oid,
+    unpublished    bool NOT NULL,
+    blocks_updates bool NOT NULL,
+    slot_lost      bool NOT NULL,
+    omitted        text[] NOT NULL,
+    unlisted       name[] NOT NULL,
+    seen_columns   name[] NOT NULL,
+    partitions     oid[] NOT NULL,
+    PRIMARY KEY (subscription, relation)
+);
+COMMENT ON TABLE risk_alert.publication_fault IS 'for each subscribed table, the faults that only its source can see';
+COMMENT ON COLUMN risk_alert.publication_fault.subscription IS 'the subscription, which may be gone';
+COMMENT ON COLUMN risk_alert.publication_fault.relation IS 'the table or partition';
+COMMENT ON COLUMN risk_alert.publication_fault.unpublished IS 'the source no longer publishes its INSERTs';
+COMMENT ON COLUMN risk_alert.publication_fault.blocks_updates IS
+    'its column list does not cover its replica identity, so UPDATE and DELETE fail at the source';
+COMMENT ON COLUMN risk_alert.publication_fault.slot_lost IS 'the subscription''s slot is missing, or has lost WAL';
+COMMENT ON COLUMN risk_alert.publication_fault.omitted IS
+    'what is not published: UPDATE, DELETE, rows outside a filter, or other partitions of the same table';
+COMMENT ON COLUMN risk_alert.publication_fault.unlisted IS 'the columns that the source has dropped, or that its column list leaves out';
+COMMENT ON COLUMN risk_alert.publication_fault.seen_columns IS 'all columns that the table has been seen to have at the source';
+COMMENT ON COLUMN risk_alert.publication_fault.partitions IS 'the partitions that it had there at the last check';
+
+-- "detail" ends the text of the cause feed_filter, so accepting that covers no further omission.
+CREATE FUNCTION risk_alert_internal._filtered_feeds()
+    RETURNS TABLE (stream_id int, relation regclass, omitted text[], detail text, accepted bool)
+    LANGUAGE plpgsql STABLE PARALLEL UNSAFE ROWS 1
+    SET search_path = pg_catalog, pg_temp
+    SET plan_cache_mode = force_generic_plan
+    SET jit = off
+AS $$
+BEGIN
+    RETURN QUERY
+        WITH faults AS MATERIALIZED (
+            SELECT DISTINCT COALESCE(pg_partition_root(b.srrelid), b.srrelid::regclass) AS relation, x.omitted, x.unlisted
+              FROM risk_alert.publication_fault x
+              JOIN pg_subscription_rel b ON (x.subscription, x.relation) = (b.srsubid, b.srrelid)
+             WHERE x.omitted <> '{}' OR x.unlisted <> '{}'
+        ), omissions AS (
+            SELECT k.stream_id, k.relation, array_agg(DISTINCT o.what COLLATE "C") AS omitted
+              FROM faults f JOIN risk_alert.known_table k USING (relation) JOIN risk_alert.stream s USING (stream_id),
+                   LATERAL (SELECT unnest(f.omitted)
+                             UNION ALL
+                            SELECT format('column %I', a.attname) FROM pg_attribute a
+                             WHERE a.attrelid = k.relation AND a.attname = ANY (f.unlisted) AND a.attgenerated = ''
+                               AND a.attnum IN (
+                                    SELECT unnest(l.attnums) FROM risk_alert.capture_layout l
+                                     WHERE l.layout_id = s.layout_id AND s.relation = k.relation
+                                     UNION ALL
+                                    SELECT unnest(u.attnums) FROM risk_alert.reference_use u
+                                     WHERE u.relation = k.relation AND (u.stream_id = s.stream_id OR s.relation = k.relation))
+                           ) o (what)
+             GROUP BY 1, 2
+        )
+        SELECT o.stream_id, o.relation, o.omitted COLLATE "default", d COLLATE "default",
+               EXISTS (SELECT FROM risk_alert.accepted_cause a
+                        WHERE (a.stream_id, a.name, a.object) = (o.stream_id, 'feed_filter', risk_alert_internal._qualified(o.relation))
+                          AND right(a.cause, length(d)) = d COLLATE "default")
+          FROM omissions o, format('Left out: %s.', array_to_string(o.omitted, ', ')) d;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._filtered_feeds() IS
+    'internal: the tables whose publications leave out changes, rows, or columns that a stream reads';
+
+-- "tables" is a list of VALUES.  The query uses to_jsonb(), since older sources lack some of the columns.
+--
+-- PostgreSQL does not replicate the rows that a partition has when it is attached.  So the first row of each new partition
+-- is compared with the entry in pg_inherits; ts_stat() serves to run a query that is built there.  Without the privilege to
+-- read that row, a partition counts if it was created before it was attached, and is not empty.
+CREATE FUNCTION risk_alert_internal._publication_query(tables text, publications text[], slot name) RETURNS text
+    LANGUAGE sql STABLE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT format($query$
+               WITH published AS (
+                   SELECT schemaname::pg_catalog.text AS nspname, tablename::pg_catalog.text AS relname,
+                          min(j ->> 'attnames')::pg_catalog.jsonb AS listed,
+                          ARRAY[CASE WHEN NOT bool_or(pubupdate) THEN 'UPDATE' END,
+                                CASE WHEN NOT bool_or(pubdelete) THEN 'DELETE' END,
+                                CASE WHEN bit_or(kinds) IS DISTINCT FROM bit_or(kinds) FILTER (WHERE j ->> 'rowfilter' IS NULL)
+                                     THEN 'rows outside filter ' || to_hex(sum(hashtext(j ->> 'rowfilter'))) END
+                               ] AS omitted
+                     FROM pg_catalog.pg_publication_tables t JOIN pg_catalog.pg_publication USING (pubname),
+                          pg_catalog.to_jsonb(t) j, LATERAL (SELECT pubinsert::int + 2 * pubupdate::int + 4 * pubdelete::int) k (kinds)
+                    WHERE pubname = ANY (%2$L) GROUP BY 1, 2 HAVING bool_or(pubinsert)
+               ), tables AS (
+                   SELECT t.*, c.oid, CASE WHEN t.is_partition THEN pg_catalog.pg_partition_root(c.oid) END AS root,
+                          ARRAY(SELECT a.attname FROM pg_catalog.pg_attribute a
+                                 WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped) AS columns,
+                          ARRAY(SELECT p.relid::pg_catalog.oid FROM pg_catalog.pg_partition_tree(c.oid) p
+                                 WHERE p.isleaf AND p.level > 0 ORDER BY 1) AS partitions
+                     FROM (VALUES %1$s) t (relation, nspname, relname, is_partition, former_columns, former_partitions)
+                     LEFT JOIN pg_catalog.pg_namespace n ON n.nspname = t.nspname::name
+                     LEFT JOIN pg_catalog.pg_class c ON (c.relnamespace, c.relname) = (n.oid, t.relname::name)
+               ), unpublished_partitions AS (
+                   SELECT t.root, array_agg(DISTINCT 'partition ' || p.relid::pg_catalog.text) AS omitted
+                     FROM (SELECT DISTINCT root FROM tables) t, pg_catalog.pg_partition_tree(t.root) p
+                    WHERE p.isleaf AND NOT EXISTS (
+                           SELECT FROM pg_catalog.pg_partition_ancestors(p.relid) a
+                             JOIN pg_catalog.pg_class c ON c.oid = a.relid
+                             JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
+                            WHERE (n.nspname::pg_catalog.text, c.relname::pg_catalog.text) IN (SELECT nspname, relname FROM published))
+                    GROUP BY 1)
+               SELECT COALESCE(pg_catalog.jsonb_agg(f), '[]') FROM (
+                   SELECT t.relation, u.relname IS NULL AS unpublished,
+                          (t.nspname, t.relname) IN (
+                              SELECT n.nspname::pg_catalog.text, c.relname::pg_catalog.text
+                                FROM pg_catalog.pg_publication p
+                                JOIN pg_catalog.pg_publication_rel r ON r.prpubid = p.oid
+                                JOIN pg_catalog.pg_class c ON c.oid = r.prrelid
+                                JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
+                                LEFT JOIN pg_catalog.pg_partition_tree(c.oid) part ON part.isleaf
+                                JOIN pg_catalog.pg_class leaf ON leaf.oid = COALESCE(part.relid, c.oid)
+                               WHERE p.pubname = ANY (%2$L) AND (p.pubupdate OR p.pubdelete)
+                                 AND pg_catalog.to_jsonb(r) ->> 'prattrs' IS NOT NULL
+                                 AND (leaf.relreplident = 'f' OR EXISTS (
+                                      SELECT FROM pg_catalog.pg_index i
+                                        JOIN pg_catalog.pg_attribute k ON k.attrelid = leaf.oid
+                                        JOIN pg_catalog.pg_attribute a ON (a.attrelid, a.attname) = (c.oid, k.attname)
+                                       WHERE i.indrelid = leaf.oid AND k.attnum = ANY (i.indkey[0:i.indnkeyatts - 1])
+                                         AND (i.indisreplident OR i.indisprimary AND leaf.relreplident = 'd')
+                                         AND NOT pg_catalog.to_jsonb(r) -> 'prattrs' @> pg_catalog.to_jsonb(a.attnum)))
+                          ) AS blocks_updates,
+                          NOT EXISTS (SELECT FROM pg_catalog.pg_replication_slots s
+                                       WHERE s.slot_name = %3$L AND s.database = pg_catalog.current_database()
+                                         AND pg_catalog.to_jsonb(s) ->> 'wal_status' IS DISTINCT FROM 'lost') AS slot_lost,
+                          CASE WHEN u.relname IS NULL THEN '{}' ELSE array_remove(u.omitted, NULL) || o.omitted END AS omitted,
+                          ARRAY(SELECT c FROM unnest(seen) c
+                                 WHERE u.relname IS NOT NULL AND (c <> ALL (t.columns) OR NOT u.listed ? c)) AS unlisted,
+                          seen AS seen_columns, t.partitions,
+                          EXISTS (SELECT FROM (SELECT unnest(t.partitions) EXCEPT SELECT unnest(t.former_partitions)) p (oid)
+                                    JOIN pg_catalog.pg_type y ON y.typrelid = p.oid,
+                                         LATERAL (SELECT h.xmin, h.cmin, h.xmin <> y.xmin AS later
+                                                    FROM pg_catalog.pg_partition_ancestors(p.oid) a
+                                                    JOIN pg_catalog.pg_inherits h ON h.inhrelid = a.relid
+                                                   ORDER BY age(h.xmin) LIMIT 1) i
+                                   WHERE CASE WHEN t.former_partitions IS NULL THEN false
+                                              WHEN NOT has_table_privilege(p.oid, 'SELECT') OR row_security_active(p.oid)
+                                              THEN i.later AND pg_relation_size(p.oid) > 0
+                                              ELSE EXISTS (SELECT FROM ts_stat(format(
+                                                  'SELECT tsvector ''a'' FROM (SELECT xmin, cmin FROM %%s LIMIT 1) r WHERE '
+                                                  '%%L AND age(xmin) > age(%%L::xid) OR xmin = %%3$L AND cmin::text::int8 < %%s',
+                                                  p.oid::pg_catalog.regclass, i.later, i.xmin, i.cmin))) END
+                          ) AS attached_rows
+                     FROM tables t LEFT JOIN published u USING (nspname, relname) LEFT JOIN unpublished_partitions o USING (root),
+                          LATERAL (SELECT ARRAY(SELECT DISTINCT unnest(t.columns || t.former_columns) ORDER BY 1)) k (seen)
+                   ) f$query$, tables, publications, slot)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._publication_query(text, text[], name) IS
+    'internal: the query that asks a source for the rows of publication_fault';
+
+-- The connection string of a running subscription has passed the server's checks.  That of a failing one may not have,
+-- so it is used only if a superuser owns it.
+CREATE FUNCTION risk_alert_internal._publication_queries(OUT subid oid, OUT subname name, OUT conninfo text, OUT query text)
+    RETURNS SETOF record
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT s.oid, s.subname, s.subconninfo,
+           risk_alert_internal._publication_query(
+               string_agg(format('(%s, %L, %L, %L::bool, %L::name[], %L::oid[])', c.oid, n.nspname, c.relname, c.relispartition,
+                                 x.seen_columns, x.partitions), ', '), s.subpublications, s.subslotname)
+      FROM pg_subscription s JOIN pg_subscription_rel b ON b.srsubid = s.oid
+      JOIN pg_class c ON c.oid = b.srrelid JOIN pg_namespace n ON n.oid = c.relnamespace
+      LEFT JOIN risk_alert.publication_fault x ON (x.subscription, x.relation) = (s.oid, c.oid)
+     WHERE s.oid IN (SELECT o.oid FROM risk_alert_internal._feeds() f
+                       JOIN pg_subscription o ON o.subname = f.subscription JOIN pg_roles r ON r.oid = o.subowner
+                      WHERE COALESCE(f.problem, '') NOT IN ('disabled', 'starting')
+                        AND (r.rolsuper OR COALESCE(f.problem, '') NOT IN ('failing', 'slot_lost')
+                             OR (f.problem = 'slot_lost'
+                                 AND o.oid IN (SELECT w.subid FROM pg_stat_subscription w WHERE w.received_lsn IS NOT NULL))))
+     GROUP BY s.oid, s.subname, s.subconninfo, s.subpublications, s.subslotname
+$$;
+COMMENT ON FUNCTION risk_alert_internal._publication_queries() IS
+    'internal: for each subscription that feeds a stream, the query that asks its source for faults';
+
+-- A lost slot, an unpublished table and a partition that was attached with rows leave a gap.  So does an omission that ends
+-- without having been accepted, except that of a partition, which is then copied.  The same answer as before writes nothing.
+CREATE FUNCTION risk_alert_internal._record_publication_faults(subid oid, faults jsonb) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    before jsonb := (SELECT jsonb_agg(f) FROM risk_alert_internal._filtered_feeds() f WHERE NOT f.accepted);
+    answer risk_alert.publication_fault[] := ARRAY(
+        SELECT jsonb_populate_record(NULL::risk_alert.publication_fault, f || jsonb_build_object('subscription', subid))
+          FROM jsonb_array_elements(faults) f);
+BEGIN
+    DELETE FROM risk_alert.publication_fault x
+     WHERE (x.subscription = subid AND x <> ALL (answer)) OR x.subscription NOT IN (SELECT oid FROM pg_subscription);
+    INSERT INTO risk_alert.publication_fault SELECT * FROM unnest(answer) ON CONFLICT DO NOTHING;
+    UPDATE risk_alert.known_table k SET gap = s.subids
+      FROM (SELECT f.stream_id, f.relation FROM risk_alert_internal._feeds() f WHERE f.problem IN ('slot_lost', 'unpublished')
+             UNION
+            SELECT t.stream_id, t.relation FROM jsonb_to_recordset(faults) f (relation oid, attached_rows bool)
+              JOIN risk_alert.known_table t ON t.relation = COALESCE(pg_partition_root(f.relation), f.relation::regclass)
+             WHERE f.attached_rows
+             UNION
+            SELECT stream_id, relation FROM jsonb_to_recordset(before) b (stream_id int, relation regclass, omitted text[])
+              LEFT JOIN risk_alert_internal._filtered_feeds() f USING (stream_id, relation)
+             WHERE EXISTS (SELECT FROM unnest(b.omitted) o WHERE o <> ALL (COALESCE(f.omitted, '{}')) AND o NOT LIKE 'partition %')
+           ) g, risk_alert_internal._subscriptions_of(g.relation) s
+     WHERE (k.stream_id, k.relation) = (g.stream_id, g.relation) AND k.gap IS DISTINCT FROM s.subids;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._record_publication_faults(oid, jsonb) IS
+    'internal: stores a source''s answer to a query of _publication_queries()';
