@@ -279,7 +279,7 @@ search_indexes(RaFeatureSet *fs, RaReference *reference, const RaSought *sought,
 		own = palloc0(sizeof(PrivateIndex));
 		own->definition_hash = reference->definition_hash;
 		private_indexes = lappend(private_indexes, own);
-		own->index = ra_row_index_build(fs, reference);
+		own->index = ra_row_index_build(fs, reference, NULL);
 		MemoryContextSwitchTo(old);
 	}
 	if (own == NULL || own->index == NULL)

@@ -9,9 +9,14 @@
  * commits or rollbacks.  Nor does it depend on the columns that rules read.
  *
  * Candidates are fetched from each partition, since a ctid does not name one.
+ *
+ * An index of names ignores the rest of the match, so references to the same names can share it.
+ * It takes long to build, so it can be extended by a supplement: a second index, of the row
+ * versions that the first lacks.
  */
 #include "postgres.h"
 
+#include "access/sysattr.h"
 #include "access/table.h"
 #include "access/tableam.h"
 #include "catalog/pg_type.h"
@@ -29,20 +34,37 @@
 
 #define MAX_UNREADABLE 1000
 
-/* A stored index consists of this struct, the spans' entries, and the index of names */
+/* A supplement is for new and removed row versions that number at most a fifth of the index's */
+#define SUPPLEMENT_DIVISOR 5
+
+/*
+ * A stored index consists of this struct, the spans' entries, and the index of names.  With names,
+ * the entries stay in the order of the scan, and "low" and "high" are a row's table and xmin.
+ */
 struct RaRowIndex
 {
 	RaSpans		spans;			/* RaSpan.row is a ctid */
-	RaNameIndex *names;			/* or NULL; it numbers the entries, which are then not sorted */
+	RaNameIndex *names;			/* or NULL; it numbers the entries */
 	int			nunreadable;
 	ItemPointerData unreadable[MAX_UNREADABLE]; /* see add_invisible() */
 };
 
-static bool add_table(RaRowIndex *index, RaFeatureSet *fs, RaReference *reference, Oid relid);
-static void add_invisible(RaRowIndex *index, RaShape *shape, ExprContext *econtext,
-						  ItemPointer tid);
-static void add_candidate(RaRowIndex *index, RaShape *shape, ExprContext *econtext,
-						  ItemPointer tid);
+/* State of ra_row_index_build() */
+typedef struct Building
+{
+	RaRowIndex *index;
+	RaReference *reference;
+	ExprContext *econtext;
+	const RaSpans *base;		/* for a supplement, the entries of the main index; else NULL */
+	int			passed;			/* how many of those the scan has passed ... */
+	int			removed;		/* ... and how many of these it has not found */
+} Building;
+
+static bool add_table(Building *building, Oid relid);
+static bool is_in_base(Building *building, const RaSpan *version);
+static bool fits(const Building *building);
+static void add_invisible(Building *building, const RaSpan *version, ItemPointer tid);
+static void add_candidate(Building *building, const RaSpan *version);
 static void append_place(ArrayBuildState *tids, const RaSpan *span);
 
 
@@ -71,18 +93,19 @@ ra_row_index_seek(RaFeatureSet *fs, RaReference *reference, RaSought *sought)
 }
 
 RaRowIndex *
-ra_row_index_build(RaFeatureSet *fs, RaReference *reference)
+ra_row_index_build(RaFeatureSet *fs, RaReference *reference, const RaRowIndex *base)
 {
 	MemoryContext cxt = AllocSetContextCreate(CurrentMemoryContext, "risk_alert row index",
 											  ALLOCSET_DEFAULT_SIZES);
 	RaRowIndex *index = MemoryContextAllocZero(cxt, sizeof(RaRowIndex));
+	Building	building = {index, reference, fs->econtext, base != NULL ? &base->spans : NULL};
 	ListCell   *lc;
 
 	if (reference->shape.row_name != NULL)
 		index->names = ra_name_index_begin(cxt, NULL);
 	foreach(lc, ra_reference_tables(reference))
 	{
-		if (add_table(index, fs, reference, lfirst_oid(lc)))
+		if (add_table(&building, lfirst_oid(lc)))
 			continue;
 		MemoryContextDelete(cxt);
 		return NULL;
@@ -96,8 +119,9 @@ ra_row_index_build(RaFeatureSet *fs, RaReference *reference)
 
 /* Add the row versions of a table or partition.  Returns false if the index has grown too large. */
 static bool
-add_table(RaRowIndex *index, RaFeatureSet *fs, RaReference *reference, Oid relid)
+add_table(Building *building, Oid relid)
 {
+	RaReference *reference = building->reference;
 	Relation	rel = table_open(relid, NoLock);
 	TupleTableSlot *slot = table_slot_create(rel, NULL);
 	int			n = reference->ncolumns;
@@ -106,7 +130,6 @@ add_table(RaRowIndex *index, RaFeatureSet *fs, RaReference *reference, Oid relid
 	AttrNumber *attnos = palloc0(n * sizeof(AttrNumber));
 	MemoryContext row_cxt = AllocSetContextCreate(CurrentMemoryContext, "risk_alert indexed row",
 												  ALLOCSET_DEFAULT_SIZES);
-	bool		fits = true;
 	SnapshotData not_dead;
 	TableScanDesc scan;
 	MemoryContext old;
@@ -121,27 +144,71 @@ add_table(RaRowIndex *index, RaFeatureSet *fs, RaReference *reference, Oid relid
 	}
 	InitNonVacuumableSnapshot(not_dead, GlobalVisTestFor(rel));
 	scan = table_beginscan_strat(rel, &not_dead, 0, NULL, true, false);
-	while (fits && table_scan_getnextslot(scan, ForwardScanDirection, slot))
+	while (table_scan_getnextslot(scan, ForwardScanDirection, slot))
 	{
+		ItemPointer tid = &slot->tts_tid;
+		RaSpan		version = {.low = relid};
+		bool		isnull;
+
+		CHECK_FOR_INTERRUPTS();
+		version.row = (uint64) ItemPointerGetBlockNumber(tid) << 16 | tid->ip_posid;
+		if (TTS_IS_BUFFERTUPLE(slot))
+			version.high = slot_getsysattr(slot, MinTransactionIdAttributeNumber, &isnull);
+		if (building->base != NULL && is_in_base(building, &version))
+			continue;
 		for (int i = 0; i < n; i++)
 			row->values[i] = attnos[i] != 0 ? slot_getattr(slot, attnos[i], &nulls[i]) : 0;
 		reference->candidate = row;
 		old = MemoryContextSwitchTo(row_cxt);
 		if (table_tuple_satisfies_snapshot(rel, slot, GetActiveSnapshot()))
-			add_candidate(index, &reference->shape, fs->econtext, &slot->tts_tid);
+			add_candidate(building, &version);
 		else
-			add_invisible(index, &reference->shape, fs->econtext, &slot->tts_tid);
+			add_invisible(building, &version, tid);
 		MemoryContextSwitchTo(old);
 		MemoryContextReset(row_cxt);
-		fits = MemoryContextMemAllocated(GetMemoryChunkContext(index), true) / 1024 <=
-			(Size) ra_reference_memory;
-		CHECK_FOR_INTERRUPTS();
+		if (!fits(building))
+			break;
 	}
+	if (building->base != NULL)
+		(void) is_in_base(building, &(RaSpan) {.low = relid, .row = PG_UINT64_MAX});
 	table_endscan(scan);
 	ExecDropSingleTupleTableSlot(slot);
 	table_close(rel, NoLock);
 	MemoryContextDelete(row_cxt);
-	return fits;
+	return fits(building);
+}
+
+/*
+ * Pass the main index's entries up to a row version, and return whether it has that one.  VACUUM
+ * may have given the place to another row, which has another xmin then.
+ */
+static bool
+is_in_base(Building *building, const RaSpan *version)
+{
+	while (building->passed < building->base->n)
+	{
+		const RaSpan *entry = &building->base->entries[building->passed];
+
+		if (entry->low != version->low || entry->row > version->row)
+			break;
+		building->passed++;
+		if (entry->row == version->row && entry->high == version->high && version->high != 0)
+			return true;
+		building->removed++;
+	}
+	return false;
+}
+
+/* Is the index within its memory, and a supplement still small enough to be worth it? */
+static bool
+fits(const Building *building)
+{
+	MemoryContext cxt = GetMemoryChunkContext(building->index);
+
+	if (building->base != NULL &&
+		building->index->spans.n + building->removed > building->base->n / SUPPLEMENT_DIVISOR)
+		return false;
+	return MemoryContextMemAllocated(cxt, true) / 1024 <= (Size) ra_reference_memory;
 }
 
 /*
@@ -149,8 +216,9 @@ add_table(RaRowIndex *index, RaFeatureSet *fs, RaReference *reference, Oid relid
  * candidate of every lookup.  Then only the lookups that see the row can fail.
  */
 static void
-add_invisible(RaRowIndex *index, RaShape *shape, ExprContext *econtext, ItemPointer tid)
+add_invisible(Building *building, const RaSpan *version, ItemPointer tid)
 {
+	RaRowIndex *index = building->index;
 	RaExpression *culprit = ra_culprit;
 	int			n = index->spans.n;
 	RaTrial		trial;
@@ -158,7 +226,7 @@ add_invisible(RaRowIndex *index, RaShape *shape, ExprContext *econtext, ItemPoin
 	ra_trial_begin(&trial);
 	PG_TRY();
 	{
-		add_candidate(index, shape, econtext, tid);
+		add_candidate(building, version);
 		ra_trial_end(&trial);
 	}
 	PG_CATCH();
@@ -177,17 +245,24 @@ add_invisible(RaRowIndex *index, RaShape *shape, ExprContext *econtext, ItemPoin
 
 /* Add the reference's candidate row, unless it can match no event */
 static void
-add_candidate(RaRowIndex *index, RaShape *shape, ExprContext *econtext, ItemPointer tid)
+add_candidate(Building *building, const RaSpan *version)
 {
-	uint64		place = (uint64) ItemPointerGetBlockNumber(tid) << 16 | tid->ip_posid;
-	bool		isnull = false;
-	Datum		value = index->names != NULL ? ExecEvalExpr(shape->row_name, econtext, &isnull) : 0;
+	RaRowIndex *index = building->index;
+	RaShape    *shape = &building->reference->shape;
+	MemoryContext cxt = GetMemoryChunkContext(index);
+	bool		isnull;
+	Datum		value;
 	RaName		name;
 
-	if (isnull ||
-		!ra_spans_add(&index->spans, shape, econtext, place, GetMemoryChunkContext(index)) ||
-		index->names == NULL)
+	if (index->names == NULL)
+	{
+		(void) ra_spans_add(&index->spans, shape, building->econtext, version->row, cxt);
 		return;
+	}
+	value = ExecEvalExpr(shape->row_name, building->econtext, &isnull);
+	if (isnull)
+		return;
+	ra_spans_append(&index->spans, *version, cxt);
 	(void) ra_name_of_datum(value, ra_listed_method(shape->method), &name, true);
 	ra_name_index_add(index->names, &name);
 }
@@ -236,10 +311,7 @@ ra_row_index_search(RaRowIndex *index, const RaSought *sought, ArrayBuildState *
 	}
 	for (uint32 n = ra_name_index_search(index->names, &sought->name, sought->threshold, &found);
 		 n-- > 0;)
-	{
-		if (index->spans.entries[found[n]].hash == sought->hash)
-			append_place(tids, &index->spans.entries[found[n]]);
-	}
+		append_place(tids, &index->spans.entries[found[n]]);
 }
 
 /* Append an entry's ctid to an array */

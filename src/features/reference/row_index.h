@@ -30,8 +30,12 @@ extern bool ra_row_index_seek(RaFeatureSet *fs, RaReference *reference, RaSought
 /*
  * Build an index in a new child of the current memory context.  Returns NULL if it does not fit in
  * risk_alert.reference_memory.  The caller has become the reference's owner.
+ *
+ * "base" is NULL, or an earlier index of names of the same files.  The result is then its
+ * supplement, or NULL if so much has changed that a new main index is better.
  */
-extern RaRowIndex *ra_row_index_build(RaFeatureSet *fs, RaReference *reference);
+extern RaRowIndex *ra_row_index_build(RaFeatureSet *fs, RaReference *reference,
+									  const RaRowIndex *base);
 
 /* Copy an index into one piece of memory, unless "to" is NULL, and return the size of that */
 extern Size ra_row_index_store(const RaRowIndex *index, char *to);

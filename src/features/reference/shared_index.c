@@ -11,10 +11,12 @@
  * stored before its trigger fires, so the builder has seen those that were logged earlier.  The
  * trigger fires before the commit, so a lookup that reads the log after taking its snapshot misses
  * no visible row.  When the log gets long, a new index is built while the old one still serves.
+ * For names, the builder replaces only the supplement if that is enough (row_index.c).
  *
  * So that a bulk load does not fill the log, a transaction logs only LONGEST_RUN rows in a row, and
  * then one overflow entry instead of the rest.  A snapshot that sees this transaction cannot use
- * the index, and needs a new one.  Other snapshots still can.
+ * the index, and needs a new one.  Other snapshots still can.  The builder also reads uncommitted
+ * rows, so a transaction that loads names waits for it before committing, and payments need not.
  *
  * One lock protects all slots.  Nothing is allocated, attached or freed while it is held.
  */
@@ -59,6 +61,12 @@
 #define PAUSE_FACTOR 10			/* the pause is also this multiple of the builder's time */
 #define UNUSED_MS 300000
 
+/* The parts of an index, each in its own segment */
+enum
+{
+	MAIN, SUPPLEMENT, PARTS
+};
+
 typedef struct Change
 {
 	uint64		xid;
@@ -70,12 +78,15 @@ typedef struct State
 {
 	Oid			relid;			/* InvalidOid if the slot is free */
 	Oid			dboid;
-	int32		stream_id;
+	int32		stream_id;		/* one of the references that use the index */
 	int32		reference_id;
 	uint64		key;			/* see index_key() */
+	uint64		definition_hash;
+	bool		by_name;
+	bool		several;		/* more than one reference has used it */
 	TimestampTz used_at;
 
-	dsm_handle	handle;			/* of the index, or DSM_HANDLE_INVALID */
+	dsm_handle	handles[PARTS]; /* DSM_HANDLE_INVALID for a part that is not there */
 	uint64		indexed;		/* it has the rows before this position of the log */
 	uint64		logged;			/* position of the next entry */
 
@@ -104,7 +115,7 @@ typedef struct View
 	Change		log[LOG_SIZE];
 } View;
 
-/* An index that this process has mapped */
+/* A part of an index that this process has mapped */
 typedef struct Attached
 {
 	dsm_segment *segment;
@@ -113,19 +124,22 @@ typedef struct Attached
 } Attached;
 
 static Shared *shared = NULL;
-static Attached attached[SLOTS];
+static Attached attached[SLOTS][PARTS];
 static uint64 missed_key = 0;	/* of the latest index that this process has waited for in vain */
 static uint32 overflowed = 0;	/* bitmap of the slots with an overflow entry of this transaction */
 static State *my_slot = NULL;	/* in a builder */
 
-static RaRowIndex *await_index(const RaFeatureSet *fs, const RaReference *reference, View *view);
+static bool await_index(const RaFeatureSet *fs, const RaReference *reference, View *view);
 static uint64 index_key(const RaReference *reference);
 static bool look(const RaFeatureSet *fs, const RaReference *reference, View *view);
 static bool is_usable(const View *view);
 static bool start_builder(View *view, bool usable);
-static RaRowIndex *attach(const View *view);
+static bool attach(int slot, int part, dsm_handle handle);
 static void detach_unless(Attached *mapped, dsm_handle handle);
-static void free_slots(Oid dboid, int32 reference_id);
+static void copy_state(View *view);
+static void await_own_rows(View *view);
+static void free_slots(Oid dboid, const RaReference *replaced);
+static void unpin(dsm_handle handle);
 static void end_build(int code, Datum slot);
 
 static inline bool
@@ -167,11 +181,11 @@ ra_shared_index_search(RaFeatureSet *fs, RaReference *reference, const RaSought 
 					   ArrayBuildState *tids)
 {
 	static View view;
-	RaRowIndex *volatile index = NULL;
+	volatile bool found = false;
 
 	PG_TRY();
 	{
-		index = await_index(fs, reference, &view);
+		found = await_index(fs, reference, &view);
 	}
 	PG_FINALLY();
 	{
@@ -179,24 +193,23 @@ ra_shared_index_search(RaFeatureSet *fs, RaReference *reference, const RaSought 
 		ra_names_preparing = false;
 	}
 	PG_END_TRY();
-	if (index == NULL)
+	if (!found)
 	{
 		missed_key = view.state.key;
 		return false;
 	}
-	ra_row_index_search(index, sought, tids);
+	for (int part = MAIN; part < PARTS && attached[view.slot][part].index != NULL; part++)
+		ra_row_index_search(attached[view.slot][part].index, sought, tids);
 	for (uint64 i = 0; i < view.state.logged - view.state.indexed; i++)
 		(void) accumArrayResult(tids, PointerGetDatum(&view.log[i].tid), false, TIDOID,
 								tids->mcontext);
 	return true;
 }
 
-/* Return a usable index, or NULL.  If that takes a wait, ra_names_preparing is left set. */
-static RaRowIndex *
+/* Map a usable index, or return false.  If that takes a wait, ra_names_preparing is left set. */
+static bool
 await_index(const RaFeatureSet *fs, const RaReference *reference, View *view)
 {
-	RaRowIndex *index = NULL;
-
 	for (uint32 first = 0; look(fs, reference, view);)
 	{
 		bool		usable = is_usable(view);
@@ -207,15 +220,16 @@ await_index(const RaFeatureSet *fs, const RaReference *reference, View *view)
 			break;
 		if (!start_builder(view, usable) && !usable)
 			break;
-		if (usable && (index = attach(view)) != NULL)
-			break;
+		if (usable && attach(view->slot, MAIN, view->state.handles[MAIN]) &&
+			attach(view->slot, SUPPLEMENT, view->state.handles[SUPPLEMENT]))
+			return true;
 		ra_names_preparing = true;
 		ra_budget_pause();
 		(void) WaitLatch(MyLatch, WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, 2, PG_WAIT_EXTENSION);
 		ra_budget_resume();
 		CHECK_FOR_INTERRUPTS();
 	}
-	return index;
+	return false;
 }
 
 bool
@@ -274,7 +288,18 @@ look(const RaFeatureSet *fs, const RaReference *reference, View *view)
 	if (state != NULL)
 	{
 		if (!OidIsValid(state->relid))
-			*state = (State) {reference->relid, MyDatabaseId, fs->stream_id, reference->id, key};
+			*state = (State) {
+				reference->relid, MyDatabaseId, fs->stream_id, reference->id, key,
+				reference->definition_hash, reference->shape.row_name != NULL
+			};
+		state->several |= state->reference_id != reference->id;
+
+		/* the reference that has taken the slot may be gone when the next builder starts */
+		if (!is_building(state, now))
+		{
+			state->stream_id = fs->stream_id;
+			state->reference_id = reference->id;
+		}
 		if (state->started_at != 0 && !is_building(state, now))
 		{
 			/* the postmaster has not started the builder */
@@ -299,7 +324,7 @@ is_usable(const View *view)
 	uint64		own = U64FromFullTransactionId(GetTopFullTransactionIdIfAny());
 	uint64		n = view->state.logged - view->state.indexed;
 
-	if (view->state.handle == DSM_HANDLE_INVALID || n > LOG_SIZE)
+	if (view->state.handles[MAIN] == DSM_HANDLE_INVALID || n > LOG_SIZE)
 		return false;
 	for (const Change *change = view->log; change < view->log + n; change++)
 	{
@@ -358,24 +383,26 @@ start_builder(View *view, bool usable)
 	return false;
 }
 
-/* Map a slot's index.  Returns NULL if it is gone by now. */
-static RaRowIndex *
-attach(const View *view)
+/* Map a part of a slot's index, if it has that part.  Returns false if it is gone by now. */
+static bool
+attach(int slot, int part, dsm_handle handle)
 {
-	Attached   *mine = &attached[view->slot];
+	Attached   *mine = &attached[slot][part];
 
-	detach_unless(mine, view->state.handle);
+	detach_unless(mine, handle);
+	if (handle == DSM_HANDLE_INVALID)
+		return true;
 	if (mine->cxt == NULL)
 		mine->cxt = AllocSetContextCreate(TopMemoryContext, "risk_alert shared index",
 										  ALLOCSET_SMALL_SIZES);
-	if (mine->segment == NULL && (mine->segment = dsm_attach(view->state.handle)) != NULL)
+	if (mine->segment == NULL && (mine->segment = dsm_attach(handle)) != NULL)
 		dsm_pin_mapping(mine->segment);
 	if (mine->segment != NULL && mine->index == NULL)
 		mine->index = ra_row_index_open(dsm_segment_address(mine->segment), mine->cxt);
-	return mine->index;
+	return mine->index != NULL;
 }
 
-/* Unmap an index, if there is one and it has another handle than this */
+/* Unmap a part, if there is one and it has another handle than this */
 static void
 detach_unless(Attached *mapped, dsm_handle handle)
 {
@@ -390,30 +417,63 @@ detach_unless(Attached *mapped, dsm_handle handle)
 void
 ra_shared_indexes_xact(XactEvent event)
 {
+	bool		before = event == XACT_EVENT_PRE_COMMIT || event == XACT_EVENT_PRE_PREPARE;
+	bool		done = event == XACT_EVENT_COMMIT || event == XACT_EVENT_PREPARE;
 	View		view;
 
-	if (shared == NULL ||
-		(event != XACT_EVENT_COMMIT && event != XACT_EVENT_PREPARE && event != XACT_EVENT_ABORT))
+	if (shared == NULL || !(before ? overflowed != 0 : done || event == XACT_EVENT_ABORT))
 		return;
 	for (view.slot = 0; view.slot < SLOTS; view.slot++)
 	{
-		if (attached[view.slot].segment != NULL)
-			detach_unless(&attached[view.slot], shared->slots[view.slot].handle);
+		for (int part = MAIN; part < PARTS && attached[view.slot][MAIN].cxt != NULL; part++)
+			detach_unless(&attached[view.slot][part], shared->slots[view.slot].handles[part]);
 		if (event == XACT_EVENT_ABORT || (overflowed & 1U << view.slot) == 0)
 			continue;
-		LWLockAcquire(shared->lock, LW_SHARED);
-		view.state = shared->slots[view.slot];
-		LWLockRelease(shared->lock);
-		if (view.state.dboid == MyDatabaseId && view.state.logged > view.state.indexed)
+		copy_state(&view);
+		if (view.state.dboid != MyDatabaseId || view.state.logged == view.state.indexed)
+			continue;
+		if (done)
 			(void) start_builder(&view, false);
+		else if (view.state.by_name)
+			await_own_rows(&view);
 	}
-	overflowed = 0;
+	if (!before)
+		overflowed = 0;
+}
+
+/* Copy the state of the view's slot, without the log */
+static void
+copy_state(View *view)
+{
+	LWLockAcquire(shared->lock, LW_SHARED);
+	view->state = shared->slots[view->slot];
+	LWLockRelease(shared->lock);
+}
+
+/*
+ * Wait until the index has all rows that are logged now.  That takes a builder that starts after
+ * now; if it fails, as it does when we have locked the table, the next lookup starts another.
+ */
+static void
+await_own_rows(View *view)
+{
+	State		first = view->state;
+
+	while (view->state.key == first.key && view->state.indexed < first.logged &&
+		   !is_overdue(&view->state) &&
+		   (view->state.builds == first.builds ? start_builder(view, false) :
+			is_building(&view->state, GetCurrentTimestamp())))
+	{
+		(void) WaitLatch(MyLatch, WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, 2, PG_WAIT_EXTENSION);
+		CHECK_FOR_INTERRUPTS();
+		copy_state(view);
+	}
 }
 
 void
 ra_shared_indexes_expire(void)
 {
-	free_slots(InvalidOid, 0);
+	free_slots(InvalidOid, NULL);
 }
 
 void
@@ -429,31 +489,45 @@ ra_shared_indexes_command(RaCommand *command)
 	if (extension && !OidIsValid(ra_extension_oid(NULL)))
 		dboid = MyDatabaseId;
 	if (OidIsValid(dboid))
-		free_slots(dboid, 0);
+		free_slots(dboid, NULL);
 }
 
-/* Free the unused slots and those of one reference (0: all) of a database, except during a build */
+/*
+ * Free the unused slots and those of a database, except during a build.  If a reference is given,
+ * the latter are only those of its table's earlier files, and of its own earlier definitions.
+ */
 static void
-free_slots(Oid dboid, int32 reference_id)
+free_slots(Oid dboid, const RaReference *replaced)
 {
 	TimestampTz now = GetCurrentTimestamp();
 
 	for (State *state = shared->slots; state < shared->slots + SLOTS; state++)
 	{
-		dsm_handle	handle = DSM_HANDLE_INVALID;
+		State		freed = {0};
+		bool		outdated;
 
 		LWLockAcquire(shared->lock, LW_EXCLUSIVE);
+		outdated = replaced == NULL || state->definition_hash == replaced->definition_hash ||
+			(state->reference_id == replaced->id && !state->several);
 		if (!is_building(state, now) &&
 			(TimestampDifferenceExceeds(state->used_at, now, UNUSED_MS) ||
-			 (state->dboid == dboid && (reference_id == 0 || state->reference_id == reference_id))))
+			 (state->dboid == dboid && outdated)))
 		{
-			handle = state->handle;
+			freed = *state;
 			*state = (State) {0};
 		}
 		LWLockRelease(shared->lock);
-		if (handle != DSM_HANDLE_INVALID)
-			dsm_unpin_segment(handle);
+		unpin(freed.handles[MAIN]);
+		unpin(freed.handles[SUPPLEMENT]);
 	}
+}
+
+/* Let a segment, if there is one, end when no process has it mapped */
+static void
+unpin(dsm_handle handle)
+{
+	if (handle != DSM_HANDLE_INVALID)
+		dsm_unpin_segment(handle);
 }
 
 void
@@ -520,9 +594,11 @@ ra_shared_index_build(RaFeatureSet *fs)
 {
 	RaReference *reference = fs->references;
 	RaIdentity	caller;
-	RaRowIndex *index;
+	int			slot = (int) (my_slot - shared->slots);
+	RaRowIndex *index = NULL;
+	int			part;
 	dsm_segment *segment;
-	dsm_handle	former;
+	State		former;
 
 	/* the request may come from an earlier version of the rule set, or from an uncommitted one */
 	while (reference < fs->references + fs->nreferences && reference->id != my_slot->reference_id)
@@ -530,10 +606,15 @@ ra_shared_index_build(RaFeatureSet *fs)
 	if (reference == fs->references + fs->nreferences || reference->error != NULL ||
 		index_key(reference) != my_slot->key)
 		return;
-	free_slots(MyDatabaseId, reference->id);	/* its earlier definitions and files */
+	free_slots(MyDatabaseId, reference);
 
 	ra_owner_become(reference->owner, &caller);
-	index = ra_row_index_build(fs, reference);
+	if (my_slot->by_name && my_slot->handles[MAIN] != DSM_HANDLE_INVALID &&
+		attach(slot, MAIN, my_slot->handles[MAIN]))
+		index = ra_row_index_build(fs, reference, attached[slot][MAIN].index);
+	part = index != NULL ? SUPPLEMENT : MAIN;
+	if (part == MAIN)
+		index = ra_row_index_build(fs, reference, NULL);
 	ra_unbecome(&caller);
 	if (index == NULL)
 		ereport(ERROR,
@@ -545,14 +626,15 @@ ra_shared_index_build(RaFeatureSet *fs)
 	dsm_pin_segment(segment);
 
 	LWLockAcquire(shared->lock, LW_EXCLUSIVE);
-	former = my_slot->handle;
-	my_slot->handle = dsm_segment_handle(segment);
+	former = *my_slot;
+	my_slot->handles[SUPPLEMENT] = DSM_HANDLE_INVALID;
+	my_slot->handles[part] = dsm_segment_handle(segment);
 	my_slot->indexed = my_slot->began;
 	my_slot->fruitless = my_slot->failed = false;
 	LWLockRelease(shared->lock);
 	dsm_detach(segment);
-	if (former != DSM_HANDLE_INVALID)
-		dsm_unpin_segment(former);
+	for (; part < PARTS; part++)
+		unpin(former.handles[part]);
 }
 
 /* Record that a slot's builder has ended with this exit code, or could not be started */

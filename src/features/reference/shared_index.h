@@ -32,7 +32,10 @@ extern void ra_shared_indexes_expire(void);
 /* Free a database's indexes when it or its extension is dropped */
 extern void ra_shared_indexes_command(RaCommand *command);
 
-/* After a transaction: unmap replaced indexes, and request those that its writes have outdated */
+/*
+ * At the end of a transaction: unmap replaced indexes, and request those that its writes have
+ * outdated.  It waits for indexes of names before it commits.
+ */
 extern void ra_shared_indexes_xact(XactEvent event);
 
 /* Note a new row version of a table, given by its root */

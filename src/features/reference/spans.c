@@ -34,6 +34,13 @@ ra_spans_add(RaSpans *spans, RaShape *shape, ExprContext *econtext, uint64 row, 
 	if (!ra_shape_hash(shape, econtext, true, &entry.hash, &key_hash) ||
 		!ra_shape_span(shape, econtext, &entry.low, &entry.high))
 		return false;
+	ra_spans_append(spans, entry, cxt);
+	return true;
+}
+
+void
+ra_spans_append(RaSpans *spans, RaSpan entry, MemoryContext cxt)
+{
 	if (spans->n == spans->room)
 	{
 		if (spans->room > PG_INT32_MAX / 2)
@@ -43,7 +50,6 @@ ra_spans_add(RaSpans *spans, RaShape *shape, ExprContext *econtext, uint64 row, 
 			repalloc_huge(spans->entries, spans->room * sizeof(RaSpan));
 	}
 	spans->entries[spans->n++] = entry;
-	return true;
 }
 
 void

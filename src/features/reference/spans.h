@@ -30,6 +30,9 @@ typedef struct RaSpans
 extern bool ra_spans_add(RaSpans *spans, RaShape *shape, ExprContext *econtext, uint64 row,
 						 MemoryContext cxt);
 
+/* Add an entry as it is */
+extern void ra_spans_append(RaSpans *spans, RaSpan entry, MemoryContext cxt);
+
 /* Prepare for searching */
 extern void ra_spans_sort(RaSpans *spans);
 

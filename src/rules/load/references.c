@@ -57,6 +57,7 @@ static ExprState *compile_operand(Draft *draft, Expr *operand);
 static Node *candidate_mutator(Node *node, const int *index);
 static bool reads_only(Node *expr, int index);
 static void find_identity(Draft *draft, Node *exprs);
+static uint64 hash_definition(const RaReference *reference, const StringInfoData *identity);
 static void hash_operand(uint64 *hash, const ExprState *operand);
 static bool append_storage(StringInfo identity, uint64 *hash, Oid relid);
 static bool may_read(const RaFeatureSet *fs, Node *expr, Oid role);
@@ -380,18 +381,7 @@ find_identity(Draft *draft, Node *exprs)
 	without_functions = identity.len;
 	ra_append_function_versions(&identity, exprs);
 	reference->calls_users = identity.len > without_functions;
-	*hash = hash_bytes_extended((unsigned char *) identity.data, identity.len, 0);
-	for (int i = 0; i < reference->shape.nkeys; i++)
-		hash_operand(hash, reference->shape.keys[i].row);
-	hash_operand(hash, reference->shape.low);
-
-	/* after columns have swapped their names, the same text reads other values */
-	for (int attno = -1; (attno = bms_next_member(reference->deciding, attno)) >= 0;)
-	{
-		const char *name = get_attname(reference->relid, (AttrNumber) attno, false);
-
-		*hash = hash_bytes_extended((const unsigned char *) name, strlen(name), *hash + attno);
-	}
+	*hash = hash_definition(reference, &identity);
 
 	/* an earlier version, or a match whose function was replaced, may have another key */
 	reference->followed = reference->shape.key_attno == 0;
@@ -408,6 +398,36 @@ find_identity(Draft *draft, Node *exprs)
 	reference->identity = pstrdup(identity.data);
 	reference->relids = list_copy(relids);
 	MemoryContextSwitchTo(old);
+}
+
+/* Hash what an index in memory depends on.  All references to one column of names get the same. */
+static uint64
+hash_definition(const RaReference *reference, const StringInfoData *identity)
+{
+	const RaShape *shape = &reference->shape;
+	Node	   *name = shape->row_name != NULL ? (Node *) shape->row_name->expr : NULL;
+	uint64		hash;
+
+	while (name != NULL && IsA(name, RelabelType))
+		name = (Node *) ((RelabelType *) name)->arg;
+	if (ra_is_reference_param(name))
+		return hash_bytes_uint32_extended(ra_paramid_attno(((Param *) name)->paramid),
+										  hash_combine(reference->relid,
+													   ra_listed_method(shape->method)));
+
+	hash = hash_bytes_extended((unsigned char *) identity->data, identity->len, 0);
+	for (int i = 0; i < shape->nkeys; i++)
+		hash_operand(&hash, shape->keys[i].row);
+	hash_operand(&hash, shape->low);
+
+	/* after columns have swapped their names, the same text reads other values */
+	for (int attno = -1; (attno = bms_next_member(reference->deciding, attno)) >= 0;)
+	{
+		const char *column = get_attname(reference->relid, (AttrNumber) attno, false);
+
+		hash = hash_bytes_extended((const unsigned char *) column, strlen(column), hash + attno);
+	}
+	return hash;
 }
 
 /* Mix in the type and collation of an operand, if any, which a column's new type can change */
