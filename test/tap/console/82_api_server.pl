@@ -87,10 +87,10 @@ is("@$stuck{qw(status sqlstate)}", '503 55P03', 'a batch that waits for a key is
 is($shop->request('POST', $DECISIONS, payment('first'))->{decision}, 'approve', '  which frees its other cards');
 answer($holder, q{ROLLBACK; BEGIN; SELECT risk_alert.ingest('payments',
 	'[{"id": "a", "card": 5, "amount": 1}, {"id": "b", "card": 5, "amount": 1}]')});
-my $next = $shop->start_request('POST', $events, '[{"id": "c", "card": 6, "amount": 1}, {"id": "d", "card": 6, "amount": 1}]');
+my @next = map { $shop->start_request('POST', $events, qq([{"id": "c$_", "card": 6, "amount": 1}, {"id": "d$_", "card": 6, "amount": 1}])) } 1 .. 3;
 wait_until($node, q{SELECT count(*) FROM pg_locks WHERE waitstart < now() - interval '0.6 s'}, 1);
 answer($holder, 'COMMIT');
-is($next->reply->{stored}, 2, '  but one that has locked nothing waits for its turn');
+is(join(' ', map { $_->reply->{stored} } @next), '2 2 2', '  but those that have locked nothing wait for their turn');
 
 # The batches are slow without waiting for a lock
 sql(q{CREATE FUNCTION linger() RETURNS trigger LANGUAGE plpgsql AS $$

@@ -91,5 +91,18 @@ ok(wait_until($risk, $causes, 'feed_filter public.pay column amount.'), '  also 
 sql(q{SELECT risk_alert.alter_rule('pay', 'large', condition => 'signal > 0')});
 ok(wait_until($risk, $causes, ''), '  until the rule does without it');
 
+# ---- a lost slot ----
+
+sql(q{CREATE ROLE feeder LOGIN SUPERUSER; ALTER SUBSCRIPTION feed OWNER TO feeder; ALTER SUBSCRIPTION feed DISABLE;
+	GRANT ALL ON ALL TABLES IN SCHEMA public TO feeder});
+wait_until($source, 'SELECT count(active_pid) FROM pg_replication_slots', 0);
+at_source(q{SELECT pg_drop_replication_slot('feed')});
+sql('ALTER SUBSCRIPTION feed ENABLE');
+wait_until($risk, 'SELECT bool_and(slot_lost) FROM risk_alert.publication_fault');
+sql('ALTER ROLE feeder NOSUPERUSER');
+at_source(q{SELECT pg_create_logical_replication_slot('feed', 'pgoutput')});
+ok(wait_until($risk, 'SELECT DISTINCT name FROM risk_alert.protection_causes', 'feed_gap'),
+	'a new slot is noticed also if the owner is no superuser');
+
 $_->stop foreach $risk, $source;
 done_testing();
