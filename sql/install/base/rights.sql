@@ -42,6 +42,9 @@ DECLARE
     -- raise the alerts of stored rows
     ['risk_alert_admin', 'rescan()'],
 
+    -- sanctions lists
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'sanctioned_names'],
+
     -- rule packs
     ['risk_alert_admin', 'install_pack() _install_pack() _add_pack() _daily_volume() _alert_volume()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'packs pack_columns _available_packs()'],
@@ -141,7 +144,7 @@ DECLARE
     ['risk_alert_admin', 'create_api_key() revoke_api_key() _create_api_key() _revoke_api_key() api_keys'],
     ['risk_alert_api', 'begin_api_request() end_api_request()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_scorer', 'check_events() stream_fields'],
-    ['pg_database_owner', 'api_key'],
+    ['pg_database_owner', 'api_key sanctioned_names'],
 
     -- statistics
     ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_monitor',

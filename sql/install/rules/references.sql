@@ -163,7 +163,7 @@ DECLARE
     wanted bool := EXISTS (SELECT FROM risk_alert.reference r WHERE r.relation = _follow.relation);
     t pg_trigger;
 BEGIN
-    IF fullname IS NULL OR risk_alert_internal._is_citus_copy(relation) THEN
+    IF fullname IS NULL OR fullname = 'risk_alert.sanctioned_names' OR risk_alert_internal._is_citus_copy(relation) THEN
         RETURN;
     END IF;
     SELECT * INTO t FROM pg_trigger g
@@ -193,7 +193,8 @@ BEGIN
     IF NOT EXISTS (SELECT FROM pg_class c
                     WHERE c.oid = table_name AND c.relkind IN ('r', 'p') AND c.relpersistence <> 't'
                       AND NOT c.relispartition
-                      AND c.relnamespace NOT IN ('pg_catalog'::regnamespace, 'risk_alert'::regnamespace)) THEN
+                      AND (c.relnamespace NOT IN ('pg_catalog'::regnamespace, 'risk_alert'::regnamespace)
+                           OR c.oid = 'risk_alert.sanctioned_names'::regclass)) THEN
         RAISE wrong_object_type USING
             MESSAGE = format('%s cannot be referenced', table_name),
             DETAIL = 'It is a view, a partition, or a foreign, temporary or system table.',
@@ -220,6 +221,7 @@ CREATE FUNCTION risk_alert_internal._add_reference(s risk_alert.stream, id name,
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
+    needs_trigger bool := table_name <> 'risk_alert.sanctioned_names'::regclass;
     checked record;
 BEGIN
     PERFORM risk_alert_internal._check_access(s.relation, caller, false);
@@ -247,10 +249,10 @@ BEGIN
             MESSAGE = format('reference "%s" does not use a column of its table', id),
             HINT = format('Write a match such as %1$I.id = event.id, or for a table with one row %1$I.id IS NOT NULL.', id);
     END IF;
-    PERFORM risk_alert_internal._check_access(table_name, caller, true);
+    PERFORM risk_alert_internal._check_access(table_name, caller, needs_trigger);
 
     -- as CREATE TRIGGER does; also keeps another stream from dropping the trigger meanwhile
-    IF NOT risk_alert_internal._is_citus_copy(table_name) THEN
+    IF needs_trigger AND NOT risk_alert_internal._is_citus_copy(table_name) THEN
         EXECUTE format('LOCK TABLE %s IN SHARE ROW EXCLUSIVE MODE', risk_alert_internal._qualified(table_name));
     END IF;
     INSERT INTO risk_alert.reference (stream_id, name, relation, match, order_by, valid_from, owner)
