@@ -19,6 +19,7 @@
 #include "storage/shmem.h"
 #include "utils/guc.h"
 
+#include "alerts/hits.h"
 #include "backtest/progress.h"
 #include "capture/commit_order.h"
 #include "capture/untriggered.h"
@@ -163,6 +164,7 @@ void
 _PG_init(void)
 {
 	ra_hooks_init(process_shared_preload_libraries_in_progress);
+	ra_reference_clearing_hook = ra_skip_cleared;
 	ra_gather_hook = ra_gather;
 	ra_ask_owners_hook = ra_ask_owners;
 	ra_send_changes_hook = ra_exchange_release;

@@ -26,7 +26,8 @@ BEGIN
             END LOOP;
             LOCK TABLE risk_alert.queue_lane, risk_alert.feature, risk_alert.rule, risk_alert.alert,
                        risk_alert.alert_event, risk_alert.alert_change, risk_alert.proposal, risk_alert.snooze,
-                       risk_alert.stream_stat, risk_alert.cluster_stream, risk_alert.destination, risk_alert.delivery;
+                       risk_alert.stream_stat, risk_alert.cluster_stream, risk_alert.destination, risk_alert.delivery,
+                       risk_alert.refused_event;
             EXIT;
         EXCEPTION WHEN lock_not_available THEN
             PERFORM pg_catalog.pg_sleep(0.2);
@@ -42,6 +43,15 @@ ALTER TABLE risk_alert.proposal ADD COLUMN from_time timestamptz, ADD COLUMN to_
 ALTER TABLE risk_alert.stream_stat ADD COLUMN skipped_at timestamptz;
 ALTER TABLE risk_alert.destination ADD COLUMN created_at timestamptz NOT NULL DEFAULT pg_catalog.now();
 ALTER TABLE risk_alert.delivery ADD COLUMN compare_at timestamptz;
+
+-- Hits and their clearances
+ALTER TABLE risk_alert.alert ADD COLUMN hits jsonb, ADD COLUMN pairs text[];
+ALTER TABLE risk_alert.alert_event ADD COLUMN pairs text[];
+ALTER TABLE risk_alert.refused_event ADD COLUMN hits jsonb;
+ALTER TABLE risk_alert.snooze ADD COLUMN pairs text[];
+ALTER TABLE risk_alert.alert_change DROP CONSTRAINT alert_change_action_check,
+    ADD CHECK (action IN ('acknowledged', 'assigned', 'unassigned', 'noted', 'resolved',
+                          'reopened', 'escalated', 'snoozed', 'unsnoozed', 'cleared', 'uncleared'));
 
 -- A denial sorts before a review
 DROP INDEX risk_alert.alert_worst, risk_alert.alert_group;

@@ -24,6 +24,10 @@
  * requires a stricter decision.  rescan() can score an event with only some of the rules, so there
  * any further rule counts, and the event keeps its earlier ones.
  *
+ * An event with hits (hits.c) joins only an alert that has all of them, so an alert's hits never
+ * change under the analyst's eyes.  If an event is scored again and has a hit that it has not had
+ * before, it leaves its alert, and is treated like a new event.
+ *
  * The worker must not wait for an analyst who keeps an alert locked: such an alert is passed
  * over (SKIP LOCKED), and the event raises one of its own.
  *
@@ -101,6 +105,7 @@ static MemoryContext drafts_cxt = NULL;
 static Draft **drafts;
 static int	ndrafts;
 static int	ndrafts_alloc;
+static List *postponed;			/* drafts that are written after the others */
 
 static int	write_drafts(bool search, bool notify);
 static void drop_duplicates(void);
@@ -110,6 +115,7 @@ static Relation open_index(const char *name, int nkeys);
 static void index_key(ScanKey key, Relation index, int n, StrategyNumber strategy,
 					  RegProcedure function, Datum value);
 static bool finds(Relation table, Relation index, Snapshot snapshot, ScanKey keys, int nkeys);
+static void look_up_pairs(void);
 static void look_up(void);
 static void take_back_revised(void);
 static void read_open_alert(Draft *draft, HeapTuple tuple, TupleDesc desc);
@@ -140,6 +146,7 @@ ra_alert_begin(void)
 		MemoryContextReset(drafts_cxt);
 	drafts = NULL;
 	ndrafts = ndrafts_alloc = 0;
+	postponed = NIL;
 }
 
 MemoryContext
@@ -156,7 +163,9 @@ ra_alert_draft(MemoryContext cxt, RaRuleSet *rs, RaStreamCounters *counters, con
 	const RaColumns *columns;
 	char	   *entity = ra_score_entity(rs, score, row, &columns);
 	int64		entity_hash = entity != NULL ? ra_entity_hash(&rs->fs, columns, row) : 0;
-	bool		snoozed = ra_snoozed(rs, score, row, entity != NULL ? columns : NULL, plain);
+	RaHits		hits = ra_hits(rs, score, RA_MAX_HITS);
+	bool		snoozed = ra_snoozed(rs, score, row, entity != NULL ? columns : NULL, plain,
+									 hits.pairs);
 	Datum		amount = ra_amount(rs, row);
 	char	   *key = ra_key_text(&rs->fs, row);
 	Datum		reasons = JsonbPGetDatum(ra_score_reasons(rs, score, plain));
@@ -195,6 +204,10 @@ ra_alert_draft(MemoryContext cxt, RaRuleSet *rs, RaStreamCounters *counters, con
 	draft->rules = datumCopy(PointerGetDatum(rules), false, -1);
 	draft->reasons = datumCopy(reasons, false, -1);
 	draft->features = datumCopy(features, false, -1);
+	if (hits.pairs != (Datum) 0)
+		draft->hits = (RaHits) {
+			datumCopy(hits.lines, false, -1), datumCopy(hits.pairs, false, -1), hits.alone
+		};
 	MemoryContextSwitchTo(old);
 	return draft;
 }
@@ -263,8 +276,18 @@ ra_alert_identify(Draft *draft, const RaRuleSet *rs, const RaRow *row)
 int
 ra_alert_write(bool notify)
 {
+	int			written;
+
 	ra_alerts_respell(drafts, ndrafts);
-	return ndrafts > 0 ? write_drafts(!nothing_to_find(), notify) : 0;
+	written = ndrafts > 0 ? write_drafts(!nothing_to_find(), notify) : 0;
+	while (postponed != NIL)
+	{
+		for (ndrafts = 0; ndrafts < list_length(postponed); ndrafts++)
+			drafts[ndrafts] = list_nth(postponed, ndrafts);
+		postponed = NIL;
+		written += write_drafts(true, notify);
+	}
+	return written;
 }
 
 bool
@@ -291,10 +314,11 @@ write_drafts(bool search, bool notify)
 	targets = hash_create("risk_alert alerts of a batch", ndrafts, &ctl,
 						  HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
 
-	SPI_connect();
 	drop_duplicates();
+	SPI_connect();
 	if (search)
 	{
+		look_up_pairs();
 		look_up();
 		take_back_revised();
 	}
@@ -328,7 +352,7 @@ write_drafts(bool search, bool notify)
 
 /*
  * Keep one draft per event: the first, unless a later one revises it.  A row may also have been
- * deleted and inserted again as it was.
+ * deleted and inserted again as it was.  A later draft with other hits is postponed.
  */
 static void
 drop_duplicates(void)
@@ -336,18 +360,27 @@ drop_duplicates(void)
 	HASHCTL		ctl = {.keysize = sizeof(DraftKey), .entrysize = sizeof(DraftEntry),
 					   .hcxt = drafts_cxt};
 	HTAB	   *events;
+	int			n = ndrafts;
 
 	if (ndrafts == 1)
 		return;
 	events = hash_create("risk_alert events of a batch", ndrafts, &ctl,
 						 HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
-	for (int i = 0; i < ndrafts; i++)
+	ndrafts = 0;
+	for (int i = 0; i < n; i++)
 	{
 		Draft	   *draft = drafts[i];
 		DraftKey	key = {text_hash(draft->id) + draft->wait, draft->time, draft->stream_id};
 		bool		found;
 		DraftEntry *entry = hash_search(events, &key, HASH_ENTER, &found);
 
+		if (found && !(ra_pairs_within(draft->hits.pairs, entry->latest->hits.pairs) &&
+					   ra_pairs_within(entry->latest->hits.pairs, draft->hits.pairs)))
+		{
+			postponed = lappend(postponed, draft);
+			continue;
+		}
+		drafts[ndrafts++] = draft;
 		if (found && !(draft->revises && is_worse(draft, entry->latest)))
 		{
 			draft->known = true;
@@ -476,6 +509,52 @@ finds(Relation table, Relation index, Snapshot snapshot, ScanKey keys, int nkeys
 	return found;
 }
 
+/*
+ * Which events have a hit that they have not had before?  Each review by rescan() has another wait,
+ * so an event that has only hits is also known if it has had them all with any wait.
+ */
+static void
+look_up_pairs(void)
+{
+	static SPIPlanPtr plan = NULL;
+	static TupleDesc columns = NULL;
+	RaRows		rows;
+
+	ra_rows_begin(&rows, &columns, ndrafts, 7,
+				  (Oid[]) {INT4OID, INT4OID, TEXTOID, TIMESTAMPTZOID, INT8OID, TEXTARRAYOID,
+				  TEXTARRAYOID});
+	for (int i = 0; i < ndrafts; i++)
+	{
+		const Draft *draft = drafts[i];
+
+		if (!draft->known && draft->hits.pairs != (Datum) 0)
+			ra_rows_add(&rows, (Datum[]) {Int32GetDatum(i), Int32GetDatum(draft->stream_id),
+						draft->id, TimestampTzGetDatum(draft->time), Int64GetDatum(draft->wait),
+						draft->hits.pairs, draft->hits.alone ? draft->rules : (Datum) 0});
+	}
+	if (rows.n == 0)
+		return;
+	ra_rows_by_index(&rows, &plan, "SELECT d.n, e.* FROM unnest($1) AS d (n int, stream_id int,"
+					 " event_id text, event_time timestamptz, wait bigint, pairs text[],"
+					 " rules text[]), LATERAL (SELECT count(*) FILTER (WHERE e.wait <> d.wait"
+					 " AND d.pairs <@ e.pairs AND d.rules <@ e.rules) > 0, count(*) FILTER"
+					 " (WHERE e.wait = d.wait AND (d.pairs <@ e.pairs) IS NOT TRUE) > 0"
+					 " FROM risk_alert.alert_event e WHERE e.stream_id = d.stream_id"
+					 " AND e.event_id = d.event_id AND e.event_time = d.event_time) e",
+					 SPI_OK_SELECT);
+	for (uint64 i = 0; i < SPI_processed; i++)
+	{
+		Datum		values[3];
+		bool		nulls[3];
+		Draft	   *draft;
+
+		heap_deform_tuple(SPI_tuptable->vals[i], SPI_tuptable->tupdesc, values, nulls);
+		draft = drafts[DatumGetInt32(values[0])];
+		draft->known = DatumGetBool(values[1]);
+		draft->new_pair = !draft->known && DatumGetBool(values[2]);
+	}
+}
+
 /* Which events are known, and which open alerts take the others in?  These are locked. */
 static void
 look_up(void)
@@ -484,9 +563,9 @@ look_up(void)
 	static TupleDesc columns = NULL;
 	RaRows		rows;
 
-	ra_rows_begin(&rows, &columns, ndrafts, 9,
+	ra_rows_begin(&rows, &columns, ndrafts, 11,
 				  (Oid[]) {INT4OID, INT4OID, TEXTOID, TIMESTAMPTZOID, TEXTOID,
-				  TEXTOID, TIMESTAMPTZOID, TIMESTAMPTZOID, INT8OID});
+				  TEXTOID, TIMESTAMPTZOID, TIMESTAMPTZOID, INT8OID, TEXTARRAYOID, BOOLOID});
 	for (int i = 0; i < ndrafts; i++)
 	{
 		if (drafts[i]->known)
@@ -499,23 +578,27 @@ look_up(void)
 					drafts[i]->lead_rule,
 					TimestampTzGetDatum(drafts[i]->fold_after),
 					TimestampTzGetDatum(drafts[i]->fold_before),
-					Int64GetDatum(drafts[i]->wait)});
+					Int64GetDatum(drafts[i]->wait),
+					drafts[i]->hits.pairs,
+					BoolGetDatum(drafts[i]->new_pair)});
 	}
 
 	ra_rows_by_index(&rows, &plan, "SELECT d.n, a.alert_id, a.event_time, a.score, a.decision,"
 					" a.severity, a.status"
 					" FROM unnest($1) AS d (n int, stream_id int, event_id text, event_time timestamptz,"
 					" entity text, lead_rule text, fold_after timestamptz, fold_before timestamptz,"
-					" wait bigint)"
+					" wait bigint, pairs text[], new_pair bool)"
 					" LEFT JOIN LATERAL (SELECT true AS known FROM risk_alert.alert_event e"
 					" WHERE e.stream_id = d.stream_id AND e.event_id = d.event_id"
-					" AND e.event_time = d.event_time AND e.wait = d.wait LIMIT 1) k ON true"
+					" AND e.event_time = d.event_time AND e.wait = d.wait AND NOT d.new_pair"
+					" LIMIT 1) k ON true"
 					" LEFT JOIN LATERAL (SELECT a.alert_id, a.event_time, a.score, a.decision,"
 					" a.severity, a.status FROM risk_alert.alert a"
 					" WHERE k.known IS NULL AND a.stream_id = d.stream_id"
 					" AND hashtextextended(a.entity, 0) = hashtextextended(d.entity, 0)"
 					" AND a.entity = d.entity AND a.lead_rule = d.lead_rule AND a.status <> 'resolved'"
 					" AND a.event_time > d.fold_after AND a.event_time < d.fold_before"
+					" AND (d.pairs IS NULL OR d.pairs <@ a.pairs)"
 					" ORDER BY a.event_time DESC LIMIT 1 FOR NO KEY UPDATE SKIP LOCKED) a ON true"
 					" WHERE k.known OR a.alert_id IS NOT NULL",
 					SPI_OK_SELECT);
@@ -534,7 +617,8 @@ look_up(void)
 
 /*
  * Delete the rows of alert_event that drafts revise, so that these events are written again.  An
- * event stays with its alert, which is locked, unless that is resolved or an audit sample.
+ * event stays with its alert, which is locked, unless that is resolved or an audit sample, or the
+ * event has a new pair.
  */
 static void
 take_back_revised(void)
@@ -545,12 +629,12 @@ take_back_revised(void)
 	RaRows		rows;
 	RaRows		left;
 
-	ra_rows_begin(&rows, &columns, ndrafts, 10,
+	ra_rows_begin(&rows, &columns, ndrafts, 12,
 				  (Oid[]) {INT4OID, INT4OID, TEXTOID, TIMESTAMPTZOID, INT4OID, BOOLOID,
-				  TEXTARRAYOID, BOOLOID, BOOLOID, INT8OID});
+				  TEXTARRAYOID, BOOLOID, BOOLOID, INT8OID, TEXTARRAYOID, BOOLOID});
 	for (int i = 0; i < ndrafts; i++)
 	{
-		if (drafts[i]->known && drafts[i]->revises)
+		if ((drafts[i]->known && drafts[i]->revises) || drafts[i]->new_pair)
 			ra_rows_add(&rows, (Datum[]) {Int32GetDatum(i),
 						Int32GetDatum(drafts[i]->stream_id),
 						drafts[i]->id,
@@ -560,7 +644,9 @@ take_back_revised(void)
 						drafts[i]->rules,
 						BoolGetDatum(drafts[i]->stays),
 						BoolGetDatum(drafts[i]->partial),
-						Int64GetDatum(drafts[i]->wait)});
+						Int64GetDatum(drafts[i]->wait),
+						drafts[i]->hits.pairs,
+						BoolGetDatum(drafts[i]->new_pair)});
 	}
 	if (rows.n == 0)
 		return;
@@ -569,10 +655,10 @@ take_back_revised(void)
 	ra_rows_by_index(&rows, &plan, "WITH gone AS (DELETE FROM risk_alert.alert_event e"
 					 " USING unnest($1) AS d (n int, stream_id int, event_id text,"
 					 " event_time timestamptz, score int, denied bool, rules text[], stays bool,"
-					 " partial bool, wait bigint)"
+					 " partial bool, wait bigint, pairs text[], new_pair bool)"
 					 " WHERE e.stream_id = d.stream_id AND e.event_id = d.event_id"
 					 " AND e.event_time = d.event_time AND e.wait = d.wait"
-					 " AND (d.partial AND NOT d.rules <@ e.rules"
+					 " AND (d.new_pair OR d.partial AND NOT d.rules <@ e.rules"
 					 " OR (COALESCE(e.decision = 'deny', d.denied), e.decision IS DISTINCT FROM"
 					 " 'approve', e.score, d.rules <@ e.rules) < (d.denied, true, d.score, true)"
 					 " AND (NOT d.stays OR e.decision = 'approve'"
@@ -580,15 +666,16 @@ take_back_revised(void)
 					 " OR EXISTS (SELECT FROM risk_alert.alert a WHERE a.alert_id = e.alert_id"
 					 " AND a.status <> 'resolved' FOR NO KEY UPDATE SKIP LOCKED)))"
 					 " RETURNING d.n, e.alert_id, d.rules, e.rules AS former, e.amount, e.score,"
-					 " e.decision)"
+					 " e.decision, d.new_pair, e.pairs, d.pairs AS more)"
 					 " SELECT g.n, a.*, g.alert_id, g.amount, g.former || ARRAY(SELECT r"
 					 " FROM unnest(g.rules) r WHERE r <> ALL (g.former)), g.score,"
-					 " g.decision = 'deny'"
+					 " g.decision = 'deny', CASE WHEN g.pairs IS NOT NULL"
+					 " THEN ARRAY(SELECT DISTINCT unnest(g.pairs || g.more)) END"
 					 " FROM gone g LEFT JOIN LATERAL (SELECT a.alert_id,"
 					 " a.event_time, a.score, a.decision, a.severity, a.status,"
 					 " (a.rules <@ g.rules OR a.rules = g.former) AND NOT g.rules <@ a.rules"
 					 " FROM risk_alert.alert a WHERE a.alert_id = g.alert_id"
-					 " AND a.status <> 'resolved' AND a.decision <> 'approve'"
+					 " AND a.status <> 'resolved' AND a.decision <> 'approve' AND NOT g.new_pair"
 					 " FOR NO KEY UPDATE SKIP LOCKED) a ON true",
 					 SPI_OK_SELECT);
 	for (uint64 i = 0; i < SPI_processed; i++)
@@ -607,6 +694,9 @@ take_back_revised(void)
 			draft->former_score = DatumGetInt32(SPI_getbinval(tuple, desc, 12, &isnull));
 			draft->was_denied = DatumGetBool(SPI_getbinval(tuple, desc, 13, &isnull)) && !isnull;
 		}
+		draft->all_pairs = SPI_getbinval(tuple, desc, 14, &isnull);
+		if (isnull)
+			draft->all_pairs = (Datum) 0;
 		(void) SPI_getbinval(tuple, desc, 2, &isnull);
 		draft->known = false;
 		draft->counted = !isnull;
@@ -722,7 +812,8 @@ raised_for(const Draft *draft, DraftEntry *entry)
 		if (d->time > draft->fold_after && d->time < draft->fold_before &&
 			(latest == NULL || d->time > latest->time) &&
 			datumIsEqual(d->entity, draft->entity, false, -1) &&
-			datumIsEqual(d->lead_rule, draft->lead_rule, false, -1))
+			datumIsEqual(d->lead_rule, draft->lead_rule, false, -1) &&
+			ra_pairs_within(draft->hits.pairs, d->hits.pairs))
 			latest = d;
 	}
 	return latest;
@@ -779,7 +870,7 @@ insert_alerts(void)
 		{"reasons", JSONBOID}, {"features", JSONBOID}, {"rule_set_version", INT8OID},
 		{"epoch", INT8OID, .zero_is_null = true}, {"events", INT8OID}, {"magnitude", INT4OID},
 		{"last_event_time", TIMESTAMPTZOID}, {"first_rules", TEXTARRAYOID}, {"amount", NUMERICOID},
-		{"entity_hash", INT8OID, .zero_is_null = true}
+		{"entity_hash", INT8OID, .zero_is_null = true}, {"hits", JSONBOID}, {"pairs", TEXTARRAYOID}
 	};
 	static RaInsert insert = {"alert", columns, lengthof(columns)};
 	bool		begun = false;
@@ -814,7 +905,9 @@ insert_alerts(void)
 					TimestampTzGetDatum(target->last_event_time),
 					target->worst != draft ? draft->rules : (Datum) 0,
 					target->amount,
-					Int64GetDatum(draft->entity_hash)});
+					Int64GetDatum(draft->entity_hash),
+					draft->hits.lines,
+					draft->hits.pairs});
 	}
 	if (begun)
 		ra_insert_end(&insert);
@@ -839,7 +932,8 @@ insert_events(void)
 	static const RaInsertColumn columns[] = {
 		{"stream_id", INT4OID}, {"event_key", TEXTOID}, {"alert_id", INT8OID},
 		{"event_time", TIMESTAMPTZOID}, {"score", INT4OID}, {"rules", TEXTARRAYOID},
-		{"replica_id", UUIDOID}, {"wait", INT8OID}, {"decision", TEXTOID}, {"amount", NUMERICOID}
+		{"replica_id", UUIDOID}, {"wait", INT8OID}, {"decision", TEXTOID}, {"amount", NUMERICOID},
+		{"pairs", TEXTARRAYOID}
 	};
 	static RaInsert insert = {"alert_event", columns, lengthof(columns)};
 	bool		begun = false;
@@ -863,7 +957,8 @@ insert_events(void)
 					Int64GetDatum(draft->wait),
 					CStringGetTextDatum(ra_decision_names[draft->was_denied ? RA_DENY :
 														  draft->level.decision]),
-					draft->amount});
+					draft->amount,
+					draft->all_pairs != (Datum) 0 ? draft->all_pairs : draft->hits.pairs});
 	}
 	if (begun)
 		ra_insert_end(&insert);

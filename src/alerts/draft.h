@@ -10,6 +10,7 @@
 #include "postgres.h"
 
 #include "alerts/alert.h"
+#include "alerts/hits.h"
 #include "alerts/rows.h"
 
 /* The level of an alert.  Each field is the maximum over the alert's events. */
@@ -63,9 +64,13 @@ struct RaAlertDraft
 	Datum		rules;			/* text[] */
 	Datum		reasons;		/* jsonb, like features */
 	Datum		features;
+	RaHits		hits;
 
 	/* results of look_up() in alert.c */
 	bool		known;			/* the event already has an alert */
+	bool		new_pair;		/* it has one, but has not had all these hits */
+	Datum		all_pairs;		/* if it revises the event: its pairs and the event's (text[], valid
+								 * until SPI_finish()), or 0 if the event had none */
 	bool		counted;		/* alert open_id has the event already, with a milder result */
 	Datum		counted_amount; /* if so: the amount that the event had then */
 	bool		extends;		/* and: it fires a further rule, and either all that the alert

@@ -5,7 +5,7 @@
  * A packed draft is a header followed by its values, without padding.  It waits in the queue as a
  * part of a verdict, so a change of this layout needs a new format number in capture/verdict.c.
  * The amount and the entity's hash are the exception.  They come last and may be missing, as they
- * are in drafts that version 0.2 has queued.
+ * are in drafts that version 0.2 has queued.  Hits follow if there are any.
  */
 #include "postgres.h"
 
@@ -61,6 +61,12 @@ ra_alert_pack(const RaAlertDraft *draft, Size *len)
 	pack_value(&out, draft->features);
 	pack_value(&out, draft->amount);
 	appendBinaryStringInfo(&out, (const char *) &draft->entity_hash, sizeof(draft->entity_hash));
+	if (draft->hits.pairs != (Datum) 0)
+	{
+		pack_value(&out, draft->hits.lines);
+		pack_value(&out, draft->hits.pairs);
+		appendBinaryStringInfo(&out, (const char *) &draft->hits.alone, sizeof(bool));
+	}
 	*len = out.len;
 	return out.data;
 }
@@ -96,6 +102,12 @@ ra_alert_unpack(const char *data, Size len, RaStreamCounters *counters)
 	{
 		draft->amount = unpack_value(&in);
 		unpack_bytes(&in, &draft->entity_hash, sizeof(draft->entity_hash));
+	}
+	if (in.cursor < in.len)
+	{
+		draft->hits.lines = unpack_value(&in);
+		draft->hits.pairs = unpack_value(&in);
+		unpack_bytes(&in, &draft->hits.alone, sizeof(bool));
 	}
 	MemoryContextSwitchTo(caller);
 	return draft;

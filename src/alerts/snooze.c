@@ -12,6 +12,8 @@
  * account=7 does for a payer and for a payee.  So besides the entity that the event's alert would
  * show and the stream's, only those of the snooze's own rules count.
  *
+ * A snooze has the pairs of its alert's hits (hits.c), and silences no event with another pair.
+ *
  * The table is read with SnapshotSelf.  That shows what is committed now, even in a user's
  * transaction with an older snapshot, and takes no predicate locks.
  */
@@ -32,6 +34,7 @@
 #include "compat.h"
 #include "extension.h"
 #include "invalidate.h"
+#include "alerts/hits.h"
 #include "alerts/snooze.h"
 #include "alerts/spelling.h"
 
@@ -41,6 +44,7 @@
 #define Anum_rules		5
 #define Anum_until		6
 #define Anum_entity_hash 11
+#define Anum_pairs		12
 
 /* A search for the snoozes of one of an event's entities */
 typedef struct Search
@@ -51,6 +55,7 @@ typedef struct Search
 	Datum		entity;			/* text */
 	int64		hash;			/* see spelling.c */
 	List	   *rules;			/* fired RaRules that count toward an alert, not yet snoozed */
+	Datum		pairs;			/* the event's, until a snooze has them all; or 0 */
 } Search;
 
 static bool known = false;		/* "any" matches the table */
@@ -62,15 +67,21 @@ static void relation_changed(Oid relid);
 static void check_for_snoozes(void);
 static void scan_snoozes(Search *search, const char *index_name, Datum hash);
 static bool is_about(const Search *search, TupleTableSlot *slot);
-static void remove_covered(Search *search, ArrayType *names);
+static void remove_covered(Search *search, TupleTableSlot *slot);
 static bool has_entity_of(const Search *search, const List *names);
 static bool is_named(const RaRule *rule, const List *names);
 
+static inline bool
+is_covered(const Search *search)
+{
+	return search->rules == NIL && search->pairs == (Datum) 0;
+}
+
 bool
 ra_snoozed(const RaRuleSet *rs, const RaScore *score, const RaRow *row, const RaColumns *shown,
-		   bool only_shown)
+		   bool only_shown, Datum pairs)
 {
-	Search		search = {.rs = rs};
+	Search		search = {.rs = rs, .pairs = pairs};
 	ListCell   *lc;
 
 	if (!known && rs->entities != NIL)
@@ -104,9 +115,9 @@ ra_snoozed(const RaRuleSet *rs, const RaScore *score, const RaRow *row, const Ra
 		scan_snoozes(&search, "snooze_entity",
 					 DirectFunctionCall2Coll(hashtextextended, DEFAULT_COLLATION_OID, search.entity,
 											 Int64GetDatum(0)));
-		if (search.hash != 0 && search.rules != NIL)
+		if (search.hash != 0 && !is_covered(&search))
 			scan_snoozes(&search, "snooze_spelling", Int64GetDatum(search.hash));
-		if (search.rules == NIL)
+		if (is_covered(&search))
 			return true;
 	}
 	return false;
@@ -169,13 +180,13 @@ scan_snoozes(Search *search, const char *index_name, Datum hash)
 	else
 		by_table = table_beginscan(table, SnapshotSelf, 0, NULL);
 
-	while (search->rules != NIL &&
+	while (!is_covered(search) &&
 		   (index != NULL ? index_getnext_slot(by_index, ForwardScanDirection, slot) :
 			table_scan_getnextslot(by_table, ForwardScanDirection, slot)))
 	{
 		slot_getallattrs(slot);
 		if (DatumGetTimestampTz(slot->tts_values[Anum_until - 1]) > now && is_about(search, slot))
-			remove_covered(search, DatumGetArrayTypeP(slot->tts_values[Anum_rules - 1]));
+			remove_covered(search, slot);
 	}
 
 	ExecDropSingleTupleTableSlot(slot);
@@ -204,10 +215,11 @@ is_about(const Search *search, TupleTableSlot *slot)
 												search->entity));
 }
 
-/* Remove the rules that a snooze with these rule names covers */
+/* Remove the rules and pairs that the snooze in the slot covers */
 static void
-remove_covered(Search *search, ArrayType *array)
+remove_covered(Search *search, TupleTableSlot *slot)
 {
+	ArrayType  *array = DatumGetArrayTypeP(slot->tts_values[Anum_rules - 1]);
 	List	   *names = NIL;
 	Datum	   *elements;
 	int			n;
@@ -218,6 +230,9 @@ remove_covered(Search *search, ArrayType *array)
 		names = lappend(names, TextDatumGetCString(elements[i]));
 	if (!search->certain && !has_entity_of(search, names))
 		return;
+	if (slot->tts_nvalid >= Anum_pairs && !slot->tts_isnull[Anum_pairs - 1] &&
+		ra_pairs_within(search->pairs, slot->tts_values[Anum_pairs - 1]))
+		search->pairs = (Datum) 0;
 	foreach(lc, search->rules)
 	{
 		if (is_named(lfirst(lc), names))

@@ -60,6 +60,8 @@ ra_row_value(const RaFeatureSet *fs, const RaRow *row, AttrNumber attno, bool *i
 
 	if (unlikely(attno >= RA_FIRST_COMPUTED))
 		return ra_computed_value(unconstify(RaFeatureSet *, fs), ra_computed(fs, attno), row, isnull);
+	if (unlikely(row == NULL))
+		return slot_getattr(fs->row, attno, isnull);
 	i = ra_captured_index(fs, attno);
 	*isnull = row->nulls[i];
 	return row->values[i];

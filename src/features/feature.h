@@ -50,7 +50,10 @@ extern void ra_row_store(RaFeatureSet *fs, const RaRow *row);
 /* The place of a column among a row's values */
 extern int	ra_captured_index(const RaFeatureSet *fs, AttrNumber attno);
 
-/* A column's value by attribute number of the root table, or that of a computed one */
+/*
+ * A column's value by attribute number of the root table, or that of a computed one.  If "row" is
+ * NULL, it is that of the stored row.
+ */
 extern Datum ra_row_value(const RaFeatureSet *fs, const RaRow *row, AttrNumber attno, bool *isnull);
 
 /* Do two rows have different bytes in a captured column? */

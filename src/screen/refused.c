@@ -36,6 +36,7 @@
 #include "utils/snapmgr.h"
 #include "utils/timestamp.h"
 
+#include "alerts/hits.h"
 #include "capture/commit_order.h"
 #include "extension.h"
 #include "features/eval/identity.h"
@@ -64,6 +65,7 @@ typedef enum Column
 {
 	STREAM_ID, REFUSED_AT, EVENT_TIME, SCORE, VERSION,
 	STREAM, ROLE, APPLICATION, EVENT_KEY, ENTITY, RULES, ERROR_TEXT, REASONS, EVENT, FEATURES,
+	HITS,						/* must be last: the table of version 0.3 lacks it */
 	COLUMNS,
 	FIRED = COLUMNS,			/* not in the table: numbers of the rules, for their statistics */
 	WHOLE,						/* nor this: see RaRefusedEvent; must be last in a note */
@@ -91,7 +93,8 @@ static const struct
 	[ERROR_TEXT] = {"error", TEXTOID},
 	[REASONS] = {"reasons", JSONBOID},
 	[EVENT] = {"event", JSONBOID},
-	[FEATURES] = {"features", JSONBOID}
+	[FEATURES] = {"features", JSONBOID},
+	[HITS] = {"hits", JSONBOID}
 };
 
 /* A refusal in contiguous memory; the varlena values follow, each MAXALIGNed */
@@ -173,7 +176,7 @@ static char *copy_notes(const NoteList *list, int nblocks);
 static int64 insert_note(Note *note);
 static void copy_for_hook(const Note *note, int64 id, MemoryContext cxt, RaRefusedEvent *refused);
 static void keep_for_counting(const Note *note);
-static SPIPlanPtr prepare_insert(void);
+static SPIPlanPtr prepare_insert(int ncolumns);
 
 
 void
@@ -274,7 +277,7 @@ describe(void *arg)
 	description->note = note;
 }
 
-/* Add the score, rules, reasons and features, in the same form as in an alert */
+/* Add the score, rules, reasons, features and hits, in the same form as in an alert */
 static void
 put_score(Note *note, const RaRefusal *refusal, bool plain)
 {
@@ -294,6 +297,16 @@ put_score(Note *note, const RaRefusal *refusal, bool plain)
 		put_text(note, ENTITY, entity);
 	put(note, REASONS, JsonbPGetDatum(ra_score_reasons(rs, score, plain)));
 	put(note, FEATURES, JsonbPGetDatum(ra_score_features(rs, plain || score->partial)));
+
+	/* show fewer entries until they fit */
+	for (int limit = RA_MAX_HITS; limit > 0 && note->isnull[HITS]; limit /= 2)
+	{
+		Datum		lines = ra_hits(rs, score, limit).lines;
+
+		if (lines == (Datum) 0)
+			break;
+		put(note, HITS, lines);
+	}
 }
 
 /* Add the IDs of the rules that fired, also outside their rollout */
@@ -613,20 +626,21 @@ copy_notes(const NoteList *list, int nblocks)
 static int64
 insert_note(Note *note)
 {
-	static SPIPlanPtr plan = NULL;
+	static SPIPlanPtr plans[2];
+	SPIPlanPtr *plan = &plans[note->isnull[HITS]];
 	char		nulls[COLUMNS + 1] = "";
 	int64		id = 0;
 	bool		isnull;
 
-	if (plan == NULL)
-		plan = prepare_insert();
+	if (*plan == NULL)
+		*plan = prepare_insert(note->isnull[HITS] ? HITS : COLUMNS);
 	for (int c = 0; c < COLUMNS; c++)
 	{
 		nulls[c] = note->isnull[c] ? 'n' : ' ';
 		if (c >= FIRST_TEXT && !note->isnull[c])
 			note->values[c] = PointerGetDatum((char *) note + note->values[c]);
 	}
-	if (SPI_execute_plan(plan, note->values, nulls, false, 0) != SPI_OK_INSERT_RETURNING)
+	if (SPI_execute_plan(*plan, note->values, nulls, false, 0) != SPI_OK_INSERT_RETURNING)
 		elog(ERROR, "could not write what was refused");
 	if (SPI_processed > 0)
 		id = DatumGetInt64(SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1, &isnull));
@@ -690,8 +704,9 @@ ra_refused_count(bool (*rules_of) (int32 stream_id, RaRuleSet **rs))
 	}
 }
 
+/* Prepare the INSERT of the first ncolumns columns */
 static SPIPlanPtr
-prepare_insert(void)
+prepare_insert(int ncolumns)
 {
 	Oid			types[COLUMNS];
 	StringInfoData names;
@@ -700,14 +715,14 @@ prepare_insert(void)
 
 	initStringInfo(&names);
 	initStringInfo(&params);
-	for (int c = 0; c < COLUMNS; c++)
+	for (int c = 0; c < ncolumns; c++)
 	{
 		types[c] = columns[c].type;
 		appendStringInfo(&names, "%s%s", c > 0 ? ", " : "", columns[c].name);
 		appendStringInfo(&params, "%s$%d", c > 0 ? ", " : "", c + 1);
 	}
 	plan = SPI_prepare(psprintf("INSERT INTO risk_alert.refused_event (%s) VALUES (%s)"
-								" RETURNING refused_id", names.data, params.data), COLUMNS,
+								" RETURNING refused_id", names.data, params.data), ncolumns,
 					   types);
 	if (plan == NULL)
 		elog(ERROR, "could not prepare a statement: %s", SPI_result_code_string(SPI_result));

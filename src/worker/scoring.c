@@ -315,11 +315,12 @@ compare_with_screen(RaRuleSet *rs, const RaVerdict *verdict, const RaScore *scor
 {
 	int			common = 0;
 	bool		discounted = false;
-	bool		graded = false;
+	bool		varies = false;
 
-	/* the points of a model's rule depend on the features */
+	/* the points of a model's rule depend on the features, and hits on the list */
 	for (int i = 0; i < score->nfired; i++)
-		graded |= ra_score_fired(rs, score, i)->graded != NULL;
+		varies |= ra_score_fired(rs, score, i)->graded != NULL ||
+			ra_score_fired(rs, score, i)->hit_references != 0;
 	for (int f = 0; f < verdict->nfired; f++)
 	{
 		bool		here_too = false;
@@ -337,7 +338,7 @@ compare_with_screen(RaRuleSet *rs, const RaVerdict *verdict, const RaScore *scor
 			discounted |= rs->rules[i].points < 0 || rs->rules[i].decides;
 		}
 	}
-	return graded || discounted || common < score->nfired;
+	return varies || discounted || common < score->nfired;
 }
 
 /* Is the event in the audit sample?  Call in a trial.  doc/exact/backtests.md has it in SQL. */

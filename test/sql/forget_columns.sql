@@ -8,10 +8,11 @@
 CREATE TEMP TABLE treated AS
 SELECT treatment, split_part(t, ':', 1) AS relname, attname
   FROM (VALUES
-    ('cleaned', 'alert: event_key entity reasons features; alert_change: note event_key;
-        alert_event: event_key event_id; failed_evaluation: event_key event_id message;
+    ('cleaned', 'alert: event_key entity reasons features hits pairs; alert_change: note event_key;
+        clearance: name entity event_key reason withdrawn_for list entry listed_name;
+        alert_event: event_key event_id pairs; failed_evaluation: event_key event_id message;
         global_lost: note; list_change: value; list_entry: value note; list_past: value note;
-        proposal: note reason; refused_event: event_key entity reasons features event error;
+        proposal: note reason; refused_event: event_key entity reasons features event error hits;
         rule: suspended_for; rule_stat: last_error; snooze: entity reason; stream_stat: last_skip;
         timer: event_id key; kept_chunk: data; kept_set: name findings'),
     ('discarded afterwards', 'queue_0: data; queue_1: data; queue_2: data;
@@ -32,14 +33,15 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
         proposal: stream; refused_event: stream rules role; renamed_column: stream; rule: name;
         rule_hour: stream rule; rule_set: stream; snooze: stream rules; stream: name;
         renamed_member: object former_name latest_name; accepted_cause: object; known_table: names screen;
-        lapse: object; api_key: name; publication_fault: omitted'),
+        lapse: object; api_key: name; clearance: stream reference; publication_fault: omitted'),
     ('exempt: keywords and digests', 'delivery: event severity decision status;
         destination: kind severities events urgent feed_cursor; alarm_state: about; alert: decision severity status outcome;
         alert_change: action old_status new_status outcome old_decision new_decision old_severity
         new_severity; alert_deadline: severity; failed_evaluation: sqlstate;
         feature: function counts; fence: key_type; model: status digest; model_file: digest format;
         rule: severity status decision; alert_event: decision; cluster_stream: scope;
-        accepted_cause: name; lapse: name state level reported; api_key: hash'),
+        accepted_cause: name; lapse: name state level reported; api_key: hash;
+        clearance: version; snooze: pairs'),
     ('exempt: nodes and their transactions', 'alert_range: node;
         global_by_hand: gid node decision decided_by register told;
         global_commit: gid participants parts; global_comparison: node;

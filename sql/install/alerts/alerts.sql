@@ -409,6 +409,9 @@ BEGIN
         PERFORM risk_alert_internal._silence(a, pg_catalog.clock_timestamp() + silence,
                                              COALESCE(remark, result), caller);
     END IF;
+    IF a.pairs IS NOT NULL THEN
+        PERFORM risk_alert_internal._compare_with_clearances(a.alert_id, result);
+    END IF;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._resolve(bigint, text, text, interval, bool, bigint) IS 'internal: see resolve()';

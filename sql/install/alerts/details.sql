@@ -65,6 +65,11 @@ BEGIN
         'node', NULLIF(current_setting('risk_alert.node_name', true), ''),
         'review_at', context.definition -> 'review_at', 'deny_at', context.definition -> 'deny_at',
         'snoozes', context.snoozes,
+        'hits', to_jsonb(ARRAY(
+            SELECT (to_jsonb(h) - '{alert_id,refused_id,stream}'::text[]) || jsonb_build_object(
+                       'clearance', (SELECT to_jsonb(c) || jsonb_build_object('alert_id', c.alert_id::text)
+                                       FROM risk_alert.clearances c WHERE c.clearance_id = h.clearance_id))
+              FROM risk_alert.hits h WHERE h.alert_id = a.alert_id ORDER BY h.hit)),
         'history', to_jsonb(ARRAY(SELECT to_jsonb(h) || jsonb_build_object('alert_id', h.alert_id::text)
                                     FROM risk_alert.alert_history h WHERE h.alert_id = a.alert_id)),
         'event_list', to_jsonb(ARRAY(
@@ -75,8 +80,8 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert.alert_details(bigint) IS
-    'returns an alert of any node as JSON, with its thresholds, history, latest 100 events and the snoozes of its '
-    'entity; ids and amounts are strings';
+    'returns an alert of any node as JSON, with its thresholds, hits, history, latest 100 events and the snoozes '
+    'of its entity; ids and amounts are strings';
 REVOKE ALL ON FUNCTION risk_alert.alert_details(bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._table_of_alert(a risk_alert.alerts) RETURNS risk_alert.streams

@@ -6,6 +6,7 @@
 --
 -- Items are not stored.  They are computed from the nodes that answer, so an alert is only ever represented by another
 -- one that the caller has just seen.  The alerts of a node with version 0.3 are items of their own.
+-- So are alerts with hits, which must not be resolved unseen.
 
 -- An entity with the distribution column has its alerts on one node, unless a feature looks it up by another column.
 CREATE FUNCTION risk_alert_internal._spread_streams(OUT stream_id int, OUT suppress interval, OUT local_labels text[])
@@ -92,7 +93,7 @@ BEGIN
           FROM risk_alert.alert a JOIN risk_alert_internal._spread_streams() s USING (stream_id)
           JOIN risk_alert.alerts v USING (alert_id) LEFT JOIN pg_roles r ON r.oid = a.assignee
          WHERE a.alert_id = ANY (alert_ids) AND risk_alert_internal._range_of(a.alert_id) >= 0 AND s.suppress > '0'
-           AND a.entity IS NOT NULL AND a.event_key IS NOT NULL AND a.decision <> 'approve'
+           AND a.entity IS NOT NULL AND a.event_key IS NOT NULL AND a.decision <> 'approve' AND a.pairs IS NULL
            AND NOT EXISTS (SELECT FROM unnest(s.local_labels) l WHERE strpos(', ' || a.entity, ', ' || l || '=') > 0);
 END
 $$;

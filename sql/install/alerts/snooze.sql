@@ -16,7 +16,8 @@ CREATE TABLE risk_alert.snooze (
     alert_id    bigint NOT NULL,
     snoozed_by  name NOT NULL,
     snoozed_at  timestamptz NOT NULL DEFAULT clock_timestamp(),
-    entity_hash bigint               -- as in table alert
+    entity_hash bigint,              -- these two are as in table alert
+    pairs       text[]
 );
 COMMENT ON TABLE risk_alert.snooze IS 'rules that are silent for an entity; see view snoozes';
 CREATE INDEX snooze_entity ON risk_alert.snooze (pg_catalog.hashtextextended(entity, 0), until);
@@ -103,9 +104,10 @@ BEGIN
        < pg_catalog.now() THEN
         DELETE FROM risk_alert.snooze z WHERE z.until <= pg_catalog.now();
     END IF;
-    INSERT INTO risk_alert.snooze (stream_id, stream, entity, rules, until, reason, alert_id, snoozed_by, entity_hash)
+    INSERT INTO risk_alert.snooze (stream_id, stream, entity, rules, until, reason, alert_id, snoozed_by, entity_hash,
+                                   pairs)
         VALUES (a.stream_id, a.stream, a.entity, a.rules, until, reason, a.alert_id,
-                pg_catalog.pg_get_userbyid(caller), a.entity_hash);
+                pg_catalog.pg_get_userbyid(caller), a.entity_hash, a.pairs);
     INSERT INTO risk_alert.alert_change (alert_id, changed_by, action, note, old_status, new_status)
         SELECT a.alert_id, pg_catalog.pg_get_userbyid(caller), 'snoozed', reason, n.status, n.status
           FROM risk_alert.alert n WHERE n.alert_id = a.alert_id;
@@ -147,9 +149,9 @@ CREATE FUNCTION risk_alert_internal._copy_snooze(original jsonb, ticket bigint) 
 AS $$
     DELETE FROM risk_alert.snooze z WHERE z.until <= now();
     INSERT INTO risk_alert.snooze (stream_id, stream, entity, rules, until, reason, alert_id, snoozed_by, snoozed_at,
-                                   entity_hash)
+                                   entity_hash, pairs)
         SELECT s.stream_id, s.name, z.entity, z.rules, z.until, z.reason, z.alert_id,
-               pg_get_userbyid(risk_alert_internal._caller(ticket)), z.snoozed_at, z.entity_hash
+               pg_get_userbyid(risk_alert_internal._caller(ticket)), z.snoozed_at, z.entity_hash, z.pairs
           FROM jsonb_populate_record(NULL::risk_alert.snooze, original) z, risk_alert_internal._find_stream(z.stream) s
          WHERE risk_alert_internal._is_spread(s);
 $$;

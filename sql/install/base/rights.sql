@@ -131,6 +131,11 @@ DECLARE
       _next_alert() _acknowledge() _assign() _unassign() _add_note() _resolve()
       _resolve_alerts() _reopen()'],
 
+    -- hits; an administrator may withdraw a clearance too, since that only leads to more alerts
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'hits clearances _readable_members() _entry_is_unchanged()'],
+    ['risk_alert_analyst', 'clear_hits() _clear_hits() _copy_clearances()'],
+    ['risk_alert_admin risk_alert_analyst', 'withdraw_clearance() _withdraw_clearance() _withdraw_copy() _act_on_nodes()'],
+
     -- deliver alerts
     ['risk_alert_delivery',
      'declare_destinations() queue_deliveries() lease_deliveries() finish_deliveries() delivery_nodes()'],
@@ -203,7 +208,7 @@ DECLARE
      '_alert_ranges() _this_node() _range_of() _node_of_alert() _call_as_analyst() _answer_analyst()
       _is_elsewhere() _call_text() _literals()'],
     ['risk_alert_analyst',
-     '_involves_nodes() _act_on_item() _act_on_nodes() _resolve_on() _resolve_on_nodes()
+     '_involves_nodes() _act_on_item() _resolve_on() _resolve_on_nodes()
       _check_item_assignees() _report_assignee() _next_alert_of_nodes() _next_alert_rank() _next_item() _claim_alert()
       _latest_snooze() _copy_snooze() _spread_snooze() _end_snooze_copy()'],
 
@@ -228,6 +233,7 @@ DECLARE
       stream audit_sample feature rule list list_entry list_grant list_past list_past_since list_epoch
       rule_set alert alert_event alert_change fence once alert_range
       refused_event refused_event_refused_id_seq snooze snooze_snooze_id_seq alert_deadline
+      clearance clearance_clearance_id_seq
       stream_option reference reference_reference_id_seq rescore timer cluster_stream
       proposal proposal_proposal_id_seq model model_model_id_seq model_file
       stream_stream_id_seq feature_feature_id_seq rule_rule_id_seq list_list_id_seq

@@ -540,7 +540,9 @@ CREATE TABLE risk_alert.alert (
     first_rules text[],              -- NULL: rules has them
     feed_position bigint NOT NULL DEFAULT 0,
     amount      numeric,
-    entity_hash bigint
+    entity_hash bigint,
+    hits        jsonb,
+    pairs       text[]
 );
 
 -- What alerts_since() finds new alerts by: see sql/install/alerts/alerts_since.sql
@@ -612,6 +614,8 @@ COMMENT ON COLUMN risk_alert.alert.first_rules IS 'rules that fired for the firs
 COMMENT ON COLUMN risk_alert.alert.feed_position IS 'where alerts_since() has it; 0: raised by version 0.1';
 COMMENT ON COLUMN risk_alert.alert.amount IS 'sum of the amounts of its events';
 COMMENT ON COLUMN risk_alert.alert.entity_hash IS 'the same for all spellings of the entity; NULL if its types have only one';
+COMMENT ON COLUMN risk_alert.alert.hits IS 'the listed entries that its first event has matched by name; see view hits';
+COMMENT ON COLUMN risk_alert.alert.pairs IS 'a digest of each of these hits; see src/alerts/hits.c';
 COMMENT ON INDEX risk_alert.alert_spelling IS 'finds how open alerts spell an entity';
 COMMENT ON INDEX risk_alert.alert_feed_position IS 'finds alerts that are new to an application';
 COMMENT ON INDEX risk_alert.alert_fold IS 'finds the alert that a further event folds into';
@@ -664,6 +668,7 @@ CREATE TABLE risk_alert.alert_event (
     wait        bigint NOT NULL DEFAULT 0,
     decision    text,
     amount      numeric,
+    pairs       text[],
     PRIMARY KEY (stream_id, event_id, event_time, wait)
 );
 -- From PostgreSQL 18 on no row of a published table can be deleted if that takes a generated column to name it
@@ -681,6 +686,7 @@ COMMENT ON COLUMN risk_alert.alert_event.event_id IS 'event_key, or a digest of 
 COMMENT ON COLUMN risk_alert.alert_event.wait IS 'wait of the rules that scored it, in microseconds';
 COMMENT ON COLUMN risk_alert.alert_event.decision IS 'its decision; NULL if it was stored before version 0.3';
 COMMENT ON COLUMN risk_alert.alert_event.amount IS 'its amount when it was scored';
+COMMENT ON COLUMN risk_alert.alert_event.pairs IS 'digests of all hits that it has had';
 COMMENT ON COLUMN risk_alert.alert_event.replica_id IS 'tells an alert''s events apart in logical replication';
 COMMENT ON INDEX risk_alert.alert_event_identity IS 'finds the events of an alert';
 COMMENT ON INDEX risk_alert.alert_event_key IS 'finds the alerts of a row by its key';
@@ -709,7 +715,8 @@ CREATE TABLE risk_alert.refused_event (
     error       text,
     role        text,
     application_name text,
-    rule_set_version bigint
+    rule_set_version bigint,
+    hits        jsonb                -- as in table alert
 );
 CREATE INDEX refused_event_refused_at ON risk_alert.refused_event (refused_at);
 CREATE INDEX refused_event_entity ON risk_alert.refused_event
@@ -729,7 +736,7 @@ CREATE TABLE risk_alert.alert_change (
     changed_by  name,                -- NULL: risk_alert itself
     action      text NOT NULL
                 CHECK (action IN ('acknowledged', 'assigned', 'unassigned', 'noted', 'resolved',
-                                  'reopened', 'escalated', 'snoozed', 'unsnoozed')),
+                                  'reopened', 'escalated', 'snoozed', 'unsnoozed', 'cleared', 'uncleared')),
     note        text,
     old_status  text,
     new_status  text,

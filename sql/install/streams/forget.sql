@@ -53,7 +53,7 @@ BEGIN
     END IF;
     UPDATE risk_alert.alert a
        SET (entity, entity_hash) = (SELECT a.entity, a.entity_hash WHERE a.entity <> ALL (entities) AND a.entity !~ computed),
-           features = '{}',
+           features = '{}', hits = NULL, pairs = NULL,
            reasons = COALESCE((SELECT jsonb_agg(r.reason || '{"text": "(forgotten)"}' ORDER BY r.n)
                                  FROM jsonb_array_elements(a.reasons) WITH ORDINALITY r (reason, n)), '[]')
      WHERE a.alert_id = ANY (ids);
@@ -101,7 +101,8 @@ COMMENT ON FUNCTION risk_alert_internal._forget_mentions(risk_alert_internal._su
     'internal: blanks a value wherever it is mentioned';
 
 -- Gives each key that contains the value a random one, the same wherever it stands, and returns the
--- number of events.  "keys" are those of the person's rows, "about" the alerts of the person's entities.
+-- number of events.  "keys" are those of the person's rows, "about" the alerts of the person's entities
+-- and hits.
 CREATE FUNCTION risk_alert_internal._forget_keys(who risk_alert_internal._subject, keys text[], about bigint[])
     RETURNS bigint
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
@@ -132,7 +133,7 @@ AS $$
         RETURNING 1
     ), alerts AS (
         UPDATE risk_alert.alert a SET event_key = r.new_key FROM renamed r
-         WHERE a.alert_id = ANY (ARRAY(SELECT alert_id FROM event)) AND a.event_key = r.event_key
+         WHERE a.alert_id = ANY (ARRAY(SELECT alert_id FROM event) || about) AND a.event_key = r.event_key
     ), changes AS (
         UPDATE risk_alert.alert_change c SET event_key = r.new_key FROM renamed r
          WHERE c.alert_id = ANY (ARRAY(SELECT alert_id FROM event)) AND c.event_key = r.event_key
@@ -245,11 +246,12 @@ DECLARE
     moved record;
     alerts record;
     entities record;
-    about bigint[];         -- alerts whose entity has the value
+    about bigint[];         -- alerts whose entity has the value, or that have the person's hits
     anonymous bigint[];     -- those, and the alerts that show one of the person's events
     kept text[];
     erased record;
-    refusals bigint;
+    refusals bigint[];
+    of_hits record;
     snoozes bigint;
     listed record;
     mentioned record;
@@ -270,7 +272,8 @@ BEGIN
     who := risk_alert_internal._with_patterns(who);
     entities := risk_alert_internal._find_entities(who, alerts.touched);
     about := ARRAY(SELECT s.alert_id FROM risk_alert_internal._stored_entities(who) s
-                    WHERE s.alert_id IS NOT NULL AND s.entity = ANY (entities.own));
+                    WHERE s.alert_id IS NOT NULL AND s.entity = ANY (entities.own))
+             || risk_alert_internal._alerts_with_hits(who.ids, keys, times);
     anonymous := alerts.showing || about;
     kept := ARRAY(SELECT format('ambiguous entity %L', unnest(entities.ambiguous))) || ARRAY(
         SELECT DISTINCT format('event with the same key %s at another time, %s', e.event_key, e.event_time)
@@ -281,9 +284,12 @@ BEGIN
     -- 2. Erase what is the person's own
     PERFORM risk_alert_internal._check_nothing_missed(who, keys, times, anonymous, lists);
     erased := risk_alert_internal._forget_alerts(anonymous, entities.own);
-    DELETE FROM risk_alert.refused_event r
-     WHERE r.refused_id = ANY ((SELECT risk_alert_internal._refusals_of(who, entities.own, keys, times))::bigint[]);
-    GET DIAGNOSTICS refusals = ROW_COUNT;
+    WITH gone AS (
+        DELETE FROM risk_alert.refused_event r
+         WHERE r.refused_id = ANY ((SELECT risk_alert_internal._refusals_of(who, entities.own, keys, times))::bigint[])
+        RETURNING r.refused_id)
+    SELECT COALESCE(array_agg(g.refused_id), '{}') INTO refusals FROM gone g;
+    of_hits := risk_alert_internal._forget_hits(who, keys, times, anonymous, refusals);
     DELETE FROM risk_alert.snooze z
      WHERE z.snooze_id = ANY (ARRAY(SELECT s.snooze_id FROM risk_alert_internal._stored_entities(who) s
                                      WHERE s.entity = ANY (entities.own)));
@@ -297,7 +303,7 @@ BEGIN
 
     -- 3. Blank the value everywhere else
     mentioned := risk_alert_internal._forget_mentions(who);
-    counts := ARRAY[erased.alerts, erased.notes, refusals, mentioned.mentions,
+    counts := ARRAY[erased.alerts, erased.notes, cardinality(refusals), mentioned.mentions + of_hits.mentions,
                     risk_alert_internal._forget_keys(who, keys, about), snoozes, listed.current_entries,
                     listed.past_entries, risk_alert_internal._forget_errors(who, keys)];
 
@@ -307,6 +313,7 @@ BEGIN
                                    'keys of their events', 'snoozes', 'entries of lists', 'earlier entries of lists',
                                    'errors'], counts);
     RETURN QUERY SELECT 'sets of kept features', kept_sets WHERE kept_sets > 0;
+    RETURN QUERY SELECT 'clearances', of_hits.clearances WHERE of_hits.clearances > 0;
     RETURN QUERY
         SELECT 'kept: ' || k, 0::bigint
           FROM unnest(ARRAY(SELECT risk_alert_internal._leftovers(who)) || kept || listed.kept || mentioned.kept) k;
@@ -314,7 +321,8 @@ BEGIN
     -- Windows have the person's events, those of other entities too.  This also has the queue emptied.
     PERFORM risk_alert_internal._forget_windows((who.stream).relation);
     INSERT INTO risk_alert.erasure (stream, entity_column, erased_by, removed)
-        VALUES ((who.stream).name, entity_column, pg_get_userbyid(caller), (SELECT sum(c) FROM unnest(counts) c));
+        VALUES ((who.stream).name, entity_column, pg_get_userbyid(caller),
+                (SELECT sum(c) FROM unnest(counts) c) + of_hits.clearances);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._forget(text, name, text[], text[], timestamptz[], text[],

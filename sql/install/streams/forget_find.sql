@@ -197,6 +197,8 @@ AS $$
             ('SELECT * FROM risk_alert_internal._events_with($2, ($1).ids)'),
             ('SELECT ctid FROM risk_alert.alert WHERE alert_id = ANY ($4)'),
             ('SELECT ctid FROM risk_alert.alert_change WHERE alert_id = ANY ($4) AND note IS NOT NULL'),
+            ('SELECT ctid FROM risk_alert.clearance WHERE alert_id = ANY ($4) OR event_key = ANY ($2)'
+             ' OR risk_alert_internal._names_subject(stream_id, name, entity, $1)'),
             ('SELECT * FROM risk_alert_internal._entries_of($1, $5) WHERE remove'),
             ('SELECT ctid FROM risk_alert.failed_evaluation'
              ' WHERE stream_id = ANY (($1).ids) AND (event_key = ANY ($2) OR message ~ ($1).in_error)'),

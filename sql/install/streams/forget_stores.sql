@@ -63,6 +63,7 @@ AS $$
             '(SELECT a.entity FROM risk_alert.alert a WHERE a.alert_id = t.alert_id)', NULL, 'true'),
            ('snooze', 'reasons of snoozes', '{reason}', 'snooze_id', 'entity, reason', 't.entity', NULL,
             't.stream_id = ANY (($1).ids)'),
+           ('clearance', 'reasons of clearances', '{reason,withdrawn_for}', NULL, NULL, 't.entity', NULL, 'true'),
            -- before list_entry, whose trigger adds rows to it
            ('list_past', 'notes on earlier list entries', '{note}', NULL, NULL, NULL, 't.value', 'true'),
            ('list_entry', 'notes on list entries', '{note}', NULL, NULL, NULL, 't.value', 'true'),

@@ -61,11 +61,13 @@ typedef enum Form
 	AS_WRITTEN					/* the planner is free to scan the table */
 } Form;
 
+#define FORMS (AS_WRITTEN + 1)
+
 typedef struct RaReferenceQuery
 {
 	bool		chosen;			/* "form" is set */
 	Form		form;			/* AS_WRITTEN if no index of the table serves */
-	SPIPlanPtr	plans[AS_WRITTEN + 1];	/* NULL until they are needed */
+	SPIPlanPtr	plans[2 * FORMS];	/* for the first row, then for all; NULL until needed */
 	MemoryContext row_cxt;		/* holds the latest result */
 	MemoryContextCallback ended;	/* frees the plans with the feature set */
 } RaReferenceQuery;
@@ -118,6 +120,8 @@ typedef struct PrivateIndex
 MemoryContext ra_replay_context = NULL;
 static List *private_indexes = NIL;
 
+static void query_matches(RaFeatureSet *fs, RaReference *reference, const char *more,
+						  RaReferenceReceiver receive, void *arg);
 static Form complete_params(RaFeatureSet *fs, RaReference *reference, ParamExternData *param,
 							bool *nothing);
 static bool wants_row_index(const RaReference *reference, Form form);
@@ -130,10 +134,11 @@ static bool is_served(const RaFeatureSet *fs, const RaReference *reference, Form
 static void free_plans(void *arg);
 static Planning plan_as(Form form);
 static void set_planning(Planning planning);
-static SPIPlanPtr prepare_lookup(const RaFeatureSet *fs, const RaReference *reference, Form form);
+static SPIPlanPtr prepare_lookup(const RaFeatureSet *fs, const RaReference *reference, Form form,
+								 const char *more);
 static void append_inputs(StringInfo sql, const RaFeatureSet *fs, const RaReference *reference,
 						  int index);
-static void append_select(StringInfo sql, const RaReference *reference);
+static void append_select(StringInfo sql, const RaReference *reference, const char *more);
 static char *table_sql(const RaReference *reference);
 static bool take_row(TupleTableSlot *slot, void *arg);
 static bool take_key(TupleTableSlot *slot, void *arg);
@@ -149,8 +154,25 @@ static void end_receiving(DestReceiver *self);
 const RaReferenceRow *
 ra_reference_query_row(RaFeatureSet *fs, RaReference *reference)
 {
-	ParamListInfo params = makeParamList(list_length(reference->inputs) + 1);
 	Taking		taking = {reference, NULL};
+
+	query_matches(fs, reference, NULL, take_row, &taking);
+	return taking.row;
+}
+
+void
+ra_reference_query_all(RaFeatureSet *fs, RaReference *reference, const char *more,
+					   RaReferenceReceiver receive, void *arg)
+{
+	query_matches(fs, reference, more, receive, arg);
+}
+
+/* Pass the event's first row to a function, or with "more" all its rows */
+static void
+query_matches(RaFeatureSet *fs, RaReference *reference, const char *more,
+			  RaReferenceReceiver receive, void *arg)
+{
+	ParamListInfo params = makeParamList(list_length(reference->inputs) + 1);
 	int			level = ra_settings_enter();
 	bool		nothing = false;
 	Form		form;
@@ -178,11 +200,13 @@ ra_reference_query_row(RaFeatureSet *fs, RaReference *reference)
 	push_snapshot(reference);
 	SPI_connect();
 	choose_form(fs, reference);
-	MemoryContextReset(reference->query->row_cxt);
+	if (more == NULL)
+		MemoryContextReset(reference->query->row_cxt);
 	form = complete_params(fs, reference, &params->params[params->numParams - 1], &nothing);
 	if (!nothing)
 	{
-		int64		pages = run(prepare_lookup(fs, reference, form), form, params, take_row, &taking);
+		int64		pages = run(prepare_lookup(fs, reference, form, more), form, params, receive,
+								arg);
 
 		if (reference->compares_names && form == AS_WRITTEN)
 			pages *= NAME_COST;
@@ -192,7 +216,6 @@ ra_reference_query_row(RaFeatureSet *fs, RaReference *reference)
 	PopActiveSnapshot();
 	ra_settings_leave(level);
 	pfree(params);
-	return taking.row;
 }
 
 static bool
@@ -370,7 +393,7 @@ choose_form(RaFeatureSet *fs, RaReference *reference)
 static bool
 is_served(const RaFeatureSet *fs, const RaReference *reference, Form form)
 {
-	SPIPlanPtr	plan = prepare_lookup(fs, reference, form);
+	SPIPlanPtr	plan = prepare_lookup(fs, reference, form, NULL);
 	volatile bool served = false;
 	Planning	before;
 
@@ -406,7 +429,7 @@ free_plans(void *arg)
 {
 	RaReferenceQuery *query = arg;
 
-	for (int form = 0; form <= AS_WRITTEN; form++)
+	for (int form = 0; form < lengthof(query->plans); form++)
 	{
 		if (query->plans[form] != NULL)
 			SPI_freeplan(query->plans[form]);
@@ -449,10 +472,10 @@ set_planning(Planning planning)
  * SELECT fx.usd FROM rates AS fx, (SELECT $1 AS currency) AS event WHERE ... LIMIT 1
  */
 static SPIPlanPtr
-prepare_lookup(const RaFeatureSet *fs, const RaReference *reference, Form form)
+prepare_lookup(const RaFeatureSet *fs, const RaReference *reference, Form form, const char *more)
 {
 	const RaShape *shape = &reference->shape;
-	SPIPlanPtr *plan = &reference->query->plans[form];
+	SPIPlanPtr *plan = &reference->query->plans[form + (more != NULL ? FORMS : 0)];
 	int			n = list_length(reference->inputs) + 1;
 	const char *condition = "true";
 	Oid		   *types;
@@ -475,15 +498,15 @@ prepare_lookup(const RaFeatureSet *fs, const RaReference *reference, Form form)
 		types[foreach_current_index(lc)] = exprType(lfirst(lc));
 	types[n - 1] = form == AIDED ? shape->value_type : TIDARRAYOID;
 	initStringInfo(&sql);
-	append_select(&sql, reference);
+	append_select(&sql, reference, more);
 	for (int index = -1; index < reference - fs->references; index++)
 		append_inputs(&sql, fs, reference, index);
 
 	/* IS TRUE keeps the planner from using another index, such as a B-tree on the bounds */
-	appendStringInfo(&sql, " WHERE %s AND (%s)%s ORDER BY %s LIMIT 1", condition,
+	appendStringInfo(&sql, " WHERE %s AND (%s)%s ORDER BY %s%s", condition,
 					 reference->where_sql,
 					 form == BY_PLACE || (form == AIDED && shape->high != NULL) ? " IS TRUE" : "",
-					 reference->order_sql);
+					 reference->order_sql, more == NULL ? " LIMIT 1" : "");
 	*plan = prepare(sql.data, n, types, form == AS_WRITTEN ? 0 : CURSOR_OPT_GENERIC_PLAN);
 	SPI_keepplan(*plan);
 	return *plan;
@@ -520,7 +543,7 @@ append_inputs(StringInfo sql, const RaFeatureSet *fs, const RaReference *referen
 }
 
 static void
-append_select(StringInfo sql, const RaReference *reference)
+append_select(StringInfo sql, const RaReference *reference, const char *more)
 {
 	const char *separator = "SELECT ";
 
@@ -534,6 +557,8 @@ append_select(StringInfo sql, const RaReference *reference)
 	}
 	if (reference->reads_xmin)
 		appendStringInfo(sql, ", %s.xmin", quote_identifier(reference->name));
+	if (more != NULL)
+		appendStringInfo(sql, ", %s", more);
 	appendStringInfo(sql, " FROM %s", table_sql(reference));
 }
 
@@ -565,13 +590,28 @@ ra_reference_scan(RaReference *reference, RaReferenceReceiver receive, void *arg
 	snapshot = RegisterSnapshot(GetActiveSnapshot());
 	SPI_connect();
 	initStringInfo(&sql);
-	append_select(&sql, reference);
+	append_select(&sql, reference, NULL);
 	appendStringInfo(&sql, " ORDER BY %s", reference->rank_sql);
 	(void) run(prepare(sql.data, 0, NULL, 0), AS_WRITTEN, NULL, receive, arg);
 	SPI_finish();
 	PopActiveSnapshot();
 	ra_settings_leave(level);
 	return snapshot;
+}
+
+void
+ra_reference_select(const RaReference *reference, const char *columns, const char *tail,
+					RaReferenceReceiver receive, void *arg)
+{
+	int			level = ra_settings_enter();
+
+	push_snapshot(reference);
+	SPI_connect();
+	(void) run(prepare(psprintf("SELECT %s FROM %s %s", columns, table_sql(reference), tail), 0,
+					   NULL, 0), SORTED, NULL, receive, arg);
+	SPI_finish();
+	PopActiveSnapshot();
+	ra_settings_leave(level);
 }
 
 Datum

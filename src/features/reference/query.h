@@ -40,6 +40,17 @@ extern MemoryContext ra_replay_context;
 typedef bool (*RaReferenceReceiver) (TupleTableSlot *slot, void *arg);
 
 /*
+ * Pass all rows that match the event to a function, in the reference's order.  Each ends with the
+ * expressions in "more", which must be the same in all calls.
+ */
+extern void ra_reference_query_all(RaFeatureSet *fs, RaReference *reference, const char *more,
+								   RaReferenceReceiver receive, void *arg);
+
+/* Run "SELECT columns FROM table tail", in which the table has the reference's name */
+extern void ra_reference_select(const RaReference *reference, const char *columns, const char *tail,
+								RaReferenceReceiver receive, void *arg);
+
+/*
  * Read all rows in the order of RaReference.rank_sql, which must not depend on the event.  Returns
  * the snapshot that was used, which the caller must unregister.
  */

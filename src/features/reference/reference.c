@@ -10,6 +10,9 @@
  * A lookup is answered from a copy of the table in this process (copy.c) if there is one and the
  * row cannot have changed since (changes.c).  Otherwise it runs a query (query.c).  Both give the
  * same row, and both run as the reference's owner.
+ *
+ * Rules skip the entries that analysts have cleared for a name (alerts/hits.c).  Features do not,
+ * since their windows would otherwise change with each clearance.
  */
 #include "postgres.h"
 
@@ -35,6 +38,7 @@
 #include "features/reference/reference.h"
 
 RaReferenceObserver ra_reference_observer = NULL;
+const RaReferenceRow *(*ra_reference_clearing_hook) (RaFeatureSet *fs, RaReference *reference);
 
 static ParamExternData *fetch_param(ParamListInfo params, int paramid, bool speculative,
 									ParamExternData *workspace);
@@ -42,6 +46,22 @@ static bool params_walker(Node *node, List **params);
 static void look_up(RaFeatureSet *fs, RaReference *reference);
 static const RaReferenceRow *find_row(RaFeatureSet *fs, RaReference *reference);
 static const RaReferenceRow *find_by_name(RaFeatureSet *fs, RaReference *reference);
+static void apply_clearances(RaFeatureSet *fs, RaReference *reference);
+
+/* Is a feature being evaluated, or anything else? */
+static inline RaRowFor
+present_use(void)
+{
+	return ra_culprit != NULL && ra_culprit->is_feature ? RA_FOR_FEATURES : RA_FOR_RULES;
+}
+
+/* Is the reference's row that for the stored row and for the expression at hand? */
+static inline bool
+is_current(const RaFeatureSet *fs, const RaReference *reference)
+{
+	return reference->row_serial == fs->row_serial &&
+		(reference->row_for == RA_FOR_ALL || reference->row_for == present_use());
+}
 
 
 void
@@ -122,12 +142,20 @@ ra_reference_value(RaFeatureSet *fs, int paramid, bool *isnull)
 
 	if (index < RA_MAX_REFERENCES)
 	{
-		if (reference->row_serial != fs->row_serial)
+		if (!is_current(fs, reference))
 			look_up(fs, reference);
 		row = reference->row;
 	}
 	*isnull = row == NULL || ((const bool *) (row->values + row->n))[place];
 	return *isnull ? (Datum) 0 : row->values[place];
+}
+
+const RaReferenceRow *
+ra_reference_current(RaFeatureSet *fs, RaReference *reference)
+{
+	if (!is_current(fs, reference))
+		look_up(fs, reference);
+	return reference->row;
 }
 
 Datum
@@ -136,7 +164,7 @@ ra_reference_shown(RaFeatureSet *fs, int paramid, bool *isnull)
 	RaReference *reference = &fs->references[ra_paramid_reference(paramid)];
 	RaTrial		trial;
 
-	if (reference->row_serial != fs->row_serial)
+	if (!is_current(fs, reference))
 	{
 		ra_trial_begin(&trial);
 		PG_TRY();
@@ -153,8 +181,7 @@ ra_reference_shown(RaFeatureSet *fs, int paramid, bool *isnull)
 		PG_END_TRY();
 	}
 	*isnull = true;
-	return reference->row_serial == fs->row_serial ? ra_reference_value(fs, paramid, isnull)
-		: (Datum) 0;
+	return is_current(fs, reference) ? ra_reference_value(fs, paramid, isnull) : (Datum) 0;
 }
 
 /* Find the reference's row for the row in the feature set's slot */
@@ -174,13 +201,35 @@ look_up(RaFeatureSet *fs, RaReference *reference)
 		ra_reference_query_forget(reference);
 		ra_reference_copy_forget(reference);
 	}
+	reference->row_serial = fs->row_serial - 1;
 	ra_owner_become(reference->owner, &caller);
 	row = reference->compares_names ? find_by_name(fs, reference) : find_row(fs, reference);
 	ra_unbecome(&caller);
 	reference->row = row;
 	reference->row_serial = fs->row_serial;
+	reference->row_for = RA_FOR_ALL;
+	reference->entries = NULL;
 	if (observed && row != NULL)
 		ra_reference_observer(reference, row);
+	if (reference->name_calls != NIL || (reference->needs & (reference->needs - 1)) != 0)
+		apply_clearances(fs, reference);
+}
+
+/*
+ * Skip cleared entries for a rule, and note if the row depends on who has asked for it.  During the
+ * hook, and if that fails, the reference keeps the row that it has found.
+ */
+static void
+apply_clearances(RaFeatureSet *fs, RaReference *reference)
+{
+	bool		differs = reference->name_calls != NIL && reference->row != NULL;
+
+	if (differs && present_use() == RA_FOR_RULES)
+		reference->row = ra_reference_clearing_hook(fs, reference);
+	for (int r = 0; r < reference - fs->references; r++)
+		differs |= (reference->needs & (1U << r)) != 0 && fs->references[r].row_for != RA_FOR_ALL;
+	if (differs)
+		reference->row_for = present_use();
 }
 
 static const RaReferenceRow *
@@ -275,6 +324,13 @@ ra_reference_row(const RaReference *reference, TupleTableSlot *slot, MemoryConte
 		next += MAXALIGN(size);
 	}
 	return row;
+}
+
+bool
+ra_may_read_column(Oid relid, AttrNumber attno, Oid role)
+{
+	return pg_class_aclcheck(relid, role, ACL_SELECT) == ACLCHECK_OK ||
+		pg_attribute_aclcheck(relid, attno, role, ACL_SELECT) == ACLCHECK_OK;
 }
 
 List *

@@ -60,6 +60,12 @@ typedef struct RaReferenceRow
 	Datum		values[FLEXIBLE_ARRAY_MEMBER];
 } RaReferenceRow;
 
+/* Which expressions a reference's row is for; only rules skip cleared entries */
+typedef enum RaRowFor
+{
+	RA_FOR_ALL, RA_FOR_FEATURES, RA_FOR_RULES
+} RaRowFor;
+
 typedef struct RaReference
 {
 	/* enough to parse expressions */
@@ -81,6 +87,7 @@ typedef struct RaReference
 	ExprState  *match;			/* where_sql for the row that is being tested */
 	AttrNumber	time_attno;		/* valid_from, or 0 */
 	bool		compares_names; /* match or order call name_score() */
+	List	   *name_calls;		/* RaNameCalls of the match; see entries.c */
 	RaShape		shape;
 	char	   *identity;		/* changes if windows that used the reference become invalid */
 	uint64		definition_hash;	/* the same without the table's files; see shared_index.c */
@@ -99,16 +106,23 @@ typedef struct RaReference
 	/* lookups */
 	uint64		row_serial;		/* RaFeatureSet.row_serial for which "row" is valid */
 	const RaReferenceRow *row;	/* NULL: no row matches */
+	RaRowFor	row_for;
+	struct RaEntries *entries;	/* all that match; NULL until they are needed */
 	const RaReferenceRow *candidate;	/* the row that is being tested */
 	bool		observed;		/* the last lookup was reported to ra_reference_observer ... */
 	bool		reads_xmin;		/* ... and the owner may read that column */
 	struct RaReferenceQuery *query; /* query.c */
 	struct RaReferenceCopy *copy;	/* copy.c */
+	struct RaEntryReader *reader;	/* entries.c */
 } RaReference;
 
 /* If set, it is told each row that a lookup finds for a reference with valid_from */
 typedef void (*RaReferenceObserver) (const RaReference *reference, const RaReferenceRow *row);
 extern RaReferenceObserver ra_reference_observer;
+
+/* When a reference by name has found a row, this returns the one that rules get, or NULL */
+extern const RaReferenceRow *(*ra_reference_clearing_hook) (RaFeatureSet *fs,
+															RaReference *reference);
 
 /* Make the feature set's expression context provide the columns of its references */
 extern void ra_references_attach(RaFeatureSet *fs);
@@ -125,7 +139,10 @@ extern List *ra_reference_params(Node *expr, List *params);
  */
 extern Datum ra_reference_value(RaFeatureSet *fs, int paramid, bool *isnull);
 
-/* The same for showing the value: a lookup that fails gives NULL */
+/* The same for the whole row; NULL if none matches */
+extern const RaReferenceRow *ra_reference_current(RaFeatureSet *fs, RaReference *reference);
+
+/* Like ra_reference_value(), for showing the value: a lookup that fails gives NULL */
 extern Datum ra_reference_shown(RaFeatureSet *fs, int paramid, bool *isnull);
 
 /* The column's name as expressions write it, such as fx.usd */
@@ -138,6 +155,9 @@ extern RaReferenceRow *ra_reference_row(const RaReference *reference, TupleTable
 /* Does the candidate row meet the reference's match?  The caller has become its owner. */
 extern bool ra_reference_matches(RaFeatureSet *fs, RaReference *reference,
 								 const RaReferenceRow *candidate);
+
+/* May the role read a column of a table? */
+extern bool ra_may_read_column(Oid relid, AttrNumber attno, Oid role);
 
 /* Lock the tables that hold the reference's rows now, and return their OIDs */
 extern List *ra_reference_tables(const RaReference *reference);

@@ -135,6 +135,12 @@ extern uint32 ra_references_by_name(const RaFeatureSet *fs, Node *expr);
 /* Of such a bitmap, return the references with a RaNameCondition that the role may read */
 extern uint32 ra_readable_names(const RaFeatureSet *fs, uint32 references, Oid role);
 
+/* Note which of such references give the rule hits, and what the role may read of them */
+extern void ra_load_hits(RaRuleSet *rs, RaRule *rule, uint32 references, Oid reader);
+
+/* Set RaRule.hit_entities, after all rules are loaded */
+extern void ra_load_hit_entities(RaRuleSet *rs);
+
 /* Add the table's columns that a parsed expression reads, also through references */
 extern Bitmapset *ra_columns_behind(const RaFeatureSet *fs, Node *expr, Bitmapset *attnos);
 

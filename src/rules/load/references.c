@@ -27,9 +27,11 @@
 
 #include "citus.h"
 #include "compat.h"
+#include "features/computed.h"
 #include "features/eval/identity.h"
 #include "features/load/owner.h"
 #include "features/reference/by_name.h"
+#include "features/reference/entries.h"
 #include "features/reference/uses.h"
 #include "rules/load/loader.h"
 #include "rules/parse/references.h"
@@ -60,7 +62,6 @@ static void find_identity(Draft *draft, Node *exprs);
 static void hash_operand(uint64 *hash, const ExprState *operand);
 static bool append_storage(StringInfo identity, uint64 *hash, Oid relid);
 static bool may_read(const RaFeatureSet *fs, Node *expr, Oid role);
-static bool may_read_column(Oid relid, AttrNumber attno, Oid role);
 static void mark_in_windows(RaFeatureSet *fs, int paramid, bool entity);
 
 
@@ -141,6 +142,8 @@ load_reference(void *arg)
 	compile_match(draft, match);
 	reference->compares_names = ra_contains_name_score((Node *) list_make2(match, order));
 	compile_names(draft, match);
+	if (reference->compares_names)
+		ra_reference_find_names(fs, reference);
 	ra_unbecome(&caller);
 	reference->shape.ranked = reads_only(order, draft->index);
 	reference->shape.latest_first = order == NULL && reference->shape.span == RA_SPAN_BOUNDS &&
@@ -524,22 +527,57 @@ may_read(const RaFeatureSet *fs, Node *expr, Oid role)
 	ListCell   *lc;
 
 	for (int attno = -1; (attno = bms_next_member(columns, attno)) >= 0;)
-		allowed &= may_read_column(fs->relid, (AttrNumber) attno, role);
+		allowed &= ra_may_read_column(fs->relid, (AttrNumber) attno, role);
 	foreach(lc, ra_reference_params(expr, NIL))
 	{
 		int			paramid = lfirst_node(Param, lc)->paramid;
 		Oid			relid = fs->references[ra_paramid_reference(paramid) % RA_MAX_REFERENCES].relid;
 
-		allowed &= may_read_column(relid, ra_paramid_attno(paramid), role);
+		allowed &= ra_may_read_column(relid, ra_paramid_attno(paramid), role);
 	}
 	return allowed;
 }
 
-static bool
-may_read_column(Oid relid, AttrNumber attno, Oid role)
+void
+ra_load_hits(RaRuleSet *rs, RaRule *rule, uint32 references, Oid reader)
 {
-	return pg_class_aclcheck(relid, role, ACL_SELECT) == ACLCHECK_OK ||
-		pg_attribute_aclcheck(relid, attno, role, ACL_SELECT) == ACLCHECK_OK;
+	rule->hit_reader = reader;
+	for (int r = 0; r < rs->fs.nreferences; r++)
+	{
+		List	   *calls = (references & (1U << r)) != 0 ? rs->fs.references[r].name_calls : NIL;
+		bool		readable = true;
+		ListCell   *lc;
+
+		foreach(lc, calls)
+			readable &= may_read(&rs->fs, (Node *) ((RaNameCall *) lfirst(lc))->score->expr, reader);
+		rule->hit_references |= (uint32) (calls != NIL) << r;
+		rule->readable_hits |= (uint32) readable << r;
+	}
+}
+
+void
+ra_load_hit_entities(RaRuleSet *rs)
+{
+	MemoryContext old = MemoryContextSwitchTo(rs->fs.cxt);
+
+	for (RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
+	{
+		bool		has_own = rs->entity != NULL || (rule->entity != NULL && rule->entity->n > 0);
+		ListCell   *lc;
+
+		if (rule->hit_references == 0)
+			continue;
+		foreach(lc, has_own ? list_make2((void *) rule->entity, (void *) rs->entity) : rs->entities)
+		{
+			RaColumns  *entity = lfirst(lc);
+
+			if (entity == NULL || entity->n == 0)
+				continue;
+			rule->hit_entities = list_append_unique_ptr(rule->hit_entities, entity);
+			rule->columns = ra_columns_read(&rs->fs, entity, rule->columns);
+		}
+	}
+	MemoryContextSwitchTo(old);
 }
 
 Bitmapset *

@@ -25,6 +25,7 @@
 #include "postgres.h"
 
 #include "access/relation.h"
+#include "catalog/pg_authid.h"
 #include "catalog/pg_type.h"
 #include "common/hashfn.h"
 #include "executor/executor.h"
@@ -932,6 +933,7 @@ load_rules(RaLoader *loader, List *rows)
 			add_rule(loader, lfirst(lc), true);
 	}
 	ra_rollout_prepare(rs);
+	ra_load_hit_entities(rs);
 }
 
 /* Load a rule, or with "former" its second entry, and append it to rs->rules if it runs */
@@ -1080,6 +1082,10 @@ load_rule(void *arg)
 
 		draft->rule.may_wait = loader->stored.needs_role || ra_reference_params(condition, NIL) != NIL;
 		draft->rule.shown_names = ra_readable_names(&rs->fs, by_name, draft->reason_owner);
+
+		/* analysts must still see the names after the rule's owner has left */
+		ra_load_hits(rs, &draft->rule, by_name,
+					 draft->rule.owner == row->owner ? draft->reason_owner : BOOTSTRAP_SUPERUSERID);
 		draft->rule.condition = ra_compile(loader, condition, &rs->nature);
 		ra_add_lookups(rs, draft->rule.condition, &draft->rule.lookups);
 		old = MemoryContextSwitchTo(rs->fs.cxt);

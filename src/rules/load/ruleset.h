@@ -83,6 +83,10 @@ typedef struct RaRule
 	struct RaModel *explained;	/* whose inputs the reason names, or NULL */
 	bool		may_wait;		/* it calls a user's function, or reads a reference */
 	uint32		shown_names;	/* references whose matched words the reason shows */
+	uint32		hit_references; /* those by name that it uses; see alerts/hits.c */
+	Oid			hit_reader;		/* its hits show what this role may read ... */
+	uint32		readable_hits;	/* ... which includes the names of these references */
+	List	   *hit_entities;	/* RaColumns of the entities that its hits can be about */
 	int			worth;			/* points for the event at hand */
 	const RaColumns *entity;	/* its own, or that of the first feature used; or NULL */
 	Bitmapset  *features;		/* that the condition names; those of its models are not */

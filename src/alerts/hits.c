@@ -1,0 +1,510 @@
+/*
+ * hits.c
+ *	  Hits: the pairs of an event's name and a listed entry, and their clearances.
+ *
+ * An event has hits if a rule that speaks against it uses a reference by name, and that has found a
+ * row.  Each hit has a digest of the reference, the name, the entity and the entry's version
+ * (features/reference/entries.c).  Deduplication (alert.c) and snoozes (snooze.c) cover an event
+ * only if they have all its digests.  Entries past the limit, and entries that could not be read,
+ * get a line and a digest too, so that they cannot be hidden either.
+ *
+ * A clearance (sql/install/alerts/hits.sql) makes rules skip an entry for one name.  Clearances are
+ * looked up only when a name has matched.  They are read with SnapshotSelf, which shows what is
+ * committed now and takes no predicate locks.
+ */
+#include "postgres.h"
+
+#include "access/genam.h"
+#include "access/table.h"
+#include "access/tableam.h"
+#include "catalog/pg_collation.h"
+#include "catalog/pg_type.h"
+#include "miscadmin.h"
+#include "utils/array.h"
+#include "utils/builtins.h"
+#include "utils/fmgroids.h"
+#include "utils/lsyscache.h"
+#include "utils/rel.h"
+#include "utils/snapmgr.h"
+
+#include "compat.h"
+#include "extension.h"
+#include "alerts/hits.h"
+#include "alerts/spelling.h"
+#include "features/eval/identity.h"
+#include "features/eval/trial.h"
+#include "features/json.h"
+#include "features/reference/entries.h"
+
+/* Bytes of an attribute that a hit keeps at most */
+#define ATTRIBUTE_MAX 2000
+
+/* columns of risk_alert.clearance */
+#define Anum_stream_id		2
+#define Anum_reference		3
+#define Anum_name			4
+#define Anum_entity			5
+#define Anum_entity_hash	6
+#define Anum_version		7
+#define Anum_pending		8
+
+/* One of an event's entities */
+typedef struct Entity
+{
+	char	   *text;
+	int64		hash;			/* see spelling.c */
+} Entity;
+
+/* The hits of an event so far, and what the next lines have in common */
+typedef struct Collecting
+{
+	RaRuleSet  *rs;
+	const RaScore *score;
+	int			limit;
+	List	   *lines;			/* Jsonb objects */
+	List	   *pairs;			/* strings */
+
+	const RaRule *rule;
+	RaReference *reference;
+	char	   *name;
+	Entity		entity;
+	bool		withheld;		/* the rule's owner may not read the names */
+} Collecting;
+
+/* Arguments and result of check_entry() */
+typedef struct Checking
+{
+	int32		stream_id;
+	const char *reference;
+	RaEntry		entry;
+	bool		found;
+} Checking;
+
+PG_FUNCTION_INFO_V1(ra_has_entry);
+
+static void try_reference(Collecting *hits);
+static void add_entries(Collecting *hits);
+static Entity entity_of_hit(const Collecting *hits);
+static List *entities_of(const RaRuleSet *rs, List *candidates);
+static void add_entry(Collecting *hits, const RaEntry *entry);
+static void add_attributes(const Collecting *hits, Jsonb *attributes, JsonbParseState **json);
+static JsonbParseState *begin_line(const Collecting *hits);
+static void end_line(Collecting *hits, JsonbParseState *json, const char *what);
+static void add_member(JsonbParseState **json, const char *key, const char *value);
+static List *cleared_versions(RaRuleSet *rs, RaReference *reference);
+static bool is_about(TupleTableSlot *clearance, List *entities);
+static void check_entry(void *arg);
+
+static inline bool
+has_text(const TupleTableSlot *slot, int attno, const char *value)
+{
+	return strcmp(TextDatumGetCString(slot->tts_values[attno - 1]), value) == 0;
+}
+
+
+RaHits
+ra_hits(RaRuleSet *rs, const RaScore *score, int limit)
+{
+	Collecting	hits = {rs, score, limit};
+	JsonbParseState *json = NULL;
+	ArrayBuildState *pairs = NULL;
+	uint32		tried = 0;
+	uint32		found = 0;
+	bool		alone = true;
+
+	for (int i = 0; i < score->nfired; i++)
+	{
+		hits.rule = &rs->rules[score->fired[i]];
+		if (!ra_rule_accuses(hits.rule))
+			continue;
+		for (int r = 0; r < rs->fs.nreferences; r++)
+		{
+			int			before = list_length(hits.lines);
+
+			if ((hits.rule->hit_references & ~tried & (1U << r)) == 0)
+				continue;
+			hits.reference = &rs->fs.references[r];
+			try_reference(&hits);
+			tried |= 1U << r;
+			found |= (uint32) (list_length(hits.lines) > before) << r;
+		}
+		alone &= (hits.rule->hit_references & found) != 0;
+	}
+	if (found == 0)
+		return (RaHits) {0};
+
+	pushJsonbValue(&json, WJB_BEGIN_ARRAY, NULL);
+	for (int i = 0; i < list_length(hits.lines); i++)
+	{
+		JsonbValue	line;
+
+		JsonbToJsonbValue(list_nth(hits.lines, i), &line);
+		pushJsonbValue(&json, WJB_ELEM, &line);
+		pairs = accumArrayResult(pairs, CStringGetTextDatum(list_nth(hits.pairs, i)), false,
+								 TEXTOID, CurrentMemoryContext);
+	}
+	return (RaHits) {
+		JsonbPGetDatum(JsonbValueToJsonb(pushJsonbValue(&json, WJB_END_ARRAY, NULL))),
+		makeArrayResult(pairs, CurrentMemoryContext), alone
+	};
+}
+
+/* Add the lines of hits->reference.  If that fails, add a line that only this event has. */
+static void
+try_reference(Collecting *hits)
+{
+	RaTrial		trial;
+
+	ra_trial_begin(&trial);
+	PG_TRY();
+	{
+		MemoryContextSwitchTo(trial.cxt);
+		add_entries(hits);
+		ra_trial_end(&trial);
+	}
+	PG_CATCH();
+	{
+		JsonbParseState *json;
+		int			errcode;
+
+		(void) ra_trial_caught(&trial, &errcode);
+		hits->name = NULL;
+		hits->entity = (Entity) {0};
+		json = begin_line(hits);
+		add_member(&json, "explanation",
+				   psprintf("the matching entries could not be read (SQLSTATE %s)",
+							unpack_sql_state(errcode)));
+		end_line(hits, json, ra_key_text(&hits->rs->fs, NULL));
+	}
+	PG_END_TRY();
+}
+
+/* Add a line for each entry that is not cleared, and one for all that exceed the limit */
+static void
+add_entries(Collecting *hits)
+{
+	RaFeatureSet *fs = &hits->rs->fs;
+	RaReference *reference = hits->reference;
+	const RaEntries *all;
+	StringInfo	rest = makeStringInfo();
+	int64		omitted;
+	int			shown = 0;
+	ListCell   *lc;
+
+	if (ra_reference_current(fs, reference) == NULL)
+		return;
+	hits->entity = entity_of_hit(hits);
+	if (ra_reference_current(fs, reference) == NULL)	/* a computed entity may have read it */
+		return;
+	hits->name = ra_reference_event_name(fs, reference);
+	hits->withheld = (hits->rule->readable_hits & (1U << (reference - fs->references))) == 0;
+	all = ra_reference_entries(fs, reference, RA_MAX_HITS);
+	omitted = all->omitted;
+	foreach(lc, all->entries)
+	{
+		const RaEntry *entry = lfirst(lc);
+
+		if (entry->cleared)
+			continue;
+		if (shown++ < hits->limit)
+			add_entry(hits, entry);
+		else
+		{
+			omitted += entry->nrows;
+			appendStringInfoString(rest, entry->version);
+		}
+	}
+	if (omitted > 0)
+	{
+		JsonbParseState *json = begin_line(hits);
+
+		ra_json_string(&json, WJB_KEY, "omitted");
+		ra_json_value(&json, Int64GetDatum(omitted), INT8OID, InvalidOid, 0);
+		add_member(&json, "explanation",
+				   psprintf("the limit of %d entries is reached; further listed names that match: "
+							INT64_FORMAT, hits->limit, omitted));
+		end_line(hits, json, psprintf("%s+" UINT64_FORMAT, rest->data, all->omitted_hash));
+	}
+}
+
+/* Return the entity of the rule or of the stream; if neither has one, that of the alert */
+static Entity
+entity_of_hit(const Collecting *hits)
+{
+	const RaRuleSet *rs = hits->rs;
+	List	   *candidates = hits->rule->hit_entities;
+	RaColumns  *of_lead = unconstify(RaColumns *, rs->rules[hits->score->lead].entity);
+	List	   *entities;
+
+	if (!list_member_ptr(candidates, hits->rule->entity) && !list_member_ptr(candidates, rs->entity))
+		candidates = list_member_ptr(candidates, of_lead) ? list_make1(of_lead) : NIL;
+	entities = entities_of(rs, candidates);
+	return entities != NIL ? *(Entity *) linitial(entities) : (Entity) {0};
+}
+
+/* Return an Entity for each of these RaColumns for which the stored row has values */
+static List *
+entities_of(const RaRuleSet *rs, List *candidates)
+{
+	RaExpression *culprit = ra_culprit; /* a computed entity is an evaluation of its own */
+	int			level = ra_settings_enter();
+	List	   *entities = NIL;
+	ListCell   *lc;
+
+	foreach(lc, candidates)
+	{
+		Entity	   *entity = palloc(sizeof(Entity));
+
+		entity->text = ra_columns_text(rs, lfirst(lc), NULL);
+		if (entity->text == NULL)
+			continue;
+		entity->hash = ra_entity_hash(&rs->fs, lfirst(lc), NULL);
+		entities = lappend(entities, entity);
+	}
+	ra_settings_leave(level);
+	ra_culprit = culprit;
+	return entities;
+}
+
+/* Add the line of an entry, with what the rule's owner may read of it */
+static void
+add_entry(Collecting *hits, const RaEntry *entry)
+{
+	const Bitmapset *labels = ra_entry_columns(&hits->rs->fs, hits->reference);
+	Oid			relid = hits->reference->relid;
+	JsonbParseState *json = begin_line(hits);
+	bool		labelled = true;
+
+	for (int attno = -1; (attno = bms_next_member(labels, attno)) >= 0;)
+		labelled &= ra_may_read_column(relid, (AttrNumber) attno, hits->rule->hit_reader);
+	add_member(&json, "list", labelled ? entry->list : NULL);
+	add_member(&json, "entry", labelled ? entry->entry : NULL);
+	add_member(&json, "table", quote_qualified_identifier(get_namespace_name(get_rel_namespace(relid)),
+														  get_rel_name(relid)));
+	add_attributes(hits, entry->attributes, &json);
+	if (hits->withheld)
+		add_member(&json, "explanation", "the rule's owner may not read the names");
+	else
+	{
+		add_member(&json, "version", entry->version);
+		add_member(&json, "listed_name", entry->name);
+		add_member(&json, "explanation", entry->explanation);
+		add_member(&json, "score", entry->name != NULL ? psprintf("%.3f", entry->score) : NULL);
+	}
+	end_line(hits, json, entry->version);
+}
+
+/* Add the attributes that the rule's owner may read.  A long one becomes a clipped string. */
+static void
+add_attributes(const Collecting *hits, Jsonb *attributes, JsonbParseState **json)
+{
+	Oid			relid = hits->reference->relid;
+	JsonbIterator *members = JsonbIteratorInit(&attributes->root);
+	JsonbValue	value;
+
+	ra_json_string(json, WJB_KEY, "attributes");
+	pushJsonbValue(json, JsonbIteratorNext(&members, &value, true), NULL);
+	while (JsonbIteratorNext(&members, &value, true) == WJB_KEY)
+	{
+		char	   *column = pnstrdup(value.val.string.val, value.val.string.len);
+		StringInfo	clipped = makeStringInfo();
+		char	   *text;
+
+		(void) JsonbIteratorNext(&members, &value, true);
+		if (!ra_may_read_column(relid, get_attnum(relid, column), hits->rule->hit_reader))
+			continue;
+		text = value.type == jbvString ? pnstrdup(value.val.string.val, value.val.string.len) :
+			value.type == jbvBinary ? JsonbToCString(NULL, value.val.binary.data, 0) : "";
+		ra_clip(clipped, text, ATTRIBUTE_MAX);
+		ra_json_string(json, WJB_KEY, column);
+		if (strlen(text) > ATTRIBUTE_MAX)
+			ra_json_string(json, WJB_VALUE, clipped->data);
+		else
+			pushJsonbValue(json, WJB_VALUE, &value);
+	}
+	pushJsonbValue(json, WJB_END_OBJECT, NULL);
+}
+
+/* Begin a line with the event's side of the pair */
+static JsonbParseState *
+begin_line(const Collecting *hits)
+{
+	JsonbParseState *json = NULL;
+
+	pushJsonbValue(&json, WJB_BEGIN_OBJECT, NULL);
+	add_member(&json, "rule", hits->rule->expr.name);
+	add_member(&json, "reference", hits->reference->name);
+	add_member(&json, "name", hits->withheld ? NULL : hits->name);
+	add_member(&json, "entity", hits->entity.text);
+	if (hits->entity.hash != 0)
+		add_member(&json, "entity_hash", psprintf(INT64_FORMAT, hits->entity.hash));
+	return json;
+}
+
+/* End a line, and add it with its digest.  "what" identifies the listed side. */
+static void
+end_line(Collecting *hits, JsonbParseState *json, const char *what)
+{
+	const char *parts[] = {
+		hits->reference->name, hits->name, what,
+		hits->entity.hash != 0 ? psprintf(INT64_FORMAT, hits->entity.hash) : hits->entity.text
+	};
+	StringInfo	pair = makeStringInfo();
+
+	for (int i = 0; i < lengthof(parts); i++)
+		appendStringInfoString(pair, parts[i] != NULL ? quote_literal_cstr(parts[i]) : "-");
+	hits->pairs = lappend(hits->pairs, ra_digest(pair->data));
+	hits->lines = lappend(hits->lines,
+						  JsonbValueToJsonb(pushJsonbValue(&json, WJB_END_OBJECT, NULL)));
+}
+
+/* Add a string to a JSON object, unless it is NULL */
+static void
+add_member(JsonbParseState **json, const char *key, const char *value)
+{
+	if (value == NULL)
+		return;
+	ra_json_string(json, WJB_KEY, key);
+	ra_json_string(json, WJB_VALUE, value);
+}
+
+bool
+ra_pairs_within(Datum pairs, Datum all)
+{
+	if (pairs == (Datum) 0 || all == (Datum) 0)
+		return pairs == (Datum) 0;
+	return DatumGetBool(OidFunctionCall2Coll(F_ARRAYCONTAINED, C_COLLATION_OID, pairs, all));
+}
+
+const RaReferenceRow *
+ra_skip_cleared(RaFeatureSet *fs, RaReference *reference)
+{
+	List	   *versions = cleared_versions((RaRuleSet *) fs, reference);
+	const RaReferenceRow *row = NULL;
+	ListCell   *lc;
+
+	if (versions == NIL)
+		return reference->row;
+
+	/* with this limit, entries are omitted only after some that are not cleared */
+	foreach(lc, ra_reference_entries(fs, reference, RA_MAX_HITS + list_length(versions))->entries)
+	{
+		RaEntry    *entry = lfirst(lc);
+
+		entry->cleared = list_member(versions, makeString(entry->version));
+		if (!entry->cleared && row == NULL)
+			row = entry->row;
+	}
+	return row;
+}
+
+/* Return the versions of the entries that are cleared for the stored row, as String nodes */
+static List *
+cleared_versions(RaRuleSet *rs, RaReference *reference)
+{
+	Oid			index_relid = ra_extension_relid("clearance_name");
+	uint32		bit = 1U << (reference - rs->fs.references);
+	List	   *candidates = NIL;
+	List	   *entities = NIL;
+	List	   *versions = NIL;
+	char	   *name;
+	Relation	table;
+	Relation	index;
+	TupleTableSlot *slot;
+	IndexScanDesc scan;
+	ScanKeyData key;
+
+	if (!OidIsValid(index_relid))
+		return NIL;
+	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
+	{
+		if ((rule->hit_references & bit) != 0)
+			candidates = list_concat_unique_ptr(candidates, rule->hit_entities);
+	}
+	name = ra_reference_event_name(&rs->fs, reference);
+	table = table_open(ra_extension_relid("clearance"), AccessShareLock);
+	index = index_open(index_relid, AccessShareLock);
+	slot = table_slot_create(table, NULL);
+	scan = ra_index_beginscan(table, index, SnapshotSelf, 1, 0);
+	ScanKeyInit(&key, 1, BTEqualStrategyNumber, F_INT8EQ,
+				DirectFunctionCall2Coll(hashtextextended, DEFAULT_COLLATION_OID,
+										CStringGetTextDatum(name), Int64GetDatum(0)));
+	index_rescan(scan, &key, 1, NULL, 0);
+	while (index_getnext_slot(scan, ForwardScanDirection, slot))
+	{
+		slot_getallattrs(slot);
+		if (DatumGetInt32(slot->tts_values[Anum_stream_id - 1]) != rs->fs.stream_id ||
+			DatumGetBool(slot->tts_values[Anum_pending - 1]) ||
+			!has_text(slot, Anum_reference, reference->name) || !has_text(slot, Anum_name, name))
+			continue;
+		if (entities == NIL)
+			entities = entities_of(rs, candidates);
+		if (is_about(slot, entities))
+			versions = lappend(versions,
+							   makeString(TextDatumGetCString(slot->tts_values[Anum_version - 1])));
+	}
+	index_endscan(scan);
+	ExecDropSingleTupleTableSlot(slot);
+	index_close(index, AccessShareLock);
+	table_close(table, AccessShareLock);
+	return versions;
+}
+
+/* Is the clearance for everybody, or for one of these entities in any spelling? */
+static bool
+is_about(TupleTableSlot *clearance, List *entities)
+{
+	ListCell   *lc;
+
+	if (clearance->tts_isnull[Anum_entity - 1])
+		return true;
+	foreach(lc, entities)
+	{
+		const Entity *entity = lfirst(lc);
+
+		if (has_text(clearance, Anum_entity, entity->text) ||
+			(!clearance->tts_isnull[Anum_entity_hash - 1] &&
+			 DatumGetInt64(clearance->tts_values[Anum_entity_hash - 1]) == entity->hash))
+			return true;
+	}
+	return false;
+}
+
+/*
+ * risk_alert_internal._has_entry(stream_id, reference, list, entry, version) returns boolean.  An
+ * empty list stands for none.  The result is NULL if the table cannot be read.
+ */
+Datum
+ra_has_entry(PG_FUNCTION_ARGS)
+{
+	char	   *list = TextDatumGetCString(PG_GETARG_DATUM(2));
+	Checking	checking = {
+		PG_GETARG_INT32(0), TextDatumGetCString(PG_GETARG_DATUM(1)),
+		{*list != '\0' ? list : NULL, TextDatumGetCString(PG_GETARG_DATUM(3)),
+		TextDatumGetCString(PG_GETARG_DATUM(4))}
+	};
+
+	if (ra_attempt(GetUserId(), check_entry, &checking) != NULL)
+		PG_RETURN_NULL();
+	PG_RETURN_BOOL(checking.found);
+}
+
+/* The step of ra_has_entry() */
+static void
+check_entry(void *arg)
+{
+	Checking   *checking = arg;
+	RaRuleSet  *rs = ra_ruleset_get(checking->stream_id, RA_COMPLETE);
+
+	for (int r = 0; rs != NULL && r < rs->fs.nreferences; r++)
+	{
+		RaReference *reference = &rs->fs.references[r];
+
+		if (strcmp(reference->name, checking->reference) != 0)
+			continue;
+		if (reference->error != NULL)
+			elog(ERROR, "%s", reference->error);
+		checking->found = reference->name_calls != NIL &&
+			ra_reference_has_entry(&rs->fs, reference, &checking->entry);
+	}
+}

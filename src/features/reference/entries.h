@@ -1,0 +1,70 @@
+/*
+ * entries.h
+ *	  All listed entries that a reference by name matches for an event.
+ */
+#ifndef RA_REFERENCE_ENTRIES_H
+#define RA_REFERENCE_ENTRIES_H
+
+#include "postgres.h"
+
+#include "utils/jsonb.h"
+
+#include "features/reference/reference.h"
+
+/* A call in a match that scores a name of the event against one of the candidate row */
+typedef struct RaNameCall
+{
+	ExprState  *score;			/* the whole call */
+	ExprState  *event;
+	ExprState  *listed;
+	ExprState  *version;		/* NULL if the call has none */
+	bool		in_text;		/* it is name_score_in_text() */
+} RaNameCall;
+
+/* The rows of one entry that match */
+typedef struct RaEntry
+{
+	char	   *list;			/* these two may be NULL */
+	char	   *entry;
+	char	   *version;		/* digest of the whole entry, which identifies it as it is now */
+	const RaReferenceRow *row;	/* the first in the reference's order */
+	int64		nrows;
+	bool		cleared;		/* for the caller to set */
+
+	/* of the row with the best score */
+	double		score;
+	char	   *name;
+	char	   *explanation;
+	Jsonb	   *attributes;
+	char	   *content;		/* its part of what "version" is a digest of */
+} RaEntry;
+
+typedef struct RaEntries
+{
+	List	   *entries;		/* in the reference's order */
+	int64		omitted;		/* matching rows of further entries ... */
+	uint64		omitted_hash;	/* ... and a hash of their contents */
+} RaEntries;
+
+/* Set reference->name_calls from the compiled match, in the feature set's memory context */
+extern void ra_reference_find_names(RaFeatureSet *fs, RaReference *reference);
+
+/* Return the columns that the "list" and "entry" of an RaEntry come from */
+extern Bitmapset *ra_entry_columns(RaFeatureSet *fs, RaReference *reference);
+
+/* Return the event's name, or its names if the match has several.  The reference must have a row. */
+extern char *ra_reference_event_name(RaFeatureSet *fs, RaReference *reference);
+
+/*
+ * Return up to "limit" matching entries.  The reference must have a row.  Further calls return the
+ * same result, which is valid until the reference is looked up again.
+ */
+extern RaEntries *ra_reference_entries(RaFeatureSet *fs, RaReference *reference, int limit);
+
+/* Does the table have the entry in this version? */
+extern bool ra_reference_has_entry(RaFeatureSet *fs, RaReference *reference, const RaEntry *entry);
+
+/* Return 32 hexadecimal digits of the text's SHA-256 */
+extern char *ra_digest(const char *text);
+
+#endif							/* RA_REFERENCE_ENTRIES_H */
