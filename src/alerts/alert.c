@@ -25,8 +25,8 @@
  * any further rule counts, and the event keeps its earlier ones.
  *
  * An event with hits (hits.c) joins only an alert that has all of them, so an alert's hits never
- * change under the analyst's eyes.  If an event is scored again and has a hit that it has not had
- * before, it leaves its alert, and is treated like a new event.
+ * change while an analyst reads them.  If an event is scored again and has a hit that it has not
+ * had before, it leaves its alert, and is treated like a new event.
  *
  * The worker must not wait for an analyst who keeps an alert locked: such an alert is passed
  * over (SKIP LOCKED), and the event raises one of its own.

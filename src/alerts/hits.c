@@ -191,7 +191,9 @@ add_entries(Collecting *hits)
 	int			shown = 0;
 	ListCell   *lc;
 
-	if (ra_reference_current(fs, reference) == NULL)
+	/* a screen that has run out of time leaves further lookups to the worker */
+	if ((hits->score->partial && reference->row_serial != fs->row_serial) ||
+		ra_reference_current(fs, reference) == NULL)
 		return;
 	hits->entity = entity_of_hit(hits);
 	if (ra_reference_current(fs, reference) == NULL)	/* a computed entity may have read it */
@@ -236,7 +238,8 @@ entity_of_hit(const Collecting *hits)
 	RaColumns  *of_lead = unconstify(RaColumns *, rs->rules[hits->score->lead].entity);
 	List	   *entities;
 
-	if (!list_member_ptr(candidates, hits->rule->entity) && !list_member_ptr(candidates, rs->entity))
+	if (!list_member_ptr(candidates, hits->rule->entity) &&
+		!list_member_ptr(candidates, rs->entity))
 		candidates = list_member_ptr(candidates, of_lead) ? list_make1(of_lead) : NIL;
 	entities = entities_of(rs, candidates);
 	return entities != NIL ? *(Entity *) linitial(entities) : (Entity) {0};
@@ -279,8 +282,9 @@ add_entry(Collecting *hits, const RaEntry *entry)
 		labelled &= ra_may_read_column(relid, (AttrNumber) attno, hits->rule->hit_reader);
 	add_member(&json, "list", labelled ? entry->list : NULL);
 	add_member(&json, "entry", labelled ? entry->entry : NULL);
-	add_member(&json, "table", quote_qualified_identifier(get_namespace_name(get_rel_namespace(relid)),
-														  get_rel_name(relid)));
+	add_member(&json, "table",
+			   quote_qualified_identifier(get_namespace_name(get_rel_namespace(relid)),
+										  get_rel_name(relid)));
 	add_attributes(hits, entry->attributes, &json);
 	if (hits->withheld)
 		add_member(&json, "explanation", "the rule's owner may not read the names");

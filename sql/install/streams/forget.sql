@@ -273,7 +273,7 @@ BEGIN
     entities := risk_alert_internal._find_entities(who, alerts.touched);
     about := ARRAY(SELECT s.alert_id FROM risk_alert_internal._stored_entities(who) s
                     WHERE s.alert_id IS NOT NULL AND s.entity = ANY (entities.own))
-             || risk_alert_internal._alerts_with_hits(who.ids, keys, times);
+             || risk_alert_internal._alerts_with_hits(who, keys, times);
     anonymous := alerts.showing || about;
     kept := ARRAY(SELECT format('ambiguous entity %L', unnest(entities.ambiguous))) || ARRAY(
         SELECT DISTINCT format('event with the same key %s at another time, %s', e.event_key, e.event_time)

@@ -1,27 +1,39 @@
 -- For forget(): the names and entities in hits and clearances (see alerts/hits.sql).
 
+-- In an array, _search_keys() reads only the members that reasons have
+CREATE FUNCTION risk_alert_internal._hit_keys(event_key text, hits jsonb) RETURNS int[]
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    RETURN risk_alert_internal._search_keys(event_key, pg_catalog.jsonb_set('{}', '{hits}', hits));
+COMMENT ON FUNCTION risk_alert_internal._hit_keys(text, jsonb) IS 'internal: the keys by which forget() finds hits';
+
 CREATE INDEX alert_hit_search ON risk_alert.alert
-    USING gin (risk_alert_internal._search_keys(event_key, hits)) WITH (gin_pending_list_limit = 512) WHERE hits IS NOT NULL;
+    USING gin (risk_alert_internal._hit_keys(event_key, hits)) WITH (gin_pending_list_limit = 512) WHERE hits IS NOT NULL;
 COMMENT ON INDEX risk_alert.alert_hit_search IS 'finds the alerts whose hits may mention a value';
 CREATE INDEX refused_event_hit_search ON risk_alert.refused_event
-    USING gin (risk_alert_internal._search_keys(event_key, hits)) WITH (gin_pending_list_limit = 512) WHERE hits IS NOT NULL;
+    USING gin (risk_alert_internal._hit_keys(event_key, hits)) WITH (gin_pending_list_limit = 512) WHERE hits IS NOT NULL;
 COMMENT ON INDEX risk_alert.refused_event_hit_search IS 'finds the refused rows whose hits may mention a value';
 
--- An event leaves its alert when it gets a new hit, so table alert_event does not lead to all of them
-CREATE FUNCTION risk_alert_internal._alerts_with_hits(ids int[], keys text[], times timestamptz[]) RETURNS bigint[]
+-- Table alert_event does not lead to all of them: an event leaves its alert when it gets a new hit, and a row may have
+-- another name by now.
+CREATE FUNCTION risk_alert_internal._alerts_with_hits(who risk_alert_internal._subject, keys text[], times timestamptz[])
+    RETURNS bigint[]
     LANGUAGE sql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT ARRAY(
-        SELECT a.alert_id FROM risk_alert_internal._events_with(keys, ids) e, LATERAL (
-            SELECT a.alert_id, a.stream_id, a.event_key, a.event_time FROM risk_alert.alert a
-             WHERE risk_alert_internal._search_keys(a.event_key, a.hits) @> risk_alert_internal._word_keys(e.event_key)
-               AND a.hits IS NOT NULL OFFSET 0) a
-         WHERE e.pairs IS NOT NULL AND (a.stream_id, a.event_key, a.event_time) = (e.stream_id, e.event_key, e.event_time)
-           AND (e.event_key, e.event_time) IN (SELECT * FROM unnest(keys, times)))
+        SELECT DISTINCT a.alert_id
+          FROM unnest(who.queries || ARRAY(SELECT risk_alert_internal._word_keys(e.event_key)::text
+                                             FROM risk_alert_internal._events_with(keys, who.ids) e
+                                            WHERE e.pairs IS NOT NULL)) q,
+               LATERAL (SELECT a.alert_id, a.stream_id, a.event_key, a.event_time, a.hits FROM risk_alert.alert a
+                         WHERE risk_alert_internal._hit_keys(a.event_key, a.hits) @> q::int[] AND a.hits IS NOT NULL
+                        OFFSET 0) a
+         WHERE a.stream_id = ANY (who.ids)
+           AND ((a.event_key, a.event_time) IN (SELECT * FROM unnest(keys, times))
+                OR jsonb_path_query_array(a.hits, '$[*].name') ?| who.spellings))
 $$;
-COMMENT ON FUNCTION risk_alert_internal._alerts_with_hits(int[], text[], timestamptz[]) IS
-    'internal: the alerts with hits that some events have raised';
+COMMENT ON FUNCTION risk_alert_internal._alerts_with_hits(risk_alert_internal._subject, text[], timestamptz[]) IS
+    'internal: the alerts whose hits come from one of these events, or have the value as their name';
 
 CREATE FUNCTION risk_alert_internal._names_subject(stream_id int, name text, entity text, who risk_alert_internal._subject)
     RETURNS bool
@@ -80,7 +92,7 @@ BEGIN
         EXECUTE format('UPDATE risk_alert.%1$I t SET hits = risk_alert_internal._hits_without(t.hits, t.stream_id, $1)'
                        ' WHERE t.%2$I = ANY (ARRAY(SELECT f.id FROM unnest(($1).queries) q, LATERAL ('
                        '           SELECT %2$I FROM risk_alert.%1$I WHERE hits IS NOT NULL'
-                       '              AND risk_alert_internal._search_keys(event_key, hits) @> q::int[] OFFSET 0) f (id)))'
+                       '              AND risk_alert_internal._hit_keys(event_key, hits) @> q::int[] OFFSET 0) f (id)))'
                        '   AND t.hits <> risk_alert_internal._hits_without(t.hits, t.stream_id, $1)',
                        store.relation, store.id) USING who;
         GET DIAGNOSTICS counted = ROW_COUNT;

@@ -69,7 +69,7 @@ static AttrNumber choose_label(const RaReference *reference, Relation rel);
 static void describe_columns(const RaReference *reference, Relation rel, RaEntryReader *reader);
 static bool records_loading(Relation rel, AttrNumber attno);
 static AttrNumber readable_column(const RaReference *reference, const char *name);
-static char *column_sql(const RaReference *reference, AttrNumber attno);
+static char *value_sql(const RaReference *reference, AttrNumber attno);
 static bool take_match(TupleTableSlot *slot, void *arg);
 static bool take_name(Reading *reading, const RaReferenceRow *row, RaEntry *entry);
 static void read_versions(Reading *reading, RaReferenceReceiver receive);
@@ -150,9 +150,9 @@ get_reader(RaFeatureSet *fs, RaReference *reference)
 	if (!reader->grouped)
 		label = choose_label(reference, rel);
 	reader->columns = bms_del_member(bms_add_member(bms_make_singleton(label), list), 0);
-	reader->list = column_sql(reference, list);
-	reader->entry = column_sql(reference, label);
-	reader->delisted_at = column_sql(reference, readable_column(reference, "delisted_at"));
+	reader->list = value_sql(reference, list);
+	reader->entry = value_sql(reference, label);
+	reader->delisted_at = value_sql(reference, readable_column(reference, "delisted_at"));
 	reader->labels = psprintf("NULLIF(format('%%s', %s), ''), NULLIF(format('%%s', %s), '')",
 							  list != 0 ? reader->list : "NULL", reader->entry);
 	describe_columns(reference, rel, reader);
@@ -202,10 +202,7 @@ describe_columns(const RaReference *reference, Relation rel, RaEntryReader *read
 		if (n++ > 0)
 			appendStringInfoString(object, n % MEMBERS_PER_CALL == 1 ?
 								   ") || jsonb_build_object(" : ", ");
-
-		/* a user's type may have a cast to json, which must not run with the owner's privileges */
-		appendStringInfo(object, getBaseType(att->atttypid) < FirstNormalObjectId ? "%s, %s" :
-						 "%s, NULLIF(format('%%s', %s), '')", key, column_sql(reference, attno));
+		appendStringInfo(object, "%s, %s", key, value_sql(reference, attno));
 		if (!bms_is_member(attno, reader->columns) && records_loading(rel, attno))
 			appendStringInfo(ignored, " - %s", key);
 	}
@@ -233,12 +230,21 @@ readable_column(const RaReference *reference, const char *name)
 	return attno > 0 && ra_may_read_column(reference->relid, attno, reference->owner) ? attno : 0;
 }
 
-/* Return a column as the reference's queries write it, or NULL for number 0 */
+/*
+ * Return SQL for a column's value, or NULL for number 0.  A value of a user's type becomes text,
+ * because the type's casts and operators must not run with the privileges of the reference's owner.
+ */
 static char *
-column_sql(const RaReference *reference, AttrNumber attno)
+value_sql(const RaReference *reference, AttrNumber attno)
 {
-	return attno == 0 ? NULL :
-		quote_qualified_identifier(reference->name, get_attname(reference->relid, attno, false));
+	char	   *column;
+
+	if (attno == 0)
+		return NULL;
+	column = quote_qualified_identifier(reference->name,
+										get_attname(reference->relid, attno, false));
+	return getBaseType(get_atttype(reference->relid, attno)) < FirstNormalObjectId ? column :
+		psprintf("NULLIF(format('%%s', %s), '')", column);
 }
 
 char *

@@ -52,7 +52,7 @@ extern void ra_reference_find_names(RaFeatureSet *fs, RaReference *reference);
 /* Return the columns that the "list" and "entry" of an RaEntry come from */
 extern Bitmapset *ra_entry_columns(RaFeatureSet *fs, RaReference *reference);
 
-/* Return the event's name, or its names if the match has several.  The reference must have a row. */
+/* Return the event's name, or all that the match compares.  The reference must have a row. */
 extern char *ra_reference_event_name(RaFeatureSet *fs, RaReference *reference);
 
 /*

@@ -549,7 +549,11 @@ ra_load_hits(RaRuleSet *rs, RaRule *rule, uint32 references, Oid reader)
 		ListCell   *lc;
 
 		foreach(lc, calls)
-			readable &= may_read(&rs->fs, (Node *) ((RaNameCall *) lfirst(lc))->score->expr, reader);
+		{
+			const RaNameCall *call = lfirst(lc);
+
+			readable &= may_read(&rs->fs, (Node *) call->score->expr, reader);
+		}
 		rule->hit_references |= (uint32) (calls != NIL) << r;
 		rule->readable_hits |= (uint32) readable << r;
 	}

@@ -252,6 +252,12 @@ query(q{SELECT add_screen('common', on_deny => 'skip')});
 pay('common', 2, 'Ivan Petrov');
 is(query(sprintf $counts, 'refused_id > 0'), '12|49', 'a refused row has as many as fit');
 
+query(q{CREATE TABLE odd (entry json, name text); INSERT INTO odd VALUES ('1', 'Ivan Petrov')});
+stream('unread', list => 'odd');
+pay('unread', 1, 'Ivan Petrov', 'Ivan Petrov');
+is(query(q{SELECT count(DISTINCT alert_id), min(explanation) FROM hits WHERE stream = 'unread'}),
+	'2|the matching entries could not be read (SQLSTATE 42883)', 'if the entries cannot be read, each event has its own alert');
+
 # ---- deleting, dumps and erasure ----
 
 query(q{DELETE FROM risk_alert.alert WHERE stream = 'held'});
@@ -272,7 +278,11 @@ query(q{SELECT forget('renamed', 'id', '9')});
 is(query(sprintf($stored, 'renamed', 'Ivan Petrov|,9,customer') . ';' . q{SELECT count(*) FROM hits WHERE stream = 'renamed'})
 	  . states('renamed'), "0\n2", 'forget() erases hits, also of alerts that the event has left, and their clearances');
 query(q{SELECT forget('renamed', 'payee', 'Timur Weldanow')});
-is(query(sprintf $stored, 'renamed', 'Weldanow'), 0, '... and a name that no row has any more');
+is(query(sprintf $stored, 'renamed', '[Ww]eldanow'), 0, '... and a name that no row has any more');
+pay('renamed', 3, 'Mr Timur Weldanow');
+query(q{SELECT forget('renamed', 'payee', 'Timur Weldanow')});
+is(query('SELECT name, entry, explanation FROM hits WHERE alert_id = ' . latest('renamed')), '|1|(forgotten)',
+	'... but keeps the entry where the name is only mentioned');
 like(query(q{SELECT * FROM forget('wires', 'customer', '7')}), qr/^clearances\|2$/m, '... and the clearances of refused rows');
 is(query(sprintf $stored, 'wires', 'Petrov'), 0, '... and those rows');
 
