@@ -53,3 +53,13 @@ SELECT risk_alert.snooze($1, now() + $2::interval, $3);
 -- route: write unsnooze(snooze_id, alert_id)
 SELECT risk_alert.unsnooze(snooze_id) FROM risk_alert.snoozes
 WHERE snooze_id = $1 AND alert_id IS NOT DISTINCT FROM $2;
+
+-- route: write clear_hit(alert_id, reason, hit, any_entity)
+SELECT state FROM risk_alert.clear_hits(alert_id => $1, reason => $2, hit => $3, any_entity => $4);
+
+-- Each node numbers its clearances too, so this node's copy is found by what it covers.
+-- route: write withdraw_clearance(clearance, reason)
+SELECT risk_alert.withdraw_clearance(c.clearance_id, $2)
+FROM risk_alert.clearances c, jsonb_populate_record(NULL::risk_alert.clearances, $1) shown
+WHERE c.withdrawn_at IS NULL AND c.name = shown.name AND (c.stream, c.reference, c.entity, c.list, c.entry)
+      IS NOT DISTINCT FROM (shown.stream, shown.reference, shown.entity, shown.list, shown.entry);

@@ -146,6 +146,51 @@ await run({
     ]),
   ),
 
+  'hits: both names are side by side with the facts of the entry, as text, in both widths and themes': async () => {
+    sql(`CREATE TABLE wires (id serial PRIMARY KEY, customer int, payee text, at timestamptz DEFAULT now());
+         GRANT SELECT ON wires, risk_alert.sanctioned_names TO ann;
+         INSERT INTO risk_alert.sanctioned_names (list, entry, name, kind, birth_dates, countries, programmes)
+         VALUES ('ofac', '101', 'VELDANOV, Timur', 'person', '{1961-03-04,1962}', '{RU,KZ}', '{CYBER2}'),
+                ('un', 'QDi.7', 'Timur Ilyich Veldanov', 'person', '{}', '{UZ}', ARRAY[${TEXT}]);
+         SELECT risk_alert.watch('wires', event_time => 'at', entity => 'customer');
+         SELECT risk_alert.create_reference('wires', 'hit', table_name => 'risk_alert.sanctioned_names',
+                  match => 'name_score(event.payee, hit.name) >= 0.7');
+         SELECT risk_alert.create_rule('wires', 'sanctioned', 'hit.name IS NOT NULL', decision => 'review');
+         INSERT INTO wires (customer, payee) VALUES (7, 'Timur Weldanow');
+         SELECT risk_alert.drain('3 minutes')`);
+    await checkScreen(`/alerts/${sql('SELECT max(alert_id) FROM risk_alert.hits')}`);
+
+    const [own, listed] = await panel(ann, 'Hits').locator('.pair > div').all();
+
+    assert.match((await own?.innerText()) ?? '', /Timur Weldanow/);
+    assert.match((await listed?.innerText()) ?? '', /VELDANOV, Timur.*1961-03-04, 1962.*RU, KZ.*CYBER2/s);
+    assert.equal((await own?.boundingBox())?.y, (await listed?.boundingBox())?.y);
+  },
+
+  'an analyst clears one hit with a reason, another approves, and the first withdraws that': async () => {
+    const recorded = 'SELECT entry, entity, state, reason, cleared_by, withdrawn_for FROM risk_alert.clearances';
+
+    await button(panel(ann, 'Hits'), 'Clear').first().click();
+    await checkAccessibility(ann);
+    await submitDialog(ann, 'Clear', { Reason: 'born in 1999' });
+    await panel(ann, 'Hits').getByText('born in 1999').waitFor();
+    assert.equal(sql(recorded), '101|customer=7|pending|born in 1999|ann|');
+    assert.ok(await isDenied(ann, 'Approve'));
+
+    const bob = await logIn('bob', new URL(ann.url()).pathname);
+
+    await button(bob, 'Approve').click();
+    await submitDialog(bob, 'Approve', { Reason: 'seen the passport' });
+    await bob.context().close();
+    await panel(ann, 'Hits').getByText('Cleared', { exact: true }).waitFor();
+    assert.equal(sql(recorded), '101|customer=7|active|born in 1999|ann|');
+    await button(ann, 'Withdraw').click();
+    await submitDialog(ann, 'Withdraw', { Reason: 'a forged passport' });
+    assert.equal(sql(recorded), '101|customer=7|withdrawn|born in 1999|ann|a forged passport');
+    sql("DELETE FROM risk_alert.alert WHERE stream = 'wires'; SELECT risk_alert.unwatch('wires')");
+    await ann.setViewportSize({ width: 1440, height: 900 });
+  },
+
   'an analyst uploads a granted list, and removes a value': async () => {
     await ann.goto('/lists?list=blocked');
     await button(ann, 'Upload a file').click();

@@ -31,6 +31,7 @@ my %sample = (
 
 # Arguments for single routes
 my %special = (
+	clear_hit => { any_entity => 'false' },
 	create_list => { list => 'trusted' },
 	create_rule => {
 		rule => 'new_rule', entity => 'card_id', severity => 'low', status => 'shadow', rollout => 100, priority => 0 },
@@ -39,10 +40,11 @@ my %special = (
 	reject => { proposal_id => 2 },
 	reopen => { alert_id => 1 },
 	resolve => { alert_id => 1 },
-	retry_deliveries => { destination => 'hook' });
+	retry_deliveries => { destination => 'hook' },
+	withdraw_clearance => { clearance => { name => 'Ann' } });
 
 # Routes that fail for all roles here, because they need more than one server and its data
-my %refused = (publish_rules => '55000', retry_deliveries => '42704');
+my %refused = (clear_hit => '42704', publish_rules => '55000', retry_deliveries => '42704');
 
 my $node = console_node('main', extension => 0);
 

@@ -79,6 +79,28 @@ export interface Change {
   new_score: Num | null;
 }
 
+export type Clearance = {
+  state: 'active' | 'pending' | 'ended';
+  entity: string | null;
+  reason: string;
+  cleared_by: string;
+  cleared_at: string;
+  approved_by: string | null;
+};
+
+export interface Hit {
+  hit: Num;
+  entity: string | null;
+  name: string | null;
+  list: string | null;
+  entry: string | null;
+  listed_name: string | null;
+  score: Num | null;
+  explanation: string | null;
+  attributes: Record<string, Json> | null;
+  clearance: Clearance | null;
+}
+
 export interface Alert extends Omit<QueueRow, 'cursor'> {
   event_key: string | null;
   rule_set_version: Num | null;
@@ -88,6 +110,7 @@ export interface Alert extends Omit<QueueRow, 'cursor'> {
   features: Record<string, Json> | null;
   resolved_by: string | null;
   resolved_at: string | null;
+  hits?: Hit[];
   history: Change[] | null;
   snoozes: Snooze[] | null;
   event_list: { event_key: string; event_time: string; score: Num; rules: string[]; amount: Num | null }[] | null;
@@ -328,6 +351,8 @@ export interface Rows {
   add_note: unknown;
   snooze: unknown;
   unsnooze: unknown;
+  clear_hit: Pick<Clearance, 'state'>;
+  withdraw_clearance: unknown;
 
   entity_events: EntityEvent;
   entity_alerts: AlertSummary;

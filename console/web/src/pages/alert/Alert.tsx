@@ -13,6 +13,7 @@ import { Table } from '../../ui/Table';
 import { AlertState, Due, Severity, Time } from '../../ui/values';
 import { Actions } from './Actions';
 import { History } from './History';
+import { Hits } from './Hits';
 import type { Resolution } from './resolve';
 import { shownEvent, type Subject, subjectsOf } from './subjects';
 import { AlertTable, Snoozes, Timeline } from './Timeline';
@@ -237,6 +238,7 @@ function Details({ alert, source, hasSelection, onResolved, onUndone }: { alert:
       </header>
       <div className="body">
         <Snoozes snoozes={alert.snoozes ?? []} shown={alert.entity} />
+        {alert.hits && alert.hits.length > 0 && <Hits alert={alert} hits={alert.hits} source={source} />}
         <div className="columns">
           <div className="stack">
             <Why alert={alert} />

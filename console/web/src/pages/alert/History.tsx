@@ -16,6 +16,8 @@ function describe({ action, assignee, outcome, old_score, new_score, changed_by 
   if (action === 'assigned') return assignee === changed_by ? 'took it' : `assigned it to ${assignee}`;
   if (action === 'resolved' && !changed_by) return 'Resolved by itself';
   if (action === 'resolved' && outcome) return `resolved it as ${OUTCOMES[outcome].toLowerCase()}`;
+  if (action === 'cleared') return 'cleared a hit';
+  if (action === 'uncleared') return 'withdrew a clearance';
   return action === 'noted' ? 'noted' : `${action} it`;
 }
 
