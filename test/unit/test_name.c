@@ -102,7 +102,7 @@ the_index_finds_what_a_scan_finds(void **state)
 			if (i % FAMILY == 0)
 				make_name(texts[i]);
 			else
-				strcpy(texts[i], texts[i - i % FAMILY]);
+				memmove(texts[i], texts[i - i % FAMILY], sizeof(texts[i]));
 			for (int changes = i % FAMILY == 0 ? 0 : 1 + rand() % 3; changes > 0; changes--)
 				change_name(texts[i]);
 		}

@@ -44,13 +44,16 @@
 #define LONE_LETTERS	7
 #define LONE_EDITED_IN_TEXT 12
 
+/* In free text, some word of a name must begin with so many right letters */
+#define ANCHOR_LETTERS	3
+
 /* Free text has many words that resemble a name: it is allowed an edit for so many more letters */
 #define TEXT_LETTERS_PER_EDIT 5.0
 
 static int	compare_names(const RaName *a, const RaName *b);
 static double score_names(RaNameMatch *match, bool same);
 static double score_text(const RaName *text, RaNameMatch *match);
-static uint64_t with_repetitions(const RaName *text, uint64_t words);
+static uint64_t find_anchors(const RaName *text, const RaName *name);
 static void try_passage(int side, int first, int last, double *best, RaNameMatch *match);
 static double score_whole(const RaPairing *pairing);
 static double score_passage(const RaPairing *pairing, int side);
@@ -150,17 +153,16 @@ score_text(const RaName *text, RaNameMatch *match)
 	match->unpaired[0] = match->unpaired[1] = 0;
 	for (; text != NULL && best < 1; text = text->next)
 	{
-		uint64_t	all[2] = {ra_all_words(text), ra_all_words(name)};
+		uint64_t	anchors = find_anchors(text, name);
 		RaNameMatch trial;
 		double		before = best;
-		uint64_t	seen;
 
 		trial.names[0] = text;
 		trial.names[1] = name;
-		seen = with_repetitions(text, ra_pair_words(&trial, all, false).firm[0]);
 
-		/* a passage begins with a word that matches, or shortly before */
-		for (uint64_t starts = seen | seen >> 1 | seen >> 2; starts != 0; starts &= starts - 1)
+		/* a passage begins with an anchor, or shortly before */
+		for (uint64_t starts = anchors | anchors >> 1 | anchors >> 2; starts != 0;
+			 starts &= starts - 1)
 		{
 			int			first = ra_first_word(starts);
 			int			end = first + name->nwords + SPARE_WORDS_IN_TEXT;
@@ -173,21 +175,38 @@ score_text(const RaName *text, RaNameMatch *match)
 	return best;
 }
 
-/* Add to a set of words those that equal one of them */
-static uint64_t
-with_repetitions(const RaName *text, uint64_t words)
+/* Do two words share their first ANCHOR_LETTERS, or is one the beginning of the other? */
+static inline bool
+begin_alike(const RaLetter *a, int alength, const RaLetter *b, int blength)
 {
-	for (uint64_t rest = words; rest != 0; rest &= rest - 1)
+	for (int i = 0; i < ANCHOR_LETTERS && i < alength && i < blength; i++)
+		if (a[i] != b[i])
+			return false;
+	return true;
+}
+
+/* Return the words of a text that begin like an ordinary word of a name, as written or as keys */
+static uint64_t
+find_anchors(const RaName *text, const RaName *name)
+{
+	uint64_t	anchors = 0;
+
+	for (uint64_t rest = ra_ordinary_words(name); rest != 0; rest &= rest - 1)
 	{
-		const RaWord *word = &text->words[ra_first_word(rest)];
+		const RaWord *b = &name->words[ra_first_word(rest)];
 
 		for (int i = 0; i < text->nwords; i++)
-			words |= ra_word_set(i, text->words[i].length == word->length &&
-								 memcmp(text->letters + text->words[i].start,
-										text->letters + word->start,
-										word->length * sizeof(RaLetter)) == 0);
+		{
+			const RaWord *a = &text->words[i];
+
+			if (begin_alike(text->letters + a->start, a->length,
+							name->letters + b->start, b->length) ||
+				begin_alike(text->keys + a->start, a->key_length,
+							name->keys + b->start, b->key_length))
+				anchors |= ra_word_set(i, 1);
+		}
 	}
-	return words;
+	return anchors;
 }
 
 /* Score some words of one side against the other name, and keep the result if it is the best */

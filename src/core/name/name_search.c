@@ -388,7 +388,7 @@ place_cursors(RaNameIndex *index)
 		Cursor	   *cursor = &cursors[i];
 		uint32_t	stored = cursor->hash & mask;
 
-		for (int line = 0; line < 3 && i + AHEAD < n; line++)
+		for (uintptr_t line = 0; line < 3 && i + AHEAD < n; line++)
 			__builtin_prefetch((const void *) ((uintptr_t) cursor[AHEAD].next + 64 * line));
 		cursor->next = find_posting(cursor->next, cursor->end, stored);
 		cursor->end = cursor->next < cursor->end && stored_hash(*cursor->next) == stored ?
