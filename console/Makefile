@@ -20,14 +20,14 @@ $(error PAGES must be yes, built or no, not "$(PAGES)")
 endif
 
 version := $(shell sed -n "s/^default_version = '\(.*\)'/\1/p" ../risk_alert.control)
-sources := $(sort $(wildcard *.c api/*.c serve/*.c deliver/*.c follow/*.c))
+sources := $(sort $(wildcard *.c api/*.c serve/*.c deliver/*.c follow/*.c sanctions/*.c))
 objects := $(sources:%.c=$(BUILD)/%.o) $(BUILD)/embedded.o
 
 override CPPFLAGS += -I. -isystem $(shell $(PG_CONFIG) --includedir) -D_GNU_SOURCE -DRA_CONSOLE_VERSION='"$(version)"'
 override CFLAGS += -std=gnu17 -pthread -Wall -Wextra -Wno-unused-parameter -Wno-missing-field-initializers \
 	-Wmissing-prototypes -Wformat-security $(WERROR)
 override LDFLAGS += -Wl,-z,relro,-z,now
-override LDLIBS += -L$(shell $(PG_CONFIG) --libdir) -lpq -lmicrohttpd -lcurl -lcrypto
+override LDLIBS += -L$(shell $(PG_CONFIG) --libdir) -lpq -lmicrohttpd -lcurl -lcrypto -lz
 
 $(PROGRAM): $(objects)
 	$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $^ $(LDLIBS)

@@ -10,5 +10,6 @@ extern int	serve_main(int argc, char **argv);
 extern int	api_main(int argc, char **argv);
 extern int	deliver_main(int argc, char **argv);
 extern int	follow_main(int argc, char **argv);
+extern int	sanctions_main(int argc, char **argv);
 
 #endif							/* RA_CONSOLE_COMMANDS_H */

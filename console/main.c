@@ -15,6 +15,7 @@ static const char usage[] =
 	"  risk-alert-console api [OPTION]...      serve the HTTP API to applications\n"
 	"  risk-alert-console deliver [OPTION]...  send alerts to webhooks, Slack and e-mail\n"
 	"  risk-alert-console follow [OPTION]...   watch tables of a database without risk_alert\n"
+	"  risk-alert-console sanctions ARGUMENTS  load a sanctions list\n"
 	"  risk-alert-console --version\n"
 	"\n"
 	"Each command lists its options with --help.\n";
@@ -32,6 +33,8 @@ main(int argc, char **argv)
 		return deliver_main(argc - 1, argv + 1);
 	if (strcmp(command, "follow") == 0)
 		return follow_main(argc - 1, argv + 1);
+	if (strcmp(command, "sanctions") == 0)
+		return sanctions_main(argc - 1, argv + 1);
 	if (strcmp(command, "--version") == 0 || strcmp(command, "-V") == 0)
 	{
 		puts("risk-alert-console " RA_CONSOLE_VERSION);

@@ -9,7 +9,9 @@
 #endif
 
 #include "mb/pg_wchar.h"
+#include "miscadmin.h"
 #include "utils/guc.h"
+#include "utils/memutils.h"
 
 #include "compat.h"
 #include "process.h"
@@ -109,4 +111,23 @@ ra_describe_process(const char *name, const char *function, Oid dboid)
 	strlcpy(worker.bgw_type, name, BGW_MAXLEN);
 	strlcpy(worker.bgw_function_name, function, BGW_MAXLEN);
 	return worker;
+}
+
+bool
+ra_start_once(const char *name, const char *function, BackgroundWorkerHandle **handle)
+{
+	BackgroundWorker worker = ra_describe_process(name, function, MyDatabaseId);
+	MemoryContext caller;
+	pid_t		pid;
+	bool		started;
+
+	if (*handle != NULL && GetBackgroundWorkerPid(*handle, &pid) != BGWH_STOPPED)
+		return true;
+	if (*handle != NULL)
+		pfree(*handle);
+	*handle = NULL;
+	caller = MemoryContextSwitchTo(TopMemoryContext);
+	started = RegisterDynamicBackgroundWorker(&worker, handle);
+	MemoryContextSwitchTo(caller);
+	return started;
 }

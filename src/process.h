@@ -14,6 +14,12 @@
 /* Describe a process that connects to this database, and is not restarted when it ends */
 extern BackgroundWorker ra_describe_process(const char *name, const char *function, Oid dboid);
 
+/*
+ * Start such a process for this database, unless the one of *handle is still running.  Returns
+ * false if the server has no room for it.
+ */
+extern bool ra_start_once(const char *name, const char *function, BackgroundWorkerHandle **handle);
+
 /* Apply the fixed settings of these processes.  Call after connecting to the database. */
 extern void ra_process_settings(const char *application_name);
 

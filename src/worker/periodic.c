@@ -18,6 +18,7 @@
 
 #include "guc.h"
 #include "rules/load/ruleset.h"
+#include "worker/customers.h"
 #include "worker/publications.h"
 #include "worker/stats/statistics.h"
 #include "worker/subscriptions.h"
@@ -38,6 +39,9 @@
 
 /* Between two checks of their publications, if wal_receiver_timeout is off */
 #define PUBLICATIONS_MS 30000
+
+/* Between two looks for customers to compare with the sanctions lists */
+#define CUSTOMERS_MS 3000
 
 static bool is_due(TimestampTz *next, int pause);
 static bool run_job(const char *sql, void (*then) (void));
@@ -98,6 +102,15 @@ ra_feeds_tick(void)
 	/* as often as an idle subscription pings its source */
 	if (is_due(&next_check, wal_receiver_timeout > 0 ? wal_receiver_timeout / 2 : PUBLICATIONS_MS))
 		ra_publications_start();
+}
+
+void
+ra_customers_tick(void)
+{
+	static TimestampTz next = 0;
+
+	if (is_due(&next, CUSTOMERS_MS))
+		(void) run_job("SELECT risk_alert_internal._next_comparison(false)", ra_customers_start);
 }
 
 /*

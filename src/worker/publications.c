@@ -47,22 +47,12 @@ void
 ra_publications_start(void)
 {
 	static BackgroundWorkerHandle *handle = NULL;
-	BackgroundWorker worker = ra_describe_process(NAME, "ra_publications_main", MyDatabaseId);
-	MemoryContext caller;
-	pid_t		pid;
 
-	if (handle != NULL && GetBackgroundWorkerPid(handle, &pid) != BGWH_STOPPED)
-		return;
-	if (handle != NULL)
-		pfree(handle);
-	handle = NULL;
-	caller = MemoryContextSwitchTo(TopMemoryContext);
-	if (!RegisterDynamicBackgroundWorker(&worker, &handle))
+	if (!ra_start_once(NAME, "ra_publications_main", &handle))
 		ereport(WARNING,
 				(errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
 				 errmsg("no process is free to check the publications of subscriptions"),
 				 errhint("Raise max_worker_processes, and restart the server.")));
-	MemoryContextSwitchTo(caller);
 }
 
 void

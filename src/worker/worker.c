@@ -629,6 +629,7 @@ look_after_duties(void)
 	static const RaWorkerDuties alarms = {.tick = ra_alarm_tick};
 	static const RaWorkerDuties pruning = {.tick = ra_prune_tick};
 	static const RaWorkerDuties feeds = {.tick = ra_feeds_tick};
+	static const RaWorkerDuties customers = {.tick = ra_customers_tick};
 	static const RaWorkerDuties protection = {.tick = ra_protection_tick};
 	bool		hold = false;
 
@@ -638,6 +639,7 @@ look_after_duties(void)
 		hold = look_after(&alarms) || hold;
 		hold = look_after(&pruning) || hold;
 		hold = look_after(&feeds) || hold;
+		hold = look_after(&customers) || hold;
 		hold = look_after(&protection) || hold;
 	}
 	for (const RaWorkerDuties *duties = ra_worker_duties; duties != NULL; duties = duties->next)

@@ -41,6 +41,9 @@ extern void ra_prune_tick(void);
 /* Between batches: observe the subscriptions, and void expired reservations */
 extern void ra_feeds_tick(void);
 
+/* Between batches: have customers compared with the sanctions lists, if that is due */
+extern void ra_customers_tick(void);
+
 /* The worker has nothing to do: may it check a window? */
 extern void ra_window_check(void);
 

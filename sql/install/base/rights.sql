@@ -44,6 +44,13 @@ DECLARE
 
     -- sanctions lists
     ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'sanctioned_names'],
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_monitor', 'sanctions_lists'],
+    ['risk_alert_admin',
+     'add_sanctions_file() load_sanctions() _load_sanctions() alter_sanctions() drop_sanctions() compare_customers()
+      _scorable_name() create_sanctions_rules() _create_sanctions_rules() _add_sanctions_rule() _event_operand()
+      _expression_tokens()'],
+    ['PUBLIC', 'birth_date_agrees() country_agrees() country_code() identifier_key() rescan_on_load()'],
+    ['pg_database_owner', 'sanctioned_names sanctions_list sanctions_comparison'],
 
     -- rule packs
     ['risk_alert_admin', 'install_pack() _install_pack() _add_pack() _daily_volume() _alert_volume()'],
@@ -144,7 +151,7 @@ DECLARE
     ['risk_alert_admin', 'create_api_key() revoke_api_key() _create_api_key() _revoke_api_key() api_keys'],
     ['risk_alert_api', 'begin_api_request() end_api_request()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_scorer', 'check_events() stream_fields'],
-    ['pg_database_owner', 'api_key sanctioned_names'],
+    ['pg_database_owner', 'api_key'],
 
     -- statistics
     ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_monitor',

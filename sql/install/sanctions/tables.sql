@@ -45,3 +45,69 @@ BEGIN
     ALTER TABLE risk_alert.sanctioned_names ENABLE ALWAYS TRIGGER risk_alert_reference;
 END
 $$;
+
+CREATE INDEX sanctioned_names_identifiers ON risk_alert.sanctioned_names USING gin (identifier_keys) WITH (fastupdate = off);
+COMMENT ON INDEX risk_alert.sanctioned_names_identifiers IS 'finds the entries that have an identifier';
+
+CREATE TABLE risk_alert.sanctions_list (
+    list        text PRIMARY KEY,
+    entries     bigint NOT NULL,
+    names       bigint NOT NULL,
+    edition     bigint NOT NULL,
+    published_at timestamptz,
+    changed_at  timestamptz NOT NULL,
+    loaded_at   timestamptz NOT NULL,
+    loaded_by   name NOT NULL,
+    last_entries text[] NOT NULL,
+    stale_after interval NOT NULL DEFAULT '4 days',
+    unchanged_after interval NOT NULL DEFAULT '90 days'
+);
+COMMENT ON TABLE risk_alert.sanctions_list IS 'the latest load of each list, see view sanctions_lists; loads lock it';
+SELECT pg_catalog.pg_extension_config_dump('risk_alert.sanctions_list', '');
+
+CREATE VIEW risk_alert.sanctions_lists AS
+    SELECT l.list, l.entries, l.names, l.published_at, l.changed_at, l.loaded_at, l.loaded_by, l.stale_after, l.unchanged_after
+      FROM risk_alert.sanctions_list l WHERE l.entries > 0;
+COMMENT ON VIEW risk_alert.sanctions_lists IS 'the sanctions lists that are loaded into table sanctioned_names';
+COMMENT ON COLUMN risk_alert.sanctions_lists.list IS 'ofac, un, eu or opensanctions';
+COMMENT ON COLUMN risk_alert.sanctions_lists.entries IS 'number of listed parties';
+COMMENT ON COLUMN risk_alert.sanctions_lists.names IS 'number of their names, including weak aliases';
+COMMENT ON COLUMN risk_alert.sanctions_lists.published_at IS 'when the publisher generated the file; NULL if the file does not say';
+COMMENT ON COLUMN risk_alert.sanctions_lists.changed_at IS 'time of the latest load that changed something';
+COMMENT ON COLUMN risk_alert.sanctions_lists.loaded_at IS 'time of the latest load';
+COMMENT ON COLUMN risk_alert.sanctions_lists.loaded_by IS 'role that made it';
+COMMENT ON COLUMN risk_alert.sanctions_lists.stale_after IS 'the list is stale if it was not loaded for this long; 0: never';
+COMMENT ON COLUMN risk_alert.sanctions_lists.unchanged_after IS
+    'the list is also stale if changed_at or published_at is this long ago; 0: never';
+
+-- See customers.sql
+CREATE TABLE risk_alert.sanctions_comparison (
+    stream_id   int,
+    reference   name,
+    definition  text,
+    edition     bigint,
+    failure     text,
+    tried_at    timestamptz NOT NULL,
+    PRIMARY KEY (stream_id, reference)
+);
+COMMENT ON TABLE risk_alert.sanctions_comparison IS 'how far stored customers have been compared with the sanctions lists';
+COMMENT ON COLUMN risk_alert.sanctions_comparison.stream_id IS 'stream of the customers';
+COMMENT ON COLUMN risk_alert.sanctions_comparison.reference IS 'its reference to sanctioned_names';
+COMMENT ON COLUMN risk_alert.sanctions_comparison.definition IS 'digest of the reference and its rules at the latest comparison';
+COMMENT ON COLUMN risk_alert.sanctions_comparison.edition IS 'the latest edition that it covered';
+COMMENT ON COLUMN risk_alert.sanctions_comparison.failure IS 'SQLSTATE if the latest attempt failed or left out a name';
+COMMENT ON COLUMN risk_alert.sanctions_comparison.tried_at IS 'when that attempt ended';
+SELECT pg_catalog.pg_extension_config_dump('risk_alert.sanctions_comparison', '');
+
+CREATE TYPE risk_alert_internal._listed_entry AS (
+    entry       text,
+    kind        text,
+    names       text[],     -- the main name first
+    weak_names  text[],
+    birth_dates text[],
+    countries   text[],     -- codes or names
+    programmes  text[],
+    identifiers text[]      -- "type: value"
+);
+COMMENT ON TYPE risk_alert_internal._listed_entry IS
+    'internal: an entry as it is read from a file; the arrays may have NULLs, empty texts and duplicates';

@@ -1,0 +1,89 @@
+-- Checks of view protection: are the lists of names there and fresh, and do their hits count?
+
+-- _row_problems() reports a table that has had rows before.
+CREATE FUNCTION risk_alert_internal._sanctions_problems() RETURNS SETOF risk_alert_internal._problem
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    r risk_alert.reference;
+    stream text;
+    is_ours bool;
+    has_rows bool;
+    missing text;
+BEGIN
+    FOR r IN
+        SELECT * FROM risk_alert.reference t
+         WHERE CASE WHEN (t.relation = 'risk_alert.sanctioned_names'::regclass OR strpos(t.match, 'risk_alert.name_score') > 0)
+                         AND risk_alert_internal._table_exists(t.relation) THEN risk_alert_internal._reference_matters(t) END
+         ORDER BY t.reference_id
+    LOOP
+        stream := (SELECT s.name FROM risk_alert.stream s WHERE s.stream_id = r.stream_id);
+        is_ours := r.relation = 'risk_alert.sanctioned_names'::regclass;
+        IF is_ours THEN
+            has_rows := EXISTS (SELECT FROM risk_alert.sanctions_lists);
+            missing := (SELECT min(w) FROM unnest('{ofac,un,eu,opensanctions}'::text[]) w
+                         WHERE strpos(r.match, '.list ') > 0 AND strpos(r.match, quote_literal(w)) > 0 AND r.match !~ '[.]list <>'
+                           AND w NOT IN (SELECT l.list FROM risk_alert.sanctions_lists l));
+        ELSE
+            has_rows := CASE WHEN risk_alert_internal._citus_kind(r.relation) IS NOT NULL
+                                  OR r.relation = (SELECT s.relation FROM risk_alert.stream s WHERE s.stream_id = r.stream_id)
+                                  OR EXISTS (SELECT FROM risk_alert.known_table k
+                                              WHERE (k.stream_id, k.relation) = (r.stream_id, r.relation) AND k.had_rows) THEN true
+                             ELSE risk_alert_internal._has_rows(r.relation) END;
+            missing := NULL;
+        END IF;
+        RETURN QUERY
+            SELECT r.stream_id, 'empty_sanctions', r.name::text, CASE WHEN has_rows IS NOT NULL THEN 'degraded' END, 'warning',
+                   'the list that names are checked against is empty',
+                   CASE WHEN NOT is_ours THEN format('Table %s has no rows.', risk_alert_internal._qualified(r.relation))
+                        ELSE COALESCE('Sanctions list ' || missing || ' is not loaded.', 'No sanctions list is loaded.') END,
+                   format('Load it%s. If this is intended: %s', CASE WHEN is_ours THEN ' with "risk-alert-console sanctions"' END,
+                          risk_alert_internal._accept_call(stream, 'empty_sanctions', r.name))
+             WHERE has_rows IS NOT TRUE OR missing IS NOT NULL;
+        CONTINUE WHEN NOT is_ours;
+
+        RETURN QUERY
+            SELECT DISTINCT ON (o.name) r.stream_id, 'hidden_sanctions', r.name || ', ' || o.name, 'degraded', 'warning',
+                   'a rule can override a sanctions hit, which then raises no alert',
+                   format('Rule "%s" has a higher priority than rule "%s".', o.name, u.name),
+                   format('Add "AND %I.entry IS NULL" to the condition of rule "%s". If this is intended: %s', r.name, o.name,
+                          risk_alert_internal._accept_call(stream, 'hidden_sanctions', r.name || ', ' || o.name))
+              FROM risk_alert.rule o JOIN risk_alert.rule u USING (stream_id, status)
+             WHERE o.stream_id = r.stream_id AND o.status = 'active'
+               AND CASE WHEN o.decision IN ('approve', 'challenge') AND u.decision IN ('review', 'deny') AND o.priority > u.priority
+                        THEN risk_alert_internal._mentions_reference(r.name, u.condition)
+                             AND NOT risk_alert_internal._mentions_reference(r.name, o.condition) END
+             ORDER BY o.name, u.name;
+
+        -- once for each stream
+        RETURN QUERY
+            SELECT r.stream_id, 'stale_sanctions', l.list, 'degraded', 'warning', 'a sanctions list is stale',
+                   CASE WHEN a.is_late THEN 'It was not loaded in time.' ELSE 'Its loads bring an old edition.' END,
+                   format('Load its latest edition with "risk-alert-console sanctions", or raise the limit: '
+                          'SELECT risk_alert.alter_sanctions(%L, %s => ''1 year'')', l.list,
+                          CASE WHEN a.is_late THEN 'stale_after' ELSE 'unchanged_after' END)
+              FROM risk_alert.sanctions_lists l,
+                   LATERAL (SELECT l.loaded_at < clock_timestamp() - NULLIF(l.stale_after, '0'),
+                                   LEAST(l.changed_at, l.published_at) < clock_timestamp() - NULLIF(l.unchanged_after, '0')) a (is_late, is_old)
+             WHERE CASE WHEN a.is_late OR a.is_old THEN NOT EXISTS (
+                       SELECT FROM risk_alert.reference t
+                        WHERE (t.stream_id, t.relation) = (r.stream_id, r.relation) AND t.reference_id < r.reference_id
+                          AND risk_alert_internal._reference_matters(t)) END
+             ORDER BY l.list;
+
+        CONTINUE WHEN strpos(r.match, 'risk_alert.rescan_on_load()') = 0;
+        RETURN QUERY
+            SELECT r.stream_id, 'customers', r.name::text, 'degraded', CASE WHEN c.failure IS NULL THEN 'warning' ELSE 'error' END,
+                   'stored rows are not yet compared with the sanctions lists',
+                   CASE WHEN c.failure IS NULL THEN 'The comparison is due, or is running.'
+                        WHEN c.compared_edition < c.edition THEN format('The comparison has failed with SQLSTATE %s.', c.failure)
+                        ELSE 'A name has more than 500 characters or 64 words, and was left out.' END,
+                   'SELECT * FROM risk_alert.compare_customers()'
+              FROM risk_alert_internal._customer_references c
+             WHERE (c.stream_id, c.reference) = (r.stream_id, r.name) AND (c.compared_edition < c.edition OR c.failure IS NOT NULL);
+    END LOOP;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._sanctions_problems() IS
+    'internal: lists of names that are empty or stale, hits that a rule can override, and customers that are not compared';

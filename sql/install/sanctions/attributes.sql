@@ -1,0 +1,49 @@
+-- Comparing a party's date of birth, country and identifier with those of a listed entry.  A comparison is false only
+-- if both sides are known and cannot be the same.
+
+-- The first of January often stands for an unknown day, and 1900 or 9999 for an unknown year.  A listed year may be off
+-- by one, since many were converted from another calendar.
+CREATE FUNCTION risk_alert.birth_date_agrees(birth_date text, listed text[]) RETURNS bool
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT true = ANY (array_agg(
+               CASE WHEN b[2] || b[3] <> '0101' AND l[3] || l[4] <> '0101' AND num_nonnulls(l[1], l[5]) = 0
+                    THEN b[1] = l[2] AND (b[2], b[3]) IN ((l[3], l[4]), (l[4], l[3]))
+                    ELSE b[1]::int BETWEEN l[2]::int - slack AND COALESCE(l[5], l[2])::int + slack END))
+      FROM regexp_match(birth_date, '^(19(?!00)[0-9]{2}|20[0-9]{2})(?:-([0-9]{2})-([0-9]{2})(?:[ T].*)?)?$') b,
+           unnest(listed) one,
+           regexp_match(one, '^(circa )?((?:18|19|20)[0-9]{2})(?:-([0-9]{2}))?(?:-([0-9]{2}))?(?: to ([0-9]{4})[-0-9]*)?$') l,
+           LATERAL (SELECT CASE WHEN l[1] IS NULL THEN 1 ELSE 3 END) s (slack)
+$$;
+COMMENT ON FUNCTION risk_alert.birth_date_agrees(text, text[]) IS
+    'returns true if a date of birth, written as YYYY-MM-DD or YYYY, may be one of an entry''s `birth_dates`; false if it '
+    'contradicts all; NULL if either side is unknown';
+REVOKE ALL ON FUNCTION risk_alert.birth_date_agrees(text, text[]) FROM PUBLIC;
+
+-- to_char() is immutable for this format
+CREATE FUNCTION risk_alert.birth_date_agrees(birth_date timestamp, listed text[]) RETURNS bool
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    RETURN risk_alert.birth_date_agrees(pg_catalog.to_char(birth_date, 'YYYY-MM-DD'), listed);
+COMMENT ON FUNCTION risk_alert.birth_date_agrees(timestamp, text[]) IS 'the same for a date or a timestamp';
+REVOKE ALL ON FUNCTION risk_alert.birth_date_agrees(timestamp, text[]) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert.country_agrees(country text, listed text[]) RETURNS bool
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT risk_alert.country_code(country) = ANY (array_agg(risk_alert.country_code(one))) FROM unnest(listed) one
+$$;
+COMMENT ON FUNCTION risk_alert.country_agrees(text, text[]) IS
+    'returns true if a country is one of an entry''s `countries`; false if it is none of them; NULL if either side is unknown';
+REVOKE ALL ON FUNCTION risk_alert.country_agrees(text, text[]) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert.identifier_key(identifier text) RETURNS text
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    RETURN pg_catalog.regexp_replace(
+        pg_catalog.upper(pg_catalog.translate(identifier, E' \t\r\n-./:#', '') COLLATE "C"),
+        '^IMO(?=[0-9]{7}$)|(?<=^[A-Z]{6}[A-Z0-9]{2})XXX$', '') COLLATE "default";
+COMMENT ON FUNCTION risk_alert.identifier_key(text) IS
+    'returns an identifier as `sanctioned_names.identifier_keys` has it: in upper case, and without spaces, separators, '
+    'the IMO before a ship''s number and the XXX after a BIC';
+REVOKE ALL ON FUNCTION risk_alert.identifier_key(text) FROM PUBLIC;

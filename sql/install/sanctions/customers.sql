@@ -1,0 +1,185 @@
+-- Compares stored customers with what has changed in the sanctions lists.
+--
+-- A reference asks for that with rescan_on_load() in its match, so the request is part of the rule set.  Table
+-- sanctions_comparison has the edition and the definition that were last compared; if either is not the present one, a
+-- comparison is due.  A background process (src/worker/customers.c) and compare_customers() run those that are due.
+
+CREATE VIEW risk_alert_internal._customer_references AS
+    SELECT r.stream_id, r.name AS reference, u.rules, d.definition, d.edition, c.failure, c.tried_at,
+           CASE WHEN c.definition = d.definition THEN c.edition ELSE -1 END AS compared_edition
+      FROM risk_alert.reference r
+     CROSS JOIN LATERAL (
+            SELECT pg_catalog.array_agg(t.name ORDER BY t.name), pg_catalog.string_agg(t.condition || t.rollout, ' ' ORDER BY t.name)
+              FROM risk_alert.rule t
+             WHERE t.stream_id = r.stream_id AND t.status = 'active'
+               AND pg_catalog.strpos(t.condition, pg_catalog.quote_ident(r.name) || '.') > 0
+               AND risk_alert_internal._mentions_reference(r.name, t.condition)) u (rules, conditions)
+     CROSS JOIN LATERAL (
+            SELECT pg_catalog.encode(pg_catalog.sha256(pg_catalog.textsend(
+                       pg_catalog.concat(EXTRACT(epoch FROM r.created_at), r.match, u.conditions))), 'hex'),
+                   (SELECT pg_catalog.max(l.edition) FROM risk_alert.sanctions_list l)) d (definition, edition)
+      LEFT JOIN risk_alert.sanctions_comparison c ON (c.stream_id, c.reference) = (r.stream_id, r.name)
+     WHERE pg_catalog.strpos(r.match, 'risk_alert.rescan_on_load()') > 0 AND u.rules IS NOT NULL AND d.edition IS NOT NULL;
+COMMENT ON VIEW risk_alert_internal._customer_references IS
+    'internal: the references of active rules whose stored rows are compared after a load, and how far that has got';
+
+CREATE FUNCTION risk_alert_internal._query_as(role oid, query text) RETURNS text
+    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_query_as';
+COMMENT ON FUNCTION risk_alert_internal._query_as(oid, text) IS 'internal: the one value of a query that runs as another role';
+
+CREATE FUNCTION risk_alert_internal._await_writers(relation regclass) RETURNS void
+    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_await_writers';
+COMMENT ON FUNCTION risk_alert_internal._await_writers(regclass) IS
+    'internal: waits for the transactions that are writing a table, without holding up others';
+
+-- Returns the keys of the rows that match a name or identifier of a later edition, and whether a name was too long.  That
+-- evaluates a user's expression, so it runs as the reference's owner.  Returns NULL if the match is not one that
+-- create_sanctions_rules() writes, or if the query fails, as it does once the owner has left.
+CREATE FUNCTION risk_alert_internal._find_customers(s risk_alert.stream, r risk_alert.reference, after_edition bigint, key text)
+    RETURNS jsonb
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET row_security = off
+AS $$
+DECLARE
+    by_name text[] := regexp_match(r.match, '^[(]*risk_alert[.]name_score[(](.*), [^,]*[.]name, 2[)] >= [(]?([0-9.]+)[^ ]*(?: precision[)]*)? AND ');
+    by_identifier text[] := regexp_match(r.match, '^[(]*[^ ]*[.]identifier_keys @> ARRAY[[](risk_alert[.]identifier_key[(].*[)])[]][)]? AND ');
+BEGIN
+    IF by_name IS NULL AND by_identifier IS NULL THEN
+        RETURN NULL;
+    END IF;
+    RETURN risk_alert_internal._query_as(r.owner, format(
+        'WITH customer AS MATERIALIZED (SELECT %s AS key, (%s)::text COLLATE "C" AS value FROM %s t, LATERAL (SELECT t.*) event), '
+        'changed AS (SELECT * FROM risk_alert.sanctioned_names WHERE edition > %s AND delisted_at IS NULL) ',
+        key, COALESCE(by_name[1], by_identifier[1]), risk_alert_internal._qualified(s.relation), after_edition)
+        || CASE WHEN by_name IS NULL
+           THEN 'SELECT jsonb_build_object(''keys'', ARRAY(SELECT key FROM customer WHERE value IN (SELECT unnest(identifier_keys) FROM changed)))'
+           ELSE format(', given AS MATERIALIZED (SELECT value, risk_alert_internal._scorable_name(value) FROM customer GROUP BY 1) '
+                       'SELECT jsonb_build_object(''too_long'', EXISTS (SELECT FROM given WHERE value <> _scorable_name), ''keys'', ARRAY('
+                       'SELECT key FROM customer WHERE value IN (SELECT name FROM risk_alert.match_names('
+                       'ARRAY(SELECT value FROM given WHERE value = _scorable_name), ARRAY(SELECT DISTINCT name FROM changed), %s, 2))))',
+                       by_name[2]) END);
+EXCEPTION WHEN OTHERS THEN
+    RAISE LOG 'all rows of stream "%" are rescanned, since those that a load concerns could not be found: %', s.name, SQLERRM;
+    RETURN NULL;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._find_customers(risk_alert.stream, risk_alert.reference, bigint, text) IS
+    'internal: the stored rows that changes of the sanctions lists concern';
+
+-- A failure is recorded instead of raised, so that the view protection can show it.  The record is also the lock that lets one
+-- comparison of a reference run at a time.
+CREATE FUNCTION risk_alert_internal._compare_reference(of_stream int, of_reference name, OUT matched bigint, OUT raised bigint,
+                                                       OUT failure text)
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET lock_timeout = '10s'
+    SET TimeZone = 'UTC'
+AS $$
+DECLARE
+    s risk_alert.stream := (SELECT t FROM risk_alert.stream t WHERE t.stream_id = of_stream);
+    key text := format('ROW(%s)::text', (SELECT string_agg('t.' || quote_ident(k), ', ') FROM unnest(s.key) k));
+    due record;
+    customers jsonb;
+    filter text := 'true';
+    latest timestamptz;
+    code text;
+BEGIN
+    INSERT INTO risk_alert.sanctions_comparison AS c (stream_id, reference, tried_at) VALUES (of_stream, of_reference, now())
+        ON CONFLICT (stream_id, reference) DO UPDATE SET tried_at = c.tried_at;
+    SELECT * INTO due FROM risk_alert_internal._customer_references c
+     WHERE (c.stream_id, c.reference) = (of_stream, of_reference) AND (c.compared_edition < c.edition OR c.failure IS NOT NULL);
+    IF NOT FOUND THEN
+        RETURN;
+    END IF;
+    BEGIN
+        -- a screen may have passed their rows before the load
+        PERFORM risk_alert_internal._await_writers(s.relation);
+        SELECT risk_alert_internal._find_customers(s, r, due.compared_edition, key) INTO customers
+          FROM risk_alert.reference r WHERE (r.stream_id, r.name) = (of_stream, of_reference);
+        IF customers IS NOT NULL THEN
+            filter := format('%s = ANY (%L::text[])', key, ARRAY(SELECT jsonb_array_elements_text(customers -> 'keys')));
+        END IF;
+        IF customers -> 'keys' = '[]' THEN
+            SELECT 0, 0 INTO matched, raised;
+        ELSE
+            -- a review leaves out rows that are dated later, as local times can be
+            EXECUTE format('SELECT max(t.%1$I) FROM %2$s t WHERE isfinite(t.%1$I) AND %3$s', s.event_time,
+                           risk_alert_internal._qualified(s.relation), filter) INTO latest;
+            SELECT x.scored, x.raised INTO matched, raised
+              FROM risk_alert.rescan(s.name, filter, GREATEST(clock_timestamp(), latest), due.rules) x;
+        END IF;
+        IF customers -> 'too_long' = 'true' THEN
+            code := '54000';
+            failure := 'a name is too long to be compared';
+        END IF;
+        UPDATE risk_alert.sanctions_comparison c SET definition = due.definition, edition = due.edition
+         WHERE (c.stream_id, c.reference) = (of_stream, of_reference);
+    EXCEPTION WHEN OTHERS THEN
+        code := SQLSTATE;
+        failure := SQLERRM;
+    END;
+    UPDATE risk_alert.sanctions_comparison c SET failure = code, tried_at = clock_timestamp()
+     WHERE (c.stream_id, c.reference) = (of_stream, of_reference);
+    IF failure IS NOT NULL THEN
+        RAISE WARNING 'could not compare all rows of stream "%" with the sanctions lists: %', s.name, failure;
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._compare_reference(int, name) IS 'internal: runs the comparison of a reference, if it is due';
+
+CREATE FUNCTION risk_alert.compare_customers()
+    RETURNS TABLE (stream text, reference name, scored bigint, raised bigint, failure text)
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER ROWS 10
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    PERFORM risk_alert_internal._check_sanctions_call(NULL);
+    IF EXISTS (SELECT FROM pg_locks l WHERE l.pid = pg_backend_pid() AND l.relation = 'risk_alert.sanctions_list'::regclass
+                                        AND l.mode = 'ShareRowExclusiveLock') THEN
+        RAISE active_sql_transaction USING MESSAGE = 'customers cannot be compared in the transaction of a load',
+            DETAIL = 'Customers that arrive before its commit would be missed.', HINT = 'Commit first.';
+    END IF;
+    RETURN QUERY
+        SELECT s.name, c.reference, x.*
+          FROM (SELECT * FROM risk_alert_internal._customer_references r WHERE r.compared_edition < r.edition OR r.failure IS NOT NULL
+                 ORDER BY r.stream_id, r.reference) c
+          JOIN risk_alert.stream s USING (stream_id), risk_alert_internal._compare_reference(c.stream_id, c.reference) x
+         WHERE num_nonnulls(x.matched, x.failure) > 0;
+END
+$$;
+COMMENT ON FUNCTION risk_alert.compare_customers() IS
+    'compares stored customers with what has changed in the sanctions lists, without waiting for the background process that '
+    'does so. Returns for each comparison that was due how many rows it scored, how many alerts it raised, and any failure';
+REVOKE ALL ON FUNCTION risk_alert.compare_customers() FROM PUBLIC;
+
+-- Customers arrive unchecked while the rules are not active, so what was compared before that is forgotten.  A name that is too
+-- long is seldom gone a minute later.
+CREATE FUNCTION risk_alert_internal._next_comparison(run bool) RETURNS bool
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    due record;
+BEGIN
+    IF NOT EXISTS (SELECT FROM risk_alert.sanctions_list) THEN
+        RETURN false;
+    END IF;
+    DELETE FROM risk_alert.sanctions_comparison d WHERE (d.stream_id, d.reference) IN (
+        SELECT c.stream_id, c.reference FROM risk_alert.sanctions_comparison c
+         WHERE (c.stream_id, c.reference) NOT IN (SELECT r.stream_id, r.reference FROM risk_alert_internal._customer_references r)
+           AND (c.stream_id = ANY (risk_alert_internal._judged_streams())) FOR UPDATE SKIP LOCKED);
+    SELECT * INTO due FROM risk_alert_internal._customer_references r
+     WHERE CASE WHEN r.failure IS NULL THEN r.compared_edition < r.edition
+                ELSE r.tried_at NOT BETWEEN clock_timestamp() - CASE WHEN r.compared_edition < r.edition THEN interval '1 minute'
+                                                                     ELSE interval '1 hour' END AND clock_timestamp() END
+       AND r.stream_id = ANY (risk_alert_internal._judged_streams())
+     ORDER BY r.tried_at NULLS FIRST LIMIT 1;
+    IF FOUND AND run THEN
+        PERFORM risk_alert_internal._compare_reference(due.stream_id, due.reference);
+    END IF;
+    RETURN due.stream_id IS NOT NULL;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._next_comparison(bool) IS
+    'internal: is a comparison of customers due?  With "run", runs one';

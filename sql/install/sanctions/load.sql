@@ -1,0 +1,298 @@
+-- Loads a sanctions list: reads its files, checks the result, and writes what differs into sanctioned_names.
+--
+-- The writes are ordinary ones, so payments neither wait for them nor see them before the commit.  Nothing is written
+-- until all checks have passed.  Loads wait for each other on table sanctions_list, so editions commit in their order.
+
+CREATE FUNCTION risk_alert_internal._suspect_load(message text, detail text) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    RAISE object_not_in_prerequisite_state USING MESSAGE = message, DETAIL = detail || ' Nothing was loaded.',
+        HINT = 'Download the list again. If it is right, load it with --force, or in SQL with "force => true".';
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._suspect_load(text, text) IS 'internal: refuses a load that can be forced';
+
+CREATE FUNCTION risk_alert_internal._check_sanctions_call(list text) RETURNS void
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    IF list NOT IN ('ofac', 'un', 'eu', 'opensanctions') THEN
+        RAISE invalid_parameter_value USING MESSAGE = format('sanctions list "%s" is not known', list),
+            HINT = 'The lists are ofac, un, eu and opensanctions.';
+    ELSIF current_setting('transaction_isolation') NOT LIKE 'read %' THEN
+        RAISE invalid_transaction_state USING MESSAGE = 'this call needs the isolation level READ COMMITTED',
+            DETAIL = 'It must see what other transactions commit while it waits for them.',
+            HINT = 'Start the transaction with BEGIN ISOLATION LEVEL READ COMMITTED.';
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_sanctions_call(text) IS
+    'internal: refuses an unknown list, and a transaction that keeps its snapshot';
+
+-- Only a long name is tried, since that takes a subtransaction.  Outside ASCII, a character can be several words.
+CREATE FUNCTION risk_alert_internal._scorable_name(name text) RETURNS text
+    LANGUAGE plpgsql IMMUTABLE STRICT PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    WHILE octet_length(name) > CASE WHEN octet_length(name) = length(name) THEN 64 ELSE 30 END LOOP
+        BEGIN
+            PERFORM risk_alert.name_score(name, 'x', v) FROM generate_series(1, 2) v;
+            EXIT;
+        EXCEPTION WHEN program_limit_exceeded THEN
+            name := rtrim(left(name, LEAST(length(name) * 3 / 4, 500)));
+        END;
+    END LOOP;
+    RETURN name;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._scorable_name(text) IS 'internal: a name, cut short if it is too long for name_score()';
+
+CREATE FUNCTION risk_alert_internal._tidy_values(written text[]) RETURNS text[]
+    LANGUAGE plpgsql IMMUTABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    IF cardinality(written) = 1 AND btrim(written[1]) <> '' THEN
+        RETURN ARRAY[btrim(written[1])];
+    ELSIF cardinality(written) > 1 THEN
+        RETURN ARRAY(SELECT DISTINCT btrim(w) COLLATE "C" FROM unnest(written) w WHERE btrim(w) <> '' ORDER BY 1);
+    END IF;
+    RETURN '{}';
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._tidy_values(text[]) IS 'internal: the values that are not empty, sorted, each once';
+
+-- Creates the temporary table sanctions_entry, and returns the publisher's time if the file has one
+CREATE FUNCTION risk_alert_internal._read_sanctions(list text, force bool) RETURNS timestamptz
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    files text[] := ARRAY(SELECT p.file FROM pg_temp.sanctions_part p GROUP BY 1 ORDER BY min(p.number));
+    document xml;
+    bad bigint;
+BEGIN
+    IF list <> 'ofac' AND cardinality(files) > 1 THEN
+        RAISE invalid_parameter_value USING MESSAGE = format('list "%s" is loaded from one file, not %s', list, cardinality(files)),
+            HINT = 'Give only the latest edition.';
+    END IF;
+    PERFORM risk_alert_internal._check_file_start(p.file, substr(p.bytes, 1, 1000), list IN ('un', 'eu'))
+       FROM pg_temp.sanctions_part p WHERE p.number IN (SELECT min(q.number) FROM pg_temp.sanctions_part q GROUP BY q.file);
+    document := CASE WHEN list IN ('un', 'eu') THEN risk_alert_internal._xml_document(files[1]) END;
+
+    CREATE TEMP TABLE sanctions_entry AS
+        SELECT row_number() OVER () AS number, e.entry COLLATE "C", e.kind, m.main_name, e.names, e.weak_names,
+               risk_alert_internal._tidy_values(e.birth_dates) AS birth_dates,
+               risk_alert_internal._tidy_values(ARRAY(
+                   SELECT CASE WHEN length(btrim(c)) = 2 THEN upper(c COLLATE "C") ELSE COALESCE(risk_alert.country_code(c), c) END
+                     FROM unnest(e.countries) c WHERE c NOT IN ('undetermined', 'None Identified'))) AS countries,
+               risk_alert_internal._tidy_values(e.programmes) AS programmes,
+               risk_alert_internal._tidy_values(i.identifiers) AS identifiers,
+               risk_alert_internal._tidy_values(i.keys) AS identifier_keys
+          FROM (SELECT * FROM risk_alert_internal._read_ofac(files, force) WHERE list = 'ofac'
+                UNION ALL SELECT * FROM risk_alert_internal._read_un(document) WHERE list = 'un'
+                UNION ALL SELECT * FROM risk_alert_internal._read_eu(document) WHERE list = 'eu'
+                UNION ALL SELECT * FROM risk_alert_internal._read_opensanctions(files[1]) WHERE list = 'opensanctions') e,
+               LATERAL (SELECT btrim((array_remove(e.names || e.weak_names, ''))[1])) m (main_name),
+               -- a few characters, such as a house number, would match by chance
+               LATERAL (SELECT array_agg(w), array_agg(k) FILTER (WHERE length(k) BETWEEN 5 AND 200)
+                          FROM unnest(e.identifiers) w, risk_alert.identifier_key(substr(w, strpos(w, ': ') + 2)) k
+                         WHERE k <> '') i (identifiers, keys);
+
+    bad := (SELECT min(e.number) FROM pg_temp.sanctions_entry e WHERE (e.entry <> '' AND e.main_name <> '') IS NOT TRUE
+                                                                   OR length(e.entry) > 150);
+    IF bad IS NOT NULL THEN
+        PERFORM risk_alert_internal._bad_file(files[1], 'has an entry without a name or a proper number',
+                                              format('It is entry %s in the order of the file.', bad));
+    ELSIF NOT EXISTS (SELECT FROM pg_temp.sanctions_entry) THEN
+        PERFORM risk_alert_internal._bad_file(files[1], format('has no entries of list "%s"', list),
+                                              format('Its root element is <%s>.', (xpath('name(/*)', document))[1]))
+          WHERE document IS NOT NULL;
+        PERFORM risk_alert_internal._bad_file(files[1], 'has no entries');
+    END IF;
+    RETURN (risk_alert_internal._xml_values(document, '/*/@dateGenerated | /*/@generationDate'))[1]::timestamptz;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._read_sanctions(text, bool) IS 'internal: reads the received files of a list';
+
+-- Creates the temporary table sanctions_change.  A new name has no listed_at there, and one that goes no main_name.
+CREATE FUNCTION risk_alert_internal._find_sanctions_changes(of_list text) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    shortened text;
+BEGIN
+    CREATE TEMP TABLE sanctions_change AS
+        SELECT n.*, entry AS of_entry, name AS of_name, o.listed_at
+          FROM (SELECT DISTINCT ON (2, 3) s.name <> w.name AS is_shortened, e.entry, s.name COLLATE "C", w.weak, e.main_name, e.kind,
+                       e.birth_dates, e.countries, e.programmes, e.identifiers, e.identifier_keys
+                  FROM pg_temp.sanctions_entry e,
+                       LATERAL (SELECT btrim(u.name), u.n > cardinality(e.names) AND btrim(u.name) <> e.main_name
+                                  FROM unnest(e.names || e.weak_names) WITH ORDINALITY u (name, n)) w (name, weak),
+                       LATERAL (SELECT CASE WHEN octet_length(w.name) > 30 THEN risk_alert_internal._scorable_name(w.name)
+                                            ELSE w.name END OFFSET 0) s (name)
+                 WHERE w.name <> '' ORDER BY 2, 3, w.weak, e.number) n
+          FULL JOIN (SELECT * FROM risk_alert.sanctioned_names t WHERE t.list = of_list AND t.delisted_at IS NULL) o USING (entry, name)
+         WHERE (n.weak, n.main_name, n.kind, n.birth_dates, n.countries, n.programmes, n.identifiers, n.identifier_keys) IS DISTINCT FROM
+               (o.weak, o.main_name, o.kind, o.birth_dates, o.countries, o.programmes, o.identifiers, o.identifier_keys);
+    SELECT string_agg(DISTINCT c.entry, ', ') INTO shortened FROM pg_temp.sanctions_change c WHERE c.is_shortened;
+    IF shortened IS NOT NULL THEN
+        RAISE WARNING 'names that are too long to be compared were cut short' USING DETAIL = format('Entries: %s.', left(shortened, 300));
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._find_sanctions_changes(text) IS 'internal: compares the entries that were read with the list';
+
+CREATE FUNCTION risk_alert_internal._check_sanctions_changes(before risk_alert.sanctions_list, published_at timestamptz) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    names bigint := (SELECT count(*) FROM pg_temp.sanctions_change c WHERE c.main_name IS NULL);
+    entries text[] := ARRAY(SELECT c.of_entry COLLATE "C" FROM pg_temp.sanctions_change c WHERE c.main_name IS NULL
+                            EXCEPT SELECT e.entry FROM pg_temp.sanctions_entry e);
+BEGIN
+    IF names * 10 > before.names OR cardinality(entries) * 10 > before.entries THEN
+        PERFORM risk_alert_internal._suspect_load(format('the load would delist more than a tenth of list "%s"', before.list),
+            format('%s of %s names and %s of %s entries would go.', names, before.names, cardinality(entries), before.entries));
+    ELSIF published_at < before.published_at THEN
+        PERFORM risk_alert_internal._suspect_load(format('the file is older than the loaded edition of list "%s"', before.list),
+            format('It was generated at %s, and that edition at %s.', published_at, before.published_at));
+    ELSIF before.list IN ('ofac', 'opensanctions') AND before.last_entries <@ entries THEN
+        PERFORM risk_alert_internal._suspect_load(format('list "%s" is cut short, or is an earlier edition', before.list),
+            format('It lacks the entries with which the loaded edition ends: %s.', array_to_string(before.last_entries, ', ')));
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_sanctions_changes(risk_alert.sanctions_list, timestamptz) IS
+    'internal: refuses changes that suggest a wrong file';
+
+CREATE FUNCTION risk_alert_internal._load_sanctions(of_list text, force bool, ticket bigint, OUT entries bigint, OUT names bigint,
+                                                    OUT added bigint, OUT changed bigint, OUT delisted bigint)
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+    SET jit = off
+AS $$
+DECLARE
+    caller regrole := risk_alert_internal._caller(ticket);
+    published timestamptz;
+    before risk_alert.sanctions_list;
+    this_edition bigint;
+    moment timestamptz;
+BEGIN
+    PERFORM risk_alert_internal._not_null('list,force', of_list, force::text);
+    PERFORM risk_alert_internal._check_sanctions_call(of_list);
+    IF NOT risk_alert_internal._has_sanctions_files() THEN
+        RAISE object_not_in_prerequisite_state USING MESSAGE = 'no file was given',
+            HINT = 'Call risk_alert.add_sanctions_file() first, in the same transaction.';
+    END IF;
+    published := risk_alert_internal._read_sanctions(of_list, force);
+
+    LOCK TABLE risk_alert.sanctions_list IN SHARE ROW EXCLUSIVE MODE;
+    moment := clock_timestamp();
+    this_edition := (SELECT COALESCE(max(l.edition), 0) + 1 FROM risk_alert.sanctions_list l);
+    SELECT * INTO before FROM risk_alert.sanctions_list l WHERE l.list = of_list;
+    PERFORM risk_alert_internal._find_sanctions_changes(of_list);
+    IF before.entries > 0 AND NOT force THEN
+        PERFORM risk_alert_internal._check_sanctions_changes(before, published);
+    END IF;
+    SELECT count(*) FILTER (WHERE c.listed_at IS NULL), count(*) FILTER (WHERE num_nulls(c.listed_at, c.main_name) = 0),
+           count(*) FILTER (WHERE c.main_name IS NULL)
+      INTO added, changed, delisted FROM pg_temp.sanctions_change c;
+
+    ANALYZE pg_temp.sanctions_change (of_entry, of_name, listed_at, main_name);
+    UPDATE risk_alert.sanctioned_names t SET delisted_at = moment, edition = this_edition FROM pg_temp.sanctions_change c
+     WHERE (t.list, t.entry, t.name, t.listed_at) = (of_list, c.of_entry, c.of_name, c.listed_at) AND c.main_name IS NULL;
+    UPDATE risk_alert.sanctioned_names t
+       SET (weak, main_name, kind, birth_dates, countries, programmes, identifiers, identifier_keys, edition) =
+           (c.weak, c.main_name, c.kind, c.birth_dates, c.countries, c.programmes, c.identifiers, c.identifier_keys, this_edition)
+      FROM pg_temp.sanctions_change c
+     WHERE (t.list, t.entry, t.name, t.listed_at) = (of_list, c.of_entry, c.of_name, c.listed_at) AND c.main_name IS NOT NULL;
+    INSERT INTO risk_alert.sanctioned_names
+        SELECT of_list, c.of_entry, c.of_name, moment, NULL, c.weak, c.main_name, c.kind, c.birth_dates, c.countries, c.programmes,
+               c.identifiers, c.identifier_keys, this_edition
+          FROM pg_temp.sanctions_change c WHERE c.listed_at IS NULL;
+
+    SELECT count(DISTINCT t.entry COLLATE "C"), count(*) INTO entries, names
+      FROM risk_alert.sanctioned_names t WHERE t.list = of_list AND t.delisted_at IS NULL;
+    INSERT INTO risk_alert.sanctions_list AS l
+        VALUES (of_list, entries, names, CASE WHEN added + changed > 0 THEN this_edition ELSE COALESCE(before.edition, 0) END,
+                published, CASE WHEN added + changed + delisted > 0 THEN moment ELSE COALESCE(before.changed_at, moment) END,
+                moment, pg_get_userbyid(caller), ARRAY(SELECT e.entry FROM pg_temp.sanctions_entry e ORDER BY e.number DESC LIMIT 3))
+        ON CONFLICT (list) DO UPDATE
+           SET (entries, names, edition, published_at, changed_at, loaded_at, loaded_by, last_entries) =
+               (excluded.entries, excluded.names, excluded.edition, excluded.published_at, excluded.changed_at, excluded.loaded_at,
+                excluded.loaded_by, excluded.last_entries);
+    DROP TABLE pg_temp.sanctions_part, pg_temp.sanctions_entry, pg_temp.sanctions_change;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._load_sanctions(text, bool, bigint) IS 'internal: see load_sanctions()';
+
+CREATE FUNCTION risk_alert.load_sanctions(list text, force bool DEFAULT false, OUT entries bigint, OUT names bigint,
+                                          OUT added bigint, OUT changed bigint, OUT delisted bigint)
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+BEGIN ATOMIC
+    SELECT * FROM risk_alert_internal._load_sanctions(list, force, risk_alert_internal._ticket());
+END;
+COMMENT ON FUNCTION risk_alert.load_sanctions(text, bool) IS
+    'loads a sanctions list (ofac, un, eu or opensanctions) from the files that add_sanctions_file() has passed. Returns '
+    'how many entries and names it has, and how many names were added, changed and delisted. `force` accepts files that '
+    'seem cut short or old, or that delist more than a tenth. See doc/sanctions.md';
+REVOKE ALL ON FUNCTION risk_alert.load_sanctions(text, bool) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._lock_sanctions_list(of_list text) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    PERFORM risk_alert_internal._not_null('list', of_list);
+    PERFORM risk_alert_internal._check_sanctions_call(of_list);
+    LOCK TABLE risk_alert.sanctions_list IN SHARE ROW EXCLUSIVE MODE;
+    IF NOT EXISTS (SELECT FROM risk_alert.sanctions_lists l WHERE l.list = of_list) THEN
+        RAISE undefined_object USING MESSAGE = format('sanctions list "%s" is not loaded', of_list),
+            HINT = 'SELECT list FROM risk_alert.sanctions_lists';
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._lock_sanctions_list(text) IS 'internal: waits for loads, and refuses a list that is not loaded';
+
+CREATE FUNCTION risk_alert.alter_sanctions(list text, stale_after interval DEFAULT NULL, unchanged_after interval DEFAULT NULL)
+    RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    IF LEAST(stale_after, unchanged_after) < '0' OR GREATEST(stale_after, unchanged_after) > '100 years' THEN
+        RAISE invalid_parameter_value USING MESSAGE = 'a limit must be between 0 and 100 years', HINT = 'Use 0 to switch it off.';
+    END IF;
+    PERFORM risk_alert_internal._lock_sanctions_list(list);
+    UPDATE risk_alert.sanctions_list l
+       SET stale_after = COALESCE(alter_sanctions.stale_after, l.stale_after),
+           unchanged_after = COALESCE(alter_sanctions.unchanged_after, l.unchanged_after)
+     WHERE l.list = alter_sanctions.list;
+END
+$$;
+COMMENT ON FUNCTION risk_alert.alter_sanctions(text, interval, interval) IS
+    'sets when the view protection calls a sanctions list stale: if it was not loaded for `stale_after` (at first 4 days), '
+    'or has not changed for `unchanged_after` (at first 90 days). 0 switches a limit off';
+REVOKE ALL ON FUNCTION risk_alert.alter_sanctions(text, interval, interval) FROM PUBLIC;
+
+-- The list's row stays, since editions must not be numbered again
+CREATE FUNCTION risk_alert.drop_sanctions(list text) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    PERFORM risk_alert_internal._lock_sanctions_list(list);
+    UPDATE risk_alert.sanctioned_names t SET delisted_at = (SELECT clock_timestamp())
+     WHERE t.list = drop_sanctions.list AND t.delisted_at IS NULL;
+    UPDATE risk_alert.sanctions_list l SET entries = 0, names = 0 WHERE l.list = drop_sanctions.list;
+END
+$$;
+COMMENT ON FUNCTION risk_alert.drop_sanctions(text) IS 'delists all names of a sanctions list that you no longer load';
+REVOKE ALL ON FUNCTION risk_alert.drop_sanctions(text) FROM PUBLIC;

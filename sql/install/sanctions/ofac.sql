@@ -1,0 +1,167 @@
+-- Reads OFAC's CSV files.
+--
+-- They have no header, so each is recognised by its number of columns.  All begin with the number of an entry, are sorted
+-- by it, write a missing value as "-0-", and end with the character SUB unless a tool has removed it.  Dates of birth,
+-- nationalities, documents and weak aliases are in an entry's remarks, which go on in SDN_COMMENTS after 1,000 characters.
+
+CREATE FUNCTION risk_alert_internal._ofac_date(written text) RETURNS text
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT string_agg(CASE WHEN m IS NULL THEN p.part ELSE concat(m[1], m[4], '-' || to_char(month, 'FM00'), '-' || m[2]) END,
+                      ' to ' ORDER BY p.n)
+      FROM regexp_split_to_table(written, ' to |(?<=[0-9]{4})-(?=[0-9]{4})') WITH ORDINALITY p (part, n),
+           regexp_match(p.part, '^(circa )?(?:(?:([0-9]{2}) )?(Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec) )?([0-9]{4})$') m,
+           array_position('{Jan,Feb,Mar,Apr,May,Jun,Jul,Aug,Sep,Oct,Nov,Dec}', m[3]) month
+$$;
+COMMENT ON FUNCTION risk_alert_internal._ofac_date(text) IS 'internal: a date such as "circa 14 Jun 1975" with its year first';
+
+CREATE FUNCTION risk_alert_internal._ofac_identifier(remark text) RETURNS text
+    LANGUAGE plpgsql IMMUTABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    known text[] := regexp_match(remark, '^(Digital Currency Address - [^ ]+|SWIFT/BIC|[A-Za-z ]*Aircraft Tail Number) ([^ ]+)');
+    number text;
+    label text;
+BEGIN
+    IF known IS NOT NULL THEN
+        RETURN known[1] || ': ' || known[2];
+    ELSIF remark !~ '[0-9]' OR remark ~* ('^([afn][.]k[.]a|DOB|POB|Linked|Website|Email|Tel|Phone|Fax|Aircraft|CAATSA|'
+                                          'Secondary|Transactions|Executive|Additional|For more)') THEN
+        RETURN NULL;
+    END IF;
+    number := (risk_alert_internal._numbers_in(substring(remark FROM ' .*')))[1];
+    label := btrim(replace(split_part(remark, ' ' || number, 1), ':', ''));
+    RETURN CASE WHEN label !~ '[0-9]' AND label ~ ('No[.]?$|Number|#|ID|[A-Z][.][A-Z]|^[A-Z]{3}|[Pp]assport|Code|Licen[sc]e|'
+                                                   'Card|Document|Registr|Identi|Cedula|Credencial|Cartilla|Certificate|FEIN')
+                THEN label || ': ' || number END;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._ofac_identifier(text) IS 'internal: the identifier in one of OFAC''s remarks, or NULL';
+
+-- Nothing in the files names their edition or length, so they are compared with each other, and with the loaded list
+CREATE FUNCTION risk_alert_internal._check_ofac_files(force bool) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET enable_nestloop = off
+AS $$
+DECLARE
+    files record;
+    bad record;
+BEGIN
+    SELECT r.file, r.number, r.f INTO bad FROM pg_temp.ofac_record r
+     WHERE r.f <> ARRAY[chr(26)]
+       AND (r.entry IS NULL OR cardinality(r.f) <> r.columns
+            OR NOT CASE r.columns WHEN 12 THEN r.f[2] IS NOT NULL AND lower(r.f[3]) IN ('individual', 'vessel', 'aircraft', 'entity') IS NOT FALSE
+                                  WHEN 5 THEN r.f[4] IS NOT NULL AND (lower(r.f[3]) ~ '^[afn]ka$') IS TRUE
+                                  WHEN 6 THEN (r.f[2] ~ '^[0-9]+$') IS NOT FALSE
+                                  ELSE r.columns = 2 END)
+     ORDER BY r.file, r.number LIMIT 1;
+    IF FOUND THEN
+        PERFORM risk_alert_internal._bad_file(bad.file, 'is cut short, or is not one of OFAC''s CSV files',
+            format('Record %s does not have the layout of SDN, ALT, ADD or SDN_COMMENTS: %s.', bad.number,
+                   left(array_to_string(bad.f, ',', '-0-'), 100)));
+    END IF;
+
+    SELECT count(DISTINCT r.file) FILTER (WHERE r.columns = 12) AS sdn, count(DISTINCT r.file) FILTER (WHERE r.columns = 5) AS alt,
+           count(r.entry) FILTER (WHERE r.columns = 12) AS records, count(DISTINCT r.entry) FILTER (WHERE r.columns = 12) AS entries,
+           COALESCE(array_agg(r.file) FILTER (WHERE r.entry IS NULL AND r.columns <> 2), '{}') AS ended
+      INTO files FROM pg_temp.ofac_record r;
+    IF files.sdn = 0 OR files.sdn <> files.alt THEN
+        RAISE data_exception USING
+            MESSAGE = format('OFAC''s file %s is missing', CASE WHEN files.sdn > files.alt THEN 'ALT.CSV' ELSE 'SDN.CSV' END),
+            DETAIL = 'SDN.CSV has the entries, and ALT.CSV their other names. Nothing was loaded.',
+            HINT = 'Give one of each, from the same edition.';
+    ELSIF files.records > files.entries * 1.1 THEN
+        RAISE data_exception USING MESSAGE = 'OFAC''s files have the same entries twice', HINT = 'Give the files of one edition.';
+    END IF;
+
+    SELECT r.file, r.entry INTO bad FROM pg_temp.ofac_record r
+     WHERE r.columns IN (5, 6) AND r.entry IS NOT NULL
+       AND NOT EXISTS (SELECT FROM pg_temp.ofac_record s WHERE s.columns = 12 AND s.entry = r.entry)
+     ORDER BY r.file, r.number LIMIT 1;
+    IF FOUND THEN
+        PERFORM risk_alert_internal._bad_file(bad.file, format('has entry %s, which SDN.CSV lacks', bad.entry),
+                                              'SDN.CSV is cut short, or the files are from two editions.');
+    END IF;
+
+    -- Every entry has an address, if only an empty one.  Some hundred ships in a row may have no alias.
+    FOR bad IN
+        SELECT r.file, r.columns, max(r.entry) AS last FROM pg_temp.ofac_record r
+         WHERE r.columns <> 2 AND NOT force GROUP BY 1, 2 ORDER BY 1
+    LOOP
+        IF cardinality(files.ended) > 0 AND bad.file <> ALL (files.ended) THEN
+            PERFORM risk_alert_internal._suspect_load(format('file "%s" is cut short', bad.file),
+                                                      'It lacks the final character that the other files have.');
+        ELSIF files.sdn = 1 AND bad.columns <> 12
+              AND (SELECT count(*) FROM pg_temp.ofac_record s WHERE s.columns = 12 AND s.entry > bad.last)
+                  > (CASE WHEN bad.columns = 6 THEN 0 WHEN bad.file = ANY (files.ended) THEN 500 ELSE 50 END) THEN
+            PERFORM risk_alert_internal._suspect_load(format('file "%s" is cut short, or is from an earlier edition', bad.file),
+                                                      format('It ends at entry %s, and SDN.CSV goes on.', bad.last));
+        ELSIF files.sdn = 1 AND bad.columns = 5 AND bad.file <> ALL (files.ended) AND EXISTS (
+                  SELECT FROM pg_temp.ofac_record s JOIN risk_alert.sanctioned_names n ON n.entry = s.entry::text
+                   WHERE s.columns = 12 AND s.entry > bad.last
+                     AND n.list = 'ofac' AND n.delisted_at IS NULL AND NOT n.weak AND n.name <> n.main_name) THEN
+            PERFORM risk_alert_internal._suspect_load(format('file "%s" is cut short', bad.file),
+                                                      format('It ends at entry %s, and later ones had aliases.', bad.last));
+        END IF;
+    END LOOP;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_ofac_files(bool) IS
+    'internal: refuses OFAC''s files if one is wrong, missing, cut or from another edition';
+
+CREATE FUNCTION risk_alert_internal._read_ofac(files text[], force bool) RETURNS SETOF risk_alert_internal._listed_entry
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    cut bigint;
+BEGIN
+    CREATE TEMP TABLE ofac_record AS
+        SELECT file, r.number, CASE WHEN btrim(r.f[1]) ~ '^[0-9]{1,9}$' THEN r.f[1]::int END AS entry,
+               first_value(cardinality(r.f)) OVER (PARTITION BY file ORDER BY r.number) AS columns,
+               ARRAY(SELECT CASE WHEN btrim(v) IN ('', '-0-') THEN NULL WHEN r.f[12] = v OR cardinality(r.f) = 2 THEN v
+                                 ELSE btrim(v) END FROM unnest(r.f) v) AS f
+          FROM unnest(files) file, risk_alert_internal._csv_records(file, 'Windows-1252') WITH ORDINALITY r (f, number);
+    CREATE INDEX ON pg_temp.ofac_record (entry, columns);
+    ANALYZE pg_temp.ofac_record;
+    PERFORM risk_alert_internal._check_ofac_files(force);
+
+    SELECT count(*) INTO cut FROM pg_temp.ofac_record s
+     WHERE length(s.f[12]) = 1000 AND s.f[12] NOT LIKE '%.'
+       AND NOT EXISTS (SELECT FROM pg_temp.ofac_record c WHERE (c.entry, c.columns) = (s.entry, 2));
+    IF cut > 0 THEN
+        RAISE WARNING 'the remarks of % entries are incomplete, and may lack identifiers', cut
+            USING HINT = 'Load SDN_COMMENTS.CSV with the other files.';
+    END IF;
+    IF NOT EXISTS (SELECT FROM pg_temp.ofac_record r WHERE r.columns = 6) THEN
+        RAISE WARNING 'the countries of addresses are not loaded' USING HINT = 'Load ADD.CSV with the other files.';
+    END IF;
+
+    RETURN QUERY
+        SELECT s.entry::text, CASE lower(s.f[3]) WHEN 'individual' THEN 'person' WHEN 'vessel' THEN 'vessel'
+                                                 WHEN 'aircraft' THEN 'aircraft' ELSE 'organisation' END,
+               s.f[2] || o.aliases, m.weak_names, m.birth_dates, o.countries || m.countries || m.issuers || s.f[10],
+               string_to_array(s.f[4], '] ['), m.identifiers || ('Call Sign: ' || s.f[6])
+          FROM pg_temp.ofac_record s,
+               LATERAL (SELECT array_agg(r.f[4]) FILTER (WHERE r.columns = 5), array_agg(r.f[5]) FILTER (WHERE r.columns = 6),
+                               min(r.f[2]) FILTER (WHERE r.columns = 2)
+                          FROM pg_temp.ofac_record r WHERE r.entry = s.entry) o (aliases, countries, continued),
+               LATERAL (SELECT CASE WHEN length(s.f[12]) < 1000 OR (o.continued IS NULL AND s.f[12] LIKE '%.') THEN s.f[12]
+                                    ELSE COALESCE(s.f[12] || o.continued, substring(s.f[12] FROM '.*(?=; )')) END) w (remarks),
+               LATERAL (SELECT array_agg(substring(remark FROM '^[afn][.]k[.]a[.] ''(.*)''$')),
+                               array_agg(risk_alert_internal._ofac_date(substring(remark FROM '^DOB (.*)'))),
+                               array_agg(COALESCE(substring(remark FROM '^(?:nationality|citizen|Nationality of Registration) (.*)'),
+                                                  risk_alert.country_code(substring(remark FROM '^POB (?:.*, )?([^,]*)$')))),
+                               array_agg(risk_alert.country_code(substring(remark FROM '[0-9][^ ]* [(]([^)]*)[)]'))),
+                               array_agg(risk_alert_internal._ofac_identifier(remark))
+                          FROM string_to_table(rtrim(w.remarks, '. '), '; ') i, regexp_replace(btrim(i), '^alt[.] ', '') remark
+                       ) m (weak_names, birth_dates, countries, issuers, identifiers)
+         WHERE s.columns = 12 AND s.entry IS NOT NULL
+         ORDER BY s.entry, s.file;
+    DROP TABLE pg_temp.ofac_record;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._read_ofac(text[], bool) IS 'internal: the entries of OFAC''s files';

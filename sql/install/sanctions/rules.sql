@@ -1,0 +1,138 @@
+-- Sets up the references and rules that screen a stream against sanctioned_names.  They are ordinary definitions, made
+-- with the caller's privileges, so approval, versions and exports apply to them.
+
+CREATE FUNCTION risk_alert.rescan_on_load() RETURNS bool
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    RETURN true;
+COMMENT ON FUNCTION risk_alert.rescan_on_load() IS
+    'returns true. In the match of a reference to sanctioned_names, it has the stream''s stored rows compared with each change of the lists';
+REVOKE ALL ON FUNCTION risk_alert.rescan_on_load() FROM PUBLIC;
+
+-- In a match, a bare column could also be one of sanctioned_names
+CREATE FUNCTION risk_alert_internal._event_operand(argument text) RETURNS text
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT format(CASE WHEN btrim(argument) ~ '^(("[^"]*")+|[^]["''().,:|+*/[:space:]-]+)$' THEN 'event.%s' ELSE '(%s)' END, btrim(argument))
+$$;
+COMMENT ON FUNCTION risk_alert_internal._event_operand(text) IS 'internal: a column or expression of the event, as a match has it';
+
+-- A rule that denies outranks rules that approve.  One that asks for a review must not outrank a score that denies.
+CREATE FUNCTION risk_alert_internal._add_sanctions_rule(stream text, name text, reference text, condition text, decision text,
+                                                        severity text, reason text, status text, entity text, path text)
+    RETURNS text
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT risk_alert_internal._create_rule(
+               stream, name, format('%s.entry IS NOT NULL%s', reference, ' AND ' || condition),
+               CASE decision WHEN 'deny' THEN 100 ELSE 0 END, severity,
+               format(reason, format('{%1$s.main_name}, entry {%1$s.entry} of list {%1$s.list}', reference)), status, 100, decision,
+               CASE decision WHEN 'deny' THEN 1000 ELSE 0 END, NULL, entity, path, risk_alert_internal._ticket());
+    SELECT name
+$$;
+COMMENT ON FUNCTION risk_alert_internal._add_sanctions_rule(text, text, text, text, text, text, text, text, text, text) IS
+    'internal: creates a rule that fires if a reference finds an entry, and returns its name';
+
+CREATE FUNCTION risk_alert_internal._create_sanctions_rules(stream text, party text, birth_date text, country text, identifier text,
+                                                            free_text text, customers bool, id text, threshold float8,
+                                                            decision text, status text, path text)
+    RETURNS SETOF text
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    names CONSTANT regclass := 'risk_alert.sanctioned_names';
+    -- In these patterns, @ is the reference
+    listed text := '@.delisted_at IS NULL' || CASE WHEN customers THEN ' AND risk_alert.rescan_on_load()' ELSE '' END;
+    same_birth text := 'risk_alert.birth_date_agrees(' || risk_alert_internal._event_operand(birth_date) || format(', %I.birth_dates)', id);
+    same_country text := 'risk_alert.country_agrees(' || risk_alert_internal._event_operand(country) || format('::text, %I.countries)', id);
+    doubt text := NULLIF(concat_ws(' OR ', same_birth || ' IS FALSE', same_country || ' IS FALSE'), '');
+    score text;
+    ref text;
+    s record;
+BEGIN
+    PERFORM risk_alert_internal._not_null('stream,customers,name,threshold,decision,status', stream, customers::text, id,
+                                          threshold::text, decision, status);
+    IF num_nonnulls(party, identifier, free_text) = 0 OR (party IS NULL AND doubt IS NOT NULL) THEN
+        RAISE invalid_parameter_value USING MESSAGE = 'no column with a name was given', HINT = 'Pass it as the argument party.';
+    ELSIF threshold NOT BETWEEN 0.5 AND 1 THEN
+        RAISE invalid_parameter_value USING MESSAGE = 'threshold must be between 0.5 and 1';
+    ELSIF decision NOT IN ('deny', 'review') THEN
+        RAISE invalid_parameter_value USING MESSAGE = 'decision must be deny or review', DETAIL = 'Other decisions raise no alert.';
+    END IF;
+
+    IF party IS NOT NULL THEN
+        ref := quote_ident(id);
+        score := format('risk_alert.name_score(%s::text, %s.name, 2)', risk_alert_internal._event_operand(party), ref);
+        PERFORM risk_alert_internal._create_reference(stream, ref, names,
+            format('%s >= %s AND %s AND (NOT %s.weak%s)', score, threshold, replace(listed, '@', ref), ref, ' OR ' || same_birth),
+            concat('(' || doubt || '), ', score, ' DESC'), NULL, path, risk_alert_internal._ticket());
+        RETURN NEXT risk_alert_internal._add_sanctions_rule(stream, id, ref, 'NOT (' || doubt || ')', decision, 'critical',
+                                                            'name like %s', status, NULL, path);
+        IF doubt IS NOT NULL THEN
+            RETURN NEXT risk_alert_internal._add_sanctions_rule(stream, id || '_doubtful', ref, '(' || doubt || ')', 'review', 'medium',
+                'name like %s, but the date of birth or the country differs', status, NULL, path);
+        END IF;
+    END IF;
+    IF identifier IS NOT NULL THEN
+        ref := quote_ident(id || '_identifier');
+        PERFORM risk_alert_internal._create_reference(stream, ref, names,
+            format('%s.identifier_keys @> ARRAY[risk_alert.identifier_key(%s::text)] AND %s', ref,
+                   risk_alert_internal._event_operand(identifier), replace(listed, '@', ref)),
+            NULL, NULL, path, risk_alert_internal._ticket());
+
+        -- with the entry in its entity, an alert does not take in the hits of other entries
+        SELECT * INTO s FROM risk_alert.streams t WHERE t.stream = _create_sanctions_rules.stream;
+        RETURN NEXT risk_alert_internal._add_sanctions_rule(stream, id || '_identifier', ref, NULL, decision, 'critical',
+            'identifier of %s', status,
+            concat_ws(', ', COALESCE(s.entity, (SELECT string_agg('event.' || quote_ident(k), ', ') FROM unnest(s.key) k)),
+                      format('%1$s.list, %1$s.entry', ref)), path);
+    END IF;
+    IF free_text IS NOT NULL THEN
+        ref := quote_ident(id || '_text');
+        score := format('risk_alert.name_score_in_text(%s::text, %s.name)', risk_alert_internal._event_operand(free_text), ref);
+        PERFORM risk_alert_internal._create_reference(stream, ref, names,
+            format('%s >= %s AND %s AND NOT %s.weak', score, threshold, replace(listed, '@', ref), ref), score || ' DESC', NULL, path,
+            risk_alert_internal._ticket());
+        RETURN NEXT risk_alert_internal._add_sanctions_rule(stream, id || '_text', ref, NULL, 'review', 'high', 'text mentions %s',
+                                                            status, NULL, path);
+    END IF;
+
+    SELECT * INTO s FROM risk_alert.streams t WHERE t.stream = _create_sanctions_rules.stream;
+    IF customers THEN
+        PERFORM risk_alert.alter_stream(stream, rescore => string_agg(DISTINCT quote_ident(a.attname), ', '))
+           FROM pg_attribute a, risk_alert.stream_references r
+          WHERE a.attrelid = s.table_name::regclass AND r.stream = s.stream AND strpos(r.match, 'risk_alert.rescan_on_load()') > 0
+            AND (a.attname = ANY (s.rescore)
+                 OR 'event.' || quote_ident(a.attname) = ANY (risk_alert_internal._expression_tokens(concat(r.match, ' ', r.order_by))));
+    ELSIF NOT EXISTS (SELECT FROM pg_trigger g WHERE g.tgrelid = s.table_name::regclass AND g.tgfoid = 'risk_alert.screen()'::regprocedure) THEN
+        RAISE NOTICE 'stream "%" has no screen, so a hit raises an alert but stops nothing', stream
+            USING HINT = format('SELECT risk_alert.add_screen(%L, on_deny => ''error'', on_failure => ''closed'')', stream);
+    END IF;
+    IF EXISTS (SELECT FROM pg_trigger g WHERE g.tgrelid = s.table_name::regclass AND g.tgfoid = 'risk_alert.screen()'::regprocedure
+                                          AND encode(g.tgargs, 'escape') !~ 'on_failure *= *(closed|review)') THEN
+        RAISE WARNING 'the screen of stream "%" lets a row pass if its name cannot be compared', stream
+            USING HINT = 'Drop the screen, and add it again with "on_failure => ''closed''".';
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._create_sanctions_rules(text, text, text, text, text, text, bool, text, float8, text, text, text) IS
+    'internal: see create_sanctions_rules()';
+
+CREATE FUNCTION risk_alert.create_sanctions_rules(stream text, party text DEFAULT NULL, birth_date text DEFAULT NULL,
+                                                  country text DEFAULT NULL, identifier text DEFAULT NULL, free_text text DEFAULT NULL,
+                                                  customers bool DEFAULT false, name text DEFAULT 'sanctions',
+                                                  threshold double precision DEFAULT 0.7, decision text DEFAULT 'deny',
+                                                  status text DEFAULT 'active')
+    RETURNS text[]
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    RETURN ARRAY(SELECT * FROM risk_alert_internal._create_sanctions_rules(stream, party, birth_date, country, identifier, free_text,
+                     customers, name, threshold, decision, status, pg_catalog.current_setting('search_path')));
+COMMENT ON FUNCTION risk_alert.create_sanctions_rules(text, text, text, text, text, text, bool, text, double precision, text, text) IS
+    'creates the references and rules that check a stream against the loaded sanctions lists, and returns the names of the '
+    'rules, which begin with `name`. `party` is the column or expression with the name to check. A `birth_date` or `country` '
+    'that contradicts the entry lowers a hit from `decision` (deny or review) to review. `identifier` must match exactly, and '
+    '`free_text` is searched for names. With `customers`, stored rows are compared too, now and after each load. See doc/sanctions.md';
+REVOKE ALL ON FUNCTION risk_alert.create_sanctions_rules(text, text, text, text, text, text, bool, text, double precision, text, text)
+    FROM PUBLIC;
