@@ -173,7 +173,7 @@ AS $$
     SELECT ARRAY(
         SELECT rtrim(m[1], '.')
           FROM regexp_matches(regexp_replace(words, '[(][^)]*[)]', ',', 'g') COLLATE "C",
-                              '((?:(?<![^ ])(?!ID |NIT |RUC |DNI |SSN |TIN |INN |VAT |RFC |RTN )[A-Z]{1,3} )?'
+                              '((?:(?<![^ ])(?!ID |NIT |RUC |DNI |SSN |TIN |INN |VAT |RFC |RTN )[A-Z]{1,3}(?:-[A-Z])? )?'
                               '[^ ,;:#]*[0-9][^ ,;:]*(?: [-/.A-Z0-9]+(?![^ ,;:]))*)', 'g') m)
 $$;
 COMMENT ON FUNCTION risk_alert_internal._numbers_in(text) IS 'internal: the numbers of documents in a publisher''s text';

@@ -1,17 +1,17 @@
 -- Reads the lists that are one file: the XML of the UN and of the EU, and targets.simple.csv of OpenSanctions.
 
--- The UN puts several names into one field: "A; B", "A (original script: B)", "A (B; C)".  What stands in parentheses
--- after a Latin name is mostly an acronym, a part of the name or a note, so it counts as weak.
+-- The UN puts several names into one field: "A; B", "A (original script: B)", "A (B; C)".  One or two words in
+-- parentheses after a Latin name are mostly an acronym, a place or a part of the name, so they count as weak.
 CREATE FUNCTION risk_alert_internal._un_names(written text[], weak bool) RETURNS text[]
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT array_agg(n.name)
-      FROM unnest(written) w, regexp_replace(w, ' ?[(].*[)]', '') outside,
+      FROM unnest(written) w, regexp_replace(w, ' ?[(]([^()]|[(][^()]*[)])*[)]', '', 'g') outside,
            LATERAL (SELECT o, false FROM string_to_table(outside, ';') o
                      UNION ALL
-                    SELECT i, i ~ '[A-Za-z]' AND outside ~ '[A-Za-z]'
-                      FROM string_to_table(replace(substring(w FROM '[(](.*)[)]'), 'original script:', ''), ';') i) n (name, is_weak)
+                    SELECT i, i ~ '[A-Za-z]' AND outside ~ '[A-Za-z]' AND btrim(i) NOT LIKE '% % %'
+                      FROM regexp_split_to_table(substring(w FROM '[(](.*)[)]'), '[;()]|original script:?') i) n (name, is_weak)
      WHERE n.is_weak = weak
 $$;
 COMMENT ON FUNCTION risk_alert_internal._un_names(text[], bool) IS 'internal: the weak or the other names within the UN''s names';
@@ -113,30 +113,32 @@ DECLARE
     place int[];
     f text[];
     number bigint;
+    kind text;
 BEGIN
     FOR f, number IN SELECT * FROM risk_alert_internal._csv_records(file) WITH ORDINALITY LOOP
+        kind := lower(btrim(f[place[2]]) COLLATE "C");
         IF number = 1 THEN
             header := ARRAY(SELECT lower(btrim(h)) FROM unnest(f) h);
             place := ARRAY(SELECT array_position(header, w) FROM unnest(wanted) w);
             IF array_position(place, NULL) <= 7 THEN
                 PERFORM risk_alert_internal._bad_file(file, 'is not OpenSanctions'' targets.simple.csv',
-                    format('Its first line names no column "%s".', wanted[array_position(place, NULL)]));
+                    format('Its first line has no column "%s" between commas.', wanted[array_position(place, NULL)]));
             END IF;
         ELSIF cardinality(f) <> cardinality(header) THEN
             PERFORM risk_alert_internal._bad_file(file, 'is cut short, or is not valid CSV',
                 format('Record %s has %s fields instead of %s.', number, cardinality(f), cardinality(header)));
-        ELSIF btrim(f[place[2]]) !~ '^[A-Z][A-Za-z]+$' OR f[place[5]] !~ '^ *$|^ *[0-9]{4}(-[0-9]{2}(?![0-9])|;| *$)' THEN
+        ELSIF kind !~ '^[a-z]+$' OR f[place[5]] !~ '^ *$|^ *[0-9]{4}(-[0-9]{2}(?![0-9])|;| *$)' THEN
             PERFORM risk_alert_internal._bad_file(file, 'is not as OpenSanctions writes it',
                 format('Record %s has the schema "%s" and the date of birth "%s".', number, f[place[2]], f[place[5]]));
         ELSE
             RETURN QUERY SELECT btrim(f[place[1]]),
-                CASE btrim(f[place[2]]) WHEN 'Person' THEN 'person' WHEN 'Vessel' THEN 'vessel' WHEN 'Airplane' THEN 'aircraft'
-                     ELSE CASE WHEN btrim(f[place[2]]) IN ('Company', 'Organization', 'PublicBody') THEN 'organisation' END END,
+                CASE WHEN kind IN ('person', 'vessel') THEN kind WHEN kind = 'airplane' THEN 'aircraft'
+                     WHEN kind IN ('company', 'organization', 'publicbody') THEN 'organisation' END,
                 f[place[3]] || ARRAY(SELECT * FROM risk_alert_internal._field_values(f[place[4]])), NULL::text[],
                 string_to_array(f[place[5]], ';'), string_to_array(f[place[6]], ';'),
                 ARRAY(SELECT * FROM risk_alert_internal._field_values(concat_ws(';', f[place[8]], f[place[9]]))),
                 ARRAY(SELECT 'identifier: ' || btrim(v) FROM risk_alert_internal._field_values(f[place[7]]) v)
-                || CASE btrim(f[place[2]]) WHEN 'CryptoWallet' THEN 'crypto address: ' || btrim(f[place[3]]) END;
+                || CASE kind WHEN 'cryptowallet' THEN 'crypto address: ' || btrim(f[place[3]]) END;
         END IF;
     END LOOP;
 END

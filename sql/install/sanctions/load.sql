@@ -120,6 +120,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._read_sanctions(text, bool) IS 'internal: reads the received files of a list';
 
 -- Creates the temporary table sanctions_change.  A new name has no listed_at there, and one that goes no main_name.
+-- A name that becomes weak, or stops being so, goes and comes.
 CREATE FUNCTION risk_alert_internal._find_sanctions_changes(of_list text) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -137,9 +138,10 @@ BEGIN
                        LATERAL (SELECT CASE WHEN octet_length(w.name) > 30 THEN risk_alert_internal._scorable_name(w.name)
                                             ELSE w.name END OFFSET 0) s (name)
                  WHERE w.name <> '' ORDER BY 2, 3, w.weak, e.number) n
-          FULL JOIN (SELECT * FROM risk_alert.sanctioned_names t WHERE t.list = of_list AND t.delisted_at IS NULL) o USING (entry, name)
-         WHERE (n.weak, n.main_name, n.kind, n.birth_dates, n.countries, n.programmes, n.identifiers, n.identifier_keys) IS DISTINCT FROM
-               (o.weak, o.main_name, o.kind, o.birth_dates, o.countries, o.programmes, o.identifiers, o.identifier_keys);
+          FULL JOIN (SELECT * FROM risk_alert.sanctioned_names t WHERE t.list = of_list AND t.delisted_at IS NULL) o
+               USING (entry, name, weak)
+         WHERE (n.main_name, n.kind, n.birth_dates, n.countries, n.programmes, n.identifiers, n.identifier_keys) IS DISTINCT FROM
+               (o.main_name, o.kind, o.birth_dates, o.countries, o.programmes, o.identifiers, o.identifier_keys);
     SELECT string_agg(DISTINCT c.entry, ', ') INTO shortened FROM pg_temp.sanctions_change c WHERE c.is_shortened;
     IF shortened IS NOT NULL THEN
         RAISE WARNING 'names that are too long to be compared were cut short' USING DETAIL = format('Entries: %s.', left(shortened, 300));
@@ -209,8 +211,8 @@ BEGIN
     UPDATE risk_alert.sanctioned_names t SET delisted_at = moment, edition = this_edition FROM pg_temp.sanctions_change c
      WHERE (t.list, t.entry, t.name, t.listed_at) = (of_list, c.of_entry, c.of_name, c.listed_at) AND c.main_name IS NULL;
     UPDATE risk_alert.sanctioned_names t
-       SET (weak, main_name, kind, birth_dates, countries, programmes, identifiers, identifier_keys, edition) =
-           (c.weak, c.main_name, c.kind, c.birth_dates, c.countries, c.programmes, c.identifiers, c.identifier_keys, this_edition)
+       SET (main_name, kind, birth_dates, countries, programmes, identifiers, identifier_keys, edition) =
+           (c.main_name, c.kind, c.birth_dates, c.countries, c.programmes, c.identifiers, c.identifier_keys, this_edition)
       FROM pg_temp.sanctions_change c
      WHERE (t.list, t.entry, t.name, t.listed_at) = (of_list, c.of_entry, c.of_name, c.listed_at) AND c.main_name IS NOT NULL;
     INSERT INTO risk_alert.sanctioned_names

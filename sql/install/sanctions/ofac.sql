@@ -60,7 +60,7 @@ BEGIN
      ORDER BY r.file, r.number LIMIT 1;
     IF FOUND THEN
         PERFORM risk_alert_internal._bad_file(bad.file, 'is cut short, or is not one of OFAC''s CSV files',
-            format('Record %s does not have the layout of SDN, ALT, ADD or SDN_COMMENTS: %s.', bad.number,
+            format('Record %s does not have the comma-separated columns of SDN, ALT, ADD or SDN_COMMENTS: %s.', bad.number,
                    left(array_to_string(bad.f, ',', '-0-'), 100)));
     END IF;
 

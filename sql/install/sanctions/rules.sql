@@ -50,6 +50,7 @@ DECLARE
     doubt text := NULLIF(concat_ws(' OR ', same_birth || ' IS FALSE', same_country || ' IS FALSE'), '');
     score text;
     ref text;
+    entity text;
     s record;
 BEGIN
     PERFORM risk_alert_internal._not_null('stream,customers,name,threshold,decision,status', stream, customers::text, id,
@@ -61,6 +62,8 @@ BEGIN
     ELSIF decision NOT IN ('deny', 'review') THEN
         RAISE invalid_parameter_value USING MESSAGE = 'decision must be deny or review', DETAIL = 'Other decisions raise no alert.';
     END IF;
+    SELECT * INTO s FROM risk_alert.streams t WHERE t.stream = _create_sanctions_rules.stream;
+    entity := (SELECT string_agg(quote_ident(k), ', ') FROM unnest(COALESCE(s.entity, s.key)) k);
 
     IF party IS NOT NULL THEN
         ref := quote_ident(id);
@@ -69,10 +72,10 @@ BEGIN
             format('%s >= %s AND %s AND (NOT %s.weak%s)', score, threshold, replace(listed, '@', ref), ref, ' OR ' || same_birth),
             concat('(' || doubt || '), ', score, ' DESC'), NULL, path, risk_alert_internal._ticket());
         RETURN NEXT risk_alert_internal._add_sanctions_rule(stream, id, ref, 'NOT (' || doubt || ')', decision, 'critical',
-                                                            'name like %s', status, NULL, path);
+                                                            'name like %s', status, CASE WHEN customers THEN entity END, path);
         IF doubt IS NOT NULL THEN
             RETURN NEXT risk_alert_internal._add_sanctions_rule(stream, id || '_doubtful', ref, '(' || doubt || ')', 'review', 'medium',
-                'name like %s, but the date of birth or the country differs', status, NULL, path);
+                'name like %s, but the date of birth or the country differs', status, CASE WHEN customers THEN entity END, path);
         END IF;
     END IF;
     IF identifier IS NOT NULL THEN
@@ -80,14 +83,11 @@ BEGIN
         PERFORM risk_alert_internal._create_reference(stream, ref, names,
             format('%s.identifier_keys @> ARRAY[risk_alert.identifier_key(%s::text)] AND %s', ref,
                    risk_alert_internal._event_operand(identifier), replace(listed, '@', ref)),
-            NULL, NULL, path, risk_alert_internal._ticket());
+            ref || '.edition DESC', NULL, path, risk_alert_internal._ticket());
 
         -- with the entry in its entity, an alert does not take in the hits of other entries
-        SELECT * INTO s FROM risk_alert.streams t WHERE t.stream = _create_sanctions_rules.stream;
         RETURN NEXT risk_alert_internal._add_sanctions_rule(stream, id || '_identifier', ref, NULL, decision, 'critical',
-            'identifier of %s', status,
-            concat_ws(', ', COALESCE(s.entity, (SELECT string_agg('event.' || quote_ident(k), ', ') FROM unnest(s.key) k)),
-                      format('%1$s.list, %1$s.entry', ref)), path);
+            'identifier of %s', status, format('%s, %2$s.list, %2$s.entry', entity, ref), path);
     END IF;
     IF free_text IS NOT NULL THEN
         ref := quote_ident(id || '_text');
@@ -96,12 +96,11 @@ BEGIN
             format('%s >= %s AND %s AND NOT %s.weak', score, threshold, replace(listed, '@', ref), ref), score || ' DESC', NULL, path,
             risk_alert_internal._ticket());
         RETURN NEXT risk_alert_internal._add_sanctions_rule(stream, id || '_text', ref, NULL, 'review', 'high', 'text mentions %s',
-                                                            status, NULL, path);
+                                                            status, CASE WHEN customers THEN entity END, path);
     END IF;
 
-    SELECT * INTO s FROM risk_alert.streams t WHERE t.stream = _create_sanctions_rules.stream;
     IF customers THEN
-        PERFORM risk_alert.alter_stream(stream, rescore => string_agg(DISTINCT quote_ident(a.attname), ', '))
+        PERFORM risk_alert.alter_stream(s.stream, rescore => string_agg(DISTINCT quote_ident(a.attname), ', '))
            FROM pg_attribute a, risk_alert.stream_references r
           WHERE a.attrelid = s.table_name::regclass AND r.stream = s.stream AND strpos(r.match, 'risk_alert.rescan_on_load()') > 0
             AND (a.attname = ANY (s.rescore)

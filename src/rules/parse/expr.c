@@ -1001,7 +1001,7 @@ check_function(Oid funcid, void *context)
 				(errcode(ERRCODE_INVALID_OBJECT_DEFINITION),
 				 errmsg("%s cannot call function %s", ra_expr_kinds[cxt->kind],
 						format_procedure(funcid)),
-				 errdetail("Of the extension's functions only in_list(), distance_km(), speed_kmh(), name_score() and name_score_in_text() are meant for rules."),
+				 errdetail("Of the extension's functions only in_list(), distance_km(), speed_kmh() and those that compare with a sanctions list are meant for rules."),
 				 parser_errposition(cxt->pstate, cxt->location)));
 
 	/*
@@ -1051,11 +1051,18 @@ check_type(RaExprContext *cxt, Oid type)
 static bool
 is_for_rules(Oid funcid)
 {
+	static const char *const names[] = {
+		"birth_date_agrees", "country_agrees", "country_code", "distance_km", "identifier_key",
+		"in_list", "name_score", "name_score_in_text", "rescan_on_load", "speed_kmh"
+	};
 	const char *name = get_func_name(funcid);
 
-	return strcmp(name, "in_list") == 0 || strcmp(name, "distance_km") == 0 ||
-		strcmp(name, "speed_kmh") == 0 || strcmp(name, "name_score") == 0 ||
-		strcmp(name, "name_score_in_text") == 0;
+	for (int i = 0; i < (int) lengthof(names); i++)
+	{
+		if (strcmp(name, names[i]) == 0)
+			return true;
+	}
+	return false;
 }
 
 /*
