@@ -23,6 +23,9 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
         model: inputs; model_file: content names; proposal: change base definition screens;
         dropped_screen: screens; stream_option: label; rule: condition former_condition reason entity_sql;
         rule_set: definition'),
+    ('exempt: published sanctions lists', 'sanctioned_names: list entry name main_name kind birth_dates countries
+        programmes identifiers identifier_keys; sanctions_list: list last_entries;
+        sanctions_comparison: definition failure'),
     ('exempt: chosen by the application', 'fence: key; once: key; refused_event: application_name'),
     ('exempt: messages without values of events', 'delivery: last_error; destination: last_error;
         queue_lane: denied; rule: suspended_for_plain; accepted_cause: cause; lapse: description detail remedy;

@@ -43,7 +43,7 @@ CREATE FUNCTION risk_alert_internal._create_sanctions_rules(stream text, party t
 AS $$
 DECLARE
     names CONSTANT regclass := 'risk_alert.sanctioned_names';
-    -- In these patterns, @ is the reference
+    -- @ stands for the reference
     listed text := '@.delisted_at IS NULL' || CASE WHEN customers THEN ' AND risk_alert.rescan_on_load()' ELSE '' END;
     same_birth text := 'risk_alert.birth_date_agrees(' || risk_alert_internal._event_operand(birth_date) || format(', %I.birth_dates)', id);
     same_country text := 'risk_alert.country_agrees(' || risk_alert_internal._event_operand(country) || format('::text, %I.countries)', id);

@@ -1,0 +1,310 @@
+# Sanctions lists in SQL: each format is read as its publisher means it, a bad file changes nothing, the rules weigh
+# dates of birth, countries and identifiers, customers are compared after each load, and protection reports what lacks.
+
+use strict;
+use warnings FATAL => 'all';
+
+use PostgreSQL::Test::Utils;
+use RiskAlert;
+use Session;
+use Test::More;
+
+my $node = new_node('sanctions');
+
+sub query
+{
+	my ($sql, $db) = @_;
+	return $node->safe_psql($db // 'postgres', "SET search_path = public, risk_alert; SET client_min_messages = error; $sql");
+}
+
+# The output of statements that the administrator ann runs, or else their errors and warnings
+sub as_ann
+{
+	my ($sql) = @_;
+	my (undef, $out, $err) = $node->psql('postgres', "SET search_path = public, risk_alert; $sql", extra_params => [ '-U', 'ann' ]);
+	return $err ne '' ? $err : $out;
+}
+
+# The statements that load a list from some files, which are called 1, 2 and so on
+sub loading
+{
+	my ($list, @files) = @_;
+	my $force = $list =~ s/!$// ? 'true' : 'false';
+
+	return join('', map { "SELECT FROM add_sanctions_file('$_', '\\x" . unpack('H*', $files[ $_ - 1 ]) . "');\n" } 1 .. @files)
+	  . "SELECT * FROM load_sanctions('$list', $force);\n";
+}
+
+sub load { my @arguments = @_; return as_ann('BEGIN; ' . loading(@arguments) . 'COMMIT') =~ s/^\n+//r; }
+
+sub listed
+{
+	my ($list, $entries) = @_;
+	return query(qq{
+SELECT entry, string_agg(name || CASE WHEN weak THEN '?' ELSE '' END, '/' ORDER BY name <> main_name, name),
+       kind, birth_dates, countries, programmes, identifiers
+  FROM sanctioned_names WHERE list = '$list' AND delisted_at IS NULL AND entry ~ '$entries' GROUP BY 1, 3, 4, 5, 6, 7 ORDER BY 1});
+}
+
+sub causes { return query(q{SELECT stream, name, object FROM protection_causes WHERE accepted_by IS NULL ORDER BY 1, 2, 3}); }
+
+query(q{
+CREATE ROLE ann LOGIN IN ROLE risk_alert_admin;
+CREATE ROLE bob LOGIN IN ROLE risk_alert_admin;
+CREATE TABLE transfers (id serial PRIMARY KEY, payee varchar(900), born date, country char(3), account text, purpose text,
+                        decision text, at timestamptz NOT NULL DEFAULT now());
+CREATE TABLE customers (id int PRIMARY KEY, "First" text, name text, passport text, at timestamp NOT NULL DEFAULT now());
+INSERT INTO customers VALUES (1, 'Ivan', 'Petrov'), (2, NULL, 'Ottokar Wendelgast'), (4, 'Maria', 'Keller');
+INSERT INTO customers VALUES (3, 'Zoe', 'Quill', 'x-99887766', now() + '9 hours');
+GRANT SELECT, TRIGGER ON transfers, customers TO risk_alert_admin;
+SELECT watch('transfers', event_time => 'at'), watch('customers', event_time => 'at');
+SELECT add_screen('transfers', decision_column => 'decision', on_failure => 'closed')});
+
+# ---- the rules may come before the list ----
+
+is(as_ann(q{SELECT create_sanctions_rules('transfers', 'payee', 'born', 'country', 'account', 'purpose')}),
+	'{sanctions,sanctions_doubtful,sanctions_identifier,sanctions_text}', 'an administrator sets up the rules');
+is(causes(), join("\n", map { "transfers|empty_sanctions|sanctions$_" } '', '_identifier', '_text'), 'no list is loaded yet');
+
+# ---- OFAC ----
+
+sub lines { my @lines = @_; return join('', map { "$_\r\n" } @lines) . "\x1A"; }
+sub sdn { my ($start, $remarks) = @_; return $start . ',-0- ' x 7 . ',' . ($remarks // '-0- '); }
+
+my $remarks = 'Linked To: ' . 'X' x 950 . '; Digital Currency Address - XBT 1AbCdEf';
+my @sdn = (
+	sdn('7,"NORTHWIND CO., LTD.",-0- ,"CUBA] [IRAN"', q{"SWIFT/BIC NOWIPAPA; Phone Number 5551234567; a.k.a. 'NW'."}),
+	sdn('8,"SEA STAR","vessel","IRAN"', '"Vessel Registration Identification IMO 9123456."'),
+	sdn('9,"PETROV, Ivan","individual","SDGT"',
+		q{"DOB 14 Jun 1975; alt. DOB circa 1960; POB Pskov, Russia; nationality Korea, North; }
+		  . q{Passport RL 0123456 (Lebanon) issued 02 Mar 2001; a.k.a. 'ABU RAMI'."}),
+	sdn('10,"COIN MIXER",-0- ,"CYBER2"', '"' . substr($remarks, 0, 1000) . '"'),
+	map { sdn(qq{$_,"FILLER $_",-0- ,"CUBA"}) } 11 .. 90);
+my @alt = ('7,12,"aka","THE ""BOREAS"" LINE",-0- ', map { qq{$_,$_,"fka","FORMER $_",-0- } } 11 .. 90);
+my @add = ('7,1,"Main St","Colon","Panama",-0- ', map { "$_,$_,-0- ,-0- ,-0- ,-0- " } 8 .. 90);
+my ($sdn, $alt, $add) = (lines(@sdn), lines(@alt), lines(@add));
+my $comments = lines('10,"' . substr($remarks, 1000) . 'GhIjK."');
+
+is(load('ofac', $comments, $alt, "\xEF\xBB\xBF$sdn", $add), '84|167|167|0|0', 'OFAC\'s files load in any order');
+is(listed('ofac', '^(7|8|9|10)$') . "\n", <<'END', '... with all that they say of an entry');
+10|COIN MIXER|organisation|{}|{}|{CYBER2}|{"Digital Currency Address - XBT: 1AbCdEfGhIjK"}
+7|NORTHWIND CO., LTD./NW?/THE "BOREAS" LINE|organisation|{}|{PA}|{CUBA,IRAN}|{"SWIFT/BIC: NOWIPAPA"}
+8|SEA STAR|vessel|{}|{}|{IRAN}|{"Vessel Registration Identification: IMO 9123456"}
+9|PETROV, Ivan/ABU RAMI?|person|{1975-06-14,"circa 1960"}|{KP,LB,RU}|{SDGT}|{"Passport: RL 0123456"}
+END
+is(causes(), '', 'now the stream is protected');
+
+my $state = q{SELECT md5(string_agg(t::text || xmin, '' ORDER BY t::text)) FROM sanctioned_names t};
+my $before = query($state);
+is(load('ofac', map { s/\r|\x1A//gr } $sdn, $alt, $add, $comments), '84|167|0|0|0', 'other line ends change nothing');
+
+my $header = "id,schema,name,aliases,birth_date,countries,identifiers\n";
+foreach (
+	[ qr/file "2" is empty/, 'ofac!', $sdn, '' ],
+	[ qr/file "1" is a web page/, 'ofac!', "<!DOCTYPE html>\n<html>Try later", $alt ],
+	[ qr/file "1" is not text in UTF-8/, 'ofac!', $sdn =~ s/(.)/$1\0/gsr, $alt ],
+	[ qr/ALT.CSV is missing/, 'ofac!', $sdn, $add ],
+	[ qr/SDN.CSV is missing/, 'ofac!', $alt ],
+	[ qr/same entries twice/, 'ofac!', $sdn, $alt, $sdn, $alt ],
+	[ qr/ends inside quotation marks/, 'ofac!', substr($sdn, 0, 12), $alt ],
+	[ qr/Record 2 does not have/, 'ofac!', "$sdn[0]\n8,\"SEA STAR\"", $alt ],
+	[ qr/has entry 90, which SDN.CSV lacks/, 'ofac!', lines(@sdn[ 0 .. 82 ]), $alt ],
+	[ qr/file "2" is cut short.*final character/s, 'ofac', $sdn, $alt =~ s/90,90.*//sr ],
+	[ qr/file "2" is cut short.*later ones had aliases/s, 'ofac', $sdn =~ s/\x1A//r, $alt =~ s/90,90.*//sr ],
+	[ qr/file "2" is cut short, or is from an earlier/, 'ofac', $sdn, lines(@add[ 0 .. 82 ]), $alt ],
+	[ qr/lacks the entries with which the loaded edition ends/, 'ofac', lines(@sdn[ 0 .. 80 ]), lines(@alt[ 0 .. 77 ]) ],
+	[ qr/more than a tenth.*17 of 167 names/s, 'ofac', $sdn, lines(@alt[ 17 .. 80 ]) ],
+	[ qr/is not one of OFAC's CSV files/, 'ofac!', $header, $alt ],
+	[ qr/is XML, not CSV/, 'opensanctions!', '<export/>' ],
+	[ qr/has no column "id"/, 'opensanctions!', $sdn ],
+	[ qr/has no entries/, 'opensanctions!', $header ],
+	[ qr/Record 2 has 3 fields/, 'opensanctions!', "${header}1,Person,Ann" ],
+	[ qr/date of birth "5.4.70"/, 'opensanctions!', "${header}1,Person,Ann,,5/4/70,," ],
+	[ qr/without a name/, 'opensanctions!', "${header}1,Person,,,,," ],
+	[ qr/is not XML/, 'un!', $sdn ],
+	[ qr/is cut short, or is not well-formed/, 'un!', '<CONSOLIDATED_LIST><INDIVIDUALS>' ],
+	[ qr/has a DOCTYPE/, 'un!', '<!DOCTYPE x [<!ENTITY a "b">]><x>&a;</x>' ],
+	[ qr/no entries of list "eu".*<CONSOLIDATED_LIST>/s, 'eu!', '<CONSOLIDATED_LIST/>' ],
+	[ qr/from one file, not 2/, 'eu!', '<a/>', '<a/>' ],
+	[ qr/"uk" is not known/, 'uk', $sdn ],
+	[ qr/no file was given/, 'ofac' ])
+{
+	my ($message, @arguments) = @$_;
+	like(load(@arguments), qr/ERROR: .*$message/s, "refused: $message");
+}
+is(query($state), $before, 'no row was written since the first load');
+like(as_ann('CREATE TEMP TABLE sanctions_part (file text, bytes bytea);' . loading('ofac', $sdn, $alt)),
+	qr/"sanctions_part" already exists/, 'a table of the user\'s is not written');
+
+like(load('ofac', $sdn =~ s/SEA STAR/SE\xD1A STAR/r, $alt), qr/read as Windows-1252.*remarks of 1 entries.*countries of addresses/s,
+	'the optional files may be missing, with warnings');
+is(listed('ofac', '^(8|10)$') =~ s/\|\{.*//gr, "10|COIN MIXER|organisation\n8|SEÑA STAR|vessel", '... and Latin-1 is read');
+is(load('ofac!', $sdn, lines(@alt[ 17 .. 80 ]), $add, $comments), '84|150|1|3|18', 'a load can be forced');
+is(load('ofac', $sdn, $alt, $add, $comments), '84|167|17|0|0', 'names that come back get new rows');
+
+# ---- the other formats ----
+
+my $today = query(q{SELECT current_date});
+my $un = <<"END";
+<?xml version="1.0" encoding="UTF-8"?>
+<CONSOLIDATED_LIST dateGenerated="${today}T00:00:09.5Z"><INDIVIDUALS><INDIVIDUAL>
+ <FIRST_NAME>OMAR </FIRST_NAME><SECOND_NAME>D&apos;AL&#205;</SECOND_NAME><THIRD_NAME/><UN_LIST_TYPE>Libya</UN_LIST_TYPE>
+ <REFERENCE_NUMBER>LYi.1</REFERENCE_NUMBER><NAME_ORIGINAL_SCRIPT>Омар
+   Дали</NAME_ORIGINAL_SCRIPT><NATIONALITY><VALUE>Iran (Islamic Republic of)</VALUE><VALUE>na</VALUE></NATIONALITY>
+ <INDIVIDUAL_ALIAS><QUALITY>Good</QUALITY><ALIAS_NAME>Umar Dali; Omer Daly (Dalo)</ALIAS_NAME></INDIVIDUAL_ALIAS>
+ <INDIVIDUAL_ALIAS><QUALITY>Low</QUALITY><ALIAS_NAME>The Doctor</ALIAS_NAME></INDIVIDUAL_ALIAS>
+ <INDIVIDUAL_DATE_OF_BIRTH><TYPE_OF_DATE>BETWEEN</TYPE_OF_DATE><FROM_YEAR>1960</FROM_YEAR><TO_YEAR>1962</TO_YEAR></INDIVIDUAL_DATE_OF_BIRTH>
+ <INDIVIDUAL_DOCUMENT><TYPE_OF_DOCUMENT>Passport</TYPE_OF_DOCUMENT><NUMBER>Libyan passport no. D 00898</NUMBER></INDIVIDUAL_DOCUMENT>
+</INDIVIDUAL></INDIVIDUALS><ENTITIES><ENTITY><FIRST_NAME><![CDATA[A&B]]> &amp; SONS</FIRST_NAME><UN_LIST_TYPE>DPRK</UN_LIST_TYPE>
+ <REFERENCE_NUMBER>KPe.2</REFERENCE_NUMBER><COMMENTS1>IMO number: 5571322.</COMMENTS1></ENTITY></ENTITIES></CONSOLIDATED_LIST>
+END
+load('un', $un);
+is(listed('un', '') . "\n", <<'END', 'the UN\'s XML');
+KPe.2|A&B & SONS|organisation|{}|{}|{DPRK}|{"IMO: 5571322"}
+LYi.1|OMAR D'ALÍ/Dalo?/Omer Daly/The Doctor?/Umar Dali/Umar Dali; Omer Daly (Dalo)/Омар Дали|person|{"1960 to 1962"}|{IR}|{Libya}|{"Passport: D 00898"}
+END
+like(load('un', $un =~ s/$today/2020-01-01/r), qr/older than the loaded edition/, 'an older edition is refused');
+
+load('eu', <<"END");
+<?xml version="1.0" encoding="ISO-8859-1"?>
+<export xmlns="http://eu.europa.ec/fpi/fsd/export" generationDate="2021-01-15T16:01:02.935+01:00">
+<sanctionEntity euReferenceNumber="EU.1.2" logicalId="3"><regulation programme="SYR"/><subjectType code="person"/>
+ <nameAlias wholeName="Nick" strong="false"/><nameAlias firstName="Ren\xE9" wholeName="Ren\xE9 Roux" strong="true"/>
+ <nameAlias firstName="Renato" lastName="Rosso" wholeName=""/><citizenship countryIso2Code="SY"/>
+ <birthdate circa="true" year="1965" countryIso2Code="00"/><birthdate calendarType="ISLAMIC" year="1385"/>
+ <identification identificationTypeCode="passport" number="N 004321 (expired)" countryIso2Code="LB"/>
+</sanctionEntity></export>
+END
+is(listed('eu', ''),
+	'EU.1.2|René Roux/Nick?/Renato Rosso|person|{"1385 (ISLAMIC)","circa 1965"}|{LB,SY}|{SYR}|{"passport: N 004321"}', 'the EU\'s XML');
+
+# Parts end at 1 MB, here within quotation marks and within characters
+my $long = join(' ', ('ab') x 100);
+my $targets = qq{"name","id","schema","notes","aliases","birth_date","countries","identifiers","program_ids"\n}
+  . qq{"Acme ""Red"" Ltd","NK-1","Company","@{[ "é,\n" x 600_000 ]}","""Acme; Red"";Акме","","gb;suhh","00123456;12","GB-RUS"\n}
+  . qq{"0xAbC123def","NK-2","CryptoWallet","","$long","","","",""\n};
+like(load('opensanctions', $targets), qr/cut short\nDETAIL:  Entries: NK-2/, 'a name that is too long is cut, with a warning');
+is(listed('opensanctions', '') =~ s/(ab ?){40,64}/.../r . "\n", <<'END', 'OpenSanctions\' CSV');
+NK-1|Acme "Red" Ltd/Acme; Red/Акме|organisation|{}|{GB,suhh}|{GB-RUS}|{"identifier: 00123456","identifier: 12"}
+NK-2|0xAbC123def/...||{}|{}|{}|{"crypto address: 0xAbC123def"}
+END
+
+# ---- stale lists ----
+
+is(causes(), 'transfers|stale_sanctions|eu', 'an old edition is stale');
+query(q{SELECT drop_sanctions('eu'); UPDATE sanctions_list SET loaded_at = now() - interval '5 days' WHERE list = 'un'});
+is(causes(), 'transfers|stale_sanctions|un', '... and so is a list that is not loaded again');
+as_ann(query(q{SELECT substring(remedy FROM 'SELECT.*') FROM protection_causes}));
+is(causes() . listed('eu', ''), '', 'the limit can be raised, and a list dropped');
+
+# ---- decisions ----
+
+foreach (
+	[ 'deny', payee => 'Ivan Petrov' ],
+	[ 'deny', payee => 'Ivan Petrov', born => '1975-06-14', country => 'RUS' ],
+	[ 'deny', payee => 'Ivan Petrov', born => '1962-09-09', country => 'XX' ],
+	[ 'deny', payee => 'Ivan Petrov', born => '1900-01-01' ],
+	[ 'deny', payee => 'Sea Star', born => '1990-05-05', country => 'DE' ],
+	[ 'deny', payee => 'Acme Red Ltd', country => 'DE' ],
+	[ 'review', payee => 'Ivan Petrov', born => '1975-08-20' ],
+	[ 'review', payee => 'Ivan Petrov', country => 'de' ],
+	[ 'approve', payee => 'Abu Rami', country => 'LB' ],
+	[ 'deny', payee => 'Abu Rami', born => '1975-06-14' ],
+	[ 'approve', payee => 'René Roux' ],
+	[ 'deny', payee => 'x' x 600 ],
+	[ 'deny', account => 'nowipapaxxx' ],
+	[ 'deny', account => '9123456' ],
+	[ 'deny', account => 'rl-0123456', country => 'DE' ],
+	[ 'approve', account => 'RL0123457' ],
+	[ 'approve', account => '12' ],
+	[ 'review', purpose => 'for Northwind Co Ltd' ])
+{
+	my ($decision, %row) = @$_;
+	my @columns = sort keys %row;
+	my $values = join(', ', map { "'$row{$_}'" } @columns);
+
+	is(query('INSERT INTO transfers (' . join(', ', @columns) . ") VALUES ($values) RETURNING decision"),
+		$decision, "$decision: " . substr($values, 0, 60));
+}
+my $rule_causes = q{SELECT name, object FROM protection_causes WHERE name ~ 'sanctions|customers' ORDER BY 1, 2};
+query(q{SELECT create_rule('transfers', 'small', 'id < 0', decision => 'approve', priority => 1)});
+is(query($rule_causes), "hidden_sanctions|sanctions, small\nhidden_sanctions|sanctions_text, small",
+	'a rule that can override a review is reported');
+query(q{SELECT drop_rule('transfers', 'small');
+CREATE TABLE banned (name text);
+SELECT create_reference('transfers', 'ban', 'banned', 'name_score(event.payee, ban.name) >= 0.7');
+SELECT create_rule('transfers', 'banned', 'ban.name IS NOT NULL')});
+is(query($rule_causes), 'empty_sanctions|ban', 'so is an empty table of the user\'s');
+query(q{INSERT INTO banned VALUES ('Quentin Zollhaus')});
+
+# ---- customers, under approval ----
+
+my $alerts = q{SELECT string_agg(split_part(entity, ',', 1) || '*' || events, ' ' ORDER BY entity, alert_id)
+                 FROM risk_alert.alerts WHERE stream = 'customers'};
+my $pending = q{SELECT count(*) FROM risk_alert.protection_causes WHERE name = 'customers'};
+my $setup = q{SELECT create_sanctions_rules('customers', $$concat_ws(' ', "First", event.name)$$, identifier => 'passport',
+                                            customers => true)};
+
+query(q{ALTER SYSTEM SET risk_alert.require_approval = on; SELECT pg_reload_conf()});
+wait_until($node, 'SHOW risk_alert.require_approval', 'on');
+like(as_ann($setup), qr/need another role's approval/, 'the set-up needs approval');
+as_ann(qq{SELECT propose_changes('customers', \$q\$$setup\$q\$)});
+$node->safe_psql('postgres', 'SELECT risk_alert.approve_changes(max(proposal_id)) FROM risk_alert.proposals',
+	extra_params => [ '-U', 'bob' ]);
+wait_until($node, $pending, '0');
+is(query($alerts), 'id=1*1', 'once approved, the stored customers are compared with the whole list');
+
+# A writer holds up the comparison, and a second load waits for the first
+my ($loader, $other, $writer) = (session($node, 'ann'), session($node, 'bob'), session($node));
+my $edition = "${header}1,Person,Ottokar Wendelgast,,,,\n2,Person,Somebody Else,,,,X99887766\n";
+answer($writer, q{BEGIN; UPDATE customers SET name = 'Wendelgast', "First" = 'Ottokar' WHERE id = 4});
+answer($loader, 'SET search_path = risk_alert; BEGIN;' . loading('opensanctions!', $edition) =~ s/\n/ /gr);
+is(query(q{INSERT INTO transfers (payee) VALUES ('Ottokar Wendelgast') RETURNING decision}), 'approve',
+	'a payment neither waits for a load nor sees it');
+like(answer($loader, 'SAVEPOINT s; SELECT compare_customers()'), qr/in the transaction of a load/, 'the comparison follows the commit');
+begin($other, 'SET search_path = risk_alert; BEGIN;' . loading('opensanctions', $edition) =~ s/\n/ /gr . 'COMMIT');
+wait_until($node, q{SELECT count(*) FROM pg_locks WHERE relation = 'risk_alert.sanctions_list'::regclass AND NOT granted}, '1');
+answer($loader, 'ROLLBACK TO s; COMMIT');
+like(outcome($other), qr/^2\|2\|0\|0\|0$/m, 'the second of two loads finds the work done');
+is(query($pending), 2, 'protection says that the comparison is due');
+answer($writer, 'ROLLBACK');
+wait_until($node, $pending, '0');
+is(query($alerts), 'id=1*1 id=2*1 id=3*1', 'customers are compared with the new names and identifiers only');
+
+query(q{UPDATE customers SET "First" = 'Sea', name = 'Star' WHERE id = 4});
+drain($node);
+is(query($alerts), 'id=1*1 id=2*1 id=3*1 id=4*1', 'a renamed customer is checked at once');
+
+# A comparison that fails is caught up
+query(q{INSERT INTO customers VALUES (5, 'Berta', 'Hinterwimmer'), (6, repeat('long ', 200), 'Name');
+ALTER TABLE risk_alert.alert ADD CONSTRAINT broken CHECK (entity <> 'id=5') NOT VALID});
+drain($node);
+load('opensanctions', "${edition}3,Person,Berta Hinterwimmer,,,,\n");
+my $cause = q{SELECT split_part(cause, ': ', 2) FROM risk_alert.protection_causes WHERE name = 'customers'};
+wait_until($node, $cause, 'The comparison has failed with SQLSTATE 23514.');
+query(q{ALTER TABLE risk_alert.alert DROP CONSTRAINT broken; UPDATE sanctions_comparison SET tried_at = tried_at - interval '1 min'});
+wait_until($node, $cause, 'A name has more than 500 characters or 64 words, and was left out.');
+like(query($alerts), qr/id=4\*1 id=5\*1$/, 'a failed comparison is reported and repeated, and a long name hides no other');
+query('DELETE FROM customers WHERE id = 6; SELECT compare_customers()');
+is(query($pending), 0, '... and is reported until it is gone');
+
+# The owner leaves
+query(q{INSERT INTO customers VALUES (7, 'Kasimir', 'Oberleitner'); SELECT drain(); REVOKE risk_alert_admin FROM ann});
+query('BEGIN;' . loading('opensanctions!', "${header}4,Person,Kasimir Oberleitner,,,,\n") . 'COMMIT; SELECT compare_customers()');
+like(query($alerts), qr/id=7\*1$/, 'customers are compared after the rules\' author has left');
+$_->quit foreach $loader, $other, $writer;
+
+# ---- dump and restore ----
+
+my $dump = PostgreSQL::Test::Utils::tempdir() . '/dump';
+query('CREATE DATABASE restored');
+$node->command_ok([ 'pg_dump', '-Fc', '-f', $dump, 'postgres' ], 'the database is dumped');
+$node->command_ok([ 'pg_restore', '--exit-on-error', '-d', 'restored', $dump ], '... and restored');
+is(query(q{INSERT INTO transfers (payee) VALUES ('Ivan Petrov'), ('Late Entry') RETURNING decision}, 'restored'),
+	"deny\napprove", 'the lists are restored');
+is(query($pending, 'restored'), 0, '... and no comparison is due');
+query('BEGIN;' . loading('opensanctions!', "${header}5,Person,Late Entry,,,,\n") . 'COMMIT', 'restored');
+is(query(q{INSERT INTO transfers (payee) VALUES ('Late Entry') RETURNING decision}, 'restored'), 'deny', '... and a load counts');
+
+$node->stop;
+done_testing();
