@@ -33,8 +33,8 @@ COMMENT ON FUNCTION risk_alert_internal._await_writers(regclass) IS
     'internal: waits for the transactions that are writing a table, without holding up others';
 
 -- Returns the keys of the rows that match a name or identifier of a later edition, and whether a name was too long.  That
--- evaluates a user's expression, so it runs as the reference's owner.  Returns NULL if the match is not one that
--- create_sanctions_rules() writes, or if the query fails, as it does once the owner has left.
+-- evaluates the reference's expression, which runs as its owner unless it only joins columns of text.  Returns NULL if the
+-- match is not one that create_sanctions_rules() writes, or if the query fails, as it does once that owner has left.
 CREATE FUNCTION risk_alert_internal._find_customers(s risk_alert.stream, r risk_alert.reference, after_edition bigint, key text)
     RETURNS jsonb
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -42,16 +42,25 @@ CREATE FUNCTION risk_alert_internal._find_customers(s risk_alert.stream, r risk_
     SET row_security = off
 AS $$
 DECLARE
-    by_name text[] := regexp_match(r.match, '^[(]*risk_alert[.]name_score[(](.*), [^,]*[.]name, 2[)] >= [(]?([0-9.]+)[^ ]*(?: precision[)]*)? AND ');
-    by_identifier text[] := regexp_match(r.match, '^[(]*[^ ]*[.]identifier_keys @> ARRAY[[](risk_alert[.]identifier_key[(].*[)])[]][)]? AND ');
+    -- only the first of conditions that are joined by AND
+    by_name text[] := regexp_match(r.match, '^[(]risk_alert[.]name_score[(](.*), [^,]*[.]name, 2[)] >= '
+                                            '[(]([0-9.]+)[)]::double precision[)] AND ');
+    by_identifier text[] := regexp_match(r.match, '^[(][^( ]*[.]identifier_keys @> '
+                                                  'ARRAY[[](risk_alert[.]identifier_key[(].*[)])[]][)] AND ');
+    expression text := COALESCE(by_name[1], by_identifier[1]);
+    harmless text[] := ARRAY['(', ')', ',', '||', '::text', 'concat_ws(', 'risk_alert.identifier_key(', ''' ''']
+        || ARRAY(SELECT 'event.' || quote_ident(a.attname) FROM pg_attribute a
+                  WHERE a.attrelid = s.relation AND a.atttypid = ANY ('{text,varchar,bpchar}'::regtype[]));
 BEGIN
-    IF by_name IS NULL AND by_identifier IS NULL THEN
+    IF expression IS NULL THEN
         RETURN NULL;
+    ELSIF risk_alert_internal._expression_tokens(expression) <@ harmless THEN
+        r.owner := quote_ident(current_user)::regrole;
     END IF;
     RETURN risk_alert_internal._query_as(r.owner, format(
         'WITH customer AS MATERIALIZED (SELECT %s AS key, (%s)::text COLLATE "C" AS value FROM %s t, LATERAL (SELECT t.*) event), '
         'changed AS (SELECT * FROM risk_alert.sanctioned_names WHERE edition > %s AND delisted_at IS NULL) ',
-        key, COALESCE(by_name[1], by_identifier[1]), risk_alert_internal._qualified(s.relation), after_edition)
+        key, expression, risk_alert_internal._qualified(s.relation), after_edition)
         || CASE WHEN by_name IS NULL
            THEN 'SELECT jsonb_build_object(''keys'', ARRAY(SELECT key FROM customer WHERE value IN (SELECT unnest(identifier_keys) FROM changed)))'
            ELSE format(', given AS MATERIALIZED (SELECT value, risk_alert_internal._scorable_name(value) FROM customer GROUP BY 1) '

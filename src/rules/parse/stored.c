@@ -147,9 +147,9 @@ is_same_for_all_roles(Oid function)
 			depends_only_on_settings(function, proc);
 	else
 		same = superuser_arg(proc->proowner) &&
-			(proc->prolang == ClanguageId || proc->prolang == INTERNALlanguageId) &&
-			(proc->provolatile == PROVOLATILE_IMMUTABLE ||
-			 proc->pronamespace == get_namespace_oid(RA_EXTENSION, true));
+			(proc->pronamespace == get_namespace_oid(RA_EXTENSION, true) ||
+			 (proc->provolatile == PROVOLATILE_IMMUTABLE &&
+			  (proc->prolang == ClanguageId || proc->prolang == INTERNALlanguageId)));
 	ReleaseSysCache(tuple);
 	return same && ra_may_execute(function, reader_role());
 }

@@ -291,7 +291,16 @@ is(query($pending), 0, '... and is reported until it is gone');
 # The owner leaves
 query(q{INSERT INTO customers VALUES (7, 'Kasimir', 'Oberleitner'); SELECT drain(); REVOKE risk_alert_admin FROM ann});
 query('BEGIN;' . loading('opensanctions!', "${header}4,Person,Kasimir Oberleitner,,,,\n") . 'COMMIT; SELECT compare_customers()');
-like(query($alerts), qr/id=7\*1$/, 'customers are compared after the rules\' author has left');
+is(query($alerts), 'id=1*1 id=2*1 id=3*1 id=4*1 id=5*1 id=7*1', 'customers are compared after the rules\' author has left');
+
+# An expression that must run as its owner, who cannot run it
+query(q{GRANT risk_alert_admin TO ann; ALTER SYSTEM RESET risk_alert.require_approval; SELECT pg_reload_conf()});
+wait_until($node, 'SHOW risk_alert.require_approval', 'off');
+query(q{CREATE TABLE vendors (id int PRIMARY KEY, name text, at date DEFAULT now()); INSERT INTO vendors VALUES (1, 'Sea Star');
+GRANT SELECT ON vendors TO ann; SELECT watch('vendors', event_time => 'at')});
+query(q{BEGIN; GRANT TRIGGER ON vendors TO ann; SET ROLE ann; SELECT create_sanctions_rules('vendors', 'upper(event.name)', customers => true);
+RESET ROLE; REVOKE SELECT ON vendors FROM ann; COMMIT; SELECT compare_customers()});
+is(query(q{SELECT entity FROM alerts WHERE stream = 'vendors'}), 'id=1', 'all rows are rescanned if the changed ones cannot be found');
 $_->quit foreach $loader, $other, $writer;
 
 # ---- dump and restore ----
