@@ -23,7 +23,7 @@
 #define EXIT_MISTAKE	2
 
 /* Bytes that are sent at a time */
-#define PART_SIZE		(1024 * 1024)
+#define PART_SIZE		((size_t) 1024 * 1024)
 
 /* A download fails if it stands still for this many seconds */
 #define PATIENCE		60L
@@ -121,9 +121,9 @@ sanctions_main(int argc, char **argv)
 		upload_file(argv[i], name);
 		free(name);
 	}
-	result = check(PQexecParams(conn, "SELECT format('%s: %s entries with %s names; %s names added,"
-								" %s changed, %s delisted', $1::text, entries, names, added, changed,"
-								" delisted) FROM risk_alert.load_sanctions($1, $2)",
+	result = check(PQexecParams(conn, "SELECT format('%s: %s entries with %s names; %s names"
+								" added, %s changed, %s delisted', $1::text, entries, names, added,"
+								" changed, delisted) FROM risk_alert.load_sanctions($1, $2)",
 								2, NULL, (const char *[]) {list, force}, NULL, NULL, 0));
 	PQclear(check(PQexec(conn, "COMMIT")));
 	puts(PQgetvalue(result, 0, 0));
@@ -144,15 +144,18 @@ name_of(const char *source)
 	static Text used;
 	size_t		length = is_url(source) ? strcspn(source, "?#") : strlen(source);
 	const char *start = source;
+	int			number = 1;
 	char	   *name;
 
 	for (size_t i = 0; is_url(source) && i + 1 < length; i++)
 		start = source[i] == '/' || source[i] == '@' ? source + i + 1 : start;
 	name = text_format("%.*s", (int) (source + length - start), start);
-	for (int n = 2; used.data != NULL && memmem(used.data, used.length, name, strlen(name) + 1); n++)
+	for (size_t at = 0; at < used.length; at += strlen(used.data + at) + 1)
 	{
+		if (strcmp(used.data + at, name) != 0)
+			continue;
 		free(name);
-		name = text_format("%.*s (%d)", (int) (source + length - start), start, n);
+		name = text_format("%.*s (%d)", (int) (source + length - start), start, ++number);
 	}
 	text_append_bytes(&used, name, strlen(name) + 1);
 	return name;

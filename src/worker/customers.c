@@ -17,6 +17,7 @@
 #include "storage/lmgr.h"
 #include "tcop/tcopprot.h"
 #include "utils/builtins.h"
+#include "utils/lsyscache.h"
 #include "utils/snapmgr.h"
 
 #include "extension.h"
@@ -93,7 +94,7 @@ ra_query_as(PG_FUNCTION_ARGS)
 	if (SPI_execute(text_to_cstring(PG_GETARG_TEXT_PP(1)), true, 1) != SPI_OK_SELECT ||
 		SPI_processed != 1 ||
 		(value = SPI_getvalue(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1)) == NULL)
-		elog(ERROR, "a query has returned no value");
+		ereport(ERROR, (errcode(ERRCODE_NO_DATA_FOUND), errmsg("the query has returned no value")));
 	MemoryContextSwitchTo(cxt);
 	result = cstring_to_text(value);
 	SPI_finish();
@@ -105,10 +106,13 @@ ra_query_as(PG_FUNCTION_ARGS)
 Datum
 ra_await_writers(PG_FUNCTION_ARGS)
 {
+	Oid			relid = PG_GETARG_OID(0);
 	List	   *tags = NIL;
 	ListCell   *lc;
 
-	foreach(lc, find_all_inheritors(PG_GETARG_OID(0), NoLock, NULL))
+	if (get_rel_name(relid) == NULL)
+		PG_RETURN_VOID();
+	foreach(lc, find_all_inheritors(relid, NoLock, NULL))
 	{
 		LOCKTAG    *tag = palloc(sizeof(LOCKTAG));
 

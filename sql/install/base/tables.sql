@@ -831,6 +831,7 @@ BEGIN
              WHERE t.alarm_id = a.alarm_id AND a.stream_id = g.stream_id;
             DELETE FROM risk_alert.alarm a USING gone g WHERE a.stream_id = g.stream_id;
             DELETE FROM risk_alert.accepted_cause a USING gone g WHERE a.stream_id = g.stream_id;
+            DELETE FROM risk_alert.sanctions_comparison c USING gone g WHERE c.stream_id = g.stream_id;
             DELETE FROM risk_alert.known_table k USING gone g WHERE k.stream_id = g.stream_id;
             DELETE FROM risk_alert.input_stat t USING gone g WHERE t.stream_id = g.stream_id;
         WHEN 'list DELETE' THEN

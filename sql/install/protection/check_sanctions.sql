@@ -65,7 +65,8 @@ BEGIN
                           CASE WHEN a.is_late THEN 'stale_after' ELSE 'unchanged_after' END)
               FROM risk_alert.sanctions_lists l,
                    LATERAL (SELECT l.loaded_at < clock_timestamp() - NULLIF(l.stale_after, '0'),
-                                   LEAST(l.changed_at, l.published_at) < clock_timestamp() - NULLIF(l.unchanged_after, '0')) a (is_late, is_old)
+                                   LEAST(l.changed_at, l.published_at) < clock_timestamp() - NULLIF(l.unchanged_after, '0')
+                           ) a (is_late, is_old)
              WHERE CASE WHEN a.is_late OR a.is_old THEN NOT EXISTS (
                        SELECT FROM risk_alert.reference t
                         WHERE (t.stream_id, t.relation) = (r.stream_id, r.relation) AND t.reference_id < r.reference_id

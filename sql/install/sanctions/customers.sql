@@ -9,7 +9,8 @@ CREATE VIEW risk_alert_internal._customer_references AS
            CASE WHEN c.definition = d.definition THEN c.edition ELSE -1 END AS compared_edition
       FROM risk_alert.reference r
      CROSS JOIN LATERAL (
-            SELECT pg_catalog.array_agg(t.name ORDER BY t.name), pg_catalog.string_agg(t.condition || t.rollout, ' ' ORDER BY t.name)
+            SELECT pg_catalog.array_agg(t.name ORDER BY t.name),
+                   pg_catalog.string_agg(t.condition || t.rollout, ' ' ORDER BY t.name)
               FROM risk_alert.rule t
              WHERE t.stream_id = r.stream_id AND t.status = 'active'
                AND pg_catalog.strpos(t.condition, pg_catalog.quote_ident(r.name) || '.') > 0
@@ -62,12 +63,14 @@ BEGIN
         'changed AS (SELECT * FROM risk_alert.sanctioned_names WHERE edition > %s AND delisted_at IS NULL) ',
         key, expression, risk_alert_internal._qualified(s.relation), after_edition)
         || CASE WHEN by_name IS NULL
-           THEN 'SELECT jsonb_build_object(''keys'', ARRAY(SELECT key FROM customer WHERE value IN (SELECT unnest(identifier_keys) FROM changed)))'
-           ELSE format(', given AS MATERIALIZED (SELECT value, risk_alert_internal._scorable_name(value) FROM customer GROUP BY 1) '
-                       'SELECT jsonb_build_object(''too_long'', EXISTS (SELECT FROM given WHERE value <> _scorable_name), ''keys'', ARRAY('
-                       'SELECT key FROM customer WHERE value IN (SELECT name FROM risk_alert.match_names('
-                       'ARRAY(SELECT value FROM given WHERE value = _scorable_name), ARRAY(SELECT DISTINCT name FROM changed), %s, 2))))',
-                       by_name[2]) END);
+           THEN 'SELECT jsonb_build_object(''keys'', ARRAY('
+                'SELECT key FROM customer WHERE value IN (SELECT unnest(identifier_keys) FROM changed)))'
+           ELSE format(', given AS MATERIALIZED ('
+                       'SELECT value, value = risk_alert_internal._scorable_name(value) AS fits FROM customer GROUP BY 1), '
+                       'found AS (SELECT name FROM risk_alert.match_names('
+                       'ARRAY(SELECT value FROM given WHERE fits), ARRAY(SELECT DISTINCT name FROM changed), %s, 2)) '
+                       'SELECT jsonb_build_object(''too_long'', EXISTS (SELECT FROM given WHERE NOT fits), '
+                       '''keys'', ARRAY(SELECT key FROM customer WHERE value IN (TABLE found)))', by_name[2]) END);
 EXCEPTION WHEN OTHERS THEN
     RAISE LOG 'all rows of stream "%" are rescanned, since those that a load concerns could not be found: %', s.name, SQLERRM;
     RETURN NULL;
@@ -177,7 +180,7 @@ BEGIN
     DELETE FROM risk_alert.sanctions_comparison d WHERE (d.stream_id, d.reference) IN (
         SELECT c.stream_id, c.reference FROM risk_alert.sanctions_comparison c
          WHERE (c.stream_id, c.reference) NOT IN (SELECT r.stream_id, r.reference FROM risk_alert_internal._customer_references r)
-           AND (c.stream_id = ANY (risk_alert_internal._judged_streams())) FOR UPDATE SKIP LOCKED);
+           AND c.stream_id = ANY (risk_alert_internal._judged_streams()) FOR UPDATE SKIP LOCKED);
     SELECT * INTO due FROM risk_alert_internal._customer_references r
      WHERE CASE WHEN r.failure IS NULL THEN r.compared_edition < r.edition
                 ELSE r.tried_at NOT BETWEEN clock_timestamp() - CASE WHEN r.compared_edition < r.edition THEN interval '1 minute'

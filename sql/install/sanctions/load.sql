@@ -144,11 +144,13 @@ BEGIN
                (o.main_name, o.kind, o.birth_dates, o.countries, o.programmes, o.identifiers, o.identifier_keys);
     SELECT string_agg(DISTINCT c.entry, ', ') INTO shortened FROM pg_temp.sanctions_change c WHERE c.is_shortened;
     IF shortened IS NOT NULL THEN
-        RAISE WARNING 'names that are too long to be compared were cut short' USING DETAIL = format('Entries: %s.', left(shortened, 300));
+        RAISE WARNING 'names that are too long to be compared were cut short'
+            USING DETAIL = format('Entries: %s.', left(shortened, 300));
     END IF;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._find_sanctions_changes(text) IS 'internal: compares the entries that were read with the list';
+COMMENT ON FUNCTION risk_alert_internal._find_sanctions_changes(text) IS
+    'internal: compares the entries that were read with the list';
 
 CREATE FUNCTION risk_alert_internal._check_sanctions_changes(before risk_alert.sanctions_list, published_at timestamptz) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -261,7 +263,8 @@ BEGIN
     END IF;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._lock_sanctions_list(text) IS 'internal: waits for loads, and refuses a list that is not loaded';
+COMMENT ON FUNCTION risk_alert_internal._lock_sanctions_list(text) IS
+    'internal: waits for loads, and refuses a list that is not loaded';
 
 CREATE FUNCTION risk_alert.alter_sanctions(list text, stale_after interval DEFAULT NULL, unchanged_after interval DEFAULT NULL)
     RETURNS void

@@ -53,7 +53,8 @@ BEGIN
     SELECT r.file, r.number, r.f INTO bad FROM pg_temp.ofac_record r
      WHERE r.f <> ARRAY[chr(26)]
        AND (r.entry IS NULL OR cardinality(r.f) <> r.columns
-            OR NOT CASE r.columns WHEN 12 THEN r.f[2] IS NOT NULL AND lower(r.f[3]) IN ('individual', 'vessel', 'aircraft', 'entity') IS NOT FALSE
+            OR NOT CASE r.columns WHEN 12 THEN r.f[2] IS NOT NULL
+                                               AND lower(r.f[3]) IN ('individual', 'vessel', 'aircraft', 'entity') IS NOT FALSE
                                   WHEN 5 THEN r.f[4] IS NOT NULL AND (lower(r.f[3]) ~ '^[afn]ka$') IS TRUE
                                   WHEN 6 THEN (r.f[2] ~ '^[0-9]+$') IS NOT FALSE
                                   ELSE r.columns = 2 END)

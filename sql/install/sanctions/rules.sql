@@ -5,7 +5,8 @@ CREATE FUNCTION risk_alert.rescan_on_load() RETURNS bool
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
     RETURN true;
 COMMENT ON FUNCTION risk_alert.rescan_on_load() IS
-    'returns true. In the match of a reference to sanctioned_names, it has the stream''s stored rows compared with each change of the lists';
+    'returns true. In the match of a reference to sanctioned_names, it has the stream''s stored rows compared with each '
+    'change of the lists';
 REVOKE ALL ON FUNCTION risk_alert.rescan_on_load() FROM PUBLIC;
 
 -- In a match, a bare column could also be one of sanctioned_names
@@ -13,7 +14,8 @@ CREATE FUNCTION risk_alert_internal._event_operand(argument text) RETURNS text
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT format(CASE WHEN btrim(argument) ~ '^(("[^"]*")+|[^]["''().,:|+*/[:space:]-]+)$' THEN 'event.%s' ELSE '(%s)' END, btrim(argument))
+    SELECT format(CASE WHEN btrim(argument) ~ '^(("[^"]*")+|[^]["''().,:|+*/[:space:]-]+)$' THEN 'event.%s' ELSE '(%s)' END,
+                  btrim(argument))
 $$;
 COMMENT ON FUNCTION risk_alert_internal._event_operand(text) IS 'internal: a column or expression of the event, as a match has it';
 
@@ -45,12 +47,15 @@ DECLARE
     names CONSTANT regclass := 'risk_alert.sanctioned_names';
     -- @ stands for the reference
     listed text := '@.delisted_at IS NULL' || CASE WHEN customers THEN ' AND risk_alert.rescan_on_load()' ELSE '' END;
-    same_birth text := 'risk_alert.birth_date_agrees(' || risk_alert_internal._event_operand(birth_date) || format(', %I.birth_dates)', id);
-    same_country text := 'risk_alert.country_agrees(' || risk_alert_internal._event_operand(country) || format('::text, %I.countries)', id);
+    same_birth text := 'risk_alert.birth_date_agrees(' || risk_alert_internal._event_operand(birth_date)
+                       || format(', %I.birth_dates)', id);
+    same_country text := 'risk_alert.country_agrees(' || risk_alert_internal._event_operand(country)
+                         || format('::text, %I.countries)', id);
     doubt text := NULLIF(concat_ws(' OR ', same_birth || ' IS FALSE', same_country || ' IS FALSE'), '');
     score text;
     ref text;
     entity text;
+    screen text;        -- its arguments
     s record;
 BEGIN
     PERFORM risk_alert_internal._not_null('stream,customers,name,threshold,decision,status', stream, customers::text, id,
@@ -92,25 +97,31 @@ BEGIN
     IF free_text IS NOT NULL THEN
         ref := quote_ident(id || '_text');
         score := format('risk_alert.name_score_in_text(%s::text, %s.name)', risk_alert_internal._event_operand(free_text), ref);
+
+        -- many ships are called by a first name, which resembles a word of many texts
         PERFORM risk_alert_internal._create_reference(stream, ref, names,
-            format('%s >= %s AND %s AND NOT %s.weak', score, threshold, replace(listed, '@', ref), ref), score || ' DESC', NULL, path,
-            risk_alert_internal._ticket());
+            format('%s >= %s AND %s AND NOT %4$s.weak '
+                   'AND (%4$s.kind IS DISTINCT FROM ''vessel'' OR %4$s.name LIKE ''%% %%'' OR %1$s = 1)',
+                   score, threshold, replace(listed, '@', ref), ref),
+            score || ' DESC', NULL, path, risk_alert_internal._ticket());
         RETURN NEXT risk_alert_internal._add_sanctions_rule(stream, id || '_text', ref, NULL, 'review', 'high', 'text mentions %s',
                                                             status, CASE WHEN customers THEN entity END, path);
     END IF;
 
+    SELECT encode(g.tgargs, 'escape') INTO screen FROM pg_trigger g
+     WHERE g.tgrelid = s.table_name::regclass AND g.tgfoid = 'risk_alert.screen()'::regprocedure;
     IF customers THEN
         PERFORM risk_alert.alter_stream(s.stream, rescore => string_agg(DISTINCT quote_ident(a.attname), ', '))
            FROM pg_attribute a, risk_alert.stream_references r
           WHERE a.attrelid = s.table_name::regclass AND r.stream = s.stream AND strpos(r.match, 'risk_alert.rescan_on_load()') > 0
             AND (a.attname = ANY (s.rescore)
-                 OR 'event.' || quote_ident(a.attname) = ANY (risk_alert_internal._expression_tokens(concat(r.match, ' ', r.order_by))));
-    ELSIF NOT EXISTS (SELECT FROM pg_trigger g WHERE g.tgrelid = s.table_name::regclass AND g.tgfoid = 'risk_alert.screen()'::regprocedure) THEN
+                 OR 'event.' || quote_ident(a.attname)
+                    = ANY (risk_alert_internal._expression_tokens(concat(r.match, ' ', r.order_by))));
+    ELSIF screen IS NULL THEN
         RAISE NOTICE 'stream "%" has no screen, so a hit raises an alert but stops nothing', stream
             USING HINT = format('SELECT risk_alert.add_screen(%L, on_deny => ''error'', on_failure => ''closed'')', stream);
     END IF;
-    IF EXISTS (SELECT FROM pg_trigger g WHERE g.tgrelid = s.table_name::regclass AND g.tgfoid = 'risk_alert.screen()'::regprocedure
-                                          AND encode(g.tgargs, 'escape') !~ 'on_failure *= *(closed|review)') THEN
+    IF screen !~ 'on_failure *= *(closed|review)' THEN
         RAISE WARNING 'the screen of stream "%" lets a row pass if its name cannot be compared', stream
             USING HINT = 'Drop the screen, and add it again with "on_failure => ''closed''".';
     END IF;

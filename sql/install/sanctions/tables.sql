@@ -31,7 +31,8 @@ COMMENT ON COLUMN risk_alert.sanctioned_names.birth_dates IS 'such as 1975-06-14
 COMMENT ON COLUMN risk_alert.sanctioned_names.countries IS
     'two-letter codes of its nationalities, addresses, places of birth and flag; the name of a country that has none';
 COMMENT ON COLUMN risk_alert.sanctioned_names.programmes IS 'sanctions programmes under which it is listed';
-COMMENT ON COLUMN risk_alert.sanctioned_names.identifiers IS 'passports, IMO numbers, BICs, crypto addresses and others, as "type: value"';
+COMMENT ON COLUMN risk_alert.sanctioned_names.identifiers IS
+    'passports, IMO numbers, BICs, crypto addresses and others, as "type: value"';
 COMMENT ON COLUMN risk_alert.sanctioned_names.identifier_keys IS 'their values as identifier_key() returns them';
 COMMENT ON COLUMN risk_alert.sanctioned_names.edition IS 'number of the load that last changed the row';
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.sanctioned_names', '');

@@ -21,7 +21,7 @@ my %helpers = (
 		  _local_outcome _part_committed _parts_with _paxos_accept _paxos_decided _paxos_forget
 		  _paxos_learn _paxos_promise _paxos_votes _publications _published
 		  _node_answers _number_nodes _parts_missing _votes_to_commit
-		  _read_rows _serve _deliveries_of _items_of _changed_rule_set), @backtest ],
+		  _read_rows _serve _deliveries_of _items_of _changed_rule_set _scorable_name), @backtest ],
 	# Functions of the alert queue call these on other nodes, as the same user.
 	risk_alert_analyst => [ qw(_claim_alert _end_snooze_copy _changed_rule_set), @backtest ],
 	risk_alert_reader => [ '_items_of', @backtest ],
@@ -123,7 +123,7 @@ SELECT o.oid, o.kind, o.schema, o.name, o.argument, o.definer, r.rights,
 	@o{qw(oid kind schema name argument definer rights dumped validator body)} =
 	  split(/\|/, $_, 10);
 	$o{rights} = { map { /(.*):\{(.*)\}/ } split(/;/, $o{rights}) };
-	$o{is_public} = $o{schema} eq 'risk_alert' && $o{kind} =~ /function|view|wrapper/;
+	$o{is_public} = $o{schema} eq 'risk_alert' && ($o{kind} =~ /function|view|wrapper/ || $o{name} eq 'sanctioned_names' && $o{kind} eq 'table');
 	$o{uses} = [];
 	$object{ $o{oid} } = \%o;
 	push @{ $by_name{"$o{schema}.$o{name}"} }, $o{oid} if $o{kind} =~ /function|view/;
@@ -200,7 +200,7 @@ foreach my $o (sort { "$a->{kind} $a->{name}" cmp "$b->{kind} $b->{name}" } valu
 		my $right = '';
 		if ($needs{$role}{ $o->{oid} })
 		{
-			my %use = (function => 'EXECUTE', view => 'SELECT', wrapper => 'USAGE');
+			my %use = (function => 'EXECUTE', view => 'SELECT', table => 'SELECT', wrapper => 'USAGE');
 			$right = $use{ $o->{kind} };
 
 			# who may change all lists may also do it in this view
