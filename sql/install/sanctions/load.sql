@@ -79,6 +79,9 @@ BEGIN
     IF list <> 'ofac' AND cardinality(files) > 1 THEN
         RAISE invalid_parameter_value USING MESSAGE = format('list "%s" is loaded from one file, not %s', list, cardinality(files)),
             HINT = 'Give only the latest edition.';
+    ELSIF list IN ('un', 'eu') AND getdatabaseencoding() NOT IN ('UTF8', 'SQL_ASCII') THEN
+        RAISE feature_not_supported USING MESSAGE = format('list "%s" needs a database with the encoding UTF8', list),
+            DETAIL = 'It has names in many scripts.';
     END IF;
     PERFORM risk_alert_internal._check_file_start(p.file, substr(p.bytes, 1, 1000), list IN ('un', 'eu'))
        FROM pg_temp.sanctions_part p WHERE p.number IN (SELECT min(q.number) FROM pg_temp.sanctions_part q GROUP BY q.file);
