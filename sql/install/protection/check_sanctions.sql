@@ -44,7 +44,7 @@ BEGIN
         CONTINUE WHEN NOT is_ours;
 
         RETURN QUERY
-            SELECT DISTINCT ON (o.name) r.stream_id, 'hidden_sanctions', r.name || ', ' || o.name, 'degraded', 'warning',
+            SELECT DISTINCT ON (o.name) r.stream_id, 'hidden_sanctions', concat(r.name, ', ', o.name), 'degraded', 'warning',
                    'a rule can override a sanctions hit, which then raises no alert',
                    format('Rule "%s" has a higher priority than rule "%s".', o.name, u.name),
                    format('Add "AND %I.entry IS NULL" to the condition of rule "%s". If this is intended: %s', r.name, o.name,
