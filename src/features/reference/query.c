@@ -173,6 +173,7 @@ query_matches(RaFeatureSet *fs, RaReference *reference, const char *more,
 			  RaReferenceReceiver receive, void *arg)
 {
 	ParamListInfo params = makeParamList(list_length(reference->inputs) + 1);
+	ParamExternData *last = &params->params[params->numParams - 1];
 	int			level = ra_settings_enter();
 	bool		nothing = false;
 	Form		form;
@@ -202,15 +203,18 @@ query_matches(RaFeatureSet *fs, RaReference *reference, const char *more,
 	choose_form(fs, reference);
 	if (more == NULL)
 		MemoryContextReset(reference->query->row_cxt);
-	form = complete_params(fs, reference, &params->params[params->numParams - 1], &nothing);
+	form = complete_params(fs, reference, last, &nothing);
 	if (!nothing)
 	{
 		int64		pages = run(prepare_lookup(fs, reference, form, more), form, params, receive,
 								arg);
+		int64		rows = 0;
 
 		if (reference->compares_names && form == AS_WRITTEN)
 			pages *= NAME_COST;
-		ra_check_read("reference ", reference->name, 0, pages);
+		else if (reference->compares_names && form == BY_PLACE)
+			rows = ARR_DIMS(DatumGetArrayTypeP(last->value))[0];
+		ra_check_read("reference ", reference->name, rows, pages);
 	}
 	SPI_finish();
 	PopActiveSnapshot();

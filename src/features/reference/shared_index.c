@@ -24,6 +24,7 @@
 
 #include "access/xact.h"
 #include "access/xlog.h"
+#include "catalog/namespace.h"
 #include "catalog/pg_type.h"
 #include "commands/dbcommands.h"
 #include "common/hashfn.h"
@@ -34,6 +35,7 @@
 #include "storage/latch.h"
 #include "storage/lwlock.h"
 #include "storage/shmem.h"
+#include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
@@ -46,6 +48,7 @@
 #include "features/load/owner.h"
 #include "features/name_score.h"
 #include "features/reference/shared_index.h"
+#include "guc.h"
 #include "process.h"
 
 #define TRANCHE "risk_alert_reference_indexes"
@@ -97,6 +100,9 @@ typedef struct State
 	bool		accepted;		/* it is running */
 	bool		fruitless;		/* it has left no index ... */
 	bool		failed;			/* ... and the next one will probably fail too */
+	bool		too_large;		/* ... since the index does not fit in memory */
+	bool		quick_next;		/* it has built a main index of names, so the next one needs only
+								 * add a supplement */
 	TimestampTz pause_until;
 } State;
 
@@ -107,11 +113,12 @@ typedef struct Shared
 	Change		logs[SLOTS][LOG_SIZE];
 } Shared;
 
-/* A copy of a slot, with the entries that its index lacks unless there are too many */
+/* A copy of a slot, with the entries that its index lacks and the active snapshot may see */
 typedef struct View
 {
 	int			slot;
 	State		state;
+	int			n;
 	Change		log[LOG_SIZE];
 } View;
 
@@ -132,10 +139,12 @@ static State *my_slot = NULL;	/* in a builder */
 static bool await_index(const RaFeatureSet *fs, const RaReference *reference, View *view);
 static uint64 index_key(const RaReference *reference);
 static bool look(const RaFeatureSet *fs, const RaReference *reference, View *view);
+static void drop_invisible(View *view);
 static bool is_usable(const View *view);
 static bool start_builder(View *view, bool usable);
 static bool attach(int slot, int part, dsm_handle handle);
 static void detach_unless(Attached *mapped, dsm_handle handle);
+static void take_back_entries(int slot);
 static void copy_state(View *view);
 static void await_own_rows(View *view);
 static void free_slots(Oid dboid, const RaReference *replaced);
@@ -200,7 +209,7 @@ ra_shared_index_search(RaFeatureSet *fs, RaReference *reference, const RaSought 
 	}
 	for (int part = MAIN; part < PARTS && attached[view.slot][part].index != NULL; part++)
 		ra_row_index_search(attached[view.slot][part].index, sought, tids);
-	for (uint64 i = 0; i < view.state.logged - view.state.indexed; i++)
+	for (int i = 0; i < view.n; i++)
 		(void) accumArrayResult(tids, PointerGetDatum(&view.log[i].tid), false, TIDOID,
 								tids->mcontext);
 	return true;
@@ -310,28 +319,42 @@ look(const RaFeatureSet *fs, const RaReference *reference, View *view)
 		state->used_at = now;
 		view->slot = (int) (state - shared->slots);
 		view->state = *state;
-		for (uint64 i = 0; i < Min(state->logged - state->indexed, LOG_SIZE); i++)
+		view->n = (int) Min(state->logged - state->indexed, LOG_SIZE);
+		for (int i = 0; i < view->n; i++)
 			view->log[i] = shared->logs[view->slot][(state->indexed + i) % LOG_SIZE];
 	}
 	LWLockRelease(shared->lock);
+	if (state != NULL && view->n > 0)
+		drop_invisible(view);
 	return state != NULL;
+}
+
+/* Remove the entries of other transactions that the active snapshot takes for running */
+static void
+drop_invisible(View *view)
+{
+	uint64		own = U64FromFullTransactionId(GetTopFullTransactionIdIfAny());
+	RaXidSet   *ended = ra_xidset_from_snapshot(GetActiveSnapshot(), CurrentMemoryContext);
+	int			n = view->n;
+
+	view->n = 0;
+	for (const Change *change = view->log; change < view->log + n; change++)
+	{
+		if (change->xid == own || ra_xidset_ended(ended, change->xid))
+			view->log[view->n++] = *change;
+	}
 }
 
 /* Do the index and the log have all rows that the active snapshot sees? */
 static bool
 is_usable(const View *view)
 {
-	uint64		own = U64FromFullTransactionId(GetTopFullTransactionIdIfAny());
-	uint64		n = view->state.logged - view->state.indexed;
-
-	if (view->state.handles[MAIN] == DSM_HANDLE_INVALID || n > LOG_SIZE)
+	if (view->state.handles[MAIN] == DSM_HANDLE_INVALID ||
+		view->state.logged - view->state.indexed > LOG_SIZE)
 		return false;
-	for (const Change *change = view->log; change < view->log + n; change++)
+	for (int i = 0; i < view->n; i++)
 	{
-		if (change->run == LONGEST_RUN &&
-			(change->xid == own ||
-			 ra_xidset_ended(ra_xidset_from_snapshot(GetActiveSnapshot(), CurrentMemoryContext),
-							 change->xid)))
+		if (view->log[i].run == LONGEST_RUN)
 			return false;
 	}
 	return true;
@@ -353,7 +376,7 @@ start_builder(View *view, bool usable)
 
 	if (is_building(&view->state, now))
 		return true;
-	if (usable && pending <= LONG_LOG)
+	if (usable && view->n <= LONG_LOG && pending <= LOG_SIZE / 2)
 		return false;
 
 	/*
@@ -373,6 +396,7 @@ start_builder(View *view, bool usable)
 		state->builds++;
 		state->began = state->logged;
 		state->started_at = now;
+		state->too_large = false;
 	}
 	LWLockRelease(shared->lock);
 	memcpy(builder.bgw_extra, &view->state.key, sizeof(uint64));
@@ -427,18 +451,35 @@ ra_shared_indexes_xact(XactEvent event)
 	{
 		for (int part = MAIN; part < PARTS && attached[view.slot][MAIN].cxt != NULL; part++)
 			detach_unless(&attached[view.slot][part], shared->slots[view.slot].handles[part]);
-		if (event == XACT_EVENT_ABORT || (overflowed & 1U << view.slot) == 0)
+		if ((overflowed & 1U << view.slot) == 0)
 			continue;
 		copy_state(&view);
 		if (view.state.dboid != MyDatabaseId || view.state.logged == view.state.indexed)
 			continue;
-		if (done)
+		if (event == XACT_EVENT_ABORT)
+			take_back_entries(view.slot);
+		else if (done)
 			(void) start_builder(&view, false);
 		else if (view.state.by_name)
 			await_own_rows(&view);
 	}
 	if (!before)
 		overflowed = 0;
+}
+
+/* Remove an aborted transaction's entries from the end of a log, so that the index stays usable */
+static void
+take_back_entries(int slot)
+{
+	State	   *state = &shared->slots[slot];
+	uint64		own = U64FromFullTransactionId(GetTopFullTransactionIdIfAny());
+
+	LWLockAcquire(shared->lock, LW_EXCLUSIVE);
+	while (state->logged > (state->started_at != 0 ? state->began : state->indexed) &&
+		   state->logged - state->indexed <= LOG_SIZE &&
+		   shared->logs[slot][(state->logged - 1) % LOG_SIZE].xid == own)
+		state->logged--;
+	LWLockRelease(shared->lock);
 }
 
 /* Copy the state of the view's slot, without the log */
@@ -453,12 +494,17 @@ copy_state(View *view)
 /*
  * Wait until the index has all rows that are logged now.  That takes a builder that starts after
  * now; if it fails, as it does when we have locked the table, the next lookup starts another.
+ *
+ * A load of our own sanctions lists is refused if their index would be lost.  Users' tables only
+ * get a warning, since their applications expect to be able to write them.
  */
 static void
 await_own_rows(View *view)
 {
 	State		first = view->state;
 
+	/* an earlier failure is no reason to pause: its cause may have been removed */
+	view->state.pause_until = 0;
 	while (view->state.key == first.key && view->state.indexed < first.logged &&
 		   !is_overdue(&view->state) &&
 		   (view->state.builds == first.builds ? start_builder(view, false) :
@@ -468,6 +514,15 @@ await_own_rows(View *view)
 		CHECK_FOR_INTERRUPTS();
 		copy_state(view);
 	}
+	if (view->state.too_large && first.handles[MAIN] != DSM_HANDLE_INVALID)
+		ereport(get_rel_namespace(first.relid) == get_namespace_oid("risk_alert", true) ?
+				ERROR : WARNING,
+				(errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
+				 errmsg("the index of the names in \"%s\" no longer fits in memory",
+						get_rel_name(first.relid)),
+				 errdetail("Without it, each payment reads the whole list."),
+				 errhint("ALTER SYSTEM SET risk_alert.reference_memory = '%dMB' "
+						 "-- then SELECT pg_reload_conf()", ra_reference_memory / 512 + 1)));
 }
 
 void
@@ -616,6 +671,7 @@ ra_shared_index_build(RaFeatureSet *fs)
 	if (part == MAIN)
 		index = ra_row_index_build(fs, reference, NULL);
 	ra_unbecome(&caller);
+	my_slot->too_large = index == NULL;
 	if (index == NULL)
 		ereport(ERROR,
 				(errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
@@ -630,6 +686,7 @@ ra_shared_index_build(RaFeatureSet *fs)
 	my_slot->handles[SUPPLEMENT] = DSM_HANDLE_INVALID;
 	my_slot->handles[part] = dsm_segment_handle(segment);
 	my_slot->indexed = my_slot->began;
+	my_slot->quick_next = my_slot->by_name && part == MAIN;
 	my_slot->fruitless = my_slot->failed = false;
 	LWLockRelease(shared->lock);
 	dsm_detach(segment);
@@ -647,7 +704,8 @@ end_build(int code, Datum slot)
 	LWLockAcquire(shared->lock, LW_EXCLUSIVE);
 	state->failed |= code != 0;
 	state->pause_until = TimestampTzPlusMilliseconds(now, RETRY_MS) +
-		PAUSE_FACTOR * (now - state->started_at);
+		(state->quick_next ? 0 : PAUSE_FACTOR * (now - state->started_at));
+	state->quick_next = false;
 	state->started_at = 0;
 	state->accepted = false;
 	LWLockRelease(shared->lock);

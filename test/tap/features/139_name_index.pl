@@ -32,7 +32,7 @@ my ($payer, $loader, $holder) = map { session($node) } 1 .. 3;
 sub pay
 {
 	my ($table, $name) = @_;
-	my $scanned = q{(SELECT sum(pg_stat_get_xact_tuples_returned(relid)) FROM pg_partition_tree('sanctions'))};
+	my $scanned = q{(SELECT sum(seq_tup_read) FROM pg_stat_xact_user_tables WHERE relname ~ '^sanction(s_\d|ed_names)$')};
 
 	return answer($payer, qq{BEGIN; SELECT $scanned AS scanned \\gset
 INSERT INTO $table (name, country) VALUES ('$name', 'BB') RETURNING decision; SELECT $scanned - :scanned; ROLLBACK}) =~ s/\n/ /r;
@@ -47,6 +47,7 @@ CREATE FUNCTION made_up(i int) RETURNS text
 CREATE TABLE sanctions (entry int, name text, country text) PARTITION BY HASH (entry);
 CREATE TABLE sanctions_0 PARTITION OF sanctions FOR VALUES WITH (MODULUS 2, REMAINDER 0);
 CREATE TABLE sanctions_1 PARTITION OF sanctions FOR VALUES WITH (MODULUS 2, REMAINDER 1);
+CREATE INDEX ON sanctions (entry);
 @{[ add_names(1, 30_000) ]}});
 screen('transfers', 'name_score(event.name, hit.name, 2) >= 0.7');
 is(pay('transfers', listed(1)), 'deny 0', 'a payment finds a name by the index');
@@ -96,6 +97,33 @@ is(pay('payouts', listed(62_000)), 'deny 0', '  and find its names afterwards');
 
 query("BEGIN; TRUNCATE sanctions; @{[ add_names(70_001, 72_000) ]}; COMMIT");
 is(pay('customers', listed(72_000)), 'deny 0', 'a load that has locked the list commits without its index');
+
+query(q{
+CREATE FUNCTION load(n int) RETURNS void LANGUAGE sql AS $$
+    SELECT add_sanctions_file('targets.simple.csv', convert_to(E'id,schema,name,aliases,birth_date,countries,identifiers\n'
+               || string_agg(format(E'%s,Person,%s,,,,\n', i, made_up(i)), ''), 'UTF8')) FROM generate_series(1, n) i;
+    SELECT load_sanctions('opensanctions')
+$$;
+SELECT load(10);
+CREATE TABLE wires (LIKE payouts INCLUDING ALL);
+SELECT watch('wires', 'at');
+SELECT create_sanctions_rules('wires', 'name');
+SELECT add_screen('wires', 'score', 'decision', on_deny => 'mark', timeout => '1 min')});
+pay('wires', 'Anna Berg');
+query(q{ALTER SYSTEM SET risk_alert.reference_memory = '400kB'; SELECT pg_reload_conf()});
+wait_until($node, 'SHOW risk_alert.reference_memory', '400kB');
+my $refusal;
+foreach (1 .. 3)
+{
+	$refusal = ($node->psql('postgres', 'SET search_path = public, risk_alert; SELECT load(5000)'))[2];
+	like($refusal, qr/ERROR: .* no longer fits in memory/, 'a sanctions list that would lose its index is refused');
+}
+is(pay('wires', listed(10)), 'deny 0', '  and the former index still serves');
+like(($node->psql('postgres', add_names(80_001, 90_000)))[2], qr/WARNING: .* no longer fits/, "a user's table gets a warning");
+query(($refusal =~ /HINT: +(.*)/)[0] . "\n; ALTER SYSTEM RESET risk_alert.reference_memory; SELECT pg_reload_conf()");
+wait_until($node, q{SELECT current_setting('risk_alert.reference_memory') <> '400kB'});
+query('SELECT load(5000)');
+is(pay('wires', listed(5000)), 'deny 0', 'with more memory, the load succeeds');
 
 $_->quit foreach $payer, $loader, $holder;
 $node->stop;

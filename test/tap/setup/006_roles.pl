@@ -21,9 +21,9 @@ my %helpers = (
 		  _local_outcome _part_committed _parts_with _paxos_accept _paxos_decided _paxos_forget
 		  _paxos_learn _paxos_promise _paxos_votes _publications _published
 		  _node_answers _number_nodes _parts_missing _votes_to_commit
-		  _read_rows _serve _deliveries_of _items_of _changed_rule_set _scorable_name), @backtest ],
+		  _read_rows _serve _deliveries_of _items_of _changed_rule_set _scorable_name _withdraw_copy), @backtest ],
 	# Functions of the alert queue call these on other nodes, as the same user.
-	risk_alert_analyst => [ qw(_claim_alert _end_snooze_copy _changed_rule_set), @backtest ],
+	risk_alert_analyst => [ qw(_claim_alert _end_snooze_copy _clear_hits _withdraw_copy _changed_rule_set), @backtest ],
 	risk_alert_reader => [ '_items_of', @backtest ],
 	# Views and check_setup() call them, which users may have granted to others; see base/rights.sql.
 	public => [ qw(_check_setup _citus_kind _distribution_column _proposal_conflict _queued _sees_values _ticket) ]);
