@@ -5,7 +5,7 @@
  * A name is written in lower-case Latin letters (name_script.c) and read into words (name_read.c),
  * which have roles (name_roles.c).  Two names are compared by pairing their words (name_pair.c),
  * from which the score follows (name_score.c).  An index finds the names of a list that can reach a
- * score (name_index.c).  doc/exact/names.md describes the result for users.
+ * score (name_index.c, name_search.c).  doc/exact/names.md describes the result for users.
  *
  * Users rely on the scores of a released version staying the same for ASCII names.  A change of
  * any, also by a new entry in the tables of name_phrases.c or name_spelling.c, needs a new version.

@@ -103,7 +103,7 @@ ra_find_roles(RaNameReader *reader, RaName *name)
 	{
 		name->starts &= ra_all_words(name) & ~UINT64_C(1);
 		name->ends &= ra_all_words(name) >> 1;
-		name->optional = find_optional(name);
+		name->optional = name->syllables ? 0 : find_optional(name);
 	}
 	else
 		name->starts = name->ends = 0;

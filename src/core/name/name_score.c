@@ -81,7 +81,6 @@ left_over(const RaPairing *pairing, int side)
 }
 
 
-
 double
 ra_name_score(const RaName *a, const RaName *b, RaNameMatch *match)
 {
