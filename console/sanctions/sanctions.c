@@ -55,6 +55,9 @@ static const char usage[] =
 "  eu                   the consolidated list of financial sanctions, as XML\n"
 "  opensanctions        targets.simple.csv\n";
 
+/* The list is loaded, but not all customers were compared with it */
+#define EXIT_NOT_COMPARED 3
+
 static PGconn *conn;
 
 static char *name_of(const char *source);
@@ -63,7 +66,7 @@ static void read_file(const char *path, Upload *upload);
 static void download(const char *url, Upload *upload);
 static size_t take_bytes(char *bytes, size_t size, size_t count, void *arg);
 static void send_part(Upload *upload);
-static void compare_customers(void);
+static bool compare_customers(void);
 static PGresult *check(PGresult *result);
 static void report(void *unused, const PGresult *result);
 static _Noreturn void fail(const char *name, const char *reason);
@@ -88,10 +91,16 @@ sanctions_main(int argc, char **argv)
 	const char *force = "false";
 	const char *list;
 	PGresult   *result;
+	bool		compared;
 	int			option;
 
 	while ((option = getopt_long(argc, argv, "h", options, NULL)) == 'd' || option == 'f')
-		*(option == 'd' ? &conninfo : &force) = option == 'd' ? optarg : "true";
+	{
+		if (option == 'd')
+			conninfo = optarg;
+		else
+			force = "true";
+	}
 	list = optind + 1 < argc ? argv[optind] : "";
 	if (option != -1 || conninfo == NULL ||
 		(strcmp(list, "ofac") != 0 && strcmp(list, "un") != 0 && strcmp(list, "eu") != 0 &&
@@ -129,9 +138,9 @@ sanctions_main(int argc, char **argv)
 	puts(PQgetvalue(result, 0, 0));
 	PQclear(result);
 	(void) fflush(stdout);
-	compare_customers();
+	compared = compare_customers();
 	PQfinish(conn);
-	return EXIT_SUCCESS;
+	return compared ? EXIT_SUCCESS : EXIT_NOT_COMPARED;
 }
 
 /*
@@ -280,24 +289,31 @@ send_part(Upload *upload)
 	upload->sent = true;
 }
 
-/* Print what the comparisons have found.  The list is loaded even if they fail. */
-static void
+/* Print what the comparisons have found.  Returns false if one has failed. */
+static bool
 compare_customers(void)
 {
 	PGresult   *result;
+	bool		complete;
 
 	PQclear(check(PQexec(conn, "BEGIN ISOLATION LEVEL READ COMMITTED;"
 						 " SET LOCAL statement_timeout = 0")));
 	result = PQexec(conn, "SELECT format('%s: %s alerts raised for %s stored rows', stream,"
-					" sum(raised), sum(scored)) FROM risk_alert.compare_customers()"
-					" WHERE scored IS NOT NULL GROUP BY stream ORDER BY stream");
-	if (PQresultStatus(result) != PGRES_TUPLES_OK)
+					" COALESCE(sum(raised), 0), COALESCE(sum(scored), 0)), count(failure) = 0"
+					" FROM risk_alert.compare_customers() GROUP BY stream ORDER BY stream");
+	complete = PQresultStatus(result) == PGRES_TUPLES_OK;
+	if (!complete)
 		log_line("the list is loaded, and customers are compared in the background: %s",
 				 PQerrorMessage(conn));
-	PQclear(PQexec(conn, "COMMIT"));
+	else
+		PQclear(check(PQexec(conn, "COMMIT")));
 	for (int i = 0; i < PQntuples(result); i++)
+	{
 		puts(PQgetvalue(result, i, 0));
+		complete &= *PQgetvalue(result, i, 1) == 't';
+	}
 	PQclear(result);
+	return complete;
 }
 
 /* Return the result of a statement that has succeeded, or end the program */

@@ -510,8 +510,8 @@ finds(Relation table, Relation index, Snapshot snapshot, ScanKey keys, int nkeys
 }
 
 /*
- * Which events have a hit that they have not had before?  Each review by rescan() has another wait,
- * so an event that has only hits is also known if it has had them all with any wait.
+ * Find the events that have a hit which they have not had before.  Each review by rescan() has
+ * another wait.  So if every accusing rule has a hit, the hits of all waits count as known.
  */
 static void
 look_up_pairs(void)

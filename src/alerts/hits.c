@@ -20,6 +20,7 @@
 #include "catalog/pg_collation.h"
 #include "catalog/pg_type.h"
 #include "miscadmin.h"
+#include "nodes/value.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
@@ -155,6 +156,9 @@ try_reference(Collecting *hits)
 {
 	RaTrial		trial;
 
+	hits->name = NULL;
+	hits->withheld =
+		(hits->rule->readable_hits & (1U << (hits->reference - hits->rs->fs.references))) == 0;
 	ra_trial_begin(&trial);
 	PG_TRY();
 	{
@@ -168,7 +172,6 @@ try_reference(Collecting *hits)
 		int			errcode;
 
 		(void) ra_trial_caught(&trial, &errcode);
-		hits->name = NULL;
 		hits->entity = (Entity) {0};
 		json = begin_line(hits);
 		add_member(&json, "explanation",
@@ -199,7 +202,6 @@ add_entries(Collecting *hits)
 	if (ra_reference_current(fs, reference) == NULL)	/* a computed entity may have read it */
 		return;
 	hits->name = ra_reference_event_name(fs, reference);
-	hits->withheld = (hits->rule->readable_hits & (1U << (reference - fs->references))) == 0;
 	all = ra_reference_entries(fs, reference, RA_MAX_HITS);
 	omitted = all->omitted;
 	foreach(lc, all->entries)
@@ -229,19 +231,12 @@ add_entries(Collecting *hits)
 	}
 }
 
-/* Return the entity of the rule or of the stream; if neither has one, that of the alert */
+/* Return the entity of the rule, or else of the stream.  Another rule's could be a whole country. */
 static Entity
 entity_of_hit(const Collecting *hits)
 {
-	const RaRuleSet *rs = hits->rs;
-	List	   *candidates = hits->rule->hit_entities;
-	RaColumns  *of_lead = unconstify(RaColumns *, rs->rules[hits->score->lead].entity);
-	List	   *entities;
+	List	   *entities = entities_of(hits->rs, hits->rule->hit_entities);
 
-	if (!list_member_ptr(candidates, hits->rule->entity) &&
-		!list_member_ptr(candidates, rs->entity))
-		candidates = list_member_ptr(candidates, of_lead) ? list_make1(of_lead) : NIL;
-	entities = entities_of(rs, candidates);
 	return entities != NIL ? *(Entity *) linitial(entities) : (Entity) {0};
 }
 
@@ -390,7 +385,7 @@ ra_skip_cleared(RaFeatureSet *fs, RaReference *reference)
 	if (versions == NIL)
 		return reference->row;
 
-	/* with this limit, entries are omitted only after some that are not cleared */
+	/* raise the limit by the number of clearances, so that cleared entries crowd out no others */
 	foreach(lc, ra_reference_entries(fs, reference, RA_MAX_HITS + list_length(versions))->entries)
 	{
 		RaEntry    *entry = lfirst(lc);

@@ -56,6 +56,7 @@ typedef struct Rescan
 {
 	RaHistory	history;
 	const char *filter;			/* may be NULL */
+	bool		as_owner;		/* the table's owner applies it, and not the caller */
 	bool		reviews;		/* rows are scored as of ... */
 	TimestampTz as_of;			/* ... this time */
 	bool		named;			/* only some rules are evaluated */
@@ -72,7 +73,9 @@ typedef struct Rescan
 typedef void (*RowCallback) (Rescan *rescan, RaRow *row);
 
 PG_FUNCTION_INFO_V1(ra_rescan);
+PG_FUNCTION_INFO_V1(ra_rescan_as_owner);
 
+static Datum run_rescan(FunctionCallInfo fcinfo, bool as_owner);
 static RaRuleSet *load_rules(const RaRuleSet *present, ArrayType *names, bool reviews);
 static List *choose_rules(const RaRuleSet *present, ArrayType *names, bool reviews);
 static void check_feeds(Rescan *rescan);
@@ -99,10 +102,25 @@ row_hash(RaFeatureSet *fs, RaRow row)
 Datum
 ra_rescan(PG_FUNCTION_ARGS)
 {
+	return run_rescan(fcinfo, false);
+}
+
+/* _rescan_as_owner(), with the same arguments */
+Datum
+ra_rescan_as_owner(PG_FUNCTION_ARGS)
+{
+	return run_rescan(fcinfo, true);
+}
+
+/* Do the work of both functions */
+static Datum
+run_rescan(FunctionCallInfo fcinfo, bool as_owner)
+{
 	RaRuleSet  *present = ra_backtest_rules(ra_backtest_stream(fcinfo));
 	Rescan		rescan = {
 		.history = {.from = PG_INT64_MIN, .to = PG_INT64_MAX, .all_features = true},
 		.filter = PG_ARGISNULL(1) ? NULL : text_to_cstring(PG_GETARG_TEXT_PP(1)),
+		.as_owner = as_owner,
 		.reviews = !PG_ARGISNULL(2),
 		.as_of = PG_ARGISNULL(2) ? 0 : PG_GETARG_TIMESTAMPTZ(2),
 		.named = !PG_ARGISNULL(3),
@@ -309,6 +327,7 @@ read_rows(Rescan *rescan, RowCallback callback)
 	bool	   *nulls = palloc(fs->ncaptured + 1);
 	StringInfo	sql = makeStringInfo();
 	RaProgress *progress;
+	RaIdentity	caller;
 	Portal		portal;
 
 	appendStringInfoString(sql, "SELECT 1");
@@ -318,8 +337,12 @@ read_rows(Rescan *rescan, RowCallback callback)
 	if (rescan->filter != NULL)
 		appendStringInfo(sql, " WHERE (%s\n)", rescan->filter);
 	SPI_connect();
+	if (rescan->as_owner)
+		ra_owner_become(ra_owner_of(fs->relid), &caller);
 	portal = SPI_cursor_open_with_args(NULL, sql->data, 0, NULL, NULL, NULL, true,
 									   CURSOR_OPT_NO_SCROLL);
+	if (rescan->as_owner)
+		ra_unbecome(&caller);
 
 	/* a filter can close its parenthesis, and add a UNION with rows of other types */
 	for (int c = 0; c < fs->ncaptured; c++)
@@ -337,7 +360,11 @@ read_rows(Rescan *rescan, RowCallback callback)
 		{
 			SPITupleTable *table;
 
+			if (rescan->as_owner)
+				ra_owner_become(ra_owner_of(fs->relid), &caller);
 			SPI_cursor_fetch(portal, true, BATCH);
+			if (rescan->as_owner)
+				ra_unbecome(&caller);
 			table = SPI_tuptable;
 			for (n = 0; n < table->numvals; n++)
 			{

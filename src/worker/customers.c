@@ -21,13 +21,13 @@
 #include "utils/snapmgr.h"
 
 #include "extension.h"
-#include "features/eval/identity.h"
+#include "features/load/owner.h"
 #include "process.h"
 #include "worker/customers.h"
 
 #define NAME "risk_alert customer check"
 
-PG_FUNCTION_INFO_V1(ra_query_as);
+PG_FUNCTION_INFO_V1(ra_query_as_owner);
 PG_FUNCTION_INFO_V1(ra_await_writers);
 
 static bool compare_next(void);
@@ -80,16 +80,19 @@ compare_next(void)
 	return found;
 }
 
-/* risk_alert_internal._query_as(role, query) */
+/* risk_alert_internal._query_as_owner(table, query) */
 Datum
-ra_query_as(PG_FUNCTION_ARGS)
+ra_query_as_owner(PG_FUNCTION_ARGS)
 {
 	MemoryContext cxt = CurrentMemoryContext;
+	Oid			owner = ra_owner_of(PG_GETARG_OID(0));
 	RaIdentity	caller;
 	char	   *value;
 	text	   *result;
 
-	ra_become(PG_GETARG_OID(0), &caller);
+	if (!OidIsValid(owner))
+		ereport(ERROR, (errcode(ERRCODE_UNDEFINED_TABLE), errmsg("its table has been dropped")));
+	ra_owner_become(owner, &caller);
 	SPI_connect();
 	if (SPI_execute(text_to_cstring(PG_GETARG_TEXT_PP(1)), true, 1) != SPI_OK_SELECT ||
 		SPI_processed != 1 ||

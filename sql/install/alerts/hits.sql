@@ -38,13 +38,27 @@ COMMENT ON INDEX risk_alert.clearance_name IS 'finds the clearances of a name';
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.clearance', '');
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.clearance_clearance_id_seq', '');
 
+-- src/features/reference/entries.c looks for its calls, so it must not be inlined
+CREATE FUNCTION risk_alert.part_of_hit(value text, listed_name text DEFAULT NULL) RETURNS bool
+    LANGUAGE plpgsql IMMUTABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    RETURN true;
+END
+$$;
+COMMENT ON FUNCTION risk_alert.part_of_hit(text, text) IS
+    'returns true. In a reference''s match, it adds a `value` of the event to the name of its hits, so that a clearance or snooze '
+    'covers no other value. With `listed_name`, a match that compares no names has hits too';
+REVOKE ALL ON FUNCTION risk_alert.part_of_hit(text, text) FROM PUBLIC;
+
 CREATE FUNCTION risk_alert_internal._has_entry(stream_id int, reference text, list text, entry text, version text)
     RETURNS bool
     LANGUAGE c STABLE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_has_entry';
 COMMENT ON FUNCTION risk_alert_internal._has_entry(int, text, text, text, text) IS
     'internal: does the table of a reference have this version of an entry? NULL if that cannot be checked';
 
--- It takes no version, with which a reader could test guesses at columns of the list
+-- Readers call this through the view.  It takes an ID, since with a version they could test guesses at the list's columns.
 CREATE FUNCTION risk_alert_internal._entry_is_unchanged(wanted bigint) RETURNS bool
     LANGUAGE sql STABLE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -131,7 +145,7 @@ COMMENT ON COLUMN risk_alert.hits.hit IS 'number of the hit within the alert or 
 COMMENT ON COLUMN risk_alert.hits.rule IS 'rule that has fired';
 COMMENT ON COLUMN risk_alert.hits.reference IS 'reference that has matched the name';
 COMMENT ON COLUMN risk_alert.hits.entity IS 'entity that a clearance of this hit is tied to';
-COMMENT ON COLUMN risk_alert.hits.name IS 'the event''s name';
+COMMENT ON COLUMN risk_alert.hits.name IS 'the event''s name or identifier, and any date of birth and country after " / "';
 COMMENT ON COLUMN risk_alert.hits.list IS 'the entry''s column `list`, if its table has one';
 COMMENT ON COLUMN risk_alert.hits.entry IS 'its column `entry`, or else its primary key or its name';
 COMMENT ON COLUMN risk_alert.hits.listed_name IS 'the entry''s name with the best score';
@@ -350,6 +364,7 @@ AS $$
 DECLARE
     caller CONSTANT regrole := risk_alert_internal._caller(ticket);
     c risk_alert.clearance := jsonb_populate_record(NULL::risk_alert.clearance, original);
+    snooze bigint;
 BEGIN
     PERFORM risk_alert_internal._check_clearance_reason(reason);
     FOR c IN
@@ -361,6 +376,10 @@ BEGIN
         RETURNING o.*
     LOOP
         PERFORM risk_alert_internal._note_clearance(c.alert_id, 'uncleared', concat(c.listed_name, ': ', reason), caller);
+        FOR snooze IN SELECT z.snooze_id FROM risk_alert.snoozes z WHERE z.alert_id = c.alert_id LOOP
+            RAISE WARNING 'alert % is snoozed, so its hits still raise no alert', c.alert_id
+                USING HINT = format('SELECT risk_alert.unsnooze(%s)', snooze);
+        END LOOP;
     END LOOP;
 END
 $$;

@@ -46,11 +46,12 @@ DECLARE
     ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'sanctioned_names'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_monitor', 'sanctions_lists'],
     ['risk_alert_admin',
-     'add_sanctions_file() load_sanctions() _load_sanctions() alter_sanctions() drop_sanctions() compare_customers()
+     'add_sanctions_file() load_sanctions() _load_sanctions() alter_sanctions() drop_sanctions() _drop_sanctions() compare_customers()
       _scorable_name() create_sanctions_rules() _create_sanctions_rules() _add_sanctions_rule() _event_operand()
-      _expression_tokens()'],
-    ['PUBLIC', 'birth_date_agrees() country_agrees() country_code() identifier_key() rescan_on_load()'],
-    ['pg_database_owner', 'sanctioned_names sanctions_list sanctions_comparison'],
+      _expression_tokens() _check_operand() _event_columns()'],
+    ['PUBLIC', 'birth_date_agrees() country_agrees() country_code() identifier_key() identifier_forms() '
+               'part_of_hit() rescan_on_load()'],
+    ['pg_database_owner', 'sanctioned_names sanctions_list'],
 
     -- rule packs
     ['risk_alert_admin', 'install_pack() _install_pack() _add_pack() _daily_volume() _alert_volume()'],

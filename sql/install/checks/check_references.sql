@@ -26,6 +26,18 @@ BEGIN
                      ELSE COALESCE(problem ->> 'remedy', 'Repair what it uses, or drop it and create it again.') END
                 )::risk_alert_internal._finding;
         END IF;
+
+        -- a hit's version is made from all rows of its entry; see src/features/reference/entries.c
+        RETURN QUERY
+            SELECT (ROW('index', 'warning', format('%s.%s', s.name, r.name), 'each hit reads the whole list of names',
+                        'It looks for the other names of its entry.',
+                        format('CREATE INDEX ON %s (entry)', fullname))::risk_alert_internal._finding).*
+              FROM pg_class c JOIN pg_attribute a ON a.attrelid = c.oid AND a.attname = 'entry'
+              LEFT JOIN pg_attribute l ON l.attrelid = c.oid AND l.attname = 'list'
+             WHERE c.oid = r.relation AND c.reltuples > 10000 AND r.match ~ 'risk_alert[.](name_score|part_of_hit)'
+               AND NOT EXISTS (SELECT FROM pg_index x
+                                WHERE x.indrelid = c.oid AND x.indisvalid AND x.indpred IS NULL
+                                  AND (x.indkey[0] = a.attnum OR (x.indkey[0], x.indkey[1]) = (l.attnum, a.attnum)));
     END LOOP;
     RETURN QUERY
         SELECT (ROW('index', 'warning', format('%s.%s', s.name, m.reference), m.message, m.detail,

@@ -60,7 +60,7 @@ BEGIN
                EXISTS (SELECT FROM risk_alert.input_stat n
                         WHERE (n.stream_id, n.reference_id, n.attnum) = (r.stream_id, r.reference_id, -2)
                           AND n.missing_at > clock_timestamp() - interval '1 minute') AS was_empty,
-               i.hits >= GREATEST(i.misses, 5) AND i.misses_in_row >= 20
+               i.hits >= GREATEST(i.misses, 5) AND i.misses_in_row >= 20 AND r.relation <> 'risk_alert.sanctioned_names'::regclass
                    AND i.misses_in_row * ln((i.misses + 1) / (i.hits + i.misses + 2)::float8) < ln(1e-9) AS has_stopped
           FROM risk_alert.reference r JOIN risk_alert.stream s USING (stream_id)
           LEFT JOIN risk_alert.known_table k ON (k.stream_id, k.relation) = (r.stream_id, r.relation)

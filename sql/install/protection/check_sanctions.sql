@@ -1,5 +1,33 @@
 -- Checks of view protection: are the lists of names there and fresh, and do their hits count?
 
+-- create_sanctions_rules() gives a reference's main rule the same name
+CREATE FUNCTION risk_alert_internal._partial_sanctions(r risk_alert.reference, stream text) RETURNS SETOF risk_alert_internal._problem
+    LANGUAGE sql STABLE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT r.stream_id, 'partial_sanctions', p.object, 'degraded', 'warning', 'a sanctions check is partly off', p.detail,
+           p.remedy || ' -- or, if this is intended: ' || risk_alert_internal._accept_call(stream, 'partial_sanctions', p.object)
+      FROM (SELECT u.name::text,
+                   CASE WHEN u.status = 'active' THEN format('Rule "%s" is rolled out to %s percent.', u.name, u.rollout)
+                        ELSE format('Rule "%s" is not active.', u.name) END,
+                   format('SELECT risk_alert.alter_rule(%L, %L, status => ''active'', rollout => 100)', stream, u.name)
+              FROM risk_alert.rule u
+             WHERE u.stream_id = r.stream_id
+               AND CASE WHEN u.status <> 'active' THEN u.name = r.name
+                        WHEN u.rollout < 100 AND u.former_condition IS NULL
+                        THEN risk_alert_internal._mentions_reference(r.name, u.condition) END
+             UNION ALL
+            SELECT r.name || ', rescore', 'A customer is not checked again when its columns are updated.',
+                   format('SELECT risk_alert.alter_stream(%L, rescore => %L)', stream,
+                          (SELECT string_agg(DISTINCT quote_ident(c), ', ') FROM unnest(e.columns::name[] || used) c))
+              FROM risk_alert.stream s LEFT JOIN risk_alert.rescore e USING (stream_id),
+                   risk_alert_internal._event_columns(s.relation, r.match, r.order_by) used
+             WHERE s.stream_id = r.stream_id AND strpos(r.match, 'risk_alert.rescan_on_load()') > 0
+               AND NOT used <@ COALESCE(e.columns::name[], '{}')) p (object, detail, remedy)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._partial_sanctions(risk_alert.reference, text) IS
+    'internal: rules on a sanctions list that check only some events, and customers whose updates are not checked';
+
 -- _row_problems() reports a table that has had rows before.
 CREATE FUNCTION risk_alert_internal._sanctions_problems() RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -61,8 +89,9 @@ BEGIN
             SELECT r.stream_id, 'stale_sanctions', l.list, 'degraded', 'warning', 'a sanctions list is stale',
                    CASE WHEN a.is_late THEN 'It was not loaded in time.' ELSE 'Its loads bring an old edition.' END,
                    format('Load its latest edition with "risk-alert-console sanctions", or raise the limit: '
-                          'SELECT risk_alert.alter_sanctions(%L, %s => ''1 year'')', l.list,
-                          CASE WHEN a.is_late THEN 'stale_after' ELSE 'unchanged_after' END)
+                          'SELECT risk_alert.alter_sanctions(%L, %s => %L)', l.list,
+                          CASE WHEN a.is_late THEN 'stale_after' ELSE 'unchanged_after' END,
+                          2 * CASE WHEN a.is_late THEN l.stale_after ELSE l.unchanged_after END)
               FROM risk_alert.sanctions_lists l,
                    LATERAL (SELECT l.loaded_at < clock_timestamp() - NULLIF(l.stale_after, '0'),
                                    LEAST(l.changed_at, l.published_at) < clock_timestamp() - NULLIF(l.unchanged_after, '0')
@@ -73,16 +102,23 @@ BEGIN
                           AND risk_alert_internal._reference_matters(t)) END
              ORDER BY l.list;
 
+        RETURN QUERY SELECT * FROM risk_alert_internal._partial_sanctions(r, stream);
+
+        -- the comparison that follows a load gets some time, or each daily load would raise an alert
         CONTINUE WHEN strpos(r.match, 'risk_alert.rescan_on_load()') = 0;
         RETURN QUERY
             SELECT r.stream_id, 'customers', r.name::text, 'degraded', CASE WHEN c.failure IS NULL THEN 'warning' ELSE 'error' END,
                    'stored rows are not yet compared with the sanctions lists',
                    CASE WHEN c.failure IS NULL THEN 'The comparison is due, or is running.'
                         WHEN c.compared_edition < c.edition THEN format('The comparison has failed with SQLSTATE %s.', c.failure)
+                        WHEN c.failure = '22004' THEN 'Rows whose event time is NULL or infinite were left out.'
                         ELSE 'A name has more than 500 characters or 64 words, and was left out.' END,
                    'SELECT * FROM risk_alert.compare_customers()'
               FROM risk_alert_internal._customer_references c
-             WHERE (c.stream_id, c.reference) = (r.stream_id, r.name) AND (c.compared_edition < c.edition OR c.failure IS NOT NULL);
+             WHERE (c.stream_id, c.reference) = (r.stream_id, r.name)
+               AND (c.failure IS NOT NULL OR c.compared_edition < c.edition - (
+                        SELECT count(*) FROM risk_alert.sanctions_list l
+                         WHERE l.edition = c.edition AND l.changed_at > clock_timestamp() - interval '15 minutes'));
     END LOOP;
 END
 $$;

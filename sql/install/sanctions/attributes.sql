@@ -1,8 +1,8 @@
 -- Comparing a party's date of birth, country and identifier with those of a listed entry.  A comparison is false only
 -- if both sides are known and cannot be the same.
 
--- The first of January often stands for an unknown day, and 1900 or 9999 for an unknown year.  A listed year may be off
--- by one, since many were converted from another calendar.
+-- The first of January often stands for an unknown day, and 1900, 9999 or 1970-01-01 for an unknown date.  A listed
+-- year may be off by one, since many were converted from another calendar.
 CREATE FUNCTION risk_alert.birth_date_agrees(birth_date text, listed text[]) RETURNS bool
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -11,7 +11,7 @@ AS $$
                CASE WHEN b[2] || b[3] <> '0101' AND l[3] || l[4] <> '0101' AND num_nonnulls(l[1], l[5]) = 0
                     THEN b[1] = l[2] AND (b[2], b[3]) IN ((l[3], l[4]), (l[4], l[3]))
                     ELSE b[1]::int BETWEEN l[2]::int - slack AND COALESCE(l[5], l[2])::int + slack END))
-      FROM regexp_match(birth_date, '^(19(?!00)[0-9]{2}|20[0-9]{2})(?:-([0-9]{2})-([0-9]{2})(?:[ T].*)?)?$') b,
+      FROM regexp_match(birth_date, '^(19(?!00|70-01-01)[0-9]{2}|20[0-9]{2})(?:-([0-9]{2})-([0-9]{2})(?:[ T].*)?)?$') b,
            unnest(listed) one,
            regexp_match(one, '^(circa )?((?:18|19|20)[0-9]{2})(?:-([0-9]{2}))?(?:-([0-9]{2}))?(?: to ([0-9]{4})[-0-9]*)?$') l,
            LATERAL (SELECT CASE WHEN l[1] IS NULL THEN 1 ELSE 3 END) s (slack)
@@ -47,3 +47,11 @@ COMMENT ON FUNCTION risk_alert.identifier_key(text) IS
     'returns an identifier as `sanctioned_names.identifier_keys` has it: in upper case, and without spaces, separators, '
     'the IMO before a ship''s number and the XXX after a BIC';
 REVOKE ALL ON FUNCTION risk_alert.identifier_key(text) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert.identifier_forms(identifier text) RETURNS text[]
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    RETURN pg_catalog.array_remove(ARRAY[risk_alert.identifier_key(identifier), pg_catalog.substring(
+        risk_alert.identifier_key(identifier) COLLATE "C", '^([A-Z]{6}[A-Z0-9]{2})[A-Z0-9]{3}$') COLLATE "default"], NULL);
+COMMENT ON FUNCTION risk_alert.identifier_forms(text) IS
+    'returns the keys under which an identifier may be listed: its `identifier_key`, and for a branch''s BIC that of the bank';
+REVOKE ALL ON FUNCTION risk_alert.identifier_forms(text) FROM PUBLIC;

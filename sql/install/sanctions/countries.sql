@@ -67,7 +67,9 @@ DECLARE
     reduced text := regexp_replace(regexp_replace(words, E'(?!^and$)\\m(the|of|and|region)\\M', '', 'g'), '[^a-z]', '', 'g');
     place int := strpos(spellings, ',' || reduced || ',');
 BEGIN
-    IF place = 0 THEN
+    IF country ~* '^ *n *[-./] *a[. ]*$' THEN
+        RETURN NULL;    -- "not available", not Namibia
+    ELSIF place = 0 THEN
         place := strpos(spellings, ',' || regexp_replace(lower(country COLLATE "C"), '[^a-z]', '', 'g') || ',');
     END IF;
     RETURN substring(substr(spellings, NULLIF(place, 0), 150) FROM '[A-Z]{2}');

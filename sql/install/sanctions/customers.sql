@@ -24,18 +24,25 @@ CREATE VIEW risk_alert_internal._customer_references AS
 COMMENT ON VIEW risk_alert_internal._customer_references IS
     'internal: the references of active rules whose stored rows are compared after a load, and how far that has got';
 
-CREATE FUNCTION risk_alert_internal._query_as(role oid, query text) RETURNS text
-    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_query_as';
-COMMENT ON FUNCTION risk_alert_internal._query_as(oid, text) IS 'internal: the one value of a query that runs as another role';
+-- Planning a query can run functions of the table's indexes, so only its owner may read the customers
+CREATE FUNCTION risk_alert_internal._query_as_owner(relation regclass, query text) RETURNS text
+    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_query_as_owner';
+COMMENT ON FUNCTION risk_alert_internal._query_as_owner(regclass, text) IS 'internal: the one value of a query that a table''s owner runs';
+
+CREATE FUNCTION risk_alert_internal._rescan_as_owner(stream text, filter text, as_of timestamptz, rules text[],
+        OUT scored bigint, OUT raised bigint, OUT added bigint, OUT known bigint, OUT snoozed bigint)
+    LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_rescan_as_owner';
+COMMENT ON FUNCTION risk_alert_internal._rescan_as_owner(text, text, timestamptz, text[]) IS
+    'internal: like rescan(), but the table''s owner applies the filter';
 
 CREATE FUNCTION risk_alert_internal._await_writers(relation regclass) RETURNS void
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_await_writers';
 COMMENT ON FUNCTION risk_alert_internal._await_writers(regclass) IS
     'internal: waits for the transactions that are writing a table, without holding up others';
 
--- Returns the keys of the rows that match a name or identifier of a later edition, and whether a name was too long.  That
--- evaluates the reference's expression, which runs as its owner unless it only joins columns of text.  Returns NULL if the
--- match is not one that create_sanctions_rules() writes, or if the query fails, as it does once that owner has left.
+-- Returns the keys of the rows that match an entry which has changed since an edition, and whether a name was too long.
+-- Returns NULL if the match is not one that create_sanctions_rules() writes, or if its expression does more than join columns
+-- of text, since the table's owner must not run other people's code.
 CREATE FUNCTION risk_alert_internal._find_customers(s risk_alert.stream, r risk_alert.reference, after_edition bigint, key text)
     RETURNS jsonb
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -46,31 +53,40 @@ DECLARE
     -- only the first of conditions that are joined by AND
     by_name text[] := regexp_match(r.match, '^[(]risk_alert[.]name_score[(](.*), [^,]*[.]name, 2[)] >= '
                                             '[(]([0-9.]+)[)]::double precision[)] AND ');
-    by_identifier text[] := regexp_match(r.match, '^[(][^( ]*[.]identifier_keys @> '
-                                                  'ARRAY[[](risk_alert[.]identifier_key[(].*[)])[]][)] AND ');
+    by_identifier text[] := regexp_match(r.match, '^[(][^( ]*[.]identifier_keys && risk_alert[.]identifier_forms[(](.*)[)][)] AND '
+                                                  '[(][^( ]*[.]delisted_at IS NULL[)]');
     expression text := COALESCE(by_name[1], by_identifier[1]);
-    harmless text[] := ARRAY['(', ')', ',', '||', '::text', 'concat_ws(', 'risk_alert.identifier_key(', ''' ''']
+    harmless text[] := ARRAY['(', ')', ',', '||', '::text', 'concat_ws(', ''' ''']
         || ARRAY(SELECT 'event.' || quote_ident(a.attname) FROM pg_attribute a
                   WHERE a.attrelid = s.relation AND a.atttypid = ANY ('{text,varchar,bpchar}'::regtype[]));
+    stored text[];      -- a row of keys and a row of values
 BEGIN
-    IF expression IS NULL THEN
+    IF expression IS NULL OR NOT risk_alert_internal._expression_tokens(expression) <@ harmless THEN
         RETURN NULL;
-    ELSIF risk_alert_internal._expression_tokens(expression) <@ harmless THEN
-        r.owner := quote_ident(current_user)::regrole;
     END IF;
-    RETURN risk_alert_internal._query_as(r.owner, format(
-        'WITH customer AS MATERIALIZED (SELECT %s AS key, (%s)::text COLLATE "C" AS value FROM %s t, LATERAL (SELECT t.*) event), '
-        'changed AS (SELECT * FROM risk_alert.sanctioned_names WHERE edition > %s AND delisted_at IS NULL) ',
-        key, expression, risk_alert_internal._qualified(s.relation), after_edition)
-        || CASE WHEN by_name IS NULL
-           THEN 'SELECT jsonb_build_object(''keys'', ARRAY('
-                'SELECT key FROM customer WHERE value IN (SELECT unnest(identifier_keys) FROM changed)))'
-           ELSE format(', given AS MATERIALIZED ('
-                       'SELECT value, value = risk_alert_internal._scorable_name(value) AS fits FROM customer GROUP BY 1), '
-                       'found AS (SELECT name FROM risk_alert.match_names('
-                       'ARRAY(SELECT value FROM given WHERE fits), ARRAY(SELECT DISTINCT name FROM changed), %s, 2)) '
-                       'SELECT jsonb_build_object(''too_long'', EXISTS (SELECT FROM given WHERE NOT fits), '
-                       '''keys'', ARRAY(SELECT key FROM customer WHERE value IN (TABLE found)))', by_name[2]) END);
+    stored := risk_alert_internal._query_as_owner(s.relation, format(
+        'SELECT ARRAY[array_agg(%s), array_agg((%s)::text COLLATE "default")] FROM %s t, LATERAL (SELECT t.*) event',
+        key, expression, risk_alert_internal._qualified(s.relation)));
+    RETURN (
+        WITH customer AS MATERIALIZED (
+            SELECT c.id, c.value COLLATE "C" FROM unnest(stored[1:1], stored[2:2]) c (id, value)
+        ), changed AS (
+            SELECT n.name, n.identifier_keys FROM risk_alert.sanctioned_names n
+             WHERE n.delisted_at IS NULL
+               AND (n.list, n.entry) IN (SELECT e.list, e.entry FROM risk_alert.sanctioned_names e WHERE e.edition > after_edition)
+        ), given AS MATERIALIZED (
+            SELECT c.value, by_name IS NULL OR c.value = risk_alert_internal._scorable_name(c.value) AS fits
+              FROM customer c WHERE c.value IS NOT NULL GROUP BY 1
+        ), matching (value) AS (
+            SELECT m.name COLLATE "C"
+              FROM risk_alert.match_names(ARRAY(SELECT g.value FROM given g WHERE g.fits),
+                                          ARRAY(SELECT DISTINCT n.name FROM changed n), by_name[2]::float8, 2) m
+             WHERE by_name IS NOT NULL
+             UNION ALL
+            SELECT g.value FROM given g, unnest(risk_alert.identifier_forms(g.value)) k
+             WHERE by_name IS NULL AND k IN (SELECT unnest(n.identifier_keys) COLLATE "C" FROM changed n))
+        SELECT jsonb_build_object('too_long', EXISTS (SELECT FROM given g WHERE NOT g.fits),
+                                  'keys', ARRAY(SELECT c.id FROM customer c WHERE c.value IN (TABLE matching))));
 EXCEPTION WHEN OTHERS THEN
     RAISE LOG 'all rows of stream "%" are rescanned, since those that a load concerns could not be found: %', s.name, SQLERRM;
     RETURN NULL;
@@ -81,12 +97,14 @@ COMMENT ON FUNCTION risk_alert_internal._find_customers(risk_alert.stream, risk_
 
 -- A failure is recorded instead of raised, so that the view protection can show it.  The record is also the lock that lets one
 -- comparison of a reference run at a time.
-CREATE FUNCTION risk_alert_internal._compare_reference(of_stream int, of_reference name, OUT matched bigint, OUT raised bigint,
-                                                       OUT failure text)
+CREATE FUNCTION risk_alert_internal._compare_reference(of_stream int, of_reference name, whole bool,
+                                                       OUT matched bigint, OUT raised bigint, OUT failure text)
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
-    SET lock_timeout = '10s'
+    SET lock_timeout = 0
+    SET row_security = off
     SET TimeZone = 'UTC'
+    SET DateStyle = ISO
 AS $$
 DECLARE
     s risk_alert.stream := (SELECT t FROM risk_alert.stream t WHERE t.stream_id = of_stream);
@@ -94,19 +112,30 @@ DECLARE
     due record;
     customers jsonb;
     filter text := 'true';
+    untimed bool;
     latest timestamptz;
     code text;
 BEGIN
     INSERT INTO risk_alert.sanctions_comparison AS c (stream_id, reference, tried_at) VALUES (of_stream, of_reference, now())
         ON CONFLICT (stream_id, reference) DO UPDATE SET tried_at = c.tried_at;
     SELECT * INTO due FROM risk_alert_internal._customer_references c
-     WHERE (c.stream_id, c.reference) = (of_stream, of_reference) AND (c.compared_edition < c.edition OR c.failure IS NOT NULL);
+     WHERE (c.stream_id, c.reference) = (of_stream, of_reference)
+       AND (whole OR c.compared_edition < c.edition OR c.failure IS NOT NULL);
     IF NOT FOUND THEN
         RETURN;
     END IF;
     BEGIN
+        PERFORM set_config('lock_timeout', '10s', true);
+
         -- a screen may have passed their rows before the load
         PERFORM risk_alert_internal._await_writers(s.relation);
+
+        -- a row without an event time cannot have an alert, and has missed the comparisons until it gets one
+        untimed := risk_alert_internal._query_as_owner(s.relation, format(
+            'SELECT EXISTS (SELECT FROM %s t WHERE isfinite(t.%I) IS NOT TRUE)', risk_alert_internal._qualified(s.relation), s.event_time));
+        IF whole OR (due.failure = '22004' AND NOT untimed) THEN
+            due.compared_edition := -1;
+        END IF;
         SELECT risk_alert_internal._find_customers(s, r, due.compared_edition, key) INTO customers
           FROM risk_alert.reference r WHERE (r.stream_id, r.name) = (of_stream, of_reference);
         IF customers IS NOT NULL THEN
@@ -116,12 +145,16 @@ BEGIN
             SELECT 0, 0 INTO matched, raised;
         ELSE
             -- a review leaves out rows that are dated later, as local times can be
-            EXECUTE format('SELECT max(t.%1$I) FROM %2$s t WHERE isfinite(t.%1$I) AND %3$s', s.event_time,
-                           risk_alert_internal._qualified(s.relation), filter) INTO latest;
+            latest := risk_alert_internal._query_as_owner(s.relation, format(
+                'SELECT COALESCE(max(t.%1$I), now()) FROM %2$s t WHERE isfinite(t.%1$I) AND %3$s', s.event_time,
+                risk_alert_internal._qualified(s.relation), filter));
             SELECT x.scored, x.raised INTO matched, raised
-              FROM risk_alert.rescan(s.name, filter, GREATEST(clock_timestamp(), latest), due.rules) x;
+              FROM risk_alert_internal._rescan_as_owner(s.name, filter, GREATEST(clock_timestamp(), latest), due.rules) x;
         END IF;
-        IF customers -> 'too_long' = 'true' THEN
+        IF untimed THEN
+            code := '22004';
+            failure := format('column "%s" is NULL or infinite in some rows', s.event_time);
+        ELSIF customers -> 'too_long' = 'true' THEN
             code := '54000';
             failure := 'a name is too long to be compared';
         END IF;
@@ -130,6 +163,8 @@ BEGIN
     EXCEPTION WHEN OTHERS THEN
         code := SQLSTATE;
         failure := SQLERRM;
+        UPDATE risk_alert.sanctions_comparison c SET edition = -1
+         WHERE (c.stream_id, c.reference) = (of_stream, of_reference) AND (whole OR due.failure = '22004');
     END;
     UPDATE risk_alert.sanctions_comparison c SET failure = code, tried_at = clock_timestamp()
      WHERE (c.stream_id, c.reference) = (of_stream, of_reference);
@@ -138,9 +173,10 @@ BEGIN
     END IF;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._compare_reference(int, name) IS 'internal: runs the comparison of a reference, if it is due';
+COMMENT ON FUNCTION risk_alert_internal._compare_reference(int, name, bool) IS
+    'internal: runs the comparison of a reference if it is due, or with "whole" compares with all entries';
 
-CREATE FUNCTION risk_alert.compare_customers()
+CREATE FUNCTION risk_alert.compare_customers(whole_lists bool DEFAULT false)
     RETURNS TABLE (stream text, reference name, scored bigint, raised bigint, failure text)
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER ROWS 10
     SET search_path = pg_catalog, pg_temp
@@ -154,19 +190,21 @@ BEGIN
     END IF;
     RETURN QUERY
         SELECT s.name, c.reference, x.*
-          FROM (SELECT * FROM risk_alert_internal._customer_references r WHERE r.compared_edition < r.edition OR r.failure IS NOT NULL
-                 ORDER BY r.stream_id, r.reference) c
-          JOIN risk_alert.stream s USING (stream_id), risk_alert_internal._compare_reference(c.stream_id, c.reference) x
+          FROM (SELECT * FROM risk_alert_internal._customer_references r
+                 WHERE whole_lists OR r.compared_edition < r.edition OR r.failure IS NOT NULL ORDER BY r.stream_id, r.reference) c
+          JOIN risk_alert.stream s USING (stream_id),
+               risk_alert_internal._compare_reference(c.stream_id, c.reference, whole_lists IS TRUE) x
          WHERE num_nonnulls(x.matched, x.failure) > 0;
 END
 $$;
-COMMENT ON FUNCTION risk_alert.compare_customers() IS
+COMMENT ON FUNCTION risk_alert.compare_customers(bool) IS
     'compares stored customers with what has changed in the sanctions lists, without waiting for the background process that '
-    'does so. Returns for each comparison that was due how many rows it scored, how many alerts it raised, and any failure';
-REVOKE ALL ON FUNCTION risk_alert.compare_customers() FROM PUBLIC;
+    'does so. With `whole_lists`, it compares them with all entries, as is needed after an import that fired no triggers. '
+    'Returns for each comparison that was due how many rows it scored, how many alerts it raised, and any failure';
+REVOKE ALL ON FUNCTION risk_alert.compare_customers(bool) FROM PUBLIC;
 
--- Customers arrive unchecked while the rules are not active, so what was compared before that is forgotten.  A name that is too
--- long is seldom gone a minute later.
+-- Chooses the comparison that has waited longest.  A failed one is due again after a minute, and one that has only left out
+-- some rows after an hour.  The records of inactive rules are deleted, since customers arrive unchecked meanwhile.
 CREATE FUNCTION risk_alert_internal._next_comparison(run bool) RETURNS bool
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -188,7 +226,7 @@ BEGIN
        AND r.stream_id = ANY (risk_alert_internal._judged_streams())
      ORDER BY r.tried_at NULLS FIRST LIMIT 1;
     IF FOUND AND run THEN
-        PERFORM risk_alert_internal._compare_reference(due.stream_id, due.reference);
+        PERFORM risk_alert_internal._compare_reference(due.stream_id, due.reference, false);
     END IF;
     RETURN due.stream_id IS NOT NULL;
 END

@@ -33,7 +33,7 @@ BEGIN
                                              years text PATH 'concat(FROM_YEAR, " to ", TO_YEAR)') d)
                || risk_alert_internal._xml_values(e.node, '/*/INDIVIDUAL_ALIAS/DATE_OF_BIRTH'),
                array_remove(risk_alert_internal._xml_values(
-                   e.node, '/*/NATIONALITY/VALUE | /*/*/COUNTRY | /*/*/ISSUING_COUNTRY | /*/*/COUNTRY_OF_BIRTH'), 'na'),
+                   e.node, '/*/NATIONALITY/VALUE | /*/*[name() != "INDIVIDUAL_PLACE_OF_BIRTH"]/COUNTRY | /*/*/ISSUING_COUNTRY'), 'na'),
                ARRAY[e.programme],
                ARRAY(SELECT COALESCE(NULLIF(d.type, ''), 'Document') || ': ' || n
                        FROM XMLTABLE('/*/INDIVIDUAL_DOCUMENT' PASSING e.node
@@ -42,7 +42,8 @@ BEGIN
                             unnest(risk_alert_internal._numbers_in(d.number)) n
                       UNION ALL
                      SELECT COALESCE('IMO: ' || m[1], 'SWIFT/BIC: ' || m[2])
-                       FROM regexp_matches(e.comments, 'IMO[)]? ?(?:[Nn]umber)?:? ?([0-9]{7})|SWIFT(?:/BIC)?: ?([A-Z0-9]{8,11})', 'g') m)
+                       FROM regexp_matches(e.comments, 'IMO[)]? ?(?:[Nn]umber)?:? ?([0-9]{7})|SWIFT(?:/BIC)?: ?([A-Z0-9]{8,11})', 'g') m),
+               array_remove(risk_alert_internal._xml_values(e.node, '/*/INDIVIDUAL_PLACE_OF_BIRTH/COUNTRY | /*/*/COUNTRY_OF_BIRTH'), 'na')
           FROM XMLTABLE('/CONSOLIDATED_LIST/INDIVIDUALS/INDIVIDUAL | /CONSOLIDATED_LIST/ENTITIES/ENTITY' PASSING document
                         COLUMNS node xml PATH '.', entry text PATH 'normalize-space(REFERENCE_NUMBER)',
                                 is_person bool PATH 'name() = "INDIVIDUAL"', programme text PATH 'normalize-space(UN_LIST_TYPE)',
@@ -76,14 +77,15 @@ BEGIN
                                      COLUMNS circa text PATH '@circa', date text PATH '@birthdate', year text PATH '@year',
                                              years text PATH 'concat(@yearRangeFrom, " to ", @yearRangeTo)',
                                              calendar text PATH '@calendarType') d),
-               risk_alert_internal._xml_values(e.node, '/*/*/@countryIso2Code[. != "00"]'),
+               risk_alert_internal._xml_values(e.node, '/*/*[local-name() != "birthdate"]/@countryIso2Code[. != "00"]'),
                risk_alert_internal._xml_values(e.node, '/*/eu:regulation/@programme'),
                ARRAY(SELECT COALESCE(NULLIF(d.type, ''), 'other') || ': ' || n
                        FROM XMLTABLE('/*/*[local-name() = "identification"]' PASSING e.node
                                      COLUMNS type text PATH '@identificationTypeCode', number text PATH 'normalize-space(@number)',
                                              latin text PATH 'normalize-space(@latinNumber)') d,
                             unnest(ARRAY[d.number, d.latin]) w,
-                            unnest(CASE WHEN w ~ '^[A-Z0-9 ]+$' THEN ARRAY[w] ELSE risk_alert_internal._numbers_in(w) END) n)
+                            unnest(CASE WHEN w ~ '^[A-Z0-9 ]+$' THEN ARRAY[w] ELSE risk_alert_internal._numbers_in(w) END) n),
+               risk_alert_internal._xml_values(e.node, '/*/eu:birthdate/@countryIso2Code[. != "00"]')
           FROM XMLTABLE(XMLNAMESPACES('http://eu.europa.ec/fpi/fsd/export' AS eu), '/eu:export/eu:sanctionEntity' PASSING document
                         COLUMNS node xml PATH '.', entry text PATH '@euReferenceNumber', id text PATH '@logicalId',
                                 kind text PATH 'string(eu:subjectType/@code)') e;
@@ -138,7 +140,7 @@ BEGIN
                 string_to_array(f[place[5]], ';'), string_to_array(f[place[6]], ';'),
                 ARRAY(SELECT * FROM risk_alert_internal._field_values(concat_ws(';', f[place[8]], f[place[9]]))),
                 ARRAY(SELECT 'identifier: ' || btrim(v) FROM risk_alert_internal._field_values(f[place[7]]) v)
-                || CASE kind WHEN 'cryptowallet' THEN 'crypto address: ' || btrim(f[place[3]]) END;
+                || CASE kind WHEN 'cryptowallet' THEN 'crypto address: ' || btrim(f[place[3]]) END, NULL::text[];
         END IF;
     END LOOP;
 END

@@ -32,6 +32,19 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._check_sanctions_call(text) IS
     'internal: refuses an unknown list, and a transaction that keeps its snapshot';
 
+CREATE FUNCTION risk_alert_internal._check_delisting(caller regrole) RETURNS void
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    IF current_setting('risk_alert.require_approval', true)::bool AND NOT (SELECT r.rolsuper FROM pg_roles r WHERE r.oid = caller) THEN
+        RAISE insufficient_privilege USING MESSAGE = 'only a superuser may force a load or drop a sanctions list',
+            DETAIL = 'That can delist any number of parties, and risk_alert.require_approval is on.', HINT = 'Ask a superuser.';
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_delisting(regrole) IS 'internal: refuses to let one person empty a list under approval';
+
 -- Only a long name is tried, since that takes a subtransaction.  Outside ASCII, a character can be several words.
 CREATE FUNCTION risk_alert_internal._scorable_name(name text) RETURNS text
     LANGUAGE plpgsql IMMUTABLE STRICT PARALLEL UNSAFE
@@ -66,13 +79,15 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._tidy_values(text[]) IS 'internal: the values that are not empty, sorted, each once';
 
--- Creates the temporary table sanctions_entry, and returns the publisher's time if the file has one
+-- Creates the temporary table sanctions_entry, and returns the publisher's time if the file has one.  A place of birth
+-- alone does not say where somebody lives, so it counts only beside other countries.
 CREATE FUNCTION risk_alert_internal._read_sanctions(list text, force bool) RETURNS timestamptz
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
     files text[] := ARRAY(SELECT p.file FROM pg_temp.sanctions_part p GROUP BY 1 ORDER BY min(p.number));
+    unknown CONSTANT text[] := '{"",undetermined,None Identified}';
     document xml;
     bad bigint;
 BEGIN
@@ -92,7 +107,8 @@ BEGIN
                risk_alert_internal._tidy_values(e.birth_dates) AS birth_dates,
                risk_alert_internal._tidy_values(ARRAY(
                    SELECT CASE WHEN length(btrim(c)) = 2 THEN upper(c COLLATE "C") ELSE COALESCE(risk_alert.country_code(c), c) END
-                     FROM unnest(e.countries) c WHERE c NOT IN ('undetermined', 'None Identified'))) AS countries,
+                     FROM unnest(e.countries || e.birthplaces) c
+                    WHERE c <> ALL (unknown) AND EXISTS (SELECT FROM unnest(e.countries) k WHERE k <> ALL (unknown)))) AS countries,
                risk_alert_internal._tidy_values(e.programmes) AS programmes,
                risk_alert_internal._tidy_values(i.identifiers) AS identifiers,
                risk_alert_internal._tidy_values(i.keys) AS identifier_keys
@@ -123,7 +139,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._read_sanctions(text, bool) IS 'internal: reads the received files of a list';
 
 -- Creates the temporary table sanctions_change.  A new name has no listed_at there, and one that goes no main_name.
--- A name that becomes weak, or stops being so, goes and comes.
+-- A name that becomes weak, or stops being so, is delisted and added again.
 CREATE FUNCTION risk_alert_internal._find_sanctions_changes(of_list text) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -132,7 +148,8 @@ DECLARE
     shortened text;
 BEGIN
     CREATE TEMP TABLE sanctions_change AS
-        SELECT n.*, entry AS of_entry, name AS of_name, o.listed_at
+        SELECT n.*, entry AS of_entry, name AS of_name, o.listed_at,
+               NOT (o.countries <@ n.countries AND o.identifier_keys <@ n.identifier_keys) AS loses
           FROM (SELECT DISTINCT ON (2, 3) s.name <> w.name AS is_shortened, e.entry, s.name COLLATE "C", w.weak, e.main_name, e.kind,
                        e.birth_dates, e.countries, e.programmes, e.identifiers, e.identifier_keys
                   FROM pg_temp.sanctions_entry e,
@@ -167,6 +184,9 @@ BEGIN
     IF names * 10 > before.names OR cardinality(entries) * 10 > before.entries THEN
         PERFORM risk_alert_internal._suspect_load(format('the load would delist more than a tenth of list "%s"', before.list),
             format('%s of %s names and %s of %s entries would go.', names, before.names, cardinality(entries), before.entries));
+    ELSIF (SELECT count(*) FROM pg_temp.sanctions_change c WHERE c.loses) * 10 > before.names THEN
+        PERFORM risk_alert_internal._suspect_load(format('more than a tenth of list "%s" would lose details', before.list),
+            'They would lose countries or identifiers, as when a file is left out that the last load had.');
     ELSIF published_at < before.published_at THEN
         PERFORM risk_alert_internal._suspect_load(format('the file is older than the loaded edition of list "%s"', before.list),
             format('It was generated at %s, and that edition at %s.', published_at, before.published_at));
@@ -194,6 +214,7 @@ DECLARE
 BEGIN
     PERFORM risk_alert_internal._not_null('list,force', of_list, force::text);
     PERFORM risk_alert_internal._check_sanctions_call(of_list);
+    PERFORM risk_alert_internal._check_delisting(caller) WHERE force;
     IF NOT risk_alert_internal._has_sanctions_files() THEN
         RAISE object_not_in_prerequisite_state USING MESSAGE = 'no file was given',
             HINT = 'Call risk_alert.add_sanctions_file() first, in the same transaction.';
@@ -222,13 +243,17 @@ BEGIN
      WHERE (t.list, t.entry, t.name, t.listed_at) = (of_list, c.of_entry, c.of_name, c.listed_at) AND c.main_name IS NOT NULL;
     INSERT INTO risk_alert.sanctioned_names
         SELECT of_list, c.of_entry, c.of_name, moment, NULL, c.weak, c.main_name, c.kind, c.birth_dates, c.countries, c.programmes,
-               c.identifiers, c.identifier_keys, this_edition
-          FROM pg_temp.sanctions_change c WHERE c.listed_at IS NULL;
+               c.identifiers, c.identifier_keys, this_edition, o.times
+          FROM pg_temp.sanctions_change c
+          LEFT JOIN (SELECT t.entry, t.name, count(*) FROM risk_alert.sanctioned_names t
+                      WHERE t.list = of_list AND t.delisted_at IS NOT NULL GROUP BY 1, 2) o (of_entry, of_name, times)
+               ON (o.of_entry, o.of_name) = (c.of_entry COLLATE "default", c.of_name COLLATE "default")
+         WHERE c.listed_at IS NULL;
 
     SELECT count(DISTINCT t.entry COLLATE "C"), count(*) INTO entries, names
       FROM risk_alert.sanctioned_names t WHERE t.list = of_list AND t.delisted_at IS NULL;
     INSERT INTO risk_alert.sanctions_list AS l
-        VALUES (of_list, entries, names, CASE WHEN added + changed > 0 THEN this_edition ELSE COALESCE(before.edition, 0) END,
+        VALUES (of_list, entries, names, CASE WHEN added + changed + delisted > 0 THEN this_edition ELSE before.edition END,
                 published, CASE WHEN added + changed + delisted > 0 THEN moment ELSE COALESCE(before.changed_at, moment) END,
                 moment, pg_get_userbyid(caller), ARRAY(SELECT e.entry FROM pg_temp.sanctions_entry e ORDER BY e.number DESC LIMIT 3))
         ON CONFLICT (list) DO UPDATE
@@ -291,16 +316,21 @@ COMMENT ON FUNCTION risk_alert.alter_sanctions(text, interval, interval) IS
 REVOKE ALL ON FUNCTION risk_alert.alter_sanctions(text, interval, interval) FROM PUBLIC;
 
 -- The list's row stays, since editions must not be numbered again
-CREATE FUNCTION risk_alert.drop_sanctions(list text) RETURNS void
+CREATE FUNCTION risk_alert_internal._drop_sanctions(of_list text, ticket bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
-    PERFORM risk_alert_internal._lock_sanctions_list(list);
-    UPDATE risk_alert.sanctioned_names t SET delisted_at = (SELECT clock_timestamp())
-     WHERE t.list = drop_sanctions.list AND t.delisted_at IS NULL;
-    UPDATE risk_alert.sanctions_list l SET entries = 0, names = 0 WHERE l.list = drop_sanctions.list;
+    PERFORM risk_alert_internal._check_delisting(risk_alert_internal._caller(ticket));
+    PERFORM risk_alert_internal._lock_sanctions_list(of_list);
+    UPDATE risk_alert.sanctioned_names t SET delisted_at = (SELECT clock_timestamp()) WHERE t.list = of_list AND t.delisted_at IS NULL;
+    UPDATE risk_alert.sanctions_list l SET entries = 0, names = 0 WHERE l.list = of_list;
 END
 $$;
+COMMENT ON FUNCTION risk_alert_internal._drop_sanctions(text, bigint) IS 'internal: see drop_sanctions()';
+
+CREATE FUNCTION risk_alert.drop_sanctions(list text) RETURNS void
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    RETURN risk_alert_internal._drop_sanctions(list, risk_alert_internal._ticket());
 COMMENT ON FUNCTION risk_alert.drop_sanctions(text) IS 'delists all names of a sanctions list that you no longer load';
 REVOKE ALL ON FUNCTION risk_alert.drop_sanctions(text) FROM PUBLIC;

@@ -145,7 +145,7 @@ BEGIN
         SELECT s.entry::text, CASE lower(s.f[3]) WHEN 'individual' THEN 'person' WHEN 'vessel' THEN 'vessel'
                                                  WHEN 'aircraft' THEN 'aircraft' ELSE 'organisation' END,
                s.f[2] || o.aliases, m.weak_names, m.birth_dates, o.countries || m.countries || m.issuers || s.f[10],
-               string_to_array(s.f[4], '] ['), m.identifiers || ('Call Sign: ' || s.f[6])
+               string_to_array(s.f[4], '] ['), m.identifiers || ('Call Sign: ' || s.f[6]), m.birthplaces
           FROM pg_temp.ofac_record s,
                LATERAL (SELECT array_agg(r.f[4]) FILTER (WHERE r.columns = 5), array_agg(r.f[5]) FILTER (WHERE r.columns = 6),
                                min(r.f[2]) FILTER (WHERE r.columns = 2)
@@ -154,12 +154,12 @@ BEGIN
                                     ELSE COALESCE(s.f[12] || o.continued, substring(s.f[12] FROM '.*(?=; )')) END) w (remarks),
                LATERAL (SELECT array_agg(substring(remark FROM '^[afn][.]k[.]a[.] ''(.*)''$')),
                                array_agg(risk_alert_internal._ofac_date(substring(remark FROM '^DOB (.*)'))),
-                               array_agg(COALESCE(substring(remark FROM '^(?:nationality|citizen|Nationality of Registration) (.*)'),
-                                                  risk_alert.country_code(substring(remark FROM '^POB (?:.*, )?([^,]*)$')))),
+                               array_agg(substring(remark FROM '^(?:nationality|citizen|Nationality of Registration) (.*)')),
+                               array_agg(risk_alert.country_code(substring(remark FROM '^POB (?:.*, )?([^,]*)$'))),
                                array_agg(risk_alert.country_code(substring(remark FROM '[0-9][^ ]* [(]([^)]*)[)]'))),
                                array_agg(risk_alert_internal._ofac_identifier(remark))
                           FROM string_to_table(rtrim(w.remarks, '. '), '; ') i, regexp_replace(btrim(i), '^alt[.] ', '') remark
-                       ) m (weak_names, birth_dates, countries, issuers, identifiers)
+                       ) m (weak_names, birth_dates, countries, birthplaces, issuers, identifiers)
          WHERE s.columns = 12 AND s.entry IS NOT NULL
          ORDER BY s.entry, s.file;
     DROP TABLE pg_temp.ofac_record;

@@ -19,6 +19,40 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._event_operand(text) IS 'internal: a column or expression of the event, as a match has it';
 
+CREATE FUNCTION risk_alert_internal._event_columns(relation regclass, match text, order_by text) RETURNS name[]
+    LANGUAGE sql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT ARRAY(SELECT a.attname FROM pg_attribute a, risk_alert_internal._expression_tokens(concat(match, ' ', order_by)) tokens
+                  WHERE a.attrelid = relation AND 'event.' || quote_ident(a.attname) = ANY (tokens) ORDER BY a.attnum)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._event_columns(regclass, text, text) IS 'internal: the event''s columns that a reference reads';
+
+-- Only a bare column's type is known here; the match refuses a wrong expression by itself
+CREATE FUNCTION risk_alert_internal._check_operand(relation regclass, parameter text, argument text) RETURNS void
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    found_type pg_type := (SELECT t FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid
+                            WHERE a.attrelid = relation AND quote_ident(a.attname) = btrim(argument));
+BEGIN
+    IF found_type.typcategory = 'A' OR found_type.typname IN ('json', 'jsonb') THEN
+        RAISE datatype_mismatch USING MESSAGE = format('%s must be a single value, not of type %s', parameter, found_type.oid::regtype),
+            HINT = 'Pass an expression for one of the values, and call the function again with another "name" for the next.';
+    ELSIF parameter = 'birth_date' AND (found_type.typname = 'timestamptz' OR found_type.typcategory = 'N') THEN
+        RAISE datatype_mismatch USING MESSAGE = format('birth_date cannot be of type %s', found_type.oid::regtype),
+            HINT = format('Pass an expression such as %s.', CASE found_type.typcategory WHEN 'N' THEN 'event.' || btrim(argument) || '::text'
+                          ELSE format('event.%s AT TIME ZONE ''UTC''', btrim(argument)) END);
+    ELSIF strpos(argument, '||') > 0 AND argument !~* 'coalesce' THEN
+        RAISE WARNING '% is not checked if one of its parts is NULL', parameter
+            USING HINT = 'Join the parts with concat_ws('' '', ...) instead of ||.';
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_operand(regclass, text, text) IS
+    'internal: refuses an argument of create_sanctions_rules() that would match nothing';
+
 -- A rule that denies outranks rules that approve.  One that asks for a review must not outrank a score that denies.
 CREATE FUNCTION risk_alert_internal._add_sanctions_rule(stream text, name text, reference text, condition text, decision text,
                                                         severity text, reason text, status text, entity text, path text)
@@ -29,7 +63,7 @@ AS $$
     SELECT risk_alert_internal._create_rule(
                stream, name, format('%s.entry IS NOT NULL%s', reference, ' AND ' || condition),
                CASE decision WHEN 'deny' THEN 100 ELSE 0 END, severity,
-               format(reason, format('{%1$s.main_name}, entry {%1$s.entry} of list {%1$s.list}', reference)), status, 100, decision,
+               format(reason, format('{%1$s.name}, entry {%1$s.entry} of list {%1$s.list}', reference)), status, 100, decision,
                CASE decision WHEN 'deny' THEN 1000 ELSE 0 END, NULL, entity, path, risk_alert_internal._ticket());
     SELECT name
 $$;
@@ -51,7 +85,13 @@ DECLARE
                        || format(', %I.birth_dates)', id);
     same_country text := 'risk_alert.country_agrees(' || risk_alert_internal._event_operand(country)
                          || format('::text, %I.countries)', id);
-    doubt text := NULLIF(concat_ws(' OR ', same_birth || ' IS FALSE', same_country || ' IS FALSE'), '');
+    -- people move, so an agreeing date of birth outweighs the country
+    doubt text := NULLIF(concat_ws(' OR ', same_birth || ' IS FALSE',
+                                   same_country || concat(' IS FALSE', ' AND ' || same_birth || ' IS NOT TRUE')), '');
+    -- a namesake is cleared only for the date of birth and the country that were checked
+    details text := ' AND risk_alert.part_of_hit(concat_ws('', ''' || NULLIF(concat(
+                        ', to_jsonb(' || risk_alert_internal._event_operand(birth_date) || ') #>> ''{}''',
+                        ', ' || risk_alert_internal._event_operand(country) || '::text'), '') || '))';
     score text;
     ref text;
     entity text;
@@ -68,31 +108,34 @@ BEGIN
         RAISE invalid_parameter_value USING MESSAGE = 'decision must be deny or review', DETAIL = 'Other decisions raise no alert.';
     END IF;
     SELECT * INTO s FROM risk_alert.streams t WHERE t.stream = _create_sanctions_rules.stream;
-    entity := (SELECT string_agg(quote_ident(k), ', ') FROM unnest(COALESCE(s.entity, s.key)) k);
+    entity := (SELECT string_agg(quote_ident(k), ', ') FROM unnest(COALESCE(s.entity, s.key)) k WHERE customers);
+    PERFORM risk_alert_internal._check_operand(s.table_name::regclass, a.parameter, a.argument)
+       FROM unnest('{party,birth_date,country,identifier,free_text}'::text[],
+                   ARRAY[party, birth_date, country, identifier, free_text]) a (parameter, argument);
 
     IF party IS NOT NULL THEN
         ref := quote_ident(id);
         score := format('risk_alert.name_score(%s::text, %s.name, 2)', risk_alert_internal._event_operand(party), ref);
         PERFORM risk_alert_internal._create_reference(stream, ref, names,
-            format('%s >= %s AND %s AND (NOT %s.weak%s)', score, threshold, replace(listed, '@', ref), ref, ' OR ' || same_birth),
+            format('%s >= %s AND %s AND (NOT %s.weak%s)%s', score, threshold, replace(listed, '@', ref), ref, ' OR ' || same_birth,
+                   details),
             concat('(' || doubt || '), ', score, ' DESC'), NULL, path, risk_alert_internal._ticket());
         RETURN NEXT risk_alert_internal._add_sanctions_rule(stream, id, ref, 'NOT (' || doubt || ')', decision, 'critical',
-                                                            'name like %s', status, CASE WHEN customers THEN entity END, path);
+                                                            'name like %s', status, entity, path);
         IF doubt IS NOT NULL THEN
             RETURN NEXT risk_alert_internal._add_sanctions_rule(stream, id || '_doubtful', ref, '(' || doubt || ')', 'review', 'medium',
-                'name like %s, but the date of birth or the country differs', status, CASE WHEN customers THEN entity END, path);
+                'name like %s, but the date of birth or the country differs', status, entity, path);
         END IF;
     END IF;
     IF identifier IS NOT NULL THEN
         ref := quote_ident(id || '_identifier');
         PERFORM risk_alert_internal._create_reference(stream, ref, names,
-            format('%s.identifier_keys @> ARRAY[risk_alert.identifier_key(%s::text)] AND %s', ref,
+            format('%1$s.identifier_keys && risk_alert.identifier_forms(%2$s::text) AND %3$s '
+                   'AND risk_alert.part_of_hit(%2$s::text, %1$s.main_name)', ref,
                    risk_alert_internal._event_operand(identifier), replace(listed, '@', ref)),
-            ref || '.edition DESC', NULL, path, risk_alert_internal._ticket());
-
-        -- with the entry in its entity, an alert does not take in the hits of other entries
+            format('%1$s.name <> %1$s.main_name', ref), NULL, path, risk_alert_internal._ticket());
         RETURN NEXT risk_alert_internal._add_sanctions_rule(stream, id || '_identifier', ref, NULL, decision, 'critical',
-            'identifier of %s', status, format('%s, %2$s.list, %2$s.entry', entity, ref), path);
+                                                            'identifier of %s', status, entity, path);
     END IF;
     IF free_text IS NOT NULL THEN
         ref := quote_ident(id || '_text');
@@ -105,19 +148,17 @@ BEGIN
                    score, threshold, replace(listed, '@', ref), ref),
             score || ' DESC', NULL, path, risk_alert_internal._ticket());
         RETURN NEXT risk_alert_internal._add_sanctions_rule(stream, id || '_text', ref, NULL, 'review', 'high', 'text mentions %s',
-                                                            status, CASE WHEN customers THEN entity END, path);
+                                                            status, entity, path);
     END IF;
 
     SELECT encode(g.tgargs, 'escape') INTO screen FROM pg_trigger g
      WHERE g.tgrelid = s.table_name::regclass AND g.tgfoid = 'risk_alert.screen()'::regprocedure;
-    IF customers THEN
-        PERFORM risk_alert.alter_stream(s.stream, rescore => string_agg(DISTINCT quote_ident(a.attname), ', '))
-           FROM pg_attribute a, risk_alert.stream_references r
-          WHERE a.attrelid = s.table_name::regclass AND r.stream = s.stream AND strpos(r.match, 'risk_alert.rescan_on_load()') > 0
-            AND (a.attname = ANY (s.rescore)
-                 OR 'event.' || quote_ident(a.attname)
-                    = ANY (risk_alert_internal._expression_tokens(concat(r.match, ' ', r.order_by))));
-    ELSIF screen IS NULL THEN
+    -- an UPDATE can put a listed name into a row that has passed
+    PERFORM risk_alert.alter_stream(s.stream, rescore => string_agg(DISTINCT quote_ident(c), ', '))
+       FROM risk_alert.stream_references r,
+            unnest(s.rescore::name[] || risk_alert_internal._event_columns(s.table_name::regclass, r.match, r.order_by)) c
+      WHERE r.stream = s.stream AND r.table_name::regclass = names;
+    IF NOT customers AND screen IS NULL THEN
         RAISE NOTICE 'stream "%" has no screen, so a hit raises an alert but stops nothing', stream
             USING HINT = format('SELECT risk_alert.add_screen(%L, on_deny => ''error'', on_failure => ''closed'')', stream);
     END IF;

@@ -15,6 +15,7 @@ CREATE TABLE risk_alert.sanctioned_names (
     identifiers text[] NOT NULL DEFAULT '{}',
     identifier_keys text[] NOT NULL DEFAULT '{}',
     edition     bigint NOT NULL DEFAULT 0,
+    relisted    int,
     PRIMARY KEY (list, entry, name, listed_at)
 );
 COMMENT ON TABLE risk_alert.sanctioned_names IS
@@ -29,12 +30,13 @@ COMMENT ON COLUMN risk_alert.sanctioned_names.main_name IS 'the name under which
 COMMENT ON COLUMN risk_alert.sanctioned_names.kind IS 'person, organisation, vessel or aircraft; NULL for anything else';
 COMMENT ON COLUMN risk_alert.sanctioned_names.birth_dates IS 'such as 1975-06-14, 1975-06, 1975, circa 1975 or 1973 to 1975';
 COMMENT ON COLUMN risk_alert.sanctioned_names.countries IS
-    'two-letter codes of its nationalities, addresses, places of birth and flag; the name of a country that has none';
+    'two-letter codes of its nationalities, addresses and flag, and then of its places of birth; names where there is no code';
 COMMENT ON COLUMN risk_alert.sanctioned_names.programmes IS 'sanctions programmes under which it is listed';
 COMMENT ON COLUMN risk_alert.sanctioned_names.identifiers IS
     'passports, IMO numbers, BICs, crypto addresses and others, as "type: value"';
 COMMENT ON COLUMN risk_alert.sanctioned_names.identifier_keys IS 'their values as identifier_key() returns them';
 COMMENT ON COLUMN risk_alert.sanctioned_names.edition IS 'number of the load that last changed the row';
+COMMENT ON COLUMN risk_alert.sanctioned_names.relisted IS 'how often the name was delisted before; NULL if never';
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.sanctioned_names', '');
 
 -- pg_dump leaves out the triggers of an extension's table, so this one does not come and go with the references
@@ -81,7 +83,7 @@ COMMENT ON COLUMN risk_alert.sanctions_lists.stale_after IS 'the list is stale i
 COMMENT ON COLUMN risk_alert.sanctions_lists.unchanged_after IS
     'the list is also stale if changed_at or published_at is this long ago; 0: never';
 
--- See customers.sql
+-- See customers.sql.  It is not dumped: a dump lacks the queued events, so all customers are compared after a restore.
 CREATE TABLE risk_alert.sanctions_comparison (
     stream_id   int,
     reference   name,
@@ -96,9 +98,8 @@ COMMENT ON COLUMN risk_alert.sanctions_comparison.stream_id IS 'stream of the cu
 COMMENT ON COLUMN risk_alert.sanctions_comparison.reference IS 'its reference to sanctioned_names';
 COMMENT ON COLUMN risk_alert.sanctions_comparison.definition IS 'digest of the reference and its rules at the latest comparison';
 COMMENT ON COLUMN risk_alert.sanctions_comparison.edition IS 'the latest edition that it covered';
-COMMENT ON COLUMN risk_alert.sanctions_comparison.failure IS 'SQLSTATE if the latest attempt failed or left out a name';
+COMMENT ON COLUMN risk_alert.sanctions_comparison.failure IS 'SQLSTATE if the latest attempt failed or left out a row';
 COMMENT ON COLUMN risk_alert.sanctions_comparison.tried_at IS 'when that attempt ended';
-SELECT pg_catalog.pg_extension_config_dump('risk_alert.sanctions_comparison', '');
 
 CREATE TYPE risk_alert_internal._listed_entry AS (
     entry       text,
@@ -108,7 +109,8 @@ CREATE TYPE risk_alert_internal._listed_entry AS (
     birth_dates text[],
     countries   text[],     -- codes or names
     programmes  text[],
-    identifiers text[]      -- "type: value"
+    identifiers text[],     -- "type: value"
+    birthplaces text[]      -- like countries
 );
 COMMENT ON TYPE risk_alert_internal._listed_entry IS
     'internal: an entry as it is read from a file; the arrays may have NULLs, empty texts and duplicates';

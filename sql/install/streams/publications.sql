@@ -69,9 +69,10 @@ COMMENT ON FUNCTION risk_alert_internal._filtered_feeds() IS
 
 -- "tables" is a list of VALUES.  The query uses to_jsonb(), since older sources lack some of the columns.
 --
--- PostgreSQL does not replicate the rows that a partition has when it is attached.  So the first row of each new partition
--- is compared with the entry in pg_inherits; ts_stat() serves to run a query that is built there.  Without the privilege to
--- read that row, a partition counts if it was created before it was attached, and is not empty.
+-- PostgreSQL does not replicate the rows that a partition has when it is attached.  So the first row of each new partition is
+-- compared with the partition's row in pg_inherits.  It was there before if an earlier transaction wrote it, or an earlier
+-- command of the same one.  ts_stat() only serves to run a query that is built at the source.  Without the privilege to read
+-- that row, a partition counts if it was created by another transaction than attached it, and is not empty.
 CREATE FUNCTION risk_alert_internal._publication_query(tables text, publications text[], slot name) RETURNS text
     LANGUAGE sql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -141,6 +142,7 @@ AS $$
                                                    ORDER BY age(h.xmin) LIMIT 1) i
                                    WHERE CASE WHEN t.former_partitions IS NULL THEN false
                                               WHEN NOT has_table_privilege(p.oid, 'SELECT') OR row_security_active(p.oid)
+                                                   OR NOT has_schema_privilege(y.typnamespace, 'USAGE')
                                               THEN i.later AND pg_relation_size(p.oid) > 0
                                               ELSE EXISTS (SELECT FROM ts_stat(format(
                                                   'SELECT tsvector ''a'' FROM (SELECT xmin, cmin FROM %%s LIMIT 1) r WHERE '

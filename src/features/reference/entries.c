@@ -60,7 +60,7 @@ typedef struct Reading
 	RaEntryReader *reader;
 	int			limit;
 	RaEntries	result;
-	bool		found;			/* see ra_reference_has_entry() */
+	bool		found;			/* the entry, or a call that reads the listed name */
 } Reading;
 
 static bool find_calls(Node *node, Reading *reading);
@@ -88,37 +88,44 @@ void
 ra_reference_find_names(RaFeatureSet *fs, RaReference *reference)
 {
 	MemoryContext old = MemoryContextSwitchTo(fs->cxt);
+	Reading		reading = {fs, reference};
 
 	reference->name_calls = NIL;
-	(void) find_calls((Node *) reference->match->expr, &(Reading) {fs, reference});
+	(void) find_calls((Node *) reference->match->expr, &reading);
+	if (!reading.found)
+		reference->name_calls = NIL;
 	MemoryContextSwitchTo(old);
 }
 
-/* Tree walker: compile the calls that score a name of the candidate row */
+/* Tree walker: compile the calls that make up a hit */
 static bool
 find_calls(Node *node, Reading *reading)
 {
 	RaReference *reference = reading->reference;
 	int			index = (int) (reference - reading->fs->references) + RA_MAX_REFERENCES;
 	FuncExpr   *call = (FuncExpr *) node;
+	const char *function = "";
+	bool		scores;
 
 	if (node == NULL)
 		return false;
-	if (IsA(node, FuncExpr) && list_length(call->args) >= 2 && ra_reads_row(node, index) &&
-		get_func_namespace(call->funcid) == get_namespace_oid(RA_EXTENSION, true) &&
-		strncmp(get_func_name(call->funcid), "name_score", strlen("name_score")) == 0)
+	if (IsA(node, FuncExpr) && list_length(call->args) >= 2 &&
+		get_func_namespace(call->funcid) == get_namespace_oid(RA_EXTENSION, true))
+		function = get_func_name(call->funcid);
+	scores = strcmp(function, "name_score") == 0 || strcmp(function, "name_score_in_text") == 0;
+	if (scores ? ra_reads_row(node, index) : strcmp(function, "part_of_hit") == 0)
 	{
 		RaNameCall *compiled = palloc0(sizeof(RaNameCall));
-		int			listed = ra_reads_row(lsecond(call->args), index);
+		int			listed = !scores || ra_reads_row(lsecond(call->args), index);
 
-		compiled->score = ExecInitExpr((Expr *) call, NULL);
+		compiled->score = scores ? ExecInitExpr((Expr *) call, NULL) : NULL;
 		compiled->event = ExecInitExpr(list_nth(call->args, !listed), NULL);
 		compiled->listed = ExecInitExpr(list_nth(call->args, listed), NULL);
 		if (list_length(call->args) > 2)
 			compiled->version = ExecInitExpr(lthird(call->args), NULL);
-		compiled->in_text = strcmp(get_func_name(call->funcid), "name_score_in_text") == 0;
-		if (ra_reads_row((Node *) compiled->listed->expr, index))
-			reference->name_calls = lappend(reference->name_calls, compiled);
+		compiled->in_text = strcmp(function, "name_score_in_text") == 0;
+		reading->found |= ra_reads_row((Node *) compiled->listed->expr, index);
+		reference->name_calls = lappend(reference->name_calls, compiled);
 	}
 	return expression_tree_walker(node, find_calls, (void *) reading);
 }
@@ -166,7 +173,7 @@ get_reader(RaFeatureSet *fs, RaReference *reference)
 static AttrNumber
 choose_label(const RaReference *reference, Relation rel)
 {
-	const RaNameCall *call = linitial(reference->name_calls);
+	List	   *params = NIL;
 	Bitmapset  *key = RelationGetIndexAttrBitmap(rel, INDEX_ATTR_BITMAP_PRIMARY_KEY);
 	AttrNumber	label = 0;
 	int			member;
@@ -174,7 +181,9 @@ choose_label(const RaReference *reference, Relation rel)
 
 	if (bms_get_singleton_member(key, &member))
 		return (AttrNumber) (member + FirstLowInvalidHeapAttributeNumber);
-	foreach(lc, ra_reference_params((Node *) call->listed->expr, NIL))
+	foreach(lc, reference->name_calls)
+		params = ra_reference_params((Node *) ((RaNameCall *) lfirst(lc))->listed->expr, params);
+	foreach(lc, params)
 	{
 		int			paramid = lfirst_node(Param, lc)->paramid;
 
@@ -251,7 +260,8 @@ char *
 ra_reference_event_name(RaFeatureSet *fs, RaReference *reference)
 {
 	StringInfo	all = makeStringInfo();
-	List	   *names = NIL;
+	List	   *operands = NIL;
+	int			length = 0;
 	RaIdentity	caller;
 	ListCell   *lc;
 
@@ -259,16 +269,24 @@ ra_reference_event_name(RaFeatureSet *fs, RaReference *reference)
 	reference->candidate = reference->row;
 	foreach(lc, reference->name_calls)
 	{
+		ExprState  *operand = ((RaNameCall *) lfirst(lc))->event;
 		bool		isnull;
-		Datum		name = ExecEvalExpr(((RaNameCall *) lfirst(lc))->event, fs->econtext, &isnull);
+		Datum		name;
 
-		if (!isnull)
-			names = list_append_unique(names, makeString(TextDatumGetCString(name)));
+		if (list_member(operands, operand->expr))
+			continue;
+
+		/* an empty value keeps its place, so that a payee is not taken for a payer */
+		appendStringInfoString(all, operands != NIL ? " / " : "");
+		operands = lappend(operands, operand->expr);
+		name = ExecEvalExpr(operand, fs->econtext, &isnull);
+		if (isnull || *TextDatumGetCString(name) == '\0')
+			continue;
+		appendStringInfoString(all, TextDatumGetCString(name));
+		length = all->len;
 	}
 	ra_unbecome(&caller);
-	foreach(lc, names)
-		appendStringInfo(all, "%s%s", lc == list_head(names) ? "" : " / ", strVal(lfirst(lc)));
-	return all->data;
+	return pnstrdup(all->data, length);
 }
 
 RaEntries *
@@ -302,7 +320,10 @@ ra_reference_entries(RaFeatureSet *fs, RaReference *reference, int limit)
 	return reference->entries;
 }
 
-/* Add a matching row to its entry.  It ends with its list, entry, attributes and content. */
+/*
+ * Add a matching row to its entry.  The slot's last columns are list, entry, attributes and
+ * content.
+ */
 static bool
 take_match(TupleTableSlot *slot, void *arg)
 {
@@ -363,8 +384,9 @@ take_name(Reading *reading, const RaReferenceRow *row, RaEntry *entry)
 	{
 		const RaNameCall *call = lfirst(lc);
 		RaNameMethod method = call->in_text ? RA_NAME_IN_TEXT : RA_NAME_V1;
-		bool		isnull;
-		Datum		score = ExecEvalExpr(call->score, econtext, &isnull);
+		bool		isnull = false;
+		Datum		score = call->score != NULL ? ExecEvalExpr(call->score, econtext, &isnull) :
+			Float8GetDatum(1);
 		Datum		listed;
 
 		if (isnull || (entry->name != NULL && DatumGetFloat8(score) <= entry->score))
@@ -372,9 +394,12 @@ take_name(Reading *reading, const RaReferenceRow *row, RaEntry *entry)
 		if (call->version != NULL)
 			method = ra_name_method(DatumGetInt32(ExecEvalExpr(call->version, econtext, &isnull)));
 		listed = ExecEvalExpr(call->listed, econtext, &isnull);
+		if (isnull)
+			continue;
 		entry->name = TextDatumGetCString(listed);
-		entry->explanation = ra_name_explain(ExecEvalExpr(call->event, econtext, &isnull), listed,
-											 method, &entry->score);
+		entry->explanation = call->score == NULL ? "exact match" :
+			ra_name_explain(ExecEvalExpr(call->event, econtext, &isnull), listed, method,
+							&entry->score);
 		entry->score = DatumGetFloat8(score);
 		better = true;
 	}

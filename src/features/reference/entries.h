@@ -11,10 +11,10 @@
 
 #include "features/reference/reference.h"
 
-/* A call in a match that scores a name of the event against one of the candidate row */
+/* A call in a match that scores the event's name against the candidate row's, or part_of_hit() */
 typedef struct RaNameCall
 {
-	ExprState  *score;			/* the whole call */
+	ExprState  *score;			/* the whole call; NULL for part_of_hit() */
 	ExprState  *event;
 	ExprState  *listed;
 	ExprState  *version;		/* NULL if the call has none */
@@ -52,7 +52,7 @@ extern void ra_reference_find_names(RaFeatureSet *fs, RaReference *reference);
 /* Return the columns that the "list" and "entry" of an RaEntry come from */
 extern Bitmapset *ra_entry_columns(RaFeatureSet *fs, RaReference *reference);
 
-/* Return the event's name, or all that the match compares.  The reference must have a row. */
+/* Return the event's side of a hit: the values of all name_calls.  There must be a row. */
 extern char *ra_reference_event_name(RaFeatureSet *fs, RaReference *reference);
 
 /*

@@ -167,7 +167,7 @@ ra_reference_query_all(RaFeatureSet *fs, RaReference *reference, const char *mor
 	query_matches(fs, reference, more, receive, arg);
 }
 
-/* Pass the event's first row to a function, or with "more" all its rows */
+/* Pass the event's first row to a function.  With "more", a list of extra columns, pass all. */
 static void
 query_matches(RaFeatureSet *fs, RaReference *reference, const char *more,
 			  RaReferenceReceiver receive, void *arg)

@@ -23,6 +23,7 @@
 #include "nodes/nodeFuncs.h"
 #include "storage/bufmgr.h"
 #include "storage/lmgr.h"
+#include "port/pg_bitutils.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
 #include "utils/datum.h"
@@ -48,14 +49,14 @@ static const RaReferenceRow *find_row(RaFeatureSet *fs, RaReference *reference);
 static const RaReferenceRow *find_by_name(RaFeatureSet *fs, RaReference *reference);
 static void apply_clearances(RaFeatureSet *fs, RaReference *reference);
 
-/* Is a feature being evaluated, or anything else? */
+/* Return whom a row is needed for: the feature that is being evaluated, or else rules */
 static inline RaRowFor
 present_use(void)
 {
 	return ra_culprit != NULL && ra_culprit->is_feature ? RA_FOR_FEATURES : RA_FOR_RULES;
 }
 
-/* Is the reference's row that for the stored row and for the expression at hand? */
+/* Has the reference been looked up for the present event, and for the present use? */
 static inline bool
 is_current(const RaFeatureSet *fs, const RaReference *reference)
 {
@@ -211,13 +212,13 @@ look_up(RaFeatureSet *fs, RaReference *reference)
 	reference->entries = NULL;
 	if (observed && row != NULL)
 		ra_reference_observer(reference, row);
-	if (reference->name_calls != NIL || (reference->needs & (reference->needs - 1)) != 0)
+	if (reference->name_calls != NIL || pg_popcount32(reference->needs) > 1)
 		apply_clearances(fs, reference);
 }
 
 /*
  * Skip cleared entries for a rule, and note if the row depends on who has asked for it.  During the
- * hook, and if that fails, the reference keeps the row that it has found.
+ * hook, the reference has the row that it has found.  An error in the hook fails the rule.
  */
 static void
 apply_clearances(RaFeatureSet *fs, RaReference *reference)

@@ -179,8 +179,8 @@ add_table(Building *building, Oid relid)
 }
 
 /*
- * Pass the main index's entries up to a row version, and return whether it has that one.  VACUUM
- * may have given the place to another row, which has another xmin then.
+ * Advance through the main index's entries up to a row version, and return whether it has that one.
+ * VACUUM may have given the place to another row, which has another xmin then.
  */
 static bool
 is_in_base(Building *building, const RaSpan *version)

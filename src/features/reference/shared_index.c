@@ -13,10 +13,10 @@
  * no visible row.  When the log gets long, a new index is built while the old one still serves.
  * For names, the builder replaces only the supplement if that is enough (row_index.c).
  *
- * So that a bulk load does not fill the log, a transaction logs only LONGEST_RUN rows in a row, and
- * then one overflow entry instead of the rest.  A snapshot that sees this transaction cannot use
- * the index, and needs a new one.  Other snapshots still can.  The builder also reads uncommitted
- * rows, so a transaction that loads names waits for it before committing, and payments need not.
+ * So that a bulk load does not fill the log, a transaction logs at most LONGEST_RUN consecutive
+ * entries, and then one overflow entry for the rest.  A snapshot that sees this transaction needs a
+ * new index, while others can use the old one.  The builder also reads uncommitted rows, so a
+ * transaction that loads names waits for it before committing, and payments need not.
  *
  * One lock protects all slots.  Nothing is allocated, attached or freed while it is held.
  */
@@ -62,6 +62,7 @@
 #define WAIT_MS 60000			/* nobody waits for a builder that has run longer */
 #define RETRY_MS 100			/* least pause between builders, unless a lookup needs one */
 #define PAUSE_FACTOR 10			/* the pause is also this multiple of the builder's time */
+#define COMMIT_BUILDS 5			/* most builders that a commit waits for */
 #define UNUSED_MS 300000
 
 /* The parts of an index, each in its own segment */
@@ -329,7 +330,7 @@ look(const RaFeatureSet *fs, const RaReference *reference, View *view)
 	return state != NULL;
 }
 
-/* Remove the entries of other transactions that the active snapshot takes for running */
+/* Drop the log entries of transactions that the active snapshot cannot see */
 static void
 drop_invisible(View *view)
 {
@@ -492,8 +493,8 @@ copy_state(View *view)
 }
 
 /*
- * Wait until the index has all rows that are logged now.  That takes a builder that starts after
- * now; if it fails, as it does when we have locked the table, the next lookup starts another.
+ * Wait until the index has all rows that are logged now.  A builder gives up if it meets a lock, so
+ * a few are tried.  If all fail, as when we have locked the table, the next lookup starts another.
  *
  * A load of our own sanctions lists is refused if their index would be lost.  Users' tables only
  * get a warning, since their applications expect to be able to write them.
@@ -503,13 +504,17 @@ await_own_rows(View *view)
 {
 	State		first = view->state;
 
-	/* an earlier failure is no reason to pause: its cause may have been removed */
-	view->state.pause_until = 0;
 	while (view->state.key == first.key && view->state.indexed < first.logged &&
-		   !is_overdue(&view->state) &&
-		   (view->state.builds == first.builds ? start_builder(view, false) :
-			is_building(&view->state, GetCurrentTimestamp())))
+		   !is_overdue(&view->state))
 	{
+		uint32		tried = view->state.builds - first.builds;
+
+		/* the cause of a failure before our own attempts may have been removed */
+		view->state.pause_until = 0;
+		if (!is_building(&view->state, GetCurrentTimestamp()) &&
+			(tried >= COMMIT_BUILDS || (tried > 0 && view->state.failed) ||
+			 !start_builder(view, false)))
+			break;
 		(void) WaitLatch(MyLatch, WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, 2, PG_WAIT_EXTENSION);
 		CHECK_FOR_INTERRUPTS();
 		copy_state(view);
@@ -548,8 +553,8 @@ ra_shared_indexes_command(RaCommand *command)
 }
 
 /*
- * Free the unused slots and those of a database, except during a build.  If a reference is given,
- * the latter are only those of its table's earlier files, and of its own earlier definitions.
+ * Free the slots that are unused or outdated, except during a build.  Without a reference, all of
+ * the database are outdated.  With one, those of its earlier files and definitions are.
  */
 static void
 free_slots(Oid dboid, const RaReference *replaced)

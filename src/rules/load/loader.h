@@ -129,7 +129,7 @@ extern void ra_load_references(RaLoader *loader, List *rows);
  */
 extern uint32 ra_windows_use_references(RaFeatureSet *fs, const ExprState *expr, bool entity);
 
-/* Return the bitmap of the references that a parsed expression needs, and that compare names */
+/* Return the bitmap of the references that a parsed expression needs, and that have hits */
 extern uint32 ra_references_by_name(const RaFeatureSet *fs, Node *expr);
 
 /* Of such a bitmap, return the references with a RaNameCondition that the role may read */

@@ -143,8 +143,7 @@ load_reference(void *arg)
 	compile_match(draft, match);
 	reference->compares_names = ra_contains_name_score((Node *) list_make2(match, order));
 	compile_names(draft, match);
-	if (reference->compares_names)
-		ra_reference_find_names(fs, reference);
+	ra_reference_find_names(fs, reference);
 	ra_unbecome(&caller);
 	reference->shape.ranked = reads_only(order, draft->index);
 	reference->shape.latest_first = order == NULL && reference->shape.span == RA_SPAN_BOUNDS &&
@@ -517,7 +516,7 @@ ra_references_by_name(const RaFeatureSet *fs, Node *expr)
 		needs |= fs->references[ra_paramid_reference(lfirst_node(Param, lc)->paramid)].needs;
 	for (int r = 0; r < fs->nreferences; r++)
 	{
-		if (!fs->references[r].compares_names)
+		if (fs->references[r].name_calls == NIL)
 			needs &= ~(1U << r);
 	}
 	return needs;
@@ -572,7 +571,8 @@ ra_load_hits(RaRuleSet *rs, RaRule *rule, uint32 references, Oid reader)
 		{
 			const RaNameCall *call = lfirst(lc);
 
-			readable &= may_read(&rs->fs, (Node *) call->score->expr, reader);
+			readable &= may_read(&rs->fs, (Node *) list_make2(call->event->expr, call->listed->expr),
+								 reader);
 		}
 		rule->hit_references |= (uint32) (calls != NIL) << r;
 		rule->readable_hits |= (uint32) readable << r;
@@ -586,12 +586,11 @@ ra_load_hit_entities(RaRuleSet *rs)
 
 	for (RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
 	{
-		bool		has_own = rs->entity != NULL || (rule->entity != NULL && rule->entity->n > 0);
 		ListCell   *lc;
 
 		if (rule->hit_references == 0)
 			continue;
-		foreach(lc, has_own ? list_make2((void *) rule->entity, (void *) rs->entity) : rs->entities)
+		foreach(lc, list_make2((void *) rule->entity, (void *) rs->entity))
 		{
 			RaColumns  *entity = lfirst(lc);
 

@@ -79,7 +79,7 @@ my @sdn = (
 		q{"DOB 14 Jun 1975; alt. DOB circa 1960; POB Pskov, Russia; nationality Korea, North; }
 		  . q{Passport RL 0123456 (Lebanon) issued 02 Mar 2001; a.k.a. 'ABU RAMI'."}),
 	sdn('10,"COIN MIXER",-0- ,"CYBER2"', '"' . substr($remarks, 0, 1000) . '"'),
-	map { sdn(qq{$_,"FILLER $_",-0- ,"CUBA"}) } 11 .. 90);
+	map { sdn(qq{$_,"FILLER $_",-0- ,"CUBA"}, '"POB Balti, Moldova."') } 11 .. 90);
 my @alt = ('7,12,"aka","THE ""BOREAS"" LINE",-0- ', map { qq{$_,$_,"fka","FORMER $_",-0- } } 11 .. 90);
 my @add = ('7,1,"Main St","Colon","Panama",-0- ', map { "$_,$_,-0- ,-0- ,-0- ,-0- " } 8 .. 90);
 my ($sdn, $alt, $add) = (lines(@sdn), lines(@alt), lines(@add));
@@ -141,6 +141,10 @@ like(load('ofac', $sdn =~ s/SEA STAR/SE\xD1A STAR/r, $alt), qr/read as Windows-1
 is(listed('ofac', '^(8|10)$') =~ s/\|\{.*//gr, "10|COIN MIXER|organisation\n8|SEÑA STAR|vessel", '... and Latin-1 is read');
 is(load('ofac!', $sdn, lines(@alt[ 17 .. 80 ]), $add, $comments), '84|150|1|3|18', 'a load can be forced');
 is(load('ofac', $sdn, $alt, $add, $comments), '84|167|17|0|0', 'names that come back get new rows');
+
+load('ofac', $sdn, $alt, $add =~ s/-0- ,-0- \r/"Cuba",-0- \r/gr, $comments);
+like(load('ofac', $sdn, $alt, $comments), qr/ERROR: .*would lose details/, 'a file of the last load is not left out by mistake');
+load('ofac!', $sdn, $alt, $add, $comments);
 
 # ---- the other formats ----
 
@@ -208,11 +212,15 @@ foreach (
 	[ 'deny', payee => 'Acme Red Ltd', country => 'DE' ],
 	[ 'review', payee => 'Ivan Petrov', born => '1975-08-20' ],
 	[ 'review', payee => 'Ivan Petrov', country => 'de' ],
+	[ 'deny', payee => 'Ivan Petrov', born => '1975-06-14', country => 'DE' ],
+	[ 'deny', payee => 'Ivan Petrov', born => '1970-01-01', country => 'N/A' ],
+	[ 'deny', payee => 'Filler 11', country => 'DE' ],
 	[ 'approve', payee => 'Abu Rami', country => 'LB' ],
 	[ 'deny', payee => 'Abu Rami', born => '1975-06-14' ],
 	[ 'approve', payee => 'René Roux' ],
 	[ 'deny', payee => 'x' x 600 ],
 	[ 'deny', account => 'nowipapaxxx' ],
+	[ 'deny', account => 'NOWIPAPA001' ],
 	[ 'deny', account => '9123456' ],
 	[ 'deny', account => 'rl-0123456', country => 'DE' ],
 	[ 'approve', account => 'RL0123457' ],
@@ -236,12 +244,60 @@ SELECT create_reference('transfers', 'ban', 'banned', 'name_score(event.payee, b
 SELECT create_rule('transfers', 'banned', 'ban.name IS NOT NULL')});
 is(query($rule_causes), 'empty_sanctions|ban', 'so is an empty table of the user\'s');
 query(q{INSERT INTO banned VALUES ('Quentin Zollhaus')});
+foreach my $change ('rollout => 10', q{status => 'shadow'})
+{
+	query("SELECT alter_rule('transfers', 'sanctions', $change)");
+	is(query($rule_causes), 'partial_sanctions|sanctions', "so is $change");
+	query(query(q{SELECT remedy FROM protection_causes WHERE name = 'partial_sanctions'}));
+}
+query(q{ALTER TABLE banned ADD entry int; INSERT INTO banned SELECT md5(i::text), i FROM generate_series(1, 11000) i; ANALYZE banned});
+is(query(q{SELECT remediation FROM check_setup() WHERE object = 'transfers.ban'}), 'CREATE INDEX ON public.banned (entry)',
+	'a long list needs an index on its entries');
+
+query(q{ALTER TABLE transfers ADD papers text[], ADD born_at timestamptz});
+like(as_ann(q{SELECT create_sanctions_rules('transfers', identifier => 'papers', name => 'x')}), qr/must be a single value/,
+	'an array would match no identifier');
+like(as_ann(q{SELECT create_sanctions_rules('transfers', 'payee', 'born_at', name => 'x')}), qr/AT TIME ZONE/,
+	'... and a day depends on the time zone');
+
+# ---- hits of identifiers, dates of birth and updates ----
+
+query(q{CREATE TABLE wires (id serial PRIMARY KEY, customer int, payee text, born date, bic text, at timestamptz DEFAULT now());
+SELECT watch('wires', event_time => 'at', entity => 'customer');
+SELECT create_sanctions_rules('wires', 'payee', 'born', identifier => 'bic')});
+
+# Runs a statement, and returns the hits of the alerts that it raises
+sub raises
+{
+	my ($sql) = @_;
+	my $last = query('SELECT drain(); SELECT COALESCE(max(alert_id), 0) FROM alerts') =~ s/.*\n//r;
+
+	query($sql);
+	drain($node);
+	return query(qq{SELECT string_agg(name || '=' || entry, ', ' ORDER BY alert_id, hit) FROM hits WHERE alert_id > $last});
+}
+sub wire { my ($values) = @_; return raises("INSERT INTO wires (customer, payee, born, bic) VALUES (7, $values)"); }
+my $latest = q{(SELECT max(alert_id) FROM alerts WHERE stream = 'wires')};
+
+is(wire(q{'Ivan Petrov', NULL, NULL}), 'Ivan Petrov=9', 'a name has a hit');
+is(wire(q{'Ivan Petrov', NULL, 'NOWIPAPA'}), 'Ivan Petrov=9, NOWIPAPA=7', '... whose alert hides no identifier');
+query("SELECT snooze($latest, now() + '1 day', 'x')");
+is(wire(q{'Ivan Petrov', NULL, 'NOWIPAPA'}) . wire(q{'Ann Berg', NULL, '9123456'}), '9123456=8', '... and nor does a snooze');
+query("SELECT clear_hits($latest, 'an account number')");
+is(query(q{SELECT decision FROM risk_assess('wires', '{"customer": 7, "bic": "9123456"}'::jsonb)}), 'approve', 'an identifier can be cleared');
+is(wire(q{'Ivan Petrov', '1999-02-03', NULL}), 'Ivan Petrov / 1999-02-03=9', 'a hit has the date of birth');
+query("SELECT clear_hits($latest, 'born in 1999'); SELECT resolve($latest, 'false_positive')");
+is(wire(q{'Ivan Petrov', '1999-02-03', NULL}), '', '... for which it is cleared');
+is(wire(q{'Ivan Petrov', '1975-06-14', NULL}), 'Ivan Petrov / 1975-06-14=9', '... and for no other');
+wire(q{'Ann Berg', NULL, NULL});
+is(raises(q{UPDATE wires SET payee = 'Sea Star' WHERE id = (SELECT max(id) FROM wires)}), 'Sea Star=8', 'an UPDATE is checked too');
 
 # ---- customers, under approval ----
 
-my $alerts = q{SELECT string_agg(split_part(entity, ',', 1) || '*' || events, ' ' ORDER BY entity, alert_id)
+my $alerts = q{SELECT string_agg(entity || '*' || events, ' ' ORDER BY entity, alert_id)
                  FROM risk_alert.alerts WHERE stream = 'customers'};
-my $pending = q{SELECT count(*) FROM risk_alert.protection_causes WHERE name = 'customers'};
+my $pending = q{SELECT count(*) FROM risk_alert_internal._customer_references WHERE compared_edition < edition OR failure IS NOT NULL};
+my $reported = q{SELECT count(*) FROM risk_alert.protection_causes WHERE name = 'customers'};
 my $setup = q{SELECT create_sanctions_rules('customers', $$concat_ws(' ', "First", event.name)$$, identifier => 'passport',
                                             customers => true)};
 
@@ -254,8 +310,11 @@ $node->safe_psql('postgres', 'SELECT risk_alert.approve_changes(max(proposal_id)
 wait_until($node, $pending, '0');
 is(query($alerts), 'id=1*1', 'once approved, the stored customers are compared with the whole list');
 
+like(load('un!', $un) . as_ann(q{SELECT drop_sanctions('un')}), qr/only a superuser.*only a superuser/s,
+	'one administrator cannot empty a list');
+
 # A writer holds up the comparison, and a second load waits for the first
-my ($loader, $other, $writer) = (session($node, 'ann'), session($node, 'bob'), session($node));
+my ($loader, $other, $writer) = (session($node), session($node, 'bob'), session($node));
 my $edition = "${header}1,Person,Ottokar Wendelgast,,,,\n2,Person,Somebody Else,,,,X99887766\n";
 answer($writer, q{BEGIN; UPDATE customers SET name = 'Wendelgast', "First" = 'Ottokar' WHERE id = 4});
 answer($loader, 'SET search_path = risk_alert; BEGIN;' . loading('opensanctions!', $edition) =~ s/\n/ /gr);
@@ -266,7 +325,9 @@ begin($other, 'SET search_path = risk_alert; BEGIN;' . loading('opensanctions', 
 wait_until($node, q{SELECT count(*) FROM pg_locks WHERE relation = 'risk_alert.sanctions_list'::regclass AND NOT granted}, '1');
 answer($loader, 'ROLLBACK TO s; COMMIT');
 like(outcome($other), qr/^2\|2\|0\|0\|0$/m, 'the second of two loads finds the work done');
-is(query($pending), 2, 'protection says that the comparison is due');
+is(query("$pending; $reported"), "2\n0", 'the comparison is due, and gets some time');
+query(q{UPDATE sanctions_list SET changed_at = changed_at - interval '15 minutes'});
+is(query($reported), 2, '... before protection reports it');
 answer($writer, 'ROLLBACK');
 wait_until($node, $pending, '0');
 is(query($alerts), 'id=1*1 id=2*1 id=3*1', 'customers are compared with the new names and identifiers only');
@@ -288,30 +349,56 @@ like(query($alerts), qr/id=4\*1 id=5\*1$/, 'a failed comparison is reported and 
 query('DELETE FROM customers WHERE id = 6; SELECT compare_customers()');
 is(query($pending), 0, '... and is reported until it is gone');
 
+# An entry changes in another name, and is delisted and listed again
+sub reload { my ($rows) = @_; return raises('BEGIN;' . loading('opensanctions!', $edition . $rows) . 'COMMIT; SELECT compare_customers()'); }
+query(q{SELECT resolve(alert_id, 'false_positive') FROM alerts, clear_hits(alert_id, 'x') c WHERE alerts.entity = 'id=5'});
+is(reload("3,Person,Berta Hinterwimmer,Unrelated Alias,,,\n"), 'Berta Hinterwimmer=3', 'a customer whose clearance ends gets an alert');
+is(reload('') . reload("3,Person,Berta Hinterwimmer,Unrelated Alias,,,\n"), 'Berta Hinterwimmer=3', '... and one who is listed again');
+
+query(q{ALTER TABLE customers ALTER at DROP NOT NULL; SET session_replication_role = replica;
+	INSERT INTO customers VALUES (8, 'Ivan', 'Petrov', NULL, NULL)});
+reload('');
+is(query($cause =~ s/SELECT/SELECT DISTINCT/r), 'Rows whose event time is NULL or infinite were left out.', 'so is a row without a time');
+is(raises(q{SET session_replication_role = replica; UPDATE customers SET at = now() WHERE id = 8; RESET session_replication_role;
+	SELECT compare_customers()}), 'Ivan Petrov=9', '... which is compared with the whole list once it has one');
+is(raises(q{SET session_replication_role = replica; INSERT INTO customers VALUES (9, 'Sea', 'Star'); RESET session_replication_role;
+	SELECT compare_customers(whole_lists => true)}), 'Sea Star=8', 'that can be asked for, and raises nothing twice');
+query(q{SET risk_alert.require_approval = off; SELECT alter_stream('customers', rescore => 'at')});
+is(query($rule_causes), "partial_sanctions|sanctions, rescore\npartial_sanctions|sanctions_identifier, rescore",
+	'customers whose updates are no longer checked are reported');
+
 # The owner leaves
 query(q{INSERT INTO customers VALUES (7, 'Kasimir', 'Oberleitner'); SELECT drain(); REVOKE risk_alert_admin FROM ann});
 query('BEGIN;' . loading('opensanctions!', "${header}4,Person,Kasimir Oberleitner,,,,\n") . 'COMMIT; SELECT compare_customers()');
-is(query($alerts), 'id=1*1 id=2*1 id=3*1 id=4*1 id=5*1 id=7*1', 'customers are compared after the rules\' author has left');
+like(query($alerts), qr/ id=7\*1 /, 'customers are compared after the rules\' author has left');
 
-# An expression that must run as its owner, who cannot run it
+# Planning a query runs the functions of the table's indexes
 query(q{GRANT risk_alert_admin TO ann; ALTER SYSTEM RESET risk_alert.require_approval; SELECT pg_reload_conf()});
 wait_until($node, 'SHOW risk_alert.require_approval', 'off');
 query(q{CREATE TABLE vendors (id int PRIMARY KEY, name text, at date DEFAULT now()); INSERT INTO vendors VALUES (1, 'Sea Star');
-GRANT SELECT ON vendors TO ann; SELECT watch('vendors', event_time => 'at')});
-query(q{BEGIN; GRANT TRIGGER ON vendors TO ann; SET ROLE ann; SELECT create_sanctions_rules('vendors', 'upper(event.name)', customers => true);
-RESET ROLE; REVOKE SELECT ON vendors FROM ann; COMMIT; SELECT compare_customers()});
-is(query(q{SELECT entity FROM alerts WHERE stream = 'vendors'}), 'id=1', 'all rows are rescanned if the changed ones cannot be found');
+CREATE ROLE shop; ALTER TABLE vendors OWNER TO shop; SELECT watch('vendors', event_time => 'at');
+CREATE FUNCTION tell(int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN RAISE LOG 'runs as %', current_user; RETURN 1; END $$;
+CREATE INDEX ON vendors ((id + tell(1)))});
+my $logged = -s $node->logfile;
+query(q{SELECT create_sanctions_rules('vendors', 'upper(event.name)', customers => true);
+SELECT create_sanctions_rules('vendors', 'name', name => 'plain', customers => true); SELECT compare_customers()});
+is(query(q{SELECT DISTINCT entity, reference FROM hits WHERE stream = 'vendors' ORDER BY 2}), "id=1|plain\nid=1|sanctions",
+	'all rows are rescanned if the changed ones cannot be found');
+is_deeply({ map { $_ => 1 } slurp_file($node->logfile, $logged) =~ /LOG:  runs as (\w+)/g }, { shop => 1 }, '... and only by their owner');
 $_->quit foreach $loader, $other, $writer;
 
 # ---- dump and restore ----
 
 my $dump = PostgreSQL::Test::Utils::tempdir() . '/dump';
 query('CREATE DATABASE restored');
+my $dumped = query('SELECT now()');
 $node->command_ok([ 'pg_dump', '-Fc', '-f', $dump, 'postgres' ], 'the database is dumped');
 $node->command_ok([ 'pg_restore', '--exit-on-error', '-d', 'restored', $dump ], '... and restored');
 is(query(q{INSERT INTO transfers (payee) VALUES ('Ivan Petrov'), ('Late Entry') RETURNING decision}, 'restored'),
 	"deny\napprove", 'the lists are restored');
-is(query($pending, 'restored'), 0, '... and no comparison is due');
+query('SELECT compare_customers()', 'restored');
+is(query(q{SELECT count(*) FROM sanctions_comparison WHERE tried_at > } . "'$dumped'", 'restored') . query($alerts, 'restored'),
+	4 . query($alerts), '... and all customers are compared again, which raises nothing twice');
 query('BEGIN;' . loading('opensanctions!', "${header}5,Person,Late Entry,,,,\n") . 'COMMIT', 'restored');
 is(query(q{INSERT INTO transfers (payee) VALUES ('Late Entry') RETURNING decision}, 'restored'), 'deny', '... and a load counts');
 

@@ -72,7 +72,8 @@ function Snooze({
     >
       <p className="muted">
         {!alert.outcome && 'The alert is resolved as genuine. '}
-        Its rules raise no alerts for this entity for a while. Scores and refusals are not affected.
+        Its rules raise no alerts for this entity for a while, except about other listed names. Scores and refusals are
+        not affected.
       </p>
       <Field label="Reason">
         <input name="note" required={alert.outcome !== null} />
