@@ -123,7 +123,7 @@ CREATE VIEW risk_alert.hits AS
       FROM (SELECT a.alert_id, NULL::bigint AS refused_id, a.stream_id, a.stream, a.hits
               FROM risk_alert.alert a WHERE a.hits IS NOT NULL
             UNION ALL
-            SELECT NULL, r.refused_id, r.stream_id, r.stream, r.hits
+            SELECT NULL::bigint AS alert_id, r.refused_id, r.stream_id, r.stream, r.hits
               FROM risk_alert.refused_event r WHERE r.hits IS NOT NULL) s
      CROSS JOIN ROWS FROM (pg_catalog.jsonb_to_recordset(s.hits) AS (
                rule text, reference text, entity text, entity_hash bigint, name text, "table" text, list text, entry text,

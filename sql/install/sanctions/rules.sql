@@ -46,7 +46,7 @@ BEGIN
                           ELSE format('event.%s AT TIME ZONE ''UTC''', btrim(argument)) END);
     ELSIF strpos(argument, '||') > 0 AND argument !~* 'coalesce' THEN
         RAISE WARNING '% is not checked if one of its parts is NULL', parameter
-            USING HINT = 'Join the parts with concat_ws('' '', ...) instead of ||.';
+            USING HINT = 'Join the parts with the function concat_ws instead of ||.';
     END IF;
 END
 $$;
