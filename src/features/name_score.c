@@ -43,6 +43,7 @@ PG_FUNCTION_INFO_V1(ra_match_names);
 static double score_arguments(FunctionCallInfo fcinfo, RaNameMethod method);
 static const RaName *read_argument(FunctionCallInfo fcinfo, int n, RaNameMethod method);
 static RaNameFault read_text(const text *value, RaNameMethod method, RaName *name);
+static void check_interrupts(void);
 static void append_words(StringInfo text, const RaName *name, uint64 words);
 static void *resize_block(void *block, size_t size, void *cxt);
 static void read_element(Datum value, RaNameMethod method, RaName *name);
@@ -186,6 +187,7 @@ read_text(const text *value, RaNameMethod method, RaName *name)
 	size_t		start = 0;
 	RaNameFault fault;
 
+	ra_name_check_interrupts = check_interrupts;
 	if (GetDatabaseEncoding() != PG_UTF8)
 		utf8 = pg_server_to_any(bytes, length, PG_UTF8);
 
@@ -206,6 +208,13 @@ read_text(const text *value, RaNameMethod method, RaName *name)
 	ra_budget_restore();
 	ra_names_preparing = preparing;
 	return fault;
+}
+
+/* Let a long search of free text be cancelled */
+static void
+check_interrupts(void)
+{
+	CHECK_FOR_INTERRUPTS();
 }
 
 /* risk_alert.explain_name_score(a text, b text [, version integer]) returns text */

@@ -46,13 +46,22 @@ SELECT a, name_score(a, b, 2), explain_name_score(a, b, 2) FROM (VALUES
 	('VELDANOV, Timur Olegovich', ARRAY['General Timur Veldanov', 'Timur Veldanov Dubai', 'Veldanov Timur Oberhausen',
 		'Timur Veldanov and Maria Keller', 'Timur and Maria Veldanov', 'Timur Keller & Timur Veldanov', 'Veldanov T.O.',
 		'Timur Veldanov, 12 Mill Road, Leeds', 'Timur Olegovich Ve', 'Timur Veld@nov', 'Timur Veld.nov']),
+	('VELDANOV, Arkady', ARRAY['Велданов А.Р.', 'A.R. Veldanov', 'Велданов А.Ю.']),
+	('BAGHERI, Mohammed', ARRAY['BAGHERI M.R.']),
+	('VELDANOV, Oleg Vladimirovich', ARRAY['Oleg W. Veldanov']),
+	('AL QA''IDA', ARRAY['Al Qaeda']),
+	('PEREZ RUIZ, Ana Maria', ARRAY['ANAPEREZRUIZ']),
+	('LAZURPROMEXPORT', ARRAY['LAZURPROMEXPORT INN 7700000000', 'Lazurpromexport Stromynka 27 Moscow',
+		'Lazurpromexport Accounts Receivable', 'Lazurpromexport and Maria Keller']),
+	('OFFICE OF NORTHERN AND EASTERN FORESTS', ARRAY[E'1/OFFICE OF NORTHERN AND EASTERN FO\n1/RESTS\n2/MAIN ST 5']),
 	('SCHRÖDINGER, Anna', ARRAY['Anna Schr?dinger', 'Anna Schr??dinger', 'Änna Schr??dinger',
 		'Anna SchrÃ¶dinger', 'ΑΝΝΑ SСНRОDINGЕR']),
 	('NORTHWIND COMPANY', ARRAY['Northwind DMCC', 'UAB Northwind', 'Northwind Comp', 'Northwind S.C.X.',
 		'Maria Keller c/o Northwind', 'Northwind Hauptstrasse 5']),
 	('NORTHWIND SHIPPING CO.', ARRAY['NorthwindShipxing', 'N0rthwind Shiping']),
 	('LAZURNAYA', ARRAY['MV Lazurnaya', 'M/T Lazurnaya', 'M.T. Lazurnaya']),
-	('LAZURPROMTRANSEXPORTSERVICE TRADING HOUSE', ARRAY['LAZURPROMTRANSEXPO', 'LAZURPROMTRANSEXPORTSE'])) v (b, names),
+	('LAZURPROMTRANSEXPORTSERVICE TRADING HOUSE', ARRAY['LAZURPROMTRANSEXPO', 'LAZURPROMTRANSEXPORTSE',
+		'LAZURPROMTRANSEXPORT'])) v (b, names),
 	unnest(names) a;
 
 -- claim: ... and none of these is
@@ -61,17 +70,27 @@ SELECT a, b, name_score(a, b, 2) FROM (VALUES
 	('Star Trading', 'Starlight Trading'), ('Global Trading', 'Amber Global Trading'), ('Bank of Chad', 'Bank of China'),
 	('Timur Ivanovich Veldanov', 'VELDANOV, Timur Olegovich'), ('Boris Veldanov Dubai', 'VELDANOV, Timur'),
 	('Veldanov', 'VELDANOV, Timur'), ('Kim Jong Man', 'KIM, Jong Sik'), ('Anna and Tom Berg', 'ANNA'),
+	('Tesco PLC', 'TEACO'), ('Nike Inc', 'NICO'), ('BASF SE', 'BASIJ'), ('Bayer AG', 'BADR'), ('Aldi', 'KHALDI'),
+	('Christina and Peter Whitfield', 'CHRISTINA'), ('Ottilie und Thomas Meier', 'OTTILIE'), ('Tom Berg & Anna', 'ANNA'),
+	('R.A. Veldanov', 'VELDANOV, Arkady'), ('Maria Garcia', 'GARCIA RUIZ, Marta'),
+	('Carlos Ruiz', 'MONTOYA RUIZ, Juan Carlos'), ('C. Ruiz', 'MONTOYA RUIZ, Carlos'),
 	('Acme Fund 2007', 'Acme Fund 2008'), ('???? ??????', 'Ivan Petrov'), ('', '')) v (a, b);
 SELECT name_score('a', 'b', 3);
 
 -- claim: free text is searched for words that stand together, up to its end
 SELECT right(t, 50) AS text, name_score_in_text(t, 'VELDANOV, Timur Olegovich') FROM unnest(ARRAY[
 	'Invoice 17, consulting by Timur Veldanov, May', 'rent T. Veldanov', 'for Timur Berg via Timur Veldanow',
-	repeat('order 4711 ', 900) || 'Timur Olegovich Veldanov', 'Timur thanks you, and so does Veldanov',
+	repeat('order 4711 ', 220) || 'Timur Olegovich Veldanov', 'Timur thanks you, and so does Veldanov',
 	'a gift for Veldanov', 'Timur Ivanovich Veldanov', '']) t;
 SELECT name, name_score_in_text('Lazurnaya and MV Orca to Caracas, paid by Daniel by bank in May', name)
   FROM unnest('{LAZURNAYA, ORCA, CARACAS, DANIEL, BANK LLC, MAY}'::text[]) name;
-SELECT name_score_in_text(repeat('a', 10001), 'a');
+
+-- claim: one word is found in free text if it is no everyday word, and a reference does not hide a name
+SELECT t, name, name_score_in_text(t, name) FROM (VALUES
+	('donation to Hamas', 'HAMAS'), ('NIOC crude lifting', 'NIOC'), ('CIMEX invoice 44', 'CIMEX, S.A.'),
+	('donation hezbollah', 'HIZBALLAH'), ('INV22Timur VELDANOV', 'VELDANOV, Timur'), ('hamam and sauna', 'HAMAS'),
+	('Fortune cookies order', 'FORTUNE'), ('Premier league tickets', 'TICKET PREMIER')) v (t, name);
+SELECT name_score_in_text(repeat('a', 2501), 'a');
 
 -- claim: a name past a limit is refused
 SELECT name_score(repeat('a', 500), repeat('b ', 64)), name_score(NULL, 'a');

@@ -29,6 +29,7 @@ make_name(char *text)
 		"k", "alex", "aleksandr", "youssef", "co", "company", "bin", "ii", "2", "2nd", "ab12", "s",
 		"lee", "khan", "shcherbakov", "ig0r", "first", "intl", "olegovich", "trading", "bank",
 		"s.a.", "dubai", "and", "c/o", "general", "street", "2007", "ibrahim", "wu", "dmcc",
+		"w", "viktor", "rosoboronexport", "hizballah", "anna", "1/", "inv22",
 	"đurić", "limited liability company"};
 	static const char *const separators[] = {" ", " ", " ", " ", " ", "", ", ", "-"};
 
@@ -42,7 +43,7 @@ static void
 change_name(char *text)
 {
 	static const char letters[] = "aeiouhkcsyj1 ,??.&";
-	static const size_t widths[] = {17, 18, 22, 35};
+	static const size_t widths[] = {17, 18, 20, 22, 25, 35};
 	size_t		length = strlen(text);
 	size_t		at = rand() % length;
 	char	   *space = strchr(text + at, ' ');

@@ -38,7 +38,7 @@ ra_listed_method(RaNameMethod method)
 #define RA_NAME_MAX_CHARACTERS	500
 #define RA_NAME_MAX_WORDS		64	/* a set of words fits in a uint64_t */
 #define RA_NAME_MAX_LETTERS		2048	/* after transliteration */
-#define RA_TEXT_MAX_CHARACTERS	10000	/* of free text */
+#define RA_TEXT_MAX_CHARACTERS	2500	/* of free text */
 
 /* A UTF-16 code unit.  It is ASCII, unless ICU cannot transliterate the script. */
 typedef uint16_t RaLetter;
@@ -50,6 +50,7 @@ typedef struct RaWord
 	uint16_t	key_length;
 	bool		exact;			/* a number or a code, in which no edit is allowed */
 	bool		ends_part;		/* a comma or the end of the name follows */
+	uint32_t	bitmap;			/* the letters of the key */
 } RaWord;
 
 typedef struct RaName
@@ -59,7 +60,7 @@ typedef struct RaName
 	int			nletters;
 	bool		syllables;		/* it was in Chinese characters, so each word is a syllable */
 	uint64_t	minor;			/* the words that are titles, legal forms or particles */
-	uint64_t	initials;		/* the other words that are a single letter, or cut off after two */
+	uint64_t	initials;		/* the other words of a single letter, "Yu." or cut off after two */
 	uint64_t	numbers;		/* the words whose "exact" is set */
 
 	/* From version 2 on */
@@ -68,10 +69,12 @@ typedef struct RaName
 	uint64_t	forms;			/* the minor words that are clearly legal forms */
 	uint64_t	titles;			/* ... or titles, such as "MV" */
 	uint64_t	generic;		/* words such as "trading" */
-	uint64_t	places;			/* towns and countries */
+	uint64_t	common;			/* places, first names and everyday words */
+	uint64_t	conjoined;		/* words before "and" or "or" */
 	uint64_t	optional;		/* words that are often left out, such as a middle name */
 	uint64_t	starts;			/* words but the first at which another party's name may start */
 	uint64_t	ends;			/* words but the last at which a name may end */
+	uint64_t	repeated;		/* words of free text that the next window has too */
 	struct RaName *next;		/* the next window of free text, or NULL */
 
 	RaWord		words[RA_NAME_MAX_WORDS];
@@ -115,6 +118,9 @@ extern RaNameFault ra_name_read(RaNameReader *reader, const char *text, size_t l
 extern RaNameFault ra_name_read_window(RaNameReader *reader, const char *text, size_t length,
 									   size_t *start, RaName *window);
 extern void ra_name_reader_close(RaNameReader *reader);
+
+/* If set, this is called for each window of free text in a score or a search; it need not return */
+extern void (*ra_name_check_interrupts) (void);
 
 /* Write the version of the ICU library that is loaded */
 extern void ra_name_icu_version(char version[32]);

@@ -100,8 +100,10 @@ void
 ra_visit_terms(RaNameIndex *index, const RaName *name, Visit visit)
 {
 	RaLetter	made[RA_LONGEST_WORD];
+	uint64_t	rotated[2] = {ra_all_words(name), ra_without_middle_names(name)};
 
-	visit_term(index, visit, name, ra_all_words(name), made, ra_rotated_key(name, made));
+	for (int i = 0; i < 2; i++)
+		visit_term(index, visit, name, rotated[i], made, ra_rotated_key(name, rotated[i], made));
 	for (int first = 0; first < name->nwords; first++)
 	{
 		const RaWord *word = &name->words[first];

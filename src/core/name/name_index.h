@@ -141,7 +141,8 @@ first_letters(const RaName *name, uint64_t words)
 	uint32_t	bitmap = 0;
 
 	for (; words != 0; words &= words - 1)
-		bitmap |= UINT32_C(1) << name->letters[name->words[ra_first_word(words)].start] % ALPHABET;
+		bitmap |= UINT32_C(1) <<
+			ra_initial(name->letters[name->words[ra_first_word(words)].start]) % ALPHABET;
 	return bitmap;
 }
 

@@ -29,12 +29,12 @@
 static void pair_equal(RaPairing *pairing, bool all);
 static void pair_joined(RaPairing *pairing, int side);
 static int	count_joined(const RaPairing *pairing, int side, int first, int whole);
-static void pair_rotated(RaPairing *pairing, int side);
+static void pair_rotated(RaPairing *pairing, int side, uint64_t words);
 static void pair_reordered(RaPairing *pairing, int side);
 static void pair_misjoined(RaPairing *pairing, int side);
 static bool is_misjoined(const RaName *split, int first, int count, const RaName *other, int whole);
 static void pair_similar(RaPairing *pairing);
-static double cost_of_edits(const RaPairing *pairing, int i, int j, int edits);
+static double cost_of_edits(RaPairing *pairing, int i, int j, int edits);
 static int	count_edits(const RaPairing *pairing, int i, int j, bool last);
 static void pair_last(RaPairing *pairing);
 static bool same_consonants(const RaPairing *pairing, int i, int j);
@@ -46,6 +46,19 @@ static inline bool
 is_unpaired(const RaPairing *pairing, int side, int word)
 {
 	return (pairing->match->unpaired[side] & ra_word_set(word, 1)) != 0;
+}
+
+/* Loop over the words of a side that are unpaired when their turn comes */
+#define FOR_UNPAIRED(word, pairing, side) \
+	for (int (word) = -1; \
+		 ((word) = first_of((pairing)->match->unpaired[side], (word) + 1)) < RA_NAME_MAX_WORDS;)
+
+/* The first word of a set from this one on, or RA_NAME_MAX_WORDS */
+static inline int
+first_of(uint64_t set, int word)
+{
+	set &= ~ra_word_set(0, word);
+	return set == 0 ? RA_NAME_MAX_WORDS : ra_first_word(set);
 }
 
 /* Make a pair of words of one side and a word of the other side */
@@ -71,8 +84,11 @@ ra_pair_words(RaNameMatch *match, const uint64_t words[2], bool same)
 	pair_equal(&pairing, same);
 	pair_joined(&pairing, 0);
 	pair_joined(&pairing, 1);
-	pair_rotated(&pairing, 0);
-	pair_rotated(&pairing, 1);
+	for (int side = 0; side < 2; side++)
+	{
+		pair_rotated(&pairing, side, ra_all_words(match->names[side]));
+		pair_rotated(&pairing, side, ra_without_middle_names(match->names[side]));
+	}
 	pair_reordered(&pairing, 0);
 	pair_reordered(&pairing, 1);
 	pair_equal(&pairing, true);
@@ -92,7 +108,7 @@ pair_equal(RaPairing *pairing, bool all)
 	const RaName *a = pairing->match->names[0];
 	const RaName *b = pairing->match->names[1];
 
-	for (int i = 0; i < a->nwords; i++)
+	FOR_UNPAIRED(i, pairing, 0)
 	{
 		if (!all && ((a->minor | a->initials) & ra_word_set(i, 1)) != 0)
 			continue;
@@ -110,12 +126,12 @@ pair_equal(RaPairing *pairing, bool all)
 static void
 pair_joined(RaPairing *pairing, int side)
 {
-	for (int whole = 0; whole < pairing->match->names[!side]->nwords; whole++)
+	FOR_UNPAIRED(whole, pairing, !side)
 	{
-		for (int first = 0; first < pairing->match->names[side]->nwords - 1 &&
-			 is_unpaired(pairing, !side, whole); first++)
+		FOR_UNPAIRED(first, pairing, side)
 		{
-			int			count = count_joined(pairing, side, first, whole);
+			int			count =
+				is_unpaired(pairing, !side, whole) ? count_joined(pairing, side, first, whole) : 0;
 
 			if (count > 0)
 				add_pair(pairing, make_pair(RA_PAIR_JOINED, side, first, count, whole),
@@ -134,7 +150,7 @@ count_joined(const RaPairing *pairing, int side, int first, int whole)
 	int			start = split->words[first].start;
 	int			length = split->words[first].length;
 
-	if (!is_unpaired(pairing, side, first) || length >= word->length ||
+	if (length >= word->length ||
 		(split->letters[start] != other->letters[word->start] &&
 		 split->keys[start] != other->keys[word->start]))
 		return 0;
@@ -155,23 +171,24 @@ count_joined(const RaPairing *pairing, int side, int first, int whole)
 	return 0;
 }
 
-/* Pair all words of this side with one of the other: "PEREZ RUIZ, Ana" with "AnaPerezRuiz" */
+/* Pair a side's first words with one of the other: "PEREZ RUIZ, Ana" with "AnaPerezRuiz" */
 static void
-pair_rotated(RaPairing *pairing, int side)
+pair_rotated(RaPairing *pairing, int side, uint64_t words)
 {
 	const RaName *split = pairing->match->names[side];
 	const RaName *other = pairing->match->names[!side];
+	int			length = ra_count_letters(split, words);
 
-	for (int whole = 0; whole < other->nwords && pairing->match->npairs == 0 &&
-		 pairing->compared[side] == ra_all_words(split); whole++)
+	for (int whole = 0; whole < other->nwords && pairing->match->npairs == 0 && words != 0 &&
+		 (words & ~pairing->compared[side]) == 0; whole++)
 	{
 		const RaWord *word = &other->words[whole];
 		RaLetter	key[RA_LONGEST_WORD];
 
-		if (is_unpaired(pairing, !side, whole) && abs(split->nletters - word->length) < 2 &&
-			ra_rotated_key(split, key) == word->key_length &&
+		if (is_unpaired(pairing, !side, whole) && abs(length - word->length) < 2 &&
+			ra_rotated_key(split, words, key) == word->key_length &&
 			memcmp(key, other->keys + word->start, word->key_length * sizeof(RaLetter)) == 0)
-			add_pair(pairing, make_pair(RA_PAIR_JOINED, side, 0, split->nwords, whole),
+			add_pair(pairing, make_pair(RA_PAIR_JOINED, side, 0, ra_count_words(words), whole),
 					 VARIANT_EDITS);
 	}
 }
@@ -183,11 +200,13 @@ pair_reordered(RaPairing *pairing, int side)
 	const RaName *split = pairing->match->names[side];
 	const RaName *other = pairing->match->names[!side];
 
-	for (int whole = 0; whole < other->nwords; whole++)
+	if (ra_count_words(ra_ordinary_words(split)) > RA_MOST_REORDERED)
+		return;
+	FOR_UNPAIRED(whole, pairing, !side)
 	{
 		const RaWord *word = &other->words[whole];
 
-		for (int first = 0; first < split->nwords; first++)
+		FOR_UNPAIRED(first, pairing, side)
 		{
 			if (split->keys[split->words[first].start] != other->keys[word->start])
 				continue;
@@ -216,12 +235,14 @@ pair_misjoined(RaPairing *pairing, int side)
 	const RaName *split = pairing->match->names[side];
 	const RaName *other = pairing->match->names[!side];
 
-	for (int whole = 0; whole < other->nwords && !split->syllables && !other->syllables; whole++)
+	if (split->syllables || other->syllables)
+		return;
+	FOR_UNPAIRED(whole, pairing, !side)
 	{
-		for (int first = 0; first < split->nwords && !other->words[whole].exact; first++)
+		FOR_UNPAIRED(first, pairing, side)
 		{
 			for (int count = 2; count <= RA_MOST_JOINED && first + count <= split->nwords &&
-				 is_unpaired(pairing, !side, whole) &&
+				 is_unpaired(pairing, !side, whole) && !other->words[whole].exact &&
 				 (ra_word_set(first, count) & ~pairing->match->unpaired[side]) == 0; count++)
 			{
 				if (is_misjoined(split, first, count, other, whole))
@@ -267,12 +288,12 @@ pair_similar(RaPairing *pairing)
 	for (int edits = 0; edits <= RA_MOST_EDITS; edits = next)
 	{
 		next = RA_MOST_EDITS + 1;
-		for (int i = 0; i < pairing->match->names[0]->nwords; i++)
+		FOR_UNPAIRED(i, pairing, 0)
 		{
-			for (int j = 0; j < pairing->match->names[1]->nwords && is_unpaired(pairing, 0, i); j++)
+			FOR_UNPAIRED(j, pairing, 1)
 			{
 				int			needed =
-					is_unpaired(pairing, 1, j) ? count_edits(pairing, i, j, false) : next;
+					is_unpaired(pairing, 0, i) ? count_edits(pairing, i, j, false) : next;
 
 				if (needed == edits)
 					add_pair(pairing, make_pair(RA_PAIR_SIMILAR, 0, i, 1, j),
@@ -284,19 +305,23 @@ pair_similar(RaPairing *pairing)
 	}
 }
 
-/* Return how much the edits between two words count */
+/* Return how much the edits between two words count, and note their kind */
 static double
-cost_of_edits(const RaPairing *pairing, int i, int j, int edits)
+cost_of_edits(RaPairing *pairing, int i, int j, int edits)
 {
 	const RaName *a = pairing->match->names[0];
 	const RaName *b = pairing->match->names[1];
+	bool		vowels;
 
 	if (edits == 0)
 		return VARIANT_EDITS;
 	if (ra_count_wildcards(a->letters + a->words[i].start, a->words[i].length) +
 		ra_count_wildcards(b->letters + b->words[j].start, b->words[j].length) >= edits)
 		return WILDCARD_EDIT * edits;
-	return same_consonants(pairing, i, j) ? VOWEL_EDIT * edits : edits;
+	vowels = same_consonants(pairing, i, j);
+	if (!ra_has_word(a->minor, i) && !ra_has_word(b->minor, j))
+		pairing->differences |= vowels ? RA_IN_VOWELS : RA_IN_CONSONANTS;
+	return vowels ? VOWEL_EDIT * edits : edits;
 }
 
 /*
@@ -398,17 +423,20 @@ pair_shortened(RaPairing *pairing, int side)
 	const RaName *own = pairing->match->names[side];
 	const RaName *other = pairing->match->names[!side];
 
-	for (int i = 0; i < own->nwords; i++)
+	FOR_UNPAIRED(i, pairing, side)
 	{
 		const RaWord *word = &own->words[i];
 
-		for (int j = 0; j < other->nwords && is_unpaired(pairing, side, i); j++)
+		FOR_UNPAIRED(j, pairing, !side)
 		{
 			RaWordPair	pair = make_pair(RA_PAIR_SHORTENED, side, i, 1, j);
+			const RaLetter *a = own->letters + word->start;
+			const RaLetter *b = other->letters + other->words[j].start;
 
-			if (!is_unpaired(pairing, !side, j) || other->words[j].length <= word->length ||
-				memcmp(own->letters + word->start, other->letters + other->words[j].start,
-					   word->length * sizeof(RaLetter)) != 0 || !may_shorten(pairing, side, i, j))
+			if (!is_unpaired(pairing, side, i) || other->words[j].length <= word->length ||
+				(word->length == 1 && own->method != RA_NAME_V1 ? ra_initial(*a) != ra_initial(*b) :
+				 memcmp(a, b, word->length * sizeof(RaLetter)) != 0) ||
+				!may_shorten(pairing, side, i, j))
 				continue;
 			add_pair(pairing, pair, 0);
 			pairing->abbreviated[side]++;

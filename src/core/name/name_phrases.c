@@ -71,7 +71,9 @@ const RaPhrases ra_phrases[] = {
 	{RA_ROLE_TITLE, RA_NAME_V2,
 		"fv,lng,lpg,motor tanker,motor vessel,mt,mv,ship,ss,tanker,tug,vessel,"},
 	{RA_ROLE_CONNECTOR, RA_NAME_V2,
-		"aka,amp,and,attn,care of,dba,en,et,fbo,fka,och,oder,og,or,ou,trading as,und,y,"},
+		"aka,attn,care of,dba,fbo,fka,trading as,"},
+	{RA_ROLE_CONJUNCTION, RA_NAME_V2,
+		"amp,and,en,et,och,oder,og,or,ou,und,y,"},
 
 	/* Words that many organisations have in their names */
 	{RA_ROLE_GENERIC, RA_NAME_V2,
@@ -171,5 +173,60 @@ const RaPhrases ra_phrases[] = {
 		"tripoli,tunis,turin,ulaanbaatar,utrecht,vaduz,valletta,vancouver,venice,vienna,"
 		"vientiane,vilnius,vladivostok,warsaw,warszawa,wien,wroclaw,yangon,yekaterinburg,yerevan,"
 		"yokohama,zagreb,zuerich,zug,zurich,"},
+
+	/* Everyday words, and then first names, of the kind that ships and firms are called by */
+	{RA_ROLE_COMMON, RA_NAME_V2,
+		"able,access,account,action,active,advance,advantage,adventure,agent,alert,alliance,"
+		"alpha,amber,amigo,anchor,angel,apex,apple,aqua,arctic,aries,arrow,atlantic,atlas,aura,"
+		"aurora,autumn,balance,base,basic,beach,bear,best,bill,bird,black,bliss,blossom,blue,"
+		"bonus,book,both,brave,breeze,bridge,bright,camellia,canal,card,care,caribe,carnation,"
+		"casa,cash,castle,cedar,century,challenge,champion,change,city,classic,clean,clove,coast,"
+		"comfort,companion,compass,concept,cone,connect,contact,continental,coral,cosmos,courage,"
+		"crown,crystal,daisy,dawn,delta,deposit,desarrollar,desert,destiny,diamond,direct,"
+		"discovery,dolphin,dove,dragon,dream,dune,eagle,eagles,earth,east,easy,echo,edificar,"
+		"element,elemento,elite,emerald,empire,endeavour,equity,eternal,evil,excel,explorer,"
+		"faith,falcon,family,fast,felicity,fire,flora,flower,focus,force,forest,fortuna,fortune,"
+		"forward,free,freedom,fresh,friend,friendship,frontier,future,galaxy,garden,gardenia,"
+		"gate,gift,glory,gold,golden,good,grace,grand,great,green,happiness,happy,harbour,"
+		"harmony,haven,helm,heritage,hero,holiday,home,honesty,honor,honour,hope,horizon,horse,"
+		"house,huge,humanity,ideal,imperial,infinity,intercontinental,intersection,island,jade,"
+		"journey,jupiter,justice,king,lake,land,leader,leadership,legacy,legend,leverage,liberty,"
+		"life,light,link,lion,lotus,love,loyal,luck,lucky,luna,maestro,magic,magnolia,majestic,"
+		"marigold,mars,master,melon,mercury,meridian,metro,millionaire,mission,moon,motion,"
+		"mountain,mutual,natural,negociar,neptune,next,noble,north,nova,oasis,ocean,oceanic,"
+		"olive,omega,optima,orange,orbit,orchid,order,orient,oriental,orion,pacific,palm,para,"
+		"paradise,park,patriot,peace,pearl,phoenix,pilot,pioneer,planet,plus,polar,precious,"
+		"premier,premium,prestige,pride,prime,prince,princess,profit,progress,prosperity,pure,"
+		"queen,rainbow,rapid,real,recreo,reliance,rent,renta,river,riviera,rock,rose,royal,ruby,"
+		"safe,sapphire,saturn,seagull,seahorse,secure,select,sierra,silver,skyline,smart,smile,"
+		"smooth,snow,solar,solid,sonata,songbird,south,souvenir,sparrow,spirit,splendour,"
+		"spotless,spring,standard,star,step,stone,storm,stream,success,summer,summit,sunrise,"
+		"sunset,sunshine,superior,supreme,swallow,swift,target,terminal,tiger,timber,titan,total,"
+		"treasure,triumph,truth,unica,unidas,unique,unity,universal,valor,value,vega,venus,"
+		"victory,vision,vista,vita,voyager,water,wave,west,white,wind,winner,winter,wisdom,world,"
+		"youth,zenith,zeus,"},
+	{RA_ROLE_COMMON, RA_NAME_V2,
+		"abdelrahman,abdullah,abdulrahman,adam,adel,adriana,ahmad,ahmed,aisha,alan,albert,"
+		"alejandra,alejandro,alessandra,alessandro,alex,alexander,alexandra,alexandre,alice,"
+		"alicia,amanda,amin,amina,amir,andrea,andreas,andrew,angela,angelica,angelina,anita,anna,"
+		"anne,anton,antonia,antonio,barbara,beatriz,bella,bilal,camila,carla,carlos,carmela,"
+		"carmen,carolina,caroline,catherine,cecilia,charles,charlotte,christian,christina,"
+		"christine,christopher,clara,claudia,cristina,daniel,daniela,david,denise,derya,diana,"
+		"diego,dina,eduardo,elena,elisa,elisabeth,elizabeth,emilia,emily,emma,eric,esperanza,"
+		"farah,fatima,felix,fernando,francesca,francesco,francisco,frank,gabriel,gabriela,george,"
+		"gilda,gloria,hadi,hamid,hamza,hana,hanna,hannah,hasan,hassan,helen,helena,henry,hermann,"
+		"hoda,hussein,ibrahim,irene,irina,iris,isabel,isabella,ivan,jack,james,jana,jasmine,"
+		"jazmin,jennifer,jessica,joanna,john,jorge,jose,joseph,josephine,juan,julia,juliana,"
+		"kamila,karen,karim,karina,katharina,khalid,lara,laura,layla,leila,lena,leon,lily,linda,"
+		"lisa,lucia,luis,lydia,magdalena,manuel,mara,marco,margaret,margarita,maria,mariam,"
+		"mariana,marianne,marie,marina,mario,mark,marta,martha,martin,mary,maryam,maximilian,"
+		"maya,melissa,michael,michelle,miguel,mina,mohamed,mohammad,mohammed,monica,muhammad,"
+		"mustafa,nada,nadia,natalia,natasha,nicolas,nicole,nina,noah,noor,nora,olga,oliver,"
+		"olivia,omar,oscar,patricia,paul,paula,pedro,peter,rachel,rafael,rahim,rania,rebecca,"
+		"regina,richard,rita,robert,roberto,rosa,sabrina,salah,salim,salma,samantha,samir,samira,"
+		"samuel,sana,sandra,sara,sarah,sarina,sebastian,sebastiano,serena,silvia,sima,simon,sina,"
+		"sonia,sophia,sophie,stella,stephanie,susan,tamar,tamara,tania,tara,tatiana,teresa,"
+		"thomas,tina,valentina,valeria,vanessa,vera,veronica,victor,victoria,vincent,william,"
+		"yasmin,younes,yousef,yusuf,zahra,zara,"},
 	{0}
 };

@@ -21,6 +21,9 @@
 /* Digits after this many letters are a word of their own */
 #define LETTERS_BEFORE_NUMBER 4
 
+/* In version 2, so are this many letters after two digits */
+#define LETTERS_AFTER_NUMBER 3
+
 typedef enum Role
 {
 	LETTER, WILDCARD, IGNORED, SEPARATOR
@@ -28,9 +31,11 @@ typedef enum Role
 
 static size_t end_window(const char *text, size_t length, int most_words, int most_characters);
 static void note_length(RaName *name, const char *text, size_t length);
+static void remove_line_tags(UChar *text, int32_t n);
 static void replace_digits(UChar *text, int32_t n);
 static RaNameFault split_words(const UChar *text, int32_t n, RaName *name);
 static bool starts_number(const UChar *text, int32_t at, int32_t n);
+static bool follows_number(const UChar *text, int32_t at, int32_t n);
 static Role read_symbol(const UChar *text, int32_t at, int32_t *next, int32_t n, RaName *name);
 static Role role_of(UChar32 c, RaLetter previous);
 static void finish_word(RaName *name, RaWord *word);
@@ -39,6 +44,14 @@ static inline bool
 is_continuation(char byte)
 {
 	return (byte & 0xC0) == 0x80;
+}
+
+/* Are two letters the romanization of one, as in the initials "Yu." and "Zh."? */
+static inline bool
+is_digraph(const RaLetter *c)
+{
+	return c[0] == 'y' ? ra_is_vowel(c[1]) && c[1] != 'i' :
+		c[1] == 'h' && (c[0] == 'c' || c[0] == 'k' || c[0] == 's' || c[0] == 'z');
 }
 
 /* Count the letters from "at" on, forwards or backwards, up to LETTERS_BESIDE_SYMBOL */
@@ -73,7 +86,10 @@ ra_name_read(RaNameReader *reader, const char *text, size_t length, RaNameMethod
 	else if (n > RA_NAME_MAX_CHARACTERS)
 		fault = RA_NAME_TOO_LONG;
 	if (fault == RA_NAME_OK && method != RA_NAME_V1)
+	{
+		remove_line_tags(folded, n);
 		replace_digits(folded, n);
+	}
 	if (fault == RA_NAME_OK)
 		fault = split_words(folded, n, name);
 	if (fault != RA_NAME_OK)
@@ -114,8 +130,16 @@ ra_name_read_window(RaNameReader *reader, const char *text, size_t length, size_
 		if (fault != RA_NAME_OK)
 			continue;
 		window->open_end &= *start + size == length;
-		*start += *start + size == length ? size :
-			end_window(rest, size, (WINDOW_WORDS / part + 1) / 2, WINDOW_CHARACTERS / part / 2);
+		if (*start + size < length)
+		{
+			RaName		half;
+
+			size = end_window(rest, size, (WINDOW_WORDS / part + 1) / 2,
+							  WINDOW_CHARACTERS / part / 2);
+			if (ra_name_read(reader, rest, size, RA_NAME_IN_TEXT, &half) == RA_NAME_OK)
+				window->repeated = ~ra_all_words(&half);
+		}
+		*start += size;
 		break;
 	}
 	return fault;
@@ -157,7 +181,7 @@ end_window(const char *text, size_t length, int most_words, int most_characters)
 static void
 note_length(RaName *name, const char *text, size_t length)
 {
-	static const size_t widths[] = {18, 22, 35, 70};
+	static const size_t widths[] = {18, 20, 22, 25, 35, 70};
 	uint64_t	last = ra_word_set(name->nwords - 1, 1);
 	size_t		characters = 0;
 
@@ -173,6 +197,24 @@ note_length(RaName *name, const char *text, size_t length)
 		name->fills_field |= full || characters + 1 == widths[i];
 		if (full && name->nwords > 1 && ra_count_letters(name, last) == 2)
 			name->initials |= last & ~(name->minor | name->numbers);
+	}
+}
+
+/* Blank the "1/" before each line of the name in a SWIFT field, so that the name is one again */
+static void
+remove_line_tags(UChar *text, int32_t n)
+{
+	bool		tagged = false;
+
+	for (int32_t at = 0; at + 1 < n; at++)
+	{
+		if (text[at] != '1' || text[at + 1] != '/' ||
+			!(at == 0 || text[at - 1] == '\n' || (tagged && text[at - 1] == ' ')))
+			continue;
+		text[at] = text[at + 1] = ' ';
+		if (tagged)
+			text[at - 1] = ' ';
+		tagged = true;
 	}
 }
 
@@ -213,7 +255,11 @@ split_words(const UChar *text, int32_t n, RaName *name)
 		role = role_of(c, word != NULL ? name->letters[name->nletters - 1] : 0);
 		if (role == SEPARATOR && c != ' ' && name->method != RA_NAME_V1)
 			role = read_symbol(text, at, &next, n, name);
-		if (role == SEPARATOR || starts_number(text, at, n))
+		if (c == '.' && word != NULL && word->length == 2 && name->method == RA_NAME_V2 &&
+			is_digraph(name->letters + word->start))
+			name->initials |= ra_word_set(name->nwords - 1, 1);
+		if (role == SEPARATOR || starts_number(text, at, n) ||
+			(name->method != RA_NAME_V1 && follows_number(text, at, n)))
 			word = NULL;
 		if (c == ',' && name->nwords > 0)
 			name->words[name->nwords - 1].ends_part = true;
@@ -250,6 +296,14 @@ starts_number(const UChar *text, int32_t at, int32_t n)
 	while (end < n && ra_is_digit(text[end]))
 		end++;
 	return end == n || role_of(text[end], 0) != LETTER;
+}
+
+/* Does a word start here that is appended to a reference, as in "inv22petrov"? */
+static bool
+follows_number(const UChar *text, int32_t at, int32_t n)
+{
+	return at >= 2 && ra_is_digit(text[at - 1]) && ra_is_digit(text[at - 2]) &&
+		count_beside(text, at, n, 1) >= LETTERS_AFTER_NUMBER;
 }
 
 /*
@@ -290,6 +344,7 @@ read_symbol(const UChar *text, int32_t at, int32_t *next, int32_t n, RaName *nam
 	{
 		name->ends |= word;
 		name->starts |= word << 1;
+		name->conjoined |= c == '&' || c == '+' ? word : 0;
 	}
 	return SEPARATOR;
 }
@@ -333,6 +388,9 @@ finish_word(RaName *name, RaWord *word)
 	}
 	word->key_length = (uint16_t) ra_spelling_key(spoken, word->length, key);
 	for (int i = 0; i < word->key_length; i++)
+	{
 		digits += ra_is_digit(key[i]);
+		word->bitmap |= UINT32_C(1) << key[i] % 32;
+	}
 	word->exact = digits > 0;
 }

@@ -90,7 +90,8 @@ ra_find_roles(RaNameReader *reader, RaName *name)
 			name->minor &= ~UINT64_C(1);
 		titled = counts[RA_ROLE_TITLE] == 1;
 		name->generic |= ra_word_set(i, counts[RA_ROLE_GENERIC]);
-		name->places |= ra_word_set(i, counts[RA_ROLE_PLACE]);
+		name->common |= ra_word_set(i, counts[RA_ROLE_PLACE]) |
+			ra_word_set(i, counts[RA_ROLE_COMMON]);
 		find_boundaries(name, i, counts);
 	}
 
@@ -184,6 +185,8 @@ count_dotted(const RaNameReader *reader, const RaName *name, int first)
 	match_phrases(reader, name, first, count, counts);
 	if (first == 0 && count == 2)
 		return counts[RA_ROLE_TITLE] > 0 ? count : 0;
+	if (count == 2 && name->method != RA_NAME_V1)
+		counts[RA_ROLE_MINOR] = 0;	/* "M.R." is no title */
 	return counts[RA_ROLE_FORM] + counts[RA_ROLE_MINOR] > 0 ? count : 0;
 }
 
@@ -247,13 +250,15 @@ find_boundaries(RaName *name, int word, const int counts[RA_NROLES])
 	uint64_t	previous = ra_word_set(word, 1) >> 1;
 	uint64_t	commas = 0;
 	bool		number = name->words[word].exact;
+	int			connector = counts[RA_ROLE_CONNECTOR] + counts[RA_ROLE_CONJUNCTION];
 
 	if (name->method != RA_NAME_V2 || word == 0)
 		return;
-	if (counts[RA_ROLE_CONNECTOR] > 0 && word + counts[RA_ROLE_CONNECTOR] < name->nwords)
+	if (connector > 0 && word + connector < name->nwords)
 	{
 		name->ends |= previous;
-		name->starts |= ra_word_set(word + counts[RA_ROLE_CONNECTOR], 1);
+		name->starts |= ra_word_set(word + connector, 1);
+		name->conjoined |= counts[RA_ROLE_CONJUNCTION] > 0 ? previous : 0;
 	}
 
 	/* the place in "Bank of Chad" is part of the name */

@@ -40,9 +40,16 @@
 #define SPARE_WORDS_IN_NAME 8
 #define SPARE_WORDS_IN_TEXT 3
 
-/* Letters that a passage of one word needs in free text or beside another holder */
+/* Letters that a passage of one word needs beside another holder, and in free text */
 #define LONE_LETTERS	7
+#define LONE_IN_TEXT	4
 #define LONE_EDITED_IN_TEXT 12
+
+/* A word with fewer letters is one edit away from many others */
+#define SHORT_WORD		6
+
+/* Two words with fewer letters are too little for both a wrong consonant and a missing word */
+#define SHORT_NAME		13
 
 /* In free text, some word of a name must begin with so many right letters */
 #define ANCHOR_LETTERS	3
@@ -50,13 +57,19 @@
 /* Free text has many words that resemble a name: it is allowed an edit for so many more letters */
 #define TEXT_LETTERS_PER_EDIT 5.0
 
+void		(*ra_name_check_interrupts) (void);
+
 static int	compare_names(const RaName *a, const RaName *b);
 static double score_names(RaNameMatch *match, bool same);
 static double score_text(const RaName *text, RaNameMatch *match);
+static uint64_t find_starts(const RaName *text, const RaName *name);
 static uint64_t find_anchors(const RaName *text, const RaName *name);
+static uint64_t find_similar(const RaName *text, const RaName *name, int word);
 static void try_passage(int side, int first, int last, double *best, RaNameMatch *match);
 static double score_whole(const RaPairing *pairing);
 static double score_passage(const RaPairing *pairing, int side);
+static bool agrees_by_chance(const RaPairing *pairing);
+static bool is_long_word(const RaPairing *pairing, int side);
 static bool suffices_alone(const RaPairing *pairing, int side);
 static double similarity(const RaPairing *pairing, double unpaired);
 static double weigh_unpaired(const RaPairing *pairing);
@@ -152,16 +165,14 @@ score_text(const RaName *text, RaNameMatch *match)
 	match->unpaired[0] = match->unpaired[1] = 0;
 	for (; text != NULL && best < 1; text = text->next)
 	{
-		uint64_t	anchors = find_anchors(text, name);
 		RaNameMatch trial;
 		double		before = best;
 
+		if (ra_name_check_interrupts != NULL)
+			ra_name_check_interrupts();
 		trial.names[0] = text;
 		trial.names[1] = name;
-
-		/* a passage begins with an anchor, or shortly before */
-		for (uint64_t starts = anchors | anchors >> 1 | anchors >> 2; starts != 0;
-			 starts &= starts - 1)
+		for (uint64_t starts = find_starts(text, name); starts != 0; starts &= starts - 1)
 		{
 			int			first = ra_first_word(starts);
 			int			end = first + name->nwords + SPARE_WORDS_IN_TEXT;
@@ -174,12 +185,73 @@ score_text(const RaName *text, RaNameMatch *match)
 	return best;
 }
 
+/*
+ * Return the words at which a passage is worth pairing, which is slow.  It begins with an anchor or
+ * shortly before, and has a similar word for each that the name requires, or once an initial.
+ */
+static uint64_t
+find_starts(const RaName *text, const RaName *name)
+{
+	uint64_t	starts = ra_all_words(text) & ~text->repeated;
+	uint64_t	without_initial = starts;
+	uint64_t	related = text->minor | text->initials | text->numbers;
+	uint64_t	anchors;
+
+	for (uint64_t rest = ra_required_words(name); rest != 0; rest &= rest - 1)
+	{
+		uint64_t	similar = find_similar(text, name, ra_first_word(rest));
+		uint64_t	full = similar & ~text->initials;
+
+		related |= similar;
+		for (int i = 1; i < name->nwords + SPARE_WORDS_IN_TEXT; i++)
+		{
+			similar |= similar >> 1;
+			full |= full >> 1;
+		}
+		starts = (starts & full) | (without_initial & similar);
+		without_initial &= full;
+		if (starts == 0)
+			return 0;
+	}
+	anchors = find_anchors(text, name) & ~text->initials;
+	starts &= anchors | anchors >> 1 | anchors >> 2;
+	for (uint64_t rest = name->optional | name->minor; rest != 0 && starts != 0; rest &= rest - 1)
+		related |= find_similar(text, name, ra_first_word(rest));
+	return starts & (related | anchors);
+}
+
+/* Return the words of a text whose letters are nearly those of a word, or of a part, or more */
+static uint64_t
+find_similar(const RaName *text, const RaName *name, int word)
+{
+	const RaWord *b = &name->words[word];
+	int			edits = b->length < SHORT_WORD ? 1 : RA_MOST_EDITS;
+	uint64_t	similar = 0;
+
+	for (int i = 0; i < text->nwords; i++)
+	{
+		const RaWord *a = &text->words[i];
+		uint32_t	lost = b->bitmap & ~a->bitmap;
+		uint32_t	gained = a->bitmap & ~b->bitmap;
+		bool		edited = (ra_clear_bits(lost, edits) | ra_clear_bits(gained, edits)) == 0;
+		bool		joined = (a->length > b->length) &
+			(ra_clear_bits(lost, a->length >= RA_SHORTEST_MISJOINED) == 0);
+		bool		part = (text->keys[a->start] == name->keys[b->start]) &
+			(ra_clear_bits(gained, 1) == 0);
+
+		similar |= (uint64_t) (edited | joined | part) << i;
+	}
+	return similar;
+}
+
 /* Do two words share their first ANCHOR_LETTERS, or is one the beginning of the other? */
 static inline bool
 begin_alike(const RaLetter *a, int alength, const RaLetter *b, int blength)
 {
+	bool		any_vowel = alength >= RA_LONE_EDITED && blength >= RA_LONE_EDITED;
+
 	for (int i = 0; i < ANCHOR_LETTERS && i < alength && i < blength; i++)
-		if (a[i] != b[i])
+		if (a[i] != b[i] && !(any_vowel && ra_is_vowel(a[i]) && ra_is_vowel(b[i])))
 			return false;
 	return true;
 }
@@ -238,9 +310,9 @@ score_whole(const RaPairing *pairing)
 {
 	const RaNameMatch *match = pairing->match;
 	bool		more_words = true;
-	bool		more_numbers = match->names[0]->method == RA_NAME_V1 ||
-		pairing->paired < OUTWEIGHS_NUMBERS;
-	bool		doubtful = false;
+	bool		two = match->names[0]->method != RA_NAME_V1;
+	bool		more_numbers = !two || pairing->paired < OUTWEIGHS_NUMBERS;
+	bool		doubtful = two && agrees_by_chance(pairing);
 
 	if (is_cut(pairing, 0) || is_cut(pairing, 1))
 		return similarity(pairing, REST_WEIGHT);
@@ -248,14 +320,19 @@ score_whole(const RaPairing *pairing)
 	{
 		const RaName *name = match->names[side];
 		uint64_t	more = left_over(pairing, side);
+		int			abbreviated = pairing->abbreviated[!side];
 
+		/* a list may lack the patronymic of "Veldanov T.O." */
+		if (two && (more & ~(name->initials & (pairing->firm[side] & name->initials) << 1)) == 0)
+			abbreviated += pairing->abbreviated[side];
 		more_words &= (more & ~name->numbers) != 0 && !is_contained(pairing, side);
 		more_numbers &= (more & name->numbers) != 0;
 
 		/* Chinese characters have no middle name that a list would leave out */
 		doubtful |= more != 0 &&
 			(name->syllables ||
-			 pairing->paired + RA_INITIAL_WEIGHT * pairing->abbreviated[!side] < RA_LEAST_PAIRED);
+			 (pairing->paired + RA_INITIAL_WEIGHT * abbreviated < RA_LEAST_PAIRED &&
+			  !(two && is_long_word(pairing, !side))));
 	}
 	return similarity(pairing, weigh_unpaired(pairing)) *
 		(doubtful || more_words || more_numbers ? RA_CONFLICT_FACTOR : 1);
@@ -273,7 +350,7 @@ score_passage(const RaPairing *pairing, int side)
 	uint64_t	firm = pairing->firm[!side] & ra_ordinary_words(other);
 	double		weight = pairing->paired + RA_INITIAL_WEIGHT * pairing->abbreviated[side];
 
-	if (pairing->letters == 0 || !is_contained(pairing, !side) ||
+	if (pairing->letters == 0 || !is_contained(pairing, !side) || agrees_by_chance(pairing) ||
 		((more | left_over(pairing, !side)) != 0 && weight < RA_LEAST_PAIRED) ||
 		(ra_count_words(firm) < 2 && weight < RA_LEAST_PAIRED && !suffices_alone(pairing, side)))
 		return 0;
@@ -282,9 +359,59 @@ score_passage(const RaPairing *pairing, int side)
 
 	/* one word may stand between those of the name, but not after an initial */
 	if (ra_count_words(more) > (pairing->abbreviated[side] == 0) ||
-		pairing->edits > fmax(0, pairing->letters / TEXT_LETTERS_PER_EDIT - 1))
+		ra_count_words(ra_required_words(other) & ~firm) > 1)
+		return 0;
+
+	/* that word uses up an edit, and the vowels of a single long word use up none */
+	if (pairing->edits > 0 && (match->npairs > 1 || pairing->differences != RA_IN_VOWELS) &&
+		pairing->edits + (more != 0) > pairing->letters / TEXT_LETTERS_PER_EDIT - 1)
 		return 0;
 	return similarity(pairing, weigh_unpaired(pairing));
+}
+
+/* Do the names share so little that many unrelated names would? */
+static bool
+agrees_by_chance(const RaPairing *pairing)
+{
+	for (int side = 0; side < 2; side++)
+	{
+		const RaName *name = pairing->match->names[side];
+		uint64_t	more = left_over(pairing, side) & ~name->numbers;
+		uint64_t	paired = ra_ordinary_words(name) & pairing->compared[side] &
+			~pairing->match->unpaired[side];
+
+		/* "Tesco" and "Teaco", unless a particle or a legal form agrees too */
+		if (pairing->differences != 0 && pairing->match->npairs == 1 &&
+			ra_count_letters(name, pairing->firm[side]) < SHORT_WORD)
+			return true;
+		if (more == 0 || name->optional == 0 || ra_count_words(paired) > 2)
+			continue;
+
+		/* "Maria Garcia" and "GARCIA RUIZ, Marta" */
+		if ((pairing->differences & RA_IN_CONSONANTS) != 0 && pairing->letters < SHORT_NAME)
+			return true;
+
+		/* "Carlos Ruiz" and "C. Ruiz" are not "MONTOYA RUIZ, Juan Carlos" */
+		if ((more & ra_required_words(name)) != 0 && ra_count_words(paired) == 2 &&
+			(pairing->abbreviated[!side] > 0 ||
+			 (ra_count_words(more) > 1 && ((extent_of(paired) & more) != 0 ||
+										   name->words[ra_first_word(paired)].ends_part))))
+			return true;
+	}
+	return false;
+}
+
+/* Is this side one long and distinctive word, which the other side has too? */
+static bool
+is_long_word(const RaPairing *pairing, int side)
+{
+	const RaName *name = pairing->match->names[side];
+	uint64_t	word = ra_ordinary_words(name);
+
+	return left_over(pairing, side) == 0 && ra_count_words(word) == 1 && pairing->edits < 1 &&
+		(word & pairing->firm[side] & ~(name->generic | name->common)) != 0 &&
+		ra_count_letters(name, word) >= RA_LONE_ANYWHERE &&
+		ra_count_letters(pairing->match->names[!side], pairing->firm[!side]) >= RA_LONE_ANYWHERE;
 }
 
 /* Does the one word that a passage shares with the other name identify that? */
@@ -297,15 +424,23 @@ suffices_alone(const RaPairing *pairing, int side)
 	uint64_t	passage = pairing->compared[side];
 	uint64_t	distinctive = pairing->firm[!side] & ra_distinctive_words(other);
 	int			letters = ra_count_letters(name, word);
+	bool		rare = (distinctive & ~other->common) != 0 && (word & ~name->common) != 0;
+	bool		vowels = pairing->edits < 0.5 || pairing->differences == RA_IN_VOWELS;
 
 	if (distinctive == 0 || (pairing->edits >= 0.5 && letters < RA_LONE_EDITED))
 		return false;
 	if (name->method == RA_NAME_IN_TEXT)
 		return (name->titles & word >> 1) != 0 || (name->forms & (word << 1 | word >> 1)) != 0 ||
-			(letters >= (pairing->edits == 0 ? LONE_LETTERS : LONE_EDITED_IN_TEXT) &&
-			 (distinctive & ~other->places) != 0);
+			(rare && letters >= (pairing->edits == 0 ? LONE_IN_TEXT :
+								 vowels ? RA_LONE_EDITED : LONE_EDITED_IN_TEXT));
+	if ((passage & (name->forms | name->titles)) != 0)
+		return true;
 
 	/* "Anna and Tom Berg" does not name the ship "Anna" */
+	if ((name->conjoined & word) != 0)
+		return rare && letters >= RA_LONE_ANYWHERE;
+	if ((name->conjoined & (word >> 1 | word >> 2)) != 0 && !rare)
+		return false;
 	return letters >= LONE_LETTERS || (passage & name->minor) != 0 ||
 		(name->starts & (passage << 1 | passage << 2) & ~passage) == 0;
 }

@@ -65,6 +65,7 @@ static void place_cursors(RaNameIndex *index);
 static void merge_cursors(RaNameIndex *index, const RaName *name, bool keep_all);
 static int	advance(Batch *batch, int nmet, Cursor *cursor, size_t start);
 static bool may_match(const RaName *name, const Listed *listed, const Cover *cover);
+static uint64_t usable_initials(const RaName *name, const Cover *cover);
 static double most_weight(const RaName *name, const Listed *listed, const Cover *cover);
 static void remove_duplicates(Search *search);
 
@@ -94,6 +95,8 @@ ra_name_index_search(RaNameIndex *index, const RaName *name, double threshold,
 	search->nfound = 0;
 	for (const RaName *window = name; window != NULL; window = window->next)
 	{
+		if (ra_name_check_interrupts != NULL)
+			ra_name_check_interrupts();
 		search->ncursors = 0;
 		ra_visit_terms(index, window, seek_term);
 		for (int word = 0; word < window->nwords; word++)
@@ -218,14 +221,6 @@ seek_edited(RaNameIndex *index, const Term *term, int positions, int least_lette
 	}
 }
 
-/* Clear the n lowest bits that are set, for n up to RA_MOST_EDITS */
-static inline uint32_t
-clear_bits(uint32_t bitmap, int n)
-{
-	bitmap &= bitmap - (n > 0);
-	return bitmap & (bitmap - (n > 1));
-}
-
 /* Return which bitmaps of a block lack at most some bits of one, and have at most some others */
 static inline uint32_t
 test_block(const uint32_t *bitmaps, uint32_t bitmap, int may_lose, uint32_t others, int may_gain)
@@ -235,8 +230,8 @@ test_block(const uint32_t *bitmaps, uint32_t bitmap, int may_lose, uint32_t othe
 	uint32_t	possible = 0;
 
 	for (int i = 0; i < BLOCK; i++)
-		possible |= bits[i] & -(uint32_t) ((clear_bits(bitmap & ~bitmaps[i], may_lose) |
-											clear_bits(bitmaps[i] & others, may_gain)) == 0);
+		possible |= bits[i] & -(uint32_t) ((ra_clear_bits(bitmap & ~bitmaps[i], may_lose) |
+											ra_clear_bits(bitmaps[i] & others, may_gain)) == 0);
 	return possible;
 }
 
@@ -478,13 +473,15 @@ static bool
 may_match(const RaName *name, const Listed *listed, const Cover *cover)
 {
 	bool		in_text = name->method == RA_NAME_IN_TEXT;
-	uint32_t	initials = first_letters(name, name->initials);
+	uint32_t	initials = first_letters(name, usable_initials(name, cover));
 	uint32_t	listed_initials = (cover->bits & HAS_INITIALS) != 0 ? listed->initials : 0;
 	bool		own = !in_text &&
 		(first_letters(name, ra_required_words(name) & ~cover->words) & ~listed_initials) == 0;
 	int			missing = 0;
 
 	/* an initial can still be paired with an uncovered word */
+	if (in_text && ra_count_words(~cover->bits & COVERED) > 1)
+		return false;
 	for (unsigned rest = ~cover->bits & COVERED; rest != 0; rest &= rest - 1)
 		missing += initials == 0 ||
 			(initials >> (listed->required >> 5 * ra_first_word(rest)) % ALPHABET & 1) == 0;
@@ -503,9 +500,28 @@ may_match(const RaName *name, const Listed *listed, const Cover *cover)
 	if (missing == 0 && has_passages(name) &&
 		((cover->bits & UNEDITED) != 0 || ra_count_words(cover->words) >= 2))
 		return true;
+	if (name->method == RA_NAME_V2 && ra_count_letters(name, cover->firm) >= RA_LONE_ANYWHERE &&
+		(ra_count_words(ra_ordinary_words(name)) == 1 || (cover->bits & COVERED) == COVERED))
+		return true;
 	if (missing == 0 && listed->fills_field && ra_has_word(cover->firm | name->minor, 0))
 		return true;
 	return most_weight(name, listed, cover) > RA_LEAST_PAIRED - RA_MINOR_WEIGHT / 2;
+}
+
+/* Return the initials that can be paired.  In free text, they must be next to a pair. */
+static uint64_t
+usable_initials(const RaName *name, const Cover *cover)
+{
+	uint64_t	reached = cover->words;
+
+	if (name->method != RA_NAME_IN_TEXT || (cover->bits & HAS_INITIALS) != 0)
+		return name->initials;
+	for (uint64_t before = 0; reached != before;)
+	{
+		before = reached;
+		reached |= (reached << 1 | reached >> 1) & (name->minor | name->initials | name->numbers);
+	}
+	return name->initials & reached;
 }
 
 /* Return a bound on the weight of the pairs, and of initials */

@@ -126,23 +126,32 @@ ra_reordered_key(const RaName *name, int first, int second, RaLetter key[RA_LONG
 }
 
 int
-ra_rotated_key(const RaName *name, RaLetter key[RA_LONGEST_WORD])
+ra_rotated_key(const RaName *name, uint64_t words, RaLetter key[RA_LONGEST_WORD])
 {
 	const RaWord *word = name->words;
 	RaLetter	letters[RA_LONGEST_WORD];
+	int			n = ra_count_letters(name, words);
 	int			before;
 
-	if (name->nwords < 2 || name->nwords > RA_MOST_JOINED ||
-		name->nletters < RA_SHORTEST_REORDERED || name->nletters > RA_LONGEST_WORD)
+	if (name->nwords > RA_MOST_JOINED || n < RA_SHORTEST_REORDERED || n > RA_LONGEST_WORD)
 		return 0;
 	while (!word->ends_part)
 		word++;
 	before = word->start + word->length;
-	if (before == name->nletters)
+	if (before == n)
 		return 0;
-	for (int i = 0; i < name->nletters; i++)
-		letters[i] = name->letters[(before + i) % name->nletters];
-	return ra_spelling_key(letters, name->nletters, key);
+	for (int i = 0; i < n; i++)
+		letters[i] = name->letters[(before + i) % n];
+	return ra_spelling_key(letters, n, key);
+}
+
+uint64_t
+ra_without_middle_names(const RaName *name)
+{
+	for (int i = 0; i + 2 < name->nwords && name->method == RA_NAME_V2; i++)
+		if (name->words[i].ends_part)
+			return i > 0 ? ra_word_set(0, i + 2) : 0;
+	return 0;
 }
 
 int

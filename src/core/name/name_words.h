@@ -2,7 +2,7 @@
  * name_words.h
  *	  The rules for words that reading, scoring and the index share.
  *
- * The index is exact because of three properties of ra_name_score():
+ * The index is exact because of these properties of ra_name_score():
  *
  * 1. A score above 0 needs a pair that the index finds, and that has a word that is not minor.  It
  *	  finds words whose letters, keys or full forms are within ra_allowed_edits(), short forms, and
@@ -11,8 +11,9 @@
  * 2. A score above RA_CONFLICT_FACTOR needs a name whose ra_required_words() are all paired; free
  *	  text does not count as one.
  * 3. If a word is left that is not minor, it also needs pairs that weigh RA_LEAST_PAIRED.  The
- *	  exceptions are a name that fills a field, and a passage that has two pairs, or one without
- *	  edits or with RA_LONE_EDITED letters.
+ *	  exceptions are a name that fills a field, a word of RA_LONE_ANYWHERE letters, and a passage
+ *	  that has two pairs, or one without edits or with RA_LONE_EDITED letters.
+ * 4. In free text, an initial stands for at most one required word.
  */
 #ifndef RA_NAME_WORDS_H
 #define RA_NAME_WORDS_H
@@ -59,10 +60,12 @@ typedef enum RaRole
 	RA_ROLE_INSIDE,				/* ... and except at the start or after a comma */
 	RA_ROLE_TITLE,				/* minor at the start */
 	RA_ROLE_CONNECTOR,			/* stands between the names of two parties */
+	RA_ROLE_CONJUNCTION,		/* a connector after which a shared surname may follow */
 	RA_ROLE_GENERIC,
 	RA_ROLE_STREET_FIRST,
 	RA_ROLE_STREET_LAST,
 	RA_ROLE_PLACE,
+	RA_ROLE_COMMON,				/* too common to name a party by itself among other words */
 	RA_NROLES
 } RaRole;
 
@@ -75,6 +78,10 @@ typedef struct RaPhrases
 
 extern const RaPhrases ra_phrases[];
 
+/* How similar words differ, if no variant spelling or wildcard explains it */
+#define RA_IN_VOWELS		1
+#define RA_IN_CONSONANTS	2
+
 /* The pairs of the words of two names, and sums over them */
 typedef struct RaPairing
 {
@@ -86,6 +93,7 @@ typedef struct RaPairing
 	int			abbreviated[2]; /* each name's words that are initials or short forms of others */
 	int			letters;		/* in the pairs that are not minor */
 	double		edits;			/* in the same pairs */
+	int			differences;	/* RA_IN_VOWELS and RA_IN_CONSONANTS */
 } RaPairing;
 
 /* Weights of words; another ordinary word has 1 */
@@ -99,6 +107,9 @@ typedef struct RaPairing
 
 /* A passage of one word that is not written as in the other name needs this many letters */
 #define RA_LONE_EDITED		9
+
+/* A name of one word with this many letters is found beside any other words */
+#define RA_LONE_ANYWHERE	11
 
 /* The set of "count" words from "first" on */
 static inline uint64_t
@@ -142,6 +153,14 @@ ra_count_words(uint64_t set)
 	return n;
 }
 
+/* Clear the n lowest bits that are set, for n up to RA_MOST_EDITS */
+static inline uint32_t
+ra_clear_bits(uint32_t bitmap, int n)
+{
+	bitmap &= bitmap - (n > 0);
+	return bitmap & (bitmap - (n > 1));
+}
+
 static inline int
 ra_count_letters(const RaName *name, uint64_t set)
 {
@@ -156,6 +175,13 @@ static inline bool
 ra_is_vowel(RaLetter letter)
 {
 	return letter == 'a' || letter == 'e' || letter == 'i' || letter == 'o' || letter == 'u';
+}
+
+/* The letter for which an initial stands; German has "W" for the "V" of other romanizations */
+static inline RaLetter
+ra_initial(RaLetter letter)
+{
+	return letter == 'w' ? 'v' : letter;
 }
 
 static inline bool
@@ -253,8 +279,11 @@ extern int	ra_joined_key(const RaName *name, int first, int count, RaLetter key[
 extern int	ra_reordered_key(const RaName *name, int first, int second,
 							 RaLetter key[RA_LONGEST_WORD]);
 
-/* The same for all words of "Last, First", from the comma on.  Returns 0 for other names. */
-extern int	ra_rotated_key(const RaName *name, RaLetter key[RA_LONGEST_WORD]);
+/* The same for some words of "Last, First", from the comma on.  Returns 0 for other names. */
+extern int	ra_rotated_key(const RaName *name, uint64_t words, RaLetter key[RA_LONGEST_WORD]);
+
+/* Of "PEREZ RUIZ, Ana Maria" in version 2, the words up to "Ana"; none of other names */
+extern uint64_t ra_without_middle_names(const RaName *name);
 
 /* If a word is a common abbreviation, write the full word and return its length; else return 0 */
 extern int	ra_spell_out(const RaName *name, int word, RaLetter full[RA_LONGEST_WORD]);

@@ -40,7 +40,7 @@ load('addresses', 'entry int, number int, street text, town text, country text, 
 query("\\set half 1\n" . PostgreSQL::Test::Utils::slurp_file('test/tap/features/name_changes.sql') . q{
 CREATE TABLE scores AS
 SELECT *, name_score(changed, listed) AS one,
-       CASE change WHEN 'in free text' THEN name_score_in_text(changed, listed) ELSE name_score(changed, listed, 2) END AS two
+       CASE WHEN change ~ 'free text' THEN name_score_in_text(changed, listed) ELSE name_score(changed, listed, 2) END AS two
   FROM changes;
 CREATE VIEW recall AS
 SELECT number, change, count(*), avg((one >= 0.7)::int) AS one, avg((two >= 0.7)::int) AS two FROM scores GROUP BY 1, 2});
@@ -48,10 +48,11 @@ SELECT number, change, count(*), avg((one >= 0.7)::int) AS one, avg((two >= 0.7)
 is_in_manual(q{SELECT change, to_char(count, 'FM99,999'), round(one, 2), round(two, 2) FROM recall ORDER BY number});
 my ($mean) = is_in_manual(q{SELECT round(avg(one), 2), round(avg(two), 2) FROM recall});
 cmp_ok($mean->[1], '>=', 0.95, 'the mean recall of version 2 is at least 0.95');
-is(query(q{SELECT change FROM recall WHERE two < 0.9 AND change <> 'two typos'}), '', '... and that of each kind 0.9');
+is(query(q{SELECT change FROM recall WHERE two < CASE WHEN number IN (2, 25, 28, 29) THEN 0.85 ELSE 0.9 END}),
+	'', '... and that of each kind 0.9, or 0.85 for the four hardest');
 
 is( query(q{
-CREATE TABLE sample AS SELECT * FROM scores WHERE two >= 0.7 AND change <> 'in free text' AND dice(changed, 40) = 0;
+CREATE TABLE sample AS SELECT * FROM scores WHERE two >= 0.7 AND change !~ 'free text' AND dice(changed, 40) = 0;
 SELECT changed, listed FROM sample
 EXCEPT SELECT name, listed_name FROM match_names(ARRAY(SELECT changed FROM sample), ARRAY(SELECT listed FROM originals), 0.7, 2)}),
 	'', 'the index finds the changed names');
@@ -76,6 +77,29 @@ PERFORM create_reference('payments', 'hit', 'sdn_names', 'name_score_in_text(eve
 PERFORM create_rule('payments', 'listed', 'hit.name IS NOT NULL');
 END $$;
 SELECT 'in free text', '-', count(*) FROM backtest_events('payments') WHERE score > 0});
+
+is( query(q{
+TRUNCATE payments;
+INSERT INTO payments SELECT 1, left(string_agg(name, ' ' ORDER BY md5(name)), 2500), '2026-01-01Z' FROM sdn_names;
+SET statement_timeout = '10 s';
+SELECT count(*) FROM backtest_events('payments') WHERE score > 0}),
+	1, 'the longest text, all of listed names, is searched in time');
+is_in_manual(q{
+CREATE TABLE common AS SELECT origin, given || ' ' || family AS name, left(given, 1) || '. ' || family AS short FROM (VALUES
+    ('Arabic', 'Mohammed Ahmed Ali Omar Khalid Hassan Fatima Aisha Ibrahim Yusuf',
+     'Khan Hussain Rahman Abdullah Saleh Mahmoud Haddad Malik Sheikh Said'),
+    ('English', 'James John Robert Michael David Mary Linda Susan Sarah Emma',
+     'Smith Johnson Williams Brown Jones Miller Davis Wilson Taylor Clark'),
+    ('Russian', 'Aleksandr Sergey Dmitry Andrey Alexey Elena Olga Natalia Vladimir Igor',
+     'Ivanov Smirnov Kuznetsov Popov Sokolov Petrov Volkov Kozlov Novikov Morozov'),
+    ('Spanish', 'Jose Juan Luis Carlos Maria Ana Jorge Miguel Rosa Carmen',
+     'Garcia Rodriguez Martinez Hernandez Lopez Gonzalez Perez Sanchez Ramirez Torres')) v (origin, givens, families),
+    string_to_table(givens, ' ') given, string_to_table(families, ' ') family;
+WITH hit AS (SELECT version, name FROM generate_series(1, 2) version,
+    match_names(ARRAY(SELECT unnest(ARRAY[name, short]) FROM common), ARRAY(SELECT name FROM sdn_names), 0.7, version))
+SELECT origin, count(*) FILTER (WHERE (1, name) IN (TABLE hit)), count(*) FILTER (WHERE (2, name) IN (TABLE hit)),
+       count(*) FILTER (WHERE (1, short) IN (TABLE hit)), count(*) FILTER (WHERE (2, short) IN (TABLE hit))
+  FROM common GROUP BY 1});
 
 my @pairs = is_in_manual(q{
 SELECT scorer, round(hits / said, 2), round(hits / matches, 2), round(2 * hits / (said + matches), 2), round(held_out, 2)

@@ -74,6 +74,17 @@ SELECT c.number, c.change, listed, c.changed
     (23, 'in free text',
      format(one_of(name || 1, '{"Invoice 2026-0417 of 3 March, goods delivered by %s under contract 88/12, contact %s, thank you",
                                 "/RFB/7731 payment on behalf of %s for services in May as agreed with %s",
-                                "%2$s rent and deposit second instalment %1$s"}'), name, other))
+                                "%2$s rent and deposit second instalment %1$s"}'), name, other)),
+    (24, 'in free text, after a number without a space', 'INV22' || name || ' thanks'),
+    (25, 'in free text, a name of one word', CASE WHEN name ~ '^[A-Za-z]{4,}$' THEN 'donation to ' || name || ' in May' END),
+    (26, 'cut to 20 characters', rtrim(left(name, 20))),
+    (27, 'cut to 25 characters', rtrim(left(name, 25))),
+    (28, 'two initials, of which the list has one', CASE WHEN given ~ '^\w+$' THEN
+     family || ' ' || left(given, 1) || '.' || chr(65 + dice(name, 26)) || '.' END),
+    (29, 'first name and surnames without spaces', replace(split_part(nullif(given, ''), ' ', 1) || family, ' ', '')),
+    (30, 'a tax number or a department', CASE WHEN kind = 'organisation' THEN
+     name || one_of(name, '{" INN 7718852163"," Accounts Receivable"," Export Department"}') END),
+    (31, 'two lines of SWIFT field 50F', CASE WHEN length(name) > 33 THEN
+     format(E'1/%s\n1/%s\n2/MAIN ST 5\n3/AE/DUBAI', left(name, 33), substr(name, 34)) END)
        ) c (number, change, changed)
  WHERE lower(c.changed) <> lower(name);
