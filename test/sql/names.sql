@@ -64,6 +64,10 @@ SELECT a, name_score(a, b, 2), explain_name_score(a, b, 2) FROM (VALUES
 		'LAZURPROMTRANSEXPORT'])) v (b, names),
 	unnest(names) a;
 
+-- claim: correct text is not taken for UTF-8 that was read as Latin-1, also beside a no-break space or a quotation mark
+SELECT a, name_score(replace(a, ' ', chr(160)), a, 2) AS spaced, name_score('„' || a || '“', a, 2) AS quoted
+  FROM unnest(ARRAY['Tomáš Novák', 'Novák Tomáš', 'SZABÓ LÁSZLÓ', 'NICOLÒ ROSSI', 'MÄKELÄ MATTI', 'CAFFÈ ROMA']) a;
+
 -- claim: ... and none of these is
 SELECT a, b, name_score(a, b, 2) FROM (VALUES
 	('M Trading LLC', 'MARLOWE TRADING LLC'), ('S Group', 'SILVERMOOR GROUP'), ('A & B Shipping Ltd', 'AMBER BAY SHIPPING LTD'),

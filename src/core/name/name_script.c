@@ -50,6 +50,7 @@ typedef struct Scripts
 	int			other;
 } Scripts;
 
+static int	decode_misread(const UChar *text, int32_t n, int32_t at, UChar *c);
 static int32_t repair_encoding(UChar *text, int32_t n);
 static void replace_twins(UChar *text, int32_t n);
 static Scripts count_scripts(const UChar *text, int32_t n);
@@ -130,24 +131,55 @@ continuation_bits(UChar c)
 }
 
 /*
- * Decode UTF-8 that was read as Latin-1 or Windows-1252, as in "MÃ¼ller", and return the new
- * length.  Only the lead bytes of Latin, Greek, Cyrillic and punctuation count.
+ * If the characters from text[at] on are UTF-8 that was read as Latin-1 or Windows-1252, set *c to
+ * what they stand for.  Returns how many they are, or else 1.  Only Latin, Greek, Cyrillic and
+ * punctuation count, and not what correct text can look like, such as "Ò" and a no-break space.
+ */
+static int
+decode_misread(const UChar *text, int32_t n, int32_t at, UChar *c)
+{
+	UChar		lead = text[at];
+	int			second = at + 1 < n ? continuation_bits(text[at + 1]) : -1;
+	int			third = at + 2 < n ? continuation_bits(text[at + 2]) : -1;
+	bool		after_ascii = at > 0 && text[at - 1] < 0x80 && u_isalpha(text[at - 1]);
+
+	*c = lead;
+	if (second < 0 || (text[at + 1] == 0xA0 && has_any(&lead, 1, u"ÄÈ")))
+		return 1;
+	if (has_any(&lead, 1, u"ÂÃÄÅÆÈ") || (lead == u'É' && second == 0x19) ||
+		(has_any(&lead, 1, u"ÎÏÐÑÒÓ") && !after_ascii))
+	{
+		*c = (UChar) ((lead & 0x1F) << 6 | second);
+		return 2;
+	}
+	if (third < 0 || !(lead == u'á' ? second >= 0x38 : lead == u'â' || lead == u'ï'))
+		return 1;
+	*c = (UChar) ((lead & 0x0F) << 12 | second << 6 | third);
+	return 3;
+}
+
+/*
+ * Decode a text such as "MÃ¼ller", and return the new length.  A text with a correct letter outside
+ * ASCII is left alone.  A lead byte before a wildcard or the end has only lost its second byte.
  */
 static int32_t
 repair_encoding(UChar *text, int32_t n)
 {
+	bool		misread = true;
 	int32_t		kept = 0;
+	UChar		c;
 
-	for (int32_t at = 0; at < n; at++)
+	for (int32_t at = 0, length; at < n; at += length)
 	{
-		UChar		c = text[at];
-		int			second = at + 1 < n ? continuation_bits(text[at + 1]) : -1;
-		int			third = at + 2 < n ? continuation_bits(text[at + 2]) : -1;
-
-		if (second >= 0 && (has_any(&c, 1, u"ÂÃÄÅÆÈÎÏÐÑÒÓ") || (c == u'É' && second == 0x19)))
-			c = (UChar) ((c & 0x1F) << 6 | second), at++;
-		else if (second >= 0 && third >= 0 && (c == u'á' || c == u'â' || c == u'ï'))
-			c = (UChar) ((c & 0x0F) << 12 | second << 6 | third), at += 2;
+		length = decode_misread(text, n, at, &c);
+		if (length == 1 && c >= 0x80 && u_isalpha(c) && at + 1 < n &&
+			!has_any(text + at + 1, 1, u"?\uFFFD"))
+			misread = false;
+	}
+	for (int32_t at = 0; at < n;)
+	{
+		c = text[at];
+		at += misread ? decode_misread(text, n, at, &c) : 1;
 		text[kept++] = c == 0xFFFD ? RA_WILDCARD : c;
 	}
 	return kept;
