@@ -376,6 +376,10 @@ BEGIN
         RETURNING o.*
     LOOP
         PERFORM risk_alert_internal._note_clearance(c.alert_id, 'uncleared', concat(c.listed_name, ': ', reason), caller);
+
+        -- customers who came while it was cleared for all have had no alert
+        DELETE FROM risk_alert.sanctions_comparison x
+         WHERE (x.stream_id, x.reference) = (c.stream_id, c.reference::name) AND c.entity IS NULL AND NOT c.pending;
         FOR snooze IN SELECT z.snooze_id FROM risk_alert.snoozes z WHERE z.alert_id = c.alert_id LOOP
             RAISE WARNING 'alert % is snoozed, so its hits still raise no alert', c.alert_id
                 USING HINT = format('SELECT risk_alert.unsnooze(%s)', snooze);

@@ -2,16 +2,18 @@
 -- if both sides are known and cannot be the same.
 
 -- The first of January often stands for an unknown day, and 1900, 9999 or 1970-01-01 for an unknown date.  A listed
--- year may be off by one, since many were converted from another calendar.
+-- year may be off by one, since many were converted from another calendar.  A time after midnight may have been
+-- converted from another time zone, so only its year counts.
 CREATE FUNCTION risk_alert.birth_date_agrees(birth_date text, listed text[]) RETURNS bool
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT true = ANY (array_agg(
-               CASE WHEN b[2] || b[3] <> '0101' AND l[3] || l[4] <> '0101' AND num_nonnulls(l[1], l[5]) = 0
+               CASE WHEN b[2] || b[3] <> '0101' AND '00' NOT IN (b[2], b[3]) AND (b[4] !~ '^.00') IS NOT TRUE
+                         AND l[3] || l[4] <> '0101' AND num_nonnulls(l[1], l[5]) = 0
                     THEN b[1] = l[2] AND (b[2], b[3]) IN ((l[3], l[4]), (l[4], l[3]))
                     ELSE b[1]::int BETWEEN l[2]::int - slack AND COALESCE(l[5], l[2])::int + slack END))
-      FROM regexp_match(birth_date, '^(19(?!00|70-01-01)[0-9]{2}|20[0-9]{2})(?:-([0-9]{2})-([0-9]{2})(?:[ T].*)?)?$') b,
+      FROM regexp_match(birth_date, '^(19(?!00|70-01-01)[0-9]{2}|20[0-9]{2})(?:-([0-9]{2})-([0-9]{2})([ T].*)?)?$') b,
            unnest(listed) one,
            regexp_match(one, '^(circa )?((?:18|19|20)[0-9]{2})(?:-([0-9]{2}))?(?:-([0-9]{2}))?(?: to ([0-9]{4})[-0-9]*)?$') l,
            LATERAL (SELECT CASE WHEN l[1] IS NULL THEN 1 ELSE 3 END) s (slack)
@@ -38,11 +40,20 @@ COMMENT ON FUNCTION risk_alert.country_agrees(text, text[]) IS
     'returns true if a country is one of an entry''s `countries`; false if it is none of them; NULL if either side is unknown';
 REVOKE ALL ON FUNCTION risk_alert.country_agrees(text, text[]) FROM PUBLIC;
 
+-- Pasted text brings invisible characters, other dashes and full-width digits
 CREATE FUNCTION risk_alert.identifier_key(identifier text) RETURNS text
-    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
-    RETURN pg_catalog.regexp_replace(
-        pg_catalog.upper(pg_catalog.translate(identifier, E' \t\r\n-./:#', '') COLLATE "C"),
-        '^IMO(?=[0-9]{7}$)|(?<=^[A-Z]{6}[A-Z0-9]{2})XXX$', '') COLLATE "default";
+    LANGUAGE plpgsql IMMUTABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    key text COLLATE "C" := identifier;
+BEGIN
+    IF octet_length(key) > length(key) AND getdatabaseencoding() = 'UTF8' THEN
+        key := regexp_replace(normalize(key, NFKC), E'[\\u00AD\\u200B-\\u2015\\u202A-\\u202E\\u2060-\\u2069\\u2212\\uFEFF]', '', 'g');
+    END IF;
+    RETURN regexp_replace(upper(translate(key, E' \t\r\n-./:#()', '')), '^IMO(?=[0-9]{7}$)|(?<=^[A-Z]{6}[A-Z0-9]{2})XXX$', '');
+END
+$$;
 COMMENT ON FUNCTION risk_alert.identifier_key(text) IS
     'returns an identifier as `sanctioned_names.identifier_keys` has it: in upper case, and without spaces, separators, '
     'the IMO before a ship''s number and the XXX after a BIC';

@@ -40,6 +40,20 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._ofac_identifier(text) IS 'internal: the identifier in one of OFAC''s remarks, or NULL';
 
+-- Some numbers have words or parentheses in them, such as "7/ABC(N)001234", which _numbers_in() takes for their end
+CREATE FUNCTION risk_alert_internal._ofac_whole_number(remark text) RETURNS text
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT m[1] || ': ' || m[2]
+      FROM regexp_replace(remark, ' (issued|expires) .*', '') undated,
+           regexp_match(regexp_replace(undated, ' [(][^()0-9]{4,}[)]$', ''), '^([A-Za-z ]*(?:ID No[.]|Passport)) #?(.*[0-9].*)$') m
+     WHERE risk_alert.identifier_key(m[2])
+           IS DISTINCT FROM risk_alert.identifier_key(split_part(risk_alert_internal._ofac_identifier(remark), ': ', 2))
+$$;
+COMMENT ON FUNCTION risk_alert_internal._ofac_whole_number(text) IS
+    'internal: a document''s number as it is published, if _ofac_identifier() returns something else';
+
 -- Nothing in the files names their edition or length, so they are compared with each other, and with the loaded list
 CREATE FUNCTION risk_alert_internal._check_ofac_files(force bool) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -158,6 +172,7 @@ BEGIN
                                array_agg(risk_alert.country_code(substring(remark FROM '^POB (?:.*, )?([^,]*)$'))),
                                array_agg(risk_alert.country_code(substring(remark FROM '[0-9][^ ]* [(]([^)]*)[)]'))),
                                array_agg(risk_alert_internal._ofac_identifier(remark))
+                               || array_agg(risk_alert_internal._ofac_whole_number(remark)) FILTER (WHERE remark ~ 'ID No|Passport')
                           FROM string_to_table(rtrim(w.remarks, '. '), '; ') i, regexp_replace(btrim(i), '^alt[.] ', '') remark
                        ) m (weak_names, birth_dates, countries, birthplaces, issuers, identifiers)
          WHERE s.columns = 12 AND s.entry IS NOT NULL

@@ -88,10 +88,10 @@ DECLARE
     -- people move, so an agreeing date of birth outweighs the country
     doubt text := NULLIF(concat_ws(' OR ', same_birth || ' IS FALSE',
                                    same_country || concat(' IS FALSE', ' AND ' || same_birth || ' IS NOT TRUE')), '');
-    -- a namesake is cleared only for the date of birth and the country that were checked
-    details text := ' AND risk_alert.part_of_hit(concat_ws('', ''' || NULLIF(concat(
-                        ', to_jsonb(' || risk_alert_internal._event_operand(birth_date) || ') #>> ''{}''',
-                        ', ' || risk_alert_internal._event_operand(country) || '::text'), '') || '))';
+    -- a hit is cleared only for the name, the date of birth and the country that were checked
+    detail CONSTANT text := ' AND risk_alert.part_of_hit(concat_ws('', ''%s))';
+    details text := concat(', NULLIF(to_jsonb(' || risk_alert_internal._event_operand(birth_date) || ') #>> ''{}'', '''')',
+                           ', NULLIF(' || risk_alert_internal._event_operand(country) || '::text, '''')');
     score text;
     ref text;
     entity text;
@@ -118,7 +118,7 @@ BEGIN
         score := format('risk_alert.name_score(%s::text, %s.name, 2)', risk_alert_internal._event_operand(party), ref);
         PERFORM risk_alert_internal._create_reference(stream, ref, names,
             format('%s >= %s AND %s AND (NOT %s.weak%s)%s', score, threshold, replace(listed, '@', ref), ref, ' OR ' || same_birth,
-                   details),
+                   CASE WHEN details <> '' THEN format(detail, details) END),
             concat('(' || doubt || '), ', score, ' DESC'), NULL, path, risk_alert_internal._ticket());
         RETURN NEXT risk_alert_internal._add_sanctions_rule(stream, id, ref, 'NOT (' || doubt || ')', decision, 'critical',
                                                             'name like %s', status, entity, path);
@@ -131,8 +131,10 @@ BEGIN
         ref := quote_ident(id || '_identifier');
         PERFORM risk_alert_internal._create_reference(stream, ref, names,
             format('%1$s.identifier_keys && risk_alert.identifier_forms(%2$s::text) AND %3$s '
-                   'AND risk_alert.part_of_hit(%2$s::text, %1$s.main_name)', ref,
-                   risk_alert_internal._event_operand(identifier), replace(listed, '@', ref)),
+                   'AND risk_alert.part_of_hit(%2$s::text, %1$s.main_name)%4$s', ref,
+                   risk_alert_internal._event_operand(identifier), replace(listed, '@', ref),
+                   CASE WHEN party IS NOT NULL
+                        THEN format(detail, format(', %s::text%s', risk_alert_internal._event_operand(party), details)) END),
             format('%1$s.name <> %1$s.main_name', ref), NULL, path, risk_alert_internal._ticket());
         RETURN NEXT risk_alert_internal._add_sanctions_rule(stream, id || '_identifier', ref, NULL, decision, 'critical',
                                                             'identifier of %s', status, entity, path);
@@ -153,10 +155,12 @@ BEGIN
 
     SELECT encode(g.tgargs, 'escape') INTO screen FROM pg_trigger g
      WHERE g.tgrelid = s.table_name::regclass AND g.tgfoid = 'risk_alert.screen()'::regprocedure;
-    -- an UPDATE can put a listed name into a row that has passed
+    -- an UPDATE can put a listed name into a row that has passed, or give a cleared name to another entity
     PERFORM risk_alert.alter_stream(s.stream, rescore => string_agg(DISTINCT quote_ident(c), ', '))
        FROM risk_alert.stream_references r,
-            unnest(s.rescore::name[] || risk_alert_internal._event_columns(s.table_name::regclass, r.match, r.order_by)) c
+            unnest(s.rescore::name[] || risk_alert_internal._event_columns(s.table_name::regclass, r.match, r.order_by)
+                   || ARRAY(SELECT a.attname FROM pg_attribute a
+                             WHERE a.attrelid = s.table_name::regclass AND a.attname = ANY (s.entity::name[]))) c
       WHERE r.stream = s.stream AND r.table_name::regclass = names;
     IF NOT customers AND screen IS NULL THEN
         RAISE NOTICE 'stream "%" has no screen, so a hit raises an alert but stops nothing', stream

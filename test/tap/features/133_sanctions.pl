@@ -72,6 +72,7 @@ sub lines { my @lines = @_; return join('', map { "$_\r\n" } @lines) . "\x1A"; }
 sub sdn { my ($start, $remarks) = @_; return $start . ',-0- ' x 7 . ',' . ($remarks // '-0- '); }
 
 my $remarks = 'Linked To: ' . 'X' x 950 . '; Digital Currency Address - XBT 1AbCdEf';
+my $numbers = '"National ID No. 7/ABC(N)001234 (Burma) issued 2001; Passport #H0044232 (Iraq)."';
 my @sdn = (
 	sdn('7,"NORTHWIND CO., LTD.",-0- ,"CUBA] [IRAN"', q{"SWIFT/BIC NOWIPAPA; Phone Number 5551234567; a.k.a. 'NW'."}),
 	sdn('8,"SEA STAR","vessel","IRAN"', '"Vessel Registration Identification IMO 9123456."'),
@@ -79,7 +80,7 @@ my @sdn = (
 		q{"DOB 14 Jun 1975; alt. DOB circa 1960; POB Pskov, Russia; nationality Korea, North; }
 		  . q{Passport RL 0123456 (Lebanon) issued 02 Mar 2001; a.k.a. 'ABU RAMI'."}),
 	sdn('10,"COIN MIXER",-0- ,"CYBER2"', '"' . substr($remarks, 0, 1000) . '"'),
-	map { sdn(qq{$_,"FILLER $_",-0- ,"CUBA"}, '"POB Balti, Moldova."') } 11 .. 90);
+	map { sdn(qq{$_,"FILLER $_",-0- ,"CUBA"}, $_ == 12 ? $numbers : '"POB Balti, Moldova."') } 11 .. 90);
 my @alt = ('7,12,"aka","THE ""BOREAS"" LINE",-0- ', map { qq{$_,$_,"fka","FORMER $_",-0- } } 11 .. 90);
 my @add = ('7,1,"Main St","Colon","Panama",-0- ', map { "$_,$_,-0- ,-0- ,-0- ,-0- " } 8 .. 90);
 my ($sdn, $alt, $add) = (lines(@sdn), lines(@alt), lines(@add));
@@ -221,6 +222,9 @@ foreach (
 	[ 'deny', payee => 'x' x 600 ],
 	[ 'deny', account => 'nowipapaxxx' ],
 	[ 'deny', account => 'NOWIPAPA001' ],
+	[ 'deny', account => "\xE2\x80\x8BRL\xC2\xA0012\xE2\x80\x93345\xEF\xBC\x96" ],
+	[ 'deny', account => '7/abc(n)001234' ],
+	[ 'deny', account => 'H0044232' ],
 	[ 'deny', account => '9123456' ],
 	[ 'deny', account => 'rl-0123456', country => 'DE' ],
 	[ 'approve', account => 'RL0123457' ],
@@ -234,6 +238,8 @@ foreach (
 	is(query('INSERT INTO transfers (' . join(', ', @columns) . ") VALUES ($values) RETURNING decision"),
 		$decision, "$decision: " . substr($values, 0, 60));
 }
+is(query(q{SELECT bool_and(birth_date_agrees(d, '{1961-05-17}')) FROM unnest('{1961-00-00,1961-05-16T23:00:00Z}'::text[]) d}), 't',
+	'a date without a day, or from another time zone, contradicts nothing');
 my $rule_causes = q{SELECT name, object FROM protection_causes WHERE name ~ 'sanctions|customers' ORDER BY 1, 2};
 query(q{SELECT create_rule('transfers', 'small', 'id < 0', decision => 'approve', priority => 1)});
 is(query($rule_causes), "hidden_sanctions|sanctions, small\nhidden_sanctions|sanctions_text, small",
@@ -280,14 +286,17 @@ sub wire { my ($values) = @_; return raises("INSERT INTO wires (customer, payee,
 my $latest = q{(SELECT max(alert_id) FROM alerts WHERE stream = 'wires')};
 
 is(wire(q{'Ivan Petrov', NULL, NULL}), 'Ivan Petrov=9', 'a name has a hit');
-is(wire(q{'Ivan Petrov', NULL, 'NOWIPAPA'}), 'Ivan Petrov=9, NOWIPAPA=7', '... whose alert hides no identifier');
+is(wire(q{'Ivan Petrov', NULL, 'NOWIPAPA'}), 'Ivan Petrov=9, NOWIPAPA / Ivan Petrov=7', '... whose alert hides no identifier');
 query("SELECT snooze($latest, now() + '1 day', 'x')");
-is(wire(q{'Ivan Petrov', NULL, 'NOWIPAPA'}) . wire(q{'Ann Berg', NULL, '9123456'}), '9123456=8', '... and nor does a snooze');
+is(wire(q{'Ivan Petrov', NULL, 'NOWIPAPA'}) . wire(q{'Ann Berg', NULL, '9123456'}), '9123456 / Ann Berg=8', '... and nor does a snooze');
 query("SELECT clear_hits($latest, 'an account number')");
-is(query(q{SELECT decision FROM risk_assess('wires', '{"customer": 7, "bic": "9123456"}'::jsonb)}), 'approve', 'an identifier can be cleared');
+is(query(q{SELECT decision FROM risk_assess('wires', '{"customer": 7, "payee": "Ann Berg", "bic": "9123456"}'::jsonb)}), 'approve',
+	'an identifier can be cleared');
+is(wire(q{'Bo Berg', NULL, '9123456'}), '9123456 / Bo Berg=8', '... but only beside its name');
 is(wire(q{'Ivan Petrov', '1999-02-03', NULL}), 'Ivan Petrov / 1999-02-03=9', 'a hit has the date of birth');
 query("SELECT clear_hits($latest, 'born in 1999'); SELECT resolve($latest, 'false_positive')");
 is(wire(q{'Ivan Petrov', '1999-02-03', NULL}), '', '... for which it is cleared');
+is(raises(q{UPDATE wires SET customer = 8 WHERE id = (SELECT max(id) FROM wires)}), 'Ivan Petrov / 1999-02-03=9', '... for one customer');
 is(wire(q{'Ivan Petrov', '1975-06-14', NULL}), 'Ivan Petrov / 1975-06-14=9', '... and for no other');
 wire(q{'Ann Berg', NULL, NULL});
 is(raises(q{UPDATE wires SET payee = 'Sea Star' WHERE id = (SELECT max(id) FROM wires)}), 'Sea Star=8', 'an UPDATE is checked too');
@@ -385,6 +394,16 @@ SELECT create_sanctions_rules('vendors', 'name', name => 'plain', customers => t
 is(query(q{SELECT DISTINCT entity, reference FROM hits WHERE stream = 'vendors' ORDER BY 2}), "id=1|plain\nid=1|sanctions",
 	'all rows are rescanned if the changed ones cannot be found');
 is_deeply({ map { $_ => 1 } slurp_file($node->logfile, $logged) =~ /LOG:  runs as (\w+)/g }, { shop => 1 }, '... and only by their owner');
+
+query(q{CREATE TABLE clients (id int PRIMARY KEY, name text, at date DEFAULT now()) PARTITION BY LIST (id);
+CREATE TABLE early PARTITION OF clients DEFAULT; CREATE TABLE late (LIKE clients INCLUDING ALL); INSERT INTO late VALUES (1, 'Sea Star');
+SELECT watch('clients', event_time => 'at'); SELECT create_sanctions_rules('clients', 'name', customers => true); SELECT compare_customers()});
+my $clients = q{SELECT string_agg(entity, ' ' ORDER BY entity) FROM risk_alert.hits WHERE stream = 'clients'};
+query('ALTER TABLE clients ATTACH PARTITION late FOR VALUES IN (1)');
+ok(wait_until($node, $clients, 'id=1'), 'the rows of an attached partition are compared');
+query(q{SELECT clear_hits(alert_id, 'x', any_entity => true) FROM hits WHERE stream = 'clients'; INSERT INTO clients VALUES (2, 'Sea Star');
+SELECT drain(); SELECT withdraw_clearance(clearance_id, 'x') FROM clearances WHERE stream = 'clients'});
+ok(wait_until($node, $clients, 'id=1 id=2'), '... and those that a withdrawn clearance has covered');
 $_->quit foreach $loader, $other, $writer;
 
 # ---- dump and restore ----
@@ -398,7 +417,7 @@ is(query(q{INSERT INTO transfers (payee) VALUES ('Ivan Petrov'), ('Late Entry') 
 	"deny\napprove", 'the lists are restored');
 query('SELECT compare_customers()', 'restored');
 is(query(q{SELECT count(*) FROM sanctions_comparison WHERE tried_at > } . "'$dumped'", 'restored') . query($alerts, 'restored'),
-	4 . query($alerts), '... and all customers are compared again, which raises nothing twice');
+	5 . query($alerts), '... and all customers are compared again, which raises nothing twice');
 query('BEGIN;' . loading('opensanctions!', "${header}5,Person,Late Entry,,,,\n") . 'COMMIT', 'restored');
 is(query(q{INSERT INTO transfers (payee) VALUES ('Late Entry') RETURNING decision}, 'restored'), 'deny', '... and a load counts');
 
