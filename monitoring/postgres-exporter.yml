@@ -51,6 +51,23 @@ risk_alert_protection:
     - degraded: {usage: GAUGE, description: "1 if the stream is only partly protected"}
     - "off": {usage: GAUGE, description: "1 if its rows are not scored, or not screened"}
 
+risk_alert_delivery:
+  query: |
+    SELECT current_database() AS datname, destination,
+           (state <> 'ok')::int AS failing,
+           pending, failed,
+           delivered AS delivered_total,
+           COALESCE(extract(epoch FROM now() - oldest_pending), 0) AS oldest_seconds
+      FROM risk_alert.stat_deliveries WHERE NOT pg_is_in_recovery()
+  metrics:
+    - datname: {usage: LABEL, description: "Database"}
+    - destination: {usage: LABEL, description: "Destination"}
+    - failing: {usage: GAUGE, description: "1 if the destination is failing or disabled"}
+    - pending: {usage: GAUGE, description: "Deliveries that wait in the outbox"}
+    - failed: {usage: GAUGE, description: "Deliveries given up in the last 30 days"}
+    - delivered_total: {usage: COUNTER, description: "Deliveries that have succeeded"}
+    - oldest_seconds: {usage: GAUGE, description: "Age of the oldest pending delivery"}
+
 risk_alert_screen:
   query: |
     SELECT current_database() AS datname, stream,

@@ -46,6 +46,18 @@ jobs:
                  (state = 'degraded')::int AS degraded,
                  (state = 'off')::int AS off
             FROM risk_alert.protection WHERE NOT pg_is_in_recovery()
+      - name: risk_alert_delivery
+        help: delivery of alerts
+        labels: [datname, destination]
+        values: [failing, pending, failed, delivered_total, oldest_seconds]
+        allow_zero_rows: true
+        query: |
+          SELECT current_database() AS datname, destination,
+                 (state <> 'ok')::int AS failing,
+                 pending, failed,
+                 delivered AS delivered_total,
+                 COALESCE(extract(epoch FROM now() - oldest_pending), 0) AS oldest_seconds
+            FROM risk_alert.stat_deliveries WHERE NOT pg_is_in_recovery()
       - name: risk_alert_screen
         help: screening
         labels: [datname, stream]

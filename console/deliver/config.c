@@ -169,7 +169,8 @@ begin_section(Reader *reader, const DlIniLine *header)
 	section = text_allocated(malloc(sizeof(DlSection)));
 	*section = (DlSection) {
 		.kind = (DlKind) kind, .line = ini->line, .timeout = 15, .retry_wait = 5, .retry_for = 3 * 86400,
-		.concurrency = 8, .group_wait = kind == DL_WEBHOOK ? 0 : 30, .group_interval = kind == DL_WEBHOOK ? 0 : 300
+		.concurrency = kind == DL_EMAIL ? 1 : 8,	/* libcurl blocks while it waits for a confirmation */
+		.group_wait = kind == DL_WEBHOOK ? 0 : 30, .group_interval = kind == DL_WEBHOOK ? 0 : 300
 	};
 	if (kind == DL_DATABASE && *header->value == '\0')
 		section->name = text_copy("main");

@@ -8,6 +8,7 @@
  *	 sender.c					a thread for each database, node and destination
  *	 outbox.c					its SQL calls, which sql/install/alerts/delivery.sql defines
  *	 message.c, transfer.c		formats and signatures; HTTP and SMTP
+ *	 smtp.c						the replies of a mail server
  */
 #include <getopt.h>
 #include <signal.h>
@@ -161,8 +162,9 @@ send_test(const DlConfig *config, const char *name)
 	code = transfer.setup == CURLE_OK ? curl_easy_perform(transfer.curl) : transfer.setup;
 	result = dl_transfer_result(&transfer, code);
 	dl_transfer_end(&transfer);
+	free(result.reached);
 
-	if (result.outcome != DL_DELIVERED)
+	if (result.outcome != DL_DELIVERED || result.error[0] != '\0')
 	{
 		log_line("%s %s: could not deliver: %s", dl_kind_name(destination->kind), name, result.error);
 		return EXIT_FAILURE;

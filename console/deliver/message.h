@@ -31,6 +31,7 @@ typedef struct DlMessage
 	DlLine		lines[10];
 	int			line_count;
 	const char *footer;
+	const char *reached;		/* DlResult.reached of an earlier attempt, or NULL */
 } DlMessage;
 
 extern char *dl_message_body(const DlSection *destination, const DlMessage *message, time_t now);

@@ -29,6 +29,7 @@ enum
 
 static bool connect_database(DlOutbox *outbox);
 static bool check_node_name(DlOutbox *outbox);
+static int	lease_seconds(const DlSection *destination);
 static char *declaration(const DlSection *destination, const char *since);
 static void put_list(Text *out, const char *key, const DlList *list);
 static int	read_message(const PGresult *rows, int first, DlMessage *message);
@@ -153,7 +154,7 @@ dl_outbox_lease(DlOutbox *outbox, int max_messages, DlMessageHandler *handle, vo
 
 	begin_call(&sql, outbox, "lease_deliveries");
 	text_appendf(&sql, ", %d, '%d seconds', %s, ",
-				 max_messages, 2 * destination->timeout + 1, destination->customer_values ? "true" : "false");
+				 max_messages, lease_seconds(destination), destination->customer_values ? "true" : "false");
 	put_literal(&sql, outbox, outbox->database->console_url);
 	text_append(&sql, ")");
 	rows = run(outbox, &sql);
@@ -186,7 +187,7 @@ dl_outbox_lease(DlOutbox *outbox, int max_messages, DlMessageHandler *handle, vo
 bool
 dl_outbox_finish(DlOutbox *outbox, const DlReport *reports, int count)
 {
-	static const char *const outcomes[] = {"delivered", "refused", "unavailable", "gone", "interrupted"};
+	static const char *const outcomes[] = {"delivered", "refused", "unavailable", "gone", "interrupted", "sending"};
 	Text		json = {0};
 	Text		sql = {0};
 
@@ -198,6 +199,8 @@ dl_outbox_finish(DlOutbox *outbox, const DlReport *reports, int count)
 		text_appendf(&json, "%s{\"lease\":\"%s\",\"outcome\":\"%s\",\"retry_after\":%lld,\"error\":",
 					 i > 0 ? "," : "", reports[i].lease, outcomes[result->outcome], result->retry_after);
 		text_append_json(&json, result->error);
+		text_append(&json, ",\"reached\":");
+		text_append_json(&json, result->reached);
 		text_append(&json, "}");
 	}
 	text_append(&json, "]");
@@ -209,6 +212,16 @@ dl_outbox_finish(DlOutbox *outbox, const DlReport *reports, int count)
 	text_free(&json);
 	PQclear(run(outbox, &sql));
 	return outbox->connection != NULL;
+}
+
+/* Lets a lease begin again. */
+bool
+dl_outbox_renew(DlOutbox *outbox, const char *lease)
+{
+	DlReport	report = {.result = {.outcome = DL_SENDING, .retry_after = lease_seconds(outbox->destination)}};
+
+	snprintf(report.lease, sizeof(report.lease), "%s", lease);
+	return dl_outbox_finish(outbox, &report, 1);
 }
 
 void
@@ -262,6 +275,13 @@ check_node_name(DlOutbox *outbox)
 									"hostaddr in the connection", PQgetvalue(result, 0, 0)));
 	PQclear(result);
 	return outbox->connection != NULL;
+}
+
+/* Returns how long a lease lasts. */
+static int
+lease_seconds(const DlSection *destination)
+{
+	return 2 * destination->timeout + 1;
 }
 
 /* Returns the argument of declare_destinations(): the route and the timing, but no address and no secret. */
@@ -330,6 +350,8 @@ read_message(const PGresult *rows, int first, DlMessage *message)
 			message->title = content;
 		else if (strcmp(part, "footer") == 0)
 			message->footer = content;
+		else if (strcmp(part, "reached") == 0)
+			message->reached = content;
 		else if (strcmp(part, "alert") == 0 && message->line_count < (int) lengthof(message->lines))
 			message->lines[message->line_count++] = (DlLine) {
 				PQgetvalue(rows, row, COLUMN_ALERT_ID), PQgetvalue(rows, row, COLUMN_HEADING), content

@@ -49,6 +49,7 @@ extern const char *dl_why_unserved(const DlSection *database, const DlNode *node
 extern bool dl_outbox_queue(DlOutbox *outbox, bool *more);
 extern bool dl_outbox_lease(DlOutbox *outbox, int max_messages, DlMessageHandler *handle, void *argument);
 extern bool dl_outbox_finish(DlOutbox *outbox, const DlReport *reports, int count);
+extern bool dl_outbox_renew(DlOutbox *outbox, const char *lease);
 extern void dl_outbox_free(DlOutbox *outbox);
 
 #endif							/* RA_DELIVER_OUTBOX_H */

@@ -36,6 +36,7 @@
 #define POLL_INTERVAL		500
 #define NODES_INTERVAL		5000
 #define MAX_RECONNECT_WAIT	4000
+#define MAX_RENEWAL_INTERVAL 30000
 #define FAILURE_LOG_INTERVAL 60000
 #define TRANSFER_GRACE		2000	/* how long transfers may go on after a request to stop */
 #define THREAD_GRACE		5000	/* how long to wait for the threads after that request */
@@ -69,6 +70,7 @@ typedef struct Sender
 
 	int64_t		next_poll;		/* when to ask the database again, or to connect again */
 	int			reconnect_wait;
+	int64_t		leased_at;		/* when the lease of the one e-mail in flight began */
 	int64_t		next_failure_log;
 	bool		failure_logged; /* a failure was logged, and nothing has succeeded since */
 } Sender;
@@ -84,8 +86,10 @@ static bool exchange(Sender *sender);
 static bool follow_nodes(Sender *sender);
 static bool is_same_node(const DlNode *a, const DlNode *b);
 static void start_transfer(void *argument, const char *lease, const DlMessage *message);
+static int	renew_lease(void *argument, curl_off_t to_get, curl_off_t got, curl_off_t to_send, curl_off_t sent);
 static void run_transfers(Sender *sender, int64_t until);
 static void end_transfer(Sender *sender, Slot *slot, DlResult result);
+static void clear_reports(Sender *sender);
 static void log_result(Sender *sender, const DlResult *result);
 static void wind_down(Sender *sender);
 static int64_t clock_ms(void);
@@ -223,7 +227,7 @@ exchange(Sender *sender)
 
 	if (has_reports && !dl_outbox_finish(outbox, sender->reports, sender->report_count))
 		return false;
-	sender->report_count = 0;
+	clear_reports(sender);
 
 	if (sender->node.name[0] == '\0' && clock_ms() >= sender->next_search && !follow_nodes(sender))
 		return false;
@@ -286,11 +290,44 @@ start_transfer(void *argument, const char *lease, const DlMessage *message)
 	snprintf(slot->lease, sizeof(slot->lease), "%s", lease);
 	dl_transfer_begin(transfer, sender->outbox.destination, message);
 	sender->sending++;
+	if (dl_transfer_is_needless(transfer))
+	{
+		end_transfer(sender, slot, (DlResult) {.outcome = DL_DELIVERED});
+		return;
+	}
+	if (transfer->smtp != NULL)
+	{
+		sender->leased_at = clock_ms();
+		curl_easy_setopt(transfer->curl, CURLOPT_XFERINFOFUNCTION, renew_lease);
+		curl_easy_setopt(transfer->curl, CURLOPT_XFERINFODATA, sender);
+		curl_easy_setopt(transfer->curl, CURLOPT_NOPROGRESS, 0L);
+	}
 
 	if (transfer->setup == CURLE_OK && curl_multi_add_handle(sender->multi, transfer->curl) != CURLM_OK)
 		transfer->setup = CURLE_FAILED_INIT;
 	if (transfer->setup != CURLE_OK)
 		end_transfer(sender, slot, dl_transfer_result(transfer, transfer->setup));
+}
+
+/*
+ * Keeps other senders from repeating an e-mail while its confirmation is late.  libcurl calls this about once a
+ * second, also while it blocks.  A destination for e-mail uses only the first slot.
+ */
+static int
+/* NOLINTNEXTLINE(bugprone-easily-swappable-parameters): libcurl prescribes them */
+renew_lease(void *argument, curl_off_t to_get, curl_off_t got, curl_off_t to_send, curl_off_t sent)
+{
+	Sender	   *sender = argument;
+	DlOutbox   *outbox = &sender->outbox;
+	int64_t		age = clock_ms() - sender->leased_at;
+
+	if (age >= 500LL * outbox->destination->timeout || age >= MAX_RENEWAL_INTERVAL)
+	{
+		if (outbox->connection != NULL || dl_outbox_open(outbox, false))
+			dl_outbox_renew(outbox, sender->slots[0].lease);
+		sender->leased_at = clock_ms();
+	}
+	return 0;
 }
 
 /* Step 4: waits until a transfer can go on, at most until the given time and for one poll interval. */
@@ -331,13 +368,21 @@ end_transfer(Sender *sender, Slot *slot, DlResult result)
 	sender->sending--;
 }
 
+/* Forgets the results that were kept. */
+static void
+clear_reports(Sender *sender)
+{
+	while (sender->report_count > 0)
+		free(sender->reports[--sender->report_count].result.reached);
+}
+
 /* Logs one failure a minute at most, and the first success after it.  The outbox has the error of each delivery. */
 static void
 log_result(Sender *sender, const DlResult *result)
 {
 	const char *label = sender->outbox.label;
 
-	if (result->outcome == DL_DELIVERED)
+	if (result->outcome == DL_DELIVERED && result->error[0] == '\0')
 	{
 		if (sender->failure_logged)
 			log_line("%s: the receiver accepts messages again", label);
@@ -366,6 +411,7 @@ wind_down(Sender *sender)
 			end_transfer(sender, &sender->slots[i], (DlResult) {.outcome = DL_INTERRUPTED});
 	if (sender->report_count > 0 && sender->outbox.connection != NULL)
 		dl_outbox_finish(&sender->outbox, sender->reports, sender->report_count);
+	clear_reports(sender);
 }
 
 static int64_t

@@ -16,15 +16,19 @@ typedef enum DlOutcome
 	DL_REFUSED,
 	DL_UNAVAILABLE,
 	DL_GONE,
-	DL_INTERRUPTED
+	DL_INTERRUPTED,
+	DL_SENDING
 } DlOutcome;
 
 typedef struct DlResult
 {
 	DlOutcome	outcome;
-	char		error[160];		/* has no address, no secret, and no text of the receiver */
+	char		error[1000];	/* has no url, no secret, and no free text of the receiver */
+	char	   *reached;		/* the recipients that have an e-mail, each in <>, or NULL; the caller frees it */
 	long long	retry_after;	/* seconds that the receiver asks to wait, or 0 */
 } DlResult;
+
+typedef struct DlSmtp DlSmtp;
 
 /* It must not be moved between dl_transfer_begin() and dl_transfer_end(). */
 typedef struct DlTransfer
@@ -36,9 +40,13 @@ typedef struct DlTransfer
 	char	   *body;
 	size_t		sent;			/* bytes of an e-mail that libcurl has taken */
 	size_t		received;		/* bytes of the answer's body */
+	char		answer[48];		/* its beginning */
+	bool		uses_proxy;
+	DlSmtp	   *smtp;			/* NULL for HTTP */
 } DlTransfer;
 
 extern void dl_transfer_begin(DlTransfer *transfer, const DlSection *destination, const DlMessage *message);
+extern bool dl_transfer_is_needless(const DlTransfer *transfer);
 extern DlResult dl_transfer_result(const DlTransfer *transfer, CURLcode code);
 extern void dl_transfer_end(DlTransfer *transfer);
 

@@ -41,8 +41,9 @@ ALTER TABLE risk_alert.rule ADD COLUMN entity_sql text;
 ALTER TABLE risk_alert.cluster_stream ADD COLUMN members name[];
 ALTER TABLE risk_alert.proposal ADD COLUMN from_time timestamptz, ADD COLUMN to_time timestamptz;
 ALTER TABLE risk_alert.stream_stat ADD COLUMN skipped_at timestamptz;
-ALTER TABLE risk_alert.destination ADD COLUMN created_at timestamptz NOT NULL DEFAULT pg_catalog.now();
-ALTER TABLE risk_alert.delivery ADD COLUMN compare_at timestamptz;
+ALTER TABLE risk_alert.destination ADD COLUMN created_at timestamptz NOT NULL DEFAULT pg_catalog.now(),
+    ADD COLUMN recipient_refused bool NOT NULL DEFAULT false;
+ALTER TABLE risk_alert.delivery ADD COLUMN compare_at timestamptz, ADD COLUMN reached text;
 
 -- Hits and their clearances
 ALTER TABLE risk_alert.alert ADD COLUMN hits jsonb, ADD COLUMN pairs text[];

@@ -27,7 +27,7 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
         programmes identifiers identifier_keys; sanctions_list: list last_entries;
         sanctions_comparison: definition failure'),
     ('exempt: chosen by the application', 'fence: key; once: key; refused_event: application_name'),
-    ('exempt: messages without values of events', 'delivery: last_error; destination: last_error;
+    ('exempt: messages without values of events', 'delivery: last_error reached; destination: last_error;
         queue_lane: denied; rule: suspended_for_plain; accepted_cause: cause; lapse: description detail remedy;
         rule_stat: last_error_plain; stream_stat: problem last_skip_plain problem_plain'),
     ('exempt: names of objects and roles', 'alarm: rule list; destination: name streams rules;

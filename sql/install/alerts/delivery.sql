@@ -11,7 +11,7 @@
 -- a row's number, because a failover can give the same number to another row.  The calls keep no state in the session,
 -- so they work through a transaction pooler, and they write nothing but a heartbeat while there is nothing to do.
 --
--- The database has neither addresses nor secrets, and the outbox has no values of customers: messages are built from
+-- The database has neither urls nor secrets, and the outbox has no values of customers: messages are built from
 -- the alert when they are sent.  So forget() need not know these tables.
 --
 -- In a cluster, each node has the outbox for its own alerts, and the sender finds them by delivery_nodes().
@@ -43,7 +43,8 @@ CREATE TABLE risk_alert.destination (
     last_success_at timestamptz,
     last_error      text,
     last_error_at   timestamptz,
-    created_at      timestamptz NOT NULL DEFAULT pg_catalog.now()
+    created_at      timestamptz NOT NULL DEFAULT pg_catalog.now(),
+    recipient_refused bool NOT NULL DEFAULT false
 );
 COMMENT ON TABLE risk_alert.destination IS 'destinations that senders have declared; see view stat_deliveries';
 COMMENT ON COLUMN risk_alert.destination.destination_id IS 'random, so that ids of messages differ between databases';
@@ -69,6 +70,8 @@ COMMENT ON COLUMN risk_alert.destination.last_success_at IS 'when a message last
 COMMENT ON COLUMN risk_alert.destination.last_error IS 'why a message last failed';
 COMMENT ON COLUMN risk_alert.destination.last_error_at IS 'when that was';
 COMMENT ON COLUMN risk_alert.destination.created_at IS 'when it was first declared';
+COMMENT ON COLUMN risk_alert.destination.recipient_refused IS
+    'whether the last e-mail that was delivered had a recipient whom the server refused for good';
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.destination', '');
 
 CREATE TABLE risk_alert.delivery (
@@ -91,13 +94,18 @@ CREATE TABLE risk_alert.delivery (
     first_failed_at timestamptz,
     finished_at     timestamptz,
     last_error      text,
-    compare_at      timestamptz
+    compare_at      timestamptz,
+    reached         text
 );
 CREATE INDEX delivery_due ON risk_alert.delivery (destination_id, urgent, next_attempt_at) WHERE status = 'pending';
 CREATE INDEX delivery_lease ON risk_alert.delivery (lease) WHERE lease IS NOT NULL;
 CREATE INDEX delivery_finished ON risk_alert.delivery (destination_id, status, finished_at) WHERE status <> 'pending';
 CREATE INDEX delivery_held ON risk_alert.delivery (destination_id, compare_at) WHERE compare_at IS NOT NULL;
 CREATE INDEX delivery_alert ON risk_alert.delivery (alert_id);
+CREATE INDEX delivery_retried ON risk_alert.delivery (destination_id, first_failed_at)
+    WHERE status = 'pending' AND first_failed_at IS NOT NULL;
+CREATE INDEX delivery_partial ON risk_alert.delivery (destination_id, next_attempt_at)
+    WHERE status = 'pending' AND reached IS NOT NULL;
 COMMENT ON TABLE risk_alert.delivery IS
     'the outbox: one row for each event of an alert and destination; see view deliveries';
 COMMENT ON COLUMN risk_alert.delivery.delivery_id IS 'number of the delivery';
@@ -120,6 +128,9 @@ COMMENT ON COLUMN risk_alert.delivery.first_failed_at IS 'when its first attempt
 COMMENT ON COLUMN risk_alert.delivery.finished_at IS 'when it was delivered or given up';
 COMMENT ON COLUMN risk_alert.delivery.last_error IS 'why its last attempt failed';
 COMMENT ON COLUMN risk_alert.delivery.compare_at IS 'when to compare it with other nodes; NULL: it can be sent';
+COMMENT ON COLUMN risk_alert.delivery.reached IS 'recipients who have the e-mail, while it is retried for others';
+COMMENT ON INDEX risk_alert.delivery_retried IS 'finds the delivery that has been failing longest';
+COMMENT ON INDEX risk_alert.delivery_partial IS 'finds e-mail that only some of its recipients have';
 COMMENT ON INDEX risk_alert.delivery_held IS 'finds the deliveries to compare with other nodes';
 COMMENT ON INDEX risk_alert.delivery_alert IS 'finds the deliveries of an item';
 COMMENT ON INDEX risk_alert.delivery_due IS 'finds what to send next';
@@ -131,7 +142,7 @@ SELECT pg_catalog.pg_extension_config_dump('risk_alert.delivery_delivery_id_seq'
 CREATE VIEW risk_alert.stat_deliveries AS
     SELECT d.name AS destination, d.kind,
            CASE WHEN d.disabled THEN 'disabled'
-                WHEN p.retried > 0 OR (d.failures > 0 AND f.failed > 0) THEN 'failing'
+                WHEN p.retried > 0 OR (d.failures > 0 AND f.failed > 0) OR d.recipient_refused THEN 'failing'
                 ELSE 'ok' END AS state,
            p.pending, d.delivered, f.failed, p.oldest_pending, d.last_success_at, d.last_error, d.last_error_at,
            d.sender_seen_at
@@ -147,7 +158,8 @@ COMMENT ON VIEW risk_alert.stat_deliveries IS 'state and backlog of each destina
 COMMENT ON COLUMN risk_alert.stat_deliveries.destination IS 'name of the destination';
 COMMENT ON COLUMN risk_alert.stat_deliveries.kind IS 'webhook, slack or email';
 COMMENT ON COLUMN risk_alert.stat_deliveries.state IS
-    'ok, failing (deliveries have failed and have not succeeded since) or disabled (the receiver answered 410 Gone)';
+    'ok, failing (deliveries have failed and have not succeeded since, or a recipient is refused) or disabled (the '
+    'receiver answered 410 Gone)';
 COMMENT ON COLUMN risk_alert.stat_deliveries.pending IS 'deliveries that wait in the outbox';
 COMMENT ON COLUMN risk_alert.stat_deliveries.delivered IS 'deliveries that have succeeded, in total';
 COMMENT ON COLUMN risk_alert.stat_deliveries.failed IS 'deliveries that were given up in the last 30 days';
@@ -161,7 +173,8 @@ CREATE VIEW risk_alert.deliveries AS
     SELECT o.delivery_id, d.name AS destination, o.alert_id, o.event, o.status, o.attempts, o.created_at,
            CASE WHEN o.status = 'pending' AND NOT d.disabled
                 THEN GREATEST(o.next_attempt_at, o.leased_until, o.compare_at, d.paused_until,
-                              CASE WHEN NOT o.urgent THEN d.last_message_at + d.group_interval END)
+                              CASE WHEN NOT o.urgent AND o.reached IS NULL
+                                   THEN d.last_message_at + d.group_interval END)
            END AS next_attempt_at,
            o.last_error
       FROM risk_alert.delivery o
@@ -446,7 +459,8 @@ REVOKE ALL ON FUNCTION risk_alert.queue_deliveries(text) FROM PUBLIC;
 
 -- Deliveries of deleted alerts are dropped here, since nothing is left to send.  Alerts are deleted in bulk, so when
 -- one such delivery is found, many are dropped at once.
-CREATE FUNCTION risk_alert_internal._lock_deliveries(wanted uuid, due_by timestamptz, max_rows int) RETURNS bigint[]
+CREATE FUNCTION risk_alert_internal._lock_deliveries(wanted uuid, due_by timestamptz, max_rows int, served text)
+    RETURNS bigint[]
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
@@ -461,7 +475,7 @@ BEGIN
           INTO locked, has_orphans
           FROM (SELECT t.delivery_id, t.alert_id, t.raised_at FROM risk_alert.delivery t
                  WHERE t.destination_id = wanted AND t.status = 'pending' AND t.urgent = is_urgent
-                   AND t.compare_at IS NULL
+                   AND t.compare_at IS NULL AND t.reached IS NOT DISTINCT FROM served
                    AND t.next_attempt_at <= due_by AND (t.leased_until IS NULL OR t.leased_until <= now())
                  ORDER BY t.next_attempt_at LIMIT max_rows - cardinality(locked) FOR UPDATE SKIP LOCKED) o
           LEFT JOIN LATERAL (SELECT t.alert_id FROM risk_alert.alert t
@@ -480,8 +494,33 @@ BEGIN
     RETURN locked;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._lock_deliveries(uuid, timestamptz, int) IS
-    'internal: locks pending deliveries of a destination that are not leased, urgent ones first';
+COMMENT ON FUNCTION risk_alert_internal._lock_deliveries(uuid, timestamptz, int, text) IS
+    'internal: locks pending deliveries that are not leased and have reached these recipients, urgent ones first';
+
+-- A database in WIN1252, for example, can hold bytes that are no character.  One of them in a result would fail the
+-- whole call, again and again.
+CREATE FUNCTION risk_alert_internal._convertible(content text) RETURNS text
+    LANGUAGE plpgsql STABLE STRICT PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    c text;
+BEGIN
+    IF getdatabaseencoding() IN ('UTF8', 'SQL_ASCII') THEN
+        RETURN content;
+    END IF;
+    FOR c IN SELECT DISTINCT t FROM string_to_table(content, NULL) t WHERE t COLLATE "C" > chr(127) LOOP
+        BEGIN
+            PERFORM convert_to(c, 'UTF8');
+        EXCEPTION WHEN untranslatable_character OR character_not_in_repertoire THEN
+            content := replace(content, c, '?');
+        END;
+    END LOOP;
+    RETURN content;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._convertible(text) IS
+    'internal: the text with a question mark for each character that Unicode lacks';
 
 -- The id is derived from the event and not drawn at random.  So it is the same if a failover loses the outbox's
 -- latest rows and they are queued again, and it differs if a lost alert's number is given to another alert.
@@ -583,7 +622,7 @@ BEGIN
          CROSS JOIN LATERAL (
                SELECT FROM risk_alert.delivery o
                 WHERE o.destination_id = d.destination_id AND o.status = 'pending' AND o.urgent = g.urgent
-                  AND o.compare_at IS NULL
+                  AND o.compare_at IS NULL AND o.reached IS NULL
                   AND o.next_attempt_at <= now() AND (o.leased_until IS NULL OR o.leased_until <= now())
                 LIMIT 1) due
          WHERE d.last_message_at IS NULL OR d.last_message_at + g.gap <= now());
@@ -592,7 +631,11 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._group_is_due(risk_alert.destination) IS
     'internal: whether it is time for a Slack message or an e-mail';
 
--- A webhook is one row, of part "payload".  A group is several consecutive rows with the same lease.
+-- A webhook is one row, of part "payload".  A group is several consecutive rows with the same lease.  Its id is
+-- derived from its events, so that mail programs recognize a repeated message.
+--
+-- Deliveries that some recipients already have form groups of their own, with a row of part "reached".  These neither
+-- wait for group_interval nor make other groups wait.
 CREATE FUNCTION risk_alert.lease_deliveries(destination text, max_messages int, lease_time interval,
                                             with_values bool DEFAULT false, console_url text DEFAULT NULL)
     RETURNS TABLE (lease uuid, message_id text, part text, alert_id bigint, heading text, content text)
@@ -607,6 +650,8 @@ DECLARE
     d risk_alert.destination := risk_alert_internal._find_destination(destination, lock_row => false);
     ids bigint[];
     group_lease uuid;
+    group_id uuid;
+    served text;
 BEGIN
     IF (max_messages BETWEEN 1 AND 1000 AND lease_time > interval '0') IS NOT TRUE THEN
         RAISE invalid_parameter_value USING
@@ -616,7 +661,7 @@ BEGIN
     END IF;
 
     IF d.kind = 'webhook' THEN
-        ids := risk_alert_internal._lock_deliveries(d.destination_id, now(), max_messages);
+        ids := risk_alert_internal._lock_deliveries(d.destination_id, now(), max_messages, NULL);
         RETURN QUERY
             WITH leased AS (
                 UPDATE risk_alert.delivery o
@@ -624,49 +669,73 @@ BEGIN
                        attempts = o.attempts + 1
                  WHERE o.delivery_id = ANY (ids)
              RETURNING o AS delivery)
-            SELECT (l.delivery).lease, m.message_id, 'payload', (l.delivery).alert_id, NULL::text, m.payload
+            SELECT (l.delivery).lease, m.message_id, 'payload', (l.delivery).alert_id, NULL::text,
+                   risk_alert_internal._convertible(m.payload)
               FROM leased l, risk_alert_internal._webhook_message(l.delivery, with_values, console_url) m;
         RETURN;
     END IF;
 
     -- Ask again under the lock, since another sender may just have sent the group.
-    IF NOT risk_alert_internal._group_is_due(d) THEN
-        RETURN;
-    END IF;
-    SELECT * INTO d FROM risk_alert.destination t WHERE t.destination_id = d.destination_id FOR UPDATE SKIP LOCKED;
-    IF NOT FOUND OR NOT risk_alert_internal._group_is_due(d) THEN
-        RETURN;
-    END IF;
+    FOR pass IN 1..2 LOOP
+        served := NULL;
+        IF NOT risk_alert_internal._group_is_due(d) THEN
+            SELECT o.reached INTO served FROM risk_alert.delivery o
+             WHERE o.destination_id = d.destination_id AND o.status = 'pending' AND o.reached IS NOT NULL
+               AND o.next_attempt_at <= now() AND (o.leased_until IS NULL OR o.leased_until <= now())
+             ORDER BY o.next_attempt_at LIMIT 1;
+            IF NOT FOUND THEN
+                RETURN;
+            END IF;
+        END IF;
+        EXIT WHEN pass = 2;
+        SELECT * INTO d FROM risk_alert.destination t WHERE t.destination_id = d.destination_id FOR UPDATE SKIP LOCKED;
+        IF NOT FOUND THEN
+            RETURN;
+        END IF;
+    END LOOP;
 
     -- The message takes along all that is pending, whether due or not.  If it is full, the next one follows at once.
-    ids := risk_alert_internal._lock_deliveries(d.destination_id, 'infinity', max_group);
+    ids := risk_alert_internal._lock_deliveries(d.destination_id, 'infinity', max_group, served);
     IF ids = '{}' THEN
         RETURN;
     END IF;
     group_lease := gen_random_uuid();
-    UPDATE risk_alert.delivery o
-       SET lease = group_lease, leased_until = clock_timestamp() + lease_time, attempts = o.attempts + 1
-     WHERE o.delivery_id = ANY (ids);
+    WITH leased AS (
+        UPDATE risk_alert.delivery o
+           SET lease = group_lease, leased_until = clock_timestamp() + lease_time, attempts = o.attempts + 1
+         WHERE o.delivery_id = ANY (ids)
+     RETURNING concat_ws(' ', o.alert_id, o.event, extract(epoch FROM o.happened_at)) COLLATE "C" AS event)
+    SELECT "left"(encode(sha256(convert_to(d.destination_id || string_agg(l.event, ',' ORDER BY l.event), 'UTF8')),
+                         'hex'), 32)::uuid
+      INTO group_id FROM leased l;
     UPDATE risk_alert.destination t
        SET last_message_at = CASE WHEN cardinality(ids) < max_group THEN clock_timestamp() END
-     WHERE t.destination_id = d.destination_id;
+     WHERE t.destination_id = d.destination_id AND served IS NULL;
     RETURN QUERY
-        SELECT group_lease, group_lease::text, m.* FROM risk_alert_internal._group_message(group_lease, with_values) m;
+        SELECT group_lease, group_id::text, m.part, m.alert_id, m.heading, risk_alert_internal._convertible(m.content)
+          FROM risk_alert_internal._group_message(group_lease, with_values) m;
+    IF FOUND AND served IS NOT NULL THEN
+        RETURN QUERY SELECT group_lease, group_id::text, 'reached', NULL::bigint, NULL::text, served;
+    END IF;
 END
 $$;
 COMMENT ON FUNCTION risk_alert.lease_deliveries(text, int, interval, bool, text) IS
     'for `risk-alert-console deliver`: reserves deliveries that are due, and returns their messages';
 REVOKE ALL ON FUNCTION risk_alert.lease_deliveries(text, int, interval, bool, text) FROM PUBLIC;
 
--- results is an array of {lease, outcome, error, retry_after}.  The outcomes:
+-- results is an array of {lease, outcome, error, retry_after, reached}.  The outcomes:
 --
---   delivered     the receiver has accepted the message
+--   delivered     the receiver has accepted the message; an error names the recipients that it has refused for good
 --   refused       it has not accepted this message; others may succeed
 --   unavailable   it cannot be reached or is overloaded; after eight failures in a row the whole destination pauses,
 --                 so that a large backlog is not tried row by row.  Slack and e-mail also pause after refusals,
 --                 since each of their messages carries the whole backlog
 --   gone          it has answered 410; the destination is disabled and keeps its backlog
 --   interrupted   the sender is stopping; the deliveries are due again at once
+--   sending       it still waits for the answer; the lease lasts for retry_after more seconds
+--
+-- With a failure, "reached" names the recipients who have the e-mail all the same.  Such a failure delays no other
+-- message.
 --
 -- A result is ignored if its deliveries have been leased again.
 CREATE FUNCTION risk_alert.finish_deliveries(destination text, results jsonb) RETURNS void
@@ -682,21 +751,31 @@ DECLARE
     r record;
     finished bigint;
     most_attempts int;
+    is_partial bool;
 BEGIN
     FOR r IN
-        SELECT j.lease, j.outcome, "left"(j.error, 200) AS error, 0.5 + random() / 2 AS jitter,
+        SELECT j.lease, j.outcome, NULLIF("left"(j.error, 1000), '') AS error, j.reached,
+               0.5 + random() / 2 AS jitter,
                CASE WHEN j.retry_after > 0
                     THEN moment + make_interval(secs => LEAST(j.retry_after, 86400)) END AS not_before
-          FROM jsonb_to_recordset(results) j (lease uuid, outcome text, error text, retry_after bigint)
+          FROM jsonb_to_recordset(results) j (lease uuid, outcome text, error text, retry_after bigint, reached text)
     LOOP
         IF r.outcome = 'delivered' THEN
             UPDATE risk_alert.delivery o
-               SET status = 'delivered', finished_at = moment, lease = NULL, leased_until = NULL, last_error = NULL
+               SET status = 'delivered', finished_at = moment, lease = NULL, leased_until = NULL, reached = NULL,
+                   last_error = CASE d.kind WHEN 'email' THEN r.error END
              WHERE o.lease = r.lease;
             GET DIAGNOSTICS finished = ROW_COUNT;
             d.delivered := d.delivered + finished;
             d.failures := 0;
             d.last_success_at := moment;
+            d.recipient_refused := d.kind = 'email' AND r.error IS NOT NULL;
+            IF d.recipient_refused THEN
+                d.last_error := r.error;
+                d.last_error_at := moment;
+            END IF;
+        ELSIF r.outcome = 'sending' THEN
+            UPDATE risk_alert.delivery o SET leased_until = r.not_before WHERE o.lease = r.lease;
         ELSIF r.outcome = 'interrupted' THEN
             UPDATE risk_alert.delivery o SET lease = NULL, leased_until = NULL WHERE o.lease = r.lease;
             CONTINUE WHEN NOT FOUND;
@@ -704,9 +783,10 @@ BEGIN
         ELSIF r.outcome IN ('refused', 'unavailable', 'gone') THEN
             -- The wait doubles with each attempt, up to an hour.  A group waits as long as its most often tried
             -- delivery, or else a steady flow of new alerts would keep the wait short.  Urgent ones count their own.
-            SELECT max(o.attempts) INTO most_attempts FROM risk_alert.delivery o WHERE o.lease = r.lease;
+            SELECT max(o.attempts), COALESCE(r.reached, max(o.reached)) IS NOT NULL INTO most_attempts, is_partial
+              FROM risk_alert.delivery o WHERE o.lease = r.lease;
             UPDATE risk_alert.delivery o
-               SET lease = NULL, leased_until = NULL, last_error = r.error,
+               SET lease = NULL, leased_until = NULL, last_error = r.error, reached = COALESCE(r.reached, o.reached),
                    first_failed_at = COALESCE(o.first_failed_at, moment),
                    next_attempt_at = moment + r.jitter * LEAST(
                        d.retry_wait * 2 ^ LEAST(CASE WHEN o.urgent THEN o.attempts ELSE most_attempts END - 1, 20),
@@ -715,9 +795,10 @@ BEGIN
                    finished_at = CASE WHEN o.first_failed_at + d.retry_for <= moment THEN moment END
              WHERE o.lease = r.lease;
             CONTINUE WHEN NOT FOUND;
-            d.failures := d.failures + 1;
             d.last_error := r.error;
             d.last_error_at := moment;
+            CONTINUE WHEN is_partial;
+            d.failures := d.failures + 1;
             d.last_message_at := NULL;
             d.disabled := d.disabled OR r.outcome = 'gone';
             d.paused_until := GREATEST(d.paused_until, r.not_before,
@@ -726,14 +807,15 @@ BEGIN
         ELSE
             RAISE invalid_parameter_value USING
                 MESSAGE = format('unknown outcome "%s"', r.outcome),
-                HINT = 'Use delivered, refused, unavailable, gone or interrupted.';
+                HINT = 'Use delivered, refused, unavailable, gone, interrupted or sending.';
         END IF;
     END LOOP;
 
     UPDATE risk_alert.destination t
        SET delivered = d.delivered, failures = d.failures, last_success_at = d.last_success_at,
            last_error = d.last_error, last_error_at = d.last_error_at, last_message_at = d.last_message_at,
-           disabled = d.disabled, paused_until = d.paused_until, sender_seen_at = moment
+           disabled = d.disabled, paused_until = d.paused_until, sender_seen_at = moment,
+           recipient_refused = d.recipient_refused
      WHERE t.destination_id = d.destination_id;
 END
 $$;
@@ -750,7 +832,7 @@ DECLARE
     retried bigint;
 BEGIN
     UPDATE risk_alert.destination t
-       SET disabled = false, paused_until = NULL, last_message_at = NULL, failures = 0
+       SET disabled = false, paused_until = NULL, last_message_at = NULL, failures = 0, recipient_refused = false
      WHERE t.destination_id = d.destination_id;
     UPDATE risk_alert.delivery o
        SET status = 'pending', next_attempt_at = LEAST(o.next_attempt_at, now()), first_failed_at = NULL,

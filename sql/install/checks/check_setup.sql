@@ -116,7 +116,7 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_deliveries() IS 'internal: see check_setup()';
 
--- The problems of view protection as findings
+-- The problems of view protection as findings.  _check_deliveries() reports a destination once, not for each stream.
 CREATE FUNCTION risk_alert_internal._check_protection(reader name) RETURNS SETOF risk_alert_internal._finding
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -125,6 +125,7 @@ AS $$
            p.description, concat_ws(' ', p.detail, 'Accepted by ' || p.accepted_by || '.'),
            CASE WHEN p.accepted_by IS NULL THEN p.remedy END
       FROM risk_alert_internal._problems(reader) WITH ORDINALITY p JOIN risk_alert.stream s USING (stream_id)
+     WHERE p.name <> 'delivery'
      ORDER BY s.name, p.ordinality
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_protection(name) IS 'internal: see check_setup()';

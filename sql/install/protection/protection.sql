@@ -43,6 +43,7 @@ BEGIN
     RETURN QUERY SELECT * FROM risk_alert_internal._challenge_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._local_time_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._wait_problems(reader);
+    RETURN QUERY SELECT * FROM risk_alert_internal._delivery_problems();
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._checks(name) IS 'internal: runs all checks of view protection';

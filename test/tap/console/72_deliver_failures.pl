@@ -54,13 +54,13 @@ my $sender = Sender->start(database_section($node)
 	  . "[webhook dead]\nurl = http://127.0.0.1:$port/t0ken\nsecret = $Receiver::secrets[0]\nretry_wait = 1 h\n");
 sql(q{INSERT INTO payments (kind) SELECT CASE n WHEN 1 THEN 'critical' ELSE 'low' END FROM generate_series(1, 20) n});
 
-wait_for_stat('broken', 'state, pending, last_error', 'failing|20|HTTP 500');
-wait_for_stat('moved', 'state, last_error', 'failing|HTTP 307 (redirects are not followed)');
+wait_for_stat('broken', 'state, pending, last_error', 'failing|20|HTTP 500 (temporary)');
+wait_for_stat('moved', 'state, last_error', 'failing|HTTP 307 (permanent); redirects are not followed');
 wait_for_stat('slow', 'state, last_error', 'failing|no answer within the timeout');
 wait_for_stat('dead', 'state, last_error', 'failing|connection refused');
-wait_for_stat('full', 'state, last_error', 'failing|SMTP 452');
-wait_for_stat('busy', 'state, last_error', 'failing|HTTP 429');
-wait_for_stat('gone', 'state, pending, last_error', 'disabled|20|HTTP 410');
+wait_for_stat('full', 'state, last_error', 'failing|message: SMTP 452 (temporary)');
+wait_for_stat('busy', 'state, last_error', 'failing|HTTP 429 (temporary)');
+wait_for_stat('gone', 'state, pending, last_error', 'disabled|20|HTTP 410 (permanent)');
 wait_for_stat('hopeless', 'state, pending, failed', 'failing|0|20');
 
 # By now the retries of "hopeless" have taken longer than those of "busy" and "gone" would.
@@ -81,7 +81,8 @@ is(sql(q{SELECT sum(attempts) < 20 FROM risk_alert.deliveries WHERE destination 
 unlike($sender->output
 	  . sql('TABLE risk_alert.stat_deliveries; TABLE risk_alert.deliveries; TABLE risk_alert.destination'),
 	qr/127\.0|t0ken|whsec|example\.com/, 'neither the log nor an error has an address or a secret');
-like($sender->output, qr/^webhook broken, database postgres: could not deliver: HTTP 500$/m, 'the log has the failure');
+like($sender->output, qr/^webhook broken, database postgres: could not deliver: HTTP 500 \(temporary\)$/m,
+	'the log has the failure');
 
 $receiver->behave('chat', [200]);
 wait_until_delivered($node, 'chat', 20);
@@ -89,6 +90,8 @@ is(finding('chat', 'level'), '', 'a group is retried by itself, without waiting 
 
 is(finding('broken', 'level, description'), 'warning|deliveries to a destination fail', 'check_setup() finds failures');
 is(finding('gone', 'level, description'), 'error|a destination is disabled', 'and a disabled destination');
+is(sql(q{SELECT name, state FROM risk_alert.protection_causes WHERE object = 'hopeless'}), 'delivery|degraded',
+	'view protection shows a destination whose deliveries were given up');
 sql('DELETE FROM risk_alert.alert WHERE alert_id BETWEEN 2 AND 11');
 foreach my $name (qw(broken hopeless busy gone full))
 {

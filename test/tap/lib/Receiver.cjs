@@ -5,6 +5,9 @@
 // It reads DIRECTORY/options and writes its ports to DIRECTORY/ports.  A receiver's name is the path of a request, or
 // the local part of an e-mail's first recipient.  DIRECTORY/NAME.behavior says how to answer, and each message is
 // appended to DIRECTORY/NAME.log as a line of JSON before it is answered.  It ends when its standard input is closed.
+//
+// Some names stand for other answers: to-NAME for that to RCPT TO, "login" for that to AUTH, "methods" for the methods
+// that AUTH offers, and "proxy" for the answer to CONNECT.
 
 'use strict';
 
@@ -21,7 +24,7 @@ const identity = options.pem && { key: fs.readFileSync(options.pem), cert: fs.re
 const verifiers = options.secrets.map((secret) => new Webhook(secret));
 const counts = new Map();
 
-// "answers" is a list to go through in turn; an answer is a status, "hang" or "drop".
+// "answers" is a list to go through in turn; an answer is a status, perhaps with a text, "hang" or "drop".
 function nextAnswer(name, usual) {
   const path = `${directory}/${name}.behavior`;
   const behavior = fs.existsSync(path) ? JSON.parse(fs.readFileSync(path, 'utf8')) : {};
@@ -61,11 +64,14 @@ function serveHttp(request, response) {
       verified: verifiers.map((verifier) => verifies(verifier, body, request.headers)).join(''),
     });
     if (answer === 'drop') request.socket.destroy();
-    else if (answer !== 'hang') response.writeHead(answer, headers).end(`you have asked for ${request.url}`);
+    else if (answer !== 'hang') {
+      response.writeHead(parseInt(answer), headers).end(`${answer}`.slice(4) || `you have asked for ${request.url}`);
+    }
   });
 }
 
 // One SMTP session, or its rest after STARTTLS.  The answer comes after the message's last line.
+// One that hangs is given as soon as the behavior changes.
 function serveSmtp(socket, offerTls) {
   const mail = { to: [], encrypted: socket.encrypted ? 1 : 0 };
   let input = '';
@@ -80,8 +86,14 @@ function serveSmtp(socket, offerTls) {
     const name = mail.to[0].split('@')[0];
     const { answer } = nextAnswer(name, 250);
     record(name, { ...mail, answer });
+    confirm(name, answer);
+  }
+
+  function confirm(name, answer) {
     state = answer === 'hang' ? 'hang' : 'command';
-    if (answer !== 'hang') reply(`${answer} for ${mail.to[0]}`);
+    if (answer === 'drop' || socket.destroyed) socket.destroy();
+    else if (answer === 'hang') setTimeout(() => confirm(name, nextAnswer(name, 250).answer), 100);
+    else reply(`${answer} for ${mail.to[0]}`);
   }
 
   function readCommand(line) {
@@ -89,7 +101,9 @@ function serveSmtp(socket, offerTls) {
 
     switch (line.split(' ')[0]) {
       case 'EHLO':
-        return reply(`250-test\r\n${offerTls ? '250-STARTTLS\r\n' : ''}250 AUTH PLAIN`);
+        mail.greeting = line.slice(5);
+        reply(`250-test${offerTls ? '\r\n250-STARTTLS' : ''}`);
+        return reply(`250 AUTH ${nextAnswer('methods', 'GSSAPI PLAIN').answer}`);
       case 'STARTTLS':
         reply('220 go on');
         socket.removeAllListeners('data');
@@ -100,9 +114,11 @@ function serveSmtp(socket, offerTls) {
       case 'MAIL':
         mail.from = address;
         return reply('250 ok');
-      case 'RCPT':
-        mail.to.push(address);
-        return reply('250 ok');
+      case 'RCPT': {
+        const { answer } = nextAnswer(`to-${address.split('@')[0]}`, 250);
+        if (answer === 250) mail.to.push(address);
+        return reply(`${answer} for ${address}`);
+      }
       case 'DATA':
         mail.data = '';
         state = 'data';
@@ -125,7 +141,7 @@ function serveSmtp(socket, offerTls) {
       else if (state === 'login') {
         mail.login = Buffer.from(line, 'base64').toString().split('\0').slice(1).join(':');
         state = 'command';
-        reply('235 ok');
+        reply(`${nextAnswer('login', 235).answer} for the login`);
       }
     }
   });
@@ -142,6 +158,10 @@ async function main() {
   const servers = { http: http.createServer(serveHttp), smtp: smtpServer(false) };
   const ports = {};
 
+  servers.http.on('connect', (request, socket) => {
+    socket.on('error', () => socket.destroy());
+    socket.end(`HTTP/1.1 ${nextAnswer('proxy', 403).answer} No\r\nContent-Length: 0\r\n\r\n`);
+  });
   if (identity) Object.assign(servers, { https: https.createServer(identity, serveHttp), starttls: smtpServer(true) });
   for (const [protocol, server] of Object.entries(servers)) {
     await new Promise((resolve) => server.listen(0, '127.0.0.1', resolve));

@@ -89,7 +89,7 @@ sub count
 }
 
 # All that the receiver has got, accepted or not.  A request has answer, headers, verified, body and json.  An e-mail
-# has answer, from, to, login, encrypted, data, and decoded from that: headers and text.
+# has answer, greeting, from, to, login, encrypted, data, and decoded from that: headers and text.
 sub messages
 {
 	my ($self, $name) = @_;

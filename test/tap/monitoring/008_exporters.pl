@@ -146,6 +146,15 @@ INSERT INTO payments VALUES (9, 9, 1, NULL);
 SELECT risk_alert.drop_screen('payments')});
 drain($node);
 
+# A destination that has had three deliveries, and refuses the fourth
+$node->safe_psql('postgres', q{
+SELECT risk_alert.declare_destinations(
+           '[{"name": "hook", "kind": "webhook", "events": ["raised"], "since": "2000-01-01"}]');
+SELECT risk_alert.queue_deliveries('hook');
+SELECT risk_alert.finish_deliveries('hook', jsonb_agg(jsonb_build_object(
+           'lease', lease, 'outcome', CASE alert_id WHEN 4 THEN 'refused' ELSE 'delivered' END)))
+  FROM risk_alert.lease_deliveries('hook', 10, '1 hour')});
+
 my $holder = $node->background_psql('postgres');
 $holder->query_safe(q{SELECT risk_alert.advisory_lock('a'), risk_alert.advisory_lock('b')});
 my $database = $node->safe_psql('postgres',
@@ -209,11 +218,16 @@ sub served
 
 my $in_bank = 'datname="postgres"';
 my $payments = "$in_bank,stream=\"payments\"";
+my $hook = "$in_bank,destination=\"hook\"";
 my %expected = (
 	"risk_alert_worker_up{$in_bank}" => 1,
 	"risk_alert_stream_up{$payments}" => 1,
 	"risk_alert_protection_degraded{$payments}" => 1,
 	"risk_alert_protection_off{$payments}" => 0,
+	"risk_alert_delivery_failing{$hook}" => 1,
+	"risk_alert_delivery_pending{$hook}" => 1,
+	"risk_alert_delivery_failed{$hook}" => 0,
+	"risk_alert_delivery_delivered_total{$hook}" => 3,
 	"risk_alert_stream_waiting_events{$payments}" => 2,
 	"risk_alert_stream_events_total{$payments}" => 6,
 	"risk_alert_stream_alerts_total{$payments}" => 4,
@@ -250,6 +264,7 @@ SELECT sum(pg_total_relation_size(format('risk_alert.queue_%s', n))) FROM genera
 # Those that depend on the time, or on the machine, and the bounds of their values
 my %between = (
 	"risk_alert_stream_lag_seconds{$payments}" => [ 0.001, 300 ],
+	"risk_alert_delivery_oldest_seconds{$hook}" => [ 0.001, 300 ],
 	"risk_alert_worker_batches_total{$in_bank}" => [ 1, 6 ],
 	"risk_alert_screen_seconds_total{$payments}" => [ 1e-6, 300 ],
 	"risk_alert_rule_seconds_total{$in_bank,rule=\"large\",stream=\"payments\"}" => [ 1e-9, 1 ],
@@ -291,7 +306,7 @@ is(names(keys %expected, keys %between), $names, 'each metric was looked at');
 my ($metrics) = slurp_file('doc/exact/servers.md') =~ /^### Metrics\n(.*?)^#/ms;
 is(names($metrics =~ /^\| `(risk_alert_\w+)` \|/mg), $names, '  and is documented');
 my %labels = map { $_ => 1 } map { /(\w+)="/g } keys %{ $served{postgres} };
-is(join(' ', sort keys %labels), 'datname level node rule severity state stream',
+is(join(' ', sort keys %labels), 'datname destination level node rule severity state stream',
 	'no label has values of a table');
 
 my $text = $http->get("http://127.0.0.1:$port{postgres}/metrics")->{content};
