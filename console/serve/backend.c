@@ -5,6 +5,7 @@
  * The connection parameters are fixed at start-up.  A login adds only a role's name and password, which
  * libpq gets as separate values, so that they cannot redirect the connection.
  */
+#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -14,6 +15,9 @@
 
 /* More than libpq has keywords */
 #define MAX_PARAMETERS 128
+
+/* How long backend_is_reachable() repeats its answer */
+#define PING_MS 1000
 
 /* Parameters for libpq; both arrays end with NULL */
 typedef struct Parameters
@@ -56,7 +60,7 @@ backend_configure(void)
 						   "no database is given");
 
 	/* On the Unix socket, libpq's own default, servers usually ask people for no password */
-	if (!serve_options.api && get_parameter("hostaddr", "PGHOSTADDR") == NULL)
+	if (!serve_options.api && serve_options.user_header == NULL && get_parameter("hostaddr", "PGHOSTADDR") == NULL)
 		set_default("host", "PGHOST", "localhost");
 	if (names_remote_host(get_parameter("host", "PGHOST")) ||
 		names_remote_host(get_parameter("hostaddr", "PGHOSTADDR")))
@@ -71,11 +75,33 @@ backend_configure(void)
 	set_parameter(&configured, "client_encoding", "UTF8");
 }
 
-/* The console has no account, so this is all that it can check before somebody logs in */
+/*
+ * Does the server accept connections?  The console has no account, so this is all that it can check before
+ * somebody logs in.  Anybody may ask, so one thread pings at a time, and its answer is kept for a moment.
+ */
+bool
+backend_is_reachable(void)
+{
+	static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+	static int64_t valid_until;
+	static bool reachable;
+	bool		answer;
+
+	pthread_mutex_lock(&lock);
+	if (serve_now_ms() >= valid_until)
+	{
+		reachable = PQpingParams(configured.keywords, configured.values, 0) == PQPING_OK;
+		valid_until = serve_now_ms() + PING_MS;
+	}
+	answer = reachable;
+	pthread_mutex_unlock(&lock);
+	return answer;
+}
+
 void
 backend_warn_if_unreachable(void)
 {
-	if (PQpingParams(configured.keywords, configured.values, 0) == PQPING_OK)
+	if (backend_is_reachable())
 		return;
 	log_line("warning: the database server does not accept connections, so nobody can log in yet");
 	log_line("hint: Check that it runs, and the host and port in --database.");

@@ -10,6 +10,7 @@
 #include "serve/request.h"
 
 extern void backend_configure(void);
+extern bool backend_is_reachable(void);
 extern void backend_warn_if_unreachable(void);
 extern PGconn *backend_connect(const Credentials *credentials);
 

@@ -18,6 +18,13 @@
 /* A client's connection is closed after this many idle seconds */
 #define CONNECTION_TIMEOUT 60
 
+/*
+ * Memory for each connection.  Browsers send all cookies of the domain, and a proxy adds tokens and groups.
+ * libmicrohttpd keeps the cookies twice, so the console's share is safe for headers of 64 kB.
+ */
+#define CONSOLE_MEMORY (256 << 10)
+#define API_MEMORY (32 << 10)
+
 #define TLS_PRIORITIES "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2"
 
 static Text tls_cert;
@@ -72,6 +79,7 @@ daemon_start(const DaemonSetup *setup)
 		{MHD_OPTION_CONNECTION_LIMIT, setup->max_connections, NULL},
 		{MHD_OPTION_PER_IP_CONNECTION_LIMIT, one_address ? 0 : setup->max_connections / 2, NULL},
 		{MHD_OPTION_CONNECTION_TIMEOUT, CONNECTION_TIMEOUT, NULL},
+		{MHD_OPTION_CONNECTION_MEMORY_LIMIT, serve_options.api ? API_MEMORY : CONSOLE_MEMORY, NULL},
 		{tls ? MHD_OPTION_HTTPS_MEM_CERT : MHD_OPTION_END, 0, tls_cert.data},
 		{MHD_OPTION_HTTPS_MEM_KEY, 0, tls_key.data},
 		{MHD_OPTION_HTTPS_PRIORITIES, 0, TLS_PRIORITIES},

@@ -5,7 +5,7 @@
  * Each connection has its own thread, which may block.  A request goes through three phases:
  *
  * 1. When its headers have arrived, admit_request() applies all access checks: Host, endpoint, method,
- *    Origin, content type, session and CSRF token.
+ *    Origin, content type, the proxy of single sign-on, session and CSRF token.
  * 2. Its body is collected, up to the endpoint's limit.  The body of a refused request is discarded; if the
  *    connection were closed instead, the browser would not see the reason.
  * 3. The endpoint answers, and the reply is sent with the security headers.
@@ -16,13 +16,16 @@
 #include <string.h>
 #include <strings.h>
 
+#include "serve/backend.h"
 #include "serve/call.h"
 #include "serve/http.h"
 #include "serve/login.h"
 #include "serve/pages.h"
+#include "serve/proxy.h"
 #include "serve/stream.h"
 
 #define API "/api/"
+#define HEALTH "/healthz"
 
 #define MAX_SMALL_BODY 8192
 #define MAX_ROUTE_BODY (8 << 20)
@@ -48,6 +51,8 @@ struct Request
 	const char *path;
 	const Endpoint *endpoint;
 	const Route *route;
+	Credentials signed_on;		/* the user whom the trusted proxy names, or "" */
+	char		cookie[SERVE_TOKEN_SIZE];	/* the value of the console's cookie, or "" */
 	Session    *session;		/* a reference, or NULL */
 	bool		active;			/* whether that reference counts as activity */
 	size_t		received;		/* bytes of the body, also discarded ones */
@@ -57,10 +62,13 @@ struct Request
 };
 
 static const Refusal *admit_request(Request *request, const char *method);
+static const Refusal *admit_signed_on(Request *request);
+static enum MHD_Result note_cookie(void *argument, enum MHD_ValueKind kind, const char *name, const char *value);
 static const Endpoint *find_endpoint(Request *request);
 static bool is_own_host(const char *host);
 static bool is_own_origin(const char *origin, const char *host);
 static void receive_body(Request *request, const char *data, size_t size);
+static void answer_health(Request *request);
 static void answer_page(Request *request);
 static void answer_route(Request *request);
 static void answer_login(Request *request);
@@ -72,10 +80,10 @@ static void set_cookie(Reply *reply, const char *value);
 static enum MHD_Result send_reply(Request *request);
 static void add_headers(struct MHD_Response *response, const Reply *reply);
 static const char *get_header(const Request *request, const char *name);
-static Session *find_session(const Request *request, bool active);
 static int	get_socket(const Request *request);
 static void get_client_address(const Request *request, char *address, size_t size);
 
+static const Endpoint health_endpoint = {NULL, "GET", false, false, 0, answer_health};
 static const Endpoint page_endpoint = {NULL, "GET", false, false, 0, answer_page};
 static const Endpoint route_endpoint = {NULL, "POST", true, true, MAX_ROUTE_BODY, answer_route};
 static const Endpoint named_endpoints[] = {
@@ -103,6 +111,8 @@ static const Refusal malformed_login = {400, "22023", "invalid role name or pass
 	"A login is a JSON object with a \"user\" of up to 63 bytes and a \"password\" of up to 1024 bytes."};
 static const Refusal too_many_streams = {429, "53400", "your session has too many open pages", NULL,
 	"Close some of the console's tabs."};
+static const Refusal no_database = {503, "08001", "the database server does not accept connections", NULL,
+	"Check that it runs, and the host and port in --database."};
 
 static char cookie_name[64];
 
@@ -173,28 +183,38 @@ admit_request(Request *request, const char *method)
 	const char *origin = get_header(request, "Origin");
 	const char *background = get_header(request, "X-Background");
 	bool		is_post = strcmp(method, "POST") == 0;
+	const Refusal *refusal;
 	Session    *session;
 	bool		has_token;
 
-	if (!is_own_host(host))
-		return &wrong_host;
+	/* A load balancer asks for the health check by IP address */
 	request->endpoint = find_endpoint(request);
+	if (request->endpoint != &health_endpoint && !is_own_host(host))
+		return &wrong_host;
 	if (request->endpoint == NULL)
 		return &no_endpoint;
 	if (strcmp(method, request->endpoint->method) != 0 &&
-		!(request->endpoint == &page_endpoint && strcmp(method, "HEAD") == 0))
+		!((request->endpoint == &page_endpoint || request->endpoint == &health_endpoint) &&
+		  strcmp(method, "HEAD") == 0))
 		return &wrong_method;
+	if (request->endpoint == &health_endpoint)
+		return NULL;
 
 	/* Browsers send Origin with each POST, and with each GET whose answer another site could read */
 	if (origin != NULL ? !is_own_origin(origin, host) : is_post)
 		return &foreign_origin;
 	if (is_post && !request_is_json(get_header(request, "Content-Type")))
 		return &not_json;
-	if (!request->endpoint->needs_session)
+	if (request->endpoint == &page_endpoint)
 		return NULL;
 
+	MHD_get_connection_values(request->connection, MHD_HEADER_KIND, note_cookie, request);
+	refusal = serve_options.user_header != NULL ? admit_signed_on(request) : NULL;
+	if (refusal != NULL || !request->endpoint->needs_session)
+		return refusal;
+
 	/* Only a request that passes all checks counts as activity */
-	session = find_session(request, false);
+	session = session_find(request->cookie, false);
 	if (session == NULL)
 		return &reply_session_ended;
 	has_token = serve_token_equals(session->csrf, get_header(request, "X-CSRF-Token"));
@@ -203,8 +223,40 @@ admit_request(Request *request, const char *method)
 		return &wrong_token;
 
 	request->active = request->endpoint->is_activity && (background == NULL || strcmp(background, "1") != 0);
-	request->session = find_session(request, request->active);
+	request->session = session_find(request->cookie, request->active);
 	return request->session != NULL ? NULL : &reply_session_ended;
+}
+
+/* Ask the proxy who the user is, and end the cookie's session if it is somebody else's */
+static const Refusal *
+admit_signed_on(Request *request)
+{
+	const Refusal *refusal = proxy_identify(request->connection, &request->signed_on);
+	Session    *session;
+
+	/* The proxy can name a user who is refused */
+	if (request->signed_on.user[0] == '\0')
+		return refusal;
+	session = session_find(request->cookie, false);
+	if (session != NULL)
+	{
+		if (strcmp(session->user, request->signed_on.user) != 0)
+			session_end(session, "the proxy names another user");
+		session_release(session, false);
+	}
+	return refusal;
+}
+
+/* Look for the console's cookie in each Cookie header: a proxy that speaks HTTP/2 may pass on several */
+static enum MHD_Result
+note_cookie(void *argument, enum MHD_ValueKind kind, const char *name, const char *value)
+{
+	Request    *request = argument;
+
+	if (strcasecmp(name, "Cookie") == 0 && value != NULL &&
+		request_find_cookie(value, cookie_name, request->cookie, sizeof(request->cookie)))
+		return MHD_NO;
+	return MHD_YES;
 }
 
 static const Endpoint *
@@ -212,6 +264,8 @@ find_endpoint(Request *request)
 {
 	const char *name;
 
+	if (strcmp(request->path, HEALTH) == 0)
+		return &health_endpoint;
 	if (strncmp(request->path, API, strlen(API)) != 0)
 		return &page_endpoint;
 	name = request->path + strlen(API);
@@ -270,6 +324,19 @@ receive_body(Request *request, const char *data, size_t size)
 	}
 }
 
+/* Anybody may ask, so the answer names nothing */
+static void
+answer_health(Request *request)
+{
+	if (!backend_is_reachable())
+	{
+		reply_refusal(&request->reply, &no_database);
+		return;
+	}
+	request->reply.status = 200;
+	text_append(&request->reply.body, "{\"status\": \"ok\"}");
+}
+
 static void
 answer_page(Request *request)
 {
@@ -291,7 +358,10 @@ answer_login(Request *request)
 	Session    *former;
 
 	get_client_address(request, address, sizeof(address));
-	if (request->body.length > 0 && request_parse_credentials(request->body.data, request->body.length, &credentials))
+	if (serve_options.user_header != NULL)
+		request->session = login_sign_on(&request->signed_on, address, &request->reply);
+	else if (request->body.length > 0 &&
+			 request_parse_credentials(request->body.data, request->body.length, &credentials))
 		request->session = login_attempt(&credentials, address, &request->reply);
 	else
 		reply_refusal(&request->reply, &malformed_login);
@@ -301,7 +371,7 @@ answer_login(Request *request)
 	request->active = true;
 
 	/* End the browser's former session: once its cookie is replaced, nobody could log it out */
-	former = find_session(request, false);
+	former = session_find(request->cookie, false);
 	if (former != NULL)
 	{
 		session_end(former, "its browser has logged in again");
@@ -406,6 +476,8 @@ add_headers(struct MHD_Response *response, const Reply *reply)
 	MHD_add_response_header(response, "Cross-Origin-Resource-Policy", "same-origin");
 	if (serve_options.url.host[0] != '\0' && !request_host_is_loopback(serve_options.url.host))
 		MHD_add_response_header(response, "Strict-Transport-Security", "max-age=31536000");
+	if (serve_options.user_header != NULL)
+		MHD_add_response_header(response, "X-Sign-On", "proxy");
 	if (reply->immutable)
 		MHD_add_response_header(response, "Vary", "Accept-Encoding");
 	if (reply->gzip)
@@ -423,13 +495,6 @@ static const char *
 get_header(const Request *request, const char *name)
 {
 	return MHD_lookup_connection_value(request->connection, MHD_HEADER_KIND, name);
-}
-
-/* A reference to the session of the request's cookie, or NULL */
-static Session *
-find_session(const Request *request, bool active)
-{
-	return session_find(MHD_lookup_connection_value(request->connection, MHD_COOKIE_KIND, cookie_name), active);
 }
 
 static int

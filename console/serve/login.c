@@ -8,6 +8,10 @@
  * Each connection that the server refuses, or accepts without a password, counts as a wrong guess.  libpq
  * may connect twice, with TLS and without, and reports only whether the second attempt used the password.
  * The first may have tried it.
+ *
+ * With single sign-on there is no password.  The console still connects as the user's role, and PostgreSQL
+ * authenticates the console instead, by "peer" or "cert" with a map that lists the roles.  So session_user is the
+ * person, as approval needs it, and there is no login of the console to which a statement could return.
  */
 #include <stdatomic.h>
 #include <stdio.h>
@@ -19,6 +23,9 @@
 
 /* A login in progress takes connection slots of the server, even with a wrong password */
 #define MAX_CONCURRENT_LOGINS 10
+
+#define SIGN_ON_HINT \
+	"Ask an administrator to create your role, and to admit the console as that role in pg_hba.conf and pg_ident.conf."
 
 typedef struct Attempt
 {
@@ -61,6 +68,7 @@ enum
 
 static atomic_int concurrent_logins;
 
+static Session *run_attempt(Attempt *attempt);
 static Session *open_session(Attempt *attempt);
 static PGconn *open_connection(Attempt *attempt, int timeout);
 static void refuse_failed_connection(Attempt *attempt, PGconn *conn);
@@ -73,7 +81,7 @@ Session *
 login_attempt(const Credentials *credentials, const char *address, Reply *reply)
 {
 	Attempt		attempt = {credentials, address, reply, false};
-	Session    *session = NULL;
+	Session    *session;
 
 	/* For an empty value, libpq would use the account and the password file of the console's own user */
 	if (credentials->user[0] == '\0' || credentials->password[0] == '\0')
@@ -93,16 +101,33 @@ login_attempt(const Credentials *credentials, const char *address, Reply *reply)
 		return NULL;
 	}
 
-	if (++concurrent_logins <= MAX_CONCURRENT_LOGINS)
-		session = open_session(&attempt);
-	else
-		refuse(&attempt, (Refusal) {503, "53300", "too many logins are in progress", NULL, "Try again in a moment."});
-	concurrent_logins--;
-
+	session = run_attempt(&attempt);
 	if (!attempt.wrong_guess)
 		throttle_refund(credentials->user, address);
+	return session;
+}
+
+/* There is nothing to guess, so this is not throttled */
+Session *
+login_sign_on(const Credentials *credentials, const char *address, Reply *reply)
+{
+	return run_attempt(&(Attempt) {credentials, address, reply, false});
+}
+
+/* Open a session and log that, unless too many logins are in progress */
+static Session *
+run_attempt(Attempt *attempt)
+{
+	Session    *session = NULL;
+
+	if (++concurrent_logins <= MAX_CONCURRENT_LOGINS)
+		session = open_session(attempt);
+	else
+		refuse(attempt, (Refusal) {503, "53300", "too many logins are in progress", NULL, "Try again in a moment."});
+	concurrent_logins--;
+
 	if (session != NULL)
-		log_line("login of \"%s\" from %s", credentials->user, address);
+		log_line("login of \"%s\" from %s", attempt->credentials->user, attempt->address);
 	return session;
 }
 
@@ -140,9 +165,13 @@ open_connection(Attempt *attempt, int timeout)
 			 "SET statement_timeout = '%ds'; SET idle_session_timeout = 0; SET client_min_messages = notice;"
 			 "SET IntervalStyle = iso_8601; SET standard_conforming_strings = on", timeout);
 
-	if (PQstatus(conn) != CONNECTION_OK)
+	/* Also if libpq has found one: a password in the console's environment is not meant for whoever has that name */
+	if (serve_options.user_header != NULL && PQconnectionUsedPassword(conn))
+		refuse(attempt, (Refusal) {403, "28000", "the database asks for a password",
+			   "With single sign-on, the database must authenticate the console by peer or cert.", SIGN_ON_HINT});
+	else if (PQstatus(conn) != CONNECTION_OK)
 		refuse_failed_connection(attempt, conn);
-	else if (!PQconnectionUsedPassword(conn))
+	else if (serve_options.user_header == NULL && !PQconnectionUsedPassword(conn))
 	{
 		attempt->wrong_guess = true;
 		refuse(attempt, (Refusal) {403, "28000", "the database did not ask for the password",
@@ -175,7 +204,9 @@ refuse_failed_connection(Attempt *attempt, PGconn *conn)
 	log_line("login of \"%s\" from %s failed: %s", attempt->credentials->user, attempt->address, PQerrorMessage(conn));
 
 	attempt->wrong_guess = said != NULL || PQconnectionUsedPassword(conn);
-	if (PQconnectionUsedPassword(conn))
+	if (serve_options.user_header != NULL && said != NULL)
+		reply_refusal(attempt->reply, &(Refusal) {403, "28000", "could not sign on", detail, SIGN_ON_HINT});
+	else if (PQconnectionUsedPassword(conn))
 		reply_refusal(attempt->reply, &(Refusal) {401, "28P01", "could not log in", said != NULL ? detail : NULL,
 					  "Use the name and the password of your database role."});
 	else

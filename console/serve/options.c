@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "serve/proxy.h"
 #include "serve/serve.h"
 
 #define TRY_HELP \
@@ -37,6 +38,11 @@ static const char usage[] =
 	"  --tls-key FILE            its private key\n"
 	"  --behind-proxy            a reverse proxy provides TLS\n"
 	"  --check                   check the options and exit, without listening or connecting\n"
+	"\n"
+	"Single sign-on, which replaces passwords and needs all three:\n"
+	"  --user-header NAME        the header in which the proxy names the user's role\n"
+	"  --trusted-proxy ADDRESS   the proxy's IP address or network; may be repeated\n"
+	"  --proxy-secret-file FILE  holds the password that the proxy sends by basic authentication\n"
 	"\n"
 	"Limits:\n"
 	"  --max-sessions N          sessions, of two database connections each (default 20)\n"
@@ -88,12 +94,15 @@ static const struct option console_options[] = {
 	{"listen", required_argument, NULL, 'l'},
 	{"max-sessions", required_argument, NULL, 'm'},
 	{"pages", required_argument, NULL, 'p'},
+	{"proxy-secret-file", required_argument, NULL, 's'},
 	{"routes", required_argument, NULL, 'r'},
 	{"session-timeout", required_argument, NULL, 'S'},
 	{"statement-timeout", required_argument, NULL, 'T'},
 	{"tls-cert", required_argument, NULL, 'c'},
 	{"tls-key", required_argument, NULL, 'k'},
+	{"trusted-proxy", required_argument, NULL, 't'},
 	{"url", required_argument, NULL, 'u'},
+	{"user-header", required_argument, NULL, 'U'},
 	{0}
 };
 
@@ -152,6 +161,9 @@ set_option(int code, const char *name, const char *value)
 		case 'T':
 			options->statement_timeout = parse_number(name, value, MAX_SECONDS);
 			break;
+		case 'U':
+			options->user_header = value;
+			break;
 		case 'c':
 			options->tls_cert = value;
 			break;
@@ -172,6 +184,12 @@ set_option(int code, const char *name, const char *value)
 			break;
 		case 'r':
 			options->routes = value;
+			break;
+		case 's':
+			options->proxy_secret_file = value;
+			break;
+		case 't':
+			proxy_trust(value);
 			break;
 		case 'u':
 			parse_url(value);

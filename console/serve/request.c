@@ -15,9 +15,12 @@
 
 #include "serve/json.h"
 #include "serve/request.h"
+#include "utf8.h"
 
 #define DIGITS "0123456789"
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ" DIGITS "._-"
+
+static bool has_control_character(const char *name);
 
 /* Parse a JSON object that has no other members than the strings "user" and "password" */
 bool
@@ -42,15 +45,50 @@ request_parse_credentials(const char *body, size_t length, Credentials *credenti
 		if (!taken)
 			return false;
 	} while (json_take_token(&input, ','));
-	if (!json_take_token(&input, '}'))
+	if (!json_take_token(&input, '}') || has_control_character(credentials->user))
 		return false;
-
-	/* The name is written to the log */
-	for (const char *c = credentials->user; *c != '\0'; c++)
-		if (iscntrl((unsigned char) *c))
-			return false;
 	json_skip_space(&input);
 	return input.next == input.end;
+}
+
+/* Take a role's name from a header.  The password stays empty. */
+bool
+request_parse_user(const char *name, Credentials *credentials)
+{
+	size_t		length = strlen(name);
+
+	memset(credentials, 0, sizeof(*credentials));
+	if (length == 0 || length >= sizeof(credentials->user) || has_control_character(name) || !utf8_is_valid(name))
+		return false;
+	memcpy(credentials->user, name, length + 1);
+	return true;
+}
+
+/*
+ * Copy the first cookie of a Cookie header that has this name and fits.  libmicrohttpd 1.0 drops all cookies if
+ * one has a blank, a comma or a quote, but browsers send whatever other sites of the domain have stored.
+ */
+bool
+request_find_cookie(const char *cookies, const char *name,	/* NOLINT(bugprone-easily-swappable-parameters) */
+					char *value, size_t size)
+{
+	size_t		prefix = strlen(name) + 1;
+
+	while (*cookies != '\0')
+	{
+		size_t		length = strcspn(cookies, ";");
+
+		if (length >= prefix && length - prefix < size && strncmp(cookies, name, prefix - 1) == 0 &&
+			cookies[prefix - 1] == '=')
+		{
+			memcpy(value, cookies + prefix, length - prefix);
+			value[length - prefix] = '\0';
+			return true;
+		}
+		cookies += length;
+		cookies += strspn(cookies, "; \t");
+	}
+	return false;
 }
 
 /* Parse "host", "host:port", "[IPv6 address]" or "[IPv6 address]:port" */
@@ -144,5 +182,15 @@ request_forwarded_address(const char *forwarded_for, char *address, size_t size)
 		return inet_ntop(AF_INET, &binary, address, (socklen_t) size) != NULL;
 	if (inet_pton(AF_INET6, last, &binary) == 1)
 		return inet_ntop(AF_INET6, &binary, address, (socklen_t) size) != NULL;
+	return false;
+}
+
+/* A name with such a character is refused, since names are written to the log */
+static bool
+has_control_character(const char *name)
+{
+	for (const char *c = name; *c != '\0'; c++)
+		if (iscntrl((unsigned char) *c))
+			return true;
 	return false;
 }

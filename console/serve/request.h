@@ -23,6 +23,8 @@ typedef struct Authority
 } Authority;
 
 extern bool request_parse_credentials(const char *body, size_t length, Credentials *credentials);
+extern bool request_parse_user(const char *name, Credentials *credentials);
+extern bool request_find_cookie(const char *cookies, const char *name, char *value, size_t size);
 extern bool request_parse_authority(const char *string, Authority *authority);
 extern bool request_host_is_loopback(const char *host);
 extern bool request_is_json(const char *content_type);

@@ -9,6 +9,7 @@
 #include "serve/daemon.h"
 #include "serve/http.h"
 #include "serve/pages.h"
+#include "serve/proxy.h"
 #include "serve/routes.h"
 #include "serve/session.h"
 #include "serve/throttle.h"
@@ -23,6 +24,7 @@ serve_main(int argc, char **argv)
 
 	log_as_server = true;
 	serve_parse_options(argc, argv);
+	proxy_configure();
 	backend_configure();
 	routes_load();
 	daemon_read_certificate();

@@ -19,6 +19,8 @@ typedef struct ServeOptions
 	Authority	url;			/* of --url; the host is "" without that option */
 	bool		https;			/* browsers use TLS, to the console or to a proxy */
 	bool		behind_proxy;
+	const char *user_header;	/* NULL without single sign-on */
+	const char *proxy_secret_file;
 	const char *tls_cert;
 	const char *tls_key;
 	const char *database;

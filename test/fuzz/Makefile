@@ -21,7 +21,7 @@ fuzz_window_srcs = $(wildcard $(srcdir)/window/*.c $(srcdir)/bucket/*.c)
 fuzz_model_srcs = $(wildcard $(srcdir)/model/model*.c $(srcdir)/model/trees*.c) $(srcdir)/model/json.c
 fuzz_name_srcs = $(wildcard $(srcdir)/name/*.c)
 fuzz_name_libs = -licui18n -licuuc
-fuzz_request_srcs = $(addprefix ../../console/,serve/request.c serve/json.c)
+fuzz_request_srcs = $(addprefix ../../console/,serve/request.c serve/json.c text.c utf8.c log.c)
 fuzz_api_srcs = $(addprefix ../../console/,api/body.c serve/json.c text.c utf8.c log.c)
 fuzz_api_libs = -ljansson
 

@@ -104,8 +104,14 @@ static void
 check_headers(const char *value)
 {
 	Authority	authority;
+	Credentials credentials;
 	char		address[64];
+	char		cookie[8];
 
+	if (request_parse_user(value, &credentials))
+		CHECK(strcmp(credentials.user, value) == 0 && strpbrk(value, "\r\n\033") == NULL);
+	if (request_find_cookie(value, "c", cookie, sizeof(cookie)))
+		CHECK(strstr(value, "c=") != NULL && strstr(value, cookie) != NULL && strchr(cookie, ';') == NULL);
 	if (request_parse_authority(value, &authority))
 	{
 		CHECK(strpbrk(value, "/@\\ \r\n") == NULL);

@@ -61,6 +61,19 @@ refused(['--nonsense'], 'unknown option "--nonsense"');
 refused(['--listen'], 'needs a value');
 refused([ '--pages', $dir ], 'could not read');
 
+my @header = ('--user-header', 'X-Forwarded-Email');
+my @proxy = ('--trusted-proxy', '127.0.0.1');
+my @secret = ('--proxy-secret-file', write_file("$dir/secret", proxy_secret()));
+
+accepted(@header, @secret, '--trusted-proxy', $_) foreach '10.1.2.0/24', '::1', 'fd00::/8';
+refused($_, 'belong together') foreach \@header, \@proxy, \@secret, [ @header, @proxy ], [ @header, @secret ];
+refused([ @header, @secret, '--trusted-proxy', $_ ], 'invalid value')
+  foreach '', 'proxy.example', '0.0.0.0/0', '10.0.0.0/', '10.0.0.0/33', '10.0.0.0/8x', '::/129';
+refused([ @proxy, @secret, '--user-header', $_ ], 'invalid value') foreach '', 'X-User:';
+refused([ @header, @proxy, '--proxy-secret-file', "$dir/missing" ], 'could not read');
+refused([ @header, @proxy, '--proxy-secret-file', write_file("$dir/weak", $_) ], '64 hexadecimal digits')
+  foreach '', "secret\n", proxy_secret() . '0';
+
 refused([ '--database', '' ], 'no database');
 refused([ '--database', "dbname=d $_" ], 'must not name a user or a password') foreach 'user=ann', 'password=x';
 refused([ '--database', 'dbname=d service=s' ], 'services are not supported');

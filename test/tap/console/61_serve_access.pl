@@ -107,6 +107,33 @@ note('a session');
 	is($bob->call('mark')->{status}, 401, '  and has ended');
 }
 
+note('other cookies and large headers');
+{
+	my $ann = $console->login('ann');
+	my $own = $ann->{headers}{Cookie};
+	my ($name) = $own =~ /^(.*?)=/;
+
+	foreach my $other ('plain=1', 'consent={"ads":false}', 'groups=a,b', 'seen=Mon Jan 04 2027', 'open="a', 'bare', '',
+		"city=K\xc3\xb6ln", "x$name=1", "${name}0=1", "inner=a $name=1",
+		join('; ', map { "large$_=" . 'x' x 3990 } 1 .. 16), join('; ', map { "c$_=1" } 1 .. 300))
+	{
+		is(join(' ', map { $ann->client(Cookie => $_)->call('mark')->{status} } "$other; $own", "$own; $other"),
+			'200 200', 'beside the cookie ' . substr($other =~ s/[^ -~]/?/gr, 0, 30));
+	}
+	is($ann->client(Cookie => 'a=1', cookie => $own)->call('mark')->{status}, 200, 'in a second Cookie header');
+	is($ann->client('X-Forwarded-Groups' => 'g' x 64000)->call('mark')->{status}, 200, 'beside a header of 64 kB');
+	is($ann->client(Cookie => "${own}0")->call('mark')->{status}, 401, 'a longer value is not the cookie');
+	is($ann->client('X-Forwarded-Email' => 'bob')->get('/api/session')->{user}, 'ann',
+		'without single sign-on, a header names nobody');
+}
+
+note('the health check');
+{
+	is($console->client(Host => $_, Cookie => undef)->get('/healthz')->{content}, '{"status": "ok"}',
+		'it needs no session, with Host: ' . ($_ // 'none')) foreach '192.0.2.1:8720', undef;
+	is($console->request('HEAD', '/healthz')->{status}, 200, 'HEAD works too');
+}
+
 note('who may log in');
 {
 	create_login($node, $_, 'risk_alert_analyst') foreach qw(boss deputy);
@@ -296,6 +323,10 @@ like($console->logged, qr/warning: the database server does not accept connectio
 	'it starts without the database, and warns');
 is(join(' ', map { $console->try_login('ann')->{status} } 1 .. 7), join(' ', (503) x 7),
 	'logins that do not reach the server are not throttled');
+is($console->get('/healthz')->{status}, 503, 'the health check fails');
+$node->start;
+ok((wait_for { $console->get('/healthz')->{status} == 200 } 'the health check'), '  until the database is back');
+$node->stop;
 $console->stop;
 
 done_testing();

@@ -50,10 +50,11 @@ sub browser_node
 	return $node;
 }
 
+# run_in_browser(node, name, options of the console...)
 sub run_in_browser
 {
-	my ($node, $name) = @_;
-	my $console = start_console($node);
+	my ($node, $name, @options) = @_;
+	my $console = start_console($node, @options);
 	my ($script, $output, $errors) = ('', '', '');
 	my @in_web = (init => sub { chdir $web or die "could not enter $web: $!" });
 

@@ -27,7 +27,7 @@ use PostgreSQL::Test::Utils;
 use RiskAlert;
 
 our @EXPORT = qw(console_program console_node console_conninfo create_login password_of start_console console_at
-  start_api);
+  start_api sign_on_options proxy_secret);
 
 my $json = JSON::PP->new->utf8->canonical;
 my $consoles = 0;
@@ -81,6 +81,31 @@ sub start_console
 {
 	my ($node, @options) = @_;
 	return start_server($node, 'serve', '--database', console_conninfo($node), @options);
+}
+
+sub proxy_secret
+{
+	return '0123456789abcdef' x 4;
+}
+
+# sign_on_options(node, users...): sets the node up as doc/sign-on.md does, so that a console can connect as these
+# roles.  Returns the options for that console, except --trusted-proxy.
+sub sign_on_options
+{
+	my ($node, @users) = @_;
+	my $account = getpwuid($>);
+	my $superuser = $node->safe_psql('postgres', 'SELECT current_user');
+
+	$node->safe_psql('postgres', 'CREATE ROLE console_users ROLE ' . join(', ', map { qq{"$_"} } @users));
+	write_file($node->data_dir . '/pg_ident.conf',
+		join('', map { qq{console "$account" $_\n} } $node->pg_version < 16 ? map { qq{"$_"} } @users : '+console_users'));
+	write_file($node->data_dir . '/pg_hba.conf', qq{local all +console_users peer map=console
+local all "$superuser" trust
+host all all 127.0.0.1/32 scram-sha-256
+});
+	$node->restart;
+	return ('--database', $node->connstr('postgres'), '--user-header', 'X-Forwarded-Email',
+		'--proxy-secret-file', write_file($node->basedir . '/proxy-secret', proxy_secret() . "\n"));
 }
 
 # start_api(node, options...): the same for "risk-alert-console api", which logs in as api_server

@@ -40,6 +40,9 @@ export class ApiError extends Error {
 /** The session, or why there is none. */
 export const session = new Store<Session | 'unknown' | 'none' | 'ended'>('unknown');
 
+/** Set if a proxy signs users on, in which case there are no passwords. */
+export const signOn = new Store<{ error?: unknown } | null>(null);
+
 // Requests that no input has caused must not keep an abandoned session alive.
 const ACTIVE_MS = 10_000;
 let lastInput = Date.now();
@@ -77,6 +80,7 @@ async function request<T>(name: string, params?: Params): Promise<T> {
   } catch {
     throw new ApiError(0, { message: 'The console does not answer.', hint: 'Check your connection, and try again.' });
   }
+  if (response.headers.has('X-Sign-On') && !signOn.get()) signOn.set({});
   if (response.status === 401 && typeof current === 'object' && session.get() === current) session.set('ended');
   // The token is refused if another tab has logged in again.
   if (response.status === 403 && params && name !== 'login') void refreshSession();
@@ -127,7 +131,15 @@ export async function refreshSession(): Promise<void> {
 
     if (typeof known !== 'object' || known.csrf !== found.csrf) session.set(found);
   } catch {
-    if (session.get() === 'unknown') session.set('none');
+    if (session.get() !== 'unknown') return;
+
+    // Only a page that has just been loaded signs on, or else an abandoned one would never be logged out.
+    try {
+      session.set(signOn.get() ? await request<Session>('login', {}) : 'none');
+    } catch (error) {
+      signOn.set({ error });
+      session.set('none');
+    }
   }
 }
 

@@ -1,6 +1,7 @@
 import { type ReactNode, useState } from 'react';
-import { logIn } from '../api/client';
+import { logIn, signOn } from '../api/client';
 import { useTitle } from '../lib/router';
+import { useStore } from '../lib/store';
 import { Button, Field } from '../ui/controls';
 import logo from '../ui/logo.svg';
 import { Callout, Failure } from '../ui/messages';
@@ -22,7 +23,33 @@ export function Gate({ title, children }: { title: string; children: ReactNode }
   );
 }
 
+/** Loading the page again passes through the proxy, which asks for its own login if that has expired. */
+function SignOn({ ended, error }: { ended: boolean; error?: unknown }) {
+  return (
+    <Gate title="Single sign-on">
+      {error ? (
+        <Failure error={error} />
+      ) : (
+        <Callout tone="info">
+          {ended
+            ? 'Your session has ended.'
+            : 'You have left the console. Until you also sign out of single sign-on, this browser can open it again.'}
+        </Callout>
+      )}
+      <Button look="primary" onPress={() => location.reload()}>
+        Sign on
+      </Button>
+    </Gate>
+  );
+}
+
 export function Login({ ended }: { ended: boolean }) {
+  const proxy = useStore(signOn);
+
+  return proxy ? <SignOn ended={ended} error={proxy.error} /> : <PasswordLogin ended={ended} />;
+}
+
+function PasswordLogin({ ended }: { ended: boolean }) {
   const [error, setError] = useState<unknown>(null);
   const [busy, setBusy] = useState(false);
 
