@@ -27,11 +27,13 @@ SELECT * FROM risk_alert.alert_queue('resolved', stream => $1, search => $2, max
 -- route: write next_alert(stream)
 SELECT alert_id FROM risk_alert.next_alert($1);
 
--- route: write resolve(alert_id, outcome, note, snooze, take_over)
-SELECT risk_alert.resolve(alert_id => $1, outcome => $2, note => $3, snooze => $4, take_over => $5);
+-- route: write resolve(alert_id, outcome, note, snooze, take_over, if_events)
+SELECT risk_alert.resolve(alert_id => $1, outcome => $2, note => $3, snooze => $4, take_over => $5,
+                          if_events => $6);
 
--- route: write resolve_alerts(alert_ids, outcome, note, take_over)
-SELECT risk_alert.resolve_alerts(ARRAY(SELECT jsonb_array_elements_text($1)::bigint), $2, $3, $4) AS resolved;
+-- route: write resolve_alerts(alert_ids, outcome, note, take_over, if_events)
+SELECT risk_alert.resolve_alerts(ARRAY(SELECT jsonb_array_elements_text($1)::bigint), $2, $3, $4,
+         if_events => ARRAY(SELECT jsonb_array_elements_text($5)::bigint)) AS resolved;
 
 -- route: write reopen(alert_id, note)
 SELECT risk_alert.reopen($1, $2);

@@ -1,7 +1,7 @@
 -- The rules of a stream, their quality and their versions.
 
 -- route: read rules(stream)
-SELECT * FROM risk_alert.rules WHERE stream = $1
+SELECT r.*, s.version FROM risk_alert.rules r JOIN risk_alert.streams s USING (stream) WHERE stream = $1
 ORDER BY array_position('{active,shadow,draft,retired}', status), rule;
 
 -- route: read features(stream)

@@ -67,7 +67,7 @@ SELECT risk_alert.propose_changes($1::text,
          format('SELECT risk_alert.%s(%L, %L%s)', CASE WHEN $3::bool THEN 'create_rule' ELSE 'alter_rule' END,
                 $1::text, $2::text,
                 (SELECT string_agg(format(', %s => %L', field, $4::jsonb ->> field), '')
-                 FROM unnest('{condition,points,severity,reason,status,rollout}'::text[]) field
+                 FROM unnest('{condition,points,severity,reason,status,rollout,unchanged_since}'::text[]) field
                  WHERE $4::jsonb ->> field IS NOT NULL)),
          note => $5, from_time => $6, to_time => $7) AS proposal_id;
 
@@ -76,6 +76,6 @@ SELECT risk_alert.propose_changes($1::text,
 SELECT risk_alert.create_rule($1, $2, condition => $3, points => $4, severity => $5, reason => $6, status => $7,
                               rollout => $8, decision => $9, priority => $10, wait => $11, entity => $12);
 
--- route: write alter_rule(stream, rule, condition, points, severity, reason, status, rollout)
+-- route: write alter_rule(stream, rule, condition, points, severity, reason, status, rollout, unchanged_since)
 SELECT risk_alert.alter_rule($1, $2, condition => $3, points => $4, severity => $5, reason => $6, status => $7,
-                             rollout => $8);
+                             rollout => $8, unchanged_since => $9);

@@ -9,10 +9,14 @@
  * 3. It runs inside a query that turns each row into a JSON object.  The rows are fetched one at a time, so
  *    that the statement can be cancelled as soon as its result exceeds the limit.
  *
- * Only the thread that runs a statement cancels it; other threads ask for that by changing the session's
- * ticket.  So a cancel request cannot hit the statement of a later call.
+ * Slow routes take turns on the session's second connection.  Other routes use the first, or the second if the
+ * first is held up and the second is free.
+ *
+ * Only the thread that runs a statement cancels it; other threads ask for that by storing the call's id in the
+ * session.  So a cancel request cannot hit the statement of another call.
  */
 #include <poll.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "serve/call.h"
@@ -21,6 +25,9 @@
 
 /* How often a waiting call checks whether it is still wanted */
 #define CHECK_MS 50
+
+/* A read that is no longer wanted may run this long, since most end sooner than a cancel request would arrive */
+#define READ_CANCEL_MS 500
 
 /* A cancel request is lost if it arrives before the statement has started, so it is repeated */
 #define CANCEL_AGAIN_MS 500
@@ -50,10 +57,7 @@ typedef struct Call
 	PGconn	   *conn;
 	int			timeout;		/* of a statement, in seconds */
 	int64_t		cancel_at;		/* earliest time for a cancel request; 0 if none may be sent */
-
-	/* For slow routes */
-	unsigned int ticket;		/* the session's slow_ticket when the call began */
-	int			client_socket;
+	CallClient	client;
 
 	PGresult   *arguments;		/* owns the values */
 	const char *values[ROUTE_MAX_PARAMETERS];
@@ -68,6 +72,7 @@ static const Refusal too_large = {400, "54000", "the result is larger than 32 MB
 static const Refusal commit_unknown = {401, "08007", "the connection to the database was lost while saving",
 	"The change may or may not have been saved.", "Log in again, and check."};
 
+static Connection *await_connection(Call *call);
 static void run_transaction(Call *call, const char *arguments, Text *sql);
 static bool read_arguments(Call *call, const char *arguments);
 static bool fetch_rows(Call *call);
@@ -81,26 +86,24 @@ static bool is_unwanted(const Call *call);
 static void send_cancel(PGconn *conn);
 
 void
-call_route(Session *session, const Route *route, const char *arguments, int client_socket, Reply *reply)
+call_route(Session *session, const Route *route, const char *arguments, CallClient client, Reply *reply)
 {
-	bool		slow = route->kind >= ROUTE_SLOW;
-	Connection *connection = slow ? &session->slow : &session->main;
 	Text		sql = {0};
 	Call		call = {
 		.session = session,
 		.route = route,
 		.reply = reply,
-		.conn = connection->conn,
-		.timeout = slow ? serve_options.backtest_timeout : serve_options.statement_timeout,
-		.ticket = slow ? ++session->slow_ticket : 0,
-		.client_socket = client_socket,
+		.timeout = route->kind >= ROUTE_SLOW ? serve_options.backtest_timeout : serve_options.statement_timeout,
+		.client = client,
 	};
+	Connection *connection = await_connection(&call);
 
-	if (!session_lock(connection, serve_options.statement_timeout))
+	if (connection == NULL)
 	{
-		reply_refusal(reply, &busy);
+		reply_refusal(reply, session->ended ? &reply_session_ended : is_unwanted(&call) ? &cancelled : &busy);
 		return;
 	}
+	call.conn = connection->conn;
 
 	if (is_unwanted(&call))
 		reply_refusal(reply, &cancelled);
@@ -125,9 +128,27 @@ call_route(Session *session, const Route *route, const char *arguments, int clie
 }
 
 void
-call_cancel(Session *session)
+call_cancel(Session *session, unsigned long id)
 {
-	session->slow_ticket++;
+	session->cancelled_call = id;
+}
+
+/* Lock a connection for the call.  Returns NULL if none is free in time, or the call is no longer wanted. */
+static Connection *
+await_connection(Call *call)
+{
+	Session    *session = call->session;
+	Connection *usual = call->route->kind >= ROUTE_SLOW ? &session->slow : &session->main;
+	int64_t		deadline = serve_now_ms() + seconds_to_ms(call->timeout);
+
+	do
+	{
+		if (session_lock_within(usual, CHECK_MS))
+			return usual;
+		if (session_lock_within(&session->slow, 0))
+			return &session->slow;
+	} while (!is_unwanted(call) && serve_now_ms() < deadline);
+	return NULL;
 }
 
 /* Run all steps, and leave the connection idle or the session ended.  Also writes the statement to show. */
@@ -135,9 +156,11 @@ static void
 run_transaction(Call *call, const char *arguments, Text *sql)
 {
 	RouteKind	kind = call->route->kind;
-	const char *begin = kind == ROUTE_READ ? "BEGIN ISOLATION LEVEL READ COMMITTED READ ONLY" :
-		"BEGIN ISOLATION LEVEL READ COMMITTED";
+	char		begin[128];
 
+	/* The time limit is that of the route, on either connection */
+	snprintf(begin, sizeof(begin), "BEGIN ISOLATION LEVEL READ COMMITTED%s; SET LOCAL statement_timeout = '%ds'",
+			 kind == ROUTE_READ ? " READ ONLY" : "", call->timeout);
 	if (run_command(call, begin) && read_arguments(call, arguments))
 	{
 		bool		fetched;
@@ -145,7 +168,7 @@ run_transaction(Call *call, const char *arguments, Text *sql)
 		routes_append_sql(sql, call->route, call->conn, call->values);
 
 		/* Only the statement may be cancelled, not the end of the transaction */
-		call->cancel_at = serve_now_ms();
+		call->cancel_at = serve_now_ms() + (kind == ROUTE_READ ? READ_CANCEL_MS : 0);
 		fetched = fetch_rows(call);
 		call->cancel_at = 0;
 
@@ -335,14 +358,15 @@ await_result(Call *call)
 	return PQgetResult(call->conn);
 }
 
-/* Has the session ended?  For a slow route also: has it been cancelled or replaced, or has its browser left? */
+/* Has the session ended?  Except for a write also: has the call been cancelled, or has its browser left? */
 static bool
 is_unwanted(const Call *call)
 {
 	if (call->session->ended)
 		return true;
-	return call->route->kind >= ROUTE_SLOW &&
-		(call->ticket != call->session->slow_ticket || serve_client_has_left(call->client_socket));
+	return call->route->kind != ROUTE_WRITE &&
+		((call->client.id != 0 && call->client.id == call->session->cancelled_call) ||
+		 serve_client_has_left(call->client.socket));
 }
 
 /* Cancel the running statement, and wait until the server has signalled the backend */

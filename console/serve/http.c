@@ -74,6 +74,7 @@ static void add_headers(struct MHD_Response *response, const Reply *reply);
 static const char *get_header(const Request *request, const char *name);
 static Session *find_session(const Request *request, bool active);
 static int	get_socket(const Request *request);
+static unsigned long get_call_id(const Request *request);
 static void get_client_address(const Request *request, char *address, size_t size);
 
 static const Endpoint page_endpoint = {NULL, "GET", false, false, 0, answer_page};
@@ -280,7 +281,7 @@ static void
 answer_route(Request *request)
 {
 	call_route(request->session, request->route, request->body.length > 0 ? request->body.data : "{}",
-			   get_socket(request), &request->reply);
+			   (CallClient) {get_socket(request), get_call_id(request)}, &request->reply);
 }
 
 static void
@@ -336,7 +337,7 @@ answer_logout(Request *request)
 static void
 answer_cancel(Request *request)
 {
-	call_cancel(request->session);
+	call_cancel(request->session, get_call_id(request));
 	request->reply.status = 200;
 	text_append(&request->reply.body, "{}");
 }
@@ -436,6 +437,15 @@ static int
 get_socket(const Request *request)
 {
 	return MHD_get_connection_info(request->connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+}
+
+/* The number by which a page names a call that it may want to cancel, or 0 */
+static unsigned long
+get_call_id(const Request *request)
+{
+	const char *id = get_header(request, "X-Call");
+
+	return id != NULL ? strtoul(id, NULL, 10) : 0;
 }
 
 /* Keeps the last X-Forwarded-For header: some proxies add their own after one that the client has sent */

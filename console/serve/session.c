@@ -146,14 +146,16 @@ session_end(Session *session, const char *reason)
 		log_line("session of \"%s\" ended: %s", session->user, reason);
 }
 
-/* Wait until no other thread uses the connection.  Returns false if that takes longer than "seconds". */
+/* Wait until no other thread uses the connection.  Returns false if that takes longer than the given time. */
 bool
-session_lock(Connection *connection, int seconds)
+session_lock_within(Connection *connection, int milliseconds)
 {
 	struct timespec deadline;
 
 	clock_gettime(CLOCK_REALTIME, &deadline);
-	deadline.tv_sec += seconds;
+	deadline.tv_nsec += milliseconds * 1000000L;
+	deadline.tv_sec += deadline.tv_nsec / 1000000000;
+	deadline.tv_nsec %= 1000000000;
 	return pthread_mutex_timedlock(&connection->lock, &deadline) == 0;
 }
 

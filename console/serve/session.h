@@ -35,7 +35,7 @@ typedef struct Session
 	Events		events;
 
 	atomic_bool ended;
-	atomic_uint slow_ticket;	/* a slow statement is cancelled when this changes */
+	atomic_ulong cancelled_call;	/* the id in the latest request to cancel */
 	atomic_int	streams;		/* open event streams */
 
 	/* Protected by the lock of the table of sessions */
@@ -52,7 +52,7 @@ extern Session *session_retain(Session *session);
 extern void session_release(Session *session, bool active);
 extern void session_end(Session *session, const char *reason);
 
-extern bool session_lock(Connection *connection, int seconds);
+extern bool session_lock_within(Connection *connection, int milliseconds);
 extern void session_unlock(Session *session, Connection *connection);
 
 extern void sessions_watch(void);

@@ -21,6 +21,10 @@ await run({
     await panel(ann, 'Event').getByRole('link', { name: 'shop 1' }).waitFor();
   },
 
+  'it is not resolved if it has more events than were seen': () => {
+    assert.throws(() => sql(`SELECT risk_alert.resolve(${id}, 'inconclusive', if_events => 0)`, 'ann'), /has grown/);
+  },
+
   "it is resolved there, and undoing its snooze does not end this node's snooze of the same number": async () => {
     sql("SELECT risk_alert.snooze(1, now() + '1 day', 'local')", 'ann');
     await ann.keyboard.press('s');

@@ -383,6 +383,55 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._close_alerts(bigint[], text, text, regrole) IS
     'internal: resolves alerts, which are locked and not resolved yet';
 
+CREATE FUNCTION risk_alert_internal._lock_alerts(alert_ids bigint[]) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    PERFORM FROM risk_alert.alert a WHERE a.alert_id = ANY (alert_ids) ORDER BY a.alert_id FOR NO KEY UPDATE;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._lock_alerts(bigint[]) IS 'internal: locks those of the alerts that this node has';
+
+-- The lock keeps events from joining this node's alerts until they are resolved.  An item counts as a whole, as in
+-- alert_queue(), since it is resolved as a whole.  The result is always false, so that a CASE goes on.
+CREATE FUNCTION risk_alert_internal._refuse_grown(alert_ids bigint[], if_events bigint[]) RETURNS bool
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    items risk_alert_internal._item_alert[];
+    seen record;
+    present bigint;
+BEGIN
+    IF cardinality(if_events) <> COALESCE(cardinality(alert_ids), 0) THEN
+        RAISE invalid_parameter_value USING MESSAGE = 'if_events must have one number for each alert';
+    END IF;
+    PERFORM risk_alert_internal._lock_alerts(alert_ids);
+    IF EXISTS (SELECT FROM unnest(alert_ids) i WHERE risk_alert_internal._involves_nodes(i)) THEN
+        items := risk_alert_internal._items_of(alert_ids);
+    END IF;
+    FOR seen IN SELECT * FROM unnest(alert_ids, if_events) u (id, events) LOOP
+        present := COALESCE(
+            (SELECT sum(a.events) FROM unnest(items) a JOIN unnest(items) named USING (item)
+              WHERE named.alert_id = seen.id AND named.outcome IS NULL),
+            (SELECT a.events FROM risk_alert.alerts a WHERE a.alert_id = seen.id AND a.outcome IS NULL));
+        IF present IS NULL AND risk_alert_internal._is_elsewhere(seen.id) THEN
+            SELECT d ->> 'events' INTO present FROM risk_alert.alert_details(seen.id) d WHERE d ->> 'outcome' IS NULL;
+        END IF;
+        IF present > seen.events THEN
+            RAISE object_not_in_prerequisite_state USING
+                MESSAGE = format('alert %s has grown since it was shown', seen.id),
+                DETAIL = format('It has %s events now, not %s. Nothing was resolved.', present, seen.events),
+                HINT = 'Look at the new events, and decide again.';
+        END IF;
+    END LOOP;
+    RETURN false;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._refuse_grown(bigint[], bigint[]) IS
+    'internal: refuses unresolved alerts that have more events than the caller has seen';
+
 CREATE FUNCTION risk_alert_internal._resolve(wanted bigint, result text, remark text, silence interval,
                                              take_over bool, ticket bigint)
     RETURNS void
@@ -417,18 +466,20 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._resolve(bigint, text, text, interval, bool, bigint) IS 'internal: see resolve()';
 
 CREATE FUNCTION risk_alert.resolve(alert_id bigint, outcome text, note text DEFAULT NULL, snooze interval DEFAULT NULL,
-                                   take_over bool DEFAULT NULL)
+                                   take_over bool DEFAULT NULL, if_events bigint DEFAULT NULL)
     RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN CASE WHEN risk_alert_internal._involves_nodes(alert_id)
+    RETURN CASE WHEN if_events IS NOT NULL AND risk_alert_internal._refuse_grown(ARRAY[alert_id], ARRAY[if_events])
+                THEN NULL
+                WHEN risk_alert_internal._involves_nodes(alert_id)
                 THEN risk_alert_internal._act_on_item('resolve', alert_id, ROW(outcome, note, snooze, take_over))
                 ELSE risk_alert_internal._resolve(alert_id, outcome, note, snooze, take_over,
                                                   risk_alert_internal._ticket()) END;
-COMMENT ON FUNCTION risk_alert.resolve(bigint, text, text, interval, bool) IS
+COMMENT ON FUNCTION risk_alert.resolve(bigint, text, text, interval, bool, bigint) IS
     'closes an alert with the outcome true_positive, false_positive or inconclusive; with `snooze`, the alert''s '
     'rules raise no alerts for its entity for that long. Another analyst''s alert is refused if `take_over` is false, '
-    'and closed with a warning if it is NULL';
-REVOKE ALL ON FUNCTION risk_alert.resolve(bigint, text, text, interval, bool) FROM PUBLIC;
+    'and closed with a warning if it is NULL. With `if_events`, an alert that has more events than that is refused';
+REVOKE ALL ON FUNCTION risk_alert.resolve(bigint, text, text, interval, bool, bigint) FROM PUBLIC;
 
 -- In the order of their numbers, so that two sessions that resolve the same alerts do not wait for
 -- each other in a circle.  No array is as good as an empty one: array_agg() makes none of no rows.
@@ -463,17 +514,18 @@ COMMENT ON FUNCTION risk_alert_internal._resolve_alerts(bigint[], text, text, bo
     'internal: see resolve_alerts()';
 
 CREATE FUNCTION risk_alert.resolve_alerts(alert_ids bigint[], outcome text, note text DEFAULT NULL,
-                                          take_over bool DEFAULT NULL)
+                                          take_over bool DEFAULT NULL, if_events bigint[] DEFAULT NULL)
     RETURNS bigint
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN CASE WHEN EXISTS (SELECT FROM unnest(alert_ids) i WHERE risk_alert_internal._involves_nodes(i))
+    RETURN CASE WHEN if_events IS NOT NULL AND risk_alert_internal._refuse_grown(alert_ids, if_events) THEN NULL
+                WHEN EXISTS (SELECT FROM unnest(alert_ids) i WHERE risk_alert_internal._involves_nodes(i))
                 THEN risk_alert_internal._resolve_on_nodes(alert_ids, outcome, note, take_over)
                 ELSE risk_alert_internal._resolve_alerts(alert_ids, outcome, note, take_over,
                                                          risk_alert_internal._ticket()) END;
-COMMENT ON FUNCTION risk_alert.resolve_alerts(bigint[], text, text, bool) IS
+COMMENT ON FUNCTION risk_alert.resolve_alerts(bigint[], text, text, bool, bigint[]) IS
     'closes those of the given alerts that are not resolved yet, and returns their number; `take_over` is as in '
-    'resolve()';
-REVOKE ALL ON FUNCTION risk_alert.resolve_alerts(bigint[], text, text, bool) FROM PUBLIC;
+    'resolve(), and so is `if_events`, which has one number for each alert';
+REVOKE ALL ON FUNCTION risk_alert.resolve_alerts(bigint[], text, text, bool, bigint[]) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._reopen(wanted bigint, remark text, ticket bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER

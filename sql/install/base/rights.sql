@@ -134,10 +134,10 @@ DECLARE
 
     -- work on alerts: who writes the rules does not label the alerts, unless granted both roles
     ['risk_alert_analyst',
-     'next_alert() acknowledge() assign() unassign() add_note() resolve(bigint,text,text,interval,boolean)
+     'next_alert() acknowledge() assign() unassign() add_note() resolve(bigint,text,text,interval,boolean,bigint)
       resolve_alerts() reopen() snooze() unsnooze() _snooze() _unsnooze()
       _next_alert() _acknowledge() _assign() _unassign() _add_note() _resolve()
-      _resolve_alerts() _reopen()'],
+      _resolve_alerts() _reopen() _lock_alerts() _refuse_grown()'],
 
     -- hits; an administrator may withdraw a clearance too, since that only leads to more alerts
     ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'hits clearances _readable_members() _entry_is_unchanged()'],

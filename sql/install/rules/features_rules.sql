@@ -752,10 +752,31 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._keep_former(risk_alert.rule, bool) IS
     'internal: keeps a changed rule''s condition and points for the entities outside its rollout';
 
+CREATE FUNCTION risk_alert_internal._refuse_changed_rule(stream_name text, rule_name text, since bigint) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    s risk_alert.stream := risk_alert_internal._lock_stream(stream_name);
+    changed text;
+BEGIN
+    SELECT string_agg(d.attribute, ', ') INTO changed FROM risk_alert.rule_set_diff(s.name, since, s.version) d
+     WHERE d.kind = 'rule' AND d.name = rule_name;
+    IF changed IS NOT NULL THEN
+        RAISE object_not_in_prerequisite_state USING
+            MESSAGE = format('rule "%s" has changed since version %s', rule_name, since),
+            DETAIL = format('Version %s differs in: %s.', s.version, changed),
+            HINT = format('SELECT * FROM risk_alert.rule_set_diff(%L, %s, %s)', s.name, since, s.version);
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._refuse_changed_rule(text, text, bigint) IS
+    'internal: locks a stream, and refuses a rule that differs from what it was in a version';
+
 CREATE FUNCTION risk_alert_internal._alter_rule(stream_name text, rule_name text, condition_text text, rule_points int,
                                        rule_severity text, reason_text text, rule_status text, rule_rollout int,
                                        rule_decision text, rule_priority int, rule_wait interval, rule_entity text,
-                                       search_path text, ticket bigint) RETURNS void
+                                       unchanged_since bigint, search_path text, ticket bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
 AS $$
@@ -767,6 +788,9 @@ BEGIN
     PERFORM risk_alert_internal._not_null('stream,name', stream_name, rule_name);
     PERFORM risk_alert_internal._check_length('condition', condition_text);
     PERFORM risk_alert_internal._check_length('reason', reason_text);
+    IF unchanged_since IS NOT NULL THEN
+        PERFORM risk_alert_internal._refuse_changed_rule(stream_name, rule_name, unchanged_since);
+    END IF;
     s := risk_alert_internal._begin_change(stream_name, caller);
     PERFORM risk_alert_internal._check_table_exists(s);
     before := risk_alert_internal._find_rule(s, rule_name);
@@ -778,24 +802,25 @@ BEGIN
     PERFORM risk_alert_internal._end_change(s.stream_id, rule_name);
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._alter_rule(text, text, text, int, text, text, text, int, text, int, interval, text, text, bigint) IS 'internal: see alter_rule()';
+COMMENT ON FUNCTION risk_alert_internal._alter_rule(text, text, text, int, text, text, text, int, text, int, interval, text, bigint, text, bigint) IS 'internal: see alter_rule()';
 
 CREATE FUNCTION risk_alert.alter_rule(stream text, name text, condition text DEFAULT NULL, points int DEFAULT NULL,
                                       severity text DEFAULT NULL, reason text DEFAULT NULL,
                                       status text DEFAULT NULL, rollout int DEFAULT NULL,
                                       decision text DEFAULT NULL, priority int DEFAULT NULL, wait interval DEFAULT NULL,
-                                      entity text DEFAULT NULL)
+                                      entity text DEFAULT NULL, unchanged_since bigint DEFAULT NULL)
     RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN risk_alert_internal._alter_rule(stream, name, condition, points, severity, reason, status, rollout,
-                                  decision, priority, wait, entity, pg_catalog.current_setting('search_path'),
+                                  decision, priority, wait, entity, unchanged_since, pg_catalog.current_setting('search_path'),
                                    risk_alert_internal._ticket());
-COMMENT ON FUNCTION risk_alert.alter_rule(text, text, text, int, text, text, text, int, text, int, interval, text) IS
+COMMENT ON FUNCTION risk_alert.alter_rule(text, text, text, int, text, text, text, int, text, int, interval, text, bigint) IS
     'changes a rule. The arguments are those of create_rule(); omitted ones keep their values. A caller who sets the '
     'condition becomes the rule''s owner. `status => ''active''` also resumes a suspended rule. '
     '`decision => ''''`, `entity => ''''` and `wait => ''0''` remove these options. If an active rule gets another '
-    'condition or other points together with a `rollout` below 100, the remaining entities keep the former ones';
-REVOKE ALL ON FUNCTION risk_alert.alter_rule(text, text, text, int, text, text, text, int, text, int, interval, text) FROM PUBLIC;
+    'condition or other points together with a `rollout` below 100, the remaining entities keep the former ones. '
+    'With `unchanged_since`, the call is refused if the rule differs from what it was in that version of the rule set';
+REVOKE ALL ON FUNCTION risk_alert.alter_rule(text, text, text, int, text, text, text, int, text, int, interval, text, bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._drop_rule(stream_name text, rule_name text, ticket bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER

@@ -142,11 +142,11 @@ note('kinds of routes');
 note('cancelling');
 {
 	my $bob = $console->login('bob');
-	my ($running, $other) = map { $_->start_call('sleep_in_slow', { seconds => 3000 }) } $ann, $bob;
+	my ($running, $other) = map { $_->client('X-Call' => 7)->start_call('sleep_in_slow', { seconds => 3000 }) } $ann, $bob;
 
 	wait_for_sleepers(2);
 	is(outcome($ann->call('types')), 200, 'a slow route does not hold up the others');
-	$ann->call('cancel');
+	$ann->client('X-Call' => 7)->call('cancel');
 	is(outcome($running->reply), '409 57014', 'it can be cancelled');
 	is($node->safe_psql('postgres', "SELECT usename FROM pg_stat_activity WHERE wait_event = 'PgSleep'"), 'bob',
 		'  which ends its statement in the server, and no other');
@@ -157,8 +157,19 @@ note('cancelling');
 
 	$running = $ann->start_call('sleep_in_slow', { seconds => 3000 });
 	wait_for_sleepers(1);
-	is(outcome($ann->call('sleep_in_slow', { seconds => 0.2 })), 200, 'a new slow request runs to its end');
-	is(outcome($running->reply), '409 57014', '  and cancels the former');
+	my ($patient, $hasty) = map { $ann->client('X-Call' => $_)->start_call('sleep_in_slow', { seconds => 0 }) } 8, 9;
+	$ann->client('X-Call' => 9)->call('cancel');
+	is(outcome($hasty->reply), '409 57014', 'a slow request of another tab can be cancelled while it waits');
+	is($node->safe_psql('postgres', "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'PgSleep'"),
+		't', '  and the running one goes on');
+	$running->reply;
+	is(outcome($patient->reply), 200, '  and then the next one has its turn');
+
+	$running = $ann->start_call('sleep', { seconds => 3000 });
+	wait_for_sleepers(1);
+	is(outcome($ann->call('mark', { n => 4 })), 200, 'a slow read holds up no other call');
+	$running->abandon;
+	ok(wait_for_sleepers(0), '  and is cancelled when its page is left');
 
 	$running = $ann->start_call('sleep_in_slow', { seconds => 3000 });
 	wait_for_sleepers(1);

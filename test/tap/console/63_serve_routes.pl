@@ -39,7 +39,8 @@ my %special = (
 	propose_version => { version => 6 },
 	reject => { proposal_id => 2 },
 	reopen => { alert_id => 1 },
-	resolve => { alert_id => 1 },
+	resolve => { alert_id => 1, if_events => 100 },
+	resolve_alerts => { if_events => [100] },
 	retry_deliveries => { destination => 'hook' },
 	withdraw_clearance => { clearance => { name => 'Ann' } });
 

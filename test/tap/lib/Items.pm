@@ -119,6 +119,9 @@ sub test_actions
 	like(as('ann', "SELECT $_"), qr/ERROR.*is assigned to "bob"/, 'and is not taken over by mistake')
 	  foreach "resolve($late, 'inconclusive', take_over => false)",
 	  "resolve_alerts('{$late}', 'inconclusive', take_over => false)";
+	like(as('ann', "SELECT $_"), qr/ERROR.*has grown.*It has 3 events now, not 2/s, 'nor resolved unseen')
+	  foreach "resolve($id, 'inconclusive', if_events => 2)",
+	  "resolve_alerts('{$late}', 'inconclusive', if_events => '{2}')";
 	is(as('ann', "SELECT unassign($late)") . of_shop(4, 'status'), 'open open open', 'unassign');
 	like(as('ann', "SELECT resolve($id, 'true_positive', snooze => '1 day')") . of_shop(4, 'status'),
 		qr/ERROR.*not snoozed.*open open open$/s, 'a refused call changes no node');

@@ -61,9 +61,9 @@ function parseExactly(json: string): unknown {
   return JSON.parse(json.replace(token, (text) => (text.startsWith('"') ? text : `"${text}"`)));
 }
 
-async function request<T>(name: string, params?: Params): Promise<T> {
+async function request<T>(name: string, params?: Params, init: RequestInit = {}): Promise<T> {
   const current = session.get();
-  const headers = new Headers();
+  const headers = new Headers(init.headers);
   let response: Response;
   let body: { error?: Report; sql?: string };
 
@@ -72,7 +72,12 @@ async function request<T>(name: string, params?: Params): Promise<T> {
   if (Date.now() - lastInput > ACTIVE_MS) headers.set('X-Background', '1');
 
   try {
-    response = await fetch(`/api/${name}`, { method: params ? 'POST' : 'GET', headers, body: JSON.stringify(params) });
+    response = await fetch(`/api/${name}`, {
+      ...init,
+      method: params ? 'POST' : 'GET',
+      headers,
+      body: JSON.stringify(params),
+    });
     body = parseExactly((await response.text()) || '{}') as typeof body;
   } catch {
     throw new ApiError(0, { message: 'The console does not answer.', hint: 'Check your connection, and try again.' });
@@ -86,30 +91,32 @@ async function request<T>(name: string, params?: Params): Promise<T> {
   return body as T;
 }
 
-export function call<R extends Route>(route: R, params: Params = {}): Promise<Result<Rows[R]>> {
-  return request(route, params);
+/** Calls a route.  The signal drops the request, upon which the server cancels a read. */
+export function call<R extends Route>(route: R, params: Params = {}, signal?: AbortSignal): Promise<Result<Rows[R]>> {
+  return request(route, params, { signal });
 }
 
 let slowCalls: Promise<unknown> = Promise.resolve();
 
 /**
- * Calls a slow route.  The server runs one of these for each session and cancels it when another arrives, so the
- * calls wait for each other here.  The signal skips a call that waits, and cancels one that runs.
+ * Calls a slow route.  The server runs one at a time for each session, so the calls wait here, where they take none of
+ * the browser's connections.  The signal skips a call that waits, and cancels one that was sent.
  */
 export function callSlow<R extends Route>(route: R, params: Params, signal: AbortSignal): Promise<Result<Rows[R]>> {
   const result = slowCalls.then(async () => {
     signal.throwIfAborted();
 
-    const running = call(route, params);
+    const named = { headers: { 'X-Call': String(1 + Math.floor(Math.random() * 2 ** 31)) } };
+    const running = request<Result<Rows[R]>>(route, params, named);
     const ended = running.then(
       () => 'ended',
       () => 'ended',
     );
     let state = await Promise.race([ended, new Promise((wake) => signal.addEventListener('abort', wake))]);
 
-    // A request to cancel can overtake the call, so it is repeated.
+    // The server remembers only the latest request to cancel, which may be another tab's, so it is repeated.
     while (state !== 'ended') {
-      await request('cancel', {}).catch(() => undefined);
+      await request('cancel', {}, named).catch(() => undefined);
       state = await Promise.race([ended, new Promise((wake) => setTimeout(wake, 500))]);
     }
     return running;

@@ -29,7 +29,7 @@ interface Options {
 export function useRoute<R extends Route>(route: R, params: Params | null = {}, options: Options = {}): Query<Rows[R]> {
   return useQuery({
     queryKey: [route, params],
-    queryFn: () => call(route, params ?? {}),
+    queryFn: ({ signal }) => call(route, params ?? {}, signal),
     enabled: params !== null,
     refetchInterval: options.poll,
     placeholderData: options.keep ? keepPreviousData : undefined,

@@ -161,6 +161,8 @@ export interface Rule {
   wait: string | null;
   entity: string[] | null;
   former_condition: string | null;
+  /** Of the rule set that this was read from */
+  version: Num;
 }
 
 export interface Feature {

@@ -85,7 +85,7 @@ function Snooze({
   );
 }
 
-interface Props extends Pick<Resolution, 'onResolved' | 'onUndone'> {
+interface Props extends Pick<Resolution, 'events' | 'onResolved' | 'onUndone'> {
   alert: Alert;
   subjects: Subject[];
   /** What is typed in the note field; a resolution takes it along */
@@ -94,12 +94,12 @@ interface Props extends Pick<Resolution, 'onResolved' | 'onUndone'> {
   hasSelection?: boolean;
 }
 
-export function Actions({ alert, subjects, note, hasSelection, onResolved, onUndone }: Props) {
+export function Actions({ alert, events, subjects, note, hasSelection, onResolved, onUndone }: Props) {
   const viewer = useViewer();
   const stream = useStream(alert.stream);
   const denied = cannotWork(viewer);
   const { alert_id, lead_rule } = alert;
-  const resolution = { alert, user: viewer.user, onResolved, onUndone };
+  const resolution = { alert, events, user: viewer.user, onResolved, onUndone };
   const resolveAs = (outcome: Outcome) => ({
     hotkey: hasSelection ? undefined : OUTCOME_KEYS[outcome],
     denied,

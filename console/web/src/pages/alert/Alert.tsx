@@ -2,7 +2,7 @@
 
 import { useState } from 'react';
 import { type Query, useRoute } from '../../api/queries';
-import type { Alert, Cell, Stream } from '../../api/rows';
+import type { Alert, Cell, Rows as RouteRows, Stream } from '../../api/rows';
 import { cannotRead, useStream, useViewer } from '../../api/viewer';
 import { count, entityText, jsonText, money, plural, shorten } from '../../lib/format';
 import { alertUrl, entityUrl, Link, useTitle } from '../../lib/router';
@@ -169,9 +169,7 @@ function Activity({ alert, stream, subjects }: { alert: Alert; stream: Stream; s
 }
 
 /** The alerts that other nodes have raised for the same burst.  The buttons act on these too. */
-function SameItem({ alert }: { alert: Alert }) {
-  const others = useRoute('alert_item', { alert_id: alert.alert_id });
-
+function SameItem({ others }: { others: Query<RouteRows['alert_item']> }) {
   return (
     others.data &&
     others.data.rows.length + others.data.notices.length > 0 && (
@@ -218,6 +216,7 @@ function Details({ alert, source, hasSelection, onResolved, onUndone }: { alert:
   const row = useRoute('alert_row', alert.event_key && stream?.readable ? shownEvent(alert) : null);
   const subjects = subjectsOf(alert, stream, row.data?.rows);
   const events = alert.event_list ?? [];
+  const others = useRoute('alert_item', cluster ? { alert_id: alert.alert_id } : null, { poll: 5_000 });
   const [note, setNote] = useState('');
 
   return (
@@ -226,6 +225,7 @@ function Details({ alert, source, hasSelection, onResolved, onUndone }: { alert:
         <Heading alert={alert} subjects={subjects} />
         <Actions
           alert={alert}
+          events={[alert, ...(others.data?.rows ?? [])].reduce((sum, part) => sum + Number(part.events), 0)}
           subjects={subjects}
           note={note}
           hasSelection={hasSelection}
@@ -242,7 +242,7 @@ function Details({ alert, source, hasSelection, onResolved, onUndone }: { alert:
         <div className="columns">
           <div className="stack">
             <Why alert={alert} />
-            {cluster && <SameItem alert={alert} />}
+            <SameItem others={others} />
             <History alert={alert} source={source} note={note} setNote={setNote} />
           </div>
           <div className="stack">

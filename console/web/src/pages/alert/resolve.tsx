@@ -14,6 +14,8 @@ const ASSIGNED_ELSEWHERE = '55006';
 
 export interface Resolution {
   alert: AlertSummary;
+  /** How many events the analyst has seen, in all alerts of the item */
+  events: number;
   user: string;
   outcome: Outcome;
   note: string | null;
@@ -80,11 +82,19 @@ async function askBeforeTakingOver(action: (takeOver: boolean) => Promise<void>)
   }
 }
 
-export function resolveOne({ alert, user, outcome, note, snooze, onResolved, onUndone }: Resolution): Promise<void> {
+export function resolveOne(resolution: Resolution): Promise<void> {
+  const { alert, events, user, outcome, note, snooze, onResolved, onUndone } = resolution;
   const name = OUTCOMES[outcome].toLowerCase() + (snooze ? ' and snoozed' : '');
 
   return askBeforeTakingOver(async (take_over) => {
-    const { notices, sql } = await write('resolve', { alert_id: alert.alert_id, outcome, note, snooze, take_over });
+    const { notices, sql } = await write('resolve', {
+      alert_id: alert.alert_id,
+      outcome,
+      note,
+      snooze,
+      take_over,
+      if_events: events,
+    });
 
     toast({
       message: `Alert ${alert.alert_id} is resolved as ${name}.`,
@@ -110,6 +120,7 @@ export function confirmResolveMany(selected: () => QueueRow[], outcome: Outcome,
         outcome,
         note,
         take_over,
+        if_events: alerts.map((alert) => alert.events),
       });
 
       toast({

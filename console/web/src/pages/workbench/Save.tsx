@@ -1,17 +1,55 @@
 // What can be done with a draft: propose it, save it as a shadow rule, or apply it.
 
-import { RULE_ROUTES } from '../../api/queries';
+import { RULE_ROUTES, useRoute } from '../../api/queries';
 import type { Rule, Stream } from '../../api/rows';
 import { cannotConfigure, cannotPropose, useViewer } from '../../api/viewer';
 import { navigate, url, useParams } from '../../lib/router';
 import { Button, Field } from '../../ui/controls';
 import { FormDialog, openDialog } from '../../ui/Dialog';
+import { Callout } from '../../ui/messages';
+import { Condition } from '../../ui/Sql';
 import { perform } from '../../ui/toast';
 import { usePeriod } from './Backtest';
 import type { Draft } from './draft';
 
 /** Quotes a column's name, as it must be in a list of columns. */
 const quoted = (name: string) => `"${name.replaceAll('"', '""')}"`;
+
+interface OvertakenProps {
+  stream: string;
+  rule: Rule;
+  base?: string;
+  onKeep: () => void;
+  onDiscard: () => void;
+}
+
+/** Shows how the saved rule has changed since the draft was begun.  Until that is settled, saving is refused. */
+export function Overtaken({ stream, rule, base, onKeep, onDiscard }: OvertakenProps) {
+  const diff = useRoute('version_diff', { stream, from_version: base, to_version: rule.version });
+  const changes = diff.data?.rows.filter(({ kind, name }) => kind === 'rule' && name === rule.rule) ?? [];
+
+  return (
+    changes.length > 0 && (
+      <Callout tone="warning">
+        <div className="stack">
+          <div>
+            <strong>{rule.rule} has changed since you began this draft.</strong>
+            {changes.map(({ attribute, new: value }) => (
+              <p key={attribute}>
+                Its {attribute} is now{' '}
+                {value && attribute === 'condition' ? <Condition stream={stream} text={value} /> : (value ?? 'unset')}
+              </p>
+            ))}
+          </div>
+          <div className="row wrap">
+            <Button onPress={onDiscard}>Discard my draft</Button>
+            <Button onPress={onKeep}>Keep my draft</Button>
+          </div>
+        </div>
+      </Callout>
+    )
+  );
+}
 
 interface Props {
   stream: Stream;
@@ -20,11 +58,13 @@ interface Props {
   draft: Draft;
   /** The arguments of create_rule() or alter_rule() */
   fields: Partial<Draft>;
+  /** The version on which the draft of a saved rule is based */
+  base?: string;
   /** Why the draft is not ready */
   problem?: string;
 }
 
-export function Save({ stream, rule, draft, fields, problem }: Props) {
+export function Save({ stream, rule, draft, fields, base, problem }: Props) {
   const viewer = useViewer();
   const { alert } = useParams();
   const period = usePeriod(stream);
@@ -33,6 +73,7 @@ export function Save({ stream, rule, draft, fields, problem }: Props) {
     problem ??
     (!name ? 'Give the rule a name first.' : Object.keys(fields).length === 0 ? 'Change something first.' : undefined);
   const target = { stream: stream.stream, rule: name };
+  const change = { ...fields, unchanged_since: base };
   const creation = {
     ...target,
     ...draft,
@@ -52,7 +93,7 @@ export function Save({ stream, rule, draft, fields, problem }: Props) {
         onSubmit={async (field) => {
           const made = await perform(
             'propose_rule',
-            { ...target, is_new: !rule, fields, note: field('note'), ...period.params },
+            { ...target, is_new: !rule, fields: change, note: field('note'), ...period.params },
             RULE_ROUTES,
             (row) => `Proposal ${row?.proposal_id} waits for approval.`,
           );
@@ -99,7 +140,7 @@ export function Save({ stream, rule, draft, fields, problem }: Props) {
         onSubmit={async () => {
           await perform(
             rule ? 'alter_rule' : 'create_rule',
-            rule ? { ...target, ...fields } : creation,
+            rule ? { ...target, ...change } : creation,
             RULE_ROUTES,
             () => `${name} is saved.`,
           );

@@ -19,7 +19,7 @@ import { Examples, Figures, PeriodFields, usePeriod } from './Backtest';
 import { changesOf, type Draft, meaningOf, NEW_RULE, problemOf, useCheck, useDraft } from './draft';
 import { useKept } from './kept';
 import { Origin } from './Origin';
-import { Save } from './Save';
+import { Overtaken, Save } from './Save';
 import { Tuner } from './Tuner';
 
 const Editor = lazy(() => import('./Editor'));
@@ -95,7 +95,7 @@ function Bench({ stream, rules, rule, words }: { stream: Stream; rules: Rule[]; 
           },
     [rule, words],
   );
-  const { draft, settled, set: setField, reset } = useDraft(saved);
+  const { draft, settled, base, set: setField, rebase, reset } = useDraft(saved, rule?.version);
   const { check, good } = useCheck(stream.stream, settled.condition);
   const typing = draft.condition !== settled.condition;
   const mistake = useMemo(
@@ -169,10 +169,13 @@ function Bench({ stream, rules, rule, words }: { stream: Stream; rules: Rule[]; 
             options={[['', 'New rule'], ...rules.map((other) => other.rule)]}
             onChange={(other) => navigate(url('/workbench', { stream: stream.stream, rule: other, from, to }))}
           />
-          <Save stream={stream} rule={rule} draft={draft} fields={fieldsOf(draft)} problem={problem} />
+          <Save stream={stream} rule={rule} draft={draft} fields={fieldsOf(draft)} base={base} problem={problem} />
         </>
       }
     >
+      {rule && base !== rule.version && (
+        <Overtaken stream={stream.stream} rule={rule} base={base} onKeep={rebase} onDiscard={reset} />
+      )}
       <div className="columns">
         <div className="stack">
           <Panel

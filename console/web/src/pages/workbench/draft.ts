@@ -31,12 +31,16 @@ export function changesOf(draft: Draft, saved: Draft): Partial<Draft> {
   );
 }
 
-/** Keeps a draft, and mirrors it in the URL after each pause in typing. */
-export function useDraft(saved: Draft) {
+/**
+ * Keeps a draft, and mirrors it in the URL after each pause in typing.  `version` is that of the saved rule, and the
+ * draft's `base` is the version on which the editing began.
+ */
+export function useDraft(saved: Draft, version?: string) {
   const params = useParams();
   const [edits, setEdits] = useState<Partial<Draft>>(() =>
     Object.fromEntries(FIELDS.flatMap((field) => (params[field] ? [[field, params[field]]] : []))),
   );
+  const [base, setBase] = useState(Object.keys(edits).length > 0 ? (params.base ?? version) : undefined);
   const settledEdits = useSettled(edits, 350);
   const draft = useMemo(() => ({ ...saved, ...edits }), [saved, edits]);
   const settled = useMemo(() => ({ ...saved, ...settledEdits }), [saved, settledEdits]);
@@ -44,16 +48,24 @@ export function useDraft(saved: Draft) {
   useEffect(() => {
     const changes = changesOf(settled, saved);
     const short = (text = '') => (encodeURIComponent(text).length <= MAX_IN_URL ? text : null);
+    const fields = Object.fromEntries(FIELDS.map((field) => [field, short(changes[field])]));
 
-    setParams(Object.fromEntries(FIELDS.map((field) => [field, short(changes[field])])), true);
-  }, [settled, saved]);
+    setParams({ ...fields, base: Object.values(fields).some(Boolean) ? base : null }, true);
+  }, [settled, saved, base]);
 
   return {
     draft,
     settled,
-    set: (field: keyof Draft, value: string) =>
-      setEdits((old) => (old[field] === value ? old : { ...old, [field]: value })),
-    reset: () => setEdits({}),
+    base: base ?? version,
+    set: (field: keyof Draft, value: string) => {
+      setBase((old) => old ?? version);
+      setEdits((old) => (old[field] === value ? old : { ...old, [field]: value }));
+    },
+    rebase: () => setBase(version),
+    reset: () => {
+      setBase(undefined);
+      setEdits({});
+    },
   };
 }
 

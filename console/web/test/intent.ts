@@ -1,0 +1,80 @@
+// The console does only what the analyst has meant, and shows values as they are.
+
+import assert from 'node:assert/strict';
+import type { Page, Route } from 'playwright-core';
+import { button, eventually, logIn, run, shownAlert, sql, submitDialog } from './harness';
+
+let ann: Page;
+
+const outcomeOf = (id: string) => sql(`SELECT outcome FROM risk_alert.alerts WHERE alert_id = ${id}`);
+
+/** Does something, and lets five payments join a card's alert while the request for a route is on its way. */
+async function overtake(route: string, card: number, action: () => Promise<void>) {
+  let hold: (request: Route) => void;
+  const held = new Promise<Route>((resolve) => (hold = resolve));
+
+  await ann.route(`**/api/${route}`, (request) => hold(request), { times: 1 });
+  await action();
+
+  const request = await held;
+
+  sql(`INSERT INTO payments (card_id, shop, amount) SELECT ${card}, 'shop 1', 900 FROM generate_series(1, 5);
+       SELECT risk_alert.drain('3 minutes')`);
+  await request.continue();
+}
+
+await run({
+  'an alert that has grown is resolved only after it was shown again': async () => {
+    ann = await logIn('ann', '/alerts/1');
+    await shownAlert(ann, '1').waitFor();
+    await overtake('resolve', 1, () => ann.keyboard.press('g'));
+    await ann.getByText('It has 6 events now, not 1.').waitFor();
+    await ann.locator('.heading').getByText('4,711.00').waitFor();
+    assert.equal(outcomeOf('1'), '');
+    await ann.keyboard.press('f');
+    await eventually(() => outcomeOf('1'), 'true_positive');
+  },
+
+  'so is one of a selection': async () => {
+    await ann.getByRole('link', { name: 'Queue' }).first().click();
+    for (const id of ['2', '3']) await ann.getByLabel(`Select alert ${id}`, { exact: true }).check();
+    await ann.keyboard.press('g');
+    await overtake('resolve_alerts', 2, () => button(ann.getByRole('dialog'), 'Resolve').click());
+    await ann.getByText('alert 2 has grown').waitFor();
+    assert.deepEqual(['2', '3'].map(outcomeOf), ['', '']);
+    await ann.locator('[data-alert="2"]', { hasText: '6 events' }).waitFor();
+    await submitDialog(ann, 'Resolve');
+    assert.deepEqual(['2', '3'].map(outcomeOf), ['', 'false_positive']);
+  },
+
+  "a draft is neither applied nor proposed over a colleague's change of that rule, also after a reload": async () => {
+    const condition = () => sql("SELECT condition FROM risk_alert.rules WHERE rule = 'large'");
+
+    sql('ALTER SYSTEM RESET risk_alert.require_approval; SELECT pg_reload_conf()');
+    await eventually(() => sql('SHOW risk_alert.require_approval'), 'off');
+
+    const ada = await logIn('ada', '/workbench?rule=large&condition=amount+%3E+250');
+    const dialog = ada.getByRole('dialog');
+
+    await ada.waitForURL(/base=/);
+    sql("SELECT risk_alert.alter_rule('payments', 'large', condition => 'amount > 200 AND card_id <> 99')");
+    await button(ada, 'Apply now').click();
+    await button(dialog, 'Apply').click();
+    await dialog.getByText('rule "large" has changed since').waitFor();
+    await ann.goto(ada.url());
+    await button(ann, 'Propose').click();
+    await ann.getByLabel('Why').fill('fewer alerts');
+    await ann.keyboard.press('Enter');
+    await ann.getByRole('dialog').getByText('rule "large" has changed since').waitFor();
+    assert.match(condition(), /card_id/);
+
+    await button(dialog, 'Cancel').click();
+    await ada.locator('.callout', { hasText: /Its condition is now.*card_id <> 99/ }).waitFor();
+    await button(ada, 'Keep my draft').click();
+    sql("SELECT risk_alert.alter_rule('payments', 'huge', points => 91)");
+    await button(ada, 'Apply now').click();
+    await submitDialog(ada, 'Apply');
+    assert.match(condition(), /250/);
+    await ada.context().close();
+  },
+});
