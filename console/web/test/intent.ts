@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import type { Page, Route } from 'playwright-core';
-import { button, eventually, logIn, run, shownAlert, sql, submitDialog } from './harness';
+import { button, eventually, logIn, panel, run, shownAlert, sql, submitDialog } from './harness';
 
 let ann: Page;
 
@@ -76,5 +76,56 @@ await run({
     await submitDialog(ada, 'Apply');
     assert.match(condition(), /250/);
     await ada.context().close();
+  },
+
+  'a note has several lines, and what is typed after it stays text': async () => {
+    await ann.goto('/alerts/4');
+    await shownAlert(ann, '4').waitFor();
+    await ann.keyboard.press('c');
+    await ann.keyboard.type('Called.');
+    await ann.keyboard.press('Shift+Enter');
+    await ann.keyboard.type('Fine.\nGo on');
+    await eventually(() => ann.getByLabel('Note').inputValue(), 'Go on');
+    assert.equal(sql("SELECT note FROM risk_alert.alert_history WHERE action = 'noted'"), 'Called.\nFine.');
+    assert.equal(outcomeOf('4'), '');
+  },
+
+  'an unsent note survives another page and a reload, and goes along with a snooze': async () => {
+    await ann.locator('.heading h2 a').click();
+    await panel(ann, 'Timeline').waitFor();
+    await ann.goBack();
+    await ann.reload();
+    assert.equal(await ann.getByLabel('Note').inputValue(), 'Go on');
+    await ann.keyboard.press('s');
+    await submitDialog(ann, 'Resolve and snooze', { Reason: 'known' });
+    assert.equal(
+      sql("SELECT note FROM risk_alert.alert_history WHERE alert_id = 4 AND action = 'resolved'"),
+      'known\nGo on',
+    );
+    assert.equal(await ann.getByLabel('Note').inputValue(), '');
+  },
+
+  'typing goes on when its field is gone, and keys work in a Cyrillic layout': async () => {
+    await ann.goto('/alerts/5');
+    await ann.getByLabel('Note').waitFor();
+
+    // The events are made at once, so that no pause lies between them.
+    const handled = await ann.evaluate(() =>
+      [
+        { key: 'o', code: 'KeyO', on: 'textarea' },
+        { key: 'f', code: 'KeyF', on: 'body' },
+        { key: 'Escape', code: 'Escape', on: 'body' },
+        { key: '\u00e8', code: 'KeyF', on: 'body' },
+        { key: '\u043f', code: 'KeyG', on: 'body' },
+      ]
+        .map(({ on, ...key }) => ({
+          on,
+          event: new KeyboardEvent('keydown', { ...key, bubbles: true, cancelable: true }),
+        }))
+        .map(({ on, event }) => !document.querySelector(on)?.dispatchEvent(event)),
+    );
+
+    assert.deepEqual(handled, [false, false, false, false, true]);
+    await eventually(() => outcomeOf('5'), 'false_positive');
   },
 });

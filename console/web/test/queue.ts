@@ -85,6 +85,7 @@ await run({
     await ann.keyboard.press('c');
     await ann.keyboard.type('fgs nu\n');
     await panel(ann, 'History').locator('blockquote', { hasText: 'fgs nu' }).waitFor();
+    await ann.keyboard.press('Escape');
     assert.equal(stateOf('10'), 'open');
   },
 

@@ -45,13 +45,39 @@ addEventListener('keydown', (event) => {
   if (target.matches(TYPING) && !target.closest('dialog')) target.blur();
 });
 
+// A field can vanish in the middle of a word, as when the next alert opens.  So typing lasts until a pause, a click,
+// Enter or Escape.
+const TYPING_PAUSE_MS = 1_000;
+let typingUntil = 0;
+
+addEventListener('pointerdown', () => (typingUntil = 0), true);
+addEventListener(
+  'keydown',
+  ({ key, target, timeStamp }) => {
+    const inField = target instanceof Element && target.closest(TYPING) !== null;
+
+    if (key === 'Enter' || key === 'Escape') typingUntil = 0;
+    else if (inField || timeStamp < typingUntil) typingUntil = timeStamp + TYPING_PAUSE_MS;
+  },
+  true,
+);
+
+/** Returns the character of a key.  A letter of another script stands for the Latin one at its place. */
+function keyOf(event: KeyboardEvent): string | undefined {
+  const withAltGraph = event.getModifierState('AltGraph');
+
+  if (event.isComposing || event.metaKey || ((event.ctrlKey || event.altKey) && !withAltGraph)) return undefined;
+  if (withAltGraph || !/^(?!\p{Script=Latin})[\p{L}\p{M}]/u.test(event.key)) return event.key.toLowerCase();
+  return /^Key([A-Z])$/.exec(event.code)?.[1]?.toLowerCase();
+}
+
 /** Calls `action` when the key is pressed outside text fields and dialogs.  Holding it repeats only if allowed. */
 export function useHotkey(key: string | undefined, action: () => void, repeats = false): void {
   const latest = useLatest(action);
 
   useLayoutEffect(() => {
     function onKeyDown(event: KeyboardEvent) {
-      if (event.key.toLowerCase() !== key || event.ctrlKey || event.metaKey || event.altKey) return;
+      if (keyOf(event) !== key || event.timeStamp < typingUntil) return;
       if (hotkeys.get() !== 'on' || (event.repeat && !repeats) || document.querySelector('dialog[open]')) return;
       if (event.target instanceof Element && event.target.closest(TYPING)) return;
       event.preventDefault();

@@ -24,12 +24,16 @@ export function useStore<T>(store: Store<T>): T {
 }
 
 /** Returns a store that the browser remembers, if it allows that. */
-export function preference(name: string, initial: string): Store<string> {
+export function preference(
+  name: string,
+  initial: string,
+  storage: 'localStorage' | 'sessionStorage' = 'localStorage',
+): Store<string> {
   const store = new Store(initial);
 
   try {
-    store.set(localStorage.getItem(name) ?? initial);
-    store.subscribe(() => localStorage.setItem(name, store.get()));
+    store.set(window[storage].getItem(name) ?? initial);
+    store.subscribe(() => window[storage].setItem(name, store.get()));
   } catch {
     // Storage is blocked, so the choice lasts until the page is closed.
   }

@@ -19,7 +19,7 @@ export function Dialog({ title, wide, children }: { title: string; wide?: boolea
     const dialog = ref.current;
 
     dialog?.showModal();
-    dialog?.querySelector<HTMLElement>('[data-first], form input, form select')?.focus();
+    dialog?.querySelector<HTMLElement>('[data-first], form input, form select, form textarea')?.focus();
     return () => dialog?.close();
   }, []);
 

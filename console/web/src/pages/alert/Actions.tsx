@@ -10,6 +10,7 @@ import { FormDialog, openDialog } from '../../ui/Dialog';
 import { Rows } from '../../ui/Panel';
 import { perform, toastError } from '../../ui/toast';
 import { AddToList, DURATIONS } from '../lists/dialogs';
+import type { Note } from './note';
 import { type Resolution, resolveOne } from './resolve';
 import type { Subject } from './subjects';
 
@@ -89,7 +90,7 @@ interface Props extends Pick<Resolution, 'events' | 'onResolved' | 'onUndone'> {
   alert: Alert;
   subjects: Subject[];
   /** What is typed in the note field; a resolution takes it along */
-  note: string;
+  note: Note;
   /** True while alerts are selected in the queue.  The keys that resolve then belong to the selection. */
   hasSelection?: boolean;
 }
@@ -99,19 +100,18 @@ export function Actions({ alert, events, subjects, note, hasSelection, onResolve
   const stream = useStream(alert.stream);
   const denied = cannotWork(viewer);
   const { alert_id, lead_rule } = alert;
+  const text = note.text.trim() || null;
   const resolution = { alert, events, user: viewer.user, onResolved, onUndone };
   const resolveAs = (outcome: Outcome) => ({
     hotkey: hasSelection ? undefined : OUTCOME_KEYS[outcome],
     denied,
-    onPress: () => resolveOne({ ...resolution, outcome, note: note.trim() || null }).catch(toastError),
+    onPress: () => resolveOne({ ...resolution, outcome, note: text }).catch(toastError),
   });
   const reopen = () =>
-    perform(
-      'reopen',
-      { alert_id, note: note.trim() || null },
-      ALERT_ROUTES,
-      () => `Alert ${alert_id} is open again.`,
-    ).catch(toastError);
+    perform('reopen', { alert_id, note: text }, ALERT_ROUTES, () => `Alert ${alert_id} is open again.`).then(
+      note.sent,
+      toastError,
+    );
 
   return (
     <div className="row wrap actions">
@@ -138,7 +138,12 @@ export function Actions({ alert, events, subjects, note, hasSelection, onResolve
             <Snooze
               alert={alert}
               resolve={(reason, snooze) =>
-                resolveOne({ ...resolution, outcome: 'false_positive', note: reason ?? (note.trim() || null), snooze })
+                resolveOne({
+                  ...resolution,
+                  outcome: 'false_positive',
+                  note: [reason, text].filter(Boolean).join('\n') || null,
+                  snooze,
+                })
               }
             />,
           )

@@ -14,6 +14,7 @@ import { AlertState, Due, Severity, Time } from '../../ui/values';
 import { Actions } from './Actions';
 import { History } from './History';
 import { Hits } from './Hits';
+import { useNote } from './note';
 import type { Resolution } from './resolve';
 import { shownEvent, type Subject, subjectsOf } from './subjects';
 import { AlertTable, Snoozes, Timeline } from './Timeline';
@@ -217,7 +218,7 @@ function Details({ alert, source, hasSelection, onResolved, onUndone }: { alert:
   const subjects = subjectsOf(alert, stream, row.data?.rows);
   const events = alert.event_list ?? [];
   const others = useRoute('alert_item', cluster ? { alert_id: alert.alert_id } : null, { poll: 5_000 });
-  const [note, setNote] = useState('');
+  const note = useNote(alert.alert_id);
 
   return (
     <article className="record" aria-label={`Alert ${alert.alert_id}`}>
@@ -231,7 +232,7 @@ function Details({ alert, source, hasSelection, onResolved, onUndone }: { alert:
           hasSelection={hasSelection}
           onUndone={onUndone}
           onResolved={() => {
-            setNote('');
+            note.sent();
             onResolved?.();
           }}
         />
@@ -243,7 +244,7 @@ function Details({ alert, source, hasSelection, onResolved, onUndone }: { alert:
           <div className="stack">
             <Why alert={alert} />
             <SameItem others={others} />
-            <History alert={alert} source={source} note={note} setNote={setNote} />
+            <History alert={alert} source={source} note={note} />
           </div>
           <div className="stack">
             {stream?.readable && subjects.length > 0 && <Activity alert={alert} stream={stream} subjects={subjects} />}

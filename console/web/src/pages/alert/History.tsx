@@ -1,13 +1,14 @@
 import { useRef } from 'react';
-import { ALERT_ROUTES, type Query } from '../../api/queries';
+import { ALERT_ROUTES, type Query, refresh } from '../../api/queries';
 import type { Alert, Change } from '../../api/rows';
 import { useViewer } from '../../api/viewer';
 import { OUTCOMES } from '../../lib/format';
 import { useHotkey } from '../../lib/hooks';
 import { Button } from '../../ui/controls';
 import { Panel } from '../../ui/Panel';
-import { perform, toastError } from '../../ui/toast';
+import { toast, toastError, write } from '../../ui/toast';
 import { Time } from '../../ui/values';
+import { type Note, NoteField } from './note';
 
 function describe({ action, assignee, outcome, old_score, new_score, changed_by }: Change): string {
   if (action === 'raised') return `Raised with score ${new_score}`;
@@ -21,29 +22,25 @@ function describe({ action, assignee, outcome, old_score, new_score, changed_by 
   return action === 'noted' ? 'noted' : `${action} it`;
 }
 
-export function History({
-  alert,
-  source,
-  note,
-  setNote,
-}: {
-  alert: Alert;
-  source: Query;
-  note: string;
-  setNote: (note: string) => void;
-}) {
+export function History({ alert, source, note }: { alert: Alert; source: Query; note: Note }) {
   const { analyst } = useViewer();
-  const input = useRef<HTMLInputElement>(null);
+  const input = useRef<HTMLTextAreaElement>(null);
+  const adding = useRef(false);
 
+  // The field keeps the focus, or the next sentence would be taken for keys.
   async function addNote() {
-    input.current?.blur();
-    setNote('');
+    if (adding.current || !note.text.trim()) return;
+    adding.current = true;
     try {
-      await perform('add_note', { alert_id: alert.alert_id, note }, ALERT_ROUTES, () => 'The note is added.');
+      const { notices, sql } = await write('add_note', { alert_id: alert.alert_id, note: note.text.trim() });
+
+      note.sent();
+      toast({ message: 'The note is added.', notices, sql });
     } catch (error) {
-      setNote(note);
       toastError(error);
     }
+    adding.current = false;
+    await refresh(ALERT_ROUTES);
   }
 
   useHotkey('c', () => input.current?.focus());
@@ -70,16 +67,16 @@ export function History({
           className="row inset"
           onSubmit={(event) => {
             event.preventDefault();
-            if (note.trim()) void addNote();
+            void addNote();
           }}
         >
-          <input
+          <NoteField
             ref={input}
             className="grow"
             aria-label="Note"
-            placeholder="Write a note"
-            value={note}
-            onChange={(event) => setNote(event.target.value)}
+            placeholder="Write a note; Shift+Enter begins a new line"
+            value={note.text}
+            onChange={(event) => note.set(event.target.value)}
           />
           <Button type="submit">Add</Button>
         </form>

@@ -8,6 +8,7 @@ import { Field } from '../../ui/controls';
 import { FormDialog, openDialog } from '../../ui/Dialog';
 import { Callout, NoticeText } from '../../ui/messages';
 import { pendingUndos, toast, write } from '../../ui/toast';
+import { NoteField } from './note';
 
 /** object_in_use: the alert is a colleague's */
 const ASSIGNED_ELSEWHERE = '55006';
@@ -146,7 +147,7 @@ export function confirmResolveMany(selected: () => QueueRow[], outcome: Outcome,
       onSubmit={(field) => resolve(field('note'))}
     >
       <Field label="Note" hint="Optional. It is added to the history of each alert.">
-        <input name="note" />
+        <NoteField name="note" />
       </Field>
     </FormDialog>,
   );
