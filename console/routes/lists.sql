@@ -17,18 +17,25 @@ ORDER BY changed_at DESC, value LIMIT 100;
 -- route: read list_grants(list)
 SELECT * FROM risk_alert.list_grants WHERE list = $1 ORDER BY role;
 
+-- route: read list_lookups()
+SELECT * FROM risk_alert.list_lookups() ORDER BY list, stream, expression;
+
+-- route: read list_diff(list, file)
+SELECT * FROM risk_alert.list_diff($1, risk_alert.file_lines(decode($2, 'base64')));
+
 -- route: write create_list(list, cluster)
 SELECT risk_alert.create_list($1, cluster => $2);
 
 -- route: write list_add(list, value, duration, note, cluster)
-SELECT risk_alert.list_add($1, $2, expires => now() + $3::interval, note => $4, cluster => $5) AS added;
+SELECT value, risk_alert.list_add($1, value, expires => now() + $3::interval, note => $4, cluster => $5) AS added
+FROM risk_alert.list_value($1, $2) value;
 
 -- route: write list_remove(list, value, cluster)
 SELECT risk_alert.list_remove($1, $2, cluster => $3) AS removed;
 
--- route: write replace_list(list, file, duration, note, cluster)
+-- route: write replace_list(list, file, duration, note, cluster, only_add)
 SELECT * FROM risk_alert.replace_list($1, risk_alert.file_lines(decode($2, 'base64')),
-                                      expires => now() + $3::interval, note => $4, cluster => $5);
+                                      expires => now() + $3::interval, note => $4, cluster => $5, only_add => $6);
 
 -- route: write grant_list(list, role)
 SELECT risk_alert.grant_list($1, $2);

@@ -98,7 +98,7 @@ static const Refusal not_json = {415, "08P01", "the request's content type must 
 static const Refusal wrong_token = {403, "42501", "the request's CSRF token is missing or wrong", NULL,
 	"Reload the page."};
 static const Refusal too_large = {413, "54000", "the request is too large",
-	"The limit is 8 MB for a route, and 8 kB for other requests.", "Send the data in smaller parts."};
+	"The limit is 8 MB for a route, and 8 kB for other requests.", "Load a list of more than 6 MB in psql."};
 static const Refusal zero_byte = {400, "22021", "the request contains a zero byte"};
 static const Refusal malformed_login = {400, "22023", "invalid role name or password",
 	"A login is a JSON object with a \"user\" of up to 63 bytes and a \"password\" of up to 1024 bytes."};

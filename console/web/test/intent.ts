@@ -128,4 +128,50 @@ await run({
     assert.deepEqual(handled, [false, false, false, false, true]);
     await eventually(() => outcomeOf('5'), 'false_positive');
   },
+
+  "no list is chosen beforehand, and the value is that of the list's column": async () => {
+    const dialog = ann.getByRole('dialog');
+    const value = () => dialog.getByLabel('Value').inputValue();
+
+    sql(`SELECT risk_alert.create_list(l), risk_alert.grant_list(l, 'ann') FROM unnest('{cards,shops,lowered}'::text[]) l;
+         SELECT risk_alert.create_rule('payments', 'listed',
+           $$in_list('cards', card_id) OR in_list('shops', shop) OR in_list('lowered', lower(shop))$$)`);
+    await ann.goto('/alerts/6');
+    await panel(ann, 'Event').getByRole('link', { name: 'shop 1' }).waitFor();
+    await ann.keyboard.press('l');
+    assert.deepEqual([await dialog.locator('[name=list]').inputValue(), await value()], ['', '']);
+    for (const [list, offered] of Object.entries({ shops: 'shop 1', lowered: '', blocked: '', cards: '6' })) {
+      await dialog.locator('[name=list]').selectOption(list);
+      await eventually(value, offered);
+    }
+  },
+
+  'a value is checked and trimmed': async () => {
+    await ann.getByRole('dialog').getByLabel('Value').fill('shop 1');
+    await ann.keyboard.press('Enter');
+    await ann.getByText('value "shop 1" cannot be put on list "cards"').waitFor();
+    await ann.getByRole('dialog').locator('[name=list]').selectOption('shops');
+    await submitDialog(ann, 'Add', { Value: ' a,b\u00a0 ' });
+    assert.equal(sql("SELECT '[' || value || ']' FROM risk_alert.list_entries"), '[a,b]');
+  },
+
+  'an upload adds unless told to replace, shortens no entry, and is refused if it is too large': async () => {
+    const choose = (buffer: Buffer) =>
+      ann.locator('[type=file]').setInputFiles({ name: 'cards.txt', mimeType: 'text/plain', buffer });
+
+    sql(`SELECT risk_alert.list_add('cards', '1'), risk_alert.list_add('cards', '2'),
+                risk_alert.list_add('cards', '3', expires => now())`);
+    await ann.goto('/lists?list=cards');
+    await button(ann, 'Upload a file').click();
+    await choose(Buffer.alloc(6_000_001, '1\n'));
+    await ann.getByText('The file is larger than 6 MB.').waitFor();
+    await choose(Buffer.from('2\n3\n4\n'));
+    await ann.getByText('1 value would be added, and none removed.').waitFor();
+    await ann.getByLabel('Expires after').selectOption('7 days');
+    await submitDialog(ann, 'Add');
+    assert.equal(
+      sql("SELECT value, expires > now() FROM risk_alert.list_entries WHERE list = 'cards' ORDER BY 1"),
+      '1|\n2|\n3|t\n4|t',
+    );
+  },
 });

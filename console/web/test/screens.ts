@@ -128,7 +128,8 @@ await run({
       ann = await logIn('ann', `/alerts/${ALERT}`);
       await panel(ann, 'Activity').waitFor();
       await ann.keyboard.press('l');
-      await submitDialog(ann, 'Add');
+      await ann.getByRole('dialog').locator('[name=list]').selectOption('blocked');
+      await submitDialog(ann, 'Add', { Value: MARKUP });
       assert.equal(sql('SELECT value, added_by FROM risk_alert.list_entries'), `${MARKUP}|ann`);
     },
 
@@ -203,6 +204,8 @@ await run({
         mimeType: 'text/plain',
         buffer: Buffer.from('\ufeffcafé\nbar\n', 'utf16le'),
       });
+    await ann.getByLabel('Action').selectOption('replace');
+    await ann.getByText('2 values would be added, and 1 removed.').waitFor();
     await submitDialog(ann, 'Replace');
     await button(ann, 'Remove bar').click();
     await submitDialog(ann, 'Remove');

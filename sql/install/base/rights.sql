@@ -62,7 +62,8 @@ DECLARE
      'propose_changes() reject_changes() backtest_changes() _try_changes() _propose_for_analyst() _reject_changes()
       _try_statements() _try_for_analyst() _changed_rule_set()
       list_add() list_remove() replace_list() file_lines() _list_add() _list_remove() _replace_list()
-      _publish_entries() _publish_granted() _publish_replacement() _clean_values() _not_emptied()'],
+      _publish_entries() _publish_granted() _publish_replacement() _clean_values() _not_emptied()
+      list_value() list_diff() _count_changes()'],
 
     -- keep features for backtests
     ['risk_alert_admin risk_alert_analyst', 'keep_features() drop_kept_features() _drop_kept_features()'],
@@ -118,7 +119,7 @@ DECLARE
 
     -- the lists and snoozes of one value
     ['risk_alert_admin risk_alert_analyst risk_alert_reader',
-     'entity_lists() entity_snoozes() _entity_column() _matching_entries() _unmapped()
+     'list_lookups() entity_lists() entity_snoozes() _entity_column() _matching_entries() _unmapped()
       _list_spellings() _list_compared() _equal_texts() _invalid_texts()'],
 
     -- protection

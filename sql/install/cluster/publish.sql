@@ -456,7 +456,7 @@ DECLARE
     spellings text[] := NULLIF(current_setting('risk_alert_list.spellings', true), '');
     checksum numeric := NULLIF(current_setting('risk_alert_list.checksum', true), '');
 BEGIN
-    IF action IN ('add', 'remove', 'replace') AND modified IS NULL THEN
+    IF action IN ('add', 'remove', 'replace', 'extend') AND modified IS NULL THEN
         RAISE undefined_object USING
             MESSAGE = format('list "%s" does not exist', list),
             HINT = format('SELECT risk_alert.create_list(%L, cluster => true)'
@@ -478,10 +478,11 @@ BEGIN
         WHEN 'remove' THEN
             -- which spellings are equal depends on the rules, and those of the publisher decide
             PERFORM risk_alert_internal._list_remove(list, value, spellings, risk_alert_internal._ticket());
-        WHEN 'replace' THEN
-            PERFORM risk_alert_internal._replace_list(list, value::text[], expires, note, false, risk_alert_internal._ticket());
+        WHEN 'replace', 'extend' THEN
+            PERFORM risk_alert_internal._replace_list(list, value::text[], expires, note, false, action = 'extend',
+                                                      risk_alert_internal._ticket());
     END CASE;
-    PERFORM risk_alert_internal._note_list_epoch(list, epoch, action = 'drop', modified AND action IN ('add', 'remove'), risk_alert_internal._ticket());
+    PERFORM risk_alert_internal._note_list_epoch(list, epoch, action = 'drop', modified AND action IN ('add', 'remove', 'extend'), risk_alert_internal._ticket());
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._list_apply(text, bigint, text, text, timestamptz, text) IS 'internal: one node''s share of a change of a list on all nodes';
@@ -506,7 +507,7 @@ DECLARE
     apply text;
 BEGIN
     PERFORM risk_alert_internal._not_null('list', list);
-    IF action IN ('add', 'remove', 'replace') THEN
+    IF action IN ('add', 'remove', 'replace', 'extend') THEN
         PERFORM risk_alert_internal._not_null('value', value);
     END IF;
     PERFORM risk_alert_internal._publish_check();

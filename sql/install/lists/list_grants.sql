@@ -128,7 +128,7 @@ DECLARE
     result bool;
 BEGIN
     PERFORM risk_alert_internal._not_null('action,list', action, list);
-    IF action NOT IN ('add', 'remove', 'replace') OR NOT EXISTS (
+    IF action NOT IN ('add', 'remove', 'replace', 'extend') OR NOT EXISTS (
         SELECT FROM risk_alert.list_grants g WHERE g.list = _publish_granted.list AND pg_has_role(caller, g.role, 'USAGE'))
     THEN
         RAISE insufficient_privilege USING MESSAGE = format('permission denied for list "%s"', list),

@@ -96,6 +96,25 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._list_compared(text) IS 'internal: the type of the columns that rules look up in a list, and one of them';
 
+CREATE FUNCTION risk_alert.list_lookups() RETURNS TABLE (list text, stream text, expression text, column_name name)
+    LANGUAGE sql STABLE PARALLEL SAFE SECURITY DEFINER ROWS 10
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT DISTINCT l.list, s.name, l.argument, a.attname
+      FROM risk_alert.rule r JOIN risk_alert.stream s USING (stream_id)
+     CROSS JOIN risk_alert_internal._list_arguments(concat_ws(' ', r.condition, r.former_condition)) l
+     CROSS JOIN regexp_replace(l.argument, '^[(](.*) COLLATE [^()]+[)]$', E'\\1') uncollated
+      LEFT JOIN pg_attribute a
+             ON a.attrelid = s.relation
+            AND regexp_replace(uncollated, '^[(](.*)[)]::[a-z0-9_.]+$', E'\\1')
+                IN (quote_ident(a.attname), 'event.' || quote_ident(a.attname))
+     WHERE r.status <> 'retired' AND strpos(concat_ws(' ', r.condition, r.former_condition), 'in_list(') > 0
+$$;
+COMMENT ON FUNCTION risk_alert.list_lookups() IS
+    'returns the expressions that rules look up in each list; column_name is NULL unless the expression is a column of '
+    'the stream, or a cast of one';
+REVOKE ALL ON FUNCTION risk_alert.list_lookups() FROM PUBLIC;
+
 CREATE FUNCTION risk_alert_internal._invalid_texts(texts text[], type oid) RETURNS text[]
     LANGUAGE c STABLE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_invalid_texts';
 COMMENT ON FUNCTION risk_alert_internal._invalid_texts(text[], oid) IS
@@ -109,6 +128,30 @@ COMMENT ON FUNCTION risk_alert_internal._ambiguous_dates(text[], oid) IS
 CREATE FUNCTION risk_alert_internal._clean_values(list text, entries text[]) RETURNS text[]
     LANGUAGE c STABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_clean_values';
 COMMENT ON FUNCTION risk_alert_internal._clean_values(text, text[]) IS 'internal: values for a list, from a file, as in_list() will look for them';
+
+CREATE FUNCTION risk_alert.list_value(list text, value text) RETURNS text
+    LANGUAGE c STABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_clean_value';
+COMMENT ON FUNCTION risk_alert.list_value(text, text) IS
+    'trims a typed or pasted value for list_add(), and checks it against the type that rules look up in the list, as '
+    'COPY does; returns NULL for a blank value';
+REVOKE ALL ON FUNCTION risk_alert.list_value(text, text) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._count_changes(list_name text, entries text[], OUT added bigint, OUT removed bigint)
+    LANGUAGE sql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT count(*) FILTER (WHERE old.value IS NULL), count(*) FILTER (WHERE new.value IS NULL)
+      FROM (SELECT DISTINCT u.value FROM unnest(entries) u (value)) new
+      FULL JOIN (SELECT e.value FROM risk_alert.list_entries e WHERE e.list = list_name) old ON old.value = new.value
+$$;
+COMMENT ON FUNCTION risk_alert_internal._count_changes(text, text[]) IS 'internal: list_diff() for clean values';
+
+CREATE FUNCTION risk_alert.list_diff(list text, entries text[], OUT added bigint, OUT removed bigint)
+    LANGUAGE sql STABLE STRICT PARALLEL SAFE
+    RETURN risk_alert_internal._count_changes(list, risk_alert_internal._clean_values(list, entries));
+COMMENT ON FUNCTION risk_alert.list_diff(text, text[]) IS
+    'returns how many values replace_list() would add and remove, without changing the list';
+REVOKE ALL ON FUNCTION risk_alert.list_diff(text, text[]) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.file_lines(file bytea) RETURNS text[]
     LANGUAGE c STABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_file_lines';
@@ -133,8 +176,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._not_emptied(text, text[]) IS 'internal: refuses to replace the values of a list by none';
 
 -- clean: are the values from a file?  Else another node has cleaned them.
-CREATE FUNCTION risk_alert_internal._replace_list(list_name text, entries text[], expiry timestamptz, remark text, clean bool, ticket bigint,
-                                                  OUT added bigint, OUT removed bigint)
+CREATE FUNCTION risk_alert_internal._replace_list(list_name text, entries text[], expiry timestamptz, remark text, clean bool,
+                                                  only_add bool, ticket bigint, OUT added bigint, OUT removed bigint)
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
     SET work_mem = '64MB'
@@ -157,13 +200,20 @@ BEGIN
     -- of two at the same time, the second finds what the first has left
     SELECT l.list_id INTO target FROM risk_alert.list l WHERE l.name = list_name FOR NO KEY UPDATE;
     PERFORM risk_alert_internal._check_entries(target, NULL);
-    PERFORM risk_alert_internal._not_emptied(list_name, entries);
-    removed := risk_alert_internal._take_off(target, ARRAY(
-        SELECT e.value FROM risk_alert.list_entry e
-         WHERE e.list_id = target AND NOT EXISTS (SELECT FROM unnest(entries) u (value) WHERE u.value = e.value)), caller);
-    UPDATE risk_alert.list_entry e
-       SET expires = expiry, note = remark, added_by = caller, added_at = changed_at
-     WHERE e.list_id = target AND (e.expires, e.note) IS DISTINCT FROM (expiry, remark);
+    IF only_add THEN
+        removed := 0;
+        UPDATE risk_alert.list_entry e
+           SET expires = expiry, note = COALESCE(remark, e.note), added_by = caller, added_at = changed_at
+         WHERE e.list_id = target AND e.expires < COALESCE(expiry, 'infinity') AND e.value IN (SELECT unnest(entries));
+    ELSE
+        PERFORM risk_alert_internal._not_emptied(list_name, entries);
+        removed := risk_alert_internal._take_off(target, ARRAY(
+            SELECT e.value FROM risk_alert.list_entry e
+             WHERE e.list_id = target AND NOT EXISTS (SELECT FROM unnest(entries) u (value) WHERE u.value = e.value)), caller);
+        UPDATE risk_alert.list_entry e
+           SET expires = expiry, note = remark, added_by = caller, added_at = changed_at
+         WHERE e.list_id = target AND (e.expires, e.note) IS DISTINCT FROM (expiry, remark);
+    END IF;
 
     -- as in _put_entries(): that nobody adds one of them at the same time is likely
     BEGIN
@@ -185,33 +235,35 @@ BEGIN
     PERFORM risk_alert_internal._list_changed(list_name);
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._replace_list(text, text[], timestamptz, text, bool, bigint) IS 'internal: see replace_list()';
+COMMENT ON FUNCTION risk_alert_internal._replace_list(text, text[], timestamptz, text, bool, bool, bigint) IS 'internal: see replace_list()';
 
 -- The counts are those of this node
 CREATE FUNCTION risk_alert_internal._publish_replacement(list text, entries text[], expires timestamptz, note text,
-                                                         OUT added bigint, OUT removed bigint)
+                                                         only_add bool, OUT added bigint, OUT removed bigint)
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
     PERFORM risk_alert_internal._not_null('list,entries', list, entries::text);
     entries := risk_alert_internal._clean_values(list, entries);
-    PERFORM risk_alert_internal._not_emptied(list, entries);
-    SELECT count(*) FILTER (WHERE old.value IS NULL), count(*) FILTER (WHERE new.value IS NULL) INTO added, removed
-      FROM (SELECT DISTINCT u.value FROM unnest(entries) u (value)) new
-      FULL JOIN (SELECT e.value FROM risk_alert.list_entries e WHERE e.list = _publish_replacement.list) old
-        ON old.value = new.value;
-    PERFORM risk_alert_internal._publish_entries('replace', list, entries::text, expires, note);
+    PERFORM risk_alert_internal._not_emptied(list, entries) WHERE only_add IS NOT TRUE;
+    SELECT c.added, CASE WHEN only_add THEN 0 ELSE c.removed END INTO added, removed
+      FROM risk_alert_internal._count_changes(list, entries) c;
+    PERFORM risk_alert_internal._publish_entries(CASE WHEN only_add THEN 'extend' ELSE 'replace' END, list, entries::text,
+                                                 expires, note);
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._publish_replacement(text, text[], timestamptz, text) IS 'internal: replaces a list on all live nodes, or on none';
+COMMENT ON FUNCTION risk_alert_internal._publish_replacement(text, text[], timestamptz, text, bool) IS 'internal: replaces a list on all live nodes, or on none';
 
 CREATE FUNCTION risk_alert.replace_list(list text, entries text[], expires timestamptz DEFAULT NULL, note text DEFAULT NULL,
-                                        cluster bool DEFAULT false, OUT added bigint, OUT removed bigint)
+                                        cluster bool DEFAULT false, only_add bool DEFAULT false,
+                                        OUT added bigint, OUT removed bigint)
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN CASE WHEN cluster THEN risk_alert_internal._publish_replacement(list, entries, expires, note)
-                ELSE risk_alert_internal._replace_list(list, entries, expires, note, true, risk_alert_internal._ticket()) END;
-COMMENT ON FUNCTION risk_alert.replace_list(text, text[], timestamptz, text, bool) IS
+    RETURN CASE WHEN cluster THEN risk_alert_internal._publish_replacement(list, entries, expires, note, only_add)
+                ELSE risk_alert_internal._replace_list(list, entries, expires, note, true, only_add,
+                                                       risk_alert_internal._ticket()) END;
+COMMENT ON FUNCTION risk_alert.replace_list(text, text[], timestamptz, text, bool, bool) IS
     'replaces the contents of a list with the given values in one step, and returns how many were added and removed. '
-    'With `cluster => true`, the change is made atomically on all live nodes';
-REVOKE ALL ON FUNCTION risk_alert.replace_list(text, text[], timestamptz, text, bool) FROM PUBLIC;
+    'With `cluster => true`, the change is made atomically on all live nodes. With `only_add => true`, no value is '
+    'removed, and one that is there already changes only if it would expire sooner than `expires`';
+REVOKE ALL ON FUNCTION risk_alert.replace_list(text, text[], timestamptz, text, bool, bool) FROM PUBLIC;

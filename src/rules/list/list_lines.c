@@ -37,12 +37,25 @@ typedef struct Columns
 	text	   *first_line;
 } Columns;
 
+PG_FUNCTION_INFO_V1(ra_clean_value);
 PG_FUNCTION_INFO_V1(ra_clean_values);
 
 static void count_line(Columns *columns, text *line, int row);
 static bool begins_with(const text *line, const char *prefix);
 static text *unquote(RaListForm *form, text *line, int row);
 static Evidence find_delimiter(const text *line);
+
+/* risk_alert.list_value(list, value): a single value has no quotes, columns or row number */
+Datum
+ra_clean_value(PG_FUNCTION_ARGS)
+{
+	RaListForm *form = ra_list_form(text_to_cstring(PG_GETARG_TEXT_PP(0)));
+	text	   *value = ra_list_value(form, PG_GETARG_TEXT_PP(1), 0);
+
+	if (value == NULL)
+		PG_RETURN_NULL();
+	PG_RETURN_TEXT_P(value);
+}
 
 /* risk_alert_internal._clean_values(list, entries): the values to store, without blank lines */
 Datum

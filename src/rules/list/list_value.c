@@ -142,6 +142,7 @@ ra_list_value(RaListForm *form, text *value, uint64 row)
 		ereport(ERROR,
 				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
 				 errmsg("value is too long for list \"%s\"", form->list),
+				 row == 0 ? errdetail("It has %d bytes; at most %d are possible.", len, VALUE_MAX_BYTES) :
 				 errdetail("It has %d bytes in row " UINT64_FORMAT "; at most %d are possible.", len, row,
 						   VALUE_MAX_BYTES),
 				 errhint("List a digest of it, such as md5(value), and look that up.")));
@@ -691,6 +692,7 @@ ra_list_refuse(RaListForm *form, const char *value, uint64 row, const char *why,
 {
 	ereport(ERROR,
 			(errcode(ERRCODE_INVALID_TEXT_REPRESENTATION),
+			 row == 0 ? errmsg("value \"%s\" cannot be put on list \"%s\"", value, form->list) :
 			 errmsg("value \"%s\" in row " UINT64_FORMAT " cannot be put on list \"%s\"", value, row,
 					form->list),
 			 errdetail("%s", why),

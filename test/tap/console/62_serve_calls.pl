@@ -120,7 +120,9 @@ note('errors and limits');
 	is(outcome($ann->call('series', { n => 'many' })), '400 22P02', 'a value of the wrong type');
 	like(outcome($ann->call('echo', $_)), qr/^400 (22|54)/, 'malformed body: ' . substr(s/[^ -~]/?/gr, 0, 20))
 	  foreach '{', '[1]', '7', '{"a": "\u0000"}', qq({"a": "\xff"}), qq({"a": 1}\0), '{"a": ' . '[' x 1_000_000;
-	is(outcome($ann->call('echo', ' ' x (8 << 20) . '{}')), '413 54000', 'a body of more than 8 MB');
+	$reply = $ann->call('echo', ' ' x (8 << 20) . '{}');
+	is(outcome($reply), '413 54000', 'a body of more than 8 MB');
+	like($reply->{error}{hint}, qr/in psql/, '  is not to be sent in parts, which would replace each other');
 	is(outcome($ann->call('echo', ' ' x ((8 << 20) - 2) . '{}')), 200, '  but not one of 8 MB');
 	is(outcome($ann->call('endless')), '400 54000', 'an endless result');
 	is(outcome($ann->call('types')), 200, 'the session works after all that');

@@ -57,6 +57,13 @@ is(run($node_b, $history), '1 added, 2 added, 2 removed', 'a new node gets the h
 is(run($_, $backtest), '11 20', 'a backtest on ' . $_->name . ' sees the list of each event') foreach $node_a, $node_b;
 is(run($node_a, "SELECT description $findings"), '', 'equal lists are not reported');
 
+run($node_a, q{SELECT risk_alert.create_list('more', cluster => true);
+	SELECT risk_alert.list_add('more', '1', cluster => true)});
+is(run($node_a, q{SELECT * FROM risk_alert.replace_list('more', '{2,3}', cluster => true, only_add => true)}), '2|0',
+	'values are added in one step');
+is(run($node_b, q{SELECT entries FROM risk_alert.lists WHERE list = 'more'}), 3, '  on all nodes');
+run($node_a, q{SELECT risk_alert.drop_list('more', cluster => true)});
+
 like(errors($node_b, $backtest), qr/WARNING: .*before or after a change of list "blocked"/,
 	'a backtest warns that a late row may have seen another list');
 unlike(errors($node_b, "SET risk_alert.backtest_by_time = on; $backtest"), qr/WARNING/, 'unless rows are on time');

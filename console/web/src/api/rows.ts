@@ -402,7 +402,9 @@ export interface Rows {
   list_history: { value: string; action: string; changed_at: string; changed_by: string; note: string | null };
   list_grants: { role: string; granted_by: string; granted_at: string };
   create_list: unknown;
-  list_add: { added: boolean };
+  list_lookups: { list: string; stream: string; expression: string | null; column_name: string | null };
+  list_diff: { added: Num; removed: Num };
+  list_add: { value: string; added: boolean };
   list_remove: { removed: boolean };
   replace_list: { added: Num; removed: Num };
   grant_list: unknown;

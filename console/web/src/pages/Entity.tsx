@@ -136,7 +136,7 @@ function Entity({ stream, column, value }: Props) {
         <Button
           hotkey="l"
           denied={viewer.admin ? undefined : cannotWork(viewer)}
-          onPress={() => openDialog(<AddToList subjects={[{ column, value }]} />)}
+          onPress={() => openDialog(<AddToList stream={stream.stream} values={[{ column, value }]} fallback={value} />)}
         >
           Put on a list
         </Button>

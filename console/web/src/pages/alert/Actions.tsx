@@ -88,14 +88,15 @@ function Snooze({
 
 interface Props extends Pick<Resolution, 'events' | 'onResolved' | 'onUndone'> {
   alert: Alert;
-  subjects: Subject[];
+  /** The columns of its event, for lists */
+  values: Subject[];
   /** What is typed in the note field; a resolution takes it along */
   note: Note;
   /** True while alerts are selected in the queue.  The keys that resolve then belong to the selection. */
   hasSelection?: boolean;
 }
 
-export function Actions({ alert, events, subjects, note, hasSelection, onResolved, onUndone }: Props) {
+export function Actions({ alert, events, values, note, hasSelection, onResolved, onUndone }: Props) {
   const viewer = useViewer();
   const stream = useStream(alert.stream);
   const denied = cannotWork(viewer);
@@ -160,7 +161,7 @@ export function Actions({ alert, events, subjects, note, hasSelection, onResolve
       <Button
         hotkey="l"
         denied={viewer.admin ? undefined : denied}
-        onPress={() => openDialog(<AddToList subjects={subjects} note={`alert ${alert_id}`} />)}
+        onPress={() => openDialog(<AddToList stream={alert.stream} values={values} note={`alert ${alert_id}`} />)}
       >
         Put on a list
       </Button>

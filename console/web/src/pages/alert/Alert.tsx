@@ -216,6 +216,7 @@ function Details({ alert, source, hasSelection, onResolved, onUndone }: { alert:
   const stream = useStream(alert.stream);
   const row = useRoute('alert_row', alert.event_key && stream?.readable ? shownEvent(alert) : null);
   const subjects = subjectsOf(alert, stream, row.data?.rows);
+  const cells = row.data?.rows.flatMap(({ column_name: column, value }) => (value === null ? [] : [{ column, value }]));
   const events = alert.event_list ?? [];
   const others = useRoute('alert_item', cluster ? { alert_id: alert.alert_id } : null, { poll: 5_000 });
   const note = useNote(alert.alert_id);
@@ -227,7 +228,7 @@ function Details({ alert, source, hasSelection, onResolved, onUndone }: { alert:
         <Actions
           alert={alert}
           events={[alert, ...(others.data?.rows ?? [])].reduce((sum, part) => sum + Number(part.events), 0)}
-          subjects={subjects}
+          values={cells?.length ? cells : subjects}
           note={note}
           hasSelection={hasSelection}
           onUndone={onUndone}

@@ -1,6 +1,8 @@
 // The dialogs that change lists.
 
-import { useId } from 'react';
+import { useQuery } from '@tanstack/react-query';
+import { useId, useState } from 'react';
+import { ApiError, call } from '../../api/client';
 import { LIST_ROUTES, useRoute } from '../../api/queries';
 import type { List } from '../../api/rows';
 import { useViewer } from '../../api/viewer';
@@ -8,7 +10,7 @@ import { count, plural } from '../../lib/format';
 import { navigate, url } from '../../lib/router';
 import { Field, Select } from '../../ui/controls';
 import { Dialog, FormDialog } from '../../ui/Dialog';
-import { Denied } from '../../ui/messages';
+import { Callout, Denied } from '../../ui/messages';
 import { Rows } from '../../ui/Panel';
 import { perform } from '../../ui/toast';
 import type { Subject } from '../alert/subjects';
@@ -31,11 +33,31 @@ function ExpiryAndNote({ note }: { note?: string }) {
   );
 }
 
-/** Adds a value to the given list, or to one that the viewer chooses.  `subjects` are the suggested values. */
-export function AddToList({ list, subjects = [], note }: { list?: List; subjects?: Subject[]; note?: string }) {
+interface AddProps {
+  /** Without it, the viewer chooses one */
+  list?: List;
+  /** The stream of the values */
+  stream?: string;
+  /** The columns of an event.  The one that rules look up in the chosen list is filled in. */
+  values?: Subject[];
+  /** What is filled in for a list that no rule uses */
+  fallback?: string;
+  note?: string;
+}
+
+export function AddToList({ list, stream, values = [], fallback, note }: AddProps) {
   const lists = useRoute('lists');
+  const lookups = useRoute('list_lookups');
   const allowed = list ? [list] : (lists.data?.rows.filter((row) => row.may_change) ?? []);
   const suggestions = useId();
+  const [name, setName] = useState(list?.list ?? '');
+  const [typed, setTyped] = useState<string>();
+  const uses = lookups.data?.rows.filter((row) => row.list === name);
+  const fitting = values.filter(({ column }) =>
+    uses?.some((use) => use.stream === stream && use.column_name === column),
+  );
+  const offered = fitting.length === 1 ? fitting[0]?.value : name && uses?.length === 0 ? fallback : undefined;
+  const looked = [...new Set(uses?.map((use) => use.column_name ?? use.expression ?? 'an expression'))].join(', ');
 
   if (allowed.length === 0) {
     return (
@@ -51,28 +73,44 @@ export function AddToList({ list, subjects = [], note }: { list?: List; subjects
       title={list ? `Add to ${list.list}` : 'Put on a list'}
       submit="Add"
       onSubmit={(field) => {
-        const chosen = list ?? allowed.find((row) => row.list === field('list'));
-        const value = field('value');
+        const chosen = allowed.find((row) => row.list === name);
 
         return perform(
           'list_add',
-          { ...target(chosen), value, duration: field('duration'), note: field('note') },
+          { ...target(chosen), value: field('value'), duration: field('duration'), note: field('note') },
           LIST_ROUTES,
           (row) =>
-            row?.added ? `${value} is on ${chosen?.list}.` : `${value} was there. Its expiry and note are replaced.`,
+            row?.added ? `${row.value} is on ${name}.` : `${row?.value} was there. Its expiry and note are replaced.`,
         );
       }}
     >
       {!list && (
         <Field label="List">
-          <Select name="list" options={allowed.map((row) => row.list)} />
+          <Select
+            name="list"
+            required
+            value={name}
+            options={[['', 'Choose a list'], ...allowed.map((row) => row.list)]}
+            onChange={(other) => {
+              if (name) setTyped(undefined);
+              setName(other);
+            }}
+          />
         </Field>
       )}
-      <Field label="Value" hint={subjects.map(({ column, value }) => `${column} is ${value}`).join(', ')}>
-        <input name="value" required list={suggestions} defaultValue={subjects[0]?.value} autoComplete="off" />
+      <Field label="Value" hint={name && uses && (looked ? `Rules look up ${looked}.` : 'No rule uses this list.')}>
+        <input
+          name="value"
+          required
+          pattern=".*\S.*"
+          list={suggestions}
+          value={typed ?? offered ?? ''}
+          onChange={(event) => setTyped(event.target.value)}
+          autoComplete="off"
+        />
       </Field>
       <datalist id={suggestions}>
-        {subjects.map(({ column, value }) => (
+        {(fitting.length > 0 ? fitting : values).map(({ column, value }) => (
           <option key={column} value={value}>
             {column}
           </option>
@@ -113,29 +151,81 @@ function base64(file: Blob): Promise<string> {
   });
 }
 
+/** In base64, this is just below the server's limit for a request. */
+const MAX_FILE_BYTES = 6_000_000;
+
 export function Upload({ list }: { list: List }) {
+  const [chosen, setChosen] = useState<{ file?: File; turn: number }>({ turn: 0 });
+  const [mode, setMode] = useState('add');
+  const { file, turn } = chosen;
+  const replaces = mode === 'replace';
+  const preview = useQuery({
+    queryKey: ['list_diff', list.list, turn],
+    queryFn: async ({ signal }) => {
+      if (!file || file.size > MAX_FILE_BYTES) {
+        throw new ApiError(0, {
+          message: 'The file is larger than 6 MB.',
+          hint: 'Load it in psql, with replace_list().',
+        });
+      }
+
+      const bytes = await base64(file);
+
+      return { ...(await call('list_diff', { list: list.list, file: bytes }, signal)), bytes };
+    },
+    enabled: file !== undefined,
+    gcTime: 0,
+  });
+
   return (
     <FormDialog
-      title={`Replace ${list.list} with a file`}
-      submit="Replace"
-      danger
-      onSubmit={async (field, data) => {
-        const file = await base64(data.get('file') as File);
-
+      title={`Upload a file to ${list.list}`}
+      submit={replaces ? 'Replace' : 'Add'}
+      danger={replaces}
+      onSubmit={async (field) => {
+        if (!preview.data)
+          throw new ApiError(0, { message: 'Nothing was changed: the file has not passed its check.' });
         await perform(
           'replace_list',
-          { ...target(list), file, duration: field('duration'), note: field('note') },
+          {
+            ...target(list),
+            file: preview.data.bytes,
+            duration: field('duration'),
+            note: field('note'),
+            only_add: !replaces,
+          },
           LIST_ROUTES,
           (row) => `Added ${plural(row?.added, 'value')}, and removed ${count(row?.removed)}.`,
         );
       }}
     >
-      <Field
-        label="File"
-        hint="One value per line, without a header. Values that the file lacks are removed from the list."
-      >
-        <input name="file" type="file" required accept=".txt,.csv,text/plain,text/csv" />
+      <Field label="File" hint="One value per line, without a header.">
+        <input
+          type="file"
+          required
+          accept=".txt,.csv,text/plain,text/csv"
+          onChange={(event) => setChosen({ file: event.target.files?.[0], turn: turn + 1 })}
+        />
       </Field>
+      <Field label="Action">
+        <Select
+          value={mode}
+          options={[
+            ['add', 'Add to the list'],
+            ['replace', 'Replace the list'],
+          ]}
+          onChange={setMode}
+        />
+      </Field>
+      {file && (
+        <Rows of={preview}>
+          {([row]) => (
+            <Callout tone={replaces && row?.removed !== '0' ? 'warning' : 'info'}>
+              {plural(row?.added, 'value')} would be added, and {replaces ? count(row?.removed) : 'none'} removed.
+            </Callout>
+          )}
+        </Rows>
+      )}
       <ExpiryAndNote />
     </FormDialog>
   );
