@@ -17,6 +17,10 @@ WHERE f.stream = $1::text AND f.lookup = ARRAY[$2::text::name] AND f.lookup_sql 
   AND NOT starts_with(f.aggregate, 'hops(')
 ORDER BY f.feature;
 
+-- route: read entity_refusals(stream, entity_column, value)
+SELECT refused_id, event_time, rules, error, event FROM risk_alert.refused_events
+WHERE stream = $1 AND entity = $2::text || '=' || $3::text ORDER BY refused_id DESC LIMIT 25;
+
 -- route: read entity_lists(stream, entity_column, value)
 SELECT * FROM risk_alert.entity_lists($1, $2, $3);
 

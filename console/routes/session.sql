@@ -20,6 +20,10 @@ SELECT s.stream, s.table_name, s.key, s.event_time, s.review_at, s.deny_at, s.ve
        EXISTS (SELECT FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
                 WHERE format('%I.%I', n.nspname, c.relname) = s.table_name
                   AND has_any_column_privilege(c.oid, 'SELECT')) AS readable,
+       EXISTS (SELECT FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+                 JOIN pg_attribute a ON a.attrelid = c.oid JOIN pg_type t ON t.oid = a.atttypid
+                WHERE format('%I.%I', n.nspname, c.relname) = s.table_name AND a.attname = s.event_time
+                  AND t.typoutput = 'date_out'::regproc) AS dated,
        least((SELECT t.last_event_time FROM risk_alert.stat_streams t
                WHERE t.stream = s.stream AND isfinite(t.last_event_time))::date,
              COALESCE((now() - s.label_delay)::date - 1, current_date)) AS labelled_until,

@@ -174,4 +174,49 @@ await run({
       '1|\n2|\n3|t\n4|t',
     );
   },
+
+  'west of Greenwich, a date stays its day, a time has seconds and its zone, and an amount all digits': async () => {
+    const devtools = await ann.context().newCDPSession(ann);
+    const cells = () => panel(ann, 'Timeline').locator('td').allInnerTexts();
+
+    await devtools.send('Emulation.setTimezoneOverride', { timezoneId: 'America/Los_Angeles' });
+    sql(`CREATE TABLE bookings (id int PRIMARY KEY, account int, amount numeric, day date);
+         GRANT SELECT ON bookings TO ann;
+         INSERT INTO bookings VALUES (1, 1, 1234.56700, '2020-03-01');
+         SELECT risk_alert.watch('bookings', 'day', entity => 'account', amount => 'amount');
+         INSERT INTO payments (card_id, shop, amount, paid_at) VALUES (70, 's', -0.123456789012345678901, '2020-03-01 00:00:07Z')`);
+    await ann.goto('/entity?stream=bookings&column=account&value=1');
+    await eventually(cells, ['1 Mar 2020', '1', '1,234.567', '']);
+    await ann.goto('/entity?stream=payments&column=card_id&value=70');
+    await ann.getByRole('cell', { name: '-0.123456789012345678901' }).waitFor();
+    assert.match((await cells())[0] ?? '', /^29 Feb 2020, 16:00:07 (GMT-8|PST)$/);
+  },
+
+  "a refused payment is on its card's page": async () => {
+    sql("SELECT risk_alert.add_screen('payments', on_deny => 'error')");
+    assert.throws(() => sql("INSERT INTO payments (card_id, shop, amount) VALUES (71, 'shop 1', 8765)"));
+    await eventually(() => sql('SELECT count(*) FROM risk_alert.refused_events'), '1');
+    await ann.goto('/entity?stream=payments&column=card_id&value=71');
+    await panel(ann, 'Refused')
+      .getByRole('row', { name: /huge.*8,765\.00/ })
+      .waitFor();
+  },
+
+  'the tab Features shows every option': async () => {
+    const options = {
+      late: ["'card_id', 'count(*)', '30 days', delay => '7 days'", /Within 30 days, delayed by 7 days\s+Stored\s+No$/],
+      today: ["'card_id', 'count(*)', since => 'day in UTC'", /Since day in UTC.*Yes$/s],
+      few: ["'lower(shop)', 'sum(amount)', '1 day', last => 3", /lower\(.*shop.*\)\s+Last 3, within 1 day.*Yes$/s],
+      denied: ["'card_id', 'count(*)', '1 day', counts => 'refused'", /Refused\s+No$/],
+      other: ["'card_id', 'count(*)', '1 day', lookup => 'payment_id'", /looked up by payment_id.*If it matches$/s],
+      previous: ["'card_id', 'lag(amount)', '1 day'", /No$/],
+    } as const;
+
+    for (const [name, [call]] of Object.entries(options))
+      sql(`SELECT risk_alert.create_feature('payments', '${name}', ${call})`);
+    await ann.goto('/rules?stream=payments&tab=features');
+    for (const [name, [, shown]] of Object.entries(options)) {
+      assert.match(await ann.getByRole('row', { name: new RegExp(`^${name} `) }).innerText(), shown);
+    }
+  },
 });

@@ -29,6 +29,8 @@ export interface Stream {
   label_delay: string | null;
   entity_columns: string[];
   readable: boolean;
+  /** Is its event time a date? */
+  dated: boolean;
   labelled_until: string;
   today: string;
 }
@@ -173,6 +175,13 @@ export interface Feature {
   filter: string | null;
   include_current: boolean;
   source: string | null;
+  lookup: string[] | null;
+  entity_sql: string | null;
+  lookup_sql: string | null;
+  counts: string;
+  since: string | null;
+  delay: string | null;
+  last: Num | null;
 }
 
 export interface Quality {
@@ -359,6 +368,12 @@ export interface Rows {
   entity_events: EntityEvent;
   entity_alerts: AlertSummary;
   entity_features: Pick<Feature, 'feature' | 'aggregate' | 'within' | 'include_current'> & { value: string | null };
+  entity_refusals: {
+    event_time: string | null;
+    rules: string[] | null;
+    error: string | null;
+    event: Record<string, Json> | null;
+  };
   entity_lists: Entry;
   entity_snoozes: Snooze;
 

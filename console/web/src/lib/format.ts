@@ -29,8 +29,16 @@ export const smallPercent = formatter({ style: 'percent', maximumSignificantDigi
 
 const significant = formatter({ maximumSignificantDigits: 3 });
 
+/** Rounds a total.  The amount of an event or alert is shown by `amountText`. */
 export function money(value: Figure): string {
   return Number(value) !== 0 && Math.abs(Number(value)) < 0.01 ? significant(value) : hundredths(value);
+}
+
+/** Formats an amount with all its digits, and at least two decimals. */
+export function amountText(value: Figure): string {
+  const [, whole, fraction = ''] = /^(-?\d+)(?:\.(\d*?)0*)?$/.exec(String(value)) ?? [];
+
+  return whole ? `${count(whole)}.${fraction.padEnd(2, '0')}` : String(value ?? NONE);
 }
 
 /** Shortens the long fraction of an average; any other text is returned as it is. */
@@ -61,16 +69,30 @@ export const capitalise = (text: string) => text.charAt(0).toUpperCase() + text.
 export const entityText = (entity: string) => entity.replace('=', ' ');
 
 const dateFormat = new Intl.DateTimeFormat('en-GB', { day: 'numeric', month: 'short', timeZone: 'UTC' });
-const clockTime = { day: 'numeric', month: 'short', hour: '2-digit', minute: '2-digit' } as const;
-const timeFormat = new Intl.DateTimeFormat('en-GB', clockTime);
-const yearFormat = new Intl.DateTimeFormat('en-GB', { ...clockTime, year: 'numeric' });
 
-/** Formats a time in the browser's zone.  What JavaScript cannot read, such as infinity, is returned as it is. */
-export function timeText(time: string | number): string {
+/** Formats a time in the browser's zone, which it names.  What JavaScript cannot read, such as infinity, stays. */
+export function timeText(time: string | number, seconds = false): string {
   const date = new Date(time);
 
   if (Number.isNaN(date.getTime())) return String(time);
-  return (date.getFullYear() === new Date().getFullYear() ? timeFormat : yearFormat).format(date);
+  return date.toLocaleString('en-GB', {
+    day: 'numeric',
+    month: 'short',
+    year: date.getFullYear() === new Date().getFullYear() ? undefined : 'numeric',
+    hour: '2-digit',
+    minute: '2-digit',
+    second: seconds ? '2-digit' : undefined,
+    timeZoneName: 'short',
+  });
+}
+
+/** Formats an event time that is a date, which the database reports as midnight in UTC. */
+export function dateText(time: string | number): string {
+  const date = new Date(time);
+
+  return Number.isNaN(date.getTime())
+    ? String(time)
+    : date.toLocaleDateString('en-GB', { dateStyle: 'medium', timeZone: 'UTC' });
 }
 
 // Days are written as 2026-03-01, and mean the days of the database's time zone.

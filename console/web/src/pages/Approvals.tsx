@@ -59,7 +59,7 @@ function ProposalBacktest({ proposal, stream, onShow }: BacktestProps) {
           <SlowRows of={backtest}>{(rows) => <Figures rows={rows} stream={stream} period={period} />}</SlowRows>
         )}
       </Panel>
-      <Examples backtest={backtest} />
+      <Examples stream={stream} backtest={backtest} />
     </>
   );
 }

@@ -4,7 +4,7 @@ import { useState } from 'react';
 import { useRoute } from '../api/queries';
 import type { EntityEvent, Stream } from '../api/rows';
 import { cannotRead, cannotWork, useViewer } from '../api/viewer';
-import { intervalText, jsonText, money, NONE, plural, shorten } from '../lib/format';
+import { amountText, intervalText, jsonText, NONE, plural, shorten } from '../lib/format';
 import { alertUrl, entityUrl, Link, url, useParams } from '../lib/router';
 import { Button } from '../ui/controls';
 import { openDialog } from '../ui/Dialog';
@@ -12,7 +12,7 @@ import { Denied, Empty } from '../ui/messages';
 import { Page, WithStream } from '../ui/Page';
 import { Panel, Rows } from '../ui/Panel';
 import { type Column, Table } from '../ui/Table';
-import { OutcomeBadge, Time } from '../ui/values';
+import { EventTime, OutcomeBadge, Time } from '../ui/values';
 import { AlertTable, Snoozes, Timeline } from './alert/Timeline';
 import { AddToList } from './lists/dialogs';
 
@@ -44,7 +44,7 @@ function EventTable({ stream, column, events }: Omit<Props, 'value'> & { events:
           {text}
         </Link>
       ) : rank(name) === 1 ? (
-        money(text)
+        amountText(text)
       ) : (
         <span className="value" title={text}>
           {text}
@@ -60,7 +60,7 @@ function EventTable({ stream, column, events }: Omit<Props, 'value'> & { events:
         rows={events.toReversed().slice(0, length)}
         marked={(event) => event.alert_id !== null}
         columns={[
-          { title: 'Time', cell: (event) => <Time at={event.event_time} /> },
+          { title: 'Time', cell: (event) => <EventTime at={event.event_time} stream={stream} /> },
           { title: 'Event', cell: (event) => <span className="value">{event.event_key}</span> },
           ...names.map(columnFor),
           {
@@ -114,6 +114,43 @@ function Connections({ stream, column, events }: Omit<Props, 'value'> & { events
     });
 }
 
+/** The attempts that a screen has refused.  They are not in the table, so the timeline lacks them. */
+function Refusals({ stream, column, value }: Props) {
+  const refusals = useRoute('entity_refusals', { stream: stream.stream, entity_column: column, value });
+  const { amount } = stream;
+
+  if (!refusals.error && !refusals.data?.rows.length) return null;
+  return (
+    <Panel
+      title="Refused"
+      sql={[refusals]}
+      note={refusals.data && `latest ${plural(refusals.data.rows.length, 'attempt')}`}
+    >
+      <Rows of={refusals}>
+        {(rows) => (
+          <Table
+            label="Refused attempts"
+            rows={rows}
+            columns={[
+              { title: 'Time', cell: (row) => <EventTime at={row.event_time} stream={stream} /> },
+              {
+                title: 'Why',
+                kind: 'wide',
+                cell: (row) => [...(row.rules ?? []), row.error].filter(Boolean).join(', '),
+              },
+              amount !== null && {
+                title: amount,
+                kind: 'number',
+                cell: ({ event }) => (event?.[amount] == null ? NONE : amountText(jsonText(event[amount]))),
+              },
+            ]}
+          />
+        )}
+      </Rows>
+    </Panel>
+  );
+}
+
 function Entity({ stream, column, value }: Props) {
   const viewer = useViewer();
   const denied = cannotRead(stream);
@@ -144,6 +181,7 @@ function Entity({ stream, column, value }: Props) {
     >
       <div className="columns with-side">
         <div className="stack">
+          <Refusals stream={stream} column={column} value={value} />
           <Panel title="Timeline" sql={[events]} note={events.data && `latest ${plural(rows.length, 'event')}`}>
             {denied ? (
               <Denied reason={denied} />

@@ -1,8 +1,8 @@
 // Small pieces that look the same on every page.
 
 import type { ReactNode } from 'react';
-import type { AlertSummary, Outcome } from '../api/rows';
-import { capitalise, NONE, OUTCOMES, span, timeText } from '../lib/format';
+import type { AlertSummary, Outcome, Stream } from '../api/rows';
+import { capitalise, dateText, NONE, OUTCOMES, span, timeText } from '../lib/format';
 import { useNow } from '../lib/hooks';
 
 export type Tone = 'bad' | 'warn' | 'good' | 'accent' | 'plain';
@@ -42,14 +42,18 @@ export function AlertState({ alert }: { alert: Pick<AlertSummary, 'outcome' | 's
   return alert.outcome ? <OutcomeBadge is={alert.outcome} /> : <Status is={alert.status} />;
 }
 
-export function Time({ at }: { at: string | null }) {
+export function Time({ at, seconds }: { at: string | null; seconds?: boolean }) {
   return at === null ? (
     NONE
   ) : (
     <time dateTime={at} title={at}>
-      {timeText(at)}
+      {timeText(at, seconds)}
     </time>
   );
+}
+
+export function EventTime({ at, stream }: { at: string | null; stream: Stream | undefined }) {
+  return at !== null && stream?.dated ? <time dateTime={at}>{dateText(at)}</time> : <Time at={at} seconds />;
 }
 
 export function Ago({ at }: { at: string | null }) {

@@ -4,13 +4,13 @@ import { useState } from 'react';
 import { type Query, useRoute } from '../../api/queries';
 import type { Alert, Cell, Rows as RouteRows, Stream } from '../../api/rows';
 import { cannotRead, useStream, useViewer } from '../../api/viewer';
-import { count, entityText, jsonText, money, plural, shorten } from '../../lib/format';
+import { amountText, count, entityText, jsonText, plural, shorten } from '../../lib/format';
 import { alertUrl, entityUrl, Link, useTitle } from '../../lib/router';
 import { Icon } from '../../ui/Icon';
 import { Denied, Empty } from '../../ui/messages';
 import { Panel, Rows } from '../../ui/Panel';
 import { Table } from '../../ui/Table';
-import { AlertState, Due, Severity, Time } from '../../ui/values';
+import { AlertState, Due, EventTime, Severity, Time } from '../../ui/values';
 import { Actions } from './Actions';
 import { History } from './History';
 import { Hits } from './Hits';
@@ -58,7 +58,7 @@ function Heading({ alert, subjects }: { alert: Alert; subjects: Subject[] }) {
       </div>
       {alert.amount && (
         <p className="amount">
-          <strong>{money(alert.amount)}</strong>
+          <strong>{amountText(alert.amount)}</strong>
           <span>{plural(alert.events, 'event')}</span>
         </p>
       )}
@@ -71,7 +71,7 @@ function EventRow({ alert, stream, row }: { alert: Alert; stream?: Stream; row: 
   const features = Object.entries(alert.features ?? {}).sort(([a], [b]) => a.localeCompare(b));
   const show = ({ column_name, type, value }: Cell) => {
     if (value === null) return <span className="muted">NULL</span>;
-    if (type === 'timestamp with time zone') return <Time at={value} />;
+    if (type === 'timestamp with time zone') return <Time at={value} seconds />;
     if (column_name === stream?.event_time && type.endsWith('without time zone')) return `${value} UTC`;
 
     const text = type === 'boolean' ? String(value === 't') : value;
@@ -185,7 +185,7 @@ function SameItem({ others }: { others: Query<RouteRows['alert_item']> }) {
                 { title: 'Node', kind: 'wide', cell: (row) => row.node },
                 { title: 'Score', kind: 'number', cell: (row) => row.score },
                 { title: 'Events', kind: 'number', cell: (row) => count(row.events) },
-                { title: 'Amount', kind: 'number', cell: (row) => money(row.amount) },
+                { title: 'Amount', kind: 'number', cell: (row) => amountText(row.amount) },
               ]}
             />
           )}
@@ -261,9 +261,9 @@ function Details({ alert, source, hasSelection, onResolved, onUndone }: { alert:
                   rows={events}
                   columns={[
                     { title: 'Event', kind: 'wide', cell: (event) => event.event_key },
-                    { title: 'Time', cell: (event) => <Time at={event.event_time} /> },
+                    { title: 'Time', cell: (event) => <EventTime at={event.event_time} stream={stream} /> },
                     { title: 'Score', kind: 'number', cell: (event) => event.score },
-                    { title: 'Amount', kind: 'number', cell: (event) => money(event.amount) },
+                    { title: 'Amount', kind: 'number', cell: (event) => amountText(event.amount) },
                   ]}
                 />
               </Panel>

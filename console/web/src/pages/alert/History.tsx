@@ -55,7 +55,7 @@ export function History({ alert, source, note }: { alert: Alert; source: Query; 
                 {describe(change)}
               </span>
               <span className="muted">
-                <Time at={change.changed_at} />
+                <Time at={change.changed_at} seconds />
               </span>
             </p>
             {change.note && <blockquote>{change.note}</blockquote>}

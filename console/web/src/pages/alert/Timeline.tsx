@@ -3,7 +3,7 @@
 import { ALERT_ROUTES } from '../../api/queries';
 import type { AlertSummary, EntityEvent, Snooze, Stream } from '../../api/rows';
 import { cannotWork, useViewer } from '../../api/viewer';
-import { compact, money, timeText } from '../../lib/format';
+import { amountText, compact, dateText, jsonText, timeText } from '../../lib/format';
 import { alertUrl, Link, navigate } from '../../lib/router';
 import { axis, Chart, type Colour } from '../../ui/Chart';
 import { Button } from '../../ui/controls';
@@ -48,8 +48,16 @@ export function Timeline({
 }) {
   const column = events.some((event) => event.event[stream.amount ?? ''] != null) ? stream.amount : null;
   const kinds = KINDS.filter(([name]) => events.some((event) => kindOf(event, current) === name));
+  // The axis is in the browser's zone, so a date goes to its midnight there.
+  const placeOf = (time: string) => {
+    const date = new Date(time);
+
+    return date.getTime() + (stream.dated ? date.getTimezoneOffset() * 60_000 : 0);
+  };
   const point = (event: EntityEvent) => ({
-    value: [Date.parse(event.event_time), Number(column ? event.event[column] : event.score)],
+    value: [placeOf(event.event_time), Number(column ? event.event[column] : event.score)],
+    text: column ? amountText(jsonText(event.event[column])) : `Score ${event.score ?? 0}`,
+    time: event.event_time,
     alert: event.alert_id,
   });
 
@@ -66,12 +74,17 @@ export function Timeline({
       option={(palette) => ({
         tooltip: {
           formatter: (item) => {
-            const [time = 0, value] = (item as unknown as ReturnType<typeof point>).value;
+            const { text, time } = (item as unknown as { data: ReturnType<typeof point> }).data;
 
-            return `${column ? money(value) : `Score ${value}`}\n${timeText(time)}`;
+            return `${text}\n${stream.dated ? dateText(time) : timeText(time, true)}`;
           },
         },
-        xAxis: { type: 'time', boundaryGap: ['2%', '3%'], ...axis(palette, tick, false) },
+        xAxis: {
+          type: 'time',
+          minInterval: stream.dated ? 86_400_000 : undefined,
+          boundaryGap: ['2%', '3%'],
+          ...axis(palette, tick, false),
+        },
         yAxis: { type: 'value', ...axis(palette, compact, true) },
         series: kinds.map(([name, colour]) => ({
           type: 'scatter',
@@ -105,7 +118,7 @@ export function AlertTable({ alerts }: { alerts: AlertSummary[] }) {
           ),
         },
         { title: 'Raised', minor: true, cell: (alert) => <Ago at={alert.raised_at} /> },
-        { title: 'Amount', kind: 'number', cell: (alert) => money(alert.amount) },
+        { title: 'Amount', kind: 'number', cell: (alert) => amountText(alert.amount) },
         { title: 'State', cell: (alert) => <AlertState alert={alert} /> },
       ]}
     />

@@ -97,7 +97,7 @@ function History({ list }: { list: List }) {
             label="History"
             rows={rows}
             columns={[
-              { title: 'Time', cell: (change) => <Time at={change.changed_at} /> },
+              { title: 'Time', cell: (change) => <Time at={change.changed_at} seconds /> },
               {
                 title: 'Value',
                 cell: ({ value }) => (

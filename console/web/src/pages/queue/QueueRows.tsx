@@ -1,7 +1,7 @@
 import { useEffect, useRef } from 'react';
 import type { QueueRow } from '../../api/rows';
 import { useViewer } from '../../api/viewer';
-import { entityText, money, plural } from '../../lib/format';
+import { amountText, entityText, plural } from '../../lib/format';
 import { changedUrl, Link } from '../../lib/router';
 import { Ago, Badge, Due, OutcomeBadge, Severity } from '../../ui/values';
 
@@ -54,7 +54,7 @@ function Row({ row, current, selection }: { row: QueueRow; current: boolean; sel
           <strong className="clip">{row.entity ? entityText(row.entity) : (row.lead_rule ?? row.stream)}</strong>
           <Severity is={row.severity} />
           {row.events !== '1' && row.events !== '0' && <span className="muted">{plural(row.events, 'event')}</span>}
-          <strong className="end">{row.amount && money(row.amount)}</strong>
+          <strong className="end">{row.amount && amountText(row.amount)}</strong>
         </span>
         <span className="line muted">
           <span className="clip grow">{row.reason}</span>

@@ -1,7 +1,7 @@
 // The rules of a stream and how well they do, its features, its versions, and the packs that it can get.
 
 import { RULE_ROUTES, useProtectionCauses, useRoute, useSlowRoute } from '../../api/queries';
-import type { Alarm, Rule, Stream } from '../../api/rows';
+import type { Alarm, Feature, Rule, Stream } from '../../api/rows';
 import { cannotConfigure, useViewer } from '../../api/viewer';
 import { capitalise, count, daysUntil, intervalText, money, percent } from '../../lib/format';
 import { alertUrl, changedUrl, Link, navigate, url, useParams } from '../../lib/router';
@@ -224,6 +224,34 @@ function RuleList({ stream }: { stream: Stream }) {
   );
 }
 
+const entityOf = (feature: Feature) => feature.entity_sql ?? feature.entity.join(', ');
+
+/** Returns what a feature is looked up by, unless that is its entity. */
+function lookupOf(feature: Feature): string | undefined {
+  const lookup = feature.lookup_sql ?? feature.lookup?.join(', ');
+
+  return lookup === entityOf(feature) ? undefined : lookup;
+}
+
+function windowOf({ last, since, within, delay }: Feature): string {
+  const limits = [
+    last && `last ${last}`,
+    since && `since ${since}`,
+    within && `within ${intervalText(within)}`,
+    delay && `delayed by ${intervalText(delay)}`,
+  ];
+
+  return capitalise(limits.filter(Boolean).join(', ') || 'all time');
+}
+
+/** Says whether the event that is scored is in its own window. */
+function countsEvent(feature: Feature): string {
+  const { include_current, source, delay, counts, aggregate, filter } = feature;
+
+  if (!include_current || source || delay || counts === 'refused' || /^(hops|lag)\(/.test(aggregate)) return 'No';
+  return filter || lookupOf(feature) ? 'If it matches' : 'Yes';
+}
+
 function Features({ stream }: { stream: Stream }) {
   const features = useRoute('features', { stream: stream.stream });
 
@@ -245,6 +273,7 @@ function Features({ stream }: { stream: Stream }) {
               { title: 'Feature', cell: (row) => <strong>{row.feature}</strong> },
               {
                 title: 'Aggregate',
+                kind: 'wide',
                 cell: (row) => (
                   <>
                     <Code text={row.aggregate} />
@@ -252,18 +281,23 @@ function Features({ stream }: { stream: Stream }) {
                   </>
                 ),
               },
-              { title: 'For each', cell: (row) => row.entity.join(', ') },
-              { title: 'Within', cell: (row) => intervalText(row.within) },
+              {
+                title: 'For each',
+                cell: (row) => (
+                  <>
+                    {entityOf(row)}
+                    {lookupOf(row) && <p className="muted">looked up by {lookupOf(row)}</p>}
+                  </>
+                ),
+              },
+              { title: 'Window', cell: windowOf },
+              { title: 'Rows', cell: (row) => (row.counts === 'all' ? 'Stored and refused' : capitalise(row.counts)) },
               {
                 title: 'Filter',
                 kind: 'wide',
                 cell: (row) => row.filter && <Condition stream={stream.stream} text={row.filter} />,
               },
-              {
-                title: 'Counts the event',
-                cell: (row) =>
-                  row.include_current && !row.source && !row.aggregate.startsWith('hops(') ? 'Yes' : 'No',
-              },
+              { title: 'Counts the event', cell: countsEvent },
             ]}
           />
         )}

@@ -4,6 +4,7 @@ import type { SlowQuery } from '../../api/queries';
 import type { Comparison, Num, Proposal, Stream } from '../../api/rows';
 import {
   addDays,
+  amountText,
   count,
   daysBetween,
   decimal,
@@ -18,7 +19,7 @@ import { setParams, useParams } from '../../lib/router';
 import { Callout, Empty } from '../../ui/messages';
 import { Panel } from '../../ui/Panel';
 import { Table } from '../../ui/Table';
-import { Badge, Delta, Time } from '../../ui/values';
+import { Badge, Delta, EventTime } from '../../ui/values';
 
 export interface Period {
   /** Empty if the period has no start; then `days` is 0 */
@@ -156,7 +157,15 @@ export function Figures({ rows, stream, period }: { rows: Comparison[]; stream: 
 }
 
 /** The events that the change wins or loses */
-export function Examples({ backtest, outdated }: { backtest: SlowQuery<Comparison>; outdated?: boolean }) {
+export function Examples({
+  stream,
+  backtest,
+  outdated,
+}: {
+  stream: Stream;
+  backtest: SlowQuery<Comparison>;
+  outdated?: boolean;
+}) {
   const { data, isPlaceholderData } = backtest.query;
   const titles = new Map([
     ['lost', 'No longer alert'],
@@ -182,8 +191,8 @@ export function Examples({ backtest, outdated }: { backtest: SlowQuery<Compariso
             rows={examples ?? []}
             columns={[
               { title: 'Event', kind: 'wide', cell: (event) => event.event_key },
-              { title: 'Time', cell: (event) => <Time at={event.event_time} /> },
-              { title: 'Amount', kind: 'number', cell: (event) => money(event.amount) },
+              { title: 'Time', cell: (event) => <EventTime at={event.event_time} stream={stream} /> },
+              { title: 'Amount', kind: 'number', cell: (event) => amountText(event.amount) },
               frauds !== null && {
                 title: 'Label',
                 cell: ({ fraud }) =>

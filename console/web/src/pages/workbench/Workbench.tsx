@@ -276,7 +276,7 @@ function Bench({ stream, rules, rule, words }: { stream: Stream; rules: Rule[]; 
               condition={check.isSuccess ? (condition ?? null) : null}
             />
           )}
-          <Examples backtest={backtest} outdated={outdated} />
+          <Examples stream={stream} backtest={backtest} outdated={outdated} />
           {!rule && <Names stream={stream.stream} />}
         </div>
       </div>
