@@ -81,6 +81,7 @@ static enum MHD_Result send_reply(Request *request);
 static void add_headers(struct MHD_Response *response, const Reply *reply);
 static const char *get_header(const Request *request, const char *name);
 static int	get_socket(const Request *request);
+static unsigned long get_call_id(const Request *request);
 static void get_client_address(const Request *request, char *address, size_t size);
 
 static const Endpoint health_endpoint = {NULL, "GET", false, false, 0, answer_health};
@@ -105,7 +106,7 @@ static const Refusal not_json = {415, "08P01", "the request's content type must 
 static const Refusal wrong_token = {403, "42501", "the request's CSRF token is missing or wrong", NULL,
 	"Reload the page."};
 static const Refusal too_large = {413, "54000", "the request is too large",
-	"The limit is 8 MB for a route, and 8 kB for other requests.", "Send the data in smaller parts."};
+	"The limit is 8 MB for a route, and 8 kB for other requests.", "Load a list of more than 6 MB in psql."};
 static const Refusal zero_byte = {400, "22021", "the request contains a zero byte"};
 static const Refusal malformed_login = {400, "22023", "invalid role name or password",
 	"A login is a JSON object with a \"user\" of up to 63 bytes and a \"password\" of up to 1024 bytes."};
@@ -347,7 +348,7 @@ static void
 answer_route(Request *request)
 {
 	call_route(request->session, request->route, request->body.length > 0 ? request->body.data : "{}",
-			   get_socket(request), &request->reply);
+			   (CallClient) {get_socket(request), get_call_id(request)}, &request->reply);
 }
 
 static void
@@ -406,7 +407,7 @@ answer_logout(Request *request)
 static void
 answer_cancel(Request *request)
 {
-	call_cancel(request->session);
+	call_cancel(request->session, get_call_id(request));
 	request->reply.status = 200;
 	text_append(&request->reply.body, "{}");
 }
@@ -501,6 +502,15 @@ static int
 get_socket(const Request *request)
 {
 	return MHD_get_connection_info(request->connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+}
+
+/* The number by which a page names a call that it may want to cancel, or 0 */
+static unsigned long
+get_call_id(const Request *request)
+{
+	const char *id = get_header(request, "X-Call");
+
+	return id != NULL ? strtoul(id, NULL, 10) : 0;
 }
 
 /* Keeps the last X-Forwarded-For header: some proxies add their own after one that the client has sent */

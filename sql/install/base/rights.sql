@@ -62,7 +62,8 @@ DECLARE
      'propose_changes() reject_changes() backtest_changes() _try_changes() _propose_for_analyst() _reject_changes()
       _try_statements() _try_for_analyst() _changed_rule_set()
       list_add() list_remove() replace_list() file_lines() _list_add() _list_remove() _replace_list()
-      _publish_entries() _publish_granted() _publish_replacement() _clean_values() _not_emptied()'],
+      _publish_entries() _publish_granted() _publish_replacement() _clean_values() _not_emptied()
+      list_value() list_diff() _count_changes()'],
 
     -- keep features for backtests
     ['risk_alert_admin risk_alert_analyst', 'keep_features() drop_kept_features() _drop_kept_features()'],
@@ -118,7 +119,7 @@ DECLARE
 
     -- the lists and snoozes of one value
     ['risk_alert_admin risk_alert_analyst risk_alert_reader',
-     'entity_lists() entity_snoozes() _entity_column() _matching_entries() _unmapped()
+     'list_lookups() entity_lists() entity_snoozes() _entity_column() _matching_entries() _unmapped()
       _list_spellings() _list_compared() _equal_texts() _invalid_texts()'],
 
     -- protection
@@ -134,10 +135,10 @@ DECLARE
 
     -- work on alerts: who writes the rules does not label the alerts, unless granted both roles
     ['risk_alert_analyst',
-     'next_alert() acknowledge() assign() unassign() add_note() resolve(bigint,text,text,interval,boolean)
+     'next_alert() acknowledge() assign() unassign() add_note() resolve(bigint,text,text,interval,boolean,bigint)
       resolve_alerts() reopen() snooze() unsnooze() _snooze() _unsnooze()
       _next_alert() _acknowledge() _assign() _unassign() _add_note() _resolve()
-      _resolve_alerts() _reopen()'],
+      _resolve_alerts() _reopen() _lock_alerts() _refuse_grown()'],
 
     -- hits; an administrator may withdraw a clearance too, since that only leads to more alerts
     ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'hits clearances _readable_members() _entry_is_unchanged()'],

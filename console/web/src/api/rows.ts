@@ -29,6 +29,8 @@ export interface Stream {
   label_delay: string | null;
   entity_columns: string[];
   readable: boolean;
+  /** Is its event time a date? */
+  dated: boolean;
   labelled_until: string;
   today: string;
 }
@@ -161,6 +163,8 @@ export interface Rule {
   wait: string | null;
   entity: string[] | null;
   former_condition: string | null;
+  /** Of the rule set that this was read from */
+  version: Num;
 }
 
 export interface Feature {
@@ -171,6 +175,13 @@ export interface Feature {
   filter: string | null;
   include_current: boolean;
   source: string | null;
+  lookup: string[] | null;
+  entity_sql: string | null;
+  lookup_sql: string | null;
+  counts: string;
+  since: string | null;
+  delay: string | null;
+  last: Num | null;
 }
 
 export interface Quality {
@@ -357,6 +368,12 @@ export interface Rows {
   entity_events: EntityEvent;
   entity_alerts: AlertSummary;
   entity_features: Pick<Feature, 'feature' | 'aggregate' | 'within' | 'include_current'> & { value: string | null };
+  entity_refusals: {
+    event_time: string | null;
+    rules: string[] | null;
+    error: string | null;
+    event: Record<string, Json> | null;
+  };
   entity_lists: Entry;
   entity_snoozes: Snooze;
 
@@ -400,7 +417,9 @@ export interface Rows {
   list_history: { value: string; action: string; changed_at: string; changed_by: string; note: string | null };
   list_grants: { role: string; granted_by: string; granted_at: string };
   create_list: unknown;
-  list_add: { added: boolean };
+  list_lookups: { list: string; stream: string; expression: string | null; column_name: string | null };
+  list_diff: { added: Num; removed: Num };
+  list_add: { value: string; added: boolean };
   list_remove: { removed: boolean };
   replace_list: { added: Num; removed: Num };
   grant_list: unknown;

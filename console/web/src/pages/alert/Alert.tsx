@@ -2,18 +2,19 @@
 
 import { useState } from 'react';
 import { type Query, useRoute } from '../../api/queries';
-import type { Alert, Cell, Stream } from '../../api/rows';
+import type { Alert, Cell, Rows as RouteRows, Stream } from '../../api/rows';
 import { cannotRead, useStream, useViewer } from '../../api/viewer';
-import { count, entityText, jsonText, money, plural, shorten } from '../../lib/format';
+import { amountText, count, entityText, jsonText, plural, shorten } from '../../lib/format';
 import { alertUrl, entityUrl, Link, useTitle } from '../../lib/router';
 import { Icon } from '../../ui/Icon';
 import { Denied, Empty } from '../../ui/messages';
 import { Panel, Rows } from '../../ui/Panel';
 import { Table } from '../../ui/Table';
-import { AlertState, Due, Severity, Time } from '../../ui/values';
+import { AlertState, Due, EventTime, Severity, Time } from '../../ui/values';
 import { Actions } from './Actions';
 import { History } from './History';
 import { Hits } from './Hits';
+import { useNote } from './note';
 import type { Resolution } from './resolve';
 import { shownEvent, type Subject, subjectsOf } from './subjects';
 import { AlertTable, Snoozes, Timeline } from './Timeline';
@@ -57,7 +58,7 @@ function Heading({ alert, subjects }: { alert: Alert; subjects: Subject[] }) {
       </div>
       {alert.amount && (
         <p className="amount">
-          <strong>{money(alert.amount)}</strong>
+          <strong>{amountText(alert.amount)}</strong>
           <span>{plural(alert.events, 'event')}</span>
         </p>
       )}
@@ -70,7 +71,7 @@ function EventRow({ alert, stream, row }: { alert: Alert; stream?: Stream; row: 
   const features = Object.entries(alert.features ?? {}).sort(([a], [b]) => a.localeCompare(b));
   const show = ({ column_name, type, value }: Cell) => {
     if (value === null) return <span className="muted">NULL</span>;
-    if (type === 'timestamp with time zone') return <Time at={value} />;
+    if (type === 'timestamp with time zone') return <Time at={value} seconds />;
     if (column_name === stream?.event_time && type.endsWith('without time zone')) return `${value} UTC`;
 
     const text = type === 'boolean' ? String(value === 't') : value;
@@ -169,9 +170,7 @@ function Activity({ alert, stream, subjects }: { alert: Alert; stream: Stream; s
 }
 
 /** The alerts that other nodes have raised for the same burst.  The buttons act on these too. */
-function SameItem({ alert }: { alert: Alert }) {
-  const others = useRoute('alert_item', { alert_id: alert.alert_id });
-
+function SameItem({ others }: { others: Query<RouteRows['alert_item']> }) {
   return (
     others.data &&
     others.data.rows.length + others.data.notices.length > 0 && (
@@ -186,7 +185,7 @@ function SameItem({ alert }: { alert: Alert }) {
                 { title: 'Node', kind: 'wide', cell: (row) => row.node },
                 { title: 'Score', kind: 'number', cell: (row) => row.score },
                 { title: 'Events', kind: 'number', cell: (row) => count(row.events) },
-                { title: 'Amount', kind: 'number', cell: (row) => money(row.amount) },
+                { title: 'Amount', kind: 'number', cell: (row) => amountText(row.amount) },
               ]}
             />
           )}
@@ -217,8 +216,10 @@ function Details({ alert, source, hasSelection, onResolved, onUndone }: { alert:
   const stream = useStream(alert.stream);
   const row = useRoute('alert_row', alert.event_key && stream?.readable ? shownEvent(alert) : null);
   const subjects = subjectsOf(alert, stream, row.data?.rows);
+  const cells = row.data?.rows.flatMap(({ column_name: column, value }) => (value === null ? [] : [{ column, value }]));
   const events = alert.event_list ?? [];
-  const [note, setNote] = useState('');
+  const others = useRoute('alert_item', cluster ? { alert_id: alert.alert_id } : null, { poll: 5_000 });
+  const note = useNote(alert.alert_id);
 
   return (
     <article className="record" aria-label={`Alert ${alert.alert_id}`}>
@@ -226,12 +227,13 @@ function Details({ alert, source, hasSelection, onResolved, onUndone }: { alert:
         <Heading alert={alert} subjects={subjects} />
         <Actions
           alert={alert}
-          subjects={subjects}
+          events={[alert, ...(others.data?.rows ?? [])].reduce((sum, part) => sum + Number(part.events), 0)}
+          values={cells?.length ? cells : subjects}
           note={note}
           hasSelection={hasSelection}
           onUndone={onUndone}
           onResolved={() => {
-            setNote('');
+            note.sent();
             onResolved?.();
           }}
         />
@@ -242,8 +244,8 @@ function Details({ alert, source, hasSelection, onResolved, onUndone }: { alert:
         <div className="columns">
           <div className="stack">
             <Why alert={alert} />
-            {cluster && <SameItem alert={alert} />}
-            <History alert={alert} source={source} note={note} setNote={setNote} />
+            <SameItem others={others} />
+            <History alert={alert} source={source} note={note} />
           </div>
           <div className="stack">
             {stream?.readable && subjects.length > 0 && <Activity alert={alert} stream={stream} subjects={subjects} />}
@@ -259,9 +261,9 @@ function Details({ alert, source, hasSelection, onResolved, onUndone }: { alert:
                   rows={events}
                   columns={[
                     { title: 'Event', kind: 'wide', cell: (event) => event.event_key },
-                    { title: 'Time', cell: (event) => <Time at={event.event_time} /> },
+                    { title: 'Time', cell: (event) => <EventTime at={event.event_time} stream={stream} /> },
                     { title: 'Score', kind: 'number', cell: (event) => event.score },
-                    { title: 'Amount', kind: 'number', cell: (event) => money(event.amount) },
+                    { title: 'Amount', kind: 'number', cell: (event) => amountText(event.amount) },
                   ]}
                 />
               </Panel>

@@ -8,12 +8,15 @@ import { Field } from '../../ui/controls';
 import { FormDialog, openDialog } from '../../ui/Dialog';
 import { Callout, NoticeText } from '../../ui/messages';
 import { pendingUndos, toast, write } from '../../ui/toast';
+import { NoteField } from './note';
 
 /** object_in_use: the alert is a colleague's */
 const ASSIGNED_ELSEWHERE = '55006';
 
 export interface Resolution {
   alert: AlertSummary;
+  /** How many events the analyst has seen, in all alerts of the item */
+  events: number;
   user: string;
   outcome: Outcome;
   note: string | null;
@@ -80,11 +83,19 @@ async function askBeforeTakingOver(action: (takeOver: boolean) => Promise<void>)
   }
 }
 
-export function resolveOne({ alert, user, outcome, note, snooze, onResolved, onUndone }: Resolution): Promise<void> {
+export function resolveOne(resolution: Resolution): Promise<void> {
+  const { alert, events, user, outcome, note, snooze, onResolved, onUndone } = resolution;
   const name = OUTCOMES[outcome].toLowerCase() + (snooze ? ' and snoozed' : '');
 
   return askBeforeTakingOver(async (take_over) => {
-    const { notices, sql } = await write('resolve', { alert_id: alert.alert_id, outcome, note, snooze, take_over });
+    const { notices, sql } = await write('resolve', {
+      alert_id: alert.alert_id,
+      outcome,
+      note,
+      snooze,
+      take_over,
+      if_events: events,
+    });
 
     toast({
       message: `Alert ${alert.alert_id} is resolved as ${name}.`,
@@ -110,6 +121,7 @@ export function confirmResolveMany(selected: () => QueueRow[], outcome: Outcome,
         outcome,
         note,
         take_over,
+        if_events: alerts.map((alert) => alert.events),
       });
 
       toast({
@@ -135,7 +147,7 @@ export function confirmResolveMany(selected: () => QueueRow[], outcome: Outcome,
       onSubmit={(field) => resolve(field('note'))}
     >
       <Field label="Note" hint="Optional. It is added to the history of each alert.">
-        <input name="note" />
+        <NoteField name="note" />
       </Field>
     </FormDialog>,
   );
