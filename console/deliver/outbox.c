@@ -214,7 +214,7 @@ dl_outbox_finish(DlOutbox *outbox, const DlReport *reports, int count)
 	return outbox->connection != NULL;
 }
 
-/* Lets a lease begin again. */
+/* Extends a lease. */
 bool
 dl_outbox_renew(DlOutbox *outbox, const char *lease)
 {

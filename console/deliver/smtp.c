@@ -165,7 +165,7 @@ dl_smtp_result(const DlSmtp *smtp, CURLcode code, DlResult *result)
 	return true;
 }
 
-/* Follows the steps. */
+/* Records which step a command begins. */
 static void
 note_command(DlSmtp *smtp, CURL *curl, const char *line)
 {

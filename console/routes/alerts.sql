@@ -33,7 +33,7 @@ SELECT risk_alert.resolve(alert_id => $1, outcome => $2, note => $3, snooze => $
 
 -- route: write resolve_alerts(alert_ids, outcome, note, take_over, if_events)
 SELECT risk_alert.resolve_alerts(ARRAY(SELECT jsonb_array_elements_text($1)::bigint), $2, $3, $4,
-         if_events => ARRAY(SELECT jsonb_array_elements_text($5)::bigint)) AS resolved;
+         if_events => CASE WHEN $5::jsonb IS NOT NULL THEN ARRAY(SELECT jsonb_array_elements_text($5)::bigint) END) AS resolved;
 
 -- route: write reopen(alert_id, note)
 SELECT risk_alert.reopen($1, $2);

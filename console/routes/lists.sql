@@ -26,9 +26,9 @@ SELECT * FROM risk_alert.list_diff($1, risk_alert.file_lines(decode($2, 'base64'
 -- route: write create_list(list, cluster)
 SELECT risk_alert.create_list($1, cluster => $2);
 
--- route: write list_add(list, value, duration, note, cluster)
+-- route: write list_add(list, value, duration, note, cluster, exact)
 SELECT value, risk_alert.list_add($1, value, expires => now() + $3::interval, note => $4, cluster => $5) AS added
-FROM risk_alert.list_value($1, $2) value;
+FROM (SELECT CASE WHEN $6 THEN $2 ELSE risk_alert.list_value($1, $2) END) given (value);
 
 -- route: write list_remove(list, value, cluster)
 SELECT risk_alert.list_remove($1, $2, cluster => $3) AS removed;

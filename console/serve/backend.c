@@ -6,8 +6,10 @@
  * libpq gets as separate values, so that they cannot redirect the connection.
  */
 #include <pthread.h>
+#include <pwd.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "serve/backend.h"
 #include "serve/serve.h"
@@ -90,7 +92,12 @@ backend_is_reachable(void)
 	pthread_mutex_lock(&lock);
 	if (serve_now_ms() >= valid_until)
 	{
-		reachable = PQpingParams(configured.keywords, configured.values, 0) == PQPING_OK;
+		Parameters	parameters = configured;
+
+		/* In a container the account may have no name, and libpq would then not try */
+		if (getpwuid(geteuid()) == NULL)
+			set_parameter(&parameters, "user", "risk-alert-console");
+		reachable = PQpingParams(parameters.keywords, parameters.values, 0) == PQPING_OK;
 		valid_until = serve_now_ms() + PING_MS;
 	}
 	answer = reachable;

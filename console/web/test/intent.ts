@@ -155,6 +155,17 @@ await run({
     assert.equal(sql("SELECT '[' || value || ']' FROM risk_alert.list_entries"), '[a,b]');
   },
 
+  "but an event's own value is listed as it is stored": async () => {
+    sql(`UPDATE payments SET shop = ' padded ' WHERE card_id = 6`);
+    await ann.goto('/alerts/6');
+    await panel(ann, 'Event').getByRole('link', { name: 'padded' }).waitFor();
+    await ann.keyboard.press('l');
+    await ann.getByRole('dialog').locator('[name=list]').selectOption('shops');
+    await eventually(() => ann.getByRole('dialog').getByLabel('Value').inputValue(), ' padded ');
+    await submitDialog(ann, 'Add', {});
+    assert.equal(sql("SELECT risk_alert.in_list('shops', ' padded '::text)"), 't');
+  },
+
   'an upload adds unless told to replace, shortens no entry, and is refused if it is too large': async () => {
     const choose = (buffer: Buffer) =>
       ann.locator('[type=file]').setInputFiles({ name: 'cards.txt', mimeType: 'text/plain', buffer });

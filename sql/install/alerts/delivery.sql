@@ -71,7 +71,7 @@ COMMENT ON COLUMN risk_alert.destination.last_error IS 'why a message last faile
 COMMENT ON COLUMN risk_alert.destination.last_error_at IS 'when that was';
 COMMENT ON COLUMN risk_alert.destination.created_at IS 'when it was first declared';
 COMMENT ON COLUMN risk_alert.destination.recipient_refused IS
-    'whether the last e-mail that was delivered had a recipient whom the server refused for good';
+    'whether the last e-mail that was delivered had a recipient who was refused for good, or was given up';
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.destination', '');
 
 CREATE TABLE risk_alert.delivery (
@@ -797,6 +797,10 @@ BEGIN
             CONTINUE WHEN NOT FOUND;
             d.last_error := r.error;
             d.last_error_at := moment;
+            d.recipient_refused := d.recipient_refused OR (is_partial AND EXISTS (
+                SELECT FROM risk_alert.delivery o
+                 WHERE o.destination_id = d.destination_id AND o.status <> 'pending' AND o.status = 'failed'
+                   AND o.finished_at = moment));
             CONTINUE WHEN is_partial;
             d.failures := d.failures + 1;
             d.last_message_at := NULL;

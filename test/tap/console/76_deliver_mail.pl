@@ -141,10 +141,20 @@ is(envelopes('eve'), 'eve | eve', 'nothing is repeated if that recipient was rem
 is(sql($causes), '', 'the remedies end the causes');
 $sender->stop;
 
+# The mailbox stays full until its mail is given up.
+$receiver->behave('to-stuffed', [452]);
+$sender = Sender->start(database_section($node) . mail_to(qw(gus stuffed)) . $route);
+pay($node, 1, 'critical');
+wait_until($node, q{SELECT count(last_error) FROM risk_alert.deliveries WHERE destination = 'gus'}, 1);
+sql(q{UPDATE risk_alert.delivery SET first_failed_at = now() - interval '1 year', next_attempt_at = now() WHERE reached IS NOT NULL});
+wait_until($node, stat_of('gus', 'failed'), 1);
+is(sql($causes), 'payments gus', 'mail that one recipient never got stays a cause');
+$sender->stop;
+
 # A late confirmation, while a second sender looks for expired leases.
 $receiver->behave('late', ['hang']);
 $receiver->behave('lost', ['drop']);
-$file = database_section($node) . mail_to('late') . "timeout = 2 s\nretry_wait = 1 s\ngroup_interval = 0\n"
+$file = database_section($node) . mail_to('late') . "timeout = 5 s\nretry_wait = 1 s\ngroup_interval = 0\n"
   . mail_to('lost') . "retry_wait = 1 s\n";
 my @senders = map { Sender->start($file) } 1, 2;
 pay($node, 1, 'critical');

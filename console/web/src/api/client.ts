@@ -137,8 +137,15 @@ export async function refreshSession(): Promise<void> {
     const known = session.get();
 
     if (typeof known !== 'object' || known.csrf !== found.csrf) session.set(found);
-  } catch {
+  } catch (failure) {
     if (session.get() !== 'unknown') return;
+
+    // After any other failure the session may be alive in another tab, and a login would end it.
+    if (signOn.get() && !(failure instanceof ApiError && failure.status === 401)) {
+      signOn.set({ error: failure });
+      session.set('none');
+      return;
+    }
 
     // Only a page that has just been loaded signs on, or else an abandoned one would never be logged out.
     try {

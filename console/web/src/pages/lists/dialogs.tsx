@@ -74,10 +74,20 @@ export function AddToList({ list, stream, values = [], fallback, note }: AddProp
       submit="Add"
       onSubmit={(field) => {
         const chosen = allowed.find((row) => row.list === name);
+        const entered = typed ?? offered;
+
+        // Rules look up an event's value as it is stored, so that one is neither trimmed nor checked.
+        const exact = entered === offered || fitting.some(({ value }) => value === entered);
 
         return perform(
           'list_add',
-          { ...target(chosen), value: field('value'), duration: field('duration'), note: field('note') },
+          {
+            ...target(chosen),
+            value: exact ? entered : field('value'),
+            exact,
+            duration: field('duration'),
+            note: field('note'),
+          },
           LIST_ROUTES,
           (row) =>
             row?.added ? `${row.value} is on ${name}.` : `${row?.value} was there. Its expiry and note are replaced.`,
@@ -226,6 +236,11 @@ export function Upload({ list }: { list: List }) {
           )}
         </Rows>
       )}
+      <p className="muted">
+        {replaces
+          ? 'Values that stay get this expiry and note too.'
+          : 'Values that are there already get this expiry if theirs is earlier, even if they have expired.'}
+      </p>
       <ExpiryAndNote />
     </FormDialog>
   );
