@@ -231,7 +231,7 @@ add_entries(Collecting *hits)
 	}
 }
 
-/* Return the entity of the rule, or else of the stream.  Another rule's could be a whole country. */
+/* Return the entity of the rule, or else of the stream.  Another rule's may be a country. */
 static Entity
 entity_of_hit(const Collecting *hits)
 {

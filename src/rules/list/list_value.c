@@ -142,7 +142,8 @@ ra_list_value(RaListForm *form, text *value, uint64 row)
 		ereport(ERROR,
 				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
 				 errmsg("value is too long for list \"%s\"", form->list),
-				 row == 0 ? errdetail("It has %d bytes; at most %d are possible.", len, VALUE_MAX_BYTES) :
+				 row == 0 ?
+				 errdetail("It has %d bytes; at most %d are possible.", len, VALUE_MAX_BYTES) :
 				 errdetail("It has %d bytes in row " UINT64_FORMAT "; at most %d are possible.", len, row,
 						   VALUE_MAX_BYTES),
 				 errhint("List a digest of it, such as md5(value), and look that up.")));

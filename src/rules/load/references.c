@@ -571,7 +571,8 @@ ra_load_hits(RaRuleSet *rs, RaRule *rule, uint32 references, Oid reader)
 		{
 			const RaNameCall *call = lfirst(lc);
 
-			readable &= may_read(&rs->fs, (Node *) list_make2(call->event->expr, call->listed->expr),
+			readable &= may_read(&rs->fs,
+								 (Node *) list_make2(call->event->expr, call->listed->expr),
 								 reader);
 		}
 		rule->hit_references |= (uint32) (calls != NIL) << r;

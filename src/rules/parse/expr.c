@@ -1001,7 +1001,9 @@ check_function(Oid funcid, void *context)
 				(errcode(ERRCODE_INVALID_OBJECT_DEFINITION),
 				 errmsg("%s cannot call function %s", ra_expr_kinds[cxt->kind],
 						format_procedure(funcid)),
-				 errdetail("Of the extension's functions only in_list(), distance_km(), speed_kmh() and those that compare with a sanctions list are meant for rules."),
+				 errdetail("Of the extension's functions only in_list(), distance_km(), "
+						   "speed_kmh() and those that compare with a sanctions list are meant for "
+						   "rules."),
 				 parser_errposition(cxt->pstate, cxt->location)));
 
 	/*
