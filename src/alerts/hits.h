@@ -10,7 +10,7 @@
 #include "features/reference/reference.h"
 #include "rules/score/score.h"
 
-/* An alert shows at most so many entries for each reference */
+/* The maximum number of entries that an alert shows for each reference */
 #define RA_MAX_HITS 50
 
 /* An event's hits; all is 0 if it has none */

@@ -77,7 +77,8 @@ CREATE VIEW risk_alert.clearances AS
            c.reason, c.cleared_by, c.cleared_at, c.approved_by, c.approved_at, c.withdrawn_for, c.withdrawn_by,
            c.withdrawn_at, c.alert_id, c.refused_id
       FROM risk_alert.clearance c;
-COMMENT ON VIEW risk_alert.clearances IS 'who has cleared which hit, when and why; includes clearances that have ended';
+COMMENT ON VIEW risk_alert.clearances IS
+    'the clearances of hits, with their author, time and reason, including those that have ended';
 COMMENT ON COLUMN risk_alert.clearances.clearance_id IS 'identifier of the clearance, as passed to withdraw_clearance()';
 COMMENT ON COLUMN risk_alert.clearances.stream IS 'name of the stream';
 COMMENT ON COLUMN risk_alert.clearances.reference IS 'reference that has matched the name';

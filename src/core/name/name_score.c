@@ -51,10 +51,10 @@
 /* Two words with fewer letters are too little for both a wrong consonant and a missing word */
 #define SHORT_NAME		13
 
-/* In free text, some word of a name must begin with so many right letters */
+/* In free text, this many initial letters of at least one word of a name must be correct */
 #define ANCHOR_LETTERS	3
 
-/* Free text has many words that resemble a name: it is allowed an edit for so many more letters */
+/* Letters that a name needs for each edit in free text, where many words resemble some name */
 #define TEXT_LETTERS_PER_EDIT 5.0
 
 void		(*ra_name_check_interrupts) (void);

@@ -340,7 +340,7 @@ find_posting(const Posting *low, const Posting *high, uint32_t hash)
 	return low;
 }
 
-/* Open cursors for letters that are so many edits from a term; place_cursors() completes them */
+/* Open cursors for letters at a given edit distance from a term; see also place_cursors() */
 static void
 open_cursors(RaNameIndex *index, const Term *term, const uint8_t *letters, int length, int edits)
 {
