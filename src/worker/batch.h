@@ -39,6 +39,7 @@ typedef struct RaStream
 	RaOrder		order;
 	uint64		locked_in;		/* the batch for which we have locked its table ... */
 	uint64		ready_in;		/* ... and for which nothing else holds its events up */
+	uint64		blocked_in;		/* the batch in which we did not get its locks */
 	uint64		remembered_in;	/* the transaction before which its rules' counters were saved */
 
 	/* counted since statistics were last written ... */
@@ -102,7 +103,7 @@ extern void ra_batch_end_windows(int32 stream_id);
 
 /*
  * The stream's entry, with its rule set as of now.  NULL: its table is locked, and nobody should
- * wait for that.
+ * wait for that.  The lock is not tried again in the same batch.
  */
 extern RaStream *ra_stream(int32 stream_id);
 

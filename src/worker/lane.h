@@ -38,7 +38,8 @@ typedef struct RaTick
 	uint64		end;			/* the current batch ends before this item */
 	uint64		sorted;			/* items before this one form a batch, sorted by arrival */
 	struct RaPending *pending;	/* place of each inserted row; NULL until needed */
-	bool		noted;			/* "pending" is complete */
+	bool		noted;			/* "pending" is complete, except for ... */
+	List	   *unnoted;		/* ... the ids of streams whose events could not be unpacked */
 	uint64		drain;			/* latest drain() request that the tick answers */
 } RaTick;
 

@@ -42,14 +42,18 @@ ra_stream(int32 stream_id)
 	/* one rule set for the whole batch, and one lock */
 	if (stream->feed.nevents > 0)
 		return stream;
+	if (stream->blocked_in == ra_batch_number)
+		return NULL;
 	if (stream->locked_in != ra_batch_number)
 	{
 		Oid			relid = stream->rs ? stream->rs->fs.relid : ra_stream_relation(stream_id);
 
-		if (OidIsValid(relid) && !ConditionalLockRelationOid(relid, AccessShareLock))
+		if ((OidIsValid(relid) && !ConditionalLockRelationOid(relid, AccessShareLock)) ||
+			(stream->rs != NULL && !ra_referenced_lock(stream_id, &stream->rs->fs)))
+		{
+			stream->blocked_in = ra_batch_number;
 			return NULL;
-		if (stream->rs != NULL && !ra_referenced_lock(stream_id, &stream->rs->fs))
-			return NULL;
+		}
 		stream->locked_in = ra_batch_number;
 	}
 
@@ -61,7 +65,10 @@ ra_stream(int32 stream_id)
 		int32		outer = ra_at_stream;
 
 		if (!ra_referenced_lock(stream_id, NULL))
+		{
+			stream->blocked_in = ra_batch_number;
 			return NULL;
+		}
 		if (before)
 			ra_statistics_absorb(before);
 		stream->rs = NULL;

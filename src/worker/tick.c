@@ -74,7 +74,9 @@ static void end_portion(RaLane *lane);
 static uint64 batch_size(const RaLane *lane);
 static void adapt_portion(RaLane *lane);
 static void choose_portion(RaLane *lane, RaQueueReader *reader, Snapshot snapshot);
-static void note_pending(RaTick *tick, RaQueueReader *reader, const RaQueueItem *item, int64 place);
+static void note_unlocked(RaLane *lane, RaQueueReader *reader);
+static void note_pending(RaTick *tick, RaQueueReader *reader, int32 stream_id);
+static bool can_unpack(int32 stream_id);
 static RaSkipVerdict skip(int32 stream_id, uint64 key, TransactionId xmin);
 
 
@@ -133,6 +135,7 @@ clear_tick(RaTick *tick)
 	MemoryContextReset(tick->cxt);
 	tick->pending = NULL;
 	tick->noted = false;
+	tick->unnoted = NIL;
 	tick->drain = 0;
 	tick->next = tick->end = tick->sorted = 0;
 	tick->old = false;
@@ -143,6 +146,11 @@ ra_tick_choose(RaLane *lane, RaQueueReader *reader, Snapshot snapshot)
 {
 	RaTick	   *tick = &lane->tick;
 	uint64		end = tick->next;
+
+	/* the batches of large transactions use the main lane's places, too */
+	note_unlocked(ra_main_lane, reader);
+	if (lane->kind == RA_LANE_HELD)
+		note_unlocked(lane, reader);
 
 	lane->chosen_at = GetCurrentTimestamp();
 	if (lane->kind == RA_LANE_LARGE)
@@ -179,8 +187,7 @@ ra_tick_choose(RaLane *lane, RaQueueReader *reader, Snapshot snapshot)
 	if (!tick->noted && tick->end < tick->nitems)
 	{
 		tick->pending = ra_pending_create(tick->cxt, tick->nitems - tick->next, false);
-		for (uint64 i = tick->next; i < tick->nitems; i++)
-			note_pending(tick, reader, &tick->items[i], i);
+		note_pending(tick, reader, 0);
 		tick->noted = true;
 	}
 }
@@ -268,6 +275,7 @@ ra_tick_forget(RaLane *lane)
 	lane->tick.nitems = lane->tick.next = lane->tick.end = lane->tick.sorted = 0;
 	lane->tick.pending = NULL;
 	lane->tick.noted = false;
+	lane->tick.unnoted = NIL;
 	lane->search = NULL;
 	lane->transaction = NULL;
 	lane->survey = NULL;
@@ -504,30 +512,70 @@ adapt_portion(RaLane *lane)
  * Rows that come later
  */
 
-/* Record the place of an inserted row: its index in tick->items */
+/*
+ * Record the places that the tick lacks, of streams whose events can be unpacked by now.  The
+ * others are not scored in this batch, since ra_stream() does not try a lock twice in one batch.
+ */
 static void
-note_pending(RaTick *tick, RaQueueReader *reader, const RaQueueItem *item, int64 place)
+note_unlocked(RaLane *lane, RaQueueReader *reader)
 {
-	static MemoryContext event_cxt = NULL;
-	static int	notes = 0;
-	MemoryContext old;
-	RaQueueEvent queued;
-	uint64		before;
-	uint64		after;
+	RaTick	   *tick = &lane->tick;
+	ListCell   *lc;
 
-	if (event_cxt == NULL)
-		event_cxt = AllocSetContextCreate(TopMemoryContext, "risk_alert queued event",
-										  ALLOCSET_DEFAULT_SIZES);
-	if (++notes % 1024 == 0)
+	foreach(lc, tick->unnoted)
 	{
-		CHECK_FOR_INTERRUPTS();
-		MemoryContextReset(event_cxt);
+		if (!can_unpack(lfirst_int(lc)))
+			continue;
+		note_pending(tick, reader, lfirst_int(lc));
+		tick->unnoted = foreach_delete_current(tick->unnoted, lc);
 	}
-	old = MemoryContextSwitchTo(event_cxt);
-	ra_queue_fetch(reader, item, &queued);
-	if (queued.op == RA_OP_INSERT && ra_events_keys(&queued, &before, &after))
-		ra_pending_note(tick->pending, ra_pending_row(queued.stream_id, after), place);
+}
+
+/*
+ * Record the place, which is the index in tick->items, of each row that the rest of the tick
+ * inserts into a stream.  A stream_id of 0 means all streams.
+ */
+static void
+note_pending(RaTick *tick, RaQueueReader *reader, int32 stream_id)
+{
+	MemoryContext event_cxt = AllocSetContextCreate(CurrentMemoryContext, "risk_alert queued event",
+													ALLOCSET_DEFAULT_SIZES);
+	MemoryContext old = MemoryContextSwitchTo(event_cxt);
+
+	for (uint64 i = tick->next; i < tick->nitems; i++)
+	{
+		RaQueueEvent queued;
+		uint64		before;
+		uint64		after;
+
+		if (i % 1024 == 0)
+		{
+			CHECK_FOR_INTERRUPTS();
+			MemoryContextReset(event_cxt);
+		}
+		ra_queue_fetch(reader, &tick->items[i], &queued);
+		if (queued.op != RA_OP_INSERT || (stream_id != 0 && queued.stream_id != stream_id))
+			continue;
+		if (ra_events_keys(&queued, &before, &after))
+			ra_pending_note(tick->pending, ra_pending_row(queued.stream_id, after), (int64) i);
+		else if (!can_unpack(queued.stream_id))
+		{
+			MemoryContextSwitchTo(tick->cxt);
+			tick->unnoted = list_append_unique_int(tick->unnoted, queued.stream_id);
+			MemoryContextSwitchTo(event_cxt);
+		}
+	}
 	MemoryContextSwitchTo(old);
+	MemoryContextDelete(event_cxt);
+}
+
+/* Can the stream's events be unpacked?  That needs a working rule set, and locks on its tables. */
+static bool
+can_unpack(int32 stream_id)
+{
+	const RaStream *stream = ra_stream(stream_id);
+
+	return stream != NULL && stream->rs != NULL && !stream->rs->broken;
 }
 
 RaSkipEvent
@@ -572,7 +620,8 @@ static RaSkipVerdict
 skip(int32 stream_id, uint64 key, TransactionId xmin)
 {
 	const RaTick *tick = &ordinary->tick;
-	const RaXidSet *processed = tick->state == RA_TICK_OPEN ? tick->target : ordinary->low;
+	bool		has_places = tick->state == RA_TICK_OPEN && !list_member_int(tick->unnoted, stream_id);
+	const RaXidSet *processed = has_places ? tick->target : ordinary->low;
 	uint64		xid = ra_widen_xid_at(xmin, next_xid);
 	int64		place;
 
