@@ -34,6 +34,7 @@
 #include "cluster/recovery/recovery.h"
 #include "cluster/twophase/globalstate.h"
 #include "features/cache/cache.h"
+#include "features/name_score.h"
 #include "features/overlay/unapplied.h"
 #include "features/reference/changes.h"
 #include "features/reference/shared_index.h"
@@ -62,6 +63,7 @@
 PG_MODULE_MAGIC;
 
 /* settings, see define_settings() */
+static bool preload_transliteration = true;
 static bool require_approval = false;	/* SQL asks for it */
 bool		ra_allow_superuser_rules = false;
 bool		ra_backtest_by_time = false;
@@ -175,6 +177,8 @@ _PG_init(void)
 
 	ra_node_name = ra_default_node_name();
 	define_settings();
+	if (preload_transliteration)
+		ra_names_preload();
 
 	prev_shmem_request = shmem_request_hook;
 	shmem_request_hook = shmem_request;
@@ -501,6 +505,15 @@ define_settings(void)
 							 &ra_paxos_readmit,
 							 false,
 							 PGC_SIGHUP, 0,
+							 NULL, NULL, NULL);
+
+	DefineCustomBoolVariable("risk_alert.preload_transliteration",
+							 "Loads the rules that transliterate names when the server starts.",
+							 "When off, the first name in another script delays each session, by "
+							 "a tenth of a second or more for Chinese.",
+							 &preload_transliteration,
+							 true,
+							 PGC_POSTMASTER, 0,
 							 NULL, NULL, NULL);
 
 	DefineCustomIntVariable("risk_alert.prepared_warning",

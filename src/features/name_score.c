@@ -64,6 +64,16 @@ method_of_call(FunctionCallInfo fcinfo, int n)
 }
 
 
+void
+ra_names_preload(void)
+{
+	static const char scripts[] = "Иван Νίκος محمد 王";
+	RaName		name;
+
+	/* after a failure, each session tries again and reports it */
+	(void) ra_name_read(&reader, scripts, strlen(scripts), RA_NAME_V2, &name);
+}
+
 RaNameMethod
 ra_name_method(int32 version)
 {

@@ -19,6 +19,9 @@
 extern volatile sig_atomic_t ra_names_preparing;
 extern volatile sig_atomic_t ra_names_prepared;
 
+/* Have ICU compile its largest rules in the postmaster, so that all sessions inherit them */
+extern void ra_names_preload(void);
+
 /* Return the method for a user's argument "version", or raise an error */
 extern RaNameMethod ra_name_method(int32 version);
 

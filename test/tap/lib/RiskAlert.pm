@@ -53,6 +53,7 @@ log_statement = none
 autovacuum_naptime = 1d
 timezone = 'UTC'
 datestyle = 'ISO, YMD'
+risk_alert.preload_transliteration = off
 risk_alert.protection_delay = 0
 risk_alert.workers = @{[ $ENV{RISK_ALERT_WORKERS} // 1 ]}
 });
