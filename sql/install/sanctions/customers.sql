@@ -2,15 +2,19 @@
 --
 -- A reference asks for that with rescan_on_load() in its match, so the request is part of the rule set.  Table
 -- sanctions_comparison has the edition and the definition that were last compared; if either is not the present one, a
--- comparison is due.  So it is for a new partition, which may have come with rows.  A background process
--- (src/worker/customers.c) and compare_customers() run those that are due.
+-- comparison is due.  So it is for a new partition, which may have come with rows, and when the capture trigger
+-- has been altered, since an import may have disabled it.  A background process (src/worker/customers.c) and
+-- compare_customers() run those that are due.
 
 CREATE VIEW risk_alert_internal._customer_references AS
     SELECT r.stream_id, r.name AS reference, u.rules, d.definition, d.edition, c.failure, c.tried_at,
            CASE WHEN c.definition = d.definition THEN c.edition ELSE -1 END AS compared_edition,
-           p.partitions, (p.partitions <@ c.partitions) IS FALSE AS has_new_partition
+           p.triggers, (p.triggers <@ c.triggers) IS FALSE AS has_new_trigger
       FROM risk_alert.reference r JOIN risk_alert.stream s USING (stream_id)
-     CROSS JOIN LATERAL (SELECT ARRAY(SELECT t.relid FROM risk_alert_internal._partitions(s.relation) t)) p (partitions)
+     CROSS JOIN LATERAL (SELECT ARRAY(
+            SELECT pg_catalog.concat(g.oid, '/', g.xmin)
+              FROM risk_alert_internal._partitions(s.relation) t JOIN pg_catalog.pg_trigger g ON g.tgrelid = t.relid
+             WHERE g.tgfoid = 'risk_alert.capture()'::regprocedure)) p (triggers)
      CROSS JOIN LATERAL (
             SELECT pg_catalog.array_agg(t.name ORDER BY t.name),
                    pg_catalog.string_agg(t.condition || t.rollout, ' ' ORDER BY t.name)
@@ -123,7 +127,7 @@ BEGIN
         ON CONFLICT (stream_id, reference) DO UPDATE SET tried_at = c.tried_at;
     SELECT * INTO due FROM risk_alert_internal._customer_references c
      WHERE (c.stream_id, c.reference) = (of_stream, of_reference)
-       AND (whole OR c.has_new_partition OR c.compared_edition < c.edition OR c.failure IS NOT NULL);
+       AND (whole OR c.has_new_trigger OR c.compared_edition < c.edition OR c.failure IS NOT NULL);
     IF NOT FOUND THEN
         RETURN;
     END IF;
@@ -136,7 +140,7 @@ BEGIN
         -- a row without an event time cannot have an alert, and has missed the comparisons until it gets one
         untimed := risk_alert_internal._query_as_owner(s.relation, format(
             'SELECT EXISTS (SELECT FROM %s t WHERE isfinite(t.%I) IS NOT TRUE)', risk_alert_internal._qualified(s.relation), s.event_time));
-        IF whole OR due.has_new_partition OR (due.failure = '22004' AND NOT untimed) THEN
+        IF whole OR due.has_new_trigger OR (due.failure = '22004' AND NOT untimed) THEN
             due.compared_edition := -1;
         END IF;
         SELECT risk_alert_internal._find_customers(s, r, due.compared_edition, key) INTO customers
@@ -161,13 +165,13 @@ BEGIN
             code := '54000';
             failure := 'a name is too long to be compared';
         END IF;
-        UPDATE risk_alert.sanctions_comparison c SET definition = due.definition, edition = due.edition, partitions = due.partitions
+        UPDATE risk_alert.sanctions_comparison c SET definition = due.definition, edition = due.edition, triggers = due.triggers
          WHERE (c.stream_id, c.reference) = (of_stream, of_reference);
     EXCEPTION WHEN OTHERS THEN
         code := SQLSTATE;
         failure := SQLERRM;
         UPDATE risk_alert.sanctions_comparison c SET edition = -1
-         WHERE (c.stream_id, c.reference) = (of_stream, of_reference) AND (whole OR due.has_new_partition OR due.failure = '22004');
+         WHERE (c.stream_id, c.reference) = (of_stream, of_reference) AND (whole OR due.has_new_trigger OR due.failure = '22004');
     END;
     UPDATE risk_alert.sanctions_comparison c SET failure = code, tried_at = clock_timestamp()
      WHERE (c.stream_id, c.reference) = (of_stream, of_reference);
@@ -194,7 +198,7 @@ BEGIN
     RETURN QUERY
         SELECT s.name, c.reference, x.*
           FROM (SELECT * FROM risk_alert_internal._customer_references r
-                 WHERE whole_lists OR r.has_new_partition OR r.compared_edition < r.edition OR r.failure IS NOT NULL
+                 WHERE whole_lists OR r.has_new_trigger OR r.compared_edition < r.edition OR r.failure IS NOT NULL
                  ORDER BY r.stream_id, r.reference) c
           JOIN risk_alert.stream s USING (stream_id),
                risk_alert_internal._compare_reference(c.stream_id, c.reference, whole_lists IS TRUE) x
@@ -203,7 +207,7 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert.compare_customers(bool) IS
     'compares stored customers with what has changed in the sanctions lists, without waiting for the background process that '
-    'does so. With `whole_lists`, it compares them with all entries, as is needed after an import that fired no triggers. '
+    'does so. With `whole_lists`, it compares them with all entries, as is needed after an import under session_replication_role. '
     'Returns for each comparison that was due how many rows it scored, how many alerts it raised, and any failure';
 REVOKE ALL ON FUNCTION risk_alert.compare_customers(bool) FROM PUBLIC;
 
@@ -224,7 +228,7 @@ BEGIN
          WHERE (c.stream_id, c.reference) NOT IN (SELECT r.stream_id, r.reference FROM risk_alert_internal._customer_references r)
            AND c.stream_id = ANY (risk_alert_internal._judged_streams()) FOR UPDATE SKIP LOCKED);
     SELECT * INTO due FROM risk_alert_internal._customer_references r
-     WHERE CASE WHEN r.failure IS NULL THEN r.compared_edition < r.edition OR r.has_new_partition
+     WHERE CASE WHEN r.failure IS NULL THEN r.compared_edition < r.edition OR r.has_new_trigger
                 ELSE r.tried_at NOT BETWEEN clock_timestamp() - CASE WHEN r.compared_edition < r.edition THEN interval '1 minute'
                                                                      ELSE interval '1 hour' END AND clock_timestamp() END
        AND r.stream_id = ANY (risk_alert_internal._judged_streams())

@@ -228,6 +228,11 @@ BEGIN
     PERFORM risk_alert_internal._find_sanctions_changes(of_list);
     IF before.entries > 0 AND NOT force THEN
         PERFORM risk_alert_internal._check_sanctions_changes(before, published);
+    ELSIF of_list = 'opensanctions' AND NOT force THEN
+        RAISE WARNING 'the first load of list "%" cannot tell whether its file is complete', of_list
+            USING DETAIL = format('The format has no end mark. The file has %s entries.',
+                                  (SELECT count(*) FROM pg_temp.sanctions_entry)),
+                  HINT = 'Compare that with the number of targets that the publisher states.';
     END IF;
     SELECT count(*) FILTER (WHERE c.listed_at IS NULL), count(*) FILTER (WHERE num_nulls(c.listed_at, c.main_name) = 0),
            count(*) FILTER (WHERE c.main_name IS NULL)

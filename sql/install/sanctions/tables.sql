@@ -91,7 +91,7 @@ CREATE TABLE risk_alert.sanctions_comparison (
     edition     bigint,
     failure     text,
     tried_at    timestamptz NOT NULL,
-    partitions  regclass[],
+    triggers    text[],
     PRIMARY KEY (stream_id, reference)
 );
 COMMENT ON TABLE risk_alert.sanctions_comparison IS 'how far stored customers have been compared with the sanctions lists';
@@ -101,7 +101,8 @@ COMMENT ON COLUMN risk_alert.sanctions_comparison.definition IS 'digest of the r
 COMMENT ON COLUMN risk_alert.sanctions_comparison.edition IS 'the latest edition that it covered';
 COMMENT ON COLUMN risk_alert.sanctions_comparison.failure IS 'SQLSTATE if the latest attempt failed or left out a row';
 COMMENT ON COLUMN risk_alert.sanctions_comparison.tried_at IS 'when that attempt ended';
-COMMENT ON COLUMN risk_alert.sanctions_comparison.partitions IS 'the table and the partitions that were compared';
+COMMENT ON COLUMN risk_alert.sanctions_comparison.triggers IS
+    'OID and xmin of the capture triggers that the table and its partitions had then';
 
 CREATE TYPE risk_alert_internal._listed_entry AS (
     entry       text,

@@ -70,7 +70,8 @@ if ($server == 0)
 END { kill('KILL', $server) if $server; }
 
 like(sanctions('opensanctions', write_file("$folder/t.csv.gz", $packed)),
-	qr/^0 opensanctions: 50 entries with 50 names; 50 names added, 0 changed, 0 delisted\n/, 'a compressed file loads');
+	qr/^0 .*no end mark.*opensanctions: 50 entries with 50 names; 50 names added, 0 changed, 0 delisted\n/s,
+	'a compressed file loads');
 is(query('SELECT entity FROM open_alerts'), 'id=1', '... and customers are compared before the command ends');
 
 my $same = "0 opensanctions: 50 entries with 50 names; 0 names added, 0 changed, 0 delisted\n";

@@ -188,7 +188,8 @@ my $long = join(' ', ('ab') x 100);
 my $targets = qq{"name","id","schema","notes","aliases","birth_date","countries","identifiers","program_ids"\n}
   . qq{"Acme ""Red"" Ltd","NK-1","Company","@{[ "é,\n" x 600_000 ]}","""Acme; Red"";Акме","","gb;suhh","00123456;12","GB-RUS"\n}
   . qq{"0xAbC123def","NK-2","CryptoWallet","","$long","","","",""\n};
-like(load('opensanctions', $targets), qr/cut short\nDETAIL:  Entries: NK-2/, 'a name that is too long is cut, with a warning');
+like(load('opensanctions', $targets), qr/cut short\nDETAIL:  Entries: NK-2.*whether its file is complete/s,
+	'warnings say that a name was too long, and that a first file may be incomplete');
 is(listed('opensanctions', '') =~ s/(ab ?){40,64}/.../r . "\n", <<'END', 'OpenSanctions\' CSV');
 NK-1|Acme "Red" Ltd/Acme; Red/Акме|organisation|{}|{GB,suhh}|{GB-RUS}|{"identifier: 00123456","identifier: 12"}
 NK-2|0xAbC123def/...||{}|{}|{}|{"crypto address: 0xAbC123def"}
@@ -372,6 +373,9 @@ is(raises(q{SET session_replication_role = replica; UPDATE customers SET at = no
 	SELECT compare_customers()}), 'Ivan Petrov=9', '... which is compared with the whole list once it has one');
 is(raises(q{SET session_replication_role = replica; INSERT INTO customers VALUES (9, 'Sea', 'Star'); RESET session_replication_role;
 	SELECT compare_customers(whole_lists => true)}), 'Sea Star=8', 'that can be asked for, and raises nothing twice');
+is(raises(q{BEGIN; ALTER TABLE customers DISABLE TRIGGER ALL; INSERT INTO customers VALUES (90, 'Sea', 'Star');
+	ALTER TABLE customers ENABLE TRIGGER ALL; COMMIT; SELECT compare_customers()}),
+	'Sea Star=8', 'it is due by itself after an import with disabled triggers');
 query(q{SET risk_alert.require_approval = off; SELECT alter_stream('customers', rescore => 'at')});
 is(query($rule_causes), "partial_sanctions|sanctions, rescore\npartial_sanctions|sanctions_identifier, rescore",
 	'customers whose updates are no longer checked are reported');
