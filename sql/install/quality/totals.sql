@@ -36,12 +36,12 @@ BEGIN
                       WHERE h.action = 'resolved' AND h.changed_at >= COALESCE(from_time, '-infinity')
                       GROUP BY h.alert_id) c USING (alert_id)
           -- a waiting rule puts an event into a second alert, but its money counts once
-          LEFT JOIN (SELECT e.alert_id, sum(e.amount) AS amount FROM risk_alert.alert_event e
-                      WHERE e.wait > 0 AND EXISTS (
-                                SELECT FROM risk_alert.alert_event f JOIN risk_alert.alert b USING (alert_id)
-                                 WHERE (f.stream_id, f.event_id, f.event_time) = (e.stream_id, e.event_id, e.event_time)
-                                   AND f.wait < e.wait AND b.outcome = 'true_positive' AND b.decision <> 'approve')
-                      GROUP BY e.alert_id) again USING (alert_id)
+          LEFT JOIN LATERAL (
+                SELECT sum(e.amount) AS amount FROM risk_alert.alert_event e
+                 WHERE a.outcome = 'true_positive' AND e.alert_id = a.alert_id AND e.wait > 0 AND EXISTS (
+                           SELECT FROM risk_alert.alert_event f JOIN risk_alert.alert b USING (alert_id)
+                            WHERE (f.stream_id, f.event_id, f.event_time) = (e.stream_id, e.event_id, e.event_time)
+                              AND f.wait < e.wait AND b.outcome = 'true_positive' AND b.decision <> 'approve')) again ON true
          WHERE (of_stream IS NULL OR a.stream = of_stream) AND a.event_key IS NOT NULL AND a.decision <> 'approve'
            AND a.raised_at >= COALESCE(from_time, '-infinity') AND a.raised_at < COALESCE(to_time, 'infinity')
          GROUP BY 1;
