@@ -1,8 +1,11 @@
 -- Lists.  A list that was published is changed on all nodes.
 
 -- route: read lists()
-SELECT list, entries, expired, last_added_at, epoch, risk_alert.may_change_list(list) AS may_change
-FROM risk_alert.lists ORDER BY list;
+SELECT list, epoch, risk_alert.may_change_list(list) AS may_change FROM risk_alert.lists ORDER BY list;
+
+-- This reads all values, so no page waits for it.
+-- route: read list_sizes()
+SELECT list, entries, expired FROM risk_alert.lists ORDER BY list;
 
 -- route: read list_entries(list, search, start, max_rows)
 SELECT list, value, expires, note, added_by, added_at FROM risk_alert.list_entries
@@ -33,9 +36,10 @@ FROM (SELECT CASE WHEN $6 THEN $2 ELSE risk_alert.list_value($1, $2) END) given 
 -- route: write list_remove(list, value, cluster)
 SELECT risk_alert.list_remove($1, $2, cluster => $3) AS removed;
 
--- route: write replace_list(list, file, duration, note, cluster, only_add)
+-- route: write replace_list(list, file, duration, note, cluster, only_add, max_removed)
 SELECT * FROM risk_alert.replace_list($1, risk_alert.file_lines(decode($2, 'base64')),
-                                      expires => now() + $3::interval, note => $4, cluster => $5, only_add => $6);
+                                      expires => now() + $3::interval, note => $4, cluster => $5, only_add => $6,
+                                      max_removed => $7);
 
 -- route: write grant_list(list, role)
 SELECT risk_alert.grant_list($1, $2);

@@ -206,6 +206,12 @@ await run({
       });
     await ann.getByLabel('Action').selectOption('replace');
     await ann.getByText('2 values would be added, and 1 removed.').waitFor();
+
+    // A value that a colleague adds meanwhile is not removed unseen
+    sql("SELECT risk_alert.list_add(list, 'new') FROM risk_alert.list_entries");
+    await ann.getByRole('dialog').getByRole('button', { name: 'Replace', exact: true }).click();
+    await ann.getByText('would lose more values than expected').waitFor();
+    await ann.getByText('2 values would be added, and 2 removed.').waitFor();
     await submitDialog(ann, 'Replace');
     await button(ann, 'Remove bar').click();
     await submitDialog(ann, 'Remove');

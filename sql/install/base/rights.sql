@@ -62,7 +62,7 @@ DECLARE
      'propose_changes() reject_changes() backtest_changes() _try_changes() _propose_for_analyst() _reject_changes()
       _try_statements() _try_for_analyst() _changed_rule_set()
       list_add() list_remove() replace_list() file_lines() _list_add() _list_remove() _replace_list()
-      _publish_entries() _publish_granted() _publish_replacement() _clean_values() _not_emptied()
+      _publish_entries() _publish_granted() _publish_replacement() _clean_values() _not_emptied() _limit_removals()
       list_value() list_diff() _count_changes()'],
 
     -- keep features for backtests

@@ -208,17 +208,21 @@ COMMENT ON COLUMN risk_alert.rules.former_points IS 'points of the former condit
 
 CREATE VIEW risk_alert.lists AS
     SELECT l.name AS list,
-           pg_catalog.count(e.value) AS entries,
-           pg_catalog.count(e.value) FILTER (WHERE e.expires <= pg_catalog.now()) AS expired,
-           pg_catalog.max(e.added_at) AS last_added_at,
+           c.entries,
+           c.expired,
+           c.last_added_at,
            NULLIF(p.epoch, 0) AS epoch,
            CASE WHEN p.epoch > 0 THEN l.modified END AS modified,
            pg_catalog.pg_get_userbyid(l.owner) AS owner,
            l.created_at
       FROM risk_alert.list l
-      LEFT JOIN risk_alert.list_entry e USING (list_id)
       LEFT JOIN risk_alert.list_epoch p ON p.name = l.name
-     GROUP BY l.list_id, p.name;
+      -- the planner removes this join from a query that uses none of its columns
+      LEFT JOIN LATERAL (
+            SELECT pg_catalog.count(*) AS entries,
+                   pg_catalog.count(*) FILTER (WHERE e.expires <= pg_catalog.now()) AS expired,
+                   pg_catalog.max(e.added_at) AS last_added_at
+              FROM risk_alert.list_entry e WHERE e.list_id = l.list_id) c ON true;
 COMMENT ON VIEW risk_alert.lists IS 'the lists that conditions can search with in_list()';
 COMMENT ON COLUMN risk_alert.lists.list IS 'name of the list';
 COMMENT ON COLUMN risk_alert.lists.last_added_at IS 'when a value was last added';

@@ -479,7 +479,7 @@ BEGIN
             -- which spellings are equal depends on the rules, and those of the publisher decide
             PERFORM risk_alert_internal._list_remove(list, value, spellings, risk_alert_internal._ticket());
         WHEN 'replace', 'extend' THEN
-            PERFORM risk_alert_internal._replace_list(list, value::text[], expires, note, false, action = 'extend',
+            PERFORM risk_alert_internal._replace_list(list, value::text[], expires, note, false, action = 'extend', NULL,
                                                       risk_alert_internal._ticket());
     END CASE;
     PERFORM risk_alert_internal._note_list_epoch(list, epoch, action = 'drop', modified AND action IN ('add', 'remove', 'extend'), risk_alert_internal._ticket());

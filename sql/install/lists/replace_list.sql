@@ -175,9 +175,26 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._not_emptied(text, text[]) IS 'internal: refuses to replace the values of a list by none';
 
+CREATE FUNCTION risk_alert_internal._limit_removals(list_name text, removed bigint, max_removed bigint) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    IF removed > max_removed THEN
+        RAISE object_not_in_prerequisite_state USING
+            MESSAGE = format('list "%s" would lose more values than expected', list_name),
+            DETAIL = format('It would lose %s, not %s. Nothing was changed.', removed, max_removed),
+            HINT = 'Check whether the file is complete, and whether values were added to the list since it was made.';
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._limit_removals(text, bigint, bigint) IS
+    'internal: enforces max_removed of replace_list()';
+
 -- clean: are the values from a file?  Else another node has cleaned them.
 CREATE FUNCTION risk_alert_internal._replace_list(list_name text, entries text[], expiry timestamptz, remark text, clean bool,
-                                                  only_add bool, ticket bigint, OUT added bigint, OUT removed bigint)
+                                                  only_add bool, max_removed bigint, ticket bigint,
+                                                  OUT added bigint, OUT removed bigint)
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
     SET work_mem = '64MB'
@@ -210,6 +227,7 @@ BEGIN
         removed := risk_alert_internal._take_off(target, ARRAY(
             SELECT e.value FROM risk_alert.list_entry e
              WHERE e.list_id = target AND NOT EXISTS (SELECT FROM unnest(entries) u (value) WHERE u.value = e.value)), caller);
+        PERFORM risk_alert_internal._limit_removals(list_name, removed, max_removed);
         UPDATE risk_alert.list_entry e
            SET expires = expiry, note = remark, added_by = caller, added_at = changed_at
          WHERE e.list_id = target AND (e.expires, e.note) IS DISTINCT FROM (expiry, remark);
@@ -235,11 +253,13 @@ BEGIN
     PERFORM risk_alert_internal._list_changed(list_name);
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._replace_list(text, text[], timestamptz, text, bool, bool, bigint) IS 'internal: see replace_list()';
+COMMENT ON FUNCTION risk_alert_internal._replace_list(text, text[], timestamptz, text, bool, bool, bigint, bigint) IS
+    'internal: see replace_list()';
 
 -- The counts are those of this node
 CREATE FUNCTION risk_alert_internal._publish_replacement(list text, entries text[], expires timestamptz, note text,
-                                                         only_add bool, OUT added bigint, OUT removed bigint)
+                                                         only_add bool, max_removed bigint,
+                                                         OUT added bigint, OUT removed bigint)
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
@@ -249,21 +269,25 @@ BEGIN
     PERFORM risk_alert_internal._not_emptied(list, entries) WHERE only_add IS NOT TRUE;
     SELECT c.added, CASE WHEN only_add THEN 0 ELSE c.removed END INTO added, removed
       FROM risk_alert_internal._count_changes(list, entries) c;
+    PERFORM risk_alert_internal._limit_removals(list, removed, max_removed);
     PERFORM risk_alert_internal._publish_entries(CASE WHEN only_add THEN 'extend' ELSE 'replace' END, list, entries::text,
                                                  expires, note);
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._publish_replacement(text, text[], timestamptz, text, bool) IS 'internal: replaces a list on all live nodes, or on none';
+COMMENT ON FUNCTION risk_alert_internal._publish_replacement(text, text[], timestamptz, text, bool, bigint) IS
+    'internal: replaces a list on all live nodes, or on none';
 
 CREATE FUNCTION risk_alert.replace_list(list text, entries text[], expires timestamptz DEFAULT NULL, note text DEFAULT NULL,
                                         cluster bool DEFAULT false, only_add bool DEFAULT false,
-                                        OUT added bigint, OUT removed bigint)
+                                        max_removed bigint DEFAULT NULL, OUT added bigint, OUT removed bigint)
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN CASE WHEN cluster THEN risk_alert_internal._publish_replacement(list, entries, expires, note, only_add)
-                ELSE risk_alert_internal._replace_list(list, entries, expires, note, true, only_add,
+    RETURN CASE WHEN cluster
+                THEN risk_alert_internal._publish_replacement(list, entries, expires, note, only_add, max_removed)
+                ELSE risk_alert_internal._replace_list(list, entries, expires, note, true, only_add, max_removed,
                                                        risk_alert_internal._ticket()) END;
-COMMENT ON FUNCTION risk_alert.replace_list(text, text[], timestamptz, text, bool, bool) IS
+COMMENT ON FUNCTION risk_alert.replace_list(text, text[], timestamptz, text, bool, bool, bigint) IS
     'replaces the contents of a list with the given values in one step, and returns how many were added and removed. '
     'With `cluster => true`, the change is made atomically on all live nodes. With `only_add => true`, no value is '
-    'removed, and one that is there already changes only if it would expire sooner than `expires`';
-REVOKE ALL ON FUNCTION risk_alert.replace_list(text, text[], timestamptz, text, bool, bool) FROM PUBLIC;
+    'removed, and one that is there already changes only if it would expire sooner than `expires`. If more than '
+    '`max_removed` values would be removed, nothing is changed';
+REVOKE ALL ON FUNCTION risk_alert.replace_list(text, text[], timestamptz, text, bool, bool, bigint) FROM PUBLIC;

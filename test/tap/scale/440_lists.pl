@@ -61,6 +61,8 @@ run($node_a, q{SELECT risk_alert.create_list('more', cluster => true);
 	SELECT risk_alert.list_add('more', '1', cluster => true)});
 is(run($node_a, q{SELECT * FROM risk_alert.replace_list('more', '{2,3}', cluster => true, only_add => true)}), '2|0',
 	'values are added in one step');
+like(errors($node_a, q{SELECT risk_alert.replace_list('more', '{1}', cluster => true, max_removed => 1)}),
+	qr/It would lose 2, not 1/, '  and are kept by max_removed');
 is(run($node_b, q{SELECT entries FROM risk_alert.lists WHERE list = 'more'}), 3, '  on all nodes');
 run($node_a, q{SELECT risk_alert.drop_list('more', cluster => true)});
 

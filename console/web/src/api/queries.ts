@@ -71,6 +71,7 @@ export const RULE_ROUTES: Route[] = [
 ];
 export const LIST_ROUTES: Route[] = [
   'lists',
+  'list_sizes',
   'list_entries',
   'list_history',
   'list_grants',

@@ -292,8 +292,6 @@ export interface Proposal extends ProposalSummary {
 
 export interface List {
   list: string;
-  entries: Num;
-  expired: Num;
   epoch: Num | null;
   may_change: boolean;
 }
@@ -413,6 +411,7 @@ export interface Rows {
   reject: unknown;
 
   lists: List;
+  list_sizes: { list: string; entries: Num; expired: Num };
   list_entries: Entry;
   list_history: { value: string; action: string; changed_at: string; changed_by: string; note: string | null };
   list_grants: { role: string; granted_by: string; granted_at: string };

@@ -156,6 +156,18 @@ function Grants({ list }: { list: string }) {
   );
 }
 
+function Size({ list, withExpired }: { list: string; withExpired?: boolean }) {
+  const size = useRoute('list_sizes').data?.rows.find((row) => row.list === list);
+
+  if (!size) return <span className="muted">…</span>;
+  return (
+    <>
+      <span className="muted">{plural(size.entries, 'value')}</span>
+      {withExpired && <span>{count(size.expired)} expired</span>}
+    </>
+  );
+}
+
 function Details({ list }: { list: List }) {
   const { analyst } = useViewer();
   const { tab = 'values', search = '' } = useParams();
@@ -171,8 +183,7 @@ function Details({ list }: { list: List }) {
         <div>
           <h2>{list.list}</h2>
           <p className="facts">
-            <span>{plural(list.entries, 'value')}</span>
-            <span>{count(list.expired)} expired</span>
+            <Size list={list.list} withExpired />
             {list.epoch && <span>on all nodes</span>}
           </p>
         </div>
@@ -240,7 +251,7 @@ export function ListsPage() {
                       <span className="line">
                         <strong className="clip grow">{row.list}</strong>
                         {!row.may_change && <Badge>Read only</Badge>}
-                        <span className="muted">{plural(row.entries, 'value')}</span>
+                        <Size list={row.list} />
                       </span>
                     </Link>
                   </li>

@@ -203,10 +203,14 @@ export function Upload({ list }: { list: List }) {
             duration: field('duration'),
             note: field('note'),
             only_add: !replaces,
+            max_removed: preview.data.rows[0]?.removed,
           },
           LIST_ROUTES,
           (row) => `Added ${plural(row?.added, 'value')}, and removed ${count(row?.removed)}.`,
-        );
+        ).catch(async (error: unknown) => {
+          await preview.refetch();
+          throw error;
+        });
       }}
     >
       <Field label="File" hint="One value per line, without a header.">
