@@ -12,7 +12,7 @@ BEGIN
         BEGIN
             PERFORM pg_catalog.set_config('lock_timeout', '20ms', true);
             LOCK TABLE risk_alert.stream, risk_alert.list_change, risk_alert.rule_set, risk_alert.refused_event,
-                       risk_alert.list_entry
+                       risk_alert.list_entry, risk_alert.list_past, risk_alert.erasure
                 IN SHARE ROW EXCLUSIVE MODE;
 
             -- this changes nothing; LOCK TABLE would also lock the tables below the view

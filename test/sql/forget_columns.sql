@@ -11,6 +11,7 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
     ('cleaned', 'alert: event_key entity reasons features hits pairs; alert_change: note event_key;
         clearance: name entity event_key reason withdrawn_for list entry listed_name;
         alert_event: event_key event_id pairs; failed_evaluation: event_key event_id message;
+        case_file: title entity external_id; case_change: note;
         global_lost: note; list_change: value; list_entry: value note; list_past: value note;
         proposal: note reason; refused_event: event_key entity reasons features event error hits;
         rule: suspended_for; rule_stat: last_error; snooze: entity reason; stream_stat: last_skip;
@@ -32,6 +33,7 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
         rule_stat: last_error_plain; stream_stat: problem last_skip_plain problem_plain'),
     ('exempt: names of objects and roles', 'alarm: rule list; destination: name streams rules;
         alert: stream lead_rule rules first_rules; alert_count: stream rule; alert_event: rules;
+        case_file: stream; case_alert: node; case_change: detail;
         erasure: stream; list: name; list_epoch: name; list_past: list added_by removed_by;
         proposal: stream; refused_event: stream rules role; renamed_column: stream; rule: name;
         rule_hour: stream rule; rule_set: stream; snooze: stream rules; stream: name;
@@ -44,7 +46,7 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
         feature: function counts; fence: key_type; model: status digest; model_file: digest format;
         rule: severity status decision; alert_event: decision; cluster_stream: scope;
         accepted_cause: name; lapse: name state level reported; api_key: hash;
-        clearance: version; snooze: pairs'),
+        clearance: version; snooze: pairs; case_file: outcome; case_change: action'),
     ('exempt: nodes and their transactions', 'alert_range: node;
         global_by_hand: gid node decision decided_by register told;
         global_commit: gid participants parts; global_comparison: node;

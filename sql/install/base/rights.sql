@@ -145,6 +145,19 @@ DECLARE
     ['risk_alert_analyst', 'clear_hits() _clear_hits() _copy_clearances()'],
     ['risk_alert_admin risk_alert_analyst', 'withdraw_clearance() _withdraw_clearance() _withdraw_copy() _act_on_nodes()'],
 
+    -- cases, and the audit log
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader',
+     'cases legal_holds case_list() case_details() alert_cases() case_evidence() audit_log()
+      _gather() _nodes_for() _home_of_case() _stored_case() _case_members() _read_case() _case_page() _cases_with()
+      _case_evidence() _alert_evidence() _evidence_row() _evidence_table() _audit_page() _audit_kinds()
+      _check_page_size() _check_length() _first_id()'],
+    ['risk_alert_analyst',
+     'open_case() add_to_case() remove_from_case() alter_case() add_case_note() close_case() reopen_case()
+      _open_case() _add_to_case() _remove_from_case() _alter_case() _add_case_note() _close_case() _reopen_case()
+      _call_on() _locate_alerts() _close_case_alerts() _refuse_closed() _refuse_changed_case() _own_roles()'],
+    ['risk_alert_admin', 'lift_hold() _lift_hold() _call_on()'],
+    ['pg_database_owner', 'case_file case_file_case_id_seq case_alert case_change case_change_change_id_seq legal_hold'],
+
     -- deliver alerts
     ['risk_alert_delivery',
      'declare_destinations() queue_deliveries() lease_deliveries() finish_deliveries() delivery_nodes()'],

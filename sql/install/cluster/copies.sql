@@ -88,6 +88,7 @@ DECLARE
     own risk_alert.alert;
     old_id bigint;
 BEGIN
+    PERFORM risk_alert_internal._drop_copied_cases(original);
     DELETE FROM risk_alert.refused_event r
      USING risk_alert.on_node(original, 'SELECT refused_id, refused_at FROM risk_alert.refused_event')
            o (id bigint, at timestamptz)
@@ -127,6 +128,8 @@ BEGIN
         own.alert_id := nextval('risk_alert.alert_alert_id_seq');
         UPDATE risk_alert.alert_event e SET alert_id = own.alert_id WHERE e.alert_id = old_id;
         UPDATE risk_alert.alert_change c SET alert_id = own.alert_id WHERE c.alert_id = old_id;
+        UPDATE risk_alert.legal_hold h SET alert_id = own.alert_id WHERE h.alert_id = old_id;
+        UPDATE risk_alert.case_alert m SET alert_id = own.alert_id WHERE m.alert_id = old_id;
         UPDATE risk_alert.delivery d SET alert_id = own.alert_id WHERE d.alert_id = old_id;
         SELECT GREATEST(count(*), 1), CASE WHEN count(*) = own.events THEN own.amount ELSE sum(e.amount) END
           INTO own.events, own.amount FROM risk_alert.alert_event e WHERE e.alert_id = own.alert_id;

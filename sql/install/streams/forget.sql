@@ -5,6 +5,7 @@
 -- of the event that it shows does.  These rows are looked up in the table, with the caller's
 -- privileges, so they must still exist; the caller deletes them afterwards.  In all other rows only the
 -- value itself is blanked.  What may be the person's, but also somebody else's, is reported as "kept:".
+-- So is a case under a legal hold: no step changes it or its alerts.
 --
 -- Tables that grow with the alerts are read only through indexes, so that the cost does not depend on
 -- other people's alerts.  _search_queries() has the exceptions.
@@ -126,6 +127,7 @@ AS $$
         SELECT e.alert_id, e.replica_id, r.*
           FROM risk_alert_internal._events_with(ARRAY(SELECT r.event_key FROM renamed r), who.ids) e
           JOIN renamed r USING (event_key)
+         WHERE risk_alert_internal._holds_on(e.alert_id) IS NULL
     ), events AS (
         UPDATE risk_alert.alert_event e SET event_key = r.new_key FROM event r
          WHERE e.alert_id = ANY (ARRAY(SELECT alert_id FROM event))
@@ -134,6 +136,7 @@ AS $$
     ), alerts AS (
         UPDATE risk_alert.alert a SET event_key = r.new_key FROM renamed r
          WHERE a.alert_id = ANY (ARRAY(SELECT alert_id FROM event) || about) AND a.event_key = r.event_key
+           AND risk_alert_internal._holds_on(a.alert_id) IS NULL
     ), changes AS (
         UPDATE risk_alert.alert_change c SET event_key = r.new_key FROM renamed r
          WHERE c.alert_id = ANY (ARRAY(SELECT alert_id FROM event)) AND c.event_key = r.event_key
@@ -247,7 +250,8 @@ DECLARE
     alerts record;
     entities record;
     about bigint[];         -- alerts whose entity has the value, or that have the person's hits
-    anonymous bigint[];     -- those, and the alerts that show one of the person's events
+    anonymous bigint[];     -- those, and the alerts that show one of the person's events, unless they are held
+    cases record;
     kept text[];
     erased record;
     refusals bigint[];
@@ -258,6 +262,8 @@ DECLARE
     counts bigint[];
     kept_sets bigint;
 BEGIN
+    LOCK TABLE risk_alert.legal_hold IN SHARE MODE;
+
     -- 1. Find the person's events, the places that can show the column, and the person's alerts
     SELECT array_agg(m.event_key) FILTER (WHERE m.is_own) AS keys, array_agg(m.event_time) FILTER (WHERE m.is_own) AS times,
            array_agg(m.event_key) FILTER (WHERE NOT m.is_own) AS other_keys,
@@ -274,7 +280,7 @@ BEGIN
     about := ARRAY(SELECT s.alert_id FROM risk_alert_internal._stored_entities(who) s
                     WHERE s.alert_id IS NOT NULL AND s.entity = ANY (entities.own))
              || risk_alert_internal._alerts_with_hits(who, keys, times);
-    anonymous := alerts.showing || about;
+    anonymous := ARRAY(SELECT a FROM unnest(alerts.showing || about) a WHERE risk_alert_internal._holds_on(a) IS NULL);
     kept := ARRAY(SELECT format('ambiguous entity %L', unnest(entities.ambiguous))) || ARRAY(
         SELECT DISTINCT format('event with the same key %s at another time, %s', e.event_key, e.event_time)
           FROM risk_alert_internal._events_with(moved.other_keys, who.ids) e
@@ -284,6 +290,7 @@ BEGIN
     -- 2. Erase what is the person's own
     PERFORM risk_alert_internal._check_nothing_missed(who, keys, times, anonymous, lists);
     erased := risk_alert_internal._forget_alerts(anonymous, entities.own);
+    cases := risk_alert_internal._forget_cases(who, entities.own, alerts.showing || about);
     WITH gone AS (
         DELETE FROM risk_alert.refused_event r
          WHERE r.refused_id = ANY ((SELECT risk_alert_internal._refusals_of(who, entities.own, keys, times))::bigint[])
@@ -314,6 +321,8 @@ BEGIN
                                    'errors'], counts);
     RETURN QUERY SELECT 'sets of kept features', kept_sets WHERE kept_sets > 0;
     RETURN QUERY SELECT 'clearances', of_hits.clearances WHERE of_hits.clearances > 0;
+    RETURN QUERY SELECT 'cases made anonymous', cardinality(cases.erased)::bigint WHERE cases.erased IS NOT NULL;
+    kept := kept || ARRAY(SELECT risk_alert_internal._report_holds(who, alerts.touched || about, cases.holds || of_hits.holds));
     RETURN QUERY
         SELECT 'kept: ' || k, 0::bigint
           FROM unnest(ARRAY(SELECT risk_alert_internal._leftovers(who)) || kept || listed.kept || mentioned.kept) k;
@@ -322,7 +331,7 @@ BEGIN
     PERFORM risk_alert_internal._forget_windows((who.stream).relation);
     INSERT INTO risk_alert.erasure (stream, entity_column, erased_by, removed)
         VALUES ((who.stream).name, entity_column, pg_get_userbyid(caller),
-                (SELECT sum(c) FROM unnest(counts) c) + of_hits.clearances);
+                (SELECT sum(c) FROM unnest(counts) c) + of_hits.clearances + COALESCE(cardinality(cases.erased), 0));
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._forget(text, name, text[], text[], timestamptz[], text[],

@@ -206,6 +206,7 @@ AS $$
              '              unnest(ARRAY[last_error, suspended_for]) m'
              ' WHERE stream_id = ANY (($1).ids) AND (m ~ ($1).in_error OR m ~ ($1).word)'),
             ('SELECT last_skip FROM risk_alert.stream_stat WHERE stream_id = ANY (($1).ids) AND last_skip ~ ($1).spelled'),
+            ('SELECT max(held_at) FROM risk_alert.legal_hold'),
             -- a new rule may show the value, or look it up in another list
             ('SELECT version FROM risk_alert.stream WHERE stream_id = ANY (($1).ids)')) c (q)
 $$;

@@ -67,36 +67,46 @@ COMMENT ON FUNCTION risk_alert_internal._hits_without(jsonb, int, risk_alert_int
     'internal: hits without a forgotten value';
 
 -- "anonymous" and "refusals" are the person's alerts and refused rows.  Their clearances go, and so do those of the hits
--- that are blanked.
+-- that are blanked.  "holds" are the cases whose legal holds have kept any.
 CREATE FUNCTION risk_alert_internal._forget_hits(who risk_alert_internal._subject, keys text[], times timestamptz[],
                                                  anonymous bigint[], refusals bigint[],
-                                                 OUT mentions bigint, OUT clearances bigint)
+                                                 OUT mentions bigint, OUT clearances bigint, OUT holds bigint[])
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
     store record;
-    counted bigint;
 BEGIN
     UPDATE risk_alert.alert_event e SET pairs = NULL WHERE e.alert_id = ANY (anonymous) AND e.pairs IS NOT NULL;
-    DELETE FROM risk_alert.clearance c
-     WHERE c.alert_id = ANY (anonymous) OR c.refused_id = ANY (refusals)
-        OR (c.stream_id = ANY (who.ids) AND (c.event_key, c.event_time) IN (SELECT * FROM unnest(keys, times)))
-        OR risk_alert_internal._names_subject(c.stream_id, c.name, c.entity, who)
-        OR (EXISTS (SELECT FROM risk_alert.reference r
-                     WHERE (r.stream_id, r.name, r.relation) = (c.stream_id, c.reference, (who.stream).relation))
-            AND ARRAY[c.entry, c.listed_name] && who.spellings);
-    GET DIAGNOSTICS clearances = ROW_COUNT;
+    WITH own AS (
+        SELECT c.clearance_id, risk_alert_internal._holds_on(c.alert_id) AS cases FROM risk_alert.clearance c
+         WHERE c.alert_id = ANY (anonymous) OR c.refused_id = ANY (refusals)
+            OR (c.stream_id = ANY (who.ids) AND (c.event_key, c.event_time) IN (SELECT * FROM unnest(keys, times)))
+            OR risk_alert_internal._names_subject(c.stream_id, c.name, c.entity, who)
+            OR (EXISTS (SELECT FROM risk_alert.reference r
+                         WHERE (r.stream_id, r.name, r.relation) = (c.stream_id, c.reference, (who.stream).relation))
+                AND ARRAY[c.entry, c.listed_name] && who.spellings)
+    ), gone AS (
+        DELETE FROM risk_alert.clearance c USING own o WHERE c.clearance_id = o.clearance_id AND o.cases IS NULL RETURNING 1
+    )
+    SELECT count(*), ARRAY(SELECT unnest(o.cases) FROM own o) INTO clearances, holds FROM gone;
     mentions := 0;
-    FOR store IN SELECT * FROM (VALUES ('alert', 'alert_id'), ('refused_event', 'refused_id')) s (relation, id) LOOP
-        EXECUTE format('UPDATE risk_alert.%1$I t SET hits = risk_alert_internal._hits_without(t.hits, t.stream_id, $1)'
-                       ' WHERE t.%2$I = ANY (ARRAY(SELECT f.id FROM unnest(($1).queries) q, LATERAL ('
-                       '           SELECT %2$I FROM risk_alert.%1$I WHERE hits IS NOT NULL'
-                       '              AND risk_alert_internal._hit_keys(event_key, hits) @> q::int[] OFFSET 0) f (id)))'
-                       '   AND t.hits <> risk_alert_internal._hits_without(t.hits, t.stream_id, $1)',
-                       store.relation, store.id) USING who;
-        GET DIAGNOSTICS counted = ROW_COUNT;
-        mentions := mentions + counted;
+    FOR store IN SELECT * FROM (VALUES ('alert', 'alert_id', 'risk_alert_internal._holds_on(t.alert_id)'),
+                                       ('refused_event', 'refused_id', 'NULL::bigint[]')) s (relation, id, cases)
+    LOOP
+        EXECUTE format($q$
+            WITH named AS (
+                SELECT t.%2$I AS id, %3$s AS cases FROM risk_alert.%1$I t
+                 WHERE t.%2$I = ANY (ARRAY(SELECT f.id FROM unnest(($1).queries) q, LATERAL (
+                           SELECT %2$I FROM risk_alert.%1$I WHERE hits IS NOT NULL
+                              AND risk_alert_internal._hit_keys(event_key, hits) @> q::int[] OFFSET 0) f (id)))
+                   AND t.hits <> risk_alert_internal._hits_without(t.hits, t.stream_id, $1)
+            ), blanked AS (
+                UPDATE risk_alert.%1$I t SET hits = risk_alert_internal._hits_without(t.hits, t.stream_id, $1)
+                 WHERE t.%2$I = ANY (ARRAY(SELECT n.id FROM named n WHERE n.cases IS NULL)) RETURNING 1
+            )
+            SELECT $2 + count(*), $3 || ARRAY(SELECT unnest(n.cases) FROM named n) FROM blanked$q$,
+            store.relation, store.id, store.cases) INTO mentions, holds USING who, mentions, holds;
     END LOOP;
 END
 $$;

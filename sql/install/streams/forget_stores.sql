@@ -61,6 +61,10 @@ AS $$
             't.stream_id = ANY (($1).ids || ($1).readers)'),
            ('alert_change', 'notes on alerts', '{note}', 'change_id', 'note',
             '(SELECT a.entity FROM risk_alert.alert a WHERE a.alert_id = t.alert_id)', NULL, 'true'),
+           ('case_file', 'titles of cases', '{title,external_id}', 'case_id', 'entity, title, external_id', 't.entity', NULL,
+            'true'),
+           ('case_change', 'notes on cases', '{note}', 'change_id', 'note',
+            '(SELECT c.entity FROM risk_alert.case_file c WHERE c.case_id = t.case_id)', NULL, 'true'),
            ('snooze', 'reasons of snoozes', '{reason}', 'snooze_id', 'entity, reason', 't.entity', NULL,
             't.stream_id = ANY (($1).ids)'),
            ('clearance', 'reasons of clearances', '{reason,withdrawn_for}', NULL, NULL, 't.entity', NULL, 'true'),
@@ -149,17 +153,17 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._search(text, text[]) IS 'internal: finds rows by their search keys';
 
 -- For each store, the parts of statements about the subject $1: a condition for the rows that may
--- mention it, the list of columns, and their values without it
+-- mention it, the list of columns, and their values without it.  Rows under a legal hold are left
+-- out; "holders" is a query for the cases that hold those with a mention.
 CREATE FUNCTION risk_alert_internal._store_clauses()
     RETURNS TABLE (relation text, title text, entity text, candidates text, mentions text, columns text,
-                   blanked text)
+                   blanked text, holders text)
     LANGUAGE sql STABLE PARALLEL SAFE ROWS 10
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT 'risk_alert.' || s.relation, s.title, COALESCE(s.entity, 'NULL::text'), w.candidates,
-           format('%s AND CASE WHEN %s THEN ROW(%s) IS DISTINCT FROM ROW(%s) END', w.candidates,
-                  CASE WHEN s.title IS NULL THEN 'true' ELSE format('concat_ws('' '', %s) ~ ($1).anywhere', c.list) END,
-                  c.list, c.blanked), c.list, c.blanked
+    SELECT 'risk_alert.' || s.relation, s.title, COALESCE(s.entity, 'NULL::text'), w.candidates || not_held,
+           m.mentions || not_held, c.list, c.blanked,
+           'SELECT unnest(' || h.holds || format(') FROM risk_alert.%s t WHERE %s', s.relation, m.mentions)
       FROM risk_alert_internal._stores() s,
            concat(s.condition, ' AND t.' || s.id || format(
                ' = ANY ((SELECT risk_alert_internal._search(%L, ($1).queries))::bigint[])', s.relation)) w (candidates),
@@ -170,7 +174,15 @@ AS $$
                           WHEN n = 'error' THEN '_text_without(t.%I, ($1).in_error, NULL)'
                           ELSE '_note_without(t.%I, %s, %s, $1)' END,
                           n, COALESCE(s.entity, 'NULL'), COALESCE(s.value, 'NULL')), ', ')
-                 FROM unnest(s.columns) n) c (list, blanked)
+                 FROM unnest(s.columns) n) c (list, blanked),
+           format('%s AND CASE WHEN %s THEN ROW(%s) IS DISTINCT FROM ROW(%s) END', w.candidates,
+                  CASE WHEN s.title IS NULL THEN 'true' ELSE format('concat_ws('' '', %s) ~ ($1).anywhere', c.list) END,
+                  c.list, c.blanked) m (mentions),
+           LATERAL (SELECT CASE
+               WHEN s.relation IN ('alert', 'alert_change', 'clearance') THEN 'risk_alert_internal._holds_on(t.alert_id)'
+               WHEN s.relation IN ('case_file', 'case_change')
+               THEN '(SELECT ARRAY[c.case_id] FROM risk_alert.case_file c WHERE c.case_id = t.case_id AND c.held)' END) h (holds),
+           concat(' AND ' || h.holds || ' IS NULL') not_held
 $$;
 COMMENT ON FUNCTION risk_alert_internal._store_clauses() IS 'internal: parts of the statements of forget()';
 
