@@ -4,6 +4,7 @@
 SELECT pg_has_role('risk_alert_analyst', 'USAGE') AS analyst,
        pg_has_role('risk_alert_admin', 'USAGE') AS admin,
        pg_has_role('risk_alert_reader', 'USAGE') AS reader,
+       current_setting('risk_alert.node_name', true) AS node,
        current_setting('risk_alert.require_approval', true) IS NOT DISTINCT FROM 'on' AS approval;
 
 -- route: read cluster()

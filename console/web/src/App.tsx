@@ -8,6 +8,9 @@ import { Link, usePath } from './lib/router';
 import { useStore } from './lib/store';
 import { AlertPage } from './pages/alert/Alert';
 import { ApprovalsPage } from './pages/Approvals';
+import { AuditPage } from './pages/cases/Audit';
+import { CasePage } from './pages/cases/Case';
+import { CasesPage } from './pages/cases/Cases';
 import { EntityPage } from './pages/Entity';
 import { ListsPage } from './pages/lists/Lists';
 import { Gate, Login } from './pages/Login';
@@ -35,10 +38,11 @@ session.subscribe(() => {
 });
 
 function pageFor(path: string): ReactNode {
-  const [, section, id] = /^\/(alerts|approvals)\/(\d+)$/.exec(path) ?? [];
+  const [, section, id] = /^\/(alerts|approvals|cases)\/(\d+)$/.exec(path) ?? [];
 
   if (section === 'alerts' && id) return <AlertPage id={id} />;
   if (section === 'approvals' || path === '/approvals') return <ApprovalsPage id={id} />;
+  if (section === 'cases' && id) return <CasePage key={id} id={id} />;
   switch (path) {
     case '/':
       return <QueuePage />;
@@ -52,6 +56,10 @@ function pageFor(path: string): ReactNode {
       return <ListsPage />;
     case '/overview':
       return <OverviewPage />;
+    case '/cases':
+      return <CasesPage />;
+    case '/audit':
+      return <AuditPage />;
     case '/system':
       return <SystemPage />;
     default:

@@ -1,4 +1,3 @@
-import { useEffect, useRef } from 'react';
 import { logOut } from './api/client';
 import { useLiveUpdates } from './api/live';
 import { useRoute } from './api/queries';
@@ -15,11 +14,14 @@ import { actionLog, toastError } from './ui/toast';
 
 const SECTIONS = [
   ['/', 'Queue'],
+  ['/cases', 'Cases'],
+  ['/events', 'Events'],
   ['/rules', 'Rules'],
   ['/workbench', 'Workbench'],
   ['/approvals', 'Approvals'],
   ['/lists', 'Lists'],
   ['/overview', 'Overview'],
+  ['/audit', 'Audit'],
   ['/system', 'System'],
 ] as const;
 
@@ -98,13 +100,7 @@ export function TopBar() {
     .replace(/^\/alerts\/.*|^\/entity$/, '/')
     .replace(/(.)\/.*/, '$1');
   const proposals = useRoute('open_proposals', {}, { poll: 30_000 }).data?.rows[0]?.proposals ?? '0';
-  const nav = useRef<HTMLElement>(null);
   const roles = (['analyst', 'admin', 'reader'] as const).filter((role) => viewer[role]).join(', ');
-
-  // On a narrow screen, the sections scroll sideways.
-  useEffect(() => {
-    nav.current?.querySelector('[aria-current]')?.scrollIntoView({ block: 'nearest', inline: 'center' });
-  }, [section]);
 
   return (
     <header className="top-bar">
@@ -115,7 +111,7 @@ export function TopBar() {
         <img src={logo} alt="" />
         risk_alert
       </Link>
-      <nav ref={nav} aria-label="Sections">
+      <nav aria-label="Sections">
         {SECTIONS.map(([path, name]) => (
           <Link key={path} to={path} aria-current={path === section ? 'page' : undefined}>
             {name}

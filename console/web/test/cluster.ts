@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import type { Page } from 'playwright-core';
+import { alertToExportedCase } from './case-steps';
 import { button, literal, logIn, panel, run, shownAlert, sql, submitDialog } from './harness';
 
 let ann: Page;
@@ -54,6 +55,15 @@ await run({
     await ann.getByText('is resolved as').waitFor();
     for (const on of [sql, onWest])
       assert.equal(on("SELECT outcome FROM risk_alert.alerts WHERE entity = 'shop=555'"), 'true_positive');
+  },
+
+  "a case of the other node's alert has the whole item, and forget() names its hold on both nodes": async () => {
+    await ann.goto(`/alerts/${onWest("SELECT alert_id::text FROM risk_alert.alerts WHERE entity = 'shop=555'")}`);
+    assert.equal((await alertToExportedCase(ann, 'Burst')).match(/<h2>Alert/g)?.length, 2);
+    assert.match(
+      sql("SELECT kind FROM risk_alert.forget('visits', 'shop', '555')"),
+      /legal hold\n.*hold, on node "west"/s,
+    );
   },
 
   'the system page lists the nodes': async () => {

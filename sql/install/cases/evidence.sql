@@ -105,7 +105,7 @@ table { width: 100%%; border-collapse: collapse }
 tr { break-inside: avoid }
 th, td { padding: .2em .8em .2em 0; border-bottom: 1px solid #ccc; text-align: left; vertical-align: top }
 th { color: #555; font-weight: normal }
-td { min-width: 4.5em; white-space: pre-wrap; overflow-wrap: anywhere }
+td { max-width: 16em; white-space: pre-wrap; overflow-wrap: break-word }
 time { white-space: nowrap }
 </style>
 </head>

@@ -16,7 +16,8 @@ BEGIN
         RETURN QUERY EXECUTE format('SELECT $1, to_jsonb(r.*) FROM (%s) r', query) USING own;
     END IF;
     FOR a IN SELECT * FROM risk_alert_internal._ask_nodes(NULLIF(others, '{}'),
-                                                          format('SELECT pg_catalog.jsonb_agg(r.*) FROM (%s) r', query))
+                                                          format('SELECT pg_catalog.jsonb_agg(r.*) FROM (%s) r', query),
+                                                          answer_ms => CASE WHEN required THEN 20000 ELSE 5000 END)
     LOOP
         a.hint := COALESCE(a.hint, format('SELECT * FROM risk_alert.check_node(%L)', a.node));
         IF a.error IS NULL THEN

@@ -274,6 +274,11 @@ my $stored = q{SELECT count(*) FROM (SELECT stream, a::text FROM risk_alert.aler
 	FROM risk_alert.clearance c UNION ALL SELECT stream, r::text FROM risk_alert.refused_event r) t (stream, shown)
 	WHERE stream = '%s' AND shown ~ '%s'};
 query(q{SELECT resolve_alerts(array_agg(alert_id), 'inconclusive') FROM alerts; SELECT clear_hits(} . latest('renamed') . ", 'x')");
+my $case = query(q{SELECT open_case(array_agg(alert_id)) FROM alerts WHERE stream = 'renamed'});
+my $before_hold = query("SELECT close_case($case, 'reported'); $all");
+query("SELECT forget('renamed', $_)") foreach q{'id', '9'}, q{'payee', 'Timur Weldanow'};
+like(query("SELECT case_evidence($case)"), qr{<h3>Hits</h3>.*listed name.*?Weldanov}s, 'the evidence of a case has hits');
+is(query("SELECT lift_hold($case, 'over'); $all"), $before_hold, 'a legal hold keeps hits and clearances from forget()');
 query(q{SELECT forget('renamed', 'id', '9')});
 is(query(sprintf($stored, 'renamed', 'Ivan Petrov|,9,customer') . ';' . q{SELECT count(*) FROM hits WHERE stream = 'renamed'})
 	  . states('renamed'), "0\n2", 'forget() erases hits, also of alerts that the event has left, and their clearances');

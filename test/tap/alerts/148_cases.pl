@@ -150,5 +150,14 @@ run(q{INSERT INTO logins SELECT n, 'max@example.com', 500, now() - n * interval 
 like(as('ann', q{SELECT close_case(3, 'inconclusive'); SELECT count(*) FROM open_alerts}), qr/^1\D.*case 3 is full/m,
 	'a full case says so, and leaves further alerts in the queue');
 
+pay('i', 'sue@example.com', 0);
+my $last = ann('SELECT open_case(ARRAY[max(alert_id)]) FROM alerts');
+answer($other, "BEGIN; SELECT close_case($last, 'reported', take_over => true)");
+run(q{SET lock_timeout = '1min'; INSERT INTO payments VALUES ('j', 'sue@example.com', 500, now())});
+answer($other, 'COMMIT');
+drain($node);
+is(run(q{SELECT status, events FROM alerts WHERE entity ~ 'sue' ORDER BY alert_id}), "resolved|1\nopen|1",
+	'a payment does not wait for the closing of its case, and its alert is in the queue');
+
 $other->quit;
 done_testing();

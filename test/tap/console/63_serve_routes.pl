@@ -22,7 +22,7 @@ my %sample = (
 	alert_id => 3, alert_ids => [2], assignee => 'analyst', before => $last_week, cluster => 'false',
 	columns => { card => 'card_id' }, pack => 'card_payments',
 	condition => 'amount > 900', conditions => [ 'amount > 900', 'amount > 1500' ], days => 7, duration => '1 day',
-	exact => 'false',
+	case_id => 1, exact => 'false', state => 'open',
 	entity => 'card_id=4', entity_column => 'card_id', event_time => "$yesterday 00:01Z",
 	fields => { condition => 'amount > 1500', points => 70 }, file => 'NwoxMQo=', first_day => $yesterday,
 	from_time => $last_week, from_version => 3, is_new => 'false', list => 'blocked', max_rows => 50,
@@ -32,7 +32,11 @@ my %sample = (
 
 # Arguments for single routes
 my %special = (
+	add_to_case => { alert_id => 5 },
+	audit_log => { before => undef },
+	cases => { before => undef },
 	clear_hit => { any_entity => 'false' },
+	close_case => { outcome => 'reported', take_over => 'true' },
 	create_list => { list => 'trusted' },
 	create_rule => {
 		rule => 'new_rule', entity => 'card_id', severity => 'low', status => 'shadow', rollout => 100, priority => 0 },

@@ -84,11 +84,11 @@ is(as('ada', $east, q{node FROM audit_log('alert', 'ann') WHERE action = 'resolv
 $west->stop;
 like(as('ada', $north, q{forget('payments', 'card_id', '7')}), qr/kept: case $case /, 'the hold works without the home');
 like(as('ada', $east, "lift_hold($case, 'over')"), qr/cannot read the legal holds/, 'lifting needs all nodes');
+$west->backup_fs_cold('copy');
 $west->start;
 my $purge = q{DELETE FROM alert WHERE status = 'resolved'; SELECT count(entity) FROM alerts WHERE status = 'resolved'};
 is(on_all($purge), '1 1 1', 'purges keep the alerts');
 
-$west->backup('copy');
 my $south = PostgreSQL::Test::Cluster->new('south');
 $south->init_from_backup($west, 'copy');
 $south->append_conf('postgresql.conf', "risk_alert.node_name = 'south'");

@@ -20,10 +20,12 @@ my %helpers = (
 	risk_alert_admin => [ qw(_adopt_rule_set _branch_fate _claim_run _coordinator_alive _hear_by_hand
 		  _local_outcome _part_committed _parts_with _paxos_accept _paxos_decided _paxos_forget
 		  _paxos_learn _paxos_promise _paxos_votes _publications _published
-		  _node_answers _number_nodes _parts_missing _votes_to_commit
+		  _node_answers _number_nodes _parts_missing _votes_to_commit _lift_hold
 		  _read_rows _serve _deliveries_of _items_of _changed_rule_set _scorable_name _withdraw_copy), @backtest ],
 	# Functions of the alert queue call these on other nodes, as the same user.
-	risk_alert_analyst => [ qw(_claim_alert _end_snooze_copy _clear_hits _withdraw_copy _changed_rule_set), @backtest ],
+	risk_alert_analyst => [ qw(_claim_alert _end_snooze_copy _clear_hits _withdraw_copy _changed_rule_set
+		  _open_case _add_to_case _remove_from_case _alter_case _add_case_note _close_case _close_case_alerts
+		  _reopen_case), @backtest ],
 	risk_alert_reader => [ '_items_of', @backtest ],
 	# Views and check_setup() call them, which users may have granted to others; see base/rights.sql.
 	public => [ qw(_check_setup _citus_kind _distribution_column _proposal_conflict _queued _sees_values _ticket) ]);

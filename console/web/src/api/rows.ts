@@ -1,5 +1,7 @@
 // The rows that the routes in console/routes return.
 
+import type { CaseRows } from './caseRows';
+
 /** A number as PostgreSQL printed it.  Ids and amounts can have more digits than JavaScript's numbers hold. */
 export type Num = string;
 export type Json = string | boolean | null | Json[] | { [key: string]: Json };
@@ -10,6 +12,8 @@ export interface Rights {
   admin: boolean;
   reader: boolean;
   approval: boolean;
+  /** The name of the node that the console is connected to */
+  node: string | null;
 }
 
 export interface Stream {
@@ -340,7 +344,7 @@ export interface Finding {
 }
 
 /** The row type of each route; `unknown` for calls whose result is not used. */
-export interface Rows {
+export interface Rows extends CaseRows {
   rights: Rights;
   cluster: { cluster: boolean };
   streams: Stream;

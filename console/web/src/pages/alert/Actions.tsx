@@ -9,6 +9,7 @@ import { Button, Field, Select } from '../../ui/controls';
 import { FormDialog, openDialog } from '../../ui/Dialog';
 import { Rows } from '../../ui/Panel';
 import { perform, toastError } from '../../ui/toast';
+import { AddToCase } from '../cases/OfAlert';
 import { AddToList, DURATIONS } from '../lists/dialogs';
 import type { Note } from './note';
 import { type Resolution, resolveOne } from './resolve';
@@ -158,6 +159,9 @@ export function Actions({ alert, events, values, note, hasSelection, onResolved,
           Assign
         </Button>
       )}
+      <Button denied={denied} onPress={() => openDialog(<AddToCase alert={alert} />)}>
+        Add to a case
+      </Button>
       <Button
         hotkey="l"
         denied={viewer.admin ? undefined : denied}

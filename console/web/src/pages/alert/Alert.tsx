@@ -11,6 +11,7 @@ import { Denied, Empty } from '../../ui/messages';
 import { Panel, Rows } from '../../ui/Panel';
 import { Table } from '../../ui/Table';
 import { AlertState, Due, EventTime, Severity, Time } from '../../ui/values';
+import { CasesOfAlert } from '../cases/OfAlert';
 import { Actions } from './Actions';
 import { History } from './History';
 import { Hits } from './Hits';
@@ -244,6 +245,7 @@ function Details({ alert, source, hasSelection, onResolved, onUndone }: { alert:
         <div className="columns">
           <div className="stack">
             <Why alert={alert} />
+            <CasesOfAlert alert={alert} />
             <SameItem others={others} />
             <History alert={alert} source={source} note={note} />
           </div>

@@ -1,6 +1,7 @@
 import { useRef } from 'react';
+import type { Result } from '../../api/client';
 import { ALERT_ROUTES, type Query, refresh } from '../../api/queries';
-import type { Alert, Change } from '../../api/rows';
+import type { Alert, Change, Route } from '../../api/rows';
 import { useViewer } from '../../api/viewer';
 import { OUTCOMES } from '../../lib/format';
 import { useHotkey } from '../../lib/hooks';
@@ -23,6 +24,25 @@ function describe({ action, assignee, outcome, old_score, new_score, changed_by 
 }
 
 export function History({ alert, source, note }: { alert: Alert; source: Query; note: Note }) {
+  const save = (text: string) => write('add_note', { alert_id: alert.alert_id, note: text });
+
+  return <HistoryPanel changes={alert.history ?? []} affected={ALERT_ROUTES} {...{ describe, source, note, save }} />;
+}
+
+type Entry = Pick<Change, 'changed_at' | 'changed_by' | 'note'>;
+
+interface Props<C> {
+  changes: C[];
+  describe: (change: C) => string;
+  source: Query;
+  note: Note;
+  save: (text: string) => Promise<Result<unknown>>;
+  /** The routes that show a saved note */
+  affected: Route[];
+}
+
+/** The history of an alert or a case, with the field for a new note. */
+export function HistoryPanel<C extends Entry>({ changes, describe, source, note, save, affected }: Props<C>) {
   const { analyst } = useViewer();
   const input = useRef<HTMLTextAreaElement>(null);
   const adding = useRef(false);
@@ -32,7 +52,7 @@ export function History({ alert, source, note }: { alert: Alert; source: Query; 
     if (adding.current || !note.text.trim()) return;
     adding.current = true;
     try {
-      const { notices, sql } = await write('add_note', { alert_id: alert.alert_id, note: note.text.trim() });
+      const { notices, sql } = await save(note.text.trim());
 
       note.sent();
       toast({ message: 'The note is added.', notices, sql });
@@ -40,14 +60,14 @@ export function History({ alert, source, note }: { alert: Alert; source: Query; 
       toastError(error);
     }
     adding.current = false;
-    await refresh(ALERT_ROUTES);
+    await refresh(affected);
   }
 
   useHotkey('c', () => input.current?.focus());
   return (
     <Panel title="History" sql={[source]}>
       <ol className="history">
-        {alert.history?.map((change, index) => (
+        {changes.map((change, index) => (
           <li key={index}>
             <p className="line">
               <span className="grow">

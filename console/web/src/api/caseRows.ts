@@ -1,0 +1,48 @@
+// The rows of the routes in console/routes/cases.sql.
+
+import type { AlertSummary, Num, Outcome } from './rows';
+
+export interface Case {
+  case_id: Num;
+  title: string;
+  entity: string | null;
+  assignee: string | null;
+  external_id: string | null;
+  opened_at: string;
+  outcome: Outcome | 'reported' | null;
+  closed_at: string | null;
+  held: boolean;
+}
+
+export interface CaseChange {
+  changed_at: string;
+  changed_by: string;
+  action: string;
+  detail: string | null;
+  note: string | null;
+}
+
+export interface CaseDetails extends Case {
+  alerts: (AlertSummary & { stream: string; node: string; events: Num })[];
+  missing: Num[];
+  history: CaseChange[];
+  events: Num;
+  amount: Num | null;
+  fingerprint: string;
+}
+
+export interface CaseRows {
+  cases: Case;
+  case_details: { details: CaseDetails };
+  alert_cases: Case;
+  case_evidence: { html: string };
+  open_case: { case_id: Num };
+  add_to_case: unknown;
+  remove_from_case: unknown;
+  alter_case: unknown;
+  add_case_note: unknown;
+  close_case: unknown;
+  lift_hold: unknown;
+  reopen_case: unknown;
+  audit_log: CaseChange & { kind: string; object: string; node: string | null };
+}

@@ -1,0 +1,105 @@
+// The audit log: who did what.
+
+import { useRoute } from '../../api/queries';
+import type { Rows as RouteRows } from '../../api/rows';
+import { useViewer } from '../../api/viewer';
+import { addDays, capitalise, isDay } from '../../lib/format';
+import { alertUrl, Link, setParams, url, useParams } from '../../lib/router';
+import { Search, Select } from '../../ui/controls';
+import { Page } from '../../ui/Page';
+import { Panel, Rows } from '../../ui/Panel';
+import { Table } from '../../ui/Table';
+import { Time } from '../../ui/values';
+import { CASE_OUTCOMES, caseUrl, Older, PAGE_ROWS, useIsLinkable } from './parts';
+
+type Line = RouteRows['audit_log'];
+
+const KINDS: Record<string, { label: string; noun: string; to?: (object: string) => string }> = {
+  alert: { label: 'Alerts', noun: 'Alert', to: alertUrl },
+  case: { label: 'Cases', noun: 'Case', to: caseUrl },
+  list: { label: 'Lists', noun: 'List', to: (list) => url('/lists', { list }) },
+  rules: { label: 'Rules', noun: 'Rules of', to: (stream) => url('/rules', { stream, tab: 'versions' }) },
+  proposal: { label: 'Proposals', noun: 'Proposal', to: (id) => `/approvals/${id}` },
+  key: { label: 'API keys', noun: 'Key' },
+  erasure: { label: 'Erasures', noun: 'Stream' },
+};
+
+function Subject({ line: { kind, object, node } }: { line: Line }) {
+  const isLinkable = useIsLinkable();
+  const { noun = kind, to } = KINDS[kind] ?? {};
+  const text = `${noun} ${object}`;
+
+  return to && isLinkable(kind === 'alert' || kind === 'case' ? object : '', node) ? (
+    <Link to={to(object)}>{text}</Link>
+  ) : (
+    text
+  );
+}
+
+function describe({ action, detail }: Line): string {
+  if (!detail) return capitalise(action);
+  if (action === 'resolved' || action === 'closed')
+    return `${capitalise(action)} as ${CASE_OUTCOMES[detail]?.toLowerCase()}`;
+  return `${capitalise(action)}${action === 'assigned' ? ' to' : ':'} ${detail}`;
+}
+
+export function AuditPage() {
+  const { cluster, admin } = useViewer();
+  const { kind, role, until = '', before } = useParams();
+  const end = isDay(until) ? new Date(`${addDays(until, 1)}T00:00`).toISOString() : null;
+  const log = useRoute(
+    'audit_log',
+    { of_kind: kind, of_role: role?.trim(), before: before ?? end, max_rows: PAGE_ROWS },
+    { poll: 30_000 },
+  );
+  const filter = (name: string) => (value: string) => setParams({ [name]: value, before: null }, true);
+
+  return (
+    <Page
+      title="Audit log"
+      about={`Who did what to alerts, cases, lists${admin ? ', rules and API keys' : ' and rules'}.`}
+      tools={
+        <>
+          <Search label="Exact name of a role" value={role ?? ''} onChange={filter('role')} />
+          <Select
+            aria-label="Subject"
+            value={kind ?? ''}
+            onChange={filter('kind')}
+            options={[['', 'All subjects'], ...Object.entries(KINDS).map(([key, { label }]) => [key, label] as const)]}
+          />
+          <label className="row">
+            Until
+            <input type="date" value={until} onChange={(event) => filter('until')(event.target.value)} />
+          </label>
+        </>
+      }
+    >
+      <Panel title="Changes" className="audit" note="latest first" sql={[log]}>
+        <Rows of={log} empty="There is no such change that you may see.">
+          {(rows) => (
+            <Table
+              label="Changes"
+              rows={rows}
+              columns={[
+                { title: 'Time', cell: (line) => <Time at={line.changed_at} seconds /> },
+                { title: 'Who', cell: (line) => line.changed_by },
+                cluster && { title: 'Node', cell: (line) => line.node },
+                { title: 'Subject', cell: (line) => <Subject line={line} /> },
+                {
+                  title: 'What',
+                  kind: 'wide',
+                  cell: (line) => (
+                    <>
+                      {describe(line)} {line.note && <span className="muted">“{line.note}”</span>}
+                    </>
+                  ),
+                },
+              ]}
+            />
+          )}
+        </Rows>
+        <Older times={log.data?.rows.map((line) => line.changed_at) ?? []} />
+      </Panel>
+    </Page>
+  );
+}

@@ -1,0 +1,93 @@
+// What an alert's page shows of cases.
+
+import { useState } from 'react';
+import type { Case } from '../../api/caseRows';
+import { useRoute } from '../../api/queries';
+import type { Alert } from '../../api/rows';
+import { entityText } from '../../lib/format';
+import { Link, navigate } from '../../lib/router';
+import { Field, Select } from '../../ui/controls';
+import { FormDialog } from '../../ui/Dialog';
+import { Notices } from '../../ui/messages';
+import { Panel, Rows } from '../../ui/Panel';
+import { perform } from '../../ui/toast';
+import { CASE_ROUTES, CaseState, caseUrl, PAGE_ROWS } from './parts';
+
+export function CasesOfAlert({ alert: { alert_id } }: { alert: Alert }) {
+  const cases = useRoute('alert_cases', { alert_id }, { poll: 15_000 });
+
+  if (!cases.error && !cases.data?.rows.length && !cases.data?.notices.length) return null;
+  return (
+    <Panel title="Cases" sql={[cases]}>
+      <Rows of={cases}>
+        {(rows) =>
+          rows.map((row) => (
+            <p key={row.case_id} className="row wrap inset">
+              <Link className="grow" to={caseUrl(row.case_id)}>
+                Case {row.case_id}: {row.title}
+              </Link>
+              <span className="muted">{row.assignee}</span>
+              <CaseState of={row} />
+            </p>
+          ))
+        }
+      </Rows>
+    </Panel>
+  );
+}
+
+export function AddToCase({ alert: { alert_id, entity } }: { alert: Alert }) {
+  const [search, setSearch] = useState('');
+  const [chosen, setChosen] = useState<Case>();
+  const found = useRoute('cases', { state: 'open', search, max_rows: PAGE_ROWS }, { keep: true }).data;
+  const present = useRoute('alert_cases', { alert_id }).data?.rows.find((row) => !row.outcome);
+  // The chosen case stays a choice whatever the search finds.
+  const choices = new Map([found?.rows ?? [], chosen ?? []].flat().map((row) => [row.case_id, row]));
+
+  async function open(title: string | null) {
+    const opened = await perform(
+      'open_case',
+      { alert_id, title },
+      CASE_ROUTES,
+      (row) => `Case ${row?.case_id} is open.`,
+    );
+
+    if (opened) navigate(caseUrl(opened.case_id));
+  }
+
+  const add = ({ case_id }: Case) =>
+    perform('add_to_case', { case_id, alert_id }, CASE_ROUTES, () => `Alert ${alert_id} is in case ${case_id}.`);
+
+  return (
+    <FormDialog
+      title={`Add alert ${alert_id} to a case`}
+      submit={chosen ? 'Add' : 'Open case'}
+      onSubmit={(field) => (chosen ? add(chosen) : open(field('title')))}
+    >
+      {present && <p>It is in case {present.case_id} already.</p>}
+      <Notices notices={found?.notices ?? []} />
+      {(search !== '' || choices.size >= PAGE_ROWS) && (
+        <Field label="Find older ones" hint="By id, or by whole words of the title or entity">
+          <input
+            type="search"
+            value={search}
+            onChange={(event) => setSearch(event.target.value)}
+            onKeyDown={(event) => event.key === 'Enter' && event.preventDefault()}
+          />
+        </Field>
+      )}
+      <Field label="Case">
+        <Select
+          value={chosen?.case_id ?? ''}
+          onChange={(id) => setChosen(choices.get(id))}
+          options={[['', 'A new case'], ...[...choices].map(([id, row]) => [id, `${id}: ${row.title}`] as const)]}
+        />
+      </Field>
+      {!chosen && (
+        <Field label="Title" hint={entity ? `Unresolved and new alerts of ${entityText(entity)} join it.` : undefined}>
+          <input name="title" data-first placeholder={entity ?? ''} />
+        </Field>
+      )}
+    </FormDialog>
+  );
+}
