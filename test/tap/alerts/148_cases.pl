@@ -84,10 +84,12 @@ like(as($_->[0], "SELECT $_->[1]"), qr/ERROR: .*$_->[2]/, "$_->[0]: $_->[1] is r
   [ ada => q{lift_hold(1, 'x')}, 'not under a legal hold' ], [ rita => 'case_list(max_rows => 0)', 'between' ];
 
 # Closing, while a purge has an older snapshot
-answer($other, 'BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1');
+answer($other, 'BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1; SAVEPOINT s');
 ann("SELECT add_case_note(1, '<script>$kim knows her'), add_note(2, 'called $eve'), alter_case(1, external_id => 'SAR-77');
 	SELECT close_case(1, 'reported', 'filed', true, '@{[ fingerprint(1) ]}')");
-like(answer($other, 'DELETE FROM alert WHERE alert_id = 5; ROLLBACK'), qr/40001/, 'a purge cannot miss a new hold');
+like(answer($other, "$_; ROLLBACK TO s"), qr/40001/, "$_ cannot miss a new hold")
+  foreach 'DELETE FROM alert WHERE alert_id = 5', 'TRUNCATE alert', "SELECT forget('logins', 'email', '$eve')";
+answer($other, 'ROLLBACK');
 is(run(q{SELECT string_agg(COALESCE(left(outcome, 1), '-'), '' ORDER BY alert_id) FROM alerts}), 'ft-tft',
 	'closing resolves the unresolved alerts of the case, and no others');
 pay('g', $eve, -5);
