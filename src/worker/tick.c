@@ -513,8 +513,8 @@ adapt_portion(RaLane *lane)
  */
 
 /*
- * Record the places that the tick lacks, of streams whose events can be unpacked by now.  The
- * others are not scored in this batch, since ra_stream() does not try a lock twice in one batch.
+ * Record the places of rows that were left out because their stream was locked or broken, if it is
+ * usable now.  If not, it is not scored in this batch, since ra_stream() tries a lock only once.
  */
 static void
 note_unlocked(RaLane *lane, RaQueueReader *reader)

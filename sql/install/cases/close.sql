@@ -16,7 +16,7 @@ CREATE FUNCTION risk_alert_internal._refuse_changed_case(case_id bigint) RETURNS
 AS $$
 BEGIN
     RAISE object_not_in_prerequisite_state USING MESSAGE = format('case %s has changed since it was shown', case_id),
-        DETAIL = 'It may have other alerts or more events now. It was not closed.',
+        DETAIL = 'It has other alerts now, or one of them has changed. It was not closed.',
         HINT = 'Look at the case, and decide again.';
 END
 $$;
@@ -39,8 +39,10 @@ BEGIN
         LOCK TABLE risk_alert.legal_hold IN ROW EXCLUSIVE MODE;      -- before the alerts, as in forget()
     END IF;
     PERFORM risk_alert_internal._lock_alerts(ids);
-    IF EXISTS (SELECT * FROM jsonb_to_recordset(alerts) s (alert_id bigint, events bigint, score int)
-               EXCEPT SELECT a.alert_id, a.events, a.score FROM risk_alert.alert a WHERE a.alert_id = ANY (ids)) THEN
+    IF EXISTS (SELECT * FROM jsonb_to_recordset(alerts)
+                             s (alert_id bigint, events bigint, score int, decision text, severity text, outcome text)
+               EXCEPT SELECT a.alert_id, a.events, a.score, a.decision, a.severity, a.outcome
+                        FROM risk_alert.alert a WHERE a.alert_id = ANY (ids)) THEN
         PERFORM risk_alert_internal._refuse_changed_case(wanted);
     END IF;
     unresolved := ARRAY(SELECT a.alert_id FROM risk_alert.alert a WHERE a.alert_id = ANY (ids) AND a.outcome IS NULL);
@@ -52,6 +54,8 @@ BEGIN
         result := 'true_positive';
     END IF;
     PERFORM risk_alert_internal._close_alerts(unresolved, result, format('closed with case %s', wanted), caller);
+    PERFORM risk_alert_internal._compare_with_clearances(a.alert_id, result)
+       FROM risk_alert.alert a WHERE a.alert_id = ANY (ids) AND a.pairs IS NOT NULL;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._close_case_alerts(bigint, jsonb, text, bool, bool, bigint) IS

@@ -25,7 +25,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._evidence_table(text, jsonb, text[]) IS
     'internal: members of JSON objects as an HTML table';
 
-CREATE FUNCTION risk_alert_internal._alert_evidence(wanted bigint) RETURNS jsonb
+CREATE FUNCTION risk_alert_internal._alert_evidence(wanted bigint, of_case bigint) RETURNS jsonb
     LANGUAGE sql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
@@ -34,12 +34,12 @@ AS $$
                                                c.definition, '$.rules[*] ? (@.name == $rule).condition', r, true))
                                   FROM jsonb_array_elements(d -> 'reasons') r),
                'features', ARRAY(SELECT to_jsonb(f) FROM jsonb_each(d -> 'features') f (feature, value) ORDER BY f.feature),
-               'event_list', ARRAY(SELECT to_jsonb(e) || jsonb_build_object('rules', array_to_string(e.rules, ', '))
-                                     FROM risk_alert.alert_events e WHERE e.alert_id = wanted
-                                    ORDER BY e.event_time, e.event_key LIMIT 10000))
+               'event_list', COALESCE((SELECT h.event_list FROM risk_alert.legal_holds h
+                                        WHERE (h.alert_id, h.case_id) = (wanted, of_case)),
+                                      risk_alert_internal._evidence_events(wanted)))
       FROM risk_alert.alert_details(wanted) d, risk_alert_internal._alert_context(wanted) c
 $$;
-COMMENT ON FUNCTION risk_alert_internal._alert_evidence(bigint) IS
+COMMENT ON FUNCTION risk_alert_internal._alert_evidence(bigint, bigint) IS
     'internal: alert_details() with more events, and with the conditions that its rules had';
 
 CREATE FUNCTION risk_alert_internal._evidence_row(node text, wanted bigint, caller_path text) RETURNS text
@@ -79,14 +79,15 @@ BEGIN
                risk_alert_internal._evidence_table('Reasons', a -> 'reasons', '{rule,points,text,condition}'),
                risk_alert_internal._evidence_table('Hits', a -> 'hits', '{name,list,entry,listed_name,score,explanation}'),
                risk_alert_internal._evidence_table('Features', a -> 'features', '{feature,value}'),
-               risk_alert_internal._evidence_table(format('Events (%s of %s)', jsonb_array_length(a -> 'event_list'), a -> 'events'),
+               risk_alert_internal._evidence_table(format('Events (%s of %s)', jsonb_array_length(a -> 'event_list'), m.events),
                                                    a -> 'event_list', '{event_key,event_time,event_amount,score,decision,rules}'),
                risk_alert_internal._evidence_row(m.node, m.alert_id, caller_path),
                risk_alert_internal._evidence_table('History', a -> 'history',
                                                    '{changed_at,changed_by,action,new_score,assignee,outcome,note}')),
                '' ORDER BY m.raised_at, m.alert_id) INTO sections
-      FROM jsonb_to_recordset(c -> 'alerts') m (alert_id bigint, node text, raised_at timestamptz),
-           risk_alert_internal._gather(ARRAY[m.node], format('SELECT risk_alert_internal._alert_evidence(%s) AS a', m.alert_id),
+      FROM jsonb_to_recordset(c -> 'alerts') m (alert_id bigint, node text, events bigint, raised_at timestamptz),
+           risk_alert_internal._gather(ARRAY[m.node],
+                                       format('SELECT risk_alert_internal._alert_evidence(%s, %s) AS a', m.alert_id, wanted),
                                        'alerts', true) g,
            jsonb_extract_path(g.result, 'a') a;
     RETURN concat(format($html$<!DOCTYPE html>

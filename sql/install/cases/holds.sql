@@ -2,24 +2,40 @@
 --
 -- The hold on an alert is stored on the alert's node, so it works while the case's home is down.  Placing a hold takes
 -- ROW EXCLUSIVE on table legal_hold, and forget() takes SHARE, so no hold appears while forget() runs.
+--
+-- An event that is scored again can move to a new alert, so a hold keeps a copy of its alert's events.
 
 CREATE TABLE risk_alert.legal_hold (
     alert_id    bigint NOT NULL,
     case_id     bigint NOT NULL,
     held_at     timestamptz NOT NULL DEFAULT clock_timestamp(),
     held_by     name NOT NULL,
+    events      bigint NOT NULL,
+    amount      numeric,
+    event_list  jsonb NOT NULL,
     PRIMARY KEY (alert_id, case_id)
 );
 COMMENT ON TABLE risk_alert.legal_hold IS 'alerts of reported cases; see view legal_holds';
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.legal_hold', '');
 
 CREATE VIEW risk_alert.legal_holds AS
-    SELECT h.alert_id, h.case_id, h.held_at, h.held_by FROM risk_alert.legal_hold h;
+    SELECT h.alert_id, h.case_id, h.held_at, h.held_by, h.event_list FROM risk_alert.legal_hold h;
 COMMENT ON VIEW risk_alert.legal_holds IS 'the alerts of this node that are under a legal hold';
 COMMENT ON COLUMN risk_alert.legal_holds.alert_id IS 'the alert';
 COMMENT ON COLUMN risk_alert.legal_holds.case_id IS 'the reported case, which may be on another node';
 COMMENT ON COLUMN risk_alert.legal_holds.held_at IS 'when the hold began';
 COMMENT ON COLUMN risk_alert.legal_holds.held_by IS 'role that closed the case';
+COMMENT ON COLUMN risk_alert.legal_holds.event_list IS 'the first 10,000 events that the alert had then';
+
+CREATE FUNCTION risk_alert_internal._evidence_events(wanted bigint) RETURNS jsonb
+    LANGUAGE sql STABLE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT to_jsonb(ARRAY(SELECT r FROM (
+        SELECT e.event_key, e.event_time, e.event_amount, e.score, e.decision, array_to_string(e.rules, ', ') AS rules
+          FROM risk_alert.alert_events e WHERE e.alert_id = wanted ORDER BY e.event_time, e.event_key LIMIT 10000) r))
+$$;
+COMMENT ON FUNCTION risk_alert_internal._evidence_events(bigint) IS 'internal: the first events of an alert';
 
 -- The UPDATE makes a purge fail if its snapshot is older than the hold.
 CREATE FUNCTION risk_alert_internal._hold_alerts(wanted bigint, ids bigint[], caller regrole) RETURNS void
@@ -27,8 +43,11 @@ CREATE FUNCTION risk_alert_internal._hold_alerts(wanted bigint, ids bigint[], ca
     SET search_path = pg_catalog, pg_temp
 AS $$
     UPDATE risk_alert.alert a SET events = a.events WHERE a.alert_id = ANY (ids);
-    INSERT INTO risk_alert.legal_hold (alert_id, case_id, held_by)
-        SELECT unnest(ids), wanted, pg_get_userbyid(caller) ON CONFLICT DO NOTHING;
+    INSERT INTO risk_alert.legal_hold (alert_id, case_id, held_by, events, amount, event_list)
+        SELECT a.alert_id, wanted, pg_get_userbyid(caller), a.events, a.amount, risk_alert_internal._evidence_events(a.alert_id)
+          FROM risk_alert.alert a WHERE a.alert_id = ANY (ids)
+        ON CONFLICT (alert_id, case_id) DO UPDATE
+           SET (events, amount, event_list) = (EXCLUDED.events, EXCLUDED.amount, EXCLUDED.event_list);
 $$;
 COMMENT ON FUNCTION risk_alert_internal._hold_alerts(bigint, bigint[], regrole) IS
     'internal: puts a case''s hold on alerts of this node';

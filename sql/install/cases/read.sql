@@ -5,7 +5,7 @@ CREATE FUNCTION risk_alert_internal._stored_case(wanted bigint) RETURNS jsonb
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT to_jsonb(v) || jsonb_build_object(
-               'case_id', case_id::text, 'open_since', c.open_since,
+               'case_id', case_id::text, 'stream', c.stream, 'open_since', c.open_since,
                'listed', ARRAY(SELECT m FROM risk_alert.case_alert m WHERE m.case_id = wanted),
                'history', ARRAY(SELECT to_jsonb(h) - '{case_id,change_id}'::text[] FROM risk_alert.case_change h
                                  WHERE h.case_id = wanted ORDER BY h.change_id))
@@ -14,27 +14,33 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._stored_case(bigint) IS 'internal: what a case''s home stores about it';
 
 -- An alert of the entity joins if it was unresolved at some time while the case was open.  Comparing the time at which
--- it was raised would miss an alert whose payment commits late.
-CREATE FUNCTION risk_alert_internal._case_members(listed bigint[], removed bigint[], of_entity text, since timestamptz,
-                                                  home text) RETURNS SETOF jsonb
+-- it was raised would miss an alert whose payment commits late.  A column "id" means something else in each table, so such
+-- an entity counts only in the case's own stream.  If the case is the "holder" of its alerts, their totals are those that
+-- the hold has kept.
+--
+-- Here and below, "+ 0" keeps the planner from scanning the primary key from that id on.
+CREATE FUNCTION risk_alert_internal._case_members(listed bigint[], removed bigint[], of_stream text, of_entity text,
+                                                  since timestamptz, home text, holder bigint) RETURNS SETOF jsonb
     LANGUAGE sql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
     SET enable_seqscan = off
     SET jit = off
 AS $$
     WITH of_entity AS MATERIALIZED (
-        SELECT a.alert_id, a.resolved_at FROM risk_alert.alerts a WHERE a.entity = of_entity
+        SELECT a.alert_id, a.resolved_at FROM risk_alert.alerts a
+         WHERE a.entity = of_entity AND (a.stream = of_stream OR NOT starts_with(a.entity, 'id='))
     )
     SELECT to_jsonb(r) FROM (
-        SELECT a.alert_id::text, a.stream, a.entity, a.severity, a.score, a.reason, a.events, a.alert_amount::text AS amount,
+        SELECT a.alert_id::text, a.stream, a.entity, a.severity, a.score, a.decision, a.reason,
+               COALESCE(h.events, a.events) AS events, COALESCE(h.amount, a.alert_amount)::text AS amount,
                a.raised_at, a.status, a.assignee, a.outcome
-          FROM risk_alert.alerts a
+          FROM risk_alert.alerts a LEFT JOIN risk_alert.legal_hold h ON (h.alert_id, h.case_id) = (a.alert_id, holder)
          WHERE a.alert_id = ANY (listed || ARRAY(
                    SELECT e.alert_id FROM of_entity e
                     WHERE (e.resolved_at < since) IS NOT TRUE AND e.alert_id <> ALL (removed) ORDER BY 1 LIMIT 1001))
            AND a.alert_id + 0 >= (SELECT risk_alert_internal._first_id(home <> risk_alert_internal._this_node()))) r
 $$;
-COMMENT ON FUNCTION risk_alert_internal._case_members(bigint[], bigint[], text, timestamptz, text) IS
+COMMENT ON FUNCTION risk_alert_internal._case_members(bigint[], bigint[], text, text, timestamptz, text, bigint) IS
     'internal: this node''s alerts of a case, up to one more than a case can have';
 
 CREATE FUNCTION risk_alert_internal._read_case(wanted bigint, every_node bool) RETURNS jsonb
@@ -57,8 +63,10 @@ BEGIN
           FROM risk_alert_internal._gather(
                    ARRAY(SELECT unnest(risk_alert_internal._nodes_for(wanted))
                          UNION SELECT n.name FROM risk_alert.nodes n WHERE n.name = ANY (stored.nodes)),
-                   format('SELECT risk_alert_internal._case_members(%L, %L, %L, %L, %L) AS a', stored.listed, stored.removed,
-                          CASE WHEN c ->> 'outcome' IS NULL THEN c ->> 'entity' END, c ->> 'open_since', home),
+                   format('SELECT risk_alert_internal._case_members(%L, %L, %L, %L, %L, %L, %L) AS a',
+                          stored.listed, stored.removed, c ->> 'stream',
+                          CASE WHEN c ->> 'outcome' IS NULL THEN c ->> 'entity' END, c ->> 'open_since', home,
+                          CASE WHEN (c -> 'held')::bool THEN wanted END),
                    'alerts', every_node) g,
                jsonb_to_record(g.result -> 'a') a (alert_id bigint, raised_at timestamptz)
          ORDER BY a.alert_id <> ALL (stored.listed), a.raised_at, a.alert_id);
@@ -72,10 +80,9 @@ BEGIN
                    'node', home, 'events', COALESCE(sum(a.events), 0), 'amount', sum(a.amount)::text,
                    'alerts', COALESCE(jsonb_agg(j ORDER BY a.raised_at, a.alert_id), '[]'),
                    'missing', ARRAY(SELECT unnest(stored.listed)::text EXCEPT SELECT unnest(alerts) ->> 'alert_id' ORDER BY 1),
-                   'fingerprint', to_hex(COALESCE(bit_xor(hashtextextended(concat_ws(' ', a.alert_id, a.events, a.score,
-                                                                                     a.amount), 0)), 0)))
+                   'fingerprint', to_hex(COALESCE(bit_xor(hashtextextended((j - '{raised_at,status}'::text[])::text, 0)), 0)))
           FROM unnest(alerts[:1000]) j,
-               jsonb_to_record(j) a (alert_id bigint, events bigint, score int, amount numeric, raised_at timestamptz));
+               jsonb_to_record(j) a (alert_id bigint, events bigint, amount numeric, raised_at timestamptz));
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._read_case(bigint, bool) IS
@@ -155,7 +162,7 @@ COMMENT ON FUNCTION risk_alert.case_list(text, text, timestamptz, int) IS
 REVOKE ALL ON FUNCTION risk_alert.case_list(text, text, timestamptz, int) FROM PUBLIC;
 
 -- The reverse of _case_members()
-CREATE FUNCTION risk_alert_internal._cases_with(wanted bigint, its_entity text, resolved_at timestamptz)
+CREATE FUNCTION risk_alert_internal._cases_with(wanted bigint, its_stream text, its_entity text, resolved_at timestamptz)
     RETURNS SETOF risk_alert.cases
     LANGUAGE sql STABLE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -163,10 +170,11 @@ AS $$
     SELECT * FROM risk_alert.cases v WHERE v.case_id = ANY (ARRAY(
         SELECT c.case_id FROM risk_alert.case_file c
          WHERE c.entity = its_entity AND c.outcome IS NULL AND (resolved_at < c.open_since) IS NOT TRUE
+           AND (c.stream = its_stream OR NOT starts_with(its_entity, 'id='))
         UNION SELECT m.case_id FROM risk_alert.case_alert m WHERE m.alert_id = wanted
         EXCEPT SELECT m.case_id FROM risk_alert.case_alert m WHERE m.alert_id = wanted AND m.removed))
 $$;
-COMMENT ON FUNCTION risk_alert_internal._cases_with(bigint, text, timestamptz) IS
+COMMENT ON FUNCTION risk_alert_internal._cases_with(bigint, text, text, timestamptz) IS
     'internal: this node''s cases that have an alert';
 
 CREATE FUNCTION risk_alert.alert_cases(alert_id bigint) RETURNS SETOF risk_alert.cases
@@ -175,8 +183,8 @@ CREATE FUNCTION risk_alert.alert_cases(alert_id bigint) RETURNS SETOF risk_alert
 AS $$
     SELECT c.* FROM risk_alert.alert_details($1) a,
                     risk_alert_internal._gather(risk_alert_internal._nodes_for($1),
-                        format('SELECT * FROM risk_alert_internal._cases_with(%s, %L, %L)', $1, a ->> 'entity',
-                               a ->> 'resolved_at'), 'cases', false) g,
+                        format('SELECT * FROM risk_alert_internal._cases_with(%s, %L, %L, %L)', $1, a ->> 'stream',
+                               a ->> 'entity', a ->> 'resolved_at'), 'cases', false) g,
                     jsonb_populate_record(NULL::risk_alert.cases, g.result) c
      WHERE c.case_id >= risk_alert_internal._first_id(g.node <> risk_alert_internal._this_node()
                                                       OR risk_alert_internal._is_elsewhere($1))

@@ -1,7 +1,7 @@
 -- Cases: groups of alerts with one assignee, notes and an outcome.
 --
 -- A case is stored on the node of its first alert, its home.  Its id is in the same range as that node's alert ids.
--- A case whose id has no range is older than the cluster, and other nodes know nothing of it.
+-- A case that was opened before its node joined a cluster has an id that is not unique, so only that node shows it.
 --
 -- Screens write alerts inside payments, so raising an alert neither reads nor writes these tables.  Instead, the alerts
 -- of an open case's entity are looked up when the case is read (read.sql), and stored when it is closed (close.sql).

@@ -129,6 +129,7 @@ BEGIN
         UPDATE risk_alert.alert_event e SET alert_id = own.alert_id WHERE e.alert_id = old_id;
         UPDATE risk_alert.alert_change c SET alert_id = own.alert_id WHERE c.alert_id = old_id;
         UPDATE risk_alert.legal_hold h SET alert_id = own.alert_id WHERE h.alert_id = old_id;
+        UPDATE risk_alert.case_file c SET first_alert = own.alert_id WHERE c.first_alert = old_id;
         UPDATE risk_alert.case_alert m SET alert_id = own.alert_id WHERE m.alert_id = old_id;
         UPDATE risk_alert.delivery d SET alert_id = own.alert_id WHERE d.alert_id = old_id;
         SELECT GREATEST(count(*), 1), CASE WHEN count(*) = own.events THEN own.amount ELSE sum(e.amount) END

@@ -71,7 +71,9 @@ $shown = fingerprint(1);
 pay('f', $eve, -6);
 is(members(1), '2 4 5 6', 'an event joins an alert');
 like(as('ann', "SELECT close_case(1, 'reported', if_fingerprint => '$shown')"), qr/has changed/, '  which counts too');
+$shown = fingerprint(1);
 ann(q{SELECT assign(6, 'bob')});
+like(as('ann', "SELECT close_case(1, 'reported', NULL, true, '$shown')"), qr/has changed/, '  as does a new assignee');
 like(as($_->[0], "SELECT $_->[1]"), qr/ERROR: .*$_->[2]/, "$_->[0]: $_->[1] is refused")
   foreach [ bob => q{close_case(1, 'reported')}, 'case 1 is assigned to "ann"' ],
   [ ann => q{close_case(1, 'reported')}, 'alert 6 is assigned to "bob"' ],
@@ -160,6 +162,22 @@ answer($other, 'COMMIT');
 drain($node);
 is(run(q{SELECT status, events FROM alerts WHERE entity ~ 'sue' ORDER BY alert_id}), "resolved|1\nopen|1",
 	'a payment does not wait for the closing of its case, and its alert is in the queue');
+
+# Two tables whose entity is their own key
+run(q{
+CREATE TABLE people (LIKE payments INCLUDING ALL); CREATE TABLE shops (LIKE payments INCLUDING ALL);
+SELECT watch(t::regclass, 'at', entity => 'id', amount => 'amount'), create_rule(t, 'large', 'amount > 100', points => 60)
+  FROM unnest('{people,shops}'::text[]) t;
+INSERT INTO people VALUES (7, NULL, 500, now()); INSERT INTO shops TABLE people; SELECT drain('2 min')});
+my ($person, $shop) = split(/\n/, run(q{SELECT alert_id FROM alerts WHERE entity = 'id=7' ORDER BY stream}));
+$last = ann("SELECT open_case('{$person}')");
+is(members($last) . ann("SELECT alert_cases($shop)"), $person, 'the same id in another table is another entity');
+
+ann("SELECT close_case($last, 'reported')");
+$evidence = evidence($last);
+run(q{SELECT create_rule('people', 'new', 'amount > 200', decision => 'deny'); SELECT rescan('people', rules => '{new}')});
+is(run("SELECT count(*) FROM alert_events WHERE alert_id = $person"), 0, 'a rescan moves an event to a new alert');
+is(evidence($last), $evidence, '  but the evidence of its held case stays the same');
 
 $other->quit;
 done_testing();

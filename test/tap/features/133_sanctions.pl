@@ -9,7 +9,7 @@ use RiskAlert;
 use Session;
 use Test::More;
 
-my $node = new_node('sanctions');
+my $node = new_node('sanctions', conf => 'risk_alert.preload_transliteration = on');
 
 sub query
 {

@@ -13,7 +13,7 @@ import { Page } from '../../ui/Page';
 import { Panel, Rows } from '../../ui/Panel';
 import { Table } from '../../ui/Table';
 import { perform, toast, toastError, write } from '../../ui/toast';
-import { AlertState, Time } from '../../ui/values';
+import { AlertState, Severity, Time } from '../../ui/values';
 import { HistoryPanel } from '../alert/History';
 import { useNote } from '../alert/note';
 import { CloseCase, EditCase, LiftHold, RemoveAlert } from './dialogs';
@@ -82,6 +82,7 @@ function Alerts({ shown, source }: { shown: CaseDetails; source: Query }) {
             title: 'Alert',
             cell: ({ alert_id: id, node }) => (isLinkable(id, node) ? <Link to={alertUrl(id)}>{id}</Link> : id),
           },
+          { title: 'Severity', cell: (alert) => <Severity is={alert.severity} /> },
           { title: 'Stream', minor: true, cell: (alert) => alert.stream },
           cluster && { title: 'Node', minor: true, cell: (alert) => alert.node },
           { title: 'Entity', minor: true, cell: (alert) => entityText(alert.entity ?? NONE) },
