@@ -3,10 +3,13 @@
 -- route: read entity_events(stream, entity_column, value, max_rows)
 SELECT * FROM risk_alert.entity_events($1, $2, $3, max_rows => $4);
 
--- route: read entity_alerts(stream, entity_column, value)
-SELECT alert_id, severity, entity, alert_amount AS amount, reason, status, assignee, outcome, raised_at
-FROM risk_alert.entity_alerts($1, $2, $3, max_rows => 50)
-ORDER BY raised_at DESC, alert_id DESC;
+-- The entity's own alerts, and those of the events that the page shows.  entity_alerts() may read all its events.
+-- route: read entity_alerts(stream, entity, alert_ids)
+SELECT a.* FROM unnest('{open,resolved}'::text[]) queue, LATERAL (
+    SELECT * FROM risk_alert.alert_queue(queue, $1, search => $2, max_scan => 1000)
+    UNION
+    SELECT * FROM risk_alert.alert_queue(queue, alert_ids => ARRAY(SELECT jsonb_array_elements_text($3)::bigint))) a
+ORDER BY queue, raised_at DESC, alert_id DESC LIMIT 50;
 
 -- hops() is about a pair of accounts, so it has no value for one of them.
 -- route: read entity_features(stream, entity_column, value)
@@ -17,9 +20,11 @@ WHERE f.stream = $1::text AND f.lookup = ARRAY[$2::text::name] AND f.lookup_sql 
   AND NOT starts_with(f.aggregate, 'hops(')
 ORDER BY f.feature;
 
--- route: read entity_refusals(stream, entity_column, value)
-SELECT refused_id, event_time, rules, error, event FROM risk_alert.refused_events
-WHERE stream = $1 AND entity = $2::text || '=' || $3::text ORDER BY refused_id DESC LIMIT 25;
+-- route: read entity_streams(stream, entity_column)
+SELECT * FROM risk_alert.entity_streams($1, $2);
+
+-- route: read entity_references(stream, entity_column, value)
+SELECT * FROM risk_alert.entity_references($1, $2, $3);
 
 -- route: read entity_lists(stream, entity_column, value)
 SELECT * FROM risk_alert.entity_lists($1, $2, $3);

@@ -9,10 +9,13 @@ import { useStore } from './lib/store';
 import { AlertPage } from './pages/alert/Alert';
 import { ApprovalsPage } from './pages/Approvals';
 import { EntityPage } from './pages/Entity';
+import { EventPage } from './pages/events/Event';
+import { EventsPage } from './pages/events/Events';
 import { ListsPage } from './pages/lists/Lists';
 import { Gate, Login } from './pages/Login';
 import { OverviewPage } from './pages/Overview';
 import { QueuePage } from './pages/queue/Queue';
+import { SnoozesPage } from './pages/queue/Snoozes';
 import { RulesPage } from './pages/rules/Rules';
 import { SystemPage } from './pages/System';
 import { WorkbenchPage } from './pages/workbench/Workbench';
@@ -44,6 +47,12 @@ function pageFor(path: string): ReactNode {
       return <QueuePage />;
     case '/entity':
       return <EntityPage />;
+    case '/events':
+      return <EventsPage />;
+    case '/events/one':
+      return <EventPage />;
+    case '/snoozes':
+      return <SnoozesPage />;
     case '/rules':
       return <RulesPage />;
     case '/workbench':

@@ -15,6 +15,7 @@ import { actionLog, toastError } from './ui/toast';
 
 const SECTIONS = [
   ['/', 'Queue'],
+  ['/events', 'Events'],
   ['/rules', 'Rules'],
   ['/workbench', 'Workbench'],
   ['/approvals', 'Approvals'],
@@ -95,7 +96,7 @@ export function TopBar() {
   const viewer = useViewer();
   const connected = useLiveUpdates();
   const section = usePath()
-    .replace(/^\/alerts\/.*|^\/entity$/, '/')
+    .replace(/^\/alerts\/.*|^\/(entity|snoozes)$/, '/')
     .replace(/(.)\/.*/, '$1');
   const proposals = useRoute('open_proposals', {}, { poll: 30_000 }).data?.rows[0]?.proposals ?? '0';
   const nav = useRef<HTMLElement>(null);

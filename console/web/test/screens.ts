@@ -85,8 +85,11 @@ const isDenied = async (page: Page, name: string) =>
 const query = (values: Record<string, string>) => new URLSearchParams(values).toString();
 
 const SCREENS = {
-  queue: `/?alert=${ALERT}`,
+  queue: `/?alert=${ALERT}&since=2020-01-01`,
   entity: `/entity?${query({ stream: 'payments', column: 'shop', value: MARKUP })}`,
+  events: '/events?value=77&since=2020-01-01',
+  event: '/events/one?key=977',
+  snoozes: '/snoozes',
   alert: `/alerts/${ALERT}`,
   rules: '/rules',
   workbench: `/workbench?rule=marked&alert=${ALERT}`,

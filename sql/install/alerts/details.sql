@@ -33,7 +33,9 @@ AS $$
                                                                         'alert_id', v.alert_id::text)
                                       ORDER BY v.snooze_id), '[]')
               FROM risk_alert.snooze z JOIN risk_alert.snoozes v USING (snooze_id)
-             WHERE z.stream_id = a.stream_id AND (z.entity = a.entity OR z.entity_hash = a.entity_hash))
+             WHERE z.stream_id = a.stream_id
+               AND (hashtextextended(z.entity, 0) = hashtextextended(a.entity, 0) AND z.entity = a.entity
+                    OR z.entity_hash = a.entity_hash))
       FROM risk_alert.alert a WHERE a.alert_id = wanted
 $$;
 COMMENT ON FUNCTION risk_alert_internal._alert_context(bigint) IS

@@ -50,7 +50,8 @@ COMMENT ON TYPE risk_alert_internal._item_alert IS 'internal: an alert that can 
 
 -- Returns the given alerts, or those with the stream, entity and lead rule of the "seeds", or else those among the
 -- 10,000 worst.  Resolved alerts have no index on the hash of their entity, and are found by its text.
-CREATE FUNCTION risk_alert_internal._shared_alerts(alert_ids bigint[], seeds jsonb, search text, analyst text)
+CREATE FUNCTION risk_alert_internal._shared_alerts(alert_ids bigint[], seeds jsonb, search text, analyst text,
+                                                   filters jsonb DEFAULT NULL)
     RETURNS SETOF risk_alert_internal._item_alert
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -60,7 +61,7 @@ CREATE FUNCTION risk_alert_internal._shared_alerts(alert_ids bigint[], seeds jso
 AS $$
 DECLARE
     me oid[] := risk_alert_internal._own_roles(analyst);
-    matches bigint[] := risk_alert_internal._search_alerts(search);
+    matches bigint[] := risk_alert_internal._matching_alerts(seeds -> 0 ->> 'outcome' IS NOT NULL, search, filters);
 BEGIN
     IF seeds IS NOT NULL THEN
         alert_ids := ARRAY(
@@ -89,7 +90,7 @@ BEGIN
                a.events, a.amount, extract(epoch FROM a.event_time),
                extract(epoch FROM a.event_time) + extract(epoch FROM s.suppress), a.raised_at, v.resolved_at, v.due_at,
                risk_alert_internal._worst_key(a.severity, a.score, a.decision, a.magnitude, a.raised_at, a.alert_id),
-               r.oid = ANY (me), search IS NULL OR a.alert_id = ANY (matches)
+               r.oid = ANY (me), matches IS NULL OR a.alert_id IN (SELECT unnest(matches))
           FROM risk_alert.alert a JOIN risk_alert_internal._spread_streams() s USING (stream_id)
           JOIN risk_alert.alerts v USING (alert_id) LEFT JOIN pg_roles r ON r.oid = a.assignee
          WHERE a.alert_id = ANY (alert_ids) AND risk_alert_internal._range_of(a.alert_id) >= 0 AND s.suppress > '0'
@@ -97,19 +98,19 @@ BEGIN
            AND NOT EXISTS (SELECT FROM unnest(s.local_labels) l WHERE strpos(', ' || a.entity, ', ' || l || '=') > 0);
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._shared_alerts(bigint[], jsonb, text, text) IS
+COMMENT ON FUNCTION risk_alert_internal._shared_alerts(bigint[], jsonb, text, text, jsonb) IS
     'internal: alerts of this node that can be part of an item';
 
 -- Asks the nodes that have the alerts for their entities, and then all nodes for the alerts of these entities.  The
 -- result has other items of the same entities too.  If "warning" is given, it reports each node that fails then.
 CREATE FUNCTION risk_alert_internal._find_items(alert_ids bigint[], holders text[], others text[], warning text,
-                                                search text DEFAULT NULL)
+                                                search text DEFAULT NULL, filters jsonb DEFAULT NULL)
     RETURNS SETOF risk_alert_internal._item_alert
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
-    question CONSTANT text := 'SELECT * FROM risk_alert_internal._shared_alerts(%L, %L, %L, %L)';
+    question CONSTANT text := 'SELECT * FROM risk_alert_internal._shared_alerts(%L, %L, %L, %L, %L)';
     analyst text COLLATE "default" := current_user;
     seeds jsonb;
     a risk_alert_internal._item_alert;
@@ -124,7 +125,7 @@ BEGIN
                 UNION
                 SELECT s.stream, s.lead_rule, s.entity, s.entity_hash, s.outcome
                   FROM risk_alert_internal._query_nodes(
-                           holders, format(question, alert_ids, NULL, NULL, analyst), NULL) n,
+                           holders, format(question, alert_ids, NULL, NULL, analyst, NULL), NULL) n,
                        jsonb_populate_recordset(NULL::risk_alert_internal._item_alert, n.result) s) k;
         IF seeds IS NULL THEN
             RETURN;
@@ -132,10 +133,11 @@ BEGIN
     END IF;
     FOR a IN
         WITH u AS (
-            SELECT * FROM risk_alert_internal._shared_alerts(NULL, seeds, search, analyst)
+            SELECT * FROM risk_alert_internal._shared_alerts(NULL, seeds, search, analyst, filters)
             UNION ALL
             SELECT s.*
-              FROM risk_alert_internal._query_nodes(others, format(question, NULL, seeds, search, analyst), warning) n,
+              FROM risk_alert_internal._query_nodes(others, format(question, NULL, seeds, search, analyst, filters),
+                                                    warning) n,
                    jsonb_populate_recordset(NULL::risk_alert_internal._item_alert, n.result) s)
         SELECT * FROM u
          ORDER BY u.stream, u.lead_rule, COALESCE(u.entity_hash::text, u.entity), u.outcome, u.starts, u.alert_id
@@ -150,7 +152,7 @@ BEGIN
     END LOOP;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._find_items(bigint[], text[], text[], text, text) IS
+COMMENT ON FUNCTION risk_alert_internal._find_items(bigint[], text[], text[], text, text, jsonb) IS
     'internal: the alerts of all nodes for the entities of these alerts, with their items; NULL: for the whole queue';
 
 CREATE FUNCTION risk_alert_internal._items_of(alert_ids bigint[]) RETURNS risk_alert_internal._item_alert[]

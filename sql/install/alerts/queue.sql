@@ -1,7 +1,7 @@
 -- The queue of alerts, for consoles: pages by key, filters and counts, over all nodes.
 --
--- Unresolved alerts form groups by stream, lead rule and severity.  There are few groups, and all filters but the search
--- select whole groups.  So a page merges the beginnings of the selected groups, and a count reads only the index.
+-- Unresolved alerts form groups by stream, lead rule and severity.  There are few groups, so a page merges the
+-- beginnings of the selected groups, and a count reads only the index.  filters.sql has the other filters, and max_scan.
 --
 -- Each row has a sort key, an array of integers that nodes can compare.  Its text is the cursor.  Decision and
 -- score make one integer, the urgency, so that the keys of nodes with version 0.3 have the same form.
@@ -68,31 +68,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._alert_groups() IS 'internal: the groups of unresolved alerts';
 
-CREATE FUNCTION risk_alert_internal._search_alerts(search text) RETURNS bigint[]
-    LANGUAGE plpgsql STABLE STRICT PARALLEL SAFE
-    SET search_path = pg_catalog, pg_temp
-    SET enable_bitmapscan = on
-AS $$
-DECLARE
-    entities text[] := search || ARRAY(
-        SELECT DISTINCT format('%s=%s', n.name, search)
-          FROM risk_alert.stream s JOIN pg_attribute c ON c.attrelid = s.relation AND c.attnum > 0,
-               LATERAL (VALUES (c.attname::text), (quote_ident(c.attname))) n (name)
-        UNION
-        SELECT format('%s=%s', f.entity[1], search) FROM risk_alert.feature f WHERE f.entity_sql IS NOT NULL
-        UNION
-        SELECT format('%s=%s', (risk_alert_internal._entity_labels(r.entity_sql))[1], search)
-          FROM (SELECT DISTINCT u.entity_sql FROM risk_alert.rule u WHERE u.entity_sql IS NOT NULL) r);
-    id bigint := substring(search, '^#?([0-9]{1,18})$');
-BEGIN
-    RETURN ARRAY(SELECT a.alert_id FROM risk_alert.alert a WHERE a.alert_id = id
-                 UNION SELECT a.alert_id FROM risk_alert.alert a WHERE a.entity = ANY (entities)
-                 UNION SELECT e.alert_id FROM risk_alert.alert_event e WHERE e.event_key = search);
-END
-$$;
-COMMENT ON FUNCTION risk_alert_internal._search_alerts(text) IS
-    'internal: the alerts with this id, event key, entity, or value of an entity';
-
 -- The three branches are the rest of a group after the key, in the index's mixed order.
 CREATE FUNCTION risk_alert_internal._worst_alerts(of_stream text, of_severity text, of_rule text, unassigned bool,
                                                   after bigint[], max_rows int, first_id bigint) RETURNS bigint[]
@@ -138,9 +113,10 @@ COMMENT ON FUNCTION risk_alert_internal._worst_alerts(text, text, text, bool, bi
     'internal: a page of unresolved alerts, worst first';
 
 CREATE FUNCTION risk_alert_internal._overdue_alerts(of_stream text, of_severity text, of_rule text, after bigint[],
-                                                    max_rows int, first_id bigint) RETURNS bigint[]
+                                                    max_rows int, first_id bigint, max_scan int) RETURNS bigint[]
     LANGUAGE plpgsql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
+    SET enable_sort = off
 AS $$
 DECLARE
     after_time timestamptz := COALESCE(timestamptz 'epoch' + after[1] * interval '1 microsecond', '-infinity');
@@ -149,43 +125,54 @@ BEGIN
     RETURN ARRAY(
         SELECT p.alert_id
           FROM risk_alert.alert_deadline d,
-               LATERAL (SELECT a.alert_id FROM risk_alert.alert a
-                         WHERE a.status <> 'resolved' AND a.severity = d.severity AND a.raised_at < now() - d.within
-                           AND a.raised_at >= after_time - d.within
-                                              - CASE WHEN d.within >= '28 days' THEN interval '4 days'
-                                                     WHEN d.within >= '1 day' THEN '1 hour' ELSE '0' END
-                           AND (a.raised_at + d.within, a.alert_id) > (after_time, COALESCE(after[2], 0))
-                           AND (a.stream = of_stream AND a.lead_rule = of_rule) IS NOT FALSE AND a.alert_id + 0 >= first_id
-                         ORDER BY a.raised_at, a.alert_id LIMIT max_rows) p
+               LATERAL (SELECT CASE WHEN a.n > max_scan THEN NULL ELSE a.alert_id END AS alert_id FROM (
+                            SELECT a.alert_id, a.stream, a.lead_rule,
+                                   row_number() OVER (ORDER BY a.severity, a.raised_at, a.alert_id) AS n
+                              FROM risk_alert.alert a
+                             WHERE a.status <> 'resolved' AND a.severity = ANY (ARRAY[d.severity])
+                               AND a.raised_at < now() - d.within
+                               AND a.raised_at >= after_time - d.within
+                                                  - CASE WHEN d.within >= '28 days' THEN interval '4 days'
+                                                         WHEN d.within >= '1 day' THEN '1 hour' ELSE '0' END
+                               AND (a.raised_at + d.within, a.alert_id) > (after_time, COALESCE(after[2], 0))
+                             ORDER BY a.severity, a.raised_at, a.alert_id LIMIT max_scan + 1) a
+                         WHERE (a.stream = of_stream AND a.lead_rule = of_rule) IS NOT FALSE AND a.alert_id >= first_id
+                            OR a.n > max_scan
+                         LIMIT max_rows) p
          WHERE d.severity IN (SELECT g.severity FROM risk_alert_internal._alert_groups() g
                                WHERE (g.stream = of_stream AND g.severity = of_severity AND g.lead_rule = of_rule)
                                      IS NOT FALSE));
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._overdue_alerts(text, text, text, bigint[], int, bigint) IS
+COMMENT ON FUNCTION risk_alert_internal._overdue_alerts(text, text, text, bigint[], int, bigint, int) IS
     'internal: a page of overdue alerts for each severity';
 
 CREATE FUNCTION risk_alert_internal._resolved_alerts(of_stream text, of_severity text, of_rule text, after bigint[],
-                                                     max_rows int, first_id bigint) RETURNS bigint[]
+                                                     max_rows int, first_id bigint, max_scan int) RETURNS bigint[]
     LANGUAGE plpgsql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
+    SET enable_sort = off
 AS $$
 DECLARE
     after_time timestamptz := COALESCE(timestamptz 'epoch' - after[1] * interval '1 microsecond', 'infinity');
 BEGIN
     RETURN ARRAY(
-        SELECT c.alert_id FROM risk_alert.alert_change c
-         WHERE c.action = 'resolved' AND (c.changed_at, c.alert_id) < (after_time, COALESCE(-after[2], 0))
-           AND (SELECT a.status = 'resolved' AND a.alert_id >= first_id
+        SELECT CASE WHEN c.n > max_scan THEN NULL ELSE c.alert_id END
+          FROM (SELECT c.alert_id, c.change_id, row_number() OVER (ORDER BY c.changed_at DESC, c.alert_id DESC) AS n
+                  FROM risk_alert.alert_change c
+                 WHERE c.action = 'resolved' AND (c.changed_at, c.alert_id) < (after_time, COALESCE(-after[2], 0))
+                 ORDER BY c.changed_at DESC, c.alert_id DESC LIMIT max_scan + 1) c
+         WHERE c.n > max_scan
+            OR (SELECT a.status = 'resolved' AND a.alert_id >= first_id
                        AND (a.stream = of_stream AND a.severity = of_severity AND a.lead_rule = of_rule) IS NOT FALSE
                        AND NOT EXISTS (SELECT FROM risk_alert.alert_change l
                                         WHERE l.alert_id = c.alert_id AND l.action || '' = 'resolved'
                                           AND l.change_id + 0 > c.change_id)
                   FROM risk_alert.alert a WHERE a.alert_id = c.alert_id)
-         ORDER BY c.changed_at DESC, c.alert_id DESC LIMIT max_rows);
+         LIMIT max_rows);
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._resolved_alerts(text, text, text, bigint[], int, bigint) IS
+COMMENT ON FUNCTION risk_alert_internal._resolved_alerts(text, text, text, bigint[], int, bigint, int) IS
     'internal: a page of resolved alerts, latest first';
 
 -- Another node gets no alert whose id has no range, since the id means another alert there.
@@ -204,10 +191,11 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._own_roles(text) IS 'internal: an analyst and the analyst''s groups';
 
--- Finds candidates by an index, and then applies all conditions and the order to them.
+-- Finds candidates by an index, and then applies all conditions and the order to them.  A row of NULLs says that
+-- max_scan has ended the search.
 CREATE FUNCTION risk_alert_internal._queue_page(
         queue text, of_stream text, of_severity text, of_rule text, search text, after bigint[], max_rows int,
-        analyst text, for_other_node bool)
+        analyst text, for_other_node bool, filters jsonb DEFAULT NULL)
     RETURNS TABLE (alert_id bigint, stream text, severity text, score int, decision text, entity text, amount numeric,
                    reason text, lead_rule text, events bigint, status text, assignee name, outcome text,
                    event_time timestamptz, raised_at timestamptz, due_at timestamptz, sort_key bigint[])
@@ -222,20 +210,20 @@ AS $$
 DECLARE
     me oid[] := risk_alert_internal._own_roles(analyst);
     first_id bigint := risk_alert_internal._first_id(for_other_node);
-    candidates bigint[];
+    max_scan int := filters ->> 'max_scan';
+    candidates bigint[] := COALESCE(
+        risk_alert_internal._matching_alerts(queue = 'resolved', search, filters,
+                                             CASE queue WHEN 'mine' THEN COALESCE(me, '{}') END),
+        CASE queue
+            WHEN 'overdue'
+            THEN risk_alert_internal._overdue_alerts(of_stream, of_severity, of_rule, after, max_rows, first_id, max_scan)
+            WHEN 'resolved'
+            THEN risk_alert_internal._resolved_alerts(of_stream, of_severity, of_rule, after, max_rows, first_id, max_scan)
+            ELSE risk_alert_internal._worst_alerts(of_stream, of_severity, of_rule, queue = 'unassigned', after, max_rows,
+                                                   first_id) END);
 BEGIN
-    IF search IS NOT NULL THEN
-        candidates := risk_alert_internal._search_alerts(search);
-    ELSIF queue = 'mine' THEN
-        candidates := ARRAY(SELECT a.alert_id FROM risk_alert.alert a
-                             WHERE a.status <> 'resolved' AND a.assignee IS NOT NULL AND a.assignee::oid = ANY (me));
-    ELSIF queue = 'overdue' THEN
-        candidates := risk_alert_internal._overdue_alerts(of_stream, of_severity, of_rule, after, max_rows, first_id);
-    ELSIF queue = 'resolved' THEN
-        candidates := risk_alert_internal._resolved_alerts(of_stream, of_severity, of_rule, after, max_rows, first_id);
-    ELSE
-        candidates := risk_alert_internal._worst_alerts(of_stream, of_severity, of_rule, queue = 'unassigned', after,
-                                                        max_rows, first_id);
+    IF array_position(candidates, NULL) > 0 THEN
+        RETURN NEXT;
     END IF;
     RETURN QUERY
         SELECT v.alert_id, v.stream, v.severity, v.score, v.decision, v.entity, v.alert_amount, v.reason, v.lead_rule,
@@ -253,15 +241,14 @@ BEGIN
                    AND (a.status = 'resolved') = (queue = 'resolved')
                    AND (a.stream = of_stream AND a.severity = of_severity AND a.lead_rule = of_rule
                         AND k.sort_key > after) IS NOT FALSE
-                   AND CASE queue WHEN 'mine' THEN a.assignee::oid = ANY (me)
-                                  WHEN 'unassigned' THEN risk_alert_internal._role_exists(a.assignee) IS NOT TRUE
+                   AND CASE queue WHEN 'unassigned' THEN (a.assignee::oid IN (SELECT r.oid FROM pg_roles r)) IS NOT TRUE
                                   WHEN 'overdue' THEN a.raised_at < now() - d.within
                                   ELSE true END
                  ORDER BY k.sort_key LIMIT max_rows) page,
                LATERAL (SELECT * FROM risk_alert.alerts w WHERE w.alert_id = page.alert_id LIMIT 1) v;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._queue_page(text, text, text, text, text, bigint[], int, text, bool) IS
+COMMENT ON FUNCTION risk_alert_internal._queue_page(text, text, text, text, text, bigint[], int, text, bool, jsonb) IS
     'internal: this node''s part of alert_queue()';
 
 CREATE FUNCTION risk_alert_internal._check_queue(queue text, severity text, search text) RETURNS void
@@ -293,7 +280,10 @@ COMMENT ON TYPE risk_alert_internal._queue_row IS 'internal: a row of alert_queu
 
 CREATE FUNCTION risk_alert.alert_queue(queue text DEFAULT 'open', stream text DEFAULT NULL, severity text DEFAULT NULL,
                                        rule text DEFAULT NULL, search text DEFAULT NULL, after text DEFAULT NULL,
-                                       max_rows int DEFAULT 50, cluster bool DEFAULT NULL)
+                                       max_rows int DEFAULT 50, cluster bool DEFAULT NULL, assignee text DEFAULT NULL,
+                                       from_time timestamptz DEFAULT NULL, to_time timestamptz DEFAULT NULL,
+                                       containing text DEFAULT NULL, max_scan int DEFAULT NULL,
+                                       alert_ids bigint[] DEFAULT NULL)
     RETURNS SETOF risk_alert_internal._queue_row
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE ROWS 50
     SET search_path = pg_catalog, pg_temp
@@ -302,6 +292,7 @@ AS $$
 DECLARE
     analyst text COLLATE "default" := current_user;     -- the collation of a name would rule out indexes
     others text[] := risk_alert_internal._readable_nodes(cluster);
+    filters jsonb := risk_alert_internal._queue_filters(assignee, from_time, to_time, containing, alert_ids, max_scan);
     key bigint[];
     answers jsonb;
     page risk_alert_internal._queue_row[];
@@ -313,11 +304,13 @@ BEGIN
     search := NULLIF(btrim(search), '');
     max_rows := COALESCE(max_rows, 50);
     PERFORM risk_alert_internal._check_queue(queue, severity, search);
-    IF max_rows NOT BETWEEN 1 AND 10000 THEN
-        RAISE invalid_parameter_value USING MESSAGE = 'max_rows must be between 1 and 10000',
-            DETAIL = format('It is %s.', max_rows), HINT = 'For more alerts, pass the last row''s cursor as "after".';
-    ELSIF after !~ (CASE WHEN queue IN ('overdue', 'resolved') THEN '^-?[0-9]{1,16},-?[0-9]{1,18}$'
-                        ELSE '^[1-4](,-?[0-9]{1,9}){2},-?[0-9]{1,16},[0-9]{1,18}$' END) THEN
+    PERFORM risk_alert_internal._check_page(max_rows, NULL);
+    -- nodes with version 0.3 take no filters, and these pages need no bound
+    IF queue IN ('open', 'unassigned') AND search IS NULL AND filters - 'max_scan' = '{}' THEN
+        filters := NULL;
+    END IF;
+    IF after !~ (CASE WHEN queue IN ('overdue', 'resolved') THEN '^-?[0-9]{1,16},-?[0-9]{1,18}$'
+                      ELSE '^[1-4](,-?[0-9]{1,9}){2},-?[0-9]{1,16},[0-9]{1,18}$' END) THEN
         RAISE invalid_parameter_value USING MESSAGE = format('"after" is not a cursor of the queue %s', queue),
             DETAIL = format('It is "%s".', left(after, 100)),
             HINT = 'Take it from the last row of the page before; NULL gives the first page.';
@@ -327,15 +320,16 @@ BEGIN
         SELECT jsonb_object_agg(n.node, COALESCE(n.result, '[]')), COALESCE(array_agg(n.node), '{}')
           INTO answers, others
           FROM risk_alert_internal._query_nodes(others, format(
-                   'SELECT * FROM risk_alert_internal._queue_page(%L, %L, %L, %L, %L, %L, %L, %L, true)',
-                   queue, stream, severity, rule, search, key, max_rows, analyst), 'alerts of node "%s" are missing') n;
+                   'SELECT * FROM risk_alert_internal._queue_page(%L, %L, %L, %L, %L, %L, %L, %L, true%s)',
+                   queue, stream, severity, rule, search, key, max_rows, analyst, ', ' || quote_literal(filters)),
+                   'alerts of node "%s" are missing') n;
         page := ARRAY(
             SELECT ROW(p.node, p.alert_id, p.stream, p.severity, p.score, p.decision, p.entity, p.amount, p.reason,
                        p.lead_rule, p.events, p.status, p.assignee, p.outcome, p.event_time, p.raised_at, p.due_at,
                        array_to_string(p.sort_key, ','))::risk_alert_internal._queue_row
               FROM (SELECT NULLIF(current_setting('risk_alert.node_name', true), '') AS node, l.*
                       FROM risk_alert_internal._queue_page(queue, stream, severity, rule, search, key, max_rows,
-                                                           analyst, false) l
+                                                           analyst, false, filters) l
                     UNION ALL
                     SELECT n.key, r.*
                       FROM jsonb_each(answers) n, jsonb_to_recordset(n.value) r (
@@ -343,11 +337,17 @@ BEGIN
                                amount numeric, reason text, lead_rule text, events bigint, status text, assignee name,
                                outcome text, event_time timestamptz, raised_at timestamptz, due_at timestamptz,
                                sort_key bigint[])) p
-             ORDER BY p.sort_key LIMIT max_rows);
+             ORDER BY p.sort_key);
+        IF cardinality(page) > 0 AND (page[cardinality(page)]).alert_id IS NULL THEN
+            RAISE WARNING 'not all alerts were searched' USING
+                DETAIL = format('The search is limited to %s at a time, so more may match.', max_scan),
+                HINT = 'Choose a shorter period in the queue, or search without the limit.';
+        END IF;
+        page := ARRAY(SELECT p FROM unnest(page[:max_rows]) p WHERE p.alert_id IS NOT NULL);
         alerts := ARRAY(SELECT risk_alert_internal._find_items(
                             ARRAY(SELECT p.alert_id FROM unnest(page) p),
                             ARRAY(SELECT unnest(others) INTERSECT SELECT p.node FROM unnest(page) p),
-                            others, NULL, search));
+                            others, NULL, search, filters));
         RETURN QUERY
             WITH shown AS MATERIALIZED (        -- else the LIMIT leads to a nested loop
                 SELECT p.*, i.* FROM unnest(page) WITH ORDINALITY p
@@ -369,14 +369,18 @@ BEGIN
     END LOOP;
 END
 $$;
-COMMENT ON FUNCTION risk_alert.alert_queue(text, text, text, text, text, text, int, bool) IS
+COMMENT ON FUNCTION risk_alert.alert_queue(text, text, text, text, text, text, int, bool, text, timestamptz, timestamptz,
+                                           text, int, bigint[]) IS
     'returns a page of the alert queue open, mine, unassigned, overdue or resolved, from all nodes; the alerts of '
     'one burst at a shared entity are one row. `rule` is the lead rule, and `search` an alert id, event key or entity. '
+    'The times are those of raising, `containing` is part of an entity, reason or note, and `max_scan` bounds the search. '
     'Pass the last row''s `cursor` as `after` for the next page. See doc/exact/alerts.md';
-REVOKE ALL ON FUNCTION risk_alert.alert_queue(text, text, text, text, text, text, int, bool) FROM PUBLIC;
+REVOKE ALL ON FUNCTION risk_alert.alert_queue(text, text, text, text, text, text, int, bool, text, timestamptz, timestamptz,
+                                           text, int, bigint[]) FROM PUBLIC;
 
--- Assigned alerts are few, and are counted by their own index, so that the scan of a group does little for each alert.
-CREATE FUNCTION risk_alert_internal._group_counts(search text, analyst text, for_other_node bool)
+-- A NULL for "alerts" says that max_scan has ended the count of that group, or of all groups if it names none.
+CREATE FUNCTION risk_alert_internal._group_counts(search text, analyst text, for_other_node bool,
+                                                  filters jsonb DEFAULT NULL)
     RETURNS TABLE (stream text, rule text, severity text, queue text, alerts bigint)
     LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -389,50 +393,60 @@ AS $$
 DECLARE
     me oid[] := risk_alert_internal._own_roles(analyst);
     first_id bigint := risk_alert_internal._first_id(for_other_node);
-    matches bigint[] := risk_alert_internal._search_alerts(search);
+    max_scan int := filters ->> 'max_scan';
+    matches bigint[] := risk_alert_internal._matching_alerts(false, search, filters);
+    mine bigint[] := risk_alert_internal._matching_alerts(false, search, filters, COALESCE(me, '{}'));
 BEGIN
     RETURN QUERY
         WITH counted AS (
-            SELECT g.stream, g.lead_rule, g.severity, c.open, c.overdue, 0::bigint AS assigned, 0::bigint AS mine
+            SELECT g.stream, g.lead_rule, g.severity, c.*, c.open >= max_scan AS is_cut
               FROM (SELECT g.*, now() - d.within AS due
                       FROM risk_alert_internal._alert_groups() g LEFT JOIN risk_alert.alert_deadline d USING (severity)
-                     WHERE search IS NULL OFFSET 0) g,
-                   LATERAL (SELECT count(*) AS open, count(*) FILTER (WHERE a.raised_at < g.due) AS overdue
-                              FROM risk_alert.alert a
-                             WHERE a.status <> 'resolved' AND a.alert_id >= first_id
-                               AND (a.stream, a.lead_rule, a.severity) = (g.stream, g.lead_rule, g.severity)) c
-            UNION ALL
-            SELECT a.stream, a.lead_rule, a.severity, 0, 0, count(*), count(*) FILTER (WHERE r.oid = ANY (me))
-              FROM pg_roles r, LATERAL (SELECT * FROM risk_alert.alert a
-                                         WHERE a.status <> 'resolved' AND a.assignee IS NOT NULL
-                                           AND a.assignee::oid = r.oid OFFSET 0) a
-             WHERE search IS NULL AND a.alert_id >= first_id
-             GROUP BY 1, 2, 3
+                     WHERE matches IS NULL OFFSET 0) g,
+                   LATERAL (SELECT count(*) AS open, count(*) FILTER (WHERE a.raised_at < g.due) AS overdue,
+                                   count(*) FILTER (WHERE a.assignee IS NOT NULL
+                                                      AND a.assignee::oid IN (SELECT r.oid FROM pg_roles r)) AS assigned
+                              FROM (SELECT a.raised_at, a.assignee FROM risk_alert.alert a
+                                     WHERE a.status <> 'resolved' AND a.alert_id + 0 >= first_id
+                                       AND (a.stream, a.lead_rule, a.severity) = (g.stream, g.lead_rule, g.severity)
+                                     ORDER BY a.score + CASE a.decision WHEN 'deny' THEN 200 WHEN 'review' THEN 0
+                                                                        ELSE -200 END DESC
+                                     LIMIT max_scan) a) c
             UNION ALL
             SELECT a.stream, a.lead_rule, a.severity, count(*), count(*) FILTER (WHERE a.raised_at < now() - d.within),
-                   count(*) FILTER (WHERE risk_alert_internal._role_exists(a.assignee)),
-                   count(*) FILTER (WHERE a.assignee::oid = ANY (me))
+                   count(*) FILTER (WHERE a.assignee::oid IN (SELECT r.oid FROM pg_roles r)), false
               FROM risk_alert.alert a LEFT JOIN risk_alert.alert_deadline d USING (severity)
-             WHERE a.alert_id = ANY (matches) AND a.status || '' <> 'resolved' AND a.alert_id + 0 >= first_id
-             GROUP BY 1, 2, 3)
-        SELECT c.stream, c.lead_rule, c.severity, q.name, sum(q.alerts)::bigint
-          FROM counted c, LATERAL (VALUES ('open', c.open), ('mine', c.mine), ('unassigned', c.open - c.assigned),
-                                          ('overdue', c.overdue)) q (name, alerts)
-         GROUP BY 1, 2, 3, 4 HAVING sum(q.alerts) > 0;
+             WHERE a.alert_id = ANY (matches) AND a.alert_id + 0 >= first_id
+             GROUP BY 1, 2, 3
+            UNION ALL
+            SELECT NULL, NULL, NULL, 0, 0, 0, array_position(matches, NULL) > 0)
+        SELECT c.stream, c.lead_rule, c.severity, q.name, n.alerts
+          FROM counted c,
+               LATERAL (VALUES ('open', c.open), ('unassigned', c.open - c.assigned), ('overdue', c.overdue)) q (name, alerts),
+               LATERAL (SELECT q.alerts WHERE q.alerts > 0 UNION ALL SELECT NULL WHERE c.is_cut) n
+        UNION ALL
+        SELECT a.stream, a.lead_rule, a.severity, 'mine', count(*) FROM risk_alert.alert a
+         WHERE a.alert_id = ANY (mine) AND a.alert_id + 0 >= first_id GROUP BY 1, 2, 3
+        UNION ALL
+        SELECT NULL, NULL, NULL, 'mine', NULL WHERE array_position(mine, NULL) > 0;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._group_counts(text, text, bool) IS
+COMMENT ON FUNCTION risk_alert_internal._group_counts(text, text, bool, jsonb) IS
     'internal: the number of this node''s unresolved alerts in each group and queue';
 
 CREATE FUNCTION risk_alert.alert_counts(queue text DEFAULT 'open', stream text DEFAULT NULL, severity text DEFAULT NULL,
-                                        rule text DEFAULT NULL, search text DEFAULT NULL, cluster bool DEFAULT NULL)
-    RETURNS TABLE (facet text, value text, alerts bigint)
+                                        rule text DEFAULT NULL, search text DEFAULT NULL, cluster bool DEFAULT NULL,
+                                        assignee text DEFAULT NULL, from_time timestamptz DEFAULT NULL,
+                                        to_time timestamptz DEFAULT NULL, containing text DEFAULT NULL,
+                                        max_scan int DEFAULT NULL)
+    RETURNS TABLE (facet text, value text, alerts bigint, exact bool)
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE ROWS 20
     SET search_path = pg_catalog, pg_temp
 AS $$
 #variable_conflict use_variable
 DECLARE
     analyst text COLLATE "default" := current_user;
+    filters jsonb := risk_alert_internal._queue_filters(assignee, from_time, to_time, containing, NULL, max_scan);
 BEGIN
     queue := COALESCE(queue, 'open');
     search := NULLIF(btrim(search), '');
@@ -440,19 +454,24 @@ BEGIN
     RETURN QUERY
         WITH answer AS (
             SELECT * FROM risk_alert_internal._query_nodes(risk_alert_internal._readable_nodes(cluster),
-                              format('SELECT * FROM risk_alert_internal._group_counts(%L, %L, true)', search, analyst),
-                              'alerts of node "%s" are missing'))
-        SELECT f.facet, f.value, sum(c.alerts)::bigint
-          FROM (SELECT * FROM risk_alert_internal._group_counts(search, analyst, false)
-                UNION ALL
-                SELECT r.* FROM answer n,
-                       jsonb_to_recordset(n.result) r (stream text, rule text, severity text, queue text, alerts bigint)
-                UNION ALL
-                SELECT r.stream, r.rule, r.severity, r.queue, -1 FROM risk_alert_internal._repeated_alerts(ARRAY(
-                           SELECT risk_alert_internal._find_items(NULL, NULL, ARRAY(SELECT n.node FROM answer n), NULL,
-                                                                  search))) r
-                UNION ALL
-                SELECT NULL, NULL, NULL, unnest('{open,mine,unassigned,overdue}'::text[]), 0) c,
+                              format('SELECT * FROM risk_alert_internal._group_counts(%L, %L, true%s)', search, analyst,
+                                     ', ' || quote_literal(filters)),
+                              'alerts of node "%s" are missing')
+        ), counted AS (
+            SELECT * FROM risk_alert_internal._group_counts(search, analyst, false, filters)
+            UNION ALL
+            SELECT r.* FROM answer n,
+                   jsonb_to_recordset(n.result) r (stream text, rule text, severity text, queue text, alerts bigint)
+            UNION ALL
+            SELECT r.stream, r.rule, r.severity, r.queue, -1 FROM risk_alert_internal._repeated_alerts(ARRAY(
+                       SELECT risk_alert_internal._find_items(NULL, NULL, ARRAY(SELECT n.node FROM answer n), NULL,
+                                                              search, filters))) r
+            UNION ALL
+            SELECT NULL, NULL, NULL, unnest('{open,mine,unassigned,overdue}'::text[]), 0)
+        SELECT f.facet, f.value, sum(c.alerts)::bigint,
+               bool_and(c.alerts IS NOT NULL
+                        AND c.queue NOT IN (SELECT u.queue FROM counted u WHERE u.alerts IS NULL AND u.stream IS NULL))
+          FROM counted c,
                LATERAL (VALUES ('queue', c.queue), ('stream', c.stream), ('severity', c.severity),
                                ('rule', c.rule)) f (facet, value)
          WHERE f.value IS NOT NULL
@@ -461,7 +480,8 @@ BEGIN
          GROUP BY 1, 2 HAVING f.facet = 'queue' OR sum(c.alerts) > 0 ORDER BY 1, 3 DESC, 2;
 END
 $$;
-COMMENT ON FUNCTION risk_alert.alert_counts(text, text, text, text, text, bool) IS
+COMMENT ON FUNCTION risk_alert.alert_counts(text, text, text, text, text, bool, text, timestamptz, timestamptz, text, int) IS
     'counts the unresolved alerts of all nodes by queue, stream, severity and lead rule, as the rows of '
-    'alert_queue(). The filters are the same, and each facet applies all of them but its own';
-REVOKE ALL ON FUNCTION risk_alert.alert_counts(text, text, text, text, text, bool) FROM PUBLIC;
+    'alert_queue(). The filters are the same, and each facet applies all of them but its own. `exact` is false if '
+    '`max_scan` has ended the count';
+REVOKE ALL ON FUNCTION risk_alert.alert_counts(text, text, text, text, text, bool, text, timestamptz, timestamptz, text, int) FROM PUBLIC;

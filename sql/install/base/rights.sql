@@ -112,10 +112,16 @@ DECLARE
     -- the queue, and one alert in detail
     ['risk_alert_admin risk_alert_analyst risk_alert_reader',
      'alert_queue() alert_counts() _queue_page() _group_counts() _check_queue() _other_nodes() _rows_of_nodes()
-      _query_nodes() _readable_nodes()
+      _query_nodes() _readable_nodes() _queue_filters() _check_page()
       alert_item() _spread_streams() _shared_alerts() _find_items() _items_of() _repeated_alerts()
       alert_details() alert_row() explain_alert() _shown_alert() _alert_context() _table_of_alert() _key_values()
       _alert_row() _explain_alert() _explain_as_of() _translate_alert() _mentions() _fixed_text()'],
+
+    -- events with their decisions, and where else an entity occurs
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader',
+     'find_events() _find_events() _stored_events() _stored_query() _refused_events() _alerted_keys() _stream_number()
+      _recorded_decision() _screen_columns() _screens() _partitions() _trigger_arguments() _readable_columns()
+      _lacks_index() entity_streams() entity_references() _entity_references()'],
 
     -- the lists and snoozes of one value
     ['risk_alert_admin risk_alert_analyst risk_alert_reader',
@@ -138,7 +144,7 @@ DECLARE
      'next_alert() acknowledge() assign() unassign() add_note() resolve(bigint,text,text,interval,boolean,bigint)
       resolve_alerts() reopen() snooze() unsnooze() _snooze() _unsnooze()
       _next_alert() _acknowledge() _assign() _unassign() _add_note() _resolve()
-      _resolve_alerts() _reopen() _lock_alerts() _refuse_grown()'],
+      _resolve_alerts() _reopen() _lock_alerts() _refuse_grown() unchanged_alerts()'],
 
     -- hits; an administrator may withdraw a clearance too, since that only leads to more alerts
     ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'hits clearances _readable_members() _entry_is_unchanged()'],

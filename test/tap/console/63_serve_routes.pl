@@ -27,6 +27,7 @@ my %sample = (
 	fields => { condition => 'amount > 1500', points => 70 }, file => 'NwoxMQo=', first_day => $yesterday,
 	from_time => $last_week, from_version => 3, is_new => 'false', list => 'blocked', max_rows => 50,
 	note => q{it's a \ "note" <b>}, outcome => 'false_positive', points => 55, proposal_id => 1, queue => 'open',
+	seen => [ { alert_id => 4, events => 0 } ],
 	reason => 'known customer', role => 'analyst', rule => 'large', snooze_id => 1, stream => 'payments',
 	take_over => 'false', to_time => $tomorrow, to_version => 5, value => '4', version => 5);
 
@@ -36,6 +37,7 @@ my %special = (
 	create_list => { list => 'trusted' },
 	create_rule => {
 		rule => 'new_rule', entity => 'card_id', severity => 'low', status => 'shadow', rollout => 100, priority => 0 },
+	explain_stored => { event_key => '4' },
 	keep_features => { to_time => "$yesterday 12:00Z" },
 	propose_version => { version => 6 },
 	reject => { proposal_id => 2 },

@@ -87,6 +87,11 @@ sub test_queue
 	is(as('ann', "SELECT count(*) FROM alert_item(@{[ id(1, 2) ]})"), 2, 'alert_item() names the others');
 	is(as('ann', "SELECT alert_id, events FROM alert_queue(search => '@{[ id(1, 2) ]}')"), id(1, 2) . '|4',
 		'the id of any alert finds the item');
+	as('ann', "SELECT add_note(@{[ id(1, 2) ]}, 'called')");
+	is(as('ann', q{SELECT alert_id, events, unchanged_alerts(jsonb_build_array(q)) = ARRAY[alert_id],
+			unchanged_alerts(jsonb_build_array(to_jsonb(q) || '{"events": 3}'))
+			FROM alert_queue(containing => 'called', max_scan => 100) q}),
+		id(1, 2) . '|4|t|{}', 'so does a note, and the item is compared as a whole');
 
 	pay($_, [ 0, 1, 2 ]) foreach 2, 3;
 	pay(3, [2], 500);

@@ -38,14 +38,17 @@ SELECT risk_alert.resolve_alerts(array_agg(alert_id), 'false_positive', take_ove
 SELECT risk_alert.reopen(11), risk_alert.reopen(22);
 SELECT risk_alert.resolve(11, 'true_positive');
 DROP ROLE gone;
-CREATE FUNCTION all_pages(queue text, stream text, severity text, rule text, search text) RETURNS SETOF bigint
+SELECT risk_alert.add_note(alert_id, 'Called: 100% sure') FROM risk_alert.alerts WHERE alert_id % 5 = 0;
+CREATE FUNCTION all_pages(queue text, stream text, severity text, rule text, search text, assignee text = NULL,
+	from_time timestamptz = NULL, to_time timestamptz = NULL, containing text = NULL) RETURNS SETOF bigint
 LANGUAGE plpgsql AS $$
 DECLARE
 	r record;
 	after text;
 BEGIN
 	LOOP
-		FOR r IN SELECT * FROM risk_alert.alert_queue(queue, stream, severity, rule, search, after, 7) LOOP
+		FOR r IN SELECT * FROM risk_alert.alert_queue(queue, stream, severity, rule, search, after, 7, NULL,
+				assignee, from_time, to_time, containing, 1000) LOOP
 			RETURN NEXT r.alert_id;
 			after := r.cursor;
 		END LOOP;
@@ -91,7 +94,7 @@ foreach my $queue (sort keys %queues)
 	}
 	next if $queue eq 'resolved';
 	is_same_data(
-		as('ann', "SELECT * FROM risk_alert.alert_counts('$queue', 'pay', 'low') WHERE facet <> 'queue' ORDER BY 1, 2"),
+		as('ann', "SELECT facet, value, alerts FROM risk_alert.alert_counts('$queue', 'pay', 'low') WHERE facet <> 'queue' ORDER BY 1, 2"),
 		as('ann', "SELECT 'rule', lead_rule, count(*) $from AND stream = 'pay' AND severity = 'low' GROUP BY 2
 			UNION ALL SELECT 'severity', severity, count(*) $from AND stream = 'pay' GROUP BY 2
 			UNION ALL SELECT 'stream', stream, count(*) $from AND severity = 'low' GROUP BY 2 ORDER BY 1, 2"),
@@ -99,6 +102,35 @@ foreach my $queue (sort keys %queues)
 	is(as('ann', "SELECT alerts FROM risk_alert.alert_counts(stream => 'pay') WHERE value = '$queue'"),
 		as('ann', "SELECT count(*) $from AND stream = 'pay'"), "the size of $queue");
 }
+
+my ($since, $until) = split /\|/, as('ann', q{SELECT min(raised_at) + '13 hours', max(raised_at) FROM risk_alert.alerts});
+my %narrow = (
+	"assignee => 'ann'" => "assignee = 'ann'",
+	"from_time => '$since', to_time => '$until'" => 'alert_id % 7 BETWEEN 1 AND 5',
+	"containing => 'MORE'" => "'more' = ANY (rules)",
+	"containing => 'd=1'" => "entity LIKE 'card=1%'",
+	"containing => '%'" => 'alert_id % 5 = 0');
+
+foreach my $queue (qw(open mine overdue resolved))
+{
+	my ($from, $order) = @{ $queues{$queue} };
+
+	foreach my $filter (sort keys %narrow)
+	{
+		my $rows = "$from AND $narrow{$filter}";
+
+		is_same_data(as('ann', "SELECT all_pages('$queue', NULL, NULL, NULL, NULL, $filter)"),
+			as('ann', "SELECT alert_id $rows ORDER BY $order"), "$queue where $narrow{$filter}");
+		is(as('ann', "SELECT alerts, exact FROM risk_alert.alert_counts($filter, max_scan => 1000) WHERE value = '$queue'"),
+			as('ann', "SELECT count(*), true $rows"), '  and its size') if $queue ne 'resolved';
+	}
+}
+like(messages('ann', "SELECT risk_alert.alert_queue($_, max_scan => 2)"), qr/WARNING: .* not all alerts were searched/,
+	"a search that max_scan ends says so: $_")
+  foreach q{containing => 'x'}, q{'mine'}, q{'overdue', 'tap'}, q{'resolved', rule => 'none'};
+is(as('ann', "SELECT bool_or(exact) FROM risk_alert.alert_counts($_, max_scan => 2) WHERE facet = 'queue'"), 'f',
+	"and so does a count: $_")
+  foreach 'NULL', q{containing => 'x'};
 
 my $matches = q{(alert_id = 16 OR entity = 'card=16'
 	OR alert_id IN (SELECT alert_id FROM risk_alert.alert_events WHERE event_key = '16'))};
@@ -148,5 +180,21 @@ is( as('ann', q{BEGIN; SELECT FROM risk_alert.resolve(3, 'inconclusive'); PREPAR
 		SELECT status FROM risk_alert.alerts WHERE alert_id = 3}), 'resolved', 'a transaction that resolves can be prepared');
 is(heard(q{SELECT risk_alert.resolve_alerts(array_agg(alert_id), 'inconclusive', take_over => true) FROM risk_alert.open_alerts}),
 	'alert_id:null,stream:null,event:resolved,by:ann', 'many alerts make one notification');
+
+# ---- acting on what was seen ----
+
+as('postgres', q{SELECT risk_alert.add_screen('tap');
+INSERT INTO tap VALUES (101, 1002, 1), (102, 1003, 1), (103, 1004, 1); SELECT risk_alert.drain();
+CREATE TABLE seen AS SELECT jsonb_agg(q) AS page FROM risk_alert.alert_queue() q; GRANT SELECT ON seen TO ann;
+INSERT INTO tap VALUES (104, 1003, 1), (105, 1005, 1); SELECT risk_alert.drain();
+SELECT risk_alert.assign(alert_id, 'bob') FROM risk_alert.alerts WHERE entity = 'card=1004'});
+
+my $ann = session($node, 'ann');
+answer($ann, q{BEGIN; SELECT risk_alert.resolve_alerts(risk_alert.unchanged_alerts(page), 'inconclusive') FROM seen});
+as('postgres', 'INSERT INTO tap VALUES (106, 1002, 1); SELECT risk_alert.drain()');
+answer($ann, 'COMMIT');
+$ann->quit;
+is(as('ann', q{SELECT string_agg(event_key, ' ' ORDER BY event_key) FROM risk_alert.open_alerts}), '102 103 105 106',
+	'only unchanged alerts are resolved, and a payment meanwhile neither waits nor loses its alert');
 
 done_testing();

@@ -57,6 +57,8 @@ export const ALERT_ROUTES: Route[] = [
   'entity_alerts',
   'entity_events',
   'entity_snoozes',
+  'refused_event',
+  'snoozes',
 ];
 export const RULE_ROUTES: Route[] = [
   'streams',

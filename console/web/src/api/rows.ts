@@ -1,5 +1,7 @@
 // The rows that the routes in console/routes return.
 
+import type { EventRows } from './eventRows';
+
 /** A number as PostgreSQL printed it.  Ids and amounts can have more digits than JavaScript's numbers hold. */
 export type Num = string;
 export type Json = string | boolean | null | Json[] | { [key: string]: Json };
@@ -340,14 +342,15 @@ export interface Finding {
 }
 
 /** The row type of each route; `unknown` for calls whose result is not used. */
-export interface Rows {
+export interface Rows extends EventRows {
   rights: Rights;
   cluster: { cluster: boolean };
   streams: Stream;
   analysts: { analyst: string };
 
   queue: QueueRow;
-  queue_counts: { facet: string; value: string | null; alerts: Num };
+  queue_counts: { facet: string; value: string | null; alerts: Num; exact: boolean };
+  assignees: { assignee: string };
   alert: { alert: Alert | null };
   alert_item: { node: string; item_alert_id: Num; score: number; events: Num; amount: Num | null };
   alert_row: Cell;
@@ -356,11 +359,14 @@ export interface Rows {
   next_alert: { alert_id: Num };
   resolve: unknown;
   resolve_alerts: { resolved: Num };
+  resolve_unchanged: { done: Num };
+  assign_unchanged: { done: Num };
   reopen: unknown;
   assign: unknown;
   unassign: unknown;
   add_note: unknown;
   snooze: unknown;
+  snoozes: Snooze & { stream: string; cursor: string };
   unsnooze: unknown;
   clear_hit: Pick<Clearance, 'state'>;
   withdraw_clearance: unknown;
@@ -368,12 +374,8 @@ export interface Rows {
   entity_events: EntityEvent;
   entity_alerts: AlertSummary;
   entity_features: Pick<Feature, 'feature' | 'aggregate' | 'within' | 'include_current'> & { value: string | null };
-  entity_refusals: {
-    event_time: string | null;
-    rules: string[] | null;
-    error: string | null;
-    event: Record<string, Json> | null;
-  };
+  entity_streams: { other_stream: string; other_column: string };
+  entity_references: { reference: string; table_name: string; referenced_row: Record<string, Json> };
   entity_lists: Entry;
   entity_snoozes: Snooze;
 

@@ -4,7 +4,7 @@ import { useState } from 'react';
 import { useRoute } from '../api/queries';
 import type { EntityEvent, Stream } from '../api/rows';
 import { cannotRead, cannotWork, useViewer } from '../api/viewer';
-import { amountText, intervalText, jsonText, NONE, plural, shorten } from '../lib/format';
+import { intervalText, jsonText, plural, shorten } from '../lib/format';
 import { alertUrl, entityUrl, Link, url, useParams } from '../lib/router';
 import { Button } from '../ui/controls';
 import { openDialog } from '../ui/Dialog';
@@ -14,6 +14,8 @@ import { Panel, Rows } from '../ui/Panel';
 import { type Column, Table } from '../ui/Table';
 import { EventTime, OutcomeBadge, Time } from '../ui/values';
 import { AlertTable, Snoozes, Timeline } from './alert/Timeline';
+import { EventList } from './events/EventList';
+import { eventUrl, Value, Values } from './events/values';
 import { AddToList } from './lists/dialogs';
 
 const MAX_EVENTS = 500;
@@ -35,22 +37,7 @@ function EventTable({ stream, column, events }: Omit<Props, 'value'> & { events:
   const columnFor = (name: string): Column<EntityEvent> => ({
     title: name,
     kind: name === stream.amount ? 'number' : undefined,
-    cell: ({ event }) => {
-      const text = jsonText(event[name]);
-
-      if (event[name] == null) return NONE;
-      return rank(name) === 0 ? (
-        <Link className="value" to={entityUrl(stream.stream, name, text)}>
-          {text}
-        </Link>
-      ) : rank(name) === 1 ? (
-        amountText(text)
-      ) : (
-        <span className="value" title={text}>
-          {text}
-        </span>
-      );
-    },
+    cell: ({ event }) => <Value stream={stream} name={name} value={event[name]} />,
   });
 
   return (
@@ -61,7 +48,14 @@ function EventTable({ stream, column, events }: Omit<Props, 'value'> & { events:
         marked={(event) => event.alert_id !== null}
         columns={[
           { title: 'Time', cell: (event) => <EventTime at={event.event_time} stream={stream} /> },
-          { title: 'Event', cell: (event) => <span className="value">{event.event_key}</span> },
+          {
+            title: 'Event',
+            cell: (event) => (
+              <Link className="value" to={eventUrl(stream.stream, event)}>
+                {event.event_key}
+              </Link>
+            ),
+          },
           ...names.map(columnFor),
           {
             title: 'Alert',
@@ -114,40 +108,49 @@ function Connections({ stream, column, events }: Omit<Props, 'value'> & { events
     });
 }
 
-/** The attempts that a screen has refused.  They are not in the table, so the timeline lacks them. */
-function Refusals({ stream, column, value }: Props) {
-  const refusals = useRoute('entity_refusals', { stream: stream.stream, entity_column: column, value });
-  const { amount } = stream;
+/** The entity's events in other streams, and in other columns of its own */
+function Elsewhere({ stream, column, value }: Props) {
+  const { streams } = useViewer();
+  const places = useRoute('entity_streams', { stream: stream.stream, entity_column: column });
 
-  if (!refusals.error && !refusals.data?.rows.length) return null;
   return (
-    <Panel
-      title="Refused"
-      sql={[refusals]}
-      note={refusals.data && `latest ${plural(refusals.data.rows.length, 'attempt')}`}
-    >
-      <Rows of={refusals}>
-        {(rows) => (
-          <Table
-            label="Refused attempts"
-            rows={rows}
-            columns={[
-              { title: 'Time', cell: (row) => <EventTime at={row.event_time} stream={stream} /> },
-              {
-                title: 'Why',
-                kind: 'wide',
-                cell: (row) => [...(row.rules ?? []), row.error].filter(Boolean).join(', '),
-              },
-              amount !== null && {
-                title: amount,
-                kind: 'number',
-                cell: ({ event }) => (event?.[amount] == null ? NONE : amountText(jsonText(event[amount]))),
-              },
-            ]}
-          />
-        )}
-      </Rows>
-    </Panel>
+    <Rows of={places}>
+      {(rows) =>
+        rows.map(({ other_stream, other_column }) => {
+          const other = streams.find((known) => known.stream === other_stream);
+          const title = `In ${other_stream}${other_column === column ? '' : ` as ${other_column}`}`;
+
+          return (
+            other && (
+              <EventList
+                key={title}
+                title={title}
+                stream={other}
+                filters={{ entity_column: other_column, value }}
+                pageSize={10}
+                tools={<Link to={entityUrl(other_stream, other_column, value)}>Open</Link>}
+              />
+            )
+          );
+        })
+      }
+    </Rows>
+  );
+}
+
+function References({ stream, column, value }: Props) {
+  const references = useRoute('entity_references', { stream: stream.stream, entity_column: column, value });
+
+  return (
+    <Rows of={references}>
+      {(rows) =>
+        rows.map((row, index) => (
+          <Panel key={index} title={row.reference} note={`its row in ${row.table_name}`} sql={[references]}>
+            <Values of={row.referenced_row} />
+          </Panel>
+        ))
+      }
+    </Rows>
   );
 }
 
@@ -157,31 +160,45 @@ function Entity({ stream, column, value }: Props) {
   const params = { stream: stream.stream, entity_column: column, value };
   const entity = `${column}=${value}`;
   const events = useRoute('entity_events', denied ? null : { ...params, max_rows: MAX_EVENTS });
-  const allAlerts = useRoute('entity_alerts', denied ? null : params);
-  const ownAlerts = useRoute('related_alerts', denied ? { stream: stream.stream, search: entity } : null);
-  const alerts = denied ? ownAlerts : allAlerts;
+  const rows = events.data?.rows ?? [];
+  const alert_ids = [...new Set(rows.flatMap((event) => event.alert_id ?? []))];
+  const alerts = useRoute('entity_alerts', events.isLoading ? null : { stream: stream.stream, entity, alert_ids }, {
+    keep: true,
+  });
   const features = useRoute('entity_features', params);
   const lists = useRoute('entity_lists', params);
   const snoozes = useRoute('entity_snoozes', params);
-  const rows = events.data?.rows ?? [];
 
   return (
     <Page
       title={`${column} ${value}`}
       about={`Entity in ${stream.stream}`}
       tools={
-        <Button
-          hotkey="l"
-          denied={viewer.admin ? undefined : cannotWork(viewer)}
-          onPress={() => openDialog(<AddToList stream={stream.stream} values={[{ column, value }]} fallback={value} />)}
-        >
-          Put on a list
-        </Button>
+        <>
+          <Link className="button" to={url('/events', { stream: stream.stream, column, value })}>
+            All decisions
+          </Link>
+          <Button
+            hotkey="l"
+            denied={viewer.admin ? undefined : cannotWork(viewer)}
+            onPress={() =>
+              openDialog(<AddToList stream={stream.stream} values={[{ column, value }]} fallback={value} />)
+            }
+          >
+            Put on a list
+          </Button>
+        </>
       }
     >
       <div className="columns with-side">
         <div className="stack">
-          <Refusals stream={stream} column={column} value={value} />
+          <EventList
+            title="Refused"
+            stream={stream}
+            filters={{ entity_column: column, value, decision: 'refused' }}
+            pageSize={10}
+            optional
+          />
           <Panel title="Timeline" sql={[events]} note={events.data && `latest ${plural(rows.length, 'event')}`}>
             {denied ? (
               <Denied reason={denied} />
@@ -196,8 +213,10 @@ function Entity({ stream, column, value }: Props) {
               </Rows>
             )}
           </Panel>
+          <Elsewhere stream={stream} column={column} value={value} />
         </div>
         <div className="stack">
+          <References stream={stream} column={column} value={value} />
           <Panel title="Features now" note="as a new event would see them" sql={[features]}>
             <Rows of={features} empty="No feature is computed for this column alone.">
               {(found) => (
@@ -215,8 +234,8 @@ function Entity({ stream, column, value }: Props) {
               )}
             </Rows>
           </Panel>
-          <Panel title="Alerts" sql={[alerts]}>
-            <Rows of={alerts as typeof allAlerts} empty="No alerts.">
+          <Panel title="Alerts" note="its own and the timeline’s, up to 50" sql={[alerts]}>
+            <Rows of={alerts} empty="No alerts.">
               {(found) => <AlertTable alerts={found} />}
             </Rows>
           </Panel>

@@ -1,10 +1,13 @@
 // Panels: a title, the result of a query in whatever state it is, and the SQL behind it.
 
-import { type ReactNode, useId } from 'react';
+import { createContext, type ReactNode, useId, useState } from 'react';
 import type { Query, SlowQuery } from '../api/queries';
 import { Button } from './controls';
 import { Empty, Failure, Loading, Notices } from './messages';
 import { ShowSql } from './Sql';
+
+/** The place in a panel's header where its tables put their export buttons */
+export const ExportPlace = createContext<HTMLElement | null>(null);
 
 interface PanelProps {
   title: string;
@@ -17,6 +20,7 @@ interface PanelProps {
 
 export function Panel({ title, note, tools, sql, className = '', children }: PanelProps) {
   const id = useId();
+  const [place, setPlace] = useState<HTMLElement | null>(null);
 
   return (
     <section className={`panel ${className}`} aria-labelledby={id}>
@@ -24,9 +28,10 @@ export function Panel({ title, note, tools, sql, className = '', children }: Pan
         <h2 id={id}>{title}</h2>
         <span className="note">{note}</span>
         {tools}
+        <span ref={setPlace} className="exports" />
         {sql && <ShowSql of={sql} />}
       </header>
-      {children}
+      <ExportPlace value={place}>{children}</ExportPlace>
     </section>
   );
 }

@@ -1,4 +1,7 @@
-import type { ReactNode } from 'react';
+import { type ReactNode, useContext, useRef } from 'react';
+import { createPortal } from 'react-dom';
+import { ExportButton, exportShown } from './Export';
+import { ExportPlace } from './Panel';
 
 export interface Column<Row> {
   title: string;
@@ -15,14 +18,24 @@ interface Props<Row> {
   /** A column that is false is left out. */
   columns: (Column<Row> | false)[];
   marked?: (row: Row) => boolean;
+  /** Exports all pages.  Without it, the export has the rows that are shown. */
+  exportAll?: () => Promise<void>;
 }
 
-export function Table<Row>({ label, rows, columns, marked }: Props<Row>) {
+export function Table<Row>({ label, rows, columns, marked, exportAll }: Props<Row>) {
   const shown = columns.filter((column) => column !== false);
+  const table = useRef<HTMLTableElement>(null);
+  const place = useContext(ExportPlace);
+  const button = rows.length > 0 && (
+    <ExportButton
+      title={`${label}: export ${exportAll ? 'all pages' : 'the rows shown'}`}
+      onPress={exportAll ?? (() => exportShown(label, table.current as HTMLTableElement))}
+    />
+  );
 
   return (
     <div className="table" tabIndex={0} role="group" aria-label={label}>
-      <table>
+      <table ref={table}>
         <thead>
           <tr>
             {shown.map((c, at) => (
@@ -44,6 +57,7 @@ export function Table<Row>({ label, rows, columns, marked }: Props<Row>) {
           ))}
         </tbody>
       </table>
+      {place ? createPortal(button, place) : button}
     </div>
   );
 }

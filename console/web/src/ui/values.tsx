@@ -53,7 +53,11 @@ export function Time({ at, seconds }: { at: string | null; seconds?: boolean }) 
 }
 
 export function EventTime({ at, stream }: { at: string | null; stream: Stream | undefined }) {
-  return at !== null && stream?.dated ? <time dateTime={at}>{dateText(at)}</time> : <Time at={at} seconds />;
+  return at !== null && stream?.dated ? (
+    <time dateTime={(new Date(at).toJSON() || at).split('T')[0]}>{dateText(at)}</time>
+  ) : (
+    <Time at={at} seconds />
+  );
 }
 
 export function Ago({ at }: { at: string | null }) {

@@ -1,4 +1,4 @@
-// The listed entries that an alert's name has matched, and clearing them.
+// The listed entries that the name in an alert or a refused row has matched, and clearing them.
 
 import { ALERT_ROUTES, type Query } from '../../api/queries';
 import type { Alert, Clearance, Hit, Json } from '../../api/rows';
@@ -10,6 +10,9 @@ import { Callout } from '../../ui/messages';
 import { Panel } from '../../ui/Panel';
 import { perform } from '../../ui/toast';
 import { Badge, Time } from '../../ui/values';
+
+/** The alert, or the refused row in its place */
+type Holder = Partial<Pick<Alert, 'alert_id' | 'node'>> & { refused_id?: string };
 
 /** The columns of sanctioned_names that tell a namesake from the listed party */
 const FACTS = new Map([
@@ -56,7 +59,7 @@ function Attributes({ of }: { of: Record<string, Json> }) {
   );
 }
 
-function Clear({ alert, hit }: { alert: Alert; hit: Hit }) {
+function Clear({ alert, hit }: { alert: Holder; hit: Hit }) {
   const everybody = ['true', 'Everybody who uses this name'] as const;
   const own = ['false', `Only ${entityText(hit.entity ?? '')}`] as const;
 
@@ -74,10 +77,16 @@ function Clear({ alert, hit }: { alert: Alert; hit: Hit }) {
       onSubmit={(field) =>
         perform(
           'clear_hit',
-          { alert_id: alert.alert_id, reason: field('reason'), hit: hit.hit, any_entity: field('any_entity') },
+          {
+            alert_id: alert.alert_id,
+            refused_id: alert.refused_id,
+            reason: field('reason'),
+            hit: hit.hit,
+            any_entity: field('any_entity'),
+          },
           ALERT_ROUTES,
           (row) => {
-            if (row?.state === 'ended') return 'The entry has changed since this alert, so it still matches.';
+            if (row?.state === 'ended') return 'The entry has changed since this hit, so it still matches.';
             return row?.state === 'pending' ? 'Another analyst must approve it.' : 'The hit is cleared.';
           },
         )
@@ -96,14 +105,16 @@ function Clear({ alert, hit }: { alert: Alert; hit: Hit }) {
   );
 }
 
-function Withdraw({ alert, clearance }: { alert: Alert; clearance: Clearance }) {
+function Withdraw({ alert, clearance }: { alert: Holder; clearance: Clearance }) {
   return (
     <FormDialog
       title="Withdraw the clearance"
       submit="Withdraw"
       onSubmit={(field) =>
         perform('withdraw_clearance', { clearance, reason: field('reason') }, ALERT_ROUTES, (row) =>
-          row ? 'The clearance is withdrawn.' : `The clearance remains. Withdraw it on node ${alert.node}.`,
+          row || !alert.node
+            ? 'The clearance is withdrawn.'
+            : `The clearance remains. Withdraw it on node ${alert.node}.`,
         )
       }
     >
@@ -126,7 +137,7 @@ function ClearanceText({ of }: { of: Clearance }) {
   );
 }
 
-function Pair({ alert, hit }: { alert: Alert; hit: Hit }) {
+function Pair({ alert, hit }: { alert: Holder; hit: Hit }) {
   const viewer = useViewer();
   const denied = cannotWork(viewer);
   const { clearance } = hit;
@@ -170,11 +181,15 @@ function Pair({ alert, hit }: { alert: Alert; hit: Hit }) {
   );
 }
 
-export function Hits({ alert, hits, source }: { alert: Alert; hits: Hit[]; source: Query }) {
+export function Hits({ alert, hits, source }: { alert: Holder; hits: Hit[]; source: Query }) {
   const pairs = hits.filter((hit) => hit.name !== null && hit.listed_name !== null);
 
   return (
-    <Panel title="Hits" note="resolving the alert does not clear them" sql={[source]}>
+    <Panel
+      title="Hits"
+      note={alert.refused_id ? 'a clearance applies to later attempts' : 'resolving the alert does not clear them'}
+      sql={[source]}
+    >
       {hits
         .filter((hit) => !pairs.includes(hit))
         .map((hit) => (

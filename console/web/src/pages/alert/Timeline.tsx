@@ -125,14 +125,22 @@ export function AlertTable({ alerts }: { alerts: AlertSummary[] }) {
   );
 }
 
-/** A snooze names its entity if that differs from the one that is `shown`. */
-export function Snoozes({ snoozes, shown }: { snoozes: Snooze[]; shown: string | null }) {
+export function EndSnooze({ snooze: { snooze_id, alert_id } }: { snooze: Snooze }) {
   const denied = cannotWork(useViewer());
-  const end = ({ snooze_id, alert_id }: Snooze) =>
+  const end = () =>
     perform('unsnooze', { snooze_id, alert_id }, ALERT_ROUTES, (ended) =>
       ended ? 'The snooze is ended.' : 'This node has no such snooze. End it on the node of its alert.',
     ).catch(toastError);
 
+  return (
+    <Button denied={denied} onPress={end}>
+      End snooze
+    </Button>
+  );
+}
+
+/** A snooze names its entity if that differs from the one that is `shown`. */
+export function Snoozes({ snoozes, shown }: { snoozes: Snooze[]; shown: string | null }) {
   return snoozes.map((snooze) => (
     <Callout key={snooze.snooze_id} tone="info">
       <div className="row">
@@ -141,9 +149,7 @@ export function Snoozes({ snoozes, shown }: { snoozes: Snooze[]; shown: string |
           {snooze.entity !== shown && ` for ${snooze.entity}`} until <Time at={snooze.until} />
           {snooze.reason && `: ${snooze.reason}`}
         </p>
-        <Button denied={denied} onPress={() => end(snooze)}>
-          End snooze
-        </Button>
+        <EndSnooze snooze={snooze} />
       </div>
     </Callout>
   ));

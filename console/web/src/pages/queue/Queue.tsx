@@ -9,13 +9,14 @@ import { useFirstChoice, useHotkey, useLatest } from '../../lib/hooks';
 import { changedUrl, entityUrl, Link, setParams, useParams, useTitle } from '../../lib/router';
 import { Button, type Option, Search, Select, Tabs } from '../../ui/controls';
 import { Icon } from '../../ui/Icon';
-import { Empty, Failure, Loading, Notices } from '../../ui/messages';
+import { Callout, Empty, Failure, Loading, Notices } from '../../ui/messages';
 import { ShowSql } from '../../ui/Sql';
 import { toast, toastError, write } from '../../ui/toast';
 import { AlertView } from '../alert/Alert';
 import { confirmResolveMany } from '../alert/resolve';
 import { Checkbox, groupByEntity, QueueRows, type Selection } from './QueueRows';
-import { type Filters, useQueue } from './useQueue';
+import { QueueTools } from './QueueTools';
+import { FILTERS, type Filters, useQueue } from './useQueue';
 
 const QUEUES = new Map([
   ['open', 'No open alerts'],
@@ -28,6 +29,9 @@ const QUEUES = new Map([
 // Notifications cover only this node, and no notification says that a deadline has passed.
 const POLL_MS = { cluster: 5_000, single: 30_000 };
 
+/** The bound of each index scan, so that a long queue costs no more than a short one */
+const MAX_SCAN = '2000';
+
 type Counts = Rows['queue_counts'][] | undefined;
 
 function QueueTabs({ queue, counts }: { queue: string; counts: Counts }) {
@@ -39,14 +43,20 @@ function QueueTabs({ queue, counts }: { queue: string; counts: Counts }) {
       tabs={[...QUEUES.keys()]
         .filter((name) => analyst || name !== 'mine')
         .map((name) => {
-          const alerts = counts?.find((row) => row.facet === 'queue' && row.value === name)?.alerts ?? '0';
+          const { alerts = '0', exact = true } =
+            counts?.find((row) => row.facet === 'queue' && row.value === name) ?? {};
 
           return {
             label: capitalise(name),
             to: changedUrl({ queue: name === 'open' ? null : name }),
             current: name === queue,
-            count: alerts === '0' ? undefined : (alerts.length > 3 ? compact : count)(alerts),
-            urgent: name === 'overdue',
+            count:
+              alerts === '0'
+                ? exact
+                  ? undefined
+                  : '?'
+                : (alerts.length > 3 ? compact : count)(alerts) + (exact ? '' : '+'),
+            urgent: name === 'overdue' && alerts !== '0',
           };
         })}
     />
@@ -66,14 +76,16 @@ function Facet({
   filters: Filters;
   counts: Counts;
 }) {
-  const found = new Map(counts?.flatMap((row) => (row.facet === facet && row.value ? [[row.value, row.alerts]] : [])));
+  const found = new Map(
+    counts?.flatMap((row) =>
+      row.facet === facet && row.value ? [[row.value, count(row.alerts) + (row.exact ? '' : '+')]] : [],
+    ),
+  );
+  const none = counts?.every((row) => row.exact) === false ? '?' : '0';
   const chosen = filters[facet] ?? '';
   const options = [...new Set([...values, ...found.keys(), chosen])]
     .filter(Boolean)
-    .map((value): Option => [
-      value,
-      filters.queue === 'resolved' ? value : `${value} (${count(found.get(value) ?? 0)})`,
-    ]);
+    .map((value): Option => [value, filters.queue === 'resolved' ? value : `${value} (${found.get(value) ?? none})`]);
 
   return (
     <Select
@@ -108,14 +120,16 @@ export function QueuePage() {
   const viewer = useViewer();
   const { alert: current, group, ...params } = useParams();
   const queueName = QUEUES.has(params.queue ?? '') ? (params.queue ?? '') : 'open';
-  const filters: Filters = {
+  const chosen: Filters = {
+    ...Object.fromEntries(FILTERS.map((name) => [name, params[name] || undefined])),
     queue: queueName,
-    stream: params.stream,
-    severity: params.severity,
-    rule: params.rule,
     search: params.search?.trim() || undefined,
   };
-  const filtered = Boolean(filters.stream ?? filters.severity ?? filters.rule ?? filters.search);
+
+  // The filters for which the analyst has asked to search all alerts
+  const [unbounded, setUnbounded] = useState('');
+  const filters = { ...chosen, max_scan: unbounded === JSON.stringify(chosen) ? undefined : MAX_SCAN };
+  const filtered = FILTERS.some((name) => filters[name]);
   const poll = viewer.cluster ? POLL_MS.cluster : POLL_MS.single;
   const queue = useQueue(filters, poll);
   const counts = useRoute(
@@ -259,6 +273,7 @@ export function QueuePage() {
             </>
           )}
         </div>
+        <QueueTools filters={filters} />
         <div className="scroll">
           {queue.held > 0 && (
             <div className="arrivals">
@@ -270,17 +285,24 @@ export function QueuePage() {
           {queue.query.error && <Failure error={queue.query.error} retry={queue.query.refetch} />}
           {counts.error && !queue.query.error && <Failure error={counts.error} retry={counts.refetch} />}
           <Notices notices={queue.notices} />
+          {queue.isCutShort && (
+            <Callout tone="warning">
+              Only part of the alerts was searched, so more may match.{' '}
+              <button type="button" className="link" onClick={() => setUnbounded(JSON.stringify(chosen))}>
+                Search all alerts
+              </button>
+            </Callout>
+          )}
           {filters.search && <EntityLinks stream={filters.stream} value={filters.search} />}
           {queue.query.isPending && <Loading />}
           {rows.length > 0 && <QueueRows groups={groups} current={current} selection={selection} />}
           {queue.query.isSuccess &&
+            !queue.isCutShort &&
             rows.length === 0 &&
             (filtered ? (
               <Empty icon="search" title="No alert matches">
                 A search finds whole values, such as an alert id or a card number, in this tab.{' '}
-                <Link to={changedUrl({ stream: null, severity: null, rule: null, search: null })}>
-                  Clear the filters
-                </Link>
+                <Link to={changedUrl(Object.fromEntries(FILTERS.map((name) => [name, null])))}>Clear the filters</Link>
               </Empty>
             ) : (
               <Empty icon="check" title={QUEUES.get(queueName)}>

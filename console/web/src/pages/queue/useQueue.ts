@@ -5,7 +5,13 @@ import { useHeldRows } from './useHeldRows';
 
 const PAGE = 50;
 
-export type Filters = Record<'queue' | 'stream' | 'severity' | 'rule' | 'search', string | undefined>;
+/** The warning of alert_queue() about max_scan */
+const CUT_SHORT = 'not all alerts were searched';
+
+/** The filters, as the URL and the routes name them */
+export const FILTERS = ['stream', 'severity', 'rule', 'search', 'assigned_to', 'since', 'until', 'containing'] as const;
+
+export type Filters = Partial<Record<(typeof FILTERS)[number] | 'queue' | 'max_scan', string>>;
 
 /** Reads the queue page by page, and keeps it up to date. */
 export function useQueue(filters: Filters, poll: number) {
@@ -25,6 +31,7 @@ export function useQueue(filters: Filters, poll: number) {
   // An alert that is escalated between two requests can be on two pages.
   const rows = [...new Map(pages.flatMap((page) => page.rows).map((row) => [row.alert_id, row])).values()];
   const { shown, ...holding } = useHeldRows(listId, rows);
+  const notices = pages.flatMap((page) => page.notices);
   const { fetchNextPage } = query;
   const isShort = shown.length < wanted && query.hasNextPage && !query.isFetching && !query.isError;
 
@@ -36,7 +43,8 @@ export function useQueue(filters: Filters, poll: number) {
     ...holding,
     query,
     rows: shown.slice(0, wanted),
-    notices: pages.flatMap((page) => page.notices),
+    notices: notices.filter(({ message }) => message !== CUT_SHORT),
+    isCutShort: notices.some(({ message }) => message === CUT_SHORT),
     sql: { data: pages[0], error: query.error },
     hasMore: shown.length > wanted || query.hasNextPage,
     showMore: () => setLength({ listId, rows: wanted + PAGE }),

@@ -1,0 +1,177 @@
+// One event, and why it was decided as it was.
+
+import { type ReactNode, useState } from 'react';
+import type { FoundEvent, Refusal } from '../../api/eventRows';
+import { type Query, useRoute } from '../../api/queries';
+import type { Stream } from '../../api/rows';
+import { alertUrl, Link, url, useParams } from '../../lib/router';
+import { Button } from '../../ui/controls';
+import { Callout, Empty } from '../../ui/messages';
+import { Page, WithStream } from '../../ui/Page';
+import { Panel, Rows } from '../../ui/Panel';
+import { Condition } from '../../ui/Sql';
+import { Badge, Time } from '../../ui/values';
+import { Hits } from '../alert/Hits';
+import { Parts } from '../alert/Why';
+import { Decision, Values } from './values';
+
+const ORIGINS = {
+  screen: 'The screen wrote this decision into the row.',
+  alert: 'This is the decision in its alert. It does not show whether the event was stopped.',
+  none: 'Neither a column that you may read nor an alert on this server has a decision for it. It may have passed, been snoozed, or not been scored.',
+};
+
+function Reasons({
+  stream,
+  event,
+  source,
+  children,
+}: {
+  stream: string;
+  event: FoundEvent | Refusal;
+  source: Query;
+  children: ReactNode;
+}) {
+  const version = event.rule_set_version;
+  const rules = useRoute('rules_of_version', version ? { stream, version } : null);
+
+  return (
+    <Panel title="Decision" note={version && `rules of version ${version}`} sql={[source, rules]}>
+      <div className="inset stack">
+        <p>
+          <Decision of={event} /> {event.score !== null && <strong>Score {event.score}</strong>}
+        </p>
+        <p className="muted">{children}</p>
+        {event.error && <Callout tone="warning">{event.error}</Callout>}
+      </div>
+      {event.rules?.map((name) => {
+        const reason = event.reasons?.find((other) => other.rule === name);
+        const rule = reason && rules.data?.rows.find((other) => other.name === name);
+
+        return (
+          <div key={name} className="fired">
+            <h3>
+              {name}
+              {rule?.decision && <Badge>decides {rule.decision}</Badge>}
+              <span className="end">
+                {reason ? `${reason.points ?? 0} points` : <small className="muted">in its alert</small>}
+              </span>
+            </h3>
+            {reason?.text !== name && <p className="muted">{reason?.text}</p>}
+            {rule && <Condition stream={stream} text={rule.condition} />}
+            {rule?.former_condition && (
+              <p className="muted">
+                Outside its rollout: <Condition stream={stream} text={rule.former_condition} />
+              </p>
+            )}
+          </div>
+        );
+      })}
+    </Panel>
+  );
+}
+
+function Refused({ stream, id }: { stream: Stream; id: string }) {
+  const query = useRoute('refused_event', { stream: stream.stream, refused_id: id });
+
+  return (
+    <Rows of={query} empty="This server has no such refused event. It may have been deleted.">
+      {([event]) =>
+        event && (
+          <>
+            {event.hits && <Hits alert={{ refused_id: id }} hits={event.hits} source={query} />}
+            <div className="columns">
+              <Reasons stream={stream.stream} event={event} source={query}>
+                The screen refused it on <Time at={event.refused_at} seconds />, so it is not in the table.
+                {event.role &&
+                  ` It came from role ${event.role}${event.application_name ? ` (${event.application_name})` : ''}.`}
+              </Reasons>
+              <div className="stack">
+                <Panel title="Event" note="the columns that rules and features use">
+                  <Values of={event.event} stream={stream} />
+                </Panel>
+                {Object.keys(event.features ?? {}).length > 0 && (
+                  <Panel title="Features" note="as the screen saw them">
+                    <Values of={event.features} />
+                  </Panel>
+                )}
+              </div>
+            </div>
+          </>
+        )
+      }
+    </Rows>
+  );
+}
+
+/** Runs only on request, since it computes the event's features. */
+function PresentRules({ stream, eventKey }: { stream: string; eventKey: string }) {
+  const [asked, setAsked] = useState(false);
+  const query = useRoute('explain_stored', asked ? { stream, event_key: eventKey } : null);
+
+  return (
+    <Panel title="Under the present rules" note="not what was decided" sql={asked ? [query] : undefined}>
+      {asked ? (
+        <Rows of={query} empty="The stream has no rules.">
+          {(parts) =>
+            [...new Set(parts.map((part) => part.rule))].map((rule) => (
+              <div key={rule} className="fired">
+                <h3>{rule}</h3>
+                <Parts stream={stream} parts={parts.filter((part) => part.rule === rule)} />
+              </div>
+            ))
+          }
+        </Rows>
+      ) : (
+        <div className="inset">
+          <Button onPress={() => setAsked(true)}>Evaluate</Button>
+        </div>
+      )}
+    </Panel>
+  );
+}
+
+function Stored({ stream, eventKey }: { stream: Stream; eventKey: string }) {
+  const query = useRoute('find_events', { stream: stream.stream, event_key: eventKey, max_rows: 1000 });
+  const event = query.data?.rows.find((row) => row.source === 'stored');
+
+  return (
+    <Rows of={query}>
+      {() =>
+        event ? (
+          <div className="columns">
+            <div className="stack">
+              <Reasons stream={stream.stream} event={event} source={query}>
+                {ORIGINS[event.recorded_by ?? 'none']}{' '}
+                {event.alert_id && <Link to={alertUrl(event.alert_id)}>Alert {event.alert_id}</Link>}
+              </Reasons>
+              <PresentRules stream={stream.stream} eventKey={eventKey} />
+            </div>
+            <Panel title="Event" note="as it is now">
+              <Values of={event.event} stream={stream} />
+            </Panel>
+          </div>
+        ) : (
+          <Empty>This server has no such row that you may see.</Empty>
+        )
+      }
+    </Rows>
+  );
+}
+
+export function EventPage() {
+  const { key = '', refused } = useParams();
+
+  return (
+    <WithStream title="Event">
+      {(stream) => (
+        <Page
+          title={refused ? 'Refused event' : `Event ${key}`}
+          about={<Link to={url('/events', { stream: stream.stream })}>All events of {stream.stream}</Link>}
+        >
+          {refused ? <Refused stream={stream} id={refused} /> : <Stored key={key} stream={stream} eventKey={key} />}
+        </Page>
+      )}
+    </WithStream>
+  );
+}

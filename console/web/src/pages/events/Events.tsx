@@ -1,0 +1,91 @@
+// All events of a stream, stored and refused.
+
+import { refresh, useRoute } from '../../api/queries';
+import type { Stream } from '../../api/rows';
+import { setParams, useParams } from '../../lib/router';
+import { Button, Field, Select } from '../../ui/controls';
+import { TextFilter, TimeFilter } from '../../ui/filters';
+import { Page, StreamSelect, WithStream } from '../../ui/Page';
+import { EventList } from './EventList';
+
+const DECISIONS = [
+  ['', 'Any'],
+  ['refused', 'Refused'],
+  ['deny', 'Deny or refused'],
+  ['review', 'Review'],
+  ['challenge', 'Challenge'],
+  ['approve', 'Approve'],
+] as const;
+
+/** The URL can have a value that is not on offer, such as a rule that was dropped. */
+const including = (names: string[], chosen = '') => [...new Set([...names, chosen])].filter(Boolean);
+
+function Events({ stream }: { stream: Stream }) {
+  const {
+    column = stream.entity?.[0] ?? stream.entity_columns[0],
+    value,
+    key,
+    decision,
+    rule,
+    since,
+    until,
+  } = useParams();
+  const rules = useRoute('rules', { stream: stream.stream }).data?.rows.map((row) => row.rule) ?? [];
+  const filters = { entity_column: value && column, value, event_key: key, decision, rule, since, until };
+
+  return (
+    <Page
+      title="Events"
+      about="With the decisions that were recorded. Click a time to see why."
+      tools={
+        <>
+          <StreamSelect value={stream.stream} />
+          <Button onPress={() => refresh(['find_events'])}>Refresh</Button>
+        </>
+      }
+    >
+      <div className="filters" role="search">
+        {column && (
+          <>
+            <Field label="Entity">
+              <Select
+                value={column}
+                options={including(stream.entity_columns, column)}
+                onChange={(name) => setParams({ column: name, value: null })}
+              />
+            </Field>
+            <TextFilter label="Value" name="value" />
+          </>
+        )}
+        <TextFilter
+          label="Event key"
+          name="key"
+          placeholder={stream.key.length > 1 ? `(${stream.key.join(',')})` : stream.key[0]}
+        />
+        <Field label="Decision">
+          <Select value={decision ?? ''} options={DECISIONS} onChange={(name) => setParams({ decision: name })} />
+        </Field>
+        <Field label="Rule">
+          <Select
+            value={rule ?? ''}
+            options={[['', 'Any'], ...including(rules, rule)]}
+            onChange={(name) => setParams({ rule: name })}
+          />
+        </Field>
+        <TimeFilter label="From" name="since" dated={stream.dated} />
+        <TimeFilter label="Before" name="until" dated={stream.dated} />
+      </div>
+      <EventList
+        key={JSON.stringify([stream.stream, filters])}
+        title={stream.stream}
+        stream={stream}
+        filters={filters}
+        pageSize={50}
+      />
+    </Page>
+  );
+}
+
+export function EventsPage() {
+  return <WithStream title="Events">{(stream) => <Events stream={stream} />}</WithStream>;
+}

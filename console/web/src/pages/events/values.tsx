@@ -1,0 +1,56 @@
+// An event's values and its decision.
+
+import type { FoundEvent } from '../../api/eventRows';
+import type { Json, Stream } from '../../api/rows';
+import { amountText, capitalise, jsonText, NONE } from '../../lib/format';
+import { entityUrl, Link, url } from '../../lib/router';
+import { Badge } from '../../ui/values';
+
+export const eventUrl = (stream: string, event: { event_key: string | null; refused_id?: string | null }) =>
+  url('/events/one', event.refused_id ? { stream, refused: event.refused_id } : { stream, key: event.event_key });
+
+export function Decision({ of }: { of: Partial<FoundEvent> }) {
+  if (of.source === 'refused') return <Badge tone="bad">Refused</Badge>;
+  if (!of.decision) return <span className="muted">Not recorded</span>;
+  return (
+    <>
+      <Badge tone={of.decision === 'deny' ? 'bad' : of.decision === 'approve' ? 'good' : 'warn'}>
+        {capitalise(of.decision)}
+      </Badge>
+      {of.recorded_by === 'alert' && <small className="muted"> in its alert</small>}
+    </>
+  );
+}
+
+/** The value of a column in a table's cell */
+export function Value({ stream, name, value }: { stream: Stream; name: string; value: Json | undefined }) {
+  const text = jsonText(value);
+
+  if (value == null) return NONE;
+  if (name === stream.amount) return amountText(text);
+  return stream.entity_columns.includes(name) ? (
+    <Link className="value" to={entityUrl(stream.stream, name, text)}>
+      {text}
+    </Link>
+  ) : (
+    <span className="value" title={text}>
+      {text}
+    </span>
+  );
+}
+
+/** Names with their values.  Those that are entities of the `stream` are links. */
+export function Values({ of, stream }: { of: Record<string, Json> | null; stream?: Stream }) {
+  return (
+    <dl className="values single">
+      {Object.entries(of ?? {})
+        .sort(([a], [b]) => a.localeCompare(b))
+        .map(([name, value]) => (
+          <div key={name}>
+            <dt>{name}</dt>
+            <dd>{stream?.entity_columns.includes(name) ? <Value {...{ stream, name, value }} /> : jsonText(value)}</dd>
+          </div>
+        ))}
+    </dl>
+  );
+}
