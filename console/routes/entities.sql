@@ -1,7 +1,7 @@
 -- All about one card, terminal or customer.
 
--- route: read entity_events(stream, entity_column, value, max_rows)
-SELECT * FROM risk_alert.entity_events($1, $2, $3, max_rows => $4);
+-- route: read entity_events(stream, entity_column, value, max_rows, scan)
+SELECT * FROM risk_alert.entity_events($1, $2, $3, max_rows => $4, require_index => $5::bool IS NOT TRUE);
 
 -- The entity's own alerts, and those of the events that the page shows.  entity_alerts() may read all its events.
 -- route: read entity_alerts(stream, entity, alert_ids)

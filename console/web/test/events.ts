@@ -44,16 +44,24 @@ await run({
     await button(ann, 'Show more').click();
     await eventually(async () => (await decisions()).length, 100);
     assert.equal(await load(panel(ann, 'payments')), 'events-payments.csv');
-    assert.equal(sql('SELECT count(*), sum("event.amount"::numeric) FROM file'), sql('SELECT count(*), sum(amount) FROM payments'));
-    assert.deepEqual(JSON.parse(sql(`SELECT json_agg("event.shop" ORDER BY event_key) FROM file WHERE "event.card_id" = '80'`)), DEFUSED);
+    assert.equal(
+      sql('SELECT count(*), sum("event.amount"::numeric) FROM file'),
+      sql('SELECT count(*), sum(amount) FROM payments'),
+    );
+    assert.deepEqual(
+      JSON.parse(sql(`SELECT json_agg("event.shop" ORDER BY event_key) FROM file WHERE "event.card_id" = '80'`)),
+      DEFUSED,
+    );
   },
 
   'any other table exports what it shows, and says so': async () => {
     await ann.goto('/entity?stream=payments&column=card_id&value=80');
     assert.equal(await load(panel(ann, 'Timeline')), 'events-6-rows-shown.csv');
     assert.deepEqual(
-      JSON.parse(sql(`SELECT json_agg(f.shop ORDER BY payment_id) FROM file f JOIN payments p
-             ON ("Event"::int, "Time"::timestamptz, f.amount::numeric) = (payment_id, paid_at, p.amount)`)),
+      JSON.parse(
+        sql(`SELECT json_agg(f.shop ORDER BY payment_id) FROM file f JOIN payments p
+             ON ("Event"::int, "Time"::timestamptz, f.amount::numeric) = (payment_id, paid_at, p.amount)`),
+      ),
       DEFUSED,
     );
   },
@@ -87,7 +95,9 @@ await run({
     await submitDialog(ann, 'Apply to 249 alerts', { Note: 'a fair' });
     await ann.getByText('Left out 2 alerts').waitFor();
     assert.equal(
-      sql("SELECT string_agg(substr(entity, 9), ' ' ORDER BY entity) FROM risk_alert.open_alerts WHERE reason ~ 'Night'"),
+      sql(
+        "SELECT string_agg(substr(entity, 9), ' ' ORDER BY entity) FROM risk_alert.open_alerts WHERE reason ~ 'Night'",
+      ),
       '1001 1002 1250 2000',
     );
     assert.equal(sql("SELECT count(*) FROM risk_alert.alert_history WHERE note = 'a fair'"), '247');
@@ -96,7 +106,10 @@ await run({
   'all matches can be assigned, and given back': async () => {
     const dialog = ann.getByRole('dialog');
 
-    for (const [action, assigned] of [['assign', '4'], ['unassign', '0']] as const) {
+    for (const [action, assigned] of [
+      ['assign', '4'],
+      ['unassign', '0'],
+    ] as const) {
       await button(ann, 'Act on all…').click();
       await dialog.getByLabel('Action').selectOption(action);
       if (action === 'assign') await dialog.getByLabel('Analyst').selectOption('guest');
@@ -142,16 +155,25 @@ await run({
     await eventually(() => sql('SELECT count(*) FROM risk_alert.refused_events'), '1');
     sql("SELECT risk_alert.alter_rule('payments', 'listed', condition => 'hit.name IS NOT NULL')");
     await ann.goto('/events?decision=refused');
-    await ann.getByRole('row', { name: /Refused.*listed/ }).locator('time').click();
+    await ann
+      .getByRole('row', { name: /Refused.*listed/ })
+      .locator('time')
+      .click();
     await panel(ann, 'Decision').getByText('amount > 11').waitFor();
     await button(ann, 'Clear').click();
     await submitDialog(ann, 'Clear', { Reason: 'passport checked' });
     await ann.getByText('Awaits approval').waitFor();
-    sql("SELECT risk_alert.clear_hits(refused_id => refused_id, reason => 'agreed') FROM risk_alert.refused_events", 'bob');
+    sql(
+      "SELECT risk_alert.clear_hits(refused_id => refused_id, reason => 'agreed') FROM risk_alert.refused_events",
+      'bob',
+    );
     pay();
     await ann.goto('/events?value=90');
     await eventually(decisions, ['Approve', 'Refused']);
-    await ann.getByRole('row', { name: /Approve/ }).locator('time').click();
+    await ann
+      .getByRole('row', { name: /Approve/ })
+      .locator('time')
+      .click();
     await button(ann, 'Evaluate').click();
     await ann.getByText('20; would hold at').first().waitFor();
   },

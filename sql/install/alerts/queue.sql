@@ -424,6 +424,7 @@ BEGIN
           FROM counted c,
                LATERAL (VALUES ('open', c.open), ('unassigned', c.open - c.assigned), ('overdue', c.overdue)) q (name, alerts),
                LATERAL (SELECT q.alerts WHERE q.alerts > 0 UNION ALL SELECT NULL WHERE c.is_cut) n
+         WHERE q.name <> 'overdue' OR EXISTS (SELECT FROM risk_alert.alert_deadline d WHERE (d.severity = c.severity) IS NOT FALSE)
         UNION ALL
         SELECT a.stream, a.lead_rule, a.severity, 'mine', count(*) FROM risk_alert.alert a
          WHERE a.alert_id = ANY (mine) AND a.alert_id + 0 >= first_id GROUP BY 1, 2, 3

@@ -120,8 +120,8 @@ DECLARE
     -- events with their decisions, and where else an entity occurs
     ['risk_alert_admin risk_alert_analyst risk_alert_reader',
      'find_events() _find_events() _stored_events() _stored_query() _refused_events() _alerted_keys() _stream_number()
-      _recorded_decision() _screen_columns() _screens() _partitions() _trigger_arguments() _readable_columns()
-      _lacks_index() entity_streams() entity_references() _entity_references()'],
+      _recorded_decision() _screen_columns() _readable_columns() _lacks_index() _require_index() _index_statement()
+      entity_streams() entity_references() _entity_references()'],
 
     -- the lists and snoozes of one value
     ['risk_alert_admin risk_alert_analyst risk_alert_reader',

@@ -224,12 +224,55 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._entity_events_of_nodes(text, text, text, timestamptz, text, int) IS
     'internal: entity_events() for a stream over several nodes';
 
+CREATE FUNCTION risk_alert_internal._lacks_index(relation regclass, column_name name) RETURNS bool
+    LANGUAGE sql VOLATILE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT COALESCE(sum(pg_relation_size(p.relid)), 0) > 16 * 1024 * 1024
+      FROM (SELECT relation UNION SELECT t.relid FROM pg_partition_tree(relation) t) p (relid)
+     WHERE NOT EXISTS (SELECT FROM pg_index i JOIN pg_attribute a ON (a.attrelid, a.attnum) = (i.indrelid, i.indkey[0])
+                        WHERE i.indrelid = p.relid AND a.attname = column_name AND i.indisvalid AND i.indpred IS NULL
+                          AND pg_index_column_has_property(i.indexrelid, 1, 'orderable'))
+$$;
+COMMENT ON FUNCTION risk_alert_internal._lacks_index(regclass, name) IS
+    'internal: would a search by this column read more than 16 MB, because no B-tree begins with it?';
+
+CREATE FUNCTION risk_alert_internal._index_statement(relation regclass, columns name[]) RETURNS text
+    LANGUAGE sql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+    RETURN format('CREATE INDEX %sON %s (%s)',
+                  (SELECT 'CONCURRENTLY ' FROM pg_class c WHERE c.oid = relation AND c.relkind = 'r'), relation,
+                  (SELECT string_agg(quote_ident(c), ', ') FROM unnest(columns) c));
+COMMENT ON FUNCTION risk_alert_internal._index_statement(regclass, name[]) IS
+    'internal: the statement that indexes these columns, leaving out NULLs';
+
+CREATE FUNCTION risk_alert_internal._require_index(stream_name text, entity_column text) RETURNS void
+    LANGUAGE plpgsql STABLE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    c CONSTANT record := risk_alert_internal._entity_column(stream_name, entity_column);
+BEGIN
+    IF risk_alert_internal._lacks_index(c.relation, c.column_name) THEN
+        RAISE object_not_in_prerequisite_state USING
+            MESSAGE = format('table %s has no index on column "%s"', c.relation, c.column_name),
+            DETAIL = 'The whole table would have to be read.',
+            HINT = (SELECT risk_alert_internal._index_statement(c.relation, ARRAY[c.column_name, s.event_time])
+                      FROM risk_alert.streams s WHERE s.stream = stream_name);
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._require_index(text, text) IS
+    'internal: refuses a column by which a large table cannot be searched quickly';
+
 CREATE FUNCTION risk_alert.entity_events(stream text, entity_column text, value text,
-                                         since timestamptz DEFAULT '-infinity', max_rows int DEFAULT NULL)
+                                         since timestamptz DEFAULT '-infinity', max_rows int DEFAULT NULL,
+                                         require_index bool DEFAULT false)
     RETURNS TABLE (event_key text, event_time timestamptz, score int, decision text,
                    alert_id bigint, rules text[], outcome text, event jsonb)
     LANGUAGE sql STABLE PARALLEL UNSAFE
 BEGIN ATOMIC
+    SELECT risk_alert_internal._require_index(stream, entity_column) WHERE require_index;
     SELECT * FROM risk_alert_internal._entity_events(stream, entity_column, value, since,
                                                      pg_catalog.current_setting('search_path'), max_rows, NULL)
      WHERE NOT risk_alert_internal._spans_nodes(stream)
@@ -238,10 +281,10 @@ BEGIN ATOMIC
                                                               pg_catalog.current_setting('search_path'), max_rows)
      WHERE risk_alert_internal._spans_nodes(stream);
 END;
-COMMENT ON FUNCTION risk_alert.entity_events(text, text, text, timestamptz, int) IS
+COMMENT ON FUNCTION risk_alert.entity_events(text, text, text, timestamptz, int, bool) IS
     'returns the events that have the given value in a column, in order of time, with their alerts; with '
-    '`max_rows`, only that many of the latest';
-REVOKE ALL ON FUNCTION risk_alert.entity_events(text, text, text, timestamptz, int) FROM PUBLIC;
+    '`max_rows`, only that many of the latest. `require_index` refuses to scan more than 16 MB for lack of an index';
+REVOKE ALL ON FUNCTION risk_alert.entity_events(text, text, text, timestamptz, int, bool) FROM PUBLIC;
 
 -- An alert names one entity only, that of its lead rule, so alerts are found through the entity's events.  A large
 -- merchant has too many of those.  So its latest events are read in growing portions, until they have enough alerts or

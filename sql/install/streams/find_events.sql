@@ -26,19 +26,6 @@ CREATE TYPE risk_alert_internal._event_search AS (
     to_time timestamptz, after_refused bigint, after_key text, max_rows int, max_scan int);
 COMMENT ON TYPE risk_alert_internal._event_search IS 'internal: the arguments of find_events()';
 
-CREATE FUNCTION risk_alert_internal._lacks_index(relation regclass, column_name name) RETURNS bool
-    LANGUAGE sql VOLATILE PARALLEL SAFE
-    SET search_path = pg_catalog, pg_temp
-AS $$
-    SELECT COALESCE(sum(pg_relation_size(p.relid)), 0) > 16 * 1024 * 1024
-      FROM (SELECT relation UNION SELECT t.relid FROM pg_partition_tree(relation) t) p (relid)
-     WHERE NOT EXISTS (SELECT FROM pg_index i JOIN pg_attribute a ON (a.attrelid, a.attnum) = (i.indrelid, i.indkey[0])
-                        WHERE i.indrelid = p.relid AND a.attname = column_name AND i.indisvalid AND i.indpred IS NULL
-                          AND pg_index_column_has_property(i.indexrelid, 1, 'orderable'))
-$$;
-COMMENT ON FUNCTION risk_alert_internal._lacks_index(regclass, name) IS
-    'internal: would a search by this column read more than 16 MB, because no B-tree begins with it?';
-
 CREATE FUNCTION risk_alert_internal._readable_columns(relation regclass) RETURNS text
     LANGUAGE sql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -51,9 +38,9 @@ COMMENT ON FUNCTION risk_alert_internal._readable_columns(regclass) IS
     'internal: SQL that lists the columns of t which the caller may read';
 
 -- An approval without a score is the column's default, or was written by somebody else: no screen writes one.
-CREATE FUNCTION risk_alert_internal._screen_columns(relation regclass, OUT decision text, OUT score text,
+CREATE FUNCTION risk_alert_internal._screen_columns(relation regclass, reader name, OUT decision text, OUT score text,
                                                     OUT skipped text, OUT result text)
-    LANGUAGE plpgsql STABLE PARALLEL SAFE
+    LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
@@ -63,7 +50,7 @@ BEGIN
       FROM (SELECT * FROM risk_alert_internal._screens(relation) LIMIT 1) s,
            unnest(risk_alert_internal._trigger_arguments(s.on_table, s.trigger)) WITH ORDINALITY g (argument, n),
            pg_attribute a, format('t.%I', a.attname) c (sql)
-     WHERE a.attrelid = relation AND has_column_privilege(relation, a.attnum, 'SELECT')
+     WHERE a.attrelid = relation AND has_column_privilege(reader, relation, a.attnum, 'SELECT')
        AND a.attname = CASE WHEN g.n > 2 THEN substring(g.argument, '=(.*)') ELSE g.argument END;
     decision := decision || '::pg_catalog.text';
     IF score IS NOT NULL AND decision IS NOT NULL THEN
@@ -74,8 +61,8 @@ BEGIN
     END IF;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._screen_columns(regclass) IS
-    'internal: SQL for what the screen has written into t; NULL where there is no column that the caller may read';
+COMMENT ON FUNCTION risk_alert_internal._screen_columns(regclass, name) IS
+    'internal: SQL for what the screen has written into t; NULL where there is no column that the reader may read';
 
 -- An event has a further row in alert_event for each wait.  An alert's reasons are this event's only if it has no other.
 CREATE FUNCTION risk_alert_internal._recorded_decision(of_stream int, key text, at timestamptz, decision text, score int,
@@ -118,7 +105,9 @@ COMMENT ON FUNCTION risk_alert_internal._recorded_decision(int, text, timestampt
 CREATE FUNCTION risk_alert_internal._stream_number(stream text) RETURNS int
     LANGUAGE sql STABLE PARALLEL SAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
-    RETURN (SELECT s.stream_id FROM risk_alert.stream s WHERE s.name = _stream_number.stream);
+AS $$
+    SELECT s.stream_id FROM risk_alert.stream s WHERE s.name = $1
+$$;
 COMMENT ON FUNCTION risk_alert_internal._stream_number(text) IS 'internal: the stream_id of a stream';
 
 CREATE FUNCTION risk_alert_internal._alerted_keys(q risk_alert_internal._event_search, wanted text, OUT keys text[],
@@ -168,7 +157,7 @@ CREATE FUNCTION risk_alert_internal._stored_query(q risk_alert_internal._event_s
 AS $$
 DECLARE
     relation CONSTANT regclass := s.table_name;
-    screen CONSTANT record := risk_alert_internal._screen_columns(relation);
+    screen CONSTANT record := risk_alert_internal._screen_columns(relation, current_user);
     to_time CONSTANT text := format('%L::pg_catalog.timestamptz', q.to_time);
     key_text text := format('risk_alert_internal._fixed_text(ROW(%s))',
                             (SELECT string_agg(format('t.%I', k), ', ') FROM unnest(s.key) k));
@@ -228,7 +217,7 @@ CREATE FUNCTION risk_alert_internal._stored_events(q risk_alert_internal._event_
 AS $$
 DECLARE
     relation CONSTANT regclass := s.table_name;
-    screen CONSTANT record := risk_alert_internal._screen_columns(relation);
+    screen CONSTANT record := risk_alert_internal._screen_columns(relation, current_user);
     by_alerts bool := q.value IS NULL AND q.event_key IS NULL AND risk_alert_internal._citus_kind(relation) IS NULL
         AND (q.rule IS NOT NULL AND screen.result IS NULL OR q.decision IS NOT NULL AND screen.decision IS NULL);
     rest risk_alert_internal._event_row := ROW('unsearched');
@@ -239,9 +228,7 @@ BEGIN
        AND risk_alert_internal._lacks_index(relation, COALESCE(q.column_name, s.event_time)) THEN
         RAISE WARNING 'stored events without an alert are left out' USING
             DETAIL = format('Table %s has no index to find them.', relation),
-            HINT = format('CREATE INDEX %sON %s (%s%I)',
-                          (SELECT 'CONCURRENTLY ' FROM pg_class c WHERE c.oid = relation AND c.relkind = 'r'),
-                          relation, quote_ident(q.column_name) || ', ', s.event_time);
+            HINT = risk_alert_internal._index_statement(relation, ARRAY[q.column_name, s.event_time]);
         by_alerts := true;
     END IF;
     IF by_alerts THEN

@@ -115,6 +115,8 @@ INSERT INTO wide SELECT n, date '2020-01-01' + n, repeat('x', 900) FROM generate
 my $bounded = q{SELECT count(*) FROM find_events('wide', max_scan => 100)};
 my ($hint) = messages($bounded) =~ /HINT:  (.*)/;
 is(rita($bounded), 0, 'a bounded search does not scan a large table');
+like(messages(q{SELECT entity_events('wide', 'pad', 'x', require_index => true)}), qr/ERROR.*ON public.wide \(pad, at\)/s,
+	'nor does entity_events(), if told so');
 run($hint);
 is(rita($bounded), 50, 'but names the index that it needs');
 

@@ -21,6 +21,9 @@ import { AddToList } from './lists/dialogs';
 const MAX_EVENTS = 500;
 const PAGE = 25;
 
+/** object_not_in_prerequisite_state, from entity_events() */
+const NO_INDEX = '55000';
+
 interface Props {
   stream: Stream;
   column: string;
@@ -159,7 +162,8 @@ function Entity({ stream, column, value }: Props) {
   const denied = cannotRead(stream);
   const params = { stream: stream.stream, entity_column: column, value };
   const entity = `${column}=${value}`;
-  const events = useRoute('entity_events', denied ? null : { ...params, max_rows: MAX_EVENTS });
+  const [scan, setScan] = useState(false);
+  const events = useRoute('entity_events', denied ? null : { ...params, max_rows: MAX_EVENTS, scan });
   const rows = events.data?.rows ?? [];
   const alert_ids = [...new Set(rows.flatMap((event) => event.alert_id ?? []))];
   const alerts = useRoute('entity_alerts', events.isLoading ? null : { stream: stream.stream, entity, alert_ids }, {
@@ -211,6 +215,11 @@ function Entity({ stream, column, value }: Props) {
                   </>
                 )}
               </Rows>
+            )}
+            {events.error?.report.sqlstate === NO_INDEX && (
+              <footer className="more-rows">
+                <Button onPress={() => setScan(true)}>Read the whole table</Button>
+              </footer>
             )}
           </Panel>
           <Elsewhere stream={stream} column={column} value={value} />

@@ -118,7 +118,13 @@ export function EventList({ title, stream, filters, pageSize, tools, optional }:
           label={title}
           rows={rows}
           columns={columnsOf(stream, filters.entity_column)}
-          exportAll={async () => exportAll(`events ${stream.stream}`, await readAll('find_events', params), csvLines)}
+          exportAll={async () =>
+            exportAll(
+              `events ${stream.stream}${cluster ? ' of one node' : ''}`,
+              await readAll('find_events', params),
+              csvLines,
+            )
+          }
         />
       )}
       {query.isSuccess && rows.length === 0 && !hasNextPage && <Empty>No event that you may see matches.</Empty>}

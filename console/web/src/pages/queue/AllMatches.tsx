@@ -12,7 +12,7 @@ import { count, OUTCOMES, plural, SEVERITIES } from '../../lib/format';
 import { Field, type Option, Select } from '../../ui/controls';
 import { FormDialog } from '../../ui/Dialog';
 import { Callout, Notices } from '../../ui/messages';
-import { toast, write } from '../../ui/toast';
+import { toast, undoStack, write } from '../../ui/toast';
 import { NoteField } from '../alert/note';
 
 /** Alerts in one transaction */
@@ -46,6 +46,8 @@ export function AllMatches({ matches }: { matches: AllRows<QueueRow> }) {
     const warn = (message: string) => notices.push({ severity: 'WARNING', message });
     let [tried, done] = [0, 0];
 
+    // The key U would now undo an earlier resolution.
+    undoStack.set([]);
     try {
       while (tried < alerts.length && isOpen.current) {
         setProgress(tried);

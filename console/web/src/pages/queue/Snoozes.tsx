@@ -15,8 +15,8 @@ import { EndSnooze } from '../alert/Timeline';
 
 const PAGE = 100;
 
-async function exportSnoozes() {
-  exportAll('snoozes', await readAll('snoozes', {}), (rows) =>
+async function exportSnoozes(cluster: boolean) {
+  exportAll(cluster ? 'snoozes of one node' : 'snoozes', await readAll('snoozes', {}), (rows) =>
     linesOf(rows, ['stream', 'entity', 'rules', 'until', 'reason', 'snoozed_by', 'snoozed_at', 'alert_id']),
   );
 }
@@ -35,7 +35,7 @@ export function SnoozesPage() {
             <Table
               label="Snoozes"
               rows={rows}
-              exportAll={exportSnoozes}
+              exportAll={() => exportSnoozes(cluster)}
               columns={[
                 { title: 'Stream', minor: true, cell: (row) => row.stream },
                 { title: 'Entity', cell: (row) => <strong className="value">{entityText(row.entity)}</strong> },
