@@ -53,6 +53,8 @@ my %values = (
 		q{'ffffffff-ffff-ffff-ffff-ffffffffffff'} ],
 	'inet' => [ q{'192.0.2.1'}, q{'::/0'}, q{'::ffff:255.255.255.255'} ],
 	'regtype' => [ q{'integer'}, 0, '4294967295' ],
+	'risk_alert_internal._event_search' => [ map { "jsonb_populate_record(NULL::risk_alert_internal._event_search, '$_')" }
+		'{"stream": "payments", "max_rows": 1}', '{}', '{"stream": "payments", "max_scan": 2147483647}' ],
 	'risk_alert_internal._finding[]' => [ q{'{"(index,warning,payments,x,x,CREATE INDEX ON x)"}'}, q{'{}'},
 		q{array_fill('(key,ok,payments,x,x,x)'::risk_alert_internal._finding, ARRAY[10000])} ],
 	'risk_alert_internal._item_alert[]' => [ q{'{}'}, q{'{}'}, q{'{NULL}'} ],
