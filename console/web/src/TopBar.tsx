@@ -97,7 +97,7 @@ export function TopBar() {
   const viewer = useViewer();
   const connected = useLiveUpdates();
   const section = usePath()
-    .replace(/^\/alerts\/.*|^\/entity$/, '/')
+    .replace(/^\/alerts\/.*|^\/(entity|snoozes)$/, '/')
     .replace(/(.)\/.*/, '$1');
   const proposals = useRoute('open_proposals', {}, { poll: 30_000 }).data?.rows[0]?.proposals ?? '0';
   const roles = (['analyst', 'admin', 'reader'] as const).filter((role) => viewer[role]).join(', ');

@@ -1,6 +1,7 @@
 // The rows that the routes in console/routes return.
 
 import type { CaseRows } from './caseRows';
+import type { EventRows } from './eventRows';
 
 /** A number as PostgreSQL printed it.  Ids and amounts can have more digits than JavaScript's numbers hold. */
 export type Num = string;
@@ -342,14 +343,15 @@ export interface Finding {
 }
 
 /** The row type of each route; `unknown` for calls whose result is not used. */
-export interface Rows extends CaseRows {
+export interface Rows extends CaseRows, EventRows {
   rights: Rights;
   cluster: { cluster: boolean };
   streams: Stream;
   analysts: { analyst: string };
 
   queue: QueueRow;
-  queue_counts: { facet: string; value: string | null; alerts: Num };
+  queue_counts: { facet: string; value: string | null; alerts: Num; exact: boolean };
+  assignees: { assignee: string };
   alert: { alert: Alert | null };
   alert_item: { node: string; item_alert_id: Num; score: number; events: Num; amount: Num | null };
   alert_row: Cell;
@@ -358,11 +360,14 @@ export interface Rows extends CaseRows {
   next_alert: { alert_id: Num };
   resolve: unknown;
   resolve_alerts: { resolved: Num };
+  resolve_unchanged: { done: Num };
+  assign_unchanged: { done: Num };
   reopen: unknown;
   assign: unknown;
   unassign: unknown;
   add_note: unknown;
   snooze: unknown;
+  snoozes: Snooze & { stream: string; cursor: string };
   unsnooze: unknown;
   clear_hit: Pick<Clearance, 'state'>;
   withdraw_clearance: unknown;
@@ -370,12 +375,8 @@ export interface Rows extends CaseRows {
   entity_events: EntityEvent;
   entity_alerts: AlertSummary;
   entity_features: Pick<Feature, 'feature' | 'aggregate' | 'within' | 'include_current'> & { value: string | null };
-  entity_refusals: {
-    event_time: string | null;
-    rules: string[] | null;
-    error: string | null;
-    event: Record<string, Json> | null;
-  };
+  entity_streams: { other_stream: string; other_column: string };
+  entity_references: { reference: string; table_name: string; referenced_row: Record<string, Json> };
   entity_lists: Entry;
   entity_snoozes: Snooze;
 
