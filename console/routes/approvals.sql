@@ -22,7 +22,8 @@ SELECT *, (SELECT s.version FROM risk_alert.proposals p JOIN risk_alert.streams 
 FROM risk_alert.backtest_proposal($1::bigint, from_time => $2, to_time => $3);
 
 -- route: write approve(proposal_id, if_version)
-SELECT risk_alert.approve_changes($1, if_version => $2) AS version;
+SELECT risk_alert.retry_on_lock(format('SELECT risk_alert.approve_changes(%L, if_version => %L)',
+                                       $1::bigint, $2::bigint)) AS version;
 
 -- route: write reject(proposal_id, reason)
 SELECT risk_alert.reject_changes($1, $2);

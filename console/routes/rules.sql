@@ -51,11 +51,11 @@ WHERE stream = $1 ORDER BY version DESC LIMIT 200;
 SELECT * FROM risk_alert.rule_set_diff($1, $2, $3);
 
 -- route: write restore_version(stream, version)
-SELECT risk_alert.restore_rule_set($1, $2) AS version;
+SELECT risk_alert.retry_on_lock(format('SELECT risk_alert.restore_rule_set(%L, %L)', $1::text, $2::bigint)) AS version;
 
 -- route: write propose_version(stream, version, note)
-SELECT risk_alert.propose_changes($1::text,
-         format('SELECT risk_alert.restore_rule_set(%L, %L)', $1::text, $2::bigint), $3) AS proposal_id;
+SELECT risk_alert.retry_on_lock(format('SELECT risk_alert.propose_changes(%L, %L, %L)', $1::text,
+         format('SELECT risk_alert.restore_rule_set(%L, %L)', $1::text, $2::bigint), $3::text)) AS proposal_id;
 
 -- route: write publish_rules(stream)
 SELECT risk_alert.publish_cluster($1) AS epoch;

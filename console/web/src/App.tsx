@@ -14,6 +14,8 @@ import { Gate, Login } from './pages/Login';
 import { OverviewPage } from './pages/Overview';
 import { QueuePage } from './pages/queue/Queue';
 import { RulesPage } from './pages/rules/Rules';
+import { SetupBanner } from './pages/setup/notices';
+import { SetupPage } from './pages/setup/Setup';
 import { SystemPage } from './pages/System';
 import { WorkbenchPage } from './pages/workbench/Workbench';
 import { ProtectionBanner } from './ProtectionBanner';
@@ -46,6 +48,8 @@ function pageFor(path: string): ReactNode {
       return <EntityPage />;
     case '/rules':
       return <RulesPage />;
+    case '/setup':
+      return <SetupPage />;
     case '/workbench':
       return <WorkbenchPage />;
     case '/lists':
@@ -119,6 +123,7 @@ function Console({ user, database }: Session) {
     <ViewerContext value={viewer}>
       <TopBar />
       <ProtectionBanner />
+      <SetupBanner />
       <main id="main" tabIndex={-1}>
         <Boundary key={path.split('/')[1]}>{pageFor(path)}</Boundary>
       </main>

@@ -6,6 +6,7 @@ import { App } from './App';
 import './lib/theme';
 import './styles/base.css';
 import './styles/components.css';
+import './styles/setup.css';
 import './styles/pages.css';
 
 void refreshSession();

@@ -227,7 +227,9 @@ await run({
       sql(`SELECT risk_alert.create_feature('payments', '${name}', ${call})`);
     await ann.goto('/rules?stream=payments&tab=features');
     for (const [name, [, shown]] of Object.entries(options)) {
-      assert.match(await ann.getByRole('row', { name: new RegExp(`^${name} `) }).innerText(), shown);
+      const row = await ann.getByRole('row', { name: new RegExp(`^${name} `) }).innerText();
+
+      assert.match(row.replace(/\s*Change\s+Drop\s*$/, ''), shown);
     }
   },
 });

@@ -1,6 +1,5 @@
 // Every screen with hostile values, and what each role may do there.
 
-import axe from 'axe-core';
 import assert from 'node:assert/strict';
 import type { Page } from 'playwright-core';
 import {
@@ -16,6 +15,7 @@ import {
   submitDialog,
   submitLogin,
 } from './harness';
+import { checkAccessibility, checkLooks, settled } from './looks';
 
 const TAG = '<img src=x class=injected onerror=alert(1)>';
 const MARKUP = `${TAG}"'&amp; %25 #?=`;
@@ -32,25 +32,6 @@ async function visit(page: Page, path: string) {
   }, path);
 }
 
-async function settled(page: Page) {
-  await eventually(() => page.locator('.loading, .spinner, .chart:not(:has(canvas))').count(), 0);
-}
-
-async function checkAccessibility(page: Page, rules?: string[]) {
-  if (!(await page.evaluate("'axe' in window"))) await page.evaluate(axe.source);
-
-  const { violations } = await page.evaluate<axe.AxeResults>(
-    `axe.run(${JSON.stringify({ preload: false, resultTypes: ['violations'], runOnly: rules })})`,
-  );
-
-  assert.deepEqual(
-    violations
-      .filter(({ impact }) => impact === 'serious' || impact === 'critical')
-      .flatMap(({ id, nodes }) => nodes.map((node) => `${id}: ${node.html} ${node.failureSummary}`)),
-    [],
-  );
-}
-
 /** Checks a screen that shows the markup somewhere: wide and light, then narrow and dark. */
 async function checkScreen(path: string) {
   await ann.setViewportSize({ width: 1440, height: 900 });
@@ -62,22 +43,7 @@ async function checkScreen(path: string) {
 /** Checks what a wide and light page shows now, and leaves it narrow and dark. */
 async function checkShown(page: Page) {
   await page.getByRole('main').getByText(TAG).filter({ visible: true }).first().waitFor();
-  await settled(page);
-  assert.equal(await page.locator('.injected').count(), 0);
-  assert.deepEqual(await page.getByRole('alert').allInnerTexts(), []);
-  await checkAccessibility(page);
-
-  await page.setViewportSize({ width: 390, height: 800 });
-  await page.emulateMedia({ colorScheme: 'dark' });
-  await page.locator('html[data-theme=dark]').waitFor();
-  await checkAccessibility(page, ['color-contrast']);
-  await eventually(
-    () =>
-      page
-        .locator('html, main, .detail')
-        .evaluateAll((boxes) => boxes.filter((box) => box.scrollWidth > box.clientWidth).map((box) => box.tagName)),
-    [],
-  );
+  await checkLooks(page);
 }
 
 const isDenied = async (page: Page, name: string) =>

@@ -33,6 +33,7 @@ my %sample = (
 # Arguments for single routes
 my %special = (
 	clear_hit => { any_entity => 'false' },
+	configure => { changes => [ { kind => 'deadlines', set => { low => '3 days' } } ], propose => 'false' },
 	create_list => { list => 'trusted' },
 	create_rule => {
 		rule => 'new_rule', entity => 'card_id', severity => 'low', status => 'shadow', rollout => 100, priority => 0 },
@@ -40,9 +41,12 @@ my %special = (
 	propose_version => { version => 6 },
 	reject => { proposal_id => 2 },
 	reopen => { alert_id => 1 },
+	rescan => { to_time => $yesterday },
 	resolve => { alert_id => 1, if_events => 100 },
 	resolve_alerts => { if_events => [100] },
 	retry_deliveries => { destination => 'hook' },
+	table_columns => { table_name => 'public.payments' },
+	watch => { table_name => 'visits', event_time => 'at', entity => undef },
 	withdraw_clearance => { clearance => { name => 'Ann' } });
 
 # Routes that fail for all roles here, because they need more than one server and its data
@@ -60,7 +64,8 @@ foreach my $db (qw(postgres twin))
 	create_payments($node, $db);
 	$node->safe_psql($db, qq{
 ALTER TABLE payments ADD fraud bool;
-GRANT SELECT, TRIGGER ON payments TO reader, admin, analyst, author;
+CREATE TABLE visits (id int PRIMARY KEY, at date);
+GRANT SELECT, TRIGGER ON payments, visits TO reader, admin, analyst, author;
 SELECT risk_alert.alter_stream('payments', entity => 'card_id', amount => 'amount', label => 'fraud');
 SELECT risk_alert.set_deadline('medium', '1 day');
 SELECT risk_alert.create_list('blocked');

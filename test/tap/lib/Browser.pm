@@ -32,10 +32,10 @@ sub find_program
 	return $path;
 }
 
-# browser_node(name): the name is also that of the node in a cluster
+# browser_node(name, empty => 1): the name is also that of the node in a cluster.  An empty node has only the roles.
 sub browser_node
 {
-	my ($name) = @_;
+	my ($name, %option) = @_;
 
 	plan skip_all => "$_ is not on PATH" foreach grep { !find_program($_) } qw(node chromium);
 	plan skip_all => "run \"npm ci\" in $web first" unless -d "$web/node_modules";
@@ -46,7 +46,7 @@ sub browser_node
 	create_login($node, 'ada', 'risk_alert_admin');
 	create_login($node, 'rita', 'risk_alert_reader');
 	create_login($node, 'nobody');
-	$node->safe_psql('postgres', slurp_file('test/tap/fixtures/console_pages.sql'));
+	$node->safe_psql('postgres', slurp_file('test/tap/fixtures/console_pages.sql')) unless $option{empty};
 	return $node;
 }
 

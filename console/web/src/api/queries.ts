@@ -62,6 +62,8 @@ export const RULE_ROUTES: Route[] = [
   'streams',
   'rules',
   'features',
+  'configuration',
+  'tables',
   'vocabulary',
   'versions',
   'proposals',

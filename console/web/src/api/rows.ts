@@ -1,5 +1,7 @@
 // The rows that the routes in console/routes return.
 
+import type { SetupRows } from './setupRows';
+
 /** A number as PostgreSQL printed it.  Ids and amounts can have more digits than JavaScript's numbers hold. */
 export type Num = string;
 export type Json = string | boolean | null | Json[] | { [key: string]: Json };
@@ -340,7 +342,7 @@ export interface Finding {
 }
 
 /** The row type of each route; `unknown` for calls whose result is not used. */
-export interface Rows {
+export interface Rows extends SetupRows {
   rights: Rights;
   cluster: { cluster: boolean };
   streams: Stream;

@@ -3,7 +3,7 @@
 import { type ReactNode, useEffect } from 'react';
 import type { Stream } from '../api/rows';
 import { useViewer } from '../api/viewer';
-import { navigate, setParams, url, useParams, usePath, useTitle } from '../lib/router';
+import { Link, navigate, setParams, url, useParams, usePath, useTitle } from '../lib/router';
 import { Select } from './controls';
 import { Empty } from './messages';
 
@@ -46,7 +46,7 @@ export function WithStream({ title, children }: { title: string; children: (stre
   return (
     <Page title={title} tools={<StreamSelect value="" />}>
       <Empty icon="search" title={name ? `There is no stream “${name}”` : 'No table is watched yet'}>
-        An administrator makes a table a stream with <code>risk_alert.watch()</code>.
+        An administrator can <Link to="/setup">set up a stream</Link>.
       </Empty>
     </Page>
   );

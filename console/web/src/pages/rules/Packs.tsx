@@ -6,13 +6,20 @@ import { refresh, RULE_ROUTES, useRoute, useSlowRoute } from '../../api/queries'
 import type { PackColumn, PackRule, Stream, Word } from '../../api/rows';
 import { cannotConfigure, cannotRead, useViewer } from '../../api/viewer';
 import { hundredths, plural } from '../../lib/format';
-import { changedUrl, Link, url, useParams } from '../../lib/router';
+import { changedUrl, Link, useParams } from '../../lib/router';
 import { Button, Select } from '../../ui/controls';
 import { Callout, Notices } from '../../ui/messages';
 import { Panel, Rows, Running, SlowRows } from '../../ui/Panel';
 import { Table } from '../../ui/Table';
 import { toast, toastError, write } from '../../ui/toast';
 import { Status } from '../../ui/values';
+import { ActivateButton } from '../setup/Activate';
+
+interface Props {
+  stream: Stream;
+  /** Where to go after rules were activated */
+  next?: string;
+}
 
 /** The choice of an SQL expression.  It cannot be a column, because the vocabulary would quote such a name. */
 const EXPRESSION = '(expression)';
@@ -107,7 +114,7 @@ function PackRules({ rules, tested }: { rules: PackRule[]; tested: PackRule[] })
 }
 
 /** `attempt` differs for each press of the button, so that no earlier result is taken from the cache. */
-function Trial({ stream, params, attempt }: { stream: Stream; params: Params; attempt: string }) {
+function Trial({ stream, next, params, attempt }: Props & { params: Params; attempt: string }) {
   const trial = useSlowRoute('backtest_pack', params, attempt);
   const [installed, setInstalled] = useState<Result<PackRule>>();
   const { data, error, isFetching } = trial.query;
@@ -139,12 +146,13 @@ function Trial({ stream, params, attempt }: { stream: Stream; params: Params; at
 
   if (installed) {
     return (
-      <Panel title="Installed" sql={[{ data: installed }]}>
+      <Panel
+        title="Installed"
+        sql={[{ data: installed }]}
+        tools={<ActivateButton stream={stream} pack={data?.rows ?? installed.rows} next={next} />}
+      >
         <Callout tone="good">
-          <p>
-            The new rules run in the shadow, so they change no score yet. Activate them with “Tune” in{' '}
-            <Link to={url('/rules', { stream: stream.stream })}>the list of rules</Link>.
-          </p>
+          <p>The new rules run in the shadow, so they raise no alerts until you activate them.</p>
         </Callout>
         <Notices notices={[...installed.notices, ...(data?.notices ?? [])]} />
         <PackRules rules={installed.rows} tested={data?.rows ?? []} />
@@ -160,6 +168,7 @@ function Trial({ stream, params, attempt }: { stream: Stream; params: Params; at
         tools={
           <>
             <Running of={[trial]} />
+            {data && added(data.rows) === 0 && <ActivateButton stream={stream} pack={data.rows} next={next} />}
             {!isRefused && (
               <Button look="primary" denied={denied} onPress={() => install().catch(toastError)}>
                 Install as shadow rules
@@ -174,7 +183,7 @@ function Trial({ stream, params, attempt }: { stream: Stream; params: Params; at
   );
 }
 
-function Setup({ stream, pack }: { stream: Stream; pack: string }) {
+function Setup({ stream, next, pack }: Props & { pack: string }) {
   const viewer = useViewer();
   const columns = useRoute('pack_columns', { pack });
   const vocabulary = useRoute('vocabulary', { stream: stream.stream });
@@ -182,10 +191,25 @@ function Setup({ stream, pack }: { stream: Stream; pack: string }) {
   const [attempt, setAttempt] = useState('');
   const choices = vocabulary.data?.rows.filter((word) => word.kind === 'column') ?? [];
 
-  // Like install_pack(), take the table's column of the same name unless the mapping says otherwise.
-  const valueOf = ({ column_name: name }: PackColumn) =>
-    (changes.has(name) ? changes.get(name) : choices.find((word) => [name, `"${name}"`].includes(word.name))?.name) ??
-    null;
+  const find = (name?: string | null) =>
+    choices.find((word) => name && [name, `"${name.replaceAll('"', '""')}"`].includes(word.name))?.name;
+
+  // Suggest the stream's amount, a column of the same name, or the stream's entity for the pack's first column.
+  function valueOf(column: PackColumn): string | null {
+    const { column_name: name, type } = column;
+    const isEntity = column === columns.data?.rows[0] && type === 'any' && stream.entity?.length === 1;
+
+    if (changes.has(name)) return changes.get(name) ?? null;
+    return (
+      find(name === 'amount' ? stream.amount : null) ?? find(name) ?? find(isEntity ? stream.entity?.[0] : null) ?? null
+    );
+  }
+
+  // install_pack() finds a column of the same name by itself.
+  const mapped =
+    columns.data?.rows.filter(
+      (column) => changes.has(column.column_name) || valueOf(column) !== (find(column.column_name) ?? null),
+    ) ?? [];
   const lacking = columns.data?.rows.find((column) => column.required && valueOf(column) === null);
   const denied =
     cannotConfigure(viewer) ?? cannotRead(stream) ?? (lacking && `Choose a column for ${lacking.column_name} first.`);
@@ -228,7 +252,12 @@ function Setup({ stream, pack }: { stream: Stream; pack: string }) {
         <Trial
           key={attempt}
           stream={stream}
-          params={{ stream: stream.stream, pack, columns: Object.fromEntries(changes) }}
+          params={{
+            stream: stream.stream,
+            pack,
+            columns: Object.fromEntries(mapped.map((column) => [column.column_name, valueOf(column)])),
+          }}
+          next={next}
           attempt={attempt}
         />
       )}
@@ -236,7 +265,7 @@ function Setup({ stream, pack }: { stream: Stream; pack: string }) {
   );
 }
 
-export function Packs({ stream }: { stream: Stream }) {
+export function Packs({ stream, next }: Props) {
   const packs = useRoute('packs');
   const { pack: wanted } = useParams();
   const chosen = packs.data?.rows.find(({ pack }) => pack === wanted)?.pack;
@@ -269,7 +298,7 @@ export function Packs({ stream }: { stream: Stream }) {
           )}
         </Rows>
       </Panel>
-      {chosen && <Setup key={chosen} stream={stream} pack={chosen} />}
+      {chosen && <Setup key={chosen} stream={stream} pack={chosen} next={next} />}
     </>
   );
 }

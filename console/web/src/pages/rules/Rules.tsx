@@ -1,4 +1,4 @@
-// The rules of a stream and how well they do, its features, its versions, and the packs that it can get.
+// The rules of a stream and how well they do, its features, versions and settings, and the packs that it can get.
 
 import { RULE_ROUTES, useProtectionCauses, useRoute, useSlowRoute } from '../../api/queries';
 import type { Alarm, Feature, Rule, Stream } from '../../api/rows';
@@ -14,10 +14,14 @@ import { Code, Condition } from '../../ui/Sql';
 import { Table } from '../../ui/Table';
 import { perform, toastError } from '../../ui/toast';
 import { Badge, Status, Time } from '../../ui/values';
+import { ActivateButton } from '../setup/Activate';
+import { ChangeOrDrop, EditButton } from '../setup/Edit';
+import { MissingIndexes } from '../setup/notices';
+import { Settings } from '../setup/Settings';
 import { Packs } from './Packs';
 import { Versions } from './Versions';
 
-const TABS = ['rules', 'features', 'versions', 'packs'];
+const TABS = ['rules', 'features', 'versions', 'packs', 'settings'];
 
 function Sparkline({ values }: { values: number[] }) {
   const top = Math.max(1, ...values);
@@ -94,7 +98,18 @@ function RuleList({ stream }: { stream: Stream }) {
           </div>
         </Callout>
       )}
-      <Panel title="Rules" sql={[rules, quality, firings]} note="precision is by the analysts' outcomes">
+      {rules.data?.rows.length !== 0 && quality.data?.rows.every((row) => row.alerts === '0') && (
+        <Callout tone="info">
+          These rules have raised no alert in this period. You can{' '}
+          <Link to={url('/setup', { stream: stream.stream, step: 'alerts' })}>score the stored rows</Link>.
+        </Callout>
+      )}
+      <Panel
+        title="Rules"
+        sql={[rules, quality, firings]}
+        note="precision is by the analysts' outcomes"
+        tools={rules.data?.rows.some((rule) => rule.status === 'shadow') && <ActivateButton stream={stream} />}
+      >
         {!quality.isPending && <Rows of={quality}>{() => null}</Rows>}
         <Rows of={rules} empty="This stream has no rules yet. Write the first one with “New rule”.">
           {(rows) => (
@@ -256,14 +271,11 @@ function Features({ stream }: { stream: Stream }) {
   const features = useRoute('features', { stream: stream.stream });
 
   return (
-    <Panel title="Features" sql={[features]}>
+    <Panel title="Features" sql={[features]} tools={<EditButton action="Add" stream={stream} kind="feature" />}>
+      <MissingIndexes stream={stream} />
       <Rows
         of={features}
-        empty={
-          <>
-            None yet. An administrator adds one with <code>create_feature()</code>.
-          </>
-        }
+        empty="None yet. A feature counts or sums recent events, such as the payments of a card within an hour."
       >
         {(rows) => (
           <Table
@@ -298,6 +310,11 @@ function Features({ stream }: { stream: Stream }) {
                 cell: (row) => row.filter && <Condition stream={stream.stream} text={row.filter} />,
               },
               { title: 'Counts the event', cell: countsEvent },
+              {
+                title: 'Action',
+                kind: 'action',
+                cell: (row) => <ChangeOrDrop stream={stream} kind="feature" name={row.feature} />,
+              },
             ]}
           />
         )}
@@ -349,6 +366,8 @@ function Rules({ stream }: { stream: Stream }) {
         <Features stream={stream} />
       ) : tab === 'versions' ? (
         <Versions stream={stream} />
+      ) : tab === 'settings' ? (
+        <Settings stream={stream} />
       ) : tab === 'packs' ? (
         <Packs stream={stream} />
       ) : (

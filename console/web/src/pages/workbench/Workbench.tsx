@@ -16,6 +16,7 @@ import { integerNames } from '../../ui/Sql';
 import { Table } from '../../ui/Table';
 import { Time } from '../../ui/values';
 import { Examples, Figures, PeriodFields, usePeriod } from './Backtest';
+import { Builder } from './Builder';
 import { changesOf, type Draft, meaningOf, NEW_RULE, problemOf, useCheck, useDraft } from './draft';
 import { useKept } from './kept';
 import { Origin } from './Origin';
@@ -201,6 +202,9 @@ function Bench({ stream, rules, rule, words }: { stream: Stream; rules: Rule[]; 
                 <Field label="Name">
                   <input value={draft.name} onChange={(event) => set('name', event.target.value)} />
                 </Field>
+              )}
+              {!rule && (
+                <Builder words={words} condition={draft.condition} onChange={(text) => set('condition', text)} />
               )}
               <div className="field">
                 <span className="line">

@@ -1,0 +1,34 @@
+// The rows of console/routes/setup.sql.
+
+import type { Num } from './rows';
+
+export type Kind = 'stream' | 'screen' | 'deadlines' | 'reference' | 'feature' | 'rule';
+export type Options = Partial<Record<string, string>>;
+
+export interface Configured {
+  kind: Kind;
+  /** Empty for the kinds that a stream has once */
+  name: string;
+  options: Options;
+}
+
+export interface TableColumn {
+  /** Quoted where SQL needs that */
+  name: string;
+  type: string;
+  /** As in pg_type.typcategory */
+  category: string;
+}
+
+export type Rescanned = Record<'scored' | 'raised' | 'added' | 'known', Num>;
+
+export interface SetupRows {
+  tables: { table_name: string; owner: string; stream: string | null; missing_grants: string };
+  table_columns: TableColumn;
+  watch: { stream: string };
+  configuration: Configured;
+  configure: { proposal_id: Num | null };
+  missing_indexes: { remediation: string };
+  try_rescan: Rescanned;
+  rescan: Rescanned;
+}

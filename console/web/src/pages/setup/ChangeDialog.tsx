@@ -1,0 +1,88 @@
+// A dialog whose changes are applied or proposed.  The database decides which of them need approval.
+
+import { type ReactNode, useState } from 'react';
+import { ApiError } from '../../api/client';
+import { RULE_ROUTES } from '../../api/queries';
+import type { Kind, Options } from '../../api/setupRows';
+import { useViewer } from '../../api/viewer';
+import { navigate } from '../../lib/router';
+import { Field } from '../../ui/controls';
+import { FormDialog } from '../../ui/Dialog';
+import { perform } from '../../ui/toast';
+
+export interface Change {
+  kind: Kind;
+  name: string;
+  /** The options when the dialog was opened, or null for a new object */
+  expect: Options | null;
+  set?: Options;
+  drop?: true;
+}
+
+interface Props {
+  stream: string;
+  title: string;
+  submit: string;
+  changes: Change[];
+  /** Why the changes cannot be sent yet */
+  problem?: string;
+  /** The message after they were applied */
+  done: string;
+  /** Where to go afterwards.  By default a proposal is opened. */
+  next?: string;
+  children: ReactNode;
+}
+
+export function ChangeDialog({ stream, title, submit, changes, problem, done, next, children }: Props) {
+  const { admin, approval } = useViewer();
+  const [wanted, setWanted] = useState(false);
+  const drops = changes.some(({ drop }) => drop);
+  const canPropose = !changes.some(({ kind, drop }) => kind === 'deadlines' || (kind === 'stream' && drop));
+  const mustPropose = !admin || (approval && changes.some(({ set }) => set?.status === 'active'));
+  const propose = canPropose && (wanted || mustPropose);
+
+  async function send(note: string | null) {
+    if (problem) throw new ApiError(0, { message: problem });
+    try {
+      const made = await perform('configure', { stream, changes, propose, note }, RULE_ROUTES, (row) =>
+        propose ? `Proposal ${row?.proposal_id} waits for approval.` : done,
+      );
+
+      if (next ?? propose) navigate(next ?? `/approvals/${made?.proposal_id}`);
+    } catch (error) {
+      if (!(error instanceof ApiError && error.report.detail?.includes('risk_alert.require_approval'))) throw error;
+      setWanted(true);
+      throw new ApiError(error.status, {
+        message: error.message,
+        hint: canPropose ? 'Nothing was changed. Say why, and propose it.' : 'Have its active rules retired first.',
+      });
+    }
+  }
+
+  return (
+    <FormDialog
+      title={title}
+      submit={propose ? 'Propose' : submit}
+      danger={drops}
+      onSubmit={(field) => send(field('note'))}
+    >
+      {children}
+      {canPropose && (
+        <label className="row">
+          <input
+            type="checkbox"
+            checked={propose}
+            disabled={mustPropose}
+            onChange={(event) => setWanted(event.target.checked)}
+          />
+          Ask another administrator for approval
+        </label>
+      )}
+      {propose && (
+        <Field label="Why">
+          <input name="note" required />
+        </Field>
+      )}
+    </FormDialog>
+  );
+}

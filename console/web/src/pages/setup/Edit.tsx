@@ -1,0 +1,124 @@
+// The buttons and dialogs that add, change and drop one object of a stream.
+
+import { useState } from 'react';
+import { call } from '../../api/client';
+import { refresh, RULE_ROUTES } from '../../api/queries';
+import type { Stream } from '../../api/rows';
+import type { Options } from '../../api/setupRows';
+import { cannotConfigure, cannotPropose, useViewer } from '../../api/viewer';
+import { Button, Field } from '../../ui/controls';
+import { openDialog } from '../../ui/Dialog';
+import { toast, toastError } from '../../ui/toast';
+import { ChangeDialog } from './ChangeDialog';
+import { MissingIndexes } from './notices';
+import { OptionFields } from './OptionFields';
+import { changedOptions, FIELDS } from './options';
+
+interface Target {
+  stream: Stream;
+  kind: keyof typeof FIELDS;
+  name?: string;
+}
+
+type DialogProps = Target & { saved: Options | null };
+
+const describe = (kind: string, name?: string) => (name ? `${kind} ${name}` : `the ${kind}`);
+
+/** Sends only the edited options, so all others keep their values. */
+function EditDialog({ stream, kind, name: savedName = '', saved }: DialogProps) {
+  const [name, setName] = useState(savedName);
+  const [edits, setEdits] = useState<Options>({});
+  const set = changedOptions(saved ?? {}, edits);
+
+  return (
+    <ChangeDialog
+      stream={stream.stream}
+      title={saved ? `Change ${describe(kind, name)}` : `Add a ${kind}`}
+      submit="Save"
+      changes={[{ kind, name: saved ? name : name.trim(), expect: saved, set }]}
+      problem={saved && Object.keys(set).length === 0 ? 'Change something first.' : undefined}
+      done={`Saved ${describe(kind, name)}.`}
+    >
+      {kind === 'screen' && <MissingIndexes stream={stream} />}
+      {!saved && kind !== 'screen' && (
+        <Field label="Name" hint="As rules will call it">
+          <input required value={name} onChange={(event) => setName(event.target.value)} />
+        </Field>
+      )}
+      <OptionFields
+        table={stream.table_name}
+        fields={FIELDS[kind]}
+        values={{ ...saved, ...edits }}
+        onChange={(key, value) => setEdits({ ...edits, [key]: value })}
+      />
+    </ChangeDialog>
+  );
+}
+
+function DropDialog({ stream, kind, name = '', saved }: DialogProps) {
+  const [typed, setTyped] = useState('');
+  const isStream = kind === 'stream';
+
+  return (
+    <ChangeDialog
+      stream={stream.stream}
+      title={`Drop ${describe(kind, name)}`}
+      submit="Drop"
+      changes={[{ kind, name, expect: saved, drop: true }]}
+      problem={isStream && typed !== stream.stream ? `Type “${stream.stream}” to confirm.` : undefined}
+      done={`Dropped ${describe(kind, name)}.`}
+      next={isStream ? '/rules' : undefined}
+    >
+      <p>
+        {isStream
+          ? `Rows of ${stream.table_name} will no longer be scored or refused. The rules, features and screen of ${stream.stream} are deleted; its alerts and the table stay.`
+          : kind === 'screen'
+            ? `No row of ${stream.table_name} will be refused or marked any more. Alerts are still raised.`
+            : 'This is refused while something uses it.'}
+      </p>
+      {isStream && (
+        <Field label="Name of the stream">
+          <input required value={typed} onChange={(event) => setTyped(event.target.value)} />
+        </Field>
+      )}
+    </ChangeDialog>
+  );
+}
+
+export function EditButton({ action, ...target }: Target & { action: 'Add' | 'Change' | 'Drop' }) {
+  const viewer = useViewer();
+  const { stream, kind, name = '' } = target;
+  const isForAnalysts = kind === 'feature' || (kind === 'stream' && action === 'Change');
+
+  async function open() {
+    if (action === 'Add') return openDialog(<EditDialog {...target} saved={null} />);
+
+    const { rows } = await call('configuration', { stream: stream.stream });
+    const saved = rows.find((row) => row.kind === kind && row.name === name)?.options;
+    const Form = action === 'Drop' ? DropDialog : EditDialog;
+
+    if (saved) return openDialog(<Form {...target} saved={saved} />);
+    toast({ message: `Somebody has dropped ${describe(kind, name)} meanwhile.` });
+    await refresh(RULE_ROUTES);
+  }
+
+  return (
+    <Button
+      look={action === 'Drop' ? 'quiet' : undefined}
+      aria-label={action === 'Add' ? `Add a ${kind}` : `${action} ${describe(kind, name)}`}
+      denied={isForAnalysts ? cannotPropose(viewer) : cannotConfigure(viewer)}
+      onPress={() => open().catch(toastError)}
+    >
+      {action}
+    </Button>
+  );
+}
+
+export function ChangeOrDrop(target: Target) {
+  return (
+    <span className="row">
+      <EditButton action="Change" {...target} />
+      <EditButton action="Drop" {...target} />
+    </span>
+  );
+}

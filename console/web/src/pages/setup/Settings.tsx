@@ -1,0 +1,130 @@
+// The tab Settings: a stream's thresholds and columns, its screen and references, and the deadlines.
+
+import { useRoute } from '../../api/queries';
+import type { Stream } from '../../api/rows';
+import type { Options } from '../../api/setupRows';
+import { NONE } from '../../lib/format';
+import { Link, url } from '../../lib/router';
+import { Empty } from '../../ui/messages';
+import { Panel, Rows } from '../../ui/Panel';
+import { Code } from '../../ui/Sql';
+import { Table } from '../../ui/Table';
+import { ChangeOrDrop, EditButton } from './Edit';
+import { MissingIndexes } from './notices';
+import { FIELDS } from './options';
+
+function Values({ kind, options = {} }: { kind: keyof typeof FIELDS; options?: Options }) {
+  return (
+    <dl className="values">
+      {FIELDS[kind]
+        .filter(({ key, rare }) => !rare || options[key])
+        .map(({ key, label, choices }) => (
+          <div key={key}>
+            <dt>{label}</dt>
+            <dd>{choices?.find(([value]) => value === options[key])?.[1] ?? options[key] ?? NONE}</dd>
+          </div>
+        ))}
+    </dl>
+  );
+}
+
+function Screen({ stream, options }: { stream: Stream; options?: Options }) {
+  const target = { stream, kind: 'screen' } as const;
+
+  return (
+    <Panel
+      title="Screen"
+      tools={
+        options && !options.trigger ? (
+          <ChangeOrDrop {...target} />
+        ) : (
+          <EditButton action={options ? 'Drop' : 'Add'} {...target} />
+        )
+      }
+    >
+      {!options ? (
+        <Empty>None. A screen scores each row before it is stored, and can refuse it.</Empty>
+      ) : options.trigger ? (
+        <p className="inset">
+          This trigger was made or altered by hand, so it is changed in SQL: <Code text={options.trigger} />
+        </p>
+      ) : (
+        <Values kind="screen" options={options} />
+      )}
+    </Panel>
+  );
+}
+
+export function Settings({ stream }: { stream: Stream }) {
+  const configuration = useRoute('configuration', { stream: stream.stream });
+  const all = (kind: string) => configuration.data?.rows.filter((row) => row.kind === kind) ?? [];
+
+  return (
+    <Rows of={configuration}>
+      {() => (
+        <>
+          <MissingIndexes stream={stream} />
+          <div className="columns">
+            <div className="stack">
+              <Panel
+                title="Stream"
+                note={`${stream.table_name}, by ${stream.event_time}`}
+                sql={[configuration]}
+                tools={<ChangeOrDrop stream={stream} kind="stream" />}
+              >
+                <Values kind="stream" options={all('stream')[0]?.options} />
+              </Panel>
+              <Panel
+                title="Deadlines"
+                note="for the alerts of all streams"
+                tools={<EditButton action="Change" stream={stream} kind="deadlines" />}
+              >
+                <Values kind="deadlines" options={all('deadlines')[0]?.options} />
+              </Panel>
+            </div>
+            <div className="stack">
+              <Screen stream={stream} options={all('screen')[0]?.options} />
+              <Panel title="References" tools={<EditButton action="Add" stream={stream} kind="reference" />}>
+                {all('reference').length === 0 ? (
+                  <Empty>None. A reference lets rules read a row of another table, such as the customer.</Empty>
+                ) : (
+                  <Table
+                    label="References"
+                    rows={all('reference')}
+                    columns={[
+                      {
+                        title: 'Reference',
+                        kind: 'wide',
+                        cell: ({ name, options }) => (
+                          <div className="rule">
+                            <p>
+                              <strong>{name}</strong> in {options.table_name ?? 'a dropped table'}
+                            </p>
+                            <Code text={options.match ?? ''} />
+                          </div>
+                        ),
+                      },
+                      {
+                        title: 'Action',
+                        kind: 'action',
+                        cell: ({ name }) => <ChangeOrDrop stream={stream} kind="reference" name={name} />,
+                      },
+                    ]}
+                  />
+                )}
+              </Panel>
+            </div>
+          </div>
+          <div className="row wrap">
+            <Link className="button" to={url('/setup', { stream: stream.stream, step: 'alerts' })}>
+              Score stored rows
+            </Link>
+            <Link className="button" to="/setup">
+              Watch another table
+            </Link>
+          </div>
+        </>
+      )}
+    </Rows>
+  );
+}

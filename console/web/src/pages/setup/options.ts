@@ -1,0 +1,204 @@
+// The fields of the forms.  Each key is an argument of the SQL function that creates or alters the object.
+
+import type { Kind, Options, TableColumn } from '../../api/setupRows';
+import { capitalise, SEVERITIES } from '../../lib/format';
+import type { Option } from '../../ui/controls';
+
+export interface Known {
+  columns: TableColumn[];
+  tables: string[];
+  streams: string[];
+}
+
+export interface OptionField {
+  key: string;
+  label: string;
+  hint?: string;
+  required?: boolean;
+  /** Shown under "More options" */
+  rare?: boolean;
+  type?: 'number' | 'sql';
+  /** The only values, with their labels.  The first is the default. */
+  choices?: (readonly [string, string])[];
+  /** The only values, where they depend on the database */
+  among?: (known: Known) => Option[];
+  /** Suggestions; any other text can be typed */
+  suggest?: (known: Known) => string[];
+}
+
+/** The columns whose type is in one of these categories, or all */
+const columns = (categories?: string) => (known: Known) =>
+  known.columns.filter(({ category }) => categories?.includes(category) ?? true).map(({ name }) => name);
+const lengths = () => ['10 minutes', '1 hour', '24 hours', '7 days', '30 days'];
+const aggregates = (known: Known) => [
+  'count(*)',
+  ...['sum', 'avg', 'max'].flatMap((aggregate) => columns('N')(known).map((name) => `${aggregate}(${name})`)),
+  ...columns()(known).map((name) => `count(DISTINCT ${name})`),
+];
+
+const ENTITY = { key: 'entity', label: 'Entity', hint: 'What an alert is about, such as the card' };
+const AMOUNT = { key: 'amount', label: 'Amount', hint: 'The money of an event', among: columns('N') };
+const LABEL = {
+  key: 'label',
+  label: 'Fraud label',
+  hint: 'A column or condition that is true for a known fraud',
+  suggest: columns('B'),
+};
+
+export const WATCH: OptionField[] = [
+  { key: 'event_time', label: 'Time', hint: 'When the event happened', required: true, among: columns('D') },
+  { ...ENTITY, among: columns() },
+  AMOUNT,
+  LABEL,
+  { key: 'name', label: 'Name of the stream', hint: 'By default that of the table', rare: true },
+  { key: 'key', label: 'Key', hint: 'Unique columns; by default the primary key', rare: true, suggest: columns() },
+];
+
+export const FIELDS: Record<Exclude<Kind, 'rule'>, OptionField[]> = {
+  stream: [
+    {
+      key: 'review_at',
+      label: 'Review at',
+      hint: 'The lowest score that raises an alert',
+      type: 'number',
+      required: true,
+    },
+    {
+      key: 'deny_at',
+      label: 'Deny at',
+      hint: 'The lowest score with the decision deny',
+      type: 'number',
+      required: true,
+    },
+    {
+      key: 'suppress',
+      label: 'Deduplicate for',
+      hint: 'Similar events join an open alert this long',
+      required: true,
+      suggest: lengths,
+    },
+    { ...ENTITY, suggest: columns() },
+    AMOUNT,
+    LABEL,
+    { key: 'label_delay', label: 'Frauds are known after', rare: true, suggest: lengths },
+    { key: 'rescore', label: 'Score again on an update of', rare: true, suggest: columns() },
+  ],
+  screen: [
+    {
+      key: 'on_deny',
+      label: 'A denied row',
+      choices: [
+        ['mark', 'Is stored with its decision'],
+        ['error', 'Fails with an error'],
+        ['skip', 'Is silently left out'],
+      ],
+    },
+    {
+      key: 'on_failure',
+      label: 'If a rule cannot be evaluated',
+      choices: [
+        ['open', 'The other rules decide'],
+        ['review', 'Review the row'],
+        ['closed', 'Deny the row'],
+      ],
+    },
+    {
+      key: 'concurrency',
+      label: 'Concurrent rows',
+      choices: [
+        ['committed', 'Are not seen'],
+        ['pending', 'Count before they commit'],
+        ['serial', 'Are waited for'],
+      ],
+    },
+    { key: 'timeout', label: 'Time limit per row', hint: 'Such as 50 ms' },
+    {
+      key: 'score_column',
+      label: 'Write the score to',
+      hint: 'Overwrites this column in new rows',
+      among: columns('N'),
+    },
+    {
+      key: 'decision_column',
+      label: 'Write the decision to',
+      hint: 'Overwrites this column in new rows',
+      among: columns('SE'),
+    },
+    {
+      key: 'result_column',
+      label: 'Write the reasons to',
+      hint: 'A column of type jsonb',
+      rare: true,
+      among: columns('U'),
+    },
+    { key: 'skipped_column', label: 'Write skipped rules to', rare: true, among: columns('S') },
+    { key: 'entities', label: 'Entities that wait', hint: 'Such as {card_id}; by default all', rare: true },
+  ],
+  deadlines: SEVERITIES.map((key) => ({ key, label: capitalise(key), suggest: lengths })),
+  reference: [
+    { key: 'table_name', label: 'Table', required: true, among: (known) => known.tables },
+    {
+      key: 'match',
+      label: 'Matching row',
+      hint: 'For a reference named shop: shop.id = event.shop_id',
+      type: 'sql',
+      required: true,
+    },
+    { key: 'order_by', label: 'Order', hint: 'Chooses among several matching rows', type: 'sql', rare: true },
+    { key: 'valid_from', label: 'Valid from', hint: 'The column with the time from which a row applies', rare: true },
+  ],
+  feature: [
+    {
+      key: 'aggregate',
+      label: 'Aggregate',
+      hint: 'Such as count(*) or sum(amount)',
+      required: true,
+      suggest: aggregates,
+    },
+    {
+      key: 'entity',
+      label: 'For each',
+      hint: 'Each value of this column has its own window',
+      required: true,
+      suggest: columns(),
+    },
+    { key: 'within', label: 'Within', hint: 'The length of the window, such as 1 hour', suggest: lengths },
+    { key: 'filter', label: 'Filter', hint: 'Only events that meet this condition count', type: 'sql' },
+    {
+      key: 'include_current',
+      label: 'The scored event',
+      rare: true,
+      choices: [
+        ['true', 'Counts'],
+        ['false', 'Does not count'],
+      ],
+    },
+    {
+      key: 'counts',
+      label: 'Rows',
+      rare: true,
+      choices: [
+        ['stored', 'Stored'],
+        ['refused', 'Refused'],
+        ['all', 'Stored and refused'],
+      ],
+    },
+    { key: 'since', label: 'Since', hint: 'Such as day in UTC, or a condition', rare: true },
+    { key: 'delay', label: 'Delay', hint: 'The window ends this long before the event', rare: true, suggest: lengths },
+    { key: 'last', label: 'Latest events only', type: 'number', rare: true },
+    { key: 'source', label: 'Events of another stream', rare: true, among: (known) => known.streams },
+    { key: 'lookup', label: 'Looked up by', hint: 'By default the same column', rare: true, suggest: columns() },
+  ],
+};
+
+/** PostgreSQL reads an interval without a unit as seconds, which nobody means here. */
+export const isInterval = (field: OptionField) => field.suggest === lengths || field.key === 'timeout';
+
+/** Returns the edits that differ from the saved options. */
+export function changedOptions(saved: Options, edits: Options): Options {
+  return Object.fromEntries(
+    Object.entries(edits).flatMap(([key, value = '']) =>
+      value.trim() === (saved[key] ?? '').trim() ? [] : [[key, value.trim()]],
+    ),
+  );
+}

@@ -1,0 +1,91 @@
+// From an empty database to the first alert.  SQL only plays the application's owner, and checks results.
+
+import assert from 'node:assert/strict';
+import type { Page } from 'playwright-core';
+import { button, logIn, panel, run, shownAlert, sql, submitDialog } from './harness';
+import { checkBothLooks } from './looks';
+
+let ada: Page;
+let ann: Page;
+
+const choice = (name: string) => ada.getByRole('combobox', { name: new RegExp(`^${name}\\b`) });
+
+await run({
+  'an empty installation leads to the tables, and names the privileges that are missing': async () => {
+    // Forty cards pay a little each day.  Only card 7 spends more than 2,000, once.
+    sql(`CREATE ROLE shop;
+         CREATE TABLE payments (id serial PRIMARY KEY, card_id int, total numeric, paid_at timestamptz);
+         ALTER TABLE payments OWNER TO shop;
+         GRANT SELECT ON payments TO ann;
+         INSERT INTO payments (card_id, total, paid_at)
+         SELECT n % 40, 20 + n % 9, now() - interval '5 days' + n * interval '30 minutes' FROM generate_series(1, 200) n;
+         INSERT INTO payments (card_id, total, paid_at) VALUES (7, 2500, now() - interval '1 hour')`);
+    ada = await logIn('ada');
+    await checkBothLooks(ada);
+    await ada.getByRole('link', { name: 'Get started' }).click();
+    await choice('Table').selectOption('public.payments');
+    await ada.getByText('Ask its owner, shop, to run').waitFor();
+    sql(await ada.locator('pre').innerText(), 'shop');
+    await button(ada, 'Check again').click();
+  },
+
+  'the table is watched with its time, entity and amount': async () => {
+    await choice('Entity').selectOption('card_id');
+    await choice('Amount').selectOption('total');
+    await checkBothLooks(ada);
+    await button(ada, 'Watch this table').click();
+    await ada.getByRole('link', { name: 'card_payments' }).click();
+    assert.equal(
+      sql('SELECT stream, event_time, entity, amount, owner FROM risk_alert.streams'),
+      'payments|paid_at|{card_id}|total|ada',
+    );
+  },
+
+  'a pack is mapped to these columns, backtested and installed': async () => {
+    assert.deepEqual([await choice('card').inputValue(), await choice('amount').inputValue()], ['card_id', 'total']);
+    await button(ada, 'Backtest').click();
+    await panel(ada, 'Backtest').getByText('cards_high_spend').waitFor();
+    await button(ada, 'Install as shadow rules').click();
+    await panel(ada, 'Installed').waitFor();
+    await checkBothLooks(ada);
+  },
+
+  'two of its rules are activated in one version': async () => {
+    const next = sql('SELECT version + 1 FROM risk_alert.streams');
+
+    await button(ada, 'Activate rules').click();
+    await ada.getByRole('checkbox', { name: /^cards_high_spend .* 0\.20 alerts per day/ }).check();
+    await ada.getByRole('checkbox', { name: 'cards_hourly_velocity' }).check();
+    await checkBothLooks(ada);
+    await submitDialog(ada, 'Activate');
+    assert.equal(
+      sql("SELECT rule FROM risk_alert.rules WHERE status = 'active' ORDER BY 1"),
+      'cards_high_spend\ncards_hourly_velocity',
+    );
+    assert.equal(sql('SELECT version FROM risk_alert.streams'), next);
+  },
+
+  'the missing index is named, and counting the alerts of stored rows raises none': async () => {
+    await button(ada, 'Count alerts').click();
+    await ada.getByText('201 rows would raise 1 alert.').waitFor();
+    assert.equal(
+      await ada.locator('pre').innerText(),
+      'CREATE INDEX CONCURRENTLY ON public.payments (card_id, paid_at);',
+    );
+    assert.equal(sql('SELECT count(*) FROM risk_alert.alerts'), '0');
+    await checkBothLooks(ada);
+  },
+
+  'the first alert is open in the queue, also for an analyst': async () => {
+    await button(ada, 'Raise alerts').click();
+    await ada.getByText('Raised 1 alert.').waitFor();
+    assert.equal(sql('SELECT entity, lead_rule, status FROM risk_alert.alerts'), 'card_id=7|cards_high_spend|open');
+
+    const id = sql('SELECT alert_id FROM risk_alert.alerts');
+
+    await shownAlert(ada, id).waitFor();
+    await ada.context().close();
+    ann = await logIn('ann');
+    await shownAlert(ann, id).waitFor();
+  },
+});

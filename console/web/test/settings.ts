@@ -1,0 +1,132 @@
+// The forms for a stream's objects, and the rule builder.  Approval is required.
+
+import assert from 'node:assert/strict';
+import type { Page } from 'playwright-core';
+import { button, logIn, panel, run, sql, submitDialog } from './harness';
+import { checkBothLooks } from './looks';
+
+const ODD = `<b class=injected>"It's"`;
+
+let ada: Page;
+
+const dialog = () => ada.getByRole('dialog');
+const choose = (name: string, label: string) => ada.getByRole('combobox', { name }).selectOption({ label });
+const screen = () =>
+  sql("SELECT substring(pg_get_triggerdef(oid) FROM 'screen[(].*') FROM pg_trigger WHERE tgname ~ 'alert_screen'");
+const approve = () =>
+  sql("SELECT risk_alert.approve_changes(proposal_id) FROM risk_alert.proposals WHERE status = 'open'");
+
+async function openTab(name: string) {
+  await ada.getByRole('navigation', { name: 'Sections' }).getByRole('link', { name: 'Rules' }).click();
+  await ada.getByRole('navigation', { name: 'Views' }).getByRole('link', { name }).click();
+}
+
+async function refused(submit: string, message: RegExp) {
+  await button(dialog(), submit).click();
+  await dialog().getByRole('alert').filter({ hasText: message }).waitFor();
+}
+
+await run({
+  'a feature is added and changed, but not over the change of a colleague': async () => {
+    ada = await logIn('ada', '/rules?tab=features');
+    await button(ada, 'Add a feature').click();
+    await submitDialog(ada, 'Save', { Name: ODD, Aggregate: 'count(*)', 'For each': 'card_id', Within: '2 days' });
+    await button(ada, `Change feature ${ODD}`).click();
+    await dialog().getByLabel('Within').fill('3 days');
+    sql(`SELECT risk_alert.alter_feature('payments', quote_ident($$${ODD}$$), delay => '1 day')`);
+    await refused('Save', /somebody has changed feature.*delay is 1 day/);
+    await button(dialog(), 'Cancel').click();
+    await button(ada, `Change feature ${ODD}`).click();
+    await dialog().getByLabel('Delay').waitFor();
+    await checkBothLooks(ada);
+    await submitDialog(ada, 'Save', { Within: '3 days' });
+    assert.equal(sql(`SELECT within, delay FROM risk_alert.features WHERE feature = $$${ODD}$$`), '3 days|1 day');
+  },
+
+  'a rule is put together from comparisons': async () => {
+    await button(ada, 'New rule').click();
+    await ada.getByLabel('Name', { exact: true }).fill('built');
+    await choose('Fires if', 'shop_count_1h');
+    await ada.getByPlaceholder('Number').fill('1,5');
+    await ada.keyboard.press('Enter');
+    await ada.getByText('Enter a number, such as').waitFor();
+    await ada.getByPlaceholder('Number').fill('3');
+    await button(ada, 'Add').click();
+    await choose('And if', 'amount');
+    await choose('Comparison', 'is at most');
+    await ada.getByPlaceholder('Number').fill('9.5');
+    await button(ada, 'Add').click();
+    await panel(ada, 'Backtest').getByRole('table').first().waitFor();
+    await checkBothLooks(ada);
+    await button(ada, 'Save as shadow').click();
+    await submitDialog(ada, 'Save');
+    assert.equal(
+      sql("SELECT translate(condition, '()', '') FROM risk_alert.rules WHERE rule = 'built'"),
+      'shop_count_1h > 3 AND amount <= 9.5',
+    );
+  },
+
+  'activating several rules is one proposal': async () => {
+    const shadows = () => sql("SELECT count(*) FROM risk_alert.rules WHERE status = 'shadow'");
+
+    sql("SELECT risk_alert.create_rule('payments', 'tiny', 'amount < 1', status => 'shadow')");
+    await button(ada, 'Activate rules').click();
+    await dialog().getByLabel('Select all').check();
+    await submitDialog(ada, 'Propose', { Why: 'both' });
+    assert.equal(shadows(), '2');
+    approve();
+    assert.equal(shadows(), '0');
+  },
+
+  'deadlines, a reference and a first screen need no approval': async () => {
+    sql('CREATE TABLE shops (name text PRIMARY KEY); GRANT SELECT, TRIGGER ON shops TO ada');
+    await openTab('Settings');
+    await button(ada, 'Change the deadlines').click();
+    await submitDialog(ada, 'Save', { High: '4 hours', Medium: '' });
+    assert.equal(sql('TABLE risk_alert.deadlines'), 'high|04:00:00');
+
+    await button(ada, 'Add a reference').click();
+    await choose('Table', 'public.shops');
+    await submitDialog(ada, 'Save', { Name: 'seller', 'Matching row': 'seller.name = event.shop' });
+    assert.equal(sql('SELECT reference, table_name FROM risk_alert.stream_references'), 'seller|public.shops');
+
+    await button(ada, 'Add a screen').click();
+    await choose('A denied row', 'Fails with an error');
+    await submitDialog(ada, 'Save', { 'Time limit': '50 ms' });
+    assert.equal(screen(), "screen('', '', 'on_deny=error', 'timeout=50ms')");
+    await checkBothLooks(ada);
+
+    await button(ada, 'Drop reference seller').click();
+    await submitDialog(ada, 'Drop');
+    assert.equal(sql('TABLE risk_alert.stream_references'), '');
+  },
+
+  'the stream cannot be dropped without approval': async () => {
+    await button(ada, 'Drop the stream').click();
+    await dialog().getByLabel('Name').fill('payments');
+    await refused('Drop', /another role's approval/);
+    await button(dialog(), 'Cancel').click();
+  },
+
+  'a change of the screen is refused, and the same form proposes it': async () => {
+    await button(ada, 'Change the screen').click();
+    await choose('If a rule cannot', 'Deny the row');
+    await refused('Save', /another role's approval/);
+    await submitDialog(ada, 'Propose', { Why: 'stricter' });
+    await panel(ada, 'Change').getByText('on_failure=closed').first().waitFor();
+    assert.doesNotMatch(screen(), /closed/);
+    await ada.context().close();
+    approve();
+    assert.equal(screen(), "screen('', '', 'on_deny=error', 'timeout=50ms', 'on_failure=closed')");
+  },
+
+  'an analyst proposes a threshold': async () => {
+    const ann = await logIn('ann', '/rules?tab=settings');
+
+    assert.equal(await button(ann, 'Change the screen').getAttribute('aria-disabled'), 'true');
+    await button(ann, 'Change the stream').click();
+    await submitDialog(ann, 'Propose', { 'Review at': '40', Why: 'more alerts' });
+    approve();
+    assert.equal(sql('SELECT review_at, deny_at, label FROM risk_alert.streams'), '40|80|is_fraud');
+  },
+});

@@ -1,0 +1,79 @@
+-- configuration(): a stream's objects, each with the arguments that would create it.  configure() changes them.
+
+CREATE FUNCTION risk_alert_internal._screen_options(s risk_alert.stream) RETURNS jsonb
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    screens jsonb := risk_alert_internal._screen_list(s);
+    arguments text[] := ARRAY(SELECT jsonb_array_elements_text(screens -> 0 -> 'arguments'));
+BEGIN
+    IF screens = '[]' THEN
+        RETURN NULL;
+    ELSIF screens @? '$[*] ? (@.other != null)'
+          OR EXISTS (SELECT FROM pg_trigger g
+                      WHERE g.tgrelid = s.relation AND g.tgname = 'risk_alert_screen' AND g.tgenabled <> 'O') THEN
+        RETURN jsonb_build_object('trigger', risk_alert_internal._screen_text(screens));
+    END IF;
+    arguments := ARRAY['score_column=' || arguments[1], 'decision_column=' || arguments[2],
+                       'on_deny=mark', 'concurrency=committed', 'on_failure=open'] || arguments[3:];
+    RETURN (SELECT jsonb_object_agg(key, CASE WHEN key ~ '_column$' THEN quote_ident(NULLIF(value, ''))
+                                              WHEN key = 'timeout' AND value !~ '[a-z] *$' THEN value || 'ms'
+                                              ELSE value END ORDER BY a.n) - 'entity'
+                   || jsonb_build_object('entities', (array_agg(value ORDER BY a.n) FILTER (WHERE key = 'entity'))::text)
+              FROM unnest(arguments) WITH ORDINALITY a (argument, n),
+                   split_part(a.argument, '=', 1) key, substr(a.argument, length(key) + 2) value);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._screen_options(risk_alert.stream) IS
+    'internal: a stream''s screen as arguments of add_screen(), or as "trigger" if that function would not make it';
+
+CREATE FUNCTION risk_alert.configuration(stream text) RETURNS TABLE (kind text, name text, options jsonb)
+    LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+    SET intervalstyle = postgres
+AS $$
+DECLARE
+    s risk_alert.stream := risk_alert_internal._find_stream(stream);
+BEGIN
+    RETURN QUERY
+        WITH object (kind, name, options) AS (
+            SELECT 'stream', '', jsonb_build_object(
+                       'review_at', s.review_at, 'deny_at', s.deny_at, 'suppress', s.suppress,
+                       'rescore', risk_alert_internal._column_list(r.columns),
+                       'entity', risk_alert_internal._column_list(o.entity), 'amount', quote_ident(o.amount),
+                       'label', o.label, 'label_delay', o.label_delay)
+              FROM (SELECT s.stream_id) t
+              LEFT JOIN risk_alert.stream_option o USING (stream_id) LEFT JOIN risk_alert.rescore r USING (stream_id)
+            UNION ALL
+            SELECT 'screen', '', o FROM risk_alert_internal._screen_options(s) o WHERE o IS NOT NULL
+            UNION ALL
+            SELECT 'deadlines', '', jsonb_object_agg(d.severity, d.within) FROM risk_alert.deadlines d
+            UNION ALL
+            SELECT 'reference', r.reference::text, jsonb_build_object(
+                       'table_name', r.table_name, 'match', r.match, 'order_by', r.order_by,
+                       'valid_from', quote_ident(r.valid_from))
+              FROM risk_alert.stream_references r WHERE r.stream = s.name
+            UNION ALL
+            SELECT 'feature', f.feature::text, jsonb_build_object(
+                       'entity', e, 'lookup', NULLIF(risk_alert_internal._entity_text(f.lookup, f.lookup_sql), e),
+                       'aggregate', f.aggregate, 'within', f.within, 'filter', f.filter, 'counts', f.counts,
+                       'include_current', f.include_current, 'since', f.since, 'delay', f.delay, 'source', f.source,
+                       'last', f.last)
+              FROM risk_alert.features f, risk_alert_internal._entity_text(f.entity, f.entity_sql) e
+             WHERE f.stream = s.name
+            UNION ALL
+            SELECT 'rule', r.name::text, jsonb_build_object(
+                       'condition', r.condition, 'points', r.points, 'severity', r.severity, 'reason', r.reason,
+                       'status', r.status, 'rollout', r.rollout, 'decision', r.decision, 'priority', r.priority,
+                       'wait', r.wait, 'entity', risk_alert_internal._entity_text(r.entity, r.entity_sql))
+              FROM risk_alert.rule r WHERE r.stream_id = s.stream_id)
+        SELECT o.kind, o.name,
+               (SELECT COALESCE(jsonb_object_agg(e.key, e.value), '{}') FROM jsonb_each_text(o.options) e WHERE e.value <> '')
+          FROM object o ORDER BY o.kind, o.name COLLATE "C";
+END
+$$;
+COMMENT ON FUNCTION risk_alert.configuration(text) IS
+    'returns a stream''s settings, screen, references, features and rules, and the deadlines of alerts, as configure() '
+    'takes them. `options` has the arguments that would create the object, as texts';
+REVOKE ALL ON FUNCTION risk_alert.configuration(text) FROM PUBLIC;
