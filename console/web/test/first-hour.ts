@@ -78,7 +78,7 @@ await run({
 
   'the first alert is open in the queue, also for an analyst': async () => {
     await button(ada, 'Raise alerts').click();
-    await ada.getByText('Raised 1 alert.').waitFor();
+    await ada.getByRole('heading', { name: 'Queue', exact: true }).waitFor();
     assert.equal(sql('SELECT entity, lead_rule, status FROM risk_alert.alerts'), 'card_id=7|cards_high_spend|open');
 
     const id = sql('SELECT alert_id FROM risk_alert.alerts');

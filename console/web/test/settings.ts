@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import type { Page } from 'playwright-core';
-import { button, logIn, panel, run, sql, submitDialog } from './harness';
+import { button, eventually, logIn, panel, run, sql, submitDialog } from './harness';
 import { checkBothLooks } from './looks';
 
 const ODD = `<b class=injected>"It's"`;
@@ -28,6 +28,7 @@ async function refused(submit: string, message: RegExp) {
 
 await run({
   'a feature is added and changed, but not over the change of a colleague': async () => {
+    sql('ALTER TABLE payments ADD risk int');
     ada = await logIn('ada', '/rules?tab=features');
     await button(ada, 'Add a feature').click();
     await submitDialog(ada, 'Save', { Name: ODD, Aggregate: 'count(*)', 'For each': 'card_id', Within: '2 days' });
@@ -47,17 +48,17 @@ await run({
     await button(ada, 'New rule').click();
     await ada.getByLabel('Name', { exact: true }).fill('built');
     await choose('Fires if', 'shop_count_1h');
+    await ada.getByRole('textbox', { name: 'Condition' }).waitFor();
+    await checkBothLooks(ada);
     await ada.getByPlaceholder('Number').fill('1,5');
-    await ada.keyboard.press('Enter');
-    await ada.getByText('Enter a number, such as').waitFor();
+    assert.match((await button(ada, 'Add').getAttribute('title')) ?? '', /Enter a number/);
     await ada.getByPlaceholder('Number').fill('3');
     await button(ada, 'Add').click();
     await choose('And if', 'amount');
     await choose('Comparison', 'is at most');
     await ada.getByPlaceholder('Number').fill('9.5');
+    assert.match((await button(ada, 'Propose').getAttribute('title')) ?? '', /Add the comparison of amount/);
     await button(ada, 'Add').click();
-    await panel(ada, 'Backtest').getByRole('table').first().waitFor();
-    await checkBothLooks(ada);
     await button(ada, 'Save as shadow').click();
     await submitDialog(ada, 'Save');
     assert.equal(
@@ -92,6 +93,10 @@ await run({
 
     await button(ada, 'Add a screen').click();
     await choose('A denied row', 'Fails with an error');
+    await eventually(
+      () => dialog().getByLabel('Write the score').locator('option').allTextContents(),
+      ['None', 'risk'],
+    );
     await submitDialog(ada, 'Save', { 'Time limit': '50 ms' });
     assert.equal(screen(), "screen('', '', 'on_deny=error', 'timeout=50ms')");
     await checkBothLooks(ada);

@@ -31,7 +31,7 @@ COMMENT ON FUNCTION risk_alert_internal._screen_options(risk_alert.stream) IS
 CREATE FUNCTION risk_alert.configuration(stream text) RETURNS TABLE (kind text, name text, options jsonb)
     LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
-    SET intervalstyle = postgres
+    SET intervalstyle = postgres_verbose
 AS $$
 DECLARE
     s risk_alert.stream := risk_alert_internal._find_stream(stream);
@@ -39,16 +39,16 @@ BEGIN
     RETURN QUERY
         WITH object (kind, name, options) AS (
             SELECT 'stream', '', jsonb_build_object(
-                       'review_at', s.review_at, 'deny_at', s.deny_at, 'suppress', s.suppress,
+                       'review_at', s.review_at, 'deny_at', s.deny_at, 'suppress', ltrim(s.suppress::text, '@ '),
                        'rescore', risk_alert_internal._column_list(r.columns),
                        'entity', risk_alert_internal._column_list(o.entity), 'amount', quote_ident(o.amount),
-                       'label', o.label, 'label_delay', o.label_delay)
+                       'label', o.label, 'label_delay', ltrim(o.label_delay::text, '@ '))
               FROM (SELECT s.stream_id) t
               LEFT JOIN risk_alert.stream_option o USING (stream_id) LEFT JOIN risk_alert.rescore r USING (stream_id)
             UNION ALL
             SELECT 'screen', '', o FROM risk_alert_internal._screen_options(s) o WHERE o IS NOT NULL
             UNION ALL
-            SELECT 'deadlines', '', jsonb_object_agg(d.severity, d.within) FROM risk_alert.deadlines d
+            SELECT 'deadlines', '', jsonb_object_agg(d.severity, ltrim(d.within::text, '@ ')) FROM risk_alert.deadlines d
             UNION ALL
             SELECT 'reference', r.reference::text, jsonb_build_object(
                        'table_name', r.table_name, 'match', r.match, 'order_by', r.order_by,
@@ -57,16 +57,16 @@ BEGIN
             UNION ALL
             SELECT 'feature', f.feature::text, jsonb_build_object(
                        'entity', e, 'lookup', NULLIF(risk_alert_internal._entity_text(f.lookup, f.lookup_sql), e),
-                       'aggregate', f.aggregate, 'within', f.within, 'filter', f.filter, 'counts', f.counts,
-                       'include_current', f.include_current, 'since', f.since, 'delay', f.delay, 'source', f.source,
-                       'last', f.last)
+                       'aggregate', f.aggregate, 'within', ltrim(f.within::text, '@ '), 'filter', f.filter,
+                       'include_current', f.include_current, 'since', f.since, 'delay', ltrim(f.delay::text, '@ '),
+                       'counts', f.counts, 'source', f.source, 'last', f.last)
               FROM risk_alert.features f, risk_alert_internal._entity_text(f.entity, f.entity_sql) e
              WHERE f.stream = s.name
             UNION ALL
             SELECT 'rule', r.name::text, jsonb_build_object(
                        'condition', r.condition, 'points', r.points, 'severity', r.severity, 'reason', r.reason,
                        'status', r.status, 'rollout', r.rollout, 'decision', r.decision, 'priority', r.priority,
-                       'wait', r.wait, 'entity', risk_alert_internal._entity_text(r.entity, r.entity_sql))
+                       'wait', ltrim(r.wait::text, '@ '), 'entity', risk_alert_internal._entity_text(r.entity, r.entity_sql))
               FROM risk_alert.rule r WHERE r.stream_id = s.stream_id)
         SELECT o.kind, o.name,
                (SELECT COALESCE(jsonb_object_agg(e.key, e.value), '{}') FROM jsonb_each_text(o.options) e WHERE e.value <> '')

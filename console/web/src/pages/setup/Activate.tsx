@@ -86,11 +86,21 @@ export function ActivateButton(props: Props) {
 
   async function open() {
     const { rows } = await call('configuration', { stream: stream.stream });
+
+    // A rule that its circuit breaker has stopped must not come back with “Select all”.
+    const tripped = (await call('rules', { stream: stream.stream })).rows.flatMap((row) =>
+      row.tripped_at ? row.rule : [],
+    );
     const rules = rows.filter(
-      ({ name, options }) => options.status === 'shadow' && (!pack || pack.some(({ rule }) => rule === name)),
+      ({ name, options }) =>
+        options.status === 'shadow' && !tripped.includes(name) && (!pack || pack.some(({ rule }) => rule === name)),
     );
 
-    if (rules.length === 0) toast({ message: 'There is no shadow rule to activate.' });
+    if (rules.length === 0)
+      toast({
+        message: 'There is no shadow rule to activate.',
+        hint: tripped.length > 0 ? 'Activate a tripped rule with “Tune”.' : null,
+      });
     else openDialog(<Activate {...props} rules={rules} screened={rows.some(({ kind }) => kind === 'screen')} />);
   }
 

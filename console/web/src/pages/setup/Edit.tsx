@@ -29,6 +29,8 @@ function EditDialog({ stream, kind, name: savedName = '', saved }: DialogProps) 
   const [name, setName] = useState(savedName);
   const [edits, setEdits] = useState<Options>({});
   const set = changedOptions(saved ?? {}, edits);
+  const lacksWindow =
+    !saved && kind === 'feature' && !set.within && !set.since && !/first_seen/i.test(set.aggregate ?? '');
 
   return (
     <ChangeDialog
@@ -36,7 +38,13 @@ function EditDialog({ stream, kind, name: savedName = '', saved }: DialogProps) 
       title={saved ? `Change ${describe(kind, name)}` : `Add a ${kind}`}
       submit="Save"
       changes={[{ kind, name: saved ? name : name.trim(), expect: saved, set }]}
-      problem={saved && Object.keys(set).length === 0 ? 'Change something first.' : undefined}
+      problem={
+        saved && Object.keys(set).length === 0
+          ? 'Change something first.'
+          : lacksWindow
+            ? 'Fill in “Within”, the length of the window.'
+            : undefined
+      }
       done={`Saved ${describe(kind, name)}.`}
     >
       {kind === 'screen' && <MissingIndexes stream={stream} />}
@@ -116,7 +124,7 @@ export function EditButton({ action, ...target }: Target & { action: 'Add' | 'Ch
 
 export function ChangeOrDrop(target: Target) {
   return (
-    <span className="row">
+    <span className="row change-or-drop">
       <EditButton action="Change" {...target} />
       <EditButton action="Drop" {...target} />
     </span>

@@ -69,10 +69,13 @@ interface Props {
 export function OptionFields({ table, fields, values, onChange }: Props) {
   const columns = useRoute('table_columns', { table_name: table });
   const tables = useRoute('tables', fields.some(({ key }) => key === 'table_name') ? {} : null);
+  const { streams } = useViewer();
+  const own = streams.find((stream) => stream.table_name === table);
   const known = {
+    inputs: own ? [...own.key, ...own.entity_columns, own.amount] : [],
     columns: columns.data?.rows ?? [],
     tables: tables.data?.rows.map((row) => row.table_name) ?? [],
-    streams: useViewer().streams.flatMap((stream) => (stream.table_name === table ? [] : stream.stream)),
+    streams: streams.flatMap((stream) => (stream === own ? [] : stream.stream)),
   };
   const error = columns.error ?? tables.error;
   const rare = fields.filter((field) => field.rare);

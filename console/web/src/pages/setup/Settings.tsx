@@ -15,7 +15,7 @@ import { FIELDS } from './options';
 
 function Values({ kind, options = {} }: { kind: keyof typeof FIELDS; options?: Options }) {
   return (
-    <dl className="values">
+    <dl className="values settings">
       {FIELDS[kind]
         .filter(({ key, rare }) => !rare || options[key])
         .map(({ key, label, choices }) => (

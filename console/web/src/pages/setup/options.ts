@@ -6,6 +6,8 @@ import type { Option } from '../../ui/controls';
 
 export interface Known {
   columns: TableColumn[];
+  /** The stream's key, entities and amount, without quotes */
+  inputs: (string | null)[];
   tables: string[];
   streams: string[];
 }
@@ -29,6 +31,10 @@ export interface OptionField {
 /** The columns whose type is in one of these categories, or all */
 const columns = (categories?: string) => (known: Known) =>
   known.columns.filter(({ category }) => categories?.includes(category) ?? true).map(({ name }) => name);
+
+/** The columns that a screen may overwrite */
+const outputs = (categories: string) => (known: Known) =>
+  columns(categories)(known).filter((name) => !known.inputs.includes(name.replace(/^"|"$/g, '').replaceAll('""', '"')));
 const lengths = () => ['10 minutes', '1 hour', '24 hours', '7 days', '30 days'];
 const aggregates = (known: Known) => [
   'count(*)',
@@ -116,22 +122,22 @@ export const FIELDS: Record<Exclude<Kind, 'rule'>, OptionField[]> = {
       key: 'score_column',
       label: 'Write the score to',
       hint: 'Overwrites this column in new rows',
-      among: columns('N'),
+      among: outputs('N'),
     },
     {
       key: 'decision_column',
       label: 'Write the decision to',
       hint: 'Overwrites this column in new rows',
-      among: columns('SE'),
+      among: outputs('SE'),
     },
     {
       key: 'result_column',
       label: 'Write the reasons to',
       hint: 'A column of type jsonb',
       rare: true,
-      among: columns('U'),
+      among: outputs('U'),
     },
-    { key: 'skipped_column', label: 'Write skipped rules to', rare: true, among: columns('S') },
+    { key: 'skipped_column', label: 'Write skipped rules to', rare: true, among: outputs('S') },
     { key: 'entities', label: 'Entities that wait', hint: 'Such as {card_id}; by default all', rare: true },
   ],
   deadlines: SEVERITIES.map((key) => ({ key, label: capitalise(key), suggest: lengths })),
@@ -183,7 +189,12 @@ export const FIELDS: Record<Exclude<Kind, 'rule'>, OptionField[]> = {
         ['all', 'Stored and refused'],
       ],
     },
-    { key: 'since', label: 'Since', hint: 'Such as day in UTC, or a condition', rare: true },
+    {
+      key: 'since',
+      label: 'Since',
+      hint: 'A condition, or a period such as day in UTC, which also sets the length',
+      rare: true,
+    },
     { key: 'delay', label: 'Delay', hint: 'The window ends this long before the event', rare: true, suggest: lengths },
     { key: 'last', label: 'Latest events only', type: 'number', rare: true },
     { key: 'source', label: 'Events of another stream', rare: true, among: (known) => known.streams },

@@ -24,16 +24,16 @@ function conjoin(condition: string, part: string): string {
   return `${tokens.some(({ text }) => text.toLowerCase() === 'or') ? `(${left})` : left} AND ${part}`;
 }
 
-export function Builder({
-  words,
-  condition,
-  onChange,
-}: {
+interface Props {
   words: Word[];
   condition: string;
   onChange: (condition: string) => void;
-}) {
-  const [name, setName] = useState('');
+  /** The feature of a comparison that is not added yet.  The rule must not be saved without it. */
+  name: string;
+  setName: (name: string) => void;
+}
+
+export function Builder({ words, condition, onChange, name, setName }: Props) {
   const [comparison, setComparison] = useState('>');
   const [number, setNumber] = useState('');
   const numbers = words.filter(({ type }) => /^(smallint|integer|bigint|numeric|real|double precision)$/.test(type));

@@ -98,6 +98,7 @@ function Bench({ stream, rules, rule, words }: { stream: Stream; rules: Rule[]; 
   );
   const { draft, settled, base, set: setField, rebase, reset } = useDraft(saved, rule?.version);
   const { check, good } = useCheck(stream.stream, settled.condition);
+  const [unadded, setUnadded] = useState('');
   const typing = draft.condition !== settled.condition;
   const mistake = useMemo(
     () =>
@@ -170,7 +171,14 @@ function Bench({ stream, rules, rule, words }: { stream: Stream; rules: Rule[]; 
             options={[['', 'New rule'], ...rules.map((other) => other.rule)]}
             onChange={(other) => navigate(url('/workbench', { stream: stream.stream, rule: other, from, to }))}
           />
-          <Save stream={stream} rule={rule} draft={draft} fields={fieldsOf(draft)} base={base} problem={problem} />
+          <Save
+            stream={stream}
+            rule={rule}
+            draft={draft}
+            fields={fieldsOf(draft)}
+            base={base}
+            problem={unadded ? `Add the comparison of ${unadded} first, or clear it.` : problem}
+          />
         </>
       }
     >
@@ -204,7 +212,13 @@ function Bench({ stream, rules, rule, words }: { stream: Stream; rules: Rule[]; 
                 </Field>
               )}
               {!rule && (
-                <Builder words={words} condition={draft.condition} onChange={(text) => set('condition', text)} />
+                <Builder
+                  words={words}
+                  name={unadded}
+                  setName={setUnadded}
+                  condition={draft.condition}
+                  onChange={(text) => set('condition', text)}
+                />
               )}
               <div className="field">
                 <span className="line">
