@@ -20,6 +20,8 @@ import { OverviewPage } from './pages/Overview';
 import { QueuePage } from './pages/queue/Queue';
 import { SnoozesPage } from './pages/queue/Snoozes';
 import { RulesPage } from './pages/rules/Rules';
+import { SetupBanner } from './pages/setup/notices';
+import { SetupPage } from './pages/setup/Setup';
 import { SystemPage } from './pages/System';
 import { WorkbenchPage } from './pages/workbench/Workbench';
 import { ProtectionBanner } from './ProtectionBanner';
@@ -59,6 +61,8 @@ function pageFor(path: string): ReactNode {
       return <SnoozesPage />;
     case '/rules':
       return <RulesPage />;
+    case '/setup':
+      return <SetupPage />;
     case '/workbench':
       return <WorkbenchPage />;
     case '/lists':
@@ -136,6 +140,7 @@ function Console({ user, database }: Session) {
     <ViewerContext value={viewer}>
       <TopBar />
       <ProtectionBanner />
+      <SetupBanner />
       <main id="main" tabIndex={-1}>
         <Boundary key={path.split('/')[1]}>{pageFor(path)}</Boundary>
       </main>

@@ -64,6 +64,8 @@ export const RULE_ROUTES: Route[] = [
   'streams',
   'rules',
   'features',
+  'configuration',
+  'tables',
   'vocabulary',
   'versions',
   'proposals',

@@ -2,6 +2,7 @@
 
 import type { CaseRows } from './caseRows';
 import type { EventRows } from './eventRows';
+import type { SetupRows } from './setupRows';
 
 /** A number as PostgreSQL printed it.  Ids and amounts can have more digits than JavaScript's numbers hold. */
 export type Num = string;
@@ -343,7 +344,7 @@ export interface Finding {
 }
 
 /** The row type of each route; `unknown` for calls whose result is not used. */
-export interface Rows extends CaseRows, EventRows {
+export interface Rows extends CaseRows, EventRows, SetupRows {
   rights: Rights;
   cluster: { cluster: boolean };
   streams: Stream;
