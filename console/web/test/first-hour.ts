@@ -1,7 +1,9 @@
-// From an empty database to the first alert.  SQL only plays the application's owner, and checks results.
+// From an empty database to an exported case.  SQL only plays the application's owner, and checks results.
 
 import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
 import type { Page } from 'playwright-core';
+import { alertToExportedCase } from './case-steps';
 import { button, logIn, panel, run, shownAlert, sql, submitDialog } from './harness';
 import { checkBothLooks } from './looks';
 
@@ -87,5 +89,21 @@ await run({
     await ada.context().close();
     ann = await logIn('ann');
     await shownAlert(ann, id).waitFor();
+  },
+
+  'the analyst reports it as a case, and exports the evidence': async () => {
+    assert.match(await alertToExportedCase(ann, 'Stolen card'), /Stolen card.*legal hold.*cards_high_spend.*2500/s);
+    assert.equal(sql('SELECT entity, outcome, held FROM risk_alert.cases'), 'card_id=7|reported|t');
+  },
+
+  'the export of the audit log has both users, on all its pages': async () => {
+    sql("SELECT risk_alert.add_case_note(1, '=' || n) FROM generate_series(1, 1100) n", 'ann');
+    await ann.getByRole('link', { name: 'Audit', exact: true }).click();
+
+    const [file] = await Promise.all([ann.waitForEvent('download'), button(panel(ann, 'Changes'), 'CSV').click()]);
+    const text = await readFile(await file.path(), 'utf8');
+
+    assert.equal(text.match(/"'=\d+"/g)?.length, 1100);
+    assert.match(text, /"ann".*"closed","reported".*"ada".*"rules","payments"/s);
   },
 });

@@ -92,6 +92,8 @@ await run({
     assert.equal(sql('SELECT reference, table_name FROM risk_alert.stream_references'), 'seller|public.shops');
 
     await button(ada, 'Add a screen').click();
+    await button(dialog(), 'Save').click();
+    await dialog().getByText('would neither refuse nor mark').waitFor();
     await choose('A denied row', 'Fails with an error');
     await eventually(
       () => dialog().getByLabel('Write the score').locator('option').allTextContents(),

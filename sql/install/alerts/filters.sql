@@ -139,7 +139,7 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._matching_alerts(bool, text, jsonb, oid[]) IS
-    'internal: the alerts that match a search and filters, and belong to these roles; NULL if all do';
+    'internal: the alerts that match a search and filters, and belong to these roles; NULL if no filter is given';
 
 -- Screens and the worker skip a locked alert and raise a new one, so these locks delay no payment.
 CREATE FUNCTION risk_alert.unchanged_alerts(seen jsonb) RETURNS bigint[]
@@ -148,6 +148,7 @@ CREATE FUNCTION risk_alert.unchanged_alerts(seen jsonb) RETURNS bigint[]
 AS $$
 DECLARE
     ids CONSTANT bigint[] := ARRAY(SELECT s.alert_id FROM jsonb_to_recordset(seen) s (alert_id bigint));
+    unchanged jsonb;
 BEGIN
     IF cardinality(ids) > 1000 THEN
         RAISE program_limit_exceeded USING MESSAGE = 'too many alerts for one call',
@@ -155,17 +156,17 @@ BEGIN
             HINT = 'Pass them in parts, and commit after each.';
     END IF;
     PERFORM risk_alert_internal._lock_alerts(ids);
-    RETURN ARRAY(
-        SELECT u.alert_id
-          FROM (SELECT q.alert_id, q.events, q.amount, q.score, q.decision, q.severity, q.assignee
-                  FROM risk_alert.alert_queue(alert_ids => ids, max_rows => 1001) q
-                INTERSECT
-                SELECT s.alert_id, s.events, s.amount, s.score, s.decision, s.severity, s.assignee
-                  FROM jsonb_populate_recordset(NULL::risk_alert_internal._queue_row, seen) s) u
-         ORDER BY 1);
+    SELECT jsonb_agg(u) INTO unchanged FROM (
+        SELECT q.alert_id, q.stream, q.entity FROM risk_alert.alert_queue(alert_ids => ids, max_rows => 1001) q
+         WHERE EXISTS (SELECT FROM jsonb_populate_recordset(NULL::risk_alert_internal._queue_row, seen) s
+                        WHERE s.alert_id = q.alert_id
+                          AND (s.events, s.amount, s.score, s.decision, s.severity, s.assignee) IS NOT DISTINCT FROM
+                              (q.events, q.amount, q.score, q.decision, q.severity, q.assignee))) u;
+    RETURN ARRAY(SELECT u.alert_id FROM jsonb_to_recordset(unchanged) u (alert_id bigint)
+                 EXCEPT SELECT risk_alert_internal._in_open_cases(unchanged) ORDER BY 1);
 END
 $$;
 COMMENT ON FUNCTION risk_alert.unchanged_alerts(jsonb) IS
     'takes up to 1000 rows of alert_queue() as a JSON array, and locks their alerts. Returns the ids of those that are '
-    'unresolved and still have the same events, amount, score, decision, severity and assignee';
+    'unresolved, are in no open case, and still have the same events, amount, score, decision, severity and assignee';
 REVOKE ALL ON FUNCTION risk_alert.unchanged_alerts(jsonb) FROM PUBLIC;

@@ -448,13 +448,14 @@ AS $$
 DECLARE
     analyst text COLLATE "default" := current_user;
     filters jsonb := risk_alert_internal._queue_filters(assignee, from_time, to_time, containing, NULL, max_scan);
+    nodes CONSTANT text[] := risk_alert_internal._readable_nodes(cluster);
 BEGIN
     queue := COALESCE(queue, 'open');
     search := NULLIF(btrim(search), '');
     PERFORM risk_alert_internal._check_queue(queue, severity, search);
     RETURN QUERY
         WITH answer AS (
-            SELECT * FROM risk_alert_internal._query_nodes(risk_alert_internal._readable_nodes(cluster),
+            SELECT * FROM risk_alert_internal._query_nodes(nodes,
                               format('SELECT * FROM risk_alert_internal._group_counts(%L, %L, true%s)', search, analyst,
                                      ', ' || quote_literal(filters)),
                               'alerts of node "%s" are missing')
@@ -472,6 +473,7 @@ BEGIN
         SELECT f.facet, f.value, sum(c.alerts)::bigint,
                bool_and(c.alerts IS NOT NULL
                         AND c.queue NOT IN (SELECT u.queue FROM counted u WHERE u.alerts IS NULL AND u.stream IS NULL))
+               AND (nodes <@ ARRAY(SELECT n.node FROM answer n)) IS NOT FALSE
           FROM counted c,
                LATERAL (VALUES ('queue', c.queue), ('stream', c.stream), ('severity', c.severity),
                                ('rule', c.rule)) f (facet, value)
@@ -484,5 +486,5 @@ $$;
 COMMENT ON FUNCTION risk_alert.alert_counts(text, text, text, text, text, bool, text, timestamptz, timestamptz, text, int) IS
     'counts the unresolved alerts of all nodes by queue, stream, severity and lead rule, as the rows of '
     'alert_queue(). The filters are the same, and each facet applies all of them but its own. `exact` is false if '
-    '`max_scan` has ended the count';
+    '`max_scan` has ended the count, or if a node is missing';
 REVOKE ALL ON FUNCTION risk_alert.alert_counts(text, text, text, text, text, bool, text, timestamptz, timestamptz, text, int) FROM PUBLIC;

@@ -192,3 +192,15 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert.alert_cases(bigint) IS 'returns the cases of all nodes that an alert is in';
 REVOKE ALL ON FUNCTION risk_alert.alert_cases(bigint) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._in_open_cases(alerts jsonb) RETURNS SETOF bigint
+    LANGUAGE sql VOLATILE STRICT PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT (g.result -> 'alert_id')::bigint FROM risk_alert_internal._gather(risk_alert_internal._nodes_for(NULL), format(
+        'SELECT a.alert_id FROM pg_catalog.jsonb_to_recordset(%L) a (alert_id bigint, stream text, entity text),'
+        ' risk_alert_internal._cases_with(a.alert_id, a.stream, a.entity, NULL) c WHERE c.outcome IS NULL', alerts),
+        'cases', false) g
+$$;
+COMMENT ON FUNCTION risk_alert_internal._in_open_cases(jsonb) IS
+    'internal: the ids of those unresolved alerts that are in an open case of any node';

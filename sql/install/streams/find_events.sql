@@ -64,7 +64,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._screen_columns(regclass, name) IS
     'internal: SQL for what the screen has written into t; NULL where there is no column that the reader may read';
 
--- An event has a further row in alert_event for each wait.  An alert's reasons are this event's only if it has no other.
+-- An event has a further row in alert_event for each wait.  An alert's reasons are those of this event only if the
+-- alert has no other event.
 CREATE FUNCTION risk_alert_internal._recorded_decision(of_stream int, key text, at timestamptz, decision text, score int,
                                                        skipped text, result jsonb, OUT r risk_alert_internal._event_row)
     LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER

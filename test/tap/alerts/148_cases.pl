@@ -52,6 +52,7 @@ is(members(1), '2 3', 'unresolved alerts of its entity are in it, and those reso
 run("INSERT INTO logins VALUES ('x', '$eve', 200, now()); SELECT drain('2 min')");
 is(members(1), '2 3 5', 'a new alert of another stream joins');
 is(ann('SELECT count(*) FROM alert_queue()'), 4, '  and all stay in the queue');
+is(ann('SELECT unchanged_alerts(jsonb_agg(q)) FROM alert_queue() q'), '{4}', '  where acting on all leaves them out');
 ann(q{SELECT resolve(5, 'false_positive'), remove_from_case(1, 3), add_to_case(1, '{4,4}')});
 is(members(1), '2 4 5', 'a resolved alert stays, a removed one stays out, and one of another entity can be added');
 is(ann(q{SELECT string_agg(a::text, ' ') FROM generate_series(1, 5) a, alert_cases(a)}), '2 4 5', 'alert_cases() agrees');

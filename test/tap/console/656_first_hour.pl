@@ -1,4 +1,4 @@
-# In a browser: from an empty database to the first alert, without psql.
+# In a browser: from an empty database to an exported case, without psql.
 
 use strict;
 use warnings FATAL => 'all';

@@ -74,7 +74,7 @@ sub measure
 	my (undef, @plans) = split /^- Plan:/m, $plans;
 
 	note "$calls[$_]: ", $plans[$_] =~ /Execution Time: (\d+)/, ' ms' foreach 0 .. $#calls;
-	return map { /Shared Hit Blocks: (\d+)\s+Shared Read Blocks: (\d+)/ && $1 + $2 } @plans;
+	return map { /Shared Hit Blocks: (\d+)\s+Shared Read Blocks: (\d+)/ ? $1 + $2 : die "no buffers in $_" } @plans;
 }
 
 generate(1000, 2.5 * $alerts);

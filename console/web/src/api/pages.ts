@@ -12,6 +12,7 @@ export interface AllRows<Row> {
 }
 
 const PAGE = 5_000;
+const PAGE_BY_TIME = 1_000;
 const MAX_PAGES = 20;
 
 /** Is this the row with which find_events() says how far it has searched? */
@@ -35,4 +36,24 @@ export async function readAll<R extends PagedRoute>(route: R, params: Params): P
     after = nextCursor(page.rows, PAGE);
   }
   return { rows, notices, complete: !after && notices.length === 0 };
+}
+
+/** Like readAll(), for routes whose next page begins `before` the time of the last row. */
+export async function readAllByTime<R extends 'audit_log' | 'cases'>(
+  route: R,
+  params: Params,
+  timeOf: (row: Rows[R]) => string,
+): Promise<AllRows<Rows[R]>> {
+  const rows: Rows[R][] = [];
+  const notices: Notice[] = [];
+
+  while (rows.length < PAGE * MAX_PAGES) {
+    const last = rows.at(-1);
+    const page = await call(route, { ...params, ...(last && { before: timeOf(last) }), max_rows: PAGE_BY_TIME });
+
+    rows.push(...page.rows);
+    notices.push(...page.notices);
+    if (page.rows.length < PAGE_BY_TIME) return { rows, notices, complete: notices.length === 0 };
+  }
+  return { rows, notices, complete: false };
 }

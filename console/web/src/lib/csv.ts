@@ -1,6 +1,7 @@
 // CSV files as in RFC 4180, which are safe to open in a spreadsheet.
 
 import type { Json } from '../api/rows';
+import { download } from './download';
 import { jsonText } from './format';
 
 export type Line = (Json | undefined)[];
@@ -22,15 +23,10 @@ function field(value: Json | undefined): string {
 }
 
 export function saveCsv(name: string, lines: Line[]): void {
-  const link = document.createElement('a');
+  const text = lines.map((line) => `${line.map(field).join(',')}\r\n`).join('');
 
   // Without the byte order mark, Excel does not read UTF-8.
-  link.href = URL.createObjectURL(
-    new Blob(['\uFEFF', ...lines.map((line) => `${line.map(field).join(',')}\r\n`)], { type: 'text/csv' }),
-  );
-  link.download = `${name.toLowerCase().replace(/[^\p{L}\p{N}]+/gu, '-')}.csv`;
-  link.click();
-  setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
+  download(`${name.toLowerCase().replace(/[^\p{L}\p{N}]+/gu, '-')}.csv`, 'text/csv', `\uFEFF${text}`);
 }
 
 /** Returns a heading, and these fields of each row. */

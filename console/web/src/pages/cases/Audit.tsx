@@ -1,11 +1,14 @@
 // The audit log: who did what.
 
+import { readAllByTime } from '../../api/pages';
 import { useRoute } from '../../api/queries';
 import type { Rows as RouteRows } from '../../api/rows';
 import { useViewer } from '../../api/viewer';
+import { linesOf } from '../../lib/csv';
 import { addDays, capitalise, isDay } from '../../lib/format';
 import { alertUrl, Link, setParams, url, useParams } from '../../lib/router';
 import { Search, Select } from '../../ui/controls';
+import { exportAll } from '../../ui/Export';
 import { Page } from '../../ui/Page';
 import { Panel, Rows } from '../../ui/Panel';
 import { Table } from '../../ui/Table';
@@ -47,11 +50,8 @@ export function AuditPage() {
   const { cluster, admin } = useViewer();
   const { kind, role, until = '', before } = useParams();
   const end = isDay(until) ? new Date(`${addDays(until, 1)}T00:00`).toISOString() : null;
-  const log = useRoute(
-    'audit_log',
-    { of_kind: kind, of_role: role?.trim(), before: before ?? end, max_rows: PAGE_ROWS },
-    { poll: 30_000 },
-  );
+  const filters = { of_kind: kind, of_role: role?.trim() };
+  const log = useRoute('audit_log', { ...filters, before: before ?? end, max_rows: PAGE_ROWS }, { poll: 30_000 });
   const filter = (name: string) => (value: string) => setParams({ [name]: value, before: null }, true);
 
   return (
@@ -80,6 +80,14 @@ export function AuditPage() {
             <Table
               label="Changes"
               rows={rows}
+              exportAll={async () =>
+                exportAll(
+                  'audit log',
+                  await readAllByTime('audit_log', { ...filters, before: end }, (row) => row.changed_at),
+                  (all) =>
+                    linesOf(all, ['changed_at', 'changed_by', 'node', 'kind', 'object', 'action', 'detail', 'note']),
+                )
+              }
               columns={[
                 { title: 'Time', cell: (line) => <Time at={line.changed_at} seconds /> },
                 { title: 'Who', cell: (line) => line.changed_by },

@@ -1,9 +1,12 @@
 // The list of cases.
 
+import { readAllByTime } from '../../api/pages';
 import { useRoute } from '../../api/queries';
+import { linesOf } from '../../lib/csv';
 import { entityText, NONE } from '../../lib/format';
 import { changedUrl, Link, setParams, useParams } from '../../lib/router';
 import { Search, Tabs } from '../../ui/controls';
+import { exportAll } from '../../ui/Export';
 import { Page } from '../../ui/Page';
 import { Panel, Rows } from '../../ui/Panel';
 import { Table } from '../../ui/Table';
@@ -42,6 +45,24 @@ export function CasesPage() {
             <Table
               label="Cases"
               rows={rows}
+              exportAll={async () =>
+                exportAll(
+                  `cases ${state}`,
+                  await readAllByTime('cases', { state, search }, (row) => row.opened_at),
+                  (all) =>
+                    linesOf(all, [
+                      'case_id',
+                      'title',
+                      'entity',
+                      'external_id',
+                      'assignee',
+                      'opened_at',
+                      'outcome',
+                      'closed_at',
+                      'held',
+                    ]),
+                )
+              }
               columns={[
                 { title: 'Case', minor: true, cell: (row) => row.case_id },
                 { title: 'Title', kind: 'wide', cell: (row) => <Link to={caseUrl(row.case_id)}>{row.title}</Link> },

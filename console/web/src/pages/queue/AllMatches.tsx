@@ -62,7 +62,7 @@ export function AllMatches({ matches }: { matches: AllRows<QueueRow> }) {
         tried += seen.length;
       }
     } finally {
-      if (done < tried) warn(`Left out ${plural(tried - done, 'alert')} that changed meanwhile.`);
+      if (done < tried) warn(`Left out ${plural(tried - done, 'alert')}: changed meanwhile, or in an open case.`);
       if (tried < alerts.length) warn(`Stopped before the last ${plural(alerts.length - tried, 'alert')}.`);
       toast({
         message: `${resolves ? 'Resolved' : assignee ? 'Assigned' : 'Gave back'} ${plural(done, 'alert')}.`,
@@ -82,8 +82,8 @@ export function AllMatches({ matches }: { matches: AllRows<QueueRow> }) {
       {!matches.complete && <Callout tone="warning">More alerts may match. They are left as they are.</Callout>}
       <Notices notices={matches.notices} />
       <p className="muted">
-        {alerts.length > 0 && `${severities.join(', ')}. `}Alerts that arrive or change from now on are left out. Undo
-        does not cover this.
+        {alerts.length > 0 && `${severities.join(', ')}. `}Alerts that arrive or change from now on are left out, as are
+        those of open cases. Undo does not cover this.
       </p>
       <Field label="Action">
         <Select

@@ -24,13 +24,23 @@ type DialogProps = Target & { saved: Options | null };
 
 const describe = (kind: string, name?: string) => (name ? `${kind} ${name}` : `the ${kind}`);
 
+/** Returns why a form must not be saved yet. */
+function findProblem(kind: string, saved: Options | null, set: Options): string | undefined {
+  const { on_deny, decision_column, result_column, score_column } = { ...saved, ...set };
+
+  if (saved && Object.keys(set).length === 0) return 'Change something first.';
+  if (kind === 'feature' && !saved && !set.within && !set.since && !/first_seen/i.test(set.aggregate ?? ''))
+    return 'Fill in “Within”, the length of the window.';
+  if (kind === 'screen' && (on_deny ?? 'mark') === 'mark' && !decision_column && !result_column && !score_column)
+    return 'This screen would neither refuse nor mark a denied row. Choose a column for the decision, or an error.';
+  return undefined;
+}
+
 /** Sends only the edited options, so all others keep their values. */
 function EditDialog({ stream, kind, name: savedName = '', saved }: DialogProps) {
   const [name, setName] = useState(savedName);
   const [edits, setEdits] = useState<Options>({});
   const set = changedOptions(saved ?? {}, edits);
-  const lacksWindow =
-    !saved && kind === 'feature' && !set.within && !set.since && !/first_seen/i.test(set.aggregate ?? '');
 
   return (
     <ChangeDialog
@@ -38,13 +48,7 @@ function EditDialog({ stream, kind, name: savedName = '', saved }: DialogProps) 
       title={saved ? `Change ${describe(kind, name)}` : `Add a ${kind}`}
       submit="Save"
       changes={[{ kind, name: saved ? name : name.trim(), expect: saved, set }]}
-      problem={
-        saved && Object.keys(set).length === 0
-          ? 'Change something first.'
-          : lacksWindow
-            ? 'Fill in “Within”, the length of the window.'
-            : undefined
-      }
+      problem={findProblem(kind, saved, set)}
       done={`Saved ${describe(kind, name)}.`}
     >
       {kind === 'screen' && <MissingIndexes stream={stream} />}
