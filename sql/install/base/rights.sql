@@ -148,7 +148,7 @@ DECLARE
      'next_alert() acknowledge() assign() unassign() add_note() resolve(bigint,text,text,interval,boolean,bigint)
       resolve_alerts() reopen() snooze() unsnooze() _snooze() _unsnooze()
       _next_alert() _acknowledge() _assign() _unassign() _add_note() _resolve()
-      _resolve_alerts() _reopen() _lock_alerts() _refuse_grown() unchanged_alerts()'],
+      _resolve_alerts() _reopen() _lock_alerts() _refuse_grown() unchanged_alerts() _in_open_cases()'],
 
     -- hits; an administrator may withdraw a clearance too, since that only leads to more alerts
     ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'hits clearances _readable_members() _entry_is_unchanged()'],
@@ -158,7 +158,7 @@ DECLARE
     -- cases, and the audit log
     ['risk_alert_admin risk_alert_analyst risk_alert_reader',
      'cases legal_holds case_list() case_details() alert_cases() case_evidence() audit_log()
-      _gather() _nodes_for() _home_of_case() _stored_case() _case_members() _read_case() _case_page() _cases_with() _in_open_cases()
+      _gather() _nodes_for() _home_of_case() _stored_case() _case_members() _read_case() _case_page() _cases_with()
       _case_evidence() _alert_evidence() _evidence_events() _evidence_row() _evidence_table() _audit_page() _audit_kinds()
       _check_page_size() _check_length() _first_id()'],
     ['risk_alert_analyst',

@@ -17,6 +17,7 @@ CREATE FUNCTION risk_alert_internal._daily_alerts(of_stream text, from_time time
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
     SET plan_cache_mode = force_custom_plan
+    SET max_parallel_workers_per_gather = 0     -- each worker would group all resolutions again
     SET timezone = 'UTC'
     SET work_mem = '64MB'
     SET jit = off
@@ -26,7 +27,14 @@ BEGIN
     RETURN QUERY
         SELECT a.raised_at::date, count(*), count(*) FILTER (WHERE a.outcome IS NULL),
                count(*) FILTER (WHERE a.outcome = 'true_positive'), count(*) FILTER (WHERE a.outcome = 'false_positive'),
-               COALESCE(sum(a.amount - COALESCE(again.amount, 0)) FILTER (WHERE a.outcome = 'true_positive'),
+               -- a waiting rule puts an event into a second alert, but its money counts once
+               COALESCE(sum(a.amount - (
+                            SELECT COALESCE(sum(e.amount), 0) FROM risk_alert.alert_event e
+                             WHERE e.alert_id = a.alert_id AND e.wait > 0 AND EXISTS (
+                                   SELECT FROM risk_alert.alert_event f JOIN risk_alert.alert b USING (alert_id)
+                                    WHERE (f.stream_id, f.event_id, f.event_time) = (e.stream_id, e.event_id, e.event_time)
+                                      AND f.wait < e.wait AND b.outcome = 'true_positive' AND b.decision <> 'approve'))
+                        ) FILTER (WHERE a.outcome = 'true_positive'),
                         CASE WHEN count(a.amount) > 0 THEN 0 END),
                count(*) FILTER (WHERE a.outcome IS NOT NULL AND c.resolved_at - a.raised_at <= d.within),
                count(*) FILTER (WHERE CASE WHEN a.outcome IS NULL THEN now() ELSE c.resolved_at END - a.raised_at > d.within)
@@ -35,13 +43,6 @@ BEGIN
           LEFT JOIN (SELECT h.alert_id, max(h.changed_at) AS resolved_at FROM risk_alert.alert_change h
                       WHERE h.action = 'resolved' AND h.changed_at >= COALESCE(from_time, '-infinity')
                       GROUP BY h.alert_id) c USING (alert_id)
-          -- a waiting rule puts an event into a second alert, but its money counts once
-          LEFT JOIN LATERAL (
-                SELECT sum(e.amount) AS amount FROM risk_alert.alert_event e
-                 WHERE a.outcome = 'true_positive' AND e.alert_id = a.alert_id AND e.wait > 0 AND EXISTS (
-                           SELECT FROM risk_alert.alert_event f JOIN risk_alert.alert b USING (alert_id)
-                            WHERE (f.stream_id, f.event_id, f.event_time) = (e.stream_id, e.event_id, e.event_time)
-                              AND f.wait < e.wait AND b.outcome = 'true_positive' AND b.decision <> 'approve')) again ON true
          WHERE (of_stream IS NULL OR a.stream = of_stream) AND a.event_key IS NOT NULL AND a.decision <> 'approve'
            AND a.raised_at >= COALESCE(from_time, '-infinity') AND a.raised_at < COALESCE(to_time, 'infinity')
          GROUP BY 1;

@@ -1,4 +1,5 @@
-# The queries of the queue, alert, entity and events pages read no more buffers when all tables are four times as large.
+# The queries of the queue, alert, entity, events and overview pages read no more buffers when all tables are four
+# times as large.
 #
 # RISK_ALERT_ALERTS is the final number of open alerts, and of resolved ones.  There are ten times as many payments.
 
@@ -41,13 +42,13 @@ INSERT INTO alert (alert_id, stream_id, stream, event_key, entity, lead_rule, ev
 	SELECT id, stream_id, name, id, CASE shop WHEN 1 THEN 'shop=1' ELSE 'card=' || card END, 'r' || id % 3, at, at, at, 60,
 		'review', ('{low,medium,high,critical}'::text[])[1 + id / 10 % 4], ARRAY['r' || id % 3],
 		'[{"rule": "r0", "points": 60, "text": "more than five"}]', '{}', version,
-		CASE id % 2 WHEN 0 THEN 'open' ELSE 'resolved' END, CASE id % 2 WHEN 1 THEN 'inconclusive' END,
+		CASE id % 2 WHEN 0 THEN 'open' ELSE 'resolved' END, CASE id % 2 WHEN 1 THEN 'true_positive' END,
 		CASE id % 11 WHEN 0 THEN 'ann'::regrole END
 	  FROM pay, stream WHERE id >= $first AND id % 5 = 0 ORDER BY at;
 INSERT INTO alert_event (stream_id, event_key, alert_id, event_time, score, rules, decision)
 	SELECT stream_id, event_key, alert_id, event_time, score, rules, decision FROM alert WHERE alert_id >= $first AND event_key > '';
-INSERT INTO alert_change (alert_id, changed_at, action)
-	SELECT alert_id, raised_at, 'resolved' FROM alert WHERE alert_id >= $first AND outcome IS NOT NULL AND event_key > '';
+INSERT INTO alert_change (alert_id, changed_at, changed_by, action)
+	SELECT alert_id, raised_at, 'ann', 'resolved' FROM alert WHERE alert_id >= $first AND outcome IS NOT NULL AND event_key > '';
 INSERT INTO refused_event (stream_id, stream, event_key, entity, event_time, refused_at, rules, event)
 	SELECT stream_id, name, -id, 'card=' || card, at, now(), '{r0}', jsonb_build_object('card', card, 'shop', shop)
 	  FROM pay, stream WHERE id >= $first AND id % 20 = 0;
@@ -64,6 +65,8 @@ my @calls = (
 		q{to_time => '2020-05-31 20:00Z'}),
 	(map { "$_(2000)" } qw(alert_details alert_row explain_alert)),
 	(map { "entity_events('pay', $_, max_rows => $alerts / 600)" } q{'card', '70'}, q{'shop', '1'}),
+	(map { "$_('pay', '2020-05-31 23:40Z', '2020-06-01Z')" }
+		qw(daily_alerts analyst_activity missed_estimate rule_quality rule_overlap)),
 	q{alert_queue(alert_ids => '{2000,2010}')}, 'hits WHERE refused_id = 5');
 
 # The buffers of each call's second run, when the catalog is cached
