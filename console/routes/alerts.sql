@@ -42,13 +42,16 @@ SELECT risk_alert.resolve(alert_id => $1, outcome => $2, note => $3, snooze => $
 SELECT risk_alert.resolve_alerts(ARRAY(SELECT jsonb_array_elements_text($1)::bigint), $2, $3, $4,
          if_events => CASE WHEN $5::jsonb IS NOT NULL THEN ARRAY(SELECT jsonb_array_elements_text($5)::bigint) END) AS resolved;
 
--- route: write resolve_unchanged(seen, outcome, note)
-SELECT cardinality(ids) AS done, risk_alert.resolve_alerts(ids, $2, $3, take_over => true)
-FROM risk_alert.unchanged_alerts($1) ids;
+-- route: read clock()
+SELECT now();
 
--- route: write assign_unchanged(seen, assignee)
+-- route: write resolve_unchanged(seen, outcome, note, seen_at)
+SELECT cardinality(ids) AS done, risk_alert.resolve_alerts(ids, $2, $3, take_over => true)
+FROM risk_alert.unchanged_alerts($1, $4) ids;
+
+-- route: write assign_unchanged(seen, assignee, seen_at)
 SELECT count(CASE WHEN $2::text IS NULL THEN risk_alert.unassign(id) ELSE risk_alert.assign(id, $2) END IS NULL) AS done
-FROM unnest(risk_alert.unchanged_alerts($1)) id;
+FROM unnest(risk_alert.unchanged_alerts($1, $3)) id;
 
 -- route: write reopen(alert_id, note)
 SELECT risk_alert.reopen($1, $2);

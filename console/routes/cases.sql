@@ -36,5 +36,6 @@ SELECT risk_alert.lift_hold($1, $2);
 -- route: write reopen_case(case_id)
 SELECT risk_alert.reopen_case($1);
 
--- route: read audit_log(of_kind, of_role, before, max_rows)
-SELECT * FROM risk_alert.audit_log(of_kind => $1, of_role => $2, before => $3, max_rows => $4);
+-- route: read audit_log(of_kind, of_role, before, max_rows, since)
+SELECT * FROM risk_alert.audit_log(of_kind => $1, of_role => $2, before => $3, max_rows => $4)
+WHERE $5::timestamptz IS NULL OR changed_at >= $5;

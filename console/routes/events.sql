@@ -11,8 +11,9 @@ SELECT 'refused' AS source, r.*,
 FROM risk_alert.refused_events r WHERE stream = $1 AND refused_id = $2;
 
 -- route: read rules_of_version(stream, version)
-SELECT r.* FROM (SELECT definition FROM risk_alert.rule_set_history WHERE stream = $1 AND version = $2
-                 ORDER BY made_at DESC LIMIT 1) h,
+SELECT r.*, h.definition ->> 'review_at' AS review_at, h.definition ->> 'deny_at' AS deny_at
+FROM (SELECT definition FROM risk_alert.rule_set_history WHERE stream = $1 AND version = $2
+      ORDER BY made_at DESC LIMIT 1) h,
      jsonb_to_recordset(h.definition -> 'rules') r (name text, condition text, former_condition text, decision text);
 
 -- route: read explain_stored(stream, event_key)

@@ -30,6 +30,9 @@ await run({
     await ann.getByRole('dialog').getByRole('combobox').selectOption('2');
     await checkAccessibility(ann);
     await submitDialog(ann, 'Add');
+    await button(ann, 'Genuine').click();
+    await ann.getByRole('dialog').getByText('in case 2, which is assigned to "bob"').waitFor();
+    await button(ann.getByRole('dialog'), 'Cancel').click();
     await panel(ann, 'Cases').getByRole('link', { name: MARKUP }).click();
     await button(ann, 'Remove alert 4').click();
     await submitDialog(ann, 'Remove');
@@ -106,6 +109,8 @@ await run({
     await ann.getByRole('link', { name: 'Older' }).click();
     await eventually(() => lines(ann, 'Changes').getByText('“note').allInnerTexts(), ['“note 2”', '“note 1”']);
     await ann.getByLabel('Until').fill('2020-01-01');
+    await ann.getByText('There is no such change').waitFor();
+    await ann.goto('/audit?from=2999-01-01');
     await ann.getByText('There is no such change').waitFor();
   },
 

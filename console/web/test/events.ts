@@ -33,7 +33,7 @@ await run({
   'without a screen, only an event with an alert has a decision': async () => {
     ann = await logIn('ann', '/events');
     await filter('Value', '3');
-    await eventually(decisions, ['Review in its alert', ...Array<string>(20).fill('Not recorded')]);
+    await eventually(decisions, ['Review in its alert', ...Array<string>(20).fill('None visible')]);
     await ann.getByRole('combobox', { name: 'Decision' }).selectOption('approve');
     await ann.getByText('No event that you may see matches').waitFor();
   },
@@ -86,35 +86,36 @@ await run({
     assert.equal(sql('SELECT count(DISTINCT alert_id) FROM file'), '250');
   },
 
-  "acting on all matches leaves out a colleague's alerts, and those that came, grew or were taken since": async () => {
+  "acting on all matches leaves out a colleague's alerts, and those that came or changed since": async () => {
     await button(ann, 'Act on all…').click();
     await ann.getByRole('dialog', { name: '250 matching alerts' }).getByLabel('Action').selectOption('false_positive');
     sql(`INSERT INTO payments (card_id, shop, amount) VALUES (1002, 'Night Market', 400), (2000, 'Night Market', 300);
          SELECT risk_alert.drain('3 minutes');
-         SELECT risk_alert.assign(alert_id, 'bob') FROM risk_alert.alerts WHERE entity = 'card_id=1250'`);
+         SELECT risk_alert.assign(alert_id, 'bob') FROM risk_alert.alerts WHERE entity = 'card_id=1250';
+         SELECT risk_alert.add_note(alert_id, 'wait') FROM risk_alert.alerts WHERE entity = 'card_id=1100'`);
     await submitDialog(ann, 'Apply to 249 alerts', { Note: 'a fair' });
-    await ann.getByText('Left out 2 alerts').waitFor();
+    await ann.getByText('Left out 3 alerts').waitFor();
     assert.equal(
       sql(
         "SELECT string_agg(substr(entity, 9), ' ' ORDER BY entity) FROM risk_alert.open_alerts WHERE reason ~ 'Night'",
       ),
-      '1001 1002 1250 2000',
+      '1001 1002 1100 1250 2000',
     );
-    assert.equal(sql("SELECT count(*) FROM risk_alert.alert_history WHERE note = 'a fair'"), '247');
+    assert.equal(sql("SELECT count(*) FROM risk_alert.alert_history WHERE note = 'a fair'"), '246');
   },
 
   'all matches can be assigned, and given back': async () => {
     const dialog = ann.getByRole('dialog');
 
     for (const [action, assigned] of [
-      ['assign', '4'],
+      ['assign', '5'],
       ['unassign', '0'],
     ] as const) {
       await button(ann, 'Act on all…').click();
       await dialog.getByLabel('Action').selectOption(action);
       if (action === 'assign') await dialog.getByLabel('Analyst').selectOption('guest');
       await dialog.getByRole('checkbox').check();
-      await submitDialog(ann, 'Apply to 4 alerts');
+      await submitDialog(ann, 'Apply to 5 alerts');
       assert.equal(sql("SELECT count(*) FROM risk_alert.open_alerts WHERE assignee = 'guest'"), assigned);
     }
   },
@@ -127,7 +128,7 @@ await run({
     await ann.getByRole('link', { name: /^Open\s*2K\+/ }).waitFor();
     await ann.goto('/?containing=night');
     await button(ann, 'Search all alerts').click();
-    await eventually(listed, 4);
+    await eventually(listed, 5);
 
     sql(`ALTER TABLE payments ADD risk jsonb;
          SELECT risk_alert.add_screen('payments', result_column => 'risk', on_deny => 'skip')`);
@@ -160,6 +161,7 @@ await run({
       .locator('time')
       .click();
     await panel(ann, 'Decision').getByText('amount > 11').waitFor();
+    assert.match(await panel(ann, 'Decision').innerText(), /deny from \d+.*amount was 20/s);
     await button(ann, 'Clear').click();
     await submitDialog(ann, 'Clear', { Reason: 'passport checked' });
     await ann.getByText('Awaits approval').waitFor();
@@ -176,6 +178,14 @@ await run({
       .click();
     await button(ann, 'Evaluate').click();
     await ann.getByText('20; would hold at').first().waitFor();
+  },
+
+  'an alert shows the refused attempts of its entity': async () => {
+    sql("INSERT INTO payments (card_id, shop, amount) VALUES (90, 'kiosk', 300); SELECT risk_alert.drain('3 minutes')");
+    await ann.goto(`/alerts/${sql("SELECT max(alert_id) FROM risk_alert.alerts WHERE entity = 'card_id=90'")}`);
+    await panel(ann, 'Refused attempts of this card_id')
+      .getByRole('row', { name: /listed/ })
+      .waitFor();
   },
 
   "an entity's page has its other streams and its referenced row": async () => {

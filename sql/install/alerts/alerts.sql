@@ -369,6 +369,9 @@ CREATE FUNCTION risk_alert_internal._close_alerts(alert_ids bigint[], result tex
     SET plan_cache_mode = force_generic_plan
 AS $$
 BEGIN
+    IF result = 'true_positive' THEN
+        PERFORM risk_alert_internal._end_snoozes(alert_ids, caller);
+    END IF;
     INSERT INTO risk_alert.alert_change (alert_id, changed_by, action, note, old_status, new_status,
                                          outcome)
         SELECT a.alert_id, pg_catalog.pg_get_userbyid(caller), 'resolved', remark, a.status,
@@ -432,6 +435,43 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._refuse_grown(bigint[], bigint[]) IS
     'internal: refuses unresolved alerts that have more events than the caller has seen';
 
+-- Always returns false, too.  A node that is down must not stop the work on other nodes' alerts, so its cases are skipped.
+CREATE FUNCTION risk_alert_internal._refuse_others_cases(alert_ids bigint[]) RETURNS bool
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    query text;
+    c jsonb;
+BEGIN
+    IF risk_alert_internal._is_forwarded() THEN
+        RETURN false;
+    END IF;
+    query := format(
+        'SELECT a.alert_id, c.case_id, c.assignee'
+        ' FROM pg_catalog.jsonb_to_recordset(%L) a (alert_id bigint, stream text, entity text),'
+        ' risk_alert_internal._cases_with(a.alert_id, a.stream, a.entity, NULL) c'
+        ' WHERE c.outcome IS NULL AND c.assignee <> ALL (%L)',
+        risk_alert_internal._query_alerts(alert_ids, 'SELECT alert_id, stream, entity FROM risk_alert.alerts WHERE outcome IS NULL'),
+        ARRAY(SELECT pg_get_userbyid(unnest(risk_alert_internal._own_roles(current_user)))));
+    EXECUTE format('SELECT to_jsonb(r) FROM (%s) r', query) INTO c;
+    IF c IS NULL AND risk_alert_internal._first_id(true) <= ANY (alert_ids) THEN
+        SELECT n.result -> 0 INTO c
+          FROM risk_alert_internal._query_nodes(risk_alert_internal._readable_nodes(NULL),
+                   query || ' AND LEAST(a.alert_id, c.case_id) >= ' || risk_alert_internal._first_id(true), NULL) n
+         WHERE n.result IS NOT NULL;
+    END IF;
+    IF c IS NOT NULL THEN
+        RAISE object_in_use USING
+            MESSAGE = format('alert %s is in case %s, which is assigned to "%s"', c -> 'alert_id', c -> 'case_id', c ->> 'assignee'),
+            DETAIL = 'That analyst may be working on it.', HINT = 'To resolve it anyway, pass take_over => true.';
+    END IF;
+    RETURN false;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._refuse_others_cases(bigint[]) IS
+    'internal: refuses unresolved alerts that are in an open case of another analyst';
+
 CREATE FUNCTION risk_alert_internal._resolve(wanted bigint, result text, remark text, silence interval,
                                              take_over bool, ticket bigint)
     RETURNS void
@@ -471,6 +511,7 @@ CREATE FUNCTION risk_alert.resolve(alert_id bigint, outcome text, note text DEFA
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN CASE WHEN if_events IS NOT NULL AND risk_alert_internal._refuse_grown(ARRAY[alert_id], ARRAY[if_events])
                 THEN NULL
+                WHEN take_over IS FALSE AND risk_alert_internal._refuse_others_cases(ARRAY[alert_id]) THEN NULL
                 WHEN risk_alert_internal._involves_nodes(alert_id)
                 THEN risk_alert_internal._act_on_item('resolve', alert_id, ROW(outcome, note, snooze, take_over))
                 ELSE risk_alert_internal._resolve(alert_id, outcome, note, snooze, take_over,
@@ -518,6 +559,7 @@ CREATE FUNCTION risk_alert.resolve_alerts(alert_ids bigint[], outcome text, note
     RETURNS bigint
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN CASE WHEN if_events IS NOT NULL AND risk_alert_internal._refuse_grown(alert_ids, if_events) THEN NULL
+                WHEN take_over IS FALSE AND risk_alert_internal._refuse_others_cases(alert_ids) THEN NULL
                 WHEN EXISTS (SELECT FROM unnest(alert_ids) i WHERE risk_alert_internal._involves_nodes(i))
                 THEN risk_alert_internal._resolve_on_nodes(alert_ids, outcome, note, take_over)
                 ELSE risk_alert_internal._resolve_alerts(alert_ids, outcome, note, take_over,

@@ -130,7 +130,7 @@ BEGIN
          WHERE (a.status = 'resolved') = resolved AND a.raised_at >= from_time AND a.raised_at < to_time
            AND (search IS NULL OR a.alert_id = ANY (named) OR a.entity = ANY (entities))
            AND (owners IS NULL OR a.assignee::oid = ANY (owners))
-           AND (needle IS NULL OR strpos(lower(a.entity), needle) > 0
+           AND (needle IS NULL OR strpos(translate(lower(a.entity), '=', ' '), translate(needle, '=', ' ')) > 0
                 OR EXISTS (SELECT FROM jsonb_array_elements(a.reasons) r WHERE strpos(lower(r ->> 'text'), needle) > 0)
                 OR EXISTS (SELECT FROM risk_alert.alert_change c
                             WHERE c.alert_id = a.alert_id AND strpos(lower(c.note), needle) > 0 OFFSET 0))
@@ -142,13 +142,15 @@ COMMENT ON FUNCTION risk_alert_internal._matching_alerts(bool, text, jsonb, oid[
     'internal: the alerts that match a search and filters, and belong to these roles; NULL if no filter is given';
 
 -- Screens and the worker skip a locked alert and raise a new one, so these locks delay no payment.
-CREATE FUNCTION risk_alert.unchanged_alerts(seen jsonb) RETURNS bigint[]
-    LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE
+CREATE FUNCTION risk_alert.unchanged_alerts(seen jsonb, seen_at timestamptz DEFAULT NULL) RETURNS bigint[]
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
     ids CONSTANT bigint[] := ARRAY(SELECT s.alert_id FROM jsonb_to_recordset(seen) s (alert_id bigint));
     unchanged jsonb;
+    items risk_alert_internal._item_alert[];
+    touched bigint[];
 BEGIN
     IF cardinality(ids) > 1000 THEN
         RAISE program_limit_exceeded USING MESSAGE = 'too many alerts for one call',
@@ -156,6 +158,17 @@ BEGIN
             HINT = 'Pass them in parts, and commit after each.';
     END IF;
     PERFORM risk_alert_internal._lock_alerts(ids);
+    IF seen_at IS NOT NULL THEN
+        IF EXISTS (SELECT FROM unnest(ids) i WHERE risk_alert_internal._involves_nodes(i)) THEN
+            items := risk_alert_internal._items_of(ids);
+        END IF;
+        touched := ARRAY(SELECT jsonb_array_elements(risk_alert_internal._query_alerts(
+            ids || ARRAY(SELECT a.alert_id FROM unnest(items) a),
+            format('SELECT alert_id FROM risk_alert.alert_history WHERE changed_by IS NOT NULL AND changed_at >= %L',
+                   to_jsonb(seen_at) #>> '{}'))) ->> 'alert_id');
+        touched := touched || ARRAY(SELECT a.alert_id FROM unnest(items) a JOIN unnest(items) t USING (item)
+                                     WHERE t.alert_id = ANY (touched));
+    END IF;
     SELECT jsonb_agg(u) INTO unchanged FROM (
         SELECT q.alert_id, q.stream, q.entity FROM risk_alert.alert_queue(alert_ids => ids, max_rows => 1001) q
          WHERE EXISTS (SELECT FROM jsonb_populate_recordset(NULL::risk_alert_internal._queue_row, seen) s
@@ -163,10 +176,12 @@ BEGIN
                           AND (s.events, s.amount, s.score, s.decision, s.severity, s.assignee) IS NOT DISTINCT FROM
                               (q.events, q.amount, q.score, q.decision, q.severity, q.assignee))) u;
     RETURN ARRAY(SELECT u.alert_id FROM jsonb_to_recordset(unchanged) u (alert_id bigint)
+                 EXCEPT SELECT unnest(touched)
                  EXCEPT SELECT risk_alert_internal._in_open_cases(unchanged) ORDER BY 1);
 END
 $$;
-COMMENT ON FUNCTION risk_alert.unchanged_alerts(jsonb) IS
+COMMENT ON FUNCTION risk_alert.unchanged_alerts(jsonb, timestamptz) IS
     'takes up to 1000 rows of alert_queue() as a JSON array, and locks their alerts. Returns the ids of those that are '
-    'unresolved, are in no open case, and still have the same events, amount, score, decision, severity and assignee';
-REVOKE ALL ON FUNCTION risk_alert.unchanged_alerts(jsonb) FROM PUBLIC;
+    'unresolved, are in no open case, and still have the same events, amount, score, decision, severity and assignee. '
+    'With `seen_at`, alerts on which someone has acted since then, such as with a note, are left out too';
+REVOKE ALL ON FUNCTION risk_alert.unchanged_alerts(jsonb, timestamptz) FROM PUBLIC;

@@ -268,6 +268,7 @@ DECLARE
     first bigint := COALESCE((alerts[1]).alert_id, wanted);
     node text := CASE WHEN risk_alert_internal._is_elsewhere(first) THEN risk_alert_internal._node_of_alert(first) END;
     snoozes bool := action = 'snooze' OR (action = 'resolve' AND arguments[3] IS NOT NULL);
+    ending jsonb;
 BEGIN
     -- a program may go through an item's alerts one by one, although the first call has changed them all
     IF cardinality(whole) > 1 AND (
@@ -278,6 +279,9 @@ BEGIN
     END IF;
     IF action = 'resolve' AND cardinality(alerts) > 1 THEN
         arguments[4] := risk_alert_internal._check_item_assignees(alerts, arguments[4]::bool);
+    END IF;
+    IF action = 'resolve' AND arguments[1] = 'true_positive' THEN
+        ending := risk_alert_internal._snoozes_to_end(first || ARRAY(SELECT a.alert_id FROM unnest(alerts) a), false);
     END IF;
     IF node IS NULL THEN
         EXECUTE risk_alert_internal._call_text('_' || action, first::text || arguments);
@@ -295,6 +299,7 @@ BEGIN
                 format('SELECT risk_alert.%s(%s)', action,
                        risk_alert_internal._literals(a.alert_id::text || arguments)))
        FROM unnest(alerts[2:]) a;
+    PERFORM risk_alert_internal._finish_snoozes(ending);
     IF snoozes THEN
         PERFORM risk_alert_internal._spread_snooze(first, COALESCE(node, risk_alert_internal._this_node()));
     END IF;

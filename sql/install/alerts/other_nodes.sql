@@ -143,11 +143,15 @@ AS $$
 DECLARE
     alerts risk_alert_internal._item_alert[] := risk_alert_internal._items_of(alert_ids);
     closed bigint;
+    ending jsonb;
     part record;
 BEGIN
     IF EXISTS (SELECT FROM unnest(alerts) a WHERE a.item <> a.alert_id) THEN
         take_over := risk_alert_internal._check_item_assignees(alerts, take_over);
         alert_ids := alert_ids || ARRAY(SELECT a.alert_id FROM unnest(alerts) a);
+    END IF;
+    IF result = 'true_positive' THEN
+        ending := risk_alert_internal._snoozes_to_end(alert_ids, false);
     END IF;
     closed := risk_alert_internal._resolve_alerts(
         ARRAY(SELECT i FROM unnest(alert_ids) i WHERE NOT risk_alert_internal._is_elsewhere(i)), result, remark,
@@ -159,6 +163,7 @@ BEGIN
         closed := closed + risk_alert_internal._resolve_on(part.node, 'resolve_alerts',
                                                            ARRAY[part.ids::text, result, remark], take_over)::bigint;
     END LOOP;
+    PERFORM risk_alert_internal._finish_snoozes(ending);
     RETURN closed;
 END
 $$;
@@ -208,6 +213,26 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._query_nodes(text[], text, text, text) IS
     'internal: runs a query on other nodes at once, and returns the rows of each as an array';
+
+-- A node that fails is not reported, since the caller goes on to act on its alerts.
+CREATE FUNCTION risk_alert_internal._query_alerts(alert_ids bigint[], query text) RETURNS jsonb
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    restricted CONSTANT text := 'SELECT * FROM (%s) q WHERE q.alert_id = ANY (%L)';
+    remote CONSTANT bigint[] := ARRAY(SELECT i FROM unnest(alert_ids) i WHERE risk_alert_internal._is_elsewhere(i));
+    own jsonb;
+BEGIN
+    EXECUTE format('SELECT jsonb_agg(r.*) FROM (%s) r', format(restricted, query, alert_ids)) INTO own;
+    RETURN COALESCE(own, '[]') || to_jsonb(ARRAY(
+        SELECT jsonb_array_elements(n.result) FROM risk_alert_internal._query_nodes(
+            ARRAY(SELECT DISTINCT risk_alert_internal._node_of_alert(min(i)) FROM unnest(remote) i
+                   GROUP BY risk_alert_internal._range_of(i)), format(restricted, query, remote), NULL) n));
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._query_alerts(bigint[], text) IS
+    'internal: runs a query on the nodes of these alerts, and returns the rows with their ids as an array';
 
 CREATE FUNCTION risk_alert_internal._readable_nodes(cluster bool) RETURNS text[]
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE

@@ -26,6 +26,8 @@ CREATE INDEX snooze_spelling ON risk_alert.snooze (entity_hash, until) WHERE ent
 COMMENT ON INDEX risk_alert.snooze_spelling IS 'finds the snoozes of an entity that has several spellings';
 CREATE INDEX snooze_until ON risk_alert.snooze (until);
 COMMENT ON INDEX risk_alert.snooze_until IS 'finds snoozes that have ended';
+CREATE INDEX snooze_alert ON risk_alert.snooze (alert_id);
+COMMENT ON INDEX risk_alert.snooze_alert IS 'finds the snoozes that were made from an alert';
 CREATE TRIGGER config_changed AFTER INSERT OR UPDATE OR DELETE OR TRUNCATE ON risk_alert.snooze
     FOR EACH STATEMENT EXECUTE FUNCTION risk_alert_internal._config_changed();
 COMMENT ON TRIGGER config_changed ON risk_alert.snooze IS 'has processes read snoozes anew';
@@ -201,6 +203,8 @@ DECLARE
     z risk_alert.snooze;
 BEGIN
     PERFORM risk_alert_internal._not_null('snooze_id', wanted::text);
+    -- the alert is locked before its snooze, as in resolve()
+    PERFORM FROM risk_alert.alert a JOIN risk_alert.snooze s USING (alert_id) WHERE s.snooze_id = wanted FOR SHARE OF a;
     DELETE FROM risk_alert.snooze d WHERE d.snooze_id = wanted RETURNING * INTO z;
     IF z.snooze_id IS NULL THEN
         RAISE undefined_object USING
@@ -209,7 +213,7 @@ BEGIN
     END IF;
     INSERT INTO risk_alert.alert_change (alert_id, changed_by, action, old_status, new_status)
         SELECT a.alert_id, pg_catalog.pg_get_userbyid(caller), 'unsnoozed', a.status, a.status
-          FROM risk_alert.alert a WHERE a.alert_id = z.alert_id FOR SHARE;
+          FROM risk_alert.alert a WHERE a.alert_id = z.alert_id;
     IF FOUND THEN
         PERFORM risk_alert_internal._announce_change(ARRAY[z.alert_id], 'unsnoozed', caller);
     END IF;
@@ -227,6 +231,18 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._end_snooze_copy(bigint, timestamptz, bigint) IS
     'internal: ends this node''s copy of a snooze, if it has one';
 
+CREATE FUNCTION risk_alert_internal._unsnooze_on_nodes(of_alert bigint, made_at timestamptz) RETURNS void
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT risk_alert_internal._act_on_nodes(risk_alert_internal._other_nodes(true), '_end_snooze_copy',
+               ARRAY[of_alert::text, to_jsonb(made_at) #>> '{}'], 'the snooze remains on node "%s"',
+               format('SELECT risk_alert.unsnooze(snooze_id) FROM risk_alert.snoozes WHERE alert_id = %s '
+                      '-- on that node', of_alert))
+$$;
+COMMENT ON FUNCTION risk_alert_internal._unsnooze_on_nodes(bigint, timestamptz) IS
+    'internal: ends the other nodes'' copies of a snooze';
+
 CREATE FUNCTION risk_alert.unsnooze(snooze_id bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -236,13 +252,67 @@ DECLARE
 BEGIN
     PERFORM risk_alert_internal._unsnooze(snooze_id, risk_alert_internal._ticket());
     IF risk_alert_internal._range_of(z.alert_id) >= 0 AND risk_alert_internal._spans_nodes(z.stream) THEN
-        PERFORM risk_alert_internal._act_on_nodes(risk_alert_internal._other_nodes(true), '_end_snooze_copy',
-                    ARRAY[z.alert_id::text, to_jsonb(z.snoozed_at) #>> '{}'], 'the snooze remains on node "%s"',
-                    format('SELECT risk_alert.unsnooze(snooze_id) FROM risk_alert.snoozes WHERE alert_id = %s '
-                           '-- on that node', z.alert_id));
+        PERFORM risk_alert_internal._unsnooze_on_nodes(z.alert_id, z.snoozed_at);
     END IF;
 END
 $$;
 COMMENT ON FUNCTION risk_alert.unsnooze(bigint) IS
     'ends a snooze, and its copies on other nodes, so that its rules raise alerts again';
 REVOKE ALL ON FUNCTION risk_alert.unsnooze(bigint) FROM PUBLIC;
+
+-- A true positive ends the snoozes of its alert.  Any DELETE makes all processes read the snoozes again, hence the loop.
+CREATE FUNCTION risk_alert_internal._end_snoozes(alert_ids bigint[], caller regrole) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    z record;
+BEGIN
+    FOR z IN SELECT s.snooze_id, s.alert_id FROM risk_alert.snoozes s WHERE s.alert_id = ANY (alert_ids) ORDER BY 2, 1 LOOP
+        DELETE FROM risk_alert.snooze d WHERE d.snooze_id = z.snooze_id;
+        INSERT INTO risk_alert.alert_change (alert_id, changed_by, action, old_status, new_status)
+            SELECT a.alert_id, pg_get_userbyid(caller), 'unsnoozed', a.status, a.status
+              FROM risk_alert.alert a WHERE a.alert_id = z.alert_id;
+        PERFORM risk_alert_internal._announce_change(ARRAY[z.alert_id], 'unsnoozed', caller);
+        RAISE NOTICE 'the snooze of alert % has ended', z.alert_id;
+    END LOOP;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._end_snoozes(bigint[], regrole) IS
+    'internal: ends the snoozes that were made from locked alerts of this node';
+
+-- Only the caller's node can reach the copies, and notices of other nodes are lost.  So it looks the snoozes up before
+-- the alerts are resolved, and passes them to _finish_snoozes() afterwards.
+CREATE FUNCTION risk_alert_internal._snoozes_to_end(alert_ids bigint[], also_resolved bool) RETURNS jsonb
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT risk_alert_internal._query_alerts(
+        ARRAY(SELECT i FROM unnest(alert_ids) i WHERE risk_alert_internal._involves_nodes(i)),
+        format('SELECT alert_id, z.snoozed_at, risk_alert_internal._spans_nodes(a.stream) AS has_copies'
+               ' FROM risk_alert.snoozes z JOIN risk_alert.alerts a USING (alert_id) WHERE a.outcome IS NULL OR %L',
+               also_resolved))
+$$;
+COMMENT ON FUNCTION risk_alert_internal._snoozes_to_end(bigint[], bool) IS
+    'internal: those snoozes of these alerts that concern other nodes';
+
+CREATE FUNCTION risk_alert_internal._finish_snoozes(ended jsonb) RETURNS void
+    LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    z record;
+BEGIN
+    FOR z IN SELECT * FROM jsonb_to_recordset(ended) s (alert_id bigint, snoozed_at timestamptz, has_copies bool) LOOP
+        IF z.has_copies THEN
+            PERFORM risk_alert_internal._end_snooze_copy(z.alert_id, z.snoozed_at, risk_alert_internal._ticket());
+            PERFORM risk_alert_internal._unsnooze_on_nodes(z.alert_id, z.snoozed_at);
+        END IF;
+        IF risk_alert_internal._is_elsewhere(z.alert_id) THEN
+            RAISE NOTICE 'the snooze of alert % has ended', z.alert_id;
+        END IF;
+    END LOOP;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._finish_snoozes(jsonb) IS
+    'internal: ends the copies of snoozes that their alerts'' nodes have ended';

@@ -242,7 +242,8 @@ DECLARE
     ['risk_alert_analyst',
      '_involves_nodes() _act_on_item() _resolve_on() _resolve_on_nodes()
       _check_item_assignees() _report_assignee() _next_alert_of_nodes() _next_alert_rank() _next_item() _claim_alert()
-      _latest_snooze() _copy_snooze() _spread_snooze() _end_snooze_copy()'],
+      _latest_snooze() _copy_snooze() _spread_snooze() _end_snooze_copy() _unsnooze_on_nodes() _snoozes_to_end()
+      _finish_snoozes() _query_alerts() _refuse_others_cases()'],
 
     -- the Paxos register: nodes ask each other as a member of risk_alert_admin.  What gives an
     -- acceptor its vote is left to the owner of the extension.

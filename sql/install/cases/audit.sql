@@ -120,7 +120,8 @@ BEGIN
                            ('list', 'added', 'list_past', ARRAY['added_by', 'added_at', 'list COLLATE "C"']),
                            ('list', 'removed', 'list_past', ARRAY['removed_by', 'ended_at', 'list COLLATE "C"']),
                            ('rules', 'changed', 'rule_set', '{made_by,made_at,stream_id}'),
-                           ('erasure', 'erased', 'erasure', '{erased_by,erased_at,erasure_id}')) s (kind, action, relation, columns),
+                           ('erasure', 'requested erasure', 'erasure', '{erased_by,erased_at,erasure_id}')
+                   ) s (kind, action, relation, columns),
                    risk_alert_internal._audit_keys(s.relation, s.columns, of_role, before, max_rows) k
              WHERE s.kind = ANY (kinds) ORDER BY k.at DESC FETCH FIRST (max_rows) ROWS WITH TIES
         ), line (at, role, kind) AS (

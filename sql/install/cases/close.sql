@@ -53,6 +53,7 @@ BEGIN
         PERFORM risk_alert_internal._hold_alerts(wanted, ids, caller);
         result := 'true_positive';
     END IF;
+    PERFORM risk_alert_internal._end_snoozes(ids, caller) WHERE result = 'true_positive';
     PERFORM risk_alert_internal._close_alerts(unresolved, result, format('closed with case %s', wanted), caller);
     PERFORM risk_alert_internal._compare_with_clearances(a.alert_id, result)
        FROM risk_alert.alert a WHERE a.alert_id = ANY (ids) AND a.pairs IS NOT NULL;
@@ -92,6 +93,7 @@ AS $$
 DECLARE
     c jsonb;
     step record;
+    ending jsonb;
 BEGIN
     PERFORM risk_alert_internal._not_null('outcome', outcome), risk_alert_internal._check_length('note', note);
     IF outcome NOT IN ('true_positive', 'false_positive', 'inconclusive', 'reported') THEN
@@ -107,6 +109,10 @@ BEGIN
         RAISE object_in_use USING MESSAGE = format('case %s is assigned to "%s"', case_id, c ->> 'assignee'),
             DETAIL = 'That analyst may be working on it.', HINT = 'To close it anyway, pass take_over => true.';
     END IF;
+    IF outcome IN ('true_positive', 'reported') THEN
+        ending := risk_alert_internal._snoozes_to_end(
+                      ARRAY(SELECT jsonb_array_elements(c -> 'alerts') ->> 'alert_id')::bigint[], true);
+    END IF;
     FOR step IN SELECT only_check, a ->> 'node' AS node, jsonb_agg(a) AS alerts
                   FROM unnest('{true,false}'::bool[]) only_check, jsonb_array_elements(c -> 'alerts') a
                  GROUP BY 1, 2 ORDER BY 1 DESC, 2
@@ -114,6 +120,7 @@ BEGIN
         PERFORM risk_alert_internal._call_on(step.node, '_close_case_alerts', case_id::text, step.alerts::text, outcome,
                                              take_over::text, step.only_check::text);
     END LOOP;
+    PERFORM risk_alert_internal._finish_snoozes(ending);
     PERFORM risk_alert_internal._call_on(c ->> 'node', '_close_case', case_id::text, c ->> 'alerts', outcome, note,
                                          jsonb_array_length(c -> 'history')::text);
 END

@@ -113,6 +113,7 @@ time { white-space: nowrap }
 <body>
 <h1>Case %1$s: %2$s</h1>
 <p>The case is %3$s. Exported from database %4$s by %5$s at %6$s. All times are UTC.</p>
+<p>Refused attempts and events outside these alerts are not included.</p>
 $html$, wanted, risk_alert_internal._html(c ->> 'title'),
                CASE WHEN (c -> 'held')::bool THEN 'closed, and <strong>under a legal hold</strong>'
                     WHEN c ->> 'outcome' IS NULL THEN 'still open' ELSE 'closed' END,
@@ -120,6 +121,8 @@ $html$, wanted, risk_alert_internal._html(c ->> 'title'),
                to_char(now() AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS')),
         risk_alert_internal._evidence_table(NULL, c, '{entity,assignee,external_id,outcome,events,amount}'),
         risk_alert_internal._evidence_table('Alerts', c -> 'alerts', '{alert_id,stream,entity,raised_at,events,amount,outcome}'),
+        CASE WHEN jsonb_array_length(c -> 'alerts') + jsonb_array_length(c -> 'missing') >= 1000
+             THEN E'<p><strong>The case is full.</strong> Any further alerts of its entity are not included.</p>\n' END,
         (SELECT '<p>Alerts that no longer exist: ' || string_agg(m, ', ') || E'.</p>\n'
            FROM jsonb_array_elements_text(c -> 'missing') m),
         risk_alert_internal._evidence_table('History', c -> 'history', '{changed_at,changed_by,action,detail,note}'),

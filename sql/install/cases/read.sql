@@ -127,7 +127,8 @@ BEGIN
            AND c.opened_at < COALESCE(before, 'infinity') AND c.case_id + 0 >= first_id
            AND (search IS NULL OR c.case_id = id
                 OR risk_alert_internal._search_keys(c.entity, c.title, c.external_id) @> risk_alert_internal._word_keys(search)
-                   AND strpos(lower(concat_ws(' ', c.entity, c.title, c.external_id)), lower(search)) > 0)
+                   AND strpos(translate(lower(concat_ws(' ', c.entity, c.title, c.external_id)), '=', ' '),
+                              translate(lower(search), '=', ' ')) > 0)
          ORDER BY c.opened_at DESC FETCH FIRST (max_rows) ROWS WITH TIES));
 END
 $$;
@@ -190,7 +191,8 @@ AS $$
                                                       OR risk_alert_internal._is_elsewhere($1))
      ORDER BY c.opened_at
 $$;
-COMMENT ON FUNCTION risk_alert.alert_cases(bigint) IS 'returns the cases of all nodes that an alert is in';
+COMMENT ON FUNCTION risk_alert.alert_cases(bigint) IS
+    'returns the cases of all nodes that an alert is in, or would be in if they were not full';
 REVOKE ALL ON FUNCTION risk_alert.alert_cases(bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._in_open_cases(alerts jsonb) RETURNS SETOF bigint

@@ -78,6 +78,7 @@ like(as('ann', "SELECT close_case(1, 'reported', NULL, true, '$shown')"), qr/has
 like(as($_->[0], "SELECT $_->[1]"), qr/ERROR: .*$_->[2]/, "$_->[0]: $_->[1] is refused")
   foreach [ bob => q{close_case(1, 'reported')}, 'case 1 is assigned to "ann"' ],
   [ ann => q{close_case(1, 'reported')}, 'alert 6 is assigned to "bob"' ],
+  [ bob => q{resolve_alerts('{6}', 'inconclusive', take_over => false)}, 'in case 1, which is assigned to "ann"' ],
   [ ann => q{close_case(1, 'done')}, 'not known' ], [ ann => q{open_case('{}')}, 'between 1 and 1000' ],
   [ ann => q{open_case('{NULL}')}, 'must not be NULL' ], [ ann => q{add_to_case(1, '{99}')}, 'does not exist' ],
   [ ann => q{alter_case(1, repeat('x', 201))}, 'too long' ], [ ann => q{alter_case(1, assignee => 'rita')}, 'cannot work' ],
@@ -154,6 +155,7 @@ run(q{INSERT INTO logins SELECT n, 'max@example.com', 500, now() - n * interval 
 	SELECT drain('2 min')});
 like(as('ann', q{SELECT close_case(3, 'inconclusive'); SELECT count(*) FROM open_alerts}), qr/^1\D.*case 3 is full/m,
 	'a full case says so, and leaves further alerts in the queue');
+like(evidence(3), qr/Refused attempts .* not included.*The case is full/s, '  and its evidence says what it lacks');
 
 pay('i', 'sue@example.com', 0);
 my $last = ann('SELECT open_case(ARRAY[max(alert_id)]) FROM alerts');
@@ -179,6 +181,28 @@ $evidence = evidence($last);
 run(q{SELECT create_rule('people', 'new', 'amount > 200', decision => 'deny'); SELECT rescan('people', rules => '{new}')});
 is(run("SELECT count(*) FROM alert_events WHERE alert_id = $person"), 0, 'a rescan moves an event to a new alert');
 is(evidence($last), $evidence, '  but the evidence of its held case stays the same');
+
+# Snoozes of alerts that turn out to be fraud
+sub snoozed_alert
+{
+	pay($_[0], $_[0], 0);
+	my $id = run("SELECT alert_id FROM alerts WHERE entity = 'email=$_[0]'");
+	ann("SELECT resolve($id, 'false_positive', snooze => '30 days')");
+	return $id;
+}
+
+my ($one, $two, $three) = map { snoozed_alert($_) } qw(one two three);
+like(as('ann', "SELECT reopen($one), resolve($one, 'true_positive')"), qr/NOTICE: +the snooze of alert $one has ended/,
+	'a true positive ends its snooze');
+ann("SELECT reopen($two), resolve_alerts('{$two,$three}', 'true_positive')");
+pay("$_ again", $_, 1) foreach qw(one two three);
+is(run("SELECT entity FROM alerts WHERE alert_id > $three ORDER BY 1"), "email=one\nemail=two", '  and no other');
+is(ann(q{SELECT entity FROM alert_queue(containing => 'email two')}), 'email=two', 'an entity is found as pages show it');
+$last = ann("SELECT open_case('{$three}')");
+is(ann(q{SELECT case_id FROM case_list(search => 'email three')}), $last, '  also that of a case');
+ann("SELECT snooze($one, now() + '1 day', 'card is blocked'), close_case($last, 'reported')");
+is(run('SELECT alert_id FROM snoozes'), $one, 'a reported case ends those of its resolved alerts; a later snooze holds');
+is(run(q{SELECT count(*) FROM alert_history WHERE action = 'unsnoozed' AND changed_by = 'ann'}), 3, 'all are on record');
 
 $other->quit;
 done_testing();

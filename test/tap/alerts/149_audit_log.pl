@@ -31,7 +31,7 @@ SELECT forget('payments', 'card_id', '99')});
 
 my $columns = 'changed_by, kind, object, action, detail, note';
 is(run("SET ROLE ada; SELECT $columns FROM audit_log() WHERE changed_by <> session_user") . "\n", <<'LOG', 'who did what');
-ada|erasure|payments|erased|a value of card_id|
+ada|erasure|payments|requested erasure|a value of card_id|
 ada|key|shop|revoked|for role ada|
 ada|key|shop|created|for role ada|
 ada|list|a|removed|x|

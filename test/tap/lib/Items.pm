@@ -92,6 +92,8 @@ sub test_queue
 			unchanged_alerts(jsonb_build_array(to_jsonb(q) || '{"events": 3}'))
 			FROM alert_queue(containing => 'called', max_scan => 100) q}),
 		id(1, 2) . '|4|t|{}', 'so does a note, and the item is compared as a whole');
+	is(as('ann', q{SELECT unchanged_alerts(jsonb_agg(q), '-infinity') FROM alert_queue() q}), '{}',
+		'a note on any of its alerts is a change');
 
 	pay($_, [ 0, 1, 2 ]) foreach 2, 3;
 	pay(3, [2], 500);
@@ -148,6 +150,15 @@ sub test_actions
 	as('ann', "SELECT resolve(@{[ id(4, 0) ]}, 'false_positive')");
 	is(as('ann', "SELECT reopen($id)") . of_shop(4, q{string_agg(status, ',' ORDER BY alert_id)}),
 		'open,resolved open open,resolved', 'reopen undoes the resolution of one item');
+
+	foreach my $fraud ("resolve($id, 'true_positive')", "resolve_alerts('{$id}', 'true_positive')",
+		"close_case(open_case('{$id}'), 'true_positive')")
+	{
+		as('ann', "SELECT reopen($id)");
+		as('ann', "SELECT snooze($_, now() + '1 day', 'wrong')") foreach $id, $late;
+		like(as('ann', "SELECT $fraud") . on_each('SELECT count(*) FROM snoozes'),
+			qr/(NOTICE: +the snooze of alert.*){2}0 0 0$/s, "$fraud ends the item's snoozes on all nodes");
+	}
 	resolve_all();
 	return;
 }

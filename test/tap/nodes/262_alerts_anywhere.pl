@@ -93,7 +93,8 @@ like(anna("SELECT acknowledge($_)"), qr/alert $_ does not exist/, "an unknown id
 # One queue
 is(anna('SELECT alert_id, assignee FROM next_alert();' x 4), "$id_c|anna\n$id_b|anna\n$id_a|anna",
 	'next_alert: the worst, then the oldest, and no old id of another node');
-is(anna("SELECT resolve_alerts('{1,$id_a,$id_b,$id_c}', 'true_positive')"), 3, 'resolve_alerts on three nodes');
+like(anna("SELECT resolve_alerts('{1,$id_a,$id_b,$id_c}', 'true_positive')"),
+	qr/\A3(\D.*NOTICE: +the snooze of alert $id_b has ended){2}\z/, 'resolve_alerts on three nodes');
 anna("SELECT reopen($_)") foreach $id_a, $id_b, $id_c;
 run($node_b, "SELECT set_deadline(severity, '1 hour') FROM alerts WHERE alert_id = $id_b;
 	UPDATE alert SET raised_at = raised_at - interval '1 day'");

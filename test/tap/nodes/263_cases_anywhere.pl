@@ -63,6 +63,11 @@ is(members($east, 1), 1, 'that one has only the alerts of its node');
 like(as('ann', $east, $_), qr/older than the cluster/, 'ambiguous ids are refused')
   foreach "add_to_case($case, '{1}')", "add_to_case(1, '{$alerts[0]}')";
 
+as('ann', $east, "alter_case($case, assignee => 'bob')");
+like(as('ann', $east, "resolve($alerts[1], 'inconclusive', take_over => false)"), qr/ERROR.*is in case $case/,
+	"a colleague's case protects its alerts on other nodes");
+as('ann', $east, "alter_case($case, assignee => 'ann')");
+
 my $close = "close_case($case, 'reported'";
 like(as('ann', $east, "$close, if_fingerprint => '$shown')"), qr/has changed/, 'growth on another node refuses closing');
 as('ann', $west, "assign($alerts[0], 'bob')");

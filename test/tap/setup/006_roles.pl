@@ -23,7 +23,7 @@ my %helpers = (
 		  _node_answers _number_nodes _parts_missing _votes_to_commit _lift_hold
 		  _read_rows _serve _deliveries_of _items_of _changed_rule_set _scorable_name _withdraw_copy), @backtest ],
 	# Functions of the alert queue call these on other nodes, as the same user.
-	risk_alert_analyst => [ qw(_claim_alert _end_snooze_copy _clear_hits _withdraw_copy _changed_rule_set
+	risk_alert_analyst => [ qw(_claim_alert _clear_hits _withdraw_copy _changed_rule_set
 		  _open_case _add_to_case _remove_from_case _alter_case _add_case_note _close_case _close_case_alerts
 		  _reopen_case), @backtest ],
 	risk_alert_reader => [ '_items_of', @backtest ],

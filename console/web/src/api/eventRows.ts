@@ -30,6 +30,13 @@ export interface Refusal extends Omit<FoundEvent, 'recorded_by' | 'alert_id' | '
 export interface EventRows {
   find_events: FoundEvent;
   refused_event: Refusal;
-  rules_of_version: { name: string; condition: string; former_condition: string | null; decision: string | null };
+  rules_of_version: {
+    name: string;
+    condition: string;
+    former_condition: string | null;
+    decision: string | null;
+    review_at: Num;
+    deny_at: Num;
+  };
   explain_stored: Part;
 }

@@ -361,6 +361,7 @@ export interface Rows extends CaseRows, EventRows, SetupRows {
   next_alert: { alert_id: Num };
   resolve: unknown;
   resolve_alerts: { resolved: Num };
+  clock: { now: string };
   resolve_unchanged: { done: Num };
   assign_unchanged: { done: Num };
   reopen: unknown;

@@ -49,7 +49,7 @@ export function Table<Row>({ label, rows, columns, marked, exportAll }: Props<Ro
           {rows.map((row, index) => (
             <tr key={index} className={marked?.(row) ? 'marked' : undefined}>
               {shown.map((c, at) => (
-                <td key={at} className={c.kind} data-minor={c.minor}>
+                <td key={at} className={c.kind} data-title={c.title} data-minor={c.minor}>
                   {c.cell(row)}
                 </td>
               ))}

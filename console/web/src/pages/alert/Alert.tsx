@@ -12,6 +12,7 @@ import { Panel, Rows } from '../../ui/Panel';
 import { Table } from '../../ui/Table';
 import { AlertState, Due, EventTime, Severity, Time } from '../../ui/values';
 import { CasesOfAlert } from '../cases/OfAlert';
+import { EventList } from '../events/EventList';
 import { Actions } from './Actions';
 import { History } from './History';
 import { Hits } from './Hits';
@@ -240,17 +241,27 @@ function Details({ alert, source, hasSelection, onResolved, onUndone }: { alert:
         />
       </header>
       <div className="body">
+        <CasesOfAlert alert={alert} />
         <Snoozes snoozes={alert.snoozes ?? []} shown={alert.entity} />
         {alert.hits && alert.hits.length > 0 && <Hits alert={alert} hits={alert.hits} source={source} />}
         <div className="columns">
           <div className="stack">
             <Why alert={alert} />
-            <CasesOfAlert alert={alert} />
             <SameItem others={others} />
             <History alert={alert} source={source} note={note} />
           </div>
           <div className="stack">
             {stream?.readable && subjects.length > 0 && <Activity alert={alert} stream={stream} subjects={subjects} />}
+            {stream?.readable && subjects[0] && (
+              <EventList
+                title={`Refused attempts of this ${subjects[0].column}`}
+                stream={stream}
+                filters={{ entity_column: subjects[0].column, value: subjects[0].value, decision: 'refused' }}
+                pageSize={5}
+                optional
+                brief
+              />
+            )}
             {alert.event_key && <EventRow alert={alert} stream={stream} row={row} />}
             {events.length > 1 && (
               <Panel

@@ -10,7 +10,7 @@ import { Callout, NoticeText } from '../../ui/messages';
 import { pendingUndos, toast, write } from '../../ui/toast';
 import { NoteField } from './note';
 
-/** object_in_use: the alert is a colleague's */
+/** object_in_use: the alert, or its open case, is a colleague's */
 const ASSIGNED_ELSEWHERE = '55006';
 
 export interface Resolution {

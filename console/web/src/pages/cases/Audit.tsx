@@ -48,9 +48,10 @@ function describe({ action, detail }: Line): string {
 
 export function AuditPage() {
   const { cluster, admin } = useViewer();
-  const { kind, role, until = '', before } = useParams();
+  const { kind, role, from = '', until = '', before } = useParams();
   const end = isDay(until) ? new Date(`${addDays(until, 1)}T00:00`).toISOString() : null;
-  const filters = { of_kind: kind, of_role: role?.trim() };
+  const since = isDay(from) ? new Date(`${from}T00:00`).toISOString() : null;
+  const filters = { of_kind: kind, of_role: role?.trim(), since };
   const log = useRoute('audit_log', { ...filters, before: before ?? end, max_rows: PAGE_ROWS }, { poll: 30_000 });
   const filter = (name: string) => (value: string) => setParams({ [name]: value, before: null }, true);
 
@@ -68,13 +69,17 @@ export function AuditPage() {
             options={[['', 'All subjects'], ...Object.entries(KINDS).map(([key, { label }]) => [key, label] as const)]}
           />
           <label className="row">
+            From
+            <input type="date" value={from} onChange={(event) => filter('from')(event.target.value)} />
+          </label>
+          <label className="row">
             Until
             <input type="date" value={until} onChange={(event) => filter('until')(event.target.value)} />
           </label>
         </>
       }
     >
-      <Panel title="Changes" className="audit" note="latest first" sql={[log]}>
+      <Panel title="Changes" className="stacked" note="latest first" sql={[log]}>
         <Rows of={log} empty="There is no such change that you may see.">
           {(rows) => (
             <Table

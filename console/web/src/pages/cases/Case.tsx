@@ -71,6 +71,7 @@ function Alerts({ shown, source }: { shown: CaseDetails; source: Query }) {
   return (
     <Panel
       title="Alerts"
+      className="stacked"
       sql={[source]}
       note={!shown.outcome && shown.entity && `new alerts of ${entityText(shown.entity)} join`}
     >

@@ -40,7 +40,10 @@ export function CasesPage() {
         }))}
       />
       <Panel title="Cases" note="latest first" sql={[cases]}>
-        <Rows of={cases} empty="There is no such case.">
+        <Rows
+          of={cases}
+          empty={search ? 'No case in this tab matches. The other tabs were not searched.' : 'This tab has no cases.'}
+        >
           {(rows) => (
             <Table
               label="Cases"

@@ -4,6 +4,7 @@ import { type ReactNode, useState } from 'react';
 import type { FoundEvent, Refusal } from '../../api/eventRows';
 import { type Query, useRoute } from '../../api/queries';
 import type { Stream } from '../../api/rows';
+import { jsonText } from '../../lib/format';
 import { alertUrl, Link, url, useParams } from '../../lib/router';
 import { Button } from '../../ui/controls';
 import { Callout, Empty } from '../../ui/messages';
@@ -21,6 +22,10 @@ const ORIGINS = {
   none: 'Neither a column that you may read nor an alert on this server has a decision for it. It may have passed, been snoozed, or not been scored.',
 };
 
+/** The words and quoted identifiers of a condition; a string is one token, which matches no name. */
+const namesIn = (condition: string) =>
+  [...condition.matchAll(/'[^']*'|"([^"]*)"|[\p{L}\d_.]+/gu)].map(([token, quoted]) => quoted ?? token);
+
 function Reasons({
   stream,
   event,
@@ -34,12 +39,15 @@ function Reasons({
 }) {
   const version = event.rule_set_version;
   const rules = useRoute('rules_of_version', version ? { stream, version } : null);
+  const thresholds = rules.data?.rows[0];
+  const values = 'features' in event ? Object.entries({ ...event.event, ...event.features }) : [];
 
   return (
     <Panel title="Decision" note={version && `rules of version ${version}`} sql={[source, rules]}>
       <div className="inset stack">
         <p>
           <Decision of={event} /> {event.score !== null && <strong>Score {event.score}</strong>}
+          {thresholds && ` (review from ${thresholds.review_at}, deny from ${thresholds.deny_at})`}
         </p>
         <p className="muted">{children}</p>
         {event.error && <Callout tone="warning">{event.error}</Callout>}
@@ -47,18 +55,26 @@ function Reasons({
       {event.rules?.map((name) => {
         const reason = event.reasons?.find((other) => other.rule === name);
         const rule = reason && rules.data?.rows.find((other) => other.name === name);
+        const read = values.filter(([key]) => rule && namesIn(rule.condition).includes(key));
 
         return (
           <div key={name} className="fired">
             <h3>
               {name}
-              {rule?.decision && <Badge>decides {rule.decision}</Badge>}
+              {rule?.decision && (
+                <Badge>
+                  {rule.decision === 'review' || rule.decision === 'challenge' ? 'at least' : 'decides'} {rule.decision}
+                </Badge>
+              )}
               <span className="end">
                 {reason ? `${reason.points ?? 0} points` : <small className="muted">in its alert</small>}
               </span>
             </h3>
             {reason?.text !== name && <p className="muted">{reason?.text}</p>}
             {rule && <Condition stream={stream} text={rule.condition} />}
+            {read.length > 0 && (
+              <p className="muted">{read.map(([key, value]) => `${key} was ${jsonText(value)}`).join(', ')}</p>
+            )}
             {rule?.former_condition && (
               <p className="muted">
                 Outside its rollout: <Condition stream={stream} text={rule.former_condition} />

@@ -81,10 +81,12 @@ interface Props {
   tools?: ReactNode;
   /** Show nothing unless there may be events */
   optional?: boolean;
+  /** Show only time, rules and amount */
+  brief?: boolean;
 }
 
 /** Each request searches a bounded number of events.  Only the button goes on until a page is full. */
-export function EventList({ title, stream, filters, pageSize, tools, optional }: Props) {
+export function EventList({ title, stream, filters, pageSize, tools, optional, brief }: Props) {
   const { cluster } = useViewer();
   const params = { ...filters, stream: stream.stream };
   const [wanted, setWanted] = useState(0);
@@ -109,7 +111,13 @@ export function EventList({ title, stream, filters, pageSize, tools, optional }:
 
   if (optional && !error && !pages.some((page) => page.rows.length + page.notices.length > 0)) return null;
   return (
-    <Panel title={title} note={cluster && 'on this node only'} tools={tools} sql={[{ data: pages[0], error }]}>
+    <Panel
+      title={title}
+      className="stacked"
+      note={cluster && 'on this node only'}
+      tools={tools}
+      sql={[{ data: pages[0], error }]}
+    >
       {error && <Failure error={error} retry={query.refetch} />}
       <Notices notices={pages.flatMap((page) => page.notices)} />
       {query.isPending && <Loading />}
@@ -117,7 +125,9 @@ export function EventList({ title, stream, filters, pageSize, tools, optional }:
         <Table
           label={title}
           rows={rows}
-          columns={columnsOf(stream, filters.entity_column)}
+          columns={columnsOf(stream, filters.entity_column).filter(
+            (column) => !brief || ['Time', 'Why', stream.amount].includes(column.title),
+          )}
           exportAll={async () =>
             exportAll(
               `events ${stream.stream}${cluster ? ' of one node' : ''}`,

@@ -11,7 +11,7 @@ export const eventUrl = (stream: string, event: { event_key: string | null; refu
 
 export function Decision({ of }: { of: Partial<FoundEvent> }) {
   if (of.source === 'refused') return <Badge tone="bad">Refused</Badge>;
-  if (!of.decision) return <span className="muted">Not recorded</span>;
+  if (!of.decision) return <span className="muted">None visible</span>;
   return (
     <>
       <Badge tone={of.decision === 'deny' ? 'bad' : of.decision === 'approve' ? 'good' : 'warn'}>

@@ -22,7 +22,7 @@ function seenOf({ alert_id, events, amount, score, decision, severity, assignee 
   return { alert_id, events, amount, score, decision, severity, assignee };
 }
 
-export function AllMatches({ matches }: { matches: AllRows<QueueRow> }) {
+export function AllMatches({ matches, seenAt }: { matches: AllRows<QueueRow>; seenAt?: string }) {
   const { user } = useViewer();
   const analysts = useRoute('analysts').data?.rows.map((row) => row.analyst) ?? [];
   const [action, setAction] = useState('');
@@ -54,8 +54,8 @@ export function AllMatches({ matches }: { matches: AllRows<QueueRow> }) {
 
         const seen = alerts.slice(tried, tried + BATCH).map(seenOf);
         const result = await (resolves
-          ? write('resolve_unchanged', { seen, outcome: action, note })
-          : write('assign_unchanged', { seen, assignee }));
+          ? write('resolve_unchanged', { seen, seen_at: seenAt, outcome: action, note })
+          : write('assign_unchanged', { seen, seen_at: seenAt, assignee }));
 
         notices.push(...result.notices);
         done += Number(result.rows[0]?.done);

@@ -1,6 +1,7 @@
 // The queue's further filters, and what can be done with all matches.
 
 import { useState } from 'react';
+import { call } from '../../api/client';
 import { readAll } from '../../api/pages';
 import { useRoute } from '../../api/queries';
 import { cannotWork, useViewer } from '../../api/viewer';
@@ -42,11 +43,12 @@ export function QueueTools({ filters }: { filters: Filters }) {
   const readMatches = () => readAll('queue', { ...filters, max_scan: null });
 
   async function actOnAll() {
+    const seenAt = (await call('clock', {})).rows[0]?.now;
     const matches = await readMatches();
 
     // The dialog would seem to be about what the page shows now.
     if (shown.current !== JSON.stringify(filters) || location.pathname !== '/') return;
-    if (matches.rows.length > 0) openDialog(<AllMatches matches={matches} />);
+    if (matches.rows.length > 0) openDialog(<AllMatches matches={matches} seenAt={seenAt} />);
     else toast({ message: 'No alert matches.', notices: matches.notices });
   }
 

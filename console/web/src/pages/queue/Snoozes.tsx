@@ -29,7 +29,7 @@ export function SnoozesPage() {
 
   return (
     <Page title="Snoozes" about="Rules that raise no alerts for an entity for a while">
-      <Panel title="In effect" note={cluster && 'on this node only'} sql={[snoozes]}>
+      <Panel title="In effect" className="stacked" note={cluster && 'on this node only'} sql={[snoozes]}>
         <Rows of={snoozes} empty={after ? 'There are no older snoozes.' : 'No rule is snoozed.'}>
           {(rows) => (
             <Table
