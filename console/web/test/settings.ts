@@ -33,6 +33,8 @@ await run({
     await button(ada, 'Add a feature').click();
     await submitDialog(ada, 'Save', { Name: ODD, Aggregate: 'count(*)', 'For each': 'card_id', Within: '2 days' });
     await button(ada, `Change feature ${ODD}`).click();
+    await dialog().getByLabel('Within').fill('1M');
+    await refused('Save', /minutes or months/);
     await dialog().getByLabel('Within').fill('3 days');
     sql(`SELECT risk_alert.alter_feature('payments', quote_ident($$${ODD}$$), delay => '1 day')`);
     await refused('Save', /somebody has changed feature.*delay is 1 day/);
@@ -57,7 +59,10 @@ await run({
     await choose('And if', 'amount');
     await choose('Comparison', 'is at most');
     await ada.getByPlaceholder('Number').fill('9.5');
-    assert.match((await button(ada, 'Propose').getAttribute('title')) ?? '', /Add the comparison of amount/);
+    await button(ada, 'Propose').and(ada.getByTitle('Add the comparison of amount')).waitFor();
+    await ada.getByPlaceholder('Number').fill('');
+    await ada.getByTitle('Add the comparison').first().waitFor({ state: 'detached' });
+    await ada.getByPlaceholder('Number').fill('9.5');
     await button(ada, 'Add').click();
     await button(ada, 'Save as shadow').click();
     await submitDialog(ada, 'Save');
@@ -122,6 +127,7 @@ await run({
     await submitDialog(ada, 'Propose', { Why: 'stricter' });
     await panel(ada, 'Change').getByText('on_failure=closed').first().waitFor();
     assert.doesNotMatch(screen(), /closed/);
+    assert.equal(await ada.getByText('will no longer be').count(), 0);
     await ada.context().close();
     approve();
     assert.equal(screen(), "screen('', '', 'on_deny=error', 'timeout=50ms', 'on_failure=closed')");
@@ -135,5 +141,62 @@ await run({
     await submitDialog(ann, 'Propose', { 'Review at': '40', Why: 'more alerts' });
     approve();
     assert.equal(sql('SELECT review_at, deny_at, label FROM risk_alert.streams'), '40|80|is_fraud');
+    await ann.context().close();
+  },
+
+  'the approver is told that payments will no longer be refused': async () => {
+    ada = await logIn('ada');
+    for (const change of ['"drop": true', '"set": {"on_deny": "mark"}']) {
+      const id = sql(`SELECT risk_alert.configure('payments', '[{"kind": "screen", ${change}}]', propose => true)`);
+
+      await ada.goto(`/approvals/${id}`);
+      await ada.getByText('Denied rows will no longer be refused.').waitFor();
+      await button(ada, 'Approve').click();
+      await dialog().getByText('Denied rows will no longer be refused.').waitFor();
+      sql(`SELECT risk_alert.reject_changes(${id}, 'no')`);
+    }
+  },
+
+  'dropping an active rule needs approval, and takes only its own features along': async () => {
+    await ada.goto('/rules');
+    await button(ada, 'Drop rules').click();
+    await dialog().getByLabel('huge').check();
+    await dialog().getByLabel('Also drop').check();
+    await checkBothLooks(ada);
+    await refused('Drop', /another role's approval/);
+    await submitDialog(ada, 'Propose', { Why: 'unused' });
+    approve();
+    assert.equal(sql('SELECT feature FROM risk_alert.features ORDER BY 1'), `${ODD}\nshop_count_1h`);
+  },
+
+  'an integer amount needs its unit, and a wrong one can be corrected': async () => {
+    const inCents = () => sql("SELECT bool_or(aggregate ~ '0[.]01') FROM risk_alert.features WHERE stream = 'sales'");
+
+    async function install() {
+      await button(ada, 'Install as shadow rules').click();
+      await panel(ada, 'Installed').waitFor();
+    }
+
+    sql(`CREATE TABLE sales (id int PRIMARY KEY, card int, "amountCents" int, at timestamptz);
+         GRANT SELECT ON sales TO ada;
+         SELECT risk_alert.watch('sales', 'at', amount => '"amountCents"')`);
+    await ada.goto('/rules?stream=sales&tab=packs&pack=card_payments');
+    assert.match((await button(ada, 'Backtest').getAttribute('title')) ?? '', /cents or whole units/);
+    await choose('Unit of amount', 'Whole units: 1999 is 1,999');
+    await button(ada, 'Backtest').click();
+    await install();
+    assert.equal(inCents(), 'f');
+
+    await choose('Unit of amount', 'Cents: 1999 is 19.99');
+    await button(ada, 'Backtest').click();
+    await button(ada, 'Drop rules').waitFor();
+    await checkBothLooks(ada);
+    await button(ada, 'Drop rules').click();
+    await dialog().getByLabel('Select all').check();
+    await dialog().getByLabel('Also drop').check();
+    await submitDialog(ada, 'Drop');
+    assert.equal(sql("SELECT rules, features FROM risk_alert.streams WHERE stream = 'sales'"), '0|0');
+    await install();
+    assert.equal(inCents(), 't');
   },
 });

@@ -45,6 +45,14 @@ await run({
     await signOn('bob');
   },
 
+  'a refusal by the proxy itself asks to sign on again': async () => {
+    await page.route('**/api/session', (route) => route.fulfill({ status: 401, body: '<h1>Unauthorized</h1>' }));
+    await page.evaluate("document.dispatchEvent(new Event('visibilitychange'))");
+    await page.getByText('Your session has ended.').waitFor();
+    await page.unrouteAll({ behavior: 'wait' });
+    await signOn('bob');
+  },
+
   'logging out says that single sign-on goes on': async () => {
     await button(page, 'Log out').click();
     await page.getByText('You have left the console.').waitFor();

@@ -40,7 +40,8 @@ DECLARE
       approve_changes() _approve_changes() list_entries=arwd'],
     ['risk_alert_admin', '_lock_configuration()'],
     ['risk_alert_admin risk_alert_analyst',
-     'configure() _configure() _change_statements() _change_statement() retry_on_lock() _retry_on_lock()'],
+     'configure() _configure() _change_statements() _change_statement() _check_screen_target() _expression_tokens()
+      retry_on_lock() _retry_on_lock()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'configuration()'],
 
     -- raise the alerts of stored rows
@@ -52,7 +53,7 @@ DECLARE
     ['risk_alert_admin',
      'add_sanctions_file() load_sanctions() _load_sanctions() alter_sanctions() drop_sanctions() _drop_sanctions() compare_customers()
       _scorable_name() create_sanctions_rules() _create_sanctions_rules() _add_sanctions_rule() _event_operand()
-      _expression_tokens() _check_operand() _event_columns()'],
+      _check_operand() _event_columns()'],
     ['PUBLIC', 'birth_date_agrees() country_agrees() country_code() identifier_key() identifier_forms() '
                'part_of_hit() rescan_on_load()'],
     ['pg_database_owner', 'sanctioned_names sanctions_list'],

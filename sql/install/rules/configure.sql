@@ -3,6 +3,36 @@
 -- Each change becomes calls of the public functions, with literal arguments.  These run with the caller's privileges, so
 -- all their checks apply, including approval.
 
+CREATE FUNCTION risk_alert_internal._check_screen_target(of_stream text, target text) RETURNS void
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    readers text;
+BEGIN
+    WITH reader (kind, name, expression) AS (
+        SELECT c.kind, COALESCE(NULLIF(c.name, ''), s.stream), o.value
+          FROM risk_alert.streams s, risk_alert.configuration(s.stream) c, jsonb_each_text(c.options) o
+         WHERE o.key = ANY ('{condition,aggregate,filter,since,entity,lookup,match,order_by,amount,label}')
+           AND (of_stream = COALESCE(c.options ->> 'source', s.stream) OR of_stream = s.stream AND o.key IN ('entity', 'lookup'))
+        UNION ALL
+        SELECT 'rule', r.rule::text, r.former_condition FROM risk_alert.rules r WHERE r.stream = of_stream
+        UNION ALL
+        SELECT 'model', m.model, unnest(m.inputs) FROM risk_alert.models m WHERE m.stream = of_stream AND m.status <> 'retired')
+    SELECT string_agg(DISTINCT format('%s "%s"', r.kind, r.name), ', ') INTO readers
+      FROM reader r
+     WHERE risk_alert_internal._expression_tokens(r.expression) && ARRAY[quote_ident(target), 'event.' || quote_ident(target)];
+    IF readers IS NOT NULL THEN
+        RAISE invalid_parameter_value USING
+            MESSAGE = format('the screen would overwrite column "%s", which is in use', target),
+            DETAIL = format('It is read by %s.', readers),
+            HINT = 'Choose a column that was made for the result. If this one was, add the screen with add_screen().';
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_screen_target(text, text) IS
+    'internal: refuses a column for the result of a screen if scoring reads it';
+
 CREATE FUNCTION risk_alert_internal._change_statement(stream text, change jsonb, present jsonb) RETURNS text
     LANGUAGE plpgsql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -27,6 +57,9 @@ BEGIN
             DETAIL = format('Replacing it would lose what add_screen() cannot express. It is: %s', present ->> 'trigger'),
             HINT = 'Have the owner of the table change the trigger, or drop the screen and add a new one.';
     ELSIF kind = 'screen' THEN
+        PERFORM risk_alert_internal._check_screen_target(stream, (parse_ident(e.value))[1])
+           FROM jsonb_each_text(options) e
+          WHERE e.key ~ '_column$' AND e.value <> '' AND e.value IS DISTINCT FROM present ->> e.key;
         options := COALESCE(present, '{}') || options;
     END IF;
 

@@ -125,5 +125,32 @@ answer($holder, 'COMMIT');
 like(outcome($ada), qr/55000/, 'a change that commits during the call is not overwritten');
 $_->quit foreach $holder, $ada;
 
+query(q{
+ALTER TABLE pay ADD country text, ADD lat int, ADD holder int, ADD risk int;
+CREATE TABLE holders AS SELECT 0 AS id, 1 AS risk;
+ALTER TABLE holders ADD PRIMARY KEY (id);
+GRANT SELECT, TRIGGER ON holders TO ada, ann;
+SET SESSION AUTHORIZATION ada;
+SELECT risk_alert.create_reference('pay', 'h', 'holders', 'h.id = event.holder');
+SELECT risk_alert.create_feature('pay', 'north', 'other', 'max(lat)', '1 day');
+SELECT risk_alert.create_rule('pay', 'risky', $$country = 'risk' OR h.risk > 0$$)});
+foreach my $set ({ decision_column => 'country' }, map { { score_column => $_ } } qw(LAT holder "Sum"))
+{
+	my $sql = call({ kind => 'screen', set => $set });
+
+	is(sqlstate_of($sql), '22023', 'a screen does not overwrite what is read: ' . encode_json($set));
+	is(sqlstate_of($sql =~ s/\)$/, propose => true)/r, 'ann'), '22023', '  nor is that proposed');
+}
+is(configure({ kind => 'screen', set => { score_column => 'risk' } }), 'ok',
+	'a text or a referenced column of the same name is no obstacle');
+
+# A caveat in doc/first-hour.md: it cannot be told from a reference that rarely finds a row, such as a blocklist.
+query(q{INSERT INTO pay ("Card", other, holder) SELECT n, n, n FROM generate_series(1, 300) n;
+		SELECT risk_alert.drain('3 minutes')});
+wait_until($node, q{SELECT count(*) FROM risk_alert.input_stat i JOIN risk_alert.reference r USING (reference_id)
+					WHERE r.name = 'h' AND i.attnum = 0 AND i.hits = 0 AND i.misses + i.misses_in_row >= 20}, 1);
+is(query(q{SELECT cause FROM risk_alert.protection_causes WHERE object = 'h'}), '',
+	'protection does not report a reference that has never matched');
+
 $node->stop;
 done_testing();

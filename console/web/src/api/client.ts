@@ -81,7 +81,13 @@ async function request<T>(name: string, params?: Params, init: RequestInit = {})
       headers,
       body: JSON.stringify(params),
     });
-    body = parseExactly((await response.text()) || '{}') as typeof body;
+
+    const text = await response.text();
+
+    // A proxy whose own login has expired answers with a page of its own.
+    if (response.status === 401 && signOn.get() && !response.headers.has('X-Sign-On'))
+      body = { error: { message: 'Your session has ended.', hint: 'Sign on again.' } };
+    else body = parseExactly(text || '{}') as typeof body;
   } catch {
     throw new ApiError(0, { message: 'The console does not answer.', hint: 'Check your connection, and try again.' });
   }

@@ -2,7 +2,7 @@
 
 import { useEffect, useState } from 'react';
 import { RULE_ROUTES, useRoute, useSlowRoute } from '../api/queries';
-import type { Num, Proposal, ProposalSummary, Stream } from '../api/rows';
+import type { Difference, Num, Proposal, ProposalSummary, Stream } from '../api/rows';
 import { cannotRead, useStream, useViewer } from '../api/viewer';
 import { useFirstChoice } from '../lib/hooks';
 import { Link, navigate, url, useParams, useTitle } from '../lib/router';
@@ -68,7 +68,22 @@ function ProposalBacktest({ proposal, stream, onShow }: BacktestProps) {
 const statusOf = ({ status, proposed_by, decided_by }: ProposalSummary) =>
   status === 'rejected' && decided_by === proposed_by ? 'withdrawn' : status;
 
-function Decision({ proposal, version }: { proposal: Proposal; version?: Num }) {
+/** A backtest counts decisions, so it does not show that they would no longer be enforced. */
+function ScreenWarning({ diff = [] }: { diff?: Difference[] }) {
+  const screen = diff.find(({ kind }) => kind === 'screen');
+  const refuses = (trigger: string | null) => /'on_deny=(error|skip)'/i.test(trigger ?? '');
+
+  if (!screen?.old || refuses(screen.new) || (screen.new && !refuses(screen.old))) return null;
+  return (
+    <Callout tone="error">
+      <strong>Denied rows will no longer be {refuses(screen.old) ? 'refused' : 'marked'}.</strong>{' '}
+      {screen.new ? 'The screen will store them like all others.' : 'This proposal drops the screen.'} The backtest does
+      not show this: its “Denied” counts decisions, whether or not they stop a payment.
+    </Callout>
+  );
+}
+
+function Decision({ proposal, version, diff }: { proposal: Proposal; version?: Num; diff?: Difference[] }) {
   const { admin, analyst, user } = useViewer();
   const { proposal_id } = proposal;
   const own = proposal.proposed_by === user;
@@ -98,6 +113,7 @@ function Decision({ proposal, version }: { proposal: Proposal; version?: Num }) 
                 )
               }
             >
+              <ScreenWarning diff={diff} />
               <p className="muted">The change takes effect for the next event of {proposal.stream}.</p>
             </FormDialog>,
           )
@@ -159,9 +175,12 @@ function Details({ proposal }: { proposal: Proposal }) {
             <Time at={proposal.proposed_at} />
           </p>
         </div>
-        {status === 'open' && <Decision proposal={proposal} version={shown ?? stream?.version} />}
+        {status === 'open' && !diff.isPending && (
+          <Decision proposal={proposal} version={shown ?? stream?.version} diff={diff.data?.rows} />
+        )}
       </header>
       <div className="body stack">
+        {status === 'open' && <ScreenWarning diff={diff.data?.rows} />}
         {status === 'open' && proposal.conflict && (
           <Callout tone="warning">This can no longer be approved: {proposal.conflict}</Callout>
         )}

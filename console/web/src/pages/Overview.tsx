@@ -16,6 +16,7 @@ import {
   ratio,
   smallPercent,
 } from '../lib/format';
+import { Link, url } from '../lib/router';
 import { DayChart } from '../ui/Chart';
 import { Button } from '../ui/controls';
 import { Denied, Empty } from '../ui/messages';
@@ -134,7 +135,8 @@ function Overview({ stream }: { stream: Stream }) {
           <Denied reason={denied} />
         ) : !stream.label ? (
           <Empty>
-            To see this, give the stream a label: <code>alter_stream(…, label =&gt; 'is_fraud')</code>.
+            To see this, give the stream a fraud label in its{' '}
+            <Link to={url('/rules', { stream: stream.stream, tab: 'settings' })}>settings</Link>.
           </Empty>
         ) : (
           <SlowRows of={frauds}>

@@ -1,6 +1,6 @@
 // Rule packs: choose one, map its columns, backtest it, and install it.
 
-import { useEffect, useRef, useState } from 'react';
+import { type ReactNode, useEffect, useRef, useState } from 'react';
 import type { Params, Result } from '../../api/client';
 import { refresh, RULE_ROUTES, useRoute, useSlowRoute } from '../../api/queries';
 import type { PackColumn, PackRule, Stream, Word } from '../../api/rows';
@@ -14,6 +14,7 @@ import { Table } from '../../ui/Table';
 import { toast, toastError, write } from '../../ui/toast';
 import { Status } from '../../ui/values';
 import { ActivateButton } from '../setup/Activate';
+import { DropRulesButton } from '../setup/DropRules';
 
 interface Props {
   stream: Stream;
@@ -24,15 +25,22 @@ interface Props {
 /** The choice of an SQL expression.  It cannot be a column, because the vocabulary would quote such a name. */
 const EXPRESSION = '(expression)';
 
+/** What an integer amount can hold, as the SQL that follows the column to make whole units of it */
+const UNITS = new Map([
+  ['Cents: 1999 is 19.99', ' * 0.01'],
+  ['Whole units: 1999 is 1,999', ''],
+]);
+
 interface MappingProps {
   column: PackColumn;
   choices: Word[];
   /** A column of the table, an expression, or null to do without */
   value: string | null;
   onChange: (value: string | null) => void;
+  children: ReactNode;
 }
 
-function Mapping({ column, choices, value, onChange }: MappingProps) {
+function Mapping({ column, choices, value, onChange, children }: MappingProps) {
   const [typing, setTyping] = useState(false);
   const { column_name: name, type, required, description } = column;
 
@@ -67,6 +75,7 @@ function Mapping({ column, choices, value, onChange }: MappingProps) {
           onChange={(event) => onChange(event.target.value || null)}
         />
       )}
+      {children}
       <small>{description}</small>
     </div>
   );
@@ -113,13 +122,20 @@ function PackRules({ rules, tested }: { rules: PackRule[]; tested: PackRule[] })
   );
 }
 
-/** `attempt` differs for each press of the button, so that no earlier result is taken from the cache. */
-function Trial({ stream, next, params, attempt }: Props & { params: Params; attempt: string }) {
+interface TrialProps extends Props {
+  params: Params;
+  /** Differs for each press of the button, so that no earlier result is taken from the cache */
+  attempt: string;
+  repeat: () => void;
+}
+
+function Trial({ stream, next, params, attempt, repeat }: TrialProps) {
   const trial = useSlowRoute('backtest_pack', params, attempt);
   const [installed, setInstalled] = useState<Result<PackRule>>();
   const { data, error, isFetching } = trial.query;
   const box = useRef<HTMLDivElement>(null);
   const added = (rules: PackRule[]) => rules.filter((rule) => rule.added).length;
+  const kept = data?.rows.flatMap((rule) => (rule.added || rule.status === 'left out' ? [] : rule.rule)) ?? [];
 
   // A backtest that is cancelled or runs out of time does not prevent the installation.
   const isRefused = error !== null && error.report.sqlstate !== '57014';
@@ -177,6 +193,17 @@ function Trial({ stream, next, params, attempt }: Props & { params: Params; atte
           </>
         }
       >
+        {kept.length > 0 && (
+          <Callout tone="warning">
+            <div className="row">
+              <p className="grow">
+                The stream already has {plural(kept.length, 'rule')} of this pack. To change their columns or the unit
+                of the amount, drop them and install the pack again.
+              </p>
+              <DropRulesButton stream={stream.stream} only={kept} onApplied={repeat} />
+            </div>
+          </Callout>
+        )}
         <SlowRows of={trial}>{(rules) => <PackRules rules={rules} tested={rules} />}</SlowRows>
       </Panel>
     </div>
@@ -189,6 +216,8 @@ function Setup({ stream, next, pack }: Props & { pack: string }) {
   const vocabulary = useRoute('vocabulary', { stream: stream.stream });
   const [changes, setChanges] = useState<ReadonlyMap<string, string | null>>(new Map());
   const [attempt, setAttempt] = useState('');
+  const [units, setUnits] = useState<ReadonlyMap<string | null, string>>(new Map());
+  const backtest = () => setAttempt(`${Date.now()}`);
   const choices = vocabulary.data?.rows.filter((word) => word.kind === 'column') ?? [];
 
   const find = (name?: string | null) =>
@@ -205,14 +234,25 @@ function Setup({ stream, next, pack }: Props & { pack: string }) {
     );
   }
 
+  const needsUnit = (column: PackColumn) =>
+    column.type === 'amount' &&
+    choices.some(({ name, type }) => name === valueOf(column)?.trim() && /^(smallint|integer|bigint)$/.test(type));
+  const unitOf = (column: PackColumn) => units.get(valueOf(column)) ?? '';
+  const sqlOf = (column: PackColumn) =>
+    needsUnit(column) ? `${valueOf(column)}${UNITS.get(unitOf(column)) ?? ''}` : valueOf(column);
+
   // install_pack() finds a column of the same name by itself.
   const mapped =
     columns.data?.rows.filter(
-      (column) => changes.has(column.column_name) || valueOf(column) !== (find(column.column_name) ?? null),
+      (column) => changes.has(column.column_name) || sqlOf(column) !== (find(column.column_name) ?? null),
     ) ?? [];
   const lacking = columns.data?.rows.find((column) => column.required && valueOf(column) === null);
+  const unclear = columns.data?.rows.find((column) => needsUnit(column) && !unitOf(column));
   const denied =
-    cannotConfigure(viewer) ?? cannotRead(stream) ?? (lacking && `Choose a column for ${lacking.column_name} first.`);
+    cannotConfigure(viewer) ??
+    cannotRead(stream) ??
+    (lacking && `Choose a column for ${lacking.column_name} first.`) ??
+    (unclear && `Choose whether ${valueOf(unclear)} holds cents or whole units first.`);
 
   return (
     <>
@@ -233,11 +273,23 @@ function Setup({ stream, next, pack }: Props & { pack: string }) {
                           setChanges(new Map(changes).set(column.column_name, value));
                           setAttempt('');
                         }}
-                      />
+                      >
+                        {needsUnit(column) && (
+                          <Select
+                            aria-label={`Unit of ${column.column_name}`}
+                            value={unitOf(column)}
+                            options={[['', 'Cents or whole units?'], ...UNITS.keys()]}
+                            onChange={(unit) => {
+                              setUnits(new Map(units).set(valueOf(column), unit));
+                              setAttempt('');
+                            }}
+                          />
+                        )}
+                      </Mapping>
                     ))}
                   </div>
                   <div className="row">
-                    <Button type="submit" look="primary" denied={denied} onPress={() => setAttempt(`${Date.now()}`)}>
+                    <Button type="submit" look="primary" denied={denied} onPress={backtest}>
                       Backtest
                     </Button>
                     <p className="muted">Rules that lack a column are left out. The next step installs the others.</p>
@@ -255,10 +307,11 @@ function Setup({ stream, next, pack }: Props & { pack: string }) {
           params={{
             stream: stream.stream,
             pack,
-            columns: Object.fromEntries(mapped.map((column) => [column.column_name, valueOf(column)])),
+            columns: Object.fromEntries(mapped.map((column) => [column.column_name, sqlOf(column)])),
           }}
           next={next}
           attempt={attempt}
+          repeat={backtest}
         />
       )}
     </>

@@ -15,6 +15,7 @@ import { Table } from '../../ui/Table';
 import { perform, toastError } from '../../ui/toast';
 import { Badge, Status, Time } from '../../ui/values';
 import { ActivateButton } from '../setup/Activate';
+import { DropRulesButton } from '../setup/DropRules';
 import { ChangeOrDrop, EditButton } from '../setup/Edit';
 import { MissingIndexes } from '../setup/notices';
 import { Settings } from '../setup/Settings';
@@ -108,7 +109,12 @@ function RuleList({ stream }: { stream: Stream }) {
         title="Rules"
         sql={[rules, quality, firings]}
         note="precision is by the analysts' outcomes"
-        tools={rules.data?.rows.some((rule) => rule.status === 'shadow') && <ActivateButton stream={stream} />}
+        tools={
+          <>
+            {rules.data?.rows.some((rule) => rule.status === 'shadow') && <ActivateButton stream={stream} />}
+            {rules.data?.rows[0] && <DropRulesButton stream={stream.stream} />}
+          </>
+        }
       >
         {!quality.isPending && <Rows of={quality}>{() => null}</Rows>}
         <Rows of={rules} empty="This stream has no rules yet. Write the first one with “New rule”.">

@@ -30,10 +30,11 @@ interface Props {
   done: string;
   /** Where to go afterwards.  By default a proposal is opened. */
   next?: string;
+  onApplied?: () => void;
   children: ReactNode;
 }
 
-export function ChangeDialog({ stream, title, submit, changes, problem, done, next, children }: Props) {
+export function ChangeDialog({ stream, title, submit, changes, problem, done, next, onApplied, children }: Props) {
   const { admin, approval } = useViewer();
   const [wanted, setWanted] = useState(false);
   const drops = changes.some(({ drop }) => drop);
@@ -48,6 +49,7 @@ export function ChangeDialog({ stream, title, submit, changes, problem, done, ne
         propose ? `Proposal ${row?.proposal_id} waits for approval.` : done,
       );
 
+      if (!propose) onApplied?.();
       if (next ?? propose) navigate(next ?? `/approvals/${made?.proposal_id}`);
     } catch (error) {
       if (!(error instanceof ApiError && error.report.detail?.includes('risk_alert.require_approval'))) throw error;

@@ -12,7 +12,7 @@ import { toast, toastError } from '../../ui/toast';
 import { ChangeDialog } from './ChangeDialog';
 import { MissingIndexes } from './notices';
 import { OptionFields } from './OptionFields';
-import { changedOptions, FIELDS } from './options';
+import { changedOptions, FIELDS, isInterval } from './options';
 
 interface Target {
   stream: Stream;
@@ -25,9 +25,11 @@ type DialogProps = Target & { saved: Options | null };
 const describe = (kind: string, name?: string) => (name ? `${kind} ${name}` : `the ${kind}`);
 
 /** Returns why a form must not be saved yet. */
-function findProblem(kind: string, saved: Options | null, set: Options): string | undefined {
+function findProblem(kind: Target['kind'], saved: Options | null, set: Options): string | undefined {
   const { on_deny, decision_column, result_column, score_column } = { ...saved, ...set };
+  const vague = FIELDS[kind].find((field) => isInterval(field) && /(?<![a-z])m(?![a-z])/i.test(set[field.key] ?? ''));
 
+  if (vague) return `In “${vague.label}”, “m” could mean minutes or months. Write it out, as in 5 minutes or 30 days.`;
   if (saved && Object.keys(set).length === 0) return 'Change something first.';
   if (kind === 'feature' && !saved && !set.within && !set.since && !/first_seen/i.test(set.aggregate ?? ''))
     return 'Fill in “Within”, the length of the window.';

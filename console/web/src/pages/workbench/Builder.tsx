@@ -1,6 +1,6 @@
 // Puts a condition together from comparisons, for those who do not write SQL.
 
-import { useState } from 'react';
+import { useEffect, useState } from 'react';
 import type { Word } from '../../api/rows';
 import { tokenize } from '../../lib/condition';
 import { Button, Field, Select } from '../../ui/controls';
@@ -28,12 +28,12 @@ interface Props {
   words: Word[];
   condition: string;
   onChange: (condition: string) => void;
-  /** The feature of a comparison that is not added yet.  The rule must not be saved without it. */
-  name: string;
-  setName: (name: string) => void;
+  /** Is told the feature of a comparison that is not added yet.  The rule must not be saved without it. */
+  onUnadded: (name: string) => void;
 }
 
-export function Builder({ words, condition, onChange, name, setName }: Props) {
+export function Builder({ words, condition, onChange, onUnadded }: Props) {
+  const [name, setName] = useState('');
   const [comparison, setComparison] = useState('>');
   const [number, setNumber] = useState('');
   const numbers = words.filter(({ type }) => /^(smallint|integer|bigint|numeric|real|double precision)$/.test(type));
@@ -43,6 +43,11 @@ export function Builder({ words, condition, onChange, name, setName }: Props) {
     : /^-?\d+(\.\d+)?$/.test(number.trim())
       ? undefined
       : 'Enter a number, such as 1500 or 0.5.';
+
+  useEffect(() => {
+    onUnadded(number.trim() && name);
+    return () => onUnadded('');
+  }, [onUnadded, name, number]);
 
   function add() {
     onChange(conjoin(condition, `${name} ${comparison} ${number.trim()}`));

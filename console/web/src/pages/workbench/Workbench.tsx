@@ -177,7 +177,7 @@ function Bench({ stream, rules, rule, words }: { stream: Stream; rules: Rule[]; 
             draft={draft}
             fields={fieldsOf(draft)}
             base={base}
-            problem={unadded ? `Add the comparison of ${unadded} first, or clear it.` : problem}
+            problem={unadded ? `Add the comparison of ${unadded} first, or clear its number.` : problem}
           />
         </>
       }
@@ -214,8 +214,8 @@ function Bench({ stream, rules, rule, words }: { stream: Stream; rules: Rule[]; 
               {!rule && (
                 <Builder
                   words={words}
-                  name={unadded}
-                  setName={setUnadded}
+
+                  onUnadded={setUnadded}
                   condition={draft.condition}
                   onChange={(text) => set('condition', text)}
                 />
