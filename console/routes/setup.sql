@@ -38,6 +38,9 @@ SELECT DISTINCT remediation FROM risk_alert.check_setup()
 WHERE name = 'index' AND level = 'warning' AND starts_with(object, $1::text || '.') AND remediation IS NOT NULL
 ORDER BY 1;
 
+-- route: read unmatched_references(stream)
+SELECT object FROM risk_alert.check_setup() WHERE name = 'unmatched' AND starts_with(object, $1::text || '.') ORDER BY 1;
+
 -- route: slow try_rescan(stream, from_time, to_time)
 SELECT r.* FROM risk_alert.streams s, risk_alert.rescan(s.stream,
          format('%I >= %L AND %I < %L', s.event_time, $2::date, s.event_time, $3::date)) r

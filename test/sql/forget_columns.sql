@@ -26,7 +26,8 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
         rule_set: definition'),
     ('exempt: published sanctions lists', 'sanctioned_names: list entry name main_name kind birth_dates countries
         programmes identifiers identifier_keys; sanctions_list: list last_entries;
-        sanctions_comparison: definition failure'),
+        sanctions_comparison: definition failure triggers'),
+    ('exempt: deleted when its legal hold ends', 'legal_hold: event_list'),
     ('exempt: chosen by the application', 'fence: key; once: key; refused_event: application_name'),
     ('exempt: messages without values of events', 'delivery: last_error reached; destination: last_error;
         queue_lane: denied; rule: suspended_for_plain; accepted_cause: cause; lapse: description detail remedy;

@@ -144,13 +144,10 @@ foreach my $set ({ decision_column => 'country' }, map { { score_column => $_ } 
 is(configure({ kind => 'screen', set => { score_column => 'risk' } }), 'ok',
 	'a text or a referenced column of the same name is no obstacle');
 
-# A caveat in doc/first-hour.md: it cannot be told from a reference that rarely finds a row, such as a blocklist.
 query(q{INSERT INTO pay ("Card", other, holder) SELECT n, n, n FROM generate_series(1, 300) n;
 		SELECT risk_alert.drain('3 minutes')});
-wait_until($node, q{SELECT count(*) FROM risk_alert.input_stat i JOIN risk_alert.reference r USING (reference_id)
-					WHERE r.name = 'h' AND i.attnum = 0 AND i.hits = 0 AND i.misses + i.misses_in_row >= 20}, 1);
-is(query(q{SELECT cause FROM risk_alert.protection_causes WHERE object = 'h'}), '',
-	'protection does not report a reference that has never matched');
+is((wait_for { query(q{SELECT object FROM risk_alert.check_setup() WHERE name = 'unmatched' AND object ~ '[.]h$'}) } 'a finding'),
+	'pay.h', 'a reference that has never matched is reported');
 
 $node->stop;
 done_testing();

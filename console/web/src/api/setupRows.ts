@@ -29,6 +29,7 @@ export interface SetupRows {
   configuration: Configured;
   configure: { proposal_id: Num | null };
   missing_indexes: { remediation: string };
+  unmatched_references: { object: string };
   try_rescan: Rescanned;
   rescan: Rescanned;
 }

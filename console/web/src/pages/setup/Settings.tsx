@@ -10,7 +10,7 @@ import { Panel, Rows } from '../../ui/Panel';
 import { Code } from '../../ui/Sql';
 import { Table } from '../../ui/Table';
 import { ChangeOrDrop, EditButton } from './Edit';
-import { MissingIndexes } from './notices';
+import { MissingIndexes, UnmatchedReferences } from './notices';
 import { FIELDS } from './options';
 
 function Values({ kind, options = {} }: { kind: keyof typeof FIELDS; options?: Options }) {
@@ -64,6 +64,7 @@ export function Settings({ stream }: { stream: Stream }) {
       {() => (
         <>
           <MissingIndexes stream={stream} />
+          <UnmatchedReferences stream={stream} />
           <div className="columns">
             <div className="stack">
               <Panel

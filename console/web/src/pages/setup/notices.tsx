@@ -45,3 +45,14 @@ export function MissingIndexes({ stream: { stream, version } }: { stream: Stream
     </Callout>
   );
 }
+
+export function UnmatchedReferences({ stream: { stream } }: { stream: Stream }) {
+  return useRoute('unmatched_references', { stream }, { poll: 15_000 }).data?.rows.map(({ object }) => (
+    <Callout key={object} tone="warning">
+      <p>
+        <strong>Reference {object} has never found a row.</strong> Unless matches are rare, as in a block list, correct
+        its match.
+      </p>
+    </Callout>
+  ));
+}
