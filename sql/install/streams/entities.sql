@@ -241,7 +241,7 @@ CREATE FUNCTION risk_alert_internal._index_statement(relation regclass, columns 
     LANGUAGE sql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
     RETURN format('CREATE INDEX %sON %s (%s)',
-                  (SELECT 'CONCURRENTLY ' FROM pg_class c WHERE c.oid = relation AND c.relkind = 'r'), relation,
+                  (SELECT 'CONCURRENTLY ' AS how FROM pg_class c WHERE c.oid = relation AND c.relkind = 'r'), relation,
                   (SELECT string_agg(quote_ident(c), ', ') FROM unnest(columns) c));
 COMMENT ON FUNCTION risk_alert_internal._index_statement(regclass, name[]) IS
     'internal: the statement that indexes these columns, leaving out NULLs';
