@@ -177,7 +177,7 @@ await run({
     pay('901', 400);
     await bob.locator(`[data-alert="${ids[0]}"]`, { hasText: '2 events' }).waitFor();
     await submitDialog(bob, 'Resolve');
-    await bob.getByText('Left out 1 alert: changed meanwhile, or in an open case.').waitFor();
+    await bob.getByText('Left out 1 alert that changed meanwhile.').waitFor();
     assert.deepEqual(ids.map(outcomeOf), ['|', 'false_positive|bob']);
   },
 

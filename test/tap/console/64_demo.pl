@@ -33,7 +33,8 @@ sub rows
 
 cmp_ok(scalar rows($analyst, 'queue', queue => $_, max_rows => 50), '>', 0, "there are $_ alerts")
   foreach qw(open resolved);
-ok((grep { $_->{may_change} && $_->{entries} > 0 } rows($analyst, 'lists')), 'the analyst may change a list');
+my %entries = map { $_->{list} => $_->{entries} } rows($analyst, 'list_sizes');
+ok((grep { $_->{may_change} && $entries{ $_->{list} } > 0 } rows($analyst, 'lists')), 'the analyst may change a list');
 ok((rows($approver, 'rights'))[0]{approval}, 'changes need approval');
 
 my ($proposal) = rows($approver, 'proposals');
