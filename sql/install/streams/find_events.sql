@@ -258,7 +258,7 @@ COMMENT ON FUNCTION risk_alert_internal._stored_events(risk_alert_internal._even
     'internal: the stored events of find_events()';
 
 -- The indexes on keys and values have no order.  If they give too many rows, the search goes by time instead.
-CREATE FUNCTION risk_alert_internal._refused_events(q risk_alert_internal._event_search, json_value jsonb)
+CREATE FUNCTION risk_alert_internal._refused_events(q risk_alert_internal._event_search, as_json jsonb)
     RETURNS SETOF risk_alert_internal._event_row
     LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -266,7 +266,7 @@ CREATE FUNCTION risk_alert_internal._refused_events(q risk_alert_internal._event
     SET enable_seqscan = off
 AS $$
 DECLARE
-    spellings CONSTANT jsonb[] := ARRAY[jsonb_build_object(COALESCE(q.column_name, ''), json_value),
+    spellings CONSTANT jsonb[] := ARRAY[jsonb_build_object(COALESCE(q.column_name, ''), as_json),
                                         jsonb_build_object(COALESCE(q.column_name, ''), q.value)];
     of_entity CONSTANT text COLLATE "default" := q.column_name || '=' || q.value;
     rest risk_alert_internal._event_row := ROW('unsearched');
@@ -322,7 +322,7 @@ DECLARE
     c CONSTANT record := risk_alert_internal._entity_column(q.stream, COALESCE(q.column_name, s.event_time));
     place CONSTANT text[] := regexp_match(after, '^([0-9][-+:.T0-9]+(?: BC)?|-infinity)(?: r([0-9]{1,18})| s(.*))?$');
     with_stored bool := q.decision IS DISTINCT FROM 'refused';
-    json_value jsonb;
+    as_json jsonb;
     e risk_alert_internal._event_row;
 BEGIN
     PERFORM risk_alert_internal._check_page(q.max_rows, q.max_scan);
@@ -342,7 +342,7 @@ BEGIN
         q.column_name := c.column_name;
         EXECUTE format('SELECT o.event_key, o.event -> ''f1'' FROM (SELECT risk_alert_internal._fixed_input($1, NULL::%s)) i (v),'
                        ' risk_alert_internal._fixed_output(i.v, now(), ROW(i.v)) o', format_type(c.type, -1))
-           INTO q.value, json_value USING q.value;
+           INTO q.value, as_json USING q.value;
     END IF;
     IF with_stored AND EXISTS (SELECT FROM unnest(s.key || s.event_time || c.column_name) n
                                 WHERE NOT has_column_privilege(c.relation, n, 'SELECT')) THEN
@@ -354,7 +354,7 @@ BEGIN
     FOR e IN
         SELECT * FROM (SELECT * FROM risk_alert_internal._stored_events(q, s, caller_path) WHERE with_stored
                        UNION ALL
-                       SELECT * FROM risk_alert_internal._refused_events(q, json_value)
+                       SELECT * FROM risk_alert_internal._refused_events(q, as_json)
                         WHERE q.decision IS NULL OR q.decision IN ('deny', 'refused')) u
          ORDER BY u.event_time DESC, u.source, u.refused_id DESC, u.event_key COLLATE "C" DESC LIMIT q.max_rows
     LOOP
