@@ -229,7 +229,7 @@ BEGIN
     IF before.entries > 0 AND NOT force THEN
         PERFORM risk_alert_internal._check_sanctions_changes(before, published);
     ELSIF of_list = 'opensanctions' AND NOT force THEN
-        RAISE WARNING 'the first load of list "%" cannot tell whether its file is complete', of_list
+        RAISE NOTICE 'the first load of list "%" cannot tell whether its file is complete', of_list
             USING DETAIL = format('The format has no end mark. The file has %s entries.',
                                   (SELECT count(*) FROM pg_temp.sanctions_entry)),
                   HINT = 'Compare that with the number of targets that the publisher states.';
