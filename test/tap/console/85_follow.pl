@@ -15,6 +15,7 @@ my ($source, $risk) = feed_nodes();
 my @tables = ('--table' => 'payments', '--event-time' => 'at', '--key' => 'id', '--reserve' => '1 hour',
 	'--table' => '"The shop"."it\'s"');
 my $alerted = q{SELECT string_agg(event_key, ' ' ORDER BY event_key) FROM risk_alert.alert_events};
+my $names = q{SELECT string_agg(name, ' ' ORDER BY name) FROM risk_alert.protection_causes};
 my $made = 'SELECT (SELECT count(*) FROM pg_publication) + (SELECT count(*) FROM pg_replication_slots)';
 
 sub at_source { my ($sql) = @_; return $source->safe_psql('postgres', "SET ROLE app; $sql"); }
@@ -148,9 +149,13 @@ is(sql(q{SELECT channel FROM payments WHERE id = 'web'}), 'web', '  which is rep
 
 at_source('ALTER TABLE payments RENAME amount TO total');
 like(run_follow(@tables), qr/^1 .*RENAME "amount" TO "total"/s, 'a renamed column that rules use is not taken for a new one');
+ok(wait_until($risk, $names, 'feed_filter'), '  and is a cause');
 at_source('ALTER TABLE payments RENAME total TO amount');
+ok(wait_until($risk, $names, 'feed_gap'), '  which leaves a gap');
+sql(sql('SELECT remedy FROM risk_alert.protection'));
 at_source(q{ALTER TABLE "The shop"."it's" RENAME "a ""name""" TO label});
 like(run_follow(@tables), qr/^1 .*RENAME "a ""name""" TO "label"/s, '  nor is one of a referenced table');
+wait_until($risk, q{SELECT bool_or('a "name"' = ANY (unlisted)) FROM risk_alert.publication_fault});
 sql(q{ALTER TABLE "The shop"."it's" RENAME "a ""name""" TO label; ALTER TABLE "The shop"."it's" ADD note text;
 	COMMENT ON COLUMN "The shop"."it's".note IS 'local'});
 at_source(q{ALTER TABLE "The shop"."it's" ADD frozen bool DEFAULT true; INSERT INTO "The shop"."it's" VALUES (2, 'two', false)});
@@ -165,7 +170,6 @@ is(sql(q{SELECT pg_typeof(card), pg_typeof(s.shop) FROM payments, "The shop"."it
 
 # ---- triggers that were turned off and on ----
 
-my $names = q{SELECT string_agg(name, ' ' ORDER BY name) FROM risk_alert.protection_causes};
 my $toggle = 'ALTER TABLE %1$s DISABLE TRIGGER ALL; ALTER TABLE %1$s ENABLE TRIGGER ALL;';
 sql('DROP TRIGGER hold ON payments; DROP TRIGGER hold ON "The shop"."it\'s";' . join '', map { sprintf $toggle, $_ } 'payments', '"The shop"."it\'s"');
 ok(wait_until($risk, $names, 'feed_trigger reference subscription'), 'triggers that have become ordinary are causes');
