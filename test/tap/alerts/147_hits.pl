@@ -275,6 +275,8 @@ my $stored = q{SELECT count(*) FROM (SELECT stream, a::text FROM risk_alert.aler
 	WHERE stream = '%s' AND shown ~ '%s'};
 query(q{SELECT resolve_alerts(array_agg(alert_id), 'inconclusive') FROM alerts; SELECT clear_hits(} . latest('renamed') . ", 'x')");
 my $case = query(q{SELECT open_case(array_agg(alert_id)) FROM alerts WHERE stream = 'renamed'});
+like(($node->psql('postgres', "BEGIN; SELECT risk_alert.close_case($case, 'reported'); ROLLBACK"))[2],
+	qr/WARNING: +all hits of alert \d+ are cleared/, 'reporting a case warns of clearances that let its names pass');
 my $before_hold = query("SELECT close_case($case, 'reported'); $all");
 query("SELECT forget('renamed', $_)") foreach q{'id', '9'}, q{'payee', 'Timur Weldanow'};
 like(query("SELECT case_evidence($case)"), qr{<h3>Hits</h3>.*listed name.*?Weldanov}s, 'the evidence of a case has hits');

@@ -133,5 +133,6 @@ is_deeply([ $sampled =~ /<td[^>]*>(card=-?\d+)</g ], ['card=1'], "the report's e
 $node_b->stop;
 like(($node_a->psql('postgres', "SET ROLE rita; SELECT count(*) FROM $queue"))[2],
 	qr/^\N*WARNING: .*alerts of node "node_b" are missing/, 'a node that is down gives a warning');
+is(as($node_a, 'rita', 'SELECT bool_or(exact) FROM risk_alert.alert_counts()'), 'f', '  and no count is exact');
 
 done_testing();
