@@ -38,8 +38,8 @@ SELECT DISTINCT remediation FROM risk_alert.check_setup()
 WHERE name = 'index' AND level = 'warning' AND starts_with(object, $1::text || '.') AND remediation IS NOT NULL
 ORDER BY 1;
 
--- route: read unmatched_references(stream)
-SELECT object FROM risk_alert.check_setup() WHERE name = 'unmatched' AND starts_with(object, $1::text || '.') ORDER BY 1;
+-- route: write accept_cause(stream, name, object)
+SELECT risk_alert.accept_cause($1, $2, $3);
 
 -- route: slow try_rescan(stream, from_time, to_time)
 SELECT r.* FROM risk_alert.streams s, risk_alert.rescan(s.stream,

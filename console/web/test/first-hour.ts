@@ -106,4 +106,20 @@ await run({
     assert.equal(text.match(/"'=\d+"/g)?.length, 1100);
     assert.match(text, /"ann".*"closed","reported".*"ada".*"rules","payments"/s);
   },
+
+  'a reference that never matches degrades protection, until its matches are declared rare': async () => {
+    sql(`CREATE TABLE blocked (id int PRIMARY KEY);
+         INSERT INTO blocked VALUES (0);
+         SELECT risk_alert.create_reference('payments', 'b', 'blocked', 'b.id = event.card_id');
+         SELECT risk_alert.create_rule('payments', 'blocked', 'b.id IS NOT NULL', 100)`);
+    sql('INSERT INTO payments (card_id, total, paid_at) SELECT n, 1, now() FROM generate_series(101, 300) n');
+    ada = await logIn('ada');
+    await ada.goto('/rules?stream=payments&tab=settings');
+    await ada.getByText('Reference b has never found a row.').waitFor();
+    await checkBothLooks(ada);
+    assert.equal(sql('SELECT state FROM risk_alert.protection'), 'degraded');
+    await button(ada, 'Matches are rare').click();
+    await button(ada, 'Matches are rare').waitFor({ state: 'detached' });
+    assert.equal(sql("SELECT accepted_by FROM risk_alert.protection_causes WHERE name = 'unmatched'"), 'ada');
+  },
 });

@@ -27,15 +27,6 @@ BEGIN
                 )::risk_alert_internal._finding;
         END IF;
 
-        -- not a cause of view protection, since a block list may rightly match nothing for years
-        RETURN QUERY
-            SELECT (ROW('unmatched', 'info', format('%s.%s', s.name, r.name), 'a reference has never found a row',
-                        'Its columns have been NULL for every event.',
-                        'Unless matches are rare, as in a block list, correct its match.')::risk_alert_internal._finding).*
-              FROM risk_alert.input_stat i
-             WHERE (i.stream_id, i.reference_id, i.attnum) = (r.stream_id, r.reference_id, 0)
-               AND i.hits = 0 AND i.misses_in_row >= 100 AND r.relation <> 'risk_alert.sanctioned_names'::regclass;
-
         -- a hit's version is made from all rows of its entry; see src/features/reference/entries.c
         RETURN QUERY
             SELECT (ROW('index', 'warning', format('%s.%s', s.name, r.name), 'each hit reads the whole list of names',

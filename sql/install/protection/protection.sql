@@ -38,6 +38,7 @@ BEGIN
     RETURN QUERY SELECT * FROM risk_alert_internal._row_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._list_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._sanctions_problems();
+    RETURN QUERY SELECT * FROM risk_alert_internal._unmatched_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._history_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._update_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._challenge_problems();
@@ -166,7 +167,7 @@ DECLARE
     acceptable CONSTANT text[] :=
         '{column_name,empty_list,empty_sanctions,feed_dropped,feed_filter,feed_gap,feed_partition,feed_screen,feed_time,'
         'hidden_challenge,hidden_sanctions,inheritance,large_reads,local_time,missing_rows,partial_sanctions,rules,skipped,subscription,'
-        'table_name,unread_challenge,unscreened_update,valid_from,wait}';
+        'table_name,unmatched,unread_challenge,unscreened_update,valid_from,wait}';
     caller regrole := risk_alert_internal._caller(ticket);
     s risk_alert.stream;
 BEGIN

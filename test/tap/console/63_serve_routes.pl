@@ -33,6 +33,7 @@ my %sample = (
 
 # Arguments for single routes
 my %special = (
+	accept_cause => { name => 'unmatched' },
 	add_to_case => { alert_id => 5 },
 	audit_log => { before => undef },
 	cases => { before => undef },
@@ -56,7 +57,7 @@ my %special = (
 	withdraw_clearance => { clearance => { name => 'Ann' } });
 
 # Routes that fail for all roles here, because they need more than one server and its data
-my %refused = (clear_hit => '42704', publish_rules => '55000', retry_deliveries => '42704');
+my %refused = (accept_cause => '42704', clear_hit => '42704', publish_rules => '55000', retry_deliveries => '42704');
 
 my $node = console_node('main', extension => 0);
 

@@ -146,8 +146,14 @@ is(configure({ kind => 'screen', set => { score_column => 'risk' } }), 'ok',
 
 query(q{INSERT INTO pay ("Card", other, holder) SELECT n, n, n FROM generate_series(1, 300) n;
 		SELECT risk_alert.drain('3 minutes')});
-is((wait_for { query(q{SELECT object FROM risk_alert.check_setup() WHERE name = 'unmatched' AND object ~ '[.]h$'}) } 'a finding'),
-	'pay.h', 'a reference that has never matched is reported');
+my $unmatched = q{FROM risk_alert.protection_causes WHERE name = 'unmatched' AND object = 'h'};
+is((wait_for { query("SELECT state $unmatched") } 'the cause'), 'degraded', 'a reference that has never matched is a cause');
+query(query("SELECT remedy $unmatched") =~ s/.*: SELECT/SELECT/r);
+is(query("SELECT accepted_by IS NULL $unmatched"), 'f', '  which can be accepted');
+query(q{SELECT risk_alert.alter_reference('pay', 'h', match => 'h.risk = event.holder')});
+is(query("SELECT accepted_by IS NULL $unmatched"), 't', '  but only for that match');
+query('INSERT INTO pay ("Card", other, holder) VALUES (1, 1, 1)');
+ok(wait_until($node, "SELECT count(*) $unmatched", 0), '  and which the first hit ends');
 
 $node->stop;
 done_testing();

@@ -29,7 +29,7 @@ export interface SetupRows {
   configuration: Configured;
   configure: { proposal_id: Num | null };
   missing_indexes: { remediation: string };
-  unmatched_references: { object: string };
+  accept_cause: unknown;
   try_rescan: Rescanned;
   rescan: Rescanned;
 }

@@ -1,11 +1,13 @@
 // What an installation still lacks.
 
-import { useRoute } from '../../api/queries';
+import { useProtectionCauses, useRoute } from '../../api/queries';
 import type { Stream } from '../../api/rows';
-import { useViewer } from '../../api/viewer';
+import { cannotConfigure, useViewer } from '../../api/viewer';
 import { Link, usePath } from '../../lib/router';
+import { Button } from '../../ui/controls';
 import { Icon } from '../../ui/Icon';
 import { Callout } from '../../ui/messages';
+import { perform, toastError } from '../../ui/toast';
 
 /** A banner rather than a redirection, since the queue can have alerts of other nodes and of former streams */
 export function SetupBanner() {
@@ -47,12 +49,29 @@ export function MissingIndexes({ stream: { stream, version } }: { stream: Stream
 }
 
 export function UnmatchedReferences({ stream: { stream } }: { stream: Stream }) {
-  return useRoute('unmatched_references', { stream }, { poll: 15_000 }).data?.rows.map(({ object }) => (
-    <Callout key={object} tone="warning">
-      <p>
-        <strong>Reference {object} has never found a row.</strong> Unless matches are rare, as in a block list, correct
-        its match.
-      </p>
-    </Callout>
-  ));
+  const denied = cannotConfigure(useViewer());
+  const causes = useProtectionCauses();
+  const accept = (object: string | null) =>
+    perform(
+      'accept_cause',
+      { stream, name: 'unmatched', object },
+      ['protection_causes'],
+      () => 'The reference no longer degrades protection.',
+    ).catch(toastError);
+
+  return causes
+    .filter((cause) => cause.stream === stream && cause.name === 'unmatched')
+    .map(({ object }) => (
+      <Callout key={object} tone="warning">
+        <div className="row wrap">
+          <p>
+            <strong>Reference {object} has never found a row.</strong> Correct its match, unless matches are rare, as in
+            a block list.
+          </p>
+          <Button denied={denied} onPress={() => accept(object)}>
+            Matches are rare
+          </Button>
+        </div>
+      </Callout>
+    ));
 }
