@@ -7,10 +7,16 @@ SELECT list, epoch, risk_alert.may_change_list(list) AS may_change FROM risk_ale
 -- route: read list_sizes()
 SELECT list, entries, expired FROM risk_alert.lists ORDER BY list;
 
+-- route: read list_page(list, start, max_rows)
+SELECT * FROM risk_alert.list_page($1, $2, $3);
+
 -- route: read list_entries(list, search, start, max_rows)
 SELECT list, value, expires, note, added_by, added_at FROM risk_alert.list_entries
 WHERE list = $1 AND value >= COALESCE($3::text, '') AND strpos(lower(value), lower(COALESCE($2::text, ''))) > 0
 ORDER BY value LIMIT $4;
+
+-- route: read latest_list_changes(list)
+SELECT * FROM risk_alert.latest_list_changes($1);
 
 -- route: read list_history(list, search)
 SELECT * FROM risk_alert.list_history

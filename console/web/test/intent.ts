@@ -186,6 +186,22 @@ await run({
     );
   },
 
+  'a search in a list shows the first matches, and says that it has not ended': async () => {
+    const values = () => panel(ann, 'Values').locator('strong.value').allInnerTexts();
+    let hold: (request: Route) => void;
+    const held = new Promise<Route>((resolve) => (hold = resolve));
+
+    sql("SELECT risk_alert.list_add('cards', '13')");
+    await ann.route('**/api/list_entries', (request) => hold(request), { times: 1 });
+    await ann.goto('/lists?list=cards&search=3');
+    await button(ann, 'Remove 3').waitFor();
+    await ann.getByText('Searching the whole list').waitFor();
+    assert.deepEqual(await values(), ['3']);
+    await (await held).continue();
+    await ann.getByText('Searching the whole list').waitFor({ state: 'detached' });
+    assert.deepEqual(await values(), ['13', '3']);
+  },
+
   'west of Greenwich, a date stays its day, a time has seconds and its zone, and an amount all digits': async () => {
     const devtools = await ann.context().newCDPSession(ann);
     const cells = () => panel(ann, 'Timeline').locator('td').allInnerTexts();

@@ -87,7 +87,8 @@ DECLARE
     -- read configuration and alerts, here and on other nodes
     ['risk_alert_admin risk_alert_analyst risk_alert_reader',
      'models predict() predict_rows()
-      features rules lists list_history rule_set_history _aggregate() _aggregate_parts() feature_sql()
+      features rules lists list_history list_page() latest_list_changes()
+      rule_set_history _aggregate() _aggregate_parts() feature_sql()
       stream_references export_rules() rule_set_diff() proposals proposal_diff()
       alerts open_alerts alert_events alert_history rule_performance refused_events
       rule_quality() _rule_quality() rule_overlap() missed_estimate()

@@ -18,7 +18,6 @@ CREATE TABLE risk_alert.list_past (
     ended_at    timestamptz NOT NULL DEFAULT now(),
     removed_by  text
 );
--- a B-tree would add much to the cost of removing many values; this index is tiny
 CREATE INDEX list_past_ended ON risk_alert.list_past USING brin (ended_at);
 ALTER TABLE risk_alert.list_past REPLICA IDENTITY FULL;
 COMMENT ON TABLE risk_alert.list_past IS 'entries of lists as they were before they were changed or removed; see view list_history';

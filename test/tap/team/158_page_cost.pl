@@ -1,5 +1,5 @@
-# The queries of the queue, alert, entity, events and overview pages read no more buffers when all tables are four
-# times as large.
+# The queries of the queue, alert, entity, events, list and overview pages read no more buffers when all tables are
+# four times as large.
 #
 # RISK_ALERT_ALERTS is the final number of open alerts, and of resolved ones.  There are ten times as many payments.
 
@@ -26,6 +26,7 @@ CREATE INDEX ON pay (at);
 GRANT SELECT ON pay TO ann;
 SELECT watch('pay', 'at', entity => 'card', amount => 'amount'), set_deadline('high', '1 day');
 SELECT create_rule('pay', 'r' || n, 'amount > 5', 20) FROM generate_series(0, 2) n;
+SELECT create_list('large'), create_list('small'), list_add('small', 'one');
 SELECT add_screen('pay', 'score', 'decision')});
 
 # Adds older payments, past the triggers.  Cards have 30 each, and shop 1 has a seventh.  Every fifth has an alert.
@@ -52,6 +53,8 @@ INSERT INTO alert_change (alert_id, changed_at, changed_by, action)
 INSERT INTO refused_event (stream_id, stream, event_key, entity, event_time, refused_at, rules, event)
 	SELECT stream_id, name, -id, 'card=' || card, at, now(), '{r0}', jsonb_build_object('card', card, 'shop', shop)
 	  FROM pay, stream WHERE id >= $first AND id % 20 = 0;
+INSERT INTO list_entries (list, value) SELECT 'large', id FROM pay WHERE id >= $first AND id % 2 = 0;
+DELETE FROM list_entries WHERE value LIKE '%0';
 COMMIT; VACUUM ANALYZE});
 }
 
@@ -67,6 +70,8 @@ my @calls = (
 	(map { "entity_events('pay', $_, max_rows => $alerts / 600)" } q{'card', '70'}, q{'shop', '1'}),
 	(map { "$_('pay', '2020-05-31 23:40Z', '2020-06-01Z')" }
 		qw(daily_alerts analyst_activity missed_estimate rule_quality rule_overlap)),
+	(map { "latest_list_changes('$_')" } qw(large small)),
+	q{list_page('large', '5')},
 	q{alert_queue(alert_ids => '{2000,2010}')}, 'hits WHERE refused_id = 5');
 
 # The buffers of each call's second run, when the catalog is cached
@@ -87,5 +92,13 @@ my @large = measure();
 
 # An index may gain a level
 cmp_ok($large[$_], '<=', 1.6 * $small[$_] + 100, "$calls[$_]: $small[$_] and $large[$_] buffers") foreach 0 .. $#calls;
+
+run(join '', map { "SELECT list_add('small', 'a$_'); SELECT list_add('small', 'b$_'); SELECT list_remove('small', 'a$_');" } 1 .. 50);
+is_same_data(run(q{SELECT * FROM latest_list_changes('small')}),
+	run(q{SELECT * FROM list_history WHERE list = 'small' ORDER BY changed_at DESC LIMIT 100}),
+	'the latest changes of a list are those of its history');
+is_same_data(run(q{SELECT * FROM list_page('large', '5002', 7)}),
+	run(q{SELECT * FROM list_entries WHERE list = 'large' AND value >= '5002' ORDER BY value LIMIT 7}),
+	'a page of a list is that of its entries');
 
 done_testing();

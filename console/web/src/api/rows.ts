@@ -419,7 +419,9 @@ export interface Rows extends CaseRows, EventRows, SetupRows {
 
   lists: List;
   list_sizes: { list: string; entries: Num; expired: Num };
+  list_page: Entry;
   list_entries: Entry;
+  latest_list_changes: Rows['list_history'];
   list_history: { value: string; action: string; changed_at: string; changed_by: string; note: string | null };
   list_grants: { role: string; granted_by: string; granted_at: string };
   create_list: unknown;

@@ -1,6 +1,6 @@
 // Lists on the left, and the values, history and grants of the chosen one on the right.
 
-import { LIST_ROUTES, useRoute } from '../../api/queries';
+import { LIST_ROUTES, type Query, useRoute } from '../../api/queries';
 import type { List } from '../../api/rows';
 import { cannotConfigure, useViewer } from '../../api/viewer';
 import { count, plural } from '../../lib/format';
@@ -18,19 +18,31 @@ import { Badge, Status, Time } from '../../ui/values';
 import { AddToList, CreateList, Grant, RemoveFromList, Upload } from './dialogs';
 
 const PAGE = 100;
+const SEARCHING = 'Searching the whole list…';
+
+/** A search can read the whole list.  Until it ends, this gives the matches among the rows of a quick query. */
+function searched<Row extends { value: string }>(quick: Query<Row>, full: Query<Row>, search?: string): Query<Row> {
+  if (search && !full.isPending) return full;
+  if (!search || !quick.data) return quick;
+
+  const rows = quick.data.rows.filter(({ value }) => value.toLowerCase().includes(search.toLowerCase()));
+
+  return { ...quick, data: { ...quick.data, rows } };
+}
 
 function Values({ list }: { list: List }) {
   const { search, start } = useParams();
   const now = useNow();
-  const entries = useRoute('list_entries', { list: list.list, search, start, max_rows: PAGE + 1 }, { keep: true });
-  const next = entries.data?.rows[PAGE]?.value;
+  const page = { list: list.list, max_rows: PAGE + 1 };
+  const quick = useRoute('list_page', { ...page, start: start ?? search }, { keep: true });
+  const full = useRoute('list_entries', search ? { ...page, search, start } : null);
+  const entries = searched(quick, full, search);
+  const empty = search ? 'No value contains this text.' : 'The list is empty. Add a value, or upload a file.';
+  const next = full.isLoading ? undefined : entries.data?.rows[PAGE]?.value;
 
   return (
-    <Panel title="Values" sql={[entries]}>
-      <Rows
-        of={entries}
-        empty={search ? 'No value contains this text.' : 'The list is empty. Add a value, or upload a file.'}
-      >
+    <Panel title="Values" note={full.isLoading && SEARCHING} sql={[entries]}>
+      <Rows of={entries} empty={full.isLoading ? 'No match so far.' : empty}>
         {(rows) => (
           <Table
             label="Values"
@@ -87,11 +99,13 @@ function Values({ list }: { list: List }) {
 }
 
 function History({ list }: { list: List }) {
-  const history = useRoute('list_history', { list: list.list, search: useParams().search }, { keep: true });
+  const { search } = useParams();
+  const full = useRoute('list_history', search ? { list: list.list, search } : null);
+  const history = searched(useRoute('latest_list_changes', { list: list.list }), full, search);
 
   return (
-    <Panel title="History" note="latest 100 changes" sql={[history]}>
-      <Rows of={history} empty="No change matches.">
+    <Panel title="History" note={full.isLoading ? SEARCHING : 'latest 100 changes'} sql={[history]}>
+      <Rows of={history} empty={full.isLoading ? 'No match so far.' : 'No change matches.'}>
         {(rows) => (
           <Table
             label="History"
