@@ -156,6 +156,7 @@ sql(sql('SELECT remedy FROM risk_alert.protection'));
 at_source(q{ALTER TABLE "The shop"."it's" RENAME "a ""name""" TO label});
 like(run_follow(@tables), qr/^1 .*RENAME "a ""name""" TO "label"/s, '  nor is one of a referenced table');
 wait_until($risk, q{SELECT bool_or('a "name"' = ANY (unlisted)) FROM risk_alert.publication_fault});
+ok(wait_until($risk, $names, ''), '  which is no cause, since no rule reads it');
 sql(q{ALTER TABLE "The shop"."it's" RENAME "a ""name""" TO label; ALTER TABLE "The shop"."it's" ADD note text;
 	COMMENT ON COLUMN "The shop"."it's".note IS 'local'});
 at_source(q{ALTER TABLE "The shop"."it's" ADD frozen bool DEFAULT true; INSERT INTO "The shop"."it's" VALUES (2, 'two', false)});
@@ -411,6 +412,7 @@ at_source(q{
 ALTER PUBLICATION risk_alert SET (publish = 'update');
 ALTER TABLE orders RENAME TO orders_old;
 CREATE TABLE orders (LIKE orders_old INCLUDING ALL)});
+ok(wait_until($risk, q{SELECT state FROM risk_alert.protection WHERE stream = 'orders'}, 'off'), 'a table that the source has rebuilt is a cause');
 like(run_follow(@local), qr/^0 .*orders_old leaves the publication.*left out some kinds/s, 'a rebuilt table replaces the old one');
 at_source('INSERT INTO orders VALUES (5)');
 ok(wait_until($risk, 'SELECT count(*) FROM orders WHERE id = 5', 1), '  and its inserts are published again');
@@ -423,8 +425,8 @@ sql($rekey);
 like(run_follow(@local), qr/^0 /, '  and the remedy works');
 at_source('UPDATE orders SET id = 7; INSERT INTO orders VALUES (8)');
 caught_up($source, $risk);
-is(sql(q{SELECT string_agg(id::text, ' ' ORDER BY id), (SELECT state FROM risk_alert.protection WHERE stream = 'orders') FROM orders}),
-	'7 8|protecting', '  so that changes arrive');
+is(sql(q{SELECT string_agg(id::text, ' ' ORDER BY id) FROM orders}), '7 8', '  so that changes arrive');
+ok(wait_until($risk, q{SELECT state FROM risk_alert.protection WHERE stream = 'orders'}, 'protecting'), '  and the gap is closed');
 is(sql(q{SELECT duplicate FROM risk_alert.decide('orders', '{"id": 0, "id2": 0}')}), 'f', '  and decide() goes on');
 
 sql('ALTER TABLE orders ADD CHECK (id < 9)');
