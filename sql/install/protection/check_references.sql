@@ -98,8 +98,9 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._row_problems() IS 'internal: references that lack rows';
 
--- A wrong match looks like a block list without hits, and only a person can tell them apart.  A match of names is known
--- to be rare, and an empty table says nothing about the match.
+-- A wrong match looks like a block list without hits, and only a person can tell them apart.  Name screening is exempt,
+-- since it rarely finds a row, and so is a table that has always been empty.  The text has a hash of the match, so that
+-- accepting it covers no other match, and monitoring roles see no literals.
 CREATE FUNCTION risk_alert_internal._unmatched_problems() RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -107,13 +108,14 @@ AS $$
 BEGIN
     RETURN QUERY
         SELECT r.stream_id, 'unmatched', r.name::text, 'degraded', 'warning', 'a reference has never found a row',
-               format('Its match is: %s.', r.match),
+               format('Table %s, match %s.', risk_alert_internal._qualified(r.relation), to_hex(hashtext(r.match))),
                'Correct the match with risk_alert.alter_reference(). If matches are rare, as in a block list: '
                || risk_alert_internal._accept_call(s.name, 'unmatched', r.name)
           FROM risk_alert.input_stat i JOIN risk_alert.reference r USING (stream_id, reference_id)
           JOIN risk_alert.known_table k USING (stream_id, relation) JOIN risk_alert.stream s USING (stream_id)
          WHERE CASE WHEN i.attnum = 0 AND i.hits = 0 AND i.misses_in_row >= 100 AND k.had_rows
-                         AND r.relation <> 'risk_alert.sanctioned_names'::regclass
+                         AND i.definition = hashtextextended(r.match, r.relation::oid::bigint)
+                         AND risk_alert_internal._table_exists(r.relation) AND r.relation <> 'risk_alert.sanctioned_names'::regclass
                          AND r.match !~ 'risk_alert[.](name_score|part_of_hit)'
                     THEN risk_alert_internal._reference_matters(r) END;
 END

@@ -108,6 +108,7 @@ CREATE TABLE risk_alert.input_stat (
     misses      bigint NOT NULL,
     misses_in_row bigint NOT NULL,
     missing_at  timestamptz,
+    definition  bigint,
     PRIMARY KEY (stream_id, reference_id, attnum)
 ) WITH (fillfactor = 50);
 COMMENT ON TABLE risk_alert.input_stat IS
@@ -121,6 +122,7 @@ COMMENT ON COLUMN risk_alert.input_stat.hits IS 'lookups that found a row, or ev
 COMMENT ON COLUMN risk_alert.input_stat.misses IS 'the others before the latest hit, at most 100 for each hit';
 COMMENT ON COLUMN risk_alert.input_stat.misses_in_row IS 'those after the latest hit';
 COMMENT ON COLUMN risk_alert.input_stat.missing_at IS 'when it was last missing; NULL if it was supplied since';
+COMMENT ON COLUMN risk_alert.input_stat.definition IS 'hash of the reference''s match and table when counting began';
 
 -- A long run of misses counts as 100, so that an outage does not make misses look usual afterwards.
 CREATE FUNCTION risk_alert_internal._count_input(of_stream int, of_reference int, of_attnum int, new_hits bigint,
@@ -129,10 +131,17 @@ CREATE FUNCTION risk_alert_internal._count_input(of_stream int, of_reference int
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
+DECLARE
+    present CONSTANT bigint := (SELECT hashtextextended(r.match, r.relation::oid::bigint) FROM risk_alert.reference r
+                                 WHERE r.reference_id = of_reference);
 BEGIN
+    -- A changed reference starts again.  One that usually found a row keeps its counts, which reveal a wrong match sooner.
+    DELETE FROM risk_alert.input_stat t
+     WHERE (t.stream_id, t.reference_id, t.attnum) = (of_stream, of_reference, 0) AND t.definition <> present
+       AND t.hits < GREATEST(t.misses, 5);
     INSERT INTO risk_alert.input_stat AS t
         SELECT of_stream, of_reference, of_attnum, new_hits, LEAST(new_misses - latest_misses, 100 * new_hits), latest_misses,
-               CASE WHEN missed THEN clock_timestamp() END
+               CASE WHEN missed THEN clock_timestamp() END, present
          WHERE EXISTS (SELECT FROM risk_alert.stream s WHERE s.stream_id = of_stream)
            AND (of_attnum <> -2 OR EXISTS (
                     SELECT FROM risk_alert.reference r JOIN risk_alert.known_table k USING (stream_id, relation)

@@ -151,9 +151,13 @@ is((wait_for { query("SELECT state $unmatched") } 'the cause'), 'degraded', 'a r
 query(query("SELECT remedy $unmatched") =~ s/.*: SELECT/SELECT/r);
 is(query("SELECT accepted_by IS NULL $unmatched"), 'f', '  which can be accepted');
 query(q{SELECT risk_alert.alter_reference('pay', 'h', match => 'h.risk = event.holder')});
-is(query("SELECT accepted_by IS NULL $unmatched"), 't', '  but only for that match');
+query('INSERT INTO pay ("Card", other, holder) SELECT n, n, n FROM generate_series(301, 600) n');
+ok(wait_until($node, "SELECT accepted_by IS NULL $unmatched"), '  but only for that match');
 query('INSERT INTO pay ("Card", other, holder) VALUES (1, 1, 1)');
 ok(wait_until($node, "SELECT count(*) $unmatched", 0), '  and which the first hit ends');
+query(q{SELECT risk_alert.alter_reference('pay', 'h', match => 'h.risk = -event.holder')});
+query('INSERT INTO pay ("Card", other, holder) SELECT n, n, n FROM generate_series(601, 900) n');
+ok(wait_until($node, "SELECT count(*) $unmatched", 1), 'a hit of a former match does not count');
 
 $node->stop;
 done_testing();

@@ -20,7 +20,7 @@ import { AddToList, CreateList, Grant, RemoveFromList, Upload } from './dialogs'
 const PAGE = 100;
 const SEARCHING = 'Searching the whole list…';
 
-/** A search can read the whole list.  Until it ends, this gives the matches among the rows of a quick query. */
+/** Returns the result of the full search or, while that runs, the matching rows of the quick query. */
 function searched<Row extends { value: string }>(quick: Query<Row>, full: Query<Row>, search?: string): Query<Row> {
   if (search && !full.isPending) return full;
   if (!search || !quick.data) return quick;
