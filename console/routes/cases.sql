@@ -9,6 +9,10 @@ SELECT risk_alert.case_details($1) AS details;
 -- route: read alert_cases(alert_id)
 SELECT * FROM risk_alert.alert_cases($1);
 
+-- route: read open_cases_of(alert_ids)
+SELECT DISTINCT c.case_id FROM jsonb_array_elements_text($1) id, risk_alert.alert_cases(id::bigint) c
+WHERE c.outcome IS NULL ORDER BY 1;
+
 -- route: slow case_evidence(case_id)
 SELECT risk_alert.case_evidence($1) AS html;
 

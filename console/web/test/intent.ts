@@ -193,7 +193,7 @@ await run({
 
     sql("SELECT risk_alert.list_add('cards', '13')");
     await ann.route('**/api/list_entries', (request) => hold(request), { times: 1 });
-    await ann.goto('/lists?list=cards&search=3');
+    await ann.goto('/lists?list=cards&search=3%20');
     await button(ann, 'Remove 3').waitFor();
     await ann.getByText('Searching the whole list').waitFor();
     assert.deepEqual(await values(), ['3']);

@@ -128,6 +128,7 @@ await run({
     await panel(ada, 'Change').getByText('on_failure=closed').first().waitFor();
     assert.doesNotMatch(screen(), /closed/);
     assert.equal(await ada.getByText('will no longer be').count(), 0);
+    assert.equal(await panel(ada, 'Backtest').count(), 0);
     await ada.context().close();
     approve();
     assert.equal(screen(), "screen('', '', 'on_deny=error', 'timeout=50ms', 'on_failure=closed')");

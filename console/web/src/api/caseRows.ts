@@ -35,6 +35,7 @@ export interface CaseRows {
   cases: Case;
   case_details: { details: CaseDetails };
   alert_cases: Case;
+  open_cases_of: Pick<Case, 'case_id'>;
   case_evidence: { html: string };
   open_case: { case_id: Num };
   add_to_case: unknown;

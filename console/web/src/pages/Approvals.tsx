@@ -77,7 +77,7 @@ function ScreenWarning({ diff = [] }: { diff?: Difference[] }) {
   return (
     <Callout tone="error">
       <strong>Denied rows will no longer be {refuses(screen.old) ? 'refused' : 'marked'}.</strong>{' '}
-      {screen.new ? 'The screen will store them like all others.' : 'This proposal drops the screen.'} The backtest does
+      {screen.new ? 'The screen will store them like all others.' : 'This proposal drops the screen.'} A backtest does
       not show this: its “Denied” counts decisions, whether or not they stop a payment.
     </Callout>
   );
@@ -159,6 +159,8 @@ function Details({ proposal }: { proposal: Proposal }) {
   const [shown, setShown] = useState<Num>();
   const diff = useRoute('proposal_diff', { proposal_id });
   const rules = url('/rules', { stream: proposal.stream, tab: 'versions', version });
+  // A backtest would show no difference, and its lock on the table would keep the screen from being changed.
+  const onlyScreen = diff.data?.rows.length && diff.data.rows.every(({ kind }) => kind === 'screen');
 
   return (
     <article className="record" aria-label={`Proposal ${proposal_id}`}>
@@ -208,7 +210,7 @@ function Details({ proposal }: { proposal: Proposal }) {
             </p>
           </details>
         </Panel>
-        {status === 'open' && !proposal.conflict && stream && (
+        {status === 'open' && !proposal.conflict && stream && !diff.isPending && !onlyScreen && (
           <ProposalBacktest proposal={proposal} stream={stream} onShow={setShown} />
         )}
       </div>

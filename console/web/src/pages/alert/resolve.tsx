@@ -1,7 +1,7 @@
 // Resolving alerts, and undoing that.
 
 import { ApiError, call, type Notice } from '../../api/client';
-import { ALERT_ROUTES, refresh } from '../../api/queries';
+import { ALERT_ROUTES, refresh, useRoute } from '../../api/queries';
 import type { AlertSummary, Outcome, QueueRow } from '../../api/rows';
 import { OUTCOMES, plural } from '../../lib/format';
 import { Field } from '../../ui/controls';
@@ -108,6 +108,17 @@ export function resolveOne(resolution: Resolution): Promise<void> {
   });
 }
 
+function CaseWarning({ alerts }: { alerts: QueueRow['alert_id'][] }) {
+  const cases = useRoute('open_cases_of', { alert_ids: alerts }).data?.rows ?? [];
+
+  if (cases.length === 0) return null;
+  return (
+    <Callout tone="warning">
+      The selection has alerts of {plural(cases.length, 'open case')}: {cases.map((row) => row.case_id).join(', ')}.
+    </Callout>
+  );
+}
+
 /** Leaves out alerts that leave the selection, or get more events, while the dialog hides them. */
 export function confirmResolveMany(selected: () => QueueRow[], outcome: Outcome, user: string, onResolved: () => void) {
   const name = OUTCOMES[outcome].toLowerCase();
@@ -146,6 +157,7 @@ export function confirmResolveMany(selected: () => QueueRow[], outcome: Outcome,
       submit="Resolve"
       onSubmit={(field) => resolve(field('note'))}
     >
+      <CaseWarning alerts={[...seen.keys()]} />
       <Field label="Note" hint="Optional. It is added to the history of each alert.">
         <NoteField name="note" />
       </Field>

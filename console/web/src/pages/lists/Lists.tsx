@@ -20,6 +20,9 @@ import { AddToList, CreateList, Grant, RemoveFromList, Upload } from './dialogs'
 const PAGE = 100;
 const SEARCHING = 'Searching the whole list…';
 
+/** A pasted value often comes with blanks. */
+const useSearch = () => useParams().search?.trim();
+
 /** Returns the result of the full search or, while that runs, the matching rows of the quick query. */
 function searched<Row extends { value: string }>(quick: Query<Row>, full: Query<Row>, search?: string): Query<Row> {
   if (search && !full.isPending) return full;
@@ -31,7 +34,8 @@ function searched<Row extends { value: string }>(quick: Query<Row>, full: Query<
 }
 
 function Values({ list }: { list: List }) {
-  const { search, start } = useParams();
+  const { start } = useParams();
+  const search = useSearch();
   const now = useNow();
   const page = { list: list.list, max_rows: PAGE + 1 };
   const quick = useRoute('list_page', { ...page, start: start ?? search }, { keep: true });
@@ -99,7 +103,7 @@ function Values({ list }: { list: List }) {
 }
 
 function History({ list }: { list: List }) {
-  const { search } = useParams();
+  const search = useSearch();
   const full = useRoute('list_history', search ? { list: list.list, search } : null);
   const history = searched(useRoute('latest_list_changes', { list: list.list }), full, search);
 
