@@ -1,4 +1,4 @@
-# Alert rules for Prometheus, over the metrics of postgres-exporter.yml or sql-exporter.yml.
+# Alert rules for Prometheus, over the metrics of any of the exporters in this folder.
 #
 # severity is critical where fraud may go unnoticed, or payments may be held up; warning where
 # somebody should look on the same day.  Adapt the limits: they are in the expressions.
@@ -188,6 +188,7 @@ groups:
           or ((up == 0 or pg_up == 0 or pg_exporter_last_scrape_error == 1)
               and on (job) risk_alert_worker_up)
           or sql_exporter_last_scrape_failed{sql_job=~"risk_alert.*"} == 1
+          or increase(scrape_errors_total{collector=~"risk_alert.*"}[3m]) > 0
         for: 5m
         labels: {severity: critical}
         annotations:

@@ -3,7 +3,8 @@
 # they should.  The dashboard can draw each of its graphs.
 #
 # Exporters and Prometheus are set up by the very commands of the manual, in a directory
-# instead of /etc, and started as Debian's service files do.
+# instead of /etc, and started as Debian's service files do.  Debian lacks sql_exporter, so that runs only
+# if it is in PATH; its configuration is checked in any case.
 
 use strict;
 use warnings FATAL => 'all';
@@ -78,7 +79,8 @@ sub serve
 }
 
 my $etc = PostgreSQL::Test::Utils::tempdir;
-my %port = map { $_ => PostgreSQL::Test::Cluster::get_free_port() } qw(postgres sql prometheus);
+my @exporters = ('postgres', 'sql', (grep { -x "$_/sql_exporter" } split(/:/, $ENV{PATH})) ? 'sql_exporter' : ());
+my %port = map { $_ => PostgreSQL::Test::Cluster::get_free_port() } @exporters, 'prometheus';
 
 # documented(pattern): runs the commands of the block that matches.  Left out is what only a system
 # with systemd and accounts can do, and a role that is there already.
@@ -112,7 +114,7 @@ scrape_configs:
 documented(qr/job_name/);
 
 # It asks for the first time after five seconds, so it starts before there is anything to ask
-my $targets = "'127.0.0.1:$port{postgres}', '127.0.0.1:$port{sql}'";
+my $targets = join ', ', map { "'127.0.0.1:$port{$_}'" } @exporters;
 write_file($config, slurp_file($config) =~ s/'localhost:9187'/$targets/r =~ s/'localhost:9100'//r
 	  =~ s/(scrape|evaluation)_interval: .*/$1_interval: 500ms/gr);
 serve({}, 'prometheus', "--config.file=$config", "--storage.tsdb.path=$etc/data",
@@ -183,6 +185,12 @@ my $jobs = "$etc/prometheus-sql-exporter.yml";
 write_file($jobs, slurp_file($jobs) =~ s/interval: \S+/interval: 500ms/gr);
 serve({ PGHOST => $socket, PGPORT => $port, PGUSER => 'prometheus', CONFIG => $jobs },
 	'prometheus-sql-exporter', '-web.listen-address', "127.0.0.1:$port{sql}");
+
+my $collectors = slurp_file('monitoring/sql_exporter/sql_exporter.yml');
+write_file("$etc/sql_exporter.yml",
+	$collectors =~ s{host=[^&]+}{host=$socket&port=$port}r =~ s/^global:/$&\n  scrape_timeout_offset: 1ms/mr =~ s/: 1m$/: 1s/mr);
+serve({}, 'sql_exporter', '-config.file', "$etc/sql_exporter.yml", '-web.listen-address', "127.0.0.1:$port{sql_exporter}")
+  if $port{sql_exporter};
 
 # ask(expression): the result, as a hash of values by "name{label="value",...}", without the labels
 # that only one of the exporters adds; dies if Prometheus refuses the expression
@@ -276,7 +284,7 @@ my %between = (
 
 my (%served, $deadline);
 $deadline = time + $PostgreSQL::Test::Utils::timeout_default;
-foreach my $exporter ('postgres', 'sql')
+foreach my $exporter (@exporters)
 {
 	my %values;
 
@@ -289,15 +297,16 @@ foreach my $exporter ('postgres', 'sql')
 	}
 	my @wrong = map { "$_ is " . ($values{$_} // 'missing') . ", not $expected{$_}" }
 	  grep { !defined $values{$_} || $values{$_} != $expected{$_} } sort keys %expected;
-	is(join("\n", @wrong), '', "prometheus-$exporter-exporter serves the right values");
+	is(join("\n", @wrong), '', "exporter \"$exporter\" serves the right values");
 	@wrong = map { "$_ is " . ($values{$_} // 'missing') }
 	  grep { my $value = $values{$_} // -1; $value < $between{$_}[0] || $value > $between{$_}[1] }
 	  sort keys %between;
 	is(join("\n", @wrong), '', '  and likely ones where they depend on the time');
 	$served{$exporter} = \%values;
 }
-is_same_data(join("\n", sort keys %{ $served{sql} }), join("\n", sort keys %{ $served{postgres} }),
-	'both exporters serve the same');
+is_same_data(join("\n", sort keys %{ $served{$_} }), join("\n", sort keys %{ $served{postgres} }),
+	"exporter \"$_\" serves the same as the first")
+  foreach @exporters[ 1 .. $#exporters ];
 
 sub names { return join(' ', sort keys %{ { map { (s/\{.*//r => 1) } @_ } }); }
 
@@ -314,6 +323,21 @@ my $ours = join('', $text =~ /^((?:# \w+ )?risk_alert_.*\n)/mg);
 my ($lint_out, $lint_err) = ('', '');
 IPC::Run::run([qw(promtool check metrics)], '<', \$ours, '>', \$lint_out, '2>', \$lint_err);
 is($lint_out . $lint_err, '', 'names, units and types are as Prometheus wants them');
+
+# ---- the configuration of sql_exporter ----
+
+my %query = $collectors =~ /query_name: (\w+)\n.*: true\n.*\|\n((?: {10}.*\n)+)/g;
+my %original = slurp_file('monitoring/postgres-exporter.yml') =~ /^(\w+):\n(?:  cache.*\n)?  query: \|\n((?: {4}.*\n)+)/mg;
+is_same_data(join('', map { "$_: $query{$_}" } sort keys %query) =~ s/\s+/ /gr,
+	join('', map { "$_: SET LOCAL lock_timeout = '1s'; $original{$_}" } sort keys %original) =~ s/\s+/ /gr,
+	'sql_exporter has the same queries');
+is_deeply({ $collectors =~ /metric_name: (\w+), type: (\w+)/g }, { $ours =~ /^# TYPE (\w+) (\w+)/mg }, '  and metrics');
+
+kill('CONT', $worker);
+$holder->query_safe('BEGIN; LOCK risk_alert.alert');
+command_fails_like([ 'psql', '-X', '-U', 'prometheus', '-c', $query{risk_alert_open} ], qr/lock timeout/,
+	'  and does not wait for a lock');
+$holder->query_safe('ROLLBACK');
 
 # ---- the dashboard ----
 
@@ -339,7 +363,6 @@ my %firing;
 wait_for { %firing = ask('ALERTS{alertname="RiskAlertRuleSuspended", alertstate="firing"}') } 'an alert of Prometheus';
 like(join(' ', keys %firing), qr/rule="fails"/, 'Prometheus has the alert rules, and one fires');
 
-kill('CONT', $worker);
 $holder->quit;
 $node->safe_psql('postgres', "ROLLBACK PREPARED 'ra:risk_alert:node_b:l:$database:1:1:1:1'");
 done_testing();
