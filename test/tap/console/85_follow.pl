@@ -270,7 +270,7 @@ sql(q{SELECT risk_alert.drop_rule('payments', 'shop_limit'); SELECT risk_alert.d
 
 # ---- the guide's trigger for an application that cannot change ----
 
-my ($guide) = grep { $_->{text} =~ /CREATE FOREIGN TABLE/ } readme_blocks('doc/managed.md');
+my ($guide) = grep { $_->{text} =~ /CREATE FOREIGN TABLE/ } readme_blocks('doc/exact/feeds.md');
 sql('CREATE ROLE checkout LOGIN IN ROLE risk_alert_scorer; GRANT SELECT, INSERT ON payments TO checkout');
 $source->safe_psql('postgres', $guide->{text} =~ s/host '.*?'/host '@{[ $risk->host ]}', port '@{[ $risk->port ]}'/r
 	  =~ s/dbname 'risk'/dbname 'postgres'/r =~ s/sslmode 'require'/sslmode 'disable'/r
