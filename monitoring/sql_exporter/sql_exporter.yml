@@ -7,7 +7,7 @@ global:
   max_connections: 3
 
 target:
-  data_source_name: 'postgres:///postgres?host=/run/postgresql&user=prometheus'
+  data_source_name: 'postgres://prometheus@/run/postgresql:5432/postgres'    # user, socket directory, port, database
   collectors: [risk_alert, risk_alert_slow]
 
 collectors:

@@ -188,7 +188,7 @@ serve({ PGHOST => $socket, PGPORT => $port, PGUSER => 'prometheus', CONFIG => $j
 
 my $collectors = slurp_file('monitoring/sql_exporter/sql_exporter.yml');
 write_file("$etc/sql_exporter.yml",
-	$collectors =~ s{host=[^&]+}{host=$socket&port=$port}r =~ s/^global:/$&\n  scrape_timeout_offset: 1ms/mr =~ s/: 1m$/: 1s/mr);
+	$collectors =~ s{/run/postgresql:5432}{$socket:$port}r =~ s/^global:/$&\n  scrape_timeout_offset: 1ms/mr =~ s/: 1m$/: 1s/mr);
 serve({}, 'sql_exporter', '-config.file', "$etc/sql_exporter.yml", '-web.listen-address', "127.0.0.1:$port{sql_exporter}")
   if $port{sql_exporter};
 
