@@ -169,13 +169,13 @@ await run({
 
     pay('901,902', 300);
     const ids = sql("SELECT alert_id FROM risk_alert.alerts WHERE entity ~ '=90[12]$' ORDER BY entity").split('\n');
+    const opened = sql(`SELECT risk_alert.open_case('{${ids[0]}}')`, 'bob');
 
-    sql(`SELECT risk_alert.open_case('{${ids[0]}}')`, 'bob');
     await bob.reload();
     for (const id of ids) await bob.getByLabel(`Select alert ${id}`).check();
     await bob.keyboard.press('g');
     await bob.getByRole('dialog', { name: 'Resolve 2 alerts as genuine' }).waitFor();
-    await bob.getByText('The selection has alerts of 1 open case: 1.').waitFor();
+    await bob.getByText(`The selection has alerts of 1 open case: ${opened}.`).waitFor();
     pay('901', 400);
     await bob.locator(`[data-alert="${ids[0]}"]`, { hasText: '2 events' }).waitFor();
     await submitDialog(bob, 'Resolve');
