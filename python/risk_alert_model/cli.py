@@ -10,7 +10,7 @@ from pathlib import Path
 import numpy as np
 import psycopg
 
-from . import quality, suggest, train
+from . import __version__, quality, suggest, train
 from .convert import read_model
 from .database import Events, Stream, connect
 from .model import Refusal
@@ -188,6 +188,7 @@ def _make_parser() -> argparse.ArgumentParser:
         prog="risk-alert-model",
         description="Trains and loads models for risk_alert, and suggests rules.",
     )
+    parser.add_argument("--version", action="version", version=f"%(prog)s {__version__}")
     commands = parser.add_subparsers(dest="command", required=True)
 
     command = commands.add_parser(
