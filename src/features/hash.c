@@ -55,6 +55,7 @@ typedef struct Part
 static PGFunction own_function(Oid type);
 static Datum hash_word(PG_FUNCTION_ARGS);
 static Datum hash_half_word(PG_FUNCTION_ARGS);
+static Datum hash_byte(PG_FUNCTION_ARGS);
 static Datum hash_numeric_value(PG_FUNCTION_ARGS);
 static Datum hash_float4_value(PG_FUNCTION_ARGS);
 static Datum hash_float8_value(PG_FUNCTION_ARGS);
@@ -90,7 +91,7 @@ ra_hash_version(Oid type)
 {
 	PGFunction	own = own_function(type);
 
-	return own == NULL || own == hash_word || own == hash_half_word ||
+	return own == NULL || own == hash_word || own == hash_half_word || own == hash_byte ||
 		own == hash_numeric_value ? 1 : 2;
 }
 
@@ -123,6 +124,9 @@ own_function(Oid type)
 		case F_HASH_MULTIRANGE_EXTENDED:
 			return hash_multirange_value;
 	}
+
+	if (type == CHAROID)
+		return hash_byte;
 
 	/* equal is bitwise equal for all of these */
 	if (get_typbyval(type) && (type < FirstNormalObjectId || get_typtype(type) == TYPTYPE_ENUM))
@@ -158,6 +162,13 @@ static Datum
 hash_half_word(PG_FUNCTION_ARGS)
 {
 	PG_RETURN_UINT64(add_word(PG_GETARG_INT64(1), (uint64) Int32GetDatum(PG_GETARG_INT32(0))));
+}
+
+/* C's char is signed on x86 and unsigned on ARM, but all nodes must choose the same owner */
+static Datum
+hash_byte(PG_FUNCTION_ARGS)
+{
+	PG_RETURN_UINT64(add_word(PG_GETARG_INT64(1), (uint64) (int8) PG_GETARG_CHAR(0)));
 }
 
 /* Over sign, weight and digits, without zeros at either end */

@@ -71,6 +71,9 @@ ra_model_margin(const RaCompiledModel *model, const double *inputs)
 	return sum + model->body[2 * n];
 }
 
+/* For powers of 2, since exp2() rounds differently on x86 and ARM */
+#define LN_2 0.6931471805599453
+
 double
 ra_model_probability(const RaCompiledModel *model, double margin)
 {
@@ -80,7 +83,7 @@ ra_model_probability(const RaCompiledModel *model, double margin)
 	if (model->link == RA_LINK_LOGISTIC)
 		p = 1 / (1 + exp(-model->slope * margin));
 	else
-		p = fmin(fmax(model->link == RA_LINK_ISOLATION ? exp2(margin) : margin, 0), 1);
+		p = fmin(fmax(model->link == RA_LINK_ISOLATION ? exp(LN_2 * margin) : margin, 0), 1);
 	if (model->calibration == 0)
 		return p;
 

@@ -50,7 +50,8 @@ distance(double lat1, double lon1, double lat2, double lon2)
 	x = cos(along) - cos_latitude(lat1) * cos_latitude(lat2) * versine;
 	y = cos_latitude(lat2) * sin(across);
 	z = sin(along) + sin(lat1 * DEGREE) * cos_latitude(lat2) * versine;
-	return EARTH_RADIUS_KM * atan2(hypot(y, z), x);
+	/* not hypot(), which rounds differently on x86 and ARM */
+	return EARTH_RADIUS_KM * atan2(sqrt(y * y + z * z), x);
 }
 
 /* risk_alert.distance_km(lat1, lon1, lat2, lon2) */
