@@ -53,6 +53,7 @@ ra_note_prepared(RaQueueReader *reader)
 	SPI_finish();
 	for (uint64 i = 0; i < n; i++)
 		note_transaction(reader, ra_widen_xid(xids[i]));
+	pg_write_barrier();			/* pairs with ra_recent_require_prepared() */
 	pg_atomic_write_u32(&db->prepared_noted, RA_PREPARED_NOTED);
 }
 

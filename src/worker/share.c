@@ -187,6 +187,7 @@ publish_division(RaDatabase *db, const RaDivision *division)
 		drained = Min(drained, pg_atomic_read_u64(&db->shares[k].drain_done));
 	for (int k = 0; k < RA_MAX_WORKERS; k++)
 		pg_atomic_write_u64(&db->shares[k].drain_done, drained);
+	pg_write_barrier();			/* ra_recent_suffices() reads share_of, then drain_done */
 
 	/* for a moment all windows are ours */
 	for (int g = 0; g < RA_STREAM_GROUPS; g++)

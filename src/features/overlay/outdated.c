@@ -215,7 +215,11 @@ ra_outdated_count(void)
 uint32
 ra_outdated_stamp(int32 stream_id)
 {
-	return shared != NULL ? pg_atomic_read_u32(stamp_of(stream_id)) : 0;
+	uint32		stamp = shared != NULL ? pg_atomic_read_u32(stamp_of(stream_id)) : 0;
+
+	/* a reference's mark is set before the stamp advances, and is read without a lock after this */
+	pg_read_barrier();
+	return stamp;
 }
 
 void

@@ -151,13 +151,17 @@ ra_source_end_spoiled(void)
 	}
 }
 
-/* Has a change gone unrecorded?  The instance's windows are then useless. */
+/* Has a change gone unrecorded, or has the instance ended?  Its windows are then useless. */
 static bool
 is_spoiled(RaInstance instance)
 {
-	return instance.serial != 0 && instance.slot < MAX_FOLLOWED &&
+	bool		spoiled = instance.serial != 0 && instance.slot < MAX_FOLLOWED &&
 		sources->entries[instance.slot].serial == instance.serial &&
 		sources->entries[instance.slot].spoiled;
+
+	/* ra_source_follow() reuses the entry, and clears the flag, only after the instance has ended */
+	pg_read_barrier();
+	return spoiled || !ra_cache_instance_live(instance);
 }
 
 void
@@ -256,7 +260,7 @@ ra_source_cached(const RaEntity *own, RaInstance instance, RaEntityHash hash)
 	/* the records come first: one that is gone by now has been absorbed */
 	ra_recent_collect(own, hash, false, NIL, &recent);
 	window = recent.unknown ? NULL : ra_cache_copy(instance, hash, &unused);
-	if (window == NULL || is_spoiled(instance) || !ra_cache_instance_live(instance) ||
+	if (window == NULL || is_spoiled(instance) ||
 		(TransactionIdIsValid(GetTopTransactionIdIfAny()) && ra_source_changing_hook(own->source)))
 		return NULL;
 	for (int i = 0; i < recent.nrows; i++)
