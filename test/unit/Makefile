@@ -9,8 +9,9 @@ out := build
 
 CHECK_CC = $(if $(filter command% environment%,$(origin CC)),$(CC),gcc clang)
 # (cmocka 2 has other names for some macros, which older versions lack)
-CHECK_CFLAGS = -std=c11 -ffp-contract=off -I../../src -Wall -Wextra -Werror -Wno-deprecated-declarations -fsanitize=address,undefined \
-	-fno-sanitize-recover=all -g -O1
+CHECK_CFLAGS = -std=c11 -ffp-contract=off -I../../src -Wall -Wextra -Werror -Wno-deprecated-declarations -g
+# test/arm64 names an emulator, and gets the code as it is optimized for the server
+CHECK_CFLAGS += $(if $(EMULATOR),-O2 -ftree-vectorize,-O1 -fsanitize=address,undefined -fno-sanitize-recover=all)
 # (few values are remembered near a percentile, so that they run out)
 CHECK_CFLAGS += -DNEAR_FROM=32 -DNEAR_LEAST=12 -DNEAR_SHARE=16 -DNEAR_MOST=16
 BENCH_CFLAGS = -std=c11 -ffp-contract=off -I../../src -Wall -Wextra -Werror -O2 -g
@@ -46,7 +47,7 @@ runs = $(programs:%=%.run)
 check: $(runs)
 
 $(runs): %.run: %
-	@echo "# $<"; ./$<
+	@echo "# $<"; $(EMULATOR) ./$<
 
 bench: $(benches:%=$(out)/%)
 	@set -e; for program in $^; do echo "# $$program"; ./$$program; done
