@@ -66,7 +66,7 @@ run('copy the tree', "tar -cf - --exclude='*.o' --exclude='*.bc' --exclude='*.so
 	. " --exclude=__pycache__ @parts | tar -C '$tree' -xf -");
 run('make clean', "make -C '$tree' PG_CONFIG='$pg_config' clean");
 my $source = names($tree);
-foreach my $pattern (grep { /^[*\/]/ && !/demo_data/ } split /\n/, slurp_file('.gitignore'))
+foreach my $pattern (grep { /^[*\/]/ && !/demo_data|\.env/ } split /\n/, slurp_file('.gitignore'))
 {
 	foreach my $folder ($pattern =~ /^\*/ ? qw(src src/core src/provider src/output) : '.')
 	{
