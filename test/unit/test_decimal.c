@@ -274,7 +274,7 @@ averages_are_what_numeric_division_gives(void **state)
 		size_t		stored_len = vector_bytes(average_vectors[i].words, stored);
 		unsigned char buf[RA_DECIMAL_MAX_BYTES];
 		size_t		len;
-		ra_int128	sum;
+		ra_int128	sum = 0;
 
 		assert_true(text_to_int128(text + (*text == '-'), *text == '-', &sum));
 		if (!ra_decimal_avg(sum, average_vectors[i].scale, average_vectors[i].scale,
@@ -315,8 +315,8 @@ deviations_are_what_numeric_aggregates_give(void **state)
 		for (int surplus = 0; surplus < 6; surplus++)
 		{
 			const char *text = deviation_vectors[i].sum;
-			ra_int128	sum;
-			ra_int128	sumsq;
+			ra_int128	sum = 0;
+			ra_int128	sumsq = 0;
 
 			assert_true(text_to_int128(text + (*text == '-'), *text == '-', &sum));
 			assert_true(text_to_int128(deviation_vectors[i].sumsq, false, &sumsq));
