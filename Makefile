@@ -100,9 +100,9 @@ FOLDERS = $(SERVER_FOLDERS) $(CORE_FOLDERS) src/provider src/output sql
 # Of -Wextra, three warnings do not fit the server's own idioms: functions of
 # a fixed signature leave arguments unused, its macros compare int with Size,
 # and structs are initialised by their first members.  The headers of PostgreSQL 15 are not
-# C23, which is gcc's default from 15 on.
+# C23, which is gcc's default from 15 on.  Those of 19 need the dialect of the server's build.
 PG_CPPFLAGS = -I$(top)/src -I$(libpq_srcdir)
-PG_CFLAGS = -std=gnu17 -Wall -Wextra -Wno-unused-parameter -Wno-sign-compare \
+PG_CFLAGS = $(if $(filter 15 16 17 18,$(MAJORVERSION)),-std=gnu17) -Wall -Wextra -Wno-unused-parameter -Wno-sign-compare \
 	-Wno-missing-field-initializers $(WERROR)
 
 # test/run sets it to -Werror: a user's newer compiler may warn of more than ours do
@@ -191,7 +191,7 @@ OUTPUT_LIB = src/output/pgoutput$(DLSUFFIX)
 
 all: $(PROVIDER_LIBS) $(OUTPUT_LIB)
 
-src/output/pgoutput.o: $(top)/src/replication.h $(top)/src/extension.h
+src/output/pgoutput.o: $(top)/src/replication.h $(top)/src/extension.h $(top)/src/compat.h
 $(OUTPUT_LIB): src/output/pgoutput.o
 	$(CC) $(CFLAGS) $^ $(LDFLAGS) $(LDFLAGS_SL) -shared -o $@
 

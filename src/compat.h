@@ -1,6 +1,6 @@
 /*
  * compat.h
- *	  Differences between the server versions we support (15 to 18).
+ *	  Differences between the server versions we support (15 to 19).
  *
  * Each is one inline function or macro that has the newest version's meaning,
  * so that the code elsewhere knows one version only.  (rules/parse/trust.c lists node types, of
@@ -22,14 +22,23 @@
 #include "catalog/pg_foreign_server.h"
 #include "catalog/pg_namespace.h"
 #include "catalog/pg_proc.h"
+#if PG_VERSION_NUM >= 190000
+#include "catalog/pg_subscription.h"
+#include "nodes/miscnodes.h"
+#include "rewrite/rewriteManip.h"
+#endif
 #include "nodes/primnodes.h"
+#include "optimizer/optimizer.h"
 #if PG_VERSION_NUM >= 180000
 #include "rewrite/rewriteHandler.h"
 #endif
 #include "replication/walreceiver.h"
 #include "storage/latch.h"
 #include "storage/lock.h"
+#include "storage/lwlock.h"
 #include "utils/acl.h"
+#include "utils/date.h"
+#include "utils/jsonb.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
 #include "utils/wait_event.h"
@@ -37,8 +46,8 @@
 #include "varatt.h"
 #endif
 
-#if PG_VERSION_NUM < 150000 || PG_VERSION_NUM >= 190000
-#error "risk_alert supports PostgreSQL 15 to 18"
+#if PG_VERSION_NUM < 150000 || PG_VERSION_NUM >= 200000
+#error "risk_alert supports PostgreSQL 15 to 19"
 #endif
 
 /*
@@ -223,7 +232,9 @@ ra_row_compare_ascends(const RowCompareExpr *rows)
 static inline IndexScanDesc
 ra_index_beginscan(Relation rel, Relation index, Snapshot snapshot, int nkeys, int norderbys)
 {
-#if PG_VERSION_NUM >= 180000
+#if PG_VERSION_NUM >= 190000
+	return index_beginscan(rel, index, snapshot, NULL, nkeys, norderbys, 0);
+#elif PG_VERSION_NUM >= 180000
 	return index_beginscan(rel, index, snapshot, NULL, nkeys, norderbys);
 #else
 	return index_beginscan(rel, index, snapshot, nkeys, norderbys);
@@ -299,6 +310,147 @@ extern PGDLLIMPORT char *locale_time;
 #define ra_oldest_clog_xid() (TransamVariables->oldestClogXid)
 #else
 #define ra_oldest_clog_xid() (ShmemVariableCache->oldestClogXid)
+#endif
+
+/* Call this after filling in a tuple descriptor, which caches facts about its attributes */
+static inline void
+ra_finish_desc(TupleDesc desc)
+{
+#if PG_VERSION_NUM >= 180000
+	for (int i = 0; i < desc->natts; i++)
+		populate_compact_attribute(desc, i);
+#endif
+#if PG_VERSION_NUM >= 190000
+	TupleDescFinalize(desc);
+#endif
+}
+
+/* Add a token to a jsonb value.  The token that completes the value returns it. */
+static inline JsonbValue *
+ra_jsonb_push(JsonbParseState **json, JsonbIteratorToken token, JsonbValue *value)
+{
+#if PG_VERSION_NUM >= 190000
+	JsonbInState state = {.parseState = *json};
+
+	pushJsonbValue(&state, token, value);
+	*json = state.parseState;
+	return state.result;
+#else
+	return pushJsonbValue(json, token, value);
+#endif
+}
+
+/* Allocate a tranche of LWLocks.  Call it in the postmaster, whose children inherit the name. */
+static inline int
+ra_new_tranche(const char *name)
+{
+#if PG_VERSION_NUM >= 190000
+	return LWLockNewTrancheId(name);
+#else
+	int			tranche = LWLockNewTrancheId();
+
+	LWLockRegisterTranche(tranche, name);
+	return tranche;
+#endif
+}
+
+/* Convert a date; one beyond the range of timestamps becomes infinite */
+static inline Timestamp
+ra_date_to_timestamp(DateADT date)
+{
+#if PG_VERSION_NUM >= 190000
+	ErrorSaveContext overflow = {T_ErrorSaveContext};
+
+	return date2timestamp_safe(date, (Node *) &overflow);
+#else
+	int			overflow;
+
+	return date2timestamp_opt_overflow(date, &overflow);
+#endif
+}
+
+/*
+ * expression_planner_with_deps() for a copy of an expression.  Version 19 looks up whether a Var
+ * can be NULL, and crashes as there is no range table.  It leaves the Vars of outer queries alone.
+ */
+static inline Expr *
+ra_plan_expression(const Expr *expr, List **relids, List **inval_items)
+{
+	Expr	   *copy = copyObjectImpl(expr);
+
+#if PG_VERSION_NUM >= 190000
+	IncrementVarSublevelsUp((Node *) copy, 1, 0);
+	copy = expression_planner_with_deps(copy, relids, inval_items);
+	IncrementVarSublevelsUp((Node *) copy, -1, 1);
+	return copy;
+#else
+	return expression_planner_with_deps(copy, relids, inval_items);
+#endif
+}
+
+/* The connection string of a subscription that names a foreign server instead (version 19) */
+static inline char *
+ra_subscription_server_conninfo(Oid subid)
+{
+#if PG_VERSION_NUM >= 190000
+	return SubscriptionConninfo(GetSubscription(subid, false));
+#else
+	elog(ERROR, "subscription %u has no connection string", subid);
+	return NULL;
+#endif
+}
+
+/* If the statement is REPACK of one table (version 19), set *table and return its options */
+static inline List *
+ra_repack_options(Node *statement, RangeVar **table)
+{
+#if PG_VERSION_NUM >= 190000
+	if (IsA(statement, RepackStmt) && ((RepackStmt *) statement)->relation != NULL)
+	{
+		*table = ((RepackStmt *) statement)->relation->relation;
+		return ((RepackStmt *) statement)->params;
+	}
+#endif
+	return NIL;
+}
+
+#if PG_VERSION_NUM < 170000
+#define RangeVarCallbackMaintainsTable RangeVarCallbackOwnsTable
+#endif
+
+/* Functions and hooks whose arguments or names have changed in version 19 */
+#if PG_VERSION_NUM >= 190000
+#define ra_table_beginscan(...) table_beginscan(__VA_ARGS__, SO_NONE)
+#define ra_shmem_hash(name, n, info, flags) ShmemInitHash(name, n, info, flags)
+#define RA_PLANNER_PARAMS \
+	Query *query, const char *text, int options, ParamListInfo params, ExplainState *explain
+#define RA_PLANNER_ARGS query, text, options, params, explain
+#define RA_REL_HOOK_PARAMS PlannerInfo *root, RelOptInfo *rel, RangeTblEntry *rte
+#define RA_REL_HOOK_ARGS root, rel, rte
+#define ra_table_beginscan_tidrange(...) table_beginscan_tidrange(__VA_ARGS__, SO_NONE)
+#define RA_SIGNAL_ARGS postgres_signal_arg, pg_siginfo
+#define ra_boot_value(setting, type) ((setting)->_##type.boot_val)
+#define ra_scanner_no_warnings(extra) ((void) 0)
+#define standard_conforming_strings true
+#else
+#define ra_table_beginscan(...) table_beginscan(__VA_ARGS__)
+#define ra_shmem_hash(name, n, info, flags) ShmemInitHash(name, n, n, info, flags)
+#define RA_PLANNER_PARAMS Query *query, const char *text, int options, ParamListInfo params
+#define RA_PLANNER_ARGS query, text, options, params
+#define RA_REL_HOOK_PARAMS PlannerInfo *root, Oid relid, bool inherited, RelOptInfo *rel
+#define RA_REL_HOOK_ARGS root, relid, inherited, rel
+#define ra_table_beginscan_tidrange(...) table_beginscan_tidrange(__VA_ARGS__)
+#define RA_SIGNAL_ARGS postgres_signal_arg
+#define ra_boot_value(setting, type) (((const struct config_##type *) (setting))->boot_val)
+#define ra_scanner_no_warnings(extra) ((extra)->escape_string_warning = false)
+#define PG_SIG_IGN SIG_IGN
+#define build_simple_rel_hook get_relation_info_hook
+#define build_simple_rel_hook_type get_relation_info_hook_type
+#define F_PG_GET_PUBLICATION_TABLES__TEXT F_PG_GET_PUBLICATION_TABLES
+#define GetRelationIncludedPublications GetRelationPublications
+#define InvalidReplOriginId InvalidRepOriginId
+#define ReplOriginId RepOriginId
+typedef int SysCacheIdentifier;
 #endif
 
 #endif							/* RA_COMPAT_H */

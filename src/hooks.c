@@ -41,6 +41,7 @@
 #include "rules/ddl/hint.h"
 #include "rules/ddl/referenced.h"
 #include "rules/ddl/rename.h"
+#include "rules/ddl/repack.h"
 #include "rules/ddl/restore.h"
 #include "rules/ddl/roles.h"
 #include "rules/load/ruleset.h"
@@ -70,6 +71,7 @@ static const RaCommandHandler command_handlers[] = {
 	ra_part_command,			/* record a branch of a global transaction before PREPARE */
 	ra_screen_follow_command,	/* keep column names in screen() triggers up to date */
 	ra_untriggered_command,		/* report rows that come or go without firing triggers */
+	ra_repack_command,			/* refuse REPACK (CONCURRENTLY) of tables in use */
 	ra_rewrites_command,		/* record rewrites of watched tables for backtests */
 	ra_depend_command,			/* record deferred dependencies before DROP and ALTER TABLE */
 	ra_roles_command,			/* refuse to drop, and reassign, the owners of rules */

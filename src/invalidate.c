@@ -10,6 +10,7 @@
 
 #include "utils/inval.h"
 
+#include "compat.h"
 #include "invalidate.h"
 
 /* Must be at least the number of call sites of ra_on_relcache() and of ra_on_syscache() */
@@ -27,7 +28,7 @@ static SyscacheListener syscache_listeners[MAX_LISTENERS];
 static int	nsyscache = 0;
 
 static void relcache_callback(Datum arg, Oid relid);
-static void syscache_callback(Datum arg, int cacheid, uint32 hash);
+static void syscache_callback(Datum arg, SysCacheIdentifier cacheid, uint32 hash);
 
 
 void
@@ -72,7 +73,7 @@ relcache_callback(Datum arg, Oid relid)
 }
 
 static void
-syscache_callback(Datum arg, int cacheid, uint32 hash)
+syscache_callback(Datum arg, SysCacheIdentifier cacheid, uint32 hash)
 {
 	for (int i = 0; i < nsyscache; i++)
 	{

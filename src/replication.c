@@ -2,12 +2,13 @@
  * replication.c
  *	  Keeps the extension's tables out of publications FOR ALL TABLES.
  *
- * Such a publication contains every table, and the server has no way to leave one out.  But a
+ * Such a publication contains every table, unless its owner lists exceptions (version 19).  But a
  * subscriber need not have the extension; and if it has, its queue, rules, lists and alerts are its
  * own.  So a logical walsender filters our tables out, in two ways:
  *
  * 1. A planner hook hides them in pg_class from queries that list a publication's tables.  So the
- *	  subscriber neither expects nor copies them.
+ *	  subscriber neither expects nor copies them.  The same query lists the sequences of a
+ *	  publication FOR ALL SEQUENCES, so ours are hidden too.
  * 2. The output plugin does not send their changes.  It is a library of ours that wraps the
  *	  server's pgoutput, see output/pgoutput.c.  The server looks for plugins in
  *	  dynamic_library_path, where we put the directory of ours before the server's.
@@ -79,7 +80,7 @@ static void object_access(ObjectAccessType access, Oid class_id, Oid object_id, 
 static void end_walsenders(void);
 static bool find_plugin_first(void);
 static bool find_plugin(const char *directory, struct stat *file);
-static PlannedStmt *plan(Query *query, const char *text, int options, ParamListInfo params);
+static PlannedStmt *plan(RA_PLANNER_PARAMS);
 static bool survey(Node *node, Survey *found);
 static Const *kept_tables(List *names);
 static Node *none_of(Index varno, Const *relids);
@@ -239,7 +240,7 @@ find_plugin(const char *directory, struct stat *file)
 }
 
 static PlannedStmt *
-plan(Query *query, const char *text, int options, ParamListInfo params)
+plan(RA_PLANNER_PARAMS)
 {
 	Survey		found = {false, NIL, NIL, NIL};
 	Const	   *kept = NULL;
@@ -260,8 +261,7 @@ plan(Query *query, const char *text, int options, ParamListInfo params)
 			rte->securityQuals = lappend(rte->securityQuals, none_of(lfirst_int(varno), kept));
 		}
 	}
-	return prev_planner ? prev_planner(query, text, options, params) :
-		standard_planner(query, text, options, params);
+	return prev_planner ? prev_planner(RA_PLANNER_ARGS) : standard_planner(RA_PLANNER_ARGS);
 }
 
 static bool
@@ -288,7 +288,7 @@ survey(Node *node, Survey *found)
 		}
 		return query_tree_walker(query, survey, found, 0);
 	}
-	if (IsA(node, FuncExpr) && ((FuncExpr *) node)->funcid == F_PG_GET_PUBLICATION_TABLES)
+	if (IsA(node, FuncExpr) && ((FuncExpr *) node)->funcid == F_PG_GET_PUBLICATION_TABLES__TEXT)
 		found->lists_tables = true;
 	if (IsA(node, Const) && !((Const *) node)->constisnull)
 	{
@@ -302,27 +302,28 @@ survey(Node *node, Survey *found)
 	return expression_tree_walker(node, survey, found);
 }
 
-/* Tables that are kept from a subscriber to publications of these names, as oid[]; NULL: none */
+/* Tables and sequences that are kept from a subscriber to these publications, as oid[], or NULL */
 static Const *
 kept_tables(List *names)
 {
-	const char *const schemas[] = {"risk_alert", "risk_alert_internal"};
+	Oid			schema = get_namespace_oid("risk_alert", true);
+	Oid			internal = get_namespace_oid("risk_alert_internal", true);
+	Relation	rel = table_open(RelationRelationId, AccessShareLock);
+	SysScanDesc scan = systable_beginscan(rel, InvalidOid, false, NULL, 0, NULL);
 	ArrayBuildState *kept = NULL;
+	HeapTuple	tuple;
 
-	for (int i = 0; i < lengthof(schemas); i++)
+	while (HeapTupleIsValid(tuple = systable_getnext(scan)))
 	{
-		Oid			schema = get_namespace_oid(schemas[i], true);
-		ListCell   *lc;
+		Form_pg_class row = (Form_pg_class) GETSTRUCT(tuple);
 
-		if (!OidIsValid(schema))
-			continue;
-		foreach(lc, GetSchemaPublicationRelations(schema, PUBLICATION_PART_ALL))
-		{
-			if (ra_kept_from_subscriber(lfirst_oid(lc), schema, names))
-				kept = accumArrayResult(kept, ObjectIdGetDatum(lfirst_oid(lc)), false, OIDOID,
-										CurrentMemoryContext);
-		}
+		if ((row->relnamespace == schema || row->relnamespace == internal) &&
+			ra_kept_from_subscriber(row->oid, row->relnamespace, names))
+			kept = accumArrayResult(kept, ObjectIdGetDatum(row->oid), false, OIDOID,
+									CurrentMemoryContext);
 	}
+	systable_endscan(scan);
+	table_close(rel, AccessShareLock);
 	if (kept == NULL)
 		return NULL;
 	return makeConst(OIDARRAYOID, -1, InvalidOid, -1, makeArrayResult(kept, CurrentMemoryContext),

@@ -14,6 +14,7 @@
 #include "commands/extension.h"
 #include "utils/lsyscache.h"
 
+#include "compat.h"
 #include "extension.h"
 
 /* Install the hook that notices CREATE EXTENSION */
@@ -35,7 +36,8 @@ ra_kept_from_subscriber(Oid relid, Oid schema, List *names)
 		return false;
 
 	/* these do not include the ones FOR ALL TABLES */
-	publications = list_concat(GetRelationPublications(relid), GetSchemaPublications(schema));
+	publications = list_concat(GetRelationIncludedPublications(relid),
+							   GetSchemaPublications(schema));
 	foreach(lc, publications)
 	{
 		char	   *publication = get_publication_name(lfirst_oid(lc), false);

@@ -16,6 +16,7 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
+#include "compat.h"
 #include "extension.h"
 
 PG_FUNCTION_INFO_V1(ra_feed_position);
@@ -46,7 +47,7 @@ read_feed_offset(Oid relid)
 	Relation	table = table_open(relid, AccessShareLock);
 	TupleTableSlot *slot = table_slot_create(table, NULL);
 	Snapshot	snapshot = RegisterSnapshot(GetLatestSnapshot());
-	TableScanDesc scan = table_beginscan(table, snapshot, 0, NULL);
+	TableScanDesc scan = ra_table_beginscan(table, snapshot, 0, NULL);
 	bool		isnull;
 	int64		ahead;
 

@@ -134,18 +134,18 @@ ra_hits(RaRuleSet *rs, const RaScore *score, int limit)
 	if (found == 0)
 		return (RaHits) {0};
 
-	pushJsonbValue(&json, WJB_BEGIN_ARRAY, NULL);
+	ra_jsonb_push(&json, WJB_BEGIN_ARRAY, NULL);
 	for (int i = 0; i < list_length(hits.lines); i++)
 	{
 		JsonbValue	line;
 
 		JsonbToJsonbValue(list_nth(hits.lines, i), &line);
-		pushJsonbValue(&json, WJB_ELEM, &line);
+		ra_jsonb_push(&json, WJB_ELEM, &line);
 		pairs = accumArrayResult(pairs, CStringGetTextDatum(list_nth(hits.pairs, i)), false,
 								 TEXTOID, CurrentMemoryContext);
 	}
 	return (RaHits) {
-		JsonbPGetDatum(JsonbValueToJsonb(pushJsonbValue(&json, WJB_END_ARRAY, NULL))),
+		JsonbPGetDatum(JsonbValueToJsonb(ra_jsonb_push(&json, WJB_END_ARRAY, NULL))),
 		makeArrayResult(pairs, CurrentMemoryContext), alone
 	};
 }
@@ -302,7 +302,7 @@ add_attributes(const Collecting *hits, Jsonb *attributes, JsonbParseState **json
 	JsonbValue	value;
 
 	ra_json_string(json, WJB_KEY, "attributes");
-	pushJsonbValue(json, JsonbIteratorNext(&members, &value, true), NULL);
+	ra_jsonb_push(json, JsonbIteratorNext(&members, &value, true), NULL);
 	while (JsonbIteratorNext(&members, &value, true) == WJB_KEY)
 	{
 		char	   *column = pnstrdup(value.val.string.val, value.val.string.len);
@@ -319,9 +319,9 @@ add_attributes(const Collecting *hits, Jsonb *attributes, JsonbParseState **json
 		if (strlen(text) > ATTRIBUTE_MAX)
 			ra_json_string(json, WJB_VALUE, clipped->data);
 		else
-			pushJsonbValue(json, WJB_VALUE, &value);
+			ra_jsonb_push(json, WJB_VALUE, &value);
 	}
-	pushJsonbValue(json, WJB_END_OBJECT, NULL);
+	ra_jsonb_push(json, WJB_END_OBJECT, NULL);
 }
 
 /* Begin a line with the event's side of the pair */
@@ -330,7 +330,7 @@ begin_line(const Collecting *hits)
 {
 	JsonbParseState *json = NULL;
 
-	pushJsonbValue(&json, WJB_BEGIN_OBJECT, NULL);
+	ra_jsonb_push(&json, WJB_BEGIN_OBJECT, NULL);
 	add_member(&json, "rule", hits->rule->expr.name);
 	add_member(&json, "reference", hits->reference->name);
 	add_member(&json, "name", hits->withheld ? NULL : hits->name);
@@ -354,7 +354,7 @@ end_line(Collecting *hits, JsonbParseState *json, const char *what)
 		appendStringInfoString(pair, parts[i] != NULL ? quote_literal_cstr(parts[i]) : "-");
 	hits->pairs = lappend(hits->pairs, ra_digest(pair->data));
 	hits->lines = lappend(hits->lines,
-						  JsonbValueToJsonb(pushJsonbValue(&json, WJB_END_OBJECT, NULL)));
+						  JsonbValueToJsonb(ra_jsonb_push(&json, WJB_END_OBJECT, NULL)));
 }
 
 /* Add a string to a JSON object, unless it is NULL */

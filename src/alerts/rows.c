@@ -18,6 +18,7 @@
 #include "utils/snapmgr.h"
 
 #include "alerts/rows.h"
+#include "compat.h"
 #include "kept_plan.h"
 
 /*
@@ -39,6 +40,7 @@ ra_rows_begin(RaRows *rows, TupleDesc *columns, int room, int ncolumns, const Oi
 
 		for (int c = 0; c < ncolumns; c++)
 			TupleDescInitEntry(new, c + 1, NULL, types[c], -1, 0);
+		ra_finish_desc(new);
 		*columns = BlessTupleDesc(new);
 		MemoryContextSwitchTo(old);
 	}

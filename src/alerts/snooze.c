@@ -178,7 +178,7 @@ scan_snoozes(Search *search, const char *index_name, Datum hash)
 		index_rescan(by_index, keys, lengthof(keys), NULL, 0);
 	}
 	else
-		by_table = table_beginscan(table, SnapshotSelf, 0, NULL);
+		by_table = ra_table_beginscan(table, SnapshotSelf, 0, NULL);
 
 	while (!is_covered(search) &&
 		   (index != NULL ? index_getnext_slot(by_index, ForwardScanDirection, slot) :

@@ -18,6 +18,7 @@
 #include "utils/guc.h"
 #include "utils/jsonb.h"
 #include "utils/timestamp.h"
+#include "utils/tuplestore.h"
 
 #include "backtest/kept/kept.h"
 #include "compat.h"
@@ -461,12 +462,12 @@ examples_json(const List *hits)
 	JsonbParseState *json = NULL;
 	ListCell   *lc;
 
-	pushJsonbValue(&json, WJB_BEGIN_ARRAY, NULL);
+	ra_jsonb_push(&json, WJB_BEGIN_ARRAY, NULL);
 	foreach(lc, hits)
 	{
 		const Hit  *hit = lfirst(lc);
 
-		pushJsonbValue(&json, WJB_BEGIN_OBJECT, NULL);
+		ra_jsonb_push(&json, WJB_BEGIN_OBJECT, NULL);
 		ra_json_string(&json, WJB_KEY, "event_key");
 		ra_json_string(&json, WJB_VALUE, hit->key_text);
 		ra_json_string(&json, WJB_KEY, "event_time");
@@ -483,7 +484,7 @@ examples_json(const List *hits)
 			ra_json_null(&json);
 		else
 			ra_json_string(&json, WJB_VALUE, OidOutputFunctionCall(F_NUMERIC_OUT, hit->amount));
-		pushJsonbValue(&json, WJB_END_OBJECT, NULL);
+		ra_jsonb_push(&json, WJB_END_OBJECT, NULL);
 	}
-	return JsonbPGetDatum(JsonbValueToJsonb(pushJsonbValue(&json, WJB_END_ARRAY, NULL)));
+	return JsonbPGetDatum(JsonbValueToJsonb(ra_jsonb_push(&json, WJB_END_ARRAY, NULL)));
 }

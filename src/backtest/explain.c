@@ -25,11 +25,13 @@
 #include "utils/fmgroids.h"
 #include "utils/jsonb.h"
 #include "utils/lsyscache.h"
+#include "utils/tuplestore.h"
 
 #include "backtest/hidden.h"
 #include "backtest/order/ties.h"
 #include "backtest/request.h"
 #include "capture/stream.h"
+#include "compat.h"
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
 #include "features/json.h"
@@ -422,9 +424,9 @@ evaluate(void *arg)
 	part->text = ra_expr_print(&explanation->names, part->expr, RA_EXPR_CONDITION);
 	if (explanation->withheld && uses_features(part->expr, NULL))
 		ereport(ERROR, (errcode(ERRCODE_INSUFFICIENT_PRIVILEGE), errmsg(WITHHELD)));
-	pushJsonbValue(&part->json, WJB_BEGIN_OBJECT, NULL);
+	ra_jsonb_push(&part->json, WJB_BEGIN_OBJECT, NULL);
 	(void) add_values(part->expr, part);
-	part->values = JsonbValueToJsonb(pushJsonbValue(&part->json, WJB_END_OBJECT, NULL));
+	part->values = JsonbValueToJsonb(ra_jsonb_push(&part->json, WJB_END_OBJECT, NULL));
 
 	state = compiled = ra_condition_compile(explanation->rs, &explanation->names, part->expr);
 	if (explanation->inputs != NULL)
@@ -698,7 +700,7 @@ put_numbers(const Explanation *explanation, const RaModel *model, const char *pl
 	CStringGetTextDatum(place), CStringGetTextDatum(text)};
 	bool		nulls[COLUMNS];
 
-	pushJsonbValue(&json, WJB_BEGIN_OBJECT, NULL);
+	ra_jsonb_push(&json, WJB_BEGIN_OBJECT, NULL);
 	for (int i = 0; i < 3; i++)
 	{
 		ra_json_string(&json, WJB_KEY, names[i]);
@@ -710,7 +712,7 @@ put_numbers(const Explanation *explanation, const RaModel *model, const char *pl
 			ra_json_value(&json, Float8GetDatum(numbers[i]), FLOAT8OID, F_FLOAT8OUT, 0);
 	}
 	if (error == NULL)
-		values[4] = JsonbPGetDatum(JsonbValueToJsonb(pushJsonbValue(&json, WJB_END_OBJECT, NULL)));
+		values[4] = JsonbPGetDatum(JsonbValueToJsonb(ra_jsonb_push(&json, WJB_END_OBJECT, NULL)));
 	else
 		values[5] = CStringGetTextDatum(error);
 	for (int c = 0; c < COLUMNS; c++)

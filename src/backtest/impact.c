@@ -13,6 +13,7 @@
 #include "port/pg_bitutils.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
+#include "utils/tuplestore.h"
 
 #include "backtest/kept/kept.h"
 #include "compat.h"

@@ -26,12 +26,14 @@
 #include "utils/memutils.h"
 #include "utils/rel.h"
 #include "utils/timestamp.h"
+#include "utils/tuplestore.h"
 
 #include "alerts/draft.h"
 #include "arguments.h"
 #include "backtest/progress.h"
 #include "backtest/request.h"
 #include "capture/replicated.h"
+#include "compat.h"
 #include "extension.h"
 #include "features/eval/identity.h"
 #include "features/load/owner.h"
@@ -146,6 +148,7 @@ run_rescan(FunctionCallInfo fcinfo, bool as_owner)
 	(void) LockAcquire(&tag, ExclusiveLock, false, false);
 	TupleDescInitEntry(rescan.draft_desc, 1, "wait", INT8OID, -1, 0);
 	TupleDescInitEntry(rescan.draft_desc, 2, "draft", BYTEAOID, -1, 0);
+	ra_finish_desc(rescan.draft_desc);
 
 	check_feeds(&rescan);
 	if (rescan.reviews)

@@ -18,6 +18,7 @@
 #include "utils/float.h"
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
+#include "utils/tuplestore.h"
 
 #include "backtest/kept/kept.h"
 #include "compat.h"

@@ -59,6 +59,7 @@
 #include "capture/stream.h"
 #include "capture/verdict.h"
 #include "citus.h"
+#include "compat.h"
 #include "extension.h"
 #include "guc.h"
 #include "invalidate.h"
@@ -324,7 +325,7 @@ ra_image_unpack(const RaLayout *layout, const char **data, const char *end,
 	const char *p = *data;
 	uint32		len;
 	uint8		flags;
-	bits8	   *bitmap = NULL;
+	uint8	   *bitmap = NULL;
 	char	   *aligned;
 
 	if (end - p < (ptrdiff_t) (sizeof(len) + 1))
@@ -334,7 +335,7 @@ ra_image_unpack(const RaLayout *layout, const char **data, const char *end,
 	flags = *(const uint8 *) p++;
 	if (flags & IMAGE_HAS_NULLS)
 	{
-		bitmap = (bits8 *) p;
+		bitmap = (uint8 *) p;
 		p += BITMAPLEN(layout->n);
 	}
 	if (end < p || (Size) (end - p) < len)
@@ -757,7 +758,7 @@ image_write(CaptureTarget *target, char *out, const Datum *values, const bool *n
 {
 	int			n = target->layout->n;
 	uint32		len = (uint32) data_len;
-	bits8	   *bitmap = NULL;
+	uint8	   *bitmap = NULL;
 	Size		offset = 0;
 	int			i;
 
@@ -766,7 +767,7 @@ image_write(CaptureTarget *target, char *out, const Datum *values, const bool *n
 	*(uint8 *) out++ = flags;
 	if (flags & IMAGE_HAS_NULLS)
 	{
-		bitmap = (bits8 *) out;
+		bitmap = (uint8 *) out;
 		memset(bitmap, 0, BITMAPLEN(n));
 		out += BITMAPLEN(n);
 	}

@@ -271,6 +271,7 @@ build_layout(int32 layout_id, int n, const DescribedColumn *columns, MemoryConte
 		layout->attnums[i] = columns[i].attnum;
 		TupleDescInitEntry(layout->desc, i + 1, NULL, columns[i].type, -1, 0);
 	}
+	ra_finish_desc(layout->desc);
 	MemoryContextSwitchTo(old);
 	return layout;
 }

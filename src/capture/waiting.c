@@ -22,11 +22,13 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 #include "utils/timestamp.h"
+#include "utils/tuplestore.h"
 #include "utils/xid8.h"
 
 #include "capture/queue.h"
 #include "capture/queue_row.h"
 #include "capture/xidset.h"
+#include "compat.h"
 #include "extension.h"
 #include "shmem.h"
 
@@ -182,7 +184,7 @@ read_position(Snapshot snapshot, QueuePosition *position)
 {
 	Relation	rel = relation_open(ra_extension_relid("queue_position"), AccessShareLock);
 	TupleDesc	desc = RelationGetDescr(rel);
-	TableScanDesc scan = table_beginscan(rel, snapshot, 0, NULL);
+	TableScanDesc scan = ra_table_beginscan(rel, snapshot, 0, NULL);
 	HeapTuple	tuple;
 	bool		isnull;
 	Datum		value;
@@ -201,7 +203,7 @@ read_position(Snapshot snapshot, QueuePosition *position)
 
 	rel = relation_open(ra_extension_relid("queue_share"), AccessShareLock);
 	desc = RelationGetDescr(rel);
-	scan = table_beginscan(rel, snapshot, 0, NULL);
+	scan = ra_table_beginscan(rel, snapshot, 0, NULL);
 	while ((tuple = heap_getnext(scan, ForwardScanDirection)) != NULL)
 	{
 		int			share = DatumGetInt32(heap_getattr(tuple, Anum_share_share, desc, &isnull)) %
@@ -220,7 +222,7 @@ read_position(Snapshot snapshot, QueuePosition *position)
 
 	rel = relation_open(ra_extension_relid("queue_lane"), AccessShareLock);
 	desc = RelationGetDescr(rel);
-	scan = table_beginscan(rel, snapshot, 0, NULL);
+	scan = ra_table_beginscan(rel, snapshot, 0, NULL);
 	position->streams = palloc(nalloc * sizeof(StreamLane));
 	while ((tuple = heap_getnext(scan, ForwardScanDirection)) != NULL)
 	{

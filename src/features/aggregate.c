@@ -22,6 +22,7 @@
 #include "utils/timestamp.h"
 #include "utils/typcache.h"
 
+#include "compat.h"
 #include "core/decimal.h"
 #include "features/aggregate.h"
 #include "features/cache/cache.h"

@@ -17,6 +17,7 @@
 #include "utils/lsyscache.h"
 #include "utils/numeric.h"
 
+#include "compat.h"
 #include "features/eval/identity.h"
 #include "features/json.h"
 #include "features/load/owner.h"
@@ -60,7 +61,7 @@ ra_json_string(JsonbParseState **json, JsonbIteratorToken token, const char *tex
 
 	v.val.string.val = unconstify(char *, text);
 	v.val.string.len = strlen(text);
-	pushJsonbValue(json, token, &v);
+	ra_jsonb_push(json, token, &v);
 }
 
 void
@@ -68,7 +69,7 @@ ra_json_null(JsonbParseState **json)
 {
 	JsonbValue	v = {.type = jbvNull};
 
-	pushJsonbValue(json, WJB_VALUE, &v);
+	ra_jsonb_push(json, WJB_VALUE, &v);
 }
 
 void
@@ -133,7 +134,7 @@ ra_json_value(JsonbParseState **json, Datum value, Oid type, Oid output, int max
 			ra_json_string(json, WJB_VALUE, text);
 			return;
 	}
-	pushJsonbValue(json, WJB_VALUE, &v);
+	ra_jsonb_push(json, WJB_VALUE, &v);
 }
 
 Jsonb *
@@ -141,7 +142,7 @@ ra_row_json(const RaFeatureSet *fs, const RaRow *row, int max)
 {
 	JsonbParseState *json = NULL;
 
-	pushJsonbValue(&json, WJB_BEGIN_OBJECT, NULL);
+	ra_jsonb_push(&json, WJB_BEGIN_OBJECT, NULL);
 	for (int i = 0; i < fs->ncaptured; i++)
 	{
 		AttrNumber	attno = fs->captured[i];
@@ -158,7 +159,7 @@ ra_row_json(const RaFeatureSet *fs, const RaRow *row, int max)
 		getTypeOutputInfo(type, &output, &is_varlena);
 		ra_json_value(&json, row->values[i], getBaseType(type), output, max);
 	}
-	return JsonbValueToJsonb(pushJsonbValue(&json, WJB_END_OBJECT, NULL));
+	return JsonbValueToJsonb(ra_jsonb_push(&json, WJB_END_OBJECT, NULL));
 }
 
 Bitmapset *

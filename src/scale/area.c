@@ -18,6 +18,7 @@
 #include "utils/hsearch.h"
 #include "utils/memutils.h"
 
+#include "compat.h"
 #include "process.h"
 #include "scale/area.h"
 
@@ -100,14 +101,13 @@ ra_area_shmem_startup(void)
 	{
 		dsa_area   *created;
 
-		shared->tranche = LWLockNewTrancheId();
+		shared->tranche = ra_new_tranche("risk_alert_spread");
 		shared->records = InvalidDsaPointer;
 		LWLockInitialize(&shared->lock, shared->tranche);
 		created = dsa_create_in_place(first_segment(), FIRST_SEGMENT, shared->tranche, NULL);
 		dsa_pin(created);
 		dsa_detach(created);
 	}
-	LWLockRegisterTranche(shared->tranche, "risk_alert_spread");
 }
 
 dsa_area *

@@ -19,6 +19,7 @@
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/rls.h"
+#include "utils/tuplestore.h"
 #include "utils/wait_event.h"
 
 #include "arguments.h"

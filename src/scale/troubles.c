@@ -9,6 +9,7 @@
 #include "access/xlog.h"
 #include "funcapi.h"
 #include "utils/builtins.h"
+#include "utils/tuplestore.h"
 
 #include "cluster/lock/locktable.h"
 #include "scale/calls.h"

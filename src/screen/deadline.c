@@ -46,15 +46,18 @@ static const RaExpression *volatile interrupted = NULL;
 static TimeoutId timer;
 static int	limit_ms;			/* of the running step */
 
-static void (*server_handler) (int signo);
+static struct sigaction server_action;
 
 /* SIGINT handler.  lock_timeout sends the signal too, but fails only the wait for the lock. */
 static void
-note_cancel(int signo)
+note_cancel(int signo, siginfo_t *info, void *context)
 {
 	if (!get_timeout_indicator(LOCK_TIMEOUT, false))
 		cancelled = true;
-	server_handler(signo);
+	if (server_action.sa_flags & SA_SIGINFO)
+		server_action.sa_sigaction(signo, info, context);
+	else
+		server_action.sa_handler(signo);
 }
 
 /* Put note_cancel() in front of the server's handler, for the rest of the session */
@@ -63,11 +66,12 @@ watch_for_cancels(void)
 {
 	struct sigaction action;
 
-	if (sigaction(SIGINT, NULL, &action) != 0 || (action.sa_flags & SA_SIGINFO) ||
+	if (sigaction(SIGINT, NULL, &action) != 0 ||
 		action.sa_handler == SIG_IGN || action.sa_handler == SIG_DFL)
 		return;
-	server_handler = action.sa_handler;
-	action.sa_handler = note_cancel;
+	server_action = action;
+	action.sa_sigaction = note_cancel;
+	action.sa_flags |= SA_SIGINFO;
 	(void) sigaction(SIGINT, &action, NULL);
 }
 
@@ -139,7 +143,7 @@ ra_within_time(int ms, void (*step) (void *arg), void *arg)
 		timer = RegisterTimeout(USER_TIMEOUT, time_is_up);
 		registered = true;
 	}
-	if (server_handler == NULL && ra_use_server_internals)
+	if (server_action.sa_handler == NULL && ra_use_server_internals)
 		watch_for_cancels();
 
 	BeginInternalSubTransaction(NULL);

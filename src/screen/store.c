@@ -29,6 +29,7 @@
 #include "capture/capture.h"
 #include "capture/replicated.h"
 #include "capture/stream.h"
+#include "compat.h"
 #include "extension.h"
 #include "features/eval/identity.h"
 #include "features/load/equality.h"
@@ -423,12 +424,11 @@ static bool
 is_real_time(Form_pg_attribute att, const RaEventField *field)
 {
 	Timestamp	time;
-	int			overflow;
 
 	if (field->isnull)
 		return false;
 	time = att->attlen != sizeof(DateADT) ? DatumGetTimestamp(field->value) :
-		date2timestamp_opt_overflow(DatumGetDateADT(field->value), &overflow);
+		ra_date_to_timestamp(DatumGetDateADT(field->value));
 	return !TIMESTAMP_NOT_FINITE(time) && time != SetEpochTimestamp() &&
 		time >= (date2j(2, 1, 1) - POSTGRES_EPOCH_JDATE) * USECS_PER_DAY;
 }
@@ -728,6 +728,7 @@ key_desc(const Target *target)
 		TupleDescInitEntry(desc, (AttrNumber) (k + 1), NameStr(att->attname),
 						   getBaseType(att->atttypid), -1, 0);
 	}
+	ra_finish_desc(desc);
 	return BlessTupleDesc(desc);
 }
 

@@ -25,6 +25,7 @@
 #include "utils/memutils.h"
 #include "utils/snapmgr.h"
 #include "utils/timeout.h"
+#include "utils/tuplestore.h"
 
 #include "compat.h"
 #include "extension.h"
@@ -141,10 +142,14 @@ ask_source(HeapTuple question, TupleDesc desc)
 	bool		isnull;
 	Datum		arguments[2] = {SPI_getbinval(question, desc, 1, &isnull)};
 	char	   *failure = NULL;
-	WalReceiverConn *conn = ra_walrcv_connect(SPI_getvalue(question, desc, 3), NAME, &failure);
+	char	   *conninfo = SPI_getvalue(question, desc, 3);
+	WalReceiverConn *conn;
 	WalRcvExecResult *result = NULL;
 	TupleTableSlot *slot;
 
+	if (conninfo == NULL)
+		conninfo = ra_subscription_server_conninfo(DatumGetObjectId(arguments[0]));
+	conn = ra_walrcv_connect(conninfo, NAME, &failure);
 	if (conn != NULL)
 	{
 		result = walrcv_exec(conn, SPI_getvalue(question, desc, 4), 1, (Oid[]) {JSONBOID});

@@ -329,7 +329,7 @@ static void
 worker_sigterm(SIGNAL_ARGS)
 {
 	terminated = true;
-	die(postgres_signal_arg);
+	die(RA_SIGNAL_ARGS);
 }
 
 /* Make the slot ours; false: not to be */

@@ -5,7 +5,7 @@
 \pset tuples_only on
 CREATE TABLE bs (id int PRIMARY KEY, card int, amount int, at timestamptz);
 CREATE INDEX ON bs (card, at);
-SET standard_conforming_strings = off;
+SELECT set_config('standard_conforming_strings', (current_setting('server_version_num')::int >= 190000)::text, false) \gset x_
 SELECT FROM risk_alert.watch('bs', 'at');
 SELECT FROM risk_alert.create_feature('bs', 'today', 'card', 'sum(amount)', since => 'day in UTC');
 SELECT FROM risk_alert.create_feature('bs', 'known', 'card', 'first_seen()');

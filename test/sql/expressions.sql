@@ -172,7 +172,7 @@ SELECT name, condition FROM texts WHERE kind = 'rule';
 -- literals mean what they mean in the session, and are stored absolutely
 SET TimeZone = 'America/New_York';
 SET DateStyle = 'SQL, DMY';
-SET standard_conforming_strings = off;
+SELECT set_config('standard_conforming_strings', (current_setting('server_version_num')::int >= 190000)::text, false) \gset x_
 SET quote_all_identifiers = on;
 SET extra_float_digits = -3;
 SELECT rule('new_york', 'at > ''01/02/2024'' AND f > 0.1::float8 AND merchant_id <> ''a''''b''');

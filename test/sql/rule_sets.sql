@@ -33,7 +33,7 @@ SELECT version = :version FROM risk_alert.streams WHERE stream = 'rs';
 SELECT risk_alert.unwatch('rs');
 SELECT risk_alert.watch('rs', event_time => 'at');
 SET search_path = pg_temp;
-SET standard_conforming_strings = off;
+SELECT set_config('standard_conforming_strings', (current_setting('server_version_num')::int >= 190000)::text, false) \gset x_
 SET intervalstyle = sql_standard;
 :text
 RESET search_path;

@@ -26,6 +26,7 @@ COMMENT ON FUNCTION risk_alert_internal._subscription_progress(oid, int, timesta
 
 -- An idle source confirms within wal_receiver_timeout that nothing is missing, so only a longer gap is "behind".
 -- Single partitions that are no longer published are no problem: the source drops old ones.
+-- to_jsonb() reads the columns that not all versions of PostgreSQL have.
 CREATE FUNCTION risk_alert_internal._feeds()
     RETURNS TABLE (stream_id int, relation regclass, subscription name, problem text, copying bool, missing regclass[],
                    complete_at timestamptz)
@@ -60,7 +61,8 @@ BEGIN
         SELECT u.stream_id, f.relation, s.subname,
                CASE WHEN s.oid IS NULL THEN 'gone'
                     WHEN NOT s.subenabled THEN 'disabled'
-                    WHEN w.pid IS NULL AND f.unstarted AND e.apply_error_count + e.sync_error_count = 0 THEN 'starting'
+                    WHEN w.pid IS NULL AND f.unstarted AND e.apply_error_count = 0
+                         AND COALESCE(to_jsonb(e) -> 'sync_table_error_count', to_jsonb(e) -> 'sync_error_count') = '0' THEN 'starting'
                     WHEN f.slot_lost THEN 'slot_lost'
                     WHEN w.pid IS NULL OR p.failing THEN 'failing'
                     WHEN f.unpublished THEN 'unpublished'
@@ -80,6 +82,7 @@ BEGIN
                  UNION SELECT r.stream_id, r.relation FROM risk_alert.reference r) u USING (relation)
           LEFT JOIN pg_subscription s ON s.oid = f.srsubid
           LEFT JOIN LATERAL (SELECT * FROM pg_stat_get_subscription(s.oid) g WHERE g.subid = s.oid AND g.relid IS NULL
+                                AND to_jsonb(g) ->> 'worker_type' IS DISTINCT FROM 'sequence synchronization'
                               ORDER BY g.latest_end_time DESC NULLS LAST LIMIT 1) w ON true
           LEFT JOIN LATERAL pg_stat_get_subscription_stats(s.oid) e ON true
           LEFT JOIN LATERAL risk_alert_internal._subscription_progress(

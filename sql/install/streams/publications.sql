@@ -168,7 +168,7 @@ AS $$
                string_agg(format('(%s, %L, %L, %L::bool, %L::name[], %L::oid[])', c.oid, n.nspname, c.relname, c.relispartition,
                                  x.seen_columns, x.partitions), ', '), s.subpublications, s.subslotname)
       FROM pg_subscription s JOIN pg_subscription_rel b ON b.srsubid = s.oid
-      JOIN pg_class c ON c.oid = b.srrelid JOIN pg_namespace n ON n.oid = c.relnamespace
+      JOIN pg_class c ON c.oid = b.srrelid AND c.relkind <> 'S' JOIN pg_namespace n ON n.oid = c.relnamespace
       LEFT JOIN risk_alert.publication_fault x ON (x.subscription, x.relation) = (s.oid, c.oid)
      WHERE s.oid IN (SELECT o.oid FROM risk_alert_internal._feeds() f
                        JOIN pg_subscription o ON o.subname = f.subscription JOIN pg_roles r ON r.oid = o.subowner

@@ -81,6 +81,7 @@ ra_chunks_open(const RaHistory *history)
 		/* a value with a short header would be copied by each function that reads it */
 		TupleDescAttr(chunks->desc, i)->attstorage = TYPSTORAGE_PLAIN;
 	}
+	ra_finish_desc(chunks->desc);
 	initStringInfo(&chunks->chunk);
 	if (history->kept->writing)
 		return chunks;

@@ -54,6 +54,7 @@
 #include "backtest/hidden.h"
 #include "capture/change_log.h"
 #include "capture/xidset.h"
+#include "compat.h"
 #include "extension.h"
 #include "features/spread/placement.h"
 #include "guc.h"
@@ -640,13 +641,13 @@ ra_arrival_number_of_start(RaArrivals *arrivals, uint64 xid)
 static bool
 commit_time(const RaArrivals *arrivals, uint64 xid, TimestampTz *time, bool *replicated)
 {
-	RepOriginId origin;
+	ReplOriginId origin;
 
 	if (!track_commit_timestamp || RecoveryInProgress() || arrivals->next - xid > PG_INT32_MAX ||
 		!TransactionIdIsNormal((TransactionId) xid) ||
 		!TransactionIdGetCommitTsData((TransactionId) xid, time, &origin))
 		return false;
-	*replicated = origin != InvalidRepOriginId;
+	*replicated = origin != InvalidReplOriginId;
 	return true;
 }
 

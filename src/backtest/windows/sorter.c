@@ -71,6 +71,7 @@ ra_sorter(int kilobytes, int sorted_bits)
 	/* oidvector has plain storage, so a record keeps its 4-byte header and its alignment */
 	TupleDescInitEntry(desc, 1, "key", INT8OID, -1, 0);
 	TupleDescInitEntry(desc, 2, "record", OIDVECTOROID, -1, 0);
+	ra_finish_desc(desc);
 	sorter->in = MakeSingleTupleTableSlot(desc, &TTSOpsVirtual);
 	sorter->out = MakeSingleTupleTableSlot(desc, &TTSOpsMinimalTuple);
 	return sorter;

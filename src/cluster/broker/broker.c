@@ -185,7 +185,7 @@ ra_broker_main(Datum main_arg)
 	/* the default handler would exit from within whatever the library is doing */
 	pqsignal(SIGTERM, SignalHandlerForShutdownRequest);
 	/* there is no query to cancel */
-	pqsignal(SIGINT, SIG_IGN);
+	pqsignal(SIGINT, PG_SIG_IGN);
 	BackgroundWorkerUnblockSignals();
 
 	/* To no database; else pg_stat_activity and pg_terminate_backend() don't know us */

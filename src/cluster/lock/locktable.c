@@ -20,6 +20,7 @@
 #include "cluster/lock/fence.h"
 #include "cluster/member/identity.h"
 #include "cluster/lock/locktable.h"
+#include "compat.h"
 #include "guc.h"
 #include "extension.h"
 
@@ -108,7 +109,7 @@ ra_locktable_shmem_startup(void)
 	info.entrysize = sizeof(RaLockEntry);
 	info.hash = key_hash;
 	info.num_partitions = RA_LOCK_PARTITIONS;
-	entries = ShmemInitHash("risk_alert locks", ra_max_locks, ra_max_locks, &info,
+	entries = ra_shmem_hash("risk_alert locks", ra_max_locks, &info,
 							HASH_ELEM | HASH_FUNCTION | HASH_PARTITION | HASH_FIXED_SIZE);
 }
 

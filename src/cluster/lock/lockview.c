@@ -10,6 +10,7 @@
 #include "storage/dsm.h"
 #include "utils/builtins.h"
 #include "utils/timestamp.h"
+#include "utils/tuplestore.h"
 
 #include "cluster/lock/fence.h"
 #include "cluster/lock/lock.h"

@@ -25,6 +25,7 @@
 #include "utils/builtins.h"
 #include "utils/datum.h"
 #include "utils/memutils.h"
+#include "utils/tuplestore.h"
 
 #include "cluster/node/ask_all.h"
 #include "cluster/net/connection.h"

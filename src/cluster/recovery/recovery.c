@@ -296,7 +296,7 @@ static void
 recovery_sigterm(SIGNAL_ARGS)
 {
 	terminated = true;
-	die(postgres_signal_arg);
+	die(RA_SIGNAL_ARGS);
 }
 
 static bool

@@ -45,6 +45,7 @@
 #include "storage/shmem.h"
 #include "utils/memutils.h"
 
+#include "compat.h"
 #include "features/cache/cache_shared.h"
 #include "guc.h"
 #include "shmem.h"
@@ -159,8 +160,8 @@ ra_cache_shmem_startup(void)
 
 		memset(cache, 0, shared_size());
 		cache->ninstances = instance_count();
-		cache->tranche = LWLockNewTrancheId();
-		cache->zone_tranche = LWLockNewTrancheId();
+		cache->tranche = ra_new_tranche("risk_alert_features");
+		cache->zone_tranche = ra_new_tranche("risk_alert_features_memory");
 		LWLockInitialize(&cache->instance_lock, cache->tranche);
 		for (i = 0; i < CACHE_PARTITIONS; i++)
 		{
@@ -208,8 +209,6 @@ ra_cache_shmem_startup(void)
 		LWLockInitialize(&cache->main.lock, cache->zone_tranche);
 		LWLockInitialize(&cache->mixed.lock, cache->zone_tranche);
 	}
-	LWLockRegisterTranche(cache->tranche, "risk_alert_features");
-	LWLockRegisterTranche(cache->zone_tranche, "risk_alert_features_memory");
 }
 
 uint64

@@ -21,6 +21,7 @@
 #include "lib/hyperloglog.h"
 #include "miscadmin.h"
 #include "utils/builtins.h"
+#include "utils/tuplestore.h"
 
 #include "features/cache/cache_shared.h"
 #include "shmem.h"

@@ -30,6 +30,7 @@
 #include "utils/rel.h"
 #include "utils/timestamp.h"
 
+#include "compat.h"
 #include "extension.h"
 #include "features/eval/identity.h"
 #include "features/eval/settings.h"
@@ -313,17 +314,16 @@ default_value(const struct config_generic *setting)
 	switch (setting->vartype)
 	{
 		case PGC_BOOL:
-			return ((const struct config_bool *) setting)->boot_val ? "on" : "off";
+			return ra_boot_value(setting, bool) ? "on" : "off";
 		case PGC_INT:
-			return psprintf("%d", ((const struct config_int *) setting)->boot_val);
+			return psprintf("%d", ra_boot_value(setting, int));
 		case PGC_REAL:
-			return psprintf("%.17g", ((const struct config_real *) setting)->boot_val);
+			return psprintf("%.17g", ra_boot_value(setting, real));
 		case PGC_ENUM:
-			return config_enum_lookup_by_value((struct config_enum *) setting,
-											   ((const struct config_enum *) setting)->boot_val);
+			return config_enum_lookup_by_value((void *) setting, ra_boot_value(setting, enum));
 		case PGC_STRING:
-			if (((const struct config_string *) setting)->boot_val != NULL)
-				return ((const struct config_string *) setting)->boot_val;
+			if (ra_boot_value(setting, string) != NULL)
+				return ra_boot_value(setting, string);
 			break;
 	}
 	return strcmp(setting->name, "timezone_abbreviations") == 0 ? "Default" : "";

@@ -31,11 +31,14 @@
 #include "access/visibilitymap.h"
 #include "access/xlog.h"
 #include "lib/binaryheap.h"
+#include "optimizer/pathnode.h"
 #include "optimizer/plancat.h"
+#include "parser/parsetree.h"
 #include "storage/bufmgr.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+#include "compat.h"
 #include "features/load/covering.h"
 #include "guc.h"
 
@@ -50,10 +53,10 @@ static Mark passed;				/* the latest mark that the worker has passed */
 static Mark ahead;				/* the mark that it has yet to pass */
 static uint64 processed_before; /* see ra_note_processed_before() */
 
-static get_relation_info_hook_type other_relation_info_hook;
+static build_simple_rel_hook_type other_rel_hook;
 static const RaIndexUse *index_use; /* of the query that is being opened */
 
-static void guide_planner(PlannerInfo *root, Oid relid, bool inherited, RelOptInfo *rel);
+static void guide_planner(RA_REL_HOOK_PARAMS);
 static bool is_suitable(Oid relid, const IndexOptInfo *index);
 static PlanState *skip_to_scans(PlanState *node);
 static RaRowVersion index_only_version(IndexOnlyScanState *scan);
@@ -90,15 +93,15 @@ ra_window_columns(const RaFeatureSet *fs, const RaEntity *entity)
 Portal
 ra_open_by_index(SPIPlanPtr plan, Datum *args, const RaIndexUse *use)
 {
-	get_relation_info_hook_type before = get_relation_info_hook;
+	build_simple_rel_hook_type before = build_simple_rel_hook;
 	const RaIndexUse *outer = index_use;
 	Portal		portal;
 
 	if (!ra_use_server_internals)
 		return SPI_cursor_open(NULL, plan, args, NULL, true);
 	if (before != guide_planner)
-		other_relation_info_hook = before;
-	get_relation_info_hook = guide_planner;
+		other_rel_hook = before;
+	build_simple_rel_hook = guide_planner;
 	index_use = use;
 	PG_TRY();
 	{
@@ -106,27 +109,27 @@ ra_open_by_index(SPIPlanPtr plan, Datum *args, const RaIndexUse *use)
 	}
 	PG_FINALLY();
 	{
-		get_relation_info_hook = before;
+		build_simple_rel_hook = before;
 		index_use = outer;
 	}
 	PG_END_TRY();
 	return portal;
 }
 
-/* The get_relation_info_hook of ra_open_by_index() */
+/* The build_simple_rel_hook of ra_open_by_index() */
 static void
-guide_planner(PlannerInfo *root, Oid relid, bool inherited, RelOptInfo *rel)
+guide_planner(RA_REL_HOOK_PARAMS)
 {
 	List	   *suitable = NIL;
 	ListCell   *lc;
 
-	if (other_relation_info_hook != NULL)
-		other_relation_info_hook(root, relid, inherited, rel);
+	if (other_rel_hook != NULL)
+		other_rel_hook(RA_REL_HOOK_ARGS);
 	if (index_use->index_only)
 		rel->allvisfrac = 1;
 	foreach(lc, rel->indexlist)
 	{
-		if (is_suitable(relid, lfirst(lc)))
+		if (is_suitable(planner_rt_fetch(rel->relid, root)->relid, lfirst(lc)))
 			suitable = lappend(suitable, lfirst(lc));
 	}
 	if (suitable != NIL)

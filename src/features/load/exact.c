@@ -17,6 +17,7 @@
 #include "utils/fmgrprotos.h"
 #include "utils/memutils.h"
 
+#include "compat.h"
 #include "features/equal_times.h"
 #include "features/key_order.h"
 #include "features/last.h"

@@ -26,6 +26,7 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+#include "compat.h"
 #include "features/load/latest.h"
 #include "features/spread/placement.h"
 
@@ -195,7 +196,7 @@ begin_block(RaLatestRows *latest, BlockNumber block)
 		table_endscan(latest->scan);
 	ItemPointerSet(&first, block, FirstOffsetNumber);
 	ItemPointerSet(&last, block, MaxOffsetNumber);
-	latest->scan = table_beginscan_tidrange(latest->rel, latest->snapshot, &first, &last);
+	latest->scan = ra_table_beginscan_tidrange(latest->rel, latest->snapshot, &first, &last);
 }
 
 /* Fetch the block's next row, also going backwards */

@@ -29,6 +29,7 @@
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
+#include "compat.h"
 #include "extension.h"
 #include "features/eval/identity.h"
 #include "features/json.h"
@@ -320,7 +321,7 @@ entity_json(const RaEntity *entity, const Datum *values, bool *any)
 {
 	JsonbParseState *json = NULL;
 
-	pushJsonbValue(&json, WJB_BEGIN_OBJECT, NULL);
+	ra_jsonb_push(&json, WJB_BEGIN_OBJECT, NULL);
 	for (int c = 0; c < entity->columns.n; c++)
 	{
 		Oid			type = entity->columns.types[c];
@@ -334,7 +335,7 @@ entity_json(const RaEntity *entity, const Datum *values, bool *any)
 		ra_json_string(&json, WJB_KEY, entity->columns.names[c]);
 		ra_json_value(&json, values[c], type, output, RA_REFUSED_TEXT_MAX);
 	}
-	return JsonbPGetDatum(JsonbValueToJsonb(pushJsonbValue(&json, WJB_END_OBJECT, NULL)));
+	return JsonbPGetDatum(JsonbValueToJsonb(ra_jsonb_push(&json, WJB_END_OBJECT, NULL)));
 }
 
 static RaEntityId

@@ -28,6 +28,7 @@
 #include "nodes/nodeFuncs.h"
 #include "utils/snapmgr.h"
 
+#include "compat.h"
 #include "features/load/unlocked.h"
 #include "guc.h"
 
@@ -130,7 +131,8 @@ static TupleTableSlot *
 next_in_table(ScanState *scan)
 {
 	if (scan->ss_currentScanDesc == NULL)
-		scan->ss_currentScanDesc = table_beginscan(scan->ss_currentRelation, SnapshotAny, 0, NULL);
+		scan->ss_currentScanDesc =
+			ra_table_beginscan(scan->ss_currentRelation, SnapshotAny, 0, NULL);
 	while (table_scan_getnextslot(scan->ss_currentScanDesc, scan->ps.state->es_direction,
 								  scan->ss_ScanTupleSlot))
 	{

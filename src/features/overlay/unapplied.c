@@ -186,7 +186,7 @@ ra_recent_shmem_startup(void)
 	if (!found)
 	{
 		memset(recent_shared, 0, sizeof(RecentShared));
-		recent_shared->tranche = LWLockNewTrancheId();
+		recent_shared->tranche = ra_new_tranche("risk_alert_recent");
 		pg_atomic_init_u64(&recent_shared->bytes, 0);
 		pg_atomic_init_u64(&recent_shared->losses, 0);
 		pg_atomic_init_u64(&recent_shared->lost, 0);
@@ -201,7 +201,6 @@ ra_recent_shmem_startup(void)
 			recent_shared->chains[i] = 0;
 		}
 	}
-	LWLockRegisterTranche(recent_shared->tranche, "risk_alert_recent");
 	ra_running_shmem_startup();
 	ra_source_shmem_startup();
 	ra_outdated_shmem_startup(recent_shared->tranche);

@@ -27,6 +27,7 @@
 
 #include "capture/stream.h"
 #include "citus.h"
+#include "compat.h"
 #include "extension.h"
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
@@ -425,13 +426,13 @@ unknown_rules(const Assessment *a)
 	JsonbParseState *json = NULL;
 	ListCell   *lc;
 
-	pushJsonbValue(&json, WJB_BEGIN_OBJECT, NULL);
+	ra_jsonb_push(&json, WJB_BEGIN_OBJECT, NULL);
 	ra_json_string(&json, WJB_KEY, "_unknown_rules");
-	pushJsonbValue(&json, WJB_BEGIN_ARRAY, NULL);
+	ra_jsonb_push(&json, WJB_BEGIN_ARRAY, NULL);
 	foreach(lc, ra_rule_names(a->rs, a->score.unknown))
 		ra_json_string(&json, WJB_ELEM, lfirst(lc));
-	pushJsonbValue(&json, WJB_END_ARRAY, NULL);
-	return JsonbPGetDatum(JsonbValueToJsonb(pushJsonbValue(&json, WJB_END_OBJECT, NULL)));
+	ra_jsonb_push(&json, WJB_END_ARRAY, NULL);
+	return JsonbPGetDatum(JsonbValueToJsonb(ra_jsonb_push(&json, WJB_END_OBJECT, NULL)));
 }
 
 /* Return the columns of risk_assess() */

@@ -44,6 +44,7 @@ typedef struct SeenEntity
 	char		status;
 } SeenEntity;
 #include "lib/simplehash.h"
+#include "utils/tuplestore.h"
 
 PG_FUNCTION_INFO_V1(ra_check_feature_fn);
 

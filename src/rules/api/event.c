@@ -35,6 +35,7 @@
 #include "utils/typcache.h"
 #include "utils/varlena.h"
 
+#include "compat.h"
 #include "features/eval/identity.h"
 #include "features/json.h"
 #include "rules/api/event.h"
@@ -377,7 +378,7 @@ make_event(const Names *names)
 {
 	JsonbParseState *state = NULL;
 
-	pushJsonbValue(&state, WJB_BEGIN_OBJECT, NULL);
+	ra_jsonb_push(&state, WJB_BEGIN_OBJECT, NULL);
 	for (int i = 0; i < names->ncolumns; i++)
 	{
 		const Column *column = &names->columns[i];
@@ -389,10 +390,10 @@ make_event(const Names *names)
 		name.val.string.val = unconstify(char *, column->name);
 		name.val.string.len = strlen(column->name);
 		value = column->field->value;
-		pushJsonbValue(&state, WJB_KEY, &name);
-		pushJsonbValue(&state, WJB_VALUE, &value);
+		ra_jsonb_push(&state, WJB_KEY, &name);
+		ra_jsonb_push(&state, WJB_VALUE, &value);
 	}
-	return JsonbValueToJsonb(pushJsonbValue(&state, WJB_END_OBJECT, NULL));
+	return JsonbValueToJsonb(ra_jsonb_push(&state, WJB_END_OBJECT, NULL));
 }
 
 
@@ -466,12 +467,13 @@ populate_value(Oid type, int32 typmod, JsonbValue *value, bool *isnull)
 	HeapTupleData tuple = {0};
 
 	TupleDescInitEntry(desc, 1, "value", type, typmod, 0);
-	pushJsonbValue(&state, WJB_BEGIN_OBJECT, NULL);
+	ra_finish_desc(desc);
+	ra_jsonb_push(&state, WJB_BEGIN_OBJECT, NULL);
 	ra_json_string(&state, WJB_KEY, "value");
-	pushJsonbValue(&state, WJB_VALUE, value);
+	ra_jsonb_push(&state, WJB_VALUE, value);
 	tuple.t_data = populate_row(RECORDOID,
 								heap_form_tuple(BlessTupleDesc(desc), &(Datum) {0}, &(bool) {true}),
-								JsonbValueToJsonb(pushJsonbValue(&state, WJB_END_OBJECT, NULL)));
+								JsonbValueToJsonb(ra_jsonb_push(&state, WJB_END_OBJECT, NULL)));
 	tuple.t_len = HeapTupleHeaderGetDatumLength(tuple.t_data);
 	return heap_getattr(&tuple, 1, desc, isnull);
 }
@@ -515,10 +517,10 @@ times_in_utc(Jsonb *event, TupleDesc desc)
 		type = getBaseType(att->atttypid);
 		if ((type != TIMESTAMPOID && type != DATEOID) || !convert_to_utc(&value, type))
 			continue;
-		pushJsonbValue(&state, WJB_BEGIN_OBJECT, NULL);
-		pushJsonbValue(&state, WJB_KEY, &name);
-		pushJsonbValue(&state, WJB_VALUE, &value);
-		field = JsonbValueToJsonb(pushJsonbValue(&state, WJB_END_OBJECT, NULL));
+		ra_jsonb_push(&state, WJB_BEGIN_OBJECT, NULL);
+		ra_jsonb_push(&state, WJB_KEY, &name);
+		ra_jsonb_push(&state, WJB_VALUE, &value);
+		field = JsonbValueToJsonb(ra_jsonb_push(&state, WJB_END_OBJECT, NULL));
 		event = DatumGetJsonbP(DirectFunctionCall2(jsonb_concat, JsonbPGetDatum(event),
 												   JsonbPGetDatum(field)));
 	}

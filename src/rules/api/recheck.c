@@ -13,6 +13,7 @@
 #include "utils/snapmgr.h"
 #include "utils/typcache.h"
 
+#include "compat.h"
 #include "features/eval/identity.h"
 #include "features/load/rebuild.h"
 #include "features/load/table_rows.h"
@@ -31,6 +32,7 @@ ra_stored_event(RaFeatureSet *fs, char *key, RaRow *row)
 
 	for (int k = 0; k < fs->key.n; k++)
 		TupleDescInitEntry(desc, (AttrNumber) (k + 1), fs->key.names[k], fs->key.types[k], -1, 0);
+	ra_finish_desc(desc);
 	if (fs->key.n == 1)
 	{
 		getTypeInputInfo(fs->key.types[0], &input, &param);

@@ -14,6 +14,7 @@
 #include "utils/memutils.h"
 #include "utils/syscache.h"
 
+#include "compat.h"
 #include "features/eval/identity.h"
 #include "rules/load/loader.h"
 #include "rules/load/models.h"
@@ -77,7 +78,7 @@ ra_compile(RaLoader *loader, Node *expr, RaNature *nature)
 	RaIdentity	caller;
 
 	ra_become(ra_stored_role(&loader->stored), &caller);
-	planned = expression_planner_with_deps(copyObject((Expr *) expr), &relids, &inval_items);
+	planned = ra_plan_expression((Expr *) expr, &relids, &inval_items);
 	domains_walker((Node *) planned, &inval_items);
 	ra_expr_nature((Node *) planned, nature);
 	if (ra_use_references(&rs->fs, expr, true))

@@ -10,6 +10,7 @@
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 
+#include "compat.h"
 #include "features/computed.h"
 #include "features/hash.h"
 #include "features/last.h"
@@ -123,6 +124,7 @@ make_inner_slot(const RaLoader *loader, const List *nested)
 	foreach(lc, nested)
 		TupleDescInitEntry(desc, (AttrNumber) (table->natts + foreach_current_index(lc) + 1), NULL,
 						   loader->names.features[lfirst_int(lc)].type, -1, 0);
+	ra_finish_desc(desc);
 	slot = MakeSingleTupleTableSlot(desc, &TTSOpsVirtual);
 	MemoryContextSwitchTo(old);
 	return slot;

@@ -294,8 +294,7 @@ compile_match(Draft *draft, Node *match)
 	RaReference *reference = &rs->fs.references[draft->index];
 	List	   *relids;
 	List	   *inval_items;
-	Expr	   *planned = expression_planner_with_deps(copyObject((Expr *) match), &relids,
-													   &inval_items);
+	Expr	   *planned = ra_plan_expression((Expr *) match, &relids, &inval_items);
 	MemoryContext old = MemoryContextSwitchTo(rs->fs.cxt);
 
 	planned = (Expr *) candidate_mutator((Node *) copyObject(planned), &draft->index);

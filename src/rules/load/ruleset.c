@@ -552,6 +552,7 @@ make_values_slot(RaRuleSet *rs)
 	for (int m = 0; m < rs->nmodels; m++)
 		TupleDescInitEntry(desc, rs->fs.nfeatures + m + 1, rs->models[m].expr.name, FLOAT8OID, -1,
 						   0);
+	ra_finish_desc(desc);
 	rs->fs.values = MakeSingleTupleTableSlot(desc, &TTSOpsVirtual);
 	rs->fs.econtext->ecxt_outertuple = rs->fs.values;
 	MemoryContextSwitchTo(old);

@@ -13,6 +13,7 @@
 #include "parser/parser.h"
 #include "parser/scanner.h"
 #include "utils/builtins.h"
+#include "utils/tuplestore.h"
 
 #include "compat.h"
 #include "rules/parse/expr.h"
@@ -120,7 +121,7 @@ ra_split_expression(PG_FUNCTION_ARGS)
 
 	/* The tree tells where a name begins.  It ends where the token after its last part begins. */
 	scanner = scanner_init(source, &extra, &ScanKeywords, ScanKeywordTokens);
-	extra.escape_string_warning = false;
+	ra_scanner_no_warnings(&extra);
 	foreach(lc, names)
 	{
 		const ColumnRef *name = lfirst(lc);

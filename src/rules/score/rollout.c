@@ -22,6 +22,7 @@
 #include "utils/numeric.h"
 #include "utils/typcache.h"
 
+#include "compat.h"
 #include "features/computed.h"
 #include "features/eval/identity.h"
 #include "rules/score/rollout.h"

@@ -35,6 +35,7 @@
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 
+#include "compat.h"
 #include "features/computed.h"
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
@@ -401,7 +402,7 @@ ra_score_reasons(RaRuleSet *rs, const RaScore *score, bool plain)
 	const char *missing = ra_missing_nodes(&rs->fs);
 	int			i;
 
-	pushJsonbValue(&json, WJB_BEGIN_ARRAY, NULL);
+	ra_jsonb_push(&json, WJB_BEGIN_ARRAY, NULL);
 	for (i = 0; i < score->nfired; i++)
 	{
 		RaRule	   *rule = &rs->rules[score->fired[i]];
@@ -444,7 +445,7 @@ ra_score_reasons(RaRuleSet *rs, const RaScore *score, bool plain)
 			show_matched_words(&rs->fs, rule, &text);
 		if (missing != NULL && rule->lookups != NULL)
 			appendStringInfo(&text, " (without the rows of %s)", missing);
-		pushJsonbValue(&json, WJB_BEGIN_OBJECT, NULL);
+		ra_jsonb_push(&json, WJB_BEGIN_OBJECT, NULL);
 		ra_json_string(&json, WJB_KEY, "rule");
 		ra_json_string(&json, WJB_VALUE, rule->expr.name);
 		ra_json_string(&json, WJB_KEY, "points");
@@ -466,9 +467,9 @@ ra_score_reasons(RaRuleSet *rs, const RaScore *score, bool plain)
 			ra_json_string(&json, WJB_KEY, "rollout");
 			ra_json_value(&json, Int32GetDatum(rule->rollout), INT4OID, InvalidOid, 0);
 		}
-		pushJsonbValue(&json, WJB_END_OBJECT, NULL);
+		ra_jsonb_push(&json, WJB_END_OBJECT, NULL);
 	}
-	return JsonbValueToJsonb(pushJsonbValue(&json, WJB_END_ARRAY, NULL));
+	return JsonbValueToJsonb(ra_jsonb_push(&json, WJB_END_ARRAY, NULL));
 }
 
 static void
@@ -540,7 +541,7 @@ ra_score_features(RaRuleSet *rs, bool plain)
 	char	   *missing = ra_missing_nodes(&rs->fs);
 	int			f;
 
-	pushJsonbValue(&json, WJB_BEGIN_OBJECT, NULL);
+	ra_jsonb_push(&json, WJB_BEGIN_OBJECT, NULL);
 	for (f = 0; f < rs->fs.nfeatures && !plain; f++)
 	{
 		RaFeature  *feature = &rs->fs.features[f];
@@ -570,7 +571,7 @@ ra_score_features(RaRuleSet *rs, bool plain)
 		ra_json_string(&json, WJB_KEY, "_missing_nodes");
 		ra_json_string(&json, WJB_VALUE, missing);
 	}
-	return JsonbValueToJsonb(pushJsonbValue(&json, WJB_END_OBJECT, NULL));
+	return JsonbValueToJsonb(ra_jsonb_push(&json, WJB_END_OBJECT, NULL));
 }
 
 /* Add the columns that the rule set uses of a reference, under names such as fx.usd */

@@ -12,6 +12,9 @@
  * index's error.  Only DO UPDATE needs the row.  Then the stored row is locked first, and a guard
  * fails the statement if a later trigger makes a new row of the duplicate.  The update itself is
  * screened when the server makes it (ra_statement_screen_upserts()).
+ *
+ * DO SELECT (version 19) needs the row too, and is treated like DO UPDATE.  That includes the lock,
+ * even if the statement asks for none: without it, the duplicate might be stored unscored.
  */
 #include "postgres.h"
 

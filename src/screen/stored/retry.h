@@ -19,7 +19,7 @@ typedef enum RaRetryKind
 	RA_RETRY_UNDECIDED,			/* that depends on another transaction: see ra_retry_wait() */
 	RA_RETRY_VIOLATION,			/* fail with unique_violation */
 	RA_RETRY_IGNORED,			/* ON CONFLICT DO NOTHING */
-	RA_RETRY_UPDATE				/* ON CONFLICT DO UPDATE */
+	RA_RETRY_UPDATE				/* ON CONFLICT DO UPDATE or DO SELECT */
 } RaRetryKind;
 
 typedef struct RaRetry

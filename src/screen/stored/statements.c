@@ -368,7 +368,10 @@ ra_statement_stored(const RaStatementRows *rows)
 	{
 		const Running *statement = dlist_container(Running, node, i.cur);
 
-		/* in other statements es_processed does not count just the inserted rows */
+		/*
+		 * In other statements es_processed does not count just the inserted rows.  Those that DO
+		 * SELECT returns make the result too high, so that windows are read from the table.
+		 */
 		if (statement->estate->es_query_cxt == entry->cxt)
 			return statement->plan->commandType == CMD_INSERT && !statement->plan->hasModifyingCTE ?
 				statement->estate->es_processed - rows->unchanged : PG_UINT64_MAX;

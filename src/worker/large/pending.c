@@ -12,6 +12,7 @@
 #include "pgstat.h"
 #include "storage/fd.h"
 #include "utils/memutils.h"
+#include "utils/wait_event.h"
 
 #include "guc.h"
 #include "worker/large/pending.h"

@@ -27,6 +27,7 @@
 #include "utils/timestamp.h"
 
 #include "capture/capture.h"
+#include "compat.h"
 #include "worker/batch.h"
 #include "worker/large/pending.h"
 #include "worker/large/survey.h"
@@ -267,11 +268,7 @@ event_time(RaLane *lane, const RaQueueEvent *queued)
 	if (nulls[survey->time_column])
 		return RA_TIME_LAST;
 	if (survey->is_date)
-	{
-		int			overflow;
-
-		time = date2timestamp_opt_overflow(DatumGetDateADT(values[survey->time_column]), &overflow);
-	}
+		time = ra_date_to_timestamp(DatumGetDateADT(values[survey->time_column]));
 	else
 		time = DatumGetTimestamp(values[survey->time_column]);
 	return TIMESTAMP_NOT_FINITE(time) ? RA_TIME_LAST : time;

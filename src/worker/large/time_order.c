@@ -11,6 +11,7 @@
 #include "lib/binaryheap.h"
 #include "pgstat.h"
 #include "storage/fd.h"
+#include "utils/wait_event.h"
 
 #include "worker/large/time_order.h"
 

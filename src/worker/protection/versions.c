@@ -23,6 +23,7 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
+#include "compat.h"
 #include "worker/protection/versions.h"
 
 /* Size of the largest table that is read */
@@ -178,7 +179,7 @@ read_rows(const RaReference *reference, Relation rel, Snapshot snapshot, HTAB *r
 		get_attnum(RelationGetRelid(rel), NameStr(key->attname)) : 0;
 	Oid			time_type = getBaseType(time->atttypid);
 	TupleTableSlot *slot = table_slot_create(rel, NULL);
-	TableScanDesc scan = table_beginscan(rel, snapshot, 0, NULL);
+	TableScanDesc scan = ra_table_beginscan(rel, snapshot, 0, NULL);
 	int64		nrows = 0;
 
 	while (time_attno != 0 && table_scan_getnextslot(scan, ForwardScanDirection, slot))

@@ -212,6 +212,7 @@ wait_until($node, q{SELECT current_setting('idle_session_timeout') = '0'});
 		'vacuum_cost_delay = 10', "default_tablespace = ''", 'session_replication_role = replica', 'check_function_bodies = off',
 		"temp_tablespaces = ''", 'array_nulls = off', 'escape_string_warning = off', 'jit = on', 'jit_above_cost = 0');
 
+	@hostile = grep { !/^(standard_conforming|escape_string)/ } @hostile if $node->pg_version->major >= 19;
 	$node->safe_psql('postgres', 'CREATE DATABASE hostile');
 	$node->safe_psql('hostile', 'CREATE EXTENSION risk_alert');
 	create_payments($node, 'hostile');
