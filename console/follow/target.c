@@ -192,7 +192,8 @@ fo_await_copy(void)
 	{
 		PGresult   *state = fo_query(follow.target,
 			"SELECT string_agg(concat(b.srrelid::regclass, ' (' || p.tuples_processed || ' rows)'), ', '),"
-			"       max(t.sync_error_count), count(w.pid)"
+			"       max(COALESCE(to_jsonb(t) ->> 'sync_table_error_count',"
+			"                    to_jsonb(t) ->> 'sync_error_count')::int8), count(w.pid)"
 			"  FROM pg_subscription_rel b JOIN pg_stat_subscription_stats t ON t.subid = b.srsubid"
 			"  LEFT JOIN pg_stat_subscription w ON (w.subid, w.relid) = (b.srsubid, b.srrelid)"
 			"  LEFT JOIN pg_stat_progress_copy p USING (pid)"

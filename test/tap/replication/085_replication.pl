@@ -10,6 +10,7 @@ use PostgreSQL::Test::Utils;
 use RiskAlert;
 use Test::More;
 
+my $errors = q{SELECT sum(value::int) FROM pg_stat_subscription_stats s, jsonb_each_text(to_jsonb(s)) WHERE key ~ 'error_count'};
 my $memory = "shared_buffers = 16MB\nmax_connections = 30\n";
 my %publisher = (init => { allows_streaming => 'logical' }, conf => "$memory\nlogical_decoding_work_mem = 64kB\n");
 
@@ -45,7 +46,7 @@ sub caught_up
 sub no_errors
 {
 	my ($node, $name) = @_;
-	is($node->safe_psql('postgres', 'SELECT sum(apply_error_count + sync_error_count) FROM pg_stat_subscription_stats'), 0,
+	is($node->safe_psql('postgres', $errors), 0,
 		"$name: no replication worker has stopped");
 }
 
@@ -186,7 +187,7 @@ COMMIT});
 	$origin->safe_psql('later', 'INSERT INTO risk_alert.own VALUES (1); INSERT INTO payments VALUES (4)');
 	ok(wait_until($plain, 'SELECT count(*) FROM risk_alert.own', 1, 'later'), '  when the extension is gone, nothing is left out any more');
 	ok(wait_until($plain, 'SELECT count(*) FROM payments', 4, 'later'), '  all user rows have arrived');
-	is($plain->safe_psql('later', 'SELECT sum(apply_error_count + sync_error_count) FROM pg_stat_subscription_stats'), 1, '  and it has had no other error');
+	is($plain->safe_psql('later', $errors), 1, '  and it has had no other error');
 	$plain->safe_psql('later', 'DROP SUBSCRIPTION later');
 	$plain->stop;
 

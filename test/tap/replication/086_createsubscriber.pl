@@ -9,6 +9,7 @@ use PostgreSQL::Test::Utils;
 use RiskAlert;
 use Test::More;
 
+my $errors = q{SELECT sum(value::int) FROM pg_stat_subscription_stats s, jsonb_each_text(to_jsonb(s)) WHERE key ~ 'error_count'};
 my $bindir = `pg_config --bindir` =~ s/\n//r;
 plan skip_all => 'this version has no pg_createsubscriber' if !-x "$bindir/pg_createsubscriber";
 
@@ -43,7 +44,7 @@ is($copy->safe_psql('postgres', 'SELECT count(*) FROM risk_alert.list'), 0, '  i
 $copy->safe_psql('postgres', q{INSERT INTO payments VALUES (5, 1, 5000, '2026-01-05Z')});
 drain($copy);
 is($copy->safe_psql('postgres', $alerted), '1 2 3 5', '  rows that are written there are scored there');
-is($copy->safe_psql('postgres', 'SELECT sum(apply_error_count + sync_error_count) FROM pg_stat_subscription_stats'), 0,
+is($copy->safe_psql('postgres', $errors), 0,
 	'  and no replication worker has stopped');
 
 done_testing();
