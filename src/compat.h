@@ -26,6 +26,7 @@
 #include "catalog/pg_subscription.h"
 #include "nodes/miscnodes.h"
 #include "rewrite/rewriteManip.h"
+#include "utils/guc.h"
 #endif
 #include "nodes/primnodes.h"
 #include "optimizer/optimizer.h"
@@ -398,6 +399,20 @@ ra_subscription_server_conninfo(Oid subid)
 	elog(ERROR, "subscription %u has no connection string", subid);
 	return NULL;
 #endif
+}
+
+/* A subscription's wal_receiver_timeout in milliseconds; from version 19 on it can have its own */
+static inline int
+ra_subscription_timeout(Oid subid)
+{
+#if PG_VERSION_NUM >= 190000
+	Subscription *sub = GetSubscription(subid, true);
+	int			ms;
+
+	if (sub != NULL && parse_int(sub->walrcvtimeout, &ms, GUC_UNIT_MS, NULL) && ms >= 0)
+		return ms;
+#endif
+	return wal_receiver_timeout;
 }
 
 /* If the statement is REPACK of one table (version 19), set *table and return its options */

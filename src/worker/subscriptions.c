@@ -30,6 +30,7 @@
 #include "utils/pg_lsn.h"
 #include "utils/timestamp.h"
 
+#include "compat.h"
 #include "features/eval/identity.h"
 #include "shmem.h"
 #include "worker/subscriptions.h"
@@ -45,6 +46,7 @@ typedef struct Observation
 	TimestampTz keepalive_at;	/* likewise; 0 if there was none that counts */
 	XLogRecPtr	keepalive_lsn;
 	int64		errors;
+	int			timeout;		/* its wal_receiver_timeout */
 } Observation;
 
 typedef struct Progress
@@ -89,7 +91,7 @@ Datum
 ra_subscription_progress(PG_FUNCTION_ARGS)
 {
 	Observation seen = {PG_GETARG_INT32(1), PG_GETARG_TIMESTAMPTZ(2), PG_GETARG_TIMESTAMPTZ(3),
-	PG_GETARG_LSN(4), PG_GETARG_INT64(5)};
+	PG_GETARG_LSN(4), PG_GETARG_INT64(5), ra_subscription_timeout(PG_GETARG_OID(0))};
 	TimestampTz now = GetCurrentTimestamp();
 	TupleDesc	desc;
 	Progress   *entry;
@@ -137,9 +139,8 @@ observe(Progress *entry, const Observation *seen)
 		seen->keepalive_at > known->keepalive_at)
 	{
 		bool		idle = seen->keepalive_lsn == known->keepalive_lsn;
-		bool		answer = wal_receiver_timeout > 0 &&
-			TimestampDifferenceExceeds(known->message_at, seen->keepalive_at,
-									   wal_receiver_timeout / 2);
+		bool		answer = seen->timeout > 0 &&
+			TimestampDifferenceExceeds(known->message_at, seen->keepalive_at, seen->timeout / 2);
 
 		if (known->keepalive_at != 0 && (idle || !answer))
 		{

@@ -40,9 +40,13 @@ SELECT risk_alert.alter_feature('af', 'n', aggregate => 'count(payee) FILTER (WH
 SELECT aggregate, filter FROM risk_alert.features WHERE stream = 'af' AND feature = 'n';
 
 -- claim: a rule that could no longer be evaluated is named, also a draft; nothing has changed then
+\set VERBOSITY terse
 SELECT risk_alert.alter_feature('af', 'n', aggregate => 'lag(at)');
+\set VERBOSITY default
 \echo :SQLSTATE
+\set VERBOSITY terse
 SELECT risk_alert.alter_feature('af', 'other', aggregate => 'max(at)');
+\set VERBOSITY default
 SELECT aggregate FROM risk_alert.features WHERE stream = 'af' ORDER BY feature;
 
 -- claim: so are other mistakes

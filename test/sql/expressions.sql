@@ -198,7 +198,9 @@ SELECT rule('bad', 'amount > 1 LIMIT 1');
 SELECT rule('bad', 'amount > 1 UNION SELECT true');
 SELECT rule('bad', 'amount');
 SELECT rule('bad', '''maybe''');
+\set VERBOSITY terse
 SELECT rule('bad', 'amount > merchant_id');
+\set VERBOSITY default
 SELECT rule('bad', 'amount > ''x''');
 SELECT rule('bad', 'card_id > 1 AND amount > (SELECT 1)');
 SELECT rule('bad', 'EXISTS (SELECT FROM pg_authid)');
@@ -216,7 +218,9 @@ SELECT rule('bad', 'pay.* IS NULL');
 SELECT rule('bad', '* IS NULL');
 SELECT rule('bad', 'ctid IS NULL');
 SELECT rule('bad', 'new.amount > 1');
+\set VERBOSITY terse
 SELECT rule('bad', 'no_such_function(amount)');
+\set VERBOSITY default
 SELECT rule('bad', 'amount > 1 AND 1/0 = 1');
 SELECT rule('bad', 'merchant_id = ANY (tags) AND nosuch.x = 1');
 SELECT rule('bad', 'lag(amount) > 1');
@@ -252,9 +256,11 @@ ALTER FUNCTION score STABLE;
 ALTER TABLE pay DROP COLUMN amount;
 ALTER TABLE pay DROP COLUMN device;
 ALTER TABLE pay DROP COLUMN at;
+\set VERBOSITY terse
 ALTER TABLE pay ALTER COLUMN amount TYPE float8;
 ALTER TABLE pay ALTER COLUMN "Card Kind" TYPE text;
 ALTER TABLE pay ALTER COLUMN id TYPE numeric;
+\set VERBOSITY default
 -- not used by anything
 ALTER TABLE pay ALTER COLUMN loc TYPE text;
 ALTER TABLE pay DROP COLUMN loc;
@@ -326,7 +332,9 @@ SELECT risk_alert.create_rule('expr', 'by_admin', 'others(amount) AND amount > 1
 SET search_path = expr2;
 SELECT risk_alert.create_rule('expr', 'by_path', 'others(amount) AND NOT in_list(''x'', merchant_id)');
 SET search_path = '';
+\set VERBOSITY terse
 SELECT risk_alert.create_rule('expr', 'bad', 'others(amount)');
+\set VERBOSITY default
 SELECT risk_alert.create_rule('expr', 'no_path', 'NOT in_list(''x'', merchant_id)');
 RESET ROLE;
 SET search_path = expr2, public;

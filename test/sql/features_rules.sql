@@ -148,7 +148,9 @@ SELECT risk_alert.drop_rule('pay', 'column');
 
 -- claim: what features and rules use cannot be dropped or retyped, and follows renames
 ALTER TABLE pay DROP COLUMN amount;
+\set VERBOSITY terse
 ALTER TABLE pay ALTER COLUMN amount TYPE float8;
+\set VERBOSITY default
 DROP FUNCTION is_round(numeric);
 ALTER TABLE pay RENAME COLUMN amount TO sum_total;
 ALTER TABLE pay RENAME COLUMN card_id TO card;

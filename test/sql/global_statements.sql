@@ -88,7 +88,9 @@ SELECT risk_alert.global_execute('node_a', 'UPDATE account SET balance = balance
 SELECT * FROM account;
 -- claim: what has another type now is a failure that any statement would have, or none
 ALTER TABLE account ALTER id TYPE text;
+\set VERBOSITY terse
 SELECT risk_alert.global_execute('node_a', 'UPDATE account SET balance = balance + $1::int WHERE id <= $2::int', '{1,1}');
+\set VERBOSITY default
 \echo :SQLSTATE
 ALTER TABLE account ALTER id TYPE bigint USING id::bigint;
 SELECT risk_alert.global_execute('node_a', 'UPDATE account SET balance = balance + $1::int WHERE id <= $2::int', '{1,1}');

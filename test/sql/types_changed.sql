@@ -70,7 +70,15 @@ SELECT * FROM differing(0);
 SELECT * FROM differing_types();
 
 -- claim: while the capture trigger depends on them, types stay
-ALTER TABLE ord ALTER device TYPE text;
+DO $$
+DECLARE
+    hint text;
+BEGIN
+    ALTER TABLE ord ALTER device TYPE text;
+EXCEPTION WHEN feature_not_supported THEN
+    GET STACKED DIAGNOSTICS hint = PG_EXCEPTION_HINT;
+    RAISE WARNING '%', SQLERRM USING HINT = hint;
+END $$;
 
 -- claim: an enum is replaced: renamed, made anew, and the old one dropped before the stream is put right
 BEGIN;

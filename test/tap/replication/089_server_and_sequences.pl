@@ -22,7 +22,7 @@ CREATE EXTENSION postgres_fdw;
 CREATE SERVER source FOREIGN DATA WRAPPER postgres_fdw
 	OPTIONS (host '@{[ $source->host ]}', port '@{[ $source->port ]}', dbname 'postgres');
 CREATE USER MAPPING FOR CURRENT_USER SERVER source;
-CREATE SUBSCRIPTION feed SERVER source PUBLICATION everything;});
+CREATE SUBSCRIPTION feed SERVER source PUBLICATION everything WITH (wal_receiver_timeout = '5s');});
 is(sql(q{SELECT string_agg(srrelid::regclass::text, ' ' ORDER BY srrelid::regclass::text) FROM pg_subscription_rel}),
 	'pay pay_id_seq', 'the subscriber keeps its own sequences of alerts and rules');
 wait_until($risk, q{SELECT bool_and(srsubstate IN ('s', 'r')) FROM pg_subscription_rel});
@@ -30,6 +30,8 @@ wait_until($risk, q{SELECT bool_and(srsubstate IN ('s', 'r')) FROM pg_subscripti
 at_source(q{REPACK (CONCURRENTLY) pay; SELECT risk_alert.create_list('blocked'); INSERT INTO pay DEFAULT VALUES});
 ok(wait_until($risk, 'SELECT count(*) FROM pay', 1), 'rows arrive after REPACK (CONCURRENTLY) at the source');
 is(sql('SELECT count(*) FROM risk_alert.list'), 0, '  except those of our tables');
+ok(wait_until($risk, 'SELECT complete_at > at FROM risk_alert_internal._feeds(), pay'),
+	'a feed with a timeout of its own is found to be complete');
 
 at_source('ALTER PUBLICATION everything SET ALL TABLES EXCEPT (TABLE pay)');
 ok(wait_until($risk, 'SELECT problem FROM risk_alert_internal._feeds()', 'unpublished'),
