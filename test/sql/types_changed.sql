@@ -77,7 +77,7 @@ BEGIN
     ALTER TABLE ord ALTER device TYPE text;
 EXCEPTION WHEN feature_not_supported THEN
     GET STACKED DIAGNOSTICS hint = PG_EXCEPTION_HINT;
-    RAISE WARNING '%', SQLERRM USING HINT = hint;
+    RAISE INFO '%', SQLERRM USING HINT = hint;
 END $$;
 
 -- claim: an enum is replaced: renamed, made anew, and the old one dropped before the stream is put right
