@@ -527,6 +527,9 @@ ra_recent_others(const RaEntity *entity, RaEntityHash hash)
 	/* whatever was refused may have been this entity's */
 	if (entity->counts != RA_COUNTS_STORED)
 		others = hash_combine64(others, pg_atomic_read_u64(&db->refused_changes));
+
+	/* change_share() links a change before it counts it, so the chain must be read after this */
+	pg_read_barrier();
 	return others;
 }
 
@@ -832,6 +835,7 @@ ra_recent_suffices(RaInstance instance)
 	{
 		RaShare    *share = &db->shares[ra_share_of(db, ra_cache_stream(instance))];
 
+		pg_read_barrier();		/* pairs with publish_division() */
 		return pg_atomic_read_u64(&share->drain_done) >= (state & TICKET_MASK);
 	}
 
@@ -922,6 +926,9 @@ ra_recent_require_prepared(void)
 					 errmsg("it is not known yet what prepared transactions have inserted"),
 					 errhint("See the worker's state in risk_alert.stat_workers.")));
 	}
+
+	/* ra_note_prepared() sets the flag last, so its records must be read after the flag */
+	pg_read_barrier();
 }
 
 
