@@ -62,7 +62,11 @@
 #define Anum_change_attnum		5
 #define Natts_change			5
 #define Anum_move_xid			2
+#define Anum_move_last_day		3
 #define Natts_move				3
+
+/* The last_day that marks a rewrite in row_move */
+#define REWRITE_DAY DATEVAL_NOBEGIN
 
 /* A transaction that deletes more rows than this counts all rows that it then inserts as moved */
 #define MAX_DELETED_KEYS 100000
@@ -97,6 +101,7 @@ typedef struct StreamLog
 	int			nchecksums;
 	List	   *moves;			/* xmins of reinserted rows, as OIDs */
 	DateADT		last_moved;		/* the latest day of those rows */
+	List	   *rewrites;		/* those of the moves that were rewrites of the table */
 	List	   *partitions;		/* RaRowChanges for removed partitions and conversions */
 } StreamLog;
 
@@ -657,7 +662,8 @@ write_log(const StreamLog *log)
 		return;
 	foreach(lc, log->moves)
 		insert_record(rel, (Datum[]) {stream_id, UInt64GetDatum(ra_widen_xid(lfirst_oid(lc))),
-				DateADTGetDatum(log->last_moved)});
+				DateADTGetDatum(list_member_oid(log->rewrites, lfirst_oid(lc)) ?
+								REWRITE_DAY : log->last_moved)});
 	table_close(rel, NoLock);
 }
 
@@ -720,22 +726,57 @@ void
 ra_change_log_rewritten(int32 stream_id, const List *converted)
 {
 	StreamLog  *log = find_log(stream_id);
+	MemoryContext caller;
 	ListCell   *lc;
 
 	if (log == NULL && (log = open_log(stream_id)) == NULL)
 		return;
+
+	/* the worker relies on this record, so open_records() must not fail at commit */
+	LockRelationOid(ra_extension_relid("row_change"), RowExclusiveLock);
+	LockRelationOid(ra_extension_relid("row_move"), RowExclusiveLock);
 	note_move(log, GetCurrentTransactionId());
+	caller = MemoryContextSwitchTo(TopTransactionContext);
+	log->rewrites = lappend_oid(log->rewrites, GetCurrentTransactionId());
 	foreach(lc, converted)
 	{
 		AttrNumber	attnum = get_attnum(log->root, lfirst(lc));
-		MemoryContext caller = MemoryContextSwitchTo(TopTransactionContext);
 		RaRowChange *change = make_change(ra_day_of(GetCurrentTimestamp()), RA_CHANGE_CONVERT,
 										  attnum);
 
 		change->first_day = DATEVAL_NOBEGIN;
 		log->partitions = lappend(log->partitions, change);
-		MemoryContextSwitchTo(caller);
 	}
+	MemoryContextSwitchTo(caller);
+}
+
+List *
+ra_change_log_rewrites(int32 stream_id, uint64 since)
+{
+	Relation	rel = table_open(ra_extension_relid("row_move"), AccessShareLock);
+	Oid			index = ra_extension_relid("row_move_day");
+	List	   *xids = NIL;
+	ScanKeyData keys[3];
+	SysScanDesc scan;
+	HeapTuple	tuple;
+
+	ScanKeyInit(&keys[0], Anum_stream_id, BTEqualStrategyNumber, F_INT4EQ,
+				Int32GetDatum(stream_id));
+	ScanKeyInit(&keys[1], Anum_move_last_day, BTEqualStrategyNumber, F_DATE_EQ,
+				DateADTGetDatum(REWRITE_DAY));
+	ScanKeyInit(&keys[2], Anum_move_xid, BTGreaterEqualStrategyNumber, F_XID8GE,
+				UInt64GetDatum(since));
+	scan = systable_beginscan(rel, index, OidIsValid(index), SnapshotSelf, lengthof(keys), keys);
+	while (HeapTupleIsValid(tuple = systable_getnext(scan)))
+	{
+		bool		isnull;
+		Datum		xid = heap_getattr(tuple, Anum_move_xid, RelationGetDescr(rel), &isnull);
+
+		xids = lappend_oid(xids, (TransactionId) DatumGetUInt64(xid));
+	}
+	systable_endscan(scan);
+	table_close(rel, AccessShareLock);
+	return xids;
 }
 
 List *

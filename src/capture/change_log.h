@@ -45,6 +45,9 @@ extern void ra_change_log_rewritten(int32 stream_id, const List *converted);
 /* Return the stream's RaRowChanges, including those of the current transaction */
 extern List *ra_change_log_changes(int32 stream_id);
 
+/* Return the (sub)transactions from "since" on that have rewritten the stream's table, as OIDs */
+extern List *ra_change_log_rewrites(int32 stream_id, uint64 since);
+
 /* Return the sorted IDs of the (sub)transactions that have moved rows of the stream */
 extern uint64 *ra_change_log_moves(int32 stream_id, Size *n);
 extern int	ra_compare_xids(const void *a, const void *b);

@@ -1,6 +1,6 @@
 /*
  * rewrites.c
- *	  Records for backtests that ALTER TABLE has rewritten a watched table.
+ *	  Records for backtests and the worker that ALTER TABLE has rewritten a watched table.
  *
  * A rewrite gives all rows the same xmin, which hides the order of their arrival, and may convert
  * their values.  The catalog shows that only until the column is altered again, and not at all for

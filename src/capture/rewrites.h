@@ -1,6 +1,6 @@
 /*
  * rewrites.h
- *	  Records for backtests that ALTER TABLE has rewritten a watched table.
+ *	  Records for backtests and the worker that ALTER TABLE has rewritten a watched table.
  */
 #ifndef RA_REWRITES_H
 #define RA_REWRITES_H

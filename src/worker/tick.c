@@ -28,6 +28,7 @@
 #include "utils/snapmgr.h"
 
 #include "capture/capture.h"
+#include "capture/change_log.h"
 #include "capture/commit_order.h"
 #include "features/load/covering.h"
 #include "guc.h"
@@ -64,6 +65,7 @@ static RaLane *ordinary;
 static RaLane *large;
 static uint64 *finished;
 static int	nfinished;
+static List *rewrites;			/* recent transactions that have rewritten the table */
 static uint64 next_xid;			/* later than all that the batch's snapshot sees */
 
 static void clear_tick(RaTick *tick);
@@ -607,6 +609,7 @@ ra_tick_skip(RaLane *lane, int32 stream_id)
 	if (lane == ra_main_lane && !left && !lane->tick.old &&
 		lane->tick.end == lane->tick.nitems && lane->tick.cut == PG_UINT64_MAX)
 		return NULL;
+	rewrites = ra_change_log_rewrites(stream_id, ordinary->low->xmin);
 	return skip;
 }
 
@@ -655,6 +658,10 @@ skip(int32 stream_id, uint64 key, TransactionId xmin)
 
 		return place >= (int64) processed_through ? RA_SKIP : RA_KEEP;
 	}
+
+	/* ALTER TABLE gives its own xmin to all rows, and no event would add them later */
+	if (list_member_oid(rewrites, xmin))
+		return RA_KEEP;
 
 	/* of a transaction that neither of them has; pg_subtrans begins at TransactionXmin */
 	if (xid >= ra_widen_xid_at(TransactionXmin, next_xid))

@@ -133,11 +133,13 @@ CREATE TABLE risk_alert.row_move (
     xid         xid8 NOT NULL,
     last_day    date NOT NULL
 );
+CREATE INDEX row_move_day ON risk_alert.row_move (stream_id, last_day, xid);
 ALTER TABLE risk_alert.row_move REPLICA IDENTITY FULL;
 COMMENT ON TABLE risk_alert.row_move IS 'transactions that have deleted rows and inserted them again, as a move between partitions does';
 COMMENT ON COLUMN risk_alert.row_move.stream_id IS 'the stream';
 COMMENT ON COLUMN risk_alert.row_move.xid IS 'the transaction or subtransaction';
-COMMENT ON COLUMN risk_alert.row_move.last_day IS 'last day (UTC) of the moved rows'' event times';
+COMMENT ON COLUMN risk_alert.row_move.last_day IS 'last day (UTC) of the moved rows'' event times; -infinity for a rewrite by ALTER TABLE';
+COMMENT ON INDEX risk_alert.row_move_day IS 'finds recent rewrites';
 
 -- See src/capture/commit_order.c
 CREATE TABLE risk_alert.commit_order (
