@@ -372,7 +372,8 @@ ra_date_to_timestamp(DateADT date)
 
 /*
  * expression_planner_with_deps() for a copy of an expression.  Version 19 looks up whether a Var
- * can be NULL, and crashes as there is no range table.  It leaves the Vars of outer queries alone.
+ * can be NULL, and crashes as there is no range table.  It leaves the Vars of outer queries alone,
+ * so ours are marked as such during planning.
  */
 static inline Expr *
 ra_plan_expression(const Expr *expr, List **relids, List **inval_items)
@@ -414,6 +415,14 @@ ra_subscription_timeout(Oid subid)
 #endif
 	return wal_receiver_timeout;
 }
+
+/* Is this ModifyTable an ON CONFLICT DO SELECT (version 19) that takes no exclusive row lock? */
+#if PG_VERSION_NUM >= 190000
+#define ra_conflict_only_reads(plan) \
+	((plan)->onConflictAction == ONCONFLICT_SELECT && (plan)->onConflictLockStrength <= LCS_FORSHARE)
+#else
+#define ra_conflict_only_reads(plan) false
+#endif
 
 /* If the statement is REPACK of one table (version 19), set *table and return its options */
 static inline List *

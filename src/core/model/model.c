@@ -71,7 +71,7 @@ ra_model_margin(const RaCompiledModel *model, const double *inputs)
 	return sum + model->body[2 * n];
 }
 
-/* For powers of 2, since exp2() rounds differently on x86 and ARM */
+/* exp(LN_2 * x) replaces exp2(x), which rounds differently on x86 and ARM */
 #define LN_2 0.6931471805599453
 
 double

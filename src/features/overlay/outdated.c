@@ -217,7 +217,7 @@ ra_outdated_stamp(int32 stream_id)
 {
 	uint32		stamp = shared != NULL ? pg_atomic_read_u32(stamp_of(stream_id)) : 0;
 
-	/* a reference's mark is set before the stamp advances, and is read without a lock after this */
+	/* writers set a reference's mark before the stamp, so callers must read it after the stamp */
 	pg_read_barrier();
 	return stamp;
 }

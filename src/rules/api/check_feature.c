@@ -12,6 +12,7 @@
 #include "utils/memutils.h"
 #include "utils/snapmgr.h"
 #include "utils/timestamp.h"
+#include "utils/tuplestore.h"
 
 #include "capture/stream.h"
 #include "features/cache/check.h"
@@ -44,7 +45,6 @@ typedef struct SeenEntity
 	char		status;
 } SeenEntity;
 #include "lib/simplehash.h"
-#include "utils/tuplestore.h"
 
 PG_FUNCTION_INFO_V1(ra_check_feature_fn);
 

@@ -13,8 +13,8 @@
  * fails the statement if a later trigger makes a new row of the duplicate.  The update itself is
  * screened when the server makes it (ra_statement_screen_upserts()).
  *
- * DO SELECT (version 19) needs the row too, and is treated like DO UPDATE.  That includes the lock,
- * even if the statement asks for none: without it, the duplicate might be stored unscored.
+ * DO SELECT (version 19) needs the row too, and is treated like DO UPDATE.  If it asks for no lock,
+ * a share lock is taken: without one, the duplicate might be stored unscored.
  */
 #include "postgres.h"
 
@@ -27,6 +27,7 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
+#include "compat.h"
 #include "features/eval/identity.h"
 #include "screen/refused.h"
 #include "screen/row.h"
@@ -153,19 +154,20 @@ policies_allow(const RaRetry *retry)
 	return true;
 }
 
-/* Take the lock that DO UPDATE is going to take */
+/* Lock the stored row until ON CONFLICT finds it, in the mode that the statement is going to use */
 static TM_Result
 lock_stored(RaRetry *retry, LockWaitPolicy wait)
 {
 	Relation	rel = retry->call->tg_relation;
 	EState	   *estate = retry->target.node->ps.state;
 	TupleTableSlot *slot = table_slot_create(rel, NULL);
+	LockTupleMode mode = ra_conflict_only_reads((ModifyTable *) retry->target.node->ps.plan) ?
+		LockTupleShare : ExecUpdateLockMode(estate, retry->target.table);
 	TM_FailureData failure;
 	TM_Result	result;
 
 	result = table_tuple_lock(rel, &retry->conflict.tid, estate->es_snapshot, slot,
-							  estate->es_output_cid,
-							  ExecUpdateLockMode(estate, retry->target.table), wait, 0, &failure);
+							  estate->es_output_cid, mode, wait, 0, &failure);
 	ExecDropSingleTupleTableSlot(slot);
 	return result;
 }

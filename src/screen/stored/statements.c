@@ -369,8 +369,8 @@ ra_statement_stored(const RaStatementRows *rows)
 		const Running *statement = dlist_container(Running, node, i.cur);
 
 		/*
-		 * In other statements es_processed does not count just the inserted rows.  Those that DO
-		 * SELECT returns make the result too high, so that windows are read from the table.
+		 * es_processed counts the inserted rows only in a plain INSERT.  DO SELECT adds the
+		 * duplicates that it returns, which is safe: too high a count only bypasses the cache.
 		 */
 		if (statement->estate->es_query_cxt == entry->cxt)
 			return statement->plan->commandType == CMD_INSERT && !statement->plan->hasModifyingCTE ?

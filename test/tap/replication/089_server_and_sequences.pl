@@ -31,7 +31,7 @@ at_source(q{REPACK (CONCURRENTLY) pay; SELECT risk_alert.create_list('blocked');
 ok(wait_until($risk, 'SELECT count(*) FROM pay', 1), 'rows arrive after REPACK (CONCURRENTLY) at the source');
 is(sql('SELECT count(*) FROM risk_alert.list'), 0, '  except those of our tables');
 ok(wait_until($risk, 'SELECT complete_at > at FROM risk_alert_internal._feeds(), pay'),
-	'a feed with a timeout of its own is found to be complete');
+	'the feed is found to be complete');
 
 at_source('ALTER PUBLICATION everything SET ALL TABLES EXCEPT (TABLE pay)');
 ok(wait_until($risk, 'SELECT problem FROM risk_alert_internal._feeds()', 'unpublished'),

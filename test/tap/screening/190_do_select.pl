@@ -57,11 +57,14 @@ ok(wait_until($node, q{SELECT string_agg(event ->> 'id', ' ' ORDER BY event ->> 
 	'only new rows over the limit are refused');
 
 my ($deleter, $payer) = (session($node), session($node));
+answer($deleter, 'BEGIN; ' . insert('pay', '(1, 1, 600)'));
+is(sql("SET lock_timeout = '1min'; " . insert('pay', '(1, 1, 600)')), '1|600', 'two retries do not wait for each other');
+answer($deleter, 'COMMIT');
 answer($deleter, 'BEGIN; DELETE FROM pay WHERE id = 1');
 begin($payer, insert('pay', '(1, 1, 5000)'));
 wait_until($node, q{SELECT count(*) > 0 FROM pg_stat_activity WHERE query LIKE 'INSERT%' AND wait_event_type = 'Lock'});
 answer($deleter, 'COMMIT');
-outcome($payer);
+unlike(outcome($payer), qr/ERROR/, 'a retry waits for a deletion');
 is(sql('SELECT count(*) FROM pay WHERE id = 1'), 0, 'a retry is screened if the stored row is deleted meanwhile');
 
 sql(q{CREATE FUNCTION rekey() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN NEW.id := 99; RETURN NEW; END $$;
