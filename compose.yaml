@@ -87,7 +87,7 @@ services:
     tmpfs: ["/tmp:mode=1777"]
     healthcheck:
       <<: *healthcheck
-      # Only its login.  The view risk_alert.protection reports destinations that fail.
+      # Checks only that it can log in.  The view risk_alert.protection reports destinations that fail.
       test: [CMD, psql, -Xwc, SELECT]
 
 volumes:

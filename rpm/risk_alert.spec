@@ -17,6 +17,9 @@
 %global pgsharedir %(%{pg_config} --sharedir 2>/dev/null || echo %{pginstdir}/share)
 %global pgbuiltwith %(%{pg_config} --version 2>/dev/null | cut -d' ' -f2 | grep -Eo '^[0-9.]+' || echo %{pgmajorversion})
 
+# PGXS adds the server's library directory as a run path, which this check would reject
+%global __brp_check_rpaths %{nil}
+
 %global services risk-alert-api.service risk-alert-console.service risk-alert-deliver.service
 
 Name:		%{sname}_%{pgmajorversion}
