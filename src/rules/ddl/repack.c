@@ -2,9 +2,9 @@
  * repack.c
  *	  Refuses REPACK (CONCURRENTLY) for the tables that scoring depends on.
  *
- * Unlike plain REPACK, it inserts all rows anew under its own transaction ID.  So to an earlier
- * snapshot the table looks empty: the worker would pass over queued events, and a screen that has
- * waited for a partition would count none of its payments.  And xmin no longer tells when a row
+ * Unlike plain REPACK, it reinserts all rows with its own transaction ID, so the table looks empty
+ * to an earlier snapshot.  The worker would then skip queued events, and a screen that has waited
+ * for a partition would count none of its payments.  Also, xmin would no longer show when a row
  * arrived, which a worker with a backlog, backtests and two-phase commit rely on.
  */
 #include "postgres.h"
