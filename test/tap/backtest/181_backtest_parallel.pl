@@ -57,7 +57,8 @@ sub run_sql
 	return (join("\n", $stdout, grep { !/DEBUG:/ } split(/\n/, $stderr)), $mode);
 }
 
-# Check that SQL gives the same with workers as without, and return that
+# Check that SQL gives the same with workers as without, and return that.  Workers start only if the entities fall into
+# several partitions.  Each cluster seeds that hash anew, so every case needs at least seven entities.
 sub same_both_ways
 {
 	my ($sql, $expected_mode, $caption) = @_;
@@ -247,6 +248,7 @@ CREATE TABLE visits (id int PRIMARY KEY, at timestamptz, card int, ok bool);
 CREATE INDEX ON visits (card, at);
 CREATE INDEX ON visits (at);
 INSERT INTO visits SELECT n, '2026-01-01'::timestamptz + n * interval '1 second', n % 3, true FROM generate_series(1, 30000) n;
+INSERT INTO visits SELECT -n, '2026-01-01', -n, true FROM generate_series(1, 10) n;
 SELECT risk_alert.watch('visits', event_time => 'at');
 SELECT risk_alert.create_feature('visits', 'n', 'card', 'count(*)', '30 seconds');});
 is_same_data(
@@ -258,7 +260,7 @@ SELECT fired FROM risk_alert.rule_impact('visits', 'n = LEAST((id + 2) / 3, 10)'
 is(same_both_ways(q{SET risk_alert.backtest_memory = '2MB'; BEGIN;
 SELECT FROM risk_alert.create_feature('visits', 'known', '', 'count(*) FILTER (WHERE ok)', '1 minute');
 SELECT fired FROM risk_alert.rule_impact('visits', 'known = 0', label => 'ok', label_delay => '30 days'); ROLLBACK},
-	'parallel', 'a long label delay'), 30000, '  hides all labels');
+	'parallel', 'a long label delay'), 30010, '  hides all labels');
 
 # More refused rows than are read at a time
 $node->safe_psql('postgres', q{
@@ -268,7 +270,8 @@ SELECT risk_alert.watch('tries', event_time => 'at');
 SELECT risk_alert.create_feature('tries', 'refused', 'card', 'count(*)', '1 day', counts => 'refused');
 SELECT risk_alert.create_rule('tries', 'negative', 'id < 0', decision => 'deny');
 SELECT risk_alert.add_screen('tries', on_deny => 'skip');
-INSERT INTO tries SELECT -n, clock_timestamp(), n % 2 FROM generate_series(1, 600) n;});
+INSERT INTO tries SELECT -n, clock_timestamp(), CASE n % 2 WHEN 1 THEN 1 ELSE n % 20 END
+FROM generate_series(1, 600) n;});
 wait_until($node, 'SELECT count(*) = 600 FROM risk_alert.refused_events');
 $node->safe_psql('postgres', 'INSERT INTO tries VALUES (1, now(), 1)');
 is(same_both_ways(q{SELECT features FROM risk_alert.backtest_events('tries')}, 'parallel', 'many refused rows'),
