@@ -84,7 +84,12 @@ is(outcome(), "3|0|$doubt", '  unless VACUUM FULL may have joined several');
 
 ledger('frozen', 'int');
 sql(join ';', 'BEGIN', (map { "INSERT INTO frozen (id, account) VALUES ($_, 1)" } 1 .. 4), 'COMMIT');
-sql('BEGIN;' . 'UPDATE frozen SET account = 1 WHERE false;' x 6 . 'DELETE FROM frozen WHERE id = 2; ROLLBACK; VACUUM FREEZE frozen');
+my $deleter = sql('BEGIN;' . 'UPDATE frozen SET account = 1 WHERE false;' x 6
+	  . 'DELETE FROM frozen WHERE id = 2; SELECT pg_current_xact_id(); ROLLBACK');
+
+# An older snapshot of the worker would keep VACUUM from clearing xmax
+wait_until($node, "SELECT max(age(backend_xmin)) < age('$deleter'::xid) FROM pg_stat_activity");
+sql('VACUUM FREEZE frozen');
 is(sql('SELECT cmin, xmax FROM frozen WHERE id = 2'), '6|0', 'freezing hides that a number was overwritten');
 is(outcome(), '4|0', '  but the page shows it');
 

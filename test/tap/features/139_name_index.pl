@@ -61,7 +61,10 @@ query(q{SELECT drop_rule('transfers', 'listed'); SELECT drop_reference('transfer
 	ANALYZE; CREATE ROLE colleague; CREATE TEMP TABLE basket ()});
 is(pay('customers', listed(3)) . indexes(), "deny 0$index", 'it outlasts its first reference, ANALYZE, a role and a temporary table');
 
-query('DELETE FROM sanctions WHERE entry <= 1000; VACUUM sanctions');
+# An older snapshot of the worker would keep VACUUM from removing the rows
+my $deleter = query('BEGIN; DELETE FROM sanctions WHERE entry <= 1000; SELECT pg_current_xact_id(); COMMIT');
+wait_until($node, "SELECT max(age(backend_xmin)) < age('$deleter'::xid) FROM pg_stat_activity");
+query('VACUUM sanctions');
 query(add_names(30_001, 31_500));
 is(query(q{SELECT min(ctid) FROM sanctions WHERE entry > 30000}), '(0,1)', 'new names take the places of deleted ones');
 is(pay('customers', listed($_)), 'deny 0', "  and name $_ is found") foreach 30_001, 30_002, 31_500, 1001, 30_000;
