@@ -143,9 +143,9 @@ answer($locker, 'COMMIT');
 $locker->quit;
 features_match('and its own stream waits for it', @all, $waiting);
 
-# A node stays away for longer than the timeout
+# A node stays away for longer than the timeout.  The others count as missing too if they pause for a fifth of it.
 run($node_a, q{ALTER TABLE payments ADD skipped text});
-set_timeout($node_a, '3s');
+set_timeout($node_a, '10s');
 $node_b->stop('immediate');
 my $marked = pay($node_a);
 drain($node_a);

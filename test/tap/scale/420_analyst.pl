@@ -58,7 +58,9 @@ foreach my $case (
 
 $node_b->stop;
 like(errors($node_a, $events), qr/WARNING.*lacks the rows of node "node_b"/, 'an outage is named');
-run($node_a, q{ALTER SYSTEM SET risk_alert.node_timeout = '200ms'; SELECT pg_reload_conf();
+
+# node_a counts as missing too if it takes a fifth of this time to answer its own relay
+run($node_a, q{ALTER SYSTEM SET risk_alert.node_timeout = '15s'; SELECT pg_reload_conf();
 INSERT INTO p VALUES (3, 3, 1)});
 drain($node_a);
 run($node_a, 'ALTER SYSTEM RESET risk_alert.node_timeout; SELECT pg_reload_conf()');
