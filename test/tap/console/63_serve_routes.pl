@@ -138,6 +138,8 @@ sub difference
 		return 'other columns' if join(',', sort keys %$row) ne join(',', sort keys %$text);
 		foreach my $column (sort keys %$row)
 		{
+			# A duration can be the same in both replies by chance
+			next if 2 == grep { ($_->{$column} // '') =~ /^It took \d+ ms\.$/ } $row, $text;
 			next if $json->encode($row->{$column}) ne $json->encode($again->{rows}[$i]{$column});
 			return "$column is " . $json->encode($row->{$column}) . ' instead of ' . ($text->{$column} // 'NULL')
 			  if !is_same_value($row->{$column}, $text->{$column});
