@@ -118,7 +118,8 @@ ok($api->stop, '  and the server ends cleanly');
 
 # ---- time limits ----
 
-$api = start_api($node, '--pool', 1, '--statement-timeout', 1);
+# The limit also applies to the retry at the end, which is the first request of its connection
+$api = start_api($node, '--pool', 1, '--statement-timeout', 5);
 $shop = with_key($api, $key);
 my $blocker = session($node);
 answer($blocker, 'BEGIN; LOCK payments');

@@ -11,8 +11,10 @@ use Test::More;
 my %blocks;
 push @{ $blocks{ $_->{kind} } }, $_->{text} foreach readme_blocks('doc/api.md');
 
+# On a busy machine, the page's timeout would deny a payment
+my $setup = join("\n", @{ $blocks{sql} }[ 0, 1 ]) =~ s/timeout => '1s'/timeout => '60s'/r;
 my $node = console_node('guide');
-my ($key) = $node->safe_psql('postgres', join("\n", @{ $blocks{sql} }[ 0, 1 ])) =~ /^(ra_\w+)$/m;
+my ($key) = $node->safe_psql('postgres', $setup) =~ /^(ra_\w+)$/m;
 my $api = start_api($node, '--database', $node->connstr('postgres') . ' user=risk-alert-api');
 
 # What a program prints, with the server's address in place of the default one

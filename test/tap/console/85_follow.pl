@@ -87,6 +87,7 @@ like(run_follow(@tables, '--prepare'), qr/^0 .*prepared payments/s, 'tables and 
 like(sql('SELECT state, cause FROM risk_alert.protection'), qr/^off\|no subscription feeds/, '  and are not protected yet');
 like(sql(q{SELECT pg_get_triggerdef(oid) FROM pg_trigger WHERE tgname = 'risk_alert_screen'}), qr/timeout=1000ms.*on_failure=closed/,
 	'  and the screen fails closed');
+extend_screen_timeout($risk, 'payments');
 sql(q{
 CREATE INDEX ON payments (card, at);
 SELECT risk_alert.create_reference('payments', 's', '"The shop"."it''s"', 's.shop = event.shop');
@@ -116,6 +117,7 @@ foreach my $n (1, 2)
 	wait_until($risk, "SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND objid = $n AND NOT granted", 1);
 	pay("during$n", $n, 600);
 	like(sql('SELECT cause FROM risk_alert.protection'), qr/not finished copying/, 'protection shows the copy') if $n == 2;
+	wait_for { $running->pump_nb; $output =~ /copying public.payments/ } 'the command to see the copy' if $n == 2;
 	answer($holder, "SELECT pg_advisory_unlock($n)");
 }
 $holder->quit;
@@ -147,6 +149,8 @@ pay('web', 3, 1);
 caught_up($source, $risk);
 is(sql(q{SELECT channel FROM payments WHERE id = 'web'}), 'web', '  which is replicated from then on');
 
+# Only a column that a check has seen can be missed
+wait_until($risk, q{SELECT bool_or('amount' = ANY (seen_columns)) FROM risk_alert.publication_fault});
 at_source('ALTER TABLE payments RENAME amount TO total');
 like(run_follow(@tables), qr/^1 .*RENAME "amount" TO "total"/s, 'a renamed column that rules use is not taken for a new one');
 ok(wait_until($risk, $names, 'feed_filter'), '  and is a cause');
@@ -260,6 +264,7 @@ sql(q{CREATE INDEX ON payments (shop, at);
 	SELECT risk_alert.create_feature('payments', 'sold', 'shop', 'count(*)', '1 day');
 	SELECT risk_alert.create_rule('payments', 'shop_limit', 'sold > 1000000', 100)});
 sql($narrow->{text});
+extend_screen_timeout($risk, 'payments');
 like(run_follow(@tables), qr/^0 /, "the command accepts the guide's screen");
 my $slow = session($risk);
 answer($slow, q{BEGIN; SELECT risk_alert.decide('payments', '{"id": "s1", "card": 50, "amount": 1, "shop": 3}')});
@@ -274,7 +279,7 @@ my ($guide) = grep { $_->{text} =~ /CREATE FOREIGN TABLE/ } readme_blocks('doc/e
 sql('CREATE ROLE checkout LOGIN IN ROLE risk_alert_scorer; GRANT SELECT, INSERT ON payments TO checkout');
 $source->safe_psql('postgres', $guide->{text} =~ s/host '.*?'/host '@{[ $risk->host ]}', port '@{[ $risk->port ]}'/r
 	  =~ s/dbname 'risk'/dbname 'postgres'/r =~ s/sslmode 'require'/sslmode 'disable'/r
-	  =~ s/password '.*?'/password_required 'false'/r);
+	  =~ s/password '.*?'/password_required 'false'/r =~ s/connect_timeout '2'/connect_timeout '60'/r);
 pay('f1', 20, 400);
 like(eval { pay('f2', 20, 601) } // $@, qr/payment denied/, 'through postgres_fdw, the source refuses a payment');
 sql(q{INSERT INTO payments (id, card, amount) VALUES ('f3', 20, 600)});    # as a failed COMMIT leaves it
@@ -343,6 +348,7 @@ answer($open, q{SET TimeZone = 'America/New_York'; BEGIN; INSERT INTO orders VAL
 $running = do { local $ENV{PGPASSWORD} = $Feed::PASSWORD; IPC::Run::start(follow_command($source, $risk, @local), '>&', \$output) };
 wait_until($source, 'SELECT count(pg_cancel_backend(active_pid)) FROM pg_replication_slots', 1);
 $running->finish;
+wait_until($source, 'SELECT count(*) FROM pg_replication_slots', 0);
 like($output, qr/age of an open transaction is hidden/, "another role's transaction gets a margin");
 answer($open, 'COMMIT');
 $open->quit;
@@ -356,6 +362,7 @@ push @local, '--reserve' => '1 hour';
 like(run_follow(@local), qr/^1 .*does not fill risk_decision/s, 'reservations are refused beside another screen');
 sql(q{SELECT risk_alert.drop_screen('orders')});
 run_follow(@local);
+extend_screen_timeout($risk, 'orders');
 is(sql(q{SET TimeZone = 'Asia/Tokyo'; INSERT INTO orders (id) VALUES (4) RETURNING "madeAt" = now() AT TIME ZONE 'UTC'}), 't',
 	'the time of a reservation is UTC');
 at_source(q{INSERT INTO orders VALUES (4, '2001-01-01')});

@@ -10,6 +10,7 @@ use warnings FATAL => 'all';
 use Console;
 use Feed;
 use List::Util qw(sum0);
+use Ports;
 use POSIX ();
 use PostgreSQL::Test::Utils;
 use RiskAlert;
@@ -32,6 +33,7 @@ sub amount { my ($id) = @_; return 10 + $id * 37 % 200; }
 at_source(q{SET ROLE app; CREATE TABLE payments (id int PRIMARY KEY, at timestamptz DEFAULT now(), card int, amount numeric(8, 2))});
 my ($status, $output) = follow($source, $risk, '--table' => 'payments', '--event-time' => 'at', '--reserve' => '1 hour');
 is($status, 0, 'the table is followed') or diag($output);
+extend_screen_timeout($risk, 'payments');
 create_login($risk, 'api_server', 'risk_alert_api');
 my $key = sql(qq{
 CREATE INDEX ON payments (card, at);
@@ -41,7 +43,7 @@ SELECT risk_alert.create_rule('payments', 'daily_limit', 'spent > $limit', 100) 
 CREATE ROLE shop IN ROLE risk_alert_scorer;
 GRANT SELECT, INSERT ON payments TO shop;
 SELECT risk_alert.create_api_key('shop', 'shop')});
-my $api = start_api($risk);
+my $api = start_api($risk, '--listen' => '127.0.0.1:' . (free_ports(1))[0]);
 
 # Asks for a decision until there is one
 sub decide

@@ -114,6 +114,7 @@ sub start_api
 	my ($node, @options) = @_;
 
 	local $ENV{PGPASSWORD} = password_of('api_server');
+	local $ENV{PGCONNECT_TIMEOUT} = $PostgreSQL::Test::Utils::timeout_default;
 	return start_server($node, 'api', '--database', console_conninfo($node) . ' user=api_server', @options);
 }
 

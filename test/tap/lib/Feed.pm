@@ -14,7 +14,7 @@ use Exporter 'import';
 use IPC::Run;
 use RiskAlert;
 
-our @EXPORT = qw(feed_nodes follow_command follow caught_up);
+our @EXPORT = qw(feed_nodes follow_command follow extend_screen_timeout caught_up);
 our $PASSWORD = q{it's \a secret};
 
 # Role "app" of the source is what a managed service gives: no superuser.  Reconnects and pings are quick.
@@ -55,6 +55,18 @@ sub follow
 	local $ENV{PGPASSWORD} = $PASSWORD;
 	IPC::Run::run(follow_command(@arguments), '>&', \$output, IPC::Run::timeout($PostgreSQL::Test::Utils::timeout_default));
 	return ($? >> 8, $output);
+}
+
+# The screen of --reserve denies a payment after a second, which a busy machine can exceed.  Changes only that limit.
+sub extend_screen_timeout
+{
+	my ($risk, $table) = @_;
+	my $screen = $risk->safe_psql('postgres',
+		"SELECT pg_get_triggerdef(oid) FROM pg_trigger WHERE tgname = 'risk_alert_screen' AND tgrelid = '$table'::regclass");
+
+	$screen =~ s/timeout=1000ms/timeout=60000ms/ or die "unexpected screen of $table: $screen";
+	$risk->safe_psql('postgres', $screen =~ s/CREATE/CREATE OR REPLACE/r);
+	return;
 }
 
 # Waits until the risk server has applied and scored all that the source has committed
