@@ -38,6 +38,9 @@ foreach my $round (1 .. $rounds)
 
 	$node->safe_psql('postgres',
 		"INSERT INTO payments (kind, payee) SELECT 'high', 'x' FROM generate_series(1, $total / $rounds)");
+
+	# If its sender were killed between lease and sending, the next mail would wait for group_interval
+	$receiver->wait_for_messages('stuck_mail', 1);
 	wait_for { $receiver->count('flaky') > $before + $total / $rounds / 4 } 'deliveries to be under way';
 	if ($round % 2)
 	{

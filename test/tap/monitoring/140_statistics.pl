@@ -157,8 +157,7 @@ EXIT WHEN (SELECT state FROM risk_alert.stat_workers WHERE database = 'postgres'
 	ok(wait_until($node, $state, 'running'), 'and it runs');
 
 	# While windows are read from the table, that is what the state says
-	my $worker = wait_for_worker($node);
-	kill('STOP', $worker);
+	my $worker = stop_worker($node);
 	$node->safe_psql('postgres', q{INSERT INTO payments VALUES (7001, 7001, 1, '2026-01-06Z')});
 	my $locker = $node->background_psql('postgres');
 	$locker->query_safe('BEGIN; REINDEX INDEX payments_card_id_created_at_idx');

@@ -95,6 +95,7 @@ ok(wait_until($risk, $causes, ''), '  until the rule does without it');
 
 sql(q{CREATE ROLE feeder LOGIN SUPERUSER; ALTER SUBSCRIPTION feed OWNER TO feeder; ALTER SUBSCRIPTION feed DISABLE;
 	GRANT ALL ON ALL TABLES IN SCHEMA public TO feeder});
+wait_until($risk, 'SELECT count(pid) FROM pg_stat_subscription', 0);
 wait_until($source, 'SELECT count(active_pid) FROM pg_replication_slots', 0);
 at_source(q{SELECT pg_drop_replication_slot('feed')});
 sql('ALTER SUBSCRIPTION feed ENABLE');
