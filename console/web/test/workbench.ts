@@ -41,6 +41,17 @@ async function retype(page: Page, condition: string) {
   await page.keyboard.insertText(condition);
 }
 
+/** Enters other points, and waits for their backtest.  Typing is debounced, so an earlier try may be answered first. */
+async function tryPoints(page: Page, points: string) {
+  const answer = page.waitForResponse(
+    (response) =>
+      response.url().endsWith('/backtest_rule') &&
+      (response.request().postDataJSON() as { fields: { points: string } }).fields.points === points,
+  );
+
+  await Promise.all([answer, page.getByLabel('Points').fill(points)]);
+}
+
 await run({
   'an alert says at which value it would have passed': async () => {
     ann = await logIn('ann', '/?alert=1');
@@ -131,6 +142,8 @@ await run({
     await panel(ann, 'Backtest').getByText('rows have changed').waitFor();
     await eventually(() => figures(ann), [expectedFor(200), expectedFor(240)]);
     await ann.clock.fastForward('01:01');
+    // The timer that marks the features as old sets another one, which renders the page.
+    await ann.clock.runFor(1);
     await ann.getByLabel('Points').fill('63');
     await eventually(() => sql('SELECT stale IS NULL FROM risk_alert.kept_features'), 't');
     await eventually(() => figures(ann), [expectedFor(200), expectedFor(240)]);
@@ -138,7 +151,7 @@ await run({
 
     sql('REVOKE EXECUTE ON FUNCTION risk_alert.keep_features FROM risk_alert_analyst');
     await ann.reload();
-    await ann.getByLabel('Points').fill('61');
+    await tryPoints(ann, '61');
     await eventually(() => figures(ann), [expectedFor(200), expectedFor(240)]);
     assert.equal(await ann.getByText(/kept features|permission denied/).count(), 0);
     sql('GRANT EXECUTE ON FUNCTION risk_alert.keep_features TO risk_alert_analyst');
@@ -151,10 +164,7 @@ await run({
     sql(`ALTER TABLE payments ALTER is_fraud DROP NOT NULL;
          UPDATE payments SET is_fraud = NULL WHERE NOT is_fraud`);
     for (const points of ['64', '61']) {
-      const answer = ann.waitForResponse('**/backtest_rule');
-
-      await ann.getByLabel('Points').fill(points);
-      await answer;
+      await tryPoints(ann, points);
       await eventually(unlabelled, sql('SELECT count(*) FROM payments WHERE amount > 240 AND is_fraud IS NULL'));
     }
     await eventually(async () => (await readout())[2], '100.0%');
@@ -304,13 +314,16 @@ await run({
   },
 
   'a rule that waits has no curve, and the period ends before labels are unknown': async () => {
+    const lastLabelled = () => sql('SELECT current_date - 3');
+    const atStart = lastLabelled(); // midnight may pass
+
     sql(`SELECT risk_alert.create_rule('payments', 'alone', 'amount < 9 AND shop_count_1h = 1', wait => '10 minutes');
          SELECT risk_alert.alter_stream('payments', label_delay => '2 days')`);
     await ann.goto('/workbench?rule=alone');
     await ann.getByText('no curve for a rule that waits').waitFor();
     assert.equal(await ann.locator('.readout').count(), 0);
     await eventually(
-      async () => (await ann.getByLabel('Last day of the backtest').inputValue()) === sql('SELECT current_date - 3'),
+      async () => [atStart, lastLabelled()].includes(await ann.getByLabel('Last day of the backtest').inputValue()),
       true,
     );
   },
