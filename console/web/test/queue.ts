@@ -46,6 +46,8 @@ await run({
       if (index < 5) {
         await ann.keyboard.press('n');
         await shownAlert(ann, id).getByText('assigned to you').waitFor();
+        // A live update can show that before N has its answer, which opens the alert once more.
+        await eventually(() => button(ann, 'Take next').getAttribute('aria-busy'), 'false');
         await bob.locator(`[data-alert="${id}"]`).getByText('ann', { exact: true }).waitFor();
       }
       await shownAlert(ann, id).waitFor();
