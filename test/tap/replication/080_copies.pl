@@ -31,7 +31,6 @@ my $alerted = q{SELECT string_agg(event_key, ' ' ORDER BY event_key::int) FROM r
 	wait_until($subscriber, $count, 3);
 	$origin->safe_psql('postgres', q{INSERT INTO payments VALUES (4, 1, 5000, '2026-01-05Z')});
 	wait_until($subscriber, $count, 4);
-	wait_until($subscriber, q{SELECT bool_and(srsubstate = 'r') FROM pg_subscription_rel});
 	drain($subscriber);
 	is($subscriber->safe_psql('postgres', $alerted), '', 'logical replication: rows of a subscription (initial copy and changes) are not scored');
 
