@@ -98,6 +98,17 @@ systemd-sysusers risk-alert-console.conf
 %{_prefix}/lib/sysusers.d/risk-alert-console.conf
 %endif
 
+%preun
+# As debian/extension.prerm.in
+[ "$1" -eq 0 ] || exit 0
+for process in /proc/[0-9]*; do
+	if grep -qsF %{pglibdir}/%{sname}.so "$process/maps" && [ "$process/root" -ef / ]; then
+		echo "risk_alert is in use by process ${process#/proc/}, and writes to watched tables would fail without it."
+		echo 'Stop PostgreSQL %{pgmajorversion} first, or follow "Removing" in doc/installation.md.'
+		exit 1
+	fi >&2
+done
+
 %files
 %license LICENSE
 %doc CHANGELOG.md README.md doc monitoring
