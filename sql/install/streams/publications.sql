@@ -94,7 +94,12 @@ AS $$
                           ARRAY(SELECT a.attname FROM pg_catalog.pg_attribute a
                                  WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped) AS columns,
                           ARRAY(SELECT p.relid::pg_catalog.oid FROM pg_catalog.pg_partition_tree(c.oid) p
-                                 WHERE p.isleaf AND p.level > 0 ORDER BY 1) AS partitions
+                                 WHERE p.isleaf AND p.level > 0 AND NOT EXISTS (
+                                        -- the tree also shows what was attached after this statement's snapshot
+                                        SELECT FROM pg_catalog.pg_partition_ancestors(p.relid) a
+                                         WHERE a.relid <> pg_catalog.pg_partition_root(c.oid)
+                                           AND NOT EXISTS (SELECT FROM pg_catalog.pg_inherits h WHERE h.inhrelid = a.relid))
+                                 ORDER BY 1) AS partitions
                      FROM (VALUES %1$s) t (relation, nspname, relname, is_partition, former_columns, former_partitions)
                      LEFT JOIN pg_catalog.pg_namespace n ON n.nspname = t.nspname::name
                      LEFT JOIN pg_catalog.pg_class c ON (c.relnamespace, c.relname) = (n.oid, t.relname::name)
