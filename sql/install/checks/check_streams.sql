@@ -920,24 +920,9 @@ BEGIN
         RETURN;
     END IF;
     RETURN QUERY SELECT * FROM risk_alert_internal._check_numbers(reader);
-
-    FOR r IN
-        SELECT g.tgname, c.oid::regclass AS relation
-          FROM pg_catalog.pg_trigger g JOIN pg_catalog.pg_class c ON c.oid = g.tgrelid
-         WHERE g.tgfoid = 'risk_alert.capture()'::regprocedure AND g.tgparentid = 0
-           AND NOT EXISTS (SELECT FROM risk_alert.stream t
-                            WHERE t.relation = c.oid OR t.relation = pg_catalog.pg_partition_root(c.oid))
-           -- _check_citus() reports a worker node that has not fetched the stream yet
-           AND NOT risk_alert_internal._is_citus_copy(c.oid)
-           -- A shard that a split has left behind is unknown to Citus, but it and its triggers end in the shard's id.
-           AND (pg_catalog.to_regclass('pg_catalog.pg_dist_shard') IS NOT NULL
-                AND substring(g.tgname, '_[0-9]+$') = substring(c.relname, '_[0-9]+$')) IS NOT TRUE
-         ORDER BY c.oid, g.tgname
-    LOOP
-        RETURN NEXT ROW('trigger', 'warning', risk_alert_internal._qualified(r.relation), 'a trigger captures nothing',
-            pg_catalog.format('Trigger "%s" calls risk_alert.capture(), but the table is not watched.', r.tgname),
-            pg_catalog.format('DROP TRIGGER %I ON %s -- or watch the table', r.tgname, risk_alert_internal._qualified(r.relation)))::risk_alert_internal._finding;
-    END LOOP;
+    RETURN QUERY
+        SELECT 'trigger', CASE WHEN t.screens THEN 'error' ELSE 'warning' END, t.table_name, t.description, t.detail, t.remedy
+          FROM risk_alert_internal._triggers_without_stream() t;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_streams(name, int) IS

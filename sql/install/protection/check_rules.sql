@@ -136,6 +136,19 @@ BEGIN
           FROM risk_alert_internal._screening_now() n
          WHERE n.since < clock_timestamp() - interval '2 seconds';
 
+    -- No timeout covers the capture of a row.  Reading pg_locks briefly holds up all sessions, so it comes second.
+    IF EXISTS (SELECT FROM pg_stat_get_activity(NULL) a WHERE a.wait_event = 'relation') THEN
+        RETURN QUERY
+            SELECT DISTINCT s.stream_id, 'stall', l.relation::regclass::text, 'degraded', 'warning',
+                   'rows wait for the event queue', 'A lock on it has held up a row for more than 2 seconds.',
+                   format('SELECT pid, pg_blocking_pids(pid) FROM pg_locks WHERE relation = %L::regclass AND NOT granted '
+                          '-- then end what blocks them', l.relation::regclass)
+              FROM pg_locks l JOIN pg_database d ON d.oid = l.database, risk_alert.stream s
+             WHERE l.relation = ANY ('{risk_alert.queue_0,risk_alert.queue_1,risk_alert.queue_2}'::regclass[])
+               AND d.datname = current_database() AND l.mode = 'RowExclusiveLock'
+               AND l.waitstart < clock_timestamp() - interval '2 seconds';
+    END IF;
+
     RETURN QUERY
         SELECT s.stream_id, 'large_reads', r.object, 'degraded', 'warning', 'the screen keeps reading much of a table',
                'An index is missing or leaves too many rows, or a large window is not in memory.',
@@ -145,7 +158,7 @@ BEGIN
          WHERE r.statements >= 10;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._stall_problems() IS 'internal: screens that hold up rows';
+COMMENT ON FUNCTION risk_alert_internal._stall_problems() IS 'internal: screens and locks that hold up rows';
 
 -- A screen for only some updates shows that updates are meant to obey the limits.  A trigger depends on the columns of its
 -- condition and column list, and column 0 in a condition is the whole row.

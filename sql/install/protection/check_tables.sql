@@ -24,6 +24,38 @@ CREATE VIEW risk_alert_internal._disabled_triggers AS
                         WHERE p.oid = g.tgparentid AND p.tgenabled IN ('D', 'R', g.tgenabled));
 COMMENT ON VIEW risk_alert_internal._disabled_triggers IS 'internal: our triggers that are disabled, by root table';
 
+-- A copy of the schema alone has the triggers, but not the streams, which are data.
+CREATE FUNCTION risk_alert_internal._triggers_without_stream()
+    RETURNS TABLE (table_name text, trigger_name text, screens bool, description text, detail text, remedy text)
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    RETURN QUERY
+        WITH unwatched AS MATERIALIZED (
+            SELECT g.tgrelid, g.tgname, g.tgfoid, g.tgfoid = 'risk_alert.screen()'::regprocedure AS screens
+              FROM pg_trigger g
+             WHERE g.tgfoid IN ('risk_alert.capture()'::regprocedure, 'risk_alert.screen()'::regprocedure)
+               AND g.tgparentid = 0 AND g.tgrelid NOT IN (SELECT s.relation FROM risk_alert.stream s)
+        )
+        SELECT fullname, u.tgname::text, u.screens,
+               CASE WHEN u.screens THEN 'a screen has no rules to apply' ELSE 'a trigger captures nothing' END,
+               format('Trigger "%s" calls %s, but the table is not watched.', u.tgname, u.tgfoid::regprocedure),
+               format('DROP TRIGGER %I ON %s -- or watch the table', u.tgname, fullname)
+          FROM unwatched u JOIN pg_class c ON c.oid = u.tgrelid, risk_alert_internal._qualified(u.tgrelid) fullname
+         WHERE fullname IS NOT NULL
+           AND NOT EXISTS (SELECT FROM risk_alert.stream s WHERE s.relation = pg_partition_root(u.tgrelid))
+           -- _check_citus() reports a worker node that has not fetched the stream yet
+           AND NOT risk_alert_internal._is_citus_copy(u.tgrelid)
+           -- A shard that a split has left behind is unknown to Citus, but it and its triggers end in the shard's id.
+           AND (to_regclass('pg_catalog.pg_dist_shard') IS NOT NULL
+                AND substring(u.tgname, '_[0-9]+$') = substring(c.relname, '_[0-9]+$')) IS NOT TRUE
+         ORDER BY u.tgrelid, u.screens DESC, u.tgname;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._triggers_without_stream() IS
+    'internal: capture triggers and screens on tables that are not watched';
+
 -- unwatch() refuses a source, so a remedy that calls it must wait until the features of other streams are dropped.
 CREATE FUNCTION risk_alert_internal._release_source(s risk_alert.stream) RETURNS text
     LANGUAGE sql STABLE PARALLEL SAFE
@@ -37,6 +69,27 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._release_source(risk_alert.stream) IS
     'internal: what to do before a stream can be unwatched; NULL unless it is a source';
 
+CREATE FUNCTION risk_alert_internal._watch_again(s risk_alert.stream, successor text) RETURNS text
+    LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    RETURN format(
+        'DO %L -- this discards the stream''s snoozes and history of versions',
+        format('DECLARE rules text := risk_alert.export_rules(%1$L); BEGIN PERFORM risk_alert.unwatch(%1$L); '
+               'PERFORM risk_alert.watch(%2$L, event_time => %3$L, key => %4$L, name => %1$L); '
+               'EXECUTE rules; %5$sEND', s.name, successor, quote_ident(s.event_time),
+               risk_alert_internal._column_list(s.key),
+               (SELECT string_agg(risk_alert_internal._screen_statement(
+                           successor, g.tgname, risk_alert_internal._trigger_arguments(g.tgrelid, g.tgname)) || '; ', '')
+                  FROM pg_trigger g
+                 WHERE g.tgrelid = s.relation AND g.tgfoid = 'risk_alert.screen()'::regprocedure)));
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._watch_again(risk_alert.stream, text) IS
+    'internal: a statement that watches another table with the rules and screens of a stream';
+
+-- A table that was restored on its own is a new table with the old name and triggers.
 CREATE FUNCTION risk_alert_internal._table_problems() RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -44,29 +97,23 @@ AS $$
 BEGIN
     RETURN QUERY
         SELECT s.stream_id, 'table', NULL, 'off', 'error', 'the table no longer exists',
-               (SELECT format('It was %s.', v.definition ->> 'table') FROM risk_alert.rule_set v
-                 WHERE v.stream_id = s.stream_id AND v.definition ->> 'table' LIKE '%.%'
-                 ORDER BY v.version DESC LIMIT 1),
-               COALESCE(risk_alert_internal._release_source(s),
+               'It was ' || former.name || CASE WHEN restored.name IS NULL THEN '.' ELSE ', which was created anew.' END,
+               COALESCE(risk_alert_internal._release_source(s), risk_alert_internal._watch_again(s, restored.name),
                         format('SELECT risk_alert.unwatch(%L) -- this discards its rules, snoozes and history of versions',
                                s.name))
           FROM risk_alert.stream s
+          LEFT JOIN LATERAL (SELECT v.definition ->> 'table' FROM risk_alert.rule_set v
+                              WHERE v.stream_id = s.stream_id AND v.definition ->> 'table' LIKE '%.%'
+                              ORDER BY v.version DESC LIMIT 1) former (name) ON true
+          LEFT JOIN LATERAL (SELECT t.table_name FROM risk_alert_internal._triggers_without_stream() t
+                              WHERE t.table_name = former.name LIMIT 1) restored (name) ON true
          WHERE NOT risk_alert_internal._table_exists(s.relation);
 
     RETURN QUERY
         SELECT s.stream_id, 'table_name', NULL, 'off', 'error', 'another table has taken the name of the watched table',
                format('Rows of %s are not scored. The watched table is now %s.', t.name,
                       risk_alert_internal._qualified(s.relation)),
-               COALESCE(risk_alert_internal._release_source(s), format(
-                      'DO %L -- this discards the stream''s snoozes and history of versions',
-                      format('DECLARE rules text := risk_alert.export_rules(%1$L); BEGIN PERFORM risk_alert.unwatch(%1$L); '
-                             'PERFORM risk_alert.watch(%2$L, event_time => %3$L, key => %4$L, name => %1$L); '
-                             'EXECUTE rules; %5$sEND', s.name, t.name, quote_ident(s.event_time),
-                             risk_alert_internal._column_list(s.key),
-                             (SELECT string_agg(risk_alert_internal._screen_statement(
-                                         t.name, g.tgname, risk_alert_internal._trigger_arguments(g.tgrelid, g.tgname)) || '; ', '')
-                                FROM pg_trigger g
-                               WHERE g.tgrelid = s.relation AND g.tgfoid = 'risk_alert.screen()'::regprocedure))))
+               COALESCE(risk_alert_internal._release_source(s), risk_alert_internal._watch_again(s, t.name))
                || '; or, if the tables are unrelated: ' || risk_alert_internal._accept_call(s.name, 'table_name', NULL)
           FROM risk_alert.stream s JOIN risk_alert_internal._taken_names t USING (stream_id, relation)
          WHERE NOT EXISTS (SELECT FROM risk_alert.stream o WHERE o.relation = t.successor);

@@ -105,8 +105,9 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._problems(name) IS 'internal: the present problems of all streams, worst first';
 
+-- A table with our triggers but no stream appears under its own name.  It raises no alert, since alerts belong to streams.
 CREATE FUNCTION risk_alert_internal._protection(ticket bigint)
-    RETURNS TABLE (stream_id int, name text, object text, state text, cause text, since timestamptz, remedy text,
+    RETURNS TABLE (stream text, name text, object text, state text, cause text, since timestamptz, remedy text,
                    accepted_by name, rank bigint)
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER ROWS 10
     SET search_path = pg_catalog, pg_temp
@@ -115,22 +116,26 @@ DECLARE
     reader name := pg_get_userbyid(risk_alert_internal._caller(ticket));
 BEGIN
     RETURN QUERY
-        SELECT p.stream_id, p.name, p.object, p.state, risk_alert_internal._cause(p.description, p.object, p.detail),
+        SELECT s.name, p.name, p.object, p.state, risk_alert_internal._cause(p.description, p.object, p.detail),
                p.since, p.remedy, p.accepted_by, p.ordinality
-          FROM risk_alert_internal._problems(reader) WITH ORDINALITY p;
+          FROM risk_alert_internal._problems(reader) WITH ORDINALITY p JOIN risk_alert.stream s USING (stream_id);
+    RETURN QUERY
+        SELECT t.table_name, 'trigger', t.trigger_name, 'off', risk_alert_internal._cause(t.description, NULL, t.detail),
+               statement_timestamp(), t.remedy, NULL::name, t.ordinality
+          FROM risk_alert_internal._triggers_without_stream() WITH ORDINALITY t;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._protection(bigint) IS 'internal: see view protection_causes';
 
 CREATE VIEW risk_alert.protection_causes AS
-    SELECT s.name AS stream, p.name, p.object, p.state, p.cause, p.since, p.remedy, p.accepted_by
-      FROM risk_alert_internal._protection(risk_alert_internal._ticket()) p JOIN risk_alert.stream s USING (stream_id)
-     ORDER BY s.name, p.rank;
+    SELECT p.stream, p.name, p.object, p.state, p.cause, p.since, p.remedy, p.accepted_by
+      FROM risk_alert_internal._protection(risk_alert_internal._ticket()) p
+     ORDER BY p.stream, p.rank;
 COMMENT ON VIEW risk_alert.protection_causes IS 'all reasons why streams are not fully protected, worst first';
-COMMENT ON COLUMN risk_alert.protection_causes.stream IS 'name of the stream';
+COMMENT ON COLUMN risk_alert.protection_causes.stream IS 'name of the stream, or of a table that has triggers but no stream';
 COMMENT ON COLUMN risk_alert.protection_causes.name IS 'kind of the cause, and name of its finding in check_setup()';
 COMMENT ON COLUMN risk_alert.protection_causes.object IS
-    'rule, feature, reference, list, column, table or source concerned; NULL for the stream';
+    'rule, feature, reference, list, column, table, trigger or source concerned; NULL for the stream';
 COMMENT ON COLUMN risk_alert.protection_causes.state IS 'state that it puts the stream in: degraded or off';
 COMMENT ON COLUMN risk_alert.protection_causes.cause IS 'what is wrong; monitoring roles see only the SQLSTATE of an error';
 COMMENT ON COLUMN risk_alert.protection_causes.since IS 'when it was first seen';
@@ -139,17 +144,17 @@ COMMENT ON COLUMN risk_alert.protection_causes.accepted_by IS
     'role that has accepted it with accept_cause(), so that it does not count; otherwise NULL';
 
 CREATE VIEW risk_alert.protection AS
-    SELECT s.name AS stream, COALESCE(w.state, 'protecting') AS state, w.cause, w.since, w.remedy
+    SELECT COALESCE(s.name, w.stream) AS stream, COALESCE(w.state, 'protecting') AS state, w.cause, w.since, w.remedy
       FROM risk_alert.stream s
-      LEFT JOIN (SELECT DISTINCT ON (p.stream_id) p.stream_id, p.state, p.remedy,
+      FULL JOIN (SELECT DISTINCT ON (p.stream) p.stream, p.state, p.remedy,
                         p.cause || COALESCE(' (and ' || NULLIF(pg_catalog.count(*) OVER stream - 1, 0) || ' more)', '') AS cause,
                         pg_catalog.min(p.since) OVER stream AS since
                    FROM risk_alert_internal._protection(risk_alert_internal._ticket()) p
                   WHERE p.accepted_by IS NULL
-                 WINDOW stream AS (PARTITION BY p.stream_id)
-                  ORDER BY p.stream_id, p.rank) w USING (stream_id);
+                 WINDOW stream AS (PARTITION BY p.stream)
+                  ORDER BY p.stream, p.rank) w ON w.stream = s.name;
 COMMENT ON VIEW risk_alert.protection IS 'whether each stream is protected, and if not, why';
-COMMENT ON COLUMN risk_alert.protection.stream IS 'name of the stream';
+COMMENT ON COLUMN risk_alert.protection.stream IS 'name of the stream, or of a table that has triggers but no stream';
 COMMENT ON COLUMN risk_alert.protection.state IS
     'protecting; degraded (some rules or rows are affected); or off (rows are not scored, or not screened)';
 COMMENT ON COLUMN risk_alert.protection.cause IS

@@ -205,6 +205,17 @@ kill('CONT', $worker);
 ok(wait_until($node, $histories, 'raised critical, resolved'), '  and the worker resolves it');
 forget_alerts();
 
+# ---- a locked queue ----
+
+my ($locker, $payer) = map { $node->background_psql('postgres') } 1 .. 2;
+$locker->query_safe('BEGIN; LOCK risk_alert.queue_0, risk_alert.queue_1, risk_alert.queue_2');
+$payer->query_until(qr/paying/, "\\echo paying\nINSERT INTO payments VALUES (900, 1, 10, now());\n");
+ok(wait_until($node, "SELECT ($reason) ~ 'rows wait for the event queue'"), 'a payment that waits for the queue raises an alert');
+$locker->quit;
+$payer->quit;
+ok(wait_until($node, "SELECT NOT EXISTS ($reason)"), '  until the lock is released');
+forget_alerts();
+
 # ---- no room for any process ----
 
 ask('ALTER SYSTEM SET max_worker_processes = 1');

@@ -1,0 +1,52 @@
+# The view protection reports what an incomplete restore leaves unprotected.
+
+use strict;
+use warnings FATAL => 'all';
+
+use PostgreSQL::Test::Utils;
+use RiskAlert;
+use Test::More;
+
+my $node = new_node('restores');
+my $states = q{SELECT string_agg(stream || ' ' || state, ', ' ORDER BY stream) FROM risk_alert.protection};
+my $remedy = q{SELECT remedy FROM risk_alert.protection WHERE stream = 'pay'};
+my $pay = 'INSERT INTO pay VALUES (2, 7, 600), (3, 8, 600) RETURNING id';
+
+sub dump_with { my @options = @_; return (run_command([ 'pg_dump', @options, $node->connstr('postgres') ]))[0]; }
+
+$node->safe_psql('postgres', q{
+CREATE TABLE pay (id int PRIMARY KEY, card int, amount int, at timestamptz DEFAULT now());
+CREATE INDEX ON pay (card, at);
+CREATE TABLE cards (card int PRIMARY KEY, most int);
+INSERT INTO cards VALUES (7, 1000), (8, 1000);
+SELECT risk_alert.watch('pay', 'at');
+SELECT risk_alert.create_reference('pay', 'c', 'cards', 'c.card = event.card');
+SELECT risk_alert.create_feature('pay', 'spent', 'card', 'sum(amount)', '1 day');
+SELECT risk_alert.create_rule('pay', 'limit', 'spent > c.most', decision => 'deny');
+SELECT risk_alert.add_screen('pay', on_deny => 'skip');
+INSERT INTO pay VALUES (1, 7, 600);
+CREATE DATABASE schema_only;
+CREATE DATABASE not_preloaded});
+drain($node);
+my $whole = dump_with();
+
+$node->safe_psql('schema_only', dump_with('--schema-only'));
+is($node->safe_psql('schema_only', $states), 'public.pay off', 'a copy of the schema is not protected');
+is($node->safe_psql('schema_only', q{SELECT description FROM risk_alert.check_setup() WHERE name = 'trigger' AND level = 'error'}),
+	'a screen has no rules to apply', '  check_setup() reports its screen');
+$node->safe_psql('schema_only', q{SELECT risk_alert.watch('pay', 'at')});
+ok(wait_until($node, $states, 'pay protecting', 'schema_only'), '  watching the table ends that');
+
+$node->safe_psql('postgres', dump_with('--clean', '--table=pay'));
+is($node->safe_psql('postgres', $states), 'pay off, public.pay off', 'a table that is restored alone is not protected');
+$node->safe_psql('postgres', $node->safe_psql('postgres', $remedy));
+ok(wait_until($node, $states, 'pay protecting'), '  the remedy ends that');
+is($node->safe_psql('postgres', $pay), 3, '  and keeps the limit');
+
+$node->append_conf('postgresql.conf', "shared_preload_libraries = ''");
+$node->restart;
+like(($node->psql('not_preloaded', $whole, on_error_stop => 0))[2], qr/ERROR: .* via shared_preload_libraries/,
+	'a restore without the preloaded library is refused');
+
+$node->stop;
+done_testing();
