@@ -136,13 +136,14 @@ BEGIN
           FROM risk_alert_internal._screening_now() n
          WHERE n.since < clock_timestamp() - interval '2 seconds';
 
-    -- No timeout covers the capture of a row.  Reading pg_locks briefly holds up all sessions, so it comes second.
+    -- No timeout covers the capture of a row.  Read pg_locks only if a session waits for a table, since reading it
+    -- briefly blocks all sessions.
     IF EXISTS (SELECT FROM pg_stat_get_activity(NULL) a WHERE a.wait_event = 'relation') THEN
         RETURN QUERY
-            SELECT DISTINCT s.stream_id, 'stall', l.relation::regclass::text, 'degraded', 'warning',
-                   'rows wait for the event queue', 'A lock on it has held up a row for more than 2 seconds.',
-                   format('SELECT pid, pg_blocking_pids(pid) FROM pg_locks WHERE relation = %L::regclass AND NOT granted '
-                          '-- then end what blocks them', l.relation::regclass)
+            SELECT DISTINCT s.stream_id, 'stall', 'queue', 'degraded', 'warning',
+                   'rows wait to be captured', 'A lock on the event queue has held up a row for more than 2 seconds.',
+                   'SELECT pid, relation::regclass, pg_blocking_pids(pid) FROM pg_locks WHERE NOT granted '
+                   '-- then end what blocks them'
               FROM pg_locks l JOIN pg_database d ON d.oid = l.database, risk_alert.stream s
              WHERE l.relation = ANY ('{risk_alert.queue_0,risk_alert.queue_1,risk_alert.queue_2}'::regclass[])
                AND d.datname = current_database() AND l.mode = 'RowExclusiveLock'

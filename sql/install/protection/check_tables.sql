@@ -24,7 +24,22 @@ CREATE VIEW risk_alert_internal._disabled_triggers AS
                         WHERE p.oid = g.tgparentid AND p.tgenabled IN ('D', 'R', g.tgenabled));
 COMMENT ON VIEW risk_alert_internal._disabled_triggers IS 'internal: our triggers that are disabled, by root table';
 
--- A copy of the schema alone has the triggers, but not the streams, which are data.
+-- A table that was restored on its own is a new table with the old name and triggers.
+CREATE VIEW risk_alert_internal._lost_tables AS
+    SELECT s.stream_id, former.name,
+           EXISTS (SELECT FROM pg_catalog.pg_trigger g
+                    WHERE g.tgrelid = pg_catalog.to_regclass(former.name) AND g.tgfoid = 'risk_alert.capture()'::regprocedure
+                      AND g.tgparentid = 0 AND g.tgrelid NOT IN (SELECT o.relation FROM risk_alert.stream o)
+                   OFFSET 0) AS restored
+      FROM risk_alert.stream s
+      LEFT JOIN LATERAL (SELECT v.definition ->> 'table' FROM risk_alert.rule_set v
+                          WHERE v.stream_id = s.stream_id AND v.definition ->> 'table' LIKE '%.%'
+                          ORDER BY v.version DESC LIMIT 1) former (name) ON true
+     WHERE NOT risk_alert_internal._table_exists(s.relation);
+COMMENT ON VIEW risk_alert_internal._lost_tables IS 'internal: streams whose table was dropped, with its last name';
+
+-- A copy of the schema alone has the triggers, but not the streams, which are data.  This reads all of pg_trigger, and
+-- is not among the periodic checks.
 CREATE FUNCTION risk_alert_internal._triggers_without_stream()
     RETURNS TABLE (table_name text, trigger_name text, screens bool, description text, detail text, remedy text)
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -43,7 +58,7 @@ BEGIN
                format('Trigger "%s" calls %s, but the table is not watched.', u.tgname, u.tgfoid::regprocedure),
                format('DROP TRIGGER %I ON %s -- or watch the table', u.tgname, fullname)
           FROM unwatched u JOIN pg_class c ON c.oid = u.tgrelid, risk_alert_internal._qualified(u.tgrelid) fullname
-         WHERE fullname IS NOT NULL
+         WHERE fullname IS NOT NULL AND fullname NOT IN (SELECT l.name FROM risk_alert_internal._lost_tables l WHERE l.restored)
            AND NOT EXISTS (SELECT FROM risk_alert.stream s WHERE s.relation = pg_partition_root(u.tgrelid))
            -- _check_citus() reports a worker node that has not fetched the stream yet
            AND NOT risk_alert_internal._is_citus_copy(u.tgrelid)
@@ -70,12 +85,12 @@ COMMENT ON FUNCTION risk_alert_internal._release_source(risk_alert.stream) IS
     'internal: what to do before a stream can be unwatched; NULL unless it is a source';
 
 CREATE FUNCTION risk_alert_internal._watch_again(s risk_alert.stream, successor text) RETURNS text
-    LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
     RETURN format(
-        'DO %L -- this discards the stream''s snoozes and history of versions',
+        'DO %L -- this discards the stream''s snoozes, alarms, running waits, cluster scope and history of versions',
         format('DECLARE rules text := risk_alert.export_rules(%1$L); BEGIN PERFORM risk_alert.unwatch(%1$L); '
                'PERFORM risk_alert.watch(%2$L, event_time => %3$L, key => %4$L, name => %1$L); '
                'EXECUTE rules; %5$sEND', s.name, successor, quote_ident(s.event_time),
@@ -89,7 +104,6 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._watch_again(risk_alert.stream, text) IS
     'internal: a statement that watches another table with the rules and screens of a stream';
 
--- A table that was restored on its own is a new table with the old name and triggers.
 CREATE FUNCTION risk_alert_internal._table_problems() RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -97,17 +111,12 @@ AS $$
 BEGIN
     RETURN QUERY
         SELECT s.stream_id, 'table', NULL, 'off', 'error', 'the table no longer exists',
-               'It was ' || former.name || CASE WHEN restored.name IS NULL THEN '.' ELSE ', which was created anew.' END,
-               COALESCE(risk_alert_internal._release_source(s), risk_alert_internal._watch_again(s, restored.name),
+               'It was ' || l.name || CASE WHEN l.restored THEN ', which was created anew.' ELSE '.' END,
+               COALESCE(risk_alert_internal._release_source(s),
+                        CASE WHEN l.restored THEN risk_alert_internal._watch_again(s, l.name) END,
                         format('SELECT risk_alert.unwatch(%L) -- this discards its rules, snoozes and history of versions',
                                s.name))
-          FROM risk_alert.stream s
-          LEFT JOIN LATERAL (SELECT v.definition ->> 'table' FROM risk_alert.rule_set v
-                              WHERE v.stream_id = s.stream_id AND v.definition ->> 'table' LIKE '%.%'
-                              ORDER BY v.version DESC LIMIT 1) former (name) ON true
-          LEFT JOIN LATERAL (SELECT t.table_name FROM risk_alert_internal._triggers_without_stream() t
-                              WHERE t.table_name = former.name LIMIT 1) restored (name) ON true
-         WHERE NOT risk_alert_internal._table_exists(s.relation);
+          FROM risk_alert.stream s JOIN risk_alert_internal._lost_tables l USING (stream_id);
 
     RETURN QUERY
         SELECT s.stream_id, 'table_name', NULL, 'off', 'error', 'another table has taken the name of the watched table',

@@ -75,6 +75,13 @@ BEGIN
           FROM risk_alert.stream s JOIN risk_alert.queue_lane l USING (stream_id)
          WHERE l.xid IS NULL AND l.denied IS NOT NULL;
 
+    -- _queued() would wait for a locked queue, and _stall_problems() could not report it
+    IF EXISTS (SELECT FROM pg_locks k
+                WHERE k.relation = ANY ('{risk_alert.queue_0,risk_alert.queue_1,risk_alert.queue_2}'::regclass[])
+                  AND k.mode = 'AccessExclusiveLock') THEN
+        RETURN QUERY SELECT s.stream_id, 'backlog', NULL, NULL, NULL, NULL, NULL, NULL FROM risk_alert.stream s;
+        RETURN;
+    END IF;
     RETURN QUERY
         SELECT s.stream_id, 'backlog', NULL, 'degraded', 'warning', 'events have been held up for more than a minute',
                'The worker cannot lock or read a table that the stream uses.',

@@ -120,9 +120,11 @@ BEGIN
                p.since, p.remedy, p.accepted_by, p.ordinality
           FROM risk_alert_internal._problems(reader) WITH ORDINALITY p JOIN risk_alert.stream s USING (stream_id);
     RETURN QUERY
-        SELECT t.table_name, 'trigger', t.trigger_name, 'off', risk_alert_internal._cause(t.description, NULL, t.detail),
-               statement_timestamp(), t.remedy, NULL::name, t.ordinality
-          FROM risk_alert_internal._triggers_without_stream() WITH ORDINALITY t;
+        SELECT DISTINCT t.table_name, 'trigger', NULL, 'off', 'the table has triggers of risk_alert, but is not watched',
+               statement_timestamp(),
+               'Call watch() and import_rules() for it, or drop the triggers that check_setup() lists.', NULL::name, 0::bigint
+          FROM risk_alert_internal._triggers_without_stream() t
+         WHERE t.screens OR t.trigger_name = 'risk_alert_truncate';     -- unwatch() drops these, but may leave others
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._protection(bigint) IS 'internal: see view protection_causes';
@@ -135,7 +137,7 @@ COMMENT ON VIEW risk_alert.protection_causes IS 'all reasons why streams are not
 COMMENT ON COLUMN risk_alert.protection_causes.stream IS 'name of the stream, or of a table that has triggers but no stream';
 COMMENT ON COLUMN risk_alert.protection_causes.name IS 'kind of the cause, and name of its finding in check_setup()';
 COMMENT ON COLUMN risk_alert.protection_causes.object IS
-    'rule, feature, reference, list, column, table, trigger or source concerned; NULL for the stream';
+    'rule, feature, reference, list, column, table or source concerned; NULL for the stream';
 COMMENT ON COLUMN risk_alert.protection_causes.state IS 'state that it puts the stream in: degraded or off';
 COMMENT ON COLUMN risk_alert.protection_causes.cause IS 'what is wrong; monitoring roles see only the SQLSTATE of an error';
 COMMENT ON COLUMN risk_alert.protection_causes.since IS 'when it was first seen';

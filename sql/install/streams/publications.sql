@@ -95,7 +95,7 @@ AS $$
                                  WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped) AS columns,
                           ARRAY(SELECT p.relid::pg_catalog.oid FROM pg_catalog.pg_partition_tree(c.oid) p
                                  WHERE p.isleaf AND p.level > 0 AND NOT EXISTS (
-                                        -- the tree also shows what was attached after this statement's snapshot
+                                        -- The tree ignores the snapshot.  Leave newer partitions to the next check.
                                         SELECT FROM pg_catalog.pg_partition_ancestors(p.relid) a
                                          WHERE a.relid <> pg_catalog.pg_partition_root(c.oid)
                                            AND NOT EXISTS (SELECT FROM pg_catalog.pg_inherits h WHERE h.inhrelid = a.relid))

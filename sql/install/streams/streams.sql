@@ -355,6 +355,13 @@ CREATE FUNCTION risk_alert_internal._restore_stream() RETURNS trigger
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
+    -- A dump cannot tell whether there were such events, since the worker truncates the queue while pg_dump runs
+    IF NEW.layout_id IS NOT NULL THEN
+        RAISE WARNING USING
+            MESSAGE = format('stream "%s" is restored without its event queue', NEW.name),
+            DETAIL = 'Events that the worker had not yet scored when the dump began raise no alert.',
+            HINT = 'Unless drain() was called before the dump, check the last events with risk_alert.backtest_events().';
+    END IF;
     NEW.layout_id := NULL;
     RETURN NEW;
 END

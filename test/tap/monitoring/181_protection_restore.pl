@@ -7,12 +7,19 @@ use PostgreSQL::Test::Utils;
 use RiskAlert;
 use Test::More;
 
-my $node = new_node('restores');
+my $node = new_node('restores', conf => 'max_worker_processes = 16');
 my $states = q{SELECT string_agg(stream || ' ' || state, ', ' ORDER BY stream) FROM risk_alert.protection};
 my $remedy = q{SELECT remedy FROM risk_alert.protection WHERE stream = 'pay'};
 my $pay = 'INSERT INTO pay VALUES (2, 7, 600), (3, 8, 600) RETURNING id';
 
-sub dump_with { my @options = @_; return (run_command([ 'pg_dump', @options, $node->connstr('postgres') ]))[0]; }
+sub dump_with
+{
+	my @options = @_;
+	my ($dump, $errors) = run_command([ 'pg_dump', @options, $node->connstr('postgres') ]);
+
+	die $errors if $errors;
+	return $dump;
+}
 
 $node->safe_psql('postgres', q{
 CREATE TABLE pay (id int PRIMARY KEY, card int, amount int, at timestamptz DEFAULT now());
@@ -25,10 +32,14 @@ SELECT risk_alert.create_feature('pay', 'spent', 'card', 'sum(amount)', '1 day')
 SELECT risk_alert.create_rule('pay', 'limit', 'spent > c.most', decision => 'deny');
 SELECT risk_alert.add_screen('pay', on_deny => 'skip');
 INSERT INTO pay VALUES (1, 7, 600);
+CREATE DATABASE whole;
 CREATE DATABASE schema_only;
 CREATE DATABASE not_preloaded});
 drain($node);
 my $whole = dump_with();
+
+like(($node->psql('whole', $whole))[2], qr/WARNING:  stream "pay" is restored without its event queue/,
+	'a restore warns of events that were queued');
 
 $node->safe_psql('schema_only', dump_with('--schema-only'));
 is($node->safe_psql('schema_only', $states), 'public.pay off', 'a copy of the schema is not protected');
@@ -38,7 +49,7 @@ $node->safe_psql('schema_only', q{SELECT risk_alert.watch('pay', 'at')});
 ok(wait_until($node, $states, 'pay protecting', 'schema_only'), '  watching the table ends that');
 
 $node->safe_psql('postgres', dump_with('--clean', '--table=pay'));
-is($node->safe_psql('postgres', $states), 'pay off, public.pay off', 'a table that is restored alone is not protected');
+is($node->safe_psql('postgres', $states), 'pay off', 'a table that is restored alone is not protected');
 $node->safe_psql('postgres', $node->safe_psql('postgres', $remedy));
 ok(wait_until($node, $states, 'pay protecting'), '  the remedy ends that');
 is($node->safe_psql('postgres', $pay), 3, '  and keeps the limit');
