@@ -18,6 +18,7 @@
 #include "access/xact.h"
 #include "executor/tuptable.h"
 #include "miscadmin.h"
+#include "storage/lmgr.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
@@ -108,6 +109,7 @@ static void try_to_measure(void *arg);
 static void measure_rows(Change *change);
 static char *judge_insert(const Change *change, const RaDecided *decided, Size *len);
 static void write_alert(void *arg);
+static bool lock_alert_tables(void);
 
 
 void
@@ -487,6 +489,8 @@ write_alert(void *arg)
 	Alert	   *alert = arg;
 	bool		may_fold;
 
+	if (!lock_alert_tables())
+		return;
 	if (transaction != current)
 		folded = 0;
 	transaction = current;
@@ -499,6 +503,20 @@ write_alert(void *arg)
 	folded += !ra_alert_raised(alert->draft);
 	alert->verdict.notification = ra_alert_notification(alert->draft);
 	alert->verdict.alert = ra_alert_raised(alert->draft) ? RA_VERDICT_RAISED : RA_VERDICT_FOLDED;
+}
+
+/* Lock the tables for writing an alert.  Returns false instead of waiting, as for VACUUM FULL. */
+static bool
+lock_alert_tables(void)
+{
+	static const char *const tables[] = {"alert", "alert_event", "alert_change"};
+
+	for (int i = 0; i < (int) lengthof(tables); i++)
+	{
+		if (!ConditionalLockRelationOid(ra_extension_relid(tables[i]), RowExclusiveLock))
+			return false;
+	}
+	return true;
 }
 
 /* Return the packed verdict for an UPDATE that has changed no captured column, or NULL */
