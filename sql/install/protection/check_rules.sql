@@ -136,18 +136,22 @@ BEGIN
           FROM risk_alert_internal._screening_now() n
          WHERE n.since < clock_timestamp() - interval '2 seconds';
 
-    -- No timeout covers the capture of a row.  Read pg_locks only if a session waits for a table, since reading it
-    -- briefly blocks all sessions.
+    -- The timeout does not cover what follows a decision, such as writing to the queue.  Read pg_locks only if a session
+    -- waits for a table, since reading it briefly blocks all sessions.
     IF EXISTS (SELECT FROM pg_stat_get_activity(NULL) a WHERE a.wait_event = 'relation') THEN
         RETURN QUERY
-            SELECT DISTINCT s.stream_id, 'stall', 'queue', 'degraded', 'warning',
-                   'rows wait to be captured', 'A lock on the event queue has held up a row for more than 2 seconds.',
+            WITH locks AS MATERIALIZED (
+                SELECT l.* FROM pg_locks l JOIN pg_database d ON d.oid = l.database
+                 WHERE d.datname = current_database() AND l.locktype = 'relation')
+            SELECT DISTINCT s.stream_id, 'stall', 'lock', 'degraded', 'warning', 'rows wait for a table of risk_alert',
+                   'A transaction that writes to the watched table has waited for more than 2 seconds.',
                    'SELECT pid, relation::regclass, pg_blocking_pids(pid) FROM pg_locks WHERE NOT granted '
                    '-- then end what blocks them'
-              FROM pg_locks l JOIN pg_database d ON d.oid = l.database, risk_alert.stream s
-             WHERE l.relation = ANY ('{risk_alert.queue_0,risk_alert.queue_1,risk_alert.queue_2}'::regclass[])
-               AND d.datname = current_database() AND l.mode = 'RowExclusiveLock'
-               AND l.waitstart < clock_timestamp() - interval '2 seconds';
+              FROM locks awaited
+              JOIN locks held ON held.pid = awaited.pid AND held.mode = 'RowExclusiveLock'
+              JOIN risk_alert.stream s ON s.relation IN (held.relation, pg_partition_root(held.relation))
+             WHERE awaited.waitstart < clock_timestamp() - interval '2 seconds'
+               AND (SELECT c.relnamespace FROM pg_class c WHERE c.oid = awaited.relation) = 'risk_alert'::regnamespace;
     END IF;
 
     RETURN QUERY

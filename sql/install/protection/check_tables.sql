@@ -24,13 +24,12 @@ CREATE VIEW risk_alert_internal._disabled_triggers AS
                         WHERE p.oid = g.tgparentid AND p.tgenabled IN ('D', 'R', g.tgenabled));
 COMMENT ON VIEW risk_alert_internal._disabled_triggers IS 'internal: our triggers that are disabled, by root table';
 
--- A table that was restored on its own is a new table with the old name and triggers.
+-- A table that was restored on its own is a new table with the old name.  pg_restore --table omits its triggers.
 CREATE VIEW risk_alert_internal._lost_tables AS
     SELECT s.stream_id, former.name,
-           EXISTS (SELECT FROM pg_catalog.pg_trigger g
-                    WHERE g.tgrelid = pg_catalog.to_regclass(former.name) AND g.tgfoid = 'risk_alert.capture()'::regprocedure
-                      AND g.tgparentid = 0 AND g.tgrelid NOT IN (SELECT o.relation FROM risk_alert.stream o)
-                   OFFSET 0) AS restored
+           EXISTS (SELECT FROM pg_catalog.pg_class c
+                    WHERE c.oid = pg_catalog.to_regclass(former.name) AND c.relkind IN ('r', 'p')
+                      AND c.oid NOT IN (SELECT o.relation FROM risk_alert.stream o) OFFSET 0) AS restored
       FROM risk_alert.stream s
       LEFT JOIN LATERAL (SELECT v.definition ->> 'table' FROM risk_alert.rule_set v
                           WHERE v.stream_id = s.stream_id AND v.definition ->> 'table' LIKE '%.%'
@@ -113,7 +112,8 @@ BEGIN
         SELECT s.stream_id, 'table', NULL, 'off', 'error', 'the table no longer exists',
                'It was ' || l.name || CASE WHEN l.restored THEN ', which was created anew.' ELSE '.' END,
                COALESCE(risk_alert_internal._release_source(s),
-                        CASE WHEN l.restored THEN risk_alert_internal._watch_again(s, l.name) END,
+                        CASE WHEN l.restored THEN risk_alert_internal._watch_again(s, l.name)
+                                                  || '; call add_screen() if its screen was not restored' END,
                         format('SELECT risk_alert.unwatch(%L) -- this discards its rules, snoozes and history of versions',
                                s.name))
           FROM risk_alert.stream s JOIN risk_alert_internal._lost_tables l USING (stream_id);
@@ -126,9 +126,20 @@ BEGIN
                || '; or, if the tables are unrelated: ' || risk_alert_internal._accept_call(s.name, 'table_name', NULL)
           FROM risk_alert.stream s JOIN risk_alert_internal._taken_names t USING (stream_id, relation)
          WHERE NOT EXISTS (SELECT FROM risk_alert.stream o WHERE o.relation = t.successor);
+
+    -- A restore with --clean drops the key.  If it then cannot drop the table, it loads all rows a second time.
+    RETURN QUERY
+        SELECT s.stream_id, 'lost_key', fullname, 'degraded', 'warning', 'a table has lost its unique index',
+               'With duplicate rows, features and references can give wrong values.',
+               'Delete any duplicates and create the index again. If this is intended: '
+               || risk_alert_internal._accept_call(s.name, 'lost_key', fullname)
+          FROM risk_alert.known_table k JOIN risk_alert.stream s USING (stream_id),
+               risk_alert_internal._qualified(k.relation) fullname
+         WHERE k.had_key AND risk_alert_internal._table_exists(k.relation)
+           AND NOT EXISTS (SELECT FROM pg_index i WHERE i.indrelid = k.relation AND i.indisunique AND i.indisvalid OFFSET 0);
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._table_problems() IS 'internal: watched tables that are gone, or have lost their name';
+COMMENT ON FUNCTION risk_alert_internal._table_problems() IS 'internal: tables that are gone, or have lost their name or key';
 
 CREATE FUNCTION risk_alert_internal._capture_problems() RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE

@@ -173,8 +173,8 @@ AS $$
 DECLARE
     acceptable CONSTANT text[] :=
         '{column_name,empty_list,empty_sanctions,feed_dropped,feed_filter,feed_gap,feed_partition,feed_screen,feed_time,'
-        'hidden_challenge,hidden_sanctions,inheritance,large_reads,local_time,missing_rows,partial_sanctions,rules,skipped,subscription,'
-        'table_name,unmatched,unread_challenge,unscreened_update,valid_from,wait}';
+        'hidden_challenge,hidden_sanctions,inheritance,large_reads,local_time,lost_key,missing_rows,partial_sanctions,rules,'
+        'skipped,subscription,table_name,unmatched,unread_challenge,unscreened_update,valid_from,wait}';
     caller regrole := risk_alert_internal._caller(ticket);
     s risk_alert.stream;
 BEGIN

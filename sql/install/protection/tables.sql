@@ -66,6 +66,7 @@ CREATE TABLE risk_alert.known_table (
     dropped_at  timestamptz,
     fed_by      oid[] NOT NULL DEFAULT '{}',
     gap         oid[],
+    had_key     bool NOT NULL DEFAULT false,
     PRIMARY KEY (stream_id, relation)
 );
 COMMENT ON TABLE risk_alert.known_table IS 'what watched and referenced tables have been like; see view protection';
@@ -80,6 +81,7 @@ COMMENT ON COLUMN risk_alert.known_table.dropped_at IS 'since when it has fewer,
 COMMENT ON COLUMN risk_alert.known_table.fed_by IS 'the subscriptions that were last seen to feed it';
 COMMENT ON COLUMN risk_alert.known_table.gap IS
     'NULL unless it may have missed changes; then the subscriptions whose copy is older than that';
+COMMENT ON COLUMN risk_alert.known_table.had_key IS 'true if it was seen with a unique index';
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.known_table', '');
 
 -- A reload of a list begins with a DELETE on view list_entries, so only that can leave it empty by accident.  The next
@@ -187,7 +189,9 @@ BEGIN
              WHERE u.stream_id = ANY (streams)
              GROUP BY 1, 2
         ), compared AS MATERIALIZED (
-            SELECT stream_id, relation, k.xmin AS version, k.names, k.had_rows, k.screen AS known_screen,
+            SELECT stream_id, relation, k.xmin AS version, k.names, k.had_rows, k.had_key, k.screen AS known_screen,
+                   k.had_key IS TRUE OR EXISTS (SELECT FROM pg_index i WHERE i.indrelid = u.relation AND i.indisunique
+                                                   AND i.indisvalid OFFSET 0) AS has_key,
                    (SELECT format('%I.%I', n.nspname, c.relname)
                       FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = u.relation) AS name,
                    CASE WHEN k.had_rows OR NOT u.referenced THEN COALESCE(k.had_rows, false)
@@ -204,12 +208,12 @@ BEGIN
         )
         SELECT * FROM compared c
          WHERE CASE WHEN c.name IS NULL OR c.names IS NULL THEN num_nonnulls(c.name, c.names) = 1
-                    ELSE c.name <> ALL (c.names) OR c.has_rows <> c.had_rows
+                    ELSE c.name <> ALL (c.names) OR c.has_rows <> c.had_rows OR c.has_key <> c.had_key
                          OR COALESCE(c.screen, c.known_screen) IS DISTINCT FROM c.known_screen END
     LOOP
         IF t.names IS NULL THEN
-            INSERT INTO risk_alert.known_table
-                VALUES (t.stream_id, t.relation, ARRAY[t.name], t.has_rows, t.screen,
+            INSERT INTO risk_alert.known_table (stream_id, relation, names, had_rows, had_key, screen, subscriptions)
+                VALUES (t.stream_id, t.relation, ARRAY[t.name], t.has_rows, t.has_key, t.screen,
                         risk_alert_internal._count_subscriptions(t.relation))
                 ON CONFLICT DO NOTHING;
             CONTINUE;
@@ -221,7 +225,7 @@ BEGIN
             DELETE FROM risk_alert.known_table k WHERE (k.stream_id, k.relation) = (t.stream_id, t.relation);
         ELSE
             UPDATE risk_alert.known_table k
-               SET names = array_remove(k.names, t.name) || t.name, had_rows = t.has_rows,
+               SET names = array_remove(k.names, t.name) || t.name, had_rows = t.has_rows, had_key = t.has_key,
                    screen = COALESCE(t.screen, k.screen)
              WHERE (k.stream_id, k.relation) = (t.stream_id, t.relation);
         END IF;
@@ -229,7 +233,7 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._note_tables(int[]) IS
-    'internal: records the names, rows and screens of the tables that these streams read';
+    'internal: records the names, rows, keys and screens of the tables that these streams read';
 
 -- for an upgrade
 DO $$

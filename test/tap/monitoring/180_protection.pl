@@ -210,7 +210,7 @@ forget_alerts();
 my ($locker, $payer) = map { $node->background_psql('postgres') } 1 .. 2;
 $locker->query_safe('BEGIN; LOCK risk_alert.queue_0, risk_alert.queue_1, risk_alert.queue_2');
 $payer->query_until(qr/paying/, "\\echo paying\nINSERT INTO payments VALUES (900, 1, 10, now());\n");
-ok(wait_until($node, "SELECT ($reason) ~ 'rows wait to be captured'"), 'a payment that waits for the queue raises an alert');
+ok(wait_until($node, "SELECT ($reason) ~ 'rows wait for a table of risk_alert'"), 'a payment that waits for the queue raises an alert');
 $locker->quit;
 $payer->quit;
 ok(wait_until($node, "SELECT NOT EXISTS ($reason)"), '  until the lock is released');

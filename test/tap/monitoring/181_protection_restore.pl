@@ -54,6 +54,14 @@ $node->safe_psql('postgres', $node->safe_psql('postgres', $remedy));
 ok(wait_until($node, $states, 'pay protecting'), '  the remedy ends that');
 is($node->safe_psql('postgres', $pay), 3, '  and keeps the limit');
 
+$node->safe_psql('postgres', 'DROP TABLE pay; CREATE TABLE pay (id int PRIMARY KEY, card int, amount int, at timestamptz)');
+$node->safe_psql('postgres', $node->safe_psql('postgres', $remedy));
+is($node->safe_psql('postgres', 'SELECT rule FROM risk_alert.rules'), 'limit', '  also for a table without triggers');
+
+$node->psql('postgres', dump_with('--clean', '--table=cards'), on_error_stop => 0);
+is($node->safe_psql('postgres', q{SELECT object, (SELECT count(*) FROM cards) FROM risk_alert.protection_causes WHERE name = 'lost_key'}),
+	'public.cards|4', 'a restore that doubles the rows of a referenced table is reported');
+
 $node->append_conf('postgresql.conf', "shared_preload_libraries = ''");
 $node->restart;
 like(($node->psql('not_preloaded', $whole, on_error_stop => 0))[2], qr/ERROR: .* via shared_preload_libraries/,
