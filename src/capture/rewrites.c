@@ -22,6 +22,7 @@
 #include "extension.h"
 
 static bool may_rewrite(const AlterTableStmt *statement, List **converted);
+static void warn_of_virtual_columns(Oid relid, const List *converted);
 static List *files_of(Oid relid);
 
 void
@@ -41,7 +42,10 @@ ra_rewrites_command(RaCommand *command)
 
 	ra_command_run(command);
 
-	if (stream_id == 0 || equal(files, files_of(relid)))
+	if (stream_id == 0)
+		return;
+	warn_of_virtual_columns(relid, converted);
+	if (equal(files, files_of(relid)))
 		return;
 	ra_change_log_rewritten(stream_id, converted);
 
@@ -69,6 +73,25 @@ may_rewrite(const AlterTableStmt *statement, List **converted)
 			cmd->subtype == AT_SetUnLogged || cmd->subtype == AT_SetAccessMethod;
 	}
 	return result;
+}
+
+/* Rules and features store a virtual column's expression, so they do not follow its change */
+static void
+warn_of_virtual_columns(Oid relid, const List *converted)
+{
+	ListCell   *lc;
+
+	foreach(lc, converted)
+	{
+		const char *name = lfirst(lc);
+		HeapTuple	tuple = SearchSysCacheCopyAttName(relid, name);
+
+		if (tuple != NULL && ra_attribute_is_virtual((Form_pg_attribute) GETSTRUCT(tuple)))
+			ereport(WARNING,
+					(errmsg("rules and features keep the former definition of column \"%s\"", name),
+					 errdetail("A virtual column is replaced by its expression when they are stored."),
+					 errhint("Define those that use it again, with alter_rule() or alter_feature().")));
+	}
 }
 
 /* Return the file numbers of a table and its partitions */

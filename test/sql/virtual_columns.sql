@@ -30,6 +30,9 @@ SELECT risk_alert.drain();
 SELECT event_key, rules, features FROM risk_alert.alerts WHERE stream = 'vc_pay' ORDER BY event_time;
 SELECT score, reasons FROM risk_alert.risk_assess('vc_pay', '{"id": 9, "card": 9, "cents": 2000, "fee": 0, "at": "2020-01-02 11:00Z"}');
 
+-- claim: its value cannot stand in for the columns that it is computed from
+SELECT score FROM risk_alert.risk_assess('vc_pay', '{"id": 9, "card": 9, "euro": 20, "fee": 0, "at": "2020-01-02 11:00Z"}');
+
 -- claim: a rule keeps its meaning when the column gets another expression or goes, and what it uses can't go
 ALTER TABLE vc_pay ALTER euro SET EXPRESSION AS (cents / 1000.0);
 ALTER TABLE vc_pay DROP euro;

@@ -15,6 +15,7 @@
 #include "utils/datum.h"
 #include "utils/lsyscache.h"
 
+#include "compat.h"
 #include "features/eval/identity.h"
 #include "features/load/owner.h"
 #include "rules/api/generated.h"
@@ -28,7 +29,8 @@ void
 ra_generate_columns(const RaFeatureSet *fs, TupleDesc desc, Datum *values, bool *nulls,
 					Jsonb *event)
 {
-	if (desc->constr == NULL || !desc->constr->has_generated_stored)
+	if (desc->constr == NULL ||
+		!(desc->constr->has_generated_stored || ra_has_virtual_columns(desc->constr)))
 		return;
 	for (int i = 0; i < desc->constr->num_defval; i++)
 	{
@@ -37,6 +39,14 @@ ra_generate_columns(const RaFeatureSet *fs, TupleDesc desc, Datum *values, bool 
 		Form_pg_attribute att = TupleDescAttr(desc, column);
 		Node	   *expr;
 
+		if (ra_attribute_is_virtual(att) && event != NULL && !nulls[column] &&
+			!has_inputs(event, desc, stringToNode(definition->adbin)))
+			ereport(WARNING,
+					(errcode(ERRCODE_GENERATED_ALWAYS),
+					 errmsg("the event's value for virtual generated column \"%s\" is ignored",
+							NameStr(att->attname)),
+					 errdetail("Rules and features compute it from fields that the event lacks."),
+					 errhint("Pass the columns that it is generated from.")));
 		if (att->attgenerated != ATTRIBUTE_GENERATED_STORED || (event == NULL && !nulls[column]) ||
 			!is_captured(fs, NameStr(att->attname)))
 			continue;
