@@ -53,7 +53,7 @@ dist:
 		git -C '$(top)' archive --prefix=$(archive)/ --format=tar.gz HEAD; \
 	else \
 		sed -n 's,/$$,,; s,^/,./,p; /^\*/p' '$(top)/.gitignore' | \
-			tar -C '$(top)' --exclude-from=- --exclude='build*' \
+			tar -C '$(top)' --exclude-from=- --exclude='build-*' --exclude='./test/*/build' \
 				--transform='s,^\.,$(archive),S' -czf - .; \
 	fi >$(archive).tar.gz.tmp
 	@mv $(archive).tar.gz.tmp $(archive).tar.gz
@@ -134,7 +134,7 @@ EXTRA_CLEAN = test_output \
 	$(addprefix test/,results output_iso log isolation/output_iso isolation/results tmp_check) \
 	$(addprefix test/,unit/build fuzz/build provider/build) \
 	$(addprefix console/,build risk-alert-console web/dist web/node_modules) \
-	python/build $(wildcard python/*.egg-info) \
+	site/html python/build $(wildcard python/*.egg-info) \
 	$(wildcard test/regression.* test/isolation/regression.* sql/risk_alert--*.sql) \
 	$(wildcard $(foreach suffix,$(BUILT),$(addsuffix /*$(suffix),$(FOLDERS)))) \
 	$(wildcard risk_alert_*$(DLSUFFIX) risk_alert-*.tar.gz*)

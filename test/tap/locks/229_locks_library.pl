@@ -61,7 +61,7 @@ sub installed
 my $all = installed();
 system("find '$home/pg' -name 'risk_alert*' -prune -exec rm -r {} +") == 0 or die 'could not remove the extension';
 is(installed(), '', 'nothing of it is installed');
-system("tar -cf - --exclude='*.o' --exclude='*.so' --exclude='*.bc' Makefile *.control sql src test expected | tar -C '$tree' -xf -") == 0
+system("tar -cf - --exclude='*.o' --exclude='*.so' --exclude='*.bc' Makefile *.control packs sql src test expected | tar -C '$tree' -xf -") == 0
   or die 'could not copy the source tree';
 
 # optimising takes long, and is of no interest here

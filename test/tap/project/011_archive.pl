@@ -61,7 +61,7 @@ is(slurp_file('debian/control'), slurp_file('debian/control.in') =~ s/PGVERSION/
 
 # The tree with a file that was not added, and what building, tests and profiling leave
 mkdir $tree;
-my @parts = qw(.gitignore Makefile LICENSE *.json *.md *.control console debian doc packs python sql src test expected);
+my @parts = qw(.gitignore Makefile LICENSE *.json *.md *.control console debian doc packs python site sql src test expected);
 run('copy the tree', "tar -cf - --exclude='*.o' --exclude='*.bc' --exclude='*.so' --exclude='.*_cache'"
 	. " --exclude=__pycache__ @parts | tar -C '$tree' -xf -");
 run('make clean', "make -C '$tree' PG_CONFIG='$pg_config' clean");
