@@ -110,7 +110,7 @@ AS $$
 BEGIN
     RETURN QUERY
         SELECT s.stream_id, 'table', NULL, 'off', 'error', 'the table no longer exists',
-               'It was ' || l.name || CASE WHEN l.restored THEN ', which was created anew.' ELSE '.' END,
+               'It was ' || l.name || CASE WHEN l.restored THEN ', which has been recreated.' ELSE '.' END,
                COALESCE(risk_alert_internal._release_source(s),
                         CASE WHEN l.restored THEN risk_alert_internal._watch_again(s, l.name)
                                                   || '; call add_screen() if its screen was not restored' END,

@@ -58,7 +58,7 @@ sub run_sql
 }
 
 # Check that SQL gives the same with workers as without, and return that.  Workers start only if the entities fall into
-# several partitions.  Each cluster seeds that hash anew, so every case needs at least seven entities.
+# several partitions.  Each cluster has its own seed, so every case needs at least seven entities.
 sub same_both_ways
 {
 	my ($sql, $expected_mode, $caption) = @_;
