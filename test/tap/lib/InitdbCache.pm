@@ -4,12 +4,15 @@
 #
 # The extension tells nodes apart by their system identifiers, so the servers of one test must not
 # share a template: the n-th server of every test is a copy of the n-th template.
+#
+# A template's hash seeds depend on n and RISK_ALERT_SEED alone, so they are the same in every run.
 
 package InitdbCache;
 
 use strict;
 use warnings FATAL => 'all';
 
+use ControlFile ();
 use Digest::MD5 'md5_hex';
 use Fcntl ':flock';
 use PostgreSQL::Test::Utils ();
@@ -42,6 +45,7 @@ sub _copy_template
 	if (!-d $template)
 	{
 		$run->(map { $_ eq $data_dir ? "$template.$$" : $_ } @initdb);
+		ControlFile::set_nonce("$template.$$", md5_hex($servers) . md5_hex($ENV{RISK_ALERT_SEED} || 1));
 		rename("$template.$$", $template) or die "could not rename \"$template.$$\": $!";
 	}
 	close $lock;

@@ -13,6 +13,7 @@ package Released;
 use strict;
 use warnings FATAL => 'all';
 
+use ControlFile ();
 use Exporter 'import';
 use File::Copy;
 use JSON::PP;
@@ -58,7 +59,7 @@ risk_alert.debug_fold_events = 128
 risk_alert.window_check_interval = 0
 });
 
-	_set_nonce($node, slurp_file("$files.nonce") =~ s/\n//r) if -e "$files.nonce";
+	ControlFile::set_nonce($node->data_dir, slurp_file("$files.nonce") =~ s/\n//r) if -e "$files.nonce";
 	$node->start;
 	$node->safe_psql('postgres', 'CREATE DATABASE bank OID 16384');
 	if ($dump =~ s/^(CREATE TABLE public\.sales .*?;)$//ms)
@@ -85,37 +86,6 @@ SELECT feature_id::bigint << 32 | f.xmin::text::bigint FROM risk_alert.feature f
 	# wrapped around to 64 bits
 	$node->safe_psql('bank', "UPDATE risk_alert.window_summary SET features = ($sum + 2::numeric ^ 70 + 2::numeric ^ 63) % 2::numeric ^ 64 - 2::numeric ^ 63");
 	return;
-}
-
-# Replaces the secret in a stopped server's pg_control.  The file's checksum follows it.
-sub _set_nonce
-{
-	my ($node, $nonce) = @_;
-	my $path = $node->data_dir . '/global/pg_control';
-	my $control = slurp_file($path);
-	my ($old) = (run_command([ 'pg_controldata', $node->data_dir ]))[0] =~ /nonce: +(\w+)/;
-	my $start = index($control, pack('H*', $old));
-	my $checksum = ($start + 32 + 3) & ~3;
-
-	die 'pg_control has an unknown layout'
-	  if $start < 0 || substr($control, $checksum, 4) ne _crc32c(substr($control, 0, $checksum));
-	substr($control, $start, 32, pack('H*', $nonce));
-	substr($control, $checksum, 4, _crc32c(substr($control, 0, $checksum)));
-	write_file($path, $control);
-	return;
-}
-
-sub _crc32c
-{
-	my ($bytes) = @_;
-	my $crc = 0xFFFFFFFF;
-
-	foreach my $byte (unpack('C*', $bytes))
-	{
-		$crc ^= $byte;
-		$crc = ($crc >> 1) ^ ($crc & 1 ? 0x82F63B78 : 0) foreach 1 .. 8;
-	}
-	return pack('L', $crc ^ 0xFFFFFFFF);
 }
 
 sub restore
