@@ -128,9 +128,9 @@ DECLARE
     missed text[];
     r record;
 BEGIN
-    -- Room for the windows that this database has lost to eviction, and for them to grow.  Where
-    -- all windows of an entity are evicted, assume that they are as large as the others.
-    SELECT GREATEST(1.5 * sum(GREATEST(c.seen - c.entities, 0) * c.each), present / 4) + present
+    -- Room for the windows that this database has lost to eviction, and for these and the cached ones to
+    -- grow.  Where all windows of an entity are evicted, assume that they are as large as the others.
+    SELECT GREATEST(sum(GREATEST(1.5 * c.seen - c.entities, 0) * c.each), present / 4) + present
       INTO enough
       FROM (SELECT seen, entities, evictions,
                    COALESCE(memory::numeric / NULLIF(entities, 0),
