@@ -17,12 +17,13 @@ sub payments
 	my $at = $option{at} // 'timestamptz NOT NULL DEFAULT now()';
 	my $events = $option{events} // 'INSERT';
 	my $filter = $option{filter} // 'NULL';
+	my $within = $option{within} // '1 day';
 
 	$node->safe_psql('postgres', qq{
 CREATE TABLE $table (id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, card int, amount numeric, at $at, decision text);
 CREATE INDEX ON $table (card, at);
 SELECT risk_alert.watch('$table', event_time => 'at');
-SELECT risk_alert.create_feature('$table', 'total', entity => 'card', aggregate => 'sum(amount)', filter => $filter, within => '1 day');
+SELECT risk_alert.create_feature('$table', 'total', entity => 'card', aggregate => 'sum(amount)', filter => $filter, within => '$within');
 SELECT risk_alert.create_rule('$table', 'limit', 'total > 1000', points => 100, reason => '{total}');
 CREATE TRIGGER screen BEFORE $events ON $table FOR EACH ROW EXECUTE FUNCTION risk_alert.screen('', 'decision', $options)});
 	return;
@@ -43,7 +44,8 @@ my $two = session($node);
 
 	foreach my $table (sort keys %at)
 	{
-		payments($table, q{'on_deny=mark'}, at => $at{$table});
+		# if midnight passes between the two payments, their dates are a whole day apart
+		payments($table, q{'on_deny=mark'}, at => $at{$table}, within => $table eq 'days' ? '2 days' : '1 day');
 		foreach my $zone ('UTC', 'America/New_York', 'Asia/Tokyo')
 		{
 			my $card = length $zone;
