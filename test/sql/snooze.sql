@@ -24,7 +24,7 @@ SELECT alert_id AS three FROM zz_alerts WHERE event_key = '3' \gset
 
 -- claim: while it lasts, events for which only its rules gave points raise no alert, and do not fold either; others do
 SET ROLE ra_snooze_ann;
-SELECT risk_alert.snooze(:one, 'tomorrow', reason => 'a shop''s own card');
+SELECT risk_alert.snooze(:one, '2100-01-01Z', reason => 'a shop''s own card');
 SELECT stream, entity, rules, reason, snoozed_by FROM risk_alert.snoozes;
 RESET ROLE;
 SELECT zz_pay(11, 1, 10), zz_pay(12, 1, 1), zz_pay(13, 1, 2000), zz_pay(14, 2, 10);
@@ -74,16 +74,16 @@ $$;
 SELECT pg_temp.refused(format(c, :one, :three)) FROM (VALUES
     ('SELECT risk_alert.snooze(%s, ''2020-01-01Z'', ''late'')'),
     ('SELECT risk_alert.snooze(%s, ''infinity'', ''forever'')'),
-    ('SELECT risk_alert.snooze(%s, ''tomorrow'', '' '')'),
-    ('SELECT risk_alert.snooze(%s, ''tomorrow'', NULL)'),
-    ('SELECT risk_alert.snooze(%2$s, ''tomorrow'', ''nobody'')'),
-    ('SELECT risk_alert.snooze(0, ''tomorrow'', ''no alert'')'),
+    ('SELECT risk_alert.snooze(%s, ''2100-01-01Z'', '' '')'),
+    ('SELECT risk_alert.snooze(%s, ''2100-01-01Z'', NULL)'),
+    ('SELECT risk_alert.snooze(%2$s, ''2100-01-01Z'', ''nobody'')'),
+    ('SELECT risk_alert.snooze(0, ''2100-01-01Z'', ''no alert'')'),
     ('SELECT risk_alert.resolve(%s, ''true_positive'', snooze => ''1 day'')'),
     ('SELECT risk_alert.resolve(%s, ''false_positive'', snooze => ''-1 day'')'),
     ('SELECT risk_alert.unsnooze(0)')) v (c);
 
 -- claim: snoozes go with their stream
-SELECT risk_alert.snooze(:one, 'tomorrow', 'to be dropped');
+SELECT risk_alert.snooze(:one, '2100-01-01Z', 'to be dropped');
 SELECT risk_alert.unwatch('zz_pay');
 SELECT count(*) FROM risk_alert.snoozes WHERE stream = 'zz_pay';
 DELETE FROM risk_alert.alert WHERE stream = 'zz_pay';
