@@ -87,17 +87,23 @@ CREATE FUNCTION risk_alert_internal._watch_again(s risk_alert.stream, successor 
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
+DECLARE
+    screens text;
 BEGIN
+    SELECT string_agg(risk_alert_internal._screen_statement(
+               successor, g.tgname, risk_alert_internal._trigger_arguments(g.tgrelid, g.tgname)), '; ') INTO screens
+      FROM pg_trigger g WHERE g.tgrelid = s.relation AND g.tgfoid = 'risk_alert.screen()'::regprocedure;
+    IF screens IS NULL AND NOT EXISTS (SELECT FROM pg_trigger g WHERE g.tgrelid = to_regclass(successor)
+                                          AND g.tgfoid = 'risk_alert.screen()'::regprocedure) THEN
+        SELECT risk_alert_internal._screen_statement(successor, 'risk_alert_screen', k.screen) INTO screens
+          FROM risk_alert.known_table k WHERE k.stream_id = s.stream_id AND k.screen IS NOT NULL;
+    END IF;
     RETURN format(
         'DO %L -- this discards the stream''s snoozes, alarms, running waits, cluster scope and history of versions',
         format('DECLARE rules text := risk_alert.export_rules(%1$L); BEGIN PERFORM risk_alert.unwatch(%1$L); '
                'PERFORM risk_alert.watch(%2$L, event_time => %3$L, key => %4$L, name => %1$L); '
                'EXECUTE rules; %5$sEND', s.name, successor, quote_ident(s.event_time),
-               risk_alert_internal._column_list(s.key),
-               (SELECT string_agg(risk_alert_internal._screen_statement(
-                           successor, g.tgname, risk_alert_internal._trigger_arguments(g.tgrelid, g.tgname)) || '; ', '')
-                  FROM pg_trigger g
-                 WHERE g.tgrelid = s.relation AND g.tgfoid = 'risk_alert.screen()'::regprocedure)));
+               risk_alert_internal._column_list(s.key), screens || '; '));
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._watch_again(risk_alert.stream, text) IS
@@ -112,8 +118,7 @@ BEGIN
         SELECT s.stream_id, 'table', NULL, 'off', 'error', 'the table no longer exists',
                'It was ' || l.name || CASE WHEN l.restored THEN ', which has been recreated.' ELSE '.' END,
                COALESCE(risk_alert_internal._release_source(s),
-                        CASE WHEN l.restored THEN risk_alert_internal._watch_again(s, l.name)
-                                                  || '; call add_screen() if its screen was not restored' END,
+                        CASE WHEN l.restored THEN risk_alert_internal._watch_again(s, l.name) END,
                         format('SELECT risk_alert.unwatch(%L) -- this discards its rules, snoozes and history of versions',
                                s.name))
           FROM risk_alert.stream s JOIN risk_alert_internal._lost_tables l USING (stream_id);

@@ -189,7 +189,7 @@ BEGIN
              WHERE u.stream_id = ANY (streams)
              GROUP BY 1, 2
         ), compared AS MATERIALIZED (
-            SELECT stream_id, relation, k.xmin AS version, k.names, k.had_rows, k.had_key, k.screen AS known_screen,
+            SELECT stream_id, relation, u.watched, k.xmin AS version, k.names, k.had_rows, k.had_key, k.screen AS known_screen,
                    k.had_key IS TRUE OR EXISTS (SELECT FROM pg_index i WHERE i.indrelid = u.relation AND i.indisunique
                                                    AND i.indisvalid OFFSET 0) AS has_key,
                    (SELECT format('%I.%I', n.nspname, c.relname)
@@ -207,7 +207,8 @@ BEGIN
                    USING (stream_id, relation)
         )
         SELECT * FROM compared c
-         WHERE CASE WHEN c.name IS NULL OR c.names IS NULL THEN num_nonnulls(c.name, c.names) = 1
+         WHERE CASE WHEN c.name IS NULL AND c.watched AND c.known_screen IS NOT NULL THEN false
+                    WHEN c.name IS NULL OR c.names IS NULL THEN num_nonnulls(c.name, c.names) = 1
                     ELSE c.name <> ALL (c.names) OR c.has_rows <> c.had_rows OR c.has_key <> c.had_key
                          OR COALESCE(c.screen, c.known_screen) IS DISTINCT FROM c.known_screen END
     LOOP
@@ -223,6 +224,12 @@ BEGIN
         CONTINUE WHEN NOT FOUND;
         IF t.name IS NULL THEN
             DELETE FROM risk_alert.known_table k WHERE (k.stream_id, k.relation) = (t.stream_id, t.relation);
+            -- Keep the screen of a dropped table for _watch_again(), under the OID from src/rules/ddl/dropped.c.
+            INSERT INTO risk_alert.known_table (stream_id, relation, names, screen)
+                SELECT s.stream_id, s.relation, t.names, t.known_screen FROM risk_alert.stream s
+                 WHERE s.stream_id = t.stream_id AND t.known_screen IS NOT NULL
+                   AND NOT risk_alert_internal._table_exists(s.relation)
+                ON CONFLICT DO NOTHING;
         ELSE
             UPDATE risk_alert.known_table k
                SET names = array_remove(k.names, t.name) || t.name, had_rows = t.has_rows, had_key = t.has_key,

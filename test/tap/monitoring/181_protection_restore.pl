@@ -54,9 +54,17 @@ $node->safe_psql('postgres', $node->safe_psql('postgres', $remedy));
 ok(wait_until($node, $states, 'pay protecting'), '  the remedy ends that');
 is($node->safe_psql('postgres', $pay), 3, '  and keeps the limit');
 
-$node->safe_psql('postgres', 'DROP TABLE pay; CREATE TABLE pay (id int PRIMARY KEY, card int, amount int, at timestamptz)');
+# pg_restore --table omits triggers and indexes
+my $archive = $node->basedir . '/archive';
+$node->safe_psql('postgres', 'DELETE FROM pay WHERE id = 3');
+dump_with('--format=custom', "--file=$archive");
+$node->safe_psql('postgres', 'DROP TABLE pay');
+$node->safe_psql('postgres', 'SELECT risk_alert_internal._note_tables(array_agg(stream_id)) FROM risk_alert.stream')
+  foreach 1 .. 2;
+system_or_bail('pg_restore', '--table=pay', '--dbname=' . $node->connstr('postgres'), $archive);
+$node->safe_psql('postgres', 'ALTER TABLE pay ADD PRIMARY KEY (id); CREATE INDEX ON pay (card, at)');
 $node->safe_psql('postgres', $node->safe_psql('postgres', $remedy));
-is($node->safe_psql('postgres', 'SELECT rule FROM risk_alert.rules'), 'limit', '  also for a table without triggers');
+is($node->safe_psql('postgres', $pay), 3, '  also for a table that is restored without its screen');
 
 $node->psql('postgres', dump_with('--clean', '--table=cards'), on_error_stop => 0);
 is($node->safe_psql('postgres', q{SELECT object, (SELECT count(*) FROM cards) FROM risk_alert.protection_causes WHERE name = 'lost_key'}),
