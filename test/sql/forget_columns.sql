@@ -38,7 +38,7 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
         erasure: stream; list: name; list_epoch: name; list_past: list added_by removed_by;
         proposal: stream; refused_event: stream rules role; renamed_column: stream; rule: name;
         rule_hour: stream rule; rule_set: stream; snooze: stream rules; stream: name;
-        renamed_member: object former_name latest_name; accepted_cause: object; known_table: names screen;
+        renamed_member: object former_name latest_name; accepted_cause: object; known_table: names screen keys;
         lapse: object; api_key: name; clearance: stream reference; publication_fault: omitted'),
     ('exempt: keywords and digests', 'delivery: event severity decision status;
         destination: kind severities events urgent feed_cursor; alarm_state: about; alert: decision severity status outcome;

@@ -117,6 +117,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._check_deliveries() IS 'internal: see check_setup()';
 
 -- The problems of view protection as findings.  _check_deliveries() reports a destination once, not for each stream.
+-- _check_key_columns() reports the loss of a stream's own key.
 CREATE FUNCTION risk_alert_internal._check_protection(reader name) RETURNS SETOF risk_alert_internal._finding
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -126,6 +127,8 @@ AS $$
            CASE WHEN p.accepted_by IS NULL THEN p.remedy END
       FROM risk_alert_internal._problems(reader) WITH ORDINALITY p JOIN risk_alert.stream s USING (stream_id)
      WHERE p.name <> 'delivery'
+       AND NOT (p.name = 'lost_key' AND p.object IS NOT DISTINCT FROM risk_alert_internal._qualified(s.relation)
+                AND risk_alert_internal._key_index(s.relation, s.key) IS NULL)
      ORDER BY s.name, p.ordinality
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_protection(name) IS 'internal: see check_setup()';

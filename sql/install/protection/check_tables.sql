@@ -133,15 +133,24 @@ BEGIN
          WHERE NOT EXISTS (SELECT FROM risk_alert.stream o WHERE o.relation = t.successor);
 
     -- A restore with --clean drops the key.  If it then cannot drop the table, it loads all rows a second time.
+    -- Of a table that is only watched, only the stream's key matters.  A key whose column was renamed is not lost.
     RETURN QUERY
         SELECT s.stream_id, 'lost_key', fullname, 'degraded', 'warning', 'a table has lost its unique index',
-               'With duplicate rows, features and references can give wrong values.',
+               format('It was on %s. With duplicate rows, features and references can give wrong values.', lost.keys),
                'Delete any duplicates and create the index again. If this is intended: '
                || risk_alert_internal._accept_call(s.name, 'lost_key', fullname)
-          FROM risk_alert.known_table k JOIN risk_alert.stream s USING (stream_id),
-               risk_alert_internal._qualified(k.relation) fullname
-         WHERE k.had_key AND risk_alert_internal._table_exists(k.relation)
-           AND NOT EXISTS (SELECT FROM pg_index i WHERE i.indrelid = k.relation AND i.indisunique AND i.indisvalid OFFSET 0);
+          FROM (SELECT * FROM risk_alert.known_table x
+                 WHERE NOT x.keys <@ risk_alert_internal._unique_keys(x.relation) OFFSET 0) k
+          JOIN risk_alert.stream s USING (stream_id), risk_alert_internal._qualified(k.relation) fullname,
+               LATERAL (SELECT string_agg('(' || array_to_string(columns, ', ', 'an expression') || ')', ' and ' ORDER BY columns)
+                          FROM unnest(k.keys) former, CAST(former AS name[]) columns
+                         WHERE former <> ALL (risk_alert_internal._unique_keys(k.relation))
+                           AND array_remove(columns, NULL)
+                               <@ ARRAY(SELECT a.attname FROM pg_attribute a WHERE a.attrelid = k.relation)
+                           AND (columns @> s.key AND columns <@ s.key
+                                OR EXISTS (SELECT FROM risk_alert.reference r
+                                            WHERE (r.stream_id, r.relation) = (k.stream_id, k.relation)))) lost (keys)
+         WHERE lost.keys IS NOT NULL AND fullname IS NOT NULL;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._table_problems() IS 'internal: tables that are gone, or have lost their name or key';

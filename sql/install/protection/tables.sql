@@ -66,7 +66,7 @@ CREATE TABLE risk_alert.known_table (
     dropped_at  timestamptz,
     fed_by      oid[] NOT NULL DEFAULT '{}',
     gap         oid[],
-    had_key     bool NOT NULL DEFAULT false,
+    keys        text[] NOT NULL DEFAULT '{}',
     PRIMARY KEY (stream_id, relation)
 );
 COMMENT ON TABLE risk_alert.known_table IS 'what watched and referenced tables have been like; see view protection';
@@ -81,7 +81,7 @@ COMMENT ON COLUMN risk_alert.known_table.dropped_at IS 'since when it has fewer,
 COMMENT ON COLUMN risk_alert.known_table.fed_by IS 'the subscriptions that were last seen to feed it';
 COMMENT ON COLUMN risk_alert.known_table.gap IS
     'NULL unless it may have missed changes; then the subscriptions whose copy is older than that';
-COMMENT ON COLUMN risk_alert.known_table.had_key IS 'true if it was seen with a unique index';
+COMMENT ON COLUMN risk_alert.known_table.keys IS 'the unique keys that it was seen with; see _unique_keys()';
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.known_table', '');
 
 -- A reload of a list begins with a DELETE on view list_entries, so only that can leave it empty by accident.  The next
@@ -169,6 +169,22 @@ CREATE FUNCTION risk_alert_internal._has_rows(relation regclass) RETURNS bool
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_has_rows';
 COMMENT ON FUNCTION risk_alert_internal._has_rows(regclass) IS 'internal: has the table a row?  NULL if it is locked';
 
+-- Each key is the text of a sorted array of column names, since a restore changes the numbers of columns.  NULL stands
+-- for an expression or a predicate.
+CREATE FUNCTION risk_alert_internal._unique_keys(relation regclass) RETURNS text[]
+    LANGUAGE plpgsql STABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    RETURN ARRAY(
+        SELECT ARRAY(SELECT (SELECT a.attname FROM pg_attribute a WHERE a.attrelid = relation AND a.attnum = n)
+                       FROM unnest(i.indkey[0:i.indnkeyatts - 1] || CASE WHEN i.indpred IS NOT NULL THEN '{0}'::int2[] END) n
+                      ORDER BY 1)::text
+          FROM pg_index i WHERE i.indrelid = relation AND i.indisunique AND i.indisvalid);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._unique_keys(regclass) IS 'internal: the columns of each unique index of a table';
+
 -- Brings known_table up to date.  It is called after each change of a stream, and in each round of checks.  It writes
 -- only what has changed, and skips rows that somebody else has changed since the statement began.
 CREATE FUNCTION risk_alert_internal._note_tables(streams int[]) RETURNS void
@@ -189,9 +205,8 @@ BEGIN
              WHERE u.stream_id = ANY (streams)
              GROUP BY 1, 2
         ), compared AS MATERIALIZED (
-            SELECT stream_id, relation, u.watched, k.xmin AS version, k.names, k.had_rows, k.had_key, k.screen AS known_screen,
-                   k.had_key IS TRUE OR EXISTS (SELECT FROM pg_index i WHERE i.indrelid = u.relation AND i.indisunique
-                                                   AND i.indisvalid OFFSET 0) AS has_key,
+            SELECT stream_id, relation, u.watched, k.xmin AS version, k.names, k.had_rows, k.screen AS known_screen,
+                   k.keys AS known_keys, risk_alert_internal._unique_keys(u.relation) AS keys,
                    (SELECT format('%I.%I', n.nspname, c.relname)
                       FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = u.relation) AS name,
                    CASE WHEN k.had_rows OR NOT u.referenced THEN COALESCE(k.had_rows, false)
@@ -209,12 +224,12 @@ BEGIN
         SELECT * FROM compared c
          WHERE CASE WHEN c.name IS NULL AND c.watched AND c.known_screen IS NOT NULL THEN false
                     WHEN c.name IS NULL OR c.names IS NULL THEN num_nonnulls(c.name, c.names) = 1
-                    ELSE c.name <> ALL (c.names) OR c.has_rows <> c.had_rows OR c.has_key <> c.had_key
+                    ELSE c.name <> ALL (c.names) OR c.has_rows <> c.had_rows OR NOT c.keys <@ c.known_keys
                          OR COALESCE(c.screen, c.known_screen) IS DISTINCT FROM c.known_screen END
     LOOP
         IF t.names IS NULL THEN
-            INSERT INTO risk_alert.known_table (stream_id, relation, names, had_rows, had_key, screen, subscriptions)
-                VALUES (t.stream_id, t.relation, ARRAY[t.name], t.has_rows, t.has_key, t.screen,
+            INSERT INTO risk_alert.known_table (stream_id, relation, names, had_rows, keys, screen, subscriptions)
+                VALUES (t.stream_id, t.relation, ARRAY[t.name], t.has_rows, t.keys, t.screen,
                         risk_alert_internal._count_subscriptions(t.relation))
                 ON CONFLICT DO NOTHING;
             CONTINUE;
@@ -232,7 +247,8 @@ BEGIN
                 ON CONFLICT DO NOTHING;
         ELSE
             UPDATE risk_alert.known_table k
-               SET names = array_remove(k.names, t.name) || t.name, had_rows = t.has_rows, had_key = t.has_key,
+               SET names = array_remove(k.names, t.name) || t.name, had_rows = t.has_rows,
+                   keys = ARRAY(SELECT DISTINCT unnest(k.keys || t.keys)),
                    screen = COALESCE(t.screen, k.screen)
              WHERE (k.stream_id, k.relation) = (t.stream_id, t.relation);
         END IF;

@@ -70,6 +70,29 @@ $node->psql('postgres', dump_with('--clean', '--table=cards'), on_error_stop => 
 is($node->safe_psql('postgres', q{SELECT object, (SELECT count(*) FROM cards) FROM risk_alert.protection_causes WHERE name = 'lost_key'}),
 	'public.cards|4', 'a restore that doubles the rows of a referenced table is reported');
 
+# Returns the lost keys after a change of tables with several unique indexes, and their findings
+sub lost_after
+{
+	my ($change) = @_;
+
+	return $node->safe_psql('whole', qq{BEGIN; $change;
+		SELECT object, substring(cause, 'It was on ([^.]*)') FROM risk_alert.protection_causes
+		 WHERE name = 'lost_key' AND accepted_by IS NULL;
+		SELECT name FROM risk_alert.check_setup() WHERE name IN ('key', 'lost_key') AND level <> 'ok'; ROLLBACK});
+}
+
+$node->safe_psql('whole', 'ALTER TABLE pay ADD token text UNIQUE; ALTER TABLE cards ADD token text UNIQUE');
+wait_until($node, q{SELECT risk_alert_internal._note_tables(array_agg(stream_id)), min(cardinality(keys))
+	FROM risk_alert.known_table}, '|2', 'whole');
+my $drop = 'ALTER TABLE cards DROP CONSTRAINT cards_pkey';
+is(lost_after($drop), "public.cards|(card)\nlost_key", 'a lost key is reported although another one remains');
+is(lost_after("$drop; CREATE UNIQUE INDEX ON cards (card) WHERE most > 0"), "public.cards|(card)\nlost_key",
+	'  a partial index does not replace it');
+is(lost_after("$drop; CREATE UNIQUE INDEX ON cards (card) INCLUDE (most)"), '', '  an equivalent one does');
+is(lost_after('ALTER TABLE cards RENAME token TO code'), '', 'a renamed column loses no key');
+is(lost_after('ALTER TABLE pay DROP CONSTRAINT pay_pkey'), "public.pay|(id)\nkey", "a stream's lost key is one finding");
+is(lost_after('ALTER TABLE pay DROP CONSTRAINT pay_token_key'), '', '  and its other indexes do not matter');
+
 $node->append_conf('postgresql.conf', "shared_preload_libraries = ''");
 $node->restart;
 like(($node->psql('not_preloaded', $whole, on_error_stop => 0))[2], qr/ERROR: .* via shared_preload_libraries/,
