@@ -57,4 +57,18 @@ sql(q{SELECT risk_alert.add_screen('pay', on_deny => 'skip'); REPACK pay});
 is(sql(q{INSERT INTO pay VALUES (100, 1, '2026-01-01 01:00Z'), (101, 9, '2026-01-01 01:00Z') RETURNING id}), 101,
 	'a screen counts repacked rows');
 
+sql(q{
+CREATE TABLE stolen (card int PRIMARY KEY) PARTITION BY RANGE (card);
+CREATE TABLE stolen_1 PARTITION OF stolen DEFAULT;
+CREATE VIEW stolen_cards AS TABLE stolen;
+CREATE FUNCTION reports(int) RETURNS bigint STABLE RETURN (SELECT count(*) FROM stolen_cards WHERE card = $1);
+CREATE FUNCTION is_stolen(int) RETURNS bool STABLE RETURN reports($1) > 0;
+SELECT risk_alert.create_rule('pay', 'stolen', 'is_stolen(card)', 100)});
+my $may_read = qr/because function public.is_stolen\(integer\) may read it/;
+like(error_of('REPACK (CONCURRENTLY) stolen_1'), $may_read, "CONCURRENTLY is refused for a table that a rule's function reads");
+is(error_of('REPACK (CONCURRENTLY) other'), '', '  but not for other tables');
+sql(q{CREATE OR REPLACE FUNCTION reports(int) RETURNS bigint STABLE LANGUAGE plpgsql
+	AS 'BEGIN RETURN count(*) FROM public.other WHERE id = $1; END'});
+like(error_of('REPACK (CONCURRENTLY) other'), $may_read, '  unless it is unknown what the function reads');
+
 done_testing();
