@@ -424,6 +424,24 @@ ra_subscription_timeout(Oid subid)
 #define ra_conflict_only_reads(plan) false
 #endif
 
+/* Is the statement CLUSTER or REPACK?  If so, set *table, to NULL if it names none. */
+static inline bool
+ra_is_cluster_or_repack(Node *statement, RangeVar **table)
+{
+#if PG_VERSION_NUM >= 190000
+	const RepackStmt *repack = (RepackStmt *) statement;
+
+	if (!IsA(statement, RepackStmt))
+		return false;
+	*table = repack->relation != NULL ? repack->relation->relation : NULL;
+#else
+	if (!IsA(statement, ClusterStmt))
+		return false;
+	*table = ((ClusterStmt *) statement)->relation;
+#endif
+	return true;
+}
+
 /* If the statement is REPACK of one table (version 19), set *table and return its options */
 static inline List *
 ra_repack_options(Node *statement, RangeVar **table)

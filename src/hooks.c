@@ -39,6 +39,7 @@
 #include "rules/ddl/dropped.h"
 #include "rules/ddl/former_names.h"
 #include "rules/ddl/hint.h"
+#include "rules/ddl/maintenance.h"
 #include "rules/ddl/referenced.h"
 #include "rules/ddl/rename.h"
 #include "rules/ddl/repack.h"
@@ -72,6 +73,7 @@ static const RaCommandHandler command_handlers[] = {
 	ra_screen_follow_command,	/* keep column names in screen() triggers up to date */
 	ra_untriggered_command,		/* report rows that come or go without firing triggers */
 	ra_repack_command,			/* refuse REPACK (CONCURRENTLY) of tables in use */
+	ra_maintenance_command,		/* limit the wait of VACUUM FULL for our tables */
 	ra_rewrites_command,		/* record rewrites of watched tables for backtests */
 	ra_depend_command,			/* record deferred dependencies before DROP and ALTER TABLE */
 	ra_roles_command,			/* refuse to drop, and reassign, the owners of rules */

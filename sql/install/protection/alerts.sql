@@ -111,6 +111,7 @@ DECLARE
     present risk_alert_internal._problem[];
     moment timestamptz;
     due timestamptz;
+    locked text;
 BEGIN
     streams := risk_alert_internal._judged_streams();
     PERFORM risk_alert_internal._note_tables(streams);
@@ -167,6 +168,16 @@ BEGIN
     RETURN (SELECT GREATEST(min(l.since), pg_postmaster_start_time()) + delay FROM risk_alert.lapse l
              WHERE l.over_at IS NULL AND l.since > due AND l.state > COALESCE(l.reported, '') HAVING count(*) > 0);
 EXCEPTION WHEN lock_not_available THEN
+    -- No alert can be raised now, so the log must tell of a lock that lasts.
+    SELECT string_agg(DISTINCT l.relation::regclass::text, ', ') INTO locked
+      FROM pg_locks l JOIN pg_database d ON d.oid = l.database
+     WHERE d.datname = current_database() AND l.waitstart < clock_timestamp() - interval '2 seconds'
+       AND (SELECT c.relnamespace FROM pg_class c WHERE c.oid = l.relation) = 'risk_alert'::regnamespace;
+    IF locked IS NOT NULL THEN
+        RAISE LOG 'a lock keeps risk_alert from checking protection' USING
+            DETAIL = format('Sessions have waited more than 2 seconds for %s. Payments may be held up.', locked),
+            HINT = 'SELECT pid, relation::regclass, pg_blocking_pids(pid) FROM pg_locks WHERE NOT granted';
+    END IF;
     RETURN NULL;    -- the next round tries again
 END
 $$;

@@ -42,7 +42,7 @@ foreach my $command ('REPACK (CONCURRENTLY false) pay_1', 'REPACK cards USING IN
 	my $worker = stop_worker($node);
 
 	sql(join '', map { "INSERT INTO pay VALUES ($_, $_ % 7, to_timestamp(1767225600 + $_));" } map { ++$id } 1 .. 25);
-	sql($command);
+	sql("SET lock_timeout = '1h'; $command");
 	kill 'CONT', $worker;
 	drain($node);
 	is_same_data(sql("$keys risk_alert.alert_event"), sql($oracle), "$command during a backlog changes no alert");

@@ -188,7 +188,7 @@ INSERT INTO payments VALUES (9000003, 9003, 1, '2026-01-01Z');});
 {
 	$node->safe_psql('postgres', q{INSERT INTO payments SELECT 9100000 + g, 9100000 + g, 5000, '2026-01-01Z' FROM generate_series(1, 20000) g});
 	wait_until($node, q{SELECT count(*) > 0 FROM risk_alert.alert_event WHERE event_key::bigint > 9100000});
-	$node->safe_psql('postgres', "VACUUM FULL risk_alert.queue_$_") foreach 0 .. 2;
+	$node->safe_psql('postgres', "SET lock_timeout = '1h'; VACUUM FULL risk_alert.queue_$_") foreach 0 .. 2;
 	drain($node);
 	is($node->safe_psql('postgres', q{SELECT count(*), count(DISTINCT event_key) FROM risk_alert.alert_event WHERE event_key::bigint > 9100000}),
 		'20000|20000', 'VACUUM FULL of the queue: each event once');

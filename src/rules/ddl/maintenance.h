@@ -1,0 +1,12 @@
+/*
+ * maintenance.h
+ *	  Limits how long VACUUM FULL, CLUSTER and REPACK wait for the extension's tables.
+ */
+#ifndef RA_MAINTENANCE_H
+#define RA_MAINTENANCE_H
+
+#include "command.h"
+
+extern void ra_maintenance_command(RaCommand *command);
+
+#endif							/* RA_MAINTENANCE_H */
