@@ -72,6 +72,7 @@ typedef struct RaLane
 	int			step;			/* last change: doubled (1), halved (-1), or kept (0) */
 	double		cost;			/* microseconds per event in the latest batch */
 	TimestampTz chosen_at;		/* start of that batch */
+	int64		took;			/* its duration in microseconds; also set for the main lane */
 
 	/* large transactions only */
 	RaQueueSearch *search;

@@ -12,7 +12,8 @@
  * The exception is a transaction with more than ten batches' worth of events.  It gets a lane for
  * each of its streams, and is located and processed in portions, in the order that survey.c
  * chooses.  These portions, like the batches of a held stream, are sized to take a few
- * milliseconds, because other streams' events are waiting.
+ * milliseconds, because other streams' events are waiting.  If the main lane's batches take long,
+ * they grow in proportion, so that a busy worker does not starve their stream.
  *
  * Windows are rebuilt from the table, which also has the rows of later batches.  These rows must be
  * left out, or they would count before rows that arrived earlier.  So while a tick has more
@@ -49,6 +50,9 @@
 /* Target duration of a side lane's batch in microseconds, and the size of its first batch */
 #define TURN_US			INT64CONST(10000)
 #define FIRST_PORTION	12
+
+/* The target is at least the duration of the main lane's latest batch, divided by this */
+#define TURN_DIVISOR	4
 
 /* Feature memory in kB that each event of a batch needs, and the lowest limit that this may set */
 #define EVENT_KB		8
@@ -237,6 +241,7 @@ ra_tick_advance(RaLane *lane, RaXidSet *reached)
 {
 	RaTick	   *tick = &lane->tick;
 
+	lane->took = GetCurrentTimestamp() - lane->chosen_at;
 	if (lane->kind != RA_LANE_MAIN)
 		adapt_portion(lane);
 	if (lane->kind == RA_LANE_LARGE)
@@ -486,25 +491,24 @@ adapt_portion(RaLane *lane)
 {
 	uint64		portion = batch_size(lane);
 	uint64		n = lane->tick.end - lane->tick.next;
-	int64		took;
+	int64		target = Max(TURN_US, ra_main_lane->took / TURN_DIVISOR);
 	double		cost;
 	bool		gains;			/* does each event cost less in larger batches? */
 
 	/* transactions are taken whole, and the last batch has what is left */
 	if (n < portion / 2 || n > 2 * portion || n == 0)
 		return;
-	took = GetCurrentTimestamp() - lane->chosen_at;
-	cost = (double) took / (double) n;
+	cost = (double) lane->took / (double) n;
 	if (lane->step > 0)
 		gains = cost < 0.75 * lane->cost;
 	else if (lane->step < 0)
 		gains = 0.75 * cost > lane->cost;
 	else
 		gains = lane->portion == 0; /* it is tried once */
-	if (gains || took < TURN_US / 2)
+	if (gains || lane->took < target / 2)
 		lane->step = 1;
 	else
-		lane->step = took > 2 * TURN_US ? -1 : 0;
+		lane->step = lane->took > 2 * target ? -1 : 0;
 	lane->cost = cost;
 	lane->portion = lane->step > 0 ? 2 * portion : lane->step < 0 ? Max(portion / 2, 1) : portion;
 }
