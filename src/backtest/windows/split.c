@@ -24,6 +24,7 @@
 #include "capture/xidset.h"
 #include "features/eval/trial.h"
 #include "features/load/refused_rows.h"
+#include "features/update/feed.h"
 
 /* Number of rows in one trial */
 #define PORTION 1000
@@ -343,6 +344,10 @@ visit_windows(Splitter *splitter, RaVisit *visit, const RaRow *row, bool reads)
 		ListCell   *lc;
 
 		if (!ra_entity_has_windows(entity))
+			continue;
+
+		/* the row may have been read only for the longer windows of another entity */
+		if (row->time < ra_needed_from(entity, job->from))
 			continue;
 
 		/* a label that is known only after the event has left the window changes nothing */
