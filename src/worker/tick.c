@@ -13,7 +13,7 @@
  * each of its streams, and is located and processed in portions, in the order that survey.c
  * chooses.  These portions, like the batches of a held stream, are sized to take a few
  * milliseconds, because other streams' events are waiting.  If the main lane's batches take long,
- * they grow in proportion, so that a busy worker does not starve their stream.
+ * the portions grow with them, so that a busy worker does not starve any stream.
  *
  * Windows are rebuilt from the table, which also has the rows of later batches.  These rows must be
  * left out, or they would count before rows that arrived earlier.  So while a tick has more
@@ -78,6 +78,7 @@ static bool split_by_stream(RaLane *lane);
 static void choose_sorted(RaLane *lane);
 static void end_portion(RaLane *lane);
 static uint64 batch_size(const RaLane *lane);
+static int64 turn_duration(void);
 static void adapt_portion(RaLane *lane);
 static void choose_portion(RaLane *lane, RaQueueReader *reader, Snapshot snapshot);
 static void note_unlocked(RaLane *lane, RaQueueReader *reader);
@@ -302,7 +303,7 @@ bool
 ra_tick_search(RaLane *lane, RaQueueReader *reader, Snapshot snapshot)
 {
 	RaTick	   *tick = &lane->tick;
-	TimestampTz until = GetCurrentTimestamp() + TURN_US;
+	TimestampTz until = GetCurrentTimestamp() + turn_duration();
 	MemoryContext old;
 	bool		found;
 
@@ -481,6 +482,13 @@ batch_size(const RaLane *lane)
 	return Min(lane->portion != 0 ? lane->portion : FIRST_PORTION, most);
 }
 
+/* Return how long a side lane's next step should take, in microseconds */
+static int64
+turn_duration(void)
+{
+	return Max(TURN_US, ra_main_lane->took / TURN_DIVISOR);
+}
+
 /*
  * Choose the size of a side lane's next batch.  Shrink it if the last batch took too long, unless
  * that makes each event much more expensive: a batch of any size may have to wait for the disk at
@@ -491,7 +499,7 @@ adapt_portion(RaLane *lane)
 {
 	uint64		portion = batch_size(lane);
 	uint64		n = lane->tick.end - lane->tick.next;
-	int64		target = Max(TURN_US, ra_main_lane->took / TURN_DIVISOR);
+	int64		target = turn_duration();
 	double		cost;
 	bool		gains;			/* does each event cost less in larger batches? */
 

@@ -6,7 +6,7 @@ use warnings FATAL => 'all';
 use RiskAlert;
 use Test::More;
 
-my $node = new_node('fair_share', conf => 'risk_alert.batch_size = 10');
+my $node = new_node('fair_share', conf => "risk_alert.batch_size = 10\nrisk_alert.workers = 1");
 
 $node->safe_psql('postgres', q{
 CREATE FUNCTION takes(seconds float) RETURNS bool LANGUAGE plpgsql IMMUTABLE
