@@ -133,7 +133,8 @@ BEGIN
          WHERE NOT EXISTS (SELECT FROM risk_alert.stream o WHERE o.relation = t.successor);
 
     -- A restore with --clean drops the key.  If it then cannot drop the table, it loads all rows a second time.
-    -- Of a table that is only watched, only the stream's key matters.  A key whose column was renamed is not lost.
+    -- For a table that is watched but not referenced, only the stream's key matters.  A key is not lost if a stricter
+    -- one replaces it, if it gains the column valid_from, or if its column is renamed.
     RETURN QUERY
         SELECT s.stream_id, 'lost_key', fullname, 'degraded', 'warning', 'a table has lost its unique index',
                format('It was on %s. With duplicate rows, features and references can give wrong values.', lost.keys),
@@ -142,14 +143,16 @@ BEGIN
           FROM (SELECT * FROM risk_alert.known_table x
                  WHERE NOT x.keys <@ risk_alert_internal._unique_keys(x.relation) OFFSET 0) k
           JOIN risk_alert.stream s USING (stream_id), risk_alert_internal._qualified(k.relation) fullname,
+               risk_alert_internal._unique_keys(k.relation) present,
+               LATERAL (SELECT array_agg(r.valid_from::name) FROM risk_alert.reference r
+                         WHERE (r.stream_id, r.relation) = (k.stream_id, k.relation)) referenced (valid_from),
                LATERAL (SELECT string_agg('(' || array_to_string(columns, ', ', 'an expression') || ')', ' and ' ORDER BY columns)
                           FROM unnest(k.keys) former, CAST(former AS name[]) columns
-                         WHERE former <> ALL (risk_alert_internal._unique_keys(k.relation))
-                           AND array_remove(columns, NULL)
-                               <@ ARRAY(SELECT a.attname FROM pg_attribute a WHERE a.attrelid = k.relation)
-                           AND (columns @> s.key AND columns <@ s.key
-                                OR EXISTS (SELECT FROM risk_alert.reference r
-                                            WHERE (r.stream_id, r.relation) = (k.stream_id, k.relation)))) lost (keys)
+                         WHERE NOT EXISTS (SELECT FROM unnest(present) other
+                                            WHERE other = former OR other::name[] <@ (columns || referenced.valid_from))
+                           AND (present = '{}' OR array_remove(columns, NULL)
+                                    <@ ARRAY(SELECT a.attname FROM pg_attribute a WHERE a.attrelid = k.relation))
+                           AND (columns @> s.key AND columns <@ s.key OR referenced.valid_from IS NOT NULL)) lost (keys)
          WHERE lost.keys IS NOT NULL AND fullname IS NOT NULL;
 END
 $$;

@@ -221,6 +221,7 @@ BEGIN
               FROM used u FULL JOIN (SELECT x.xmin, x.* FROM risk_alert.known_table x WHERE x.stream_id = ANY (streams)) k
                    USING (stream_id, relation)
         )
+        -- The first branch keeps the row of a dropped table that had a screen.
         SELECT * FROM compared c
          WHERE CASE WHEN c.name IS NULL AND c.watched AND c.known_screen IS NOT NULL THEN false
                     WHEN c.name IS NULL OR c.names IS NULL THEN num_nonnulls(c.name, c.names) = 1
@@ -239,7 +240,7 @@ BEGIN
         CONTINUE WHEN NOT FOUND;
         IF t.name IS NULL THEN
             DELETE FROM risk_alert.known_table k WHERE (k.stream_id, k.relation) = (t.stream_id, t.relation);
-            -- Keep the screen of a dropped table for _watch_again(), under the OID from src/rules/ddl/dropped.c.
+            -- Keep the screen of a dropped table for _watch_again(), under the stream's placeholder OID (dropped.c).
             INSERT INTO risk_alert.known_table (stream_id, relation, names, screen)
                 SELECT s.stream_id, s.relation, t.names, t.known_screen FROM risk_alert.stream s
                  WHERE s.stream_id = t.stream_id AND t.known_screen IS NOT NULL

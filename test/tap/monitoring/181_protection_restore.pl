@@ -90,6 +90,11 @@ is(lost_after("$drop; CREATE UNIQUE INDEX ON cards (card) WHERE most > 0"), "pub
 	'  a partial index does not replace it');
 is(lost_after("$drop; CREATE UNIQUE INDEX ON cards (card) INCLUDE (most)"), '', '  an equivalent one does');
 is(lost_after('ALTER TABLE cards RENAME token TO code'), '', 'a renamed column loses no key');
+like(lost_after("$drop; ALTER TABLE cards DROP token; ALTER TABLE cards RENAME card TO pan"), qr/lost_key/,
+	'  but does not hide the loss of the last one');
+is(lost_after(qq{ALTER TABLE cards ADD since timestamptz NOT NULL DEFAULT '-infinity'; $drop, ADD PRIMARY KEY (card, since);
+	DO \$\$BEGIN PERFORM risk_alert.create_reference('pay', 'past', 'cards', 'past.card = event.card', valid_from => 'since');
+	END\$\$}), '', 'a key may gain the column valid_from');
 is(lost_after('ALTER TABLE pay DROP CONSTRAINT pay_pkey'), "public.pay|(id)\nkey", "a stream's lost key is one finding");
 is(lost_after('ALTER TABLE pay DROP CONSTRAINT pay_token_key'), '', '  and its other indexes do not matter');
 
