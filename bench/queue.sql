@@ -16,6 +16,7 @@ SELECT risk_alert.drain('10 minutes');
 SELECT risk_alert.resolve_alerts(array_agg(alert_id), 'false_positive') FROM risk_alert.alerts WHERE hashint8(alert_id) % 5 = 0;
 SELECT risk_alert.assign(alert_id, current_user) FROM risk_alert.open_alerts WHERE alert_id % 2000 = 1;
 UPDATE risk_alert.alert SET raised_at = event_time;
+SET lock_timeout = '1h';
 VACUUM (FULL) risk_alert.alert;
 VACUUM ANALYZE;
 

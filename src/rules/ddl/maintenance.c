@@ -2,9 +2,9 @@
  * maintenance.c
  *	  Limits how long VACUUM FULL, CLUSTER and REPACK wait for the extension's tables.
  *
- * While such a command waits for a long reader, such as pg_dump, payments queue up behind it.  They
- * cannot give up instead: without the configuration and the queue, a row can be neither scored nor
- * captured.  So the command gets a lock_timeout if it has none.
+ * While such a command waits for a long reader, such as pg_dump, payments queue up behind it.
+ * Payments cannot give up instead: without the configuration and the queue, a row can be neither
+ * scored nor captured.  So the command gets a lock_timeout if it has none.
  */
 #include "postgres.h"
 
@@ -13,13 +13,14 @@
 #include "catalog/namespace.h"
 #include "commands/defrem.h"
 #include "storage/proc.h"
+#include "tcop/utility.h"
 #include "utils/lsyscache.h"
 
 #include "compat.h"
 #include "extension.h"
 #include "rules/ddl/maintenance.h"
 
-/* The wait beyond deadlock_timeout, which is when the server cancels a blocking autovacuum */
+/* Added to deadlock_timeout, so that the server can first cancel a blocking autovacuum */
 #define EXTRA_WAIT_MS 1000
 
 static bool rewrites_our_table(Node *statement);
@@ -61,8 +62,10 @@ rewrites_our_table(Node *statement)
 	bool		full = false;
 	ListCell   *lc;
 
+	/* CLUSTER without a name takes only the tables that were clustered before */
 	if (!IsA(statement, VacuumStmt))
-		return ra_is_cluster_or_repack(statement, &table) && covers_our_table(table);
+		return ra_is_cluster_or_repack(statement, &table) && covers_our_table(table) &&
+			(table != NULL || CreateCommandTag(statement) != CMDTAG_CLUSTER);
 	foreach(lc, vacuum->options)
 	{
 		if (strcmp(lfirst_node(DefElem, lc)->defname, "full") == 0)

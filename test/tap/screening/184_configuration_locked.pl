@@ -17,7 +17,7 @@ SELECT risk_alert.add_screen('pay', decision_column => 'decision');
 CREATE FUNCTION show_timeout(int) RETURNS int IMMUTABLE LANGUAGE plpgsql
 	AS $$BEGIN RAISE NOTICE 'timeout %', current_setting('lock_timeout'); RETURN 1; END$$;
 CREATE TABLE other AS SELECT 1 AS id;
-CREATE INDEX ON other (show_timeout(id))});
+CREATE INDEX other_index ON other (show_timeout(id))});
 drain($node);
 
 # The catalogs come first in a database-wide command, so locking them too keeps the test short.
@@ -34,6 +34,8 @@ foreach my $command ('VACUUM FULL', 'VACUUM FULL other, risk_alert.stream', 'CLU
 is($node->safe_psql('postgres', 'INSERT INTO pay VALUES (1, 500) RETURNING decision', @limit), 'deny',
 	'a new session decides a payment while the reader remains');
 like(($node->psql('postgres', 'VACUUM FULL other'))[2], qr/timeout 0/, "users' tables get no limit");
+$node->safe_psql('postgres', 'ALTER TABLE other CLUSTER ON other_index');
+like(($node->psql('postgres', 'CLUSTER'))[2], qr/timeout 0/, '  nor does CLUSTER without a name');
 like(($node->psql('postgres', "SET lock_timeout = '1ms'; VACUUM FULL risk_alert.stream"))[2], qr/lock timeout(?!\nHINT)/,
 	"the session's own limit is kept");
 $reader->query_safe('COMMIT');
