@@ -17,6 +17,10 @@
 #include "backtest/windows/spool.h"
 #include "compat.h"
 
+/* A file is flushed in pieces of the first size, once it is larger than the second */
+#define FLUSH_BYTES ((off_t) 256 * 1024)
+#define UNFLUSHED_BYTES (8 * FLUSH_BYTES)
+
 struct RaSpool
 {
 	FileSet    *files;
@@ -32,6 +36,7 @@ struct RaSpool
 
 static void make_room(RaSpool *spool, Size size);
 static void write_block(RaSpool *spool);
+static void start_writeback(const RaSpool *spool, int size);
 static bool read_block(RaSpool *spool);
 
 /* Return the address at an offset into the block's records */
@@ -102,8 +107,24 @@ write_block(RaSpool *spool)
 				 errmsg("could not write to file \"%s\": %m", FilePathName(spool->file)),
 				 errhint("A backtest needs temporary files. Choose a shorter period, or set "
 						 "temp_tablespaces to a disk with more room.")));
+	start_writeback(spool, size);
 	spool->position += size;
 	spool->used = 0;
+}
+
+/*
+ * Have the kernel write out the pieces that "size" bytes at the current position have completed.
+ * Otherwise it collects gigabytes and writes them at once, and the reads and commits of payments
+ * wait for the disk for longer than a screen's timeout.
+ */
+static void
+start_writeback(const RaSpool *spool, int size)
+{
+	off_t		from = spool->position / FLUSH_BYTES * FLUSH_BYTES;
+	off_t		to = (spool->position + size) / FLUSH_BYTES * FLUSH_BYTES;
+
+	if (to > from && to > UNFLUSHED_BYTES)
+		FileWriteback(spool->file, from, to - from, WAIT_EVENT_BUFFILE_WRITE);
 }
 
 void
