@@ -54,7 +54,8 @@ sub run_sql
 	my (undef, $stdout, $stderr) = $node->psql('postgres', "SET client_min_messages = debug1; $sql");
 	my $mode = $stderr =~ /parallel workers of the backtest: [1-9]/ ? 'parallel' : 'serial';
 
-	return (join("\n", $stdout, grep { !/DEBUG:/ } split(/\n/, $stderr)), $mode);
+	# The server's own debug messages can have several lines
+	return (join("\n", $stdout, grep { !/DEBUG:/ } split(/\n(?=psql:)/, $stderr)), $mode);
 }
 
 # Check that SQL gives the same with workers as without, and return that.  Workers start only if the entities fall into
