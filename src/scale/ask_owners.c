@@ -228,10 +228,9 @@ pass_barrier(RaInquiry *inquiry, List *nodes, int flags)
 			inquiry->unconfirmed = list_concat(inquiry->unconfirmed, ra_message_names(&reply));
 		else if (inquiry->reservation != 0)
 			inquiry->confirmed &= ra_node_is_down(call->node);
-		else if (strcmp(call->node, ra_node_name) == 0)
-			inquiry->all_lagging = true;	/* our own rows can still be read from the table */
-		else if (ra_node_is_down(call->node) ||
-				 (call->errcode == RA_ERRCODE_LATE && ra_nodes_patience > 0))
+		else if (strcmp(call->node, ra_node_name) != 0 &&	/* our own table can still be read */
+				 (ra_node_is_down(call->node) ||
+				  (call->errcode == RA_ERRCODE_LATE && ra_nodes_patience > 0)))
 			note_missing(inquiry, call->node, call->error);
 		else
 			inquiry->all_lagging = true;
