@@ -10,6 +10,7 @@
 
 #include <fcntl.h>
 
+#include "miscadmin.h"
 #include "storage/fd.h"
 #include "utils/resowner.h"
 #include "utils/wait_event.h"
@@ -116,15 +117,19 @@ write_block(RaSpool *spool)
  * Have the kernel write out the pieces that "size" bytes at the current position have completed.
  * Otherwise it collects gigabytes and writes them at once, and the reads and commits of payments
  * wait for the disk for longer than a screen's timeout.
+ *
+ * FileWriteback() would treat a failure as a PANIC, which is too much for a temporary file.
  */
 static void
 start_writeback(const RaSpool *spool, int size)
 {
+#ifdef HAVE_SYNC_FILE_RANGE
 	off_t		from = spool->position / FLUSH_BYTES * FLUSH_BYTES;
 	off_t		to = (spool->position + size) / FLUSH_BYTES * FLUSH_BYTES;
 
-	if (to > from && to > UNFLUSHED_BYTES)
-		FileWriteback(spool->file, from, to - from, WAIT_EVENT_BUFFILE_WRITE);
+	if (enableFsync && to > from && to > UNFLUSHED_BYTES)
+		(void) sync_file_range(FileGetRawDesc(spool->file), from, to - from, SYNC_FILE_RANGE_WRITE);
+#endif
 }
 
 void
