@@ -53,16 +53,6 @@ static char *transfer_string(Transfer *transfer, const char *string);
 static void *transfer_bytes(Transfer *transfer, void *bytes, Size size);
 
 
-RaBacktestFiles
-ra_backtest_files(void)
-{
-	dsm_segment *segment = dsm_create(sizeof(SharedFileSet), 0);
-	SharedFileSet *shared = dsm_segment_address(segment);
-
-	SharedFileSetInit(shared, segment);
-	return (RaBacktestFiles) {segment, &shared->fs};
-}
-
 RaFindings
 ra_compute_partitions(RaWindowJob *job, RaBacktestFiles files, RaSpool *spools[RA_PARTITIONS],
 					  uint64 rows)

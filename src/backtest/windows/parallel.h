@@ -10,17 +10,9 @@
 #include "storage/dsm.h"
 #include "storage/shm_toc.h"
 
+#include "backtest/windows/files.h"
 #include "backtest/windows/job.h"
 #include "backtest/windows/spool.h"
-
-/* The temporary files of a backtest.  The last process to detach from the segment deletes them. */
-typedef struct RaBacktestFiles
-{
-	dsm_segment *segment;
-	FileSet    *files;
-} RaBacktestFiles;
-
-extern RaBacktestFiles ra_backtest_files(void);
 
 /*
  * Replace each partition's spool of visits by one of its results, ready for reading.  A spool is

@@ -10,17 +10,13 @@
 
 #include <fcntl.h>
 
-#include "miscadmin.h"
 #include "storage/fd.h"
 #include "utils/resowner.h"
 #include "utils/wait_event.h"
 
+#include "backtest/windows/files.h"
 #include "backtest/windows/spool.h"
 #include "compat.h"
-
-/* A file is flushed in pieces of the first size, once it is larger than the second */
-#define FLUSH_BYTES ((off_t) 256 * 1024)
-#define UNFLUSHED_BYTES (8 * FLUSH_BYTES)
 
 struct RaSpool
 {
@@ -37,7 +33,6 @@ struct RaSpool
 
 static void make_room(RaSpool *spool, Size size);
 static void write_block(RaSpool *spool);
-static void start_writeback(const RaSpool *spool, int size);
 static bool read_block(RaSpool *spool);
 
 /* Return the address at an offset into the block's records */
@@ -108,28 +103,9 @@ write_block(RaSpool *spool)
 				 errmsg("could not write to file \"%s\": %m", FilePathName(spool->file)),
 				 errhint("A backtest needs temporary files. Choose a shorter period, or set "
 						 "temp_tablespaces to a disk with more room.")));
-	start_writeback(spool, size);
+	ra_start_writeback(spool->file, spool->position, size);
 	spool->position += size;
 	spool->used = 0;
-}
-
-/*
- * Have the kernel write out the pieces that "size" bytes at the current position have completed.
- * Otherwise it collects gigabytes and writes them at once, and the reads and commits of payments
- * wait for the disk for longer than a screen's timeout.
- *
- * FileWriteback() would treat a failure as a PANIC, which is too much for a temporary file.
- */
-static void
-start_writeback(const RaSpool *spool, int size)
-{
-#ifdef HAVE_SYNC_FILE_RANGE
-	off_t		from = spool->position / FLUSH_BYTES * FLUSH_BYTES;
-	off_t		to = (spool->position + size) / FLUSH_BYTES * FLUSH_BYTES;
-
-	if (enableFsync && to > from && to > UNFLUSHED_BYTES)
-		(void) sync_file_range(FileGetRawDesc(spool->file), from, to - from, SYNC_FILE_RANGE_WRITE);
-#endif
 }
 
 void
@@ -217,6 +193,7 @@ ra_spool_end(RaSpool *spool)
 {
 	if (spool->file != 0)
 	{
+		ra_free_disk_space(FilePathName(spool->file));
 		FileClose(spool->file);
 		(void) FileSetDelete(spool->files, spool->name, true);
 	}

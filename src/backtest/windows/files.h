@@ -1,0 +1,29 @@
+/*
+ * files.h
+ *	  The temporary files of a backtest, and how they share the disk with payments.
+ */
+#ifndef RA_FILES_H
+#define RA_FILES_H
+
+#include "postgres.h"
+
+#include "storage/dsm.h"
+#include "storage/fileset.h"
+
+/* The temporary files of a backtest.  The last process to detach from the segment deletes them. */
+typedef struct RaBacktestFiles
+{
+	dsm_segment *segment;
+	FileSet    *files;
+} RaBacktestFiles;
+
+/* Create an empty set of files.  Their contents are lost when the caller detaches. */
+extern RaBacktestFiles ra_backtest_files(void);
+
+/* Call this after appending "size" bytes at "position", to have a large file written steadily */
+extern void ra_start_writeback(File file, off_t position, int size);
+
+/* Call this before deleting a file, to free its disk space in small steps.  It never fails. */
+extern void ra_free_disk_space(const char *path);
+
+#endif							/* RA_FILES_H */
