@@ -1,10 +1,11 @@
 /*
  * maintenance.c
- *	  Limits how long VACUUM FULL, CLUSTER and REPACK wait for the extension's tables.
+ *	  Limits how long VACUUM FULL, CLUSTER, REPACK and REINDEX wait for the extension's tables.
  *
  * While such a command waits for a long reader, such as pg_dump, payments queue up behind it.
  * Payments cannot give up instead: without the configuration and the queue, a row can be neither
- * scored nor captured.  So the command gets a lock_timeout if it has none.
+ * scored nor captured.  So the command gets a lock_timeout if it has none.  An explicit LOCK only
+ * gets a warning, since a timeout would not limit how long it is held.
  */
 #include "postgres.h"
 
@@ -12,6 +13,7 @@
 
 #include "catalog/namespace.h"
 #include "commands/defrem.h"
+#include "commands/extension.h"
 #include "storage/proc.h"
 #include "tcop/utility.h"
 #include "utils/lsyscache.h"
@@ -23,7 +25,10 @@
 /* Added to deadlock_timeout, so that the server can first cancel a blocking autovacuum */
 #define EXTRA_WAIT_MS 1000
 
+static void warn_of_lock(const LockStmt *lock);
 static bool rewrites_our_table(Node *statement);
+static bool reindexes_our_table(const ReindexStmt *reindex);
+static bool has_option(const List *options, const char *name);
 static bool covers_our_table(const RangeVar *table);
 static void explain_timeout(void *arg);
 
@@ -32,8 +37,11 @@ void
 ra_maintenance_command(RaCommand *command)
 {
 	ErrorContextCallback context = {error_context_stack, explain_timeout};
+	Node	   *statement = command->pstmt->utilityStmt;
 
-	if (LockTimeout != 0 || !rewrites_our_table(command->pstmt->utilityStmt))
+	if (IsA(statement, LockStmt) && !creating_extension)
+		warn_of_lock((LockStmt *) statement);
+	if (LockTimeout != 0 || !rewrites_our_table(statement))
 	{
 		ra_command_run(command);
 		return;
@@ -53,25 +61,42 @@ ra_maintenance_command(RaCommand *command)
 	PG_END_TRY();
 }
 
-/* Is this VACUUM FULL, CLUSTER or REPACK of one of our tables, or of the whole database? */
+/* Warn of a lock on the configuration, which view protection cannot report since it waits too */
+static void
+warn_of_lock(const LockStmt *lock)
+{
+	ListCell   *lc;
+
+	foreach(lc, lock->mode == AccessExclusiveLock ? lock->relations : NIL)
+	{
+		const RangeVar *table = lfirst(lc);
+
+		if ((strcmp(table->relname, "stream") == 0 || strcmp(table->relname, "rule") == 0 ||
+			 strcmp(table->relname, "feature") == 0) && covers_our_table(table))
+			ereport(WARNING,
+					(errcode(ERRCODE_OBJECT_IN_USE),
+					 errmsg("locking table \"%s\" can hold up payments", table->relname),
+					 errdetail("Screens and view protection wait until this transaction ends."),
+					 errhint("To keep out changes only, lock it IN SHARE MODE.")));
+	}
+}
+
+/* Is this VACUUM FULL, CLUSTER, REPACK or REINDEX of one of our tables, or of the whole database? */
 static bool
 rewrites_our_table(Node *statement)
 {
 	const VacuumStmt *vacuum = (VacuumStmt *) statement;
 	RangeVar   *table;
-	bool		full = false;
 	ListCell   *lc;
+
+	if (IsA(statement, ReindexStmt))
+		return reindexes_our_table((ReindexStmt *) statement);
 
 	/* CLUSTER without a name takes only the tables that were clustered before */
 	if (!IsA(statement, VacuumStmt))
 		return ra_is_cluster_or_repack(statement, &table) && covers_our_table(table) &&
 			(table != NULL || CreateCommandTag(statement) != CMDTAG_CLUSTER);
-	foreach(lc, vacuum->options)
-	{
-		if (strcmp(lfirst_node(DefElem, lc)->defname, "full") == 0)
-			full = defGetBoolean(lfirst(lc));
-	}
-	if (!full)
+	if (!has_option(vacuum->options, "full"))
 		return false;
 	foreach(lc, vacuum->rels)
 	{
@@ -79,6 +104,31 @@ rewrites_our_table(Node *statement)
 			return true;
 	}
 	return vacuum->rels == NIL && covers_our_table(NULL);
+}
+
+/* Does this REINDEX cover one of our tables?  CONCURRENTLY is exempt, since it blocks no payment. */
+static bool
+reindexes_our_table(const ReindexStmt *reindex)
+{
+	if (has_option(reindex->params, "concurrently") || reindex->kind == REINDEX_OBJECT_SYSTEM ||
+		(reindex->kind == REINDEX_OBJECT_SCHEMA && strcmp(reindex->name, RA_EXTENSION) != 0))
+		return false;
+	return covers_our_table(reindex->relation);
+}
+
+/* Is a command's Boolean option on? */
+static bool
+has_option(const List *options, const char *name)
+{
+	bool		on = false;
+	ListCell   *lc;
+
+	foreach(lc, options)
+	{
+		if (strcmp(lfirst_node(DefElem, lc)->defname, name) == 0)
+			on = defGetBoolean(lfirst(lc));
+	}
+	return on;
 }
 
 /* Is the table one of ours?  NULL stands for all tables. */

@@ -1,6 +1,6 @@
 /*
  * maintenance.h
- *	  Limits how long VACUUM FULL, CLUSTER and REPACK wait for the extension's tables.
+ *	  Limits how long VACUUM FULL, CLUSTER, REPACK and REINDEX wait for the extension's tables.
  */
 #ifndef RA_MAINTENANCE_H
 #define RA_MAINTENANCE_H

@@ -38,11 +38,20 @@ $node->safe_psql('postgres', 'ALTER TABLE other CLUSTER ON other_index');
 like(($node->psql('postgres', 'CLUSTER'))[2], qr/timeout 0/, '  nor does CLUSTER without a name');
 like(($node->psql('postgres', "SET lock_timeout = '1ms'; VACUUM FULL risk_alert.stream"))[2], qr/lock timeout(?!\nHINT)/,
 	"the session's own limit is kept");
+$reader->query_safe('SELECT FROM risk_alert.stream WHERE stream_id = 1');
+foreach my $what ('INDEX risk_alert.stream_pkey', 'TABLE risk_alert.stream', 'SCHEMA risk_alert', 'DATABASE postgres')
+{
+	like(($node->psql('postgres', "REINDEX $what", @limit))[2], qr/HINT:  risk_alert limits this wait/, "REINDEX $what gives up");
+}
+like(($node->psql('postgres', 'REINDEX SCHEMA public'))[2], qr/timeout 0/, "  but not that of users' tables");
 $reader->query_safe('COMMIT');
+
+like(($node->psql('postgres', 'BEGIN; LOCK risk_alert.stream'))[2], qr/WARNING: .* can hold up payments/, 'LOCK warns');
+is(($node->psql('postgres', 'BEGIN; LOCK risk_alert.stream IN SHARE MODE'))[2], '', '  unless readers can go on');
 
 my $payer = $node->background_psql('postgres');
 my $offset = -s $node->logfile;
-$reader->query_safe('BEGIN; LOCK risk_alert.stream');
+$reader->query_safe('SET client_min_messages = error; BEGIN; LOCK risk_alert.stream');
 $payer->query_until(qr/paying/, "\\echo paying\nINSERT INTO pay VALUES (2, 500);\n");
 ok($node->wait_for_log(qr/a lock keeps risk_alert from checking protection\n.*risk_alert\.stream/, $offset),
 	'a lock that is held is logged');
