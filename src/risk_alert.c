@@ -34,6 +34,7 @@
 #include "cluster/recovery/recovery.h"
 #include "cluster/twophase/globalstate.h"
 #include "features/cache/cache.h"
+#include "features/eval/reloaded.h"
 #include "features/name_score.h"
 #include "features/overlay/unapplied.h"
 #include "features/reference/changes.h"
@@ -189,6 +190,7 @@ _PG_init(void)
 	ra_replication_init();
 	ra_screen_note_init();
 	ra_statements_init();
+	ra_reloaded_init();
 	ra_refused_written_hook = ra_attempts_apply;
 	ra_worker_duties = &cluster_duties;
 	ra_launcher_duty = launcher_duties;
