@@ -219,23 +219,22 @@ BEGIN
     RETURN QUERY
         SELECT s.stream_id, 'unread_challenge', r.name, 'degraded', 'warning', 'the application cannot see a challenge',
                'The screen has no decision column, so a challenged row is stored like an approved one.',
-               format('BEGIN; %sDROP TRIGGER %I ON %s; %s; COMMIT '
-                      '-- and have the application read risk_decision; or, if it calls risk_assess(): %s',
-                      CASE WHEN NOT EXISTS (SELECT FROM pg_attribute a
-                                             WHERE a.attrelid = s.relation AND a.attname = 'risk_decision')
-                           THEN format('ALTER TABLE %s ADD risk_decision text; ', risk_alert_internal._qualified(s.relation)) END,
-                      g.tgname, risk_alert_internal._qualified(g.tgrelid),
-                      risk_alert_internal._screen_statement(
-                          risk_alert_internal._qualified(g.tgrelid), g.tgname,
-                          ARRAY[COALESCE(g.arguments[1], ''), 'risk_decision'] || g.arguments[3:]),
-                      risk_alert_internal._accept_call(s.name, 'unread_challenge', r.name))
+               'BEGIN; '
+               || CASE WHEN EXISTS (SELECT FROM pg_attribute a WHERE a.attrelid = s.relation AND a.attname = 'risk_decision')
+                       THEN ''
+                       ELSE format('ALTER TABLE %s ADD risk_decision text; ', risk_alert_internal._qualified(s.relation)) END
+               || risk_alert_internal._replace_screen(
+                      g.oid, ARRAY[COALESCE(g.arguments[1], ''), 'risk_decision'] || g.arguments[3:])
+               || '; COMMIT -- and have the application read risk_decision; or, if it calls risk_assess(): '
+               || risk_alert_internal._accept_call(s.name, 'unread_challenge', r.name)
           FROM risk_alert.rule r JOIN risk_alert.stream s USING (stream_id)
          CROSS JOIN LATERAL (
-                SELECT x.tgrelid, x.tgname, a.arguments
+                SELECT x.oid, a.arguments
                   FROM pg_trigger x, risk_alert_internal._trigger_arguments(x.tgrelid, x.tgname) a (arguments)
                  WHERE x.tgfoid = 'risk_alert.screen()'::regprocedure AND x.tgparentid = 0
                    AND COALESCE(pg_partition_root(x.tgrelid), x.tgrelid::regclass) = s.relation
-                 ORDER BY COALESCE(a.arguments[2], '') DESC, x.tgname LIMIT 1) g
+                 ORDER BY x.tgtype & 4 DESC,        -- a screen for INSERT
+                          COALESCE(a.arguments[2], '') DESC, x.tgname LIMIT 1) g
          WHERE r.status = 'active' AND r.decision = 'challenge' AND COALESCE(g.arguments[2], '') = '';
 
     -- see src/rules/score/decision.c; a rule that denies by itself cannot lead to review

@@ -88,16 +88,11 @@ CREATE FUNCTION risk_alert_internal._watch_again(s risk_alert.stream, successor 
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
-    screens text;
+    screens CONSTANT text := risk_alert_internal._recreate_screens(
+        to_regclass(successor),
+        COALESCE(risk_alert_internal._screen_templates(s.relation),
+                 (SELECT min(k.screen) FROM risk_alert.known_table k WHERE k.stream_id = s.stream_id)));
 BEGIN
-    SELECT string_agg(risk_alert_internal._screen_statement(
-               successor, g.tgname, risk_alert_internal._trigger_arguments(g.tgrelid, g.tgname)), '; ') INTO screens
-      FROM pg_trigger g WHERE g.tgrelid = s.relation AND g.tgfoid = 'risk_alert.screen()'::regprocedure;
-    IF screens IS NULL AND NOT EXISTS (SELECT FROM pg_trigger g WHERE g.tgrelid = to_regclass(successor)
-                                          AND g.tgfoid = 'risk_alert.screen()'::regprocedure) THEN
-        SELECT risk_alert_internal._screen_statement(successor, 'risk_alert_screen', k.screen) INTO screens
-          FROM risk_alert.known_table k WHERE k.stream_id = s.stream_id AND k.screen IS NOT NULL;
-    END IF;
     RETURN format(
         'DO %L -- this discards the stream''s snoozes, alarms, running waits, cluster scope and history of versions',
         format('DECLARE rules text := risk_alert.export_rules(%1$L); BEGIN PERFORM risk_alert.unwatch(%1$L); '
@@ -224,15 +219,10 @@ BEGIN
     RETURN QUERY
         SELECT s.stream_id, 'screen', NULL, 'off', 'error', 'the trigger that screened rows was dropped',
                format('Table %s.', risk_alert_internal._qualified(s.relation)),
-               format('%s -- or, to do without it: SELECT risk_alert.drop_screen(%L)',
-                      risk_alert_internal._screen_statement(risk_alert_internal._qualified(s.relation),
-                                                            'risk_alert_screen', k.screen), s.name)
+               format('%s -- or, to do without any screen: SELECT risk_alert.drop_screen(%L)',
+                      risk_alert_internal._recreate_screens(s.relation, k.screen), s.name)
           FROM risk_alert.stream s JOIN risk_alert.known_table k USING (stream_id, relation)
-         WHERE CASE WHEN k.screen IS NOT NULL AND risk_alert_internal._table_exists(s.relation)
-                         AND NOT EXISTS (SELECT FROM pg_trigger g
-                                          WHERE g.tgrelid = s.relation
-                                            AND g.tgfoid = 'risk_alert.screen()'::regprocedure OFFSET 0)
-                    THEN NOT EXISTS (SELECT FROM risk_alert_internal._screens(s.relation)) END;
+         WHERE risk_alert_internal._screens_lost(k.relation, k.screen);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._screen_problems() IS

@@ -74,7 +74,7 @@ COMMENT ON COLUMN risk_alert.known_table.stream_id IS 'stream that reads the tab
 COMMENT ON COLUMN risk_alert.known_table.relation IS 'the table';
 COMMENT ON COLUMN risk_alert.known_table.names IS 'the qualified names that it has had since';
 COMMENT ON COLUMN risk_alert.known_table.had_rows IS 'true if it is referenced and was seen with rows';
-COMMENT ON COLUMN risk_alert.known_table.screen IS 'arguments of its screen, until drop_screen() is called';
+COMMENT ON COLUMN risk_alert.known_table.screen IS 'templates of its screens, until drop_screen() is called';
 COMMENT ON COLUMN risk_alert.known_table.subscriptions IS
     'the most subscriptions made by hand that have fed it at once, since the cause feed_dropped was last accepted';
 COMMENT ON COLUMN risk_alert.known_table.dropped_at IS 'since when it has fewer, or is fed again after a gap; otherwise NULL';
@@ -211,13 +211,9 @@ BEGIN
                       FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = u.relation) AS name,
                    CASE WHEN k.had_rows OR NOT u.referenced THEN COALESCE(k.had_rows, false)
                         ELSE risk_alert_internal._has_rows(u.relation) IS TRUE END AS has_rows,
-                   (SELECT CASE WHEN g.tgargs = (SELECT string_agg(convert_to(a, getdatabaseencoding()) || decode('00', 'hex'), '')
-                                                   FROM unnest(k.screen) a)
-                                THEN k.screen       -- much faster than to take them apart
-                                ELSE risk_alert_internal._trigger_arguments(g.tgrelid, g.tgname) END
-                      FROM pg_trigger g
-                     WHERE u.watched AND g.tgrelid = u.relation AND g.tgfoid = 'risk_alert.screen()'::regprocedure
-                     ORDER BY g.tgname LIMIT 1) AS screen
+                   -- the templates of lost screens are kept for the remedy
+                   CASE WHEN u.watched AND risk_alert_internal._screens_lost(u.relation, k.screen) IS NOT TRUE
+                        THEN risk_alert_internal._screen_templates(u.relation) END AS screen
               FROM used u FULL JOIN (SELECT x.xmin, x.* FROM risk_alert.known_table x WHERE x.stream_id = ANY (streams)) k
                    USING (stream_id, relation)
         )

@@ -121,18 +121,6 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._repoint_call(risk_alert.reference) IS
     'internal: the statement that points a reference whose table was dropped at a new table of that name';
 
-CREATE FUNCTION risk_alert_internal._screen_statement(table_name text, trigger name, arguments text[]) RETURNS text
-    LANGUAGE sql STABLE STRICT PARALLEL SAFE
-    SET search_path = pg_catalog, pg_temp
-AS $$
-    SELECT format('CREATE TRIGGER %I BEFORE INSERT ON %s FOR EACH ROW EXECUTE FUNCTION risk_alert.screen(%s)',
-                  trigger, table_name,
-                  (SELECT string_agg(quote_literal(a.argument), ', ' ORDER BY a.n)
-                     FROM unnest(arguments) WITH ORDINALITY a (argument, n)))
-$$;
-COMMENT ON FUNCTION risk_alert_internal._screen_statement(text, name, text[]) IS
-    'internal: the statement that creates a screen with these arguments';
-
 CREATE FUNCTION risk_alert_internal._accept_call(stream text, name text, object text) RETURNS text
     LANGUAGE sql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp

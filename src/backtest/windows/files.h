@@ -17,7 +17,7 @@ typedef struct RaBacktestFiles
 	FileSet    *files;
 } RaBacktestFiles;
 
-/* Create an empty set of files.  Their contents are lost when the caller detaches. */
+/* Create an empty set of files.  The caller must be the last to detach. */
 extern RaBacktestFiles ra_backtest_files(void);
 
 /* Call this after appending "size" bytes at "position", to have a large file written steadily */

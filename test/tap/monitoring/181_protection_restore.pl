@@ -54,17 +54,36 @@ $node->safe_psql('postgres', $node->safe_psql('postgres', $remedy));
 ok(wait_until($node, $states, 'pay protecting'), '  the remedy ends that');
 is($node->safe_psql('postgres', $pay), 3, '  and keeps the limit');
 
+my $definitions = q{SELECT pg_get_triggerdef(oid) FROM pg_trigger WHERE tgfoid = 'risk_alert.screen'::regproc ORDER BY 1};
+my $note = 'SELECT risk_alert_internal._note_tables(array_agg(stream_id)) FROM risk_alert.stream';
+
+$node->safe_psql('postgres', q{
+CREATE TRIGGER "a %s ON x FOR ""it"" BEFORE INSERT" BEFORE UPDATE OF amount, card ON pay FOR EACH ROW
+	WHEN (NEW.amount % 1000 > OLD.amount OR NEW.card::text <> ' ON y FOR "') EXECUTE FUNCTION risk_alert.screen()});
+my $screens = $node->safe_psql('postgres', $definitions);
+
+$node->safe_psql('postgres', $note);
+$node->safe_psql('postgres', "DROP TRIGGER risk_alert_screen ON pay; $note");
+is($node->safe_psql('postgres', $states), 'pay off', 'a screen for UPDATE does not replace the one for INSERT');
+$node->safe_psql('postgres', $node->safe_psql('postgres', $remedy));
+is($node->safe_psql('postgres', $definitions), $screens, '  the remedy brings that back');
+
+my $locker = $node->background_psql('postgres');
+$locker->query_safe('BEGIN; LOCK pay');
+is(($node->psql('postgres', "SET lock_timeout = '10s'; $note; $states"))[2], '', '  the checks do not wait for the table');
+$locker->quit;
+
 # pg_restore --table omits triggers and indexes
 my $archive = $node->basedir . '/archive';
 $node->safe_psql('postgres', 'DELETE FROM pay WHERE id = 3');
 dump_with('--format=custom', "--file=$archive");
 $node->safe_psql('postgres', 'DROP TABLE pay');
-$node->safe_psql('postgres', 'SELECT risk_alert_internal._note_tables(array_agg(stream_id)) FROM risk_alert.stream')
-  foreach 1 .. 2;
+$node->safe_psql('postgres', $note) foreach 1 .. 2;
 system_or_bail('pg_restore', '--table=pay', '--dbname=' . $node->connstr('postgres'), $archive);
 $node->safe_psql('postgres', 'ALTER TABLE pay ADD PRIMARY KEY (id); CREATE INDEX ON pay (card, at)');
 $node->safe_psql('postgres', $node->safe_psql('postgres', $remedy));
 is($node->safe_psql('postgres', $pay), 3, '  also for a table that is restored without its screen');
+is($node->safe_psql('postgres', $definitions), $screens, '  which gets all its screens, with their events and conditions');
 
 $node->psql('postgres', dump_with('--clean', '--table=cards'), on_error_stop => 0);
 is($node->safe_psql('postgres', q{SELECT object, (SELECT count(*) FROM cards) FROM risk_alert.protection_causes WHERE name = 'lost_key'}),
