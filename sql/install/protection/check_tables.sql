@@ -4,7 +4,8 @@ CREATE VIEW risk_alert_internal._taken_names AS
     SELECT k.stream_id, k.relation, n.name, c.oid::regclass AS successor
       FROM risk_alert.known_table k
      CROSS JOIN LATERAL pg_catalog.unnest(k.names) n (name)
-     CROSS JOIN LATERAL (SELECT * FROM pg_catalog.pg_class x WHERE x.oid = pg_catalog.to_regclass(n.name) OFFSET 0) c
+     CROSS JOIN LATERAL (SELECT x.oid, x.relkind FROM pg_catalog.pg_class x
+                          WHERE x.oid = pg_catalog.to_regclass(n.name) OFFSET 0) c
      WHERE c.oid <> k.relation AND c.relkind IN ('r', 'p')
        AND risk_alert_internal._table_exists(k.relation);
 COMMENT ON VIEW risk_alert_internal._taken_names IS
