@@ -2,9 +2,9 @@
  * reloaded.c
  *	  Fails an expression whose function reads a table that was reloaded after its snapshot.
  *
- * Such a table looks empty (see load/rewritten.c), so a blocked card would pass unnoticed.  The queries
- * of a user's function cannot be given a newer snapshot, as references usually are.  The error has
- * the SQLSTATE of a lock timeout: a screen then applies on_failure, and the worker tries again.
+ * Such a table looks empty (see load/rewritten.c), so a blocked card would pass unnoticed.  A
+ * reference can take a newer snapshot, but a user's function cannot.  The error has the SQLSTATE
+ * of a lock timeout: a screen then applies on_failure, and the worker tries again.
  */
 #include "postgres.h"
 
@@ -51,7 +51,8 @@ executor_start(QueryDesc *query, int eflags)
 		prev_executor_start(query, eflags);
 	else
 		standard_ExecutorStart(query, eflags);
-	if (ra_culprit == NULL || query->snapshot == InvalidSnapshot || !IsMVCCSnapshot(query->snapshot))
+	if (ra_culprit == NULL || query->snapshot == InvalidSnapshot ||
+		!IsMVCCSnapshot(query->snapshot))
 		return;
 
 	for (Index i = 0; i < query->estate->es_range_table_size; i++)
@@ -94,7 +95,7 @@ has_new_file(Relation rel, Snapshot snapshot)
 	return differs;
 }
 
-/* Are the first rows all newer than the snapshot?  After VACUUM FULL or COPY FREEZE, they are not. */
+/* Are the first rows all newer than the snapshot?  Those of VACUUM FULL or COPY FREEZE are not. */
 static bool
 has_only_new_rows(Relation rel, Snapshot snapshot)
 {
@@ -102,7 +103,8 @@ has_only_new_rows(Relation rel, Snapshot snapshot)
 	HeapTuple	tuple;
 	bool		is_new = false;
 
-	for (int i = 0; i < SAMPLE_ROWS && (tuple = heap_getnext(scan, ForwardScanDirection)) != NULL; i++)
+	for (int i = 0;
+		 i < SAMPLE_ROWS && (tuple = heap_getnext(scan, ForwardScanDirection)) != NULL; i++)
 	{
 		TransactionId xmin = HeapTupleHeaderGetXmin(tuple->t_data);
 

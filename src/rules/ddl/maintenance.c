@@ -81,7 +81,7 @@ warn_of_lock(const LockStmt *lock)
 	}
 }
 
-/* Is this VACUUM FULL, CLUSTER, REPACK or REINDEX of one of our tables, or of the whole database? */
+/* Is this VACUUM FULL, CLUSTER, REPACK or REINDEX of a table of ours, or of the whole database? */
 static bool
 rewrites_our_table(Node *statement)
 {
@@ -106,7 +106,7 @@ rewrites_our_table(Node *statement)
 	return vacuum->rels == NIL && covers_our_table(NULL);
 }
 
-/* Does this REINDEX cover one of our tables?  CONCURRENTLY is exempt, since it blocks no payment. */
+/* Does this REINDEX cover one of our tables?  CONCURRENTLY is exempt, as it blocks no payment. */
 static bool
 reindexes_our_table(const ReindexStmt *reindex)
 {
