@@ -26,14 +26,15 @@ SELECT * FROM risk_alert.rule_overlap('rq_pay');
 RESET ROLE;
 
 -- claim: a period has what was counted and raised within it
-UPDATE risk_alert.rule_hour SET hour = '2026-01-01 10:00Z' WHERE stream = 'rq_pay';
-UPDATE risk_alert.alert SET raised_at = '2026-01-01 10:30Z' WHERE stream = 'rq_pay';
+SELECT quote_literal(date_trunc('day', now(), 'UTC') - interval '48 hours') || '::timestamptz' AS day \gset
+UPDATE risk_alert.rule_hour SET hour = :day + '10:00' WHERE stream = 'rq_pay';
+UPDATE risk_alert.alert SET raised_at = :day + '10:30' WHERE stream = 'rq_pay';
 INSERT INTO rq_pay (id, amount) VALUES (9, 2000);
 SELECT risk_alert.drain();
-SELECT rule, fired, alerts, open, precision FROM risk_alert.rule_quality('rq_pay', '2026-01-01 10:15Z', '2026-01-01 10:45Z') WHERE fired > 0;
-SELECT rule, fired, alerts, open, precision FROM risk_alert.rule_quality('rq_pay', from_time => '2026-01-01 11:00Z') WHERE fired > 0;
-SELECT count(*), sum(fired), sum(alerts) FROM risk_alert.rule_quality('rq_pay', to_time => '2026-01-01 10:00Z');
-SELECT * FROM risk_alert.rule_overlap('rq_pay', from_time => '2026-01-01 11:00Z');
+SELECT rule, fired, alerts, open, precision FROM risk_alert.rule_quality('rq_pay', :day + '10:15', :day + '10:45') WHERE fired > 0;
+SELECT rule, fired, alerts, open, precision FROM risk_alert.rule_quality('rq_pay', from_time => :day + '11:00') WHERE fired > 0;
+SELECT count(*), sum(fired), sum(alerts) FROM risk_alert.rule_quality('rq_pay', to_time => :day + '10:00');
+SELECT * FROM risk_alert.rule_overlap('rq_pay', from_time => :day + '11:00');
 
 -- claim: what a rule did outlives it, also what the worker has not written yet; a new one of that name goes on
 INSERT INTO rq_pay (id, amount) VALUES (10, 3000);
