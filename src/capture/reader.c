@@ -458,6 +458,8 @@ ra_queue_fetch(RaQueueReader *reader, const RaQueueItem *item, RaQueueEvent *eve
 	row = queue_row(tuple.t_data);
 	event->arrived = row->arrived;
 	event->xid = row->xid;
+	/* widen xmin, which is never before the top-level ID */
+	event->subxid = row->xid + (HeapTupleHeaderGetRawXmin(tuple.t_data) - (uint32) row->xid);
 	event->stream_id = row->stream_id;
 	event->layout_id = row->layout_id;
 	event->op = row->op;

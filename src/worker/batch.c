@@ -40,6 +40,7 @@
 #include "announce.h"
 #include "capture/capture.h"
 #include "capture/commit_order.h"
+#include "capture/savepoints.h"
 #include "features/checkpoint/summary_table.h"
 #include "features/eval/trial.h"
 #include "features/load/owner.h"
@@ -540,6 +541,7 @@ take_batch(Step *step)
 {
 	RaLane	   *lane = step->lane;
 
+	ra_savepoints_begin();
 	ra_tick_choose(lane, reader, step->snapshot);
 	step->events = lane->tick.end - lane->tick.next;
 	step->alerts = step->events > 0 ? process_batch(lane, step->snapshot) : 0;
@@ -569,6 +571,7 @@ commit_batch(const Step *step)
 	else
 		rules = TimestampDifferenceExceeds(last_rule_flush, now, RULE_FLUSH_INTERVAL_MS);
 	write = step->alerts > 0 || step->gone || ra_summary_written() || ra_timers_written() ||
+		ra_savepoints_written() ||
 		(step->tick_done && ra_side_lanes == NIL && ra_my_share == 0 &&
 		 ra_queue_rotation_due(reader)) ||
 		(dirty && (rules || TimestampDifferenceExceeds(last_flush, now, FLUSH_INTERVAL_MS)));
@@ -911,6 +914,7 @@ process_batch(RaLane *lane, Snapshot snapshot)
 	HASH_SEQ_STATUS seq;
 	RaStream   *stream;
 	int			alerts = 0;
+	uint64		unreached = ra_tick_unreached_from(lane);
 
 	ra_batch_forget_events();
 	for (uint64 i = tick->next; i < tick->end; i++)
@@ -925,6 +929,10 @@ process_batch(RaLane *lane, Snapshot snapshot)
 		stream = ready_stream(lane, queued.stream_id);
 		if (stream == NULL)
 			continue;
+
+		/* the xmin of such a row does not tell that it is processed */
+		if (queued.subxid != queued.xid && queued.subxid >= unreached)
+			ra_savepoint_record(&queued);
 
 		/*
 		 * An event beyond the position that this batch stores may be processed again.  Buckets

@@ -2,8 +2,7 @@
  * periodic.c
  *	  Runs the worker's periodic jobs: circuit breakers, alarms, pruning, and voiding reservations.
  *
- * The jobs are written in SQL (sql/install/rules/breakers.sql, and alarms.sql, backtest.sql and
- * kept_features.sql in quality/), and run in a transaction between two batches.  Circuit breakers
+ * The jobs are written in SQL, and run in a transaction between two batches.  Circuit breakers
  * are checked whenever rule counters have been written.  Alarms are checked once a minute, because
  * events may have stopped altogether.  An error does not hold up events; the job is retried later.
  */
@@ -84,6 +83,7 @@ ra_prune_tick(void)
 	retention = ra_commit_order_retention;
 	if (is_due(&next, PRUNE_MS) &&
 		run_job("SELECT bool_or(more) FROM (VALUES (risk_alert_internal._prune_commit_order()),"
+				" (risk_alert_internal._prune_savepoints()),"
 				" (risk_alert_internal._prune_kept())) jobs (more)", NULL))
 		next = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), PRUNE_AGAIN_MS);
 }

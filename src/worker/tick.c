@@ -31,6 +31,7 @@
 #include "capture/capture.h"
 #include "capture/change_log.h"
 #include "capture/commit_order.h"
+#include "capture/savepoints.h"
 #include "features/load/covering.h"
 #include "guc.h"
 #include "shmem.h"
@@ -85,6 +86,7 @@ static void note_unlocked(RaLane *lane, RaQueueReader *reader);
 static void note_pending(RaTick *tick, RaQueueReader *reader, int32 stream_id);
 static bool can_unpack(int32 stream_id);
 static RaSkipVerdict skip(int32 stream_id, uint64 key, TransactionId xmin);
+static bool is_large_and_taken(uint64 xid);
 
 
 void
@@ -212,6 +214,17 @@ ra_tick_reached(const RaLane *lane, MemoryContext cxt)
 	if (tick->end < tick->nitems)
 		cut = tick->items[tick->end].xid;
 	return ra_xidset_advance(lane->low, tick->now, cut, cxt);
+}
+
+uint64
+ra_tick_unreached_from(const RaLane *lane)
+{
+	const RaLane *held;
+
+	if (lane->kind != RA_LANE_LARGE)
+		return ra_tick_reached(lane, CurrentMemoryContext)->xmax;
+	held = ra_lane_of(lane->stream_id);
+	return (held != NULL ? held : ra_main_lane)->low->xmax;
 }
 
 /* Pages are sorted by their first arrival, so all events on later pages arrived after that time. */
@@ -658,8 +671,6 @@ skip(int32 stream_id, uint64 key, TransactionId xmin)
 		place = ra_pending_place(large->tick.pending, ra_pending_row(stream_id, key));
 		if (place >= 0)
 			return place > through ? RA_SKIP : RA_KEEP;
-		if (xid == large->xid)
-			return RA_KEEP;
 	}
 
 	/* of the tick that is known */
@@ -675,15 +686,28 @@ skip(int32 stream_id, uint64 key, TransactionId xmin)
 	if (list_member_oid(rewrites, xmin))
 		return RA_KEEP;
 
-	/* of a transaction that neither of them has; pg_subtrans begins at TransactionXmin */
+	/* Find the top-level transaction.  pg_subtrans begins at TransactionXmin. */
 	if (xid >= ra_widen_xid_at(TransactionXmin, next_xid))
 		xid = ra_widen_xid_at(SubTransGetTopmostTransaction(xmin), next_xid);
-	if (ra_xidset_ended(processed, xid))
-		return RA_KEEP;
+	if (xid >= processed->xmax)
+		xid = ra_savepoint_top_xid(xid);
+	return ra_xidset_ended(processed, xid) || is_large_and_taken(xid) ?
+		RA_KEEP : RA_SKIP_IF_INSERTED;
+}
+
+/*
+ * Is this a large transaction that the worker is processing for the stream, or has finished?  The
+ * ordinary lane's open tick still lists such a transaction as running.
+ */
+static bool
+is_large_and_taken(uint64 xid)
+{
+	if (large != NULL && large->tick.state == RA_TICK_OPEN && large->xid == xid)
+		return true;
 	for (int i = 0; i < nfinished; i++)
 	{
 		if (finished[i] == xid)
-			return RA_KEEP;
+			return true;
 	}
-	return RA_SKIP_IF_INSERTED;
+	return ra_xidset_ended(ordinary->low, xid);
 }

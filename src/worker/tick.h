@@ -34,6 +34,9 @@ extern RaXidSet *ra_tick_reached(const RaLane *lane, MemoryContext cxt);
 extern int64 ra_tick_through(const RaLane *lane);
 extern int64 ra_tick_by_time(const RaLane *lane);
 
+/* Return the lowest ID that will still be beyond the position after the chosen batch */
+extern uint64 ra_tick_unreached_from(const RaLane *lane);
+
 /*
  * Advance the lane after its batch has committed.  Returns true if that was the tick's last batch.
  */

@@ -35,7 +35,7 @@ extern void ra_breaker_tick(void);
 /* And whether rules, columns and lists that have an alarm are as expected */
 extern void ra_alarm_tick(void);
 
-/* Between batches: delete expired records of table commit_order */
+/* Between batches: prune the records of commits and savepoints, and kept features */
 extern void ra_prune_tick(void);
 
 /* Between batches: observe the subscriptions, and void expired reservations */

@@ -365,6 +365,43 @@ COMMENT ON COLUMN risk_alert.queue_lane.share IS 'the number of the worker that 
 COMMENT ON COLUMN risk_alert.queue_lane.done_by_time IS
     'how many of the events that arrived after done_through are processed, in order of event time';
 
+-- See src/capture/savepoints.c
+CREATE TABLE risk_alert.queue_savepoint (
+    xid         xid8 NOT NULL,
+    top_xid     xid8 NOT NULL,
+    stream_id   int NOT NULL
+);
+CREATE INDEX queue_savepoint_xid ON risk_alert.queue_savepoint (xid);
+ALTER TABLE risk_alert.queue_savepoint REPLICA IDENTITY FULL;
+COMMENT ON TABLE risk_alert.queue_savepoint IS 'processed savepoints whose IDs are beyond the worker''s position';
+COMMENT ON COLUMN risk_alert.queue_savepoint.xid IS 'the subtransaction';
+COMMENT ON COLUMN risk_alert.queue_savepoint.top_xid IS 'its top-level transaction';
+COMMENT ON COLUMN risk_alert.queue_savepoint.stream_id IS 'the stream that it has written to';
+COMMENT ON INDEX risk_alert.queue_savepoint_xid IS 'finds the record for a row''s xmin';
+
+CREATE FUNCTION risk_alert_internal._prune_savepoints() RETURNS bool
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET enable_seqscan = off  -- the plan is made while the table is empty
+    SET jit = off
+AS $$
+BEGIN
+    LOCK risk_alert.queue_savepoint IN ROW EXCLUSIVE MODE NOWAIT;
+    DELETE FROM risk_alert.queue_savepoint WHERE ctid = ANY (ARRAY(
+        SELECT p.ctid
+          FROM (SELECT ctid, * FROM risk_alert.queue_savepoint ORDER BY xid LIMIT 2000) p
+         WHERE p.xid < pg_snapshot_xmax(coalesce(
+                   (SELECT l.low FROM risk_alert.queue_lane l WHERE l.stream_id = p.stream_id AND l.xid IS NULL),
+                   (SELECT s.low FROM risk_alert.queue_share s WHERE (s.streams >> (p.stream_id % 64)) & 1 = 1),
+                   (SELECT low FROM risk_alert.queue_position)))));
+    RETURN FOUND;
+EXCEPTION WHEN lock_not_available THEN
+    RETURN false;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._prune_savepoints() IS
+    'internal: deletes a portion of the records that the worker has passed; returns true if there may be more';
+
 -- The worker's own: it is not dumped, and a row that another server or build has written is not used.
 -- There is no foreign key, since the worker must not wait for who changes a stream.
 CREATE TABLE risk_alert.window_summary (
