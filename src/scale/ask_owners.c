@@ -184,6 +184,13 @@ ra_inquire(RaInquiry *inquiry, List *requests)
 		asking.verify = asking.pause = false;
 		asking.behind = NIL;
 	}
+
+	/*
+	 * Also open the batch channel, which this kind of barrier uses.  Otherwise its backends would
+	 * start and load the rules at the first event, and slow down the first payments.
+	 */
+	if (inquiry->ahead)
+		(void) ra_call_barrier(inquiry->fs, asking.routing, NIL, RA_BARRIER_PREPARED);
 }
 
 List *
