@@ -77,6 +77,7 @@ void
 ra_ask_owners(RaFeatureSet *fs, List *requests, RaAsking how)
 {
 	bool		batch = how == RA_ASK_FOR_BATCH || how == RA_ASK_FOR_RESERVED;
+	bool		ahead = how == RA_ASK_AHEAD || how == RA_ASK_LIKE_SCREEN;
 
 	if (batch)
 		pg_atomic_write_u32(&ra_my_database()->shares[ra_my_share].soon_ms, RA_SOON_SPREAD_MS);
@@ -84,9 +85,9 @@ ra_ask_owners(RaFeatureSet *fs, List *requests, RaAsking how)
 	{
 		bool		careful = how == RA_ASK_FOR_RESERVED && !apart &&
 			ra_exchange_released(fs->stream_id);
-		RaInquiry	inquiry = {fs, apart, .barrier = !careful && how != RA_ASK_AHEAD,
+		RaInquiry	inquiry = {fs, apart, .barrier = !careful && !ahead,
 			.load = how != RA_ASK_ON_DEMAND, .batch = batch, .careful = careful,
-		.ahead = how == RA_ASK_AHEAD};
+		.ahead = ahead, .slow = batch || how == RA_ASK_AHEAD};
 		const RaRouting *routing = ra_routing(fs, apart);
 		List	   *routed = NIL;
 		ListCell   *lc;
@@ -184,13 +185,6 @@ ra_inquire(RaInquiry *inquiry, List *requests)
 		asking.verify = asking.pause = false;
 		asking.behind = NIL;
 	}
-
-	/*
-	 * Also open the batch channel, which this kind of barrier uses.  Otherwise its backends would
-	 * start and load the rules at the first event, and slow down the first payments.
-	 */
-	if (inquiry->ahead)
-		(void) ra_call_barrier(inquiry->fs, asking.routing, NIL, RA_BARRIER_PREPARED);
 }
 
 List *
@@ -287,7 +281,7 @@ channel_for(const RaInquiry *inquiry, const RaRequest *request)
 {
 	if (request->status == RA_REQUEST_LARGE)
 		return RA_CHANNEL_LARGE;
-	if (inquiry->batch)
+	if (inquiry->slow)
 		return RA_CHANNEL_BATCH;
 	return request->status == RA_REQUEST_LOAD ? RA_CHANNEL_LOAD : RA_CHANNEL_QUICK;
 }

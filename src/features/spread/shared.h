@@ -77,6 +77,7 @@ typedef enum RaAsking
 {
 	RA_ASK_ON_DEMAND,			/* a session; owners load no window for it */
 	RA_ASK_AHEAD,				/* the worker, to have windows loaded; a missing node is no error */
+	RA_ASK_LIKE_SCREEN,			/* the same, over the connections that screens use */
 	RA_ASK_FOR_BATCH,			/* the worker */
 	RA_ASK_FOR_RESERVED			/* the worker, about rows that a screen had reserved */
 } RaAsking;

@@ -40,8 +40,9 @@
 /* The same for a shared window, in the sample of one node or shard.  Its rows also cost more. */
 #define MIN_SHARED_EVENTS 300
 
-/* Number of recent rows that are sent to owners at start-up, to open the connections */
+/* warm_up() sends this many recent rows to the owners, but gives up if they are slow */
 #define WARM_UP_ROWS	20
+#define WARM_UP_MS		1000
 
 /* A window that occurs in the sample */
 typedef struct Candidate
@@ -57,7 +58,9 @@ static List *tried = NIL;
 
 #define MAX_TRIED		5000
 
-static bool ask_owners(const RaFeed *feed, int entity, List *rows, uint64 hash);
+static void warm_up(const RaFeed *feed, int entity, const List *sample);
+static bool ask_once(const RaFeed *feed, int entity, uint64 hash);
+static void ask_owners(RaFeatureSet *fs, int entity, const RaRow *row, RaAsking how);
 static void load_sources(RaFeed *feed, List *sample);
 static bool try_once(RaInstance instance, uint64 hash);
 static List *read_sample(const RaFeed *feed);
@@ -97,8 +100,9 @@ ra_preload(RaFeed *feed, TimestampTz until, bool *found)
 		*found = true;
 		if (feed->fs->entities[entity].shared)
 		{
-			if (!ask_owners(feed, entity, list_make1((RaRow *) next->row), next->key.hash.h[0]))
+			if (!ask_once(feed, entity, next->key.hash.h[0]))
 				continue;
+			ask_owners(feed->fs, entity, next->row, RA_ASK_AHEAD);
 		}
 		else
 		{
@@ -114,35 +118,48 @@ ra_preload(RaFeed *feed, TimestampTz until, bool *found)
 	}
 	for (int n = 0; n < feed->nentities; n++)
 	{
-		if (feed->fs->entities[n].shared && !feed->fs->entities[n].apart)
-			(void) ask_owners(feed, n, list_truncate(list_copy(sample), WARM_UP_ROWS), 0);
+		if (feed->fs->entities[n].shared && !feed->fs->entities[n].apart && ask_once(feed, n, 0))
+			warm_up(feed, n, sample);
 	}
 	load_sources(feed, sample);
 	return false;
 }
 
 /*
- * Have the owners load the windows of an entity for these rows.  Returns false if that has been done
- * for this hash since they last discarded their windows.
+ * Open the connections to the owners, both the worker's and the screens', so that their backends
+ * load the rules before the first payment.  Rows go one by one, since a payment may wait behind.
  */
-static bool
-ask_owners(const RaFeed *feed, int entity, List *rows, uint64 hash)
+static void
+warm_up(const RaFeed *feed, int entity, const List *sample)
 {
-	RaFeatureSet *fs = feed->fs;
-	List	   *requests = NIL;
-	ListCell   *lc;
+	TimestampTz until = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), WARM_UP_MS);
 
-	if (!try_once(feed->instances[entity],
-				  hash + murmurhash32(pg_atomic_read_u32(&ra_my_database()->syncs))))
-		return false;
+	for (int i = 0; i < WARM_UP_ROWS && GetCurrentTimestamp() < until; i++)
+		ask_owners(feed->fs, entity, list_nth(sample, i),
+				   i % 2 == 0 ? RA_ASK_AHEAD : RA_ASK_LIKE_SCREEN);
+}
+
+/* Like try_once(), but returns true again whenever an owner has discarded its windows */
+static bool
+ask_once(const RaFeed *feed, int entity, uint64 hash)
+{
+	return try_once(feed->instances[entity],
+					hash + murmurhash32(pg_atomic_read_u32(&ra_my_database()->syncs)));
+}
+
+/* Have the owners load a row's windows of an entity */
+static void
+ask_owners(RaFeatureSet *fs, int entity, const RaRow *row, RaAsking how)
+{
+	List	   *requests = NIL;
+
 	for (int l = 0; l < fs->nlookups; l++)
 	{
-		foreach(lc, fs->lookups[l].entity == entity ? rows : NIL)
+		if (fs->lookups[l].entity == entity)
 			requests = lappend(requests,
-							   ra_make_request(RA_SCORE_OTHER, lfirst(lc), l, ra_known_features(fs)));
+							   ra_make_request(RA_SCORE_OTHER, row, l, ra_known_features(fs)));
 	}
-	ra_shared_ask(fs, requests, RA_ASK_AHEAD);
-	return true;
+	ra_shared_ask(fs, requests, how);
 }
 
 /* Cache the large windows of sources that the latest rows look up */
