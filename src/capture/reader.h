@@ -27,7 +27,7 @@ typedef struct RaQueueEvent
 {
 	int64		arrived;
 	uint64		xid;
-	uint64		subxid;			/* the savepoint that wrote it, or else equal to xid */
+	uint64		subxid;			/* the subtransaction that wrote it; xid if none */
 	int32		stream_id;
 	int32		layout_id;
 	char		op;

@@ -37,7 +37,7 @@ typedef struct SavepointRow
 /* The current batch's latest record; its xid is 0 if there is none */
 static SavepointRow latest;
 
-/* The latest lookup has found no record from gap_begin up to, but excluding, gap_end */
+/* A cached range of IDs without records: [gap_begin, gap_end) */
 static uint64 gap_begin;
 static uint64 gap_end;
 

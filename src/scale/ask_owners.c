@@ -85,9 +85,9 @@ ra_ask_owners(RaFeatureSet *fs, List *requests, RaAsking how)
 	{
 		bool		careful = how == RA_ASK_FOR_RESERVED && !apart &&
 			ra_exchange_released(fs->stream_id);
-		RaInquiry	inquiry = {fs, apart, .barrier = !careful && !ahead,
+		RaInquiry	inquiry = {fs, apart, .barrier = !careful && how != RA_ASK_AHEAD,
 			.load = how != RA_ASK_ON_DEMAND, .batch = batch, .careful = careful,
-		.ahead = ahead, .slow = batch || how == RA_ASK_AHEAD};
+		.ahead = ahead, .batch_channel = batch || how == RA_ASK_AHEAD};
 		const RaRouting *routing = ra_routing(fs, apart);
 		List	   *routed = NIL;
 		ListCell   *lc;
@@ -281,7 +281,7 @@ channel_for(const RaInquiry *inquiry, const RaRequest *request)
 {
 	if (request->status == RA_REQUEST_LARGE)
 		return RA_CHANNEL_LARGE;
-	if (inquiry->slow)
+	if (inquiry->batch_channel)
 		return RA_CHANNEL_BATCH;
 	return request->status == RA_REQUEST_LOAD ? RA_CHANNEL_LOAD : RA_CHANNEL_QUICK;
 }

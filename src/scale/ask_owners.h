@@ -19,7 +19,7 @@ typedef struct RaInquiry
 	bool		batch;			/* the worker asks ... */
 	bool		careful;		/* ... and needs the barrier only at nodes with reserved rows */
 	bool		ahead;			/* nobody needs the answers, so no node counts as missing */
-	bool		slow;			/* it may take long, so it must stay off the screens' channels */
+	bool		batch_channel;	/* ask there, so as not to delay screens' questions */
 	uint64		reservation;	/* the id of the row's, or 0 */
 
 	List	   *reserving;		/* out: names of nodes whose reserved rows count for an answer */

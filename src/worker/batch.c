@@ -930,7 +930,7 @@ process_batch(RaLane *lane, Snapshot snapshot)
 		if (stream == NULL)
 			continue;
 
-		/* the xmin of such a row does not tell that it is processed */
+		/* record a savepoint beyond the new position, or its rows would look unprocessed */
 		if (queued.subxid != queued.xid && queued.subxid >= unreached)
 			ra_savepoint_record(&queued);
 

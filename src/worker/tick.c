@@ -18,7 +18,7 @@
  * Windows are rebuilt from the table, which also has the rows of later batches.  These rows must be
  * left out, or they would count before rows that arrived earlier.  So while a tick has more
  * batches, a hash table maps each inserted row to its place in the order of processing.  Rows of
- * transactions that no tick has taken yet are recognized by their xmin.
+ * transactions that no tick has taken yet are recognized by their xmin (capture/savepoints.c).
  */
 #include "postgres.h"
 
@@ -86,7 +86,7 @@ static void note_unlocked(RaLane *lane, RaQueueReader *reader);
 static void note_pending(RaTick *tick, RaQueueReader *reader, int32 stream_id);
 static bool can_unpack(int32 stream_id);
 static RaSkipVerdict skip(int32 stream_id, uint64 key, TransactionId xmin);
-static bool is_large_and_taken(uint64 xid);
+static bool is_taken(const RaXidSet *processed, uint64 xid);
 
 
 void
@@ -686,21 +686,20 @@ skip(int32 stream_id, uint64 key, TransactionId xmin)
 	if (list_member_oid(rewrites, xmin))
 		return RA_KEEP;
 
-	/* Find the top-level transaction.  pg_subtrans begins at TransactionXmin. */
-	if (xid >= ra_widen_xid_at(TransactionXmin, next_xid))
-		xid = ra_widen_xid_at(SubTransGetTopmostTransaction(xmin), next_xid);
+	/* Find the top-level transaction: in our records, or from TransactionXmin on in pg_subtrans */
 	if (xid >= processed->xmax)
 		xid = ra_savepoint_top_xid(xid);
-	return ra_xidset_ended(processed, xid) || is_large_and_taken(xid) ?
-		RA_KEEP : RA_SKIP_IF_INSERTED;
+	if (xid >= ra_widen_xid_at(TransactionXmin, next_xid))
+		xid = ra_widen_xid_at(SubTransGetTopmostTransaction((TransactionId) xid), next_xid);
+	return is_taken(processed, xid) ? RA_KEEP : RA_SKIP_IF_INSERTED;
 }
 
 /*
- * Is this a large transaction that the worker is processing for the stream, or has finished?  The
- * ordinary lane's open tick still lists such a transaction as running.
+ * Has the worker taken this top-level transaction's events of the stream?  For a large transaction,
+ * "processed" is not enough: an open tick lists it as running even after its lane has finished.
  */
 static bool
-is_large_and_taken(uint64 xid)
+is_taken(const RaXidSet *processed, uint64 xid)
 {
 	if (large != NULL && large->tick.state == RA_TICK_OPEN && large->xid == xid)
 		return true;
@@ -709,5 +708,5 @@ is_large_and_taken(uint64 xid)
 		if (finished[i] == xid)
 			return true;
 	}
-	return ra_xidset_ended(ordinary->low, xid);
+	return ra_xidset_ended(processed, xid) || ra_xidset_ended(ordinary->low, xid);
 }

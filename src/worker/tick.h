@@ -34,7 +34,7 @@ extern RaXidSet *ra_tick_reached(const RaLane *lane, MemoryContext cxt);
 extern int64 ra_tick_through(const RaLane *lane);
 extern int64 ra_tick_by_time(const RaLane *lane);
 
-/* Return the lowest ID that will still be beyond the position after the chosen batch */
+/* Return the xmax of the stream's position after the chosen batch */
 extern uint64 ra_tick_unreached_from(const RaLane *lane);
 
 /*

@@ -59,7 +59,7 @@ static List *tried = NIL;
 #define MAX_TRIED		5000
 
 static void warm_up(const RaFeed *feed, int entity, const List *sample);
-static bool ask_once(const RaFeed *feed, int entity, uint64 hash);
+static bool try_once_per_sync(const RaFeed *feed, int entity, uint64 hash);
 static void ask_owners(RaFeatureSet *fs, int entity, const RaRow *row, RaAsking how);
 static void load_sources(RaFeed *feed, List *sample);
 static bool try_once(RaInstance instance, uint64 hash);
@@ -100,7 +100,7 @@ ra_preload(RaFeed *feed, TimestampTz until, bool *found)
 		*found = true;
 		if (feed->fs->entities[entity].shared)
 		{
-			if (!ask_once(feed, entity, next->key.hash.h[0]))
+			if (!try_once_per_sync(feed, entity, next->key.hash.h[0]))
 				continue;
 			ask_owners(feed->fs, entity, next->row, RA_ASK_AHEAD);
 		}
@@ -118,16 +118,21 @@ ra_preload(RaFeed *feed, TimestampTz until, bool *found)
 	}
 	for (int n = 0; n < feed->nentities; n++)
 	{
-		if (feed->fs->entities[n].shared && !feed->fs->entities[n].apart && ask_once(feed, n, 0))
-			warm_up(feed, n, sample);
+		if (!feed->fs->entities[n].shared || feed->fs->entities[n].apart ||
+			!try_once_per_sync(feed, n, 0))
+			continue;
+		warm_up(feed, n, sample);
+		if (GetCurrentTimestamp() >= until)
+			return true;
 	}
 	load_sources(feed, sample);
 	return false;
 }
 
 /*
- * Open the connections to the owners, both the worker's and the screens', so that their backends
- * load the rules before the first payment.  Rows go one by one, since a payment may wait behind.
+ * Open the connections to the owners, so that their backends load the rules before the first
+ * payment.  Rows alternate between the worker's connections and the screens'.  They are sent one at
+ * a time, so that a payment waits for at most one.
  */
 static void
 warm_up(const RaFeed *feed, int entity, const List *sample)
@@ -139,9 +144,9 @@ warm_up(const RaFeed *feed, int entity, const List *sample)
 				   i % 2 == 0 ? RA_ASK_AHEAD : RA_ASK_LIKE_SCREEN);
 }
 
-/* Like try_once(), but returns true again whenever an owner has discarded its windows */
+/* Like try_once(), but returns true again after each resync with an owner */
 static bool
-ask_once(const RaFeed *feed, int entity, uint64 hash)
+try_once_per_sync(const RaFeed *feed, int entity, uint64 hash)
 {
 	return try_once(feed->instances[entity],
 					hash + murmurhash32(pg_atomic_read_u32(&ra_my_database()->syncs)));

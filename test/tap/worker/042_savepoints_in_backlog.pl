@@ -29,9 +29,13 @@ sub logins { return 'INSERT INTO logins DEFAULT VALUES;' x $_[0]; }
 sub payment { my ($card, $at) = @_; return "INSERT INTO payments (card, at) VALUES ($card, '$at') RETURNING id;"; }
 
 my $card = 0;
-foreach my $case ([ 1, 400, 'a later tick' ], [ 30, 400, 'a later tick' ], [ 30, 180, 'the same tick' ])
+foreach my $case (
+	[ 'one savepoint', 1, 400 ],
+	[ 'a nested savepoint', 1, 400, 1 ],
+	[ 'a large transaction', 30, 400 ],
+	[ 'a large transaction of the same tick', 30, 180 ])
 {
-	my ($savepoints, $distance, $tick) = @$case;
+	my ($name, $savepoints, $distance, $nested) = @$case;
 
 	drain($node);
 	my $pid = stop_worker($node);
@@ -44,11 +48,16 @@ foreach my $case ([ 1, 400, 'a later tick' ], [ 30, 400, 'a later tick' ], [ 30,
 	my $id = sql(payment($card, '2026-01-01 00:30Z'));
 
 	sql(logins(400) . payment($card, '2026-01-01 00:20Z'));
+
+	# While this transaction is open, pg_subtrans leads from the inner savepoints only to the outer one
+	$session->query_safe('SAVEPOINT outer_one; CREATE TEMP TABLE t () ON COMMIT DROP') if $nested;
+	sql(q{BEGIN; PREPARE TRANSACTION 'open'}) if $nested;
 	$session->query_safe(('SAVEPOINT s;' . payment($card, '2026-01-01 00:10Z') . 'RELEASE s;') x $savepoints . 'COMMIT');
 	kill('CONT', $pid);
 	drain($node);
 	is(sql("SELECT features ->> 'n' FROM risk_alert.alerts WHERE event_key = '$id'"), $savepoints + 1,
-		"a payment in $tick counts itself and the rows of $savepoints savepoints, but not a row that is yet to come");
+		"a payment counts itself and the rows of $name, but not a row that is yet to come");
+	sql(q{ROLLBACK PREPARED 'open'}) if $nested;
 }
 
 $session->quit;
