@@ -220,7 +220,12 @@ COMMENT ON FUNCTION risk_alert_internal._refresh_put_off(int) IS 'internal: refr
 CREATE FUNCTION risk_alert_internal._invalidate_stream(stream_id int) RETURNS void
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_invalidate_stream';
 COMMENT ON FUNCTION risk_alert_internal._invalidate_stream(int) IS
-    'internal: makes all processes reload a stream';
+    'internal: makes all processes reload a stream, and discards the shared windows that this node owns';
+
+CREATE FUNCTION risk_alert_internal._invalidate_rules(stream_id int) RETURNS void
+    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_invalidate_rules';
+COMMENT ON FUNCTION risk_alert_internal._invalidate_rules(int) IS
+    'internal: makes all processes reload a stream, but keeps its windows';
 
 CREATE FUNCTION risk_alert_internal._forget_windows(relation regclass) RETURNS void
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_forget_windows';

@@ -34,7 +34,7 @@ BEGIN
             VALUES (s.stream_id, wanted.rule, wanted.column_name, wanted.list, wanted.factor, wanted.at_least,
                     wanted.at_most, wanted.within, wanted.null_share);
     END IF;
-    PERFORM risk_alert_internal._invalidate_stream(s.stream_id);
+    PERFORM risk_alert_internal._invalidate_rules(s.stream_id);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._set_alarm(risk_alert.alarm, text) IS

@@ -44,7 +44,7 @@ BEGIN
     s := risk_alert_internal._begin_change(stream_name, caller);
     PERFORM risk_alert_internal._change_audit_sample(s.stream_id, share);
     PERFORM risk_alert_internal._renew_definition(s.stream_id);
-    PERFORM risk_alert_internal._invalidate_stream(s.stream_id);
+    PERFORM risk_alert_internal._invalidate_rules(s.stream_id);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._set_audit_sample(text, float8, bigint) IS 'internal: see set_audit_sample()';

@@ -56,7 +56,7 @@ BEGIN
     r := risk_alert_internal._find_rule(s, rule_name);
     PERFORM risk_alert_internal._change_breaker(r.rule_id, factor);
     PERFORM risk_alert_internal._renew_definition(s.stream_id);
-    PERFORM risk_alert_internal._invalidate_stream(s.stream_id);
+    PERFORM risk_alert_internal._invalidate_rules(s.stream_id);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._set_breaker(text, text, float8, bigint) IS
@@ -138,7 +138,7 @@ BEGIN
      WHERE v.stream_id = s.stream_id AND v.version = s.version;
     UPDATE risk_alert.rule u SET status = 'shadow', tripped_at = pg_catalog.clock_timestamp()
      WHERE u.rule_id = of_rule;
-    PERFORM risk_alert_internal._invalidate_stream(s.stream_id);
+    PERFORM risk_alert_internal._invalidate_rules(s.stream_id);
 
     PERFORM risk_alert_internal._raise_alert(s, r.name, ARRAY[r.name], r.points, explanation);
     RAISE WARNING USING

@@ -112,6 +112,7 @@ static void want(RaWanted *wanted, Oid classid, Oid objid, int subid);
 PG_FUNCTION_INFO_V1(ra_refresh_stream);
 PG_FUNCTION_INFO_V1(ra_refresh_rule);
 PG_FUNCTION_INFO_V1(ra_refresh_put_off);
+PG_FUNCTION_INFO_V1(ra_invalidate_rules);
 PG_FUNCTION_INFO_V1(ra_invalidate_stream);
 
 Datum
@@ -326,6 +327,13 @@ is_in_use(const RaNames *names, int paramid)
 			return list_member_int(use->attnos, ra_paramid_attno(paramid));
 	}
 	return false;
+}
+
+Datum
+ra_invalidate_rules(PG_FUNCTION_ARGS)
+{
+	ra_stream_invalidate(PG_GETARG_INT32(0));
+	PG_RETURN_VOID();
 }
 
 Datum

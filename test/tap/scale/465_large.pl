@@ -77,4 +77,8 @@ is(run($node_a, qq{SELECT features ->> 'total' FROM risk_alert.alerts WHERE stre
 	1051, 'an open payment counts in its bucket');
 $payer->quit;
 
+drain($_) foreach @nodes;
+run($_, q{SELECT risk_alert.set_audit_sample('sales', 0.01), risk_alert.set_breaker('sales', 'each', 5)}) foreach @nodes;
+is(total(\@nodes, $owned), 2, 'owners keep the windows of both shops when options of rules change');
+
 done_testing();
