@@ -13,7 +13,7 @@ use ZooKeeper;
 plan skip_all => ZooKeeper::missing() if ZooKeeper::missing();
 
 my $sessions = 150;				# the broker has 128 places
-my $zookeeper = ZooKeeper->new(PostgreSQL::Test::Utils::tempdir('zookeeper') . '/zk');
+my $zookeeper = ZooKeeper->new(PostgreSQL::Test::Utils::tempdir('zookeeper') . '/zk', max_timeout => 60_000);
 $zookeeper->start;
 my $hosts = $zookeeper->hosts;
 my @nodes = accounts_cluster(conf => "risk_alert.commit_register = zookeeper
