@@ -113,7 +113,7 @@ decide(void *arg)
 
 /*
  * Should the row be scored again because of rows that the owners of shared entities have reserved?
- * These may have been rolled back a moment ago, or be about to be refused themselves.
+ * These may have been committed or rolled back a moment ago, or be about to be refused themselves.
  */
 static bool
 awaits_other_nodes(const RaScreen *screen, bool first)

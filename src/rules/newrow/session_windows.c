@@ -41,6 +41,9 @@
 #include "rules/newrow/owners.h"
 #include "rules/newrow/session_windows.h"
 
+/* Replaces RA_MAX_WRITERS for a row that is denied already.  Each combination is a round trip. */
+#define MAX_WRITERS_IF_DENIED 2
+
 /* Private data of the RaWindowMethods */
 typedef struct Making
 {
@@ -48,6 +51,7 @@ typedef struct Making
 	RaReading  *reading;
 	bool	   *wide;			/* by lookup: the numbers did not fit a window; or NULL */
 	bool		charged;		/* the last score counts */
+	bool		may_pass;		/* the row is not denied in one of the outcomes scored so far */
 	int64		recent;			/* the latest time as of which delayed features are computed */
 	RaCacheTrust trust;			/* zero unless the row is about to be stored */
 	const RaKnownFeatures *shared;	/* for such a row, from the owners; NULL until asked */
@@ -70,7 +74,7 @@ static void score_combinations(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *ne
 static void score_outcome(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaHighest *highest,
 						  RaScore *score);
 static void score_once(RaRuleSet *rs, RaWindowAccess look, RaNewRow *new, RaScore *score);
-static bool is_denied_anyway(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaScore *score);
+static bool seeks_pass(const Making *making, const RaNewRow *new);
 static const RaKnownFeatures *ask_owners(const RaWindowAccess *look);
 static void consult_owners(RaFeatureSet *fs, RaWindowAccess *look, RaNewRow *new);
 static bool lacks_open_rows(const RaRuleSet *rs, const RaRecent *recent);
@@ -128,7 +132,7 @@ ra_session_score(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaReading *reading, R
 	{
 		score_new(rs, &look, new, score);
 		new->shared.decisive = new->shared.reserving != NIL && score->decision == RA_DENY &&
-			!is_denied_anyway(rs, &look, new, score);
+			making.may_pass;
 	}
 	else
 	{
@@ -300,7 +304,8 @@ score_new(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaScore *score)
 	new->as_committed = new->excused = false;
 	new->rolled_back = NIL;
 	score_once(rs, *look, new, score);
-	if (making->trust.uncertain == NULL || (making->charged && score->decision == RA_DENY))
+	if (making->trust.uncertain == NULL ||
+		(making->charged && score->decision == RA_DENY && !seeks_pass(making, new)))
 		return;
 
 	if (making->charged)
@@ -325,7 +330,8 @@ static void
 score_combinations(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, const List *writers,
 				   RaHighest *highest, RaScore *score)
 {
-	int			n = Min(list_length(writers), RA_MAX_WRITERS);
+	bool		denied = highest->rank >= ra_rank(RA_DENY, 0);
+	int			n = Min(list_length(writers), denied ? MAX_WRITERS_IF_DENIED : RA_MAX_WRITERS);
 
 	/* the outcome in which all roll back has been scored already */
 	int			ncombinations = (1 << n) - (n == list_length(writers));
@@ -343,7 +349,7 @@ score_combinations(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, const Lis
 	}
 }
 
-/* Score the row for the outcome that "new" describes, unless it is denied already */
+/* Score the row for the outcome that "new" describes, if that is still needed */
 static void
 score_outcome(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaHighest *highest,
 			  RaScore *score)
@@ -351,8 +357,9 @@ score_outcome(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaHighest *hig
 	Making	   *making = look->arg;
 	RaReading  *reading = making->reading;
 	bool		first = highest->values.datums == NULL;
+	bool		denied = highest->rank >= ra_rank(RA_DENY, 0);
 
-	if (!first && highest->rank >= ra_rank(RA_DENY, 0))
+	if (denied && !seeks_pass(making, new))
 		return;
 
 	/* changes are collected again, and a snapshot must not be older than that */
@@ -361,33 +368,19 @@ score_outcome(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaHighest *hig
 	reading->snapshot = NULL;
 
 	score_once(rs, *look, new, score);
-	if (making->charged && (first || ra_score_rank(score) > highest->rank))
+	if (!denied && making->charged && (first || ra_score_rank(score) > highest->rank))
 		ra_highest_note(highest, rs, score);
 }
 
 /*
- * Is a denied row also denied if all open transactions roll back, and if they make as much room as
- * they can?  Its score stays as it is.
+ * Are further outcomes still needed once the row is denied?  Rows that an owner counts as open may
+ * have been committed or rolled back a moment ago.  If the row passes in any outcome, the screen
+ * asks their nodes about them.
  */
 static bool
-is_denied_anyway(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaScore *score)
+seeks_pass(const Making *making, const RaNewRow *new)
 {
-	Size		size = rs->fs.nentities * sizeof(uint64);
-	RaHighest	denial = {0};
-	bool		denied = true;
-
-	ra_highest_note(&denial, rs, score);
-	new->as_committed = false;
-	new->least = memset(palloc(size), 0xFF, size);
-	for (int open_too = 0; open_too < 2 && denied; open_too++)
-	{
-		new->open_too = open_too;
-		score_once(rs, *look, new, score);
-		denied = score->decision == RA_DENY;
-	}
-	new->open_too = true;
-	ra_highest_restore(&denial, rs, score);
-	return denied;
+	return new->shared.reserving != NIL && !making->may_pass;
 }
 
 /* May the decision depend on uncommitted rows that cannot be counted?  "recent" is by lookup. */
@@ -462,6 +455,7 @@ score_once(RaRuleSet *rs, RaWindowAccess look, RaNewRow *new, RaScore *score)
 		new->excused |= excused;
 		making->charged = ra_score_later_windows(rs, &look, new, recent, excused, score);
 	}
+	making->may_pass |= score->decision != RA_DENY;
 }
 
 /* Compute what the row adds to each entity's windows, compared with the row that it replaces */
