@@ -190,8 +190,10 @@ ra_inquire(RaInquiry *inquiry, List *requests)
 List *
 ra_call_barrier(const RaFeatureSet *fs, const RaRouting *routing, List *nodes, int flags)
 {
-	RaChannel	channel = (flags & RA_BARRIER_PREPARED) != 0 ?
-		RA_CHANNEL_BATCH : RA_CHANNEL_BARRIER;
+	/* for the group that is kept apart, nodes load all rules, which would delay other barriers */
+	bool		slow = (flags & RA_BARRIER_PREPARED) != 0 ||
+		(routing->apart && ra_budget_in_worker());
+	RaChannel	channel = slow ? RA_CHANNEL_BATCH : RA_CHANNEL_BARRIER;
 	List	   *calls = NIL;
 	ListCell   *lc;
 

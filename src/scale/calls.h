@@ -12,7 +12,8 @@
 
 /*
  * The relay has one connection to each node for each channel, so that slow calls do not delay quick
- * ones.  A call may wait only for calls of a channel that comes earlier in this list.
+ * ones.  Queries wait for no other call.  Messages may wait for queries, and for the channels that
+ * come earlier in this list.  Add new channels at the end, since messages contain these numbers.
  */
 typedef enum RaChannel
 {
@@ -21,10 +22,11 @@ typedef enum RaChannel
 	RA_CHANNEL_BARRIER,
 	RA_CHANNEL_LOAD,			/* questions for which the owner may load small windows */
 	RA_CHANNEL_BATCH,			/* the same from the worker, and its barriers */
-	RA_CHANNEL_LARGE			/* questions for which it may load any window */
+	RA_CHANNEL_LARGE,			/* questions for which it may load any window */
+	RA_CHANNEL_BULK_READ		/* queries that load windows for BATCH and LARGE */
 } RaChannel;
 
-#define RA_CHANNELS (RA_CHANNEL_LARGE + 1)
+#define RA_CHANNELS (RA_CHANNEL_BULK_READ + 1)
 
 /* A node is down if it owes an answer on the quick channel for this many milliseconds */
 #define RA_DOWN_MS (ra_node_timeout / 5)

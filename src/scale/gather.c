@@ -107,6 +107,7 @@ make_calls(Gathering *gathering, int lock_timeout)
 {
 	RaFeatureSet *fs = gathering->fs;
 	const RaTableQuery *query = gathering->query;
+	RaChannel	channel = fs->placement->bulk ? RA_CHANNEL_BULK_READ : RA_CHANNEL_READ;
 	StringInfo	types = makeStringInfo();
 	StringInfo	args = makeStringInfo();
 	List	   *params;
@@ -131,7 +132,7 @@ make_calls(Gathering *gathering, int lock_timeout)
 		if (!peer->self && (query->shard == RA_ANY_SHARD ||
 							fs->placement->citus->shards[query->shard].group == peer->group))
 			gathering->calls = lappend(gathering->calls,
-									   ra_call(peer->name, RA_CHANNEL_READ, gathering->sql,
+									   ra_call(peer->name, channel, gathering->sql,
 											   lcons(ra_query_sql(fs, query, peer->group),
 													 list_copy(params))));
 	}

@@ -421,6 +421,7 @@ begin_reading(RaOwned *owned)
 	ra_owned_end(owned);
 	owned->snapshot = RegisterSnapshotOnOwner(GetLatestSnapshot(), TopTransactionResourceOwner);
 	ra_placement_begin(owned->fs, RA_FOR_ANY_ROW);
+	owned->fs->placement->bulk = owned->channel > RA_CHANNEL_LOAD;
 	return (Loading) {owned, owned->outage, owned->down};
 }
 

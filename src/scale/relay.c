@@ -103,6 +103,13 @@ next_text(const char *text)
 	return text + strlen(text) + 1;
 }
 
+/* Are the link's calls queries, as opposed to messages for _serve()? */
+static inline bool
+carries_queries(const Link *link)
+{
+	return link->channel == RA_CHANNEL_READ || link->channel == RA_CHANNEL_BULK_READ;
+}
+
 /* Is the node down? */
 static inline bool
 is_down(const Peer *node)
@@ -386,7 +393,7 @@ send_calls(Link *link)
 			continue;
 		}
 		dlist_push_tail(&link->sent, &call->list);
-		if (link->channel != RA_CHANNEL_READ)
+		if (!carries_queries(link))
 		{
 			messages[n++] = next_text(query);
 			appendStringInfo(&sql, n == 1 ? "SELECT risk_alert_internal._serve($%d" : ", $%d", n);
@@ -526,7 +533,7 @@ end_statement(Link *link)
 	{
 		RaRelayed  *call = dlist_container(RaRelayed, list, dlist_pop_head_node(&link->sent));
 
-		finish_call(call, link->channel == RA_CHANNEL_READ ?
+		finish_call(call, carries_queries(link) ?
 					ra_pack_rows(result, 0, PQntuples(result)) :
 					ra_pack_rows(result, row, row < PQntuples(result)));
 	}

@@ -163,7 +163,8 @@ ra_placement_begin(RaFeatureSet *fs, RaPurpose purpose)
 		fs->placement->reported = false;
 	}
 	fs->placement->purpose = purpose;
-	fs->placement->only_small = fs->placement->asked = fs->placement->shard_missing = false;
+	fs->placement->bulk = fs->placement->only_small = false;
+	fs->placement->asked = fs->placement->shard_missing = false;
 	list_free_deep(fs->placement->missing);
 	fs->placement->missing = NIL;
 }

@@ -58,6 +58,7 @@ typedef struct RaPlacement
 
 	/* since ra_placement_begin() */
 	RaPurpose	purpose;
+	bool		bulk;			/* read over RA_CHANNEL_BULK_READ */
 	bool		only_small;		/* leave windows unread that have more rows than a portion */
 	bool		asked;			/* other nodes were needed */
 	bool		shard_missing;	/* a node that has all rows of some entity did not answer */

@@ -14,6 +14,25 @@ my ($node_a, $node_b, $node_c) = my @nodes = new_cluster([qw(node_a node_b node_
 	conf => "risk_alert.node_timeout = '100s'\nrisk_alert.debug_fold_events = 8");
 my @all = (\@nodes, \@nodes);
 
+# The first order skips the screen, so node_c has read from node_b only over the bulk channel
+run($_, 'CREATE TABLE orders (id serial PRIMARY KEY, shop int, at timestamptz DEFAULT now())') foreach @nodes;
+run($node_a, q{SET client_min_messages = error;
+	SELECT risk_alert.watch('orders', 'at', scope => 'cluster');
+	SELECT risk_alert.create_feature('orders', 'n', 'shop', 'count(*)', '1 day');
+	SELECT risk_alert.create_rule('orders', 'many', 'n > 5', decision => 'deny');
+	CREATE TRIGGER screen BEFORE INSERT ON orders FOR EACH ROW WHEN (NEW.shop > 1)
+		EXECUTE FUNCTION risk_alert.screen('', '', 'on_deny=error', 'on_failure=closed');
+	SELECT risk_alert.publish_cluster('orders');
+	SELECT risk_alert.set_owners('orders', '{node_c}');
+	INSERT INTO orders (shop) VALUES (1)});
+drain($node_a);
+my @frozen = split /\n/, run($node_b, q{SELECT pid FROM pg_stat_activity
+	WHERE application_name = 'risk_alert node_c' AND state = 'idle' AND query ~ '_read_rows'});
+END { kill 'CONT', @frozen; }
+is(kill('STOP', @frozen), 1, 'the connection that loads windows for the worker hangs');
+is(errors($node_a, 'INSERT INTO orders (shop) VALUES (2)'), '', "  and a payment's window is loaded all the same");
+kill 'CONT', splice @frozen;
+
 # Every aggregate, in windows that are folded after 8 events
 run($_, payments_table('id')) foreach @nodes;
 run($node_a, q{SELECT risk_alert.watch('payments', 'created_at', suppress => '0', scope => 'cluster')});
@@ -60,7 +79,7 @@ is(total(\@nodes, q{SELECT sum(entities) FROM risk_alert.stat_features WHERE str
 # An owner that has restarted gets its large window back before a payment needs it
 run($_, 'ANALYZE sales') foreach @nodes;
 $_->restart foreach @nodes;
-my $owned = q{SELECT sum(entities) FROM risk_alert.stat_features WHERE entity = 'shop (owned)'};
+my $owned = q{SELECT sum(entities) FROM risk_alert.stat_features WHERE stream = 'sales' AND entity = 'shop (owned)'};
 wait_for { total(\@nodes, $owned) > 0 } 'an owner has a window';
 is(total(\@nodes, $owned), 1, 'a large window is loaded ahead');
 await_nodes(\@nodes);
