@@ -10,10 +10,12 @@ use strict;
 use warnings FATAL => 'all';
 
 use IPC::Run;
+use List::Util 'sum';
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use RiskAlert;
-use Spread qw(run total);
+use Session;
+use Spread qw(run);
 use Test::More;
 
 my ($cards, $rate) = (20_000, $ENV{BANK_RATE} // 20);
@@ -71,16 +73,21 @@ my $clients;
 
 END { $clients->kill_kill if $clients; }
 
+# Polling over new connections would take about as much CPU as the payments
+my @observers = map { session($_) } @nodes;
+$_->set_query_timer_restart foreach @observers;
+
+sub paid { return sum map { answer($_, "SELECT count(*) FROM payments WHERE id >= $first_id") } @observers; }
+
 # Runs a disturbance, and lets the clients go on for some payments
 sub phase
 {
 	my ($name, $disturb) = @_;
-	my $paid = "SELECT count(*) FROM payments WHERE id >= $first_id";
 
 	run($first, "INSERT INTO bank.phase VALUES (\$\$$name\$\$)");
 	$disturb->();
-	my $goal = total(\@nodes, $paid) + $per_phase;
-	wait_for { total(\@nodes, $paid) >= $goal } "$per_phase payments after $name";
+	my $goal = paid() + $per_phase;
+	wait_for { paid() >= $goal } "$per_phase payments after $name";
 	return;
 }
 
@@ -112,6 +119,7 @@ phase('pg_dump', sub { system_or_bail('pg_dump', '-f', '/dev/null', $first->conn
 $clients->signal('TERM');
 ok($clients->finish, 'the clients have met no unexpected error');
 undef $clients;
+$_->quit foreach @observers;
 drain($_) foreach @nodes;
 
 # ---- the results
