@@ -41,7 +41,7 @@
 #include "rules/newrow/owners.h"
 #include "rules/newrow/session_windows.h"
 
-/* Replaces RA_MAX_WRITERS for a row that is denied already.  Each combination is a round trip. */
+/* For a denied row, vary at most this many transactions: each combination costs a round trip */
 #define MAX_WRITERS_IF_DENIED 2
 
 /* Private data of the RaWindowMethods */
@@ -51,7 +51,7 @@ typedef struct Making
 	RaReading  *reading;
 	bool	   *wide;			/* by lookup: the numbers did not fit a window; or NULL */
 	bool		charged;		/* the last score counts */
-	bool		may_pass;		/* the row is not denied in one of the outcomes scored so far */
+	bool		may_pass;		/* the row has passed in at least one outcome so far */
 	int64		recent;			/* the latest time as of which delayed features are computed */
 	RaCacheTrust trust;			/* zero unless the row is about to be stored */
 	const RaKnownFeatures *shared;	/* for such a row, from the owners; NULL until asked */
@@ -286,6 +286,7 @@ consult_owners(RaFeatureSet *fs, RaWindowAccess *look, RaNewRow *new)
  * The extreme outcomes may be impossible, so they do not count where the row only improves them.
  * They also leave out what an uncommitted restart of a window does.  So if a window was excused, or
  * a restart is uncertain, the row is scored for every combination of transactions that may commit.
+ * Scoring stops at the first denial, except as seeks_pass() says.
  */
 static void
 score_new(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaScore *score)
@@ -325,7 +326,7 @@ score_new(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaScore *score)
 	ra_highest_restore(&highest, rs, score);
 }
 
-/* Score the row for each way in which these transactions can commit or roll back */
+/* Score the row for each way in which these transactions can end.  Those beyond a limit commit. */
 static void
 score_combinations(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, const List *writers,
 				   RaHighest *highest, RaScore *score)
@@ -368,6 +369,8 @@ score_outcome(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaHighest *hig
 	reading->snapshot = NULL;
 
 	score_once(rs, *look, new, score);
+
+	/* keep the first denial, as on one server */
 	if (!denied && making->charged && (first || ra_score_rank(score) > highest->rank))
 		ra_highest_note(highest, rs, score);
 }
@@ -375,7 +378,7 @@ score_outcome(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaHighest *hig
 /*
  * Are further outcomes still needed once the row is denied?  Rows that an owner counts as open may
  * have been committed or rolled back a moment ago.  If the row passes in any outcome, the screen
- * asks their nodes about them.
+ * has the owners brought up to date, and scores it again.
  */
 static bool
 seeks_pass(const Making *making, const RaNewRow *new)
