@@ -94,6 +94,9 @@ SELECT risk_alert.add_screen('transfers', 'score', 'decision');});
 				50 * $part + $_, $pick->(), $pick->(), rand(10), rand(4), 2 * $part + rand(8), rand(2))
 		} 1 .. 50;
 
+		# Chance does not always produce the longest chain, so the first rows form a ring of five accounts
+		splice(@rows, 0, 5, map { "($_, account(20 + $_), account(21 + $_ % 5), 5, 0, date '2026-01-01' + $_)" } 1 .. 5)
+		  if $part == 0;
 		query('INSERT INTO transfers VALUES ' . join(', ', @rows));
 		drain($node);
 	}
