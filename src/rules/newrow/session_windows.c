@@ -458,7 +458,10 @@ score_once(RaRuleSet *rs, RaWindowAccess look, RaNewRow *new, RaScore *score)
 		new->excused |= excused;
 		making->charged = ra_score_later_windows(rs, &look, new, recent, excused, score);
 	}
-	making->may_pass |= score->decision != RA_DENY;
+
+	/* a combination that the owner has failed to answer must not put a denial in doubt */
+	making->may_pass |= score->decision != RA_DENY &&
+		!(new->as_committed && ra_missing_nodes(fs) != NULL);
 }
 
 /* Compute what the row adds to each entity's windows, compared with the row that it replaces */
