@@ -38,6 +38,7 @@ my $changed = pay($shop, id => 'p1', card => 7, amount => 6);
 is("@$changed{qw(status title sqlstate)} $changed->{headers}{'content-type'}", '409 Conflict 23505 application/problem+json',
 	'a changed retry is a conflict');
 
+drain($node);
 my $assessed = $shop->request('POST', '/v1/streams/payments/assessments', { card => 7, amount => 1 });
 is("$assessed->{decision} $assessed->{features}{spent} " . sql('SELECT count(*) FROM payments'), 'deny 1002 2',
 	'an assessment stores nothing');
