@@ -553,7 +553,18 @@ forget_at_close(void **state)
 	decide(a, &decisions[1], "close 1", "commit");
 	UNTIL(decisions[0].answers && decisions[1].answers);
 	a->ops->forget(a->p, "close 0", 7);
+
+	/*
+	 * Let all earlier requests finish.  The client library closes its socket at the first reply,
+	 * and the server may then drop the requests that it has not processed yet.
+	 */
+	until_buckets(a);
+	UNTIL(written_down(a) == 1);
+
+	/* The second name stays in memory until close() */
+	a->p->forgotten_at = ra_zk_now() + DEADLINE * SECONDS;
 	a->ops->forget(a->p, "close 1", 7);
+	assert_non_null(a->p->forgotten);
 	/* (node_close() gives up sooner, and what is not written down then is lost) */
 	a->ops->close(a->p, harness_now() + DEADLINE * INT64_C(1000000000));
 	node_free(a);
