@@ -36,6 +36,9 @@ register_scenario('zookeeper', sub { $zookeeper->stop }, sub { $zookeeper->start
 	ok(wait_until($node_a, "SELECT ($state) <> 'connected'"), 'two of three servers are gone');
 	refused_before_prepare('zookeeper', 50, 'this server has no connection to ZooKeeper: ');
 	$zookeeper->start(1, 2);
+
+	# COMMIT waits for the connection only in the first seconds of an outage, and the restart can take longer
+	wait_until($_, $state, 'connected') foreach @nodes;
 	answer($session, join(';', 'BEGIN', on('node_b', take(50)), on('node_c', give(50))));
 	is(answer($session, 'COMMIT'), '', 'they are back: it commits as soon as this server knows');
 
