@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { inspect } from 'node:util';
-import { type Browser, chromium, type Locator, type Page } from 'playwright-core';
+import { type Browser, chromium, type Locator, type Page, type Route } from 'playwright-core';
 
 const { CONSOLE_URL = '', CHROMIUM, PASSWORD_SUFFIX = '', TIMEOUT_SECONDS = '180' } = process.env;
 const TIMEOUT_MS = 1000 * Number(TIMEOUT_SECONDS);
@@ -40,8 +40,13 @@ export async function submitLogin(page: Page, user: string, password = user + PA
   await page.keyboard.press('Enter');
 }
 
+interface PageOptions {
+  /** Required for page.route() and holdRequest().  It disables the browser's cache. */
+  intercept?: boolean;
+}
+
 /** Opens a path in a browser without cookies. */
-export async function open(path: string): Promise<Page> {
+export async function open(path: string, { intercept }: PageOptions = {}): Promise<Page> {
   const context = await browser.newContext({ baseURL: CONSOLE_URL, viewport: { width: 1440, height: 900 } });
   const page = await context.newPage();
 
@@ -57,16 +62,30 @@ export async function open(path: string): Promise<Page> {
     offences.push(`dialog: ${dialog.message()}`);
     void dialog.dismiss();
   });
+
+  // Chromium can miss a request while interception is being switched on.  An unused route keeps it on from the start.
+  if (intercept) await context.route('/unused', (route) => route.abort());
   await page.goto(path);
   return page;
 }
 
-export async function logIn(user: string, path = '/'): Promise<Page> {
-  const page = await open(path);
+export async function logIn(user: string, path = '/', options: PageOptions = {}): Promise<Page> {
+  const page = await open(path, options);
 
   await submitLogin(page, user);
   await page.getByText('Live', { exact: true }).waitFor();
   return page;
+}
+
+/** Performs an action, and returns its request for an API route.  The request waits until the caller continues it. */
+export async function holdRequest(page: Page, route: string, action: () => Promise<unknown>): Promise<Route> {
+  let held: Route | undefined;
+
+  await page.route(`**/api/${route}`, (request) => (held = request), { times: 1 });
+  await action();
+  await eventually(() => held !== undefined, true);
+  assert.ok(held);
+  return held;
 }
 
 export const button = (within: Page | Locator, name: string) => within.getByRole('button', { name, exact: true });

@@ -1,8 +1,8 @@
 // The console does only what the analyst has meant, and shows values as they are.
 
 import assert from 'node:assert/strict';
-import type { Page, Route } from 'playwright-core';
-import { button, eventually, logIn, panel, run, shownAlert, sql, submitDialog } from './harness';
+import type { Page } from 'playwright-core';
+import { button, eventually, holdRequest, logIn, panel, run, shownAlert, sql, submitDialog } from './harness';
 
 let ann: Page;
 
@@ -10,13 +10,7 @@ const outcomeOf = (id: string) => sql(`SELECT outcome FROM risk_alert.alerts WHE
 
 /** Does something, and lets five payments join a card's alert while the request for a route is on its way. */
 async function overtake(route: string, card: number, action: () => Promise<void>) {
-  let hold: (request: Route) => void;
-  const held = new Promise<Route>((resolve) => (hold = resolve));
-
-  await ann.route(`**/api/${route}`, (request) => hold(request), { times: 1 });
-  await action();
-
-  const request = await held;
+  const request = await holdRequest(ann, route, action);
 
   sql(`INSERT INTO payments (card_id, shop, amount) SELECT ${card}, 'shop 1', 900 FROM generate_series(1, 5);
        SELECT risk_alert.drain('3 minutes')`);
@@ -25,7 +19,7 @@ async function overtake(route: string, card: number, action: () => Promise<void>
 
 await run({
   'an alert that has grown is resolved only after it was shown again': async () => {
-    ann = await logIn('ann', '/alerts/1');
+    ann = await logIn('ann', '/alerts/1', { intercept: true });
     await shownAlert(ann, '1').waitFor();
     await overtake('resolve', 1, () => ann.keyboard.press('g'));
     await ann.getByText('It has 6 events now, not 1.').waitFor();
@@ -188,16 +182,14 @@ await run({
 
   'a search in a list shows the first matches, and says that it has not ended': async () => {
     const values = () => panel(ann, 'Values').locator('strong.value').allInnerTexts();
-    let hold: (request: Route) => void;
-    const held = new Promise<Route>((resolve) => (hold = resolve));
 
     sql("SELECT risk_alert.list_add('cards', '13')");
-    await ann.route('**/api/list_entries', (request) => hold(request), { times: 1 });
-    await ann.goto('/lists?list=cards&search=3%20');
+    const search = await holdRequest(ann, 'list_entries', () => ann.goto('/lists?list=cards&search=3%20'));
+
     await button(ann, 'Remove 3').waitFor();
     await ann.getByText('Searching the whole list').waitFor();
     assert.deepEqual(await values(), ['3']);
-    await (await held).continue();
+    await search.continue();
     await ann.getByText('Searching the whole list').waitFor({ state: 'detached' });
     assert.deepEqual(await values(), ['13', '3']);
   },

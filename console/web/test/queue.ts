@@ -1,8 +1,20 @@
 // Working the queue.
 
 import assert from 'node:assert/strict';
-import type { Page, Route } from 'playwright-core';
-import { button, eventually, logIn, open, panel, run, shownAlert, sql, submitDialog, submitLogin } from './harness';
+import type { Page } from 'playwright-core';
+import {
+  button,
+  eventually,
+  holdRequest,
+  logIn,
+  open,
+  panel,
+  run,
+  shownAlert,
+  sql,
+  submitDialog,
+  submitLogin,
+} from './harness';
 
 let ann: Page;
 let bob: Page;
@@ -21,7 +33,7 @@ async function choose(page: Page, id: string) {
 
 await run({
   'a wrong password is refused, and the right one leads to the page that was asked for': async () => {
-    ann = await open('/?alert=3');
+    ann = await open('/?alert=3', { intercept: true });
     await submitLogin(ann, 'ann', 'wrong');
     await ann.getByRole('alert').waitFor();
     await submitLogin(ann, 'ann');
@@ -61,11 +73,9 @@ await run({
 
   'U reopens the last alert and shows it again, and no key resolves another one meanwhile': async () => {
     const before = openAlerts();
-    const held = new Promise<Route>((hold) => void ann.route('**/api/reopen', hold, { times: 1 }));
 
     await button(shownAlert(ann, before[0] ?? ''), 'Genuine').waitFor();
-    await ann.keyboard.press('u');
-    const reopening = await held;
+    const reopening = await holdRequest(ann, 'reopen', () => ann.keyboard.press('u'));
 
     await ann.keyboard.press('g');
     await ann.getByText('Undo is still at work').waitFor();

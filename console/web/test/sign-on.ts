@@ -21,7 +21,7 @@ async function signOn(user: string): Promise<void> {
 
 await run({
   'without the proxy, the page says so and asks for no password': async () => {
-    page = await open('/rules');
+    page = await open('/rules', { intercept: true });
     await page.getByText('does not come from the trusted proxy').waitFor();
     assert.equal(await page.getByLabel('Password').count(), 0);
   },
