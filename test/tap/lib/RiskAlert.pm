@@ -33,6 +33,13 @@ our @EXPORT = qw(new_node new_cluster create_payments drain wait_until worker_pi
 # so long a server may take to start or stop, on a busy machine, too
 $ENV{PGCTLTIMEOUT} //= $PostgreSQL::Test::Utils::timeout_default;
 
+# With RISK_ALERT_FILE_LIMIT, a test file dies after that many seconds and says where it was waiting
+if (my $limit = $ENV{RISK_ALERT_FILE_LIMIT})
+{
+	$SIG{ALRM} = sub { Carp::confess("waited in vain for $0 to end within $limit s") };
+	alarm $limit;
+}
+
 # new_node(name, conf => 'lines of postgresql.conf', start => 0, extension => 0):
 # a server of its own with settings that make tests quick.  Crashes restart it.  "server" names the
 # folder of another PostgreSQL's bin/.  A database has one worker, which tests can stop, unless the
