@@ -65,6 +65,9 @@ $node->safe_psql('postgres', q{
 CREATE FUNCTION gate(x int) RETURNS int LANGUAGE plpgsql IMMUTABLE AS $$ BEGIN PERFORM pg_advisory_xact_lock_shared(1); RETURN x; END $$;
 CREATE INDEX ON s2 (gate(card))});
 
+# This limits both the wait for the large transaction and the life of the sessions that must outlast it
+local $PostgreSQL::Test::Utils::timeout_default = 10 * $PostgreSQL::Test::Utils::timeout_default;
+
 my ($holder, $vacuum) = (session($node), session($node));
 {
 	my $worker = stop_worker($node);
@@ -80,10 +83,12 @@ my @clients = map { session($node) } 1 .. ($large ? 4 : 1);
 answer($clients[$_], 'SELECT setseed(1.0 / ' . (seed() + $_) . ')') foreach 0 .. $#clients;
 begin($_, 'CALL load(0.009)') foreach @clients;
 $node->safe_psql('postgres', "INSERT INTO s1 (card, amount) SELECT i % 5000, CASE WHEN i = $rows THEN 2000 ELSE 1 END FROM generate_series(1, $rows) i");
-{
-	local $PostgreSQL::Test::Utils::timeout_default = 10 * $PostgreSQL::Test::Utils::timeout_default;
-	ok(wait_until($node, q{SELECT count(*) FROM risk_alert.alerts WHERE stream = 's1'}, 1), "a transaction of $rows rows is processed");
-}
+
+# Poll through an index.  Scanning the clients' alerts again and again would take the processors from the worker.
+wait_until($node, qq{SELECT count(*) FROM risk_alert.alert_event
+	WHERE event_key = '$rows' AND stream_id = (SELECT stream_id FROM risk_alert.stream WHERE name = 's1')}, 1);
+is($node->safe_psql('postgres', q{SELECT count(*) FROM risk_alert.alerts WHERE stream = 's1'}), 1,
+	"a transaction of $rows rows is processed");
 $node->safe_psql('postgres', 'INSERT INTO ended VALUES (true)');
 is(outcome($_), '', 'small ones come meanwhile') foreach @clients;
 is($node->safe_psql('postgres', q{SELECT count(*) FROM risk_alert.alerts WHERE stream = 's2'}), 0, 'and events of a locked table wait');
