@@ -1,0 +1,29 @@
+# Each part of bench/run still runs to its end.  Without the public data, "names" only says that it is left out.
+
+use strict;
+use warnings FATAL => 'all';
+
+use PostgreSQL::Test::Utils;
+use RiskAlert;
+use Test::More;
+
+my $home = PostgreSQL::Test::Utils::tempdir;
+chmod 0755, $home;
+
+local %ENV = (%ENV, PG_CONFIG => own_pg_config($home), TMPDIR => $home);
+delete @ENV{qw(MAKEFLAGS MAKELEVEL MFLAGS PGPORT PGHOST BANK KEEP)};
+
+# 005_bench.pl, 006_bench_peers.pl and 012_bench_bank.pl run these
+my %tested_elsewhere = map { $_ => 1 } qw(bank cold consume global latency peers scale windows);
+
+my ($parts) = slurp_file('bench/run') =~ /^all_parts=\(([^)]+)\)/m or die 'bench/run has no list of parts';
+foreach my $part (grep { !$tested_elsewhere{$_} } split(' ', $parts))
+{
+	my $output = '';
+	my $succeeded = IPC::Run::run([ qw(bench/run --short --no-build), $part ], '<', \undef, '>&', \$output);
+
+	ok($succeeded, "bench/run --short $part") or diag($output);
+	unlike($output, qr/\b(?:nan|inf)\b/i, '  all its figures are numbers');
+}
+
+done_testing();
