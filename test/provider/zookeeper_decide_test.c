@@ -555,13 +555,13 @@ forget_at_close(void **state)
 	a->ops->forget(a->p, "close 0", 7);
 
 	/*
-	 * Let all earlier requests finish.  The client library closes its socket at the first reply,
-	 * and the server may then drop the requests that it has not processed yet.
+	 * Let all earlier requests finish.  During close(), the client library closes its socket at
+	 * the first reply, and the server may then drop the requests that it has not processed yet.
 	 */
 	until_buckets(a);
 	UNTIL(written_down(a) == 1);
 
-	/* The second name stays in memory until close() */
+	/* Postpone the next write, so that the second name stays in memory until close() */
 	a->p->forgotten_at = ra_zk_now() + DEADLINE * SECONDS;
 	a->ops->forget(a->p, "close 1", 7);
 	assert_non_null(a->p->forgotten);

@@ -77,7 +77,7 @@ export async function logIn(user: string, path = '/', options: PageOptions = {})
   return page;
 }
 
-/** Performs an action, and returns its request for an API route.  The request waits until the caller continues it. */
+/** Runs an action and holds the request that it sends to /api/ROUTE, until the caller continues it. */
 export async function holdRequest(page: Page, route: string, action: () => Promise<unknown>): Promise<Route> {
   let held: Route | undefined;
 

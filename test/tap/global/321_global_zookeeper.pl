@@ -40,7 +40,7 @@ register_scenario('zookeeper', sub { $zookeeper->stop }, sub { $zookeeper->start
 	# COMMIT waits for the connection only in the first seconds of an outage, and the restart can take longer
 	wait_until($_, $state, 'connected') foreach @nodes;
 	answer($session, join(';', 'BEGIN', on('node_b', take(50)), on('node_c', give(50))));
-	is(answer($session, 'COMMIT'), '', 'they are back: it commits as soon as this server knows');
+	is(answer($session, 'COMMIT'), '', 'they are back: it commits again');
 
 	$zookeeper->pause;
 	answer($session, join(';', 'BEGIN', on('node_b', take(51)), on('node_c', give(51))));

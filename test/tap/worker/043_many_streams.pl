@@ -65,7 +65,7 @@ $node->safe_psql('postgres', q{
 CREATE FUNCTION gate(x int) RETURNS int LANGUAGE plpgsql IMMUTABLE AS $$ BEGIN PERFORM pg_advisory_xact_lock_shared(1); RETURN x; END $$;
 CREATE INDEX ON s2 (gate(card))});
 
-# This limits both the wait for the large transaction and the life of the sessions that must outlast it
+# Allow ten times as long for the large transaction, and for the sessions that must outlast it
 local $PostgreSQL::Test::Utils::timeout_default = 10 * $PostgreSQL::Test::Utils::timeout_default;
 
 my ($holder, $vacuum) = (session($node), session($node));
