@@ -45,7 +45,8 @@ SELECT risk_alert.propose_changes('ap_pay', $$ SELECT risk_alert.alter_rule('ap_
 SELECT risk_alert.alter_rule('ap_pay', 'idea', status => 'active') $$, 'more of them') AS id \gset
 SELECT rule, points, status FROM risk_alert.rules WHERE stream = 'ap_pay' ORDER BY rule;
 SELECT stream, note, proposed_by, status, decided_by, version FROM risk_alert.proposals;
-SELECT * FROM risk_alert.proposal_diff(:id);
+SELECT kind, name, attribute, CASE old WHEN :'USER' THEN '(tester)' ELSE old END AS old, new
+  FROM risk_alert.proposal_diff(:id);
 
 -- claim: who has made it can't approve it, in whatever role
 SELECT risk_alert.approve_changes(:id);
@@ -60,7 +61,8 @@ SELECT risk_alert.approve_changes(:id) > 0 AS approved;
 SELECT risk_alert.alter_rule('ap_pay', 'many', points => 100);
 COMMIT;
 SELECT risk_alert.approve_changes(:id) > 0 AS approved;
-SELECT rule, points, status, owner FROM risk_alert.rules WHERE stream = 'ap_pay' ORDER BY rule;
+SELECT rule, points, status, CASE owner WHEN :'USER' THEN '(tester)' ELSE owner END AS owner
+  FROM risk_alert.rules WHERE stream = 'ap_pay' ORDER BY rule;
 SELECT stream, note, proposed_by, status, decided_by, version = s.latest AS latest
   FROM risk_alert.proposals, (SELECT max(version) AS latest FROM risk_alert.rule_set_history WHERE stream = 'ap_pay') s;
 SELECT risk_alert.approve_changes(:id);

@@ -185,7 +185,7 @@ SELECT risk_alert.import_rules('rc', '{"features": [], "rules": [{"name": "r", "
 
 -- claim: a former condition that cannot be used is reported, and the new one still applies
 SELECT risk_alert.alter_rule('rc', 'large', condition => 'true');
-TABLE owners;
+SELECT owner = session_user, former_owner FROM owners;
 UPDATE risk_alert.rule SET former_owner = 4294967295::oid WHERE former_owner = 'rc_bob'::regrole;
 SELECT risk_alert.alter_stream('rc');
 REVOKE SELECT ON rc FROM rc_bob;

@@ -21,7 +21,9 @@ COMMIT;
 SELECT risk_alert.drop_rule('rv', 'listed');                                                                 -- 6
 
 -- claim: one row for each attribute that differs
-SELECT * FROM risk_alert.rule_set_diff('rv', 4, 5);
+SELECT kind, name, attribute, old,
+       CASE WHEN attribute = 'owner' AND new = session_user THEN '(tester)' ELSE new END AS new
+  FROM risk_alert.rule_set_diff('rv', 4, 5);
 SELECT * FROM risk_alert.rule_set_diff('rv', 6, 5) WHERE attribute <> 'owner';
 SELECT * FROM risk_alert.rule_set_diff('rv', 5, 5);
 

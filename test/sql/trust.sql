@@ -89,7 +89,8 @@ SELECT condition, try(condition) FROM (VALUES
     ('to_jsonb(mood::text) = extra->''mood'''), ('note::text[] IS NOT NULL AND note::int4range IS NOT NULL')) v (condition);
 
 -- claim: a constant is read with the rights of its type's owner, who could give it another constraint just then
-CREATE FUNCTION whoami(text) RETURNS bool LANGUAGE plpgsql IMMUTABLE AS $$BEGIN RAISE WARNING 'runs as %', current_user; RETURN true; END$$;
+CREATE FUNCTION whoami(text) RETURNS bool LANGUAGE plpgsql IMMUTABLE
+    AS $$BEGIN RAISE WARNING 'runs as %', CASE current_user WHEN session_user THEN '(tester)' ELSE current_user END; RETURN true; END$$;
 SET ROLE ra_trust_other;
 CREATE DOMAIN trusting AS text CHECK (whoami(VALUE));
 RESET ROLE;

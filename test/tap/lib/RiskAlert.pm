@@ -28,7 +28,7 @@ use Time::HiRes;
 
 our @EXPORT = qw(new_node new_cluster create_payments drain wait_until worker_pid wait_for_worker stop_worker
   wait_for_restart start_again wait_for_logged wait_for wait_for_fast_answer count_sleeps stop_cleanly seed one_line
-  is_same_data data_file write_file own_pg_config neighbour read_all_features);
+  is_same_data data_file write_file own_pg_config neighbour read_all_features superuser);
 
 # so long a server may take to start or stop, on a busy machine, too
 $ENV{PGCTLTIMEOUT} //= $PostgreSQL::Test::Utils::timeout_default;
@@ -74,6 +74,12 @@ risk_alert.workers = @{[ $ENV{RISK_ALERT_WORKERS} // 1 ]}
 		  if $option{extension} // 1;
 	}
 	return $node;
+}
+
+# superuser(): the superuser of all nodes, as a quoted identifier.  initdb names it after the user who runs the tests.
+sub superuser
+{
+	return '"' . getpwuid($<) . '"';
 }
 
 # new_cluster(names, option => ...): one node for each name, and on each of them a
