@@ -91,6 +91,9 @@ SELECT feature_id::bigint << 32 | f.xmin::text::bigint FROM risk_alert.feature f
 sub restore
 {
 	my ($node, $db, $file) = @_;
+
+	# The released dumps name the superuser "postgres", but a node's superuser is named after whoever runs the tests
+	$node->safe_psql($db, q{SELECT 'CREATE ROLE postgres SUPERUSER' WHERE to_regrole('postgres') IS NULL \gexec});
 	return $node->command_ok([ 'psql', '-Xqo', '/dev/null', '-v', 'ON_ERROR_STOP=1', '-d', $node->connstr($db), '-f', $file ],
 		"restored: $file");
 }
