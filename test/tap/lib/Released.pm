@@ -46,14 +46,16 @@ sub create_released
 # released_node(version): a running server.  Its database "bank" has what the real library of that
 # version has stored.
 #
-# A stored summary is valid only with the server's secret and the OIDs of its database and table.  So
-# these are made the same as in make.sh, where the table is the server's first object.
+# A stored summary is valid only with the server's secret and the OIDs of its database, table and owner.  So
+# these are made the same as in make.sh, where "postgres" is the first role and the table the first object.
 sub released_node
 {
 	my ($version) = @_;
 	my $files = "test/released/$version";
 	my $dump = slurp_file("$files.dump.sql");
-	my $node = new_node("from_$version" =~ tr/./_/r, start => 0, conf => q{
+	local $ENV{PGUSER} = 'postgres';
+	my $init = { extra => [ '--encoding=UTF8', '--locale=C', '--username=postgres' ] };
+	my $node = new_node("from_$version" =~ tr/./_/r, start => 0, init => $init, conf => q{
 risk_alert.node_name = 'node_a'
 risk_alert.debug_fold_events = 128
 risk_alert.window_check_interval = 0
@@ -70,6 +72,7 @@ risk_alert.window_check_interval = 0
 	$node->safe_psql('bank', 'CREATE ROLE bank IN ROLE risk_alert_admin, risk_alert_analyst; CREATE ROLE auditor');
 	restore($node, 'bank', $_) foreach write_file($node->basedir . "/$version.dump.sql", $dump), "$files.rest.sql";
 	_restamp_summary($node) if -e "$files.nonce";
+	$node->safe_psql('bank', 'CREATE ROLE ' . superuser() . ' SUPERUSER LOGIN') if getpwuid($<) ne 'postgres';
 	$node->restart;
 	return $node;
 }

@@ -38,7 +38,7 @@ SELECT risk_alert.create_rule('pay', 'large', 'amount > 700', 60);
 SELECT risk_alert.create_list('stolen', cluster => true);
 SELECT risk_alert.grant_list('stolen', 'ann');
 SELECT risk_alert.publish_cluster('pay')});
-as($nodes[$_], 'postgres', qq{SELECT risk_alert.set_deadline('medium', '1 day');
+as($nodes[$_], superuser(), qq{SELECT risk_alert.set_deadline('medium', '1 day');
 	INSERT INTO pay SELECT * FROM ($payments) p WHERE id % 2 = $_; SELECT risk_alert.drain()}) foreach 0, 1;
 
 is_same_data(
