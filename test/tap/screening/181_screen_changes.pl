@@ -138,7 +138,12 @@ reads(0, 'after 3,000 labels');
 kill('CONT', $worker);
 reads(50, 'while the worker applies them') for 1 .. 20;
 drain($node);
-reads(0, 'and afterwards');
+
+# The labels make the worker merge small buckets, which unloads the one in which the window begins.
+# It loads that bucket again when it scores a payment, but all those above may have come too early.
+reads(50, 'the next payment may read a bucket');
+drain($node);
+reads(0, 'and later ones read nothing');
 
 $worker = stop_worker($node);
 $other->query_safe(q{INSERT INTO refund (merchant, amount, at) VALUES (1, 5, at(4810)), (1, 6, at(10.5));
