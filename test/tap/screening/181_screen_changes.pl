@@ -140,7 +140,7 @@ reads(50, 'while the worker applies them') for 1 .. 20;
 drain($node);
 
 # The labels make the worker merge small buckets, which unloads the one in which the window begins.
-# It loads that bucket again when it scores a payment, but all those above may have come too early.
+# The worker reloads that bucket with the next payment, but it may have scored all 20 before the merge.
 reads(50, 'the next payment may read a bucket');
 drain($node);
 reads(0, 'and later ones read nothing');
@@ -233,6 +233,9 @@ foreach my $change (
 {
 	warm();
 	reads(0, 'all windows are cached');
+
+	# If the worker scored that payment while the trigger is disabled, it would stop caching for a second
+	drain($node);
 	$other->query_safe("SET client_min_messages = error; $change");
 	reads(100_000, "after $change");
 }
