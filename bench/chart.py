@@ -74,6 +74,7 @@ def read_panels(output: str) -> list[Panel]:
     panels = [
         Panel("Scoring a stream", rate, 0, [
             Bar("risk_alert, one worker", read_row(peers, "worker, from a backlog"), ours=True),
+            Bar("the same after a restart", read_row(peers, " *all in one, .*?"), ours=True),
             Bar(f"{flink}, one task slot", read_row(peers, re.escape(flink))),
         ]),
         Panel("Backtesting a rule", rate, 0, [
