@@ -1,4 +1,4 @@
-# Each part of bench/run still runs to its end.  Without the public data, "names" only says that it is left out.
+# Each part of bench/run still runs to its end.
 
 use strict;
 use warnings FATAL => 'all';
@@ -23,7 +23,12 @@ foreach my $part (grep { !$tested_elsewhere{$_} } split(' ', $parts))
 	my $succeeded = IPC::Run::run([ qw(bench/run --short --no-build), $part ], '<', \undef, '>&', \$output);
 
 	ok($succeeded, "bench/run --short $part") or diag($output);
-	unlike($output, qr/\b(?:nan|inf)\b/i, '  all its figures are numbers');
+  SKIP:
+	{
+		skip 'the public data sets are not there (RISK_ALERT_DATA)', 2 if $output =~ /^Names: left out/m;
+		like($output, qr/^  \S.*(?:  |measured )\d/m, '  it prints figures');
+		unlike($output, qr/\b(?:nan|inf)\b/i, '  which are all numbers');
+	}
 }
 
 done_testing();
