@@ -81,7 +81,7 @@ $sender->stop;
 $node->safe_psql('postgres', 'ALTER DATABASE postgres SET default_transaction_isolation = serializable');
 my ($port) = free_ports(1);
 my $pooler = Pooler->start($node, $port, 'transaction');
-my $pooled = "host=127.0.0.1 port=$port dbname=postgres user=" . getpwuid($<);
+my $pooled = "host=127.0.0.1 port=$port dbname=postgres user=postgres";
 wait_for { IPC::Run::run([ 'psql', '-Xc', 'SELECT', $pooled ], '>&', \my $ignored) } 'PgBouncer to listen';
 $config = "[database]\nconnection = $pooled\n" . webhook_section($receiver, 'pooled', 'timeout = 1 h');
 my @senders = map { Sender->start($config) } 1 .. 2;

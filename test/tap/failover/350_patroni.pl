@@ -32,10 +32,9 @@ $patroni->wait_for_role('pg1', 'leader');
 # Each knows both.  The page's server is that of the node under Patroni.
 {
 	my @ports = map { $patroni->node($_)->port } 'pg1', 'pg2';
-	my $user = getpwuid($<);
 
 	$servers =~ s/'10\.0\.0\.1,10\.0\.0\.2', port '5432', dbname 'app'/'127.0.0.1,127.0.0.1', port '$ports[0],$ports[1]', dbname 'postgres'/ or die 'doc/failover.md has another server';
-	$servers =~ s/user '\w+'/user '$user'/ or die 'doc/failover.md has another user mapping';
+	$servers =~ s/user '\w+'/user 'postgres'/ or die 'doc/failover.md has another user mapping';
 	$node_a->safe_psql('postgres', 'CREATE EXTENSION risk_alert');
 	create_payments($node_a);
 	foreach my $node ($node_a, $node_b)

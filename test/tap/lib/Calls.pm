@@ -18,8 +18,6 @@ use PostgreSQL::Test::Cluster;
 
 our @EXPORT = qw(functions value values_of call);
 
-my $superuser = getpwuid($<);
-
 # For each type a usual value, an empty one and a huge one
 my $long = q{repeat('x', 10000000)};
 my %values = (
@@ -28,7 +26,7 @@ my %values = (
 	'"char"' => [ q{'x'}, q{''}, q{'\377'} ],
 	'name' => [ q{'created_at'}, q{''}, q{repeat('x', 63)} ],
 	'name[]' => [ q{'{card_id}'}, q{'{}'}, q{array_fill('x'::name, ARRAY[100000])} ],
-	'cstring' => [ qq{textout('"$superuser"')}, q{textout('')}, qq{textout($long)} ],
+	'cstring' => [ q{textout('postgres')}, q{textout('')}, qq{textout($long)} ],
 	'jsonb' => [ q{'{"amount": 1}'}, q{'{}'}, qq{jsonb_build_object('amount', $long)} ],
 	'bigint' => [ 1, 0, '9223372036854775807' ],
 	'integer' => [ 1, 0, 2147483647 ],
@@ -48,9 +46,9 @@ my %values = (
 	'xid' => [ q{'3'}, q{'0'}, q{'4294967295'} ],
 	'oid[]' => [ q{'{10}'}, q{'{}'}, q{'{NULL,4294967295}'} ],
 	'pg_lsn' => [ q{'0/1000000'}, q{'0/0'}, q{'FFFFFFFF/FFFFFFFF'} ],
-	'oid' => [ qq{'"$superuser"'::regrole}, 0, '4294967295' ],
+	'oid' => [ q{'postgres'::regrole}, 0, '4294967295' ],
 	'regclass' => [ q{'payments'}, 0, '4294967295' ],
-	'regrole' => [ qq{'"$superuser"'}, 0, '4294967295' ],
+	'regrole' => [ q{'postgres'}, 0, '4294967295' ],
 	'uuid' => [ q{'6ba7b810-9dad-11d1-80b4-00c04fd430c8'}, q{'00000000-0000-0000-0000-000000000000'},
 		q{'ffffffff-ffff-ffff-ffff-ffffffffffff'} ],
 	'inet' => [ q{'192.0.2.1'}, q{'::/0'}, q{'::ffff:255.255.255.255'} ],
@@ -60,7 +58,7 @@ my %values = (
 	'risk_alert_internal._finding[]' => [ q{'{"(index,warning,payments,x,x,CREATE INDEX ON x)"}'}, q{'{}'},
 		q{array_fill('(key,ok,payments,x,x,x)'::risk_alert_internal._finding, ARRAY[10000])} ],
 	'risk_alert_internal._item_alert[]' => [ q{'{}'}, q{'{}'}, q{'{NULL}'} ],
-	'risk_alert_internal._role' => [ qq{'"$superuser"'}, q{'-'}, qq{'"$superuser"'} ],
+	'risk_alert_internal._role' => [ q{'postgres'}, q{'-'}, q{'postgres'} ],
 	'risk_alert_internal._subject' => [ q{risk_alert_internal._find_subject('payments', 'card_id', '{1}')},
 		q{jsonb_populate_record(NULL::risk_alert_internal._subject, '{}')},
 		q{jsonb_populate_record(NULL::risk_alert_internal._subject, '{"type": 4294967295, "value": "x"}')} ],
@@ -77,7 +75,7 @@ my %texts = (
 	action => 'add',
 	aggregate => 'count(*)',
 	'alter_rule.name' => 'large',
-	assignee => $superuser,
+	assignee => 'postgres',
 	condition => 'amount > 1',
 	condition_text => 'amount > 1',
 	decision => 'abort',

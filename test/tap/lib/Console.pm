@@ -94,13 +94,12 @@ sub sign_on_options
 {
 	my ($node, @users) = @_;
 	my $account = getpwuid($>);
-	my $superuser = $node->safe_psql('postgres', 'SELECT current_user');
 
 	$node->safe_psql('postgres', 'CREATE ROLE console_users ROLE ' . join(', ', map { qq{"$_"} } @users));
 	write_file($node->data_dir . '/pg_ident.conf',
 		join('', map { qq{console "$account" $_\n} } $node->pg_version < 16 ? map { qq{"$_"} } @users : '+console_users'));
 	write_file($node->data_dir . '/pg_hba.conf', qq{local all +console_users peer map=console
-local all "$superuser" trust
+local all postgres trust
 host all all 127.0.0.1/32 scram-sha-256
 });
 	$node->restart;

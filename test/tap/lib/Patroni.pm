@@ -68,7 +68,6 @@ sub new
 sub _fitted
 {
 	my ($yml, $zookeeper, $node, $port) = @_;
-	my $user = getpwuid($<);
 	my $bindir = `pg_config --bindir` =~ s/\n//r;
 	my $hosts = $zookeeper->hosts;
 	my @changes = (
@@ -79,7 +78,7 @@ sub _fitted
 		[ qr/zookeeper_hosts: \K'.*'/, "'$hosts'" ],
 		[ qr/^  data_dir: \K.*/m, $node->data_dir ],
 		[ qr/^  bin_dir: \K.*/m, $bindir ],
-		[ qr/username: \Kpostgres/, $user ],
+		[ qr/local all all \Kpeer/, 'trust' ],
 		[ qr/[\d.]+\/24/, '127.0.0.1/32' ],
 		[ qr/^bootstrap:\n\K/m, "  initdb: [no-sync]\n" ],
 		[ qr/^  dcs:.*\n\K/m, "    ttl: 20\n    loop_wait: 1\n    retry_timeout: 3\n" ],

@@ -19,9 +19,8 @@ sub start
 {
 	my ($class, $node, $port, $mode) = @_;
 	my $dir = PostgreSQL::Test::Utils::tempdir('pgbouncer');
-	my $user = getpwuid($<);
 
-	write_file("$dir/users", qq{"$user" ""\n"remote" "t0p-secret"\n});
+	write_file("$dir/users", qq{"postgres" ""\n"remote" "t0p-secret"\n});
 	write_file("$dir/hba", "host all remote 127.0.0.1/32 scram-sha-256\nhost all all 127.0.0.1/32 trust\n");
 	write_file("$dir/ini", qq{[databases]
 postgres = host=@{[ $node->host ]} port=@{[ $node->port ]}

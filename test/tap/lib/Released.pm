@@ -53,9 +53,7 @@ sub released_node
 	my ($version) = @_;
 	my $files = "test/released/$version";
 	my $dump = slurp_file("$files.dump.sql");
-	local $ENV{PGUSER} = 'postgres';
-	my $init = { extra => [ '--encoding=UTF8', '--locale=C', '--username=postgres' ] };
-	my $node = new_node("from_$version" =~ tr/./_/r, start => 0, init => $init, conf => q{
+	my $node = new_node("from_$version" =~ tr/./_/r, start => 0, conf => q{
 risk_alert.node_name = 'node_a'
 risk_alert.debug_fold_events = 128
 risk_alert.window_check_interval = 0
@@ -72,7 +70,6 @@ risk_alert.window_check_interval = 0
 	$node->safe_psql('bank', 'CREATE ROLE bank IN ROLE risk_alert_admin, risk_alert_analyst; CREATE ROLE auditor');
 	restore($node, 'bank', $_) foreach write_file($node->basedir . "/$version.dump.sql", $dump), "$files.rest.sql";
 	_restamp_summary($node) if -e "$files.nonce";
-	$node->safe_psql('bank', 'CREATE ROLE ' . superuser() . ' SUPERUSER LOGIN') if getpwuid($<) ne 'postgres';
 	$node->restart;
 	return $node;
 }
@@ -94,9 +91,6 @@ SELECT feature_id::bigint << 32 | f.xmin::text::bigint FROM risk_alert.feature f
 sub restore
 {
 	my ($node, $db, $file) = @_;
-
-	# The released dumps name the superuser "postgres", but a node's superuser is named after whoever runs the tests
-	$node->safe_psql($db, q{SELECT 'CREATE ROLE postgres SUPERUSER' WHERE to_regrole('postgres') IS NULL \gexec});
 	return $node->command_ok([ 'psql', '-Xqo', '/dev/null', '-v', 'ON_ERROR_STOP=1', '-d', $node->connstr($db), '-f', $file ],
 		"restored: $file");
 }

@@ -28,7 +28,11 @@ use Time::HiRes;
 
 our @EXPORT = qw(new_node new_cluster create_payments drain wait_until worker_pid wait_for_worker stop_worker
   wait_for_restart start_again wait_for_logged wait_for wait_for_fast_answer count_sleeps stop_cleanly seed one_line
-  is_same_data data_file write_file own_pg_config neighbour read_all_features superuser);
+  is_same_data data_file write_file own_pg_config neighbour read_all_features);
+
+# Every node's superuser is "postgres", whoever runs the tests.  The released dumps name that role,
+# and the caller's own name might be one that a test gives to another role.
+$ENV{PGUSER} = 'postgres';
 
 # so long a server may take to start or stop, on a busy machine, too
 $ENV{PGCTLTIMEOUT} //= $PostgreSQL::Test::Utils::timeout_default;
@@ -49,8 +53,10 @@ sub new_node
 {
 	my ($name, %option) = @_;
 	my $node = PostgreSQL::Test::Cluster->new($name, $option{server} ? (install_path => $option{server}) : ());
+	my %init = %{ $option{init} // {} };
 
-	InitdbCache::init($node, extra => [ '--encoding=UTF8', '--locale=C' ], %{ $option{init} // {} });
+	$init{extra} = [ '--username=postgres', '--encoding=UTF8', '--locale=C', @{ $init{extra} // [] } ];
+	InitdbCache::init($node, %init);
 	$node->append_conf('postgresql.conf', qq{
 shared_preload_libraries = 'risk_alert'
 max_prepared_transactions = 10
@@ -76,15 +82,9 @@ risk_alert.workers = @{[ $ENV{RISK_ALERT_WORKERS} // 1 ]}
 	return $node;
 }
 
-# superuser(): the superuser of all nodes, as a quoted identifier.  initdb names it after the user who runs the tests.
-sub superuser
-{
-	return '"' . getpwuid($<) . '"';
-}
-
 # new_cluster(names, option => ...): one node for each name, and on each of them a
-# server for every node.  Options are as for new_node.  Two roles ask other nodes: whoever made
-# the node, who is a superuser there, too; and operator, a member of
+# server for every node.  Options are as for new_node.  Two roles ask other nodes: postgres,
+# who is a superuser there, too; and operator, a member of
 # risk_alert_admin who is role remote on other nodes and needs its password there
 # ("t0p-secret").
 sub new_cluster

@@ -100,7 +100,6 @@ SELECT string_agg(replace(p, 'risk_alert.', ''), ' ' ORDER BY p COLLATE "C") FRO
 
 my @given = qw(risk_alert.streams risk_alert.stat_streams risk_alert.stat_rules
   risk_alert.failed_evaluations);
-my $superuser = $node->safe_psql('postgres', 'SELECT current_user');
 my @everywhere = qw(check_setup().activity check_setup().numbers check_setup().rule
 	  check_setup().rules check_setup().thresholds
 	  failed_evaluations.event_key failed_evaluations.message
@@ -108,12 +107,12 @@ my @everywhere = qw(check_setup().activity check_setup().numbers check_setup().r
 	  streams.deny_at streams.review_at);
 foreach my $stream ('a', 'b')
 {
-	my $all = places($stream, $superuser);
+	my $all = places($stream, 'postgres');
 	is(join(' ', grep { " $all " !~ / \Q$_\E / } @everywhere), '',
 		"stream $stream: a superuser sees values everywhere");
 	is(places($stream, 'analyst'), $all, '  so does an analyst');
 	is(places($stream, 'monitor'), '', '  a monitor does not');
-	is(places($stream, $superuser, before => 'SET ROLE monitor;'), '',
+	is(places($stream, 'postgres', before => 'SET ROLE monitor;'), '',
 		'  nor does who has become one');
 	is(places($stream, 'reader_of_a'), $stream eq 'a' ? $all : '',
 		'  a monitor who may read table a sees those of a');
@@ -204,7 +203,7 @@ ok(wait_until($node, 'SELECT state, last_error FROM risk_alert.stat_workers',
 		'failed|no room for 4713471347134713'), 'the worker fails');
 my $both = 'check_setup().worker cluster_health.detail protection.cause protection_causes.cause '
   . 'stat_recovery.last_error stat_workers.last_error';
-is(places('server', $superuser), $both, '  a superuser sees a value in their errors');
+is(places('server', 'postgres'), $both, '  a superuser sees a value in their errors');
 is(places('server', 'analyst'), $both, '  so does an analyst');
 is(places('server', 'monitor'), '', '  a monitor does not');
 is(places('server', 'reader_of_a'), '', '  nor does one who may read a table');

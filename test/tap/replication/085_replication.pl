@@ -259,7 +259,7 @@ $origin->stop;
 # The extension on the subscriber only, and a partitioned stream
 {
 	my $source = PostgreSQL::Test::Cluster->new('source');
-	$source->init(allows_streaming => 'logical', extra => [ '--encoding=UTF8', '--locale=C' ]);
+	$source->init(allows_streaming => 'logical', extra => [ '--username=postgres', '--encoding=UTF8', '--locale=C' ]);
 	$source->append_conf('postgresql.conf', $memory);
 	$source->start;
 	my $sink = new_node('sink', conf => $memory);

@@ -28,10 +28,9 @@ drain($node);
 my @functions = functions($node);
 cmp_ok(scalar(@functions), '>', 200, 'the catalog names the functions');
 
-my $superuser = getpwuid($<);
 my %called;
 foreach my $role (qw(nobody risk_alert_admin risk_alert_analyst risk_alert_monitor risk_alert_locker
-	risk_alert_scorer risk_alert_transactor risk_alert_delivery), $superuser)
+	risk_alert_scorer risk_alert_transactor risk_alert_delivery postgres))
 {
 	my %may = map { $_ => 1 } split(/\n/, $node->safe_psql('postgres', qq{
 SELECT oid FROM pg_proc WHERE pronamespace::regnamespace::text LIKE 'risk_alert%'
@@ -46,7 +45,7 @@ SELECT oid FROM pg_proc WHERE pronamespace::regnamespace::text LIKE 'risk_alert%
 
 		# What a role may not call is refused before it gets its arguments.  What no role may
 		# call is left to the superuser.
-		if ($may{$oid} && !($role eq $superuser && $called{$oid}))
+		if ($may{$oid} && !($role eq 'postgres' && $called{$oid}))
 		{
 			$called{$oid} = 1;
 			$call{ call($function, values_of($function, 'empty')) } = 1;

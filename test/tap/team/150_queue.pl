@@ -15,7 +15,7 @@ sub as { my ($role, $sql) = @_; return $node->safe_psql('postgres', "SET ROLE $r
 sub messages { my ($role, $sql) = @_; return ($node->psql('postgres', "\\set VERBOSITY verbose\nSET ROLE $role; $sql"))[2]; }
 
 # Many ties in severity, score and time
-as(superuser(), q{
+as('postgres', q{
 CREATE ROLE ann LOGIN IN ROLE risk_alert_analyst;
 CREATE ROLE bob LOGIN IN ROLE risk_alert_analyst;
 CREATE ROLE gone LOGIN IN ROLE risk_alert_analyst;
@@ -60,8 +60,8 @@ my $ranking = q{array_position('{critical,high,medium,low}', severity), decision
 
 foreach my $view ('open_alerts', 'cluster_alerts')
 {
-	is_same_data(as(superuser(), "SELECT severity, decision, score FROM risk_alert.$view"),
-		as(superuser(), "SELECT severity, decision, score FROM risk_alert.alerts WHERE status <> 'resolved' ORDER BY $ranking"),
+	is_same_data(as('postgres', "SELECT severity, decision, score FROM risk_alert.$view"),
+		as('postgres', "SELECT severity, decision, score FROM risk_alert.alerts WHERE status <> 'resolved' ORDER BY $ranking"),
 		"$view has denials before reviews with a higher score");
 }
 is_same_data(
@@ -153,12 +153,12 @@ like(messages('ann', "SELECT risk_alert.resolve($bobs[0], 'inconclusive')"), qr/
 is(messages('ann', "SELECT risk_alert.resolve($bobs[1], 'inconclusive', take_over => true)"), '', 'or can be taken over');
 is(messages('bob', "SELECT risk_alert.resolve($bobs[2], 'inconclusive', take_over => false)"), '', 'its assignee is not asked');
 
-as(superuser(), "CREATE ROLE team IN ROLE risk_alert_analyst ROLE bob; SELECT risk_alert.assign($bobs[3], 'team')");
+as('postgres', "CREATE ROLE team IN ROLE risk_alert_analyst ROLE bob; SELECT risk_alert.assign($bobs[3], 'team')");
 is( as('bob', q{SELECT count(*), min(c.alerts) FROM risk_alert.alert_queue('mine', max_rows => 1000), risk_alert.alert_counts() c
 		WHERE c.value = 'mine'}),
 	as('bob', q{SELECT count(*), count(*) FROM risk_alert.open_alerts WHERE assignee IN ('bob', 'team')}),
 	"a group's alerts are in the queues of its members");
-as(superuser(), "SELECT risk_alert.assign($bobs[3], 'bob')");
+as('postgres', "SELECT risk_alert.assign($bobs[3], 'bob')");
 
 # ---- notifications ----
 
@@ -183,7 +183,7 @@ is(heard(q{SELECT risk_alert.resolve_alerts(array_agg(alert_id), 'inconclusive',
 
 # ---- acting on what was seen ----
 
-as(superuser(), q{SELECT risk_alert.add_screen('tap');
+as('postgres', q{SELECT risk_alert.add_screen('tap');
 INSERT INTO tap VALUES (101, 1002, 1), (102, 1003, 1), (103, 1004, 1); SELECT risk_alert.drain();
 CREATE TABLE seen AS SELECT jsonb_agg(q) AS page FROM risk_alert.alert_queue() q; GRANT SELECT ON seen TO ann;
 INSERT INTO tap VALUES (104, 1003, 1), (105, 1005, 1); SELECT risk_alert.drain();
@@ -191,7 +191,7 @@ SELECT risk_alert.assign(alert_id, 'bob') FROM risk_alert.alerts WHERE entity = 
 
 my $ann = session($node, 'ann');
 answer($ann, q{BEGIN; SELECT risk_alert.resolve_alerts(risk_alert.unchanged_alerts(page), 'inconclusive') FROM seen});
-as(superuser(), 'INSERT INTO tap VALUES (106, 1002, 1); SELECT risk_alert.drain()');
+as('postgres', 'INSERT INTO tap VALUES (106, 1002, 1); SELECT risk_alert.drain()');
 answer($ann, 'COMMIT');
 $ann->quit;
 is(as('ann', q{SELECT string_agg(event_key, ' ' ORDER BY event_key) FROM risk_alert.open_alerts}), '102 103 105 106',

@@ -22,7 +22,7 @@ sub errors
 sub propose { my ($change) = @_; return "SELECT risk_alert.propose_changes('pay', \$change\$$change\$change\$)"; }
 sub approve { my ($id) = @_; return "SELECT risk_alert.approve_changes($id)"; }
 
-as(superuser(), q{
+as('postgres', q{
 CREATE ROLE ann IN ROLE risk_alert_analyst;
 CREATE ROLE bob IN ROLE risk_alert_analyst;
 CREATE ROLE maker IN ROLE risk_alert_admin;
@@ -45,7 +45,7 @@ SELECT risk_alert.add_screen('pay', on_deny => 'error')});
 # ---- trying a change ----
 
 my $change = q{SELECT risk_alert.alter_rule('pay', 'large', condition => 'amount BETWEEN 700 AND 900', points => 70)};
-my $expected = as(superuser(), q{
+my $expected = as('postgres', q{
 SELECT item, count(*), count(*) FILTER (WHERE fraud), count(*) FILTER (WHERE NOT fraud), sum(amount) FILTER (WHERE fraud)
   FROM pay, LATERAL (SELECT amount > 800, amount BETWEEN 700 AND 900) a (old, new),
 	   LATERAL (VALUES ('all', true), ('present', old), ('changed', new), ('gained', new AND NOT old),
@@ -146,7 +146,7 @@ is(as('checker', "SELECT definition #>> '{rules,1,owner}' FROM risk_alert_intern
 	"a changed condition runs as its proposer, whatever owner the proposal names");
 
 # A cast of the analyst's own type would run inside the rules of others
-as(superuser(), q{CREATE SCHEMA scratch AUTHORIZATION ann; GRANT USAGE ON SCHEMA scratch TO PUBLIC});
+as('postgres', q{CREATE SCHEMA scratch AUTHORIZATION ann; GRANT USAGE ON SCHEMA scratch TO PUBLIC});
 as('ann', q{CREATE TYPE scratch.t AS ENUM ('a');
 	CREATE FUNCTION scratch.to_int(scratch.t) RETURNS bigint IMMUTABLE RETURN 1;
 	CREATE CAST (scratch.t AS bigint) WITH FUNCTION scratch.to_int AS IMPLICIT;
@@ -159,7 +159,7 @@ my $swapped = as('ann', propose(q{SELECT alter_feature('pay', 'n', aggregate => 
 as('ann', q{DROP FUNCTION scratch.f; CREATE FUNCTION scratch.f(int) RETURNS scratch.t IMMUTABLE RETURN 'a'::scratch.t});
 like(errors('checker', "SELECT risk_alert.$_($swapped)"), $own_type, "nor get it before $_()")
   foreach qw(backtest_proposal approve_changes);
-my $with_reference = as(superuser(), q{BEGIN; SELECT FROM risk_alert.create_reference('pay', 'c', 'scratch.cards', 'c.card = event.card');
+my $with_reference = as('postgres', q{BEGIN; SELECT FROM risk_alert.create_reference('pay', 'c', 'scratch.cards', 'c.card = event.card');
 	SELECT risk_alert.export_rules('pay'); ROLLBACK});
 like(errors('ann', propose($with_reference)), qr/42501: only administrators can create .* reference "c"/,
 	'nor can an analyst import a reference');
@@ -168,7 +168,7 @@ my @thresholds = map { as('maker', propose("SELECT risk_alert.alter_stream('othe
   'deny_at => 60', 'review_at => 75';
 as('maker', propose(q{SELECT risk_alert.create_rule('other', 'new', 'amount > 7')}) =~ s/'pay'/'other'/r);
 as('checker', approve($thresholds[1]));
-as(superuser(), 'ALTER TABLE other RENAME amount TO euros; ALTER TABLE other ADD amount numeric');
+as('postgres', 'ALTER TABLE other RENAME amount TO euros; ALTER TABLE other ADD amount numeric');
 is(as('ann', q{SELECT conflict FROM risk_alert.proposals WHERE stream = 'other' AND status = 'open' ORDER BY proposal_id}),
 	qq{the thresholds\ncolumn "amount"}, 'thresholds that cross, and a renamed column, are conflicts');
 
@@ -184,8 +184,8 @@ foreach my $statement (q{SELECT risk_alert.list_add('stolen', '7')}, q{SELECT ri
 		qr/0A000: a proposal can change only/, "refused: $statement");
 }
 
-as(superuser(), q{SELECT risk_alert.create_rule('pay', 'never', 'amount < 0', 100)});
-errors(superuser(), 'INSERT INTO pay VALUES (0, 1, -1, NULL, now())');
+as('postgres', q{SELECT risk_alert.create_rule('pay', 'never', 'amount < 0', 100)});
+errors('postgres', 'INSERT INTO pay VALUES (0, 1, -1, NULL, now())');
 $node->poll_query_until('postgres', 'SELECT count(*) = 1 FROM risk_alert.refused_events') or die 'no refusal';
 like(errors('ann', q{SELECT risk_alert.backtest_changes('pay', $$SELECT drop_rule('pay', 'never')$$)}),
 	qr/WARNING: .*screening has refused.*period has 1 of them/s, 'a comparison says that it lacks refused rows');
@@ -203,9 +203,9 @@ is(as('checker', "SELECT kind, new FROM risk_alert.proposal_diff($weaker)"), "sc
 like(errors('checker', "SELECT FROM risk_alert.backtest_proposal($weaker)"), qr/WARNING: .*changes the screen/,
 	'its backtest says that it leaves that out');
 as('checker', approve($weaker));
-is(as(superuser(), $screen), "screen('', '', 'on_deny=skip')", 'and makes it');
+is(as('postgres', $screen), "screen('', '', 'on_deny=skip')", 'and makes it');
 as('checker', approve(as('maker', $hint)));
-is(as(superuser(), $screen), '', 'the hint proposes to drop it');
+is(as('postgres', $screen), '', 'the hint proposes to drop it');
 
 # ---- lists ----
 
@@ -217,7 +217,7 @@ is( as('ann', qq{$add; SELECT added FROM risk_alert.replace_list('stolen', '{7,8
 	'an analyst changes a list that was granted');
 like(errors('bob', $_), qr/42501/, "another cannot: $_") foreach $add, q{SELECT risk_alert.list_remove('stolen', '7')},
   q{SELECT risk_alert.replace_list('stolen', '{1}')}, q{SELECT risk_alert.list_add('stolen', '1', cluster => true)};
-as(superuser(), 'CREATE ROLE staff ROLE bob');
+as('postgres', 'CREATE ROLE staff ROLE bob');
 like(errors('bob', q{CREATE TEMP VIEW t AS SELECT risk_alert_internal._ticket(); GRANT SELECT ON t TO staff;
 		BEGIN; SET ROLE staff; SELECT * FROM t \gset
 		RESET ROLE; SELECT risk_alert_internal._list_remove('stolen', '7', NULL, :_ticket)}),

@@ -22,23 +22,23 @@ foreach my $node (@nodes)
 
 	write_file($hba, "local all ann,bob,rita scram-sha-256\n" . slurp_file($hba));
 	$node->reload;
-	as($node, superuser(), q{
+	as($node, 'postgres', q{
 		CREATE ROLE ann LOGIN PASSWORD 'secret' IN ROLE risk_alert_analyst;
 		CREATE ROLE bob LOGIN PASSWORD 'secret' IN ROLE risk_alert_analyst;
 		CREATE ROLE rita LOGIN PASSWORD 'secret' IN ROLE risk_alert_reader;
 		CREATE TABLE pay (id int PRIMARY KEY, card int, amount numeric, fraud bool, at timestamptz);
 		GRANT SELECT ON pay TO ann, rita});
 }
-as($node_a, superuser(), sprintf q{SELECT risk_alert.add_node('%s', 'host=%s port=%d')}, $_->name, $_->host, $_->port)
+as($node_a, 'postgres', sprintf q{SELECT risk_alert.add_node('%s', 'host=%s port=%d')}, $_->name, $_->host, $_->port)
   foreach @nodes;
-as($node_a, superuser(), q{
+as($node_a, 'postgres', q{
 SELECT risk_alert.add_node_user(r, 'secret') FROM unnest('{ann,bob,rita}'::text[]) r;
 SELECT risk_alert.watch('pay', 'at', scope => 'cluster', entity => 'card', amount => 'amount', label => 'fraud');
 SELECT risk_alert.create_rule('pay', 'large', 'amount > 700', 60);
 SELECT risk_alert.create_list('stolen', cluster => true);
 SELECT risk_alert.grant_list('stolen', 'ann');
 SELECT risk_alert.publish_cluster('pay')});
-as($nodes[$_], superuser(), qq{SELECT risk_alert.set_deadline('medium', '1 day');
+as($nodes[$_], 'postgres', qq{SELECT risk_alert.set_deadline('medium', '1 day');
 	INSERT INTO pay SELECT * FROM ($payments) p WHERE id % 2 = $_; SELECT risk_alert.drain()}) foreach 0, 1;
 
 is_same_data(
@@ -76,11 +76,11 @@ as($node_a, 'ann', "SELECT risk_alert.reopen($id)");
 as($node_a, 'ann', q{SELECT risk_alert.list_add('stolen', '7', cluster => true)});
 is(as($node_b, 'rita', 'SELECT value, added_by FROM risk_alert.list_entries'), '7|ann', 'an analyst changes a granted list on all nodes');
 
-as($node_b, superuser(), 'ALTER TABLE pay ENABLE ROW LEVEL SECURITY');
+as($node_b, 'postgres', 'ALTER TABLE pay ENABLE ROW LEVEL SECURITY');
 like(($node_a->psql('postgres', "SET ROLE rita; SELECT risk_alert.$_('pay', 'card', '1')"))[2],
 	qr/WARNING: .*lacks the rows of node "node_b": .*row-level security/, "$_() warns of a policy on another node")
   foreach qw(entity_events entity_alerts);
-as($node_b, superuser(), 'ALTER TABLE pay DISABLE ROW LEVEL SECURITY');
+as($node_b, 'postgres', 'ALTER TABLE pay DISABLE ROW LEVEL SECURITY');
 like(($node_a->psql('postgres', q{SELECT risk_alert.set_deadline('low', NULL)}))[2], qr/NOTICE: .*only to the alerts of this node/,
 	'a deadline is known to be local');
 
@@ -108,25 +108,25 @@ my @missed = split /\|/, as($node_a, 'rita', "SELECT
 like($page, qr{Amount missed</td><td class="r">\Q$missed[0]\E</td><td class="r">\Q$missed[1]\E<},
 	'the report has the money missed in the period and in the one before');
 
-as($node_a, superuser(), q{
+as($node_a, 'postgres', q{
 CREATE TABLE odd (id int PRIMARY KEY, card int, amount numeric, fraud bool, at timestamptz DEFAULT now());
 SELECT risk_alert.watch('odd', 'at', entity => 'card', amount => 'amount', label => 'fraud');
 SELECT risk_alert.create_rule('odd', 'now', 'card > 0', 60), risk_alert.create_rule('odd', 'later', 'card > 0', 60, wait => '1 s');
 INSERT INTO odd VALUES (1, 1, 200, true), (2, 1, 'NaN', true), (3, 1, 'Infinity', true)});
 $node_a->poll_query_until('postgres', q{SELECT sum(events) = 6 FROM risk_alert.alerts WHERE stream = 'odd'}) or die 'no second alert';
 as($node_a, 'ann', q{SELECT risk_alert.resolve_alerts(array_agg(alert_id), 'true_positive') FROM risk_alert.alerts WHERE stream = 'odd'});
-is(as($node_a, superuser(), q{SELECT sum(amount_caught) FROM risk_alert.daily_frauds('odd')}), 200, 'NaN and Infinity spoil no sum');
+is(as($node_a, 'postgres', q{SELECT sum(amount_caught) FROM risk_alert.daily_frauds('odd')}), 200, 'NaN and Infinity spoil no sum');
 is(as($node_a, 'rita', q{SELECT sum(amount_confirmed) FROM risk_alert.daily_alerts('odd')}), 200,
 	'a payment in two confirmed alerts counts once');
 
-is( as($node_a, superuser(), q{CREATE TABLE booked (id int PRIMARY KEY, fraud bool, on_day date);
+is( as($node_a, 'postgres', q{CREATE TABLE booked (id int PRIMARY KEY, fraud bool, on_day date);
 		INSERT INTO booked VALUES (1, true, '2026-03-01'), (2, true, '2026-04-01');
 		SELECT FROM risk_alert.watch('booked', 'on_day', label => 'fraud');
 		SET timezone = 'America/New_York';
 		SELECT day, frauds FROM risk_alert.daily_frauds('booked', '2026-03-01', '2026-04-01')}),
 	'2026-03-01|1', 'a date is the same day in every time zone');
 
-my $sampled = as($node_a, superuser(), q{SELECT risk_alert.set_audit_sample('odd', 1);
+my $sampled = as($node_a, 'postgres', q{SELECT risk_alert.set_audit_sample('odd', 1);
 	INSERT INTO odd VALUES (4, -5, 1), (5, -5, 1); SELECT risk_alert.drain(); SELECT risk_alert.report('odd')});
 is_deeply([ $sampled =~ /<td[^>]*>(card=-?\d+)</g ], ['card=1'], "the report's entities leave out audit samples");
 

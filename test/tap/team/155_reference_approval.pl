@@ -14,7 +14,7 @@ my $node = new_node('reference_approval', conf => "risk_alert.require_approval =
 sub as { my ($role, $sql) = @_; return $node->safe_psql('postgres', "SET SESSION AUTHORIZATION $role; $sql"); }
 sub errors { my ($role, $sql) = @_; return ($node->psql('postgres', "SET SESSION AUTHORIZATION $role; $sql"))[2]; }
 
-as(superuser(), q{
+as('postgres', q{
 CREATE ROLE maker IN ROLE risk_alert_admin;
 CREATE ROLE checker IN ROLE risk_alert_admin;
 CREATE ROLE dba;
@@ -44,14 +44,14 @@ foreach my $case ([ 'pay', 'an active rule', 0, 10 ], [ 'login', 'another stream
 	my $id = as('maker', "SELECT risk_alert.propose_changes('$stream', \$\$$change\$\$)");
 	is(as('checker', "SELECT name, attribute, new FROM risk_alert.proposal_diff($id) WHERE kind = 'reference' AND attribute = 'table'"),
 		'c|table|public.rebuilt', '  the proposal shows the change');
-	is(as(superuser(), $score), $before, '  and has no effect yet');
+	is(as('postgres', $score), $before, '  and has no effect yet');
 	as('checker', "SELECT risk_alert.approve_changes($id)");
-	is(as(superuser(), $score), $after, '  until it is approved');
+	is(as('postgres', $score), $after, '  until it is approved');
 }
 
 is(errors('dba', 'ALTER TABLE rebuilt ALTER risk TYPE numeric; ALTER TABLE rebuilt RENAME risk TO level'), '',
 	"the table's owner widens and renames a column without any privilege on the extension");
-is(as(superuser(), $score), 30, '  and the rules go on');
+is(as('postgres', $score), 30, '  and the rules go on');
 
 $node->stop;
 done_testing();

@@ -21,9 +21,6 @@ sub upgrade_from
 	my $node = released_node($version);
 	my ($rc, $out, $err);
 
-	# The catalogs name the extension's owner, so use that of the released database throughout
-	local $ENV{PGUSER} = 'postgres';
-
 	$node->safe_psql('postgres', 'CREATE EXTENSION risk_alert');
 	my $fresh = catalog($node);
 	cmp_ok(scalar(split(/\n/, $fresh)), '>', 1000, 'the catalogs say a lot about the extension');

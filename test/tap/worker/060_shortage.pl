@@ -93,7 +93,7 @@ INSERT INTO payments SELECT g, g % 1000, 5000, timestamptz '2026-01-01Z' + g * i
 	$node->stop;
 
 	# no room for WAL: the server stops, for whatever writes first, us or others
-	$node = new_node('wal', start => 0, init => { extra => [ '--encoding=UTF8', '--locale=C', '--wal-segsize=1' ] },
+	$node = new_node('wal', start => 0, init => { extra => [ '--wal-segsize=1' ] },
 		conf => "min_wal_size = 2MB\nmax_wal_size = 4MB\nwal_keep_size = 1GB\n");
 	my $wal = $node->data_dir . '/pg_wal';
 	$start = 'PGHOST=' . $node->host . " pg_ctl -w -D '" . $node->data_dir . "' -l '" . $node->logfile . "' start";
