@@ -23,7 +23,7 @@
 %global services risk-alert-api.service risk-alert-console.service risk-alert-deliver.service
 
 Name:		%{sname}_%{pgmajorversion}
-Version:	0.4
+Version:	0.5
 Release:	1%{?dist}
 Summary:	Real-time risk control inside PostgreSQL
 License:	PostgreSQL
@@ -119,5 +119,8 @@ done
 %{pgsharedir}/%{sname}/
 
 %changelog
+* Sat Jan 02 2027 risk_alert developers <noreply@risk-alert.invalid> - 0.5-1
+- New upstream version; see CHANGELOG.md.
+
 * Wed Dec 30 2026 risk_alert developers <noreply@risk-alert.invalid> - 0.4-1
 - First RPM packages; see CHANGELOG.md.
