@@ -105,7 +105,7 @@ PG_CPPFLAGS = -I$(top)/src -I$(libpq_srcdir)
 PG_CFLAGS = $(if $(filter 15 16 17 18,$(MAJORVERSION)),-std=gnu17) -Wall -Wextra -Wno-unused-parameter -Wno-sign-compare \
 	-Wno-missing-field-initializers $(WERROR)
 
-# test/run sets it to -Werror: a user's newer compiler may warn of more than ours do
+# test/build sets it to -Werror: a user's newer compiler may warn of more than ours do
 WERROR =
 
 # libpq: connections to other nodes; ICU: transliteration of names
@@ -129,8 +129,8 @@ ISOLATION_OPTS = --inputdir=$(top)/test/isolation --outputdir=test/isolation \
 	--load-extension=risk_alert
 
 # Also what an interrupted build, a profiling one, or one of another version has left
-BUILT = .o .bc .gcda .gcno .tmp $(DLSUFFIX)
-EXTRA_CLEAN = test_output \
+BUILT = .o .d .gch .bc .gcda .gcno .tmp $(DLSUFFIX)
+EXTRA_CLEAN = build_output test_output \
 	$(addprefix test/,results output_iso log isolation/output_iso isolation/results tmp_check) \
 	$(addprefix test/,unit/build fuzz/build provider/build) \
 	$(addprefix console/,build risk-alert-console web/dist web/node_modules) \
@@ -183,15 +183,39 @@ $(OBJS): override CFLAGS += -fno-semantic-interposition -fno-plt
 SHLIB_LINK += -Wl,-Bsymbolic-functions
 endif
 
-# PGXS tracks no headers
-$(OBJS) $(OBJS:.o=.bc): $(wildcard $(patsubst %,$(top)/%/*.h,$(SERVER_FOLDERS) $(CORE_FOLDERS)))
+# An object depends on the headers that it includes, which the compiler lists in a file beside it, and
+# on the options in this file.  PGXS does that only if the server was configured with --enable-depend.
+ALL_OBJS = $(OBJS) $(PROVIDER_OBJS) src/output/pgoutput.o
+%.o: %.c
+	$(COMPILE.c) $(use_precompiled) -MMD -MP -o $@ $<
+$(ALL_OBJS): $(top)/Makefile
+$(OBJS:.o=.bc): %.bc: %.o
+-include $(wildcard $(ALL_OBJS:.o=.d) src/precompiled.d)
+
+# PRECOMPILE=yes, for gcc: compile the server's most common headers once instead of for each file
+ifeq (yes,$(PRECOMPILE))
+# These have a private name that one of those headers declares too
+NAME_CLASHES = src/launcher.o src/cluster/twophase/xact.o src/scale/relay.o
+PRECOMPILED_OBJS := $(filter-out $(CORE_OBJS) $(NAME_CLASHES),$(OBJS))
+$(PRECOMPILED_OBJS): private use_precompiled = -include src/precompiled.h -Winvalid-pch
+$(PRECOMPILED_OBJS): src/precompiled.h.gch
+src/precompiled.h.gch: $(top)/src/precompiled.h $(top)/Makefile | $(FOLDERS)
+	$(COMPILE.c) -MMD -MP -MF src/precompiled.d -o $@ $<
+endif
+
+# Otherwise the JIT compiler would inline functions of an earlier build
+ifneq (yes,$(with_llvm))
+install: remove-bitcode
+remove-bitcode:
+	$(call uninstall_llvm_module,$(MODULE_big))
+.PHONY: remove-bitcode
+endif
 
 # The output plugin for subscribers: a library that is named as the server's, in a directory of its own
 OUTPUT_LIB = src/output/pgoutput$(DLSUFFIX)
 
 all: $(PROVIDER_LIBS) $(OUTPUT_LIB)
 
-src/output/pgoutput.o: $(top)/src/replication.h $(top)/src/extension.h $(top)/src/compat.h
 $(OUTPUT_LIB): src/output/pgoutput.o
 	$(CC) $(CFLAGS) $^ $(LDFLAGS) $(LDFLAGS_SL) -shared -o $@
 
@@ -207,7 +231,6 @@ redis_tls = $(eval redis_tls := $(call links,hiredis/hiredis.h hiredis/hiredis_s
 	TLS_client_method() && redisInitiateSSL(0,0),$(redis_tls_libs)))$(redis_tls)
 redis_tls_libs = -lhiredis_ssl -lhiredis -lssl -lcrypto
 
-$(PROVIDER_OBJS): $(wildcard $(top)/src/provider/*.h)
 $(PROVIDER_OBJS): override CFLAGS += -DTHREADED
 $(call provider_objs,zookeeper): override CFLAGS += $(if $(zookeeper_tls),-DRA_ZOOKEEPER_TLS)
 $(call provider_objs,redis): override CFLAGS += $(if $(redis_tls),-DRA_REDIS_TLS)
@@ -259,7 +282,7 @@ uninstall-scripts:
 
 # A VPATH build starts in an empty directory, and "make clean" leaves an empty one.  In the
 # source tree these folders exist, and are never empty.
-$(OBJS) $(OBJS:.o=.bc) $(PROVIDER_OBJS) src/output/pgoutput.o $(DATA_built): | $(FOLDERS)
+$(ALL_OBJS) $(DATA_built): | $(FOLDERS)
 installcheck: | test/isolation
 $(FOLDERS) test/isolation:
 	$(MKDIR_P) $@

@@ -18,6 +18,25 @@ do
 done
 export PGUSER=postgres
 
+# Build the extension as the tests do, so that they share the objects, and install it into PostgreSQL
+install_extension()
+{
+	local build=(env PG_CONFIG="$PG_CONFIG")
+
+	# a newer compiler may warn of more than ours do
+	if ! "${build[@]}" test/build
+	then
+		build+=(WERROR=)
+		"${build[@]}" test/build || return
+	fi
+	if [ -w "$("$PG_CONFIG" --pkglibdir)" ]
+	then
+		"${build[@]}" test/build install
+	else
+		sudo "${build[@]}" PATH="$PATH" CC="${CC:-}" COPT="${COPT:-}" test/build install
+	fi
+}
+
 # Run a command as the server's user: postgres if we are root, else ourselves
 as_server()
 {
