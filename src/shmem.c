@@ -310,6 +310,37 @@ ra_my_database(void)
 	return mine;
 }
 
+#ifdef USE_ASSERT_CHECKING
+/* Return this worker's slot, or NULL in any other process.  ra_my_database() might make one. */
+static const RaDatabase *
+find_worker_slot(void)
+{
+	for (int i = 0; ra_shared != NULL && i < RA_MAX_DATABASES; i++)
+	{
+		const RaDatabase *db = &ra_shared->databases[i];
+
+		/* no lock is needed: only we store our pid there, and the slot is not freed meanwhile */
+		if (db->shares[ra_my_share].pid == MyProcPid)
+			return db;
+	}
+	return NULL;
+}
+
+bool
+ra_is_worker(void)
+{
+	return find_worker_slot() != NULL;
+}
+
+bool
+ra_is_worker_of(int32 stream_id)
+{
+	const RaDatabase *db = find_worker_slot();
+
+	return db != NULL && ra_share_of(db, stream_id) == ra_my_share;
+}
+#endif
+
 void
 ra_wake_worker(void)
 {

@@ -184,6 +184,12 @@ ra_share_is_mine(int32 stream_id)
 	return ra_share_of(ra_my_database(), stream_id) == ra_my_share;
 }
 
+#ifdef USE_ASSERT_CHECKING
+/* Is this process a worker of its database, or the worker of this stream?  These take no lock. */
+extern bool ra_is_worker(void);
+extern bool ra_is_worker_of(int32 stream_id);
+#endif
+
 /*
  * May there be rows that the worker has not seen as those of an ended transaction?  False once
  * it has, if nothing was written since.

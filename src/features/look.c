@@ -24,6 +24,7 @@
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
+#include "features/cache/invariants.h"
 #include "features/calendar.h"
 #include "features/equal_times.h"
 #include "features/hops.h"
@@ -317,6 +318,7 @@ store_values(RaFeatureSet *fs, const RaWindowAccess *look, int l, const RaFeatur
 	Datum	   *values = fs->values->tts_values;
 	bool	   *nulls = fs->values->tts_isnull;
 
+	Assert(ra_holds_no_lock());
 	for (int i = 0; i < lookup->nfeatures; i++)
 	{
 		int			f = lookup->features[i];
@@ -674,6 +676,8 @@ look_at(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, RaWindow
 	uint32		begins[32];
 	uint32		known = 0;		/* bitmap of valid entries in begins[] */
 
+	Assert(ra_window_is_private(window) ||
+		   ra_window_is_locked(window, note ? LW_EXCLUSIVE : LW_SHARED));
 	if (window)
 	{
 		int64		end = look->row->time - entity->delay;

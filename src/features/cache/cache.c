@@ -47,6 +47,7 @@
 
 #include "compat.h"
 #include "features/cache/cache_shared.h"
+#include "features/cache/invariants.h"
 #include "guc.h"
 #include "shmem.h"
 
@@ -223,6 +224,9 @@ ra_cache_lock(RaInstance instance, RaEntityHash hash, RaCacheUse use, bool *wide
 	uint32		chain;
 	CacheEntry *entry;
 
+	/* an error under the lock would have skipped ra_cache_unlock() */
+	Assert(!ra_cache_is_watching());
+
 	*wide = false;
 	if (instance.serial == 0)
 		return NULL;
@@ -236,6 +240,10 @@ ra_cache_lock(RaInstance instance, RaEntityHash hash, RaCacheUse use, bool *wide
 	if (entry == NULL)
 		return NULL;
 	*wide = entry->wide;
+	Assert(!entry->wide || ENTRY_WINDOW(entry)->count == 0);
+#ifdef USE_ASSERT_CHECKING
+	ra_cache_watch(ENTRY_WINDOW(entry), chain_lock(chain), use);
+#endif
 	if (use == RA_CACHE_PEEK)
 		return ENTRY_WINDOW(entry);
 	entry->used = pg_atomic_read_u32(&cache->clock);
@@ -249,6 +257,10 @@ ra_cache_lock(RaInstance instance, RaEntityHash hash, RaCacheUse use, bool *wide
 void
 ra_cache_unlock(RaInstance instance, RaEntityHash hash)
 {
+#ifdef USE_ASSERT_CHECKING
+	Assert(ra_cache_watched_is_intact(instance));
+	ra_cache_watch(NULL, NULL, RA_CACHE_READ);
+#endif
 	if (instance.serial != 0)
 		LWLockRelease(chain_lock(position_of(instance.serial, hash.h[0])));
 }
@@ -341,6 +353,7 @@ ra_cache_prefetch_window(RaInstance instance, RaEntityHash hash, const RaWindowS
 	uint32		position;
 	RaOffset	p;
 
+	Assert(ra_holds_no_lock());
 	if (instance.serial == 0)
 		return;
 
@@ -388,6 +401,8 @@ ra_cache_replace(RaInstance instance, RaEntityHash hash, const RaWindow *window,
 {
 	RaOffset	made;
 
+	Assert(ra_cache_may_write(instance));
+	Assert(ra_window_is_private(window));
 	if (instance.serial == 0)
 		return false;
 	made = entry_make(instance, hash, window->size, wide);
@@ -438,6 +453,8 @@ entry_link(RaInstance instance, RaOffset made)
 	uint32		mask;
 	uint32		chain;
 
+	Assert(ra_window_is_valid(ENTRY_WINDOW(entry)));
+	Assert(MAXALIGN(sizeof(CacheEntry)) + ENTRY_WINDOW(entry)->size <= ra_heap_size(entry));
 	if (ENTRY_WINDOW(entry)->past != 0)
 		ra_cache_past_until = Max(ra_cache_past_until, ENTRY_WINDOW(entry)->complete_from);
 	chain = chain_acquire(instance, hash, LW_EXCLUSIVE);
@@ -474,6 +491,8 @@ ra_cache_grow(RaInstance instance, RaEntityHash hash, const RaWindowSpec *spec,
 	RaWindow   *window;
 	RaGrowth	growth;
 	int64		complete_from;
+
+	Assert(ra_cache_may_write(instance));
 
 	/*
 	 * Make an entry with more room, copy the window there while others may read
@@ -543,6 +562,7 @@ ra_cache_learn(RaInstance instance, RaEntityHash hash, const RaWindowSpec *spec,
 	RaOffset	made;
 	RaWindow   *window = NULL;
 
+	Assert(ra_cache_may_write(instance));
 	if (entry != NULL && !lack->keep)
 		ra_past_refresh(ENTRY_WINDOW(entry), spec, events, lack);
 	else if (entry != NULL && !ra_past_exchange(ENTRY_WINDOW(entry), spec, events, lack))
@@ -578,6 +598,7 @@ ra_cache_drop(RaInstance instance, RaEntityHash hash)
 				prev;
 	CacheEntry *entry;
 
+	Assert(ra_cache_may_write(instance));
 	if (instance.serial == 0)
 		return;
 	chain = chain_acquire(instance, hash, LW_EXCLUSIVE);
@@ -607,6 +628,7 @@ ra_cache_free(RaOffset p)
 	char	   *address = ra_cache_address(p);
 	Zone	   *zone = address > (char *) cache->mixed.heap ? &cache->mixed : &cache->main;
 
+	Assert(ra_holds_no_lock());
 	LWLockAcquire(&zone->lock, LW_EXCLUSIVE);
 	ra_heap_free(zone->heap, address);
 	LWLockRelease(&zone->lock);
@@ -644,6 +666,7 @@ chain_acquire(RaInstance instance, RaEntityHash hash, LWLockMode mode)
 {
 	uint32		position = position_of(instance.serial, hash.h[0]);
 
+	Assert(ra_holds_at_most_zone_lock());
 	LWLockAcquire(chain_lock(position), mode);
 	return chain_of(position);
 }
@@ -659,6 +682,8 @@ partition_double(uint32 partition)
 	uint32		mask = cache->masks[partition];
 	uint32		used = pg_atomic_read_u32(&cache->chains_used);
 	uint32		chain;
+
+	Assert(LWLockHeldByMeInMode(chain_lock(partition), LW_EXCLUSIVE));
 
 	/* before there can be anything in the chains */
 	while (used < 2 * (mask + 1) &&
@@ -694,6 +719,11 @@ entry_find(uint32 chain, RaInstance instance, RaEntityHash hash, RaOffset *self,
 	RaOffset	p = chains[chain];
 	RaOffset	before = 0;
 
+	Assert(LWLockHeldByMe(chain_lock(chain)));
+
+	/* a chain that was computed without the lock may be outdated */
+	Assert(chain == chain_of(position_of(instance.serial, hash.h[0])));
+
 	while (p != 0)
 	{
 		CacheEntry *entry = entry_at(p);
@@ -719,6 +749,9 @@ entry_unlink(uint32 chain, CacheEntry *entry, RaOffset self, RaOffset prev)
 	InstanceSlot *slot = &cache->instances[entry->slot];
 
 	Assert(entry_at(self) == entry);
+	Assert(LWLockHeldByMeInMode(chain_lock(chain), LW_EXCLUSIVE));
+	Assert(self == (prev != 0 ? entry_at(prev)->next : chains[chain]));
+	Assert(pg_atomic_read_u64(&slot->bytes) >= ra_heap_size(entry));
 	if (prev != 0)
 		entry_at(prev)->next = entry->next;
 	else
@@ -806,6 +839,8 @@ zone_alloc(Zone *zone, Size size, bool pinned, bool evict)
 	int			idle_rounds = 0;
 	char	   *p = NULL;
 
+	Assert(ra_holds_no_lock());
+	Assert(!pinned || zone == &cache->mixed);
 	LWLockAcquire(&zone->lock, LW_EXCLUSIVE);
 	while ((heap->free < needed || (p = ra_heap_alloc(heap, size, pinned)) == NULL) && evict)
 	{
@@ -855,6 +890,7 @@ sweep_entry(Zone *zone, CacheEntry *entry, bool may_evict, bool may_slide)
 	uint32		chain;
 	bool		kept = false;
 
+	Assert(LWLockHeldByMeInMode(&zone->lock, LW_EXCLUSIVE));
 	if (ra_heap_is_pinned(entry))
 	{
 		ra_heap_skip(zone->heap);

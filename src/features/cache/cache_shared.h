@@ -1,7 +1,7 @@
 /*
  * cache_shared.h
- *	  The control structure of the feature cache in shared memory; private to cache.c and
- *	  instances.c.
+ *	  The control structure of the feature cache in shared memory; private to cache.c,
+ *	  instances.c and invariants.c.
  */
 #ifndef RA_CACHE_SHARED_H
 #define RA_CACHE_SHARED_H

@@ -24,6 +24,7 @@
 #include "utils/tuplestore.h"
 
 #include "features/cache/cache_shared.h"
+#include "features/cache/invariants.h"
 #include "shmem.h"
 
 PG_FUNCTION_INFO_V1(ra_cache_status);
@@ -39,6 +40,7 @@ ra_cache_begin_instance(uint64 layout_hash, int32 stream_id, const char *label,
 	int			i;
 	int			free_slot = -1;
 
+	Assert(ra_holds_no_lock());
 	if (shared == NULL)
 		return instance;
 
@@ -101,6 +103,8 @@ ra_cache_end_instance(RaInstance instance)
 {
 	CacheShared *shared = ra_cache_shared;
 
+	Assert(ra_holds_no_lock());
+	Assert(ra_cache_may_write(instance));
 	if (shared == NULL || instance.serial == 0)
 		return;
 	LWLockAcquire(&shared->instance_lock, LW_EXCLUSIVE);
@@ -113,6 +117,8 @@ ra_cache_end_instance(RaInstance instance)
 void
 ra_cache_set_stamp(RaInstance instance, uint64 stamp)
 {
+	Assert(ra_holds_no_lock());
+	Assert(stamp != 0);
 	LWLockAcquire(&ra_cache_shared->instance_lock, LW_EXCLUSIVE);
 	if (ra_cache_instance_live(instance))
 		ra_cache_shared->instances[instance.slot].stamp = stamp;
@@ -137,6 +143,7 @@ ra_cache_end_stamped(int32 stream_id, uint64 mask, uint64 like)
 	CacheShared *shared = ra_cache_shared;
 	bool		any = false;
 
+	Assert(ra_holds_no_lock());
 	if (shared == NULL)
 		return;
 	LWLockAcquire(&shared->instance_lock, LW_EXCLUSIVE);
@@ -158,6 +165,8 @@ ra_cache_end_all(void)
 	CacheShared *shared = ra_cache_shared;
 	int			i;
 
+	Assert(ra_holds_no_lock());
+	Assert(ra_is_worker());
 	if (shared == NULL)
 		return;
 	LWLockAcquire(&shared->instance_lock, LW_EXCLUSIVE);
@@ -186,6 +195,7 @@ ra_cache_find_instance(uint64 layout_hash)
 	RaInstance	instance = {-1, 0};
 	int			i;
 
+	Assert(ra_holds_no_lock());
 	if (shared == NULL)
 		return instance;
 	LWLockAcquire(&shared->instance_lock, LW_SHARED);
@@ -229,6 +239,7 @@ ra_cache_note_late(RaInstance instance, bool screened, int64 by)
 {
 	InstanceSlot *slot;
 
+	Assert(ra_cache_may_write(instance));
 	if (!ra_cache_instance_live(instance))
 		return;
 
@@ -261,6 +272,8 @@ void
 ra_cache_follow(RaInstance instance, uint64 state)
 {
 	CacheShared *shared = ra_cache_shared;
+
+	Assert(ra_holds_no_lock());
 
 	/* the lock keeps the slot from passing to another instance between the check and the write */
 	LWLockAcquire(&shared->instance_lock, LW_SHARED);

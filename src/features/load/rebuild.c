@@ -13,6 +13,7 @@
 #include "utils/memutils.h"
 
 #include "capture/xidset.h"
+#include "features/cache/invariants.h"
 #include "features/load/partitions.h"
 #include "features/load/rebuild.h"
 #include "features/load/table_rows.h"
@@ -180,6 +181,7 @@ ra_window_empty(const RaWindowSpec *spec, int64 complete_from)
 RaWindow *
 ra_window_append(RaWindow *window, const RaWindowSpec *spec, const RaEvent *event)
 {
+	Assert(ra_window_is_private(window));
 	return append(window, spec, event, NULL);
 }
 

@@ -43,6 +43,7 @@
 #include "utils/tuplestore.h"
 
 #include "capture/row_origin.h"
+#include "features/cache/invariants.h"
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
 #include "features/key_order.h"
@@ -253,6 +254,7 @@ open_rows(RaFeatureSet *fs, int entity_no, int n, const RaRebuild *rebuilds, int
 	int64		lower = PG_INT64_MAX;
 	RaTableRows *rows;
 
+	Assert(ra_holds_no_lock());
 	SPI_connect();
 	rows = palloc0(sizeof(RaTableRows));
 	rows->receiver = (DestReceiver) {receive_row, begin_receiving, end_receiving, NULL,
@@ -434,6 +436,7 @@ reread(RaFeatureSet *fs, RaRow *row, bool by_time, Snapshot snapshot)
 	int			level;
 	int			i;
 
+	Assert(ra_holds_no_lock());
 	for (i = 0; i < fs->key.n; i++)
 	{
 		bool		isnull;

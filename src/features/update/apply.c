@@ -21,6 +21,7 @@
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
+#include "features/cache/invariants.h"
 #include "features/checkpoint/summary.h"
 #include "features/spread/placement.h"
 #include "features/update/apply.h"
@@ -28,6 +29,7 @@
 #include "features/update/late.h"
 #include "features/update/missing.h"
 #include "features/update/older.h"
+#include "shmem.h"
 
 /* How many events ahead memory is fetched */
 #define PREFETCH_EVENT 16
@@ -76,6 +78,7 @@ ra_apply_instances(RaFeed *feed)
 	int			i,
 				k;
 
+	Assert(ra_is_worker_of(feed->stream_id));
 	if (fs == NULL)
 		ra_summaries_forget(feed);
 	if (fs == NULL || !ra_has_shared(fs))
@@ -178,6 +181,7 @@ ra_apply_renew(RaFeed *feed, int entity)
 {
 	uint64		noted_elsewhere = ra_cache_noted_elsewhere(feed->instances[entity]);
 
+	Assert(ra_is_worker_of(feed->stream_id));
 	ra_cache_end_instance(feed->instances[entity]);
 	feed->instances[entity] = ra_cache_begin_instance(feed->layout_hashes[entity], feed->stream_id,
 													  ra_instance_label(&feed->fs->entities[entity]),
@@ -534,6 +538,10 @@ apply_add(RaFeed *feed, int n, const RaBatchEvent *added, Purpose purpose)
 		if (result == RA_WINDOW_RANGE && event.values != NULL &&
 			ra_window_trim(window, &entity->spec, horizon) > 0)
 			result = ra_window_add(window, &entity->spec, &event);
+
+		/* a window of the first events accepts a later one without keeping it */
+		Assert((result != RA_WINDOW_OK && result != RA_WINDOW_REPLACED) ||
+			   entity->spec.earliest > 0 || ra_window_find(window, event.time, event.key) >= 0);
 		ra_cache_unlock(instance, hash);
 
 		if (incomplete && purpose == SCORED)
