@@ -9,6 +9,7 @@
 
 #include "features/cache/cache_shared.h"
 #include "features/cache/invariants.h"
+#include "features/overlay/outdated.h"
 #include "shmem.h"
 
 #ifdef USE_ASSERT_CHECKING
@@ -46,7 +47,8 @@ ra_holds_at_most_zone_lock(void)
 	CacheShared *shared = ra_cache_shared;
 
 	return !LWLockHeldByMe(ra_shared->lock) && !LWLockHeldByMe(&shared->instance_lock) &&
-		!LWLockAnyHeldByMe(&shared->partitions[0].lock, CACHE_PARTITIONS, sizeof(Partition));
+		!LWLockAnyHeldByMe(&shared->partitions[0].lock, CACHE_PARTITIONS, sizeof(Partition)) &&
+		!ra_recent_holds_lock() && !ra_outdated_holds_lock();
 }
 
 /* The writers of an instance with a stamp take turns under a lock of scale/owner.c */

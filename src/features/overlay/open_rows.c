@@ -17,6 +17,7 @@
 
 #include "port/pg_bitutils.h"
 
+#include "features/cache/invariants.h"
 #include "features/effect.h"
 #include "features/load/rebuild.h"
 #include "features/overlay/open_rows.h"
@@ -255,6 +256,8 @@ ra_open_rows_add(RaWindow *window, const RaEntity *entity, const RaRecent *recen
 {
 	const RaWindowSpec *spec = &entity->spec;
 
+	Assert(ra_window_is_private(window));
+	Assert(ra_recent_is_ready(recent));
 	for (int i = 0; i < recent->nopen && window != NULL; i++)
 	{
 		const RaEvent *event = &recent->open[i];

@@ -27,11 +27,13 @@
 #include "utils/memutils.h"
 #include "utils/snapmgr.h"
 
+#include "features/cache/invariants.h"
 #include "features/load/rebuild.h"
 #include "features/overlay/outdated.h"
 #include "features/overlay/replay.h"
 #include "features/overlay/xact_cache.h"
 #include "features/reference/reference.h"
+#include "shmem.h"
 
 #define SLOTS		256
 #define STAMPS		256			/* streams that share one cause each other needless reads */
@@ -107,6 +109,7 @@ ra_outdate(RaOutdated range)
 	MemoryContext caller;
 	ListCell   *lc;
 
+	Assert(range.from <= range.to);
 	if (shared == NULL)
 		return;
 	if (published)
@@ -140,6 +143,9 @@ ra_outdated_xact(XactEvent event)
 {
 	ListCell   *lc;
 
+	/* the ranges were published before the changes became visible */
+	Assert((event != XACT_EVENT_COMMIT && event != XACT_EVENT_PREPARE) || own_ranges == NIL);
+
 	published = event == XACT_EVENT_PRE_COMMIT || event == XACT_EVENT_PRE_PREPARE;
 	foreach(lc, published ? own_ranges : NIL)
 		publish(lfirst(lc));
@@ -159,6 +165,7 @@ publish(const RaOutdated *range)
 	int			alike = 0;
 	uint32		used;
 
+	Assert(ra_holds_no_lock());
 	LWLockAcquire(&shared->lock, LW_EXCLUSIVE);
 	used = pg_atomic_read_u32(&shared->used);
 	for (Slot *slot = shared->slots; slot < shared->slots + used; slot++)
@@ -191,6 +198,8 @@ ra_outdated_forget(bool (*gone) (int32 stream_id, uint64 xid, void *arg), void *
 {
 	uint32		used;
 
+	Assert(ra_holds_no_lock());
+	Assert(ra_is_worker());
 	if (shared == NULL || pg_atomic_read_u32(&shared->used) == 0)
 		return;
 	LWLockAcquire(&shared->lock, LW_EXCLUSIVE);
@@ -205,6 +214,14 @@ ra_outdated_forget(bool (*gone) (int32 stream_id, uint64 xid, void *arg), void *
 	(void) pg_atomic_exchange_u32(&shared->used, used);
 	LWLockRelease(&shared->lock);
 }
+
+#ifdef USE_ASSERT_CHECKING
+bool
+ra_outdated_holds_lock(void)
+{
+	return shared != NULL && LWLockHeldByMe(&shared->lock);
+}
+#endif
 
 uint32
 ra_outdated_count(void)
@@ -225,6 +242,7 @@ ra_outdated_stamp(int32 stream_id)
 void
 ra_outdated_advance_stamp(int32 stream_id)
 {
+	Assert(ra_is_worker_of(stream_id));
 	pg_atomic_fetch_add_u32(stamp_of(stream_id), 1);
 }
 
@@ -236,6 +254,7 @@ ra_outdated_from(const RaFeatureSet *fs, const RaEntity *entity, int64 time, boo
 	bool		any;
 	ListCell   *lc;
 
+	Assert(ra_holds_no_lock());
 	foreach(lc, own_ranges)
 	{
 		const RaOutdated *range = lfirst(lc);

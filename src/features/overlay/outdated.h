@@ -55,4 +55,9 @@ extern void ra_outdated_advance_stamp(int32 stream_id);
 /* In the worker: remove this database's ranges for which gone() is true.  It runs under a lock. */
 extern void ra_outdated_forget(bool (*gone) (int32 stream_id, uint64 xid, void *arg), void *arg);
 
+#ifdef USE_ASSERT_CHECKING
+/* Does this process hold the lock of the ranges? */
+extern bool ra_outdated_holds_lock(void);
+#endif
+
 #endif							/* RA_OUTDATED_H */

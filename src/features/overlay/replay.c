@@ -11,6 +11,7 @@
  */
 #include "postgres.h"
 
+#include "features/cache/invariants.h"
 #include "features/load/rebuild.h"
 #include "features/overlay/open_rows.h"
 #include "features/overlay/replay.h"
@@ -65,6 +66,7 @@ count_needed(const RaEntity *entity, const RaRecent *recent, int64 time, int *no
 	int64		end = entity->delay > 0 ? ra_time_before(time, entity->delay) : PG_INT64_MAX;
 	int			nrows = recent->nrows;
 
+	Assert(ra_recent_is_ready(recent));
 	while (nrows > 0 && recent->rows[nrows - 1].change.time > end)
 		nrows--;
 	*nopen = recent->nopen;
@@ -80,6 +82,8 @@ ra_overlay_lend(RaWindow *window, RaLoan *loan)
 	bool		lent = loan->nrows + loan->nopen <= MAX_LENT && loan->entity->spec.earliest == 0 &&
 		(loan->nopen == 0 || !recent->open_stored);
 
+	Assert(ra_window_is_locked(window, LW_EXCLUSIVE));
+	Assert(loan->nlent == 0 && !recent->unknown);
 	for (const RaUnappliedRow *row = recent->rows; lent && row < recent->rows + loan->nrows; row++)
 		lent = lend_row(window, loan,
 						&(RaEvent) {row->change.time, row->change.key, row->change.after},
@@ -133,6 +137,7 @@ ra_overlay_take_back(RaWindow *window, RaLoan *loan)
 {
 	const RaWindowSpec *spec = &loan->entity->spec;
 
+	Assert(ra_window_is_locked(window, LW_EXCLUSIVE));
 	while (loan->nlent > 0)
 	{
 		const RaEvent *held = &loan->held[--loan->nlent];
@@ -155,6 +160,7 @@ ra_overlay_replay(RaWindow *window, const RaEntity *entity, const RaRecent *rece
 	const RaWindowSpec *spec = &entity->spec;
 	RaRecent	needed = *recent;
 
+	Assert(ra_window_is_private(window));
 	needed.nrows = count_needed(entity, recent, time, &needed.nopen);
 	for (int i = 0; i < needed.nrows && window != NULL; i++)
 	{

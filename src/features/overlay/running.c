@@ -49,6 +49,9 @@ ra_running_begin(void)
 
 	if (current == 0)
 		current = pg_atomic_add_fetch_u64(&counters[session], 1) << SESSION_BITS | session;
+
+	/* the counter is odd, unless an earlier statement or session has missed ra_running_end() */
+	Assert((current >> SESSION_BITS) % 2 == 1);
 	return current;
 }
 

@@ -27,6 +27,7 @@
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
+#include "features/cache/invariants.h"
 #include "features/load/rebuild.h"
 #include "features/overlay/source_changes.h"
 #include "features/overlay/unapplied.h"
@@ -100,6 +101,7 @@ ra_source_follow(int32 stream_id, const RaEntity *own, RaInstance instance, Snap
 	Followed   *entry;
 	uint32		used;
 
+	Assert(ra_is_worker_of(stream_id));
 	if (instance.serial == 0 || instance.slot >= MAX_FOLLOWED || entity->columns.n > MAX_COLUMNS)
 		return false;
 	entry = &sources->entries[instance.slot];
@@ -244,6 +246,7 @@ ra_source_absorb(RaInstance instance, RaEntityHash hash, int64 time)
 static void
 invalidate(RaWindow *window, const RaWindowSpec *spec, int64 time)
 {
+	Assert(ra_window_is_private(window) || ra_window_is_locked(window, LW_EXCLUSIVE));
 	if (time <= window->complete_from)
 		ra_past_doubt(window, time);
 	else

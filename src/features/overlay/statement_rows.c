@@ -227,6 +227,7 @@ ra_proposed_settle(int n)
 	while (nproposed > n)
 	{
 		nproposed--;
+		Assert(*chain_of(proposed[nproposed].key) == nproposed);
 		*chain_of(proposed[nproposed].key) = proposed[nproposed].next;
 	}
 	nlooked_up = Min(nlooked_up, n);

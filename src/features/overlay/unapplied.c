@@ -43,6 +43,7 @@
 #include "utils/wait_event.h"
 
 #include "compat.h"
+#include "features/cache/invariants.h"
 #include "features/overlay/outdated.h"
 #include "features/overlay/source_changes.h"
 #include "features/overlay/unapplied.h"
@@ -222,6 +223,11 @@ void
 ra_recent_note(const RaFeatureSet *fs, const RaMeasured *old, const RaMeasured *new,
 			   bool update, const RaWriter *writer)
 {
+	/* only the worker records for other transactions: those prepared before a restart */
+	Assert(writer->level > 0 ?
+		   writer->top == U64FromFullTransactionId(GetTopFullTransactionIdIfAny()) :
+		   ra_is_worker());
+
 	if (ra_has_shared(fs) && writer->level > 0)
 		ra_own_rows_note(fs, old, new, writer->xid);
 	for (int i = 0; i < fs->nentities && recent_shared != NULL; i++)
@@ -289,6 +295,7 @@ ra_recent_reserve(const RaFeatureSet *fs, const RaEntity *entity, RaEntityHash h
 	RaWriter	writer = ra_writer_self();
 	Change	   *change = change_make(fs, entity, hash, row, values, NULL);
 
+	Assert(statement == 0 || ra_running(statement));
 	change->replaces = replaces;
 	change->reserved = true;
 	change->statement = statement;
@@ -360,6 +367,7 @@ ra_recent_note_unseen(uint64 xid)
 static bool
 is_open(uint64 xid)
 {
+	Assert(!ra_recent_holds_lock());
 	return xid != 0 && U64FromFullTransactionId(ReadNextFullTransactionId()) - xid < ANCIENT &&
 		TransactionIdIsInProgress((TransactionId) xid);
 }
@@ -464,6 +472,9 @@ change_share(Change *change, const RaWriter *writer)
 	RaOffset	p = 0;
 	Change	   *shared;
 
+	/* readers step through copies of changes by their sizes */
+	Assert(change->size >= sizeof(Change) && change->size == MAXALIGN(change->size));
+
 	change->xid = writer->xid;
 	change->top = writer->top;
 	if (has_room(change))
@@ -493,6 +504,15 @@ chain_lock(uint32 chain)
 {
 	return &recent_shared->locks[chain % PARTITIONS].lock;
 }
+
+#ifdef USE_ASSERT_CHECKING
+bool
+ra_recent_holds_lock(void)
+{
+	return recent_shared != NULL &&
+		LWLockAnyHeldByMe(&recent_shared->locks[0].lock, PARTITIONS, sizeof(LWLockPadded));
+}
+#endif
 
 
 /*
@@ -664,6 +684,29 @@ ra_recent_remove(RaRecent *recent, const RaRow *row)
 	recent->nrows = n;
 }
 
+#ifdef USE_ASSERT_CHECKING
+bool
+ra_recent_is_ready(const RaRecent *recent)
+{
+	for (int i = 1; i < recent->nrows; i++)
+	{
+		if (recent->rows[i - 1].change.time > recent->rows[i].change.time)
+			return false;
+	}
+
+	/* ra_open_rows_prepare() leaves one event per row */
+	for (int i = 1; i < recent->nopen; i++)
+	{
+		const RaEvent *a = &recent->open[i - 1];
+		const RaEvent *b = &recent->open[i];
+
+		if (a->time > b->time || (a->time == b->time && a->key >= b->key))
+			return false;
+	}
+	return recent->nopen == 0 || recent->has_open;
+}
+#endif
+
 /*
  * Set *rows to the latest of these changes for each row, and return their number.  Sets *unknown if
  * they cannot be replayed.
@@ -725,6 +768,7 @@ change_state(const Change *change, Snapshot snapshot, uint64 next)
 	bool		running;
 	ChangeState state = CHANGE_FORGOTTEN;
 
+	Assert(ra_holds_no_lock());
 	if (next - change->top >= ANCIENT)
 		return CHANGE_FORGOTTEN;
 
@@ -761,6 +805,8 @@ change_values(const RaEntity *entity, Change *change)
 {
 	RaValue    *values = CHANGE_VALUES(change);
 
+	Assert(change->nvalues == -1 || change->nvalues == entity->spec.nmeasures);
+	Assert(change->nbefore == -1 || change->nbefore == entity->spec.nmeasures);
 	for (int i = 0; i < Max(change->nvalues, 0) + Max(change->nbefore, 0); i++)
 	{
 		if (has_bytes(entity, i % entity->spec.nmeasures, &values[i]))
@@ -788,6 +834,7 @@ copy_changes(const RaEntity *entity, RaEntityHash hash, char *copy, Size room)
 	uint32		chain = chain_of(entity->identity_hash, hash);
 	Size		used = 0;
 
+	Assert(ra_holds_no_lock());
 	LWLockAcquire(chain_lock(chain), LW_SHARED);
 	for (RaOffset p = recent_shared->chains[chain]; p != 0;)
 	{
@@ -1003,6 +1050,7 @@ absorb_in_chain(uint32 chain, void *processed)
 	Change		touches[ABSORBED];
 	int			n;
 
+	Assert(ra_holds_no_lock());
 	do
 	{
 		n = 0;
@@ -1015,6 +1063,7 @@ absorb_in_chain(uint32 chain, void *processed)
 			if (change->touch && change->dboid == MyDatabaseId && is_processed(change, processed) &&
 				!change->absorbed)
 			{
+				Assert(ra_is_worker_of(change->stream_id));
 				change->absorbed = true;
 				touches[n++] = *change;
 			}
@@ -1123,6 +1172,7 @@ forget_in_chain(uint32 chain, bool (*gone) (const Change *change, void *arg),
 	RaOffset	freed = 0;
 	RaOffset   *place = &recent_shared->chains[chain];
 
+	Assert(ra_holds_no_lock());
 	LWLockAcquire(chain_lock(chain), LW_EXCLUSIVE);
 	for (RaOffset p = *place; holds != NULL && p != 0;)
 	{
@@ -1142,6 +1192,9 @@ forget_in_chain(uint32 chain, bool (*gone) (const Change *change, void *arg),
 			place = &change->next;
 			continue;
 		}
+
+		/* any other change must stay until the worker has put it into the window */
+		Assert(gone == is_aborted || ra_is_worker_of(change->stream_id));
 		*place = change->next;
 		change->next = freed;
 		freed = p;
@@ -1153,6 +1206,7 @@ forget_in_chain(uint32 chain, bool (*gone) (const Change *change, void *arg),
 		Change	   *change = ra_cache_address(p);
 
 		freed = change->next;
+		Assert(pg_atomic_read_u64(&recent_shared->bytes) >= change->size);
 		pg_atomic_fetch_sub_u64(&recent_shared->bytes, change->size);
 		ra_cache_free(p);
 	}

@@ -184,4 +184,12 @@ extern void ra_recent_forget(const RaXidSet *processed, const RaXidSet *ended,
  */
 extern void ra_recent_forget_ended(void);
 
+#ifdef USE_ASSERT_CHECKING
+/* Does this process hold the lock of a partition of changes? */
+extern bool ra_recent_holds_lock(void);
+
+/* Are the rows and the open events in order of time, and have the latter been prepared? */
+extern bool ra_recent_is_ready(const RaRecent *recent);
+#endif
+
 #endif							/* RA_UNAPPLIED_H */

@@ -24,6 +24,7 @@
 #include "utils/hsearch.h"
 #include "utils/memutils.h"
 
+#include "features/cache/invariants.h"
 #include "features/load/rebuild.h"
 #include "features/overlay/open_rows.h"
 #include "features/overlay/xact_cache.h"
@@ -134,6 +135,11 @@ ra_kept_keep(const RaEntity *entity, RaEntityHash hash, const RaRecent *recent,
 	Size		writers_size = recent->nwriters * sizeof(TransactionId);
 	KeptEntry  *entry;
 	Kept	   *one;
+
+	Assert(ra_window_is_valid(window));
+
+	/* is_current() would not notice that a reservation has expired, or a range is gone */
+	Assert(recent->statements == NIL && !recent->others_outdate);
 
 	/* other windows may be in use, so they cannot be dropped here */
 	full = kept_bytes + window->size > (Size) ra_feature_memory * 1024;
@@ -266,6 +272,9 @@ log_undo(KeptKey windows, const RaEvent *event, int level)
 	int			last = undo_log != NIL ? ((Undo *) llast(undo_log))->level : 0;
 	MemoryContext caller;
 	Undo	   *undo;
+
+	/* the entries of a subtransaction that has ended were applied or handed to its parent */
+	Assert(Max(level, last) <= GetCurrentTransactionNestLevel());
 
 	if (level <= 1)
 		return;

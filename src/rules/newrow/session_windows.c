@@ -438,6 +438,9 @@ score_once(RaRuleSet *rs, RaWindowAccess look, RaNewRow *new, RaScore *score)
 			later.next[l] = PG_INT64_MAX;
 		look.later = &later;
 	}
+
+	/* an older snapshot would miss a row that commits before the changes are collected */
+	Assert(making->reading->snapshot == NULL);
 	choose_sources(fs, &look, new);
 	new->open_missing |= new->open_too && lacks_open_rows(rs, making->trust.recent);
 	new->may_excuse = new->as_committed || list_length(making->trust.writers) <= RA_MAX_WRITERS;
