@@ -34,6 +34,9 @@ static uint64 queue_invalidations = 0;
 static void note_for(RaShare *share, int table, BlockNumber block);
 static void note_block(int32 stream_id, int table, BlockNumber block);
 static void queue_invalidate(Oid relid);
+#ifdef USE_ASSERT_CHECKING
+static bool matches_table(RaQueueRow *row, TupleDesc desc);
+#endif
 
 
 /*
@@ -94,6 +97,7 @@ ra_queue_append(RaQueueRow *row, int32 stream_id, int32 layout_id, char op)
 	fixed->stream_id = stream_id;
 	fixed->layout_id = layout_id;
 	fixed->op = op;
+	Assert(matches_table(row, RelationGetDescr(rel)));
 	/* NO_LOGICAL: the queue is of no use to subscribers, so their senders need not decode it */
 	heap_insert(rel, &row->tuple, GetCurrentCommandId(true),
 				HEAP_INSERT_SKIP_FSM | HEAP_INSERT_NO_LOGICAL, NULL);
@@ -103,6 +107,31 @@ ra_queue_append(RaQueueRow *row, int32 stream_id, int32 layout_id, char op)
 	/* the lock stays until commit: it tells the reader that rows may come */
 	table_close(rel, NoLock);
 }
+
+#ifdef USE_ASSERT_CHECKING
+/* Does the server find the same values in the row as code that reads it through QueueRow? */
+static bool
+matches_table(RaQueueRow *row, TupleDesc desc)
+{
+	const QueueRow *fixed = queue_row(row->tuple.t_data);
+	Datum		values[Natts_queue];
+	bool		nulls[Natts_queue];
+	const char *data;
+
+	if (desc->natts != Natts_queue)
+		return true;			/* a superuser has altered the table */
+	heap_deform_tuple(&row->tuple, desc, values, nulls);
+	if (DatumGetInt64(values[0]) != fixed->arrived || DatumGetUInt64(values[1]) != fixed->xid ||
+		DatumGetInt32(values[2]) != fixed->stream_id ||
+		DatumGetInt32(values[3]) != fixed->layout_id || DatumGetChar(values[4]) != fixed->op)
+		return false;
+	if (nulls[5])
+		return row->data == NULL;
+	data = DatumGetPointer(values[5]);
+	return VARDATA_ANY(data) == row->data &&
+		data + VARSIZE_ANY(data) == (char *) row->tuple.t_data + row->tuple.t_len;
+}
+#endif
 
 /*
  * Tell the stream's worker where a row was written.  The slot is looked up only now: if

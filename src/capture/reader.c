@@ -136,6 +136,11 @@ static bool table_covered(Relation rel, RaXidSet *const *low);
 static int	compare_arrivals(const void *a, const void *b);
 static int	compare_transactions(const void *a, const void *b);
 static int	compare_pages(const void *a, const void *b);
+#ifdef USE_ASSERT_CHECKING
+static bool had_ended(const RaXidSet *set, Snapshot snapshot);
+static bool items_fit_range(const Collection *c);
+static bool are_first_pages_done(const QueueTable *table);
+#endif
 
 
 static RaShare *
@@ -215,6 +220,9 @@ ra_queue_collect(RaQueueReader *reader, Snapshot snapshot, RaQueueRange *range, 
 	bool		settled = true;
 	int			t;
 
+	/* the events of a transaction that the snapshot does not see would be taken for rolled back */
+	Assert(range->stream_id != 0 || had_ended(range->now, snapshot));
+
 	range->cut = range->before != 0 ? range->before : PG_UINT64_MAX;
 	range->nlarge = 0;
 	range->large_xids = NULL;
@@ -228,6 +236,7 @@ ra_queue_collect(RaQueueReader *reader, Snapshot snapshot, RaQueueRange *range, 
 	for (t = 0; t < RA_QUEUE_TABLES; t++)
 		table_collect(&c, t);
 	trim_items(&c);
+	Assert(items_fit_range(&c));
 
 	/* only now it is known on which pages events are left */
 	for (t = 0; t < RA_QUEUE_TABLES && range->stream_id == 0; t++)
@@ -237,6 +246,7 @@ ra_queue_collect(RaQueueReader *reader, Snapshot snapshot, RaQueueRange *range, 
 		while (table->first < table->nblocks && table->pages[table->first].waits == PAGE_DONE &&
 			   table->pages[table->first].left == NONE_LEFT)
 			table->first++;
+		Assert(are_first_pages_done(table));
 		settled = settled && table->first == table->nblocks;
 	}
 	if (range->stream_id == 0 && settled && range->cut == PG_UINT64_MAX && range->nlarge == 0)
@@ -355,6 +365,7 @@ ra_queue_page(RaQueueReader *reader, Snapshot snapshot, const RaQueueTransaction
 	OffsetNumber off,
 				max;
 
+	Assert(n >= 0 && n < transaction->npages);
 	open_table(reader, at->table);
 	buffer = ReadBuffer(reader->tables[at->table].rel, at->block);
 	LockBuffer(buffer, BUFFER_LOCK_SHARE);
@@ -424,6 +435,7 @@ ra_queue_fetch(RaQueueReader *reader, const RaQueueItem *item, RaQueueEvent *eve
 	bool		isnull;
 	Datum		data;
 
+	Assert(table->rel != NULL && CheckRelationLockedByMe(table->rel, AccessShareLock, true));
 	if (reader->buffer == InvalidBuffer || reader->buffer_table != item->table ||
 		BufferGetBlockNumber(reader->buffer) != block)
 	{
@@ -534,6 +546,7 @@ ra_queue_rotate(RaQueueReader *reader, RaXidSet *const *low)
 	uint32		current = pg_atomic_read_u32(&db->queue_current) % RA_QUEUE_TABLES;
 	int			i;
 
+	Assert(ra_is_worker() && ra_my_share == 0);
 	if (is_full(&reader->tables[current]))
 	{
 		for (i = 1; i < RA_QUEUE_TABLES; i++)
@@ -591,6 +604,9 @@ open_table(RaQueueReader *reader, int t)
 {
 	QueueTable *table = &reader->tables[t];
 	Oid			storage;
+
+	/* a table that is open must not be left over from an earlier transaction */
+	Assert(table->rel == NULL || CheckRelationLockedByMe(table->rel, AccessShareLock, true));
 
 	if (table->rel == NULL)
 		table->rel = table_open(ra_queue_relid(t), AccessShareLock);
@@ -695,6 +711,9 @@ table_collect(Collection *c, int t)
 static void
 take_notes(RaShare *share, QueueTable *table, int t)
 {
+	/* a note that another process takes is lost to the share's reader */
+	Assert(share->pid == MyProcPid);
+
 	if (pg_atomic_exchange_u32(&share->queue_noted[t], 0) == 0)
 		return;
 	table->noted = true;
@@ -885,6 +904,7 @@ table_covered(Relation rel, RaXidSet *const *low)
 	BlockNumber block;
 	bool		covered = true;
 
+	Assert(CheckRelationLockedByMe(rel, AccessExclusiveLock, false));
 	for (block = 0; block < nblocks && covered; block++)
 	{
 		Buffer		buffer = ReadBuffer(rel, block);
@@ -938,3 +958,52 @@ compare_pages(const void *a, const void *b)
 
 	return x < y ? -1 : x > y;
 }
+
+#ifdef USE_ASSERT_CHECKING
+/* Had all transactions of the set ended when the snapshot was taken? */
+static bool
+had_ended(const RaXidSet *set, Snapshot snapshot)
+{
+	uint64		next = U64FromFullTransactionId(ReadNextFullTransactionId());
+
+	for (uint32 i = 0; i < snapshot->xcnt; i++)
+	{
+		if (ra_xidset_ended(set, ra_widen_xid_at(snapshot->xip[i], next)))
+			return false;
+	}
+	return set->xmax <= ra_widen_xid_at(snapshot->xmax, next);
+}
+
+/* Are the items in order, each there once, and all of unprocessed transactions before the cut? */
+static bool
+items_fit_range(const Collection *c)
+{
+	for (uint64 i = 0; i < c->n; i++)
+	{
+		RaQueueItem *item = &c->items[i];
+
+		if (item->xid >= c->range->cut || !ra_xidset_ended(c->range->now, item->xid) ||
+			ra_xidset_ended(c->range->low, item->xid))
+			return false;
+		if (i > 0 && (compare_transactions(item - 1, item) > 0 ||
+					  (item[-1].table == item->table &&
+					   ItemPointerEquals(&item[-1].tid, &item->tid))))
+			return false;
+	}
+	return true;
+}
+
+/* Is nothing unread on the pages before table->first?  They are not read again without a note. */
+static bool
+are_first_pages_done(const QueueTable *table)
+{
+	if (table->first > table->nblocks)
+		return false;
+	for (BlockNumber block = 0; block < table->first; block++)
+	{
+		if (table->pages[block].waits != PAGE_DONE || table->pages[block].left != NONE_LEFT)
+			return false;
+	}
+	return true;
+}
+#endif

@@ -14,6 +14,9 @@ PG_FUNCTION_INFO_V1(ra_widen_xid_fn);
 
 static int	compare_xids(const void *a, const void *b);
 static int	find_running(const RaXidSet *set, uint64 xid, bool *found);
+#ifdef USE_ASSERT_CHECKING
+static bool is_valid(const RaXidSet *set);
+#endif
 
 
 uint64
@@ -159,6 +162,7 @@ ra_xidset_exclude(RaXidSet *set, uint64 xid, MemoryContext cxt)
 	set->running = running;
 	set->n++;
 	set->xmin = running[0];
+	Assert(is_valid(set));
 }
 
 void
@@ -182,6 +186,7 @@ ra_xidset_include(RaXidSet *set, uint64 xid)
 		set->n--;
 	}
 	set->xmin = set->n > 0 ? set->running[0] : set->xmax;
+	Assert(is_valid(set));
 }
 
 RaXidSet *
@@ -207,6 +212,7 @@ ra_xidset_advance(const RaXidSet *low, const RaXidSet *high, uint64 cut, MemoryC
 			set->running[set->n++] = high->running[i];
 	}
 	set->xmin = set->n > 0 ? set->running[0] : set->xmax;
+	Assert(is_valid(set));
 	return set;
 }
 
@@ -229,6 +235,26 @@ find_running(const RaXidSet *set, uint64 xid, bool *found)
 	*found = lo < set->n && set->running[lo] == xid;
 	return lo;
 }
+
+#ifdef USE_ASSERT_CHECKING
+/*
+ * Are the running IDs sorted, and between xmin and xmax?  A snapshot can list a transaction twice
+ * while it is being prepared.
+ */
+static bool
+is_valid(const RaXidSet *set)
+{
+	uint64		previous = set->xmin;
+
+	for (int i = 0; i < set->n; i++)
+	{
+		if (set->running[i] < previous || set->running[i] >= set->xmax)
+			return false;
+		previous = set->running[i];
+	}
+	return set->xmin <= set->xmax;
+}
+#endif
 
 static int
 compare_xids(const void *a, const void *b)
