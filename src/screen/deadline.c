@@ -132,6 +132,9 @@ ra_within_time(int ms, void (*step) (void *arg), void *arg)
 	MemoryContext cxt = CurrentMemoryContext;
 	ResourceOwner owner = CurrentResourceOwner;
 	volatile bool finished = false;
+#ifdef USE_ASSERT_CHECKING
+	int			level = GetCurrentTransactionNestLevel();
+#endif
 
 	if (running)
 	{
@@ -200,5 +203,8 @@ ra_within_time(int ms, void (*step) (void *arg), void *arg)
 		FreeErrorData(error);
 	}
 	PG_END_TRY();
+
+	/* the step has left no subtransaction of its own open, even after an error */
+	Assert(GetCurrentTransactionNestLevel() == level);
 	return !late;
 }

@@ -73,6 +73,10 @@ static void read_row(void *arg);
 static MemoryContext decided_context(const RaScreen *screen);
 static void draft_alert(void *arg);
 static void make_draft(void *arg);
+#ifdef USE_ASSERT_CHECKING
+static bool is_valid_score(const RaRuleSet *rs, const RaScore *score);
+static bool is_valid_decision(const RaScreen *screen);
+#endif
 
 bool
 ra_screen_read(RaScreen *screen)
@@ -85,6 +89,12 @@ ra_screen_decide(RaScreen *screen)
 {
 	ra_large_read[0] = '\0';
 	ra_run_watched(screen->stream_id, decide, screen);
+
+	/* a row without a complete score has a failure to report, and no other row has one yet */
+	Assert(ra_screen_is_complete(screen) == (screen->failure == NULL));
+	Assert(!screen->scored || (screen->readable && is_valid_score(screen->rs, &screen->score)));
+	Assert(is_valid_decision(screen));
+
 	if (ra_large_read[0] != '\0' && screen->rs != NULL)
 		ra_screen_large_read(screen->stream_id, screen->rs->fs.version, ra_large_read);
 }
@@ -365,6 +375,7 @@ assess_as(RaScreen *screen, RaDecision decision, int score)
 		}
 		screen->marked_row = assumed.row;
 	}
+	Assert(ra_screen_locks_suffice(screen));
 	screen->failure = ra_assess_new(screen->rs, &screen->row, &screen->new, &screen->score,
 									&screen->errcode);
 	screen->unguarded |= screen->new.open_missing;
@@ -398,6 +409,10 @@ read_and_lock(void *arg)
 		return;
 	screen->unguarded = !ra_screen_lock(&screen->entities,
 										screen->options.concurrency == RA_CONCURRENCY_SERIAL);
+
+#ifdef USE_ASSERT_CHECKING
+	screen->reloaded = screen->rs->stale;
+#endif
 
 	/* while we waited, somebody may have changed the rules */
 	if (screen->rs->stale)
@@ -482,6 +497,7 @@ ra_screen_decided(RaScreen *screen)
 	int			n = score->nfired + score->nshadow;
 	RaDecided  *decided;
 
+	Assert(ra_screen_is_complete(screen) && !ra_screen_refuses(screen));
 	if (score->nfailed > 0 ||
 		(ra_is_alert(score->decision) && score->lead >= 0 &&
 		 ra_attempt(GetUserId(), draft_alert, screen) != NULL))
@@ -524,3 +540,45 @@ make_draft(void *arg)
 								   &screen->score, false);
 	ra_settings_leave(level);
 }
+
+#ifdef USE_ASSERT_CHECKING
+/*
+ * Have only active rules counted, and is the score the sum of their points?  The worth of a rule
+ * that a model grades changes if a user's function scores another row.
+ */
+static bool
+is_valid_score(const RaRuleSet *rs, const RaScore *score)
+{
+	int			total = 0;
+	bool		graded = false;
+
+	if (score->nfired + score->nshadow > rs->nrules)
+		return false;
+	for (int i = 0; i < score->nfired; i++)
+	{
+		if (score->fired[i] < 0 || score->fired[i] >= rs->nrules ||
+			rs->rules[score->fired[i]].status != RA_RULE_ACTIVE)
+			return false;
+		total += rs->rules[score->fired[i]].worth;
+		graded |= rs->rules[score->fired[i]].graded != NULL;
+	}
+	return score->score == Max(0, Min(100, graded ? score->total : total));
+}
+
+/*
+ * Is the decision that of the score, or that of on_failure?  The latter applies to a row without a
+ * score, and can make the decision stricter if a rule is unknown.
+ */
+static bool
+is_valid_decision(const RaScreen *screen)
+{
+	int			option = screen->options.on_failure;
+	RaDecision	on_failure = option == 0 ? RA_APPROVE : option == 1 ? RA_REVIEW : RA_DENY;
+
+	if (!screen->scored)
+		return screen->decision == on_failure;
+	return screen->decision == screen->score.decision ||
+		(screen->decision == on_failure && on_failure > screen->score.decision &&
+		 !bms_is_empty(screen->score.unknown));
+}
+#endif

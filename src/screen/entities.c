@@ -22,6 +22,7 @@
 #include "utils/memutils.h"
 
 #include "compat.h"
+#include "features/cache/invariants.h"
 #include "features/spread/placement.h"
 #include "rules/newrow/deny.h"
 #include "rules/score/score.h"
@@ -310,10 +311,16 @@ ra_screen_lock(const RaScreenEntities *entities, bool until_commit)
 	HeldLocks  *held = until_commit ? &of_transaction : &of_rows;
 	bool		all = true;
 
+	Assert(ra_holds_no_lock());
+
+	/* taken_before() needs the levels in ascending order */
+	Assert(held->n == 0 || held->locks[held->n - 1].level <= GetCurrentTransactionNestLevel());
+
 	for (int i = 0; i < entities->n; i++)
 	{
 		LOCKTAG		tag;
 
+		Assert(i == 0 || entities->keys[i - 1] <= entities->keys[i]);
 		SET_LOCKTAG_ADVISORY(tag, MyDatabaseId, (uint32) (entities->keys[i] >> 32),
 							 (uint32) entities->keys[i], SCREEN_LOCK_CLASS);
 		if (ra_lock_held_by_me(&tag, ExclusiveLock))
@@ -333,6 +340,29 @@ ra_screen_lock(const RaScreenEntities *entities, bool until_commit)
 	}
 	return all;
 }
+
+#ifdef USE_ASSERT_CHECKING
+bool
+ra_screen_is_locked(const RaScreenEntities *entities)
+{
+	for (int i = 0; i < entities->n; i++)
+	{
+		LOCKTAG		tag;
+		bool		locked;
+
+		SET_LOCKTAG_ADVISORY(tag, MyDatabaseId, (uint32) (entities->keys[i] >> 32),
+							 (uint32) entities->keys[i], SCREEN_LOCK_CLASS);
+		locked = ra_lock_held_by_me(&tag, ExclusiveLock);
+
+		/* a user's function can release a row's lock with pg_advisory_unlock_all() */
+		for (int k = 0; k < of_rows.n && !locked; k++)
+			locked = memcmp(&of_rows.locks[k].tag, &tag, sizeof(LOCKTAG)) == 0;
+		if (!locked)
+			return false;
+	}
+	return true;
+}
+#endif
 
 int64
 ra_screen_most_locks(void)
@@ -363,6 +393,7 @@ ra_screen_locks(void)
 void
 ra_screen_unlock(int n)
 {
+	Assert(n >= 0 && n <= of_rows.n);
 	while (of_rows.n > n)
 		(void) LockRelease(&of_rows.locks[--of_rows.n].tag, ExclusiveLock, true);
 }
@@ -376,6 +407,7 @@ ra_screen_long_locks(void)
 void
 ra_screen_unlock_long(int n)
 {
+	Assert(n >= 0 && n <= of_transaction.n);
 	while (of_transaction.n > n)
 		(void) LockRelease(&of_transaction.locks[--of_transaction.n].tag, ExclusiveLock, false);
 }
@@ -383,6 +415,9 @@ ra_screen_unlock_long(int n)
 void
 ra_screen_entities_xact(XactEvent event)
 {
+	/* only an error leaves screen() without releasing the row's locks */
+	Assert((event != XACT_EVENT_COMMIT && event != XACT_EVENT_PREPARE) || of_rows.n == 0);
+
 	if (event == XACT_EVENT_ABORT || event == XACT_EVENT_COMMIT || event == XACT_EVENT_PREPARE)
 	{
 		ra_screen_unlock(0);

@@ -40,6 +40,11 @@ extern bool ra_screen_sums_owners(RaRuleSet *rs, const RaScore *score);
 extern bool ra_screen_lock(const RaScreenEntities *entities, bool until_commit);
 extern int64 ra_screen_most_locks(void);
 
+#ifdef USE_ASSERT_CHECKING
+/* Has this process locked all of the entities, for the row or until commit? */
+extern bool ra_screen_is_locked(const RaScreenEntities *entities);
+#endif
+
 /*
  * ra_screen_locks() returns the number of locks that are not held until commit.  ra_screen_unlock()
  * releases all but the first n of them.

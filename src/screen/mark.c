@@ -29,6 +29,9 @@ ra_mark(const RaScreen *screen)
 	Datum		values[MOST_COLUMNS];
 	bool		nulls[MOST_COLUMNS];
 
+	/* a denied row is stored only with on_deny=mark */
+	Assert(screen->decision != RA_DENY || screen->options.on_deny == RA_DENY_MARK);
+
 	if (screen->options.score_attno != InvalidAttrNumber)
 		set_column(screen, screen->options.score_attno,
 				   screen->scored ? psprintf("%d", screen->score.score) : NULL, &n, attnos, values,

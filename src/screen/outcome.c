@@ -119,6 +119,7 @@ ra_screen_refuse(RaScreen *screen)
 {
 	bool		skip = screen->options.on_deny == RA_DENY_SKIP && !may_lose_row(screen);
 
+	Assert(ra_screen_refuses(screen));
 	ra_screen_describe(screen, log_refusal, screen);
 	ra_screen_count(screen->stream_id, skip ? RA_SCREEN_SKIPPED : RA_SCREEN_REFUSED);
 	if (skip)

@@ -394,6 +394,8 @@ find_list(const RaDatabase *db, int share)
 {
 	NoteList   *list = &notes->lists[db - ra_shared->databases][share];
 
+	Assert(LWLockHeldByMeInMode(notes->lock, LW_EXCLUSIVE));
+
 	/* discard notes of a database that had this slot before */
 	if (list->dboid != db->dboid)
 		remove_blocks(list, list->nblocks);
@@ -433,6 +435,7 @@ take_block(void)
 		b = notes->untouched++;
 	else
 		notes->free = notes->blocks[b].next;
+	Assert(notes->nfree > 0 && b >= 0 && b < BLOCKS);
 	notes->nfree--;
 	return b;
 }
@@ -441,6 +444,8 @@ take_block(void)
 static void
 remove_blocks(NoteList *list, int n)
 {
+	Assert(LWLockHeldByMeInMode(notes->lock, LW_EXCLUSIVE));
+	Assert(n <= list->nblocks);
 	for (int i = 0; i < n; i++)
 	{
 		int			b = list->first;
@@ -463,6 +468,7 @@ ra_refused_divide(RaDatabase *db)
 {
 	NoteList	all = {.dboid = db->dboid};
 
+	Assert(ra_is_worker() && ra_my_share == 0);
 	if (notes == NULL)
 		return;
 	LWLockAcquire(notes->lock, LW_EXCLUSIVE);
@@ -517,6 +523,8 @@ ra_refused_write(void)
 	char	   *copy;
 	int			nblocks;
 
+	Assert(ra_is_worker() && !IsTransactionState());
+
 	/* the hook needs what a new worker sets up for its first batch, which follows this call */
 	if (!started)
 	{
@@ -562,6 +570,7 @@ ra_refused_write(void)
 	{
 		Note	   *note = (Note *) (copy + b * BLOCK_ROOM);
 
+		Assert(b + blocks_of(note) <= nblocks);
 		if (tries == 1)
 			keep_for_counting(note);
 		if (tries <= MAX_TRIES)

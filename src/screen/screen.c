@@ -182,6 +182,9 @@ screen_row(FunctionCallInfo fcinfo)
 		return PointerGetDatum(NULL);
 	}
 	ra_result_record(&screen);
+
+	/* the next row of the entity must not be scored before this one is reserved */
+	Assert(!ra_screen_is_complete(&screen) || ra_screen_locks_suffice(&screen));
 	if (ra_screen_is_complete(&screen) && screen.options.concurrency == RA_CONCURRENCY_PENDING)
 		ra_reserve(&screen.rs->fs, &screen.row, &screen.new, screen.noted);
 	if (ra_screen_is_complete(&screen) && sources != NIL)
@@ -218,6 +221,8 @@ pass_retry(RaScreen *screen, Statement *statement, const TriggerData *call)
 		screen->tuple = ra_mark_generated(screen, ra_mark_as_stored(screen, screen->replaced));
 		screen->slot = ra_screen_slot(screen->rel, screen->tuple);
 	}
+
+	Assert(!ra_screen_is_complete(screen) || ra_screen_locks_suffice(screen));
 
 	/* other transactions must count the row at its new time */
 	if (ra_screen_is_complete(screen) && screen->options.concurrency == RA_CONCURRENCY_PENDING)

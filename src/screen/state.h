@@ -58,6 +58,9 @@ typedef struct RaScreen
 	RaDecision	decision;
 	char	   *reasons;
 	char	   *result;			/* as JSON, once the decision is final; see result.c */
+#ifdef USE_ASSERT_CHECKING
+	bool		reloaded;		/* the rules have changed while its entities were locked */
+#endif
 } RaScreen;
 
 /* Has the row been scored in the normal way, so that all of RaScreen.new is filled in? */
@@ -66,5 +69,18 @@ ra_screen_is_complete(const RaScreen *screen)
 {
 	return screen->scored && !screen->score.partial;
 }
+
+#ifdef USE_ASSERT_CHECKING
+/*
+ * Does the row hold the locks that its option concurrency calls for, or is it known not to?  If the
+ * rules were reloaded, it holds those of the former rules.
+ */
+static inline bool
+ra_screen_locks_suffice(const RaScreen *screen)
+{
+	return screen->options.concurrency == RA_CONCURRENCY_COMMITTED || screen->unguarded ||
+		screen->reloaded || ra_screen_is_locked(&screen->entities);
+}
+#endif
 
 #endif							/* RA_SCREEN_STATE_H */
