@@ -3,16 +3,21 @@
 # make.sh
 #	  Makes the test data of a version from 0.2 on, in a temporary server that has this version installed.
 #
-# Usage: PATH=<bin folder of that server>:$PATH test/released/make.sh VERSION	(not as root)
+# Usage: PATH=<bin folder of that server>:$PATH test/released/make.sh VERSION [SOURCE]	(not as root)
+#
+# SOURCE is the source tree of that version, if console/ has changed since.
 #
 #	VERSION.dump.sql	pg_dump of the database that VERSION.make.sql builds
 #	VERSION.shown		the rows that its views had then
 #	VERSION.rest.sql	what pg_dump leaves out: statistics, summaries, journal, waiting events
 #	VERSION.nonce		the server's secret, which the summaries are signed with
 #	VERSION.interface	the public functions, view columns and settings
+#	VERSION.openapi		the HTTP API's description (from 0.4 on)
+#	VERSION.console		the commands, options, requests and statuses of risk-alert-console (from 0.4 on)
 
 set -eu
 version=$1
+console=$(cd "${2:-$(dirname "$0")/../..}/console" && pwd)
 cd "$(dirname "$0")"
 
 PGHOST=$(mktemp -d)
@@ -49,7 +54,8 @@ pg_dump --no-comments | sed '/^\\\(un\)\{0,1\}restrict /d' >"$version.dump.sql"
 
 {
 	./0.1.rest.sh bank
-	for table in rule_hour window_summary window_journal reference_use alert_count alert_counted
+	for table in rule_hour window_summary window_journal reference_use alert_count alert_counted \
+		input_stat lapse sanctions_comparison kept_set kept_chunk
 	do
 		[ -n "$(sql -c "SELECT to_regclass('risk_alert.$table')")" ] || continue
 		echo "DELETE FROM risk_alert.$table;"
@@ -57,6 +63,8 @@ pg_dump --no-comments | sed '/^\\\(un\)\{0,1\}restrict /d' >"$version.dump.sql"
 		sql -c "COPY risk_alert.$table TO stdout"
 		printf '%s\n' '\.'
 	done
+	sql -c "SELECT format('SELECT setval(%L, %s);', 'risk_alert.' || sequencename, last_value)
+			  FROM pg_sequences WHERE sequencename = 'kept_set_kept_id_seq' AND last_value IS NOT NULL"
 
 	# The same changes without triggers, and in their transaction the events that the library has captured
 	xid=$(sql -1 -c 'SELECT pg_current_xact_id()' -f 0.2.waiting.sql)
@@ -67,3 +75,12 @@ pg_dump --no-comments | sed '/^\\\(un\)\{0,1\}restrict /d' >"$version.dump.sql"
 			 WHERE xid = '$xid' ORDER BY arrived"
 	echo 'COMMIT;'
 } >"$version.rest.sql"
+
+case $version in
+	0.[23]) ;;
+	*)
+		sql -d postgres -v statement="$(cat "$console/api/openapi.sql")" -c 'CREATE EXTENSION risk_alert' \
+			-f ../tap/fixtures/openapi.sql >"$version.openapi"
+		./console.pl "$console" >"$version.console"
+		;;
+esac
