@@ -39,13 +39,15 @@ sub readme_blocks
 	return map { _blocks($_) } @pages ? @pages : readme_pages();
 }
 
-# The blocks of the tutorial that create the example table, if the page links to them
+# The blocks of the tutorial that create the example table, if the page links to them.  A released
+# README has its own copy of that section, in VERSION.tutorial.md.
 sub example_blocks
 {
 	my ($page) = @_;
+	my $tutorial = $page =~ m{^(test/released/.*)\.README\.md$} ? "$1.tutorial.md" : 'doc/tutorial.md';
 
 	return if slurp_file($page) !~ /tutorial\.md#the-example-table/;
-	return grep { $_->{section} eq 'The example table' } _blocks('doc/tutorial.md');
+	return grep { $_->{section} eq 'The example table' } _blocks($tutorial);
 }
 
 sub _blocks
