@@ -22,12 +22,21 @@ use PostgreSQL::Test::Utils;
 use RiskAlert;
 use Test::More;
 
-our @EXPORT = qw(released_versions create_released released_node restore catalog same_catalog same_rows);
+our @EXPORT = qw(released_versions is_since create_released released_node restore catalog same_catalog same_rows);
 
-# The released versions, oldest first
+# released_versions([first]): the released versions, oldest first
 sub released_versions
 {
-	return map { /risk_alert--(\d+\.\d+)\.sql$/ } sort glob('sql/released/*.sql');
+	my ($first) = @_;
+	return grep { is_since($_, $first // '0.1') } map { /risk_alert--(\d+\.\d+)\.sql$/ } sort glob('sql/released/*.sql');
+}
+
+# is_since(version, first): is it that version or a later one?
+sub is_since
+{
+	my @versions = @_;
+	my ($version, $first) = map { pack('n*', split(/\./)) } @versions;
+	return $version ge $first;
 }
 
 # Functions in C that the library no longer has are created all the same, as pg_upgrade does it.

@@ -4,6 +4,7 @@
 use strict;
 use warnings FATAL => 'all';
 
+use Data_0_4;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Released;
@@ -52,27 +53,31 @@ drain($node, 'bank');
 is($node->safe_psql('bank', q{SELECT rules, features FROM risk_alert.alerts WHERE event_key = '103'}),
 	'{large,velocity}|{"card_n": 6, "card_sum": 13003.00, "last_merchant": "c"}', '  and what comes then is scored with the restored rows as history');
 
-# Dumps of later versions, which also have a screen, refused rows and models
-foreach my $version (grep { $_ ne '0.1' } released_versions())
+# Dumps of later versions, which also have a screen, refused rows and models.  Versions before 0.4 did not ask
+# for the index, customers are compared after each restore, and 0.4.make.sql causes the other findings on purpose.
+my $intended = q{('index', 'transfers.fx'), ('customers', 'clients.sanctions'),
+	('delivery', 'desk'), ('empty_list', 'refunds.risky_shops'), ('feed', 'copies.public.copies'), ('rules', 'copies')};
+foreach my $version (released_versions('0.2'))
 {
 	$node->safe_psql('postgres', 'CREATE DATABASE bank2');
 	restore($node, 'bank2', "test/released/$version.dump.sql");
 	same_rows($node->safe_psql('bank2', slurp_file('test/tap/fixtures/shown.sql')), $version, "a dump of $version restores, with all that it holds");
 	is($node->safe_psql('bank2', q{SELECT DISTINCT state FROM queue}), 'running', '  without a step by hand');
-	is($node->safe_psql('bank2', q{SELECT string_agg(concat_ws(' ', name, object, description), '; ') FROM risk_alert.check_setup()
-		WHERE level IN ('error', 'warning') AND (name, object) <> ('index', 'transfers.fx')}),
-		'', '  and check_setup() finds nothing wrong, except for an index that those versions did not ask for');
+	is($node->safe_psql('bank2', qq{SELECT string_agg(concat_ws(' ', name, object, description), '; ') FROM risk_alert.check_setup()
+		WHERE level IN ('error', 'warning') AND ((name, object) IN ($intended)) IS NOT TRUE}),
+		'', '  and check_setup() finds nothing else wrong');
 	is($node->safe_psql('bank2', q{INSERT INTO withdrawals VALUES (4, 1, 401, '2026-01-01 12:00Z'), (5, 5, 900, '2026-01-01 12:00Z') RETURNING id, score, decision}),
 		'5|60|review', '  the screen keeps its limit and uses the model');
 	is($node->safe_psql('bank2', q{SELECT decision, features ->> 'usd_1d' FROM assessed WHERE id = 1}),
-		'deny|600.00', '  references and sources are read') if $version ne '0.2';
+		'deny|600.00', '  references and sources are read') if is_since($version, '0.3');
+	data_of_0_4_works($node, 'bank2') if is_since($version, '0.4');
 	$node->safe_psql('postgres', 'DROP DATABASE bank2');
 }
 
 # The database's owner, who is no superuser, can dump it
-$node->safe_psql('postgres', 'CREATE ROLE landlord LOGIN; CREATE DATABASE rented OWNER landlord');
-$node->safe_psql('rented', 'CREATE EXTENSION risk_alert');
-$node->command_ok([ 'pg_dump', '-U', 'landlord', '-f', $node->basedir . '/rented.sql', $node->connstr('rented') ], 'pg_dump by the owner of the database');
+$node->safe_psql('postgres', 'CREATE ROLE landlord LOGIN; ALTER DATABASE postgres OWNER TO landlord');
+$node->command_ok([ 'pg_dump', '-U', 'landlord', '-f', $node->basedir . '/rented.sql', $node->connstr('postgres') ], 'pg_dump by the owner of the database');
+$node->safe_psql('postgres', 'ALTER DATABASE postgres OWNER TO postgres');
 
 # pg_upgrade (to the same version of PostgreSQL, since there is no other): a database in use, and others
 # whose extension has not been updated before

@@ -1,10 +1,12 @@
 # The upgrade from 0.2 and later with what the real library has stored: waiting events, a summary with its
-# journal, models, refused rows and timers.  And what screens do between the restart and ALTER EXTENSION UPDATE.
+# journal, models, refused rows and timers, and what Data_0_4.pm tests.  And what screens do between the
+# restart and ALTER EXTENSION UPDATE.
 
 use strict;
 use warnings FATAL => 'all';
 
 use Config;
+use Data_0_4;
 use PostgreSQL::Test::Utils;
 use Released;
 use RiskAlert;
@@ -20,7 +22,7 @@ sub bank
 	return $node->safe_psql('bank', $sql);
 }
 
-upgrade_from($_) foreach grep { $_ ne '0.1' } released_versions();
+upgrade_from($_) foreach released_versions('0.2');
 done_testing();
 
 sub upgrade_from
@@ -34,8 +36,6 @@ sub upgrade_from
 	wait_until($node, 'SELECT DISTINCT state FROM queue', 'worker waiting for ALTER EXTENSION risk_alert UPDATE', 'bank');
 	is(bank($queued), "sales|4\nwithdrawals|1", "the events that $version has captured wait");
 	is(bank($stored), '1|t', 'its summary and journal are there');
-	same_rows(bank('BEGIN; ALTER EXTENSION risk_alert UPDATE;' . slurp_file('test/tap/fixtures/shown.sql') . 'ROLLBACK'),
-		$version, "an update keeps all rows that $version has shown");
 	$node->command_ok([ 'pg_dump', '-f', $node->basedir . '/between.sql', $node->connstr('bank') ], 'pg_dump works');
 
 	# No row can be scored, so on_failure decides
@@ -56,9 +56,21 @@ sub upgrade_from
 	bank('DROP TRIGGER closed ON withdrawals');
 	is(bank($queued), "sales|4\nwithdrawals|2", 'the stored row waits for the worker');
 
+	if (is_since($version, '0.4'))
+	{
+		my $outdated = qr/ERROR: .* has version \Q$version\E here.*HINT: .*ALTER EXTENSION risk_alert UPDATE/s;
+
+		like(($node->psql('bank', q{SELECT risk_alert.decide('orders', '{"id": "early", "card": 1, "amount": 1}')}))[2],
+			$outdated, 'decide() asks for the update');
+		like(($node->psql('bank', q{CREATE ROLE early IN ROLE risk_alert_api; SET SESSION AUTHORIZATION early;
+			SELECT risk_alert.begin_api_request('')}))[2], $outdated, '  and so does a request of the API');
+	}
+
 	# ---- after the update ----
 
-	bank('ALTER EXTENSION risk_alert UPDATE');
+	# in one transaction, so that the worker adds nothing before we have looked
+	same_rows(bank('BEGIN; ALTER EXTENSION risk_alert UPDATE;' . slurp_file('test/tap/fixtures/shown.sql') . 'COMMIT'),
+		$version, "the update keeps all rows that $version has shown");
 	drain($node, 'bank');
 	is(bank($queued), '', 'updated: the queue is processed');
 	is(bank(q{SELECT stream, processed, scored, skipped FROM queue WHERE stream IN ('sales', 'withdrawals') ORDER BY 1}),
@@ -77,7 +89,8 @@ sub upgrade_from
 			"  it comes from the summary and journal of $version, and agrees with the table");
 	}
 
-	is(bank(qq{SELECT event_key, score, error LIKE '%has version $version here%' FROM refusals ORDER BY refused_id}), "2|100|\n||t",
+	is(bank(qq{SELECT event_key, score, error LIKE '%has version $version here%' FROM refusals WHERE stream = 'withdrawals' ORDER BY refused_id}),
+		"2|100|\n||t",
 		'rows that were refused before the restart and before the update are recorded');
 	is(bank(q{SELECT features FROM risk_alert.risk_assess('withdrawals', '{"id": 0, "account": 1, "amount": 1, "at": "2026-01-01 12:00Z"}')})
 		  =~ /"refused_1d": (\d+)/ ? $1 : undef, 1, "  and features count those of $version");
@@ -87,7 +100,7 @@ sub upgrade_from
 		'7|60|review', 'the screen keeps its limit again, and uses the model');
 	is(bank('SELECT score FROM sale_scores WHERE id = 1002'), 60, 'a user\'s view that calls our function works');
 
-	if ($version ne '0.2')
+	if (is_since($version, '0.3'))
 	{
 		is(bank(q{SELECT decision, features ->> 'usd_1d' FROM assessed WHERE id = 1}), 'deny|600.00', 'references and sources are read');
 		is(bank('SELECT key[1] FROM risk_alert.timer'), 2, 'a wait that has not ended goes on');
@@ -95,6 +108,15 @@ sub upgrade_from
 		drain($node, 'bank');
 		is(bank(q{SELECT features ->> 'usd_1d' FROM risk_alert.alerts WHERE stream = 'transfers' AND event_key = '3'}),
 			'903.00', 'windows follow a change of the referenced table');
+	}
+
+	if (is_since($version, '0.4'))
+	{
+		my $impact = q{SET client_min_messages = error; SELECT fired FROM risk_alert.rule_impact('orders', 'spent_1d > 800'};
+
+		# The set is stale, since its rows were restored.  So the features are computed again.
+		is_same_data(bank("$impact, kept => 'tuning')"), bank("$impact)"), "a backtest can name the features that $version has kept");
+		data_of_0_4_works($node, 'bank');
 	}
 
 	$node->stop;
