@@ -1,14 +1,17 @@
-# Released is released: today's functions, views and settings are compatible with those of each
-# release, and the released scripts have not changed.
+# Released is released: today's functions, views, settings, HTTP API and command line are compatible
+# with those of each release, and the released scripts have not changed.  The console need not be built.
 
 use strict;
 use warnings FATAL => 'all';
 
 use Digest::SHA 'sha256_hex';
+use HttpInterface;
 use Interface;
+use JSON::PP;
 use PostgreSQL::Test::Utils;
 use Released;
 use RiskAlert;
+use Storable 'dclone';
 use Test::More;
 
 is(join('', map { sha256_hex(slurp_file($_)) . "  $_\n" } sort glob('sql/released/*')),
@@ -19,7 +22,7 @@ my $query = slurp_file('test/tap/fixtures/interface.sql');
 my $today = $node->safe_psql('postgres', $query);
 my $released;
 
-foreach my $version (grep { $_ ne '0.1' } released_versions())
+foreach my $version (released_versions('0.2'))
 {
 	$released = slurp_file("test/released/$version.interface");
 
@@ -81,6 +84,128 @@ foreach my $case (
 
 	$new =~ s/\Q$from\E/$to/ or die "$name has no $from";
 	like(join("\n", incompatibilities($old, $new)), $expected, "setting: $from becomes $to");
+}
+
+# ---- the HTTP API and the command line ----
+
+my $openapi = decode_json($node->safe_psql('postgres', slurp_file('test/tap/fixtures/openapi.sql'),
+	extra_params => [ '-v', 'statement=' . slurp_file('console/api/openapi.sql') ]));
+my ($console, $errors) = run_command([ $^X, 'test/released/console.pl', 'console' ]);
+is($errors, '', 'the source of the console has the tables that console.pl reads');
+
+# The description is written by hand, so the routes' statements are run too: [ operation, route, arguments ]
+my %statements = slurp_file('console/api/routes.sql') =~ /^-- route: \w+ (\w+)\(.*?\)\n(.*?;)$/msg;
+my %replies;
+$node->safe_psql('postgres', q{SELECT risk_alert.create_rule('sample', 'large', 'amount > 10', reason => '{amount}'), risk_alert.create_list('blocked')});
+foreach my $call (
+	[ 'decide_sample', 'decide', q{('sample', '{"id": "a", "card": 1, "amount": 11}')} ],
+	[ 'assess_sample', 'assess', q{('sample', '{"amount": 11}')} ],
+	[ 'ingest_sample', 'ingest', q{('sample', '[{"id": "b", "card": 1}]')} ],
+	[ 'update_sample', 'update_event', q{('sample', 'b', '{"declined": true}')} ],
+	[ 'list_alerts', 'alerts', q{(NULL, NULL, NULL)} ],
+	[ 'resolve_alert', 'resolve', q{('1', 'inconclusive', NULL, NULL, NULL)} ],
+	[ 'add_entry', 'list_add', q{('blocked', '7', NULL, NULL, NULL)} ],
+	[ 'remove_entry', 'list_remove', q{('blocked', '7', NULL)} ],
+	[ 'health', 'health', '' ])
+{
+	my ($operation, $route, $arguments) = @$call;
+
+	drain($node) if $route eq 'alerts';
+	$replies{$operation} = decode_json($node->safe_psql('postgres', "PREPARE route AS $statements{$route} EXECUTE route $arguments"));
+}
+ok(@{ $replies{list_alerts}{alerts} } && @{ $replies{decide_sample}{reasons} }, 'the replies have an alert and a reason');
+
+foreach my $version (released_versions('0.4'))
+{
+	my $described = decode_json(slurp_file("test/released/$version.openapi"));
+
+	is(join("\n", openapi_incompatibilities($described, $openapi)), '', "the API's description is compatible with that of $version");
+	is(join("\n", reply_incompatibilities($described, $_, $replies{$_})), '', "  and so is the reply of $_")
+	  foreach sort map { $_->{operationId} } values %{ operations($described) };
+	is(join("\n", console_incompatibilities(slurp_file("test/released/$version.console"), $console)), '',
+		'  and so are the commands, options, requests and statuses');
+}
+
+# The comparisons themselves.  A case sets the member at a path of the description, or deletes it.
+my $original = decode_json(slurp_file('test/released/0.4.openapi'));
+my ($alerts, $decide, $schemas) = ('paths /v1/alerts get', 'paths /v1/streams/sample/decisions post', 'components schemas');
+foreach my $case (
+	[ 'paths /v1/cases', '{"get": {}}', qr/^$/ ],
+	[ 'paths /v1/alerts', undef, qr{^GET /v1/alerts: is gone$} ],
+	[ 'paths /v1/alerts', '{"post": {}}', qr{^GET /v1/alerts: is gone$} ],
+	[ 'paths /healthz get security', undef, qr/security was \[\], is null/ ],
+	[ 'components securitySchemes key scheme', '"basic"', qr/^security was/ ],
+	[ "$alerts summary", '"Other words"', qr/^$/ ],
+	[ "$alerts operationId", '"alerts"', qr/operationId was/ ],
+	[ "$alerts parameters 3", '{"name": "stream", "in": "query"}', qr/^$/ ],
+	[ "$alerts parameters 3", '{"name": "stream", "in": "query", "required": true}', qr/parameter stream: is now required/ ],
+	[ "$alerts parameters 0 name", '"after"', qr/query parameter cursor: is gone/ ],
+	[ "$alerts parameters 0 in", '"header"', qr/query parameter cursor: is gone/ ],
+	[ "$alerts parameters 1 schema maximum", 2000, qr/^$/ ],
+	[ "$alerts parameters 1 schema maximum", 999, qr/limit: maximum was/ ],
+	[ "$alerts parameters 1 schema minimum", 2, qr/limit: minimum was/ ],
+	[ "$alerts requestBody", '{"required": true}', qr/body: is now required/ ],
+	[ "$decide requestBody content application/json", undef, qr{application/json: is gone} ],
+	[ "$decide responses 429", '{}', qr/^$/ ],
+	[ "$decide responses 200", undef, qr/status 200: is gone/ ],
+	[ "$schemas Entry properties reason", '{"type": "string"}', qr/^$/ ],
+	[ "$schemas Entry properties note", undef, qr/field note: is gone/ ],
+	[ "$schemas Entry properties note maxLength", 10, qr/field note: maxLength was null/ ],
+	[ "$schemas Entry required", '[]', qr/^$/ ],
+	[ "$schemas Entry required 1", '"note"', qr/required was/ ],
+	[ "$schemas Resolution properties outcome enum 3", '"reported"', qr/^$/ ],
+	[ "$schemas Resolution properties outcome enum 2", '"unknown"', qr/field outcome: enum was/ ],
+	[ "$schemas sample_event properties id type 1", '"integer"', qr/^$/ ],
+	[ "$schemas sample_event properties card type", '"integer"', qr/items: field card: type was/ ],
+	[ "$schemas Decision properties rule", '{"type": "string"}', qr/^$/ ],
+	[ "$schemas Decision properties score", undef, qr/status 200: .*field score: is gone/ ],
+	[ "$schemas Decision properties score type", '"integer"', qr/^$/ ],
+	[ "$schemas Decision properties decision type", '["string", "null"]', qr/field decision: type was/ ],
+	[ "$schemas Decision required 3", '"score"', qr/^$/ ],
+	[ "$schemas Decision required", '["decision"]', qr/required was/ ],
+	[ "$schemas Alert properties happened_at format", '"date"', qr/items: field happened_at: format was/ ],
+	[ "$schemas Problem properties sqlstate", undef, qr/status default: .*field sqlstate: is gone/ ])
+{
+	my ($path, $value, $expected) = @$case;
+	my $new = dclone($original);
+	my @steps = split(/ /, $path);
+	my $last = pop @steps;
+	my $parent = $new;
+
+	$parent = (ref $parent eq 'ARRAY' ? $parent->[$_] : $parent->{$_}) // die "there is no $path" foreach @steps;
+	if (!defined $value) { delete $parent->{$last} // die "there is no $path" }
+	elsif (ref $parent eq 'ARRAY') { $parent->[$last] = decode_json($value) }
+	else { $parent->{$last} = decode_json($value) }
+	like(join("\n", openapi_incompatibilities($original, $new)), $expected, "description: $path " . (defined $value ? "becomes $value" : 'is removed'));
+}
+
+foreach my $case (
+	[ '{"alerts": [], "next_cursor": "", "more": true}', qr/^$/ ],
+	[ '{"alerts": []}', qr/next_cursor: is gone/ ],
+	[ '{"alerts": [{"alert_id": 1}], "next_cursor": ""}', qr/alert_id: 1 is no string/ ])
+{
+	my ($reply, $expected) = @$case;
+	like(join("\n", reply_incompatibilities($original, 'list_alerts', decode_json($reply))), $expected, "reply: $reply");
+}
+
+$released = slurp_file('test/released/0.4.console');
+foreach my $case (
+	[ 'command api', "command api\ncommand export", qr/^$/ ],
+	[ 'command follow', 'command subscribe', qr/^command follow: is gone$/ ],
+	[ 'api --pool VALUE', 'api --connections VALUE', qr/--pool VALUE: is gone/ ],
+	[ 'sanctions --force', 'sanctions --force VALUE', qr/--force: is gone/ ],
+	[ 'PATCH', 'PUT', qr/PATCH .*: is gone/ ],
+	[ '/v1/alerts limit', '/v1/alerts max_rows', qr/limit: is gone/ ],
+	[ 'refusal 415', 'refusal 400', qr/415 08P01: is gone/ ],
+	[ 'sqlstate 22*', "sqlstate 22007* 422\nsqlstate 22*", qr/^$/ ],
+	[ 'sqlstate 22*', "sqlstate 22007* 400\nsqlstate 22*", qr/22007\* was 422, is 400/ ],
+	[ "sqlstate 55P03* 503\n", '', qr/55P03\* was 503, is 409/ ])
+{
+	my ($from, $to, $expected) = @$case;
+	my $new = $released;
+
+	$new =~ s/\Q$from\E/$to/ or die "there is no $from";
+	like(join("\n", console_incompatibilities($released, $new)), $expected, one_line("console: \"$from\" becomes \"$to\""));
 }
 
 $node->stop;
