@@ -1,6 +1,7 @@
 # ALTER EXTENSION risk_alert UPDATE from each released version: the catalogs match a fresh
 # installation, all stored data is still there, and event processing resumes where it stopped.
-# 093_upgrade_data.pl covers the kinds of data that 0.1 did not have.
+# 093_upgrade_data.pl covers the kinds of data that 0.1 did not have, and 091_restore.pl updates
+# empty databases.
 
 use strict;
 use warnings FATAL => 'all';
@@ -12,6 +13,8 @@ use RiskAlert;
 use Session;
 use Test::More;
 
+my $fresh;
+
 upgrade_from($_) foreach released_versions();
 done_testing();
 
@@ -21,18 +24,15 @@ sub upgrade_from
 	my $node = released_node($version);
 	my ($rc, $out, $err);
 
-	$node->safe_psql('postgres', 'CREATE EXTENSION risk_alert');
-	my $fresh = catalog($node);
-	cmp_ok(scalar(split(/\n/, $fresh)), '>', 1000, 'the catalogs say a lot about the extension');
+	note("from $version");
+	if (!defined $fresh)
+	{
+		$node->safe_psql('postgres', 'CREATE EXTENSION risk_alert');
+		$fresh = catalog($node);
+		cmp_ok(scalar(split(/\n/, $fresh)), '>', 1000, 'the catalogs say a lot about the extension');
+	}
 
-	# without anything in it
-	$node->safe_psql('postgres', 'CREATE DATABASE empty');
-	create_released($node, $version, 'empty');
-	$node->safe_psql('empty', 'ALTER EXTENSION risk_alert UPDATE');
-	same_catalog($node, 'empty', $fresh, "upgraded from $version: the catalogs say the same as after CREATE EXTENSION");
-	$node->safe_psql('postgres', 'DROP DATABASE empty');
-
-	# with what a bank has in it; the server has been restarted with the new library
+	# The server has been restarted with the new library
 	my $streams = q{risk_alert.stat_streams WHERE stream IN ('logins', 'payments')};
 	my @kept = (
 		'SELECT * FROM risk_alert.streams ORDER BY stream',
@@ -49,7 +49,10 @@ sub upgrade_from
 		'SELECT * FROM risk_alert.fence',
 		'SELECT * FROM risk_alert.list_epoch');
 	# (views may have more columns afterwards)
-	my %columns = map { $_ => join(', ', split(/\n/, $node->safe_psql('bank', "CREATE TEMPORARY VIEW v AS $_; SELECT quote_ident(attname) FROM pg_attribute WHERE attrelid = 'v'::regclass AND attnum > 0 ORDER BY attnum"))) } @kept;
+	my %columns;
+	@columns{@kept} = split(/\n/, $node->safe_psql('bank', join('', map { "CREATE TEMPORARY VIEW v AS $_;
+	SELECT string_agg(quote_ident(attname), ', ' ORDER BY attnum) FROM pg_attribute WHERE attrelid = 'v'::regclass AND attnum > 0;
+	DROP VIEW v;" } @kept)));
 	my $stored = join(";\n", map { "SELECT '  as before: $_'; SELECT $columns{$_} FROM ($_) q" } @kept);
 	my @before = split(/^(?=  as before: )/m, $node->safe_psql('bank', $stored));
 
@@ -99,19 +102,18 @@ sub upgrade_from
 	}
 	else
 	{
-		my $open = session($node, undef, 'bank');
-		my $upgrade = session($node, undef, 'bank');
+		my ($open, $reader, $upgrade) = map { session($node, undef, 'bank') } 1 .. 3;
 		my $pid = answer($upgrade, 'SELECT pg_backend_pid()');
 
 		answer($open, q{BEGIN; INSERT INTO logins VALUES ('d3', '2026-02-02', true)});
-		is(answer($upgrade, 'BEGIN; ALTER EXTENSION risk_alert UPDATE; ROLLBACK'), '',
-			'the upgrade does not wait for a transaction that has written to a watched table');
-		answer($open, 'SELECT count(*) FROM risk_alert.stat_rules');
+		answer($reader, 'BEGIN; SELECT count(*) FROM risk_alert.stat_rules');
 		begin($upgrade, 'BEGIN; ALTER EXTENSION risk_alert UPDATE; ROLLBACK');
 		wait_until($node, "SELECT wait_event FROM pg_stat_activity WHERE pid = $pid", 'PgSleep', 'bank');
-		is(answer($open, 'SELECT count(*) > 0 FROM risk_alert.streams; ROLLBACK') . outcome($upgrade), 't',
-			'  it waits for one that has read a view, without a deadlock if that reads another');
-		$_->quit foreach $open, $upgrade;
+		is(answer($reader, 'SELECT count(*) > 0 FROM risk_alert.streams; ROLLBACK'), 't',
+			'the upgrade waits for a transaction that has read a view, without a deadlock if that reads another');
+		is(outcome($upgrade), '', '  but not for one that has written to a watched table');
+		answer($open, 'ROLLBACK');
+		$_->quit foreach $open, $reader, $upgrade;
 	}
 
 	# in one transaction, so that the worker can't go on before we have looked
