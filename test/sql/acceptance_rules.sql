@@ -293,6 +293,7 @@ SELECT count(*) FILTER (WHERE d.decision <> 'deny' AND id % 2 = 0) > 5 AS occurs
 
 SELECT count(*) AS errors FROM risk_alert.failed_evaluations WHERE stream ~ '^(live|screened)[.]';
 
+SELECT risk_alert.drain() AS drained \gset
 SELECT count(risk_alert.unwatch(c || '.' || t))
   FROM unnest('{payments,logins,requests,disputes,accounts}'::text[]) t, unnest('{live,screened}'::text[]) c;
 DELETE FROM risk_alert.alert WHERE stream ~ '^(live|screened)[.]';

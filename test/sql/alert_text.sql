@@ -118,6 +118,7 @@ SELECT count(*) FROM install_pack('at_pay', :'pack', '{"card": "mine(login)", "a
 RESET ROLE;
 SELECT * FROM at_rules WHERE rule LIKE '%big';
 
+SELECT risk_alert.drain() AS drained \gset
 SELECT unwatch('at_pay');
 DELETE FROM alert WHERE stream = 'at_pay';
 DELETE FROM refused_event WHERE stream = 'at_pay';

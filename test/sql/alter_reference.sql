@@ -88,5 +88,6 @@ SELECT risk_alert.alter_reference('ar_pay', 'region', 'ar_regions');
 TABLE ar_seen;
 
 DROP VIEW ar_seen, ar_references;
+SELECT risk_alert.drain() AS drained \gset
 SELECT risk_alert.unwatch('ar_payout'), risk_alert.unwatch('ar_pay');
 DROP TABLE ar_pay, ar_payout, ar_rates, ar_regions, ar_other;

@@ -85,6 +85,7 @@ SET ROLE regress_aj_ann;
 SELECT risk_alert.create_feature('aj', 'hidden', 'card', 'count(*)', '1 hour', source => 'aj_login');
 RESET ROLE;
 
+SELECT risk_alert.drain() AS drained \gset
 SELECT risk_alert.unwatch('aj'), risk_alert.unwatch('aj_login');
 DELETE FROM risk_alert.proposal;
 DROP SCHEMA aj CASCADE;

@@ -90,6 +90,7 @@ SELECT risk_alert.create_feature('bf_transfer', 'spent', 'card', 'sum(amount)', 
 SELECT risk_alert.create_feature('bf_transfer', 'after', 'card', 'count(*)', '9 days', since => 'fraud', source => 'bf_pay');
 SELECT fired FROM risk_alert.rule_impact('bf_transfer', 'early > 0');
 
+SELECT risk_alert.drain() AS drained \gset
 SELECT risk_alert.unwatch('bf_transfer'), risk_alert.unwatch('bf_pay');
 DROP TABLE bf_weight, bf_pay, bf_transfer;
 DROP FUNCTION bf_gross, bf_fee;

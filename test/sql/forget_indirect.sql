@@ -29,6 +29,7 @@ SELECT reason FROM risk_alert.open_alerts WHERE stream = 'fi_pay';
 SELECT kind FROM risk_alert.forget('fi_person', 'mail', 'Ann@x.org') WHERE removed > 0;
 SELECT reason, features FROM risk_alert.open_alerts WHERE stream = 'fi_pay';
 
+SELECT risk_alert.drain() AS drained \gset
 SELECT count(risk_alert.unwatch('fi_' || t)) FROM unnest('{pay,login,person}'::text[]) t;
 DELETE FROM risk_alert.alert WHERE stream = 'fi_pay';
 DELETE FROM risk_alert.erasure WHERE stream = 'fi_person';

@@ -109,5 +109,6 @@ SELECT entity_sql, reason FROM risk_alert.rules WHERE stream = 'fn_order';
 UPDATE fn_account SET "Daily Limit" = 200;
 SELECT * FROM risk_alert.recheck(:alert_id);
 
+SELECT risk_alert.drain() AS drained \gset
 SELECT risk_alert.unwatch('fn_order');
 DROP TABLE fn_order, fn_account;

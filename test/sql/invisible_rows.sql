@@ -45,5 +45,6 @@ SELECT count(*) FROM pg_locks WHERE mode = 'SIReadLock' AND pid = pg_backend_pid
 ROLLBACK;
 
 SET client_min_messages = warning;
+SELECT risk_alert.drain() AS drained \gset
 SELECT risk_alert.unwatch('iv_pay'), risk_alert.unwatch('iv_login');
 DROP TABLE iv_pay, iv_login, iv_bins;

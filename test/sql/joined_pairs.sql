@@ -132,6 +132,7 @@ SET client_min_messages = warning;
 SELECT fired FROM risk_alert.backtest('jp', hour(19)) WHERE rule = 'blocked';
 SET client_min_messages = error;
 
+SELECT risk_alert.drain() AS drained \gset
 SELECT risk_alert.unwatch('jp'), risk_alert.unwatch('jp_in');
 DELETE FROM risk_alert.alert WHERE stream = 'jp';
 DELETE FROM risk_alert.erasure WHERE stream IN ('jp', 'jp_in');

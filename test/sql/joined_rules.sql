@@ -262,6 +262,7 @@ CREATE TABLE new_table (payment int PRIMARY KEY);
 SELECT risk_alert.alter_reference('jpay', 'back', table_name => 'new_table'), risk_alert.alter_stream('jpay');
 SELECT count(*) FROM risk_alert.check_setup() c WHERE c::text LIKE '(reference,%';
 
+SELECT risk_alert.drain() AS drained \gset
 SELECT risk_alert.unwatch('jpay'), risk_alert.unwatch('jlogin');
 SELECT count(*) FROM pg_trigger WHERE tgname = 'risk_alert_reference' AND tgrelid IN ('rates'::regclass, 'new_table'::regclass);
 DELETE FROM risk_alert.alert WHERE stream IN ('jpay', 'jkeyed', 'jhops');

@@ -27,6 +27,7 @@ SELECT type::regtype, collation_id::regcollation FROM risk_alert_internal._list_
 SELECT risk_alert.alter_rule('le', 'le_json', 'in_list(''le_cast'', CASE WHEN in_list(''le_json'', id) THEN ip END)');
 SELECT type::regtype FROM risk_alert_internal._list_calls('le_json');
 
+SELECT risk_alert.drain() AS drained \gset
 SELECT risk_alert.unwatch('le');
 SELECT count(risk_alert.drop_list(list)) FROM risk_alert.lists WHERE list ~ '^le_';
 DELETE FROM risk_alert.list_past WHERE list ~ '^le_';

@@ -177,6 +177,7 @@ SELECT FROM resolve_alerts(ARRAY(SELECT alert_id FROM alerts WHERE stream = 'nam
 SELECT FROM forget('named_transfer', 'payee', 'Ivan Petrov') LIMIT 1;
 SELECT count(*) FILTER (WHERE a::text ~* 'petro') AS with_name, count(*) FROM alert a WHERE stream = 'named_transfer';
 
+SELECT risk_alert.drain() AS drained \gset
 SELECT unwatch('named_transfer');
 DELETE FROM alert WHERE stream = 'named_transfer';
 DROP TABLE named_transfer, named_list;

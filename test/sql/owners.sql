@@ -124,6 +124,7 @@ RESET ROLE;
 ALTER ROLE ow_heir BYPASSRLS;
 SELECT * FROM finding;
 
+SELECT risk_alert.drain() AS drained \gset
 SELECT risk_alert.unwatch('ow_pay');
 DROP SCHEMA ow CASCADE;
 DROP OWNED BY ow_heir, ow_keeper;

@@ -270,6 +270,7 @@ SELECT risk_alert.alter_rule('pay', 'cards_outlier', status => 'active');
 RESET SESSION AUTHORIZATION;
 RESET risk_alert.require_approval;
 
+SELECT risk_alert.drain() AS drained \gset
 SELECT count(risk_alert.unwatch(s)) FROM unnest('{target,origin,kinds,wide,live,pay}'::text[]) s;
 DELETE FROM risk_alert.alert WHERE stream IN ('live', 'kinds');
 DROP TABLE target, origin, kinds, wide, live, pay, rates;

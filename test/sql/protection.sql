@@ -463,6 +463,7 @@ SELECT remedy FROM risk_alert.protection WHERE stream = 'pr_login' \gexec
 SELECT FROM risk_alert.alter_rule('pr_login', 'odd', rollout => 0);
 :causes
 
+SELECT risk_alert.drain() AS drained \gset
 SELECT risk_alert.unwatch('pr'), risk_alert.unwatch('pr_login');
 DROP TABLE pr, pr_child, pr_limit, pr_login, pr_login_old;
 DELETE FROM risk_alert.renamed_column WHERE stream IN ('pr', 'pr_login');

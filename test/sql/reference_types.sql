@@ -71,6 +71,7 @@ REVOKE EXECUTE ON FUNCTION rt_odd FROM PUBLIC;
 SELECT p.kind, p.name FROM risk_alert.stream s, risk_alert_internal._load_problems(s.stream_id) p WHERE s.name = 'rt_order';
 ALTER TABLE rt_limit ALTER most TYPE bigint;
 ALTER TABLE rt_limit ALTER most TYPE text;
+SELECT risk_alert.drain() AS drained \gset
 SELECT risk_alert.unwatch('rt_order');
 DROP TABLE rt_order, rt_limit;
 DROP FUNCTION rt_odd;

@@ -284,6 +284,7 @@ DROP TRIGGER risk_alert_capture ON pay;
 DROP TABLE chargebacks;
 
 SET client_min_messages = error;
+SELECT risk_alert.drain() AS drained \gset
 SELECT risk_alert.unwatch('rpay'), risk_alert.unwatch('rlogin');
 DELETE FROM risk_alert.alert WHERE stream = 'rpay';
 DELETE FROM risk_alert.refused_event WHERE stream = 'rpay';

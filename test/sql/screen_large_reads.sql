@@ -63,6 +63,7 @@ SELECT count(*) FILTER (WHERE a.ip < b.ip AND lower(risk_alert.reference_span(a.
 DROP TABLE lr_range;
 
 SELECT FROM risk_alert.drop_screen('lr');
+SELECT risk_alert.drain() AS drained \gset
 SELECT FROM risk_alert.unwatch('lr');
 DELETE FROM risk_alert.alert WHERE stream = 'lr';
 DROP VIEW lr_causes, lr_advice, lr_payments;

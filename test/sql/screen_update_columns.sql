@@ -50,6 +50,7 @@ UPDATE uc SET "Declined" = false WHERE id = 1;
 
 DROP TRIGGER updates ON uc;
 SELECT FROM risk_alert.drop_screen('uc');
+SELECT risk_alert.drain() AS drained \gset
 SELECT FROM risk_alert.unwatch('uc');
 DELETE FROM risk_alert.alert WHERE stream = 'uc';
 DELETE FROM risk_alert.refused_event WHERE stream = 'uc';
