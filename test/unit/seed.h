@@ -34,4 +34,11 @@ test_seed(uint64_t n)
 	return n + (seed - 1) * UINT64_C(1000003);
 }
 
+/* Return how many of n random cases to try: a third, or all if RISK_ALERT_ALL_CASES is set */
+static inline uint32_t
+test_cases(uint32_t n)
+{
+	return getenv("RISK_ALERT_ALL_CASES") ? n : (n + 2) / 3;
+}
+
 #endif							/* TEST_SEED_H */

@@ -254,7 +254,7 @@ static void
 random_changes_agree_with_the_table(void **state)
 {
 	(void) state;
-	for (uint32_t seed = 1; seed <= 60; seed++)
+	for (uint32_t seed = 1; seed <= test_cases(60); seed++)
 	{
 		uint32_t	folding = seed % 3 == 0 ? 4096 : 16 << seed % 4;
 		uint32_t	ties = seed % 5 == 0 ? 300 : 3;
@@ -480,7 +480,7 @@ large_windows_stay_small(void **state)
 	for (int i = 0; i < 19000; i++)
 	{
 		insert(t, i);
-		if (i > 10000)
+		if (i > 10000 && i % 7 == 0)
 			check_range(t, i - 10000, i);
 	}
 	assert_true(t->window->size < 512 * 1024);

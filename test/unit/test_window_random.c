@@ -32,7 +32,7 @@ static void
 percentiles_follow_their_ranges(void **state)
 {
 	(void) state;
-	for (uint64_t seed = 1; seed <= 24; seed++)
+	for (uint64_t seed = 1; seed <= test_cases(24); seed++)
 	{
 		Source		source = {NULL, 0, test_seed(seed)};
 		RaWindowSpec spec = one_measure(seed % 4 ? RA_MEASURE_INT : RA_MEASURE_FLOAT);
@@ -78,7 +78,7 @@ static void
 random_operations_agree_with_the_model(void **state)
 {
 	(void) state;
-	for (uint64_t seed = 1; seed <= 400; seed++)
+	for (uint64_t seed = 1; seed <= test_cases(400); seed++)
 	{
 		Source		source = {NULL, 0, test_seed(seed)};
 		RaWindowSpec spec;

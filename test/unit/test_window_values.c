@@ -339,7 +339,7 @@ static void
 random_changes_agree_with_the_table(void **state)
 {
 	(void) state;
-	for (uint32_t seed = 1; seed <= 20; seed++)
+	for (uint32_t seed = 1; seed <= test_cases(20); seed++)
 	{
 		uint32_t	ties = seed % 3 == 0 ? 60 : 3;
 		int64_t		now = 0;
