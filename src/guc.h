@@ -29,6 +29,7 @@ extern char *ra_coordination_tls_cert_file;
 extern char *ra_coordination_tls_key_file;
 extern char *ra_coordination_tls_key_password_file;
 extern char *ra_debug_stop_at;	/* for tests; empty: nowhere */
+extern bool ra_debug_stop_points;	/* for tests: see stop_point.h */
 extern bool ra_filter_publications;
 extern int	ra_lock_cohort_limit;	/* hand-overs in a row, 0: none */
 extern int	ra_lock_provider;	/* RaLockProvider, postmaster */

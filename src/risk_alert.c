@@ -84,6 +84,7 @@ char	   *ra_coordination_tls_cert_file = "";
 char	   *ra_coordination_tls_key_file = "";
 char	   *ra_coordination_tls_key_password_file = "";
 char	   *ra_debug_stop_at = "";
+bool		ra_debug_stop_points = false;
 int			ra_feature_memory = 128 * 1024;
 int			ra_reference_memory = 256 * 1024;
 bool		ra_filter_publications = true;
@@ -396,6 +397,14 @@ define_settings(void)
 							   "",
 							   PGC_SUSET, GUC_NO_SHOW_ALL | GUC_NOT_IN_SAMPLE | GUC_DISALLOW_IN_FILE,
 							   NULL, NULL, NULL);
+
+	DefineCustomBoolVariable("risk_alert.debug_stop_points",
+							 "For tests: lets files in the data directory stop background processes.",
+							 NULL,
+							 &ra_debug_stop_points,
+							 false,
+							 PGC_POSTMASTER, GUC_NO_SHOW_ALL | GUC_NOT_IN_SAMPLE,
+							 NULL, NULL, NULL);
 
 	DefineCustomIntVariable("risk_alert.decision_retention",
 							"Sets how long the decision to commit a global transaction is kept "

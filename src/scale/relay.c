@@ -28,6 +28,7 @@
 #include "compat.h"
 #include "invalidate.h"
 #include "scale/relay.h"
+#include "stop_point.h"
 
 /* The most messages in one statement */
 #define BATCH 64
@@ -380,6 +381,8 @@ send_calls(Link *link)
 	StringInfoData sql;
 	int			n = 0;
 
+	if (!dlist_is_empty(&link->waiting))
+		ra_stop_point("relay_sending");
 	initStringInfo(&sql);
 	while (n < BATCH && !dlist_is_empty(&link->waiting))
 	{
@@ -529,6 +532,8 @@ end_statement(Link *link)
 				  ra_error_reason(why.message, why.detail) : ra_pack_failure(result)->data);
 		return;
 	}
+	if (!dlist_is_empty(&link->sent))
+		ra_stop_point("relay_answered");
 	for (int row = 0; !failed && !dlist_is_empty(&link->sent); row++)
 	{
 		RaRelayed  *call = dlist_container(RaRelayed, list, dlist_pop_head_node(&link->sent));

@@ -52,6 +52,7 @@
 #include "process.h"
 #include "readers.h"
 #include "screen/refused.h"
+#include "stop_point.h"
 #include "worker/batch.h"
 #include "worker/lane.h"
 #include "worker/share.h"
@@ -544,6 +545,8 @@ take_batch(Step *step)
 	ra_savepoints_begin();
 	ra_tick_choose(lane, reader, step->snapshot);
 	step->events = lane->tick.end - lane->tick.next;
+	if (step->events > 0)
+		ra_stop_point("batch_chosen");
 	step->alerts = step->events > 0 ? process_batch(lane, step->snapshot) : 0;
 	ra_queue_release(reader);
 }
@@ -578,7 +581,11 @@ commit_batch(const Step *step)
 	rules = rules && write;
 	if (write)
 		flush(lane, step->reached, step->gone, step->alerts > 0, rules);
+	if (step->events > 0)
+		ra_stop_point("batch_scored");
 	end_transaction();
+	if (step->events > 0)
+		ra_stop_point("batch_committed");
 	MemoryContextSwitchTo(worker_cxt);
 
 	/* now it has happened */

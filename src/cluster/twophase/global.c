@@ -41,8 +41,6 @@
  */
 #include "postgres.h"
 
-#include <unistd.h>
-
 #include "access/xact.h"
 #include "access/xlog.h"
 #include "commands/async.h"
@@ -66,6 +64,7 @@
 #include "guc.h"
 #include "extension.h"
 #include "shmem.h"
+#include "stop_point.h"
 
 #define ROLLBACK_TIMEOUT 5		/* seconds, for all branches */
 #define PHASE_TWO_TIMEOUT 10000 /* ms, for all branches */
@@ -925,14 +924,6 @@ stop_at(const char *step, int number)
 		snprintf(text, sizeof(text), "%s %d", step, number);
 	else
 		strlcpy(text, step, sizeof(text));
-	if (strcmp(text, ra_debug_stop_at) != 0)
-		return;
-	ereport(LOG,
-			(errmsg("stopped at \"%s\"", text)));
-	while (access("risk_alert.stop", F_OK) == 0)
-	{
-		pg_usleep(10000);
-		if (InterruptHoldoffCount == 0)
-			CHECK_FOR_INTERRUPTS();
-	}
+	if (strcmp(text, ra_debug_stop_at) == 0)
+		ra_stop_while_exists(text, "risk_alert.stop");
 }

@@ -51,6 +51,7 @@
 #include "features/reference/shared_index.h"
 #include "guc.h"
 #include "process.h"
+#include "stop_point.h"
 
 #define TRANCHE "risk_alert_reference_indexes"
 #define SLOTS 32
@@ -685,6 +686,7 @@ ra_shared_index_build(RaFeatureSet *fs)
 				 errhint("Increase \"risk_alert.reference_memory\".")));
 	segment = dsm_create(ra_row_index_store(index, NULL), 0);
 	(void) ra_row_index_store(index, dsm_segment_address(segment));
+	ra_stop_point("index_built");
 	dsm_pin_segment(segment);
 
 	LWLockAcquire(shared->lock, LW_EXCLUSIVE);
