@@ -21,7 +21,7 @@ export PGUSER=postgres
 # Build the extension as the tests do, so that they share the objects, and install it into PostgreSQL
 install_extension()
 {
-	local build=(env PG_CONFIG="$PG_CONFIG")
+	local build=(env PG_CONFIG="$PG_CONFIG" PATH="$PATH" CC="${CC:-}" COPT="${COPT:-}" WERROR="${WERROR--Werror}")
 
 	# a newer compiler may warn of more than ours do
 	if ! "${build[@]}" test/build
@@ -33,7 +33,7 @@ install_extension()
 	then
 		"${build[@]}" test/build install
 	else
-		sudo "${build[@]}" PATH="$PATH" CC="${CC:-}" COPT="${COPT:-}" test/build install
+		sudo "${build[@]}" test/build install
 	fi
 }
 

@@ -111,7 +111,7 @@ finish_next_job() {
 		name_failures "$suite" "$name" "$log" >>"$work/log/failures"
 	elif [ "$skipped" -gt 0 ]; then
 		[ -z "${STRICT:-}" ] || echo "skipped: $suite: $name" >>"$work/log/failures"
-	elif [ -n "${PASSED:-}" ] && [[ $suite != build-* ]]; then
+	elif [ -n "${PASSED:-}" ] && [ "$excused" -eq 0 ] && [[ $suite != build-* ]]; then
 		# later jobs need what a build makes, so builds are always repeated
 		echo "$passed $suite $name $((SECONDS - job_began[n]))" >>"$PASSED"
 	fi
@@ -195,9 +195,10 @@ show_failure() {
 	echo "---- $1: $2"
 	case $1:$2 in
 		*.pl)
-			grep -v '^ok ' "$3" | tail -n 80
+			awk '/^# +Failed test/ { left = 25 } /^#/ && left-- > 0' "$3" | head -n 100
+			sed -n '/^Test Summary Report/,$p' "$3"
 			# a test that has died says why in its own log
-			! grep -q 'Wstat.*Failed: 0' "$3" || tail -n 20 "$(tap_log "$2")"
+			! grep -q 'No plan found' "$3" || tail -n 20 "$(tap_log "$2")"
 			grep -sE 'terminated by signal (4|6|7|8|11)|PANIC|TRAP' "$TESTLOGDIR/$(basename "$2" .pl)"_*.log | tail -n 10
 			;;
 		provider:*)

@@ -47,7 +47,7 @@ SKIP:
 	# The clone inherits queued events, and the comparison has to wait for its original
 	my $worker = stop_worker($one);
 	run($coordinator, 'INSERT INTO p SELECT n, n, 500 FROM generate_series(61, 70) n');
-	$one->poll_query_until('postgres', 'SELECT replay_lsn = pg_current_wal_lsn() FROM pg_stat_replication');
+	wait_until($one, 'SELECT replay_lsn = pg_current_wal_lsn() FROM pg_stat_replication');
 	my $id = run($coordinator, sprintf 'SELECT citus_add_clone_node(%s, %s)', address($clone), address($one));
 	run($coordinator, "SELECT citus_promote_clone_and_rebalance($id)");
 	my $pending = q{SELECT object FROM risk_alert.check_setup() WHERE name = 'citus_new_node'};

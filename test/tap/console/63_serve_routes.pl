@@ -59,10 +59,10 @@ my %special = (
 # Routes that fail for all roles here, because they need more than one server and its data
 my %refused = (accept_cause => '42704', clear_hit => '42704', publish_rules => '55000', retry_deliveries => '42704');
 
-my $node = console_node('main', extension => 0);
+my $node = console_node('main');
 
 $node->safe_psql('postgres', 'CREATE DATABASE twin');
-$node->safe_psql($_, 'CREATE EXTENSION risk_alert') foreach qw(postgres twin);
+$node->safe_psql('twin', 'CREATE EXTENSION risk_alert');
 create_login($node, $_, "risk_alert_$_") foreach @roles;
 create_login($node, 'author', 'risk_alert_admin');
 

@@ -51,10 +51,6 @@ srand($seed);
 # ---- the bank
 
 # node_c has a clock of its own: off by so many seconds
-my $clock_library = "$dir/clock_shim.so";
-system_or_bail('cc', '-shared', '-fPIC', '-O', '-Wall', '-o', $clock_library,
-	'test/tap/fixtures/clock_shim.c');
-
 sub set_clock
 {
 	my ($offset) = @_;
@@ -104,8 +100,7 @@ sub up
 	my $server = $server{$name};
 
 	$names->with(sub {
-		local $ENV{LD_PRELOAD} = "$ENV{LD_PRELOAD} $clock_library" if $name eq 'node_c';
-		local $ENV{CLOCK_OFFSET_FILE} = "$dir/clock";
+		local $ENV{CLOCK_OFFSET_FILE} = $name eq 'node_c' ? "$dir/clock" : '';
 		start_again($server) if !GlobalKill::runs($server);
 		wait_for_restart($server);
 	});

@@ -168,7 +168,7 @@ wait_until($node, q{SELECT count(*) > 0 FROM pg_stat_activity
 query(q{INSERT INTO sanctions (name) VALUES ('Berta Hinterwimmer')});
 answer($older, 'SELECT pg_advisory_unlock(1)');
 like(outcome($payer), qr/^approve$/m, "a screen's timeout does not count the wait for the index");
-wait_until($node, "SELECT ($builders) = 0");
+settle($node);
 is( answer($payer, q{BEGIN; INSERT INTO timed (name) VALUES ('Anna Berg'), ('Berta Hinterwimmer') RETURNING decision; ROLLBACK}),
 	"approve\ndeny", 'the index serves once it is built, also for a name that was added meanwhile');
 answer($older, 'BEGIN; LOCK sanctions');

@@ -59,7 +59,7 @@ INSERT INTO customers VALUES (3, 'Zoe', 'Quill', 'x-99887766', now() + '9 hours'
 GRANT SELECT, TRIGGER ON transfers, customers TO risk_alert_admin;
 SELECT watch('transfers', event_time => 'at'), watch('customers', event_time => 'at');
 SELECT add_screen('transfers', decision_column => 'decision', on_failure => 'closed')});
-wait_until($node, q{SELECT count(*) FROM risk_alert.protection_causes WHERE name = 'worker'}, '0');
+settle($node);
 
 # ---- the rules may come before the list ----
 

@@ -5,6 +5,7 @@ use warnings FATAL => 'all';
 
 use RiskAlert;
 use Session;
+use StopPoint;
 use Test::More;
 
 my $node = new_node('main', conf => "dynamic_shared_memory_type = mmap\nautovacuum = off");
@@ -26,7 +27,7 @@ SELECT create_rule('$table', 'listed', 'hit.name IS NOT NULL', decision => 'deny
 SELECT add_screen('$table', 'score', 'decision', on_deny => 'mark', timeout => '1 min')});
 }
 
-my ($payer, $loader, $holder) = map { session($node) } 1 .. 3;
+my ($payer, $loader) = map { session($node) } 1 .. 2;
 
 # Returns a payment's decision, and how many rows of the list it has scanned
 sub pay
@@ -75,26 +76,19 @@ is(indexes(), $index, 'neither change has rebuilt the index');
 
 query(add_names(40_001, 50_000));
 is(pay('customers', listed($_)), 'deny 0', "after a large change, name $_ is found") foreach 1001, 30_001, 50_000;
-query('SELECT drain()');
+settle($node);
 like(indexes() =~ s/\Q$index\E//r, qr/\S/, '  by a new index');
 
-# A builder that meets this name waits as long as somebody holds an advisory lock
-query(q{
-CREATE FUNCTION slowly(name text) RETURNS text IMMUTABLE LANGUAGE plpgsql AS $$
-BEGIN
-    WHILE name = 'Slow Name' AND NOT pg_try_advisory_xact_lock_shared(1) LOOP PERFORM pg_sleep(0.01); END LOOP;
-    RETURN name;
-END$$});
-screen('payouts', 'name_score(event.name, slowly(hit.name), 2) >= 0.7');
-pay('payouts', 'Anna Berg');
-answer($holder, 'SELECT pg_advisory_lock(1)');
-answer($loader, "BEGIN; @{[ add_names(60_001, 62_000) ]}; INSERT INTO sanctions VALUES (0, 'Slow Name', 'BB')");
+screen('payouts', 'name_score(event.name, hit.name, 2) >= 0.7');
+settle($node);
+my $builder = StopPoint->new($node, 'index_built');
+answer($loader, "BEGIN; @{[ add_names(60_001, 62_000) ]}");
 begin($loader, 'COMMIT');
-ok( wait_until($node, q{SELECT count(*) FROM pg_stat_activity
-		WHERE (backend_type, wait_event) = ('risk_alert index builder', 'PgSleep') OR query ~ '^COMMIT' AND wait_event = 'Extension'}, 2),
+$builder->await;
+ok(wait_until($node, q{SELECT count(*) FROM pg_stat_activity WHERE query ~ '^COMMIT' AND wait_event = 'Extension'}, 1),
 	'a large load waits for the builder before it commits');
 is(pay('payouts', listed(62_000)), 'approve 0', '  and payments go on meanwhile');
-answer($holder, 'SELECT pg_advisory_unlock(1)');
+$builder->release;
 outcome($loader);
 is(pay('payouts', listed(62_000)), 'deny 0', '  and find its names afterwards');
 
@@ -128,6 +122,6 @@ wait_until($node, q{SELECT current_setting('risk_alert.reference_memory') <> '40
 query('SELECT load(5000)');
 is(pay('wires', listed(5000)), 'deny 0', 'with more memory, the load succeeds');
 
-$_->quit foreach $payer, $loader, $holder;
+$_->quit foreach $payer, $loader;
 $node->stop;
 done_testing();

@@ -70,10 +70,8 @@ $_->safe_psql('postgres', 'SELECT risk_alert.paxos_admit(force => true)') foreac
 }
 
 # A branch of a transaction that the register knows nothing of: node_b was away for long, as its clock has it
-SKIP:
 {
 	my $clock = $node_b->basedir . '/clock';
-	my $library = $node_b->basedir . '/clock_shim.so';
 	my $gid = 'ra:risk_alert:node_a:p:5:1:1:';
 	my ($rc, $out, $err);
 	my $prepare = sub { $node_b->safe_psql('postgres', 'BEGIN;' . take(3) . ";PREPARE TRANSACTION '$gid$_[0]:1'") };
@@ -85,12 +83,10 @@ SKIP:
 		close $file;
 	};
 
-	skip 'no C compiler', 1
-	  if system('cc', '-shared', '-fPIC', '-O', '-Wall', '-o', $library, 'test/tap/fixtures/clock_shim.c') != 0;
 	$time->(0);
 	$node_b->stop;
 	{
-		local %ENV = (%ENV, $node_b->_get_env(), LD_PRELOAD => $library, CLOCK_OFFSET_FILE => $clock);
+		local %ENV = (%ENV, $node_b->_get_env(), CLOCK_OFFSET_FILE => $clock);
 		PostgreSQL::Test::Utils::system_log('pg_ctl', '-w', '-D', $node_b->data_dir, '-l', $node_b->logfile, 'start') == 0
 		  or BAIL_OUT('could not start the server with a clock of its own');
 		$node_b->_update_pid(1);

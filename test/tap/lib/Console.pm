@@ -45,12 +45,11 @@ sub console_program
 sub console_node
 {
 	my ($name, %option) = @_;
-	my $node = new_node($name, %option, start => 0,
+	my $node = new_node($name, extension => 1, %option, start => 0,
 		conf => "listen_addresses = '127.0.0.1'\n" . ($option{conf} // ''));
 
 	write_file($node->data_dir . '/pg_hba.conf', "local all all trust\nhost all all 127.0.0.1/32 scram-sha-256\n");
 	$node->start;
-	$node->safe_psql('postgres', 'CREATE EXTENSION risk_alert') if $option{extension} // 1;
 	return $node;
 }
 

@@ -81,7 +81,7 @@ sub serve
 sub with
 {
 	my ($self, $start) = @_;
-	local %ENV = (%ENV, LD_PRELOAD => $self->{library}, NAMES_FILE => $self->{file});
+	local %ENV = (%ENV, LD_PRELOAD => join(' ', $self->{library}, $ENV{LD_PRELOAD} // ()), NAMES_FILE => $self->{file});
 	return $start->();
 }
 

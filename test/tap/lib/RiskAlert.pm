@@ -20,13 +20,14 @@ use File::Spec;
 use InitdbCache ();
 use IO::Uncompress::Gunzip qw($GunzipError);
 use IPC::Run;
+use Poller;
 use POSIX ();
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 use Time::HiRes;
 
-our @EXPORT = qw(new_node new_cluster create_payments drain wait_until worker_pid wait_for_worker stop_worker
+our @EXPORT = qw(new_node new_cluster create_payments drain settle wait_until worker_pid wait_for_worker stop_worker
   wait_for_restart start_again wait_for_logged wait_for wait_for_fast_answer count_sleeps stop_cleanly seed one_line
   is_same_data data_file write_file own_pg_config neighbour read_all_features);
 
@@ -45,7 +46,8 @@ if (my $limit = $ENV{RISK_ALERT_FILE_LIMIT})
 }
 
 # new_node(name, conf => 'lines of postgresql.conf', start => 0, extension => 0):
-# a server of its own with settings that make tests quick.  Crashes restart it.  "server" names the
+# a server of its own with settings that make tests quick.  Crashes restart it.  By default, database
+# postgres has the extension if the server is started.  "server" names the
 # folder of another PostgreSQL's bin/.  A database has one worker, which tests can stop, unless the
 # settings or RISK_ALERT_WORKERS say otherwise.  Alerts about protection are off, so that a test can
 # count alerts however long it keeps something broken.
@@ -54,9 +56,10 @@ sub new_node
 	my ($name, %option) = @_;
 	my $node = PostgreSQL::Test::Cluster->new($name, $option{server} ? (install_path => $option{server}) : ());
 	my %init = %{ $option{init} // {} };
+	my $start = $option{start} // 1;
 
 	$init{extra} = [ '--username=postgres', '--encoding=UTF8', '--locale=C', @{ $init{extra} // [] } ];
-	InitdbCache::init($node, %init);
+	InitdbCache::init($node, $option{extension} // $start, %init);
 	$node->append_conf('postgresql.conf', qq{
 shared_preload_libraries = 'risk_alert'
 max_prepared_transactions = 10
@@ -66,6 +69,7 @@ log_statement = none
 autovacuum_naptime = 1d
 timezone = 'UTC'
 datestyle = 'ISO, YMD'
+risk_alert.debug_stop_points = on
 risk_alert.preload_transliteration = off
 risk_alert.protection_delay = 0
 risk_alert.workers = @{[ $ENV{RISK_ALERT_WORKERS} // 1 ]}
@@ -73,12 +77,7 @@ risk_alert.workers = @{[ $ENV{RISK_ALERT_WORKERS} // 1 ]}
 	$node->append_conf('postgresql.conf', $option{conf}) if defined $option{conf};
 	# RISK_ALERT_CONF: settings to try with any test
 	$node->append_conf('postgresql.conf', $ENV{RISK_ALERT_CONF}) if defined $ENV{RISK_ALERT_CONF};
-	if ($option{start} // 1)
-	{
-		$node->start;
-		$node->safe_psql('postgres', 'CREATE EXTENSION risk_alert')
-		  if $option{extension} // 1;
-	}
+	$node->start if $start;
 	return $node;
 }
 
@@ -95,13 +94,13 @@ sub new_cluster
 	foreach my $name (@$names)
 	{
 		my $node = new_node($name, %option,
-			conf => ($option{conf} // '') . "\nrisk_alert.node_name = '$name'\n", start => 0);
+			conf => ($option{conf} // '') . "\nrisk_alert.node_name = '$name'\n", start => 0, extension => 1);
 		my $hba = slurp_file($node->data_dir . '/pg_hba.conf');
 		open(my $file, '>', $node->data_dir . '/pg_hba.conf') or die "could not write pg_hba.conf: $!";
 		print $file "local all remote scram-sha-256\n$hba";
 		close $file;
 		$node->start;
-		$node->safe_psql('postgres', q{CREATE EXTENSION risk_alert;
+		$node->safe_psql('postgres', q{
 CREATE ROLE operator LOGIN;
 CREATE ROLE remote LOGIN PASSWORD 't0p-secret';
 GRANT risk_alert_admin TO operator, remote;});
@@ -153,13 +152,41 @@ sub drain
 	return 1;
 }
 
+# settle(node, db): wait until the background processes have done all that is due.  The tables of
+# subscriptions are copied, the worker runs and has processed all events, indexes in memory are
+# built, customers are compared with the sanctions lists, and no short-lived process is left.
+sub settle
+{
+	my ($node, $db) = @_;
+
+	wait_until($node, q{SELECT count(*) FROM pg_subscription_rel JOIN pg_subscription s ON s.oid = srsubid
+		WHERE subenabled AND srsubstate <> 'r'}, 0, $db);
+	wait_until($node, q{SELECT state FROM risk_alert.stat_workers WHERE database = current_database()}, 'running', $db);
+	wait_until($node, 'SELECT risk_alert_internal._next_comparison(false)', 'f', $db);
+	drain($node, $db);
+
+	# The worker may take a second to request the indexes.  It runs its periodic jobs after it has
+	# answered drain(), so they are done when it answers again.
+	$node->safe_psql($db // 'postgres',
+		'SELECT FROM risk_alert.stream s, risk_alert_internal._reference_indexes(s.stream_id, true)');
+	drain($node, $db);
+
+	# pg_stat_activity lacks a process that has not connected yet; its title is first the postmaster's
+	wait_for {
+		my ($titles) = run_command([ 'ps', '-o', 'args=', '--ppid', $node->{_pid} ]);
+		return $titles !~ /risk_alert (?:index builder|customer check|publication check|inspector)|^\S*postgres -D/m;
+	}
+	'the short-lived processes of ' . $node->name . ' to end';
+	return;
+}
+
 # wait_for { condition } description: poll until the condition is true, and return its value.
 # The description is a string, or a function that returns one.
 sub wait_for(&$)	## no critic (ProhibitSubroutinePrototypes)
 {
 	my ($condition, $what) = @_;
 	my $deadline = time + $PostgreSQL::Test::Utils::timeout_default;
-	my $pause = 0.02;
+	my $pause = 0.01;
 
 	while (1)
 	{
@@ -167,37 +194,32 @@ sub wait_for(&$)	## no critic (ProhibitSubroutinePrototypes)
 		return $value if $value;
 		last if time > $deadline;
 
-		# most conditions start processes, which other tests would have to wait for
+		# a long wait must not take the processor from other tests
 		Time::HiRes::sleep($pause);
 		$pause *= 1.2 if $pause < 0.15;
 	}
 	Carp::croak('waited in vain for ' . (ref $what ? $what->() : $what));
 }
 
-# Output and error of a query, also while the server is down
-sub _ask
-{
-	my ($node, $query, $db) = @_;
-	my ($out, $err) = ('', '');
-
-	IPC::Run::run([ 'psql', '-XAt', '-d', $node->connstr($db // 'postgres'), '-c', $query ],
-		'<', \undef, '>', \$out, '2>', \$err);
-	chomp($out, $err);
-	return ($out, $err);
-}
-
 # wait_until(node, query, expected (default t), db): poll until the query's output
-# is as expected; also while the server restarts.  Dies on a time-out.
-# (Cluster's poll_query_until dies when psql is gone before it has read the query,
-# as it is when the server does not accept connections.)
+# is as expected; also while the server restarts.  Dies on a time-out.  One session serves all
+# attempts, unless the query fails.
 sub wait_until
 {
 	my ($node, $query, $expected, $db) = @_;
+	my $poller = Poller->new($node, $db);
+
+	return _wait_for_answer(sub { $poller->ask($query) }, $query, $expected);
+}
+
+sub _wait_for_answer
+{
+	my ($ask, $query, $expected) = @_;
 	my ($out, $err);
 
 	$expected //= 't';
 	return wait_for {
-		($out, $err) = _ask($node, $query, $db);
+		($out, $err) = $ask->();
 		return $out eq $expected && $err eq '';
 	}
 	sub { return "\"$expected\", the last answer was \"$out\" ($err): $query" };
@@ -214,7 +236,7 @@ sub wait_for_fast_answer
 	my ($node, $limit, $query, $expected) = @_;
 
 	local $ENV{PGOPTIONS} = "-c statement_timeout=$limit -c client_min_messages=error";
-	return wait_until($node, $query, $expected);
+	return _wait_for_answer(sub { Poller->new($node)->ask($query) }, $query, $expected);
 }
 
 # The process id of the database's worker; '' when none runs
@@ -287,7 +309,7 @@ sub wait_for_restart
 	my ($node, $db) = @_;
 
 	return wait_for {
-		my ($out) = _ask($node, 'SELECT pg_is_in_recovery()', $db);
+		my ($out) = Poller->new($node, $db)->ask('SELECT pg_is_in_recovery()');
 		return 1 if $out eq 'f';
 		start_again($node) if defined $node->{_pid} && !kill(0, $node->{_pid});
 		return 0;

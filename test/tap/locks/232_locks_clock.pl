@@ -13,12 +13,8 @@ use Test::More;
 use Time::HiRes qw(time);
 
 my $dir = PostgreSQL::Test::Utils::tempdir('clock');
-my $library = "$dir/clock_shim.so";
 my $day = 24 * 3600;
 my $timeout = 3;
-
-plan skip_all => 'no C compiler'
-  if system('cc', '-shared', '-fPIC', '-O', '-Wall', '-o', $library, 'test/tap/fixtures/clock_shim.c') != 0;
 
 # Off by so many seconds, as of now
 sub set_clock
@@ -32,7 +28,7 @@ sub set_clock
 }
 
 # The environment of programs that have that clock
-sub other_clock { return (%ENV, LD_PRELOAD => $library, CLOCK_OFFSET_FILE => "$dir/clock"); }
+sub other_clock { return (%ENV, CLOCK_OFFSET_FILE => "$dir/clock"); }
 
 sub start_with_clock
 {

@@ -170,7 +170,7 @@ my $watcher = session($node_a, 'watcher');
 		'  and gives it less time than the three seconds of cluster_health');
 	kill('CONT', @there);
 	$node_c->start;
-	wait_until($node_c, 'SELECT state FROM risk_alert.stat_workers WHERE database = current_database()', 'running');
+	settle($node_c);
 	is(findings($watcher, q{level = 'error'}), '', 'when they are back, nothing is wrong');
 }
 $watcher->quit;

@@ -328,18 +328,14 @@ CREATE USER MAPPING FOR CURRENT_USER SERVER alias;});
 
 	# a clock of its own
 	my $clock = $node_c->basedir . '/clock';
-	my $library = $node_c->basedir . '/clock_shim.so';
-  SKIP:
 	{
-		skip 'no C compiler', 3
-		  if system('cc', '-shared', '-fPIC', '-O', '-Wall', '-o', $library, 'test/tap/fixtures/clock_shim.c') != 0;
 		open(my $file, '>', $clock) or die "could not write \"$clock\": $!";
 		binmode $file;
 		syswrite($file, pack('q', -60)) == 8 or die "could not write \"$clock\": $!";
 		close $file;
 		$node_c->stop;
 		{
-			local %ENV = (%ENV, $node_c->_get_env(), LD_PRELOAD => $library, CLOCK_OFFSET_FILE => $clock);
+			local %ENV = (%ENV, $node_c->_get_env(), CLOCK_OFFSET_FILE => $clock);
 			PostgreSQL::Test::Utils::system_log('pg_ctl', '-w', '-D', $node_c->data_dir, '-l', $node_c->logfile, 'start') == 0
 			  or BAIL_OUT('could not start the server with a clock of its own');
 			$node_c->_update_pid(1);

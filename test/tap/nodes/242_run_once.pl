@@ -10,8 +10,7 @@ use RiskAlert;
 use Session;
 use Test::More;
 
-# A daily job may run again after midnight, so the nodes get a time zone in which it is about noon
-my @nodes = accounts_cluster(conf => sprintf("timezone = 'Etc/GMT%+d'", (gmtime)[2] - 12));
+my @nodes = accounts_cluster();
 my ($node_a, $node_b, $node_c) = @nodes;
 
 # job(key, account): pays 1 into that account of the node on which it runs

@@ -53,6 +53,13 @@ like($installed, qr{/extension/risk_alert\.control$}m, '  the control file');
 like($installed, qr{/risk_alert/packs/card_payments\.sql$}m, '  the rule packs');
 like($installed, qr{/extension/risk_alert--\Q$version\E\.sql$}m, '  the script of the version that it names');
 like(make('make again', '-n', 'all'), qr/^(?!.*\b(?:gcc|clang|cc)\b)/s, 'and there is nothing left to do');
+
+# A header that few files include, and only directly
+my $header = 'stop_point.h';
+my @rebuilt = make("make after a change of $header", '-n', "-W src/$header", 'all') =~ / -c .*-o \S+\.o (\S+\.c)$/mg;
+is_same_data(join("\n", sort map { s{^\./}{}r } @rebuilt), `grep -rlF '#include "$header"' src | sort` =~ s/\n\z//r,
+	'  compiles the files that include it, and no others');
+
 make('make uninstall', 'uninstall', "DESTDIR='$root'");
 is(files($root), '', '  leaves nothing');
 

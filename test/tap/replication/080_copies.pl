@@ -31,7 +31,7 @@ my $alerted = q{SELECT string_agg(event_key, ' ' ORDER BY event_key::int) FROM r
 	wait_until($subscriber, $count, 3);
 	$origin->safe_psql('postgres', q{INSERT INTO payments VALUES (4, 1, 5000, '2026-01-05Z')});
 	wait_until($subscriber, $count, 4);
-	drain($subscriber);
+	settle($subscriber);
 	is($subscriber->safe_psql('postgres', $alerted), '', 'logical replication: rows of a subscription (initial copy and changes) are not scored');
 
 	# the subscriber's own rows see them in the windows all the same, as they

@@ -182,7 +182,7 @@ sql("ALTER SUBSCRIPTION other @{[ $other =~ s/=other/=none/r ]}; ALTER SUBSCRIPT
 ok(wait_until($risk, $causes, 'feed off the subscription that feeds a table has not started yet'),
 	'a subscription that has yet to start is not said to fail');
 sql("ALTER SUBSCRIPTION other $other");
-wait_until($risk, q{SELECT bool_and(srsubstate = 'r') FROM pg_subscription_rel});
+settle($risk);
 
 my $hanging = session($source, undef, 'other');
 answer($hanging, 'BEGIN; LOCK pg_publication');

@@ -9,6 +9,7 @@ use PostgreSQL::Test::Utils;
 use RiskAlert;
 use Session;
 use Spread;
+use StopPoint;
 use Test::More;
 
 my ($node_a, $node_b, $node_c) = my @nodes =
@@ -132,6 +133,16 @@ features_match('and are scored later', @all, $waiting);
 
 run($node_c, q{SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE backend_type = 'risk_alert relay'});
 features_match('the relay is ended', @all, pay($node_c, $node_a));
+
+foreach my $point (qw(relay_sending relay_answered))
+{
+	my $stop = StopPoint->new($node_c, $point);
+	my $paid = pay($node_c);
+
+	run($node_c, 'SELECT pg_terminate_backend(' . $stop->await . ', 60000)');
+	$stop->release;
+	features_match("the relay is ended with a call under way: $point", @all, $paid);
+}
 
 my $locker = session($node_c);
 answer($locker, 'BEGIN; LOCK payments');

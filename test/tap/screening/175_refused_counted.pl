@@ -267,8 +267,7 @@ is($node->safe_psql('postgres', $assess), '2|3|6', '  as does what is refused af
 is(join("\n", grep { /\] ERROR/ } split(/\n/, slurp_file($node->logfile))), '', 'the worker logs no errors');
 
 # Rows that came without a trigger, as from a dump, while the worker had no time to look
-my $worker = worker_pid($node);
-kill 'STOP', $worker;
+my $worker = stop_worker($node);
 $node->safe_psql('postgres', q{
 SET session_replication_role = replica;
 INSERT INTO payments (card, device, amount, at) SELECT 700, 'y', 1, now() - interval '1 minute' FROM generate_series(1, 5);

@@ -12,13 +12,13 @@ use Test::More;
 
 # A source tree and an installation of the test's own
 my $home = PostgreSQL::Test::Utils::tempdir;
-my $pg_config = $ENV{PG_CONFIG} // 'pg_config';
+my $objects = "$home/tree/" . `CC=gcc test/build --folder` =~ s/\n//r;
 my ($bindir, $libdir) = map { s/\n//r } `pg_config --bindir --pkglibdir`;
 my ($top) = $bindir =~ m{^(.*/pg)/} or plan skip_all => 'needs the installation that test/run makes';
 
 chmod 0755, $home;
 system('cp', '-al', $top, "$home/pg") == 0 or die 'could not copy the installation';
-system("mkdir '$home/tree' && cp -rp Makefile *.control sql src '$home/tree'") == 0 or die 'could not copy the source tree';
+system("mkdir '$home/tree' && cp -rp --parents Makefile *.control sql src test/build build_output '$home/tree'") == 0 or die 'could not copy the source tree';
 (my $own_bin = $bindir) =~ s/^\Q$top\E/$home\/pg/;
 (my $own_lib = $libdir) =~ s/^\Q$top\E/$home\/pg/;
 {
@@ -29,13 +29,14 @@ system("mkdir '$home/tree' && cp -rp Makefile *.control sql src '$home/tree'") =
 	write_file($launcher, $source);
 }
 {
-	delete local @ENV{qw(MAKEFLAGS MAKELEVEL MFLAGS)};
+	local $ENV{CC} = 'gcc';
 	my $log = "$home/make.log";
-	is(system("cd '$home/tree' && rm -f src/launcher.o src/shmem.o src/utility.o src/worker/worker.o risk_alert.so && make PG_CONFIG='$pg_config' with_llvm=no COPT=-DRA_MAX_DATABASES=2 risk_alert.so >'$log' 2>&1"),
+	unlink map { "$objects/src/$_.o" } qw(launcher shmem utility worker/worker);
+	is(system("'$home/tree/test/build' PROFILE=-DRA_MAX_DATABASES=2 risk_alert.so >'$log' 2>&1"),
 		0, 'a library with places for two databases') or diag(slurp_file($log));
 }
 unlink "$own_lib/risk_alert.so" or die 'no library there';
-system('cp', "$home/tree/risk_alert.so", $own_lib) == 0 or die 'could not copy the library';
+system('cp', "$objects/risk_alert.so", $own_lib) == 0 or die 'could not copy the library';
 $ENV{PATH} = "$own_bin:$ENV{PATH}";
 
 my $node = new_node('many', extension => 0);

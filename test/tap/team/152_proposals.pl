@@ -186,7 +186,7 @@ foreach my $statement (q{SELECT risk_alert.list_add('stolen', '7')}, q{SELECT ri
 
 as('postgres', q{SELECT risk_alert.create_rule('pay', 'never', 'amount < 0', 100)});
 errors('postgres', 'INSERT INTO pay VALUES (0, 1, -1, NULL, now())');
-$node->poll_query_until('postgres', 'SELECT count(*) = 1 FROM risk_alert.refused_events') or die 'no refusal';
+wait_until($node, 'SELECT count(*) = 1 FROM risk_alert.refused_events');
 like(errors('ann', q{SELECT risk_alert.backtest_changes('pay', $$SELECT drop_rule('pay', 'never')$$)}),
 	qr/WARNING: .*screening has refused.*period has 1 of them/s, 'a comparison says that it lacks refused rows');
 

@@ -113,7 +113,7 @@ CREATE TABLE odd (id int PRIMARY KEY, card int, amount numeric, fraud bool, at t
 SELECT risk_alert.watch('odd', 'at', entity => 'card', amount => 'amount', label => 'fraud');
 SELECT risk_alert.create_rule('odd', 'now', 'card > 0', 60), risk_alert.create_rule('odd', 'later', 'card > 0', 60, wait => '1 s');
 INSERT INTO odd VALUES (1, 1, 200, true), (2, 1, 'NaN', true), (3, 1, 'Infinity', true)});
-$node_a->poll_query_until('postgres', q{SELECT sum(events) = 6 FROM risk_alert.alerts WHERE stream = 'odd'}) or die 'no second alert';
+wait_until($node_a, q{SELECT sum(events) = 6 FROM risk_alert.alerts WHERE stream = 'odd'});
 as($node_a, 'ann', q{SELECT risk_alert.resolve_alerts(array_agg(alert_id), 'true_positive') FROM risk_alert.alerts WHERE stream = 'odd'});
 is(as($node_a, 'postgres', q{SELECT sum(amount_caught) FROM risk_alert.daily_frauds('odd')}), 200, 'NaN and Infinity spoil no sum');
 is(as($node_a, 'rita', q{SELECT sum(amount_confirmed) FROM risk_alert.daily_alerts('odd')}), 200,

@@ -30,7 +30,7 @@ INSERT INTO logins (id, mail, name, ip) VALUES (1, 'Kim@x.com', NULL, NULL), (2,
 INSERT INTO logins VALUES (3, NULL, '', '198.51.100.7', '10.1.0.0/24', 1.50, 'ab', '1990-03-04', true);
 SELECT risk_alert.drain();
 SELECT risk_alert.snooze(alert_id, now() + '1 day', 'known') FROM risk_alert.alerts});
-$node->poll_query_until('postgres', q{SELECT expires < now() FROM risk_alert.list_entries WHERE value = 'kim'}) or die;
+wait_until($node, q{SELECT expires < now() FROM risk_alert.list_entries WHERE value = 'kim'});
 
 # The reader may not read the table
 sub lists

@@ -12,11 +12,13 @@ use POSIX ();
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use RiskAlert;
+use StopPoint;
 use Test::More;
 
 my $sessions = 8;
 my $per_session = 6000;
-my $disturbances = 24;
+my @points = (undef, qw(batch_chosen batch_scored batch_committed));
+my $disturbances = 6 * @points;
 
 my $node = new_node('chaos', conf => "risk_alert.batch_size = 100\nrisk_alert.queue_rotate_size = 64kB");
 
@@ -176,7 +178,8 @@ finish(@children);
 drain($node, 'calm');
 
 # The disturbed one: in steps, so that the disturbances fall all over it; each
-# comes while a step is under way, or (the last of them) just as it ends.
+# comes while a step is under way.  Each kind of them meets the worker twice at each
+# of its stop points, and twice wherever it happens to be.
 @children = start_sessions('postgres');
 my %done;
 
@@ -185,10 +188,13 @@ for my $i (1 .. $disturbances)
 	my $from = int($per_session * ($i - 1) / $disturbances);
 	my $to = int($per_session * $i / $disturbances);
 	my $pid = wait_for_worker($node);
+	my $point = $points[ $i % @points ];
+	my $stop = $point && StopPoint->new($node, $point);
 
 	go_to($to, @children);
 	wait_until($node, "SELECT count(*) > $sessions * $from + 20 * $i FROM payments WHERE n < 100000")
 	  or BAIL_OUT('the sessions do not get on');
+	$stop->await if $stop;
 	if ($i % 3 == 0)
 	{
 		$node->stop('immediate');
@@ -207,6 +213,7 @@ for my $i (1 .. $disturbances)
 		wait_for_worker($node, 'postgres', $pid);
 		$done{'pg_terminate_backend'}++;
 	}
+	$stop->release if $stop;
 }
 finish(@children);
 

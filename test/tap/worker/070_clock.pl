@@ -11,10 +11,6 @@ use Test::More;
 
 my $node = new_node('clock', start => 0, conf => "max_worker_processes = 4\n");
 my $clock = $node->basedir . '/clock';
-my $library = $node->basedir . '/clock_shim.so';
-
-plan skip_all => 'no C compiler'
-  if system('cc', '-shared', '-fPIC', '-O', '-Wall', '-o', $library, 'test/tap/fixtures/clock_shim.c') != 0;
 
 # Set the server's clock off by so many seconds, as of now
 sub set_clock
@@ -32,7 +28,7 @@ my $day = 24 * $hour;
 
 set_clock(0);
 {
-	local %ENV = (%ENV, $node->_get_env(), LD_PRELOAD => $library, CLOCK_OFFSET_FILE => $clock);
+	local %ENV = (%ENV, $node->_get_env(), CLOCK_OFFSET_FILE => $clock);
 	my $rc = PostgreSQL::Test::Utils::system_log('pg_ctl', '-w', '-D', $node->data_dir, '-l', $node->logfile, 'start');
 	BAIL_OUT('could not start the server with a clock of its own') if $rc != 0;
 	$node->_update_pid(1);
