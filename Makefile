@@ -2,7 +2,7 @@
 #
 #   make, make install, make installcheck    as for any extension
 #   make check                               builds, and runs the core tests
-#   make check-long                          chaos tests, packages, assertions: see test/README.md
+#   make check-long [ONLY=job]               the jobs chaos, size and platforms: see test/README.md
 #   make console                             builds console/risk-alert-console: see console/README.md
 #   make demo, make bench                    see demo/ and bench/
 #   make reference                           generates doc/reference.md from the catalog
@@ -29,7 +29,7 @@ check:
 	$(if $(VERSIONS),'$(top)/test/versions' '$(VERSIONS)','$(top)/test/run') $(SUITES)
 
 check-long:
-	'$(top)/test/long'
+	'$(top)/test/long' $(ONLY)
 
 console:
 	$(MAKE) -C '$(top)/console'

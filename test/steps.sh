@@ -5,11 +5,21 @@
 #
 # A command must write "result" and, if something failed, "failures" into the folder that LOGS names,
 # as test/run and test/versions do.
+#
+# If "record" names a folder, a step that passes leaves its result there, and is not run again.  Of a
+# step that fails or is interrupted, the folder keeps the jobs that have passed (test/jobs.sh).
 
 steps=()
 began=$SECONDS
 rm -rf test_output
-mkdir -p test_output
+
+# A step that copies the tree would fail if another one created a folder in it meanwhile
+mkdir -p test_output build_output
+
+describe_tree() {
+	{ git rev-parse HEAD; git status --porcelain; } 2>&1
+}
+tree_at_start=$(describe_tree)
 
 # Steps remove their own servers when they are terminated
 trap 'trap - EXIT; jobs -p | xargs -r kill 2>/dev/null; wait' EXIT
@@ -21,8 +31,19 @@ start_step() {
 
 	shift
 	steps+=("$name")
+	if [ -n "${record:-}" ] && [ "$(describe_tree)" != "$tree_at_start" ]; then
+		echo 'The tree has changed, so nothing more is recorded'
+		record=
+	fi
 	echo "$EPOCHSECONDS" >"test_output/$name.began"
-	LOGS=test_output/$name "$@" >"test_output/$name.out" 2>&1 &
+	if [ -z "${record:-}" ]; then
+		LOGS=test_output/$name exec "$@"
+	elif [ -f "$record/$name.result" ]; then
+		echo "passed in an earlier run, in $(cat "$record/$name.seconds") s"
+		install -D -m 644 "$record/$name.result" "test_output/$name/result"
+	else
+		LOGS=test_output/$name PASSED=$record/$name.jobs exec "$@"
+	fi >"test_output/$name.out" 2>&1 &
 	echo $! >"test_output/$name.pid"
 }
 
@@ -40,6 +61,11 @@ start_idle_step() {
 finish_step() {
 	wait "$(cat "test_output/$1.pid")" || touch "test_output/$1.failed"
 	rm "test_output/$1.pid"
+	if [ -n "${record:-}" ] && [ ! -f "test_output/$1.failed" ] && [ -f "test_output/$1/result" ] &&
+		[ ! -f "$record/$1.result" ] && [ -z "$(find "test_output/$1" -name without-data)" ]; then
+		step_seconds "$1" >"$record/$1.seconds"
+		cp "test_output/$1/result" "$record/$1.result"
+	fi
 	echo "== $1"
 	grep -vE '^[0-9]+ passed, [0-9]+ failed' "test_output/$1.out"
 }
@@ -49,13 +75,18 @@ step() {
 	finish_step "$1"
 }
 
-# Print how long each step took, up to its last output, and the slowest test files
+# Print how long a step took, up to its last output
+step_seconds() {
+	echo $(($(stat -c %Y "test_output/$1.out") - $(cat "test_output/$1.began")))
+}
+
+# Print the time of each step, and the slowest test files
 report_times() {
 	local name
 
 	echo '== seconds by step (some run side by side)'
 	for name in "${steps[@]}"; do
-		printf '%6d %s\n' $(($(stat -c %Y "test_output/$name.out") - $(cat "test_output/$name.began"))) "$name"
+		printf '%6d %s\n' "$(step_seconds "$name")" "$name"
 	done
 	echo '== seconds of the ten slowest files'
 	find test_output -name times -exec cat {} + | sort -rn | head -n 10 |
