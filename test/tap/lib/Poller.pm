@@ -31,7 +31,7 @@ sub ask
 	local $SIG{PIPE} = 'IGNORE';
 
 	$self->{pid} //= open3($self->{in} = gensym, $self->{out} = gensym, $self->{err} = gensym,
-		'psql', '-XAtq', '-v', 'ON_ERROR_STOP=1', '-d', $self->{connstr});
+		'psql', '-XAt', '-v', 'ON_ERROR_STOP=1', '-d', $self->{connstr});
 	$self->{asking} = 1;
 	print { $self->{in} } "$query\n;\n\\echo '$mark'\n\\warn '$mark'\n";
 
