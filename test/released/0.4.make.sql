@@ -153,6 +153,7 @@ SELECT pg_reload_conf();
 DO $$
 BEGIN
 	WHILE NOT EXISTS (SELECT FROM risk_alert.alerts WHERE stream = 'refunds') LOOP
+		ASSERT clock_timestamp() < now() + interval '5 minutes', 'no alert was raised for stream refunds';
 		PERFORM pg_sleep(0.1);
 	END LOOP;
 END

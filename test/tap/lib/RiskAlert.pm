@@ -153,14 +153,20 @@ sub drain
 }
 
 # settle(node, db): wait until the background processes have done all that is due.  The tables of
-# subscriptions are copied, the worker runs and has processed all events, indexes in memory are
-# built, customers are compared with the sanctions lists, and no short-lived process is left.
+# subscriptions are copied, the broker is connected, recovery has finished all global transactions,
+# the relay and the exchange process have reached all owners, the worker runs and has processed all
+# events, indexes in memory are built, customers are compared with the sanctions lists, and no
+# short-lived process is left.  The other nodes of a cluster must be running.
 sub settle
 {
 	my ($node, $db) = @_;
 
 	wait_until($node, q{SELECT count(*) FROM pg_subscription_rel JOIN pg_subscription s ON s.oid = srsubid
 		WHERE subenabled AND srsubstate <> 'r'}, 0, $db);
+	wait_until($node, q{SELECT state IN ('none', 'connected') FROM risk_alert.stat_coordination}, 't', $db);
+	wait_until($node, q{SELECT count(*) FROM risk_alert.global_transactions WHERE state <> 'in progress'}, 0, $db);
+	wait_until($node, q{SELECT count(*) FROM (SELECT stream_id FROM risk_alert.stream s WHERE risk_alert_internal._is_spread(s) OFFSET 0) s,
+		risk_alert_internal._node_troubles(s.stream_id)}, 0, $db);
 	wait_until($node, q{SELECT state FROM risk_alert.stat_workers WHERE database = current_database()}, 'running', $db);
 	wait_until($node, 'SELECT risk_alert_internal._next_comparison(false)', 'f', $db);
 	drain($node, $db);

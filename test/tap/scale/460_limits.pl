@@ -152,7 +152,7 @@ foreach my $node ($node_b, $node_c)
 {
 	$node->stop('immediate');
 	$node->start;
-	await_nodes(\@nodes);
+	settle($_) foreach @nodes;
 	is(answer($spread[0], payment(2001, 7, 150)), '', 'a prepared payment counts after a restart of ' . $node->name);
 }
 run($node_b, q{ROLLBACK PREPARED 'payment'});
