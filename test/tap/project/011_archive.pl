@@ -19,6 +19,9 @@ my ($version) = slurp_file('risk_alert.control') =~ /default_version = '([^']+)'
 # as a user would call it, and not as part of the tests' own make
 delete local @ENV{qw(MAKEFLAGS MAKELEVEL MFLAGS)};
 
+# An archive's files have the time of their commit.  With the tests' clock, that would be in the future.
+delete local $ENV{LD_PRELOAD};
+
 sub run
 {
 	my ($claim, $command) = @_;
