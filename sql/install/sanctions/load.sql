@@ -133,6 +133,10 @@ BEGIN
           WHERE document IS NOT NULL;
         PERFORM risk_alert_internal._bad_file(files[1], 'has no entries');
     END IF;
+    -- the lists in CSV must load on a server that was built without XML
+    IF document IS NULL THEN
+        RETURN NULL;
+    END IF;
     RETURN (risk_alert_internal._xml_values(document, '/*/@dateGenerated | /*/@generationDate'))[1]::timestamptz;
 END
 $$;
