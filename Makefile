@@ -190,7 +190,12 @@ ALL_OBJS = $(OBJS) $(PROVIDER_OBJS) src/output/pgoutput.o
 	$(COMPILE.c) $(use_precompiled) -MMD -MP -o $@ $<
 $(ALL_OBJS): $(top)/Makefile
 $(OBJS:.o=.bc): %.bc: %.o
--include $(wildcard $(ALL_OBJS:.o=.d) src/precompiled.d)
+dependency_files := $(wildcard $(ALL_OBJS:.o=.d) src/precompiled.d)
+-include $(dependency_files)
+
+# PGXS declares all files secondary, so make would overlook that a header is gone
+used_headers := $(sort $(shell sed -n 's/:$$//p' /dev/null $(dependency_files)))
+.PHONY: $(filter-out $(wildcard $(used_headers)),$(used_headers))
 
 # PRECOMPILE=yes, for gcc: compile the server's most common headers once instead of for each file
 ifeq (yes,$(PRECOMPILE))

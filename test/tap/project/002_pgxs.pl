@@ -59,6 +59,9 @@ my $header = 'stop_point.h';
 my @rebuilt = make("make after a change of $header", '-n', "-W src/$header", 'all') =~ / -c .*-o \S+\.o (\S+\.c)$/mg;
 is_same_data(join("\n", sort map { s{^\./}{}r } @rebuilt), `grep -rlF '#include "$header"' src | sort` =~ s/\n\z//r,
 	'  compiles the files that include it, and no others');
+rename("$tree/src/$header", "$tree/gone.h") or die "could not move $header: $!";
+is(scalar(() = make('make without that header', '-n', 'all') =~ / -c .*-o \S+\.o /g), scalar(@rebuilt), '  tries the same files');
+rename("$tree/gone.h", "$tree/src/$header") or die "could not move $header back: $!";
 
 make('make uninstall', 'uninstall', "DESTDIR='$root'");
 is(files($root), '', '  leaves nothing');
